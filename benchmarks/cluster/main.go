@@ -1,7 +1,9 @@
-// Command cluster measures what clients notice when a cluster of three brokers loses one and gets it back: for how long
-// partitions take no records, and how fast the broker gets what it lacks while clients go on.
+//go:build unix
+
+// Command cluster measures three brokers: replicated writes against the raw limit of the disk, for how long partitions take no
+// records when a broker is lost, and how fast one that returns catches up while clients go on.
 //
-//	go run ./benchmarks/cluster                       # both
+//	go run ./benchmarks/cluster                       # all three
 //	go run ./benchmarks/cluster -only loss -partitions 1000 -rounds 5
 //	go run ./benchmarks/cluster -only return -lag 4   # GiB
 package main
@@ -40,13 +42,13 @@ func main() {
 	var s settings
 	flag.StringVar(&s.binary, "binary", "", "broker to measure; built from this tree by default")
 	flag.StringVar(&s.dir, "dir", "", "directory for data files; a temporary one by default")
-	flag.StringVar(&s.only, "only", "", "loss or return; both by default")
+	flag.StringVar(&s.only, "only", "", "produce, loss or return; all by default")
 	flag.IntVar(&s.partitions, "partitions", 1000, "loss: partitions, each with three replicas")
-	flag.IntVar(&s.rounds, "rounds", 3, "loss: how often a broker is killed, and how often one hangs")
+	flag.IntVar(&s.rounds, "rounds", 3, "produce: measurements of each row; loss: how often a broker is killed, and how often one hangs")
 	flag.Float64Var(&s.lag, "lag", 2, "return: GiB that are written while a broker is away")
 	flag.Float64Var(&s.pace, "pace", 0.3, "return: how much clients write meanwhile, of what they could")
 	flag.StringVar(&s.flush, "flush", "fsync", "return: flush mode of the topic")
-	flag.DurationVar(&s.each, "each", 5*time.Second, "return: how long each rate is measured")
+	flag.DurationVar(&s.each, "each", 5*time.Second, "produce, return: how long each rate is measured")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer stop()
@@ -72,7 +74,7 @@ func run(ctx context.Context, s settings) (err error) {
 	for _, one := range []struct {
 		name string
 		run  func(context.Context, settings, *cluster) error
-	}{{"loss", measureLoss}, {"return", measureReturn}} {
+	}{{"produce", measureProduce}, {"loss", measureLoss}, {"return", measureReturn}} {
 		if s.only != "" && s.only != one.name {
 			continue
 		}
