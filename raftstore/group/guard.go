@@ -117,7 +117,11 @@ func (l raftLog) StoreLogs(entries []*raft.Log) error {
 	l.peers.stored(entries)
 	l.peers.stall.storing()
 	defer l.peers.stall.stored()
-	return l.LogStore.StoreLogs(entries)
+	if err := l.LogStore.StoreLogs(entries); err != nil {
+		return err
+	}
+	l.peers.payloads.recent.keep(entries, l.peers.leads())
+	return nil
 }
 
 // DeleteRange implements raft.LogStore.
@@ -133,9 +137,9 @@ func (l raftLog) DeleteRange(first, last uint64) error {
 type raftFSM struct {
 	raft.FSM
 	*guard
-	log     raft.LogStore
-	applied func() // called after entries were applied
-	ended   bool   // an entry could not be read
+	payloads *payloads
+	applied  func() // called after entries were applied
+	ended    bool   // an entry could not be read
 }
 
 // Apply implements raft.FSM.
@@ -153,13 +157,14 @@ func (f *raftFSM) ends(entry **raft.Log) bool {
 		f.ended = true
 		return true
 	}
-	whole, err := getWhole(f.log, *entry)
+	whole, err := f.payloads.whole(*entry)
 	if err != nil {
 		f.fail(readFailure("the log", err))
 		f.ended = true
 		return true
 	}
 	*entry = whole
+	f.payloads.recent.dropBefore(whole.Index + 1)
 	return false
 }
 
@@ -206,9 +211,9 @@ func (f *raftBatchingFSM) read(entries []*raft.Log) (n int) {
 	return n
 }
 
-func guardFSM(fsm raft.FSM, g *guard, log raft.LogStore, applied func()) raft.FSM {
+func guardFSM(fsm raft.FSM, g *guard, p *payloads, applied func()) raft.FSM {
 	if b, ok := fsm.(raft.BatchingFSM); ok {
-		return &raftBatchingFSM{raftFSM{FSM: fsm, guard: g, log: log, applied: applied}, b}
+		return &raftBatchingFSM{raftFSM{FSM: fsm, guard: g, payloads: p, applied: applied}, b}
 	}
-	return &raftFSM{FSM: fsm, guard: g, log: log, applied: applied}
+	return &raftFSM{FSM: fsm, guard: g, payloads: p, applied: applied}
 }

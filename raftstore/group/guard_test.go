@@ -146,7 +146,7 @@ func (eager) ApplyBatch(entries []*raft.Log) []any { return []any{entries[0].Ind
 func TestNothingIsAppliedOfABatchThatCannotBeRead(t *testing.T) {
 	g := &guard{onFailed: func(error) {}}
 	g.fail(errors.New("a sector cannot be read"))
-	f := guardFSM(eager{}, g, nil, func() {}).(raft.BatchingFSM)
+	f := guardFSM(eager{}, g, new(payloads), func() {}).(raft.BatchingFSM)
 	for i, answer := range f.ApplyBatch([]*raft.Log{{Index: unreadable}, {Index: 2}}) {
 		if answer != any(g.failed()) {
 			t.Errorf("entry %d is answered with %v", i, answer)

@@ -96,7 +96,7 @@ func (p *peers) doubt(id raft.ServerID, args *raft.AppendEntriesRequest) {
 func (p *peers) acknowledged(from raft.ServerID, args *raft.AppendEntriesRequest) {
 	bytes := 0
 	for _, e := range args.Entries {
-		bytes += len(e.Data) + len(e.Extensions)
+		bytes += payloadBytes(e)
 	}
 	now := time.Now()
 	p.mu.Lock()

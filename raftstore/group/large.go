@@ -45,13 +45,22 @@ func getHead(log raft.LogStore, index uint64, out *raft.Log) error {
 	return nil
 }
 
-// getWhole returns an entry with its data.
-func getWhole(log raft.LogStore, e *raft.Log) (*raft.Log, error) {
+// payloads finds the data that getHead has left out.
+type payloads struct {
+	log    raft.LogStore
+	recent unapplied
+}
+
+// whole returns an entry with its data, which must not be changed.
+func (p *payloads) whole(e *raft.Log) (*raft.Log, error) {
 	if !isUnread(e) {
 		return e, nil
 	}
+	if whole := p.recent.get(e.Index, e.Term); whole != nil {
+		return whole, nil
+	}
 	whole := new(raft.Log)
-	err := log.GetLog(e.Index, whole)
+	err := p.log.GetLog(e.Index, whole)
 	if err == nil && whole.Term != e.Term {
 		err = errReplaced
 	}
@@ -68,7 +77,7 @@ func isGone(err error) bool {
 
 // cut reads the data of as many entries of a request as are sent at once, which are size bytes. rest is a request for those
 // behind them, nil if there are none.
-func cut(log raft.LogStore, a *raft.AppendEntriesRequest) (first, rest *raft.AppendEntriesRequest, size int, err error) {
+func (p *payloads) cut(a *raft.AppendEntriesRequest) (first, rest *raft.AppendEntriesRequest, size int, err error) {
 	one := *a
 	one.Entries = make([]*raft.Log, 0, len(a.Entries))
 	for i, head := range a.Entries {
@@ -79,11 +88,11 @@ func cut(log raft.LogStore, a *raft.AppendEntriesRequest) (first, rest *raft.App
 			two.Entries, two.PrevLogEntry, two.PrevLogTerm = a.Entries[i:], before.Index, before.Term
 			return &one, &two, size, nil
 		}
-		e, err := getWhole(log, head)
+		e, err := p.whole(head)
 		if err != nil {
 			return nil, nil, 0, err
 		}
-		size += len(e.Data) + len(e.Extensions)
+		size += payloadBytes(e)
 		one.Entries = append(one.Entries, e)
 	}
 	return &one, nil, size, nil

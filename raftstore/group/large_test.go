@@ -38,7 +38,7 @@ func TestLargeEntriesAreReadInTurn(t *testing.T) {
 		var first *raft.AppendEntriesRequest
 		var size int
 		var err error
-		first, rest, size, err = cut(log, rest)
+		first, rest, size, err = (&payloads{log: log}).cut(rest)
 		mustDo(t, err)
 		if first.PrevLogEntry != index || first.PrevLogTerm != term {
 			t.Errorf("piece %d follows %d/%d, not %d/%d", pieces, first.PrevLogEntry, first.PrevLogTerm, index, term)
@@ -66,7 +66,7 @@ func TestLargeEntriesAreReadInTurn(t *testing.T) {
 func TestReplacedEntryIsNotSent(t *testing.T) {
 	log := heads{raft.NewInmemStore()}
 	mustDo(t, log.StoreLog(&raft.Log{Index: 1, Term: 2, Data: make([]byte, largeBytes+1)}))
-	if _, err := getWhole(log, &raft.Log{Index: 1, Term: 1, Data: unread}); err == nil {
+	if _, err := (&payloads{log: log}).whole(&raft.Log{Index: 1, Term: 1, Data: unread}); err == nil {
 		t.Error("an entry of another term is taken for it")
 	}
 }

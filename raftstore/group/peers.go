@@ -21,13 +21,13 @@ import (
 type peers struct {
 	Transport
 	*guard
-	log    raft.LogStore
-	stall  *stall
-	raft   atomic.Pointer[raft.Raft]
-	sender raft.RPCHeader
-	limit  func(context.Context, int) error // Options.CatchUp
-	ctx    context.Context                  // ends with Close
-	cancel context.CancelFunc
+	payloads *payloads
+	stall    *stall
+	raft     atomic.Pointer[raft.Raft]
+	sender   raft.RPCHeader
+	limit    func(context.Context, int) error // Options.CatchUp
+	ctx      context.Context                  // ends with Close
+	cancel   context.CancelFunc
 
 	began  atomic.Uint64 // index of the last no-op in the log
 	newest atomic.Uint64 // index of the last entry in the log
@@ -54,7 +54,8 @@ const pushDelay = 5 * time.Millisecond
 func newPeers(o Options, failures *guard) *peers {
 	self := o.Transport.EncodePeer(o.ID, o.Transport.LocalAddr())
 	p := &peers{
-		Transport: o.Transport, guard: failures, log: o.Log, limit: o.CatchUp, stall: newStall(o.Timing.Heartbeat), followers: map[raft.ServerID]*follower{},
+		Transport: o.Transport, guard: failures, payloads: &payloads{log: o.Log}, limit: o.CatchUp,
+		stall: newStall(o.Timing.Heartbeat), followers: map[raft.ServerID]*follower{},
 		sender: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(o.ID), Addr: self},
 	}
 	p.ctx, p.cancel = context.WithCancel(context.Background())
@@ -177,7 +178,7 @@ func (p *peers) next(to raft.ServerID, args *raft.AppendEntriesRequest) (first, 
 	if len(args.Entries) == 0 {
 		return args, nil, nil
 	}
-	first, rest, size, err := cut(p.log, args)
+	first, rest, size, err := p.payloads.cut(args)
 	if err != nil {
 		if !isGone(err) {
 			p.fail(readFailure("the log", err))
@@ -188,6 +189,12 @@ func (p *peers) next(to raft.ServerID, args *raft.AppendEntriesRequest) (first, 
 		err = p.limit(p.ctx, size)
 	}
 	return first, rest, err
+}
+
+// leads reports whether this server is the leader; exact on raft's main goroutine.
+func (p *peers) leads() bool {
+	r := p.raft.Load()
+	return r != nil && r.State() == raft.Leader
 }
 
 // learns reports whether a server has no vote, or not yet.

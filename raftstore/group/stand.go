@@ -46,7 +46,7 @@ func (g *Group) Succeed() error { return g.peers.Campaign() }
 func (g *Group) wouldWin() bool {
 	last := g.raft.LastIndex()
 	var entry raft.Log
-	if err := g.peers.log.GetLog(last, &entry); err != nil {
+	if err := g.peers.payloads.log.GetLog(last, &entry); err != nil {
 		return false // all entries are in a snapshot, or gone meanwhile
 	}
 	request := raft.RequestPreVoteRequest{
