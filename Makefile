@@ -92,8 +92,9 @@ crash: ## the crash and fault tests alone, not from the cache, with ROUNDS (30) 
 kill: ## the kill loops alone: ROUNDS kills under load in each, with figures; make kill ROUNDS=300 takes a while
 	WASMILL_CRASH_ROUNDS=$(ROUNDS) $(GO) test -count=1 -timeout 4h -v -run 'Kill' ./tests/crash
 
-faults: ## brokers of a cluster, their network and a disk fail for SECONDS (60) in each of ROUNDS (30) clusters, with figures
-	WASMILL_CLUSTER_ROUNDS=$(ROUNDS) WASMILL_CLUSTER_SECONDS=$(SECONDS) $(GO) test -count=1 -timeout 4h -v -run ClusterFaults ./tests/crash
+faults: ## brokers of a cluster, their network, clocks and disks fail for SECONDS (60) in each of ROUNDS (30) clusters, with figures
+	WASMILL_CLUSTER_MACHINES=1 WASMILL_CLUSTER_ROUNDS=$(ROUNDS) WASMILL_CLUSTER_SECONDS=$(SECONDS) \
+		$(GO) test -count=1 -timeout 4h -v -run ClusterFaults ./tests/crash
 
 mutate: $(MUTATE:%=.mutate/%.json) ## change the code of MUTATE's packages on purpose, see whether their own tests fail
 

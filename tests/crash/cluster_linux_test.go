@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"syscall"
 	"testing"
 	"time"
@@ -16,9 +17,10 @@ import (
 )
 
 const (
-	clusterRoundsVariable = "WASMILL_CLUSTER_ROUNDS"  // how many clusters there are, one after the other
-	secondsVariable       = "WASMILL_CLUSTER_SECONDS" // for how long the brokers of each fail
-	brokersVariable       = "WASMILL_CLUSTER_BROKERS" // how many there are at first; 0: three or five
+	clusterRoundsVariable = "WASMILL_CLUSTER_ROUNDS"   // how many clusters there are, one after the other
+	secondsVariable       = "WASMILL_CLUSTER_SECONDS"  // for how long the brokers of each fail
+	brokersVariable       = "WASMILL_CLUSTER_BROKERS"  // how many there are at first; 0: three or five
+	machinesVariable      = "WASMILL_CLUSTER_MACHINES" // 1: with machineFaults, which need a build of their own
 )
 
 // tally is what has happened in all rounds.
@@ -42,16 +44,23 @@ func TestClusterFaults(t *testing.T) {
 	t.Parallel()
 	first := setting(t, seedVariable, rand.Uint64())
 	all := tally{done: map[string]int{}}
+	binary := ""
+	if setting(t, machinesVariable, 0) == 1 {
+		binary = harness.MachineBinary(t)
+	}
 	for seed := first; seed < first+setting(t, clusterRoundsVariable, 1); seed++ {
-		t.Run(fmt.Sprintf("%s=%d", seedVariable, seed), func(t *testing.T) { failAndCheck(t, seed, &all) })
+		t.Run(fmt.Sprintf("%s=%d", seedVariable, seed), func(t *testing.T) { failAndCheck(t, seed, binary, &all) })
 	}
 	t.Logf("%v, %d topics made, %d records sent, %d acknowledged", all.done, all.topics, all.sent, all.acknowledged)
 }
 
 // failAndCheck is a round of TestClusterFaults.
-func failAndCheck(t *testing.T, seed uint64, all *tally) {
+func failAndCheck(t *testing.T, seed uint64, machineBinary string, all *tally) {
 	size := cmp.Or(setting(t, brokersVariable, 0), 3+seed%2*2)
-	f := newFleet(t, seed, int(size), "")
+	f := newFleet(t, seed, int(size), machineBinary)
+	if machineBinary != "" {
+		f.faults = slices.Concat(f.faults, machineFaults)
+	}
 	seconds := setting(t, secondsVariable, 10)
 	var log, topics *Operations
 	f.load(5*time.Second, func() {

@@ -1,11 +1,16 @@
 package crash
 
 import (
+	"errors"
+	"os"
+	"path/filepath"
 	"time"
 
 	"github.com/hashicorp/raft"
 
+	"github.com/wasmill/wasmill/raftstore/log"
 	"github.com/wasmill/wasmill/raftstore/peer/peertest"
+	"github.com/wasmill/wasmill/raftstore/vfs"
 )
 
 // fault is a way in which brokers, or what is between them, can fail. Those of brokers are over when happen returns, those
@@ -19,6 +24,7 @@ type fault struct {
 var faults = []fault{
 	{"killed", 4, (*fleet).kill},
 	{"killed while it starts", 2, (*fleet).killStarting},
+	{"torn tails", 2, (*fleet).tear},
 	{"stopped", 1, (*fleet).stop},
 	{"paused", 2, (*fleet).pause},
 	{"all killed", 1, (*fleet).killAll},
@@ -36,6 +42,20 @@ var faults = []fault{
 		n.Isolate(id, peertest.Fault{Delay: 100 * time.Millisecond})
 	})},
 	{"connections lost", 1, disturbed(func(n *peertest.Network, _, _ raft.ServerID) { n.Cut() })},
+}
+
+// machineFaults are for brokers from harness.MachineBinary. Each lasts until the next of its kind, through other faults.
+var machineFaults = []fault{
+	{"clock stepped", 3, func(f *fleet, broker int) {
+		steps := []time.Duration{0, time.Minute, -time.Minute, 3 * time.Hour, -3 * time.Hour, 30 * 24 * time.Hour, -30 * 24 * time.Hour}
+		f.machines[broker].SkewClock(steps[f.rng.IntN(len(steps))])
+	}},
+	{"slow disk", 2, func(f *fleet, broker int) {
+		for _, m := range f.machines {
+			m.DelaySyncs(0)
+		}
+		f.machines[broker].DelaySyncs(f.some(100 * time.Millisecond))
+	}},
 }
 
 // fail has one of the faults happen to some broker.
@@ -69,6 +89,32 @@ func (f *fleet) killStarting(broker int) {
 		f.brokers[broker].Kill(f.t)
 	}
 	f.brokers[broker] = f.brokers[broker].Restart(f.t)
+}
+
+// tear kills a broker and leaves half of a write behind the last entry of its logs.
+func (f *fleet) tear(broker int) {
+	f.brokers[broker].Kill(f.t)
+	dirs, err := filepath.Glob(filepath.Join(f.brokers[broker].Data, "partitions", "*", "*"))
+	for _, dir := range dirs {
+		err = errors.Join(err, tearLog(dir))
+	}
+	if err != nil {
+		f.t.Error(err)
+	}
+	f.brokers[broker] = f.brokers[broker].Restart(f.t)
+}
+
+func tearLog(dir string) error {
+	var last log.Frame
+	if log.Dump(vfs.OS(), dir, func(f log.Frame) error { last = f; return nil }) != nil || last.Size == 0 {
+		return nil //nolint:nilerr // the replica was being made or deleted
+	}
+	segment, err := os.ReadFile(last.File)
+	if err != nil {
+		return err
+	}
+	copy(segment[last.Pos+last.Size:], segment[last.Pos:last.Pos+last.Size/2])
+	return os.WriteFile(last.File, segment, 0o600)
 }
 
 func (f *fleet) stop(broker int) {

@@ -22,20 +22,21 @@ import (
 // after it takes over.
 type fleet struct {
 	*world
-	network *peertest.Network // between the brokers
-	healing *time.Timer       // ends what is wrong with it; nil before anything was
-	urls    []string
-	peers   []string          // where the others reach a broker, by address
-	ids     []string          // by address, of the last broker there
-	brokers []*harness.Broker // by address; nil: none is there
-	started int
-	leaving int      // the one that gives up its replicas; -1 for none
-	created []string // topics whose creation was acknowledged
-	names   int      // of topics that were tried
-	disk    *disk    // of the broker at the first address; nil: it is none of its own
-	binary  string   // harness.Options.Binary
-	faults  []fault
-	done    map[string]int // how often, by fault and change
+	network  *peertest.Network // between the brokers
+	healing  *time.Timer       // ends what is wrong with it; nil before anything was
+	urls     []string
+	peers    []string           // where the others reach a broker, by address
+	ids      []string           // by address, of the last broker there
+	brokers  []*harness.Broker  // by address; nil: none is there
+	machines []*harness.Machine // by address
+	started  int
+	leaving  int      // the one that gives up its replicas; -1 for none
+	created  []string // topics whose creation was acknowledged
+	names    int      // of topics that were tried
+	disk     *disk    // of the broker at the first address; nil: it is none of its own
+	binary   string   // harness.Options.Binary
+	faults   []fault
+	done     map[string]int // how often, by fault and change
 }
 
 // newFleet starts so many brokers from a binary: see harness.Options. There is an address for another one.
@@ -50,6 +51,7 @@ func newFleet(t *testing.T, seed uint64, size int, binary string) *fleet {
 	}
 	network := fmt.Sprintf("127.%d.%d", 1+rand.IntN(250), rand.IntN(250))
 	for i := range f.brokers {
+		f.machines = append(f.machines, harness.NewMachine(t))
 		f.urls = append(f.urls, fmt.Sprintf("http://%s.%d:8640", network, i+1))
 		f.peers = append(f.peers, f.network.Listen(t, fmt.Sprintf("%s.%d:8641", network, i+101), fmt.Sprintf("%s.%d:8641", network, i+1)))
 	}
@@ -69,7 +71,7 @@ func (f *fleet) launch(t *testing.T, number int) *harness.Broker {
 	t.Helper()
 	f.started++
 	f.ids[number] = fmt.Sprint(f.started)
-	o := harness.Options{Binary: f.binary, HTTP: strings.TrimPrefix(f.urls[number], "http://"), Args: []string{
+	o := harness.Options{Binary: f.binary, Env: f.machines[number].Env(), HTTP: strings.TrimPrefix(f.urls[number], "http://"), Args: []string{
 		"--maintain-every", "150ms", "--broker-id", f.ids[number], "--advertise-peer", f.peers[number],
 	}}
 	if number == 0 && f.disk != nil {
@@ -198,6 +200,9 @@ func (f *fleet) until(what string, done func() bool) {
 func (f *fleet) rest() {
 	f.t.Helper()
 	f.heal()
+	for _, m := range f.machines {
+		m.Repair()
+	}
 	for _, name := range []string{In, Other, Plain, Derived} {
 		f.until(name+" has three replicas", func() bool { return f.tried(f.alter(name, 3)) })
 	}

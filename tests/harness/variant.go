@@ -21,14 +21,20 @@ type Change struct {
 // nothing else is built from.
 func Variant(tb testing.TB, c Change) (bin string) {
 	tb.Helper()
+	return buildVariant(tb, "-modfile", "go.mod", c.apply)
+}
+
+// buildVariant builds the binary with a flag of go build that names a file, which prepare writes into dir.
+func buildVariant(tb testing.TB, flag, file string, prepare func(root, dir string) error) (bin string) {
+	tb.Helper()
 	dir := tb.TempDir()
 	bin = filepath.Join(dir, "wasmill")
 	root, err := moduleRoot()
 	if err == nil {
-		err = c.apply(root, dir)
+		err = prepare(root, dir)
 	}
 	if err == nil {
-		err = compile(root, bin, "-modfile", filepath.Join(dir, "go.mod"))
+		err = compile(root, bin, flag, filepath.Join(dir, file))
 	}
 	if err != nil {
 		tb.Fatal(err)
@@ -49,14 +55,7 @@ func (c Change) apply(root, dir string) error {
 		return err
 	}
 	file := filepath.Join(changed, c.File)
-	text, err := os.ReadFile(file)
-	if err != nil {
-		return err
-	}
-	if n := strings.Count(string(text), c.Old); n != 1 {
-		return fmt.Errorf("%q is %d times in %s of %s, not once", c.Old, n, c.File, c.Module)
-	}
-	if err := os.WriteFile(file, []byte(strings.Replace(string(text), c.Old, c.New, 1)), 0o600); err != nil {
+	if err := replaceOnce(file, file, c.Old, c.New); err != nil {
 		return err
 	}
 	sums, err := os.ReadFile(filepath.Join(root, "go.sum"))
@@ -72,4 +71,16 @@ func (c Change) apply(root, dir string) error {
 		return err
 	}
 	return os.WriteFile(filepath.Join(dir, "go.mod"), requirements, 0o600)
+}
+
+// replaceOnce copies a file with a replacement for a text that occurs once in it.
+func replaceOnce(from, to, old, replacement string) error {
+	text, err := os.ReadFile(from)
+	if err != nil {
+		return err
+	}
+	if n := strings.Count(string(text), old); n != 1 {
+		return fmt.Errorf("%q is %d times in %s, not once", old, n, from)
+	}
+	return os.WriteFile(to, []byte(strings.Replace(string(text), old, replacement, 1)), 0o600)
 }
