@@ -30,10 +30,10 @@ func (g storeGate) IsMonotonic() bool {
 	return ok && m.IsMonotonic()
 }
 
-// StoreLogs is called by Raft's main goroutine alone, so Raft's role does not change during the call. A
+// admit is called by Raft's main goroutine alone, so Raft's role does not change until the entries are stored. A
 // leader that has not caught up has accepted no proposals under this leadership: those that it stores are
 // older. The error makes it step down.
-func (g storeGate) StoreLogs(entries []*raft.Log) error {
+func (g storeGate) admit(entries []*raft.Log) error {
 	if err := g.r.withheld.Load(); err != nil {
 		return *err
 	}
@@ -44,6 +44,26 @@ func (g storeGate) StoreLogs(entries []*raft.Log) error {
 		if g.r.isOver() {
 			return errNoMajority
 		}
+	}
+	return nil
+}
+
+// StoreUnsynced implements group.DeferringLog.
+func (g storeGate) StoreUnsynced(entries []*raft.Log) (owed bool, err error) {
+	log, ok := g.Log.(group.DeferringLog)
+	if !ok {
+		return false, g.StoreLogs(entries)
+	}
+	if err := g.admit(entries); err != nil {
+		return false, err
+	}
+	return log.StoreUnsynced(entries)
+}
+
+// StoreLogs implements raft.LogStore.
+func (g storeGate) StoreLogs(entries []*raft.Log) error {
+	if err := g.admit(entries); err != nil {
+		return err
 	}
 	if err := g.Log.StoreLogs(entries); err != nil {
 		return err

@@ -166,6 +166,10 @@ type interceptedLog struct {
 
 func (l interceptedLog) StoreLogs(entries []*raft.Log) error { return l.store(l.Log, entries) }
 
+func (l interceptedLog) StoreUnsynced(entries []*raft.Log) (bool, error) {
+	return false, l.StoreLogs(entries)
+}
+
 func (r *rig) openStores(onFailed func(error)) (*log.Log, *snapshot.Store, error) {
 	l, err := log.Open(r.fs, "data", log.Options{OnFailed: onFailed, SegmentBytes: r.segment, Flush: r.flush})
 	if err != nil {

@@ -115,9 +115,7 @@ func (l raftLog) StoreLogs(entries []*raft.Log) error {
 		return err
 	}
 	l.peers.stored(entries)
-	l.peers.stall.storing()
-	defer l.peers.stall.stored()
-	if err := l.LogStore.StoreLogs(entries); err != nil {
+	if err := l.store(entries); err != nil {
 		return err
 	}
 	l.peers.payloads.recent.keep(entries, l.peers.leads())
@@ -127,6 +125,9 @@ func (l raftLog) StoreLogs(entries []*raft.Log) error {
 // DeleteRange implements raft.LogStore.
 func (l raftLog) DeleteRange(first, last uint64) error {
 	if err := l.failed(); err != nil {
+		return err
+	}
+	if err := l.peers.synced.awaitAll(); err != nil {
 		return err
 	}
 	return l.LogStore.DeleteRange(first, last)

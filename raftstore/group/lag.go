@@ -102,7 +102,7 @@ func (p *peers) acknowledged(from raft.ServerID, args *raft.AppendEntriesRequest
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if args.Term == p.term {
-		p.followerLocked(from).reach.note(args.PrevLogEntry+uint64(len(args.Entries)), p.newest.Load(), bytes, now)
+		p.followerLocked(from).reach.note(lastIndex(args), p.newest.Load(), bytes, now)
 	}
 }
 

@@ -22,6 +22,7 @@ type peers struct {
 	Transport
 	*guard
 	payloads *payloads
+	synced   syncGate
 	stall    *stall
 	raft     atomic.Pointer[raft.Raft]
 	sender   raft.RPCHeader
@@ -38,7 +39,7 @@ type peers struct {
 	followers map[raft.ServerID]*follower
 	pending   bool // push will be called
 	closed    bool
-	work      sync.WaitGroup // goroutines that use the transport
+	work      sync.WaitGroup // goroutines that use the transport or the log
 }
 
 // follower is what a leader knows of one.
@@ -82,7 +83,7 @@ func (p *peers) stored(entries []*raft.Log) {
 // of the request, where the follower may have entries that an earlier leader has left: those must not be taken for
 // committed.
 func (p *peers) sending(to raft.ServerID, args *raft.AppendEntriesRequest) {
-	if last := args.PrevLogEntry + uint64(len(args.Entries)); args.LeaderCommitIndex > last {
+	if last := lastIndex(args); args.LeaderCommitIndex > last {
 		args.LeaderCommitIndex = last // heartbeats, which raft sends again and again, are not written to
 	}
 	p.mu.Lock()
@@ -133,7 +134,7 @@ func (p *peers) AppendEntries(id raft.ServerID, to raft.ServerAddress, args *raf
 				p.doubt(id, args)
 				p.acknowledged(id, args)
 			}
-			return nil
+			return p.synced.await(lastIndex(args))
 		}
 		if t, ok := p.Transport.(patient); !ok || t.Await(id, failures) != nil {
 			return err
@@ -147,17 +148,30 @@ func (p *peers) AppendEntriesPipeline(id raft.ServerID, to raft.ServerAddress) (
 	if err != nil {
 		return nil, err
 	}
-	return peerPipeline{pipeline, id, p}, nil
+	gated := &peerPipeline{AppendPipeline: pipeline, to: id, peers: p, answers: make(chan raft.AppendFuture), closed: make(chan struct{})}
+	p.work.Go(gated.passAnswers)
+	return gated, nil
 }
 
 type peerPipeline struct {
 	raft.AppendPipeline
-	to    raft.ServerID
-	peers *peers
+	to      raft.ServerID
+	peers   *peers
+	answers chan raft.AppendFuture // see passAnswers
+	closed  chan struct{}
+}
+
+// Consumer implements raft.AppendPipeline.
+func (p *peerPipeline) Consumer() <-chan raft.AppendFuture { return p.answers }
+
+// Close implements raft.AppendPipeline. Raft calls it once.
+func (p *peerPipeline) Close() error {
+	close(p.closed)
+	return p.AppendPipeline.Close()
 }
 
 // AppendEntries implements raft.AppendPipeline.
-func (p peerPipeline) AppendEntries(args *raft.AppendEntriesRequest, answer *raft.AppendEntriesResponse) (raft.AppendFuture, error) {
+func (p *peerPipeline) AppendEntries(args *raft.AppendEntriesRequest, answer *raft.AppendEntriesResponse) (raft.AppendFuture, error) {
 	for {
 		first, rest, err := p.peers.next(p.to, args)
 		if err != nil {

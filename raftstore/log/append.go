@@ -57,11 +57,23 @@ func (s *staging) flush() {
 // entries' bytes must not change before it returns, and are not kept. After ErrDiskFull, ErrGap and
 // ErrMalformedEntry the log is as before; ErrFailed means that it failed now or earlier.
 func (l *Log) StoreLogs(entries []*raft.Log) error {
+	_, err := l.store(entries, false)
+	return err
+}
+
+// StoreUnsynced is StoreLogs that leaves the sync to the caller, who must call Sync if one is owed: under FlushFsync. The
+// entries can be read before that.
+func (l *Log) StoreUnsynced(entries []*raft.Log) (owed bool, err error) {
+	return l.store(entries, true)
+}
+
+func (l *Log) store(entries []*raft.Log, deferSync bool) (owed bool, err error) {
 	if len(entries) == 0 {
-		return nil
+		return false, nil
 	}
 	l.mu.Lock()
-	sealed, err := l.storeLocked(entries)
+	owed = l.o.Flush == FlushFsync
+	sealed, err := l.storeLocked(entries, owed && !deferSync)
 	l.staging.reset()
 	l.timeSyncLocked()
 	due := l.maintenanceDueLocked()
@@ -72,17 +84,17 @@ func (l *Log) StoreLogs(entries []*raft.Log) error {
 	if due {
 		l.startMaintenance()
 	}
-	return err
+	return owed, err
 }
 
 // storeLocked appends the entries to the active segment and, from the first one that does not fit there,
 // to the next, and returns the segment that it sealed thereby, if any. There is at most one roll: space for
 // all frames is made before the first write, so that a full disk changes nothing.
 //
-// Readers see an entry when publishLocked stores the tail that includes it: under FlushFsync after the sync,
+// Readers see an entry when publishLocked stores the tail that includes it: after the sync, if there is one,
 // so that nothing is read that a power loss may take back. A failed write or sync leaves it open which bytes
 // are on disk: the log fails, and readers never see those entries.
-func (l *Log) storeLocked(entries []*raft.Log) (sealed *segment, err error) {
+func (l *Log) storeLocked(entries []*raft.Log, sync bool) (sealed *segment, err error) {
 	if err := l.usableLocked(); err != nil {
 		return nil, err
 	}
@@ -112,7 +124,7 @@ func (l *Log) storeLocked(entries []*raft.Log) (sealed *segment, err error) {
 			return sealed, l.fail(err)
 		}
 	}
-	if l.o.Flush == FlushFsync {
+	if sync {
 		if err := l.syncLocked(); err != nil {
 			return sealed, l.fail(err)
 		}

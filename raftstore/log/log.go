@@ -104,7 +104,7 @@ func (o Options) validate() error {
 // for concurrent use. StoreLogs, DeleteRange, Retain and Reset exclude each other where they must; readers
 // wait for none of them.
 //
-// Lock order: removeMu, mu, cache.mu, segment.mu, indexFiles. cursor.mu and the recycler's mutex are held
+// Lock order: removeMu, syncing, mu, cache.mu, segment.mu, indexFiles. cursor.mu and the recycler's mutex are held
 // for memory accesses only, and nothing is locked under them.
 type Log struct {
 	fs    vfs.FS
@@ -134,6 +134,9 @@ type Log struct {
 	// indexFiles is held while an index file is replaced: two replacements of one file must not overlap.
 	// Maintenance writes it after sealing, a reader when it had to rebuild it.
 	indexFiles sync.Mutex
+	// syncing is held by Sync, above mu. Of two syncs that overlap Linux reports an error to one alone, and the other would
+	// take the entries for durable.
+	syncing sync.Mutex
 
 	// removeMu is held by Retain, RetentionOffset, DeleteRange and Reset from beginning to end, and while Compact replaces
 	// segments. It covers which entries leave the log: while it is held, only the holder changes the state's base, start offset and first
@@ -243,7 +246,7 @@ func (l *Log) StartOffset() int64 { return l.state.Load().startOffset }
 // EndOffset returns the log end offset (exclusive), including entries that raft has not committed.
 func (l *Log) EndOffset() int64 { return l.state.Load().tail().nextOffset }
 
-// DurableIndex returns the last raft index that a sync covered. Under FlushFsync it is the last index.
+// DurableIndex returns the last raft index that a sync covered. Under FlushFsync it is the last one of StoreLogs.
 func (l *Log) DurableIndex() uint64 { return l.durableIndex.Load() }
 
 // DurableOffset returns the offset after the last record that a sync covered: no power loss takes a record below

@@ -19,6 +19,8 @@ import (
 //
 // The file stays open in all of them, as acquire took a reference.
 func (l *Log) Sync() error {
+	l.syncing.Lock()
+	defer l.syncing.Unlock()
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	end := l.state.Load().tail().lastIndex
