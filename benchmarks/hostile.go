@@ -45,7 +45,7 @@ func hostile(ctx context.Context, r *runner) error {
 }
 
 func (r *runner) suffer(ctx context.Context, a attack) (err error) {
-	p, err := r.start(ctx)
+	p, err := r.start(ctx, "--log-level", "error")
 	if err != nil {
 		return err
 	}

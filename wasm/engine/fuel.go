@@ -59,8 +59,9 @@ type tank struct {
 	since  time.Time // when it did
 	before int64     // host at that time
 
-	inTurn bool      // the call is a long one, and it is its turn
-	turn   time.Time // since when
+	inTurn  bool          // the call is a long one, and it is its turn
+	turn    time.Time     // since when
+	yielded time.Duration // of the turn, to other threads
 }
 
 // fill begins a call that may use up to limit and ends with ctx.
@@ -109,8 +110,9 @@ func (t *tank) goOn(used int64) {
 	case used >= t.limit.Limit:
 		limit := t.limit
 		panic(&limit)
-	case used > longCallFuel || time.Since(t.began) > longCallTime:
+	case used > longCallFuel || time.Since(t.began) > longCallTime || t.stack.of.stackBytes() > longCallBytes:
 		t.takeTurn()
+		t.giveWay()
 	}
 	runtime.Gosched()
 }

@@ -39,7 +39,7 @@ func (c *code) instantiate(ctx context.Context, s *sandbox) (*instance, error) {
 	if need := c.info.MemoryMinBytes; need > uint64(s.limit) {
 		return nil, fmt.Errorf("%s needs %d bytes of memory at the start and the stage's limit is %d; raise the limit", s.label, need, s.limit)
 	}
-	in, err := c.newInstance(s)
+	in, err := c.newInstanceInTurn(ctx, s)
 	if err != nil {
 		return nil, err
 	}
@@ -57,6 +57,19 @@ func (c *code) instantiate(ctx context.Context, s *sandbox) (*instance, error) {
 		}
 	}
 	return in, nil
+}
+
+// newInstanceInTurn is newInstance, which counts as a long call where it is costly: a module that fails on every record needs
+// an instance for each.
+func (c *code) newInstanceInTurn(ctx context.Context, s *sandbox) (in *instance, err error) {
+	if c.hostBytes <= longCallBytes {
+		return c.newInstance(s)
+	}
+	err = s.engine.turns.do(ctx, func() error {
+		in, err = c.newInstance(s)
+		return err
+	})
+	return in, err
 }
 
 // newInstance makes the memory, the tables and the globals of an instance. No code of the module runs.

@@ -9,18 +9,20 @@ import (
 )
 
 // Machine code keeps its processor until it asks for fuel, and the garbage collector, which must stop every goroutine, keeps
-// all others waiting meanwhile. Two things keep that short for everybody else:
+// all others waiting meanwhile. Three things keep that short for everybody else:
 //
 //   - A module gets so much fuel at a time that it asks again soon, however slow its instructions are: see pace.
 //   - Calls that take long take turns, one processor fewer at a time than there are: see tank.takeTurn. Go looks for what has
 //     come from the network when a processor has nothing else to do, and otherwise every 10 ms alone.
+//   - They also give way to other threads, which the kernel would let wait for milliseconds: see tank.giveWay.
 
 const (
-	stretch      = 100 * time.Microsecond // that a module should run for at a time
-	leastSlice   = 1000
-	longCallFuel = 20_000_000 // what a call may use before it takes turns: good modules need less for half a megabyte
-	longCallTime = 3 * time.Millisecond
-	turnTime     = 10 * time.Millisecond
+	stretch       = 100 * time.Microsecond // that a module should run for at a time
+	leastSlice    = 1000
+	longCallFuel  = 20_000_000 // what a call may use before it takes turns: good modules need less for half a megabyte
+	longCallTime  = 3 * time.Millisecond
+	longCallBytes = 1 << 20 // of the host's memory, for a stack or the tables of an instance: they take milliseconds to make
+	turnTime      = 10 * time.Millisecond
 )
 
 // pace is how much fuel the instances of a module get at a time. A unit takes a third of a nanosecond in most code, and a
@@ -58,11 +60,20 @@ func (t *tank) takeTurn() {
 	}
 	select {
 	case t.engine.turns <- struct{}{}:
-		t.inTurn, t.turn = true, time.Now()
+		t.inTurn, t.turn, t.yielded = true, time.Now(), 0
 	case <-t.ctx.Done():
 	case <-t.engine.lifetime.Done():
 	}
 	t.checkContexts()
+}
+
+// giveWay lets other threads run before a long call goes on, for half of its turn at most: on a busy machine it must
+// still come to an end.
+func (t *tank) giveWay() {
+	if now := time.Now(); t.yielded <= now.Sub(t.turn)/2 {
+		yieldThread()
+		t.yielded += time.Since(now)
+	}
 }
 
 // leaveTurn is called whenever a call has ended, or waits.
