@@ -32,15 +32,9 @@ func measureLoss(ctx context.Context, s settings, c *cluster) error {
 			return err
 		}
 		lost := 1 + round%(brokers-1) // not the one that is asked
-		topic, err := ask.Topic(ctx, "loss")
+		led, err := awaitShare(ctx, ask, lost)
 		if err != nil {
 			return err
-		}
-		var led []int32
-		for _, p := range topic.State {
-			if p.Leader == strconv.Itoa(lost+1) {
-				led = append(led, p.Partition)
-			}
 		}
 		took, err := c.lose(ctx, lost, round%2 == 1, led)
 		if err != nil {
@@ -52,6 +46,28 @@ func measureLoss(ctx context.Context, s settings, c *cluster) error {
 			took[0].Round(time.Millisecond), took[len(took)/2].Round(time.Millisecond), took[len(took)-1].Round(time.Millisecond))
 	}
 	return nil
+}
+
+// awaitShare returns the partitions that a broker leads, when each leads its share again.
+func awaitShare(ctx context.Context, ask *client.Client, broker int) (led []int32, err error) {
+	err = await(ctx, func() (bool, error) {
+		topic, err := ask.Topic(ctx, "loss")
+		if err != nil {
+			return false, err
+		}
+		all := map[string][]int32{}
+		for _, p := range topic.State {
+			all[p.Leader] = append(all[p.Leader], p.Partition)
+		}
+		led = all[strconv.Itoa(broker+1)]
+		for n := range brokers {
+			if len(all[strconv.Itoa(n+1)]) < len(topic.State)/brokers {
+				return false, nil
+			}
+		}
+		return true, nil
+	})
+	return led, err
 }
 
 // lose kills a broker, or has it hang, and returns after what time each partition took a record. The broker is back then.

@@ -9,15 +9,31 @@ import (
 
 // contest measures peers in turns.
 type contest struct {
-	peers  []peer // Wasmill first
-	rounds int
-	warm   time.Duration // how long a peer works before it is measured
-	each   time.Duration
-	tools  string
+	peers    []peer // Wasmill first
+	rounds   int
+	warm     time.Duration // how long a peer works before it is measured
+	each     time.Duration
+	tools    string
+	compiled bool // Kafka has had its compileTurn
 }
 
-// firstTurn is how long a peer works in the round that does not count: Kafka compiles its code meanwhile.
+// firstTurn is how long Kafka works in the round that does not count: it compiles its code meanwhile.
 const firstTurn = 4 * time.Second
+
+// compileTurn is how long it works for each of its brokers before the first row, when it has compiled nothing yet.
+const compileTurn = 20 * time.Second
+
+// firstTurnOf is how long a peer works in the round that does not count.
+func (c *contest) firstTurnOf(p peer, t topic) time.Duration {
+	if _, isKafka := p.(*kafka); !isKafka {
+		return c.warm
+	}
+	if c.compiled {
+		return firstTurn
+	}
+	c.compiled = true
+	return compileTurn * time.Duration(len(p.pids(t)))
+}
 
 // measure returns every peer's samples, one a round; none of a peer that the workload does not concern.
 func (c *contest) measure(ctx context.Context, w workload) (samples [][]sample, err error) {
@@ -38,7 +54,7 @@ func (c *contest) measure(ctx context.Context, w workload) (samples [][]sample, 
 	for round := range c.rounds + 1 {
 		err := c.inTurn(w, round, func(i int, p peer) error {
 			if round == 0 {
-				_, err := c.turn(ctx, w, p, t, firstTurn)
+				_, err := c.turn(ctx, w, p, t, c.firstTurnOf(p, t))
 				return err
 			}
 			s, err := c.turn(ctx, w, p, t, c.warm)
