@@ -313,7 +313,7 @@ func (b *Broker) compose() {
 	b.uploads = shares.part()
 	measured := phases{tracer: o.Tracer, observer: o.Observer}
 	b.leaders = &leaders{
-		peers: o.Peers, alone: func() bool { return len(b.others()) == 0 },
+		peers: o.Peers, reachable: b.directory.reachable, alone: func() bool { return len(b.others()) == 0 },
 		version: func() uint64 { return b.meta.Image().Version() }, lifetime: b.ctx, wait: leaderWait,
 	}
 	to := destinations{catalog: b.catalog, phases: measured, image: b.meta.Image, leaders: b.leaders}

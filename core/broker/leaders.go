@@ -3,6 +3,7 @@ package broker
 import (
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -34,11 +35,12 @@ const (
 
 // leaders asks the brokers that lead partitions. Safe for concurrent use.
 type leaders struct {
-	peers    Peers           // nil: there are no other brokers
-	alone    func() bool     // whether this broker is the cluster
-	version  func() uint64   // of the metadata that this broker has
-	lifetime context.Context // of this broker
-	wait     time.Duration   // leaderWait, but in tests
+	peers     Peers       // nil: there are no other brokers
+	alone     func() bool // whether this broker is the cluster
+	reachable func(raft.ServerID) bool
+	version   func() uint64   // of the metadata that this broker has
+	lifetime  context.Context // of this broker
+	wait      time.Duration   // leaderWait, but in tests
 }
 
 // errHere is for a partition that is led by this broker by now: the caller answers the request itself.
@@ -88,6 +90,9 @@ func (l *leaders) ask(ctx context.Context, at *place, q question, answer peerapi
 
 // call asks one broker, once.
 func (l *leaders) call(ctx context.Context, to raft.ServerID, q question, answer peerapi.Message) (batches []byte, err error) {
+	if !l.reachable(to) { // connecting to one that hangs takes longer than electing its successor
+		return nil, fmt.Errorf("call to broker %s: %w", to, peer.ErrUnreachable)
+	}
 	ctx, cancel := context.WithTimeout(ctx, answerWait+q.wait)
 	defer cancel()
 	defer context.AfterFunc(l.lifetime, cancel)()

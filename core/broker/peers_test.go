@@ -21,7 +21,7 @@ func TestLeaderThatWasRemoved(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer node.Close()
-	l := leaders{peers: node, version: func() uint64 { return 0 }, lifetime: t.Context()}
+	l := leaders{peers: node, reachable: new(directory).reachable, version: func() uint64 { return 0 }, lifetime: t.Context()}
 	q := question{call: peerapi.CallSync, message: &peerapi.Sync{}}
 	if _, err := l.call(t.Context(), "7", q, &peerapi.Done{}); !q.mayRepeat(err) {
 		t.Errorf("a request for a broker whose address nobody knows: %v", err)

@@ -3,9 +3,11 @@ package broker
 import (
 	"context"
 	"encoding/json"
+	"slices"
 	"sync"
 	"time"
 
+	"github.com/cespare/xxhash/v2"
 	"github.com/hashicorp/raft"
 
 	"github.com/wasmill/wasmill/core/errcode"
@@ -28,13 +30,24 @@ func (b *Broker) groups(yield func(reassign.Group) bool) {
 				continue
 			}
 			g := reassign.Group{
-				Name: at.name, Successors: at.assignment.Replicas, Leader: at.replica.Leader, Campaign: at.replica.Campaign,
+				Name: at.name, Successors: successors(at), Leader: at.replica.Leader, Campaign: at.replica.Campaign,
 			}
 			if !yield(g) {
 				return
 			}
 		}
 	}
+}
+
+// successors are the replicas of a partition in the order in which they stand for election. Who follows the preferred leader
+// differs by partition, so that what a lost broker led is shared among the others.
+func successors(at *place) []string {
+	all := at.assignment.Replicas
+	if len(all) < 3 {
+		return all
+	}
+	next := 1 + xxhash.Sum64String(at.name)%uint64(len(all)-1)
+	return slices.Concat(all[:1], all[next:], all[1:next])
 }
 
 // reaches reports whether a broker can be reached, by this one or by another that is asked: where only the way between the

@@ -3,6 +3,7 @@ package reassign
 import (
 	"context"
 	"log/slog"
+	"math/rand/v2"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -12,7 +13,7 @@ const (
 	// electEvery is how often an Elector looks while some group has no leader.
 	electEvery = 50 * time.Millisecond
 	// doubtEvery is how often it looks at leaders that only others reach.
-	doubtEvery = 200 * time.Millisecond
+	doubtEvery = 100 * time.Millisecond
 	// turn is after which time without a leader the next successor stands too: the one before may lack entries, and lose.
 	turn = 500 * time.Millisecond
 	// patience is how long a leader that others know may take to make itself known here.
@@ -46,15 +47,17 @@ type Elector struct {
 	Led    func(ctx context.Context, groups []string) map[string]bool
 	Logger *slog.Logger
 
-	due   chan struct{}
-	seats map[string]*vacancy // by group
+	due    chan struct{}
+	seats  map[string]*vacancy // by group
+	filled time.Time           // when a group that had no leader was last seen with one
 }
 
 // vacancy is a group without a leader.
 type vacancy struct {
-	since time.Time // when this broker noticed
-	next  time.Time // when it may stand
-	pause time.Duration
+	since time.Time     // when this broker noticed
+	last  time.Time     // when it stood, or was told of a leader; zero before
+	wait  time.Duration // from then until it may stand
+	pause time.Duration // the least wait after its next candidacy
 }
 
 // NewElector completes an elector that does not run yet.
@@ -111,14 +114,17 @@ func (e *Elector) look(ctx context.Context) (again time.Duration) {
 	for g := range e.Groups {
 		leader := g.Leader()
 		if leader != "" && reaches(leader) {
+			if e.seats[g.Name] != nil {
+				e.filled = time.Now()
+			}
 			continue
 		}
 		v := e.seats[g.Name]
 		if v == nil {
-			v = &vacancy{since: time.Now(), pause: 2 * electEvery}
+			v = &vacancy{since: time.Now(), pause: turn}
 		}
 		vacant[g.Name] = v
-		if time.Now().Before(v.next) || !e.mayStand(g, leader, time.Since(v.since), reaches) {
+		if e.waited(v.last) < v.wait || !e.mayStand(g, leader, e.waited(v.since), reaches) {
 			continue
 		}
 		candidacies = append(candidacies, g)
@@ -133,7 +139,7 @@ func (e *Elector) look(ctx context.Context) (again time.Duration) {
 	}
 	for _, g := range candidacies {
 		if v := vacant[g.Name]; led[g.Name] {
-			v.next = time.Now().Add(patience)
+			v.last, v.wait = time.Now(), patience
 		} else {
 			e.stand(g, v)
 		}
@@ -142,6 +148,12 @@ func (e *Elector) look(ctx context.Context) (again time.Duration) {
 		return electEvery
 	}
 	return again
+}
+
+// waited is how long it is since a moment, less the time in which other groups got their leaders, up to longestPause. Hundreds of
+// elections at once are slow and not lost: another candidacy would only undo one.
+func (e *Elector) waited(since time.Time) time.Duration {
+	return time.Since(since) - min(max(e.filled.Sub(since), 0), longestPause)
 }
 
 // mayStand reports whether it is this broker's turn among those that may lead a group now, and more than half of them are
@@ -162,7 +174,7 @@ func (e *Elector) mayStand(g Group, gone raft.ServerID, vacantFor time.Duration,
 }
 
 func (e *Elector) stand(g Group, v *vacancy) {
-	v.next = time.Now().Add(v.pause)
+	v.last, v.wait = time.Now(), v.pause+rand.N(v.pause/2) // two that split a vote must not do so again
 	v.pause = min(2*v.pause, longestPause)
 	if err := g.Campaign(); err != nil {
 		e.Logger.Debug("cannot stand for election", "group", g.Name, "error", err)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"log/slog"
 	"slices"
+	"strconv"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -80,6 +81,39 @@ func TestElector(t *testing.T) {
 			})
 		})
 	}
+}
+
+// While a hundred elections end one after the other, none is begun anew; one that was lost is, afterwards.
+func TestElectorWaitsWhileElectionsEnd(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const lost = 100
+		began, stood := time.Now(), map[int]int{}
+		elector := NewElector(Elector{
+			Self: "1", Logger: slog.New(slog.DiscardHandler),
+			Reachable: func(_ context.Context, id raft.ServerID) (reachable, certain bool) { return id != "2", true },
+			Groups: func(yield func(Group) bool) {
+				for n := range lost + 1 {
+					leader := raft.ServerID("2")
+					if n < lost && time.Since(began) > time.Duration(n)*15*time.Millisecond || stood[n] > 1 {
+						leader = "1"
+					}
+					yield(Group{
+						Name: strconv.Itoa(n), Successors: []string{"2", "1", "3"}, Leader: func() raft.ServerID { return leader },
+						Campaign: func() error { stood[n]++; return nil },
+					})
+				}
+			},
+		})
+		ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second)
+		defer cancel()
+		elector.Notify()
+		elector.Run(ctx)
+		for n := range lost + 1 {
+			if want := 1 + n/lost; stood[n] != want {
+				t.Errorf("it stood %d times in group %d, not %d", stood[n], n, want)
+			}
+		}
+	})
 }
 
 // moved is a replica whose group is what SetMembers was told.

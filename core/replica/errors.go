@@ -12,6 +12,9 @@ import (
 // retryMs is after how many milliseconds a refused request may be retried.
 const retryMs = 1000
 
+// electedRetryMs is the same at a new leader, which is ready after one commit.
+const electedRetryMs = 50
+
 // Error translates an error of Raft or of the log to a code. Op names the operation that failed. If the
 // replica has failed, the result is its failure; else it wraps err.
 func (r *Replica) Error(op string, err error) *errcode.Error {
@@ -50,7 +53,7 @@ func (r *Replica) refusal(op string, s State) *errcode.Error {
 		return r.Error(op, raft.ErrRaftShutdown)
 	case CatchingUp:
 		return errcode.New(errcode.NotLeaderOrFollower,
-			"%s: this broker has just been elected and still applies what is in its log; retry", op).With("retry_after_ms", retryMs)
+			"%s: this broker has just been elected and still applies what is in its log; retry", op).With("retry_after_ms", electedRetryMs)
 	}
 	return r.Error(op, raft.ErrNotLeader)
 }

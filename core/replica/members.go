@@ -53,7 +53,7 @@ func (r *Replica) LeaderFailed(id raft.ServerID) {
 		return
 	}
 	defer leave()
-	if err := g.Succeed(); err != nil {
+	if err := g.Campaign(); err != nil {
 		r.logger.Warn("standing for election in place of a leader that has failed", "leader", string(id), "error", err)
 	}
 }

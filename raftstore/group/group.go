@@ -95,10 +95,6 @@ func (h *History) start() (*Group, error) {
 	return g, nil
 }
 
-// Campaign makes this server stand for election at once, for when the leader is known to be gone or there never was one.
-// It returns before the election.
-func (g *Group) Campaign() error { return g.peers.Campaign() }
-
 // errOtherReads is for a raft that does not read what readStart expects. It is a bug of this package.
 var errOtherReads = errors.New("raft has not read the log as expected")
 

@@ -38,9 +38,28 @@ func (g *Group) Stand() {
 	}()
 }
 
-// Succeed has this server stand for election in place of a leader that has failed. The others vote although they may
-// still take that for the leader.
-func (g *Group) Succeed() error { return g.peers.Campaign() }
+// conceding is a Transport that can end this server's candidacy.
+type conceding interface {
+	// Concede makes a candidate in a term a follower in the next, before any later call of Campaign takes effect.
+	Concede(term uint64) error
+}
+
+// Campaign makes this server stand for election at once, for when the leader is known to be gone or there never was one. The
+// others vote although they may still follow that leader. It returns before the election.
+//
+// Raft ignores this of a candidate, which after a split vote would wait for its election timeout: it concedes first.
+func (g *Group) Campaign() error {
+	term, state := g.raft.CurrentTerm(), g.raft.State()
+	if state == raft.Leader {
+		return nil
+	}
+	if t, ok := g.peers.Transport.(conceding); ok && state == raft.Candidate {
+		if err := t.Concede(term); err != nil {
+			return err
+		}
+	}
+	return g.peers.Campaign()
+}
 
 // wouldWin asks the other voters whether they would vote for this server.
 func (g *Group) wouldWin() bool {

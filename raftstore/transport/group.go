@@ -158,7 +158,21 @@ func (g *Group) TimeoutNow(to raft.ServerID, _ raft.ServerAddress, args *raft.Ti
 // Campaign makes this server a candidate at once, also of a group that it follows: for when its leader is known to be
 // gone. It returns before the election.
 func (g *Group) Campaign() error {
-	request := &raft.TimeoutNowRequest{RPCHeader: header(uint8(raft.ProtocolVersionMax), g.network.node.ID())}
+	return g.tellRaft(&raft.TimeoutNowRequest{RPCHeader: g.ownHeader()})
+}
+
+// Concede makes a candidate in a term a follower in the next. Raft is asked for its vote in that one, which it refuses, as the
+// request names an empty log.
+func (g *Group) Concede(term uint64) error {
+	return g.tellRaft(&raft.RequestVoteRequest{RPCHeader: g.ownHeader(), Term: term + 1})
+}
+
+func (g *Group) ownHeader() raft.RPCHeader {
+	return header(uint8(raft.ProtocolVersionMax), g.network.node.ID())
+}
+
+// tellRaft makes a call to this server's own raft, whose answer nobody reads.
+func (g *Group) tellRaft(request any) error {
 	if err := g.toRaft(raft.RPC{Command: request, RespChan: make(chan raft.RPCResponse, 1)}); err != nil {
 		return fmt.Errorf("campaign as %s in group %s: %w", g.network.node.ID(), g.name, err)
 	}

@@ -309,6 +309,23 @@ func TestHeartbeatsWaitForRaft(t *testing.T) {
 	}
 }
 
+// A candidate that nobody answers would stay in its term: raft's own attempts end with the pre-vote.
+func TestCandidateConcedes(t *testing.T) {
+	members := startCluster(t, "1", "2").found("orders")
+	m := leaderOf(t, members)
+	for _, other := range members {
+		if other != m {
+			other.group.Close()
+		}
+	}
+	await(t, "a candidate", func() bool { return m.raft.State() == raft.Candidate })
+	term := m.raft.CurrentTerm()
+	if err := errors.Join(m.group.Concede(term), m.group.Campaign()); err != nil {
+		t.Fatal(err)
+	}
+	await(t, "a new election", func() bool { return m.raft.CurrentTerm() >= term+2 })
+}
+
 // A candidate asks once: the vote of a server whose replica is not open yet must not be lost.
 func TestVoteWaitsForTheGroup(t *testing.T) {
 	c := startCluster(t, "1", "2")
