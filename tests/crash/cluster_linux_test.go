@@ -1,18 +1,20 @@
 package crash
 
 import (
-	"bytes"
 	"cmp"
-	"encoding/json"
+	"crypto/sha256"
 	"fmt"
 	"math/rand/v2"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"syscall"
 	"testing"
 	"time"
 
+	"github.com/hashicorp/raft"
+
+	"github.com/wasmill/wasmill/raftstore/log"
+	"github.com/wasmill/wasmill/raftstore/vfs"
 	"github.com/wasmill/wasmill/tests/harness"
 )
 
@@ -111,10 +113,6 @@ func (f *fleet) end() (data []string) {
 // an entry lies in the files depends on what was written at once. Each partition is to be in three of the data directories.
 func compareReplicas(t *testing.T, data []string) {
 	t.Helper()
-	bin, err := harness.Binary()
-	if err != nil {
-		t.Fatal(err)
-	}
 	replicas := map[string][]string{} // data directories by partition
 	for _, root := range data {
 		dirs, err := filepath.Glob(filepath.Join(root, "partitions", "*", "*"))
@@ -136,40 +134,27 @@ func compareReplicas(t *testing.T, data []string) {
 		if len(roots) != 3 {
 			t.Errorf("%s is in %v", name, roots)
 		}
-		first := commandsIn(t, bin, filepath.Join(roots[0], name))
+		first := commandsIn(t, filepath.Join(roots[0], name))
 		for _, root := range roots[1:] {
-			if d := firstDifference(first, commandsIn(t, bin, filepath.Join(root, name))); d != "" {
+			if d := firstDifference(first, commandsIn(t, filepath.Join(root, name))); d != "" {
 				t.Errorf("%s in %s is not that in %s: %s", name, root, roots[0], d)
 			}
 		}
 	}
 }
 
-// commandsIn returns the entries of a partition's log that hold records, without their places in the files.
-func commandsIn(t *testing.T, bin, dir string) (entries []string) {
+// commandsIn describes the entries of a partition's log that hold records, without their places in the files.
+func commandsIn(t *testing.T, dir string) (entries []string) {
 	t.Helper()
-	var errs bytes.Buffer
-	cmd := exec.Command(bin, "log", "dump", "--json", "--records", dir)
-	cmd.Stderr = &errs
-	dump, err := cmd.Output()
+	err := log.Dump(vfs.OS(), dir, func(f log.Frame) error {
+		if f.Type == raft.LogCommand {
+			entries = append(entries, fmt.Sprintf("index %d, term %d, offsets %d to %d, appended at %d, data with SHA-256 %x, extensions %x",
+				f.Index, f.Term, f.BaseOffset, f.NextOffset, f.AppendedAt.UnixNano(), sha256.Sum256(f.Data), f.Extensions))
+		}
+		return nil
+	})
 	if err != nil {
-		t.Fatalf("%s: %v: %s", dir, err, &errs)
-	}
-	for line := range bytes.Lines(dump) {
-		var entry map[string]json.RawMessage
-		if err := json.Unmarshal(line, &entry); err != nil {
-			t.Fatal(err)
-		}
-		if string(entry["type"]) != `"LogCommand"` {
-			continue
-		}
-		delete(entry, "file")
-		delete(entry, "pos")
-		text, err := json.Marshal(entry)
-		if err != nil {
-			t.Fatal(err)
-		}
-		entries = append(entries, string(text))
+		t.Fatal(err)
 	}
 	return entries
 }
