@@ -143,6 +143,7 @@ func (f *fleet) remove() {
 	gone := f.brokers[f.leaving]
 	gone.Stop(f.t)
 	f.brokers[f.leaving] = nil
+	f.broker, f.others = f.brokers[f.members()[0]], f.urls // a new client asks that one first, and repeats nothing
 	f.until("the broker is removed", func() bool { return f.tried(f.client().RemoveBroker(f.deadline(), b.ID)) })
 	if err := os.RemoveAll(gone.Data); err != nil {
 		f.t.Error(err)
