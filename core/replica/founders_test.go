@@ -79,10 +79,10 @@ func TestFirstFounderLeadsSoon(t *testing.T) {
 		t.Errorf("%s leads", leader.id)
 	}
 	ms.network.Cut("b")
-	for _, m := range all {
-		m.r.LeaderFailed("b")
-	}
 	c := all[2]
+	if err := c.r.Campaign(); err != nil {
+		t.Fatal(err)
+	}
 	if err := c.r.WaitReady(t.Context()); err != nil {
 		t.Fatal(err)
 	}

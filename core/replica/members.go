@@ -32,32 +32,6 @@ func (r *Replica) Members() []Member {
 	return all
 }
 
-// LeaderFailed tells the replica that a server does not run, or cannot be reached by anybody, which its owner may know
-// sooner than the group. If that leads the group, the next voter after it stands for election at once. It does not wait.
-func (r *Replica) LeaderFailed(id raft.ServerID) {
-	if r.Leader() != id || id == r.options.ID {
-		return
-	}
-	var voters []raft.ServerID
-	for _, m := range r.Members() {
-		if m.Voter {
-			voters = append(voters, m.ID)
-		}
-	}
-	at := slices.Index(voters, id)
-	if at < 0 || voters[(at+1)%len(voters)] != r.options.ID {
-		return
-	}
-	g, leave, err := r.enterRaft("stand for election")
-	if err != nil {
-		return
-	}
-	defer leave()
-	if err := g.Campaign(); err != nil {
-		r.logger.Warn("standing for election in place of a leader that has failed", "leader", string(id), "error", err)
-	}
-}
-
 // SetMembers changes the group's servers, one after the other, until they are these voters and learners. Only the leader
 // can, and it returns nil when the group is as wanted. A new voter learns first, and votes when it has caught up.
 //

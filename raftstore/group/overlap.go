@@ -4,7 +4,6 @@ import (
 	"math"
 	"slices"
 	"sync/atomic"
-	"time"
 
 	"github.com/hashicorp/raft"
 )
@@ -73,11 +72,13 @@ func (l raftLog) store(entries []*raft.Log) error {
 	s := &deferredSync{from: entries[0].Index, done: make(chan struct{})}
 	p.synced.newest.Store(s)
 	p.work.Go(func() {
-		defer close(s.done)
-		defer p.stall.stored()
 		if s.err = log.Sync(); s.err != nil {
 			p.fail(s.err)
-			p.raft.Load().Barrier(time.Millisecond) // raft cannot store it, steps down, and answers its proposals
+		}
+		p.stall.stored()
+		close(s.done)
+		if s.err != nil {
+			p.raft.Load().Barrier(0) // raft cannot store it, steps down, and answers its proposals
 		}
 	})
 	return nil

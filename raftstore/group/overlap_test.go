@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/hashicorp/raft"
 )
@@ -107,6 +108,24 @@ func TestNothingIsCommittedBeforeTheLeadersSync(t *testing.T) {
 			})
 		}
 	}
+}
+
+func TestLeaderWhoseSyncHangsIsNotElectedAgain(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		log := slowLog{syncs: make(chan error)}
+		defer close(log.syncs)
+		leader, follower := startMajority(t, log, true)
+		leader.raft.Apply([]byte("x"), 0)
+		synctest.Wait()
+		// So that it is not the first to stand.
+		patient := follower.raft.ReloadableConfig()
+		patient.HeartbeatTimeout, patient.ElectionTimeout = time.Hour, time.Hour
+		mustDo(t, follower.raft.ReloadConfig(patient))
+		<-time.After(time.Minute)
+		if err := leader.Campaign(); leader.peers.leads() || !errors.Is(err, errStalled) {
+			t.Errorf("it leads: %t; its candidacy: %v", leader.peers.leads(), err)
+		}
+	})
 }
 
 // The only voter commits without an acknowledgement, so no gate could hold its entries back.

@@ -205,7 +205,7 @@ func (p *peers) next(to raft.ServerID, args *raft.AppendEntriesRequest) (first, 
 	return first, rest, err
 }
 
-// leads reports whether this server is the leader; exact on raft's main goroutine.
+// leads reports whether this server is the leader; exact on raft's main goroutine until the transport is closed.
 func (p *peers) leads() bool {
 	r := p.raft.Load()
 	return r != nil && r.State() == raft.Leader

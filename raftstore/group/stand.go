@@ -53,6 +53,9 @@ func (g *Group) Campaign() error {
 	if state == raft.Leader {
 		return nil
 	}
+	if g.peers.stall.lasts() {
+		return errStalled
+	}
 	if t, ok := g.peers.Transport.(conceding); ok && state == raft.Candidate {
 		if err := t.Concede(term); err != nil {
 			return err

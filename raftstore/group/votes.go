@@ -27,6 +27,9 @@ func (p *peers) RequestVote(id raft.ServerID, to raft.ServerAddress, args *raft.
 
 // RequestPreVote implements raft.WithPreVote.
 func (p *peers) RequestPreVote(id raft.ServerID, to raft.ServerAddress, args *raft.RequestPreVoteRequest, answer *raft.RequestPreVoteResponse) error {
+	if p.stall.lasts() { // a server whose deferred sync hangs has the longest log, and would be elected again
+		return errStalled
+	}
 	err := p.Transport.RequestPreVote(id, to, args, answer)
 	r := p.raft.Load()
 	if r == nil {

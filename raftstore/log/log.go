@@ -250,7 +250,8 @@ func (l *Log) EndOffset() int64 { return l.state.Load().tail().nextOffset }
 func (l *Log) DurableIndex() uint64 { return l.durableIndex.Load() }
 
 // DurableOffset returns the offset after the last record that a sync covered: no power loss takes a record below
-// it. Under FlushFsync it is the log end offset. Under FlushRelaxed it lags; Sync raises it to what the log end
+// it. Under FlushFsync it is the log end offset. Under FlushRelaxed, and after StoreUnsynced, it lags;
+// Sync raises it to what the log end
 // offset was at the call.
 func (l *Log) DurableOffset() int64 { return l.durableOffset.Load() }
 

@@ -164,7 +164,7 @@ func (g *Group) Campaign() error {
 // Concede makes a candidate in a term a follower in the next. Raft is asked for its vote in that one, which it refuses, as the
 // request names an empty log.
 func (g *Group) Concede(term uint64) error {
-	return g.tellRaft(&raft.RequestVoteRequest{RPCHeader: g.ownHeader(), Term: term + 1})
+	return g.tellRaft(&raft.RequestVoteRequest{RPCHeader: g.ownHeader(), Term: term + 1, LeadershipTransfer: true})
 }
 
 func (g *Group) ownHeader() raft.RPCHeader {
