@@ -1,6 +1,7 @@
 package group
 
 import (
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -45,12 +46,16 @@ type conceding interface {
 }
 
 // Campaign makes this server stand for election at once, for when the leader is known to be gone or there never was one. The
-// others vote although they may still follow that leader. It returns before the election.
+// others vote although they may still follow that leader. It returns before the election, and does nothing at a leader or a
+// server without a vote.
 //
 // Raft ignores this of a candidate, which after a split vote would wait for its election timeout: it concedes first.
 func (g *Group) Campaign() error {
 	term, state := g.raft.CurrentTerm(), g.raft.State()
-	if state == raft.Leader {
+	votes := slices.ContainsFunc(g.raft.GetConfiguration().Configuration().Servers, func(s raft.Server) bool {
+		return s.ID == raft.ServerID(g.peers.sender.ID) && s.Suffrage == raft.Voter
+	})
+	if state == raft.Leader || !votes {
 		return nil
 	}
 	if g.peers.stall.lasts() {

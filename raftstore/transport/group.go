@@ -126,7 +126,7 @@ func (g *Group) ask(call string, to raft.ServerID, service uint8, payload []byte
 func (g *Group) RequestVote(to raft.ServerID, _ raft.ServerAddress, args *raft.RequestVoteRequest, resp *raft.RequestVoteResponse) error {
 	question := vote{
 		protocol: uint8(args.ProtocolVersion), term: args.Term,
-		lastIndex: args.LastLogIndex, lastTerm: args.LastLogTerm, transfer: args.LeadershipTransfer,
+		lastIndex: args.LastLogIndex, lastTerm: args.LastLogTerm, transfer: args.LeadershipTransfer, name: string(args.ID),
 	}.encode(g.name)
 	ctx, cancel := context.WithTimeout(g.ctx, callTimeout)
 	defer cancel()
@@ -143,7 +143,7 @@ func (g *Group) RequestVote(to raft.ServerID, _ raft.ServerAddress, args *raft.R
 // RequestPreVote implements raft.WithPreVote.
 func (g *Group) RequestPreVote(to raft.ServerID, _ raft.ServerAddress, args *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse) error {
 	v, err := g.ask("request pre-vote", to, servicePreVote, vote{
-		protocol: uint8(args.ProtocolVersion), term: args.Term, lastIndex: args.LastLogIndex, lastTerm: args.LastLogTerm,
+		protocol: uint8(args.ProtocolVersion), term: args.Term, lastIndex: args.LastLogIndex, lastTerm: args.LastLogTerm, name: string(args.ID),
 	}.encode(g.name))
 	resp.Term, resp.Granted = v.term, v.yes
 	return err

@@ -326,6 +326,25 @@ func TestCandidateConcedes(t *testing.T) {
 	await(t, "a new election", func() bool { return m.raft.CurrentTerm() >= term+2 })
 }
 
+// A server with an old configuration votes for a candidate that it does not know only if the request names another, or none.
+func TestVotesKeepTheirNames(t *testing.T) {
+	c := startCluster(t, "1", "2")
+	from, to := c.brokers[0].network.Group("orders"), c.brokers[1].network.Group("orders")
+	defer from.Close()
+	defer to.Close()
+	calls := to.Consumer()
+	expect := func(name string) {
+		t.Helper()
+		if h := (<-calls).Command.(raft.WithRPCHeader).GetRPCHeader(); string(h.ID) != name || string(h.Addr) != "1" {
+			t.Errorf("a request in the name of %q arrives as %q from %q", name, h.ID, h.Addr)
+		}
+	}
+	go from.RequestVote("2", "", &raft.RequestVoteRequest{}, new(raft.RequestVoteResponse))
+	expect("")
+	go from.RequestPreVote("2", "", &raft.RequestPreVoteRequest{RPCHeader: raft.RPCHeader{ID: []byte("3")}}, new(raft.RequestPreVoteResponse))
+	expect("3")
+}
+
 // A candidate asks once: the vote of a server whose replica is not open yet must not be lost.
 func TestVoteWaitsForTheGroup(t *testing.T) {
 	c := startCluster(t, "1", "2")

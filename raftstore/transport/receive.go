@@ -51,7 +51,7 @@ func (g *Group) receiveVote(r *peer.Request, m *reader) error {
 		return err
 	}
 	args := &raft.RequestVoteRequest{
-		RPCHeader: header(v.protocol, r.From), Term: v.term,
+		RPCHeader: v.header(r.From), Term: v.term,
 		LastLogIndex: v.lastIndex, LastLogTerm: v.lastTerm, LeadershipTransfer: v.transfer,
 	}
 	return g.serve(r, raft.RPC{Command: args}, func(answer any) []byte {
@@ -66,7 +66,7 @@ func (g *Group) receivePreVote(r *peer.Request, m *reader) error {
 		return err
 	}
 	args := &raft.RequestPreVoteRequest{
-		RPCHeader: header(v.protocol, r.From), Term: v.term, LastLogIndex: v.lastIndex, LastLogTerm: v.lastTerm,
+		RPCHeader: v.header(r.From), Term: v.term, LastLogIndex: v.lastIndex, LastLogTerm: v.lastTerm,
 	}
 	return g.serve(r, raft.RPC{Command: args}, func(answer any) []byte {
 		a := answer.(*raft.RequestPreVoteResponse)

@@ -201,6 +201,7 @@ type vote struct {
 	protocol                  uint8
 	term, lastIndex, lastTerm uint64
 	transfer                  bool
+	name                      string // that the server checks against its configuration; it need not be the sender's, see group/votes.go
 }
 
 func (v vote) encode(group string) []byte {
@@ -208,12 +209,19 @@ func (v vote) encode(group string) []byte {
 	for _, n := range []uint64{v.term, v.lastIndex, v.lastTerm} {
 		b = binary.LittleEndian.AppendUint64(b, n)
 	}
-	return append(b, flags(v.transfer))
+	return append(append(b, flags(v.transfer)), v.name...)
+}
+
+func (v vote) header(from raft.ServerID) raft.RPCHeader {
+	h := header(v.protocol, from)
+	h.ID = []byte(v.name)
+	return h
 }
 
 func decodeVote(r *reader) (v vote, err error) {
 	v.protocol, v.term, v.lastIndex, v.lastTerm = r.uint8(), r.uint64(), r.uint64(), r.uint64()
 	v.transfer = r.uint8()&1 != 0
+	v.name = string(r.take(len(r.rest)))
 	return v, r.end()
 }
 
