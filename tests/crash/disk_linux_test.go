@@ -49,7 +49,7 @@ func (d *disk) fill() {
 		var now syscall.Statfs_t
 		err := syscall.Statfs(d.dir, &now)
 		if err == nil {
-			err = d.mount(syscall.MS_REMOUNT, (now.Blocks-now.Bfree)*uint64(now.Bsize))
+			err = d.mount(syscall.MS_REMOUNT, max(now.Blocks-now.Bfree, 1)*uint64(now.Bsize)) // 0 would mean no limit
 		}
 		if errors.Is(err, syscall.EINVAL) {
 			continue // somebody has written meanwhile: it cannot be that small any more
