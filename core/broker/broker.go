@@ -347,6 +347,7 @@ func (b *Broker) compose() {
 	b.reconciler.current = b.fresh.isCurrent
 	b.writer.refresh, b.reader.fresh = b.fresh.refresh, b.fresh
 	b.changes = &proposer{
+		self: string(b.id),
 		meta: b.meta, reconciler: b.reconciler, fresh: b.fresh, space: b.space, maxFiles: o.MaxFiles, logger: b.logger, lifetime: b.ctx,
 	}
 	b.settler.settled, b.settler.propose = b.settled, b.changes.propose

@@ -12,6 +12,7 @@ import (
 
 // proposer changes the metadata.
 type proposer struct {
+	self       string // this broker
 	meta       *controller.Controller
 	reconciler *reconciler
 	fresh      *freshness
@@ -105,7 +106,11 @@ func cachedSegments(maxFiles int) int {
 // filesFor refuses partitions that would leave too few files for those that are there: they could not go on to
 // another segment.
 func (p *proposer) filesFor(added int64) error {
-	there := p.meta.Image().Partitions()
+	image := p.meta.Image()
+	there := image.Partitions()
+	if len(image.Brokers()) > 1 {
+		there = int64(replicasOf(p.self, image))
+	}
 	most := max(int64(p.maxFiles-otherFiles-cachedSegments(p.maxFiles)), 0) / filesPerPartition
 	if p.maxFiles == 0 || added == 0 || there+added <= most {
 		return nil
