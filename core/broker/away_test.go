@@ -59,6 +59,14 @@ func TestWithoutAQuorum(t *testing.T) {
 			_, err := first.ProduceBatches(t.Context(), "orders", 0, batch(t, "never"))
 			return err
 		},
+		"a fetch of a topic that the others may know": func() error {
+			resp, err := first.Fetch(t.Context(), FetchRequest{Partitions: []FetchPartition{{Topic: "unheard-of"}}})
+			if err != nil {
+				return err
+			}
+			defer resp.Release()
+			return resp.Partitions[0].Err
+		},
 		"a new topic": func() error {
 			_, err := first.CreateTopic(t.Context(), api.TopicSpec{Name: "never"})
 			return err

@@ -19,9 +19,10 @@ import (
 
 // share is the part of a fetch that one broker answers.
 type share struct {
-	broker raft.ServerID // "" for this one
-	index  []int         // of its partitions in the request
-	places []*place      // theirs; nil for a partition that there is not
+	broker raft.ServerID  // "" for this one
+	index  []int          // of its partitions in the request
+	places []*place       // theirs; nil for a partition that there is not
+	unsure *errcode.Error // why nobody can say whether its partitions exist; nil if that is known
 }
 
 // shares sorts the partitions of a request by who answers for them. What is wrong with one is found out here.
@@ -36,9 +37,13 @@ func (r *reader) shares(ctx context.Context, parts []FetchPartition) []share {
 		if err == nil && !at.here() {
 			broker = at.leader().id
 		}
-		n := slices.IndexFunc(all, func(s share) bool { return s.broker == broker })
+		var unsure *errcode.Error
+		if err != nil && errcode.Is(err, errcode.NotLeaderOrFollower) {
+			unsure = errcode.From(err)
+		}
+		n := slices.IndexFunc(all, func(s share) bool { return s.broker == broker && s.unsure == unsure })
 		if n < 0 {
-			n, all = len(all), append(all, share{broker: broker})
+			n, all = len(all), append(all, share{broker: broker, unsure: unsure})
 		}
 		all[n].index, all[n].places = append(all[n].index, i), append(all[n].places, at)
 	}
@@ -223,6 +228,9 @@ func (r *reader) fetchBeside(ctx context.Context, req FetchRequest, all []share,
 
 // fetchShare asks one broker for all of a request's partitions.
 func (r *reader) fetchShare(ctx context.Context, req FetchRequest, s share) (*FetchResponse, error) {
+	if s.unsure != nil {
+		return unanswered(req, s.unsure), nil
+	}
 	if s.broker == "" {
 		return r.fetch(ctx, req)
 	}
@@ -259,6 +267,15 @@ func (r *reader) fetchShare(ctx context.Context, req FetchRequest, s share) (*Fe
 	return r.holding(resp, settle(r.answers, room, int64(resp.bytes()))), nil
 }
 
+// unanswered is an answer without records, in which each partition has the same error, or none.
+func unanswered(req FetchRequest, err *errcode.Error) *FetchResponse {
+	resp := &FetchResponse{Partitions: make([]FetchedPartition, len(req.Partitions))}
+	for i, p := range req.Partitions {
+		resp.Partitions[i] = FetchedPartition{Topic: p.Topic, Partition: p.Partition, NextOffset: p.Offset, Err: err}
+	}
+	return resp
+}
+
 // holding makes an answer give back what it holds.
 func (r *reader) holding(resp *FetchResponse, held int64) *FetchResponse {
 	resp.Held, resp.release = held, func() { r.answers.Release(held) }
@@ -267,13 +284,10 @@ func (r *reader) holding(resp *FetchResponse, held int64) *FetchResponse {
 
 // fetchRemote makes the call. A broker that cannot be reached is an error of its partitions.
 func (r *reader) fetchRemote(ctx context.Context, req FetchRequest, s share, m *peerapi.Fetch) (*FetchResponse, error) {
-	resp := &FetchResponse{Partitions: make([]FetchedPartition, len(req.Partitions))}
-	for i, p := range req.Partitions {
-		resp.Partitions[i] = FetchedPartition{Topic: p.Topic, Partition: p.Partition, NextOffset: p.Offset}
-	}
+	resp := unanswered(req, nil)
 	var answer peerapi.Fetched
 	q := question{call: peerapi.CallFetch, message: m, repeatable: true, wait: m.Wait}
-	batches, err := r.leaders.call(ctx, s.broker, q, &answer)
+	batches, err := r.leaders.callReachable(ctx, s.broker, q, &answer)
 	if err == nil && !fits(&answer, len(resp.Partitions), len(batches)) {
 		err = errcode.New(errcode.Unknown, "broker %s has sent an answer to another fetch", s.broker)
 	}

@@ -69,7 +69,7 @@ func (l *leaders) ask(ctx context.Context, at *place, q question, answer peerapi
 			return nil, errHere
 		}
 		to := at.leader().id
-		batches, err := l.call(ctx, to, q, answer)
+		batches, err := l.callReachable(ctx, to, q, answer)
 		if err == nil {
 			at.others.learn(to)
 			return batches, nil
@@ -88,11 +88,17 @@ func (l *leaders) ask(ctx context.Context, at *place, q question, answer peerapi
 	}
 }
 
-// call asks one broker, once.
-func (l *leaders) call(ctx context.Context, to raft.ServerID, q question, answer peerapi.Message) (batches []byte, err error) {
-	if !l.reachable(to) { // connecting to one that hangs takes longer than electing its successor
+// callReachable is call that does not try a broker which is known not to answer: connecting to one that hangs takes longer than
+// electing its successor.
+func (l *leaders) callReachable(ctx context.Context, to raft.ServerID, q question, answer peerapi.Message) (batches []byte, err error) {
+	if !l.reachable(to) {
 		return nil, fmt.Errorf("call to broker %s: %w", to, peer.ErrUnreachable)
 	}
+	return l.call(ctx, to, q, answer)
+}
+
+// call asks one broker, once.
+func (l *leaders) call(ctx context.Context, to raft.ServerID, q question, answer peerapi.Message) (batches []byte, err error) {
 	ctx, cancel := context.WithTimeout(ctx, answerWait+q.wait)
 	defer cancel()
 	defer context.AfterFunc(l.lifetime, cancel)()
