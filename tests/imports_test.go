@@ -58,9 +58,10 @@ var layers = map[string][]string{
 	"core/transform":  with(leaves, "wasm", "core/metadata", "core/rollout"),
 	"core/derive":     with(leaves, "wasm", "core/metadata", "core/partition", "core/transform"),
 	"core/peerapi":    {"core/api", "core/errcode", "core/partition"},
+	"core/statelog":   with(leaves, "core/partition", "core/replica"),
 	// What consumer groups agree on, and who runs them.
 	"core/consumergroup": {"core/errcode", "core/immutable"},
-	"core/coordinator":   with(leaves, "core/consumergroup", "core/partition", "core/replica"),
+	"core/coordinator":   with(leaves, "core/consumergroup", "core/statelog"),
 	"core/reassign":      {"core/errcode", "core/metadata", "core/placement", "core/replica"},
 	"core/broker":        with(leaves, "core/admission", "core/api", "raftstore", "wasm", "core/datadir", "core/immutable", "core/metadata", "core/controller", "core/partition", "core/peerapi", "core/placement", "core/reassign", "core/replica", "core/rollout", "core/transform", "core/derive", "core/consumergroup", "core/coordinator"),
 	"core/httpapi":       with(leaves, "core/admission", "core/api", "core/recordjson", "core/broker", "wasm/javascript"),
@@ -85,7 +86,7 @@ var layers = map[string][]string{
 }
 
 // kits help tests; nothing that is shipped imports them.
-var kits = []string{"core/httpapi/apitest", "core/record/recordtest", "core/replica/replicatest", "raftstore/peer/peertest", "raftstore/vfs/vfstest", "sdk/conformance", "sdk/go/wasmilltest", "wasm/wasmtest"}
+var kits = []string{"core/httpapi/apitest", "core/record/recordtest", "core/replica/replicatest", "core/statelog/statelogtest", "raftstore/peer/peertest", "raftstore/vfs/vfstest", "sdk/conformance", "sdk/go/wasmilltest", "wasm/wasmtest"}
 
 // inTests is what the tests of a layer may import besides what the layer itself can reach: guests are
 // tried out in the engine that will run them, and groups run over the stores.

@@ -26,7 +26,7 @@ type answerer struct {
 	writer      *writer // that counts nothing: the broker that has a client's request counts it
 	reader      *reader
 	derivations *derive.Manager
-	groups      *groups
+	internal    map[string]internalTopic
 	fresh       *freshness
 	logger      *slog.Logger
 }
@@ -39,7 +39,7 @@ func (b *Broker) answerPeers() {
 	uncounted := *b.writer
 	uncounted.observer = noopObserver{}
 	a := &answerer{
-		destinations: b.writer.destinations, id: b.id, writer: &uncounted, reader: b.reader, fresh: b.fresh, derivations: b.derivations, groups: b.consumers, logger: b.logger,
+		destinations: b.writer.destinations, id: b.id, writer: &uncounted, reader: b.reader, fresh: b.fresh, derivations: b.derivations, internal: b.internal, logger: b.logger,
 	}
 	b.opts.Peers.Handle(peerapi.Service, a.answer)
 	b.opts.Peers.Handle(servicePipeline, b.answerPipeline)

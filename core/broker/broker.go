@@ -124,7 +124,8 @@ type Broker struct {
 	elector     *reassign.Elector
 	writer      *writer
 	reader      *reader
-	uploads     *guests // memory for modules that are compiled
+	uploads     *guests                  // memory for modules that are compiled
+	internal    map[string]internalTopic // by name
 	consumers   *groups
 
 	removed chan struct{} // see Removed
@@ -160,7 +161,9 @@ func Open(ctx context.Context, o Options) (*Broker, error) {
 	b.tasks.Go(b.maintenance.run)
 	b.tasks.Go(b.compaction.run)
 	b.tasks.Go(b.settler.run)
-	b.tasks.Go(func() { b.consumers.run(b.ctx) })
+	for _, t := range b.internal {
+		b.tasks.Go(func() { t.run(b.ctx) })
+	}
 	b.joinPeers()
 	if !b.fresh.isCurrent() {
 		b.tasks.Go(func() { b.fresh.start(b.ctx) })
@@ -363,6 +366,7 @@ func (b *Broker) compose() {
 		catalog: b.catalog, due: make(chan struct{}, 1), tableBytes: o.CompactTableBytes, pace: pace{perSecond: o.CompactRate},
 		observer: o.Observer, logger: b.logger, lifetime: b.ctx,
 	}
+	b.internal = map[string]internalTopic{}
 	b.consumers = newGroups(b)
 	b.maintenance = &maintenance{
 		catalog: b.catalog, rolled: b.opener.rolled, every: o.MaintainEvery, logger: b.logger, lifetime: b.ctx,

@@ -14,7 +14,7 @@ import (
 
 // Groups lists the consumer groups by name, without their members and partitions.
 func (b *Broker) Groups(ctx context.Context) ([]api.Group, error) {
-	t, err := b.findGroups(ctx)
+	t, err := b.consumers.find(ctx)
 	if errcode.Is(err, errcode.UnknownTopicOrPartition) {
 		return []api.Group{}, nil
 	}
@@ -23,7 +23,7 @@ func (b *Broker) Groups(ctx context.Context) ([]api.Group, error) {
 	}
 	groups, ends := []api.Group{}, b.logEnds()
 	for number := range t.meta.Partitions {
-		answer, err := b.coordinateIn(ctx, t, number, &coordinator.Request{Do: coordinator.List})
+		answer, err := b.consumers.ask(ctx, t, number, &coordinator.Request{Do: coordinator.List})
 		if err != nil {
 			return nil, err
 		}
@@ -39,17 +39,10 @@ func (b *Broker) Groups(ctx context.Context) ([]api.Group, error) {
 
 // CoordinatedGroups describes the groups that this broker coordinates, without their members, for metrics.
 func (b *Broker) CoordinatedGroups(ctx context.Context) []api.Group {
-	t := b.catalog.table().topics.Get(groupsTopic)
-	if t == nil {
-		return nil
-	}
 	var groups []api.Group
 	ends := b.logEnds()
-	for _, p := range t.now().replicas {
-		if !p.Leads() {
-			continue
-		}
-		answer, err := b.consumers.of(p).Serve(ctx, &coordinator.Request{Do: coordinator.List})
+	for c := range b.consumers.led {
+		answer, err := c.Serve(ctx, &coordinator.Request{Do: coordinator.List})
 		if err != nil {
 			continue // another broker shows them now
 		}

@@ -270,7 +270,7 @@ func TestAnyBrokerCoordinates(t *testing.T) {
 	c.makeTopic(t, "orders", 3)
 	const group = "g"
 	c.each(t, func(b *Broker) error {
-		_, err := b.openGroups(t.Context())
+		_, err := b.consumers.open(t.Context())
 		for number, p := range b.catalog.table().topics.Get(groupsTopic).now().replicas {
 			c.opened[fmt.Sprint(b.id, groupsTopic, number)] = p
 		}

@@ -128,7 +128,7 @@ func (b *Broker) Topics(ctx context.Context) ([]api.Topic, error) {
 	tab, infos := b.catalog.table(), []api.Topic{}
 	for _, m := range b.meta.Image().Topics() {
 		topic := tab.topics.Get(m.Name)
-		if topic == nil || m.Name == groupsTopic {
+		if topic == nil || keptIn(m.Name) != "" {
 			continue
 		}
 		t := topic.now()

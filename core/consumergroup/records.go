@@ -29,7 +29,7 @@ const (
 )
 
 // Record is a part of a group's state.
-type Record struct {
+type Record = struct {
 	Key   []byte
 	Value []byte // nil: there is none any more
 }

@@ -63,7 +63,7 @@ func viewOf(name string, g *consumergroup.Group) View {
 }
 
 func (c *Coordinator) list() (*Answer, error) {
-	if _, err := c.current(""); err != nil && !errcode.Is(err, errcode.GroupIDNotFound) {
+	if err := c.log.Load(); err != nil {
 		return nil, err
 	}
 	c.mu.Lock()

@@ -1,45 +1,27 @@
 package coordinator
 
 import (
-	"context"
+	"cmp"
 	"log/slog"
 	"sync"
 	"time"
 
 	"github.com/wasmill/wasmill/core/consumergroup"
 	"github.com/wasmill/wasmill/core/errcode"
-	"github.com/wasmill/wasmill/core/partition"
-	"github.com/wasmill/wasmill/core/replica"
+	"github.com/wasmill/wasmill/core/statelog"
 )
-
-// Log is the partition that has the groups.
-type Log interface {
-	// Lead is the leadership under which this broker leads the partition, or an error that says that it does not.
-	Lead() (replica.Leadership, error)
-	// Confirm returns nil if this broker leads the partition and a majority has said so since the call.
-	Confirm() error
-	Append(ctx context.Context, a partition.Append) (partition.Appended, error)
-	Fetch(dst []byte, offset int64, maxBytes int) (partition.Fetched, error)
-	Bounds() partition.Bounds
-	DeleteRecords(ctx context.Context, before int64) (logStart int64, err error)
-}
 
 // maxGroups bounds the groups in a partition.
 const maxGroups = 10_000
 
 // Coordinator runs the groups in one partition, while this broker leads that. Safe for concurrent use.
 type Coordinator struct {
-	log    Log
+	log    *statelog.Log[*change]
 	topics consumergroup.Topics
 	logger *slog.Logger
 
-	// turn is held by who carries out changes. It covers leadership for writing.
-	turn chan struct{}
-
-	mu         sync.Mutex // covers the fields below; held for moments
-	waiting    []*change
-	leadership replica.Leadership // under which the groups were read; 0: they were not
-	groups     map[string]*entry
+	mu     sync.Mutex // covers groups; held for moments
+	groups map[string]*entry
 }
 
 // entry is a group and what is not written of it.
@@ -57,8 +39,10 @@ type session struct {
 }
 
 // New makes a coordinator of the groups in a partition. It reads them when it is first asked.
-func New(log Log, topics consumergroup.Topics, logger *slog.Logger) *Coordinator {
-	return &Coordinator{log: log, topics: topics, logger: logger, turn: make(chan struct{}, 1)}
+func New(p statelog.Partition, topics consumergroup.Topics, logger *slog.Logger) *Coordinator {
+	c := &Coordinator{topics: topics, logger: logger}
+	c.log = statelog.New("consumer groups", p, statelog.Machine[*change]{Load: c.load, CarryOut: c.carryOut, Count: c.countRecords, Records: c.records})
+	return c
 }
 
 // change is a request that changes a group.
@@ -67,52 +51,20 @@ type change struct {
 	// apply returns the state that follows, nil for none. g is the caller's to change; there is no such group if it is new.
 	apply func(g *consumergroup.Group, isNew bool) (*consumergroup.Group, error)
 
-	done  chan struct{} // closed when the fields below are final
 	after *consumergroup.Group
 	err   error
 }
 
 // change makes a change and returns the group as it is then. It returns when that is written.
 func (c *Coordinator) change(group string, apply func(g *consumergroup.Group, isNew bool) (*consumergroup.Group, error)) (*consumergroup.Group, error) {
-	own := &change{group: group, apply: apply, done: make(chan struct{})}
-	c.mu.Lock()
-	c.waiting = append(c.waiting, own)
-	c.mu.Unlock()
-	for {
-		select {
-		case <-own.done:
-			return own.after, own.err
-		case c.turn <- struct{}{}:
-			c.takeTurn()
-			<-c.turn
-		}
-	}
-}
-
-// takeTurn carries out all changes that wait.
-func (c *Coordinator) takeTurn() {
-	c.mu.Lock()
-	changes := c.waiting
-	c.waiting = nil
-	c.mu.Unlock()
-	if len(changes) == 0 {
-		return
-	}
-	err := c.load()
-	if err == nil {
-		err = c.carryOut(changes)
-	}
-	for _, ch := range changes {
-		if err != nil && ch.err == nil {
-			ch.err = err
-		}
-		close(ch.done)
-	}
+	own := &change{group: group, apply: apply}
+	err := c.log.Submit(own)
+	return own.after, cmp.Or(own.err, err)
 }
 
 // carryOut makes changes, one on the other, and writes what comes of them in one entry. The error is that of all which had
 // none of their own.
-func (c *Coordinator) carryOut(changes []*change) error {
+func (c *Coordinator) carryOut(changes []*change, write func([]statelog.Record) error) error {
 	next := map[string]*consumergroup.Group{}
 	for _, ch := range changes {
 		before, made := next[ch.group]
@@ -141,7 +93,7 @@ func (c *Coordinator) carryOut(changes []*change) error {
 		}
 		records = append(records, consumergroup.Changes(name, c.written(name), g)...)
 	}
-	if err := c.write(records); err != nil {
+	if err := write(records); err != nil {
 		return err
 	}
 	c.publish(next)

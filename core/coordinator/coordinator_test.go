@@ -11,6 +11,8 @@ import (
 
 	"github.com/wasmill/wasmill/core/consumergroup"
 	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/statelog"
+	"github.com/wasmill/wasmill/core/statelog/statelogtest"
 )
 
 func spec() *consumergroup.Spec {
@@ -43,12 +45,12 @@ func numbers(a *Answer, ending bool) (out []int32) {
 // TestSuccessorGoesOn: the next coordinator knows members, claims and offsets; the one before changes nothing any more, and
 // refuses nobody by what it knew.
 func TestSuccessorGoesOn(t *testing.T) {
-	log := new(memoryLog)
-	first := coordinate(log.elect())
+	log := new(statelogtest.Log)
+	first := coordinate(log.Elect())
 	at := join(t, first, "x")
 	ask(t, first, Request{Do: Commit, Member: "x", Generation: at, Offsets: offsets(0, 5, 1, 6)})
 
-	second := coordinate(log.elect())
+	second := coordinate(log.Elect())
 	got := ask(t, second, Request{Do: Heartbeat, Member: "x", Generation: at})
 	if len(got.Reads) != 2 || got.Reads[0].Offset != 5 || got.Reads[1].Offset != 6 {
 		t.Errorf("the successor answers %+v", got)
@@ -64,59 +66,52 @@ func TestSuccessorGoesOn(t *testing.T) {
 
 // TestFailedWriteChangesNothing: what is not in the log has not happened, and the next change goes on from what is.
 func TestFailedWriteChangesNothing(t *testing.T) {
-	log := new(memoryLog)
-	c := coordinate(log.elect())
+	log := new(statelogtest.Log)
+	c := coordinate(log.Elect())
 	at := join(t, c, "x")
-	log.fail = errcode.New(errcode.DiskFull, "no space")
+	log.Fail = errcode.New(errcode.DiskFull, "no space")
 	refused(t, c, Request{Do: Commit, Member: "x", Generation: at, Offsets: offsets(0, 5)}, errcode.DiskFull)
 	if got := ask(t, c, Request{Do: Heartbeat, Member: "x", Generation: at}); got.Reads[0].Offset != -1 {
 		t.Errorf("an offset that was not written is committed: %+v", got)
 	}
 	ask(t, c, Request{Do: Commit, Member: "x", Generation: at, Offsets: offsets(1, 1)})
-	if got := ask(t, coordinate(log.elect()), Request{Do: Describe}).Groups[0].Offsets; len(got) != 1 {
+	if got := ask(t, coordinate(log.Elect()), Request{Do: Describe}).Groups[0].Offsets; len(got) != 1 {
 		t.Errorf("committed is %+v", got)
 	}
 }
 
 // TestChangesShareEntries: members that come at once are written together.
 func TestChangesShareEntries(t *testing.T) {
-	log := new(memoryLog)
-	c := coordinate(log.elect())
-	join(t, c, "first")
-	c.turn <- struct{}{} // everybody waits
-	const members = 100
-	var joined sync.WaitGroup
-	for i := range members {
-		joined.Go(func() {
-			r := Request{Do: Join, Group: "g", Member: fmt.Sprint("m", i), Spec: spec()}
-			if _, err := c.Serve(t.Context(), &r); err != nil {
-				t.Error(err)
-			}
-		})
-	}
-	waiting := func() int {
-		c.mu.Lock()
-		defer c.mu.Unlock()
-		return len(c.waiting)
-	}
-	for waiting() < members {
-		<-time.After(time.Millisecond)
-	}
-	before := log.appends
-	<-c.turn
-	joined.Wait()
-	if n := log.appends - before; n != 1 {
-		t.Errorf("%d members were written in %d entries", members, n)
-	}
-	if got := ask(t, c, Request{Do: Describe}).Groups[0]; got.Count != members+1 {
-		t.Errorf("%d members", got.Count)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		slow := make(chan struct{})
+		log := &statelogtest.Log{Before: func() { <-slow }}
+		c := coordinate(log.Elect())
+		const members = 100
+		var joined sync.WaitGroup
+		for i := range members {
+			joined.Go(func() {
+				r := Request{Do: Join, Group: "g", Member: fmt.Sprint("m", i), Spec: spec()}
+				if _, err := c.Serve(t.Context(), &r); err != nil {
+					t.Error(err)
+				}
+			})
+		}
+		synctest.Wait() // the first entry is being written, and everybody waits
+		close(slow)
+		joined.Wait()
+		if log.Appends > 2 {
+			t.Errorf("%d members were written in %d entries", members, log.Appends)
+		}
+		if got := ask(t, c, Request{Do: Describe}).Groups[0]; got.Count != members {
+			t.Errorf("%d members", got.Count)
+		}
+	})
 }
 
 // TestSilentMembersGo: who is silent loses its partitions after its session, who asks or waits does not.
 func TestSilentMembersGo(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := coordinate(new(memoryLog).elect())
+		c := coordinate(new(statelogtest.Log).Elect())
 		maintain := func(wait time.Duration) {
 			t.Helper()
 			time.Sleep(wait)
@@ -150,7 +145,7 @@ func TestSilentMembersGo(t *testing.T) {
 // TestStubbornMembersGo: who lives and does not give up what others are to read has to go in the end.
 func TestStubbornMembersGo(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := coordinate(new(memoryLog).elect())
+		c := coordinate(new(statelogtest.Log).Elect())
 		old := join(t, c, "stubborn")
 		join(t, c, "waits")
 		for range 70 {
@@ -172,7 +167,7 @@ func TestStubbornMembersGo(t *testing.T) {
 // TestAwaitEndsWithAChange: a member hears at once that it is to read something else, and of nothing else.
 func TestAwaitEndsWithAChange(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := coordinate(new(memoryLog).elect())
+		c := coordinate(new(statelogtest.Log).Elect())
 		at := join(t, c, "x")
 		began := time.Now()
 		var waits sync.WaitGroup
@@ -208,7 +203,7 @@ func TestAwaitEndsWithAChange(t *testing.T) {
 // TestCancelledAwait: a member whose question is broken off was alive until then.
 func TestCancelledAwait(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := coordinate(new(memoryLog).elect())
+		c := coordinate(new(statelogtest.Log).Elect())
 		at := join(t, c, "x")
 		ctx, cancel := context.WithTimeout(t.Context(), 9*time.Second)
 		defer cancel()
@@ -227,7 +222,7 @@ func TestCancelledAwait(t *testing.T) {
 // TestGroupsEnd: a group that nobody uses is forgotten, with offsets after a week, else after two hours.
 func TestGroupsEnd(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := coordinate(new(memoryLog).elect())
+		c := coordinate(new(statelogtest.Log).Elect())
 		for _, group := range []string{"kept", "unused"} {
 			at := ask(t, c, Request{Do: Join, Group: group, Member: "x", Spec: spec()}).Generation
 			if group == "kept" {
@@ -252,25 +247,25 @@ func TestGroupsEnd(t *testing.T) {
 
 // TestLogStaysShort: a million commits leave a short log, which says the same.
 func TestLogStaysShort(t *testing.T) {
-	log := new(memoryLog)
-	c := coordinate(log.elect())
+	log := new(statelogtest.Log)
+	c := coordinate(log.Elect())
 	at := join(t, c, "x")
-	for n := range int64(keptRecords + 10) {
+	for n := range int64(statelog.KeptRecords + 10) {
 		ask(t, c, Request{Do: Commit, Member: "x", Generation: at, Offsets: offsets(0, n)})
 	}
 	if err := c.Maintain(); err != nil {
 		t.Fatal(err)
 	}
-	if b := c.log.Bounds(); b.HighWatermark-b.LogStart > 10 {
+	if b := log.Elect().Bounds(); b.HighWatermark-b.LogStart > 10 {
 		t.Errorf("the log goes from %d to %d", b.LogStart, b.HighWatermark)
 	}
-	if got := ask(t, coordinate(log.elect()), Request{Do: Heartbeat, Member: "x", Generation: at}); got.Reads[0].Offset != keptRecords+9 {
+	if got := ask(t, coordinate(log.Elect()), Request{Do: Heartbeat, Member: "x", Generation: at}); got.Reads[0].Offset != statelog.KeptRecords+9 {
 		t.Errorf("the successor answers %+v", got)
 	}
 }
 
 func TestAdministration(t *testing.T) {
-	c := coordinate(new(memoryLog).elect())
+	c := coordinate(new(statelogtest.Log).Elect())
 	refused(t, c, Request{Do: Describe}, errcode.GroupIDNotFound)
 	refused(t, c, Request{Do: Delete}, errcode.GroupIDNotFound)
 	refused(t, c, Request{Do: Heartbeat, Member: "x", Generation: 1}, errcode.UnknownMemberID)

@@ -4,10 +4,8 @@
 //
 // # Changes
 //
-// Requests that change groups are carried out in turns, by one of them for all that have gathered: each on the state that the
-// one before has left, and all in one entry of the log. That is proposed under the leadership under which the groups were read,
-// so that nothing of a coordinator takes effect once another may have begun. When the entry is not written, nothing of the turn
-// has happened.
+// Requests that change groups are carried out in turns (see package statelog): each on the state that the one before has left,
+// and all in one entry of the log. When the entry is not written, nothing of the turn has happened.
 //
 // # Questions
 //

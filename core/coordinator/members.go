@@ -38,20 +38,8 @@ func offsetsOf(r *Request) map[consumergroup.Partition]int64 {
 
 // current is a group as it is written, if this broker still leads as far as it knows. The sessions are covered by mu.
 func (c *Coordinator) current(name string) (*consumergroup.Group, error) {
-	leadership, err := c.log.Lead()
-	if err != nil {
+	if err := c.log.Load(); err != nil {
 		return nil, err
-	}
-	c.mu.Lock()
-	loaded := c.leadership == leadership
-	c.mu.Unlock()
-	if !loaded {
-		c.turn <- struct{}{}
-		err := c.load()
-		<-c.turn
-		if err != nil {
-			return nil, err
-		}
 	}
 	if g := c.written(name); g != nil {
 		return g, nil

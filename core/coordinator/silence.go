@@ -21,7 +21,7 @@ const (
 // shared anew when there are others; groups end that nobody uses; and the log is kept short. It is to be called every second
 // or so, and does nothing while another broker leads.
 func (c *Coordinator) Maintain() error {
-	if _, err := c.current(""); err != nil && !errcode.Is(err, errcode.GroupIDNotFound) {
+	if err := c.log.Load(); err != nil {
 		if errcode.Is(err, errcode.NotLeaderOrFollower) {
 			return nil
 		}
@@ -32,9 +32,7 @@ func (c *Coordinator) Maintain() error {
 			return err
 		}
 	}
-	c.turn <- struct{}{}
-	defer func() { <-c.turn }()
-	return c.shorten()
+	return c.log.Shorten()
 }
 
 // due are the groups that have to be changed.

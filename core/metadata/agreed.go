@@ -13,8 +13,9 @@ import (
 const (
 	// FirstVersion is agreed on as long as nothing else is. Its commands are those of version 1.
 	FirstVersion = 1
-	// KnownVersion is the newest that this broker knows.
-	KnownVersion = 3
+	// KnownVersion is the newest that this broker knows. Version 4 has no commands of its own: it stands for internal topics, and
+	// entries of partitions, that earlier ones would take for something else.
+	KnownVersion = 4
 )
 
 // AgreeVersion says that every broker, from now on, knows the commands of a version. The agreed version never

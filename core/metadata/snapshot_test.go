@@ -292,7 +292,7 @@ func TestDecodeEntryRefuses(t *testing.T) {
 		{"version beyond the newest", `{"type":"delete_view","v":3,` + at + `,"data":{"name":"v","more":1}}`, errcode.UnsupportedVersion},
 		{"newer version of a command with one", `{"type":"delete_topic","v":2,` + at + `,"data":{"name":"v","more":1}}`, errcode.UnsupportedVersion},
 		{"version too low for its members", `{"type":"delete_view","v":1,` + at + `,"data":{"name":"v","expected":1}}`, errcode.UnsupportedVersion},
-		{"agreement on a newer version", `{"type":"agree_version","v":1,` + at + `,"data":{"version":4}}`, errcode.UnsupportedVersion},
+		{"agreement on a newer version", `{"type":"agree_version","v":1,` + at + `,"data":{"version":99}}`, errcode.UnsupportedVersion},
 		{"agreement on no version", `{"type":"agree_version","v":1,` + at + `,"data":{"version":0}}`, errcode.InvalidRequest},
 		{"no version", `{"type":"delete_view",` + at + `,"data":{"name":"v"}}`, errcode.UnsupportedVersion},
 		{"unknown member", `{"type":"delete_view","v":1,` + at + `,"data":{"name":"v","soul":1}}`, errcode.InvalidRequest},

@@ -1,7 +1,7 @@
 package peerapi
 
-// Coordinate has a consumer group's coordinator do something: the broker that leads a partition of the topic in which the
-// groups are kept. What it is asked, and what it answers, is its own JSON: see package coordinator.
+// Coordinate has a coordinator do something: the broker that leads a partition of an internal topic. What it is asked, and what
+// it answers, is its own JSON, as in package coordinator.
 type Coordinate struct {
 	Partition
 	Request []byte

@@ -1,0 +1,243 @@
+package broker
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"hash/fnv"
+	"log/slog"
+	"maps"
+	"sync"
+	"time"
+
+	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/metadata"
+	"github.com/wasmill/wasmill/core/partition"
+	"github.com/wasmill/wasmill/core/peerapi"
+)
+
+// What a coordinator decides is kept in an internal topic, in the partition that a name decides. The broker that leads that
+// partition coordinates, and all others send it what they are asked. So the placement, the elections and the moves of partitions
+// serve coordinators as they do records. An internal topic is made when it is first used.
+
+const (
+	internalPartitions = 8 // for good: a name decides which it is in
+	// coordinateEvery bounds how much later than it could a coordinator notices a timeout.
+	coordinateEvery = time.Second
+)
+
+// keptIn is what the broker keeps in a topic; empty if that is no internal one.
+func keptIn(topic string) string {
+	switch topic {
+	case groupsTopic:
+		return "consumer groups"
+	default:
+		return ""
+	}
+}
+
+// refuseInternal refuses a change of a topic that the broker keeps for itself.
+func refuseInternal(topic string) error {
+	if what := keptIn(topic); what != "" {
+		return errcode.New(errcode.InvalidTopic, "topic %s is the broker's own, which keeps the %s in it; choose another name", topic, what)
+	}
+	return nil
+}
+
+// partitionOf is the partition of an internal topic that has a name.
+func partitionOf(name string) int32 {
+	hash := fnv.New32a()
+	_, _ = hash.Write([]byte(name)) // a hash takes all that is written to it
+	return int32(hash.Sum32() % internalPartitions)
+}
+
+// coordinating is the coordinator of one partition. Its requests Q and answers A go between brokers as JSON.
+type coordinating[Q, A any] interface {
+	Serve(ctx context.Context, r *Q) (*A, error)
+	Maintain() error
+}
+
+// internalTopic is coordinators, whatever they are asked.
+type internalTopic interface {
+	run(ctx context.Context)
+	answer(ctx context.Context, p *partition.Partition, request []byte) ([]byte, error)
+}
+
+// coordinators are those of one internal topic, wherever they are. Safe for concurrent use.
+type coordinators[C coordinating[Q, A], Q, A any] struct {
+	topic    string
+	needs    int // the version that all brokers must have agreed on before the topic is made
+	start    func(p *partition.Partition, logger *slog.Logger) C
+	question func(r *Q) question // says whether a request is repeatable, and how long it may wait
+	broker   *Broker
+
+	mu    sync.Mutex                 // covers local
+	local map[*partition.Partition]C // of the partitions that this broker leads, or has led
+}
+
+// register has a broker, which is being composed, maintain the coordinators and answer for them.
+func (c *coordinators[C, Q, A]) register(b *Broker) *coordinators[C, Q, A] {
+	c.broker, c.local = b, map[*partition.Partition]C{}
+	b.internal[c.topic] = c
+	return c
+}
+
+// of is the coordinator of a partition.
+func (c *coordinators[C, Q, A]) of(p *partition.Partition) C {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if _, ok := c.local[p]; !ok {
+		c.local[p] = c.start(p, c.broker.logger.With("partition", p.Name()))
+	}
+	return c.local[p]
+}
+
+// led yields the coordinators of the partitions that this broker leads.
+func (c *coordinators[C, Q, A]) led(yield func(C) bool) {
+	if t := c.broker.catalog.table().topics.Get(c.topic); t != nil {
+		for _, p := range t.now().replicas {
+			if p.Leads() && !yield(c.of(p)) {
+				return
+			}
+		}
+	}
+}
+
+// run maintains the coordinators until ctx ends.
+func (c *coordinators[C, Q, A]) run(ctx context.Context) {
+	for rest(ctx, coordinateEvery); ctx.Err() == nil; rest(ctx, coordinateEvery) {
+		if t := c.broker.catalog.table().topics.Get(c.topic); t != nil {
+			c.maintain(ctx, t.now())
+		}
+	}
+}
+
+// maintain does what time brings in the partitions that this broker leads. Their topic gets more replicas when the cluster has
+// grown, as nobody else can change it.
+func (c *coordinators[C, Q, A]) maintain(ctx context.Context, t *topicState) {
+	b, replicas := c.broker, map[*partition.Partition]bool{}
+	for _, p := range t.replicas {
+		if replicas[p] = true; !p.Leads() {
+			continue
+		}
+		if err := c.of(p).Maintain(); err != nil && ctx.Err() == nil {
+			b.logger.Warn("maintenance of a coordinator failed; retrying", "partition", p.Name(), "error", err)
+		}
+	}
+	c.mu.Lock()
+	maps.DeleteFunc(c.local, func(p *partition.Partition, _ C) bool { return !replicas[p] })
+	c.mu.Unlock()
+	if wanted := defaultReplication(b.meta.Image()); wanted > t.meta.Replication && t.places[0].here() {
+		if _, err := b.changes.serve(ctx, metadata.AlterTopic{Name: c.topic, Replication: wanted}, c.topic); err != nil && ctx.Err() == nil {
+			b.logger.Warn("an internal topic does not get more replicas; retrying", "topic", c.topic, "replicas", wanted, "error", err)
+		}
+	}
+}
+
+// open finds the topic, or makes it.
+func (c *coordinators[C, Q, A]) open(ctx context.Context) (*topicState, error) {
+	t, err := c.find(ctx)
+	if !errcode.Is(err, errcode.UnknownTopicOrPartition) {
+		return t, err
+	}
+	if c.needs > c.broker.meta.Image().AgreedVersion() {
+		if _, err := c.broker.changes.propose(ctx, metadata.AgreeVersion{Version: c.needs}); err != nil {
+			return nil, err
+		}
+	}
+	keep, small := "-1", "1048576"
+	err = c.broker.createTopic(ctx, api.TopicSpec{Name: c.topic, Partitions: internalPartitions, Config: map[string]string{"retention.ms": keep, "segment.bytes": small}})
+	if err != nil && !errcode.Is(err, errcode.TopicAlreadyExists) {
+		return nil, err
+	}
+	return c.find(ctx)
+}
+
+// find finds the topic: UNKNOWN_TOPIC_OR_PARTITION while it was never used.
+func (c *coordinators[C, Q, A]) find(ctx context.Context) (*topicState, error) {
+	t, _, err := c.broker.catalog.source(c.topic)
+	if c.broker.fresh.mayKnow(ctx, &err, c.topic) {
+		t, _, err = c.broker.catalog.source(c.topic)
+	}
+	return t, err
+}
+
+// ask has a request carried out by the broker that leads a partition of the topic. That is looked for a while.
+func (c *coordinators[C, Q, A]) ask(ctx context.Context, t *topicState, number int32, r *Q) (*A, error) {
+	until := time.Now().Add(c.broker.leaders.wait)
+	for pause := firstPause; ; pause = min(2*pause, lastPause) {
+		at, err := t.now().place(number)
+		if err != nil {
+			return nil, err
+		}
+		answer, err := c.askAt(ctx, peerapi.Partition{TopicID: uint64(t.id), Topic: t.name, Number: number}, at, r)
+		if !errors.Is(err, errHere) && !at.ceased(err) || ctx.Err() != nil || time.Now().After(until) {
+			return answer, err
+		}
+		rest(ctx, pause)
+	}
+}
+
+func (c *coordinators[C, Q, A]) askAt(ctx context.Context, target peerapi.Partition, at *place, r *Q) (*A, error) {
+	if at.here() {
+		p, err := at.toWrite()
+		if err != nil {
+			return nil, err
+		}
+		return c.of(p).Serve(ctx, r)
+	}
+	request, err := json.Marshal(r)
+	if err != nil {
+		return nil, errcode.New(errcode.Unknown, "ask the coordinator of %s: %w", at.name, err)
+	}
+	q := c.question(r)
+	q.call, q.message = peerapi.CallCoordinate, &peerapi.Coordinate{Partition: target, Request: request}
+	var got peerapi.Coordinated
+	if _, err = c.broker.leaders.ask(ctx, at, q, &got); err != nil {
+		return nil, err
+	}
+	answer := new(A)
+	if err := json.Unmarshal(got.Answer, answer); err != nil {
+		return nil, errcode.New(errcode.Unknown, "the answer of the coordinator of %s cannot be read: %w", at.name, err)
+	}
+	return answer, nil
+}
+
+// answer carries out a request of another broker.
+func (c *coordinators[C, Q, A]) answer(ctx context.Context, p *partition.Partition, request []byte) ([]byte, error) {
+	r := new(Q)
+	if err := json.Unmarshal(request, r); err != nil {
+		return nil, errcode.New(errcode.InvalidRequest, "a request to the coordinator of %s cannot be read: %w", p.Name(), err)
+	}
+	answer, err := c.of(p).Serve(ctx, r)
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(answer)
+}
+
+// coordinate carries out what another broker asks of a coordinator.
+func (a *answerer) coordinate(ctx context.Context, m *peerapi.Coordinate, _ []byte) (*peerapi.Coordinated, error) {
+	internal := a.internal[m.Topic]
+	if internal == nil {
+		return nil, errcode.New(errcode.UnsupportedVersion, "this version of the broker has no coordinator for topic %q", m.Topic)
+	}
+	t, _, err := a.source(m.Topic) // a client could not write to it
+	if err != nil {
+		return nil, err
+	}
+	at, err := t.place(m.Number)
+	if err != nil {
+		return nil, err
+	}
+	if !at.here() {
+		return nil, at.elsewhere()
+	}
+	p, err := at.toWrite()
+	if err != nil {
+		return nil, err
+	}
+	answer, err := internal.answer(ctx, p, m.Request)
+	return &peerapi.Coordinated{Answer: answer}, err
+}
