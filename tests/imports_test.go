@@ -63,9 +63,13 @@ var layers = map[string][]string{
 	"core/consumergroup": {"core/errcode", "core/immutable"},
 	"core/coordinator":   with(leaves, "core/consumergroup", "core/statelog"),
 	"core/reassign":      {"core/errcode", "core/metadata", "core/placement", "core/replica"},
-	"core/broker":        with(leaves, "core/admission", "core/api", "raftstore", "wasm", "core/datadir", "core/immutable", "core/metadata", "core/controller", "core/partition", "core/peerapi", "core/placement", "core/reassign", "core/replica", "core/rollout", "core/transform", "core/derive", "core/consumergroup", "core/coordinator"),
-	"core/httpapi":       with(leaves, "core/admission", "core/api", "core/recordjson", "core/broker", "wasm/javascript"),
+	"core/broker":        with(leaves, "core/admission", "core/api", "raftstore", "wasm", "core/datadir", "core/immutable", "core/metadata", "core/controller", "core/partition", "core/peerapi", "core/placement", "core/reassign", "core/replica", "core/rollout", "core/transform", "core/derive", "core/queue", "core/dispatch", "core/consumergroup", "core/coordinator"),
+	"core/httpapi":       with(leaves, "core/admission", "core/api", "core/recordjson", "core/broker", "core/dispatch", "core/queue", "wasm/javascript"),
 	"core/telemetry":     with(leaves, "core/admission", "core/api", "raftstore", "wasm", "core/datadir", "core/immutable", "core/metadata", "core/controller", "core/partition", "core/transform", "core/derive", "core/broker", "core/httpapi"),
+
+	// The state of work queues, and who runs them.
+	"core/queue":    {"core/errcode"},
+	"core/dispatch": with(leaves, "core/queue", "core/statelog"),
 
 	// What others build on must not drag the broker in.
 	"sdk":             nil,

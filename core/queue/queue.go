@@ -1,0 +1,221 @@
+package queue
+
+import (
+	"maps"
+	"math"
+	"slices"
+)
+
+// Config is what the user sets of a queue.
+type Config struct {
+	Topic           string `json:"topic"` // or a view
+	LeaseMS         int64  `json:"lease_ms"`
+	MaxDeliveries   int32  `json:"max_deliveries,omitempty"`    // 0: no limit
+	DeadLetterTopic string `json:"dead_letter_topic,omitempty"` // "": dead records are discarded
+	MaxPending      int64  `json:"max_pending"`
+}
+
+// Source is the topic that Config.Topic names in one version of the metadata.
+type Source struct {
+	ID         uint64 `json:"id"` // 0: there is none
+	Partitions int32  `json:"partitions"`
+	AsOf       uint64 `json:"as_of"`
+}
+
+// Queue is the state of one queue. Methods change it in place: Clone one that others read. Times are milliseconds since 1970.
+type Queue struct {
+	Config
+	Source Source
+
+	next    map[int32]int64 // the first unread offset, by partition
+	pending spans
+}
+
+// New makes a queue that begins at the offsets in start, by partition, and at the beginning of all other partitions.
+func New(config Config, source Source, start []int64) *Queue {
+	q := &Queue{Config: config, Source: source, next: map[int32]int64{}}
+	for partition, offset := range start {
+		q.next[int32(partition)] = offset
+	}
+	return q
+}
+
+// Clone returns a copy that shares nothing with q.
+func (q *Queue) Clone() *Queue {
+	return &Queue{Config: q.Config, Source: q.Source, next: maps.Clone(q.next), pending: slices.Clone(q.pending)}
+}
+
+// Outdated reports whether Follow would change q. A new coordinator may have older metadata than its predecessor, which is
+// ignored. So is the absence of the topic: a view that is deleted and made again keeps its place.
+func (q *Queue) Outdated(s Source) bool {
+	return s.ID != 0 && s.AsOf > q.Source.AsOf && (s.ID != q.Source.ID || s.Partitions != q.Source.Partitions)
+}
+
+// Follow takes over added partitions, and begins anew if the name now belongs to another topic.
+func (q *Queue) Follow(s Source) {
+	if !q.Outdated(s) {
+		return
+	}
+	if s.ID != q.Source.ID {
+		clear(q.next)
+		q.pending = nil
+	}
+	q.Source = s
+}
+
+// Room is how many more records may become pending.
+func (q *Queue) Room() int64 {
+	room := q.MaxPending
+	for i := range q.pending {
+		room -= q.pending[i].len()
+	}
+	return max(0, room)
+}
+
+// Unread returns the unread range of each partition, or nothing while there is no room.
+func (q *Queue) Unread() []Range {
+	if q.Room() == 0 {
+		return nil
+	}
+	ranges := make([]Range, q.Source.Partitions)
+	for partition := range q.Source.Partitions {
+		ranges[partition] = Range{partition, q.next[partition], math.MaxInt64}
+	}
+	return ranges
+}
+
+// Need is what is to be done with a record.
+type Need uint8
+
+// The needs of a record.
+const (
+	Nothing       Need = iota // it is leased, delayed or finished
+	FirstDelivery             // it is unread
+	Redelivery
+	DeadLetter
+)
+
+// Need returns what is to be done with a record now.
+func (q *Queue) Need(p Place, now int64) Need {
+	if p.Offset >= q.next[p.Partition] {
+		return FirstDelivery
+	}
+	if s, ok := q.pending.get(p); ok {
+		return q.need(s, now)
+	}
+	return Nothing
+}
+
+func (q *Queue) need(s status, now int64) Need {
+	switch {
+	case s.Until > now:
+		return Nothing
+	case s.State == dead || q.exhausted(s):
+		return DeadLetter
+	}
+	return Redelivery
+}
+
+func (q *Queue) exhausted(s status) bool {
+	return q.MaxDeliveries > 0 && s.Deliveries >= q.MaxDeliveries
+}
+
+// Due returns a range for each partition that has pending records with a need. It begins with the record that has waited
+// longest, so that one that keeps failing does not starve those behind it, and ends with the last.
+func (q *Queue) Due(need Need, now int64) []Range {
+	var ranges []Range
+	var since int64 // of the last range's first record
+	for _, s := range q.pending {
+		switch last := len(ranges) - 1; {
+		case q.need(s.status, now) != need:
+		case last < 0 || ranges[last].Partition != s.Partition:
+			ranges, since = append(ranges, s.Range), s.Until
+		case s.Until < since:
+			ranges[last], since = s.Range, s.Until
+		default:
+			ranges[last].To = s.To
+		}
+	}
+	return ranges
+}
+
+// NextDue returns the first time after now at which a lease or a delay ends; math.MaxInt64 if none does.
+func (q *Queue) NextDue(now int64) int64 {
+	first := int64(math.MaxInt64)
+	for i := range q.pending {
+		if until := q.pending[i].Until; until > now {
+			first = min(first, until)
+		}
+	}
+	return first
+}
+
+// Scan is what a read of the topic has found.
+type Scan struct {
+	Range
+	Found []int64 // every offset in the range that has a record, ascending
+}
+
+// Observe takes over what a read has found. Unread records become available, as far as there is room. Records that are due and
+// were not found are finished: compaction, retention or a changed view has removed them.
+func (q *Queue) Observe(scan Scan, now int64) {
+	for _, s := range slices.Clone(q.pending.overlapping(scan.Range)) {
+		for offset := max(s.From, scan.From); s.Until <= now && offset < min(s.To, scan.To); offset++ {
+			if _, found := slices.BinarySearch(scan.Found, offset); !found {
+				q.pending.remove(Place{scan.Partition, offset})
+			}
+		}
+	}
+	next := q.next[scan.Partition]
+	if next < scan.From || next >= scan.To {
+		return
+	}
+	first, _ := slices.BinarySearch(scan.Found, next)
+	unread := scan.Found[first:]
+	if room := q.Room(); int64(len(unread)) > room {
+		unread, scan.To = unread[:room], unread[room]
+	}
+	for _, offset := range unread {
+		q.pending.set(Place{scan.Partition, offset}, status{State: available})
+	}
+	q.next[scan.Partition] = scan.To
+}
+
+// Truncate forgets the records from end on, which their log has lost: others will get their offsets.
+func (q *Queue) Truncate(end Place) {
+	if next := q.next[end.Partition]; next > end.Offset {
+		q.Observe(Scan{Range: Range{end.Partition, end.Offset, next}}, math.MaxInt64)
+		q.next[end.Partition] = end.Offset
+	}
+}
+
+// Progress is how far a queue has come in a partition. The counts are of pending records.
+type Progress struct {
+	Next      int64 `json:"next"` // the first unread offset
+	Available int64 `json:"available,omitempty"`
+	Leased    int64 `json:"leased,omitempty"`
+	Delayed   int64 `json:"delayed,omitempty"`
+	Dead      int64 `json:"dead,omitempty"`
+}
+
+// Progress returns the progress by partition.
+func (q *Queue) Progress(now int64) []Progress {
+	all := make([]Progress, q.Source.Partitions)
+	for partition := range q.Source.Partitions {
+		p := &all[partition]
+		p.Next = q.next[partition]
+		for _, s := range q.pending.overlapping(Range{partition, 0, p.Next}) {
+			switch need := q.need(s.status, now); {
+			case s.State == dead || need == DeadLetter:
+				p.Dead += s.len()
+			case need == Redelivery:
+				p.Available += s.len()
+			case s.State == leased:
+				p.Leased += s.len()
+			default:
+				p.Delayed += s.len()
+			}
+		}
+	}
+	return all
+}

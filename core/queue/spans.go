@@ -1,0 +1,107 @@
+package queue
+
+import (
+	"cmp"
+	"slices"
+	"sort"
+)
+
+// Place is where a record is in the topic.
+type Place struct {
+	Partition int32
+	Offset    int64
+}
+
+func (p Place) compare(other Place) int {
+	return cmp.Or(cmp.Compare(p.Partition, other.Partition), cmp.Compare(p.Offset, other.Offset))
+}
+
+// Range is the offsets of a partition from From up to To, exclusive.
+type Range struct {
+	Partition int32
+	From, To  int64
+}
+
+func (r Range) first() Place { return Place{r.Partition, r.From} }
+func (r Range) end() Place   { return Place{r.Partition, r.To} }
+func (r Range) len() int64   { return r.To - r.From }
+
+// state is the state of a pending record. The numbers are stored.
+type state uint8
+
+const (
+	available state = 1 + iota
+	leased
+	dead // never delivered again, and not yet in the dead-letter topic
+)
+
+// status is all that is known of a pending record.
+type status struct {
+	State      state  `json:"state"`
+	Deliveries int32  `json:"deliveries"`
+	Lease      uint64 `json:"lease"` // the id of the last one
+	Until      int64  `json:"until"` // nothing is done with the record before this time
+}
+
+// span is consecutive records with one status: what is delivered together takes one.
+type span struct {
+	Range
+	status
+}
+
+// spans are sorted, and do not overlap.
+type spans []span
+
+// search returns the index of the first span that ends after p, and whether it contains p.
+func (ss spans) search(p Place) (int, bool) {
+	i := sort.Search(len(ss), func(i int) bool { return ss[i].end().compare(p) > 0 })
+	return i, i < len(ss) && ss[i].first().compare(p) <= 0
+}
+
+// beginning returns the index that a span which begins at p has or would have, and whether there is one.
+func (ss spans) beginning(p Place) (int, bool) {
+	return slices.BinarySearchFunc(ss, p, func(s span, p Place) int { return s.first().compare(p) })
+}
+
+// overlapping returns the spans that have records in r. They alias ss.
+func (ss spans) overlapping(r Range) spans {
+	from, _ := ss.search(r.first())
+	to, _ := ss.beginning(r.end())
+	return ss[from:max(from, to)]
+}
+
+func (ss spans) get(p Place) (status, bool) {
+	if i, ok := ss.search(p); ok {
+		return ss[i].status, true
+	}
+	return status{}, false
+}
+
+func (ss *spans) set(p Place, to status) {
+	ss.remove(p)
+	i, _ := ss.search(p)
+	if i > 0 && (*ss)[i-1].end() == p && (*ss)[i-1].status == to {
+		(*ss)[i-1].To++
+		return
+	}
+	*ss = slices.Insert(*ss, i, span{Range{p.Partition, p.Offset, p.Offset + 1}, to})
+}
+
+func (ss *spans) remove(p Place) {
+	i, ok := ss.search(p)
+	if !ok {
+		return
+	}
+	switch s := &(*ss)[i]; {
+	case s.len() == 1:
+		*ss = slices.Delete(*ss, i, i+1)
+	case p.Offset == s.From:
+		s.From++
+	case p.Offset == s.To-1:
+		s.To--
+	default:
+		rest := *s
+		s.To, rest.From = p.Offset, p.Offset+1
+		*ss = slices.Insert(*ss, i+1, rest)
+	}
+}
