@@ -26,6 +26,7 @@ func shapes() []any {
 		&Cluster{}, &BrokerList{}, &MoveList{}, &BrokerSpec{}, &Joined{}, &BrokerChange{}, &ProducerID{}, &Status{},
 		&Records{}, &ProduceResult{}, &DeletedRecords{}, &FetchRequest{}, &FetchHead{}, &Error{},
 		&GroupJoin{}, &GroupPosition{}, &GroupFetch{}, &GroupList{}, &GroupReset{}, &GroupOffsets{},
+		&QueueSpec{}, &QueueList{}, &QueueReceive{}, &QueueSettle{},
 	}
 }
 

@@ -127,6 +127,7 @@ type Broker struct {
 	uploads     *guests                  // memory for modules that are compiled
 	internal    map[string]internalTopic // by name
 	consumers   *groups
+	queues      *queues
 
 	removed chan struct{} // see Removed
 	leaving sync.Once     // closes removed
@@ -368,6 +369,7 @@ func (b *Broker) compose() {
 	}
 	b.internal = map[string]internalTopic{}
 	b.consumers = newGroups(b)
+	b.queues = newQueues(b)
 	b.maintenance = &maintenance{
 		catalog: b.catalog, rolled: b.opener.rolled, every: o.MaintainEvery, logger: b.logger, lifetime: b.ctx,
 		space: b.space, fresh: b.fresh, done: b.compaction.notify,

@@ -32,6 +32,8 @@ func keptIn(topic string) string {
 	switch topic {
 	case groupsTopic:
 		return "consumer groups"
+	case queuesTopic:
+		return "work queues"
 	default:
 		return ""
 	}

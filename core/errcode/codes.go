@@ -50,6 +50,7 @@ const (
 	DuplicateBrokerRegistration Code = 101
 	BrokerIDNotRegistered       Code = 102
 	InconsistentClusterID       Code = 104
+	InvalidRecordState          Code = 121
 
 	InvalidJSON           Code = 1000
 	UnsupportedMediaType  Code = 1001
@@ -67,6 +68,7 @@ const (
 	ViewReadOnly          Code = 1016
 	AlreadyExists         Code = 1017
 	TransformFailed       Code = 1018
+	UnknownQueue          Code = 1019
 	MethodNotAllowed      Code = 1020
 	NotFound              Code = 1021
 	DecompressionTooLarge Code = 1022
@@ -129,6 +131,7 @@ var table = []Info{
 	{DuplicateBrokerRegistration, "DUPLICATE_BROKER_REGISTRATION", false, http.StatusConflict, "A broker of this id with another data directory is in the cluster already."},
 	{BrokerIDNotRegistered, "BROKER_ID_NOT_REGISTERED", false, http.StatusNotFound, "The cluster has no broker of this id."},
 	{InconsistentClusterID, "INCONSISTENT_CLUSTER_ID", false, http.StatusConflict, "The broker's data belongs to another cluster than the one that it is to join."},
+	{InvalidRecordState, "INVALID_RECORD_STATE", false, http.StatusConflict, "Receipts of a work queue are no longer valid: their records were delivered again, given back or given up. The answer lists them; the other receipts have taken effect."},
 	{InvalidJSON, "INVALID_JSON", false, http.StatusBadRequest, "The body is not the JSON that the call wants; the answer says where."},
 	{UnsupportedMediaType, "UNSUPPORTED_MEDIA_TYPE", false, http.StatusUnsupportedMediaType, "The call does not take this Content-Type."},
 	{NotAcceptable, "NOT_ACCEPTABLE", false, http.StatusNotAcceptable, "The call cannot answer in any of the forms that Accept names."},
@@ -145,6 +148,7 @@ var table = []Info{
 	{ViewReadOnly, "VIEW_READ_ONLY", false, http.StatusMethodNotAllowed, "A view cannot be written to; write to its topic."},
 	{AlreadyExists, "ALREADY_EXISTS", false, http.StatusConflict, "Something else of this name is there already."},
 	{TransformFailed, "TRANSFORM_FAILED", false, http.StatusUnprocessableEntity, "A module of a derivation does not come to an end on record after record: the derivation is paused until it gets another version."},
+	{UnknownQueue, "UNKNOWN_QUEUE", false, http.StatusNotFound, "There is no work queue of this name."},
 	{MethodNotAllowed, "METHOD_NOT_ALLOWED", false, http.StatusMethodNotAllowed, "The resource does not take this HTTP method; Allow names those that it takes."},
 	{NotFound, "NOT_FOUND", false, http.StatusNotFound, "There is nothing at this address."},
 	{DecompressionTooLarge, "DECOMPRESSION_TOO_LARGE", false, http.StatusRequestEntityTooLarge, "Compressed records would unpack to more than the broker allows."},

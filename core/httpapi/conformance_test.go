@@ -18,6 +18,13 @@ func TestFakeConforms(t *testing.T) {
 }
 
 func TestBrokerConforms(t *testing.T) {
+	ts := serveReal(t)
+	apitest.Conform(t, "http://"+ts.addr, ts.client)
+}
+
+// serveReal serves a real broker.
+func serveReal(t *testing.T) *testServer {
+	t.Helper()
 	memory := admission.Default()
 	expectMemoryBack(t, memory) // after the broker's end: its derivations write until then
 	b, err := broker.Open(t.Context(), broker.Options{
@@ -31,6 +38,5 @@ func TestBrokerConforms(t *testing.T) {
 			t.Error(err)
 		}
 	})
-	ts := serveBroker(t, Options{Admission: memory}, b)
-	apitest.Conform(t, "http://"+ts.addr, ts.client)
+	return serveBroker(t, Options{Admission: memory}, b)
 }

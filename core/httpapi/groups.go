@@ -13,9 +13,31 @@ import (
 	"github.com/wasmill/wasmill/core/errcode"
 )
 
-// groupWait is how long a fetch of a group waits for records that does not say how long: whoever asks in a loop, as with curl,
-// is not to ask all the time.
-const groupWait = 10 * time.Second
+// defaultPollWait is how long a consumer of a group or a queue waits for records that does not say how long: whoever asks in a
+// loop, as with curl, is not to ask all the time.
+const defaultPollWait = 10 * time.Second
+
+// pollWait is the wait that a request's wait_ms asks for, within the server's limit. A negative one stays negative.
+func (c *call) pollWait(ms *int64) time.Duration {
+	wait := defaultPollWait
+	if ms != nil {
+		wait = time.Duration(max(-1, min(*ms, 1<<31))) * time.Millisecond
+	}
+	return min(wait, c.s.opts.MaxWait)
+}
+
+// parseStart reads where a group or a queue begins.
+func parseStart(start string) (broker.OffsetSpec, error) {
+	q := fetchQuery{offset: -1}
+	if start == "" {
+		return q.spec, nil
+	}
+	err := q.parseOffset([]byte(start))
+	if err == nil && (q.offset >= 0 || q.from != nil) {
+		err = errcode.New(errcode.InvalidRequest, "start is %q; it must be earliest, latest or a time", clip([]byte(start)))
+	}
+	return q.spec, err
+}
 
 func (c *call) joinGroup() error {
 	group := c.param(0)
@@ -23,16 +45,11 @@ func (c *call) joinGroup() error {
 	if err := c.decode(&join); err != nil {
 		return err
 	}
-	q := fetchQuery{offset: -1}
-	if join.Start != "" {
-		if err := q.parseOffset([]byte(join.Start)); err != nil {
-			return err
-		}
-		if q.offset >= 0 || q.from != nil {
-			return errcode.New(errcode.InvalidRequest, "start is %q; a group begins at earliest, latest or a time, and reset sets offsets", clip([]byte(join.Start)))
-		}
+	start, err := parseStart(join.Start)
+	if err != nil {
+		return err
 	}
-	at, err := c.s.broker.JoinGroup(c.ctx, group, join, q.spec)
+	at, err := c.s.broker.JoinGroup(c.ctx, group, join, start)
 	if err != nil {
 		return err
 	}
@@ -89,14 +106,10 @@ func (c *call) groupFetch() (f broker.GroupFetch, text bool, err error) {
 		return f, false, errcode.New(errcode.InvalidRequest, "min_bytes, max_bytes and wait_ms must not be negative")
 	}
 	f.At = api.GroupPosition{Member: in.Member, Generation: in.Generation, Offsets: in.Offsets}
-	f.MinBytes, f.MaxBytes, f.MaxTotal, f.Wait = in.MinBytes, in.MaxBytes, o.MaxFetchBytes, groupWait
+	f.MinBytes, f.MaxBytes, f.MaxTotal, f.Wait = in.MinBytes, in.MaxBytes, o.MaxFetchBytes, c.pollWait(in.WaitMS)
 	if in.MaxBytes == 0 {
 		f.MaxBytes = defaultFetchBytes
 	}
-	if in.WaitMS != nil {
-		f.Wait = time.Duration(min(*in.WaitMS, 1<<31)) * time.Millisecond
-	}
-	f.Wait = min(f.Wait, o.MaxWait)
 	return f, in.Text, nil
 }
 

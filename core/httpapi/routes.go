@@ -1,5 +1,7 @@
 package httpapi
 
+import "slices"
+
 // routes is every call that the server answers. openapi.json lists the same ones.
 func routes() []*route {
 	const (
@@ -11,7 +13,7 @@ func routes() []*route {
 		derivation = "/v1/derivations/{derivation}"
 		broker     = "/v1/brokers/{broker}"
 	)
-	return append(groupRoutes(), []*route{
+	return slices.Concat(groupRoutes(), queueRoutes(), []*route{
 		{method: post, pattern: topic + "/records", handle: (*call).produce, query: true},
 		{method: get, pattern: topic + "/records", handle: (*call).topicRecords, waits: true},
 		{method: get, pattern: topic + "/partitions/{partition}/records", handle: (*call).fetchRecords, waits: true},
@@ -58,7 +60,7 @@ func routes() []*route {
 		{method: get, pattern: "/readyz", handle: (*call).ready, always: true},
 		{method: get, pattern: "/metrics", handle: (*call).metrics, always: true},
 		{method: get, pattern: "/openapi.json", handle: (*call).openAPI, always: true},
-	}...)
+	})
 }
 
 func groupRoutes() []*route {

@@ -40,7 +40,7 @@ type instruments struct {
 	logStart, highWatermark, size, failed gauge
 
 	derivationLag, derivationFailing, derivationPaused gauge
-	groupMembers, groupLag                             gauge
+	groupMembers, groupLag, queueBacklog               gauge
 	comparedRecords                                    counter
 
 	moduleCalls, moduleInput, moduleRecords, moduleFuel counter
@@ -95,6 +95,7 @@ func (i *instruments) make(m metric.Meter, collect metric.Callback) error {
 
 	show(&i.groupMembers, "wasmill.group.members", "", "Members of a consumer group, as the broker says that coordinates it.")
 	show(&i.groupLag, "wasmill.group.lag", "", "Records of a partition that a consumer group has not committed yet.")
+	show(&i.queueBacklog, "wasmill.queue.backlog", "", "Records of a work queue that are not finished, by state.")
 	count(&i.comparedRecords, "wasmill.candidate.records", "{record}", "Records that were run through a candidate beside the write pipeline, by whether it made the same of them.")
 
 	count(&i.moduleCalls, "wasmill.module.calls", "{call}", "Calls of a module, each with one batch.")
@@ -140,6 +141,7 @@ func (t *Telemetry) collect(_ context.Context, o metric.Observer) error {
 	t.collectPartitions(o)
 	t.collectDerivations(o)
 	t.collectGroups(o)
+	t.collectQueues(o)
 	t.collectComparisons(o)
 	for c := range t.topics.each() {
 		c.observe(i, o)

@@ -60,6 +60,9 @@ func observe(t testing.TB, tel *Telemetry) {
 			{Name: "broken", Progress: []api.DerivationProgress{{Partition: -1, Error: "no module"}}},
 		}
 	})
+	tel.RegisterQueues(func() []api.Queue {
+		return []api.Queue{{Name: "mailer", Backlog: api.QueueBacklog{Available: 4, Leased: 3, Delayed: 2, Dead: 1}}}
+	})
 	tel.RegisterGroups(func() []api.Group {
 		return []api.Group{{Name: "billing", MemberCount: 2, Partitions: []api.GroupPartition{{Topic: "orders", Partition: 1, Lag: 9}}}}
 	})

@@ -99,6 +99,7 @@ type Telemetry struct {
 	comparisonsNow atomic.Pointer[func() []ComparisonStat]
 	derivationsNow atomic.Pointer[func() []api.Derivation]
 	groupsNow      atomic.Pointer[func() []api.Group]
+	queuesNow      atomic.Pointer[func() []api.Queue]
 	memoryUsage    atomic.Pointer[func() []admission.Usage]
 
 	shutdown func(context.Context) error

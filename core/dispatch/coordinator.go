@@ -1,0 +1,186 @@
+// Package dispatch runs work queues: it reads their topics, hands the records to waiting consumers, and writes dead letters. What
+// package queue decides is written to a statelog.Log before anybody hears of it, leases included. So a new coordinator honours
+// the leases and delivery counts of its predecessor, and one that has been replaced can deliver nothing.
+//
+// Records are read first and leased then: a topic that cannot be read uses up no deliveries. The package has no goroutines that
+// outlast a call.
+package dispatch
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"sync"
+	"time"
+
+	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/queue"
+	"github.com/wasmill/wasmill/core/record"
+	"github.com/wasmill/wasmill/core/statelog"
+)
+
+// Topics is the broker as a Coordinator needs it. Safe for concurrent use.
+type Topics interface {
+	// Source is what the name of a topic or view stands for now.
+	Source(name string) queue.Source
+	// Read reads ranges of a queue's topic, about maxBytes of all, and calls visit with their records in order. A record is valid
+	// during the call; false ends the read before it. Nothing is read while the topic is missing, or is not q.Source.
+	Read(ctx context.Context, q *queue.Queue, ranges []queue.Range, maxBytes int, visit func(queue.Place, *record.Record) bool) ([]Read, error)
+	// Await returns when one of the ranges may have records, or after wait, or when ctx ends.
+	Await(ctx context.Context, topic string, ranges []queue.Range, wait time.Duration)
+	// Write appends a record to a topic, through its pipeline.
+	Write(ctx context.Context, topic string, r record.Record) error
+}
+
+// Read is the result of reading a range. Its Scan is as far as that has come, also after an error.
+type Read struct {
+	queue.Scan
+	Truncated bool // the log has lost records: it ends at To, before From
+	Err       error
+}
+
+// maxQueues bounds the queues in a partition.
+const maxQueues = 1000
+
+// Coordinator runs the queues in one partition, while this broker leads that. Safe for concurrent use.
+type Coordinator struct {
+	lifetime context.Context // of the broker
+	log      *statelog.Log[*change]
+	topics   Topics
+
+	mu     sync.Mutex              // covers the fields below; held for moments
+	queues map[string]*queue.Queue // as they are written; a Queue in here never changes
+	lines  map[string]*line        // of queues that have had consumers
+}
+
+// New makes a coordinator of the queues in a partition. It reads them when it is first asked. Waits end with lifetime.
+func New(lifetime context.Context, p statelog.Partition, topics Topics) *Coordinator {
+	c := &Coordinator{lifetime: lifetime, topics: topics, lines: map[string]*line{}}
+	c.log = statelog.New("work queues", p, statelog.Machine[*change]{Load: c.load, CarryOut: c.carryOut, Count: c.countRecords, Records: c.records})
+	return c
+}
+
+// change is a request that changes a queue.
+type change struct {
+	name string
+	// apply returns the state that follows; nil is a queue that does not exist. It may change q, unless it fails.
+	apply func(q *queue.Queue) (*queue.Queue, error)
+	err   error
+}
+
+// change makes a change, and returns when that is written.
+func (c *Coordinator) change(name string, apply func(q *queue.Queue) (*queue.Queue, error)) error {
+	own := &change{name: name, apply: apply}
+	err := c.log.Submit(own)
+	return cmp.Or(err, own.err)
+}
+
+// update is change for a queue that must exist. now is in milliseconds since 1970.
+func (c *Coordinator) update(name string, apply func(q *queue.Queue, now int64)) error {
+	return c.change(name, func(q *queue.Queue) (*queue.Queue, error) {
+		if q == nil {
+			return nil, Unknown(name)
+		}
+		apply(q, time.Now().UnixMilli())
+		return q, nil
+	})
+}
+
+// Unknown is the error for a queue that does not exist.
+func Unknown(name string) error {
+	return errcode.New(errcode.UnknownQueue, "there is no queue %.255q; make it first with PUT /v1/queues/{queue}", name)
+}
+
+func (c *Coordinator) carryOut(changes []*change, write func([]statelog.Record) error) error {
+	next := map[string]*queue.Queue{}
+	for _, ch := range changes {
+		q, begun := next[ch.name]
+		if before := c.written(ch.name); !begun && before != nil {
+			q = before.Clone()
+			q.Follow(c.topics.Source(q.Topic))
+		}
+		if q, ch.err = ch.apply(q); ch.err == nil {
+			next[ch.name] = q
+		}
+	}
+	var records []statelog.Record
+	for name, q := range next {
+		records = append(records, queue.Changes(name, c.written(name), q)...)
+	}
+	if len(records) == 0 { // no write shows that the answers come from the newest state
+		return c.log.Confirm()
+	}
+	if err := write(records); err != nil {
+		return err
+	}
+	c.publish(next)
+	return nil
+}
+
+// publish shows what has been written.
+func (c *Coordinator) publish(next map[string]*queue.Queue) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for name, q := range next {
+		if l := c.lines[name]; l != nil {
+			l.wake()
+		}
+		if c.queues[name] = q; q == nil {
+			delete(c.queues, name)
+			delete(c.lines, name)
+		}
+	}
+}
+
+func (c *Coordinator) written(name string) *queue.Queue {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.queues[name]
+}
+
+func (c *Coordinator) all() map[string]*queue.Queue {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return maps.Clone(c.queues)
+}
+
+// current returns a queue as it is written, after it has followed the changes of its topic.
+func (c *Coordinator) current(name string) (*queue.Queue, error) {
+	for {
+		if err := c.log.Load(); err != nil {
+			return nil, err
+		}
+		if q := c.written(name); q != nil && !q.Outdated(c.topics.Source(q.Topic)) {
+			return q, nil
+		}
+		if err := c.update(name, func(*queue.Queue, int64) {}); err != nil {
+			return nil, err
+		}
+	}
+}
+
+func (c *Coordinator) load(replay statelog.Replay) error {
+	queues := map[string]*queue.Queue{}
+	if err := replay(func(r statelog.Record) error { return queue.Restore(queues, r) }); err != nil {
+		return err
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.queues = queues
+	maps.DeleteFunc(c.lines, func(name string, _ *line) bool { return queues[name] == nil })
+	return nil
+}
+
+func (c *Coordinator) countRecords() (n int) {
+	for _, q := range c.all() {
+		n += q.RecordCount()
+	}
+	return n
+}
+
+func (c *Coordinator) records() (records []statelog.Record) {
+	for name, q := range c.all() {
+		records = append(records, queue.Changes(name, nil, q)...)
+	}
+	return records
+}

@@ -1,0 +1,226 @@
+package dispatch
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/queue"
+	"github.com/wasmill/wasmill/core/record"
+	"github.com/wasmill/wasmill/core/statelog/statelogtest"
+)
+
+// topic has one partition in memory, so that the tests run in simulated time. Those of package broker use real topics.
+type topic struct {
+	end     int64
+	failure error // of reads
+	write   func() error
+}
+
+func (*topic) Source(string) queue.Source { return queue.Source{ID: 1, Partitions: 1} }
+
+func (m *topic) Read(_ context.Context, _ *queue.Queue, ranges []queue.Range, _ int, visit func(queue.Place, *record.Record) bool) (reads []Read, _ error) {
+	for _, asked := range ranges {
+		r := Read{Err: m.failure}
+		for r.From, r.To = asked.From, asked.From; r.Err == nil && r.To < min(asked.To, m.end) && visit(queue.Place{Offset: r.To}, &record.Record{}); r.To++ {
+			r.Found = append(r.Found, r.To)
+		}
+		reads = append(reads, r)
+	}
+	return reads, nil
+}
+
+func (*topic) Await(ctx context.Context, _ string, _ []queue.Range, wait time.Duration) {
+	ctx, cancel := context.WithTimeout(ctx, wait)
+	defer cancel()
+	<-ctx.Done()
+}
+
+func (m *topic) Write(context.Context, string, record.Record) error { return m.write() }
+
+const lease = 2500 * time.Millisecond
+
+// fixture is a coordinator of one queue.
+type fixture struct {
+	*testing.T
+	log   *statelogtest.Log
+	topic *topic
+	c     *Coordinator
+}
+
+func run(t *testing.T, records, maxPending int64, test func(f fixture)) {
+	synctest.Test(t, func(t *testing.T) {
+		f := fixture{T: t, log: new(statelogtest.Log), topic: &topic{end: records}}.successor()
+		f.ask(Request{Do: Put, Source: f.topic.Source(""), Config: queue.Config{Topic: "t", LeaseMS: lease.Milliseconds(), DeadLetterTopic: "d", MaxPending: maxPending}})
+		test(f)
+	})
+}
+
+func (f fixture) successor() fixture {
+	f.c = New(f.Context(), f.log.Elect(), f.topic)
+	return f
+}
+
+func (f fixture) ask(r Request) *Answer {
+	f.Helper()
+	answer, err := f.c.Serve(f.Context(), &r)
+	if err != nil {
+		f.Fatal(err)
+	}
+	return answer
+}
+
+func (f fixture) refused(r Request, code errcode.Code) {
+	f.Helper()
+	if _, err := f.c.Serve(f.Context(), &r); !errcode.Is(err, code) {
+		f.Errorf("%s: %v, want %v", r.Do, err, code)
+	}
+}
+
+var receiveOne = Request{Do: Receive, Want: Want{MaxRecords: 1, Wait: time.Minute}}
+
+func settle(action queue.Action, r queue.Receipt, d time.Duration) Request {
+	return Request{Do: Settle, Action: action, Receipts: []queue.Receipt{r}, ForMS: d.Milliseconds()}
+}
+
+// expect receives a record, which has to come after exactly so long.
+func (f fixture) expect(offset int64, count int32, after time.Duration) queue.Receipt {
+	f.Helper()
+	began := time.Now()
+	got := f.ask(receiveOne).Received.Records
+	if len(got) != 1 || got[0].Receipt.Offset != offset || got[0].Count != count || time.Since(began) != after {
+		f.Fatalf("received %+v after %v, want delivery %d of offset %d after %v", got, time.Since(began), count, offset, after)
+	}
+	return got[0].Receipt
+}
+
+func TestSuccessorHonoursLeasesAndDelays(t *testing.T) {
+	run(t, 1, 10, func(f fixture) {
+		f.expect(0, 1, 0)
+		f = f.successor()
+		f.ask(settle(queue.Extend, f.expect(0, 2, lease), 3*lease))
+		f = f.successor()
+		f.ask(settle(queue.Nack, f.expect(0, 3, 3*lease), 1234*time.Millisecond))
+		last := f.successor().expect(0, 4, 1234*time.Millisecond)
+		f.successor().ask(settle(queue.Ack, last, 0))
+		if got := f.successor().ask(receiveOne).Received.Records; len(got) > 0 {
+			f.Errorf("delivered after its acknowledgement: %+v", got)
+		}
+	})
+}
+
+func TestReplacedCoordinatorDeliversNothing(t *testing.T) {
+	run(t, 2, 10, func(old fixture) {
+		first, second := old.expect(0, 1, 0), old.successor().expect(1, 1, 0)
+		for _, r := range []Request{receiveOne, settle(queue.Ack, first, 0), settle(queue.Ack, second, 0), {Do: List}, {Do: Describe, Queue: "new"}} {
+			old.refused(r, errcode.NotLeaderOrFollower)
+		}
+	})
+}
+
+func TestFailuresUseUpNoDeliveries(t *testing.T) {
+	run(t, 1, 10, func(f fixture) {
+		f.topic.failure = errcode.New(errcode.Overloaded, "busy")
+		f.refused(receiveOne, errcode.Overloaded)
+		f.topic.failure, f.log.Fail = nil, errcode.New(errcode.DiskFull, "no space")
+		f.refused(receiveOne, errcode.DiskFull)
+		f.expect(0, 1, 0)
+	})
+}
+
+// TestFullQueueWaits also has the consumer go away that serves the line.
+func TestFullQueueWaits(t *testing.T) {
+	run(t, 2, 1, func(f fixture) {
+		held := f.expect(0, 1, 0)
+		impatient, cancel := context.WithTimeout(f.Context(), time.Millisecond)
+		defer cancel()
+		go func() { _, _ = f.c.Serve(impatient, &receiveOne) }()
+		synctest.Wait()
+		time.AfterFunc(7*time.Millisecond, func() { f.ask(settle(queue.Ack, held, 0)) })
+		f.expect(1, 1, 7*time.Millisecond)
+		time.AfterFunc(time.Millisecond, func() { f.ask(Request{Do: Delete}) })
+		f.refused(receiveOne, errcode.UnknownQueue)
+	})
+}
+
+func TestFailingRecordsStarveNoOthers(t *testing.T) {
+	run(t, 3, 10, func(f fixture) {
+		counts := make([]int32, 3)
+		for range 15 {
+			d := f.ask(receiveOne).Received.Records[0]
+			counts[d.Receipt.Offset] = d.Count
+			<-time.After(time.Millisecond)
+			f.ask(settle(queue.Nack, d.Receipt, 0))
+		}
+		if slices.Min(counts) < 3 {
+			f.Errorf("deliveries by offset: %v", counts)
+		}
+	})
+}
+
+func TestWaitingConsumersShareAWrite(t *testing.T) {
+	const consumers = 500
+	run(t, consumers, consumers, func(f fixture) {
+		l, before := f.c.line(""), f.log.Appends
+		l.turn <- struct{}{}
+		got := make([]bool, consumers)
+		var all sync.WaitGroup
+		for range consumers {
+			all.Go(func() { got[f.ask(receiveOne).Received.Records[0].Receipt.Offset] = true })
+		}
+		synctest.Wait()
+		<-l.turn
+		all.Wait()
+		if writes := f.log.Appends - before; writes != 1 || slices.Contains(got, false) {
+			f.Errorf("%d writes; delivered: %v", writes, got)
+		}
+	})
+}
+
+func TestDeadLetterOutlastsFailures(t *testing.T) {
+	run(t, 1, 10, func(f fixture) {
+		f.ask(settle(queue.Reject, f.expect(0, 1, 0), 0))
+		for _, step := range []struct {
+			name  string
+			write func() error
+			left  int64
+		}{
+			{"refused", func() error { return errcode.New(errcode.DiskFull, "no space") }, 1},
+			{"coordinator lost", func() error { f.log.Elect(); return nil }, 1},
+			{"written", func() error { return nil }, 0},
+		} {
+			f.topic.write = step.write
+			err := f.c.Maintain()
+			f = f.successor()
+			if p := f.ask(Request{Do: Describe}).Queues[0].Progress[0]; p != (queue.Progress{Next: 1, Dead: step.left}) || (err == nil) != (step.left == 0) {
+				f.Errorf("%s: %+v, %v", step.name, p, err)
+			}
+			<-time.After(letterRetry)
+		}
+	})
+}
+
+func TestLogStaysShort(t *testing.T) {
+	run(t, 1<<20, 2000, func(f fixture) {
+		f.expect(0, 1, 0)
+		for range 60 { // every other record first, which takes the most spans
+			var halves [2][]queue.Receipt
+			for i, d := range f.ask(Request{Do: Receive, Want: Want{MaxRecords: 1000}}).Received.Records {
+				halves[i%2] = append(halves[i%2], d.Receipt)
+			}
+			for _, half := range halves {
+				f.ask(Request{Do: Settle, Action: queue.Ack, Receipts: half})
+			}
+		}
+		err := f.c.Maintain()
+		if b := f.log.Elect().Bounds(); err != nil || b.HighWatermark-b.LogStart != 3 {
+			f.Errorf("the log is %+v, %v", b, err)
+		}
+		f.topic.end = 60_001
+		f.successor().expect(0, 2, lease)
+	})
+}

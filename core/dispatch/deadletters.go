@@ -1,0 +1,102 @@
+package dispatch
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/queue"
+	"github.com/wasmill/wasmill/core/record"
+)
+
+const (
+	// lettersAtOnce is how many dead letters are written concurrently. Each is a request of its own, so that one that is refused
+	// holds up no other; their partitions gather them into few entries.
+	lettersAtOnce = 256
+	// lettersFor is how long Maintain goes on with the dead letters of one queue.
+	lettersFor = time.Second
+	// letterRetry is how long after a failure a dead letter is tried again.
+	letterRetry = 5 * time.Second
+	// maxOwnHeaders keeps a dead letter with all its headers within a record's limit.
+	maxOwnHeaders = 1000
+)
+
+// Maintain writes dead letters, follows changes of topics, and keeps the log short. It is to be called about every second, by one
+// goroutine, and does nothing while another broker leads.
+func (c *Coordinator) Maintain() error {
+	if err := c.log.Shorten(); err != nil {
+		if errcode.Is(err, errcode.NotLeaderOrFollower) {
+			return nil
+		}
+		return err
+	}
+	var failures []error
+	for name := range c.all() {
+		var err error
+		for more, began := true, time.Now(); more && err == nil && time.Since(began) < lettersFor; {
+			more, err = c.archiveDead(c.lifetime, name)
+		}
+		if err != nil && !errcode.Is(err, errcode.UnknownQueue) {
+			failures = append(failures, fmt.Errorf("dead letters of queue %s: %w", name, err))
+		}
+	}
+	return errors.Join(failures...)
+}
+
+// archiveDead marks some records as dead, writes their dead letters, and then finishes them. A crash before the last step has a
+// letter written twice, and loses none.
+func (c *Coordinator) archiveDead(ctx context.Context, name string) (more bool, err error) {
+	s := &selection{now: time.Now().UnixMilli(), needs: []queue.Need{queue.DeadLetter}, limit: lettersAtOnce, bytes: maxReadBytes}
+	if s.queue, err = c.current(name); err != nil {
+		return false, err
+	}
+	if err := s.read(ctx, c.topics, s.queue.Due(queue.DeadLetter, s.now)); len(s.reads) == 0 {
+		return false, err
+	}
+	var letters []selected
+	var topic string
+	if err := c.update(name, func(q *queue.Queue, now int64) { letters, topic = s.markDead(name, q, now), q.DeadLetterTopic }); err != nil {
+		return false, err
+	}
+	failures := make([]error, len(letters))
+	var writing sync.WaitGroup
+	for i := 0; i < len(letters) && topic != ""; i++ {
+		writing.Go(func() { failures[i] = c.topics.Write(ctx, topic, letters[i].record) })
+	}
+	writing.Wait()
+	err = c.update(name, func(q *queue.Queue, _ int64) {
+		for i := range letters {
+			if failures[i] == nil && q.Source.ID == s.queue.Source.ID {
+				q.Archive(letters[i].Place)
+			}
+		}
+	})
+	return true, cmp.Or(err, cmp.Or(failures...))
+}
+
+// markDead marks the selected records as dead, unless they were settled since they were read, and returns their dead letters.
+func (s *selection) markDead(name string, q *queue.Queue, now int64) (letters []selected) {
+	if !s.observe(q, now) {
+		return nil
+	}
+	header := func(key string, value any) record.RecordHeader {
+		return record.RecordHeader{Key: []byte(key), Value: fmt.Append(nil, value)}
+	}
+	for _, letter := range s.records {
+		deliveries := q.MarkDead(letter.Place, now, now+letterRetry.Milliseconds())
+		if deliveries == 0 {
+			continue
+		}
+		r := &letter.record
+		r.Timestamp = now // the dead-letter topic may refuse old ones
+		r.Headers = r.Headers[:min(len(r.Headers), maxOwnHeaders)]
+		r.Headers = append(r.Headers, header("wasmill.queue", name), header("wasmill.deliveries", deliveries),
+			header("wasmill.topic", q.Topic), header("wasmill.partition", letter.Partition), header("wasmill.offset", letter.Offset))
+		letters = append(letters, letter)
+	}
+	return letters
+}

@@ -1,0 +1,77 @@
+package dispatch
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+)
+
+// line is the consumers that wait for records of a queue, first come, first served. The one that has the turn serves all, so
+// that any number of them costs one read and one write at a time.
+type line struct {
+	turn chan struct{}
+	// unreadFirst has the next round prefer unread records, as the last has preferred redeliveries: neither kind starves the
+	// other. The turn covers it.
+	unreadFirst bool
+
+	mu        sync.Mutex // covers the fields below
+	waiters   []*waiter
+	interrupt context.CancelFunc // ends the wait of the current round
+}
+
+// waiter is a receive request.
+type waiter struct {
+	Want
+	deadline time.Time
+
+	done chan struct{} // closed, with the turn, when the fields below are final
+	got  Received
+	err  error
+}
+
+func (w *waiter) answer(got Received, err error) {
+	w.got, w.err = got, err
+	close(w.done)
+}
+
+func (w *waiter) answered() bool {
+	select {
+	case <-w.done:
+		return true
+	default:
+		return false
+	}
+}
+
+func newLine() *line { return &line{turn: make(chan struct{}, 1), interrupt: func() {}} }
+
+func (l *line) join(want Want) *waiter {
+	w := &waiter{Want: want, deadline: time.Now().Add(want.Wait), done: make(chan struct{})}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.waiters = append(l.waiters, w)
+	l.interrupt()
+	return w
+}
+
+func (l *line) leave(w *waiter) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	i := slices.Index(l.waiters, w)
+	l.waiters = slices.Delete(l.waiters, i, i+1)
+}
+
+// begin begins a round, and returns who waits. interrupt is called when somebody joins or the queue changes from now on.
+func (l *line) begin(interrupt context.CancelFunc) []*waiter {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.interrupt = interrupt
+	return slices.DeleteFunc(slices.Clone(l.waiters), (*waiter).answered)
+}
+
+func (l *line) wake() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.interrupt()
+}

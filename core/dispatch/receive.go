@@ -1,0 +1,140 @@
+package dispatch
+
+import (
+	"cmp"
+	"context"
+	"math/rand/v2"
+	"time"
+
+	"github.com/wasmill/wasmill/core/queue"
+	"github.com/wasmill/wasmill/core/record"
+)
+
+const (
+	// maxReceiveBytes is the size after which a consumer gets no further record.
+	maxReceiveBytes = 1 << 20
+	// maxIdle bounds how late waiting consumers notice that this broker no longer coordinates, or that their topic is back.
+	maxIdle = time.Second
+)
+
+// receive waits in the queue's line, and serves that when it gets the turn. A wait that is cancelled returns no records.
+func (c *Coordinator) receive(ctx context.Context, name string, want Want) (Received, error) {
+	if _, err := c.current(name); err != nil {
+		return Received{}, err
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(c.lifetime, cancel)()
+	l := c.line(name)
+	w := l.join(want)
+	select {
+	case <-w.done:
+	case <-ctx.Done():
+	case l.turn <- struct{}{}:
+		defer func() { <-l.turn }()
+		for !w.answered() && ctx.Err() == nil {
+			c.round(ctx, name, l)
+		}
+	}
+	if l.leave(w); !w.answered() {
+		return Received{}, nil // what a round leases to it at this moment comes again when the lease ends
+	}
+	return w.got, w.err
+}
+
+func (c *Coordinator) line(name string) *line {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.lines[name] == nil {
+		c.lines[name] = newLine()
+	}
+	return c.lines[name]
+}
+
+// round reads once for all who wait, and answers those who get records or have waited long enough. If there is nothing, it waits
+// until there may be something.
+func (c *Coordinator) round(ctx context.Context, name string, l *line) {
+	unchanged, interrupt := context.WithCancel(ctx)
+	defer interrupt()
+	waiters := l.begin(interrupt)
+	s, err := c.selectFor(ctx, name, waiters, l.unreadFirst)
+	if ctx.Err() != nil {
+		return // the next one takes the turn
+	}
+	if len(s.reads) > 0 {
+		l.unreadFirst = len(s.records) > 0 && s.records[0].need == queue.Redelivery
+		err = c.deliver(name, s, waiters)
+	}
+	wait := maxIdle
+	for _, w := range waiters {
+		left := time.Until(w.deadline)
+		if len(s.reads) > 0 {
+			left += maxIdle // there may be more: even a consumer that does not wait is not told that there is nothing
+		}
+		if wait = min(wait, left); !w.answered() && (err != nil || left <= 0) {
+			w.answer(Received{}, err)
+		}
+	}
+	if err == nil && len(s.reads) == 0 && wait > 0 {
+		due := min(s.queue.NextDue(s.now)-s.now, maxIdle.Milliseconds())
+		c.topics.Await(unchanged, s.queue.Topic, s.queue.Unread(), min(wait, time.Duration(due)*time.Millisecond))
+	}
+}
+
+// selectFor reads as many records as waiters want. The selection is valid also after an error.
+func (c *Coordinator) selectFor(ctx context.Context, name string, waiters []*waiter, unreadFirst bool) (s *selection, err error) {
+	s = &selection{needs: []queue.Need{queue.FirstDelivery, queue.Redelivery}}
+	if s.queue, err = c.current(name); err != nil {
+		return s, err
+	}
+	s.now = time.Now().UnixMilli()
+	for _, w := range waiters {
+		s.limit += w.MaxRecords
+		s.bytes = min(s.bytes+maxReceiveBytes, maxReadBytes)
+	}
+	first, second := shuffled(s.queue.Due(queue.Redelivery, s.now)), shuffled(s.queue.Unread())
+	if unreadFirst {
+		first, second = second, first
+	}
+	return s, s.read(ctx, c.topics, append(first, second...))
+}
+
+// shuffled gives each partition the same chance, as a read may end before it has come to the last.
+func shuffled(ranges []queue.Range) []queue.Range {
+	rand.Shuffle(len(ranges), func(i, j int) { ranges[i], ranges[j] = ranges[j], ranges[i] })
+	return ranges
+}
+
+// deliver leases the selected records to the waiters in order, and answers those who got any when that is written.
+func (c *Coordinator) deliver(name string, s *selection, waiters []*waiter) error {
+	var shares []Received
+	err := c.update(name, func(q *queue.Queue, now int64) {
+		for same := s.observe(q, now); same && len(s.records) > 0 && len(shares) < len(waiters); {
+			shares = append(shares, s.lease(q, waiters[len(shares)].Want, now))
+		}
+	})
+	if err != nil {
+		return err
+	}
+	for i, got := range shares {
+		if len(got.Records) > 0 {
+			waiters[i].answer(got, nil)
+		}
+	}
+	return nil
+}
+
+// lease takes records out of the selection for one consumer. It leaves out those that were settled since they were read.
+func (s *selection) lease(q *queue.Queue, want Want, now int64) Received {
+	got := Received{Topic: q.Topic, LeaseMS: cmp.Or(want.LeaseMS, q.LeaseMS)}
+	id := rand.Uint64() | 1 // random, so that no receipt of a deleted queue or topic fits its successor
+	for ; len(s.records) > 0 && len(got.Records) < want.MaxRecords && got.Bytes < maxReceiveBytes; s.records = s.records[1:] {
+		r := &s.records[0]
+		receipt := queue.Receipt{Place: r.Place, Lease: id}
+		if count := q.Lease(receipt, now, now+got.LeaseMS); count > 0 {
+			got.Records = append(got.Records, Delivery{receipt, count, r.record})
+			got.Bytes += record.SizeAlone(&r.record)
+		}
+	}
+	return got
+}

@@ -1,0 +1,151 @@
+package dispatch
+
+import (
+	"cmp"
+	"context"
+	"time"
+
+	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/queue"
+	"github.com/wasmill/wasmill/core/record"
+)
+
+// Do says what a Request asks for.
+type Do string
+
+// What can be asked for.
+const (
+	Put      Do = "put" // Config, and Source and Start for a new queue; answered with Created and Queues, of one
+	Delete   Do = "delete"
+	Describe Do = "describe" // answered with Queues, of one
+	List     Do = "list"     // answered with all Queues of the partition
+	Receive  Do = "receive"  // Want; answered with Received
+	Settle   Do = "settle"   // Action, Receipts, ForMS; answered with Invalid
+)
+
+// Request is what a consumer or an administrator asks of a queue. The broker that has got it has checked its bounds.
+type Request struct {
+	Do       Do              `json:"do"`
+	Queue    string          `json:"queue,omitempty"`
+	Config   queue.Config    `json:"config,omitzero"`
+	Source   queue.Source    `json:"source,omitzero"`
+	Start    []int64         `json:"start,omitempty"` // offsets by partition
+	Want     Want            `json:"want,omitzero"`
+	Action   queue.Action    `json:"action,omitempty"`
+	Receipts []queue.Receipt `json:"receipts,omitempty"`
+	ForMS    int64           `json:"for_ms,omitempty"` // the delay of Nack; the lease of Extend, 0 for the queue's
+}
+
+// Want is what a consumer asks for.
+type Want struct {
+	MaxRecords int           `json:"max_records"`
+	LeaseMS    int64         `json:"lease_ms"` // 0 for the queue's
+	Wait       time.Duration `json:"wait"`     // for the first record
+}
+
+// Answer is what a coordinator answers.
+type Answer struct {
+	Created  bool            `json:"created,omitempty"`
+	Queues   []View          `json:"queues,omitempty"`
+	Received Received        `json:"received,omitzero"`
+	Invalid  []queue.Receipt `json:"invalid,omitempty"`
+}
+
+// Received is what a consumer gets, and owns. Without records it is zero.
+type Received struct {
+	Topic   string     `json:"topic"`
+	LeaseMS int64      `json:"lease_ms"`
+	Bytes   int        `json:"bytes"` // about what the records take
+	Records []Delivery `json:"records"`
+}
+
+// Delivery is a leased record.
+type Delivery struct {
+	Receipt queue.Receipt `json:"receipt"`
+	Count   int32         `json:"count"` // 1 the first time
+	Record  record.Record `json:"record"`
+}
+
+// View is a queue as others see it.
+type View struct {
+	Name string `json:"name"`
+	queue.Config
+	Progress []queue.Progress `json:"progress"` // by partition
+}
+
+// Serve carries out a request. Its errors are *errcode.Error; NOT_LEADER_OR_FOLLOWER says that another broker coordinates the queue.
+func (c *Coordinator) Serve(ctx context.Context, r *Request) (*Answer, error) {
+	switch r.Do {
+	case Put:
+		return c.put(r)
+	case Delete:
+		return &Answer{}, c.delete(r.Queue)
+	case Describe:
+		answer := &Answer{}
+		return answer, c.update(r.Queue, func(q *queue.Queue, _ int64) { answer.add(r.Queue, q) })
+	case List:
+		return c.list()
+	case Receive:
+		got, err := c.receive(ctx, r.Queue, r.Want)
+		return &Answer{Received: got}, err
+	case Settle:
+		return c.settle(r)
+	}
+	return nil, errcode.New(errcode.UnsupportedVersion, "this version of the broker does not know what %q of a queue is", r.Do)
+}
+
+func (a *Answer) add(name string, q *queue.Queue) {
+	a.Queues = append(a.Queues, View{name, q.Config, q.Progress(time.Now().UnixMilli())})
+}
+
+func (c *Coordinator) put(r *Request) (*Answer, error) {
+	answer := &Answer{}
+	return answer, c.change(r.Queue, func(q *queue.Queue) (*queue.Queue, error) {
+		switch {
+		case q == nil && len(c.all()) >= maxQueues:
+			return nil, errcode.New(errcode.InvalidRequest, "queue %q: its coordinator has %d queues, and no room for another; delete some", r.Queue, maxQueues)
+		case q == nil:
+			q, answer.Created = queue.New(r.Config, r.Source, r.Start), true
+		case q.Topic != r.Config.Topic:
+			return nil, errcode.New(errcode.AlreadyExists, "queue %q reads %q, which cannot be changed; delete it first, or choose another name", r.Queue, q.Topic)
+		}
+		q.Config = r.Config
+		answer.add(r.Queue, q)
+		return q, nil
+	})
+}
+
+func (c *Coordinator) delete(name string) error {
+	return c.change(name, func(q *queue.Queue) (*queue.Queue, error) {
+		if q == nil {
+			return nil, Unknown(name)
+		}
+		return nil, nil
+	})
+}
+
+func (c *Coordinator) list() (*Answer, error) {
+	if err := c.log.Load(); err != nil {
+		return nil, err
+	}
+	answer := &Answer{}
+	for name, q := range c.all() {
+		answer.add(name, q)
+	}
+	return answer, c.log.Confirm()
+}
+
+func (c *Coordinator) settle(r *Request) (*Answer, error) {
+	answer := &Answer{}
+	return answer, c.update(r.Queue, func(q *queue.Queue, now int64) {
+		until := now + r.ForMS
+		if r.Action == queue.Extend {
+			until = now + cmp.Or(r.ForMS, q.LeaseMS)
+		}
+		for _, receipt := range r.Receipts {
+			if !q.Settle(r.Action, receipt, until) {
+				answer.Invalid = append(answer.Invalid, receipt)
+			}
+		}
+	})
+}

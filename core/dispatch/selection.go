@@ -1,0 +1,91 @@
+package dispatch
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"slices"
+
+	"github.com/wasmill/wasmill/core/queue"
+	"github.com/wasmill/wasmill/core/record"
+)
+
+const (
+	// A read is sized for records of usualRecordBytes, within these bounds. The upper one also bounds what is kept of it.
+	minReadBytes, maxReadBytes = 64 << 10, 4 << 20
+	usualRecordBytes           = 2 << 10
+	// maxPassed bounds the records that a read passes over between those that it wants.
+	maxPassed = 1 << 16
+)
+
+// selection is the records with some needs that one read of a queue's topic has found.
+type selection struct {
+	queue *queue.Queue // as it was before the read
+	now   int64
+	needs []queue.Need
+	limit int // of records
+	bytes int // that may still be taken; the first record may have more
+
+	records []selected
+	reads   []Read // those that have come anywhere
+}
+
+// selected is a copy of a record.
+type selected struct {
+	queue.Place
+	record record.Record
+	need   queue.Need
+}
+
+// read fills the selection. Its error is that of the first range that failed; the others count nevertheless.
+func (s *selection) read(ctx context.Context, topics Topics, ranges []queue.Range) error {
+	if len(ranges) == 0 {
+		return nil
+	}
+	room, passed := s.queue.Room(), 0
+	readBytes := min(max(s.limit*usualRecordBytes, minReadBytes), s.bytes)
+	reads, err := topics.Read(ctx, s.queue, ranges, readBytes, func(p queue.Place, r *record.Record) bool {
+		need := s.queue.Need(p, s.now)
+		switch {
+		case len(s.records) >= s.limit || s.bytes <= 0 || need == queue.FirstDelivery && room == 0:
+			return false
+		case !slices.Contains(s.needs, need):
+			passed++
+			return passed < maxPassed
+		case need == queue.FirstDelivery:
+			room--
+		}
+		s.bytes -= record.SizeAlone(r)
+		s.records = append(s.records, selected{p, clone(r), need})
+		return true
+	})
+	for _, r := range reads {
+		if err = cmp.Or(err, r.Err); r.To != r.From {
+			s.reads = append(s.reads, r)
+		}
+	}
+	return err
+}
+
+// observe tells the queue, as it is by now, what was read. It reports false if that reads another topic.
+func (s *selection) observe(q *queue.Queue, now int64) bool {
+	if q.Topic != s.queue.Topic || q.Source.ID != s.queue.Source.ID {
+		return false
+	}
+	for _, r := range s.reads {
+		if r.Truncated {
+			q.Truncate(queue.Place{Partition: r.Partition, Offset: r.To})
+		} else {
+			q.Observe(r.Scan, now)
+		}
+	}
+	return true
+}
+
+func clone(r *record.Record) record.Record {
+	own := record.Record{Timestamp: r.Timestamp, Key: bytes.Clone(r.Key), Value: bytes.Clone(r.Value)}
+	for _, h := range r.Headers {
+		own.Headers = append(own.Headers, record.RecordHeader{Key: bytes.Clone(h.Key), Value: bytes.Clone(h.Value)})
+	}
+	return own
+}

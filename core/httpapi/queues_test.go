@@ -1,0 +1,55 @@
+package httpapi
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/wasmill/wasmill/core/errcode"
+)
+
+// TestQueueCalls makes every call, and each with bad input; the client holds them against the API document.
+func TestQueueCalls(t *testing.T) {
+	ts := serveReal(t)
+	const q = "/v1/queues/q"
+	put := func(body string) answer { return ts.do("PUT", q, strings.NewReader(body), "Content-Type", mediaJSON) }
+	post := func(action, body string) answer { return ts.post(q+"/"+action, mediaJSON, body) }
+	ts.want(200, ts.get("/v1/queues"))
+	ts.wantCode(errcode.UnknownQueue, post("receive", `{}`))
+	ts.want(201, ts.post("/v1/topics", mediaJSON, `{"name":"jobs"}`))
+	ts.want(201, ts.post("/v1/topics", mediaJSON, `{"name":"failed"}`))
+	ts.want(200, ts.post("/v1/topics/jobs/records", mediaNDJSON, `{"value":"before"}`))
+	ts.want(201, put(`{"topic":"jobs","start":"latest"}`))
+	ts.want(200, put(`{"topic":"jobs","dead_letter_topic":"failed"}`))
+	ts.want(200, ts.post("/v1/topics/jobs/records", mediaNDJSON, `{"value":"after"}`))
+	for i, action := range []string{"nack", "reject"} {
+		r := ts.object(ts.want(200, post("receive", `{}`)))["records"].([]any)[0].(map[string]any)
+		if r["value"] != "after" || fmt.Sprint(r["deliveries"]) != fmt.Sprint(i+1) {
+			t.Errorf("received %v", r)
+		}
+		receipts := fmt.Sprintf(`{"receipts":[%q]}`, r["receipt"])
+		ts.want(204, post("extend", receipts))
+		ts.want(204, post(action, receipts))
+		ts.want(204, post(action, receipts))
+		ts.wantCode(errcode.InvalidRecordState, post("extend", receipts))
+	}
+	ts.want(200, post("receive", `{"wait_ms":0}`))
+	ts.want(204, post("ack", `{"receipts":[]}`))
+	ts.wantCode(errcode.InvalidRecordState, post("ack", `{"receipts":["9-9223372036854775807-1"]}`))
+	ts.wantCode(errcode.AlreadyExists, put(`{"topic":"failed"}`))
+	ts.wantCode(errcode.InvalidTopic, put(`{"topic":"__work_queues"}`))
+	ts.wantCode(errcode.UnknownTopicOrPartition, put(`{"topic":"jobs","dead_letter_topic":"none"}`))
+	for _, more := range []string{`"dead_letter_topic":"jobs"`, `"lease_ms":1`, `"max_deliveries":-1`, `"max_pending":100001`, `"start":"5"`} {
+		ts.wantCode(errcode.InvalidRequest, put(`{"topic":"jobs",`+more+`}`))
+	}
+	for body, action := range map[string]string{
+		`{"max_records":1001}`: "receive", `{"wait_ms":-9223372036854775807}`: "receive", `{}`: "ack", `{"receipts":["x"]}`: "ack",
+		`{"receipts":[],"delay_ms":1}`: "ack", `{"receipts":[],"delay_ms":-1}`: "nack", `{"receipts":[],"lease_ms":9223372036854775807}`: "extend",
+	} {
+		ts.wantCode(errcode.InvalidRequest, post(action, body))
+	}
+	ts.want(200, ts.get("/v1/queues"))
+	ts.want(200, ts.get(q))
+	ts.want(204, ts.do("DELETE", q, nil))
+	ts.wantCode(errcode.UnknownQueue, ts.get(q))
+}

@@ -1,0 +1,25 @@
+package telemetry
+
+import (
+	"go.opentelemetry.io/otel/attribute"
+	"go.opentelemetry.io/otel/metric"
+
+	"github.com/wasmill/wasmill/core/api"
+)
+
+// RegisterQueues is RegisterGroups for the work queues that this broker coordinates.
+func (t *Telemetry) RegisterQueues(list func() []api.Queue) { t.queuesNow.Store(&list) }
+
+// collectQueues observes the backlog of work queues.
+func (t *Telemetry) collectQueues(o metric.Observer) {
+	list := t.queuesNow.Load()
+	if list == nil {
+		return
+	}
+	for _, q := range (*list)() {
+		b := q.Backlog
+		for state, n := range map[string]int64{"available": b.Available, "leased": b.Leased, "delayed": b.Delayed, "dead": b.Dead} {
+			o.ObserveInt64(t.instruments.queueBacklog, n, labels(attribute.String("queue", q.Name), attribute.String("state", state)))
+		}
+	}
+}
