@@ -11,6 +11,7 @@ var nextCommands = map[errcode.Code]string{
 	errcode.UnknownTopicOrPartition: "See the topics with 'wasmill topic list', or make one with 'wasmill topic create TOPIC'.",
 	errcode.UnknownModule:           "See the modules with 'wasmill module list' and one's versions with 'wasmill module show NAME', or upload one with 'wasmill module push NAME FILE.wasm'.",
 	errcode.UnknownView:             "See the views with 'wasmill view list', or make one with 'wasmill view create VIEW'.",
+	errcode.UnknownQueue:            "See the queues with 'wasmill queue list', or make one with 'wasmill queue set QUEUE'.",
 	errcode.UnknownDerivation:       "See the derivations with 'wasmill derive list', or make one with 'wasmill derive create DERIVATION'.",
 	errcode.StorageFailed:           damagedLog,
 	errcode.DiskFull:                "Both work on a full disk: 'wasmill topic delete TOPIC', and 'wasmill topic alter TOPIC' with --config retention.bytes=BYTES, which takes effect in a moment.",

@@ -3,6 +3,7 @@ import { WasmillError } from "./errors.js";
 import { consumeGroup, type GroupOptions } from "./group.js";
 import { produce, type Outcome } from "./produce.js";
 import { Producer, type ProducerOptions } from "./producer.js";
+import { Queue } from "./queue.js";
 import { encode, type ConsumedRecord, type Value } from "./records.js";
 import { Transport } from "./transport.js";
 
@@ -87,5 +88,10 @@ export class Client {
    */
   group(group: string, topics: readonly string[], options: GroupOptions = {}): AsyncGenerator<ConsumedRecord, void, void> {
     return consumeGroup(this.transport, group, topics, options);
+  }
+
+  /** The work queue of that name; its `set` makes it. */
+  queue(name: string): Queue {
+    return new Queue(this.transport, name);
   }
 }

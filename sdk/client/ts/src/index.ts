@@ -4,4 +4,5 @@ export { PartlyFailed, RecordRejected, WasmillError } from "./errors.js";
 export type { GroupOptions } from "./group.js";
 export type { Outcome } from "./produce.js";
 export { Producer, type ProducerOptions } from "./producer.js";
+export type { Delivery, Queue, QueueInfo, QueueOptions, ReceiveOptions } from "./queue.js";
 export type { ConsumedRecord, Place, RecordOptions, Value } from "./records.js";

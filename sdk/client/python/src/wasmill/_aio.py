@@ -11,6 +11,7 @@ from ._errors import WasmillError
 from ._group import AsyncGroup
 from ._produce import Outcome, produce
 from ._producer import AsyncProducer
+from ._queue import AsyncQueue
 from ._records import Value, encode
 from ._transport import Transport, segment
 
@@ -101,3 +102,7 @@ class AsyncClient:
         that comes back under the same name as `member` takes its place at once.
         """
         return AsyncGroup(self._transport, group, topics, start, member, wait)
+
+    def queue(self, name: str) -> AsyncQueue:
+        """The work queue of that name; its `set` makes it."""
+        return AsyncQueue(self._transport, name)

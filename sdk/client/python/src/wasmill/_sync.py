@@ -3,20 +3,23 @@
 from __future__ import annotations
 
 import asyncio
+import functools
 import threading
-from collections.abc import Coroutine, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Coroutine, Iterable, Iterator, Mapping, Sequence
 from concurrent.futures import Future
 from datetime import datetime
 from types import TracebackType
-from typing import Any, TypeVar
+from typing import Any, ParamSpec, TypeVar
 
 from ._aio import AsyncClient
 from ._consumer import AsyncConsumer
 from ._group import AsyncGroup
 from ._produce import Outcome
 from ._producer import AsyncProducer
+from ._queue import AsyncQueue, Delivery
 from ._records import Place, Record, Value, encode
 
+P = ParamSpec("P")
 T = TypeVar("T")
 
 
@@ -35,6 +38,15 @@ class _Loop:
             return future.result()
         finally:
             future.cancel()
+
+    def blocking(self, method: Callable[P, Coroutine[Any, Any, T]]) -> Callable[P, T]:
+        """A function with the signature and documentation of a coroutine function, which waits for its result."""
+
+        @functools.wraps(method)
+        def call(*args: P.args, **kwargs: P.kwargs) -> T:
+            return self.run(method(*args, **kwargs))
+
+        return call
 
     def stop(self) -> None:
         self.loop.call_soon_threadsafe(self.loop.stop)
@@ -111,6 +123,10 @@ class Client:
     ) -> Group:
         """A member of a consumer group, to be used with `with`: see AsyncClient.group."""
         return Group(self._loop, self._client.group(group, topics, start=start, member=member, wait=wait))
+
+    def queue(self, name: str) -> Queue:
+        """The work queue of that name; its `set` makes it."""
+        return Queue(self._loop, self._client.queue(name))
 
 
 class Producer:
@@ -217,3 +233,21 @@ class Group:
     def commit(self) -> None:
         """Has the group remember what is done: see AsyncGroup.commit."""
         self._loop.run(self._group.commit())
+
+
+class Queue:
+    """AsyncQueue for threads: see there. Safe for concurrent use."""
+
+    def __init__(self, loop: _Loop, queue: AsyncQueue):
+        self.set = loop.blocking(queue.set)
+        self.describe = loop.blocking(queue.describe)
+        self.delete = loop.blocking(queue.delete)
+        self.receive = loop.blocking(queue.receive)
+        self.ack = loop.blocking(queue.ack)
+        self.nack = loop.blocking(queue.nack)
+        self.reject = loop.blocking(queue.reject)
+        self.extend = loop.blocking(queue.extend)
+
+    def __iter__(self) -> Iterator[Delivery]:
+        while True:
+            yield from self.receive()

@@ -1,0 +1,148 @@
+package cli
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"os/exec"
+	"time"
+
+	"github.com/jedib0t/go-pretty/v6/table"
+	"github.com/spf13/cobra"
+
+	client "github.com/wasmill/wasmill/sdk/client/go"
+)
+
+func (a *app) queueWork() *cobra.Command {
+	var delay time.Duration
+	var most int
+	cmd := &cobra.Command{
+		Use:   "work QUEUE -- COMMAND...",
+		Short: "Run a command for each record of a work queue",
+		Long: `Run a command for each record of a work queue, until interrupted. The command reads the value from its
+standard input, and finds RECORD_PARTITION, RECORD_OFFSET and RECORD_DELIVERIES in its environment.
+The lease is extended while it runs. Exit code 0 acknowledges the record; after any other it is
+delivered again.`,
+		Example:           "  wasmill queue work mailer --retry-delay 1m -- ./send-mail",
+		Args:              args(2, -1),
+		ValidArgsFunction: a.arguments(queues),
+		RunE: func(cmd *cobra.Command, given []string) error {
+			if _, err := exec.LookPath(given[1]); err != nil { // it would use up the deliveries of every record
+				return usage(cmd, "%w", err)
+			}
+			ctx, stop := context.WithCancel(cmd.Context())
+			defer stop()
+			return a.withClient(func(c *client.Client) error {
+				return c.Work(ctx, given[0], client.WorkOptions{RetryDelay: cmp.Or(delay, -1), OnRetry: a.retrying}, func(d *client.Delivery) error {
+					if most--; most == 0 {
+						stop()
+					}
+					return a.runFor(cmd.Context(), d, given[1:])
+				})
+			})
+		},
+	}
+	cmd.Flags().DurationVar(&delay, "retry-delay", time.Second, "until a record on which the command has failed is delivered again")
+	cmd.Flags().IntVarP(&most, "count", "n", 0, "end after this many deliveries; 0: no limit")
+	return cmd
+}
+
+// runFor runs a command for a record.
+func (a *app) runFor(ctx context.Context, d *client.Delivery, command []string) error {
+	child := exec.CommandContext(ctx, command[0], command[1:]...)
+	child.Stdin, child.Stdout, child.Stderr = bytes.NewReader(d.Value), a.Out, a.Err
+	child.Env = append(child.Environ(),
+		fmt.Sprint("RECORD_PARTITION=", d.Partition), fmt.Sprint("RECORD_OFFSET=", d.Offset), fmt.Sprint("RECORD_DELIVERIES=", d.Deliveries))
+	err := child.Run()
+	if err != nil {
+		a.warn("%s/%d, offset %d, delivery %d: %v", d.Topic, d.Partition, d.Offset, d.Deliveries, err)
+	}
+	return err
+}
+
+func (a *app) queueReceive() *cobra.Command {
+	var o client.ReceiveOptions
+	cmd := &cobra.Command{
+		Use:               "receive QUEUE",
+		Short:             "Lease records of a work queue, and show them with their receipts",
+		Example:           "  wasmill queue receive mailer -n 10 --lease 5m --json",
+		Args:              args(1, 1),
+		ValidArgsFunction: a.arguments(queues),
+		RunE: func(cmd *cobra.Command, given []string) error {
+			o.Wait = cmp.Or(o.Wait, -1)
+			return a.withClient(func(c *client.Client) error {
+				got, err := c.Receive(cmd.Context(), given[0], o)
+				if err != nil {
+					return err
+				}
+				return a.showDeliveries(got)
+			})
+		},
+	}
+	cmd.Flags().IntVarP(&o.MaxRecords, "count", "n", 1, "most records to lease")
+	cmd.Flags().DurationVar(&o.Wait, "wait", 10*time.Second, "how long to wait for the first")
+	cmd.Flags().DurationVar(&o.Lease, "lease", 0, "how long they are leased (default: the queue's setting)")
+	return cmd
+}
+
+func (a *app) showDeliveries(got []client.Delivery) error {
+	type output struct {
+		jsonOutput
+		Deliveries int    `json:"deliveries"`
+		Receipt    string `json:"receipt"`
+	}
+	var records []output
+	t := a.newTable(table.Row{"receipt", "deliveries", "key", "value"}, 2)
+	for _, d := range got {
+		records = append(records, output{recordOutput(&d.ConsumedRecord), d.Deliveries, d.Receipt})
+		t.AppendRow(table.Row{d.Receipt, d.Deliveries, visible(d.Key), visible(d.Value)})
+	}
+	return a.output(listOf("records", records), func(w io.Writer) error {
+		if len(got) == 0 {
+			a.say("No record is available.")
+			return nil
+		}
+		return render(w, t)
+	})
+}
+
+// queueSettlements are the commands that take receipts.
+func (a *app) queueSettlements() []*cobra.Command {
+	var d time.Duration
+	type settle = func(c *client.Client, ctx context.Context, queue string, receipts ...string) error
+	timed := func(call func(*client.Client, context.Context, string, time.Duration, ...string) error) settle {
+		return func(c *client.Client, ctx context.Context, queue string, receipts ...string) error {
+			return call(c, ctx, queue, d, receipts...)
+		}
+	}
+	command := func(action, done, short string, call settle) *cobra.Command {
+		return &cobra.Command{
+			Use:               action + " QUEUE RECEIPT...",
+			Short:             short,
+			Example:           "  wasmill queue " + action + " mailer 0-17-1x9f3kq0c2m7a",
+			Args:              args(2, -1),
+			ValidArgsFunction: a.arguments(queues),
+			RunE: func(cmd *cobra.Command, given []string) error {
+				queue, receipts := given[0], given[1:]
+				if err := a.withClient(func(c *client.Client) error { return call(c, cmd.Context(), queue, receipts...) }); err != nil {
+					return err
+				}
+				return a.output(map[string]any{"queue": queue, "action": action, "receipts": receipts}, func(io.Writer) error {
+					a.say("%s %s.", done, plural(int64(len(receipts)), "record"))
+					return nil
+				})
+			},
+		}
+	}
+	nack := command("nack", "Gave back", "Give received records back, to be delivered again", timed((*client.Client).Nack))
+	nack.Flags().DurationVar(&d, "delay", 0, "until they are delivered again")
+	extend := command("extend", "Extended the lease of", "Extend the lease of received records", timed((*client.Client).Extend))
+	extend.Flags().DurationVar(&d, "lease", 0, "from now on (default: the queue's setting)")
+	return []*cobra.Command{
+		command("ack", "Acknowledged", "Acknowledge received records: they are never delivered again", (*client.Client).Ack),
+		command("reject", "Rejected", "Send received records to the dead-letter topic, or discard them if there is none", (*client.Client).Reject),
+		nack, extend,
+	}
+}
