@@ -59,11 +59,13 @@ func (c *Client) do(ctx context.Context, r call, resp *fasthttp.Response) error 
 }
 
 // attempt sends the call once.
-func (c *Client) attempt(ctx context.Context, r call, resp *fasthttp.Response) error {
+func (c *Client) attempt(ctx context.Context, r call, resp *fasthttp.Response) (err error) {
 	req := fasthttp.AcquireRequest()
 	defer fasthttp.ReleaseRequest(req)
 	to := c.servers.choose(r.of)
 	c.fill(req, r, to)
+	span := c.startSpan(ctx, r.op, &req.Header)
+	defer func() { endSpan(span, err) }()
 	caller := ctx
 	ctx, cancel := context.WithTimeout(ctx, c.o.Timeout+r.wait)
 	defer cancel()

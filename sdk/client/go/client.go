@@ -19,6 +19,8 @@ import (
 	"net/url"
 	"strings"
 	"time"
+
+	"go.opentelemetry.io/otel/trace"
 )
 
 // DefaultServer is where a broker listens that was started without configuration.
@@ -37,6 +39,9 @@ type Options struct {
 	MaxIdleConns     int           // connections kept for reuse; default 64
 	TLS              *tls.Config   // for https; nil for the system's defaults
 	UserAgent        string        // default "wasmill-go"
+	// TracerProvider gets an OpenTelemetry span for each request, whose trace the broker continues; nil for none. The span of a
+	// Producer's batch begins a trace, as its records may belong to many.
+	TracerProvider trace.TracerProvider
 }
 
 // Client talks to a Wasmill cluster, of one broker or several.
@@ -44,12 +49,16 @@ type Client struct {
 	o       Options
 	base    string // of the first server
 	servers *servers
+	tracer  trace.Tracer // nil for none
 }
 
 // New checks the options. It does not connect: the first call does.
 func New(o Options) (*Client, error) {
 	o = o.withDefaults()
 	c := &Client{o: o}
+	if o.TracerProvider != nil {
+		c.tracer = o.TracerProvider.Tracer(tracerName)
+	}
 	c.servers = &servers{
 		o: &c.o, named: map[string]*server{}, avoided: map[string]time.Time{}, leaders: map[partitionKey]*server{},
 	}

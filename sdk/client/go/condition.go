@@ -3,7 +3,7 @@ package client
 import "strconv"
 
 // Condition says what must hold for a PUT or DELETE of a pipeline, a view or a derivation to be carried
-// out; otherwise the call fails with errcode.VersionConflict.
+// out; otherwise the call fails with CodeVersionConflict.
 type Condition struct {
 	header, value string
 }

@@ -54,7 +54,7 @@ type ConsumedRecord struct {
 	Timestamp int64 // ms since 1970; before that negative
 	Key       []byte
 	Value     []byte
-	Headers   []record.RecordHeader
+	Headers   []RecordHeader
 }
 
 // Position is a Consumer's position in one partition.

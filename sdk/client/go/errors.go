@@ -14,7 +14,7 @@ import (
 )
 
 // IsCode reports whether err is, or wraps, an *Error with the code.
-func IsCode(err error, code errcode.Code) bool {
+func IsCode(err error, code Code) bool {
 	var e *Error
 	return errors.As(err, &e) && e.Code == code
 }

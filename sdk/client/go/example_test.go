@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"log"
 
-	"github.com/wasmill/wasmill/core/errcode"
-	"github.com/wasmill/wasmill/core/record"
 	client "github.com/wasmill/wasmill/sdk/client/go"
 )
 
@@ -26,7 +24,7 @@ func ExampleClient_CreateTopic() {
 			Name: "orders", Partitions: 4, Config: map[string]string{"retention.ms": "86400000"},
 		})
 		switch {
-		case client.IsCode(err, errcode.TopicAlreadyExists):
+		case client.IsCode(err, client.CodeTopicAlreadyExists):
 			fmt.Println("orders is there already")
 		case err != nil:
 			log.Fatal(err)
@@ -58,7 +56,7 @@ func Example() {
 		log.Fatal(err)
 	}
 	for i := range 3 {
-		r := record.Record{Key: []byte("customer-7"), Value: fmt.Appendf(nil, `{"total":%d}`, 10*i)}
+		r := client.Record{Key: []byte("customer-7"), Value: fmt.Appendf(nil, `{"total":%d}`, 10*i)}
 		err := p.Send(ctx, r, func(report client.Report) {
 			if report.Outcome != client.Kept {
 				log.Print(report.Outcome, report.Err)
@@ -150,7 +148,7 @@ func ExampleClient_SetPipeline() {
 		log.Fatal(err)
 	}
 	_, err = c.SetPipeline(ctx, "orders", p.Stages, client.IfVersion(1))
-	fmt.Println("version", p.Version, "is in force; a change of version 1 is refused:", client.IsCode(err, errcode.VersionConflict))
+	fmt.Println("version", p.Version, "is in force; a change of version 1 is refused:", client.IsCode(err, client.CodeVersionConflict))
 	// Output:
 	// version 1 runs redact
 	// version 2 is in force; a change of version 1 is refused: true

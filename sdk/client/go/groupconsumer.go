@@ -291,7 +291,7 @@ func (g *GroupConsumer) keepAlive(ctx context.Context) (stop func()) {
 	}
 }
 
-// Commit says that everything is done that was handed out without an error, if that is not known. errcode.IllegalGeneration says
+// Commit says that everything is done that was handed out without an error, if that is not known. CodeIllegalGeneration says
 // that it is somebody else's now, or was to be done again from another offset on.
 func (g *GroupConsumer) Commit(ctx context.Context) error {
 	if !g.dirty {

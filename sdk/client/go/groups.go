@@ -15,7 +15,7 @@ func (c *Client) Groups(ctx context.Context) ([]Group, error) {
 	return out.Groups, err
 }
 
-// Group describes a consumer group; errcode.GroupIDNotFound when there is none.
+// Group describes a consumer group; CodeGroupIDNotFound when there is none.
 func (c *Client) Group(ctx context.Context, name string) (*Group, error) {
 	out := new(Group)
 	if err := c.doJSON(ctx, get("describe consumer group "+name, groupPath(name)), nil, out); err != nil {

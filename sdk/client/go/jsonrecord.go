@@ -6,8 +6,6 @@ import (
 	"strings"
 	"time"
 	"unicode/utf8"
-
-	"github.com/wasmill/wasmill/core/record"
 )
 
 // NewJSONRecord makes a record whose bytes survive the way through JSON; nil is null.
@@ -70,7 +68,7 @@ func (r *textRecord) consumed(topic string) ConsumedRecord {
 	out.Key, out.Value = r.bytes()
 	for i := range r.Headers {
 		key, value := r.Headers[i].bytes()
-		out.Headers = append(out.Headers, record.RecordHeader{Key: key, Value: value})
+		out.Headers = append(out.Headers, RecordHeader{Key: key, Value: value})
 	}
 	return out
 }

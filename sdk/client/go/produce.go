@@ -33,7 +33,7 @@ type Value struct {
 // it has already.
 //
 // When a write pipeline rejected every record, the result describes each and the error is an *Error
-// with errcode.InvalidRecord.
+// with CodeInvalidRecord.
 func (c *Client) ProduceBatches(ctx context.Context, topic string, partition int32, body []byte) (*ProduceResult, error) {
 	r := produceCall(topic, partition)
 	r.contentType, r.body = typeBatches, body

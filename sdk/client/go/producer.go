@@ -19,7 +19,7 @@ import (
 // ProducerOptions configure a Producer of one topic. Zero values mean the defaults.
 type ProducerOptions struct {
 	Topic            string
-	Codec            record.Codec  // compression of the batches; default none
+	Codec            Codec         // compression of the batches; default none
 	BatchBytes       int           // a batch is sent at this size, before compression; default 64 KiB
 	MaxBatchBytes    int           // and grows to this one while the one before is pending; default 512 KiB
 	Linger           time.Duration // how long an idle partition waits for more records; default 5 ms, negative for none
@@ -178,7 +178,7 @@ func (p *Producer) Partitions() int32 { return int32(len(*p.queues.Load())) }
 
 // Send puts a record into the partition that its key chooses as Kafka's clients do; records without
 // a key go to one partition after the other, about BatchBytes of them at a time. See SendTo.
-func (p *Producer) Send(ctx context.Context, r record.Record, done func(Report)) error {
+func (p *Producer) Send(ctx context.Context, r Record, done func(Report)) error {
 	n := p.Partitions()
 	if r.Key != nil {
 		return p.SendTo(ctx, record.PartitionForKey(r.Key, n), r, done)
@@ -187,11 +187,11 @@ func (p *Producer) Send(ctx context.Context, r record.Record, done func(Report))
 	return p.SendTo(ctx, int32(turn%int64(n)), r, done)
 }
 
-// SendTo puts a record into a partition. One that no batch may hold is refused, with record.ErrTooLarge: it must not fail
+// SendTo puts a record into a partition. One that no batch may hold is refused, with ErrTooLarge: it must not fail
 // the others of its batch. It copies the record's bytes, takes the current time for a
 // zero Timestamp (unless KeepTimestamps is set), and blocks while MaxBufferedBytes is reached. done may be nil; after a nil error it
 // runs exactly once.
-func (p *Producer) SendTo(ctx context.Context, partition int32, r record.Record, done func(Report)) error {
+func (p *Producer) SendTo(ctx context.Context, partition int32, r Record, done func(Report)) error {
 	queues := *p.queues.Load()
 	if partition < 0 || int(partition) >= len(queues) {
 		return fmt.Errorf("send: %w", unknownPartition(p.o.Topic, partition, int32(len(queues))))

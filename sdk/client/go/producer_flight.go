@@ -95,8 +95,13 @@ func (q *queue) join(b *openBatch) (*conn, *server, error) {
 		q.conn, q.server = c, to
 		q.p.wg.Go(func() { q.receive(c, to) })
 	}
+	b.span = q.p.c.startSpan(q.p.ctx, q.op(), q.header(q.server))
 	q.inFlight = append(q.inFlight, b)
 	return q.conn, q.server, nil
+}
+
+func (q *queue) op() string {
+	return "produce to " + q.p.o.Topic + "/" + strconv.Itoa(int(q.partition))
 }
 
 func (q *queue) key() partitionKey { return partitionKey{q.p.o.Topic, q.partition} }
@@ -107,6 +112,7 @@ func (q *queue) receive(c *conn, from *server) {
 	var resp fasthttp.Response
 	for b := q.oldest(); b != nil; b = q.oldest() {
 		res, err := q.answer(c, from, b, &resp)
+		endSpan(b.span, err)
 		if err != nil {
 			stop()
 			_ = c.Close()
@@ -181,6 +187,7 @@ func (q *queue) repeat() {
 	q.p.slots.Release(int64(len(batches)))
 	for _, b := range batches[1:] {
 		b.unsure = true
+		endSpan(b.span, batches[0].failure)
 	}
 	q.id.sequence = batches[0].sequence
 	q.deliver(batches)
@@ -189,7 +196,7 @@ func (q *queue) repeat() {
 
 // answer reads the answer to a batch that was sent ahead.
 func (q *queue) answer(c *conn, from *server, b *openBatch, resp *fasthttp.Response) (*ProduceResult, error) {
-	op := "produce to " + q.p.o.Topic + "/" + strconv.Itoa(int(q.partition))
+	op := q.op()
 	if err := q.read(c, b, resp); err != nil {
 		if q.p.ctx.Err() == nil {
 			q.p.c.servers.failed(from)

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/valyala/fasthttp"
+	"go.opentelemetry.io/otel/trace"
 
 	"github.com/wasmill/wasmill/core/record"
 )
@@ -34,9 +35,10 @@ type openBatch struct {
 	first   time.Time
 	done    []func(Report) // nil, or as long as the last record with a report needs
 
-	sequence int32 // of its first record, when it was sent ahead of an answer
-	failure  error // of an attempt that is yet to be dealt with
-	unsure   bool  // an attempt may have taken effect without our knowing
+	sequence int32      // of its first record, when it was sent ahead of an answer
+	span     trace.Span // of that request; nil for none
+	failure  error      // of an attempt that is yet to be dealt with
+	unsure   bool       // an attempt may have taken effect without our knowing
 }
 
 // encoder is a builder with room for what it compresses.

@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// ErrReject, returned or wrapped by a handler of Work, says that no further attempt can succeed: see Client.Reject.
+// ErrReject is returned or wrapped by a handler of Work when no further attempt can succeed: see Client.Reject.
 var ErrReject = errors.New("the record is rejected")
 
 // WorkOptions configure Work. Zero values mean the defaults.

@@ -9,7 +9,7 @@ import (
 	"github.com/wasmill/wasmill/core/errcode"
 )
 
-// CreateTopic makes a topic; errcode.TopicAlreadyExists when the name is taken.
+// CreateTopic makes a topic; CodeTopicAlreadyExists when the name is taken.
 func (c *Client) CreateTopic(ctx context.Context, spec TopicSpec) (*Topic, error) {
 	out := new(Topic)
 	if err := c.doJSON(ctx, post("create topic "+spec.Name, "/v1/topics"), spec, out); err != nil {
