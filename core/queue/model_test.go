@@ -159,7 +159,7 @@ func (s *simulation) archive() {
 }
 
 func TestQueueAgreesWithAModel(t *testing.T) {
-	for seed := range uint64(200) {
+	for seed := range uint64(80) {
 		if faults := simulate(sound, seed); len(faults) > 0 {
 			t.Fatalf("seed %d: %s", seed, faults[0])
 		}

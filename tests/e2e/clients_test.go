@@ -58,7 +58,7 @@ func TestClientTraces(t *testing.T) {
 // TestLoopThatIsLeft: the record at which a loop is left comes again, to the same consumer or to the next member.
 func TestLoopThatIsLeft(t *testing.T) {
 	t.Parallel()
-	ctx, c := deadline(t), harness.Start(t, harness.Options{}).Client(t)
+	c, ctx := harness.Start(t, harness.Options{}).Client(t), deadline(t)
 	topic(t, c, "orders", 1)
 	produce(t, c, "orders", 0, "a", "b", "c")
 	k := must(client.NewConsumer(ctx, c, client.ConsumerOptions{Topic: "orders"}))(t)

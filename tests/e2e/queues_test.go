@@ -48,7 +48,7 @@ func TestReceivedRecordsAreExact(t *testing.T) {
 // TestWorkSettlesByTheHandler, also when it is stopped, and extends leases meanwhile.
 func TestWorkSettlesByTheHandler(t *testing.T) {
 	t.Parallel()
-	ctx, c := deadline(t), harness.Start(t, harness.Options{}).Client(t)
+	c, ctx := harness.Start(t, harness.Options{}).Client(t), deadline(t)
 	topic(t, c, "jobs", 1)
 	produce(t, c, "jobs", 0, "done", "failed", "rejected", "untouched")
 	must(c.PutQueue(ctx, "q", client.QueueSpec{Topic: "jobs", LeaseMS: 300}))(t)
