@@ -163,7 +163,12 @@ func (b Batch) LastSequence() int32 {
 
 // ContinuesProducer reports that the batch stands for a part of an idempotent producer's batch, which begins in one
 // before it: a transform made it larger than one batch may be. No producer can send such a batch.
-func (b Batch) ContinuesProducer() bool { return b.ProducerID() >= 0 && b.BaseSequence() < 0 }
+func (b Batch) ContinuesProducer() bool {
+	return b.ProducerID() >= 0 && b.BaseSequence() == NoSequence && !b.IsControl()
+}
+
+// HasSequence reports that the batch begins one of an idempotent producer, by which a repetition is recognised.
+func (b Batch) HasSequence() bool { return b.ProducerID() >= 0 && b.BaseSequence() >= 0 }
 
 // AddSequence adds n >= 0 to a sequence number, wrapping from the largest int32 to 0.
 func AddSequence(sequence, n int32) int32 {
@@ -186,12 +191,13 @@ func (b Batch) SetLeaderEpoch(epoch int32) {
 	binary.BigEndian.PutUint32(b[offLeaderEpoch:offLeaderEpoch+4], uint32(epoch))
 }
 
-// ClearProducer makes b a batch of no idempotent producer, and the checksum fit: a copy for another cluster, which has
-// not given out the producer's id. A batch whose checksum does not match is left as it is, to be refused.
+// ClearProducer makes b a batch of no idempotent producer and no transaction, and the checksum fit: a copy for another cluster,
+// which has not given out the producer's id. A batch whose checksum does not match is left as it is, to be refused.
 func (b Batch) ClearProducer() {
 	if b.ProducerID() < 0 || b.checksum() != b.CRC() {
 		return
 	}
+	b[offAttributes+1] &^= byte(AttrTransactional)
 	for i := offProducerID; i < offCount; i++ {
 		b[i] = 0xff // id, epoch and base sequence are -1
 	}

@@ -28,6 +28,16 @@ type Compaction struct {
 	Work func(bytes int) error
 	// Replace calls a function that takes entries up to an index away from Raft, with the greatest index that it may take.
 	Replace func(take func(limit uint64) error) error
+	// Transactions says what became of those in the log; nil: that is not known, and their batches stay as they are.
+	Transactions Transactions
+}
+
+// Transactions are the outcomes of a log's transactions. They do not change during a compaction.
+type Transactions interface {
+	// StableOffset is the offset before which all are decided. No segment is compacted that reaches beyond it.
+	StableOffset() int64
+	// Hides reports whether a transactional batch before that offset is a marker or aborted. It is removed, and supersedes nothing.
+	Hides(b record.Batch) bool
 }
 
 // Compacted is what Compact did.
@@ -42,7 +52,7 @@ var errOvertaken = errors.New("the segments have changed")
 
 // Compact removes records that a later record with the same key has superseded, and tombstones after a while, from the
 // sealed segments that a snapshot covers. Everything else stays, and keeps its offset: the last record of each key, records
-// without a key, and batches that belong to transactions or cannot be read, with all tombstones behind them. What Compact has
+// without a key, and batches that cannot be read or are of transactions with unknown outcome, with all tombstones behind them. What Compact has
 // gone over is not part of Raft's log any more, whose base it moves.
 //
 // It does nothing while too little has changed. Appends, reads and everything else go on meanwhile. Segments are replaced one
@@ -104,7 +114,7 @@ func (c *compactor) pass() (more bool, err error) {
 	return c.clean < end, nil
 }
 
-// old returns the segments up to the first one that another replica may need as it is.
+// old returns the segments up to the first one that another replica may need as it is, or that has undecided records.
 func (c *compactor) old(segments []*segment) ([]*segment, error) {
 	c.log.mu.Lock()
 	keeps := c.log.transfer.keeps()
@@ -112,6 +122,8 @@ func (c *compactor) old(segments []*segment) ([]*segment, error) {
 	for i, s := range segments {
 		end := s.tail.Load().nextOffset
 		switch {
+		case c.Transactions != nil && end > c.Transactions.StableOffset():
+			return segments[:i], nil
 		case s.compacted:
 			continue
 		case keeps:
@@ -220,6 +232,9 @@ var errTableFull = errors.New("there is no room for more keys")
 // collectBatch notes the keys of a batch. The error is errTableFull if there is no room for all: clean is then up to where
 // there was.
 func (c *compactor) collectBatch(b record.Batch, from int64) error {
+	if c.hides(b) {
+		return nil
+	}
 	records, _ := c.decode(b)
 	for i := range records {
 		r := &records[i]
@@ -232,10 +247,15 @@ func (c *compactor) collectBatch(b record.Batch, from int64) error {
 	return nil
 }
 
-// decode reads the records of a batch. It reports false for one that stays as it is: it belongs to a transaction, which may
+// hides reports whether no reader is given a batch.
+func (c *compactor) hides(b record.Batch) bool {
+	return b.IsTransactional() && c.Transactions != nil && c.Transactions.Hides(b)
+}
+
+// decode reads the records of a batch. It reports false for one that stays as it is: it belongs to a transaction that may
 // have been aborted, or cannot be read.
 func (c *compactor) decode(b record.Batch) ([]record.Record, bool) {
-	if b.IsControl() || b.IsTransactional() {
+	if b.IsControl() || b.IsTransactional() && c.Transactions == nil {
 		return nil, false
 	}
 	records, err := c.filter.Decode(b)

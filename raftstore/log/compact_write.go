@@ -99,6 +99,10 @@ func (w *compactedWriter) leave(data []byte, cleanSince uint32) (tombstone bool,
 		if err != nil {
 			return false, err
 		}
+		if c.hides(b) {
+			w.removed += int64(b.Count())
+			continue
+		}
 		if _, ok := c.decode(b); !ok {
 			w.left, c.unread = append(w.left, b...), true
 			continue
