@@ -57,13 +57,14 @@ var layers = map[string][]string{
 	"core/rollout":    with(leaves, "wasm/pipeline"),
 	"core/transform":  with(leaves, "wasm", "core/metadata", "core/rollout"),
 	"core/derive":     with(leaves, "wasm", "core/metadata", "core/partition", "core/transform"),
-	"core/peerapi":    {"core/api", "core/errcode", "core/partition"},
+	"core/peerapi":    {"core/api", "core/errcode", "core/partition", "core/record"},
 	"core/statelog":   with(leaves, "core/partition", "core/replica"),
+	"core/txn":        with(leaves, "core/api", "core/statelog"),
 	// What consumer groups agree on, and who runs them.
 	"core/consumergroup": {"core/errcode", "core/immutable"},
 	"core/coordinator":   with(leaves, "core/consumergroup", "core/statelog"),
 	"core/reassign":      {"core/errcode", "core/metadata", "core/placement", "core/replica"},
-	"core/broker":        with(leaves, "core/admission", "core/api", "raftstore", "wasm", "core/datadir", "core/immutable", "core/metadata", "core/controller", "core/partition", "core/peerapi", "core/placement", "core/reassign", "core/replica", "core/rollout", "core/transform", "core/derive", "core/queue", "core/dispatch", "core/consumergroup", "core/coordinator"),
+	"core/broker":        with(leaves, "core/admission", "core/api", "raftstore", "wasm", "core/datadir", "core/immutable", "core/metadata", "core/controller", "core/partition", "core/peerapi", "core/placement", "core/reassign", "core/replica", "core/rollout", "core/transform", "core/derive", "core/queue", "core/dispatch", "core/consumergroup", "core/coordinator", "core/txn"),
 	"core/httpapi":       with(leaves, "core/admission", "core/api", "core/recordjson", "core/broker", "core/dispatch", "core/queue", "wasm/javascript"),
 	"core/telemetry":     with(leaves, "core/admission", "core/api", "raftstore", "wasm", "core/datadir", "core/immutable", "core/metadata", "core/controller", "core/partition", "core/transform", "core/derive", "core/broker", "core/httpapi"),
 

@@ -133,6 +133,7 @@ func watch(tel *telemetry.Telemetry, memory *admission.Controller, b *broker.Bro
 		}
 		return list
 	})
+	tel.RegisterTransactions(b.TransactionFigures)
 	tel.RegisterGroups(func() []api.Group { return b.CoordinatedGroups(context.Background()) })
 	tel.RegisterQueues(func() []api.Queue { return b.CoordinatedQueues(context.Background()) })
 	tel.RegisterMemory(memory.Usage)

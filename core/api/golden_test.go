@@ -25,6 +25,7 @@ func shapes() []any {
 		&DerivationSpec{}, &Derivation{}, &DerivationList{},
 		&Cluster{}, &BrokerList{}, &MoveList{}, &BrokerSpec{}, &Joined{}, &BrokerChange{}, &ProducerID{}, &Status{},
 		&Records{}, &ProduceResult{}, &DeletedRecords{}, &FetchRequest{}, &FetchHead{}, &Error{},
+		&TransactionInit{}, &TransactionRef{}, &TransactionCommit{}, &TransactionList{},
 		&GroupJoin{}, &GroupPosition{}, &GroupFetch{}, &GroupList{}, &GroupReset{}, &GroupOffsets{},
 		&QueueSpec{}, &QueueList{}, &QueueReceive{}, &QueueSettle{},
 	}

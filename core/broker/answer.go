@@ -15,6 +15,7 @@ import (
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/partition"
 	"github.com/wasmill/wasmill/core/peerapi"
+	"github.com/wasmill/wasmill/core/record"
 	"github.com/wasmill/wasmill/core/transform"
 )
 
@@ -61,6 +62,8 @@ func (a *answerer) answer(ctx context.Context, from raft.ServerID, payload []byt
 	switch h.Call {
 	case peerapi.CallProduce:
 		return carryOut(ctx, r, a.produce)
+	case peerapi.CallProduceIn:
+		return carryOut(ctx, r, a.produceIn)
 	case peerapi.CallAppend:
 		return carryOut(ctx, r, a.append)
 	case peerapi.CallPosition:
@@ -151,7 +154,7 @@ func (a *answerer) append(ctx context.Context, m *peerapi.Append, batches []byte
 	if err != nil {
 		return nil, err
 	}
-	done, err := p.Append(ctx, partition.Append{Data: batches, Positions: m.Positions, Fence: m.Fence})
+	done, err := a.transactions.append(ctx, p, m.Partition, partition.Append{Data: batches, Positions: m.Positions, Fence: m.Fence})
 	return (*peerapi.Appended)(&done), err
 }
 
@@ -278,8 +281,12 @@ func (a *answerer) resolve(ctx context.Context, m *peerapi.Resolve, _ []byte) (*
 	return &peerapi.Offset{Offset: offset}, err
 }
 
-// produce writes a client's batches. An error means that nothing was tried.
 func (a *answerer) produce(ctx context.Context, m *peerapi.Produce, body []byte) (*peerapi.Produced, error) {
+	return a.write(ctx, nil, m, body)
+}
+
+// write writes a client's batches, in a transaction unless that is nil. An error means that nothing was tried.
+func (a *answerer) write(ctx context.Context, in *record.Transaction, m *peerapi.Produce, body []byte) (*peerapi.Produced, error) {
 	if err := a.fresh.awaitCurrent(ctx); err != nil {
 		return nil, err
 	}
@@ -291,7 +298,7 @@ func (a *answerer) produce(ctx context.Context, m *peerapi.Produce, body []byte)
 		return nil, err
 	}
 	defer r.close()
-	r.keyed, r.relayed = m.Keyed, true
+	r.keyed, r.relayed, r.transaction = m.Keyed, true, in
 	batches, err := r.check(ctx, m.Number, body)
 	if err != nil {
 		return nil, err

@@ -129,6 +129,8 @@ type Broker struct {
 	consumers   *groups
 	queues      *queues
 
+	transactions *transactions
+
 	removed chan struct{} // see Removed
 	leaving sync.Once     // closes removed
 
@@ -165,6 +167,7 @@ func Open(ctx context.Context, o Options) (*Broker, error) {
 	for _, t := range b.internal {
 		b.tasks.Go(func() { t.run(b.ctx) })
 	}
+	b.tasks.Go(func() { b.transactions.watch(b.ctx) })
 	b.joinPeers()
 	if !b.fresh.isCurrent() {
 		b.tasks.Go(func() { b.fresh.start(b.ctx) })
@@ -320,7 +323,9 @@ func (b *Broker) compose() {
 		peers: o.Peers, reachable: b.directory.reachable, alone: func() bool { return len(b.others()) == 0 },
 		version: func() uint64 { return b.meta.Image().Version() }, lifetime: b.ctx, wait: leaderWait,
 	}
-	to := destinations{catalog: b.catalog, phases: measured, image: b.meta.Image, leaders: b.leaders}
+	b.internal = map[string]internalTopic{}
+	b.transactions = newTransactions(b)
+	to := destinations{catalog: b.catalog, phases: measured, image: b.meta.Image, leaders: b.leaders, transactions: b.transactions}
 	b.loader = transform.NewLoader(transform.LoaderOptions{
 		Engine: b.engine, Modules: b.modules, Image: b.meta.Image, Logger: b.logger,
 	})
@@ -367,7 +372,6 @@ func (b *Broker) compose() {
 		catalog: b.catalog, due: make(chan struct{}, 1), tableBytes: o.CompactTableBytes, pace: pace{perSecond: o.CompactRate},
 		observer: o.Observer, logger: b.logger, lifetime: b.ctx,
 	}
-	b.internal = map[string]internalTopic{}
 	b.consumers = newGroups(b)
 	b.queues = newQueues(b)
 	b.maintenance = &maintenance{
@@ -383,38 +387,4 @@ func nameCluster(ctx context.Context, meta *controller.Controller) error {
 	}
 	_, err := meta.Propose(ctx, metadata.SetClusterInfo{ClusterID: rand.Text()})
 	return err
-}
-
-// InterruptModules ends the calls of modules under way, and those to come, unless they are short: for a shutdown that has
-// waited. Their requests get SHUTTING_DOWN.
-func (b *Broker) InterruptModules() { b.engine.Interrupt() }
-
-// Close stops background work, closes the partitions after answering what they took, and releases
-// the data directory. Every step is tried; the errors are joined. Idempotent.
-func (b *Broker) Close(ctx context.Context) error { return b.close(ctx) }
-
-func (b *Broker) shutdown(ctx context.Context) error {
-	b.cancel()
-	b.tasks.Wait() // the last pass of the reconciler is over: nothing starts any more
-	if b.derivations != nil {
-		b.derivations.Close()
-	}
-	b.catalog.handOver(ctx)
-	errs := []error{b.catalog.close()}
-	if b.meta != nil {
-		errs = append(errs, b.meta.Close())
-	}
-	if b.engine != nil {
-		errs = append(errs, b.engine.Close(ctx))
-	}
-	if b.node != nil { // after the groups that it serves
-		errs = append(errs, b.node.Close())
-	}
-	if b.stable != nil {
-		errs = append(errs, b.stable.Close())
-	}
-	if b.dir != nil {
-		errs = append(errs, b.dir.Close())
-	}
-	return errors.Join(errs...)
 }

@@ -208,6 +208,8 @@ type destinations struct {
 	phases  phases
 	image   func() *metadata.Image
 	leaders *leaders
+
+	transactions *transactions
 }
 
 // Topic implements transform.Topics.

@@ -34,6 +34,8 @@ func keptIn(topic string) string {
 		return "consumer groups"
 	case queuesTopic:
 		return "work queues"
+	case transactionsTopic:
+		return "transactions"
 	default:
 		return ""
 	}

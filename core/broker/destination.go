@@ -18,6 +18,8 @@ type destination struct {
 	at      *place
 	phases  phases
 	leaders *leaders
+
+	transactions *transactions
 }
 
 // Position implements derive.Destination.
@@ -64,7 +66,7 @@ func (d *destination) Append(ctx context.Context, a partition.Append) (done part
 		var answer peerapi.Appended
 		err := d.ask(ctx, question{
 			call: peerapi.CallAppend, message: &peerapi.Append{Partition: d.target(), Positions: a.Positions, Fence: a.Fence},
-			batches: [][]byte{a.Data}, repeatable: len(a.Positions) > 0,
+			batches: [][]byte{a.Data}, repeatable: len(a.Positions) > 0 || a.IsMarker(),
 		}, &answer)
 		if !errors.Is(err, errHere) {
 			return partition.Appended(answer), err
@@ -74,7 +76,7 @@ func (d *destination) Append(ctx context.Context, a partition.Append) (done part
 	if err != nil {
 		return partition.Appended{}, err
 	}
-	return p.Append(ctx, a)
+	return d.transactions.append(ctx, p, d.target(), a)
 }
 
 // Sync implements derive.Destination.
@@ -145,5 +147,5 @@ func (d destinations) find(t transform.Topic, number int32) (*destination, error
 	if err != nil {
 		return nil, err
 	}
-	return &destination{topic: t, number: number, at: at, phases: d.phases, leaders: d.leaders}, nil
+	return &destination{topic: t, number: number, at: at, phases: d.phases, leaders: d.leaders, transactions: d.transactions}, nil
 }

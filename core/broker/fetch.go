@@ -218,9 +218,9 @@ func (r *reader) readPartition(ctx context.Context, s *source, limit int, buf *[
 		f, err = s.replica.Fetch((*buf)[:0], s.at, limit)
 	default:
 		f, err = r.readThrough(ctx, s, (*buf)[:0], limit)
-		if len(f.Batches) == 0 {
-			s.at = f.Next // what was scanned in vain is not scanned again
-		}
+	}
+	if len(f.Batches) == 0 {
+		s.at = f.Next // what was scanned in vain is not scanned again
 	}
 	out.HighWatermark, out.LogStartOffset, out.NextOffset = f.HighWatermark, f.LogStart, f.Next
 	if err != nil {

@@ -32,10 +32,9 @@ func (r *produceRequest) passOn(ctx context.Context, number int32, body []byte) 
 		repeatable = repeatable && batch.ProducerID() >= 0
 	}
 	var answer peerapi.Produced
-	_, err = r.leaders.ask(ctx, at, question{
-		call: peerapi.CallProduce, message: &peerapi.Produce{Partition: r.partition(number)}, batches: [][]byte{body}, repeatable: repeatable,
-	}, &answer)
-	if err != nil {
+	q := r.relay(peerapi.Produce{Partition: r.partition(number)})
+	q.batches, q.repeatable = [][]byte{body}, repeatable
+	if _, err = r.leaders.ask(ctx, at, q, &answer); err != nil {
 		return nil, err
 	}
 	r.observer.Received(r.topic.name, came.batches, came.records, came.bytes)
@@ -50,8 +49,8 @@ func (r *produceRequest) partition(number int32) peerapi.Partition {
 
 // forward sends a part of the request to the broker that leads its partition; false if that is this one by now.
 func (r *produceRequest) forward(ctx context.Context, w write) bool {
-	message := peerapi.Produce{Partition: r.partition(w.Number), Single: w.Batches[0].Data == nil, Keyed: r.keyed}
-	q := question{call: peerapi.CallProduce, message: &message, repeatable: true}
+	q := r.relay(peerapi.Produce{Partition: r.partition(w.Number), Single: w.Batches[0].Data == nil, Keyed: r.keyed})
+	q.repeatable = true
 	for i := range w.Batches {
 		data, err := r.encoded(&w.Batches[i])
 		if err != nil {

@@ -33,7 +33,12 @@ type GroupFetched struct {
 
 	committed []int64           // by the group, of the partitions in Asked; -1 for none
 	deleted   []api.GroupOffset // how far the member has come in topics that are not there any more
+	begins    bool              // a partition is read from what is committed
+	unstable  bool              // one is left out, as a transaction is about to decide what is committed
 }
+
+// unstableWait is how long a fetch waits for records until it asks again whether a transaction has ended.
+const unstableWait = 50 * time.Millisecond
 
 // FetchGroup reads what a member is to read, from where it has come to. When others wait for a partition of the member, it
 // answers at once: the member gives that up with its next question.
@@ -45,11 +50,20 @@ func (b *Broker) FetchGroup(ctx context.Context, f GroupFetch) (*GroupFetched, e
 			return nil, unknownMember(heartbeat, err)
 		}
 		out := f.assigned(is)
-		final, err := b.fetchAssigned(ctx, &f, out, time.Until(until))
+		if out.begins && !heartbeat.Newest { // a replaced coordinator would have records handed out again that are committed
+			heartbeat.Newest = true
+			continue
+		}
+		left := time.Until(until)
+		again := out.unstable && left > unstableWait && len(out.Ending) == 0
+		if again {
+			left = unstableWait
+		}
+		final, err := b.fetchAssigned(ctx, &f, out, left)
 		if err != nil {
 			return nil, err
 		}
-		if final {
+		if final && (!again || out.bytes() > 0 || out.failed() || ctx.Err() != nil || b.ctx.Err() != nil) {
 			out.Ending = append(out.Ending, out.deleted...)
 			return out, nil
 		}
@@ -70,7 +84,11 @@ func (f *GroupFetch) assigned(is *coordinator.Answer) *GroupFetched {
 		r := &is.Reads[(first+i)%len(is.Reads)]
 		offset, known := reached[r.Partition]
 		if !known || f.At.Generation < r.Since || offset < r.Offset {
-			offset = max(r.Offset, 0)
+			if r.Unstable {
+				out.unstable = true
+				continue
+			}
+			offset, out.begins = max(r.Offset, 0), true
 		}
 		if r.Ends {
 			out.Ending = append(out.Ending, api.GroupOffset{Topic: r.Topic, Partition: r.Number, Offset: offset})

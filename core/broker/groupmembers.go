@@ -117,10 +117,7 @@ func (b *Broker) offsetsAt(ctx context.Context, topic string, numbers []int32, s
 
 // CommitGroup says how far a member has come. One that names no offsets only says that it is alive.
 func (b *Broker) CommitGroup(ctx context.Context, group string, at api.GroupPosition) error {
-	r := memberRequest(coordinator.Commit, group, &at)
-	for _, o := range at.Offsets {
-		r.Offsets = append(r.Offsets, coordinator.Offset{Partition: consumergroup.Partition{Topic: o.Topic, Number: o.Partition}, Offset: o.Offset})
-	}
+	r := offsetsRequest(coordinator.Commit, group, &at)
 	_, err := b.coordinate(ctx, r)
 	return unknownMember(r, err)
 }
@@ -136,6 +133,15 @@ func (b *Broker) LeaveGroup(ctx context.Context, group string, at api.GroupPosit
 
 func memberRequest(do coordinator.Do, group string, at *api.GroupPosition) *coordinator.Request {
 	return &coordinator.Request{Do: do, Group: group, Member: at.Member, Generation: at.Generation}
+}
+
+// offsetsRequest is memberRequest with the offsets of the position.
+func offsetsRequest(do coordinator.Do, group string, at *api.GroupPosition) *coordinator.Request {
+	r := memberRequest(do, group, at)
+	for _, o := range at.Offsets {
+		r.Offsets = append(r.Offsets, coordinator.Offset{Partition: consumergroup.Partition{Topic: o.Topic, Number: o.Partition}, Offset: o.Offset})
+	}
+	return r
 }
 
 // unknownMember is err, which for a member of a group that is not there says what to do.

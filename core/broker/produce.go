@@ -18,11 +18,16 @@ import (
 // an idempotent producer's, else one by one in order. The result is valid although some partitions
 // failed, which then carry their error; the call's error is for requests of which nothing was tried.
 func (b *Broker) ProduceBatches(ctx context.Context, topicName string, number int32, body []byte) (*ProduceResult, error) {
+	return b.produceBatches(ctx, nil, topicName, number, body)
+}
+
+func (b *Broker) produceBatches(ctx context.Context, in *record.Transaction, topicName string, number int32, body []byte) (*ProduceResult, error) {
 	r, err := b.openProduce(ctx, topicName)
 	if err != nil {
 		return nil, err
 	}
 	defer r.close()
+	r.transaction = in
 	if result, err := r.passOn(ctx, number, body); !errors.Is(err, errHere) {
 		return result, err
 	}
@@ -40,11 +45,16 @@ func (b *Broker) ProduceBatches(ctx context.Context, topicName string, number in
 
 // ProduceRecords writes records that came one by one. The rest is as with ProduceBatches.
 func (b *Broker) ProduceRecords(ctx context.Context, topicName string, recs []InputRecord) (*ProduceResult, error) {
+	return b.produceRecords(ctx, nil, topicName, recs)
+}
+
+func (b *Broker) produceRecords(ctx context.Context, in *record.Transaction, topicName string, recs []InputRecord) (*ProduceResult, error) {
 	r, err := b.openProduce(ctx, topicName)
 	if err != nil {
 		return nil, err
 	}
 	defer r.close()
+	r.transaction = in
 	parts, err := r.collect(recs, r.partitioner(record.CodecNone, true))
 	if err != nil {
 		return nil, err
@@ -106,6 +116,8 @@ type produceRequest struct {
 	relayed   bool                // it comes from another broker, and goes to none
 	keyed     bool                // the batches name the producers that the request's key stands for
 	out       outcome
+
+	transaction *record.Transaction // of all that it writes; nil for none
 
 	// few is room for what the usual request has: one batch for one partition.
 	few struct {
@@ -175,9 +187,8 @@ func (r *produceRequest) check(ctx context.Context, number int32, body []byte) (
 		if err != nil {
 			return nil, transform.BatchError(name, len(batches), position, err)
 		}
-		if data.IsTransactional() {
-			return nil, errcode.New(errcode.InvalidRequest,
-				"produce to %q: batch %d belongs to a transaction, which this version does not have; produce without transactional.id", name, len(batches))
+		if err := r.checkTransaction(data, len(batches)); err != nil {
+			return nil, err
 		}
 		if err := r.checkProducer(ctx, data.ProducerID(), len(batches)); err != nil {
 			return nil, err

@@ -40,7 +40,7 @@ func (r *produceRequest) routeTo(ctx context.Context, o transform.Output, by par
 	d, err := r.find(o.Topic, o.Number)
 	var done partition.Appended
 	if err == nil {
-		by.Data = transform.Join(o.Batches)
+		by.Data = r.enlisted(transform.Join(o.Batches))
 		done, err = d.Append(ctx, by)
 	}
 	if err != nil {

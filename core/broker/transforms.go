@@ -54,6 +54,9 @@ func (b *Broker) DeletePipeline(ctx context.Context, topicName string, expected 
 
 // PutView makes or replaces a view; expected and created are as in SetPipeline.
 func (b *Broker) PutView(ctx context.Context, name string, spec api.ViewSpec, expected *uint64) (v *api.View, created bool, err error) {
+	if err := refuseInternal(name); err != nil {
+		return nil, false, err
+	}
 	stages := storedStages(spec.Stages)
 	if err := b.checkStages(ctx, transform.Spec{Name: spec.Topic, Place: abi.PlaceView, Topic: spec.Topic, Output: name, Stages: stages}); err != nil {
 		return nil, false, err

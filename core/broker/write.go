@@ -223,5 +223,9 @@ func (r *produceRequest) partRewritten() {
 func (r *produceRequest) append(ctx context.Context, p *partition.Partition, number int32, a partition.Append) (done partition.Appended, err error) {
 	ctx, ph := r.phases.begin(ctx, phaseAppend, r.topic.name, number)
 	defer func() { ph.end(err) }()
-	return p.Append(ctx, a)
+	if r.transaction == nil {
+		return p.Append(ctx, a)
+	}
+	a.Data = r.enlisted(a.Data)
+	return r.transactions.append(ctx, p, r.partition(number), a)
 }

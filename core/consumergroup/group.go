@@ -53,6 +53,7 @@ type Group struct {
 	topics  map[string]Topic // that are read, or were; never changed in place
 	members immutable.Map[string, *Member]
 	offsets immutable.Map[Partition, int64] // committed: the next to be read
+	pending immutable.Map[string, []Offset] // by transaction, sorted by partition
 }
 
 // Member is a consumer of a group. It never changes: a change makes another one.
@@ -184,40 +185,50 @@ func (m *Member) claim(p Partition) (Claim, bool) {
 // Commit says how far a member has come: to the offset that comes next in each partition. All are taken or none, but for those
 // of topics that are deleted, which nobody needs. One that is behind what is committed changes nothing: going back is for Reset.
 func (g *Group) Commit(id string, generation int32, offsets map[Partition]int64) error {
+	taken, err := g.committable(id, generation, offsets)
+	g.advance(taken)
+	return err
+}
+
+// committable checks a commit, and returns the offsets that count.
+func (g *Group) committable(id string, generation int32, offsets map[Partition]int64) (taken []Offset, err error) {
 	m, err := g.Check(id, generation)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	for p, offset := range offsets {
 		c, has := m.claim(p)
 		switch {
 		case offset < 0:
-			return errcode.New(errcode.InvalidRequest, "offset %d of %s/%d: there is none before 0", offset, p.Topic, p.Number)
+			return nil, errcode.New(errcode.InvalidRequest, "offset %d of %s/%d: there is none before 0", offset, p.Topic, p.Number)
 		case !has && g.deleted(p.Topic):
 		case !has:
-			return errcode.New(errcode.IllegalGeneration,
+			return nil, errcode.New(errcode.IllegalGeneration,
 				"member %q does not read %s/%d, or does so no longer; nothing was committed: go on with what the next fetch answers", id, p.Topic, p.Number)
 		case generation < c.Since:
-			return errcode.New(errcode.IllegalGeneration,
+			return nil, errcode.New(errcode.IllegalGeneration,
 				"member %q reads %s/%d anew since generation %d, this is generation %d; nothing was committed: go on with what the next fetch answers",
 				id, p.Topic, p.Number, c.Since, generation)
+		case !g.deleted(p.Topic):
+			taken = append(taken, Offset{p, offset})
 		}
 	}
-	for p, offset := range offsets {
-		if g.deleted(p.Topic) {
-			continue
-		}
-		if committed, ok := g.offsets.Lookup(p); !ok || offset > committed {
-			g.offsets = g.offsets.With(p, offset)
+	return taken, nil
+}
+
+func (g *Group) advance(offsets []Offset) {
+	for _, o := range offsets {
+		if committed, ok := g.offsets.Lookup(o.Partition); !ok || o.Offset > committed {
+			g.offsets = g.offsets.With(o.Partition, o.Offset)
 		}
 	}
-	return nil
 }
 
 // Reset sets offsets, whatever they were. Members that read the partitions go on there with their next question, and what
 // they commit from before is refused.
 func (g *Group) Reset(offsets map[Partition]int64) {
 	g.Generation++
+	g.dropPending(func(o Offset) bool { _, reset := offsets[o.Partition]; return reset })
 	g.topics = maps.Clone(g.topics)
 	if g.topics == nil {
 		g.topics = map[string]Topic{}
@@ -288,6 +299,7 @@ func (t Topic) updated(now Topic) Topic {
 
 // forget drops offsets and claims of a topic.
 func (g *Group) forget(topic string) {
+	g.dropPending(func(o Offset) bool { return o.Topic == topic })
 	for p := range g.offsets.All() {
 		if p.Topic == topic {
 			g.offsets = g.offsets.Without(p)

@@ -20,12 +20,14 @@ var ErrRecord = errors.New("malformed record of a consumer group")
 //	["group",NAME]                     generation, assignor, topics; since when it is empty
 //	["member",NAME,ID]                 what the member says of itself, and its claims
 //	["offset",NAME,TOPIC,PARTITION]    what is committed
+//	["pending",NAME,TRANSACTION]       offsets that wait for the end of a transaction
 //
 // The records of one change are in one entry of the log.
 const (
-	kindGroup  = "group"
-	kindMember = "member"
-	kindOffset = "offset"
+	kindGroup   = "group"
+	kindMember  = "member"
+	kindOffset  = "offset"
+	kindPending = "pending"
 )
 
 // Record is a part of a group's state.
@@ -52,6 +54,10 @@ type offsetValue struct {
 	Offset int64 `json:"offset"`
 }
 
+type pendingValue struct {
+	Offsets []Offset `json:"offsets"`
+}
+
 // Changes are the records that make one state of a group of another. Nil is the state of a group that there is not.
 func Changes(name string, from, to *Group) []Record {
 	var out []Record
@@ -76,6 +82,13 @@ func Changes(name string, from, to *Group) []Record {
 			put(offsetValue{offset}, kindOffset, name, p.Topic, p.Number)
 		} else {
 			end(kindOffset, name, p.Topic, p.Number)
+		}
+	}
+	for _, transaction := range slices.Sorted(immutable.Differing(before.pending, after.pending, slices.Equal)) {
+		if offsets, ok := after.pending.Lookup(transaction); ok {
+			put(pendingValue{offsets}, kindPending, name, transaction)
+		} else {
+			end(kindPending, name, transaction)
 		}
 	}
 	return out
@@ -127,31 +140,43 @@ func Restore(groups map[string]*Group, r Record) error {
 		g = &Group{}
 		groups[name] = g
 	}
-	var err error
-	switch {
-	case kind == kindGroup && len(given) == 2 && r.Value == nil:
+	if kind == kindGroup && len(given) == 2 && r.Value == nil {
 		delete(groups, name)
-	case kind == kindGroup && len(given) == 2:
-		var v groupValue
-		err = json.Unmarshal(r.Value, &v)
-		g.Generation, g.Assignor, g.topics, g.EmptySince = v.Generation, v.Assignor, v.Topics, v.EmptySince
-	case kind == kindMember && len(given) == 3 && r.Value == nil:
-		g.members = g.members.Without(part)
-	case kind == kindMember && len(given) == 3:
-		var v memberValue
-		err = json.Unmarshal(r.Value, &v)
-		g.members = g.members.With(part, &Member{v.Spec, v.Joined, v.Changed, v.Claims})
-	case kind == kindOffset && len(given) == 4 && r.Value == nil:
-		g.offsets = g.offsets.Without(Partition{part, number})
-	case kind == kindOffset && len(given) == 4:
-		var v offsetValue
-		err = json.Unmarshal(r.Value, &v)
-		g.offsets = g.offsets.With(Partition{part, number}, v.Offset)
-	default:
-		err = errors.New("this version does not know it")
+		return nil
 	}
-	if err != nil {
+	if err := g.restore(kind, len(given), part, number, r.Value); err != nil {
 		return fmt.Errorf("%w: %.200s: %w", ErrRecord, r.Key, err)
 	}
 	return nil
+}
+
+// restore sets a part of the group from a record whose key has so many fields.
+func (g *Group) restore(kind string, fields int, part string, number int32, value []byte) (err error) {
+	switch {
+	case kind == kindGroup && fields == 2:
+		var v groupValue
+		err = json.Unmarshal(value, &v)
+		g.Generation, g.Assignor, g.topics, g.EmptySince = v.Generation, v.Assignor, v.Topics, v.EmptySince
+	case kind == kindMember && fields == 3 && value == nil:
+		g.members = g.members.Without(part)
+	case kind == kindMember && fields == 3:
+		var v memberValue
+		err = json.Unmarshal(value, &v)
+		g.members = g.members.With(part, &Member{v.Spec, v.Joined, v.Changed, v.Claims})
+	case kind == kindOffset && fields == 4 && value == nil:
+		g.offsets = g.offsets.Without(Partition{part, number})
+	case kind == kindOffset && fields == 4:
+		var v offsetValue
+		err = json.Unmarshal(value, &v)
+		g.offsets = g.offsets.With(Partition{part, number}, v.Offset)
+	case kind == kindPending && fields == 3 && value == nil:
+		g.pending = g.pending.Without(part)
+	case kind == kindPending && fields == 3:
+		var v pendingValue
+		err = json.Unmarshal(value, &v)
+		g.pending = g.pending.With(part, v.Offsets)
+	default:
+		err = errors.New("this version does not know it")
+	}
+	return err
 }

@@ -56,7 +56,7 @@ func viewOf(name string, g *consumergroup.Group) View {
 		v.Owes = v.Owes || m.Owes()
 	}
 	for p, offset := range g.Committed().All() {
-		v.Offsets = append(v.Offsets, Offset{p, offset})
+		v.Offsets = append(v.Offsets, Offset{Partition: p, Offset: offset})
 	}
 	slices.SortFunc(v.Offsets, func(a, b Offset) int { return a.Compare(b.Partition) })
 	return v

@@ -21,7 +21,7 @@ func spec() *consumergroup.Spec {
 
 func offsets(numberAndOffset ...int64) (out []Offset) {
 	for pair := range slices.Chunk(numberAndOffset, 2) {
-		out = append(out, Offset{consumergroup.Partition{Topic: "a", Number: int32(pair[0])}, pair[1]})
+		out = append(out, Offset{Partition: consumergroup.Partition{Topic: "a", Number: int32(pair[0])}, Offset: pair[1]})
 	}
 	return out
 }

@@ -81,7 +81,9 @@ func (c *Coordinator) heartbeat(r *Request) (*Answer, error) {
 		if !committed {
 			offset = -1
 		}
-		answer.Reads = append(answer.Reads, Read{Partition: claim.Partition, Since: claim.Since, Offset: offset, Ends: claim.Until != 0})
+		answer.Reads = append(answer.Reads, Read{
+			Partition: claim.Partition, Since: claim.Since, Offset: offset, Ends: claim.Until != 0, Unstable: g.Unstable(claim.Partition),
+		})
 	}
 	return answer, nil
 }
@@ -151,6 +153,9 @@ func (c *Coordinator) commit(r *Request) (*Answer, error) {
 	if err == nil && len(r.Offsets) > 0 {
 		offsets := offsetsOf(r)
 		g, err = c.change(r.Group, func(g *consumergroup.Group, _ bool) (*consumergroup.Group, error) {
+			if r.Do == Stage {
+				return g, g.Stage(r.Transaction, r.Member, r.Generation, offsets)
+			}
 			return g, g.Commit(r.Member, r.Generation, offsets)
 		})
 	}

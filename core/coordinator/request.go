@@ -17,6 +17,8 @@ const (
 	Heartbeat Do = "heartbeat" // Member, Generation; answered with Generation and Reads
 	Await     Do = "await"     // Member, Generation: returns when it is to read something else than in that generation
 	Commit    Do = "commit"    // Member, Generation, Offsets
+	Stage     Do = "stage"     // as Commit, in a Transaction
+	Resolve   Do = "resolve"   // Transaction, Committed
 	Leave     Do = "leave"     // Member, Generation
 	Reset     Do = "reset"     // Offsets
 	Delete    Do = "delete"
@@ -34,13 +36,14 @@ type Request struct {
 	Assignor   consumergroup.Assignor `json:"assignor,omitempty"` // "" leaves it as it is
 	Offsets    []Offset               `json:"offsets,omitempty"`
 	Wait       time.Duration          `json:"wait,omitempty"` // at most, of Await
+	// Newest refuses the answer of a coordinator that has been replaced and does not know it yet.
+	Newest      bool   `json:"newest,omitempty"`
+	Transaction string `json:"transaction,omitempty"`
+	Committed   bool   `json:"committed,omitempty"` // else the transaction is aborted
 }
 
 // Offset is a place in a partition.
-type Offset struct {
-	consumergroup.Partition
-	Offset int64 `json:"offset"`
-}
+type Offset = consumergroup.Offset
 
 // Answer is what a coordinator answers.
 type Answer struct {
@@ -57,6 +60,8 @@ type Read struct {
 	// Ends says that the member is to finish and commit what it has in hand: its next question, by this generation, gives the
 	// partition up.
 	Ends bool `json:"ends,omitempty"`
+	// Unstable says that a transaction is about to commit another offset, or to be aborted: nobody may begin at Offset.
+	Unstable bool `json:"unstable,omitempty"`
 }
 
 // View is a group as others see it.
@@ -84,7 +89,7 @@ type MemberView struct {
 // group, and that nothing was done.
 func (c *Coordinator) Serve(ctx context.Context, r *Request) (*Answer, error) {
 	answer, err := c.serve(ctx, r)
-	if r.Do == Describe || r.Do == List || isRefusal(err) {
+	if r.Newest || r.Do == Resolve || r.Do == Describe || r.Do == List || isRefusal(err) {
 		if unsure := c.log.Confirm(); unsure != nil {
 			return nil, unsure
 		}
@@ -109,8 +114,10 @@ func (c *Coordinator) serve(ctx context.Context, r *Request) (*Answer, error) {
 		return c.heartbeat(r)
 	case Await:
 		return c.await(ctx, r)
-	case Commit:
+	case Commit, Stage:
 		return c.commit(r)
+	case Resolve:
+		return c.resolve(r)
 	case Leave:
 		return c.leave(r)
 	case Reset:

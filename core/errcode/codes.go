@@ -20,6 +20,7 @@ const (
 	NotLeaderOrFollower         Code = 6
 	RequestTimedOut             Code = 7
 	MessageTooLarge             Code = 10
+	CoordinatorNotAvailable     Code = 15
 	InvalidTopic                Code = 17
 	RecordListTooLarge          Code = 18
 	IllegalGeneration           Code = 22
@@ -38,6 +39,10 @@ const (
 	OutOfOrderSequence          Code = 45
 	DuplicateSequence           Code = 46
 	InvalidProducerEpoch        Code = 47
+	InvalidTxnState             Code = 48
+	InvalidProducerIDMapping    Code = 49
+	InvalidTransactionTimeout   Code = 50
+	ConcurrentTransactions      Code = 51
 	StorageFailed               Code = 56
 	UnknownProducerID           Code = 59
 	NonEmptyGroup               Code = 68
@@ -47,9 +52,12 @@ const (
 	GroupMaxSizeReached         Code = 81
 	InvalidRecord               Code = 87
 	ThrottlingQuotaExceeded     Code = 89
+	ProducerFenced              Code = 90
 	DuplicateBrokerRegistration Code = 101
 	BrokerIDNotRegistered       Code = 102
 	InconsistentClusterID       Code = 104
+	TransactionalIDNotFound     Code = 105
+	TransactionAbortable        Code = 120
 	InvalidRecordState          Code = 121
 
 	InvalidJSON           Code = 1000
@@ -101,6 +109,7 @@ var table = []Info{
 	{NotLeaderOrFollower, "NOT_LEADER_OR_FOLLOWER", true, http.StatusServiceUnavailable, "The partition has no leader that can be reached just now."},
 	{RequestTimedOut, "REQUEST_TIMED_OUT", true, http.StatusGatewayTimeout, "The request was not finished in time; whether a write took effect is not known."},
 	{MessageTooLarge, "MESSAGE_TOO_LARGE", false, http.StatusRequestEntityTooLarge, "A record or a record batch is larger than the topic takes."},
+	{CoordinatorNotAvailable, "COORDINATOR_NOT_AVAILABLE", true, http.StatusServiceUnavailable, "The coordinator of the transaction, or a broker that it needs, cannot be reached just now."},
 	{InvalidTopic, "INVALID_TOPIC", false, http.StatusBadRequest, "The name is not a legal topic name, or collides with another one."},
 	{RecordListTooLarge, "RECORD_LIST_TOO_LARGE", false, http.StatusRequestEntityTooLarge, "The request's body, or its number of records, is over the broker's limit."},
 	{IllegalGeneration, "ILLEGAL_GENERATION", false, http.StatusConflict, "A member of a consumer group acts by a generation in which it did not read the partition, or another process was the member; nothing was committed."},
@@ -118,7 +127,11 @@ var table = []Info{
 	{UnsupportedForMessageFormat, "UNSUPPORTED_FOR_MESSAGE_FORMAT", false, http.StatusBadRequest, "The record batch is not of format version 2."},
 	{OutOfOrderSequence, "OUT_OF_ORDER_SEQUENCE", false, http.StatusConflict, "An idempotent producer's sequence number does not follow on the last one: a batch is missing."},
 	{DuplicateSequence, "DUPLICATE_SEQUENCE", false, http.StatusConflict, "Not sent any more: a batch that was written before is answered as a success, and one older than what is remembered with OUT_OF_ORDER_SEQUENCE."},
-	{InvalidProducerEpoch, "INVALID_PRODUCER_EPOCH", false, http.StatusConflict, "A producer with a newer epoch has taken this producer's place."},
+	{InvalidProducerEpoch, "INVALID_PRODUCER_EPOCH", false, http.StatusConflict, "A producer with a newer epoch has taken this producer's place, or the transaction that the records are for is over."},
+	{InvalidTxnState, "INVALID_TXN_STATE", false, http.StatusConflict, "The transaction is committed and cannot be aborted, or it is over a limit."},
+	{InvalidProducerIDMapping, "INVALID_PRODUCER_ID_MAPPING", false, http.StatusConflict, "The producer id of the transaction belongs to no transactional id: it was made up, or has expired."},
+	{InvalidTransactionTimeout, "INVALID_TRANSACTION_TIMEOUT", false, http.StatusBadRequest, "How long a transaction may stay open is out of bounds."},
+	{ConcurrentTransactions, "CONCURRENT_TRANSACTIONS", true, http.StatusServiceUnavailable, "A transaction is decided, and not all of its partitions have the decision yet; repeat the request."},
 	{StorageFailed, "STORAGE_FAILED", false, http.StatusServiceUnavailable, "The partition's storage failed; it takes no writes until the broker was restarted on a sound disk."},
 	{UnknownProducerID, "UNKNOWN_PRODUCER_ID", false, http.StatusConflict, "This cluster has not given out the idempotent producer's id: it was made up, or belongs to another cluster."},
 	{NonEmptyGroup, "NON_EMPTY_GROUP", false, http.StatusConflict, "The consumer group has members; it can be deleted when they have left."},
@@ -128,9 +141,12 @@ var table = []Info{
 	{GroupMaxSizeReached, "GROUP_MAX_SIZE_REACHED", false, http.StatusConflict, "The consumer group takes no more members."},
 	{InvalidRecord, "INVALID_RECORD", false, http.StatusUnprocessableEntity, "Records are broken or were rejected by a transform; the answer says which and why."},
 	{ThrottlingQuotaExceeded, "THROTTLING_QUOTA_EXCEEDED", true, http.StatusTooManyRequests, "The client is over its quota; wait as long as Retry-After says."},
+	{ProducerFenced, "PRODUCER_FENCED", false, http.StatusConflict, "Another producer has taken over the transactional id; this one must stop."},
 	{DuplicateBrokerRegistration, "DUPLICATE_BROKER_REGISTRATION", false, http.StatusConflict, "A broker of this id with another data directory is in the cluster already."},
 	{BrokerIDNotRegistered, "BROKER_ID_NOT_REGISTERED", false, http.StatusNotFound, "The cluster has no broker of this id."},
 	{InconsistentClusterID, "INCONSISTENT_CLUSTER_ID", false, http.StatusConflict, "The broker's data belongs to another cluster than the one that it is to join."},
+	{TransactionalIDNotFound, "TRANSACTIONAL_ID_NOT_FOUND", false, http.StatusNotFound, "There is no such transactional id: it was never initialised, or has expired."},
+	{TransactionAbortable, "TRANSACTION_ABORTABLE", false, http.StatusConflict, "The transaction cannot be committed: it timed out, was aborted, or its consumer group refused the offsets. Abort it, and do its work again."},
 	{InvalidRecordState, "INVALID_RECORD_STATE", false, http.StatusConflict, "Receipts of a work queue are no longer valid: their records were delivered again, given back or given up. The answer lists them; the other receipts have taken effect."},
 	{InvalidJSON, "INVALID_JSON", false, http.StatusBadRequest, "The body is not the JSON that the call wants; the answer says where."},
 	{UnsupportedMediaType, "UNSUPPORTED_MEDIA_TYPE", false, http.StatusUnsupportedMediaType, "The call does not take this Content-Type."},

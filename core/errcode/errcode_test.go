@@ -66,7 +66,7 @@ func TestTableFaultsAreFound(t *testing.T) {
 	table := errcode.Table()
 	table[3], table[4] = table[4], table[3]
 	table[5].Name = table[6].Name
-	table[7].HTTPStatus = 200
+	table[2].HTTPStatus = 200
 	if got := tableFaults(table); len(got) != 3 {
 		t.Fatalf("a broken table has faults %q, want 3", got)
 	}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker"
+	"github.com/wasmill/wasmill/core/errcode"
 )
 
 // Broker is what the server needs of a broker. Every error is an *errcode.Error or wraps one. All
@@ -20,6 +21,26 @@ type Broker interface {
 
 	// Ready is nil when the broker takes requests, else it says what is missing.
 	Ready() error
+}
+
+// optional is the broker as an I, which not every Broker implements.
+func optional[I any](c *call) (I, error) {
+	part, ok := c.s.broker.(I)
+	if !ok {
+		return part, errcode.New(errcode.NotFound, "this broker does not have what the call is about")
+	}
+	return part, nil
+}
+
+// withOptional makes the handler of a call that needs the broker as an I.
+func withOptional[I any](handle func(*call, I) error) func(*call) error {
+	return func(c *call) error {
+		part, err := optional[I](c)
+		if err != nil {
+			return err
+		}
+		return handle(c, part)
+	}
 }
 
 // Members is the administration of the cluster's brokers.

@@ -25,7 +25,9 @@ const (
 	maxIdempotencyKey    = 255
 )
 
-var produceParameters = []string{"partition", "producer", "offsets"}
+const parameterTransaction = "transaction"
+
+var produceParameters = []string{"partition", "producer", "offsets", parameterTransaction}
 
 // produce appends records to a topic; the form of the body follows from Content-Type.
 func (c *call) produce() error {
@@ -61,7 +63,7 @@ func (c *call) produce() error {
 		if anonymous {
 			clearProducers(b.bytes())
 		}
-		res, err = c.s.broker.ProduceBatches(c.ctx, topic, partition, b.bytes())
+		res, err = c.produceBatches(topic, partition, b.bytes())
 		sent = -1
 	case formJSON:
 		res, sent, err = c.produceJSON(topic, partition, b.bytes(), (*recordjson.Reader).Read)
@@ -141,8 +143,22 @@ func (c *call) produceJSON(topic string, partition int32, body []byte, parse fun
 	return res, len(in.records), err
 }
 
+func (c *call) produceBatches(topic string, partition int32, body []byte) (*broker.ProduceResult, error) {
+	if c.http.QueryArgs().Has(parameterTransaction) {
+		return c.produceIn(func(x Transactions, t record.Transaction) (*broker.ProduceResult, error) {
+			return x.ProduceBatchesIn(c.ctx, t, topic, partition, body)
+		})
+	}
+	return c.s.broker.ProduceBatches(c.ctx, topic, partition, body)
+}
+
 // produceRecords writes records, only once if the request has a key.
 func (c *call) produceRecords(topic string, recs []broker.InputRecord) (*broker.ProduceResult, error) {
+	if c.http.QueryArgs().Has(parameterTransaction) {
+		return c.produceIn(func(x Transactions, t record.Transaction) (*broker.ProduceResult, error) {
+			return x.ProduceRecordsIn(c.ctx, t, topic, recs)
+		})
+	}
 	if key := c.http.Request.Header.Peek(headerIdempotencyKey); len(key) > 0 {
 		return c.s.broker.ProduceOnce(c.ctx, topic, string(key), recs)
 	}

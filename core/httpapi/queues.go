@@ -9,7 +9,6 @@ import (
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker"
 	"github.com/wasmill/wasmill/core/dispatch"
-	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/queue"
 	"github.com/wasmill/wasmill/core/recordjson"
 )
@@ -30,25 +29,15 @@ var _ Queues = (*broker.Broker)(nil)
 func queueRoutes() []*route {
 	const one = "/v1/queues/{queue}"
 	return []*route{
-		{method: "POST", pattern: one + "/receive", handle: withQueues((*call).receive), waits: true},
+		{method: "POST", pattern: one + "/receive", handle: withOptional((*call).receive), waits: true},
 		{method: "POST", pattern: one + "/ack", handle: settling(queue.Ack)},
 		{method: "POST", pattern: one + "/nack", handle: settling(queue.Nack)},
 		{method: "POST", pattern: one + "/reject", handle: settling(queue.Reject)},
 		{method: "POST", pattern: one + "/extend", handle: settling(queue.Extend)},
-		{method: "GET", pattern: "/v1/queues", handle: withQueues((*call).listQueues)},
-		{method: "PUT", pattern: one, handle: withQueues((*call).putQueue)},
-		{method: "GET", pattern: one, handle: withQueues((*call).getQueue)},
-		{method: "DELETE", pattern: one, handle: withQueues((*call).deleteQueue)},
-	}
-}
-
-func withQueues(handle func(*call, Queues) error) func(*call) error {
-	return func(c *call) error {
-		queues, ok := c.s.broker.(Queues)
-		if !ok {
-			return errcode.New(errcode.NotFound, "this broker has no work queues")
-		}
-		return handle(c, queues)
+		{method: "GET", pattern: "/v1/queues", handle: withOptional((*call).listQueues)},
+		{method: "PUT", pattern: one, handle: withOptional((*call).putQueue)},
+		{method: "GET", pattern: one, handle: withOptional((*call).getQueue)},
+		{method: "DELETE", pattern: one, handle: withOptional((*call).deleteQueue)},
 	}
 }
 
@@ -89,7 +78,7 @@ func appendReceived(dst []byte, got *dispatch.Received, text bool) []byte {
 }
 
 func settling(action queue.Action) func(*call) error {
-	return withQueues(func(c *call, queues Queues) error {
+	return withOptional(func(c *call, queues Queues) error {
 		name := c.param(0)
 		var in api.QueueSettle
 		if err := c.decode(&in); err != nil {

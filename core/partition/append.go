@@ -43,6 +43,8 @@ type Append struct {
 	// Leadership is the one under which this is to be written, as Lead has told it: under any other the error is
 	// NOT_LEADER_OR_FOLLOWER. 0 for any.
 	Leadership replica.Leadership
+	// Registered says that the coordinator of the transaction, to which all of Data belongs, will send its marker here.
+	Registered bool
 }
 
 // ErrOtherPlan is returned by Append when the batch's producer has another plan than the one that it was
@@ -108,11 +110,18 @@ func newAppender(appends *admission.Budget) appender {
 
 // Append writes the batches as one unit and returns when they are committed: on disk, unless the
 // topic's flush mode is relaxed. It is safe for concurrent use; requests of one producer must be
-// made in order. Errors are ErrOtherPlan and *errcode.Error: STORAGE_FAILED, DISK_FULL, OVERLOADED,
+// made in order. Errors are ErrOtherPlan, ErrUnregistered and *errcode.Error: STORAGE_FAILED, DISK_FULL, OVERLOADED,
 // NOT_LEADER_OR_FOLLOWER, FENCED_LEADER_EPOCH, SHUTTING_DOWN, INVALID_REQUEST for a position that cannot be written, and those
-// of producer sequences. ctx bounds the wait for a turn; an entry that Raft has is waited for whatever ctx
+// of producer sequences and transactions. ctx bounds the wait for a turn; an entry that Raft has is waited for whatever ctx
 // says, as its bytes are in use.
 func (p *Partition) Append(ctx context.Context, a Append) (Appended, error) {
+	if a.Transactional() {
+		return p.appendTransactional(ctx, a)
+	}
+	return p.append(ctx, a)
+}
+
+func (p *Partition) append(ctx context.Context, a Append) (Appended, error) {
 	if err := p.checkPositions(a.Positions); err != nil {
 		return Appended{}, err
 	}
@@ -124,10 +133,8 @@ func (p *Partition) Append(ctx context.Context, a Append) (Appended, error) {
 		return Appended{}, err
 	}
 	defer leave()
-	if len(a.Data) > 0 {
-		if record.Batch(a.Data).ProducerID() >= 0 {
-			pending.seq = sequencesOf(a.Data)
-		}
+	if len(a.Data) > 0 && record.Batch(a.Data).HasSequence() {
+		pending.seq = sequencesOf(a.Data)
 	}
 	for {
 		same, done, err := p.submit(pending, a)
@@ -137,7 +144,7 @@ func (p *Partition) Append(ctx context.Context, a Append) (Appended, error) {
 		if same == nil {
 			break
 		}
-		<-same.done // the same batch, its position or its producer's plan is pending: the outcome decides
+		<-same.done // the same batch, its position, or its producer's plan or marker is pending: the outcome decides
 	}
 	return p.await(pending, len(a.Data) > 0)
 }
@@ -184,6 +191,11 @@ func (p *Partition) submit(pending *pendingAppend, a Append) (*proposal, Appende
 	if fixing := p.fixing[pending.seq.id]; fixing != nil && !fixing.over(leadership) {
 		return fixing, Appended{}, nil // the plan is about to be another
 	}
+	if a.Transactional() {
+		if marker, done, err := p.admitTransactionalLocked(leadership, &a); marker != nil || done.Duplicate || err != nil {
+			return marker, done, err
+		}
+	}
 	small := len(a.Data) > 0 && len(a.Data) <= coalesceBelow && len(a.Positions) == 0
 	if p.open != nil && (!small || p.open.leadership != leadership) {
 		p.proposeOpenLocked() // earlier requests go first, and are refused if their leadership is over
@@ -193,19 +205,27 @@ func (p *Partition) submit(pending *pendingAppend, a Append) (*proposal, Appende
 	} else if known.Plan != pending.plan && pending.seq.id >= 0 {
 		return nil, Appended{}, ErrOtherPlan
 	}
-	switch {
-	case small && p.open != nil:
-		p.joinLocked(pending, a.Data)
-	case small && p.replica.Pending() > 0:
-		p.open = newProposal(leadership, nil, nil)
-		p.joinLocked(pending, a.Data)
-		pending.opened, pending.joined = true, false
-	default:
-		pending.proposal = newProposal(leadership, a.Data, pending.ext)
-		p.proposeLocked(pending.proposal)
+	p.placeLocked(leadership, pending, a.Data, small)
+	if a.IsMarker() {
+		p.markers[record.Batch(a.Data).ProducerID()] = pending.proposal
 	}
 	p.trackLocked(pending)
 	return nil, Appended{}, nil
+}
+
+// placeLocked gives an admitted request its proposal: a shared one if it is small and others are pending.
+func (p *Partition) placeLocked(leadership replica.Leadership, pending *pendingAppend, data []byte, small bool) {
+	switch {
+	case small && p.open != nil:
+		p.joinLocked(pending, data)
+	case small && p.replica.Pending() > 0:
+		p.open = newProposal(leadership, nil, nil)
+		p.joinLocked(pending, data)
+		pending.opened, pending.joined = true, false
+	default:
+		pending.proposal = newProposal(leadership, data, pending.ext)
+		p.proposeLocked(pending.proposal)
+	}
 }
 
 // joinLocked adds the request's bytes to the open proposal.

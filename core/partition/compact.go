@@ -41,7 +41,7 @@ func (p *Partition) Compact(o Compaction) (log.Compacted, error) {
 			}
 			return o.Work(bytes)
 		},
-		Replace: p.replica.Trim,
+		Replace: p.replica.Trim, Transactions: p.outcomesNow(),
 	})
 	if err != nil && p.life.now() == serving {
 		return done, fmt.Errorf("compact %s: %w", p.name, err)

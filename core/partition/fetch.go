@@ -12,30 +12,32 @@ import (
 
 // Bounds is where a partition's readable records begin and end.
 type Bounds struct {
-	LogStart      int64
-	HighWatermark int64 // exclusive
+	LogStart int64
+	// HighWatermark is exclusive. It does not pass the beginning of an open transaction: it is Kafka's last stable offset.
+	HighWatermark int64
 }
 
 // Bounds is safe for concurrent use. The two are read one after the other: LogStart may already have
 // moved past a HighWatermark that was read before, never past the true one.
 func (p *Partition) Bounds() Bounds {
-	return Bounds{HighWatermark: p.highWatermark.Load(), LogStart: p.logStart.Load()}
+	return Bounds{HighWatermark: p.stable.Load(), LogStart: p.logStart.Load()}
 }
 
 // Fetched is the outcome of a read.
 type Fetched struct {
 	Batches []byte // dst with whole record batches appended
 	Bounds
-	// Next is the offset to ask for next. It may lie behind the last batch, as compaction leaves gaps.
+	// Next is the offset to ask for next. It may lie behind the last batch, as compaction and transactions leave gaps.
 	Next int64
 }
 
 // Fetch appends to dst whole committed batches, beginning with the one that holds offset, up to
-// maxBytes but at least one. At the high watermark it appends nothing. OFFSET_OUT_OF_RANGE carries
+// maxBytes but at least one. Markers and aborted records are left out, which may be all that was read.
+// From the high watermark to the end of the log it appends nothing. OFFSET_OUT_OF_RANGE carries
 // both bounds; SHUTTING_DOWN, or UNKNOWN_TOPIC_OR_PARTITION when it was deleted, once it is closing. Safe
 // for concurrent use; never blocks on writers.
 func (p *Partition) Fetch(dst []byte, offset int64, maxBytes int) (Fetched, error) {
-	return p.fetch(dst, offset, maxBytes, p.highWatermark.Load())
+	return p.fetch(dst, offset, maxBytes, p.stable.Load())
 }
 
 // fetch reads below end, the high watermark or an offset before it where an entry ends.
@@ -46,31 +48,42 @@ func (p *Partition) fetch(dst []byte, offset int64, maxBytes int, end int64) (Fe
 		return f, p.refusal("fetch "+p.name, p.life.now())
 	}
 	defer p.life.readers.RUnlock()
-	if offset < b.LogStart || offset > b.HighWatermark {
+	if offset < b.LogStart || offset > p.highWatermark.Load() {
 		return f, p.outOfRange(offset, b)
 	}
-	if offset >= end {
-		return f, nil
-	}
-	out, err := p.log.Read(dst, offset, end, maxBytes)
-	if errors.Is(err, log.ErrOffsetOutOfRange) { // retention overtook us
-		return f, p.outOfRange(offset, p.Bounds())
-	}
-	if err != nil {
-		return f, p.readError(offset, err)
-	}
-	f.Batches = out
-	if len(out) == len(dst) {
-		f.Next = end // all that was there has been compacted away
-	}
-	for rest := out[len(dst):]; len(rest) > 0; {
-		var batch record.Batch
-		if batch, rest, err = record.Split(rest); err != nil {
-			return f, p.readError(offset, err)
+	for reads := 0; reads < maxEmptyReads && f.Next < end && len(f.Batches) == len(dst); reads++ {
+		if err := p.readOn(&f, end, maxBytes); err != nil {
+			return f, err
 		}
-		f.Next = batch.NextOffset()
 	}
 	return f, nil
+}
+
+// maxEmptyReads bounds how often one fetch reads on behind markers and aborted records.
+const maxEmptyReads = 8
+
+// readOn adds to f what is committed of one read of the log.
+func (p *Partition) readOn(f *Fetched, end int64, maxBytes int) error {
+	offset, had := f.Next, len(f.Batches)
+	out, err := p.log.Read(f.Batches, offset, end, maxBytes)
+	if errors.Is(err, log.ErrOffsetOutOfRange) { // retention overtook us
+		return p.outOfRange(offset, p.Bounds())
+	}
+	if err != nil {
+		return p.readError(offset, err)
+	}
+	next, transactional := end, false // if all that was there has been compacted away
+	for rest := out[had:]; len(rest) > 0; {
+		var batch record.Batch
+		if batch, rest, err = record.Split(rest); err != nil {
+			return p.readError(offset, err)
+		}
+		next, transactional = batch.NextOffset(), transactional || batch.IsTransactional()
+	}
+	if f.Batches, f.Next = out, next; transactional {
+		return p.keepCommitted(f, had, offset)
+	}
+	return nil
 }
 
 func (p *Partition) outOfRange(offset int64, b Bounds) error {
@@ -97,7 +110,7 @@ func (p *Partition) Advanced(offset int64) <-chan struct{} {
 	p.waitMu.Lock()
 	defer p.waitMu.Unlock()
 	// A state that changes after this look is followed by endWaits, which takes waitMu.
-	if p.highWatermark.Load() > offset || p.life.now() >= closing {
+	if p.stable.Load() > offset || p.life.now() >= closing {
 		return closedChannel
 	}
 	if p.advanced == nil {
@@ -115,12 +128,14 @@ var closedChannel = func() chan struct{} {
 // publish shows readers the new bounds and wakes those who wait. Only the applying goroutine calls it. The
 // bounds only grow: the state of an installed snapshot may be older than what readers have seen, and its log
 // start older than that of the log.
-func (p *Partition) publish(next, start int64) {
+func (p *Partition) publish(next, stable, start int64) {
 	p.waitMu.Lock()
 	defer p.waitMu.Unlock()
 	next = max(next, p.highWatermark.Load())
 	p.highWatermark.Store(next)
-	p.logStart.Store(min(next, max(start, p.logStart.Load())))
+	start = min(next, max(start, p.logStart.Load()))
+	p.stable.Store(max(stable, start, p.stable.Load())) // retention does not wait for a transaction
+	p.logStart.Store(start)
 	if p.advanced != nil {
 		close(p.advanced)
 		p.advanced = nil

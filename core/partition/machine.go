@@ -31,8 +31,9 @@ func (m machine) Apply(entries []replica.Entry) (applied int, err error) {
 		next, start = p.state.next, p.state.logStart
 		applied++
 	}
+	stable := p.state.stableBefore(next)
 	p.stateMu.Unlock()
-	p.publish(next, start)
+	p.publish(next, stable, start)
 	return applied, err
 }
 
@@ -55,9 +56,9 @@ func (m machine) Pass(entries []replica.Entry) error {
 		}
 	}
 	m.p.stateMu.RLock()
-	start := m.p.state.logStart
+	stable, start := m.p.state.stableBefore(next), m.p.state.logStart
 	m.p.stateMu.RUnlock()
-	m.p.publish(next, start)
+	m.p.publish(next, stable, start)
 	return nil
 }
 
@@ -82,6 +83,6 @@ func (m machine) Restore(r io.Reader, committed int64) error {
 	if committed >= 0 {
 		next = committed
 	}
-	m.p.publish(next, max(s.logStart, m.p.log.StartOffset()))
+	m.p.publish(next, s.stableBefore(next), max(s.logStart, m.p.log.StartOffset()))
 	return nil
 }

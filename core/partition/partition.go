@@ -1,6 +1,6 @@
 // Package partition is one partition of a topic on this broker: a state machine on a replica whose log is
 // the partition's log. It takes record batches, assigns them offsets through Raft, remembers idempotent
-// producers and positions, serves reads below the high watermark and drops what retention has given up.
+// producers, positions and transactions, serves what is committed and drops what retention has given up.
 //
 // The way of a write: Append checks sequences and order under one lock (append.go, admit.go) and proposes
 // an entry to the replica. Raft hands it to log.Log, which assigns base offsets and makes it durable, and
@@ -113,6 +113,7 @@ type Partition struct {
 	pending          map[int64][]*pendingAppend // by producer id
 	pendingPositions map[string]*pendingAppend  // by origin
 	fixing           map[int64]*proposal        // plans that are about to be fixed, by producer id
+	markers          map[int64]*proposal        // of transactions that are about to end, by producer id
 
 	// stateMu covers state: for writing while a batch of entries is applied, for reading during a look-up.
 	stateMu sync.RWMutex
@@ -124,6 +125,7 @@ type Partition struct {
 	waitMu        sync.Mutex
 	advanced      chan struct{} // closed and forgotten at the next move of the high watermark
 	highWatermark atomic.Int64
+	stable        atomic.Int64 // the high watermark of readers: see Bounds
 	durable       durable
 	logStart      atomic.Int64
 }
@@ -168,7 +170,7 @@ func newPartition(o Options) (*Partition, error) {
 		ops:      ops{append: "append " + o.Name, position: "read a position of " + o.Name, maintain: "maintain " + o.Name, sync: "sync " + o.Name},
 		appender: newAppender(o.Appends), onRolled: o.OnRoll, fenceOrigin: fencePrefix + o.Group, aging: retentionClock{uptime: o.Uptime}, ended: o.Ended,
 		pending: map[int64][]*pendingAppend{}, pendingPositions: map[string]*pendingAppend{},
-		fixing: map[int64]*proposal{}, state: newState(),
+		fixing: map[int64]*proposal{}, markers: map[int64]*proposal{}, state: newState(),
 	}
 	p.config.Store(&o.Config)
 	p.durable.flushes(o.Config.Flush, 0)

@@ -37,6 +37,7 @@ type state struct {
 	next     int64 // offset after the last applied record: the high watermark
 	logStart int64 // offsets below it are deleted
 	entryClock
+	transactions
 	producers map[int64]*producer
 	keys      int                 // how many of the producers are keys
 	positions map[string]Position // by origin, until that has ended: see forgetEnded
@@ -44,7 +45,7 @@ type state struct {
 }
 
 func newState() *state {
-	return &state{producers: map[int64]*producer{}, positions: map[string]Position{}}
+	return &state{transactions: newTransactions(), producers: map[int64]*producer{}, positions: map[string]Position{}}
 }
 
 // apply adds one entry. data is the entry's record batches with their offsets assigned.
@@ -55,16 +56,8 @@ func (s *state) apply(data, ext []byte, appendedAt time.Time) error {
 	if err != nil {
 		return err
 	}
-	for len(data) > 0 {
-		b, rest, err := record.Split(data)
-		if err != nil {
-			return fmt.Errorf("entry after offset %d: %w", s.next, err)
-		}
-		if b.ProducerID() >= 0 {
-			s.applyProducer(b)
-		}
-		s.next = b.NextOffset()
-		data = rest
+	if err := s.applyBatches(data); err != nil {
+		return fmt.Errorf("entry after offset %d: %w", s.next, err)
 	}
 	for _, p := range meta.positions {
 		s.positions[p.Origin] = p
@@ -77,8 +70,26 @@ func (s *state) apply(data, ext []byte, appendedAt time.Time) error {
 	}
 	if meta.trimTo > s.logStart {
 		s.logStart = min(meta.trimTo, s.next)
+		s.forgetAborted(s.logStart)
 	}
 	s.expire(before)
+	return nil
+}
+
+func (s *state) applyBatches(data []byte) error {
+	for entry := s.next; len(data) > 0; {
+		b, rest, err := record.Split(data)
+		if err == nil && b.IsTransactional() {
+			err = s.applyTransactional(b, entry)
+		}
+		if err != nil {
+			return err
+		}
+		if b.HasSequence() || b.ContinuesProducer() {
+			s.applyProducer(b)
+		}
+		s.next, data = b.NextOffset(), rest
+	}
 	return nil
 }
 
@@ -110,14 +121,20 @@ func (s *state) applyProducer(b record.Batch) {
 // applyPlan fixes a producer's plan. It is of the epoch of the batch that it is fixed for: from now on nothing may
 // follow in an older one, as records of the newer one may have been routed.
 func (s *state) applyPlan(q producerPlan) {
-	p := s.producer(q.id, q.epoch)
-	if q.epoch > p.epoch {
-		p.epoch, p.n = q.epoch, 0
-	}
+	p := s.raiseEpoch(q.id, q.epoch)
 	s.planBytes += len(q.plan) - len(p.planned())
 	p.fix(q.plan)
-	p.lastMs = s.passed
 	s.boundProducers()
+}
+
+// raiseEpoch notes that a producer is in use, and takes nothing of it any more in an epoch before this one.
+func (s *state) raiseEpoch(id int64, epoch int16) *producer {
+	p := s.producer(id, epoch)
+	if epoch > p.epoch {
+		p.epoch, p.n, p.batches = epoch, 0, [keptBatches]batchRange{}
+	}
+	p.lastMs = s.passed
+	return p
 }
 
 // producer is what is remembered of a producer, made when there is nothing.

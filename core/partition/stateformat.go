@@ -9,14 +9,16 @@ import (
 
 // The snapshot of a partition, little-endian; integrity is the snapshot store's duty:
 //
-//	u32 magic "WMPS", u16 version (3), i64 next, i64 logStart, i64 lastMs,
+//	u32 magic "WMPS", u16 version (3 or 4), i64 next, i64 logStart, i64 lastMs,
 //	i64 passed, i64 jump by, i64 jump at: versions 1 and 2 had none
 //	u32 producers, each: i64 id, i16 epoch, i64 lastMs, u8 n, n * (i32 first, i32 last, i64 offset), plan
 //	u32 positions, each: i64 0 (earlier versions: when it was written), u16 length, position as in an entry, plan
 //	plan: u16 length, that many bytes; version 1 had none
+//	version 4: u32 open transactions, each: i64 producer id, i16 epoch, i64 first offset
+//	           u32 aborted ones, each: i64 producer id, i64 first offset, i64 offset of the marker
 const (
 	stateMagic   = 0x53504d57
-	stateVersion = 3
+	stateVersion = 4 // written only if there are transactions, which all brokers know then
 	statePlanned = 2 // the first version with plans
 	stateClocked = 3 // the first version with more of the clock than lastMs
 )
@@ -25,7 +27,11 @@ const (
 func (s *state) encode() []byte {
 	le := binary.LittleEndian
 	b := le.AppendUint32(nil, stateMagic)
-	b = le.AppendUint16(b, stateVersion)
+	version := uint16(stateClocked)
+	if len(s.open)+s.abortedCount > 0 {
+		version = stateVersion
+	}
+	b = le.AppendUint16(b, version)
 	for _, v := range []int64{s.next, s.logStart, s.lastMs, s.passed, s.jump.by, s.jump.at} {
 		b = le.AppendUint64(b, uint64(v))
 	}
@@ -43,7 +49,39 @@ func (s *state) encode() []byte {
 		b = appendPosition(b, p)
 		b = appendPlan(b, p.Plan)
 	}
+	if version == stateVersion {
+		b = s.appendTransactions(b)
+	}
 	return b
+}
+
+func (t *transactions) appendTransactions(b []byte) []byte {
+	le := binary.LittleEndian
+	b = le.AppendUint32(b, uint32(len(t.open)))
+	for _, id := range slices.Sorted(maps.Keys(t.open)) {
+		b = le.AppendUint64(b, uint64(id))
+		b = le.AppendUint16(b, uint16(t.open[id].epoch))
+		b = le.AppendUint64(b, uint64(t.open[id].first))
+	}
+	b = le.AppendUint32(b, uint32(t.abortedCount))
+	for _, id := range slices.Sorted(maps.Keys(t.aborted)) {
+		for _, a := range t.aborted[id] {
+			b = le.AppendUint64(b, uint64(id))
+			b = le.AppendUint64(b, uint64(a.first))
+			b = le.AppendUint64(b, uint64(a.marker))
+		}
+	}
+	return b
+}
+
+func (t *transactions) decodeTransactions(r *stateReader) {
+	for n := r.u32(); n > 0 && !r.bad; n-- {
+		id := r.i64()
+		t.open[id] = openTransaction{epoch: int16(r.u16()), first: r.i64()}
+	}
+	for n := r.u32(); n > 0 && !r.bad; n-- {
+		t.addAborted(r.i64(), abortedTransaction{first: r.i64(), marker: r.i64()})
+	}
 }
 
 func appendPlan(b []byte, plan string) []byte {
@@ -151,6 +189,9 @@ func decodeState(b []byte) (*state, error) {
 		if err := s.decodePosition(r); err != nil {
 			return nil, err
 		}
+	}
+	if r.version == stateVersion {
+		s.decodeTransactions(r)
 	}
 	if r.bad || len(r.b) != 0 {
 		return nil, fmt.Errorf("%w: wrong length", ErrState)

@@ -28,6 +28,7 @@ const (
 	CallMeasure                       // Measure, answered with Measured
 	CallClaim                         // Claim, answered with PositionIs
 	CallCoordinate                    // Coordinate, answered with Coordinated
+	CallProduceIn                     // ProduceIn, answered with Produced
 )
 
 // version is that of all messages.

@@ -13,6 +13,7 @@ import (
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/partition"
+	"github.com/wasmill/wasmill/core/record"
 )
 
 var orders = Partition{TopicID: 300, Topic: "orders", Number: 2}
@@ -38,6 +39,7 @@ var requests = []struct {
 	{CallServe, &Serve{Version: 300}, "0116c801ac027261772062617463686573"},
 	{CallDerivation, &Derivation{ID: 3, Begun: true}, "0118c80103017261772062617463686573"},
 	{CallMeasure, &Measure{}, "011ac8017261772062617463686573"},
+	{CallProduceIn, &ProduceIn{Produce{Partition: orders}, record.Transaction{ProducerID: 7, Epoch: 3}}, "0120c801ac02066f72646572730400000e067261772062617463686573"},
 	{CallCoordinate, &Coordinate{Partition: orders, Request: []byte("{}")}, "011ec801ac02066f726465727304027b7d7261772062617463686573"},
 }
 

@@ -5,6 +5,7 @@ import (
 
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/partition"
+	"github.com/wasmill/wasmill/core/record"
 )
 
 // Partition is one of a topic, as the broker that asks knows it.
@@ -37,6 +38,18 @@ func (m *Produce) code(c *coder) {
 	m.Partition.code(c)
 	c.bool(&m.Single)
 	c.bool(&m.Keyed)
+}
+
+// ProduceIn is Produce in a transaction.
+type ProduceIn struct {
+	Produce
+	Transaction record.Transaction
+}
+
+func (m *ProduceIn) code(c *coder) {
+	m.Produce.code(c)
+	c.int64(&m.Transaction.ProducerID)
+	integer(c, &m.Transaction.Epoch)
 }
 
 // Produced is what became of the records. They are numbered from 0 in the order in which they were sent.

@@ -35,8 +35,11 @@ type instruments struct {
 	writtenRecords, divertedRecords, duplicates     counter
 	fetchedBytes, fetchedBatches, fetchedRecords    counter
 
-	appendedBytes, appendedEntries, syncs counter
-	compactedBytes, removedRecords        counter
+	appendedBytes, appendedEntries, syncs  counter
+	compactedBytes, removedRecords         counter
+	transactionsEnded, transactionTimeouts counter
+	transactionsOpen, transactionAge       gauge
+
 	logStart, highWatermark, size, failed gauge
 
 	derivationLag, derivationFailing, derivationPaused gauge
@@ -89,6 +92,7 @@ func (i *instruments) make(m metric.Meter, collect metric.Callback) error {
 	show(&i.size, "wasmill.partition.size", "By", "What the partition's records take on disk.")
 	show(&i.failed, "wasmill.partition.failed", "", "1 when the partition takes no writes because its storage failed; not there else.")
 
+	i.makeTransactions(count, show)
 	show(&i.derivationLag, "wasmill.derivation.lag", "", "Records of a source partition that a derivation has yet to read.")
 	show(&i.derivationPaused, "wasmill.derivation.paused", "", "1 when a derivation is paused by its owner.")
 	show(&i.derivationFailing, "wasmill.derivation.failing", "", "1 when a derivation does not get on in a source partition, and tries again.")
@@ -139,6 +143,7 @@ func (t *Telemetry) collect(_ context.Context, o metric.Observer) error {
 	o.ObserveFloat64(i.uptime, time.Since(t.started).Seconds())
 	t.forgetDeleted()
 	t.collectPartitions(o)
+	t.collectTransactions(o)
 	t.collectDerivations(o)
 	t.collectGroups(o)
 	t.collectQueues(o)

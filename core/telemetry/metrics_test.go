@@ -63,6 +63,9 @@ func observe(t testing.TB, tel *Telemetry) {
 	tel.RegisterQueues(func() []api.Queue {
 		return []api.Queue{{Name: "mailer", Backlog: api.QueueBacklog{Available: 4, Leased: 3, Delayed: 2, Dead: 1}}}
 	})
+	tel.RegisterTransactions(func() broker.TransactionFigures {
+		return broker.TransactionFigures{Committed: 5, Aborted: 3, TimedOut: 1, Open: 2, Oldest: 4 * time.Second}
+	})
 	tel.RegisterGroups(func() []api.Group {
 		return []api.Group{{Name: "billing", MemberCount: 2, Partitions: []api.GroupPartition{{Topic: "orders", Partition: 1, Lag: 9}}}}
 	})

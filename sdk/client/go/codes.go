@@ -16,6 +16,7 @@ const (
 	CodeNotLeaderOrFollower         = errcode.NotLeaderOrFollower
 	CodeRequestTimedOut             = errcode.RequestTimedOut
 	CodeMessageTooLarge             = errcode.MessageTooLarge
+	CodeCoordinatorNotAvailable     = errcode.CoordinatorNotAvailable
 	CodeInvalidTopic                = errcode.InvalidTopic
 	CodeRecordListTooLarge          = errcode.RecordListTooLarge
 	CodeIllegalGeneration           = errcode.IllegalGeneration
@@ -34,6 +35,10 @@ const (
 	CodeOutOfOrderSequence          = errcode.OutOfOrderSequence
 	CodeDuplicateSequence           = errcode.DuplicateSequence
 	CodeInvalidProducerEpoch        = errcode.InvalidProducerEpoch
+	CodeInvalidTxnState             = errcode.InvalidTxnState
+	CodeInvalidProducerIDMapping    = errcode.InvalidProducerIDMapping
+	CodeInvalidTransactionTimeout   = errcode.InvalidTransactionTimeout
+	CodeConcurrentTransactions      = errcode.ConcurrentTransactions
 	CodeStorageFailed               = errcode.StorageFailed
 	CodeUnknownProducerID           = errcode.UnknownProducerID
 	CodeNonEmptyGroup               = errcode.NonEmptyGroup
@@ -43,9 +48,12 @@ const (
 	CodeGroupMaxSizeReached         = errcode.GroupMaxSizeReached
 	CodeInvalidRecord               = errcode.InvalidRecord
 	CodeThrottlingQuotaExceeded     = errcode.ThrottlingQuotaExceeded
+	CodeProducerFenced              = errcode.ProducerFenced
 	CodeDuplicateBrokerRegistration = errcode.DuplicateBrokerRegistration
 	CodeBrokerIDNotRegistered       = errcode.BrokerIDNotRegistered
 	CodeInconsistentClusterID       = errcode.InconsistentClusterID
+	CodeTransactionalIDNotFound     = errcode.TransactionalIDNotFound
+	CodeTransactionAbortable        = errcode.TransactionAbortable
 	CodeInvalidRecordState          = errcode.InvalidRecordState
 	CodeInvalidJSON                 = errcode.InvalidJSON
 	CodeUnsupportedMediaType        = errcode.UnsupportedMediaType

@@ -1,0 +1,142 @@
+package broker
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/coordinator"
+	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/metadata"
+	"github.com/wasmill/wasmill/core/partition"
+	"github.com/wasmill/wasmill/core/peerapi"
+	"github.com/wasmill/wasmill/core/record"
+	"github.com/wasmill/wasmill/core/transform"
+	"github.com/wasmill/wasmill/core/txn"
+)
+
+// checkTransactionsEvery is how often participants ask whether the transactions that they wait for are still known.
+const checkTransactionsEvery = 5 * time.Second
+
+// partitionOfProducer is the partition of the transactional id that has a producer id. So the header of a batch suffices to find
+// its coordinator, wherever a pipeline routes it.
+func partitionOfProducer(id int64) int32 { return int32(id % internalPartitions) }
+
+// NewProducerID implements txn.Cluster.
+func (x *transactions) NewProducerID(ctx context.Context, transactionalID string) (int64, error) {
+	for {
+		if id, err := x.broker.ids.Next(ctx); err != nil || partitionOfProducer(id) == partitionOf(transactionalID) {
+			return id, err
+		}
+	}
+}
+
+// Go implements txn.Cluster. Only the broker's own tasks call it.
+func (x *transactions) Go(task func(ctx context.Context)) {
+	x.broker.tasks.Go(func() { task(x.broker.ctx) })
+}
+
+// Stage implements txn.Cluster.
+func (x *transactions) Stage(ctx context.Context, t record.Transaction, group string, at api.GroupPosition) error {
+	r := offsetsRequest(coordinator.Stage, group, &at)
+	r.Transaction = t.String()
+	_, err := x.broker.coordinate(ctx, r)
+	return unknownMember(r, err)
+}
+
+// Mark implements txn.Cluster.
+func (x *transactions) Mark(ctx context.Context, t record.Transaction, p txn.Participant, commit bool) error {
+	b := x.broker
+	if p.Group != "" {
+		_, err := b.coordinate(ctx, &coordinator.Request{Do: coordinator.Resolve, Group: p.Group, Transaction: t.String(), Committed: commit})
+		if errcode.Is(err, errcode.GroupIDNotFound) {
+			return nil
+		}
+		return err
+	}
+	to := transform.Topic{ID: metadata.TopicID(p.TopicID), Name: p.Topic}
+	d, err := b.writer.find(to, p.Partition)
+	if b.fresh.mayKnow(ctx, &err, p.Topic) {
+		d, err = b.writer.find(to, p.Partition)
+	}
+	if err == nil {
+		_, err = d.Append(ctx, partition.Append{Data: t.Marker(commit, time.Now().UnixMilli())})
+	}
+	if image := b.meta.Image(); image.Knew(to.ID) && image.TopicByID(to.ID) == nil {
+		return nil // deleted, and not just unknown here so far
+	}
+	return err
+}
+
+// append writes to a partition that this broker leads. If the records begin a transaction there, its coordinator is told first.
+func (x *transactions) append(ctx context.Context, p *partition.Partition, is peerapi.Partition, a partition.Append) (partition.Appended, error) {
+	done, err := p.Append(ctx, a)
+	if !errors.Is(err, partition.ErrUnregistered) {
+		return done, err
+	}
+	_, err = x.coordinate(ctx, &txn.Request{
+		Do: txn.Add, Transaction: record.Batch(a.Data).Transaction(), Participant: txn.Participant{TopicID: is.TopicID, Topic: is.Topic, Partition: is.Number},
+	})
+	if err != nil && errcode.From(err).Retriable() { // it is not about this partition's leader
+		err = errcode.New(errcode.CoordinatorNotAvailable, "append %s: nothing was written, as the transaction's coordinator cannot be told: %w", p.Name(), err)
+	}
+	if err != nil {
+		return done, err
+	}
+	a.Registered = true
+	return p.Append(ctx, a)
+}
+
+// watch aborts hanging transactions until ctx ends.
+func (x *transactions) watch(ctx context.Context) {
+	for rest(ctx, checkTransactionsEvery); ctx.Err() == nil; rest(ctx, checkTransactionsEvery) {
+		if x.broker.catalog.table().topics.Get(transactionsTopic) != nil {
+			x.abortHanging(ctx)
+		}
+	}
+}
+
+// abortHanging ends the transactions that participants here wait for and no coordinator will end: offsets that reached their group
+// after the marker, and records whose coordinator has lost its state, as by the restore of a backup. A transaction that is just
+// complete has left its marker first, so that this one does nothing.
+func (x *transactions) abortHanging(ctx context.Context) {
+	var checks errgroup.Group
+	checks.SetLimit(appendParallelism)
+	check := func(t record.Transaction, p txn.Participant) {
+		checks.Go(func() error {
+			answer, err := x.coordinate(ctx, &txn.Request{Do: txn.Check, Transaction: t, Participant: p})
+			if err != nil || answer.Awaited {
+				return err
+			}
+			return x.Mark(ctx, t, p, false)
+		})
+	}
+	x.eachWaiting(check)
+	if err := checks.Wait(); err != nil {
+		x.broker.logger.Debug("open transactions are not checked; retrying", "error", err)
+	}
+}
+
+// eachWaiting calls visit for the partitions and groups that this broker leads, with each transaction that is open there.
+func (x *transactions) eachWaiting(visit func(record.Transaction, txn.Participant)) {
+	for s := range x.broker.catalog.states {
+		for number, p := range s.replicas {
+			if !p.Leads() {
+				continue
+			}
+			for _, t := range p.OpenTransactions() {
+				visit(t, txn.Participant{TopicID: uint64(s.id), Topic: s.name, Partition: number})
+			}
+		}
+	}
+	for c := range x.broker.consumers.led {
+		for group, name := range c.Pending {
+			if t, err := record.ParseTransaction(name); err == nil {
+				visit(t, txn.Participant{Group: group})
+			}
+		}
+	}
+}

@@ -1,0 +1,49 @@
+package httpapi
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/record/recordtest"
+)
+
+// TestTransactions: a client sends back what it was answered, and every form of a fetch has the committed records alone.
+func TestTransactions(t *testing.T) {
+	ts := serveReal(t)
+	const id, records = "/v1/transactions/x", "/v1/topics/t/records"
+	ts.want(201, ts.post("/v1/topics", mediaJSON, `{"name":"t"}`))
+	ts.wantCode(errcode.TransactionalIDNotFound, ts.get(id))
+	ts.wantCode(errcode.InvalidProducerIDMapping, ts.post(records+"?transaction=7.0", "text/plain", "hidden"))
+	ts.wantCode(errcode.InvalidTransactionTimeout, ts.post(id+"/init", mediaJSON, `{"timeout_ms":-1}`))
+	for _, bad := range []string{"", "null", "7", "-1.0", "7.32767"} {
+		ts.wantCode(errcode.InvalidRequest, ts.post(records+"?transaction="+bad, "text/plain", "hidden"))
+		ts.wantCode(errcode.InvalidRequest, ts.post(id+"/commit", mediaJSON, `{"transaction":"`+bad+`"}`))
+	}
+	ts.wantCode(errcode.InvalidRequest, ts.post(id+"/commit", mediaJSON, `{"transaction":"7.0","group":"g"}`))
+	ref := "{}"
+	for _, step := range [][2]string{{"/init", "hidden"}, {"/abort", "shown"}, {"/commit", "hidden"}} {
+		next := ts.want(200, ts.post(id+step[0], mediaJSON, ref))
+		ref = string(next.body)
+		in := records + "?transaction=" + ts.object(next)["transaction"].(string)
+		ts.want(200, ts.post(in, "text/plain", step[1]))
+		ts.wantCode(errcode.InvalidRequest, ts.post(in, "text/plain", "hidden", headerIdempotencyKey, "k"))
+	}
+	ts.want(200, ts.get("/v1/transactions"))
+	if s := ts.object(ts.get(id)); s["state"] != "ongoing" {
+		t.Errorf("the transaction is %v", s)
+	}
+	answers := []answer{ts.post("/v1/fetch", mediaJSON, `{"partitions":[{"topic":"t","partition":0,"offset":0}]}`, "Accept", mediaFetch)}
+	for _, form := range topicForms {
+		answers = append(answers, ts.get(records+"?follow=false", "Accept", form))
+	}
+	for _, a := range answers {
+		if text := string(a.body); !strings.Contains(text, "shown") || strings.Contains(text, "hidden") {
+			t.Errorf("%s: %q", a.Header.Get("Content-Type"), text)
+		}
+	}
+	if got := recordtest.ValuesOf(t, ts.get("/v1/topics/t/partitions/0/records", "Accept", mediaBatches).body); !slices.Equal(got, []string{"shown"}) {
+		t.Errorf("the batches have %q", got)
+	}
+}

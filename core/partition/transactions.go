@@ -1,0 +1,135 @@
+package partition
+
+import (
+	"context"
+	"errors"
+	"maps"
+
+	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/record"
+	"github.com/wasmill/wasmill/core/replica"
+)
+
+// The records of a transaction are appended as they come, and a marker ends it (KIP-98). Readers get nothing from the first open
+// transaction on, and neither aborted records nor markers: to them these are gaps, as compaction leaves.
+//
+// No transaction begins here that its coordinator does not know of, and the marker raises the producer's epoch (KIP-890). So a
+// write that comes late neither stays open for good, nor becomes a part of the next transaction:
+//
+//	a write in epoch 5                coordinator                       partition
+//	is registered
+//	hangs                             aborts: marker with epoch 6       refuses epoch 5 from now on
+//	is appended                                                         refuses that
+
+// ErrUnregistered is returned by Append for records that would begin a transaction here, unless Append.Registered is set.
+var ErrUnregistered = errors.New("the partition is not known to be a part of the transaction")
+
+// Transactional reports whether Data is records of a transaction, or a marker.
+func (a *Append) Transactional() bool {
+	return len(a.Data) > 0 && record.Batch(a.Data).IsTransactional()
+}
+
+// IsMarker reports whether Data ends a transaction. Appending that again writes nothing.
+func (a *Append) IsMarker() bool { return len(a.Data) > 0 && record.Batch(a.Data).IsControl() }
+
+// appendTransactional returns when the batches are durable, whatever the flush mode is: a power loss must not take a part of a
+// committed transaction, nor a marker that the coordinator will not send again.
+func (p *Partition) appendTransactional(ctx context.Context, a Append) (Appended, error) {
+	done, err := p.append(ctx, a)
+	if a.IsMarker() {
+		p.untrackMarker(record.Batch(a.Data).ProducerID())
+	}
+	if err != nil {
+		return done, err
+	}
+	if err := p.Sync(ctx); err != nil { // whose code may say that nothing was written
+		return Appended{}, errcode.New(errcode.RequestTimedOut, "%s: it is written, and not known to be durable: %w", p.ops.append, err)
+	}
+	return done, nil
+}
+
+// untrackMarker forgets a producer's pending marker if its outcome is known.
+func (p *Partition) untrackMarker(id int64) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if marker := p.markers[id]; marker != nil && marker.over(marker.leadership) {
+		delete(p.markers, id)
+	}
+}
+
+// admitTransactionalLocked checks records of a transaction, or its marker. What it returns is as with submit.
+func (p *Partition) admitTransactionalLocked(l replica.Leadership, a *Append) (*proposal, Appended, error) {
+	t := record.Batch(a.Data).Transaction()
+	if marker := p.markers[t.ProducerID]; marker != nil && !marker.over(l) {
+		return marker, Appended{}, nil
+	}
+	p.stateMu.RLock()
+	defer p.stateMu.RUnlock()
+	open, isOpen := p.state.open[t.ProducerID]
+	known := p.state.producers[t.ProducerID]
+	over := known != nil && known.epoch > t.Epoch
+	if isOpen {
+		over = open.epoch > t.Epoch
+	}
+	var err error
+	switch {
+	case a.IsMarker():
+		return nil, Appended{BaseOffset: -1, Duplicate: over}, nil
+	case over:
+		err = errcode.New(errcode.InvalidProducerEpoch,
+			"%s: transaction %v is over: it was ended, timed out, or another producer has taken over; abort it to learn which", p.ops.append, t)
+	case isOpen && open.epoch < t.Epoch:
+		err = errcode.New(errcode.ConcurrentTransactions, "%s: a transaction before %v is still open here; retry when that has ended", p.ops.append, t)
+	case isOpen:
+	case p.state.abortedCount >= maxAborted:
+		err = errcode.New(errcode.InvalidTxnState,
+			"%s: the log has %d aborted transactions, and takes no other transaction; delete old records, or lower the retention", p.ops.append, maxAborted)
+	case !a.Registered:
+		err = ErrUnregistered
+	}
+	return nil, Appended{}, err
+}
+
+// OpenTransactions are those that have records here and no marker, in no order.
+func (p *Partition) OpenTransactions() (all []record.Transaction) {
+	p.stateMu.RLock()
+	defer p.stateMu.RUnlock()
+	for id, open := range p.state.open {
+		all = append(all, record.Transaction{ProducerID: id, Epoch: open.epoch})
+	}
+	return all
+}
+
+// outcomesNow are those of the transactions that are decided by now. They never change.
+func (p *Partition) outcomesNow() outcomes {
+	p.stateMu.RLock()
+	defer p.stateMu.RUnlock()
+	o := p.state.outcomes()
+	o.aborted = maps.Clone(o.aborted)
+	return o
+}
+
+// keepCommitted takes markers and aborted records out of what was read at an offset into f.Batches[from:].
+func (p *Partition) keepCommitted(f *Fetched, from int, offset int64) error {
+	p.stateMu.RLock()
+	defer p.stateMu.RUnlock()
+	o, read := p.state.outcomes(), f.Batches[from:]
+	f.Batches = f.Batches[:from]
+	if offset < o.start { // retention overtook us
+		f.LogStart, f.HighWatermark, f.Next = o.start, max(f.HighWatermark, o.start), offset
+		return p.outOfRange(offset, f.Bounds)
+	}
+	for b, err := range record.All(read) {
+		if err != nil {
+			return p.readError(offset, err)
+		}
+		if b.BaseOffset() >= o.stable { // the state is that of a snapshot, and older than what readers were shown
+			f.Next = max(offset, b.BaseOffset())
+			break
+		}
+		if !b.IsTransactional() || !o.Hides(b) {
+			f.Batches = append(f.Batches, b...)
+		}
+	}
+	return nil
+}

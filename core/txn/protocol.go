@@ -1,0 +1,157 @@
+package txn
+
+import (
+	"cmp"
+	"context"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/record"
+)
+
+// markParallelism bounds the markers of one transaction that are written at the same time.
+const markParallelism = 32
+
+func now() time.Time { return time.Now().UTC() }
+
+// init gives a transactional id to a new producer, when the transaction that the one before has left is complete.
+func (c *Coordinator) init(ctx context.Context, id string, timeout time.Duration) (record.Transaction, error) {
+	for {
+		seen, taken := c.state(id), false
+		if seen.Status == "" && c.count() >= maxIDs {
+			return record.Transaction{}, errcode.New(errcode.Overloaded,
+				"transactional id %q: there are %d beside it, and no room until some expire; let each producer keep its id over restarts", id, maxIDs)
+		}
+		next, err := c.successor(ctx, id, &seen)
+		if err != nil {
+			return next, err
+		}
+		s, err := c.change(id, func(s *State) error {
+			if s.Open() {
+				s.fence()
+			} else if taken = s.Current == seen.Current; taken {
+				*s = State{Status: Empty, Current: next, Timeout: timeout, Since: now()}
+			}
+			return nil
+		})
+		if err == nil {
+			_, err = c.finish(ctx, id, s)
+		}
+		if taken || err != nil {
+			return next, err
+		}
+	}
+}
+
+// successor is the transaction after the current one: in the next epoch, or under a new producer id when there is none.
+func (c *Coordinator) successor(ctx context.Context, id string, s *State) (next record.Transaction, err error) {
+	if s.Status != "" && s.Current.Epoch < record.MaxTransactionEpoch {
+		return record.Transaction{ProducerID: s.Current.ProducerID, Epoch: s.Current.Epoch + 1}, nil
+	}
+	next.ProducerID, err = c.cluster.NewProducerID(ctx, id)
+	return next, unavailable(err)
+}
+
+// unavailable keeps an error about another partition's leader from being taken for one about the coordinator's.
+func unavailable(err error) error {
+	if errcode.Is(err, errcode.NotLeaderOrFollower) {
+		return errcode.New(errcode.CoordinatorNotAvailable, "the transaction's coordinator waits for another broker; repeat the request: %w", err)
+	}
+	return err
+}
+
+func (c *Coordinator) add(r *Request) error {
+	id := c.idOf(r.Transaction)
+	if id == "" {
+		return r.Unknown()
+	}
+	_, err := c.change(id, func(s *State) error { return s.add(r.Transaction, r.Participant, now()) })
+	return err
+}
+
+// commit commits a transaction, with the offsets of a group if the request has any. If the group refuses these it is aborted,
+// unless an earlier attempt has committed it.
+func (c *Coordinator) commit(ctx context.Context, r *Request) (record.Transaction, error) {
+	refused := c.stage(ctx, r)
+	if refused == nil {
+		return c.end(ctx, r, true)
+	}
+	if errcode.From(refused).Retriable() || ctx.Err() != nil {
+		return record.Transaction{}, refused
+	}
+	_, err := c.end(ctx, r, false)
+	if errcode.Is(err, errcode.InvalidTxnState) {
+		return c.end(ctx, r, true)
+	}
+	return record.Transaction{}, cmp.Or[error](err, errcode.New(errcode.TransactionAbortable,
+		"transaction %v was aborted, as group %q refuses its offsets (%w); abort it to get the next one, and fetch again from what is committed",
+		r.Transaction, r.Participant.Group, refused))
+}
+
+// stage hands the request's offsets to their group, unless the transaction is decided.
+func (c *Coordinator) stage(ctx context.Context, r *Request) error {
+	if r.Position == nil {
+		return nil
+	}
+	s, err := c.change(r.ID, func(s *State) error {
+		if s.Current == r.Transaction && s.decided() || s.completed(r.Transaction) {
+			return nil
+		}
+		return s.add(r.Transaction, r.Participant, now())
+	})
+	if err != nil || !s.takes(r.Transaction) {
+		return err
+	}
+	return unavailable(c.cluster.Stage(ctx, r.Transaction, r.Participant.Group, *r.Position))
+}
+
+// end decides a transaction, and returns the next one when all participants have the decision.
+func (c *Coordinator) end(ctx context.Context, r *Request, commit bool) (record.Transaction, error) {
+	s, err := c.change(r.ID, func(s *State) error { return s.decide(r.Transaction, commit, now()) })
+	if err == nil {
+		s, err = c.finish(ctx, r.ID, s)
+	}
+	if err == nil && !s.completed(r.Transaction) {
+		err = fenced(r.Transaction)
+	}
+	return s.Current, err
+}
+
+// finish sends the markers of a transaction, if it is decided, and completes it. It returns the state that there is then. Several
+// may finish one transaction at a time.
+func (c *Coordinator) finish(ctx context.Context, id string, s State) (State, error) {
+	if !s.decided() {
+		return s, nil
+	}
+	commit := s.Status == PrepareCommit
+	var markers errgroup.Group
+	markers.SetLimit(markParallelism)
+	for _, p := range s.Participants {
+		markers.Go(func() error { return c.cluster.Mark(ctx, s.Current, p, commit) })
+	}
+	if err := markers.Wait(); err != nil {
+		return s, errcode.New(errcode.ConcurrentTransactions,
+			"transaction %v of %q is decided (%s), which not all of its partitions and groups know yet; repeat the request: %w", s.Current, id, s.Status, err)
+	}
+	next, err := c.successor(ctx, id, &s)
+	if err != nil {
+		return s, err
+	}
+	first := false
+	after, err := c.change(id, func(is *State) error {
+		if first = is.Current == s.Current; first {
+			is.complete(next, now())
+		}
+		return nil
+	})
+	switch {
+	case err != nil || !first:
+	case commit:
+		c.counts.Committed.Add(1)
+	default:
+		c.counts.Aborted.Add(1)
+	}
+	return after, err
+}

@@ -1,0 +1,102 @@
+package txn
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/record"
+)
+
+// Do says what a Request asks for.
+type Do string
+
+// What can be asked for. Each may be repeated.
+const (
+	Init     Do = "init"     // ID, Timeout; answered with Next
+	Add      Do = "add"      // Transaction, Participant
+	Commit   Do = "commit"   // ID, Transaction, and perhaps a group as Participant with a Position; answered with Next
+	Abort    Do = "abort"    // ID, Transaction; answered with Next
+	Check    Do = "check"    // Transaction, Participant; answered with Awaited
+	Describe Do = "describe" // ID; answered with States, of one
+	List     Do = "list"     // answered with all States of the partition, without their participants
+)
+
+// Request is what a producer, a participant or an administrator asks of a coordinator.
+type Request struct {
+	Do          Do                 `json:"do"`
+	ID          string             `json:"id,omitempty"` // the transactional id
+	Timeout     time.Duration      `json:"timeout,omitempty"`
+	Transaction record.Transaction `json:"transaction,omitzero"`
+	Participant Participant        `json:"participant,omitzero"`
+	Position    *api.GroupPosition `json:"position,omitempty"`
+}
+
+// Answer is what a coordinator answers.
+type Answer struct {
+	Next    record.Transaction `json:"next,omitzero"`
+	Awaited bool               `json:"awaited,omitempty"` // a marker is still to be sent to the participant
+	States  map[string]State   `json:"states,omitempty"`
+}
+
+// Serve carries out a request. Its errors are *errcode.Error; NOT_LEADER_OR_FOLLOWER says that another broker coordinates.
+func (c *Coordinator) Serve(ctx context.Context, r *Request) (*Answer, error) {
+	if err := c.log.Load(); err != nil {
+		return nil, err
+	}
+	if r.Do == Check || r.Do == Describe || r.Do == List {
+		if err := c.log.Confirm(); err != nil {
+			return nil, err
+		}
+	}
+	answer, err := c.serve(ctx, r)
+	if err == nil {
+		return &answer, nil
+	}
+	if !errcode.From(err).Retriable() { // it may rest on a state that is not the newest
+		err = cmp.Or(c.log.Confirm(), err)
+	}
+	return nil, err
+}
+
+func (c *Coordinator) serve(ctx context.Context, r *Request) (a Answer, err error) {
+	if (r.Do == Commit || r.Do == Abort || r.Do == Describe) && c.state(r.ID).Status == "" {
+		return a, r.Unknown()
+	}
+	switch r.Do {
+	case Init:
+		a.Next, err = c.init(ctx, r.ID, r.Timeout)
+	case Add:
+		err = c.add(r)
+	case Commit:
+		a.Next, err = c.commit(ctx, r)
+	case Abort:
+		a.Next, err = c.end(ctx, r, false)
+	case Check:
+		s := c.state(c.idOf(r.Transaction))
+		a.Awaited = s.Current == r.Transaction && slices.Contains(s.Participants, r.Participant)
+	case Describe:
+		a.States = map[string]State{r.ID: c.state(r.ID)}
+	case List:
+		a.States = c.States()
+		for id, s := range a.States {
+			s.Participants = nil
+			a.States[id] = s
+		}
+	default:
+		err = errcode.New(errcode.UnsupportedVersion, "this version of the broker does not know what %q of a transaction is", r.Do)
+	}
+	return a, err
+}
+
+// Unknown is the error of a request whose transactional id, or producer id, is not there.
+func (r *Request) Unknown() error {
+	if r.ID != "" {
+		return errcode.New(errcode.TransactionalIDNotFound, "there is no transactional id %q: it has expired, or was never there; init it", r.ID)
+	}
+	return errcode.New(errcode.InvalidProducerIDMapping,
+		"transaction %v is of no transactional id; get one with POST /v1/transactions/{id}/init, or write copies of fetched batches with ?producer=none", r.Transaction)
+}
