@@ -102,8 +102,12 @@ func (g *GroupConsumer) Position() GroupPosition { return g.at }
 
 // Run hands records to handle until ctx ends, which is no error, or handle fails. It commits what was handled.
 func (g *GroupConsumer) Run(ctx context.Context, handle func(*ConsumedRecord) error) error {
+	return g.run(ctx, func() (int, error) { return g.round(ctx, handle) })
+}
+
+func (g *GroupConsumer) run(ctx context.Context, round func() (int, error)) error {
 	for {
-		if _, err := g.Poll(ctx, handle); err != nil {
+		if _, err := g.poll(ctx, round); err != nil {
 			if ctx.Err() != nil && errors.Is(err, ctx.Err()) {
 				return nil
 			}
@@ -118,8 +122,13 @@ func (g *GroupConsumer) Run(ctx context.Context, handle func(*ConsumedRecord) er
 //
 // While the broker cannot be reached, Poll tries again until ctx ends. A consumer that was taken for gone joins again.
 func (g *GroupConsumer) Poll(ctx context.Context, handle func(*ConsumedRecord) error) (int, error) {
+	return g.poll(ctx, func() (int, error) { return g.round(ctx, handle) })
+}
+
+// poll makes rounds until one succeeds, has handled records, or fails for good.
+func (g *GroupConsumer) poll(ctx context.Context, round func() (int, error)) (int, error) {
 	for attempt := 0; ; attempt++ {
-		n, err := g.round(ctx, handle)
+		n, err := round()
 		if err == nil {
 			g.troubled = false
 			return n, nil

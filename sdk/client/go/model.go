@@ -46,6 +46,9 @@ type (
 	GroupPartition = api.GroupPartition
 	GroupReset     = api.GroupReset
 
+	TransactionState     = api.TransactionState
+	TransactionPartition = api.TransactionPartition
+
 	Cluster    = api.Cluster
 	Broker     = api.Broker
 	Move       = api.Move

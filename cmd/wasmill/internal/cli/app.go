@@ -146,7 +146,8 @@ Commands talk to the broker at --server, or WASMILL_SERVER, or ` + client.Defaul
 	f.BoolVar(&a.noColor, "no-color", false, "no colours (NO_COLOR)")
 	asGroup(root)
 	root.AddCommand(serve...)
-	root.AddCommand(a.statusCommand(), a.clusterCommand(), a.topicCommand(), a.produceCommand(), a.consumeCommand(), a.groupCommand(), a.queueCommand(), a.countCommand(), a.copyCommand(), a.moduleCommand(), a.pipelineCommand(),
+	root.AddCommand(a.statusCommand(), a.clusterCommand(), a.topicCommand(), a.produceCommand(), a.consumeCommand(), a.groupCommand(), a.queueCommand(),
+		a.transactionCommand(), a.countCommand(), a.copyCommand(), a.moduleCommand(), a.pipelineCommand(),
 		a.viewCommand(), a.deriveCommand(), a.pluginCommand(), a.logCommand(), a.benchCommand(), a.versionCommand())
 	return root
 }

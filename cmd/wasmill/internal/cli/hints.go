@@ -13,6 +13,7 @@ var nextCommands = map[errcode.Code]string{
 	errcode.UnknownView:             "See the views with 'wasmill view list', or make one with 'wasmill view create VIEW'.",
 	errcode.UnknownQueue:            "See the queues with 'wasmill queue list', or make one with 'wasmill queue set QUEUE'.",
 	errcode.UnknownDerivation:       "See the derivations with 'wasmill derive list', or make one with 'wasmill derive create DERIVATION'.",
+	errcode.TransactionalIDNotFound: "See the transactional ids with 'wasmill transaction list'.",
 	errcode.StorageFailed:           damagedLog,
 	errcode.DiskFull:                "Both work on a full disk: 'wasmill topic delete TOPIC', and 'wasmill topic alter TOPIC' with --config retention.bytes=BYTES, which takes effect in a moment.",
 	errcode.MessageTooLarge:         "The topic's limit is its max.message.bytes: 'wasmill topic alter TOPIC' with --config max.message.bytes=BYTES raises it.",

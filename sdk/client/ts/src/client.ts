@@ -5,6 +5,7 @@ import { produce, type Outcome } from "./produce.js";
 import { Producer, type ProducerOptions } from "./producer.js";
 import { Queue } from "./queue.js";
 import { encode, type ConsumedRecord, type Value } from "./records.js";
+import { TransactionalProducer } from "./transaction.js";
 import { Transport } from "./transport.js";
 
 /** How a client talks to the broker. */
@@ -75,6 +76,14 @@ export class Client {
 
   producer(topic: string, options: ProducerOptions = {}): Producer {
     return new Producer(this.transport, topic, options);
+  }
+
+  /**
+   * A producer of transactions. One that had the id before is fenced, and what it left open is aborted. The broker aborts a
+   * transaction `timeout` milliseconds after its first write.
+   */
+  transactionalProducer(id: string, { timeout = 60_000 } = {}): Promise<TransactionalProducer> {
+    return TransactionalProducer.init(this.transport, id, timeout);
   }
 
   /** Reads a topic or view: `for await (const record of client.consume("orders"))`. */

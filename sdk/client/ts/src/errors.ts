@@ -41,6 +41,20 @@ export class PartlyFailed extends Error {
   }
 }
 
+/** Nothing of a transaction takes effect; `cause` is why. */
+export class TransactionAborted extends Error {
+  override readonly name: string;
+  /** Whether doing its work again may succeed. */
+  readonly retriable: boolean;
+
+  constructor(cause: Error) {
+    super(`the transaction is aborted: ${cause.message}`, { cause });
+    this.name = "TransactionAborted";
+    this.retriable =
+      cause instanceof WasmillError && (cause.retriable || ["TRANSACTION_ABORTABLE", "INVALID_PRODUCER_EPOCH"].includes(cause.code));
+  }
+}
+
 /** An error of an answer. */
 export interface Problem {
   name?: string;

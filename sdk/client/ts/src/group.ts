@@ -33,17 +33,20 @@ interface Answer {
   position: Position;
 }
 
-/**
- * Reads topics or views as a member of a consumer group, whose members share the partitions (docs/consuming.md). A record is done
- * when the next one is asked for: the one at which a consumer stops comes again. What is done is committed before more is fetched,
- * and when the iteration ends, which gives the partitions to the others.
- */
-export async function* consumeGroup(
+/** What a member was answered, and how far it has come with that. */
+interface Round {
+  answer: Answer;
+  /** Committed before the next fetch and at the end. While it has no offsets, the member goes on from what is committed. */
+  done: Position;
+}
+
+/** The fetches of a member, which stays in its group until the iteration ends. */
+export async function* fetchGroup(
   transport: Transport,
   group: string,
   topics: readonly string[],
   { start, member, wait = 10_000, signal }: GroupOptions,
-): AsyncGenerator<ConsumedRecord, void, void> {
+): AsyncGenerator<Round, void, void> {
   const call = <T>(what: string, body: object, more = 0, end?: AbortSignal) =>
     transport.call<T>(`/v1/groups/${encodeURIComponent(group)}/${what}`, {
       method: "POST",
@@ -71,24 +74,41 @@ export async function* consumeGroup(
         at = await join(); // others have its partitions
         continue;
       }
-      const fetched = answer.partitions.filter((p) => p.records.length > 0);
-      at = { ...answer.position, offsets: answer.position.offsets.map((o) => ({ ...o })) };
-      const place = (p: { topic: string; partition: number }) =>
-        at.offsets.find((o) => o.topic === p.topic && o.partition === p.partition);
-      for (const p of fetched) place(p)!.offset = p.records[0]!.offset;
-      for (const p of fetched) {
-        for (const r of p.records) {
-          yield new ConsumedRecord(p.topic, r);
-          place(p)!.offset = r.offset + 1;
-        }
-      }
-      at = answer.position;
-      await say("commit", at);
+      at = { ...answer.position, offsets: [] };
+      yield { answer, done: at };
+      if (at.offsets.length > 0) await say("commit", at);
     }
   } finally {
     clearInterval(alive);
     await say("commit", at);
     await say("leave", at);
+  }
+}
+
+/**
+ * Reads topics or views as a member of a consumer group, whose members share the partitions (docs/consuming.md). A record is done
+ * when the next one is asked for: the one at which a consumer stops comes again. What is done is committed before more is fetched,
+ * and when the iteration ends, which gives the partitions to the others.
+ */
+export async function* consumeGroup(
+  transport: Transport,
+  group: string,
+  topics: readonly string[],
+  options: GroupOptions,
+): AsyncGenerator<ConsumedRecord, void, void> {
+  for await (const { answer, done } of fetchGroup(transport, group, topics, options)) {
+    const fetched = answer.partitions.filter((p) => p.records.length > 0);
+    done.offsets = answer.position.offsets.map((o) => ({ ...o }));
+    const place = (p: { topic: string; partition: number }) =>
+      done.offsets.find((o) => o.topic === p.topic && o.partition === p.partition);
+    for (const p of fetched) place(p)!.offset = p.records[0]!.offset;
+    for (const p of fetched) {
+      for (const r of p.records) {
+        yield new ConsumedRecord(p.topic, r);
+        place(p)!.offset = r.offset + 1;
+      }
+    }
+    done.offsets = answer.position.offsets;
   }
 }
 

@@ -5,7 +5,8 @@ import type { Transport } from "./transport.js";
 /** What became of a record: where it is written, null if a transform dropped or routed it, or why it is not written. */
 export type Outcome = Place | null | RecordRejected | WasmillError;
 
-interface Rejected {
+/** A record that a transform refused, as an answer has it. */
+export interface Rejected {
   index: number;
   code: number;
   message: string;

@@ -5,12 +5,13 @@
 
 from ._aio import AsyncClient
 from ._consumer import AsyncConsumer
-from ._errors import PartlyFailed, RecordRejected, WasmillError
+from ._errors import PartlyFailed, RecordRejected, TransactionAborted, WasmillError
 from ._group import AsyncGroup
 from ._producer import AsyncProducer
 from ._queue import AsyncQueue, Delivery
 from ._records import Place, Record, Value
-from ._sync import Client, Consumer, Group, Producer, Queue
+from ._sync import Client, Consumer, Group, Producer, Queue, TransactionalProducer
+from ._transaction import AsyncTransactionalProducer, Transaction
 
 __all__ = [
     "AsyncClient",
@@ -18,6 +19,7 @@ __all__ = [
     "AsyncGroup",
     "AsyncProducer",
     "AsyncQueue",
+    "AsyncTransactionalProducer",
     "Client",
     "Consumer",
     "Delivery",
@@ -28,6 +30,9 @@ __all__ = [
     "Queue",
     "Record",
     "RecordRejected",
+    "Transaction",
+    "TransactionAborted",
+    "TransactionalProducer",
     "Value",
     "WasmillError",
 ]

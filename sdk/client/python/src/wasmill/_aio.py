@@ -13,6 +13,7 @@ from ._produce import Outcome, produce
 from ._producer import AsyncProducer
 from ._queue import AsyncQueue
 from ._records import Value, encode
+from ._transaction import AsyncTransactionalProducer
 from ._transport import Transport, segment
 
 
@@ -82,6 +83,15 @@ class AsyncClient:
         `buffer_bytes` are not written yet.
         """
         return AsyncProducer(self._transport, topic, linger, batch_bytes, buffer_bytes)
+
+    async def transactional_producer(self, transactional_id: str, *, timeout: float = 60) -> AsyncTransactionalProducer:
+        """A producer of transactions. One that had the id before is fenced, and what it left open is aborted.
+
+        The broker aborts a transaction `timeout` seconds after its first write.
+        """
+        producer = AsyncTransactionalProducer(self._transport, transactional_id)
+        await producer.init(timeout)
+        return producer
 
     def consume(
         self, topic: str, *, start: str = "earliest", follow: bool = False, wait: float = 10, max_bytes: int = 1 << 20

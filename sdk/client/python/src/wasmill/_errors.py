@@ -54,3 +54,14 @@ class PartlyFailed(Exception):
         super().__init__(f"{failed} records are not written; the first one: {first}")
         self.failed = failed
         self.first = first
+
+
+class TransactionAborted(Exception):
+    """Nothing of a transaction takes effect, because of `cause`. If `retriable`, doing its work again may succeed."""
+
+    def __init__(self, cause: WasmillError | RecordRejected):
+        super().__init__(f"the transaction is aborted: {cause}")
+        self.cause = cause
+        self.retriable = isinstance(cause, WasmillError) and (
+            cause.retriable or cause.name in ("TRANSACTION_ABORTABLE", "INVALID_PRODUCER_EPOCH")
+        )

@@ -23,6 +23,7 @@ class AsyncGroup:
     """
 
     def __init__(self, transport: Transport, group: str, topics: Sequence[str], start: str, member: str, wait: float):
+        self.name = group
         self._transport = transport
         self._path = f"/v1/groups/{segment(group)}/"
         self._joining = {"topics": list(topics), "start": start, **({"member": member} if member else {})}
@@ -72,6 +73,13 @@ class AsyncGroup:
                 yield decode(p["topic"], r)
                 self._next[p["topic"], p["partition"]] = r["offset"] + 1
         self._next = ends
+
+    async def take(self) -> tuple[list[Record], dict[str, Any]]:
+        """Records and the position behind them, for a transaction to commit. The member goes on from what is committed."""
+        answer = await self.fetch()
+        records = list(self.give(answer))
+        self._next = {}
+        return records, answer["position"]
 
     async def commit(self) -> None:
         """Has the group remember what is done. Where others have a partition by now, they go on where it was committed."""

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import functools
 import threading
 from collections.abc import Callable, Coroutine, Iterable, Iterator, Mapping, Sequence
@@ -18,6 +19,7 @@ from ._produce import Outcome
 from ._producer import AsyncProducer
 from ._queue import AsyncQueue, Delivery
 from ._records import Place, Record, Value, encode
+from ._transaction import AsyncTransactionalProducer, Transaction
 
 P = ParamSpec("P")
 T = TypeVar("T")
@@ -112,6 +114,11 @@ class Client:
             linger,
         )
 
+    def transactional_producer(self, transactional_id: str, *, timeout: float = 60) -> TransactionalProducer:
+        """A producer of transactions: see AsyncClient.transactional_producer."""
+        producer = self._loop.run(self._client.transactional_producer(transactional_id, timeout=timeout))
+        return TransactionalProducer(self._loop, producer)
+
     def consume(
         self, topic: str, *, start: str = "earliest", follow: bool = False, wait: float = 10, max_bytes: int = 1 << 20
     ) -> Consumer:
@@ -184,6 +191,29 @@ class Producer:
             self.flush()
         else:
             self._loop.run(self._producer.__aexit__(kind, error, trace))
+
+
+class TransactionalProducer:
+    """AsyncTransactionalProducer for threads: see there."""
+
+    def __init__(self, loop: _Loop, producer: AsyncTransactionalProducer):
+        self._loop = loop
+        self._producer = producer
+
+    @contextlib.contextmanager
+    def transaction(self) -> Iterator[Transaction]:
+        """For `with`: what the block sends is committed at its end, unless it raises."""
+        tx = Transaction()
+        yield tx
+        self._loop.run(self._producer.commit(tx))
+
+    def process(self, group: Group, handle: Callable[[Transaction, Record], None]) -> None:
+        """Hands the records of a group's member to `handle`, until that raises. What it sends takes effect exactly once."""
+        while True:
+            tx, records = self._loop.run(self._producer.fetch(group._group))
+            for record in records:
+                handle(tx, record)
+            self._loop.run(self._producer.commit_fetched(tx))
 
 
 class Consumer:

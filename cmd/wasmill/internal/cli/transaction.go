@@ -1,0 +1,125 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/jedib0t/go-pretty/v6/table"
+	"github.com/spf13/cobra"
+
+	"github.com/wasmill/wasmill/core/errcode"
+	client "github.com/wasmill/wasmill/sdk/client/go"
+)
+
+func transactionalIDs(ctx context.Context, c *client.Client, _ string) ([]string, error) {
+	all, err := c.Transactions(ctx)
+	return namesOf(all, func(s client.TransactionState) string { return s.ID }), err
+}
+
+func (a *app) transactionCommand() *cobra.Command {
+	cmd := asGroup(&cobra.Command{
+		Use:     "transaction",
+		Aliases: []string{"txn"},
+		Short:   "List, show and abort transactions",
+		Long: `List, show and abort transactions, by the transactional ids of their producers. Readers of a partition
+wait for a transaction that is open in it. The broker aborts one after its timeout.`,
+		Example: "  wasmill transaction list --open\n  wasmill transaction abort billing-1",
+	})
+	cmd.AddCommand(a.transactionList(),
+		a.transactionVerb("get", "Show the transaction of a transactional id, with its partitions and groups", a.showTransaction),
+		a.transactionVerb("abort", "Abort the open transaction of a transactional id; its producer can go on with the next", a.abortTransaction))
+	return cmd
+}
+
+func (a *app) transactionList() *cobra.Command {
+	var open bool
+	cmd := &cobra.Command{
+		Use:     "list",
+		Aliases: []string{"ls"},
+		Short:   "List the transactional ids",
+		Example: "  wasmill transaction list --open",
+		Args:    args(0, 0),
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			return a.withClient(func(c *client.Client) error {
+				all, err := c.Transactions(cmd.Context())
+				if err != nil {
+					return err
+				}
+				all = slices.DeleteFunc(all, func(s client.TransactionState) bool { return open && s.OpenSince.IsZero() })
+				return a.output(listOf("transactions", all), func(w io.Writer) error {
+					if len(all) == 0 {
+						a.say("No transactions.")
+						return nil
+					}
+					t := a.newTable(table.Row{"id", "state", "open for", "timeout"}, 3, 4)
+					for _, s := range all {
+						t.AppendRow(table.Row{s.ID, s.State, openFor(&s), time.Duration(s.TimeoutMS) * time.Millisecond})
+					}
+					return render(w, t)
+				})
+			})
+		},
+	}
+	cmd.Flags().BoolVar(&open, "open", false, "only those with an open transaction")
+	return cmd
+}
+
+func openFor(s *client.TransactionState) string {
+	if s.OpenSince.IsZero() {
+		return "-"
+	}
+	return time.Since(s.OpenSince).Round(time.Millisecond).String()
+}
+
+// transactionVerb is a command that acts on the state of one transactional id.
+func (a *app) transactionVerb(verb, short string, act func(context.Context, *client.Client, *client.TransactionState) error) *cobra.Command {
+	return &cobra.Command{
+		Use:               verb + " ID",
+		Short:             short,
+		Example:           "  wasmill transaction " + verb + " billing-1",
+		Args:              args(1, 1),
+		ValidArgsFunction: a.arguments(transactionalIDs),
+		RunE: func(cmd *cobra.Command, given []string) error {
+			return a.withClient(func(c *client.Client) error {
+				s, err := c.Transaction(cmd.Context(), given[0])
+				if err != nil {
+					return err
+				}
+				return act(cmd.Context(), c, s)
+			})
+		},
+	}
+}
+
+func (a *app) showTransaction(_ context.Context, _ *client.Client, s *client.TransactionState) error {
+	partitions := namesOf(s.Partitions, func(p client.TransactionPartition) string { return fmt.Sprintf("%s/%d", p.Topic, p.Partition) })
+	return a.output(s, func(w io.Writer) error {
+		_, err := fmt.Fprintf(w, "ID           %s\nTransaction  %s\nState        %s\nOpen for     %s\nTimeout      %v\nPartitions   %s\nGroups       %s\n",
+			s.ID, s.Transaction, s.State, openFor(s), time.Duration(s.TimeoutMS)*time.Millisecond,
+			cmp.Or(strings.Join(partitions, ", "), "-"), cmp.Or(strings.Join(s.Groups, ", "), "-"))
+		return err
+	})
+}
+
+func (a *app) abortTransaction(ctx context.Context, c *client.Client, s *client.TransactionState) error {
+	open, message := !s.OpenSince.IsZero(), s.ID+" has no open transaction."
+	if open {
+		err := c.AbortTransaction(ctx, s.ID, s.Transaction)
+		if client.IsCode(err, errcode.ProducerFenced) || client.IsCode(err, errcode.InvalidTxnState) { // their texts are for producers
+			return fmt.Errorf("transaction %s is decided already; 'wasmill transaction get %s' shows what is open now", s.Transaction, s.ID)
+		}
+		if err != nil {
+			return err
+		}
+		message = fmt.Sprintf("Aborted transaction %s of %s.", s.Transaction, s.ID)
+	}
+	return a.output(map[string]any{"transactional_id": s.ID, "aborted": open}, func(w io.Writer) error {
+		_, err := fmt.Fprintln(w, message)
+		return err
+	})
+}

@@ -1,0 +1,92 @@
+package client
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/url"
+	"time"
+
+	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/record"
+)
+
+// transactionBufferBytes is about how much a transaction keeps back until it writes.
+const transactionBufferBytes = 512 << 10
+
+var errTransactionOver = errors.New("the transaction is over")
+
+// Transaction takes records that readers get together or not at all. After its first error it cannot be committed. Not for
+// concurrent use.
+type Transaction struct {
+	c       *Client
+	commit  api.TransactionCommit
+	batches map[partitionKey]*record.Builder // not written yet
+	bytes   int                              // of these
+	err     error
+}
+
+// Send adds a copy of a record, for the partition that its key decides. Without a timestamp it gets the present time. It is written
+// when enough has gathered, and before the commit.
+func (tx *Transaction) Send(ctx context.Context, topic string, r Record) error {
+	return tx.SendTo(ctx, topic, AnyPartition, r)
+}
+
+// SendTo is Send to one partition. There is no order between its records and those of Send.
+func (tx *Transaction) SendTo(ctx context.Context, topic string, partition int32, r Record) error {
+	if tx.err != nil || tx.bytes+len(r.Key)+len(r.Value) > transactionBufferBytes {
+		if err := tx.Flush(ctx); err != nil {
+			return err
+		}
+	}
+	to := partitionKey{topic, partition}
+	if tx.batches[to] == nil {
+		tx.batches[to] = new(record.Builder)
+	}
+	if r.Timestamp == 0 {
+		r.Timestamp = time.Now().UnixMilli()
+	}
+	w := tx.batches[to]
+	before := w.Bytes()
+	w.Append(r)
+	tx.bytes += w.Bytes() - before
+	return nil
+}
+
+// Flush writes what was sent. A record that a pipeline rejects is an error, with CodeInvalidRecord.
+func (tx *Transaction) Flush(ctx context.Context) error {
+	if tx.err != nil {
+		return tx.err
+	}
+	outcomes := make(chan error)
+	for to, w := range tx.batches {
+		go func() { outcomes <- tx.write(ctx, to, w) }()
+	}
+	for range len(tx.batches) {
+		tx.err = cmp.Or(tx.err, <-outcomes)
+	}
+	clear(tx.batches)
+	tx.bytes = 0
+	return tx.err
+}
+
+func (tx *Transaction) write(ctx context.Context, to partitionKey, w *record.Builder) (err error) {
+	r := produceCall(to.topic, to.number)
+	if r.body, err = w.Finish(nil); err != nil {
+		return fmt.Errorf("%s: %w", r.op, err)
+	}
+	if r.query == nil {
+		r.query = url.Values{}
+	}
+	r.query.Set("transaction", tx.commit.Transaction)
+	r.contentType, r.once = typeBatches, true // whatever the error is, a part may be written
+	res, err := tx.c.produce(ctx, r)
+	if err != nil || len(res.Rejected) == 0 {
+		return err
+	}
+	return fmt.Errorf("%s: %w", r.op, &Error{
+		Code: CodeInvalidRecord, Name: CodeInvalidRecord.String(),
+		Detail: fmt.Sprintf("%d records were rejected, the first with: %s", len(res.Rejected), res.Rejected[0].Message),
+	})
+}
