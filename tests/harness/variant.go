@@ -11,7 +11,8 @@ import (
 	"testing"
 )
 
-// Change replaces a text that occurs once in a file of a module that Wasmill depends on.
+// Change replaces a text that occurs once in a file of a module that Wasmill depends on, or of Wasmill itself if Module is
+// empty.
 type Change struct {
 	Module, File string
 	Old, New     string
@@ -21,6 +22,9 @@ type Change struct {
 // nothing else is built from.
 func Variant(tb testing.TB, c Change) (bin string) {
 	tb.Helper()
+	if c.Module == "" {
+		return buildVariant(tb, "-overlay", "overlay.json", c.overlay)
+	}
 	return buildVariant(tb, "-modfile", "go.mod", c.apply)
 }
 
@@ -71,6 +75,15 @@ func (c Change) apply(root, dir string) error {
 		return err
 	}
 	return os.WriteFile(filepath.Join(dir, "go.mod"), requirements, 0o600)
+}
+
+// overlay writes an overlay.json in which a changed copy takes the place of the file.
+func (c Change) overlay(root, dir string) error {
+	file, changed := filepath.Join(root, c.File), filepath.Join(dir, "changed.go")
+	if err := replaceOnce(file, changed, c.Old, c.New); err != nil {
+		return err
+	}
+	return os.WriteFile(filepath.Join(dir, "overlay.json"), fmt.Appendf(nil, `{"Replace":{%q:%q}}`, file, changed), 0o600)
 }
 
 // replaceOnce copies a file with a replacement for a text that occurs once in it.
