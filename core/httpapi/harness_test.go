@@ -8,6 +8,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -70,9 +71,13 @@ func serve(t *testing.T, o Options) *testServer {
 // of the memory for requests is held.
 func expectMemoryBack(t *testing.T, memory *admission.Controller) {
 	t.Cleanup(func() {
-		for _, u := range memory.Usage() {
-			if u.InUse != 0 {
-				t.Errorf("%d bytes of the budget for %s were not given back", u.InUse, u.Budget)
+		// A shutdown that has given up does not wait for its handlers.
+		late, tick := time.After(time.Minute), time.Tick(time.Millisecond)
+		for slices.ContainsFunc(memory.Usage(), func(u admission.Usage) bool { return u.InUse != 0 }) {
+			select {
+			case <-tick:
+			case <-late:
+				t.Fatalf("memory was not given back: %+v", memory.Usage())
 			}
 		}
 	})
