@@ -3,6 +3,7 @@ package engine
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"sync"
 	"time"
@@ -194,15 +195,26 @@ func (p *Pool) Process(ctx context.Context, in *abi.Input, use *Usage, arena *ab
 		p.release(instance, true)
 		return dst, err
 	}
-	begin, c := time.Now(), instance.call
-	c.tank.fill(ctx, p.key.limits.next(use.Endless), begin)
-	c.notes.hold = len(in.Records) > 1 || use.Trial != nil
-	dst, err = instance.run(in, size, p.limits, arena, dst)
-	took := time.Since(begin)
-	use.add(c.tank.used(), took, err)
-	c.settle(len(in.Records), use.Trial, err)
-	if use.Trial == nil {
-		p.sandbox.observer.Call(p.key.label, took, len(in.Records), size, err)
+	// A batch that fails is repeated by the caller. One record is repeated here if the fault may be the instance's.
+	for retry := len(in.Records) == 1 && instance.worn(); ; retry = false {
+		begin, c := time.Now(), instance.call
+		c.tank.fill(ctx, p.key.limits.next(use.Endless), begin)
+		c.notes.hold = len(in.Records) > 1 || retry || use.Trial != nil
+		dst, err = instance.run(in, size, p.limits, arena, dst)
+		took := time.Since(begin)
+		use.add(c.tank.used(), took, err)
+		retry = retry && errors.As(err, new(*GuestError)) && !IsOutOfFuel(err)
+		c.settle(len(in.Records) > 1 || retry, use.Trial, err)
+		if use.Trial == nil {
+			p.sandbox.observer.Call(p.key.label, took, len(in.Records), size, err)
+		}
+		if !retry {
+			break
+		}
+		instance.close()
+		if instance, err = p.code.start(ctx, p.sandbox); err != nil {
+			break
+		}
 	}
 	p.release(instance, err == nil)
 	return dst, err

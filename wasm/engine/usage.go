@@ -117,10 +117,10 @@ func (n *notes) pass(to audience) {
 	n.hold, n.lines, n.omitted = false, n.lines[:0], 0
 }
 
-// settle is called behind every call with so many records of a batch.
-func (c *call) settle(records int, trial *Trial, err error) {
+// settle is called behind every call with records of a batch; repeatable says that the caller repeats it if it has failed.
+func (c *call) settle(repeatable bool, trial *Trial, err error) {
 	switch {
-	case err != nil && (records > 1 || !errors.As(err, new(*GuestError))):
+	case err != nil && (repeatable || !errors.As(err, new(*GuestError))):
 		c.notes.pass(nil) // it is repeated
 	case trial != nil:
 		c.notes.pass(trial)
