@@ -31,6 +31,7 @@ type Stage struct {
 	OnError         OnError         `json:"on_error,omitempty"`
 	DeadLetterTopic string          `json:"dead_letter_topic,omitempty"`
 	Limits          StageLimits     `json:"limits,omitzero"`
+	Capabilities    []string        `json:"capabilities,omitzero"` // that the module is granted; nil for all
 }
 
 // MaxStages is the most stages that a pipeline, a view, a derivation or a fetch may have.

@@ -116,7 +116,7 @@ func stageShapes(stages []metadata.Stage) []api.Stage {
 	return convert(stages, func(s metadata.Stage) api.Stage {
 		return api.Stage{
 			Module: s.Module, Version: s.Version, Config: s.Config, OnError: api.OnError(s.OnError),
-			DeadLetterTopic: s.DeadLetterTopic, Limits: api.StageLimits(s.Limits),
+			DeadLetterTopic: s.DeadLetterTopic, Limits: api.StageLimits(s.Limits), Capabilities: s.Capabilities,
 		}
 	})
 }
@@ -126,7 +126,7 @@ func storedStages(stages []api.Stage) []metadata.Stage {
 	return convert(stages, func(s api.Stage) metadata.Stage {
 		return metadata.Stage{
 			Module: s.Module, Version: s.Version, Config: s.Config, OnError: abi.OnError(s.OnError),
-			DeadLetterTopic: s.DeadLetterTopic, Limits: metadata.StageLimits(s.Limits),
+			DeadLetterTopic: s.DeadLetterTopic, Limits: metadata.StageLimits(s.Limits), Capabilities: s.Capabilities,
 		}
 	})
 }

@@ -18,7 +18,7 @@ func TestShapesAreWhole(t *testing.T) {
 	at := time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
 	stages := []metadata.Stage{{
 		Module: "m", Version: 2, Config: json.RawMessage(`{}`), OnError: abi.OnErrorDeadLetter,
-		DeadLetterTopic: "dead", Limits: metadata.StageLimits{MemoryBytes: 1 << 20},
+		DeadLetterTopic: "dead", Limits: metadata.StageLimits{MemoryBytes: 1 << 20}, Capabilities: []string{"log"},
 	}}
 	candidate := &metadata.Candidate{Stages: stages, Percent: 10, Partitions: []int32{1}}
 	for _, c := range []struct {

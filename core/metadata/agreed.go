@@ -13,7 +13,7 @@ import (
 const (
 	// FirstVersion is agreed on as long as nothing else is. Its commands are those of version 1.
 	FirstVersion = 1
-	// KnownVersion is the newest that this broker knows. Version 4 has no commands of its own: it stands for internal topics, and
+	// KnownVersion is the newest that this broker knows. Version 4 also stands for internal topics, and
 	// entries of partitions, that earlier ones would take for something else.
 	KnownVersion = 4
 )
@@ -29,11 +29,11 @@ type AgreeVersion struct {
 var agreedSince = map[string]map[int]int{
 	"create_topic":          {2: 2, 3: 3},
 	"alter_topic":           {2: 2, 3: 3},
-	"set_pipeline":          {2: 2, 3: 2, 4: 3},
+	"set_pipeline":          {2: 2, 3: 2, 4: 3, 5: 4},
 	"delete_pipeline":       {2: 2},
-	"put_view":              {2: 2, 3: 2},
+	"put_view":              {2: 2, 3: 2, 4: 4},
 	"delete_view":           {2: 2},
-	"put_derivation":        {2: 2, 3: 2, 4: 2, 5: 3},
+	"put_derivation":        {2: 2, 3: 2, 4: 2, 5: 3, 6: 4},
 	"alter_derivation":      {1: 3},
 	"delete_derivation":     {2: 2},
 	"settle_derivation":     {1: 2, 2: 2},

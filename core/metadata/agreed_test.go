@@ -38,6 +38,7 @@ func TestNewCommandsNeedAgreement(t *testing.T) {
 		{CreateTopic{Name: "a"}, 1}, {DeleteView{Name: "v"}, 1}, {DeleteView{Name: "v", Expected: new(uint64)}, 2}, {SettleDerivation{}, 2},
 		{SetPipeline{Stages: []Stage{{Module: "m"}}}, 1}, {SetPipeline{Stages: []Stage{{Module: "m", Limits: StageLimits{FuelPerRecord: 1}}}}, 2}, {SettleDerivation{Keep: []uint64{1}}, 2},
 		{RegisterBroker{}, 3}, {CreateTopic{Replicas: [][]string{{"1"}}}, 3}, {AlterTopic{Replication: 2}, 3}, {AlterTopic{Partitions: 2}, 1},
+		{PutView{Stages: []Stage{{Capabilities: []string{}}}}, 4},
 		{PutDerivation{StartFrom: "moon"}, 1}, {PutDerivation{Begin: "7"}, 3}, {AlterDerivation{}, 3}, {SetPipeline{Candidate: &Candidate{}}, 3},
 	} {
 		if got := Needs(tt.command); got != tt.want {

@@ -88,6 +88,9 @@ func (i *Image) resolveStage(place abi.Place, topic string, s Stage) (Stage, err
 			return Stage{}, errcode.New(errcode.InvalidPipeline, "fuel_per_record and fuel_per_batch must be from %d to %d, not %d", abi.LeastFuel, int64(abi.MostFuel), fuel)
 		}
 	}
+	s.Capabilities = slices.Clone(s.Capabilities) // an empty list stays one
+	slices.Sort(s.Capabilities)
+	s.Capabilities = slices.Compact(s.Capabilities)
 	if s.OnError, err = i.resolvePolicy(place, topic, s); err != nil {
 		return Stage{}, err
 	}

@@ -214,11 +214,12 @@ func (DeleteTopic) kind() (string, int)  { return "delete_topic", 1 }
 func (AddModule) kind() (string, int)    { return "add_module", 1 }
 func (DeleteModule) kind() (string, int) { return "delete_module", 1 }
 func (c SetPipeline) kind() (string, int) {
-	return "set_pipeline", max(since(2, c.Retire), since(3, limitFuel(c.Stages)), since(4, c.Candidate != nil))
+	return "set_pipeline", max(since(2, c.Retire), since(3, limitFuel(c.Stages)), since(4, c.Candidate != nil),
+		since(5, grant(c.Stages) || c.Candidate != nil && grant(c.Candidate.Stages)))
 }
 func (c DeletePipeline) kind() (string, int) { return "delete_pipeline", since(2, c.Retire) }
 func (c PutView) kind() (string, int) {
-	return "put_view", max(since(2, c.Expected != nil), since(3, limitFuel(c.Stages)))
+	return "put_view", max(since(2, c.Expected != nil), since(3, limitFuel(c.Stages)), since(4, grant(c.Stages)))
 }
 func (c DeleteView) kind() (string, int) { return "delete_view", since(2, c.Expected != nil) }
 func (c DeleteDerivation) kind() (string, int) {
@@ -240,13 +241,19 @@ func (c AllocateProducerIDs) kind() (string, int) {
 }
 
 func (c PutDerivation) kind() (string, int) {
-	return "put_derivation", max(since(2, c.Expected != nil), since(3, c.Retire), since(4, limitFuel(c.Stages)), since(5, c.Begin != ""))
+	return "put_derivation", max(since(2, c.Expected != nil), since(3, c.Retire), since(4, limitFuel(c.Stages)), since(5, c.Begin != ""),
+		since(6, grant(c.Stages)))
 }
 func (AlterDerivation) kind() (string, int) { return "alter_derivation", 1 }
 
 // limitFuel reports whether stages say how much fuel they may use.
 func limitFuel(stages []Stage) bool {
 	return slices.ContainsFunc(stages, func(s Stage) bool { return s.Limits.FuelPerRecord != 0 || s.Limits.FuelPerBatch != 0 })
+}
+
+// grant reports whether stages list their capabilities.
+func grant(stages []Stage) bool {
+	return slices.ContainsFunc(stages, func(s Stage) bool { return s.Capabilities != nil })
 }
 
 // since is the version of a command that says something which it could not say before that version.

@@ -73,6 +73,7 @@ type Stage struct {
 	OnError         abi.OnError     `json:"on_error,omitempty"`
 	DeadLetterTopic string          `json:"dead_letter_topic,omitempty"`
 	Limits          StageLimits     `json:"limits,omitzero"`
+	Capabilities    []string        `json:"capabilities,omitzero"` // that the module is granted; nil for all
 }
 
 // Pipeline is a topic's write pipeline. Version counts each change of this topic's pipeline.

@@ -146,7 +146,7 @@ func (l *Loader) compileStages(ctx context.Context, spec Spec, logger *slog.Logg
 		}
 		stages[i] = pipeline.StageSpec{
 			Module: s.Module, Version: m.Version, Hash: m.SHA256, Config: s.Config,
-			OnError: s.OnError, DeadLetterTopic: s.DeadLetterTopic,
+			OnError: s.OnError, DeadLetterTopic: s.DeadLetterTopic, Capabilities: s.Capabilities,
 			Limits: engine.Limits{
 				MemoryBytes: s.Limits.MemoryBytes, FuelPerRecord: s.Limits.FuelPerRecord, FuelPerBatch: s.Limits.FuelPerBatch,
 			},

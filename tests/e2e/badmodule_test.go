@@ -217,3 +217,25 @@ func TestConfigurationThatIsRefused(t *testing.T) {
 	refusal{code: errcode.InvalidPipeline, says: []string{"picky"}}.
 		expect(t, call(t, b, "PUT", "/v1/views/v", []byte(`{"topic":"orders","stages":[{"module":"picky"}]}`), "Content-Type", typeJSON))
 }
+
+func TestImportsMustBeGranted(t *testing.T) {
+	t.Parallel()
+	b := harness.Start(t, harness.Options{})
+	c := b.Client(t)
+	topic(t, c, "orders", 1)
+	must(c.PutModule(deadline(t), "talker", wasmtest.Hostile()["colons"]))(t)
+	must(c.PutModule(deadline(t), "same", wasmtest.Identity()))(t)
+	for granted, says := range map[string]string{`[]`: "fd_write", `["clock"]`: "fd_write", `["log","files"]`: "files"} {
+		body := `{"stages":[{"module":"talker","capabilities":` + granted + `}]}`
+		refusal{code: errcode.InvalidPipeline, says: []string{"talker", says}}.
+			expect(t, call(t, b, "PUT", "/v1/topics/orders/pipeline", []byte(body), "Content-Type", typeJSON))
+	}
+	if r := harness.Run(t, nil, "--server", b.URL, "pipeline", "set", "orders", "--stage", "talker,capabilities=log+clock", "--stage", "same,capabilities=none"); r.Code != 0 {
+		t.Fatal(r.Stderr)
+	}
+	b.Stop(t)
+	stages := must(b.Restart(t).Client(t).Pipeline(deadline(t), "orders"))(t).Stages
+	if len(stages[0].Capabilities) != 2 || stages[1].Capabilities == nil {
+		t.Errorf("after a restart: %+v", stages)
+	}
+}

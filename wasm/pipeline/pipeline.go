@@ -37,6 +37,7 @@ type StageSpec struct {
 	OnError         abi.OnError
 	DeadLetterTopic string
 	Limits          engine.Limits // zero values: the engine's defaults
+	Capabilities    []string      // see abi.CheckGrants
 }
 
 func (s StageSpec) label() string { return fmt.Sprintf("%s@%d", s.Module, s.Version) }
@@ -135,6 +136,9 @@ func compileStage(ctx context.Context, e *engine.Engine, source ModuleSource, in
 		return nil, err
 	}
 	defer m.Release() // the pool keeps the module
+	if err := abi.CheckGrants(m.Info().Imports, s.Capabilities); err != nil {
+		return nil, err
+	}
 	pool, err := m.Pool(ctx, engine.PoolOptions{
 		Label: s.label(), Config: s.Config, Limits: s.Limits, Topic: in.Topic, Output: in.Output,
 	})

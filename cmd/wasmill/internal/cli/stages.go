@@ -23,6 +23,7 @@ A --stage is MODULE[@VERSION], then comma-separated settings, of which config co
   memory=SIZE                             limit of one instance's memory, such as 64MiB
   fuel=N                                  instructions that one record may take, such as 1000000000
   batch_fuel=N                            and those of a batch that loop, together
+  capabilities=clock+log+metrics+random   what the module may import: some of these, or none; all by default
   config=JSON or config=@FILE             what the module is configured with
 
 A --file is YAML or JSON: {"stages": [{"module": "redact@2", "config": {...}, "on_error": "skip"}]}.
@@ -135,10 +136,15 @@ func setStage(s *client.Stage, key, value string) (err error) {
 		s.Limits.FuelPerRecord, err = strconv.ParseInt(value, 10, 64)
 	case "batch_fuel":
 		s.Limits.FuelPerBatch, err = strconv.ParseInt(value, 10, 64)
+	case "capabilities":
+		s.Capabilities = []string{}
+		if value != "none" {
+			s.Capabilities = strings.Split(value, "+")
+		}
 	case "config":
 		s.Config, err = jsonArgument(value)
 	default:
-		err = fmt.Errorf("unknown setting %q: one of on_error, dead_letter_topic, memory, fuel, batch_fuel, config", key)
+		err = fmt.Errorf("unknown setting %q: one of on_error, dead_letter_topic, memory, fuel, batch_fuel, capabilities, config", key)
 	}
 	return err
 }

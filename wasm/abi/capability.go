@@ -1,0 +1,39 @@
+package abi
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+)
+
+// capabilities are what a stage may grant its module, each with the imports that need it, as module.name. The other imports that
+// an upload may have give a module its records and its configuration, or do nothing.
+var capabilities = map[string][]string{
+	"clock":   {ImportModule + "." + ImportNow, WASIModule + ".clock_time_get"},
+	"log":     {ImportModule + "." + ImportLog, WASIModule + ".fd_write"},
+	"metrics": {ImportModule + "." + ImportMetricAdd},
+	"random":  {ImportModule + "." + ImportRandom, WASIModule + ".random_get"},
+}
+
+// CheckGrants returns why a module with these imports, each module.name, cannot run with the capabilities that are granted, or
+// that one of those is unknown. A nil list grants all, an empty one none.
+func CheckGrants(imports, granted []string) error {
+	if granted == nil {
+		return nil
+	}
+	known := slices.Sorted(maps.Keys(capabilities))
+	for _, name := range granted {
+		if !slices.Contains(known, name) {
+			return fmt.Errorf("capability %.40q is none of %s", name, strings.Join(known, ", "))
+		}
+	}
+	for _, name := range known {
+		for _, needs := range capabilities[name] {
+			if slices.Contains(imports, needs) && !slices.Contains(granted, name) {
+				return fmt.Errorf("the module imports %s, and the stage does not grant %q; add that to its capabilities, or use another module", needs, name)
+			}
+		}
+	}
+	return nil
+}
