@@ -3,6 +3,7 @@ package group
 import (
 	"errors"
 	"fmt"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -14,11 +15,19 @@ import (
 type slowLog struct {
 	*raft.InmemStore
 	syncs   chan error
-	ungated bool // broken on purpose: it owes no sync, so nothing waits for one
+	hold    *atomic.Pointer[chan struct{}] // StoreLogs waits until what this points to is closed; may be nil
+	ungated bool                           // broken on purpose: it owes no sync, so nothing waits for one
 }
 
 func (l slowLog) StoreUnsynced(entries []*raft.Log) (bool, error) {
-	return !l.ungated, l.StoreLogs(entries)
+	return !l.ungated, l.InmemStore.StoreLogs(entries)
+}
+
+func (l slowLog) StoreLogs(entries []*raft.Log) error {
+	if l.hold != nil && l.hold.Load() != nil {
+		<-*l.hold.Load()
+	}
+	return l.InmemStore.StoreLogs(entries)
 }
 
 func (l slowLog) Sync() error {

@@ -142,51 +142,6 @@ func (p *peers) AppendEntries(id raft.ServerID, to raft.ServerAddress, args *raf
 	}
 }
 
-// AppendEntriesPipeline implements raft.Transport.
-func (p *peers) AppendEntriesPipeline(id raft.ServerID, to raft.ServerAddress) (raft.AppendPipeline, error) {
-	pipeline, err := p.Transport.AppendEntriesPipeline(id, to)
-	if err != nil {
-		return nil, err
-	}
-	gated := &peerPipeline{AppendPipeline: pipeline, to: id, peers: p, answers: make(chan raft.AppendFuture), closed: make(chan struct{})}
-	p.work.Go(gated.passAnswers)
-	return gated, nil
-}
-
-type peerPipeline struct {
-	raft.AppendPipeline
-	to      raft.ServerID
-	peers   *peers
-	answers chan raft.AppendFuture // see passAnswers
-	closed  chan struct{}
-}
-
-// Consumer implements raft.AppendPipeline.
-func (p *peerPipeline) Consumer() <-chan raft.AppendFuture { return p.answers }
-
-// Close implements raft.AppendPipeline. Raft calls it once.
-func (p *peerPipeline) Close() error {
-	close(p.closed)
-	return p.AppendPipeline.Close()
-}
-
-// AppendEntries implements raft.AppendPipeline.
-func (p *peerPipeline) AppendEntries(args *raft.AppendEntriesRequest, answer *raft.AppendEntriesResponse) (raft.AppendFuture, error) {
-	for {
-		first, rest, err := p.peers.next(p.to, args)
-		if err != nil {
-			return nil, err
-		}
-		p.peers.stall.wait()
-		p.peers.sending(p.to, first)
-		future, err := p.AppendPipeline.AppendEntries(first, answer)
-		if rest == nil || err != nil {
-			return future, err
-		}
-		args, answer = rest, new(raft.AppendEntriesResponse) // raft reads every answer with its request
-	}
-}
-
 // next is what is sent next of a request, and the rest of it. It waits as long as a server that is only catching up must.
 func (p *peers) next(to raft.ServerID, args *raft.AppendEntriesRequest) (first, rest *raft.AppendEntriesRequest, err error) {
 	if len(args.Entries) == 0 {

@@ -1,0 +1,83 @@
+package group
+
+import "github.com/hashicorp/raft"
+
+// AppendEntriesPipeline implements raft.Transport.
+func (p *peers) AppendEntriesPipeline(id raft.ServerID, to raft.ServerAddress) (raft.AppendPipeline, error) {
+	pipeline, err := p.Transport.AppendEntriesPipeline(id, to)
+	if err != nil {
+		return nil, err
+	}
+	gated := &peerPipeline{AppendPipeline: pipeline, to: id, peers: p, answers: make(chan raft.AppendFuture), closed: make(chan struct{})}
+	p.work.Go(gated.passAnswers)
+	return gated, nil
+}
+
+// peerPipeline is the pipeline to a follower as raft gets it.
+type peerPipeline struct {
+	raft.AppendPipeline
+	to      raft.ServerID
+	peers   *peers
+	answers chan raft.AppendFuture // see passAnswers
+	closed  chan struct{}
+}
+
+// Consumer implements raft.AppendPipeline.
+func (p *peerPipeline) Consumer() <-chan raft.AppendFuture { return p.answers }
+
+// Close implements raft.AppendPipeline. Raft calls it once.
+func (p *peerPipeline) Close() error {
+	close(p.closed)
+	return p.AppendPipeline.Close()
+}
+
+// AppendEntries implements raft.AppendPipeline.
+//
+// Raft sends one request for each new proposal, and else one in Timing.Commit: a follower that has fallen behind an idle leader
+// would get maxRaftEntries every few seconds. So what follows a full request is sent too. Raft goes on behind what is left in
+// the request.
+func (p *peerPipeline) AppendEntries(args *raft.AppendEntriesRequest, answer *raft.AppendEntriesResponse) (raft.AppendFuture, error) {
+	for {
+		future, err := p.send(args, answer)
+		if err != nil || len(args.Entries) < maxRaftEntries || !p.peers.advance(args) {
+			return future, err
+		}
+		answer = new(raft.AppendEntriesResponse)
+	}
+}
+
+// advance makes a request one for the entries behind its own, and reports whether there are any that its leader may send.
+func (p *peers) advance(args *raft.AppendEntriesRequest) bool {
+	r, last := p.raft.Load(), args.Entries[len(args.Entries)-1]
+	committed, end := r.CommitIndex(), min(r.LastIndex(), lastIndex(args)+maxRaftEntries)
+	var entries []*raft.Log
+	for index := lastIndex(args) + 1; index <= end; index++ {
+		e := new(raft.Log)
+		if getHead(p.payloads.log, index, e) != nil {
+			return false // raft meets the error itself
+		}
+		entries = append(entries, e)
+	}
+	if len(entries) == 0 || r.CurrentTerm() != args.Term { // under a later term they may be another leader's
+		return false
+	}
+	args.PrevLogEntry, args.PrevLogTerm, args.Entries, args.LeaderCommitIndex = last.Index, last.Term, entries, committed
+	return true
+}
+
+// send sends a request in pieces, which are copies if it has entries.
+func (p *peerPipeline) send(args *raft.AppendEntriesRequest, answer *raft.AppendEntriesResponse) (raft.AppendFuture, error) {
+	for {
+		first, rest, err := p.peers.next(p.to, args)
+		if err != nil {
+			return nil, err
+		}
+		p.peers.stall.wait()
+		p.peers.sending(p.to, first)
+		future, err := p.AppendPipeline.AppendEntries(first, answer)
+		if rest == nil || err != nil {
+			return future, err
+		}
+		args, answer = rest, new(raft.AppendEntriesResponse) // raft reads every answer with its request
+	}
+}
