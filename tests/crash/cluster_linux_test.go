@@ -83,8 +83,8 @@ func failAndCheck(t *testing.T, seed uint64, machineBinary string, all *tally) {
 	}
 	began := time.Now()
 	f.rest()
-	f.settle()
 	t.Logf("%d brokers, %v, %d records sent, %d acknowledged: all replicas are there after %v", size, f.done, sent, acknowledged, time.Since(began))
+	f.settle()
 	f.checkHistories(log, topics)
 	for _, i := range f.members() {
 		f.broker, f.others = f.brokers[i], nil
