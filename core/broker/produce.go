@@ -45,17 +45,17 @@ func (b *Broker) produceBatches(ctx context.Context, in *record.Transaction, top
 
 // ProduceRecords writes records that came one by one. The rest is as with ProduceBatches.
 func (b *Broker) ProduceRecords(ctx context.Context, topicName string, recs []InputRecord) (*ProduceResult, error) {
-	return b.produceRecords(ctx, nil, topicName, recs)
+	return b.produceRecords(ctx, nil, topicName, recs, record.CodecNone)
 }
 
-func (b *Broker) produceRecords(ctx context.Context, in *record.Transaction, topicName string, recs []InputRecord) (*ProduceResult, error) {
+func (b *Broker) produceRecords(ctx context.Context, in *record.Transaction, topicName string, recs []InputRecord, codec record.Codec) (*ProduceResult, error) {
 	r, err := b.openProduce(ctx, topicName)
 	if err != nil {
 		return nil, err
 	}
 	defer r.close()
 	r.transaction = in
-	parts, err := r.collect(recs, r.partitioner(record.CodecNone, true))
+	parts, err := r.collect(recs, r.partitioner(codec, true))
 	if err != nil {
 		return nil, err
 	}

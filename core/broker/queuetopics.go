@@ -132,9 +132,13 @@ func (t queueTopics) Await(ctx context.Context, topic string, ranges []queue.Ran
 	}
 }
 
-// Write implements dispatch.Topics.
+// Write implements dispatch.Topics. A record that is too large is compressed, as it may have been in its own topic.
 func (t queueTopics) Write(ctx context.Context, topic string, r record.Record) error {
-	result, err := t.b.ProduceRecords(ctx, topic, []InputRecord{{Record: r, Partition: AnyPartition}})
+	one := []InputRecord{{Record: r, Partition: AnyPartition}}
+	result, err := t.b.ProduceRecords(ctx, topic, one)
+	if errcode.Is(err, errcode.MessageTooLarge) {
+		result, err = t.b.produceRecords(ctx, nil, topic, one, record.CodecZstd)
+	}
 	if err != nil {
 		return err
 	}

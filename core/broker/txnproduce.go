@@ -19,7 +19,7 @@ func (b *Broker) ProduceBatchesIn(ctx context.Context, t record.Transaction, top
 
 // ProduceRecordsIn is ProduceRecords in a transaction. The rest is as with ProduceBatchesIn.
 func (b *Broker) ProduceRecordsIn(ctx context.Context, t record.Transaction, topicName string, recs []InputRecord) (*ProduceResult, error) {
-	return b.produceRecords(ctx, &t, topicName, recs)
+	return b.produceRecords(ctx, &t, topicName, recs, record.CodecNone)
 }
 
 // checkTransaction refuses a batch that cannot be in the request's transaction, which the first batch may name.

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -23,6 +24,8 @@ const (
 	letterRetry = 5 * time.Second
 	// maxOwnHeaders keeps a dead letter with all its headers within a record's limit.
 	maxOwnHeaders = 1000
+	// addedHeaders is how many headers markDead appends.
+	addedHeaders = 5
 )
 
 // Maintain writes dead letters, follows changes of topics, and keeps the log short. It is to be called about every second, by one
@@ -65,7 +68,7 @@ func (c *Coordinator) archiveDead(ctx context.Context, name string) (more bool, 
 	failures := make([]error, len(letters))
 	var writing sync.WaitGroup
 	for i := 0; i < len(letters) && topic != ""; i++ {
-		writing.Go(func() { failures[i] = c.topics.Write(ctx, topic, letters[i].record) })
+		writing.Go(func() { failures[i] = c.writeLetter(ctx, topic, letters[i].record) })
 	}
 	writing.Wait()
 	err = c.update(name, func(q *queue.Queue, _ int64) {
@@ -78,13 +81,31 @@ func (c *Coordinator) archiveDead(ctx context.Context, name string) (more bool, 
 	return true, cmp.Or(err, cmp.Or(failures...))
 }
 
+// writeLetter writes a dead letter. One that is too large would stay pending for ever, so it is reduced to the headers that say
+// where its record is.
+func (c *Coordinator) writeLetter(ctx context.Context, topic string, r record.Record) error {
+	added := slices.Clip(r.Headers[len(r.Headers)-addedHeaders:])
+	err := c.topics.Write(ctx, topic, r)
+	if errcode.Is(err, errcode.MessageTooLarge) {
+		r.Value = []byte{} // null would be a tombstone
+		r.Headers = slices.Concat(r.Headers, []record.RecordHeader{header("wasmill.omitted", "value")})
+		err = c.topics.Write(ctx, topic, r)
+	}
+	if errcode.Is(err, errcode.MessageTooLarge) {
+		r.Key, r.Headers = []byte{}, append(added, header("wasmill.omitted", "key,value,headers"))
+		err = c.topics.Write(ctx, topic, r)
+	}
+	return err
+}
+
+func header(key string, value any) record.RecordHeader {
+	return record.RecordHeader{Key: []byte(key), Value: fmt.Append(nil, value)}
+}
+
 // markDead marks the selected records as dead, unless they were settled since they were read, and returns their dead letters.
 func (s *selection) markDead(name string, q *queue.Queue, now int64) (letters []selected) {
 	if !s.observe(q, now) {
 		return nil
-	}
-	header := func(key string, value any) record.RecordHeader {
-		return record.RecordHeader{Key: []byte(key), Value: fmt.Append(nil, value)}
 	}
 	for _, letter := range s.records {
 		deliveries := q.MarkDead(letter.Place, now, now+letterRetry.Milliseconds())
