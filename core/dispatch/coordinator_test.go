@@ -224,3 +224,26 @@ func TestLogStaysShort(t *testing.T) {
 		f.successor().expect(0, 2, lease)
 	})
 }
+
+// TestPoisonTakesNoOthersWithIt has consumers that crash on one record, before they acknowledge any that came with it.
+func TestPoisonTakesNoOthersWithIt(t *testing.T) {
+	for _, limit := range []int32{0, 2, 5} {
+		run(t, 10, 10, func(f fixture) {
+			f.ask(Request{Do: Put, Config: queue.Config{Topic: "t", LeaseMS: lease.Milliseconds(), MaxDeliveries: limit, MaxPending: 10}})
+			done := 0
+			for range 20 {
+				got := f.ask(Request{Do: Receive, Want: Want{MaxRecords: 10, Wait: 2 * lease}}).Received.Records
+				if slices.ContainsFunc(got, func(d Delivery) bool { return d.Receipt.Offset == 4 }) {
+					continue
+				}
+				for _, d := range got {
+					f.ask(settle(queue.Ack, d.Receipt, 0))
+					done++
+				}
+			}
+			if done != 9 {
+				f.Errorf("max_deliveries %d: %d of 9 good records were done", limit, done)
+			}
+		})
+	}
+}

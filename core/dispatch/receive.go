@@ -128,8 +128,11 @@ func (c *Coordinator) deliver(name string, s *selection, waiters []*waiter) erro
 func (s *selection) lease(q *queue.Queue, want Want, now int64) Received {
 	got := Received{Topic: q.Topic, LeaseMS: cmp.Or(want.LeaseMS, q.LeaseMS)}
 	id := rand.Uint64() | 1 // random, so that no receipt of a deleted queue or topic fits its successor
-	for ; len(s.records) > 0 && len(got.Records) < want.MaxRecords && got.Bytes < maxReceiveBytes; s.records = s.records[1:] {
+	for alone := false; !alone && len(s.records) > 0 && len(got.Records) < want.MaxRecords && got.Bytes < maxReceiveBytes; s.records = s.records[1:] {
 		r := &s.records[0]
+		if alone = q.Suspect(r.Place); alone && len(got.Records) > 0 {
+			break
+		}
 		receipt := queue.Receipt{Place: r.Place, Lease: id}
 		if count := q.Lease(receipt, now, now+got.LeaseMS); count > 0 {
 			got.Records = append(got.Records, Delivery{receipt, count, r.record})

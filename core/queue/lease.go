@@ -46,6 +46,13 @@ func (q *Queue) Lease(r Receipt, now, until int64) (deliveries int32) {
 	return deliveries
 }
 
+// Suspect reports whether a record that is due may be what makes its consumers crash or hang: its lease has run out, and it has
+// been delivered twice or has one delivery left. It is to be delivered alone, or the records beside it would share its fate.
+func (q *Queue) Suspect(p Place) bool {
+	s, _ := q.pending.get(p)
+	return s.State == leased && (s.Deliveries >= 2 || s.Deliveries == q.MaxDeliveries-1)
+}
+
 // Action is what a consumer does with a record that it has received.
 type Action string
 
