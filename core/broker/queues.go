@@ -81,6 +81,14 @@ func (b *Broker) Receive(ctx context.Context, name string, want dispatch.Want) (
 	}
 }
 
+// UndoReceive gives back what Receive has returned and no consumer has seen, without counting the delivery. If that fails, the
+// records come again when their leases end.
+func (b *Broker) UndoReceive(ctx context.Context, name string, got *dispatch.Received) {
+	if _, err := b.askQueue(context.WithoutCancel(ctx), &dispatch.Request{Do: dispatch.Settle, Queue: name, Action: queue.Undo, Receipts: got.Receipts()}); err != nil {
+		b.logger.Warn("records that were not sent stay leased", "queue", name, "error", err)
+	}
+}
+
 // Settle acknowledges, gives back or rejects received records, or extends their leases. INVALID_RECORD_STATE lists the receipts
 // that are no longer valid; the others have taken effect.
 func (b *Broker) Settle(ctx context.Context, name string, action queue.Action, s api.QueueSettle) error {

@@ -247,3 +247,15 @@ func TestPoisonTakesNoOthersWithIt(t *testing.T) {
 		})
 	}
 }
+
+func TestConsumerThatLeavesDuringARoundUsesUpNoDelivery(t *testing.T) {
+	run(t, 1, 10, func(f fixture) {
+		gone, cancel := context.WithCancel(f.Context())
+		l := f.c.line("")
+		w := l.join(gone, receiveOne.Want)
+		cancel()
+		f.c.round(f.Context(), "", l)
+		l.leave(w)
+		f.successor().expect(0, 1, 0)
+	})
+}

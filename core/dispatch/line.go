@@ -24,6 +24,7 @@ type line struct {
 type waiter struct {
 	Want
 	deadline time.Time
+	gone     func() error // not nil once the request is cancelled
 
 	done chan struct{} // closed, with the turn, when the fields below are final
 	got  Received
@@ -46,8 +47,8 @@ func (w *waiter) answered() bool {
 
 func newLine() *line { return &line{turn: make(chan struct{}, 1), interrupt: func() {}} }
 
-func (l *line) join(want Want) *waiter {
-	w := &waiter{Want: want, deadline: time.Now().Add(want.Wait), done: make(chan struct{})}
+func (l *line) join(ctx context.Context, want Want) *waiter {
+	w := &waiter{Want: want, deadline: time.Now().Add(want.Wait), gone: ctx.Err, done: make(chan struct{})}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.waiters = append(l.waiters, w)

@@ -26,7 +26,7 @@ func (c *Coordinator) receive(ctx context.Context, name string, want Want) (Rece
 	defer cancel()
 	defer context.AfterFunc(c.lifetime, cancel)()
 	l := c.line(name)
-	w := l.join(want)
+	w := l.join(ctx, want)
 	select {
 	case <-w.done:
 	case <-ctx.Done():
@@ -37,7 +37,7 @@ func (c *Coordinator) receive(ctx context.Context, name string, want Want) (Rece
 		}
 	}
 	if l.leave(w); !w.answered() {
-		return Received{}, nil // what a round leases to it at this moment comes again when the lease ends
+		return Received{}, nil
 	}
 	return w.got, w.err
 }
@@ -116,12 +116,18 @@ func (c *Coordinator) deliver(name string, s *selection, waiters []*waiter) erro
 	if err != nil {
 		return err
 	}
+	var unsent []queue.Receipt
 	for i, got := range shares {
-		if len(got.Records) > 0 {
+		if waiters[i].gone() != nil {
+			unsent = append(unsent, got.Receipts()...)
+		} else if len(got.Records) > 0 {
 			waiters[i].answer(got, nil)
 		}
 	}
-	return nil
+	if len(unsent) > 0 {
+		_, err = c.settle(&Request{Queue: name, Action: queue.Undo, Receipts: unsent})
+	}
+	return err
 }
 
 // lease takes records out of the selection for one consumer. It leaves out those that were settled since they were read.

@@ -59,6 +59,15 @@ type Received struct {
 	Records []Delivery `json:"records"`
 }
 
+// Receipts returns the receipts of the records.
+func (r *Received) Receipts() []queue.Receipt {
+	receipts := make([]queue.Receipt, len(r.Records))
+	for i := range r.Records {
+		receipts[i] = r.Records[i].Receipt
+	}
+	return receipts
+}
+
 // Delivery is a leased record.
 type Delivery struct {
 	Receipt queue.Receipt `json:"receipt"`

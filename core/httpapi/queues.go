@@ -21,6 +21,7 @@ type Queues interface {
 	DeleteQueue(ctx context.Context, name string) error
 	// Receive leases records. A cancelled context ends its wait.
 	Receive(ctx context.Context, name string, want dispatch.Want) (*dispatch.Received, error)
+	UndoReceive(ctx context.Context, name string, got *dispatch.Received)
 	Settle(ctx context.Context, name string, action queue.Action, s api.QueueSettle) error
 }
 
@@ -51,9 +52,21 @@ func (c *call) receive(queues Queues) error {
 	if err != nil {
 		return err
 	}
+	if err = c.answerReceived(got, in.Text); err != nil && len(got.Records) > 0 {
+		c.buffer(0) // the refused answer is not kept meanwhile
+		queues.UndoReceive(c.ctx, name, got)
+	}
+	return err
+}
+
+// answerReceived answers with records, unless there is no memory for them.
+func (c *call) answerReceived(got *dispatch.Received, text bool) error {
+	if err := c.hold(got.Bytes); err != nil {
+		return err
+	}
 	out := c.buffer(2*got.Bytes + 256)
-	out.b = appendReceived(out.b, got, in.Text)
-	if err := c.hold(len(out.b)); err != nil {
+	out.b = appendReceived(out.b, got, text)
+	if err := c.hold(max(0, len(out.b)-got.Bytes)); err != nil {
 		return err
 	}
 	c.answerOut(fasthttp.StatusOK, mediaJSON)

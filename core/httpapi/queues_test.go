@@ -53,3 +53,21 @@ func TestQueueCalls(t *testing.T) {
 	ts.want(204, ts.do("DELETE", q, nil))
 	ts.wantCode(errcode.UnknownQueue, ts.get(q))
 }
+
+// TestRefusedReceiveUsesUpNoDelivery leaves memory for a record, and not for its JSON.
+func TestRefusedReceiveUsesUpNoDelivery(t *testing.T) {
+	ts := serveReal(t)
+	ts.want(201, ts.post("/v1/topics", mediaJSON, `{"name":"jobs"}`))
+	ts.want(201, ts.do("PUT", "/v1/queues/q", strings.NewReader(`{"topic":"jobs","max_deliveries":1}`), "Content-Type", mediaJSON))
+	ts.want(200, ts.post("/v1/topics/jobs/records", mediaNDJSON, `{"value":"`+strings.Repeat(`\u0001`, 100_000)+`"}`))
+	answers := ts.server.opts.Admission.Answers
+	taken := answers.Limit() - 300_000
+	if err := answers.Acquire(t.Context(), taken); err != nil {
+		t.Fatal(err)
+	}
+	ts.wantCode(errcode.Overloaded, ts.post("/v1/queues/q/receive", mediaJSON, `{}`))
+	answers.Release(taken)
+	if got := ts.object(ts.want(200, ts.post("/v1/queues/q/receive", mediaJSON, `{"wait_ms":0}`)))["records"].([]any); len(got) != 1 {
+		t.Error("the record has used up its only delivery")
+	}
+}

@@ -62,6 +62,8 @@ const (
 	Nack   Action = "nack"   // RELEASE: it is delivered again, unless this was its last delivery
 	Reject Action = "reject" // REJECT: it is dead at once
 	Extend Action = "extend" // RENEW: its lease gets another end
+	// Undo is the broker's own, for a record that was leased and certainly not sent: the delivery does not count.
+	Undo Action = "undo"
 )
 
 // Settle carries out an action, and reports whether the receipt allows it. until is the end of a Nack's delay, or of the lease
@@ -78,6 +80,8 @@ func (q *Queue) Settle(action Action, r Receipt, until int64) bool {
 	case action == Ack:
 		q.pending.remove(r.Place)
 		return true
+	case action == Undo:
+		s = status{State: available, Deliveries: s.Deliveries - 1, Until: until}
 	case action == Extend:
 		s.Until = until
 	case action == Reject || action == Nack && q.exhausted(s):
