@@ -70,7 +70,7 @@ var layers = map[string][]string{
 
 	// The state of work queues, and who runs them.
 	"core/queue":    {"core/errcode"},
-	"core/dispatch": with(leaves, "core/queue", "core/statelog"),
+	"core/dispatch": with(leaves, "core/admission", "core/queue", "core/statelog"),
 
 	// What others build on must not drag the broker in.
 	"sdk":             nil,

@@ -67,6 +67,16 @@ func (b *Budget) TryAcquire(n int64) bool {
 	return true
 }
 
+// Grow holds n more bytes for a caller that holds own already, and therefore must not wait. It returns what it has taken, which
+// is less than n if the caller then has the whole budget: the only holder is never refused. The error is a Refusal.
+func (b *Budget) Grow(own, n int64) (taken int64, err error) {
+	taken = b.Clip(own+n) - own
+	if !b.TryAcquire(taken) {
+		return 0, b.Refusal(nil)
+	}
+	return taken, nil
+}
+
 // Acquire holds n bytes, waiting for room as long as the budget's rule allows and ctx lasts. The error is
 // an *errcode.Error: OVERLOADED with retry_after_ms, and RECORD_LIST_TOO_LARGE at once for more than the
 // budget has. After an error nothing is held.

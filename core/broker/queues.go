@@ -32,7 +32,7 @@ func newQueues(b *Broker) *queues {
 	return (&queues{
 		topic: queuesTopic, needs: 4,
 		start: func(p *partition.Partition, _ *slog.Logger) *dispatch.Coordinator {
-			return dispatch.New(b.ctx, p, queueTopics{b})
+			return dispatch.New(b.ctx, p, queueTopics{b}, b.opts.Admission.Answers)
 		},
 		question: func(r *dispatch.Request) question {
 			return question{wait: r.Want.Wait, repeatable: r.Do != dispatch.Delete}

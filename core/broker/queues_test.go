@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wasmill/wasmill/core/admission"
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/dispatch"
 	"github.com/wasmill/wasmill/core/errcode"
@@ -230,4 +231,14 @@ func TestOversizedDeadLettersStopNoQueue(t *testing.T) {
 			t.Errorf("letter %d is %s with %s, want %s", i, got, r.Headers, c.want)
 		}
 	}
+}
+
+func TestQueueDeliversARecordLargerThanTheBudget(t *testing.T) {
+	memory := admission.Default()
+	memory.Answers = memory.Answers.Sub(1000)
+	b := start(t, Options{Admission: memory})
+	makeTopic(t, b, "jobs", 1)
+	large := strings.Repeat("x", 2000)
+	put(t, b, "jobs", 0, large)
+	newWorker(t, b, "q", api.QueueSpec{Topic: "jobs"}).expect(large + "#1")
 }

@@ -39,7 +39,7 @@ func fetchOfRanges(topic string, ranges []queue.Range, maxBytes int) []FetchPart
 }
 
 // Read implements dispatch.Topics.
-func (t queueTopics) Read(ctx context.Context, q *queue.Queue, ranges []queue.Range, maxBytes int, visit func(queue.Place, *record.Record) bool) ([]dispatch.Read, error) {
+func (t queueTopics) Read(ctx context.Context, q *queue.Queue, ranges []queue.Range, maxBytes int, visit dispatch.Visit) ([]dispatch.Read, error) {
 	if !t.serves(q) {
 		return nil, nil
 	}
@@ -67,7 +67,7 @@ func (t queueTopics) Read(ctx context.Context, q *queue.Queue, ranges []queue.Ra
 			r.Err = p.Err
 		case p.Err == nil && !stopped:
 			end := max(asked.From, min(asked.To, p.NextOffset))
-			r.Err = t.scan(ctx, p.Batches, &r.Scan, end, visit)
+			r.Err = t.scan(ctx, p.Batches, &r.Scan, end, func(at queue.Place, r *record.Record) bool { return visit(at, r, resp.Held) })
 			stopped = r.Err == nil && r.To < end // the batches of the other ranges need not be unpacked
 		}
 	}

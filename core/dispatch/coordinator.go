@@ -13,6 +13,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/wasmill/wasmill/core/admission"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/queue"
 	"github.com/wasmill/wasmill/core/record"
@@ -23,14 +24,18 @@ import (
 type Topics interface {
 	// Source is what the name of a topic or view stands for now.
 	Source(name string) queue.Source
-	// Read reads ranges of a queue's topic, about maxBytes of all, and calls visit with their records in order. A record is valid
-	// during the call; false ends the read before it. Nothing is read while the topic is missing, or is not q.Source.
-	Read(ctx context.Context, q *queue.Queue, ranges []queue.Range, maxBytes int, visit func(queue.Place, *record.Record) bool) ([]Read, error)
+	// Read reads ranges of a queue's topic, about maxBytes of all, and calls visit with their records in order.
+	// Nothing is read while the topic is missing, or is not q.Source.
+	Read(ctx context.Context, q *queue.Queue, ranges []queue.Range, maxBytes int, visit Visit) ([]Read, error)
 	// Await returns when one of the ranges may have records, or after wait, or when ctx ends.
 	Await(ctx context.Context, topic string, ranges []queue.Range, wait time.Duration)
 	// Write appends a record to a topic, through its pipeline.
 	Write(ctx context.Context, topic string, r record.Record) error
 }
+
+// Visit is shown a record, which is valid during the call; false ends the read before it. fetched is how many bytes of the
+// coordinator's memory budget the read itself holds.
+type Visit func(p queue.Place, r *record.Record, fetched int64) bool
 
 // Read is the result of reading a range. Its Scan is as far as that has come, also after an error.
 type Read struct {
@@ -47,6 +52,7 @@ type Coordinator struct {
 	lifetime context.Context // of the broker
 	log      *statelog.Log[*change]
 	topics   Topics
+	memory   *admission.Budget // for records, from their read until their leases or dead letters are written
 
 	mu     sync.Mutex              // covers the fields below; held for moments
 	queues map[string]*queue.Queue // as they are written; a Queue in here never changes
@@ -54,8 +60,8 @@ type Coordinator struct {
 }
 
 // New makes a coordinator of the queues in a partition. It reads them when it is first asked. Waits end with lifetime.
-func New(lifetime context.Context, p statelog.Partition, topics Topics) *Coordinator {
-	c := &Coordinator{lifetime: lifetime, topics: topics, lines: map[string]*line{}}
+func New(lifetime context.Context, p statelog.Partition, topics Topics, memory *admission.Budget) *Coordinator {
+	c := &Coordinator{lifetime: lifetime, topics: topics, memory: memory, lines: map[string]*line{}}
 	c.log = statelog.New("work queues", p, statelog.Machine[*change]{Load: c.load, CarryOut: c.carryOut, Count: c.countRecords, Records: c.records})
 	return c
 }

@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/wasmill/wasmill/core/admission"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/queue"
 	"github.com/wasmill/wasmill/core/record"
@@ -17,16 +18,17 @@ import (
 // topic has one partition in memory, so that the tests run in simulated time. Those of package broker use real topics.
 type topic struct {
 	end     int64
-	failure error // of reads
+	record  record.Record // at every offset
+	failure error         // of reads
 	write   func() error
 }
 
 func (*topic) Source(string) queue.Source { return queue.Source{ID: 1, Partitions: 1} }
 
-func (m *topic) Read(_ context.Context, _ *queue.Queue, ranges []queue.Range, _ int, visit func(queue.Place, *record.Record) bool) (reads []Read, _ error) {
+func (m *topic) Read(_ context.Context, _ *queue.Queue, ranges []queue.Range, _ int, visit Visit) (reads []Read, _ error) {
 	for _, asked := range ranges {
 		r := Read{Err: m.failure}
-		for r.From, r.To = asked.From, asked.From; r.Err == nil && r.To < min(asked.To, m.end) && visit(queue.Place{Offset: r.To}, &record.Record{}); r.To++ {
+		for r.From, r.To = asked.From, asked.From; r.Err == nil && r.To < min(asked.To, m.end) && visit(queue.Place{Offset: r.To}, &m.record, 0); r.To++ {
 			r.Found = append(r.Found, r.To)
 		}
 		reads = append(reads, r)
@@ -57,11 +59,14 @@ func run(t *testing.T, records, maxPending int64, test func(f fixture)) {
 		f := fixture{T: t, log: new(statelogtest.Log), topic: &topic{end: records}}.successor()
 		f.ask(Request{Do: Put, Source: f.topic.Source(""), Config: queue.Config{Topic: "t", LeaseMS: lease.Milliseconds(), DeadLetterTopic: "d", MaxPending: maxPending}})
 		test(f)
+		if held := f.c.memory.InUse(); held != 0 {
+			t.Errorf("%d bytes were not released", held)
+		}
 	})
 }
 
 func (f fixture) successor() fixture {
-	f.c = New(f.Context(), f.log.Elect(), f.topic)
+	f.c = New(f.Context(), f.log.Elect(), f.topic, admission.Default().Answers)
 	return f
 }
 
@@ -257,5 +262,20 @@ func TestConsumerThatLeavesDuringARoundUsesUpNoDelivery(t *testing.T) {
 		f.c.round(f.Context(), "", l)
 		l.leave(w)
 		f.successor().expect(0, 1, 0)
+	})
+}
+
+// TestCopiesStayWithinTheBudget has records of 2 kB that take 50 kB when they are decoded.
+func TestCopiesStayWithinTheBudget(t *testing.T) {
+	run(t, 100, 100, func(f fixture) {
+		f.topic.record.Headers = make([]record.RecordHeader, 1000)
+		const room = 120_000
+		f.c.memory.TryAcquire(f.c.memory.Limit())
+		f.refused(receiveOne, errcode.Overloaded)
+		f.c.memory.Release(room)
+		if got := f.ask(Request{Do: Receive, Want: Want{MaxRecords: 100}}).Received.Records; len(got) != 2 || got[0].Count != 1 {
+			f.Errorf("received %d records, want the first delivery of 2", len(got))
+		}
+		f.c.memory.Release(f.c.memory.Limit() - room)
 	})
 }

@@ -53,7 +53,8 @@ func (c *Coordinator) Maintain() error {
 // archiveDead marks some records as dead, writes their dead letters, and then finishes them. A crash before the last step has a
 // letter written twice, and loses none.
 func (c *Coordinator) archiveDead(ctx context.Context, name string) (more bool, err error) {
-	s := &selection{now: time.Now().UnixMilli(), needs: []queue.Need{queue.DeadLetter}, limit: lettersAtOnce, bytes: maxReadBytes}
+	s := &selection{memory: c.memory, now: time.Now().UnixMilli(), needs: []queue.Need{queue.DeadLetter}, limit: lettersAtOnce, bytes: maxReadBytes}
+	defer s.release()
 	if s.queue, err = c.current(name); err != nil {
 		return false, err
 	}

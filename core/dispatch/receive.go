@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/wasmill/wasmill/core/queue"
-	"github.com/wasmill/wasmill/core/record"
 )
 
 const (
@@ -58,6 +57,7 @@ func (c *Coordinator) round(ctx context.Context, name string, l *line) {
 	defer interrupt()
 	waiters := l.begin(interrupt)
 	s, err := c.selectFor(ctx, name, waiters, l.unreadFirst)
+	defer s.release()
 	if ctx.Err() != nil {
 		return // the next one takes the turn
 	}
@@ -83,7 +83,7 @@ func (c *Coordinator) round(ctx context.Context, name string, l *line) {
 
 // selectFor reads as many records as waiters want. The selection is valid also after an error.
 func (c *Coordinator) selectFor(ctx context.Context, name string, waiters []*waiter, unreadFirst bool) (s *selection, err error) {
-	s = &selection{needs: []queue.Need{queue.FirstDelivery, queue.Redelivery}}
+	s = &selection{memory: c.memory, needs: []queue.Need{queue.FirstDelivery, queue.Redelivery}}
 	if s.queue, err = c.current(name); err != nil {
 		return s, err
 	}
@@ -113,6 +113,7 @@ func (c *Coordinator) deliver(name string, s *selection, waiters []*waiter) erro
 			shares = append(shares, s.lease(q, waiters[len(shares)].Want, now))
 		}
 	})
+	s.release() // each request counts its own answer
 	if err != nil {
 		return err
 	}
@@ -142,7 +143,7 @@ func (s *selection) lease(q *queue.Queue, want Want, now int64) Received {
 		receipt := queue.Receipt{Place: r.Place, Lease: id}
 		if count := q.Lease(receipt, now, now+got.LeaseMS); count > 0 {
 			got.Records = append(got.Records, Delivery{receipt, count, r.record})
-			got.Bytes += record.SizeAlone(&r.record)
+			got.Bytes += footprint(&r.record)
 		}
 	}
 	return got

@@ -6,6 +6,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/wasmill/wasmill/core/admission"
 	"github.com/wasmill/wasmill/core/queue"
 	"github.com/wasmill/wasmill/core/record"
 )
@@ -16,6 +17,8 @@ const (
 	usualRecordBytes           = 2 << 10
 	// maxPassed bounds the records that a read passes over between those that it wants.
 	maxPassed = 1 << 16
+	// headerBytes is the memory of a record.RecordHeader, which may take two bytes in a batch.
+	headerBytes = 48
 )
 
 // selection is the records with some needs that one read of a queue's topic has found.
@@ -25,6 +28,9 @@ type selection struct {
 	needs []queue.Need
 	limit int // of records
 	bytes int // that may still be taken; the first record may have more
+
+	memory *admission.Budget
+	held   int64 // of memory, until release
 
 	records []selected
 	reads   []Read // those that have come anywhere
@@ -44,7 +50,8 @@ func (s *selection) read(ctx context.Context, topics Topics, ranges []queue.Rang
 	}
 	room, passed := s.queue.Room(), 0
 	readBytes := min(max(s.limit*usualRecordBytes, minReadBytes), s.bytes)
-	reads, err := topics.Read(ctx, s.queue, ranges, readBytes, func(p queue.Place, r *record.Record) bool {
+	var refusal error
+	reads, err := topics.Read(ctx, s.queue, ranges, readBytes, func(p queue.Place, r *record.Record, fetched int64) bool {
 		need := s.queue.Need(p, s.now)
 		switch {
 		case len(s.records) >= s.limit || s.bytes <= 0 || need == queue.FirstDelivery && room == 0:
@@ -55,7 +62,11 @@ func (s *selection) read(ctx context.Context, topics Topics, ranges []queue.Rang
 		case need == queue.FirstDelivery:
 			room--
 		}
-		s.bytes -= record.SizeAlone(r)
+		var taken int64
+		if taken, refusal = s.memory.Grow(fetched+s.held, int64(footprint(r))); refusal != nil {
+			return false
+		}
+		s.held, s.bytes = s.held+taken, s.bytes-footprint(r)
 		s.records = append(s.records, selected{p, clone(r), need})
 		return true
 	})
@@ -64,8 +75,17 @@ func (s *selection) read(ctx context.Context, topics Topics, ranges []queue.Rang
 			s.reads = append(s.reads, r)
 		}
 	}
-	return err
+	return cmp.Or(err, refusal)
 }
+
+// release gives back the memory of the records. It is idempotent.
+func (s *selection) release() {
+	s.memory.Release(s.held)
+	s.held, s.records = 0, nil
+}
+
+// footprint is about how many bytes a copy of a record takes.
+func footprint(r *record.Record) int { return record.SizeAlone(r) + len(r.Headers)*headerBytes }
 
 // observe tells the queue, as it is by now, what was read. It reports false if that reads another topic.
 func (s *selection) observe(q *queue.Queue, now int64) bool {

@@ -182,12 +182,9 @@ func (c *call) hold(n int) error {
 	if c.fetch != nil {
 		own += c.fetch.Held
 	}
-	more := answers.Clip(own+int64(n)) - own
-	if !answers.TryAcquire(more) {
-		return answers.Refusal(nil)
-	}
+	more, err := answers.Grow(own, int64(n))
 	c.held += more
-	return nil
+	return err
 }
 
 // extendWriteDeadline gives large answers the time that a slow but steady reader needs.
