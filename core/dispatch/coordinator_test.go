@@ -15,12 +15,12 @@ import (
 	"github.com/wasmill/wasmill/core/statelog/statelogtest"
 )
 
-// topic has one partition in memory, so that the tests run in simulated time. Those of package broker use real topics.
+// topic has equal partitions in memory, so that the tests run in simulated time. Those of package broker use real topics.
 type topic struct {
 	end     int64
 	record  record.Record // at every offset
 	failure error         // of reads
-	write   func() error
+	write   func(record.Record) error
 }
 
 func (*topic) Source(string) queue.Source { return queue.Source{ID: 1, Partitions: 1} }
@@ -28,7 +28,8 @@ func (*topic) Source(string) queue.Source { return queue.Source{ID: 1, Partition
 func (m *topic) Read(_ context.Context, _ *queue.Queue, ranges []queue.Range, _ int, visit Visit) (reads []Read, _ error) {
 	for _, asked := range ranges {
 		r := Read{Err: m.failure}
-		for r.From, r.To = asked.From, asked.From; r.Err == nil && r.To < min(asked.To, m.end) && visit(queue.Place{Offset: r.To}, &m.record, 0); r.To++ {
+		r.Partition = asked.Partition
+		for r.From, r.To = asked.From, asked.From; r.Err == nil && r.To < min(asked.To, m.end) && visit(queue.Place{Partition: r.Partition, Offset: r.To}, &m.record, 0); r.To++ {
 			r.Found = append(r.Found, r.To)
 		}
 		reads = append(reads, r)
@@ -42,7 +43,7 @@ func (*topic) Await(ctx context.Context, _ string, _ []queue.Range, wait time.Du
 	<-ctx.Done()
 }
 
-func (m *topic) Write(context.Context, string, record.Record) error { return m.write() }
+func (m *topic) Write(_ context.Context, _ string, r record.Record) error { return m.write(r) }
 
 const lease = 2500 * time.Millisecond
 
@@ -198,7 +199,7 @@ func TestDeadLetterOutlastsFailures(t *testing.T) {
 			{"coordinator lost", func() error { f.log.Elect(); return nil }, 1},
 			{"written", func() error { return nil }, 0},
 		} {
-			f.topic.write = step.write
+			f.topic.write = func(record.Record) error { return step.write() }
 			err := f.c.Maintain()
 			f = f.successor()
 			if p := f.ask(Request{Do: Describe}).Queues[0].Progress[0]; p != (queue.Progress{Next: 1, Dead: step.left}) || (err == nil) != (step.left == 0) {
@@ -277,5 +278,26 @@ func TestCopiesStayWithinTheBudget(t *testing.T) {
 			f.Errorf("received %d records, want the first delivery of 2", len(got))
 		}
 		f.c.memory.Release(f.c.memory.Limit() - room)
+	})
+}
+
+func TestRefusedLettersStarveNoOtherPartition(t *testing.T) {
+	run(t, lettersAtOnce, 1, func(f fixture) {
+		f.ask(Request{Do: Delete})
+		f.ask(Request{Do: Put, Source: queue.Source{ID: 1, Partitions: 2}, Config: queue.Config{Topic: "t", DeadLetterTopic: "d", MaxPending: 1000}})
+		got := f.ask(Request{Do: Receive, Want: Want{MaxRecords: 1000}}).Received
+		f.ask(Request{Do: Settle, Action: queue.Reject, Receipts: got.Receipts()})
+		f.topic.write = func(r record.Record) error {
+			if partition := string(r.Headers[3].Value); partition == "0" {
+				return errcode.New(errcode.InvalidRecord, "refused")
+			}
+			return nil
+		}
+		for rounds := 0; f.ask(Request{Do: Describe}).Queues[0].Progress[1].Dead > 0; rounds++ {
+			if err := f.c.Maintain(); rounds == 64 {
+				f.Fatalf("the letters of partition 1 are never written: %v", err)
+			}
+			<-time.After(letterRetry)
+		}
 	})
 }

@@ -58,7 +58,7 @@ func (c *Coordinator) archiveDead(ctx context.Context, name string) (more bool, 
 	if s.queue, err = c.current(name); err != nil {
 		return false, err
 	}
-	if err := s.read(ctx, c.topics, s.queue.Due(queue.DeadLetter, s.now)); len(s.reads) == 0 {
+	if err := s.read(ctx, c.topics, shuffled(s.queue.Due(queue.DeadLetter, s.now))); len(s.reads) == 0 {
 		return false, err
 	}
 	var letters []selected
