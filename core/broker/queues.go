@@ -140,6 +140,9 @@ func (b *Broker) PutQueue(ctx context.Context, name string, spec api.QueueSpec, 
 }
 
 func queueConfig(name string, spec api.QueueSpec) (queue.Config, error) {
+	if spec.Topic == "" {
+		return queue.Config{}, errcode.New(errcode.InvalidRequest, "queue %.255q: topic is missing; name the topic or view that it reads, also when changing other settings", name)
+	}
 	config := queue.Config{
 		Topic: spec.Topic, LeaseMS: cmp.Or(spec.LeaseMS, defaultLeaseMS), MaxDeliveries: spec.MaxDeliveries,
 		DeadLetterTopic: spec.DeadLetterTopic, MaxPending: cmp.Or(spec.MaxPending, defaultPending),

@@ -36,6 +36,7 @@ func TestQueueCalls(t *testing.T) {
 	ts.want(200, post("receive", `{"wait_ms":0}`))
 	ts.want(204, post("ack", `{"receipts":[]}`))
 	ts.wantCode(errcode.InvalidRecordState, post("ack", `{"receipts":["9-9223372036854775807-1"]}`))
+	ts.wantCode(errcode.InvalidRequest, put(`{"lease_ms":1000}`))
 	ts.wantCode(errcode.AlreadyExists, put(`{"topic":"failed"}`))
 	ts.wantCode(errcode.InvalidTopic, put(`{"topic":"__work_queues"}`))
 	ts.wantCode(errcode.UnknownTopicOrPartition, put(`{"topic":"jobs","dead_letter_topic":"none"}`))
