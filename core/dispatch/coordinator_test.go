@@ -301,3 +301,18 @@ func TestRefusedLettersStarveNoOtherPartition(t *testing.T) {
 		}
 	})
 }
+
+func TestReadOfAReplacedTopicIsDiscarded(t *testing.T) {
+	run(t, 1, 10, func(f fixture) {
+		waiters := []*waiter{newLine().join(f.Context(), receiveOne.Want)}
+		s, err := f.c.selectFor(f.Context(), "", waiters, true)
+		if err != nil {
+			f.Fatal(err)
+		}
+		f.ask(Request{Do: Delete})
+		f.ask(Request{Do: Put, Source: queue.Source{ID: 2, Partitions: 1}, Config: s.queue.Config})
+		if err := f.c.deliver("", s, waiters); err != nil || waiters[0].answered() {
+			f.Errorf("a record of the old topic was leased as one of the new: %+v, %v", waiters[0].got, err)
+		}
+	})
+}
