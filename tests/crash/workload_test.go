@@ -240,7 +240,7 @@ func (w *world) settle() {
 	f := client.FetchRequest{Wait: quiet}
 	for _, name := range []string{In, Other, Plain, Derived} {
 		for p := range int32(partitions) {
-			f.Partitions = append(f.Partitions, client.FetchFrom{Topic: name, Partition: p, MaxBytes: 4 << 20})
+			f.Partitions = append(f.Partitions, client.FetchFrom{Topic: name, Partition: p, MaxBytes: 1 << 20})
 		}
 	}
 	for moved := true; moved; {
