@@ -60,7 +60,7 @@ func TestWithoutAQuorum(t *testing.T) {
 			return err
 		},
 		"a fetch of a topic that the others may know": func() error {
-			resp, err := first.Fetch(t.Context(), FetchRequest{Partitions: []FetchPartition{{Topic: "unheard-of"}}})
+			resp, err := first.Fetch(t.Context(), broker.FetchRequest{Partitions: []broker.FetchPartition{{Topic: "unheard-of"}}})
 			if err != nil {
 				return err
 			}
