@@ -125,13 +125,17 @@ func (p *TransactionalProducer) processFetch(ctx context.Context, g *GroupConsum
 		return err
 	}
 	defer g.keepAlive(ctx)()
+	committed := false
+	defer func() { // also when handle panics: g.Close must not commit the offsets without the records
+		if g.dirty = false; !committed {
+			g.at.Offsets = nil
+		}
+	}()
 	err = p.Transact(ctx, func(tx *Transaction) error {
 		tx.commit.Group, tx.commit.Position = g.o.Group, &g.at
 		_, err := g.handOut(got, func(r *ConsumedRecord) error { return handle(tx, r) })
 		return err
 	})
-	if g.dirty = false; err != nil {
-		g.at.Offsets = nil
-	}
+	committed = err == nil
 	return err
 }
