@@ -46,16 +46,19 @@ type Coordinator struct {
 // table is the states of transactional ids.
 type table struct {
 	states map[string]State
-	ids    map[int64]string // by the producer id of the current transaction
+	ids    map[int64]string // by State.producerIDs
 }
 
 func (t table) set(id string, s State) {
-	if old, ok := t.states[id]; ok {
-		delete(t.ids, old.Current.ProducerID)
-		delete(t.states, id)
+	old := t.states[id]
+	for _, producer := range old.producerIDs() {
+		delete(t.ids, producer)
 	}
-	if s.Status != "" {
-		t.states[id], t.ids[s.Current.ProducerID] = s, id
+	for _, producer := range s.producerIDs() {
+		t.ids[producer] = id
+	}
+	if t.states[id] = s; s.Status == "" {
+		delete(t.states, id)
 	}
 }
 

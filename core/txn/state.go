@@ -57,6 +57,18 @@ func (s *State) completed(t record.Transaction) bool {
 	return s.Ended == t && (s.Status == CompleteCommit || s.Status == CompleteAbort)
 }
 
+// producerIDs are those that the producer may be using. They differ when the transaction that has just ended had the last epoch.
+func (s *State) producerIDs() []int64 {
+	switch {
+	case s.Status == "":
+		return nil
+	case s.completed(s.Ended):
+		return []int64{s.Current.ProducerID, s.Ended.ProducerID}
+	default:
+		return []int64{s.Current.ProducerID}
+	}
+}
+
 // takes reports whether more may be added to t.
 func (s *State) takes(t record.Transaction) bool {
 	return s.Status != "" && s.Current == t && !s.decided()

@@ -231,7 +231,11 @@ func TestEpochsRunOut(t *testing.T) {
 			t.Errorf("next is %v", next)
 		}
 	}
+	w.refused(transaction(s.Current)[0], errcode.InvalidProducerEpoch) // as in any epoch: clients go on after that
 	w.ask(transaction(want)[0])
+	if len(w.c.written.ids) != 1 {
+		t.Errorf("producer ids %v", w.c.written.ids)
+	}
 }
 
 const golden = `{"status":"prepare_abort","current":"7.3","ended":"7.2","fenced":true,"timeout":1000000000,"since":"1970-01-01T00:00:01Z",` +
