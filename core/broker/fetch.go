@@ -34,7 +34,7 @@ func keepBuffer(buf *[]byte) {
 }
 
 // Fetch reads from every partition asked for. It answers as soon as MinBytes of batches are there, a
-// partition fails or is deleted, or Wait is over; a request that waits holds no buffer. The answer's
+// partition has more than one read takes, fails or is deleted, or Wait is over; a request that waits holds no buffer. The answer's
 // buffers belong to the caller until Release. The call's own error is for requests that name nothing or
 // when the broker is out of memory for answers; what fails in one partition is that partition's error.
 func (b *Broker) Fetch(ctx context.Context, req FetchRequest) (*FetchResponse, error) {
@@ -89,7 +89,7 @@ func (r *reader) fetch(ctx context.Context, req FetchRequest) (*FetchResponse, e
 			resp.Release()
 			continue
 		}
-		if final || bytes >= max(req.MinBytes, 1) || req.Wait <= 0 || r.lifetime.Err() != nil {
+		if final || resp.enough(req.MinBytes) || req.Wait <= 0 || r.lifetime.Err() != nil {
 			return resp, nil
 		}
 		resp.Release() // the bounds stay, the memory is given back while waiting

@@ -118,6 +118,13 @@ func (r *FetchResponse) bytes() (n int) {
 	return n
 }
 
+// enough reports whether the answer has minBytes, or all that one read of a partition gives: no wait adds to that. It may be
+// little, as markers, aborted records and what a view leaves out count towards MaxBytes.
+func (r *FetchResponse) enough(minBytes int) bool {
+	return r.bytes() >= max(minBytes, 1) ||
+		slices.ContainsFunc(r.Partitions, func(p FetchedPartition) bool { return len(p.Batches) > 0 && p.NextOffset < p.HighWatermark })
+}
+
 // failed reports whether there is no use in waiting for records.
 func (r *FetchResponse) failed() bool {
 	return slices.ContainsFunc(r.Partitions, func(p FetchedPartition) bool { return p.Err != nil })
@@ -140,7 +147,7 @@ func (r *reader) fetchShares(ctx context.Context, req FetchRequest, all []share)
 		}
 		bytes := resp.bytes()
 		req.Wait = time.Until(until)
-		if bytes >= max(req.MinBytes, 1) || resp.failed() || req.Wait <= 0 || ctx.Err() != nil || r.lifetime.Err() != nil {
+		if resp.enough(req.MinBytes) || resp.failed() || req.Wait <= 0 || ctx.Err() != nil || r.lifetime.Err() != nil {
 			return resp, nil
 		}
 		resp.Release() // the bounds stay, the memory is given back while waiting

@@ -112,7 +112,7 @@ func (b *Broker) fetchAssigned(ctx context.Context, f *GroupFetch, out *GroupFet
 		out.Release()
 		return false, err
 	}
-	if len(out.Ending) > 0 || left <= 0 || out.bytes() >= max(f.MinBytes, 1) || out.failed() || ctx.Err() != nil {
+	if len(out.Ending) > 0 || left <= 0 || out.enough(f.MinBytes) || out.failed() || ctx.Err() != nil {
 		return true, nil
 	}
 	out.giveBack()

@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"math"
@@ -278,4 +279,22 @@ func TestForgedTransactions(t *testing.T) {
 	if v := b.meta.Image().AgreedVersion(); v < transactionsVersion {
 		t.Errorf("brokers of version %d may open this", v)
 	}
+}
+
+// TestAbortedRecordsDoNotHoldUpAFetch: when they take so much of a read that less than MinBytes is left, no wait brings more.
+func TestAbortedRecordsDoNotHoldUpAFetch(t *testing.T) {
+	b := start(t, Options{})
+	makeTopic(t, b, "orders", 1)
+	x, large := transactAs(t, b, "x"), string(make([]byte, 900))
+	put(t, b, "orders", 0, "kept")
+	x.put("orders", 0, large)
+	x.abort()
+	put(t, b, "orders", 0, large)
+	ctx, cancel := context.WithTimeout(t.Context(), long)
+	defer cancel()
+	resp, err := b.Fetch(ctx, FetchRequest{Partitions: []FetchPartition{{Topic: "orders", MaxBytes: 1500}}, MinBytes: 500, Wait: 2 * long})
+	if err := errors.Join(err, ctx.Err()); err != nil {
+		t.Fatal(err)
+	}
+	resp.Release()
 }

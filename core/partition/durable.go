@@ -49,7 +49,7 @@ func (p *Partition) DurableEnd() int64 {
 
 // FetchDurable is Fetch of the records below DurableEnd: between that and the high watermark it appends nothing.
 func (p *Partition) FetchDurable(dst []byte, offset int64, maxBytes int) (Fetched, error) {
-	return p.fetch(dst, offset, maxBytes, min(p.DurableEnd(), p.stable.Load()))
+	return p.fetch(dst, offset, maxBytes, p.DurableEnd())
 }
 
 // Sync makes durable, in the logs of a majority of the replicas, what was applied before the call; where every entry is, it

@@ -3,6 +3,7 @@ package partition
 import (
 	"context"
 	"errors"
+	"math"
 	"time"
 
 	"github.com/wasmill/wasmill/core/errcode"
@@ -37,12 +38,13 @@ type Fetched struct {
 // both bounds; SHUTTING_DOWN, or UNKNOWN_TOPIC_OR_PARTITION when it was deleted, once it is closing. Safe
 // for concurrent use; never blocks on writers.
 func (p *Partition) Fetch(dst []byte, offset int64, maxBytes int) (Fetched, error) {
-	return p.fetch(dst, offset, maxBytes, p.stable.Load())
+	return p.fetch(dst, offset, maxBytes, math.MaxInt64)
 }
 
-// fetch reads below end, the high watermark or an offset before it where an entry ends.
+// fetch reads below the high watermark that it returns, and below end, where an entry ends.
 func (p *Partition) fetch(dst []byte, offset int64, maxBytes int, end int64) (Fetched, error) {
-	b := p.Bounds() // after end was read: not below it
+	b := p.Bounds()
+	end = min(end, b.HighWatermark)
 	f := Fetched{Batches: dst, Bounds: b, Next: offset}
 	if !p.life.beginRead() {
 		return f, p.refusal("fetch "+p.name, p.life.now())
