@@ -71,6 +71,17 @@ func (c *Coordinator) add(r *Request) error {
 	return err
 }
 
+// fail decides to abort a transaction, unless it is decided or over. Its producer's abort sends the markers, or else Maintain.
+func (c *Coordinator) fail(t record.Transaction) error {
+	_, err := c.change(c.idOf(t), func(s *State) error {
+		if s.takes(t) {
+			s.become(PrepareAbort, now())
+		}
+		return nil
+	})
+	return err
+}
+
 // commit commits a transaction, with the offsets of a group if the request has any. If the group refuses these it is aborted,
 // unless an earlier attempt has committed it.
 func (c *Coordinator) commit(ctx context.Context, r *Request) (record.Transaction, error) {

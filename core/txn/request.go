@@ -20,6 +20,7 @@ const (
 	Add      Do = "add"      // Transaction, Participant
 	Commit   Do = "commit"   // ID, Transaction, and perhaps a group as Participant with a Position; answered with Next
 	Abort    Do = "abort"    // ID, Transaction; answered with Next
+	Fail     Do = "fail"     // Transaction: a write of it has failed
 	Check    Do = "check"    // Transaction, Participant; answered with Awaited
 	Describe Do = "describe" // ID; answered with States, of one
 	List     Do = "list"     // answered with all States of the partition, without their participants
@@ -47,7 +48,7 @@ func (c *Coordinator) Serve(ctx context.Context, r *Request) (*Answer, error) {
 	if err := c.log.Load(); err != nil {
 		return nil, err
 	}
-	if r.Do == Check || r.Do == Describe || r.Do == List {
+	if r.Do == Fail || r.Do == Check || r.Do == Describe || r.Do == List {
 		if err := c.log.Confirm(); err != nil {
 			return nil, err
 		}
@@ -75,6 +76,8 @@ func (c *Coordinator) serve(ctx context.Context, r *Request) (a Answer, err erro
 		a.Next, err = c.commit(ctx, r)
 	case Abort:
 		a.Next, err = c.end(ctx, r, false)
+	case Fail:
+		err = c.fail(r.Transaction)
 	case Check:
 		s := c.state(c.idOf(r.Transaction))
 		a.Awaited = s.Current == r.Transaction && slices.Contains(s.Participants, r.Participant)

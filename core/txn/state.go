@@ -111,7 +111,7 @@ func (s *State) decide(t record.Transaction, commit bool, now time.Time) error {
 		return errcode.New(errcode.InvalidTxnState, "transaction %v is committed, and cannot be aborted; repeat the commit to get the next one", t)
 	case !committed && commit:
 		return errcode.New(errcode.TransactionAbortable,
-			"transaction %v was aborted, on request or after its timeout of %v; abort it to get the next one, and do its work again", t, s.Timeout)
+			"transaction %v was aborted, on request, for a failed write or after its timeout of %v; abort it to get the next one, and do its work again", t, s.Timeout)
 	}
 	return nil
 }

@@ -64,7 +64,10 @@ func (tx *Transaction) Flush(ctx context.Context) error {
 		go func() { outcomes <- tx.write(ctx, to, w) }()
 	}
 	for range len(tx.batches) {
-		tx.err = cmp.Or(tx.err, <-outcomes)
+		// A write that fails aborts the transaction, for which the others may be refused: its error is the one to tell.
+		if err := <-outcomes; tx.err == nil || IsCode(tx.err, CodeInvalidProducerEpoch) {
+			tx.err = cmp.Or(err, tx.err)
+		}
 	}
 	clear(tx.batches)
 	tx.bytes = 0

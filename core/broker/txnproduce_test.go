@@ -1,0 +1,61 @@
+package broker
+
+import (
+	"testing"
+
+	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/record"
+	"github.com/wasmill/wasmill/core/record/recordtest"
+)
+
+// TestFailedWriteAbortsItsTransaction: a part of a write is neither committed alone, nor twice after a repetition.
+func TestFailedWriteAbortsItsTransaction(t *testing.T) {
+	b, ctx := start(t, Options{}), t.Context()
+	makeTopic(t, b, "orders", 2)
+	x := transactAs(t, b, "x")
+	ahead := recordtest.Build(t, recordtest.Sequence(x.tx.ProducerID, 99, 0), recordtest.Values("v")...)
+	if _, err := b.ProduceBatches(ctx, "orders", 1, ahead); err != nil { // so partition 1 refuses the transactions
+		t.Fatal(err)
+	}
+	half := record.Record{Value: []byte("half")}
+	for what, write := range map[string]func() (*ProduceResult, error){
+		"in one of two partitions": func() (*ProduceResult, error) {
+			return b.ProduceRecordsIn(ctx, x.tx, "orders", []InputRecord{{Record: half}, {Record: half, Partition: 1}})
+		},
+		"as a whole": func() (*ProduceResult, error) {
+			return b.ProduceBatchesIn(ctx, x.tx, "orders", 1, recordtest.Batch(t, "half"))
+		},
+	} {
+		x.put("orders", 0, "before")
+		_, _ = write() // the client takes no notice
+		wantCode(t, "a commit after a failure "+what, second(b.CommitTransaction(ctx, "x", x.tx, "", nil)), errcode.TransactionAbortable)
+		x.abort()
+	}
+	late := x.tx
+	x.abort()
+	x.put("orders", 0, "kept")
+	wantCode(t, "a late write", second(b.ProduceBatchesIn(ctx, late, "orders", 0, recordtest.Batch(t, "late"))), errcode.InvalidProducerEpoch)
+	wantCode(t, "one that may be repeated", second(b.ProduceBatchesIn(ctx, x.tx, "orders", 1, kafkaBatch(t, x.tx, "v"))), errcode.InvalidProducerEpoch)
+	x.commit()
+	shows(t, b, "orders", "kept")
+}
+
+// TestRewrittenBatchesStayInTheTransaction, also when they name it themselves and a stage drops all, some or none of their records.
+func TestRewrittenBatchesStayInTheTransaction(t *testing.T) {
+	b, ctx := start(t, Options{}), t.Context()
+	makeTopic(t, b, "orders", 1)
+	if err := third(b.SetPipeline(ctx, "orders", api.PipelineSpec{Stages: pushCommands(t, b)}, nil)); err != nil {
+		t.Fatal(err)
+	}
+	x := transactAs(t, b, "x")
+	for _, end := range []func(){x.abort, x.commit} {
+		for _, values := range [][]string{{"d"}, {"d", "kept"}, {"kept"}, {"f"}} {
+			if _, err := b.ProduceBatches(ctx, "orders", 0, kafkaBatch(t, x.tx, values...)); err != nil {
+				t.Fatal(err)
+			}
+			end()
+		}
+	}
+	shows(t, b, "orders", "kept", "kept", "f", "f", "f")
+}
