@@ -82,12 +82,19 @@ func (p *Partition) admitTransactionalLocked(l replica.Leadership, a *Append) (*
 		err = errcode.New(errcode.ConcurrentTransactions, "%s: a transaction before %v is still open here; retry when that has ended", p.ops.append, t)
 	case isOpen:
 	case p.state.abortedCount >= maxAborted:
-		err = errcode.New(errcode.InvalidTxnState,
-			"%s: the log has %d aborted transactions, and takes no other transaction; delete old records, or lower the retention", p.ops.append, maxAborted)
+		err = p.tooManyAborted()
 	case !a.Registered:
 		err = ErrUnregistered
 	}
 	return nil, Appended{}, err
+}
+
+func (p *Partition) tooManyAborted() error {
+	remedy := "purge old records, or lower the retention"
+	if p.config.Load().Compact { // old records may be the current values of their keys
+		remedy = "compaction does not lower that count: write the current value of each key again without a transaction, then purge what is before these"
+	}
+	return errcode.New(errcode.InvalidTxnState, "%s: the log has %d aborted transactions, and takes no other transaction; %s", p.ops.append, maxAborted, remedy)
 }
 
 // OpenTransactions are those that have records here and no marker, in no order.

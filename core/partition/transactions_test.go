@@ -229,7 +229,14 @@ func TestTransactionsThatCannotBegin(t *testing.T) {
 	p.state.aborted[8], p.state.abortedCount = make([]abortedTransaction, maxAborted-1), maxAborted
 	p.stateMu.Unlock()
 	wantCode(t, appendIn(t, p, record.Transaction{ProducerID: 9}, "k=v"), errcode.InvalidTxnState)
-	_, err := p.DeleteRecords(t.Context(), 1)
+	r.config.Compact = true
+	succeeds(t, p.Reconfigure(r.config))
+	if err := appendIn(t, p, record.Transaction{ProducerID: 9}, "k=v"); !strings.Contains(fmt.Sprint(err), "each key again") {
+		t.Errorf("the advice for a compacted topic loses keys: %v", err)
+	}
+	again, err := p.Append(t.Context(), Append{Data: recordtest.Batch(t, "current")})
+	succeeds(t, err)
+	_, err = p.DeleteRecords(t.Context(), again.BaseOffset)
 	succeeds(t, err, appendIn(t, p, record.Transaction{ProducerID: 9}, "k=v"))
 }
 
