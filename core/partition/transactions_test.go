@@ -256,3 +256,35 @@ func TestStateWithTransactionsGolden(t *testing.T) {
 		t.Errorf("%x is read as %+v, %v", s.encode(), got, err)
 	}
 }
+
+// TestTransactionInASharedEntry: readers stop before the entry, as the log is read in whole entries.
+func TestTransactionInASharedEntry(t *testing.T) {
+	s := newState()
+	open := record.Transaction{ProducerID: 7}.Enlist(batchOf(t, 1, nil, "open"))
+	succeeds(t, s.apply(append(batchOf(t, 0, nil, "plain"), open...), nil, time.Now()))
+	if stable := s.outcomes().stable; stable != 0 {
+		t.Errorf("readers stop at %d", stable)
+	}
+}
+
+// TestTransactionOfUnknownOutcome: what a fetch or a compaction has read does not count as committed because the state, by now,
+// has forgotten its abort or has no marker for it.
+func TestTransactionOfUnknownOutcome(t *testing.T) {
+	r := newRig(t, vfs.NewMem())
+	p, in := r.open(), record.Transaction{ProducerID: 7}
+	defer r.close(p)
+	succeeds(t, appendIn(t, p, in, "k=aborted"))
+	read, err := p.log.Read(nil, 0, 1, 1<<20)
+	f := Fetched{Batches: read, Next: 1}
+	succeeds(t, err, p.keepCommitted(&f, 0, 0))
+	if len(f.Batches) > 0 || f.Next != 0 {
+		t.Errorf("%d undecided bytes are read, up to offset %d", len(f.Batches), f.Next)
+	}
+	succeeds(t, mark(t, p, in, false))
+	_, err = p.DeleteRecords(t.Context(), 2)
+	succeeds(t, err)
+	wantCode(t, p.keepCommitted(&Fetched{Batches: read}, 0, 0), errcode.OffsetOutOfRange)
+	if !p.outcomesNow().Hides(read) {
+		t.Error("compaction takes it for committed")
+	}
+}

@@ -261,3 +261,25 @@ func FuzzDecodeState(f *testing.F) {
 		}
 	})
 }
+
+// TestInitThatBreaksOff: the producer that it has fenced stays so, before its transaction is complete and afterwards.
+func TestInitThatBreaksOff(t *testing.T) {
+	w := newWorld(t)
+	zombie := w.ask(Request{Do: Init}).Next
+	w.ask(transaction(zombie)[0])
+	w.steps = 2 // the marker
+	w.refused(Request{Do: Init}, errcode.ConcurrentTransactions)
+	w.refused(Request{Do: Commit, Transaction: zombie}, errcode.ProducerFenced)
+	w.pass(0)
+	w.refused(Request{Do: Abort, Transaction: zombie}, errcode.ProducerFenced)
+}
+
+// TestLateFinishLeavesTheNextTransaction: a commit that its repetition has overtaken completes nothing (KAFKA-17754).
+func TestLateFinishLeavesTheNextTransaction(t *testing.T) {
+	w := newWorld(t)
+	tx := w.ask(Request{Do: Init}).Next
+	w.ask(transaction(w.ask(Request{Do: Commit, Transaction: tx}).Next)[0])
+	if s, err := w.c.finish(t.Context(), "id", State{Status: PrepareCommit, Current: tx}); err != nil || s.Status != Ongoing {
+		t.Errorf("the next transaction is %s; %v", s.Status, err)
+	}
+}
