@@ -364,8 +364,8 @@ func lostWithThePower(t *testing.T, flush log.FlushMode) (lost int) {
 		s.kill(s.servers...)
 	})
 	s.all = s.servers
+	s.members.write(1)
 	leader := s.leader()
-	execute(t, leader.r, "last")
 	have := map[string]bool{}
 	for _, command := range strings.Split(leader.machine.text(), ",") {
 		have[command] = true
