@@ -9,6 +9,7 @@ import (
 	"net"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/valyala/fasthttp"
 
@@ -108,6 +109,7 @@ func (s *Server) Serve(ln net.Listener) error {
 func (s *Server) Shutdown(ctx context.Context) error {
 	s.draining.Store(true)
 	s.stopPolls()
+	defer time.AfterFunc(idleGrace, s.closeIdle).Stop()
 	err := s.http.ShutdownWithContext(ctx)
 	s.stopBase()
 	s.detached.Wait() // they end with their contexts, and write no longer than WriteTimeout
@@ -122,6 +124,21 @@ func (s *Server) Shutdown(ctx context.Context) error {
 		_ = c.Close()
 	}
 	return fmt.Errorf("shut down HTTP server: %d connections closed before they were answered: %w", n, err)
+}
+
+// idleGrace is how long a shutdown leaves idle connections to fasthttp, which gives new ones as long for their first request.
+const idleGrace = 5 * time.Second
+
+// closeIdle closes the connections without a request. fasthttp tells them by the system clock, and misses those that were last
+// used before that was set back.
+func (s *Server) closeIdle() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for c := range s.conns {
+		if !c.client.waits.Load() {
+			_ = c.Close() // nothing was under way
+		}
+	}
 }
 
 // track keeps the set of open connections, for watchClients and for the end of an impatient shutdown.
