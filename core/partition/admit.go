@@ -165,6 +165,19 @@ func (p *Partition) sequenceError(v sequenceVerdict, s sequenced, expected int32
 	return e.With("expected_sequence", expected)
 }
 
+// confirmGap lets OUT_OF_ORDER_SEQUENCE stand only if this replica can still commit an entry. A leader that was replaced, and does
+// not know yet, lacks the batches that its successor has acknowledged; their producer must go there, and not give up. The caller
+// holds no lock.
+func (p *Partition) confirmGap(refusal error) error {
+	if refusal == nil || !errcode.Is(refusal, errcode.OutOfOrderSequence) || len(p.replica.Members()) == 1 {
+		return refusal
+	}
+	if err := p.replica.Sync(p.ops.append); err != nil {
+		return errcode.New(errcode.NotLeaderOrFollower, "%s: this broker may lead the partition no longer; nothing was written, retry: %w", p.ops.append, err)
+	}
+	return refusal
+}
+
 // trackLocked makes an append pending; untrack ends that once its entry is applied (or has failed: then
 // what follows must be sent again too, as Kafka's clients do).
 func (p *Partition) trackLocked(a *pendingAppend) {

@@ -114,11 +114,13 @@ func newAppender(appends *admission.Budget) appender {
 // NOT_LEADER_OR_FOLLOWER, FENCED_LEADER_EPOCH, SHUTTING_DOWN, INVALID_REQUEST for a position that cannot be written, and those
 // of producer sequences and transactions. ctx bounds the wait for a turn; an entry that Raft has is waited for whatever ctx
 // says, as its bytes are in use.
-func (p *Partition) Append(ctx context.Context, a Append) (Appended, error) {
+func (p *Partition) Append(ctx context.Context, a Append) (done Appended, err error) {
 	if a.Transactional() {
-		return p.appendTransactional(ctx, a)
+		done, err = p.appendTransactional(ctx, a)
+	} else {
+		done, err = p.append(ctx, a)
 	}
-	return p.append(ctx, a)
+	return done, p.confirmGap(err)
 }
 
 func (p *Partition) append(ctx context.Context, a Append) (Appended, error) {

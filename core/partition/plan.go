@@ -28,7 +28,11 @@ func (p *Partition) Peek(b record.Batch) (Peeked, error) {
 	if b.ProducerID() < 0 {
 		return Peeked{}, nil
 	}
-	a := &pendingAppend{seq: sequenceOf(b)}
+	known, err := p.peek(&pendingAppend{seq: sequenceOf(b)})
+	return known, p.confirmGap(err)
+}
+
+func (p *Partition) peek(a *pendingAppend) (Peeked, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	leadership, err := p.lead(p.ops.append)
@@ -61,7 +65,7 @@ func (p *Partition) FixPlan(ctx context.Context, b record.Batch, plan string) (A
 		wait, fix, done, err := p.submitPlan(a, ext)
 		switch {
 		case err != nil || done.Duplicate:
-			return done, err
+			return done, p.confirmGap(err)
 		case wait != nil:
 			<-wait.done
 			continue
