@@ -143,20 +143,25 @@ func compareReplicas(t *testing.T, data []string) {
 	}
 }
 
-// commandsIn describes the entries of a partition's log that hold records, without their places in the files.
+// commandsIn describes the entries of a partition's log up to the last that holds records, without their places in the files. What
+// follows may be on one replica alone: leaders that take over while all brokers end claim the outputs of derivations.
 func commandsIn(t *testing.T, dir string) (entries []string) {
 	t.Helper()
+	end := 0
 	err := log.Dump(vfs.OS(), dir, func(f log.Frame) error {
 		if f.Type == raft.LogCommand {
 			entries = append(entries, fmt.Sprintf("index %d, term %d, offsets %d to %d, appended at %d, data with SHA-256 %x, extensions %x",
 				f.Index, f.Term, f.BaseOffset, f.NextOffset, f.AppendedAt.UnixNano(), sha256.Sum256(f.Data), f.Extensions))
+		}
+		if f.NextOffset > f.BaseOffset {
+			end = len(entries)
 		}
 		return nil
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
-	return entries
+	return entries[:end]
 }
 
 // firstDifference describes where two lists differ; "" if they do not.
