@@ -85,6 +85,8 @@ func (c *retentionClock) read(now time.Time, entries entryClock) time.Time {
 	}
 	c.jump.add((wall-c.wall)-(up-c.up), up, up)
 	c.wall, c.up = wall, up
-	doubted := c.jump.doubted(up) + entries.jump.doubted(wall) // one jump may be in both: rather too much than too little
+	// One jump may be in both: rather too much than too little. What this clock has jumped does not end the doubt of the entries'.
+	doubted := c.jump.doubted(up)
+	doubted += entries.jump.doubted(wall - doubted)
 	return now.Add(-time.Duration(doubted) * time.Millisecond)
 }

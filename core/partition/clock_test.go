@@ -199,3 +199,16 @@ func TestRetentionClock(t *testing.T) {
 		}
 	})
 }
+
+// One leader's clock was a month behind, and the next one's is right; then that of a third is a month ahead.
+func TestOneJumpDoesNotVouchForAnother(t *testing.T) {
+	const month = 30 * 24 * time.Hour
+	now := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
+	var entries entryClock
+	entries.tick(now.Add(-month))
+	entries.tick(now)
+	c := retentionClock{uptime: func() time.Duration { return 0 }}
+	if age := c.read(now.Add(month), entries).Sub(now.Add(-month)); age > 0 {
+		t.Errorf("an entry of a moment ago is %v old", age)
+	}
+}
