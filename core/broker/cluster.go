@@ -113,7 +113,8 @@ func (b *Broker) statusOf(ctx context.Context, m *metadata.Broker) api.Broker {
 // status describes this broker.
 func (b *Broker) status() api.Broker {
 	info := api.Broker{ID: string(b.id), HTTP: b.opts.Advertise}
-	if m := b.meta.Image().Broker(info.ID); m != nil {
+	image := b.meta.Image()
+	if m := image.Broker(info.ID); m != nil {
 		info = brokerShape(m)
 	}
 	info.State, info.Metadata = api.BrokerServing, b.roleOf(info.ID)
@@ -133,6 +134,9 @@ func (b *Broker) status() api.Broker {
 				b.countReplicas(&info, t.name, int32(i), at)
 			}
 		}
+	}
+	if info.Draining { // whoever waits for 0 must also wait for those that are not open yet
+		info.Partitions = max(info.Partitions, replicasOf(info.ID, image))
 	}
 	return info
 }

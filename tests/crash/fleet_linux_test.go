@@ -137,7 +137,7 @@ func (f *fleet) alter(topic string, replication int16) error {
 // remove takes out the broker that is leaving if it has given up its replicas.
 func (f *fleet) remove() {
 	b := f.status(f.leaving)
-	if b == nil || b.State != api.BrokerServing || b.Partitions > 0 {
+	if b == nil || b.State != api.BrokerServing || !b.Draining || b.Partitions > 0 {
 		return
 	}
 	gone := f.brokers[f.leaving]

@@ -164,6 +164,7 @@ func (a *app) awaitDrained(ctx context.Context, c *client.Client, id string) (*c
 		switch {
 		case at < 0:
 			return nil, fmt.Errorf("broker %s is gone: somebody has removed it", id)
+		case !brokers[at].Draining && brokers[at].Partitions == 0: // it has just been started, and speaks of old metadata
 		case brokers[at].Partitions == 0:
 			return &brokers[at], nil
 		case brokers[at].Partitions != said:
