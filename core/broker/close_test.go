@@ -92,7 +92,11 @@ func TestCloseUnderLoad(t *testing.T) {
 	waiting := fetchOf("orders", 0, 0)
 	waiting.MinBytes, waiting.Wait = 1<<30, time.Hour
 	l.load.Go(func() {
-		if err := fetch(waiting); !errcode.Is(err, errcode.ShuttingDown) {
+		var err error
+		for err == nil { // it waits no longer when the partition has more than one fetch takes
+			err = fetch(waiting)
+		}
+		if !errcode.Is(err, errcode.ShuttingDown) {
 			t.Errorf("a fetch that waits: %v", err)
 		}
 	})
@@ -118,6 +122,9 @@ func wantAcknowledged(t *testing.T, b *broker.Broker, acked []int) {
 	var got []string
 	for p := range int32(2) {
 		values, next := read(t, b, "orders", p, 0)
+		for more := values; len(more) > 0; values = append(values, more...) { // one fetch takes a MiB
+			more, next = read(t, b, "orders", p, next)
+		}
 		got = append(got, values...)
 		wantValues(t, readN(t, b, "copies", p, int(next)), values...)
 	}
