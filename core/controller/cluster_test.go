@@ -49,7 +49,11 @@ func newBrokers(t *testing.T, n int) *brokers {
 		}
 		first.propose(register(fmt.Sprint(id)))
 	}
-	bs.awaitVoters(map[int]int{1: 1, 2: 1, 3: 3, 4: 3, 5: 5}[n], n)
+	voters := map[int]int{1: 1, 2: 1, 3: 3, 4: 3, 5: 5}[n]
+	for _, f := range bs.running { // while the leader alone knows of the third voter, the group cannot do without it
+		replicatest.Await(t, "all know the voters", func() bool { return len(f.Voters()) == voters && len(f.Members()) == n })
+	}
+	bs.awaitVoters(voters, n)
 	return bs
 }
 
