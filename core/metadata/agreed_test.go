@@ -18,7 +18,7 @@ func TestNewCommandsNeedAgreement(t *testing.T) {
 		"delete_module 1, delete_pipeline 1, delete_topic 1, delete_view 1, put_derivation 1, put_view 1, set_cluster_info 1, set_pipeline 1"
 	var known []string
 	for _, kind := range slices.Sorted(maps.Keys(decoders)) {
-		for version := 1; version <= max(1, newest[kind]); version++ {
+		for version := 1; version <= newest(kind); version++ {
 			needs := max(FirstVersion, agreedSince[kind][version])
 			if needs == FirstVersion {
 				known = append(known, fmt.Sprint(kind, " ", version))

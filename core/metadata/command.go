@@ -289,11 +289,13 @@ var decoders = map[string]func([]byte) (Command, error){
 	"complete_move":         decodeAs[CompleteMove],
 }
 
-// newest are the versions of the commands that have more than one.
-var newest = map[string]int{
-	"create_topic": 3, "alter_topic": 3, "set_pipeline": 4, "delete_pipeline": 2, "put_view": 3, "delete_view": 2,
-	"put_derivation": 5, "delete_derivation": 2, "allocate_producer_ids": 2,
-	"settle_derivation": 2, "register_broker": 2,
+// newest is the newest version of a kind of command.
+func newest(kind string) int {
+	n := 1
+	for version := range agreedSince[kind] {
+		n = max(n, version)
+	}
+	return n
 }
 
 func decodeAs[C Command](data []byte) (Command, error) {
@@ -353,7 +355,7 @@ func DecodeEntry(data []byte) (Entry, error) {
 	if !known {
 		return Entry{}, errcode.New(errcode.UnsupportedVersion, "metadata command %q is not known to this version of the broker", clip(env.Type))
 	}
-	if env.Version < 1 || env.Version > max(1, newest[env.Type]) {
+	if env.Version < 1 || env.Version > newest(env.Type) {
 		return Entry{}, errcode.New(errcode.UnsupportedVersion, "version %d of metadata command %s is not known to this version of the broker", env.Version, env.Type)
 	}
 	command, err := decode(env.Data)
