@@ -65,12 +65,14 @@ func TestDiffNamesWhatChanged(t *testing.T) {
 		from := rapid.IntRange(0, len(entries)).Draw(t, "from")
 		image := NewImage()
 		old := image
+		var touched []string // brokers
 		for n, e := range entries {
 			if n == from {
-				old = image
+				old, touched = image, nil
 			}
 			next, _, err := Apply(image, e)
 			if err == nil {
+				touched = append(touched, differingTexts(contents(t, image)["brokers"], contents(t, next)["brokers"])...)
 				image = next
 			}
 		}
@@ -84,6 +86,13 @@ func TestDiffNamesWhatChanged(t *testing.T) {
 			Derivations: differingTexts(before["derivations"], after["derivations"]),
 			Brokers:     differingTexts(before["brokers"], after["brokers"]),
 		}
+		for _, id := range touched { // a broker has no version: one that was changed and changed back is named too
+			if text := before["brokers"][id]; text != "" && text == after["brokers"][id] {
+				want.Brokers = append(want.Brokers, id)
+			}
+		}
+		slices.Sort(want.Brokers)
+		want.Brokers = slices.Compact(want.Brokers)
 		got := Diff(old, image)
 		if !reflect.DeepEqual(got, want) {
 			t.Fatalf("Diff is %+v, the contents differ in %+v", got, want)
