@@ -221,6 +221,11 @@ func (r *produceRequest) checkProducer(ctx context.Context, id int64, batch int)
 	if r.image().GaveProducerID(id) {
 		return nil
 	}
+	if r.transaction != nil {
+		return errcode.New(errcode.InvalidProducerIDMapping,
+			"produce to %q: batch %d is of a transaction of producer %d, which this cluster does not know; get one with "+
+				"POST /v1/transactions/{id}/init, or write copies of another cluster's batches with ?producer=none", r.topic.name, batch, id).With("batch", batch)
+	}
 	return errcode.New(errcode.UnknownProducerID,
 		"produce to %q: batch %d has producer id %d, which this cluster has not given out; get one with POST /v1/producers, "+
 			"or write copies of another cluster's batches with ?producer=none", r.topic.name, batch, id).With("batch", batch)

@@ -263,6 +263,7 @@ func TestForgedTransactions(t *testing.T) {
 		"a later epoch":      {kafkaBatch(t, record.Transaction{ProducerID: id, Epoch: 9}, "v"), errcode.InvalidProducerEpoch},
 		"the markers' epoch": {kafkaBatch(t, record.Transaction{ProducerID: id, Epoch: math.MaxInt16}, "v"), errcode.InvalidRequest},
 		"another producer":   {kafkaBatch(t, record.Transaction{ProducerID: id + 1}, "v"), errcode.InvalidProducerIDMapping},
+		"a made-up producer": {kafkaBatch(t, record.Transaction{ProducerID: 1}, "v"), errcode.InvalidProducerIDMapping},
 		"behind a plain one": {slices.Concat(plain, kafkaBatch(t, x.tx, "v")), errcode.InvalidRequest},
 	} {
 		wantCode(t, what, second(b.ProduceBatches(ctx, "orders", 0, c.body)), c.want)

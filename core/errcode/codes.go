@@ -129,7 +129,7 @@ var table = []Info{
 	{DuplicateSequence, "DUPLICATE_SEQUENCE", false, http.StatusConflict, "Not sent any more: a batch that was written before is answered as a success, and one older than what is remembered with OUT_OF_ORDER_SEQUENCE."},
 	{InvalidProducerEpoch, "INVALID_PRODUCER_EPOCH", false, http.StatusConflict, "A producer with a newer epoch has taken this producer's place, or the transaction that the records are for is over."},
 	{InvalidTxnState, "INVALID_TXN_STATE", false, http.StatusConflict, "The transaction is committed and cannot be aborted, or it is over a limit."},
-	{InvalidProducerIDMapping, "INVALID_PRODUCER_ID_MAPPING", false, http.StatusConflict, "The producer id of the transaction belongs to no transactional id: it was made up, or has expired."},
+	{InvalidProducerIDMapping, "INVALID_PRODUCER_ID_MAPPING", false, http.StatusBadRequest, "The producer id of the transaction belongs to no transactional id: it was made up, or has expired."},
 	{InvalidTransactionTimeout, "INVALID_TRANSACTION_TIMEOUT", false, http.StatusBadRequest, "How long a transaction may stay open is out of bounds."},
 	{ConcurrentTransactions, "CONCURRENT_TRANSACTIONS", true, http.StatusServiceUnavailable, "A transaction is decided, and not all of its partitions have the decision yet; repeat the request."},
 	{StorageFailed, "STORAGE_FAILED", false, http.StatusServiceUnavailable, "The partition's storage failed; it takes no writes until the broker was restarted on a sound disk."},
