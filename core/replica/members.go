@@ -71,7 +71,7 @@ func (r *Replica) step(ctx context.Context, op string, w wanted) (done bool, err
 	switch what {
 	case nothing:
 		if !group.IsAlone(raft.Configuration{Servers: servers}, r.options.ID) {
-			return true, r.verify(op)
+			return true, r.confirm(op, l) // another leader may have changed the group meanwhile
 		}
 		if err := r.StopRaft(); err != nil {
 			return false, err
@@ -99,19 +99,6 @@ func (r *Replica) step(ctx context.Context, op string, w wanted) (done bool, err
 		return false, r.WaitReady(ctx)
 	}
 	return false, r.reconfigure(op, l, what, id)
-}
-
-// verify asks a majority whether this server still leads: another leader may have changed the group meanwhile.
-func (r *Replica) verify(op string) error {
-	g, leave, err := r.enterRaft(op)
-	if err != nil {
-		return err
-	}
-	defer leave()
-	if err := g.Raft().VerifyLeader().Error(); err != nil {
-		return r.Error(op, err)
-	}
-	return nil
 }
 
 func (r *Replica) servers() []raft.Server {

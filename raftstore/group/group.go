@@ -160,6 +160,13 @@ func (g *Group) watch() {
 	}
 }
 
+// nextChange is closed at the next change of leader. It is taken before the leader is read, so that no change is missed.
+func (g *Group) nextChange() <-chan struct{} {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.changed
+}
+
 func (g *Group) wakeWaiters() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -191,10 +198,7 @@ func (g *Group) Progress(s raft.Server) (Progress, error) {
 // earlier terms: a barrier waits for those.
 func (g *Group) WaitLeader(ctx context.Context) error {
 	for {
-		// Taken before the leader is read: a change between the two closes this channel.
-		g.mu.Lock()
-		changed := g.changed
-		g.mu.Unlock()
+		changed := g.nextChange()
 		if g.isClosed() {
 			return fmt.Errorf("wait for a leader of group %s: %w", g.name, ErrClosed)
 		}

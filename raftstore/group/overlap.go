@@ -83,22 +83,3 @@ func (l raftLog) store(entries []*raft.Log) error {
 	})
 	return nil
 }
-
-// passAnswers hands a follower's answers to raft, in order, each when the leader has synced the entries that it is about.
-func (p *peerPipeline) passAnswers() {
-	for {
-		select {
-		case f := <-p.AppendPipeline.Consumer():
-			if p.peers.synced.await(lastIndex(f.Request())) != nil {
-				return // the group has failed
-			}
-			select {
-			case p.answers <- f:
-			case <-p.closed:
-				return
-			}
-		case <-p.closed:
-			return
-		}
-	}
-}

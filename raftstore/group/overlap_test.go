@@ -52,6 +52,19 @@ func (w wire) AppendEntriesPipeline(id raft.ServerID, to raft.ServerAddress) (ra
 	return w.InmemTransport.AppendEntriesPipeline(id, to)
 }
 
+// startInMemory starts a server with the transport and the log of o.
+func startInMemory(t *testing.T, o Options) *Group {
+	t.Helper()
+	o.Name, o.ID = "g", raft.ServerID(o.Transport.LocalAddr())
+	o.Stable, o.Snapshots, o.FSM = raft.NewInmemStore(), raft.NewInmemSnapshotStore(), &raft.MockFSM{}
+	g, err := Start(o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { g.Close() })
+	return g
+}
+
 // startMajority starts two servers of three, so that no entry is on a majority of the disks before it is on the leader's.
 func startMajority(t *testing.T, log slowLog, pipelined bool) (leader, follower *Group) {
 	t.Helper()
@@ -61,15 +74,7 @@ func startMajority(t *testing.T, log slowLog, pipelined bool) (leader, follower 
 	b.Connect("a", a)
 	start := func(w *raft.InmemTransport) *Group {
 		log.InmemStore = raft.NewInmemStore()
-		g, err := Start(Options{
-			Name: "g", ID: raft.ServerID(w.LocalAddr()), Founders: []raft.ServerID{"a", "b", "c"}, Transport: wire{w, pipelined},
-			Log: log, Stable: raft.NewInmemStore(), Snapshots: raft.NewInmemSnapshotStore(), FSM: &raft.MockFSM{},
-		})
-		if err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(func() { g.Close() })
-		return g
+		return startInMemory(t, Options{Founders: []raft.ServerID{"a", "b", "c"}, Transport: wire{w, pipelined}, Log: log})
 	}
 	leader, follower = start(a), start(b)
 	if err := leader.WaitLeader(t.Context()); err != nil {

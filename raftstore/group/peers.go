@@ -37,7 +37,8 @@ type peers struct {
 	mu        sync.Mutex
 	term      uint64 // the newest in which this server has led
 	followers map[raft.ServerID]*follower
-	pending   bool // push will be called
+	answered  chan struct{} // see confirmed; nil while nobody waits
+	pending   bool          // push will be called
 	closed    bool
 	work      sync.WaitGroup // goroutines that use the transport or the log
 }
@@ -47,6 +48,8 @@ type follower struct {
 	told  uint64 // the newest commit index that it was sent
 	asked bool   // push waits for its answer
 	reach reach  // in the term
+
+	accepted time.Time // when the newest request was sent that it accepted in the term
 }
 
 // pushDelay is how long a leader waits for entries that would carry the commit index.
@@ -91,7 +94,7 @@ func (p *peers) sending(to raft.ServerID, args *raft.AppendEntriesRequest) {
 	if args.Term > p.term {
 		p.term = args.Term
 		for _, f := range p.followers {
-			f.reach = newReach()
+			f.reach, f.accepted = newReach(), time.Time{}
 		}
 	}
 	f := p.followerLocked(to)
@@ -128,9 +131,11 @@ func (p *peers) AppendEntries(id raft.ServerID, to raft.ServerAddress, args *raf
 	p.sending(id, args)
 	for failures := 1; ; failures++ {
 		p.stall.wait()
+		sent := time.Now()
 		err := p.Transport.AppendEntries(id, to, args, answer)
 		if err == nil {
 			if answer.Success {
+				p.accepted(id, args.Term, sent)
 				p.doubt(id, args)
 				p.acknowledged(id, args)
 			}
@@ -176,10 +181,10 @@ func (p *peers) learns(id raft.ServerID) bool {
 
 // announce has the followers told what is committed, if this server leads and sends no entries soon.
 func (p *peers) announce() {
-	r := p.raft.Load()
-	if r == nil || r.State() != raft.Leader {
+	if !p.leads() {
 		return
 	}
+	r := p.raft.Load()
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.pending || p.closed {

@@ -81,3 +81,25 @@ func (p *peerPipeline) send(args *raft.AppendEntriesRequest, answer *raft.Append
 		args, answer = rest, new(raft.AppendEntriesResponse) // raft reads every answer with its request
 	}
 }
+
+// passAnswers hands a follower's answers to raft, in order, each when the leader has synced the entries that it is about.
+func (p *peerPipeline) passAnswers() {
+	for {
+		select {
+		case f := <-p.AppendPipeline.Consumer():
+			if f.Response().Success {
+				p.peers.accepted(p.to, f.Request().Term, f.Start())
+			}
+			if p.peers.synced.await(lastIndex(f.Request())) != nil {
+				return // the group has failed
+			}
+			select {
+			case p.answers <- f:
+			case <-p.closed:
+				return
+			}
+		case <-p.closed:
+			return
+		}
+	}
+}

@@ -1,0 +1,66 @@
+package group
+
+import (
+	"errors"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/hashicorp/raft"
+)
+
+// slowWire takes half a second for each answer, and loses the requests that are sent to b while it is cut.
+type slowWire struct {
+	wire
+	cut *atomic.Bool
+}
+
+func (w slowWire) AppendEntries(id raft.ServerID, to raft.ServerAddress, args *raft.AppendEntriesRequest, answer *raft.AppendEntriesResponse) error {
+	if id == "b" && w.cut.Load() {
+		return errors.New("cut off")
+	}
+	defer func() { <-time.After(500 * time.Millisecond) }()
+	return w.wire.AppendEntries(id, to, args, answer)
+}
+
+// startConfirming starts a leader with the voter b and the learner c.
+func startConfirming(t *testing.T, cut *atomic.Bool) *Group {
+	t.Helper()
+	_, a := raft.NewInmemTransport("a")
+	leader := startInMemory(t, Options{Transport: slowWire{wire{a, false}, cut}, Log: raft.NewInmemStore()})
+	for _, id := range []raft.ServerAddress{"b", "c"} {
+		_, w := raft.NewInmemTransport(id)
+		a.Connect(id, w)
+		startInMemory(t, Options{Transport: wire{w, false}, Log: raft.NewInmemStore(), Join: true})
+	}
+	mustDo(t, leader.WaitLeader(t.Context()))
+	mustDo(t, leader.raft.AddVoter("b", "b", 0, 0).Error())
+	mustDo(t, leader.raft.AddNonvoter("c", "c", 0, 0).Error())
+	<-time.After(time.Minute)
+	return leader
+}
+
+// Raft's own verdict is the broken variant: it confirms a leader that no voter can hear any more.
+func TestConfirmNeedsNewAnswersOfVoters(t *testing.T) {
+	for _, learner := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			var cut atomic.Bool
+			leader := startConfirming(t, &cut)
+			if !learner {
+				mustDo(t, leader.raft.RemoveServer("c", 0, 0).Error())
+			}
+			mustDo(t, leader.Confirm())
+			leader.raft.VerifyLeader() // so that an answer is under way
+			<-time.After(time.Millisecond)
+			cut.Store(true)
+			broken := leader.raft.VerifyLeader()
+			if err := leader.Confirm(); !errors.Is(err, raft.ErrNotLeader) {
+				t.Errorf("with a learner: %t; a leader without a majority: %v", learner, err)
+			}
+			if err := broken.Error(); err != nil {
+				t.Errorf("with a learner: %t; raft notices it too, so the test shows nothing: %v", learner, err)
+			}
+		})
+	}
+}
