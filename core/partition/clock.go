@@ -1,6 +1,9 @@
 package partition
 
-import "time"
+import (
+	"cmp"
+	"time"
+)
 
 // Producers are forgotten when they have been silent for long, and records given up when they are old. Both are
 // measured by system clocks, which can be wrong: set by hand, reset with the machine, corrected by a day at once.
@@ -8,9 +11,8 @@ import "time"
 //
 //   - Between two entries no more than countedGap counts towards a producer's silence. What a clock has jumped
 //     beyond that never counts. It is computed from the entries alone, so that all replicas agree.
-//   - Retention does not count a jump until the clock has gone on for a while from there. A jump is a gap between
-//     two entries, a gap between the newest entry and the start of the broker, and a move of the system clock away
-//     from the monotonic one. Gaps may be idle time or clocks that were set: nobody can tell.
+//   - Retention goes by the clock that is furthest behind, of this broker's and those that stamped the entries, and moves it
+//     on by the monotonic clock. What the system clock is ahead of that counts only after the broker has run for a while.
 const (
 	countedGap = time.Hour
 	// A jump is doubted for a doubtShare-th of its length, at most for longestDoubt: else a clock that was
@@ -67,26 +69,36 @@ func (c *entryClock) tick(appendedAt time.Time) {
 	c.lastMs = ms
 }
 
+// undoubted is the append time of the newest entry without the jump that led to it, ms since 1970; 0 without entries.
+func (c *entryClock) undoubted() int64 { return c.lastMs - c.jump.doubted(c.lastMs) }
+
+// earliest is the lesser of two times, of which 0 is none.
+func earliest(a, b int64) int64 { return min(cmp.Or(a, b), cmp.Or(b, a)) }
+
 // retentionClock is the time by which records grow old on this broker. Not safe for concurrent use.
 type retentionClock struct {
 	uptime func() time.Duration // monotonic
 	wall   int64                // the system clock at the last reading, ms since 1970; 0 before the first
 	up     int64                // uptime then, ms
-	jump   jump                 // of the system clock; doubted by uptime
+	jump   jump                 // what the system clock is ahead; doubted by uptime
+	// arrived is the earliest append time of the entries that came since the last reading, ms since 1970; 0 for none.
+	arrived int64
 }
 
+// observe notes the append time of an entry that is new on this broker. For all that is known here it was appended just now.
+func (c *retentionClock) observe(ms int64) { c.arrived = earliest(c.arrived, ms) }
+
 // read is the present time without what is doubted; now is the system clock's.
-func (c *retentionClock) read(now time.Time, entries entryClock) time.Time {
+func (c *retentionClock) read(now time.Time) time.Time {
 	wall, up := now.UnixMilli(), c.uptime().Milliseconds()
 	if c.wall == 0 {
-		if c.wall, c.up = entries.lastMs, up; c.wall == 0 {
-			c.wall = wall
-		}
+		c.wall, c.up = wall, up
 	}
-	c.jump.add((wall-c.wall)-(up-c.up), up, up)
-	c.wall, c.up = wall, up
-	// One jump may be in both: rather too much than too little. What this clock has jumped does not end the doubt of the entries'.
-	doubted := c.jump.doubted(up)
-	doubted += entries.jump.doubted(wall - doubted)
-	return now.Add(-time.Duration(doubted) * time.Millisecond)
+	elapsed := up - c.up
+	c.jump.add(wall-c.wall-elapsed, up, up)
+	if ahead := wall - c.arrived - elapsed; c.arrived != 0 && ahead > countedGap.Milliseconds() {
+		c.jump = jump{by: max(ahead, c.jump.doubted(up)), at: up}
+	}
+	c.wall, c.up, c.arrived = wall, up, 0
+	return now.Add(-time.Duration(c.jump.doubted(up)) * time.Millisecond)
 }

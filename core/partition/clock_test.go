@@ -143,72 +143,90 @@ func TestDowntimeCountsBeforeLong(t *testing.T) {
 	}
 }
 
-// TestRetentionClock holds for any history of passing time, entries, steps of the clock and restarts: a step does
-// not count before its time, time that was witnessed counts at once, and after a day the clock is believed.
+// agingReplica is what a replica does with its clocks.
+type agingReplica struct {
+	clocks
+	entries entryClock
+	aging   retentionClock
+}
+
+func newAgingReplica() *agingReplica {
+	r := &agingReplica{clocks: clocks{wall: time.UnixMilli(17_000_000_000_000)}}
+	r.restart()
+	return r
+}
+
+func (r *agingReplica) restart() {
+	r.aging, r.up = retentionClock{uptime: r.uptime}, 0
+	r.aging.observe(r.entries.undoubted())
+}
+
+func (r *agingReplica) apply(appendedAt time.Time) {
+	r.entries.tick(appendedAt)
+	r.aging.observe(r.entries.lastMs)
+}
+
+// TestRetentionClock holds for any history of steps of the clock, entries of leaders with other clocks, and restarts: on its
+// first day a record ages at most doubtShare+1 times as fast as it should, and after a quiet day the clock is believed.
 func TestRetentionClock(t *testing.T) {
-	steps := []time.Duration{-3000 * day, -20 * day, -day, -2 * time.Hour, 0, time.Minute, 2 * time.Hour, day, 20 * day, 3000 * day}
+	wrong := rapid.SampledFrom([]time.Duration{0, -3000 * day, -30 * day, -day, -3 * time.Hour, 3 * time.Hour, day, 30 * day, 3000 * day})
 	rapid.Check(t, func(t *rapid.T) {
-		c := &clocks{wall: time.UnixMilli(1_700_000_000_000)}
-		clock, entries := retentionClock{uptime: c.uptime}, entryClock{}
-		entries.tick(c.wall)
-		clock.read(c.wall, entries)
-		quiet := func() { // a day without anything strange, and what may count besides
-			for range 53 {
-				c.pass(30 * time.Minute)
-				entries.tick(c.wall)
-				clock.read(c.wall, entries)
-			}
-		}
-		for range rapid.IntRange(0, 5).Draw(t, "steps before") {
-			c.set(rapid.SampledFrom(steps).Draw(t, "step"))
-			c.pass(rapid.SampledFrom([]time.Duration{0, time.Minute, time.Hour, day}).Draw(t, "pass"))
-			if rapid.Bool().Draw(t, "entry") {
-				entries.tick(c.wall)
-			}
-			if rapid.Bool().Draw(t, "restart") {
-				clock, c.up = retentionClock{uptime: c.uptime}, 0
-			}
-			clock.read(c.wall, entries)
-		}
-		quiet()
-		if got := clock.read(c.wall, entries); !got.Equal(c.wall) {
-			t.Fatalf("after a quiet day it is %v by the retention clock, %v by the system's", got, c.wall)
-		}
-		begin := c.wall
-		step := rapid.SampledFrom([]time.Duration{2*countedGap + 1, day, 30 * day, 3000 * day}).Draw(t, "jump")
-		doubt := min(step/doubtShare, longestDoubt)
-		c.set(step)
-		var passed time.Duration
-		for passed < doubt-time.Second {
-			if rapid.Bool().Draw(t, "an entry") {
-				entries.tick(c.wall)
-			}
-			if rapid.IntRange(0, 3).Draw(t, "restarted") == 0 {
-				clock, c.up = retentionClock{uptime: c.uptime}, 0
-			}
-			if got := clock.read(c.wall, entries).Sub(begin); got > passed+2*countedGap {
-				t.Fatalf("%v after a jump of %v, %v have passed by the retention clock", passed, step, got)
-			}
-			if rapid.IntRange(0, 9).Draw(t, "back") == 0 {
-				c.set(-2 * time.Hour)
-			}
-			d := rapid.SampledFrom([]time.Duration{time.Second, 10 * time.Minute, countedGap}).Draw(t, "time")
-			d = max(time.Millisecond, min(d, doubt-time.Second-passed))
-			passed += d
-			c.pass(d)
+		r := newAgingReplica()
+		now := r.wall
+		type entry struct{ at, stamp time.Time }
+		var entries []entry
+		t.Repeat(map[string]func(*rapid.T){
+			"step":    func(t *rapid.T) { r.wall = now.Add(wrong.Draw(t, "own clock")) },
+			"restart": func(*rapid.T) { r.restart() },
+			"entry": func(t *rapid.T) {
+				e := entry{now, now.Add(wrong.Draw(t, "leader's clock"))}
+				entries = append(entries, e)
+				r.apply(e.stamp)
+			},
+			"maintain": func(t *rapid.T) {
+				for range rapid.SampledFrom([]int{1, 10, 400}).Draw(t, "minutes") {
+					now = now.Add(time.Minute)
+					r.pass(time.Minute)
+					aged := r.aging.read(r.wall)
+					for _, e := range entries {
+						if is, seems := now.Sub(e.at), aged.Sub(e.stamp); is < longestDoubt && seems > (doubtShare+1)*is+countedGap {
+							t.Fatalf("a record of %v ago counts as %v old", is, seems)
+						}
+					}
+				}
+			},
+		})
+		r.aging.read(r.wall)
+		r.pass(longestDoubt)
+		if got := r.aging.read(r.wall); !got.Equal(r.wall) {
+			t.Fatalf("after a quiet day it is %v by the retention clock, %v by the system's", got, r.wall)
 		}
 	})
 }
 
-// One leader's clock was a month behind, and the next one's is right; then that of a third is a month ahead.
-func TestOneJumpDoesNotVouchForAnother(t *testing.T) {
-	const month = 30 * 24 * time.Hour
-	now := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
-	var entries entryClock
-	entries.tick(now.Add(-month))
-	entries.tick(now)
-	c := retentionClock{uptime: func() time.Duration { return 0 }}
-	if age := c.read(now.Add(month), entries).Sub(now.Add(-month)); age > 0 {
-		t.Errorf("an entry of a moment ago is %v old", age)
+// A broker that runs knows that the hours between two entries have passed.
+func TestRareEntriesDoNotDelayRetention(t *testing.T) {
+	r := newAgingReplica()
+	for range 100 {
+		r.apply(r.wall)
+		if got := r.aging.read(r.wall); !got.Equal(r.wall) {
+			t.Fatalf("after %v the retention clock is %v behind", r.up, r.wall.Sub(got))
+		}
+		r.pass(2 * time.Hour)
+	}
+}
+
+// Records come from a leader whose clock is a month behind this broker's, which never makes a step.
+func TestLeaderWithALateClock(t *testing.T) {
+	r := newRig(t, vfs.NewMem())
+	c := &clocks{wall: time.Now().Add(30 * day)}
+	r.uptime, r.config.RetentionAge = c.uptime, 7*day
+	p := r.open()
+	defer r.close(p)
+	for range 3 {
+		if err := p.Maintain(c.wall); err != nil || p.Bounds().LogStart != 0 {
+			t.Fatalf("the log begins at %d: %v", p.Bounds().LogStart, err)
+		}
+		appendValues(t, p, nil, "x")
 	}
 }

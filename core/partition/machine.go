@@ -29,6 +29,7 @@ func (m machine) Apply(entries []replica.Entry) (applied int, err error) {
 			break
 		}
 		next, start = p.state.next, p.state.logStart
+		p.aging.observe(p.state.lastMs)
 		applied++
 	}
 	stable := p.state.stableBefore(next)
@@ -78,6 +79,7 @@ func (m machine) Restore(r io.Reader, committed int64) error {
 	}
 	m.p.stateMu.Lock()
 	m.p.state = s
+	m.p.aging.observe(s.undoubted())
 	m.p.stateMu.Unlock()
 	next := s.next
 	if committed >= 0 {

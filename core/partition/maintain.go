@@ -29,19 +29,19 @@ func (p *Partition) Maintain(now time.Time) error {
 	if p.life.now() != serving {
 		return nil
 	}
-	p.stateMu.RLock()
-	entries := p.state.entryClock
-	p.stateMu.RUnlock()
+	p.stateMu.Lock()
+	now, observed := p.aging.read(now), p.state.next
+	p.stateMu.Unlock()
 	config := p.config.Load()
-	retention := config.retention(p.aging.read(now, entries))
+	retention := config.retention(now)
 	p.aged.Store(retention.Now.UnixMilli())
 	given := retention
 	given.BeforeOffset = p.logStart.Load()
 	if config.Compact && (given.MaxAge == 0 || given.MaxAge > compactWithin) {
 		given.MaxAge = compactWithin
 	}
-	rolled := p.log.RollExpired(given) // what cannot be sealed now stays until the next time, and keeps nothing else
-	err := p.trim(retention)
+	rolled := p.log.RollExpired(given)                             // what cannot be sealed now stays until the next time, and keeps nothing else
+	err := p.trim(min(p.log.RetentionOffset(retention), observed)) // the clock has not observed later records
 	if err == nil {
 		// On a full disk, dropping what the older snapshots do not need makes room for the new one, and
 		// must not wait for it.
@@ -64,9 +64,9 @@ func (c *Config) retention(now time.Time) log.Retention {
 //
 // Of a quiet partition the files stay as long as the older snapshot needs them, which nothing replaces without an
 // entry, and are not compacted. So one is written that changes nothing.
-func (p *Partition) trim(r log.Retention) error {
+func (p *Partition) trim(to int64) error {
 	start := p.logStart.Load()
-	to, given := p.log.RetentionOffset(r), start
+	given := start
 	if p.config.Load().Compact {
 		given = p.log.EndOffset()
 	}

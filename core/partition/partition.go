@@ -101,7 +101,7 @@ type Partition struct {
 
 	rolled   atomic.Bool // a segment was sealed since the last Maintain
 	onRolled func()
-	aging    retentionClock // Maintain's
+	aging    retentionClock // under stateMu
 	aged     atomic.Int64   // the time by it at the last Maintain, ms since 1970; 0 before that
 	ended    func(origin string) bool
 
@@ -115,7 +115,7 @@ type Partition struct {
 	fixing           map[int64]*proposal        // plans that are about to be fixed, by producer id
 	markers          map[int64]*proposal        // of transactions that are about to end, by producer id
 
-	// stateMu covers state: for writing while a batch of entries is applied, for reading during a look-up.
+	// stateMu covers state and aging: for writing while a batch of entries is applied, for reading during a look-up.
 	stateMu sync.RWMutex
 	state   *state
 
