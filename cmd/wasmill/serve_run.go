@@ -10,6 +10,7 @@ import (
 	"net"
 	"os"
 	"runtime/debug"
+	"syscall"
 	"time"
 
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli"
@@ -211,6 +212,8 @@ func openError(err error, cfg config.Config) error {
 		return cli.Hinted(err, "Its address for them is in use: the port after that of HTTP, or the one in --peer. Stop who has it, or choose another with --peer.")
 	case errors.Is(err, broker.ErrRemoved):
 		return cli.Hinted(err, "Nothing is lost: the other brokers have everything. To have this machine in the cluster again, start it with --join and an empty directory in --data.")
+	case errors.Is(err, datadir.ErrUnusable) && errors.Is(err, syscall.ENOSPC):
+		return cli.Hinted(err, "Free space on its disk, or choose another directory with --data.")
 	case errors.Is(err, datadir.ErrUnusable):
 		return cli.Hinted(err, "Choose another directory with --data, or change its permissions.")
 	}

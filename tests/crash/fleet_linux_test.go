@@ -115,7 +115,7 @@ func (f *fleet) change() {
 	case free >= 0:
 		f.done["joined"]++
 		b := f.launch(f.t, free)
-		if f.rng.IntN(2) == 0 {
+		if f.rng.IntN(2) == 0 && free > 0 { // at the first address the disk may become full, on which no new broker starts
 			f.fail()
 		}
 		b.WaitReady(f.t)
