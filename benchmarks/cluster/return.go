@@ -68,17 +68,22 @@ func measureReturn(ctx context.Context, s settings, c *cluster) error {
 	if err != nil {
 		return err
 	}
-	limit, err := rawlimit.Produce(ctx, rawlimit.Options{
-		Dir: c.dir, BatchBytes: 4 << 20, Connections: 1, Duration: s.each, FileBytes: 1 << 30, Sync: s.flush == "fsync",
-	})
+	o := rawlimit.Options{Dir: c.dir, BatchBytes: 4 << 20, Connections: 1, Duration: s.each, FileBytes: 1 << 30, Sync: s.flush == "fsync"}
+	limit, err := rawlimit.Produce(ctx, o)
+	if err != nil {
+		return err
+	}
+	o.Fresh, o.FileBytes, o.Duration = true, math.MaxInt64, took
+	growing, err := rawlimit.Produce(ctx, o)
 	if err != nil {
 		return err
 	}
 	got := (missed + float64(meanwhile.Bytes)) / took.Seconds()
 	fmt.Printf("a broker returns, %d partitions with flush=%s, clients write %.0f MB/s of %.0f MB/s that they could:\n",
 		writers, s.flush, pace/1e6, most.BytesPerSecond()/1e6)
-	fmt.Printf("  it got %.0f MB in %v: %.0f MB/s, %.0f %% of what one connection copies into a file (%.0f MB/s)\n",
+	fmt.Printf("  it got %.0f MB in %v: %.0f MB/s, %.0f %% of what one connection copies over a cached file (%.0f MB/s)\n",
 		(missed+float64(meanwhile.Bytes))/1e6, took.Round(time.Millisecond), got/1e6, 100*got/limit.BytesPerSecond(), limit.BytesPerSecond()/1e6)
+	fmt.Printf("  and %.0f %% of what it copies into a new one (%.0f MB/s)\n", 100*got/growing.BytesPerSecond(), growing.BytesPerSecond()/1e6)
 	fmt.Printf("  clients kept %.0f %% of their rate; p50 %v, before %v; p99 %v, before %v\n", 100*meanwhile.BytesPerSecond()/before.BytesPerSecond(),
 		meanwhile.Percentile(0.5), before.Percentile(0.5), meanwhile.Percentile(0.99), before.Percentile(0.99))
 	return nil

@@ -27,6 +27,7 @@ type Options struct {
 	Connections int           // each sends its next request when the last one is answered
 	Duration    time.Duration // of the measurement
 	FileBytes   int64         // the file is written round and round; its pages were all written before
+	Fresh       bool          // they were not: the file grows, as the log of a new replica does
 	Sync        bool          // fdatasync before every answer
 	Check       bool          // what is fetched is read and its checksum computed before it is sent,
 }

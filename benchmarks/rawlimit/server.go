@@ -81,7 +81,7 @@ func preparedFile(o Options) (*os.File, error) {
 		return nil, err
 	}
 	block := make([]byte, 1<<20)
-	for off := int64(0); off < o.FileBytes && err == nil; off += int64(len(block)) {
+	for off := int64(0); !o.Fresh && off < o.FileBytes && err == nil; off += int64(len(block)) {
 		_, err = f.WriteAt(block, off)
 	}
 	if err = errors.Join(err, f.Sync()); err != nil {

@@ -12,8 +12,8 @@ import (
 const (
 	// largeBytes is from where on entries are read in two steps.
 	largeBytes = 16 << 10
-	// pieceBytes is how much is read, and sent, at a time.
-	pieceBytes = 4 << 20
+	// pieceBytes is how much is read, and sent, at a time. Clients' writes wait behind the pieces of a replica that catches up.
+	pieceBytes = 1 << 20
 )
 
 // HeadLog is a log that can read an entry without its data.

@@ -24,12 +24,12 @@ func TestLargeEntriesAreReadInTurn(t *testing.T) {
 	log := heads{raft.NewInmemStore()}
 	a := &raft.AppendEntriesRequest{Term: 90, PrevLogEntry: 4, PrevLogTerm: 2, LeaderCommitIndex: 100}
 	for i := range 10 {
-		e := &raft.Log{Index: uint64(5 + i), Term: uint64(3 + i), Data: bytes.Repeat([]byte{byte(i)}, i*(1<<20)), Extensions: []byte("e")}
+		e := &raft.Log{Index: uint64(5 + i), Term: uint64(3 + i), Data: bytes.Repeat([]byte{byte(i)}, i*pieceBytes/4), Extensions: []byte("e")}
 		mustDo(t, log.StoreLog(e))
 		var head raft.Log
 		mustDo(t, getHead(log, e.Index, &head))
 		if isUnread(&head) != (i > 0) || len(head.Data) > 1 {
-			t.Errorf("of %d MiB raft gets %d bytes", i, len(head.Data))
+			t.Errorf("of %d bytes raft gets %d", len(e.Data), len(head.Data))
 		}
 		a.Entries = append(a.Entries, &head)
 	}
@@ -45,7 +45,7 @@ func TestLargeEntriesAreReadInTurn(t *testing.T) {
 		}
 		for _, e := range first.Entries {
 			n := int(e.Index - 5)
-			if len(e.Data) != n<<20 || n > 0 && e.Data[0] != byte(n) || string(e.Extensions) != "e" {
+			if len(e.Data) != n*pieceBytes/4 || n > 0 && e.Data[0] != byte(n) || string(e.Extensions) != "e" {
 				t.Errorf("entry %d has %d bytes", e.Index, len(e.Data))
 			}
 			index, term, size = e.Index, e.Term, size-len(e.Data)-1
