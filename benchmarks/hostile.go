@@ -129,13 +129,16 @@ func steadily(o load.Options) load.Drive {
 func attacks() []attack {
 	var list []attack
 	for _, name := range slices.Sorted(maps.Keys(wasmtest.Hostile())) {
-		list = append(list, onWrite(name, wasmtest.Hostile()[name]))
+		list = append(list, onWrite(name, wasmtest.Hostile()[name], 1))
 	}
-	return append(list, adHoc("loop, ad-hoc", "loop"), adHoc("deep stack, ad-hoc", "deep stack"))
+	return append(list, adHoc("loop, ad-hoc", "loop"), adHoc("deep stack, ad-hoc", "deep stack"),
+		onWrite("recursion, batches of 2 KiB", wasmtest.Hostile()["recursion"], 2<<10),
+		onWrite("trap", wasmtest.With(wasmtest.Parts{Process: func(c *wasmtest.Code) { c.Unreachable() }}), 1),
+		onWrite("for comparison: a harmless module", wasmtest.Identity(), 1))
 }
 
-// onWrite is a module in the write pipeline of a topic.
-func onWrite(name string, wasm []byte) attack {
+// onWrite is a module in the write pipeline of a topic, which gets batches of small records, one at least.
+func onWrite(name string, wasm []byte, batchBytes int) attack {
 	return attack{name,
 		func(ctx context.Context, p *process) error {
 			if err := p.topic(ctx, "hostile", 1, "relaxed"); err != nil {
@@ -148,7 +151,7 @@ func onWrite(name string, wasm []byte) attack {
 			return err
 		},
 		func(ctx context.Context, c *client.Client, i int, _ *load.Result) error {
-			one := load.Options{RecordBytes: 10, BatchBytes: 1}
+			one := load.Options{RecordBytes: 10, BatchBytes: batchBytes}
 			batch, _, err := one.Batch(rand.New(rand.NewPCG(uint64(i), 1)))
 			if err != nil {
 				return err

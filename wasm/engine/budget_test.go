@@ -34,7 +34,7 @@ func TestMemoryOfAllModulesIsBounded(t *testing.T) {
 	if _, err := process(second, batch("a")); !errors.Is(err, ErrFull) || errors.As(err, &guest) || !strings.Contains(err.Error(), "67108864") {
 		t.Errorf("got %v, want that there is no memory", err)
 	}
-	first.release(busy, true)
+	first.release(busy)
 	if _, err := process(second, batch("a")); err != nil {
 		t.Errorf("when there is memory again: %v", err)
 	}
@@ -82,7 +82,7 @@ func TestIdleInstancesEnd(t *testing.T) {
 		busy = append(busy, in)
 	}
 	for _, in := range busy {
-		p.release(in, true)
+		p.release(in)
 	}
 	for i, want := range []int{3, 1, 1, 0, 0} { // one more is used after the first rest and after the second
 		p.rest()

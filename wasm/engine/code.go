@@ -26,6 +26,7 @@ type code struct {
 	info  module.Info
 
 	hostBytes int64 // that an instance takes beside its memory
+	probation *probation
 
 	runtime  wazero.Runtime
 	compiled wazero.CompiledModule
@@ -44,7 +45,7 @@ type code struct {
 }
 
 func newCode(e *Engine, hash [32]byte) *code {
-	c := &code{engine: e, hash: hash, ready: make(chan struct{}), pools: map[poolKey]*Pool{}}
+	c := &code{engine: e, hash: hash, probation: newProbation(), ready: make(chan struct{}), pools: map[poolKey]*Pool{}}
 	c.destroy = sync.OnceFunc(func() {
 		if err := c.free(); err != nil {
 			e.opts.Logger.Error("a module's machine code was not freed", "hash", hex.EncodeToString(hash[:6]), "error", err)

@@ -330,11 +330,12 @@ func TestMaxInstancesAndWaiting(t *testing.T) {
 	}
 	done := make(chan error)
 	go func() { _, err := process(p, batch("a")); done <- err }()
-	p.release(first, true)
+	p.release(first)
 	if err := <-done; err != nil {
 		t.Error(err)
 	}
-	p.release(second, false)
+	second.close()
+	p.release(nil)
 	if m.started != 2 || m.instances != 1 {
 		t.Errorf("%d instances were started and %d live, want 2 and 1", m.started, m.instances)
 	}
@@ -362,7 +363,7 @@ func TestSearchesLeaveInstances(t *testing.T) {
 		t.Error(err)
 	}
 	<-p.searches
-	p.release(busy, true)
+	p.release(busy)
 	for range 3 {
 		if err := search(t.Context()); err != nil {
 			t.Error(err)
@@ -391,7 +392,7 @@ func TestCloseWaitsForCallsAndRefusesNewOnes(t *testing.T) {
 	if _, err := e.Compile(t.Context(), wasmtest.Identity()); !errors.Is(err, ErrClosed) {
 		t.Errorf("Compile after Close: %v", err)
 	}
-	p.release(in, true)
+	p.release(in)
 	p.Close()
 	if m.instances != 0 || p.code.compiled != nil {
 		t.Errorf("%d instances are left, module freed: %v", m.instances, p.code.compiled == nil)

@@ -59,9 +59,10 @@ type tank struct {
 	since  time.Time // when it did
 	before int64     // host at that time
 
-	inTurn  bool          // the call is a long one, and it is its turn
-	turn    time.Time     // since when
-	yielded time.Duration // of the turn, to other threads
+	probation bool          // every call counts as a long one
+	inTurn    bool          // the call is a long one, and it is its turn
+	turn      time.Time     // since when
+	yielded   time.Duration // of the turn, to other threads
 }
 
 // fill begins a call that may use up to limit and ends with ctx.
@@ -93,8 +94,12 @@ func (t *tank) more(left int64) int64 {
 	if t.host == t.before { // else it is not known how much of the time was the module's
 		t.pace.learn(t.slice, time.Since(t.since))
 	}
+	before := t.stack.memory.beside
 	if err := t.stack.take(); err != nil {
 		panic(err)
+	}
+	if t.stack.memory.beside > before { // a growing stack keeps its turn, so that runaway recursions overflow one at a time
+		t.turn = time.Now()
 	}
 	used := t.given - left
 	t.goOn(used + t.host)
@@ -110,7 +115,7 @@ func (t *tank) goOn(used int64) {
 	case used >= t.limit.Limit:
 		limit := t.limit
 		panic(&limit)
-	case used > longCallFuel || time.Since(t.began) > longCallTime || t.stack.of.stackBytes() > longCallBytes:
+	case t.probation || used > longCallFuel || time.Since(t.began) > longCallTime || t.stack.of.stackBytes() > longCallBytes:
 		t.takeTurn()
 		t.giveWay()
 	}

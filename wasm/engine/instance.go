@@ -52,7 +52,7 @@ func (c *code) instantiate(ctx context.Context, s *sandbox) (*instance, error) {
 	for _, name := range starts {
 		if f := exported(in.mod, name); f != nil {
 			if err := in.enter(f, nil); err != nil {
-				in.close()
+				c.probation.discard(ctx, in)
 				return nil, in.guestError("start", err)
 			}
 		}
@@ -63,7 +63,7 @@ func (c *code) instantiate(ctx context.Context, s *sandbox) (*instance, error) {
 // newInstanceInTurn is newInstance, which counts as a long call where it is costly: a module that fails on every record needs
 // an instance for each.
 func (c *code) newInstanceInTurn(ctx context.Context, s *sandbox) (in *instance, err error) {
-	if c.hostBytes <= longCallBytes {
+	if c.hostBytes <= longCallBytes && !c.probation.active.Load() {
 		return c.newInstance(s)
 	}
 	err = s.engine.turns.do(ctx, func() error {
@@ -104,7 +104,8 @@ func (c *code) newInstance(s *sandbox) (in *instance, err error) {
 	s.observer.Instances(s.label, 1)
 	in.call.tank = tank{
 		engine: s.engine, pace: &s.pace, stack: &stack{memory: mem, least: c.hostBytes},
-		left: in.mod.ExportedGlobal(meter.ExportFuel).(api.MutableGlobal),
+		probation: c.probation.active.Load(),
+		left:      in.mod.ExportedGlobal(meter.ExportFuel).(api.MutableGlobal),
 	}
 	in.alloc, in.process = exported(in.mod, abi.ExportAlloc), exported(in.mod, abi.ExportProcess)
 	return in, nil

@@ -169,7 +169,7 @@ func (c *code) start(ctx context.Context, s *sandbox) (*instance, error) {
 		return nil, err
 	}
 	if err := in.configure(); err != nil {
-		in.close()
+		c.probation.discard(ctx, in)
 		return nil, err
 	}
 	return in, nil
@@ -192,8 +192,11 @@ func (p *Pool) Process(ctx context.Context, in *abi.Input, use *Usage, arena *ab
 	}
 	size, err := in.Size(instance.mask)
 	if err != nil {
-		p.release(instance, true)
+		p.release(instance)
 		return dst, err
+	}
+	if use.Took == 0 {
+		p.code.probation.admit(ctx, instance)
 	}
 	// A batch that fails is repeated by the caller. One record is repeated here if the fault may be the instance's.
 	for retry := len(in.Records) == 1 && instance.worn(); ; retry = false {
@@ -208,15 +211,20 @@ func (p *Pool) Process(ctx context.Context, in *abi.Input, use *Usage, arena *ab
 		if use.Trial == nil {
 			p.sandbox.observer.Call(p.key.label, took, len(in.Records), size, err)
 		}
+		if err == nil {
+			p.code.probation.pass(instance)
+			p.release(instance)
+			return dst, nil
+		}
+		p.code.probation.discard(ctx, instance)
 		if !retry {
 			break
 		}
-		instance.close()
 		if instance, err = p.code.start(ctx, p.sandbox); err != nil {
 			break
 		}
 	}
-	p.release(instance, err == nil)
+	p.release(nil)
 	return dst, err
 }
 
@@ -261,15 +269,16 @@ func (p *Pool) acquire(ctx context.Context) (*instance, error) {
 	p.mu.Unlock()
 	in, err := p.code.start(ctx, p.sandbox)
 	if err != nil {
-		p.release(nil, false)
+		p.release(nil)
 		return nil, err
 	}
 	return in, nil
 }
 
-func (p *Pool) release(in *instance, healthy bool) {
+// release gives back a slot, with its instance unless that is nil.
+func (p *Pool) release(in *instance) {
 	p.mu.Lock()
-	keep := in != nil && healthy && !p.closed
+	keep := in != nil && !p.closed
 	if keep {
 		p.idle = append(p.idle, in)
 		p.restLaterLocked()

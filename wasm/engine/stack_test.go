@@ -67,7 +67,7 @@ func TestInstancesAreCounted(t *testing.T) {
 		t.Errorf("%d instances in 4 MiB", len(busy))
 	}
 	for _, in := range busy {
-		p.release(in, true)
+		p.release(in)
 	}
 }
 

@@ -7,8 +7,8 @@ import "github.com/wasmill/wasmill/wasm/module"
 // preempt it and Go's collector keeps everybody waiting. The functions do it in pieces and ask the host in
 // between.
 
-// piece is how many bytes are filled or copied at a time: about 0.1 ms, and more where the memory is new.
-const piece = 1 << 20
+// piece is how many bytes are filled or copied at a time: about 0.1 ms where the memory is new.
+const piece = 64 << 10
 
 // small is how many bytes are filled or copied without a call, at a cost that does not depend on them.
 const small = 1 << 10

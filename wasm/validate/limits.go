@@ -24,6 +24,7 @@ type Limits struct {
 	MaxGlobals         int
 	MaxExports         int
 	MaxElementSegments int
+	MaxSegmentElements int // of all element segments; toolchains write at most one a function, and each instance allocates each
 	MaxDataSegments    int
 	MaxCustomSections  int
 	MaxCompileTime     time.Duration // of one core, as estimated
@@ -36,7 +37,7 @@ func DefaultLimits() Limits {
 		MaxBytes: 64 << 20, MaxMemoryBytes: abi.DefaultMemoryBytes, MaxTypes: 10_000, MaxValues: 1000, MaxImports: 256,
 		MaxFunctions: 200_000, MaxBodyBytes: 1 << 20, MaxNesting: 10_000, MaxLocals: 50_000, MaxAllLocals: 2_000_000,
 		MaxTables: 16, MaxTableElements: 1 << 20, MaxGlobals: 100_000, MaxExports: 10_000, MaxElementSegments: 10_000,
-		MaxDataSegments: 100_000, MaxCustomSections: 1000, MaxCompileTime: 20 * time.Second,
+		MaxSegmentElements: 200_000, MaxDataSegments: 100_000, MaxCustomSections: 1000, MaxCompileTime: 20 * time.Second,
 		MaxBodyCompileTime: 3 * time.Second,
 	}
 }

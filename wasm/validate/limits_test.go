@@ -65,6 +65,7 @@ var overLimit = map[string]struct {
 	"MaxGlobals":         {binaryOf(part{6, 100_001, []byte{0x7f, 0, 0x41, 0, 0x0b}}), "100001 globals"},
 	"MaxExports":         {binaryOf(part{7, 10_001, []byte{0, 0, 0}}), "10001 exports"},
 	"MaxElementSegments": {binaryOf(part{9, 10_001, []byte{1, 0, 0}}), "10001 element segments"},
+	"MaxSegmentElements": {binaryOf(part{9, 2001, append([]byte{5, 0x70, 100}, bytes.Repeat([]byte{0xd0, 0x70, 0x0b}, 100)...)}), "more than 200000 elements"},
 	"MaxDataSegments":    {binaryOf(part{11, 100_001, []byte{1, 0}}), "100001 data segments"},
 	"MaxCustomSections":  {append(binaryOf(), bytes.Repeat([]byte{0, 1, 0}, 1001)...), "more than 1000 custom sections"},
 	"MaxCompileTime":     {functions(25, 300, nestedLoops(250)), "would take more than 20s"},

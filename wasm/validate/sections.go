@@ -236,9 +236,9 @@ func (m *reading) readElements(r *module.Reader) {
 			r.Fail(module.ErrMalformed, "elements of kind %d", kind)
 		}
 	}
-	n := r.Count("elements", m.limits.MaxTableElements)
-	if m.elementsRead += n; m.elementsRead > m.limits.MaxTableElements {
-		r.Fail(module.ErrTooLarge, "more than %d elements", m.limits.MaxTableElements)
+	n := r.Count("elements", m.limits.MaxSegmentElements)
+	if m.elementsRead += n; m.elementsRead > m.limits.MaxSegmentElements {
+		r.Fail(module.ErrTooLarge, "more than %d elements", m.limits.MaxSegmentElements)
 	}
 	for range n {
 		if form&4 != 0 {

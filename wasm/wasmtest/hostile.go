@@ -102,7 +102,7 @@ func initializing() []byte {
 
 // starting takes much of the host for each instance, and needs a new one for each record.
 func starting() []byte {
-	const elements = 1 << 20
+	const elements = 200_000 // the most that is accepted
 	m := New().Table(elements)
 	f := m.Func("wasmill_alloc", I32, I32, 0, func(c *Code) { c.I32(2048) })
 	m.Func("wasmill_process_v1", I32+I32, I64, 0, func(c *Code) { c.Unreachable() })
