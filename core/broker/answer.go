@@ -265,17 +265,23 @@ func (a *answerer) deleteRecords(ctx context.Context, m *peerapi.DeleteRecords, 
 	return &peerapi.Offset{Offset: start}, err
 }
 
-func (a *answerer) resolve(ctx context.Context, m *peerapi.Resolve, _ []byte) (*peerapi.Offset, error) {
-	t, _, err := a.source(m.Topic)
+// ledSource is the place of a partition that this broker leads, of anything that can be read.
+func (a *answerer) ledSource(topic string, number int32) (*place, error) {
+	t, _, err := a.source(topic)
 	if err != nil {
 		return nil, err
 	}
-	at, err := t.place(m.Number)
-	if err != nil {
-		return nil, err
-	}
-	if !at.here() {
+	at, err := t.place(number)
+	if err == nil && !at.here() {
 		return nil, at.elsewhere()
+	}
+	return at, err
+}
+
+func (a *answerer) resolve(ctx context.Context, m *peerapi.Resolve, _ []byte) (*peerapi.Offset, error) {
+	at, err := a.ledSource(m.Topic, m.Number)
+	if err != nil {
+		return nil, err
 	}
 	offset, err := resolveHere(ctx, at, OffsetSpec{At: OffsetAt(m.At), Time: time.UnixMilli(m.TimeMs)})
 	return &peerapi.Offset{Offset: offset}, err

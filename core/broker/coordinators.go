@@ -227,16 +227,9 @@ func (a *answerer) coordinate(ctx context.Context, m *peerapi.Coordinate, _ []by
 	if internal == nil {
 		return nil, errcode.New(errcode.UnsupportedVersion, "this version of the broker has no coordinator for topic %q", m.Topic)
 	}
-	t, _, err := a.source(m.Topic) // a client could not write to it
+	at, err := a.ledSource(m.Topic, m.Number) // a client could not write to it
 	if err != nil {
 		return nil, err
-	}
-	at, err := t.place(m.Number)
-	if err != nil {
-		return nil, err
-	}
-	if !at.here() {
-		return nil, at.elsewhere()
 	}
 	p, err := at.toWrite()
 	if err != nil {
