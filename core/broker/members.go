@@ -97,6 +97,9 @@ func (b *Broker) AlterBroker(ctx context.Context, id string, change api.BrokerCh
 
 // RemoveBroker removes a broker from the cluster that has no replicas any more.
 func (b *Broker) RemoveBroker(ctx context.Context, id string) error {
+	if err := b.secureModules(ctx, id); err != nil {
+		return err
+	}
 	_, err := b.changes.propose(ctx, metadata.RemoveBroker{ID: id})
 	return err
 }

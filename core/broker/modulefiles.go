@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/wasm/store"
 )
 
@@ -21,7 +22,7 @@ const (
 )
 
 // moduleFiles are the modules of the cluster. Every broker has all of them: one that is uploaded is given to the others
-// before it gets a version, and what a broker lacks, as it was away, it gets when it needs it.
+// before it gets a version, and what a broker lacks, as it is new or was away, it fetches from them.
 type moduleFiles struct {
 	*store.Store
 	peers  Peers // nil for a broker that is alone
@@ -48,6 +49,54 @@ func (m *moduleFiles) Get(ctx context.Context, hash string) ([]byte, error) {
 		return wasm, nil
 	}
 	return nil, err
+}
+
+// eachModule calls do for every version of every module, and joins the errors.
+func eachModule(image *metadata.Image, do func(hash string) error) error {
+	var errs []error
+	for _, newest := range image.Modules() {
+		for _, m := range image.ModuleVersions(newest.Name) {
+			if err := do(m.SHA256); err != nil {
+				errs = append(errs, fmt.Errorf("module %s@%d: %w", m.Name, m.Version, err))
+			}
+		}
+	}
+	return errors.Join(errs...)
+}
+
+// replicateModules fetches the modules that this broker lacks, until it closes. Nothing else would fetch a version that no
+// pipeline uses, which would be lost with the brokers that were there at its upload.
+func (b *Broker) replicateModules() {
+	for image := b.meta.Image(); b.ctx.Err() == nil; image = b.meta.Image() {
+		err := eachModule(image, func(hash string) (err error) {
+			if len(image.Brokers()) > 1 && !b.modules.Has(hash) {
+				_, err = b.modules.Get(b.ctx, hash)
+			}
+			return err
+		})
+		if err != nil && b.ctx.Err() == nil {
+			b.logger.Warn("modules cannot be fetched from other brokers; retrying", "error", err)
+			rest(b.ctx, moduleTimeout)
+			continue
+		}
+		_, _, _ = b.meta.WaitChange(b.ctx, image) // an error is the broker's end
+	}
+}
+
+// secureModules makes sure that a broker other than the leaving one has each module.
+func (b *Broker) secureModules(ctx context.Context, leaving string) error {
+	err := eachModule(b.meta.Image(), func(hash string) error {
+		wasm, err := b.modules.Get(ctx, hash)
+		if err != nil || leaving != string(b.id) {
+			return err
+		}
+		return b.modules.share(ctx, hash, wasm)
+	})
+	if err != nil {
+		return errcode.New(errcode.BrokerInUse,
+			"broker %s may have the only copy of a module; start the brokers that are stopped, or push the module again or delete it: %w", leaving, err)
+	}
+	return nil
 }
 
 // keep stores a module that another broker has sent.

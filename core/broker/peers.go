@@ -202,6 +202,7 @@ func (b *Broker) joinPeers() {
 		return
 	}
 	b.modules.serve()
+	b.tasks.Go(b.replicateModules)
 	b.node.Handle(serviceMetadata, func(ctx context.Context, _ raft.ServerID, entry []byte) ([]byte, error) {
 		return b.meta.Serve(ctx, entry)
 	})

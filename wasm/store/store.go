@@ -99,6 +99,12 @@ func (s *Store) Get(_ context.Context, hash string) ([]byte, error) {
 	return wasm, nil
 }
 
+// Has reports whether a module has a file, without reading it.
+func (s *Store) Has(hash string) bool {
+	_, err := s.fs.Stat(s.path(hash))
+	return err == nil
+}
+
 func (s *Store) read(hash string) ([]byte, error) {
 	f, err := s.fs.OpenReadOnly(s.path(hash))
 	if err != nil {
