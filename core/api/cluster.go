@@ -45,6 +45,10 @@ type Broker struct {
 	Leads      int       `json:"leads"`              // of them, those that take writes there
 	Failing    int       `json:"failing_partitions"` // of them, those that do not serve as they should
 	Behind     int       `json:"under_replicated"`   // of those that it leads, the ones with fewer replicas in sync than there are to be
+	// Verifying is set while it reads its replicas for POST /v1/cluster/repair.
+	Verifying bool `json:"verifying,omitempty"`
+	// Rebuilt counts the damaged replicas that it has replaced since its start.
+	Rebuilt int `json:"rebuilt_replicas,omitempty"`
 	// Lagging are replicas of partitions that it leads which are not in sync, the first few.
 	Lagging []LaggingReplica `json:"lagging_replicas,omitempty"`
 }

@@ -114,6 +114,7 @@ type Broker struct {
 	maintenance *maintenance
 	compaction  *compaction
 	settler     *settler
+	repairer    *repairer
 	leaders     *leaders
 	fresh       *freshness
 	node        *peer.Node // nil for a broker that stays alone, as is network
@@ -164,6 +165,7 @@ func Open(ctx context.Context, o Options) (*Broker, error) {
 	b.tasks.Go(b.maintenance.run)
 	b.tasks.Go(b.compaction.run)
 	b.tasks.Go(b.settler.run)
+	b.tasks.Go(func() { b.repairer.run(b.ctx) })
 	for _, t := range b.internal {
 		b.tasks.Go(func() { t.run(b.ctx) })
 	}
@@ -193,6 +195,7 @@ func (b *Broker) open(ctx context.Context) (err error) {
 		return fmt.Errorf("open broker: %w: it is one of %d brokers", ErrUnreachable, n)
 	}
 	b.compose()
+	b.repairer = newRepairer(b)
 	if err := b.firstPass(ctx); err != nil {
 		return err
 	}
@@ -226,7 +229,7 @@ func (b *Broker) openStores() (err error) {
 		appends: o.Admission.Appends, transport: b.transport, readyWait: readyWait, stable: b.stable, recycler: b.space.recycler,
 		segments: log.NewSegmentCache(cachedSegments(o.MaxFiles)),
 		catchUp:  throttle(o.MoveRate),
-		ended:    b.ended, ledElsewhere: b.ledElsewhere, onLeader: func(bool) { b.mover.Notify() },
+		ended:    b.ended, onLeader: func(bool) { b.mover.Notify() },
 	}
 	modules, err := store.Open(o.FS, b.dir.Modules())
 	if err != nil {

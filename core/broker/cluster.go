@@ -119,6 +119,7 @@ func (b *Broker) status() api.Broker {
 	}
 	info.State, info.Metadata = api.BrokerServing, b.roleOf(info.ID)
 	info.Version, info.StartedAt = b.opts.Version, b.startedAt
+	info.Verifying, info.Rebuilt = b.repairer.scrubs.Load() > 0, int(b.repairer.rebuilt.Load())
 	for t := range b.catalog.states {
 		for i := range t.places {
 			at := &t.places[i]
@@ -126,7 +127,7 @@ func (b *Broker) status() api.Broker {
 				continue
 			}
 			info.Partitions++
-			if at.problem() != nil {
+			if at.problem() != nil || at.corruption() != nil {
 				info.Failing++
 			}
 			if at.replica != nil && at.replica.Leads() {

@@ -45,7 +45,7 @@ func (b *Broker) lagOf(f partition.Follower) string {
 		return api.ReplicaUnreachable
 	case !f.Voter:
 		return api.ReplicaLearning
-	case f.Behind > maxLag:
+	case f.Behind > maxLag, f.Behind > 0 && f.Last == 0: // a new leader takes nobody for in sync who has not answered
 		return api.ReplicaBehind
 	}
 	return ""

@@ -39,6 +39,9 @@ func (r *reconciler) locate(s, old *topicState, image *metadata.Image) {
 		at.local = at.assignment.Has(string(r.opener.id))
 		at.others = r.othersOf(at, image)
 		if at.local {
+			if s.replicaID(i) == r.rebuilding && at.corruption() != nil {
+				r.discard(s, int32(i))
+			}
 			continue
 		}
 		if at.replica != nil || r.opener.isLeftover(s.topic, int32(i)) {
@@ -46,6 +49,19 @@ func (r *reconciler) locate(s, old *topicState, image *metadata.Image) {
 		}
 		at.replica, at.damage, at.files, at.failure = nil, nil, watchedFiles{}, nil
 	}
+}
+
+// discard deletes a damaged replica. The pass opens an empty one, which gets everything from the leader.
+func (r *reconciler) discard(s *topicState, number int32) {
+	at := &s.places[number]
+	r.logger.Warn("a replica is damaged; it is rebuilt from the others", "partition", at.name, "error", at.corruption())
+	if at.replica != nil {
+		_ = at.replica.Withdraw() // the repairer has closed it, unless it was opened since
+	}
+	if err := r.opener.depart(departure{topic: s.topic, number: number}); err != nil {
+		r.logger.Error("a damaged replica is not deleted", "partition", at.name, "error", err)
+	}
+	at.replica, at.damage = nil, nil
 }
 
 // othersOf are the other brokers that have a replica of a partition, nil for none. What was learned of them stays, while

@@ -67,6 +67,16 @@ func openMember(t *testing.T, o broker.Options) *broker.Broker {
 	return b
 }
 
+// listenAgain makes the options of a member that is closed fit to open it at its old address.
+func listenAgain(t *testing.T, o broker.Options) broker.Options {
+	t.Helper()
+	var err error
+	if o.Peer.Listener, err = net.Listen("tcp", o.Peer.Address); err != nil {
+		t.Fatal(err)
+	}
+	return o
+}
+
 // brokersOf waits until the cluster has so many brokers that serve, and returns them.
 func brokersOf(t *testing.T, b *broker.Broker, done func([]api.Broker) bool) []api.Broker {
 	t.Helper()

@@ -48,9 +48,7 @@ type opener struct {
 	catchUp   func(ctx context.Context, bytes int) error // see partition.Options
 	ended     func(origin string) bool
 	onLeader  func(leads bool) // a partition begins to take writes here, or ends
-	// ledElsewhere asks the other brokers which partitions have a leader.
-	ledElsewhere func(ctx context.Context, partitions []string) map[string]bool
-	rolled       chan struct{} // gets an element when some partition sealed a segment; holds one
+	rolled    chan struct{}    // gets an element when some partition sealed a segment; holds one
 }
 
 // openMissing opens the partitions of topics that have no place, could not be opened before, or were damaged and
@@ -91,9 +89,6 @@ func (o *opener) open(ctx context.Context, s *topicState, number int32) {
 		}
 	}()
 	p, err := o.openReady(ctx, s, number)
-	if partition.IsDamage(err) && at.others != nil && o.ledElsewhere(ctx, []string{name})[name] {
-		p, err = o.rebuild(ctx, s, number, err)
-	}
 	switch {
 	case partition.IsDamage(err):
 		o.logger.Error("a partition is damaged and not served; the others are", "partition", name, "error", err)
@@ -103,15 +98,6 @@ func (o *opener) open(ctx context.Context, s *topicState, number int32) {
 	default:
 		at.replica = p
 	}
-}
-
-// rebuild removes a damaged replica, and opens an empty one that gets everything from the broker that leads the partition.
-func (o *opener) rebuild(ctx context.Context, s *topicState, number int32, damage error) (*partition.Partition, error) {
-	o.logger.Warn("a replica is damaged; it is made anew from the others", "partition", s.places[number].name, "error", damage)
-	if err := partition.Forget(o.fs, o.dir.Partition(s.dirTopic(), number), o.stable.Group(datadir.GroupName(uint64(s.id), number))); err != nil {
-		return nil, errors.Join(damage, err)
-	}
-	return o.openReady(ctx, s, number)
 }
 
 // openReady opens a partition and waits until it takes writes, if no other broker may lead it. One that has not failed

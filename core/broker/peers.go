@@ -30,6 +30,8 @@ const (
 	serviceLed                         // which groups of a list have a leader; lists of names as JSON
 	servicePipeline                    // the write pipeline of a topic and what it did there: its name, an api.Pipeline as JSON
 	serviceRemoved                     // whether the cluster has removed the broker that asks: a byte, or none
+	serviceReplica                     // the condition of a replica: a replicaQuery and a replicaReport as JSON
+	serviceScrub                       // begin to verify all replicas; no payload
 )
 
 // PeerOptions are for a broker that may have others beside it.
@@ -201,6 +203,7 @@ func (b *Broker) joinPeers() {
 	if b.node == nil {
 		return
 	}
+	b.repairer.serve()
 	b.modules.serve()
 	b.tasks.Go(b.replicateModules)
 	b.node.Handle(serviceMetadata, func(ctx context.Context, _ raft.ServerID, entry []byte) ([]byte, error) {

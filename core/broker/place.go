@@ -149,6 +149,17 @@ func (at *place) problem() error {
 	return err
 }
 
+// corruption is the damage that was found in the files of the replica here, open or not; nil for none.
+func (at *place) corruption() error {
+	switch {
+	case at.replica != nil:
+		return at.replica.Damage()
+	case at.damage != nil && at.files.watched():
+		return at.damage
+	}
+	return nil
+}
+
 // state is the partition's state for the API.
 func (at *place) state() string {
 	switch {

@@ -37,6 +37,7 @@ type reconciler struct {
 	retries     backoff         // of what could not be done
 
 	requests chan chan failures // run answers each with the outcome of a pass that began after it
+	rebuilds chan replicaID     // damaged replicas that run is to replace by empty ones
 	ended    chan struct{}      // closed when run has returned
 
 	// Of the goroutine that makes passes, alone:
@@ -44,11 +45,12 @@ type reconciler struct {
 	unreconciled metadata.Changes // what it could not do
 	leaving      []*topicState    // deleted topics whose files could not be removed
 	departing    []departure      // replicas that are to be deleted here, as others have them
+	rebuilding   replicaID        // of rebuilds, during its pass; else zero
 }
 
 // newReconciler completes a reconciler that has applied nothing yet.
 func newReconciler(r reconciler) *reconciler {
-	r.requests, r.ended = make(chan chan failures), make(chan struct{})
+	r.requests, r.rebuilds, r.ended = make(chan chan failures), make(chan replicaID), make(chan struct{})
 	r.applied = metadata.NewImage()
 	return &r
 }
@@ -92,6 +94,10 @@ func (r *reconciler) run() {
 				w <- outcome
 			}
 			r.depart(r.lifetime)
+		case r.rebuilding = <-r.rebuilds:
+			r.unreconciled.Topics = append(r.unreconciled.Topics, r.rebuilding.Topic)
+			r.pass(r.lifetime)
+			r.rebuilding = replicaID{}
 		case <-again:
 			r.retries.failed() // or reset, when it does not
 			r.pass(r.lifetime)

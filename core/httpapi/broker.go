@@ -54,6 +54,8 @@ type Members interface {
 	RemoveBroker(ctx context.Context, id string) error
 	// Rebalance begins to move replicas to where they are spread evenly, and returns the moves.
 	Rebalance(ctx context.Context) ([]api.Move, error)
+	// Repair has all brokers begin to verify their replicas and to rebuild the damaged ones.
+	Repair(ctx context.Context) error
 }
 
 // Groups are consumer groups: consumers that share the partitions of topics, and remember how far they have come.

@@ -65,3 +65,10 @@ func (c *call) rebalance() error {
 	}
 	return c.answerJSON(fasthttp.StatusOK, api.MoveList{Moves: orEmpty(moves)})
 }
+
+func (c *call) repair() error {
+	if err := c.s.broker.Repair(c.ctx); err != nil {
+		return err
+	}
+	return c.noContent()
+}

@@ -52,6 +52,7 @@ func routes() []*route {
 
 		{method: get, pattern: "/v1/cluster", handle: (*call).cluster},
 		{method: post, pattern: "/v1/cluster/rebalance", handle: (*call).rebalance},
+		{method: post, pattern: "/v1/cluster/repair", handle: (*call).repair},
 		{method: get, pattern: "/v1/brokers", handle: (*call).brokers},
 		{method: post, pattern: "/v1/brokers", handle: (*call).admitBroker},
 		{method: patch, pattern: broker, handle: (*call).alterBroker},

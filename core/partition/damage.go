@@ -1,6 +1,7 @@
 package partition
 
 import (
+	"context"
 	"errors"
 
 	"github.com/wasmill/wasmill/core/errcode"
@@ -30,4 +31,44 @@ func IsDamage(err error) bool {
 func DamageError(name string, cause error) *errcode.Error {
 	return errcode.New(errcode.CorruptMessage, "partition %s is damaged and not served: %w; "+
 		"verify its log and restore its files from a backup; it is opened again when they have changed", name, cause)
+}
+
+// Damage is what a read has found wrong with the files of this open replica; nil for nothing.
+func (p *Partition) Damage() error {
+	if err := p.Failure(); err != nil && IsDamage(err) {
+		return err
+	}
+	if damage := p.damage.Load(); damage != nil {
+		return damage
+	}
+	return nil
+}
+
+// Sound reports whether other replicas may rely on this one: it runs, no damage is known, and it is not being rebuilt.
+func (p *Partition) Sound() bool {
+	return p.life.now() == serving && p.Damage() == nil && p.replica.MayVote()
+}
+
+// verifyBytes is how much Verify reads at a time.
+const verifyBytes = 1 << 20
+
+// Verify reads all committed records, which checks their checksums; Damage has the result. pace, unless it is nil, is called
+// with the size of each read and may wait. The errors are those of Fetch and pace, and ctx's. Safe for concurrent use.
+func (p *Partition) Verify(ctx context.Context, pace func(ctx context.Context, bytes int) error) error {
+	known, bounds := p.damage.Load(), p.Bounds()
+	for f := (Fetched{Next: bounds.LogStart}); f.Next < bounds.HighWatermark; {
+		var err error
+		f, err = p.Fetch(f.Batches[:0], f.Next, verifyBytes)
+		if start := p.logStart.Load(); start > f.Next { // retention overtook the read
+			f.Next, err = start, nil
+		}
+		if err == nil && pace != nil {
+			err = pace(ctx, len(f.Batches))
+		}
+		if err := errors.Join(err, ctx.Err()); err != nil {
+			return err
+		}
+	}
+	p.damage.CompareAndSwap(known, nil) // the damaged segment has been dropped or restored
+	return nil
 }

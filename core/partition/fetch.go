@@ -99,8 +99,10 @@ func (p *Partition) readError(offset int64, err error) error {
 	p.logger.Error("read failed", "partition", p.name, "offset", offset, "error", err)
 	var damage *log.CorruptionError
 	if errors.As(err, &damage) {
+		p.damage.Store(damage)
 		return errcode.New(errcode.CorruptMessage,
-			"fetch %s at offset %d: the log on disk is damaged (%w); verify the partition's log and restore the file from a replica or backup",
+			"fetch %s at offset %d: the log on disk is damaged (%w); retry if the partition has other replicas, which take over; "+
+				"else verify the partition's log and restore the file from a backup",
 			p.name, offset, err)
 	}
 	return errcode.New(errcode.StorageFailed, "fetch %s at offset %d: %w", p.name, offset, err)

@@ -97,6 +97,8 @@ type Partition struct {
 	close    func() error
 	leaving  atomic.Bool // see Leave
 
+	damage atomic.Pointer[log.CorruptionError] // see Damage
+
 	fenceOrigin string // see Fence
 
 	rolled   atomic.Bool // a segment was sealed since the last Maintain

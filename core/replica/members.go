@@ -32,6 +32,11 @@ func (r *Replica) Members() []Member {
 	return all
 }
 
+// MayVote is false while this server has not got back a log that it lost. It must have started.
+func (r *Replica) MayVote() bool {
+	return group.MayVote(r.stores.Stable, r.stores.Log, r.stores.Snapshots)
+}
+
 // SetMembers changes the group's servers, one after the other, until they are these voters and learners. Only the leader
 // can, and it returns nil when the group is as wanted. A new voter learns first, and votes when it has caught up.
 //

@@ -121,3 +121,9 @@ func (w *withhold) end() (logEnd, error) {
 	err = w.log.GetLog(last, &entry)
 	return logEnd{term: entry.Term, index: last}, err
 }
+
+// MayVote reports whether the server with these stores has got back all that it may have lost. It is false if they cannot be read.
+func MayVote(s raft.StableStore, log raft.LogStore, snapshots raft.SnapshotStore) bool {
+	lost, err := storedLoss(s)
+	return err == nil && (&withhold{until: lost, log: log, snapshots: snapshots}).check() == nil
+}

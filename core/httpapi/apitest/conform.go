@@ -206,6 +206,7 @@ func conformOperations(k *kit) {
 		k.t.Errorf("%d brokers", got)
 	}
 	k.same(k.want(http.StatusOK, k.do("POST", "/v1/cluster/rebalance", "")), "moves", "[]")
+	k.want(http.StatusNoContent, k.do("POST", "/v1/cluster/repair", ""))
 	k.refused(errcode.InvalidRequest, k.do("POST", "/v1/brokers", `{"directory":"d","http":"http://127.0.0.1:1","peer":"127.0.0.1:2","knows":0}`))
 	k.refused(errcode.BrokerIDNotRegistered, k.do("PATCH", "/v1/brokers/2", `{"draining":true}`))
 	k.refused(errcode.InvalidRequest, k.do("PATCH", "/v1/brokers/1", `{}`))

@@ -168,4 +168,6 @@ func noBroker(id string) error {
 
 func (m *Fake) Rebalance(context.Context) ([]api.Move, error) { return nil, nil }
 
+func (m *Fake) Repair(context.Context) error { return nil }
+
 func (m *Fake) Ready() error { return m.NotReady }

@@ -50,6 +50,13 @@ func (c *Client) Rebalance(ctx context.Context) ([]Move, error) {
 	return out.Moves, err
 }
 
+// Repair has all brokers begin to verify their replicas and to rebuild the damaged ones. Brokers shows how that goes.
+func (c *Client) Repair(ctx context.Context) error {
+	r := post("repair the cluster", "/v1/cluster/repair")
+	r.repeatable = true
+	return c.doJSON(ctx, r, nil, nil)
+}
+
 // Join asks the cluster to take a broker in, or to note its new addresses. A broker does this when it starts.
 func (c *Client) Join(ctx context.Context, spec BrokerSpec) (*Joined, error) {
 	r := post("join the cluster", "/v1/brokers")

@@ -26,7 +26,7 @@ func (a *app) clusterCommand() *cobra.Command {
   wasmill cluster drain 2
   wasmill cluster remove 2`,
 	})
-	cmd.AddCommand(a.clusterStatus(), a.clusterDrain(), a.clusterRemove(), a.clusterRebalance())
+	cmd.AddCommand(a.clusterStatus(), a.clusterDrain(), a.clusterRemove(), a.clusterRebalance(), a.clusterRepair())
 	return cmd
 }
 
@@ -146,12 +146,12 @@ again.`,
 	return cmd
 }
 
-// drainLook is how often it is looked how far a drain has come.
-const drainLook = time.Second
+// progressEvery is how often the progress of a drain or a repair is polled.
+const progressEvery = time.Second
 
 // awaitDrained waits until a broker has no replicas. Until then it says how many it has, and which brokers are missing.
 func (a *app) awaitDrained(ctx context.Context, c *client.Client, id string) (*client.Broker, error) {
-	tick := time.NewTicker(drainLook)
+	tick := time.NewTicker(progressEvery)
 	defer tick.Stop()
 	lost := ""
 	for said := -1; ; {
@@ -226,5 +226,78 @@ command returns when the moves have begun; 'wasmill cluster status' shows those 
 				})
 			})
 		},
+	}
+}
+
+// repaired is the answer of cluster repair; its JSON is a stable shape. All count replicas.
+type repaired struct {
+	Verified int `json:"verified"`
+	Rebuilt  int `json:"rebuilt"`
+	Failing  int `json:"failing"`
+}
+
+func (a *app) clusterRepair() *cobra.Command {
+	return &cobra.Command{
+		Use:   "repair",
+		Short: "Verify all replicas, and rebuild the damaged ones",
+		Long: `Have every broker read all its records, at its --move-rate, and replace damaged replicas by copies from the
+others. The brokers go on serving. The command returns when all is read; 'wasmill cluster status' shows the
+replicas that still catch up. The exit code is 1 when failing replicas are left.`,
+		Example: "  wasmill cluster repair",
+		Args:    args(0, 0),
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			return a.withClient(func(c *client.Client) error {
+				r, err := repair(cmd.Context(), c)
+				if err != nil {
+					return err
+				}
+				err = a.output(r, func(w io.Writer) error {
+					_, err := fmt.Fprintf(w, "%s verified, %d rebuilt.\n", plural(int64(r.Verified), "replica"), r.Rebuilt)
+					return err
+				})
+				if err != nil || r.Failing == 0 {
+					return err
+				}
+				return Hinted(fmt.Errorf("%s not repaired", plural(int64(r.Failing), "replica")),
+					"A replica is rebuilt when most replicas of its partition are sound. 'wasmill status' names the brokers, and their logs the files.")
+			})
+		},
+	}
+}
+
+// repair begins a repair and waits for its end.
+func repair(ctx context.Context, c *client.Client) (r repaired, err error) {
+	before, err := c.Brokers(ctx)
+	if err != nil {
+		return r, err
+	}
+	if err := c.Repair(ctx); err != nil {
+		return r, err
+	}
+	now, err := awaitVerified(ctx, c)
+	for _, b := range now {
+		at := slices.IndexFunc(before, func(old client.Broker) bool { return old.ID == b.ID && old.StartedAt.Equal(b.StartedAt) })
+		if at < 0 {
+			return r, fmt.Errorf("broker %s was not there all the time; run the repair again", b.ID)
+		}
+		r.Verified += b.Partitions
+		r.Rebuilt += b.Rebuilt - before[at].Rebuilt
+		r.Failing += b.Failing
+	}
+	return r, err
+}
+
+// awaitVerified returns the brokers when none of them verifies replicas any more.
+func awaitVerified(ctx context.Context, c *client.Client) ([]client.Broker, error) {
+	for {
+		brokers, err := c.Brokers(ctx)
+		if err != nil || !slices.ContainsFunc(brokers, func(b client.Broker) bool { return b.Verifying }) {
+			return brokers, err
+		}
+		select {
+		case <-time.After(progressEvery):
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		}
 	}
 }

@@ -96,6 +96,9 @@ func (h *health) examineBrokers(c *client.Cluster) {
 		if b.State == api.BrokerUnreachable {
 			h.add("broker", b.ID, "it cannot be reached at "+b.HTTP)
 		}
+		if b.Failing > 0 && len(c.Brokers) > 1 { // topics show the state of leaders alone
+			h.add("broker", b.ID, plural(int64(b.Failing), "replica")+" damaged or stopped: its log says why")
+		}
 		if b.HTTP == h.Server || len(c.Brokers) == 1 {
 			h.StartedAt = b.StartedAt
 		}

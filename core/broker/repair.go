@@ -1,0 +1,262 @@
+package broker
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/metadata"
+	"github.com/wasmill/wasmill/core/partition"
+)
+
+// repairEvery is how often the repairer looks for damage that a start or a read has found.
+const repairEvery = time.Second
+
+// repairer replaces the damaged replicas of this broker by copies from the others.
+//
+// A damaged replica may have the last good copy of other records, and an empty one does not vote. So it is deleted only when a
+// majority of the voters, without it, have read their whole logs and found them sound. One of them then has each committed entry,
+// and they can elect a leader.
+type repairer struct {
+	catalog    *catalog
+	reconciler *reconciler
+	peers      Peers                                      // nil for a broker that stays alone
+	pace       func(ctx context.Context, bytes int) error // of verifying; nil for no limit
+	logger     *slog.Logger
+
+	due     chan struct{} // has an element when a scrub was asked for
+	scrubs  atomic.Int32  // that are due or under way
+	rebuilt atomic.Int64  // replicas since the start
+}
+
+func newRepairer(b *Broker) *repairer {
+	return &repairer{
+		catalog: b.catalog, reconciler: b.reconciler, peers: b.opts.Peers, pace: throttle(b.opts.MoveRate), logger: b.logger,
+		due: make(chan struct{}, 1),
+	}
+}
+
+// replicaID names a partition, and none of a later topic with the same name.
+type replicaID struct {
+	Topic     string           `json:"topic"`
+	TopicID   metadata.TopicID `json:"topic_id"`
+	Partition int32            `json:"partition"`
+}
+
+func (s *topicState) replicaID(number int) replicaID { return replicaID{s.name, s.id, int32(number)} }
+
+// replicaQuery asks another broker about its replica.
+type replicaQuery struct {
+	replicaID
+	Verify bool `json:"verify"` // read the whole log first
+	Resign bool `json:"resign"` // the leader hands over to another replica
+}
+
+// replicaReport answers a replicaQuery.
+type replicaReport struct {
+	Sound  bool            `json:"sound"`
+	Voters []raft.ServerID `json:"voters,omitempty"` // only the leader names them
+}
+
+// Repair has all brokers begin to verify their replicas and to rebuild the damaged ones; Brokers shows how that goes. If some
+// cannot be reached the error is NOT_LEADER_OR_FOLLOWER, and the others have begun.
+func (b *Broker) Repair(ctx context.Context) error {
+	b.repairer.requestScrub()
+	var errs []error
+	for _, id := range b.others() {
+		_, err := b.opts.Peers.Call(ctx, id, serviceScrub)
+		errs = append(errs, err)
+	}
+	if err := errors.Join(errs...); err != nil {
+		return errcode.New(errcode.NotLeaderOrFollower, "not all brokers verify their replicas; start or upgrade them, then retry: %w", err)
+	}
+	return nil
+}
+
+func (r *repairer) requestScrub() {
+	r.scrubs.Add(1)
+	select {
+	case r.due <- struct{}{}:
+	default:
+		r.scrubs.Add(-1) // one is due already
+	}
+}
+
+// run works until ctx ends.
+func (r *repairer) run(ctx context.Context) {
+	tick := time.NewTicker(repairEvery)
+	defer tick.Stop()
+	for {
+		select {
+		case <-tick.C:
+			r.repairAll(ctx)
+		case <-r.due:
+			r.scrub(ctx, tick.C)
+			r.repairAll(ctx)
+			r.scrubs.Add(-1)
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// scrub verifies every open replica. That may take hours, so it repairs in between, when that is due.
+func (r *repairer) scrub(ctx context.Context, due <-chan time.Time) {
+	for s := range r.catalog.states {
+		for _, p := range s.replicas {
+			_ = p.Verify(ctx, r.pace) // the partition logs what it finds, and remembers damage
+			select {
+			case <-due:
+				r.repairAll(ctx)
+			case <-ctx.Done():
+				return
+			default:
+			}
+		}
+	}
+}
+
+func (r *repairer) repairAll(ctx context.Context) {
+	for s := range r.catalog.states {
+		for i := range s.places {
+			if at := &s.places[i]; at.others != nil && at.corruption() != nil {
+				r.repair(ctx, s.replicaID(i), at)
+			}
+		}
+	}
+}
+
+// repair has a damaged replica give up its leadership, and rebuilds it if the others allow that.
+func (r *repairer) repair(ctx context.Context, id replicaID, at *place) {
+	if at.here() {
+		r.handOver(ctx, id, at)
+	}
+	// The first survey spares the others reading their logs in vain. The last is for what has happened while they read.
+	for _, verify := range []bool{false, true, false} {
+		if !soundMajority(r.survey(ctx, at, replicaQuery{replicaID: id, Verify: verify})) {
+			return
+		}
+	}
+	// The empty replica will refuse the leader of the last term that it has seen. A handover while it is closed begins the next
+	// term in milliseconds, where the partition would wait seconds for Raft's timers.
+	if at.replica != nil {
+		_ = at.replica.Withdraw() // its files go, whatever state they are in
+	}
+	r.survey(ctx, at, replicaQuery{replicaID: id, Resign: true})
+	select {
+	case r.reconciler.rebuilds <- id:
+		r.reconciler.retry() // returns when the catalog has the new replica
+		r.rebuilt.Add(1)
+	case <-ctx.Done():
+	}
+}
+
+// handOver makes a sound replica the leader, so that clients can read what is damaged here, and waits until it leads.
+func (r *repairer) handOver(ctx context.Context, id replicaID, at *place) {
+	ctx, cancel := context.WithTimeout(ctx, handOverTimeout)
+	defer cancel()
+	query := replicaQuery{replicaID: id}
+	for to := range r.survey(ctx, at, query) {
+		if err := at.replica.TransferLeadership(ctx, to); err != nil {
+			r.logger.Warn("a damaged replica still leads; retrying", "partition", at.name, "error", err)
+			continue
+		}
+		for ctx.Err() == nil && r.survey(ctx, at, query)[to].Voters == nil {
+			rest(ctx, lastPause)
+		}
+		return
+	}
+}
+
+// survey asks the other replicas of a partition at once, and returns the reports of the sound ones.
+func (r *repairer) survey(ctx context.Context, at *place, q replicaQuery) map[raft.ServerID]replicaReport {
+	query, _ := json.Marshal(q) // plain fields
+	var mu sync.Mutex           // covers sound
+	sound := map[raft.ServerID]replicaReport{}
+	var asked sync.WaitGroup
+	for _, other := range at.others.brokers {
+		asked.Go(func() {
+			var report replicaReport
+			answer, err := r.peers.Call(ctx, other.id, serviceReplica, query)
+			if err == nil && json.Unmarshal(answer, &report) == nil && report.Sound {
+				mu.Lock()
+				defer mu.Unlock()
+				sound[other.id] = report
+			}
+		})
+	}
+	asked.Wait()
+	return sound
+}
+
+// soundMajority reports whether a survey has the leader, and more than half of its voters.
+func soundMajority(survey map[raft.ServerID]replicaReport) bool {
+	for _, report := range survey {
+		sound := 0
+		for _, id := range report.Voters {
+			if survey[id].Sound {
+				sound++
+			}
+		}
+		if 2*sound > len(report.Voters) {
+			return true
+		}
+	}
+	return false
+}
+
+// serve answers the other brokers.
+func (r *repairer) serve() {
+	r.peers.Handle(serviceScrub, func(context.Context, raft.ServerID, []byte) ([]byte, error) {
+		r.requestScrub()
+		return nil, nil
+	})
+	r.peers.Handle(serviceReplica, func(ctx context.Context, _ raft.ServerID, query []byte) ([]byte, error) {
+		var q replicaQuery
+		if err := json.Unmarshal(query, &q); err != nil {
+			return nil, errcode.New(errcode.InvalidRequest, "a query about a replica from another broker: %w", err)
+		}
+		return json.Marshal(r.report(ctx, q))
+	})
+}
+
+func (r *repairer) report(ctx context.Context, q replicaQuery) replicaReport {
+	p := r.replica(q.replicaID)
+	if p == nil || !p.Sound() || q.Verify && p.Verify(ctx, r.pace) != nil {
+		return replicaReport{}
+	}
+	if q.Resign && p.Leads() {
+		ctx, cancel := context.WithTimeout(ctx, handOverTimeout)
+		defer cancel()
+		_ = p.TransferLeadership(ctx, "") // else there will be an election
+	}
+	report := replicaReport{Sound: true}
+	if p.Leads() {
+		for _, m := range p.Members() {
+			if m.Voter {
+				report.Voters = append(report.Voters, m.ID)
+			}
+		}
+	}
+	return report
+}
+
+// replica is the open replica of a partition; nil for none.
+func (r *repairer) replica(id replicaID) *partition.Partition {
+	t := r.catalog.table().topics.Get(id.Topic)
+	if t == nil || t.id != id.TopicID {
+		return nil
+	}
+	at, err := t.now().place(id.Partition)
+	if err != nil {
+		return nil
+	}
+	return at.replica
+}
