@@ -23,6 +23,7 @@ var layers = map[string][]string{
 	"core/record":     {"core/errcode"},
 	"core/api":        {"core/errcode"},
 	"core/recordjson": {"core/errcode", "core/record"},
+	"core/witness":    {"raftstore/vfs"},
 	"core/datadir":    {"raftstore/vfs"},
 
 	// The stores do not know each other; the group sees them through Raft's interfaces alone.
@@ -64,7 +65,7 @@ var layers = map[string][]string{
 	"core/consumergroup": {"core/errcode", "core/immutable"},
 	"core/coordinator":   with(leaves, "core/consumergroup", "core/statelog"),
 	"core/reassign":      {"core/errcode", "core/metadata", "core/placement", "core/replica"},
-	"core/broker":        with(leaves, "core/admission", "core/api", "raftstore", "wasm", "core/datadir", "core/immutable", "core/metadata", "core/controller", "core/partition", "core/peerapi", "core/placement", "core/reassign", "core/replica", "core/rollout", "core/transform", "core/derive", "core/queue", "core/dispatch", "core/consumergroup", "core/coordinator", "core/txn"),
+	"core/broker":        with(leaves, "core/admission", "core/api", "raftstore", "wasm", "core/datadir", "core/immutable", "core/metadata", "core/controller", "core/partition", "core/peerapi", "core/placement", "core/reassign", "core/replica", "core/rollout", "core/transform", "core/derive", "core/queue", "core/dispatch", "core/consumergroup", "core/coordinator", "core/txn", "core/witness"),
 	"core/httpapi":       with(leaves, "core/admission", "core/api", "core/recordjson", "core/broker", "core/dispatch", "core/queue", "wasm/javascript"),
 	"core/telemetry":     with(leaves, "core/admission", "core/api", "raftstore", "wasm", "core/datadir", "core/immutable", "core/metadata", "core/controller", "core/partition", "core/transform", "core/derive", "core/broker", "core/httpapi"),
 

@@ -83,17 +83,26 @@ func runBroker(ctx context.Context, cfg config.Config, logger *slog.Logger, out 
 	notifySystemd(logger, "READY=1")
 	if err = announce(out, ln, cfg); err == nil {
 		debug.FreeOSMemory() // opening thousands of partitions leaves much, which an idle broker would keep
-		select {
-		case <-ctx.Done():
-		case err = <-served:
-		case <-b.Removed():
-			err = openError(broker.ErrRemoved, cfg)
-		}
+		err = awaitEnd(ctx, cfg, b, served)
 	}
 	notifySystemd(logger, "STOPPING=1")
 	err = errors.Join(err, shutdown(cfg, logger, server, b, tel))
 	logger.Info("stopped", "ran", time.Since(began).Round(time.Millisecond))
 	return err
+}
+
+// awaitEnd returns why the broker is to stop; nil when ctx has ended.
+func awaitEnd(ctx context.Context, cfg config.Config, b *broker.Broker, served <-chan error) error {
+	select {
+	case <-ctx.Done():
+		return nil
+	case err := <-served:
+		return err
+	case <-b.Removed():
+		return openError(broker.ErrRemoved, cfg)
+	case <-b.Stale():
+		return openError(broker.ErrStale, cfg)
+	}
 }
 
 // logStart writes down which broker begins, and where.
@@ -214,6 +223,9 @@ func openError(err error, cfg config.Config) error {
 		return cli.Hinted(err, "Nothing is lost: the other brokers have everything. To have this machine in the cluster again, start it with --join and an empty directory in --data.")
 	case errors.Is(err, datadir.ErrUnusable) && errors.Is(err, syscall.ENOSPC):
 		return cli.Hinted(err, "Free space on its disk, or choose another directory with --data.")
+	case errors.Is(err, broker.ErrStale):
+		return cli.Hinted(err, "Start a new broker with --join and an empty directory, then drain and remove this one if its data is lost. "+
+			"To use this copy, and risk losing what was written since it was made, create the file "+datadir.At(cfg.Data).Restored()+".")
 	case errors.Is(err, datadir.ErrUnusable):
 		return cli.Hinted(err, "Choose another directory with --data, or change its permissions.")
 	}

@@ -22,6 +22,7 @@ import (
 	"github.com/wasmill/wasmill/core/reassign"
 	"github.com/wasmill/wasmill/core/record"
 	"github.com/wasmill/wasmill/core/transform"
+	"github.com/wasmill/wasmill/core/witness"
 	"github.com/wasmill/wasmill/raftstore/group"
 	"github.com/wasmill/wasmill/raftstore/log"
 	"github.com/wasmill/wasmill/raftstore/peer"
@@ -120,6 +121,7 @@ type Broker struct {
 	node        *peer.Node // nil for a broker that stays alone, as is network
 	network     *transport.Network
 	directory   *directory
+	witness     *witness.Witness
 	mover       *reassign.Mover
 	balancer    *reassign.Balancer
 	elector     *reassign.Elector
@@ -182,7 +184,7 @@ func (b *Broker) open(ctx context.Context) (err error) {
 	if b.dir, err = datadir.Open(o.FS, o.DataDir, o.Version, o.BrokerID); err != nil {
 		return err
 	}
-	if err := b.openPeers(); err != nil {
+	if err := b.openPeers(ctx); err != nil {
 		return fmt.Errorf("open broker: %w", err)
 	}
 	if err := b.openStores(); err != nil {

@@ -32,6 +32,7 @@ const (
 	serviceRemoved                     // whether the cluster has removed the broker that asks: a byte, or none
 	serviceReplica                     // the condition of a replica: a replicaQuery and a replicaReport as JSON
 	serviceScrub                       // begin to verify all replicas; no payload
+	serviceEpochs                      // a message of package witness, and one in return
 )
 
 // PeerOptions are for a broker that may have others beside it.
@@ -152,6 +153,7 @@ func (f forwarder) Forward(ctx context.Context, to raft.ServerID, entry []byte) 
 func (b *Broker) followBrokers() {
 	for image := b.meta.Image(); ; {
 		b.node.SetPeers(b.others())
+		b.witnessBrokers(image)
 		b.mover.Notify()
 		next, _, err := b.meta.WaitChange(b.ctx, image)
 		if err != nil {
@@ -177,13 +179,16 @@ func (b *Broker) announce(ctx context.Context) {
 }
 
 // openPeers lets the other brokers connect.
-func (b *Broker) openPeers() (err error) {
+func (b *Broker) openPeers(ctx context.Context) (err error) {
 	o := b.opts.Peer
 	b.identity, err = b.dir.Identity()
 	if err != nil {
 		b.logger.Warn("no other broker can join this one until it is started again", "error", err)
 	}
 	b.directory = newDirectory(o.Others, b.identity.Cluster, b.elector.Notify)
+	if err := b.openWitness(); err != nil {
+		return err
+	}
 	if o.Listener == nil || err != nil {
 		return nil
 	}
@@ -194,7 +199,7 @@ func (b *Broker) openPeers() (err error) {
 		return err
 	}
 	b.opts.Peers, b.network = b.node, transport.NewNetwork(b.node)
-	return nil
+	return b.startWitness(ctx)
 }
 
 // joinPeers begins to answer the other brokers, and to do what a cluster needs.

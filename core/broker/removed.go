@@ -50,7 +50,7 @@ func (b *Broker) isMember(image *metadata.Image) bool {
 }
 
 // nextImage waits for a change of the metadata. The error is ErrRemoved if there will be none as this broker was removed.
-// Others are those of WaitChange.
+// Others are ErrStale and those of WaitChange.
 //
 // An image without this broker is no proof: it may be one of before it joined.
 func (b *Broker) nextImage(ctx context.Context, since *metadata.Image) (*metadata.Image, error) {
@@ -63,6 +63,8 @@ func (b *Broker) nextImage(ctx context.Context, since *metadata.Image) (*metadat
 			return next, nil
 		case ctx.Err() != nil || !errors.Is(err, context.DeadlineExceeded):
 			return nil, err
+		case b.witness.Err() != nil:
+			return nil, ErrStale
 		case (b.meta.Leader() == "" || !b.isMember(since)) && b.isRemoved(ctx):
 			return nil, ErrRemoved
 		}

@@ -4,6 +4,8 @@
 //	DATA/wasmill.json            format of the directory, and the broker whose it is
 //	DATA/LOCK                    held while a broker runs
 //	DATA/stable.db               term and vote of every Raft group
+//	DATA/epochs.json             in a cluster: the epochs of this directory and of the other brokers'
+//	DATA/RESTORED                made by an operator: the next start accepts an outdated directory
 //	DATA/metadata/               the metadata group's log and snapshots
 //	DATA/modules/                uploaded modules
 //	DATA/wasm-cache/             compiled code
@@ -62,6 +64,12 @@ func (l Layout) Root() string { return l.root }
 
 // Stable is the file with the term and vote of every Raft group.
 func (l Layout) Stable() string { return path.Join(l.root, "stable.db") }
+
+// Epochs is the file by which brokers recognize outdated copies of their directories.
+func (l Layout) Epochs() string { return path.Join(l.root, "epochs.json") }
+
+// Restored is the file that an operator makes to have an outdated copy accepted.
+func (l Layout) Restored() string { return path.Join(l.root, "RESTORED") }
 
 // Metadata is the directory of the metadata group.
 func (l Layout) Metadata() string { return path.Join(l.root, "metadata") }
