@@ -31,7 +31,7 @@ const (
 // the process ends.
 func findPeers(ctx context.Context, cfg config.Config, http net.Listener, logger *slog.Logger) (peers broker.PeerOptions, id string, err error) {
 	if peers, err = openPeers(cfg, http, logger); err == nil {
-		id, peers.Others, err = enter(ctx, cfg, peers.Address, logger)
+		id, peers.Others, err = enter(ctx, cfg, http, peers.Address, logger)
 	}
 	return peers, id, err
 }
@@ -39,14 +39,14 @@ func findPeers(ctx context.Context, cfg config.Config, http net.Listener, logger
 // joiner asks brokers to take this one in.
 type joiner struct {
 	seeds  []string // without this broker's own address
-	founds bool     // this broker is the first of the list: when no other answers, it begins the cluster
+	first  bool     // the list begins with the address that this broker advertises
 	spec   client.BrokerSpec
 	logger *slog.Logger
 }
 
 // enter decides which broker this is: the one that the configuration names, or the data directory, or as which the
 // cluster takes it in, whose brokers it returns. Without --join a new broker is the first of a cluster of its own.
-func enter(ctx context.Context, cfg config.Config, peer string, logger *slog.Logger) (id string, others []client.Broker, err error) {
+func enter(ctx context.Context, cfg config.Config, http net.Listener, peer string, logger *slog.Logger) (id string, others []client.Broker, err error) {
 	identity, err := datadir.Identify(vfs.OS(), cfg.Data, version)
 	if err != nil {
 		return "", nil, err
@@ -69,7 +69,7 @@ func enter(ctx context.Context, cfg config.Config, peer string, logger *slog.Log
 	own := strings.TrimPrefix(strings.TrimPrefix(cfg.Advertise, "http://"), "https://")
 	for n, seed := range cfg.Seeds() {
 		if seed == own || "http://"+seed == cfg.Advertise || seed == cfg.Advertise {
-			j.founds = n == 0
+			j.first = n == 0
 			continue
 		}
 		j.seeds = append(j.seeds, seed)
@@ -77,6 +77,9 @@ func enter(ctx context.Context, cfg config.Config, peer string, logger *slog.Log
 	if identity.Joined { // it is a member: the others may wait for this one
 		go j.announce(ctx)
 		return id, nil, nil
+	}
+	if identity.Cluster == "" {
+		defer answerJoining(http.(*net.TCPListener), identity.Directory)()
 	}
 	joined, err := j.join(ctx)
 	switch {
@@ -127,7 +130,7 @@ func (j *joiner) join(ctx context.Context) (*client.Joined, error) {
 			}
 			failed = err
 		}
-		if j.spec.ClusterID != "" || j.founds {
+		if j.spec.ClusterID != "" || j.mayFound(ctx) {
 			return nil, nil
 		}
 		if tries%10 == 0 {

@@ -308,6 +308,10 @@ func (b *Broker) openMetadata(ctx context.Context) (err error) {
 // awaitMembership waits until this broker's image of the metadata is one of after it joined: what came before concerns
 // others.
 func (b *Broker) awaitMembership(ctx context.Context) error {
+	defer time.AfterFunc(2*membershipLook, func() {
+		b.logger.Warn("this broker waits for the metadata from the others; check that they reach its peer address, "+
+			"and that all or none have certificates, which name their addresses; their logs say what fails", "peer", b.opts.Peer.Address)
+	}).Stop()
 	for image := b.meta.Image(); !b.isMember(image); {
 		next, err := b.nextImage(ctx, image)
 		if err != nil {

@@ -29,15 +29,12 @@ func freeAddress(t *testing.T) string {
 	}
 }
 
-// TestBrokerOutwaitsItsCluster starts a broker whose cluster cannot be reached: it says so, goes on trying, and serves when
-// there is somebody to join.
-func TestBrokerOutwaitsItsCluster(t *testing.T) {
-	t.Parallel()
-	seed := freeAddress(t)
-	b := harness.Launch(t, harness.Options{Args: []string{"--peer", "127.0.0.1:0", "--join", seed}})
+// awaitLog waits until a broker that cannot start yet has logged a text.
+func awaitLog(t *testing.T, b *harness.Broker, text string) {
+	t.Helper()
 	ctx, tick := deadline(t), time.NewTicker(10*time.Millisecond)
 	defer tick.Stop()
-	for !strings.Contains(b.Log(), "no broker takes this one in yet") {
+	for !strings.Contains(b.Log(), text) {
 		select {
 		case <-tick.C:
 		case <-b.Exited():
@@ -46,6 +43,47 @@ func TestBrokerOutwaitsItsCluster(t *testing.T) {
 			t.Fatalf("it does not say what it waits for:\n%s", b.Log())
 		}
 	}
+}
+
+// TestStaticList: brokers with one list of host names form one cluster. When the first has lost its disk it founds no second
+// one, although the member that is left cannot take it in.
+func TestStaticList(t *testing.T) {
+	t.Parallel()
+	addresses := []string{freeAddress(t), freeAddress(t)}
+	list := strings.Join(addresses, ",")
+	launch := func(i int, list string) *harness.Broker {
+		return harness.Launch(t, harness.Options{HTTP: addresses[i], Args: []string{"--peer", "127.0.0.1:0", "--join", list}})
+	}
+	names := strings.ReplaceAll(list, "127.0.0.1", "localhost")
+	second, first := launch(1, names), launch(0, names)
+	first.WaitReady(t)
+	second.WaitReady(t)
+	if brokers := must(second.Client(t).Brokers(deadline(t)))(t); len(brokers) != 2 {
+		t.Fatalf("brokers of the cluster: %v", brokers)
+	}
+	first.Kill(t)
+	wiped := launch(0, list)
+	awaitLog(t, wiped, "no broker takes this one in yet")
+	wiped.Kill(t)
+}
+
+// TestUnreachableNewcomerSaysSo: a broker that was taken in, and to which the others cannot connect, says what to check.
+func TestUnreachableNewcomerSaysSo(t *testing.T) {
+	t.Parallel()
+	first := harness.Start(t, harness.Options{})
+	b := harness.Launch(t, harness.Options{Args: []string{"--advertise-peer", "127.0.0.1:1", "--join", first.URL}})
+	awaitLog(t, b, "check that they reach its peer address")
+	b.Kill(t)
+}
+
+// TestBrokerOutwaitsItsCluster starts a broker whose cluster cannot be reached: it says so, goes on trying, and serves when
+// there is somebody to join.
+func TestBrokerOutwaitsItsCluster(t *testing.T) {
+	t.Parallel()
+	seed := freeAddress(t)
+	b := harness.Launch(t, harness.Options{Args: []string{"--peer", "127.0.0.1:0", "--join", seed}})
+	ctx := deadline(t)
+	awaitLog(t, b, "no broker takes this one in yet")
 	harness.Start(t, harness.Options{HTTP: seed, Args: []string{"--peer", "127.0.0.1:0"}})
 	b.WaitReady(t)
 	if c := must(b.Client(t).Cluster(ctx))(t); len(c.Brokers) != 2 {
