@@ -143,6 +143,7 @@ func watch(tel *telemetry.Telemetry, memory *admission.Controller, b *broker.Bro
 		}
 		return list
 	})
+	tel.RegisterCluster(b.ClusterFigures)
 	tel.RegisterTransactions(b.TransactionFigures)
 	tel.RegisterGroups(func() []api.Group { return b.CoordinatedGroups(context.Background()) })
 	tel.RegisterQueues(func() []api.Queue { return b.CoordinatedQueues(context.Background()) })

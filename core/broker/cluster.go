@@ -142,6 +142,31 @@ func (b *Broker) status() api.Broker {
 	return info
 }
 
+// ClusterFigures are what one broker knows of the cluster's health.
+type ClusterFigures struct {
+	Unreachable     int64 // other brokers
+	UnderReplicated int64 // partitions that it leads
+	Leaderless      int64 // replicated Raft groups here
+	Failing         int64 // replicas here
+}
+
+// ClusterFigures asks no other broker.
+func (b *Broker) ClusterFigures() ClusterFigures {
+	status := b.status()
+	f := ClusterFigures{UnderReplicated: int64(status.Behind), Failing: int64(status.Failing)}
+	for _, id := range b.others() {
+		if !b.directory.reachable(id) {
+			f.Unreachable++
+		}
+	}
+	for g := range b.groups {
+		if leader := g.Leader(); leader == "" || !b.directory.reachable(leader) {
+			f.Leaderless++
+		}
+	}
+	return f
+}
+
 // roleOf is what a broker is in the metadata group.
 func (b *Broker) roleOf(id string) string {
 	if string(b.meta.Leader()) == id {

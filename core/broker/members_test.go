@@ -245,4 +245,8 @@ func TestPartitionsWithoutALeader(t *testing.T) {
 	closeBroker(t, second)
 	closeBroker(t, third)
 	replicatest.Await(t, "no partition has a leader", leaderless(3))
+	replicatest.Await(t, "the metrics say so", func() bool {
+		f := first.ClusterFigures()
+		return f.Unreachable == 2 && f.Leaderless >= 3
+	})
 }

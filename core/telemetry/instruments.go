@@ -40,6 +40,8 @@ type instruments struct {
 	transactionsEnded, transactionTimeouts counter
 	transactionsOpen, transactionAge       gauge
 
+	unreachable, underReplicated, leaderless, failingReplicas gauge
+
 	logStart, highWatermark, size, failed gauge
 
 	derivationLag, derivationFailing, derivationPaused gauge
@@ -92,6 +94,7 @@ func (i *instruments) make(m metric.Meter, collect metric.Callback) error {
 	show(&i.size, "wasmill.partition.size", "By", "What the partition's records take on disk.")
 	show(&i.failed, "wasmill.partition.failed", "", "1 when the partition takes no writes because its storage failed; not there else.")
 
+	i.makeCluster(show)
 	i.makeTransactions(count, show)
 	show(&i.derivationLag, "wasmill.derivation.lag", "", "Records of a source partition that a derivation has yet to read.")
 	show(&i.derivationPaused, "wasmill.derivation.paused", "", "1 when a derivation is paused by its owner.")
@@ -111,15 +114,19 @@ func (i *instruments) make(m metric.Meter, collect metric.Callback) error {
 	show(&i.moduleMemory, "wasmill.module.memory", "By", "Linear memory of a module's instances together.")
 	show(&i.moduleMetrics, "wasmill.module.guest", "", "Sums that a module keeps of its own, by metric_add.")
 
-	count(&i.requestBytes, "wasmill.http.received", "By", "Bodies of HTTP requests.")
-	count(&i.answerBytes, "wasmill.http.sent", "By", "Bodies of HTTP answers.")
-	count(&i.failures, "wasmill.errors", "{error}", "Errors by where they came up and their code.")
-	show(&i.activeRequests, "wasmill.http.active_requests", "{request}", "HTTP requests under way, long polls and follows included.")
+	i.makeRequests(count, show)
 	show(&i.memoryInUse, "wasmill.memory.in_use", "By", "Memory that requests hold of a budget.")
 	show(&i.memoryLimit, "wasmill.memory.limit", "By", "Most that requests may hold of a budget.")
 
 	_, err = m.RegisterCallback(collect, all...)
 	return errors.Join(append(errs, err)...)
+}
+
+func (i *instruments) makeRequests(count func(into *counter, name, unit, help string), show func(into *gauge, name, unit, help string)) {
+	count(&i.requestBytes, "wasmill.http.received", "By", "Bodies of HTTP requests.")
+	count(&i.answerBytes, "wasmill.http.sent", "By", "Bodies of HTTP answers.")
+	count(&i.failures, "wasmill.errors", "{error}", "Errors by where they came up and their code.")
+	show(&i.activeRequests, "wasmill.http.active_requests", "{request}", "HTTP requests under way, long polls and follows included.")
 }
 
 func buildInfo(o Options) metric.MeasurementOption {
@@ -143,6 +150,7 @@ func (t *Telemetry) collect(_ context.Context, o metric.Observer) error {
 	o.ObserveFloat64(i.uptime, time.Since(t.started).Seconds())
 	t.forgetDeleted()
 	t.collectPartitions(o)
+	t.collectCluster(o)
 	t.collectTransactions(o)
 	t.collectDerivations(o)
 	t.collectGroups(o)

@@ -63,6 +63,9 @@ func observe(t testing.TB, tel *Telemetry) {
 	tel.RegisterQueues(func() []api.Queue {
 		return []api.Queue{{Name: "mailer", Backlog: api.QueueBacklog{Available: 4, Leased: 3, Delayed: 2, Dead: 1}}}
 	})
+	tel.RegisterCluster(func() broker.ClusterFigures {
+		return broker.ClusterFigures{Unreachable: 1, UnderReplicated: 2, Leaderless: 3, Failing: 4}
+	})
 	tel.RegisterTransactions(func() broker.TransactionFigures {
 		return broker.TransactionFigures{Committed: 5, Aborted: 3, TimedOut: 1, Open: 2, Oldest: 4 * time.Second}
 	})

@@ -97,6 +97,7 @@ type Telemetry struct {
 	partitionsNow  atomic.Pointer[func() []PartitionStat]
 	known          atomic.Pointer[func(name string) bool]
 	comparisonsNow atomic.Pointer[func() []ComparisonStat]
+	cluster        atomic.Pointer[func() broker.ClusterFigures]
 	transactions   atomic.Pointer[func() broker.TransactionFigures]
 	derivationsNow atomic.Pointer[func() []api.Derivation]
 	groupsNow      atomic.Pointer[func() []api.Group]
