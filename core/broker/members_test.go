@@ -2,12 +2,14 @@ package broker_test
 
 import (
 	"bytes"
+	"context"
 	"fmt"
 	"log/slog"
 	"net"
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -28,7 +30,7 @@ func member(t *testing.T, of *broker.Broker) *broker.Broker {
 }
 
 // memberAt is member, with the options to open the broker again.
-func memberAt(t *testing.T, of *broker.Broker) (*broker.Broker, broker.Options) {
+func memberAt(t *testing.T, of *broker.Broker, changes ...func(*broker.Options)) (*broker.Broker, broker.Options) {
 	t.Helper()
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -37,6 +39,9 @@ func memberAt(t *testing.T, of *broker.Broker) (*broker.Broker, broker.Options) 
 	o := broker.Options{
 		DataDir: t.TempDir(), Advertise: "http://" + ln.Addr().String(), Version: "test", Logger: slog.New(slog.DiscardHandler),
 		Peer: broker.PeerOptions{Listener: ln, Address: ln.Addr().String()},
+	}
+	for _, change := range changes {
+		change(&o)
 	}
 	if of != nil {
 		identity, err := datadir.Identify(vfs.OS(), o.DataDir, "test")
@@ -249,4 +254,46 @@ func TestPartitionsWithoutALeader(t *testing.T) {
 		f := first.ClusterFigures()
 		return f.Unreachable == 2 && f.Leaderless >= 3
 	})
+}
+
+// TestFilesAreCountedPerBroker: two brokers with files for four partitions each take eight, and no more.
+func TestFilesAreCountedPerBroker(t *testing.T) {
+	t.Parallel()
+	first, _ := memberAt(t, nil, func(o *broker.Options) { o.MaxFiles = 32 + 5 + 2*4 })
+	member(t, first)
+	replicatest.Await(t, "the second broker is reached", func() bool { return first.ClusterFigures().Unreachable == 0 })
+	createTopic(t, first, "wide", 6)
+	createTopic(t, first, "narrow", 2)
+	_, err := first.CreateTopic(t.Context(), api.TopicSpec{Name: "more", Partitions: 2})
+	wantCode(t, err, errcode.TooManyOpenFiles)
+}
+
+// slowToOpen is a file system on which no partition opens before a context ends.
+type slowToOpen struct {
+	vfs.FS
+	until context.Context
+}
+
+func (s slowToOpen) Create(name string) (vfs.File, error) {
+	if strings.Contains(name, "/partitions/") {
+		<-s.until.Done()
+	}
+	return s.FS.Create(name)
+}
+
+// TestUnopenedReplicasAreNotDrained: a draining broker counts the replicas that it has not opened yet, as just after a start.
+func TestUnopenedReplicasAreNotDrained(t *testing.T) {
+	t.Parallel()
+	first := member(t, nil)
+	memberAt(t, first, func(o *broker.Options) { o.FS = slowToOpen{vfs.OS(), t.Context()} })
+	replicatest.Await(t, "the second broker is reached", func() bool { return first.ClusterFigures().Unreachable == 0 })
+	go func() { _, _ = first.CreateTopic(t.Context(), api.TopicSpec{Name: "orders", Partitions: 2}) }() // it waits for the second
+	brokersOf(t, first, func(all []api.Broker) bool { return all[0].Partitions > 0 })
+	if _, err := first.AlterBroker(t.Context(), "2", api.BrokerChange{Draining: new(true)}); err != nil {
+		t.Fatal(err)
+	}
+	all := brokersOf(t, first, func(all []api.Broker) bool { return all[1].Draining && all[1].State == api.BrokerServing })
+	if all[1].Partitions != 1 {
+		t.Errorf("the broker with the only replica of a partition reports %d", all[1].Partitions)
+	}
 }

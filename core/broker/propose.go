@@ -1,8 +1,10 @@
 package broker
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
+	"slices"
 
 	"github.com/wasmill/wasmill/core/controller"
 	"github.com/wasmill/wasmill/core/errcode"
@@ -65,11 +67,11 @@ func (p *proposer) room(c metadata.Command) error {
 	added, wanted := int64(0), int32(0) // partitions
 	switch c := c.(type) {
 	case metadata.CreateTopic:
-		added, wanted = max(int64(c.Partitions), 1), c.Partitions
+		added, wanted = largestShare(max(int64(c.Partitions), 1), c.Replicas), c.Partitions
 	case metadata.AlterTopic:
 		wanted = c.Partitions
 		if t := p.meta.Image().Topic(c.Name); t != nil {
-			added = int64(c.Partitions) - int64(t.Partitions)
+			added = largestShare(int64(c.Partitions)-int64(t.Partitions), c.Replicas)
 		}
 		if added <= 0 {
 			return p.space.needToFree(removeRoom) // it may lower what retention keeps
@@ -85,6 +87,17 @@ func (p *proposer) room(c metadata.Command) error {
 		return err
 	}
 	return p.space.need(changeRoom + added*log.FirstSegmentBytes)
+}
+
+// largestShare is the most replicas of new partitions that one broker gets. The limits of other brokers are not known, so this
+// broker's stand for them. A broker that is alone has no placement, and gets all.
+func largestShare(partitions int64, placement [][]string) (most int64) {
+	shares := map[string]int64{}
+	for _, id := range slices.Concat(placement...) {
+		shares[id]++
+		most = max(most, shares[id])
+	}
+	return cmp.Or(most, partitions)
 }
 
 const (
