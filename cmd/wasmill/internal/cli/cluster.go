@@ -149,11 +149,11 @@ again.`,
 // progressEvery is how often the progress of a drain or a repair is polled.
 const progressEvery = time.Second
 
-// awaitDrained waits until a broker has no replicas. Until then it says how many it has, and which brokers are missing.
+// awaitDrained waits until a broker has no replicas. Until then it says how many it has, and what holds them up.
 func (a *app) awaitDrained(ctx context.Context, c *client.Client, id string) (*client.Broker, error) {
 	tick := time.NewTicker(progressEvery)
 	defer tick.Stop()
-	lost := ""
+	stuck := ""
 	for said := -1; ; {
 		now, err := c.Cluster(ctx)
 		if err != nil {
@@ -171,9 +171,9 @@ func (a *app) awaitDrained(ctx context.Context, c *client.Client, id string) (*c
 			said = brokers[at].Partitions
 			a.say("Broker %s has %s to move.", id, plural(int64(said), "replica"))
 		}
-		if missing := strings.Join(awaited(now), ", "); missing != lost {
-			if lost = missing; lost != "" {
-				a.say("Replicas are to move to %s, which cannot be reached: start it, or start another broker and drain this one, too.", lost)
+		if why := obstacle(now, brokers[at]); why != stuck {
+			if stuck = why; why != "" {
+				a.say("%s", why)
 			}
 		}
 		select {
@@ -182,6 +182,25 @@ func (a *app) awaitDrained(ctx context.Context, c *client.Client, id string) (*c
 			return nil, ctx.Err()
 		}
 	}
+}
+
+// obstacle is what keeps the drain of a broker from ending, and what to do about it; "" for nothing.
+func obstacle(c *client.Cluster, draining client.Broker) string {
+	if missing := awaited(c); len(missing) > 0 {
+		return fmt.Sprintf("Replicas are to move to %s, which cannot be reached: start it, or start another broker and drain this one, too.",
+			strings.Join(missing, ", "))
+	}
+	var topics []string
+	for _, m := range c.Moves {
+		if draining.State == api.BrokerUnreachable && len(m.From) < 3 && slices.Contains(m.From, draining.ID) {
+			topics = append(topics, m.Topic)
+		}
+	}
+	if len(topics) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("Partitions of %s have no majority without broker %s, which cannot be reached: start it, or delete these topics if it is lost.",
+		strings.Join(slices.Compact(topics), ", "), draining.ID)
 }
 
 // awaited are the brokers that cannot be reached, and are to get replicas.
