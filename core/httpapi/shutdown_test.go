@@ -7,6 +7,7 @@ import (
 	"net"
 	"net/http"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/wasmill/wasmill/core/errcode"
@@ -56,6 +57,22 @@ func TestShutdownAnswersWhatItAccepted(t *testing.T) {
 	}
 	if err := ts.server.Serve(ln); !errcode.Is(err, errcode.ShuttingDown) {
 		t.Errorf("serve after shutdown: %v", err)
+	}
+}
+
+// An idle connection holds up no shutdown after the clock was set back: in a synctest bubble it is the year 2000.
+func TestShutdownAfterTheClockWasSetBack(t *testing.T) {
+	ts := serve(t, Options{IdleTimeout: time.Hour})
+	idle := ts.raw("GET /healthz HTTP/1.1\r\nHost: x\r\n\r\n")
+	ts.want(http.StatusOK, ts.readAnswer(idle))
+	giveUp := time.AfterFunc(testTimeout, func() { _ = idle.Close() })
+	synctest.Test(t, func(t *testing.T) {
+		if err := ts.server.Shutdown(context.Background()); err != nil {
+			t.Error(err)
+		}
+	})
+	if !giveUp.Stop() {
+		t.Error("the shutdown waited until the client closed its idle connection")
 	}
 }
 
