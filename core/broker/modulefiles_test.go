@@ -24,7 +24,9 @@ func TestUnusedModuleOutlastsItsBroker(t *testing.T) {
 		replicatest.Await(t, "the new broker has a copy to lose", func() bool {
 			return os.Remove(filepath.Join(o.DataDir, "modules", m.SHA256+".wasm")) == nil
 		})
-		_ = []*broker.Broker{first, second}[asked].RemoveBroker(t.Context(), "1") // a broker may not hear of its own removal
+		if err := []*broker.Broker{first, second}[asked].RemoveBroker(t.Context(), "1"); err != nil {
+			t.Fatal(err)
+		}
 		closeBroker(t, first)
 		if _, err := second.ModuleBytes(t.Context(), "spare", 1); err != nil {
 			t.Error(err)

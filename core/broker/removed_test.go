@@ -55,3 +55,16 @@ func TestRemovedBrokersAreTold(t *testing.T) {
 	default:
 	}
 }
+
+// TestBrokerAnswersForItsOwnRemoval: it is the one that the command line asks on the machine that is to leave.
+func TestBrokerAnswersForItsOwnRemoval(t *testing.T) {
+	t.Parallel()
+	first := member(t, nil)
+	for range 3 { // the news may reach it by chance
+		leaving, o := memberAt(t, first)
+		if err := leaving.RemoveBroker(t.Context(), o.BrokerID); err != nil {
+			t.Fatal(err)
+		}
+		closeBroker(t, leaving)
+	}
+}

@@ -54,9 +54,9 @@ func (c *Controller) serve(ctx context.Context, entry []byte) (metadata.Result, 
 	return c.carryOut(ctx, e.Command)
 }
 
-// ask has the leader carry out an entry, and waits until this broker's image is as new as the leader's was then. The error
+// ask has the leader carry out an entry, and with await waits until this broker's image is as new as the leader's was then. The error
 // is NOT_LEADER_OR_FOLLOWER if the entry had no effect and can be tried again.
-func (c *Controller) ask(ctx context.Context, op string, leader raft.ServerID, entry []byte) (metadata.Result, error) {
+func (c *Controller) ask(ctx context.Context, op string, leader raft.ServerID, entry []byte, await bool) (metadata.Result, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(c.life, cancel)() // a broker that closes hears of nothing any more
@@ -75,7 +75,7 @@ func (c *Controller) ask(ctx context.Context, op string, leader raft.ServerID, e
 	if refusal != nil && (refusal.Code == errcode.NotLeaderOrFollower || refusal.Code == errcode.ShuttingDown) {
 		return metadata.Result{}, errcode.New(errcode.NotLeaderOrFollower, "%s: broker %s does not take it: %w", op, leader, refusal)
 	}
-	if answer.Image > 0 {
+	if answer.Image > 0 && await {
 		_, err = c.WaitVersion(ctx, answer.Image-1)
 	}
 	switch {
@@ -96,7 +96,7 @@ func (c *Controller) Refresh(ctx context.Context) error {
 		if leader == c.options.ID {
 			return c.replica.Confirm(opRefresh)
 		}
-		_, err := c.ask(ctx, opRefresh, leader, nil)
+		_, err := c.ask(ctx, opRefresh, leader, nil, true)
 		return err
 	})
 }

@@ -28,7 +28,9 @@ func (c *Controller) Propose(ctx context.Context, command metadata.Command) (res
 		if err != nil {
 			return err
 		}
-		result, err = c.ask(ctx, op, leader, entry)
+		removal, _ := command.(metadata.RemoveBroker)
+		stays := removal.ID != string(c.options.ID) // nobody sends a broker the image that lacks it
+		result, err = c.ask(ctx, op, leader, entry, stays)
 		return err
 	})
 	return result, err
