@@ -132,7 +132,7 @@ func (b *Broker) status() api.Broker {
 			}
 			if at.replica != nil && at.replica.Leads() {
 				info.Leads++
-				b.countReplicas(&info, t.name, int32(i), at)
+				b.countReplicas(&info, t, int32(i))
 			}
 		}
 	}

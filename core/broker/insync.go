@@ -18,10 +18,8 @@ const (
 
 // countReplicas takes into info which replicas of a partition that this broker leads are in sync. Those of brokers that
 // answer are, if they vote and have had everything that the leader had at some moment of the last maxLag.
-func (b *Broker) countReplicas(info *api.Broker, topic string, number int32, at *place) {
-	if at.others == nil {
-		return
-	}
+func (b *Broker) countReplicas(info *api.Broker, t *topicState, number int32) {
+	at := &t.places[number]
 	inSync := 1 // this one
 	for _, f := range at.replica.Followers() {
 		state := b.lagOf(f)
@@ -29,11 +27,11 @@ func (b *Broker) countReplicas(info *api.Broker, topic string, number int32, at 
 			inSync++
 		} else if len(info.Lagging) < maxLagging {
 			info.Lagging = append(info.Lagging, api.LaggingReplica{
-				Topic: topic, Partition: number, Broker: string(f.ID), State: state, BehindBytes: f.BehindBytes, BytesPerSecond: f.Rate,
+				Topic: t.name, Partition: number, Broker: string(f.ID), State: state, BehindBytes: f.BehindBytes, BytesPerSecond: f.Rate,
 			})
 		}
 	}
-	if inSync < len(at.assignment.Wanted()) {
+	if inSync < int(t.meta.Replication) { // the assignment follows a change of it later
 		info.Behind++
 	}
 }

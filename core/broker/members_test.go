@@ -297,3 +297,18 @@ func TestUnopenedReplicasAreNotDrained(t *testing.T) {
 		t.Errorf("the broker with the only replica of a partition reports %d", all[1].Partitions)
 	}
 }
+
+// TestRaisedReplicationIsMissedAtOnce: a script that raises the factor and then waits for a sound cluster must not go on before
+// the copies exist.
+func TestRaisedReplicationIsMissedAtOnce(t *testing.T) {
+	t.Parallel()
+	first := member(t, nil)
+	createTopic(t, first, "orders", 1)
+	closeBroker(t, member(t, first))
+	if _, err := first.AlterTopic(t.Context(), "orders", api.TopicChange{Replication: 2}); err != nil {
+		t.Fatal(err)
+	}
+	if c, err := first.Cluster(t.Context()); err != nil || c.Brokers[0].Behind+c.Leaderless != 1 {
+		t.Errorf("%+v, %v", c, err)
+	}
+}
