@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"sync"
 	"time"
 
@@ -147,7 +148,7 @@ func (l *link) watch() {
 		if l.ctx.Err() != nil {
 			return
 		}
-		if text := err.Error(); text != logged {
+		if text := cause(err); text != logged {
 			l.node.logger.Warn("broker cannot be reached; trying again", "broker", l.to, "error", err)
 			logged = text
 		}
@@ -158,6 +159,15 @@ func (l *link) watch() {
 		case <-l.ctx.Done():
 		}
 	}
+}
+
+// cause is the text of an error without the local port, which differs with every attempt to connect.
+func cause(err error) string {
+	var failed *net.OpError
+	if errors.As(err, &failed) {
+		return failed.Err.Error()
+	}
+	return err.Error()
 }
 
 func (l *link) report(reachable bool) {
