@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"os"
 	"strings"
 	"time"
 
@@ -31,7 +32,7 @@ const (
 // the process ends.
 func findPeers(ctx context.Context, cfg config.Config, http net.Listener, logger *slog.Logger) (peers broker.PeerOptions, id string, err error) {
 	if peers, err = openPeers(cfg, http, logger); err == nil {
-		id, peers.Others, err = enter(ctx, cfg, http, peers.Address, logger)
+		id, err = enter(ctx, cfg, http, &peers, logger)
 	}
 	return peers, id, err
 }
@@ -45,25 +46,25 @@ type joiner struct {
 }
 
 // enter decides which broker this is: the one that the configuration names, or the data directory, or as which the
-// cluster takes it in, whose brokers it returns. Without --join a new broker is the first of a cluster of its own.
-func enter(ctx context.Context, cfg config.Config, http net.Listener, peer string, logger *slog.Logger) (id string, others []client.Broker, err error) {
+// cluster takes it in, and completes peers. Without --join a new broker is the first of a cluster of its own.
+func enter(ctx context.Context, cfg config.Config, http net.Listener, peers *broker.PeerOptions, logger *slog.Logger) (id string, err error) {
 	identity, err := datadir.Identify(vfs.OS(), cfg.Data, version)
 	if err != nil {
-		return "", nil, err
+		return "", err
 	}
 	id = cmp.Or(cfg.BrokerID, identity.Broker)
 	if len(cfg.Seeds()) == 0 {
-		return cmp.Or(id, firstBroker), nil, nil
+		return cmp.Or(id, firstBroker), nil
 	}
 	if identity.Broker != "" && id != identity.Broker { // before the cluster makes it a member that never comes
-		return "", nil, fmt.Errorf("%w: it is that of broker %s, and this is broker %s", datadir.ErrOtherBroker, identity.Broker, id)
+		return "", fmt.Errorf("%w: it is that of broker %s, and this is broker %s", datadir.ErrOtherBroker, identity.Broker, id)
 	}
 	if identity.Broker != "" && !identity.Joined && identity.Cluster == "" {
-		return "", nil, cli.Hinted(fmt.Errorf("it is not recorded to which cluster the data in %s belongs", cfg.Data),
+		return "", cli.Hinted(fmt.Errorf("it is not recorded to which cluster the data in %s belongs", cfg.Data),
 			"Start the broker once without --join, which records that, or choose an empty directory with --data.")
 	}
 	j := joiner{logger: logger, spec: client.BrokerSpec{
-		ID: id, ClusterID: identity.Cluster, Directory: identity.Directory, HTTP: cfg.Advertise, Peer: peer, Rack: cfg.Rack,
+		ID: id, ClusterID: identity.Cluster, Directory: identity.Directory, HTTP: cfg.Advertise, Peer: peers.Address, Rack: cfg.Rack,
 		Knows: metadata.KnownVersion,
 	}}
 	own := strings.TrimPrefix(strings.TrimPrefix(cfg.Advertise, "http://"), "https://")
@@ -74,9 +75,9 @@ func enter(ctx context.Context, cfg config.Config, http net.Listener, peer strin
 		}
 		j.seeds = append(j.seeds, seed)
 	}
-	if identity.Joined { // it is a member: the others may wait for this one
-		go j.announce(ctx)
-		return id, nil, nil
+	if _, err := os.Stat(datadir.At(cfg.Data).Epochs()); identity.Joined || err == nil { // it is a member: the others may wait for this one
+		peers.Announce = j.announce
+		return id, nil
 	}
 	if identity.Cluster == "" {
 		defer answerJoining(http.(*net.TCPListener), identity.Directory)()
@@ -84,11 +85,12 @@ func enter(ctx context.Context, cfg config.Config, http net.Listener, peer strin
 	joined, err := j.join(ctx)
 	switch {
 	case err != nil:
-		return "", nil, err
+		return "", err
 	case joined == nil:
-		return cmp.Or(id, firstBroker), nil, nil
+		return cmp.Or(id, firstBroker), nil
 	}
-	return joined.ID, joined.Brokers, datadir.Join(vfs.OS(), cfg.Data, version, joined.ID, joined.ClusterID)
+	peers.Others = joined.Brokers
+	return joined.ID, datadir.Join(vfs.OS(), cfg.Data, version, joined.ID, joined.ClusterID)
 }
 
 // announce tells the brokers in --join where this one is now, until one of them has it recorded. A member tells the cluster by

@@ -43,6 +43,9 @@ type PeerOptions struct {
 	TLS      *tls.Config  // see peer.Options; nil for none
 	// Others are those that the broker was told of when it joined, for as long as the metadata is not there.
 	Others []api.Broker
+	// Announce, unless it is nil, tells the cluster by another way where this broker is, until ctx ends. It is not called for a
+	// directory that the start finds stale: a clone must not take the address of its original.
+	Announce func(ctx context.Context)
 }
 
 // directory knows where the other brokers are. Safe for concurrent use.

@@ -42,8 +42,16 @@ func (b *Broker) startWitness(ctx context.Context) error {
 	if err := b.witness.Check(ctx); err != nil {
 		return err
 	}
+	if announce := b.opts.Peer.Announce; announce != nil {
+		b.tasks.Go(func() { announce(b.ctx) })
+	}
+	b.tasks.Go(func() { b.witness.Run(b.ctx) })
 	b.tasks.Go(func() {
-		if b.witness.Run(b.ctx) != nil {
+		select {
+		case <-b.Stale():
+		case <-b.ctx.Done():
+		}
+		if b.witness.Err() != nil {
 			_ = b.node.Close() // no vote leaves during the shutdown
 		}
 	})

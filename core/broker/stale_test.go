@@ -1,7 +1,6 @@
 package broker_test
 
 import (
-	"encoding/json"
 	"errors"
 	"os"
 	"testing"
@@ -9,6 +8,7 @@ import (
 	"github.com/wasmill/wasmill/core/broker"
 	"github.com/wasmill/wasmill/core/datadir"
 	"github.com/wasmill/wasmill/core/replica/replicatest"
+	"github.com/wasmill/wasmill/core/witness/witnesstest"
 )
 
 // TestRestoredBackupDoesNotVote: a broker is restored from a backup, and meets one that has missed a record. Together they would
@@ -23,7 +23,7 @@ func TestRestoredBackupDoesNotVote(t *testing.T) {
 	}
 	c.reopen(1)
 	replicatest.Await(t, "the third broker has seen the second since the backup", func() bool {
-		return epochsIn(c.options[2].DataDir).Peers["2"].Seen.Epoch > epochsIn(backup).Epoch
+		return witnesstest.Outdates(c.options[2].DataDir, backup, "2")
 	})
 	closeBroker(t, c.brokers[2])
 	produce(t, c.brokers[0], "orders", 0, "after the backup")
@@ -54,16 +54,4 @@ func TestRestoredBackupDoesNotVote(t *testing.T) {
 	if _, err := os.Stat(datadir.At(backup).Restored()); err == nil {
 		t.Error("the override outlasts its start")
 	}
-}
-
-type epochs struct {
-	Epoch uint64
-	Peers map[string]struct{ Seen struct{ Epoch uint64 } }
-}
-
-// epochsIn is zero for a directory that has none yet.
-func epochsIn(dir string) (e epochs) {
-	text, _ := os.ReadFile(datadir.At(dir).Epochs())
-	_ = json.Unmarshal(text, &e)
-	return e
 }

@@ -147,18 +147,20 @@ func (w *Witness) Check(ctx context.Context) error {
 	return w.Err()
 }
 
-// Run checks until ctx ends or the directory is stale, and returns Err.
-func (w *Witness) Run(ctx context.Context) error {
-	for ctx.Err() == nil && w.Check(ctx) == nil {
+// Run checks and saves until ctx ends or the directory is stale.
+func (w *Witness) Run(ctx context.Context) {
+	for {
 		select {
 		case <-time.After(exchangeEvery):
+			_ = w.Check(ctx) // Stale has the result
+			w.save(w.now())
 		case <-ctx.Done():
+			w.save(w.now())
+			return
 		case <-w.stale:
-			return ErrStale
+			return
 		}
-		w.save(w.now())
 	}
-	return w.Err()
 }
 
 // advance begins the next epoch, if the present one is old and confirmed: a copy that runs alone must not overtake its original.

@@ -3,10 +3,13 @@ package e2e
 import (
 	"fmt"
 	"net"
+	"os"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/wasmill/wasmill/core/replica/replicatest"
+	"github.com/wasmill/wasmill/core/witness/witnesstest"
 	client "github.com/wasmill/wasmill/sdk/client/go"
 	"github.com/wasmill/wasmill/tests/harness"
 )
@@ -140,5 +143,33 @@ func TestMemberMustBeReachable(t *testing.T) {
 	}
 	if log := again.Log(); !strings.Contains(log, "cannot reach this one: it is one of 2 brokers") || !strings.Contains(log, "--peer") {
 		t.Errorf("it says\n%s", log)
+	}
+}
+
+// TestCloneIsRefused starts a copy of a broker's directory beside the original, which keeps its place in the cluster.
+func TestCloneIsRefused(t *testing.T) {
+	t.Parallel()
+	first := harness.Start(t, harness.Options{})
+	o := harness.Options{Args: []string{"--join", first.URL}}
+	second := harness.Start(t, o)
+	second.Stop(t)
+	o.Data = t.TempDir()
+	if err := os.CopyFS(o.Data, os.DirFS(second.Data)); err != nil {
+		t.Fatal(err)
+	}
+	second = second.Restart(t)
+	replicatest.Await(t, "the first broker has seen the second since the copy", func() bool {
+		return witnesstest.Outdates(first.Data, o.Data, "2") && must(first.Client(t).Brokers(deadline(t)))(t)[1].HTTP == second.URL
+	})
+	clone := harness.Launch(t, o)
+	clone.Wait(t)
+	if log := clone.Log(); clone.ExitCode() == 0 || !strings.Contains(log, "outdated copy") || !strings.Contains(log, "RESTORED") {
+		t.Errorf("it says\n%s", log)
+	}
+	if strings.Contains(clone.Log(), "msg=ready") {
+		return // the first broker answered too late for the start
+	}
+	if b := must(first.Client(t).Brokers(deadline(t)))(t)[1]; b.HTTP != second.URL {
+		t.Errorf("broker 2 runs at %s, and is registered at %s", second.URL, b.HTTP)
 	}
 }
