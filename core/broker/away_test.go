@@ -81,6 +81,9 @@ func TestWithoutAQuorum(t *testing.T) {
 	}
 	got, _ := read(t, first, "orders", 0, 0)
 	wantValues(t, got, "a", "b")
+	if _, err := first.ResolveOffset(t.Context(), "orders", 0, broker.OffsetSpec{At: broker.OffsetEarliest}); err != nil {
+		t.Errorf("the earliest offset without a quorum: %v", err)
+	}
 	var err error
 	if o.Peer.Listener, err = net.Listen("tcp", o.Peer.Address); err != nil {
 		t.Fatal(err)

@@ -88,6 +88,17 @@ func (l *leaders) ask(ctx context.Context, at *place, q question, answer peerapi
 	}
 }
 
+// hasQuorum reports whether more than half of the brokers with a replica of a partition can be reached, this one included.
+func (l *leaders) hasQuorum(at *place) bool {
+	there := 0
+	for _, id := range at.assignment.Replicas {
+		if l.reachable(raft.ServerID(id)) {
+			there++
+		}
+	}
+	return 2*there > len(at.assignment.Replicas)
+}
+
 // callReachable is call that does not try a broker which is known not to answer: connecting to one that hangs takes longer than
 // electing its successor.
 func (l *leaders) callReachable(ctx context.Context, to raft.ServerID, q question, answer peerapi.Message) (batches []byte, err error) {

@@ -129,6 +129,9 @@ func (b *Broker) ResolveOffset(ctx context.Context, name string, number int32, s
 	if err != nil {
 		return 0, err
 	}
+	if spec.At == OffsetEarliest && !at.here() && at.replica != nil && !b.leaders.hasQuorum(at) {
+		return resolveHere(ctx, at, spec) // as the fetch will be answered here
+	}
 	for !at.here() {
 		m := peerapi.Resolve{Topic: name, Number: number, At: uint8(spec.At), TimeMs: wholeMs(spec.Time)}
 		var answer peerapi.Offset
