@@ -106,7 +106,11 @@ func (c *Controller) waitBrokers(ctx context.Context, image *metadata.Image) {
 
 // setMembers changes the group to the brokers of an image. Those that are leaving do not vote.
 func (c *Controller) setMembers(ctx context.Context, image *metadata.Image, leaving []string) error {
-	vote := placement.Voters(c.without(image, leaving), c.Voters())
+	staying := c.without(image, leaving)
+	vote := placement.Voters(staying, c.Voters())
+	if len(vote) == 1 { // the leader is preferred: it would else hand back to a leaving voter, of whose removal it does not know yet
+		vote = placement.Voters(staying, []string{string(c.options.ID)})
+	}
 	if len(vote) == 0 {
 		return nil // this broker has always been alone
 	}
