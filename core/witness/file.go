@@ -6,6 +6,7 @@ import (
 	"io"
 	"io/fs"
 	"maps"
+	"path"
 	"time"
 
 	"github.com/wasmill/wasmill/raftstore/vfs"
@@ -62,5 +63,9 @@ func read(o Options) ([]byte, error) {
 		return nil, err
 	}
 	defer f.Close()
+	// The run that was killed may not have synced the name. An epoch that is told must outlast a power loss.
+	if err := o.FS.SyncDir(path.Dir(o.File)); err != nil {
+		return nil, err
+	}
 	return io.ReadAll(io.NewSectionReader(f, 0, maxFileBytes))
 }
