@@ -22,6 +22,8 @@ var workloads = []workload{
 	{"fsync", 16 << 10, 1, 1},
 	{"fsync", batchBytes, 8, 1},
 	{"fsync", batchBytes, 8, 4},
+	{"fsync", 1 << 10, 64, 1},
+	{"fsync", 1 << 10, 64, 64}, // no request shares its syncs
 	{"relaxed", batchBytes, 1, 1},
 	{"relaxed", batchBytes, 8, 4},
 }
@@ -48,7 +50,7 @@ func measureProduce(ctx context.Context, s settings, c *cluster) error {
 			medians = append(medians, float64(r.Percentile(0.5).Microseconds()))
 			rawTimes = append(rawTimes, float64(raw.Elapsed.Microseconds())*float64(w.connections)/float64(raw.Batches))
 		}
-		fmt.Printf("| %s, %d KiB batches, %d on %d | %.0f | %.0f | %s | %.0f | %s |\n", w.flush, w.batchBytes>>10, w.connections, w.partitions,
+		fmt.Printf("| %s, %d KiB batches, %d on %d | %.3g | %.0f | %s | %.0f | %s |\n", w.flush, w.batchBytes>>10, w.connections, w.partitions,
 			measure.Median(rates), brokers*measure.Median(thirds), measure.Ratio(thirds, rates), measure.Median(medians), measure.Ratio(rawTimes, medians))
 	}
 	return nil
