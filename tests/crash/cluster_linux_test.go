@@ -61,7 +61,7 @@ func failAndCheck(t *testing.T, seed uint64, machineBinary string, all *tally) {
 	size := cmp.Or(setting(t, brokersVariable, 0), 3+seed%2*2)
 	f := newFleet(t, seed, int(size), machineBinary)
 	if machineBinary != "" {
-		f.faults = slices.Concat(f.faults, machineFaults)
+		f.faults = slices.Concat(f.faults, machineFaults, []fault{{"killed", 2, (*fleet).damage}})
 	}
 	seconds := setting(t, secondsVariable, 10)
 	var log, topics *Operations

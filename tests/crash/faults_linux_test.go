@@ -117,6 +117,43 @@ func tearLog(dir string) error {
 	return os.WriteFile(last.File, segment, 0o600)
 }
 
+// damage kills a broker and changes a byte of the first record in its replica of the shared topic, which is then rebuilt amid the
+// other faults. That happens once: two damaged replicas of three need an operator.
+func (f *fleet) damage(broker int) {
+	f.brokers[broker].Kill(f.t)
+	dirs, err := filepath.Glob(filepath.Join(f.brokers[broker].Data, "partitions", shared+".*", "0"))
+	if len(dirs) > 0 && !f.damaged.Load() {
+		var damaged bool
+		if damaged, err = damageLog(dirs[0]); damaged {
+			f.damaged.Store(true)
+			f.done["damaged replicas"]++
+		}
+	}
+	if err != nil {
+		f.t.Error(err)
+	}
+	f.brokers[broker] = f.brokers[broker].Restart(f.t)
+}
+
+func damageLog(dir string) (damaged bool, err error) {
+	var frames []log.Frame
+	err = log.Dump(vfs.OS(), dir, func(f log.Frame) error {
+		if f.NextOffset > f.BaseOffset {
+			frames = append(frames, f)
+		}
+		return nil
+	})
+	if err != nil || len(frames) < 20 { // damage in the last write cannot be told from a torn tail
+		return false, nil //nolint:nilerr // the replica was being made or deleted
+	}
+	segment, err := os.ReadFile(frames[0].File)
+	if err != nil {
+		return false, err
+	}
+	segment[frames[0].Pos+frames[0].Size*3/4]++
+	return true, os.WriteFile(frames[0].File, segment, 0o600)
+}
+
 func (f *fleet) stop(broker int) {
 	f.brokers[broker].Stop(f.t)
 	f.brokers[broker] = f.brokers[broker].Restart(f.t)

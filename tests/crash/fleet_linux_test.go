@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -30,11 +31,12 @@ type fleet struct {
 	brokers  []*harness.Broker  // by address; nil: none is there
 	machines []*harness.Machine // by address
 	started  int
-	leaving  int      // the one that gives up its replicas; -1 for none
-	created  []string // topics whose creation was acknowledged
-	names    int      // of topics that were tried
-	disk     *disk    // of the broker at the first address; nil: it is none of its own
-	binary   string   // harness.Options.Binary
+	leaving  int         // the one that gives up its replicas; -1 for none
+	created  []string    // topics whose creation was acknowledged
+	names    int         // of topics that were tried
+	disk     *disk       // of the broker at the first address; nil: it is none of its own
+	binary   string      // harness.Options.Binary
+	damaged  atomic.Bool // a replica of the shared topic was
 	faults   []fault
 	done     map[string]int // how often, by fault and change
 }
@@ -162,11 +164,12 @@ func (f *fleet) create() {
 }
 
 // tried reports whether a request was carried out. One that was not must say that it can be repeated, or that the disk has
-// failed, as a full one may.
+// failed, as a full one may, or that it has met the damaged replica.
 func (f *fleet) tried(err error) bool {
 	f.t.Helper()
 	var refusal *client.Error
-	if errors.As(err, &refusal) && !refusal.Retriable && !client.IsCode(err, errcode.StorageFailed) {
+	expected := client.IsCode(err, errcode.StorageFailed) || f.damaged.Load() && client.IsCode(err, errcode.CorruptMessage)
+	if errors.As(err, &refusal) && !refusal.Retriable && !expected {
 		f.t.Errorf("administration: %v", err)
 	}
 	return err == nil
@@ -207,6 +210,9 @@ func (f *fleet) rest() {
 	for _, name := range []string{In, Other, Plain, Derived} {
 		f.until(name+" has three replicas", func() bool { return f.tried(f.alter(name, 3)) })
 	}
+	if f.damaged.Load() { // perhaps nobody has read there
+		f.until("all brokers verify their replicas", func() bool { return f.tried(f.client().Repair(f.deadline())) })
+	}
 	var c *client.Cluster
 	defer func() {
 		if f.t.Failed() {
@@ -217,7 +223,7 @@ func (f *fleet) rest() {
 		var err error
 		c, err = f.client().Cluster(f.deadline())
 		return f.tried(err) && len(c.Moves) == 0 && !slices.ContainsFunc(c.Brokers, func(b client.Broker) bool {
-			return b.State != api.BrokerServing || b.Behind > 0 || b.Failing > 0
+			return b.State != api.BrokerServing || b.Behind > 0 || b.Failing > 0 || b.Verifying
 		})
 	})
 }
