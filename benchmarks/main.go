@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"os"
 	"os/signal"
+	"regexp"
 	"runtime/debug"
 	"strings"
 	"time"
@@ -27,6 +28,7 @@ type settings struct {
 	base   string
 	binary string
 	attack string
+	rows   regexp.Regexp
 }
 
 func main() {
@@ -41,6 +43,7 @@ func main() {
 	flag.StringVar(&s.base, "compare", "", "binary of another version: in place of the benchmarks, both are measured by the same workloads; -only chooses among "+strings.Join(contestNames(), ", "))
 	flag.StringVar(&s.binary, "binary", "", "binary to measure; built from this tree by default")
 	flag.StringVar(&s.attack, "attack", "", "part of the name of the attacks that hostile makes; all by default")
+	flag.TextVar(&s.rows, "rows", regexp.MustCompile(""), "regular expression for the rows that transforms measures, matched against \"TABLE: ROW\", such as \"100 B.*pii\"; all by default")
 	flag.Parse()
 	// The load shares two cores with the broker: it must not spend them on its own garbage.
 	debug.SetGCPercent(800)

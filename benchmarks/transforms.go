@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
+	"slices"
 	"time"
 
 	"github.com/wasmill/wasmill/benchmarks/load"
@@ -108,6 +109,11 @@ type transformTable struct {
 func (r *runner) transformsOf(ctx context.Context, p *process, t transformTable) error {
 	const connections = 4
 	topic := fmt.Sprintf("records-%d-%d", t.size, len(t.stages))
+	title := fmt.Sprintf("Records of %d B %s", t.size, t.kind)
+	t.stages = slices.DeleteFunc(slices.Clone(t.stages), func(s stage) bool { return !r.rows.MatchString(title + ": " + s.name) })
+	if len(t.stages) == 0 {
+		return nil
+	}
 	if err := p.topic(ctx, topic, connections, "relaxed"); err != nil {
 		return err
 	}
@@ -116,7 +122,7 @@ func (r *runner) transformsOf(ctx context.Context, p *process, t transformTable)
 	if err := warmUp(ctx, o); err != nil {
 		return err
 	}
-	fmt.Printf("\nRecords of %d B %s\n\n| | write, k records/s | ratio | processor time a batch, us | fetch, k records/s | ratio |\n|---|---|---|---|---|---|\n", t.size, t.kind)
+	fmt.Printf("\n%s\n\n| | write, k records/s | ratio | processor time a batch, us | fetch, k records/s | ratio |\n|---|---|---|---|---|---|\n", title)
 	write, fetch := make([][]measured, len(t.stages)+1), make([][]measured, len(t.stages)+1)
 	for _, way := range []struct { // fetch first, while the topic has what no guest has changed
 		of  [][]measured
