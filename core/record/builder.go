@@ -152,7 +152,7 @@ func (w *Builder) AppendFrom(d *Decoded, from, to int) {
 	raw := d.raw(from, to)
 	for i := from; i < to; i++ {
 		r := &d.Records[i]
-		if !w.admit(r.OffsetDelta, len(raw)) {
+		if (i == from || int64(r.OffsetDelta) < w.nextDelta) && !w.admit(r.OffsetDelta, len(raw)) {
 			return
 		}
 		w.added(r.OffsetDelta, r)

@@ -50,7 +50,13 @@ func appendVarint(dst []byte, v int64) []byte {
 // varintSize is the number of bytes that appendVarint takes for v.
 func varintSize(v int64) int {
 	u := uint64(v)<<1 ^ uint64(v>>63)
-	return (9*bits.Len64(u) + 64) / 64 // a byte for each seven bits, and one for none
+	switch { // nearly all are short, and counting bits is slow on some processors
+	case u < 1<<7:
+		return 1
+	case u < 1<<14:
+		return 2
+	}
+	return (bits.Len64(u) + 6) / 7
 }
 
 // readBytes reads a length-prefixed field at b[i:]; null, allowed here, gives nil. The result

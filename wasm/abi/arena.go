@@ -79,8 +79,11 @@ func (a *Arena) Headers(n int) []record.RecordHeader {
 
 // Record returns a copy of r, whose bytes stay where they are.
 func (a *Arena) Record(r *record.Record) *record.Record {
-	a.records = append(room(a.records, 1, recordChunk, recordsKeep), *r)
-	return &a.records[len(a.records)-1]
+	a.records = room(a.records, 1, recordChunk, recordsKeep)
+	n := len(a.records)
+	a.records = a.records[:n+1]
+	a.records[n] = *r
+	return &a.records[n]
 }
 
 // topic interns a name: pipelines route to few topics.

@@ -40,22 +40,27 @@ func Decode(mem []byte, result uint64, in *Input, limits Limits, arena *Arena, d
 	rest := block[outputHeaderSize:][:count*actionSize]
 	for len(rest) > 0 {
 		if n := d.keeps(rest); n > 0 {
-			dst = append(dst, Action{Kind: Keep, Index: int32(d.last) + 1 - int32(n), Count: int32(n), Partition: ByKey})
+			a := add(&dst)
+			a.Kind, a.Index, a.Count, a.Partition = Keep, int32(d.last)+1-int32(n), int32(n), ByKey
 			rest = rest[n*actionSize:]
 			continue
 		}
-		last := d.last
-		a, err := d.action(rest[:actionSize])
-		if err != nil {
-			return dst, fmt.Errorf("action %d of %d: %w", count-len(rest)/actionSize, count, err)
-		}
-		if int64(a.Index) == last {
+		if int64(binary.LittleEndian.Uint32(rest[4:])) == d.last {
 			dst = alone(dst)
 		}
-		dst = append(dst, a)
+		if err := d.action(add(&dst), rest[:actionSize]); err != nil {
+			return dst, fmt.Errorf("action %d of %d: %w", count-len(rest)/actionSize, count, err)
+		}
 		rest = rest[actionSize:]
 	}
 	return dst, nil
+}
+
+// add appends a zero action and returns it. Actions are filled in where they stay: a processor stalls on copying a struct whose
+// fields it has just written.
+func add(actions *[]Action) *Action {
+	*actions = append(*actions, Action{})
+	return &(*actions)[len(*actions)-1]
 }
 
 // keeps counts the actions at the start of b that keep one record after another, behind the last one that was named. It is
@@ -137,13 +142,14 @@ type decoder struct {
 	bytes    int // emitted and routed so far
 }
 
-func (d *decoder) action(b []byte) (Action, error) {
+// action reads b into a, which is zero.
+func (d *decoder) action(a *Action, b []byte) error {
 	le := binary.LittleEndian
 	kind, flags, index := Kind(b[0]), b[1], le.Uint32(b[4:])
 	if err := d.sequence(kind, index); err != nil {
-		return Action{}, err
+		return err
 	}
-	a := Action{Kind: kind, Index: int32(index), Partition: ByKey}
+	a.Kind, a.Index, a.Partition = kind, int32(index), ByKey
 	var err error
 	switch kind {
 	case Keep:
@@ -151,20 +157,20 @@ func (d *decoder) action(b []byte) (Action, error) {
 		err = d.flags(kind, flags, 0)
 	case Route:
 		if err = d.flags(kind, flags, flagPartition); err == nil {
-			err = d.route(&a, b)
+			err = d.route(a, b)
 		}
 	case Emit:
 		if err = d.flags(kind, flags, emitFlags); err == nil {
-			err = d.emit(&a, b)
+			err = d.emit(a, b)
 		}
 	case Reject:
 		if err = d.flags(kind, flags, 0); err == nil {
-			err = d.reject(&a, b)
+			err = d.reject(a, b)
 		}
 	default:
 		err = fmt.Errorf("kind %d is not known: %w", kind, ErrMalformed)
 	}
-	return a, err
+	return err
 }
 
 // sequence checks an action against those before it.

@@ -76,28 +76,27 @@ func (in *Input) Encode(dst []byte, mask Mask) int {
 	for i := range in.Records {
 		r := &in.Records[i]
 		d := (*[descriptorSize]byte)(dst[inputHeaderSize+i*descriptorSize:])
-		var key, value []byte
-		if mask&FieldKey != 0 {
-			key = r.Key
-		}
-		if mask&FieldValue != 0 {
-			value = r.Value
-		}
-		le.PutUint64(d[0:], place(key, at))
-		at += copy(dst[at:], key)
-		le.PutUint64(d[8:], place(value, at))
-		at += copy(dst[at:], value)
+		le.PutUint64(d[0:], null<<32)
+		le.PutUint64(d[8:], null<<32)
 		le.PutUint64(d[16:], null<<32)
 		le.PutUint64(d[24:], 0)
-		if mask&FieldHeaders != 0 {
-			at = in.encodeHeadersOf(r, dst, d, at)
-		}
 		timestamp := int64(0)
 		if mask&FieldTimestamp != 0 {
 			timestamp = r.Timestamp
 		}
 		le.PutUint64(d[32:], uint64(timestamp))
 		le.PutUint64(d[40:], uint64(in.offset(r)))
+		if mask&FieldKey != 0 {
+			le.PutUint64(d[0:], place(r.Key, at))
+			at += copy(dst[at:], r.Key)
+		}
+		if mask&FieldValue != 0 {
+			le.PutUint64(d[8:], place(r.Value, at))
+			at += copy(dst[at:], r.Value)
+		}
+		if mask&FieldHeaders != 0 {
+			at = in.encodeHeadersOf(r, dst, d, at)
+		}
 	}
 	return at
 }

@@ -114,6 +114,13 @@ func (r *Result) undecided() {
 	}
 }
 
+// addOwn adds a record to Own. It is filled in where it stays, which is faster than to copy it there.
+func (r *Result) addOwn(rec *record.Record, source int, intact bool) {
+	r.Own = append(r.Own, Emitted{})
+	e := &r.Own[len(r.Own)-1]
+	e.Record, e.Source, e.Intact, e.Partition = rec, source, intact, abi.ByKey
+}
+
 // keep adds input records to Kept.
 func (r *Result) keep(a, b int) {
 	if n := len(r.Kept); n > 0 && r.Kept[n-1].End == a {

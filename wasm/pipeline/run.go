@@ -262,7 +262,7 @@ func (r *run) pass(a, b int) {
 		return
 	}
 	for i := a; i < b; i++ {
-		r.out.Own = append(r.out.Own, Emitted{Record: &r.from.records[i], Source: i, Intact: true, Partition: abi.ByKey})
+		r.out.addOwn(&r.from.records[i], i, true)
 	}
 }
 
@@ -377,7 +377,7 @@ func (r *run) leave(i int, rec *record.Record, intact bool) {
 	}
 	r.count++
 	if r.last {
-		r.out.Own = append(r.out.Own, Emitted{Record: rec, Source: source, Intact: intact, Partition: abi.ByKey})
+		r.out.addOwn(rec, source, intact)
 		return
 	}
 	r.to.intact = append(r.to.intact, intact)
