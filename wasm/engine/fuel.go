@@ -63,11 +63,13 @@ type tank struct {
 	inTurn    bool          // the call is a long one, and it is its turn
 	turn      time.Time     // since when
 	yielded   time.Duration // of the turn, to other threads
+	resumed   time.Time     // when the call began, or last let other goroutines run
 }
 
 // fill begins a call that may use up to limit and ends with ctx.
 func (t *tank) fill(ctx context.Context, limit OutOfFuelError, now time.Time) {
 	t.ctx, t.limit, t.began, t.given, t.host, t.paid = ctx, limit, now, 0, 0, 0
+	t.resumed = now
 	t.give(limit.Limit, now)
 	t.left.Set(uint64(t.given))
 }
@@ -118,8 +120,11 @@ func (t *tank) goOn(used int64) {
 	case t.probation || used > longCallFuel || time.Since(t.began) > longCallTime || t.stack.of.stackBytes() > longCallBytes:
 		t.takeTurn()
 		t.giveWay()
+	case time.Since(t.resumed) < stretch: // most slices take a fraction of that, and each yield wakes a thread
+		return
 	}
 	runtime.Gosched()
+	t.resumed = time.Now()
 }
 
 func (t *tank) checkContexts() {
