@@ -252,6 +252,9 @@ func (r *reader) readThrough(ctx context.Context, s *source, dst []byte, limit i
 		scanned += len(f.Batches)
 		out.Batches, out.Next, err = read.Through(ctx, s.guests.unpack, out.Batches, f.Batches, out.Next)
 		if len(out.Batches) > len(dst) {
+			if &out.Batches[0] == &f.Batches[0] { // the answer takes this buffer, and the pool gets the answer's
+				*raw = dst
+			}
 			return out, nil // what fails behind them is the next fetch's, which begins there
 		}
 		if err != nil {

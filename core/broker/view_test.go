@@ -45,6 +45,31 @@ func wantValues(t testing.TB, got []string, want ...string) {
 	}
 }
 
+// TestViewAnswerOwnsItsBuffer: batches that a view leaves unchanged are answered in the buffer that they were read into, which no
+// other fetch may get before the answer is released.
+func TestViewAnswerOwnsItsBuffer(t *testing.T) {
+	b := open(t, t.TempDir())
+	createTopic(t, b, "orders", 1)
+	if _, _, err := b.PutView(t.Context(), "seen", api.ViewSpec{Topic: "orders", Stages: []api.Stage{commands(t, b)}}, nil); err != nil {
+		t.Fatal(err)
+	}
+	var answers [][]byte
+	for i := range int64(10) {
+		produce(t, b, "orders", 0, fmt.Sprint("keep", i))
+		resp, err := b.Fetch(t.Context(), broker.FetchRequest{Partitions: []broker.FetchPartition{{Topic: "seen", Offset: i}}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(resp.Release)
+		answers = append(answers, resp.Partitions[0].Batches)
+	}
+	for i, batches := range answers {
+		if got := recordtest.Read(t, batches); len(got) != 1 || got[0].Offset != int64(i) {
+			t.Errorf("answer %d has %+v", i, got)
+		}
+	}
+}
+
 // TestViewShowsWhatThePipelineLeaves: offsets stay the source's, the topic keeps everything, and a name
 // that is a view's takes no records.
 func TestViewShowsWhatThePipelineLeaves(t *testing.T) {

@@ -3,6 +3,7 @@ package transform
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/wasmill/wasmill/core/record"
 	"github.com/wasmill/wasmill/wasm/abi"
@@ -23,37 +24,68 @@ const maxViewBatch = 16 << 20
 
 // Through appends to dst what the pipeline leaves of batches, until Limit bytes have been added. next is the
 // offset after the last record that was run, or from when none was; it may lie within a batch. Offsets stay the
-// source's. What was appended before an error is sound.
+// source's. What was appended before an error is sound. If dst is empty and the pipeline changes nothing, nothing is copied:
+// out is the beginning of batches.
 func (r Read) Through(ctx context.Context, budget *record.Budget, dst, batches []byte, from int64) (out []byte, next int64, err error) {
 	x := GetTransformer()
 	defer PutTransformer(x)
-	out, next = dst, from
+	v := viewed{source: batches, built: dst}
+	next = from
 	for batch, err := range record.All(batches) {
 		if err != nil {
-			return out, next, fmt.Errorf("read %s: %w", r.Source, err)
+			return v.bytes(), next, fmt.Errorf("read %s: %w", r.Source, err)
 		}
 		if r.Limit <= 0 {
 			break
 		}
 		if err := x.Decode(ctx, budget, batch); err != nil {
-			return out, next, codedError(err, "read %s: %w", r.Source, err)
+			return v.bytes(), next, codedError(err, "read %s: %w", r.Source, err)
 		}
-		had := len(out)
-		out, next, err = r.through(ctx, x, out, next)
+		had := len(v.bytes())
+		next, err = r.through(ctx, x, &v, next)
 		x.Release()
 		if err != nil || next < batch.NextOffset() {
-			return out, next, err
+			return v.bytes(), next, err
 		}
-		r.Limit -= len(out) - had
+		r.Limit -= len(v.bytes()) - had
 	}
-	return out, next, nil
+	return v.bytes(), next, nil
+}
+
+// viewed is what a read has made of its batches so far. They are not copied until the pipeline changes one.
+type viewed struct {
+	source    []byte
+	unchanged int // bytes at the start of source that are the result, while built is empty
+	built     []byte
+	copying   bool // a batch was changed or left out
+}
+
+func (v *viewed) bytes() []byte {
+	if v.unchanged > 0 {
+		return v.source[:v.unchanged]
+	}
+	return v.built
+}
+
+// add adds what is left of the batch at hand, for which Begin was given built.
+func (v *viewed) add(x *Transformer) error {
+	if !v.copying && len(v.built) == 0 && x.Untouched() {
+		v.unchanged += len(x.decoded.Batch())
+		return nil
+	}
+	built, err := x.End()
+	if err != nil {
+		return err
+	}
+	v.built, v.unchanged, v.copying = slices.Insert(built, 0, v.source[:v.unchanged]...), 0, true
+	return nil
 }
 
 // through takes the batch at hand through the pipeline, from an offset on and part by part, until there are Limit bytes.
-func (r Read) through(ctx context.Context, x *Transformer, dst []byte, from int64) (out []byte, next int64, err error) {
+func (r Read) through(ctx context.Context, x *Transformer, v *viewed, from int64) (next int64, err error) {
 	batch := x.decoded.Batch()
 	in := Input{Topic: r.Name, Partition: r.Partition, Place: abi.PlaceView, Leave: RefuseRoute, MayStay: true, Brief: true}
-	x.Begin(dst, RebuildOptions{MaxBatchBytes: maxViewBatch, FirstOnly: true})
+	x.Begin(v.built, RebuildOptions{MaxBatchBytes: maxViewBatch, FirstOnly: true})
 	behind := func() int64 { return batch.BaseOffset() + int64(x.Behind()) }
 	for x.Built() < r.Limit && x.Next() {
 		if behind() <= from {
@@ -61,16 +93,16 @@ func (r Read) through(ctx context.Context, x *Transformer, dst []byte, from int6
 			continue
 		}
 		if err := x.Run(ctx, r.Pipeline, in); err != nil {
-			return dst, from, codedError(err, "read %s through %q: %w", r.Source, r.Name, err)
+			return from, codedError(err, "read %s through %q: %w", r.Source, r.Name, err)
 		}
 		if err := x.Keep(); err != nil {
-			return dst, from, fmt.Errorf("read %s: %w", r.Source, err)
+			return from, fmt.Errorf("read %s: %w", r.Source, err)
 		}
 	}
-	if out, err = x.End(); err != nil {
-		return dst, from, fmt.Errorf("read %s: %w", r.Source, err)
+	if err := v.add(x); err != nil {
+		return from, fmt.Errorf("read %s: %w", r.Source, err)
 	}
-	return out, behind(), nil
+	return behind(), nil
 }
 
 // RefuseRoute is the Leave of views: they show records and write none.
