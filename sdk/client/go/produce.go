@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"net/url"
 	"strconv"
+	"strings"
 
 	"github.com/valyala/fasthttp"
 
@@ -123,11 +124,32 @@ func (c *Client) produce(ctx context.Context, r call) (*ProduceResult, error) {
 
 // producedIn is the result in a successful answer.
 func producedIn(op string, resp *fasthttp.Response) (*ProduceResult, error) {
-	out := new(ProduceResult)
-	if err := json.Unmarshal(resp.Body(), out); err != nil {
+	var out struct {
+		ProduceResult
+		Dropped indexes `json:"dropped"`
+	}
+	if err := json.Unmarshal(resp.Body(), &out); err != nil {
 		return nil, fmt.Errorf("%s: %w: %w", op, ErrBadAnswer, err)
 	}
-	return out, nil
+	out.ProduceResult.Dropped = out.Dropped
+	return &out.ProduceResult, nil
+}
+
+// indexes are numbers of records. A filter drops hundreds of a batch, which are slow to decode by reflection.
+type indexes []int
+
+// UnmarshalJSON reads a list as brokers write it, and leaves anything else to package json.
+func (x *indexes) UnmarshalJSON(data []byte) error {
+	list, isList := strings.CutPrefix(string(data), "[")
+	*x = make(indexes, 0, strings.Count(list, ",")+1)
+	for number := range strings.SplitSeq(strings.TrimSuffix(list, "]"), ",") {
+		n, err := strconv.Atoi(number)
+		if err != nil || !isList {
+			return json.Unmarshal(data, (*[]int)(x))
+		}
+		*x = append(*x, n)
+	}
+	return nil
 }
 
 // rejected returns err, and the result that it bears if a write pipeline rejected every record.
