@@ -55,6 +55,9 @@ func (b *Batch) Fields() Fields { return b.header.fields }
 
 // At returns record i for reading ahead. Decisions are taken in order, by All.
 func (b *Batch) At(i int) Record {
+	if i < 0 || i >= b.Len() {
+		panic("wasmill: record index out of range")
+	}
 	r := Record{batch: b}
 	r.point(i, b.descriptor(i))
 	return r
@@ -70,7 +73,7 @@ func (b *Batch) All() iter.Seq2[*Record, *Output] {
 		b.started = true
 		for i := range b.Len() {
 			b.record.point(i, b.descriptor(i))
-			b.output.begin(&b.record)
+			b.output.begin()
 			if !yield(&b.record, &b.output) {
 				return
 			}
@@ -78,12 +81,10 @@ func (b *Batch) All() iter.Seq2[*Record, *Output] {
 	}
 }
 
+// descriptor is that of record i, which the batch must have: parse has checked that all lie in the input.
 func (b *Batch) descriptor(i int) *descriptor {
-	if i < 0 || i >= b.Len() {
-		panic("wasmill: record index out of range")
-	}
 	at := int(b.header.headerSize) + i*int(b.header.descriptorSize)
-	return (*descriptor)(unsafe.Pointer(&b.in[at]))
+	return (*descriptor)(unsafe.Add(unsafe.Pointer(b.header), at))
 }
 
 // bytes returns n bytes of the input at offset off, nil for a null.

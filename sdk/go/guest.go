@@ -82,7 +82,7 @@ func (g *guest) run(in []byte, base uint32) error {
 	handle := g.transform.Record
 	for i := range b.Len() {
 		b.record.point(i, b.descriptor(i))
-		b.output.begin(&b.record)
+		b.output.begin()
 		handle(&b.record, &b.output)
 	}
 	return nil

@@ -13,6 +13,7 @@ type Output struct {
 
 	// list holds the actions of the whole batch. The last 16 bytes of its first slot are the
 	// header of the output, so that header and actions lie back to back without a copy.
+	// Slots beyond its length are zero: in a guest, clearing them one at a time is slow.
 	list     []action
 	listBase uint32
 	listCap  int // capacity of list when listBase was taken
@@ -53,6 +54,7 @@ func (o *Output) Drop() {
 	if o.rejected {
 		return
 	}
+	clear(o.list[o.first:])
 	o.list, o.kept = o.list[:o.first], false
 }
 
@@ -194,22 +196,29 @@ func (o *Output) topicAddress(topic string) uint32 {
 
 // start readies the output for a batch.
 func (o *Output) start(b *Batch) {
-	o.batch, o.topic = b, ""
+	o.batch, o.record, o.topic = b, &b.record, ""
 	o.arena.reset()
 	if need := b.Len() + 1; cap(o.list) < need {
 		o.list = make([]action, 1, need)
 	}
+	clear(o.list)
 	o.list = o.list[:1]
 	o.first = 1
 }
 
-func (o *Output) begin(r *Record) {
-	o.record, o.first, o.kept, o.rejected = r, len(o.list), false, false
+func (o *Output) begin() {
+	o.first, o.kept, o.rejected = len(o.list), false, false
 }
 
 func (o *Output) add(kind actionKind) *action {
-	o.list = append(o.list, action{kind: kind, record: uint32(o.record.index)})
-	return &o.list[len(o.list)-1]
+	n := len(o.list)
+	if n == cap(o.list) {
+		o.list = append(o.list, action{})
+	}
+	o.list = o.list[:n+1]
+	a := &o.list[n]
+	a.kind, a.record = kind, uint32(o.record.index)
+	return a
 }
 
 // finish writes the header and returns the address and length of the output.
