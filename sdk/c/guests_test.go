@@ -91,11 +91,31 @@ func TestFilter(t *testing.T) {
 	}
 }
 
+// TestFilterFindsTextAnywhere moves texts, whole and with one wrong byte, through values of many lengths.
+func TestFilterFindsTextAnywhere(t *testing.T) {
+	for _, text := range []string{"a", "abcdefgh", "abcdefghijklmnopqrs"} {
+		var records []record.Record
+		for before := range 140 {
+			for _, after := range []int{0, 1, 7, 64} {
+				value := strings.Repeat("x", before) + text + strings.Repeat("y", after)
+				wrong := []byte(value)
+				wrong[before+before%len(text)] = '-'
+				records = append(records, record.Record{Value: []byte(value)}, record.Record{Value: wrong})
+			}
+		}
+		for i, v := range conformance.Run(t, guest(t, "examples/filter/filter.wasm"), `{"contains":"`+text+`"}`, records...).Verdicts {
+			if (v.Kind == pipeline.Kept) != (i%2 == 0) {
+				t.Fatalf("looking for %q, %q is %v", text, records[i].Value, v.Kind)
+			}
+		}
+	}
+}
+
 // TestTransformFindsNumbersAnywhere moves a card number through a value, past the bytes that are looked at together.
 func TestTransformFindsNumbersAnywhere(t *testing.T) {
 	var records []record.Record
 	var want []string
-	for before := range 40 {
+	for before := range 140 {
 		for after := range 20 {
 			x, y := strings.Repeat("x/", before)[:before], strings.Repeat("y:", after)[:after]
 			records = append(records, record.Record{Value: []byte(x + "4000123412341234" + y)})

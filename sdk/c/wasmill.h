@@ -121,8 +121,19 @@ static inline wm_bytes wm_slice(wm_bytes b, uint32_t from, uint32_t to) {
 
 static inline bool wm_is_null(wm_bytes b) { return b.ptr == NULL; }
 
+static inline uint64_t wm_load64(const uint8_t *p) {
+    uint64_t v;
+    __builtin_memcpy(&v, p, 8);
+    return v;
+}
+
 static inline bool wm_equal(wm_bytes a, wm_bytes b) {
     if (a.len != b.len) return false;
+    if (a.len >= 8) {
+        for (uint32_t i = 0; i < a.len - 8; i += 8)
+            if (wm_load64(a.ptr + i) != wm_load64(b.ptr + i)) return false;
+        return wm_load64(a.ptr + a.len - 8) == wm_load64(b.ptr + a.len - 8);
+    }
     for (uint32_t i = 0; i < a.len; i++)
         if (a.ptr[i] != b.ptr[i]) return false;
     return true;
@@ -132,26 +143,51 @@ static inline bool wm_has_prefix(wm_bytes b, wm_bytes prefix) {
     return b.len >= prefix.len && wm_equal(wm_slice(b, 0, prefix.len), prefix);
 }
 
-/* wm_find returns where needle first occurs in b, or -1. With -msimd128 it looks at sixteen
+#ifdef __wasm_simd128__
+typedef v128_t wm_unaligned __attribute__((aligned(1), may_alias));
+
+static inline v128_t wm_lanes(v128_t v, uint8_t low, uint8_t high) {
+    return wasm_u8x16_le(wasm_i8x16_sub(v, wasm_u8x16_splat(low)), wasm_u8x16_splat((uint8_t)(high - low)));
+}
+
+/* wm_step is how many bytes of b wm_matches looks at. */
+static inline uint32_t wm_step(wm_bytes b) { return b.len >= 64 ? 64 : 8; }
+
+/* wm_matches has a bit for each of the bytes from i on that is neither below low nor above high, the first byte's lowest.
+ * b has eight bytes at least, and more than i. */
+__attribute__((always_inline)) static inline uint64_t wm_matches(wm_bytes b, uint32_t i, uint8_t low, uint8_t high) {
+    uint32_t last = b.len - wm_step(b), from = i < last ? i : last;
+    const uint8_t *p = b.ptr + from;
+    if (b.len < 64) return (wasm_i8x16_bitmask(wm_lanes(wasm_v128_load64_zero(p), low, high)) & 0xFF) >> (i - from);
+    /* Volatile loads keep their order. The highest address is first, so that its bounds check covers the other three. */
+    const volatile wm_unaligned *v = (const volatile wm_unaligned *)p;
+    v128_t v3 = wm_lanes(v[3], low, high), v2 = wm_lanes(v[2], low, high), v1 = wm_lanes(v[1], low, high), v0 = wm_lanes(v[0], low, high);
+    if (wasm_i8x16_bitmask(v3 | v2 | v1 | v0) == 0) return 0;
+    uint64_t front = wasm_i8x16_bitmask(v0) | wasm_i8x16_bitmask(v1) << 16, back = wasm_i8x16_bitmask(v2) | wasm_i8x16_bitmask(v3) << 16;
+    return (front | back << 32) >> (i - from);
+}
+#endif
+
+/* wm_find returns where needle first occurs in b, or -1. With -msimd128 it looks at up to 64
  * places at a time: only where both the first and the last byte fit is the rest compared. */
 static inline int64_t wm_find(wm_bytes b, wm_bytes needle) {
     if (needle.len == 0) return 0;
     if (needle.len > b.len) return -1;
     uint32_t i = 0, end = b.len - needle.len + 1; /* places where it may begin */
+    uint8_t first = needle.ptr[0];
 #ifdef __wasm_simd128__
-    uint32_t far = needle.len - 1;
-    v128_t first = wasm_i8x16_splat((int8_t)needle.ptr[0]), last = wasm_i8x16_splat((int8_t)needle.ptr[far]);
-    for (; end - i >= 16; i += 16) {
-        uint32_t hits = wasm_i8x16_bitmask(wasm_v128_and(
-            wasm_i8x16_eq(wasm_v128_load(b.ptr + i), first), wasm_i8x16_eq(wasm_v128_load(b.ptr + i + far), last)));
-        for (; hits != 0; hits &= hits - 1) {
-            uint32_t at = i + (uint32_t)__builtin_ctz(hits);
+    uint8_t last = needle.ptr[needle.len - 1];
+    for (; b.len >= 8 && i < end; i += wm_step(b)) {
+        uint64_t hits = wm_matches(b, i, first, first);
+        if (hits == 0) continue;
+        for (hits &= wm_matches(b, i + needle.len - 1, last, last); hits != 0; hits &= hits - 1) {
+            uint32_t at = i + (uint32_t)__builtin_ctzll(hits);
             if (wm_equal(wm_slice(b, at, at + needle.len), needle)) return at;
         }
     }
 #endif
     for (; i < end; i++)
-        if (b.ptr[i] == needle.ptr[0] && wm_equal(wm_slice(b, i, i + needle.len), needle)) return i;
+        if (b.ptr[i] == first && wm_equal(wm_slice(b, i, i + needle.len), needle)) return i;
     return -1;
 }
 
@@ -159,14 +195,14 @@ static inline int64_t wm_find(wm_bytes b, wm_bytes needle) {
  * It returns b.len when there is none. */
 static inline uint32_t wm_find_between(wm_bytes b, uint32_t i, uint8_t low, uint8_t high) {
 #ifdef __wasm_simd128__
-    v128_t least = wasm_i8x16_splat((int8_t)low), span = wasm_i8x16_splat((int8_t)(high - low));
-    for (; i + 16 <= b.len; i += 16) {
-        uint32_t hits = wasm_i8x16_bitmask(wasm_u8x16_le(wasm_i8x16_sub(wasm_v128_load(b.ptr + i), least), span));
-        if (hits != 0) return i + (uint32_t)__builtin_ctz(hits);
+    for (; b.len >= 8 && i < b.len; i += wm_step(b)) {
+        uint64_t hits = wm_matches(b, i, low, high);
+        if (hits != 0) return i + (uint32_t)__builtin_ctzll(hits);
     }
 #endif
-    while (i < b.len && (uint8_t)(b.ptr[i] - low) > high - low) i++;
-    return i;
+    for (; i < b.len; i++)
+        if ((uint8_t)(b.ptr[i] - low) <= high - low) return i;
+    return b.len;
 }
 
 /* ---- Memory --------------------------------------------------------------------------- */
