@@ -57,6 +57,20 @@ func TestPIIDetects(t *testing.T) {
 	}
 }
 
+// TestPIIIsFoundAnywhere moves an address through plain text and JSON, past the bytes that are looked at together.
+func TestPIIIsFoundAnywhere(t *testing.T) {
+	var pairs []string
+	for before := range 140 {
+		for _, after := range []int{0, 1, 16, 64} {
+			text := strings.Repeat(" ", before) + "a@b.cd" + strings.Repeat(" ", after)
+			for _, value := range []string{text, `{"n":1,"a":"x","b":"` + text + `"}`} {
+				pairs = append(pairs, value, strings.Replace(value, "a@b.cd", "[email]", 1))
+			}
+		}
+	}
+	becomes(t, load(t, "pii", `{}`), pairs...)
+}
+
 func TestPIIInFields(t *testing.T) {
 	becomes(t, load(t, "pii", `{"fields":["m","u.x","u"],"replacement":"\"-"}`),
 		`{"x":"joe@x.org","m":"ann@y.net"}`, `{"x":"joe@x.org","m":"\"-"}`,

@@ -1,8 +1,10 @@
 //! CSV as RFC 4180 has it.
 
+use wasmill::bytes::{find, only};
+
 /// Writes a cell, in quotes where it needs them.
 pub fn write(text: &[u8], separator: u8, to: &mut Vec<u8>) {
-    if !text.iter().any(|&c| c == separator || matches!(c, b'"' | b'\n' | b'\r')) {
+    if find(text, 0, [separator, b'"', b'\n', b'\r'].map(only)) == text.len() {
         return to.extend_from_slice(text);
     }
     to.push(b'"');
@@ -31,7 +33,7 @@ pub fn read<'a>(mut text: &'a [u8], separator: u8, cells: &mut Vec<Vec<u8>>) -> 
 }
 
 fn plain(text: &[u8], separator: u8) -> (Vec<u8>, &[u8]) {
-    let end = text.iter().position(|&c| c == separator || c == b'\n').unwrap_or(text.len());
+    let end = find(text, 0, [only(separator), only(b'\n')]);
     let end = if text[..end].ends_with(b"\r") && text.get(end) != Some(&separator) { end - 1 } else { end };
     (text[..end].to_vec(), &text[end..])
 }

@@ -3,6 +3,7 @@
 mod csv;
 
 use json::{is_number, kind, quote, text, Kind, OnInvalid, Paths, Settings};
+use wasmill::bytes::{find, only};
 use wasmill::{Output, Record, Transform};
 
 /// The code of rejections for lines that are not CSV as it was announced.
@@ -48,7 +49,7 @@ impl Transform for Convert {
                 Err(why) => out.reject(CODE_NOT_CSV, &why),
             };
         }
-        let lines = value.split(|&c| c == b'\n').filter(|line| !line.iter().all(u8::is_ascii_whitespace));
+        let lines = lines(value).filter(|line| !line.iter().all(u8::is_ascii_whitespace));
         for (n, line) in lines.enumerate() {
             if n > 0 {
                 self.value.push(b'\n');
@@ -103,6 +104,16 @@ impl Convert {
         }
         Ok(())
     }
+}
+
+/// The lines of a text, without their line feeds.
+fn lines(text: &[u8]) -> impl Iterator<Item = &[u8]> {
+    let mut start = 0;
+    std::iter::from_fn(move || {
+        let line = text.get(start..find(text, start, [only(b'\n')]))?;
+        start += line.len() + 1;
+        Some(line)
+    })
 }
 
 wasmill::transform!(Convert);

@@ -3,7 +3,7 @@
 use crate::{Expr, Literal, Subject, Test};
 use json::{compare_numbers, elements, is_number, kind, text, Found, Kind};
 use std::cmp::Ordering;
-use wasmill::Record;
+use wasmill::{bytes, Record};
 
 pub struct Facts<'a> {
     pub record: &'a Record<'a>,
@@ -19,7 +19,18 @@ enum Seen<'a> {
 }
 
 impl Facts<'_> {
+    /// Most conditions are one test of a field or of the key. Those take no call, which costs a guest more than such a test.
+    #[inline(always)]
     pub fn hold(&self, e: &Expr) -> bool {
+        match e {
+            Expr::Test(Subject::Field(path), test) => self.field_passes(*path, test),
+            Expr::Test(Subject::Key, test) => part_passes(self.record.key(), test),
+            _ => self.evaluate(e),
+        }
+    }
+
+    #[inline(never)]
+    fn evaluate(&self, e: &Expr) -> bool {
         match e {
             Expr::Any(list) => list.iter().any(|e| self.hold(e)),
             Expr::All(list) => list.iter().all(|e| self.hold(e)),
@@ -30,11 +41,9 @@ impl Facts<'_> {
 
     /// Whether one of the values that the subject has passes the test.
     fn passes(&self, subject: &Subject, test: &Test) -> bool {
-        let part = |part: Option<&[u8]>| part.is_some_and(|p| passes(Seen::Text(p), test));
+        let part = |part: Option<&[u8]>| part_passes(part, test);
         match subject {
-            Subject::Field(path) => {
-                self.found.iter().any(|f| f.path == *path && passes(Seen::Json(&self.value[f.start..f.end]), test))
-            }
+            Subject::Field(path) => self.field_passes(*path, test),
             Subject::Value => part(self.record.value()),
             Subject::Key => part(self.record.key()),
             Subject::Header(name) => part(self.record.header(name).flatten()),
@@ -43,15 +52,41 @@ impl Facts<'_> {
             Subject::Timestamp => part(Some(self.record.timestamp().to_string().as_bytes())),
         }
     }
+
+    #[inline(always)]
+    fn field_passes(&self, path: usize, test: &Test) -> bool {
+        for f in self.found {
+            if f.path == path && passes(Seen::Json(&self.value[f.start..f.end]), test) {
+                return true;
+            }
+        }
+        false
+    }
 }
 
+#[inline(always)]
+fn part_passes(part: Option<&[u8]>, test: &Test) -> bool {
+    matches!(part, Some(p) if passes(Seen::Text(p), test))
+}
+
+/// The cheapest tests are inlined.
+#[inline(always)]
 fn passes(seen: Seen, test: &Test) -> bool {
+    match (test, seen) {
+        (Test::In(list), _) if list.len() == 1 => equal(seen, &list[0]),
+        (Test::StartsWith(start), Seen::Text(t)) => bytes::starts_with(t, start),
+        _ => passes_any_test(seen, test),
+    }
+}
+
+#[inline(never)]
+fn passes_any_test(seen: Seen, test: &Test) -> bool {
     match test {
         Test::Exists => true,
         Test::In(list) => list.iter().any(|l| equal(seen, l)),
         Test::Compare(wanted, literal) => compare(seen, literal).is_some_and(|o| wanted.contains(&o)),
         Test::Contains(literal) => contains(seen, literal),
-        Test::StartsWith(start) => with_text(seen, |t| t.starts_with(start)),
+        Test::StartsWith(start) => with_text(seen, |t| bytes::starts_with(t, start)),
         Test::EndsWith(end) => with_text(seen, |t| t.ends_with(end)),
         Test::Matches(regex) => with_text(seen, |t| regex.is_match(&String::from_utf8_lossy(t))),
     }
@@ -65,15 +100,16 @@ fn with_text(seen: Seen, passes: impl Fn(&[u8]) -> bool) -> bool {
     }
 }
 
+#[inline(always)]
 fn equal(seen: Seen, literal: &Literal) -> bool {
     match (literal, seen) {
         (Literal::String(s), Seen::Json(v)) => {
             // Escapes make a string longer: one as long as the text is the same, or another.
-            v[0] == b'"' && (v.len() == s.len() + 2 && v[1..v.len() - 1] == s[..] || v.len() > s.len() + 2 && text(v)[..] == s[..])
+            v[0] == b'"' && (v.len() == s.len() + 2 && bytes::equal(&v[1..v.len() - 1], s) || v.len() > s.len() + 2 && text(v)[..] == s[..])
         }
-        (Literal::String(s), Seen::Text(t)) => t == &s[..],
+        (Literal::String(s), Seen::Text(t)) => bytes::equal(t, s),
         (Literal::Number(_), _) => compare(seen, literal) == Some(Ordering::Equal),
-        (Literal::Bool(b), Seen::Json(v) | Seen::Text(v)) => v == b.to_string().as_bytes(),
+        (Literal::Bool(b), Seen::Json(v) | Seen::Text(v)) => bytes::equal(v, if *b { b"true" } else { b"false" }),
         (Literal::Null, Seen::Json(v)) => v == b"null",
         (Literal::Null, Seen::Text(_)) => false,
     }

@@ -3,6 +3,7 @@
 use crate::email;
 use std::net::{Ipv4Addr, Ipv6Addr};
 use std::ops::Range;
+use wasmill::bytes::{find, only};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Kind {
@@ -46,34 +47,26 @@ impl Detector {
 
     /// A quick look at a whole value, which settles many: whether there are an @, enough digits, or escapes that may be either.
     pub fn possible(&self, value: &[u8]) -> bool {
-        let (mut digits, mut signs) = (0, false);
-        let mut rest = value;
-        while rest.len() >= 64 {
-            for block in rest[..64].chunks_exact(16) {
-                let (d, s) = look(block);
-                digits += d;
-                signs |= s;
-            }
-            rest = &rest[64..];
-            if signs || digits >= self.least_digits {
-                return true;
-            }
+        if self.least_digits == u32::MAX {
+            return find(value, 0, [only(b'@'), only(b'\\')]) < value.len();
         }
-        while rest.len() >= 16 {
-            let (d, s) = look(&rest[..16]);
-            digits += d;
-            signs |= s;
-            rest = &rest[16..];
+        let (mut at, mut digits) = (clue(value, 0), 1);
+        while digits < self.least_digits && value.get(at).is_some_and(u8::is_ascii_digit) {
+            (at, digits) = (clue(value, at + 1), digits + 1);
         }
-        digits += rest.iter().filter(|c| c.is_ascii_digit()).count() as u32;
-        signs || digits >= self.least_digits || rest.iter().any(|c| matches!(c, b'@' | b'\\'))
+        at < value.len()
     }
 
     /// Finds what there is, in order.
     pub fn find(&self, text: &[u8], found: &mut Vec<(Range<usize>, Kind)>) {
         found.clear();
         let (mut i, mut done) = (0, 0);
-        while let Some(at) = text[i..].iter().position(|c| matches!(c, b'0'..=b':' | b'@')).map(|n| i + n) {
+        loop {
+            let near = text[i..].iter().take(2).position(|c| matches!(c, b'0'..=b':' | b'@')); // as in dates and addresses
+            let at = near.map_or_else(|| candidate(text, i), |n| i + n);
+            if at == text.len() {
+                return;
+            }
             if text[at] == b':' && at > 0 && text[at - 1].is_ascii_digit() {
                 i = at + 1; // it was looked at with that digit
                 continue;
@@ -122,21 +115,17 @@ impl Detector {
     }
 }
 
-/// How many of sixteen bytes are digits, and whether one is an @ or a backslash.
-#[cfg(target_feature = "simd128")]
-#[inline(always)]
-fn look(block: &[u8]) -> (u32, bool) {
-    use std::arch::wasm32::*;
-    let block = &block[..16];
-    let v = unsafe { v128_load(block.as_ptr().cast()) }; // sixteen bytes are there
-    let digits = u8x16_le(u8x16_sub(v, u8x16_splat(b'0')), u8x16_splat(9));
-    let signs = v128_or(u8x16_eq(v, u8x16_splat(b'@')), u8x16_eq(v, u8x16_splat(b'\\')));
-    ((u8x16_bitmask(digits) as u32).count_ones(), v128_any_true(signs))
+/// Where the first byte from a place on lies that may be part of personal data in a JSON text: a digit, an @, or an escape that may
+/// be either; the length of the text if there is none. Nothing is found in a text without such a byte.
+#[inline(never)]
+pub fn clue(json: &[u8], from: usize) -> usize {
+    find(json, from, [(b'0', b'9'), only(b'@'), only(b'\\')])
 }
 
-#[cfg(not(target_feature = "simd128"))]
-fn look(block: &[u8]) -> (u32, bool) {
-    (block.iter().filter(|c| c.is_ascii_digit()).count() as u32, block.iter().any(|c| matches!(c, b'@' | b'\\')))
+/// Where the first digit, colon or @ from a place on lies; the length of the text if there is none.
+#[inline(never)]
+fn candidate(text: &[u8], from: usize) -> usize {
+    find(text, from, [(b'0', b':'), only(b'@')])
 }
 
 /// Whether no letter or digit continues what ends at a place.
@@ -157,7 +146,8 @@ fn card(text: &[u8], at: usize) -> Option<usize> {
     while i < text.len() && i <= end + 1 && count < 20 {
         let c = text[i];
         if c.is_ascii_digit() {
-            let (once, twice) = (u32::from(c - b'0'), u32::from((c - b'0') * 2 % 10 + (c - b'0') / 5));
+            let once = u32::from(c - b'0');
+            let twice = if once < 5 { 2 * once } else { 2 * once - 9 }; // the sum of its digits
             sums = [sums[1] + twice, sums[0] + once];
             count += 1;
             end = i + 1;
@@ -195,6 +185,7 @@ fn phone(text: &[u8], done: usize, at: usize) -> Option<Range<usize>> {
 }
 
 /// An IP address, of version 4 or 6, whose first digit or colon is at a place.
+#[inline(never)]
 fn ip(text: &[u8], done: usize, at: usize) -> Option<Range<usize>> {
     let byte = |i: usize| text.get(i).copied().unwrap_or(0);
     let group = |from: usize| (from..from + 5).find(|&i| !byte(i).is_ascii_hexdigit()).unwrap_or(from);

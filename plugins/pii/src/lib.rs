@@ -3,8 +3,8 @@
 mod detect;
 mod email;
 
-use detect::{Detector, Kind};
-use json::{leaves, quote, text, Paths, Settings};
+use detect::{clue, Detector, Kind};
+use json::{leaves, quote, text, Invalid, Paths, Settings};
 use std::ops::Range;
 use wasmill::{Output, Record, Transform};
 
@@ -19,10 +19,22 @@ enum OnFound {
 }
 
 struct Pii {
-    detector: Detector,
     fields: Option<Paths>,
     on_found: OnFound,
-    replacement: Option<String>,
+    masker: Masker,
+}
+
+/// How much of a value has been written, in bytes of the old one, and what was found first.
+#[derive(Default)]
+struct Progress {
+    done: usize,
+    first: Option<Kind>,
+}
+
+/// Writes values without personal data.
+struct Masker {
+    detector: Detector,
+    replacements: [String; 4], // by kind
     // Reused for every record.
     found: Vec<(Range<usize>, Kind)>,
     plain: Vec<u8>,
@@ -45,17 +57,19 @@ impl Transform for Pii {
         let fields = s.paths("fields")?;
         let on_found = s.choice("on_found", &[("mask", OnFound::Mask), ("reject", OnFound::Reject), ("drop", OnFound::Drop)])?;
         let replacement = s.string("replacement")?;
+        let replacements = Kind::ALL.map(|kind| replacement.clone().unwrap_or_else(|| format!("[{}]", kind.name())));
         s.finish()?;
         let fields = if fields.is_empty() { None } else { Some(Paths::new(&fields)) };
-        Ok(Pii { detector: Detector::new(&kinds), fields, on_found, replacement, found: Vec::new(), plain: Vec::new(), value: Vec::new() })
+        let masker = Masker { detector: Detector::new(&kinds), replacements, found: Vec::new(), plain: Vec::new(), value: Vec::new() };
+        Ok(Pii { fields, on_found, masker })
     }
 
     fn record(&mut self, r: &Record, out: &mut Output) {
         let value = r.value().unwrap_or_default();
-        let found = if self.detector.possible(value) { self.mask(value) } else { None };
+        let found = if self.masker.detector.possible(value) { self.mask(value) } else { None };
         match (found, self.on_found) {
             (None, _) => out.keep(),
-            (Some(_), OnFound::Mask) => out.keep_value(&self.value),
+            (Some(_), OnFound::Mask) => out.keep_value(&self.masker.value),
             (Some(kind), OnFound::Reject) => out.reject(CODE_FOUND, &format!("the value has {}", kind.described())),
             (Some(_), OnFound::Drop) => (),
         }
@@ -66,39 +80,48 @@ impl Pii {
     /// Writes the value without personal data and returns the kind that was found first; `None` when there is none. What is
     /// not JSON is searched as plain text, also when there are fields: what cannot be understood must not leak.
     fn mask(&mut self, value: &[u8]) -> Option<Kind> {
-        self.value.clear();
-        let mut fields = self.fields.take();
-        let within = match &mut fields {
-            None => Ok(vec![0..value.len()]),
-            Some(paths) => paths.find_all(value).map(|found| found.iter().map(|f| f.start..f.end).collect()),
+        self.masker.value.clear();
+        let mut progress = Progress::default();
+        let json = match &mut self.fields {
+            None => self.masker.json(value, 0..value.len(), &mut progress),
+            Some(paths) => paths.find_all(value).and_then(|found| {
+                found.iter().try_for_each(|f| self.masker.json(value, f.start..f.end, &mut progress))
+            }),
         };
-        self.fields = fields;
-        let (mut first, mut done) = (None, 0);
-        let json = within.and_then(|ranges| {
-            for range in ranges {
-                if range.start < done {
-                    continue; // a field within a field
-                }
-                leaves(&value[range.clone()], |at| {
-                    let leaf = range.start + at.start..range.start + at.end;
-                    if let Some(kind) = self.leaf(value, done, leaf.clone()) {
-                        first.get_or_insert(kind);
-                        done = leaf.end;
-                    }
-                })?;
-            }
-            Ok(())
-        });
         if json.is_err() {
-            self.value.clear();
-            self.detector.find(value, &mut self.found);
-            done = 0;
-            first = self.found.first().map(|f| f.1);
-            replace(value, &self.found, &self.replacement, &mut self.value);
-            done += value.len();
+            return self.masker.text(value);
         }
-        self.value.extend_from_slice(&value[done..]);
-        first
+        self.masker.value.extend_from_slice(&value[progress.done..]);
+        progress.first
+    }
+}
+
+impl Masker {
+    /// Writes a whole value as plain text, in the place of what was written of it.
+    fn text(&mut self, value: &[u8]) -> Option<Kind> {
+        self.value.clear();
+        self.detector.find(value, &mut self.found);
+        replace(value, &self.found, &self.replacements, &mut self.value);
+        self.found.first().map(|f| f.1)
+    }
+
+    /// Looks at the strings and numbers in a part of the value.
+    fn json(&mut self, value: &[u8], part: Range<usize>, progress: &mut Progress) -> Result<(), Invalid> {
+        if part.start < progress.done {
+            return Ok(()); // a field within a field
+        }
+        let json = &value[part.clone()];
+        let mut next = clue(json, 0);
+        leaves(json, |at| {
+            if at.end <= next {
+                return;
+            }
+            next = clue(json, at.end);
+            if let Some(kind) = self.leaf(value, progress.done, part.start + at.start..part.start + at.end) {
+                progress.first.get_or_insert(kind);
+                progress.done = part.start + at.end;
+            }
+        })
     }
 
     /// Looks at a string or a number. When something is found, all from `done` on to its end is written.
@@ -108,23 +131,26 @@ impl Pii {
         let plain = text(&value[leaf.clone()]);
         self.detector.find(&plain, &mut self.found);
         let first = self.found.first()?.1;
-        self.plain.clear();
-        replace(&plain, &self.found, &self.replacement, &mut self.plain);
-        self.value.extend_from_slice(&value[done..leaf.start]);
-        quote(&self.plain, &mut self.value);
+        self.write(&value[done..leaf.start], &plain);
         Some(first)
+    }
+
+    /// Writes what precedes a leaf, and then its text without what was found.
+    #[inline(never)]
+    fn write(&mut self, before: &[u8], plain: &[u8]) {
+        self.plain.clear();
+        replace(plain, &self.found, &self.replacements, &mut self.plain);
+        self.value.extend_from_slice(before);
+        quote(&self.plain, &mut self.value);
     }
 }
 
 /// Writes a text with something else in the place of what was found.
-fn replace(text: &[u8], found: &[(Range<usize>, Kind)], replacement: &Option<String>, to: &mut Vec<u8>) {
+fn replace(text: &[u8], found: &[(Range<usize>, Kind)], replacements: &[String; 4], to: &mut Vec<u8>) {
     let mut done = 0;
     for (at, kind) in found {
         to.extend_from_slice(&text[done..at.start]);
-        match replacement {
-            Some(text) => to.extend_from_slice(text.as_bytes()),
-            None => to.extend_from_slice(format!("[{}]", kind.name()).as_bytes()),
-        }
+        to.extend_from_slice(replacements[*kind as usize].as_bytes());
         done = at.end;
     }
     to.extend_from_slice(&text[done..]);

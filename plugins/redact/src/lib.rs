@@ -25,6 +25,7 @@ struct Redact {
 struct Rules {
     actions: Vec<Action>, // one for each path
     replacement: String,
+    quoted: Vec<u8>, // the replacement as JSON
     keep_last: usize,
     hash: Hmac<Sha256>,
 }
@@ -56,7 +57,9 @@ impl Transform for Redact {
             return Err(format!(r#""hash" needs a secret "key" of at least {MIN_KEY} bytes: without one, texts can be guessed"#));
         }
         let hash = Hmac::new_from_slice(key.as_bytes()).map_err(|e| e.to_string())?;
-        let rules = Rules { actions, replacement, keep_last, hash };
+        let mut quoted = Vec::new();
+        quote(replacement.as_bytes(), &mut quoted);
+        let rules = Rules { actions, replacement, quoted, keep_last, hash };
         Ok(Redact { paths: Paths::new(&paths), rules, on_invalid, value: Vec::new() })
     }
 
@@ -86,6 +89,7 @@ impl Rules {
             done = f.end;
             match action {
                 Action::Remove => done = remove(value, f.end, to),
+                Action::Mask if self.keep_last == 0 => to.extend_from_slice(&self.quoted),
                 Action::Mask => self.mask(&value[f.start..f.end], to),
                 Action::Hash => self.hash(&value[f.start..f.end], to),
             }
@@ -94,10 +98,9 @@ impl Rules {
     }
 
     /// Writes the replacement, and behind it the last characters of the old value where they are at most half of it.
+    // Not inlined, as a round of a loop is charged for all that stands in it.
+    #[inline(never)]
     fn mask(&self, old: &[u8], to: &mut Vec<u8>) {
-        if self.keep_last == 0 {
-            return quote(self.replacement.as_bytes(), to);
-        }
         let old = text(old);
         let old: Vec<char> = String::from_utf8_lossy(&old).chars().collect();
         let kept = if old.len() / 2 >= self.keep_last { &old[old.len() - self.keep_last..] } else { &[] };
@@ -105,6 +108,7 @@ impl Rules {
         quote(new.as_bytes(), to);
     }
 
+    #[inline(never)]
     fn hash(&self, old: &[u8], to: &mut Vec<u8>) {
         let mut hash = self.hash.clone();
         hash.update(&text(old));

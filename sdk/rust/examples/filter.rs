@@ -1,6 +1,6 @@
 //! Keeps the records whose key starts with a prefix. Configuration: {"prefix": "eu-"}
 
-use wasmill::{Output, Record, Transform};
+use wasmill::{bytes, Output, Record, Transform};
 
 struct Filter {
     prefix: Vec<u8>,
@@ -17,7 +17,7 @@ impl Transform for Filter {
     }
 
     fn record(&mut self, r: &Record, out: &mut Output) {
-        if r.key().map_or(false, |k| k.starts_with(&self.prefix)) {
+        if r.key().map_or(false, |k| bytes::starts_with(k, &self.prefix)) {
             out.keep();
         }
     }

@@ -16,17 +16,20 @@ pub struct Batch<'a> {
     input: &'a [u8],
 }
 
+#[inline(always)]
 pub(crate) fn u32_at(b: &[u8], at: usize) -> u32 {
     let b = &b[at..at + 4];
     u32::from_le_bytes([b[0], b[1], b[2], b[3]])
 }
 
+#[inline(always)]
 pub(crate) fn i64_at(b: &[u8], at: usize) -> i64 {
     let mut v = [0; 8];
     v.copy_from_slice(&b[at..at + 8]);
     i64::from_le_bytes(v)
 }
 
+#[inline(always)]
 fn part(b: &[u8], off: u32, len: u32) -> Option<&[u8]> {
     if len == NULL {
         None
@@ -77,12 +80,8 @@ impl<'a> Batch<'a> {
 
     /// All records, for transforms that compare them with each other.
     pub fn records(self) -> impl Iterator<Item = Record<'a>> {
-        (0..self.len()).map(move |index| self.record(index))
-    }
-
-    fn record(&self, index: usize) -> Record<'a> {
-        let at = u32_at(self.input, 0) as usize + index * u32_at(self.input, 4) as usize;
-        Record { batch: *self, descriptor: &self.input[at..at + 48], index }
+        let (first, step) = (u32_at(self.input, 0) as usize, u32_at(self.input, 4) as usize);
+        (0..self.len()).map(move |index| Record { batch: self, descriptor: &self.input[first + index * step..][..48], index })
     }
 }
 
@@ -100,16 +99,20 @@ impl<'a> Record<'a> {
         self.index
     }
 
+    #[inline(always)]
     fn part(&self, at: usize) -> Option<&'a [u8]> {
-        part(self.batch.input, u32_at(self.descriptor, at), u32_at(self.descriptor, at + 4))
+        let both = i64_at(self.descriptor, at); // offset and length in one load
+        part(self.batch.input, both as u32, (both >> 32) as u32)
     }
 
     /// The key; `None` when it is null or not asked for.
+    #[inline(always)]
     pub fn key(&self) -> Option<&'a [u8]> {
         self.part(0)
     }
 
     /// The value; `None` when it is null or not asked for.
+    #[inline(always)]
     pub fn value(&self) -> Option<&'a [u8]> {
         self.part(8)
     }
@@ -125,6 +128,7 @@ impl<'a> Record<'a> {
     }
 
     /// The headers in order, each with its value or `None` for null.
+    #[inline(always)]
     pub fn headers(&self) -> Headers<'a> {
         Headers { rest: self.part(16).unwrap_or(&[]) }
     }

@@ -37,6 +37,7 @@ extern crate alloc;
 extern crate std;
 
 mod batch;
+pub mod bytes;
 mod host;
 pub mod json;
 mod output;

@@ -2,9 +2,17 @@
 
 use crate::NULL;
 use alloc::vec::Vec;
+use core::mem;
 
 const ACTION_SIZE: usize = 64;
 const OUTPUT_HEADER: usize = 16;
+
+// The kinds of actions, and the offset of their flags.
+const KEEP: u32 = 1;
+const ROUTE: u32 = 2;
+const EMIT: u32 = 3;
+const REJECT: u32 = 4;
+const FLAGS: usize = 1;
 
 /// A part of an emitted record.
 #[derive(Clone, Copy)]
@@ -44,20 +52,20 @@ impl Default for Emission<'_> {
 
 /// Takes the decisions about the record that is being processed.
 pub struct Output {
-    list: Vec<u8>,
+    list: Vec<Action>, // the first slot is not an action: it ends in the output's header
     arena: Arena,
     record: u32,
 }
 
 impl Output {
     pub(crate) const fn new() -> Self {
-        Output { list: Vec::new(), arena: Arena { chunks: Vec::new(), at: 0 }, record: 0 }
+        Output { list: Vec::new(), arena: Arena { current: Vec::new(), full: Vec::new(), spare: Vec::new() }, record: 0 }
     }
 
     pub(crate) fn start(&mut self) {
         self.arena.reset();
         self.list.clear();
-        self.list.resize(OUTPUT_HEADER, 0);
+        self.list.push(Action([0; 8]));
     }
 
     /// What is said from now on is about this record of the batch.
@@ -65,21 +73,20 @@ impl Output {
         self.record = record as u32;
     }
 
-    fn add(&mut self, kind: u8) -> Action<'_> {
-        let start = self.list.len();
-        let mut blank = [0; ACTION_SIZE]; // copied as a whole, which is faster than to clear and then to write
-        blank[0] = kind;
-        blank[4..8].copy_from_slice(&self.record.to_le_bytes());
-        self.list.extend_from_slice(&blank);
-        Action { bytes: &mut self.list[start..] }
+    /// An action on the current record, to be filled in and added to the list.
+    #[inline(always)]
+    fn action(&self, kind: u32) -> Action {
+        Action([0; 8]).with(0, kind).with(4, self.record)
     }
 
     /// Passes the record on in its topic, unchanged. Say it at most once.
+    #[inline(always)]
     pub fn keep(&mut self) {
-        self.add(1);
+        self.list.push(self.action(KEEP));
     }
 
     /// Passes the record on with another value.
+    #[inline(always)]
     pub fn keep_value(&mut self, value: &[u8]) {
         self.emit(&Emission { value: Part::Bytes(value), ..Default::default() });
     }
@@ -87,116 +94,101 @@ impl Output {
     /// Refuses the record with a code of the module's own and a message, which the producer
     /// is told. Say nothing else about the record.
     pub fn reject(&mut self, code: u16, message: &str) {
-        let at = self.arena.copy(message.as_bytes());
-        let mut action = self.add(4);
-        action.bytes[2..4].copy_from_slice(&code.to_le_bytes());
-        action.set(56, at);
-        action.set(60, message.len() as u32);
+        let message = self.arena.copy(message.as_bytes());
+        self.list.push(self.action(REJECT).with(2, code.into()).with_bytes(56, message));
     }
 
     /// Passes the record on, unchanged, to another topic, where its key decides the partition.
     pub fn route(&mut self, topic: &str) {
-        let at = self.arena.copy(topic.as_bytes());
-        let mut action = self.add(2);
-        action.set(8, at);
-        action.set(12, topic.len() as u32);
+        let topic = self.arena.copy(topic.as_bytes());
+        self.list.push(self.action(ROUTE).with_bytes(8, topic));
     }
 
     /// `route` to a given partition.
     pub fn route_to(&mut self, topic: &str, partition: i32) {
-        let at = self.arena.copy(topic.as_bytes());
-        let mut action = self.add(2);
-        action.bytes[1] = 1;
-        action.set(8, at);
-        action.set(12, topic.len() as u32);
-        action.set(16, partition as u32);
+        let topic = self.arena.copy(topic.as_bytes());
+        self.list.push(self.action(ROUTE).with_bytes(8, topic).with_partition(partition));
     }
 
     /// Adds a record. In the topic being processed, the first one stands in the place of the
     /// input record unless that is kept.
+    #[inline(always)]
     pub fn emit(&mut self, e: &Emission) {
-        let topic = self.arena.copy(e.topic.as_bytes());
-        let key = self.place(e.key);
-        let value = self.place(e.value);
-        let headers = e.headers.map(|h| self.arena.headers(h));
-        let mut flags = 0;
-        let mut action = self.add(3);
-        action.set(8, topic);
-        action.set(12, e.topic.len() as u32);
+        let mut action = self.action(EMIT).with_bytes(8, self.arena.copy(e.topic.as_bytes()));
         if let Some(partition) = e.partition {
-            flags |= 1;
-            action.set(16, partition as u32);
+            action = action.with_partition(partition);
         }
         if let Some(timestamp) = e.timestamp {
-            flags |= 2;
-            action.bytes[48..56].copy_from_slice(&timestamp.to_le_bytes());
+            action = action.with(FLAGS, 2).with(48, timestamp as u32).with(52, (timestamp >> 32) as u32);
         }
-        for (flag, at, placed) in [(4, 20, key), (8, 28, value)] {
-            match placed {
-                None => flags |= flag,
-                Some((address, len)) => {
-                    action.set(at, address);
-                    action.set(at + 4, len);
-                }
-            }
-        }
-        match (headers, e.headers) {
-            (Some((address, len)), Some(list)) => {
-                action.set(36, address);
-                action.set(40, len);
-                action.set(44, list.len() as u32);
-            }
-            _ => flags |= 16,
-        }
-        action.bytes[1] = flags;
+        action = self.place(e.key).map_or(action.with(FLAGS, 4), |key| action.with_bytes(20, key));
+        action = self.place(e.value).map_or(action.with(FLAGS, 8), |value| action.with_bytes(28, value));
+        self.list.push(match e.headers {
+            Some(list) => action.with_bytes(36, self.arena.headers(list)).with(44, list.len() as u32),
+            None => action.with(FLAGS, 16),
+        });
     }
 
     /// The address and length of a part, or `None` when it is inherited.
+    #[inline(always)]
     fn place(&mut self, part: Part) -> Option<(u32, u32)> {
         match part {
             Part::Inherit => None,
             Part::Null => Some((0, NULL)),
-            Part::Bytes(b) => Some((self.arena.copy(b), b.len() as u32)),
+            Part::Bytes(b) => Some(self.arena.copy(b)),
         }
     }
 
     /// The actions so far, of 64 bytes each.
     #[cfg(not(target_arch = "wasm32"))]
-    pub(crate) fn actions(&self) -> impl Iterator<Item = &[u8]> {
-        self.list[OUTPUT_HEADER..].chunks(ACTION_SIZE)
+    pub(crate) fn actions(&self) -> impl Iterator<Item = Vec<u8>> + '_ {
+        self.list[1..].iter().map(|a| a.0.map(u64::to_le_bytes).concat())
     }
 
     /// The bytes at an address that an action names: natively it is the lower half of a pointer into the arena.
     #[cfg(not(target_arch = "wasm32"))]
     pub(crate) fn bytes_at(&self, address: u32, len: u32) -> &[u8] {
         let within = |c: &Vec<u8>| Some(address.wrapping_sub(c.as_ptr() as usize as u32) as usize).filter(|at| at + len as usize <= c.len());
-        self.arena.chunks.iter().find_map(|c| within(c).map(|at| &c[at..at + len as usize])).unwrap_or(&[])
+        self.arena.full.iter().chain([&self.arena.current]).find_map(|c| within(c).map(|at| &c[at..at + len as usize])).unwrap_or(&[])
     }
 
     pub(crate) fn finish(&mut self) -> u64 {
-        let count = (self.list.len() - OUTPUT_HEADER) / ACTION_SIZE;
-        let mut header = Action { bytes: &mut self.list[..OUTPUT_HEADER] };
-        header.set(0, OUTPUT_HEADER as u32);
-        header.set(4, ACTION_SIZE as u32);
-        header.set(8, count as u32);
-        (self.list.as_ptr() as usize as u64) << 32 | self.list.len() as u64
+        const HEADER: usize = ACTION_SIZE - OUTPUT_HEADER;
+        let count = self.list.len() - 1;
+        self.list[0] = Action([0; 8]).with(HEADER, OUTPUT_HEADER as u32).with(HEADER + 4, ACTION_SIZE as u32).with(HEADER + 8, count as u32);
+        ((self.list.as_ptr() as usize + HEADER) as u64) << 32 | (OUTPUT_HEADER + count * ACTION_SIZE) as u64
     }
 }
 
-struct Action<'a> {
-    bytes: &'a mut [u8],
-}
+/// An action as the ABI lays it out. It is put together in registers and stored once.
+#[derive(Clone, Copy)]
+#[repr(transparent)]
+struct Action([u64; ACTION_SIZE / 8]);
 
-impl Action<'_> {
-    fn set(&mut self, at: usize, v: u32) {
-        self.bytes[at..at + 4].copy_from_slice(&v.to_le_bytes());
+impl Action {
+    /// Sets bits of the field at a byte offset.
+    #[inline(always)]
+    fn with(mut self, at: usize, bits: u32) -> Self {
+        self.0[at / 8] |= u64::from(bits) << (at % 8 * 8);
+        self
+    }
+
+    #[inline(always)]
+    fn with_bytes(self, at: usize, (address, len): (u32, u32)) -> Self {
+        self.with(at, address).with(at + 4, len)
+    }
+
+    #[inline(always)]
+    fn with_partition(self, partition: i32) -> Self {
+        self.with(FLAGS, 1).with(16, partition as u32)
     }
 }
 
 /// Bytes that stay where they are until the next batch, in chunks that are reused.
 struct Arena {
-    chunks: Vec<Vec<u8>>,
-    at: usize,
+    current: Vec<u8>,
+    full: Vec<Vec<u8>>,
+    spare: Vec<Vec<u8>>,
 }
 
 impl Arena {
@@ -204,37 +196,42 @@ impl Arena {
     const RETAINED: usize = 4 << 20;
 
     fn reset(&mut self) {
+        self.spare.push(mem::take(&mut self.current));
+        self.spare.append(&mut self.full);
         let mut total = 0;
-        self.chunks.retain(|c| {
-            total += c.capacity();
-            total <= Self::RETAINED
-        });
-        for c in &mut self.chunks {
+        self.spare.retain_mut(|c| {
             c.clear();
-        }
-        self.at = 0;
+            total += c.capacity();
+            c.capacity() > 0 && total <= Self::RETAINED
+        });
     }
 
     /// A chunk with room for n more bytes.
+    #[inline(always)]
     fn room(&mut self, n: usize) -> &mut Vec<u8> {
-        while self.at < self.chunks.len() {
-            let c = &self.chunks[self.at];
-            if c.capacity() - c.len() >= n {
-                break;
-            }
-            self.at += 1;
+        if self.current.capacity() - self.current.len() < n {
+            self.next_chunk(n);
         }
-        if self.at == self.chunks.len() {
-            self.chunks.push(Vec::with_capacity(n.max(Self::CHUNK)));
-        }
-        &mut self.chunks[self.at]
+        &mut self.current
     }
 
-    fn copy(&mut self, b: &[u8]) -> u32 {
+    #[cold]
+    #[inline(never)]
+    fn next_chunk(&mut self, n: usize) {
+        let next = self.spare.pop().filter(|c| c.capacity() >= n).unwrap_or_else(|| Vec::with_capacity(n.max(Self::CHUNK)));
+        self.full.push(mem::replace(&mut self.current, next));
+    }
+
+    /// Returns the address and the length of the copy.
+    #[inline(always)]
+    fn copy(&mut self, b: &[u8]) -> (u32, u32) {
+        if b.is_empty() {
+            return (0, 0);
+        }
         let chunk = self.room(b.len());
-        let start = chunk.len();
+        let address = chunk.as_ptr_range().end;
         chunk.extend_from_slice(b);
-        chunk[start..].as_ptr() as usize as u32
+        (address as usize as u32, b.len() as u32)
     }
 
     fn headers(&mut self, list: &[(&[u8], Option<&[u8]>)]) -> (u32, u32) {
@@ -242,8 +239,8 @@ impl Arena {
         let chunk = self.room(size);
         let start = chunk.len();
         for (key, value) in list {
-            chunk.extend_from_slice(&(key.len() as u32).to_le_bytes());
-            chunk.extend_from_slice(&value.map_or(NULL, |v| v.len() as u32).to_le_bytes());
+            let lengths = u64::from(value.map_or(NULL, |v| v.len() as u32)) << 32 | key.len() as u64;
+            chunk.extend_from_slice(&lengths.to_le_bytes());
             chunk.extend_from_slice(key);
             chunk.extend_from_slice(value.unwrap_or(&[]));
         }

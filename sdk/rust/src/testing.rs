@@ -182,6 +182,7 @@ impl<T: Transform> Runner<T> {
         let mut done = Outcome { verdicts: vec![Verdict::Dropped; records.len()], written: Vec::new() };
         let mut decisions = vec![0; records.len()];
         for a in self.output.actions() {
+            let a = &a[..];
             let (kind, index) = (a[0], u32_at(a, 4) as usize);
             decisions[index] += 1;
             let verdict = &mut done.verdicts[index];

@@ -1,7 +1,8 @@
 //! Finds the values of many fields in one pass over a text.
 
-use super::scan::{at, bad, checked, closing, end, is_bad, space, string, value, word, Invalid, MAX_DEPTH};
+use super::scan::{at, bad, between_strings, checked, closing, colon, end, is_bad, space, string, string_member, value, Invalid, MAX_DEPTH};
 use super::text::unquote;
+use crate::bytes::equal;
 use alloc::{format, string::String, vec, vec::Vec};
 use core::fmt;
 
@@ -54,6 +55,7 @@ pub struct Paths {
     found: Vec<Found>,
     scratch: Vec<u8>,
     search: u64,
+    only_fields: bool, // no path is empty
 }
 
 /// What can follow after some keys.
@@ -61,12 +63,41 @@ pub struct Paths {
 struct Node {
     paths: Vec<usize>, // those that end here
     children: Vec<Child>,
+    lengths: u64, // the length_bit of each child's key: most other keys need not be compared
+}
+
+impl Node {
+    /// The place of a key among the children, or NONE.
+    #[inline(always)]
+    fn child(&self, key: &[u8]) -> usize {
+        for (n, c) in self.children.iter().enumerate() {
+            if equal(&c.key, key) {
+                return n;
+            }
+        }
+        NONE
+    }
+
+    /// Reads the key at i, which has escapes or is not valid: its place among the children, or NONE, and where its value begins.
+    #[cold]
+    #[inline(never)]
+    fn escaped_child(&self, b: &[u8], i: usize, scratch: &mut Vec<u8>) -> (usize, usize) {
+        let end = string(b, i);
+        if is_bad(end) {
+            return (NONE, end);
+        }
+        scratch.clear();
+        unquote(&b[i..end], scratch);
+        (self.child(scratch), colon(b, end))
+    }
+}
+
+fn length_bit(length: usize) -> u64 {
+    1 << (length % 64)
 }
 
 struct Child {
     key: Vec<u8>,
-    first: u64, // up to eight bytes of the key and the quote behind it
-    mask: u64,  // which of them there are
     node: usize,
     path: usize, // the one that ends there, when nothing else is searched for there
     // Where the key was seen last: in which object of which search, at which byte, and how much had been found by then.
@@ -77,9 +108,17 @@ struct Child {
 
 impl Child {
     fn new(key: &[u8], node: usize) -> Self {
-        let quoted = [key, b"\""].concat();
-        let mask = u64::MAX >> (8 * (8 - quoted.len().min(8)));
-        Child { key: key.into(), first: word(&quoted, 0) & mask, mask, node, path: NONE, object: 0, at: 0, found: 0 }
+        Child { key: key.into(), node, path: NONE, object: 0, at: 0, found: 0 }
+    }
+
+    /// Notes where the key is, and says whether the object has had it before.
+    #[inline(always)]
+    fn repeated(&mut self, object: u64, at: usize, found: usize) -> bool {
+        if self.object == object {
+            return true;
+        }
+        (self.object, self.at, self.found) = (object, at, found);
+        false
     }
 }
 
@@ -91,10 +130,23 @@ struct Open {
     object: bool,
 }
 
+impl Open {
+    /// Tells the container from all others, also from those of other searches.
+    fn id(self, search: u64) -> u64 {
+        search << 32 | self.start as u64
+    }
+
+    /// Goes on with the member or element at i.
+    fn item(self, i: usize) -> (usize, Next) {
+        (i, if self.object { Next::Member(self) } else { Next::Value { node: self.node, key: i } })
+    }
+}
+
 /// What is read next.
 enum Next {
     Value { node: usize, key: usize },
     Member(Open),
+    Child { child: usize, key: usize }, // the value of a child of the innermost object's node
     After,
 }
 
@@ -113,6 +165,7 @@ impl Paths {
                     None => {
                         let new = nodes.len();
                         nodes[node].children.push(Child::new(key, new));
+                        nodes[node].lengths |= length_bit(key.len());
                         nodes.push(Node::default());
                         new
                     }
@@ -128,7 +181,7 @@ impl Paths {
                 }
             }
         }
-        Paths { nodes, ..Default::default() }
+        Paths { only_fields: nodes[0].paths.is_empty(), nodes, ..Default::default() }
     }
 
     /// Finds the values that count, in the order of the text: of several equal keys of an object, the last.
@@ -158,55 +211,67 @@ impl Paths {
         Ok(count)
     }
 
+    #[inline(always)]
     fn run(&mut self, b: &[u8], last: bool) -> usize {
-        self.open.clear();
         self.found.clear();
         self.search += 1;
+        if !self.only_fields || b.first_chunk() != Some(b"{\"") {
+            let i = space(b, 0);
+            return self.walk(b, i, None, Next::Value { node: 0, key: i }, last);
+        }
+        // The usual text is an object whose own members are searched for, which takes no stack of open containers.
+        let root = Open { node: 0, start: 0, object: true };
+        match self.members(b, 1, root, 1, last) {
+            (i, Next::After) if at(b, i) == b'}' => end(b, i + 1),
+            (i, next) => self.walk(b, i, Some(root), next, last),
+        }
+    }
+
+    /// Reads the rest of a text from i on, which may lie in its outermost object.
+    #[inline(never)]
+    fn walk(&mut self, b: &[u8], mut i: usize, root: Option<Open>, mut next: Next, last: bool) -> usize {
+        self.open.clear();
+        self.open.extend(root);
         let mut overruled = false;
-        let mut i = space(b, 0);
-        let mut next = Next::Value { node: 0, key: i };
         while !is_bad(i) {
-            next = match next {
-                Next::Value { node, key } => self.value(b, &mut i, node, key),
-                Next::Member(open) => match self.member(b, &mut i, open, last) {
-                    None => Next::After,
-                    Some((child, key)) => {
-                        if last && self.repeated(child, open, key) {
-                            overruled = true;
-                            self.overrule(b, child, open, key);
-                        }
-                        Next::Value { node: self.nodes[open.node].children[child].node, key }
+            (i, next) = match next {
+                Next::Value { node, key } => self.value(b, i, node, key),
+                Next::Member(_) if at(b, i) != b'"' => return bad(i),
+                Next::Member(open) => self.inner_members(b, i, open, last),
+                Next::Child { child, key } => {
+                    let open = self.open[self.open.len() - 1];
+                    if last && self.nodes[open.node].children[child].repeated(open.id(self.search), key, self.found.len()) {
+                        overruled = true;
+                        self.overrule(b, child, open, key);
                     }
-                },
-                Next::After => {
-                    i = space(b, i);
-                    match (self.open.last(), at(b, i)) {
-                        (None, _) => {
-                            if overruled {
-                                self.found.retain(|f| f.path != NONE);
-                            }
-                            return end(b, i);
-                        }
-                        (Some(&open), b',') => {
-                            i = space(b, i + 1);
-                            if open.object { Next::Member(open) } else { Next::Value { node: open.node, key: i } }
-                        }
-                        (Some(open), c) if c == if open.object { b'}' } else { b']' } => {
-                            self.open.pop();
-                            i += 1;
-                            Next::After
-                        }
-                        _ => return bad(i),
-                    }
+                    self.value(b, i, self.nodes[open.node].children[child].node, key)
                 }
+                Next::After if self.open.is_empty() => break,
+                Next::After => self.after(b, space(b, i)),
             };
         }
-        i
+        if overruled {
+            self.found.retain(|f| f.path != NONE);
+        }
+        end(b, i)
+    }
+
+    /// Reads the comma or the bracket at i, which follows a value in a container.
+    fn after(&mut self, b: &[u8], i: usize) -> (usize, Next) {
+        let open = self.open[self.open.len() - 1];
+        match (at(b, i), open.object) {
+            (b',', _) => open.item(space(b, i + 1)),
+            (b'}', true) | (b']', false) => {
+                self.open.pop();
+                (i + 1, Next::After)
+            }
+            _ => (bad(i), Next::After),
+        }
     }
 
     /// Reads the value at i, or enters it when something is searched for in it.
-    fn value(&mut self, b: &[u8], i: &mut usize, node: usize, key: usize) -> Next {
-        let start = *i;
+    #[inline(always)]
+    fn value(&mut self, b: &[u8], start: usize, node: usize, key: usize) -> (usize, Next) {
         let n = &self.nodes[node];
         let c = at(b, start);
         let enter = !n.children.is_empty() && matches!(c, b'{' | b'[');
@@ -214,109 +279,75 @@ impl Paths {
             let end = value(b, start, self.open.len());
             self.found.extend(n.paths.iter().map(|&path| Found { path, key, start, end }));
             if !enter || is_bad(end) {
-                *i = end;
-                return Next::After;
+                return (end, Next::After);
             }
         }
         let first = space(b, start + 1);
         if at(b, first) == c + 2 {
-            *i = first + 1; // it is empty
-            return Next::After;
+            return (first + 1, Next::After); // it is empty
         }
         let open = Open { node, start, object: c == b'{' };
-        *i = if self.open.len() < MAX_DEPTH { first } else { bad(start) };
         self.open.push(open);
-        if open.object {
-            Next::Member(open)
-        } else {
-            Next::Value { node, key: first }
-        }
+        open.item(if self.open.len() <= MAX_DEPTH { first } else { bad(start) })
     }
 
-    /// Reads members from i on. Values of fields in which nothing further is searched for are noted. At another one it stops: i
-    /// is at its value then, and its place among the children of the object's node and in the text is returned. Else i is
-    /// behind the last member.
-    fn member(&mut self, b: &[u8], i: &mut usize, open: Open, last: bool) -> Option<(usize, usize)> {
-        let mut key = *i;
+    /// `members` of the innermost object. Not inlined, as a round of a loop is charged for all that stands in it.
+    #[inline(never)]
+    fn inner_members(&mut self, b: &[u8], key: usize, open: Open, last: bool) -> (usize, Next) {
+        self.members(b, key, open, self.open.len(), last)
+    }
+
+    /// Reads members, from the one whose opening quote is at `key` on, in an object `depth` levels deep. Values of fields in
+    /// which nothing further is searched for are noted. It stops at the value of any other field that is searched for, or behind
+    /// a member that no comma follows at once.
+    #[inline(always)]
+    fn members(&mut self, b: &[u8], mut key: usize, open: Open, depth: usize, last: bool) -> (usize, Next) {
+        let node = &mut self.nodes[open.node];
+        let lengths = node.lengths;
         loop {
-            if at(b, key) != b'"' {
-                *i = bad(key);
-                return None;
+            let quote = closing(b, key + 1);
+            let is_string = between_strings(b, quote + 1, b':');
+            let (child, start) = if is_string || at(b, quote) == b'"' {
+                let child = if lengths & length_bit(quote - key - 1) == 0 { NONE } else { node.child(&b[key + 1..quote]) };
+                (child, if is_string { quote + 2 } else { colon(b, quote + 1) })
+            } else {
+                node.escaped_child(b, key, &mut self.scratch)
+            };
+            if is_bad(start) {
+                return (start, Next::After);
             }
-            let (child, after) = self.child(b, key, open.node);
-            let colon = if at(b, after) == b':' || is_bad(after) { after } else { space(b, after) };
-            if at(b, colon) != b':' {
-                *i = bad(colon);
-                return None;
-            }
-            let start = space(b, colon + 1);
+            let mut path = NONE;
             if child != NONE {
-                let path = self.nodes[open.node].children[child].path;
-                if path == NONE || last && self.repeated(child, open, key) {
-                    *i = start;
-                    return Some((child, key));
+                let c = &mut node.children[child];
+                path = c.path;
+                if path == NONE || last && c.repeated(open.id(self.search), key, self.found.len()) {
+                    return (start, Next::Child { child, key });
                 }
-                self.found.push(Found { path, key, start, end: 0 });
             }
-            let end = value(b, start, self.open.len());
-            if child != NONE {
-                let n = self.found.len() - 1;
-                self.found[n].end = end;
+            let (end, key_follows) = if is_string { string_member(b, start) } else { (value(b, start, depth), false) };
+            if path != NONE {
+                self.found.push(Found { path, key, start, end });
             }
-            *i = space(b, end);
-            if is_bad(end) || at(b, *i) != b',' {
-                return None;
-            }
-            key = space(b, *i + 1);
-        }
-    }
-
-    /// Reads the key at i: its place among the children of a node, or NONE, and where it ends.
-    #[inline(always)]
-    fn child(&mut self, b: &[u8], i: usize, node: usize) -> (usize, usize) {
-        let end = closing(b, i + 1);
-        if at(b, end) != b'"' {
-            return self.escaped_child(b, i, node);
-        }
-        let first = word(b, i + 1);
-        for (n, c) in self.nodes[node].children.iter().enumerate() {
-            if (first ^ c.first) & c.mask == 0 && (c.key.len() < 8 || c.key == b[i + 1..end]) {
-                return (n, end + 1);
+            key = end + 1;
+            if !key_follows {
+                if at(b, end) != b',' {
+                    return (end, Next::After);
+                }
+                key = space(b, key);
+                if at(b, key) != b'"' {
+                    return (bad(key), Next::After);
+                }
             }
         }
-        (NONE, end + 1)
-    }
-
-    fn escaped_child(&mut self, b: &[u8], i: usize, node: usize) -> (usize, usize) {
-        let end = string(b, i);
-        if is_bad(end) {
-            return (NONE, end);
-        }
-        self.scratch.clear();
-        unquote(&b[i..end], &mut self.scratch);
-        let child = self.nodes[node].children.iter().position(|c| c.key == self.scratch);
-        (child.unwrap_or(NONE), end)
-    }
-
-    /// Notes where the key of a child is, and says whether the object has had it before.
-    #[inline(always)]
-    fn repeated(&mut self, child: usize, open: Open, key: usize) -> bool {
-        let object = self.search << 32 | open.start as u64;
-        let c = &mut self.nodes[open.node].children[child];
-        if c.object == object {
-            return true;
-        }
-        (c.object, c.at, c.found) = (object, key, self.found.len());
-        false
     }
 
     /// Takes back what was found at a key that the object has again.
+    #[inline(never)]
     fn overrule(&mut self, b: &[u8], child: usize, open: Open, key: usize) {
         let c = &mut self.nodes[open.node].children[child];
         let (before, from) = (c.at, c.found);
         (c.at, c.found) = (key, self.found.len());
-        let colon = space(b, string(b, before));
-        let end = value(b, space(b, colon + 1), self.open.len());
+        let end = value(b, colon(b, string(b, before)), self.open.len());
         self.found[from..].iter_mut().take_while(|f| f.start < end).for_each(|f| f.path = NONE);
     }
 }

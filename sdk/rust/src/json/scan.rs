@@ -3,6 +3,7 @@
 //! Positions are plain numbers, and one with the highest bit set says where a text stops being JSON: a guest returns a number
 //! much faster than a `Result`.
 
+use crate::bytes::{chunk, find, matches, only, starts_with, Class};
 use alloc::vec::Vec;
 use core::fmt;
 use core::ops::Range;
@@ -71,23 +72,31 @@ pub(crate) fn at(b: &[u8], i: usize) -> u8 {
     }
 }
 
+/// Whether the three bytes around i are a separator between two strings, as in `"a":"b"`: one load settles the usual case.
+/// There are two bytes before i at least.
+#[inline(always)]
+pub(crate) fn between_strings(b: &[u8], i: usize, separator: u8) -> bool {
+    chunk(b, i - 2).is_some_and(|w| u32::from_le_bytes(*w) >> 8 == u32::from_le_bytes([b'"', separator, b'"', 0]))
+}
+
 /// The eight bytes at i, zeros behind the end.
 #[inline(always)]
-pub(crate) fn word(b: &[u8], i: usize) -> u64 {
-    match b.get(i..i + 8) {
-        Some(w) => u64::from_le_bytes([w[0], w[1], w[2], w[3], w[4], w[5], w[6], w[7]]),
+fn word(b: &[u8], i: usize) -> u64 {
+    match chunk(b, i) {
+        Some(w) => u64::from_le_bytes(*w),
         None => b[i.min(b.len())..].iter().rev().fold(0, |w, &c| w << 8 | u64::from(c)),
     }
 }
 
 #[inline(always)]
 pub(crate) fn space(b: &[u8], i: usize) -> usize {
-    if at(b, i) > b' ' {
+    if i >= b.len() || b[i] > b' ' {
         return i;
     }
     spaces(b, i)
 }
 
+#[inline(never)]
 fn spaces(b: &[u8], mut i: usize) -> usize {
     while matches!(at(b, i), b' ' | b'\t' | b'\n' | b'\r') {
         i += 1;
@@ -95,86 +104,60 @@ fn spaces(b: &[u8], mut i: usize) -> usize {
     i
 }
 
-/// Bits for those of the sixteen bytes at i that end a string or are not allowed to stand in one as they are.
-#[cfg(target_feature = "simd128")]
-#[inline(always)]
-fn special(b: &[u8], i: usize) -> u32 {
-    use core::arch::wasm32::*;
-    i8x16_bitmask(special_lanes(&b[i..i + 16], u8x16_splat(b' '))) as u32
-}
+/// The bytes that end a string or are not allowed to stand in one as they are.
+const SPECIAL: Class<3> = [(0, 0x1f), only(b'"'), only(b'\\')];
 
-#[cfg(target_feature = "simd128")]
-#[inline(always)]
-fn special_lanes(b: &[u8], blank: core::arch::wasm32::v128) -> core::arch::wasm32::v128 {
-    use core::arch::wasm32::*;
-    assert!(b.len() >= 16);
-    let v = unsafe { v128_load(b.as_ptr().cast()) }; // sixteen bytes are there
-    v128_or(u8x16_lt(v, blank), v128_or(u8x16_eq(v, u8x16_splat(b'"')), u8x16_eq(v, u8x16_splat(b'\\'))))
-}
-
-#[cfg(not(target_feature = "simd128"))]
-fn special(b: &[u8], i: usize) -> u32 {
-    (0..16).filter(|k| matches!(b[i + k], b'"' | b'\\' | 0..=0x1f)).fold(0, |bits, k| bits | 1 << k)
-}
-
-/// Where the first byte from i on lies that ends a string or is not allowed to stand in one as it is.
+/// Where the first special byte from i on lies; the length of the text if there is none.
 #[inline(always)]
 pub(crate) fn closing(b: &[u8], i: usize) -> usize {
-    if i + 16 > b.len() {
-        return closing_near_the_end(b, i);
+    if b.len() < 16 {
+        return closing_far(b, i);
     }
-    match special(b, i) {
+    match matches(b, i, SPECIAL) {
         0 => closing_far(b, i + 16),
         bits => i + bits.trailing_zeros() as usize,
     }
 }
 
-fn closing_far(b: &[u8], mut i: usize) -> usize {
-    #[cfg(target_feature = "simd128")]
-    {
-        use core::arch::wasm32::*;
-        let blank = u8x16_splat(b' ');
-        while i + 64 <= b.len() {
-            let w = &b[i..i + 64];
-            let near = v128_or(special_lanes(&w[..16], blank), special_lanes(&w[16..32], blank));
-            let far = v128_or(special_lanes(&w[32..48], blank), special_lanes(&w[48..], blank));
-            if v128_any_true(v128_or(near, far)) {
-                break;
-            }
-            i += 64;
-        }
-    }
-    while i + 16 <= b.len() {
-        let bits = special(b, i);
-        if bits != 0 {
-            return i + bits.trailing_zeros() as usize;
-        }
-        i += 16;
-    }
-    closing_near_the_end(b, i)
-}
-
-/// closing for the last fifteen bytes of a text.
-fn closing_near_the_end(b: &[u8], mut i: usize) -> usize {
-    if b.len() >= 16 {
-        let from = b.len() - 16;
-        let bits = special(b, from) >> (i - from); // without those before i
-        return if bits == 0 { b.len() } else { i + bits.trailing_zeros() as usize };
-    }
-    while i < b.len() && !matches!(b[i], b'"' | b'\\' | 0..=0x1f) {
-        i += 1;
-    }
-    i
+#[inline(never)]
+fn closing_far(b: &[u8], i: usize) -> usize {
+    find(b, i, SPECIAL)
 }
 
 /// Skips a string whose opening quote is at i.
 #[inline(always)]
 pub(crate) fn string(b: &[u8], i: usize) -> usize {
-    let end = closing(b, i + 1);
+    rest_of_string(b, closing(b, i + 1))
+}
+
+/// Skips what is left of a string from its first special byte on.
+#[inline(always)]
+fn rest_of_string(b: &[u8], end: usize) -> usize {
     if at(b, end) == b'"' {
         return end + 1;
     }
     string_with_escapes(b, end)
+}
+
+/// Skips a string that is a member's value, and says whether a comma and the quote of a key follow it at once.
+#[inline(always)]
+pub(crate) fn string_member(b: &[u8], i: usize) -> (usize, bool) {
+    let end = closing(b, i + 1);
+    if between_strings(b, end + 1, b',') {
+        return (end + 1, true);
+    }
+    (rest_of_string(b, end), false)
+}
+
+/// Skips the colon behind a key that ends at i, and the space around it.
+#[inline(always)]
+pub(crate) fn colon(b: &[u8], i: usize) -> usize {
+    let i = space(b, i);
+    if at(b, i) == b':' {
+        space(b, i + 1)
+    } else {
+        bad(i)
+    }
 }
 
 fn string_with_escapes(b: &[u8], mut i: usize) -> usize {
@@ -236,7 +219,7 @@ fn scalar(b: &[u8], i: usize) -> usize {
         b'n' => b"null",
         _ => return number(b, i),
     };
-    if b[i..].starts_with(word) {
+    if starts_with(&b[i..], word) {
         i + word.len()
     } else {
         bad(i)
@@ -355,8 +338,9 @@ pub fn is_number(text: &[u8]) -> bool {
 }
 
 /// What follows a whole text: nothing but space.
+#[inline(always)]
 pub(crate) fn end(b: &[u8], i: usize) -> usize {
-    if is_bad(i) {
+    if i == b.len() || is_bad(i) {
         return i;
     }
     let i = space(b, i);
@@ -385,11 +369,10 @@ pub fn members(object: &[u8], mut visit: impl FnMut(Member)) -> Result<(), Inval
     items(object, b'{', |b, i| {
         let key = space(b, i);
         let after = if at(b, key) == b'"' { string(b, key) } else { bad(key) };
-        let colon = if is_bad(after) { after } else { space(b, after) };
-        if is_bad(colon) || at(b, colon) != b':' {
-            return bad(colon);
+        let start = colon(b, after);
+        if is_bad(start) {
+            return start;
         }
-        let start = space(b, colon + 1);
         let end = value(b, start, 1);
         if !is_bad(end) {
             visit(Member { key: key..after, value: start..end });

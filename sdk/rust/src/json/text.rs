@@ -4,12 +4,13 @@ use super::scan::{closing, kind, Kind};
 use alloc::{borrow::Cow, format, vec::Vec};
 
 /// What a valid value says: the text of a string, and anything else as it stands.
+#[inline]
 pub fn text(value: &[u8]) -> Cow<'_, [u8]> {
     if kind(value) != Kind::String {
         return Cow::Borrowed(value);
     }
     let inner = &value[1..value.len() - 1];
-    if closing(inner, 0) == inner.len() {
+    if closing(value, 1) == value.len() - 1 {
         return Cow::Borrowed(inner);
     }
     let mut plain = Vec::with_capacity(inner.len());

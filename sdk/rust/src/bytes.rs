@@ -1,0 +1,186 @@
+//! Searches and compares bytes, many at a time. In a guest, `==` on slices and `Iterator::position` load one byte at a time, and
+//! the broker checks the bounds of every load: these functions need far fewer loads.
+//!
+//! ```
+//! use wasmill::bytes::{find, only};
+//!
+//! assert_eq!(find(b"call 911", 0, [(b'0', b'9'), only(b'@')]), 5);
+//! ```
+
+/// A set of bytes, as ranges that include both ends.
+pub type Class<const N: usize> = [(u8, u8); N];
+
+/// The range of a single byte.
+pub const fn only(c: u8) -> (u8, u8) {
+    (c, c)
+}
+
+/// The index of the first byte at or after `from` that is in the class; the length of the text if there is none.
+#[inline(always)]
+pub fn find<const N: usize>(text: &[u8], from: usize, class: Class<N>) -> usize {
+    let mut i = from;
+    while i < text.len() {
+        let start = i.min(text.len().wrapping_sub(64)); // near the end, the last 64 bytes
+        let Some(block) = chunk(text, start) else { break };
+        match block::matches64(block, class) >> (i - start) {
+            0 => i += 64,
+            bits => return i + bits.trailing_zeros() as usize,
+        }
+    }
+    while i < text.len() {
+        match matches(text, i, class) {
+            0 => i += 16,
+            bits => return i + bits.trailing_zeros() as usize,
+        }
+    }
+    text.len()
+}
+
+/// A bit for each of the up to sixteen bytes from i on that is in the class, the first byte's lowest. i is at most the length of
+/// the text.
+#[inline(always)]
+pub(crate) fn matches<const N: usize>(text: &[u8], i: usize, class: Class<N>) -> u32 {
+    let from = i.min(text.len().wrapping_sub(16)); // near the end, the last sixteen bytes
+    match chunk(text, from) {
+        Some(block) => block::matches16(block, class) >> (i - from),
+        None => (block::matches16(&padded(text), class) & ((1 << text.len()) - 1)) >> i,
+    }
+}
+
+/// A text of fewer than sixteen bytes, with zeros after it.
+#[inline(always)]
+fn padded(text: &[u8]) -> [u8; 16] {
+    let n = text.len();
+    let (low, high) = if let Some([first, last]) = ends(text) {
+        (u64::from_le_bytes(first), u64::from_le_bytes(last) >> 8 >> (8 * (15 - n)))
+    } else if let Some([first, last]) = ends(text) {
+        (u64::from(u32::from_le_bytes(first)) | u64::from(u32::from_le_bytes(last)) << (8 * (n - 4)), 0)
+    } else if n > 0 {
+        let byte = |i: usize| u64::from(text[i]) << (8 * i);
+        (byte(0) | byte(n / 2) | byte(n - 1), 0)
+    } else {
+        (0, 0)
+    };
+    (u128::from(high) << 64 | u128::from(low)).to_le_bytes()
+}
+
+/// The N bytes at i, if the text has them.
+#[inline(always)]
+pub(crate) fn chunk<const N: usize>(text: &[u8], i: usize) -> Option<&[u8; N]> {
+    text.get(i..)?.first_chunk()
+}
+
+/// The first and the last N bytes of a text, which may overlap.
+#[inline(always)]
+fn ends<const N: usize>(text: &[u8]) -> Option<[[u8; N]; 2]> {
+    Some([*text.first_chunk()?, *text.last_chunk()?])
+}
+
+/// Whether two texts are equal.
+#[inline(always)]
+pub fn equal(a: &[u8], b: &[u8]) -> bool {
+    let halves = |text| ends(text).map(|[first, last]| (u32::from_le_bytes(first), u32::from_le_bytes(last)));
+    let word = |text, i| chunk(text, i).map(|w| u64::from_le_bytes(*w));
+    match a.len() {
+        n if n != b.len() => false,
+        0 => true,
+        n @ 1..=3 => a[0] == b[0] && a[n / 2] == b[n / 2] && a[n - 1] == b[n - 1],
+        4..=8 => halves(a) == halves(b),
+        n => (0..n / 8).all(|i| word(a, 8 * i) == word(b, 8 * i)) && word(a, n - 8) == word(b, n - 8),
+    }
+}
+
+/// Whether a text begins with a prefix.
+#[inline(always)]
+pub fn starts_with(text: &[u8], prefix: &[u8]) -> bool {
+    text.len() >= prefix.len() && equal(&text[..prefix.len()], prefix)
+}
+
+/// Whether a part occurs in a text. Only where both its first and its last byte fit is the rest compared.
+pub fn contains(text: &[u8], part: &[u8]) -> bool {
+    let (Some(&first), Some(&last)) = (part.first(), part.last()) else { return true };
+    let places = (text.len() + 1).saturating_sub(part.len()); // where it may begin
+    for at in (0..places).step_by(16) {
+        let mut hits = matches(text, at, [only(first)]) & matches(text, at + part.len() - 1, [only(last)]);
+        while hits != 0 {
+            if starts_with(&text[at + hits.trailing_zeros() as usize..], part) {
+                return true;
+            }
+            hits &= hits - 1;
+        }
+    }
+    false
+}
+
+/// `matches` for blocks of a fixed size.
+#[cfg(target_feature = "simd128")]
+mod block {
+    use super::Class;
+    use core::arch::wasm32::*;
+
+    #[inline(always)]
+    fn lanes<const N: usize>(v: v128, class: Class<N>) -> v128 {
+        let within = |(low, high): (u8, u8)| u8x16_le(u8x16_sub(v, u8x16_splat(low)), u8x16_splat(high - low));
+        class.iter().fold(u8x16_splat(0), |any, &range| v128_or(any, within(range)))
+    }
+
+    #[inline(always)]
+    pub fn matches16<const N: usize>(block: &[u8; 16], class: Class<N>) -> u32 {
+        let v = unsafe { v128_load(block.as_ptr().cast()) }; // sixteen bytes are there
+        u8x16_bitmask(lanes(v, class)).into()
+    }
+
+    #[inline(always)]
+    pub fn matches64<const N: usize>(block: &[u8; 64], class: Class<N>) -> u64 {
+        #[repr(C, packed)]
+        struct Unaligned(v128);
+        // Volatile loads keep their order. The highest address is first, so that its bounds check covers the other three.
+        let quarter = |n: usize| lanes(unsafe { block.as_ptr().cast::<Unaligned>().add(n).read_volatile() }.0, class); // n < 4
+        let (d, c, b, a) = (quarter(3), quarter(2), quarter(1), quarter(0));
+        if u8x16_bitmask(v128_or(v128_or(d, c), v128_or(b, a))) == 0 {
+            return 0;
+        }
+        let bits = |v| u64::from(u8x16_bitmask(v));
+        bits(a) | bits(b) << 16 | bits(c) << 32 | bits(d) << 48
+    }
+}
+
+#[cfg(not(target_feature = "simd128"))]
+mod block {
+    use super::Class;
+
+    fn matches(block: &[u8], class: &[(u8, u8)]) -> u64 {
+        block.iter().rev().fold(0, |bits, c| bits << 1 | u64::from(class.iter().any(|(low, high)| (low..=high).contains(&c))))
+    }
+
+    pub fn matches16<const N: usize>(block: &[u8; 16], class: Class<N>) -> u32 {
+        matches(block, &class) as u32
+    }
+
+    pub fn matches64<const N: usize>(block: &[u8; 64], class: Class<N>) -> u64 {
+        matches(block, &class)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use alloc::vec;
+
+    #[test]
+    fn one_byte_is_noticed_anywhere() {
+        for len in 0..150 {
+            let plain = vec![b'x'; len];
+            assert!(equal(&plain, &plain.clone()));
+            for at in 0..len {
+                let mut text = plain.clone();
+                text[at] = 0; // as the padding is
+                assert!(!equal(&text, &plain), "{at} of {len}");
+                assert_eq!(contains(&text, b"x\0x"), at > 0 && at < len - 1, "{at} of {len}");
+                for from in 0..=len + 1 {
+                    assert_eq!(find(&text, from, [(0, 9)]), if from <= at { at } else { len }, "{at} of {len} from {from}");
+                }
+            }
+        }
+    }
+}
