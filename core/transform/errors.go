@@ -53,6 +53,8 @@ func runError(err error) error {
 		return errcode.New(errcode.ShuttingDown, "%w; retry in a moment", err)
 	case errors.As(err, new(*pipeline.ExhaustedError)):
 		return errcode.New(errcode.TransformFailed, "%w", err)
+	case errors.Is(err, engine.ErrStart):
+		return errcode.New(errcode.InvalidPipeline, "%w; replace the module or its configuration", err)
 	default:
 		return errcode.New(errcode.Overloaded, "the system could not run it: %w; retry", err).With("retry_after_ms", 1000)
 	}

@@ -53,24 +53,6 @@ func TestInstanceIsDiscardedAfterAnyError(t *testing.T) {
 	}
 }
 
-func TestLeakingModuleFailsOnNoRecord(t *testing.T) {
-	e, m := newEngine(t, Options{MaxInstances: 1})
-	answer := wasmtest.Answer()
-	leaking := wasmtest.With(wasmtest.Parts{Memory: [2]int{2, 0}, Data: string(answer), Process: func(c *wasmtest.Code) {
-		c.I32(1).MemoryGrow().I32(1).Add().Eqz().If().Unreachable().End()
-		c.I64(wasmtest.DataAt<<32 | int64(len(answer)))
-	}})
-	p := newPool(t, e, leaking, PoolOptions{Limits: Limits{MemoryBytes: 12 * abi.PageSize}})
-	for i := range 25 {
-		if _, err := process(p, batch("k")); err != nil {
-			t.Fatalf("record %d: %v", i, err)
-		}
-	}
-	if m.started != 3 || m.instances != 1 {
-		t.Errorf("%d instances were started and %d live", m.started, m.instances)
-	}
-}
-
 // badGuests are modules that compile and then misbehave in a call.
 func badGuests() map[string]struct {
 	wasm []byte

@@ -10,8 +10,11 @@ import (
 	"github.com/wasmill/wasmill/wasm/abi"
 )
 
+// ErrStart means that a module whose first instance started has failed to start another one. No record is at fault.
+var ErrStart = errors.New("the module no longer starts")
+
 // GuestError is a failure of the module: a trap, an exit, an answer that breaks the rules, or bit 63 of its
-// result. Every other error of a call is caused neither by the module nor by a record.
+// result. Every other error of a call is not caused by a record.
 type GuestError struct {
 	Module string // label of the pool
 	Op     string // what it was asked to do, for example "process"

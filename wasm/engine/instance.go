@@ -188,9 +188,6 @@ func (in *instance) allocate(size int) (uint32, []byte, error) {
 	}
 }
 
-// worn reports whether earlier batches may have left too little memory for the next.
-func (in *instance) worn() bool { return in.used && 2*in.memory.size >= in.memory.limit }
-
 // run gives one batch to the module and appends its checked actions to dst. The tank must have been filled.
 func (in *instance) run(batch *abi.Input, size int, limits abi.Limits, arena *abi.Arena, dst []abi.Action) ([]abi.Action, error) {
 	in.used = true

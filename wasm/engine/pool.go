@@ -175,6 +175,20 @@ func (c *code) start(ctx context.Context, s *sandbox) (*instance, error) {
 	return in, nil
 }
 
+// start makes a further instance. A module sees the clock and random bytes while it starts, so it may not do what it did for the
+// first one.
+func (p *Pool) start(ctx context.Context) (*instance, error) {
+	in, err := p.code.start(ctx, p.sandbox)
+	if errors.As(err, new(*GuestError)) {
+		p.sandbox.noteFailure(err)
+		return nil, fmt.Errorf("%w: %s", ErrStart, err.Error()) // not wrapped: records would get on_error unseen
+	}
+	if err == nil {
+		in.mask = p.mask // inputs are measured with it
+	}
+	return in, err
+}
+
 // Label is the name that the pool was made with.
 func (p *Pool) Label() string { return p.key.label }
 
@@ -186,20 +200,19 @@ func (p *Pool) Mask() abi.Mask { return p.mask }
 // the same batch. When the module fails, the error is a *GuestError and the instance is discarded; the caller repeats the
 // call with fewer records, if there were several.
 func (p *Pool) Process(ctx context.Context, in *abi.Input, use *Usage, arena *abi.Arena, dst []abi.Action) ([]abi.Action, error) {
-	instance, err := p.acquire(ctx)
+	size, err := in.Size(p.mask)
 	if err != nil {
 		return dst, err
 	}
-	size, err := in.Size(instance.mask)
+	instance, err := p.acquire(ctx)
 	if err != nil {
-		p.release(instance)
 		return dst, err
 	}
 	if use.Took == 0 {
 		p.code.probation.admit(ctx, instance)
 	}
-	// A batch that fails is repeated by the caller. One record is repeated here if the fault may be the instance's.
-	for retry := len(in.Records) == 1 && instance.worn(); ; retry = false {
+	// A batch that fails is repeated by the caller. One record is repeated here if earlier ones may have broken the instance.
+	for retry := len(in.Records) == 1 && instance.used; ; retry = false {
 		begin, c := time.Now(), instance.call
 		c.tank.fill(ctx, p.key.limits.next(use.Endless), begin)
 		c.notes.hold = len(in.Records) > 1 || retry || use.Trial != nil
@@ -220,7 +233,7 @@ func (p *Pool) Process(ctx context.Context, in *abi.Input, use *Usage, arena *ab
 		if !retry {
 			break
 		}
-		if instance, err = p.code.start(ctx, p.sandbox); err != nil {
+		if instance, err = p.start(ctx); err != nil {
 			break
 		}
 	}
@@ -267,7 +280,7 @@ func (p *Pool) acquire(ctx context.Context) (*instance, error) {
 		return in, nil
 	}
 	p.mu.Unlock()
-	in, err := p.code.start(ctx, p.sandbox)
+	in, err := p.start(ctx)
 	if err != nil {
 		p.release(nil)
 		return nil, err

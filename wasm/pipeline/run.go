@@ -46,8 +46,8 @@ type Leaving struct {
 }
 
 // Run takes records through all stages. Its error is never caused by a
-// module or a record: the context ended, the pipeline or its engine is closed, or the system is out of memory. out
-// is then void.
+// single record: the context ended, the pipeline or its engine is closed, a module no longer starts, or the system is
+// out of memory. out is then void.
 func (p *Pipeline) Run(ctx context.Context, in Input, out *Result) error {
 	p.running.RLock()
 	defer p.running.RUnlock()
