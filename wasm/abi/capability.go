@@ -16,6 +16,9 @@ var capabilities = map[string][]string{
 	"random":  {ImportModule + "." + ImportRandom, WASIModule + ".random_get"},
 }
 
+// GrantsLog reports whether a module with these capabilities may write to logs. A nil list grants all.
+func GrantsLog(granted []string) bool { return granted == nil || slices.Contains(granted, "log") }
+
 // CheckGrants returns why a module with these imports, each module.name, cannot run with the capabilities that are granted, or
 // that one of those is unknown. A nil list grants all, an empty one none.
 func CheckGrants(imports, granted []string) error {
@@ -28,12 +31,16 @@ func CheckGrants(imports, granted []string) error {
 			return fmt.Errorf("capability %.40q is none of %s", name, strings.Join(known, ", "))
 		}
 	}
+	var missing []string
 	for _, name := range known {
 		for _, needs := range capabilities[name] {
 			if slices.Contains(imports, needs) && !slices.Contains(granted, name) {
-				return fmt.Errorf("the module imports %s, and the stage does not grant %q; add that to its capabilities, or use another module", needs, name)
+				missing = append(missing, fmt.Sprintf("%q for %s", name, needs))
 			}
 		}
+	}
+	if len(missing) > 0 {
+		return fmt.Errorf("the stage does not grant what the module's imports need: %s; add that to its capabilities, or use another module", strings.Join(missing, ", "))
 	}
 	return nil
 }

@@ -21,6 +21,7 @@ type guestLog struct {
 	logger   *slog.Logger
 	journals *journals
 	now      func() time.Time
+	off      bool // it takes no line
 
 	// mu covers the fields below. It is not held while a line is logged.
 	mu         sync.Mutex
@@ -49,11 +50,11 @@ func (g *guestLog) line(level slog.Level, line []byte) {
 	g.logger.LogAttrs(context.Background(), level, "module log line", attrs...)
 }
 
-// note puts a line into the journal; false when there are too many.
+// note puts a line into the journal; false when there are too many, or the log is off.
 func (g *guestLog) note(level slog.Level, line []byte) (l LogLine, ok bool) {
 	now := g.now()
 	suppressed, ok := g.take(now, level)
-	if !ok {
+	if !ok || g.off {
 		return l, false
 	}
 	l = LogLine{Time: now, Level: level, Module: g.label, Text: strings.ToValidUTF8(string(line), "\uFFFD"), Suppressed: suppressed}

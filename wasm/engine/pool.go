@@ -29,12 +29,15 @@ type PoolOptions struct {
 	// Topic is where the records come from and Output where those go that no action sends elsewhere; empty: to Topic.
 	// Modules that were built for Redpanda see both.
 	Topic, Output string
+	// NoLog keeps everything out of the module's log, also why it fails: the module chooses those words.
+	NoLog bool
 }
 
 type poolKey struct {
 	label, config string
 	limits        Limits
 	topic, output string // empty for modules that do not see them
+	noLog         bool
 }
 
 // Pool lends instances of one module with one configuration. Safe for concurrent use.
@@ -81,7 +84,7 @@ func (m *Module) Pool(ctx context.Context, opts PoolOptions) (*Pool, error) {
 	if most := c.engine.opts.MaxMemoryBytes; limits.MemoryBytes < abi.PageSize || limits.MemoryBytes > most {
 		return nil, fmt.Errorf("%s: memory limit of %d bytes is not within %d and %d", opts.Label, limits.MemoryBytes, abi.PageSize, most)
 	}
-	key := poolKey{label: opts.Label, config: string(raw), limits: limits}
+	key := poolKey{label: opts.Label, config: string(raw), limits: limits, noLog: opts.NoLog}
 	if c.info.ABI == redpanda.Name {
 		key.topic, key.output = opts.Topic, cmp.Or(opts.Output, opts.Topic)
 	}
@@ -93,7 +96,7 @@ func (m *Module) Pool(ctx context.Context, opts PoolOptions) (*Pool, error) {
 		return p, nil
 	}
 	sandbox := newSandbox(c.engine, c.engine.opts.Observer, opts.Label, raw, limits.MemoryBytes)
-	sandbox.config = values
+	sandbox.config, sandbox.log.off = values, opts.NoLog
 	if c.info.ABI == redpanda.Name {
 		if err := sandbox.adopt(redpanda.Topics{Input: key.topic, Output: key.output}); err != nil {
 			return nil, err

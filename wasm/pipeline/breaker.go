@@ -69,7 +69,8 @@ func (b *breaker) fail() {
 // failureLog remembers the failures of a stage, and logs them: at once, and then together once a minute, as a
 // producer may cause any number of them.
 type failureLog struct {
-	logger *slog.Logger // knows the stage
+	logger    *slog.Logger // knows the stage
+	noReasons bool         // they are not logged: a module may quote records in them
 
 	// mu covers the fields below.
 	mu      sync.Mutex
@@ -90,6 +91,9 @@ func (l *failureLog) note(now time.Time, reason string) {
 		l.logged, l.next = l.records, now.Add(logFailuresEvery)
 	}
 	l.mu.Unlock()
+	if l.noReasons {
+		reason = "not logged, as the stage does not grant log; see the failures of the pipeline"
+	}
 	if due {
 		l.logger.Warn("a module fails on records, which get the stage's on_error", "records", since, "error", reason)
 	}

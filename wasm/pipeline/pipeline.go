@@ -139,15 +139,16 @@ func compileStage(ctx context.Context, e *engine.Engine, source ModuleSource, in
 	if err := abi.CheckGrants(m.Info().Imports, s.Capabilities); err != nil {
 		return nil, err
 	}
+	noLog := !abi.GrantsLog(s.Capabilities)
 	pool, err := m.Pool(ctx, engine.PoolOptions{
-		Label: s.label(), Config: s.Config, Limits: s.Limits, Topic: in.Topic, Output: in.Output,
+		Label: s.label(), Config: s.Config, Limits: s.Limits, Topic: in.Topic, Output: in.Output, NoLog: noLog,
 	})
 	if err != nil {
 		return nil, err
 	}
 	return &stage{
 		label: s.label(), pool: pool, mask: pool.Mask(), policy: policy, dead: s.DeadLetterTopic,
-		breaker: breaker{observer: pool.Observer(), module: s.label()},
+		breaker: breaker{observer: pool.Observer(), module: s.label()}, log: failureLog{noReasons: noLog},
 	}, nil
 }
 
