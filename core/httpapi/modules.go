@@ -187,6 +187,7 @@ func dryRunRequest(d *recordjson.DryRun, records []broker.InputRecord) broker.Dr
 	}
 	for i := range records {
 		req.Records[i] = records[i].Record
+		req.Records[i].OffsetDelta = int32(i)
 	}
 	return req
 }

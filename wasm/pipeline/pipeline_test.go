@@ -108,6 +108,10 @@ func TestDeadLetterHeaders(t *testing.T) {
 	if got := headers(r.Routed[1].Headers); !strings.Contains(got, "code=0 wasmill.error.message=unreachable") || !strings.Contains(got, "offset=102") {
 		t.Errorf("got %s", got)
 	}
+	r = mustRun(t, f.compile(t, abi.PlaceWrite, f.commands(2, abi.OnErrorDeadLetter)...), input("d", "k", "kr"))
+	if got := headers(r.Routed[0].Headers); !strings.HasSuffix(got, "wasmill.offset=-1 wasmill.index=2") {
+		t.Errorf("on write: %s", got)
+	}
 }
 
 func headers(hs []record.RecordHeader) string {

@@ -17,6 +17,7 @@ const (
 	HeaderTopic     = "wasmill.topic"         // where the record came from
 	HeaderPartition = "wasmill.partition"
 	HeaderOffset    = "wasmill.offset" // of its source; -1 on write, where none was given yet
+	HeaderIndex     = "wasmill.index"  // only without an offset: the position of its source in the batch for its partition, from 0
 )
 
 // maxOwnHeaders keeps a dead letter with all its headers within a record's limit.
@@ -104,6 +105,9 @@ func (r *run) deadLetter(i int, code uint16, message string) bool {
 		header(HeaderTopic, r.in.Topic), header(HeaderPartition, strconv.Itoa(int(r.in.Partition))),
 		header(HeaderOffset, strconv.FormatInt(offset, 10)),
 	})
+	if offset < 0 {
+		letter.Headers = append(letter.Headers, header(HeaderIndex, strconv.Itoa(int(r.in.Records[source].OffsetDelta))))
+	}
 	if err := r.mayLeave(i, letter, Leaving{Topic: s.dead, Partition: abi.ByKey, DeadLetter: true}); err != nil {
 		r.refuseRecord(i, code, message+" (and the dead-letter topic: "+err.Error()+")")
 		return false
