@@ -61,6 +61,9 @@ func digests(n int, r *pipeline.Result) []digest {
 func (d *digest) add(r *record.Record, topic string, partition int32) {
 	headers := uint64(0)
 	for _, h := range r.Headers {
+		if string(h.Key) == pipeline.HeaderModule || string(h.Key) == pipeline.HeaderStage {
+			continue // each version names itself in its dead letters
+		}
 		headers = mix(mix(headers, sum(h.Key)), sum(h.Value))
 	}
 	place := mix(maphash.String(seed, topic), uint64(partition))

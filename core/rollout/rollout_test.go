@@ -196,6 +196,19 @@ func TestRewrittenAlike(t *testing.T) {
 	}
 }
 
+// The dead letters of two versions name their own stage and module, which is no difference. Another reason is one.
+func TestDeadLettersAlike(t *testing.T) {
+	for header, differs := range map[string]bool{pipeline.HeaderModule: false, pipeline.HeaderStage: false, pipeline.HeaderMessage: true} {
+		var both [2]digest
+		for i := range both {
+			both[i].add(&record.Record{Headers: []record.RecordHeader{{Key: []byte(header), Value: fmt.Append(nil, i)}}}, "dead", abi.ByKey)
+		}
+		if got := differences(nil, both[0], both[1]); (len(got) > 0) != differs {
+			t.Errorf("another %s: they differ in %q", header, got)
+		}
+	}
+}
+
 // TestHostileCandidateHoldsNobodyUp: while a candidate loops on every record, runs of the version in force end, and what is
 // not compared is counted. The rollout can be closed.
 func TestHostileCandidateHoldsNobodyUp(t *testing.T) {
