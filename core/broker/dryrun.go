@@ -37,7 +37,7 @@ func (b *Broker) DryRun(ctx context.Context, name string, version int, req DryRu
 	if place == abi.PlaceDerivation && req.Output != "" {
 		own = req.Output
 	}
-	trial, err := b.loader.Try(ctx, transform.Spec{Name: "dry-run of " + name, Place: place, Topic: req.Topic, Output: own, Stages: []metadata.Stage{
+	trial, err := b.loader.Try(ctx, transform.Spec{Name: "dry-run of " + name, Place: place, Topic: req.Topic, Output: own, Trial: true, Stages: []metadata.Stage{
 		{Module: name, Version: m.Version, Config: req.Config, OnError: abi.OnError(req.OnError), DeadLetterTopic: req.DeadLetterTopic},
 	}})
 	if err != nil {

@@ -24,6 +24,7 @@ type Spec struct {
 	Topic   string // where its records come from
 	Output  string // where those go that no action sends elsewhere; empty: to Topic
 	Stages  []metadata.Stage
+	Trial   bool // a dry run or a shadow: it shares no instances with pipelines in use
 	// Candidate is tried beside the stages, of which there may be none then; nil for nothing.
 	Candidate *metadata.Candidate
 }
@@ -128,8 +129,9 @@ const comparedFuel = abi.DefaultFuelPerRecord / 10
 func (s Spec) candidate() Spec {
 	c := s.Candidate
 	s.Name, s.Stages, s.Candidate = "candidate of "+s.Name, slices.Clone(c.Stages), nil
+	s.Trial = !c.TakesRecords()
 	for i := range s.Stages {
-		if limits := &s.Stages[i].Limits; !c.TakesRecords() && limits.FuelPerRecord == 0 {
+		if limits := &s.Stages[i].Limits; s.Trial && limits.FuelPerRecord == 0 {
 			limits.FuelPerRecord, limits.FuelPerBatch = comparedFuel, cmp.Or(limits.FuelPerBatch, 4*comparedFuel)
 		}
 	}
@@ -154,6 +156,7 @@ func (l *Loader) compileStages(ctx context.Context, spec Spec, logger *slog.Logg
 	}
 	run, err := pipeline.Compile(ctx, l.Engine, l.Modules, pipeline.Spec{
 		Name: spec.Name, Version: spec.Version, Place: spec.Place, Topic: spec.Topic, Output: spec.Output, Stages: stages, Logger: logger,
+		Trial: spec.Trial,
 	})
 	switch {
 	case err != nil && (ctx.Err() != nil || errors.Is(err, engine.ErrFull)):

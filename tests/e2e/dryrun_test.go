@@ -121,3 +121,20 @@ func dryRun(t *testing.T, c *client.Client, in client.DryRun) (written map[strin
 	}
 	return written, refused
 }
+
+// A module may remember records, to drop duplicates for example. It must not remember those of a dry run.
+func TestDryRunHasItsOwnInstances(t *testing.T) {
+	t.Parallel()
+	b := harness.Start(t, harness.Options{Args: []string{"--wasm-instances", "1"}})
+	c := b.Client(t)
+	keep := wasmtest.Answer(wasmtest.Action(1, 0, 0))
+	must(c.PutModule(deadline(t), "first", wasmtest.With(wasmtest.Parts{Data: string(keep), Process: func(c *wasmtest.Code) {
+		c.I32(0).Load8(0).If().I64(wasmtest.NoActions).Return().End() // it keeps the first record that an instance sees
+		c.I32(0).I32(1).Store8(0).I64(wasmtest.DataAt<<32 | int64(len(keep)))
+	}})))(t)
+	topic(t, c, "in", 1)
+	must(c.SetPipeline(deadline(t), "in", []client.Stage{{Module: "first"}}))(t)
+	must(c.DryRunModule(deadline(t), "first", 0, client.DryRun{Records: []client.JSONRecord{{}}}))(t)
+	produce(t, c, "in", 0, "real")
+	expectValues(t, "in", everywhere(t, c, "in"), "real")
+}

@@ -31,13 +31,15 @@ type PoolOptions struct {
 	Topic, Output string
 	// NoLog keeps everything out of the module's log, also why it fails: the module chooses those words.
 	NoLog bool
+	// Trial keeps the instances apart from those whose output is used: a module may remember what it has seen.
+	Trial bool
 }
 
 type poolKey struct {
 	label, config string
 	limits        Limits
 	topic, output string // empty for modules that do not see them
-	noLog         bool
+	noLog, trial  bool
 }
 
 // Pool lends instances of one module with one configuration. Safe for concurrent use.
@@ -84,7 +86,7 @@ func (m *Module) Pool(ctx context.Context, opts PoolOptions) (*Pool, error) {
 	if most := c.engine.opts.MaxMemoryBytes; limits.MemoryBytes < abi.PageSize || limits.MemoryBytes > most {
 		return nil, fmt.Errorf("%s: memory limit of %d bytes is not within %d and %d", opts.Label, limits.MemoryBytes, abi.PageSize, most)
 	}
-	key := poolKey{label: opts.Label, config: string(raw), limits: limits, noLog: opts.NoLog}
+	key := poolKey{label: opts.Label, config: string(raw), limits: limits, noLog: opts.NoLog, trial: opts.Trial}
 	if c.info.ABI == redpanda.Name {
 		key.topic, key.output = opts.Topic, cmp.Or(opts.Output, opts.Topic)
 	}

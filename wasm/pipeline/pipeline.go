@@ -50,6 +50,7 @@ type Spec struct {
 	Stages  []StageSpec
 	Topic   string           // where the records come from
 	Output  string           // where those go that no action sends elsewhere; empty: to Topic
+	Trial   bool             // its output is only looked at: see engine.PoolOptions
 	Now     func() time.Time // when records fail; nil: time.Now
 	Logger  *slog.Logger     // told of records on which stages fail; nil: nothing is
 }
@@ -141,7 +142,7 @@ func compileStage(ctx context.Context, e *engine.Engine, source ModuleSource, in
 	}
 	noLog := !abi.GrantsLog(s.Capabilities)
 	pool, err := m.Pool(ctx, engine.PoolOptions{
-		Label: s.label(), Config: s.Config, Limits: s.Limits, Topic: in.Topic, Output: in.Output, NoLog: noLog,
+		Label: s.label(), Config: s.Config, Limits: s.Limits, Topic: in.Topic, Output: in.Output, NoLog: noLog, Trial: in.Trial,
 	})
 	if err != nil {
 		return nil, err
