@@ -2,6 +2,8 @@ package broker
 
 import (
 	"context"
+	"slices"
+	"strings"
 
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/errcode"
@@ -30,12 +32,38 @@ func writeSpec(topicName string, version uint64, stages []metadata.Stage, candid
 	return transform.Spec{Name: topicName, Version: version, Place: abi.PlaceWrite, Topic: topicName, Stages: stages, Candidate: candidate}
 }
 
-// checkStages compiles the stages of spec, whose topic must exist, without putting them to use.
+// checkStages compiles the stages of spec, whose topic must exist, without putting them to use. Stages that name no version are
+// pinned to the one that is checked, in place: a newer one may be pushed before they are proposed.
 func (b *Broker) checkStages(ctx context.Context, spec transform.Spec) error {
 	if _, err := b.catalog.topic(spec.Topic); err != nil {
 		return err
 	}
+	err := b.pinVersions(ctx, spec.Stages)
+	if err == nil && spec.Candidate != nil {
+		err = b.pinVersions(ctx, spec.Candidate.Stages)
+	}
+	if err != nil {
+		return err
+	}
 	return b.loader.Check(ctx, spec)
+}
+
+// pinVersions gives stages that name no version the newest one in the cluster. Unknown modules are left to the check.
+func (b *Broker) pinVersions(ctx context.Context, stages []metadata.Stage) error {
+	unpinned := func(s metadata.Stage) bool { return s.Version <= 0 && !strings.Contains(s.Module, "@") }
+	if !slices.ContainsFunc(stages, unpinned) {
+		return nil
+	}
+	if err := b.fresh.refresh(ctx); err != nil {
+		return err
+	}
+	image := b.meta.Image()
+	for i, s := range stages {
+		if m := image.Module(s.Module, 0); m != nil && unpinned(s) {
+			stages[i].Version = m.Version
+		}
+	}
+	return nil
 }
 
 // loaded describes what this broker has loaded of a pipeline: why it could not be, and what its stages did and fail on.

@@ -255,3 +255,27 @@ func TestConcurrentUploads(t *testing.T) {
 		t.Errorf("there are %d different modules, want 6", len(hashes))
 	}
 }
+
+// A stage without a version gets the one that was checked, also when another one is pushed during the check.
+func TestPushDuringPipelineCheck(t *testing.T) {
+	t.Parallel()
+	c := harness.Start(t, harness.Options{}).Client(t)
+	topic(t, c, "in", 1)
+	refusing := wasmtest.With(wasmtest.Parts{Init: func(c *wasmtest.Code) { c.I32(1) }})
+	must(c.PutModule(deadline(t), "compiled", refusing))(t)
+	must(c.PutModule(deadline(t), "m", wasmtest.With(wasmtest.Parts{
+		Imports: [][4]string{{"wasmill_v1", "log", i32 + i32 + i32, ""}},
+		Init: func(c *wasmtest.Code) { // it logs a line and takes its time
+			c.I32(1).I32(0).I32(1).Call(0).I32(150_000_000).Set(0).Loop().Get(0).I32(1).Sub().Tee(0).BrIf(0).End().I32(0)
+		},
+	})))(t)
+	var set sync.WaitGroup
+	defer set.Wait()
+	set.Go(func() {
+		if p, err := c.SetPipeline(deadline(t), "in", []client.Stage{{Module: "m"}}); err != nil || p.Stages[0].Version != 1 {
+			t.Errorf("%+v, %v", p, err)
+		}
+	})
+	awaitLines(t, c, "m", 1)
+	must(c.PutModule(deadline(t), "m", refusing))(t)
+}
