@@ -143,7 +143,7 @@ func (a *app) printError(err error) {
 			return
 		}
 	}
-	fmt.Fprintf(a.Err, "wasmill: %s\n", strings.TrimSpace(err.Error()))
+	fmt.Fprintf(a.Err, "wasmill: %s\n", escapeControls(strings.TrimSpace(err.Error())))
 	if h := hint(err); h != "" {
 		fmt.Fprintln(a.Err, h)
 	}

@@ -320,7 +320,7 @@ func showNotes(w io.Writer, res *client.DryRunResult) {
 		fmt.Fprintln(w)
 	}
 	for _, l := range res.Logs {
-		fmt.Fprintf(w, "log %-5s  %s\n", l.Level, l.Line)
+		fmt.Fprintf(w, "log %-5s  %s\n", l.Level, escapeControls(l.Line))
 	}
 	if res.LogsOmitted > 0 {
 		fmt.Fprintf(w, "log        and %s more\n", plural(int64(res.LogsOmitted), "line"))

@@ -5,8 +5,11 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"regexp"
 	"runtime"
 	"runtime/debug"
+	"strconv"
+	"strings"
 	"time"
 
 	"github.com/dustin/go-humanize"
@@ -33,13 +36,21 @@ func (a *app) outputJSON(v any) error {
 // say prints on standard error what was done, for people; with --json it prints nothing.
 func (a *app) say(format string, args ...any) {
 	if !a.json {
-		fmt.Fprintf(a.Err, format+"\n", args...)
+		fmt.Fprintln(a.Err, escapeControls(fmt.Sprintf(format, args...)))
 	}
 }
 
 // warn prints on standard error what scripts should see in their logs too.
 func (a *app) warn(format string, args ...any) {
-	fmt.Fprintf(a.Err, "wasmill: "+format+"\n", args...)
+	fmt.Fprintln(a.Err, "wasmill:", escapeControls(fmt.Sprintf(format, args...)))
+}
+
+// controls are the control characters other than newline and tab.
+var controls = regexp.MustCompile(`[^\P{Cc}\n\t]`)
+
+// escapeControls writes them as in a string of Go. Messages and log lines come from modules, and a terminal would obey them.
+func escapeControls(s string) string {
+	return controls.ReplaceAllStringFunc(s, func(c string) string { return strings.Trim(strconv.Quote(c), `"`) })
 }
 
 // newTable makes a table in the one style of all commands. Numbers go into columns named in right.
@@ -61,7 +72,7 @@ func (a *app) newTable(header table.Row, right ...int) table.Writer {
 }
 
 func render(w io.Writer, t table.Writer) error {
-	_, err := fmt.Fprintln(w, t.Render())
+	_, err := fmt.Fprintln(w, escapeControls(t.Render()))
 	return err
 }
 

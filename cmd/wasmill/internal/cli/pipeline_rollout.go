@@ -143,7 +143,7 @@ func (a *app) candidateTables(w io.Writer, c *client.Candidate) error {
 	}
 	fmt.Fprintf(w, "\nOf %s records it made something else of %s; %s were skipped.\n", count(found.Compared), count(found.Differing), count(found.Skipped))
 	if found.Problem != "" {
-		fmt.Fprintf(w, "The last were skipped because of this: %s\n", found.Problem)
+		fmt.Fprintf(w, "The last were skipped because of this: %s\n", escapeControls(found.Problem))
 	}
 	if len(found.Samples) == 0 {
 		return nil

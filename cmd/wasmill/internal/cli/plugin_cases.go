@@ -112,7 +112,7 @@ func (t *pluginCase) run(ctx context.Context, c *client.Client, m client.Module)
 	case client.IsCode(err, errcode.InvalidPipeline) && t.Refused != "" && strings.Contains(err.Error(), t.Refused):
 		return nil, nil
 	case client.IsCode(err, errcode.InvalidPipeline):
-		return []string{err.Error()}, nil
+		return []string{escapeControls(err.Error())}, nil
 	case err != nil:
 		return nil, err
 	case t.Refused != "":
