@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
+	"time"
 
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/metadata"
@@ -41,16 +42,24 @@ type LoaderOptions struct {
 type Loader struct {
 	LoaderOptions
 	comparisons *rollout.Allowance
+	backoff     loadBackoff
 }
 
 // NewLoader makes a loader. There is one for a broker, as candidates that are compared share what they may take.
-func NewLoader(o LoaderOptions) *Loader { return &Loader{o, rollout.NewAllowance()} }
+func NewLoader(o LoaderOptions) *Loader {
+	return &Loader{LoaderOptions: o, comparisons: rollout.NewAllowance()}
+}
 
 // Load compiles a pipeline of the metadata. It always returns one; that it cannot be run is its Err, and is
-// logged.
+// logged. When a module did not start, the same error is returned for a while without another attempt.
 func (l *Loader) Load(ctx context.Context, spec Spec) *Pipeline {
+	key, begin := loadKey{spec.Place, spec.Name, spec.Version}, time.Now()
+	if err := l.backoff.check(key); err != nil {
+		return newPipeline(spec.Version, nil, err)
+	}
 	p, err := l.compile(ctx, spec, l.Logger)
 	if err != nil {
+		l.backoff.note(key, time.Since(begin), err)
 		l.Logger.Error("a pipeline cannot be loaded: it refuses everything until it can",
 			"pipeline", spec.Name, "version", spec.Version, "error", err)
 		return newPipeline(spec.Version, nil, err)
