@@ -52,6 +52,23 @@ func TestPluginTest(t *testing.T) {
 	}
 }
 
+func TestPluginTestIgnoresNoExpectation(t *testing.T) {
+	cases := func(outputs ...string) string {
+		for i, o := range outputs {
+			outputs[i] = `{"config":{"contains":"e"},"records":[{"key":"k","value":"e","headers":{"a":"b"},"timestamp":5,"outputs":[{` + o + `}]}]}`
+		}
+		return projectOf(t, "["+strings.Join(outputs, ",")+"]")
+	}
+	const right = `"headers":{"a":"b"},"timestamp":5,"partition":-1,"key_b64":"aw==","value_b64":"ZQ=="`
+	_, out, errs := run(t, "plugin", "test", cases(right, `"headers":{"a":"c"}`, `"timestamp":6`, `"partition":0`, `"key_b64":"ZQ=="`, `"value_b64":"aw=="`))
+	if !strings.HasPrefix(out, "ok") || !strings.Contains(errs, "5 of 6 cases failed") {
+		t.Errorf("%s%s", out, errs)
+	}
+	if code, _, errs := run(t, "plugin", "test", cases(`"valeu":"x"`)); code == 0 || !strings.Contains(errs, "valeu") {
+		t.Errorf("a misspelled member: exit %d\n%s", code, errs)
+	}
+}
+
 func TestPluginDeploySaysWhatIsUnchanged(t *testing.T) {
 	p := serve(t, t.TempDir())
 	dir := projectOf(t, `[]`)

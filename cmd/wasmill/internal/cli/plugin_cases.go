@@ -1,8 +1,10 @@
 package cli
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -32,9 +34,15 @@ type pluginCase struct {
 // caseRecord is a record and what becomes of it. What is not given is not looked at.
 type caseRecord struct {
 	client.JSONRecord
-	Becomes string                `json:"becomes"` // the verdict
-	Message string                `json:"message"` // a part of it
-	Outputs []client.DryRunOutput `json:"outputs"`
+	Becomes string       `json:"becomes"` // the verdict
+	Message string       `json:"message"` // a part of it
+	Outputs []caseOutput `json:"outputs"`
+}
+
+// caseOutput is a record that is to be written.
+type caseOutput struct {
+	client.JSONRecord
+	Topic string `json:"topic"`
 }
 
 func (a *app) pluginTest() *cobra.Command {
@@ -55,7 +63,7 @@ of them.`,
 				return err
 			}
 			var cases []pluginCase
-			if err := json.Unmarshal(text, &cases); err != nil {
+			if err := decodeStrictly(text, &cases); err != nil { // a misspelled expectation must not pass
 				return fmt.Errorf("%s: %w", file, err)
 			}
 			return a.withModule(cmd, p.Path(p.Module), func(c *client.Client, name string, version int) error {
@@ -138,12 +146,45 @@ func (r *caseRecord) compare(got *client.DryRunVerdict) string {
 		return fmt.Sprintf("becomes %s, not %d", plural(int64(len(got.Outputs)), "record"), len(r.Outputs))
 	}
 	for i, want := range r.Outputs {
-		o := got.Outputs[i]
-		if want.Topic != "" && want.Topic != o.Topic || !sameJSON(want.Key, o.Key) || !sameJSON(want.Value, o.Value) {
-			return fmt.Sprintf("becomes %s: %s, not %s", o.Topic, shown(o), strings.TrimPrefix(want.Topic+": "+shown(want), ": "))
+		if fault := want.compare(got.Outputs[i]); fault != "" {
+			return fault
 		}
 	}
 	return ""
+}
+
+// compare says how a record differs from this one, in the parts that this one has; empty when it does not.
+func (o *caseOutput) compare(got client.DryRunOutput) string {
+	want, wantErr := parseRecord(o.JSONRecord)
+	have, haveErr := parseRecord(got.Record)
+	sameKey := sameJSON(o.Key, got.Key) && (o.KeyB64 == nil || bytes.Equal(want.Key, have.Key))
+	sameValue := sameJSON(o.Value, got.Value) && (o.ValueB64 == nil || bytes.Equal(want.Value, have.Value))
+	switch err := errors.Join(wantErr, haveErr); {
+	case err != nil:
+		return "has an output that cannot be read: " + err.Error()
+	case o.Topic != "" && o.Topic != got.Topic || !sameKey || !sameValue:
+		wanted := strings.TrimPrefix(o.Topic+": "+shown(client.DryRunOutput{Record: o.JSONRecord}), ": ")
+		return fmt.Sprintf("becomes %s: %s, not %s", got.Topic, shown(got), wanted)
+	case o.Headers != nil && len(want.Headers)+len(have.Headers) > 0 && !reflect.DeepEqual(want.Headers, have.Headers):
+		return fmt.Sprintf("gets the headers %q, not %q", have.Headers, want.Headers)
+	case o.Timestamp != nil && want.Timestamp != have.Timestamp:
+		return fmt.Sprintf("gets the timestamp %d, not %d", have.Timestamp, want.Timestamp)
+	case o.Partition != nil && *o.Partition != got.Partition:
+		return fmt.Sprintf("goes to partition %d, not %d", got.Partition, *o.Partition)
+	}
+	return ""
+}
+
+// parseRecord reads a record without its partition. JSON has several ways to write bytes, headers and times.
+func parseRecord(r client.JSONRecord) (input, error) {
+	r.Partition = nil
+	var text bytes.Buffer
+	enc := json.NewEncoder(&text)
+	enc.SetEscapeHTML(false)
+	if err := enc.Encode(r); err != nil {
+		return input{}, err
+	}
+	return newRecordReader().read(text.Bytes(), 1)
 }
 
 func verdictText(verdict, message string) string {

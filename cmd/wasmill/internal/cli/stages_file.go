@@ -38,15 +38,21 @@ func parsePipeline(text []byte) (client.DerivationSpec, error) {
 			return f.DerivationSpec, err
 		}
 	}
+	err := decodeStrictly(text, &f)
+	return f.DerivationSpec, err
+}
+
+// decodeStrictly reads one JSON document, and refuses members that v does not have.
+func decodeStrictly(text []byte, v any) error {
 	d := json.NewDecoder(bytes.NewReader(text))
 	d.DisallowUnknownFields()
-	if err := d.Decode(&f); err != nil {
-		return f.DerivationSpec, err
+	if err := d.Decode(v); err != nil {
+		return err
 	}
 	if _, err := d.Token(); !errors.Is(err, io.EOF) {
-		return f.DerivationSpec, fmt.Errorf("there is more behind the first document, which ends at byte %d", d.InputOffset())
+		return fmt.Errorf("there is more behind the first document, which ends at byte %d", d.InputOffset())
 	}
-	return f.DerivationSpec, nil
+	return nil
 }
 
 // yamlToJSON turns the one document of a text into JSON.
