@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -151,7 +152,7 @@ func setStage(s *client.Stage, key, value string) (err error) {
 
 // stageTable shows stages in their order.
 func (a *app) stageTable(w io.Writer, stages []client.Stage) error {
-	t := a.newTable(table.Row{"stage", "module", "on error", "config"}, 1)
+	t := a.newTable(table.Row{"stage", "module", "on error", "limits", "config"}, 1)
 	for i, s := range stages {
 		onError := orDash(string(s.OnError))
 		if s.DeadLetterTopic != "" {
@@ -161,9 +162,27 @@ func (a *app) stageTable(w io.Writer, stages []client.Stage) error {
 		if len(s.Config) > 0 {
 			config = clip(string(s.Config))
 		}
-		t.AppendRow(table.Row{i, moduleName(s), onError, config})
+		t.AppendRow(table.Row{i, moduleName(s), onError, orDash(stageLimits(s)), config})
 	}
 	return render(w, t)
+}
+
+// stageLimits are the limits and capabilities that a stage sets, by their names in --stage.
+func stageLimits(s client.Stage) string {
+	var set []string
+	if n := s.Limits.MemoryBytes; n != 0 {
+		set = append(set, "memory="+size(n))
+	}
+	if n := s.Limits.FuelPerRecord; n != 0 {
+		set = append(set, fmt.Sprint("fuel=", n))
+	}
+	if n := s.Limits.FuelPerBatch; n != 0 {
+		set = append(set, fmt.Sprint("batch_fuel=", n))
+	}
+	if s.Capabilities != nil {
+		set = append(set, "capabilities="+cmp.Or(strings.Join(s.Capabilities, "+"), "none"))
+	}
+	return strings.Join(set, ",")
 }
 
 // stageNames is a pipeline in short: "check@3, redact@2".

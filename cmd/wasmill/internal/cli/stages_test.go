@@ -60,3 +60,13 @@ func TestStageFilesAreReadExactly(t *testing.T) {
 		t.Errorf("%+v", r)
 	}
 }
+
+func TestLimitsOfStagesAreShown(t *testing.T) {
+	pushCommands(t)
+	name := topic(t)
+	const limits = "memory=32 MiB,fuel=5000000,batch_fuel=6000000,capabilities=none"
+	must(t, "", "pipeline", "set", name, "--stage", "commands,"+limits)
+	if out := must(t, "", "pipeline", "get", name); !strings.Contains(out, limits) {
+		t.Error(out)
+	}
+}
