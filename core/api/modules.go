@@ -50,6 +50,7 @@ type DryRun struct {
 	Config          json.RawMessage `json:"config,omitempty"`
 	OnError         OnError         `json:"on_error,omitempty"`
 	DeadLetterTopic string          `json:"dead_letter_topic,omitempty"`
+	Limits          StageLimits     `json:"limits,omitzero"`
 	Output          string          `json:"output,omitempty"` // of a derivation: the topic that it writes to
 	Records         []Record        `json:"records"`
 }

@@ -157,6 +157,7 @@ type DryRunRequest struct {
 	Config          json.RawMessage
 	OnError         api.OnError
 	DeadLetterTopic string
+	Limits          api.StageLimits
 	Output          string // of a derivation: the topic that it writes to
 	Records         []record.Record
 }

@@ -9,7 +9,6 @@ import (
 
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/errcode"
-	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/record"
 	"github.com/wasmill/wasmill/core/transform"
 	"github.com/wasmill/wasmill/wasm/abi"
@@ -37,9 +36,10 @@ func (b *Broker) DryRun(ctx context.Context, name string, version int, req DryRu
 	if place == abi.PlaceDerivation && req.Output != "" {
 		own = req.Output
 	}
-	trial, err := b.loader.Try(ctx, transform.Spec{Name: "dry-run of " + name, Place: place, Topic: req.Topic, Output: own, Trial: true, Stages: []metadata.Stage{
-		{Module: name, Version: m.Version, Config: req.Config, OnError: abi.OnError(req.OnError), DeadLetterTopic: req.DeadLetterTopic},
-	}})
+	stages := storedStages([]api.Stage{
+		{Module: name, Version: m.Version, Config: req.Config, OnError: req.OnError, DeadLetterTopic: req.DeadLetterTopic, Limits: req.Limits},
+	})
+	trial, err := b.loader.Try(ctx, transform.Spec{Name: "dry-run of " + name, Place: place, Topic: req.Topic, Output: own, Trial: true, Stages: stages})
 	if err != nil {
 		return nil, err
 	}

@@ -168,7 +168,13 @@ func (c *call) dryRun() error {
 	if err != nil {
 		return err
 	}
-	res, err := c.s.broker.DryRun(c.ctx, name, version, dryRunRequest(&d, in.records))
+	req := dryRunRequest(&d, in.records)
+	if d.Limits != nil {
+		if err = recordjson.Decode(d.Limits, &req.Limits); err != nil {
+			return errcode.New(errcode.InvalidJSON, "in the value of limits: %s", errcode.From(err).Detail)
+		}
+	}
+	res, err := c.s.broker.DryRun(c.ctx, name, version, req)
 	if err != nil {
 		return err
 	}

@@ -112,10 +112,11 @@ type DryRun struct {
 	Config          []byte // compact JSON; nil for none
 	OnError         string
 	DeadLetterTopic string
+	Limits          []byte // JSON; nil for none
 	Output          string
 }
 
-// ReadDryRun reads {"topic","partition","place","config","on_error","dead_letter_topic","output","records"}. Otherwise it is like Read.
+// ReadDryRun reads {"topic","partition","place","config","on_error","dead_letter_topic","limits","output","records"}. Otherwise it is like Read.
 func (r *Reader) ReadDryRun(body []byte) (DryRun, error) {
 	r.begin(body)
 	s := &r.scan
@@ -137,6 +138,8 @@ func (r *Reader) ReadDryRun(body []byte) (DryRun, error) {
 			d.OnError, err = s.stringOrNull()
 		case "dead_letter_topic":
 			d.DeadLetterTopic, err = s.stringOrNull()
+		case "limits":
+			d.Limits, _, err = s.anyValue()
 		case "output":
 			d.Output, err = s.stringOrNull()
 		case "config":
@@ -149,7 +152,7 @@ func (r *Reader) ReadDryRun(body []byte) (DryRun, error) {
 		case "records":
 			err = r.list()
 		default:
-			err = s.errorAt(at, "unknown member %q; the body has topic, partition, place, config, on_error, dead_letter_topic, output and records", clip(name))
+			err = s.errorAt(at, "unknown member %q; the body has topic, partition, place, config, on_error, dead_letter_topic, limits, output and records", clip(name))
 		}
 		return err
 	})

@@ -2,7 +2,10 @@ package e2e
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -137,4 +140,19 @@ func TestDryRunHasItsOwnInstances(t *testing.T) {
 	must(c.DryRunModule(deadline(t), "first", 0, client.DryRun{Records: []client.JSONRecord{{}}}))(t)
 	produce(t, c, "in", 0, "real")
 	expectValues(t, "in", everywhere(t, c, "in"), "real")
+}
+
+// A file is tested with the limits and the policy that its stage will have.
+func TestModuleTestTakesLimitsAndDeadLetters(t *testing.T) {
+	t.Parallel()
+	module, records := filepath.Join(t.TempDir(), "large.wasm"), filepath.Join(t.TempDir(), "records")
+	wasm := wasmtest.With(wasmtest.Parts{Memory: [2]int{1100, 0}, Process: forever}) // more than a stage has by default
+	if err := errors.Join(os.WriteFile(module, wasm, 0o600), os.WriteFile(records, []byte(`{"value":"v"}`), 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	r := harness.Run(t, nil, "module", "test", module, "--file", records,
+		"--memory", "128MiB", "--fuel", "2000000", "--on-error", "dead_letter", "--dead-letter-topic", "bad")
+	if !strings.Contains(r.Stdout, "after 2000000 units") || !strings.Contains(r.Stdout, `bad: "v"`) {
+		t.Errorf("%+v", r)
+	}
 }

@@ -236,11 +236,7 @@ logs and counts, and topics that are missing.`,
 				return usage(cmd, "%s: %w", file, err)
 			}
 			return a.withModule(cmd, given[0], func(c *client.Client, name string, version int) error {
-				res, err := c.DryRunModule(cmd.Context(), name, version, in)
-				if err != nil {
-					return err
-				}
-				return a.output(res, func(w io.Writer) error { return a.verdictTable(w, res, isModuleFile(given[0])) })
+				return a.dryRun(cmd.Context(), c, client.Module{Name: name, Version: version}, in, isModuleFile(given[0]))
 			})
 		},
 	}
@@ -253,9 +249,28 @@ logs and counts, and topics that are missing.`,
 	fl.StringVar((*string)(&in.OnError), "on-error", "", "what becomes of records that the module fails on: reject, skip, drop or dead_letter")
 	fl.StringVar(&in.DeadLetterTopic, "dead-letter-topic", "", "topic of --on-error dead_letter")
 	fl.StringVar(&in.Output, "output", "", "topic that a derivation writes to (default: that of --topic)")
+	fl.Int64Var(&in.Limits.FuelPerRecord, "fuel", 0, "instructions that one record may take (default: as in a stage)")
+	fl.Func("memory", "limit of an instance's memory, a `size` such as 128MiB (default: as in a stage)", func(text string) (err error) {
+		in.Limits.MemoryBytes, err = parseMemory(text)
+		return err
+	})
 	complete(cmd, "place", "write", "view", "derivation")
 	complete(cmd, "on-error", "reject", "skip", "drop", "dead_letter")
 	return cmd
+}
+
+// dryRun runs a module on records and shows the result; alone says that the broker is there for this alone, and has no topics.
+func (a *app) dryRun(ctx context.Context, c *client.Client, m client.Module, in client.DryRun, alone bool) error {
+	if alone && in.DeadLetterTopic != "" {
+		if _, err := c.CreateTopic(ctx, client.TopicSpec{Name: in.DeadLetterTopic}); err != nil {
+			return err
+		}
+	}
+	res, err := c.DryRunModule(ctx, m.Name, m.Version, in)
+	if err != nil {
+		return err
+	}
+	return a.output(res, func(w io.Writer) error { return a.verdictTable(w, res, alone) })
 }
 
 // sampleRecords reads NDJSON into the records of a dry run.

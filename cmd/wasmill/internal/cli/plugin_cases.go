@@ -24,11 +24,12 @@ const casesFile = "cases.json"
 
 // pluginCase is a test of a module: a configuration, and what becomes of records; or that the configuration is refused.
 type pluginCase struct {
-	Name    string          `json:"name"`
-	Config  json.RawMessage `json:"config"`
-	Place   string          `json:"place"`
-	Refused string          `json:"refused"` // a part of the error
-	Records []caseRecord    `json:"records"`
+	Name    string             `json:"name"`
+	Config  json.RawMessage    `json:"config"`
+	Place   string             `json:"place"`
+	Limits  client.StageLimits `json:"limits"`
+	Refused string             `json:"refused"` // a part of the error
+	Records []caseRecord       `json:"records"`
 }
 
 // caseRecord is a record and what becomes of it. What is not given is not looked at.
@@ -108,7 +109,7 @@ func (a *app) runCases(ctx context.Context, c *client.Client, m client.Module, c
 
 // run returns in what the module differs from the case.
 func (t *pluginCase) run(ctx context.Context, c *client.Client, m client.Module) (faults []string, err error) {
-	in := client.DryRun{Topic: "test", Place: t.Place, Config: t.Config, Records: []client.JSONRecord{{}}}
+	in := client.DryRun{Topic: "test", Place: t.Place, Config: t.Config, Limits: t.Limits, Records: []client.JSONRecord{{}}}
 	if len(t.Records) > 0 {
 		in.Records = in.Records[:0]
 	}

@@ -128,11 +128,7 @@ func setStage(s *client.Stage, key, value string) (err error) {
 	case "dead_letter_topic":
 		s.DeadLetterTopic = value
 	case "memory":
-		var n uint64
-		if n, err = humanize.ParseBytes(value); err != nil || n > 4<<30 {
-			return fmt.Errorf("memory %q is not a size up to 4GiB", value)
-		}
-		s.Limits.MemoryBytes = int64(n)
+		s.Limits.MemoryBytes, err = parseMemory(value)
 	case "fuel":
 		s.Limits.FuelPerRecord, err = strconv.ParseInt(value, 10, 64)
 	case "batch_fuel":
@@ -148,6 +144,15 @@ func setStage(s *client.Stage, key, value string) (err error) {
 		err = fmt.Errorf("unknown setting %q: one of on_error, dead_letter_topic, memory, fuel, batch_fuel, capabilities, config", key)
 	}
 	return err
+}
+
+// parseMemory reads the limit of an instance's memory, in bytes.
+func parseMemory(text string) (int64, error) {
+	n, err := humanize.ParseBytes(text)
+	if err != nil || n > 4<<30 {
+		return 0, fmt.Errorf("memory %q is not a size up to 4GiB", text)
+	}
+	return int64(n), nil
 }
 
 // stageTable shows stages in their order.
