@@ -3,6 +3,8 @@ package derive
 import (
 	"fmt"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/metadata"
@@ -41,6 +43,26 @@ func TestNothingIsDerivedWithoutLeadership(t *testing.T) {
 	source.set(func() { source.noAnswer = nil })
 	source.produce(t, recordtest.Values("k2")...)
 	wantValues(t, "derived", derived.await(t, 2), "k0", "k2")
+}
+
+// A task that has recovered reports no error, also when it has nothing to derive.
+func TestIdleTaskForgetsItsError(t *testing.T) {
+	for _, pause := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			c := newCluster(map[string]int{"source": 1, "derived": 1})
+			m, _ := manage(t, c)
+			source, spec := c.at("source", 0), c.spec(1, metadata.StartEarliest, commands)
+			spec.Paused = pause
+			for _, fault := range []error{errcode.New(errcode.NotLeaderOrFollower, "led elsewhere"), nil} {
+				source.set(func() { source.noAnswer = fault })
+				m.Reconcile(t.Context(), []Spec{spec})
+				<-time.After(2 * longestPause)
+				if p, err := m.Progress(7); err != nil || (p[0].Err == "") != (fault == nil) {
+					t.Errorf("paused %v, with the fault %v: %+v, %v", pause, fault, p, err)
+				}
+			}
+		})
+	}
 }
 
 // TestOtherLeaderMeanwhile: leadership was lost and won again without the task's notice.

@@ -170,6 +170,7 @@ func (t *task) attempt(ctx context.Context) error {
 			}
 		}
 		if !moved {
+			t.failed.Store(nil) // no record may come for long that would clear it
 			if err := t.awaitMore(ctx, t.next.Load()); err != nil {
 				return err
 			}
@@ -187,6 +188,7 @@ func (t *task) rest(ctx context.Context) error {
 			return err
 		}
 	}
+	t.failed.Store(nil)
 	<-ctx.Done()
 	return ctx.Err()
 }
