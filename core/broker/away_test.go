@@ -44,6 +44,30 @@ func TestDeletedWhileAway(t *testing.T) {
 	})
 }
 
+// A broker that has just come back must not refuse a change for good because its metadata is old.
+func TestPipelineChangesAfterBeingAway(t *testing.T) {
+	first := member(t, nil)
+	member(t, first)
+	third, o := memberAt(t, first)
+	closeBroker(t, third)
+	_, err := first.CreateTopic(t.Context(), api.TopicSpec{Name: "orders", Replication: 1})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if o.Peer.Listener, err = net.Listen("tcp", o.Peer.Address); err != nil {
+		t.Fatal(err)
+	}
+	third = openMember(t, o)
+	_, promote := third.PromotePipeline(t.Context(), "orders", nil)
+	_, _, rollback := third.RollbackPipeline(t.Context(), "orders", 0, nil)
+	_, _, set := third.SetPipeline(t.Context(), "orders", api.PipelineSpec{}, nil)
+	for _, err := range []error{promote, rollback, set} { // there are no stages, but there is the topic
+		if errcode.Is(err, errcode.UnknownTopicOrPartition) {
+			t.Error(err)
+		}
+	}
+}
+
 // TestWithoutAQuorum takes two of three brokers away: writes and changes are refused in bounded time, as something to
 // repeat, and what is committed can be read. When one is back all goes on.
 func TestWithoutAQuorum(t *testing.T) {

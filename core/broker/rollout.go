@@ -16,10 +16,10 @@ import (
 // nothing changes when one of their modules was deleted. p is nil when there were no stages: then the topic has no pipeline
 // any more. expected and created are as in SetPipeline.
 func (b *Broker) RollbackPipeline(ctx context.Context, topicName string, version int, expected *uint64) (p *api.Pipeline, created bool, err error) {
-	if _, err := b.catalog.topic(topicName); err != nil {
+	image, err := b.newestWithTopic(ctx, topicName)
+	if err != nil {
 		return nil, false, err
 	}
-	image := b.meta.Image()
 	current, err := image.ExpectPipeline(topicName, expected) // what was before holds for this version alone
 	if err != nil {
 		return nil, false, err
@@ -69,10 +69,10 @@ func missingRevision(kept []metadata.Revision, version uint64) string {
 
 // PromotePipeline puts the candidate of a topic's write pipeline in force, for all records. expected is as in SetPipeline.
 func (b *Broker) PromotePipeline(ctx context.Context, topicName string, expected *uint64) (*api.Pipeline, error) {
-	if _, err := b.catalog.topic(topicName); err != nil {
+	image, err := b.newestWithTopic(ctx, topicName)
+	if err != nil {
 		return nil, err
 	}
-	image := b.meta.Image()
 	current, err := image.ExpectPipeline(topicName, expected)
 	if err != nil {
 		return nil, err

@@ -2,8 +2,6 @@ package broker
 
 import (
 	"context"
-	"slices"
-	"strings"
 
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/errcode"
@@ -35,35 +33,37 @@ func writeSpec(topicName string, version uint64, stages []metadata.Stage, candid
 // checkStages compiles the stages of spec, whose topic must exist, without putting them to use. Stages that name no version are
 // pinned to the one that is checked, in place: a newer one may be pushed before they are proposed.
 func (b *Broker) checkStages(ctx context.Context, spec transform.Spec) error {
-	if _, err := b.catalog.topic(spec.Topic); err != nil {
-		return err
-	}
-	err := b.pinVersions(ctx, spec.Stages)
-	if err == nil && spec.Candidate != nil {
-		err = b.pinVersions(ctx, spec.Candidate.Stages)
-	}
+	image, err := b.newestWithTopic(ctx, spec.Topic)
 	if err != nil {
 		return err
+	}
+	pinVersions(image, spec.Stages)
+	if spec.Candidate != nil {
+		pinVersions(image, spec.Candidate.Stages)
 	}
 	return b.loader.Check(ctx, spec)
 }
 
-// pinVersions gives stages that name no version the newest one in the cluster. Unknown modules are left to the check.
-func (b *Broker) pinVersions(ctx context.Context, stages []metadata.Stage) error {
-	unpinned := func(s metadata.Stage) bool { return s.Version <= 0 && !strings.Contains(s.Module, "@") }
-	if !slices.ContainsFunc(stages, unpinned) {
-		return nil
-	}
+// newestWithTopic returns the newest metadata of the cluster, in which the topic must exist. A broker that has just started may
+// not know the topic yet, nor the versions of its pipeline and modules.
+func (b *Broker) newestWithTopic(ctx context.Context, topicName string) (*metadata.Image, error) {
 	if err := b.fresh.refresh(ctx); err != nil {
-		return err
+		return nil, err
 	}
-	image := b.meta.Image()
+	_, err := b.catalog.topic(topicName)
+	if b.fresh.mayKnow(ctx, &err, topicName) {
+		_, err = b.catalog.topic(topicName)
+	}
+	return b.meta.Image(), err
+}
+
+// pinVersions gives stages that name no version the newest one. Unknown modules are left to the check.
+func pinVersions(image *metadata.Image, stages []metadata.Stage) {
 	for i, s := range stages {
-		if m := image.Module(s.Module, 0); m != nil && unpinned(s) {
+		if m := image.Module(s.Module, 0); m != nil && s.Version <= 0 { // name@version is no module's name
 			stages[i].Version = m.Version
 		}
 	}
-	return nil
 }
 
 // loaded describes what this broker has loaded of a pipeline: why it could not be, and what its stages did and fail on.
