@@ -27,9 +27,13 @@ const (
 type OutOfFuelError struct {
 	Limit int64 // of the call
 	Batch int64 // of the batch, when that is why Limit is so low; else 0
+	Start bool  // the call is the start of an instance, whose limit no stage sets
 }
 
 func (e *OutOfFuelError) Error() string {
+	if e.Start {
+		return fmt.Sprintf("it was stopped after %d units of fuel, the most for a start: it loops, or must do less before the first record", e.Limit)
+	}
 	if e.Batch > 0 {
 		return fmt.Sprintf("it was stopped after %d units of fuel, as others of its batch have used %d and did not come to an end; send it in a batch of its own, or raise fuel_per_batch", e.Limit, e.Batch)
 	}

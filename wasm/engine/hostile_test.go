@@ -97,7 +97,7 @@ func TestEndlessStarts(t *testing.T) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
-	if _, err := openPool(e, wasmtest.With(wasmtest.Parts{Init: forever}), PoolOptions{}); !IsOutOfFuel(err) {
+	if _, err := openPool(e, wasmtest.With(wasmtest.Parts{Init: forever}), PoolOptions{}); !IsOutOfFuel(err) || strings.Contains(err.Error(), "fuel_per_record") {
 		t.Errorf("init: %v", err)
 	}
 }
