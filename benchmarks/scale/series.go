@@ -33,6 +33,7 @@ type series struct {
 var allSeries = []series{
 	{"partitions", []int{1, 16, 200, 1000, 4000}, partitions},
 	{"topics", []int{1, 16, 200, 1000, 4000}, topics},
+	{"modules", []int{1, 16, 200, 1000}, modules},
 	{"connections", []int{1, 64, 1000, 5000}, connections},
 	{"cluster", []int{1, 16, 200, 1000}, cluster},
 }
@@ -61,22 +62,32 @@ func partitions(ctx context.Context, b *subject, m *measurement) error {
 	return errors.Join(m.restart(ctx, b), m.idle(ctx, b), m.produce(ctx, b, writers, int32(m.n)))
 }
 
-// topics makes n topics with a write pipeline of one module each.
-func topics(ctx context.Context, b *subject, m *measurement) error {
+// topics makes n topics whose write pipelines have the same module.
+func topics(ctx context.Context, b *subject, m *measurement) error { return pipelines(ctx, b, m, 1) }
+
+// modules makes n topics whose write pipelines each have a module of their own.
+func modules(ctx context.Context, b *subject, m *measurement) error { return pipelines(ctx, b, m, m.n) }
+
+// pipelines makes n topics with write pipelines, of so many distinct modules. They differ in a custom section, so that each is
+// compiled and loaded by itself.
+func pipelines(ctx context.Context, b *subject, m *measurement, distinct int) error {
 	wasm, err := os.ReadFile("sdk/c/examples/router/router.wasm")
 	if err != nil {
 		return fmt.Errorf("run this at the top of the repository: %w", err)
 	}
-	if _, err := b.Client.PutModule(ctx, "router", wasm); err != nil {
-		return err
+	for i := range distinct {
+		const section = "\x00\x09\x08%08d" // custom, of 9 bytes: a name of 8
+		if _, err := b.Client.PutModule(ctx, fmt.Sprint("router-", i), fmt.Appendf(wasm, section, i)); err != nil {
+			return err
+		}
 	}
-	stages := []client.Stage{{Module: "router", Config: []byte(`{"prefix": "by-kind-"}`)}}
 	err = m.cost(b, "make", func() error {
 		for i := range m.n {
 			name := fmt.Sprintf("topic-%d", i)
 			if _, err := b.Client.CreateTopic(ctx, client.TopicSpec{Name: name}); err != nil {
 				return err
 			}
+			stages := []client.Stage{{Module: fmt.Sprint("router-", i%distinct), Config: []byte(`{"prefix": "by-kind-"}`)}}
 			if _, err := b.Client.SetPipeline(ctx, name, stages); err != nil {
 				return err
 			}
