@@ -37,11 +37,17 @@ func secondCallTraps(c *wasmtest.Code) {
 
 func TestEarlierRecordsFailNoLaterOne(t *testing.T) {
 	e, _ := newEngine(t, Options{})
-	p := newPool(t, e, wasmtest.With(wasmtest.Parts{Process: secondCallTraps}), PoolOptions{})
+	p := newPool(t, e, wasmtest.With(wasmtest.Parts{
+		Imports: [][4]string{{abi.ImportModule, abi.ImportLog, i32s + i32s + i32s, ""}},
+		Process: func(c *wasmtest.Code) { secondCallTraps(c.I32(1).I32(0).I32(1).Call(0)) },
+	}), PoolOptions{})
 	for i := range 3 {
 		if _, err := process(p, batch("k")); err != nil {
 			t.Fatalf("record %d: %v", i, err)
 		}
+	}
+	if lines := e.Logs(t.Context(), "guest", 0); len(lines) != 3 {
+		t.Errorf("want a line for each record, got %+v", lines)
 	}
 }
 
