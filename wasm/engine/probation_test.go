@@ -59,7 +59,9 @@ func TestBatchesAfterAStackOverflowAreRationed(t *testing.T) {
 			}
 		}
 	}
-	if !waits(t, p) || !waits(t, p) {
-		t.Error("a batch beyond the ration has run")
+	for range 2 { // one that gives up waiting does not end the ration
+		if !waits(t, p) {
+			t.Error("a batch beyond the ration has run")
+		}
 	}
 }
