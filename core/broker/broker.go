@@ -349,7 +349,7 @@ func (b *Broker) compose() {
 	b.settler = &settler{due: make(chan struct{}, 1), every: o.MaintainEvery, logger: b.logger, lifetime: b.ctx}
 	b.derivations = derive.NewManager(derive.Options{
 		Topics: to, Loader: b.loader, Budget: shares.part().unpack, Logger: b.logger, AtStart: b.meta.Image().Derivations(),
-		OnSettled: b.settler.notify, Route: measured.route,
+		OnSettled: b.settler.notify, Route: measured.route, Halt: b.haltDerivation,
 	})
 	b.reconciler = newReconciler(reconciler{
 		meta: b.meta, catalog: b.catalog, opener: b.opener, loader: b.loader, derivations: b.derivations,

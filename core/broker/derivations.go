@@ -63,6 +63,12 @@ func (b *Broker) AlterDerivation(ctx context.Context, name string, change api.De
 	return b.Derivation(ctx, name)
 }
 
+// haltDerivation is derive.Options.Halt. It does not wait for the reconciler, which waits for the task that calls it.
+func (b *Broker) haltDerivation(ctx context.Context, c metadata.HaltDerivation) error {
+	_, err := b.changes.propose(ctx, c)
+	return err
+}
+
 // derivationWait is how long PutDerivation waits until a derivation takes another version, and then until it is saved
 // where that begins.
 const derivationWait = 10 * time.Second

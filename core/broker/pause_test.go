@@ -1,10 +1,15 @@
 package broker_test
 
 import (
+	"slices"
+	"strings"
 	"testing"
+	"time"
 
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker"
+	"github.com/wasmill/wasmill/wasm/abi"
+	"github.com/wasmill/wasmill/wasm/wasmtest"
 )
 
 // TestDerivationStaysPaused: a derivation that is paused stays so through a restart, keeps its place, and says how far it is
@@ -43,4 +48,44 @@ func TestDerivationStaysPaused(t *testing.T) {
 	wantValues(t, readN(t, b, "derived", 0, 2), "k0", "k1")
 	alter(api.DerivationChange{StartFrom: "1"})
 	wantValues(t, readN(t, b, "derived", 0, 3), "k0", "k1", "k1")
+}
+
+func TestEndlessDerivationStaysPaused(t *testing.T) {
+	o := broker.Options{DataDir: t.TempDir()}
+	b := openWith(t, o)
+	createTopic(t, b, "source", 1)
+	createTopic(t, b, "derived", 1)
+	if _, _, err := b.PutModule(t.Context(), "loop", wasmtest.Hostile()["loop"]); err != nil {
+		t.Fatal(err)
+	}
+	put := func(stage api.Stage) {
+		t.Helper()
+		spec := api.DerivationSpec{Topic: "source", Output: "derived", Stages: []api.Stage{stage}}
+		if _, _, err := b.PutDerivation(t.Context(), "d", spec, nil); err != nil {
+			t.Fatal(err)
+		}
+	}
+	paused := func() bool {
+		d, err := b.Derivation(t.Context(), "d")
+		return err == nil && d.Paused && len(d.Progress) == 1 && strings.Contains(d.Progress[0].Error, "loop@1")
+	}
+	awaitPause := func() {
+		for tick := time.Tick(10 * time.Millisecond); !paused(); {
+			<-tick
+		}
+	}
+	put(api.Stage{Module: "loop", Limits: api.StageLimits{FuelPerRecord: abi.LeastFuel}})
+	values := slices.Repeat([]string{"k"}, 20)
+	produce(t, b, "source", 0, values...)
+	awaitPause()
+	closeBroker(t, b)
+	if b = openWith(t, o); !paused() {
+		t.Error("after a restart it is not paused, or does not say why")
+	}
+	if d, err := b.AlterDerivation(t.Context(), "d", api.DerivationChange{Paused: new(false)}, nil); err != nil {
+		t.Fatal(d, err)
+	}
+	awaitPause()
+	put(commands(t, b))
+	wantValues(t, readN(t, b, "derived", 0, len(values)), values...)
 }

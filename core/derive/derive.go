@@ -80,6 +80,8 @@ type Options struct {
 	AtStart []*metadata.Derivation
 	// OnSettled is called when Settled may have something new. It must not block.
 	OnSettled func()
+	// Halt proposes the pause of a derivation, so that it outlasts restarts and leaders.
+	Halt func(context.Context, metadata.HaltDerivation) error
 	// Route begins the phase in which records are written to other topics, and returns how to end it.
 	Route func(ctx context.Context) (context.Context, func(error))
 }

@@ -432,6 +432,7 @@ func manage(t testing.TB, topics Topics) (*Manager, *store) {
 		Loader: transform.NewLoader(transform.LoaderOptions{
 			Engine: e, Modules: s, Image: func() *metadata.Image { return image }, Logger: logger,
 		}),
+		Halt:      func(context.Context, metadata.HaltDerivation) error { return nil },
 		OnSettled: func() {},
 		Route:     func(ctx context.Context) (context.Context, func(error)) { return ctx, func(error) {} },
 	})

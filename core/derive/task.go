@@ -81,7 +81,7 @@ func (t *task) progress() Progress {
 	next := t.next.Load()
 	p := Progress{
 		Partition: t.number, NextOffset: next, Lag: t.source.Bounds().HighWatermark - next,
-		Led: t.source.Leads(), First: t.versions.first.Load(), Last: t.versions.last.Load(),
+		Led: t.source.Leads(), First: t.versions.first.Load(), Last: t.versions.last.Load(), Err: t.meta.Halted,
 	}
 	if text := t.failed.Load(); text != nil {
 		p.Err = *text
@@ -123,15 +123,19 @@ func (t *task) run(ctx context.Context) {
 }
 
 // pauseFor waits until ctx ends if err says that a module does not come to an end on the records that are next. Trying
-// again would cost as much and change nothing, so the task rests until there is another version of the derivation, it is
-// resumed, or the broker starts again. Nothing of the records is written, nor lost.
+// again would cost as much and change nothing, so the derivation is paused until it gets another version or is
+// resumed. Nothing of the records is written, nor lost.
 func (t *task) pauseFor(ctx context.Context, err error) bool {
 	if !errors.As(err, new(*pipeline.ExhaustedError)) {
 		return false
 	}
-	text := fmt.Sprintf("paused: %v; give the derivation another module or configuration, or resume it to try again", err)
+	text := fmt.Sprintf("paused: partition %d: %v; give the derivation another module or configuration, or resume it to try again", t.number, err)
 	t.failed.Store(&text)
 	t.logger.Error("derivation paused", "error", err, "next_offset", t.next.Load())
+	halt := metadata.HaltDerivation{Name: t.meta.Name, Version: t.meta.Version, Resumed: t.meta.Resumed, Reason: text}
+	if err := t.Halt(ctx, halt); err != nil && ctx.Err() == nil {
+		t.logger.Warn("the pause of a derivation was not saved: it holds for this partition, until the broker restarts", "error", err)
+	}
 	<-ctx.Done()
 	return true
 }

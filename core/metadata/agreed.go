@@ -15,7 +15,7 @@ const (
 	FirstVersion = 1
 	// KnownVersion is the newest that this broker knows. Version 4 also stands for internal topics, and
 	// entries of partitions, that earlier ones would take for something else.
-	KnownVersion = 4
+	KnownVersion = 5
 )
 
 // AgreeVersion says that every broker, from now on, knows the commands of a version. The agreed version never
@@ -35,6 +35,7 @@ var agreedSince = map[string]map[int]int{
 	"delete_view":           {2: 2},
 	"put_derivation":        {2: 2, 3: 2, 4: 2, 5: 3, 6: 4},
 	"alter_derivation":      {1: 3},
+	"halt_derivation":       {1: 5},
 	"delete_derivation":     {2: 2},
 	"settle_derivation":     {1: 2, 2: 2},
 	"allocate_producer_ids": {2: 2},

@@ -49,13 +49,16 @@ func (c AlterDerivation) apply(next *Image, at time.Time) (Result, error) {
 		return Result{}, errcode.New(errcode.UnknownDerivation, "there is no derivation %q", clip(c.Name))
 	}
 	d := *old
+	if d.Halted != "" && (c.Paused != nil || c.StartFrom != "") {
+		d.Paused, d.Halted = false, ""
+	}
 	if c.Paused != nil {
 		d.Paused = *c.Paused
 	}
 	if c.Paused != nil && !d.Paused {
 		d.Resumed++
 	}
-	if c.StartFrom == "" && d.Paused == old.Paused && d.Resumed == old.Resumed {
+	if c.StartFrom == "" && d.Paused == old.Paused && d.Resumed == old.Resumed && d.Halted == old.Halted {
 		return Result{Derivation: old}, nil
 	}
 	d.UpdatedAt = at
@@ -68,6 +71,28 @@ func (c AlterDerivation) apply(next *Image, at time.Time) (Result, error) {
 		d.SourcePartitions = next.topics.Get(d.Topic).Partitions
 		next.nextDerived++
 	}
+	next.putDerivation(&d)
+	return Result{Changed: true, Derivation: &d}, nil
+}
+
+// HaltDerivation pauses a derivation whose module does not come to an end. It does nothing if the derivation has been deleted,
+// replaced, paused or resumed since the task began that found this.
+type HaltDerivation struct {
+	Name    string `json:"name"`
+	Version uint64 `json:"version"`
+	Resumed int64  `json:"resumed,omitempty"`
+	Reason  string `json:"reason"`
+}
+
+func (HaltDerivation) kind() (string, int) { return "halt_derivation", 1 }
+
+func (c HaltDerivation) apply(next *Image, at time.Time) (Result, error) {
+	old := next.derivations.Get(c.Name)
+	if old == nil || old.Version != c.Version || old.Resumed != c.Resumed || old.Paused {
+		return Result{}, nil
+	}
+	d := *old
+	d.Paused, d.Halted, d.UpdatedAt = true, c.Reason, at
 	next.putDerivation(&d)
 	return Result{Changed: true, Derivation: &d}, nil
 }

@@ -235,6 +235,11 @@ func TestDerivationCommands(t *testing.T) {
 		{name: "resume derivation that may rest by itself", command: AlterDerivation{Name: "copy", Paused: ptr(false)}, check: func(_ *Image, r Result) bool {
 			return r.Derivation.Resumed == 1 && r.Derivation.Version == 1
 		}},
+		{name: "halt derivation", command: HaltDerivation{Name: "copy", Version: 1, Reason: "why"}, check: func(_ *Image, r Result) bool {
+			return r.Derivation.Paused && r.Derivation.Halted == "why"
+		}},
+		{name: "halt another version", command: HaltDerivation{Name: "copy", Version: 2, Reason: "why"}, same: true},
+		{name: "halt past a resume", command: HaltDerivation{Name: "copy", Version: 1, Resumed: 1, Reason: "why"}, same: true},
 		{name: "change nothing of a derivation", command: AlterDerivation{Name: "copy"}, same: true},
 		{name: "let derivation begin anew", command: AlterDerivation{Name: "copy", StartFrom: "2026-01-31T08:00:00Z"}, check: func(i *Image, r Result) bool {
 			d := r.Derivation

@@ -84,7 +84,7 @@ func (c PutDerivation) apply(next *Image, at time.Time) (Result, error) {
 		if SameStages(old.Stages, stages) {
 			return Result{Derivation: old}, nil
 		}
-		d.ID, d.SourcePartitions, d.Paused = old.ID, old.SourcePartitions, old.Paused
+		d.ID, d.SourcePartitions, d.Paused = old.ID, old.SourcePartitions, old.Paused && old.Halted == ""
 		if d.Retired, err = c.retire(old); err != nil {
 			return Result{}, err
 		}

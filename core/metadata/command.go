@@ -277,6 +277,7 @@ var decoders = map[string]func([]byte) (Command, error){
 	"delete_view":           decodeAs[DeleteView],
 	"put_derivation":        decodeAs[PutDerivation],
 	"alter_derivation":      decodeAs[AlterDerivation],
+	"halt_derivation":       decodeAs[HaltDerivation],
 	"delete_derivation":     decodeAs[DeleteDerivation],
 	"settle_derivation":     decodeAs[SettleDerivation],
 	"allocate_producer_ids": decodeAs[AllocateProducerIDs],

@@ -133,6 +133,8 @@ type Derivation struct {
 	SourcePartitions int32 `json:"source_partitions,omitempty"`
 	// Paused says that nothing is derived until it is resumed. Its positions stay.
 	Paused bool `json:"paused,omitempty"`
+	// Halted is why it has paused by itself; empty if it has not. Such a pause also ends with a new version and with a replay.
+	Halted string `json:"halted,omitempty"`
 	// Resumed counts how often it was resumed, also while it was not paused: tasks that rest because of a module begin
 	// again each time.
 	Resumed int64 `json:"resumed,omitempty"`

@@ -241,6 +241,7 @@ func TestCommandGolden(t *testing.T) {
 		AlterTopic{Name: "t", Partitions: 3, Replicas: [][]string{{"1", "2"}}}, AlterTopic{Name: "t", Replication: 3},
 		RegisterBroker{ID: "1", Incarnation: "i", Peer: "a:1", HTTP: "a:2", Rack: "r", Knows: 3}, DrainBroker{ID: "1", Draining: true}, RemoveBroker{ID: "1"},
 		MoveReplicas{Topic: 1, Partition: 2, Target: []string{"1", "2"}}, CompleteMove{Topic: 1, Partition: 2, Target: []string{"1", "2"}, Moved: 1},
+		HaltDerivation{Name: "d", Version: 2, Resumed: 1, Reason: "it loops"},
 		AlterDerivation{Name: "d", Paused: ptr(true)}, AlterDerivation{Name: "d", StartFrom: "latest", Expected: ptr(uint64(3))},
 		PutDerivation{Name: "d", Topic: "t", Output: "u", Stages: []Stage{{Module: "m", Version: 1}}, Begin: "7"},
 		CreateTopic{Name: "t", Config: map[string]string{"cleanup.policy": "compact"}},
