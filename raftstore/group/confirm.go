@@ -6,16 +6,18 @@ import (
 	"github.com/hashicorp/raft"
 )
 
+// recountEvery is how often Confirm counts again without an answer: raft does not tell when a voter is removed.
+const recountEvery = 100 * time.Millisecond
+
 // Confirm returns nil when a majority of the voters has accepted this server as its leader in requests that were sent after the
 // call: no later leader had been elected at the call (Ongaro, Consensus: Bridging Theory and Practice, section 6.4). Else it
 // returns an error of raft, at the latest when the lease has ended.
 //
-// Raft's VerifyLeader only serves to send heartbeats at once. Its verdict counts learners, and answers that were already under way.
+// Raft's VerifyLeader only serves to send heartbeats at once. Its verdict counts learners, and answers that were already under way,
+// and never comes if it needs a server that is removed meanwhile.
 func (g *Group) Confirm() error {
 	since, term := time.Now(), g.raft.CurrentTerm()
-	if err := g.raft.VerifyLeader().Error(); err != nil {
-		return err
-	}
+	g.raft.VerifyLeader()
 	for {
 		changed := g.nextChange()
 		confirmed, answered := g.peers.confirmed(g.raft.GetConfiguration().Configuration(), since)
@@ -28,6 +30,7 @@ func (g *Group) Confirm() error {
 		select {
 		case <-answered:
 		case <-changed:
+		case <-time.After(recountEvery):
 		}
 	}
 }

@@ -64,3 +64,23 @@ func TestConfirmNeedsNewAnswersOfVoters(t *testing.T) {
 		})
 	}
 }
+
+// The last other voter is removed while Confirm waits for it. No answer comes any more, and the lease never ends.
+func TestConfirmEndsWhenTheLeaderIsLeftAlone(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var cut atomic.Bool
+		leader := startConfirming(t, &cut)
+		mustDo(t, leader.raft.RemoveServer("c", 0, 0).Error())
+		cut.Store(true)
+		confirmed := make(chan error, 1)
+		go func() { confirmed <- leader.Confirm() }()
+		<-time.After(501 * time.Millisecond) // the answers that were under way have come
+		mustDo(t, leader.raft.RemoveServer("b", 0, 0).Error())
+		select {
+		case err := <-confirmed:
+			mustDo(t, err)
+		case <-time.After(time.Minute):
+			t.Error("Confirm still waits")
+		}
+	})
+}
