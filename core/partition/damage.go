@@ -55,10 +55,13 @@ const verifyBytes = 1 << 20
 // Verify reads all committed records, which checks their checksums; Damage has the result. pace, unless it is nil, is called
 // with the size of each read and may wait. The errors are those of Fetch and pace, and ctx's. Safe for concurrent use.
 func (p *Partition) Verify(ctx context.Context, pace func(ctx context.Context, bytes int) error) error {
-	known, bounds := p.damage.Load(), p.Bounds()
-	for f := (Fetched{Next: bounds.LogStart}); f.Next < bounds.HighWatermark; {
-		var err error
-		f, err = p.Fetch(f.Batches[:0], f.Next, verifyBytes)
+	known, end := p.damage.Load(), p.highWatermark.Load() // Fetch would stop at an open transaction
+	for f := (Fetched{Next: p.logStart.Load()}); f.Next < end; f.Batches = f.Batches[:0] {
+		if !p.life.beginRead() {
+			return p.refusal("verify "+p.name, p.life.now())
+		}
+		_, err := p.readLog(&f, end, verifyBytes)
+		p.life.readers.RUnlock()
 		if start := p.logStart.Load(); start > f.Next { // retention overtook the read
 			f.Next, err = start, nil
 		}

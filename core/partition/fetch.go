@@ -67,25 +67,33 @@ const maxEmptyReads = 8
 // readOn adds to f what is committed of one read of the log.
 func (p *Partition) readOn(f *Fetched, end int64, maxBytes int) error {
 	offset, had := f.Next, len(f.Batches)
+	transactional, err := p.readLog(f, end, maxBytes)
+	if err != nil || !transactional {
+		return err
+	}
+	return p.keepCommitted(f, had, offset)
+}
+
+// readLog adds to f all batches of one read of the log, and reports whether any belongs to a transaction.
+func (p *Partition) readLog(f *Fetched, end int64, maxBytes int) (transactional bool, err error) {
+	offset, had := f.Next, len(f.Batches)
 	out, err := p.log.Read(f.Batches, offset, end, maxBytes)
 	if errors.Is(err, log.ErrOffsetOutOfRange) { // retention overtook us
-		return p.outOfRange(offset, p.Bounds())
+		return false, p.outOfRange(offset, p.Bounds())
 	}
 	if err != nil {
-		return p.readError(offset, err)
+		return false, p.readError(offset, err)
 	}
-	next, transactional := end, false // if all that was there has been compacted away
+	next := end // if all that was there has been compacted away
 	for rest := out[had:]; len(rest) > 0; {
 		var batch record.Batch
 		if batch, rest, err = record.Split(rest); err != nil {
-			return p.readError(offset, err)
+			return false, p.readError(offset, err)
 		}
 		next, transactional = batch.NextOffset(), transactional || batch.IsTransactional()
 	}
-	if f.Batches, f.Next = out, next; transactional {
-		return p.keepCommitted(f, had, offset)
-	}
-	return nil
+	f.Batches, f.Next = out, next
+	return transactional, nil
 }
 
 func (p *Partition) outOfRange(offset int64, b Bounds) error {
