@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"log/slog"
+	"maps"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -16,8 +17,12 @@ import (
 	"github.com/wasmill/wasmill/core/partition"
 )
 
-// repairEvery is how often the repairer looks for damage that a start or a read has found.
-const repairEvery = time.Second
+const (
+	// repairEvery is how often the repairer looks for damage that a start or a read has found.
+	repairEvery = time.Second
+	// maxRepairPause is the longest pause between two attempts to rebuild the same replica.
+	maxRepairPause = time.Hour
+)
 
 // repairer replaces the damaged replicas of this broker by copies from the others.
 //
@@ -34,12 +39,21 @@ type repairer struct {
 	due     chan struct{} // has an element when a scrub was asked for
 	scrubs  atomic.Int32  // that are due or under way
 	rebuilt atomic.Int64  // replicas since the start
+
+	attempts map[replicaID]repairAttempts // of run alone
+}
+
+// repairAttempts spaces the attempts on one replica, as each has the others read their logs and change their leader. Those that
+// succeed count too: a bad disk damages the new copy as well.
+type repairAttempts struct {
+	backoff
+	next time.Time
 }
 
 func newRepairer(b *Broker) *repairer {
 	return &repairer{
 		catalog: b.catalog, reconciler: b.reconciler, peers: b.opts.Peers, pace: throttle(b.opts.MoveRate), logger: b.logger,
-		due: make(chan struct{}, 1),
+		due: make(chan struct{}, 1), attempts: map[replicaID]repairAttempts{},
 	}
 }
 
@@ -98,6 +112,7 @@ func (r *repairer) run(ctx context.Context) {
 		case <-tick.C:
 			r.repairAll(ctx)
 		case <-r.due:
+			clear(r.attempts)
 			r.scrub(ctx, tick.C)
 			r.repairAll(ctx)
 			r.scrubs.Add(-1)
@@ -138,11 +153,16 @@ func (r *repairer) repair(ctx context.Context, id replicaID, at *place) {
 	if at.here() {
 		r.handOver(ctx, id, at)
 	}
+	sound := func(verify bool) bool {
+		return soundMajority(r.survey(ctx, at, replicaQuery{replicaID: id, Verify: verify}))
+	}
 	// The first survey spares the others reading their logs in vain. The last is for what has happened while they read.
-	for _, verify := range []bool{false, true, false} {
-		if !soundMajority(r.survey(ctx, at, replicaQuery{replicaID: id, Verify: verify})) {
-			return
-		}
+	if time.Now().Before(r.attempts[id].next) || !sound(false) {
+		return
+	}
+	defer r.backOff(id)
+	if !sound(true) || !sound(false) {
+		return
 	}
 	// The empty replica will refuse the leader of the last term that it has seen. A handover while it is closed begins the next
 	// term in milliseconds, where the partition would wait seconds for Raft's timers.
@@ -153,9 +173,21 @@ func (r *repairer) repair(ctx context.Context, id replicaID, at *place) {
 	select {
 	case r.reconciler.rebuilds <- id:
 		r.reconciler.retry() // returns when the catalog has the new replica
-		r.rebuilt.Add(1)
+		if r.replica(id) != nil {
+			r.rebuilt.Add(1)
+		}
 	case <-ctx.Done():
 	}
+}
+
+// backOff notes an attempt, and forgets the other replicas that have needed none for long.
+func (r *repairer) backOff(id replicaID) {
+	a := r.attempts[id]
+	a.most = maxRepairPause
+	a.next = time.Now().Add(a.wait())
+	a.failed()
+	r.attempts[id] = a
+	maps.DeleteFunc(r.attempts, func(_ replicaID, a repairAttempts) bool { return time.Since(a.next) > maxRepairPause })
 }
 
 // handOver makes a sound replica the leader, so that clients can read what is damaged here, and waits until it leads.

@@ -6,10 +6,12 @@ import (
 	"path/filepath"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker"
 	"github.com/wasmill/wasmill/core/replica/replicatest"
+	"github.com/wasmill/wasmill/raftstore/vfs"
 )
 
 // trio is three brokers, each with a replica of the topic orders and its two records.
@@ -140,5 +142,38 @@ func TestLastGoodCopyIsKept(t *testing.T) {
 	after := c.repair()
 	if name, _ := c.find(2, late); name == "" || after[2].Rebuilt != 0 || after[2].Failing != 1 {
 		t.Errorf("the last good copy of a record is in %q; brokers: %+v", name, after)
+	}
+}
+
+// undeletable is a disk that cannot remove the replica of orders, and tells when that is tried.
+type undeletable struct {
+	vfs.FS
+	tries chan time.Time
+}
+
+func (d undeletable) RemoveAll(name string) error {
+	if replica, _ := filepath.Match("orders.*", filepath.Base(filepath.Dir(name))); !replica {
+		return d.FS.RemoveAll(name)
+	}
+	select {
+	case d.tries <- time.Now():
+	default:
+	}
+	return os.ErrPermission
+}
+
+// TestFailingRepairBacksOff: each attempt has the others read their whole logs and change their leader.
+func TestFailingRepairBacksOff(t *testing.T) {
+	t.Parallel()
+	c := newTrio(t)
+	closeBroker(t, c.brokers[2])
+	c.rot(2, early)
+	disk := undeletable{vfs.OS(), make(chan time.Time, 3)}
+	c.options[2].FS = disk
+	c.reopen(2)
+	_, second, third := <-disk.tries, <-disk.tries, <-disk.tries
+	all := brokersOf(t, c.brokers[2], func([]api.Broker) bool { return true })
+	if pause := third.Sub(second); pause < 2*time.Second || all[2].Rebuilt != 0 {
+		t.Errorf("the third attempt came after %v, and %d count as rebuilt", pause, all[2].Rebuilt)
 	}
 }
