@@ -58,7 +58,7 @@ func (m *Manager) Reconcile(ctx context.Context, specs []Spec) (complete bool) {
 	for _, spec := range specs {
 		wanted[spec.ID] = true
 		d := m.running[spec.ID] // without mu: only this goroutine writes
-		if d == nil || d.meta.Version != spec.Version || d.meta.Paused != spec.Paused || d.meta.Resumed != spec.Resumed || d.pipeline.Err() != nil {
+		if d == nil || !runAlike(d.meta, spec.Derivation) || d.pipeline.Err() != nil {
 			d = m.replace(ctx, d, spec)
 		}
 		if d.pipeline.Err() != nil {
@@ -74,6 +74,11 @@ func (m *Manager) Reconcile(ctx context.Context, specs []Spec) (complete bool) {
 		}
 	}
 	return complete
+}
+
+// runAlike reports whether the tasks of one state of a derivation also serve another.
+func runAlike(a, b *metadata.Derivation) bool {
+	return a.Version == b.Version && a.Paused == b.Paused && a.Halted == b.Halted && a.Resumed == b.Resumed
 }
 
 // pipelineSpec is what a version of a derivation is loaded from, the present one or one that is being finished.
