@@ -23,6 +23,7 @@ var layers = map[string][]string{
 	"core/record":     {"core/errcode"},
 	"core/api":        {"core/errcode"},
 	"core/recordjson": {"core/errcode", "core/record"},
+	"core/internal":   {"core/errcode"},
 	"core/witness":    {"raftstore/vfs"},
 	"core/datadir":    {"raftstore/vfs"},
 
@@ -161,6 +162,7 @@ func importFaults(table map[string][]string, sources []source) []string {
 				allowed = with(allowed, inTests[root]...)
 			}
 		}
+		allowed = with(allowed, "core/internal") // leaves that the compiler restricts to core
 		for _, spec := range s.file.Imports {
 			imported, err := strconv.Unquote(spec.Path.Value)
 			if err != nil || !within(imported, module) {
