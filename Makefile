@@ -37,7 +37,7 @@ MUTATE ?= core/record core/replica core/partition raftstore/log raftstore/stable
 PLATFORMS ?= $(filter-out $(shell $(GO) env GOOS)/$(shell $(GO) env GOARCH), \
 	linux/amd64 linux/arm64 darwin/amd64 darwin/arm64 windows/amd64)
 
-.PHONY: help build plugins test sdk-test race lint fmt fmt-check tidy-check vet fuzz crash kill faults mutate cross vuln bench compare peers demo cluster-demo check ci \
+.PHONY: help build plugins test api-check sdk-test race lint fmt fmt-check tidy-check vet fuzz crash kill faults mutate cross vuln bench compare peers demo cluster-demo check ci \
 	ci-fuzz ci-crash tools clean
 
 help: ## list the targets
@@ -51,6 +51,9 @@ plugins: ## build the ready-made plugins anew, after a change of their sources; 
 
 test: fmt-check vet ## all checks that need no tools, and every test, with the race detector where there is a C compiler
 	$(GO) test $(RACE) -timeout 14m ./...
+
+api-check: ## compare the exported Go API with the released versions
+	$(GO) -C tests/compat/goapi test -count=1 .
 
 sdk-test: ## build the guest SDKs, examples, new projects and plugins with the toolchains of each language, and test them; test the clients
 	sdk/test-langs.sh
@@ -134,7 +137,7 @@ cluster-demo: ## the same on three brokers: the leader is killed, a fourth joins
 check: lint test build ## lint, every test and the binary
 
 # The steps are in order of how soon they find something; -k in .ci/run lets all of them run.
-ci: tidy-check fmt-check lint test sdk-test ci-crash ci-fuzz cross ## all that must pass before a change goes in
+ci: tidy-check fmt-check lint test api-check sdk-test ci-crash ci-fuzz cross ## all that must pass before a change goes in
 
 ci-crash:
 	$(MAKE) crash CRASH=Loop ROUNDS=15
