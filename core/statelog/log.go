@@ -152,3 +152,16 @@ func (l *Log[C]) load() error {
 	l.leadership = now
 	return nil
 }
+
+// Unload frees the state if the leadership under which it was read has ended: the machine loads an empty log.
+func (l *Log[C]) Unload() {
+	l.turn <- struct{}{}
+	defer func() { <-l.turn }()
+	if _, loaded, _ := l.loaded(); loaded || l.leadership == 0 {
+		return
+	}
+	l.mu.Lock()
+	l.leadership = 0
+	l.mu.Unlock()
+	_ = l.machine.Load(func(func(Record) error) error { return nil }) // only a record can make it fail
+}
