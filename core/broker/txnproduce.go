@@ -37,6 +37,16 @@ func (b *Broker) ProduceRecordsIn(ctx context.Context, t record.Transaction, top
 	return result, err
 }
 
+// afterBatches aborts the transaction that the first batch of a failed write names, if any.
+func (x *transactions) afterBatches(ctx context.Context, body []byte, result *ProduceResult, err error) {
+	if !anyFailed(result, err) {
+		return
+	}
+	if first, _, malformed := record.Split(body); malformed == nil && first.IsTransactional() && !allSequenced(body) {
+		x.abortFailed(ctx, first.Transaction())
+	}
+}
+
 func anyFailed(result *ProduceResult, err error) bool {
 	return err != nil || slices.ContainsFunc(result.Partitions, func(p ProducedPartition) bool { return p.Error != nil })
 }
