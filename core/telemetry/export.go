@@ -4,8 +4,6 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"net/url"
-	"strings"
 	"sync/atomic"
 
 	"go.opentelemetry.io/otel/exporters/otlp/otlpmetric/otlpmetrichttp"
@@ -15,16 +13,6 @@ import (
 	sdktrace "go.opentelemetry.io/otel/sdk/trace"
 )
 
-// signalURL is where one kind of data goes: the collector's URL with the path that OTLP fixes.
-func signalURL(endpoint, signal string) (string, error) {
-	u, err := url.Parse(endpoint)
-	if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
-		return "", fmt.Errorf("OTLP endpoint %q is not a URL such as http://127.0.0.1:4318", endpoint)
-	}
-	u.Path = strings.TrimSuffix(u.Path, "/") + "/v1/" + signal
-	return u.String(), nil
-}
-
 // exportLog logs when a collector stops taking data, and when it takes it again; not every failure in
 // between. The exporters return no errors, as the SDK would print them to standard error.
 type exportLog struct {
@@ -32,8 +20,8 @@ type exportLog struct {
 	failing atomic.Bool
 }
 
-func newExportLog(o Options, signal string) *exportLog {
-	return &exportLog{logger: o.Logger.With("endpoint", o.OTLPEndpoint, "signal", signal)}
+func newExportLog(o Options, to *collectorTarget, s signal) *exportLog {
+	return &exportLog{logger: o.Logger.With("endpoint", to.url, "signal", string(s))}
 }
 
 func (l *exportLog) note(err error) {
@@ -50,17 +38,24 @@ type metricExporter struct {
 	log *exportLog
 }
 
+// newMetricExporter returns nil if metrics are not exported.
 func newMetricExporter(o Options) (sdkmetric.Exporter, error) {
-	to, err := signalURL(o.OTLPEndpoint, "metrics")
-	if err != nil {
+	to, err := metricsSignal.target(o)
+	if to == nil {
 		return nil, err
 	}
-	e, err := otlpmetrichttp.New(context.Background(), otlpmetrichttp.WithEndpointURL(to),
-		otlpmetrichttp.WithCompression(otlpmetrichttp.GzipCompression))
+	options := []otlpmetrichttp.Option{otlpmetrichttp.WithEndpointURL(to.url)}
+	if metricsSignal.setting("COMPRESSION") == "" {
+		options = append(options, otlpmetrichttp.WithCompression(otlpmetrichttp.GzipCompression))
+	}
+	if to.headers != nil {
+		options = append(options, otlpmetrichttp.WithHeaders(to.headers))
+	}
+	e, err := otlpmetrichttp.New(context.Background(), options...)
 	if err != nil {
 		return nil, fmt.Errorf("OTLP metric exporter: %w", err)
 	}
-	return &metricExporter{Exporter: e, log: newExportLog(o, "metrics")}, nil
+	return &metricExporter{Exporter: e, log: newExportLog(o, to, metricsSignal)}, nil
 }
 
 // Export implements sdkmetric.Exporter.
@@ -74,17 +69,24 @@ type spanExporter struct {
 	log *exportLog
 }
 
+// newSpanExporter returns nil if traces are not exported.
 func newSpanExporter(o Options) (sdktrace.SpanExporter, error) {
-	to, err := signalURL(o.OTLPEndpoint, "traces")
-	if err != nil {
+	to, err := tracesSignal.target(o)
+	if to == nil {
 		return nil, err
 	}
-	e, err := otlptracehttp.New(context.Background(), otlptracehttp.WithEndpointURL(to),
-		otlptracehttp.WithCompression(otlptracehttp.GzipCompression))
+	options := []otlptracehttp.Option{otlptracehttp.WithEndpointURL(to.url)}
+	if tracesSignal.setting("COMPRESSION") == "" {
+		options = append(options, otlptracehttp.WithCompression(otlptracehttp.GzipCompression))
+	}
+	if to.headers != nil {
+		options = append(options, otlptracehttp.WithHeaders(to.headers))
+	}
+	e, err := otlptracehttp.New(context.Background(), options...)
 	if err != nil {
 		return nil, fmt.Errorf("OTLP trace exporter: %w", err)
 	}
-	return &spanExporter{SpanExporter: e, log: newExportLog(o, "traces")}, nil
+	return &spanExporter{SpanExporter: e, log: newExportLog(o, to, tracesSignal)}, nil
 }
 
 // ExportSpans implements sdktrace.SpanExporter.

@@ -14,6 +14,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net/http"
+	"os"
 	"regexp"
 	"slices"
 	"sync"
@@ -31,7 +32,6 @@ import (
 	"go.opentelemetry.io/otel/sdk/metric/exemplar"
 	"go.opentelemetry.io/otel/sdk/resource"
 	sdktrace "go.opentelemetry.io/otel/sdk/trace"
-	semconv "go.opentelemetry.io/otel/semconv/v1.37.0"
 	"go.opentelemetry.io/otel/trace"
 
 	"github.com/wasmill/wasmill/core/admission"
@@ -48,9 +48,9 @@ type Options struct {
 	Version  string
 	BrokerID string
 	// OTLPEndpoint is the URL of an OpenTelemetry collector, such as http://127.0.0.1:4318, to which
-	// metrics and traces go over HTTP. Empty: nothing is exported and no span is recorded.
+	// metrics and traces go over HTTP. Empty: OTEL_EXPORTER_OTLP_ENDPOINT, or else no export and no spans.
 	OTLPEndpoint string
-	// ExportEvery is how often metrics are exported; 0 for 15 s.
+	// ExportEvery is how often metrics are exported; 0 for OTEL_METRIC_EXPORT_INTERVAL, or else 15 s.
 	ExportEvery time.Duration
 	// TracesPerSecond is how many traces a second this broker begins on its own accord; 0 for 100,
 	// negative for none. A request that says that its trace is sampled always is.
@@ -62,7 +62,7 @@ type Options struct {
 }
 
 func (o Options) withDefaults() Options {
-	if o.ExportEvery == 0 {
+	if o.ExportEvery == 0 && os.Getenv("OTEL_METRIC_EXPORT_INTERVAL") == "" { // the SDK reads the variable
 		o.ExportEvery = 15 * time.Second
 	}
 	if o.TracesPerSecond == 0 {
@@ -124,8 +124,7 @@ func Start(o Options) (*Telemetry, error) {
 	}
 	t.makeCells()
 	t.registry.MustRegister(goCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
-	res, err := resource.New(context.Background(), resource.WithFromEnv(), resource.WithAttributes(
-		semconv.ServiceName("wasmill"), semconv.ServiceVersion(o.Version), semconv.ServiceInstanceID(o.BrokerID)))
+	res, err := newResource(o)
 	if err != nil {
 		return nil, fmt.Errorf("start telemetry: %w", err)
 	}
@@ -156,11 +155,11 @@ func (t *Telemetry) startMetrics(o Options, res *resource.Resource) error {
 		sdkmetric.WithCardinalityLimit(0),                      // the cells are bounded
 		sdkmetric.WithExemplarFilter(exemplar.AlwaysOffFilter), // what has any is in histogram.go
 	}
-	if o.OTLPEndpoint != "" {
-		push, err := newMetricExporter(o)
-		if err != nil {
-			return err
-		}
+	push, err := newMetricExporter(o)
+	if err != nil {
+		return err
+	}
+	if push != nil {
 		options = append(options, sdkmetric.WithReader(sdkmetric.NewPeriodicReader(push,
 			sdkmetric.WithInterval(o.ExportEvery), sdkmetric.WithProducer(durations{t}))))
 	}

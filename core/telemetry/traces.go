@@ -2,6 +2,7 @@ package telemetry
 
 import (
 	"context"
+	"os"
 	"sync"
 	"time"
 
@@ -15,24 +16,20 @@ import (
 	"github.com/wasmill/wasmill/core/httpapi"
 )
 
-func (o *Options) tracing() bool { return o.OTLPEndpoint != "" || o.spans != nil }
-
 // startTraces makes the tracer. Without an endpoint it stays the silent one.
 func (t *Telemetry) startTraces(o Options, res *resource.Resource) error {
-	if !o.tracing() {
-		return nil
-	}
 	exporter := o.spans
 	if exporter == nil {
 		var err error
-		if exporter, err = newSpanExporter(o); err != nil {
+		if exporter, err = newSpanExporter(o); exporter == nil {
 			return err
 		}
 	}
-	t.traces = sdktrace.NewTracerProvider(
-		sdktrace.WithResource(res), sdktrace.WithBatcher(exporter),
-		sdktrace.WithSampler(sdktrace.ParentBased(newRateSampler(o.TracesPerSecond, time.Now))),
-	)
+	options := []sdktrace.TracerProviderOption{sdktrace.WithResource(res), sdktrace.WithBatcher(exporter)}
+	if os.Getenv("OTEL_TRACES_SAMPLER") == "" { // the SDK reads the variable
+		options = append(options, sdktrace.WithSampler(sdktrace.ParentBased(newRateSampler(o.TracesPerSecond, time.Now))))
+	}
+	t.traces = sdktrace.NewTracerProvider(options...)
 	t.tracer = t.traces.Tracer(scope)
 	return nil
 }
