@@ -26,6 +26,7 @@ const (
 var manyParameters = []string{
 	"raftstore/snapshot/sink.go Create", // an interface of Raft's
 	"core/replica/snapshots.go Create",  // the same interface
+	"core/replica/install.go Create",    // the same interface
 	"wasm/abi/decode.go Decode",         // called for every batch: a struct for it would be made each time
 }
 

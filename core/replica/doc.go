@@ -21,7 +21,8 @@
 // An accepted proposal may still wait in Raft's queue when the leadership ends, and Raft may take it from
 // there after this replica is elected again. The queue is first in, first out, and the barrier of the new
 // leadership comes later. So Raft stores such a proposal before the replica is Ready again, and storeGate
-// refuses it there.
+// refuses it there. Raft adopts a membership change even if the store refuses it, so that instance is fenced and
+// restarted from the stores: see group.ErrDiverged.
 //
 // # Replicas that lack entries
 //

@@ -7,6 +7,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/raftstore/group"
 )
 
 // retryMs is after how many milliseconds a refused request may be retried.
@@ -25,7 +26,8 @@ func (r *Replica) Error(op string, err error) *errcode.Error {
 	case errors.Is(err, syscall.ENOSPC), errors.Is(err, syscall.EDQUOT):
 		return errcode.New(errcode.DiskFull, "%s: the disk is full; reads go on, free space and retry: %w", op, err).
 			With("retry_after_ms", retryMs)
-	case errors.Is(err, raft.ErrNotLeader), errors.Is(err, raft.ErrLeadershipTransferInProgress), errors.Is(err, errStale):
+	case errors.Is(err, raft.ErrNotLeader), errors.Is(err, raft.ErrLeadershipTransferInProgress), errors.Is(err, errStale),
+		errors.Is(err, errNoMajority), errors.Is(err, group.ErrDiverged):
 		return errcode.New(errcode.NotLeaderOrFollower, "%s: this broker does not lead the group just now; retry: %w", op, err)
 	case errors.Is(err, raft.ErrLeadershipLost):
 		return errcode.New(errcode.RequestTimedOut, "%s: leadership was lost on the way; it may still take effect: %w", op, err)

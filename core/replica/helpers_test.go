@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"context"
 	"errors"
 	"flag"
 	"fmt"
@@ -120,8 +121,10 @@ type rig struct {
 	segment  int64 // size of the log's segments; 0: the default
 	flush    log.FlushMode
 	onChange func(State)
+	catchUp  func(context.Context, int) error
 	store    func(*log.Log, []*raft.Log) error // stands before the log's StoreLogs; may be nil
 
+	replica   *Replica // set before it starts
 	log       *log.Log
 	snapshots *snapshot.Store
 }
@@ -138,12 +141,13 @@ func (r *rig) start() (*Replica, error) {
 	r.t.Helper()
 	replica, err := New(Options{
 		Name: "partition orders/0", Group: "orders", ID: r.id, Transport: r.connect, Machine: r.machine,
-		Timing: r.timing, OnChange: r.onChange,
+		Timing: r.timing, OnChange: r.onChange, CatchUp: r.catchUp,
 		Founders: r.founders, Join: r.join, ApplyAlone: r.alone,
 	})
 	if err != nil {
 		r.t.Fatal(err)
 	}
+	r.replica = replica
 	replica.needsRaft.Store(r.raft)
 	if r.log, r.snapshots, err = r.openStores(replica.Fail); err != nil {
 		r.t.Fatal(err)

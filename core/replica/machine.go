@@ -240,9 +240,7 @@ type fsmSnapshot struct {
 // Persist writes the state after every entry in it is durable: after a power loss the log must not end
 // before its newest snapshot.
 func (s fsmSnapshot) Persist(sink raft.SnapshotSink) error {
-	if own, ok := sink.(interface{ takenHere() }); ok {
-		own.takenHere()
-	}
+	markLocal(sink)
 	if err := s.log.Sync(); err != nil {
 		return errors.Join(fmt.Errorf("sync the log: %w", err), sink.Cancel())
 	}

@@ -119,6 +119,9 @@ func (r *Replica) reconfigure(op string, l Leadership, what change, id raft.Serv
 		return err
 	}
 	defer leave()
+	if now, err := r.Lead(op); err != nil || now != l {
+		return r.Error(op, errStale) // storeGate would refuse it too, at the cost of a restart of Raft
+	}
 	r.logger.Info("changing the members of a group", "change", what.String(), "server", string(id))
 	var changed raft.Future
 	switch address := raft.ServerAddress(id); what {

@@ -64,9 +64,7 @@ func (o raftOrderer) snapshot() error {
 	return err
 }
 
-func (o raftOrderer) configuration() raft.Configuration {
-	return o.Raft().GetConfiguration().Configuration()
-}
+func (o raftOrderer) configuration() raft.Configuration { return o.Configuration() }
 
 func (o raftOrderer) leader() raft.ServerID {
 	_, id := o.Raft().LeaderWithID()

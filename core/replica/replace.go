@@ -28,20 +28,10 @@ func (r *Replica) replace(op string, needsRaft bool) error {
 		return err
 	}
 	defer r.ending.Done()
-	r.work.Wait() // nothing is added while there is no orderer
-	r.lastSnapshot(old)
-	err = old.close()
-	if err == nil {
-		r.fsm.rewind()
-		err = r.order()
+	if err := (restarter{r}).restart(old); err != nil {
+		return fmt.Errorf("%s: %w", op, err)
 	}
-	if err == nil {
-		return nil
-	}
-	if r.State() < Closing { // else it is no failure that no other orderer has started
-		r.Fail(err)
-	}
-	return fmt.Errorf("%s: %w", op, err)
+	return nil
 }
 
 // retire takes the orderer away, if it is to be replaced: the replica takes no proposals from here on. The caller ends
@@ -60,11 +50,7 @@ func (r *Replica) retire(op string, needsRaft bool) (orderer, error) {
 		return nil, fmt.Errorf("%s: %w", op, ErrNotAlone)
 	}
 	r.needsRaft.Store(needsRaft)
-	r.orderer = nil
-	r.caughtUp.Store(false)
-	if r.State() != Follower {
-		r.toLocked(Follower)
-	}
+	restarter{r}.detachLocked()
 	r.ending.Add(1)
 	return old, nil
 }

@@ -113,16 +113,17 @@ func (r *Replica) start() error {
 func (r *Replica) order() error {
 	r.withheld.Store(nil)
 	connection := r.options.Transport(r.options.Group)
+	installs := &installGate{SnapshotStore: r.stores.Snapshots, fail: r.Fail}
 	o := group.Options{
 		Name: r.options.Group, ID: r.options.ID, Log: storeGate{Log: r.stores.Log, r: r}, Stable: r.stores.Stable,
-		Snapshots: r.stores.Snapshots, Transport: connection, FSM: r.fsm,
-		Founders: r.options.Founders, Join: r.options.Join, Logger: r.logger, SkipRestore: true, OnLeadership: r.onLeadership, OnFailed: r.Fail, Timing: r.options.Timing,
-		CatchUp: r.options.CatchUp,
+		Snapshots: installs, Transport: connection, FSM: r.fsm,
+		Founders: r.options.Founders, Join: r.options.Join, Logger: r.logger, SkipRestore: true, OnLeadership: r.onLeadership, Timing: r.options.Timing,
+		CatchUp: r.options.CatchUp, OnFailed: restarter{r}.onFailed,
 	}
 	var served snapshots
 	if records, ok := r.stores.Log.(RecordLog); ok {
 		served.Snapshots, served.log, served.r = r.stores.Snapshots, records, r
-		o.Snapshots = &served
+		installs.SnapshotStore = &served
 	}
 	history, err := group.Open(o)
 	if err != nil {
@@ -141,6 +142,8 @@ func (r *Replica) order() error {
 		return errors.Join(err, g.Close())
 	}
 	served.runs.Store(true)
+	installs.group.Store(g)
+	restarter{r}.restartIfDiverged() // it may have diverged before started took it over
 	if f := r.options.Founders; len(f) > 1 && f[0] == r.options.ID {
 		g.Stand()
 	}

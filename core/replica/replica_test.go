@@ -392,6 +392,7 @@ func TestErrorsHaveCodes(t *testing.T) {
 		raft.ErrLeadershipTransferInProgress:    errcode.NotLeaderOrFollower,
 		raft.ErrLeadershipLost:                  errcode.RequestTimedOut,
 		raft.ErrEnqueueTimeout:                  errcode.Overloaded,
+		errNoMajority:                           errcode.NotLeaderOrFollower,
 		errStale:                                errcode.NotLeaderOrFollower,
 		fmt.Errorf("write: %w", syscall.ENOSPC): errcode.DiskFull,
 		fmt.Errorf("write: %w", syscall.EDQUOT): errcode.DiskFull,

@@ -48,7 +48,7 @@ type schedule struct {
 	target  []raft.ServerID
 }
 
-func newSchedule(t *testing.T, seed int64, flush log.FlushMode) *schedule {
+func newSchedule(t *testing.T, seed int64, flush log.FlushMode, configure ...func(*member)) *schedule {
 	s := &schedule{
 		members: &members{t: t, network: replicatest.New("a"), segment: segmentBytes, timing: replicatest.Timing},
 		rng:     rand.New(rand.NewSource(seed)), seed: seed, flush: flush, disks: map[*member]*vfs.Mem{},
@@ -58,6 +58,9 @@ func newSchedule(t *testing.T, seed int64, flush log.FlushMode) *schedule {
 	for _, id := range []raft.ServerID{"a", "b", "c", "d", "e"} {
 		m := s.prepare(id)
 		m.join, m.flush = id != "a", flush
+		for _, f := range configure {
+			f(m)
+		}
 		s.servers = append(s.servers, m)
 		s.boot(m, vfs.NewMem())
 	}
@@ -126,7 +129,7 @@ func (s *schedule) any() *member { return s.servers[s.rng.Intn(len(s.servers))] 
 // step does one thing to the group.
 func (s *schedule) step() string {
 	m := s.any()
-	switch n := s.rng.Intn(20); {
+	switch n := s.rng.Intn(23); {
 	case n < 3:
 		s.network.Cut(m.id)
 		return "cut " + string(m.id)
@@ -157,12 +160,24 @@ func (s *schedule) step() string {
 			return nil
 		})
 		return "fill " + string(m.id)
+	case n < 21:
+		return s.change() + ", " + s.forceElection()
 	default:
 		ctx, cancel := context.WithTimeout(s.t.Context(), 50*time.Millisecond)
 		defer cancel()
 		_ = m.r.TransferLeadership(ctx, "")
 		return "transfer from " + string(m.id)
 	}
+}
+
+// forceElection makes a random voter campaign, whether the group has a leader or not.
+func (s *schedule) forceElection() string {
+	for _, i := range s.rng.Perm(len(s.servers)) {
+		if m := s.servers[i]; slices.Contains(m.r.Members(), Member{m.id, true}) && m.r.Campaign() == nil {
+			return "campaign of " + string(m.id)
+		}
+	}
+	return "no campaign"
 }
 
 // kill takes the power from servers, and starts them again.
@@ -272,10 +287,10 @@ func (s *schedule) outcomes(n int) {
 }
 
 // run goes through a number of steps, and has three servers be the members at the end.
-func (s *schedule) run(steps int) {
+func (s *schedule) run(steps int, step func() string) {
 	for i := range steps {
 		s.outcomes(5 + s.rng.Intn(60))
-		did := s.step()
+		did := step()
 		if testing.Verbose() {
 			s.t.Logf("seed %d step %d: %s", s.seed, i, did)
 		}
@@ -347,7 +362,7 @@ var errNoSpace = &os.PathError{Op: "write", Path: "data", Err: syscall.ENOSPC}
 func TestRandomSchedules(t *testing.T) {
 	for seed := *firstSchedule; seed < *firstSchedule+*schedules; seed++ {
 		s := newSchedule(t, seed, log.FlushFsync)
-		s.writeWhile(func() { s.run(60) })
+		s.writeWhile(func() { s.run(60, s.step) })
 		s.compare()
 		s.close()
 	}

@@ -180,7 +180,7 @@ func (k *sink) close() error {
 		return err
 	}
 	err := k.s.r.rebase(k.s.log, k.header)
-	if err != nil && k.records != nil && !errors.Is(err, errRenewed) {
+	if err != nil && !errors.Is(err, errRenewed) {
 		k.undo()
 	}
 	return err

@@ -57,8 +57,7 @@ func (s *snapshots) List() ([]*raft.SnapshotMeta, error) {
 	return []*raft.SnapshotMeta{{ID: baseID, Index: b.index, Term: b.term}}, nil
 }
 
-// Open implements raft.SnapshotStore. All but the base is opened to be restored. When that fails the log may
-// begin after what the state machine has: the replica fails.
+// Open implements raft.SnapshotStore. All but the base is opened to be restored.
 func (s *snapshots) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 	switch id {
 	case baseID:
@@ -66,11 +65,7 @@ func (s *snapshots) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 	case heldID:
 		return s.takeHeld()
 	}
-	meta, data, err := s.Snapshots.Open(id)
-	if err != nil {
-		s.r.Fail(fmt.Errorf("restore an installed snapshot: %w", err))
-	}
-	return meta, data, err
+	return s.Snapshots.Open(id)
 }
 
 // openBase opens a snapshot that stands for all entries up to the log's base, with the records before that. The base is read
@@ -154,15 +149,9 @@ func (s *snapshots) takeHeld() (*raft.SnapshotMeta, io.ReadCloser, error) {
 	return &h.meta, io.NopCloser(&h.data), nil
 }
 
-// errStarting refuses a snapshot that comes before the replica has taken Raft over. The leader tries again.
-var errStarting = errors.New("the replica is about to start")
-
 // Create implements raft.SnapshotStore.
 func (s *snapshots) Create(version raft.SnapshotVersion, index, term uint64, configuration raft.Configuration,
 	configurationIndex uint64, transport raft.Transport) (raft.SnapshotSink, error) {
-	if !s.runs.Load() {
-		return nil, errStarting
-	}
 	file, err := s.Snapshots.Create(version, index, term, configuration, configurationIndex, transport)
 	if err != nil {
 		return nil, err

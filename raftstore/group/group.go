@@ -59,6 +59,7 @@ func (h *History) start() (*Group, error) {
 	o, read := h.options, h.read
 	failures := &guard{onFailed: o.OnFailed}
 	peers := newPeers(o, failures)
+	peers.configuration.index.Store(h.configured)
 	g := &Group{
 		name: o.Name, peers: peers, onLeadership: o.OnLeadership,
 		notify: make(chan bool), observed: make(chan raft.Observation, 1),
@@ -78,6 +79,7 @@ func (h *History) start() (*Group, error) {
 		return nil, errors.Join(err, peers.Close())
 	}
 	peers.raft.Store(g.raft)
+	close(peers.started)
 	g.shutdown = sync.OnceValue(g.shutdownRaft)
 	g.raft.RegisterObserver(raft.NewObserver(g.observed, false, func(ob *raft.Observation) bool {
 		_, ok := ob.Data.(raft.LeaderObservation)

@@ -111,13 +111,16 @@ func (l raftLog) StoreLog(entry *raft.Log) error { return l.StoreLogs([]*raft.Lo
 
 // StoreLogs implements raft.LogStore.
 func (l raftLog) StoreLogs(entries []*raft.Log) error {
-	if err := l.failed(); err != nil {
+	err := l.failed()
+	if err == nil {
+		l.peers.stored(entries)
+		err = l.store(entries)
+	}
+	if err != nil {
+		l.fenceIfDiverged(entries, err)
 		return err
 	}
-	l.peers.stored(entries)
-	if err := l.store(entries); err != nil {
-		return err
-	}
+	l.peers.configuration.appended(entries)
 	l.peers.payloads.recent.keep(entries, l.peers.leads())
 	return nil
 }

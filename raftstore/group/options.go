@@ -41,7 +41,7 @@ type Options struct {
 	// at a time, from a goroutine of the group. It must not wait for raft: raft does not begin to lead
 	// before the call that ended its last leadership has returned.
 	OnLeadership func(leads bool)
-	// OnFailed is called once, when the stable store has failed or an entry could not be read. The group
+	// OnFailed is called once, when the stable store has failed, an entry could not be read, or with ErrDiverged. The group
 	// takes no more entries and votes then: close it. It is called from a goroutine of raft, must not wait
 	// for it, and may be called before Start returns.
 	OnFailed func(error)

@@ -30,6 +30,9 @@ type peers struct {
 	ctx      context.Context                  // ends with Close
 	cancel   context.CancelFunc
 
+	started       chan struct{} // closed when raft is set
+	configuration storedConfiguration
+
 	began  atomic.Uint64 // index of the last no-op in the log
 	newest atomic.Uint64 // index of the last entry in the log
 
@@ -59,7 +62,7 @@ func newPeers(o Options, failures *guard) *peers {
 	self := o.Transport.EncodePeer(o.ID, o.Transport.LocalAddr())
 	p := &peers{
 		Transport: o.Transport, guard: failures, payloads: &payloads{log: o.Log}, limit: o.CatchUp,
-		stall: newStall(o.Timing.Heartbeat), followers: map[raft.ServerID]*follower{},
+		stall: newStall(o.Timing.Heartbeat), followers: map[raft.ServerID]*follower{}, started: make(chan struct{}),
 		sender: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(o.ID), Addr: self},
 	}
 	p.ctx, p.cancel = context.WithCancel(context.Background())
