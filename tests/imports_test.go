@@ -17,15 +17,16 @@ var leaves = []string{"core/errcode", "core/record", "raftstore/vfs"}
 // the packages below it too, and the longest entry that fits counts; a package may always import what
 // is below itself.
 var layers = map[string][]string{
-	"core/errcode":    nil,
-	"core/admission":  {"core/errcode"},
-	"raftstore/vfs":   nil,
-	"core/record":     {"core/errcode"},
-	"core/api":        {"core/errcode"},
-	"core/recordjson": {"core/errcode", "core/record"},
-	"core/internal":   {"core/errcode"},
-	"core/witness":    {"raftstore/vfs"},
-	"core/datadir":    {"raftstore/vfs"},
+	"core/errcode":           nil,
+	"core/admission":         {"core/errcode"},
+	"raftstore/vfs":          nil,
+	"core/record":            {"core/errcode"},
+	"core/api":               {"core/errcode"},
+	"core/recordjson":        {"core/errcode", "core/record"},
+	"core/internal":          {"core/errcode"},
+	"core/internal/hopcount": {"core/record"},
+	"core/witness":           {"raftstore/vfs"},
+	"core/datadir":           {"raftstore/vfs"},
 
 	// The stores do not know each other; the group sees them through Raft's interfaces alone.
 	"raftstore":           nil,
@@ -80,6 +81,7 @@ var layers = map[string][]string{
 	"sdk/conformance": {"core/record", "wasm"},
 	"sdk/client/go":   {"core/api", "core/errcode", "core/record"},
 	"sdk/spec":        {"wasm/abi"},
+	"plugins/build":   {"sdk"},
 	"plugins":         {"sdk/go"},
 
 	// What the command line, the benchmarks and the tests share stays small.
