@@ -116,6 +116,9 @@ func (d durations) Produce(context.Context) ([]metricdata.ScopeMetrics, error) {
 		}
 	}
 	show("wasmill.phase.duration", "Time by phase of a record's path.", phases)
+	if len(all.Metrics) > 0 {
+		all.Metrics = append(all.Metrics, stageDuration(all.Metrics[0]))
+	}
 	show("wasmill.module.call.duration", "Time of one call of a module with one batch.", modules)
 	show("wasmill.http.request.duration", "Time from an HTTP request's first byte to its answer's last one.", requests)
 	return []metricdata.ScopeMetrics{all}, nil

@@ -53,8 +53,9 @@ type instruments struct {
 	moduleBreakers                                      gauge
 
 	requestBytes, answerBytes, failures counter
+	refusedConnections                  metric.Int64Counter // rare, so it needs no cell
 	activeRequests                      gauge
-	memoryInUse, memoryLimit            gauge
+	memoryInUse, memoryLimit, inFlight  gauge
 }
 
 // make declares every instrument and has collect called when a reader wants their values.
@@ -114,6 +115,7 @@ func (i *instruments) make(m metric.Meter, collect metric.Callback) error {
 	show(&i.moduleMemory, "wasmill.module.memory", "By", "Linear memory of a module's instances together.")
 	show(&i.moduleMetrics, "wasmill.module.guest", "", "Sums that a module keeps of its own, by metric_add.")
 
+	errs = append(errs, i.makeConnections(m))
 	i.makeRequests(count, show)
 	show(&i.memoryInUse, "wasmill.memory.in_use", "By", "Memory that requests hold of a budget.")
 	show(&i.memoryLimit, "wasmill.memory.limit", "By", "Most that requests may hold of a budget.")
@@ -127,6 +129,7 @@ func (i *instruments) makeRequests(count func(into *counter, name, unit, help st
 	count(&i.answerBytes, "wasmill.http.sent", "By", "Bodies of HTTP answers.")
 	count(&i.failures, "wasmill.errors", "{error}", "Errors by where they came up and their code.")
 	show(&i.activeRequests, "wasmill.http.active_requests", "{request}", "HTTP requests under way, long polls and follows included.")
+	show(&i.inFlight, "wasmill.http.in_flight", "By", "Deprecated: use wasmill_memory_in_use_bytes.")
 }
 
 func buildInfo(o Options) metric.MeasurementOption {
