@@ -6,7 +6,8 @@ import (
 )
 
 // OnError is what becomes of a record that a stage fails on.
-type OnError string
+// It is an alias so that programs can assign any string to it.
+type OnError = string
 
 // The policies of a stage.
 const (

@@ -62,16 +62,13 @@ func breakingChanges(t *testing.T, baseline string, current *module) []string {
 	return changes
 }
 
-// applyExceptions returns the changes that begin with no line of the list, and the lines that match no change.
+// applyExceptions returns the changes that begin with no word of the list, and the words that match no change.
 func applyExceptions(changes []string, list string) (remaining, unused []string) {
 	remaining = slices.Clone(changes)
-	for line := range strings.Lines(list) {
-		if line = strings.TrimSpace(line); line == "" || line[0] == '#' {
-			continue
-		}
-		matches := func(change string) bool { return strings.HasPrefix(change, line) }
+	for prefix := range strings.FieldsSeq(regexp.MustCompile(`#.*`).ReplaceAllString(list, "")) {
+		matches := func(change string) bool { return strings.HasPrefix(change, prefix) }
 		if !slices.ContainsFunc(changes, matches) {
-			unused = append(unused, line)
+			unused = append(unused, prefix)
 		}
 		remaining = slices.DeleteFunc(remaining, matches)
 	}
