@@ -55,7 +55,9 @@ func (o *Outputs) Check(l *pipeline.Leaving) error {
 	if err == nil && l.Partition != AnyPartition {
 		err = t.Check(l.Partition)
 	}
-	if err == nil {
+	if err == nil && l.DeadLetter {
+		err = t.fitDeadLetter(l.Record, o.codec)
+	} else if err == nil {
 		err = t.Fits(l.Record, o.codec)
 	}
 	if err != nil {
@@ -107,6 +109,7 @@ func (o *Outputs) partitioner(name string) (*Partitioner, error) {
 	if o.options != nil {
 		options = o.options(t)
 	}
+	options.oversize = true // Check enforces max.message.bytes, which a dead letter may exceed
 	p := NewPartitioner(t, options)
 	o.sorted = append(o.sorted, p)
 	return p, nil

@@ -59,6 +59,9 @@ type PartitionerOptions struct {
 	AnyTime bool
 	// Skip, if set, leaves out a record that its partition has already.
 	Skip func(number int32, index int) (bool, error)
+
+	// oversize accepts a record above max.message.bytes, in a batch of its own.
+	oversize bool
 }
 
 // Partitioner sorts records into batches by partition. Not for concurrent use.
@@ -161,7 +164,7 @@ func (p *Partitioner) Add(r record.Record, number int32, index int) error {
 	}
 	size := record.SizeAlone(&r)
 	large := size > p.topic.MaxMessageBytes
-	if large && p.options.Codec == record.CodecNone {
+	if large && !p.options.oversize && p.options.Codec == record.CodecNone {
 		return tooLarge(p.topic, index, sizeError(size, p.topic))
 	}
 	o := p.part(number)
@@ -233,6 +236,9 @@ func (p *Partitioner) seal(o *openBatch) error {
 			room = make([]byte, 0, o.builder.Bytes())
 		}
 		data, err := o.builder.BuildWithin(room, p.topic.MaxMessageBytes)
+		if p.options.oversize && errors.Is(err, record.ErrTooLarge) {
+			data, err = o.builder.BuildWithin(room, limits.MaxBatchBytes)
+		}
 		if errors.Is(err, record.ErrTooLarge) {
 			return tooLarge(p.topic, o.index[0], err)
 		}

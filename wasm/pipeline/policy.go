@@ -20,9 +20,6 @@ const (
 	HeaderIndex     = "wasmill.index"  // only without an offset: the position of its source in the batch for its partition, from 0
 )
 
-// maxOwnHeaders keeps a dead letter with all its headers within a record's limit.
-const maxOwnHeaders = 1000
-
 // reject handles a REJECT of record i by the module.
 func (r *run) reject(i int, code uint16, message string) {
 	if r.current.policy == abi.OnErrorDeadLetter {
@@ -46,8 +43,8 @@ func (r *run) fail(i int, code uint16, message string) {
 	case abi.OnErrorSkip:
 		r.skip(i, code, message)
 	case abi.OnErrorDrop:
-		r.outcome.Dropped++
 		r.note(i, code, message)
+		r.discard(i)
 	case abi.OnErrorDeadLetter:
 		r.deadLetter(i, code, message)
 	default:
@@ -76,7 +73,7 @@ func (r *run) skip(i int, code uint16, message string) {
 func (r *run) refuseRecord(i int, code uint16, message string) {
 	r.note(i, code, message)
 	if r.pipeline.place != abi.PlaceWrite {
-		r.outcome.Dropped++
+		r.discard(i)
 		return
 	}
 	r.outcome.Rejected++
@@ -86,6 +83,12 @@ func (r *run) refuseRecord(i int, code uint16, message string) {
 	}
 	r.out.refused = true
 	*v = Verdict{Kind: Rejected, Code: code, Message: message, Stage: r.current.index}
+}
+
+// discard drops record i because of an error.
+func (r *run) discard(i int) {
+	r.outcome.Dropped++
+	r.out.Verdicts[r.source(i)].Discarded = true
 }
 
 // deadLetter routes record i as the stage got it: earlier stages may have removed what must not be seen. It returns false
@@ -98,8 +101,7 @@ func (r *run) deadLetter(i int, code uint16, message string) bool {
 		offset = r.in.BaseOffset + int64(r.in.Records[source].OffsetDelta)
 	}
 	letter := r.out.arena.Record(&r.from.records[i])
-	own := letter.Headers[:min(len(letter.Headers), maxOwnHeaders)]
-	letter.Headers = slices.Concat(own, []record.RecordHeader{
+	letter.Headers = slices.Concat(letter.Headers, []record.RecordHeader{
 		header(HeaderCode, strconv.Itoa(int(code))), header(HeaderMessage, message),
 		header(HeaderStage, strconv.Itoa(s.index)), header(HeaderModule, s.label),
 		header(HeaderTopic, r.in.Topic), header(HeaderPartition, strconv.Itoa(int(r.in.Partition))),

@@ -30,6 +30,8 @@ type Verdict struct {
 	Message string
 	Stage   int  // the last stage that did more than keep it; -1: none
 	Failed  bool // that stage failed on it, and Kind is what on_error made of it
+	// Discarded distinguishes a record that was dropped after a rejection or failure from one that was filtered out.
+	Discarded bool
 }
 
 // Emitted is a record that comes out of a pipeline.
