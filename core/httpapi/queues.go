@@ -33,6 +33,7 @@ func queueRoutes() []*route {
 		{method: "POST", pattern: one + "/receive", handle: withOptional((*call).receive), waits: true},
 		{method: "POST", pattern: one + "/ack", handle: settling(queue.Ack)},
 		{method: "POST", pattern: one + "/nack", handle: settling(queue.Nack)},
+		{method: "POST", pattern: one + "/release", handle: settling(queue.Undo)},
 		{method: "POST", pattern: one + "/reject", handle: settling(queue.Reject)},
 		{method: "POST", pattern: one + "/extend", handle: settling(queue.Extend)},
 		{method: "GET", pattern: "/v1/queues", handle: withOptional((*call).listQueues)},
