@@ -34,7 +34,7 @@ type QueueBacklog struct {
 	// Available can be received now. Unread records are counted by their offsets, so gaps count until they are passed.
 	Available int64 `json:"available"`
 	Leased    int64 `json:"leased"`
-	Delayed   int64 `json:"delayed"` // by a negative acknowledgement
+	Delayed   int64 `json:"delayed"` // by a negative acknowledgement, or because the view failed on them
 	Dead      int64 `json:"dead"`    // not yet in the dead-letter topic
 }
 
@@ -59,7 +59,7 @@ type QueueReceive struct {
 	Text       bool   `json:"text,omitempty"`        // as in FetchRequest
 }
 
-// QueueSettle is the body of POST /v1/queues/{queue}/ack, /nack, /reject and /extend.
+// QueueSettle is the body of POST /v1/queues/{queue}/ack, /nack, /release, /reject and /extend.
 type QueueSettle struct {
 	Receipts []string `json:"receipts"`
 	DelayMS  int64    `json:"delay_ms,omitempty"` // of nack: until the records are delivered again

@@ -93,7 +93,8 @@ func (b *Broker) UndoReceive(ctx context.Context, name string, got *dispatch.Rec
 // that are no longer valid; the others have taken effect.
 func (b *Broker) Settle(ctx context.Context, name string, action queue.Action, s api.QueueSettle) error {
 	if s.Receipts == nil || s.DelayMS != 0 && action != queue.Nack || s.LeaseMS != 0 && action != queue.Extend {
-		return errcode.New(errcode.InvalidRequest, "%s takes a list of receipts; delay_ms is for nack alone, and lease_ms for extend", action)
+		return errcode.New(errcode.InvalidRequest,
+			"the request needs a list of receipts; delay_ms is valid only for nack, and lease_ms only for extend")
 	}
 	err := cmp.Or(checkLease(s.LeaseMS), checkRange("delay_ms", s.DelayMS, 0, maxDelayMS), checkRange("the number of receipts", int64(len(s.Receipts)), 0, maxReceipts))
 	if err != nil {
@@ -169,6 +170,9 @@ func (b *Broker) queueSource(ctx context.Context, spec api.QueueSpec) (queue.Sou
 	}
 	if err == nil && uint64(t.id) == source.ID {
 		err = errcode.New(errcode.InvalidRequest, "the queue reads %q, and would deliver its own dead letters; choose another dead-letter topic", t.name)
+	}
+	if err == nil {
+		err = refuseCompacted(t)
 	}
 	return source, err
 }

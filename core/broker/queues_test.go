@@ -1,7 +1,6 @@
 package broker
 
 import (
-	"crypto/rand"
 	"fmt"
 	"slices"
 	"strings"
@@ -191,7 +190,8 @@ func TestQueueDeadLetters(t *testing.T) {
 	w.must(w.settle(queue.Nack, "poison"))
 	w.expect()
 	letter := newWorker(t, b, "letters", api.QueueSpec{Topic: "failed"}).receive(long)[0].Record
-	const want = "poison [{wasmill.queue q} {wasmill.deliveries 2} {wasmill.topic jobs} {wasmill.partition 0} {wasmill.offset 1}]"
+	const want = "poison [{wasmill.queue q} {wasmill.deliveries 2} {wasmill.topic jobs} {wasmill.partition 0} " +
+		"{wasmill.offset 1} {wasmill.queue.hops 1}]"
 	if got := fmt.Sprintf("%s %s", letter.Value, letter.Headers); got != want {
 		t.Errorf("the dead letter is %s", got)
 	}
@@ -199,38 +199,6 @@ func TestQueueDeadLetters(t *testing.T) {
 		w.receive(10 * time.Millisecond)
 	}
 	w.backlog(1)
-}
-
-// TestOversizedDeadLettersStopNoQueue has records that fit their topic, and with a letter's headers no topic with the same limit.
-func TestOversizedDeadLettersStopNoQueue(t *testing.T) {
-	b := start(t, Options{})
-	makeTopic(t, b, "jobs", 1)
-	makeTopic(t, b, "failed", 1)
-	w := newWorker(t, b, "q", api.QueueSpec{Topic: "jobs", DeadLetterTopic: "failed", MaxPending: 1})
-	letters := newWorker(t, b, "letters", api.QueueSpec{Topic: "failed"})
-	noise := make([]byte, 1<<20-70)
-	w.must(second(rand.Read(noise)))
-	for i, c := range []struct {
-		record.Record
-		want string // the sizes of key and value, and the last header
-	}{
-		{record.Record{Value: make([]byte, len(noise))}, "0 1048506 {wasmill.offset 0}"},
-		{record.Record{Key: []byte("k"), Value: noise}, "1 0 {wasmill.omitted value}"},
-		{record.Record{Key: noise}, "0 0 {wasmill.omitted key,value,headers}"},
-	} {
-		c.Timestamp = time.Now().UnixMilli()
-		w.must(second(b.ProduceRecords(t.Context(), "jobs", []InputRecord{{Record: c.Record}})))
-		w.receipts["large"] = w.receive(long)[0].Receipt.String()
-		w.must(w.settle(queue.Reject, "large"))
-		written := letters.receive(long)
-		if len(written) == 0 {
-			t.Fatalf("record %d has no dead letter", i)
-		}
-		r := written[0].Record
-		if got := fmt.Sprintf("%d %d %s", len(r.Key), len(r.Value), r.Headers[len(r.Headers)-1]); got != c.want || string(r.Headers[0].Key) != "wasmill.queue" {
-			t.Errorf("letter %d is %s with %s, want %s", i, got, r.Headers, c.want)
-		}
-	}
 }
 
 func TestQueueDeliversARecordLargerThanTheBudget(t *testing.T) {

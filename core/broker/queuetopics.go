@@ -2,12 +2,10 @@ package broker
 
 import (
 	"context"
-	"fmt"
-	"sync"
 	"time"
 
+	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/dispatch"
-	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/queue"
 	"github.com/wasmill/wasmill/core/record"
 )
@@ -15,21 +13,31 @@ import (
 // minRangeBytes is the least that is fetched of a range, however many share a read.
 const minRangeBytes = 4 << 10
 
-var queueUnpackers = sync.Pool{New: func() any { return new(record.Unpacker) }}
-
 // queueTopics implements dispatch.Topics by the broker's ordinary fetch and produce.
 type queueTopics struct{ b *Broker }
 
+var _ dispatch.Retention = queueTopics{}
+
 // Source implements dispatch.Topics.
 func (t queueTopics) Source(name string) queue.Source {
-	is := groupTopics{t.b.meta.Image}.Topic(name)
-	return queue.Source{ID: is.ID, Partitions: is.Partitions, AsOf: is.AsOf}
+	image := t.b.meta.Image()
+	source := queue.Source{AsOf: image.Version()}
+	if topic := sourceIn(image, name); topic != nil {
+		source.ID, source.Partitions = uint64(topic.ID), topic.Partitions
+	}
+	if v := image.View(name); v != nil {
+		source.View = v.Version
+	}
+	return source
 }
 
-// serves reports whether a fetch by name reads the topic that the queue's offsets belong to. The catalog lags behind the metadata.
-func (t queueTopics) serves(q *queue.Queue) bool {
-	s, _, err := t.b.catalog.source(q.Topic)
-	return err == nil && uint64(s.id) == q.Source.ID
+// served returns the topic that the queue's offsets belong to, or nil if the queue's topic or view now resolves to
+// another one. The catalog lags behind the metadata.
+func (t queueTopics) served(q *queue.Queue) *topicState {
+	if s, _, err := t.b.catalog.source(q.Topic); err == nil && uint64(s.id) == q.Source.ID {
+		return s
+	}
+	return nil
 }
 
 func fetchOfRanges(topic string, ranges []queue.Range, maxBytes int) []FetchPartition {
@@ -40,17 +48,23 @@ func fetchOfRanges(topic string, ranges []queue.Range, maxBytes int) []FetchPart
 
 // Read implements dispatch.Topics.
 func (t queueTopics) Read(ctx context.Context, q *queue.Queue, ranges []queue.Range, maxBytes int, visit dispatch.Visit) ([]dispatch.Read, error) {
-	if !t.serves(q) {
+	topic := t.served(q)
+	if topic == nil {
 		return nil, nil
 	}
-	resp, err := t.b.Fetch(ctx, FetchRequest{Partitions: fetchOfRanges(q.Topic, ranges, maxBytes)})
+	resp, err := t.b.Fetch(ctx, FetchRequest{Partitions: fetchOfRanges(topic.name, ranges, maxBytes)})
 	if err != nil {
 		return nil, err
 	}
 	defer resp.Release()
-	if !t.serves(q) {
-		return nil, nil
+	scanner := queueScanner{
+		queue: q, logger: t.b.logger, unpack: t.b.writer.unpack,
+		visit: func(at queue.Place, r *record.Record) bool { return visit(at, r, resp.Held) },
 	}
+	if ok, err := scanner.open(ctx, t.b.reader); !ok {
+		return nil, err
+	}
+	defer scanner.close()
 	reads, stopped := make([]dispatch.Read, len(ranges)), false
 	for i, asked := range ranges {
 		p, r := &resp.Partitions[i], &reads[i]
@@ -67,7 +81,7 @@ func (t queueTopics) Read(ctx context.Context, q *queue.Queue, ranges []queue.Ra
 			r.Err = p.Err
 		case p.Err == nil && !stopped:
 			end := max(asked.From, min(asked.To, p.NextOffset))
-			r.Err = t.scan(ctx, p.Batches, &r.Scan, end, func(at queue.Place, r *record.Record) bool { return visit(at, r, resp.Held) })
+			r.Err = scanner.scan(ctx, p.Batches, &r.Scan, end)
 			stopped = r.Err == nil && r.To < end // the batches of the other ranges need not be unpacked
 		}
 	}
@@ -84,33 +98,24 @@ func (t queueTopics) confirmLoss(ctx context.Context, topic string, r *dispatch.
 	}
 }
 
-// scan visits the records of batches from s.From up to end, and notes in s how far it has come.
-func (t queueTopics) scan(ctx context.Context, batches []byte, s *queue.Scan, end int64, visit func(queue.Place, *record.Record) bool) error {
-	u := queueUnpackers.Get().(*record.Unpacker)
-	defer queueUnpackers.Put(u)
-	for batch, err := range record.All(batches) {
-		if err == nil && (batch.IsControl() || batch.NextOffset() <= s.From || batch.BaseOffset() >= end) {
-			continue
-		}
-		if err == nil {
-			err = u.Decode(ctx, t.b.writer.unpack, batch)
-		}
-		if err != nil {
-			return fmt.Errorf("read partition %d at offset %d: %w", s.Partition, s.To, err)
-		}
-		for i := range u.Records {
-			switch offset := batch.BaseOffset() + int64(u.Records[i].OffsetDelta); {
-			case offset < s.From || offset >= end:
-			case visit(queue.Place{Partition: s.Partition, Offset: offset}, &u.Records[i]):
-				s.Found, s.To = append(s.Found, offset), offset+1
-			default:
-				end = offset
-			}
-		}
-		u.Release()
+// LogStarts implements dispatch.Retention.
+func (t queueTopics) LogStarts(ctx context.Context, q *queue.Queue) []queue.Place {
+	if t.served(q) == nil {
+		return nil
 	}
-	s.To = end
-	return nil
+	topic, err := t.b.Topic(ctx, q.Topic)
+	if err != nil || t.served(q) == nil {
+		return nil
+	}
+	return convert(topic.State, func(s api.PartitionState) queue.Place {
+		return queue.Place{Partition: s.Partition, Offset: s.LogStartOffset}
+	})
+}
+
+// Removed implements dispatch.Retention.
+func (t queueTopics) Removed(name string, logStart queue.Place, records int64) {
+	t.b.logger.Warn("retention or a purge deleted pending records of a queue",
+		"queue", name, "partition", logStart.Partition, "log_start_offset", logStart.Offset, "records", records)
 }
 
 // Await implements dispatch.Topics. What it fetches is not counted as read: nobody gets it.
@@ -118,6 +123,9 @@ func (t queueTopics) Await(ctx context.Context, topic string, ranges []queue.Ran
 	if len(ranges) == 0 || ctx.Err() != nil {
 		rest(ctx, wait)
 		return
+	}
+	if s, _, err := t.b.catalog.source(topic); err == nil {
+		topic = s.name // only Read runs a view
 	}
 	fetch := t.b.reader.fetchAnywhere
 	if t.b.leaders.peers == nil {
@@ -130,25 +138,4 @@ func (t queueTopics) Await(ctx context.Context, topic string, ranges []queue.Ran
 	if err != nil || resp.failed() {
 		rest(ctx, min(wait, lastPause))
 	}
-}
-
-// Write implements dispatch.Topics. A record that is too large is compressed, as it may have been in its own topic.
-func (t queueTopics) Write(ctx context.Context, topic string, r record.Record) error {
-	one := []InputRecord{{Record: r, Partition: AnyPartition}}
-	result, err := t.b.ProduceRecords(ctx, topic, one)
-	if errcode.Is(err, errcode.MessageTooLarge) {
-		result, err = t.b.produceRecords(ctx, nil, topic, one, record.CodecZstd)
-	}
-	if err != nil {
-		return err
-	}
-	if len(result.Rejected) > 0 {
-		return errcode.New(errcode.InvalidRecord, "the pipeline of topic %q rejects the record: %s", topic, result.Rejected[0].Message)
-	}
-	for _, p := range result.Partitions {
-		if p.Error != nil {
-			return p.Error
-		}
-	}
-	return nil
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 
+	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/partition"
 	"github.com/wasmill/wasmill/core/record"
 	"github.com/wasmill/wasmill/core/transform"
@@ -200,7 +201,11 @@ func (s *stretch) leave(l *pipeline.Leaving) error {
 	if l.Topic == "" {
 		return s.output.Fits(l.Record, s.outputs.Codec())
 	}
-	return s.outputs.Check(l)
+	err := s.outputs.Check(l)
+	if l.DeadLetter && errcode.Is(err, errcode.MessageTooLarge) {
+		return nil // no producer would learn of a refusal, so the letter is exempt from max.message.bytes
+	}
+	return err
 }
 
 // outputPartition keeps records in the partition of their number when the output has as many as the

@@ -29,12 +29,12 @@ type Topics interface {
 	Read(ctx context.Context, q *queue.Queue, ranges []queue.Range, maxBytes int, visit Visit) ([]Read, error)
 	// Await returns when one of the ranges may have records, or after wait, or when ctx ends.
 	Await(ctx context.Context, topic string, ranges []queue.Range, wait time.Duration)
-	// Write appends a record to a topic, through its pipeline.
+	// Write appends a dead letter to a topic, through its pipeline. It returns nil only if the letter is stored.
 	Write(ctx context.Context, topic string, r record.Record) error
 }
 
 // Visit is shown a record, which is valid during the call; false ends the read before it. fetched is how many bytes of the
-// coordinator's memory budget the read itself holds.
+// coordinator's memory budget the read itself holds. r is nil if the queue's view rejected the record or failed on it.
 type Visit func(p queue.Place, r *record.Record, fetched int64) bool
 
 // Read is the result of reading a range. Its Scan is as far as that has come, also after an error.

@@ -311,7 +311,7 @@ func TestReadOfAReplacedTopicIsDiscarded(t *testing.T) {
 		}
 		f.ask(Request{Do: Delete})
 		f.ask(Request{Do: Put, Source: queue.Source{ID: 2, Partitions: 1}, Config: s.queue.Config})
-		if err := f.c.deliver("", s, waiters); err != nil || waiters[0].answered() {
+		if err := f.c.deliver("", newLine(), s, waiters); err != nil || waiters[0].answered() {
 			f.Errorf("a record of the old topic was leased as one of the new: %+v, %v", waiters[0].got, err)
 		}
 	})

@@ -5,11 +5,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"sync"
 	"time"
 
 	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/internal/hopcount"
 	"github.com/wasmill/wasmill/core/queue"
 	"github.com/wasmill/wasmill/core/record"
 )
@@ -22,10 +22,6 @@ const (
 	lettersFor = time.Second
 	// letterRetry is how long after a failure a dead letter is tried again.
 	letterRetry = 5 * time.Second
-	// maxOwnHeaders keeps a dead letter with all its headers within a record's limit.
-	maxOwnHeaders = 1000
-	// addedHeaders is how many headers markDead appends.
-	addedHeaders = 5
 )
 
 // Maintain writes dead letters, follows changes of topics, and keeps the log short. It is to be called about every second, by one
@@ -37,7 +33,7 @@ func (c *Coordinator) Maintain() error {
 		}
 		return err
 	}
-	var failures []error
+	failures := []error{c.trim()}
 	for name := range c.all() {
 		var err error
 		for more, began := true, time.Now(); more && err == nil && time.Since(began) < lettersFor; {
@@ -69,7 +65,7 @@ func (c *Coordinator) archiveDead(ctx context.Context, name string) (more bool, 
 	failures := make([]error, len(letters))
 	var writing sync.WaitGroup
 	for i := 0; i < len(letters) && topic != ""; i++ {
-		writing.Go(func() { failures[i] = c.writeLetter(ctx, topic, letters[i].record) })
+		writing.Go(func() { failures[i] = c.writeLetter(ctx, topic, letters[i]) })
 	}
 	writing.Wait()
 	err = c.update(name, func(q *queue.Queue, _ int64) {
@@ -82,22 +78,21 @@ func (c *Coordinator) archiveDead(ctx context.Context, name string) (more bool, 
 	return true, cmp.Or(err, cmp.Or(failures...))
 }
 
-// writeLetter writes a dead letter. One that is too large would stay pending for ever, so it is reduced to the headers that say
-// where its record is.
-func (c *Coordinator) writeLetter(ctx context.Context, topic string, r record.Record) error {
-	added := slices.Clip(r.Headers[len(r.Headers)-addedHeaders:])
-	err := c.topics.Write(ctx, topic, r)
-	if errcode.Is(err, errcode.MessageTooLarge) {
-		r.Value = []byte{} // null would be a tombstone
-		r.Headers = slices.Concat(r.Headers, []record.RecordHeader{header("wasmill.omitted", "value")})
-		err = c.topics.Write(ctx, topic, r)
+// writeLetter writes a dead letter, unless its record is in a cycle. After an error the record stays pending.
+func (c *Coordinator) writeLetter(ctx context.Context, topic string, letter selected) error {
+	err := errCycle
+	if hops := hopcount.DeadLetters.Get(&letter.record); hops < hopcount.Max {
+		hopcount.DeadLetters.Set(&letter.record, hops+1)
+		err = c.topics.Write(ctx, topic, letter.record)
 	}
-	if errcode.Is(err, errcode.MessageTooLarge) {
-		r.Key, r.Headers = []byte{}, append(added, header("wasmill.omitted", "key,value,headers"))
-		err = c.topics.Write(ctx, topic, r)
+	if err != nil {
+		return fmt.Errorf("partition %d, offset %d stays in the backlog: %w", letter.Partition, letter.Offset, err)
 	}
-	return err
+	return nil
 }
+
+var errCycle = fmt.Errorf("the record was dead-lettered %d times (header %s); "+
+	"remove the queue's dead-letter topic to break the cycle", hopcount.Max, hopcount.DeadLetters)
 
 func header(key string, value any) record.RecordHeader {
 	return record.RecordHeader{Key: []byte(key), Value: fmt.Append(nil, value)}
@@ -115,7 +110,6 @@ func (s *selection) markDead(name string, q *queue.Queue, now int64) (letters []
 		}
 		r := &letter.record
 		r.Timestamp = now // the dead-letter topic may refuse old ones
-		r.Headers = r.Headers[:min(len(r.Headers), maxOwnHeaders)]
 		r.Headers = append(r.Headers, header("wasmill.queue", name), header("wasmill.deliveries", deliveries),
 			header("wasmill.topic", q.Topic), header("wasmill.partition", letter.Partition), header("wasmill.offset", letter.Offset))
 		letters = append(letters, letter)

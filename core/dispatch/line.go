@@ -63,6 +63,18 @@ func (l *line) leave(w *waiter) {
 	l.waiters = slices.Delete(l.waiters, i, i+1)
 }
 
+// offer hands records to a waiter, unless its request is cancelled. The lock orders this with leave: otherwise a
+// waiter could be cancelled and return between the check and the response, and its records would stay leased.
+func (l *line) offer(w *waiter, got Received) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if w.gone() != nil {
+		return false
+	}
+	w.answer(got, nil)
+	return true
+}
+
 // begin begins a round, and returns who waits. interrupt is called when somebody joins or the queue changes from now on.
 func (l *line) begin(interrupt context.CancelFunc) []*waiter {
 	l.mu.Lock()

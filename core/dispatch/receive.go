@@ -63,7 +63,7 @@ func (c *Coordinator) round(ctx context.Context, name string, l *line) {
 	}
 	if len(s.reads) > 0 {
 		l.unreadFirst = len(s.records) > 0 && s.records[0].need == queue.Redelivery
-		err = c.deliver(name, s, waiters)
+		err = c.deliver(name, l, s, waiters)
 	}
 	wait := maxIdle
 	for _, w := range waiters {
@@ -106,7 +106,7 @@ func shuffled(ranges []queue.Range) []queue.Range {
 }
 
 // deliver leases the selected records to the waiters in order, and answers those who got any when that is written.
-func (c *Coordinator) deliver(name string, s *selection, waiters []*waiter) error {
+func (c *Coordinator) deliver(name string, l *line, s *selection, waiters []*waiter) error {
 	var shares []Received
 	err := c.update(name, func(q *queue.Queue, now int64) {
 		for same := s.observe(q, now); same && len(s.records) > 0 && len(shares) < len(waiters); {
@@ -119,10 +119,8 @@ func (c *Coordinator) deliver(name string, s *selection, waiters []*waiter) erro
 	}
 	var unsent []queue.Receipt
 	for i, got := range shares {
-		if waiters[i].gone() != nil {
+		if len(got.Records) > 0 && !l.offer(waiters[i], got) {
 			unsent = append(unsent, got.Receipts()...)
-		} else if len(got.Records) > 0 {
-			waiters[i].answer(got, nil)
 		}
 	}
 	if len(unsent) > 0 {

@@ -118,7 +118,7 @@ func (c *Coordinator) put(r *Request) (*Answer, error) {
 		case q.Topic != r.Config.Topic:
 			return nil, errcode.New(errcode.AlreadyExists, "queue %q reads %q, which cannot be changed; delete it first, or choose another name", r.Queue, q.Topic)
 		}
-		q.Config = r.Config
+		q.Configure(r.Config, time.Now().UnixMilli())
 		answer.add(r.Queue, q)
 		return q, nil
 	})

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"time"
 
 	"github.com/wasmill/wasmill/core/admission"
 	"github.com/wasmill/wasmill/core/queue"
@@ -19,6 +20,9 @@ const (
 	maxPassed = 1 << 16
 	// headerBytes is the memory of a record.RecordHeader, which may take two bytes in a batch.
 	headerBytes = 48
+	// viewRetry is how long a record that the view rejected or failed on waits, unless the view changes. Each failure
+	// costs a module instance.
+	viewRetry = time.Minute
 )
 
 // selection is the records with some needs that one read of a queue's topic has found.
@@ -33,7 +37,8 @@ type selection struct {
 	held   int64 // of memory, until release
 
 	records []selected
-	reads   []Read // those that have come anywhere
+	blocked []queue.Place // records that the view rejected or failed on
+	reads   []Read        // those that have come anywhere
 }
 
 // selected is a copy of a record.
@@ -62,6 +67,10 @@ func (s *selection) read(ctx context.Context, topics Topics, ranges []queue.Rang
 		case need == queue.FirstDelivery:
 			room--
 		}
+		if r == nil {
+			s.blocked = append(s.blocked, p)
+			return true
+		}
 		var taken int64
 		if taken, refusal = s.memory.Grow(fetched+s.held, int64(footprint(r))); refusal != nil {
 			return false
@@ -89,7 +98,7 @@ func footprint(r *record.Record) int { return record.SizeAlone(r) + len(r.Header
 
 // observe tells the queue, as it is by now, what was read. It reports false if that reads another topic.
 func (s *selection) observe(q *queue.Queue, now int64) bool {
-	if q.Topic != s.queue.Topic || q.Source.ID != s.queue.Source.ID {
+	if q.Topic != s.queue.Topic || q.Source.ID != s.queue.Source.ID || q.Source.View != s.queue.Source.View {
 		return false
 	}
 	for _, r := range s.reads {
@@ -98,6 +107,9 @@ func (s *selection) observe(q *queue.Queue, now int64) bool {
 		} else {
 			q.Observe(r.Scan, now)
 		}
+	}
+	for _, p := range s.blocked {
+		q.Block(p, now, now+viewRetry.Milliseconds())
 	}
 	return true
 }

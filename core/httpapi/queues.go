@@ -53,6 +53,11 @@ func (c *call) receive(queues Queues) error {
 	if err != nil {
 		return err
 	}
+	// watchClients notices a closed connection up to lookEvery late, and a stopped worker must not use up a delivery.
+	if to, ok := c.http.Conn().(*conn); ok && len(got.Records) > 0 && closedByPeer(to.Conn) {
+		queues.UndoReceive(c.ctx, name, got)
+		got = &dispatch.Received{}
+	}
 	if err = c.answerReceived(got, in.Text); err != nil && len(got.Records) > 0 {
 		c.buffer(0) // the refused answer is not kept meanwhile
 		queues.UndoReceive(c.ctx, name, got)

@@ -2,6 +2,8 @@ package httpapi
 
 import (
 	"fmt"
+	"io"
+	"net"
 	"strings"
 	"testing"
 
@@ -22,9 +24,9 @@ func TestQueueCalls(t *testing.T) {
 	ts.want(201, put(`{"topic":"jobs","start":"latest"}`))
 	ts.want(200, put(`{"topic":"jobs","dead_letter_topic":"failed"}`))
 	ts.want(200, ts.post("/v1/topics/jobs/records", mediaNDJSON, `{"value":"after"}`))
-	for i, action := range []string{"nack", "reject"} {
+	for i, action := range []string{"release", "nack", "reject"} {
 		r := ts.object(ts.want(200, post("receive", `{}`)))["records"].([]any)[0].(map[string]any)
-		if r["value"] != "after" || fmt.Sprint(r["deliveries"]) != fmt.Sprint(i+1) {
+		if r["value"] != "after" || fmt.Sprint(r["deliveries"]) != fmt.Sprint(max(i, 1)) {
 			t.Errorf("received %v", r)
 		}
 		receipts := fmt.Sprintf(`{"receipts":[%q]}`, r["receipt"])
@@ -70,5 +72,28 @@ func TestRefusedReceiveUsesUpNoDelivery(t *testing.T) {
 	answers.Release(taken)
 	if got := ts.object(ts.want(200, ts.post("/v1/queues/q/receive", mediaJSON, `{"wait_ms":0}`)))["records"].([]any); len(got) != 1 {
 		t.Error("the record has used up its only delivery")
+	}
+}
+
+func TestDisconnectedReceiverUsesUpNoDelivery(t *testing.T) {
+	ts := serveReal(t)
+	ts.want(201, ts.post("/v1/topics", mediaJSON, `{"name":"jobs"}`))
+	spec := strings.NewReader(`{"topic":"jobs","max_deliveries":1}`)
+	ts.want(201, ts.do("PUT", "/v1/queues/q", spec, "Content-Type", mediaJSON))
+	stopped, err := new(net.Dialer).DialContext(t.Context(), "tcp", ts.addr)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer stopped.Close()
+	fmt.Fprintf(stopped, "POST /v1/queues/q/receive HTTP/1.1\r\nHost: %s\r\nContent-Type: %s\r\n"+
+		"Content-Length: 2\r\n\r\n{}", ts.addr, mediaJSON)
+	if err := stopped.(*net.TCPConn).CloseWrite(); err != nil {
+		t.Fatal(err)
+	}
+	ts.want(200, ts.post("/v1/topics/jobs/records", mediaNDJSON, `{"value":"job"}`))
+	_, _ = io.Copy(io.Discard, stopped) // until the server has finished the request
+	got := ts.object(ts.want(200, ts.post("/v1/queues/q/receive", mediaJSON, `{}`)))
+	if len(got["records"].([]any)) != 1 {
+		t.Error("the record was leased to a closed connection")
 	}
 }

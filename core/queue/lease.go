@@ -62,7 +62,7 @@ const (
 	Nack   Action = "nack"   // RELEASE: it is delivered again, unless this was its last delivery
 	Reject Action = "reject" // REJECT: it is dead at once
 	Extend Action = "extend" // RENEW: its lease gets another end
-	// Undo is the broker's own, for a record that was leased and certainly not sent: the delivery does not count.
+	// Undo returns a record that was not sent or not processed: the delivery does not count. The API calls it release.
 	Undo Action = "undo"
 )
 
@@ -70,18 +70,19 @@ const (
 // after Extend. Actions may be repeated when their answer is lost, so all but Extend succeed for a finished record.
 func (q *Queue) Settle(action Action, r Receipt, until int64) bool {
 	s, ok := q.pending.get(r.Place)
+	s.Blocked = false
 	switch {
 	case !ok:
 		return action != Extend && r.Offset < q.next[r.Partition]
 	case s.Lease != r.Lease:
 		return false
 	case s.State != leased:
-		return action == Nack || action == Reject && s.State == dead
+		return action == Nack || action == Reject && s.State == dead || action == Undo && s.State == available
 	case action == Ack:
 		q.pending.remove(r.Place)
 		return true
 	case action == Undo:
-		s = status{State: available, Deliveries: s.Deliveries - 1, Until: until}
+		s.State, s.Deliveries, s.Until = available, s.Deliveries-1, until
 	case action == Extend:
 		s.Until = until
 	case action == Reject || action == Nack && q.exhausted(s):
@@ -102,7 +103,7 @@ func (q *Queue) MarkDead(p Place, now, retry int64) (deliveries int32) {
 	if !ok || q.need(s, now) != DeadLetter {
 		return 0
 	}
-	s.State, s.Until = dead, retry
+	s.State, s.Until, s.Blocked = dead, retry, false
 	q.pending.set(p, s)
 	return s.Deliveries
 }

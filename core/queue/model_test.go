@@ -13,9 +13,11 @@ type machine struct {
 	lease   func(q *Queue, r Receipt, now, until int64) int32
 	observe func(q *Queue, s Scan, now int64)
 	changes func(name string, from, to *Queue) []Record
+	block   func(q *Queue, p Place, now, retry int64)
+	trim    func(q *Queue, logStart Place)
 }
 
-var sound = machine{(*Queue).Settle, (*Queue).Lease, (*Queue).Observe, Changes}
+var sound = machine{(*Queue).Settle, (*Queue).Lease, (*Queue).Observe, Changes, (*Queue).Block, (*Queue).Trim}
 
 // job is the model of a record: no spans, no ranges, no log.
 type job struct {
@@ -23,6 +25,7 @@ type job struct {
 	lease                   uint64
 	until                   int64
 	held, dead, done, wiped bool
+	unviewable              bool // the current view fails on it
 }
 
 // simulation has consumers settle with current and old receipts while the log grows and is compacted, time passes, and
@@ -45,12 +48,14 @@ func simulate(m machine, seed uint64) []string {
 	s.q = New(Config{Topic: "t", MaxDeliveries: modelDeliveries, MaxPending: modelPending}, Source{ID: 1, Partitions: 2}, nil)
 	s.write(nil)
 	steps := []func(){s.produce, s.compact, s.receive, s.receive, s.settleOne, s.settleOne, s.settleOne, s.archive, s.failOver}
+	steps = append(slices.Repeat(steps, 3), s.purge, s.breakView, s.breakView, s.fixView)
 	for range 300 {
 		before := s.q.Clone()
 		steps[s.rng.IntN(len(steps))]()
 		s.now += s.rng.Int64N(3)
 		s.write(before)
 	}
+	s.fixView()
 	for range 600 { // nobody acknowledges any more: all that is left dies
 		s.now += 100
 		s.receive()
@@ -95,6 +100,32 @@ func (s *simulation) compact() {
 	}
 }
 
+func (s *simulation) purge() {
+	partition := s.rng.Int32N(int32(len(s.log)))
+	start := Place{partition, s.rng.Int64N(s.q.next[partition] + 1)}
+	for _, j := range s.log[partition][:start.Offset] {
+		j.wiped = true
+	}
+	room := s.q.Room() + s.q.PendingBefore(start)
+	s.trim(s.q, start)
+	s.expect(s.q.Room() == room, "room for %d records after a purge, want %d", s.q.Room(), room)
+}
+
+func (s *simulation) breakView() {
+	for _, j := range slices.Concat(s.log[:]...) {
+		j.unviewable = s.rng.IntN(5) == 0
+	}
+}
+
+func (s *simulation) fixView() {
+	for _, j := range slices.Concat(s.log[:]...) {
+		j.unviewable = false
+	}
+	source := s.q.Source
+	source.AsOf, source.View = source.AsOf+1, source.View+1
+	s.q.Follow(source)
+}
+
 // scan reads the beginning of ranges, and calls found with their records.
 func (s *simulation) scan(ranges []Range, found func(Place, *job)) {
 	for _, r := range ranges {
@@ -107,7 +138,11 @@ func (s *simulation) scan(ranges []Range, found func(Place, *job)) {
 		}
 		s.observe(s.q, scan, s.now)
 		for _, offset := range scan.Found {
-			found(Place{r.Partition, offset}, log[offset])
+			if p := (Place{r.Partition, offset}); log[offset].unviewable {
+				s.block(s.q, p, s.now, s.now+1e9) // only fixView ends this delay
+			} else {
+				found(p, log[offset])
+			}
 		}
 	}
 }
@@ -130,7 +165,7 @@ func (s *simulation) settleOne() {
 		return
 	}
 	r := s.receipts[len(s.receipts)-1-s.rng.IntN(min(len(s.receipts), 15))]
-	action, until := []Action{Ack, Ack, Nack, Nack, Extend, Reject}[s.rng.IntN(6)], s.now+s.rng.Int64N(30)
+	action, until := []Action{Ack, Ack, Nack, Nack, Extend, Reject, Undo}[s.rng.IntN(7)], s.now+s.rng.Int64N(30)
 	switch j, ok := s.log[r.Partition][r.Offset], s.settle(s.q, action, r, until); {
 	case j.wiped:
 	case j.done:
@@ -138,11 +173,15 @@ func (s *simulation) settleOne() {
 	case j.lease != r.Lease:
 		s.expect(!ok, "%s with an old receipt succeeds", action)
 	case !j.held:
-		s.expect(ok == (action == Nack || action == Reject && j.dead), "%s of %+v: %v", action, j, ok)
+		s.expect(ok == (action == Nack || action == Reject && j.dead || action == Undo && !j.dead),
+			"%s of %+v: %v", action, j, ok)
 	default:
 		s.expect(ok, "%s of the holder is refused", action)
 		j.until, j.held, j.done = until, action == Extend, action == Ack
 		j.dead = action == Reject || action == Nack && j.deliveries == modelDeliveries
+		if action == Undo {
+			j.deliveries--
+		}
 	}
 }
 
@@ -180,7 +219,20 @@ func TestBrokenQueuesAreCaught(t *testing.T) {
 	forgetful.changes = func(name string, from, to *Queue) []Record {
 		return slices.DeleteFunc(Changes(name, from, to), func(r Record) bool { return r.Value == nil })
 	}
+	counting, dropping, charging, keeping, overtrimming := sound, sound, sound, sound, sound
+	counting.settle = func(q *Queue, a Action, r Receipt, until int64) bool {
+		if s, _ := q.pending.get(r.Place); a == Undo && s.State == leased {
+			a = Nack
+		}
+		return q.Settle(a, r, until)
+	}
+	dropping.block = func(q *Queue, p Place, _, _ int64) { q.pending.remove(p) }
+	charging.block = func(q *Queue, p Place, now, _ int64) { q.Lease(Receipt{p, 1}, now, now) }
+	keeping.trim = func(*Queue, Place) {}
+	overtrimming.trim = func(q *Queue, p Place) { q.Trim(Place{p.Partition, p.Offset + 1}) }
 	for name, m := range map[string]machine{
+		"counts released deliveries": counting, "drops records that the view fails on": dropping,
+		"counts view failures": charging, "keeps purged records": keeping, "trims too much": overtrimming,
 		"takes any receipt": anyReceipt, "ends leases early": early, "skips what has no room": skipping, "does not write acknowledgements": forgetful,
 	} {
 		for seed := uint64(0); len(simulate(m, seed)) == 0; seed++ {

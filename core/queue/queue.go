@@ -20,6 +20,7 @@ type Source struct {
 	ID         uint64 `json:"id"` // 0: there is none
 	Partitions int32  `json:"partitions"`
 	AsOf       uint64 `json:"as_of"`
+	View       uint64 `json:"view,omitempty"` // the version of the view; 0 for a topic
 }
 
 // Queue is the state of one queue. Methods change it in place: Clone one that others read. Times are milliseconds since 1970.
@@ -48,7 +49,8 @@ func (q *Queue) Clone() *Queue {
 // Outdated reports whether Follow would change q. A new coordinator may have older metadata than its predecessor, which is
 // ignored. So is the absence of the topic: a view that is deleted and made again keeps its place.
 func (q *Queue) Outdated(s Source) bool {
-	return s.ID != 0 && s.AsOf > q.Source.AsOf && (s.ID != q.Source.ID || s.Partitions != q.Source.Partitions)
+	return s.ID != 0 && s.AsOf > q.Source.AsOf &&
+		(s.ID != q.Source.ID || s.Partitions != q.Source.Partitions || s.View != q.Source.View)
 }
 
 // Follow takes over added partitions, and begins anew if the name now belongs to another topic.
@@ -59,6 +61,9 @@ func (q *Queue) Follow(s Source) {
 	if s.ID != q.Source.ID {
 		clear(q.next)
 		q.pending = nil
+	}
+	if s.View != q.Source.View {
+		q.unblock()
 	}
 	q.Source = s
 }
@@ -210,7 +215,7 @@ func (q *Queue) Progress(now int64) []Progress {
 				p.Dead += s.len()
 			case need == Redelivery:
 				p.Available += s.len()
-			case s.State == leased:
+			case s.State == leased && !s.Blocked:
 				p.Leased += s.len()
 			default:
 				p.Delayed += s.len()

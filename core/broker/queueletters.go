@@ -1,0 +1,121 @@
+package broker
+
+import (
+	"context"
+
+	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/internal/hopcount"
+	"github.com/wasmill/wasmill/core/metadata"
+	"github.com/wasmill/wasmill/core/partition"
+	"github.com/wasmill/wasmill/core/record"
+	"github.com/wasmill/wasmill/core/transform"
+	"github.com/wasmill/wasmill/wasm/abi"
+	"github.com/wasmill/wasmill/wasm/pipeline"
+)
+
+// refuseCompacted refuses a dead-letter topic in which letters with the same key would replace each other.
+func refuseCompacted(t *topicState) error {
+	if t.config.Cleanup == metadata.CleanupDelete {
+		return nil
+	}
+	return errcode.New(errcode.InvalidRequest,
+		"dead-letter topic %q is compacted and would keep only one letter per key; use cleanup.policy=delete", t.name)
+}
+
+// Write implements dispatch.Topics. The letter is exempt from max.message.bytes, because the broker has already
+// accepted its record. The topic's pipeline therefore runs here, and its output is appended like routed records.
+func (t queueTopics) Write(ctx context.Context, topic string, letter record.Record) error {
+	r, err := t.b.openProduce(ctx, topic)
+	if err != nil {
+		return err
+	}
+	defer r.close()
+	if err := refuseCompacted(r.topic); err != nil && letter.Key != nil {
+		return err
+	}
+	outputs, err := deadLetterOutputs(ctx, r, &letter)
+	if err != nil {
+		return err
+	}
+	r.observer.Received(topic, 1, 1, record.SizeAlone(&letter))
+	for _, o := range outputs {
+		if err := appendDurably(ctx, r, o); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// deadLetterOutputs runs a letter through the pipeline of the request's topic. It fails if no record is left.
+func deadLetterOutputs(ctx context.Context, r *produceRequest, letter *record.Record) ([]transform.Output, error) {
+	topic, outputs := r.topic.routing(), transform.NewOutputs(r.destinations, nil)
+	if record.SizeAlone(letter) > topic.MaxMessageBytes {
+		outputs.SetCodec(record.CodecZstd)
+	}
+	number := record.PartitionForKey(letter.Key, topic.Partitions)
+	if letter.Key == nil {
+		number = int32(topic.Turn.Add(1) % uint32(topic.Partitions))
+	}
+	emitted := []pipeline.Emitted{{Record: letter}}
+	if r.pipeline != nil {
+		var err error
+		emitted, err = transformDeadLetter(ctx, r.pipeline, outputs, pipeline.Input{
+			Topic: topic.Name, Partition: number, Place: abi.PlaceWrite, BaseOffset: -1,
+			Records: []record.Record{*letter},
+		})
+		if err != nil {
+			return nil, err
+		}
+	}
+	for _, e := range emitted {
+		if e.Topic == "" {
+			e.Topic, e.Partition = topic.Name, number
+		}
+		hopcount.DeadLetters.Copy(e.Record, letter)
+		if err := outputs.Add(e.Topic, e.Partition, *e.Record, 0); err != nil {
+			return nil, err
+		}
+	}
+	return outputs.Finish()
+}
+
+func transformDeadLetter(
+	ctx context.Context, p *transform.Pipeline, outputs *transform.Outputs, in pipeline.Input,
+) ([]pipeline.Emitted, error) {
+	if err := p.Err(); err != nil {
+		return nil, err
+	}
+	if err := p.Busy(); err != nil {
+		return nil, err
+	}
+	in.Leave = func(l *pipeline.Leaving) error {
+		if l.Topic == "" {
+			return nil
+		}
+		return outputs.Check(l)
+	}
+	var result pipeline.Result
+	if err := p.Run(ctx, in, &result); err != nil {
+		return nil, err
+	}
+	if len(result.Own)+len(result.Routed) == 0 {
+		v := result.Verdicts[0]
+		return nil, errcode.New(errcode.InvalidRecord,
+			"the pipeline of topic %q %s the dead letter (message: %q)", in.Topic, v.Kind, v.Message)
+	}
+	return append(result.Routed, result.Own...), nil
+}
+
+// appendDurably also syncs a topic with flush=relaxed, because the queue forgets the record next.
+func appendDurably(ctx context.Context, r *produceRequest, o transform.Output) error {
+	d, err := r.find(o.Topic, o.Number)
+	if err != nil {
+		return err
+	}
+	if _, err := d.Append(ctx, partition.Append{Data: transform.Join(o.Batches)}); err != nil {
+		return err
+	}
+	written := ProducedPartition{Partition: o.Number, Count: sentRecords(o.Batches).Count}
+	r.observer.Produced(o.Topic.Name, &ProduceResult{Topic: o.Topic.Name, Partitions: []ProducedPartition{written}})
+	return d.Sync(ctx)
+}

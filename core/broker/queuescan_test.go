@@ -1,0 +1,67 @@
+package broker
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/queue"
+	"github.com/wasmill/wasmill/wasm/wasmtest"
+)
+
+func TestQueueKeepsRecordsThatItsViewFailsOn(t *testing.T) {
+	b, ctx := start(t, Options{}), t.Context()
+	makeTopic(t, b, "jobs", 1)
+	setView := func(stages []api.Stage) {
+		if _, _, err := b.PutView(ctx, "view", api.ViewSpec{Topic: "jobs", Stages: stages}, nil); err != nil {
+			t.Fatal(err)
+		}
+	}
+	failing, fixed := pushCommands(t, b), []api.Stage{{Module: "identity"}}
+	setView(failing)
+	w := newWorker(t, b, "q", api.QueueSpec{Topic: "view", MaxDeliveries: 2})
+	w.must(third(b.PutModule(ctx, "identity", wasmtest.Identity())))
+	put(t, b, "jobs", 0, "rejected", "dropped", "trapped", "x routed", "kept")
+	w.expect("kept#1")
+	w.backlog(4)
+	setView(fixed)
+	w.expect("rejected#1", "trapped#1", "x routed#1")
+
+	w.must(w.settle(queue.Nack, "trapped"))
+	setView(failing)
+	w.expect()
+	setView(fixed)
+	w.expect("trapped#2")
+}
+
+func TestQueueRunsItsViewOnlyOnTheRecordsItNeeds(t *testing.T) {
+	b := start(t, Options{})
+	makeTopic(t, b, "jobs", 1)
+	view := api.ViewSpec{Topic: "jobs", Stages: pushCommands(t, b)}
+	if _, _, err := b.PutView(t.Context(), "view", view, nil); err != nil {
+		t.Fatal(err)
+	}
+	w := newWorker(t, b, "q", api.QueueSpec{Topic: "view"})
+	put(t, b, "jobs", 0, slices.Repeat([]string{"kept"}, 5000)...)
+	delivered := 0
+	for range 20 {
+		delivered += len(w.receive(long))
+	}
+	if seen := int(b.catalog.table().views.Get("view").read.Stats()[0].In); delivered == 0 || seen > 6*delivered {
+		t.Errorf("the module saw %d records for %d deliveries", seen, delivered)
+	}
+}
+
+func TestPurgedRecordsLeaveAFullQueue(t *testing.T) {
+	t.Parallel()
+	b := start(t, Options{})
+	makeTopic(t, b, "jobs", 1)
+	w := newWorker(t, b, "q", api.QueueSpec{Topic: "jobs", MaxPending: 3})
+	put(t, b, "jobs", 0, "delayed", "leased", "stays", "x", "y", "z")
+	w.expect("delayed#1", "leased#1", "stays#1")
+	delay := api.QueueSettle{Receipts: []string{w.receipts["delayed"]}, DelayMS: maxDelayMS}
+	w.must(b.Settle(t.Context(), "q", queue.Nack, delay))
+	w.must(second(b.DeleteRecords(t.Context(), "jobs", 0, 2)))
+	w.expect("x#1", "y#1")
+	w.backlog(4)
+}
