@@ -110,3 +110,35 @@ func BenchmarkQueue(b *testing.B) {
 		})
 	}
 }
+
+func TestStoppingWorkerUsesUpNoDeliveries(t *testing.T) {
+	t.Parallel()
+	c, ctx := harness.Start(t, harness.Options{}).Client(t), deadline(t)
+	topic(t, c, "jobs", 1)
+	produce(t, c, "jobs", 0, "a", "b", "c")
+	all := client.ReceiveOptions{MaxRecords: 3}
+	for name, test := range map[string]struct {
+		handle func(stop func()) error
+		left   int
+	}{
+		"stopped":     {func(stop func()) error { stop(); return nil }, 2},
+		"interrupted": {func(stop func()) error { stop(); return context.Canceled }, 3},
+		"faulty":      {func(func()) error { return client.ErrRelease }, 3},
+		"panicking":   {func(func()) error { panic("bug") }, 2},
+	} {
+		must(c.PutQueue(ctx, name, client.QueueSpec{Topic: "jobs", MaxDeliveries: 1}))(t)
+		func() {
+			working, stop := context.WithCancel(ctx)
+			defer stop()
+			defer func() { _ = recover() }()
+			handle := func(*client.Delivery) error { return test.handle(stop) }
+			err := c.Work(working, name, client.WorkOptions{ReceiveOptions: all}, handle)
+			if (err != nil) != (name == "faulty") {
+				t.Errorf("%s: Work returned %v", name, err)
+			}
+		}()
+		if left := must(c.Receive(ctx, name, all))(t); len(left) != test.left {
+			t.Errorf("%s: %d records are left, want %d", name, len(left), test.left)
+		}
+	}
+}

@@ -99,6 +99,11 @@ func (c *Client) Nack(ctx context.Context, queue string, delay time.Duration, re
 	return c.settle(ctx, queue, "nack", api.QueueSettle{Receipts: receipts, DelayMS: delay.Milliseconds()})
 }
 
+// Release returns records that were not processed. They are available at once, and the delivery does not count.
+func (c *Client) Release(ctx context.Context, queue string, receipts ...string) error {
+	return c.settle(ctx, queue, "release", api.QueueSettle{Receipts: receipts})
+}
+
 // Reject gives records up at once: they go to the queue's dead-letter topic, or are discarded if it has none.
 func (c *Client) Reject(ctx context.Context, queue string, receipts ...string) error {
 	return c.settle(ctx, queue, "reject", api.QueueSettle{Receipts: receipts})

@@ -3,7 +3,11 @@
 package cli
 
 import (
+	"context"
 	"encoding/json"
+	"os"
+	"path/filepath"
+	"strings"
 	"testing"
 )
 
@@ -29,5 +33,50 @@ func TestQueueCommands(t *testing.T) {
 	must(t, "", "queue", "delete", "mailer")
 	if r := at(t, server, "", "queue", "work", "mailer", "true"); r.code != ExitNotFound {
 		t.Errorf("work on a deleted queue: %+v", r)
+	}
+}
+
+// cancelOnWrite stops a worker when its command prints something.
+type cancelOnWrite context.CancelFunc
+
+func (cancel cancelOnWrite) Write(p []byte) (int, error) {
+	cancel()
+	return len(p), nil
+}
+
+func TestWorkerFaultsUseUpNoDelivery(t *testing.T) {
+	must(t, "", "topic", "create", "faults")
+	must(t, "job\n", "produce", "faults")
+	for name, c := range map[string]struct {
+		script, grace   string
+		fails, finished bool
+	}{
+		"no-interpreter": {script: "#!/no/such/file", grace: "1h", fails: true},
+		"bad-format":     {script: "text", grace: "1h", fails: true},
+		"not-found":      {script: "#!/bin/sh\n/no/such/file", grace: "1h", fails: true},
+		"not-executable": {script: "#!/bin/sh\n/dev/null", grace: "1h", fails: true},
+		"terminated":     {script: "#!/bin/sh\necho; exec sleep 600", grace: "1h"},
+		"killed":         {script: "#!/bin/sh\ntrap '' TERM; echo; exec sleep 600", grace: "10ms"},
+		"finishes":       {script: "#!/bin/sh\ntrap 'exit 0' TERM; echo; while :; do :; done", grace: "1h", finished: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			command := filepath.Join(t.TempDir(), "job")
+			if err := os.WriteFile(command, []byte(c.script+"\n"), 0o700); err != nil {
+				t.Fatal(err)
+			}
+			must(t, "", "queue", "set", name, "--topic", "faults", "--max-deliveries", "1")
+			defer must(t, "", "queue", "delete", name)
+			ctx, stop := context.WithCancel(t.Context())
+			defer stop()
+			worker := invocation{server: server, in: strings.NewReader(""), tee: cancelOnWrite(stop)}
+			r := worker.run(t, ctx, "queue", "work", name, "-n", "1", "--grace-period", c.grace, command)
+			if (r.code != 0) != c.fails {
+				t.Errorf("the worker ended with %+v", r)
+			}
+			left := must(t, "", "queue", "receive", name, "--wait", "0", "--json")
+			if strings.Contains(left, "receipt") == c.finished {
+				t.Errorf("the queue then delivers %s", left)
+			}
+		})
 	}
 }

@@ -1,10 +1,9 @@
 package cli
 
 import (
-	"bytes"
 	"cmp"
 	"context"
-	"fmt"
+	"errors"
 	"io"
 	"os/exec"
 	"time"
@@ -16,7 +15,7 @@ import (
 )
 
 func (a *app) queueWork() *cobra.Command {
-	var delay time.Duration
+	var delay, grace time.Duration
 	var most int
 	cmd := &cobra.Command{
 		Use:   "work QUEUE -- COMMAND...",
@@ -24,7 +23,11 @@ func (a *app) queueWork() *cobra.Command {
 		Long: `Run a command for each record of a work queue, until interrupted. The command reads the value from its
 standard input, and finds RECORD_PARTITION, RECORD_OFFSET and RECORD_DELIVERIES in its environment.
 The lease is extended while it runs. Exit code 0 acknowledges the record; after any other it is
-delivered again.`,
+delivered again.
+
+On SIGINT or SIGTERM a running command receives SIGTERM, and is killed after --grace-period. Unless it
+exits with 0, its record is released and the delivery does not count. If the command cannot be started,
+or exits with 126 or 127 (not executable, not found), the record is released and the worker fails.`,
 		Example:           "  wasmill queue work mailer --retry-delay 1m -- ./send-mail",
 		Args:              args(2, -1),
 		ValidArgsFunction: a.arguments(queues),
@@ -32,6 +35,10 @@ delivered again.`,
 			if _, err := exec.LookPath(given[1]); err != nil { // it would use up the deliveries of every record
 				return usage(cmd, "%w", err)
 			}
+			if grace <= 0 {
+				return usage(cmd, "--grace-period must be positive")
+			}
+			job := jobCommand{args: given[1:], stdout: a.Out, stderr: a.Err, grace: grace}
 			ctx, stop := context.WithCancel(cmd.Context())
 			defer stop()
 			return a.withClient(func(c *client.Client) error {
@@ -39,27 +46,19 @@ delivered again.`,
 					if most--; most == 0 {
 						stop()
 					}
-					return a.runFor(cmd.Context(), d, given[1:])
+					err := job.run(cmd.Context(), d)
+					if err != nil && !errors.Is(err, client.ErrRelease) {
+						a.warn("%s/%d, offset %d, delivery %d: %v", d.Topic, d.Partition, d.Offset, d.Deliveries, err)
+					}
+					return err
 				})
 			})
 		},
 	}
 	cmd.Flags().DurationVar(&delay, "retry-delay", time.Second, "until a record on which the command has failed is delivered again")
+	cmd.Flags().DurationVar(&grace, "grace-period", 5*time.Second, "time for the command to exit when the worker stops")
 	cmd.Flags().IntVarP(&most, "count", "n", 0, "end after this many deliveries; 0: no limit")
 	return cmd
-}
-
-// runFor runs a command for a record.
-func (a *app) runFor(ctx context.Context, d *client.Delivery, command []string) error {
-	child := exec.CommandContext(ctx, command[0], command[1:]...)
-	child.Stdin, child.Stdout, child.Stderr = bytes.NewReader(d.Value), a.Out, a.Err
-	child.Env = append(child.Environ(),
-		fmt.Sprint("RECORD_PARTITION=", d.Partition), fmt.Sprint("RECORD_OFFSET=", d.Offset), fmt.Sprint("RECORD_DELIVERIES=", d.Deliveries))
-	err := child.Run()
-	if err != nil {
-		a.warn("%s/%d, offset %d, delivery %d: %v", d.Topic, d.Partition, d.Offset, d.Deliveries, err)
-	}
-	return err
 }
 
 func (a *app) queueReceive() *cobra.Command {
@@ -143,6 +142,8 @@ func (a *app) queueSettlements() []*cobra.Command {
 	return []*cobra.Command{
 		command("ack", "Acknowledged", "Acknowledge received records: they are never delivered again", (*client.Client).Ack),
 		command("reject", "Rejected", "Send received records to the dead-letter topic, or discard them if there is none", (*client.Client).Reject),
+		command("release", "Released", "Return unprocessed records without counting the delivery",
+			(*client.Client).Release),
 		nack, extend,
 	}
 }

@@ -45,13 +45,19 @@ export class Delivery extends ConsumedRecord {
   /** 1 the first time. */
   readonly deliveries: number;
   readonly receipt: string;
+  /** The duration of the lease as it was granted, in milliseconds. */
+  readonly lease: number;
 
-  constructor(topic: string, r: Received) {
+  constructor(topic: string, r: Received, lease = 0) {
     super(topic, r);
     this.deliveries = r.deliveries;
     this.receipt = r.receipt;
+    this.lease = lease;
   }
 }
+
+/** Milliseconds that an aborted receive waits for a response, which may already carry leased records. */
+const RECEIVE_GRACE = 250;
 
 type Deliveries = Delivery | readonly Delivery[];
 
@@ -85,16 +91,65 @@ export class Queue {
     return this.call("", { method: "DELETE" });
   }
 
-  /** Leases records; none if none has come in time. */
+  /** Leases records; none if none has come in time. After an abort, records already on their way are released. */
   async receive({ maxRecords, wait = 10_000, lease, signal }: ReceiveOptions = {}): Promise<Delivery[]> {
-    const body = { max_records: maxRecords, wait_ms: wait, lease_ms: lease, text: true };
-    const got = await this.call<{ topic: string; records: Received[] }>("/receive", { method: "POST", wait, signal }, body);
-    return got.records.map((r) => new Delivery(got.topic, r));
+    signal?.throwIfAborted();
+    const request = new AbortController();
+    let grace: ReturnType<typeof setTimeout> | undefined;
+    const abort = (): void => {
+      grace = setTimeout(() => request.abort(signal?.reason), RECEIVE_GRACE);
+    };
+    signal?.addEventListener("abort", abort);
+    try {
+      const body = { max_records: maxRecords, wait_ms: wait, lease_ms: lease, text: true };
+      const call: Call = { method: "POST", wait, signal: request.signal };
+      const got = await this.call<{ topic: string; lease_ms: number; records: Received[] }>("/receive", call, body);
+      const records = got.records.map((r) => new Delivery(got.topic, r, got.lease_ms));
+      if (signal?.aborted) await this.releaseUnseen(records);
+      signal?.throwIfAborted();
+      return records;
+    } finally {
+      signal?.removeEventListener("abort", abort);
+      clearTimeout(grace);
+    }
   }
 
-  /** Receives without end: `for await (const job of queue.records())`. */
+  /**
+   * Receives without end: `for await (const job of queue.records())`. When the loop ends by `break`, an exception or
+   * the signal, prefetched records are released.
+   */
   async *records(options: ReceiveOptions = {}): AsyncGenerator<Delivery, void, void> {
-    for (;;) yield* await this.receive(options);
+    for (;;) {
+      const prefetched = await this.receive(options);
+      const stopExtending = this.keepLeased(prefetched);
+      try {
+        for (let next; !options.signal?.aborted && (next = prefetched.shift()); ) yield next;
+      } finally {
+        stopExtending();
+        await this.releaseUnseen(prefetched);
+      }
+    }
+  }
+
+  /** Extends the leases of the records that remain in `prefetched`, until the returned function is called. */
+  private keepLeased(prefetched: readonly Delivery[]): () => void {
+    const lease = prefetched[1]?.lease;
+    if (!lease) return () => {};
+    const timer = setInterval(() => {
+      // Settling a record reports a lease that was lost.
+      if (prefetched.length > 0) this.extend(prefetched, { lease }).catch(() => {});
+    }, lease / 3);
+    (timer as { unref?: () => void }).unref?.(); // an abandoned iterator must not keep Node.js running
+    return () => clearInterval(timer);
+  }
+
+  /** Releases records that the application never saw. Those that another consumer holds by now need no release. */
+  private async releaseUnseen(records: readonly Delivery[]): Promise<void> {
+    try {
+      if (records.length > 0) await this.release(records);
+    } catch (error) {
+      if ((error as { code?: string }).code !== "INVALID_RECORD_STATE") throw error;
+    }
   }
 
   /** Finishes records: they are never delivered again. */
@@ -105,6 +160,11 @@ export class Queue {
   /** Gives records back, to be delivered again after `delay` milliseconds. After their last delivery they are dead instead. */
   nack(records: Deliveries, { delay = 0 } = {}): Promise<void> {
     return this.settle("/nack", records, { delay_ms: delay });
+  }
+
+  /** Returns records that were not processed. They are available at once, and the delivery does not count. */
+  release(records: Deliveries): Promise<void> {
+    return this.settle("/release", records);
   }
 
   /** Sends records to the dead-letter topic at once, or discards them if there is none. */

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import asyncio
+import contextlib
 from collections.abc import AsyncIterator, Iterable
 from dataclasses import dataclass, fields
 from typing import Any
@@ -10,6 +12,8 @@ from ._records import Record, decode
 from ._transport import Transport, segment
 
 _RECORD_FIELDS = [f.name for f in fields(Record)]
+_RECEIVE_GRACE = 0.25  # seconds that a cancelled receive waits for a response, which may already carry leased records
+_RELEASE_TIMEOUT = 5  # seconds that it then spends on releasing them
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -74,7 +78,20 @@ class AsyncQueue:
         await self._transport.call("DELETE", self._path)
 
     async def receive(self, max_records: int = 1, *, wait: float = 10, lease: float = 0) -> list[Delivery]:
-        """Leases records; none if none has come within `wait`. A `lease` of 0 is the queue's."""
+        """Leases records; none if none has come within `wait`. A `lease` of 0 is the queue's.
+
+        If the call is cancelled, records that are already on their way are released.
+        """
+        request = asyncio.ensure_future(self._receive(max_records, wait, lease))
+        try:
+            return await asyncio.shield(request)
+        except asyncio.CancelledError:
+            with contextlib.suppress(Exception):  # the caller must see the cancellation; the leases expire
+                if records := await asyncio.wait_for(request, _RECEIVE_GRACE):
+                    await asyncio.wait_for(self.release(*records), _RELEASE_TIMEOUT)
+            raise
+
+    async def _receive(self, max_records: int, wait: float, lease: float) -> list[Delivery]:
         body = {"max_records": max_records, "wait_ms": _ms(wait), "lease_ms": _ms(lease), "text": True}
         answer = await self._transport.call("POST", self._path + "/receive", body, wait=wait)
         return [_delivery(answer["topic"], got) for got in answer["records"]]
@@ -91,6 +108,10 @@ class AsyncQueue:
     async def nack(self, *records: Delivery, delay: float = 0) -> None:
         """Gives records back, to be delivered again after `delay`. After their last delivery they are dead instead."""
         await self._settle("nack", records, delay_ms=_ms(delay))
+
+    async def release(self, *records: Delivery) -> None:
+        """Returns records that were not processed. They are available at once, and the delivery does not count."""
+        await self._settle("release", records)
 
     async def reject(self, *records: Delivery) -> None:
         """Sends records to the dead-letter topic at once, or discards them if there is none."""
