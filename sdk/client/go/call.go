@@ -38,7 +38,14 @@ type call struct {
 	repeatable  bool          // a second delivery has no second effect
 	once        bool          // never retried here: the caller does
 	of          partitionKey  // what it is about, if that is one partition
+	required    string        // a field that the JSON response must have
+	// decode reads a 2xx response. If it fails, the attempt has failed. nil accepts any response.
+	decode func(*fasthttp.Response) error
 }
+
+// hungAfter is how long a response must be overdue for an abandoned call to count against its server. Otherwise a caller
+// whose deadlines are shorter than Options.Timeout would never leave a hung server.
+const hungAfter = 500 * time.Millisecond
 
 // do sends the call, retrying where that is safe, and leaves a successful answer in resp.
 func (c *Client) do(ctx context.Context, r call, resp *fasthttp.Response) error {
@@ -48,7 +55,8 @@ func (c *Client) do(ctx context.Context, r call, resp *fasthttp.Response) error 
 			return nil
 		}
 		err = fmt.Errorf("%s: %w", r.op, err)
-		if r.once || attempt >= c.o.Retries || ctx.Err() != nil || !mayRepeat(err, r.repeatable) {
+		retry := mayRepeat(err, r.repeatable) || r.repeatable && errors.As(err, new(invalidResponse))
+		if r.once || attempt >= c.o.Retries || ctx.Err() != nil || !retry {
 			return err
 		}
 		if waitErr := sleep(ctx, c.backoff(attempt, err)); waitErr != nil {
@@ -66,7 +74,7 @@ func (c *Client) attempt(ctx context.Context, r call, resp *fasthttp.Response) (
 	c.fill(req, r, to)
 	span := c.startSpan(ctx, r.op, &req.Header)
 	defer func() { endSpan(span, err) }()
-	caller := ctx
+	caller, start := ctx, time.Now()
 	ctx, cancel := context.WithTimeout(ctx, c.o.Timeout+r.wait)
 	defer cancel()
 	resp.SkipBody = r.method == fasthttp.MethodHead
@@ -75,27 +83,19 @@ func (c *Client) attempt(ctx context.Context, r call, resp *fasthttp.Response) (
 	case errors.Is(err, fasthttp.ErrBodyTooLarge):
 		return fmt.Errorf("%w: its body is larger than %d bytes", ErrBadAnswer, c.o.MaxResponseBytes)
 	case err != nil:
-		if caller.Err() == nil {
+		if caller.Err() == nil || time.Since(start) > r.wait+hungAfter {
 			c.servers.failed(to)
 		}
 		return &ConnError{Server: to.base, Sent: sent, Err: err}
 	}
 	c.servers.answered(to, r.of, resp)
-	return refusal(resp)
-}
-
-// refusal is the error that an answer stands for, if it is no success.
-func refusal(resp *fasthttp.Response) error {
-	if s := resp.StatusCode(); s < 200 || s > 299 {
-		return errorFrom(resp)
-	}
-	return nil
+	return c.servers.observe(to, r.check(resp))
 }
 
 // fill writes the request line and header straight, past fasthttp's URI, which would normalise
 // escaped names.
 func (c *Client) fill(req *fasthttp.Request, r call, to *server) {
-	uri := r.path
+	uri := to.prefix + r.path
 	if len(r.query) > 0 {
 		uri += "?" + r.query.Encode()
 	}
@@ -121,6 +121,9 @@ func mayRepeat(err error, repeatable bool) bool {
 	var ce *ConnError
 	if errors.As(err, &ce) {
 		return (!ce.Sent || repeatable) && !errors.Is(err, errClosed)
+	}
+	if invalid, ok := errors.AsType[invalidResponse](err); ok {
+		return repeatable && invalid.outage
 	}
 	var e *Error
 	if !errors.As(err, &e) || !e.Retriable {
@@ -155,7 +158,7 @@ func sleep(ctx context.Context, d time.Duration) error {
 	}
 }
 
-// doJSON sends in as JSON (nil for no body) and decodes the answer into out (nil to ignore it).
+// doJSON sends in as JSON (nil for no body) and decodes the answer into out (nil if there is none).
 func (c *Client) doJSON(ctx context.Context, r call, in, out any) error {
 	if in != nil {
 		b, err := json.Marshal(in)
@@ -166,19 +169,18 @@ func (c *Client) doJSON(ctx context.Context, r call, in, out any) error {
 	}
 	if out != nil {
 		r.accept = typeJSON
+		r.decode = func(resp *fasthttp.Response) error {
+			if resp.StatusCode() == fasthttp.StatusNoContent && r.required == "" {
+				return nil
+			}
+			return decodeJSON(resp.Body(), r.required, out)
+		}
+	} else if r.decode == nil {
+		r.decode = expectNoContent
 	}
 	resp := fasthttp.AcquireResponse()
 	defer fasthttp.ReleaseResponse(resp)
-	if err := c.do(ctx, r, resp); err != nil {
-		return err
-	}
-	if out == nil || resp.StatusCode() == fasthttp.StatusNoContent {
-		return nil
-	}
-	if err := json.Unmarshal(resp.Body(), out); err != nil {
-		return fmt.Errorf("%s: %w: %w", r.op, ErrBadAnswer, err)
-	}
-	return nil
+	return c.do(ctx, r, resp)
 }
 
 func get(op, path string) call {

@@ -17,6 +17,7 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
 
@@ -28,7 +29,7 @@ const DefaultServer = "http://127.0.0.1:8640"
 
 // Options configure a Client. The zero value talks to DefaultServer.
 type Options struct {
-	Server           string        // base address of a broker, http or https; "host:port" means http
+	Server           string        // base address of a broker, with an optional path prefix; see New
 	Others           []string      // addresses of other brokers of the cluster, for when that one cannot be reached
 	Timeout          time.Duration // of one attempt of one call, without a long poll's own wait; default 30 s
 	DialTimeout      time.Duration // default 5 s
@@ -53,6 +54,9 @@ type Client struct {
 }
 
 // New checks the options. It does not connect: the first call does.
+//
+// An address without a scheme means http, unless another address is https. A client with an https address does not
+// use the http addresses that brokers advertise.
 func New(o Options) (*Client, error) {
 	o = o.withDefaults()
 	c := &Client{o: o}
@@ -62,8 +66,12 @@ func New(o Options) (*Client, error) {
 	c.servers = &servers{
 		o: &c.o, named: map[string]*server{}, avoided: map[string]time.Time{}, leaders: map[partitionKey]*server{},
 	}
-	for _, address := range append([]string{o.Server}, o.Others...) {
-		u, err := parseServer(address)
+	addresses := append([]string{o.Server}, o.Others...)
+	c.servers.secure = slices.ContainsFunc(addresses, func(s string) bool {
+		return strings.HasPrefix(strings.ToLower(strings.TrimSpace(s)), "https://")
+	})
+	for _, address := range addresses {
+		u, err := parseServer(address, c.servers.secure)
 		if err != nil {
 			return nil, err
 		}
@@ -89,8 +97,12 @@ func (o Options) withDefaults() Options {
 // ErrServerAddress is returned by New for a server address that cannot be used.
 var ErrServerAddress = errors.New("bad server address")
 
-func parseServer(s string) (*url.URL, error) {
-	if !strings.Contains(s, "://") {
+func parseServer(s string, secure bool) (*url.URL, error) {
+	switch s = strings.TrimSpace(s); {
+	case strings.Contains(s, "://"):
+	case secure:
+		s = "https://" + s
+	default:
 		s = "http://" + s
 	}
 	u, err := url.Parse(s)
@@ -98,7 +110,7 @@ func parseServer(s string) (*url.URL, error) {
 		return nil, fmt.Errorf("%w %q: %w", ErrServerAddress, s, err)
 	}
 	if (u.Scheme != "http" && u.Scheme != "https") || u.Hostname() == "" ||
-		(u.Path != "" && u.Path != "/") || u.RawQuery != "" || u.User != nil {
+		u.RawQuery != "" || u.User != nil {
 		return nil, fmt.Errorf("%w %q: give http://HOST:PORT or https://HOST:PORT", ErrServerAddress, s)
 	}
 	return u, nil

@@ -24,7 +24,7 @@ func TestServerAddresses(t *testing.T) {
 		"https://h":              "https://h",
 		"http://[::1]:8640":      "http://[::1]:8640",
 		"http://u:p@h":           "",
-		"http://h/path":          "",
+		"http://h/path/":         "http://h/path",
 		"http://h?x=1":           "",
 		"ftp://h":                "",
 		"http://":                "",
@@ -279,7 +279,14 @@ func TestCallsGoToTheirEndpoints(t *testing.T) {
 	var got string
 	c := serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		got = r.Method + " " + r.URL.RequestURI() + " " + r.Header.Get("Content-Type") + " " + r.Header.Get("Accept")
-		answer(w, 200, map[string]any{})
+		switch {
+		case r.Method == http.MethodDelete:
+			w.WriteHeader(http.StatusNoContent)
+		case strings.HasSuffix(r.URL.Path, "/records"):
+			answer(w, 200, ProduceResult{})
+		default:
+			answer(w, 200, ProducerID{})
+		}
 	}))
 	ctx := t.Context()
 	ok := func(_ any, err error) error { return err }

@@ -81,7 +81,8 @@ func (c *Client) Ready(ctx context.Context) error {
 func (c *Client) probe(ctx context.Context, path string) error {
 	r := get("probe "+path, path)
 	r.once = true
-	return c.doJSON(ctx, r, nil, nil)
+	_, err := c.raw(ctx, r)
+	return err
 }
 
 // Metrics is the server's state in Prometheus' text form.
@@ -107,6 +108,7 @@ func (c *Client) raw(ctx context.Context, r call) ([]byte, error) {
 func (c *Client) AllocateProducerID(ctx context.Context) (ProducerID, error) {
 	r := post("allocate producer id", "/v1/producers")
 	r.repeatable = true // an id that got lost on the way costs nothing
+	r.required = "producer_id"
 	var out ProducerID
 	err := c.doJSON(ctx, r, nil, &out)
 	return out, err

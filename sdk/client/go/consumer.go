@@ -80,6 +80,8 @@ type Consumer struct {
 	records []record.Record // reused
 	turn    int             // which partition is asked for first
 	ahead   *ahead          // what the next Poll will want; nil for nothing
+	polling bool            // a round holds pointers into parts
+	seeks   []func()        // deferred until that round ends
 
 	flying map[*server]bool // brokers that are asked just now: see flight
 	landed chan *flight     // has room for all of them
@@ -194,6 +196,8 @@ func (k *Consumer) round(ctx context.Context, handle func(*ConsumedRecord) error
 	if err := k.look(ctx); err != nil {
 		return 0, markRetriable(err)
 	}
+	k.polling = true
+	defer k.endRound()
 	switch {
 	case k.unstarted():
 		return k.pollEach(ctx, handle)

@@ -152,7 +152,7 @@ func (k *Consumer) pollSome(ctx context.Context, parts []position, handle func(*
 // outcome is what became of the partitions of one round.
 type outcome struct {
 	handed  int
-	stopped bool    // handle failed: nothing more may be handed out
+	stopped bool    // handle failed or called Seek: nothing more may be handed out
 	errs    []error // the handler's, and those of partitions
 	retry   error   // of a partition that is worth another attempt
 	over    map[int32]bool
@@ -190,7 +190,7 @@ func (k *Consumer) fail(p *position, err error, out *outcome) {
 	err = k.outOfRange(p, err)
 	switch {
 	case err == nil:
-	case mayRepeat(err, true), isUnknown(err): // whether the topic is gone is seen at the next look
+	case transient(err), isUnknown(err): // whether the topic is gone is seen at the next look
 		out.retry = err
 	default:
 		var refusal *Error
@@ -201,6 +201,10 @@ func (k *Consumer) fail(p *position, err error, out *outcome) {
 		out.leave(p.Partition)
 	}
 }
+
+// transient reports whether a consumer waits for a partition error to end. Corruption is reported instead, because
+// its repair may need an operator.
+func transient(err error) bool { return mayRepeat(err, true) && !IsCode(err, errcode.CorruptMessage) }
 
 // take hands out one partition's records and moves its position on.
 func (k *Consumer) take(p *position, f *FetchedPartition, handle func(*ConsumedRecord) error, out *outcome) {
@@ -278,6 +282,10 @@ func (k *Consumer) takeBatch(p *position, b record.Batch, from int64, handle fun
 		}
 		p.notTill = math.MinInt64 // later records count however old they claim to be
 		rec.Timestamp, rec.Key, rec.Value, rec.Headers = r.Timestamp, r.Key, r.Value, r.Headers
+		if len(k.seeks) > 0 {
+			p.Next, p.start, out.stopped = rec.Offset, "", true
+			return nil
+		}
 		if err := handle(&rec); err != nil {
 			p.Next, p.start = rec.Offset, ""
 			out.stopped, out.errs = true, append(out.errs, err)

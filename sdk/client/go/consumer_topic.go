@@ -89,7 +89,8 @@ func (k *Consumer) begin(partition int32, start bound) position {
 }
 
 // Seek has the consumer go on at another place in one of its partitions, also one that has ended or failed: Earliest, Latest, an
-// offset, or a time in RFC 3339 form. The partition's End is looked up anew. Not to be called while records are handed out.
+// offset, or a time in RFC 3339 form. The partition's End is looked up anew. In a handler or a Records loop, it
+// takes effect after the current record.
 func (k *Consumer) Seek(partition int32, to string) error {
 	start, err := parseBound(to)
 	if err != nil {
@@ -99,12 +100,29 @@ func (k *Consumer) Seek(partition int32, to string) error {
 	if !slices.ContainsFunc(k.Positions(), sought) {
 		return fmt.Errorf("seek: %w: the consumer does not read %s/%d", ErrStart, k.o.Topic, partition)
 	}
+	if k.polling {
+		k.seeks = append(k.seeks, func() { k.seek(partition, start) })
+	} else {
+		k.seek(partition, start)
+	}
+	return nil
+}
+
+// endRound applies the seeks that the handler requested.
+func (k *Consumer) endRound() {
+	for _, seek := range k.seeks {
+		seek()
+	}
+	k.polling, k.seeks = false, nil
+}
+
+func (k *Consumer) seek(partition int32, start bound) {
+	sought := func(p Position) bool { return p.Partition == partition }
 	k.o.Offsets, k.ahead = nil, nil
 	k.left = slices.DeleteFunc(k.left, sought)
 	k.parts = slices.DeleteFunc(k.parts, func(p position) bool { return sought(p.Position) })
 	k.parts = append(k.parts, k.begin(partition, start))
 	slices.SortFunc(k.parts, func(a, b position) int { return int(a.Partition - b.Partition) })
-	return nil
 }
 
 // look asks whether the topic has got partitions, or is another one by now. A consumer that reads to an

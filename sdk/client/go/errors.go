@@ -1,6 +1,7 @@
 package client
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -43,13 +44,18 @@ var ErrBadAnswer = errors.New("the server's answer cannot be used")
 func errorFrom(resp *fasthttp.Response) *Error {
 	status := resp.StatusCode()
 	e := &Error{}
-	isProblem := strings.Contains(string(resp.Header.ContentType()), "json")
+	// Gateways send JSON errors with a numeric code too.
+	isProblem := strings.Contains(string(resp.Header.ContentType()), "json") &&
+		bytes.Contains(resp.Body(), []byte(`"retriable"`))
 	if !isProblem || json.Unmarshal(resp.Body(), e) != nil {
 		// Not from a broker: a proxy in between, or another program on that port.
 		*e = Error{
 			Code: errcode.Unknown, Name: "HTTP_" + strconv.Itoa(status),
 			Detail:    fmt.Sprintf("HTTP status %d: %s", status, excerpt(resp.Body())),
-			Retriable: status == 429 || status == 502 || status == 503 || status == 504,
+			Retriable: retriableStatus(status),
+		}
+		if to := resp.Header.Peek(fasthttp.HeaderLocation); len(to) > 0 {
+			e.Detail = fmt.Sprintf("redirect to %s not followed; configure the final address", excerpt(to))
 		}
 	}
 	e.Status = status
@@ -57,6 +63,22 @@ func errorFrom(resp *fasthttp.Response) *Error {
 		e.RetryAfter = time.Duration(s) * time.Second
 	}
 	return e
+}
+
+// proxyStatus is the HTTP status of an error that did not come from a broker, and 0 for any other error.
+func proxyStatus(err error) int {
+	if e, ok := errors.AsType[*Error](err); ok && strings.HasPrefix(e.Name, "HTTP_") {
+		return e.Status
+	}
+	return 0
+}
+
+func tooLargeForProxy(err error) bool {
+	return proxyStatus(err) == fasthttp.StatusRequestEntityTooLarge
+}
+
+func invalidRecord(detail string) *Error {
+	return &Error{Code: CodeInvalidRecord, Name: CodeInvalidRecord.String(), Detail: detail}
 }
 
 // excerpt is the first printable words of a foreign answer.

@@ -12,6 +12,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/record"
 )
 
 // Places to start reading at; a decimal offset or a time in RFC 3339 form may be given instead.
@@ -42,26 +43,36 @@ func (c *Client) FetchPartition(ctx context.Context, f PartitionFetch) (*FetchRe
 	p := strconv.Itoa(int(f.Partition))
 	r := get("fetch "+f.Topic+"/"+p, "/v1/topics/"+seg(f.Topic)+"/partitions/"+p+"/records")
 	r.query, r.wait, r.accept, r.of = f.query(), f.Wait, typeBatches, partitionKey{f.Topic, f.Partition}
+	out := FetchedPartition{FetchedHead: api.FetchedHead{Topic: f.Topic, Partition: f.Partition}}
+	r.decode = out.decode
 	resp := fasthttp.AcquireResponse()
 	if err := c.do(ctx, r, resp); err != nil {
 		fasthttp.ReleaseResponse(resp)
 		return nil, err
 	}
-	out := FetchedPartition{FetchedHead: api.FetchedHead{Topic: f.Topic, Partition: f.Partition}, Batches: resp.Body()}
+	return &FetchResult{Partitions: []FetchedPartition{out}, resp: resp}, nil
+}
+
+// decode reads the response to a fetch of one partition.
+func (p *FetchedPartition) decode(resp *fasthttp.Response) error {
 	for name, dst := range map[string]*int64{
-		"Wasmill-High-Watermark":   &out.HighWatermark,
-		"Wasmill-Log-Start-Offset": &out.LogStartOffset,
-		"Wasmill-Next-Offset":      &out.NextOffset,
+		"Wasmill-High-Watermark":   &p.HighWatermark,
+		"Wasmill-Log-Start-Offset": &p.LogStartOffset,
+		"Wasmill-Next-Offset":      &p.NextOffset,
 	} {
 		n, err := strconv.ParseInt(string(resp.Header.Peek(name)), 10, 64)
 		if err != nil || n < 0 {
-			got := string(resp.Header.Peek(name))
-			fasthttp.ReleaseResponse(resp)
-			return nil, fmt.Errorf("%s: %w: header %s is %q", r.op, ErrBadAnswer, name, got)
+			return fmt.Errorf("header %s is %q", name, resp.Header.Peek(name))
 		}
 		*dst = n
 	}
-	return &FetchResult{Partitions: []FetchedPartition{out}, resp: resp}, nil
+	p.Batches = resp.Body()
+	for _, err := range record.All(p.Batches) { // finds a truncated body
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func (f PartitionFetch) query() url.Values {
@@ -131,20 +142,21 @@ func (c *Client) Fetch(ctx context.Context, f FetchRequest) (*FetchResult, error
 		r.of = partitionKey{f.Partitions[0].Topic, f.Partitions[0].Partition}
 	}
 	resp := fasthttp.AcquireResponse()
-	if err = c.do(ctx, r, resp); err == nil {
-		var parts []FetchedPartition
-		if parts, err = parseFetch(resp.Body(), f.Partitions); err == nil {
-			for i := range parts {
-				if p := &parts[i]; p.Leader != "" {
-					c.servers.learn(partitionKey{p.Topic, p.Partition}, p.Leader)
-				}
-			}
-			return &FetchResult{Partitions: parts, resp: resp}, nil
-		}
-		err = fmt.Errorf("fetch: %w: %w", ErrBadAnswer, err)
+	var parts []FetchedPartition
+	r.decode = func(resp *fasthttp.Response) (err error) {
+		parts, err = parseFetch(resp.Body(), f.Partitions)
+		return err
 	}
-	fasthttp.ReleaseResponse(resp)
-	return nil, err
+	if err := c.do(ctx, r, resp); err != nil {
+		fasthttp.ReleaseResponse(resp)
+		return nil, err
+	}
+	for i := range parts {
+		if p := &parts[i]; p.Leader != "" {
+			c.servers.learn(partitionKey{p.Topic, p.Partition}, p.Leader)
+		}
+	}
+	return &FetchResult{Partitions: parts, resp: resp}, nil
 }
 
 // parseFetch takes a binary answer apart, and checks it against the request.

@@ -58,6 +58,15 @@ func (o GroupOptions) withDefaults() GroupOptions {
 	return o
 }
 
+// checkpointInterval is how often a member that is busy with a fetch checks for a rebalance and for a commit that is due.
+func (o GroupOptions) checkpointInterval() time.Duration {
+	interval := min(time.Second, o.RebalanceTimeout/4)
+	if o.CommitEvery > 0 {
+		return min(interval, max(o.CommitEvery, 100*time.Millisecond))
+	}
+	return interval
+}
+
 // GroupConsumer is a member of a consumer group: consumers that share the partitions of topics. Each record goes to one of them,
 // and to another one only if that has not committed it. The group remembers how far it has come. Not for concurrent use.
 type GroupConsumer struct {
@@ -69,6 +78,7 @@ type GroupConsumer struct {
 	committed time.Time     // when at was last committed
 	dirty     bool          // at is ahead of what is committed
 	moving    bool          // the next fetch may give partitions up: at has to be committed before
+	rebalance bool          // the last commit reported that the assignment has changed
 	troubled  bool          // OnRetry was told of the outage that there is
 	decoder   *record.Decoder
 	records   []record.Record // reused
@@ -86,6 +96,7 @@ func JoinGroup(ctx context.Context, c *Client, o GroupOptions) (*GroupConsumer, 
 func (g *GroupConsumer) join(ctx context.Context) error {
 	r := post("join consumer group "+g.o.Group, groupPath(g.o.Group)+"/join")
 	r.repeatable = true // the second takes the place of the first
+	r.required = "generation"
 	var at GroupPosition
 	err := g.c.doJSON(ctx, r, api.GroupJoin{
 		Member: g.o.Member, Topics: g.o.Topics, Start: g.o.Start, Assignor: g.o.Assignor, Rack: g.o.Rack,
@@ -119,6 +130,8 @@ func (g *GroupConsumer) run(ctx context.Context, round func() (int, error)) erro
 // Poll asks once for records, waiting for some, and hands them to handle, partition by partition in offset order. It returns how
 // many there were: 0 is normal. A record is done when handle returns nil; it may be handed out again, here or elsewhere, until
 // that is committed. When handle fails, the consumer stays at that record and Poll returns the error.
+//
+// If the records take long, Poll commits between them. It returns early when the group rebalances or ctx ends.
 //
 // While the broker cannot be reached, Poll tries again until ctx ends. A consumer that was taken for gone joins again.
 func (g *GroupConsumer) Poll(ctx context.Context, handle func(*ConsumedRecord) error) (int, error) {
@@ -188,14 +201,38 @@ func (g *GroupConsumer) round(ctx context.Context, handle func(*ConsumedRecord) 
 	if err != nil {
 		return 0, g.retry(err)
 	}
-	g.moving = got.Position.Generation != g.at.Generation
-	stop := g.keepAlive(ctx)
-	n, err = g.handOut(got, handle)
-	stop()
-	if n == 0 || err != nil || g.moving || time.Since(g.committed) >= g.o.CommitEvery {
-		err = errors.Join(err, g.retryCommit(g.Commit(ctx)))
+	g.begin(got)
+	defer g.keepAlive(ctx)()
+	for more := true; more; {
+		var handled int
+		handled, more, err = g.process(ctx, got, handle)
+		if n += handled; more {
+			if more, err = g.checkpoint(ctx); err != nil {
+				return n, g.retryCommit(err)
+			}
+		}
 	}
-	return n, err
+	if err == nil {
+		err = got.partitionErrors()
+	}
+	if n > 0 && err == nil && !g.moving && time.Since(g.committed) < g.o.CommitEvery {
+		return n, nil
+	}
+	if err != nil && !errors.As(err, new(retriable)) {
+		return n, errors.Join(err, g.Commit(ctx)) // not retriable: a retry would hide the handler's error
+	}
+	return n, cmp.Or(g.retryCommit(g.Commit(ctx)), err)
+}
+
+// checkpoint commits in the middle of a fetch if a commit is due. It reports whether the assignment is unchanged.
+// Otherwise the member must discard the remaining records and fetch again, which is how it releases partitions.
+func (g *GroupConsumer) checkpoint(ctx context.Context) (unchanged bool, err error) {
+	if g.dirty && time.Since(g.committed) >= g.o.CommitEvery {
+		err = g.Commit(ctx)
+	} else {
+		g.rebalance, err = g.commit(ctx, g.heartbeat())
+	}
+	return err == nil && !g.rebalance && g.at.Offsets != nil, err
 }
 
 func (g *GroupConsumer) fetch(ctx context.Context, resp *fasthttp.Response) (*fetched, error) {
@@ -208,89 +245,39 @@ func (g *GroupConsumer) fetch(ctx context.Context, resp *fasthttp.Response) (*fe
 	}
 	r := post("fetch for consumer group "+g.o.Group, groupPath(g.o.Group)+"/fetch")
 	r.body, r.contentType, r.accept, r.wait, r.repeatable = body, typeJSON, typeFetch, g.o.Wait, true
-	if err := g.c.do(ctx, r, resp); err != nil {
-		return nil, err
+	var got *fetched
+	r.decode = func(resp *fasthttp.Response) (err error) {
+		got, err = parseFetched(resp.Body())
+		if err == nil && (len(got.Position.Offsets) < len(got.Partitions) || len(got.From) != len(got.Partitions)) {
+			err = fmt.Errorf("%d partitions with %d offsets", len(got.Partitions), len(got.Position.Offsets))
+		}
+		return err
 	}
-	got, err := parseFetched(resp.Body())
-	if err == nil && (len(got.Position.Offsets) < len(got.Partitions) || len(got.From) != len(got.Partitions)) {
-		err = fmt.Errorf("%d partitions with %d offsets", len(got.Partitions), len(got.Position.Offsets))
+	err = g.c.do(ctx, r, resp)
+	if !g.static && IsCode(err, errcode.IllegalGeneration) {
+		// No other process has this id: an attempt to join was delayed and has replaced its own retry.
+		return nil, cmp.Or(g.join(ctx), error(retriable{err}))
 	}
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w: %w", r.op, ErrBadAnswer, err)
-	}
-	return got, nil
+	return got, err
 }
 
-// handOut hands out the records of an answer, and moves the position on behind them.
-func (g *GroupConsumer) handOut(got *fetched, handle func(*ConsumedRecord) error) (n int, err error) {
-	g.at = got.Position
-	g.dirty = true
-	var failures []error
-	for i := range got.Partitions {
-		p, at := &got.Partitions[i], &g.at.Offsets[i]
-		end := at.Offset
-		if at.Offset = got.From[i]; err != nil {
-			continue // nobody has seen its records
-		}
-		if p.Error != nil {
-			if !p.Error.Retriable {
-				failures = append(failures, &PartitionError{p.Topic, p.Partition, at.Offset, p.Error})
-			}
-			continue
-		}
-		var handled int
-		handled, err = g.handBatches(p, at, handle)
-		if n += handled; err == nil {
-			at.Offset = end
-		}
-	}
-	return n, errors.Join(append(failures, err)...)
-}
-
-// handBatches hands out the records of a partition from an offset on, which moves with them.
-func (g *GroupConsumer) handBatches(p *FetchedPartition, at *GroupOffset, handle func(*ConsumedRecord) error) (n int, err error) {
-	out := &ConsumedRecord{Topic: p.Topic, Partition: p.Partition}
-	for b, err := range record.All(p.Batches) {
-		if err == nil {
-			err = b.CheckHeader(record.StoredLimits())
-		}
-		if err == nil && !b.IsControl() {
-			g.records, err = g.decoder.Decode(b, g.records[:0])
-		}
-		if err != nil {
-			return n, &PartitionError{p.Topic, p.Partition, at.Offset, fmt.Errorf("%w: %w", ErrBadAnswer, err)}
-		}
-		if b.IsControl() {
-			continue
-		}
-		for i := range g.records {
-			r := &g.records[i]
-			offset := b.BaseOffset() + int64(r.OffsetDelta)
-			if offset < at.Offset {
-				continue
-			}
-			out.Offset, out.Timestamp, out.Key, out.Value, out.Headers = offset, r.Timestamp, r.Key, r.Value, r.Headers
-			if err := handle(out); err != nil {
-				at.Offset = offset
-				return n, err
-			}
-			at.Offset = offset + 1
-			n++
-		}
-	}
-	return n, nil
+// heartbeat is a position whose commit only renews the session.
+func (g *GroupConsumer) heartbeat() GroupPosition {
+	return GroupPosition{Member: g.at.Member, Generation: g.at.Generation, Offsets: []GroupOffset{}}
 }
 
 // keepAlive says that the consumer is alive while its handler takes long, until stop is called.
 func (g *GroupConsumer) keepAlive(ctx context.Context) (stop func()) {
-	alive := api.GroupPosition{Member: g.at.Member, Generation: g.at.Generation, Offsets: []GroupOffset{}}
+	alive := g.heartbeat()
 	ctx, cancel := context.WithCancel(ctx)
 	every := g.o.SessionTimeout / 3
 	var beat func()
 	beat = func() {
 		if ctx.Err() == nil {
-			_ = g.commit(ctx, alive) // the next fetch meets the error, if there is one
 			time.AfterFunc(every, beat)
+			ctx, cancel := context.WithTimeout(ctx, every*3/4) // the next heartbeat avoids a hung server
+			defer cancel()
+			_, _ = g.commit(ctx, alive) // the next fetch meets the error, if there is one
 		}
 	}
 	first := time.AfterFunc(every, beat)
@@ -311,20 +298,26 @@ func (g *GroupConsumer) Commit(ctx context.Context) error {
 			return err
 		}
 	}
-	err := g.commit(ctx, g.at)
+	rebalance, err := g.commit(ctx, g.at)
 	switch {
 	case err == nil:
-		g.dirty, g.moving, g.committed = false, false, time.Now()
+		g.dirty, g.rebalance, g.committed = false, rebalance, time.Now()
 	case IsCode(err, errcode.IllegalGeneration):
 		g.at.Offsets, g.dirty, g.moving = nil, false, false // it is not to be repeated
 	}
 	return err
 }
 
-func (g *GroupConsumer) commit(ctx context.Context, at GroupPosition) error {
+// commit reports whether the member's assignment has changed since the generation of at.
+func (g *GroupConsumer) commit(ctx context.Context, at GroupPosition) (rebalance bool, err error) {
 	r := post("commit for consumer group "+g.o.Group, groupPath(g.o.Group)+"/commit")
 	r.repeatable = true
-	return g.c.doJSON(ctx, r, at, nil)
+	r.decode = func(resp *fasthttp.Response) error {
+		rebalance = string(resp.Header.Peek("Wasmill-Rebalance")) == "true"
+		return expectNoContent(resp)
+	}
+	err = g.c.doJSON(ctx, r, at, nil)
+	return rebalance, err
 }
 
 // Close commits what was handled and leaves the group, so that others go on at once. A consumer with a name of its own stays a

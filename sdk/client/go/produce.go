@@ -116,23 +116,23 @@ func produceCall(topic string, partition int32) call {
 func (c *Client) produce(ctx context.Context, r call) (*ProduceResult, error) {
 	resp := fasthttp.AcquireResponse()
 	defer fasthttp.ReleaseResponse(resp)
+	var out produceResponse
+	r.decode = out.decode
 	if err := c.do(ctx, r, resp); err != nil {
 		return rejected(err)
 	}
-	return producedIn(r.op, resp)
+	return &out.ProduceResult, nil
 }
 
-// producedIn is the result in a successful answer.
-func producedIn(op string, resp *fasthttp.Response) (*ProduceResult, error) {
-	var out struct {
-		ProduceResult
-		Dropped indexes `json:"dropped"`
-	}
-	if err := json.Unmarshal(resp.Body(), &out); err != nil {
-		return nil, fmt.Errorf("%s: %w: %w", op, ErrBadAnswer, err)
-	}
-	out.ProduceResult.Dropped = out.Dropped
-	return &out.ProduceResult, nil
+type produceResponse struct {
+	ProduceResult
+	Dropped indexes `json:"dropped"`
+}
+
+func (p *produceResponse) decode(resp *fasthttp.Response) error {
+	err := decodeJSON(resp.Body(), "partitions", p)
+	p.ProduceResult.Dropped = p.Dropped
+	return err
 }
 
 // indexes are numbers of records. A filter drops hundreds of a batch, which are slow to decode by reflection.

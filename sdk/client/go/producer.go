@@ -105,6 +105,7 @@ type Producer struct {
 
 	outstanding atomic.Int64 // batches with records that have no report yet
 	totals      totals
+	failures    failureLog
 
 	mu     sync.Mutex
 	idle   chan struct{} // closed when outstanding falls to 0; nil while no caller waits
@@ -239,12 +240,14 @@ func (p *Producer) addReserved(ctx context.Context, q *queue, a *addition) error
 }
 
 // Flush sends what is buffered and waits until every record has its report, those included that
-// others send meanwhile.
+// others send meanwhile. It returns an error if a record without a callback has failed or was rejected since the last
+// Flush.
 func (p *Producer) Flush(ctx context.Context) error {
+	failures := p.failures.watch()
 	p.mu.Lock()
 	if p.outstanding.Load() == 0 {
 		p.mu.Unlock()
-		return nil
+		return failures()
 	}
 	if p.idle == nil {
 		p.idle = make(chan struct{})
@@ -256,7 +259,7 @@ func (p *Producer) Flush(ctx context.Context) error {
 	}
 	select {
 	case <-idle:
-		return nil
+		return failures()
 	case <-ctx.Done():
 		return fmt.Errorf("flush producer of %s: %w", p.o.Topic, context.Cause(ctx))
 	}
@@ -276,8 +279,9 @@ func (p *Producer) finish() {
 }
 
 // Close delivers what is buffered and ends the producer. When ctx ends first, what is left fails,
-// with reports, and ctx's error is returned. Idempotent.
+// with reports, and ctx's error is returned. Records without a callback are reported as by Flush. Idempotent.
 func (p *Producer) Close(ctx context.Context) error {
+	failures := p.failures.watch()
 	p.mu.Lock()
 	p.closed = true
 	p.mu.Unlock()
@@ -297,7 +301,7 @@ func (p *Producer) Close(ctx context.Context) error {
 	}
 	p.cancel()
 	<-done
-	return err
+	return errors.Join(err, failures())
 }
 
 // Totals is a snapshot of the counts.

@@ -203,11 +203,13 @@ func (q *queue) answer(c *conn, from *server, b *openBatch, resp *fasthttp.Respo
 		}
 		return nil, fmt.Errorf("%s: %w", op, &ConnError{Server: from.base, Sent: true, Err: err})
 	}
-	if err := refusal(resp); err != nil {
+	var out produceResponse
+	r := call{decode: out.decode}
+	if err := q.p.c.servers.observe(from, r.check(resp)); err != nil {
 		q.p.c.servers.answered(from, q.key(), resp)
 		return settled(rejected(fmt.Errorf("%s: %w", op, err)))
 	}
-	return settled(producedIn(op, resp))
+	return settled(&out.ProduceResult, nil)
 }
 
 // read waits for the answer as long as for that of any call, and no longer than for the batch's delivery.
@@ -231,14 +233,13 @@ func (q *queue) read(c *conn, b *openBatch, resp *fasthttp.Response) error {
 	return err
 }
 
-// header is that of every request.
+// header is that of every request to a server.
 func (q *queue) header(to *server) *fasthttp.RequestHeader {
-	if q.request == nil {
+	if q.requestTo != to {
 		r := produceCall(q.p.o.Topic, q.partition)
 		r.contentType = typeBatches
-		q.request = new(fasthttp.Request)
+		q.request, q.requestTo = new(fasthttp.Request), to
 		q.p.c.fill(q.request, r, to)
 	}
-	q.request.Header.SetHost(to.host)
 	return &q.request.Header
 }

@@ -28,18 +28,33 @@ func (q *queue) report(b *openBatch, res *ProduceResult) {
 			done(r)
 		}
 	}
+	for _, rejected := range res.Rejected {
+		if i := rejected.Index; i >= 0 && i < b.count && b.callback(i) == nil {
+			q.p.failures.add(invalidRecord(rejected.Message))
+		}
+	}
 	q.release(b)
 }
 
 // fail reports every record of the batch as failed.
 func (q *queue) fail(b *openBatch, err error) {
 	q.p.totals.failed.Add(int64(b.count))
-	for _, done := range b.done {
-		if done != nil {
+	for i := range b.count {
+		if done := b.callback(i); done == nil {
+			q.p.failures.add(err)
+		} else {
 			done(Report{Topic: q.p.o.Topic, Partition: q.partition, Outcome: Failed, Offset: -1, Err: err})
 		}
 	}
 	q.release(b)
+}
+
+// callback returns the callback of a record, or nil.
+func (b *openBatch) callback(index int) func(Report) {
+	if index >= len(b.done) {
+		return nil
+	}
+	return b.done[index]
 }
 
 func (q *queue) release(b *openBatch) {

@@ -8,7 +8,8 @@ import (
 // oneRecordsFault reports whether a broker has refused a whole batch for what single records are. The others of the batch are
 // delivered without them.
 func oneRecordsFault(err error) bool {
-	return IsCode(err, errcode.InvalidTimestamp) || IsCode(err, errcode.MessageTooLarge) || IsCode(err, errcode.DecompressionTooLarge)
+	return IsCode(err, errcode.InvalidTimestamp) || IsCode(err, errcode.MessageTooLarge) || IsCode(err, errcode.DecompressionTooLarge) ||
+		IsCode(err, errcode.RecordListTooLarge) || tooLargeForProxy(err)
 }
 
 // halves divides a batch that was encoded into two. The batch itself is given back then.

@@ -15,7 +15,7 @@ func (p *Producer) SendSync(ctx context.Context, r Record) (Report, error) {
 		select {
 		case report := <-reported:
 			if report.Outcome == Rejected {
-				return report, &Error{Code: CodeInvalidRecord, Name: CodeInvalidRecord.String(), Detail: report.Rejected.Message}
+				return report, invalidRecord(report.Rejected.Message)
 			}
 			return report, report.Err
 		case <-ctx.Done():

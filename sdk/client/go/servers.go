@@ -2,6 +2,8 @@ package client
 
 import (
 	"crypto/tls"
+	"errors"
+	"net"
 	"net/url"
 	"slices"
 	"strings"
@@ -13,9 +15,10 @@ import (
 
 // server is one broker, and the connections to it.
 type server struct {
-	host string // as the Host header says it
-	base string // for messages
-	pool *pool
+	host   string // as the Host header says it
+	base   string // for messages
+	prefix string // of every path, escaped
+	pool   *pool
 }
 
 func newServer(u *url.URL, o *Options) *server {
@@ -30,10 +33,11 @@ func newServer(u *url.URL, o *Options) *server {
 	}
 	address := u.Host
 	if u.Port() == "" {
-		address = u.Hostname() + map[bool]string{true: ":443", false: ":80"}[tc != nil]
+		address = net.JoinHostPort(u.Hostname(), map[bool]string{true: "443", false: "80"}[tc != nil])
 	}
+	prefix := strings.TrimRight(u.EscapedPath(), "/")
 	return &server{
-		host: u.Host, base: u.Scheme + "://" + u.Host,
+		host: u.Host, base: u.Scheme + "://" + u.Host + prefix, prefix: prefix,
 		pool: &pool{addr: address, tls: tc, dialTimeout: o.DialTimeout, maxIdle: o.MaxIdleConns},
 	}
 }
@@ -51,7 +55,8 @@ const avoidFor = time.Minute
 // servers are the brokers that a client knows: any of them takes any request, and a partition's leader is the quickest
 // for what concerns that. Safe for concurrent use.
 type servers struct {
-	o *Options
+	o      *Options
+	secure bool // the options have an https address
 
 	mu      sync.Mutex           // covers the fields below, and is held for moments
 	given   []*server            // by the options, and then by answers; the one that is asked comes first
@@ -82,7 +87,7 @@ func (s *servers) several() bool {
 func (s *servers) learn(of partitionKey, leader string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if to := s.namedLocked(s.given[0], leader); to != nil {
+	if to := s.namedLocked(leader); to != nil {
 		s.leaders[of] = to
 	} else {
 		delete(s.leaders, of)
@@ -104,7 +109,7 @@ func (s *servers) answered(from *server, of partitionKey, resp *fasthttp.Respons
 	if of.topic == "" {
 		return s.given[0]
 	}
-	to := s.namedLocked(from, string(leader))
+	to := s.namedLocked(string(leader))
 	if to == nil {
 		delete(s.leaders, of)
 		return s.given[0]
@@ -121,19 +126,15 @@ func (s *servers) passLocked(server *server) {
 }
 
 // namedLocked is the server at an address that a broker has named; nil if there is none that can be asked.
-func (s *servers) namedLocked(by *server, address string) *server {
+func (s *servers) namedLocked(address string) *server {
 	if since, avoided := s.avoided[address]; address == "" || avoided && time.Since(since) < avoidFor {
 		return nil
 	}
 	if to := s.named[address]; to != nil {
 		return to
 	}
-	complete := address
-	if by.pool.tls != nil && !strings.Contains(address, "://") {
-		complete = "https://" + address
-	}
-	u, err := parseServer(complete)
-	if err != nil || s.closed {
+	u, err := parseServer(address, s.secure)
+	if err != nil || s.closed || s.secure && u.Scheme != "https" {
 		return nil
 	}
 	to := newServer(u, s.o)
@@ -157,6 +158,17 @@ func (s *servers) failed(server *server) {
 			s.avoided[address] = time.Now()
 		}
 	}
+}
+
+// observe returns err, the outcome of a request. If it shows that a proxy cannot reach its broker, the server has failed.
+func (s *servers) observe(from *server, err error) error {
+	if err == nil {
+		return nil
+	}
+	if proxyStatus(err) >= fasthttp.StatusInternalServerError || errors.Is(err, ErrBadAnswer) {
+		s.failed(from)
+	}
+	return err
 }
 
 func (s *servers) close() {

@@ -28,7 +28,9 @@ func (c *Client) Topics(ctx context.Context) ([]Topic, error) {
 // Topic describes one topic.
 func (c *Client) Topic(ctx context.Context, name string) (*Topic, error) {
 	out := new(Topic)
-	if err := c.doJSON(ctx, get("describe topic "+name, "/v1/topics/"+seg(name)), nil, out); err != nil {
+	r := get("describe topic "+name, "/v1/topics/"+seg(name))
+	r.required = "partitions"
+	if err := c.doJSON(ctx, r, nil, out); err != nil {
 		return nil, err
 	}
 	return out, nil

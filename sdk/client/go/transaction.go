@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
-	"net/url"
 	"time"
 
 	"github.com/wasmill/wasmill/core/api"
@@ -21,6 +19,7 @@ var errTransactionOver = errors.New("the transaction is over")
 // concurrent use.
 type Transaction struct {
 	c       *Client
+	limits  *batchLimits
 	commit  api.TransactionCommit
 	batches map[partitionKey]*record.Builder // not written yet
 	bytes   int                              // of these
@@ -72,24 +71,4 @@ func (tx *Transaction) Flush(ctx context.Context) error {
 	clear(tx.batches)
 	tx.bytes = 0
 	return tx.err
-}
-
-func (tx *Transaction) write(ctx context.Context, to partitionKey, w *record.Builder) (err error) {
-	r := produceCall(to.topic, to.number)
-	if r.body, err = w.Finish(nil); err != nil {
-		return fmt.Errorf("%s: %w", r.op, err)
-	}
-	if r.query == nil {
-		r.query = url.Values{}
-	}
-	r.query.Set("transaction", tx.commit.Transaction)
-	r.contentType, r.once = typeBatches, true // whatever the error is, a part may be written
-	res, err := tx.c.produce(ctx, r)
-	if err != nil || len(res.Rejected) == 0 {
-		return err
-	}
-	return fmt.Errorf("%s: %w", r.op, &Error{
-		Code: CodeInvalidRecord, Name: CodeInvalidRecord.String(),
-		Detail: fmt.Sprintf("%d records were rejected, the first with: %s", len(res.Rejected), res.Rejected[0].Message),
-	})
 }

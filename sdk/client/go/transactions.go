@@ -33,7 +33,7 @@ func (c *Client) AbortTransaction(ctx context.Context, id, transaction string) e
 // nextTransaction makes one of the calls that answer with the producer's next transaction: init, commit or abort.
 func (c *Client) nextTransaction(ctx context.Context, id, verb string, body any) (string, error) {
 	r := post(verb+" transaction of "+id, transactionPath(id)+"/"+verb)
-	r.repeatable = true
+	r.repeatable, r.required = true, "transaction"
 	var next api.TransactionRef
 	err := c.doJSON(ctx, r, body, &next)
 	return next.Transaction, err

@@ -28,6 +28,7 @@ type TransactionOptions struct {
 type TransactionalProducer struct {
 	c       *Client
 	id      string
+	limits  *batchLimits
 	current string
 	used    bool // current has been begun, and the next one is not known
 }
@@ -38,7 +39,7 @@ func NewTransactionalProducer(ctx context.Context, c *Client, o TransactionOptio
 	if err != nil {
 		return nil, err
 	}
-	return &TransactionalProducer{c: c, id: o.ID, current: first}, nil
+	return &TransactionalProducer{c: c, id: o.ID, current: first, limits: &batchLimits{topics: map[string]int{}}}, nil
 }
 
 // Transact commits what work sends, or aborts it if work or a write fails. While brokers cannot be reached, the commit is repeated
@@ -51,7 +52,7 @@ func (p *TransactionalProducer) Transact(ctx context.Context, work func(*Transac
 		return fmt.Errorf("%w: %w", ErrAborted, err)
 	}
 	tx := &Transaction{c: p.c, commit: api.TransactionCommit{Transaction: p.current}, batches: map[partitionKey]*record.Builder{}}
-	p.used = true
+	tx.limits, p.used = p.limits, true
 	err := work(tx)
 	if err == nil {
 		err = tx.Flush(ctx)
@@ -62,6 +63,7 @@ func (p *TransactionalProducer) Transact(ctx context.Context, work func(*Transac
 			return err
 		}
 	}
+	clear(p.limits.topics) // a limit may have been lowered
 	// Readers wait for the abort. If it fails, the next transaction repeats it.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), p.c.o.Timeout)
 	defer cancel()
@@ -104,6 +106,7 @@ func (p *TransactionalProducer) end(ctx context.Context, verb string, body any) 
 // Process hands the records of a group's member to handle until ctx ends, which is no error, or handle fails. What it sends for the
 // records of a fetch is committed in one transaction with their offsets: it takes effect exactly once, although handle is called
 // again for those of an aborted transaction. Outages are waited out as by GroupConsumer.Poll. g must not be polled otherwise.
+// A fetch that takes longer than a second is committed in several transactions.
 func (p *TransactionalProducer) Process(ctx context.Context, g *GroupConsumer, handle func(*Transaction, *ConsumedRecord) error) error {
 	return g.run(ctx, func() (int, error) {
 		err := p.processFetch(ctx, g, handle)
@@ -124,6 +127,7 @@ func (p *TransactionalProducer) processFetch(ctx context.Context, g *GroupConsum
 	if err != nil {
 		return err
 	}
+	g.begin(got)
 	defer g.keepAlive(ctx)()
 	committed := false
 	defer func() { // also when handle panics: g.Close must not commit the offsets without the records
@@ -131,11 +135,23 @@ func (p *TransactionalProducer) processFetch(ctx context.Context, g *GroupConsum
 			g.at.Offsets = nil
 		}
 	}()
-	err = p.Transact(ctx, func(tx *Transaction) error {
-		tx.commit.Group, tx.commit.Position = g.o.Group, &g.at
-		_, err := g.handOut(got, func(r *ConsumedRecord) error { return handle(tx, r) })
-		return err
-	})
-	committed = err == nil
-	return err
+	for more := true; more; {
+		committed = false
+		err = p.Transact(ctx, func(tx *Transaction) (err error) {
+			tx.commit.Group, tx.commit.Position = g.o.Group, &g.at
+			_, more, err = g.process(ctx, got, func(r *ConsumedRecord) error {
+				g.dirty = false // a Commit in the handler must not bypass the transaction
+				return handle(tx, r)
+			})
+			return err
+		})
+		if committed, g.dirty = err == nil, false; committed && more {
+			more, err = g.checkpoint(ctx)
+			err = g.retryCommit(err)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return got.partitionErrors()
 }
