@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import asyncio
+import weakref
 from collections.abc import Iterable, Mapping, Sequence
 from types import TracebackType
 from typing import Any
@@ -14,7 +16,7 @@ from ._producer import AsyncProducer
 from ._queue import AsyncQueue
 from ._records import Value, encode
 from ._transaction import AsyncTransactionalProducer
-from ._transport import Transport, segment
+from ._transport import NO_CONTENT, Transport, segment
 
 
 class AsyncClient:
@@ -26,16 +28,23 @@ class AsyncClient:
 
     def __init__(self, server: str = "http://127.0.0.1:8640", *, timeout: float = 30, retry_for: float = 60):
         self._transport = Transport([s.strip() for s in server.split(",")], timeout, retry_for)
+        self._producers: weakref.WeakSet[AsyncProducer] = weakref.WeakSet()
 
     async def __aenter__(self) -> AsyncClient:
         return self
 
-    async def __aexit__(self, _: type[BaseException] | None, __: BaseException | None, ___: TracebackType | None) -> None:
-        await self.close()
+    async def __aexit__(self, kind: type[BaseException] | None, _: BaseException | None, __: TracebackType | None) -> None:
+        busy = [p.__aexit__(kind, None, None) for p in self._producers if p._sender is not None]
+        try:
+            for error in await asyncio.gather(*busy, return_exceptions=True):
+                if error is not None:
+                    raise error
+        finally:
+            await self._transport.close()
 
     async def close(self) -> None:
-        """Closes the connections."""
-        await self._transport.close()
+        """Flushes the producers that have pending records, which may raise PartlyFailed, and closes the connections."""
+        await self.__aexit__(None, None, None)
 
     async def create_topic(
         self,
@@ -51,24 +60,24 @@ class AsyncClient:
         if replication:
             spec["replication"] = replication
         try:
-            await self._transport.call("POST", "/v1/topics", spec)
+            await self._transport.call("POST", "/v1/topics", spec, expect="name")
         except WasmillError as e:
             if not (exist_ok and e.name == "TOPIC_ALREADY_EXISTS"):
                 raise
 
     async def topic(self, name: str) -> dict[str, Any]:
         """What the broker knows of a topic: its settings, and its partitions with their offsets."""
-        info: dict[str, Any] = await self._transport.call("GET", f"/v1/topics/{segment(name)}")
+        info: dict[str, Any] = await self._transport.call("GET", f"/v1/topics/{segment(name)}", expect="name")
         return info
 
     async def topics(self) -> list[str]:
         """The names of all topics."""
-        answer = await self._transport.call("GET", "/v1/topics")
+        answer = await self._transport.call("GET", "/v1/topics", expect="topics")
         return [t["name"] for t in answer["topics"]]
 
     async def delete_topic(self, name: str) -> None:
         """Deletes a topic with its records."""
-        await self._transport.call("DELETE", f"/v1/topics/{segment(name)}")
+        await self._transport.call("DELETE", f"/v1/topics/{segment(name)}", expect=NO_CONTENT)
 
     async def produce(self, topic: str, values: Iterable[Value]) -> list[Outcome]:
         """Writes values in one request, and says of each where it is written, or why not."""
@@ -82,7 +91,9 @@ class AsyncClient:
         A request is sent when it has `batch_bytes`, or `linger` seconds after its first record. `send` waits while more than
         `buffer_bytes` are not written yet.
         """
-        return AsyncProducer(self._transport, topic, linger, batch_bytes, buffer_bytes)
+        producer = AsyncProducer(self._transport, topic, linger, batch_bytes, buffer_bytes)
+        self._producers.add(producer)
+        return producer
 
     async def transactional_producer(self, transactional_id: str, *, timeout: float = 60) -> AsyncTransactionalProducer:
         """A producer of transactions. One that had the id before is fenced, and what it left open is aborted.
@@ -109,7 +120,8 @@ class AsyncClient:
         """A member of a consumer group, to be used with `async with`. The members share the partitions of topics or views.
 
         The group begins at `start` in what it has not read yet: "earliest", "latest" or a time in RFC 3339 form. A consumer
-        that comes back under the same name as `member` takes its place at once.
+        that comes back under the same name as `member` takes its place at once. A named member does not leave when it
+        closes: its partitions wait for it until its session times out.
         """
         return AsyncGroup(self._transport, group, topics, start, member, wait)
 

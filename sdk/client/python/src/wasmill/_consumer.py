@@ -5,8 +5,9 @@ from __future__ import annotations
 from collections.abc import AsyncIterator, Iterator
 from typing import Any
 
+from ._reader import TopicReader
 from ._records import Record, decode
-from ._transport import Transport, segment
+from ._transport import Transport
 
 
 class AsyncConsumer:
@@ -17,12 +18,9 @@ class AsyncConsumer:
     """
 
     def __init__(self, transport: Transport, topic: str, start: str, follow: bool, wait: float, max_bytes: int):
-        self._transport = transport
+        self._reader = TopicReader(transport, topic, wait if follow else 0.0, max_bytes)
         self._topic = topic
-        self._path = f"/v1/topics/{segment(topic)}/records"
         self._follow = follow
-        self._wait = wait if follow else 0.0
-        self._max_bytes = max_bytes
         self._start = start
         self._next: dict[int, int] = {}  # by partition: the offset after the last record that was given out
 
@@ -32,7 +30,10 @@ class AsyncConsumer:
         return ",".join(f"{partition}:{offset}" for partition, offset in self._next.items()) or self._start
 
     def seek(self, start: str) -> None:
-        """Goes on at another place: "earliest", "latest", a time in RFC 3339 form, or a position."""
+        """Goes on at another place: "earliest", "latest", a time in RFC 3339 form, or a position.
+
+        In a loop over the consumer, the next record comes from the new position.
+        """
         self._start, self._next = start, {}
 
     async def poll(self) -> list[Record]:
@@ -47,19 +48,23 @@ class AsyncConsumer:
 
     async def fetch(self) -> dict[str, Any] | None:
         """The answer to one request; None at the end."""
-        position = self.position
-        query: dict[str, str | int] = {"offset": position, "text": "true", "max_bytes": self._max_bytes}
-        if self._wait:
-            query["wait"] = f"{round(self._wait * 1000)}ms"
-        answer: dict[str, Any] = await self._transport.call("GET", self._path, query=query, wait=self._wait)
-        ended = not self._follow and not answer["records"] and answer["next"] == position
-        return None if ended else answer
+        while True:
+            if await self._reader.topic_was_recreated():
+                self.seek("earliest")
+            offsets, position = self._next, self.position
+            answer = await self._reader.read(position)
+            if self._next is offsets:  # no seek during the request
+                ended = not self._follow and not answer["records"] and answer["next"] == position
+                return None if ended else answer
 
     def give(self, answer: dict[str, Any]) -> Iterator[Record]:
         """The records of an answer. The position moves with them."""
         ends = {p["partition"]: p["next_offset"] for p in answer["partitions"]}
-        self._next = ends | {r["partition"]: r["offset"] for r in reversed(answer["records"])}
+        self._next = offsets = ends | {r["partition"]: r["offset"] for r in reversed(answer["records"])}
         for r in answer["records"]:
-            self._next[r["partition"]] = r["offset"] + 1
-            yield decode(self._topic, r)
-        self._next |= ends
+            record = decode(self._topic, r)
+            offsets[record.partition] = record.offset + 1
+            yield record
+            if self._next is not offsets:  # replaced by a seek
+                return
+        offsets |= ends

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import uuid
 from collections.abc import Sequence
 from typing import Any
@@ -13,39 +14,77 @@ from ._transport import Transport, segment
 Outcome = Place | RecordRejected | WasmillError | None
 """Of a record: where it is written, None if a transform dropped or routed it, or why it is not written."""
 
+# Errors with which a whole request is refused, before any write, because of its size or of single records.
+_SPLITTABLE = ("MESSAGE_TOO_LARGE", "RECORD_LIST_TOO_LARGE", "HTTP_413", "INVALID_TIMESTAMP", "INVALID_JSON")
+
+
+class _Request:
+    """A produce request whose attempts share an idempotency key."""
+
+    def __init__(self, transport: Transport, topic: str, lines: Sequence[bytes]):
+        self._transport = transport
+        self._topic_path = f"/v1/topics/{segment(topic)}"
+        self._lines = lines
+        self._key = str(uuid.uuid4())
+        self._response: dict[str, Any] = {}  # the latest; some of its partitions may have failed
+        self._maybe_written = False  # by an attempt that failed
+
+    async def send(self) -> list[Outcome]:
+        try:
+            await self._transport.retrying(self._attempt)
+        except WasmillError as e:
+            if "rejected" in e.fields:  # all of them
+                return _outcomes({**e.fields, "partitions": [], "records": [None] * len(self._lines)})
+            if not self._response:
+                raise
+        return _outcomes(self._response)
+
+    async def _attempt(self) -> None:
+        try:
+            self._response, _ = await self._transport.once(
+                "POST",
+                self._topic_path + "/records",
+                query={"offsets": ""},
+                data=b"".join(self._lines),
+                content_type="application/x-ndjson",
+                headers={"Idempotency-Key": self._key},
+                expect="records",
+            )
+        except WasmillError as e:
+            self._maybe_written |= e.retriable and not e.fields.get("unsent")
+            raise
+        for failure in _failures(self._response):
+            if failure.retriable:
+                raise failure
+
+    async def can_split(self, error: WasmillError) -> bool:
+        """Whether parts of the request may succeed. They get new keys, so no attempt may have been written."""
+        if len(self._lines) < 2 or self._maybe_written:
+            return False
+        if error.name != "UNKNOWN_TOPIC_OR_PARTITION":
+            return error.name in _SPLITTABLE
+        try:
+            topic = await self._transport.call("GET", self._topic_path, expect="partitions")
+        except WasmillError:
+            return False
+        return any(json.loads(line).get("partition", 0) >= topic["partitions"] for line in self._lines)
+
 
 async def produce(transport: Transport, topic: str, lines: Sequence[bytes]) -> list[Outcome]:
-    """Writes encoded records, each once however often the request is repeated. Raises WasmillError if none is written."""
-    path, key, data = f"/v1/topics/{segment(topic)}/records", str(uuid.uuid4()), b"".join(lines)
-    partial: dict[str, Any] = {}
+    """Writes encoded records in one request, each once. Raises WasmillError if none is acknowledged."""
+    return await _Request(transport, topic, lines).send()
 
-    async def attempt() -> dict[str, Any]:
-        nonlocal partial
-        partial = {}
-        answer: dict[str, Any] = await transport.once(
-            "POST",
-            path,
-            query={"offsets": ""},
-            data=data,
-            content_type="application/x-ndjson",
-            headers={"Idempotency-Key": key},
-        )
-        for e in _failures(answer):
-            if e.retriable:
-                partial = answer
-                raise e
-        return answer
 
+async def produce_batch(transport: Transport, topic: str, lines: Sequence[bytes]) -> list[Outcome]:
+    """Writes unrelated records. A refused request is halved until only the offending records fail."""
+    request = _Request(transport, topic, lines)
     try:
-        answer = await transport.retrying(attempt)
+        return await request.send()
     except WasmillError as e:
-        if partial:
-            answer = partial
-        elif "rejected" in e.fields:  # all of them
-            answer = {"partitions": [], "records": [None] * len(lines), "rejected": e.fields["rejected"]}
-        else:
-            raise
-    return _outcomes(answer)
+        if not await request.can_split(e):
+            return [e] * len(lines)
+    half = len(lines) // 2
+    return await produce_batch(transport, topic, lines[:half]) + await produce_batch(transport, topic, lines[half:])
 
 
 def _failures(answer: dict[str, Any]) -> list[WasmillError]:

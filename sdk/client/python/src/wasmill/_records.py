@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import base64
+import contextlib
 import json
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
@@ -25,7 +26,10 @@ class Place(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class Record:
-    """One record as it was read. Key and value are its bytes, None where it has none."""
+    """One record as it was read. Key and value are its bytes, None where it has none.
+
+    A header name that is not UTF-8 is decoded with "surrogateescape". Sending that name restores its bytes.
+    """
 
     topic: str
     partition: int
@@ -56,6 +60,10 @@ def _member(name: str, value: Value) -> tuple[str, Any]:
         return name + "_b64", base64.b64encode(raw).decode()
 
 
+def _header_name(name: str) -> tuple[str, Any]:
+    return _member("key", name.encode(errors="surrogateescape") if isinstance(name, str) else name)
+
+
 def encode(
     value: Value,
     key: Value = None,
@@ -68,7 +76,7 @@ def encode(
     if key is not None:
         line.update([_member("key", key)])
     if headers:
-        line["headers"] = [dict([("key", name), _member("value", v)]) for name, v in headers.items()]
+        line["headers"] = [dict([_header_name(name), _member("value", v)]) for name, v in headers.items()]
     if timestamp is not None:
         line["timestamp"] = round(timestamp.timestamp() * 1000)
     if partition is not None:
@@ -86,8 +94,13 @@ def _bytes(fetched: dict[str, Any], name: str) -> bytes | None:
 
 def _time(value: str | int | None) -> datetime | None:
     if isinstance(value, str):
-        return datetime.fromisoformat(value.replace("Z", "+00:00"))
+        with contextlib.suppress(ValueError):
+            return datetime.fromisoformat(value.replace("Z", "+00:00"))
     return None  # none, or a year that datetime does not know
+
+
+def _header(fetched: dict[str, Any]) -> tuple[str, bytes | None]:
+    return (_bytes(fetched, "key") or b"").decode(errors="surrogateescape"), _bytes(fetched, "value")
 
 
 def decode(topic: str, fetched: dict[str, Any]) -> Record:
@@ -99,5 +112,5 @@ def decode(topic: str, fetched: dict[str, Any]) -> Record:
         _time(fetched["timestamp"]),
         _bytes(fetched, "key"),
         _bytes(fetched, "value"),
-        [(h["key"], _bytes(h, "value")) for h in fetched.get("headers", ())],
+        [_header(h) for h in fetched.get("headers", ())],
     )

@@ -3,9 +3,13 @@
 from __future__ import annotations
 
 import asyncio
+import atexit
 import contextlib
 import functools
+import inspect
+import os
 import threading
+import weakref
 from collections.abc import Callable, Coroutine, Iterable, Iterator, Mapping, Sequence
 from concurrent.futures import Future
 from datetime import datetime
@@ -24,6 +28,8 @@ from ._transaction import AsyncTransactionalProducer, Transaction
 P = ParamSpec("P")
 T = TypeVar("T")
 
+_CLOSED = "the client is closed or belongs to the parent process; create a new client"
+
 
 class _Loop:
     """An event loop in a thread."""
@@ -32,10 +38,22 @@ class _Loop:
         self.loop = asyncio.new_event_loop()
         self._thread = threading.Thread(target=self.loop.run_forever, name="wasmill", daemon=True)
         self._thread.start()
+        self._pid = os.getpid()
+        self._stopped = False
+        self._mutex = threading.Lock()  # orders the submission of work and the stop
+
+    @property
+    def running(self) -> bool:
+        """False after stop, and in a forked process, which does not inherit the thread."""
+        return not self._stopped and self._pid == os.getpid()
 
     def run(self, work: Coroutine[Any, Any, T]) -> T:
         """Waits for what work returns. If that is interrupted, so is the work."""
-        future = asyncio.run_coroutine_threadsafe(work, self.loop)
+        with self._mutex:
+            if not self.running:
+                work.close()
+                raise RuntimeError(_CLOSED)
+            future = asyncio.run_coroutine_threadsafe(work, self.loop)
         try:
             return future.result()
         finally:
@@ -50,29 +68,65 @@ class _Loop:
 
         return call
 
-    def stop(self) -> None:
+    def stop(self, cleanup: Callable[[], Coroutine[Any, Any, None]]) -> None:
+        """Cancels the calls of other threads, which would otherwise wait forever, runs cleanup and ends the thread."""
+
+        async def cancel_all() -> None:
+            tasks = asyncio.all_tasks() - {asyncio.current_task()}
+            for task in tasks:
+                task.cancel()
+            await asyncio.gather(*tasks, return_exceptions=True)
+            await cleanup()
+
+        with self._mutex:
+            if self._stopped:
+                return
+            self._stopped = True
+        asyncio.run_coroutine_threadsafe(cancel_all(), self.loop).result()
         self.loop.call_soon_threadsafe(self.loop.stop)
         self._thread.join()
         self.loop.close()
+
+
+_open_clients: set[Client] = set()
+
+
+@atexit.register  # on import, so that it runs after the application's own handlers, which may use a client
+def _close_clients() -> None:
+    with contextlib.ExitStack() as stack:
+        for client in list(_open_clients):
+            stack.callback(client.close)
 
 
 class Client:
     """AsyncClient for threads: see there. Safe for concurrent use."""
 
     def __init__(self, server: str = "http://127.0.0.1:8640", *, timeout: float = 30, retry_for: float = 60):
-        self._loop = _Loop()
         self._client = AsyncClient(server, timeout=timeout, retry_for=retry_for)
+        self._loop = _Loop()
+        self._producers: weakref.WeakSet[Producer] = weakref.WeakSet()
+        _open_clients.add(self)
 
     def __enter__(self) -> Client:
         return self
 
-    def __exit__(self, _: type[BaseException] | None, __: BaseException | None, ___: TracebackType | None) -> None:
-        self.close()
+    def __exit__(self, kind: type[BaseException] | None, _: BaseException | None, __: TracebackType | None) -> None:
+        _open_clients.discard(self)
+        if not self._loop.running:
+            return
+        try:
+            self._loop.run(self._drain(kind))
+        finally:
+            self._loop.stop(self._client.close)
+
+    async def _drain(self, kind: type[BaseException] | None) -> None:
+        for producer in list(self._producers):
+            producer._close()
+        await self._client.__aexit__(kind, None, None)
 
     def close(self) -> None:
-        """Closes the connections. The client cannot be used any more."""
-        self._loop.run(self._client.close())
-        self._loop.stop()
+        """See AsyncClient.close. The client cannot be used afterwards. Also called when the interpreter exits."""
+        self.__exit__(None, None, None)
 
     def create_topic(
         self,
@@ -108,11 +162,13 @@ class Client:
         self, topic: str, *, linger: float = 0.005, batch_bytes: int = 1 << 20, buffer_bytes: int = 32 << 20
     ) -> Producer:
         """A producer, to be used with `with`: see AsyncClient.producer."""
-        return Producer(
+        producer = Producer(
             self._loop,
             self._client.producer(topic, linger=linger, batch_bytes=batch_bytes, buffer_bytes=buffer_bytes),
             linger,
         )
+        self._producers.add(producer)
+        return producer
 
     def transactional_producer(self, transactional_id: str, *, timeout: float = 60) -> TransactionalProducer:
         """A producer of transactions: see AsyncClient.transactional_producer."""
@@ -146,8 +202,8 @@ class Producer:
         self._producer = producer
         self._linger = linger
         self._kept: list[tuple[bytes, Future[Place | None]]] = []
-        self._mutex = threading.Lock()  # covers _kept
-        self._order = asyncio.Lock()  # of those who pass on what is kept
+        self._closed = False
+        self._mutex = threading.Lock()  # covers _kept and _closed
 
     def send(
         self,
@@ -162,35 +218,42 @@ class Producer:
         line = encode(value, key, headers, timestamp, partition)
         written: Future[Place | None] = Future()
         with self._mutex:
+            if self._closed or not self._loop.running:
+                raise RuntimeError(_CLOSED)
             self._kept.append((line, written))
             kept = len(self._kept)
-        if kept >= self._TOGETHER:
-            self._loop.run(self._pass_on())
-        elif kept == 1:
-            asyncio.run_coroutine_threadsafe(self._pass_on(self._linger), self._loop.loop)
+            if kept == 1:
+                self._loop.loop.call_soon_threadsafe(self._loop.loop.call_later, self._linger, self._pass_on)
+        if kept >= self._TOGETHER or self._producer._lacks_room(0):
+            self._loop.run(self._after_kept(lambda: self._producer._wait_for_room(0)))
         return written
 
-    async def _pass_on(self, after: float = 0) -> None:
-        await asyncio.sleep(after)
-        async with self._order:
-            with self._mutex:
-                kept, self._kept = self._kept, []
-            for line, written in kept:
-                await self._producer.put(line, written)
+    def _pass_on(self) -> None:
+        """Runs in the event loop. It never waits, so an interrupt cannot lose records between the two buffers."""
+        with self._mutex:
+            kept, self._kept = self._kept, []
+        for line, written in kept:
+            self._producer._enqueue(line, written)
+
+    async def _after_kept(self, step: Callable[[], Coroutine[Any, Any, None]]) -> None:
+        self._pass_on()
+        await step()
+
+    def _close(self) -> None:
+        """Runs in the event loop when the client closes."""
+        with self._mutex:
+            self._closed = True
+        self._pass_on()
 
     def flush(self) -> None:
         """Returns when everything that was sent is written. Raises PartlyFailed when some of it is not."""
-        self._loop.run(self._pass_on())
-        self._loop.run(self._producer.flush())
+        self._loop.run(self._after_kept(self._producer.flush))
 
     def __enter__(self) -> Producer:
         return self
 
     def __exit__(self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None) -> None:
-        if kind is None:
-            self.flush()
-        else:
-            self._loop.run(self._producer.__aexit__(kind, error, trace))
+        self._loop.run(self._after_kept(lambda: self._producer.__aexit__(kind, error, trace)))
 
 
 class TransactionalProducer:
@@ -204,16 +267,22 @@ class TransactionalProducer:
     def transaction(self) -> Iterator[Transaction]:
         """For `with`: what the block sends is committed at its end, unless it raises."""
         tx = Transaction()
-        yield tx
+        try:
+            yield tx
+        finally:
+            tx.over = True
         self._loop.run(self._producer.commit(tx))
 
     def process(self, group: Group, handle: Callable[[Transaction, Record], None]) -> None:
         """Hands the records of a group's member to `handle`, until that raises. What it sends takes effect exactly once."""
+        call: Callable[[Transaction, Record], object] = handle
+        fetch = self._loop.run(self._producer._resume(group._group, None))
         while True:
-            tx, records = self._loop.run(self._producer.fetch(group._group))
-            for record in records:
-                handle(tx, record)
-            self._loop.run(self._producer.commit_fetched(tx))
+            tx = Transaction()
+            for record in fetch.until_checkpoint():
+                if inspect.isawaitable(call(tx, record)):  # its offset would be committed without results
+                    raise TypeError("the handler is asynchronous; use AsyncClient")
+            fetch = self._loop.run(self._producer._checkpoint(group._group, fetch, tx))
 
 
 class Consumer:
@@ -256,9 +325,10 @@ class Group:
         self._loop.run(self._group.__aexit__(kind, error, trace))
 
     def __iter__(self) -> Iterator[Record]:
+        fetch = None
         while True:
-            yield from self._group.give(self._loop.run(self._group.fetch()))
-            self.commit()
+            fetch = self._loop.run(self._group._checkpoint(fetch))
+            yield from fetch.until_checkpoint()
 
     def commit(self) -> None:
         """Has the group remember what is done: see AsyncGroup.commit."""

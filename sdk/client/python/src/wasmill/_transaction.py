@@ -9,7 +9,7 @@ from datetime import datetime
 from typing import Any
 
 from ._errors import RecordRejected, TransactionAborted, WasmillError
-from ._group import AsyncGroup
+from ._group import AsyncGroup, GroupFetch
 from ._records import Record, Value, encode
 from ._transport import Transport, segment
 
@@ -63,20 +63,35 @@ class AsyncTransactionalProducer:
     async def transaction(self) -> AsyncIterator[Transaction]:
         """For `async with`: what the block sends is committed at its end, unless it raises. For errors see `commit`."""
         tx = Transaction()
-        yield tx
+        try:
+            yield tx
+        finally:
+            tx.over = True
         await self.commit(tx)
 
     async def process(self, group: AsyncGroup, handle: Callable[[Transaction, Record], Awaitable[None]]) -> None:
         """Hands the records of a group's member to `handle`, until that raises.
 
         What it sends for the records of a fetch is committed in one transaction with their offsets: it takes effect exactly
-        once, although `handle` is called again for those of an aborted transaction.
+        once, although `handle` is called again for those of an aborted transaction. A fetch that takes longer than a
+        second is committed in several transactions.
         """
+        fetch = await self._resume(group, None)
         while True:
-            tx, records = await self.fetch(group)
-            for record in records:
+            tx = Transaction()
+            for record in fetch.until_checkpoint():
                 await handle(tx, record)
-            await self.commit_fetched(tx)
+            fetch = await self._checkpoint(group, fetch, tx)
+
+    async def _checkpoint(self, group: AsyncGroup, fetch: GroupFetch, tx: Transaction) -> GroupFetch:
+        """Commits the processed part of a fetch with its results, and returns the fetch to continue with."""
+        tx.offsets = {"group": group.name, "position": fetch.position()}
+        return await self._resume(group, fetch if await self._try_commit(tx) else None)
+
+    async def _resume(self, group: AsyncGroup, fetch: GroupFetch | None) -> GroupFetch:
+        async with self._turn:
+            await self._settle()
+        return await group._checkpoint(fetch, transactional=True)
 
     async def fetch(self, group: AsyncGroup) -> tuple[Transaction, list[Record]]:
         """The next records of a member, and a transaction that commits their offsets."""
@@ -89,12 +104,17 @@ class AsyncTransactionalProducer:
 
     async def commit_fetched(self, tx: Transaction) -> None:
         """`commit`, without an error where it helps to fetch the records again."""
+        await self._try_commit(tx)
+
+    async def _try_commit(self, tx: Transaction) -> bool:
         try:
             await self.commit(tx)
         except TransactionAborted as e:
             if not e.retriable:
                 raise
             await asyncio.sleep(PAUSE)
+            return False
+        return True
 
     async def commit(self, tx: Transaction) -> None:
         """Writes the records of a transaction and commits it.
@@ -118,16 +138,27 @@ class AsyncTransactionalProducer:
 
     async def _write(self, tx: Transaction) -> None:
         for topic, bodies in tx.requests.items():
-            for body in bodies:  # never repeated: whatever the error is, a part may be written
-                answer = await self._transport.once(
-                    "POST",
-                    f"/v1/topics/{segment(topic)}/records",
-                    query=self._current,
-                    data=bytes(body),
-                    content_type="application/x-ndjson",
-                )
-                if rejected := answer.get("rejected"):
-                    raise RecordRejected(rejected[0]["message"], rejected[0]["code"], rejected[0].get("module", ""))
+            for body in bodies:
+                await self._request(topic, bytes(body))
+
+    async def _request(self, topic: str, body: bytes) -> None:
+        """Never retried, as a part may have been written. Only a body that a proxy refused is sent again, in halves."""
+        path = f"/v1/topics/{segment(topic)}/records"
+        try:
+            result, _ = await self._transport.once(
+                "POST", path, query=self._current, data=body, content_type="application/x-ndjson", expect="partitions"
+            )
+        except WasmillError as e:
+            if e.name != "HTTP_413" or len(lines := body.splitlines(keepends=True)) < 2:
+                raise
+            for half in lines[: len(lines) // 2], lines[len(lines) // 2 :]:
+                await self._request(topic, b"".join(half))
+            return
+        for partition in result["partitions"]:
+            if "error" in partition:
+                raise WasmillError.of(partition["error"])
+        if rejected := result.get("rejected"):
+            raise RecordRejected(rejected[0]["message"], rejected[0]["code"], rejected[0].get("module", ""))
 
     async def _settle(self) -> None:
         """Ends a transaction that has failed, or whose commit got no answer."""
@@ -141,5 +172,5 @@ class AsyncTransactionalProducer:
             await self._next("commit", self._current)
 
     async def _next(self, verb: str, body: Mapping[str, Any]) -> None:
-        answer = await self._transport.call("POST", self._path + verb, body)
+        answer = await self._transport.call("POST", self._path + verb, body, expect="transaction")
         self._current, self._used = {"transaction": answer["transaction"]}, False

@@ -1,0 +1,85 @@
+"""Fetching all partitions of a topic or view from a position."""
+
+from __future__ import annotations
+
+import functools
+import re
+import time
+from typing import Any
+
+from ._errors import WasmillError, log
+from ._transport import Transport, segment
+
+METADATA_MAX_AGE = 2.0  # seconds
+MAX_URL_PARTITIONS = 100  # a position of more partitions may exceed the limit of a proxy on URLs or headers
+MAX_FETCH_PARTITIONS = 1000  # per request; the broker accepts 1,024
+MIN_PARTITION_BYTES = 16 << 10
+SHARED_WAIT = 0.1  # seconds that each of several requests waits for records
+
+_POSITION = re.compile(r"\d+:-?\d+(,\d+:-?\d+)*")
+
+
+class TopicReader:
+    """Makes the requests of a consumer."""
+
+    def __init__(self, transport: Transport, topic: str, wait: float, max_bytes: int):
+        self._transport = transport
+        self._topic = topic
+        self._path = f"/v1/topics/{segment(topic)}"
+        self._wait = wait
+        self._max_bytes = max_bytes
+        self._id: int | None = None
+        self._partitions = 0
+        self._refresh_at = 0.0
+
+    async def topic_was_recreated(self) -> bool:
+        """Refreshes stale metadata, and reports whether the name now belongs to another topic."""
+        if time.monotonic() < self._refresh_at:
+            return False
+        topic = await self._transport.call("GET", self._path, expect="partitions")
+        recreated = self._id not in (None, topic["id"])
+        self._id, self._partitions = topic["id"], topic["partitions"]
+        self._refresh_at = time.monotonic() + METADATA_MAX_AGE
+        if recreated:
+            log.warning("topic %s was deleted and recreated; reading it from the beginning", self._topic)
+        return recreated
+
+    async def read(self, position: str) -> dict[str, Any]:
+        """The next records, in the format of GET /v1/topics/{topic}/records."""
+        if max(self._partitions, position.count(",") + 1) > MAX_URL_PARTITIONS:
+            return await self._read_partitions(position)
+        query: dict[str, str | int] = {"offset": position, "text": "true", "max_bytes": self._max_bytes}
+        if self._wait:
+            query["wait"] = f"{round(self._wait * 1000)}ms"
+        response: dict[str, Any] = await self._transport.call(
+            "GET", self._path + "/records", query=query, wait=self._wait, expect="next"
+        )
+        return response
+
+    async def _read_partitions(self, position: str) -> dict[str, Any]:
+        """Sends the position in request bodies. A partition that it does not name is read from the beginning."""
+        pairs = [pair.split(":") for pair in position.split(",")] if _POSITION.fullmatch(position) else []
+        offsets = dict.fromkeys(range(self._partitions), "earliest" if pairs else position)
+        offsets |= {int(partition): offset for partition, offset in pairs if offset != "-1"}
+        size = max(self._max_bytes // len(offsets), min(self._max_bytes, MIN_PARTITION_BYTES))
+        wanted = [{"topic": self._topic, "partition": p, "offset": o, "max_bytes": size} for p, o in offsets.items()]
+        wait = self._wait if len(wanted) <= MAX_FETCH_PARTITIONS else min(self._wait, SHARED_WAIT)
+        partitions: list[dict[str, Any]] = []
+        for i in range(0, len(wanted), MAX_FETCH_PARTITIONS):
+            attempt = functools.partial(self._fetch, wanted[i : i + MAX_FETCH_PARTITIONS], wait)
+            partitions += await self._transport.retrying(attempt)
+        return {
+            "topic": self._topic,
+            "records": [record for p in partitions for record in p["records"]],
+            "partitions": partitions,
+            "next": ",".join(f"{p['partition']}:{p['next_offset']}" for p in partitions),
+        }
+
+    async def _fetch(self, wanted: list[dict[str, Any]], wait: float) -> list[dict[str, Any]]:
+        body = {"partitions": wanted, "wait_ms": round(wait * 1000), "text": True}
+        response = await self._transport.call("POST", "/v1/fetch", body, wait=wait, expect="partitions")
+        partitions: list[dict[str, Any]] = response["partitions"]
+        for p in partitions:
+            if "error" in p:
+                raise WasmillError.of({"partition": p["partition"], **p["error"]})
+        return partitions
