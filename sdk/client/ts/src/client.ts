@@ -6,7 +6,7 @@ import { Producer, type ProducerOptions } from "./producer.js";
 import { Queue } from "./queue.js";
 import { encode, type ConsumedRecord, type Value } from "./records.js";
 import { TransactionalProducer } from "./transaction.js";
-import { Transport } from "./transport.js";
+import { baseURLs, noContent, postJSON, Transport } from "./transport.js";
 
 /** How a client talks to the broker. */
 export interface ClientOptions {
@@ -40,37 +40,32 @@ export class Client {
 
   /** @param server an address, or several with commas between them */
   constructor(server = "http://127.0.0.1:8640", options: ClientOptions = {}) {
-    const servers = server.split(",").map((s) => (s.includes("://") ? s : "http://" + s).replace(/\/$/, ""));
-    this.transport = new Transport(servers, options.timeout ?? 30_000, options.retryFor ?? 60_000);
+    this.transport = new Transport(baseURLs(server), options.timeout ?? 30_000, options.retryFor ?? 60_000);
   }
 
   async createTopic(name: string, { existOk, ...spec }: TopicOptions = {}): Promise<void> {
     try {
-      await this.transport.call("/v1/topics", {
-        method: "POST",
-        body: JSON.stringify({ name, ...spec }),
-        headers: { "Content-Type": "application/json" },
-      });
+      await this.transport.call("/v1/topics", postJSON({ name, ...spec }, "name"));
     } catch (e) {
       if (!(existOk && e instanceof WasmillError && e.code === "TOPIC_ALREADY_EXISTS")) throw e;
     }
   }
 
   topic(name: string): Promise<Topic> {
-    return this.transport.call(`/v1/topics/${encodeURIComponent(name)}`);
+    return this.transport.call(`/v1/topics/${encodeURIComponent(name)}`, { expect: "name" });
   }
 
   async topics(): Promise<string[]> {
-    const { topics } = await this.transport.call<{ topics: Topic[] }>("/v1/topics");
+    const { topics } = await this.transport.call<{ topics: Topic[] }>("/v1/topics", { expect: "topics" });
     return topics.map((t) => t.name);
   }
 
   async deleteTopic(name: string): Promise<void> {
-    await this.transport.call(`/v1/topics/${encodeURIComponent(name)}`, { method: "DELETE" });
+    await this.transport.call(`/v1/topics/${encodeURIComponent(name)}`, { method: "DELETE", expect: noContent });
   }
 
   /** Writes values in one request, and says of each where it is written, or why not. */
-  produce(topic: string, values: Iterable<Value>): Promise<Outcome[]> {
+  async produce(topic: string, values: Iterable<Value>): Promise<Outcome[]> {
     return produce(this.transport, topic, Array.from(values, (v) => encode(v)));
   }
 

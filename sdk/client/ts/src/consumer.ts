@@ -1,4 +1,5 @@
-import { ConsumedRecord, type Fetched } from "./records.js";
+import { TopicReader } from "./reader.js";
+import { ConsumedRecord } from "./records.js";
 import type { Transport } from "./transport.js";
 
 /** Where and how a consumer reads. */
@@ -15,23 +16,20 @@ export interface ConsumerOptions {
   signal?: AbortSignal;
 }
 
-interface Answer {
-  records: Fetched[];
-  partitions: { partition: number; next_offset: number }[];
-  next: string;
-}
-
 /** Reads all partitions of a topic or view, records of each in their order. Made by Client.consume. */
 export class Consumer implements AsyncIterable<ConsumedRecord> {
+  private readonly reader: TopicReader;
   private start: string;
   private next = new Map<number, number>(); // by partition: the offset after the last record that was given out
 
   constructor(
-    private readonly transport: Transport,
+    transport: Transport,
     private readonly topic: string,
     private readonly options: ConsumerOptions,
   ) {
     this.start = options.start ?? "earliest";
+    const wait = options.follow ? (options.wait ?? 10_000) : 0;
+    this.reader = new TopicReader(transport, topic, wait, options.maxBytes ?? 1 << 20);
   }
 
   /** Where to go on after the last record that was given out: `start` of a later consumer. */
@@ -39,48 +37,51 @@ export class Consumer implements AsyncIterable<ConsumedRecord> {
     return [...this.next].map(([partition, offset]) => `${partition}:${offset}`).join(",") || this.start;
   }
 
-  /** Goes on at another place. */
+  /** Goes on at another place. In a loop over the consumer, the next record comes from there. */
   seek(start: string): void {
     this.start = start;
-    this.next.clear();
+    this.next = new Map();
   }
 
-  async *[Symbol.asyncIterator](): AsyncGenerator<ConsumedRecord, void, void> {
+  [Symbol.asyncIterator](): AsyncGenerator<ConsumedRecord, void, void> {
+    return this.records(this.options.signal);
+  }
+
+  /** The records as a stream. It does not read ahead, which would advance the position. */
+  readable(): ReadableStream<ConsumedRecord> {
+    const cancelled = new AbortController();
+    const { signal } = this.options;
+    const records = this.records(signal ? AbortSignal.any([signal, cancelled.signal]) : cancelled.signal);
+    return new ReadableStream(
+      {
+        async pull(controller) {
+          const { done, value } = await records.next();
+          if (done) controller.close();
+          else controller.enqueue(value);
+        },
+        cancel: () => cancelled.abort(),
+      },
+      { highWaterMark: 0 },
+    );
+  }
+
+  private async *records(signal?: AbortSignal): AsyncGenerator<ConsumedRecord, void, void> {
     for (;;) {
-      const before = this.position;
-      const { records, partitions, next } = await this.fetch(before);
-      for (const p of partitions) this.next.set(p.partition, p.next_offset);
-      for (const r of records.toReversed()) this.next.set(r.partition, r.offset);
+      if (await this.reader.topicWasRecreated(signal)) this.seek("earliest");
+      const [offsets, before] = [this.next, this.position]; // a seek replaces this.next
+      const { records, partitions, next } = await this.reader.read(before, signal);
+      if (this.next !== offsets) continue;
+      for (const p of partitions) offsets.set(p.partition, p.next_offset);
+      for (const r of records.toReversed()) offsets.set(r.partition, r.offset);
       for (const r of records) {
-        this.next.set(r.partition, r.offset + 1);
-        yield new ConsumedRecord(this.topic, r);
+        signal?.throwIfAborted();
+        const record = new ConsumedRecord(this.topic, r);
+        offsets.set(r.partition, r.offset + 1);
+        yield record;
+        if (this.next !== offsets) break;
       }
-      for (const p of partitions) this.next.set(p.partition, p.next_offset);
+      for (const p of partitions) offsets.set(p.partition, p.next_offset);
       if (!this.options.follow && records.length === 0 && next === before) return;
     }
-  }
-
-  /** The records as a stream. */
-  readable(): ReadableStream<ConsumedRecord> {
-    const records = this[Symbol.asyncIterator]();
-    return new ReadableStream({
-      async pull(controller) {
-        const { done, value } = await records.next();
-        if (done) controller.close();
-        else controller.enqueue(value);
-      },
-      async cancel() {
-        await records.return();
-      },
-    });
-  }
-
-  private fetch(offset: string): Promise<Answer> {
-    const wait = this.options.follow ? (this.options.wait ?? 10_000) : 0;
-    return this.transport.call<Answer>(`/v1/topics/${encodeURIComponent(this.topic)}/records`, {
-      query: { offset, text: "true", wait: String(wait), max_bytes: String(this.options.maxBytes ?? 1 << 20) },
-      wait,
-      signal: this.options.signal,
-    });
   }
 }

@@ -1,6 +1,6 @@
 import { errorOf, RecordRejected, WasmillError, type Problem } from "./errors.js";
 import type { Place } from "./records.js";
-import type { Transport } from "./transport.js";
+import { randomID, type Transport } from "./transport.js";
 
 /** What became of a record: where it is written, null if a transform dropped or routed it, or why it is not written. */
 export type Outcome = Place | null | RecordRejected | WasmillError;
@@ -13,7 +13,7 @@ export interface Rejected {
   module?: string;
 }
 
-interface Answer {
+export interface Answer {
   partitions: { error?: Problem }[];
   records: (Place | null)[];
   dropped?: number[];
@@ -21,39 +21,87 @@ interface Answer {
   routed?: { index: number }[];
 }
 
-/**
- * Writes encoded records in one request, which is repeated until every one is written, once, or refused. Throws a WasmillError
- * if none is written.
- */
-export async function produce(transport: Transport, topic: string, lines: readonly string[]): Promise<Outcome[]> {
-  const path = `/v1/topics/${encodeURIComponent(topic)}/records`;
-  const call = {
-    method: "POST",
-    query: { offsets: "" },
-    body: lines.join(""),
-    headers: { "Content-Type": "application/x-ndjson", "Idempotency-Key": crypto.randomUUID() },
-  };
-  let partial: Answer | undefined;
-  try {
-    return outcomes(
-      await transport.retrying(async () => {
-        partial = undefined;
-        const answer = await transport.once<Answer>(path, call);
-        const failure = failures(answer).find((e) => e.retriable);
-        if (!failure) return answer;
-        partial = answer;
-        throw failure;
-      }),
+/** Errors with which a whole request is refused, before any write, because of its size or of single records. */
+const splittable = ["MESSAGE_TOO_LARGE", "RECORD_LIST_TOO_LARGE", "HTTP_413", "INVALID_TIMESTAMP", "INVALID_JSON"];
+
+/** A produce request whose attempts share an idempotency key. */
+class ProduceRequest {
+  private readonly topicPath: string;
+  private readonly key = randomID();
+  private response: Answer | undefined; // the latest; some of its partitions may have failed
+  private maybeWritten = false; // by an attempt that failed
+
+  constructor(
+    private readonly transport: Transport,
+    topic: string,
+    private readonly lines: readonly string[],
+  ) {
+    this.topicPath = `/v1/topics/${encodeURIComponent(topic)}`;
+  }
+
+  async send(): Promise<Outcome[]> {
+    try {
+      return outcomes(await this.transport.retrying(() => this.attempt()));
+    } catch (e) {
+      const rejected = e instanceof WasmillError ? (e.fields["rejected"] as Rejected[] | undefined) : undefined;
+      if (rejected) return outcomes({ partitions: [], records: this.lines.map(() => null), rejected }); // all of them
+      if (!this.response) throw e;
+      return outcomes(this.response);
+    }
+  }
+
+  /** Whether parts of the request may succeed. They get new keys, so no attempt may have been written. */
+  async canSplit({ code }: WasmillError): Promise<boolean> {
+    if (this.lines.length < 2 || this.maybeWritten) return false;
+    if (code !== "UNKNOWN_TOPIC_OR_PARTITION") return splittable.includes(code);
+    return this.transport.call<{ partitions: number }>(this.topicPath, { expect: "partitions" }).then(
+      (topic) => this.lines.some((line) => ((JSON.parse(line) as Partial<Place>).partition ?? 0) >= topic.partitions),
+      () => false,
     );
-  } catch (e) {
-    if (partial) return outcomes(partial);
-    const rejected = e instanceof WasmillError ? (e.fields["rejected"] as Rejected[] | undefined) : undefined;
-    if (!rejected) throw e;
-    return outcomes({ partitions: [], records: lines.map(() => null), rejected }); // all of them
+  }
+
+  private async attempt(): Promise<Answer> {
+    try {
+      const { body } = await this.transport.once<Answer>(this.topicPath + "/records", {
+        method: "POST",
+        query: { offsets: "" },
+        body: this.lines.join(""),
+        headers: { "Content-Type": "application/x-ndjson", "Idempotency-Key": this.key },
+        expect: "records",
+      });
+      if (body.records.length !== this.lines.length) {
+        const detail = `${body.records.length} results for ${this.lines.length} records`;
+        throw new WasmillError("INVALID_RESPONSE", detail, 0, true);
+      }
+      this.response = body;
+      for (const failure of failures(body)) if (failure.retriable) throw failure;
+      return body;
+    } catch (e) {
+      this.maybeWritten ||= e instanceof WasmillError && e.retriable && !e.fields["unsent"];
+      throw e;
+    }
   }
 }
 
-function failures(answer: Answer): WasmillError[] {
+/** Writes encoded records in one request, each once. Throws a WasmillError if none is acknowledged. */
+export function produce(transport: Transport, topic: string, lines: readonly string[]): Promise<Outcome[]> {
+  return new ProduceRequest(transport, topic, lines).send();
+}
+
+/** Writes unrelated records. A refused request is halved until only the offending records fail. */
+export async function produceBatch(transport: Transport, topic: string, lines: readonly string[]): Promise<Outcome[]> {
+  const request = new ProduceRequest(transport, topic, lines);
+  try {
+    return await request.send();
+  } catch (e) {
+    if (!(e instanceof WasmillError)) throw e;
+    if (!(await request.canSplit(e))) return lines.map(() => e);
+  }
+  const first = await produceBatch(transport, topic, lines.slice(0, lines.length >> 1));
+  return first.concat(await produceBatch(transport, topic, lines.slice(first.length)));
+}
+
+export function failures(answer: Answer): WasmillError[] {
   return answer.partitions.flatMap((p) => (p.error ? [errorOf(p.error)] : []));
 }
 

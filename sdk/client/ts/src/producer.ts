@@ -1,5 +1,5 @@
 import { PartlyFailed } from "./errors.js";
-import { produce, type Outcome } from "./produce.js";
+import { produceBatch, type Outcome } from "./produce.js";
 import { encode, type Place, type RecordOptions, type Value } from "./records.js";
 import type { Transport } from "./transport.js";
 
@@ -29,7 +29,8 @@ export class Producer {
   private size = 0; // of what waits, and of what is being sent
   private sending: Promise<void> | undefined;
   private due = () => {}; // ends the linger
-  private failures: Error[] = []; // since the last flush
+  private flushing = false; // no linger until everything is sent
+  private failures: { count: number; first?: Error } = { count: 0 }; // since the last flush
   private wakeRoom: (() => void)[] = [];
   private readonly linger: number;
   private readonly batchSize: number;
@@ -48,14 +49,20 @@ export class Producer {
   /**
    * Hands over a record. The promise is where it is written, null if a transform dropped or routed it. It fails with
    * RecordRejected, or the WasmillError for which the record is not written; who does not look at it learns from flush.
+   * Throws a TypeError for data that JSON would lose, such as NaN, undefined or a Map.
    */
   send(value: Value, options?: RecordOptions): Promise<Place | null> {
     const line = encode(value, options);
     const written = new Promise<Place | null>((resolve, reject) => {
-      const settle = (outcome: Outcome) => (outcome instanceof Error ? reject(outcome) : resolve(outcome));
+      const settle = (outcome: Outcome) => {
+        if (!(outcome instanceof Error)) return resolve(outcome);
+        this.failures.count++;
+        this.failures.first ??= outcome;
+        reject(outcome);
+      };
       this.waiting.push({ line, settle });
     });
-    written.catch((e: Error) => this.failures.push(e));
+    written.catch(() => {}); // flush reports it
     this.size += line.length;
     if (this.isFull()) this.due();
     this.sending ??= this.sendAll();
@@ -69,21 +76,23 @@ export class Producer {
 
   /** Returns when everything that was sent is written. Throws PartlyFailed if some of it is not. */
   async flush(): Promise<void> {
-    while (this.sending) {
+    const failures = this.failures; // shared by concurrent calls, which must all throw
+    if (this.sending) {
+      this.flushing = true;
       this.due();
       await this.sending;
     }
-    const [first] = this.failures;
-    const failed = this.failures.length;
-    this.failures = [];
-    if (first) throw new PartlyFailed(failed, first);
+    if (!failures.first) return;
+    if (this.failures === failures) this.failures = { count: 0 };
+    throw new PartlyFailed(failures.count, failures.first);
   }
 
-  /** A stream into the topic. Closing it flushes. */
+  /** A stream into the topic. Closing it flushes. After a record has failed, the next write fails. */
   writable(): WritableStream<Value> {
     return new WritableStream({
       write: async (value) => {
         await this.room();
+        if (this.failures.first) await this.flush();
         void this.send(value);
       },
       close: () => this.flush(),
@@ -96,14 +105,15 @@ export class Producer {
 
   private async sendAll(): Promise<void> {
     while (this.waiting.length > 0) {
-      if (!this.isFull()) await this.pause();
+      if (!this.isFull() && !this.flushing) await this.pause();
       const batch = this.nextBatch();
-      const outcomes = await produce(this.transport, this.topic, batch.map((w) => w.line)).catch((e: Error) => e);
+      const outcomes = await produceBatch(this.transport, this.topic, batch.map((w) => w.line)).catch((e: Error) => e);
       batch.forEach((w, i) => w.settle(outcomes instanceof Error ? (outcomes as Outcome) : (outcomes[i] ?? null)));
       this.size -= batch.reduce((n, w) => n + w.line.length, 0);
       for (const wake of this.wakeRoom.splice(0)) wake();
     }
     this.sending = undefined;
+    this.flushing = false;
   }
 
   /** Waits until the linger is over, or a request is full, or somebody flushes. */

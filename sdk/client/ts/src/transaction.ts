@@ -1,8 +1,8 @@
 import { RecordRejected, TransactionAborted, WasmillError } from "./errors.js";
-import { fetchGroup, type GroupOptions } from "./group.js";
-import type { Rejected } from "./produce.js";
-import { ConsumedRecord, encode, type RecordOptions, type Value } from "./records.js";
-import { sleep, type Transport } from "./transport.js";
+import { Member, type GroupOptions } from "./group.js";
+import { failures, type Answer } from "./produce.js";
+import { encode, type ConsumedRecord, type RecordOptions, type Value } from "./records.js";
+import { postJSON, sleep, type Transport } from "./transport.js";
 
 const requestLength = 1 << 20;
 const pause = 200; // milliseconds, before the records of an aborted transaction are fetched again
@@ -44,7 +44,7 @@ export class TransactionalProducer {
   /**
    * Hands records to `handle` as a member of a group, until that throws or the signal ends it. What it sends for the records of a
    * fetch is committed in one transaction with their offsets: it takes effect exactly once, although `handle` is called again for
-   * those of an aborted transaction.
+   * those of an aborted transaction. A fetch that takes longer than a second is committed in several transactions.
    */
   async process(
     group: string,
@@ -53,16 +53,25 @@ export class TransactionalProducer {
     options: GroupOptions = {},
   ): Promise<void> {
     await this.inTurn(() => this.settle());
-    for await (const { answer } of fetchGroup(this.transport, group, topics, options)) {
-      const requests = await collect(async (tx) => {
-        for (const p of answer.partitions) for (const r of p.records) await handle(tx, new ConsumedRecord(p.topic, r));
-      });
-      try {
-        await this.inTurn(() => this.commit(requests, { group, position: answer.position }));
-      } catch (e) {
-        if (!(e instanceof TransactionAborted && e.retriable)) throw e;
-        await sleep(pause, options.signal);
+    const member = new Member(this.transport, group, topics, options);
+    try {
+      let fetch = await member.checkpoint(undefined, { transactional: true });
+      for (;;) {
+        const requests = await collect(async (tx) => {
+          for (const record of fetch.untilCheckpoint(options.signal)) await handle(tx, record);
+        });
+        let committed = true;
+        try {
+          await this.inTurn(() => this.commit(requests, { group, position: fetch.position }));
+        } catch (e) {
+          if (!(e instanceof TransactionAborted && e.retriable)) throw e;
+          committed = false;
+          await sleep(pause, options.signal);
+        }
+        fetch = await member.checkpoint(committed ? fetch : undefined, { transactional: true });
       }
+    } finally {
+      await member.close();
     }
   }
 
@@ -85,15 +94,22 @@ export class TransactionalProducer {
     }
   }
 
-  /** Never repeated: whatever the error is, a part may be written. */
+  /** Never retried, as a part may have been written. Only a body that a proxy refused is sent again, in halves. */
   private async write(topic: string, body: string): Promise<void> {
-    const answer = await this.transport.once<{ rejected?: Rejected[] }>(`/v1/topics/${encodeURIComponent(topic)}/records`, {
-      method: "POST",
-      query: this.current,
-      body,
-      headers: { "Content-Type": "application/x-ndjson" },
-    });
-    const first = answer.rejected?.[0];
+    const headers = { "Content-Type": "application/x-ndjson" };
+    const call = { method: "POST", query: this.current, body, headers, expect: "partitions" };
+    let result: Answer;
+    try {
+      result = (await this.transport.once<Answer>(`/v1/topics/${encodeURIComponent(topic)}/records`, call)).body;
+    } catch (e) {
+      const lines = body.trimEnd().split("\n");
+      if (!(e instanceof WasmillError && e.code === "HTTP_413") || lines.length < 2) throw e;
+      await this.write(topic, lines.splice(0, lines.length >> 1).join("\n"));
+      return this.write(topic, lines.join("\n"));
+    }
+    const [failure] = failures(result);
+    if (failure) throw failure;
+    const first = result.rejected?.[0];
     if (first) throw new RecordRejected(first.message, first.code, first.module ?? "");
   }
 
@@ -109,11 +125,8 @@ export class TransactionalProducer {
   }
 
   private async next(verb: string, body: object): Promise<void> {
-    const { transaction } = await this.transport.call<{ transaction: string }>(`/v1/transactions/${encodeURIComponent(this.id)}/${verb}`, {
-      method: "POST",
-      body: JSON.stringify(body),
-      headers: { "Content-Type": "application/json" },
-    });
+    const path = `/v1/transactions/${encodeURIComponent(this.id)}/${verb}`;
+    const { transaction } = await this.transport.call<{ transaction: string }>(path, postJSON(body, "transaction"));
     this.current = { transaction };
     this.used = false;
   }
@@ -123,7 +136,7 @@ export class TransactionalProducer {
 async function collect(work: Work): Promise<Map<string, string[]>> {
   const requests = new Map<string, string[]>();
   let over = false;
-  await work({
+  const tx: Transaction = {
     send(topic, value, options) {
       if (over) throw new Error("the transaction is over");
       const line = encode(value, options);
@@ -132,7 +145,11 @@ async function collect(work: Work): Promise<Map<string, string[]>> {
       bodies.push(fits ? bodies.pop() + line : line);
       requests.set(topic, bodies);
     },
-  });
-  over = true;
+  };
+  try {
+    await work(tx);
+  } finally {
+    over = true;
+  }
   return requests;
 }

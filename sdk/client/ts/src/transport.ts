@@ -1,7 +1,12 @@
 import { errorOf, WasmillError, type Problem } from "./errors.js";
 
-const firstPause = 50; // milliseconds between two attempts, at most
-const lastPause = 2000;
+export const firstPause = 50; // milliseconds between two attempts, at most
+export const lastPause = 2000;
+const hungAfter = 500; // milliseconds that a response must be overdue for an aborted call to count against its server
+const connectErrors = ["ECONNREFUSED", "ENOTFOUND", "EAI_AGAIN", "UND_ERR_CONNECT_TIMEOUT"];
+
+/** As `expect`: the call has no response body. */
+export const noContent = "204";
 
 /** What a call sends. */
 export interface Call {
@@ -12,6 +17,23 @@ export interface Call {
   /** How long the broker may take in addition to the timeout, in milliseconds. */
   wait?: number;
   signal?: AbortSignal | undefined;
+  /** A field that the response must have, or noContent. It tells a result from the page of a proxy. */
+  expect?: string;
+}
+
+export function postJSON(body: object, expect: string): Call {
+  return { method: "POST", body: JSON.stringify(body), headers: { "Content-Type": "application/json" }, expect };
+}
+
+/** Parses a comma-separated list. An address without a scheme means http, unless another address is https. */
+export function baseURLs(list: string): string[] {
+  const servers = list.split(",").map((s) => s.trim()).filter(Boolean);
+  const scheme = servers.some((s) => /^https:\/\//i.test(s)) ? "https://" : "http://";
+  const urls = servers.map((s) => (s.includes("://") ? s : scheme + s));
+  if (urls.length === 0 || !urls.every((url) => /^https?:\/\/[^?#]+$/i.test(url))) {
+    throw new TypeError(`invalid server address "${list}": use http[s]://HOST:PORT[/PREFIX]`);
+  }
+  return urls.map((url) => new URL(url).href.replace(/\/+$/, ""));
 }
 
 /** Calls one of several brokers: the one that answered last, or the next when that cannot be reached. */
@@ -21,53 +43,94 @@ export class Transport {
   constructor(
     private readonly servers: readonly string[],
     private readonly timeout: number,
-    private readonly retryFor: number,
+    readonly retryFor: number,
   ) {}
 
-  /** What the first attempt returns that does not fail with a retriable error. */
+  /** Retries for `retryFor` milliseconds, and beyond that until every address has been tried once. */
   async retrying<T>(attempt: () => Promise<T>, signal?: AbortSignal): Promise<T> {
-    const until = Date.now() + this.retryFor;
+    const until = performance.now() + this.retryFor;
+    let untried = this.retryFor > 0 ? this.servers.length : 0;
     for (let pause = firstPause; ; pause = Math.min(2 * pause, lastPause)) {
       try {
         return await attempt();
       } catch (e) {
-        const advised = e instanceof WasmillError ? Number(e.fields["retry_after_ms"] ?? 0) : 0;
+        if (!(e instanceof WasmillError && e.retriable)) throw e;
+        const advised = Math.min(Number(e.fields["retry_after_ms"] ?? 0), this.retryFor / 2);
         const rest = Math.max(pause * (0.5 + Math.random() / 2), advised);
-        if (!(e instanceof WasmillError && e.retriable) || Date.now() + rest > until) throw e;
+        if (--untried <= 0 && performance.now() + rest > until) throw e;
         await sleep(rest, signal);
       }
     }
   }
 
-  /** once, and again while that fails with a retriable error. */
-  call<T>(path: string, call: Call = {}): Promise<T> {
-    return this.retrying(() => this.once<T>(path, call), call.signal);
+  /** The body of once, which is retried. */
+  async call<T>(path: string, call: Call = {}): Promise<T> {
+    return (await this.retrying(() => this.once<T>(path, call), call.signal)).body;
   }
 
-  /** The answer's JSON. */
-  async once<T>(path: string, { method = "GET", query, body, headers, wait = 0, signal }: Call): Promise<T> {
-    const url = this.servers[this.current] + path + (query ? "?" + new URLSearchParams(query) : "");
+  /** One attempt. */
+  async once<T>(path: string, call: Call): Promise<{ body: T; headers: Headers }> {
+    const { method = "GET", query, body, headers, wait = 0, signal, expect } = call;
+    const [server, start] = [this.current, performance.now()];
+    const url = this.servers[server] + path + (query ? "?" + new URLSearchParams(query) : "");
     const limit = AbortSignal.timeout(this.timeout + wait);
-    let response: Response;
-    let text: string;
     try {
-      response = await fetch(url, {
+      const response = await fetch(url, {
         method,
         body: body ?? null,
         headers: headers ?? {},
+        redirect: "manual", // a redirect can turn a POST into a GET that succeeds, or lead from https to http
         signal: signal ? AbortSignal.any([signal, limit]) : limit,
       });
-      text = await response.text();
+      return { body: parse(response, await response.text(), expect) as T, headers: response.headers };
     } catch (e) {
+      if (e instanceof WasmillError) {
+        if (e.retriable && (e.status >= 500 || e.status < 300)) this.leave(server);
+        throw e;
+      }
+      if (!signal?.aborted || performance.now() - start > wait + hungAfter) this.leave(server);
       signal?.throwIfAborted();
-      this.current = (this.current + 1) % this.servers.length;
-      const reason = limit.aborted ? "no answer in time" : String((e as Error).cause ?? e);
-      throw new WasmillError("UNREACHABLE", `${method} ${url}: ${reason}`, 0, true);
+      const { cause } = e as { cause?: { code?: string } };
+      const reason = limit.aborted ? "timed out" : String(cause ?? e);
+      const unsent = connectErrors.includes(cause?.code ?? "");
+      throw new WasmillError("UNREACHABLE", `${method} ${url}: ${reason}`, 0, true, { unsent });
     }
-    const answer: unknown = text ? JSON.parse(text) : undefined;
-    if (!response.ok) throw errorOf({ status: response.status, ...(answer as Problem) });
-    return answer as T;
   }
+
+  /** Moves to the next address, unless a concurrent call has already done so. */
+  private leave(server: number): void {
+    if (this.current === server) this.current = (server + 1) % this.servers.length;
+  }
+}
+
+/** The JSON of a broker's successful response. Throws a WasmillError for anything else. */
+function parse({ ok, status, headers }: Response, text: string, expect?: string): unknown {
+  if (status === 204 && (!expect || expect === noContent)) return undefined;
+  const body = parseObject(text);
+  if (body && ok && expect !== noContent && (!expect || expect in body)) return body;
+  if (body && status >= 400 && "name" in body && "retriable" in body) throw errorOf({ status, ...body });
+  let detail = text.slice(0, 160).replace(/\s+/g, " ").trim() || "empty body";
+  if (ok) throw new WasmillError("INVALID_RESPONSE", `not a broker's response: ${detail}`, status, true);
+  if (status < 400) {
+    detail = `redirect to ${headers.get("Location") ?? "another address"} not followed; configure the final address`;
+  }
+  const retriable = status === 408 || status === 429 || (status >= 500 && status !== 501 && status !== 505);
+  const delay = 1000 * (Number(headers.get("Retry-After")) || 0);
+  throw new WasmillError(`HTTP_${status}`, detail, status, retriable, { retry_after_ms: delay });
+}
+
+function parseObject(text: string): Problem | null {
+  try {
+    const value: unknown = JSON.parse(text);
+    return typeof value === "object" ? (value as Problem | null) : null;
+  } catch {
+    return null;
+  }
+}
+
+/** Unlike crypto.randomUUID, this also works on pages that are served over http. */
+export function randomID(): string {
+  return Array.from(crypto.getRandomValues(new Uint8Array(16)), (b) => b.toString(16).padStart(2, "0")).join("");
 }
 
 /** Waits for so many milliseconds, or throws the signal's reason. */

@@ -1,0 +1,86 @@
+import { errorOf, type Problem } from "./errors.js";
+import type { Fetched } from "./records.js";
+import { postJSON, type Transport } from "./transport.js";
+
+const metadataMaxAge = 2000; // milliseconds
+const maxURLPartitions = 100; // a position of more partitions may exceed the limit of a proxy on URLs or headers
+const maxFetchPartitions = 1000; // per request; the broker accepts 1,024
+const minPartitionBytes = 16 << 10;
+const sharedWait = 100; // milliseconds that each of several requests waits for records
+
+/** The response of GET /v1/topics/{topic}/records. */
+interface TopicRecords {
+  records: Fetched[];
+  partitions: { partition: number; next_offset: number }[];
+  next: string;
+}
+
+interface Partition {
+  partition: number;
+  next_offset: number;
+  records: Fetched[];
+  error?: Problem;
+}
+
+/** Makes the requests of a consumer. */
+export class TopicReader {
+  private readonly path: string;
+  private id: number | undefined;
+  private partitions = 0;
+  private refreshAt = 0;
+
+  constructor(
+    private readonly transport: Transport,
+    private readonly topic: string,
+    private readonly wait: number,
+    private readonly maxBytes: number,
+  ) {
+    this.path = `/v1/topics/${encodeURIComponent(topic)}`;
+  }
+
+  /** Refreshes stale metadata, and reports whether the name now belongs to another topic. */
+  async topicWasRecreated(signal?: AbortSignal): Promise<boolean> {
+    if (performance.now() < this.refreshAt) return false;
+    const topic = await this.transport.call<{ id: number; partitions: number }>(this.path, {
+      signal,
+      expect: "partitions",
+    });
+    const recreated = this.id !== undefined && this.id !== topic.id;
+    this.id = topic.id;
+    this.partitions = topic.partitions;
+    this.refreshAt = performance.now() + metadataMaxAge;
+    return recreated;
+  }
+
+  read(position: string, signal?: AbortSignal): Promise<TopicRecords> {
+    if (Math.max(this.partitions, position.split(",").length) > maxURLPartitions) {
+      return this.readPartitions(position, signal);
+    }
+    const query = { offset: position, text: "true", wait: String(this.wait), max_bytes: String(this.maxBytes) };
+    return this.transport.call(this.path + "/records", { query, wait: this.wait, signal, expect: "next" });
+  }
+
+  /** Sends the position in request bodies. A partition that it does not name is read from the beginning. */
+  private async readPartitions(position: string, signal?: AbortSignal): Promise<TopicRecords> {
+    const pairs = /^\d+:-?\d+(,\d+:-?\d+)*$/.test(position) ? position.split(",").map((pair) => pair.split(":")) : [];
+    const offsets = new Map<number, string | undefined>();
+    for (let p = 0; p < this.partitions; p++) offsets.set(p, pairs.length > 0 ? "earliest" : position);
+    for (const [partition, offset] of pairs) if (offset !== "-1") offsets.set(Number(partition), offset);
+    const size = Math.max(Math.floor(this.maxBytes / offsets.size), Math.min(this.maxBytes, minPartitionBytes));
+    const wanted = [...offsets].map(([partition, offset]) => ({ topic: this.topic, partition, offset, max_bytes: size }));
+    const wait = wanted.length <= maxFetchPartitions ? this.wait : Math.min(this.wait, sharedWait);
+    const partitions: Partition[] = [];
+    while (wanted.length > 0) partitions.push(...(await this.fetch(wanted.splice(0, maxFetchPartitions), wait, signal)));
+    const next = partitions.map((p) => `${p.partition}:${p.next_offset}`).join(",");
+    return { records: partitions.flatMap((p) => p.records), partitions, next };
+  }
+
+  private fetch(partitions: object[], wait: number, signal?: AbortSignal): Promise<Partition[]> {
+    const call = { ...postJSON({ partitions, wait_ms: wait, text: true }, "partitions"), wait, signal };
+    return this.transport.retrying(async () => {
+      const { body } = await this.transport.once<{ partitions: Partition[] }>("/v1/fetch", call);
+      for (const p of body.partitions) if (p.error) throw errorOf({ partition: p.partition, ...p.error });
+      return body.partitions;
+    }, signal);
+  }
+}
