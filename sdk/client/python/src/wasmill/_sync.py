@@ -28,6 +28,7 @@ from ._transaction import AsyncTransactionalProducer, Transaction
 P = ParamSpec("P")
 T = TypeVar("T")
 
+_CLEANUP_TIMEOUT = 1.0  # seconds for an interrupted call to clean up, such as to release queue records
 _CLOSED = "the client is closed or belongs to the parent process; create a new client"
 
 
@@ -49,15 +50,24 @@ class _Loop:
 
     def run(self, work: Coroutine[Any, Any, T]) -> T:
         """Waits for what work returns. If that is interrupted, so is the work."""
+        ended = threading.Event()
+
+        async def watched() -> T:
+            try:
+                return await work
+            finally:
+                ended.set()
+
         with self._mutex:
             if not self.running:
                 work.close()
                 raise RuntimeError(_CLOSED)
-            future = asyncio.run_coroutine_threadsafe(work, self.loop)
+            future = asyncio.run_coroutine_threadsafe(watched(), self.loop)
         try:
             return future.result()
         finally:
-            future.cancel()
+            if future.cancel():
+                ended.wait(_CLEANUP_TIMEOUT)
 
     def blocking(self, method: Callable[P, Coroutine[Any, Any, T]]) -> Callable[P, T]:
         """A function with the signature and documentation of a coroutine function, which waits for its result."""
@@ -345,6 +355,7 @@ class Queue:
         self.receive = loop.blocking(queue.receive)
         self.ack = loop.blocking(queue.ack)
         self.nack = loop.blocking(queue.nack)
+        self.release = loop.blocking(queue.release)
         self.reject = loop.blocking(queue.reject)
         self.extend = loop.blocking(queue.extend)
 
