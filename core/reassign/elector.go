@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/wasmill/wasmill/core/internal/backoff"
 )
 
 const (
@@ -54,10 +56,10 @@ type Elector struct {
 
 // vacancy is a group without a leader.
 type vacancy struct {
-	since time.Time     // when this broker noticed
-	last  time.Time     // when it stood, or was told of a leader; zero before
-	wait  time.Duration // from then until it may stand
-	pause time.Duration // the least wait after its next candidacy
+	since time.Time       // when this broker noticed
+	last  time.Time       // when it stood, or was told of a leader; zero before
+	wait  time.Duration   // from then until it may stand
+	pause backoff.Backoff // the least wait after its next candidacy
 }
 
 // NewElector completes an elector that does not run yet.
@@ -121,7 +123,7 @@ func (e *Elector) look(ctx context.Context) (again time.Duration) {
 		}
 		v := e.seats[g.Name]
 		if v == nil {
-			v = &vacancy{since: time.Now(), pause: turn}
+			v = &vacancy{since: time.Now(), pause: backoff.New(turn, longestPause)}
 		}
 		vacant[g.Name] = v
 		if e.waited(v.last) < v.wait || !e.mayStand(g, leader, e.waited(v.since), reaches) {
@@ -174,8 +176,8 @@ func (e *Elector) mayStand(g Group, gone raft.ServerID, vacantFor time.Duration,
 }
 
 func (e *Elector) stand(g Group, v *vacancy) {
-	v.last, v.wait = time.Now(), v.pause+rand.N(v.pause/2) // two that split a vote must not do so again
-	v.pause = min(2*v.pause, longestPause)
+	pause := v.pause.Next()
+	v.last, v.wait = time.Now(), pause+rand.N(pause/2) // two that split a vote must not do so again
 	if err := g.Campaign(); err != nil {
 		e.Logger.Debug("cannot stand for election", "group", g.Name, "error", err)
 	}

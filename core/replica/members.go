@@ -239,7 +239,7 @@ const (
 // awaitCaughtUp waits until one of the servers has every entry that was committed when it was asked. This server must
 // lead.
 func (r *Replica) awaitCaughtUp(ctx context.Context, op string, ids []raft.ServerID) (raft.ServerID, error) {
-	for pause := shortestLook; ; pause = min(2*pause, longestLook) {
+	for retry := backoff.New(shortestLook, longestLook); ; {
 		if _, err := r.Lead(op); err != nil {
 			return "", err
 		}
@@ -247,9 +247,7 @@ func (r *Replica) awaitCaughtUp(ctx context.Context, op string, ids []raft.Serve
 		if found != "" || err != nil {
 			return found, err
 		}
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
+		if !retry.Wait(ctx.Done()) {
 			return "", fmt.Errorf("%s: %s have not caught up: %w", op, ids, context.Cause(ctx))
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/wasmill/wasmill/core/internal/backoff"
 	"github.com/wasmill/wasmill/core/record"
 	"github.com/wasmill/wasmill/wasm/pipeline"
 )
@@ -191,7 +192,7 @@ func (c *comparison) run(ctx context.Context) {
 
 // await loads the candidate; nil when ctx ends before.
 func (c *comparison) await(ctx context.Context) *pipeline.Pipeline {
-	for pause := firstPause; ; pause = min(2*pause, longestPause) {
+	for retry := backoff.New(firstPause, longestPause); ; {
 		candidate, err := c.load(ctx)
 		if err == nil {
 			c.note(nil)
@@ -199,10 +200,8 @@ func (c *comparison) await(ctx context.Context) *pipeline.Pipeline {
 			return candidate
 		}
 		c.note(err)
-		select {
-		case <-ctx.Done():
+		if !retry.Wait(ctx.Done()) {
 			return nil
-		case <-time.After(pause):
 		}
 	}
 }
