@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"regexp"
 
 	"go.yaml.in/yaml/v3"
 
@@ -75,21 +76,30 @@ func yamlToJSON(text []byte) ([]byte, error) {
 // type of Go has, and text that YAML takes for a time.
 type yamlValue struct{ value any }
 
+// digitString matches postal codes, account numbers and phone numbers. YAML would read them as numbers, dropping the
+// leading zero or plus sign and taking 01234 for octal.
+var digitString = regexp.MustCompile(`^([-+]?0[0-9_]+(\.[0-9]*)?|\+[0-9]{7,})$`)
+
 // UnmarshalYAML is called for every value, down to the last one.
 func (v *yamlValue) UnmarshalYAML(n *yaml.Node) error {
 	tag := n.ShortTag()
 	switch {
 	case n.Kind == yaml.MappingNode:
+		for i := 0; i < len(n.Content); i += 2 {
+			if key := n.Content[i]; key.ShortTag() == "!!null" {
+				key.SetString(key.Value) // the decoder skips null keys
+			}
+		}
 		members := map[string]yamlValue{}
 		err := n.Decode(&members)
 		v.value = members
 		return err
 	case n.Kind == yaml.SequenceNode:
-		items := []yamlValue{}
+		items := []*yamlValue{} // the decoder skips nulls unless the elements are pointers
 		err := n.Decode(&items)
 		v.value = items
 		return err
-	case tag == "!!timestamp":
+	case tag == "!!timestamp", n.Style&yaml.TaggedStyle == 0 && digitString.MatchString(n.Value):
 		v.value = n.Value
 		return nil
 	case (tag == "!!int" || tag == "!!float") && json.Valid([]byte(n.Value)):
