@@ -11,6 +11,7 @@
 // "invert": true keeps what would be dropped, and drops what would be kept. A record
 // without the field passes no test but {"exists": false}. A value that is not JSON is
 // treated as one without the field, unless "on_invalid" is "reject" (default "drop").
+// Tombstones (null values) are always kept.
 //
 // Numbers are compared by their exact value: 1 equals 1.0, and no digit of a large one is lost.
 // The string "1" is no number. The field may lie deeper: "address.city".
@@ -23,7 +24,12 @@ import (
 const codeNotJSON = 1
 
 func (x *filter) record(r *wasmill.Record, out *wasmill.Output) {
-	raw, err := x.field.Find(r.Value())
+	value := r.Value()
+	if value == nil {
+		out.Keep()
+		return
+	}
+	raw, err := x.field.Find(value)
 	if err != nil && x.reject {
 		out.Reject(codeNotJSON, "the value is "+err.Error())
 		return

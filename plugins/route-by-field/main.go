@@ -9,14 +9,24 @@
 // included, stays, or goes to the default topic where there is one. The values of strings,
 // true, false and null are compared by their text, numbers by their exact value: the route
 // "1" is for "1", 1 and 1.0. The field may lie deeper: "address.city".
+//
+// A tombstone (a key with a null value) stays and is copied to every destination, since any of
+// them may hold the key. It is rejected if there are more than 15 destinations.
 package main
 
 import (
 	"bytes"
 	"errors"
+	"maps"
+	"slices"
 
 	wasmill "github.com/wasmill/wasmill/sdk/go"
 	"github.com/wasmill/wasmill/sdk/go/jsonscan"
+)
+
+const (
+	codeTooManyTopics = 2
+	maxCopies         = 15 // the broker allows 16 actions per record, and one keeps the tombstone
 )
 
 type router struct {
@@ -24,6 +34,7 @@ type router struct {
 	routes   map[string]string
 	numbers  []numberRoute
 	fallback string
+	topics   []string // all destinations, without duplicates
 	copy     bool
 	text     []byte // reused for every record
 }
@@ -41,6 +52,12 @@ func (x *router) init(config []byte) error {
 	if x.field == nil || len(x.routes) == 0 {
 		return errors.New(`the configuration needs a "field" and "routes" from values to topics`)
 	}
+	x.topics = slices.Collect(maps.Values(x.routes))
+	if x.fallback != "" {
+		x.topics = append(x.topics, x.fallback)
+	}
+	slices.Sort(x.topics)
+	x.topics = slices.Compact(x.topics)
 	return nil
 }
 
@@ -75,7 +92,12 @@ func (x *router) setting(key string, value []byte) error {
 }
 
 func (x *router) record(r *wasmill.Record, out *wasmill.Output) {
-	topic := x.topic(r.Value())
+	value := r.Value()
+	if value == nil && r.Key() != nil {
+		x.broadcast(out)
+		return
+	}
+	topic := x.topic(value)
 	if topic == "" {
 		out.Keep()
 		return
@@ -84,6 +106,18 @@ func (x *router) record(r *wasmill.Record, out *wasmill.Output) {
 		out.Keep()
 	}
 	out.Route(topic)
+}
+
+// broadcast keeps a tombstone and copies it to every destination.
+func (x *router) broadcast(out *wasmill.Output) {
+	if len(x.topics) > maxCopies {
+		out.Reject(codeTooManyTopics, "cannot copy a tombstone to more than 15 topics; split the routes across stages")
+		return
+	}
+	out.Keep()
+	for _, topic := range x.topics {
+		out.Route(topic)
+	}
 }
 
 // topic is where a value goes; empty when it stays.
@@ -108,7 +142,7 @@ func (x *router) topic(value []byte) string {
 
 func newRouter() wasmill.Transform {
 	x := &router{}
-	return wasmill.Transform{Fields: wasmill.FieldValue, Init: x.init, Record: x.record}
+	return wasmill.Transform{Fields: wasmill.FieldKey | wasmill.FieldValue, Init: x.init, Record: x.record}
 }
 
 func init() { wasmill.Register(newRouter()) }

@@ -22,7 +22,8 @@ impl Transform for Dedupe {
     }
 
     fn fields(&self) -> u32 {
-        self.identity.fields()
+        // Only the value identifies a tombstone, which must not be dropped in favour of an earlier record.
+        self.identity.fields() | if self.last { 0 } else { wasmill::VALUE }
     }
 
     fn record(&mut self, r: &Record, out: &mut Output) {
@@ -43,7 +44,11 @@ impl Dedupe {
         self.fates.clear();
         let mut seen = HashMap::with_capacity(first.batch.len());
         for r in first.batch.records() {
-            let fate = self.identity.of(&r).map(|part| {
+            let fate = self.identity.non_null(&r).map(|part| {
+                if !self.last && r.value().is_none() {
+                    forget(&mut seen, part);
+                    return true;
+                }
                 let before = part.and_then(|part| if self.last { seen.insert(part, r.index()) } else { repeated(&mut seen, part, r.index()) });
                 match before {
                     Some(earlier) if self.last => {
@@ -55,6 +60,15 @@ impl Dedupe {
             });
             self.fates.push(fate);
         }
+    }
+}
+
+/// After a tombstone, the next record with its key is not a duplicate.
+#[cold]
+#[inline(never)]
+fn forget<K: std::hash::Hash + Eq>(seen: &mut HashMap<K, usize>, key: Option<K>) {
+    if let Some(key) = key {
+        seen.remove(&key);
     }
 }
 

@@ -57,7 +57,7 @@ impl Transform for Enrich {
                 out.emit(&Emission { headers: Some(&headers), ..Default::default() });
             }
             Target::Field(name) => {
-                let value = r.value().unwrap_or_default();
+                let Some(value) = r.value() else { return out.keep() };
                 self.value.clear();
                 match with_member(value, name, new, &mut self.value) {
                     Err(why) => self.on_invalid.settle(why, out),

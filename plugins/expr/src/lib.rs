@@ -4,6 +4,9 @@
 mod eval;
 mod lexer;
 mod parser;
+mod tombstone;
+
+pub use tombstone::Truth;
 
 use json::{Found, Invalid, Path, Paths};
 use regex_lite::Regex;
@@ -56,6 +59,8 @@ pub struct Conditions {
     names: Vec<Path>,
     paths: Paths,
     parts: u32,
+    keep_tombstones: bool,
+    detect_tombstones: bool, // they are kept, and a condition can be unknown for them
 }
 
 impl Conditions {
@@ -64,6 +69,10 @@ impl Conditions {
         let (expr, parts) = parser::parse(text, &mut self.names)?;
         self.all.push(expr);
         self.parts |= parts;
+        if self.keep_tombstones && parts & (wasmill::VALUE | wasmill::HEADERS) != 0 {
+            self.detect_tombstones = true;
+            self.parts |= wasmill::VALUE; // a value that is not requested looks null
+        }
         self.paths = Paths::new(&self.names);
         Ok(())
     }

@@ -117,7 +117,13 @@ impl Parser<'_> {
                 return Err(self.expected(OPERATORS));
             }
         };
-        let test = Expr::Test(subject, test);
+        let test = if matches!(&test, Test::In(list) if list.contains(&Literal::Null)) {
+            // A missing subject equals null, as in jq.
+            let missing = Expr::Not(Box::new(Expr::Test(subject.clone(), Test::Exists)));
+            Expr::Any(vec![missing, Expr::Test(subject, test)])
+        } else {
+            Expr::Test(subject, test)
+        };
         Ok(if negated { Expr::Not(Box::new(test)) } else { test })
     }
 

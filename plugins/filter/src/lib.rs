@@ -1,6 +1,6 @@
 //! Keeps the records for which a condition holds, and drops the others.
 
-use expr::Conditions;
+use expr::{Conditions, Truth};
 use json::{OnInvalid, Settings};
 use wasmill::{Output, Record, Transform};
 
@@ -12,9 +12,9 @@ struct Filter {
 impl Transform for Filter {
     fn new(config: &str) -> Result<Self, String> {
         let mut s = Settings::new(config)?;
-        let mut conditions = Conditions::default();
         let condition = s.string("keep")?;
         let on_invalid = OnInvalid::new(&mut s)?;
+        let mut conditions = Conditions::new(&mut s)?;
         s.finish()?;
         let condition = condition.ok_or(r#"there is no condition: "keep" needs one, such as "value.size >= 1000""#)?;
         conditions.add(&condition).map_err(|e| format!("\"keep\": {e}"))?;
@@ -29,6 +29,9 @@ impl Transform for Filter {
         match self.conditions.first(r) {
             Err(why) => self.on_invalid.settle(why, out),
             Ok(Some(_)) => out.keep(),
+            Ok(None) if self.conditions.is_tombstone(r) && self.conditions.for_tombstone(0, r) != Truth::False => {
+                out.keep()
+            }
             Ok(None) => (),
         }
     }

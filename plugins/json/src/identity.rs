@@ -2,7 +2,7 @@
 
 use crate::Settings;
 use std::borrow::Cow;
-use wasmill::json::{text, Invalid, Path, Paths};
+use wasmill::json::{kind, text, Invalid, Kind, Path, Paths};
 use wasmill::Record;
 
 /// A part of a record: its key, its whole value, or a field of it.
@@ -34,12 +34,22 @@ impl Identity {
 
     /// The text of the part; `None` when the record has none.
     pub fn of<'a>(&mut self, r: &Record<'a>) -> Result<Option<Cow<'a, [u8]>>, Invalid> {
+        self.part(r, |_| true)
+    }
+
+    /// Like `of`, but a JSON null counts as missing: it does not identify a record.
+    pub fn non_null<'a>(&mut self, r: &Record<'a>) -> Result<Option<Cow<'a, [u8]>>, Invalid> {
+        self.part(r, |field| kind(field) != Kind::Null)
+    }
+
+    #[inline(always)]
+    fn part<'a>(&mut self, r: &Record<'a>, accept: fn(&[u8]) -> bool) -> Result<Option<Cow<'a, [u8]>>, Invalid> {
         match self {
             Self::Key => Ok(r.key().map(Cow::Borrowed)),
             Self::Value => Ok(r.value().map(Cow::Borrowed)),
             Self::Field(paths) => {
                 let Some(value) = r.value() else { return Ok(None) };
-                Ok(paths.find(value)?.last().map(|f| text(&value[f.start..f.end])))
+                Ok(paths.find(value)?.last().map(|f| &value[f.start..f.end]).filter(|v| accept(v)).map(text))
             }
         }
     }

@@ -1,8 +1,14 @@
 //! Sends records to topics by conditions.
 
-use expr::Conditions;
+use expr::{Conditions, Truth};
 use json::{OnInvalid, Settings};
 use wasmill::{Output, Record, Transform};
+
+/// The rejection code for a tombstone with more possible destinations than `MAX_COPIES`.
+const CODE_TOO_MANY_TOPICS: u16 = 2;
+
+/// The broker allows 16 actions per record, and one of them keeps the tombstone.
+const MAX_COPIES: usize = 15;
 
 struct Route {
     conditions: Conditions,
@@ -15,7 +21,7 @@ struct Route {
 impl Transform for Route {
     fn new(config: &str) -> Result<Self, String> {
         let mut s = Settings::new(config)?;
-        let (mut conditions, mut topics) = (Conditions::default(), Vec::new());
+        let (mut conditions, mut topics) = (Conditions::new(&mut s)?, Vec::new());
         for mut route in s.objects("routes")? {
             let (when, to) = (route.string("when")?, route.string("to")?);
             let when = when.ok_or_else(|| route.error("when", r#"is missing: a condition, such as "value.land == 'fr'""#))?;
@@ -33,10 +39,13 @@ impl Transform for Route {
     }
 
     fn fields(&self) -> u32 {
-        self.conditions.fields()
+        self.conditions.fields() | wasmill::KEY
     }
 
     fn record(&mut self, r: &Record, out: &mut Output) {
+        if self.conditions.is_tombstone(r) && self.broadcast(r, out) {
+            return;
+        }
         let topic = match self.conditions.first(r) {
             Err(why) => return self.on_invalid.settle(why, out),
             Ok(Some(route)) => Some(&self.topics[route]),
@@ -51,6 +60,41 @@ impl Transform for Route {
             }
             _ => out.keep(),
         }
+    }
+}
+
+impl Route {
+    /// Keeps a tombstone and copies it to every topic that may hold its key. Returns false, without any action, if the
+    /// record has no key or the conditions select a single destination.
+    #[cold]
+    #[inline(never)]
+    fn broadcast(&self, r: &Record, out: &mut Output) -> bool {
+        let (mut topics, mut last) = (Vec::new(), self.otherwise.as_ref());
+        for (index, topic) in self.topics.iter().enumerate() {
+            match self.conditions.for_tombstone(index, r) {
+                Truth::False => (),
+                Truth::Unknown if topics.contains(&topic) => (),
+                Truth::Unknown => topics.push(topic),
+                Truth::True => {
+                    last = Some(topic);
+                    break;
+                }
+            }
+        }
+        if topics.is_empty() || r.key().is_none() {
+            return false;
+        }
+        topics.extend(last.filter(|topic| !topics.contains(topic)));
+        topics.retain(|topic| topic.as_bytes() != r.batch.topic());
+        if topics.len() > MAX_COPIES {
+            let remedy = r#"split the routes across stages or set "tombstones" to "evaluate""#;
+            let message = format!("cannot copy a tombstone to more than {MAX_COPIES} topics; {remedy}");
+            out.reject(CODE_TOO_MANY_TOPICS, &message);
+        } else {
+            out.keep();
+            topics.into_iter().for_each(|topic| out.route(topic));
+        }
+        true
     }
 }
 

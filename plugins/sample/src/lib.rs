@@ -7,6 +7,7 @@ struct Sample {
     identity: Identity,
     below: u64, // records whose hash is lower are kept
     on_invalid: OnInvalid,
+    sequence: i64, // counts records that have neither a sampling key nor an offset
 }
 
 impl Transform for Sample {
@@ -18,7 +19,7 @@ impl Transform for Sample {
         s.finish()?;
         match percent {
             Some(percent) if (0.0..=100.0).contains(&percent) => {
-                Ok(Sample { identity, below: (percent / 100.0 * u64::MAX as f64) as u64, on_invalid })
+                Ok(Sample { identity, below: (percent / 100.0 * u64::MAX as f64) as u64, on_invalid, sequence: 0 })
             }
             _ => Err(r#""percent" must be a number from 0 to 100: how many of the records are kept"#.into()),
         }
@@ -29,11 +30,33 @@ impl Transform for Sample {
     }
 
     fn record(&mut self, r: &Record, out: &mut Output) {
-        match self.identity.of(r) {
-            Err(why) => self.on_invalid.settle(why, out),
-            Ok(part) if hash(part.as_deref().unwrap_or_default()) <= self.below => out.keep(),
-            Ok(_) => (),
+        let rank = match self.identity.non_null(r) {
+            Err(why) => return self.on_invalid.settle(why, out),
+            Ok(Some(part)) => hash(&part),
+            Ok(None) => self.rank_without_key(r),
+        };
+        if rank <= self.below {
+            out.keep();
         }
+    }
+}
+
+impl Sample {
+    /// Samples a record individually. A stored record is ranked by its offset, so that every read of a view returns the
+    /// same sample. A tombstone is always kept, as its key may have been sampled.
+    #[inline(never)]
+    fn rank_without_key(&mut self, r: &Record) -> u64 {
+        if !matches!(self.identity, Identity::Key) && r.value().is_none() {
+            return 0;
+        }
+        let position = match r.offset() {
+            Some(offset) => [offset, r.batch.partition().into()],
+            None => {
+                self.sequence += 1;
+                [self.sequence, r.batch.base_timestamp()]
+            }
+        };
+        hash(position.map(i64::to_le_bytes).as_flattened())
     }
 }
 

@@ -1,6 +1,8 @@
 //! Rejects records whose value does not fit a JSON Schema, and says where it does not.
 
-use boon::{Compiler, Draft, SchemaIndex, Schemas, ValidationError};
+mod multiple;
+
+use boon::{Compiler, Draft, ErrorKind, SchemaIndex, Schemas, ValidationError};
 use json::{Settings, CODE_NOT_JSON};
 use serde_json::Value;
 use wasmill::{Output, Record, Transform};
@@ -27,12 +29,13 @@ impl Transform for Validate {
         let schema = s.raw("schema").ok_or(r#"there is no "schema", such as {"type": "object", "required": ["id"]}"#)?;
         let formats = s.bool("formats")?.unwrap_or(false);
         s.finish()?;
-        let schema: Value = serde_json::from_slice(schema).map_err(|e| format!("\"schema\" {e}"))?;
+        let mut schema: Value = serde_json::from_slice(schema).map_err(|e| format!("\"schema\" {e}"))?;
         let mut compiler = Compiler::new();
         compiler.set_default_draft(Draft::V2020_12);
         if formats {
             compiler.enable_format_assertions();
         }
+        multiple::install(&mut schema, &mut compiler).map_err(|e| format!("\"schema\": {e}"))?;
         let mut schemas = Schemas::new();
         compiler.add_resource(NAME, schema).map_err(|e| format!("\"schema\": {e}"))?;
         let schema = compiler.compile(NAME, &mut schemas).map_err(|e| format!("\"schema\": {e:#}"))?;
@@ -63,7 +66,11 @@ fn name_mistakes(error: &ValidationError, to: &mut Vec<String>) {
     }
     if error.causes.is_empty() {
         let place = error.instance_location.to_string();
-        to.push(format!("{}: {}", if place.is_empty() { "the value" } else { &place }, error.kind));
+        let reason = match &error.kind {
+            ErrorKind::Format { want, err, .. } if want.starts_with(multiple::FORMAT_PREFIX) => err.to_string(),
+            kind => kind.to_string(),
+        };
+        to.push(format!("{}: {reason}", if place.is_empty() { "the value" } else { &place }));
     }
     error.causes.iter().for_each(|cause| name_mistakes(cause, to));
 }

@@ -1,0 +1,55 @@
+//! Evaluates conditions for tombstones.
+//!
+//! A tombstone must reach every topic that earlier records with its key reached, but it lacks the value, and often the
+//! headers, that selected those records. Tests of the missing parts are unknown, as in SQL's three-valued logic.
+
+use crate::eval::Facts;
+use crate::{Conditions, Expr, Subject, Test};
+use json::Settings;
+use wasmill::Record;
+
+/// The result of a condition. In this order, `and` is the minimum and `or` is the maximum.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Truth {
+    False,
+    Unknown,
+    True,
+}
+
+impl Conditions {
+    /// Reads the "tombstones" setting.
+    pub fn new(settings: &mut Settings) -> Result<Self, String> {
+        let keep_tombstones = settings.choice("tombstones", &[("keep", true), ("evaluate", false)])?;
+        Ok(Conditions { keep_tombstones, ..Default::default() })
+    }
+
+    /// Whether the record must be evaluated with `for_tombstone` instead of `first`.
+    #[inline(always)]
+    pub fn is_tombstone(&self, r: &Record) -> bool {
+        self.detect_tombstones && r.value().is_none()
+    }
+
+    /// Evaluates the condition with this index for a tombstone.
+    #[cold]
+    #[inline(never)]
+    pub fn for_tombstone(&self, index: usize, r: &Record) -> Truth {
+        evaluate(&self.all[index], &Facts { record: r, value: &[], found: &[] })
+    }
+}
+
+fn evaluate(e: &Expr, facts: &Facts) -> Truth {
+    match e {
+        Expr::Any(list) => list.iter().map(|e| evaluate(e, facts)).fold(Truth::False, Truth::max),
+        Expr::All(list) => list.iter().map(|e| evaluate(e, facts)).fold(Truth::True, Truth::min),
+        Expr::Not(e) => match evaluate(e, facts) {
+            Truth::False => Truth::True,
+            Truth::Unknown => Truth::Unknown,
+            Truth::True => Truth::False,
+        },
+        Expr::Test(Subject::Value, Test::Exists) => Truth::False,
+        Expr::Test(Subject::Value | Subject::Field(_), _) => Truth::Unknown,
+        Expr::Test(Subject::Header(name), _) if facts.record.header(name).is_none() => Truth::Unknown,
+        Expr::Test(..) if facts.hold(e) => Truth::True,
+        Expr::Test(..) => Truth::False,
+    }
+}
