@@ -18,6 +18,7 @@ import (
 	"github.com/wasmill/wasmill/core/controller"
 	"github.com/wasmill/wasmill/core/datadir"
 	"github.com/wasmill/wasmill/core/derive"
+	"github.com/wasmill/wasmill/core/internal/statebudget"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/reassign"
 	"github.com/wasmill/wasmill/core/record"
@@ -45,6 +46,9 @@ type Options struct {
 	Peers     Peers        // in place of a node at Peer.Listener; for tests
 	Observer  Observer     // nil: nothing is observed
 	Tracer    trace.Tracer // nil: nothing is traced
+
+	// CoordinatorStateBytes limits the memory for the state of consumer groups, transactions and queues; 0 for 128 MiB.
+	CoordinatorStateBytes int64
 
 	Admission    *admission.Controller // memory of requests; nil: one of the default size
 	RecycleBytes int64                 // dropped segment files kept for reuse; 0 for 256 MiB, -1 for none
@@ -129,6 +133,7 @@ type Broker struct {
 	reader      *reader
 	uploads     *guests                  // memory for modules that are compiled
 	internal    map[string]internalTopic // by name
+	stateBudget *statebudget.Budget      // shared by all coordinators
 	consumers   *groups
 	queues      *queues
 
@@ -333,6 +338,7 @@ func (b *Broker) compose() {
 		version: func() uint64 { return b.meta.Image().Version() }, lifetime: b.ctx, wait: leaderWait,
 	}
 	b.internal = map[string]internalTopic{}
+	b.stateBudget = statebudget.New(o.CoordinatorStateBytes)
 	b.transactions = newTransactions(b)
 	to := destinations{catalog: b.catalog, phases: measured, image: b.meta.Image, leaders: b.leaders, transactions: b.transactions}
 	b.loader = transform.NewLoader(transform.LoaderOptions{

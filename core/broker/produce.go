@@ -18,7 +18,9 @@ import (
 // an idempotent producer's, else one by one in order. The result is valid although some partitions
 // failed, which then carry their error; the call's error is for requests of which nothing was tried.
 func (b *Broker) ProduceBatches(ctx context.Context, topicName string, number int32, body []byte) (*ProduceResult, error) {
-	return b.produceBatches(ctx, nil, topicName, number, body)
+	result, err := b.produceBatches(ctx, nil, topicName, number, body)
+	b.transactions.afterBatches(ctx, body, result, err)
+	return result, err
 }
 
 func (b *Broker) produceBatches(ctx context.Context, in *record.Transaction, topicName string, number int32, body []byte) (*ProduceResult, error) {

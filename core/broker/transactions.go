@@ -32,6 +32,7 @@ const (
 type transactions struct {
 	coordinators[*txn.Coordinator, txn.Request, txn.Answer]
 	counts txn.Counts
+	failed failedTransactions
 }
 
 func newTransactions(b *Broker) *transactions {
@@ -99,6 +100,11 @@ func (b *Broker) CommitTransaction(ctx context.Context, id string, t record.Tran
 	}
 	if at != nil {
 		if err := metadata.CheckName(errcode.InvalidGroupID, "consumer group", group); err != nil {
+			return record.Transaction{}, err
+		}
+	}
+	if b.transactions.failed.has(t) {
+		if err := b.transactions.reportFailure(ctx, t); err != nil {
 			return record.Transaction{}, err
 		}
 	}

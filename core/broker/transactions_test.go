@@ -269,9 +269,10 @@ func TestForgedTransactions(t *testing.T) {
 		wantCode(t, what, second(b.ProduceBatches(ctx, "orders", 0, c.body)), c.want)
 	}
 	wantCode(t, "the coordinator's log", second(b.ProduceBatches(ctx, transactionsTopic, 0, plain)), errcode.InvalidTopic)
-	x.put("orders", 0, "kept")
 	ahead := recordtest.Build(t, recordtest.Sequence(id, 99, 0), recordtest.Values("plain")...)
 	wantCode(t, "an idempotent batch", second(b.ProduceBatchesIn(ctx, x.tx, "orders", 0, ahead)), errcode.InvalidRequest)
+	x.abort() // the refused writes have aborted it
+	x.put("orders", 0, "kept")
 	if _, err := b.ProduceBatches(ctx, "orders", 0, ahead); err != nil {
 		t.Fatal(err)
 	}

@@ -13,6 +13,10 @@ import (
 func TestFailedWriteAbortsItsTransaction(t *testing.T) {
 	b, ctx := start(t, Options{}), t.Context()
 	makeTopic(t, b, "orders", 2)
+	makeTopic(t, b, "checked", 1)
+	if err := third(b.SetPipeline(ctx, "checked", api.PipelineSpec{Stages: pushCommands(t, b)}, nil)); err != nil {
+		t.Fatal(err)
+	}
 	x := transactAs(t, b, "x")
 	ahead := recordtest.Build(t, recordtest.Sequence(x.tx.ProducerID, 99, 0), recordtest.Values("v")...)
 	if _, err := b.ProduceBatches(ctx, "orders", 1, ahead); err != nil { // so partition 1 refuses the transactions
@@ -22,6 +26,16 @@ func TestFailedWriteAbortsItsTransaction(t *testing.T) {
 	for what, write := range map[string]func() (*ProduceResult, error){
 		"in one of two partitions": func() (*ProduceResult, error) {
 			return b.ProduceRecordsIn(ctx, x.tx, "orders", []InputRecord{{Record: half}, {Record: half, Partition: 1}})
+		},
+		"of a batch that names the transaction": func() (*ProduceResult, error) {
+			return b.ProduceBatches(ctx, "orders", 1, kafkaBatch(t, x.tx, "half"))
+		},
+		"of one record in a pipeline": func() (*ProduceResult, error) {
+			return b.ProduceBatchesIn(ctx, x.tx, "checked", 0, recordtest.Batch(t, "kept", "r"))
+		},
+		"that the coordinator has not heard of": func() (*ProduceResult, error) {
+			b.transactions.failed.add(x.tx)
+			return &ProduceResult{}, nil
 		},
 		"as a whole": func() (*ProduceResult, error) {
 			return b.ProduceBatchesIn(ctx, x.tx, "orders", 1, recordtest.Batch(t, "half"))
@@ -36,7 +50,10 @@ func TestFailedWriteAbortsItsTransaction(t *testing.T) {
 	x.abort()
 	x.put("orders", 0, "kept")
 	wantCode(t, "a late write", second(b.ProduceBatchesIn(ctx, late, "orders", 0, recordtest.Batch(t, "late"))), errcode.InvalidProducerEpoch)
-	wantCode(t, "one that may be repeated", second(b.ProduceBatchesIn(ctx, x.tx, "orders", 1, kafkaBatch(t, x.tx, "v"))), errcode.InvalidProducerEpoch)
+	gap := recordtest.Sequence(x.tx.ProducerID, x.tx.Epoch, 5)
+	gap.Attributes = record.AttrTransactional
+	early := recordtest.Build(t, gap, recordtest.Values("v")...)
+	wantCode(t, "a retriable write", second(b.ProduceBatchesIn(ctx, x.tx, "orders", 0, early)), errcode.OutOfOrderSequence)
 	x.commit()
 	shows(t, b, "orders", "kept")
 }

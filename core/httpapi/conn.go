@@ -14,6 +14,7 @@ type conn struct {
 	net.Conn
 	client        client
 	reads, writes deadline
+	head          requestHead
 
 	joining bool    // the next Write is kept for the one after it. Of the goroutine that writes
 	kept    *buffer // nil: nothing
@@ -31,6 +32,7 @@ func (c *conn) Close() error {
 func (c *conn) Read(p []byte) (int, error) {
 	for {
 		n, err := c.Conn.Read(p)
+		c.head.observe(p[:n])
 		if err == nil || !c.reads.tooEarly(err, c.Conn.SetReadDeadline) {
 			return n, err
 		}

@@ -23,6 +23,7 @@ func (c *call) fail(err error) {
 			"path", string(c.http.Path()), "error", err)
 	}
 	c.info.Err = e
+	c.s.failTransaction(c.http)
 	writeProblem(c.http, e, c.info.ID)
 	c.info.BytesOut = int64(len(c.http.Response.Body()))
 	if c.stillSending() {
@@ -84,6 +85,7 @@ func retryAfter(e *errcode.Error) (int64, bool) {
 
 // refuse answers what fasthttp could not make a request of. The connection is closed afterwards.
 func (s *Server) refuse(ctx *fasthttp.RequestCtx, err error) {
+	s.failUnparsedTransaction(ctx)
 	id := s.ids.forRequest(nil, nil)
 	ctx.Response.Header.SetBytesV(headerRequestID, id)
 	writeProblem(ctx, s.requestFault(err), id)

@@ -149,6 +149,7 @@ func (s *Server) track(accepted net.Conn, state fasthttp.ConnState) {
 		c.client.waits.Store(true)
 	case fasthttp.StateIdle:
 		c.client.waits.Store(false)
+		c.head = requestHead{}
 	case fasthttp.StateNew:
 		c.client.connect(s)
 		s.mu.Lock()
@@ -228,6 +229,7 @@ func (s *Server) expect(ctx *fasthttp.RequestCtx) int {
 	if err == nil {
 		return fasthttp.StatusContinue
 	}
+	s.failTransaction(ctx)
 	s.shareAnswer(ctx)
 	id := s.ids.forRequest(nil, ctx.Request.Header.Peek(headerRequestID))
 	ctx.Response.Header.SetBytesV(headerRequestID, id)

@@ -117,10 +117,12 @@ func (c *call) produceIn(produce func(Transactions, record.Transaction) (*broker
 	}
 	res, err := produce(x, t)
 	if err != nil {
+		c.http.SetUserValue(refusedByBrokerKey, true)
 		return nil, err
 	}
 	for i := range res.Partitions {
 		if failure := res.Partitions[i].Error; failure != nil {
+			c.http.SetUserValue(refusedByBrokerKey, true)
 			return nil, allFailed(res, failure)
 		}
 	}

@@ -28,7 +28,6 @@ func TestTransactions(t *testing.T) {
 		ref = string(next.body)
 		in := records + "?transaction=" + ts.object(next)["transaction"].(string)
 		ts.want(200, ts.post(in, "text/plain", step[1]))
-		ts.wantCode(errcode.InvalidRequest, ts.post(in, "text/plain", "hidden", headerIdempotencyKey, "k"))
 	}
 	ts.want(200, ts.get("/v1/transactions"))
 	if s := ts.object(ts.get(id)); s["state"] != "ongoing" {
@@ -46,4 +45,25 @@ func TestTransactions(t *testing.T) {
 	if got := recordtest.ValuesOf(t, ts.get("/v1/topics/t/partitions/0/records", "Accept", mediaBatches).body); !slices.Equal(got, []string{"shown"}) {
 		t.Errorf("the batches have %q", got)
 	}
+}
+
+func TestRefusedWritePreventsTheCommit(t *testing.T) {
+	ts := serveReal(t)
+	const id, records = "/v1/transactions/x", "/v1/topics/t/records"
+	ts.want(201, ts.post("/v1/topics", mediaJSON, `{"name":"t"}`))
+	commitAfter := func(query, body string, headers ...string) answer {
+		ref := ts.want(200, ts.post(id+"/init", mediaJSON, "{}"))
+		in := records + "?transaction=" + ts.object(ref)["transaction"].(string)
+		ts.want(200, ts.post(in, "text/plain", "half"))
+		ts.post(in+query, mediaJSON, body, headers...)
+		return ts.post(id+"/commit", mediaJSON, string(ref.body))
+	}
+	const valid = `{"records":[{"value":1}]}`
+	ts.want(200, commitAfter("", valid))
+	ts.want(200, commitAfter("", valid, "Origin", "https://example.com"))
+	ts.wantCode(errcode.TransactionAbortable, commitAfter("", `{"records":[{"value":1,"timestamp":"yesterday"}]}`))
+	ts.wantCode(errcode.TransactionAbortable, commitAfter("&partition=first", valid))
+	ts.wantCode(errcode.TransactionAbortable, commitAfter("", valid, headerIdempotencyKey, "k"))
+	ts.wantCode(errcode.TransactionAbortable, commitAfter("", valid, "Content-Encoding", "gzip"))
+	ts.wantCode(errcode.TransactionAbortable, commitAfter("", valid, "X-Large", strings.Repeat("x", 70<<10)))
 }
