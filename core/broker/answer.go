@@ -90,12 +90,14 @@ func (a *answerer) answer(ctx context.Context, from raft.ServerID, payload []byt
 		return carryOut(ctx, r, a.coordinate)
 	case peerapi.CallServe:
 		return carryOut(ctx, r, a.serve)
-	case peerapi.CallFetch:
+	case peerapi.CallValidate:
+		return carryOut(ctx, r, a.validate)
+	case peerapi.CallFetch, peerapi.CallFetchEpochs:
 		var m peerapi.Fetch
 		if _, err := r.decode(ctx, &m); err != nil {
 			return nil, err
 		}
-		return a.fetch(ctx, &m)
+		return a.fetch(ctx, &m, h.Call == peerapi.CallFetchEpochs)
 	}
 	return nil, errcode.New(errcode.UnsupportedVersion, "broker %s asks for call %d, which this version does not know", from, h.Call)
 }
@@ -346,8 +348,8 @@ func produced(r *ProduceResult) *peerapi.Produced {
 }
 
 // fetch reads partitions that this broker leads.
-func (a *answerer) fetch(ctx context.Context, m *peerapi.Fetch) ([]byte, error) {
-	req := FetchRequest{MinBytes: m.MinBytes, Wait: m.Wait}
+func (a *answerer) fetch(ctx context.Context, m *peerapi.Fetch, identify bool) ([]byte, error) {
+	req := FetchRequest{MinBytes: m.MinBytes, Wait: m.Wait, identify: identify}
 	for _, p := range m.Partitions {
 		fp := FetchPartition{Topic: p.Topic, Partition: p.Number, Offset: p.Offset, MaxBytes: p.MaxBytes}
 		if len(p.Stages) > 0 {
@@ -361,13 +363,13 @@ func (a *answerer) fetch(ctx context.Context, m *peerapi.Fetch) ([]byte, error) 
 	if err != nil {
 		return nil, err
 	}
-	answer := fetchedAnswer(resp)
+	answer := fetchedAnswer(resp, identify)
 	context.AfterFunc(ctx, resp.Release) // when it is sent, or nobody waits for it
 	return answer, nil
 }
 
 // fetchedAnswer has the batches without a copy if they are all of one partition.
-func fetchedAnswer(resp *FetchResponse) []byte {
+func fetchedAnswer(resp *FetchResponse, identify bool) []byte {
 	var answer peerapi.Fetched
 	var batches []byte
 	total, several := 0, false
@@ -386,6 +388,12 @@ func fetchedAnswer(resp *FetchResponse) []byte {
 		for i := range resp.Partitions {
 			batches = append(batches, resp.Partitions[i].Batches...)
 		}
+	}
+	if identify {
+		epochs := convert(resp.Partitions, func(p FetchedPartition) peerapi.LogEpoch {
+			return peerapi.LogEpoch{TopicID: p.topicID, LeaderEpoch: p.leaderEpoch}
+		})
+		return peerapi.AppendAnswer(batches, &peerapi.FetchedEpochs{Fetched: answer, Epochs: epochs})
 	}
 	return peerapi.AppendAnswer(batches, &answer)
 }

@@ -94,6 +94,7 @@ type FetchRequest struct {
 	Wait       time.Duration // and at the latest after this long
 
 	followers bool // replicas here may answer that do not lead
+	identify  bool // report the topic id and leader epoch of each partition; needs agreed version 6
 }
 
 // FetchedPartition is one partition's part of an answer. Batches belong to the response until
@@ -107,6 +108,10 @@ type FetchedPartition struct {
 	NextOffset     int64  // scanned to: ask for this one next
 	Leader         string // as in ProducedPartition
 	Err            *errcode.Error
+
+	// Set if the request has identify; 0 if unknown.
+	topicID     uint64
+	leaderEpoch int32
 }
 
 // FetchResponse answers a FetchRequest in the request's order.

@@ -121,6 +121,9 @@ func (r *reader) read(ctx context.Context, req FetchRequest, sources []source) (
 		*out = FetchedPartition{Topic: fp.Topic, Partition: fp.Partition, NextOffset: fp.Offset}
 		limit := min(fetchLimit(fp.MaxBytes), int(share)-bytes)
 		r.readPartition(ctx, &sources[i], limit, buf, out)
+		if req.identify {
+			r.identify(&sources[i], out)
+		}
 		bytes += len(out.Batches)
 		final = final || out.Err != nil
 	}

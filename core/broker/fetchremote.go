@@ -63,6 +63,7 @@ func (r *reader) placeOf(p *FetchPartition) (*place, error) {
 func (r *reader) fetchAnywhere(ctx context.Context, asked FetchRequest) (*FetchResponse, error) {
 	// A copy, so that what is asked need not be on the heap where there are no other brokers.
 	req := FetchRequest{Partitions: slices.Clone(asked.Partitions), MinBytes: asked.MinBytes, Wait: asked.Wait}
+	req.identify = asked.identify
 	began := time.Now()
 	until := began.Add(req.Wait)
 	for pause := firstPause; ; pause = min(2*pause, lastPause) {
@@ -91,7 +92,7 @@ func (r *reader) fromFollowers(ctx context.Context, req FetchRequest, resp *Fetc
 	if resp == nil || !resp.misdirected() {
 		return resp
 	}
-	own := FetchRequest{followers: true}
+	own := FetchRequest{followers: true, identify: req.identify}
 	var index []int
 	for i, p := range resp.Partitions {
 		if p.Err != nil && p.Err.Code == errcode.NotLeaderOrFollower {
@@ -151,7 +152,7 @@ func (r *reader) fetchShares(ctx context.Context, req FetchRequest, all []share)
 			return resp, nil
 		}
 		resp.Release() // the bounds stay, the memory is given back while waiting
-		more := FetchRequest{Partitions: slices.Clone(req.Partitions), MinBytes: 1, Wait: req.Wait}
+		more := FetchRequest{Partitions: slices.Clone(req.Partitions), MinBytes: 1, Wait: req.Wait, identify: req.identify}
 		for i := range more.Partitions {
 			more.Partitions[i].Offset = resp.Partitions[i].NextOffset
 		}
@@ -292,10 +293,14 @@ func (r *reader) holding(resp *FetchResponse, held int64) *FetchResponse {
 // fetchRemote makes the call. A broker that cannot be reached is an error of its partitions.
 func (r *reader) fetchRemote(ctx context.Context, req FetchRequest, s share, m *peerapi.Fetch) (*FetchResponse, error) {
 	resp := unanswered(req, nil)
-	var answer peerapi.Fetched
+	var answer peerapi.FetchedEpochs
+	var into peerapi.Message = &answer.Fetched
 	q := question{call: peerapi.CallFetch, message: m, repeatable: true, wait: m.Wait}
-	batches, err := r.leaders.callReachable(ctx, s.broker, q, &answer)
-	if err == nil && !fits(&answer, len(resp.Partitions), len(batches)) {
+	if req.identify {
+		q.call, into = peerapi.CallFetchEpochs, &answer
+	}
+	batches, err := r.leaders.callReachable(ctx, s.broker, q, into)
+	if err == nil && !fits(&answer.Fetched, len(resp.Partitions), len(batches)) {
 		err = errcode.New(errcode.Unknown, "broker %s has sent an answer to another fetch", s.broker)
 	}
 	if err != nil && ctx.Err() != nil {
@@ -308,11 +313,16 @@ func (r *reader) fetchRemote(ctx context.Context, req FetchRequest, s share, m *
 			out.Err = errcode.From(r.leaders.failure(s.places[i], s.broker, q, err))
 			continue
 		}
+		if i < len(answer.Epochs) {
+			out.topicID, out.leaderEpoch = answer.Epochs[i].TopicID, answer.Epochs[i].LeaderEpoch
+		}
 		a := &answer.Partitions[i]
 		out.Leader = s.places[i].leader().http
 		out.HighWatermark, out.LogStartOffset, out.NextOffset, out.Err = a.HighWatermark, a.LogStartOffset, a.NextOffset, a.Error
 		out.Batches, batches = batches[:a.Bytes:a.Bytes], batches[a.Bytes:]
-		if a.Error != nil && a.Error.Code == errcode.NotLeaderOrFollower {
+		if a.Error == nil {
+			s.places[i].others.fetchedEnd.Store(a.HighWatermark)
+		} else if a.Error.Code == errcode.NotLeaderOrFollower {
 			s.places[i].redirected(s.broker, a.Error)
 		}
 	}

@@ -80,7 +80,7 @@ func (b *Broker) ResetGroup(ctx context.Context, name, topic string, partitions 
 	if to.Offset >= 0 {
 		to.OffsetSpec = OffsetSpec{At: OffsetLatest}
 	}
-	offsets, err := b.offsetsAt(ctx, topic, partitions, to.OffsetSpec)
+	offsets, logs, err := logEpochs{b}.offsetsAt(ctx, topic, partitions, to.OffsetSpec, true)
 	if err != nil {
 		return nil, err
 	}
@@ -89,7 +89,8 @@ func (b *Broker) ResetGroup(ctx context.Context, name, topic string, partitions 
 			offsets[i].Offset = min(to.Offset, offsets[i].Offset) // nothing is behind the end
 		}
 	}
-	if _, err := b.coordinate(ctx, &coordinator.Request{Do: coordinator.Reset, Group: name, Offsets: offsets}); err != nil {
+	reset := &coordinator.Request{Do: coordinator.Reset, Group: name, Offsets: offsets, Logs: logs}
+	if _, err := b.coordinate(ctx, reset); err != nil {
 		return nil, err
 	}
 	logCall(ctx, b.logger, "consumer group reset", "group", name, "topic", topic)

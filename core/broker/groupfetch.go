@@ -31,10 +31,11 @@ type GroupFetched struct {
 	// Ending is how far the member has come in partitions that it gives up with its next question. It is to commit that before.
 	Ending []api.GroupOffset
 
-	committed []int64           // by the group, of the partitions in Asked; -1 for none
-	deleted   []api.GroupOffset // how far the member has come in topics that are not there any more
-	begins    bool              // a partition is read from what is committed
-	unstable  bool              // one is left out, as a transaction is about to decide what is committed
+	reads    []*coordinator.Read // the group's state of the partitions in Asked
+	identify bool                // leader epochs are checked
+	deleted  []api.GroupOffset   // how far the member has come in topics that are not there any more
+	begins   bool                // a partition is read from what is committed
+	unstable bool                // one is left out, as a transaction is about to decide what is committed
 }
 
 // unstableWait is how long a fetch waits for records until it asks again whether a transaction has ended.
@@ -54,6 +55,7 @@ func (b *Broker) FetchGroup(ctx context.Context, f GroupFetch) (*GroupFetched, e
 			heartbeat.Newest = true
 			continue
 		}
+		out.identify = out.identify || logEpochs{b}.enabled(ctx)
 		left := time.Until(until)
 		again := out.unstable && left > unstableWait && len(out.Ending) == 0
 		if again {
@@ -97,17 +99,22 @@ func (f *GroupFetch) assigned(is *coordinator.Answer) *GroupFetched {
 		share := max(1, min(f.MaxBytes, left))
 		left -= share
 		out.Asked = append(out.Asked, FetchPartition{Topic: r.Topic, Partition: r.Number, Offset: offset, MaxBytes: share})
-		out.committed = append(out.committed, r.Offset)
+		out.reads = append(out.reads, r)
+		out.identify = out.identify || r.LeaderEpoch != 0 // the metadata here may lag
 	}
 	return out
 }
 
 // fetchAssigned reads what there is, or waits for it. If final is false, the member may be to read something else by now.
 func (b *Broker) fetchAssigned(ctx context.Context, f *GroupFetch, out *GroupFetched, left time.Duration) (final bool, err error) {
-	if out.FetchResponse, err = b.fetchBehindRemoved(ctx, out.Asked, FetchRequest{}); err != nil {
+	if out.FetchResponse, err = b.fetchBehindRemoved(ctx, out.Asked, FetchRequest{identify: out.identify}); err != nil {
 		return false, err
 	}
 	out.passOverDeleted()
+	if repeat, err := (logEpochs{b}).checkFetch(ctx, f, out); repeat {
+		out.Release()
+		return false, err
+	}
 	if lost, err := b.setBack(ctx, f.Group, out); lost || err != nil {
 		out.Release()
 		return false, err
@@ -125,15 +132,15 @@ func (out *GroupFetched) passOverDeleted() bool {
 	if !slices.ContainsFunc(out.Partitions, FetchedPartition.deleted) {
 		return false
 	}
-	all, asked, committed := out.Partitions, out.Asked, out.committed
-	out.Partitions, out.Asked, out.committed = nil, nil, nil
+	all, asked, reads := out.Partitions, out.Asked, out.reads
+	out.Partitions, out.Asked, out.reads = nil, nil, nil
 	for i, p := range all {
 		if p.deleted() {
 			out.deleted = append(out.deleted, api.GroupOffset{Topic: p.Topic, Partition: p.Partition, Offset: asked[i].Offset})
 			continue
 		}
 		out.Partitions = append(out.Partitions, p)
-		out.Asked, out.committed = append(out.Asked, asked[i]), append(out.committed, committed[i])
+		out.Asked, out.reads = append(out.Asked, asked[i]), append(out.reads, reads[i])
 	}
 	return true
 }
@@ -172,7 +179,7 @@ func (b *Broker) fetchWhileSame(ctx context.Context, f *GroupFetch, out *GroupFe
 		over.Wait()
 		return ends(), nil
 	}
-	resp, err := b.fetchBehindRemoved(wait, out.Asked, FetchRequest{MinBytes: f.MinBytes, Wait: left})
+	resp, err := b.fetchBehindRemoved(wait, out.Asked, FetchRequest{MinBytes: f.MinBytes, Wait: left, identify: out.identify})
 	ended := wait.Err() != nil
 	cancel()
 	over.Wait()
@@ -183,7 +190,12 @@ func (b *Broker) fetchWhileSame(ctx context.Context, f *GroupFetch, out *GroupFe
 		return ends(), err
 	}
 	out.FetchResponse = resp
-	if out.passOverDeleted() && out.bytes() == 0 {
+	deleted := out.passOverDeleted()
+	if repeat, err := (logEpochs{b}).checkFetch(ctx, f, out); repeat {
+		out.Release()
+		return false, err
+	}
+	if deleted && out.bytes() == 0 {
 		return ends(), nil
 	}
 	return out.bytes() > 0 || !ended || ends(), nil
@@ -241,7 +253,7 @@ func (b *Broker) setBack(ctx context.Context, group string, out *GroupFetched) (
 		b.logger.Warn("a consumer group is set back, as records are lost that it has read", "group", group, "topic", p.Topic, "partition", p.Partition,
 			"offset", out.Asked[i].Offset, "high_watermark", end)
 		to = append(to, coordinator.Offset{
-			Partition: consumergroup.Partition{Topic: p.Topic, Number: p.Partition}, Offset: min(end, max(out.committed[i], p.LogStartOffset)),
+			Partition: consumergroup.Partition{Topic: p.Topic, Number: p.Partition}, Offset: min(end, max(out.reads[i].Offset, p.LogStartOffset)),
 		})
 	}
 	if len(to) == 0 {

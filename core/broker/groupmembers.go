@@ -26,17 +26,19 @@ const (
 
 // JoinGroup makes a consumer a member of a group. start is where the group begins in topics that it has not read yet.
 func (b *Broker) JoinGroup(ctx context.Context, group string, join api.GroupJoin, start OffsetSpec) (*api.GroupPosition, error) {
+	anonymous := join.Member == ""
 	r, err := b.joinRequest(group, &join)
 	if err != nil {
 		return nil, err
 	}
+	r.Anonymous = anonymous
 	for _, topic := range join.Topics {
-		offsets, err := b.offsetsAt(ctx, topic, nil, start)
+		offsets, logs, err := logEpochs{b}.offsetsAt(ctx, topic, nil, start, start.At != OffsetEarliest)
 		if err != nil {
 			return nil, err
 		}
 		if start.At != OffsetEarliest { // else what is the first when it is read
-			r.Offsets = append(r.Offsets, offsets...)
+			r.Offsets, r.Logs = append(r.Offsets, offsets...), append(r.Logs, logs...)
 		}
 	}
 	answer, err := b.coordinate(ctx, r)
@@ -87,6 +89,15 @@ func (b *Broker) joinRequest(group string, join *api.GroupJoin) (*coordinator.Re
 
 // offsetsAt are the offsets of a place in partitions of a topic; nil for all.
 func (b *Broker) offsetsAt(ctx context.Context, topic string, numbers []int32, spec OffsetSpec) ([]coordinator.Offset, error) {
+	offsets, _, err := logEpochs{b}.offsetsAt(ctx, topic, numbers, spec, false)
+	return offsets, err
+}
+
+// offsetsAt is Broker.offsetsAt. If withEpochs is set and epochs are enabled, logs has the epoch of each offset.
+func (e logEpochs) offsetsAt(
+	ctx context.Context, topic string, numbers []int32, spec OffsetSpec, withEpochs bool,
+) (offsets []coordinator.Offset, logs []coordinator.LogState, err error) {
+	b := e.broker
 	t, _, err := b.catalog.source(topic)
 	if b.fresh.mayKnow(ctx, &err, topic) {
 		t, _, err = b.catalog.source(topic)
@@ -95,31 +106,38 @@ func (b *Broker) offsetsAt(ctx context.Context, topic string, numbers []int32, s
 		err = refuseInternal(topic)
 	}
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	if numbers == nil {
 		for number := range t.meta.Partitions {
 			numbers = append(numbers, number)
 		}
 	}
-	offsets := make([]coordinator.Offset, len(numbers))
+	offsets = make([]coordinator.Offset, len(numbers))
+	if withEpochs && e.enabled(ctx) {
+		logs = make([]coordinator.LogState, len(numbers))
+	}
 	g, ctx := errgroup.WithContext(ctx)
 	g.SetLimit(appendParallelism)
 	for i, number := range numbers {
 		offsets[i] = coordinator.Offset{Partition: consumergroup.Partition{Topic: topic, Number: number}}
 		g.Go(func() (err error) {
-			offsets[i].Offset, err = b.ResolveOffset(ctx, topic, number, spec)
+			if logs == nil {
+				offsets[i].Offset, err = b.ResolveOffset(ctx, topic, number, spec)
+				return err
+			}
+			logs[i].Partition = offsets[i].Partition
+			offsets[i].Offset, err = e.resolve(ctx, &logs[i], spec)
 			return err
 		})
 	}
-	return offsets, g.Wait()
+	return offsets, logs, g.Wait()
 }
 
 // CommitGroup says how far a member has come. One that names no offsets only says that it is alive.
 func (b *Broker) CommitGroup(ctx context.Context, group string, at api.GroupPosition) error {
-	r := offsetsRequest(coordinator.Commit, group, &at)
-	_, err := b.coordinate(ctx, r)
-	return unknownMember(r, err)
+	_, err := b.CommitGroupProgress(ctx, group, at)
+	return err
 }
 
 // LeaveGroup takes a member out of a group: others go on with its partitions at once. One that is not there has left.

@@ -32,6 +32,8 @@ type others struct {
 	brokers []remote     // at least one, the preferred leader first
 	led     atomic.Int32 // which of them leads, counted from 1; 0: that is not known
 	first   atomic.Int32 // which of them is asked then
+
+	fetchedEnd atomic.Int64 // the high watermark in the leader's last fetch response
 }
 
 // remote is another broker.

@@ -42,7 +42,7 @@ func (x *transactions) Go(task func(ctx context.Context)) {
 // Stage implements txn.Cluster.
 func (x *transactions) Stage(ctx context.Context, t record.Transaction, group string, at api.GroupPosition) error {
 	r := offsetsRequest(coordinator.Stage, group, &at)
-	r.Transaction = t.String()
+	r.Transaction, r.Logs = t.String(), endsBefore(ctx, x.broker, r.Offsets)
 	_, err := x.broker.coordinate(ctx, r)
 	return unknownMember(r, err)
 }
@@ -94,6 +94,7 @@ func (x *transactions) append(ctx context.Context, p *partition.Partition, is pe
 func (x *transactions) watch(ctx context.Context) {
 	for rest(ctx, checkTransactionsEvery); ctx.Err() == nil; rest(ctx, checkTransactionsEvery) {
 		if x.broker.catalog.table().topics.Get(transactionsTopic) != nil {
+			x.retryFailures(ctx)
 			x.abortHanging(ctx)
 		}
 	}

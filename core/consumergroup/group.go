@@ -54,6 +54,7 @@ type Group struct {
 	members immutable.Map[string, *Member]
 	offsets immutable.Map[Partition, int64] // committed: the next to be read
 	pending immutable.Map[string, []Offset] // by transaction, sorted by partition
+	epochs  map[string][]int32              // by topic and partition, see LeaderEpoch; never changed in place
 }
 
 // Member is a consumer of a group. It never changes: a change makes another one.
@@ -239,6 +240,11 @@ func (g *Group) Reset(offsets map[Partition]int64) {
 			g.topics[p.Topic] = Topic{} // who joins later begins here
 		}
 	}
+	g.restartClaims(offsets)
+}
+
+// restartClaims invalidates the positions that members hold in some partitions. The generation has just been raised.
+func (g *Group) restartClaims(offsets map[Partition]int64) {
 	for id, m := range g.members.All() {
 		claims := slices.Clone(m.Claims)
 		for i := range claims {
@@ -299,6 +305,7 @@ func (t Topic) updated(now Topic) Topic {
 
 // forget drops offsets and claims of a topic.
 func (g *Group) forget(topic string) {
+	g.setEpochs(topic, nil)
 	g.dropPending(func(o Offset) bool { return o.Topic == topic })
 	for p := range g.offsets.All() {
 		if p.Topic == topic {

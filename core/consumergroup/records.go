@@ -21,6 +21,7 @@ var ErrRecord = errors.New("malformed record of a consumer group")
 //	["member",NAME,ID]                 what the member says of itself, and its claims
 //	["offset",NAME,TOPIC,PARTITION]    what is committed
 //	["pending",NAME,TRANSACTION]       offsets that wait for the end of a transaction
+//	["epochs",NAME,TOPIC]              leader epochs by partition; agreed version 6
 //
 // The records of one change are in one entry of the log.
 const (
@@ -28,6 +29,7 @@ const (
 	kindMember  = "member"
 	kindOffset  = "offset"
 	kindPending = "pending"
+	kindEpochs  = "epochs"
 )
 
 // Record is a part of a group's state.
@@ -91,7 +93,7 @@ func Changes(name string, from, to *Group) []Record {
 			end(kindPending, name, transaction)
 		}
 	}
-	return out
+	return append(out, epochChanges(name, before, after)...)
 }
 
 func or(g *Group) *Group {
@@ -175,6 +177,12 @@ func (g *Group) restore(kind string, fields int, part string, number int32, valu
 		var v pendingValue
 		err = json.Unmarshal(value, &v)
 		g.pending = g.pending.With(part, v.Offsets)
+	case kind == kindEpochs && fields == 3 && value == nil:
+		g.setEpochs(part, nil)
+	case kind == kindEpochs && fields == 3:
+		var v epochsValue
+		err = json.Unmarshal(value, &v)
+		g.setEpochs(part, v.LeaderEpochs)
 	default:
 		err = errors.New("this version does not know it")
 	}

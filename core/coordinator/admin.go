@@ -15,7 +15,12 @@ func (c *Coordinator) reset(r *Request) (*Answer, error) {
 		if isNew {
 			g.Assignor, g.EmptySince = consumergroup.Sticky, time.Now().UTC()
 		}
+		epochs, err := c.epochsOf(r)
+		if err != nil {
+			return nil, err
+		}
 		g.Reset(offsets)
+		g.SetLeaderEpochs(epochs)
 		return g, nil
 	})
 	if err != nil {
@@ -38,6 +43,7 @@ func (c *Coordinator) delete(r *Request) (*Answer, error) {
 }
 
 func (c *Coordinator) describe(r *Request) (*Answer, error) {
+	_ = c.refresh(r.Group) // a group can be described even if its log takes no writes
 	g, err := c.current(r.Group)
 	if err != nil {
 		return nil, err

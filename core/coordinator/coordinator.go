@@ -36,6 +36,8 @@ type session struct {
 	seen  time.Time // when it last said something
 	polls int       // questions of it that wait for an answer: it is there
 	owes  time.Time // since when it has been seen to keep partitions that it is to give up; zero: it does not
+	// unconfirmed means that the broker generated the member id and no request has used it yet.
+	unconfirmed bool
 }
 
 // New makes a coordinator of the groups in a partition. It reads them when it is first asked.

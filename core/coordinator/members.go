@@ -2,6 +2,7 @@ package coordinator
 
 import (
 	"context"
+	"maps"
 	"time"
 
 	"github.com/wasmill/wasmill/core/consumergroup"
@@ -19,6 +20,15 @@ func (c *Coordinator) join(r *Request) (*Answer, error) {
 		} else if isNew {
 			g.Assignor = consumergroup.Sticky
 		}
+		epochs, err := c.epochsOf(r)
+		if err != nil {
+			return nil, err
+		}
+		maps.DeleteFunc(epochs, func(p consumergroup.Partition, _ int32) bool {
+			_, known := g.Topics()[p.Topic]
+			return known // Join ignores the offset
+		})
+		g.SetLeaderEpochs(epochs)
 		return g, g.Join(r.Member, *r.Spec, begin)
 	})
 	if err != nil {
@@ -61,6 +71,9 @@ func (c *Coordinator) member(r *Request) (*consumergroup.Group, *consumergroup.M
 }
 
 func (c *Coordinator) heartbeat(r *Request) (*Answer, error) {
+	if err := c.refresh(r.Group); err != nil {
+		return nil, err
+	}
 	g, m, err := c.member(r)
 	releases := err == nil && m.Releases(r.Generation)
 	if releases {
@@ -83,6 +96,7 @@ func (c *Coordinator) heartbeat(r *Request) (*Answer, error) {
 		}
 		answer.Reads = append(answer.Reads, Read{
 			Partition: claim.Partition, Since: claim.Since, Offset: offset, Ends: claim.Until != 0, Unstable: g.Unstable(claim.Partition),
+			TopicID: g.Topics()[claim.Topic].ID, LeaderEpoch: g.LeaderEpoch(claim.Partition),
 		})
 	}
 	return answer, nil
@@ -93,6 +107,7 @@ func (c *Coordinator) touch(r *Request, released bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if s := c.sessionLocked(r); s != nil {
+		s.unconfirmed = r.Anonymous
 		if s.seen = time.Now(); released {
 			s.owes = time.Time{}
 		}
@@ -153,6 +168,9 @@ func (c *Coordinator) commit(r *Request) (*Answer, error) {
 	if err == nil && len(r.Offsets) > 0 {
 		offsets := offsetsOf(r)
 		g, err = c.change(r.Group, func(g *consumergroup.Group, _ bool) (*consumergroup.Group, error) {
+			if err := checkEnds(r, offsets); err != nil {
+				return nil, err
+			}
 			if r.Do == Stage {
 				return g, g.Stage(r.Transaction, r.Member, r.Generation, offsets)
 			}
@@ -163,7 +181,8 @@ func (c *Coordinator) commit(r *Request) (*Answer, error) {
 		return nil, err
 	}
 	c.touch(r, false)
-	return &Answer{Generation: g.Generation}, nil
+	m := g.Member(r.Member)
+	return &Answer{Generation: g.Generation, Rebalance: m == nil || m.Changed > r.Generation || m.Owes()}, nil
 }
 
 func (c *Coordinator) leave(r *Request) (*Answer, error) {

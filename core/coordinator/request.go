@@ -19,6 +19,7 @@ const (
 	Commit    Do = "commit"    // Member, Generation, Offsets
 	Stage     Do = "stage"     // as Commit, in a Transaction
 	Resolve   Do = "resolve"   // Transaction, Committed
+	Advance   Do = "advance"   // Member, Generation, Logs: the member is about to read in later leader epochs
 	Leave     Do = "leave"     // Member, Generation
 	Reset     Do = "reset"     // Offsets
 	Delete    Do = "delete"
@@ -40,6 +41,10 @@ type Request struct {
 	Newest      bool   `json:"newest,omitempty"`
 	Transaction string `json:"transaction,omitempty"`
 	Committed   bool   `json:"committed,omitempty"` // else the transaction is aborted
+	// Logs describes the partitions of Offsets in Join and Reset. In Commit and Stage it lists those that end too early.
+	Logs []LogState `json:"logs,omitempty"`
+	// Anonymous means that the broker generated the Member of a Join, so that a retry creates another member.
+	Anonymous bool `json:"anonymous,omitempty"`
 }
 
 // Offset is a place in a partition.
@@ -50,6 +55,8 @@ type Answer struct {
 	Generation int32  `json:"generation,omitempty"`
 	Reads      []Read `json:"reads,omitempty"`
 	Groups     []View `json:"groups,omitempty"`
+	// Rebalance, after a Commit, means that the assignment of the member has changed or it has partitions to release.
+	Rebalance bool `json:"rebalance,omitempty"`
 }
 
 // Read is a partition that a member reads.
@@ -62,6 +69,9 @@ type Read struct {
 	Ends bool `json:"ends,omitempty"`
 	// Unstable says that a transaction is about to commit another offset, or to be aborted: nobody may begin at Offset.
 	Unstable bool `json:"unstable,omitempty"`
+	// TopicID and LeaderEpoch identify the log that the group's offsets refer to; 0 if unknown.
+	TopicID     uint64 `json:"topic_id,omitempty"`
+	LeaderEpoch int32  `json:"leader_epoch,omitempty"`
 }
 
 // View is a group as others see it.
@@ -118,6 +128,8 @@ func (c *Coordinator) serve(ctx context.Context, r *Request) (*Answer, error) {
 		return c.commit(r)
 	case Resolve:
 		return c.resolve(r)
+	case Advance:
+		return c.advance(r)
 	case Leave:
 		return c.leave(r)
 	case Reset:

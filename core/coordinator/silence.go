@@ -1,6 +1,7 @@
 package coordinator
 
 import (
+	"slices"
 	"time"
 
 	"github.com/wasmill/wasmill/core/consumergroup"
@@ -15,6 +16,8 @@ const (
 	unusedRetention = 2 * MaxSession
 	// MaxSession bounds how long a member may be silent, or keep partitions that it is to give up.
 	MaxSession = time.Hour
+	// lostJoinTimeout replaces the session timeout of a member whose join response appears to be lost.
+	lostJoinTimeout = 6 * time.Second
 )
 
 // Maintain does what time brings: members go that were silent for too long, or do not give up what they are to; partitions are
@@ -90,6 +93,9 @@ func (e *entry) goneLocked(now time.Time) map[string]string {
 		if s.polls == 0 && now.Sub(s.seen) > m.SessionTimeout {
 			why = "it was silent for too long"
 		}
+		if s.unconfirmed && now.Sub(s.seen) > lostJoinTimeout && e.retriedLocked(m) {
+			why = "it sent no request after its join, which the client appears to have retried"
+		}
 		if why != "" {
 			if gone == nil {
 				gone = map[string]string{}
@@ -98,4 +104,17 @@ func (e *entry) goneLocked(now time.Time) map[string]string {
 		}
 	}
 	return gone
+}
+
+// retriedLocked reports whether an active member with the same subscription joined after m.
+func (e *entry) retriedLocked(m *consumergroup.Member) bool {
+	for id, s := range e.sessions {
+		if s.unconfirmed {
+			continue
+		}
+		if other := e.group.Member(id); other.Joined > m.Joined && slices.Equal(other.Topics, m.Topics) {
+			return true
+		}
+	}
+	return false
 }

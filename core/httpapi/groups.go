@@ -142,7 +142,27 @@ func fromMember(got *broker.GroupFetched) []byte {
 	return append(out, ']')
 }
 
-func (c *call) commitGroup() error { return c.position(c.s.broker.CommitGroup) }
+// headerRebalance in the response to a commit tells a member that is still processing records to fetch again.
+const headerRebalance = "Wasmill-Rebalance"
+
+// progressCommitter is implemented by a broker that reports rebalances after a commit.
+type progressCommitter interface {
+	CommitGroupProgress(ctx context.Context, group string, at api.GroupPosition) (rebalance bool, err error)
+}
+
+func (c *call) commitGroup() error {
+	committer, ok := c.s.broker.(progressCommitter)
+	if !ok {
+		return c.position(c.s.broker.CommitGroup)
+	}
+	return c.position(func(ctx context.Context, group string, at api.GroupPosition) error {
+		rebalance, err := committer.CommitGroupProgress(ctx, group, at)
+		if rebalance {
+			c.http.Response.Header.Set(headerRebalance, "true")
+		}
+		return err
+	})
+}
 
 func (c *call) leaveGroup() error { return c.position(c.s.broker.LeaveGroup) }
 

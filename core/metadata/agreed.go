@@ -14,8 +14,9 @@ const (
 	// FirstVersion is agreed on as long as nothing else is. Its commands are those of version 1.
 	FirstVersion = 1
 	// KnownVersion is the newest that this broker knows. Version 4 also stands for internal topics, and
-	// entries of partitions, that earlier ones would take for something else.
-	KnownVersion = 5
+	// entries of partitions, that earlier ones would take for something else. Version 6 adds leader epochs to the
+	// state of consumers, and partition snapshots without the aborted transactions that compaction has removed.
+	KnownVersion = 6
 )
 
 // AgreeVersion says that every broker, from now on, knows the commands of a version. The agreed version never

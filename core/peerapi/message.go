@@ -29,6 +29,8 @@ const (
 	CallClaim                         // Claim, answered with PositionIs
 	CallCoordinate                    // Coordinate, answered with Coordinated
 	CallProduceIn                     // ProduceIn, answered with Produced
+	CallFetchEpochs                   // Fetch, answered with FetchedEpochs; agreed version 6
+	CallValidate                      // Validate, answered with Validated; agreed version 6
 )
 
 // version is that of all messages.

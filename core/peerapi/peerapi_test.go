@@ -40,6 +40,7 @@ var requests = []struct {
 	{CallDerivation, &Derivation{ID: 3, Begun: true}, "0118c80103017261772062617463686573"},
 	{CallMeasure, &Measure{}, "011ac8017261772062617463686573"},
 	{CallProduceIn, &ProduceIn{Produce{Partition: orders}, record.Transaction{ProducerID: 7, Epoch: 3}}, "0120c801ac02066f72646572730400000e067261772062617463686573"},
+	{CallValidate, &Validate{Topic: "seen", Number: 1, LeaderEpoch: 2, Offset: 3}, "0124c801047365656e0204067261772062617463686573"},
 	{CallCoordinate, &Coordinate{Partition: orders, Request: []byte("{}")}, "011ec801ac02066f726465727304027b7d7261772062617463686573"},
 }
 
@@ -68,6 +69,8 @@ var answers = []struct {
 	}, "01000102036d40310401d00f01650102036d4031020406080a0c0e1012141e000000"},
 	{&Measured{Partitions: []MeasuredPartition{{TopicID: 300, Number: 1, Records: 2, Bytes: 3}}}, "0101ac0202040607000000"},
 	{&Coordinated{Answer: []byte("{}")}, "01027b7d04000000"},
+	{&Validated{LogEpoch{300, 2}, 3}, "01ac02040605000000"},
+	{&FetchedEpochs{Epochs: []LogEpoch{{300, 2}}}, "010001ac020406000000"},
 	{&PlanIs{Plan: "p"}, "01017003000000"},
 	{&Described{States: []api.PartitionState{{Partition: 1, Leader: "2", HighWatermark: 3, SizeBytes: 4, State: api.PartitionServing}}}, "01010201320006080773657276696e670011000000"},
 }

@@ -1,0 +1,42 @@
+package partition
+
+import (
+	"errors"
+
+	"github.com/wasmill/wasmill/core/record"
+	"github.com/wasmill/wasmill/raftstore/log"
+)
+
+// LeaderEpoch returns the leader epoch of the last entry in the replica's log. No record that was read before the call
+// has a greater epoch. If records are lost, those that take their offsets have a greater epoch.
+func LeaderEpoch(p *Partition) int32 { return int32(uint32(log.LastTerm(p.log))) }
+
+// ValidateOffset checks the position of a consumer that has read only records of at most the given leader epoch. It
+// returns offset if the log still has that history. Otherwise it returns the lower offset at which the log diverges:
+// the first record of a later epoch, or the end of the log. Compare Kafka's OffsetForLeaderEpoch (KIP-320).
+func ValidateOffset(p *Partition, epoch int32, offset int64) (int64, error) {
+	if !p.life.beginRead() {
+		return 0, p.refusal("fetch "+p.name, p.life.now())
+	}
+	defer p.life.readers.RUnlock()
+	valid := min(offset, p.highWatermark.Load())
+	// Binary search. The first probe is the record before the position, which usually decides.
+	low, high := p.logStart.Load(), valid
+	for at := high - 1; low < high; at = low + (high-low)/2 {
+		data, err := p.log.Read(nil, at, valid, 1)
+		var damage *log.CorruptionError
+		switch batch := record.Batch(data); {
+		case errors.Is(err, log.ErrOffsetOutOfRange), errors.As(err, &damage): // the record cannot be delivered anyway
+			low = at + 1
+		case err != nil:
+			return 0, p.readError(at, err)
+		case len(data) == 0: // removed by compaction
+			high = at
+		case batch.LeaderEpoch() > epoch:
+			high, valid = at, batch.BaseOffset()
+		default:
+			low = batch.NextOffset()
+		}
+	}
+	return valid, nil
+}
