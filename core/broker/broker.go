@@ -384,6 +384,8 @@ func (b *Broker) compose() {
 		Propose: b.changes.propose, Logger: b.logger,
 	}
 	b.compaction = &compaction{
+		mayForgetAborted: func() bool { return agreeIfKnown(b.ctx, b, forgetAbortedVersion) },
+
 		catalog: b.catalog, due: make(chan struct{}, 1), tableBytes: o.CompactTableBytes, pace: pace{perSecond: o.CompactRate},
 		observer: o.Observer, logger: b.logger, lifetime: b.ctx,
 	}

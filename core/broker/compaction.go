@@ -8,6 +8,9 @@ import (
 	"github.com/wasmill/wasmill/core/partition"
 )
 
+// forgetAbortedVersion is the cluster version from which compaction drops aborted transactions from the state.
+const forgetAbortedVersion = 6
+
 // compaction compacts partitions, one at a time, apart from maintenance, which must not wait for it.
 type compaction struct {
 	catalog    *catalog
@@ -17,6 +20,8 @@ type compaction struct {
 	observer   Observer
 	logger     *slog.Logger
 	lifetime   context.Context // of the broker
+
+	mayForgetAborted func() bool // see partition.Compaction
 }
 
 // notify has all partitions looked at once more. It does not wait.
@@ -46,6 +51,7 @@ func (c *compaction) partition(topic string, p *partition.Partition) {
 	start := time.Now()
 	done, err := p.Compact(partition.Compaction{
 		TableBytes: c.tableBytes, Work: func(bytes int) error { return c.pace.wait(c.lifetime, bytes) },
+		MayForgetAborted: c.mayForgetAborted,
 	})
 	if err != nil && c.lifetime.Err() == nil {
 		c.logger.Warn("compaction failed; what is done stays, and maintenance tries again", "partition", p.Name(), "error", err)

@@ -13,6 +13,9 @@ type Compaction struct {
 	TableBytes int64 // memory for keys
 	// Work is called before so many bytes are read or written. It may wait; an error of it ends the compaction.
 	Work func(bytes int) error
+	// MayForgetAborted reports whether all brokers can restore a snapshot that omits the aborted transactions which
+	// compaction has removed. nil means false.
+	MayForgetAborted func() bool
 }
 
 // errEnding ends the compaction of a partition that is closing.
@@ -32,8 +35,12 @@ func (p *Partition) Compact(o Compaction) (log.Compacted, error) {
 	if !c.Compact || !ok || aged == 0 {
 		return log.Compacted{}, nil
 	}
+	dirtyRatio := c.DirtyRatio
+	if abortedCount(p) >= crowdedAborted {
+		dirtyRatio = 0
+	}
 	done, err := p.log.Compact(log.Compaction{
-		SafeIndex: index, DirtyRatio: c.DirtyRatio, MinAge: c.CompactAfter, TombstoneAge: c.TombstoneAge,
+		SafeIndex: index, DirtyRatio: dirtyRatio, MinAge: c.CompactAfter, TombstoneAge: c.TombstoneAge,
 		Now: time.UnixMilli(aged), TableBytes: o.TableBytes,
 		Work: func(bytes int) error {
 			if p.life.now() != serving {
@@ -43,6 +50,7 @@ func (p *Partition) Compact(o Compaction) (log.Compacted, error) {
 		},
 		Replace: p.replica.Trim, Transactions: p.outcomesNow(),
 	})
+	forgetCompacted(p, o.MayForgetAborted)
 	if err != nil && p.life.now() == serving {
 		return done, fmt.Errorf("compact %s: %w", p.name, err)
 	}

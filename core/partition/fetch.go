@@ -67,11 +67,18 @@ const maxEmptyReads = 8
 // readOn adds to f what is committed of one read of the log.
 func (p *Partition) readOn(f *Fetched, end int64, maxBytes int) error {
 	offset, had := f.Next, len(f.Batches)
+	before := compactedEnd(p.log)
 	transactional, err := p.readLog(f, end, maxBytes)
 	if err != nil || !transactional {
 		return err
 	}
-	return p.keepCommitted(f, had, offset)
+	err = p.keepCommitted(f, had, offset)
+	// Compaction may have replaced the segment after the read, and dropped its aborted transactions from the state
+	// before keepCommitted. The caller then reads again.
+	if now := compactedEnd(p.log); now != before && offset < now {
+		f.Batches, f.Next = f.Batches[:had], offset
+	}
+	return err
 }
 
 // readLog adds to f all batches of one read of the log, and reports whether any belongs to a transaction.
@@ -146,7 +153,7 @@ func (p *Partition) publish(next, stable, start int64) {
 	next = max(next, p.highWatermark.Load())
 	p.highWatermark.Store(next)
 	start = min(next, max(start, p.logStart.Load()))
-	p.stable.Store(max(stable, start, p.stable.Load())) // retention does not wait for a transaction
+	p.stable.Store(max(stable, start, p.stable.Load())) // earlier versions trimmed open transactions
 	p.logStart.Store(start)
 	if p.advanced != nil {
 		close(p.advanced)

@@ -77,6 +77,9 @@ func (m machine) Restore(r io.Reader, committed int64) error {
 	if err != nil {
 		return err
 	}
+	if err := recoverAborted(m.p, s, committed); err != nil {
+		return err
+	}
 	m.p.stateMu.Lock()
 	m.p.state = s
 	m.p.aging.observe(s.undoubted())

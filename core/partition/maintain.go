@@ -30,7 +30,10 @@ func (p *Partition) Maintain(now time.Time) error {
 		return nil
 	}
 	p.stateMu.Lock()
-	now, observed := p.aging.read(now), p.state.next
+	// Retention stops at the last stable offset: no consumer could read later records yet, and an open transaction
+	// would commit in part. The transaction timeout bounds the delay.
+	now, observed := p.aging.read(now), p.state.stableBefore(p.state.next)
+	crowded := p.state.abortedCount >= crowdedAborted
 	p.stateMu.Unlock()
 	config := p.config.Load()
 	retention := config.retention(now)
@@ -39,6 +42,9 @@ func (p *Partition) Maintain(now time.Time) error {
 	given.BeforeOffset = p.logStart.Load()
 	if config.Compact && (given.MaxAge == 0 || given.MaxAge > compactWithin) {
 		given.MaxAge = compactWithin
+	}
+	if config.Compact && crowded {
+		given.MaxAge = min(given.MaxAge, crowdedCompactWithin)
 	}
 	rolled := p.log.RollExpired(given)                             // what cannot be sealed now stays until the next time, and keeps nothing else
 	err := p.trim(min(p.log.RetentionOffset(retention), observed)) // the clock has not observed later records

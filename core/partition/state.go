@@ -33,6 +33,7 @@ const maxPlansBytes = 64 << 20
 
 // state is what the entries of a partition add up to, apart from the records themselves. It depends on
 // the entries alone, without clock or I/O, so that every replica has the same, whatever snapshot it began with.
+// The exception is the list of aborted transactions: see forgetCompacted.
 type state struct {
 	next     int64 // offset after the last applied record: the high watermark
 	logStart int64 // offsets below it are deleted

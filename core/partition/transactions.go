@@ -90,11 +90,14 @@ func (p *Partition) admitTransactionalLocked(l replica.Leadership, a *Append) (*
 }
 
 func (p *Partition) tooManyAborted() error {
-	remedy := "purge old records, or lower the retention"
-	if p.config.Load().Compact { // old records may be the current values of their keys
-		remedy = "compaction does not lower that count: write the current value of each key again without a transaction, then purge what is before these"
+	if p.config.Load().Compact {
+		return errcode.New(errcode.Overloaded,
+			"%s: the log has reached the limit of %d aborted transactions; retry after compaction has removed them",
+			p.ops.append, maxAborted)
 	}
-	return errcode.New(errcode.InvalidTxnState, "%s: the log has %d aborted transactions, and takes no other transaction; %s", p.ops.append, maxAborted, remedy)
+	return errcode.New(errcode.InvalidTxnState,
+		"%s: the log has reached the limit of %d aborted transactions; purge old records, or lower the retention",
+		p.ops.append, maxAborted)
 }
 
 // OpenTransactions are those that have records here and no marker, in no order.

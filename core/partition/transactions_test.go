@@ -139,7 +139,7 @@ func TestProducerTransactionsAgreeWithAModel(t *testing.T) {
 			"": m.check, "write": m.write, "write more": m.write, "end": m.end, "end more": m.end, "late": m.late,
 			"maintain": func(rt *rapid.T) {
 				succeeds(rt, m.p.Maintain(time.Now()), m.p.Maintain(time.Now()))
-				done, err := m.p.Compact(Compaction{TableBytes: 1 << 10, Work: func(int) error { return nil }})
+				done, err := m.p.Compact(forgetting)
 				succeeds(rt, err)
 				removed += done.Records
 			},
@@ -189,7 +189,7 @@ func TestWritesRaceTheirMarker(t *testing.T) {
 }
 
 // TestNewReplicaKnowsTransactions: one that begins with a snapshot hides what is aborted, and waits for a transaction whose
-// beginning retention has taken.
+// beginning an earlier version's retention has taken.
 func TestNewReplicaKnowsTransactions(t *testing.T) {
 	rs := newReplicas(t, func(c *Config) { c.SegmentBytes, c.RetentionBytes = 64<<10, 128<<10 })
 	rs.found("a")
@@ -197,7 +197,11 @@ func TestNewReplicaKnowsTransactions(t *testing.T) {
 	a := rs.lead("a")
 	open, aborted := record.Transaction{ProducerID: 1}, record.Transaction{ProducerID: 2}
 	succeeds(t, appendIn(t, a, open, "k=gone"), appendIn(t, a, aborted, "k=aborted"), mark(t, a, aborted, false))
-	(&numbered{t: t}).trim(a)
+	w := &numbered{t: t}
+	for compactedEnd(a.log) == 0 {
+		w.write(a, 23)
+		succeeds(t, a.write(entryMeta{trimTo: a.log.EndOffset() - 5}), a.Maintain(time.Now()))
+	}
 	aborted.Epoch++
 	succeeds(t, appendIn(t, a, open, "k=last"), appendIn(t, a, aborted, "k=aborted"), mark(t, a, aborted, false), a.Maintain(time.Now()))
 	rs.caughtUp(rs.join("c"), a)
@@ -212,7 +216,8 @@ func TestNewReplicaKnowsTransactions(t *testing.T) {
 }
 
 func TestTransactionsThatCannotBegin(t *testing.T) {
-	r := newRig(t, vfs.NewMem())
+	r, c := newRig(t, vfs.NewMem()), &clocks{wall: time.Now()}
+	r.uptime = c.uptime
 	p := r.open()
 	defer r.close(p)
 	first, second := record.Transaction{ProducerID: 7}, record.Transaction{ProducerID: 7, Epoch: 1}
@@ -231,13 +236,14 @@ func TestTransactionsThatCannotBegin(t *testing.T) {
 	wantCode(t, appendIn(t, p, record.Transaction{ProducerID: 9}, "k=v"), errcode.InvalidTxnState)
 	r.config.Compact = true
 	succeeds(t, p.Reconfigure(r.config))
-	if err := appendIn(t, p, record.Transaction{ProducerID: 9}, "k=v"); !strings.Contains(fmt.Sprint(err), "each key again") {
-		t.Errorf("the advice for a compacted topic loses keys: %v", err)
+	wantCode(t, appendIn(t, p, record.Transaction{ProducerID: 9}, "k=v"), errcode.Overloaded)
+	for range 10 { // without any further write
+		c.pass(time.Minute)
+		succeeds(t, p.Maintain(c.wall))
+		_, err := p.Compact(forgetting)
+		succeeds(t, err)
 	}
-	again, err := p.Append(t.Context(), Append{Data: recordtest.Batch(t, "current")})
-	succeeds(t, err)
-	_, err = p.DeleteRecords(t.Context(), again.BaseOffset)
-	succeeds(t, err, appendIn(t, p, record.Transaction{ProducerID: 9}, "k=v"))
+	succeeds(t, appendIn(t, p, record.Transaction{ProducerID: 9}, "k=v"))
 }
 
 func transactionalState() *state {

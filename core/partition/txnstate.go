@@ -7,7 +7,7 @@ import (
 )
 
 // maxAborted bounds the aborted transactions that a partition remembers. It must remember each until its records are behind the
-// log start offset, so no transaction begins while there are as many.
+// log start offset or removed by compaction, so no transaction begins while there are as many.
 const maxAborted = 1 << 20
 
 // transactions is the part of the state that says which records are committed.
