@@ -130,8 +130,15 @@ func (c *coordinators[C, Q, A]) maintain(ctx context.Context, t *topicState) {
 		}
 	}
 	c.mu.Lock()
-	maps.DeleteFunc(c.local, func(p *partition.Partition, _ C) bool { return !replicas[p] })
+	all := maps.Clone(c.local)
+	// A replica that still leads is about to be closed. Its coordinator stays until it can be unloaded.
+	maps.DeleteFunc(c.local, func(p *partition.Partition, _ C) bool { return !replicas[p] && !p.Leads() })
 	c.mu.Unlock()
+	for p, local := range all {
+		if former, ok := any(local).(interface{ Unload() }); ok && !p.Leads() {
+			former.Unload()
+		}
+	}
 	if wanted := defaultReplication(b.meta.Image()); wanted > t.meta.Replication && t.places[0].here() {
 		if _, err := b.changes.serve(ctx, metadata.AlterTopic{Name: c.topic, Replication: wanted}, c.topic); err != nil && ctx.Err() == nil {
 			b.logger.Warn("an internal topic does not get more replicas; retrying", "topic", c.topic, "replicas", wanted, "error", err)

@@ -21,7 +21,9 @@ func newGroups(b *Broker) *groups {
 	return (&groups{
 		topic: groupsTopic,
 		start: func(p *partition.Partition, logger *slog.Logger) *coordinator.Coordinator {
-			return coordinator.New(p, groupTopics{b.meta.Image}, logger)
+			c := coordinator.New(p, groupTopics{b.meta.Image}, logger)
+			c.UseBudget(b.stateBudget)
+			return c
 		},
 		question: func(r *coordinator.Request) question {
 			return question{wait: r.Wait, repeatable: r.Do != coordinator.Reset && r.Do != coordinator.Delete}

@@ -345,3 +345,11 @@ func TestBadMembers(t *testing.T) {
 	wantCode(t, "not a member", b.CommitGroup(t.Context(), "g", zombie), errcode.UnknownMemberID)
 	wantCode(t, "members", b.DeleteGroup(t.Context(), "g"), errcode.NonEmptyGroup)
 }
+
+func TestGroupsAndTransactionsUseTheStateBudget(t *testing.T) {
+	b, ctx := start(t, Options{CoordinatorStateBytes: 1}), t.Context()
+	makeTopic(t, b, "orders", 1)
+	join := api.GroupJoin{Topics: []string{"orders"}}
+	wantCode(t, "join", second(b.JoinGroup(ctx, "g", join, OffsetSpec{})), errcode.Overloaded)
+	wantCode(t, "init", second(b.InitTransactions(ctx, "x", api.TransactionInit{})), errcode.Overloaded)
+}

@@ -39,7 +39,9 @@ func newTransactions(b *Broker) *transactions {
 	x := new(transactions)
 	x.topic, x.needs = transactionsTopic, transactionsVersion
 	x.start = func(p *partition.Partition, logger *slog.Logger) *txn.Coordinator {
-		return txn.New(p, x, &x.counts, logger)
+		c := txn.New(p, x, &x.counts, logger)
+		c.UseBudget(b.stateBudget)
+		return c
 	}
 	x.question = func(*txn.Request) question { return question{repeatable: true} }
 	x.register(b)

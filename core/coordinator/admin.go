@@ -16,6 +16,9 @@ func (c *Coordinator) reset(r *Request) (*Answer, error) {
 			g.Assignor, g.EmptySince = consumergroup.Sticky, time.Now().UTC()
 		}
 		epochs, err := c.epochsOf(r)
+		if err == nil {
+			err = c.admit(g, isNew, r)
+		}
 		if err != nil {
 			return nil, err
 		}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/wasmill/wasmill/core/consumergroup"
 	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/internal/statebudget"
 	"github.com/wasmill/wasmill/core/statelog"
 )
 
@@ -19,6 +20,9 @@ type Coordinator struct {
 	log    *statelog.Log[*change]
 	topics consumergroup.Topics
 	logger *slog.Logger
+
+	account  *statebudget.Account // nil: no limit
+	admitted admitted             // covered by the log's turn
 
 	mu     sync.Mutex // covers groups; held for moments
 	groups map[string]*entry
@@ -68,6 +72,7 @@ func (c *Coordinator) change(group string, apply func(g *consumergroup.Group, is
 // none of their own.
 func (c *Coordinator) carryOut(changes []*change, write func([]statelog.Record) error) error {
 	next := map[string]*consumergroup.Group{}
+	c.admitted = admitted{}
 	for _, ch := range changes {
 		before, made := next[ch.group]
 		if !made {
@@ -131,6 +136,7 @@ func (c *Coordinator) publish(next map[string]*consumergroup.Group) {
 			e = &entry{sessions: map[string]*session{}}
 			c.groups[name] = e
 		}
+		c.account.Add(groupSize(g) - groupSize(e.group))
 		e.replaceLocked(g)
 		if g == nil {
 			delete(c.groups, name)

@@ -282,3 +282,23 @@ func TestAdministration(t *testing.T) {
 	ask(t, c, Request{Do: Delete})
 	refused(t, c, Request{Do: Describe}, errcode.GroupIDNotFound)
 }
+
+func TestRetriedJoinLeavesNoPhantomMember(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := coordinate(new(statelogtest.Log).Elect())
+		anonymous := func(id string) int32 {
+			return ask(t, c, Request{Do: Join, Member: id, Spec: spec(), Anonymous: true}).Generation
+		}
+		join(t, c, "named")
+		anonymous("lost")
+		ask(t, c, Request{Do: Heartbeat, Member: "retry", Generation: anonymous("retry")})
+		anonymous("slow")
+		time.Sleep(lostJoinTimeout + time.Second)
+		if err := c.Maintain(); err != nil {
+			t.Fatal(err)
+		}
+		if got := ask(t, c, Request{Do: Describe}).Groups[0].Members; len(got) != 3 || got[0].ID != "named" {
+			t.Errorf("the members are %+v", got)
+		}
+	})
+}

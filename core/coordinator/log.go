@@ -20,11 +20,14 @@ func (c *Coordinator) load(replay statelog.Replay) error {
 		e.replaceLocked(nil)
 	}
 	c.groups = make(map[string]*entry, len(groups))
+	var size int64
 	for name, g := range groups {
+		size += groupSize(g)
 		e := &entry{sessions: map[string]*session{}}
 		e.replaceLocked(g)
 		c.groups[name] = e
 	}
+	c.account.Set(size)
 	if len(groups) > 0 {
 		c.logger.Info("consumer groups are coordinated here", "groups", len(groups), "took", time.Since(began))
 	}

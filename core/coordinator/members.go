@@ -21,6 +21,9 @@ func (c *Coordinator) join(r *Request) (*Answer, error) {
 			g.Assignor = consumergroup.Sticky
 		}
 		epochs, err := c.epochsOf(r)
+		if err == nil {
+			err = c.admit(g, isNew, r)
+		}
 		if err != nil {
 			return nil, err
 		}

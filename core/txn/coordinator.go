@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 
 	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/internal/statebudget"
 	"github.com/wasmill/wasmill/core/record"
 	"github.com/wasmill/wasmill/core/statelog"
 )
@@ -37,6 +38,8 @@ type Coordinator struct {
 	cluster Cluster
 	counts  *Counts
 	logger  *slog.Logger
+	account *statebudget.Account // nil: no limit
+	loads   atomic.Int64         // how often written was replaced
 
 	mu         sync.Mutex // covers the fields below; held for moments
 	written    table
@@ -89,13 +92,17 @@ func (c *Coordinator) change(id string, apply func(s *State) error) (State, erro
 
 func (c *Coordinator) carryOut(changes []*change, write func([]statelog.Record) error) error {
 	next := map[string]State{}
+	var growth int64
 	for _, ch := range changes {
 		before, changed := next[ch.id]
 		if !changed {
 			before = c.state(ch.id)
 		}
 		ch.after = before
-		if ch.err = ch.apply(&ch.after); ch.err == nil && !reflect.DeepEqual(ch.after, before) {
+		if ch.err = ch.apply(&ch.after); ch.err == nil {
+			ch.err = c.admit(ch.id, before, ch.after, &growth)
+		}
+		if ch.err == nil && !reflect.DeepEqual(ch.after, before) {
 			next[ch.id] = ch.after
 		}
 	}
@@ -111,6 +118,7 @@ func (c *Coordinator) carryOut(changes []*change, write func([]statelog.Record) 
 	for id, s := range next {
 		c.written.set(id, s)
 	}
+	c.account.Add(growth)
 	return nil
 }
 
@@ -126,7 +134,13 @@ func (c *Coordinator) load(replay statelog.Replay) error {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	c.loads.Add(1)
 	c.written = read
+	var size int64
+	for id, s := range read.states {
+		size += stateSize(id, s)
+	}
+	c.account.Set(size)
 	return nil
 }
 

@@ -48,12 +48,17 @@ func (c *Coordinator) Serve(ctx context.Context, r *Request) (*Answer, error) {
 	if err := c.log.Load(); err != nil {
 		return nil, err
 	}
-	if r.Do == Fail || r.Do == Check || r.Do == Describe || r.Do == List {
+	loads := c.loads.Load()
+	confirm := r.Do == Fail || r.Do == Check || r.Do == Describe || r.Do == List
+	if confirm {
 		if err := c.log.Confirm(); err != nil {
 			return nil, err
 		}
 	}
 	answer, err := c.serve(ctx, r)
+	if confirm && c.loads.Load() != loads { // an unloaded state would show every transaction as unknown
+		return nil, errcode.New(errcode.NotLeaderOrFollower, "the transaction coordinator has changed; retry")
+	}
 	if err == nil {
 		return &answer, nil
 	}
