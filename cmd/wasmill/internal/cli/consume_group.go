@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"math"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -35,7 +34,7 @@ func (a *app) consumeGroup(cmd *cobra.Command, topic string, f consumeFlags) err
 	return a.withClient(func(c *client.Client) error {
 		g, err := client.JoinGroup(cmd.Context(), c, client.GroupOptions{
 			Group: f.group, Topics: []string{topic}, Start: start, MaxBytes: f.maxBytes, OnRetry: a.retrying,
-			CommitEvery:  math.MaxInt64, // share does
+			CommitEvery:  -1, // after each Poll, which also flushes the output
 			BeforeCommit: func() error { return errors.Join(write.flush(), out.Flush()) },
 		})
 		if err != nil {
@@ -46,7 +45,12 @@ func (a *app) consumeGroup(cmd *cobra.Command, topic string, f consumeFlags) err
 		err = r.share(cmd.Context(), g)
 		leave, cancel := context.WithTimeout(context.WithoutCancel(cmd.Context()), a.timeout)
 		defer cancel()
-		return cmp.Or(err, g.Close(leave), write.close(), out.Flush()) // what follows the first may be the same
+		closed := g.Close(leave)
+		if client.IsCode(closed, client.CodeIllegalGeneration) || client.IsCode(closed, client.CodeUnknownMemberID) {
+			a.warn("the group was reset or rebalanced, so the last records may be delivered again: %v", closed)
+			closed = nil
+		}
+		return cmp.Or(err, closed, write.close(), out.Flush()) // what follows the first may be the same
 	})
 }
 
@@ -64,10 +68,7 @@ func (r *readout) share(ctx context.Context, g *client.GroupConsumer) error {
 		if err != nil && ctx.Err() != nil {
 			return nil // interrupted, as it should be
 		}
-		if err = enough(err); err == nil {
-			err = g.Commit(ctx)
-		}
-		if err != nil {
+		if err = enough(err); err != nil {
 			return err
 		}
 	}
