@@ -207,7 +207,7 @@ func hashRecord(h hash.Hash, offset int64, r record.Record) {
 	}
 }
 
-// CaughtUp waits until no derivation is behind its source, and returns all of them.
+// CaughtUp waits until no running derivation is behind its source, and returns all of them.
 func CaughtUp(ctx context.Context, c *client.Client) ([]client.Derivation, error) {
 	tick := time.NewTicker(20 * time.Millisecond)
 	defer tick.Stop()
@@ -217,6 +217,9 @@ func CaughtUp(ctx context.Context, c *client.Client) ([]client.Derivation, error
 			return nil, err
 		}
 		behind := slices.ContainsFunc(all, func(d client.Derivation) bool {
+			if d.Paused {
+				return len(d.Progress) == 0
+			}
 			return len(d.Progress) == 0 || slices.ContainsFunc(d.Progress, func(p client.DerivationProgress) bool { return p.Lag != 0 || p.Error != "" })
 		})
 		if !behind {

@@ -1,5 +1,7 @@
 // Package olddata keeps a data directory that an earlier version of the broker wrote, and says what
 // every later version must find in it. The directory is packed into testdata by the program in make.
+//
+// Each directory is named after the agreed version in its metadata.
 package olddata
 
 import (
@@ -16,6 +18,8 @@ type Expectation struct {
 	State     State      `json:"state"`
 	Producers []Producer `json:"producers"`
 	Filters   []Filter   `json:"filters"`
+	// Version is the agreed version of the directory, or 0 in the two oldest directories.
+	Version int `json:"version,omitempty"`
 }
 
 // State is everything that clients see of a broker at rest: nothing is produced and every derivation

@@ -104,7 +104,10 @@ func TestDataOfEarlierVersions(t *testing.T) {
 	}
 	for _, archive := range archives {
 		name := strings.TrimSuffix(archive, ".tar.gz")
-		t.Run(filepath.Base(name), func(t *testing.T) { openOld(t, name) })
+		t.Run(filepath.Base(name), func(t *testing.T) {
+			t.Parallel()
+			openOld(t, name)
+		})
 	}
 }
 
@@ -119,6 +122,9 @@ func openOld(t *testing.T, name string) {
 	}
 	b := harness.Start(t, harness.Options{Data: data})
 	c := b.Client(t)
+	if err := want.AwaitTransactions(deadline(t), c); err != nil {
+		t.Fatal(err)
+	}
 	expectSame(t, "after opening", plain(t, want.State), observe(t, c))
 	checkFilters(t, c, want.Filters)
 
@@ -138,6 +144,7 @@ func openOld(t *testing.T, name string) {
 		}
 	}
 	checkFilters(t, c, want.Filters)
+	checkFeatures(t, c, want.Version)
 
 	now := observe(t, c)
 	b.Kill(t)

@@ -1,7 +1,7 @@
 // Command make writes the data directory that tests/olddata checks, with the broker binary of the
 // version to keep:
 //
-//	go run ./tests/olddata/make -binary PATH -out tests/olddata/testdata/v1
+//	go run ./tests/olddata/make -binary PATH -version 5 -out tests/olddata/testdata/v5
 //
 // It produces in every form, changes pipelines, views and derivations, stops the broker once in order,
 // goes on, kills it while records are written and a derivation is behind, and packs what is on disk into
@@ -22,6 +22,7 @@ import (
 	"path/filepath"
 	"reflect"
 
+	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/tests/launch"
 	"github.com/wasmill/wasmill/tests/olddata"
 )
@@ -32,21 +33,22 @@ const attempts = 10
 func main() {
 	binary := flag.String("binary", "", "wasmill binary of the version whose data is to be kept")
 	out := flag.String("out", "tests/olddata/testdata/v1", "where to write: the name without .tar.gz and .json")
+	version := flag.Int("version", metadata.KnownVersion, "agreed version of the directory; selects the features to use")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer stop()
-	if err := run(ctx, *binary, *out); err != nil {
+	if err := run(ctx, *binary, *out, *version); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
 	}
 }
 
-func run(ctx context.Context, binary, out string) error {
+func run(ctx context.Context, binary, out string, version int) error {
 	if binary == "" {
 		return errors.New("name a wasmill binary with -binary")
 	}
 	for range attempts {
-		behind, err := attempt(ctx, binary, out)
+		behind, err := attempt(ctx, binary, out, version)
 		if err != nil || behind {
 			return err
 		}
@@ -56,7 +58,7 @@ func run(ctx context.Context, binary, out string) error {
 }
 
 // attempt makes a data directory and packs it, unless its derivations had caught up.
-func attempt(ctx context.Context, binary, out string) (behind bool, err error) {
+func attempt(ctx context.Context, binary, out string, version int) (behind bool, err error) {
 	work, err := os.MkdirTemp("", "wasmill-olddata-")
 	if err != nil {
 		return false, err
@@ -64,6 +66,7 @@ func attempt(ctx context.Context, binary, out string) (behind bool, err error) {
 	defer func() { err = errors.Join(err, os.RemoveAll(work)) }()
 	dir := filepath.Join(work, "data")
 	w := workload{
+		version: version,
 		start:   func() (*launch.Broker, error) { return start(ctx, binary, dir) },
 		filters: []olddata.Filter{{Derivation: "copy", Source: "plain", Output: "derived", From: []int64{0, 0}}},
 	}
@@ -76,11 +79,11 @@ func attempt(ctx context.Context, binary, out string) (behind bool, err error) {
 	if err := olddata.Pack(dir, out+".tar.gz"); err != nil {
 		return false, err
 	}
-	e := olddata.Expectation{Producers: w.producers, Filters: w.filters}
-	if e.MadeBy, e.State, err = observe(ctx, binary, out+".tar.gz", filepath.Join(work, "copy-1"), w.filters); err != nil {
+	e := olddata.Expectation{Producers: w.producers, Filters: w.filters, Version: version}
+	if e.MadeBy, e.State, err = observe(ctx, binary, out+".tar.gz", filepath.Join(work, "copy-1"), e); err != nil {
 		return false, err
 	}
-	_, again, err := observe(ctx, binary, out+".tar.gz", filepath.Join(work, "copy-2"), w.filters)
+	_, again, err := observe(ctx, binary, out+".tar.gz", filepath.Join(work, "copy-2"), e)
 	if err != nil {
 		return false, err
 	}
@@ -95,7 +98,7 @@ func start(ctx context.Context, binary, dir string) (*launch.Broker, error) {
 }
 
 // observe lets the broker say what is in the archive.
-func observe(ctx context.Context, binary, archive, dir string, filters []olddata.Filter) (version string, s olddata.State, err error) {
+func observe(ctx context.Context, binary, archive, dir string, e olddata.Expectation) (version string, s olddata.State, err error) {
 	if err := olddata.Unpack(archive, dir); err != nil {
 		return "", s, err
 	}
@@ -104,10 +107,13 @@ func observe(ctx context.Context, binary, archive, dir string, filters []olddata
 		return "", s, err
 	}
 	defer func() { err = errors.Join(err, b.Kill()) }()
+	if err := e.AwaitTransactions(ctx, b.Client); err != nil {
+		return "", s, err
+	}
 	if s, err = olddata.Observe(ctx, b.Client); err != nil {
 		return "", s, err
 	}
-	for _, f := range filters {
+	for _, f := range e.Filters {
 		if err := f.Check(ctx, b.Client); err != nil {
 			return "", s, err
 		}

@@ -23,6 +23,7 @@ const killAfter = 160
 
 // workload fills a data directory.
 type workload struct {
+	version   int // agreed version, which selects the features to use
 	start     func() (*launch.Broker, error)
 	filters   []olddata.Filter
 	producers []olddata.Producer
@@ -36,7 +37,9 @@ func (w *workload) run(ctx context.Context) error {
 		return err
 	}
 	w.c = b.Client
-	err = w.before(ctx)
+	if err = w.before(ctx); err == nil {
+		err = apply(ctx, w.c, w.version, beforeRestart)
+	}
 	if err := errors.Join(err, b.Stop()); err != nil {
 		return err
 	}
@@ -44,6 +47,9 @@ func (w *workload) run(ctx context.Context) error {
 		return err
 	}
 	w.c = b.Client
+	if err := apply(ctx, w.c, w.version, beforeKill); err != nil {
+		return errors.Join(err, b.Kill())
+	}
 	return w.after(ctx, b.Kill)
 }
 

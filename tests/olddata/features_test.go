@@ -1,0 +1,123 @@
+package olddata
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/wasmill/wasmill/core/metadata"
+	client "github.com/wasmill/wasmill/sdk/client/go"
+)
+
+func TestEveryVersionHasADirectory(t *testing.T) {
+	for version := metadata.FirstVersion; version <= metadata.KnownVersion; version++ {
+		if _, err := Load(fmt.Sprintf("testdata/v%d.json", version)); err != nil {
+			t.Errorf("%v; create it with tests/olddata/make", err)
+		}
+	}
+}
+
+// checkFeatures resumes the work that make/features.go left unfinished.
+func checkFeatures(t *testing.T, c *client.Client, version int) {
+	if version >= 3 {
+		checkGroup(t, c)
+	}
+	if version >= 5 {
+		checkQueue(t, c)
+		checkTransactions(t, c)
+		checkCompactedTopic(t, c)
+	}
+}
+
+func succeed(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func valuesOf(t *testing.T, c *client.Client, topic string) (values []string) {
+	t.Helper()
+	_, rows, err := ReadLog(deadline(t), c, topic, 0)
+	succeed(t, err)
+	for _, row := range rows {
+		values = append(values, strings.TrimSpace(string(row.Value)))
+	}
+	return values
+}
+
+func expectValues(t *testing.T, c *client.Client, topic string, want ...string) {
+	t.Helper()
+	if got := valuesOf(t, c, topic); !slices.Equal(got, want) {
+		t.Errorf("%s contains %q, want %q", topic, got, want)
+	}
+}
+
+func checkGroup(t *testing.T, c *client.Client) {
+	ctx := deadline(t)
+	stored, err := c.Group(ctx, "billing")
+	succeed(t, err)
+	if p := stored.Partitions; len(p) != 1 || p[0].Member != "billing-1" || p[0].Offset != 2 || p[0].Lag != 1 {
+		t.Fatalf("the group lost its assignment or offset: %+v", stored)
+	}
+	g, err := client.JoinGroup(ctx, c, client.GroupOptions{
+		Group: "billing", Member: "billing-1", Topics: []string{"invoices"},
+	})
+	succeed(t, err)
+	var got []string
+	for len(got) == 0 {
+		_, err := g.Poll(ctx, func(r *client.ConsumedRecord) error { got = append(got, string(r.Value)); return nil })
+		succeed(t, err)
+	}
+	succeed(t, g.Close(ctx))
+	stored, err = c.Group(ctx, "billing")
+	succeed(t, err)
+	if !slices.Equal(got, []string{"third"}) || stored.Lag != 0 {
+		t.Errorf("the group resumed with %q and has lag %d, want only the third record and no lag", got, stored.Lag)
+	}
+}
+
+func checkQueue(t *testing.T, c *client.Client) {
+	ctx := deadline(t)
+	deliveries := map[string]int{}
+	for {
+		q, err := c.Queue(ctx, "mailer")
+		succeed(t, err)
+		if q.MaxDeliveries != 7 || q.DeadLetterTopic != "jobs-dead" {
+			t.Fatalf("the queue lost its settings: %+v", q)
+		}
+		if q.Backlog.Total == 0 {
+			break
+		}
+		jobs, err := c.Receive(ctx, "mailer", client.ReceiveOptions{})
+		succeed(t, err)
+		for _, job := range jobs {
+			deliveries[string(job.Value)] = job.Deliveries
+			succeed(t, c.Ack(ctx, "mailer", job.Receipt))
+		}
+	}
+	if want := map[string]int{"leased": 2, "released": 2, "unread": 1}; !maps.Equal(deliveries, want) {
+		t.Errorf("delivery counts %v, want %v", deliveries, want)
+	}
+	expectValues(t, c, "jobs-dead", "rejected")
+}
+
+func checkTransactions(t *testing.T, c *client.Client) {
+	ctx := deadline(t)
+	p, err := client.NewTransactionalProducer(ctx, c, client.TransactionOptions{ID: "shop"})
+	succeed(t, err)
+	succeed(t, p.Transact(ctx, func(tx *client.Transaction) error {
+		return tx.Send(ctx, "credits", client.Record{Value: []byte("upgraded")})
+	}))
+	expectValues(t, c, "debits", "committed", "plain")
+	expectValues(t, c, "credits", "committed", "upgraded")
+}
+
+func checkCompactedTopic(t *testing.T, c *client.Client) {
+	got := valuesOf(t, c, "prices")
+	if len(got) < 3 || len(got) >= 60 || got[0] != "2" || got[1] != "" || got[len(got)-1] != "99" {
+		t.Errorf("prices contains %q, want the constant key, the tombstone and the latest updates", got)
+	}
+}
