@@ -1,4 +1,4 @@
-# Everything here but sdk-test needs Go, make and git alone; modules and tools are fetched by Go, tools into ./.tools.
+# Targets need only Go, make and git unless their description names another tool. Pinned tools are installed in ./.tools.
 # `make help` lists the targets; CONTRIBUTING.md says when to use which.
 
 SHELL := /bin/sh
@@ -19,8 +19,9 @@ BENCHSTAT := $(TOOLS)/benchstat-$(BENCHSTAT_VERSION)/benchstat
 VULN      := $(TOOLS)/govulncheck-$(VULN_VERSION)/govulncheck
 GREMLINS  := $(TOOLS)/gremlins-$(GREMLINS_VERSION)/gremlins
 
-# The race detector needs a C compiler; Go knows whether it found one.
-RACE := $(if $(filter 1,$(shell $(GO) env CGO_ENABLED)),-race)
+# Packages and additional flags for test, test-full and test-race.
+PACKAGES  ?= ./...
+TESTFLAGS ?=
 
 # A number of inputs, or a time such as 1m.
 FUZZTIME ?= 50000x
@@ -28,6 +29,7 @@ CRASH    ?= Crash|Kill|Pause|Torn|Garbled|Fault|Power|DiskFull|Damage|Corrupt
 ROUNDS   ?= 30
 SECONDS  ?= 60
 BENCHFLAGS ?=
+CRASH_PACKAGES ?= ./core/... ./raftstore/... ./tests/...
 
 # Packages whose code make mutate changes. A package's result is a file under .mutate; one that is there is kept.
 MUTATE ?= core/record core/replica core/partition raftstore/log raftstore/stable raftstore/snapshot \
@@ -37,11 +39,12 @@ MUTATE ?= core/record core/replica core/partition raftstore/log raftstore/stable
 PLATFORMS ?= $(filter-out $(shell $(GO) env GOOS)/$(shell $(GO) env GOARCH), \
 	linux/amd64 linux/arm64 darwin/amd64 darwin/arm64 windows/amd64)
 
-.PHONY: help build plugins test api-check sdk-test race lint fmt fmt-check tidy-check vet fuzz crash kill faults mutate cross vuln bench compare peers demo cluster-demo check ci \
-	ci-fuzz ci-crash tools clean
+.PHONY: help build plugins test test-full test-race api-check sdk-test client-test install-test docs-test interop-test \
+	race lint lint-other fmt fmt-check tidy-check vet fuzz crash kill faults mutate cross vuln bench compare peers \
+	demo cluster-demo check ci ci-full ci-race ci-crash ci-fuzz tools clean
 
 help: ## list the targets
-	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  %-10s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
+	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  %-13s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
 build: ## build bin/wasmill
 	CGO_ENABLED=0 $(GO) build -trimpath -ldflags '-s -w -X main.version=$(VERSION)' -o $(BIN)/wasmill ./cmd/wasmill
@@ -49,24 +52,47 @@ build: ## build bin/wasmill
 plugins: ## build the ready-made plugins anew, after a change of their sources; installs Rust's target where it is missing
 	plugins/build.sh
 
-test: fmt-check vet ## all checks that need no tools, and every test, with the race detector where there is a C compiler
-	$(GO) test $(RACE) -timeout 14m ./...
+test: fmt-check vet api-check ## formatting, vet, API compatibility and the short tests of every package
+	$(GO) test -short -timeout 14m $(TESTFLAGS) $(PACKAGES)
+
+test-full: ## all Go tests, including the slow ones; some need the tools that .ci/setup.sh installs
+	$(GO) test -timeout 30m $(TESTFLAGS) $(PACKAGES)
+
+test-race: ## test-full with the race detector; needs a C compiler
+	CGO_ENABLED=1 $(GO) test -race -timeout 30m $(TESTFLAGS) $(PACKAGES)
 
 api-check: ## compare the exported Go API with the released versions
 	$(GO) -C tests/compat/goapi test -count=1 .
 
-sdk-test: ## build the guest SDKs, examples, new projects and plugins with the toolchains of each language, and test them; test the clients
+sdk-test: ## rebuild and test the guest SDKs and plugins; installs clang, Rust and Node.js
 	sdk/test-langs.sh
 	plugins/build.sh $(CURDIR)/$(BIN)/plugins
 	PLUGINS=$(CURDIR)/$(BIN)/plugins $(GO) test -count=1 ./plugins
-	sdk/client/python/test.sh
-	sdk/client/ts/test.sh
+
+client-test: build ## test the Python and TypeScript clients; needs Python and Node.js
+	WASMILL=$(CURDIR)/$(BIN)/wasmill sdk/client/python/test.sh
+	WASMILL=$(CURDIR)/$(BIN)/wasmill sdk/client/ts/test.sh
+
+install-test: ## install and use the broker and the clients outside the checkout; needs Python and Node.js
+	tests/install/run.sh
+
+docs-test: ## run the shell examples of the documentation; needs bash, curl, jq and openssl
+	$(GO) test -count=1 ./tests/docs
+
+interop-test: ## test with nginx and with the Java client of Apache Kafka; needs nginx, a JDK and Maven
+	WASMILL_TEST_NGINX=$$(command -v nginx || echo /usr/sbin/nginx) $(GO) test -count=1 -run '^TestNginx' ./tests/e2e
+	mvn -B -q -f core/record/testdata/java/pom.xml dependency:copy-dependencies -DoutputDirectory=$(TOOLS)/kafka-jars
+	WASMILL_TEST_KAFKA_JARS=$(TOOLS)/kafka-jars $(GO) test -count=1 -run '^TestJava' ./core/record
 
 race: ## every test under the race detector, three times over, in a random order
 	CGO_ENABLED=1 $(GO) test -race -count=3 -shuffle=on -timeout 40m ./...
 
 lint: $(GOLANGCI) ## golangci-lint (built once into .tools, about two minutes)
 	$(GOLANGCI) run ./...
+	cd tests/compat/goapi && $(GOLANGCI) run ./...
+
+lint-other: ## shellcheck, ruff, ESLint, rustfmt and clippy on all files except those in .ci/lint-exempt
+	.ci/lint.sh
 
 fmt: ## format the tree
 	gofmt -w $$(git ls-files -co --exclude-standard '*.go')
@@ -77,6 +103,7 @@ fmt-check: # every file is formatted
 
 tidy-check: # go.mod and go.sum name what is needed, and nothing else
 	$(GO) mod tidy -diff
+	$(GO) -C tests/compat/goapi mod tidy -diff
 
 vet: # go vet
 	$(GO) vet ./...
@@ -90,7 +117,7 @@ fuzz: ## run every fuzz target on FUZZTIME (50000x) new inputs each
 	done
 
 crash: ## the crash and fault tests alone, not from the cache, with ROUNDS (30) kills in each loop
-	WASMILL_CRASH_ROUNDS=$(ROUNDS) $(GO) test -count=1 -timeout 30m -run '$(CRASH)' ./core/... ./raftstore/... ./tests/...
+	WASMILL_CRASH_ROUNDS=$(ROUNDS) $(GO) test -count=1 -timeout 30m -run '$(CRASH)' $(CRASH_PACKAGES)
 
 kill: ## the kill loops alone: ROUNDS kills under load in each, with figures; make kill ROUNDS=300 takes a while
 	WASMILL_CRASH_ROUNDS=$(ROUNDS) $(GO) test -count=1 -timeout 4h -v -run 'Kill' ./tests/crash
@@ -134,13 +161,28 @@ demo: ## the main job, start to end, on real input
 cluster-demo: ## the same on three brokers: the leader is killed, a fourth joins, one is taken out
 	$(GO) run ./tests/demo -cluster
 
-check: lint test build ## lint, every test and the binary
+check: lint test build ## lint, the short tests and the binary
 
-# The steps are in order of how soon they find something; -k in .ci/run lets all of them run.
-ci: tidy-check fmt-check lint test api-check sdk-test ci-crash ci-fuzz cross ## all that must pass before a change goes in
+ci: ## everything that must pass before a change is merged; installs missing tools from Debian packages
+	.ci/run
+
+# CI runs each slow test once. The race run has all of them, except for these tests and packages.
+# CI_UNRACED mostly compiles WebAssembly or runs other programs, where the race detector only costs time.
+CI_LOOPS    := ^Test(Kill|Pause)Loop
+CI_MEMORY   := ^TestMemoryLimit
+CI_UNRACED  := ./plugins/... ./sdk ./sdk/go/examples ./sdk/js ./sdk/redpanda ./tests/compat ./tests/olddata
+CI_SEPARATE := ./tests/docs
+CI_RACED     = $(filter-out $(shell $(GO) list -e $(CI_UNRACED) $(CI_SEPARATE)),$(shell $(GO) list -e ./...))
+
+ci-full:
+	$(MAKE) test-full PACKAGES='$(CI_UNRACED)'
+	$(MAKE) test-full PACKAGES=./tests/e2e TESTFLAGS="-run '$(CI_MEMORY)'"
+
+ci-race:
+	@$(MAKE) --silent test-race PACKAGES='$(CI_RACED)' TESTFLAGS="-skip '$(CI_LOOPS)|$(CI_MEMORY)|^TestNginx'"
 
 ci-crash:
-	$(MAKE) crash CRASH=Loop ROUNDS=15
+	$(MAKE) crash CRASH='$(CI_LOOPS)' CRASH_PACKAGES=./tests/crash ROUNDS=15
 
 ci-fuzz:
 	$(MAKE) fuzz FUZZTIME=3000x

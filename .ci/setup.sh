@@ -1,0 +1,25 @@
+#!/bin/sh
+# Installs the missing tools that CI needs from Debian packages. Go must already be installed.
+# The targets that build WebAssembly install their own compilers; see sdk/toolchains.sh.
+set -eu
+cd "$(dirname "$0")/.."
+# shellcheck source=sdk/toolchains.sh
+. sdk/toolchains.sh
+PATH=$PATH:/usr/sbin
+
+command -v go >/dev/null || fail "go is not on the PATH; install the version that go.mod names"
+set --
+for tool in make:make git:git gcc:build-essential curl:curl jq:jq openssl:openssl shellcheck:shellcheck \
+    nginx:nginx npm:npm javac:default-jdk-headless mvn:maven; do
+    command -v "${tool%:*}" >/dev/null || set -- "$@" "${tool#*:}"
+done
+python3 -c 'import ensurepip' 2>/dev/null || set -- "$@" python3-venv
+if ! { cargo clippy --version && rustfmt --version; } >/dev/null 2>&1; then
+    if command -v rustup >/dev/null; then
+        rustup component add clippy rustfmt
+    else
+        set -- "$@" cargo-web rust-web-clippy rustfmt-web
+    fi
+fi
+[ $# -eq 0 ] || debian "$@"
+[ "$(node -p 'parseInt(process.versions.node)')" -ge 20 ] || fail "Node.js is too old; install version 20.19 or later"
