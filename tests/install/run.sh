@@ -110,6 +110,7 @@ test_go() {
     install_go_client go-git
     # The module archive that Go built from the repository is the package that a module proxy serves.
     export GOPROXY="file://$GOMODCACHE/cache/download" GOMODCACHE="$work/modules-from-proxy" GONOPROXY=none
+    export GOSUMDB=off # this local proxy holds only modules that were verified above
     install_broker broker-package
     install_go_client go-package
 }
