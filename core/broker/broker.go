@@ -383,12 +383,7 @@ func (b *Broker) compose() {
 		Leads: func() bool { return b.meta.Leader() == b.id }, Image: b.meta.Image, Unreachable: b.directory.unreachableNow,
 		Propose: b.changes.propose, Logger: b.logger,
 	}
-	b.compaction = &compaction{
-		mayForgetAborted: func() bool { return agreeIfKnown(b.ctx, b, forgetAbortedVersion) },
-
-		catalog: b.catalog, due: make(chan struct{}, 1), tableBytes: o.CompactTableBytes, pace: pace{perSecond: o.CompactRate},
-		observer: o.Observer, logger: b.logger, lifetime: b.ctx,
-	}
+	b.compaction = newCompaction(b)
 	b.consumers = newGroups(b)
 	b.queues = newQueues(b)
 	b.maintenance = &maintenance{

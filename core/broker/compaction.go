@@ -24,6 +24,15 @@ type compaction struct {
 	mayForgetAborted func() bool // see partition.Compaction
 }
 
+func newCompaction(b *Broker) *compaction {
+	o := &b.opts
+	return &compaction{
+		catalog: b.catalog, due: make(chan struct{}, 1), observer: o.Observer, logger: b.logger, lifetime: b.ctx,
+		tableBytes: o.CompactTableBytes, pace: pace{perSecond: o.CompactRate},
+		mayForgetAborted: func() bool { return agreeIfKnown(b.ctx, b, forgetAbortedVersion) },
+	}
+}
+
 // notify has all partitions looked at once more. It does not wait.
 func (c *compaction) notify() {
 	select {

@@ -115,7 +115,7 @@ func (b *Broker) fetchAssigned(ctx context.Context, f *GroupFetch, out *GroupFet
 		out.Release()
 		return false, err
 	}
-	if lost, err := b.setBack(ctx, f.Group, out); lost || err != nil {
+	if lost, err := (logEpochs{b}).setBack(ctx, f.Group, out); lost || err != nil {
 		out.Release()
 		return false, err
 	}
@@ -238,7 +238,8 @@ func (p *FetchedPartition) outOfRange() bool {
 // setBack sets a group back where a log ends before what the group has read, and reports whether there is such a one: a power
 // loss has cost the newest records of a relaxed topic, or a backup was restored. The group would pass over what is written there
 // from now on. A leader that has been replaced, and does not know it yet, may just seem to have lost records.
-func (b *Broker) setBack(ctx context.Context, group string, out *GroupFetched) (lost bool, err error) {
+func (e logEpochs) setBack(ctx context.Context, group string, out *GroupFetched) (lost bool, err error) {
+	b := e.broker
 	var to []coordinator.Offset
 	for i := range out.Partitions {
 		p := &out.Partitions[i]

@@ -27,7 +27,7 @@ const (
 // JoinGroup makes a consumer a member of a group. start is where the group begins in topics that it has not read yet.
 func (b *Broker) JoinGroup(ctx context.Context, group string, join api.GroupJoin, start OffsetSpec) (*api.GroupPosition, error) {
 	anonymous := join.Member == ""
-	r, err := b.joinRequest(group, &join)
+	r, err := joinRequest(group, &join)
 	if err != nil {
 		return nil, err
 	}
@@ -48,7 +48,7 @@ func (b *Broker) JoinGroup(ctx context.Context, group string, join api.GroupJoin
 	return &api.GroupPosition{Member: r.Member, Generation: answer.Generation, Offsets: []api.GroupOffset{}}, nil
 }
 
-func (b *Broker) joinRequest(group string, join *api.GroupJoin) (*coordinator.Request, error) {
+func joinRequest(group string, join *api.GroupJoin) (*coordinator.Request, error) {
 	if join.Member == "" {
 		join.Member = strings.ToLower(rand.Text())
 	}
