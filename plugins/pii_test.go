@@ -111,7 +111,7 @@ func FuzzPIILeavesNothing(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, value []byte) {
 		fate := fates(g.Run(record.Record{Value: value}))[0]
-		if fate == "kept" {
+		if fate == "kept" || strings.HasPrefix(fate, "rejected 3") {
 			return
 		}
 		if json.Valid(value) && !json.Valid([]byte(fate)) {

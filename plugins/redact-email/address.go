@@ -3,6 +3,8 @@ package main
 import (
 	"bytes"
 	"unicode/utf8"
+
+	"github.com/wasmill/wasmill/sdk/go/jsonscan"
 )
 
 // What counts as an address is what people and mail programs write in running text:
@@ -15,7 +17,7 @@ import (
 func appendRedacted(dst, text, replacement []byte) (_ []byte, found bool) {
 	from := 0 // text before from is in dst
 	for at := 0; ; at++ {
-		next := bytes.IndexByte(text[at:], '@')
+		next, width := indexAtSign(text[at:])
 		if next < 0 {
 			break
 		}
@@ -25,8 +27,8 @@ func appendRedacted(dst, text, replacement []byte) (_ []byte, found bool) {
 		for start < at && text[start] == '.' {
 			start++
 		}
-		end := domainEnd(text, at+1)
-		if end == at+1 || start == at && !chained {
+		end := domainEnd(text, at+width)
+		if end == at+width || start == at && !chained {
 			continue
 		}
 		if !chained {
@@ -35,6 +37,25 @@ func appendRedacted(dst, text, replacement []byte) (_ []byte, found bool) {
 		from, at, found = end, end-1, true
 	}
 	return append(dst, text[from:]...), found
+}
+
+// indexAtSign returns the index and length of the first @, which may be URL-encoded. The index is -1 if there is none.
+func indexAtSign(text []byte) (index, width int) {
+	for ; ; index++ {
+		next := jsonscan.Index(text[index:], '@', '%')
+		if next < 0 {
+			return -1, 0
+		}
+		index += next
+		switch rest := text[index:]; {
+		case rest[0] == '@':
+			return index, 1
+		case bytes.HasPrefix(rest, []byte("%40")):
+			return index, 3
+		case bytes.HasPrefix(rest, []byte("%2540")):
+			return index, 5
+		}
+	}
 }
 
 // localStart finds where the run of characters of a local part before the @ begins.

@@ -7,7 +7,8 @@
 // With fields, only the strings in those fields of a JSON value are looked at, however deep
 // they lie in them; without, every string, keys of objects included. A value that is not
 // JSON is treated as plain text as a whole, also when there are fields: what cannot be
-// understood must not leak. Keys and headers of records are left alone.
+// understood must not leak. Keys and headers of records are left alone. A binary value with
+// an address is rejected, because replacing bytes would corrupt it.
 package main
 
 import (
@@ -30,6 +31,8 @@ type redactor struct {
 	plain []byte
 	clean []byte
 	value []byte
+
+	binary bool // the value that redact last changed is not text
 }
 
 func (x *redactor) init(config []byte) error {
@@ -68,6 +71,10 @@ func (x *redactor) record(r *wasmill.Record, out *wasmill.Output) {
 	value := r.Value()
 	if mayHoldAddress(value) {
 		if clean, changed := x.redact(value); changed {
+			if x.binary {
+				out.Reject(codeBinary, "the value is binary and has an e-mail address that cannot be masked")
+				return
+			}
 			r.SetValue(clean)
 			wasmill.AddMetric("records_redacted", 1)
 		}
@@ -79,12 +86,16 @@ func (x *redactor) record(r *wasmill.Record, out *wasmill.Output) {
 // escaped, there is no address.
 func mayHoldAddress(value []byte) bool {
 	i := hint(value, 0)
-	return i < len(value) && (value[i] == '@' || bytes.IndexByte(value, '@') >= 0 || bytes.Contains(value, []byte(`\u0040`)))
+	if i == len(value) || value[i] == '@' {
+		return i < len(value)
+	}
+	at, _ := indexAtSign(value[i:])
+	return at >= 0 || bytes.Contains(value[i:], []byte(`\u0040`))
 }
 
 // hint is where the first byte from i on lies without which there is no address; len(value) when there is none.
 func hint(value []byte, i int) int {
-	if n := jsonscan.Index(value[i:], '@', '\\'); n >= 0 {
+	if n := jsonscan.IndexASCII(value[i:], '@', '\\', '%'); n >= 0 {
 		return i + n
 	}
 	return len(value)
@@ -92,9 +103,11 @@ func hint(value []byte, i int) int {
 
 // redact returns value without addresses, in a buffer that is valid until the next call.
 func (x *redactor) redact(value []byte) (clean []byte, changed bool) {
+	x.binary = false
 	strings, err := x.strings(value)
 	if err != nil {
 		x.value, changed = appendRedacted(x.value[:0], value, x.replacement)
+		x.binary = changed && isBinary(value)
 		return x.value, changed
 	}
 	x.value = x.value[:0]

@@ -1,7 +1,9 @@
 //! Finds personal data in plain text.
 
-use crate::email;
-use std::net::{Ipv4Addr, Ipv6Addr};
+use crate::cursor::{before, byte, digits_end};
+use crate::decode::Decoded;
+use crate::label::Context;
+use crate::{card, email, ip, phone};
 use std::ops::Range;
 use wasmill::bytes::{find, only};
 
@@ -26,200 +28,160 @@ impl Kind {
 
     /// How many digits there are at least.
     fn digits(self) -> u32 {
-        [0, 13, 8, 1][self as usize]
+        [0, 13, 7, 1][self as usize]
     }
 }
 
 pub struct Detector {
     wanted: [bool; 4],
     least_digits: u32,
+    trust_labels: bool,
+    decoded: Decoded,
 }
 
 impl Detector {
-    pub fn new(kinds: &[Kind]) -> Self {
+    pub fn new(kinds: &[Kind], trust_labels: bool) -> Self {
         let digits = kinds.iter().filter(|k| **k != Kind::Email).map(|k| k.digits()).min();
-        Detector { wanted: Kind::ALL.map(|k| kinds.contains(&k)), least_digits: digits.unwrap_or(u32::MAX) }
+        Detector {
+            wanted: Kind::ALL.map(|k| kinds.contains(&k)),
+            least_digits: digits.unwrap_or(u32::MAX),
+            trust_labels,
+            decoded: Decoded::default(),
+        }
     }
 
     fn wants(&self, kind: Kind) -> bool {
         self.wanted[kind as usize]
     }
 
-    /// A quick look at a whole value, which settles many: whether there are an @, enough digits, or escapes that may be either.
-    pub fn possible(&self, value: &[u8]) -> bool {
+    /// The first byte that can belong to personal data; `None` if a quick scan rules out the whole value.
+    #[inline(always)]
+    pub fn first_clue(&self, value: &[u8]) -> Option<usize> {
         if self.least_digits == u32::MAX {
-            return find(value, 0, [only(b'@'), only(b'\\')]) < value.len();
+            return Some(email_clue(value)).filter(|&at| at < value.len());
         }
-        let (mut at, mut digits) = (clue(value, 0), 1);
-        while digits < self.least_digits && value.get(at).is_some_and(u8::is_ascii_digit) {
+        let first = clue(value, 0);
+        let (mut at, mut digits) = (first, 1);
+        while digits < self.least_digits && byte(value, at).is_ascii_digit() && before(value, at, 1) != b'%' {
             (at, digits) = (clue(value, at + 1), digits + 1);
         }
-        at < value.len()
+        (at < value.len()).then_some(first)
     }
 
-    /// Finds what there is, in order.
-    pub fn find(&self, text: &[u8], found: &mut Vec<(Range<usize>, Kind)>) {
+    /// Finds all matches, in order. `json` is the JSON that precedes the text, if any.
+    pub fn find(&mut self, text: &[u8], json: &[u8], found: &mut Vec<(Range<usize>, Kind)>) {
+        let decoded = self.decoded.load(text);
+        self.scan(if decoded { &self.decoded.text } else { text }, json, found);
+        if decoded {
+            for (at, _) in found {
+                *at = self.decoded.original_index(at.start)..self.decoded.original_index(at.end);
+            }
+        }
+    }
+
+    #[inline(always)]
+    fn scan(&self, text: &[u8], json: &[u8], found: &mut Vec<(Range<usize>, Kind)>) {
         found.clear();
-        let (mut i, mut done) = (0, 0);
-        loop {
-            let near = text[i..].iter().take(2).position(|c| matches!(c, b'0'..=b':' | b'@')); // as in dates and addresses
-            let at = near.map_or_else(|| candidate(text, i), |n| i + n);
-            if at == text.len() {
-                return;
-            }
-            if text[at] == b':' && at > 0 && text[at - 1].is_ascii_digit() {
-                i = at + 1; // it was looked at with that digit
-                continue;
-            }
-            let hit = if text[at] == b'@' {
-                self.wants(Kind::Email).then(|| email::around(text, done, at)).flatten().map(|r| (r, Kind::Email))
-            } else {
-                self.number(text, done, at)
-            };
-            i = match hit {
-                Some((range, kind)) => {
-                    done = range.end;
-                    // What hangs together like a@b.cd@e.fg is one, since the rest would read as an address again.
-                    match found.last_mut() {
-                        Some((last, Kind::Email)) if kind == Kind::Email && last.end == range.start => last.end = range.end,
-                        _ => found.push((range, kind)),
-                    }
-                    done
-                }
-                None => at + 1 + text[at + 1..].iter().take_while(|c| text[at].is_ascii_digit() && c.is_ascii_digit()).count(),
+        let mut scan = Scan { text, done: 0, context: Context { json, trust_labels: self.trust_labels }, found };
+        let mut at = 0;
+        while at < text.len() {
+            at = match text[at] {
+                b'0'..=b'9' => self.at_digit(&mut scan, at),
+                b':' | b'@' => self.at_sign(&mut scan, at),
+                _ if byte(text, at + 1).is_ascii_digit() => at + 1,
+                _ => candidate(text, at),
             };
         }
     }
 
-    /// Looks for something that has its first digit, or its first colon, at a place.
-    // Not inlined, as a round of a loop is charged for all that stands in it.
+    /// Looks for an address around a colon or an @. Returns the index at which the scan continues.
+    // Not inlined, because each iteration of a loop is charged fuel for the whole loop body.
     #[inline(never)]
-    fn number(&self, text: &[u8], done: usize, at: usize) -> Option<(Range<usize>, Kind)> {
-        if self.wants(Kind::Ip) {
-            if let Some(range) = ip(text, done, at) {
-                return Some((range, Kind::Ip));
+    fn at_sign(&self, scan: &mut Scan, at: usize) -> usize {
+        let (text, done) = (scan.text, scan.done);
+        let end = match text[at] {
+            b'@' if self.wants(Kind::Email) => {
+                email::around(text, done, at).map(|m| scan.add(m.start - done..m.end - done, Kind::Email))
+            }
+            b':' if self.wants(Kind::Ip) => ip::v6(&text[done..], at - done).map(|m| scan.add(m, Kind::Ip)),
+            _ => None,
+        };
+        end.unwrap_or(at + 1)
+    }
+
+    /// Looks for a number that starts at a digit. Returns the index at which the scan continues.
+    #[inline(never)]
+    fn at_digit(&self, scan: &mut Scan, at: usize) -> usize {
+        let (text, end) = (scan.text, digits_end(scan.text, at));
+        if before(text, at, 1).is_ascii_alphabetic() {
+            return end + text[end..].iter().take_while(|c| c.is_ascii_alphanumeric()).count();
+        }
+        if end - at < 8 && !matches!(byte(text, end), b' ' | b'(' | b')' | b'+' | b'-'..=b'/') {
+            return end;
+        }
+        self.number(scan, at - scan.done..end - scan.done).unwrap_or(end)
+    }
+
+    #[inline(never)]
+    fn number(&self, scan: &mut Scan, first: Range<usize>) -> Option<usize> {
+        let text = &scan.text[scan.done..];
+        if first.len() <= 3 && byte(text, first.end) == b'.' && self.wants(Kind::Ip) {
+            if let Some(at) = ip::v4(text, first.clone(), &scan.context) {
+                return Some(scan.add(at, Kind::Ip));
             }
         }
-        if !text[at].is_ascii_digit() || at > 0 && text[at - 1].is_ascii_alphanumeric() {
-            return None;
-        }
-        if self.wants(Kind::Card) {
-            if let Some(end) = card(text, at) {
-                return Some((at..end, Kind::Card));
+        // Some international phone numbers also pass for cards of 13 or 14 digits.
+        let phone_first = matches!(first.len(), 13 | 14) && before(text, first.start, 1) == b'+';
+        if first.len() >= 4 && matches!(text[first.start], b'2'..=b'6') && !phone_first && self.wants(Kind::Card) {
+            if let Some(at) = card::find(text, first.clone(), &scan.context) {
+                return Some(scan.add(at, Kind::Card));
             }
         }
-        if self.wants(Kind::Phone) {
-            return phone(text, done, at).map(|range| (range, Kind::Phone));
-        }
-        None
+        let at = self.wants(Kind::Phone).then(|| phone::find(text, first, &scan.context))??;
+        Some(scan.add(at, Kind::Phone))
     }
 }
 
-/// Where the first byte from a place on lies that may be part of personal data in a JSON text: a digit, an @, or an escape that may
-/// be either; the length of the text if there is none. Nothing is found in a text without such a byte.
+/// The state of one search.
+struct Scan<'a> {
+    text: &'a [u8],
+    /// The end of the last match. Detectors do not look behind it.
+    done: usize,
+    context: Context<'a>,
+    found: &'a mut Vec<(Range<usize>, Kind)>,
+}
+
+impl Scan<'_> {
+    /// Records a match, given relative to `done`, and returns its end.
+    #[inline(never)]
+    fn add(&mut self, at: Range<usize>, kind: Kind) -> usize {
+        let start = self.done + at.start;
+        self.done += at.end;
+        // A chain like a@b.cd@e.fg is one match, since the rest would read as an address again.
+        match self.found.last_mut() {
+            Some((last, Kind::Email)) if kind == Kind::Email && last.end == start => last.end = self.done,
+            _ => self.found.push((start..self.done, kind)),
+        }
+        self.done
+    }
+}
+
+/// The first byte of full-width digits and signs in UTF-8.
+const FULL_WIDTH: u8 = 0xef;
+
+/// The index of the next digit, @, or possible encoding of either; the length of the text if there is none.
 #[inline(never)]
 pub fn clue(json: &[u8], from: usize) -> usize {
-    find(json, from, [(b'0', b'9'), only(b'@'), only(b'\\')])
+    find(json, from, [(b'0', b'9'), only(b'@'), only(b'\\'), only(FULL_WIDTH)])
 }
 
-/// Where the first digit, colon or @ from a place on lies; the length of the text if there is none.
+#[inline(never)]
+fn email_clue(value: &[u8]) -> usize {
+    find(value, 0, [only(b'@'), only(b'%'), only(b'\\'), only(FULL_WIDTH)])
+}
+
+/// The index of the next digit, colon or @; the length of the text if there is none.
 #[inline(never)]
 fn candidate(text: &[u8], from: usize) -> usize {
     find(text, from, [(b'0', b':'), only(b'@')])
-}
-
-/// Whether no letter or digit continues what ends at a place.
-fn ends(text: &[u8], end: usize) -> bool {
-    text.get(end).map_or(true, |c| !c.is_ascii_alphanumeric())
-}
-
-/// A card number: 13 to 19 digits, in groups with single blanks or dashes between them or not, that begin like those of a card
-/// and whose check digit is right (Luhn). Returns where it ends.
-#[inline(never)]
-fn card(text: &[u8], at: usize) -> Option<usize> {
-    let first_group = text[at..].iter().take(4).take_while(|c| c.is_ascii_digit()).count();
-    if !(b'2'..=b'6').contains(&text[at]) || first_group < 4 {
-        return None;
-    }
-    // Every second digit counts twice, from the end on: which ones is known only there, so both sums are kept.
-    let (mut count, mut sums, mut end, mut i) = (0, [0, 0], at, at);
-    while i < text.len() && i <= end + 1 && count < 20 {
-        let c = text[i];
-        if c.is_ascii_digit() {
-            let once = u32::from(c - b'0');
-            let twice = if once < 5 { 2 * once } else { 2 * once - 9 }; // the sum of its digits
-            sums = [sums[1] + twice, sums[0] + once];
-            count += 1;
-            end = i + 1;
-        } else if c != b' ' && c != b'-' {
-            break;
-        }
-        i += 1;
-    }
-    ((13..=19).contains(&count) && sums[1] % 10 == 0 && ends(text, end)).then_some(end)
-}
-
-/// A phone number: a plus and 8 to 15 digits, or ten digits as in (555) 123-4567 or 555-123-4567.
-#[inline(never)]
-fn phone(text: &[u8], done: usize, at: usize) -> Option<Range<usize>> {
-    let before = |n: usize, c: u8| at >= done + n && text[at - n] == c;
-    if before(1, b'+') {
-        let (mut count, mut end, mut i) = (0, at, at);
-        while i < text.len() && i <= end + 2 && (text[i].is_ascii_digit() || b" -./()".contains(&text[i])) {
-            if text[i].is_ascii_digit() {
-                count += 1;
-                end = i + 1;
-            }
-            i += 1;
-        }
-        return ((8..=15).contains(&count) && ends(text, end)).then_some(at - 1..end);
-    }
-    let shape: &[u8] = if before(1, b'(') { b"000) 000-0000" } else { b"000-000-0000" };
-    let fits = |(want, c): (&u8, &u8)| if *want == b'0' { c.is_ascii_digit() } else { c == want || *want == b'-' && b" .".contains(c) };
-    let end = at + shape.len();
-    if at > done && b"-./".contains(&text[at - 1]) {
-        return None; // it is the end of a longer number
-    }
-    let matches = end <= text.len() && shape.iter().zip(&text[at..end]).all(fits) && ends(text, end);
-    matches.then_some(if shape[3] == b')' { at - 1..end } else { at..end })
-}
-
-/// An IP address, of version 4 or 6, whose first digit or colon is at a place.
-#[inline(never)]
-fn ip(text: &[u8], done: usize, at: usize) -> Option<Range<usize>> {
-    let byte = |i: usize| text.get(i).copied().unwrap_or(0);
-    let group = |from: usize| (from..from + 5).find(|&i| !byte(i).is_ascii_hexdigit()).unwrap_or(from);
-    // Most digits are settled by what follows the first group: a dot and a digit, or a colon and soon another one.
-    let sign = group(at);
-    match byte(sign) {
-        b'.' if byte(sign + 1).is_ascii_digit() => (),
-        b':' if byte(group(sign + 1)) == b':' => (),
-        _ => return None,
-    }
-    let start = (done..at).rev().take(4).take_while(|&i| text[i].is_ascii_hexdigit()).last().unwrap_or(at);
-    let before = if start > done { text[start - 1] } else { 0 };
-    if before == text[sign] || before.is_ascii_alphanumeric() || before == b'_' {
-        return None; // it is the end of something longer
-    }
-    parse_ip(text, start)
-}
-
-#[inline(never)]
-fn parse_ip(text: &[u8], start: usize) -> Option<Range<usize>> {
-    const LONGEST: usize = 45;
-    let part = |c: &&u8| c.is_ascii_hexdigit() || matches!(c, b':' | b'.');
-    let mut end = start + text[start..].iter().take(LONGEST + 1).take_while(part).count();
-    if text[..end].ends_with(b".") || text[..end].ends_with(b":") && !text[..end].ends_with(b"::") {
-        end -= 1; // it belongs to the sentence
-    }
-    let word = std::str::from_utf8(&text[start..end]).ok()?;
-    if end - start > LONGEST || !ends(text, end) || text.get(end) == Some(&b'_') {
-        return None;
-    }
-    let right = if word.contains(':') {
-        word.bytes().any(|c| c.is_ascii_digit()) && word.parse::<Ipv6Addr>().is_ok()
-    } else {
-        word.len() >= 7 && word.parse::<Ipv4Addr>().is_ok()
-    };
-    right.then_some(start..end)
 }

@@ -10,18 +10,32 @@ pub fn around(text: &[u8], done: usize, at: usize) -> Option<Range<usize>> {
     if !text.get(at + 1).is_some_and(|c| c.is_ascii_alphanumeric() || !c.is_ascii()) {
         return None; // no domain follows
     }
-    let mut start = at;
+    let end = domain(text, at + 1)?;
+    let mut start = at - text[done..at].iter().rev().take_while(|c| c.is_ascii_lowercase()).count();
     while let Some(c) = last_char(&text[done..start]) {
         let sign = matches!(c, '.' | '_' | '%' | '+' | '-' | '!' | '#' | '$' | '\'' | '*' | '^' | '~');
-        if !is_letter(c) && !c.is_ascii_digit() && !sign {
+        if !is_letter(c) && !c.is_ascii_digit() && !sign || is_unspaced(c) && at - start > 2 && text[start].is_ascii() {
             break;
         }
         start -= c.len_utf8();
     }
-    start += text[start..at].iter().take_while(|&&c| c == b'.').count();
-    let end = domain(text, at + 1)?;
+    start += text[start..at].iter().take_while(|c| matches!(c, b'.' | b'\'')).count();
+    if matches!(text[at + 1..end], [b'1'..=b'4', b'x', b'.', ..]) && is_image(&text[at + 4..end]) {
+        return None;
+    }
     // Right behind another address no local part is needed.
     (start < at || at == done && done > 0).then_some(start..end)
+}
+
+/// Whether this is the extension of a file name such as logo@2x.png.
+#[inline(never)]
+fn is_image(extension: &[u8]) -> bool {
+    matches!(extension, b"png" | b"jpg" | b"jpeg" | b"gif" | b"webp" | b"svg")
+}
+
+/// Thai, Chinese, Japanese and Korean text adjoins an ASCII address without a space. Emoji do too.
+fn is_unspaced(c: char) -> bool {
+    matches!(c, '\u{e00}'..='\u{eff}' | '\u{2070}'..)
 }
 
 /// Where the domain that begins at a place ends.
@@ -29,7 +43,7 @@ fn domain(text: &[u8], start: usize) -> Option<usize> {
     let (mut good, mut at, mut labels) = (None, start, 1);
     loop {
         let (end, letters) = label(text, at);
-        if labels > 1 && letters && end > at + 1 {
+        if labels > 1 && letters && end > at + 1 && !text[at].is_ascii_digit() {
             good = Some(end);
         }
         if end == at || text.get(end) != Some(&b'.') {
@@ -42,9 +56,22 @@ fn domain(text: &[u8], start: usize) -> Option<usize> {
 
 /// Reads a label of a domain: letters, digits and inner dashes. Returns where it ends, and whether it has letters.
 fn label(text: &[u8], start: usize) -> (usize, bool) {
-    let (mut end, mut i, mut letters) = (start, start, false);
+    let end = start + text[start..].iter().take_while(|c| c.is_ascii_lowercase()).count();
+    match text.get(end) {
+        None | Some(b'.' | b' ' | b'@') => (end, end > start),
+        _ => rest_of_label(text, start, end),
+    }
+}
+
+/// Continues a label after its leading lower-case letters, which are all that most labels have.
+#[inline(never)]
+fn rest_of_label(text: &[u8], start: usize, mut end: usize) -> (usize, bool) {
+    let (mut i, mut letters) = (end, end > start);
     while let Some(c) = first_char(&text[i..]) {
         if !is_letter(c) && !c.is_ascii_digit() && (c != '-' || i == start) {
+            break;
+        }
+        if is_unspaced(c) && i > start && text[i - 1].is_ascii() {
             break;
         }
         i += c.len_utf8();
@@ -80,7 +107,12 @@ fn wide_char(text: &[u8], mut places: impl Iterator<Item = Range<usize>>) -> Opt
 fn is_letter(c: char) -> bool {
     match c {
         '\0'..='\u{7f}' => c.is_ascii_alphabetic(),
-        '\u{80}'..='\u{bf}' | '\u{d7}' | '\u{f7}' | '\u{2000}'..='\u{206f}' | '\u{3000}'..='\u{303f}' | '\u{ff00}'..='\u{ff0f}' => false,
+        '\u{80}'..='\u{bf}'
+        | '\u{d7}'
+        | '\u{f7}'
+        | '\u{2000}'..='\u{206f}'
+        | '\u{3000}'..='\u{303f}'
+        | '\u{ff00}'..='\u{ff0f}' => false,
         _ => true,
     }
 }

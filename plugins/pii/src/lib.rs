@@ -1,18 +1,34 @@
-//! Masks personal data in values, wherever it stands in them.
+//! Masks personal data in values and, optionally, in keys and headers.
 
+mod binary;
+mod card;
+mod cursor;
+mod decode;
 mod detect;
 mod email;
+mod ip;
+mod label;
+mod mask;
+mod phone;
 
-use detect::{clue, Detector, Kind};
-use json::{leaves, quote, text, Invalid, Paths, Settings};
-use std::ops::Range;
-use wasmill::{Output, Record, Transform};
+use detect::{Detector, Kind};
+use hmac::{Hmac, KeyInit, Mac};
+use json::{Paths, Settings};
+use mask::{Finding, Masker};
+use sha2::Sha256;
+use wasmill::{Emission, Output, Part, Record, Transform};
 
 /// The code of rejections for records with personal data.
 const CODE_FOUND: u16 = 2;
 
-#[derive(Clone, Copy)]
-enum OnFound {
+/// The code of rejections for personal data in binary content, which cannot be masked.
+const CODE_BINARY: u16 = 3;
+
+/// A shorter secret can be found by brute force.
+const MIN_SECRET_BYTES: usize = 16;
+
+#[derive(Clone, Copy, PartialEq)]
+enum Action {
     Mask,
     Reject,
     Drop,
@@ -20,140 +36,125 @@ enum OnFound {
 
 struct Pii {
     fields: Option<Paths>,
-    on_found: OnFound,
+    on_found: Action,
+    on_binary: Action,
+    /// Set if keys are searched. They are hashed, because compaction would merge all keys that had the same mask.
+    key_hash: Option<Hmac<Sha256>>,
+    headers: bool,
     masker: Masker,
 }
 
-/// How much of a value has been written, in bytes of the old one, and what was found first.
-#[derive(Default)]
-struct Progress {
-    done: usize,
-    first: Option<Kind>,
-}
-
-/// Writes values without personal data.
-struct Masker {
-    detector: Detector,
-    replacements: [String; 4], // by kind
-    // Reused for every record.
-    found: Vec<(Range<usize>, Kind)>,
-    plain: Vec<u8>,
-    value: Vec<u8>,
-}
+/// The record was rejected or dropped.
+struct Refused;
 
 impl Transform for Pii {
-    const FIELDS: u32 = wasmill::VALUE;
-
     fn new(config: &str) -> Result<Self, String> {
+        let (mask, reject, drop) = (("mask", Action::Mask), ("reject", Action::Reject), ("drop", Action::Drop));
         let mut s = Settings::new(config)?;
-        let mut kinds = Vec::new();
-        for name in s.strings("detect")? {
-            let known = Kind::ALL.into_iter().find(|k| k.name() == name);
-            kinds.push(known.ok_or_else(|| s.error("detect", format!("has {name:?}; it can have \"email\", \"card\", \"phone\", \"ip\"")))?);
-        }
-        if kinds.is_empty() {
-            kinds.extend(Kind::ALL);
-        }
+        let kinds = kinds(&mut s)?;
         let fields = s.paths("fields")?;
-        let on_found = s.choice("on_found", &[("mask", OnFound::Mask), ("reject", OnFound::Reject), ("drop", OnFound::Drop)])?;
+        let on_found = s.choice("on_found", &[mask, reject, drop])?;
+        let on_binary = s.choice("on_binary", &[reject, drop, mask])?;
         let replacement = s.string("replacement")?;
-        let replacements = Kind::ALL.map(|kind| replacement.clone().unwrap_or_else(|| format!("[{}]", kind.name())));
+        let trust_labels = s.bool("trust_labels")?.unwrap_or(fields.is_empty());
+        let (keys, headers) = (s.bool("keys")?.unwrap_or(false), s.bool("headers")?.unwrap_or(false));
+        let secret = s.string("secret")?.unwrap_or_default();
         s.finish()?;
-        let fields = if fields.is_empty() { None } else { Some(Paths::new(&fields)) };
-        let masker = Masker { detector: Detector::new(&kinds), replacements, found: Vec::new(), plain: Vec::new(), value: Vec::new() };
-        Ok(Pii { fields, on_found, masker })
+        if keys && on_found == Action::Mask && secret.len() < MIN_SECRET_BYTES {
+            return Err(format!(r#""keys" needs a "secret" of at least {MIN_SECRET_BYTES} bytes to hash keys with"#));
+        }
+        let key_hash = keys.then(|| Hmac::new_from_slice(secret.as_bytes())).transpose().map_err(|e| e.to_string())?;
+        let fields = (!fields.is_empty()).then(|| Paths::new(&fields));
+        let masker = Masker::new(Detector::new(&kinds, trust_labels), replacement);
+        Ok(Pii { fields, on_found, on_binary, key_hash, headers, masker })
+    }
+
+    fn fields(&self) -> u32 {
+        let key = if self.key_hash.is_some() { wasmill::KEY } else { 0 };
+        wasmill::VALUE | key | if self.headers { wasmill::HEADERS } else { 0 }
     }
 
     fn record(&mut self, r: &Record, out: &mut Output) {
-        let value = r.value().unwrap_or_default();
-        let found = if self.masker.detector.possible(value) { self.mask(value) } else { None };
-        match (found, self.on_found) {
-            (None, _) => out.keep(),
-            (Some(_), OnFound::Mask) => out.keep_value(&self.masker.value),
-            (Some(kind), OnFound::Reject) => out.reject(CODE_FOUND, &format!("the value has {}", kind.described())),
-            (Some(_), OnFound::Drop) => (),
+        if self.headers || self.key_hash.is_some() {
+            let (Ok(()) | Err(Refused)) = self.whole_record(r, out);
+            return;
+        }
+        match self.value(r, out) {
+            Ok(None) => out.keep(),
+            Ok(Some(masked)) => out.keep_value(masked),
+            Err(Refused) => (),
         }
     }
+}
+
+fn kinds(s: &mut Settings) -> Result<Vec<Kind>, String> {
+    let names = s.strings("detect")?;
+    if names.is_empty() {
+        return Ok(Kind::ALL.into());
+    }
+    let unknown = |name| s.error("detect", format!(r#"has {name:?}; it can have "email", "card", "phone", "ip""#));
+    names.iter().map(|name| Kind::ALL.into_iter().find(|k| k.name() == name).ok_or_else(|| unknown(name))).collect()
 }
 
 impl Pii {
-    /// Writes the value without personal data and returns the kind that was found first; `None` when there is none. What is
-    /// not JSON is searched as plain text, also when there are fields: what cannot be understood must not leak.
-    fn mask(&mut self, value: &[u8]) -> Option<Kind> {
-        self.masker.value.clear();
-        let mut progress = Progress::default();
-        let json = match &mut self.fields {
-            None => self.masker.json(value, 0..value.len(), &mut progress),
-            Some(paths) => paths.find_all(value).and_then(|found| {
-                found.iter().try_for_each(|f| self.masker.json(value, f.start..f.end, &mut progress))
-            }),
+    /// Returns the masked value, or `None` if it is unchanged.
+    #[inline(always)]
+    fn value(&mut self, r: &Record, out: &mut Output) -> Result<Option<&[u8]>, Refused> {
+        let Some(finding) = self.masker.mask(r.value().unwrap_or_default(), self.fields.as_mut()) else {
+            return Ok(None);
         };
-        if json.is_err() {
-            return self.masker.text(value);
+        if finding.binary || self.on_found != Action::Mask {
+            self.admit(finding, "the value", out)?;
         }
-        self.masker.value.extend_from_slice(&value[progress.done..]);
-        progress.first
-    }
-}
-
-impl Masker {
-    /// Writes a whole value as plain text, in the place of what was written of it.
-    fn text(&mut self, value: &[u8]) -> Option<Kind> {
-        self.value.clear();
-        self.detector.find(value, &mut self.found);
-        replace(value, &self.found, &self.replacements, &mut self.value);
-        self.found.first().map(|f| f.1)
+        Ok(Some(self.masker.output()))
     }
 
-    /// Looks at the strings and numbers in a part of the value.
-    fn json(&mut self, value: &[u8], part: Range<usize>, progress: &mut Progress) -> Result<(), Invalid> {
-        if part.start < progress.done {
-            return Ok(()); // a field within a field
+    /// Returns the hashed key, or `None` if it is unchanged.
+    fn key(&mut self, r: &Record, out: &mut Output) -> Result<Option<Vec<u8>>, Refused> {
+        let (Some(hash), Some(key)) = (&self.key_hash, r.key()) else { return Ok(None) };
+        let Some(finding) = self.masker.mask(key, None) else { return Ok(None) };
+        self.admit(finding, "the key", out)?;
+        let digest = hash.clone().chain_update(key).finalize().into_bytes();
+        Ok(Some(digest.iter().flat_map(|b| [b >> 4, b & 15]).map(|d| b"0123456789abcdef"[usize::from(d)]).collect()))
+    }
+
+    #[inline(never)]
+    fn whole_record(&mut self, r: &Record, out: &mut Output) -> Result<(), Refused> {
+        let key = self.key(r, out)?;
+        let mut headers: Vec<_> = r.headers().filter(|_| self.headers).collect();
+        let mut masked = Vec::new();
+        for (index, (_, value)) in headers.iter().enumerate() {
+            if let Some(finding) = self.masker.mask(value.unwrap_or_default(), None) {
+                self.admit(finding, "a header", out)?;
+                masked.push((index, self.masker.output().to_vec()));
+            }
         }
-        let json = &value[part.clone()];
-        let mut next = clue(json, 0);
-        leaves(json, |at| {
-            if at.end <= next {
-                return;
+        masked.iter().for_each(|(index, value)| headers[*index].1 = Some(value));
+        match (key.as_deref(), self.value(r, out)?, (!masked.is_empty()).then_some(&headers[..])) {
+            (None, None, None) => out.keep(),
+            (key, value, headers) => {
+                let [key, value] = [key, value].map(|part| part.map_or(Part::Inherit, Part::Bytes));
+                out.emit(&Emission { key, value, headers, ..Default::default() });
             }
-            next = clue(json, at.end);
-            if let Some(kind) = self.leaf(value, progress.done, part.start + at.start..part.start + at.end) {
-                progress.first.get_or_insert(kind);
-                progress.done = part.start + at.end;
+        }
+        Ok(())
+    }
+
+    /// Applies `on_found` and `on_binary`. Succeeds if the masked part may be stored.
+    #[inline(never)]
+    fn admit(&self, finding: Finding, part: &str, out: &mut Output) -> Result<(), Refused> {
+        let kind = finding.kind.described();
+        match (self.on_found, if finding.binary { self.on_binary } else { Action::Mask }) {
+            (Action::Mask, Action::Mask) => return Ok(()),
+            (Action::Reject, _) => out.reject(CODE_FOUND, &format!("{part} has {kind}")),
+            (Action::Mask, Action::Reject) => {
+                let remedy = r#"send JSON or UTF-8 text, or set "on_binary""#;
+                out.reject(CODE_BINARY, &format!("{part} is binary and has {kind} that cannot be masked; {remedy}"));
             }
-        })
+            _ => (),
+        }
+        Err(Refused)
     }
-
-    /// Looks at a string or a number. When something is found, all from `done` on to its end is written.
-    // Not inlined, as a round of a loop is charged for all that stands in it.
-    #[inline(never)]
-    fn leaf(&mut self, value: &[u8], done: usize, leaf: Range<usize>) -> Option<Kind> {
-        let plain = text(&value[leaf.clone()]);
-        self.detector.find(&plain, &mut self.found);
-        let first = self.found.first()?.1;
-        self.write(&value[done..leaf.start], &plain);
-        Some(first)
-    }
-
-    /// Writes what precedes a leaf, and then its text without what was found.
-    #[inline(never)]
-    fn write(&mut self, before: &[u8], plain: &[u8]) {
-        self.plain.clear();
-        replace(plain, &self.found, &self.replacements, &mut self.plain);
-        self.value.extend_from_slice(before);
-        quote(&self.plain, &mut self.value);
-    }
-}
-
-/// Writes a text with something else in the place of what was found.
-fn replace(text: &[u8], found: &[(Range<usize>, Kind)], replacements: &[String; 4], to: &mut Vec<u8>) {
-    let mut done = 0;
-    for (at, kind) in found {
-        to.extend_from_slice(&text[done..at.start]);
-        to.extend_from_slice(replacements[*kind as usize].as_bytes());
-        done = at.end;
-    }
-    to.extend_from_slice(&text[done..]);
 }
 
 wasmill::transform!(Pii);

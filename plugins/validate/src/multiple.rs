@@ -84,7 +84,7 @@ fn check(value: &Value, index: usize) -> Result<(), Box<dyn Error>> {
     let Value::Number(number) = value else { return Ok(()) };
     DIVISORS.with_borrow(|divisors| {
         let (divisor, text) = &divisors[index];
-        if Decimal::new(number).is_multiple_of(divisor) {
+        if divisor.divides_short(number) || Decimal::new(number).is_multiple_of(divisor) {
             return Ok(());
         }
         Err(format!("{number} is not multipleOf {text}").into())
@@ -109,6 +109,15 @@ impl Decimal {
             (digits, exponent) = (digits / 10, exponent + 1);
         }
         Decimal { digits, exponent }
+    }
+
+    /// Accepts a multiple of up to 15 digits without formatting it. Both operands of the division are exact, so its
+    /// result is the float that the multiple's JSON text is parsed to.
+    fn divides_short(&self, number: &Number) -> bool {
+        let (Some(number), -15..=0) = (number.as_f64().map(f64::abs), self.exponent) else { return false };
+        let scale = 10_u64.pow(self.exponent.unsigned_abs()) as f64;
+        let units = (number * scale).round_ties_even();
+        units < 1e15 && units / scale == number && (units as u64).is_multiple_of(self.digits)
     }
 
     /// The divisor is a float of at most 17 digits, so ten times a remainder cannot overflow.

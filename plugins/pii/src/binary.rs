@@ -1,0 +1,60 @@
+//! Recognises binary values. They cannot be masked without a schema: even a mask of equal length can overwrite a length
+//! or tag byte that looks like a letter, or invalidate a checksum.
+
+use crate::cursor::byte;
+use wasmill::bytes::find;
+
+/// Whether a value is neither UTF-8 nor Latin-1 text.
+pub fn is_binary(value: &[u8]) -> bool {
+    // Short Protobuf messages and Avro strings can consist of printable bytes only.
+    let first = byte(value, 0);
+    let framed = first == b'\n' && protobuf_fields(value).is_some()
+        || first < b'0' && usize::from(first) + 2 == 2 * value.len() && !value[1..].iter().any(|c| b" \")".contains(c));
+    let latin1 = || first.is_ascii() && find(value, 0, [(0x80, 0xbf)]) == value.len();
+    framed || has_control_bytes(value) || !latin1() && std::str::from_utf8(value).is_err()
+}
+
+/// Tabs, line ends and terminal escape sequences count as text.
+fn has_control_bytes(value: &[u8]) -> bool {
+    let mut at = 0;
+    loop {
+        at = find(value, at, [(0, 8), (0x0b, 0x0c), (0x0e, 0x1f)]);
+        if !value[at..].starts_with(b"\x1b[") {
+            return at < value.len();
+        }
+        at += 2;
+    }
+}
+
+/// Searches each string of a Protobuf message separately, because a tag that looks like a letter or digit would hide
+/// the number before it.
+pub fn search_fields<T>(value: &[u8], depth: usize, find: &mut impl FnMut(&[u8]) -> Option<T>) -> Option<T> {
+    const MAX_DEPTH: usize = 8;
+    let fields = (depth < MAX_DEPTH && byte(value, 0) < b' ').then(|| protobuf_fields(value))??;
+    fields.into_iter().find_map(|field| find(field).or_else(|| search_fields(field, depth + 1, find)))
+}
+
+/// The length-delimited fields of a value that is a well-formed Protobuf message.
+fn protobuf_fields(mut rest: &[u8]) -> Option<Vec<&[u8]>> {
+    let mut fields = Vec::new();
+    while !rest.is_empty() {
+        let wire_type = varint(&mut rest).filter(|&tag| tag >= 8)? & 7;
+        let length = match wire_type {
+            0 => varint(&mut rest).map(|_| 0)?,
+            1 => 8,
+            2 => usize::try_from(varint(&mut rest)?).ok()?,
+            5 => 4,
+            _ => return None,
+        };
+        let field = rest.split_off(..length)?;
+        if wire_type == 2 {
+            fields.push(field);
+        }
+    }
+    Some(fields)
+}
+
+fn varint(rest: &mut &[u8]) -> Option<u64> {
+    let last = rest.iter().take(10).position(u8::is_ascii)?;
+    Some(rest.split_off(..=last)?.iter().rev().fold(0, |n, c| n << 7 | u64::from(c & 0x7f)))
+}

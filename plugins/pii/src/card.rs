@@ -1,0 +1,126 @@
+//! Finds payment card numbers by their grouping, issuer prefix, length and Luhn check digit.
+
+use crate::cursor::{before, byte, continues, digits_end, follows};
+use crate::label::{mentions, Context, Label};
+use std::ops::Range;
+
+/// The card number whose first group of digits is `first`.
+#[inline(never)]
+pub fn find(text: &[u8], first: Range<usize>, context: &Context) -> Option<Range<usize>> {
+    if follows(text, first.start, b'.') {
+        return None;
+    }
+    match first.len() {
+        13..=19 => is_ungrouped_card(text, first.clone(), context).then_some(first),
+        4 | 6 | 8 => grouped_end(text, first.clone(), context).map(|end| first.start..end),
+        _ => None,
+    }
+}
+
+#[inline(never)]
+fn is_ungrouped_card(text: &[u8], at: Range<usize>, context: &Context) -> bool {
+    let digits = &text[at.clone()];
+    if byte(text, at.end).is_ascii_alphabetic() || !luhn(digits) || is_decimal(text, at.clone(), context) {
+        return false;
+    }
+    let in_sentence_about_card = || before(text, at.start, 1) == b' ' && mentions(text, at.start, &["card "]);
+    match context.label(text, at.start) {
+        Label::Card => true,
+        Label::Number if !in_sentence_about_card() => false,
+        _ => is_issued(digits) && !is_ean(digits),
+    }
+}
+
+/// Whether the digits are part of a negative or fractional number. A comma usually separates CSV cells, so it counts as
+/// a decimal comma only in a JSON string or after a semicolon.
+fn is_decimal(text: &[u8], at: Range<usize>, context: &Context) -> bool {
+    if continues(text, at.end, b'.') || matches!(text[..at.start], [b'-' | b'.']) {
+        return true;
+    }
+    if !follows(text, at.start, b',') || byte(text, at.end) == b',' {
+        return false;
+    }
+    let head = &text[..at.start - 1];
+    let whole = head.iter().rev().take(3).take_while(|c| c.is_ascii_digit()).count();
+    match head[..head.len() - whole] {
+        [] => !context.json.is_empty() || byte(text, at.end) == b';',
+        [b'-'] | [.., b';'] | [.., b';', b'-'] => true,
+        _ => false,
+    }
+}
+
+/// Tries each group as the last one, because an expiry date or a security code may follow the number.
+#[inline(never)]
+fn grouped_end(text: &[u8], first: Range<usize>, context: &Context) -> Option<usize> {
+    let (mut lengths, mut end, mut found) = ([first.len(), 0, 0, 0, 0], first.end, None);
+    for group in 1..lengths.len() {
+        if !matches!(byte(text, end), b' ' | b'-' | b'+' | b'.') || lengths[group - 1] < 4 {
+            break;
+        }
+        let start = end + 1;
+        end = digits_end(text, start);
+        lengths[group] = end - start;
+        let usual = match lengths {
+            [4, 4, 4, 1..=4, 0] | [4, 6, 4 | 5, 0, 0] => true,
+            [4, 4, 4, 4, 1..=3] => found.is_none() || text[first.start..].starts_with(b"62"),
+            [8, 8, 0, 0, 0] | [6, 13, 0, 0, 0] => text[first.end] == b' ',
+            _ => false,
+        };
+        if usual && end > start && is_grouped_card(text, first.start..end, context) {
+            found = Some(end);
+        }
+    }
+    found
+}
+
+#[inline(never)]
+fn is_grouped_card(text: &[u8], at: Range<usize>, context: &Context) -> bool {
+    let (mut digits, mut count, mut dots) = ([0; 19], 0, 0);
+    for &c in &text[at.clone()] {
+        digits[count] = c;
+        count += usize::from(c.is_ascii_digit());
+        dots += usize::from(c == b'.');
+    }
+    let in_uuid = before(text, at.start, 1) == b'-' && byte(text, at.end) == b'-';
+    !matches!(dots, 1 | 2) // decimals
+        && !in_uuid
+        && !byte(text, at.end).is_ascii_alphabetic()
+        && luhn(&digits[..count])
+        && !in_iban(&text[..at.start])
+        && (is_issued(&digits[..count]) || context.label(text, at.start) == Label::Card)
+}
+
+/// Whether the text ends with the first groups of an IBAN, such as "DE89 3704 ".
+fn in_iban(head: &[u8]) -> bool {
+    let mut groups = head.rchunks_exact(5).take(4).take_while(|group| group[4] == b' ');
+    groups.any(|group| matches!(group, [b'A'..=b'Z', b'A'..=b'Z', b'0'..=b'9', b'0'..=b'9', _]))
+}
+
+/// Whether a card network uses this prefix with this length.
+fn is_issued(digits: &[u8]) -> bool {
+    let prefix = digits[..4].iter().fold(0, |n, c| n * 10 + u32::from(c - b'0'));
+    match digits.len() {
+        13 => matches!(prefix, 4000..=4999),                             // Visa
+        14 => matches!(prefix, 3000..=3059 | 3600..=3699 | 3800..=3999), // Diners Club
+        15 => matches!(prefix, 3400..=3499 | 3700..=3799),               // American Express
+        16 => matches!(prefix, 2200..=2720 | 3000..=3099 | 3500..=3699 | 3800..=6999),
+        19 if digits[0] == b'4' => true,
+        _ => matches!(prefix, 6011 | 6200..=6399 | 6700..=6799), // Discover, UnionPay, Maestro
+    }
+}
+
+fn luhn(digits: &[u8]) -> bool {
+    has_check_digit(digits, &[0, 2, 4, 6, 8, 1, 3, 5, 7, 9])
+}
+
+/// Whether the digits are an EAN-13 product code.
+fn is_ean(digits: &[u8]) -> bool {
+    digits.len() == 13 && has_check_digit(digits, &[0, 3, 6, 9, 2, 5, 8, 1, 4, 7])
+}
+
+/// Sums the digits, replacing every second one from the right by its entry in `weighted`.
+fn has_check_digit(digits: &[u8], weighted: &[u8; 10]) -> bool {
+    let pairs = digits.rchunks_exact(2);
+    let odd = pairs.remainder().first().map_or(0, |c| c - b'0');
+    pairs.fold(odd, |sum, pair| sum + weighted[usize::from(pair[0] - b'0')] + (pair[1] - b'0')) % 10 == 0
+}

@@ -1,0 +1,147 @@
+//! Rewrites JSON and plain text without the personal data in it.
+
+use crate::binary;
+use crate::cursor::digits_end;
+use crate::detect::{clue, Detector, Kind};
+use json::{leaves, quote, text, Invalid, Paths};
+use std::ops::Range;
+
+/// The first personal data in a value.
+#[derive(Clone, Copy)]
+pub struct Finding {
+    pub kind: Kind,
+    /// The value is not text, so masking may have corrupted it.
+    pub binary: bool,
+}
+
+/// How much of a value has been written, in bytes of the old one, and what was found first.
+#[derive(Default)]
+struct Progress {
+    done: usize,
+    first: Option<Kind>,
+}
+
+/// Writes values without personal data.
+pub struct Masker {
+    detector: Detector,
+    replacements: [String; 4], // by kind
+    // Reused for every record.
+    found: Vec<(Range<usize>, Kind)>,
+    plain: Vec<u8>,
+    value: Vec<u8>,
+}
+
+impl Masker {
+    pub fn new(detector: Detector, replacement: Option<String>) -> Self {
+        let replacements = Kind::ALL.map(|kind| replacement.clone().unwrap_or_else(|| format!("[{}]", kind.name())));
+        Masker { detector, replacements, found: Vec::new(), plain: Vec::new(), value: Vec::new() }
+    }
+
+    /// The masked value, after `mask` has returned a finding.
+    pub fn output(&self) -> &[u8] {
+        &self.value
+    }
+
+    /// Searches a value. A value that is not JSON is searched as a whole even if there are fields, so it cannot leak.
+    #[inline(always)]
+    pub fn mask(&mut self, value: &[u8], fields: Option<&mut Paths>) -> Option<Finding> {
+        let first = self.detector.first_clue(value)?;
+        self.search(value, first, fields)
+    }
+
+    #[inline(never)]
+    fn search(&mut self, value: &[u8], first_clue: usize, fields: Option<&mut Paths>) -> Option<Finding> {
+        self.value.clear();
+        let mut progress = Progress::default();
+        let json = match fields {
+            None => self.json(value, 0..value.len(), first_clue, &mut progress),
+            Some(paths) => paths
+                .find_all(value)
+                .and_then(|found| found.iter().try_for_each(|f| self.json(value, f.start..f.end, 0, &mut progress))),
+        };
+        if json.is_err() {
+            return self.text(value);
+        }
+        let kind = progress.first?;
+        self.value.extend_from_slice(&value[progress.done..]);
+        Some(Finding { kind, binary: false })
+    }
+
+    /// Masks a value that is not JSON.
+    #[inline(never)]
+    fn text(&mut self, value: &[u8]) -> Option<Finding> {
+        self.value.clear();
+        self.detector.find(value, &[], &mut self.found);
+        replace(value, &self.found, &self.replacements, &mut self.value);
+        if self.found.is_empty() && value[0] >= b' ' || !binary::is_binary(value) {
+            return self.found.first().map(|f| Finding { kind: f.1, binary: false });
+        }
+        // Random bytes often contain a match as short as "::1".
+        let significant = |found: &[(Range<usize>, Kind)]| found.iter().find(|f| f.0.len() >= 6).map(|f| f.1);
+        let kind = significant(&self.found).or_else(|| {
+            binary::search_fields(value, 0, &mut |field| {
+                self.detector.find(field, &[], &mut self.found);
+                significant(&self.found)
+            })
+        })?;
+        Some(Finding { kind, binary: true })
+    }
+
+    /// Looks at the strings and numbers in a part of the value, skipping the first `next` bytes of the part.
+    fn json(
+        &mut self,
+        value: &[u8],
+        part: Range<usize>,
+        mut next: usize,
+        progress: &mut Progress,
+    ) -> Result<(), Invalid> {
+        if part.start < progress.done {
+            return Ok(()); // a field within a field
+        }
+        let json = &value[part.clone()];
+        leaves(json, |at| {
+            if at.end <= next {
+                return;
+            }
+            next = clue(json, at.end);
+            if let Some(kind) = self.leaf(value, progress.done, part.start + at.start..part.start + at.end) {
+                progress.first.get_or_insert(kind);
+                progress.done = part.start + at.end;
+            }
+        })
+    }
+
+    /// Looks at a string or a number. When something is found, all from `done` on to its end is written.
+    // Not inlined, as a round of a loop is charged for all that stands in it.
+    #[inline(never)]
+    fn leaf(&mut self, value: &[u8], done: usize, leaf: Range<usize>) -> Option<Kind> {
+        if value[leaf.start] != b'"' && (leaf.len() < 9 || digits_end(value, leaf.start) < leaf.end) {
+            return None; // a short, negative or fractional number
+        }
+        let plain = text(&value[leaf.clone()]);
+        self.detector.find(&plain, &value[..leaf.start], &mut self.found);
+        let first = self.found.first()?.1;
+        self.write(&value[done..leaf.start], &plain);
+        Some(first)
+    }
+
+    /// Writes what precedes a leaf, and then its text without what was found.
+    #[inline(never)]
+    fn write(&mut self, before: &[u8], plain: &[u8]) {
+        self.plain.clear();
+        replace(plain, &self.found, &self.replacements, &mut self.plain);
+        self.value.extend_from_slice(before);
+        quote(&self.plain, &mut self.value);
+    }
+}
+
+/// Writes a text with something else in the place of what was found.
+fn replace(text: &[u8], found: &[(Range<usize>, Kind)], replacements: &[String; 4], to: &mut Vec<u8>) {
+    let mut done = 0;
+    for (at, kind) in found {
+        to.extend_from_slice(&text[done..at.start]);
+        to.extend_from_slice(replacements[*kind as usize].as_bytes());
+        done = at.end;
+    }
+    to.extend_from_slice(&text[done..]);
+}

@@ -1,0 +1,93 @@
+//go:build !race
+
+package plugins_test
+
+import (
+	"encoding/json"
+	"math/rand/v2"
+	"strings"
+	"testing"
+
+	"github.com/wasmill/wasmill/core/record"
+)
+
+func TestPIINextToOtherText(t *testing.T) {
+	becomes(t, load(t, "pii", `{}`),
+		`4111 1111 1111 1111 5500 0000 0000 0004`, `[card] [card]`,
+		`ref 1234 4111-1111-1111-1111-12/27`, `ref 1234 [card]-12/27`,
+		`LIKE '%4012888888881881%'`, `LIKE '%[card]%'`,
+		`q=my+4111+1111+1111+1111&r=%253Dann%2540x.org`, `q=my+[card]&r=%253D[email]`,
+		`202-555-0147x12 or +1 202 555 0147 2 times`, `[phone]x12 or [phone] 2 times`,
+		`10.0.0.1-10.0.0.9 ::ffff:10.0.0.1:8080`, `[ip]-[ip] [ip]:8080`,
+		"\x1b[32m10.0.0.1\x1b[0m", "\x1b[32m[ip]\x1b[0m",
+		`0.4111111111111111 4111111111111111.5 200 512 1024`, "kept")
+}
+
+func TestPIILabels(t *testing.T) {
+	const value = `{"order_id": 4111111111111111,"card_id":4111111111111111,"version":"1.2.3.4"}`
+	const masked = `{"order_id": "[card]","card_id":"[card]","version":"[ip]"}`
+	becomes(t, load(t, "pii", `{}`), value, `{"order_id": 4111111111111111,"card_id":"[card]","version":"1.2.3.4"}`,
+		`card for my order: 4111111111111111`, `card for my order: [card]`,
+		`{"id":"4111 1111 1111 1111","paid":4111111111111111}`, `{"id":"[card]","paid":"[card]"}`)
+	becomes(t, load(t, "pii", `{"trust_labels":false}`), value, masked)
+	becomes(t, load(t, "pii", `{"fields":["order_id","card_id","version"]}`), value, masked)
+}
+
+func TestPIIDoesNotCorruptBinaryValues(t *testing.T) {
+	g := load(t, "pii", `{}`)
+	for name, value := range map[string]string{
+		"Protobuf":           "\x08\x07\x12\x0fann@example.org\x18\x2a",
+		"printable Protobuf": "\n\tann@x.org",
+		"tag after a number": "\x12\x104111111111111111H\x01",
+		"Avro":               "\x02\x12ann@x.org",
+		"printable Avro":     " anna@example.org",
+		"MessagePack":        "\x81\xa1m\xa9ann@x.org",
+	} {
+		got := fates(g.Run(record.Record{Value: []byte(value)}))[0]
+		if !strings.HasPrefix(got, "rejected 3: the value is binary") {
+			t.Errorf("%s: %q", name, got)
+		}
+	}
+	becomes(t, g, "\x08\x07\x12\x02a1", "kept", "\x00::1\x00", "kept", "Gr\xfc\xdfe ann@x.org", "Gr\xfc\xdfe [email]")
+	becomes(t, load(t, "pii", `{"on_binary":"drop"}`), "\x01ann@x.org", "dropped")
+	becomes(t, load(t, "pii", `{"on_binary":"mask"}`), "\x01ann@x.org", "\x01[email]")
+}
+
+func TestPIIInKeysAndHeaders(t *testing.T) {
+	const hash = "8777c9bd7d6398b1241c1f9e269344c946bca25e1129c473a32d73f0a417cde1" // as redact computes it
+	update := record.Record{Key: []byte("ann@x.org"), Value: []byte("v"), Headers: []record.RecordHeader{
+		{Key: []byte("null")}, {Key: []byte("peer"), Value: []byte("10.0.0.1:80")},
+	}}
+	g := load(t, "pii", `{"keys":true,"headers":true,"secret":"0123456789abcdef"}`)
+	got := g.Run(update, record.Record{Key: update.Key}, record.Record{Key: []byte("k"), Value: update.Key}).Own
+	if h := got[0].Headers; string(got[0].Key) != hash || h[0].Value != nil || string(h[1].Value) != "[ip]:80" {
+		t.Errorf("key %s, headers %q", got[0].Key, h)
+	}
+	if string(got[1].Key) != hash || got[1].Value != nil {
+		t.Errorf("the tombstone has key %s and value %q", got[1].Key, got[1].Value)
+	}
+	if string(got[2].Key) != "k" || string(got[2].Value) != "[email]" {
+		t.Errorf("key %s, value %s", got[2].Key, got[2].Value)
+	}
+	expectFates(t, "pii", `{}`, "kept", update)
+	expectFates(t, "pii", `{"keys":true,"on_found":"reject"}`, "rejected 2: the key has an e-mail address", update)
+	expectFates(t, "pii", `{"headers":true,"on_found":"reject"}`, "rejected 2: a header has an IP address", update)
+	refusals(t, "pii", map[string]string{`{"keys":true}`: `needs a "secret"`})
+}
+
+// TestPIIKeepsJSONValid joins fragments that drive the detectors to the edges of a text.
+func TestPIIKeepsJSONValid(t *testing.T) {
+	fragments := strings.Split(`4111|4111 |1111 1111 |1|0|202|555-|0147|4111111111111111|10.0.0.1|+|+49| |-|.|,|;|:|::`+
+		`|(|)|/|@|2x.|a|x.org|%|%40|%25|%C3|%A4|\|\u00|"|tel |id=|１|ä|中|`+"\x1b[", "|")
+	g, rng := load(t, "pii", `{}`), rand.New(rand.NewPCG(1, 2))
+	for range 50_000 {
+		var text strings.Builder
+		for range 1 + rng.IntN(9) {
+			text.WriteString(fragments[rng.IntN(len(fragments))])
+		}
+		got := g.Run(record.Record{Value: []byte(quoted(text.String()))})
+		if len(got.Own) != 1 || !json.Valid(got.Own[0].Value) {
+			t.Fatalf("%q: %q", text.String(), fates(got))
+		}
+	}
+}
