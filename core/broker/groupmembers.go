@@ -87,13 +87,8 @@ func joinRequest(group string, join *api.GroupJoin) (*coordinator.Request, error
 	return &coordinator.Request{Do: coordinator.Join, Group: group, Member: join.Member, Spec: spec, Assignor: assignor}, nil
 }
 
-// offsetsAt are the offsets of a place in partitions of a topic; nil for all.
-func (b *Broker) offsetsAt(ctx context.Context, topic string, numbers []int32, spec OffsetSpec) ([]coordinator.Offset, error) {
-	offsets, _, err := logEpochs{b}.offsetsAt(ctx, topic, numbers, spec, false)
-	return offsets, err
-}
-
-// offsetsAt is Broker.offsetsAt. If withEpochs is set and epochs are enabled, logs has the epoch of each offset.
+// offsetsAt resolves spec in the given partitions of a topic, or in all if numbers is nil.
+// If withEpochs is set and epochs are enabled, logs has the epoch of each offset.
 func (e logEpochs) offsetsAt(
 	ctx context.Context, topic string, numbers []int32, spec OffsetSpec, withEpochs bool,
 ) (offsets []coordinator.Offset, logs []coordinator.LogState, err error) {

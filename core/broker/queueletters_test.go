@@ -3,6 +3,7 @@ package broker
 import (
 	"bytes"
 	"crypto/rand"
+	"errors"
 	"testing"
 	"time"
 
@@ -133,5 +134,35 @@ func TestModulesCannotResetTheHopCount(t *testing.T) {
 	got := newWorker(t, b, "q", api.QueueSpec{Topic: "view"}).next()
 	if len(got.Headers) != 1 || hopcount.DeadLetters.Get(&got) != 7 {
 		t.Errorf("the headers are %s, want only a hop count of 7", got.Headers)
+	}
+}
+
+// TestQueueTransformsRemotePartitions has a partition of each topic on the broker that does not coordinate the queue.
+func TestQueueTransformsRemotePartitions(t *testing.T) {
+	c := startCluster(t, 2)
+	c.makeTopic(t, "jobs", 2)
+	c.makeTopic(t, "failed", 2)
+	b, ctx := c.brokers[0], t.Context()
+	c.each(t, func(b *Broker) error {
+		stages := pushCommands(t, b)
+		return errors.Join(third(b.PutView(ctx, "view", api.ViewSpec{Topic: "jobs", Stages: stages}, nil)),
+			third(b.SetPipeline(ctx, "failed", api.PipelineSpec{Stages: stages}, nil)))
+	})
+	letters := newWorker(t, b, "letters", api.QueueSpec{Topic: "failed"})
+	c.lead(t, "jobs", 1, 1)
+	c.lead(t, "failed", 1, 1)
+	w := newWorker(t, b, "q", api.QueueSpec{Topic: "view", DeadLetterTopic: "failed"})
+	for number := range int32(2) {
+		put(t, b, "jobs", number, "rejected")
+		job := largestRecord('e', 0)
+		job.Key = nil // the letters alternate between the partitions
+		w.must(second(b.ProduceRecords(ctx, "jobs", []InputRecord{{Record: job, Partition: number}})))
+		w.next()
+		w.must(w.settle(queue.Reject, "last"))
+		job.Value = job.Value[:len(job.Value)-2] // the view and the pipeline each remove a byte
+		letters.expectWhole(job)
+	}
+	if q, err := b.Queue(ctx, "q"); err != nil || q.Backlog.Delayed != 2 {
+		t.Errorf("the queue is %+v, %v; want 2 delayed records", q, err)
 	}
 }

@@ -32,7 +32,9 @@ func newQueues(b *Broker) *queues {
 	return (&queues{
 		topic: queuesTopic, needs: 4,
 		start: func(p *partition.Partition, _ *slog.Logger) *dispatch.Coordinator {
-			return dispatch.New(b.ctx, p, queueTopics{b}, b.opts.Admission.Answers)
+			c := dispatch.New(b.ctx, p, queueTopics{b}, b.opts.Admission.Answers)
+			c.LimitState(b.stateBudget.Account())
+			return c
 		},
 		question: func(r *dispatch.Request) question {
 			return question{wait: r.Want.Wait, repeatable: r.Do != dispatch.Delete}
@@ -124,11 +126,12 @@ func (b *Broker) PutQueue(ctx context.Context, name string, spec api.QueueSpec, 
 	if r.Source, err = b.queueSource(ctx, spec); err != nil {
 		return nil, false, err
 	}
-	offsets, err := b.offsetsAt(ctx, spec.Topic, nil, start)
+	offsets, logs, err := logEpochs{b}.offsetsAt(ctx, spec.Topic, nil, start, start.At != OffsetEarliest)
 	if err != nil {
 		return nil, false, err
 	}
 	r.Start = convert(offsets, func(o coordinator.Offset) int64 { return o.Offset })
+	r.Epochs = convert(logs, func(l coordinator.LogState) int32 { return l.LeaderEpoch })
 	if _, err := b.queues.open(ctx); err != nil {
 		return nil, false, err
 	}

@@ -65,3 +65,20 @@ func TestPurgedRecordsLeaveAFullQueue(t *testing.T) {
 	w.expect("x#1", "y#1")
 	w.backlog(4)
 }
+
+func TestQueueDeliversRecordsThatReplaceLostOnes(t *testing.T) {
+	r, spec := newRestorable(t), api.QueueSpec{Topic: "orders"}
+	w := newWorker(t, r.Broker, "q", spec)
+	put(t, r.Broker, "orders", 0, "lost1", "lost2")
+	w.expect("lost1#1", "lost2#1", "old#1")
+	w.must(w.settle(queue.Ack, "old", "lost1"))
+	w.must(third(r.PutQueue(t.Context(), "latest", spec, OffsetSpec{At: OffsetLatest})))
+	r.restore()
+	put(t, r.Broker, "orders", 0, "n1", "n2", "n3")
+	for _, name := range []string{"q", "latest"} {
+		newWorker(t, r.Broker, name, spec).expect("n1#1", "n2#1", "n3#1")
+	}
+	r.restart(func() error { return nil }) // a new epoch alone rewinds nothing
+	put(t, r.Broker, "orders", 0, "n4")
+	newWorker(t, r.Broker, "q", spec).expect("n4#1")
+}

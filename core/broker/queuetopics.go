@@ -52,7 +52,9 @@ func (t queueTopics) Read(ctx context.Context, q *queue.Queue, ranges []queue.Ra
 	if topic == nil {
 		return nil, nil
 	}
-	resp, err := t.b.Fetch(ctx, FetchRequest{Partitions: fetchOfRanges(topic.name, ranges, maxBytes)})
+	resp, err := t.b.Fetch(ctx, FetchRequest{
+		Partitions: fetchOfRanges(topic.name, ranges, maxBytes), identify: logEpochs{t.b}.enabled(ctx),
+	})
 	if err != nil {
 		return nil, err
 	}
@@ -70,6 +72,9 @@ func (t queueTopics) Read(ctx context.Context, q *queue.Queue, ranges []queue.Ra
 		p, r := &resp.Partitions[i], &reads[i]
 		r.Range = queue.Range{Partition: asked.Partition, From: asked.From, To: asked.From}
 		switch {
+		case p.topicID != 0 && p.topicID != q.Source.ID: // the leader already serves a recreated topic
+		case p.leaderEpoch > q.Position(p.Partition).LeaderEpoch && (p.Err == nil || p.outOfRange()):
+			t.validate(ctx, q, p.leaderEpoch, r)
 		case p.outOfRange() && asked.From < p.LogStartOffset:
 			r.To = min(asked.To, p.LogStartOffset)
 			if asked.From > 0 {
@@ -86,6 +91,27 @@ func (t queueTopics) Read(ctx context.Context, q *queue.Queue, ranges []queue.Ra
 		}
 	}
 	return reads, nil
+}
+
+// validate checks the queue's position before it reads under a later leader epoch. If the log has lost records that
+// the queue has read, others may have taken their offsets, and the queue is rewound to the first of them.
+func (t queueTopics) validate(ctx context.Context, q *queue.Queue, fetchedEpoch int32, r *dispatch.Read) {
+	at := q.Position(r.Partition)
+	if at.LeaderEpoch == 0 || at.Next == 0 {
+		r.LeaderEpoch = fetchedEpoch
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, lookupWait)
+	defer cancel()
+	valid, err := logEpochs{t.b}.validate(ctx, q.Topic, r.Partition, at.LeaderEpoch, at.Next)
+	if r.Err = err; err != nil || valid.TopicID != q.Source.ID {
+		return
+	}
+	if r.LeaderEpoch = valid.LeaderEpoch; valid.Offset < at.Next {
+		t.b.logger.Warn("queue rewound: its position is not in the log",
+			"topic", q.Topic, "partition", r.Partition, "offset", at.Next, "diverges_at", valid.Offset)
+		r.To, r.Truncated = valid.Offset, true
+	}
 }
 
 // confirmLoss finds out whether a log ends before a range begins, as after a power loss of a relaxed topic. A leader that has been

@@ -15,6 +15,7 @@ import (
 
 	"github.com/wasmill/wasmill/core/admission"
 	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/internal/statebudget"
 	"github.com/wasmill/wasmill/core/queue"
 	"github.com/wasmill/wasmill/core/record"
 	"github.com/wasmill/wasmill/core/statelog"
@@ -41,7 +42,9 @@ type Visit func(p queue.Place, r *record.Record, fetched int64) bool
 type Read struct {
 	queue.Scan
 	Truncated bool // the log has lost records: it ends at To, before From
-	Err       error
+	// LeaderEpoch, unless 0, is the epoch under which the queue's position, or To if Truncated, was found valid.
+	LeaderEpoch int32
+	Err         error
 }
 
 // maxQueues bounds the queues in a partition.
@@ -52,7 +55,8 @@ type Coordinator struct {
 	lifetime context.Context // of the broker
 	log      *statelog.Log[*change]
 	topics   Topics
-	memory   *admission.Budget // for records, from their read until their leases or dead letters are written
+	memory   *admission.Budget    // for records, from their read until their leases or dead letters are written
+	state    *statebudget.Account // for queues; nil for no limit
 
 	mu     sync.Mutex              // covers the fields below; held for moments
 	queues map[string]*queue.Queue // as they are written; a Queue in here never changes
@@ -65,6 +69,12 @@ func New(lifetime context.Context, p statelog.Partition, topics Topics, memory *
 	c.log = statelog.New("work queues", p, statelog.Machine[*change]{Load: c.load, CarryOut: c.carryOut, Count: c.countRecords, Records: c.records})
 	return c
 }
+
+// LimitState counts the state of the queues against a budget. It must be called before the coordinator is used.
+func (c *Coordinator) LimitState(account *statebudget.Account) { c.state = account }
+
+// Unload frees the state if this broker no longer leads the partition.
+func (c *Coordinator) Unload() { c.log.Unload() }
 
 // change is a request that changes a queue.
 type change struct {
@@ -131,6 +141,7 @@ func (c *Coordinator) publish(next map[string]*queue.Queue) {
 		if l := c.lines[name]; l != nil {
 			l.wake()
 		}
+		c.state.Add(q.Bytes() - c.queues[name].Bytes())
 		if c.queues[name] = q; q == nil {
 			delete(c.queues, name)
 			delete(c.lines, name)
@@ -172,6 +183,11 @@ func (c *Coordinator) load(replay statelog.Replay) error {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	var bytes int64
+	for _, q := range queues {
+		bytes += q.Bytes()
+	}
+	c.state.Set(bytes)
 	c.queues = queues
 	maps.DeleteFunc(c.lines, func(name string, _ *line) bool { return queues[name] == nil })
 	return nil

@@ -316,3 +316,19 @@ func TestReadOfAReplacedTopicIsDiscarded(t *testing.T) {
 		}
 	})
 }
+
+func TestRepeatedRewindIsDiscarded(t *testing.T) {
+	run(t, 1, 10, func(f fixture) {
+		f.expect(0, 1, 0)
+		s := &selection{queue: f.c.written(""), memory: f.c.memory, reads: []Read{{Truncated: true, LeaderEpoch: 2}}}
+		rewind := func() {
+			if err := f.c.deliver("", newLine(), s, nil); err != nil {
+				f.Fatal(err)
+			}
+		}
+		rewind()
+		f.expect(0, 1, 0)
+		rewind()
+		f.expect(0, 2, lease)
+	})
+}

@@ -83,7 +83,7 @@ func (c *Coordinator) round(ctx context.Context, name string, l *line) {
 
 // selectFor reads as many records as waiters want. The selection is valid also after an error.
 func (c *Coordinator) selectFor(ctx context.Context, name string, waiters []*waiter, unreadFirst bool) (s *selection, err error) {
-	s = &selection{memory: c.memory, needs: []queue.Need{queue.FirstDelivery, queue.Redelivery}}
+	s = &selection{memory: c.memory, state: c.state, needs: []queue.Need{queue.FirstDelivery, queue.Redelivery}}
 	if s.queue, err = c.current(name); err != nil {
 		return s, err
 	}
@@ -93,7 +93,7 @@ func (c *Coordinator) selectFor(ctx context.Context, name string, waiters []*wai
 		s.bytes = min(s.bytes+maxReceiveBytes, maxReadBytes)
 	}
 	first, second := shuffled(s.queue.Due(queue.Redelivery, s.now)), shuffled(s.queue.Unread())
-	if unreadFirst {
+	if unreadFirst && s.admit(1) == nil { // a refusal ends the read, and must not starve redeliveries
 		first, second = second, first
 	}
 	return s, s.read(ctx, c.topics, append(first, second...))

@@ -29,7 +29,8 @@ type Request struct {
 	Queue    string          `json:"queue,omitempty"`
 	Config   queue.Config    `json:"config,omitzero"`
 	Source   queue.Source    `json:"source,omitzero"`
-	Start    []int64         `json:"start,omitempty"` // offsets by partition
+	Start    []int64         `json:"start,omitempty"`  // offsets by partition
+	Epochs   []int32         `json:"epochs,omitempty"` // the leader epochs of Start
 	Want     Want            `json:"want,omitzero"`
 	Action   queue.Action    `json:"action,omitempty"`
 	Receipts []queue.Receipt `json:"receipts,omitempty"`
@@ -115,6 +116,12 @@ func (c *Coordinator) put(r *Request) (*Answer, error) {
 			return nil, errcode.New(errcode.InvalidRequest, "queue %q: its coordinator has %d queues, and no room for another; delete some", r.Queue, maxQueues)
 		case q == nil:
 			q, answer.Created = queue.New(r.Config, r.Source, r.Start), true
+			for partition, epoch := range r.Epochs {
+				q.SetLeaderEpoch(int32(partition), epoch)
+			}
+			if err := c.state.AdmitNew("create queue "+r.Queue, q.Bytes()); err != nil {
+				return nil, err
+			}
 		case q.Topic != r.Config.Topic:
 			return nil, errcode.New(errcode.AlreadyExists, "queue %q reads %q, which cannot be changed; delete it first, or choose another name", r.Queue, q.Topic)
 		}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/wasmill/wasmill/core/admission"
+	"github.com/wasmill/wasmill/core/internal/statebudget"
 	"github.com/wasmill/wasmill/core/queue"
 	"github.com/wasmill/wasmill/core/record"
 )
@@ -33,6 +34,7 @@ type selection struct {
 	limit int // of records
 	bytes int // that may still be taken; the first record may have more
 
+	state  *statebudget.Account
 	memory *admission.Budget
 	held   int64 // of memory, until release
 
@@ -53,19 +55,22 @@ func (s *selection) read(ctx context.Context, topics Topics, ranges []queue.Rang
 	if len(ranges) == 0 {
 		return nil
 	}
-	room, passed := s.queue.Room(), 0
+	room, added, passed := s.queue.Room(), int64(0), 0
 	readBytes := min(max(s.limit*usualRecordBytes, minReadBytes), s.bytes)
 	var refusal error
 	reads, err := topics.Read(ctx, s.queue, ranges, readBytes, func(p queue.Place, r *record.Record, fetched int64) bool {
 		need := s.queue.Need(p, s.now)
 		switch {
-		case len(s.records) >= s.limit || s.bytes <= 0 || need == queue.FirstDelivery && room == 0:
+		case len(s.records) >= s.limit || s.bytes <= 0 || need == queue.FirstDelivery && added == room:
 			return false
 		case !slices.Contains(s.needs, need):
 			passed++
 			return passed < maxPassed
 		case need == queue.FirstDelivery:
-			room--
+			if refusal = s.admit(added + 1); refusal != nil {
+				return false
+			}
+			added++
 		}
 		if r == nil {
 			s.blocked = append(s.blocked, p)
@@ -80,11 +85,16 @@ func (s *selection) read(ctx context.Context, topics Topics, ranges []queue.Rang
 		return true
 	})
 	for _, r := range reads {
-		if err = cmp.Or(err, r.Err); r.To != r.From {
+		if err = cmp.Or(err, r.Err); r.To != r.From || r.LeaderEpoch != 0 {
 			s.reads = append(s.reads, r)
 		}
 	}
 	return cmp.Or(err, refusal)
+}
+
+// admit checks that the state budget has room for more pending records.
+func (s *selection) admit(records int64) error {
+	return s.state.AdmitGrowth("receive", records*queue.PendingBytes)
 }
 
 // release gives back the memory of the records. It is idempotent.
@@ -101,7 +111,16 @@ func (s *selection) observe(q *queue.Queue, now int64) bool {
 	if q.Topic != s.queue.Topic || q.Source.ID != s.queue.Source.ID || q.Source.View != s.queue.Source.View {
 		return false
 	}
+	// Dead letters are read concurrently with deliveries. A read is void if the other one has changed the epoch, and
+	// a validation is void if the other one has moved the position.
 	for _, r := range s.reads {
+		before, after := s.queue.Position(r.Partition), q.Position(r.Partition)
+		if before.LeaderEpoch != after.LeaderEpoch || r.LeaderEpoch != 0 && before != after {
+			return false
+		}
+	}
+	for _, r := range s.reads {
+		q.SetLeaderEpoch(r.Partition, r.LeaderEpoch)
 		if r.Truncated {
 			q.Truncate(queue.Place{Partition: r.Partition, Offset: r.To})
 		} else {

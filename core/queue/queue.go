@@ -29,6 +29,7 @@ type Queue struct {
 	Source Source
 
 	next    map[int32]int64 // the first unread offset, by partition
+	epochs  map[int32]int32 // see Position; missing if unknown
 	pending spans
 }
 
@@ -43,7 +44,10 @@ func New(config Config, source Source, start []int64) *Queue {
 
 // Clone returns a copy that shares nothing with q.
 func (q *Queue) Clone() *Queue {
-	return &Queue{Config: q.Config, Source: q.Source, next: maps.Clone(q.next), pending: slices.Clone(q.pending)}
+	return &Queue{
+		Config: q.Config, Source: q.Source,
+		next: maps.Clone(q.next), epochs: maps.Clone(q.epochs), pending: slices.Clone(q.pending),
+	}
 }
 
 // Outdated reports whether Follow would change q. A new coordinator may have older metadata than its predecessor, which is
@@ -60,7 +64,7 @@ func (q *Queue) Follow(s Source) {
 	}
 	if s.ID != q.Source.ID {
 		clear(q.next)
-		q.pending = nil
+		q.pending, q.epochs = nil, nil
 	}
 	if s.View != q.Source.View {
 		q.unblock()
@@ -192,6 +196,28 @@ func (q *Queue) Truncate(end Place) {
 		q.Observe(Scan{Range: Range{end.Partition, end.Offset, next}}, math.MaxInt64)
 		q.next[end.Partition] = end.Offset
 	}
+}
+
+// Position is how far a queue has read a partition.
+type Position struct {
+	Next        int64 // the first unread offset
+	LeaderEpoch int32 // no record that the queue has read has a greater one; 0 if unknown
+}
+
+// Position returns the position in a partition.
+func (q *Queue) Position(partition int32) Position {
+	return Position{q.next[partition], q.epochs[partition]}
+}
+
+// SetLeaderEpoch records that the position in a partition is valid under a leader epoch. It ignores 0.
+func (q *Queue) SetLeaderEpoch(partition, epoch int32) {
+	if epoch == 0 {
+		return
+	}
+	if q.epochs == nil {
+		q.epochs = map[int32]int32{}
+	}
+	q.epochs[partition] = epoch
 }
 
 // Progress is how far a queue has come in a partition. The counts are of pending records.

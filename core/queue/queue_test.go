@@ -92,3 +92,15 @@ func TestFollowAndTruncate(t *testing.T) {
 	q.Follow(Source{ID: 4, Partitions: 1, AsOf: 6})
 	want("with another topic", Progress{})
 }
+
+func TestOptionalFieldsGolden(t *testing.T) {
+	q := New(Config{Topic: "v", MaxPending: 1}, Source{ID: 1, Partitions: 1, View: 2}, nil)
+	q.SetLeaderEpoch(0, 3)
+	q.Observe(Scan{Range{0, 0, 1}, []int64{0}}, 0)
+	q.Block(Place{}, 0, 50)
+	const want = `[{q {"topic":"v","lease_ms":0,"max_pending":1,"source":{"id":1,"partitions":1,"as_of":0,"view":2},` +
+		`"leader_epochs":{"0":3}}} {q/0 1} {q/0/0 {"to":1,"state":1,"deliveries":0,"lease":0,"until":50,"blocked":true}}]`
+	if got := fmt.Sprintf("%s", Changes("q", nil, q)); got != want {
+		t.Errorf("the records are %s", got)
+	}
+}

@@ -25,7 +25,8 @@ type Record = struct {
 
 type queueValue struct {
 	Config
-	Source Source `json:"source"`
+	Source Source          `json:"source"`
+	Epochs map[int32]int32 `json:"leader_epochs,omitempty"`
 }
 
 type spanValue struct {
@@ -49,8 +50,8 @@ func Changes(name string, from, to *Queue) (out []Record) {
 	if from == nil {
 		from = &Queue{}
 	}
-	if from.Config != to.Config || from.Source != to.Source {
-		put(queueValue{to.Config, to.Source})
+	if from.Config != to.Config || from.Source != to.Source || !maps.Equal(from.epochs, to.epochs) {
+		put(queueValue{to.Config, to.Source, to.epochs})
 	}
 	for _, partition := range differing(from.next, to.next) {
 		put(to.next[partition], int64(partition))
@@ -113,7 +114,7 @@ func (q *Queue) restore(key []string, value []byte) error {
 	if len(key) == 0 {
 		var v queueValue
 		err := json.Unmarshal(value, &v)
-		q.Config, q.Source = v.Config, v.Source
+		q.Config, q.Source, q.epochs = v.Config, v.Source, v.Epochs
 		return err
 	}
 	partition, err := strconv.ParseUint(key[0], 10, 31)
