@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/internal/backoff"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/partition"
 	"github.com/wasmill/wasmill/core/record"
@@ -92,7 +93,7 @@ func (t *task) progress() Progress {
 // run derives until ctx ends.
 func (t *task) run(ctx context.Context) {
 	defer t.releaseReplaced()
-	pause := firstPause
+	retry := backoff.New(firstPause, longestPause)
 	for ctx.Err() == nil {
 		err := t.attempt(ctx)
 		if ctx.Err() != nil {
@@ -103,19 +104,15 @@ func (t *task) run(ctx context.Context) {
 		}
 		text := err.Error()
 		if t.failed.Swap(&text) == nil {
-			pause = firstPause // it has come further since the last failure
+			retry.Reset() // it has come further since the last failure
 		}
 		level := slog.LevelWarn
 		if errcode.Is(err, errcode.NotLeaderOrFollower) || errcode.Is(err, errcode.FencedLeaderEpoch) {
 			level = slog.LevelDebug // the broker that leads a partition derives from it
 			t.versions.forget()
 		}
-		t.logger.Log(ctx, level, "derivation failed; retrying", "error", err, "pause", pause)
-		select {
-		case <-ctx.Done():
-		case <-time.After(pause):
-		}
-		pause = min(2*pause, longestPause)
+		t.logger.Log(ctx, level, "derivation failed; retrying", "error", err, "pause", retry.Delay())
+		retry.Wait(ctx.Done())
 	}
 	if err := t.end(context.WithoutCancel(ctx)); err != nil {
 		t.logger.Warn("the position of a derivation was not saved: its last second is repeated", "error", err)
