@@ -65,6 +65,7 @@ type Delivery struct {
 // are delivered again. See Work for a loop that does all of this.
 func (c *Client) Receive(ctx context.Context, queue string, o ReceiveOptions) ([]Delivery, error) {
 	r := post("receive from queue "+queue, queuePath(queue)+"/receive")
+	r.required = "records"
 	r.wait = max(0, cmp.Or(o.Wait, 10*time.Second))
 	r.repeatable = true // the records of a lost answer come again when their lease ends
 	in := api.QueueReceive{MaxRecords: o.MaxRecords, WaitMS: new(r.wait.Milliseconds()), LeaseMS: o.Lease.Milliseconds(), Text: true}

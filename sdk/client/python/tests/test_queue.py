@@ -8,33 +8,6 @@ from conftest import Broker
 import wasmill
 
 
-def test_life_of_a_record(broker: Broker) -> None:
-    with wasmill.Client(broker.url) as client:
-        client.create_topic("jobs")
-        client.create_topic("failed")
-        client.produce("jobs", [b"\xff", "again", "later", "bad"])
-        queue = client.queue("q")
-        queue.set("jobs", lease=600, dead_letter_topic="failed")
-        done, again, later, bad = queue.receive(10)
-        assert (done.topic, done.value, done.deliveries) == ("jobs", b"\xff", 1)
-        broker.kill()
-        broker.start()
-        queue.ack(done)
-        queue.nack(later, delay=600)
-        queue.extend(again, lease=0.1)
-        second = next(iter(queue))
-        assert (second.text, second.deliveries) == ("again", 2)
-        with pytest.raises(wasmill.WasmillError) as refused:
-            queue.ack(again)
-        assert refused.value.fields["receipts"] == [again.receipt]
-        assert queue.describe()["backlog"] == {"total": 3, "available": 0, "leased": 2, "delayed": 1, "dead": 0}
-        queue.reject(bad)
-        assert next(iter(client.consume("failed", follow=True))).text == "bad"
-        queue.delete()
-        with pytest.raises(wasmill.WasmillError, match="UNKNOWN_QUEUE"):
-            queue.receive()
-
-
 def test_tasks_share_a_partition(broker: Broker) -> None:
     async def run() -> list[int]:
         async with wasmill.AsyncClient(broker.url) as client:

@@ -1,5 +1,5 @@
 import { ConsumedRecord, type Fetched } from "./records.js";
-import type { Call, Transport } from "./transport.js";
+import { type Call, noContent, type Transport } from "./transport.js";
 
 /** The settings of a work queue. */
 export interface QueueOptions {
@@ -71,7 +71,7 @@ export class Queue {
 
   /** Makes the queue over a topic or view, or replaces its settings. */
   set(topic: string, o: QueueOptions = {}): Promise<QueueInfo> {
-    return this.call("", { method: "PUT" }, {
+    return this.call("", { method: "PUT", expect: "queue" }, {
       topic,
       start: o.start,
       lease_ms: o.lease,
@@ -83,12 +83,12 @@ export class Queue {
 
   /** The settings and the backlog. */
   describe(): Promise<QueueInfo> {
-    return this.call("", {});
+    return this.call("", { expect: "queue" });
   }
 
   /** Deletes the queue. Its topic keeps the records. */
   delete(): Promise<void> {
-    return this.call("", { method: "DELETE" });
+    return this.call("", { method: "DELETE", expect: noContent });
   }
 
   /** Leases records; none if none has come in time. After an abort, records already on their way are released. */
@@ -102,7 +102,7 @@ export class Queue {
     signal?.addEventListener("abort", abort);
     try {
       const body = { max_records: maxRecords, wait_ms: wait, lease_ms: lease, text: true };
-      const call: Call = { method: "POST", wait, signal: request.signal };
+      const call: Call = { method: "POST", wait, signal: request.signal, expect: "records" };
       const got = await this.call<{ topic: string; lease_ms: number; records: Received[] }>("/receive", call, body);
       const records = got.records.map((r) => new Delivery(got.topic, r, got.lease_ms));
       if (signal?.aborted) await this.releaseUnseen(records);
@@ -178,7 +178,8 @@ export class Queue {
   }
 
   private settle(path: string, records: Deliveries, more = {}): Promise<void> {
-    return this.call(path, { method: "POST" }, { receipts: [records].flat().map((r) => r.receipt), ...more });
+    const receipts = [records].flat().map((r) => r.receipt);
+    return this.call(path, { method: "POST", expect: noContent }, { receipts, ...more });
   }
 
   private call<T>(path: string, call: Call, body?: object): Promise<T> {

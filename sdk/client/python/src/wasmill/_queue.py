@@ -9,7 +9,7 @@ from dataclasses import dataclass, fields
 from typing import Any
 
 from ._records import Record, decode
-from ._transport import Transport, segment
+from ._transport import NO_CONTENT, Transport, segment
 
 _RECORD_FIELDS = [f.name for f in fields(Record)]
 _RECEIVE_GRACE = 0.25  # seconds that a cancelled receive waits for a response, which may already carry leased records
@@ -66,16 +66,16 @@ class AsyncQueue:
             "dead_letter_topic": dead_letter_topic,
             "max_pending": max_pending,
         }
-        await self._transport.call("PUT", self._path, spec)
+        await self._transport.call("PUT", self._path, spec, expect="queue")
 
     async def describe(self) -> dict[str, Any]:
         """The settings and the backlog."""
-        info: dict[str, Any] = await self._transport.call("GET", self._path)
+        info: dict[str, Any] = await self._transport.call("GET", self._path, expect="queue")
         return info
 
     async def delete(self) -> None:
         """Deletes the queue. Its topic keeps the records."""
-        await self._transport.call("DELETE", self._path)
+        await self._transport.call("DELETE", self._path, expect=NO_CONTENT)
 
     async def receive(self, max_records: int = 1, *, wait: float = 10, lease: float = 0) -> list[Delivery]:
         """Leases records; none if none has come within `wait`. A `lease` of 0 is the queue's.
@@ -93,7 +93,7 @@ class AsyncQueue:
 
     async def _receive(self, max_records: int, wait: float, lease: float) -> list[Delivery]:
         body = {"max_records": max_records, "wait_ms": _ms(wait), "lease_ms": _ms(lease), "text": True}
-        answer = await self._transport.call("POST", self._path + "/receive", body, wait=wait)
+        answer = await self._transport.call("POST", self._path + "/receive", body, wait=wait, expect="records")
         return [_delivery(answer["topic"], got) for got in answer["records"]]
 
     async def __aiter__(self) -> AsyncIterator[Delivery]:
@@ -122,4 +122,5 @@ class AsyncQueue:
         await self._settle("extend", records, lease_ms=_ms(lease))
 
     async def _settle(self, action: str, records: Iterable[Delivery], **more: int) -> None:
-        await self._transport.call("POST", f"{self._path}/{action}", {"receipts": [r.receipt for r in records], **more})
+        body = {"receipts": [r.receipt for r in records], **more}
+        await self._transport.call("POST", f"{self._path}/{action}", body, expect=NO_CONTENT)
