@@ -51,7 +51,7 @@ func (b *Budget) ValidateProduced(ctx context.Context, batch Batch, limits Limit
 		b.decodes.Add(1)
 		return batch.ValidateProduced(limits)
 	}
-	share, err := b.unpack(ctx, limits, b.bytes.Acquire, batch.ValidateProduced)
+	share, err := b.unpack(ctx, limits, 0, b.bytes.Acquire, batch.ValidateProduced)
 	b.bytes.Release(share)
 	return err
 }
@@ -65,19 +65,20 @@ type acquireFunc func(ctx context.Context, n int64) error
 
 // unpack calls read with a small share of the budget, and again with as much as the limits allow if that
 // does not suffice. The share stands after a success: the caller gives it back. After an error it is 0.
-func (b *Budget) unpack(ctx context.Context, limits Limits, acquire acquireFunc, read func(Limits) error) (share int64, err error) {
+// extra is added to either share.
+func (b *Budget) unpack(ctx context.Context, limits Limits, extra int64, acquire acquireFunc, read func(Limits) error) (share int64, err error) {
 	most := limits.withDefaults().MaxDecompressedBytes
 	limits.MaxDecompressedBytes = min(budgetSmall, most)
-	share, err = b.within(ctx, limits, acquire, read)
+	share, err = b.within(ctx, limits, extra, acquire, read)
 	if limits.MaxDecompressedBytes < most && errors.Is(err, ErrDecompressedTooLarge) {
 		limits.MaxDecompressedBytes = most
-		share, err = b.within(ctx, limits, acquire, read)
+		share, err = b.within(ctx, limits, extra, acquire, read)
 	}
 	return share, err
 }
 
-func (b *Budget) within(ctx context.Context, limits Limits, acquire acquireFunc, read func(Limits) error) (share int64, err error) {
-	share = min(int64(limits.MaxDecompressedBytes), b.most)
+func (b *Budget) within(ctx context.Context, limits Limits, extra int64, acquire acquireFunc, read func(Limits) error) (share int64, err error) {
+	share = min(int64(limits.MaxDecompressedBytes)+extra, b.most)
 	if err := acquire(ctx, share); err != nil {
 		return 0, err
 	}

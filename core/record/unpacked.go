@@ -107,7 +107,7 @@ func (u *Unpacked) decode(ctx context.Context, k *keptBatch, batch Batch, limits
 		return err
 	}
 	if compressed(batch) {
-		return u.budget.unpack(ctx, limits, u.acquire, read)
+		return u.budget.unpack(ctx, limits, recordsMemory(batch), u.acquire, read)
 	}
 	if len(batch) < HeaderSize {
 		return 0, read(limits)

@@ -20,14 +20,34 @@ type Unpacker struct {
 func (u *Unpacker) Decode(ctx context.Context, b *Budget, batch Batch) (err error) {
 	u.budget, u.share, u.used = b, 0, &u.plain
 	if !compressed(batch) {
-		b.decodes.Add(1)
-		return u.decode(batch)
+		return u.decodePlain(ctx, batch)
 	}
-	u.share, err = b.unpack(ctx, StoredLimits(), b.bytes.Acquire, func(limits Limits) error {
+	u.share, err = b.unpack(ctx, StoredLimits(), recordsMemory(batch), b.bytes.Acquire, func(limits Limits) error {
 		u.choose(limits)
 		return u.decode(batch)
 	})
 	return err
+}
+
+// uncountedRecords is the number of decoded records that a batch may have without waiting for the budget.
+const uncountedRecords = 1024
+
+// recordsMemory is the budget that the decoded records of a batch need in addition to their bytes.
+func recordsMemory(b Batch) int64 {
+	if len(b) < HeaderSize || b.Count() <= uncountedRecords {
+		return 0
+	}
+	return int64(b.Count()) * perRecord
+}
+
+func (u *Unpacker) decodePlain(ctx context.Context, batch Batch) (err error) {
+	if need := recordsMemory(batch); need > 0 {
+		read := func(Limits) error { return u.decode(batch) }
+		u.share, err = u.budget.within(ctx, Limits{}, need, u.budget.bytes.Acquire, read)
+		return err
+	}
+	u.budget.decodes.Add(1)
+	return u.decode(batch)
 }
 
 func (u *Unpacker) decode(batch Batch) error {
@@ -54,6 +74,9 @@ func (u *Unpacker) choose(limits Limits) {
 func (u *Unpacker) Release() {
 	if u.used != &u.plain && u.used != u.small {
 		clear(u.Records) // they refer to the memory of a large batch
+	}
+	if int64(cap(u.Records))*perRecord > 1<<20 { // too large to keep outside the budget
+		u.Records = nil
 	}
 	u.budget.bytes.Release(u.share)
 	u.used, u.share, u.section, u.ends = nil, 0, nil, nil

@@ -84,10 +84,8 @@ func (b Batch) checkProducedHeader() error {
 	if count, last := b.Count(), b.LastOffsetDelta(); count == 0 || last != count-1 {
 		return batchError(b, ErrCount, "%d records, last offset delta %d", count, last)
 	}
-	if b.Codec() == CodecZstd {
-		if err := checkZstdWindow(b.Payload()); err != nil {
-			return batchError(b, err, "codec %s", b.Codec())
-		}
+	if err := checkFrames(b.Codec(), b.Payload()); err != nil {
+		return batchError(b, err, "codec %s", b.Codec())
 	}
 	id, epoch, sequence := b.ProducerID(), b.ProducerEpoch(), b.BaseSequence()
 	switch {
