@@ -48,7 +48,7 @@ func (b *Broker) PutModule(ctx context.Context, name string, wasm []byte) (m *ap
 		return nil, false, refused
 	}
 	if err != nil {
-		return nil, false, storageError(err)
+		return nil, false, moduleFileError(err)
 	}
 	if !r.Created { // its file may have been missing or damaged: what could not be loaded can be now
 		if _, err := b.reconciler.reconcile(ctx); err != nil {
@@ -108,7 +108,7 @@ func (b *Broker) ModuleBytes(ctx context.Context, name string, version int) ([]b
 		return nil, err
 	}
 	wasm, err := b.modules.Get(ctx, m.SHA256)
-	return wasm, storageError(err)
+	return wasm, moduleFileError(err)
 }
 
 // DeleteModule deletes one version, or all of them with 0. Versions in use are refused. A version that is
@@ -130,6 +130,14 @@ func (b *Broker) DeleteModule(ctx context.Context, name string, version int) err
 	}
 	debug.FreeOSMemory() // as in PutModule
 	return storageError(err)
+}
+
+// moduleFileError is storageError for a module's file. Unlike a failed log, the file can be repaired without a restart.
+func moduleFileError(err error) error {
+	if coded := storageError(err); !errcode.Is(coded, errcode.StorageFailed) {
+		return coded
+	}
+	return errcode.New(errcode.ModuleUnavailable, "%w", err)
 }
 
 // forget gives back the machine code of modules that have no name any more, or got none.

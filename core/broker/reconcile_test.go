@@ -59,17 +59,17 @@ func TestPipelineThatCannotBeLoaded(t *testing.T) {
 
 	b = open(t, dir)
 	_, err = b.ProduceBatches(t.Context(), "checked", 0, batch(t, "drop"))
-	wantCode(t, err, errcode.InvalidPipeline)
+	wantCode(t, err, errcode.ModuleUnavailable)
 	if !strings.Contains(err.Error(), "push the module again") {
 		t.Errorf("the error does not say what to do: %v", err)
 	}
 	_, err = b.ProduceRecords(t.Context(), "checked", []broker.InputRecord{{Record: record.Record{Value: []byte("drop")}}})
-	wantCode(t, err, errcode.InvalidPipeline)
+	wantCode(t, err, errcode.ModuleUnavailable)
 	resp, err := b.Fetch(t.Context(), fetchOf("seen", 0, 0))
 	if err != nil {
 		t.Fatal(err)
 	}
-	wantCode(t, resp.Partitions[0].Err, errcode.InvalidPipeline)
+	wantCode(t, resp.Partitions[0].Err, errcode.ModuleUnavailable)
 	info, err := b.Derivation(t.Context(), "d")
 	if err != nil || len(info.Progress) != 1 || info.Progress[0].Error == "" {
 		t.Errorf("the derivation says %+v, %v", info, err)
@@ -114,7 +114,7 @@ func TestPushedAgain(t *testing.T) {
 		}
 		b = open(t, dir)
 		_, err = b.ProduceBatches(t.Context(), "checked", 0, batch(t, "keep"))
-		wantCode(t, err, errcode.InvalidPipeline)
+		wantCode(t, err, errcode.ModuleUnavailable)
 		if m, created, err := b.PutModule(t.Context(), stage.Module, wasm); err != nil || created || m.Version != 1 {
 			t.Fatalf("%+v, %v, %v", m, created, err)
 		}

@@ -93,7 +93,7 @@ func TestBegunLeavesOutWhatCannotBe(t *testing.T) {
 		close(modules.compile)
 	}()
 	m.Reconcile(t.Context(), []Spec{c.spec(2, metadata.StartLatest, lost)})
-	if err := m.AwaitBegun(t.Context(), 7); !errcode.Is(err, errcode.InvalidPipeline) {
+	if err := m.AwaitBegun(t.Context(), 7); !errcode.Is(err, errcode.ModuleUnavailable) {
 		t.Errorf("a pipeline that cannot be loaded: %v", err)
 	}
 }

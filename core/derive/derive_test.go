@@ -133,7 +133,7 @@ func TestProgressDoesNotWait(t *testing.T) {
 	if <-done {
 		t.Error("a version that cannot be loaded counts as complete")
 	}
-	if progress, err := m.Progress(7); !errcode.Is(err, errcode.InvalidPipeline) || len(progress) != 0 {
+	if progress, err := m.Progress(7); !errcode.Is(err, errcode.ModuleUnavailable) || len(progress) != 0 {
 		t.Errorf("of a version that cannot be loaded: %+v, %v", progress, err)
 	}
 	// It goes on where it was as soon as it can be loaded, with the same version or another.

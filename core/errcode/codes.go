@@ -89,6 +89,7 @@ const (
 	IdempotencyKeyReused  Code = 1029
 	TooManyOpenFiles      Code = 1030
 	BrokerInUse           Code = 1031
+	ModuleUnavailable     Code = 1032
 )
 
 // Info is what the table says about a code.
@@ -177,6 +178,8 @@ var table = []Info{
 	{IdempotencyKeyReused, "IDEMPOTENCY_KEY_REUSED", false, http.StatusUnprocessableEntity, "The Idempotency-Key came before with other records, or with the same ones for other partitions; nothing was written now."},
 	{TooManyOpenFiles, "TOO_MANY_OPEN_FILES", true, http.StatusServiceUnavailable, "The broker may not have more files open: what there is is served, new partitions need a higher limit (ulimit -n) or fewer others."},
 	{BrokerInUse, "BROKER_IN_USE", false, http.StatusConflict, "The broker has replicas, or no other can take its place."},
+	{ModuleUnavailable, "MODULE_UNAVAILABLE", true, http.StatusServiceUnavailable,
+		"The broker cannot store or load a module: its file is missing or damaged, or the compiler cannot run."},
 }
 
 // Info is the code's row of the table. A code that the table lacks, as one sent by a newer broker,

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/wasmill/wasmill/wasm/abi"
+	"github.com/wasmill/wasmill/wasm/compile"
 	"github.com/wasmill/wasmill/wasm/engine"
 )
 
@@ -47,7 +48,7 @@ func (b *loadBackoff) check(key loadKey) error {
 
 // note records an attempt that failed, if a module is at fault.
 func (b *loadBackoff) note(key loadKey, took time.Duration, err error) {
-	if !errors.As(err, new(*engine.GuestError)) {
+	if !errors.As(err, new(*engine.GuestError)) && !errors.Is(err, compile.ErrLimit) {
 		return
 	}
 	b.mu.Lock()

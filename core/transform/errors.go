@@ -53,11 +53,19 @@ func runError(err error) error {
 		return errcode.New(errcode.ShuttingDown, "%w; retry in a moment", err)
 	case errors.As(err, new(*pipeline.ExhaustedError)):
 		return errcode.New(errcode.TransformFailed, "%w", err)
+	case errors.Is(err, engine.ErrUnavailable):
+		return errcode.New(errcode.ModuleUnavailable, "%w", err)
 	case errors.Is(err, engine.ErrStart):
 		return errcode.New(errcode.InvalidPipeline, "%w; replace the module or its configuration", err)
 	default:
 		return errcode.New(errcode.Overloaded, "the system could not run it: %w; retry", err).With("retry_after_ms", 1000)
 	}
+}
+
+// isBrokerFault reports whether a pipeline failed to load for a reason other than its definition or its modules.
+func isBrokerFault(err error) bool {
+	return errors.Is(err, engine.ErrUnavailable) || errors.Is(err, engine.ErrFull) || errors.Is(err, engine.ErrClosed) ||
+		errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded)
 }
 
 // ModuleError gives a code to an error of engine.Compile: INVALID_MODULE when it is the module's fault.

@@ -3,7 +3,6 @@ package transform
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
 	"slices"
@@ -96,7 +95,8 @@ func (l *Loader) Check(ctx context.Context, spec Spec) error {
 }
 
 // compile builds a pipeline with its candidate; logger is told of records on which stages fail. Its errors are UNKNOWN_MODULE,
-// INVALID_PIPELINE, REQUEST_TIMED_OUT when ctx ended before, and OVERLOADED when all modules together have as much as they may.
+// INVALID_PIPELINE, MODULE_UNAVAILABLE, REQUEST_TIMED_OUT when ctx ended before, and OVERLOADED when
+// all modules together have as much as they may.
 func (l *Loader) compile(ctx context.Context, spec Spec, logger *slog.Logger) (_ *Pipeline, err error) {
 	p := newPipeline(spec.Version, nil, nil)
 	if len(spec.Stages) > 0 || spec.Candidate == nil {
@@ -168,7 +168,7 @@ func (l *Loader) compileStages(ctx context.Context, spec Spec, logger *slog.Logg
 		Trial: spec.Trial,
 	})
 	switch {
-	case err != nil && (ctx.Err() != nil || errors.Is(err, engine.ErrFull)):
+	case err != nil && (ctx.Err() != nil || isBrokerFault(err)):
 		return nil, fmt.Errorf("%s: %w", spec.Name, runError(err))
 	case err != nil:
 		return nil, errcode.New(errcode.InvalidPipeline, "%s: %w", spec.Name, err)

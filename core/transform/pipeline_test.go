@@ -81,7 +81,7 @@ func TestPipelineThatCannotBeLoadedSaysWhy(t *testing.T) {
 	l := newLoader(t)
 	p := l.Load(t.Context(), Spec{Name: "orders", Version: 3, Stages: []metadata.Stage{{Module: "lost", Version: 1}}})
 	defer p.Release()
-	if !errcode.Is(p.Err(), errcode.InvalidPipeline) || p.Version() != 3 {
+	if !errcode.Is(p.Err(), errcode.ModuleUnavailable) || p.Version() != 3 {
 		t.Errorf("version %d: %v", p.Version(), p.Err())
 	}
 	spec := Spec{Name: "orders", Topic: "orders", Stages: []metadata.Stage{{Module: "nothing"}}}

@@ -10,6 +10,7 @@ import (
 	"os"
 	"runtime/debug"
 	"strings"
+	"syscall"
 
 	"github.com/tetratelabs/wazero"
 )
@@ -32,7 +33,10 @@ func child(args []string, in io.Reader) (code int, err error) {
 	if err := json.Unmarshal([]byte(args[0]), &t); err != nil {
 		return exitSystem, err
 	}
-	debug.SetMemoryLimit(t.Limits.MemoryBytes / 2) // the collector works harder before the system refuses
+	t.Limits = t.Limits.withDefaults()
+	// The collector works harder before either limit is reached.
+	debug.SetMemoryLimit(min(t.Limits.MemoryBytes/2, t.Limits.ResidentBytes/8*5))
+	go watchMemory(t.Limits.ResidentBytes)
 	if err := limit(t.Limits); err != nil {
 		return exitSystem, fmt.Errorf("limit the process: %w", err)
 	}
@@ -56,13 +60,12 @@ func compile(t task) (code int, err error) {
 	rt := wazero.NewRuntimeWithConfig(ctx, Config(t.MaxMemoryBytes).WithCompilationCache(cache))
 	// Neither is closed: the process ends.
 	_, err = rt.CompileModule(ctx, t.Wasm)
-	var path *fs.PathError
 	switch {
 	case err == nil:
 		return exitDone, nil
 	case tooLarge(err):
 		return exitLimit, fmt.Errorf("its machine code is larger than %d bytes", t.Limits.CodeBytes)
-	case errors.As(err, &path):
+	case errors.As(err, new(*fs.PathError)), errors.As(err, new(syscall.Errno)):
 		return exitSystem, err
 	default:
 		return exitRefused, err

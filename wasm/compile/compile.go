@@ -39,6 +39,9 @@ type Limits struct {
 	Wait        time.Duration `json:"wait"`         // until the process is killed, however little it ran: for one that hangs
 	MemoryBytes int64         `json:"memory_bytes"` // address space, beyond what the program has at its start
 	CodeBytes   int64         `json:"code_bytes"`   // the file with the machine code
+
+	// ResidentBytes limits the memory in use, which is what a cgroup counts. The default is MemoryBytes.
+	ResidentBytes int64 `json:"resident_bytes"`
 }
 
 // DefaultLimits let every module of the default size pass that a toolchain makes, also where the processors are busy.
@@ -51,6 +54,7 @@ func (l Limits) withDefaults() Limits {
 	return Limits{
 		CPU: cmp.Or(l.CPU, d.CPU), Wait: cmp.Or(l.Wait, d.Wait),
 		MemoryBytes: cmp.Or(l.MemoryBytes, d.MemoryBytes), CodeBytes: cmp.Or(l.CodeBytes, d.CodeBytes),
+		ResidentBytes: cmp.Or(l.ResidentBytes, l.MemoryBytes, d.MemoryBytes),
 	}
 }
 

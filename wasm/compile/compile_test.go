@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io/fs"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -108,6 +109,7 @@ func TestHostileModules(t *testing.T) {
 		"not a module":       {[]byte("hello, world"), Limits{}, ErrRefused, "magic"},
 		"too much processor": {nested(100_000), Limits{CPU: time.Second}, ErrLimit, "processor time"},
 		"too much memory":    {claiming(1 << 30), Limits{MemoryBytes: 512 << 20}, ErrLimit, "the compiler ended"},
+		"resident memory":    {nested(100_000), Limits{ResidentBytes: 16 << 20}, ErrLimit, "more than 16 MiB"},
 		"too much code":      {wasmtest.Commands(0), Limits{CodeBytes: 100}, ErrLimit, "larger than 100 bytes"},
 		"too late":           {nested(100_000), Limits{Wait: time.Nanosecond}, ErrLimit, "not compiled within"},
 	} {
@@ -135,6 +137,7 @@ func TestFaultsOfTheSystem(t *testing.T) {
 	}{
 		"cancelled":    {ended, Process{}, t.TempDir(), context.Canceled},
 		"no program":   {t.Context(), Process{Program: "/nowhere/wasmill"}, t.TempDir(), fs.ErrNotExist},
+		"killed":       {t.Context(), script(t, "kill -9 $$"), t.TempDir(), nil},
 		"no directory": {t.Context(), Process{}, "/proc/nowhere", nil},
 	} {
 		err := c.process.Fill(c.ctx, Job{Wasm: wasmtest.Identity(), Dir: c.dir, MaxMemoryBytes: maxMemory})
@@ -148,5 +151,28 @@ func TestKeyTellsModulesApart(t *testing.T) {
 	a, b := Key([]byte("a")), Key([]byte("b"))
 	if a == b || a != Key([]byte("a")) || len(a) != 32 {
 		t.Errorf("keys %q and %q", a, b)
+	}
+}
+
+// script returns a compiler that runs a shell command.
+func script(t *testing.T, command string) Process {
+	t.Helper()
+	name := filepath.Join(t.TempDir(), "compiler")
+	if err := os.WriteFile(name, []byte("#!/bin/sh\n"+command+"\n"), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	return Process{Program: name}
+}
+
+func TestCompilesWhenThePriorityCannotBeSet(t *testing.T) {
+	launcher := "nice -n 10"
+	if os.Geteuid() == 0 {
+		launcher += " setpriv --bounding-set -sys_nice"
+	}
+	if err := exec.Command("sh", "-c", launcher+" true").Run(); err != nil {
+		t.Skipf("%s: %v", launcher, err)
+	}
+	if _, err := fill(t, script(t, "exec "+launcher+" '"+os.Args[0]+`' "$@"`), wasmtest.Identity()); err != nil {
+		t.Fatal(err)
 	}
 }

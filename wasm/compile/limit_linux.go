@@ -15,6 +15,8 @@ func attributes() *syscall.SysProcAttr {
 
 // limitMemory allows more bytes of address space: Go reserves much at its start, and the race detector far more.
 func limitMemory(more uint64) error {
+	// Best effort: if the cgroup runs out of memory, the kernel should kill the compiler and not the broker.
+	_ = os.WriteFile("/proc/self/oom_score_adj", []byte("1000"), 0)
 	text, err := os.ReadFile("/proc/self/statm")
 	if err != nil {
 		return err

@@ -25,13 +25,14 @@ func limit(l Limits) error {
 		fmt.Fprintf(os.Stderr, "it takes more than %v of processor time to compile\n", l.CPU)
 		os.Exit(exitLimit) //nolint:forbidigo // nothing else runs in this process
 	}()
+	// Best effort: a seccomp filter may forbid the call, and the priority may be lower already.
+	_ = unix.Setpriority(unix.PRIO_PGRP, 0, niceness) // of every thread: the group is this process
 	seconds := uint64(max(l.CPU/time.Second, 1))
 	return errors.Join(
 		setLimit(unix.RLIMIT_CPU, seconds, seconds+5),
 		setLimit(unix.RLIMIT_FSIZE, uint64(l.CodeBytes), uint64(l.CodeBytes)),
 		setLimit(unix.RLIMIT_CORE, 0, 0),
 		limitMemory(uint64(l.MemoryBytes)),
-		unix.Setpriority(unix.PRIO_PGRP, 0, niceness), // of every thread: the group is this process
 	)
 }
 

@@ -16,9 +16,10 @@ import (
 // Command is the first argument of a program that is to compile: its main function must call Child then.
 const Command = "compile-module"
 
-// How a child ends. Go's runtime ends with 2 when it has no memory.
+// How a child ends.
 const (
 	exitDone    = 0
+	exitRuntime = 2 // a fatal error of Go's runtime, usually lack of memory
 	exitRefused = 3 // what is wrong with the module is on standard error
 	exitLimit   = 4 // which limit, likewise
 	exitSystem  = 5 // what else, likewise
@@ -81,15 +82,22 @@ func (p Process) Fill(ctx context.Context, job Job) error {
 	if !errors.As(err, &ended) {
 		return fmt.Errorf("compile: start %s: %w", program, err)
 	}
-	switch ended.ExitCode() {
-	case exitRefused:
-		return fmt.Errorf("%w: %s", ErrRefused, said.text())
-	case exitLimit:
-		return fmt.Errorf("%w: %s", ErrLimit, said.text())
-	case exitSystem:
-		return fmt.Errorf("compile: %s", said.text())
-	default: // no memory, or a fault of the compiler: it comes with this module and with no other
-		return fmt.Errorf("%w: the compiler ended (%w): %s", ErrLimit, ended, said.text())
+	return exitError(ended, said.text(), limits)
+}
+
+// exitError decides whether the module or the system caused a child to fail. reason is its first line of output.
+func exitError(ended *exec.ExitError, reason string, limits Limits) error {
+	switch code := ended.ExitCode(); {
+	case code == exitRefused:
+		return fmt.Errorf("%w: %s", ErrRefused, reason)
+	case code == exitLimit:
+		return fmt.Errorf("%w: %s", ErrLimit, reason)
+	case code == exitSystem:
+		return fmt.Errorf("compile: %s", reason)
+	case code == exitRuntime && !strings.Contains(reason, "thread"), ended.UserTime()+ended.SystemTime() >= limits.CPU:
+		return fmt.Errorf("%w: the compiler ended (%w): %s", ErrLimit, ended, reason)
+	default: // killed from outside, or unable to create a thread
+		return fmt.Errorf("compile: the compiler ended (%w): %s", ended, reason)
 	}
 }
 

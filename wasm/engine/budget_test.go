@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/wasmill/wasmill/wasm/module"
 	"github.com/wasmill/wasmill/wasm/wasmtest"
 )
 
@@ -109,5 +110,21 @@ func TestIdleInstancesEnd(t *testing.T) {
 	}
 	if m.instances != 0 || len(p.code.pools) != 0 {
 		t.Errorf("nobody uses the pool, and it has %d instances", m.instances)
+	}
+}
+
+// The module drops the record when it gets no memory. That must not count as its decision.
+func TestResultIsDiscardedWhenTheHostDeniedMemory(t *testing.T) {
+	e, _ := newEngine(t, Options{TotalMemoryBytes: 16 << 20})
+	wasm := wasmtest.With(wasmtest.Parts{Process: func(c *wasmtest.Code) { c.I32(600).MemoryGrow().Drop().I64(512<<32 | 16) }})
+	if _, err := process(newPool(t, e, wasm, PoolOptions{}), batch("a")); !errors.Is(err, ErrFull) {
+		t.Errorf("got %v, want ErrFull", err)
+	}
+}
+
+func TestUploadIsNotInvalidWhenTheBudgetIsFull(t *testing.T) {
+	e, _ := newEngine(t, Options{TotalMemoryBytes: 1})
+	if _, err := e.Compile(t.Context(), wasmtest.Identity()); !errors.Is(err, ErrFull) || errors.Is(err, module.ErrInvalid) {
+		t.Errorf("got %v, want only ErrFull", err)
 	}
 }

@@ -25,8 +25,7 @@ import (
 //	load      the machine code
 //	trial     one instance, right away: wazero races on the very first one, and a module that cannot
 //	          even start must not be accepted
-func (c *code) build(ctx context.Context, wasm []byte) error {
-	limits := c.engine.opts.Modules
+func (c *code) build(ctx context.Context, wasm []byte, limits validate.Limits) error {
 	limits.MaxMemoryBytes = int(c.engine.opts.MaxMemoryBytes)
 	var parsed *validate.Module
 	err := c.engine.checks.do(ctx, func() (err error) {
@@ -77,20 +76,39 @@ func (c *code) compileInTurn(ctx context.Context, parsed *validate.Module, wasm 
 // engine has it.
 func (c *code) compileCached(ctx context.Context, wasm []byte, dir string) error {
 	e := c.engine
-	if e.opts.Compile == nil || codeBytes(dir) > 0 {
+	if cacheIntact(dir) {
 		if err := c.load(wasm, dir); err == nil || errors.Is(err, ErrFull) {
 			return err
 		}
-		// The error may be the cache's and not the module's. A damaged entry fails every compilation until it is gone.
-		e.removeCache(c.hash)
+	}
+	if codeBytes(dir) > 0 {
+		e.opts.Logger.Warn("cached machine code failed verification; recompiling the module", "dir", dir)
 	}
 	if e.opts.Compile == nil {
-		return c.load(wasm, "")
+		return c.compileInProcess(wasm, dir)
 	}
 	if err := e.fillCache(ctx, c.hash, wasm, dir); err != nil {
 		return err
 	}
-	return c.load(wasm, dir)
+	err := c.load(wasm, dir)
+	if err != nil && !errors.Is(err, ErrFull) {
+		// Not wrapped: the compiler accepted the module, so it is not invalid.
+		return fmt.Errorf("%w: load machine code: %s", ErrUnavailable, err.Error())
+	}
+	return err
+}
+
+// compileInProcess compiles without a child process, and caches the code in dir if it can.
+func (c *code) compileInProcess(wasm []byte, dir string) error {
+	c.engine.removeCache(c.hash)
+	err := c.load(wasm, dir)
+	if err != nil || writeCacheChecksum(dir) != nil {
+		c.engine.removeCache(c.hash)
+	}
+	if err != nil && !errors.Is(err, ErrFull) {
+		return c.load(wasm, "")
+	}
+	return err
 }
 
 // load makes the runtime, links the host functions and loads the machine code from cacheDir. What is not there is compiled
@@ -143,14 +161,22 @@ func (c *code) trial(ctx context.Context) error {
 	sandbox := newSandbox(c.engine, NoObserver{}, "module", nil, limit)
 	in, err := c.instantiate(ctx, sandbox)
 	if err != nil {
-		return fmt.Errorf("%w: %w", module.ErrInvalid, err)
+		return trialError(err)
 	}
 	defer in.close()
 	if err := in.readFields(); err != nil {
-		return fmt.Errorf("%w: %w", module.ErrInvalid, err)
+		return trialError(err)
 	}
 	c.info.Fields = in.mask
 	return nil
+}
+
+// trialError marks the module as invalid only if its own code failed.
+func trialError(err error) error {
+	if errors.As(err, new(*GuestError)) {
+		return fmt.Errorf("%w: %w", module.ErrInvalid, err)
+	}
+	return err
 }
 
 // compilerSupported finds out by compiling the smallest module there is.

@@ -59,7 +59,7 @@ func (e *Engine) fillCache(ctx context.Context, hash [sha256.Size]byte, wasm []b
 			return fmt.Errorf("%w: %w", module.ErrTooLarge, err)
 		}
 	}
-	return fmt.Errorf("module %x: %w", hash[:6], err)
+	return fmt.Errorf("%w: module %x: %w", ErrUnavailable, hash[:6], err)
 }
 
 func (e *Engine) compileInto(ctx context.Context, hash [sha256.Size]byte, wasm []byte, dir string) error {
@@ -71,6 +71,9 @@ func (e *Engine) compileInto(ctx context.Context, hash [sha256.Size]byte, wasm [
 	}
 	if err == nil {
 		err = e.opts.FS.Rename(unfinished, dir)
+	}
+	if err == nil {
+		err = writeCacheChecksum(dir)
 	}
 	if err != nil {
 		e.removeCache(hash)

@@ -25,6 +25,7 @@ import (
 	"github.com/wasmill/wasmill/raftstore/vfs"
 	"github.com/wasmill/wasmill/wasm/abi"
 	"github.com/wasmill/wasmill/wasm/compile"
+	"github.com/wasmill/wasmill/wasm/module"
 	"github.com/wasmill/wasmill/wasm/validate"
 )
 
@@ -46,7 +47,7 @@ type Options struct {
 	MaxInstances       int             // per pool; default GOMAXPROCS
 	IdleModules        int             // kept compiled although none uses them; default 8, negative: none
 	IdleAfter          time.Duration   // how long instances are kept that no call needs, and pools that nobody uses; default 1 min
-	TotalMemoryBytes   int64           // of all instances of all modules; default 1 GiB, at least MaxMemoryBytes
+	TotalMemoryBytes   int64           // of all instances of all modules; default 1 GiB
 	TotalCodeBytes     int64           // machine code of all modules; default 1 GiB
 	AllowInterpreter   bool            // run about 47 times slower where the compiler is not supported, rather than refuse
 	Logger             *slog.Logger
@@ -60,7 +61,7 @@ func (o Options) withDefaults() Options {
 	o.MaxInstances = cmp.Or(o.MaxInstances, runtime.GOMAXPROCS(0))
 	o.IdleModules = max(cmp.Or(o.IdleModules, 8), 0)
 	o.IdleAfter = cmp.Or(o.IdleAfter, time.Minute)
-	o.TotalMemoryBytes = max(cmp.Or(o.TotalMemoryBytes, 1<<30), o.MaxMemoryBytes)
+	o.TotalMemoryBytes = cmp.Or(o.TotalMemoryBytes, 1<<30)
 	o.TotalCodeBytes = cmp.Or(o.TotalCodeBytes, 1<<30)
 	if o.FS == nil {
 		o.FS = vfs.OS()
@@ -149,6 +150,23 @@ func (e *Engine) Observer() Observer { return e.opts.Observer }
 // if they are compiled it returns at once. The caller owns the handle and must release it. wasm may be
 // reused after the return.
 func (e *Engine) Compile(ctx context.Context, wasm []byte) (*Module, error) {
+	return e.compile(ctx, wasm, e.opts.Modules)
+}
+
+// CompileStored is Compile for a module that was accepted earlier. The upload limits do not apply, and a failure to
+// validate or compile the module is ErrUnavailable.
+func (e *Engine) CompileStored(ctx context.Context, wasm []byte) (*Module, error) {
+	limits := validate.StoredLimits()
+	limits.MaxTables = max(limits.MaxTables, e.opts.Modules.MaxTables)
+	limits.MaxTableElements = max(limits.MaxTableElements, e.opts.Modules.MaxTableElements)
+	m, err := e.compile(ctx, wasm, limits)
+	if errors.Is(err, module.ErrInvalid) && !errors.As(err, new(*GuestError)) {
+		return nil, fmt.Errorf("%w: %w", ErrUnavailable, err)
+	}
+	return m, err
+}
+
+func (e *Engine) compile(ctx context.Context, wasm []byte, limits validate.Limits) (*Module, error) {
 	hash := sha256.Sum256(wasm)
 	e.mu.Lock()
 	if e.closed {
@@ -166,7 +184,7 @@ func (e *Engine) Compile(ctx context.Context, wasm []byte) (*Module, error) {
 	e.mu.Unlock()
 
 	if !found {
-		c.err = c.build(ctx, wasm)
+		c.err = c.build(ctx, wasm, limits)
 		close(c.ready)
 	}
 	select {
@@ -178,7 +196,7 @@ func (e *Engine) Compile(ctx context.Context, wasm []byte) (*Module, error) {
 	if c.err != nil {
 		e.release(c)
 		if found && ctx.Err() == nil && errors.Is(c.err, context.Canceled) {
-			return e.Compile(ctx, wasm) // who had it compiled went away
+			return e.compile(ctx, wasm, limits) // who had it compiled went away
 		}
 		return nil, c.err
 	}

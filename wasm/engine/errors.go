@@ -13,6 +13,10 @@ import (
 // ErrStart means that a module whose first instance started has failed to start another one. No record is at fault.
 var ErrStart = errors.New("the module no longer starts")
 
+// ErrUnavailable means that a fault of the host, such as a damaged file or a compiler that cannot start, prevents a
+// module from running. Neither the module nor a record is at fault.
+var ErrUnavailable = errors.New("the module is unavailable on this broker")
+
 // GuestError is a failure of the module: a trap, an exit, an answer that breaks the rules, or bit 63 of its
 // result. Every other error of a call is not caused by a record.
 type GuestError struct {

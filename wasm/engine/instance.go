@@ -31,6 +31,7 @@ type instance struct {
 
 var (
 	errBadAlloc = errors.New("wasmill_alloc: bad address")
+	errDenied   = errors.New("its memory could not grow")
 	errNoRoom   = errors.New("no room for another instance")
 )
 
@@ -85,7 +86,7 @@ func (c *code) newInstance(s *sandbox) (in *instance, err error) {
 		// wazero panics when the system has no memory for an instance.
 		if r := recover(); r != nil {
 			err = errors.Join(fmt.Errorf("%s: start an instance: %v", s.label, r), mem.err)
-			if mem.refused {
+			if mem.denied() {
 				err = in.guestError("start", err)
 			}
 			in = nil
@@ -115,6 +116,9 @@ func (c *code) newInstance(s *sandbox) (in *instance, err error) {
 func (in *instance) guestError(op string, cause error) error {
 	if in.memory.refused {
 		return fmt.Errorf("%s: %s: %w: %d bytes of memory (%s)", in.sandbox.label, op, ErrFull, in.sandbox.engine.opts.TotalMemoryBytes, firstLine(cause))
+	}
+	if in.memory.err != nil {
+		return fmt.Errorf("%s: %s: %w: %w", in.sandbox.label, op, ErrUnavailable, in.memory.err)
 	}
 	var by *stopped
 	if errors.As(cause, &by) {
@@ -193,7 +197,6 @@ func (in *instance) run(batch *abi.Input, size int, limits abi.Limits, arena *ab
 	in.used = true
 	in.call.begin(batch)
 	defer in.call.end()
-	in.memory.refused = false // an earlier call may have gone on without
 	if in.call.command != nil {
 		return in.call.command.run(in, batch, limits, arena, dst)
 	}

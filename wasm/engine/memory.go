@@ -52,6 +52,10 @@ func (m *memory) Reallocate(size uint64) []byte {
 	return m.mapping[:size:size]
 }
 
+// denied reports whether the host withheld memory that the instance's own limit allows. A module may handle that by
+// rejecting or dropping a record, so its result must not be used.
+func (m *memory) denied() bool { return m.refused || m.err != nil }
+
 // takeBeside sets how much the instance takes beside its linear memory; false when there is no room for it.
 func (m *memory) takeBeside(n int64) bool {
 	more := n - m.beside

@@ -173,7 +173,10 @@ func (c *code) start(ctx context.Context, s *sandbox) (*instance, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := in.configure(); err != nil {
+	if err = in.configure(); err == nil && in.memory.denied() {
+		err = in.guestError("init", errDenied)
+	}
+	if err != nil {
 		c.probation.discard(ctx, in)
 		return nil, err
 	}
@@ -221,7 +224,11 @@ func (p *Pool) Process(ctx context.Context, in *abi.Input, use *Usage, arena *ab
 		begin, c := time.Now(), instance.call
 		c.tank.fill(ctx, p.key.limits.next(use.Endless), begin)
 		c.notes.hold = len(in.Records) > 1 || retry || use.Trial != nil
+		before := len(dst)
 		dst, err = instance.run(in, size, p.limits, arena, dst)
+		if err == nil && instance.memory.denied() {
+			dst, err = dst[:before], instance.guestError("process", errDenied)
+		}
 		took := time.Since(begin)
 		use.add(c.tank.used(), took, err)
 		retry = retry && errors.As(err, new(*GuestError)) && !IsOutOfFuel(err)

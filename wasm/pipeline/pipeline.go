@@ -160,15 +160,16 @@ func load(ctx context.Context, e *engine.Engine, source ModuleSource, hash strin
 	}
 	wasm, err := source.Get(ctx, hash)
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("%w: %w", engine.ErrUnavailable, err)
 	}
-	m, err := e.Compile(ctx, wasm)
+	m, err := e.CompileStored(ctx, wasm)
 	if err != nil {
 		return nil, err
 	}
 	if sum := m.Info().SHA256; hex.EncodeToString(sum[:]) != hash {
 		m.Release()
-		return nil, fmt.Errorf("its bytes have the SHA-256 %x, expected was %s; push the module again", sum, hash)
+		return nil, fmt.Errorf("%w: its bytes have the SHA-256 %x, expected was %s; push the module again",
+			engine.ErrUnavailable, sum, hash)
 	}
 	return m, nil
 }

@@ -243,7 +243,7 @@ func TestCompileErrors(t *testing.T) {
 		want   string
 	}{
 		"no stages":         {abi.PlaceWrite, nil, "no stages"},
-		"unknown module":    {abi.PlaceWrite, with(func(s *StageSpec) { s.Hash = "ff" }), "stage 1 (stage0@1): no module ff"},
+		"unknown module":    {abi.PlaceWrite, with(func(s *StageSpec) { s.Hash = "ff" }), "stage 1 (stage0@1): the module is unavailable on this broker: no module ff"},
 		"wrong bytes":       {abi.PlaceWrite, with(func(s *StageSpec) { s.Hash = "00" }), "expected was 00"},
 		"unknown policy":    {abi.PlaceWrite, with(func(s *StageSpec) { s.OnError = "retry" }), `on_error "retry" is not possible in a write pipeline`},
 		"no dead letters":   {abi.PlaceWrite, with(func(s *StageSpec) { s.OnError = abi.OnErrorDeadLetter }), "no dead_letter_topic is named"},

@@ -1,6 +1,7 @@
 package validate
 
 import (
+	"math"
 	"reflect"
 	"time"
 
@@ -39,6 +40,19 @@ func DefaultLimits() Limits {
 		MaxTables: 16, MaxTableElements: 1 << 20, MaxGlobals: 100_000, MaxExports: 10_000, MaxElementSegments: 10_000,
 		MaxSegmentElements: 200_000, MaxDataSegments: 100_000, MaxCustomSections: 1000, MaxCompileTime: 20 * time.Second,
 		MaxBodyCompileTime: 3 * time.Second,
+	}
+}
+
+// StoredLimits apply to a module that was accepted earlier, possibly by another release or with other settings.
+// The table limits are kept: they determine how far a running module may grow its tables, and must never be lowered.
+func StoredLimits() Limits {
+	const none = math.MaxInt32
+	return Limits{
+		MaxBytes: none, MaxMemoryBytes: none, MaxTypes: none, MaxValues: none, MaxImports: none, MaxFunctions: none,
+		MaxBodyBytes: none, MaxNesting: none, MaxLocals: none, MaxAllLocals: none, MaxGlobals: none, MaxExports: none,
+		MaxElementSegments: none, MaxSegmentElements: none, MaxDataSegments: none, MaxCustomSections: none,
+		MaxCompileTime: math.MaxInt64, MaxBodyCompileTime: math.MaxInt64,
+		MaxTables: 16, MaxTableElements: 1 << 20,
 	}
 }
 

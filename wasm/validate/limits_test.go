@@ -94,3 +94,12 @@ func TestEveryLimit(t *testing.T) {
 		}
 	}
 }
+
+func TestUploadLimitsDoNotApplyToStoredModules(t *testing.T) {
+	for name, c := range overLimit {
+		_, err := Read(c.wasm, StoredLimits())
+		if kept := strings.HasPrefix(name, "MaxTable"); errors.Is(err, module.ErrTooLarge) != kept {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+}

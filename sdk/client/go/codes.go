@@ -84,4 +84,5 @@ const (
 	CodeIdempotencyKeyReused        = errcode.IdempotencyKeyReused
 	CodeTooManyOpenFiles            = errcode.TooManyOpenFiles
 	CodeBrokerInUse                 = errcode.BrokerInUse
+	CodeModuleUnavailable           = errcode.ModuleUnavailable
 )
