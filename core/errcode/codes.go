@@ -105,7 +105,8 @@ type Info struct {
 var table = []Info{
 	{Unknown, "UNKNOWN", false, http.StatusInternalServerError, "The broker failed in a way that it has no code for; its log says more."},
 	{OffsetOutOfRange, "OFFSET_OUT_OF_RANGE", false, http.StatusRequestedRangeNotSatisfiable, "The offset lies before the log start offset or past the high watermark; both are in the answer."},
-	{CorruptMessage, "CORRUPT_MESSAGE", false, http.StatusBadRequest, "A record batch is damaged: its checksum, a length or a count does not fit its bytes."},
+	{CorruptMessage, "CORRUPT_MESSAGE", false, http.StatusBadRequest, "A record batch is damaged: its checksum, a length or a count does not fit its bytes. " +
+		"Damage to stored data has status 503, is retriable and has the member stored: true."},
 	{UnknownTopicOrPartition, "UNKNOWN_TOPIC_OR_PARTITION", false, http.StatusNotFound, "There is no topic or view of this name, or no such partition in it."},
 	{NotLeaderOrFollower, "NOT_LEADER_OR_FOLLOWER", true, http.StatusServiceUnavailable, "The partition has no leader that can be reached just now."},
 	{RequestTimedOut, "REQUEST_TIMED_OUT", true, http.StatusGatewayTimeout, "The request was not finished in time; whether a write took effect is not known."},

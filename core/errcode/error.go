@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"net/http"
 )
 
 // Error is a failure that is answered to a client. It is immutable once it was returned, and then safe
@@ -53,11 +54,31 @@ func (e *Error) Error() string {
 // Unwrap is the cause.
 func (e *Error) Unwrap() error { return e.Cause }
 
+// fieldStored is true in the fields of an error that InStorage has marked.
+const fieldStored = "stored"
+
+// InStorage marks a CORRUPT_MESSAGE as damage to the broker's data, not to the request. It is then a retriable 503:
+// another replica may take over, or the file may be restored. Other errors are returned unchanged.
+func (e *Error) InStorage() *Error {
+	if e.Code != CorruptMessage {
+		return e
+	}
+	return e.With(fieldStored, true)
+}
+
+func (e *Error) info() Info {
+	info := e.Code.Info()
+	if stored, _ := e.Fields[fieldStored].(bool); stored && e.Code == CorruptMessage {
+		info.Retriable, info.HTTPStatus = true, http.StatusServiceUnavailable
+	}
+	return info
+}
+
 // Retriable reports whether the same request may succeed later, unchanged.
-func (e *Error) Retriable() bool { return e.Code.Info().Retriable }
+func (e *Error) Retriable() bool { return e.info().Retriable }
 
 // HTTPStatus is the status that the error is answered with.
-func (e *Error) HTTPStatus() int { return e.Code.Info().HTTPStatus }
+func (e *Error) HTTPStatus() int { return e.info().HTTPStatus }
 
 // From is the first *Error in err's chain. A chain without one becomes REQUEST_TIMED_OUT when a
 // deadline passed, else UNKNOWN; err is then its cause. From(nil) is nil, and so is From of an error

@@ -24,7 +24,7 @@ type member struct {
 // MarshalJSON writes {"code","name","detail","retriable"} and then the fields, sorted by key. A field
 // that is named like one of the fixed members is left out.
 func (e *Error) MarshalJSON() ([]byte, error) {
-	info := e.Code.Info()
+	info := e.info()
 	return e.encode([]member{
 		{"code", info.Code},
 		{"name", info.Name},
@@ -36,7 +36,7 @@ func (e *Error) MarshalJSON() ([]byte, error) {
 // Problem is the error as problem details: {"type","title","status","detail","code","name",
 // "retriable"} and then the fields, sorted by key. The caller owns the bytes.
 func (e *Error) Problem() []byte {
-	info := e.Code.Info()
+	info := e.info()
 	return e.encode([]member{
 		{"type", docs + strings.ToLower(info.Name)},
 		{"title", info.Summary},

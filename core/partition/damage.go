@@ -30,7 +30,8 @@ func IsDamage(err error) bool {
 // damage. Who opened it opens it again when its files have changed.
 func DamageError(name string, cause error) *errcode.Error {
 	return errcode.New(errcode.CorruptMessage, "partition %s is damaged and not served: %w; "+
-		"verify its log and restore its files from a backup; it is opened again when they have changed", name, cause)
+		"verify its log and restore its files from a backup; it is opened again when they have changed", name, cause).
+		InStorage()
 }
 
 // Damage is what a read has found wrong with the files of this open replica; nil for nothing.

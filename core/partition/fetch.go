@@ -118,7 +118,7 @@ func (p *Partition) readError(offset int64, err error) error {
 		return errcode.New(errcode.CorruptMessage,
 			"fetch %s at offset %d: the log on disk is damaged (%w); retry if the partition has other replicas, which take over; "+
 				"else verify the partition's log and restore the file from a backup",
-			p.name, offset, err)
+			p.name, offset, err).InStorage()
 	}
 	return errcode.New(errcode.StorageFailed, "fetch %s at offset %d: %w", p.name, offset, err)
 }

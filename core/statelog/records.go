@@ -55,7 +55,8 @@ func (l *Log[C]) replay(restore func(Record) error) error {
 }
 
 func (l *Log[C]) unreadable(offset int64, err error) error {
-	return errcode.New(errcode.CorruptMessage, "the log of the %s cannot be read at offset %d: %w", l.what, offset, err)
+	return errcode.New(errcode.CorruptMessage, "the log of the %s cannot be read at offset %d: %w", l.what, offset, err).
+		InStorage()
 }
 
 // write appends records, as one entry, under the leadership under which the state was read. The caller has the turn.

@@ -39,7 +39,7 @@ func (r Read) Through(ctx context.Context, budget *record.Budget, dst, batches [
 			break
 		}
 		if err := x.Decode(ctx, budget, batch); err != nil {
-			return v.bytes(), next, codedError(err, "read %s: %w", r.Source, err)
+			return v.bytes(), next, codedError(err, "read %s: %w", r.Source, err).InStorage()
 		}
 		had := len(v.bytes())
 		next, err = r.through(ctx, x, &v, next)
@@ -93,7 +93,7 @@ func (r Read) through(ctx context.Context, x *Transformer, v *viewed, from int64
 			continue
 		}
 		if err := x.Run(ctx, r.Pipeline, in); err != nil {
-			return from, codedError(err, "read %s through %q: %w", r.Source, r.Name, err)
+			return from, codedError(err, "read %s through %q: %w", r.Source, r.Name, err).InStorage()
 		}
 		if err := x.Keep(); err != nil {
 			return from, fmt.Errorf("read %s: %w", r.Source, err)
