@@ -6,6 +6,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/wasmill/wasmill/core/admission"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/partition"
 	"github.com/wasmill/wasmill/core/record"
@@ -37,6 +38,7 @@ func (b *Broker) produceBatches(ctx context.Context, in *record.Transaction, top
 	if err != nil {
 		return nil, err
 	}
+	r.copies = b.opts.Admission.Bodies.Reserve(len(body))
 	parts, err := r.distribute(ctx, number, batches)
 	if err != nil {
 		return nil, err
@@ -119,6 +121,8 @@ type produceRequest struct {
 	keyed     bool                // the batches name the producers that the request's key stands for
 	out       outcome
 
+	copies admission.Reservation // memory of batches that are split by partition
+
 	transaction *record.Transaction // of all that it writes; nil for none
 
 	// few is room for what the usual request has: one batch for one partition.
@@ -156,6 +160,7 @@ func (r *produceRequest) hold(n int) (err error) {
 
 func (r *produceRequest) close() {
 	r.pipeline.Release()
+	r.copies.Release()
 	if r.release != nil {
 		r.release()
 	}
@@ -266,7 +271,9 @@ func (r *produceRequest) distribute(ctx context.Context, number int32, batches [
 // partitioner sorts the request's own records. With a pipeline to come they are not encoded before it, if
 // they stay in memory until then.
 func (r *produceRequest) partitioner(codec record.Codec, stay bool) *transform.Partitioner {
-	return transform.NewPartitioner(r.topic.routing(), transform.PartitionerOptions{Codec: codec, Drafts: stay && r.pipeline != nil})
+	return transform.NewPartitioner(r.topic.routing(), transform.PartitionerOptions{
+		Codec: codec, Drafts: stay && r.pipeline != nil, Reserve: r.copies.Add,
+	})
 }
 
 // collect sorts records that came one by one into batches.

@@ -8,6 +8,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/wasmill/wasmill/core/admission"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/partition"
 	"github.com/wasmill/wasmill/core/transform"
@@ -41,7 +42,8 @@ func (r *produceRequest) produce(ctx context.Context, parts []transform.Part, ca
 	if err != nil {
 		return nil, err
 	}
-	if err := r.hold(came.bytes); err != nil {
+	// Batches are held already. Parsed records occupy their body, two copies and their list entries.
+	if err := r.hold(3*came.bytes + came.records*admission.RecordBytes); err != nil {
 		return nil, err
 	}
 	ctx, ph := r.phases.begin(ctx, phaseProduce, r.topic.name, AnyPartition)

@@ -76,6 +76,7 @@ func (c *call) readBody(limit int) (body, error) {
 		b.close()
 		return body{}, err
 	}
+	c.parsed = b.from.Reserve(len(b.bytes()))
 	return b, nil
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"github.com/wasmill/wasmill/core/admission"
 	"github.com/wasmill/wasmill/core/broker"
 	"github.com/wasmill/wasmill/core/errcode"
 )
@@ -34,6 +35,9 @@ type call struct {
 	one      [1]broker.FetchPartition
 	observed bool
 
+	parsed admission.Reservation // memory derived from the body
+	text   textMemory            // memory of records rendered as JSON
+
 	upload    upload // the request's body
 	bodyEnded bool   // it was read to its end, or broke
 }
@@ -47,6 +51,7 @@ func (s *Server) newCall(ctx *fasthttp.RequestCtx) *call {
 		c = &call{}
 	}
 	c.s, c.http, c.ctx = s, ctx, s.base
+	c.text = textMemory{call: c, budget: s.opts.Admission.Answers}
 	c.info.Started = ctx.Time()
 	c.info.ID = s.ids.forRequest(c.idBuf[:0], ctx.Request.Header.Peek(headerRequestID))
 	ctx.Response.Header.SetBytesV(headerRequestID, c.info.ID)
@@ -100,6 +105,8 @@ func (c *call) Close() error {
 		c.out.free()
 	}
 	c.s.opts.Admission.Answers.Release(c.held)
+	c.parsed.Release()
+	c.text.release()
 	s := c.s
 	*c = call{}
 	s.calls.Put(c)
@@ -156,6 +163,7 @@ func (c *call) answerRaw(status int, contentType string, body []byte) {
 	c.http.Response.Header.SetContentType(contentType)
 	c.http.Response.SetBodyRaw(body)
 	c.info.BytesOut = int64(len(body))
+	c.parsed.Shrink(len(body)) // only the response remains
 	c.extendWriteDeadline(len(body))
 }
 
@@ -177,8 +185,12 @@ func (c *call) buffer(n int) *buffer {
 // call closes. It does not wait for them: the call holds a part of that budget already, as others may
 // that wait. A call that is the only one to hold anything is never refused, or it would be for ever.
 func (c *call) hold(n int) error {
+	n, err := c.text.settle(n)
+	if n == 0 || err != nil {
+		return err
+	}
 	answers := c.s.opts.Admission.Answers
-	own := c.held
+	own := c.held + c.text.held
 	if c.fetch != nil {
 		own += c.fetch.Held
 	}

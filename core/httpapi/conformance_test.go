@@ -25,7 +25,12 @@ func TestBrokerConforms(t *testing.T) {
 // serveReal serves a real broker.
 func serveReal(t *testing.T) *testServer {
 	t.Helper()
-	memory := admission.Default()
+	return serveRealWith(t, Options{Admission: admission.Default()})
+}
+
+func serveRealWith(t *testing.T, o Options) *testServer {
+	t.Helper()
+	memory := o.Admission
 	expectMemoryBack(t, memory) // after the broker's end: its derivations write until then
 	b, err := broker.Open(t.Context(), broker.Options{
 		DataDir: t.TempDir(), Logger: slog.New(slog.DiscardHandler), Admission: memory,
@@ -38,5 +43,5 @@ func serveReal(t *testing.T) *testServer {
 			t.Error(err)
 		}
 	})
-	return serveBroker(t, Options{Admission: memory}, b)
+	return serveBroker(t, o, b)
 }

@@ -15,6 +15,7 @@ type conn struct {
 	client        client
 	reads, writes deadline
 	head          requestHead
+	release       func() // frees its place in the connLimiter; idempotent, may be nil
 
 	joining bool    // the next Write is kept for the one after it. Of the goroutine that writes
 	kept    *buffer // nil: nothing
@@ -24,6 +25,9 @@ type conn struct {
 func (c *conn) Close() error {
 	if c.client.leave != nil {
 		c.client.leave()
+	}
+	if c.release != nil {
+		c.release()
 	}
 	return c.Conn.Close()
 }

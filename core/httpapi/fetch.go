@@ -159,8 +159,8 @@ func (c *call) setLeader(address string) {
 
 // answerRecords answers one partition's records as JSON or NDJSON.
 func (c *call) answerRecords(fp *broker.FetchedPartition, from int64, q *fetchQuery, form string) error {
-	out := c.buffer(2*len(fp.Batches) + 256)
-	w := c.s.newRecordWriter(fp.Partition, form, c.s.opts.MaxJSONBytes)
+	out := c.buffer(0)
+	w := newRecordWriter(c, fp.Partition, form, c.s.opts.MaxJSONBytes)
 	w.from, w.limit, w.text = from, q.limit, q.text
 	if form == mediaJSON {
 		out.b = append(out.b, `{"topic":`...)
@@ -212,6 +212,7 @@ type recordWriter struct {
 	idBefore, idAfter []byte // around the record's place in an event's id: the places in other partitions
 
 	unpack   *record.Budget
+	memory   *textMemory
 	start    int   // of what the present call appends
 	count    int   // records written
 	full     bool  // max was reached: the rest was left out
@@ -219,8 +220,11 @@ type recordWriter struct {
 }
 
 // newRecordWriter makes a writer for one of the forms that show records one by one.
-func (s *Server) newRecordWriter(partition int32, form string, maxBytes int) recordWriter {
-	w := recordWriter{unpack: s.unpack, partition: partition, max: maxBytes}
+func newRecordWriter(c *call, partition int32, form string, maxBytes int) recordWriter {
+	if c.fetch != nil {
+		c.text.fetched = c.fetch.Held
+	}
+	w := recordWriter{unpack: c.s.unpack, memory: &c.text, partition: partition, max: maxBytes}
 	switch form {
 	case mediaJSON:
 		w.between = ','
@@ -245,6 +249,9 @@ func (w *recordWriter) appendAll(ctx context.Context, dst, batches []byte) ([]by
 		}
 	}()
 	w.start = len(dst)
+	if w.limit <= 0 {
+		dst = w.memory.expect(dst, min(len(batches)*3/2, w.max))
+	}
 	for b, err := range record.All(batches) {
 		if err != nil {
 			return dst, corrupt(w.partition, err)
@@ -270,7 +277,11 @@ func (w *recordWriter) appendBatch(dst []byte, base int64, records []record.Reco
 		if offset < w.from {
 			continue
 		}
-		if w.count > 0 && (len(dst)-w.start >= w.max || w.count == w.limit) {
+		fits := w.count == 0 || len(dst)-w.start < w.max && w.count != w.limit
+		if fits {
+			dst, fits = w.memory.admit(dst, textSize(&records[i])+len(w.idBefore)+len(w.idAfter))
+		}
+		if !fits {
 			w.full, w.fullNext = true, offset
 			break
 		}
@@ -307,5 +318,6 @@ func corrupt(partition int32, err error) error {
 	if errors.As(err, &busy) { // there was no memory to look at them
 		return busy
 	}
-	return errcode.New(errcode.CorruptMessage, "records of partition %d cannot be read: %w; fetch them as %s to get past them", partition, err, mediaBatches)
+	return errcode.New(errcode.CorruptMessage, "records of partition %d cannot be read: %w; fetch them as %s to get past them", partition, err, mediaBatches).
+		InStorage()
 }

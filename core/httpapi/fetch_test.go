@@ -265,7 +265,10 @@ func TestCorruptStoredBatch(t *testing.T) {
 	b := ts.fake.Partition("t", 0).Batches[0]
 	b[len(b)-8] ^= 0xff
 	b[record.HeaderSize] = 0x7f
-	ts.wantCode(errcode.CorruptMessage, ts.get("/v1/topics/t/partitions/0/records"))
+	p := ts.object(ts.want(http.StatusServiceUnavailable, ts.get("/v1/topics/t/partitions/0/records")))
+	if p["name"] != "CORRUPT_MESSAGE" || p["retriable"] != true || p["stored"] != true {
+		t.Errorf("got %v", p)
+	}
 	ts.want(http.StatusOK, ts.get("/v1/topics/t/partitions/0/records", "Accept", mediaBatches))
 }
 

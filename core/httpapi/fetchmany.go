@@ -235,11 +235,13 @@ func (c *call) answerManyJSON(asked []broker.FetchPartition, text bool) error {
 // after what is there.
 func (c *call) appendManyJSON(asked []broker.FetchPartition, text bool) *buffer {
 	parts := c.fetch.Partitions
-	out := c.buffer(2 * c.fetched)
+	out := c.buffer(0)
+	c.text.fetched = c.fetch.Held
+	out.b = c.text.expect(out.b, c.fetched*3/2)
 	out.b = append(out.b, `{"partitions":[`...)
 	for i := range parts {
 		fp := &parts[i]
-		w := c.s.newRecordWriter(fp.Partition, mediaJSON, max(1, c.s.opts.MaxJSONBytes-len(out.b)))
+		w := newRecordWriter(c, fp.Partition, mediaJSON, max(1, c.s.opts.MaxJSONBytes-len(out.b)))
 		w.from, w.text = asked[i].Offset, text
 		out.b = comma(out.b, i)
 		out.b = append(out.b, `{"topic":`...)
@@ -252,6 +254,7 @@ func (c *call) appendManyJSON(asked []broker.FetchPartition, text bool) *buffer 
 			var err error
 			if out.b, err = w.appendAll(c.ctx, out.b, fp.Batches); err != nil {
 				out.b, fp.Err = out.b[:mark], errcode.From(err)
+				w.full, w.fullNext = true, w.from // no record was delivered
 			}
 		}
 		out.b = append(out.b, ']')

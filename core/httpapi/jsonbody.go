@@ -13,6 +13,9 @@ import (
 // maxAdminBytes bounds the JSON body of calls that carry no records.
 const maxAdminBytes = 1 << 20
 
+// decodedPerByte estimates the memory of the values that one byte of such a body decodes to.
+const decodedPerByte = 4
+
 // decode reads the request's JSON body into v, strictly: see recordjson.Decode.
 func (c *call) decode(v any) error {
 	if err := c.wantJSON(); err != nil {
@@ -23,6 +26,9 @@ func (c *call) decode(v any) error {
 		return err
 	}
 	defer b.close()
+	if err := c.parsed.Add(decodedPerByte * len(b.bytes())); err != nil {
+		return err
+	}
 	return recordjson.Decode(b.bytes(), v)
 }
 
@@ -42,6 +48,11 @@ func (c *call) answerJSON(status int, v any) error {
 	enc.SetEscapeHTML(false)
 	if err := enc.Encode(v); err != nil {
 		return errcode.New(errcode.Unknown, "encode answer: %w", err)
+	}
+	if c.http.IsGet() && len(out.b) > uncountedText { // other methods have taken effect and cannot be refused
+		if err := c.hold(len(out.b)); err != nil {
+			return err
+		}
 	}
 	c.answerOut(status, mediaJSON)
 	return nil

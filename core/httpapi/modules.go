@@ -162,6 +162,9 @@ func (c *call) dryRun() error {
 		return err
 	}
 	defer b.close()
+	if err := c.parsed.Add(recordCopies * len(b.bytes())); err != nil {
+		return err
+	}
 	in := c.newRecords(0)
 	defer in.recycle()
 	d, err := in.reader.ReadDryRun(b.bytes())
@@ -180,6 +183,9 @@ func (c *call) dryRun() error {
 	}
 	out := c.buffer(0)
 	out.b = appendDryRun(out.b, res)
+	if err := c.hold(len(out.b)); err != nil {
+		return err
+	}
 	c.answerOut(fasthttp.StatusOK, mediaJSON)
 	return nil
 }

@@ -10,6 +10,7 @@ import (
 )
 
 // Observer is called for every request that has a route. Its methods are called from many goroutines.
+// If it also has a method ConnectionRefused(), that is called for each connection beyond Options.MaxConnections.
 type Observer interface {
 	// RequestStarted is called before the request's body is read. The context that it returns
 	// reaches the broker and RequestFinished.

@@ -37,7 +37,7 @@ type Options struct {
 
 	MaxBodyBytes   int // of one request. Default 32 MiB
 	MaxModuleBytes int // of one uploaded module. Default 64 MiB
-	MaxHeaderBytes int // request line and headers together. Default 16 KiB
+	MaxHeaderBytes int // request line and headers together. Default 32 KiB
 	MaxRecords     int // in one JSON or NDJSON body. Default 100,000
 	MaxFetchBytes  int // that a fetch may ask for. Default 16 MiB
 	MaxJSONBytes   int // of one JSON or NDJSON fetch answer. Default 32 MiB, or what all answers have
@@ -50,14 +50,14 @@ type Options struct {
 	MinBodyRate   int           // bytes per second that it must reach beyond that. Default 16 KiB/s
 	WriteTimeout  time.Duration // how long an answer may take at any pace; beyond it MinBodyRate counts. Default 30 s
 	MaxWait       time.Duration // of a long poll; longer ones are cut. Default 60 s
-	KeepAlive     time.Duration // between comments on a silent event stream. Default 15 s
+	KeepAlive     time.Duration // between keep-alive lines on an idle stream. Default 15 s
 }
 
 // Defaults that docs/http-api.md names.
 const (
 	defaultMaxBodyBytes   = 32 << 20
 	defaultMaxModuleBytes = 64 << 20
-	defaultMaxHeaderBytes = 16 << 10
+	defaultMaxHeaderBytes = 32 << 10 // fits a URL-encoded position of defaultMaxFetchParts partitions
 	defaultMaxRecords     = 100_000
 	defaultMaxFetchBytes  = 16 << 20
 	defaultMaxJSONBytes   = 32 << 20

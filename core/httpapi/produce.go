@@ -53,6 +53,11 @@ func (c *call) produce() error {
 		return err
 	}
 	defer b.close()
+	if form != formBatches {
+		if err := c.parsed.Add(recordCopies * len(b.bytes())); err != nil {
+			return err
+		}
+	}
 	var sent int
 	var res *broker.ProduceResult
 	switch form {
@@ -89,6 +94,11 @@ func (c *call) produceQuery() (partition int32, anonymous bool, err error) {
 	if v := args.Peek("producer"); v != nil {
 		if anonymous = string(v) == "none"; !anonymous {
 			return 0, false, errcode.New(errcode.InvalidRequest, "producer=%q: the only value is none; a producer's id is in its batches", v)
+		}
+	}
+	if args.Has("offsets") { // checked now, so that the request is not refused after it was written
+		if _, err := parseFlag([]byte("offsets"), args.Peek("offsets")); err != nil {
+			return 0, false, err
 		}
 	}
 	v := args.Peek("partition")

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"math"
 	"net"
 	"sync"
 	"sync/atomic"
@@ -13,6 +14,7 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"github.com/wasmill/wasmill/core/admission"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/record"
 )
@@ -30,6 +32,9 @@ type Server struct {
 	unpack *record.Budget // for records that are shown one by one
 	calls  sync.Pool      // of *call
 	ids    requestIDs
+
+	limiter    *connLimiter
+	streamText *admission.Budget // the part of the budget for responses that slow streams can hold
 
 	// base ends when a shutdown ran out of patience, polls when one begins.
 	base      context.Context
@@ -58,6 +63,8 @@ func New(o Options, b Broker) (*Server, error) {
 		conns:  make(map[*conn]struct{}),
 	}
 	s.ids.init()
+	s.limiter = newConnLimiter(o, &s.ids)
+	s.streamText = o.Admission.Answers.Sub(o.Admission.Answers.Limit() / 2)
 	s.router = newRouter(routes())
 	s.base, s.stopBase = context.WithCancel(context.Background())
 	s.polls, s.stopPolls = context.WithCancel(s.base)
@@ -69,7 +76,7 @@ func New(o Options, b Broker) (*Server, error) {
 		ConnState:     s.track,
 		Logger:        fasthttpLog{o.Logger},
 		Name:          "wasmill",
-		Concurrency:   o.MaxConnections,
+		Concurrency:   math.MaxInt32, // connLimiter enforces the limit
 
 		// Handlers are called as soon as the headers are there. The limit of one byte is what
 		// fasthttp reads ahead before that; how much of a body is taken is decided in readBody.
@@ -90,14 +97,16 @@ func New(o Options, b Broker) (*Server, error) {
 	return s, nil
 }
 
-// Serve answers connections of the listener until Shutdown, then returns nil at once; Shutdown waits
+// Serve answers connections of the listener until Shutdown, then returns nil; Shutdown waits
 // for what is still being answered. It may run for several listeners.
 func (s *Server) Serve(ln net.Listener) error {
 	if s.draining.Load() {
 		return errors.Join(errcode.New(errcode.ShuttingDown, "serve %s: the server was shut down", ln.Addr()), ln.Close())
 	}
 	s.watch()
-	if err := s.http.Serve(newPatientListener(ln, s.log)); err != nil {
+	limited := &limitedListener{Listener: newPatientListener(ln, s.log), limiter: s.limiter}
+	defer limited.refusals.Wait()
+	if err := s.http.Serve(limited); err != nil {
 		return fmt.Errorf("serve %s: %w", ln.Addr(), err)
 	}
 	return nil

@@ -17,6 +17,9 @@ import (
 // growEvery is how often a stream of a whole topic looks for partitions that were added.
 const growEvery = time.Second
 
+// memoryRetry is how long a stream pauses when there is no memory to render its next record.
+const memoryRetry = 100 * time.Millisecond
+
 // errCut ends an answer so that its client can tell that it is not complete.
 var errCut = errors.New("stream broke off")
 
@@ -32,8 +35,7 @@ type recordStream struct {
 	cancel   context.CancelFunc
 	conn     net.Conn
 	watcher  chan struct{} // closed when the watcher has ended; nil without one
-	buf      *buffer
-	unread   []byte // of buf
+	unread   []byte        // of the call's buffer
 	said     time.Time
 	grown    time.Time // when it last looked for partitions
 	greeted  bool
@@ -47,7 +49,7 @@ func (c *call) stream(r rounds, q *fetchQuery, form, topic string) error {
 	s.gaps = form == mediaSSE
 	s.ctx, s.cancel = context.WithCancel(c.ctx)
 	c.streamed = s
-	s.buf = newBuffer(64 << 10)
+	s.said, c.text.budget = time.Now(), c.s.streamText
 	resp, err := s.fetch(s.ctx, s.maxBytes, 0, 0)
 	if err != nil {
 		return err
@@ -142,10 +144,9 @@ func (s *recordStream) close() {
 		_ = s.conn.SetReadDeadline(time.Unix(1, 0))
 		<-s.watcher
 	}
-	s.buf.free()
 }
 
-// Read gives the stream's next bytes. Between records of an event stream there are comments, so that
+// Read gives the stream's next bytes. An idle event stream sends comments, and idle NDJSON empty lines, so that
 // neither side and nothing in between takes the connection for dead.
 func (s *recordStream) Read(p []byte) (n int, err error) {
 	defer func() {
@@ -171,7 +172,15 @@ func (s *recordStream) Read(p []byte) (n int, err error) {
 
 // fill waits for the next records and renders them; it may come back with nothing.
 func (s *recordStream) fill() {
-	out := s.buf.b[:0]
+	starved := s.call.text.starved()
+	s.call.text.release() // an idle stream holds no memory
+	out := s.call.buffer(0).b
+	if starved {
+		select {
+		case <-time.After(memoryRetry):
+		case <-s.ctx.Done():
+		}
+	}
 	if s.form == mediaSSE && !s.greeted {
 		// The position comes before any record: a client that is cut off now goes on where it began.
 		s.greeted, s.said = true, time.Now()
@@ -207,6 +216,9 @@ func (s *recordStream) fill() {
 	case s.form == mediaSSE && time.Since(s.said) >= s.call.s.opts.KeepAlive:
 		s.said = time.Now()
 		s.give(s.appendPosition(append(out, ": keep-alive\n"...)))
+	case time.Since(s.said) >= s.call.s.opts.KeepAlive:
+		s.said = time.Now()
+		s.give(append(out, '\n'))
 	}
 }
 
@@ -231,7 +243,7 @@ func (s *recordStream) grow() error {
 	return nil
 }
 
-func (s *recordStream) give(out []byte) { s.buf.b, s.unread = out, out }
+func (s *recordStream) give(out []byte) { s.call.out.b, s.unread = out, out }
 
 // fail ends the stream with an error, as an event or as the last line. Then it breaks off, as an answer that came to its
 // proper end would seem complete; an event stream has none. A client that has left gets nothing of it.

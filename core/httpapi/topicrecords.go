@@ -38,7 +38,7 @@ const maxStreamText = 4 << 20
 
 // newRounds makes ready to read partitions as a query asks for them.
 func (c *call) newRounds(parts []readPart, q *fetchQuery, form string) rounds {
-	r := rounds{call: c, parts: parts, follow: q.follow, left: -1, maxText: min(maxStreamText, c.s.opts.MaxJSONBytes), writer: c.s.newRecordWriter(0, form, 0)}
+	r := rounds{call: c, parts: parts, follow: q.follow, left: -1, maxText: min(maxStreamText, c.s.opts.MaxJSONBytes), writer: newRecordWriter(c, 0, form, 0)}
 	r.writer.text = q.text
 	if q.limit > 0 {
 		r.left = q.limit
@@ -149,7 +149,25 @@ func (c *call) answerTopicJSON(r *rounds, q *fetchQuery, topic string) error {
 	return nil
 }
 
-// setPosition answers where to go on in every partition.
+// maxPositionHeader keeps all response headers within 4 KiB, the default buffer of nginx.
+const maxPositionHeader = 3 << 10
+
+// setPosition sets the header, or the announced trailer, with the next offset of every partition. A long position is
+// omitted, except as a trailer for a client that sent "TE: trailers".
 func (c *call) setPosition(next string) {
-	c.http.Response.Header.Set(headerNextOffset, next)
+	h := &c.http.Response.Header
+	if len(next) <= maxPositionHeader || len(h.PeekTrailerKeys()) > 0 && acceptsTrailers(&c.http.Request.Header) {
+		h.Set(headerNextOffset, next)
+		return
+	}
+	h.Del(fasthttp.HeaderTrailer) // an announced trailer would be sent empty
+}
+
+func acceptsTrailers(h *fasthttp.RequestHeader) bool {
+	for name := range listItems(headerList(h, fasthttp.HeaderTE)) {
+		if isMedia(name, "trailers") {
+			return true
+		}
+	}
+	return false
 }

@@ -5,6 +5,7 @@ import (
 	"encoding/base64"
 	"math"
 	"time"
+	"unsafe"
 
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/record"
@@ -15,6 +16,9 @@ import (
 type Reader struct {
 	// Record is called with every record that was read, in their order. Its bytes alias the body.
 	Record func(r record.Record, partition int32)
+	// Reserve, if set, is called before each record is handed out and before memory is allocated for headers. Its
+	// error, which must be an *errcode.Error, ends the reading.
+	Reserve func(records, bytes int) error
 
 	MaxRecords int   // that a body may hold; four times as many record headers
 	Partition  int32 // of records that name none
@@ -207,6 +211,9 @@ func (r *Reader) record() error {
 	if err != nil {
 		return err
 	}
+	if err := r.reserve(1, 0); err != nil {
+		return err
+	}
 	r.count++
 	r.Record(rec, partition)
 	return nil
@@ -340,8 +347,22 @@ func (r *Reader) header(h record.RecordHeader) error {
 		return errcode.New(errcode.RecordListTooLarge, "the body holds more than %d record headers; send fewer records at once", most).
 			With("max_headers", most).With("line", r.scan.line)
 	}
+	if len(r.headers) == cap(r.headers) { // earlier records keep the old array alive
+		size := max(2*cap(r.headers), 16)
+		if err := r.reserve(0, size*int(unsafe.Sizeof(h))); err != nil {
+			return err
+		}
+		r.headers = append(make([]record.RecordHeader, 0, size), r.headers...)
+	}
 	r.headers = append(r.headers, h)
 	return nil
+}
+
+func (r *Reader) reserve(records, bytes int) error {
+	if r.Reserve == nil {
+		return nil
+	}
+	return r.Reserve(records, bytes)
 }
 
 // timestamp reads RFC 3339 text or milliseconds since 1970; null is the time of arrival.

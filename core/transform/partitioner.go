@@ -62,16 +62,19 @@ type PartitionerOptions struct {
 
 	// oversize accepts a record above max.message.bytes, in a batch of its own.
 	oversize bool
+	// Reserve, if set, is called by Split before it needs more memory for copies of records.
+	Reserve func(bytes int) error
 }
 
 // Partitioner sorts records into batches by partition. Not for concurrent use.
 type Partitioner struct {
-	topic   Topic
-	options PartitionerOptions
-	keyless int32        // partition of the records without a key; -1 until one comes
-	parts   []*openBatch // of the partitions that get something, by their numbers
-	taken   int          // bytes of all records before compression
-	ready   int          // bytes of the sealed batches
+	topic             Topic
+	options           PartitionerOptions
+	keyless           int32        // partition of the records without a key; -1 until one comes
+	parts             []*openBatch // of the partitions that get something, by their numbers
+	taken             int          // bytes of all records before compression
+	indexed, reserved int          // by Split: records seen, and bytes passed to Reserve
+	ready             int          // bytes of the sealed batches
 
 	// few is room for what the usual request has: records for one partition.
 	few struct {
@@ -274,7 +277,11 @@ func (p *Partitioner) split(ctx context.Context, budget *record.Budget, x *Trans
 	}
 	defer x.Release()
 	records := x.decoded.Records
-	if number, ok := p.together(records); ok {
+	number, together := p.together(records)
+	if err := p.reserve(records, !together); err != nil {
+		return err
+	}
+	if together {
 		return p.addBatch(number, b)
 	}
 	p.SetCodec(x.decoded.Codec())
@@ -284,6 +291,25 @@ func (p *Partitioner) split(ctx context.Context, budget *record.Budget, x *Trans
 		}
 	}
 	return nil
+}
+
+// reserve accounts for the indexes of records that Split is about to add, and for their copies if it makes any.
+func (p *Partitioner) reserve(records []record.Record, copied bool) error {
+	const indexBytes, draftBytes, spareCapacity = 8, 96, 2
+	if p.options.Reserve == nil {
+		return nil
+	}
+	p.indexed += len(records)
+	need := p.held() + p.indexed*indexBytes
+	if p.options.Drafts {
+		need += p.indexed * draftBytes
+	}
+	for i := 0; copied && i < len(records); i++ {
+		need += record.SizeAlone(&records[i]) - record.HeaderSize
+	}
+	more := max(need*spareCapacity-p.reserved, 0)
+	p.reserved += more
+	return p.options.Reserve(more)
 }
 
 // held is the memory that the records take that were added.

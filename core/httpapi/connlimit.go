@@ -1,0 +1,102 @@
+package httpapi
+
+import (
+	"io"
+	"log/slog"
+	"net"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/valyala/fasthttp"
+	"golang.org/x/time/rate"
+
+	"github.com/wasmill/wasmill/core/errcode"
+)
+
+// maxLingeringRefusals bounds the refused connections that stay open until their clients have read the response.
+const maxLingeringRefusals = 64
+
+// connLimiter enforces Options.MaxConnections over all listeners. fasthttp's own limit responds in plain text.
+type connLimiter struct {
+	open, lingering chan struct{} // semaphores
+	ids             *requestIDs
+	observer        Observer
+	log             *slog.Logger
+	warnings        rate.Sometimes
+	refused         atomic.Int64
+}
+
+func newConnLimiter(o Options, ids *requestIDs) *connLimiter {
+	return &connLimiter{
+		open:      make(chan struct{}, o.MaxConnections),
+		lingering: make(chan struct{}, min(maxLingeringRefusals, 4+o.MaxConnections/8)), // each takes a file descriptor
+		ids:       ids, observer: o.Observer, log: o.Logger, warnings: rate.Sometimes{Interval: 10 * time.Second},
+	}
+}
+
+// refuse responds with OVERLOADED and closes c. With linger it waits for the request and drains it: closing a
+// connection with unread data resets it, which can discard the response. Without linger it does not block.
+func (l *connLimiter) refuse(c net.Conn, linger bool) {
+	defer c.Close()
+	total := l.refused.Add(1)
+	l.warnings.Do(func() {
+		l.log.Warn("connection limit reached; refusing connections", "max_connections", cap(l.open), "refused", total)
+	})
+	if o, ok := l.observer.(interface{ ConnectionRefused() }); ok {
+		o.ConnectionRefused()
+	}
+	var ctx fasthttp.RequestCtx
+	id := l.ids.forRequest(nil, nil)
+	ctx.Response.Header.SetBytesV(headerRequestID, id)
+	ctx.SetConnectionClose()
+	writeProblem(&ctx, errcode.New(errcode.Overloaded,
+		"the broker has reached its limit of %d connections; retry, close idle connections or raise --max-connections",
+		cap(l.open)).With("max_connections", cap(l.open)), id)
+	// Errors below mean that the client is gone or slow.
+	if linger {
+		_ = c.SetReadDeadline(time.Now().Add(lingerTime))
+		_, _ = c.Read(make([]byte, 1)) // clients discard a response that precedes their request
+	}
+	_ = c.SetDeadline(time.Now().Add(lingerTime))
+	if _, err := ctx.Response.WriteTo(c); err != nil || !linger {
+		return
+	}
+	if tcp, ok := c.(*net.TCPConn); ok {
+		_ = tcp.CloseWrite()
+	}
+	_, _ = io.CopyN(io.Discard, c, lingerBytes)
+}
+
+// limitedListener returns the connections of a patientListener that are within the limit, and refuses the others.
+type limitedListener struct {
+	net.Listener
+	limiter  *connLimiter
+	refusals sync.WaitGroup
+}
+
+// Accept implements net.Listener.
+func (ln *limitedListener) Accept() (net.Conn, error) {
+	for l := ln.limiter; ; {
+		accepted, err := ln.Listener.Accept()
+		if err != nil {
+			return nil, err
+		}
+		c := accepted.(*conn)
+		select {
+		case l.open <- struct{}{}:
+			c.release = sync.OnceFunc(func() { <-l.open })
+			return c, nil
+		default:
+		}
+		select {
+		case l.lingering <- struct{}{}:
+			ln.refusals.Go(func() {
+				l.refuse(c.Conn, true)
+				<-l.lingering
+			})
+		default:
+			l.refuse(c.Conn, false)
+		}
+	}
+}
