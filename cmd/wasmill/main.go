@@ -5,6 +5,7 @@ package main
 import (
 	"context"
 	"os"
+	"runtime/debug"
 
 	"github.com/wasmill/wasmill/benchmarks/rawlimit"
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli"
@@ -20,6 +21,9 @@ func main() {
 	}
 	if len(os.Args) > 1 && os.Args[1] == rawlimit.Command {
 		os.Exit(rawlimit.Child(os.Args[2:]))
+	}
+	if info, ok := debug.ReadBuildInfo(); ok && version == "devel" && info.Main.Sum != "" {
+		version = info.Main.Version // installed with go install ...@version
 	}
 	s := cli.StandardStreams()
 	os.Exit(cli.Run(context.Background(), s, version, os.Args[1:], serveCommand(s), devCommand(s)))

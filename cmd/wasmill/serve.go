@@ -39,7 +39,8 @@ once, which loses nothing that was acknowledged.`,
   WASMILL_LOG_LEVEL=debug wasmill serve --http 127.0.0.1:0`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			cfg, err := config.Load(cmd.Flags(), file)
+			memory, cgroupErr := cgroupMemory()
+			cfg, err := config.LoadWithin(cmd.Flags(), file, memory)
 			if err != nil {
 				return cli.UsageError(fmt.Errorf("the configuration has faults:\n  %s", strings.ReplaceAll(err.Error(), "\n", "\n  ")),
 					"Run 'wasmill serve --help' for what each value means.")
@@ -47,6 +48,9 @@ once, which loses nothing that was acknowledged.`,
 			logger, err := newLogger(s.Err, cfg)
 			if err != nil {
 				return err
+			}
+			if cgroupErr != nil && cfg.MemoryLimit == 0 {
+				logger.Warn("cannot read the cgroup memory limit; set --memory-limit if there is one", "error", cgroupErr)
 			}
 			return runBroker(cmd.Context(), cfg, logger, s.Out)
 		},

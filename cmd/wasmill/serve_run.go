@@ -54,6 +54,7 @@ func runBroker(ctx context.Context, cfg config.Config, logger *slog.Logger, out 
 	}
 	cfg.BrokerID = id
 	logStart(logger, cfg, ln)
+	applyMemoryLimit(cfg, logger)
 	memory, err := admission.New(int64(cfg.MaxInFlightBytes))
 	if err != nil {
 		return err
@@ -173,8 +174,9 @@ func brokerOptions(cfg config.Config, logger *slog.Logger, tel *telemetry.Teleme
 		DataDir: cfg.Data, BrokerID: cfg.BrokerID, Advertise: cfg.Advertise, Version: version, Logger: logger,
 		Admission: memory, MaxFiles: files.data, RecycleBytes: recycle, MoveRate: int64(cfg.MoveRate), MaintainEvery: cfg.MaintainEvery, Observer: tel, Tracer: tel.Tracer(),
 		CompactTableBytes: int64(cfg.CompactMemoryBytes), CompactRate: int64(cfg.CompactRate),
+		CoordinatorStateBytes: int64(cfg.CoordinatorMemoryBytes),
 		Engine: engine.Options{
-			Compile: compile.Process{}.Fill, MaxInstances: cfg.WasmInstances,
+			Compile: compile.Within(int64(cfg.CompileMemoryBytes)), MaxInstances: cfg.WasmInstances,
 			TotalMemoryBytes: int64(cfg.WasmMemoryBytes), TotalCodeBytes: int64(cfg.WasmCodeBytes),
 			Modules: validate.Limits{MaxBytes: int(cfg.MaxModuleBytes)},
 		},

@@ -106,6 +106,10 @@ type Config struct {
 	WasmMemoryBytes  Bytes
 	WasmCodeBytes    Bytes
 
+	MemoryLimit            Bytes // of the process and its children; 0: none
+	CompileMemoryBytes     Bytes
+	CoordinatorMemoryBytes Bytes
+
 	CompactMemoryBytes Bytes
 	CompactRate        Bytes // a second; 0: no limit
 
@@ -131,6 +135,9 @@ func Default() Config {
 		MoveRate:         64 << 20,
 		WasmMemoryBytes:  1 << 30,
 		WasmCodeBytes:    1 << 30,
+
+		CompileMemoryBytes:     6 << 30,
+		CoordinatorMemoryBytes: 128 << 20,
 
 		CompactMemoryBytes: 128 << 20,
 		CompactRate:        64 << 20,
@@ -166,13 +173,17 @@ func (c *Config) flags(f *pflag.FlagSet) {
 	f.Var(&c.MaxBodyBytes, "max-body-bytes", "largest body of a request")
 	f.Var(&c.MaxModuleBytes, "max-module-bytes", "largest module that may be uploaded")
 	f.Var(&c.MaxFetchBytes, "max-fetch-bytes", "most that one fetch answers; at most a quarter of --max-in-flight-bytes")
-	f.Var(&c.MaxInFlightBytes, "max-in-flight-bytes", "memory of all requests together: half for bodies, a quarter for answers, an eighth each for decompressed batches and for records that wait for the disk; what does not fit is told to wait")
+	f.Var(&c.MaxInFlightBytes, "max-in-flight-bytes", "memory of all requests together: half for bodies and their parsed records, a quarter for answers, an eighth each for decompressed batches and for records that wait for the disk; what does not fit is told to wait")
 	f.Var((*count)(&c.MaxConnections), "max-connections", "connections at a time")
 	f.Var(&c.RecycleBytes, "recycle-bytes", "deleted segment files kept for reuse; 0 for none")
 	f.Var(&c.MoveRate, "move-rate", "bytes a second that this broker sends to new replicas, all of them together")
 	f.Var((*count)(&c.WasmInstances), "wasm-instances", "instances of a module that run at a time; 0: one per processor")
 	f.Var(&c.WasmMemoryBytes, "wasm-memory-bytes", "memory of all instances of modules together")
 	f.Var(&c.WasmCodeBytes, "wasm-code-bytes", "machine code of all modules together that is in memory")
+	f.Var(&c.MemoryLimit, "memory-limit", "memory available to the broker; lowers the defaults of all memory budgets "+
+		"and of --max-connections, and sets Go's memory limit; 0 for none (default: the cgroup limit)")
+	f.Var(&c.CompileMemoryBytes, "compile-memory-bytes", "total memory of the processes that compile modules")
+	f.Var(&c.CoordinatorMemoryBytes, "coordinator-memory-bytes", "memory for the state of groups, queues and transactions")
 	f.Var(&c.CompactMemoryBytes, "compact-memory-bytes", "memory for the keys of the log that is being compacted, 16 bytes for each; a log with more changed keys is gone over several times")
 	f.Var(&c.CompactRate, "compact-rate", "bytes a second that compaction reads and writes; 0 for no limit")
 	f.DurationVar(&c.MaintainEvery, "maintain-every", c.MaintainEvery, "how often retention is looked after")
@@ -240,7 +251,9 @@ func (c Config) validateLimits(fault func(name, format string, args ...any)) {
 		{"max-in-flight-bytes", c.MaxInFlightBytes, 1 << 20, 1 << 50},
 		{"recycle-bytes", c.RecycleBytes, 0, 1 << 50},
 		{"move-rate", c.MoveRate, 64 << 10, 1 << 50},
-		{"wasm-memory-bytes", c.WasmMemoryBytes, 256 << 20, 1 << 50}, // one instance may have as much as the least
+		{"wasm-memory-bytes", c.WasmMemoryBytes, 16 << 20, 1 << 50},
+		{"compile-memory-bytes", c.CompileMemoryBytes, 32 << 20, 1 << 50},
+		{"coordinator-memory-bytes", c.CoordinatorMemoryBytes, 1 << 20, 1 << 50},
 		{"wasm-code-bytes", c.WasmCodeBytes, 16 << 20, 1 << 50},
 		{"compact-memory-bytes", c.CompactMemoryBytes, 1 << 20, 1 << 50},
 		{"compact-rate", c.CompactRate, 0, 1 << 50},
