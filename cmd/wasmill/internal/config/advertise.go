@@ -21,7 +21,7 @@ func checkAdvertised(s string) error {
 		return fmt.Errorf("%q stands for all addresses: clients cannot connect to it", u.Hostname())
 	}
 	if u.Hostname() == "" || u.Port() == "0" || u.User != nil || u.RawQuery != "" || u.Fragment != "" {
-		return fmt.Errorf("%q is more or less than scheme, host and port", s)
+		return fmt.Errorf("%q is more or less than scheme, host and port", withoutUser(s))
 	}
 	return nil
 }

@@ -314,10 +314,10 @@ func (c Config) Level() (slog.Level, error) {
 func checkAddress(s string) error {
 	_, port, err := net.SplitHostPort(s)
 	if err != nil {
-		return fmt.Errorf("%q is not an address", s)
+		return fmt.Errorf("%q is not an address", withoutUser(s))
 	}
 	if _, err := strconv.ParseUint(port, 10, 16); err != nil {
-		return fmt.Errorf("port %q is not a number from 0 to 65535", port)
+		return fmt.Errorf("port %q is not a number from 0 to 65535", withoutUser(port))
 	}
 	return nil
 }
@@ -325,7 +325,15 @@ func checkAddress(s string) error {
 func checkURL(s string) error {
 	u, err := url.Parse(s)
 	if err != nil || (u.Scheme != "http" && u.Scheme != "https") || u.Host == "" {
-		return fmt.Errorf("%q is not an http or https URL", s)
+		return fmt.Errorf("%q is not an http or https URL", withoutUser(s))
 	}
 	return nil
+}
+
+// withoutUser hides the credentials of a URL, which may be malformed, for an error message.
+func withoutUser(s string) string {
+	if at := strings.LastIndexByte(s, '@'); at >= 0 {
+		return "***" + s[at:]
+	}
+	return s
 }

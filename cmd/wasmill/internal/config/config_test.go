@@ -273,3 +273,11 @@ func TestLists(t *testing.T) {
 		t.Errorf("hosts %q, want %q first", got.Hosts(), want)
 	}
 }
+
+func TestFaultsHideCredentials(t *testing.T) {
+	c := Default()
+	c.OTLPEndpoint, c.Advertise, c.Join = "htp://u:secret@host", "http://u:secret@host", "u:secret@host,u:secret@host:1"
+	if err := c.Validate(); err == nil || strings.Contains(err.Error(), "secret") {
+		t.Errorf("got %v", err)
+	}
+}
