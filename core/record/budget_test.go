@@ -134,3 +134,23 @@ func TestLargeBatchTakesTheBudget(t *testing.T) {
 	}
 	checkGivenBack(t, budget)
 }
+
+func TestDecodedRecordsAndHeadersAreCounted(t *testing.T) {
+	const count, headersEach = 5000, 40
+	records := make([]Record, count)
+	for i := range records {
+		records[i].Headers = make([]RecordHeader, headersEach)
+	}
+	for _, codec := range []Codec{CodecNone, CodecZstd} {
+		var u Unpacker
+		budget := newBudget()
+		if err := u.Decode(t.Context(), budget, build(t, BuilderOptions{Codec: codec}, records)); err != nil {
+			t.Fatal(err)
+		}
+		if len(u.Records[count-1].Headers) != headersEach || u.share < count*(perRecord+headersEach*perHeader) {
+			t.Errorf("%s: a share of %d bytes", codec, u.share)
+		}
+		u.Release()
+		checkGivenBack(t, budget)
+	}
+}

@@ -90,6 +90,9 @@ func (d *Decoder) decode(b Batch, dst []Record, produced bool) ([]Record, error)
 			if !c.checkHeaderCount(from+int(c.headerCount), d.limits.MaxBatchHeaders) {
 				break
 			}
+			if need := from + int(c.headerCount); need > cap(headers) && from > 0 { // earlier records keep the old array alive
+				headers = append(make([]RecordHeader, 0, min(4*need, d.limits.MaxBatchHeaders)), headers...)
+			}
 			if headers, err = c.appendHeaders(headers); err != nil {
 				break
 			}

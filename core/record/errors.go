@@ -41,6 +41,9 @@ var (
 	ErrBuilder = errors.New("record batch cannot be built")
 )
 
+// errBatchHeaders is the ErrTooLarge of Limits.MaxBatchHeaders.
+var errBatchHeaders = fmt.Errorf("%w", ErrTooLarge)
+
 // batchError wraps a sentinel with the identity of the batch.
 func batchError(b Batch, sentinel error, format string, args ...any) error {
 	detail := fmt.Sprintf(format, args...)

@@ -78,7 +78,11 @@ func (u *Unpacked) keep(ctx context.Context, batch Batch, limits Limits) error {
 		u.batches = append(u.batches, keptBatch{})
 	}
 	k := &u.batches[u.n]
+	limits.MaxBatchHeaders = min(limits.withDefaults().MaxBatchHeaders, maxKeptHeaders)
 	share, err := u.decode(ctx, k, batch, limits)
+	if errors.Is(err, errBatchHeaders) {
+		return errNoRoom // an Unpacker acquires memory for so many before it decodes them
+	}
 	if err != nil {
 		return err
 	}

@@ -1,6 +1,9 @@
 package record
 
-import "context"
+import (
+	"context"
+	"errors"
+)
 
 // Unpacker decodes stored batches within a Budget, one at a time. The zero value works. Not for concurrent use.
 type Unpacker struct {
@@ -18,19 +21,21 @@ type Unpacker struct {
 // Decode reads a batch's records; after a success they are to be given back with Release. The caller must
 // hold no other share of the budget, as Decode waits for one. Errors: those of Decoder and of Memory.
 func (u *Unpacker) Decode(ctx context.Context, b *Budget, batch Batch) (err error) {
-	u.budget, u.share, u.used = b, 0, &u.plain
-	if !compressed(batch) {
-		return u.decodePlain(ctx, batch)
+	// The number of headers is known only afterwards: retry with a larger share until they fit.
+	most := StoredLimits().MaxBatchHeaders
+	for headers := uncountedHeaders; ; headers = min(4*headers, most) {
+		if err = u.decodeWithin(ctx, b, batch, headers); headers == most || !errors.Is(err, errBatchHeaders) {
+			return err
+		}
+		u.Decoded, u.plain, u.small = Decoded{}, Decoder{}, nil // hold no memory while waiting
 	}
-	u.share, err = b.unpack(ctx, StoredLimits(), recordsMemory(batch), b.bytes.Acquire, func(limits Limits) error {
-		u.choose(limits)
-		return u.decode(batch)
-	})
-	return err
 }
 
-// uncountedRecords is the number of decoded records that a batch may have without waiting for the budget.
-const uncountedRecords = 1024
+// The numbers of decoded records and headers that a batch may have without a share of the budget.
+const (
+	uncountedRecords = 1 << 10
+	uncountedHeaders = 1 << 14
+)
 
 // recordsMemory is the budget that the decoded records of a batch need in addition to their bytes.
 func recordsMemory(b Batch) int64 {
@@ -40,17 +45,25 @@ func recordsMemory(b Batch) int64 {
 	return int64(b.Count()) * perRecord
 }
 
-func (u *Unpacker) decodePlain(ctx context.Context, batch Batch) (err error) {
-	if need := recordsMemory(batch); need > 0 {
-		read := func(Limits) error { return u.decode(batch) }
-		u.share, err = u.budget.within(ctx, Limits{}, need, u.budget.bytes.Acquire, read)
-		return err
+func (u *Unpacker) decodeWithin(ctx context.Context, b *Budget, batch Batch, headers int) (err error) {
+	u.budget, u.share, u.used, u.plain.limits = b, 0, &u.plain, StoredLimits()
+	switch extra := recordsMemory(batch) + int64(headers-uncountedHeaders)*perHeader; {
+	case compressed(batch):
+		u.share, err = b.unpack(ctx, StoredLimits(), extra, b.bytes.Acquire, func(limits Limits) error {
+			u.choose(limits)
+			return u.decode(batch, headers)
+		})
+	case extra > 0:
+		u.share, err = b.within(ctx, Limits{}, extra, b.bytes.Acquire, func(Limits) error { return u.decode(batch, headers) })
+	default:
+		b.decodes.Add(1)
+		err = u.decode(batch, headers)
 	}
-	u.budget.decodes.Add(1)
-	return u.decode(batch)
+	return err
 }
 
-func (u *Unpacker) decode(batch Batch) error {
+func (u *Unpacker) decode(batch Batch, headers int) error {
+	u.used.limits.MaxBatchHeaders = headers
 	records, err := u.used.Decode(batch, u.Records[:0])
 	u.Decoded = u.used.decoded(batch, records)
 	return err
@@ -74,6 +87,9 @@ func (u *Unpacker) choose(limits Limits) {
 func (u *Unpacker) Release() {
 	if u.used != &u.plain && u.used != u.small {
 		clear(u.Records) // they refer to the memory of a large batch
+	}
+	if u.used != nil && cap(u.used.headers) > uncountedHeaders {
+		u.Records, u.used.headers = nil, nil
 	}
 	if int64(cap(u.Records))*perRecord > 1<<20 { // too large to keep outside the budget
 		u.Records = nil

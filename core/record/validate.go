@@ -155,7 +155,7 @@ func (c *cursor) checkDelta(least, most int64) bool {
 // checkHeaderCount checks the number of headers in the batch up to the current record.
 func (c *cursor) checkHeaderCount(n, most int) bool {
 	if n > most {
-		return c.fail(ErrTooLarge, "%d headers in the batch so far, the limit is %d", n, most)
+		return c.fail(errBatchHeaders, "%d headers in the batch so far, the limit is %d", n, most)
 	}
 	return true
 }
