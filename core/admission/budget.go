@@ -77,6 +77,20 @@ func (b *Budget) Grow(own, n int64) (taken int64, err error) {
 	return taken, nil
 }
 
+// Overdraw holds n more bytes for a caller that needs them to finish with what it already holds. It overtakes waiters
+// and may exceed the limit by half: otherwise waiters would take every free byte, and no holder could finish. It fails
+// unless spare bytes of that allowance remain for others.
+func (b *Budget) Overdraw(n, spare int64) bool {
+	if !b.bytes.overtake(n, b.rule.limit+b.rule.limit/2-spare) {
+		return false
+	}
+	if b.parent != nil && !b.parent.Overdraw(n, spare) {
+		b.bytes.release(n)
+		return false
+	}
+	return true
+}
+
 // Acquire holds n bytes, waiting for room as long as the budget's rule allows and ctx lasts. The error is
 // an *errcode.Error: OVERLOADED with retry_after_ms, and RECORD_LIST_TOO_LARGE at once for more than the
 // budget has. After an error nothing is held.

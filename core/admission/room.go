@@ -42,6 +42,19 @@ func (r *room) try(n int64) bool {
 	}
 }
 
+// overtake takes n bytes, regardless of waiters, if at most limit bytes are then in use.
+func (r *room) overtake(n, limit int64) bool {
+	for {
+		s := r.state.Load()
+		if s&^queued > limit-n {
+			return false
+		}
+		if r.state.CompareAndSwap(s, s+n) {
+			return true
+		}
+	}
+}
+
 // wait takes n bytes, at most the limit, when it is their turn. After an error, which is ctx's, nothing is taken.
 func (r *room) wait(ctx context.Context, n int64) error {
 	w := &waiter{bytes: n, served: make(chan struct{})}
@@ -79,7 +92,8 @@ func (r *room) release(n int64) {
 	r.serveLocked()
 }
 
-// serveLocked gives waiters their bytes, as far as they are there. Only it takes bytes while queued is set.
+// serveLocked gives waiters their bytes, as far as they are there. Only it and overtake take bytes
+// while queued is set.
 func (r *room) serveLocked() {
 	for first := r.waiters.Front(); first != nil; first = r.waiters.Front() {
 		w := first.Value.(*waiter)

@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"bufio"
+	"cmp"
 	"fmt"
 	"io"
 	"net/http"
@@ -20,7 +21,7 @@ const realRecords = "/v1/topics/t/records"
 // serveRealTopic serves a real broker with a topic "t".
 func serveRealTopic(t *testing.T, o Options, partitions int) (*testServer, *admission.Controller) {
 	t.Helper()
-	o.Admission = admission.Default()
+	o.Admission = cmp.Or(o.Admission, admission.Default())
 	ts := serveRealWith(t, o)
 	spec := fmt.Sprintf(`{"name":"t","partitions":%d,"config":{"flush":"relaxed"}}`, partitions)
 	ts.want(http.StatusCreated, ts.post("/v1/topics", mediaJSON, spec))
@@ -59,12 +60,13 @@ func TestParsedRecordsAreCounted(t *testing.T) {
 }
 
 func TestJSONResponseIsCutToTheFreeMemory(t *testing.T) {
-	const total = 20_000
-	ts, memory := serveRealTopic(t, Options{}, 1)
+	const total = 60_000
+	small, _ := admission.New(16 << 20)
+	ts, memory := serveRealTopic(t, Options{Admission: small, MaxBodyBytes: 1 << 20, MaxModuleBytes: 1 << 20}, 1)
 	ts.want(http.StatusOK, ts.post(realRecords, mediaNDJSON, strings.Repeat("{}\n", total)))
 	defer leaveOnly(t, memory.Answers, 1500<<10)()
 	page := ts.object(ts.want(http.StatusOK, ts.get(realRecords+"?max_bytes=300000")))
-	if n := len(page["records"].([]any)); n == 0 || n == total || page["next"] != fmt.Sprint("0:", n) {
+	if n := len(page["records"].([]any)); n == 0 || n > total/4 || page["next"] != fmt.Sprint("0:", n) {
 		t.Errorf("%d records, next is %v", n, page["next"])
 	}
 	n := 0

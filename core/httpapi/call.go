@@ -194,6 +194,13 @@ func (c *call) hold(n int) error {
 	if c.fetch != nil {
 		own += c.fetch.Held
 	}
+	if c.text.records > 0 && answers.Overdraw(int64(n), 0) { // the rest of a response that was admitted
+		c.held += int64(n)
+		return nil
+	}
+	if own >= answers.Limit() {
+		return nil
+	}
 	more, err := answers.Grow(own, int64(n))
 	c.held += more
 	return err

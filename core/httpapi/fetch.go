@@ -221,9 +221,6 @@ type recordWriter struct {
 
 // newRecordWriter makes a writer for one of the forms that show records one by one.
 func newRecordWriter(c *call, partition int32, form string, maxBytes int) recordWriter {
-	if c.fetch != nil {
-		c.text.fetched = c.fetch.Held
-	}
 	w := recordWriter{unpack: c.s.unpack, memory: &c.text, partition: partition, max: maxBytes}
 	switch form {
 	case mediaJSON:
@@ -258,6 +255,10 @@ func (w *recordWriter) appendAll(ctx context.Context, dst, batches []byte) ([]by
 		}
 		if b.IsControl() || b.NextOffset() <= w.from {
 			continue
+		}
+		if w.memory.refused { // by an earlier partition
+			w.full, w.fullNext = true, w.from
+			break
 		}
 		if err := u.Decode(ctx, w.unpack, b); err != nil {
 			return dst, corrupt(w.partition, err)

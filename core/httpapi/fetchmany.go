@@ -236,7 +236,6 @@ func (c *call) answerManyJSON(asked []broker.FetchPartition, text bool) error {
 func (c *call) appendManyJSON(asked []broker.FetchPartition, text bool) *buffer {
 	parts := c.fetch.Partitions
 	out := c.buffer(0)
-	c.text.fetched = c.fetch.Held
 	out.b = c.text.expect(out.b, c.fetched*3/2)
 	out.b = append(out.b, `{"partitions":[`...)
 	for i := range parts {

@@ -71,7 +71,6 @@ func (r *rounds) read(ctx context.Context, dst []byte, maxBytes, minBytes int, w
 		return dst, 0, err
 	}
 	defer resp.Release()
-	r.call.text.fetched = resp.Held
 	for i := range resp.Partitions {
 		var count int
 		if dst, count, err = r.append(ctx, dst, r.asked[i], &resp.Partitions[i]); err != nil {

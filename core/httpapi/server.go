@@ -64,7 +64,7 @@ func New(o Options, b Broker) (*Server, error) {
 	}
 	s.ids.init()
 	s.limiter = newConnLimiter(o, &s.ids)
-	s.streamText = o.Admission.Answers.Sub(o.Admission.Answers.Limit() / 2)
+	s.streamText = o.Admission.Answers.Sub(o.Admission.Answers.Limit() / 3)
 	s.router = newRouter(routes())
 	s.base, s.stopBase = context.WithCancel(context.Background())
 	s.polls, s.stopPolls = context.WithCancel(s.base)

@@ -14,7 +14,6 @@ const uncountedText = 64 << 10
 type textMemory struct {
 	call    *call
 	budget  *admission.Budget // the budget for responses, or the streams' part of it
-	fetched int64             // bytes of the budget for responses that the fetched batches hold
 	held    int64
 	covered int  // bytes of the response that are accounted for
 	records int  // rendered so far
@@ -55,12 +54,15 @@ func (m *textMemory) admit(dst []byte, n int) (_ []byte, ok bool) {
 // exceed the limits, so that every record can be read.
 func (m *textMemory) grow(dst []byte, size int) ([]byte, bool) {
 	size = classSize(classOf(size))
-	if o := &m.call.s.opts; size > uncountedText {
-		need := min(int64(size), m.budget.Limit(), o.Admission.Answers.Limit()-m.fetched)
-		if m.records > 0 && (need < int64(size) || size >= 2*o.MaxJSONBytes) {
-			return dst, false
+	if size > uncountedText {
+		need, spare := min(int64(size), m.budget.Limit()/2), int64(0)
+		if m.records > 0 {
+			if need < int64(size) || size >= 2*m.call.s.opts.MaxJSONBytes {
+				return dst, false
+			}
+			spare = need
 		}
-		if need > m.held && !m.budget.TryAcquire(need-m.held) {
+		if need > m.held && !m.budget.Overdraw(need-m.held, spare) {
 			return dst, false
 		}
 		m.held = max(m.held, need)

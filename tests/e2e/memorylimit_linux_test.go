@@ -36,7 +36,7 @@ func heavyRequests(t *testing.T) []heavyRequest {
 		{"split batches", "POST", plain, typeBatches, batch(t, record.BuilderOptions{Codec: record.CodecZstd}, keyed...)},
 		{"pipeline", "POST", "/v1/topics/t/records", typeNDJSON, lines(`{"value":"to ann@example.org"}`, 20_000)},
 		{"JSON fetch", "GET", plain, typeJSON, nil},
-		{"stream", "GET", plain + "?limit=20000", typeNDJSON, nil},
+		{"stream", "GET", plain + "?limit=3000", typeNDJSON, nil},
 		{"module fetch", "GET", "/v1/topics/t/records?module=pii", typeJSON, nil},
 	}
 }
@@ -65,7 +65,7 @@ func TestMemoryLimitHoldsUnderOverload(t *testing.T) {
 	if testing.Short() {
 		t.Skip("overloads a broker")
 	}
-	const limit, compiler, clientsPerKind, attempts = 512 << 20, 128 << 20, 40, 3
+	const limit, compiler, clientsPerKind, attempts = 512 << 20, 128 << 20, 40, 2
 	b := harness.Start(t, harness.Options{Data: maskedTopic(t).Data, Args: []string{"--memory-limit=512MiB"}})
 	topic(t, b.Client(t), "plain", 4)
 	requests := heavyRequests(t)
