@@ -7,6 +7,8 @@ import (
 	"sync"
 	"syscall"
 	"time"
+
+	"github.com/wasmill/wasmill/core/internal/backoff"
 )
 
 // The wait before a connection is accepted again after the system had no file, buffer or memory for it.
@@ -38,7 +40,7 @@ func (l *patientListener) Close() error { return l.close() }
 
 // Accept implements net.Listener.
 func (l *patientListener) Accept() (net.Conn, error) {
-	for wait := firstAcceptWait; ; wait = min(2*wait, lastAcceptWait) {
+	for retry := backoff.New(firstAcceptWait, lastAcceptWait); ; {
 		c, err := l.Listener.Accept()
 		if err == nil {
 			return &conn{Conn: c}, nil
@@ -46,12 +48,8 @@ func (l *patientListener) Accept() (net.Conn, error) {
 		if !passes(err) {
 			return nil, err
 		}
-		l.log.Warn("a connection cannot be accepted; trying again", "after", wait, "error", err)
-		timer := time.NewTimer(wait)
-		select {
-		case <-timer.C:
-		case <-l.closed:
-			timer.Stop()
+		l.log.Warn("a connection cannot be accepted; trying again", "after", retry.Delay(), "error", err)
+		if !retry.Wait(l.closed) {
 			return nil, net.ErrClosed
 		}
 	}
