@@ -71,7 +71,7 @@ func (c *Client) attempt(ctx context.Context, r call, resp *fasthttp.Response) (
 	req := fasthttp.AcquireRequest()
 	defer fasthttp.ReleaseRequest(req)
 	to := c.servers.choose(r.of)
-	c.fill(req, r, to)
+	r.fill(req, to, c.o.UserAgent)
 	span := c.startSpan(ctx, r.op, &req.Header)
 	defer func() { endSpan(span, err) }()
 	caller, start := ctx, time.Now()
@@ -94,7 +94,7 @@ func (c *Client) attempt(ctx context.Context, r call, resp *fasthttp.Response) (
 
 // fill writes the request line and header straight, past fasthttp's URI, which would normalise
 // escaped names.
-func (c *Client) fill(req *fasthttp.Request, r call, to *server) {
+func (r *call) fill(req *fasthttp.Request, to *server, userAgent string) {
 	uri := to.prefix + r.path
 	if len(r.query) > 0 {
 		uri += "?" + r.query.Encode()
@@ -103,7 +103,7 @@ func (c *Client) fill(req *fasthttp.Request, r call, to *server) {
 	h.SetMethod(r.method)
 	h.SetRequestURI(uri)
 	h.SetHost(to.host)
-	h.SetUserAgent(c.o.UserAgent)
+	h.SetUserAgent(userAgent)
 	if r.accept != "" {
 		h.Set(fasthttp.HeaderAccept, r.accept)
 	}

@@ -239,7 +239,7 @@ func (q *queue) header(to *server) *fasthttp.RequestHeader {
 		r := produceCall(q.p.o.Topic, q.partition)
 		r.contentType = typeBatches
 		q.request, q.requestTo = new(fasthttp.Request), to
-		q.p.c.fill(q.request, r, to)
+		r.fill(q.request, to, q.p.c.o.UserAgent)
 	}
 	return &q.request.Header
 }
