@@ -1,6 +1,6 @@
 #!/bin/sh
 # Checks the types and the style of the Python client and runs its tests against a real broker: WASMILL names its binary, else
-# it is built. What that needs is installed into .venv, which stays.
+# it is built. What that needs is installed into .venv, which stays. The conformance suite builds its own broker.
 set -eu
 cd "$(dirname "$0")"
 [ -x .venv/bin/python ] || python3 -m venv .venv
@@ -14,3 +14,5 @@ export WASMILL
 .venv/bin/ruff format --check
 .venv/bin/mypy
 .venv/bin/pytest "$@"
+cd ../../..
+WASMILL_CLIENTS=python,python-async go test -count=1 -timeout 20m ./tests/clients

@@ -41,9 +41,6 @@ class Broker:
         self._process.kill()
         self._process.communicate()
 
-    def cli(self, *args: str) -> None:
-        subprocess.run([os.environ["WASMILL"], *args, "--server", self.url], check=True, capture_output=True)
-
 
 @pytest.fixture
 def broker(tmp_path: Path) -> Iterator[Broker]:

@@ -1,4 +1,4 @@
-import { execFileSync, spawn, type ChildProcess } from "node:child_process";
+import { spawn, type ChildProcess } from "node:child_process";
 import { once } from "node:events";
 import { mkdtemp, rm } from "node:fs/promises";
 import { createServer, type AddressInfo } from "node:net";
@@ -41,9 +41,5 @@ export class Broker {
   async kill(): Promise<void> {
     this.process.kill("SIGKILL");
     await once(this.process, "exit");
-  }
-
-  cli(...args: string[]): void {
-    execFileSync(binary, [...args, "--server", `http://${this.address}`], { stdio: "ignore" });
   }
 }

@@ -1,0 +1,74 @@
+//go:build unix
+
+package clients
+
+import (
+	"context"
+	"errors"
+	"net/http/httptest"
+	"testing"
+	"time"
+
+	client "github.com/wasmill/wasmill/sdk/client/go"
+)
+
+// These tests cover parts of the Go API that the other clients do not have.
+
+func goEnv(t *testing.T) *env {
+	if testing.Short() {
+		t.Skip("starts a broker process")
+	}
+	t.Parallel()
+	e := newEnv(t, "go")
+	e.topic("t", 3)
+	e.fill(numbers(30)...)
+	return e
+}
+
+func (e *env) join() *client.GroupConsumer {
+	g, err := client.JoinGroup(e.ctx, e.admin, client.GroupOptions{Group: "g", Topics: []string{"t"}})
+	e.must(nil, err)
+	return g
+}
+
+func TestGoCommitAndCancelInAHandler(t *testing.T) {
+	e := goEnv(t)
+	g, calls := e.join(), 0
+	ctx, cancel := context.WithCancel(e.ctx)
+	defer cancel()
+	e.must(nil, g.Run(ctx, func(*client.ConsumedRecord) error {
+		e.must(nil, g.Commit(ctx))
+		e.equal("committed", e.committed(), calls)
+		if calls++; calls == 12 {
+			cancel()
+		}
+		return nil
+	}))
+	e.must(nil, g.Close(e.ctx))
+	e.equal("calls and committed", []int{calls, e.committed()}, []int{12, 12})
+}
+
+func TestGoRefusedCommitDoesNotHideAHandlerError(t *testing.T) {
+	e := goEnv(t)
+	failure := errors.New("handler failed")
+	_, err := e.join().Poll(e.ctx, func(*client.ConsumedRecord) error {
+		e.must(e.admin.ResetGroup(e.ctx, "g", client.GroupReset{Topic: "t", To: "latest"}))
+		return failure
+	})
+	e.equal("Poll returns the handler's error", errors.Is(err, failure), true)
+}
+
+func TestGoShortDeadlineLeavesAHungAddress(t *testing.T) {
+	e := goEnv(t)
+	hung := e.newProxy(httptest.NewServer)
+	hung.inject(hang)
+	c, err := client.New(client.Options{Server: hung.URL, Others: []string{e.proxy.URL}})
+	e.must(nil, err)
+	defer c.Close()
+	e.await("a call to succeed", func() bool {
+		ctx, cancel := context.WithTimeout(e.ctx, time.Second)
+		defer cancel()
+		_, err := c.Topic(ctx, "t")
+		return err == nil
+	})
+}
