@@ -1,0 +1,168 @@
+//go:build unix
+
+package docs
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/wasmill/wasmill/tests/harness"
+)
+
+const (
+	// documentedAddress is replaced by the address of the test's broker.
+	documentedAddress = "127.0.0.1:8640"
+	// cliReference is generated from help text, whose examples are independent fragments.
+	cliReference = "docs/cli.md"
+	// separator encloses the output of each command that has a "# prints:" comment.
+	separator = "\x1e"
+	// pageTimeout stops an example that never ends.
+	pageTimeout = 8 * time.Minute
+)
+
+var (
+	expectation = regexp.MustCompile(`^(.*\S)\s+# prints: (.*)$`)
+	// needsSkip matches commands that would bind a fixed port or change the host.
+	needsSkip = regexp.MustCompile(`(?m)^[^#\n]*\b(wasmill (serve|dev)|systemctl|docker|sudo|make|install)\b`)
+)
+
+func TestMain(m *testing.M) {
+	os.Exit(harness.Main(m, os.Stderr))
+}
+
+// script is a page's shell examples as one bash program, so that later examples see the state of earlier ones.
+type script struct {
+	source   string
+	files    map[string]string // written to the working directory first
+	expected []string          // the text of each "# prints:" comment
+}
+
+func newScript(p page) (script, error) {
+	s := script{files: map[string]string{}}
+	for _, b := range p.blocks {
+		reason, skip := b.markers["skip"]
+		switch {
+		case b.markers["file"] != "":
+			s.files[b.markers["file"]] = b.code
+		case !slices.Contains([]string{"sh", "bash", "shell"}, b.language), reason != "":
+		case skip, needsSkip.MatchString(b.code):
+			return s, fmt.Errorf("%s:%d: the example needs a marker <!-- skip: REASON -->", p.path, b.line)
+		default:
+			s.add(b)
+		}
+	}
+	return s, nil
+}
+
+// add appends a block on the lines that it has in the page, so that bash reports the page's line numbers.
+func (s *script) add(b block) {
+	s.source += strings.Repeat("\n", b.line-strings.Count(s.source, "\n"))
+	for line := range strings.Lines(b.code) {
+		if m := expectation.FindStringSubmatch(strings.TrimSpace(line)); m != nil {
+			line = fmt.Sprintf("echo %s; %s; echo %[1]s\n", separator, m[1])
+			s.expected = append(s.expected, m[2])
+		}
+		s.source += line
+	}
+}
+
+// run executes the script in an empty directory, against a new broker.
+func (s *script) run(t *testing.T) error {
+	t.Helper()
+	broker, dir := harness.Start(t, harness.Options{}), t.TempDir()
+	binary, err := harness.Binary()
+	if err != nil {
+		return err
+	}
+	for name, text := range s.files {
+		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
+			return err
+		}
+	}
+	ctx, cancel := context.WithTimeout(t.Context(), pageTimeout)
+	defer cancel()
+	const strict = `set -euo pipefail; trap 'echo "line $LINENO failed: $BASH_COMMAND" >&2' ERR; `
+	source := strings.ReplaceAll(s.source, documentedAddress, strings.TrimPrefix(broker.URL, "http://"))
+	cmd := exec.CommandContext(ctx, "bash", "-c", strict+source)
+	cmd.Dir = dir
+	cmd.Env = append(os.Environ(), "WASMILL_SERVER="+broker.URL, "PATH="+filepath.Dir(binary)+":"+os.Getenv("PATH"))
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
+	output, err := cmd.CombinedOutput()
+	t.Logf("output:\n%s", output)
+	if err != nil {
+		return err
+	}
+	parts := strings.Split(string(output), separator)
+	if len(parts) != 2*len(s.expected)+1 {
+		return fmt.Errorf("%d commands with expected output ran, want %d", len(parts)/2, len(s.expected))
+	}
+	for i, want := range s.expected {
+		if got := parts[2*i+1]; !strings.Contains(got, want) {
+			return fmt.Errorf("output %q does not contain %q", got, want)
+		}
+	}
+	return nil
+}
+
+func skipIfShort(t *testing.T) {
+	t.Helper()
+	if testing.Short() {
+		t.Skip("starts brokers and needs bash, curl, jq and openssl")
+	}
+}
+
+func TestShellExamples(t *testing.T) {
+	skipIfShort(t)
+	for _, p := range readPages(t, repository) {
+		if p.path == cliReference {
+			continue
+		}
+		s, err := newScript(p)
+		if err != nil {
+			t.Error(err)
+			continue
+		}
+		if s.source == "" {
+			continue
+		}
+		t.Run(p.path, func(t *testing.T) {
+			t.Parallel()
+			if err := s.run(t); err != nil {
+				t.Error(err)
+			}
+		})
+	}
+}
+
+func TestBrokenExamplesAreFound(t *testing.T) {
+	skipIfShort(t)
+	for name, c := range map[string]struct{ markers, code, want string }{
+		"failed command":  {"", "wasmill consume missing\ntrue", "exit status"},
+		"failed pipeline": {"", "wasmill consume missing | cat", "exit status"},
+		"wrong output":    {"", "echo yes\necho no # prints: yes\necho yes", "does not contain"},
+		"early exit":      {"", "exit\necho yes # prints: yes", "0 commands"},
+		"distant marker":  {"<!-- skip: reason -->\ntext\n", "false", "exit status"},
+		"missing reason":  {"<!-- skip -->\n", "true", "needs a marker"},
+		"second broker":   {"", "wasmill serve --help", "needs a marker"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s, err := newScript(parsePage("page.md", c.markers+"```sh\n"+c.code+"\n```\n"))
+			if err == nil {
+				err = s.run(t)
+			}
+			if err == nil || !strings.Contains(err.Error(), c.want) {
+				t.Errorf("got %v, want an error containing %q", err, c.want)
+			}
+		})
+	}
+}
