@@ -72,6 +72,7 @@ func (f *stageFlags) read(cmd *cobra.Command, in io.Reader) (client.DerivationSp
 	if len(p.Stages) == 0 {
 		return p, usage(cmd, "give at least one --stage, or a --file with stages")
 	}
+	warnAboutPaths(cmd.ErrOrStderr(), p.Stages)
 	return p, nil
 }
 
