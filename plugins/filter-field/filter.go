@@ -9,7 +9,7 @@ import (
 )
 
 type filter struct {
-	field   *jsonscan.Path
+	field   *jsonscan.Field
 	lists   [][]scalar // of "equals" and "in": the value must be in every one
 	pattern *regexp.Regexp
 	min     []byte // a number; nil: none
@@ -60,7 +60,7 @@ func (x *filter) setting(key string, value []byte) (err error) {
 	kind := jsonscan.KindOf(value)
 	switch {
 	case key == "field" && kind == jsonscan.String:
-		x.field = jsonscan.NewPath(text)
+		x.field, err = jsonscan.ParseSingleField(text)
 	case key == "equals" && kind != jsonscan.Object && kind != jsonscan.Array:
 		x.lists = append(x.lists, []scalar{newScalar(value)})
 	case key == "in" && kind == jsonscan.Array:

@@ -24,7 +24,7 @@ const defaultReplacement = "[redacted]"
 
 type redactor struct {
 	replacement []byte // plain text
-	paths       []*jsonscan.Path
+	paths       []*jsonscan.Field
 
 	// Reused for every record.
 	spans []jsonscan.Span
@@ -62,8 +62,9 @@ func (x *redactor) initFields(array []byte) error {
 		if jsonscan.KindOf(value) != jsonscan.String {
 			return errFields
 		}
-		x.paths = append(x.paths, jsonscan.NewPath(string(jsonscan.AppendUnquoted(nil, value))))
-		return nil
+		path, err := jsonscan.ParseField(string(jsonscan.AppendUnquoted(nil, value)))
+		x.paths = append(x.paths, path)
+		return err
 	})
 }
 

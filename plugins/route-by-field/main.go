@@ -30,7 +30,7 @@ const (
 )
 
 type router struct {
-	field    *jsonscan.Path
+	field    *jsonscan.Field
 	routes   map[string]string
 	numbers  []numberRoute
 	fallback string
@@ -65,7 +65,9 @@ func (x *router) setting(key string, value []byte) error {
 	kind := jsonscan.KindOf(value)
 	switch {
 	case key == "field" && kind == jsonscan.String:
-		x.field = jsonscan.NewPath(string(jsonscan.AppendUnquoted(nil, value)))
+		var err error
+		x.field, err = jsonscan.ParseSingleField(string(jsonscan.AppendUnquoted(nil, value)))
+		return err
 	case key == "default" && kind == jsonscan.String:
 		x.fallback = string(jsonscan.AppendUnquoted(nil, value))
 	case key == "copy" && kind == jsonscan.Bool:
