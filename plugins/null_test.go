@@ -3,11 +3,17 @@
 package plugins_test
 
 import (
+	"context"
+	"crypto/sha256"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/wasmill/wasmill/core/record"
+	"github.com/wasmill/wasmill/plugins"
+	"github.com/wasmill/wasmill/wasm/abi"
+	"github.com/wasmill/wasmill/wasm/pipeline"
 )
 
 // expectFates runs one batch through a plugin and compares the fates, joined by "; ".
@@ -94,5 +100,40 @@ func TestSampleWithoutSamplingKey(t *testing.T) {
 		if kept < 500 || kept > 700 {
 			t.Errorf("by %s: kept %d of 2000 identical records, want about 600", by, kept)
 		}
+	}
+}
+
+type oneModule []byte
+
+func (m oneModule) Get(context.Context, string) ([]byte, error) { return m, nil }
+
+func TestSampledViewDoesNotDependOnTheFetch(t *testing.T) {
+	module, err := plugins.Module("sample")
+	if err != nil {
+		t.Fatal(err)
+	}
+	hash := fmt.Sprintf("%x", sha256.Sum256(module))
+	view, err := pipeline.Compile(t.Context(), shared, oneModule(module), pipeline.Spec{
+		Name: "v", Topic: "t", Place: abi.PlaceView,
+		Stages: []pipeline.StageSpec{{Module: "sample", Version: 1, Hash: hash, Config: []byte(`{"percent":50}`)}},
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer view.Close()
+	fetch := func(from int64) []string {
+		in := pipeline.Input{Topic: "t", BaseOffset: from, Records: make([]record.Record, 100-from)}
+		for i := range in.Records {
+			in.Records[i].OffsetDelta = int32(i)
+		}
+		var result pipeline.Result
+		if err := view.Run(t.Context(), in, &result); err != nil {
+			t.Fatal(err)
+		}
+		return fates(&result)
+	}
+	first, second := fetch(0)[40:], fetch(40)
+	if !slices.Equal(first, second) || !slices.Contains(first, "kept") || !slices.Contains(first, "dropped") {
+		t.Errorf("the samples are %v and %v", first, second)
 	}
 }

@@ -15,6 +15,8 @@ func TestPIINextToOtherText(t *testing.T) {
 	becomes(t, load(t, "pii", `{}`),
 		`4111 1111 1111 1111 5500 0000 0000 0004`, `[card] [card]`,
 		`ref 1234 4111-1111-1111-1111-12/27`, `ref 1234 [card]-12/27`,
+		`London SW19 4111 1111 1111 1111`, `London SW19 [card]`,
+		`{"pan":4111111111111111.0}`, `{"pan":"[card].0"}`,
 		`LIKE '%4012888888881881%'`, `LIKE '%[card]%'`,
 		`q=my+4111+1111+1111+1111&r=%253Dann%2540x.org`, `q=my+[card]&r=%253D[email]`,
 		`202-555-0147x12 or +1 202 555 0147 2 times`, `[phone]x12 or [phone] 2 times`,

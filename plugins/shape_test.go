@@ -127,13 +127,16 @@ func TestConvert(t *testing.T) {
 
 // FuzzConvertReadsWhatItWrites has Go's reader of CSV say what a line means.
 func FuzzConvertReadsWhatItWrites(f *testing.F) {
-	to := load(fuzzing{f}, "convert", `{"to":"csv","columns":["a","b"]}`)
-	from := load(fuzzing{f}, "convert", `{"to":"json","columns":["a","b"]}`)
+	to := load(fuzzing{f}, "convert", `{"to":"csv","columns":["a","b"],"escape_formulas":false}`)
+	from := load(fuzzing{f}, "convert", `{"to":"json","columns":["a","b"],"header":"none"}`)
 	f.Add("x", "y")
 	f.Add("a\"b,c\r\n", " ")
 	f.Add("", "\r")
 	f.Fuzz(func(t *testing.T, a, b string) {
 		a, b = strings.ToValidUTF8(a, "?"), strings.ToValidUTF8(b, "?")
+		if strings.ContainsAny(a+b, "\ufeff\x00\x1a") {
+			t.Skip("these characters mark the encoding or the end of a file")
+		}
 		want := map[string]string{"a": a, "b": b}
 		line := fates(to.Run(record.Record{Value: []byte(`{"a":` + quoted(a) + `,"b":` + quoted(b) + `}`)}))[0]
 		r := csv.NewReader(strings.NewReader(line))

@@ -20,7 +20,7 @@ impl std::fmt::Display for Token {
     }
 }
 
-const SIGNS: [&str; 12] = ["==", "!=", "<=", ">=", "<", ">", "(", ")", "[", "]", ",", "."];
+const SIGNS: [&str; 13] = ["[*]", "==", "!=", "<=", ">=", "<", ">", "(", ")", "[", "]", ",", "."];
 
 /// The tokens of a text, each with the place of its first character, counted from 1.
 pub fn tokens(text: &str) -> Result<Vec<(Token, usize)>, String> {

@@ -134,7 +134,7 @@ impl Parser<'_> {
             _ => String::new(),
         };
         let (part, subject) = match name.as_str() {
-            "value" => (wasmill::VALUE, self.field()?),
+            "value" | "$" => (wasmill::VALUE, self.field()?),
             "key" => (wasmill::KEY, Subject::Key),
             "headers" => (wasmill::HEADERS, self.header()?),
             "topic" => (0, Subject::Topic),
@@ -150,10 +150,22 @@ impl Parser<'_> {
         Ok(subject)
     }
 
+    /// Reads [*] or [], which have no effect because paths always traverse arrays.
+    fn accept_elements(&mut self) -> bool {
+        let empty = matches!(self.tokens[self.next..], [(Token::Sign("["), _), (Token::Sign("]"), _), ..]);
+        self.accept("[*]") || empty && self.accept("[") && self.accept("]")
+    }
+
     /// Reads the keys behind a name: .key or ['any key'].
     fn keys(&mut self) -> Result<Vec<Vec<u8>>, String> {
         let mut keys = Vec::new();
         loop {
+            if self.accept_elements() {
+                if !matches!(self.peek(), Token::Sign("." | "[" | "[*]")) {
+                    return Err(self.expected("a key") + "; use contains to test the elements of an array");
+                }
+                continue;
+            }
             let bracket = self.accept("[");
             if !bracket && !self.accept(".") {
                 return Ok(keys);

@@ -1,25 +1,29 @@
 //! What makes records the same to a plugin that counts or compares them.
 
-use crate::Settings;
+use crate::field::strip_root;
+use crate::{Field, Fields, Settings};
 use std::borrow::Cow;
-use wasmill::json::{kind, text, Invalid, Kind, Path, Paths};
+use wasmill::json::{kind, text, Invalid, Kind};
 use wasmill::Record;
 
 /// A part of a record: its key, its whole value, or a field of it.
 pub enum Identity {
     Key,
     Value,
-    Field(Paths),
+    Field(Fields),
 }
 
 impl Identity {
     /// Reads "by": "key", which is also what counts when nothing is said, "value", or a field such as "value.user.id".
     pub fn new(settings: &mut Settings) -> Result<Self, String> {
         let by = settings.string("by")?.unwrap_or_else(|| "key".into());
-        match (by.as_str(), by.strip_prefix("value.")) {
+        match (by.as_str(), strip_root(&by)) {
             ("key", _) => Ok(Self::Key),
             ("value", _) => Ok(Self::Value),
-            (_, Some(field)) => Path::new(field).map(|path| Self::Field(Paths::new([&path]))).map_err(|e| settings.error("by", e)),
+            (_, Some(rest)) => {
+                let field = Field::with_literal(&by, rest.strip_prefix('.').unwrap_or(rest));
+                Ok(Self::Field(Fields::new(&[field.map_err(|e| settings.error("by", e))?])))
+            }
             _ => Err(settings.error("by", format!("is {by:?}; it can be \"key\", \"value\" or a field such as \"value.user.id\""))),
         }
     }

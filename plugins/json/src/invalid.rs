@@ -21,8 +21,15 @@ impl OnInvalid {
     }
 
     pub fn settle(self, why: Invalid, out: &mut Output) {
+        let message = if self == Self::Reject { format!("the value is {why}") } else { String::new() };
+        self.refuse(CODE, &message, out);
+    }
+
+    /// Applies the policy to a value that the plugin cannot use.
+    #[inline(never)]
+    pub fn refuse(self, code: u16, message: &str, out: &mut Output) {
         match self {
-            Self::Reject => out.reject(CODE, &format!("the value is {why}")),
+            Self::Reject => out.reject(code, message),
             Self::Drop => (),
             Self::Keep => out.keep(),
         }

@@ -1,6 +1,7 @@
 //! Reads a plugin's configuration, such that whoever wrote it is told what is wrong with it.
 
-use wasmill::json::{elements, kind, members, text, Kind, Path};
+use crate::Field;
+use wasmill::json::{elements, kind, members, text, Kind};
 
 /// The members of a JSON object. Each is asked for by name; `finish` refuses those that nobody asked for.
 pub struct Settings<'a> {
@@ -100,8 +101,8 @@ impl<'a> Settings<'a> {
     }
 
     /// Fields in an array of strings.
-    pub fn paths(&mut self, key: &'static str) -> Result<Vec<Path>, String> {
-        self.strings(key)?.iter().map(|s| Path::new(s).map_err(|e| self.error(key, format!("has a mistake: {e}")))).collect()
+    pub fn paths(&mut self, key: &'static str) -> Result<Vec<Field>, String> {
+        self.strings(key)?.iter().map(|s| Field::new(s).map_err(|e| self.error(key, format!("has a mistake: {e}")))).collect()
     }
 
     /// Objects in an array, each with its own keys.

@@ -34,7 +34,9 @@ fn is_ungrouped_card(text: &[u8], at: Range<usize>, context: &Context) -> bool {
 /// Whether the digits are part of a negative or fractional number. A comma usually separates CSV cells, so it counts as
 /// a decimal comma only in a JSON string or after a semicolon.
 fn is_decimal(text: &[u8], at: Range<usize>, context: &Context) -> bool {
-    if continues(text, at.end, b'.') || matches!(text[..at.start], [b'-' | b'.']) {
+    // Data frames export a column of integers as floats if it has gaps.
+    let whole = byte(text, at.end + 1) == b'0' && !byte(text, at.end + 2).is_ascii_digit();
+    if continues(text, at.end, b'.') && !whole || matches!(text[..at.start], [b'-' | b'.']) {
         return true;
     }
     if !follows(text, at.start, b',') || byte(text, at.end) == b',' {
@@ -92,8 +94,15 @@ fn is_grouped_card(text: &[u8], at: Range<usize>, context: &Context) -> bool {
 
 /// Whether the text ends with the first groups of an IBAN, such as "DE89 3704 ".
 fn in_iban(head: &[u8]) -> bool {
+    // Countries whose IBANs can have four numeric groups in a row.
+    const COUNTRIES: &str =
+        "AE AT BG BR CH CY CZ DE DK EE ES FI FR GB GR HR HU IE IL IS IT LT LU PL PT RO RS SA SE SI \
+                             SK TR UA";
+    let is_country = |code: &[u8]| COUNTRIES.as_bytes().chunks(3).any(|known| known.starts_with(code));
     let mut groups = head.rchunks_exact(5).take(4).take_while(|group| group[4] == b' ');
-    groups.any(|group| matches!(group, [b'A'..=b'Z', b'A'..=b'Z', b'0'..=b'9', b'0'..=b'9', _]))
+    groups.any(|group| {
+        matches!(group, [b'A'..=b'Z', b'A'..=b'Z', b'0'..=b'9', b'0'..=b'9', _]) && is_country(&group[..2])
+    })
 }
 
 /// Whether a card network uses this prefix with this length.

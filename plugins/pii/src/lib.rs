@@ -13,8 +13,8 @@ mod phone;
 
 use detect::{Detector, Kind};
 use hmac::{Hmac, KeyInit, Mac};
-use json::{Paths, Settings};
-use mask::{Finding, Masker};
+use json::{Fields, MatchCounters, Settings};
+use mask::{Finding, Masker, Scope};
 use sha2::Sha256;
 use wasmill::{Emission, Output, Part, Record, Transform};
 
@@ -35,7 +35,7 @@ enum Action {
 }
 
 struct Pii {
-    fields: Option<Paths>,
+    fields: Option<Scope>,
     on_found: Action,
     on_binary: Action,
     /// Set if keys are searched. They are hashed, because compaction would merge all keys that had the same mask.
@@ -64,7 +64,8 @@ impl Transform for Pii {
             return Err(format!(r#""keys" needs a "secret" of at least {MIN_SECRET_BYTES} bytes to hash keys with"#));
         }
         let key_hash = keys.then(|| Hmac::new_from_slice(secret.as_bytes())).transpose().map_err(|e| e.to_string())?;
-        let fields = (!fields.is_empty()).then(|| Paths::new(&fields));
+        let fields =
+            (!fields.is_empty()).then(|| Scope { fields: Fields::new(&fields), counters: MatchCounters::new(&fields) });
         let masker = Masker::new(Detector::new(&kinds, trust_labels), replacement);
         Ok(Pii { fields, on_found, on_binary, key_hash, headers, masker })
     }
@@ -77,12 +78,15 @@ impl Transform for Pii {
     fn record(&mut self, r: &Record, out: &mut Output) {
         if self.headers || self.key_hash.is_some() {
             let (Ok(()) | Err(Refused)) = self.whole_record(r, out);
-            return;
+        } else {
+            match self.value(r, out) {
+                Ok(None) => out.keep(),
+                Ok(Some(masked)) => out.keep_value(masked),
+                Err(Refused) => (),
+            }
         }
-        match self.value(r, out) {
-            Ok(None) => out.keep(),
-            Ok(Some(masked)) => out.keep_value(masked),
-            Err(Refused) => (),
+        if let Some(scope) = &mut self.fields {
+            scope.counters.finish(r);
         }
     }
 }

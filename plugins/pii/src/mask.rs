@@ -3,8 +3,14 @@
 use crate::binary;
 use crate::cursor::digits_end;
 use crate::detect::{clue, Detector, Kind};
-use json::{leaves, quote, text, Invalid, Paths};
+use json::{leaves, quote, text, Fields, Invalid, MatchCounters};
 use std::ops::Range;
+
+/// The fields to which a search is limited.
+pub struct Scope {
+    pub fields: Fields,
+    pub counters: MatchCounters,
+}
 
 /// The first personal data in a value.
 #[derive(Clone, Copy)]
@@ -44,20 +50,23 @@ impl Masker {
 
     /// Searches a value. A value that is not JSON is searched as a whole even if there are fields, so it cannot leak.
     #[inline(always)]
-    pub fn mask(&mut self, value: &[u8], fields: Option<&mut Paths>) -> Option<Finding> {
+    pub fn mask(&mut self, value: &[u8], fields: Option<&mut Scope>) -> Option<Finding> {
         let first = self.detector.first_clue(value)?;
         self.search(value, first, fields)
     }
 
     #[inline(never)]
-    fn search(&mut self, value: &[u8], first_clue: usize, fields: Option<&mut Paths>) -> Option<Finding> {
+    fn search(&mut self, value: &[u8], first_clue: usize, fields: Option<&mut Scope>) -> Option<Finding> {
         self.value.clear();
         let mut progress = Progress::default();
         let json = match fields {
             None => self.json(value, 0..value.len(), first_clue, &mut progress),
-            Some(paths) => paths
-                .find_all(value)
-                .and_then(|found| found.iter().try_for_each(|f| self.json(value, f.start..f.end, 0, &mut progress))),
+            Some(Scope { fields, counters }) => fields.find_all(value).and_then(|found| {
+                found.iter().try_for_each(|f| {
+                    counters.add(f.path);
+                    self.json(value, f.start..f.end, 0, &mut progress)
+                })
+            }),
         };
         if json.is_err() {
             return self.text(value);
@@ -115,7 +124,7 @@ impl Masker {
     // Not inlined, as a round of a loop is charged for all that stands in it.
     #[inline(never)]
     fn leaf(&mut self, value: &[u8], done: usize, leaf: Range<usize>) -> Option<Kind> {
-        if value[leaf.start] != b'"' && (leaf.len() < 9 || digits_end(value, leaf.start) < leaf.end) {
+        if value[leaf.start] != b'"' && (leaf.len() < 9 || digits_end(value, leaf.start) + ".0".len() < leaf.end) {
             return None; // a short, negative or fractional number
         }
         let plain = text(&value[leaf.clone()]);

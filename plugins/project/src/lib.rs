@@ -1,10 +1,13 @@
 //! Makes new JSON objects of some fields of a value, or of all of them without their nesting.
 
-use json::{kind, members, quote, text, Kind, OnInvalid, Path, Paths, Settings};
+use json::{elements, kind, members, quote, text, Field, Fields, Kind, OnInvalid, Settings};
 use wasmill::{Output, Record, Transform};
 
 /// Objects that are nested deeper stay as they are.
 const MAX_DEPTH: usize = 32;
+
+/// The rejection code for an array whose elements would be mixed into one object.
+const CODE_ARRAY: u16 = 2;
 
 struct Project {
     shape: Shape,
@@ -14,7 +17,7 @@ struct Project {
 
 enum Shape {
     /// The names of the new members, quoted, and the fields that they have the values of.
-    Fields(Vec<Vec<u8>>, Paths),
+    Fields(Vec<Vec<u8>>, Fields),
     /// What stands between the keys of nested objects.
     Flat(String),
 }
@@ -29,7 +32,7 @@ impl Transform for Project {
             if kind(field) != Kind::String {
                 return Err(s.error("fields", format!("must hold strings, and has {}", String::from_utf8_lossy(field))));
             }
-            paths.push(Path::new(&String::from_utf8_lossy(&text(field))).map_err(|e| s.error("fields", format!("has a mistake: {e}")))?);
+            paths.push(Field::new(&String::from_utf8_lossy(&text(field))).map_err(|e| s.error("fields", format!("has a mistake: {e}")))?);
             let mut quoted = Vec::new();
             quote(name.as_bytes(), &mut quoted);
             names.push(quoted);
@@ -39,7 +42,7 @@ impl Transform for Project {
         s.finish()?;
         let shape = match (flat, names.is_empty()) {
             (Some(separator), true) => Shape::Flat(separator),
-            (None, false) => Shape::Fields(names, Paths::new(&paths)),
+            (None, false) => Shape::Fields(names, Fields::new(&paths)),
             _ => return Err(r#"give either "fields", such as {"mail": "user.mail"}, or "flatten", such as ".""#.into()),
         };
         Ok(Project { shape, on_invalid, value: Vec::new() })
@@ -50,6 +53,10 @@ impl Transform for Project {
         self.value.clear();
         self.value.push(b'{');
         let done = match &mut self.shape {
+            Shape::Fields(..) if value.first() != Some(&b'{') && has_several_elements(value) => {
+                let message = "the value is an array with several elements; send one object per record";
+                return self.on_invalid.refuse(CODE_ARRAY, message, out);
+            }
             Shape::Fields(names, paths) => paths.find(value).map(|found| {
                 for (path, name) in names.iter().enumerate() {
                     if let Some(f) = found.iter().find(|f| f.path == path) {
@@ -67,6 +74,12 @@ impl Transform for Project {
             }
         }
     }
+}
+
+#[inline(never)]
+fn has_several_elements(value: &[u8]) -> bool {
+    let mut count = 0;
+    elements(value, |_| count += 1).is_ok() && count > 1
 }
 
 fn member(quoted: &[u8], value: &[u8], to: &mut Vec<u8>) {

@@ -1,7 +1,7 @@
 //! Removes, masks or hashes fields of JSON values. All other bytes of a value stay as they are.
 
 use hmac::{Hmac, KeyInit, Mac};
-use json::{quote, text, Found, OnInvalid, Paths, Settings};
+use json::{quote, text, Field, Fields, Found, MatchCounters, OnInvalid, Settings};
 use sha2::Sha256;
 use wasmill::{Output, Record, Transform};
 
@@ -16,7 +16,8 @@ enum Action {
 }
 
 struct Redact {
-    paths: Paths,
+    paths: Fields,
+    counters: MatchCounters,
     rules: Rules,
     on_invalid: OnInvalid,
     value: Vec<u8>, // the new one; reused
@@ -38,8 +39,8 @@ impl Transform for Redact {
         let (mut paths, mut actions) = (Vec::new(), Vec::new());
         for (key, action) in [("remove", Action::Remove), ("mask", Action::Mask), ("hash", Action::Hash)] {
             for path in s.paths(key)? {
-                if paths.contains(&path) {
-                    return Err(s.error(key, format!("has the field {path}, which is named before")));
+                if paths.iter().any(|other: &Field| other.path == path.path) {
+                    return Err(s.error(key, format!("has the field {}, which is named before", path.text)));
                 }
                 paths.push(path);
                 actions.push(action);
@@ -60,15 +61,24 @@ impl Transform for Redact {
         let mut quoted = Vec::new();
         quote(replacement.as_bytes(), &mut quoted);
         let rules = Rules { actions, replacement, quoted, keep_last, hash };
-        Ok(Redact { paths: Paths::new(&paths), rules, on_invalid, value: Vec::new() })
+        let counters = MatchCounters::new(&paths);
+        Ok(Redact { paths: Fields::new(&paths), counters, rules, on_invalid, value: Vec::new() })
     }
 
     fn record(&mut self, r: &Record, out: &mut Output) {
+        self.redact(r, out);
+        self.counters.finish(r);
+    }
+}
+
+impl Redact {
+    fn redact(&mut self, r: &Record, out: &mut Output) {
         let Some(value) = r.value() else { return out.keep() };
         match self.paths.find_all(value) {
             Err(why) => self.on_invalid.settle(why, out),
             Ok([]) => out.keep(),
             Ok(found) => {
+                found.iter().for_each(|f| self.counters.add(f.path));
                 self.value.clear();
                 self.rules.apply(value, found, &mut self.value);
                 out.keep_value(&self.value);

@@ -1,0 +1,113 @@
+//! Writes JSON objects as CSV rows (RFC 4180).
+
+use json::{elements, is_number, kind, leaves, text, Fields, Invalid, Kind, Settings};
+use wasmill::bytes::{find, only};
+
+pub enum Error {
+    Invalid(Invalid),
+    NotAnObject,
+}
+
+impl From<Invalid> for Error {
+    fn from(why: Invalid) -> Self {
+        Error::Invalid(why)
+    }
+}
+
+pub struct ToCsv {
+    fields: Fields,
+    columns: usize,
+    separator: u8,
+    escape_formulas: bool,
+}
+
+impl ToCsv {
+    pub fn new(s: &mut Settings, separator: u8) -> Result<Self, String> {
+        let columns = s.paths("columns")?;
+        let escape_formulas = s.bool("escape_formulas")?.unwrap_or(true);
+        Ok(ToCsv { fields: Fields::new(&columns), columns: columns.len(), separator, escape_formulas })
+    }
+
+    /// Converts a sequence of objects and arrays of objects.
+    pub fn convert(&mut self, value: &[u8], to: &mut Vec<u8>) -> Result<(), Error> {
+        let mut rest = value.strip_prefix("\u{feff}".as_bytes()).unwrap_or(value).trim_ascii_start();
+        while !rest.is_empty() {
+            let mut end = find(rest, 0, [only(b'\n')]);
+            if self.row(&rest[..end], to).is_err() {
+                end = self.document(rest, value.len() - rest.len(), to)?;
+            }
+            rest = rest[end..].trim_ascii_start();
+        }
+        to.pop(); // the last line feed
+        Ok(())
+    }
+
+    /// Converts the first JSON text, which can span lines, and returns its length. `offset` is its place in the value.
+    #[inline(never)]
+    fn document(&mut self, rest: &[u8], offset: usize, to: &mut Vec<u8>) -> Result<usize, Error> {
+        // If another text follows, the scanner reports its start as the error position.
+        let end = leaves(rest, |_| ()).map_or_else(|Invalid(at)| at.min(rest.len()), |()| rest.len());
+        let document = &rest[..end];
+        if end < rest.len() && !matches!(rest[end], b'{' | b'[') || leaves(document, |_| ()).is_err() {
+            return Err(Invalid(offset + end).into());
+        }
+        let mut objects = Vec::new();
+        match kind(document) {
+            Kind::Array => elements(document, |at| objects.push(&document[at]))?,
+            _ => objects.push(document),
+        }
+        objects.into_iter().try_for_each(|object| self.row(object, to))?;
+        Ok(end)
+    }
+
+    /// Writes strings as their text, null and missing fields as empty cells, and other values as JSON.
+    #[inline(never)]
+    fn row(&mut self, object: &[u8], to: &mut Vec<u8>) -> Result<(), Error> {
+        if kind(object) != Kind::Object {
+            return Err(Error::NotAnObject);
+        }
+        let found = self.fields.find(object)?;
+        for column in 0..self.columns {
+            match found.iter().find(|f| f.path == column).map(|f| &object[f.start..f.end]) {
+                Some(value) if kind(value) != Kind::Null => {
+                    let cell = text(value);
+                    write_cell(&cell, self.escape_formulas && is_formula(&cell), self.separator, to);
+                }
+                _ => (),
+            }
+            to.push(if column + 1 < self.columns { self.separator } else { b'\n' });
+        }
+        Ok(())
+    }
+}
+
+/// Whether a spreadsheet might evaluate the cell.
+fn is_formula(cell: &[u8]) -> bool {
+    match cell.first() {
+        Some(b'=' | b'+' | b'@' | b'\t' | b'\r') => true,
+        Some(b'-') => !is_number(cell),
+        Some(b' ' | b'\n') => matches!(cell.trim_ascii_start(), [b'=' | b'+' | b'-' | b'@', ..]),
+        _ => false,
+    }
+}
+
+/// Quotes the cell if necessary. `as_text` adds the apostrophe that stops a spreadsheet from evaluating it.
+fn write_cell(cell: &[u8], as_text: bool, separator: u8, to: &mut Vec<u8>) {
+    let quoted = find(cell, 0, [separator, b'"', b'\n', b'\r'].map(only)) < cell.len();
+    if quoted || as_text {
+        write_escaped(cell, quoted, as_text, to);
+    } else {
+        to.extend_from_slice(cell);
+    }
+}
+
+#[inline(never)]
+fn write_escaped(cell: &[u8], quoted: bool, as_text: bool, to: &mut Vec<u8>) {
+    to.extend(quoted.then_some(b'"'));
+    to.extend(as_text.then_some(b'\''));
+    let start = to.len();
+    to.resize(start + 2 * cell.len(), 0);
+    let (_, _, written) = csv_core::quote(cell, &mut to[start..], b'"', b'"', true);
+    to.truncate(start + written);
+    to.extend(quoted.then_some(b'"'));
+}
