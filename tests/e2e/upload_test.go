@@ -156,7 +156,7 @@ func TestOversizedBody(t *testing.T) {
 	t.Run("headers", func(t *testing.T) {
 		conn := dial(t, b)
 		write(t, conn, produceHead+"X-Long: "+strings.Repeat("x", 100_000)+"\r\n\r\n")
-		refusal{code: errcode.InvalidRequest, says: []string{"headers", "16384"}}.expect(t, read(t, conn))
+		refusal{code: errcode.InvalidRequest, says: []string{"headers", "32768"}}.expect(t, read(t, conn))
 	})
 	if got := rows(t, c, "orders", 0); len(got) != 0 {
 		t.Errorf("a part of it was written: %+v", got)
