@@ -262,7 +262,7 @@ func (p *pace) allow(got int) error {
 // Bounds of lingering: after an early refusal the client is still sending. Closing at once would
 // make its kernel throw the answer away, so the rest is read for a while.
 const (
-	lingerBytes = 16 << 20
+	lingerBytes = 1 << 30 // the largest body limit: nginx reads no response while it can send
 	lingerTime  = time.Second
 )
 
