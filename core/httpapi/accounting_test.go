@@ -3,6 +3,7 @@ package httpapi
 import (
 	"bufio"
 	"cmp"
+	"encoding/json"
 	"fmt"
 	"io"
 	"net/http"
@@ -98,16 +99,21 @@ func TestConnectionBeyondTheLimitGetsAProblem(t *testing.T) {
 	ts.want(http.StatusOK, ts.get("/healthz"))
 }
 
-func TestIdleNDJSONStreamSendsEmptyLines(t *testing.T) {
+func TestIdleNDJSONStreamStaysAliveAndParseable(t *testing.T) {
 	ts, _ := serveRealTopic(t, Options{KeepAlive: 10 * time.Millisecond}, 1)
-	c := ts.raw("GET " + realRecords + "?follow HTTP/1.1\r\nHost: localhost\r\n\r\n")
+	c := ts.raw("GET " + realRecords + "?follow&limit=1 HTTP/1.1\r\nHost: localhost\r\n\r\n")
 	defer c.Close()
 	resp, err := http.ReadResponse(bufio.NewReader(c), nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if line, err := bufio.NewReader(resp.Body).ReadString('\n'); line != "\n" {
-		t.Errorf("got %q, %v", line, err)
+	body := bufio.NewReader(resp.Body)
+	if _, err := body.Peek(2); err != nil {
+		t.Fatal(err)
+	}
+	ts.want(http.StatusOK, ts.post(realRecords, "text/plain", "x"))
+	if got, err := io.ReadAll(body); err != nil || !json.Valid(got) || strings.IndexByte(string(got), '\n') != len(got)-1 {
+		t.Errorf("got %q, %v; want one line of JSON", got, err)
 	}
 }
 

@@ -50,7 +50,7 @@ type Options struct {
 	MinBodyRate   int           // bytes per second that it must reach beyond that. Default 16 KiB/s
 	WriteTimeout  time.Duration // how long an answer may take at any pace; beyond it MinBodyRate counts. Default 30 s
 	MaxWait       time.Duration // of a long poll; longer ones are cut. Default 60 s
-	KeepAlive     time.Duration // between keep-alive lines on an idle stream. Default 15 s
+	KeepAlive     time.Duration // between keep-alive bytes on an idle stream. Default 15 s
 }
 
 // Defaults that docs/http-api.md names.

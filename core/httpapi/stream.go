@@ -146,7 +146,7 @@ func (s *recordStream) close() {
 	}
 }
 
-// Read gives the stream's next bytes. An idle event stream sends comments, and idle NDJSON empty lines, so that
+// Read gives the stream's next bytes. An idle event stream sends comments, and idle NDJSON spaces, so that
 // neither side and nothing in between takes the connection for dead.
 func (s *recordStream) Read(p []byte) (n int, err error) {
 	defer func() {
@@ -216,9 +216,11 @@ func (s *recordStream) fill() {
 	case s.form == mediaSSE && time.Since(s.said) >= s.call.s.opts.KeepAlive:
 		s.said = time.Now()
 		s.give(s.appendPosition(append(out, ": keep-alive\n"...)))
-	case time.Since(s.said) >= s.call.s.opts.KeepAlive:
+	case s.follow && time.Since(s.said) >= s.call.s.opts.KeepAlive:
+		// The space prefixes the next line, so every line stays valid JSON. There always is a next line: a stream
+		// that follows ends only after a record or an error.
 		s.said = time.Now()
-		s.give(append(out, '\n'))
+		s.give(append(out, ' '))
 	}
 }
 
