@@ -359,7 +359,7 @@ func (b *Broker) compose() {
 	})
 	b.reconciler = newReconciler(reconciler{
 		meta: b.meta, catalog: b.catalog, opener: b.opener, loader: b.loader, derivations: b.derivations,
-		logger: b.logger, lifetime: b.ctx, retries: backoff{most: o.MaintainEvery}, joined: b.identity.Joined, opened: b.elector.Notify,
+		logger: b.logger, lifetime: b.ctx, retries: newRetries(o.MaintainEvery), joined: b.identity.Joined, opened: b.elector.Notify,
 	})
 	b.fresh = &freshness{
 		meta: b.meta, catalog: b.catalog, reconciler: b.reconciler, leaders: b.leaders, others: b.others, turns: make(chan struct{}, refreshes),

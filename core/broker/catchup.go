@@ -50,8 +50,8 @@ type upToDate interface {
 
 // start gets and serves the newest metadata after a start, when the broker may have been away for long.
 func (f *freshness) start(ctx context.Context) {
-	for pause := firstPause; f.refresh(ctx) != nil || f.serveAll(ctx) != nil; pause = min(2*pause, lastPause) {
-		rest(ctx, pause)
+	for retries := leaderBackoff(); f.refresh(ctx) != nil || f.serveAll(ctx) != nil; {
+		retries.Wait(ctx.Done())
 		if ctx.Err() != nil {
 			return
 		}

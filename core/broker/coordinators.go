@@ -177,7 +177,7 @@ func (c *coordinators[C, Q, A]) find(ctx context.Context) (*topicState, error) {
 // ask has a request carried out by the broker that leads a partition of the topic. That is looked for a while.
 func (c *coordinators[C, Q, A]) ask(ctx context.Context, t *topicState, number int32, r *Q) (*A, error) {
 	until := time.Now().Add(c.broker.leaders.wait)
-	for pause := firstPause; ; pause = min(2*pause, lastPause) {
+	for retries := leaderBackoff(); ; {
 		at, err := t.now().place(number)
 		if err != nil {
 			return nil, err
@@ -186,7 +186,7 @@ func (c *coordinators[C, Q, A]) ask(ctx context.Context, t *topicState, number i
 		if !errors.Is(err, errHere) && !at.ceased(err) || ctx.Err() != nil || time.Now().After(until) {
 			return answer, err
 		}
-		rest(ctx, pause)
+		retries.Wait(ctx.Done())
 	}
 }
 

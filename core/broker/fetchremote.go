@@ -66,7 +66,7 @@ func (r *reader) fetchAnywhere(ctx context.Context, asked FetchRequest) (*FetchR
 	req.identify = asked.identify
 	began := time.Now()
 	until := began.Add(req.Wait)
-	for pause := firstPause; ; pause = min(2*pause, lastPause) {
+	for retries := leaderBackoff(); ; {
 		all := r.shares(ctx, req.Partitions)
 		var resp *FetchResponse
 		var err error
@@ -79,7 +79,7 @@ func (r *reader) fetchAnywhere(ctx context.Context, asked FetchRequest) (*FetchR
 			return r.fromFollowers(ctx, req, resp), err
 		}
 		resp.Release()
-		rest(ctx, pause)
+		retries.Wait(ctx.Done())
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/internal/backoff"
 	"github.com/wasmill/wasmill/core/peerapi"
 	"github.com/wasmill/wasmill/raftstore/peer"
 )
@@ -32,6 +33,9 @@ const (
 	// firstPause and lastPause are between two attempts to find the leader.
 	firstPause, lastPause = 5 * time.Millisecond, 200 * time.Millisecond
 )
+
+// leaderBackoff spaces the attempts to reach a leader.
+func leaderBackoff() backoff.Backoff { return backoff.New(firstPause, lastPause) }
 
 // leaders asks the brokers that lead partitions. Safe for concurrent use.
 type leaders struct {
@@ -64,7 +68,7 @@ func (l *leaders) ask(ctx context.Context, at *place, q question, answer peerapi
 		return nil, at.elsewhere()
 	}
 	until, redirected := time.Now().Add(l.wait), false
-	for pause := firstPause; ; {
+	for retries := leaderBackoff(); ; {
 		if at.here() {
 			return nil, errHere
 		}
@@ -83,8 +87,7 @@ func (l *leaders) ask(ctx context.Context, at *place, q question, answer peerapi
 		if ctx.Err() != nil || time.Now().After(until) {
 			return nil, l.failure(at, to, q, err)
 		}
-		rest(ctx, pause)
-		pause = min(2*pause, lastPause)
+		retries.Wait(ctx.Done())
 	}
 }
 

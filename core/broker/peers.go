@@ -169,7 +169,7 @@ func (b *Broker) followBrokers() {
 // announce tells the cluster where this broker is now, until it knows. A broker that has always been alone has nobody to
 // tell.
 func (b *Broker) announce(ctx context.Context) {
-	for pause := firstPause; b.meta.Image().Broker(string(b.id)) != nil; pause = min(2*pause, lastPause) {
+	for retries := leaderBackoff(); b.meta.Image().Broker(string(b.id)) != nil; {
 		err := b.register(ctx, true)
 		if errcode.Is(err, errcode.BrokerIDNotRegistered) {
 			b.leave()
@@ -177,7 +177,7 @@ func (b *Broker) announce(ctx context.Context) {
 		if err == nil || ctx.Err() != nil {
 			return
 		}
-		rest(ctx, pause)
+		retries.Wait(ctx.Done())
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 
 	"github.com/wasmill/wasmill/core/derive"
 	"github.com/wasmill/wasmill/core/immutable"
+	"github.com/wasmill/wasmill/core/internal/backoff"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/transform"
 	"github.com/wasmill/wasmill/wasm/abi"
@@ -34,7 +35,7 @@ type reconciler struct {
 	joined      bool            // others have founded the cluster
 	current     func() bool     // whether the metadata was the newest at some time since the start; nil: it always is
 	opened      func()          // is called when there may be partitions that no broker leads yet
-	retries     backoff         // of what could not be done
+	retries     backoff.Backoff // of what could not be done
 
 	requests chan chan failures // run answers each with the outcome of a pass that began after it
 	rebuilds chan replicaID     // damaged replicas that run is to replace by empty ones
@@ -54,6 +55,9 @@ func newReconciler(r reconciler) *reconciler {
 	r.applied = metadata.NewImage()
 	return &r
 }
+
+// newRetries spaces the attempts at failed background work, from one second up to limit.
+func newRetries(limit time.Duration) backoff.Backoff { return backoff.New(time.Second, limit) }
 
 // watched is the metadata as the reconciler sees it.
 type watched interface {
@@ -99,7 +103,7 @@ func (r *reconciler) run() {
 			r.pass(r.lifetime)
 			r.rebuilding = replicaID{}
 		case <-again:
-			r.retries.failed() // or reset, when it does not
+			r.retries.Next() // or reset, when it does not
 			r.pass(r.lifetime)
 			r.depart(r.lifetime)
 		}
@@ -110,10 +114,10 @@ func (r *reconciler) run() {
 // nextRetry is when a pass is due although nobody asks for one; never when the last one left nothing undone.
 func (r *reconciler) nextRetry() (due <-chan time.Time, stop func()) {
 	if r.unreconciled.Empty() && len(r.leaving) == 0 && len(r.departing) == 0 {
-		r.retries.reset()
+		r.retries.Reset()
 		return nil, func() {}
 	}
-	timer := time.NewTimer(r.retries.wait())
+	timer := time.NewTimer(r.retries.Delay())
 	return timer.C, func() { timer.Stop() }
 }
 

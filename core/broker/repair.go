@@ -13,6 +13,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/internal/backoff"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/partition"
 )
@@ -46,8 +47,8 @@ type repairer struct {
 // repairAttempts spaces the attempts on one replica, as each has the others read their logs and change their leader. Those that
 // succeed count too: a bad disk damages the new copy as well.
 type repairAttempts struct {
-	backoff
-	next time.Time
+	retries backoff.Backoff
+	next    time.Time
 }
 
 func newRepairer(b *Broker) *repairer {
@@ -182,10 +183,11 @@ func (r *repairer) repair(ctx context.Context, id replicaID, at *place) {
 
 // backOff notes an attempt, and forgets the other replicas that have needed none for long.
 func (r *repairer) backOff(id replicaID) {
-	a := r.attempts[id]
-	a.most = maxRepairPause
-	a.next = time.Now().Add(a.wait())
-	a.failed()
+	a, known := r.attempts[id]
+	if !known {
+		a.retries = newRetries(maxRepairPause)
+	}
+	a.next = time.Now().Add(a.retries.Next())
 	r.attempts[id] = a
 	maps.DeleteFunc(r.attempts, func(_ replicaID, a repairAttempts) bool { return time.Since(a.next) > maxRepairPause })
 }

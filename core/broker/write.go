@@ -81,12 +81,12 @@ func (r *produceRequest) write(ctx context.Context, w write) {
 // writeLater goes on with the batches of a part that were left when this broker ceased to lead. err says why they were.
 func (r *produceRequest) writeLater(ctx context.Context, w write, left []transform.Batch, err error) {
 	until := time.Now().Add(r.leaders.wait)
-	for pause := firstPause; len(left) > 0; pause = min(2*pause, lastPause) {
+	for retries := leaderBackoff(); len(left) > 0; {
 		if r.relayed || ctx.Err() != nil || time.Now().After(until) {
 			r.out.add(ProducedPartition{Partition: w.Number}, err)
 			return
 		}
-		rest(ctx, pause)
+		retries.Wait(ctx.Done())
 		w.Batches = left
 		left, err = r.attempt(ctx, w)
 	}
