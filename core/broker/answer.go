@@ -2,7 +2,6 @@ package broker
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"log/slog"
 	"runtime/debug"
@@ -32,19 +31,8 @@ type answerer struct {
 	logger      *slog.Logger
 }
 
-// answerPeers begins to answer the other brokers, if there can be any.
-func (b *Broker) answerPeers() {
-	if b.opts.Peers == nil {
-		return
-	}
-	uncounted := *b.writer
-	uncounted.observer = noopObserver{}
-	a := &answerer{
-		destinations: b.writer.destinations, id: b.id, writer: &uncounted, reader: b.reader, fresh: b.fresh, derivations: b.derivations, internal: b.internal, logger: b.logger,
-	}
-	b.opts.Peers.Handle(peerapi.Service, a.answer)
-	b.opts.Peers.Handle(servicePipeline, b.answerPipeline)
-}
+// listen begins to answer the other brokers.
+func (a *answerer) listen(peers Peers) { peers.Handle(peerapi.Service, a.answer) }
 
 // answer carries out a call of another broker.
 func (a *answerer) answer(ctx context.Context, from raft.ServerID, payload []byte) (answer []byte, err error) {
@@ -58,7 +46,7 @@ func (a *answerer) answer(ctx context.Context, from raft.ServerID, payload []byt
 	if err != nil {
 		return nil, errcode.New(errcode.InvalidRequest, "%w", err)
 	}
-	r := request{answerer: a, header: h, payload: payload}
+	r := peerRequest{answerer: a, header: h, payload: payload}
 	switch h.Call {
 	case peerapi.CallProduce:
 		return carryOut(ctx, r, a.produce)
@@ -97,20 +85,20 @@ func (a *answerer) answer(ctx context.Context, from raft.ServerID, payload []byt
 		if _, err := r.decode(ctx, &m); err != nil {
 			return nil, err
 		}
-		return a.fetch(ctx, &m, h.Call == peerapi.CallFetchEpochs)
+		return a.reader.fetchForPeer(ctx, &m, h.Call == peerapi.CallFetchEpochs)
 	}
 	return nil, errcode.New(errcode.UnsupportedVersion, "broker %s asks for call %d, which this version does not know", from, h.Call)
 }
 
-// request is a call of another broker whose header has been read.
-type request struct {
+// peerRequest is a call of another broker whose header has been read.
+type peerRequest struct {
 	*answerer
 	header  peerapi.Header
 	payload []byte
 }
 
 // decode reads the request, and waits until what it names is served here as its sender knows it.
-func (r request) decode(ctx context.Context, m peerapi.Request) (batches []byte, err error) {
+func (r peerRequest) decode(ctx context.Context, m peerapi.Request) (batches []byte, err error) {
 	if batches, err = peerapi.Decode(r.payload, m); err != nil {
 		return nil, errcode.New(errcode.InvalidRequest, "%w", err)
 	}
@@ -126,7 +114,7 @@ func (r request) decode(ctx context.Context, m peerapi.Request) (batches []byte,
 func carryOut[Q any, P interface {
 	*Q
 	peerapi.Request
-}, A peerapi.Message](ctx context.Context, r request, do func(ctx context.Context, m P, batches []byte) (A, error)) ([]byte, error) {
+}, A peerapi.Message](ctx context.Context, r peerRequest, do func(ctx context.Context, m P, batches []byte) (A, error)) ([]byte, error) {
 	m := P(new(Q))
 	batches, err := r.decode(ctx, m)
 	if err != nil {
@@ -156,7 +144,7 @@ func (a *answerer) append(ctx context.Context, m *peerapi.Append, batches []byte
 	if err != nil {
 		return nil, err
 	}
-	done, err := a.transactions.append(ctx, p, m.Partition, partition.Append{Data: batches, Positions: m.Positions, Fence: m.Fence})
+	done, err := a.transactions.Append(ctx, p, m.Partition, partition.Append{Data: batches, Positions: m.Positions, Fence: m.Fence})
 	return (*peerapi.Appended)(&done), err
 }
 
@@ -187,12 +175,7 @@ func (a *answerer) sync(ctx context.Context, m *peerapi.Sync, _ []byte) (*peerap
 }
 
 func (a *answerer) checkKey(_ context.Context, m *peerapi.CheckKey, _ []byte) (*peerapi.Done, error) {
-	r, err := a.writer.open(m.Topic)
-	if err != nil {
-		return nil, err
-	}
-	defer r.close()
-	return &peerapi.Done{}, r.checkKeyHere(m)
+	return a.writer.checkRelayedKey(m)
 }
 
 func (a *answerer) derivation(ctx context.Context, m *peerapi.Derivation, _ []byte) (*peerapi.Derived, error) {
@@ -301,99 +284,36 @@ func (a *answerer) write(ctx context.Context, in *record.Transaction, m *peerapi
 	if _, err := a.led(m.Partition); err != nil {
 		return nil, err
 	}
-	r, err := a.writer.open(m.Topic)
+	return a.writer.writeRelayed(ctx, in, m, body)
+}
+
+// coordinate carries out what another broker asks of a coordinator.
+func (a *answerer) coordinate(ctx context.Context, m *peerapi.Coordinate, _ []byte) (*peerapi.Coordinated, error) {
+	internal := a.internal[m.Topic]
+	if internal == nil {
+		return nil, errcode.New(errcode.UnsupportedVersion, "this version of the broker has no coordinator for topic %q", m.Topic)
+	}
+	at, err := a.ledSource(m.Topic, m.Number) // a client could not write to it
 	if err != nil {
 		return nil, err
 	}
-	defer r.close()
-	r.keyed, r.relayed, r.transaction = m.Keyed, true, in
-	batches, err := r.check(ctx, m.Number, body)
+	p, err := at.toWrite()
 	if err != nil {
 		return nil, err
 	}
-	if m.Single {
-		drafts(batches)
-	}
-	_, err = r.produce(ctx, []transform.Part{{Number: m.Number, Batches: batches}}, size{})
-	if err != nil && (len(r.out.result.Partitions) == 0 || r.out.result.Partitions[0].Sent.Count == 0) {
-		return nil, err // before the first batch
-	}
-	return produced(&r.out.result), nil
+	answer, err := internal.answer(ctx, p, m.Request)
+	return &peerapi.Coordinated{Answer: answer}, err
 }
 
-// drafts takes the records out of batches that were made only to send them: the pipeline is to find them as if they had
-// come here. Those that are not in memory stay in their batches, and leave gaps between the offsets.
-func drafts(batches []transform.Batch) {
-	for i := range batches {
-		if d := batches[i].Decoded; d != nil {
-			draft := d.Draft()
-			batches[i].Data, batches[i].Decoded = nil, &draft
-		}
-	}
-}
-
-func produced(r *ProduceResult) *peerapi.Produced {
-	answer := &peerapi.Produced{
-		Dropped:  r.Dropped,
-		Rejected: convert(r.Rejected, func(v RejectedRecord) peerapi.Rejected { return peerapi.Rejected(v) }),
-		Routed:   convert(r.Routed, func(v RoutedRecord) peerapi.Routed { return peerapi.Routed(v) }),
-	}
-	for _, p := range r.Partitions {
-		answer.Written = append(answer.Written, peerapi.Written{
-			BaseOffset: p.BaseOffset, Count: p.Count, First: p.Sent.First, Sent: p.Sent.Count,
-			Duplicate: p.Duplicate, Consecutive: p.Consecutive, Error: p.Error,
-		})
-	}
-	return answer
-}
-
-// fetch reads partitions that this broker leads.
-func (a *answerer) fetch(ctx context.Context, m *peerapi.Fetch, identify bool) ([]byte, error) {
-	req := FetchRequest{MinBytes: m.MinBytes, Wait: m.Wait, identify: identify}
-	for _, p := range m.Partitions {
-		fp := FetchPartition{Topic: p.Topic, Partition: p.Number, Offset: p.Offset, MaxBytes: p.MaxBytes}
-		if len(p.Stages) > 0 {
-			if err := json.Unmarshal(p.Stages, &fp.Stages); err != nil {
-				return nil, errcode.New(errcode.InvalidRequest, "fetch for another broker: %w", err)
-			}
-		}
-		req.Partitions = append(req.Partitions, fp)
-	}
-	resp, err := a.reader.fetch(ctx, req)
+func (a *answerer) validate(_ context.Context, m *peerapi.Validate, _ []byte) (*peerapi.Validated, error) {
+	t, _, err := a.source(m.Topic)
 	if err != nil {
 		return nil, err
 	}
-	answer := fetchedAnswer(resp, identify)
-	context.AfterFunc(ctx, resp.Release) // when it is sent, or nobody waits for it
-	return answer, nil
+	valid, err := validateHere(t, m)
+	return &valid, err
 }
 
-// fetchedAnswer has the batches without a copy if they are all of one partition.
-func fetchedAnswer(resp *FetchResponse, identify bool) []byte {
-	var answer peerapi.Fetched
-	var batches []byte
-	total, several := 0, false
-	for i := range resp.Partitions {
-		p := &resp.Partitions[i]
-		several = several || total > 0 && len(p.Batches) > 0
-		if total += len(p.Batches); len(p.Batches) > 0 {
-			batches = p.Batches
-		}
-		answer.Partitions = append(answer.Partitions, peerapi.FetchedPartition{
-			HighWatermark: p.HighWatermark, LogStartOffset: p.LogStartOffset, NextOffset: p.NextOffset, Bytes: len(p.Batches), Error: p.Err,
-		})
-	}
-	if several {
-		batches = make([]byte, 0, total+64*len(resp.Partitions))
-		for i := range resp.Partitions {
-			batches = append(batches, resp.Partitions[i].Batches...)
-		}
-	}
-	if identify {
-		epochs := convert(resp.Partitions, func(p FetchedPartition) peerapi.LogEpoch {
-			return peerapi.LogEpoch{TopicID: p.topicID, LeaderEpoch: p.leaderEpoch}
-		})
-		return peerapi.AppendAnswer(batches, &peerapi.FetchedEpochs{Fetched: answer, Epochs: epochs})
-	}
-	return peerapi.AppendAnswer(batches, &answer)
+func (a *answerer) produceIn(ctx context.Context, m *peerapi.ProduceIn, body []byte) (*peerapi.Produced, error) {
+	return a.write(ctx, &m.Transaction, &m.Produce, body)
 }

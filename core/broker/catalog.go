@@ -10,7 +10,6 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/wasmill/wasmill/core/datadir"
-	"github.com/wasmill/wasmill/core/derive"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/immutable"
 	"github.com/wasmill/wasmill/core/metadata"
@@ -202,40 +201,26 @@ func (c *catalog) close() error {
 	return errors.Join(errs...)
 }
 
-// destinations is the catalog as pipelines and derivations see it.
-type destinations struct {
-	*catalog
-	phases  phases
-	image   func() *metadata.Image
-	leaders *leaders
+// startParallelism bounds the partitions that start, or end, at the same time.
+const startParallelism = 16
 
-	transactions *transactions
+// replicaID names a partition, and none of a later topic with the same name.
+type replicaID struct {
+	Topic     string           `json:"topic"`
+	TopicID   metadata.TopicID `json:"topic_id"`
+	Partition int32            `json:"partition"`
 }
 
-// Topic implements transform.Topics.
-func (d destinations) Topic(name string) (transform.Topic, error) {
-	s, err := d.topic(name)
+func (s *topicState) replicaID(number int) replicaID { return replicaID{s.name, s.id, int32(number)} }
+
+// replicaToRead finds the replica of a partition that this broker leads, or any that it has.
+func replicaToRead(t *topicState, number int32, followers bool) (*partition.Partition, error) {
+	at, err := t.place(number)
 	if err != nil {
-		return transform.Topic{}, err
+		return nil, err
 	}
-	return s.routing(), nil
-}
-
-// All implements derive.Topics.
-func (d destinations) All(yield func(transform.Topic) bool) {
-	for s := range d.states {
-		if !yield(s.routing()) {
-			return
-		}
+	if !at.here() && (!followers || at.replica == nil) {
+		return nil, at.elsewhere()
 	}
-}
-
-// Followed implements derive.Topics.
-func (d destinations) Followed(name string) bool {
-	return d.image().Derived(func(topic string) bool { return topic == name })
-}
-
-// Destination implements derive.Topics.
-func (d destinations) Destination(t transform.Topic, number int32) (derive.Destination, error) {
-	return d.find(t, number)
+	return at.toRead()
 }

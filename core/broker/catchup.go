@@ -39,6 +39,16 @@ type freshness struct {
 	everywhere atomic.Pointer[metadata.Image]
 }
 
+// newFreshness completes f, whose dependencies must be set. alone means that no other broker changes the metadata.
+func newFreshness(f *freshness, alone bool) *freshness {
+	f.turns, f.current = make(chan struct{}, refreshes), make(chan struct{})
+	if alone {
+		close(f.current)
+	}
+	f.reconciler.current = f.isCurrent
+	return f
+}
+
 // upToDate is the metadata, and how to get what is new.
 type upToDate interface {
 	Image() *metadata.Image
@@ -195,24 +205,4 @@ func (f *freshness) confirm(ctx context.Context) {
 	if image != f.everywhere.Load() && f.spread(ctx)() {
 		f.everywhere.Store(image)
 	}
-}
-
-// shows reports whether a topic with its pipeline, or a view, is served as an image says.
-func (t *table) shows(image *metadata.Image, name string) bool {
-	if m := image.Topic(name); m != nil {
-		served := t.topics.Get(name)
-		return served != nil && served.now().meta == m && served.write.Current().Version() == pipelineVersion(image.Pipeline(name))
-	}
-	if m := image.View(name); m != nil {
-		served := t.views.Get(name)
-		return served != nil && served.meta == m && t.shows(image, m.Topic)
-	}
-	return t.topics.Get(name) == nil && t.views.Get(name) == nil
-}
-
-func pipelineVersion(m *metadata.Pipeline) uint64 {
-	if m == nil {
-		return 0
-	}
-	return m.Version
 }

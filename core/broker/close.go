@@ -16,8 +16,8 @@ func (b *Broker) Close(ctx context.Context) error { return b.close(ctx) }
 func (b *Broker) shutdown(ctx context.Context) error {
 	b.cancel()
 	b.tasks.Wait() // the last pass of the reconciler is over: nothing starts any more
-	if b.derivations != nil {
-		b.derivations.Close()
+	if b.manager != nil {
+		b.manager.Close()
 	}
 	b.catalog.handOver(ctx)
 	errs := []error{b.catalog.close()}
@@ -27,8 +27,8 @@ func (b *Broker) shutdown(ctx context.Context) error {
 	if b.engine != nil {
 		errs = append(errs, b.engine.Close(ctx))
 	}
-	if b.node != nil { // after the groups that it serves
-		errs = append(errs, b.node.Close())
+	if b.member != nil && b.member.node != nil { // after the groups that it serves
+		errs = append(errs, b.member.node.Close())
 	}
 	if b.stable != nil {
 		errs = append(errs, b.stable.Close())

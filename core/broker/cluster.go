@@ -3,29 +3,57 @@ package broker
 import (
 	"context"
 	"encoding/json"
+	"errors"
+	"log/slog"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/hashicorp/raft"
 	"golang.org/x/sync/errgroup"
 
 	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/controller"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/metadata"
+	"github.com/wasmill/wasmill/core/reassign"
 )
+
+// clusterService describes the cluster, changes its members and runs its background tasks.
+type clusterService struct {
+	id         raft.ServerID
+	version    string
+	advertise  string
+	startedAt  time.Time
+	member     *membership
+	peers      Peers
+	directory  *directory
+	meta       *controller.Controller
+	ids        *controller.ProducerIDs
+	catalog    *catalog
+	fresh      *freshness
+	changes    *proposer
+	modules    *moduleService
+	repairer   *repairer
+	succession *succession
+	mover      *reassign.Mover
+	elector    *reassign.Elector
+	balancer   *reassign.Balancer
+	logger     *slog.Logger
+	tasks      *sync.WaitGroup // the broker waits for them when it closes
+	lifetime   context.Context // of the broker
+}
 
 // statusTimeout is how long other brokers may take to say how they are.
 const statusTimeout = time.Second
 
-// Ready is why the broker does not serve, nil when it does. Partitions that are damaged, could not be opened or have
-// failed have their requests answered with an error, and Brokers counts them: that is no reason to send the requests of
-// all others elsewhere. Only when every partition here has failed is it the broker's disk.
-func (b *Broker) Ready() error {
-	if b.ctx.Err() != nil {
+// Ready implements broker.Broker.Ready.
+func (svc *clusterService) Ready() error {
+	if svc.lifetime.Err() != nil {
 		return errcode.New(errcode.ShuttingDown, "the broker is shutting down")
 	}
 	var failure error
-	for t := range b.catalog.states {
+	for t := range svc.catalog.states {
 		for _, p := range t.replicas {
 			if failure = p.Failure(); failure == nil {
 				return nil
@@ -35,13 +63,13 @@ func (b *Broker) Ready() error {
 	return failure
 }
 
-// Cluster describes the cluster.
-func (b *Broker) Cluster(ctx context.Context) (*api.Cluster, error) {
-	brokers, err := b.Brokers(ctx)
+// Cluster implements broker.Broker.Cluster.
+func (svc *clusterService) Cluster(ctx context.Context) (*api.Cluster, error) {
+	brokers, err := svc.Brokers(ctx)
 	if err != nil {
 		return nil, err
 	}
-	image := b.meta.Image()
+	image := svc.meta.Image()
 	partitions, led := 0, 0
 	for _, t := range image.Topics() {
 		partitions += int(t.Partitions)
@@ -54,7 +82,7 @@ func (b *Broker) Cluster(ctx context.Context) (*api.Cluster, error) {
 		addProgress(&moves[i], brokers)
 	}
 	return &api.Cluster{
-		ClusterID: image.ClusterID(), Version: b.opts.Version, Leader: string(b.meta.Leader()), Brokers: brokers,
+		ClusterID: image.ClusterID(), Version: svc.version, Leader: string(svc.meta.Leader()), Brokers: brokers,
 		Topics: len(image.Topics()), Partitions: partitions, Leaderless: max(partitions-led, 0),
 		Views: len(image.Views()), Modules: len(image.Modules()), Moves: moves,
 	}, nil
@@ -73,11 +101,11 @@ func movesIn(image *metadata.Image) []api.Move {
 	return moves
 }
 
-// Brokers describes the brokers of the cluster. Each is asked how it is.
-func (b *Broker) Brokers(ctx context.Context) ([]api.Broker, error) {
-	registered := b.meta.Image().Brokers()
+// Brokers implements broker.Broker.Brokers.
+func (svc *clusterService) Brokers(ctx context.Context) ([]api.Broker, error) {
+	registered := svc.meta.Image().Brokers()
 	if len(registered) == 0 {
-		return []api.Broker{b.status()}, nil
+		return []api.Broker{svc.status()}, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
 	defer cancel()
@@ -85,7 +113,7 @@ func (b *Broker) Brokers(ctx context.Context) ([]api.Broker, error) {
 	var g errgroup.Group
 	for i, m := range registered {
 		g.Go(func() error {
-			infos[i] = b.statusOf(ctx, m)
+			infos[i] = svc.statusOf(ctx, m)
 			return nil
 		})
 	}
@@ -93,34 +121,34 @@ func (b *Broker) Brokers(ctx context.Context) ([]api.Broker, error) {
 }
 
 // statusOf asks a broker how it is. Of one that does not answer, what the metadata says is all that is known.
-func (b *Broker) statusOf(ctx context.Context, m *metadata.Broker) api.Broker {
-	if m.ID == string(b.id) {
-		return b.status()
+func (svc *clusterService) statusOf(ctx context.Context, m *metadata.Broker) api.Broker {
+	if m.ID == string(svc.id) {
+		return svc.status()
 	}
 	var info api.Broker
-	answer, err := b.opts.Peers.Call(ctx, raft.ServerID(m.ID), serviceStatus)
+	answer, err := svc.peers.Call(ctx, raft.ServerID(m.ID), serviceStatus)
 	if err == nil {
 		err = json.Unmarshal(answer, &info)
 	}
 	if err != nil {
 		info = brokerShape(m)
-		info.State, info.Partitions = api.BrokerUnreachable, replicasOf(m.ID, b.meta.Image())
+		info.State, info.Partitions = api.BrokerUnreachable, replicasOf(m.ID, svc.meta.Image())
 	}
-	info.Metadata = b.roleOf(m.ID)
+	info.Metadata = svc.roleOf(m.ID)
 	return info
 }
 
 // status describes this broker.
-func (b *Broker) status() api.Broker {
-	info := api.Broker{ID: string(b.id), HTTP: b.opts.Advertise}
-	image := b.meta.Image()
+func (svc *clusterService) status() api.Broker {
+	info := api.Broker{ID: string(svc.id), HTTP: svc.advertise}
+	image := svc.meta.Image()
 	if m := image.Broker(info.ID); m != nil {
 		info = brokerShape(m)
 	}
-	info.State, info.Metadata = api.BrokerServing, b.roleOf(info.ID)
-	info.Version, info.StartedAt = b.opts.Version, b.startedAt
-	info.Verifying, info.Rebuilt = b.repairer.scrubs.Load() > 0, int(b.repairer.rebuilt.Load())
-	for t := range b.catalog.states {
+	info.State, info.Metadata = api.BrokerServing, svc.roleOf(info.ID)
+	info.Version, info.StartedAt = svc.version, svc.startedAt
+	info.Verifying, info.Rebuilt = svc.repairer.scrubs.Load() > 0, int(svc.repairer.rebuilt.Load())
+	for t := range svc.catalog.states {
 		for i := range t.places {
 			at := &t.places[i]
 			if at.away() {
@@ -132,7 +160,7 @@ func (b *Broker) status() api.Broker {
 			}
 			if at.replica != nil && at.replica.Leads() {
 				info.Leads++
-				b.countReplicas(&info, t, int32(i))
+				svc.countReplicas(&info, t, int32(i))
 			}
 		}
 	}
@@ -150,17 +178,17 @@ type ClusterFigures struct {
 	Failing         int64 // replicas here
 }
 
-// ClusterFigures asks no other broker.
-func (b *Broker) ClusterFigures() ClusterFigures {
-	status := b.status()
+// ClusterFigures implements broker.Broker.ClusterFigures.
+func (svc *clusterService) ClusterFigures() ClusterFigures {
+	status := svc.status()
 	f := ClusterFigures{UnderReplicated: int64(status.Behind), Failing: int64(status.Failing)}
-	for _, id := range b.others() {
-		if !b.directory.reachable(id) {
+	for _, id := range svc.directory.others() {
+		if !svc.directory.reachable(id) {
 			f.Unreachable++
 		}
 	}
-	for g := range b.groups {
-		if leader := g.Leader(); leader == "" || !b.directory.reachable(leader) {
+	for g := range svc.succession.groups {
+		if leader := g.Leader(); leader == "" || !svc.directory.reachable(leader) {
 			f.Leaderless++
 		}
 	}
@@ -168,27 +196,31 @@ func (b *Broker) ClusterFigures() ClusterFigures {
 }
 
 // roleOf is what a broker is in the metadata group.
-func (b *Broker) roleOf(id string) string {
-	if string(b.meta.Leader()) == id {
+func (svc *clusterService) roleOf(id string) string {
+	if string(svc.meta.Leader()) == id {
 		return api.MetadataLeader
 	}
-	if slices.Contains(b.meta.Voters(), id) {
+	if slices.Contains(svc.meta.Voters(), id) {
 		return api.MetadataVoter
 	}
 	return api.MetadataLearner
 }
 
-// others are all brokers of the cluster but this one.
-func (b *Broker) others() []raft.ServerID {
-	var ids []raft.ServerID
-	for _, other := range b.meta.Image().Brokers() {
-		if id := raft.ServerID(other.ID); id != b.id {
-			ids = append(ids, id)
-		}
-	}
-	return ids
+// AllocateProducerID implements broker.Broker.AllocateProducerID.
+func (svc *clusterService) AllocateProducerID(ctx context.Context) (int64, error) {
+	return svc.ids.Next(ctx)
 }
 
-// AllocateProducerID returns an id for an idempotent producer that nobody else has or will have; its epoch
-// is 0.
-func (b *Broker) AllocateProducerID(ctx context.Context) (int64, error) { return b.ids.Next(ctx) }
+// Repair implements broker.Broker.Repair.
+func (svc *clusterService) Repair(ctx context.Context) error {
+	svc.repairer.requestScrub()
+	var errs []error
+	for _, id := range svc.directory.others() {
+		_, err := svc.peers.Call(ctx, id, serviceScrub)
+		errs = append(errs, err)
+	}
+	if err := errors.Join(errs...); err != nil {
+		return errcode.New(errcode.NotLeaderOrFollower, "not all brokers verify their replicas; start or upgrade them, then retry: %w", err)
+	}
+	return nil
+}

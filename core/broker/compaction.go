@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/wasmill/wasmill/core/partition"
+	"github.com/wasmill/wasmill/raftstore/log"
 )
 
 // forgetAbortedVersion is the cluster version from which compaction drops aborted transactions from the state.
@@ -15,22 +16,24 @@ const forgetAbortedVersion = 6
 type compaction struct {
 	catalog    *catalog
 	due        chan struct{} // has an element when maintenance has run since
+	changes    *proposer
 	tableBytes int64
+	rate       int64 // bytes per second; 0 for no limit
 	pace       pace
-	observer   Observer
+	observer   compactionObserver
 	logger     *slog.Logger
 	lifetime   context.Context // of the broker
-
-	mayForgetAborted func() bool // see partition.Compaction
 }
 
-func newCompaction(b *Broker) *compaction {
-	o := &b.opts
-	return &compaction{
-		catalog: b.catalog, due: make(chan struct{}, 1), observer: o.Observer, logger: b.logger, lifetime: b.ctx,
-		tableBytes: o.CompactTableBytes, pace: pace{perSecond: o.CompactRate},
-		mayForgetAborted: func() bool { return agreeIfKnown(b.ctx, b, forgetAbortedVersion) },
-	}
+// newCompaction completes c, whose dependencies must be set.
+func newCompaction(c *compaction) *compaction {
+	c.due, c.pace = make(chan struct{}, 1), pace{perSecond: c.rate}
+	return c
+}
+
+// compactionObserver is the part of broker.Observer that counts compactions.
+type compactionObserver interface {
+	Compacted(topic string, done log.Compacted)
 }
 
 // notify has all partitions looked at once more. It does not wait.
@@ -60,7 +63,7 @@ func (c *compaction) partition(topic string, p *partition.Partition) {
 	start := time.Now()
 	done, err := p.Compact(partition.Compaction{
 		TableBytes: c.tableBytes, Work: func(bytes int) error { return c.pace.wait(c.lifetime, bytes) },
-		MayForgetAborted: c.mayForgetAborted,
+		MayForgetAborted: func() bool { return c.changes.agreeIfKnown(c.lifetime, forgetAbortedVersion) },
 	})
 	if err != nil && c.lifetime.Err() == nil {
 		c.logger.Warn("compaction failed; what is done stays, and maintenance tries again", "partition", p.Name(), "error", err)

@@ -27,28 +27,6 @@ const (
 	coordinateEvery = time.Second
 )
 
-// keptIn is what the broker keeps in a topic; empty if that is no internal one.
-func keptIn(topic string) string {
-	switch topic {
-	case groupsTopic:
-		return "consumer groups"
-	case queuesTopic:
-		return "work queues"
-	case transactionsTopic:
-		return "transactions"
-	default:
-		return ""
-	}
-}
-
-// refuseInternal refuses a change of a topic that the broker keeps for itself.
-func refuseInternal(topic string) error {
-	if what := keptIn(topic); what != "" {
-		return errcode.New(errcode.InvalidTopic, "topic %s is the broker's own, which keeps the %s in it; choose another name", topic, what)
-	}
-	return nil
-}
-
 // partitionOf is the partition of an internal topic that has a name.
 func partitionOf(name string) int32 {
 	hash := fnv.New32a()
@@ -70,21 +48,20 @@ type internalTopic interface {
 
 // coordinators are those of one internal topic, wherever they are. Safe for concurrent use.
 type coordinators[C coordinating[Q, A], Q, A any] struct {
+	*host
 	topic    string
 	needs    int // the version that all brokers must have agreed on before the topic is made
 	start    func(p *partition.Partition, logger *slog.Logger) C
 	question func(r *Q) question // says whether a request is repeatable, and how long it may wait
-	broker   *Broker
 
 	mu    sync.Mutex                 // covers local
 	local map[*partition.Partition]C // of the partitions that this broker leads, or has led
 }
 
 // register has a broker, which is being composed, maintain the coordinators and answer for them.
-func (c *coordinators[C, Q, A]) register(b *Broker) *coordinators[C, Q, A] {
-	c.broker, c.local = b, map[*partition.Partition]C{}
-	b.internal[c.topic] = c
-	return c
+func (c *coordinators[C, Q, A]) register(h *host) {
+	c.host, c.local = h, map[*partition.Partition]C{}
+	c.internal[c.topic] = c
 }
 
 // of is the coordinator of a partition.
@@ -92,14 +69,14 @@ func (c *coordinators[C, Q, A]) of(p *partition.Partition) C {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if _, ok := c.local[p]; !ok {
-		c.local[p] = c.start(p, c.broker.logger.With("partition", p.Name()))
+		c.local[p] = c.start(p, c.logger.With("partition", p.Name()))
 	}
 	return c.local[p]
 }
 
 // led yields the coordinators of the partitions that this broker leads.
 func (c *coordinators[C, Q, A]) led(yield func(C) bool) {
-	if t := c.broker.catalog.table().topics.Get(c.topic); t != nil {
+	if t := c.catalog.table().topics.Get(c.topic); t != nil {
 		for _, p := range t.now().replicas {
 			if p.Leads() && !yield(c.of(p)) {
 				return
@@ -111,7 +88,7 @@ func (c *coordinators[C, Q, A]) led(yield func(C) bool) {
 // run maintains the coordinators until ctx ends.
 func (c *coordinators[C, Q, A]) run(ctx context.Context) {
 	for rest(ctx, coordinateEvery); ctx.Err() == nil; rest(ctx, coordinateEvery) {
-		if t := c.broker.catalog.table().topics.Get(c.topic); t != nil {
+		if t := c.catalog.table().topics.Get(c.topic); t != nil {
 			c.maintain(ctx, t.now())
 		}
 	}
@@ -120,13 +97,13 @@ func (c *coordinators[C, Q, A]) run(ctx context.Context) {
 // maintain does what time brings in the partitions that this broker leads. Their topic gets more replicas when the cluster has
 // grown, as nobody else can change it.
 func (c *coordinators[C, Q, A]) maintain(ctx context.Context, t *topicState) {
-	b, replicas := c.broker, map[*partition.Partition]bool{}
+	replicas := map[*partition.Partition]bool{}
 	for _, p := range t.replicas {
 		if replicas[p] = true; !p.Leads() {
 			continue
 		}
 		if err := c.of(p).Maintain(); err != nil && ctx.Err() == nil {
-			b.logger.Warn("maintenance of a coordinator failed; retrying", "partition", p.Name(), "error", err)
+			c.logger.Warn("maintenance of a coordinator failed; retrying", "partition", p.Name(), "error", err)
 		}
 	}
 	c.mu.Lock()
@@ -139,9 +116,9 @@ func (c *coordinators[C, Q, A]) maintain(ctx context.Context, t *topicState) {
 			former.Unload()
 		}
 	}
-	if wanted := defaultReplication(b.meta.Image()); wanted > t.meta.Replication && t.places[0].here() {
-		if _, err := b.changes.serve(ctx, metadata.AlterTopic{Name: c.topic, Replication: wanted}, c.topic); err != nil && ctx.Err() == nil {
-			b.logger.Warn("an internal topic does not get more replicas; retrying", "topic", c.topic, "replicas", wanted, "error", err)
+	if wanted := defaultReplication(c.meta.Image()); wanted > t.meta.Replication && t.places[0].here() {
+		if _, err := c.changes.serve(ctx, metadata.AlterTopic{Name: c.topic, Replication: wanted}, c.topic); err != nil && ctx.Err() == nil {
+			c.logger.Warn("an internal topic does not get more replicas; retrying", "topic", c.topic, "replicas", wanted, "error", err)
 		}
 	}
 }
@@ -152,13 +129,13 @@ func (c *coordinators[C, Q, A]) open(ctx context.Context) (*topicState, error) {
 	if !errcode.Is(err, errcode.UnknownTopicOrPartition) {
 		return t, err
 	}
-	if c.needs > c.broker.meta.Image().AgreedVersion() {
-		if _, err := c.broker.changes.propose(ctx, metadata.AgreeVersion{Version: c.needs}); err != nil {
+	if c.needs > c.meta.Image().AgreedVersion() {
+		if _, err := c.changes.propose(ctx, metadata.AgreeVersion{Version: c.needs}); err != nil {
 			return nil, err
 		}
 	}
 	keep, small := "-1", "1048576"
-	err = c.broker.createTopic(ctx, api.TopicSpec{Name: c.topic, Partitions: internalPartitions, Config: map[string]string{"retention.ms": keep, "segment.bytes": small}})
+	err = c.topics.createTopic(ctx, api.TopicSpec{Name: c.topic, Partitions: internalPartitions, Config: map[string]string{"retention.ms": keep, "segment.bytes": small}})
 	if err != nil && !errcode.Is(err, errcode.TopicAlreadyExists) {
 		return nil, err
 	}
@@ -167,16 +144,16 @@ func (c *coordinators[C, Q, A]) open(ctx context.Context) (*topicState, error) {
 
 // find finds the topic: UNKNOWN_TOPIC_OR_PARTITION while it was never used.
 func (c *coordinators[C, Q, A]) find(ctx context.Context) (*topicState, error) {
-	t, _, err := c.broker.catalog.source(c.topic)
-	if c.broker.fresh.mayKnow(ctx, &err, c.topic) {
-		t, _, err = c.broker.catalog.source(c.topic)
+	t, _, err := c.catalog.source(c.topic)
+	if c.fresh.mayKnow(ctx, &err, c.topic) {
+		t, _, err = c.catalog.source(c.topic)
 	}
 	return t, err
 }
 
 // ask has a request carried out by the broker that leads a partition of the topic. That is looked for a while.
 func (c *coordinators[C, Q, A]) ask(ctx context.Context, t *topicState, number int32, r *Q) (*A, error) {
-	until := time.Now().Add(c.broker.leaders.wait)
+	until := time.Now().Add(c.leaders.wait)
 	for retries := leaderBackoff(); ; {
 		at, err := t.now().place(number)
 		if err != nil {
@@ -205,7 +182,7 @@ func (c *coordinators[C, Q, A]) askAt(ctx context.Context, target peerapi.Partit
 	q := c.question(r)
 	q.call, q.message = peerapi.CallCoordinate, &peerapi.Coordinate{Partition: target, Request: request}
 	var got peerapi.Coordinated
-	if _, err = c.broker.leaders.ask(ctx, at, q, &got); err != nil {
+	if _, err = c.leaders.ask(ctx, at, q, &got); err != nil {
 		return nil, err
 	}
 	answer := new(A)
@@ -226,22 +203,4 @@ func (c *coordinators[C, Q, A]) answer(ctx context.Context, p *partition.Partiti
 		return nil, err
 	}
 	return json.Marshal(answer)
-}
-
-// coordinate carries out what another broker asks of a coordinator.
-func (a *answerer) coordinate(ctx context.Context, m *peerapi.Coordinate, _ []byte) (*peerapi.Coordinated, error) {
-	internal := a.internal[m.Topic]
-	if internal == nil {
-		return nil, errcode.New(errcode.UnsupportedVersion, "this version of the broker has no coordinator for topic %q", m.Topic)
-	}
-	at, err := a.ledSource(m.Topic, m.Number) // a client could not write to it
-	if err != nil {
-		return nil, err
-	}
-	p, err := at.toWrite()
-	if err != nil {
-		return nil, err
-	}
-	answer, err := internal.answer(ctx, p, m.Request)
-	return &peerapi.Coordinated{Answer: answer}, err
 }

@@ -22,17 +22,17 @@ type derived struct {
 
 // askDerived asks the other brokers about a derivation and the partitions of its source that they lead; begun is as in
 // peerapi.Derivation. The error is one of a broker that has answered: others may have nothing to say.
-func (b *Broker) askDerived(ctx context.Context, id uint64, begun bool) (d derived, err error) {
-	if b.leaders.peers == nil {
+func (svc *derivationService) askDerived(ctx context.Context, id uint64, begun bool) (d derived, err error) {
+	if svc.leaders.peers == nil {
 		return d, nil
 	}
 	q := question{call: peerapi.CallDerivation, message: &peerapi.Derivation{ID: id, Begun: begun}, repeatable: true}
 	var mu sync.Mutex // covers d and err
 	var wait sync.WaitGroup
-	for _, other := range b.fresh.others() {
+	for _, other := range svc.fresh.others() {
 		wait.Go(func() {
 			var answer peerapi.Derived
-			_, failure := b.leaders.call(ctx, other, q, &answer)
+			_, failure := svc.leaders.call(ctx, other, q, &answer)
 			mu.Lock()
 			defer mu.Unlock()
 			if failure != nil && !q.mayRepeat(failure) {
@@ -52,11 +52,11 @@ func (b *Broker) askDerived(ctx context.Context, id uint64, begun bool) (d deriv
 
 // derivedOf is how far a derivation has come in each partition of its source, as the broker says that leads it, and what its
 // stages did at all brokers. err is why its pipeline cannot be loaded here.
-func (b *Broker) derivedOf(ctx context.Context, id uint64) (d derived, err error) {
-	progress, err := b.derivations.Progress(id)
+func (svc *derivationService) derivedOf(ctx context.Context, id uint64) (d derived, err error) {
+	progress, err := svc.manager.Progress(id)
 	ctx, cancel := context.WithTimeout(ctx, progressWait)
 	defer cancel()
-	told, _ := b.askDerived(ctx, id, false) // of what is not told, this broker says what it knows
+	told, _ := svc.askDerived(ctx, id, false) // of what is not told, this broker says what it knows
 	for _, p := range told.progress {
 		n, found := slices.BinarySearchFunc(progress, p.Partition, func(own derive.Progress, number int32) int { return int(own.Partition - number) })
 		switch {
@@ -66,24 +66,24 @@ func (b *Broker) derivedOf(ctx context.Context, id uint64) (d derived, err error
 			progress[n] = p
 		}
 	}
-	p := b.derivations.Pipeline(id) // last: what failed before the offsets above is in it
+	p := svc.manager.Pipeline(id) // last: what failed before the offsets above is in it
 	d = derived{progress, stageReport{failureShapes(p.Failures()), statShapes(p.Stats())}}
 	d.stages.add(told.stages)
 	return d, err
 }
 
 // settled says which replaced versions of derivations are needed no longer, at whichever broker.
-func (b *Broker) settled() []metadata.SettleDerivation {
-	if b.leaders.peers == nil {
-		return b.derivations.Settled(nil)
+func (svc *derivationService) settled() []metadata.SettleDerivation {
+	if svc.leaders.peers == nil {
+		return svc.manager.Settled(nil)
 	}
 	told := map[uint64][]derive.Progress{}
-	for _, d := range b.meta.Image().Derivations() {
+	for _, d := range svc.meta.Image().Derivations() {
 		if len(d.Retired) == 0 {
 			continue
 		}
-		all, _ := b.derivedOf(b.ctx, d.ID)
+		all, _ := svc.derivedOf(svc.lifetime, d.ID)
 		told[d.ID] = slices.DeleteFunc(all.progress, func(p derive.Progress) bool { return !p.Led })
 	}
-	return b.derivations.Settled(told)
+	return svc.manager.Settled(told)
 }

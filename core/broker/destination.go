@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 
+	"github.com/wasmill/wasmill/core/derive"
 	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/partition"
 	"github.com/wasmill/wasmill/core/peerapi"
 	"github.com/wasmill/wasmill/core/transform"
@@ -19,7 +21,7 @@ type destination struct {
 	phases  phases
 	leaders *leaders
 
-	transactions *transactions
+	transactions transactionCoordinator
 }
 
 // Position implements derive.Destination.
@@ -76,7 +78,7 @@ func (d *destination) Append(ctx context.Context, a partition.Append) (done part
 	if err != nil {
 		return partition.Appended{}, err
 	}
-	return d.transactions.append(ctx, p, d.target(), a)
+	return d.transactions.Append(ctx, p, d.target(), a)
 }
 
 // Sync implements derive.Destination.
@@ -148,4 +150,42 @@ func (d destinations) find(t transform.Topic, number int32) (*destination, error
 		return nil, err
 	}
 	return &destination{topic: t, number: number, at: at, phases: d.phases, leaders: d.leaders, transactions: d.transactions}, nil
+}
+
+// destinations is the catalog as pipelines and derivations see it.
+type destinations struct {
+	*catalog
+	phases  phases
+	image   func() *metadata.Image
+	leaders *leaders
+
+	transactions transactionCoordinator
+}
+
+// Topic implements transform.Topics.
+func (d destinations) Topic(name string) (transform.Topic, error) {
+	s, err := d.topic(name)
+	if err != nil {
+		return transform.Topic{}, err
+	}
+	return s.routing(), nil
+}
+
+// All implements derive.Topics.
+func (d destinations) All(yield func(transform.Topic) bool) {
+	for s := range d.states {
+		if !yield(s.routing()) {
+			return
+		}
+	}
+}
+
+// Followed implements derive.Topics.
+func (d destinations) Followed(name string) bool {
+	return d.image().Derived(func(topic string) bool { return topic == name })
+}
+
+// Destination implements derive.Topics.
+func (d destinations) Destination(t transform.Topic, number int32) (derive.Destination, error) {
+	return d.find(t, number)
 }

@@ -21,10 +21,9 @@ var dryRunPlaces = map[string]abi.Place{
 	"": abi.PlaceWrite, "write": abi.PlaceWrite, "view": abi.PlaceView, "derivation": abi.PlaceDerivation,
 }
 
-// DryRun runs a module on given records and returns every verdict. Nothing is written, nor is it seen in the module's log
-// and metrics. Routes are shown whether or not their topics exist, except in a view, which has none.
-func (b *Broker) DryRun(ctx context.Context, name string, version int, req DryRunRequest) (*DryRunResult, error) {
-	m, err := b.Module(ctx, name, version)
+// DryRun implements broker.Broker.DryRun.
+func (svc *moduleService) DryRun(ctx context.Context, name string, version int, req DryRunRequest) (*DryRunResult, error) {
+	m, err := svc.Module(ctx, name, version)
 	if err != nil {
 		return nil, err
 	}
@@ -39,7 +38,7 @@ func (b *Broker) DryRun(ctx context.Context, name string, version int, req DryRu
 	stages := storedStages([]api.Stage{
 		{Module: name, Version: m.Version, Config: req.Config, OnError: req.OnError, DeadLetterTopic: req.DeadLetterTopic, Limits: req.Limits},
 	})
-	trial, err := b.loader.Try(ctx, transform.Spec{Name: "dry-run of " + name, Place: place, Topic: req.Topic, Output: own, Trial: true, Stages: stages})
+	trial, err := svc.loader.Try(ctx, transform.Spec{Name: "dry-run of " + name, Place: place, Topic: req.Topic, Output: own, Trial: true, Stages: stages})
 	if err != nil {
 		return nil, err
 	}
@@ -47,7 +46,7 @@ func (b *Broker) DryRun(ctx context.Context, name string, version int, req DryRu
 
 	in := pipeline.Input{
 		Topic: req.Topic, Partition: req.Partition, Place: place, BaseOffset: -1, Records: req.Records, Trial: &engine.Trial{},
-		Leave: b.leaveTrial(own, place), // without MayStay, as every verdict is wanted
+		Leave: svc.leaveTrial(own, place), // without MayStay, as every verdict is wanted
 	}
 	var result pipeline.Result
 	started := time.Now()
@@ -60,22 +59,22 @@ func (b *Broker) DryRun(ctx context.Context, name string, version int, req DryRu
 		Logs: convert(in.Trial.Lines, func(l engine.LogLine) api.DryRunLine {
 			return api.DryRunLine{Level: strings.ToLower(l.Level.String()), Line: l.Text}
 		}),
-		MissingTopics: b.missingTopics(result.Routed),
+		MissingTopics: svc.missingTopics(result.Routed),
 	}
 	return done, measureAlone(ctx, trial, in, done.Verdicts)
 }
 
 // leaveTrial refuses what could not be stored in use: the module fails on those records here too. own is the topic of records that
 // no action sends elsewhere. A topic that there is not takes everything.
-func (b *Broker) leaveTrial(own string, place abi.Place) func(*pipeline.Leaving) error {
+func (svc *moduleService) leaveTrial(own string, place abi.Place) func(*pipeline.Leaving) error {
 	if place == abi.PlaceView {
 		return transform.RefuseRoute
 	}
-	outputs := transform.NewOutputs(b.writer.destinations, nil)
+	outputs := transform.NewOutputs(svc.writer.destinations, nil)
 	to, missing := outputs.Topic(own)
 	return func(l *pipeline.Leaving) error {
 		switch {
-		case l.Topic != "" && !b.isMissing(l.Topic):
+		case l.Topic != "" && !svc.isMissing(l.Topic):
 			return outputs.Check(l)
 		case l.Topic == "" && missing == nil && (place == abi.PlaceDerivation || !l.Intact):
 			return to.Fits(l.Record, record.CodecNone)
@@ -84,16 +83,16 @@ func (b *Broker) leaveTrial(own string, place abi.Place) func(*pipeline.Leaving)
 	}
 }
 
-func (b *Broker) isMissing(topicName string) bool {
-	_, err := b.catalog.topic(topicName)
+func (svc *moduleService) isMissing(topicName string) bool {
+	_, err := svc.catalog.topic(topicName)
 	return errcode.Is(err, errcode.UnknownTopicOrPartition)
 }
 
 // missingTopics are those of routed records that there are not.
-func (b *Broker) missingTopics(routed []pipeline.Emitted) []string {
+func (svc *moduleService) missingTopics(routed []pipeline.Emitted) []string {
 	var missing []string
 	for _, e := range routed {
-		if b.isMissing(e.Topic) && !slices.Contains(missing, e.Topic) {
+		if svc.isMissing(e.Topic) && !slices.Contains(missing, e.Topic) {
 			missing = append(missing, e.Topic)
 		}
 	}

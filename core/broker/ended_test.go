@@ -67,19 +67,19 @@ func TestDeletedDerivationsLeaveNoPositions(t *testing.T) {
 		t.Error("the position of another derivation is forgotten")
 	}
 	// Neither what runs nor what is only not running has ended.
-	b.derivations.Close()
-	if b.derivations.Runs(b.meta.Image().Derivation("kept").ID) || b.ended(origins["kept"]) {
+	b.manager.Close()
+	if b.manager.Runs(b.meta.Image().Derivation("kept").ID) || b.origins.ended(origins["kept"]) {
 		t.Error("a derivation that is not deleted and does not run has ended")
 	}
-	if !b.ended(origins["gone"]) || b.ended("derivation/99/0") || b.ended("another/1/0/1") {
+	if !b.origins.ended(origins["gone"]) || b.origins.ended("derivation/99/0") || b.origins.ended("another/1/0/1") {
 		t.Error("a deleted derivation has not ended, or one that is not known yet has, or what is none")
 	}
 	deleted := &metadata.Derivation{ID: 1, Name: "slow to end", Topic: "source", Output: "derived"}
 	if origins["gone"] != "derivation/1/0" {
 		deleted.ID = 2
 	}
-	b.derivations.Reconcile(t.Context(), []derive.Spec{{Derivation: deleted}})
-	if b.ended(origins["gone"]) {
+	b.manager.Reconcile(t.Context(), []derive.Spec{{Derivation: deleted}})
+	if b.origins.ended(origins["gone"]) {
 		t.Error("a derivation has ended whose tasks run")
 	}
 }

@@ -80,7 +80,7 @@ func TestReplacedPlanIsClaimed(t *testing.T) {
 			t.Errorf("%s/%d knows epoch %d, %v; it is %d", d.topic.Name, d.number, at.Next, err, f.Epoch)
 		}
 	}
-	if p.b.ended(f.Origin) {
+	if p.b.origins.ended(f.Origin) {
 		t.Error("the fence of a topic that is there has ended")
 	}
 	if err := p.b.DeletePipeline(t.Context(), "in", nil); err != nil {
@@ -89,7 +89,7 @@ func TestReplacedPlanIsClaimed(t *testing.T) {
 	if err := p.b.DeleteTopic(t.Context(), "in"); err != nil {
 		t.Fatal(err)
 	}
-	if !p.b.ended(f.Origin) {
+	if !p.b.origins.ended(f.Origin) {
 		t.Error("the fence of a deleted topic has not ended")
 	}
 }

@@ -33,27 +33,26 @@ func keepBuffer(buf *[]byte) {
 	}
 }
 
-// Fetch reads from every partition asked for. It answers as soon as MinBytes of batches are there, a
-// partition has more than one read takes, fails or is deleted, or Wait is over; a request that waits holds no buffer. The answer's
-// buffers belong to the caller until Release. The call's own error is for requests that name nothing or
-// when the broker is out of memory for answers; what fails in one partition is that partition's error.
-func (b *Broker) Fetch(ctx context.Context, req FetchRequest) (*FetchResponse, error) {
+// Fetch implements broker.Broker.Fetch.
+func (r *reader) Fetch(ctx context.Context, req FetchRequest) (*FetchResponse, error) {
 	if len(req.Partitions) == 0 {
 		return nil, errcode.New(errcode.InvalidRequest, "fetch: the request names no partitions")
 	}
-	ctx, ph := b.reader.phases.begin(ctx, phaseFetch, "", AnyPartition)
-	var resp *FetchResponse
-	var err error
-	if b.leaders.peers == nil {
-		resp, err = b.reader.fetch(ctx, req)
-	} else {
-		resp, err = b.reader.fetchAnywhere(ctx, req)
-	}
+	ctx, ph := r.phases.begin(ctx, phaseFetch, "", AnyPartition)
+	resp, err := r.fetchUncounted(ctx, req)
 	if err == nil {
-		b.reader.observer.Fetched(resp)
+		r.observer.Fetched(resp)
 	}
 	ph.end(err)
 	return resp, err
+}
+
+// fetchUncounted is Fetch without a report to the observer.
+func (r *reader) fetchUncounted(ctx context.Context, req FetchRequest) (*FetchResponse, error) {
+	if r.leaders.peers == nil {
+		return r.fetch(ctx, req)
+	}
+	return r.fetchAnywhere(ctx, req)
 }
 
 // reader is the way of records out.
@@ -62,13 +61,18 @@ type reader struct {
 	leaders  *leaders
 	fresh    *freshness
 	phases   phases
-	observer Observer
+	observer fetchObserver
 	loader   *transform.Loader
 	answers  *admission.Budget // memory of all answers
 	guests   *guestShares
 	// ownPipelines is the memory for fetches that bring a pipeline of their own.
 	ownPipelines *guests
 	lifetime     context.Context // of the broker: waits end with it
+}
+
+// fetchObserver is the part of broker.Observer that counts fetches.
+type fetchObserver interface {
+	Fetched(response *FetchResponse)
 }
 
 func (r *reader) fetch(ctx context.Context, req FetchRequest) (*FetchResponse, error) {
@@ -89,7 +93,7 @@ func (r *reader) fetch(ctx context.Context, req FetchRequest) (*FetchResponse, e
 			resp.Release()
 			continue
 		}
-		if final || resp.enough(req.MinBytes) || req.Wait <= 0 || r.lifetime.Err() != nil {
+		if final || hasEnough(resp, req.MinBytes) || req.Wait <= 0 || r.lifetime.Err() != nil {
 			return resp, nil
 		}
 		resp.Release() // the bounds stay, the memory is given back while waiting

@@ -75,7 +75,7 @@ func (r *reader) fetchAnywhere(ctx context.Context, asked FetchRequest) (*FetchR
 		} else {
 			resp, err = r.fetchShares(ctx, req, all)
 		}
-		if err != nil || resp.bytes() > 0 || !resp.misdirected() || ctx.Err() != nil || r.lifetime.Err() != nil || time.Since(began) > r.leaders.wait/readsSooner {
+		if err != nil || batchBytes(resp) > 0 || !resp.misdirected() || ctx.Err() != nil || r.lifetime.Err() != nil || time.Since(began) > r.leaders.wait/readsSooner {
 			return r.fromFollowers(ctx, req, resp), err
 		}
 		resp.Release()
@@ -112,25 +112,6 @@ func (r *reader) fromFollowers(ctx context.Context, req FetchRequest, resp *Fetc
 	return &FetchResponse{Partitions: resp.Partitions, Held: resp.Held + found.Held, release: func() { release(); found.Release() }}
 }
 
-func (r *FetchResponse) bytes() (n int) {
-	for i := range r.Partitions {
-		n += len(r.Partitions[i].Batches)
-	}
-	return n
-}
-
-// enough reports whether the answer has minBytes, or all that one read of a partition gives: no wait adds to that. It may be
-// little, as markers, aborted records and what a view leaves out count towards MaxBytes.
-func (r *FetchResponse) enough(minBytes int) bool {
-	return r.bytes() >= max(minBytes, 1) ||
-		slices.ContainsFunc(r.Partitions, func(p FetchedPartition) bool { return len(p.Batches) > 0 && p.NextOffset < p.HighWatermark })
-}
-
-// failed reports whether there is no use in waiting for records.
-func (r *FetchResponse) failed() bool {
-	return slices.ContainsFunc(r.Partitions, func(p FetchedPartition) bool { return p.Err != nil })
-}
-
 // misdirected reports whether a broker was asked for a partition that it does not lead.
 func (r *FetchResponse) misdirected() bool {
 	return slices.ContainsFunc(r.Partitions, func(p FetchedPartition) bool { return p.Err != nil && p.Err.Code == errcode.NotLeaderOrFollower })
@@ -146,9 +127,9 @@ func (r *reader) fetchShares(ctx context.Context, req FetchRequest, all []share)
 		if err != nil {
 			return nil, err
 		}
-		bytes := resp.bytes()
+		bytes := batchBytes(resp)
 		req.Wait = time.Until(until)
-		if resp.enough(req.MinBytes) || resp.failed() || req.Wait <= 0 || ctx.Err() != nil || r.lifetime.Err() != nil {
+		if hasEnough(resp, req.MinBytes) || hasError(resp) || req.Wait <= 0 || ctx.Err() != nil || r.lifetime.Err() != nil {
 			return resp, nil
 		}
 		resp.Release() // the bounds stay, the memory is given back while waiting
@@ -160,7 +141,7 @@ func (r *reader) fetchShares(ctx context.Context, req FetchRequest, all []share)
 		if err != nil {
 			return nil, err
 		}
-		if bytes == 0 && found.bytes() >= req.MinBytes {
+		if bytes == 0 && batchBytes(found) >= req.MinBytes {
 			for i := range found.Partitions {
 				if found.Partitions[i].Topic == "" { // its broker has not answered
 					found.Partitions[i] = resp.Partitions[i]
@@ -180,7 +161,7 @@ func (r *reader) fetchAll(ctx context.Context, req FetchRequest, all []share) (*
 // fetchFirst asks all brokers at once, and ends their wait when one has something. What has no topic in the answer belongs
 // to brokers that had nothing until then.
 func (r *reader) fetchFirst(ctx context.Context, req FetchRequest, all []share) (*FetchResponse, error) {
-	return r.fetchBeside(ctx, req, all, func(resp *FetchResponse) bool { return resp.bytes() > 0 || resp.failed() })
+	return r.fetchBeside(ctx, req, all, func(resp *FetchResponse) bool { return batchBytes(resp) > 0 || hasError(resp) })
 }
 
 func (r *reader) fetchBeside(ctx context.Context, req FetchRequest, all []share, enough func(*FetchResponse) bool) (*FetchResponse, error) {
@@ -211,7 +192,7 @@ func (r *reader) fetchBeside(ctx context.Context, req FetchRequest, all []share,
 			case err != nil && !ended:
 				failure, ended = err, true
 			case err != nil:
-			case ended && resp.bytes() == 0:
+			case ended && batchBytes(resp) == 0:
 				resp.Release()
 			default:
 				for i, n := range s.index {
@@ -260,7 +241,7 @@ func (r *reader) fetchShare(ctx context.Context, req FetchRequest, s share) (*Fe
 		return nil, err
 	}
 	// Nothing is held while the other broker waits for records: the memory is counted when they are there.
-	if held := r.answers.Clip(int64(resp.bytes())); r.answers.TryAcquire(held) {
+	if held := r.answers.Clip(int64(batchBytes(resp))); r.answers.TryAcquire(held) {
 		return r.holding(resp, held), nil
 	}
 	room = r.answers.Clip(room)
@@ -272,7 +253,7 @@ func (r *reader) fetchShare(ctx context.Context, req FetchRequest, s share) (*Fe
 		r.answers.Release(room)
 		return nil, err
 	}
-	return r.holding(resp, settle(r.answers, room, int64(resp.bytes()))), nil
+	return r.holding(resp, settle(r.answers, room, int64(batchBytes(resp)))), nil
 }
 
 // unanswered is an answer without records, in which each partition has the same error, or none.

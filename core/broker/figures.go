@@ -16,20 +16,20 @@ import (
 // A write pipeline runs where the partitions of its topic are led. Each broker counts what its stages did there, and what came
 // of comparing its candidate; who asks gets the sums.
 
-// Pipeline describes a topic's write pipeline, and what it did at the brokers that can be reached.
-func (b *Broker) Pipeline(ctx context.Context, topicName string) (*api.Pipeline, error) {
-	p, err := b.pipelineHere(topicName)
-	if err != nil || b.opts.Peers == nil {
+// Pipeline implements broker.Broker.Pipeline.
+func (svc *transformService) Pipeline(ctx context.Context, topicName string) (*api.Pipeline, error) {
+	p, err := svc.pipelineHere(topicName)
+	if err != nil || svc.peers == nil {
 		return p, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, progressWait)
 	defer cancel()
 	var mu sync.Mutex // covers p
 	var wait sync.WaitGroup
-	for _, id := range b.fresh.others() {
+	for _, id := range svc.fresh.others() {
 		wait.Go(func() {
 			var other api.Pipeline
-			answer, err := b.opts.Peers.Call(ctx, id, servicePipeline, []byte(topicName))
+			answer, err := svc.peers.Call(ctx, id, servicePipeline, []byte(topicName))
 			if err != nil || json.Unmarshal(answer, &other) != nil {
 				return // it counts when it answers again
 			}
@@ -45,12 +45,12 @@ func (b *Broker) Pipeline(ctx context.Context, topicName string) (*api.Pipeline,
 }
 
 // pipelineHere describes a topic's write pipeline, and what it did at this broker.
-func (b *Broker) pipelineHere(topicName string) (*api.Pipeline, error) {
-	t, err := b.catalog.topic(topicName)
+func (svc *transformService) pipelineHere(topicName string) (*api.Pipeline, error) {
+	t, err := svc.catalog.topic(topicName)
 	if err != nil {
 		return nil, err
 	}
-	m := b.meta.Image().Pipeline(topicName)
+	m := svc.meta.Image().Pipeline(topicName)
 	if m == nil {
 		return nil, errcode.New(errcode.NotFound, "topic %q has no write pipeline; set one with PUT /v1/topics/%s/pipeline", topicName, topicName)
 	}
@@ -63,8 +63,8 @@ func (b *Broker) pipelineHere(topicName string) (*api.Pipeline, error) {
 }
 
 // answerPipeline is pipelineHere for another broker.
-func (b *Broker) answerPipeline(_ context.Context, _ raft.ServerID, topicName []byte) ([]byte, error) {
-	p, err := b.pipelineHere(string(topicName))
+func (svc *transformService) answerPipeline(_ context.Context, _ raft.ServerID, topicName []byte) ([]byte, error) {
+	p, err := svc.pipelineHere(string(topicName))
 	if err != nil {
 		return nil, err
 	}

@@ -95,17 +95,17 @@ func (e end) Call(ctx context.Context, to raft.ServerID, number uint8, payload .
 	return answer, nil
 }
 
-// cluster is some brokers with the same metadata, each in a group of its own. Partition n of a topic is led by broker n,
+// wiredCluster is some brokers with the same metadata, each in a group of its own. Partition n of a topic is led by broker n,
 // counted round.
-type cluster struct {
+type wiredCluster struct {
 	*wire
 	brokers []*Broker
 	opened  map[string]*partition.Partition // by broker, topic and partition
 }
 
-func startCluster(t testing.TB, n int) *cluster {
+func startCluster(t testing.TB, n int) *wiredCluster {
 	t.Helper()
-	c := &cluster{wire: newWire(), opened: map[string]*partition.Partition{}}
+	c := &wiredCluster{wire: newWire(), opened: map[string]*partition.Partition{}}
 	for i := range n {
 		id := fmt.Sprint(i + 1)
 		b := start(t, Options{BrokerID: id, Peers: end{c.wire, raft.ServerID(id)}})
@@ -116,7 +116,7 @@ func startCluster(t testing.TB, n int) *cluster {
 }
 
 // each makes the same change of the metadata at all brokers.
-func (c *cluster) each(t testing.TB, change func(b *Broker) error) {
+func (c *wiredCluster) each(t testing.TB, change func(b *Broker) error) {
 	t.Helper()
 	for _, b := range c.brokers {
 		if err := change(b); err != nil {
@@ -125,7 +125,7 @@ func (c *cluster) each(t testing.TB, change func(b *Broker) error) {
 	}
 }
 
-func (c *cluster) makeTopic(t testing.TB, name string, partitions int32) {
+func (c *wiredCluster) makeTopic(t testing.TB, name string, partitions int32) {
 	t.Helper()
 	c.each(t, func(b *Broker) error {
 		_, err := b.CreateTopic(t.Context(), api.TopicSpec{Name: name, Partitions: partitions})
@@ -140,7 +140,7 @@ func (c *cluster) makeTopic(t testing.TB, name string, partitions int32) {
 }
 
 // lead makes a broker lead a partition. The others know where it may be, and not where it is.
-func (c *cluster) lead(t testing.TB, name string, number int32, leader int) {
+func (c *wiredCluster) lead(t testing.TB, name string, number int32, leader int) {
 	t.Helper()
 	for i, b := range c.brokers {
 		var others []remote
@@ -192,7 +192,7 @@ func TestAnyBrokerServes(t *testing.T) {
 func TestSameAnswerFromAnyBroker(t *testing.T) {
 	spread := startCluster(t, 3)
 	alone := startCluster(t, 1)
-	for _, c := range []*cluster{spread, alone} {
+	for _, c := range []*wiredCluster{spread, alone} {
 		c.makeTopic(t, "plain", 4)
 		c.makeTopic(t, "filtered", 4)
 		c.makeTopic(t, wasmtest.CommandTopic, 3)

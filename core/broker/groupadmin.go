@@ -12,18 +12,18 @@ import (
 	"github.com/wasmill/wasmill/core/metadata"
 )
 
-// Groups lists the consumer groups by name, without their members and partitions.
-func (b *Broker) Groups(ctx context.Context) ([]api.Group, error) {
-	t, err := b.consumers.find(ctx)
+// Groups implements broker.Broker.Groups.
+func (svc *groups) Groups(ctx context.Context) ([]api.Group, error) {
+	t, err := svc.find(ctx)
 	if errcode.Is(err, errcode.UnknownTopicOrPartition) {
 		return []api.Group{}, nil
 	}
 	if err != nil {
 		return nil, err
 	}
-	groups, ends := []api.Group{}, b.logEnds()
+	groups, ends := []api.Group{}, svc.logEnds()
 	for number := range t.meta.Partitions {
-		answer, err := b.consumers.ask(ctx, t, number, &coordinator.Request{Do: coordinator.List})
+		answer, err := svc.ask(ctx, t, number, &coordinator.Request{Do: coordinator.List})
 		if err != nil {
 			return nil, err
 		}
@@ -33,15 +33,15 @@ func (b *Broker) Groups(ctx context.Context) ([]api.Group, error) {
 			groups = append(groups, g)
 		}
 	}
-	slices.SortFunc(groups, func(a, b api.Group) int { return strings.Compare(a.Name, b.Name) })
+	slices.SortFunc(groups, func(a, svc api.Group) int { return strings.Compare(a.Name, svc.Name) })
 	return groups, nil
 }
 
-// CoordinatedGroups describes the groups that this broker coordinates, without their members, for metrics.
-func (b *Broker) CoordinatedGroups(ctx context.Context) []api.Group {
+// CoordinatedGroups implements broker.Broker.CoordinatedGroups.
+func (svc *groups) CoordinatedGroups(ctx context.Context) []api.Group {
 	var groups []api.Group
-	ends := b.logEnds()
-	for c := range b.consumers.led {
+	ends := svc.logEnds()
+	for c := range svc.led {
 		answer, err := c.Serve(ctx, &coordinator.Request{Do: coordinator.List})
 		if err != nil {
 			continue // another broker shows them now
@@ -53,34 +53,34 @@ func (b *Broker) CoordinatedGroups(ctx context.Context) []api.Group {
 	return groups
 }
 
-// Group describes a consumer group.
-func (b *Broker) Group(ctx context.Context, name string) (*api.Group, error) {
-	answer, err := b.coordinate(ctx, &coordinator.Request{Do: coordinator.Describe, Group: name})
+// Group implements broker.Broker.Group.
+func (svc *groups) Group(ctx context.Context, name string) (*api.Group, error) {
+	answer, err := svc.coordinate(ctx, &coordinator.Request{Do: coordinator.Describe, Group: name})
 	if err != nil {
 		return nil, err
 	}
-	g := groupShape(ctx, &answer.Groups[0], b.logEnds())
+	g := groupShape(ctx, &answer.Groups[0], svc.logEnds())
 	return &g, nil
 }
 
-// DeleteGroup deletes a consumer group without members, with its offsets.
-func (b *Broker) DeleteGroup(ctx context.Context, name string) error {
-	_, err := b.coordinate(ctx, &coordinator.Request{Do: coordinator.Delete, Group: name})
+// DeleteGroup implements broker.Broker.DeleteGroup.
+func (svc *groups) DeleteGroup(ctx context.Context, name string) error {
+	_, err := svc.coordinate(ctx, &coordinator.Request{Do: coordinator.Delete, Group: name})
 	if err == nil {
-		logCall(ctx, b.logger, "consumer group deleted", "group", name)
+		logCall(ctx, svc.logger, "consumer group deleted", "group", name)
 	}
 	return err
 }
 
-// ResetGroup sets the offsets of a group in partitions of a topic, nil for all, and returns them. Members go on there.
-func (b *Broker) ResetGroup(ctx context.Context, name, topic string, partitions []int32, to GroupPlace) ([]api.GroupOffset, error) {
+// ResetGroup implements broker.Broker.ResetGroup.
+func (svc *groups) ResetGroup(ctx context.Context, name, topic string, partitions []int32, to GroupPlace) ([]api.GroupOffset, error) {
 	if err := metadata.CheckName(errcode.InvalidGroupID, "consumer group", name); err != nil {
 		return nil, err
 	}
 	if to.Offset >= 0 {
 		to.OffsetSpec = OffsetSpec{At: OffsetLatest}
 	}
-	offsets, logs, err := logEpochs{b}.offsetsAt(ctx, topic, partitions, to.OffsetSpec, true)
+	offsets, logs, err := svc.offsetsAt(ctx, topic, partitions, to.OffsetSpec, true)
 	if err != nil {
 		return nil, err
 	}
@@ -90,10 +90,10 @@ func (b *Broker) ResetGroup(ctx context.Context, name, topic string, partitions 
 		}
 	}
 	reset := &coordinator.Request{Do: coordinator.Reset, Group: name, Offsets: offsets, Logs: logs}
-	if _, err := b.coordinate(ctx, reset); err != nil {
+	if _, err := svc.coordinate(ctx, reset); err != nil {
 		return nil, err
 	}
-	logCall(ctx, b.logger, "consumer group reset", "group", name, "topic", topic)
+	logCall(ctx, svc.logger, "consumer group reset", "group", name, "topic", topic)
 	return convert(offsets, func(o coordinator.Offset) api.GroupOffset {
 		return api.GroupOffset{Topic: o.Topic, Partition: o.Number, Offset: o.Offset}
 	}), nil
@@ -103,22 +103,6 @@ func (b *Broker) ResetGroup(ctx context.Context, name, topic string, partitions 
 type GroupPlace struct {
 	OffsetSpec
 	Offset int64
-}
-
-// logEnds returns what finds the states of a topic's partitions, asking for each topic once. Of one that is not there, there
-// are none.
-func (b *Broker) logEnds() func(ctx context.Context, topic string) []api.PartitionState {
-	known := map[string][]api.PartitionState{}
-	return func(ctx context.Context, topic string) []api.PartitionState {
-		states, asked := known[topic]
-		if !asked {
-			if t, err := b.Topic(ctx, topic); err == nil {
-				states = t.State
-			}
-			known[topic] = states
-		}
-		return states
-	}
 }
 
 func groupShape(ctx context.Context, v *coordinator.View, ends func(ctx context.Context, topic string) []api.PartitionState) api.Group {

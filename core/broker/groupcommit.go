@@ -10,12 +10,11 @@ import (
 	"github.com/wasmill/wasmill/core/coordinator"
 )
 
-// CommitGroupProgress is CommitGroup that also reports whether the member should fetch again: its assignment has
-// changed since the position's generation, or it has partitions to release.
-func (b *Broker) CommitGroupProgress(ctx context.Context, group string, at api.GroupPosition) (bool, error) {
+// CommitGroupProgress implements broker.Broker.CommitGroupProgress.
+func (svc *groups) CommitGroupProgress(ctx context.Context, group string, at api.GroupPosition) (bool, error) {
 	r := offsetsRequest(coordinator.Commit, group, &at)
-	r.Logs = endsBefore(ctx, b, r.Offsets)
-	answer, err := b.coordinate(ctx, r)
+	r.Logs = svc.endsBefore(ctx, r.Offsets)
+	answer, err := svc.coordinate(ctx, r)
 	if err != nil {
 		return false, unknownMember(r, err)
 	}
@@ -24,10 +23,10 @@ func (b *Broker) CommitGroupProgress(ctx context.Context, group string, at api.G
 
 // endsBefore returns the logs that end before an offset of a commit. A partition without a reachable leader does not
 // block the commit: its next leader has a later epoch, so the next fetch validates the offset.
-func endsBefore(ctx context.Context, b *Broker, offsets []coordinator.Offset) []coordinator.LogState {
+func (svc *groups) endsBefore(ctx context.Context, offsets []coordinator.Offset) []coordinator.LogState {
 	var unknown []coordinator.Offset
 	for _, o := range offsets {
-		at, err := b.reader.placeOf(&FetchPartition{Topic: o.Topic, Partition: o.Number})
+		at, err := svc.reader.placeOf(&FetchPartition{Topic: o.Topic, Partition: o.Number})
 		if err == nil && o.Offset > at.knownEnd() {
 			unknown = append(unknown, o)
 		}
@@ -42,9 +41,9 @@ func endsBefore(ctx context.Context, b *Broker, offsets []coordinator.Offset) []
 	all.SetLimit(appendParallelism)
 	for i, o := range unknown {
 		all.Go(func() error {
-			end, err := b.ResolveOffset(ctx, o.Topic, o.Number, OffsetSpec{At: OffsetLatest})
+			end, err := svc.reader.ResolveOffset(ctx, o.Topic, o.Number, OffsetSpec{At: OffsetLatest})
 			if err == nil && end < o.Offset { // only a refusal needs a confirmed leader
-				end, err = b.ResolveOffset(ctx, o.Topic, o.Number, OffsetSpec{At: offsetConfirmedEnd})
+				end, err = svc.reader.ResolveOffset(ctx, o.Topic, o.Number, OffsetSpec{At: offsetConfirmedEnd})
 			}
 			if err == nil && end < o.Offset {
 				logs[i] = coordinator.LogState{Partition: o.Partition, End: &end}
@@ -53,18 +52,7 @@ func endsBefore(ctx context.Context, b *Broker, offsets []coordinator.Offset) []
 		})
 	}
 	if err := all.Wait(); err != nil {
-		b.logger.Debug("cannot compare a committed offset with the end of its log", "error", err)
+		svc.logger.Debug("cannot compare a committed offset with the end of its log", "error", err)
 	}
 	return slices.DeleteFunc(logs, func(l coordinator.LogState) bool { return l.End == nil })
-}
-
-// knownEnd is an offset that the partition is known to have reached, without a request to its leader.
-func (at *place) knownEnd() (end int64) {
-	if at.replica != nil {
-		end = at.replica.Bounds().HighWatermark
-	}
-	if !at.here() {
-		end = max(end, at.others.fetchedEnd.Load())
-	}
-	return end
 }

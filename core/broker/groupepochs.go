@@ -14,15 +14,15 @@ import (
 // checkFetch keeps a group from skipping records. A member gets records only from the topic that its offsets refer to,
 // and records of a later leader epoch only after its position is validated and the group has stored that epoch. If
 // repeat is true, the fetched records must be discarded.
-func (e logEpochs) checkFetch(ctx context.Context, f *GroupFetch, out *GroupFetched) (repeat bool, err error) {
+func (svc *groups) checkFetch(ctx context.Context, f *GroupFetch, out *GroupFetched) (repeat bool, err error) {
 	var suspect []int
 	for i := range out.Partitions {
 		switch p, known := &out.Partitions[i], out.reads[i]; {
-		case p.topicID == 0 || known.TopicID == 0:
-		case p.topicID != known.TopicID:
+		case epochOf(p).TopicID == 0 || known.TopicID == 0:
+		case epochOf(p).TopicID != known.TopicID:
 			out.withhold(i, errReplaced(p))
-		case p.Err != nil && !p.outOfRange():
-		case p.leaderEpoch > known.LeaderEpoch || p.outOfRange():
+		case p.Err != nil && !isOutOfRange(p):
+		case epochOf(p).LeaderEpoch > known.LeaderEpoch || isOutOfRange(p):
 			suspect = append(suspect, i)
 		}
 	}
@@ -30,10 +30,10 @@ func (e logEpochs) checkFetch(ctx context.Context, f *GroupFetch, out *GroupFetc
 		return false, nil
 	}
 	r := memberRequest(coordinator.Advance, f.Group, &api.GroupPosition{Member: f.At.Member, Generation: out.Generation})
-	if r.Logs = e.validateAll(ctx, out, suspect); len(r.Logs) == 0 {
+	if r.Logs = svc.validateAll(ctx, out, suspect); len(r.Logs) == 0 {
 		return false, nil
 	}
-	if _, err := e.broker.coordinate(ctx, r); err != nil {
+	if _, err := svc.coordinate(ctx, r); err != nil {
 		if errcode.Is(err, errcode.IllegalGeneration) {
 			return true, nil
 		}
@@ -42,7 +42,7 @@ func (e logEpochs) checkFetch(ctx context.Context, f *GroupFetch, out *GroupFetc
 	for _, l := range r.Logs {
 		if l.End != nil {
 			repeat = true
-			e.broker.logger.Warn("consumer group rewound: its position is not in the log",
+			svc.logger.Warn("consumer group rewound: its position is not in the log",
 				"group", f.Group, "topic", l.Topic, "partition", l.Number, "diverges_at", *l.End)
 		}
 	}
@@ -50,7 +50,7 @@ func (e logEpochs) checkFetch(ctx context.Context, f *GroupFetch, out *GroupFetc
 }
 
 // validateAll validates the member's positions in some partitions of a fetch, and returns the results to be stored.
-func (e logEpochs) validateAll(ctx context.Context, out *GroupFetched, indexes []int) []coordinator.LogState {
+func (svc *groups) validateAll(ctx context.Context, out *GroupFetched, indexes []int) []coordinator.LogState {
 	ctx, cancel := context.WithTimeout(ctx, lookupWait)
 	defer cancel()
 	logs := make([]coordinator.LogState, len(indexes))
@@ -58,7 +58,7 @@ func (e logEpochs) validateAll(ctx context.Context, out *GroupFetched, indexes [
 	all.SetLimit(appendParallelism)
 	for n, i := range indexes {
 		all.Go(func() error {
-			logs[n] = e.validatePosition(ctx, out, i)
+			logs[n] = svc.validatePosition(ctx, out, i)
 			return nil
 		})
 	}
@@ -67,14 +67,14 @@ func (e logEpochs) validateAll(ctx context.Context, out *GroupFetched, indexes [
 }
 
 // validatePosition returns the zero value if there is nothing to store.
-func (e logEpochs) validatePosition(ctx context.Context, out *GroupFetched, i int) coordinator.LogState {
+func (svc *groups) validatePosition(ctx context.Context, out *GroupFetched, i int) coordinator.LogState {
 	p, known, position := &out.Partitions[i], out.reads[i], out.Asked[i].Offset
-	state := coordinator.LogState{Partition: known.Partition, LeaderEpoch: p.leaderEpoch}
+	state := coordinator.LogState{Partition: known.Partition, LeaderEpoch: epochOf(p).LeaderEpoch}
 	switch {
 	case known.LeaderEpoch == 0 && position > p.HighWatermark:
 		return coordinator.LogState{} // left to setBack
 	case known.LeaderEpoch != 0:
-		valid, err := e.validate(ctx, p.Topic, p.Partition, known.LeaderEpoch, position)
+		valid, err := svc.validate(ctx, p.Topic, p.Partition, known.LeaderEpoch, position)
 		if err == nil && valid.TopicID != known.TopicID {
 			err = errReplaced(p)
 		}
@@ -95,23 +95,4 @@ func (e logEpochs) validatePosition(ctx context.Context, out *GroupFetched, i in
 func (out *GroupFetched) withhold(i int, err *errcode.Error) {
 	p := &out.Partitions[i]
 	p.Batches, p.NextOffset, p.Err = nil, out.Asked[i].Offset, err
-}
-
-// resolve is ResolveOffset with the state of the log that the offset refers to. The epoch is read before and after the
-// offset: an older epoch would rewind the group, and a newer one would hide a truncation.
-func (e logEpochs) resolve(ctx context.Context, state *coordinator.LogState, spec OffsetSpec) (int64, error) {
-	for {
-		before, err := e.validate(ctx, state.Topic, state.Number, 0, 0)
-		if err != nil {
-			return 0, err
-		}
-		offset, err := e.broker.ResolveOffset(ctx, state.Topic, state.Number, spec)
-		if err != nil {
-			return 0, err
-		}
-		if after, err := e.validate(ctx, state.Topic, state.Number, 0, 0); err != nil || after == before {
-			state.TopicID, state.LeaderEpoch = after.TopicID, after.LeaderEpoch
-			return offset, err
-		}
-	}
 }

@@ -131,15 +131,16 @@ func TestGroupChecksRemotePartitions(t *testing.T) {
 	c.makeTopic(t, "orders", 2)
 	b, ctx := c.brokers[0], t.Context()
 	put(t, b, "orders", 1, "a")
-	resp, err := b.Fetch(ctx, FetchRequest{Partitions: []FetchPartition{{Topic: "orders", Partition: 1}}, identify: true})
+	req := FetchRequest{Partitions: []FetchPartition{{Topic: "orders", Partition: 1}}}
+	resp, err := b.Fetch(ctx, withEpochs(req, true))
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer resp.Release()
-	p := resp.Partitions[0]
-	for epoch, want := range map[int32]int64{p.leaderEpoch: 1, p.leaderEpoch - 1: 0} {
-		got, err := logEpochs{b}.validate(ctx, "orders", 1, epoch, 5)
-		if err != nil || got.Offset != want || got.TopicID != p.topicID || got.LeaderEpoch != p.leaderEpoch {
+	p := epochOf(&resp.Partitions[0])
+	for epoch, want := range map[int32]int64{p.LeaderEpoch: 1, p.LeaderEpoch - 1: 0} {
+		got, err := b.consumers.validate(ctx, "orders", 1, epoch, 5)
+		if err != nil || got.Offset != want || got.TopicID != p.TopicID || got.LeaderEpoch != p.LeaderEpoch {
 			t.Errorf("epoch %d: got %+v, %v; want offset %d", epoch, got, err, want)
 		}
 	}

@@ -41,12 +41,11 @@ type GroupFetched struct {
 // unstableWait is how long a fetch waits for records until it asks again whether a transaction has ended.
 const unstableWait = 50 * time.Millisecond
 
-// FetchGroup reads what a member is to read, from where it has come to. When others wait for a partition of the member, it
-// answers at once: the member gives that up with its next question.
-func (b *Broker) FetchGroup(ctx context.Context, f GroupFetch) (*GroupFetched, error) {
+// FetchGroup implements broker.Broker.FetchGroup.
+func (svc *groups) FetchGroup(ctx context.Context, f GroupFetch) (*GroupFetched, error) {
 	heartbeat := memberRequest(coordinator.Heartbeat, f.Group, &f.At)
 	for until := time.Now().Add(f.Wait); ; {
-		is, err := b.coordinate(ctx, heartbeat)
+		is, err := svc.coordinate(ctx, heartbeat)
 		if err != nil {
 			return nil, unknownMember(heartbeat, err)
 		}
@@ -55,17 +54,17 @@ func (b *Broker) FetchGroup(ctx context.Context, f GroupFetch) (*GroupFetched, e
 			heartbeat.Newest = true
 			continue
 		}
-		out.identify = out.identify || logEpochs{b}.enabled(ctx)
+		out.identify = out.identify || svc.epochsEnabled(ctx)
 		left := time.Until(until)
 		again := out.unstable && left > unstableWait && len(out.Ending) == 0
 		if again {
 			left = unstableWait
 		}
-		final, err := b.fetchAssigned(ctx, &f, out, left)
+		final, err := svc.fetchAssigned(ctx, &f, out, left)
 		if err != nil {
 			return nil, err
 		}
-		if final && (!again || out.bytes() > 0 || out.failed() || ctx.Err() != nil || b.ctx.Err() != nil) {
+		if final && (!again || batchBytes(out.FetchResponse) > 0 || hasError(out.FetchResponse) || ctx.Err() != nil || svc.lifetime.Err() != nil) {
 			out.Ending = append(out.Ending, out.deleted...)
 			return out, nil
 		}
@@ -106,36 +105,36 @@ func (f *GroupFetch) assigned(is *coordinator.Answer) *GroupFetched {
 }
 
 // fetchAssigned reads what there is, or waits for it. If final is false, the member may be to read something else by now.
-func (b *Broker) fetchAssigned(ctx context.Context, f *GroupFetch, out *GroupFetched, left time.Duration) (final bool, err error) {
-	if out.FetchResponse, err = b.fetchBehindRemoved(ctx, out.Asked, FetchRequest{identify: out.identify}); err != nil {
+func (svc *groups) fetchAssigned(ctx context.Context, f *GroupFetch, out *GroupFetched, left time.Duration) (final bool, err error) {
+	if out.FetchResponse, err = svc.fetchBehindRemoved(ctx, out.Asked, withEpochs(FetchRequest{}, out.identify)); err != nil {
 		return false, err
 	}
 	out.passOverDeleted()
-	if repeat, err := (logEpochs{b}).checkFetch(ctx, f, out); repeat {
+	if repeat, err := svc.checkFetch(ctx, f, out); repeat {
 		out.Release()
 		return false, err
 	}
-	if lost, err := (logEpochs{b}).setBack(ctx, f.Group, out); lost || err != nil {
+	if lost, err := svc.setBack(ctx, f.Group, out); lost || err != nil {
 		out.Release()
 		return false, err
 	}
-	if len(out.Ending) > 0 || left <= 0 || out.enough(f.MinBytes) || out.failed() || ctx.Err() != nil {
+	if len(out.Ending) > 0 || left <= 0 || hasEnough(out.FetchResponse, f.MinBytes) || hasError(out.FetchResponse) || ctx.Err() != nil {
 		return true, nil
 	}
 	out.giveBack()
-	return b.fetchWhileSame(ctx, f, out, left)
+	return svc.fetchWhileSame(ctx, f, out, left)
 }
 
 // passOverDeleted takes partitions out whose topic or view is not there any more, and reports whether there were any. The group
 // learns of it within moments; the member reads its other topics meanwhile, and this one if it is made again.
 func (out *GroupFetched) passOverDeleted() bool {
-	if !slices.ContainsFunc(out.Partitions, FetchedPartition.deleted) {
+	if !slices.ContainsFunc(out.Partitions, isDeleted) {
 		return false
 	}
 	all, asked, reads := out.Partitions, out.Asked, out.reads
 	out.Partitions, out.Asked, out.reads = nil, nil, nil
 	for i, p := range all {
-		if p.deleted() {
+		if isDeleted(p) {
 			out.deleted = append(out.deleted, api.GroupOffset{Topic: p.Topic, Partition: p.Partition, Offset: asked[i].Offset})
 			continue
 		}
@@ -143,10 +142,6 @@ func (out *GroupFetched) passOverDeleted() bool {
 		out.Asked, out.reads = append(out.Asked, asked[i]), append(out.reads, reads[i])
 	}
 	return true
-}
-
-func (p FetchedPartition) deleted() bool {
-	return p.Err != nil && p.Err.Code == errcode.UnknownTopicOrPartition
 }
 
 // giveBack releases the records, to be asked for again, and goes on behind what a view has left out.
@@ -162,24 +157,25 @@ func (out *GroupFetched) giveBack() {
 }
 
 // fetchWhileSame waits for records until the member is to read something else.
-func (b *Broker) fetchWhileSame(ctx context.Context, f *GroupFetch, out *GroupFetched, left time.Duration) (final bool, err error) {
+func (svc *groups) fetchWhileSame(ctx context.Context, f *GroupFetch, out *GroupFetched, left time.Duration) (final bool, err error) {
 	wait, cancel := context.WithTimeout(ctx, left)
 	defer cancel()
-	defer context.AfterFunc(b.ctx, cancel)()
-	ends := func() bool { return ctx.Err() != nil || b.ctx.Err() != nil }
+	defer context.AfterFunc(svc.lifetime, cancel)()
+	ends := func() bool { return ctx.Err() != nil || svc.lifetime.Err() != nil }
 	await := memberRequest(coordinator.Await, f.Group, &api.GroupPosition{Member: f.At.Member, Generation: out.Generation})
 	await.Wait = left
 	var over sync.WaitGroup
 	over.Go(func() {
 		defer cancel()
 		// Whatever ends it, the next question of the member finds out.
-		_, _ = b.coordinate(wait, await)
+		_, _ = svc.coordinate(wait, await)
 	})
 	if len(out.Asked) == 0 {
 		over.Wait()
 		return ends(), nil
 	}
-	resp, err := b.fetchBehindRemoved(wait, out.Asked, FetchRequest{MinBytes: f.MinBytes, Wait: left, identify: out.identify})
+	req := withEpochs(FetchRequest{MinBytes: f.MinBytes, Wait: left}, out.identify)
+	resp, err := svc.fetchBehindRemoved(wait, out.Asked, req)
 	ended := wait.Err() != nil
 	cancel()
 	over.Wait()
@@ -191,35 +187,35 @@ func (b *Broker) fetchWhileSame(ctx context.Context, f *GroupFetch, out *GroupFe
 	}
 	out.FetchResponse = resp
 	deleted := out.passOverDeleted()
-	if repeat, err := (logEpochs{b}).checkFetch(ctx, f, out); repeat {
+	if repeat, err := svc.checkFetch(ctx, f, out); repeat {
 		out.Release()
 		return false, err
 	}
-	if deleted && out.bytes() == 0 {
+	if deleted && batchBytes(out.FetchResponse) == 0 {
 		return ends(), nil
 	}
-	return out.bytes() > 0 || !ended || ends(), nil
+	return batchBytes(out.FetchResponse) > 0 || !ended || ends(), nil
 }
 
 // fetchBehindRemoved fetches. Where retention has removed the records that come next, it goes on with the oldest that are left.
-func (b *Broker) fetchBehindRemoved(ctx context.Context, asked []FetchPartition, req FetchRequest) (*FetchResponse, error) {
+func (svc *groups) fetchBehindRemoved(ctx context.Context, asked []FetchPartition, req FetchRequest) (*FetchResponse, error) {
 	if len(asked) == 0 {
 		return NewFetchResponse(nil, nil), nil
 	}
 	for {
 		req.Partitions = asked
-		resp, err := b.Fetch(ctx, req)
+		resp, err := svc.reader.Fetch(ctx, req)
 		if err != nil {
 			return nil, err
 		}
 		removed := false
 		for i := range resp.Partitions {
 			p, from := &resp.Partitions[i], &asked[i].Offset
-			if !p.outOfRange() || *from > p.HighWatermark {
+			if !isOutOfRange(p) || *from > p.HighWatermark {
 				continue
 			}
 			if removed = true; *from > 0 && *from < p.LogStartOffset {
-				b.logger.Warn("a consumer group has missed records, which retention has removed", "topic", p.Topic, "partition", p.Partition,
+				svc.logger.Warn("a consumer group has missed records, which retention has removed", "topic", p.Topic, "partition", p.Partition,
 					"offset", *from, "log_start_offset", p.LogStartOffset)
 			}
 			*from = max(*from, p.LogStartOffset)
@@ -231,27 +227,22 @@ func (b *Broker) fetchBehindRemoved(ctx context.Context, asked []FetchPartition,
 	}
 }
 
-func (p *FetchedPartition) outOfRange() bool {
-	return p.Err != nil && p.Err.Code == errcode.OffsetOutOfRange
-}
-
 // setBack sets a group back where a log ends before what the group has read, and reports whether there is such a one: a power
 // loss has cost the newest records of a relaxed topic, or a backup was restored. The group would pass over what is written there
 // from now on. A leader that has been replaced, and does not know it yet, may just seem to have lost records.
-func (e logEpochs) setBack(ctx context.Context, group string, out *GroupFetched) (lost bool, err error) {
-	b := e.broker
+func (svc *groups) setBack(ctx context.Context, group string, out *GroupFetched) (lost bool, err error) {
 	var to []coordinator.Offset
 	for i := range out.Partitions {
 		p := &out.Partitions[i]
-		if !p.outOfRange() {
+		if !isOutOfRange(p) {
 			continue
 		}
-		end, err := b.ResolveOffset(ctx, p.Topic, p.Partition, OffsetSpec{At: offsetConfirmedEnd})
+		end, err := svc.reader.ResolveOffset(ctx, p.Topic, p.Partition, OffsetSpec{At: offsetConfirmedEnd})
 		if err != nil || end >= out.Asked[i].Offset {
 			p.Err = errcode.New(errcode.NotLeaderOrFollower, "the records of %s/%d that come next are at another broker; retry", p.Topic, p.Partition)
 			continue
 		}
-		b.logger.Warn("a consumer group is set back, as records are lost that it has read", "group", group, "topic", p.Topic, "partition", p.Partition,
+		svc.logger.Warn("a consumer group is set back, as records are lost that it has read", "group", group, "topic", p.Topic, "partition", p.Partition,
 			"offset", out.Asked[i].Offset, "high_watermark", end)
 		to = append(to, coordinator.Offset{
 			Partition: consumergroup.Partition{Topic: p.Topic, Number: p.Partition}, Offset: min(end, max(out.reads[i].Offset, p.LogStartOffset)),
@@ -260,6 +251,6 @@ func (e logEpochs) setBack(ctx context.Context, group string, out *GroupFetched)
 	if len(to) == 0 {
 		return false, nil
 	}
-	_, err = b.coordinate(ctx, &coordinator.Request{Do: coordinator.Reset, Group: group, Offsets: to})
+	_, err = svc.coordinate(ctx, &coordinator.Request{Do: coordinator.Reset, Group: group, Offsets: to})
 	return true, err
 }

@@ -7,8 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/consumergroup"
 	"github.com/wasmill/wasmill/core/coordinator"
@@ -24,8 +22,8 @@ const (
 	minSessionTimeout = 6 * time.Second
 )
 
-// JoinGroup makes a consumer a member of a group. start is where the group begins in topics that it has not read yet.
-func (b *Broker) JoinGroup(ctx context.Context, group string, join api.GroupJoin, start OffsetSpec) (*api.GroupPosition, error) {
+// JoinGroup implements broker.Broker.JoinGroup.
+func (svc *groups) JoinGroup(ctx context.Context, group string, join api.GroupJoin, start OffsetSpec) (*api.GroupPosition, error) {
 	anonymous := join.Member == ""
 	r, err := joinRequest(group, &join)
 	if err != nil {
@@ -33,7 +31,7 @@ func (b *Broker) JoinGroup(ctx context.Context, group string, join api.GroupJoin
 	}
 	r.Anonymous = anonymous
 	for _, topic := range join.Topics {
-		offsets, logs, err := logEpochs{b}.offsetsAt(ctx, topic, nil, start, start.At != OffsetEarliest)
+		offsets, logs, err := svc.offsetsAt(ctx, topic, nil, start, start.At != OffsetEarliest)
 		if err != nil {
 			return nil, err
 		}
@@ -41,7 +39,7 @@ func (b *Broker) JoinGroup(ctx context.Context, group string, join api.GroupJoin
 			r.Offsets, r.Logs = append(r.Offsets, offsets...), append(r.Logs, logs...)
 		}
 	}
-	answer, err := b.coordinate(ctx, r)
+	answer, err := svc.coordinate(ctx, r)
 	if err != nil {
 		return nil, err
 	}
@@ -87,57 +85,15 @@ func joinRequest(group string, join *api.GroupJoin) (*coordinator.Request, error
 	return &coordinator.Request{Do: coordinator.Join, Group: group, Member: join.Member, Spec: spec, Assignor: assignor}, nil
 }
 
-// offsetsAt resolves spec in the given partitions of a topic, or in all if numbers is nil.
-// If withEpochs is set and epochs are enabled, logs has the epoch of each offset.
-func (e logEpochs) offsetsAt(
-	ctx context.Context, topic string, numbers []int32, spec OffsetSpec, withEpochs bool,
-) (offsets []coordinator.Offset, logs []coordinator.LogState, err error) {
-	b := e.broker
-	t, _, err := b.catalog.source(topic)
-	if b.fresh.mayKnow(ctx, &err, topic) {
-		t, _, err = b.catalog.source(topic)
-	}
-	if err == nil {
-		err = refuseInternal(topic)
-	}
-	if err != nil {
-		return nil, nil, err
-	}
-	if numbers == nil {
-		for number := range t.meta.Partitions {
-			numbers = append(numbers, number)
-		}
-	}
-	offsets = make([]coordinator.Offset, len(numbers))
-	if withEpochs && e.enabled(ctx) {
-		logs = make([]coordinator.LogState, len(numbers))
-	}
-	g, ctx := errgroup.WithContext(ctx)
-	g.SetLimit(appendParallelism)
-	for i, number := range numbers {
-		offsets[i] = coordinator.Offset{Partition: consumergroup.Partition{Topic: topic, Number: number}}
-		g.Go(func() (err error) {
-			if logs == nil {
-				offsets[i].Offset, err = b.ResolveOffset(ctx, topic, number, spec)
-				return err
-			}
-			logs[i].Partition = offsets[i].Partition
-			offsets[i].Offset, err = e.resolve(ctx, &logs[i], spec)
-			return err
-		})
-	}
-	return offsets, logs, g.Wait()
-}
-
-// CommitGroup says how far a member has come. One that names no offsets only says that it is alive.
-func (b *Broker) CommitGroup(ctx context.Context, group string, at api.GroupPosition) error {
-	_, err := b.CommitGroupProgress(ctx, group, at)
+// CommitGroup implements broker.Broker.CommitGroup.
+func (svc *groups) CommitGroup(ctx context.Context, group string, at api.GroupPosition) error {
+	_, err := svc.CommitGroupProgress(ctx, group, at)
 	return err
 }
 
-// LeaveGroup takes a member out of a group: others go on with its partitions at once. One that is not there has left.
-func (b *Broker) LeaveGroup(ctx context.Context, group string, at api.GroupPosition) error {
-	_, err := b.coordinate(ctx, memberRequest(coordinator.Leave, group, &at))
+// LeaveGroup implements broker.Broker.LeaveGroup.
+func (svc *groups) LeaveGroup(ctx context.Context, group string, at api.GroupPosition) error {
+	_, err := svc.coordinate(ctx, memberRequest(coordinator.Leave, group, &at))
 	if errcode.Is(err, errcode.UnknownMemberID) || errcode.Is(err, errcode.GroupIDNotFound) {
 		return nil
 	}

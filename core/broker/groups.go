@@ -11,24 +11,25 @@ import (
 	"github.com/wasmill/wasmill/core/partition"
 )
 
-// groupsTopic is the internal topic of consumer groups.
-const groupsTopic = "__consumer_groups"
-
 // groups are the coordinators of consumer groups.
-type groups = coordinators[*coordinator.Coordinator, coordinator.Request, coordinator.Answer]
+type groups struct {
+	coordinators[*coordinator.Coordinator, coordinator.Request, coordinator.Answer]
+}
 
-func newGroups(b *Broker) *groups {
-	return (&groups{
-		topic: groupsTopic,
-		start: func(p *partition.Partition, logger *slog.Logger) *coordinator.Coordinator {
-			c := coordinator.New(p, groupTopics{b.meta.Image}, logger)
-			c.UseBudget(b.stateBudget)
-			return c
-		},
-		question: func(r *coordinator.Request) question {
-			return question{wait: r.Wait, repeatable: r.Do != coordinator.Reset && r.Do != coordinator.Delete}
-		},
-	}).register(b)
+// newGroups creates the coordinators and registers them with h.
+func newGroups(h *host) *groups {
+	svc := new(groups)
+	svc.topic = groupsTopic
+	svc.start = func(p *partition.Partition, logger *slog.Logger) *coordinator.Coordinator {
+		c := coordinator.New(p, groupTopics{h.meta.Image}, logger)
+		c.UseBudget(h.stateBudget)
+		return c
+	}
+	svc.question = func(r *coordinator.Request) question {
+		return question{wait: r.Wait, repeatable: r.Do != coordinator.Reset && r.Do != coordinator.Delete}
+	}
+	svc.register(h)
+	return svc
 }
 
 // groupTopics are the topics as consumer groups see them.
@@ -66,10 +67,10 @@ func sourceIn(image *metadata.Image, name string) *metadata.Topic {
 }
 
 // coordinate has a request carried out by the broker that coordinates its group.
-func (b *Broker) coordinate(ctx context.Context, r *coordinator.Request) (*coordinator.Answer, error) {
-	find := b.consumers.find
+func (svc *groups) coordinate(ctx context.Context, r *coordinator.Request) (*coordinator.Answer, error) {
+	find := svc.find
 	if r.Do == coordinator.Join || r.Do == coordinator.Reset {
-		find = b.consumers.open
+		find = svc.open
 	}
 	t, err := find(ctx)
 	if errcode.Is(err, errcode.UnknownTopicOrPartition) {
@@ -78,5 +79,5 @@ func (b *Broker) coordinate(ctx context.Context, r *coordinator.Request) (*coord
 	if err != nil {
 		return nil, err
 	}
-	return b.consumers.ask(ctx, t, partitionOf(r.Group), r)
+	return svc.ask(ctx, t, partitionOf(r.Group), r)
 }

@@ -178,7 +178,7 @@ func TestGroupBehindALostEnd(t *testing.T) {
 	put(t, b, "orders", 0, "a0", "a1")
 	x := joinAs(t, b, "g", "x", "orders")
 	beyond := coordinator.Offset{Partition: consumergroup.Partition{Topic: "orders"}, Offset: 50}
-	if _, err := b.coordinate(t.Context(), &coordinator.Request{Do: coordinator.Reset, Group: "g", Offsets: []coordinator.Offset{beyond}}); err != nil {
+	if _, err := b.consumers.coordinate(t.Context(), &coordinator.Request{Do: coordinator.Reset, Group: "g", Offsets: []coordinator.Offset{beyond}}); err != nil {
 		t.Fatal(err)
 	}
 	x.expect(0)

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/wasmill/wasmill/core/api"
-	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/partition"
 )
 
@@ -18,11 +17,11 @@ const (
 
 // countReplicas takes into info which replicas of a partition that this broker leads are in sync. Those of brokers that
 // answer are, if they vote and have had everything that the leader had at some moment of the last maxLag.
-func (b *Broker) countReplicas(info *api.Broker, t *topicState, number int32) {
+func (svc *clusterService) countReplicas(info *api.Broker, t *topicState, number int32) {
 	at := &t.places[number]
 	inSync := 1 // this one
 	for _, f := range at.replica.Followers() {
-		state := b.lagOf(f)
+		state := svc.lagOf(f)
 		if state == "" {
 			inSync++
 		} else if len(info.Lagging) < maxLagging {
@@ -37,9 +36,9 @@ func (b *Broker) countReplicas(info *api.Broker, t *topicState, number int32) {
 }
 
 // lagOf is why a replica is not in sync; "" for one that is.
-func (b *Broker) lagOf(f partition.Follower) string {
+func (svc *clusterService) lagOf(f partition.Follower) string {
 	switch {
-	case !b.directory.reachable(f.ID):
+	case !svc.directory.reachable(f.ID):
 		return api.ReplicaUnreachable
 	case !f.Voter:
 		return api.ReplicaLearning
@@ -59,16 +58,4 @@ func addProgress(m *api.Move, brokers []api.Broker) {
 			}
 		}
 	}
-}
-
-// replicasOf is how many replicas a broker is to have.
-func replicasOf(id string, image *metadata.Image) (n int) {
-	for _, t := range image.Topics() {
-		for p := range t.Partitions {
-			if a := image.Assignment(t, p); a.Has(id) {
-				n++
-			}
-		}
-	}
-	return n
 }

@@ -134,16 +134,6 @@ func (q *question) mayRepeat(err error) bool {
 		q.repeatable && errors.Is(err, peer.ErrUncertain)
 }
 
-// redirected learns from the error of a broker that does not lead which one does, and reports whether that is news.
-func (at *place) redirected(from raft.ServerID, err error) bool {
-	id, _ := errcode.From(err).Fields["leader_id"].(string)
-	if leader := raft.ServerID(id); leader != from && at.others.learn(leader) {
-		return true
-	}
-	at.others.doubt(from)
-	return false
-}
-
 // failure is why a request to the leader got no answer.
 func (l *leaders) failure(at *place, to raft.ServerID, q question, err error) error {
 	switch {
@@ -157,13 +147,4 @@ func (l *leaders) failure(at *place, to raft.ServerID, q question, err error) er
 			"partition %s has no leader that can be reached just now; retry: %w", at.name, err).With("retry_after_ms", 1000)
 	}
 	return err
-}
-
-func rest(ctx context.Context, d time.Duration) {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-	case <-ctx.Done():
-	}
 }

@@ -66,31 +66,31 @@ func eachModule(image *metadata.Image, do func(hash string) error) error {
 
 // replicateModules fetches the modules that this broker lacks, until it closes. Nothing else would fetch a version that no
 // pipeline uses, which would be lost with the brokers that were there at its upload.
-func (b *Broker) replicateModules() {
-	for image := b.meta.Image(); b.ctx.Err() == nil; image = b.meta.Image() {
+func (svc *moduleService) replicateModules() {
+	for image := svc.meta.Image(); svc.lifetime.Err() == nil; image = svc.meta.Image() {
 		err := eachModule(image, func(hash string) (err error) {
-			if len(image.Brokers()) > 1 && !b.modules.Has(hash) {
-				_, err = b.modules.Get(b.ctx, hash)
+			if len(image.Brokers()) > 1 && !svc.files.Has(hash) {
+				_, err = svc.files.Get(svc.lifetime, hash)
 			}
 			return err
 		})
-		if err != nil && b.ctx.Err() == nil {
-			b.logger.Warn("modules cannot be fetched from other brokers; retrying", "error", err)
-			rest(b.ctx, moduleTimeout)
+		if err != nil && svc.lifetime.Err() == nil {
+			svc.logger.Warn("modules cannot be fetched from other brokers; retrying", "error", err)
+			rest(svc.lifetime, moduleTimeout)
 			continue
 		}
-		_, _, _ = b.meta.WaitChange(b.ctx, image) // an error is the broker's end
+		_, _, _ = svc.meta.WaitChange(svc.lifetime, image) // an error is the broker's end
 	}
 }
 
 // secureModules makes sure that a broker other than the leaving one has each module.
-func (b *Broker) secureModules(ctx context.Context, leaving string) error {
-	err := eachModule(b.meta.Image(), func(hash string) error {
-		wasm, err := b.modules.Get(ctx, hash)
-		if err != nil || leaving != string(b.id) {
+func (svc *moduleService) secureModules(ctx context.Context, leaving string) error {
+	err := eachModule(svc.meta.Image(), func(hash string) error {
+		wasm, err := svc.files.Get(ctx, hash)
+		if err != nil || leaving != string(svc.id) {
 			return err
 		}
-		return b.modules.share(ctx, hash, wasm)
+		return svc.files.share(ctx, hash, wasm)
 	})
 	if err != nil {
 		return errcode.New(errcode.BrokerInUse,

@@ -3,69 +3,88 @@ package broker
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"runtime/debug"
 	"strings"
 	"time"
 
+	"github.com/hashicorp/raft"
+
 	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/controller"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/transform"
+	"github.com/wasmill/wasmill/wasm/engine"
 )
 
-// PutModule stores a module and gives it the name's next version; the same bytes as the newest
-// version's get that version again. The module is compiled before it gets one, so that a version that
-// exists also runs. created is whether there is a new version.
-func (b *Broker) PutModule(ctx context.Context, name string, wasm []byte) (m *api.Module, created bool, err error) {
-	release, err := b.uploads.hold(len(wasm))
+// moduleService stores, describes and dry-runs modules.
+type moduleService struct {
+	id         raft.ServerID
+	meta       *controller.Controller
+	catalog    *catalog
+	reconciler *reconciler
+	changes    *proposer
+	writer     *writer
+	engine     *engine.Engine
+	loader     *transform.Loader
+	files      *moduleFiles
+	uploads    *guests // memory for modules that are compiled
+	logger     *slog.Logger
+	lifetime   context.Context // of the broker
+}
+
+// PutModule implements broker.Broker.PutModule.
+func (svc *moduleService) PutModule(ctx context.Context, name string, wasm []byte) (m *api.Module, created bool, err error) {
+	release, err := svc.uploads.hold(len(wasm))
 	if err != nil {
 		return nil, false, err
 	}
 	defer release()
-	compiled, err := b.engine.Compile(ctx, wasm)
+	compiled, err := svc.engine.Compile(ctx, wasm)
 	if err != nil {
 		return nil, false, transform.ModuleError(name, err)
 	}
 	info := compiled.Info()
 	compiled.Release()
 	debug.FreeOSMemory() // a compilation leaves much, which the collector would not look at for minutes
-	if err := b.changes.space.need(changeRoom + int64(len(wasm))); err != nil {
+	if err := svc.changes.space.need(changeRoom + int64(len(wasm))); err != nil {
 		return nil, false, err
 	}
 	var r metadata.Result
 	var refused error // by the metadata; other errors are the store's
-	err = b.modules.Add(wasm, func(hash string) error {
-		if refused = b.modules.share(ctx, hash, wasm); refused != nil {
+	err = svc.files.Add(wasm, func(hash string) error {
+		if refused = svc.files.share(ctx, hash, wasm); refused != nil {
 			return refused
 		}
-		r, refused = b.changes.propose(ctx, metadata.AddModule{
+		r, refused = svc.changes.propose(ctx, metadata.AddModule{
 			Name: name, SHA256: hash, Size: int64(len(wasm)), ABI: info.ABI, Fields: info.Fields.Names(),
 		})
 		return refused
 	})
 	if refused != nil {
-		b.forget(fmt.Sprintf("%x", info.SHA256))
+		svc.forget(fmt.Sprintf("%x", info.SHA256))
 		return nil, false, refused
 	}
 	if err != nil {
 		return nil, false, moduleFileError(err)
 	}
 	if !r.Created { // its file may have been missing or damaged: what could not be loaded can be now
-		if _, err := b.reconciler.reconcile(ctx); err != nil {
+		if _, err := svc.reconciler.reconcile(ctx); err != nil {
 			return nil, false, errcode.New(errcode.RequestTimedOut, "module %q is stored, and will be loaded in a moment: %w", name, err)
 		}
 	}
 	return moduleShape(r.Module), r.Created, nil
 }
 
-// Modules lists the newest version of every module.
-func (b *Broker) Modules(context.Context) ([]api.Module, error) {
-	return shapes(b.meta.Image().Modules(), moduleShape), nil
+// Modules implements broker.Broker.Modules.
+func (svc *moduleService) Modules(context.Context) ([]api.Module, error) {
+	return shapes(svc.meta.Image().Modules(), moduleShape), nil
 }
 
-// Module describes one version; 0 is the newest.
-func (b *Broker) Module(_ context.Context, name string, version int) (*api.Module, error) {
-	if m := b.meta.Image().Module(name, version); m != nil {
+// Module implements broker.Broker.Module.
+func (svc *moduleService) Module(_ context.Context, name string, version int) (*api.Module, error) {
+	if m := svc.meta.Image().Module(name, version); m != nil {
 		return moduleShape(m), nil
 	}
 	if version == 0 {
@@ -74,25 +93,24 @@ func (b *Broker) Module(_ context.Context, name string, version int) (*api.Modul
 	return nil, errcode.New(errcode.UnknownModule, "module %q has no version %d; GET /v1/modules/%s/versions lists them", name, version, name)
 }
 
-// ModuleVersions lists a module's versions, oldest first.
-func (b *Broker) ModuleVersions(ctx context.Context, name string) ([]api.Module, error) {
-	if _, err := b.Module(ctx, name, 0); err != nil {
+// ModuleVersions implements broker.Broker.ModuleVersions.
+func (svc *moduleService) ModuleVersions(ctx context.Context, name string) ([]api.Module, error) {
+	if _, err := svc.Module(ctx, name, 0); err != nil {
 		return nil, err
 	}
-	return shapes(b.meta.Image().ModuleVersions(name), moduleShape), nil
+	return shapes(svc.meta.Image().ModuleVersions(name), moduleShape), nil
 }
 
-// ModuleLogs returns what the versions of a module said on this broker, after the line with a number, oldest first. While
-// there is nothing it waits, but not for longer than wait.
-func (b *Broker) ModuleLogs(ctx context.Context, name string, after int64, wait time.Duration) ([]api.ModuleLogLine, error) {
-	if _, err := b.Module(ctx, name, 0); err != nil {
+// ModuleLogs implements broker.Broker.ModuleLogs.
+func (svc *moduleService) ModuleLogs(ctx context.Context, name string, after int64, wait time.Duration) ([]api.ModuleLogLine, error) {
+	if _, err := svc.Module(ctx, name, 0); err != nil {
 		return nil, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
-	defer context.AfterFunc(b.ctx, cancel)()
+	defer context.AfterFunc(svc.lifetime, cancel)()
 	lines := []api.ModuleLogLine{}
-	for _, l := range b.engine.Logs(ctx, name, after) {
+	for _, l := range svc.engine.Logs(ctx, name, after) {
 		lines = append(lines, api.ModuleLogLine{
 			Number: l.Number, Time: l.Time.UTC(), Level: strings.ToLower(l.Level.String()), Module: l.Module, Line: l.Text,
 			Suppressed: l.Suppressed,
@@ -101,32 +119,30 @@ func (b *Broker) ModuleLogs(ctx context.Context, name string, after int64, wait 
 	return lines, nil
 }
 
-// ModuleBytes returns a version's bytes.
-func (b *Broker) ModuleBytes(ctx context.Context, name string, version int) ([]byte, error) {
-	m, err := b.Module(ctx, name, version)
+// ModuleBytes implements broker.Broker.ModuleBytes.
+func (svc *moduleService) ModuleBytes(ctx context.Context, name string, version int) ([]byte, error) {
+	m, err := svc.Module(ctx, name, version)
 	if err != nil {
 		return nil, err
 	}
-	wasm, err := b.modules.Get(ctx, m.SHA256)
+	wasm, err := svc.files.Get(ctx, m.SHA256)
 	return wasm, moduleFileError(err)
 }
 
-// DeleteModule deletes one version, or all of them with 0. Versions in use are refused. A version that is
-// pushed between the look at the versions and their deletion may leave its file behind: it is used again
-// when the same bytes are pushed.
-func (b *Broker) DeleteModule(ctx context.Context, name string, version int) error {
-	versions := b.meta.Image().ModuleVersions(name)
-	if _, err := b.changes.propose(ctx, metadata.DeleteModule{Name: name, Version: version}); err != nil {
+// DeleteModule implements broker.Broker.DeleteModule.
+func (svc *moduleService) DeleteModule(ctx context.Context, name string, version int) error {
+	versions := svc.meta.Image().ModuleVersions(name)
+	if _, err := svc.changes.propose(ctx, metadata.DeleteModule{Name: name, Version: version}); err != nil {
 		return err
 	}
 	hashes := make([]string, len(versions))
 	for i, m := range versions {
 		hashes[i] = m.SHA256
 	}
-	err := b.modules.RemoveUnnamed(hashes, func(hash string) bool { return b.meta.Image().HasHash(hash) })
-	b.forget(hashes...)
-	if b.meta.Image().Module(name, 0) == nil {
-		b.engine.ForgetLogs(name)
+	err := svc.files.RemoveUnnamed(hashes, func(hash string) bool { return svc.meta.Image().HasHash(hash) })
+	svc.forget(hashes...)
+	if svc.meta.Image().Module(name, 0) == nil {
+		svc.engine.ForgetLogs(name)
 	}
 	debug.FreeOSMemory() // as in PutModule
 	return storageError(err)
@@ -141,10 +157,10 @@ func moduleFileError(err error) error {
 }
 
 // forget gives back the machine code of modules that have no name any more, or got none.
-func (b *Broker) forget(hashes ...string) {
+func (svc *moduleService) forget(hashes ...string) {
 	for _, hash := range hashes {
-		if !b.meta.Image().HasHash(hash) {
-			b.engine.Forget(hash)
+		if !svc.meta.Image().HasHash(hash) {
+			svc.engine.Forget(hash)
 		}
 	}
 }

@@ -26,9 +26,9 @@ import (
 // a topic has got partitions or another max.message.bytes since, other batches may come of the same records; these, as
 // well as other records under the same key, are refused before anything is written.
 
-// ProduceOnce is ProduceRecords for a request that may have been made before, under the same key and with the same records.
-func (b *Broker) ProduceOnce(ctx context.Context, topicName, key string, recs []InputRecord) (*ProduceResult, error) {
-	r, err := b.openProduce(ctx, topicName)
+// ProduceOnce implements broker.Broker.ProduceOnce.
+func (w *writer) ProduceOnce(ctx context.Context, topicName, key string, recs []InputRecord) (*ProduceResult, error) {
+	r, err := w.openProduce(ctx, topicName)
 	if err != nil {
 		return nil, err
 	}

@@ -21,12 +21,8 @@ import (
 	"github.com/wasmill/wasmill/raftstore/vfs"
 )
 
-const (
-	// startParallelism bounds the partitions that start, or end, at the same time.
-	startParallelism = 16
-	// readyWait is how long a Raft group may take to serve after it was opened.
-	readyWait = 30 * time.Second
-)
+// readyWait is how long a Raft group may take to serve after it was opened.
+const readyWait = 30 * time.Second
 
 // patient are the timers of partitions. The elector replaces a leader that is gone within a second or two, whatever they say;
 // long ones save most of what an idle partition costs, its heartbeats.
@@ -41,7 +37,7 @@ type opener struct {
 	recycler  *log.Recycler // may be nil
 	segments  *log.SegmentCache
 	logger    *slog.Logger
-	observer  Observer
+	observer  logObserver
 	appends   *admission.Budget
 	transport func(group string) group.Transport
 	readyWait time.Duration                              // how long a partition may take until it takes writes, before it is left to itself
@@ -49,6 +45,17 @@ type opener struct {
 	ended     func(origin string) bool
 	onLeader  func(leads bool) // a partition begins to take writes here, or ends
 	rolled    chan struct{}    // gets an element when some partition sealed a segment; holds one
+}
+
+// newOpener completes o, whose dependencies must be set.
+func newOpener(o *opener) *opener {
+	o.readyWait, o.rolled = readyWait, make(chan struct{}, 1)
+	return o
+}
+
+// logObserver is the part of broker.Observer that observes logs.
+type logObserver interface {
+	Log(topic string, partition int32) log.Observer
 }
 
 // openMissing opens the partitions of topics that have no place, could not be opened before, or were damaged and

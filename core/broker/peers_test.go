@@ -15,7 +15,7 @@ func TestLeaderThatWasRemoved(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	d := newDirectory(nil, "cluster", func() {})
+	d := newDirectory("1", nil, "cluster", func() {})
 	node, err := peer.Start(peer.Options{ID: "1", Cluster: d.clusterID, Address: d.address, Listener: ln, OnReachable: d.note, Logger: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		t.Fatal(err)

@@ -23,13 +23,18 @@ const (
 // phases measures and traces the phases of requests.
 type phases struct {
 	tracer   trace.Tracer
-	observer Observer
+	observer phaseObserver
+}
+
+// phaseObserver is the part of broker.Observer that receives the durations of phases.
+type phaseObserver interface {
+	Phase(phase string, took time.Duration)
 }
 
 // phase is a phase under way.
 type phase struct {
 	name     string
-	observer Observer
+	observer phaseObserver
 	span     trace.Span
 	began    time.Time
 }

@@ -176,3 +176,29 @@ func (at *place) state() string {
 	}
 	return api.PartitionUnavailable
 }
+
+// redirected learns from the error of a broker that does not lead which one does, and reports whether that is news.
+func (at *place) redirected(from raft.ServerID, err error) bool {
+	id, _ := errcode.From(err).Fields["leader_id"].(string)
+	if leader := raft.ServerID(id); leader != from && at.others.learn(leader) {
+		return true
+	}
+	at.others.doubt(from)
+	return false
+}
+
+// ceased reports whether err says that this broker does not lead a partition any more, and another one may.
+func (at *place) ceased(err error) bool {
+	return err != nil && at.others != nil && errcode.Is(err, errcode.NotLeaderOrFollower)
+}
+
+// knownEnd is an offset that the partition is known to have reached, without a request to its leader.
+func (at *place) knownEnd() (end int64) {
+	if at.replica != nil {
+		end = at.replica.Bounds().HighWatermark
+	}
+	if !at.here() {
+		end = max(end, at.others.fetchedEnd.Load())
+	}
+	return end
+}

@@ -13,19 +13,15 @@ import (
 	"github.com/wasmill/wasmill/core/transform"
 )
 
-// ProduceBatches writes record batches that lie back to back in body, to one partition or, with
-// AnyPartition, split by key as Kafka's clients do. body is patched in place and must be left alone
-// until the call returns. Batches of one partition are written as a unit if none of their records is
-// an idempotent producer's, else one by one in order. The result is valid although some partitions
-// failed, which then carry their error; the call's error is for requests of which nothing was tried.
-func (b *Broker) ProduceBatches(ctx context.Context, topicName string, number int32, body []byte) (*ProduceResult, error) {
-	result, err := b.produceBatches(ctx, nil, topicName, number, body)
-	b.transactions.afterBatches(ctx, body, result, err)
+// ProduceBatches implements broker.Broker.ProduceBatches.
+func (w *writer) ProduceBatches(ctx context.Context, topicName string, number int32, body []byte) (*ProduceResult, error) {
+	result, err := w.produceBatches(ctx, nil, topicName, number, body)
+	w.afterBatches(ctx, body, result, err)
 	return result, err
 }
 
-func (b *Broker) produceBatches(ctx context.Context, in *record.Transaction, topicName string, number int32, body []byte) (*ProduceResult, error) {
-	r, err := b.openProduce(ctx, topicName)
+func (w *writer) produceBatches(ctx context.Context, in *record.Transaction, topicName string, number int32, body []byte) (*ProduceResult, error) {
+	r, err := w.openProduce(ctx, topicName)
 	if err != nil {
 		return nil, err
 	}
@@ -38,7 +34,7 @@ func (b *Broker) produceBatches(ctx context.Context, in *record.Transaction, top
 	if err != nil {
 		return nil, err
 	}
-	r.copies = b.opts.Admission.Bodies.Reserve(len(body))
+	r.copies = w.bodies.Reserve(len(body))
 	parts, err := r.distribute(ctx, number, batches)
 	if err != nil {
 		return nil, err
@@ -47,13 +43,13 @@ func (b *Broker) produceBatches(ctx context.Context, in *record.Transaction, top
 	return r.produce(ctx, parts, size{batches: len(batches), records: last.First + last.Count(), bytes: len(body)})
 }
 
-// ProduceRecords writes records that came one by one. The rest is as with ProduceBatches.
-func (b *Broker) ProduceRecords(ctx context.Context, topicName string, recs []InputRecord) (*ProduceResult, error) {
-	return b.produceRecords(ctx, nil, topicName, recs, record.CodecNone)
+// ProduceRecords implements broker.Broker.ProduceRecords.
+func (w *writer) ProduceRecords(ctx context.Context, topicName string, recs []InputRecord) (*ProduceResult, error) {
+	return w.produceRecords(ctx, nil, topicName, recs, record.CodecNone)
 }
 
-func (b *Broker) produceRecords(ctx context.Context, in *record.Transaction, topicName string, recs []InputRecord, codec record.Codec) (*ProduceResult, error) {
-	r, err := b.openProduce(ctx, topicName)
+func (w *writer) produceRecords(ctx context.Context, in *record.Transaction, topicName string, recs []InputRecord, codec record.Codec) (*ProduceResult, error) {
+	r, err := w.openProduce(ctx, topicName)
 	if err != nil {
 		return nil, err
 	}
@@ -67,13 +63,13 @@ func (b *Broker) produceRecords(ctx context.Context, in *record.Transaction, top
 }
 
 // openProduce begins a client's request by metadata that is new enough for it.
-func (b *Broker) openProduce(ctx context.Context, topicName string) (*produceRequest, error) {
-	if err := b.fresh.awaitCurrent(ctx); err != nil {
+func (w *writer) openProduce(ctx context.Context, topicName string) (*produceRequest, error) {
+	if err := w.fresh.awaitCurrent(ctx); err != nil {
 		return nil, err
 	}
-	r, err := b.writer.open(topicName)
-	if b.fresh.mayKnow(ctx, &err, topicName) {
-		r, err = b.writer.open(topicName)
+	r, err := w.open(topicName)
+	if w.fresh.mayKnow(ctx, &err, topicName) {
+		r, err = w.open(topicName)
 	}
 	return r, err
 }
@@ -100,12 +96,25 @@ func sizeOfRecords(parts []transform.Part, records int) size {
 // writer is the way of records in.
 type writer struct {
 	destinations
-	observer Observer
+	observer produceObserver
+	bodies   *admission.Budget
 	unpack   *record.Budget
 	guests   *guestShares
-	loader   *transform.Loader               // for versions of pipelines that were replaced
-	refresh  func(ctx context.Context) error // gets the newest metadata
+	loader   *transform.Loader // for versions of pipelines that were replaced
+	fresh    *freshness
 	routing  *routingLocks
+}
+
+// newWriter completes w, whose dependencies must be set.
+func newWriter(w *writer) *writer {
+	w.routing = new(routingLocks)
+	return w
+}
+
+// produceObserver is the part of broker.Observer that counts produce requests.
+type produceObserver interface {
+	Received(topic string, batches, records, bytes int)
+	Produced(topic string, result *ProduceResult)
 }
 
 // produceRequest is a request to one topic. It sees one state of the topic and one version of its pipeline.
@@ -222,7 +231,7 @@ func (r *produceRequest) checkProducer(ctx context.Context, id int64, batch int)
 	if id < 0 || r.image().GaveProducerID(id) || r.keyed && id >= partition.FirstKeyID {
 		return nil
 	}
-	if err := r.refresh(ctx); err != nil {
+	if err := r.fresh.refresh(ctx); err != nil {
 		return err
 	}
 	if r.image().GaveProducerID(id) {

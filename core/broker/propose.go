@@ -131,3 +131,26 @@ func (p *proposer) filesFor(added int64) error {
 	return errcode.New(errcode.TooManyOpenFiles, "there are %d partitions, and this makes %d more: with the files that this broker may have open "+
 		"it can have %d; raise the limit (ulimit -n, LimitNOFILE) and start the broker again, or delete topics", there, added, most)
 }
+
+// haltDerivation is derive.Options.Halt. It does not wait for the reconciler, which waits for the task that calls it.
+func (p *proposer) haltDerivation(ctx context.Context, c metadata.HaltDerivation) error {
+	_, err := p.propose(ctx, c)
+	return err
+}
+
+// agreeIfKnown reports whether a cluster version is agreed. It proposes the version once all brokers know it.
+func (p *proposer) agreeIfKnown(ctx context.Context, version int) bool {
+	image := p.meta.Image()
+	if image.AgreedVersion() >= version {
+		return true
+	}
+	for _, member := range image.Brokers() {
+		if member.Knows < version {
+			return false
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, lookupWait)
+	defer cancel()
+	_, err := p.propose(ctx, metadata.AgreeVersion{Version: version})
+	return err == nil // the next call retries
+}

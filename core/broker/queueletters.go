@@ -22,10 +22,12 @@ func refuseCompacted(t *topicState) error {
 		"dead-letter topic %q is compacted and would keep only one letter per key; use cleanup.policy=delete", t.name)
 }
 
-// Write implements dispatch.Topics. The letter is exempt from max.message.bytes, because the broker has already
+// writeDeadLetter writes a dead letter of a queue.
+//
+// The letter is exempt from max.message.bytes, because the broker has already
 // accepted its record. The topic's pipeline therefore runs here, and its output is appended like routed records.
-func (t queueTopics) Write(ctx context.Context, topic string, letter record.Record) error {
-	r, err := t.b.openProduce(ctx, topic)
+func (w *writer) writeDeadLetter(ctx context.Context, topic string, letter record.Record) error {
+	r, err := w.openProduce(ctx, topic)
 	if err != nil {
 		return err
 	}

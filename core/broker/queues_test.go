@@ -136,8 +136,8 @@ func TestQueueBehindTheEndOfItsLog(t *testing.T) {
 	makeTopic(t, b, "jobs", 1)
 	w := newWorker(t, b, "q", api.QueueSpec{Topic: "jobs"})
 	w.queue = "ahead"
-	w.must(second(b.askQueue(t.Context(), &dispatch.Request{
-		Do: dispatch.Put, Queue: w.queue, Source: queueTopics{b}.Source("jobs"), Start: []int64{7}, Config: queue.Config{Topic: "jobs", LeaseMS: maxLeaseMS, MaxPending: 9},
+	w.must(second(b.queues.askQueue(t.Context(), &dispatch.Request{
+		Do: dispatch.Put, Queue: w.queue, Source: queueTopics{b.queues.host}.Source("jobs"), Start: []int64{7}, Config: queue.Config{Topic: "jobs", LeaseMS: maxLeaseMS, MaxPending: 9},
 	})))
 	w.expect()
 	put(t, b, "jobs", 0, "new")

@@ -14,13 +14,13 @@ import (
 const minRangeBytes = 4 << 10
 
 // queueTopics implements dispatch.Topics by the broker's ordinary fetch and produce.
-type queueTopics struct{ b *Broker }
+type queueTopics struct{ *host }
 
 var _ dispatch.Retention = queueTopics{}
 
 // Source implements dispatch.Topics.
 func (t queueTopics) Source(name string) queue.Source {
-	image := t.b.meta.Image()
+	image := t.meta.Image()
 	source := queue.Source{AsOf: image.Version()}
 	if topic := sourceIn(image, name); topic != nil {
 		source.ID, source.Partitions = uint64(topic.ID), topic.Partitions
@@ -34,7 +34,7 @@ func (t queueTopics) Source(name string) queue.Source {
 // served returns the topic that the queue's offsets belong to, or nil if the queue's topic or view now resolves to
 // another one. The catalog lags behind the metadata.
 func (t queueTopics) served(q *queue.Queue) *topicState {
-	if s, _, err := t.b.catalog.source(q.Topic); err == nil && uint64(s.id) == q.Source.ID {
+	if s, _, err := t.catalog.source(q.Topic); err == nil && uint64(s.id) == q.Source.ID {
 		return s
 	}
 	return nil
@@ -52,18 +52,17 @@ func (t queueTopics) Read(ctx context.Context, q *queue.Queue, ranges []queue.Ra
 	if topic == nil {
 		return nil, nil
 	}
-	resp, err := t.b.Fetch(ctx, FetchRequest{
-		Partitions: fetchOfRanges(topic.name, ranges, maxBytes), identify: logEpochs{t.b}.enabled(ctx),
-	})
+	req := FetchRequest{Partitions: fetchOfRanges(topic.name, ranges, maxBytes)}
+	resp, err := t.reader.Fetch(ctx, withEpochs(req, t.epochsEnabled(ctx)))
 	if err != nil {
 		return nil, err
 	}
 	defer resp.Release()
 	scanner := queueScanner{
-		queue: q, logger: t.b.logger, unpack: t.b.writer.unpack,
+		queue: q, logger: t.logger, unpack: t.writer.unpack,
 		visit: func(at queue.Place, r *record.Record) bool { return visit(at, r, resp.Held) },
 	}
-	if ok, err := scanner.open(ctx, t.b.reader); !ok {
+	if ok, err := scanner.open(ctx, t.reader); !ok {
 		return nil, err
 	}
 	defer scanner.close()
@@ -72,17 +71,17 @@ func (t queueTopics) Read(ctx context.Context, q *queue.Queue, ranges []queue.Ra
 		p, r := &resp.Partitions[i], &reads[i]
 		r.Range = queue.Range{Partition: asked.Partition, From: asked.From, To: asked.From}
 		switch {
-		case p.topicID != 0 && p.topicID != q.Source.ID: // the leader already serves a recreated topic
-		case p.leaderEpoch > q.Position(p.Partition).LeaderEpoch && (p.Err == nil || p.outOfRange()):
-			t.validate(ctx, q, p.leaderEpoch, r)
-		case p.outOfRange() && asked.From < p.LogStartOffset:
+		case epochOf(p).TopicID != 0 && epochOf(p).TopicID != q.Source.ID: // the leader already serves a recreated topic
+		case epochOf(p).LeaderEpoch > q.Position(p.Partition).LeaderEpoch && (p.Err == nil || isOutOfRange(p)):
+			t.validate(ctx, q, epochOf(p).LeaderEpoch, r)
+		case isOutOfRange(p) && asked.From < p.LogStartOffset:
 			r.To = min(asked.To, p.LogStartOffset)
 			if asked.From > 0 {
-				t.b.logger.Warn("a queue has missed records, which retention has removed", "topic", p.Topic, "partition", p.Partition, "from", r.From, "to", r.To)
+				t.logger.Warn("a queue has missed records, which retention has removed", "topic", p.Topic, "partition", p.Partition, "from", r.From, "to", r.To)
 			}
-		case p.outOfRange():
+		case isOutOfRange(p):
 			t.confirmLoss(ctx, q.Topic, r)
-		case p.Err != nil && !p.deleted():
+		case p.Err != nil && !isDeleted(*p):
 			r.Err = p.Err
 		case p.Err == nil && !stopped:
 			end := max(asked.From, min(asked.To, p.NextOffset))
@@ -103,12 +102,12 @@ func (t queueTopics) validate(ctx context.Context, q *queue.Queue, fetchedEpoch 
 	}
 	ctx, cancel := context.WithTimeout(ctx, lookupWait)
 	defer cancel()
-	valid, err := logEpochs{t.b}.validate(ctx, q.Topic, r.Partition, at.LeaderEpoch, at.Next)
+	valid, err := t.host.validate(ctx, q.Topic, r.Partition, at.LeaderEpoch, at.Next)
 	if r.Err = err; err != nil || valid.TopicID != q.Source.ID {
 		return
 	}
 	if r.LeaderEpoch = valid.LeaderEpoch; valid.Offset < at.Next {
-		t.b.logger.Warn("queue rewound: its position is not in the log",
+		t.logger.Warn("queue rewound: its position is not in the log",
 			"topic", q.Topic, "partition", r.Partition, "offset", at.Next, "diverges_at", valid.Offset)
 		r.To, r.Truncated = valid.Offset, true
 	}
@@ -117,9 +116,9 @@ func (t queueTopics) validate(ctx context.Context, q *queue.Queue, fetchedEpoch 
 // confirmLoss finds out whether a log ends before a range begins, as after a power loss of a relaxed topic. A leader that has been
 // replaced, and does not know it yet, only seems to have lost records.
 func (t queueTopics) confirmLoss(ctx context.Context, topic string, r *dispatch.Read) {
-	end, err := t.b.ResolveOffset(ctx, topic, r.Partition, OffsetSpec{At: offsetConfirmedEnd})
+	end, err := t.reader.ResolveOffset(ctx, topic, r.Partition, OffsetSpec{At: offsetConfirmedEnd})
 	if r.Err = err; err == nil && end < r.From {
-		t.b.logger.Warn("a queue is set back, as records are lost that it has read", "topic", topic, "partition", r.Partition, "offset", r.From, "high_watermark", end)
+		t.logger.Warn("a queue is set back, as records are lost that it has read", "topic", topic, "partition", r.Partition, "offset", r.From, "high_watermark", end)
 		r.To, r.Truncated = end, true
 	}
 }
@@ -129,7 +128,7 @@ func (t queueTopics) LogStarts(ctx context.Context, q *queue.Queue) []queue.Plac
 	if t.served(q) == nil {
 		return nil
 	}
-	topic, err := t.b.Topic(ctx, q.Topic)
+	topic, err := t.topics.Topic(ctx, q.Topic)
 	if err != nil || t.served(q) == nil {
 		return nil
 	}
@@ -140,7 +139,7 @@ func (t queueTopics) LogStarts(ctx context.Context, q *queue.Queue) []queue.Plac
 
 // Removed implements dispatch.Retention.
 func (t queueTopics) Removed(name string, logStart queue.Place, records int64) {
-	t.b.logger.Warn("retention or a purge deleted pending records of a queue",
+	t.logger.Warn("retention or a purge deleted pending records of a queue",
 		"queue", name, "partition", logStart.Partition, "log_start_offset", logStart.Offset, "records", records)
 }
 
@@ -150,18 +149,19 @@ func (t queueTopics) Await(ctx context.Context, topic string, ranges []queue.Ran
 		rest(ctx, wait)
 		return
 	}
-	if s, _, err := t.b.catalog.source(topic); err == nil {
+	if s, _, err := t.catalog.source(topic); err == nil {
 		topic = s.name // only Read runs a view
 	}
-	fetch := t.b.reader.fetchAnywhere
-	if t.b.leaders.peers == nil {
-		fetch = t.b.reader.fetch
-	}
-	resp, err := fetch(ctx, FetchRequest{Partitions: fetchOfRanges(topic, ranges, 0), Wait: wait})
+	resp, err := t.reader.fetchUncounted(ctx, FetchRequest{Partitions: fetchOfRanges(topic, ranges, 0), Wait: wait})
 	if err == nil {
 		resp.Release()
 	}
-	if err != nil || resp.failed() {
+	if err != nil || hasError(resp) {
 		rest(ctx, min(wait, lastPause))
 	}
+}
+
+// Write implements dispatch.Topics.
+func (t queueTopics) Write(ctx context.Context, topic string, letter record.Record) error {
+	return t.writer.writeDeadLetter(ctx, topic, letter)
 }

@@ -17,23 +17,23 @@ var ErrRemoved = errors.New("the cluster has removed this broker")
 // nobody sends it any, not even that.
 const membershipLook = 2 * time.Second
 
-// Removed is closed when the cluster has removed this broker: it is to be closed.
-func (b *Broker) Removed() <-chan struct{} { return b.removed }
+// Removed implements broker.Broker.Removed.
+func (ms *membership) Removed() <-chan struct{} { return ms.removed }
 
 // leave notes that the cluster has removed this broker.
-func (b *Broker) leave() {
-	b.leaving.Do(func() {
-		b.logger.Error("the cluster has removed this broker", "broker", string(b.id), "cluster", b.meta.Image().ClusterID())
-		close(b.removed)
+func (ms *membership) leave() {
+	ms.leaving.Do(func() {
+		ms.logger.Error("the cluster has removed this broker", "broker", string(ms.id), "cluster", ms.meta.Image().ClusterID())
+		close(ms.removed)
 	})
 }
 
 // watchMembership finds out that this broker was removed.
-func (b *Broker) watchMembership() {
-	for image := b.meta.Image(); ; {
-		next, err := b.nextImage(b.ctx, image)
+func (ms *membership) watchMembership() {
+	for image := ms.meta.Image(); ; {
+		next, err := ms.nextImage(ms.lifetime, image)
 		if errors.Is(err, ErrRemoved) {
-			b.leave()
+			ms.leave()
 		}
 		if err != nil {
 			return
@@ -44,45 +44,45 @@ func (b *Broker) watchMembership() {
 
 // isMember reports whether this broker is in the cluster, as of an image. The id alone does not say so: that of a removed
 // broker is given to the next one that joins.
-func (b *Broker) isMember(image *metadata.Image) bool {
-	member := image.Broker(string(b.id))
-	return member != nil && member.Incarnation == b.identity.Directory
+func (ms *membership) isMember(image *metadata.Image) bool {
+	member := image.Broker(string(ms.id))
+	return member != nil && member.Incarnation == ms.identity.Directory
 }
 
 // nextImage waits for a change of the metadata. The error is ErrRemoved if there will be none as this broker was removed.
 // Others are ErrStale and those of WaitChange.
 //
 // An image without this broker is no proof: it may be one of before it joined.
-func (b *Broker) nextImage(ctx context.Context, since *metadata.Image) (*metadata.Image, error) {
+func (ms *membership) nextImage(ctx context.Context, since *metadata.Image) (*metadata.Image, error) {
 	for {
 		wait, cancel := context.WithTimeout(ctx, membershipLook)
-		next, _, err := b.meta.WaitChange(wait, since)
+		next, _, err := ms.meta.WaitChange(wait, since)
 		cancel()
 		switch {
 		case err == nil:
 			return next, nil
 		case ctx.Err() != nil || !errors.Is(err, context.DeadlineExceeded):
 			return nil, err
-		case b.witness.Err() != nil:
+		case ms.witness.Err() != nil:
 			return nil, ErrStale
-		case (b.meta.Leader() == "" || !b.isMember(since)) && b.isRemoved(ctx):
+		case (ms.meta.Leader() == "" || !ms.isMember(since)) && ms.isRemoved(ctx):
 			return nil, ErrRemoved
 		}
 	}
 }
 
 // isRemoved asks the other brokers whether the cluster has removed this one. Without an answer it has not.
-func (b *Broker) isRemoved(ctx context.Context) bool {
-	if b.node == nil {
+func (ms *membership) isRemoved(ctx context.Context) bool {
+	if ms.node == nil {
 		return false
 	}
 	ctx, cancel := context.WithTimeout(ctx, membershipLook)
 	defer cancel()
-	others := b.others()
+	others := ms.directory.others()
 	answers := make(chan bool, len(others))
 	for _, id := range others {
 		go func() {
-			answer, err := b.node.Call(ctx, id, serviceRemoved, []byte(b.identity.Directory))
+			answer, err := ms.node.Call(ctx, id, serviceRemoved, []byte(ms.identity.Directory))
 			answers <- err == nil && len(answer) == 1
 		}()
 	}
@@ -95,11 +95,11 @@ func (b *Broker) isRemoved(ctx context.Context) bool {
 }
 
 // answerRemoved says whether the newest metadata lacks the broker that asks, with its data directory.
-func (b *Broker) answerRemoved(ctx context.Context, from raft.ServerID, directory []byte) ([]byte, error) {
-	if err := b.meta.Refresh(ctx); err != nil {
+func (ms *membership) answerRemoved(ctx context.Context, from raft.ServerID, directory []byte) ([]byte, error) {
+	if err := ms.meta.Refresh(ctx); err != nil {
 		return nil, err
 	}
-	if member := b.meta.Image().Broker(string(from)); member == nil || member.Incarnation != string(directory) {
+	if member := ms.meta.Image().Broker(string(from)); member == nil || member.Incarnation != string(directory) {
 		return []byte{1}, nil
 	}
 	return nil, nil

@@ -3,7 +3,6 @@ package broker
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"log/slog"
 	"maps"
 	"sync"
@@ -14,7 +13,6 @@ import (
 
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/internal/backoff"
-	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/partition"
 )
 
@@ -44,28 +42,18 @@ type repairer struct {
 	attempts map[replicaID]repairAttempts // of run alone
 }
 
+// newRepairer completes r, whose dependencies must be set.
+func newRepairer(r *repairer) *repairer {
+	r.due, r.attempts = make(chan struct{}, 1), map[replicaID]repairAttempts{}
+	return r
+}
+
 // repairAttempts spaces the attempts on one replica, as each has the others read their logs and change their leader. Those that
 // succeed count too: a bad disk damages the new copy as well.
 type repairAttempts struct {
 	retries backoff.Backoff
 	next    time.Time
 }
-
-func newRepairer(b *Broker) *repairer {
-	return &repairer{
-		catalog: b.catalog, reconciler: b.reconciler, peers: b.opts.Peers, pace: throttle(b.opts.MoveRate), logger: b.logger,
-		due: make(chan struct{}, 1), attempts: map[replicaID]repairAttempts{},
-	}
-}
-
-// replicaID names a partition, and none of a later topic with the same name.
-type replicaID struct {
-	Topic     string           `json:"topic"`
-	TopicID   metadata.TopicID `json:"topic_id"`
-	Partition int32            `json:"partition"`
-}
-
-func (s *topicState) replicaID(number int) replicaID { return replicaID{s.name, s.id, int32(number)} }
 
 // replicaQuery asks another broker about its replica.
 type replicaQuery struct {
@@ -78,21 +66,6 @@ type replicaQuery struct {
 type replicaReport struct {
 	Sound  bool            `json:"sound"`
 	Voters []raft.ServerID `json:"voters,omitempty"` // only the leader names them
-}
-
-// Repair has all brokers begin to verify their replicas and to rebuild the damaged ones; Brokers shows how that goes. If some
-// cannot be reached the error is NOT_LEADER_OR_FOLLOWER, and the others have begun.
-func (b *Broker) Repair(ctx context.Context) error {
-	b.repairer.requestScrub()
-	var errs []error
-	for _, id := range b.others() {
-		_, err := b.opts.Peers.Call(ctx, id, serviceScrub)
-		errs = append(errs, err)
-	}
-	if err := errors.Join(errs...); err != nil {
-		return errcode.New(errcode.NotLeaderOrFollower, "not all brokers verify their replicas; start or upgrade them, then retry: %w", err)
-	}
-	return nil
 }
 
 func (r *repairer) requestScrub() {

@@ -11,12 +11,9 @@ import (
 	"github.com/wasmill/wasmill/core/metadata"
 )
 
-// RollbackPipeline takes the candidate of a topic's write pipeline away. Without one it puts the stages that were replaced or
-// deleted last in force again, as a new version; with a version, those of that one. They are checked as in SetPipeline, so
-// nothing changes when one of their modules was deleted. p is nil when there were no stages: then the topic has no pipeline
-// any more. expected and created are as in SetPipeline.
-func (b *Broker) RollbackPipeline(ctx context.Context, topicName string, version int, expected *uint64) (p *api.Pipeline, created bool, err error) {
-	image, err := b.newestWithTopic(ctx, topicName)
+// RollbackPipeline implements broker.Broker.RollbackPipeline.
+func (svc *transformService) RollbackPipeline(ctx context.Context, topicName string, version int, expected *uint64) (p *api.Pipeline, created bool, err error) {
+	image, err := svc.newestWithTopic(ctx, topicName)
 	if err != nil {
 		return nil, false, err
 	}
@@ -29,9 +26,9 @@ func (b *Broker) RollbackPipeline(ctx context.Context, topicName string, version
 		return nil, false, err
 	}
 	if len(stages) == 0 {
-		return nil, false, b.DeletePipeline(ctx, topicName, &current)
+		return nil, false, svc.DeletePipeline(ctx, topicName, &current)
 	}
-	return b.SetPipeline(ctx, topicName, api.PipelineSpec{Stages: stageShapes(stages)}, &current)
+	return svc.SetPipeline(ctx, topicName, api.PipelineSpec{Stages: stageShapes(stages)}, &current)
 }
 
 // stagesBefore are what a rollback returns to.
@@ -67,9 +64,9 @@ func missingRevision(kept []metadata.Revision, version uint64) string {
 	return "version " + strconv.FormatUint(version, 10) + " is not among those that are kept: " + strings.Join(numbers, ", ")
 }
 
-// PromotePipeline puts the candidate of a topic's write pipeline in force, for all records. expected is as in SetPipeline.
-func (b *Broker) PromotePipeline(ctx context.Context, topicName string, expected *uint64) (*api.Pipeline, error) {
-	image, err := b.newestWithTopic(ctx, topicName)
+// PromotePipeline implements broker.Broker.PromotePipeline.
+func (svc *transformService) PromotePipeline(ctx context.Context, topicName string, expected *uint64) (*api.Pipeline, error) {
+	image, err := svc.newestWithTopic(ctx, topicName)
 	if err != nil {
 		return nil, err
 	}
@@ -81,6 +78,6 @@ func (b *Broker) PromotePipeline(ctx context.Context, topicName string, expected
 	if now == nil || now.Candidate == nil {
 		return nil, errcode.New(errcode.NotFound, "the pipeline of topic %s has no candidate", topicName)
 	}
-	p, _, err := b.SetPipeline(ctx, topicName, api.PipelineSpec{Stages: stageShapes(now.Candidate.Stages)}, &current)
+	p, _, err := svc.SetPipeline(ctx, topicName, api.PipelineSpec{Stages: stageShapes(now.Candidate.Stages)}, &current)
 	return p, err
 }

@@ -150,9 +150,9 @@ func TestStartMakesRoom(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		disk := &countedDisk{FS: vfs.OS(), files: []string{recycled, filepath.Join(dir, "ballast")}}
-		disk.full = int64(kept)<<20 + ballast
-		b := start(t, Options{DataDir: dir, FS: disk})
+		counted := &countedDisk{FS: vfs.OS(), files: []string{recycled, filepath.Join(dir, "ballast")}}
+		counted.full = int64(kept)<<20 + ballast
+		b := start(t, Options{DataDir: dir, FS: counted})
 		left := sizeOf(t, filepath.Join(dir, "ballast"))
 		if _, err := os.Stat(recycled); !errors.Is(err, fs.ErrNotExist) {
 			t.Errorf("the recycled file is kept: %v", err)
@@ -172,8 +172,8 @@ func TestStartMakesRoom(t *testing.T) {
 func TestMaintenanceMakesRoom(t *testing.T) {
 	dir := t.TempDir()
 	ballast := filepath.Join(dir, "ballast")
-	disk := &countedDisk{FS: vfs.OS(), files: []string{ballast}, full: 1 << 40}
-	b := start(t, Options{DataDir: dir, FS: disk, MaintainEvery: time.Hour})
+	counted := &countedDisk{FS: vfs.OS(), files: []string{ballast}, full: 1 << 40}
+	b := start(t, Options{DataDir: dir, FS: counted, MaintainEvery: time.Hour})
 	whole := sizeOf(t, ballast)
 	want := func(what string, size int64) {
 		t.Helper()
@@ -181,17 +181,17 @@ func TestMaintenanceMakesRoom(t *testing.T) {
 			t.Errorf("%s: the ballast has %d bytes, want %d", what, got, size)
 		}
 	}
-	disk.full = whole // nothing is free
+	counted.full = whole // nothing is free
 	b.maintenance.partitions(false)
 	want("room for snapshots", whole-maintainRoom)
 	b.maintenance.partitions(true)
 	want("there is room already", whole-maintainRoom)
 	for range whole / maintainRoom { // snapshots take it
-		disk.full = sizeOf(t, ballast)
+		counted.full = sizeOf(t, ballast)
 		b.maintenance.partitions(true)
 	}
 	want("the rest is for changes of the metadata", changesKept)
-	disk.full = 1 << 40
+	counted.full = 1 << 40
 	b.maintenance.partitions(true)
 	want("space is back", whole)
 }

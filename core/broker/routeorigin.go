@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"github.com/wasmill/wasmill/core/metadata"
-	"github.com/wasmill/wasmill/core/transform"
 )
 
 const routePrefix = "route/"
@@ -38,28 +37,4 @@ func parseRouteOrigin(origin string) (o routeOrigin, ok bool) {
 	}
 	o.routingKey = routingKey{topic: metadata.TopicID(topic), number: int32(number), producerID: producerID}
 	return o, err1 == nil && err2 == nil && err3 == nil && err4 == nil
-}
-
-// routingEnded reports that no batch of a run comes any more: the partition that it came to has forgotten the producer,
-// or remembers another run, or is deleted. A partition that cannot be asked may remember it.
-func (b *Broker) routingEnded(o routeOrigin) bool {
-	image := b.meta.Image()
-	m := image.TopicByID(o.topic)
-	if m == nil {
-		return image.Knew(o.topic)
-	}
-	t := b.catalog.table().topics.Get(m.Name)
-	if t == nil || t.id != o.topic {
-		return false
-	}
-	d, err := b.writer.find(t.now().routing(), o.number)
-	if err != nil {
-		return false
-	}
-	plan, err := d.plan(b.ctx, o.producerID)
-	if err != nil {
-		return false
-	}
-	routing, err := transform.DecodeRouting(plan)
-	return err == nil && (routing.Run != o.run || o.run == 0)
 }

@@ -73,7 +73,7 @@ func TestRoutingEnds(t *testing.T) {
 	run := p.run()
 	ended := func(what string, o routeOrigin, want bool) {
 		t.Helper()
-		if got := p.b.ended(o.String()); got != want {
+		if got := p.b.origins.ended(o.String()); got != want {
 			t.Errorf("%s: ended %v, want %v", what, got, want)
 		}
 	}

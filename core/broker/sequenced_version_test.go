@@ -14,7 +14,7 @@ import (
 )
 
 // request opens a request for the next batch, which sees the pipeline as it is now, and returns how to go on.
-func (p *routingProducer) request() (produce func(ctx context.Context) error) {
+func (p *routingProducer) request() func(ctx context.Context) error {
 	p.t.Helper()
 	r, err := p.b.writer.open("in")
 	if err != nil {

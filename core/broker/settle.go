@@ -18,6 +18,12 @@ type settler struct {
 	lifetime context.Context // of the broker
 }
 
+// newSettler completes s, whose dependencies must be set.
+func newSettler(s *settler) *settler {
+	s.due = make(chan struct{}, 1)
+	return s
+}
+
 // notify is derive.Options.OnSettled.
 func (s *settler) notify() {
 	select {

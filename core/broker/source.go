@@ -98,29 +98,17 @@ func (r *reader) adHoc(ctx context.Context, topicName string, fp FetchPartition)
 	return r.loader.Try(ctx, spec)
 }
 
-// replicaToRead finds the replica of a partition that this broker leads, or any that it has.
-func replicaToRead(t *topicState, number int32, followers bool) (*partition.Partition, error) {
-	at, err := t.place(number)
-	if err != nil {
-		return nil, err
-	}
-	if !at.here() && (!followers || at.replica == nil) {
-		return nil, at.elsewhere()
-	}
-	return at.toRead()
-}
-
 func closeSources(sources []source) {
 	for i := range sources {
 		sources[i].through.Release()
 	}
 }
 
-// ResolveOffset turns earliest, latest or a time into an offset of a topic's or view's partition.
-func (b *Broker) ResolveOffset(ctx context.Context, name string, number int32, spec OffsetSpec) (int64, error) {
-	t, _, err := b.catalog.source(name)
-	if b.fresh.mayKnow(ctx, &err, name) {
-		t, _, err = b.catalog.source(name)
+// ResolveOffset implements broker.Broker.ResolveOffset.
+func (r *reader) ResolveOffset(ctx context.Context, name string, number int32, spec OffsetSpec) (int64, error) {
+	t, _, err := r.catalog.source(name)
+	if r.fresh.mayKnow(ctx, &err, name) {
+		t, _, err = r.catalog.source(name)
 	}
 	if err != nil {
 		return 0, err
@@ -129,13 +117,13 @@ func (b *Broker) ResolveOffset(ctx context.Context, name string, number int32, s
 	if err != nil {
 		return 0, err
 	}
-	if spec.At == OffsetEarliest && !at.here() && at.replica != nil && !b.leaders.hasQuorum(at) {
+	if spec.At == OffsetEarliest && !at.here() && at.replica != nil && !r.leaders.hasQuorum(at) {
 		return resolveHere(ctx, at, spec) // as the fetch will be answered here
 	}
 	for !at.here() {
 		m := peerapi.Resolve{Topic: name, Number: number, At: uint8(spec.At), TimeMs: wholeMs(spec.Time)}
 		var answer peerapi.Offset
-		if _, err := b.leaders.ask(ctx, at, question{call: peerapi.CallResolve, message: &m, repeatable: true}, &answer); !errors.Is(err, errHere) {
+		if _, err := r.leaders.ask(ctx, at, question{call: peerapi.CallResolve, message: &m, repeatable: true}, &answer); !errors.Is(err, errHere) {
 			return answer.Offset, err
 		}
 	}

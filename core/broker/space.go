@@ -37,6 +37,24 @@ type space struct {
 	logger   *slog.Logger
 }
 
+// openSpace opens what is given up for want of space, and makes some for the start. A broker can do without either:
+// then it is told that the disk is full earlier.
+func openSpace(fsys vfs.FS, path string, dir *datadir.Dir, recycleBytes int64, logger *slog.Logger) *space {
+	s := &space{fs: fsys, dir: path, logger: logger}
+	var err error
+	if s.ballast, err = dir.OpenBallast(); err != nil {
+		logger.Warn("no space is kept for a full disk until the next start", "error", err)
+	}
+	if recycleBytes > 0 {
+		if s.recycler, err = log.OpenRecycler(fsys, dir.Recycle(), recycleBytes); err != nil {
+			logger.Warn("dropped segment files are not kept for reuse until the next start", "error", err)
+		}
+	}
+	s.make(startRoom, 0)
+	s.renew()
+	return s
+}
+
 // free is how many bytes the disk has; false where that is not known.
 func (s *space) free() (int64, bool) {
 	free, err := s.fs.FreeBytes(s.dir)

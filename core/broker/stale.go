@@ -5,69 +5,54 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/witness"
 )
 
 // ErrStale means that the data directory is an outdated copy, whose votes could lose acknowledged records.
 var ErrStale = witness.ErrStale
 
-// Stale is closed when ErrStale is found after Open. The broker has hung up on the others, and is to be closed.
-func (b *Broker) Stale() <-chan struct{} { return b.witness.Stale() }
+// Stale implements broker.Broker.Stale.
+func (ms *membership) Stale() <-chan struct{} { return ms.witness.Stale() }
 
 // openWitness reads the epochs, and tells the directory where the others were: they are asked before the metadata is open.
-func (b *Broker) openWitness() (err error) {
-	b.witness, err = witness.Open(witness.Options{
-		FS: b.opts.FS, File: b.dir.Epochs(), Override: b.dir.Restored(), Directory: b.identity.Directory, Logger: b.logger,
+func (ms *membership) openWitness() (err error) {
+	ms.witness, err = witness.Open(witness.Options{
+		FS: ms.fs, File: ms.dir.Epochs(), Override: ms.dir.Restored(), Directory: ms.identity.Directory, Logger: ms.logger,
 		Call: func(ctx context.Context, to string, message []byte) ([]byte, error) {
-			return b.node.Call(ctx, raft.ServerID(to), serviceEpochs, message)
+			return ms.node.Call(ctx, raft.ServerID(to), serviceEpochs, message)
 		},
 	})
 	if err != nil {
 		return err
 	}
-	for id, m := range b.witness.Members() {
-		if id := raft.ServerID(id); b.directory.told[id] == "" {
-			b.directory.told[id] = m.Address
+	for id, m := range ms.witness.Members() {
+		if id := raft.ServerID(id); ms.directory.told[id] == "" {
+			ms.directory.told[id] = m.Address
 		}
 	}
 	return nil
 }
 
 // startWitness refuses a stale directory before any Raft group runs, and keeps asking the brokers that come later.
-func (b *Broker) startWitness(ctx context.Context) error {
-	b.node.Handle(serviceEpochs, func(_ context.Context, from raft.ServerID, message []byte) ([]byte, error) {
-		return b.witness.Answer(string(from), message)
+func (ms *membership) startWitness(ctx context.Context) error {
+	ms.node.Handle(serviceEpochs, func(_ context.Context, from raft.ServerID, message []byte) ([]byte, error) {
+		return ms.witness.Answer(string(from), message)
 	})
-	if err := b.witness.Check(ctx); err != nil {
+	if err := ms.witness.Check(ctx); err != nil {
 		return err
 	}
-	if announce := b.opts.Peer.Announce; announce != nil {
-		b.tasks.Go(func() { announce(b.ctx) })
+	if announce := ms.options.Announce; announce != nil {
+		ms.tasks.Go(func() { announce(ms.lifetime) })
 	}
-	b.tasks.Go(func() { b.witness.Run(b.ctx) })
-	b.tasks.Go(func() {
+	ms.tasks.Go(func() { ms.witness.Run(ms.lifetime) })
+	ms.tasks.Go(func() {
 		select {
-		case <-b.Stale():
-		case <-b.ctx.Done():
+		case <-ms.Stale():
+		case <-ms.lifetime.Done():
 		}
-		if b.witness.Err() != nil {
-			_ = b.node.Close() // no vote leaves during the shutdown
+		if ms.witness.Err() != nil {
+			_ = ms.node.Close() // no vote leaves during the shutdown
 		}
 	})
 	return nil
-}
-
-// witnessBrokers tells the witness of the brokers in an image. Metadata from before the start may lack some, so it drops none.
-func (b *Broker) witnessBrokers(image *metadata.Image) {
-	members := map[string]witness.Member{}
-	if !b.fresh.isCurrent() {
-		members = b.witness.Members()
-	}
-	for _, m := range image.Brokers() {
-		if m.ID != string(b.id) {
-			members[m.ID] = witness.Member{Directory: m.Incarnation, Address: m.Peer}
-		}
-	}
-	b.witness.SetMembers(members)
 }

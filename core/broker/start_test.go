@@ -7,7 +7,6 @@ import (
 	"os"
 	"path"
 	"path/filepath"
-	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -159,32 +158,6 @@ func TestStartIsGivenUp(t *testing.T) {
 	}
 	b := start(t, Options{DataDir: dir})
 	await(t, b, "a", 0, "first")
-}
-
-// TestRetriesBackOff: what could not be done is tried again after a second, then after twice as long, up to the
-// interval of maintenance, and after a second again when everything was done in between.
-func TestRetriesBackOff(t *testing.T) {
-	b := newRetries(30 * time.Second)
-	var got []time.Duration
-	for range 7 {
-		got = append(got, b.Delay())
-		b.Next()
-	}
-	want := []time.Duration{1, 2, 4, 8, 16, 30, 30}
-	for i := range want {
-		want[i] *= time.Second
-	}
-	if !slices.Equal(got, want) {
-		t.Errorf("%v, want %v", got, want)
-	}
-	b.Reset()
-	if d := b.Delay(); d != time.Second {
-		t.Errorf("after a success: %v", d)
-	}
-	short := newRetries(time.Millisecond)
-	if d := short.Delay(); d != time.Millisecond {
-		t.Errorf("a short interval: %v", d)
-	}
 }
 
 // TestOtherBrokersDirectory: a broker that is no member of the groups in a directory is refused at once, whether or

@@ -14,16 +14,22 @@ import (
 	"github.com/wasmill/wasmill/core/reassign"
 )
 
+// succession gives the elector and the mover their view of Raft groups and of the other brokers.
+type succession struct {
+	member  *membership
+	catalog *catalog
+}
+
 // opinionTimeout is how long other brokers may take to say whether they reach one that this broker does not.
 const opinionTimeout = 200 * time.Millisecond
 
 // groups yields the Raft groups that others may lead, for the elector.
-func (b *Broker) groups(yield func(reassign.Group) bool) {
-	metadata := reassign.Group{Name: "metadata", Successors: b.meta.Voters(), Leader: b.meta.Leader, Campaign: b.meta.Campaign}
+func (svc *succession) groups(yield func(reassign.Group) bool) {
+	metadata := reassign.Group{Name: "metadata", Successors: svc.member.meta.Voters(), Leader: svc.member.meta.Leader, Campaign: svc.member.meta.Campaign}
 	if len(metadata.Successors) > 1 && !yield(metadata) {
 		return
 	}
-	for t := range b.catalog.states {
+	for t := range svc.catalog.states {
 		for i := range t.places {
 			at := &t.places[i]
 			if at.others == nil || at.replica == nil || at.replica.Failure() != nil {
@@ -52,21 +58,21 @@ func successors(at *place) []string {
 
 // reaches reports whether a broker can be reached, by this one or by another that is asked: where only the way between the
 // two is broken, the others go on with it. What only others say is not certain: they may not have noticed yet.
-func (b *Broker) reaches(ctx context.Context, id raft.ServerID) (reachable, certain bool) {
-	if b.directory.reachable(id) {
+func (svc *succession) reaches(ctx context.Context, id raft.ServerID) (reachable, certain bool) {
+	if svc.member.directory.reachable(id) {
 		return true, true
 	}
 	ctx, cancel := context.WithTimeout(ctx, opinionTimeout)
 	defer cancel()
 	var asked int
-	answers := make(chan bool, len(b.meta.Image().Brokers()))
-	for _, other := range b.others() {
-		if other == id || !b.directory.reachable(other) {
+	answers := make(chan bool, len(svc.member.meta.Image().Brokers()))
+	for _, other := range svc.member.directory.others() {
+		if other == id || !svc.member.directory.reachable(other) {
 			continue
 		}
 		asked++
 		go func() {
-			answer, err := b.node.Call(ctx, other, serviceReaches, []byte(id))
+			answer, err := svc.member.node.Call(ctx, other, serviceReaches, []byte(id))
 			answers <- err == nil && len(answer) == 1
 		}()
 	}
@@ -77,7 +83,7 @@ func (b *Broker) reaches(ctx context.Context, id raft.ServerID) (reachable, cert
 }
 
 // ledElsewhere asks the other brokers which groups have a leader.
-func (b *Broker) ledElsewhere(ctx context.Context, groups []string) map[string]bool {
+func (svc *succession) ledElsewhere(ctx context.Context, groups []string) map[string]bool {
 	ctx, cancel := context.WithTimeout(ctx, opinionTimeout)
 	defer cancel()
 	question, err := json.Marshal(groups)
@@ -87,13 +93,13 @@ func (b *Broker) ledElsewhere(ctx context.Context, groups []string) map[string]b
 	var mu sync.Mutex // covers led
 	led := map[string]bool{}
 	var asked sync.WaitGroup
-	for _, other := range b.others() {
-		if !b.directory.reachable(other) {
+	for _, other := range svc.member.directory.others() {
+		if !svc.member.directory.reachable(other) {
 			continue
 		}
 		asked.Go(func() {
 			var known []string
-			answer, err := b.node.Call(ctx, other, serviceLed, question)
+			answer, err := svc.member.node.Call(ctx, other, serviceLed, question)
 			if err != nil || json.Unmarshal(answer, &known) != nil {
 				return
 			}
@@ -110,7 +116,7 @@ func (b *Broker) ledElsewhere(ctx context.Context, groups []string) map[string]b
 
 // answerLed says which groups have a leader that this broker knows and reaches. The one that asks does not lead: it has
 // started anew since.
-func (b *Broker) answerLed(_ context.Context, from raft.ServerID, question []byte) ([]byte, error) {
+func (svc *succession) answerLed(_ context.Context, from raft.ServerID, question []byte) ([]byte, error) {
 	var names []string
 	if err := json.Unmarshal(question, &names); err != nil {
 		return nil, errcode.New(errcode.InvalidRequest, "a list of groups from another broker: %w", err)
@@ -120,8 +126,8 @@ func (b *Broker) answerLed(_ context.Context, from raft.ServerID, question []byt
 		wanted[name] = true
 	}
 	led := []string{}
-	for g := range b.groups {
-		if leader := g.Leader(); wanted[g.Name] && leader != "" && leader != from && b.directory.reachable(leader) {
+	for g := range svc.groups {
+		if leader := g.Leader(); wanted[g.Name] && leader != "" && leader != from && svc.member.directory.reachable(leader) {
 			led = append(led, g.Name)
 		}
 	}
@@ -129,9 +135,28 @@ func (b *Broker) answerLed(_ context.Context, from raft.ServerID, question []byt
 }
 
 // answerReaches says whether this broker reaches another.
-func (b *Broker) answerReaches(_ context.Context, _ raft.ServerID, id []byte) ([]byte, error) {
-	if b.directory.reachable(raft.ServerID(id)) {
+func (svc *succession) answerReaches(_ context.Context, _ raft.ServerID, id []byte) ([]byte, error) {
+	if svc.member.directory.reachable(raft.ServerID(id)) {
 		return []byte{1}, nil
 	}
 	return nil, nil
+}
+
+// led yields the partitions that this broker leads, if others may have replicas of them.
+// What the metadata says is the newest, which the catalog may not have yet.
+func (svc *succession) led(yield func(reassign.Partition) bool) {
+	image := svc.member.meta.Image()
+	for t := range svc.catalog.states {
+		m := image.TopicByID(t.id)
+		for i := range t.places {
+			at := &t.places[i]
+			if m == nil || at.replica == nil || !at.replica.Leads() {
+				continue
+			}
+			p := reassign.Partition{Topic: t.id, Number: int32(i), Name: at.name, Assignment: image.Assignment(m, int32(i)), Replica: at.replica}
+			if len(p.Assignment.Replicas) > 0 && !yield(p) {
+				return
+			}
+		}
+	}
 }

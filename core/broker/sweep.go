@@ -14,11 +14,3 @@ func (r *reconciler) sweep(image *metadata.Image) {
 		r.logger.Warn("what is left of deleted topics could not be removed; the next start tries again", "error", err)
 	}
 }
-
-// deletedIn reports which topics the metadata once had and has no longer. What it never had is not
-// ours to remove: then it is the metadata that is not what it was.
-func deletedIn(image *metadata.Image) func(topicID uint64) bool {
-	return func(id uint64) bool {
-		return image.Knew(metadata.TopicID(id)) && image.TopicByID(metadata.TopicID(id)) == nil
-	}
-}

@@ -3,6 +3,7 @@ package broker
 import (
 	"cmp"
 	"context"
+	"log/slog"
 	"slices"
 	"sync"
 	"time"
@@ -10,6 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/controller"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/peerapi"
@@ -17,19 +19,32 @@ import (
 	"github.com/wasmill/wasmill/core/rollout"
 )
 
-// CreateTopic makes a topic; it takes records when the call returns.
-func (b *Broker) CreateTopic(ctx context.Context, spec api.TopicSpec) (*api.Topic, error) {
+// topicService creates, changes and describes topics.
+type topicService struct {
+	id        raft.ServerID
+	directory *directory
+	leaders   *leaders
+	meta      *controller.Controller
+	catalog   *catalog
+	fresh     *freshness
+	changes   *proposer
+	writer    *writer
+	logger    *slog.Logger
+}
+
+// CreateTopic implements broker.Broker.CreateTopic.
+func (svc *topicService) CreateTopic(ctx context.Context, spec api.TopicSpec) (*api.Topic, error) {
 	if err := refuseInternal(spec.Name); err != nil {
 		return nil, err
 	}
-	if err := b.createTopic(ctx, spec); err != nil {
+	if err := svc.createTopic(ctx, spec); err != nil {
 		return nil, err
 	}
-	return b.Topic(ctx, spec.Name)
+	return svc.Topic(ctx, spec.Name)
 }
 
-func (b *Broker) createTopic(ctx context.Context, spec api.TopicSpec) error {
-	return b.place(ctx, spec.Name, func(image *metadata.Image, unreachable []string) (metadata.Command, [][]string) {
+func (svc *topicService) createTopic(ctx context.Context, spec api.TopicSpec) error {
+	return svc.place(ctx, spec.Name, func(image *metadata.Image, unreachable []string) (metadata.Command, [][]string) {
 		c := metadata.CreateTopic{Name: spec.Name, Partitions: spec.Partitions, Replication: spec.Replication, Config: spec.Config}
 		if c.Replication == 0 {
 			c.Replication = defaultReplication(image)
@@ -39,12 +54,12 @@ func (b *Broker) createTopic(ctx context.Context, spec api.TopicSpec) error {
 	})
 }
 
-// AlterTopic changes a topic's configuration or adds partitions.
-func (b *Broker) AlterTopic(ctx context.Context, name string, change api.TopicChange) (*api.Topic, error) {
+// AlterTopic implements broker.Broker.AlterTopic.
+func (svc *topicService) AlterTopic(ctx context.Context, name string, change api.TopicChange) (*api.Topic, error) {
 	if err := refuseInternal(name); err != nil {
 		return nil, err
 	}
-	err := b.place(ctx, name, func(image *metadata.Image, unreachable []string) (metadata.Command, [][]string) {
+	err := svc.place(ctx, name, func(image *metadata.Image, unreachable []string) (metadata.Command, [][]string) {
 		c := metadata.AlterTopic{Name: name, Partitions: change.Partitions, Replication: change.Replication, Config: change.Config}
 		if t := image.Topic(name); t != nil && c.Partitions > t.Partitions {
 			c.Replicas = placement.Places(image, unreachable, t, c.Partitions-t.Partitions, cmp.Or(c.Replication, t.Replication))
@@ -54,22 +69,22 @@ func (b *Broker) AlterTopic(ctx context.Context, name string, change api.TopicCh
 	if err != nil {
 		return nil, err
 	}
-	return b.Topic(ctx, name)
+	return svc.Topic(ctx, name)
 }
 
 // place changes the metadata by a command that names brokers for replicas. It is made again when one of them has left
 // meanwhile. Brokers that cannot be reached are named only when the others do not suffice, which is logged.
-func (b *Broker) place(ctx context.Context, topic string, command func(image *metadata.Image, unreachable []string) (metadata.Command, [][]string)) error {
+func (svc *topicService) place(ctx context.Context, topic string, command func(image *metadata.Image, unreachable []string) (metadata.Command, [][]string)) error {
 	for tries := 1; ; tries++ {
-		unreachable := b.directory.unreachableNow()
-		c, replicas := command(b.meta.Image(), unreachable)
-		_, err := b.changes.serve(ctx, c, topic)
+		unreachable := svc.directory.unreachableNow()
+		c, replicas := command(svc.meta.Image(), unreachable)
+		_, err := svc.changes.serve(ctx, c, topic)
 		if tries < maxPlacements && errcode.Is(err, errcode.InvalidReplicaAssignment) {
 			continue
 		}
 		missing := slices.DeleteFunc(unreachable, func(id string) bool { return !slices.Contains(slices.Concat(replicas...), id) })
 		if err == nil && len(missing) > 0 {
-			b.logger.Warn("a topic has replicas on brokers that cannot be reached, as the others do not suffice", "topic", topic, "brokers", missing)
+			svc.logger.Warn("a topic has replicas on brokers that cannot be reached, as the others do not suffice", "topic", topic, "brokers", missing)
 		}
 		return err
 	}
@@ -95,38 +110,37 @@ func defaultReplication(image *metadata.Image) int16 {
 	return usualReplication
 }
 
-// DeleteTopic deletes a topic and its records.
-func (b *Broker) DeleteTopic(ctx context.Context, name string) error {
+// DeleteTopic implements broker.Broker.DeleteTopic.
+func (svc *topicService) DeleteTopic(ctx context.Context, name string) error {
 	if err := refuseInternal(name); err != nil {
 		return err
 	}
-	_, err := b.changes.serve(ctx, metadata.DeleteTopic{Name: name}, name)
+	_, err := svc.changes.serve(ctx, metadata.DeleteTopic{Name: name}, name)
 	return err
 }
 
-// DeleteRecords deletes the records of a partition before an offset, and returns the log start offset that there is
-// then.
-func (b *Broker) DeleteRecords(ctx context.Context, name string, number int32, before int64) (int64, error) {
-	t, err := b.catalog.topic(name)
+// DeleteRecords implements broker.Broker.DeleteRecords.
+func (svc *topicService) DeleteRecords(ctx context.Context, name string, number int32, before int64) (int64, error) {
+	t, err := svc.catalog.topic(name)
 	if err != nil {
 		return 0, err
 	}
-	d, err := b.writer.find(t.routing(), number)
+	d, err := svc.writer.find(t.routing(), number)
 	if err != nil {
 		return 0, err
 	}
 	start, err := d.deleteRecords(ctx, before)
 	if err == nil {
-		logCall(ctx, b.logger, "records deleted", "topic", name, "partition", number, "log_start_offset", start)
+		logCall(ctx, svc.logger, "records deleted", "topic", name, "partition", number, "log_start_offset", start)
 	}
 	return start, err
 }
 
-// Topics describes all topics by name but the internal one, without the state of their partitions.
-func (b *Broker) Topics(ctx context.Context) ([]api.Topic, error) {
-	elsewhere := b.measureElsewhere(ctx)
-	tab, infos := b.catalog.table(), []api.Topic{}
-	for _, m := range b.meta.Image().Topics() {
+// Topics implements broker.Broker.Topics.
+func (svc *topicService) Topics(ctx context.Context) ([]api.Topic, error) {
+	elsewhere := svc.measureElsewhere(ctx)
+	tab, infos := svc.catalog.table(), []api.Topic{}
+	for _, m := range svc.meta.Image().Topics() {
 		topic := tab.topics.Get(m.Name)
 		if topic == nil || keptIn(m.Name) != "" {
 			continue
@@ -154,8 +168,8 @@ type partitionID struct {
 
 // measureElsewhere asks the other brokers how much there is in the partitions that they lead. What is not told in time is
 // missing.
-func (b *Broker) measureElsewhere(ctx context.Context) map[partitionID]peerapi.MeasuredPartition {
-	if b.leaders.peers == nil {
+func (svc *topicService) measureElsewhere(ctx context.Context) map[partitionID]peerapi.MeasuredPartition {
+	if svc.leaders.peers == nil {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, describeWait)
@@ -163,10 +177,10 @@ func (b *Broker) measureElsewhere(ctx context.Context) map[partitionID]peerapi.M
 	var wait sync.WaitGroup
 	var mu sync.Mutex // covers all
 	all := map[partitionID]peerapi.MeasuredPartition{}
-	for _, other := range b.fresh.others() {
+	for _, other := range svc.fresh.others() {
 		wait.Go(func() {
 			var answer peerapi.Measured
-			if _, err := b.leaders.call(ctx, other, question{call: peerapi.CallMeasure, message: &peerapi.Measure{}}, &answer); err != nil {
+			if _, err := svc.leaders.call(ctx, other, question{call: peerapi.CallMeasure, message: &peerapi.Measure{}}, &answer); err != nil {
 				return
 			}
 			mu.Lock()
@@ -180,11 +194,11 @@ func (b *Broker) measureElsewhere(ctx context.Context) map[partitionID]peerapi.M
 	return all
 }
 
-// Topic describes a topic, or the one that a view shows, and the state of its partitions.
-func (b *Broker) Topic(ctx context.Context, name string) (*api.Topic, error) {
-	t, v, err := b.catalog.source(name)
-	if b.fresh.mayKnow(ctx, &err, name) {
-		t, v, err = b.catalog.source(name)
+// Topic implements broker.Broker.Topic.
+func (svc *topicService) Topic(ctx context.Context, name string) (*api.Topic, error) {
+	t, v, err := svc.catalog.source(name)
+	if svc.fresh.mayKnow(ctx, &err, name) {
+		t, v, err = svc.catalog.source(name)
 	}
 	if err != nil {
 		return nil, err
@@ -194,9 +208,9 @@ func (b *Broker) Topic(ctx context.Context, name string) (*api.Topic, error) {
 		info.Name, info.ViewOf, info.PipelineVersion = name, t.name, v.meta.Version
 	}
 	for i := range t.places {
-		info.State = append(info.State, t.places[i].describe(int32(i), b.id))
+		info.State = append(info.State, t.places[i].describe(int32(i), svc.id))
 	}
-	b.askStates(ctx, t, info.State)
+	svc.askStates(ctx, t, info.State)
 	for _, s := range info.State {
 		info.Records += s.HighWatermark - s.LogStartOffset
 		info.SizeBytes += s.SizeBytes
@@ -208,8 +222,8 @@ func (b *Broker) Topic(ctx context.Context, name string) (*api.Topic, error) {
 const describeWait = 2 * time.Second
 
 // askStates replaces the states of partitions that other brokers lead by what those say.
-func (b *Broker) askStates(ctx context.Context, t *topicState, states []api.PartitionState) {
-	if b.leaders.peers == nil {
+func (svc *topicService) askStates(ctx context.Context, t *topicState, states []api.PartitionState) {
+	if svc.leaders.peers == nil {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, describeWait)
@@ -227,7 +241,7 @@ func (b *Broker) askStates(ctx context.Context, t *topicState, states []api.Part
 		wait.Go(func() {
 			m := peerapi.Describe{Partition: peerapi.Partition{TopicID: uint64(t.id), Topic: t.name}}
 			var answer peerapi.Described
-			if _, err := b.leaders.call(ctx, to, question{call: peerapi.CallDescribe, message: &m}, &answer); err != nil {
+			if _, err := svc.leaders.call(ctx, to, question{call: peerapi.CallDescribe, message: &m}, &answer); err != nil {
 				return
 			}
 			mu.Lock()
@@ -242,21 +256,20 @@ func (b *Broker) askStates(ctx context.Context, t *topicState, states []api.Part
 	wait.Wait()
 }
 
-// EachPartition calls visit for every partition that is to be served by this broker, for metrics. It may be
-// called while the broker closes and afterwards; then it shows what there was.
-func (b *Broker) EachPartition(visit func(topic string, state api.PartitionState)) {
-	for t := range b.catalog.states {
+// EachPartition implements broker.Broker.EachPartition.
+func (svc *topicService) EachPartition(visit func(topic string, state api.PartitionState)) {
+	for t := range svc.catalog.states {
 		for i := range t.places {
 			if at := &t.places[i]; !at.away() {
-				visit(t.name, at.describe(int32(i), b.id))
+				visit(t.name, at.describe(int32(i), svc.id))
 			}
 		}
 	}
 }
 
-// EachComparison calls visit for every write pipeline whose candidate is compared, for metrics; likewise.
-func (b *Broker) EachComparison(visit func(topic string, found rollout.Comparison)) {
-	for t := range b.catalog.states {
+// EachComparison implements broker.Broker.EachComparison.
+func (svc *topicService) EachComparison(visit func(topic string, found rollout.Comparison)) {
+	for t := range svc.catalog.states {
 		if r := t.write.Current().Rollout(); r != nil {
 			if found := r.Status().Comparison; found != nil {
 				visit(t.name, *found)
@@ -265,47 +278,8 @@ func (b *Broker) EachComparison(visit func(topic string, found rollout.Compariso
 	}
 }
 
-// Knows reports whether there is a topic or a view of a name, for metrics.
-func (b *Broker) Knows(name string) bool {
-	image := b.meta.Image()
+// Knows implements broker.Broker.Knows.
+func (svc *topicService) Knows(name string) bool {
+	image := svc.meta.Image()
 	return image.Topic(name) != nil || image.View(name) != nil
-}
-
-// describe leaves it to the caller how much there is in the topic.
-func (t *topicState) describe() api.Topic {
-	info := topicShape(t.meta)
-	info.Effective = t.config.Map()
-	info.PipelineVersion = t.write.Current().Version()
-	for i := range t.places {
-		if t.places[i].problem() != nil {
-			info.Failing++
-		}
-	}
-	return info
-}
-
-// size is how much there is in the replica that this broker has; nothing if it has none.
-func (at *place) size() (records, bytes int64) {
-	if at.replica == nil {
-		return 0, 0
-	}
-	bounds := at.replica.Bounds()
-	return bounds.HighWatermark - bounds.LogStart, at.replica.SizeBytes()
-}
-
-// describe describes a partition that self, this broker, or another leads.
-func (at *place) describe(number int32, self raft.ServerID) api.PartitionState {
-	state := api.PartitionState{Partition: number, Leader: string(self)}
-	if at.away() {
-		state.Leader = string(at.leader().id)
-	}
-	if p := at.replica; p != nil {
-		bounds := p.Bounds()
-		state.LogStartOffset, state.HighWatermark, state.SizeBytes = bounds.LogStart, bounds.HighWatermark, p.SizeBytes()
-	}
-	state.State = at.state()
-	if err := at.problem(); err != nil {
-		state.Error = err.Error()
-	}
-	return state
 }

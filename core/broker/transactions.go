@@ -17,8 +17,6 @@ import (
 )
 
 const (
-	// transactionsTopic is the internal topic of transactional ids.
-	transactionsTopic = "__transactions"
 	// transactionsVersion is the version of the cluster from which all brokers know markers.
 	transactionsVersion = 4
 
@@ -31,21 +29,22 @@ const (
 // transactions are the coordinators of transactions, and the cluster as these see it.
 type transactions struct {
 	coordinators[*txn.Coordinator, txn.Request, txn.Answer]
+	groups *groups
 	counts txn.Counts
 	failed failedTransactions
 }
 
-func newTransactions(b *Broker) *transactions {
-	x := new(transactions)
+// connect completes the zero value and registers it with h. It is not a constructor, because the writer of h needs x.
+func (x *transactions) connect(h *host, g *groups) {
+	x.groups = g
 	x.topic, x.needs = transactionsTopic, transactionsVersion
 	x.start = func(p *partition.Partition, logger *slog.Logger) *txn.Coordinator {
 		c := txn.New(p, x, &x.counts, logger)
-		c.UseBudget(b.stateBudget)
+		c.UseBudget(h.stateBudget)
 		return c
 	}
 	x.question = func(*txn.Request) question { return question{repeatable: true} }
-	x.register(b)
-	return x
+	x.register(h)
 }
 
 // coordinate has a request carried out by the coordinator of its transactional id, or else of its transaction.
@@ -84,19 +83,17 @@ func (x *transactions) next(ctx context.Context, r *txn.Request) (record.Transac
 	return answer.Next, nil
 }
 
-// InitTransactions gives a transactional id to a producer, and returns its first transaction. Producers that had the id before are
-// fenced, and what they left open is aborted.
-func (b *Broker) InitTransactions(ctx context.Context, id string, init api.TransactionInit) (record.Transaction, error) {
+// InitTransactions implements broker.Broker.InitTransactions.
+func (x *transactions) InitTransactions(ctx context.Context, id string, init api.TransactionInit) (record.Transaction, error) {
 	ms := cmp.Or(init.TimeoutMS, defaultTransactionTimeout.Milliseconds())
 	if least, most := minTransactionTimeout.Milliseconds(), maxTransactionTimeout.Milliseconds(); ms < least || ms > most {
 		return record.Transaction{}, errcode.New(errcode.InvalidTransactionTimeout, "timeout_ms is %d; it must be from %d to %d", ms, least, most)
 	}
-	return b.transactions.next(ctx, &txn.Request{Do: txn.Init, ID: id, Timeout: time.Duration(ms) * time.Millisecond})
+	return x.next(ctx, &txn.Request{Do: txn.Init, ID: id, Timeout: time.Duration(ms) * time.Millisecond})
 }
 
-// CommitTransaction commits a transaction, together with the position of a member of a group unless both are left out. It returns
-// the next transaction when every partition has the marker. It may be repeated.
-func (b *Broker) CommitTransaction(ctx context.Context, id string, t record.Transaction, group string, at *api.GroupPosition) (record.Transaction, error) {
+// CommitTransaction implements broker.Broker.CommitTransaction.
+func (x *transactions) CommitTransaction(ctx context.Context, id string, t record.Transaction, group string, at *api.GroupPosition) (record.Transaction, error) {
 	if (group == "") != (at == nil) {
 		return record.Transaction{}, errcode.New(errcode.InvalidRequest, "commit transaction %v: give both group and position, or neither", t)
 	}
@@ -105,22 +102,22 @@ func (b *Broker) CommitTransaction(ctx context.Context, id string, t record.Tran
 			return record.Transaction{}, err
 		}
 	}
-	if b.transactions.failed.has(t) {
-		if err := b.transactions.reportFailure(ctx, t); err != nil {
+	if x.failed.has(t) {
+		if err := x.reportFailure(ctx, t); err != nil {
 			return record.Transaction{}, err
 		}
 	}
-	return b.transactions.next(ctx, &txn.Request{Do: txn.Commit, ID: id, Transaction: t, Participant: txn.Participant{Group: group}, Position: at})
+	return x.next(ctx, &txn.Request{Do: txn.Commit, ID: id, Transaction: t, Participant: txn.Participant{Group: group}, Position: at})
 }
 
-// AbortTransaction aborts a transaction, and returns the next one. It may be repeated, and may follow a timeout.
-func (b *Broker) AbortTransaction(ctx context.Context, id string, t record.Transaction) (record.Transaction, error) {
-	return b.transactions.next(ctx, &txn.Request{Do: txn.Abort, ID: id, Transaction: t})
+// AbortTransaction implements broker.Broker.AbortTransaction.
+func (x *transactions) AbortTransaction(ctx context.Context, id string, t record.Transaction) (record.Transaction, error) {
+	return x.next(ctx, &txn.Request{Do: txn.Abort, ID: id, Transaction: t})
 }
 
-// Transaction describes a transactional id.
-func (b *Broker) Transaction(ctx context.Context, id string) (*api.TransactionState, error) {
-	answer, err := b.transactions.serve(ctx, &txn.Request{Do: txn.Describe, ID: id})
+// Transaction implements broker.Broker.Transaction.
+func (x *transactions) Transaction(ctx context.Context, id string) (*api.TransactionState, error) {
+	answer, err := x.serve(ctx, &txn.Request{Do: txn.Describe, ID: id})
 	if err != nil {
 		return nil, err
 	}
@@ -128,9 +125,9 @@ func (b *Broker) Transaction(ctx context.Context, id string) (*api.TransactionSt
 	return &shape, nil
 }
 
-// Transactions lists the transactional ids by name, without partitions and groups.
-func (b *Broker) Transactions(ctx context.Context) (all []api.TransactionState, err error) {
-	t, err := b.transactions.find(ctx)
+// Transactions implements broker.Broker.Transactions.
+func (x *transactions) Transactions(ctx context.Context) (all []api.TransactionState, err error) {
+	t, err := x.find(ctx)
 	if errcode.Is(err, errcode.UnknownTopicOrPartition) {
 		return nil, nil
 	}
@@ -138,7 +135,7 @@ func (b *Broker) Transactions(ctx context.Context) (all []api.TransactionState, 
 		return nil, err
 	}
 	for number := range t.meta.Partitions {
-		answer, err := b.transactions.ask(ctx, t, number, &txn.Request{Do: txn.List})
+		answer, err := x.ask(ctx, t, number, &txn.Request{Do: txn.List})
 		if err != nil {
 			return nil, err
 		}
@@ -146,7 +143,7 @@ func (b *Broker) Transactions(ctx context.Context) (all []api.TransactionState, 
 			all = append(all, transactionShape(id, s))
 		}
 	}
-	slices.SortFunc(all, func(a, b api.TransactionState) int { return strings.Compare(a.ID, b.ID) })
+	slices.SortFunc(all, func(a, x api.TransactionState) int { return strings.Compare(a.ID, x.ID) })
 	return all, nil
 }
 
@@ -172,11 +169,11 @@ type TransactionFigures struct {
 	Oldest                       time.Duration // of the open ones
 }
 
-// TransactionFigures are for metrics.
-func (b *Broker) TransactionFigures() TransactionFigures {
-	counts := &b.transactions.counts
+// TransactionFigures implements broker.Broker.TransactionFigures.
+func (x *transactions) TransactionFigures() TransactionFigures {
+	counts := &x.counts
 	f := TransactionFigures{Committed: counts.Committed.Load(), Aborted: counts.Aborted.Load(), TimedOut: counts.TimedOut.Load()}
-	for c := range b.transactions.led {
+	for c := range x.led {
 		for _, s := range c.States() {
 			if s.Open() {
 				f.Open, f.Oldest = f.Open+1, max(f.Oldest, time.Since(s.Since))

@@ -165,7 +165,7 @@ func TestPipelinesWriteInTheTransaction(t *testing.T) {
 }
 
 // routingCluster has a pipeline at its first broker, which coordinates too, and routes to the second.
-func routingCluster(t *testing.T) *cluster {
+func routingCluster(t *testing.T) *wiredCluster {
 	c := startCluster(t, 2)
 	for _, topic := range []string{"orders", "other", "dead"} {
 		c.makeTopic(t, topic, 1)

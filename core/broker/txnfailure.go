@@ -54,13 +54,11 @@ func (f *failedTransactions) all() []record.Transaction {
 	return slices.Collect(maps.Keys(f.set))
 }
 
-// FailTransaction aborts a transaction because one of its writes failed, even if ctx has ended. Otherwise a client that
-// ignores the error would commit in part, and a retry could commit records twice. A server calls it for a write that it
-// refuses itself. If the coordinator is unavailable, the broker retries and forwards no commit until it succeeds.
-func (b *Broker) FailTransaction(ctx context.Context, t record.Transaction) {
-	b.transactions.failed.add(t)
-	if err := b.transactions.reportFailure(context.WithoutCancel(ctx), t); err != nil {
-		b.logger.Debug("cannot abort the transaction of a failed write; retrying", "transaction", t, "error", err)
+// FailTransaction implements broker.Broker.FailTransaction.
+func (x *transactions) FailTransaction(ctx context.Context, t record.Transaction) {
+	x.failed.add(t)
+	if err := x.reportFailure(context.WithoutCancel(ctx), t); err != nil {
+		x.logger.Debug("cannot abort the transaction of a failed write; retrying", "transaction", t, "error", err)
 	}
 }
 
@@ -84,40 +82,4 @@ func (x *transactions) retryFailures(ctx context.Context) {
 			unavailable[number] = x.reportFailure(ctx, t) != nil
 		}
 	}
-}
-
-// afterBatches aborts the transaction that the first batch of a failed write names, if any.
-func (x *transactions) afterBatches(ctx context.Context, body []byte, result *ProduceResult, err error) {
-	if !anyFailed(result, err) {
-		return
-	}
-	first, _, malformed := record.Split(body)
-	if malformed == nil && first.IsTransactional() && first.ProducerID() >= 0 && !safeToRetry(body, result, err) {
-		x.broker.FailTransaction(ctx, first.Transaction())
-	}
-}
-
-// anyFailed reports whether any record of a write failed or was rejected by a pipeline.
-func anyFailed(result *ProduceResult, err error) bool {
-	return err != nil || len(result.Rejected) > 0 ||
-		slices.ContainsFunc(result.Partitions, func(p ProducedPartition) bool { return p.Error != nil })
-}
-
-// safeToRetry reports whether a failed write can be completed within its transaction: all batches have sequence
-// numbers, and all errors are temporary.
-func safeToRetry(batches []byte, result *ProduceResult, failure error) bool {
-	for b, err := range record.All(batches) {
-		if err != nil || !b.HasSequence() {
-			return false
-		}
-	}
-	permanent := func(e *errcode.Error) bool {
-		return e != nil && e.Code != errcode.OutOfOrderSequence &&
-			(!e.Retriable() || e.Code == errcode.UnknownTopicOrPartition)
-	}
-	if failure != nil {
-		return !permanent(errcode.From(failure))
-	}
-	return len(result.Rejected) == 0 &&
-		!slices.ContainsFunc(result.Partitions, func(p ProducedPartition) bool { return permanent(p.Error) })
 }

@@ -28,7 +28,7 @@ func partitionOfProducer(id int64) int32 { return int32(id % internalPartitions)
 // NewProducerID implements txn.Cluster.
 func (x *transactions) NewProducerID(ctx context.Context, transactionalID string) (int64, error) {
 	for {
-		if id, err := x.broker.ids.Next(ctx); err != nil || partitionOfProducer(id) == partitionOf(transactionalID) {
+		if id, err := x.ids.Next(ctx); err != nil || partitionOfProducer(id) == partitionOf(transactionalID) {
 			return id, err
 		}
 	}
@@ -36,43 +36,42 @@ func (x *transactions) NewProducerID(ctx context.Context, transactionalID string
 
 // Go implements txn.Cluster. Only the broker's own tasks call it.
 func (x *transactions) Go(task func(ctx context.Context)) {
-	x.broker.tasks.Go(func() { task(x.broker.ctx) })
+	x.tasks.Go(func() { task(x.lifetime) })
 }
 
 // Stage implements txn.Cluster.
 func (x *transactions) Stage(ctx context.Context, t record.Transaction, group string, at api.GroupPosition) error {
 	r := offsetsRequest(coordinator.Stage, group, &at)
-	r.Transaction, r.Logs = t.String(), endsBefore(ctx, x.broker, r.Offsets)
-	_, err := x.broker.coordinate(ctx, r)
+	r.Transaction, r.Logs = t.String(), x.groups.endsBefore(ctx, r.Offsets)
+	_, err := x.groups.coordinate(ctx, r)
 	return unknownMember(r, err)
 }
 
 // Mark implements txn.Cluster.
 func (x *transactions) Mark(ctx context.Context, t record.Transaction, p txn.Participant, commit bool) error {
-	b := x.broker
 	if p.Group != "" {
-		_, err := b.coordinate(ctx, &coordinator.Request{Do: coordinator.Resolve, Group: p.Group, Transaction: t.String(), Committed: commit})
+		_, err := x.groups.coordinate(ctx, &coordinator.Request{Do: coordinator.Resolve, Group: p.Group, Transaction: t.String(), Committed: commit})
 		if errcode.Is(err, errcode.GroupIDNotFound) {
 			return nil
 		}
 		return err
 	}
 	to := transform.Topic{ID: metadata.TopicID(p.TopicID), Name: p.Topic}
-	d, err := b.writer.find(to, p.Partition)
-	if b.fresh.mayKnow(ctx, &err, p.Topic) {
-		d, err = b.writer.find(to, p.Partition)
+	d, err := x.writer.find(to, p.Partition)
+	if x.fresh.mayKnow(ctx, &err, p.Topic) {
+		d, err = x.writer.find(to, p.Partition)
 	}
 	if err == nil {
 		_, err = d.Append(ctx, partition.Append{Data: t.Marker(commit, time.Now().UnixMilli())})
 	}
-	if image := b.meta.Image(); image.Knew(to.ID) && image.TopicByID(to.ID) == nil {
+	if image := x.meta.Image(); image.Knew(to.ID) && image.TopicByID(to.ID) == nil {
 		return nil // deleted, and not just unknown here so far
 	}
 	return err
 }
 
-// append writes to a partition that this broker leads. If the records begin a transaction there, its coordinator is told first.
-func (x *transactions) append(ctx context.Context, p *partition.Partition, is peerapi.Partition, a partition.Append) (partition.Appended, error) {
+// Append writes to a partition that this broker leads. If the records begin a transaction there, its coordinator is told first.
+func (x *transactions) Append(ctx context.Context, p *partition.Partition, is peerapi.Partition, a partition.Append) (partition.Appended, error) {
 	done, err := p.Append(ctx, a)
 	if !errors.Is(err, partition.ErrUnregistered) {
 		return done, err
@@ -93,7 +92,7 @@ func (x *transactions) append(ctx context.Context, p *partition.Partition, is pe
 // watch aborts hanging transactions until ctx ends.
 func (x *transactions) watch(ctx context.Context) {
 	for rest(ctx, checkTransactionsEvery); ctx.Err() == nil; rest(ctx, checkTransactionsEvery) {
-		if x.broker.catalog.table().topics.Get(transactionsTopic) != nil {
+		if x.catalog.table().topics.Get(transactionsTopic) != nil {
 			x.retryFailures(ctx)
 			x.abortHanging(ctx)
 		}
@@ -117,13 +116,13 @@ func (x *transactions) abortHanging(ctx context.Context) {
 	}
 	x.eachWaiting(check)
 	if err := checks.Wait(); err != nil {
-		x.broker.logger.Debug("open transactions are not checked; retrying", "error", err)
+		x.logger.Debug("open transactions are not checked; retrying", "error", err)
 	}
 }
 
 // eachWaiting calls visit for the partitions and groups that this broker leads, with each transaction that is open there.
 func (x *transactions) eachWaiting(visit func(record.Transaction, txn.Participant)) {
-	for s := range x.broker.catalog.states {
+	for s := range x.catalog.states {
 		for number, p := range s.replicas {
 			if !p.Leads() {
 				continue
@@ -133,7 +132,7 @@ func (x *transactions) eachWaiting(visit func(record.Transaction, txn.Participan
 			}
 		}
 	}
-	for c := range x.broker.consumers.led {
+	for c := range x.groups.led {
 		for group, name := range c.Pending {
 			if t, err := record.ParseTransaction(name); err == nil {
 				visit(t, txn.Participant{Group: group})

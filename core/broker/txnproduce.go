@@ -2,31 +2,40 @@ package broker
 
 import (
 	"context"
+	"slices"
 
 	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/partition"
 	"github.com/wasmill/wasmill/core/peerapi"
 	"github.com/wasmill/wasmill/core/record"
 )
+
+// transactionCoordinator connects writes to the coordinators of their transactions.
+type transactionCoordinator interface {
+	// Append writes to a partition that this broker leads, and registers it with the batches' transaction, if any.
+	Append(context.Context, *partition.Partition, peerapi.Partition, partition.Append) (partition.Appended, error)
+	// FailTransaction aborts a transaction because one of its writes failed.
+	FailTransaction(context.Context, record.Transaction)
+}
 
 // A request belongs to a transaction if it names one, or if its batches do, as Kafka's clients send them. All that it writes is a
 // part of that: also what a pipeline adds, routes, or sends to a dead-letter topic. Batches are put into the transaction when they
 // are appended, so that everything before is as for any request. Only those with a sequence of their own may be repeated.
 
-// ProduceBatchesIn is ProduceBatches in a transaction. After any error, also of one partition, that is to be aborted. Unless the
-// write may be repeated, the broker sees to it that no commit succeeds.
-func (b *Broker) ProduceBatchesIn(ctx context.Context, t record.Transaction, topicName string, number int32, body []byte) (*ProduceResult, error) {
-	result, err := b.produceBatches(ctx, &t, topicName, number, body)
+// ProduceBatchesIn implements broker.Broker.ProduceBatchesIn.
+func (w *writer) ProduceBatchesIn(ctx context.Context, t record.Transaction, topicName string, number int32, body []byte) (*ProduceResult, error) {
+	result, err := w.produceBatches(ctx, &t, topicName, number, body)
 	if anyFailed(result, err) && !safeToRetry(body, result, err) {
-		b.FailTransaction(ctx, t)
+		w.transactions.FailTransaction(ctx, t)
 	}
 	return result, err
 }
 
-// ProduceRecordsIn is ProduceRecords in a transaction. The rest is as with ProduceBatchesIn.
-func (b *Broker) ProduceRecordsIn(ctx context.Context, t record.Transaction, topicName string, recs []InputRecord) (*ProduceResult, error) {
-	result, err := b.produceRecords(ctx, &t, topicName, recs, record.CodecNone)
+// ProduceRecordsIn implements broker.Broker.ProduceRecordsIn.
+func (w *writer) ProduceRecordsIn(ctx context.Context, t record.Transaction, topicName string, recs []InputRecord) (*ProduceResult, error) {
+	result, err := w.produceRecords(ctx, &t, topicName, recs, record.CodecNone)
 	if anyFailed(result, err) {
-		b.FailTransaction(ctx, t)
+		w.transactions.FailTransaction(ctx, t)
 	}
 	return result, err
 }
@@ -65,6 +74,38 @@ func (r *produceRequest) relay(m peerapi.Produce) question {
 	return question{call: peerapi.CallProduceIn, message: &peerapi.ProduceIn{Produce: m, Transaction: *r.transaction}}
 }
 
-func (a *answerer) produceIn(ctx context.Context, m *peerapi.ProduceIn, body []byte) (*peerapi.Produced, error) {
-	return a.write(ctx, &m.Transaction, &m.Produce, body)
+// afterBatches aborts the transaction that the first batch of a failed write names, if any.
+func (w *writer) afterBatches(ctx context.Context, body []byte, result *ProduceResult, err error) {
+	if !anyFailed(result, err) {
+		return
+	}
+	first, _, malformed := record.Split(body)
+	if malformed == nil && first.IsTransactional() && first.ProducerID() >= 0 && !safeToRetry(body, result, err) {
+		w.transactions.FailTransaction(ctx, first.Transaction())
+	}
+}
+
+// anyFailed reports whether any record of a write failed or was rejected by a pipeline.
+func anyFailed(result *ProduceResult, err error) bool {
+	return err != nil || len(result.Rejected) > 0 ||
+		slices.ContainsFunc(result.Partitions, func(p ProducedPartition) bool { return p.Error != nil })
+}
+
+// safeToRetry reports whether a failed write can be completed within its transaction: all batches have sequence
+// numbers, and all errors are temporary.
+func safeToRetry(batches []byte, result *ProduceResult, failure error) bool {
+	for b, err := range record.All(batches) {
+		if err != nil || !b.HasSequence() {
+			return false
+		}
+	}
+	permanent := func(e *errcode.Error) bool {
+		return e != nil && e.Code != errcode.OutOfOrderSequence &&
+			(!e.Retriable() || e.Code == errcode.UnknownTopicOrPartition)
+	}
+	if failure != nil {
+		return !permanent(errcode.From(failure))
+	}
+	return len(result.Rejected) == 0 &&
+		!slices.ContainsFunc(result.Partitions, func(p ProducedPartition) bool { return permanent(p.Error) })
 }

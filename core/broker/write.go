@@ -9,13 +9,9 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/wasmill/wasmill/core/admission"
-	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/partition"
 	"github.com/wasmill/wasmill/core/transform"
 )
-
-// appendParallelism bounds the partitions of one request that are written at the same time.
-const appendParallelism = 16
 
 // write is what a request writes to one partition, and where that is.
 type write struct {
@@ -113,11 +109,6 @@ func (r *produceRequest) attempt(ctx context.Context, w write) (left []transform
 	default:
 		return r.appendTransformed(ctx, p, w)
 	}
-}
-
-// ceased reports whether err says that this broker does not lead a partition any more, and another one may.
-func (at *place) ceased(err error) bool {
-	return err != nil && at.others != nil && errcode.Is(err, errcode.NotLeaderOrFollower)
 }
 
 // appendPlain writes batches as they came. What it returns is as with attempt.
@@ -229,5 +220,5 @@ func (r *produceRequest) append(ctx context.Context, p *partition.Partition, num
 		return p.Append(ctx, a)
 	}
 	a.Data = r.enlisted(a.Data)
-	return r.transactions.append(ctx, p, r.partition(number), a)
+	return r.transactions.Append(ctx, p, r.partition(number), a)
 }

@@ -1,0 +1,172 @@
+package broker
+
+import (
+	"github.com/wasmill/wasmill/core/controller"
+	"github.com/wasmill/wasmill/core/derive"
+	"github.com/wasmill/wasmill/core/internal/statebudget"
+	"github.com/wasmill/wasmill/core/reassign"
+	"github.com/wasmill/wasmill/core/record"
+	"github.com/wasmill/wasmill/core/transform"
+	"github.com/wasmill/wasmill/raftstore/log"
+)
+
+// composeMembership creates the parts that must exist before other brokers can connect.
+func (b *Broker) composeMembership() {
+	b.member = newMembership(&membership{
+		id: b.id, fs: b.opts.FS, dir: b.dir, options: b.opts.Peer, peers: b.opts.Peers,
+		logger: b.logger, tasks: &b.tasks, lifetime: b.ctx,
+	})
+	b.succession = &succession{member: b.member, catalog: b.catalog}
+	b.elector = reassign.NewElector(reassign.Elector{
+		Self: b.id, Groups: b.succession.groups, Reachable: b.succession.reaches, Led: b.succession.ledElsewhere,
+		Logger: b.logger,
+	})
+}
+
+// compose connects the parts, once the stores and the metadata are open. None of them runs yet.
+func (b *Broker) compose() {
+	o, meta, brokers := b.opts, b.meta, b.member.directory
+	shares := &guestShares{all: o.Admission.Guests, unpack: record.NewBudget(o.Admission.Unpack)}
+	b.leaders = &leaders{
+		peers: b.member.peers, reachable: brokers.reachable, alone: func() bool { return len(brokers.others()) == 0 },
+		version: func() uint64 { return meta.Image().Version() }, lifetime: b.ctx, wait: leaderWait,
+	}
+	b.loader = transform.NewLoader(transform.LoaderOptions{
+		Engine: b.engine, Modules: b.files, Image: meta.Image, Logger: b.logger,
+	})
+	b.transactions = new(transactions) // completed by composeCoordination
+	to := destinations{
+		catalog: b.catalog, phases: phases{tracer: o.Tracer, observer: o.Observer}, image: meta.Image,
+		leaders: b.leaders, transactions: b.transactions,
+	}
+	b.composeReconciler(to, shares)
+	b.writer = newWriter(&writer{
+		destinations: to, fresh: b.fresh, loader: b.loader, observer: o.Observer,
+		bodies: o.Admission.Bodies, unpack: shares.unpack, guests: shares,
+	})
+	b.reader = &reader{
+		catalog: b.catalog, leaders: b.leaders, fresh: b.fresh, phases: to.phases, observer: o.Observer,
+		loader: b.loader, answers: o.Admission.Answers, guests: shares, ownPipelines: shares.part(), lifetime: b.ctx,
+	}
+	b.origins = &origins{
+		meta: b.meta, catalog: b.catalog, fresh: b.fresh, writer: b.writer, manager: b.manager, lifetime: b.ctx,
+	}
+	b.opener.ended = b.origins.ended
+	b.composeMaintenance()
+	b.composeAdmin(shares)
+	b.composeCoordination()
+	b.composeCluster()
+}
+
+// composeReconciler creates the parts that change the metadata and apply it to this broker.
+func (b *Broker) composeReconciler(to destinations, shares *guestShares) {
+	o, joined := b.opts, b.member.identity.Joined
+	b.changes = &proposer{
+		self: string(b.id), meta: b.meta, space: b.space, maxFiles: o.MaxFiles, logger: b.logger, lifetime: b.ctx,
+	}
+	b.ids = controller.NewProducerIDs(b.changes.propose)
+	b.settler = newSettler(&settler{
+		propose: b.changes.propose, every: o.MaintainEvery, logger: b.logger, lifetime: b.ctx,
+	})
+	b.manager = derive.NewManager(derive.Options{
+		Topics: to, Loader: b.loader, Budget: shares.part().unpack, AtStart: b.meta.Image().Derivations(),
+		OnSettled: b.settler.notify, Route: to.phases.route, Halt: b.changes.haltDerivation, Logger: b.logger,
+	})
+	b.opener = newOpener(&opener{
+		id: b.id, fs: o.FS, dir: b.dir, stable: b.stable, recycler: b.space.recycler, transport: b.member.transport,
+		segments: log.NewSegmentCache(cachedSegments(o.MaxFiles)), appends: o.Admission.Appends,
+		catchUp: throttle(o.MoveRate), observer: o.Observer, logger: b.logger,
+	})
+	b.reconciler = newReconciler(reconciler{
+		meta: b.meta, catalog: b.catalog, opener: b.opener, loader: b.loader, derivations: b.manager, joined: joined,
+		retries: newRetries(o.MaintainEvery), opened: b.elector.Notify, logger: b.logger, lifetime: b.ctx,
+	})
+	b.fresh = newFreshness(&freshness{
+		meta: b.meta, catalog: b.catalog, reconciler: b.reconciler, leaders: b.leaders,
+		others: b.member.directory.others,
+	}, !joined && len(b.meta.Members()) <= 1)
+	b.changes.reconciler, b.changes.fresh = b.reconciler, b.fresh
+}
+
+func (b *Broker) composeMaintenance() {
+	o := b.opts
+	b.compaction = newCompaction(&compaction{
+		catalog: b.catalog, changes: b.changes, tableBytes: o.CompactTableBytes, rate: o.CompactRate,
+		observer: o.Observer, logger: b.logger, lifetime: b.ctx,
+	})
+	b.maintenance = &maintenance{
+		catalog: b.catalog, rolled: b.opener.rolled, every: o.MaintainEvery, logger: b.logger, lifetime: b.ctx,
+		space: b.space, fresh: b.fresh, done: b.compaction.notify,
+	}
+	b.repairer = newRepairer(&repairer{
+		catalog: b.catalog, reconciler: b.reconciler, peers: b.member.peers, pace: throttle(o.MoveRate),
+		logger: b.logger,
+	})
+}
+
+func (b *Broker) composeAdmin(shares *guestShares) {
+	b.topics = &topicService{
+		id: b.id, directory: b.member.directory, leaders: b.leaders, meta: b.meta, catalog: b.catalog,
+		fresh: b.fresh, changes: b.changes, writer: b.writer, logger: b.logger,
+	}
+	b.modules = &moduleService{
+		id: b.id, meta: b.meta, catalog: b.catalog, reconciler: b.reconciler, changes: b.changes,
+		writer: b.writer, engine: b.engine, loader: b.loader, files: b.files, uploads: shares.part(),
+		logger: b.logger, lifetime: b.ctx,
+	}
+	b.transforms = &transformService{
+		peers: b.member.peers, meta: b.meta, catalog: b.catalog, fresh: b.fresh, changes: b.changes,
+		loader: b.loader,
+	}
+	b.derivations = &derivationService{
+		leaders: b.leaders, meta: b.meta, fresh: b.fresh, changes: b.changes, transforms: b.transforms,
+		manager: b.manager, derivationWait: derivationWait, lifetime: b.ctx,
+	}
+	b.settler.settled = b.derivations.settled
+}
+
+func (b *Broker) composeCoordination() {
+	b.internal = map[string]internalTopic{}
+	h := &host{
+		meta: b.meta, ids: b.ids, catalog: b.catalog, leaders: b.leaders, fresh: b.fresh, changes: b.changes,
+		writer: b.writer, reader: b.reader, topics: b.topics, internal: b.internal,
+		answers: b.opts.Admission.Answers, stateBudget: statebudget.New(b.opts.CoordinatorStateBytes),
+		logger: b.logger, tasks: &b.tasks, lifetime: b.ctx,
+	}
+	b.consumers, b.queues = newGroups(h), newQueues(h)
+	b.transactions.connect(h, b.consumers)
+}
+
+func (b *Broker) composeCluster() {
+	id, meta, brokers := b.id, b.meta, b.member.directory
+	mover := reassign.New(reassign.Options{
+		Self: id, Led: b.succession.led, Reachable: brokers.reachable, Refresh: b.fresh.refresh,
+		Propose: b.changes.propose, Logger: b.logger,
+	})
+	b.opener.onLeader = func(bool) { mover.Notify() }
+	balancer := &reassign.Balancer{
+		Leads: func() bool { return meta.Leader() == id }, Image: meta.Image, Unreachable: brokers.unreachableNow,
+		Propose: b.changes.propose, Logger: b.logger,
+	}
+	b.cluster = &clusterService{
+		id: b.id, version: b.opts.Version, advertise: b.opts.Advertise, startedAt: b.startedAt,
+		member: b.member, peers: b.member.peers, directory: b.member.directory, meta: b.meta, ids: b.ids,
+		catalog: b.catalog, fresh: b.fresh, changes: b.changes, modules: b.modules, repairer: b.repairer,
+		succession: b.succession, mover: mover, elector: b.elector, balancer: balancer, logger: b.logger,
+		tasks: &b.tasks, lifetime: b.ctx,
+	}
+}
+
+// answerPeers begins to answer the other brokers, if there can be any.
+func (b *Broker) answerPeers() {
+	peers := b.member.peers
+	if peers == nil {
+		return
+	}
+	a := &answerer{
+		destinations: b.writer.destinations, id: b.id, writer: b.writer.uncounted(), reader: b.reader, fresh: b.fresh,
+		derivations: b.manager, internal: b.internal, logger: b.logger,
+	}
+	a.listen(peers)
+	peers.Handle(servicePipeline, b.transforms.answerPipeline)
+}

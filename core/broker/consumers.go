@@ -1,0 +1,109 @@
+package broker
+
+import (
+	"context"
+
+	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/dispatch"
+	"github.com/wasmill/wasmill/core/queue"
+)
+
+// JoinGroup makes a consumer a member of a group. start is where the group begins in topics that it has not read yet.
+func (b *Broker) JoinGroup(
+	ctx context.Context, group string, join api.GroupJoin, start OffsetSpec,
+) (*api.GroupPosition, error) {
+	return b.consumers.JoinGroup(ctx, group, join, start)
+}
+
+// CommitGroup says how far a member has come. One that names no offsets only says that it is alive.
+func (b *Broker) CommitGroup(ctx context.Context, group string, at api.GroupPosition) error {
+	return b.consumers.CommitGroup(ctx, group, at)
+}
+
+// LeaveGroup takes a member out of a group: others go on with its partitions at once. One that is not there has left.
+func (b *Broker) LeaveGroup(ctx context.Context, group string, at api.GroupPosition) error {
+	return b.consumers.LeaveGroup(ctx, group, at)
+}
+
+// Groups lists the consumer groups by name, without their members and partitions.
+func (b *Broker) Groups(ctx context.Context) ([]api.Group, error) {
+	return b.consumers.Groups(ctx)
+}
+
+// CoordinatedGroups describes the groups that this broker coordinates, without their members, for metrics.
+func (b *Broker) CoordinatedGroups(ctx context.Context) []api.Group {
+	return b.consumers.CoordinatedGroups(ctx)
+}
+
+// Group describes a consumer group.
+func (b *Broker) Group(ctx context.Context, name string) (*api.Group, error) {
+	return b.consumers.Group(ctx, name)
+}
+
+// DeleteGroup deletes a consumer group without members, with its offsets.
+func (b *Broker) DeleteGroup(ctx context.Context, name string) error {
+	return b.consumers.DeleteGroup(ctx, name)
+}
+
+// ResetGroup sets the offsets of a group in partitions of a topic, nil for all, and returns them. Members go on there.
+func (b *Broker) ResetGroup(
+	ctx context.Context, name, topic string, partitions []int32, to GroupPlace,
+) ([]api.GroupOffset, error) {
+	return b.consumers.ResetGroup(ctx, name, topic, partitions, to)
+}
+
+// CommitGroupProgress is CommitGroup that also reports whether the member should fetch again: its assignment has
+// changed since the position's generation, or it has partitions to release.
+func (b *Broker) CommitGroupProgress(ctx context.Context, group string, at api.GroupPosition) (bool, error) {
+	return b.consumers.CommitGroupProgress(ctx, group, at)
+}
+
+// FetchGroup reads what a member is to read, from where it has come to. When others wait for a partition of the member, it
+// answers at once: the member gives that up with its next question.
+func (b *Broker) FetchGroup(ctx context.Context, f GroupFetch) (*GroupFetched, error) {
+	return b.consumers.FetchGroup(ctx, f)
+}
+
+// Receive leases records of a work queue, and waits for the first. A wait that ctx ends returns none.
+func (b *Broker) Receive(ctx context.Context, name string, want dispatch.Want) (*dispatch.Received, error) {
+	return b.queues.Receive(ctx, name, want)
+}
+
+// UndoReceive gives back what Receive has returned and no consumer has seen, without counting the delivery. If that fails, the
+// records come again when their leases end.
+func (b *Broker) UndoReceive(ctx context.Context, name string, got *dispatch.Received) {
+	b.queues.UndoReceive(ctx, name, got)
+}
+
+// Settle acknowledges, gives back or rejects received records, or extends their leases. INVALID_RECORD_STATE lists the receipts
+// that are no longer valid; the others have taken effect.
+func (b *Broker) Settle(ctx context.Context, name string, action queue.Action, s api.QueueSettle) error {
+	return b.queues.Settle(ctx, name, action, s)
+}
+
+// PutQueue makes a work queue that begins at start, or replaces the settings of the one that is there.
+func (b *Broker) PutQueue(
+	ctx context.Context, name string, spec api.QueueSpec, start OffsetSpec,
+) (q *api.Queue, created bool, err error) {
+	return b.queues.PutQueue(ctx, name, spec, start)
+}
+
+// DeleteQueue deletes a work queue. Its topic keeps the records.
+func (b *Broker) DeleteQueue(ctx context.Context, name string) error {
+	return b.queues.DeleteQueue(ctx, name)
+}
+
+// Queue describes a work queue.
+func (b *Broker) Queue(ctx context.Context, name string) (*api.Queue, error) {
+	return b.queues.Queue(ctx, name)
+}
+
+// Queues lists the work queues by name, without their partitions.
+func (b *Broker) Queues(ctx context.Context) ([]api.Queue, error) {
+	return b.queues.Queues(ctx)
+}
+
+// CoordinatedQueues describes the work queues that this broker coordinates, for metrics.
+func (b *Broker) CoordinatedQueues(ctx context.Context) []api.Queue {
+	return b.queues.CoordinatedQueues(ctx)
+}

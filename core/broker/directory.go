@@ -1,0 +1,122 @@
+package broker
+
+import (
+	"fmt"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/metadata"
+)
+
+// directory knows where the other brokers are. Safe for concurrent use.
+type directory struct {
+	self    raft.ServerID
+	cluster string // "" for a broker that founds its cluster
+	told    map[raft.ServerID]string
+	image   atomic.Pointer[func() *metadata.Image] // nil before the metadata is open
+
+	onLost func() // a broker cannot be reached any more
+
+	mu          sync.Mutex // covers the fields below
+	unreachable map[raft.ServerID]bool
+	moved       map[raft.ServerID]relocation // brokers that have said where they are now
+}
+
+// relocation is a broker's change of address. It holds for as long as the metadata has the old one.
+type relocation struct{ from, to string }
+
+func newDirectory(self raft.ServerID, others []api.Broker, cluster string, onLost func()) *directory {
+	d := &directory{
+		self: self, cluster: cluster, onLost: onLost, told: map[raft.ServerID]string{},
+		unreachable: map[raft.ServerID]bool{}, moved: map[raft.ServerID]relocation{},
+	}
+	for _, b := range others {
+		d.told[raft.ServerID(b.ID)] = b.Peer
+	}
+	return d
+}
+
+// clusterID is the id of the cluster, "" before it has one.
+func (d *directory) clusterID() string {
+	if image := d.image.Load(); d.cluster == "" && image != nil {
+		return (*image)().ClusterID()
+	}
+	return d.cluster
+}
+
+// address is where a broker listens for the others.
+func (d *directory) address(id raft.ServerID) (string, error) {
+	if image := d.image.Load(); image != nil {
+		if b := (*image)().Broker(string(id)); b != nil {
+			return d.now(id, b.Peer), nil
+		}
+	}
+	if address := d.told[id]; address != "" {
+		return address, nil
+	}
+	return "", fmt.Errorf("the address of broker %s is not known", id) // no code: a client's request goes to another broker
+}
+
+// learn takes over the address of a member that has come back at another one. When all of them have, nobody leads the
+// metadata who could record that, before they have found each other.
+func (d *directory) learn(member *metadata.Broker, address string) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.moved[raft.ServerID(member.ID)] = relocation{member.Peer, address}
+}
+
+// now is where a broker is whose address in the metadata is recorded.
+func (d *directory) now(id raft.ServerID, recorded string) string {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if m := d.moved[id]; m.from == recorded {
+		return m.to
+	}
+	return recorded
+}
+
+// note is peer.Options.OnReachable.
+func (d *directory) note(id raft.ServerID, reachable bool) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if reachable {
+		delete(d.unreachable, id)
+		return
+	}
+	d.unreachable[id] = true
+	d.onLost()
+}
+
+// reachable reports whether a broker answers, as far as is known.
+func (d *directory) reachable(id raft.ServerID) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return !d.unreachable[id]
+}
+
+// unreachableNow are the brokers that do not answer, sorted.
+func (d *directory) unreachableNow() []string {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	ids := make([]string, 0, len(d.unreachable))
+	for id := range d.unreachable {
+		ids = append(ids, string(id))
+	}
+	slices.Sort(ids)
+	return ids
+}
+
+// others are all brokers of the cluster but this one. The metadata must be open.
+func (d *directory) others() []raft.ServerID {
+	var ids []raft.ServerID
+	for _, other := range (*d.image.Load())().Brokers() {
+		if id := raft.ServerID(other.ID); id != d.self {
+			ids = append(ids, id)
+		}
+	}
+	return ids
+}

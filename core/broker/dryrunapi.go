@@ -1,0 +1,53 @@
+package broker
+
+import (
+	"encoding/json"
+	"time"
+
+	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/record"
+)
+
+// DryRunRequest runs a module on given records and changes nothing.
+type DryRunRequest struct {
+	Topic           string // as the module sees it; may not exist
+	Partition       int32
+	Place           string // "write" (default), "view" or "derivation"
+	Config          json.RawMessage
+	OnError         api.OnError
+	DeadLetterTopic string
+	Limits          api.StageLimits
+	Output          string // of a derivation: the topic that it writes to
+	Records         []record.Record
+}
+
+// DryRunResult is what would have happened.
+type DryRunResult struct {
+	Module        string // name@version
+	Verdicts      []DryRunVerdict
+	Elapsed       time.Duration
+	Fuel          int64
+	Logs          []api.DryRunLine
+	LogsOmitted   int // lines after those
+	Metrics       map[string]int64
+	MissingTopics []string // outputs name them: the stage would fail on those records
+}
+
+// DryRunVerdict is what became of one record. Outputs are the records that it would become.
+type DryRunVerdict struct {
+	Index   int
+	Verdict string // kept, changed, dropped, rejected, routed
+	Failed  bool   // the module failed on it; Verdict is what on_error made of it
+	Code    int
+	Message string
+	Outputs []DryRunOutput
+	Fuel    int64         // that it takes alone; 0 when the module fails on it
+	Elapsed time.Duration // likewise
+}
+
+// DryRunOutput is a record that would be written.
+type DryRunOutput struct {
+	Topic     string
+	Partition int32 // -1: by key
+	record.Record
+}

@@ -1,0 +1,92 @@
+package broker
+
+import (
+	"context"
+	"log/slog"
+	"sync"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/wasmill/wasmill/core/admission"
+	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/consumergroup"
+	"github.com/wasmill/wasmill/core/controller"
+	"github.com/wasmill/wasmill/core/coordinator"
+	"github.com/wasmill/wasmill/core/internal/statebudget"
+)
+
+// host holds the parts of the broker that groups, queues and transactions share.
+type host struct {
+	meta        *controller.Controller
+	ids         *controller.ProducerIDs
+	catalog     *catalog
+	leaders     *leaders
+	fresh       *freshness
+	changes     *proposer
+	writer      *writer
+	reader      *reader
+	topics      *topicService
+	answers     *admission.Budget        // memory for responses
+	stateBudget *statebudget.Budget      // shared by all coordinators
+	internal    map[string]internalTopic // by name; each kind of coordinator adds its topic
+	logger      *slog.Logger
+	tasks       *sync.WaitGroup // the broker waits for them when it closes
+	lifetime    context.Context // of the broker
+}
+
+// logEnds returns what finds the states of a topic's partitions, asking for each topic once. Of one that is not there, there
+// are none.
+func (h *host) logEnds() func(ctx context.Context, topic string) []api.PartitionState {
+	known := map[string][]api.PartitionState{}
+	return func(ctx context.Context, topic string) []api.PartitionState {
+		states, asked := known[topic]
+		if !asked {
+			if t, err := h.topics.Topic(ctx, topic); err == nil {
+				states = t.State
+			}
+			known[topic] = states
+		}
+		return states
+	}
+}
+
+// offsetsAt resolves spec in the given partitions of a topic, or in all if numbers is nil.
+// If withEpochs is set and epochs are enabled, logs has the epoch of each offset.
+func (h *host) offsetsAt(
+	ctx context.Context, topic string, numbers []int32, spec OffsetSpec, withEpochs bool,
+) (offsets []coordinator.Offset, logs []coordinator.LogState, err error) {
+	t, _, err := h.catalog.source(topic)
+	if h.fresh.mayKnow(ctx, &err, topic) {
+		t, _, err = h.catalog.source(topic)
+	}
+	if err == nil {
+		err = refuseInternal(topic)
+	}
+	if err != nil {
+		return nil, nil, err
+	}
+	if numbers == nil {
+		for number := range t.meta.Partitions {
+			numbers = append(numbers, number)
+		}
+	}
+	offsets = make([]coordinator.Offset, len(numbers))
+	if withEpochs && h.epochsEnabled(ctx) {
+		logs = make([]coordinator.LogState, len(numbers))
+	}
+	g, ctx := errgroup.WithContext(ctx)
+	g.SetLimit(appendParallelism)
+	for i, number := range numbers {
+		offsets[i] = coordinator.Offset{Partition: consumergroup.Partition{Topic: topic, Number: number}}
+		g.Go(func() (err error) {
+			if logs == nil {
+				offsets[i].Offset, err = h.reader.ResolveOffset(ctx, topic, number, spec)
+				return err
+			}
+			logs[i].Partition = offsets[i].Partition
+			offsets[i].Offset, err = h.resolve(ctx, &logs[i], spec)
+			return err
+		})
+	}
+	return offsets, logs, g.Wait()
+}

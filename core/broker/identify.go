@@ -1,0 +1,44 @@
+package broker
+
+import (
+	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/partition"
+	"github.com/wasmill/wasmill/core/peerapi"
+)
+
+func validateHere(t *topicState, m *peerapi.Validate) (valid peerapi.Validated, err error) {
+	p, err := replicaToRead(t, m.Number, false)
+	if err != nil {
+		return valid, err
+	}
+	// A deposed leader can lack committed records. A sole replica cannot, and stays readable after a write failure.
+	if t.places[m.Number].others != nil || p.Failure() == nil {
+		if err := p.Confirm(); err != nil {
+			return valid, err
+		}
+	}
+	valid.TopicID, valid.LeaderEpoch = uint64(t.id), partition.LeaderEpoch(p)
+	valid.Offset, err = partition.ValidateOffset(p, m.LeaderEpoch, m.Offset)
+	return valid, err
+}
+
+// identify adds the topic id and leader epoch to a partition that has just been read.
+func (r *reader) identify(s *source, out *FetchedPartition) {
+	if s.err != nil || isDeleted(*out) {
+		return
+	}
+	t, _, err := r.source(s.name)
+	if err == nil && int(s.number) < len(t.places) && t.places[s.number].replica == s.replica {
+		out.topicID, out.leaderEpoch = uint64(t.id), partition.LeaderEpoch(s.replica)
+		return
+	}
+	if err == nil {
+		err = errReplaced(out)
+	}
+	out.Batches, out.NextOffset, out.Err = nil, s.at, errcode.From(err)
+}
+
+func errReplaced(p *FetchedPartition) *errcode.Error {
+	return errcode.New(errcode.NotLeaderOrFollower,
+		"partition %s/%d was moved or created again during the fetch; retry", p.Topic, p.Partition)
+}

@@ -1,0 +1,69 @@
+package broker
+
+import (
+	"context"
+
+	"github.com/wasmill/wasmill/core/controller"
+	"github.com/wasmill/wasmill/core/datadir"
+	"github.com/wasmill/wasmill/core/derive"
+	"github.com/wasmill/wasmill/core/partition"
+	"github.com/wasmill/wasmill/core/transform"
+)
+
+// origins decides when partitions may forget the positions of derivations and routing producers.
+type origins struct {
+	meta     *controller.Controller
+	catalog  *catalog
+	fresh    *freshness
+	writer   *writer
+	manager  *derive.Manager
+	lifetime context.Context // of the broker
+}
+
+// ended implements partition.Options.Ended.
+func (svc *origins) ended(origin string) bool {
+	if id, ok := derive.DerivationOf(origin); ok {
+		return svc.derivationEnded(id)
+	}
+	if group, ok := partition.FencedGroup(origin); ok {
+		topic, _, ok := datadir.ParseGroup(group)
+		return ok && deletedIn(svc.meta.Image())(topic)
+	}
+	o, ok := parseRouteOrigin(origin)
+	return ok && svc.routingEnded(o)
+}
+
+// derivationEnded reports that a derivation was deleted and that no broker runs it any more. A task that finds its positions
+// forgotten would begin anew, and write everything once more. So it does not suffice that this broker knows of the deletion:
+// all others must have made a pass with it, which waits for the tasks that it ends. An append of such a task whose answer was
+// lost may still write a position afterwards. Nobody asks for that one, and the next maintenance forgets it.
+//
+// An image from before the derivation was created knows no such id.
+func (svc *origins) derivationEnded(id uint64) bool {
+	image := svc.fresh.everywhere.Load()
+	return image != nil && image.KnewDerivation(id) && image.DerivationByID(id) == nil && !svc.manager.Runs(id)
+}
+
+// routingEnded reports that no batch of a run comes any more: the partition that it came to has forgotten the producer,
+// or remembers another run, or is deleted. A partition that cannot be asked may remember it.
+func (svc *origins) routingEnded(o routeOrigin) bool {
+	image := svc.meta.Image()
+	m := image.TopicByID(o.topic)
+	if m == nil {
+		return image.Knew(o.topic)
+	}
+	t := svc.catalog.table().topics.Get(m.Name)
+	if t == nil || t.id != o.topic {
+		return false
+	}
+	d, err := svc.writer.find(t.now().routing(), o.number)
+	if err != nil {
+		return false
+	}
+	plan, err := d.plan(svc.lifetime, o.producerID)
+	if err != nil {
+		return false
+	}
+	routing, err := transform.DecodeRouting(plan)
+	return err == nil && (routing.Run != o.run || o.run == 0)
+}

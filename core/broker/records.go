@@ -1,0 +1,100 @@
+package broker
+
+import (
+	"context"
+
+	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/record"
+)
+
+// ProduceBatches writes record batches that lie back to back in body, to one partition or, with
+// AnyPartition, split by key as Kafka's clients do. body is patched in place and must be left alone
+// until the call returns. Batches of one partition are written as a unit if none of their records is
+// an idempotent producer's, else one by one in order. The result is valid although some partitions
+// failed, which then carry their error; the call's error is for requests of which nothing was tried.
+func (b *Broker) ProduceBatches(
+	ctx context.Context, topicName string, number int32, body []byte,
+) (*ProduceResult, error) {
+	return b.writer.ProduceBatches(ctx, topicName, number, body)
+}
+
+// ProduceRecords writes records that came one by one. The rest is as with ProduceBatches.
+func (b *Broker) ProduceRecords(ctx context.Context, topicName string, recs []InputRecord) (*ProduceResult, error) {
+	return b.writer.ProduceRecords(ctx, topicName, recs)
+}
+
+// ProduceOnce is ProduceRecords for a request that may have been made before, under the same key and with the same records.
+func (b *Broker) ProduceOnce(ctx context.Context, topicName, key string, recs []InputRecord) (*ProduceResult, error) {
+	return b.writer.ProduceOnce(ctx, topicName, key, recs)
+}
+
+// ProduceBatchesIn is ProduceBatches in a transaction. After any error, also of one partition, that is to be aborted. Unless the
+// write may be repeated, the broker sees to it that no commit succeeds.
+func (b *Broker) ProduceBatchesIn(
+	ctx context.Context, t record.Transaction, topicName string, number int32, body []byte,
+) (*ProduceResult, error) {
+	return b.writer.ProduceBatchesIn(ctx, t, topicName, number, body)
+}
+
+// ProduceRecordsIn is ProduceRecords in a transaction. The rest is as with ProduceBatchesIn.
+func (b *Broker) ProduceRecordsIn(
+	ctx context.Context, t record.Transaction, topicName string, recs []InputRecord,
+) (*ProduceResult, error) {
+	return b.writer.ProduceRecordsIn(ctx, t, topicName, recs)
+}
+
+// Fetch reads from every partition asked for. It answers as soon as MinBytes of batches are there, a
+// partition has more than one read takes, fails or is deleted, or Wait is over; a request that waits holds no buffer. The answer's
+// buffers belong to the caller until Release. The call's own error is for requests that name nothing or
+// when the broker is out of memory for answers; what fails in one partition is that partition's error.
+func (b *Broker) Fetch(ctx context.Context, req FetchRequest) (*FetchResponse, error) {
+	return b.reader.Fetch(ctx, req)
+}
+
+// ResolveOffset turns earliest, latest or a time into an offset of a topic's or view's partition.
+func (b *Broker) ResolveOffset(ctx context.Context, name string, number int32, spec OffsetSpec) (int64, error) {
+	return b.reader.ResolveOffset(ctx, name, number, spec)
+}
+
+// InitTransactions gives a transactional id to a producer, and returns its first transaction. Producers that had the id before are
+// fenced, and what they left open is aborted.
+func (b *Broker) InitTransactions(
+	ctx context.Context, id string, init api.TransactionInit,
+) (record.Transaction, error) {
+	return b.transactions.InitTransactions(ctx, id, init)
+}
+
+// CommitTransaction commits a transaction, together with the position of a member of a group unless both are left out. It returns
+// the next transaction when every partition has the marker. It may be repeated.
+func (b *Broker) CommitTransaction(
+	ctx context.Context, id string, t record.Transaction, group string, at *api.GroupPosition,
+) (record.Transaction, error) {
+	return b.transactions.CommitTransaction(ctx, id, t, group, at)
+}
+
+// AbortTransaction aborts a transaction, and returns the next one. It may be repeated, and may follow a timeout.
+func (b *Broker) AbortTransaction(ctx context.Context, id string, t record.Transaction) (record.Transaction, error) {
+	return b.transactions.AbortTransaction(ctx, id, t)
+}
+
+// Transaction describes a transactional id.
+func (b *Broker) Transaction(ctx context.Context, id string) (*api.TransactionState, error) {
+	return b.transactions.Transaction(ctx, id)
+}
+
+// Transactions lists the transactional ids by name, without partitions and groups.
+func (b *Broker) Transactions(ctx context.Context) (all []api.TransactionState, err error) {
+	return b.transactions.Transactions(ctx)
+}
+
+// TransactionFigures are for metrics.
+func (b *Broker) TransactionFigures() TransactionFigures {
+	return b.transactions.TransactionFigures()
+}
+
+// FailTransaction aborts a transaction because one of its writes failed, even if ctx has ended. Otherwise a client that
+// ignores the error would commit in part, and a retry could commit records twice. A server calls it for a write that it
+// refuses itself. If the coordinator is unavailable, the broker retries and forwards no commit until it succeeds.
+func (b *Broker) FailTransaction(ctx context.Context, t record.Transaction) {
+	b.transactions.FailTransaction(ctx, t)
+}
