@@ -13,6 +13,23 @@ import (
 // leaves know nothing of the rest.
 var leaves = []string{"core/errcode", "core/record", "raftstore/vfs"}
 
+// belowBroker is what core/broker and its internal packages may import.
+var belowBroker = with(leaves,
+	"core/admission", "core/api", "raftstore", "wasm", "core/datadir", "core/immutable", "core/metadata",
+	"core/controller", "core/partition", "core/peerapi", "core/placement", "core/reassign", "core/replica",
+	"core/rollout", "core/transform", "core/derive", "core/queue", "core/dispatch", "core/consumergroup",
+	"core/coordinator", "core/txn", "core/witness",
+)
+
+// brokerPart is belowBroker plus the named packages of core/broker/internal.
+func brokerPart(names ...string) []string {
+	allowed := slices.Clone(belowBroker)
+	for _, name := range names {
+		allowed = append(allowed, "core/broker/internal/"+name)
+	}
+	return allowed
+}
+
 // layers says what each package may import of this module, from the bottom up. An entry covers
 // the packages below it too, and the longest entry that fits counts; a package may always import what
 // is below itself.
@@ -67,9 +84,12 @@ var layers = map[string][]string{
 	"core/consumergroup": {"core/errcode", "core/immutable"},
 	"core/coordinator":   with(leaves, "core/consumergroup", "core/statelog"),
 	"core/reassign":      {"core/errcode", "core/metadata", "core/placement", "core/replica"},
-	"core/broker":        with(leaves, "core/admission", "core/api", "raftstore", "wasm", "core/datadir", "core/immutable", "core/metadata", "core/controller", "core/partition", "core/peerapi", "core/placement", "core/reassign", "core/replica", "core/rollout", "core/transform", "core/derive", "core/queue", "core/dispatch", "core/consumergroup", "core/coordinator", "core/txn", "core/witness"),
+	"core/broker":        belowBroker,
 	"core/httpapi":       with(leaves, "core/admission", "core/api", "core/recordjson", "core/broker", "core/dispatch", "core/queue", "wasm/javascript"),
 	"core/telemetry":     with(leaves, "core/admission", "core/api", "raftstore", "wasm", "core/datadir", "core/immutable", "core/metadata", "core/controller", "core/partition", "core/transform", "core/derive", "core/broker", "core/httpapi"),
+
+	// The parts of the broker. None may import the facade, core/broker.
+	"core/broker/internal/shape": brokerPart(),
 
 	// The state of work queues, and who runs them.
 	"core/queue":    {"core/errcode"},

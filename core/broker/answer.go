@@ -9,6 +9,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/wasmill/wasmill/core/broker/internal/shape"
 	"github.com/wasmill/wasmill/core/derive"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/metadata"
@@ -194,7 +195,7 @@ func (a *answerer) derivation(ctx context.Context, m *peerapi.Derivation, _ []by
 		}
 	}
 	p := a.derivations.Pipeline(m.ID) // last: what failed before the offsets above is in it
-	answer.Failures, answer.Stats = failureShapes(p.Failures()), statShapes(p.Stats())
+	answer.Failures, answer.Stats = shape.Failures(p.Failures()), shape.Stats(p.Stats())
 	return answer, err
 }
 

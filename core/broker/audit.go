@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 
+	"github.com/wasmill/wasmill/core/broker/internal/shape"
 	"github.com/wasmill/wasmill/core/metadata"
 )
 
@@ -82,5 +83,5 @@ func describeChange(c metadata.Command, r metadata.Result) (message string, what
 func versionName(module string, version int) string { return fmt.Sprintf("%s@%d", module, version) }
 
 func stageNames(stages []metadata.Stage) []string {
-	return convert(stages, func(s metadata.Stage) string { return versionName(s.Module, s.Version) })
+	return shape.Convert(stages, func(s metadata.Stage) string { return versionName(s.Module, s.Version) })
 }

@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/broker/internal/shape"
 	"github.com/wasmill/wasmill/core/controller"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/metadata"
@@ -131,7 +132,7 @@ func (svc *clusterService) statusOf(ctx context.Context, m *metadata.Broker) api
 		err = json.Unmarshal(answer, &info)
 	}
 	if err != nil {
-		info = brokerShape(m)
+		info = shape.Broker(m)
 		info.State, info.Partitions = api.BrokerUnreachable, replicasOf(m.ID, svc.meta.Image())
 	}
 	info.Metadata = svc.roleOf(m.ID)
@@ -143,7 +144,7 @@ func (svc *clusterService) status() api.Broker {
 	info := api.Broker{ID: string(svc.id), HTTP: svc.advertise}
 	image := svc.meta.Image()
 	if m := image.Broker(info.ID); m != nil {
-		info = brokerShape(m)
+		info = shape.Broker(m)
 	}
 	info.State, info.Metadata = api.BrokerServing, svc.roleOf(info.ID)
 	info.Version, info.StartedAt = svc.version, svc.startedAt

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/broker/internal/shape"
 	"github.com/wasmill/wasmill/core/controller"
 	"github.com/wasmill/wasmill/core/derive"
 	"github.com/wasmill/wasmill/core/errcode"
@@ -30,7 +31,7 @@ func (svc *derivationService) PutDerivation(ctx context.Context, name string, sp
 	if err := refuseInternal(spec.Output); err != nil {
 		return nil, false, err
 	}
-	stages := storedStages(spec.Stages)
+	stages := shape.StoredStages(spec.Stages)
 	trial := transform.Spec{Name: spec.Topic, Place: abi.PlaceDerivation, Topic: spec.Topic, Output: spec.Output, Stages: stages}
 	if err := svc.transforms.checkStages(ctx, trial); err != nil {
 		return nil, false, err
@@ -165,7 +166,7 @@ func (svc *derivationService) DeleteDerivation(ctx context.Context, name string,
 }
 
 func (svc *derivationService) describeDerivation(ctx context.Context, m *metadata.Derivation) api.Derivation {
-	info := derivationShape(m)
+	info := shape.Derivation(m)
 	info.Progress = []api.DerivationProgress{}
 	d, err := svc.derivedOf(ctx, m.ID)
 	if err != nil {
@@ -176,6 +177,6 @@ func (svc *derivationService) describeDerivation(ctx context.Context, m *metadat
 			Partition: p.Partition, NextOffset: p.NextOffset, Lag: p.Lag, Error: p.Err,
 		})
 	}
-	info.Failures, info.Stats = d.stages.failures, d.stages.stats
+	info.Failures, info.Stats = d.stages.Failures, d.stages.Stats
 	return info
 }

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/wasmill/wasmill/core/broker/internal/shape"
 	"github.com/wasmill/wasmill/core/derive"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/peerapi"
@@ -17,7 +18,7 @@ const progressWait = 2 * time.Second
 // derived is how far a derivation has come, and what its stages did.
 type derived struct {
 	progress []derive.Progress
-	stages   stageReport
+	stages   shape.StageReport
 }
 
 // askDerived asks the other brokers about a derivation and the partitions of its source that they lead; begun is as in
@@ -38,7 +39,7 @@ func (svc *derivationService) askDerived(ctx context.Context, id uint64, begun b
 			if failure != nil && !q.mayRepeat(failure) {
 				err = failure
 			}
-			d.stages.add(stageReport{answer.Failures, answer.Stats})
+			d.stages.Add(shape.StageReport{Failures: answer.Failures, Stats: answer.Stats})
 			for _, p := range answer.Partitions {
 				d.progress = append(d.progress, derive.Progress{
 					Partition: p.Partition, NextOffset: p.NextOffset, Lag: p.Lag, Err: p.Err, Led: true, First: p.First, Last: p.Last,
@@ -67,8 +68,8 @@ func (svc *derivationService) derivedOf(ctx context.Context, id uint64) (d deriv
 		}
 	}
 	p := svc.manager.Pipeline(id) // last: what failed before the offsets above is in it
-	d = derived{progress, stageReport{failureShapes(p.Failures()), statShapes(p.Stats())}}
-	d.stages.add(told.stages)
+	d = derived{progress, shape.StageReport{Failures: shape.Failures(p.Failures()), Stats: shape.Stats(p.Stats())}}
+	d.stages.Add(told.stages)
 	return d, err
 }
 

@@ -4,11 +4,12 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/broker/internal/shape"
 )
 
 // describe leaves it to the caller how much there is in the topic.
 func (t *topicState) describe() api.Topic {
-	info := topicShape(t.meta)
+	info := shape.Topic(t.meta)
 	info.Effective = t.config.Map()
 	info.PipelineVersion = t.write.Current().Version()
 	for i := range t.places {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/broker/internal/shape"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/record"
 	"github.com/wasmill/wasmill/core/transform"
@@ -35,7 +36,7 @@ func (svc *moduleService) DryRun(ctx context.Context, name string, version int, 
 	if place == abi.PlaceDerivation && req.Output != "" {
 		own = req.Output
 	}
-	stages := storedStages([]api.Stage{
+	stages := shape.StoredStages([]api.Stage{
 		{Module: name, Version: m.Version, Config: req.Config, OnError: req.OnError, DeadLetterTopic: req.DeadLetterTopic, Limits: req.Limits},
 	})
 	trial, err := svc.loader.Try(ctx, transform.Spec{Name: "dry-run of " + name, Place: place, Topic: req.Topic, Output: own, Trial: true, Stages: stages})
@@ -56,7 +57,7 @@ func (svc *moduleService) DryRun(ctx context.Context, name string, version int, 
 	done := &DryRunResult{
 		Module: trial.StageName(0), Elapsed: time.Since(started), Verdicts: dryRunVerdicts(&result, own, place),
 		Fuel: in.Trial.Outcome.Fuel, Metrics: in.Trial.Metrics, LogsOmitted: in.Trial.Omitted,
-		Logs: convert(in.Trial.Lines, func(l engine.LogLine) api.DryRunLine {
+		Logs: shape.Convert(in.Trial.Lines, func(l engine.LogLine) api.DryRunLine {
 			return api.DryRunLine{Level: strings.ToLower(l.Level.String()), Line: l.Text}
 		}),
 		MissingTopics: svc.missingTopics(result.Routed),

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 
+	"github.com/wasmill/wasmill/core/broker/internal/shape"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/peerapi"
 )
@@ -51,7 +52,7 @@ func fetchedAnswer(resp *FetchResponse, identify bool) []byte {
 		}
 	}
 	if identify {
-		epochs := convert(resp.Partitions, func(p FetchedPartition) peerapi.LogEpoch {
+		epochs := shape.Convert(resp.Partitions, func(p FetchedPartition) peerapi.LogEpoch {
 			return peerapi.LogEpoch{TopicID: p.topicID, LeaderEpoch: p.leaderEpoch}
 		})
 		return peerapi.AppendAnswer(batches, &peerapi.FetchedEpochs{Fetched: answer, Epochs: epochs})

@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/broker/internal/shape"
 	"github.com/wasmill/wasmill/core/errcode"
 )
 
@@ -54,10 +55,10 @@ func (svc *transformService) pipelineHere(topicName string) (*api.Pipeline, erro
 	if m == nil {
 		return nil, errcode.New(errcode.NotFound, "topic %q has no write pipeline; set one with PUT /v1/topics/%s/pipeline", topicName, topicName)
 	}
-	p, now := pipelineShape(m), t.write.Current()
+	p, now := shape.Pipeline(m), t.write.Current()
 	p.Error, p.Failures, p.Stats = loaded(now)
 	if r := now.Rollout(); r != nil && p.Candidate != nil {
-		showCandidate(p.Candidate, r.Status())
+		shape.ShowCandidate(p.Candidate, r.Status())
 	}
 	return p, nil
 }
@@ -74,16 +75,16 @@ func (svc *transformService) answerPipeline(_ context.Context, _ raft.ServerID, 
 // addPipeline adds what another broker's pipeline did.
 func addPipeline(p, other *api.Pipeline) {
 	p.Error = cmp.Or(p.Error, other.Error)
-	sum := stageReport{p.Failures, p.Stats}
-	sum.add(stageReport{other.Failures, other.Stats})
-	p.Failures, p.Stats = sum.failures, sum.stats
+	sum := shape.StageReport{Failures: p.Failures, Stats: p.Stats}
+	sum.Add(shape.StageReport{Failures: other.Failures, Stats: other.Stats})
+	p.Failures, p.Stats = sum.Failures, sum.Stats
 	if p.Candidate == nil || other.Candidate == nil {
 		return
 	}
 	c, more := p.Candidate, other.Candidate
-	sum = stageReport{c.Failures, c.Stats}
-	sum.add(stageReport{more.Failures, more.Stats})
-	c.Failures, c.Stats = sum.failures, sum.stats
+	sum = shape.StageReport{Failures: c.Failures, Stats: c.Stats}
+	sum.Add(shape.StageReport{Failures: more.Failures, Stats: more.Stats})
+	c.Failures, c.Stats = sum.Failures, sum.Stats
 	switch {
 	case c.Comparison == nil:
 		c.Comparison = more.Comparison

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/broker/internal/shape"
 	"github.com/wasmill/wasmill/core/consumergroup"
 	"github.com/wasmill/wasmill/core/coordinator"
 	"github.com/wasmill/wasmill/core/errcode"
@@ -94,7 +95,7 @@ func (svc *groups) ResetGroup(ctx context.Context, name, topic string, partition
 		return nil, err
 	}
 	logCall(ctx, svc.logger, "consumer group reset", "group", name, "topic", topic)
-	return convert(offsets, func(o coordinator.Offset) api.GroupOffset {
+	return shape.Convert(offsets, func(o coordinator.Offset) api.GroupOffset {
 		return api.GroupOffset{Topic: o.Topic, Partition: o.Number, Offset: o.Offset}
 	}), nil
 }

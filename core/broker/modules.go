@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/broker/internal/shape"
 	"github.com/wasmill/wasmill/core/controller"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/metadata"
@@ -74,18 +75,18 @@ func (svc *moduleService) PutModule(ctx context.Context, name string, wasm []byt
 			return nil, false, errcode.New(errcode.RequestTimedOut, "module %q is stored, and will be loaded in a moment: %w", name, err)
 		}
 	}
-	return moduleShape(r.Module), r.Created, nil
+	return shape.Module(r.Module), r.Created, nil
 }
 
 // Modules implements broker.Broker.Modules.
 func (svc *moduleService) Modules(context.Context) ([]api.Module, error) {
-	return shapes(svc.meta.Image().Modules(), moduleShape), nil
+	return shape.List(svc.meta.Image().Modules(), shape.Module), nil
 }
 
 // Module implements broker.Broker.Module.
 func (svc *moduleService) Module(_ context.Context, name string, version int) (*api.Module, error) {
 	if m := svc.meta.Image().Module(name, version); m != nil {
-		return moduleShape(m), nil
+		return shape.Module(m), nil
 	}
 	if version == 0 {
 		return nil, errcode.New(errcode.UnknownModule, "there is no module %q; upload it first with PUT /v1/modules/%s", name, name)
@@ -98,7 +99,7 @@ func (svc *moduleService) ModuleVersions(ctx context.Context, name string) ([]ap
 	if _, err := svc.Module(ctx, name, 0); err != nil {
 		return nil, err
 	}
-	return shapes(svc.meta.Image().ModuleVersions(name), moduleShape), nil
+	return shape.List(svc.meta.Image().ModuleVersions(name), shape.Module), nil
 }
 
 // ModuleLogs implements broker.Broker.ModuleLogs.

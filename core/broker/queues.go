@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/broker/internal/shape"
 	"github.com/wasmill/wasmill/core/coordinator"
 	"github.com/wasmill/wasmill/core/dispatch"
 	"github.com/wasmill/wasmill/core/errcode"
@@ -114,7 +115,7 @@ func (svc *queues) Settle(ctx context.Context, name string, action queue.Action,
 	}
 	return errcode.New(errcode.InvalidRecordState,
 		"queue %q: %d of %d receipts are no longer valid, as their records were settled, given up or delivered again; if work takes longer than the lease, extend it",
-		name, len(answer.Invalid), len(receipts)).With("receipts", convert(answer.Invalid, queue.Receipt.String))
+		name, len(answer.Invalid), len(receipts)).With("receipts", shape.Convert(answer.Invalid, queue.Receipt.String))
 }
 
 // PutQueue implements broker.Broker.PutQueue.
@@ -130,8 +131,8 @@ func (svc *queues) PutQueue(ctx context.Context, name string, spec api.QueueSpec
 	if err != nil {
 		return nil, false, err
 	}
-	r.Start = convert(offsets, func(o coordinator.Offset) int64 { return o.Offset })
-	r.Epochs = convert(logs, func(l coordinator.LogState) int32 { return l.LeaderEpoch })
+	r.Start = shape.Convert(offsets, func(o coordinator.Offset) int64 { return o.Offset })
+	r.Epochs = shape.Convert(logs, func(l coordinator.LogState) int32 { return l.LeaderEpoch })
 	if _, err := svc.open(ctx); err != nil {
 		return nil, false, err
 	}
@@ -232,7 +233,7 @@ func (svc *queues) CoordinatedQueues(ctx context.Context) []api.Queue {
 
 func (svc *queues) queueShapes(ctx context.Context, views []dispatch.View) []api.Queue {
 	ends := svc.logEnds()
-	return convert(views, func(v dispatch.View) api.Queue {
+	return shape.Convert(views, func(v dispatch.View) api.Queue {
 		q := api.Queue{Name: v.Name, Topic: v.Topic, LeaseMS: v.LeaseMS, MaxDeliveries: v.MaxDeliveries, DeadLetterTopic: v.DeadLetterTopic, MaxPending: v.MaxPending}
 		states := ends(ctx, v.Topic)
 		for number, p := range v.Progress {

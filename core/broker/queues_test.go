@@ -9,6 +9,7 @@ import (
 
 	"github.com/wasmill/wasmill/core/admission"
 	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/broker/internal/shape"
 	"github.com/wasmill/wasmill/core/dispatch"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/queue"
@@ -64,7 +65,7 @@ func (w *worker) expect(want ...string) {
 }
 
 func (w *worker) settle(action queue.Action, values ...string) error {
-	return w.b.Settle(w.Context(), w.queue, action, api.QueueSettle{Receipts: convert(values, func(v string) string { return w.receipts[v] })})
+	return w.b.Settle(w.Context(), w.queue, action, api.QueueSettle{Receipts: shape.Convert(values, func(v string) string { return w.receipts[v] })})
 }
 
 func (w *worker) backlog(want int64) {

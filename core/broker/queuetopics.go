@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/broker/internal/shape"
 	"github.com/wasmill/wasmill/core/dispatch"
 	"github.com/wasmill/wasmill/core/queue"
 	"github.com/wasmill/wasmill/core/record"
@@ -41,7 +42,7 @@ func (t queueTopics) served(q *queue.Queue) *topicState {
 }
 
 func fetchOfRanges(topic string, ranges []queue.Range, maxBytes int) []FetchPartition {
-	return convert(ranges, func(r queue.Range) FetchPartition {
+	return shape.Convert(ranges, func(r queue.Range) FetchPartition {
 		return FetchPartition{Topic: topic, Partition: r.Partition, Offset: r.From, MaxBytes: max(maxBytes/len(ranges), minRangeBytes)}
 	})
 }
@@ -132,7 +133,7 @@ func (t queueTopics) LogStarts(ctx context.Context, q *queue.Queue) []queue.Plac
 	if err != nil || t.served(q) == nil {
 		return nil
 	}
-	return convert(topic.State, func(s api.PartitionState) queue.Place {
+	return shape.Convert(topic.State, func(s api.PartitionState) queue.Place {
 		return queue.Place{Partition: s.Partition, Offset: s.LogStartOffset}
 	})
 }

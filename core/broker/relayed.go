@@ -3,6 +3,7 @@ package broker
 import (
 	"context"
 
+	"github.com/wasmill/wasmill/core/broker/internal/shape"
 	"github.com/wasmill/wasmill/core/peerapi"
 	"github.com/wasmill/wasmill/core/record"
 	"github.com/wasmill/wasmill/core/transform"
@@ -68,8 +69,8 @@ func drafts(batches []transform.Batch) {
 func produced(r *ProduceResult) *peerapi.Produced {
 	answer := &peerapi.Produced{
 		Dropped:  r.Dropped,
-		Rejected: convert(r.Rejected, func(v RejectedRecord) peerapi.Rejected { return peerapi.Rejected(v) }),
-		Routed:   convert(r.Routed, func(v RoutedRecord) peerapi.Routed { return peerapi.Routed(v) }),
+		Rejected: shape.Convert(r.Rejected, func(v RejectedRecord) peerapi.Rejected { return peerapi.Rejected(v) }),
+		Routed:   shape.Convert(r.Routed, func(v RoutedRecord) peerapi.Routed { return peerapi.Routed(v) }),
 	}
 	for _, p := range r.Partitions {
 		answer.Written = append(answer.Written, peerapi.Written{

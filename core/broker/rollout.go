@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/broker/internal/shape"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/metadata"
 )
@@ -28,7 +29,7 @@ func (svc *transformService) RollbackPipeline(ctx context.Context, topicName str
 	if len(stages) == 0 {
 		return nil, false, svc.DeletePipeline(ctx, topicName, &current)
 	}
-	return svc.SetPipeline(ctx, topicName, api.PipelineSpec{Stages: stageShapes(stages)}, &current)
+	return svc.SetPipeline(ctx, topicName, api.PipelineSpec{Stages: shape.Stages(stages)}, &current)
 }
 
 // stagesBefore are what a rollback returns to.
@@ -60,7 +61,7 @@ func missingRevision(kept []metadata.Revision, version uint64) string {
 	if version == 0 || len(kept) == 0 {
 		return "no version before is kept"
 	}
-	numbers := convert(kept, func(r metadata.Revision) string { return strconv.FormatUint(r.Version, 10) })
+	numbers := shape.Convert(kept, func(r metadata.Revision) string { return strconv.FormatUint(r.Version, 10) })
 	return "version " + strconv.FormatUint(version, 10) + " is not among those that are kept: " + strings.Join(numbers, ", ")
 }
 
@@ -78,6 +79,6 @@ func (svc *transformService) PromotePipeline(ctx context.Context, topicName stri
 	if now == nil || now.Candidate == nil {
 		return nil, errcode.New(errcode.NotFound, "the pipeline of topic %s has no candidate", topicName)
 	}
-	p, _, err := svc.SetPipeline(ctx, topicName, api.PipelineSpec{Stages: stageShapes(now.Candidate.Stages)}, &current)
+	p, _, err := svc.SetPipeline(ctx, topicName, api.PipelineSpec{Stages: shape.Stages(now.Candidate.Stages)}, &current)
 	return p, err
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/wasmill/wasmill/core/broker/internal/shape"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/partition"
 	"github.com/wasmill/wasmill/core/peerapi"
@@ -94,7 +95,7 @@ func (r *reader) renew(ctx context.Context, req *FetchRequest, sources []source)
 // adHoc compiles a pipeline for one request. The engine keeps compiled modules, so that this costs instances
 // and not compilations.
 func (r *reader) adHoc(ctx context.Context, topicName string, fp FetchPartition) (*transform.Pipeline, error) {
-	spec := transform.Spec{Name: "fetch from " + topicName, Place: abi.PlaceView, Topic: topicName, Stages: storedStages(fp.Stages)}
+	spec := transform.Spec{Name: "fetch from " + topicName, Place: abi.PlaceView, Topic: topicName, Stages: shape.StoredStages(fp.Stages)}
 	return r.loader.Try(ctx, spec)
 }
 

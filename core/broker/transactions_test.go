@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/broker/internal/shape"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/partition"
 	"github.com/wasmill/wasmill/core/queue"
@@ -136,7 +137,7 @@ func TestPipelinesWriteInTheTransaction(t *testing.T) {
 	for name, produce := range map[string]func(x *transactor) error{
 		"batches": func(x *transactor) error { x.put("orders", 0, values...); return nil },
 		"records": func(x *transactor) error {
-			recs := convert(recordtest.Values(values...), func(r record.Record) InputRecord { return InputRecord{Record: r} })
+			recs := shape.Convert(recordtest.Values(values...), func(r record.Record) InputRecord { return InputRecord{Record: r} })
 			return second(x.b.ProduceRecordsIn(t.Context(), x.tx, "orders", recs))
 		},
 		"repeated with sequences": func(x *transactor) error {

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/broker/internal/shape"
 	"github.com/wasmill/wasmill/core/controller"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/metadata"
@@ -23,14 +24,14 @@ type transformService struct {
 
 // SetPipeline implements broker.Broker.SetPipeline.
 func (svc *transformService) SetPipeline(ctx context.Context, topicName string, spec api.PipelineSpec, expected *uint64) (p *api.Pipeline, created bool, err error) {
-	stages, candidate := storedStages(spec.Stages), storedCandidate(spec.Candidate)
+	stages, candidate := shape.StoredStages(spec.Stages), shape.StoredCandidate(spec.Candidate)
 	if err := svc.checkStages(ctx, writeSpec(topicName, 0, stages, candidate)); err != nil {
 		return nil, false, err
 	}
 	r, err := svc.changes.serve(ctx, metadata.SetPipeline{
 		Topic: topicName, Stages: stages, Expected: expected, Retire: true, Candidate: candidate,
 	}, "")
-	return pipelineShape(r.Pipeline), r.Created, err
+	return shape.Pipeline(r.Pipeline), r.Created, err
 }
 
 // checkStages compiles the stages of spec, whose topic must exist, without putting them to use. Stages that name no version are
@@ -74,7 +75,7 @@ func loaded(p *transform.Pipeline) (problem string, failures []api.StageFailures
 	if err := p.Err(); err != nil {
 		problem = err.Error()
 	}
-	return problem, failureShapes(p.Failures()), statShapes(p.Stats())
+	return problem, shape.Failures(p.Failures()), shape.Stats(p.Stats())
 }
 
 // DeletePipeline implements broker.Broker.DeletePipeline.
@@ -88,17 +89,17 @@ func (svc *transformService) PutView(ctx context.Context, name string, spec api.
 	if err := refuseInternal(name); err != nil {
 		return nil, false, err
 	}
-	stages := storedStages(spec.Stages)
+	stages := shape.StoredStages(spec.Stages)
 	if err := svc.checkStages(ctx, transform.Spec{Name: spec.Topic, Place: abi.PlaceView, Topic: spec.Topic, Output: name, Stages: stages}); err != nil {
 		return nil, false, err
 	}
 	r, err := svc.changes.serve(ctx, metadata.PutView{Name: name, Topic: spec.Topic, Stages: stages, Expected: expected}, "")
-	return viewShape(r.View), r.Created, err
+	return shape.View(r.View), r.Created, err
 }
 
 // Views implements broker.Broker.Views.
 func (svc *transformService) Views(context.Context) ([]api.View, error) {
-	return shapes(svc.meta.Image().Views(), svc.describeView), nil
+	return shape.List(svc.meta.Image().Views(), svc.describeView), nil
 }
 
 // View implements broker.Broker.View.
@@ -110,7 +111,7 @@ func (svc *transformService) View(_ context.Context, name string) (*api.View, er
 }
 
 func (svc *transformService) describeView(m *metadata.View) *api.View {
-	info := viewShape(m)
+	info := shape.View(m)
 	if v := svc.catalog.table().views.Get(m.Name); v != nil {
 		info.Error, info.Failures, info.Stats = loaded(v.read)
 	}

@@ -1,4 +1,4 @@
-package broker
+package shape
 
 import (
 	"strings"
@@ -14,19 +14,19 @@ import (
 // This file is the only place where the structs of the metadata, which are stored, become the shapes of
 // the API, which are answered. What both sides hold of slices and maps is shared: neither changes it.
 
-func topicShape(m *metadata.Topic) api.Topic {
+func Topic(m *metadata.Topic) api.Topic {
 	return api.Topic{
 		ID: uint64(m.ID), Name: m.Name, Partitions: m.Partitions, Replication: m.Replication,
 		Config: m.Config, CreatedAt: m.CreatedAt,
 	}
 }
 
-// brokerShape is what the metadata knows of a broker.
-func brokerShape(m *metadata.Broker) api.Broker {
+// Broker is what the metadata knows of a broker.
+func Broker(m *metadata.Broker) api.Broker {
 	return api.Broker{ID: m.ID, HTTP: m.HTTP, Peer: m.Peer, Rack: m.Rack, Draining: m.Draining, State: api.BrokerServing, Metadata: api.MetadataLearner}
 }
 
-func moduleShape(m *metadata.Module) *api.Module {
+func Module(m *metadata.Module) *api.Module {
 	if m == nil {
 		return nil
 	}
@@ -36,34 +36,34 @@ func moduleShape(m *metadata.Module) *api.Module {
 	}
 }
 
-func pipelineShape(m *metadata.Pipeline) *api.Pipeline {
+func Pipeline(m *metadata.Pipeline) *api.Pipeline {
 	if m == nil {
 		return nil
 	}
-	p := &api.Pipeline{Topic: m.Topic, Version: m.Version, Stages: stageShapes(m.Stages), UpdatedAt: m.UpdatedAt}
+	p := &api.Pipeline{Topic: m.Topic, Version: m.Version, Stages: Stages(m.Stages), UpdatedAt: m.UpdatedAt}
 	if c := m.Candidate; c != nil {
-		p.Candidate = &api.Candidate{CandidateSpec: api.CandidateSpec{Stages: stageShapes(c.Stages), Percent: c.Percent, Partitions: c.Partitions}}
+		p.Candidate = &api.Candidate{CandidateSpec: api.CandidateSpec{Stages: Stages(c.Stages), Percent: c.Percent, Partitions: c.Partitions}}
 	}
 	return p
 }
 
-// storedCandidate is the way back.
-func storedCandidate(c *api.CandidateSpec) *metadata.Candidate {
+// StoredCandidate is the way back.
+func StoredCandidate(c *api.CandidateSpec) *metadata.Candidate {
 	if c == nil {
 		return nil
 	}
-	return &metadata.Candidate{Stages: storedStages(c.Stages), Percent: c.Percent, Partitions: c.Partitions}
+	return &metadata.Candidate{Stages: StoredStages(c.Stages), Percent: c.Percent, Partitions: c.Partitions}
 }
 
-// showCandidate fills in what a candidate did on this broker.
-func showCandidate(c *api.Candidate, s rollout.Status) {
-	c.Failures, c.Stats = failureShapes(s.Failures), statShapes(s.Stats)
+// ShowCandidate fills in what a candidate did on this broker.
+func ShowCandidate(c *api.Candidate, s rollout.Status) {
+	c.Failures, c.Stats = Failures(s.Failures), Stats(s.Stats)
 	if s.Comparison == nil {
 		return
 	}
 	c.Comparison = &api.Comparison{
 		Compared: s.Comparison.Compared, Differing: s.Comparison.Differing, Skipped: s.Comparison.Skipped, Problem: s.Comparison.Problem,
-		Samples: convert(s.Comparison.Samples, func(d rollout.Difference) api.Difference {
+		Samples: Convert(s.Comparison.Samples, func(d rollout.Difference) api.Difference {
 			shown := api.Difference{
 				Partition: d.Partition, Timestamp: time.UnixMilli(d.Timestamp).UTC(), Active: d.Active.String(), Candidate: d.Candidate.String(),
 				Message: d.Message, Differs: d.Differs,
@@ -77,33 +77,33 @@ func showCandidate(c *api.Candidate, s rollout.Status) {
 	}
 }
 
-func viewShape(m *metadata.View) *api.View {
+func View(m *metadata.View) *api.View {
 	if m == nil {
 		return nil
 	}
 	return &api.View{
-		Name: m.Name, Topic: m.Topic, Version: m.Version, Stages: stageShapes(m.Stages), UpdatedAt: m.UpdatedAt,
+		Name: m.Name, Topic: m.Topic, Version: m.Version, Stages: Stages(m.Stages), UpdatedAt: m.UpdatedAt,
 	}
 }
 
-// derivationShape leaves the progress to the caller.
-func derivationShape(m *metadata.Derivation) api.Derivation {
+// Derivation leaves the progress to the caller.
+func Derivation(m *metadata.Derivation) api.Derivation {
 	return api.Derivation{
 		ID: m.ID, Name: m.Name, Topic: m.Topic, Output: m.Output, StartFrom: m.StartFrom, Version: m.Version, Paused: m.Paused,
-		Stages: stageShapes(m.Stages), UpdatedAt: m.UpdatedAt,
+		Stages: Stages(m.Stages), UpdatedAt: m.UpdatedAt,
 	}
 }
 
-func failureShapes(failures []pipeline.Failures) []api.StageFailures {
-	return convert(failures, func(f pipeline.Failures) api.StageFailures {
+func Failures(failures []pipeline.Failures) []api.StageFailures {
+	return Convert(failures, func(f pipeline.Failures) api.StageFailures {
 		return api.StageFailures{
 			Stage: f.Stage, Module: f.Module, Records: f.Records, BreakerOpen: f.Open, LastAt: f.LastAt.UTC().Truncate(time.Millisecond), LastError: f.Reason,
 		}
 	})
 }
 
-func statShapes(stats []pipeline.Stats) []api.StageStats {
-	return convert(stats, func(s pipeline.Stats) api.StageStats {
+func Stats(stats []pipeline.Stats) []api.StageStats {
+	return Convert(stats, func(s pipeline.Stats) api.StageStats {
 		return api.StageStats{
 			Stage: s.Stage, Module: s.Module, Records: int64(s.In), Kept: int64(s.Kept), Emitted: int64(s.Emitted),
 			Routed: int64(s.Routed), DeadLettered: int64(s.DeadLettered), Dropped: int64(s.Dropped), Rejected: int64(s.Rejected),
@@ -112,8 +112,8 @@ func statShapes(stats []pipeline.Stats) []api.StageStats {
 	})
 }
 
-func stageShapes(stages []metadata.Stage) []api.Stage {
-	return convert(stages, func(s metadata.Stage) api.Stage {
+func Stages(stages []metadata.Stage) []api.Stage {
+	return Convert(stages, func(s metadata.Stage) api.Stage {
 		return api.Stage{
 			Module: s.Module, Version: s.Version, Config: s.Config, OnError: api.OnError(s.OnError),
 			DeadLetterTopic: s.DeadLetterTopic, Limits: api.StageLimits(s.Limits), Capabilities: s.Capabilities,
@@ -121,9 +121,9 @@ func stageShapes(stages []metadata.Stage) []api.Stage {
 	})
 }
 
-// storedStages is the way back: stages as a request names them, for a command.
-func storedStages(stages []api.Stage) []metadata.Stage {
-	return convert(stages, func(s api.Stage) metadata.Stage {
+// StoredStages is the way back: stages as a request names them, for a command.
+func StoredStages(stages []api.Stage) []metadata.Stage {
+	return Convert(stages, func(s api.Stage) metadata.Stage {
 		return metadata.Stage{
 			Module: s.Module, Version: s.Version, Config: s.Config, OnError: abi.OnError(s.OnError),
 			DeadLetterTopic: s.DeadLetterTopic, Limits: metadata.StageLimits(s.Limits), Capabilities: s.Capabilities,
@@ -131,8 +131,8 @@ func storedStages(stages []api.Stage) []metadata.Stage {
 	})
 }
 
-// convert maps every element; a nil list stays nil, as JSON tells the two apart.
-func convert[From, To any](list []From, one func(From) To) []To {
+// Convert maps every element; a nil list stays nil, as JSON tells the two apart.
+func Convert[From, To any](list []From, one func(From) To) []To {
 	if list == nil {
 		return nil
 	}
@@ -143,8 +143,8 @@ func convert[From, To any](list []From, one func(From) To) []To {
 	return out
 }
 
-// shapes converts a list of pointers into a list of values that is never nil.
-func shapes[From, To any](list []*From, one func(*From) *To) []To {
+// List converts a list of pointers into a list of values that is never nil.
+func List[From, To any](list []*From, one func(*From) *To) []To {
 	out := make([]To, 0, len(list))
 	for _, v := range list {
 		out = append(out, *one(v))

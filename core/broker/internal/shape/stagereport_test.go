@@ -1,4 +1,4 @@
-package broker
+package shape
 
 import (
 	"reflect"
@@ -12,21 +12,21 @@ import (
 // stays out.
 func TestStageReportsAddUp(t *testing.T) {
 	at := time.Unix(100, 0)
-	r := stageReport{
-		failures: []api.StageFailures{{Stage: 1, Module: "b@1", Records: 1, LastAt: at, LastError: "old"}},
-		stats:    []api.StageStats{{Stage: 0, Module: "a@1", Records: 2, Kept: 1}, {Stage: 1, Module: "b@1"}},
+	r := StageReport{
+		Failures: []api.StageFailures{{Stage: 1, Module: "b@1", Records: 1, LastAt: at, LastError: "old"}},
+		Stats:    []api.StageStats{{Stage: 0, Module: "a@1", Records: 2, Kept: 1}, {Stage: 1, Module: "b@1"}},
 	}
-	r.add(stageReport{
-		failures: []api.StageFailures{
+	r.Add(StageReport{
+		Failures: []api.StageFailures{
 			{Stage: 0, Module: "a@1", Records: 5, LastAt: at}, {Stage: 1, Module: "b@1", Records: 2, BreakerOpen: true, LastAt: at.Add(1), LastError: "new"},
 		},
-		stats: []api.StageStats{{Stage: 0, Module: "a@1", Records: 3, ElapsedNS: 4}, {Stage: 1, Module: "b@2", Records: 9}},
+		Stats: []api.StageStats{{Stage: 0, Module: "a@1", Records: 3, ElapsedNS: 4}, {Stage: 1, Module: "b@2", Records: 9}},
 	})
-	want := stageReport{
-		failures: []api.StageFailures{
+	want := StageReport{
+		Failures: []api.StageFailures{
 			{Stage: 0, Module: "a@1", Records: 5, LastAt: at}, {Stage: 1, Module: "b@1", Records: 3, BreakerOpen: true, LastAt: at.Add(1), LastError: "new"},
 		},
-		stats: []api.StageStats{{Stage: 0, Module: "a@1", Records: 5, Kept: 1, ElapsedNS: 4}, {Stage: 1, Module: "b@1"}},
+		Stats: []api.StageStats{{Stage: 0, Module: "a@1", Records: 5, Kept: 1, ElapsedNS: 4}, {Stage: 1, Module: "b@1"}},
 	}
 	if !reflect.DeepEqual(r, want) {
 		t.Errorf("%+v, want %+v", r, want)

@@ -1,4 +1,4 @@
-package broker
+package shape
 
 import (
 	"encoding/json"
@@ -25,19 +25,19 @@ func TestShapesAreWhole(t *testing.T) {
 		shape   any
 		foreign []string
 	}{
-		{topicShape(&metadata.Topic{
+		{Topic(&metadata.Topic{
 			ID: 1, Name: "t", Partitions: 2, Replication: 3, Config: map[string]string{"a": "b"}, CreatedAt: at,
 		}), []string{"Effective", "Records", "SizeBytes", "Failing", "State", "PipelineVersion", "ViewOf"}},
-		{*moduleShape(&metadata.Module{
+		{*Module(&metadata.Module{
 			Name: "m", Version: 1, SHA256: "aa", Size: 2, ABI: "v1", Fields: []string{"key"}, CreatedAt: at,
 		}), nil},
-		{*pipelineShape(&metadata.Pipeline{Topic: "t", Version: 1, Stages: stages, UpdatedAt: at, Candidate: candidate}), []string{"Error", "Failures", "Stats"}},
-		{pipelineShape(&metadata.Pipeline{Candidate: candidate}).Candidate.CandidateSpec, nil},
-		{*viewShape(&metadata.View{Name: "v", Topic: "t", Version: 1, Stages: stages, UpdatedAt: at}), []string{"Error", "Failures", "Stats"}},
-		{derivationShape(&metadata.Derivation{
+		{*Pipeline(&metadata.Pipeline{Topic: "t", Version: 1, Stages: stages, UpdatedAt: at, Candidate: candidate}), []string{"Error", "Failures", "Stats"}},
+		{Pipeline(&metadata.Pipeline{Candidate: candidate}).Candidate.CandidateSpec, nil},
+		{*View(&metadata.View{Name: "v", Topic: "t", Version: 1, Stages: stages, UpdatedAt: at}), []string{"Error", "Failures", "Stats"}},
+		{Derivation(&metadata.Derivation{
 			ID: 1, Name: "d", Topic: "t", Output: "o", StartFrom: "latest", Version: 1, Paused: true, Stages: stages, UpdatedAt: at,
 		}), []string{"Progress", "Failures", "Stats"}},
-		{stageShapes(stages)[0], nil},
+		{Stages(stages)[0], nil},
 	} {
 		v := reflect.ValueOf(c.shape)
 		for i := range v.NumField() {
@@ -47,13 +47,13 @@ func TestShapesAreWhole(t *testing.T) {
 			}
 		}
 	}
-	if back := storedStages(stageShapes(stages)); !reflect.DeepEqual(back, stages) {
+	if back := StoredStages(Stages(stages)); !reflect.DeepEqual(back, stages) {
 		t.Errorf("stages come back as %+v", back)
 	}
-	if back := storedCandidate(&pipelineShape(&metadata.Pipeline{Candidate: candidate}).Candidate.CandidateSpec); !reflect.DeepEqual(back, candidate) {
+	if back := StoredCandidate(&Pipeline(&metadata.Pipeline{Candidate: candidate}).Candidate.CandidateSpec); !reflect.DeepEqual(back, candidate) {
 		t.Errorf("a candidate comes back as %+v", back)
 	}
-	if stageShapes(nil) != nil || storedStages(nil) != nil {
+	if Stages(nil) != nil || StoredStages(nil) != nil {
 		t.Error("no stages must stay nil")
 	}
 	if api.MaxStages != abi.MaxStages {
