@@ -89,7 +89,8 @@ var layers = map[string][]string{
 	"core/telemetry":     with(leaves, "core/admission", "core/api", "raftstore", "wasm", "core/datadir", "core/immutable", "core/metadata", "core/controller", "core/partition", "core/transform", "core/derive", "core/broker", "core/httpapi"),
 
 	// The parts of the broker. None may import the facade, core/broker.
-	"core/broker/internal/shape": brokerPart(),
+	"core/broker/internal/shape":   brokerPart(),
+	"core/broker/internal/request": brokerPart("shape"),
 
 	// The state of work queues, and who runs them.
 	"core/queue":    {"core/errcode"},

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/broker/internal/request"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/wasm/wasmtest"
 )
@@ -67,7 +68,7 @@ func TestChangesAreLogged(t *testing.T) {
 			t.Errorf("the configuration of a stage is told: %s", got)
 		}
 	}
-	if message, _ := describeChange(metadata.SettleDerivation{}, metadata.Result{}); message != "" {
+	if message, _ := request.DescribeChange(metadata.SettleDerivation{}, metadata.Result{}); message != "" {
 		t.Errorf("%q is logged as if somebody had asked for it", message)
 	}
 }

@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"github.com/wasmill/wasmill/core/broker/internal/request"
 	"github.com/wasmill/wasmill/core/controller"
 	"github.com/wasmill/wasmill/core/derive"
 	"github.com/wasmill/wasmill/core/internal/statebudget"
@@ -36,7 +37,7 @@ func (b *Broker) compose() {
 	})
 	b.transactions = new(transactions) // completed by composeCoordination
 	to := destinations{
-		catalog: b.catalog, phases: phases{tracer: o.Tracer, observer: o.Observer}, image: meta.Image,
+		catalog: b.catalog, phases: request.Phases{Tracer: o.Tracer, Observer: o.Observer}, image: meta.Image,
 		leaders: b.leaders, transactions: b.transactions,
 	}
 	b.composeReconciler(to, shares)
@@ -70,7 +71,7 @@ func (b *Broker) composeReconciler(to destinations, shares *guestShares) {
 	})
 	b.manager = derive.NewManager(derive.Options{
 		Topics: to, Loader: b.loader, Budget: shares.part().unpack, AtStart: b.meta.Image().Derivations(),
-		OnSettled: b.settler.notify, Route: to.phases.route, Halt: b.changes.haltDerivation, Logger: b.logger,
+		OnSettled: b.settler.notify, Route: to.phases.Route, Halt: b.changes.haltDerivation, Logger: b.logger,
 	})
 	b.opener = newOpener(&opener{
 		id: b.id, fs: o.FS, dir: b.dir, stable: b.stable, recycler: b.space.recycler, transport: b.member.transport,

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/broker/internal/request"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/partition"
@@ -87,7 +88,7 @@ func (c *coordinators[C, Q, A]) led(yield func(C) bool) {
 
 // run maintains the coordinators until ctx ends.
 func (c *coordinators[C, Q, A]) run(ctx context.Context) {
-	for rest(ctx, coordinateEvery); ctx.Err() == nil; rest(ctx, coordinateEvery) {
+	for request.Rest(ctx, coordinateEvery); ctx.Err() == nil; request.Rest(ctx, coordinateEvery) {
 		if t := c.catalog.table().topics.Get(c.topic); t != nil {
 			c.maintain(ctx, t.now())
 		}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 
+	"github.com/wasmill/wasmill/core/broker/internal/request"
 	"github.com/wasmill/wasmill/core/derive"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/metadata"
@@ -18,7 +19,7 @@ type destination struct {
 	topic   transform.Topic
 	number  int32
 	at      *place
-	phases  phases
+	phases  request.Phases
 	leaders *leaders
 
 	transactions transactionCoordinator
@@ -62,8 +63,8 @@ func (d *destination) Claim(ctx context.Context, f partition.Fence, origin strin
 
 // Append implements derive.Destination: it writes and waits for the acknowledgement.
 func (d *destination) Append(ctx context.Context, a partition.Append) (done partition.Appended, err error) {
-	ctx, ph := d.phases.begin(ctx, phaseAppend, d.topic.Name, d.number)
-	defer func() { ph.end(err) }()
+	ctx, ph := d.phases.Begin(ctx, request.PhaseAppend, d.topic.Name, d.number)
+	defer func() { ph.End(err) }()
 	for !d.at.here() {
 		var answer peerapi.Appended
 		err := d.ask(ctx, question{
@@ -155,7 +156,7 @@ func (d destinations) find(t transform.Topic, number int32) (*destination, error
 // destinations is the catalog as pipelines and derivations see it.
 type destinations struct {
 	*catalog
-	phases  phases
+	phases  request.Phases
 	image   func() *metadata.Image
 	leaders *leaders
 

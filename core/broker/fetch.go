@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/wasmill/wasmill/core/admission"
+	"github.com/wasmill/wasmill/core/broker/internal/request"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/partition"
 	"github.com/wasmill/wasmill/core/transform"
@@ -38,12 +39,12 @@ func (r *reader) Fetch(ctx context.Context, req FetchRequest) (*FetchResponse, e
 	if len(req.Partitions) == 0 {
 		return nil, errcode.New(errcode.InvalidRequest, "fetch: the request names no partitions")
 	}
-	ctx, ph := r.phases.begin(ctx, phaseFetch, "", AnyPartition)
+	ctx, ph := r.phases.Begin(ctx, request.PhaseFetch, "", AnyPartition)
 	resp, err := r.fetchUncounted(ctx, req)
 	if err == nil {
 		r.observer.Fetched(resp)
 	}
-	ph.end(err)
+	ph.End(err)
 	return resp, err
 }
 
@@ -60,7 +61,7 @@ type reader struct {
 	*catalog
 	leaders  *leaders
 	fresh    *freshness
-	phases   phases
+	phases   request.Phases
 	observer fetchObserver
 	loader   *transform.Loader
 	answers  *admission.Budget // memory of all answers
@@ -108,8 +109,8 @@ func (r *reader) fetch(ctx context.Context, req FetchRequest) (*FetchResponse, e
 
 // read reads what is there now. final says that waiting for more is no use.
 func (r *reader) read(ctx context.Context, req FetchRequest, sources []source) (resp *FetchResponse, bytes int, final bool, err error) {
-	ctx, ph := r.phases.begin(ctx, phaseRead, "", AnyPartition)
-	defer func() { ph.end(err) }()
+	ctx, ph := r.phases.Begin(ctx, request.PhaseRead, "", AnyPartition)
+	defer func() { ph.End(err) }()
 	answers := r.memoryFor(sources)
 	share := answers.Clip(shareOf(req, sources))
 	if err := answers.Acquire(ctx, share); err != nil {

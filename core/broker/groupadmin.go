@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/broker/internal/request"
 	"github.com/wasmill/wasmill/core/broker/internal/shape"
 	"github.com/wasmill/wasmill/core/consumergroup"
 	"github.com/wasmill/wasmill/core/coordinator"
@@ -68,7 +69,7 @@ func (svc *groups) Group(ctx context.Context, name string) (*api.Group, error) {
 func (svc *groups) DeleteGroup(ctx context.Context, name string) error {
 	_, err := svc.coordinate(ctx, &coordinator.Request{Do: coordinator.Delete, Group: name})
 	if err == nil {
-		logCall(ctx, svc.logger, "consumer group deleted", "group", name)
+		request.LogCall(ctx, svc.logger, "consumer group deleted", "group", name)
 	}
 	return err
 }
@@ -94,7 +95,7 @@ func (svc *groups) ResetGroup(ctx context.Context, name, topic string, partition
 	if _, err := svc.coordinate(ctx, reset); err != nil {
 		return nil, err
 	}
-	logCall(ctx, svc.logger, "consumer group reset", "group", name, "topic", topic)
+	request.LogCall(ctx, svc.logger, "consumer group reset", "group", name, "topic", topic)
 	return shape.Convert(offsets, func(o coordinator.Offset) api.GroupOffset {
 		return api.GroupOffset{Topic: o.Topic, Partition: o.Number, Offset: o.Offset}
 	}), nil

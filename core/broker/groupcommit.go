@@ -7,6 +7,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/broker/internal/request"
 	"github.com/wasmill/wasmill/core/coordinator"
 )
 
@@ -34,11 +35,11 @@ func (svc *groups) endsBefore(ctx context.Context, offsets []coordinator.Offset)
 	if len(unknown) == 0 {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, lookupWait)
+	ctx, cancel := context.WithTimeout(ctx, request.LookupWait)
 	defer cancel()
 	logs := make([]coordinator.LogState, len(unknown))
 	var all errgroup.Group
-	all.SetLimit(appendParallelism)
+	all.SetLimit(request.AppendParallelism)
 	for i, o := range unknown {
 		all.Go(func() error {
 			end, err := svc.reader.ResolveOffset(ctx, o.Topic, o.Number, OffsetSpec{At: OffsetLatest})

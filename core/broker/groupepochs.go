@@ -7,6 +7,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/broker/internal/request"
 	"github.com/wasmill/wasmill/core/coordinator"
 	"github.com/wasmill/wasmill/core/errcode"
 )
@@ -51,11 +52,11 @@ func (svc *groups) checkFetch(ctx context.Context, f *GroupFetch, out *GroupFetc
 
 // validateAll validates the member's positions in some partitions of a fetch, and returns the results to be stored.
 func (svc *groups) validateAll(ctx context.Context, out *GroupFetched, indexes []int) []coordinator.LogState {
-	ctx, cancel := context.WithTimeout(ctx, lookupWait)
+	ctx, cancel := context.WithTimeout(ctx, request.LookupWait)
 	defer cancel()
 	logs := make([]coordinator.LogState, len(indexes))
 	var all errgroup.Group
-	all.SetLimit(appendParallelism)
+	all.SetLimit(request.AppendParallelism)
 	for n, i := range indexes {
 		all.Go(func() error {
 			logs[n] = svc.validatePosition(ctx, out, i)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/wasmill/wasmill/core/admission"
 	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/broker/internal/request"
 	"github.com/wasmill/wasmill/core/consumergroup"
 	"github.com/wasmill/wasmill/core/controller"
 	"github.com/wasmill/wasmill/core/coordinator"
@@ -75,7 +76,7 @@ func (h *host) offsetsAt(
 		logs = make([]coordinator.LogState, len(numbers))
 	}
 	g, ctx := errgroup.WithContext(ctx)
-	g.SetLimit(appendParallelism)
+	g.SetLimit(request.AppendParallelism)
 	for i, number := range numbers {
 		offsets[i] = coordinator.Offset{Partition: consumergroup.Partition{Topic: topic, Number: number}}
 		g.Go(func() (err error) {

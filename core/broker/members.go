@@ -5,6 +5,7 @@ import (
 	"strconv"
 
 	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/broker/internal/request"
 	"github.com/wasmill/wasmill/core/broker/internal/shape"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/metadata"
@@ -32,7 +33,7 @@ func (svc *clusterService) Admit(ctx context.Context, spec api.BrokerSpec) (*api
 	if err != nil {
 		return nil, err
 	}
-	logCall(ctx, svc.logger, "broker admitted", "broker", id, "http", spec.HTTP, "peer", spec.Peer)
+	request.LogCall(ctx, svc.logger, "broker admitted", "broker", id, "http", spec.HTTP, "peer", spec.Peer)
 	joined := &api.Joined{ID: id, ClusterID: cluster}
 	for _, other := range svc.meta.Image().Brokers() {
 		joined.Brokers = append(joined.Brokers, shape.Broker(other))

@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/raft"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/wasmill/wasmill/core/broker/internal/request"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/wasm/store"
@@ -76,7 +77,7 @@ func (svc *moduleService) replicateModules() {
 		})
 		if err != nil && svc.lifetime.Err() == nil {
 			svc.logger.Warn("modules cannot be fetched from other brokers; retrying", "error", err)
-			rest(svc.lifetime, moduleTimeout)
+			request.Rest(svc.lifetime, moduleTimeout)
 			continue
 		}
 		_, _, _ = svc.meta.WaitChange(svc.lifetime, image) // an error is the broker's end

@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"slices"
 
+	"github.com/wasmill/wasmill/core/broker/internal/request"
 	"github.com/wasmill/wasmill/core/controller"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/metadata"
@@ -57,7 +58,7 @@ func (p *proposer) propose(ctx context.Context, c metadata.Command) (metadata.Re
 	}
 	r, err := p.meta.Propose(ctx, c)
 	if err == nil {
-		logChange(ctx, p.logger, c, r)
+		request.LogChange(ctx, p.logger, c, r)
 	}
 	return r, err
 }
@@ -149,7 +150,7 @@ func (p *proposer) agreeIfKnown(ctx context.Context, version int) bool {
 			return false
 		}
 	}
-	ctx, cancel := context.WithTimeout(ctx, lookupWait)
+	ctx, cancel := context.WithTimeout(ctx, request.LookupWait)
 	defer cancel()
 	_, err := p.propose(ctx, metadata.AgreeVersion{Version: version})
 	return err == nil // the next call retries

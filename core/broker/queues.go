@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/broker/internal/request"
 	"github.com/wasmill/wasmill/core/broker/internal/shape"
 	"github.com/wasmill/wasmill/core/coordinator"
 	"github.com/wasmill/wasmill/core/dispatch"
@@ -140,7 +141,7 @@ func (svc *queues) PutQueue(ctx context.Context, name string, spec api.QueueSpec
 	if err != nil {
 		return nil, false, err
 	}
-	logCall(ctx, svc.logger, "queue set", "queue", name, "topic", spec.Topic)
+	request.LogCall(ctx, svc.logger, "queue set", "queue", name, "topic", spec.Topic)
 	return &svc.queueShapes(ctx, answer.Queues)[0], answer.Created, nil
 }
 
@@ -185,7 +186,7 @@ func (svc *queues) queueSource(ctx context.Context, spec api.QueueSpec) (queue.S
 func (svc *queues) DeleteQueue(ctx context.Context, name string) error {
 	_, err := svc.askQueue(ctx, &dispatch.Request{Do: dispatch.Delete, Queue: name})
 	if err == nil {
-		logCall(ctx, svc.logger, "queue deleted", "queue", name)
+		request.LogCall(ctx, svc.logger, "queue deleted", "queue", name)
 	}
 	return err
 }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/broker/internal/request"
 	"github.com/wasmill/wasmill/core/broker/internal/shape"
 	"github.com/wasmill/wasmill/core/dispatch"
 	"github.com/wasmill/wasmill/core/queue"
@@ -101,7 +102,7 @@ func (t queueTopics) validate(ctx context.Context, q *queue.Queue, fetchedEpoch 
 		r.LeaderEpoch = fetchedEpoch
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, lookupWait)
+	ctx, cancel := context.WithTimeout(ctx, request.LookupWait)
 	defer cancel()
 	valid, err := t.host.validate(ctx, q.Topic, r.Partition, at.LeaderEpoch, at.Next)
 	if r.Err = err; err != nil || valid.TopicID != q.Source.ID {
@@ -147,7 +148,7 @@ func (t queueTopics) Removed(name string, logStart queue.Place, records int64) {
 // Await implements dispatch.Topics. What it fetches is not counted as read: nobody gets it.
 func (t queueTopics) Await(ctx context.Context, topic string, ranges []queue.Range, wait time.Duration) {
 	if len(ranges) == 0 || ctx.Err() != nil {
-		rest(ctx, wait)
+		request.Rest(ctx, wait)
 		return
 	}
 	if s, _, err := t.catalog.source(topic); err == nil {
@@ -158,7 +159,7 @@ func (t queueTopics) Await(ctx context.Context, topic string, ranges []queue.Ran
 		resp.Release()
 	}
 	if err != nil || hasError(resp) {
-		rest(ctx, min(wait, lastPause))
+		request.Rest(ctx, min(wait, lastPause))
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/wasmill/wasmill/core/broker/internal/request"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/internal/backoff"
 	"github.com/wasmill/wasmill/core/partition"
@@ -176,7 +177,7 @@ func (r *repairer) handOver(ctx context.Context, id replicaID, at *place) {
 			continue
 		}
 		for ctx.Err() == nil && r.survey(ctx, at, query)[to].Voters == nil {
-			rest(ctx, lastPause)
+			request.Rest(ctx, lastPause)
 		}
 		return
 	}

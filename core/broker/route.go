@@ -3,6 +3,7 @@ package broker
 import (
 	"context"
 
+	"github.com/wasmill/wasmill/core/broker/internal/request"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/partition"
 	"github.com/wasmill/wasmill/core/transform"
@@ -16,8 +17,8 @@ func (r *produceRequest) route(ctx context.Context, outputs []transform.Output, 
 	if len(outputs) == 0 {
 		return nil, nil
 	}
-	ctx, ph := r.phases.begin(ctx, phaseRoute, "", AnyPartition)
-	defer func() { ph.end(err) }()
+	ctx, ph := r.phases.Begin(ctx, request.PhaseRoute, "", AnyPartition)
+	defer func() { ph.End(err) }()
 	var failed error // the first
 	for _, o := range outputs {
 		offset := int64(-1)

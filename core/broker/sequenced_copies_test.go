@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/wasmill/wasmill/core/broker/internal/request"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/record/recordtest"
 	"github.com/wasmill/wasmill/core/transform"
@@ -78,7 +79,7 @@ func TestPlanChangesBeforeTheAppend(t *testing.T) {
 	batch := recordtest.Build(t, recordtest.Sequence(78, 0, 0), recordtest.Values("kept")...)
 	fixed := 0
 	hook := func(name string) {
-		if name != phaseAppend || fixed > 0 {
+		if name != request.PhaseAppend || fixed > 0 {
 			return
 		}
 		fixed++

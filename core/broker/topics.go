@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/broker/internal/request"
 	"github.com/wasmill/wasmill/core/controller"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/metadata"
@@ -131,7 +132,7 @@ func (svc *topicService) DeleteRecords(ctx context.Context, name string, number 
 	}
 	start, err := d.deleteRecords(ctx, before)
 	if err == nil {
-		logCall(ctx, svc.logger, "records deleted", "topic", name, "partition", number, "log_start_offset", start)
+		request.LogCall(ctx, svc.logger, "records deleted", "topic", name, "partition", number, "log_start_offset", start)
 	}
 	return start, err
 }

@@ -8,6 +8,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/broker/internal/request"
 	"github.com/wasmill/wasmill/core/coordinator"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/metadata"
@@ -91,7 +92,7 @@ func (x *transactions) Append(ctx context.Context, p *partition.Partition, is pe
 
 // watch aborts hanging transactions until ctx ends.
 func (x *transactions) watch(ctx context.Context) {
-	for rest(ctx, checkTransactionsEvery); ctx.Err() == nil; rest(ctx, checkTransactionsEvery) {
+	for request.Rest(ctx, checkTransactionsEvery); ctx.Err() == nil; request.Rest(ctx, checkTransactionsEvery) {
 		if x.catalog.table().topics.Get(transactionsTopic) != nil {
 			x.retryFailures(ctx)
 			x.abortHanging(ctx)
@@ -104,7 +105,7 @@ func (x *transactions) watch(ctx context.Context) {
 // complete has left its marker first, so that this one does nothing.
 func (x *transactions) abortHanging(ctx context.Context) {
 	var checks errgroup.Group
-	checks.SetLimit(appendParallelism)
+	checks.SetLimit(request.AppendParallelism)
 	check := func(t record.Transaction, p txn.Participant) {
 		checks.Go(func() error {
 			answer, err := x.coordinate(ctx, &txn.Request{Do: txn.Check, Transaction: t, Participant: p})

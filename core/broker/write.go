@@ -9,6 +9,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/wasmill/wasmill/core/admission"
+	"github.com/wasmill/wasmill/core/broker/internal/request"
 	"github.com/wasmill/wasmill/core/partition"
 	"github.com/wasmill/wasmill/core/transform"
 )
@@ -42,8 +43,8 @@ func (r *produceRequest) produce(ctx context.Context, parts []transform.Part, ca
 	if err := r.hold(3*came.bytes + came.records*admission.RecordBytes); err != nil {
 		return nil, err
 	}
-	ctx, ph := r.phases.begin(ctx, phaseProduce, r.topic.name, AnyPartition)
-	defer func() { ph.end(err) }()
+	ctx, ph := r.phases.Begin(ctx, request.PhaseProduce, r.topic.name, AnyPartition)
+	defer func() { ph.End(err) }()
 	r.observer.Received(r.topic.name, came.batches, came.records, came.bytes)
 	if err = r.pipeline.Err(); err != nil {
 		return nil, err
@@ -56,7 +57,7 @@ func (r *produceRequest) produce(ctx context.Context, parts []transform.Part, ca
 		r.write(ctx, writes[0])
 	} else {
 		var g errgroup.Group
-		g.SetLimit(appendParallelism)
+		g.SetLimit(request.AppendParallelism)
 		for _, w := range writes {
 			g.Go(func() error { r.write(ctx, w); return nil })
 		}
@@ -199,8 +200,8 @@ func (r *produceRequest) appendRewritten(ctx context.Context, p *partition.Parti
 
 // rewrite runs batches that are appended at once through a pipeline.
 func (r *produceRequest) rewrite(ctx context.Context, unit transform.Unit) (done transform.Rewritten, err error) {
-	ctx, ph := r.phases.begin(ctx, phasePipeline, r.topic.name, unit.Number)
-	defer func() { ph.end(err) }()
+	ctx, ph := r.phases.Begin(ctx, request.PhasePipeline, r.topic.name, unit.Number)
+	defer func() { ph.End(err) }()
 	return transform.NewRewriter(r.budget).Rewrite(ctx, unit)
 }
 
@@ -214,8 +215,8 @@ func (r *produceRequest) partRewritten() {
 
 // append writes to one partition and waits for the acknowledgement.
 func (r *produceRequest) append(ctx context.Context, p *partition.Partition, number int32, a partition.Append) (done partition.Appended, err error) {
-	ctx, ph := r.phases.begin(ctx, phaseAppend, r.topic.name, number)
-	defer func() { ph.end(err) }()
+	ctx, ph := r.phases.Begin(ctx, request.PhaseAppend, r.topic.name, number)
+	defer func() { ph.End(err) }()
 	if r.transaction == nil {
 		return p.Append(ctx, a)
 	}

@@ -1,4 +1,4 @@
-package broker
+package request
 
 import (
 	"context"
@@ -24,28 +24,28 @@ func CalledBy(ctx context.Context, c Caller) context.Context {
 	return context.WithValue(ctx, callerKey{}, c)
 }
 
-// logChange writes down what was changed and who did it. The configuration of stages is not told: it may hold secrets.
-func logChange(ctx context.Context, logger *slog.Logger, c metadata.Command, r metadata.Result) {
+// LogChange writes down what was changed and who did it. The configuration of stages is not told: it may hold secrets.
+func LogChange(ctx context.Context, logger *slog.Logger, c metadata.Command, r metadata.Result) {
 	if !r.Changed {
 		return
 	}
-	message, what := describeChange(c, r)
+	message, what := DescribeChange(c, r)
 	if message == "" {
 		return
 	}
-	logCall(ctx, logger, message, what...)
+	LogCall(ctx, logger, message, what...)
 }
 
-// logCall writes down what was done for the caller that the context has.
-func logCall(ctx context.Context, logger *slog.Logger, message string, what ...any) {
+// LogCall writes down what was done for the caller that the context has.
+func LogCall(ctx context.Context, logger *slog.Logger, message string, what ...any) {
 	if by, ok := ctx.Value(callerKey{}).(Caller); ok {
 		what = append(what, "by", by.Address, "agent", by.Agent, "request_id", by.RequestID)
 	}
 	logger.Info(message, what...)
 }
 
-// describeChange returns nothing for what the broker does on its own accord.
-func describeChange(c metadata.Command, r metadata.Result) (message string, what []any) {
+// DescribeChange returns nothing for what the broker does on its own accord.
+func DescribeChange(c metadata.Command, r metadata.Result) (message string, what []any) {
 	switch c := c.(type) {
 	case metadata.CreateTopic:
 		return "topic created", []any{"topic", c.Name, "partitions", r.Topic.Partitions, "config", r.Topic.Config}
