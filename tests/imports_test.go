@@ -91,6 +91,7 @@ var layers = map[string][]string{
 	// The parts of the broker. None may import the facade, core/broker.
 	"core/broker/internal/shape":   brokerPart(),
 	"core/broker/internal/request": brokerPart("shape"),
+	"core/broker/internal/catalog": brokerPart("shape"),
 
 	// The state of work queues, and who runs them.
 	"core/queue":    {"core/errcode"},

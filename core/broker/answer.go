@@ -9,6 +9,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/wasmill/wasmill/core/broker/internal/catalog"
 	"github.com/wasmill/wasmill/core/broker/internal/shape"
 	"github.com/wasmill/wasmill/core/derive"
 	"github.com/wasmill/wasmill/core/errcode"
@@ -134,10 +135,10 @@ func (a *answerer) led(p peerapi.Partition) (*partition.Partition, error) {
 	if err != nil {
 		return nil, err
 	}
-	if !d.at.here() {
-		return nil, d.at.elsewhere()
+	if !d.at.Here() {
+		return nil, d.at.Elsewhere()
 	}
-	return d.at.toWrite()
+	return d.at.ToWrite()
 }
 
 func (a *answerer) append(ctx context.Context, m *peerapi.Append, batches []byte) (*peerapi.Appended, error) {
@@ -201,11 +202,11 @@ func (a *answerer) derivation(ctx context.Context, m *peerapi.Derivation, _ []by
 
 func (a *answerer) measure(context.Context, *peerapi.Measure, []byte) (*peerapi.Measured, error) {
 	answer := new(peerapi.Measured)
-	for t := range a.catalog.states {
-		for i := range t.places {
-			if at := &t.places[i]; at.here() && at.replica != nil {
-				records, bytes := at.size()
-				answer.Partitions = append(answer.Partitions, peerapi.MeasuredPartition{TopicID: uint64(t.id), Number: int32(i), Records: records, Bytes: bytes})
+	for t := range a.Catalog.States {
+		for i := range t.Places {
+			if at := &t.Places[i]; at.Here() && at.Replica != nil {
+				records, bytes := at.Size()
+				answer.Partitions = append(answer.Partitions, peerapi.MeasuredPartition{TopicID: uint64(t.ID), Number: int32(i), Records: records, Bytes: bytes})
 			}
 		}
 	}
@@ -229,14 +230,14 @@ func (a *answerer) plan(_ context.Context, m *peerapi.Plan, _ []byte) (*peerapi.
 }
 
 func (a *answerer) describe(_ context.Context, m *peerapi.Describe, _ []byte) (*peerapi.Described, error) {
-	t, _, err := a.source(m.Topic)
+	t, _, err := a.Source(m.Topic)
 	if err != nil {
 		return nil, err
 	}
 	answer := new(peerapi.Described)
-	for i := range t.places {
-		if at := &t.places[i]; at.here() {
-			answer.States = append(answer.States, at.describe(int32(i), a.id))
+	for i := range t.Places {
+		if at := &t.Places[i]; at.Here() {
+			answer.States = append(answer.States, at.Describe(int32(i), a.id))
 		}
 	}
 	return answer, nil
@@ -252,14 +253,14 @@ func (a *answerer) deleteRecords(ctx context.Context, m *peerapi.DeleteRecords, 
 }
 
 // ledSource is the place of a partition that this broker leads, of anything that can be read.
-func (a *answerer) ledSource(topic string, number int32) (*place, error) {
-	t, _, err := a.source(topic)
+func (a *answerer) ledSource(topic string, number int32) (*catalog.Place, error) {
+	t, _, err := a.Source(topic)
 	if err != nil {
 		return nil, err
 	}
-	at, err := t.place(number)
-	if err == nil && !at.here() {
-		return nil, at.elsewhere()
+	at, err := t.Place(number)
+	if err == nil && !at.Here() {
+		return nil, at.Elsewhere()
 	}
 	return at, err
 }
@@ -298,7 +299,7 @@ func (a *answerer) coordinate(ctx context.Context, m *peerapi.Coordinate, _ []by
 	if err != nil {
 		return nil, err
 	}
-	p, err := at.toWrite()
+	p, err := at.ToWrite()
 	if err != nil {
 		return nil, err
 	}
@@ -307,7 +308,7 @@ func (a *answerer) coordinate(ctx context.Context, m *peerapi.Coordinate, _ []by
 }
 
 func (a *answerer) validate(_ context.Context, m *peerapi.Validate, _ []byte) (*peerapi.Validated, error) {
-	t, _, err := a.source(m.Topic)
+	t, _, err := a.Source(m.Topic)
 	if err != nil {
 		return nil, err
 	}

@@ -14,6 +14,7 @@ import (
 	"go.opentelemetry.io/otel/trace/noop"
 
 	"github.com/wasmill/wasmill/core/admission"
+	"github.com/wasmill/wasmill/core/broker/internal/catalog"
 	"github.com/wasmill/wasmill/core/controller"
 	"github.com/wasmill/wasmill/core/datadir"
 	"github.com/wasmill/wasmill/core/derive"
@@ -113,7 +114,7 @@ type Broker struct {
 	loader     *transform.Loader
 	meta       *controller.Controller
 	ids        *controller.ProducerIDs
-	catalog    *catalog
+	catalog    *catalog.Catalog
 	leaders    *leaders
 	opener     *opener
 	origins    *origins
@@ -144,7 +145,7 @@ var ErrUnreachable = errors.New("the other brokers of the cluster cannot reach t
 // when those serve that can. A second broker on the same directory is refused.
 func Open(ctx context.Context, o Options) (*Broker, error) {
 	o = o.withDefaults()
-	b := &Broker{opts: o, id: raft.ServerID(o.BrokerID), logger: o.Logger, startedAt: time.Now(), catalog: newCatalog()}
+	b := &Broker{opts: o, id: raft.ServerID(o.BrokerID), logger: o.Logger, startedAt: time.Now(), catalog: catalog.New()}
 	b.ctx, b.cancel = context.WithCancel(context.Background())
 	var once sync.Once
 	var closed error
@@ -211,7 +212,7 @@ func (b *Broker) firstPass(ctx context.Context) error {
 	if err := ctx.Err(); err != nil {
 		return fmt.Errorf("open broker: %w", err)
 	}
-	maps.DeleteFunc(failed, func(name string, _ error) bool { return b.catalog.table().topics.Get(name) != nil })
+	maps.DeleteFunc(failed, func(name string, _ error) bool { return b.catalog.Table().Topics.Get(name) != nil })
 	return failed.joined()
 }
 

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/broker/internal/catalog"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/metadata"
 )
@@ -19,7 +20,7 @@ func TestManyVersionsAtOnce(t *testing.T) {
 	stages := pushCommands(t, b)
 	makeTopic(t, b, "source", 2)
 	makeTopic(t, b, "derived", 1)
-	defer move(t, b, "source", 1, place{damage: errcode.New(errcode.StorageFailed, "damaged")})()
+	defer move(t, b, "source", 1, catalog.Place{Damage: errcode.New(errcode.StorageFailed, "damaged")})()
 	var all sync.WaitGroup
 	for i := range metadata.MaxRetiredDerivations + 4 {
 		stage := stages[0]

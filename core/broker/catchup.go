@@ -8,6 +8,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/wasmill/wasmill/core/broker/internal/catalog"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/peerapi"
@@ -28,7 +29,7 @@ const (
 // freshness keeps this broker up with what the others know. Safe for concurrent use.
 type freshness struct {
 	meta       upToDate
-	catalog    *catalog
+	catalog    *catalog.Catalog
 	reconciler *reconciler
 	leaders    *leaders
 	others     func() []raft.ServerID // all brokers but this one
@@ -98,7 +99,7 @@ func (f *freshness) awaitCurrent(ctx context.Context) error {
 // catchUp returns when this broker serves a topic or a view as a version of the metadata says, or a later one.
 func (f *freshness) catchUp(ctx context.Context, version uint64, name string) error {
 	image := f.meta.Image()
-	if image.Version() >= version && f.catalog.table().shows(image, name) {
+	if image.Version() >= version && f.catalog.Table().Shows(image, name) {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, catchUpWait)
@@ -122,7 +123,7 @@ func (f *freshness) await(ctx context.Context, version uint64) error {
 
 // serve waits until a topic or a view is served as the newest image says.
 func (f *freshness) serve(ctx context.Context, name string) error {
-	if f.catalog.table().shows(f.meta.Image(), name) {
+	if f.catalog.Table().Shows(f.meta.Image(), name) {
 		return nil
 	}
 	return f.serveAll(ctx)

@@ -91,7 +91,7 @@ func TestChangesHoldEverywhere(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, b := range c.brokers {
-		if b.catalog.table().topics.Get("orders") == nil {
+		if b.catalog.Table().Topics.Get("orders") == nil {
 			t.Errorf("broker %s does not serve the topic yet", b.id)
 		}
 	}

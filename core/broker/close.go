@@ -19,8 +19,8 @@ func (b *Broker) shutdown(ctx context.Context) error {
 	if b.manager != nil {
 		b.manager.Close()
 	}
-	b.catalog.handOver(ctx)
-	errs := []error{b.catalog.close()}
+	b.catalog.HandOver(ctx)
+	errs := []error{b.catalog.Close()}
 	if b.meta != nil {
 		errs = append(errs, b.meta.Close())
 	}

@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/broker/internal/catalog"
 	"github.com/wasmill/wasmill/core/broker/internal/shape"
 	"github.com/wasmill/wasmill/core/controller"
 	"github.com/wasmill/wasmill/core/errcode"
@@ -31,7 +32,7 @@ type clusterService struct {
 	directory  *directory
 	meta       *controller.Controller
 	ids        *controller.ProducerIDs
-	catalog    *catalog
+	catalog    *catalog.Catalog
 	fresh      *freshness
 	changes    *proposer
 	modules    *moduleService
@@ -54,8 +55,8 @@ func (svc *clusterService) Ready() error {
 		return errcode.New(errcode.ShuttingDown, "the broker is shutting down")
 	}
 	var failure error
-	for t := range svc.catalog.states {
-		for _, p := range t.replicas {
+	for t := range svc.catalog.States {
+		for _, p := range t.Replicas {
 			if failure = p.Failure(); failure == nil {
 				return nil
 			}
@@ -133,7 +134,7 @@ func (svc *clusterService) statusOf(ctx context.Context, m *metadata.Broker) api
 	}
 	if err != nil {
 		info = shape.Broker(m)
-		info.State, info.Partitions = api.BrokerUnreachable, replicasOf(m.ID, svc.meta.Image())
+		info.State, info.Partitions = api.BrokerUnreachable, catalog.ReplicasOf(m.ID, svc.meta.Image())
 	}
 	info.Metadata = svc.roleOf(m.ID)
 	return info
@@ -149,24 +150,24 @@ func (svc *clusterService) status() api.Broker {
 	info.State, info.Metadata = api.BrokerServing, svc.roleOf(info.ID)
 	info.Version, info.StartedAt = svc.version, svc.startedAt
 	info.Verifying, info.Rebuilt = svc.repairer.scrubs.Load() > 0, int(svc.repairer.rebuilt.Load())
-	for t := range svc.catalog.states {
-		for i := range t.places {
-			at := &t.places[i]
-			if at.away() {
+	for t := range svc.catalog.States {
+		for i := range t.Places {
+			at := &t.Places[i]
+			if at.Away() {
 				continue
 			}
 			info.Partitions++
-			if at.problem() != nil || at.corruption() != nil {
+			if at.Problem() != nil || at.Corruption() != nil {
 				info.Failing++
 			}
-			if at.replica != nil && at.replica.Leads() {
+			if at.Replica != nil && at.Replica.Leads() {
 				info.Leads++
 				svc.countReplicas(&info, t, int32(i))
 			}
 		}
 	}
 	if info.Draining { // whoever waits for 0 must also wait for those that are not open yet
-		info.Partitions = max(info.Partitions, replicasOf(info.ID, image))
+		info.Partitions = max(info.Partitions, catalog.ReplicasOf(info.ID, image))
 	}
 	return info
 }

@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/wasmill/wasmill/core/broker/internal/catalog"
 	"github.com/wasmill/wasmill/core/partition"
 	"github.com/wasmill/wasmill/raftstore/log"
 )
@@ -14,7 +15,7 @@ const forgetAbortedVersion = 6
 
 // compaction compacts partitions, one at a time, apart from maintenance, which must not wait for it.
 type compaction struct {
-	catalog    *catalog
+	catalog    *catalog.Catalog
 	due        chan struct{} // has an element when maintenance has run since
 	changes    *proposer
 	tableBytes int64
@@ -51,9 +52,9 @@ func (c *compaction) run() {
 			return
 		case <-c.due:
 		}
-		for s := range c.catalog.states {
-			for _, p := range s.replicas {
-				c.partition(s.name, p)
+		for s := range c.catalog.States {
+			for _, p := range s.Replicas {
+				c.partition(s.Name, p)
 			}
 		}
 	}

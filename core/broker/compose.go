@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"github.com/wasmill/wasmill/core/broker/internal/catalog"
 	"github.com/wasmill/wasmill/core/broker/internal/request"
 	"github.com/wasmill/wasmill/core/controller"
 	"github.com/wasmill/wasmill/core/derive"
@@ -27,7 +28,7 @@ func (b *Broker) composeMembership() {
 // compose connects the parts, once the stores and the metadata are open. None of them runs yet.
 func (b *Broker) compose() {
 	o, meta, brokers := b.opts, b.meta, b.member.directory
-	shares := &guestShares{all: o.Admission.Guests, unpack: record.NewBudget(o.Admission.Unpack)}
+	shares := &catalog.GuestShares{All: o.Admission.Guests, Unpack: record.NewBudget(o.Admission.Unpack)}
 	b.leaders = &leaders{
 		peers: b.member.peers, reachable: brokers.reachable, alone: func() bool { return len(brokers.others()) == 0 },
 		version: func() uint64 { return meta.Image().Version() }, lifetime: b.ctx, wait: leaderWait,
@@ -37,17 +38,17 @@ func (b *Broker) compose() {
 	})
 	b.transactions = new(transactions) // completed by composeCoordination
 	to := destinations{
-		catalog: b.catalog, phases: request.Phases{Tracer: o.Tracer, Observer: o.Observer}, image: meta.Image,
+		Catalog: b.catalog, phases: request.Phases{Tracer: o.Tracer, Observer: o.Observer}, image: meta.Image,
 		leaders: b.leaders, transactions: b.transactions,
 	}
 	b.composeReconciler(to, shares)
 	b.writer = newWriter(&writer{
 		destinations: to, fresh: b.fresh, loader: b.loader, observer: o.Observer,
-		bodies: o.Admission.Bodies, unpack: shares.unpack, guests: shares,
+		bodies: o.Admission.Bodies, unpack: shares.Unpack, guests: shares,
 	})
 	b.reader = &reader{
-		catalog: b.catalog, leaders: b.leaders, fresh: b.fresh, phases: to.phases, observer: o.Observer,
-		loader: b.loader, answers: o.Admission.Answers, guests: shares, ownPipelines: shares.part(), lifetime: b.ctx,
+		Catalog: b.catalog, leaders: b.leaders, fresh: b.fresh, phases: to.phases, observer: o.Observer,
+		loader: b.loader, answers: o.Admission.Answers, guests: shares, ownPipelines: shares.Part(), lifetime: b.ctx,
 	}
 	b.origins = &origins{
 		meta: b.meta, catalog: b.catalog, fresh: b.fresh, writer: b.writer, manager: b.manager, lifetime: b.ctx,
@@ -60,7 +61,7 @@ func (b *Broker) compose() {
 }
 
 // composeReconciler creates the parts that change the metadata and apply it to this broker.
-func (b *Broker) composeReconciler(to destinations, shares *guestShares) {
+func (b *Broker) composeReconciler(to destinations, shares *catalog.GuestShares) {
 	o, joined := b.opts, b.member.identity.Joined
 	b.changes = &proposer{
 		self: string(b.id), meta: b.meta, space: b.space, maxFiles: o.MaxFiles, logger: b.logger, lifetime: b.ctx,
@@ -70,7 +71,7 @@ func (b *Broker) composeReconciler(to destinations, shares *guestShares) {
 		propose: b.changes.propose, every: o.MaintainEvery, logger: b.logger, lifetime: b.ctx,
 	})
 	b.manager = derive.NewManager(derive.Options{
-		Topics: to, Loader: b.loader, Budget: shares.part().unpack, AtStart: b.meta.Image().Derivations(),
+		Topics: to, Loader: b.loader, Budget: shares.Part().Unpack, AtStart: b.meta.Image().Derivations(),
 		OnSettled: b.settler.notify, Route: to.phases.Route, Halt: b.changes.haltDerivation, Logger: b.logger,
 	})
 	b.opener = newOpener(&opener{
@@ -105,14 +106,14 @@ func (b *Broker) composeMaintenance() {
 	})
 }
 
-func (b *Broker) composeAdmin(shares *guestShares) {
+func (b *Broker) composeAdmin(shares *catalog.GuestShares) {
 	b.topics = &topicService{
 		id: b.id, directory: b.member.directory, leaders: b.leaders, meta: b.meta, catalog: b.catalog,
 		fresh: b.fresh, changes: b.changes, writer: b.writer, logger: b.logger,
 	}
 	b.modules = &moduleService{
 		id: b.id, meta: b.meta, catalog: b.catalog, reconciler: b.reconciler, changes: b.changes,
-		writer: b.writer, engine: b.engine, loader: b.loader, files: b.files, uploads: shares.part(),
+		writer: b.writer, engine: b.engine, loader: b.loader, files: b.files, uploads: shares.Part(),
 		logger: b.logger, lifetime: b.ctx,
 	}
 	b.transforms = &transformService{

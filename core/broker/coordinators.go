@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/broker/internal/catalog"
 	"github.com/wasmill/wasmill/core/broker/internal/request"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/metadata"
@@ -77,8 +78,8 @@ func (c *coordinators[C, Q, A]) of(p *partition.Partition) C {
 
 // led yields the coordinators of the partitions that this broker leads.
 func (c *coordinators[C, Q, A]) led(yield func(C) bool) {
-	if t := c.catalog.table().topics.Get(c.topic); t != nil {
-		for _, p := range t.now().replicas {
+	if t := c.catalog.Table().Topics.Get(c.topic); t != nil {
+		for _, p := range t.Now().Replicas {
 			if p.Leads() && !yield(c.of(p)) {
 				return
 			}
@@ -89,17 +90,17 @@ func (c *coordinators[C, Q, A]) led(yield func(C) bool) {
 // run maintains the coordinators until ctx ends.
 func (c *coordinators[C, Q, A]) run(ctx context.Context) {
 	for request.Rest(ctx, coordinateEvery); ctx.Err() == nil; request.Rest(ctx, coordinateEvery) {
-		if t := c.catalog.table().topics.Get(c.topic); t != nil {
-			c.maintain(ctx, t.now())
+		if t := c.catalog.Table().Topics.Get(c.topic); t != nil {
+			c.maintain(ctx, t.Now())
 		}
 	}
 }
 
 // maintain does what time brings in the partitions that this broker leads. Their topic gets more replicas when the cluster has
 // grown, as nobody else can change it.
-func (c *coordinators[C, Q, A]) maintain(ctx context.Context, t *topicState) {
+func (c *coordinators[C, Q, A]) maintain(ctx context.Context, t *catalog.TopicState) {
 	replicas := map[*partition.Partition]bool{}
-	for _, p := range t.replicas {
+	for _, p := range t.Replicas {
 		if replicas[p] = true; !p.Leads() {
 			continue
 		}
@@ -117,7 +118,7 @@ func (c *coordinators[C, Q, A]) maintain(ctx context.Context, t *topicState) {
 			former.Unload()
 		}
 	}
-	if wanted := defaultReplication(c.meta.Image()); wanted > t.meta.Replication && t.places[0].here() {
+	if wanted := defaultReplication(c.meta.Image()); wanted > t.Meta.Replication && t.Places[0].Here() {
 		if _, err := c.changes.serve(ctx, metadata.AlterTopic{Name: c.topic, Replication: wanted}, c.topic); err != nil && ctx.Err() == nil {
 			c.logger.Warn("an internal topic does not get more replicas; retrying", "topic", c.topic, "replicas", wanted, "error", err)
 		}
@@ -125,7 +126,7 @@ func (c *coordinators[C, Q, A]) maintain(ctx context.Context, t *topicState) {
 }
 
 // open finds the topic, or makes it.
-func (c *coordinators[C, Q, A]) open(ctx context.Context) (*topicState, error) {
+func (c *coordinators[C, Q, A]) open(ctx context.Context) (*catalog.TopicState, error) {
 	t, err := c.find(ctx)
 	if !errcode.Is(err, errcode.UnknownTopicOrPartition) {
 		return t, err
@@ -144,33 +145,33 @@ func (c *coordinators[C, Q, A]) open(ctx context.Context) (*topicState, error) {
 }
 
 // find finds the topic: UNKNOWN_TOPIC_OR_PARTITION while it was never used.
-func (c *coordinators[C, Q, A]) find(ctx context.Context) (*topicState, error) {
-	t, _, err := c.catalog.source(c.topic)
+func (c *coordinators[C, Q, A]) find(ctx context.Context) (*catalog.TopicState, error) {
+	t, _, err := c.catalog.Source(c.topic)
 	if c.fresh.mayKnow(ctx, &err, c.topic) {
-		t, _, err = c.catalog.source(c.topic)
+		t, _, err = c.catalog.Source(c.topic)
 	}
 	return t, err
 }
 
 // ask has a request carried out by the broker that leads a partition of the topic. That is looked for a while.
-func (c *coordinators[C, Q, A]) ask(ctx context.Context, t *topicState, number int32, r *Q) (*A, error) {
+func (c *coordinators[C, Q, A]) ask(ctx context.Context, t *catalog.TopicState, number int32, r *Q) (*A, error) {
 	until := time.Now().Add(c.leaders.wait)
 	for retries := leaderBackoff(); ; {
-		at, err := t.now().place(number)
+		at, err := t.Now().Place(number)
 		if err != nil {
 			return nil, err
 		}
-		answer, err := c.askAt(ctx, peerapi.Partition{TopicID: uint64(t.id), Topic: t.name, Number: number}, at, r)
-		if !errors.Is(err, errHere) && !at.ceased(err) || ctx.Err() != nil || time.Now().After(until) {
+		answer, err := c.askAt(ctx, peerapi.Partition{TopicID: uint64(t.ID), Topic: t.Name, Number: number}, at, r)
+		if !errors.Is(err, errHere) && !at.Ceased(err) || ctx.Err() != nil || time.Now().After(until) {
 			return answer, err
 		}
 		retries.Wait(ctx.Done())
 	}
 }
 
-func (c *coordinators[C, Q, A]) askAt(ctx context.Context, target peerapi.Partition, at *place, r *Q) (*A, error) {
-	if at.here() {
-		p, err := at.toWrite()
+func (c *coordinators[C, Q, A]) askAt(ctx context.Context, target peerapi.Partition, at *catalog.Place, r *Q) (*A, error) {
+	if at.Here() {
+		p, err := at.ToWrite()
 		if err != nil {
 			return nil, err
 		}
@@ -178,7 +179,7 @@ func (c *coordinators[C, Q, A]) askAt(ctx context.Context, target peerapi.Partit
 	}
 	request, err := json.Marshal(r)
 	if err != nil {
-		return nil, errcode.New(errcode.Unknown, "ask the coordinator of %s: %w", at.name, err)
+		return nil, errcode.New(errcode.Unknown, "ask the coordinator of %s: %w", at.Name, err)
 	}
 	q := c.question(r)
 	q.call, q.message = peerapi.CallCoordinate, &peerapi.Coordinate{Partition: target, Request: request}
@@ -188,7 +189,7 @@ func (c *coordinators[C, Q, A]) askAt(ctx context.Context, target peerapi.Partit
 	}
 	answer := new(A)
 	if err := json.Unmarshal(got.Answer, answer); err != nil {
-		return nil, errcode.New(errcode.Unknown, "the answer of the coordinator of %s cannot be read: %w", at.name, err)
+		return nil, errcode.New(errcode.Unknown, "the answer of the coordinator of %s cannot be read: %w", at.Name, err)
 	}
 	return answer, nil
 }

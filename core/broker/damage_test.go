@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/broker/internal/catalog"
 	"github.com/wasmill/wasmill/core/replica/replicatest"
 	"github.com/wasmill/wasmill/raftstore/vfs"
 )
@@ -63,11 +64,11 @@ func TestFilesAreLeftAlone(t *testing.T) {
 	if err := errors.Join(os.Mkdir(filepath.Dir(name), 0o700), os.WriteFile(name, []byte("damaged"), 0o600)); err != nil {
 		t.Fatal(err)
 	}
-	w := watchFiles(vfs.OS(), dir)
+	w := catalog.WatchFiles(vfs.OS(), dir)
 	look := func(what string, want bool) {
 		t.Helper()
-		w.look(vfs.OS(), dir)
-		if w.restored() != want {
+		w.Look(vfs.OS(), dir)
+		if w.Restored() != want {
 			t.Errorf("%s: restored is %v", what, !want)
 		}
 	}
@@ -82,14 +83,14 @@ func TestFilesAreLeftAlone(t *testing.T) {
 		look("while it is written", false)
 	}
 	look("left alone", true)
-	w = watchFiles(vfs.OS(), dir)
+	w = catalog.WatchFiles(vfs.OS(), dir)
 	backup := filepath.Join(dir, "backup")
 	if err := errors.Join(os.WriteFile(backup, []byte("damaged"), 0o600), os.Chtimes(backup, at, at), os.Rename(backup, name)); err != nil {
 		t.Fatal(err)
 	}
 	look("restored with its size and time", false)
 	look("restored with its size and time, left alone", true)
-	w = watchFiles(vfs.OS(), dir)
+	w = catalog.WatchFiles(vfs.OS(), dir)
 	look("damaged again", false)
 	look("damaged again, left alone", false)
 	if err := os.RemoveAll(filepath.Dir(name)); err != nil {
@@ -97,10 +98,10 @@ func TestFilesAreLeftAlone(t *testing.T) {
 	}
 	look("removed", false)
 	look("removed, left alone", true)
-	var none watchedFiles
-	none.look(vfs.OS(), dir)
-	none.look(vfs.OS(), dir)
-	if none.watched() || none.restored() {
+	var none catalog.WatchedFiles
+	none.Look(vfs.OS(), dir)
+	none.Look(vfs.OS(), dir)
+	if none.Watched() || none.Restored() {
 		t.Error("what is not watched is restored")
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/broker/internal/catalog"
 	"github.com/wasmill/wasmill/core/broker/internal/shape"
 	"github.com/wasmill/wasmill/core/controller"
 	"github.com/wasmill/wasmill/core/derive"
@@ -28,7 +29,7 @@ type derivationService struct {
 
 // PutDerivation implements broker.Broker.PutDerivation.
 func (svc *derivationService) PutDerivation(ctx context.Context, name string, spec api.DerivationSpec, expected *uint64) (d *api.Derivation, created bool, err error) {
-	if err := refuseInternal(spec.Output); err != nil {
+	if err := catalog.RefuseInternal(spec.Output); err != nil {
 		return nil, false, err
 	}
 	stages := shape.StoredStages(spec.Stages)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 
+	"github.com/wasmill/wasmill/core/broker/internal/catalog"
 	"github.com/wasmill/wasmill/core/broker/internal/request"
 	"github.com/wasmill/wasmill/core/derive"
 	"github.com/wasmill/wasmill/core/errcode"
@@ -18,7 +19,7 @@ import (
 type destination struct {
 	topic   transform.Topic
 	number  int32
-	at      *place
+	at      *catalog.Place
 	phases  request.Phases
 	leaders *leaders
 
@@ -27,14 +28,14 @@ type destination struct {
 
 // Position implements derive.Destination.
 func (d *destination) Position(ctx context.Context, origin string) (partition.Position, bool, error) {
-	for !d.at.here() {
+	for !d.at.Here() {
 		var answer peerapi.PositionIs
 		err := d.ask(ctx, question{call: peerapi.CallPosition, message: &peerapi.Position{Partition: d.target(), Origin: origin}, repeatable: true}, &answer)
 		if !errors.Is(err, errHere) {
 			return answer.Position, answer.Known, err
 		}
 	}
-	p, err := d.at.toWrite()
+	p, err := d.at.ToWrite()
 	if err != nil {
 		return partition.Position{}, false, err
 	}
@@ -46,7 +47,7 @@ func (d *destination) Claim(ctx context.Context, f partition.Fence, origin strin
 	if d.leaders.alone() {
 		f = partition.Fence{} // no other broker can have led the source since the last claim: there is nobody to refuse
 	}
-	for !d.at.here() {
+	for !d.at.Here() {
 		var answer peerapi.PositionIs
 		m := peerapi.Claim{Position: peerapi.Position{Partition: d.target(), Origin: origin}, Fence: f}
 		err := d.ask(ctx, question{call: peerapi.CallClaim, message: &m, repeatable: true}, &answer)
@@ -54,7 +55,7 @@ func (d *destination) Claim(ctx context.Context, f partition.Fence, origin strin
 			return answer.Position, answer.Known, err
 		}
 	}
-	p, err := d.at.toWrite()
+	p, err := d.at.ToWrite()
 	if err != nil {
 		return partition.Position{}, false, err
 	}
@@ -65,7 +66,7 @@ func (d *destination) Claim(ctx context.Context, f partition.Fence, origin strin
 func (d *destination) Append(ctx context.Context, a partition.Append) (done partition.Appended, err error) {
 	ctx, ph := d.phases.Begin(ctx, request.PhaseAppend, d.topic.Name, d.number)
 	defer func() { ph.End(err) }()
-	for !d.at.here() {
+	for !d.at.Here() {
 		var answer peerapi.Appended
 		err := d.ask(ctx, question{
 			call: peerapi.CallAppend, message: &peerapi.Append{Partition: d.target(), Positions: a.Positions, Fence: a.Fence},
@@ -75,7 +76,7 @@ func (d *destination) Append(ctx context.Context, a partition.Append) (done part
 			return partition.Appended(answer), err
 		}
 	}
-	p, err := d.at.toWrite()
+	p, err := d.at.ToWrite()
 	if err != nil {
 		return partition.Appended{}, err
 	}
@@ -84,13 +85,13 @@ func (d *destination) Append(ctx context.Context, a partition.Append) (done part
 
 // Sync implements derive.Destination.
 func (d *destination) Sync(ctx context.Context) error {
-	for !d.at.here() {
+	for !d.at.Here() {
 		err := d.ask(ctx, question{call: peerapi.CallSync, message: &peerapi.Sync{Partition: d.target()}, repeatable: true}, &peerapi.Done{})
 		if !errors.Is(err, errHere) {
 			return err
 		}
 	}
-	p, err := d.at.toWrite()
+	p, err := d.at.ToWrite()
 	if err != nil {
 		return err
 	}
@@ -99,14 +100,14 @@ func (d *destination) Sync(ctx context.Context) error {
 
 // deleteRecords deletes the records before an offset, and returns the log start offset that there is then.
 func (d *destination) deleteRecords(ctx context.Context, before int64) (int64, error) {
-	for !d.at.here() {
+	for !d.at.Here() {
 		var answer peerapi.Offset
 		err := d.ask(ctx, question{call: peerapi.CallDeleteRecords, message: &peerapi.DeleteRecords{Partition: d.target(), Before: before}, repeatable: true}, &answer)
 		if !errors.Is(err, errHere) {
 			return answer.Offset, err
 		}
 	}
-	p, err := d.at.toWrite()
+	p, err := d.at.ToWrite()
 	if err != nil {
 		return 0, err
 	}
@@ -115,12 +116,12 @@ func (d *destination) deleteRecords(ctx context.Context, before int64) (int64, e
 
 // plan is that of an idempotent producer. A leader that is not known is not looked for.
 func (d *destination) plan(ctx context.Context, producerID int64) (string, error) {
-	if !d.at.here() && d.leaders.peers != nil {
+	if !d.at.Here() && d.leaders.peers != nil {
 		var answer peerapi.PlanIs
-		_, err := d.leaders.call(ctx, d.at.leader().id, question{call: peerapi.CallPlan, message: &peerapi.Plan{Partition: d.target(), ProducerID: producerID}}, &answer)
+		_, err := d.leaders.call(ctx, d.at.Leader().ID, question{call: peerapi.CallPlan, message: &peerapi.Plan{Partition: d.target(), ProducerID: producerID}}, &answer)
 		return answer.Plan, err
 	}
-	p, err := d.at.toWrite()
+	p, err := d.at.ToWrite()
 	if err != nil {
 		return "", err
 	}
@@ -139,14 +140,14 @@ func (d *destination) target() peerapi.Partition {
 // find finds a partition to write to, of the topic as it was when t was looked up. Topics of the same name
 // that were made since are others.
 func (d destinations) find(t transform.Topic, number int32) (*destination, error) {
-	s, err := d.topic(t.Name)
-	if err == nil && s.id != t.ID {
+	s, err := d.Writable(t.Name)
+	if err == nil && s.ID != t.ID {
 		err = errcode.New(errcode.UnknownTopicOrPartition, "topic %q has been deleted and made again; retry", t.Name)
 	}
 	if err != nil {
 		return nil, err
 	}
-	at, err := s.place(number)
+	at, err := s.Place(number)
 	if err != nil {
 		return nil, err
 	}
@@ -155,7 +156,7 @@ func (d destinations) find(t transform.Topic, number int32) (*destination, error
 
 // destinations is the catalog as pipelines and derivations see it.
 type destinations struct {
-	*catalog
+	*catalog.Catalog
 	phases  request.Phases
 	image   func() *metadata.Image
 	leaders *leaders
@@ -165,17 +166,17 @@ type destinations struct {
 
 // Topic implements transform.Topics.
 func (d destinations) Topic(name string) (transform.Topic, error) {
-	s, err := d.topic(name)
+	s, err := d.Writable(name)
 	if err != nil {
 		return transform.Topic{}, err
 	}
-	return s.routing(), nil
+	return s.Routing(), nil
 }
 
 // All implements derive.Topics.
 func (d destinations) All(yield func(transform.Topic) bool) {
-	for s := range d.states {
-		if !yield(s.routing()) {
+	for s := range d.States {
+		if !yield(s.Routing()) {
 			return
 		}
 	}

@@ -85,7 +85,7 @@ func (svc *moduleService) leaveTrial(own string, place abi.Place) func(*pipeline
 }
 
 func (svc *moduleService) isMissing(topicName string) bool {
-	_, err := svc.catalog.topic(topicName)
+	_, err := svc.catalog.Writable(topicName)
 	return errcode.Is(err, errcode.UnknownTopicOrPartition)
 }
 

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/broker/internal/catalog"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/record"
 	"github.com/wasmill/wasmill/core/record/recordtest"
@@ -88,11 +89,11 @@ func TestRequestsDoNotPileUpBehindAFailingModule(t *testing.T) {
 		return err
 	}
 	read := func() error { _, err := fetchAll(t, b, "seen", 0); return err }
-	tab := b.catalog.table()
+	tab := b.catalog.Table()
 	for _, c := range []struct {
 		request  func() error
 		pipeline *transform.Pipeline
-	}{{write, tab.topics.Get("orders").write.Current()}, {read, tab.views.Get("seen").read}} {
+	}{{write, tab.Topics.Get("orders").Write.Current()}, {read, tab.Views.Get("seen").Read}} {
 		var requests sync.WaitGroup
 		for range 40 {
 			requests.Go(func() { _ = c.request() }) // some are refused
@@ -153,7 +154,7 @@ func TestFailingModuleOnRetry(t *testing.T) {
 				t.Fatal(err)
 			}
 			batch := halfRouted(t)
-			back := move(t, b, wasmtest.CommandTopic, 1, place{others: newOthers(remote{id: "2"})})
+			back := move(t, b, wasmtest.CommandTopic, 1, catalog.Place{Others: catalog.NewOthers(catalog.Remote{ID: "2"})})
 			if _, err := b.ProduceBatches(t.Context(), "in", 0, slices.Clone(batch)); err == nil {
 				t.Fatal("no error")
 			}

@@ -3,6 +3,7 @@ package broker
 import (
 	"testing"
 
+	"github.com/wasmill/wasmill/core/broker/internal/catalog"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/partition"
 	"github.com/wasmill/wasmill/wasm/wasmtest"
@@ -30,7 +31,7 @@ func (p *routingProducer) destinations() (all []*destination) {
 // fence is the leadership under which the broker routes.
 func (p *routingProducer) fence() partition.Fence {
 	p.t.Helper()
-	in, err := replicaToRead(p.b.catalog.table().topics.Get("in").now(), 0, false)
+	in, err := catalog.ReplicaToRead(p.b.catalog.Table().Topics.Get("in").Now(), 0, false)
 	if err != nil {
 		p.t.Fatal(err)
 	}

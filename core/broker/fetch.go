@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/wasmill/wasmill/core/admission"
+	"github.com/wasmill/wasmill/core/broker/internal/catalog"
 	"github.com/wasmill/wasmill/core/broker/internal/request"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/partition"
@@ -58,16 +59,16 @@ func (r *reader) fetchUncounted(ctx context.Context, req FetchRequest) (*FetchRe
 
 // reader is the way of records out.
 type reader struct {
-	*catalog
+	*catalog.Catalog
 	leaders  *leaders
 	fresh    *freshness
 	phases   request.Phases
 	observer fetchObserver
 	loader   *transform.Loader
 	answers  *admission.Budget // memory of all answers
-	guests   *guestShares
+	guests   *catalog.GuestShares
 	// ownPipelines is the memory for fetches that bring a pipeline of their own.
-	ownPipelines *guests
+	ownPipelines *catalog.Guests
 	lifetime     context.Context // of the broker: waits end with it
 }
 
@@ -184,7 +185,7 @@ func settle(answers *admission.Budget, share, bytes int64) (held int64) {
 func (r *reader) memoryFor(sources []source) *admission.Budget {
 	for i := range sources {
 		if s := &sources[i]; s.through != nil && s.err == nil {
-			return s.guests.answers
+			return s.guests.Answers
 		}
 	}
 	return r.answers
@@ -258,7 +259,7 @@ func (r *reader) readThrough(ctx context.Context, s *source, dst []byte, limit i
 		}
 		*raw = f.Batches
 		scanned += len(f.Batches)
-		out.Batches, out.Next, err = read.Through(ctx, s.guests.unpack, out.Batches, f.Batches, out.Next)
+		out.Batches, out.Next, err = read.Through(ctx, s.guests.Unpack, out.Batches, f.Batches, out.Next)
 		if len(out.Batches) > len(dst) {
 			if &out.Batches[0] == &f.Batches[0] { // the answer takes this buffer, and the pool gets the answer's
 				*raw = dst

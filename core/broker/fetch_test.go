@@ -6,6 +6,7 @@ import (
 
 	"github.com/wasmill/wasmill/core/admission"
 	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/broker/internal/catalog"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/partition"
 	"github.com/wasmill/wasmill/core/record/recordtest"
@@ -48,7 +49,7 @@ func TestViewUpToWhatCannotBeRead(t *testing.T) {
 	}
 	put(t, b, "orders", 0, "ka", "d")
 	put(t, b, "orders", 0, "kb")
-	orders, err := replicaToRead(b.catalog.table().topics.Get("orders").now(), 0, false)
+	orders, err := catalog.ReplicaToRead(b.catalog.Table().Topics.Get("orders").Now(), 0, false)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/wasmill/wasmill/core/broker/internal/catalog"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/peerapi"
 )
@@ -19,10 +20,10 @@ import (
 
 // share is the part of a fetch that one broker answers.
 type share struct {
-	broker raft.ServerID  // "" for this one
-	index  []int          // of its partitions in the request
-	places []*place       // theirs; nil for a partition that there is not
-	unsure *errcode.Error // why nobody can say whether its partitions exist; nil if that is known
+	broker raft.ServerID    // "" for this one
+	index  []int            // of its partitions in the request
+	places []*catalog.Place // theirs; nil for a partition that there is not
+	unsure *errcode.Error   // why nobody can say whether its partitions exist; nil if that is known
 }
 
 // shares sorts the partitions of a request by who answers for them. What is wrong with one is found out here.
@@ -34,8 +35,8 @@ func (r *reader) shares(ctx context.Context, parts []FetchPartition) []share {
 		if r.fresh.mayKnow(ctx, &err, p.Topic) {
 			at, err = r.placeOf(&p)
 		}
-		if err == nil && !at.here() {
-			broker = at.leader().id
+		if err == nil && !at.Here() {
+			broker = at.Leader().ID
 		}
 		var unsure *errcode.Error
 		if err != nil && errcode.Is(err, errcode.NotLeaderOrFollower) {
@@ -50,12 +51,12 @@ func (r *reader) shares(ctx context.Context, parts []FetchPartition) []share {
 	return all
 }
 
-func (r *reader) placeOf(p *FetchPartition) (*place, error) {
-	t, _, err := r.source(p.Topic)
+func (r *reader) placeOf(p *FetchPartition) (*catalog.Place, error) {
+	t, _, err := r.Source(p.Topic)
 	if err != nil {
 		return nil, err
 	}
-	return t.place(p.Partition)
+	return t.Place(p.Partition)
 }
 
 // fetchAnywhere is fetch for partitions that may be led by other brokers. While a partition has no leader, and there is
@@ -290,7 +291,7 @@ func (r *reader) fetchRemote(ctx context.Context, req FetchRequest, s share, m *
 	for i := range resp.Partitions {
 		out := &resp.Partitions[i]
 		if err != nil {
-			s.places[i].redirected(s.broker, err)
+			s.places[i].Redirected(s.broker, err)
 			out.Err = errcode.From(r.leaders.failure(s.places[i], s.broker, q, err))
 			continue
 		}
@@ -298,13 +299,13 @@ func (r *reader) fetchRemote(ctx context.Context, req FetchRequest, s share, m *
 			out.topicID, out.leaderEpoch = answer.Epochs[i].TopicID, answer.Epochs[i].LeaderEpoch
 		}
 		a := &answer.Partitions[i]
-		out.Leader = s.places[i].leader().http
+		out.Leader = s.places[i].Leader().HTTP
 		out.HighWatermark, out.LogStartOffset, out.NextOffset, out.Err = a.HighWatermark, a.LogStartOffset, a.NextOffset, a.Error
 		out.Batches, batches = batches[:a.Bytes:a.Bytes], batches[a.Bytes:]
 		if a.Error == nil {
-			s.places[i].others.fetchedEnd.Store(a.HighWatermark)
+			s.places[i].Others.FetchedEnd.Store(a.HighWatermark)
 		} else if a.Error.Code == errcode.NotLeaderOrFollower {
-			s.places[i].redirected(s.broker, a.Error)
+			s.places[i].Redirected(s.broker, a.Error)
 		}
 	}
 	return resp, nil

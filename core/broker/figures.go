@@ -47,7 +47,7 @@ func (svc *transformService) Pipeline(ctx context.Context, topicName string) (*a
 
 // pipelineHere describes a topic's write pipeline, and what it did at this broker.
 func (svc *transformService) pipelineHere(topicName string) (*api.Pipeline, error) {
-	t, err := svc.catalog.topic(topicName)
+	t, err := svc.catalog.Writable(topicName)
 	if err != nil {
 		return nil, err
 	}
@@ -55,7 +55,7 @@ func (svc *transformService) pipelineHere(topicName string) (*api.Pipeline, erro
 	if m == nil {
 		return nil, errcode.New(errcode.NotFound, "topic %q has no write pipeline; set one with PUT /v1/topics/%s/pipeline", topicName, topicName)
 	}
-	p, now := shape.Pipeline(m), t.write.Current()
+	p, now := shape.Pipeline(m), t.Write.Current()
 	p.Error, p.Failures, p.Stats = loaded(now)
 	if r := now.Rollout(); r != nil && p.Candidate != nil {
 		shape.ShowCandidate(p.Candidate, r.Status())

@@ -25,8 +25,8 @@ func TestPipelineFiguresOfSeveralBrokers(t *testing.T) {
 		return err
 	})
 	for _, b := range c.brokers {
-		for at := b.catalog.table().topics.Get("orders"); ; {
-			if s := at.write.Current().Rollout().Status(); s.Stats != nil {
+		for at := b.catalog.Table().Topics.Get("orders"); ; {
+			if s := at.Write.Current().Rollout().Status(); s.Stats != nil {
 				break // the candidate is loaded
 			}
 		}

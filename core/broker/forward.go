@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 
+	"github.com/wasmill/wasmill/core/broker/internal/catalog"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/peerapi"
 	"github.com/wasmill/wasmill/core/record"
@@ -17,8 +18,8 @@ func (r *produceRequest) passOn(ctx context.Context, number int32, body []byte) 
 		return nil, errHere
 	}
 	number = max(number, 0)
-	at, err := r.topic.place(number)
-	if err != nil || at.here() {
+	at, err := r.topic.Place(number)
+	if err != nil || at.Here() {
 		return nil, errHere
 	}
 	came := size{bytes: len(body)}
@@ -37,14 +38,14 @@ func (r *produceRequest) passOn(ctx context.Context, number int32, body []byte) 
 	if _, err = r.leaders.ask(ctx, at, q, &answer); err != nil {
 		return nil, err
 	}
-	r.observer.Received(r.topic.name, came.batches, came.records, came.bytes)
+	r.observer.Received(r.topic.Name, came.batches, came.records, came.bytes)
 	r.takeOver(&answer, number, at, SentRecords{Count: came.records})
-	r.observer.Produced(r.topic.name, &r.out.result)
+	r.observer.Produced(r.topic.Name, &r.out.result)
 	return r.out.finish()
 }
 
 func (r *produceRequest) partition(number int32) peerapi.Partition {
-	return peerapi.Partition{TopicID: uint64(r.topic.id), Topic: r.topic.name, Number: number}
+	return peerapi.Partition{TopicID: uint64(r.topic.ID), Topic: r.topic.Name, Number: number}
 }
 
 // forward sends a part of the request to the broker that leads its partition; false if that is this one by now.
@@ -84,24 +85,24 @@ func (r *produceRequest) encoded(b *transform.Batch) (record.Batch, error) {
 	for _, rec := range b.Decoded.Records {
 		w.Append(rec)
 	}
-	data, err := w.BuildWithin(nil, r.topic.config.MaxMessageBytes)
+	data, err := w.BuildWithin(nil, r.topic.Config.MaxMessageBytes)
 	if err != nil {
-		return nil, errcode.New(errcode.MessageTooLarge, "produce to %q: %w", r.topic.name, err)
+		return nil, errcode.New(errcode.MessageTooLarge, "produce to %q: %w", r.topic.Name, err)
 	}
 	return data, nil
 }
 
 // takeOver notes what the leader of a partition has made of the records that it was sent.
-func (r *produceRequest) takeOver(answer *peerapi.Produced, number int32, at *place, sent SentRecords) {
+func (r *produceRequest) takeOver(answer *peerapi.Produced, number int32, at *catalog.Place, sent SentRecords) {
 	if !answer.Within(sent.Count) {
 		r.out.add(ProducedPartition{Partition: number}, errcode.New(errcode.RequestTimedOut,
-			"produce to %s/%d: the answer of the broker that leads it is about other records; the records may be written", r.topic.name, number))
+			"produce to %s/%d: the answer of the broker that leads it is about other records; the records may be written", r.topic.Name, number))
 		return
 	}
 	for _, w := range answer.Written {
 		produced := ProducedPartition{
 			Partition: number, BaseOffset: w.BaseOffset, Count: w.Count, Duplicate: w.Duplicate, Consecutive: w.Consecutive,
-			Sent: sent.part(w.First, w.Sent), Leader: at.leader().http,
+			Sent: sent.part(w.First, w.Sent), Leader: at.Leader().HTTP,
 		}
 		r.out.add(produced, asError(w.Error))
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/broker/internal/catalog"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/partition"
 	"github.com/wasmill/wasmill/core/record"
@@ -129,7 +130,7 @@ func (c *wiredCluster) makeTopic(t testing.TB, name string, partitions int32) {
 	t.Helper()
 	c.each(t, func(b *Broker) error {
 		_, err := b.CreateTopic(t.Context(), api.TopicSpec{Name: name, Partitions: partitions})
-		for number, p := range b.catalog.table().topics.Get(name).now().replicas {
+		for number, p := range b.catalog.Table().Topics.Get(name).Now().Replicas {
 			c.opened[fmt.Sprint(b.id, name, number)] = p
 		}
 		return err
@@ -143,15 +144,15 @@ func (c *wiredCluster) makeTopic(t testing.TB, name string, partitions int32) {
 func (c *wiredCluster) lead(t testing.TB, name string, number int32, leader int) {
 	t.Helper()
 	for i, b := range c.brokers {
-		var others []remote
+		var others []catalog.Remote
 		for _, other := range c.brokers {
 			if other != b {
-				others = append(others, remote{id: other.id, http: "broker-" + string(other.id)})
+				others = append(others, catalog.Remote{ID: other.id, HTTP: "broker-" + string(other.id)})
 			}
 		}
-		at := place{others: newOthers(others...)}
+		at := catalog.Place{Others: catalog.NewOthers(others...)}
 		if i == leader {
-			at.replica = c.opened[fmt.Sprint(b.id, name, number)]
+			at.Replica = c.opened[fmt.Sprint(b.id, name, number)]
 		}
 		t.Cleanup(move(t, b, name, number, at))
 	}

@@ -24,7 +24,7 @@ func (svc *groups) Groups(ctx context.Context) ([]api.Group, error) {
 		return nil, err
 	}
 	groups, ends := []api.Group{}, svc.logEnds()
-	for number := range t.meta.Partitions {
+	for number := range t.Meta.Partitions {
 		answer, err := svc.ask(ctx, t, number, &coordinator.Request{Do: coordinator.List})
 		if err != nil {
 			return nil, err

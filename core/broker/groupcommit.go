@@ -28,7 +28,7 @@ func (svc *groups) endsBefore(ctx context.Context, offsets []coordinator.Offset)
 	var unknown []coordinator.Offset
 	for _, o := range offsets {
 		at, err := svc.reader.placeOf(&FetchPartition{Topic: o.Topic, Partition: o.Number})
-		if err == nil && o.Offset > at.knownEnd() {
+		if err == nil && o.Offset > at.KnownEnd() {
 			unknown = append(unknown, o)
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 
+	"github.com/wasmill/wasmill/core/broker/internal/catalog"
 	"github.com/wasmill/wasmill/core/consumergroup"
 	"github.com/wasmill/wasmill/core/coordinator"
 	"github.com/wasmill/wasmill/core/errcode"
@@ -19,7 +20,7 @@ type groups struct {
 // newGroups creates the coordinators and registers them with h.
 func newGroups(h *host) *groups {
 	svc := new(groups)
-	svc.topic = groupsTopic
+	svc.topic = catalog.GroupsTopic
 	svc.start = func(p *partition.Partition, logger *slog.Logger) *coordinator.Coordinator {
 		c := coordinator.New(p, groupTopics{h.meta.Image}, logger)
 		c.UseBudget(h.stateBudget)

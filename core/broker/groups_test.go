@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/broker/internal/catalog"
 	"github.com/wasmill/wasmill/core/consumergroup"
 	"github.com/wasmill/wasmill/core/coordinator"
 	"github.com/wasmill/wasmill/core/errcode"
@@ -271,12 +272,12 @@ func TestAnyBrokerCoordinates(t *testing.T) {
 	const group = "g"
 	c.each(t, func(b *Broker) error {
 		_, err := b.consumers.open(t.Context())
-		for number, p := range b.catalog.table().topics.Get(groupsTopic).now().replicas {
-			c.opened[fmt.Sprint(b.id, groupsTopic, number)] = p
+		for number, p := range b.catalog.Table().Topics.Get(catalog.GroupsTopic).Now().Replicas {
+			c.opened[fmt.Sprint(b.id, catalog.GroupsTopic, number)] = p
 		}
 		return err
 	})
-	c.lead(t, groupsTopic, partitionOf(group), 2)
+	c.lead(t, catalog.GroupsTopic, partitionOf(group), 2)
 	x, y := joinAs(t, c.brokers[0], group, "x", "orders"), joinAs(t, c.brokers[1], group, "y", "orders")
 	for number := range int32(3) {
 		put(t, c.brokers[0], "orders", number, fmt.Sprint("p", number))
@@ -302,13 +303,13 @@ func TestInternalTopic(t *testing.T) {
 	makeTopic(t, b, "orders", 1)
 	joinAs(t, b, "g", "x", "orders")
 	for what, err := range map[string]error{
-		"create":  second(b.CreateTopic(t.Context(), api.TopicSpec{Name: groupsTopic})),
-		"alter":   second(b.AlterTopic(t.Context(), groupsTopic, api.TopicChange{Partitions: 9})),
-		"delete":  b.DeleteTopic(t.Context(), groupsTopic),
-		"purge":   second(b.DeleteRecords(t.Context(), groupsTopic, 0, 0)),
-		"produce": second(b.ProduceBatches(t.Context(), groupsTopic, 0, recordtest.Batch(t, "x"))),
-		"derive":  third(b.PutDerivation(t.Context(), "d", api.DerivationSpec{Topic: "orders", Output: groupsTopic}, nil)),
-		"read":    second(b.JoinGroup(t.Context(), "g", api.GroupJoin{Topics: []string{groupsTopic}}, OffsetSpec{})),
+		"create":  second(b.CreateTopic(t.Context(), api.TopicSpec{Name: catalog.GroupsTopic})),
+		"alter":   second(b.AlterTopic(t.Context(), catalog.GroupsTopic, api.TopicChange{Partitions: 9})),
+		"delete":  b.DeleteTopic(t.Context(), catalog.GroupsTopic),
+		"purge":   second(b.DeleteRecords(t.Context(), catalog.GroupsTopic, 0, 0)),
+		"produce": second(b.ProduceBatches(t.Context(), catalog.GroupsTopic, 0, recordtest.Batch(t, "x"))),
+		"derive":  third(b.PutDerivation(t.Context(), "d", api.DerivationSpec{Topic: "orders", Output: catalog.GroupsTopic}, nil)),
+		"read":    second(b.JoinGroup(t.Context(), "g", api.GroupJoin{Topics: []string{catalog.GroupsTopic}}, OffsetSpec{})),
 	} {
 		wantCode(t, what, err, errcode.InvalidTopic)
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/wasmill/wasmill/core/admission"
 	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/broker/internal/catalog"
 	"github.com/wasmill/wasmill/core/broker/internal/request"
 	"github.com/wasmill/wasmill/core/consumergroup"
 	"github.com/wasmill/wasmill/core/controller"
@@ -20,7 +21,7 @@ import (
 type host struct {
 	meta        *controller.Controller
 	ids         *controller.ProducerIDs
-	catalog     *catalog
+	catalog     *catalog.Catalog
 	leaders     *leaders
 	fresh       *freshness
 	changes     *proposer
@@ -56,18 +57,18 @@ func (h *host) logEnds() func(ctx context.Context, topic string) []api.Partition
 func (h *host) offsetsAt(
 	ctx context.Context, topic string, numbers []int32, spec OffsetSpec, withEpochs bool,
 ) (offsets []coordinator.Offset, logs []coordinator.LogState, err error) {
-	t, _, err := h.catalog.source(topic)
+	t, _, err := h.catalog.Source(topic)
 	if h.fresh.mayKnow(ctx, &err, topic) {
-		t, _, err = h.catalog.source(topic)
+		t, _, err = h.catalog.Source(topic)
 	}
 	if err == nil {
-		err = refuseInternal(topic)
+		err = catalog.RefuseInternal(topic)
 	}
 	if err != nil {
 		return nil, nil, err
 	}
 	if numbers == nil {
-		for number := range t.meta.Partitions {
+		for number := range t.Meta.Partitions {
 			numbers = append(numbers, number)
 		}
 	}

@@ -1,23 +1,24 @@
 package broker
 
 import (
+	"github.com/wasmill/wasmill/core/broker/internal/catalog"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/partition"
 	"github.com/wasmill/wasmill/core/peerapi"
 )
 
-func validateHere(t *topicState, m *peerapi.Validate) (valid peerapi.Validated, err error) {
-	p, err := replicaToRead(t, m.Number, false)
+func validateHere(t *catalog.TopicState, m *peerapi.Validate) (valid peerapi.Validated, err error) {
+	p, err := catalog.ReplicaToRead(t, m.Number, false)
 	if err != nil {
 		return valid, err
 	}
 	// A deposed leader can lack committed records. A sole replica cannot, and stays readable after a write failure.
-	if t.places[m.Number].others != nil || p.Failure() == nil {
+	if t.Places[m.Number].Others != nil || p.Failure() == nil {
 		if err := p.Confirm(); err != nil {
 			return valid, err
 		}
 	}
-	valid.TopicID, valid.LeaderEpoch = uint64(t.id), partition.LeaderEpoch(p)
+	valid.TopicID, valid.LeaderEpoch = uint64(t.ID), partition.LeaderEpoch(p)
 	valid.Offset, err = partition.ValidateOffset(p, m.LeaderEpoch, m.Offset)
 	return valid, err
 }
@@ -27,9 +28,9 @@ func (r *reader) identify(s *source, out *FetchedPartition) {
 	if s.err != nil || isDeleted(*out) {
 		return
 	}
-	t, _, err := r.source(s.name)
-	if err == nil && int(s.number) < len(t.places) && t.places[s.number].replica == s.replica {
-		out.topicID, out.leaderEpoch = uint64(t.id), partition.LeaderEpoch(s.replica)
+	t, _, err := r.Source(s.name)
+	if err == nil && int(s.number) < len(t.Places) && t.Places[s.number].Replica == s.replica {
+		out.topicID, out.leaderEpoch = uint64(t.ID), partition.LeaderEpoch(s.replica)
 		return
 	}
 	if err == nil {

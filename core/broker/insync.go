@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/broker/internal/catalog"
 	"github.com/wasmill/wasmill/core/partition"
 )
 
@@ -17,20 +18,20 @@ const (
 
 // countReplicas takes into info which replicas of a partition that this broker leads are in sync. Those of brokers that
 // answer are, if they vote and have had everything that the leader had at some moment of the last maxLag.
-func (svc *clusterService) countReplicas(info *api.Broker, t *topicState, number int32) {
-	at := &t.places[number]
+func (svc *clusterService) countReplicas(info *api.Broker, t *catalog.TopicState, number int32) {
+	at := &t.Places[number]
 	inSync := 1 // this one
-	for _, f := range at.replica.Followers() {
+	for _, f := range at.Replica.Followers() {
 		state := svc.lagOf(f)
 		if state == "" {
 			inSync++
 		} else if len(info.Lagging) < maxLagging {
 			info.Lagging = append(info.Lagging, api.LaggingReplica{
-				Topic: t.name, Partition: number, Broker: string(f.ID), State: state, BehindBytes: f.BehindBytes, BytesPerSecond: f.Rate,
+				Topic: t.Name, Partition: number, Broker: string(f.ID), State: state, BehindBytes: f.BehindBytes, BytesPerSecond: f.Rate,
 			})
 		}
 	}
-	if inSync < int(t.meta.Replication) { // the assignment follows a change of it later
+	if inSync < int(t.Meta.Replication) { // the assignment follows a change of it later
 		info.Behind++
 	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/wasmill/wasmill/core/broker/internal/catalog"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/internal/backoff"
 	"github.com/wasmill/wasmill/core/peerapi"
@@ -63,25 +64,25 @@ type question struct {
 // ask sends a request to the broker that leads a partition, and looks for that one for a while. It is made again only if
 // it had no effect, or is repeatable. Errors besides errHere: the leader's, NOT_LEADER_OR_FOLLOWER when none is found,
 // and REQUEST_TIMED_OUT when it is not known what the request did.
-func (l *leaders) ask(ctx context.Context, at *place, q question, answer peerapi.Message) (batches []byte, err error) {
+func (l *leaders) ask(ctx context.Context, at *catalog.Place, q question, answer peerapi.Message) (batches []byte, err error) {
 	if l.peers == nil {
-		return nil, at.elsewhere()
+		return nil, at.Elsewhere()
 	}
 	until, redirected := time.Now().Add(l.wait), false
 	for retries := leaderBackoff(); ; {
-		if at.here() {
+		if at.Here() {
 			return nil, errHere
 		}
-		to := at.leader().id
+		to := at.Leader().ID
 		batches, err := l.callReachable(ctx, to, q, answer)
 		if err == nil {
-			at.others.learn(to)
+			at.Others.Learn(to)
 			return batches, nil
 		}
 		if !q.mayRepeat(err) {
 			return nil, l.failure(at, to, q, err)
 		}
-		if redirected = at.redirected(to, err) && !redirected; redirected {
+		if redirected = at.Redirected(to, err) && !redirected; redirected {
 			continue // to the one that it names; but two that name each other are not asked in a row for long
 		}
 		if ctx.Err() != nil || time.Now().After(until) {
@@ -92,14 +93,14 @@ func (l *leaders) ask(ctx context.Context, at *place, q question, answer peerapi
 }
 
 // hasQuorum reports whether more than half of the brokers with a replica of a partition can be reached, this one included.
-func (l *leaders) hasQuorum(at *place) bool {
+func (l *leaders) hasQuorum(at *catalog.Place) bool {
 	there := 0
-	for _, id := range at.assignment.Replicas {
+	for _, id := range at.Assignment.Replicas {
 		if l.reachable(raft.ServerID(id)) {
 			there++
 		}
 	}
-	return 2*there > len(at.assignment.Replicas)
+	return 2*there > len(at.Assignment.Replicas)
 }
 
 // callReachable is call that does not try a broker which is known not to answer: connecting to one that hangs takes longer than
@@ -135,16 +136,16 @@ func (q *question) mayRepeat(err error) bool {
 }
 
 // failure is why a request to the leader got no answer.
-func (l *leaders) failure(at *place, to raft.ServerID, q question, err error) error {
+func (l *leaders) failure(at *catalog.Place, to raft.ServerID, q question, err error) error {
 	switch {
 	case l.lifetime.Err() != nil:
 		return errcode.New(errcode.ShuttingDown, "the broker is shutting down; retry in a moment: %w", err)
 	case errors.Is(err, peer.ErrUncertain) && !q.repeatable:
 		return errcode.New(errcode.RequestTimedOut,
-			"partition %s: broker %s, which leads it, has got the request and not answered; it may still take effect: %w", at.name, to, err)
+			"partition %s: broker %s, which leads it, has got the request and not answered; it may still take effect: %w", at.Name, to, err)
 	case q.mayRepeat(err):
 		return errcode.New(errcode.NotLeaderOrFollower,
-			"partition %s has no leader that can be reached just now; retry: %w", at.name, err).With("retry_after_ms", 1000)
+			"partition %s has no leader that can be reached just now; retry: %w", at.Name, err).With("retry_after_ms", 1000)
 	}
 	return err
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/wasmill/wasmill/core/broker/internal/catalog"
 	"github.com/wasmill/wasmill/core/datadir"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/partition"
@@ -15,73 +16,73 @@ import (
 
 // departure is a partition whose replica here is to be deleted, as others have it now.
 type departure struct {
-	topic   *topic
+	topic   *catalog.Topic
 	number  int32
 	replica *partition.Partition // nil when it was not open
 }
 
 // isOver reports whether a broker is to have the replica by an image, or its topic is deleted, which removes all its files.
 func (d departure) isOver(image *metadata.Image, broker raft.ServerID) bool {
-	t := image.TopicByID(d.topic.id)
+	t := image.TopicByID(d.topic.ID)
 	return t == nil || image.Assignment(t, d.number).Has(string(broker))
 }
 
 // locate gives the partitions of a topic the places that the metadata names. What is open here stays, unless it is to
 // be elsewhere: then it is deleted at the end of the pass. old is the topic's state before, nil for none.
-func (r *reconciler) locate(s, old *topicState, image *metadata.Image) {
-	for i := range s.places {
-		at := &s.places[i]
-		if old != nil && i < len(old.places) {
-			*at = old.places[i]
+func (r *reconciler) locate(s, old *catalog.TopicState, image *metadata.Image) {
+	for i := range s.Places {
+		at := &s.Places[i]
+		if old != nil && i < len(old.Places) {
+			*at = old.Places[i]
 		}
-		at.name = s.name + "/" + strconv.Itoa(i)
-		at.assignment = image.Assignment(s.meta, int32(i))
-		at.local = at.assignment.Has(string(r.opener.id))
-		at.others = r.othersOf(at, image)
-		if at.local {
-			if s.replicaID(i) == r.rebuilding && at.corruption() != nil {
+		at.Name = s.Name + "/" + strconv.Itoa(i)
+		at.Assignment = image.Assignment(s.Meta, int32(i))
+		at.Local = at.Assignment.Has(string(r.opener.id))
+		at.Others = r.othersOf(at, image)
+		if at.Local {
+			if s.ReplicaID(i) == r.rebuilding && at.Corruption() != nil {
 				r.discard(s, int32(i))
 			}
 			continue
 		}
-		if at.replica != nil || r.opener.isLeftover(s.topic, int32(i)) {
-			r.departing = append(r.departing, departure{s.topic, int32(i), at.replica})
+		if at.Replica != nil || r.opener.isLeftover(s.Topic, int32(i)) {
+			r.departing = append(r.departing, departure{s.Topic, int32(i), at.Replica})
 		}
-		at.replica, at.damage, at.files, at.failure = nil, nil, watchedFiles{}, nil
+		at.Replica, at.Damage, at.Files, at.Failure = nil, nil, catalog.WatchedFiles{}, nil
 	}
 }
 
 // discard deletes a damaged replica. The pass opens an empty one, which gets everything from the leader.
-func (r *reconciler) discard(s *topicState, number int32) {
-	at := &s.places[number]
-	r.logger.Warn("a replica is damaged; it is rebuilt from the others", "partition", at.name, "error", at.corruption())
-	if at.replica != nil {
-		_ = at.replica.Withdraw() // the repairer has closed it, unless it was opened since
+func (r *reconciler) discard(s *catalog.TopicState, number int32) {
+	at := &s.Places[number]
+	r.logger.Warn("a replica is damaged; it is rebuilt from the others", "partition", at.Name, "error", at.Corruption())
+	if at.Replica != nil {
+		_ = at.Replica.Withdraw() // the repairer has closed it, unless it was opened since
 	}
-	if err := r.opener.depart(departure{topic: s.topic, number: number}); err != nil {
-		r.logger.Error("a damaged replica is not deleted", "partition", at.name, "error", err)
+	if err := r.opener.depart(departure{topic: s.Topic, number: number}); err != nil {
+		r.logger.Error("a damaged replica is not deleted", "partition", at.Name, "error", err)
 	}
-	at.replica, at.damage = nil, nil
+	at.Replica, at.Damage = nil, nil
 }
 
 // othersOf are the other brokers that have a replica of a partition, nil for none. What was learned of them stays, while
 // they are the same.
-func (r *reconciler) othersOf(at *place, image *metadata.Image) *others {
-	var brokers []remote
-	for _, id := range slices.Concat(at.assignment.Replicas, at.assignment.Target) {
+func (r *reconciler) othersOf(at *catalog.Place, image *metadata.Image) *catalog.Others {
+	var brokers []catalog.Remote
+	for _, id := range slices.Concat(at.Assignment.Replicas, at.Assignment.Target) {
 		b := image.Broker(id)
-		if b == nil || b.ID == string(r.opener.id) || slices.ContainsFunc(brokers, func(other remote) bool { return other.id == raft.ServerID(id) }) {
+		if b == nil || b.ID == string(r.opener.id) || slices.ContainsFunc(brokers, func(other catalog.Remote) bool { return other.ID == raft.ServerID(id) }) {
 			continue
 		}
-		brokers = append(brokers, remote{id: raft.ServerID(id), http: b.HTTP})
+		brokers = append(brokers, catalog.Remote{ID: raft.ServerID(id), HTTP: b.HTTP})
 	}
 	switch {
 	case len(brokers) == 0:
 		return nil
-	case at.others != nil && slices.Equal(at.others.brokers, brokers):
-		return at.others
+	case at.Others != nil && slices.Equal(at.Others.Brokers, brokers):
+		return at.Others
 	}
-	return newOthers(brokers...)
+	return catalog.NewOthers(brokers...)
 }
 
 // withdraw closes the replicas that are to be deleted, so that they take part in nothing that is decided from here on.
@@ -116,7 +117,7 @@ func (r *reconciler) depart(ctx context.Context) {
 		}
 		err := r.opener.depart(d)
 		if err != nil && ctx.Err() == nil {
-			r.logger.Error("a replica that has moved to other brokers is not deleted; retrying", "topic", d.topic.name, "partition", d.number, "error", err)
+			r.logger.Error("a replica that has moved to other brokers is not deleted; retrying", "topic", d.topic.Name, "partition", d.number, "error", err)
 		}
 		return err == nil
 	})
@@ -124,8 +125,8 @@ func (r *reconciler) depart(ctx context.Context) {
 
 // isLeftover reports whether there are files of a partition that is not open here, as after a crash in the middle of a
 // departure.
-func (o *opener) isLeftover(t *topic, number int32) bool {
-	_, err := o.fs.Stat(o.dir.Partition(t.dirTopic(), number))
+func (o *opener) isLeftover(t *catalog.Topic, number int32) bool {
+	_, err := o.fs.Stat(o.dir.Partition(t.DirTopic(), number))
 	return err == nil
 }
 
@@ -134,7 +135,7 @@ func (o *opener) depart(d departure) error {
 	if d.replica != nil && d.replica.Leave() == nil {
 		return nil
 	}
-	return partition.Forget(o.fs, o.dir.Partition(d.topic.dirTopic(), d.number), o.stable.Group(datadir.GroupName(uint64(d.topic.id), d.number)))
+	return partition.Forget(o.fs, o.dir.Partition(d.topic.DirTopic(), d.number), o.stable.Group(datadir.GroupName(uint64(d.topic.ID), d.number)))
 }
 
 // origin says how the group of a partition begins: founded by the brokers that got the partition first, or joined.

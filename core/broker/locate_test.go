@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wasmill/wasmill/core/broker/internal/catalog"
 	"github.com/wasmill/wasmill/core/datadir"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/raftstore/stable"
@@ -76,8 +77,8 @@ func TestReplicaOfOldMetadata(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		gone := newTopic(old.Topic("t"))
-		files := dir.Partition(gone.dirTopic(), 0)
+		gone := catalog.NewTopic(old.Topic("t"))
+		files := dir.Partition(gone.DirTopic(), 0)
 		if err := fsys.MkdirAll(files); err != nil {
 			t.Fatal(err)
 		}

@@ -23,16 +23,16 @@ func (h *host) epochsEnabled(ctx context.Context) bool {
 func (h *host) validate(
 	ctx context.Context, name string, number, epoch int32, offset int64,
 ) (valid peerapi.Validated, err error) {
-	t, _, err := h.catalog.source(name)
+	t, _, err := h.catalog.Source(name)
 	if err != nil {
 		return valid, err
 	}
-	at, err := t.place(number)
+	at, err := t.Place(number)
 	if err != nil {
 		return valid, err
 	}
 	m := &peerapi.Validate{Topic: name, Number: number, LeaderEpoch: epoch, Offset: offset}
-	if !at.here() {
+	if !at.Here() {
 		q := question{call: peerapi.CallValidate, message: m, repeatable: true}
 		if _, err := h.leaders.ask(ctx, at, q, &valid); !errors.Is(err, errHere) {
 			return valid, err

@@ -4,11 +4,13 @@ import (
 	"context"
 	"log/slog"
 	"time"
+
+	"github.com/wasmill/wasmill/core/broker/internal/catalog"
 )
 
 // maintenance is what partitions need now and then.
 type maintenance struct {
-	catalog  *catalog
+	catalog  *catalog.Catalog
 	rolled   <-chan struct{} // has an element when some partition sealed a segment
 	space    *space
 	fresh    *freshness
@@ -45,8 +47,8 @@ func (m *maintenance) partitions(all bool) {
 		defer m.space.renew()
 		m.fresh.confirm(m.lifetime) // partitions forget what no broker needs any more
 	}
-	for s := range m.catalog.states {
-		for _, p := range s.replicas {
+	for s := range m.catalog.States {
+		for _, p := range s.Replicas {
 			if !all && !p.Rolled() {
 				continue
 			}

@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/broker/internal/catalog"
 	"github.com/wasmill/wasmill/core/broker/internal/shape"
 	"github.com/wasmill/wasmill/core/controller"
 	"github.com/wasmill/wasmill/core/errcode"
@@ -23,21 +24,21 @@ import (
 type moduleService struct {
 	id         raft.ServerID
 	meta       *controller.Controller
-	catalog    *catalog
+	catalog    *catalog.Catalog
 	reconciler *reconciler
 	changes    *proposer
 	writer     *writer
 	engine     *engine.Engine
 	loader     *transform.Loader
 	files      *moduleFiles
-	uploads    *guests // memory for modules that are compiled
+	uploads    *catalog.Guests // memory for modules that are compiled
 	logger     *slog.Logger
 	lifetime   context.Context // of the broker
 }
 
 // PutModule implements broker.Broker.PutModule.
 func (svc *moduleService) PutModule(ctx context.Context, name string, wasm []byte) (m *api.Module, created bool, err error) {
-	release, err := svc.uploads.hold(len(wasm))
+	release, err := svc.uploads.Hold(len(wasm))
 	if err != nil {
 		return nil, false, err
 	}

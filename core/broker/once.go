@@ -53,7 +53,7 @@ func keyProducer(key string, n int) int64 {
 // collectOnce sorts records into batches that are the same whenever the same records come with the key.
 func (r *produceRequest) collectOnce(key string, recs []InputRecord) ([]transform.Part, error) {
 	options := transform.PartitionerOptions{Sticky: true, Origin: keyProducer(key, 0), AnyTime: true}
-	parts, err := r.collect(recs, transform.NewPartitioner(r.topic.routing(), options))
+	parts, err := r.collect(recs, transform.NewPartitioner(r.topic.Routing(), options))
 	if err != nil {
 		return nil, err
 	}
@@ -92,7 +92,7 @@ func contentEpoch(recs []InputRecord, index []int) int16 {
 // checkKey refuses a key that came before with something else. A partition that cannot be asked has no say, unless it
 // gets records itself: then that fails.
 func (r *produceRequest) checkKey(ctx context.Context, key string, parts []transform.Part) error {
-	m := peerapi.CheckKey{Partition: r.partition(AnyPartition), Key: key, Epochs: make([][]int16, r.topic.meta.Partitions)}
+	m := peerapi.CheckKey{Partition: r.partition(AnyPartition), Key: key, Epochs: make([][]int16, r.topic.Meta.Partitions)}
 	for _, part := range parts {
 		for _, batch := range part.Batches {
 			m.Epochs[part.Number] = append(m.Epochs[part.Number], batch.Data.ProducerEpoch())
@@ -102,13 +102,13 @@ func (r *produceRequest) checkKey(ctx context.Context, key string, parts []trans
 		return err
 	}
 	var asked []raft.ServerID
-	for i := range r.topic.places {
-		at := &r.topic.places[i]
-		if at.here() || slices.Contains(asked, at.leader().id) {
+	for i := range r.topic.Places {
+		at := &r.topic.Places[i]
+		if at.Here() || slices.Contains(asked, at.Leader().ID) {
 			continue
 		}
-		asked = append(asked, at.leader().id)
-		_, err := r.leaders.call(ctx, at.leader().id, question{call: peerapi.CallCheckKey, message: &m}, &peerapi.Done{})
+		asked = append(asked, at.Leader().ID)
+		_, err := r.leaders.call(ctx, at.Leader().ID, question{call: peerapi.CallCheckKey, message: &m}, &peerapi.Done{})
 		if errcode.Is(err, errcode.IdempotencyKeyReused) {
 			return err
 		}
@@ -118,20 +118,20 @@ func (r *produceRequest) checkKey(ctx context.Context, key string, parts []trans
 
 // checkKeyHere is checkKey for the partitions that this broker leads.
 func (r *produceRequest) checkKeyHere(m *peerapi.CheckKey) error {
-	for number := range min(int32(len(m.Epochs)), r.topic.meta.Partitions) {
-		at, err := r.topic.place(number)
+	for number := range min(int32(len(m.Epochs)), r.topic.Meta.Partitions) {
+		at, err := r.topic.Place(number)
 		if err != nil {
 			return err
 		}
-		p, err := at.toWrite()
-		if err != nil || !at.here() {
+		p, err := at.ToWrite()
+		if err != nil || !at.Here() {
 			continue
 		}
 		for n, epoch := range append(m.Epochs[number], record.NoProducerEpoch) { // behind the last there was none
 			if known := p.ProducerEpoch(keyProducer(m.Key, n)); known >= 0 && known != epoch {
 				return errcode.New(errcode.IdempotencyKeyReused,
 					"produce to %q: the key came before with other records for partition %d, or before the topic got partitions or another max.message.bytes; "+
-						"send new records with a new key", r.topic.name, number).With("partition", number)
+						"send new records with a new key", r.topic.Name, number).With("partition", number)
 			}
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/wasmill/wasmill/core/admission"
+	"github.com/wasmill/wasmill/core/broker/internal/catalog"
 	"github.com/wasmill/wasmill/core/datadir"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/metadata"
@@ -61,16 +62,16 @@ type logObserver interface {
 // openMissing opens the partitions of topics that have no place, could not be opened before, or were damaged and
 // have been restored, each whatever becomes of the others. It fills the places of the states in, which nobody else
 // may see yet; they carry their own errors.
-func (o *opener) openMissing(ctx context.Context, states []*topicState) {
+func (o *opener) openMissing(ctx context.Context, states []*catalog.TopicState) {
 	var g errgroup.Group
-	g.SetLimit(startParallelism)
+	g.SetLimit(catalog.StartParallelism)
 	for _, s := range states {
-		for i := range s.places {
-			at := &s.places[i]
-			if at.damage != nil {
-				at.files.look(o.fs, o.dir.Partition(s.dirTopic(), int32(i)))
+		for i := range s.Places {
+			at := &s.Places[i]
+			if at.Damage != nil {
+				at.Files.Look(o.fs, o.dir.Partition(s.DirTopic(), int32(i)))
 			}
-			if at.replica == nil && !at.away() && (at.damage == nil || at.files.restored()) {
+			if at.Replica == nil && !at.Away() && (at.Damage == nil || at.Files.Restored()) {
 				g.Go(func() error {
 					o.open(ctx, s, int32(i))
 					return nil
@@ -82,14 +83,14 @@ func (o *opener) openMissing(ctx context.Context, states []*topicState) {
 }
 
 // open opens a partition and waits until it serves. Whatever goes wrong concerns its place alone.
-func (o *opener) open(ctx context.Context, s *topicState, number int32) {
-	at := &s.places[number]
-	name := at.name
-	at.replica, at.damage, at.files, at.failure = nil, nil, watchedFiles{}, nil
+func (o *opener) open(ctx context.Context, s *catalog.TopicState, number int32) {
+	at := &s.Places[number]
+	name := at.Name
+	at.Replica, at.Damage, at.Files, at.Failure = nil, nil, catalog.WatchedFiles{}, nil
 	defer func() {
 		// What the panic left open is unknown: a second log over the same files could destroy them.
 		if cause := recover(); cause != nil {
-			at.damage = errcode.New(errcode.StorageFailed,
+			at.Damage = errcode.New(errcode.StorageFailed,
 				"partition %s is not served until the broker is started again: opening it ended in a panic: %v; please report this", name, cause)
 			o.logger.Error("opening a partition ended in a panic; the others are served", "partition", name,
 				"error", cause, "stack", string(debug.Stack()))
@@ -99,28 +100,28 @@ func (o *opener) open(ctx context.Context, s *topicState, number int32) {
 	switch {
 	case partition.IsDamage(err):
 		o.logger.Error("a partition is damaged and not served; the others are", "partition", name, "error", err)
-		at.damage, at.files = partition.DamageError(name, err), watchFiles(o.fs, o.dir.Partition(s.dirTopic(), number))
+		at.Damage, at.Files = partition.DamageError(name, err), catalog.WatchFiles(o.fs, o.dir.Partition(s.DirTopic(), number))
 	case err != nil:
-		at.failure = err
+		at.Failure = err
 	default:
-		at.replica = p
+		at.Replica = p
 	}
 }
 
 // openReady opens a partition and waits until it takes writes, if no other broker may lead it. One that has not failed
 // and takes longer is left to itself: it serves reads, and writes as soon as it can, where to open it again would begin
 // all over.
-func (o *opener) openReady(ctx context.Context, s *topicState, number int32) (*partition.Partition, error) {
-	group := datadir.GroupName(uint64(s.id), number)
-	founders, join := origin(s.places[number].assignment, o.id)
+func (o *opener) openReady(ctx context.Context, s *catalog.TopicState, number int32) (*partition.Partition, error) {
+	group := datadir.GroupName(uint64(s.ID), number)
+	founders, join := origin(s.Places[number].Assignment, o.id)
 	p, err := partition.Open(partition.Options{
-		Name: s.places[number].name, Group: group, FS: o.fs, Dir: o.dir.Partition(s.dirTopic(), number), ID: o.id,
+		Name: s.Places[number].Name, Group: group, FS: o.fs, Dir: o.dir.Partition(s.DirTopic(), number), ID: o.id,
 		Founders: founders, Join: join,
 		Stable: o.stable.Group(group), Transport: o.transport, Recycler: o.recycler, Segments: o.segments,
-		Config: partitionConfig(s.config), Logger: o.logger,
-		Observer: o.observer.Log(s.name, number), OnRoll: o.onRoll, Ended: o.ended, Appends: o.appends, OnLeadership: o.onLeader, Timing: patient, CatchUp: o.catchUp,
+		Config: partitionConfig(s.Config), Logger: o.logger,
+		Observer: o.observer.Log(s.Name, number), OnRoll: o.onRoll, Ended: o.ended, Appends: o.appends, OnLeadership: o.onLeader, Timing: patient, CatchUp: o.catchUp,
 	})
-	if err != nil || s.places[number].others != nil {
+	if err != nil || s.Places[number].Others != nil {
 		return p, err
 	}
 	wait, cancel := context.WithTimeout(ctx, o.readyWait)
@@ -161,14 +162,14 @@ func partitionConfig(c metadata.TopicConfig) partition.Config {
 
 // remove deletes a topic's partitions and then everything that is left of the topic, damaged files too. It
 // may be called again after a failure.
-func (o *opener) remove(s *topicState) error {
+func (o *opener) remove(s *catalog.TopicState) error {
 	var errs []error
-	for i := range s.places {
-		if p := s.places[i].replica; p != nil {
+	for i := range s.Places {
+		if p := s.Places[i].Replica; p != nil {
 			errs = append(errs, p.Delete())
 		}
-		errs = append(errs, o.stable.DeleteGroup(datadir.GroupName(uint64(s.id), int32(i))))
+		errs = append(errs, o.stable.DeleteGroup(datadir.GroupName(uint64(s.ID), int32(i))))
 	}
-	s.write.Clear() // not before: no record may pass unchecked
-	return errors.Join(append(errs, o.dir.RemoveTopic(s.dirTopic()))...)
+	s.Write.Clear() // not before: no record may pass unchecked
+	return errors.Join(append(errs, o.dir.RemoveTopic(s.DirTopic()))...)
 }

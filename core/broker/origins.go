@@ -3,6 +3,7 @@ package broker
 import (
 	"context"
 
+	"github.com/wasmill/wasmill/core/broker/internal/catalog"
 	"github.com/wasmill/wasmill/core/controller"
 	"github.com/wasmill/wasmill/core/datadir"
 	"github.com/wasmill/wasmill/core/derive"
@@ -13,7 +14,7 @@ import (
 // origins decides when partitions may forget the positions of derivations and routing producers.
 type origins struct {
 	meta     *controller.Controller
-	catalog  *catalog
+	catalog  *catalog.Catalog
 	fresh    *freshness
 	writer   *writer
 	manager  *derive.Manager
@@ -27,7 +28,7 @@ func (svc *origins) ended(origin string) bool {
 	}
 	if group, ok := partition.FencedGroup(origin); ok {
 		topic, _, ok := datadir.ParseGroup(group)
-		return ok && deletedIn(svc.meta.Image())(topic)
+		return ok && catalog.DeletedIn(svc.meta.Image())(topic)
 	}
 	o, ok := parseRouteOrigin(origin)
 	return ok && svc.routingEnded(o)
@@ -52,11 +53,11 @@ func (svc *origins) routingEnded(o routeOrigin) bool {
 	if m == nil {
 		return image.Knew(o.topic)
 	}
-	t := svc.catalog.table().topics.Get(m.Name)
-	if t == nil || t.id != o.topic {
+	t := svc.catalog.Table().Topics.Get(m.Name)
+	if t == nil || t.ID != o.topic {
 		return false
 	}
-	d, err := svc.writer.find(t.now().routing(), o.number)
+	d, err := svc.writer.find(t.Now().Routing(), o.number)
 	if err != nil {
 		return false
 	}

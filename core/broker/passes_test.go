@@ -31,13 +31,13 @@ func TestPassesDoWhatChanged(t *testing.T) {
 	if _, _, err := b.PutDerivation(t.Context(), "d", api.DerivationSpec{Topic: "stays", Output: "derived", Stages: stages}, nil); err != nil {
 		t.Fatal(err)
 	}
-	stays := b.catalog.table().topics.Get("stays")
-	state, pipeline, seen := stays.now(), stays.write.Current(), b.catalog.table().views.Get("seen")
+	stays := b.catalog.Table().Topics.Get("stays")
+	state, pipeline, seen := stays.Now(), stays.Write.Current(), b.catalog.Table().Views.Get("seen")
 
 	unchanged := func(what string) {
 		t.Helper()
-		now := b.catalog.table()
-		if now.topics.Get("stays") != stays || stays.now() != state || stays.write.Current() != pipeline || now.views.Get("seen") != seen {
+		now := b.catalog.Table()
+		if now.Topics.Get("stays") != stays || stays.Now() != state || stays.Write.Current() != pipeline || now.Views.Get("seen") != seen {
 			t.Errorf("%s touches another topic", what)
 		}
 	}
@@ -73,20 +73,20 @@ func TestPassesDoWhatChanged(t *testing.T) {
 	}
 	// What changes nothing does not even make a new table.
 	b.reconciler.retry() // the pass that the newest module has asked for
-	tab := b.catalog.table()
+	tab := b.catalog.Table()
 	for range 3000 { // several blocks
 		if _, err := b.AllocateProducerID(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 	}
 	b.reconciler.retry()
-	if b.catalog.table() != tab {
+	if b.catalog.Table() != tab {
 		t.Error("producer ids make the broker look at its topics")
 	}
 	if _, err := b.AlterTopic(t.Context(), "stays", api.TopicChange{Partitions: 3}); err != nil {
 		t.Fatal(err)
 	}
-	if grown := stays.now(); grown == state || grown.places[1].replica != state.places[1].replica || len(grown.places) != 3 {
+	if grown := stays.Now(); grown == state || grown.Places[1].Replica != state.Places[1].Replica || len(grown.Places) != 3 {
 		t.Error("a topic that grew has other partitions, or not those that were added")
 	}
 }

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/broker/internal/catalog"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/partition"
@@ -96,16 +97,16 @@ func wantCode(t testing.TB, what string, err error, code errcode.Code) *errcode.
 }
 
 // move gives a partition another place, as a table of a cluster would.
-func move(t testing.TB, b *Broker, topicName string, number int32, at place) (back func()) {
+func move(t testing.TB, b *Broker, topicName string, number int32, at catalog.Place) (back func()) {
 	t.Helper()
-	top := b.catalog.table().topics.Get(topicName)
-	old := top.now()
+	top := b.catalog.Table().Topics.Get(topicName)
+	old := top.Now()
 	moved := *old
-	moved.places = slices.Clone(old.places)
-	at.name = old.places[number].name
-	moved.places[number] = at
-	top.state.Store(&moved)
-	return func() { top.state.Store(old) }
+	moved.Places = slices.Clone(old.Places)
+	at.Name = old.Places[number].Name
+	moved.Places[number] = at
+	top.State.Store(&moved)
+	return func() { top.State.Store(old) }
 }
 
 // TestPartitionLedElsewhere: every call that needs a partition which another broker leads is answered with
@@ -123,7 +124,7 @@ func TestPartitionLedElsewhere(t *testing.T) {
 	if _, _, err := b.PutView(t.Context(), "seen", api.ViewSpec{Topic: "orders", Stages: stages}, nil); err != nil {
 		t.Fatal(err)
 	}
-	elsewhere := place{others: newOthers(remote{id: "2", http: "http://broker-2:8640"})}
+	elsewhere := catalog.Place{Others: catalog.NewOthers(catalog.Remote{ID: "2", HTTP: "http://broker-2:8640"})}
 	defer move(t, b, "orders", 1, elsewhere)()
 	defer move(t, b, wasmtest.CommandTopic, 2, elsewhere)()
 
@@ -133,7 +134,7 @@ func TestPartitionLedElsewhere(t *testing.T) {
 	_, single := b.ProduceRecords(t.Context(), "orders", []InputRecord{{Record: record.Record{Value: []byte("a")}, Partition: 1}})
 	_, resolved := b.ResolveOffset(t.Context(), "orders", 1, OffsetSpec{At: OffsetLatest})
 	_, routed := b.ProduceBatches(t.Context(), "routing", 0, recordtest.Batch(t, "c"))
-	_, found := b.writer.find(b.catalog.table().topics.Get("orders").now().routing(), 1)
+	_, found := b.writer.find(b.catalog.Table().Topics.Get("orders").Now().Routing(), 1)
 	if found != nil {
 		t.Errorf("a place elsewhere is not found: %v", found)
 	}
@@ -184,7 +185,7 @@ func TestDerivationBesidePartitionsElsewhere(t *testing.T) {
 	stages := pushCommands(t, b)
 	makeTopic(t, b, "source", 2)
 	makeTopic(t, b, "derived", 3)
-	elsewhere := place{others: newOthers(remote{id: "2"})}
+	elsewhere := catalog.Place{Others: catalog.NewOthers(catalog.Remote{ID: "2"})}
 	defer move(t, b, "source", 1, elsewhere)()
 	back := move(t, b, "derived", 2, elsewhere)
 	var keyed [3]string // a key for each partition of the output
@@ -275,7 +276,7 @@ func TestDamagedPartitionStandsAlone(t *testing.T) {
 	if !strings.Contains(e.Detail, file) || !strings.Contains(e.Detail, "verify its log") {
 		t.Errorf("the reason is not told: %s", e.Detail)
 	}
-	d, err := b.writer.find(b.catalog.table().topics.Get("orders").now().routing(), 1)
+	d, err := b.writer.find(b.catalog.Table().Topics.Get("orders").Now().Routing(), 1)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 
 	"github.com/wasmill/wasmill/core/admission"
+	"github.com/wasmill/wasmill/core/broker/internal/catalog"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/partition"
 	"github.com/wasmill/wasmill/core/record"
@@ -99,7 +100,7 @@ type writer struct {
 	observer produceObserver
 	bodies   *admission.Budget
 	unpack   *record.Budget
-	guests   *guestShares
+	guests   *catalog.GuestShares
 	loader   *transform.Loader // for versions of pipelines that were replaced
 	fresh    *freshness
 	routing  *routingLocks
@@ -120,7 +121,7 @@ type produceObserver interface {
 // produceRequest is a request to one topic. It sees one state of the topic and one version of its pipeline.
 type produceRequest struct {
 	*writer
-	topic     *topicState
+	topic     *catalog.TopicState
 	pipeline  *transform.Pipeline // nil: the topic has none
 	unpacked  *record.Unpacked    // the batches' records, if they are needed; nil if not
 	budget    *record.Budget      // for the batches to be unpacked in
@@ -146,15 +147,15 @@ var unpackedRequests = sync.Pool{New: func() any { return new(record.Unpacked) }
 
 // open begins a request; close must end it.
 func (w *writer) open(topicName string) (*produceRequest, error) {
-	t, err := w.topic(topicName)
+	t, err := w.Writable(topicName)
 	if err != nil {
 		return nil, err
 	}
 	r := &produceRequest{
-		writer: w, topic: t, pipeline: t.write.Acquire(), budget: w.unpack, out: outcome{result: ProduceResult{Topic: t.name}},
+		writer: w, topic: t, pipeline: t.Write.Acquire(), budget: w.unpack, out: outcome{result: ProduceResult{Topic: t.Name}},
 	}
 	if r.pipeline != nil {
-		r.budget = w.guests.of(&t.guests).unpack
+		r.budget = w.guests.Of(&t.Guests).Unpack
 	}
 	return r, nil
 }
@@ -162,7 +163,7 @@ func (w *writer) open(topicName string) (*produceRequest, error) {
 // hold counts a body of n bytes, or as many of records, among what waits for modules, if it will.
 func (r *produceRequest) hold(n int) (err error) {
 	if r.pipeline != nil && r.release == nil {
-		r.release, err = r.guests.of(&r.topic.guests).hold(n)
+		r.release, err = r.guests.Of(&r.topic.Guests).Hold(n)
 	}
 	return err
 }
@@ -182,7 +183,7 @@ func (r *produceRequest) close() {
 // check validates the batches against the topic's limits. Their records stay decoded if they are needed
 // again: to be split by key, or for the pipeline.
 func (r *produceRequest) check(ctx context.Context, number int32, body []byte) ([]transform.Batch, error) {
-	name := r.topic.name
+	name := r.topic.Name
 	if len(body) == 0 {
 		return nil, errcode.New(errcode.InvalidRequest, "produce to %q: the body holds no record batch", name)
 	}
@@ -193,7 +194,7 @@ func (r *produceRequest) check(ctx context.Context, number int32, body []byte) (
 		r.unpacked = unpackedRequests.Get().(*record.Unpacked)
 	}
 	limits := record.DefaultLimits()
-	limits.MaxBatchBytes, limits.Timestamps = r.topic.config.MaxMessageBytes, r.topic.timestamps()
+	limits.MaxBatchBytes, limits.Timestamps = r.topic.Config.MaxMessageBytes, r.topic.Timestamps()
 	batches := r.few.batches[:0]
 	position, records := 0, 0
 	for data, err := range record.All(body) {
@@ -240,11 +241,11 @@ func (r *produceRequest) checkProducer(ctx context.Context, id int64, batch int)
 	if r.transaction != nil {
 		return errcode.New(errcode.InvalidProducerIDMapping,
 			"produce to %q: batch %d is of a transaction of producer %d, which this cluster does not know; get one with "+
-				"POST /v1/transactions/{id}/init, or write copies of another cluster's batches with ?producer=none", r.topic.name, batch, id).With("batch", batch)
+				"POST /v1/transactions/{id}/init, or write copies of another cluster's batches with ?producer=none", r.topic.Name, batch, id).With("batch", batch)
 	}
 	return errcode.New(errcode.UnknownProducerID,
 		"produce to %q: batch %d has producer id %d, which this cluster has not given out; get one with POST /v1/producers, "+
-			"or write copies of another cluster's batches with ?producer=none", r.topic.name, batch, id).With("batch", batch)
+			"or write copies of another cluster's batches with ?producer=none", r.topic.Name, batch, id).With("batch", batch)
 }
 
 func (r *produceRequest) validate(ctx context.Context, data record.Batch, limits record.Limits) error {
@@ -256,7 +257,7 @@ func (r *produceRequest) validate(ctx context.Context, data record.Batch, limits
 
 // splits says whether batches for a partition number must be taken apart.
 func (r *produceRequest) splits(number int32) bool {
-	return number == AnyPartition && r.topic.meta.Partitions > 1
+	return number == AnyPartition && r.topic.Meta.Partitions > 1
 }
 
 // distribute assigns the batches to partitions: as they are, or taken apart into one batch per partition, in
@@ -271,7 +272,7 @@ func (r *produceRequest) distribute(ctx context.Context, number int32, batches [
 	for i := range batches {
 		if batches[i].ProducerID() >= 0 {
 			return nil, errcode.New(errcode.InvalidRequest,
-				"produce to %q: batches of an idempotent producer must name their partition (?partition=)", r.topic.name)
+				"produce to %q: batches of an idempotent producer must name their partition (?partition=)", r.topic.Name)
 		}
 	}
 	return r.partitioner(batches[0].Data.Codec(), batches[0].Decoded != nil).Split(ctx, r.budget, batches)
@@ -280,7 +281,7 @@ func (r *produceRequest) distribute(ctx context.Context, number int32, batches [
 // partitioner sorts the request's own records. With a pipeline to come they are not encoded before it, if
 // they stay in memory until then.
 func (r *produceRequest) partitioner(codec record.Codec, stay bool) *transform.Partitioner {
-	return transform.NewPartitioner(r.topic.routing(), transform.PartitionerOptions{
+	return transform.NewPartitioner(r.topic.Routing(), transform.PartitionerOptions{
 		Codec: codec, Drafts: stay && r.pipeline != nil, Reserve: r.copies.Add,
 	})
 }
@@ -288,12 +289,12 @@ func (r *produceRequest) partitioner(codec record.Codec, stay bool) *transform.P
 // collect sorts records that came one by one into batches.
 func (r *produceRequest) collect(recs []InputRecord, p *transform.Partitioner) ([]transform.Part, error) {
 	if len(recs) == 0 {
-		return nil, errcode.New(errcode.InvalidRequest, "produce to %q: the request holds no records", r.topic.name)
+		return nil, errcode.New(errcode.InvalidRequest, "produce to %q: the request holds no records", r.topic.Name)
 	}
-	timestamps := r.topic.timestamps()
+	timestamps := r.topic.Timestamps()
 	for i, rec := range recs {
 		if err := timestamps.Check(rec.Timestamp); err != nil {
-			return nil, errcode.New(errcode.InvalidTimestamp, "produce to %q: record %d: %w", r.topic.name, i, err).With("record", i)
+			return nil, errcode.New(errcode.InvalidTimestamp, "produce to %q: record %d: %w", r.topic.Name, i, err).With("record", i)
 		}
 		if err := p.Add(rec.Record, rec.Partition, i); err != nil {
 			return nil, err

@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"slices"
 
+	"github.com/wasmill/wasmill/core/broker/internal/catalog"
 	"github.com/wasmill/wasmill/core/broker/internal/request"
 	"github.com/wasmill/wasmill/core/controller"
 	"github.com/wasmill/wasmill/core/errcode"
@@ -123,7 +124,7 @@ func (p *proposer) filesFor(added int64) error {
 	image := p.meta.Image()
 	there := image.Partitions()
 	if len(image.Brokers()) > 1 {
-		there = int64(replicasOf(p.self, image))
+		there = int64(catalog.ReplicasOf(p.self, image))
 	}
 	most := max(int64(p.maxFiles-otherFiles-cachedSegments(p.maxFiles)), 0) / filesPerPartition
 	if p.maxFiles == 0 || added == 0 || there+added <= most {

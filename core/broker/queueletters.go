@@ -3,6 +3,7 @@ package broker
 import (
 	"context"
 
+	"github.com/wasmill/wasmill/core/broker/internal/catalog"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/internal/hopcount"
 	"github.com/wasmill/wasmill/core/metadata"
@@ -14,12 +15,12 @@ import (
 )
 
 // refuseCompacted refuses a dead-letter topic in which letters with the same key would replace each other.
-func refuseCompacted(t *topicState) error {
-	if t.config.Cleanup == metadata.CleanupDelete {
+func refuseCompacted(t *catalog.TopicState) error {
+	if t.Config.Cleanup == metadata.CleanupDelete {
 		return nil
 	}
 	return errcode.New(errcode.InvalidRequest,
-		"dead-letter topic %q is compacted and would keep only one letter per key; use cleanup.policy=delete", t.name)
+		"dead-letter topic %q is compacted and would keep only one letter per key; use cleanup.policy=delete", t.Name)
 }
 
 // writeDeadLetter writes a dead letter of a queue.
@@ -50,7 +51,7 @@ func (w *writer) writeDeadLetter(ctx context.Context, topic string, letter recor
 
 // deadLetterOutputs runs a letter through the pipeline of the request's topic. It fails if no record is left.
 func deadLetterOutputs(ctx context.Context, r *produceRequest, letter *record.Record) ([]transform.Output, error) {
-	topic, outputs := r.topic.routing(), transform.NewOutputs(r.destinations, nil)
+	topic, outputs := r.topic.Routing(), transform.NewOutputs(r.destinations, nil)
 	if record.SizeAlone(letter) > topic.MaxMessageBytes {
 		outputs.SetCodec(record.CodecZstd)
 	}

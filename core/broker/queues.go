@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/broker/internal/catalog"
 	"github.com/wasmill/wasmill/core/broker/internal/request"
 	"github.com/wasmill/wasmill/core/broker/internal/shape"
 	"github.com/wasmill/wasmill/core/coordinator"
@@ -33,7 +34,7 @@ type queues struct {
 // newQueues creates the coordinators and registers them with h.
 func newQueues(h *host) *queues {
 	svc := new(queues)
-	svc.topic, svc.needs = queuesTopic, 4
+	svc.topic, svc.needs = catalog.QueuesTopic, 4
 	svc.start = func(p *partition.Partition, _ *slog.Logger) *dispatch.Coordinator {
 		c := dispatch.New(h.lifetime, p, queueTopics{h}, h.answers)
 		c.LimitState(h.stateBudget.Account())
@@ -169,12 +170,12 @@ func (svc *queues) queueSource(ctx context.Context, spec api.QueueSpec) (queue.S
 	if spec.DeadLetterTopic == "" {
 		return source, nil
 	}
-	t, err := svc.catalog.topic(spec.DeadLetterTopic)
+	t, err := svc.catalog.Writable(spec.DeadLetterTopic)
 	if svc.fresh.mayKnow(ctx, &err, spec.DeadLetterTopic) {
-		t, err = svc.catalog.topic(spec.DeadLetterTopic)
+		t, err = svc.catalog.Writable(spec.DeadLetterTopic)
 	}
-	if err == nil && uint64(t.id) == source.ID {
-		err = errcode.New(errcode.InvalidRequest, "the queue reads %q, and would deliver its own dead letters; choose another dead-letter topic", t.name)
+	if err == nil && uint64(t.ID) == source.ID {
+		err = errcode.New(errcode.InvalidRequest, "the queue reads %q, and would deliver its own dead letters; choose another dead-letter topic", t.Name)
 	}
 	if err == nil {
 		err = refuseCompacted(t)

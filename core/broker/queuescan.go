@@ -49,25 +49,25 @@ type queueScanner struct {
 // open acquires the queue's view, if any. It follows the fetch, so that no record passes through a view that was
 // replaced before the record was written. It returns false if the queue's source is not being served.
 func (s *queueScanner) open(ctx context.Context, r *reader) (bool, error) {
-	topic, v, err := r.source(s.queue.Topic)
+	topic, v, err := r.Source(s.queue.Topic)
 	if v != nil && !r.fresh.isCurrent() {
 		if err := r.fresh.awaitCurrent(ctx); err != nil {
 			return false, err
 		}
-		topic, v, err = r.source(s.queue.Topic)
+		topic, v, err = r.Source(s.queue.Topic)
 	}
-	if served := err == nil && uint64(topic.id) == s.queue.Source.ID; !served {
+	if served := err == nil && uint64(topic.ID) == s.queue.Source.ID; !served {
 		return false, nil
 	}
 	if v != nil {
-		if v.read.Err() != nil || v.meta.Version < s.queue.Source.View || !v.read.Acquire() {
-			return false, v.read.Err()
+		if v.Read.Err() != nil || v.Meta.Version < s.queue.Source.View || !v.Read.Acquire() {
+			return false, v.Read.Err()
 		}
-		if err := v.read.Busy(); err != nil {
-			v.read.Release()
+		if err := v.Read.Busy(); err != nil {
+			v.Read.Release()
 			return false, err
 		}
-		s.view, s.unpack = v.read, r.guests.of(&v.guests).unpack
+		s.view, s.unpack = v.Read, r.guests.Of(&v.Guests).Unpack
 	}
 	s.queueScratch, s.chunk, s.started = queueScratches.Get().(*queueScratch), firstViewChunk, time.Now()
 	return true, nil

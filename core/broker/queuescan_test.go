@@ -47,7 +47,7 @@ func TestQueueRunsItsViewOnlyOnTheRecordsItNeeds(t *testing.T) {
 	for range 20 {
 		delivered += len(w.receive(long))
 	}
-	if seen := int(b.catalog.table().views.Get("view").read.Stats()[0].In); delivered == 0 || seen > 6*delivered {
+	if seen := int(b.catalog.Table().Views.Get("view").Read.Stats()[0].In); delivered == 0 || seen > 6*delivered {
 		t.Errorf("the module saw %d records for %d deliveries", seen, delivered)
 	}
 }

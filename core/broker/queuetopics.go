@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/broker/internal/catalog"
 	"github.com/wasmill/wasmill/core/broker/internal/request"
 	"github.com/wasmill/wasmill/core/broker/internal/shape"
 	"github.com/wasmill/wasmill/core/dispatch"
@@ -35,8 +36,8 @@ func (t queueTopics) Source(name string) queue.Source {
 
 // served returns the topic that the queue's offsets belong to, or nil if the queue's topic or view now resolves to
 // another one. The catalog lags behind the metadata.
-func (t queueTopics) served(q *queue.Queue) *topicState {
-	if s, _, err := t.catalog.source(q.Topic); err == nil && uint64(s.id) == q.Source.ID {
+func (t queueTopics) served(q *queue.Queue) *catalog.TopicState {
+	if s, _, err := t.catalog.Source(q.Topic); err == nil && uint64(s.ID) == q.Source.ID {
 		return s
 	}
 	return nil
@@ -54,7 +55,7 @@ func (t queueTopics) Read(ctx context.Context, q *queue.Queue, ranges []queue.Ra
 	if topic == nil {
 		return nil, nil
 	}
-	req := FetchRequest{Partitions: fetchOfRanges(topic.name, ranges, maxBytes)}
+	req := FetchRequest{Partitions: fetchOfRanges(topic.Name, ranges, maxBytes)}
 	resp, err := t.reader.Fetch(ctx, withEpochs(req, t.epochsEnabled(ctx)))
 	if err != nil {
 		return nil, err
@@ -151,8 +152,8 @@ func (t queueTopics) Await(ctx context.Context, topic string, ranges []queue.Ran
 		request.Rest(ctx, wait)
 		return
 	}
-	if s, _, err := t.catalog.source(topic); err == nil {
-		topic = s.name // only Read runs a view
+	if s, _, err := t.catalog.Source(topic); err == nil {
+		topic = s.Name // only Read runs a view
 	}
 	resp, err := t.reader.fetchUncounted(ctx, FetchRequest{Partitions: fetchOfRanges(topic, ranges, 0), Wait: wait})
 	if err == nil {

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/wasmill/wasmill/core/broker/internal/catalog"
 	"github.com/wasmill/wasmill/core/derive"
 	"github.com/wasmill/wasmill/core/immutable"
 	"github.com/wasmill/wasmill/core/internal/backoff"
@@ -26,7 +27,7 @@ import (
 // context lasts.
 type reconciler struct {
 	meta        watched
-	catalog     *catalog
+	catalog     *catalog.Catalog
 	opener      *opener
 	loader      *transform.Loader
 	derivations *derive.Manager
@@ -37,21 +38,21 @@ type reconciler struct {
 	opened      func()          // is called when there may be partitions that no broker leads yet
 	retries     backoff.Backoff // of what could not be done
 
-	requests chan chan failures // run answers each with the outcome of a pass that began after it
-	rebuilds chan replicaID     // damaged replicas that run is to replace by empty ones
-	ended    chan struct{}      // closed when run has returned
+	requests chan chan failures     // run answers each with the outcome of a pass that began after it
+	rebuilds chan catalog.ReplicaID // damaged replicas that run is to replace by empty ones
+	ended    chan struct{}          // closed when run has returned
 
 	// Of the goroutine that makes passes, alone:
-	applied      *metadata.Image  // what the last pass was made with
-	unreconciled metadata.Changes // what it could not do
-	leaving      []*topicState    // deleted topics whose files could not be removed
-	departing    []departure      // replicas that are to be deleted here, as others have them
-	rebuilding   replicaID        // of rebuilds, during its pass; else zero
+	applied      *metadata.Image       // what the last pass was made with
+	unreconciled metadata.Changes      // what it could not do
+	leaving      []*catalog.TopicState // deleted topics whose files could not be removed
+	departing    []departure           // replicas that are to be deleted here, as others have them
+	rebuilding   catalog.ReplicaID     // of rebuilds, during its pass; else zero
 }
 
 // newReconciler completes a reconciler that has applied nothing yet.
 func newReconciler(r reconciler) *reconciler {
-	r.requests, r.rebuilds, r.ended = make(chan chan failures), make(chan replicaID), make(chan struct{})
+	r.requests, r.rebuilds, r.ended = make(chan chan failures), make(chan catalog.ReplicaID), make(chan struct{})
 	r.applied = metadata.NewImage()
 	return &r
 }
@@ -101,7 +102,7 @@ func (r *reconciler) run() {
 		case r.rebuilding = <-r.rebuilds:
 			r.unreconciled.Topics = append(r.unreconciled.Topics, r.rebuilding.Topic)
 			r.pass(r.lifetime)
-			r.rebuilding = replicaID{}
+			r.rebuilding = catalog.ReplicaID{}
 		case <-again:
 			r.retries.Next() // or reset, when it does not
 			r.pass(r.lifetime)
@@ -190,7 +191,7 @@ func (r *reconciler) pass(ctx context.Context) failures {
 	if todo.Empty() && len(r.leaving) == 0 && len(r.departing) == 0 {
 		return failed
 	}
-	old := r.catalog.table()
+	old := r.catalog.Table()
 	next := new(*old)
 	r.topics(ctx, next, todo.Topics, image, failed)
 	for _, name := range todo.Pipelines {
@@ -199,7 +200,7 @@ func (r *reconciler) pass(ctx context.Context) failures {
 	for _, name := range todo.Views {
 		r.view(ctx, next, name, image)
 	}
-	r.catalog.newest.Store(next)
+	r.catalog.Newest.Store(next)
 	r.releaseViews(old, next)
 	r.derive(todo, image) // before topics go: derivations from and into them end first
 	r.withdraw()
@@ -210,8 +211,8 @@ func (r *reconciler) pass(ctx context.Context) failures {
 
 // topics takes over the configurations of topics and opens the partitions that they lack. Those of all of them are
 // opened side by side: each waits for the disk a dozen times, and what several wait for is made durable at once.
-func (r *reconciler) topics(ctx context.Context, next *table, names []string, image *metadata.Image, failed failures) {
-	var states []*topicState
+func (r *reconciler) topics(ctx context.Context, next *catalog.Table, names []string, image *metadata.Image, failed failures) {
+	var states []*catalog.TopicState
 	for _, name := range names {
 		s, err := r.topic(next, name, image)
 		if err != nil {
@@ -223,24 +224,24 @@ func (r *reconciler) topics(ctx context.Context, next *table, names []string, im
 	}
 	r.opener.openMissing(ctx, states)
 	for _, s := range states {
-		if err := errors.Join(failed[s.name], s.failure()); err != nil {
-			failed[s.name] = err
+		if err := errors.Join(failed[s.Name], s.Failure()); err != nil {
+			failed[s.Name] = err
 		}
-		if slices.ContainsFunc(s.places, func(at place) bool { return at.damage != nil && at.files.watched() }) {
-			r.unreconciled.Topics = append(r.unreconciled.Topics, s.name)
+		if slices.ContainsFunc(s.Places, func(at catalog.Place) bool { return at.Damage != nil && at.Files.Watched() }) {
+			r.unreconciled.Topics = append(r.unreconciled.Topics, s.Name)
 		}
-		s.state.Store(s)
+		s.State.Store(s)
 	}
 	r.opened()
 }
 
 // topic is the next state of a topic, in which partitions may be missing; nil when there is none. The error is about
 // its configuration.
-func (r *reconciler) topic(next *table, name string, image *metadata.Image) (*topicState, error) {
-	m, t := image.Topic(name), next.topics.Get(name)
-	if t != nil && (m == nil || m.ID != t.id) {
-		r.leaving = append(r.leaving, t.now())
-		next.topics = next.topics.Without(name)
+func (r *reconciler) topic(next *catalog.Table, name string, image *metadata.Image) (*catalog.TopicState, error) {
+	m, t := image.Topic(name), next.Topics.Get(name)
+	if t != nil && (m == nil || m.ID != t.ID) {
+		r.leaving = append(r.leaving, t.Now())
+		next.Topics = next.Topics.Without(name)
 		t = nil
 	}
 	if m == nil {
@@ -251,13 +252,13 @@ func (r *reconciler) topic(next *table, name string, image *metadata.Image) (*to
 		return nil, err
 	}
 	if t == nil {
-		t = newTopic(m)
-		next.topics = next.topics.With(name, t)
+		t = catalog.NewTopic(m)
+		next.Topics = next.Topics.With(name, t)
 	}
-	s := &topicState{topic: t, meta: m, config: config, places: make([]place, m.Partitions)}
-	r.locate(s, t.now(), image)
+	s := &catalog.TopicState{Topic: t, Meta: m, Config: config, Places: make([]catalog.Place, m.Partitions)}
+	r.locate(s, t.Now(), image)
 	var errs []error
-	for _, p := range s.replicas {
+	for _, p := range s.Replicas {
 		errs = append(errs, p.Reconfigure(partitionConfig(config)))
 	}
 	return s, errors.Join(errs...)
@@ -265,20 +266,20 @@ func (r *reconciler) topic(next *table, name string, image *metadata.Image) (*to
 
 // pipeline switches a topic's write pipeline in one step. One that cannot be loaded is put in force with its
 // error: writes are refused until it can, never let through unchecked.
-func (r *reconciler) pipeline(ctx context.Context, next *table, name string, image *metadata.Image) {
-	t, m := next.topics.Get(name), image.Pipeline(name)
+func (r *reconciler) pipeline(ctx context.Context, next *catalog.Table, name string, image *metadata.Image) {
+	t, m := next.Topics.Get(name), image.Pipeline(name)
 	switch {
 	case t == nil && m == nil: // both are gone
 	case t == nil: // the topic could not be served yet
 		r.unreconciled.Pipelines = append(r.unreconciled.Pipelines, name)
 	case m == nil:
-		t.write.Clear()
-	case !current(t.write.Current(), m.Version):
-		p := r.loader.Load(ctx, writeSpec(name, m.Version, m.Stages, m.Candidate))
+		t.Write.Clear()
+	case !current(t.Write.Current(), m.Version):
+		p := r.loader.Load(ctx, catalog.WriteSpec(name, m.Version, m.Stages, m.Candidate))
 		if p.Err() != nil {
 			r.unreconciled.Pipelines = append(r.unreconciled.Pipelines, name)
 		}
-		t.write.Replace(p)
+		t.Write.Replace(p)
 	}
 }
 
@@ -288,35 +289,35 @@ func current(p *transform.Pipeline, version uint64) bool {
 }
 
 // view makes a view anew.
-func (r *reconciler) view(ctx context.Context, next *table, name string, image *metadata.Image) {
-	m, old := image.View(name), next.views.Get(name)
+func (r *reconciler) view(ctx context.Context, next *catalog.Table, name string, image *metadata.Image) {
+	m, old := image.View(name), next.Views.Get(name)
 	if m == nil {
-		next.views = next.views.Without(name)
+		next.Views = next.Views.Without(name)
 		return
 	}
-	source := next.topics.Get(m.Topic)
+	source := next.Topics.Get(m.Topic)
 	if source == nil { // the topic could not be served yet
 		r.unreconciled.Views = append(r.unreconciled.Views, name)
 		return
 	}
-	if old != nil && old.source == source && current(old.read, m.Version) {
+	if old != nil && old.Source == source && current(old.Read, m.Version) {
 		return
 	}
-	v := &view{meta: m, source: source, read: r.loader.Load(ctx, transform.Spec{
+	v := &catalog.View{Meta: m, Source: source, Read: r.loader.Load(ctx, transform.Spec{
 		Name: name, Version: m.Version, Place: abi.PlaceView, Topic: m.Topic, Output: name, Stages: m.Stages,
 	})}
-	if v.read.Err() != nil {
+	if v.Read.Err() != nil {
 		r.unreconciled.Views = append(r.unreconciled.Views, name)
 	}
-	next.views = next.views.With(name, v)
+	next.Views = next.Views.With(name, v)
 }
 
 // releaseViews gives up the pipelines of views that the new table does not have. Who fetches through one
 // finds out, and takes the new one.
-func (r *reconciler) releaseViews(old, next *table) {
-	for name := range immutable.Differing(old.views, next.views, func(a, b *view) bool { return a == b }) {
-		if v := old.views.Get(name); v != nil {
-			v.read.Release()
+func (r *reconciler) releaseViews(old, next *catalog.Table) {
+	for name := range immutable.Differing(old.Views, next.Views, func(a, b *catalog.View) bool { return a == b }) {
+		if v := old.Views.Get(name); v != nil {
+			v.Read.Release()
 		}
 	}
 }
@@ -351,18 +352,18 @@ func (r *reconciler) derive(todo metadata.Changes, image *metadata.Image) {
 // derivation is a derivation with the partitions of its source that are here.
 func (r *reconciler) derivation(m *metadata.Derivation) derive.Spec {
 	spec := derive.Spec{Derivation: m}
-	t := r.catalog.table().topics.Get(m.Topic)
+	t := r.catalog.Table().Topics.Get(m.Topic)
 	if t == nil {
 		return spec
 	}
-	s := t.now()
-	spec.Partitions = s.meta.Partitions
-	for i := range s.places {
-		if s.places[i].away() {
+	s := t.Now()
+	spec.Partitions = s.Meta.Partitions
+	for i := range s.Places {
+		if s.Places[i].Away() {
 			continue // its leader derives from it
 		}
 		at := derive.SourceAt{Number: int32(i)}
-		if p, err := s.places[i].toRead(); err != nil {
+		if p, err := s.Places[i].ToRead(); err != nil {
 			at.Err = err
 		} else {
 			at.Source = p
@@ -375,15 +376,15 @@ func (r *reconciler) derivation(m *metadata.Derivation) derive.Spec {
 // remove deletes what is left of topics that are gone, and tries again where that failed before. Who deleted a
 // topic learns that its files are not gone yet; who has made another of that name since is not concerned.
 func (r *reconciler) remove(ctx context.Context, failed failures) {
-	r.leaving = slices.DeleteFunc(r.leaving, func(s *topicState) bool {
+	r.leaving = slices.DeleteFunc(r.leaving, func(s *catalog.TopicState) bool {
 		err := r.opener.remove(s)
 		switch {
 		case err == nil:
 			return true
-		case r.catalog.table().topics.Get(s.name) == nil:
-			failed[s.name] = err
+		case r.catalog.Table().Topics.Get(s.Name) == nil:
+			failed[s.Name] = err
 		case ctx.Err() == nil:
-			r.logger.Error("the files of a deleted topic are not removed; retrying", "topic", s.name, "id", s.id, "error", err)
+			r.logger.Error("the files of a deleted topic are not removed; retrying", "topic", s.Name, "id", s.ID, "error", err)
 		}
 		return false
 	})

@@ -11,6 +11,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/wasmill/wasmill/core/broker/internal/catalog"
 	"github.com/wasmill/wasmill/core/broker/internal/request"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/internal/backoff"
@@ -30,7 +31,7 @@ const (
 // majority of the voters, without it, have read their whole logs and found them sound. One of them then has each committed entry,
 // and they can elect a leader.
 type repairer struct {
-	catalog    *catalog
+	catalog    *catalog.Catalog
 	reconciler *reconciler
 	peers      Peers                                      // nil for a broker that stays alone
 	pace       func(ctx context.Context, bytes int) error // of verifying; nil for no limit
@@ -40,12 +41,12 @@ type repairer struct {
 	scrubs  atomic.Int32  // that are due or under way
 	rebuilt atomic.Int64  // replicas since the start
 
-	attempts map[replicaID]repairAttempts // of run alone
+	attempts map[catalog.ReplicaID]repairAttempts // of run alone
 }
 
 // newRepairer completes r, whose dependencies must be set.
 func newRepairer(r *repairer) *repairer {
-	r.due, r.attempts = make(chan struct{}, 1), map[replicaID]repairAttempts{}
+	r.due, r.attempts = make(chan struct{}, 1), map[catalog.ReplicaID]repairAttempts{}
 	return r
 }
 
@@ -58,7 +59,7 @@ type repairAttempts struct {
 
 // replicaQuery asks another broker about its replica.
 type replicaQuery struct {
-	replicaID
+	catalog.ReplicaID
 	Verify bool `json:"verify"` // read the whole log first
 	Resign bool `json:"resign"` // the leader hands over to another replica
 }
@@ -99,8 +100,8 @@ func (r *repairer) run(ctx context.Context) {
 
 // scrub verifies every open replica. That may take hours, so it repairs in between, when that is due.
 func (r *repairer) scrub(ctx context.Context, due <-chan time.Time) {
-	for s := range r.catalog.states {
-		for _, p := range s.replicas {
+	for s := range r.catalog.States {
+		for _, p := range s.Replicas {
 			_ = p.Verify(ctx, r.pace) // the partition logs what it finds, and remembers damage
 			select {
 			case <-due:
@@ -114,22 +115,22 @@ func (r *repairer) scrub(ctx context.Context, due <-chan time.Time) {
 }
 
 func (r *repairer) repairAll(ctx context.Context) {
-	for s := range r.catalog.states {
-		for i := range s.places {
-			if at := &s.places[i]; at.others != nil && at.corruption() != nil {
-				r.repair(ctx, s.replicaID(i), at)
+	for s := range r.catalog.States {
+		for i := range s.Places {
+			if at := &s.Places[i]; at.Others != nil && at.Corruption() != nil {
+				r.repair(ctx, s.ReplicaID(i), at)
 			}
 		}
 	}
 }
 
 // repair has a damaged replica give up its leadership, and rebuilds it if the others allow that.
-func (r *repairer) repair(ctx context.Context, id replicaID, at *place) {
-	if at.here() {
+func (r *repairer) repair(ctx context.Context, id catalog.ReplicaID, at *catalog.Place) {
+	if at.Here() {
 		r.handOver(ctx, id, at)
 	}
 	sound := func(verify bool) bool {
-		return soundMajority(r.survey(ctx, at, replicaQuery{replicaID: id, Verify: verify}))
+		return soundMajority(r.survey(ctx, at, replicaQuery{ReplicaID: id, Verify: verify}))
 	}
 	// The first survey spares the others reading their logs in vain. The last is for what has happened while they read.
 	if time.Now().Before(r.attempts[id].next) || !sound(false) {
@@ -141,10 +142,10 @@ func (r *repairer) repair(ctx context.Context, id replicaID, at *place) {
 	}
 	// The empty replica will refuse the leader of the last term that it has seen. A handover while it is closed begins the next
 	// term in milliseconds, where the partition would wait seconds for Raft's timers.
-	if at.replica != nil {
-		_ = at.replica.Withdraw() // its files go, whatever state they are in
+	if at.Replica != nil {
+		_ = at.Replica.Withdraw() // its files go, whatever state they are in
 	}
-	r.survey(ctx, at, replicaQuery{replicaID: id, Resign: true})
+	r.survey(ctx, at, replicaQuery{ReplicaID: id, Resign: true})
 	select {
 	case r.reconciler.rebuilds <- id:
 		r.reconciler.retry() // returns when the catalog has the new replica
@@ -156,24 +157,24 @@ func (r *repairer) repair(ctx context.Context, id replicaID, at *place) {
 }
 
 // backOff notes an attempt, and forgets the other replicas that have needed none for long.
-func (r *repairer) backOff(id replicaID) {
+func (r *repairer) backOff(id catalog.ReplicaID) {
 	a, known := r.attempts[id]
 	if !known {
 		a.retries = newRetries(maxRepairPause)
 	}
 	a.next = time.Now().Add(a.retries.Next())
 	r.attempts[id] = a
-	maps.DeleteFunc(r.attempts, func(_ replicaID, a repairAttempts) bool { return time.Since(a.next) > maxRepairPause })
+	maps.DeleteFunc(r.attempts, func(_ catalog.ReplicaID, a repairAttempts) bool { return time.Since(a.next) > maxRepairPause })
 }
 
 // handOver makes a sound replica the leader, so that clients can read what is damaged here, and waits until it leads.
-func (r *repairer) handOver(ctx context.Context, id replicaID, at *place) {
-	ctx, cancel := context.WithTimeout(ctx, handOverTimeout)
+func (r *repairer) handOver(ctx context.Context, id catalog.ReplicaID, at *catalog.Place) {
+	ctx, cancel := context.WithTimeout(ctx, catalog.HandOverTimeout)
 	defer cancel()
-	query := replicaQuery{replicaID: id}
+	query := replicaQuery{ReplicaID: id}
 	for to := range r.survey(ctx, at, query) {
-		if err := at.replica.TransferLeadership(ctx, to); err != nil {
-			r.logger.Warn("a damaged replica still leads; retrying", "partition", at.name, "error", err)
+		if err := at.Replica.TransferLeadership(ctx, to); err != nil {
+			r.logger.Warn("a damaged replica still leads; retrying", "partition", at.Name, "error", err)
 			continue
 		}
 		for ctx.Err() == nil && r.survey(ctx, at, query)[to].Voters == nil {
@@ -184,19 +185,19 @@ func (r *repairer) handOver(ctx context.Context, id replicaID, at *place) {
 }
 
 // survey asks the other replicas of a partition at once, and returns the reports of the sound ones.
-func (r *repairer) survey(ctx context.Context, at *place, q replicaQuery) map[raft.ServerID]replicaReport {
+func (r *repairer) survey(ctx context.Context, at *catalog.Place, q replicaQuery) map[raft.ServerID]replicaReport {
 	query, _ := json.Marshal(q) // plain fields
 	var mu sync.Mutex           // covers sound
 	sound := map[raft.ServerID]replicaReport{}
 	var asked sync.WaitGroup
-	for _, other := range at.others.brokers {
+	for _, other := range at.Others.Brokers {
 		asked.Go(func() {
 			var report replicaReport
-			answer, err := r.peers.Call(ctx, other.id, serviceReplica, query)
+			answer, err := r.peers.Call(ctx, other.ID, serviceReplica, query)
 			if err == nil && json.Unmarshal(answer, &report) == nil && report.Sound {
 				mu.Lock()
 				defer mu.Unlock()
-				sound[other.id] = report
+				sound[other.ID] = report
 			}
 		})
 	}
@@ -236,12 +237,12 @@ func (r *repairer) serve() {
 }
 
 func (r *repairer) report(ctx context.Context, q replicaQuery) replicaReport {
-	p := r.replica(q.replicaID)
+	p := r.replica(q.ReplicaID)
 	if p == nil || !p.Sound() || q.Verify && p.Verify(ctx, r.pace) != nil {
 		return replicaReport{}
 	}
 	if q.Resign && p.Leads() {
-		ctx, cancel := context.WithTimeout(ctx, handOverTimeout)
+		ctx, cancel := context.WithTimeout(ctx, catalog.HandOverTimeout)
 		defer cancel()
 		_ = p.TransferLeadership(ctx, "") // else there will be an election
 	}
@@ -257,14 +258,14 @@ func (r *repairer) report(ctx context.Context, q replicaQuery) replicaReport {
 }
 
 // replica is the open replica of a partition; nil for none.
-func (r *repairer) replica(id replicaID) *partition.Partition {
-	t := r.catalog.table().topics.Get(id.Topic)
-	if t == nil || t.id != id.TopicID {
+func (r *repairer) replica(id catalog.ReplicaID) *partition.Partition {
+	t := r.catalog.Table().Topics.Get(id.Topic)
+	if t == nil || t.ID != id.TopicID {
 		return nil
 	}
-	at, err := t.now().place(id.Partition)
+	at, err := t.Now().Place(id.Partition)
 	if err != nil {
 		return nil
 	}
-	return at.replica
+	return at.Replica
 }

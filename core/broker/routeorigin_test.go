@@ -3,6 +3,7 @@ package broker
 import (
 	"testing"
 
+	"github.com/wasmill/wasmill/core/broker/internal/catalog"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/partition"
 	"github.com/wasmill/wasmill/core/record/recordtest"
@@ -39,7 +40,7 @@ func TestPositionOutlivesAllOthers(t *testing.T) {
 		t.Fatal(err)
 	}
 	const others, atOnce = 101_000, 1000
-	in := p.b.catalog.table().topics.Get("in").id
+	in := p.b.catalog.Table().Topics.Get("in").ID
 	for first := int64(0); first < others; first += atOnce {
 		var positions []partition.Position
 		for id := first; id < first+atOnce; id++ {
@@ -81,7 +82,7 @@ func TestRoutingEnds(t *testing.T) {
 	ended("another run", routeOrigin{run.routingKey, run.run + 2}, true)
 	ended("a run of a version before", routeOrigin{routingKey: routingKey{run.topic, 0, 78}}, true)
 	ended("an unknown producer", routeOrigin{routingKey{run.topic, 0, 78}, run.run}, true)
-	back := move(t, p.b, "in", 0, place{others: newOthers(remote{id: "2"})})
+	back := move(t, p.b, "in", 0, catalog.Place{Others: catalog.NewOthers(catalog.Remote{ID: "2"})})
 	ended("a partition elsewhere", routeOrigin{run.routingKey, run.run + 2}, false)
 	back()
 	ended("a topic that is not known yet", routeOrigin{routingKey{metadata.TopicID(99), 0, 77}, run.run}, false)

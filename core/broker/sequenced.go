@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/wasmill/wasmill/core/broker/internal/catalog"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/partition"
@@ -102,7 +103,7 @@ func (u *sequencedUnit) write(ctx context.Context) (ProducedPartition, error) {
 }
 
 func (u *sequencedUnit) key() routingKey {
-	return routingKey{topic: u.topic.id, number: u.number, producerID: u.batches[0].ProducerID()}
+	return routingKey{topic: u.topic.ID, number: u.number, producerID: u.batches[0].ProducerID()}
 }
 
 // rewritten gives the decoded records back. Should the batch be run again, it is decoded anew.
@@ -128,7 +129,7 @@ func (u *sequencedUnit) attempt(ctx context.Context, known partition.Peeked) (se
 	}
 	plan, err := transform.DecodePlan(known.Plan)
 	if err != nil {
-		return a, fmt.Errorf("produce to %q: %w", u.topic.name, err)
+		return a, fmt.Errorf("produce to %q: %w", u.topic.Name, err)
 	}
 	plan = plan.For(u.batches[0].Data, u.pipeline.Version())
 	for {
@@ -146,7 +147,7 @@ func (u *sequencedUnit) attempt(ctx context.Context, known partition.Peeked) (se
 
 func (u *sequencedUnit) rewriteBy(ctx context.Context, through *transform.Pipeline, topics transform.Topics) (transform.Rewritten, error) {
 	return u.rewrite(ctx, transform.Unit{
-		Pipeline: through, Topic: u.topic.routing(), Number: u.number, Batches: u.batches, Topics: topics,
+		Pipeline: through, Topic: u.topic.Routing(), Number: u.number, Batches: u.batches, Topics: topics,
 	})
 }
 
@@ -168,12 +169,12 @@ func (u *sequencedUnit) agree(ctx context.Context, a *sequencedAttempt, known st
 	}
 	plan, err := transform.DecodePlan(now.Plan)
 	if err != nil {
-		return fmt.Errorf("produce to %q: %w", u.topic.name, err)
+		return fmt.Errorf("produce to %q: %w", u.topic.Name, err)
 	}
 	begun, err := u.begun(ctx, plan)
 	if err != nil {
 		return errcode.From(err).Reword("produce to %q: the pipeline was replaced, and whether it has routed a part of the batch before cannot be found out: %w; "+
-			"that is possible again when the partition is served or its topic is deleted, and a new producer id goes on without it", u.topic.name, err)
+			"that is possible again when the partition is served or its topic is deleted, and a new producer id goes on without it", u.topic.Name, err)
 	}
 	if begun {
 		a.use(plan)
@@ -227,14 +228,14 @@ func (u *sequencedUnit) repeat(ctx context.Context, plan transform.Plan) (transf
 // is gone for good, and else why it cannot be run now.
 func (u *sequencedUnit) otherVersion(ctx context.Context, version uint64) (*transform.Pipeline, error) {
 	// In this order: one that is replaced in between is among the replaced ones by then.
-	p := u.topic.write.Acquire()
+	p := u.topic.Write.Acquire()
 	if p.Version() != version {
 		p.Release()
-		revision := u.image().RetiredPipeline(u.topic.name, version)
+		revision := u.image().RetiredPipeline(u.topic.Name, version)
 		if revision == nil {
 			return nil, u.routingChanged(version, fmt.Errorf("the last %d versions are kept", metadata.MaxRetiredPipelines))
 		}
-		p = u.loader.Load(ctx, writeSpec(u.topic.name, version, revision.Stages, revision.Candidate))
+		p = u.loader.Load(ctx, catalog.WriteSpec(u.topic.Name, version, revision.Stages, revision.Candidate))
 	}
 	err := p.Err()
 	if err == nil {
@@ -251,5 +252,5 @@ func (u *sequencedUnit) routingChanged(version uint64, why error) error {
 	return errcode.New(errcode.RoutingChanged,
 		"produce to %q: the batch was routed in part by version %d of the pipeline, which cannot be run any more (%w): "+
 			"what is missing cannot be written in the same way; look into the topics that it routes to, and go on under a new producer id",
-		u.topic.name, version, why)
+		u.topic.Name, version, why)
 }

@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/wasmill/wasmill/core/broker/internal/catalog"
 	"github.com/wasmill/wasmill/core/broker/internal/request"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/record/recordtest"
@@ -22,8 +23,8 @@ func TestCopiesOfABatchAtOnce(t *testing.T) {
 	older := p.request()
 	p.setPipeline("second")
 	newer := p.request()
-	back := move(t, p.b, wasmtest.CommandTopic, 1, place{others: newOthers(remote{id: "2"})})
-	key := routingKey{p.b.catalog.table().topics.Get("in").id, 0, 77}
+	back := move(t, p.b, wasmtest.CommandTopic, 1, catalog.Place{Others: catalog.NewOthers(catalog.Remote{ID: "2"})})
+	key := routingKey{p.b.catalog.Table().Topics.Get("in").ID, 0, 77}
 	locks := p.b.writer.routing
 	unlock, err := locks.lock(t.Context(), key)
 	if err != nil {
@@ -68,7 +69,7 @@ func TestFailureKeepsNoOtherPartition(t *testing.T) {
 func TestPlanChangesBeforeTheAppend(t *testing.T) {
 	p := newRoutingProducer(t, 1)
 	defer p.close()
-	in, err := replicaToRead(p.b.catalog.table().topics.Get("in").now(), 0, false)
+	in, err := catalog.ReplicaToRead(p.b.catalog.Table().Topics.Get("in").Now(), 0, false)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -106,7 +107,7 @@ func TestPlannedPartitionIsGone(t *testing.T) {
 	if err := produce(0); err != nil {
 		t.Fatal(err)
 	}
-	for _, replica := range p.b.catalog.table().topics.Get(wasmtest.CommandTopic).now().replicas {
+	for _, replica := range p.b.catalog.Table().Topics.Get(wasmtest.CommandTopic).Now().Replicas {
 		if err := replica.Delete(); err != nil {
 			t.Fatal(err)
 		}

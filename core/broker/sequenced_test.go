@@ -17,6 +17,7 @@ import (
 	"go.opentelemetry.io/otel/trace/noop"
 
 	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/broker/internal/catalog"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/partition"
@@ -224,16 +225,16 @@ func (p *routingProducer) check(topics ...string) {
 // meanwhile, and must not be deleted.
 func (p *routingProducer) hide() (show func()) {
 	name := []string{wasmtest.CommandTopic, "dead"}[p.rng.Intn(2)]
-	top := p.b.catalog.table().topics.Get(name)
-	number := p.rng.Intn(len(top.now().places))
-	set := func(at place) (before place) {
-		now := *top.now()
-		now.places = slices.Clone(now.places)
-		before, now.places[number] = now.places[number], at
-		top.state.Store(&now)
+	top := p.b.catalog.Table().Topics.Get(name)
+	number := p.rng.Intn(len(top.Now().Places))
+	set := func(at catalog.Place) (before catalog.Place) {
+		now := *top.Now()
+		now.Places = slices.Clone(now.Places)
+		before, now.Places[number] = now.Places[number], at
+		top.State.Store(&now)
 		return before
 	}
-	before := set(place{name: "elsewhere", others: newOthers(remote{id: "2"})})
+	before := set(catalog.Place{Name: "elsewhere", Others: catalog.NewOthers(catalog.Remote{ID: "2"})})
 	return func() { set(before) }
 }
 
@@ -295,7 +296,7 @@ func TestRoutedOnceThroughChanges(t *testing.T) {
 // plan is the one by which the producer's batches are routed.
 func (p *routingProducer) plan() string {
 	p.t.Helper()
-	in, err := replicaToRead(p.b.catalog.table().topics.Get("in").now(), 0, false)
+	in, err := catalog.ReplicaToRead(p.b.catalog.Table().Topics.Get("in").Now(), 0, false)
 	if err != nil {
 		p.t.Fatal(err)
 	}
@@ -313,14 +314,14 @@ func (p *routingProducer) run() routeOrigin {
 	if err != nil {
 		p.t.Fatal(err)
 	}
-	return routeOrigin{routingKey{p.b.catalog.table().topics.Get("in").id, 0, 77}, routing.Run}
+	return routeOrigin{routingKey{p.b.catalog.Table().Topics.Get("in").ID, 0, 77}, routing.Run}
 }
 
 // begin writes into a partition that is routed to what a first attempt of the next batch would have left there.
 func (p *routingProducer) begin(number int32) {
 	p.t.Helper()
-	t := p.b.catalog.table().topics.Get(wasmtest.CommandTopic).now()
-	d, err := p.b.writer.find(t.routing(), number)
+	t := p.b.catalog.Table().Topics.Get(wasmtest.CommandTopic).Now()
+	d, err := p.b.writer.find(t.Routing(), number)
 	if err != nil {
 		p.t.Fatal(err)
 	}
@@ -412,7 +413,7 @@ func TestDestinationIsUnknown(t *testing.T) {
 	}
 	p.setPipeline("second")
 	before := p.plan()
-	back := move(t, p.b, wasmtest.CommandTopic, 1, place{others: newOthers(remote{id: "2"})})
+	back := move(t, p.b, wasmtest.CommandTopic, 1, catalog.Place{Others: catalog.NewOthers(catalog.Remote{ID: "2"})})
 	if err := p.produce(); !errcode.Is(err, errcode.NotLeaderOrFollower) {
 		t.Errorf("with a destination that cannot be asked: %v", err)
 	}
@@ -430,8 +431,8 @@ func TestDestinationIsUnknown(t *testing.T) {
 func TestOneRequestRoutes(t *testing.T) {
 	p := newRoutingProducer(t, 1)
 	defer p.close()
-	in := p.b.catalog.table().topics.Get("in")
-	unlock, err := p.b.writer.routing.lock(t.Context(), routingKey{in.id, 0, 77})
+	in := p.b.catalog.Table().Topics.Get("in")
+	unlock, err := p.b.writer.routing.lock(t.Context(), routingKey{in.ID, 0, 77})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -439,7 +440,7 @@ func TestOneRequestRoutes(t *testing.T) {
 	defer cancel()
 	_, err = p.b.ProduceBatches(ctx, "in", 0, p.batch())
 	wantCode(t, "while another request routes", err, errcode.RequestTimedOut)
-	if other, err := p.b.writer.routing.lock(t.Context(), routingKey{in.id, 0, 78}); err != nil {
+	if other, err := p.b.writer.routing.lock(t.Context(), routingKey{in.ID, 0, 78}); err != nil {
 		t.Errorf("another producer: %v", err)
 	} else {
 		other()

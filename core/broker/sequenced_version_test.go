@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/broker/internal/catalog"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/record/recordtest"
 	"github.com/wasmill/wasmill/wasm/wasmtest"
@@ -41,7 +42,7 @@ func (p *routingProducer) request() func(ctx context.Context) error {
 // produceInPart produces the next batch, of which one of a topic's two partitions gets nothing.
 func (p *routingProducer) produceInPart(topicName string, without int32) {
 	p.t.Helper()
-	back := move(p.t, p.b, topicName, without, place{others: newOthers(remote{id: "2"})})
+	back := move(p.t, p.b, topicName, without, catalog.Place{Others: catalog.NewOthers(catalog.Remote{ID: "2"})})
 	defer back()
 	wantCode(p.t, "a batch for a partition that is elsewhere", p.produce(), errcode.NotLeaderOrFollower)
 	if values, err := fetchOne(p.t, p.b, topicName, 1-without); err != nil || len(values) == 0 {
@@ -115,7 +116,7 @@ func TestRoutedTopicIsRemade(t *testing.T) {
 		_, err := b.ProduceBatches(t.Context(), "in", 0, batch)
 		return err
 	}
-	back := move(t, b, "remade", 0, place{others: newOthers(remote{id: "2"})})
+	back := move(t, b, "remade", 0, catalog.Place{Others: catalog.NewOthers(catalog.Remote{ID: "2"})})
 	wantCode(t, "the first attempt", produce(), errcode.NotLeaderOrFollower)
 	back()
 	if err := b.DeleteTopic(t.Context(), "remade"); err != nil {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/wasmill/wasmill/core/broker/internal/catalog"
 	"github.com/wasmill/wasmill/core/broker/internal/shape"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/partition"
@@ -19,7 +20,7 @@ type source struct {
 	number  int32
 	replica *partition.Partition
 	through *transform.Pipeline // a view's, or the request's own; nil for none
-	guests  *guests             // memory for it
+	guests  *catalog.Guests     // memory for it
 	at      int64               // scanned to: moves past records that a pipeline leaves out
 	err     error               // why there is nothing to read; then the fields above may be unset
 }
@@ -37,14 +38,14 @@ func (r *reader) openSources(ctx context.Context, req *FetchRequest) []source {
 func (r *reader) openSource(ctx context.Context, fp FetchPartition, followers bool) source {
 	s := source{name: fp.Topic, number: fp.Partition, at: fp.Offset}
 	for {
-		t, v, err := r.source(fp.Topic)
+		t, v, err := r.Source(fp.Topic)
 		if err == nil && v != nil && !r.fresh.isCurrent() { // it may show less by now
 			if err = r.fresh.awaitCurrent(ctx); err == nil {
 				continue
 			}
 		}
 		if err == nil {
-			s.replica, err = replicaToRead(t, fp.Partition, followers)
+			s.replica, err = catalog.ReplicaToRead(t, fp.Partition, followers)
 		}
 		switch {
 		case err != nil:
@@ -52,11 +53,11 @@ func (r *reader) openSource(ctx context.Context, fp FetchPartition, followers bo
 			err = errcode.New(errcode.InvalidRequest, "fetch %q: a view has its own pipeline; name its topic to run another", fp.Topic)
 		case len(fp.Stages) > 0:
 			s.guests = r.ownPipelines
-			s.through, err = r.adHoc(ctx, t.name, fp)
-		case v != nil && v.read.Err() != nil:
-			err = v.read.Err()
-		case v != nil && v.read.Acquire():
-			s.through, s.guests = v.read, r.guests.of(&v.guests)
+			s.through, err = r.adHoc(ctx, t.Name, fp)
+		case v != nil && v.Read.Err() != nil:
+			err = v.Read.Err()
+		case v != nil && v.Read.Acquire():
+			s.through, s.guests = v.Read, r.guests.Of(&v.Guests)
 		case v != nil && r.lifetime.Err() == nil:
 			// The view's pipeline was closed between the look at the table and Acquire, because the view was
 			// replaced or deleted: the table says so already, as pipelines are closed after it is published.
@@ -82,7 +83,7 @@ func (r *reader) renew(ctx context.Context, req *FetchRequest, sources []source)
 		if s.through == nil || len(parts[i].Stages) > 0 {
 			continue
 		}
-		if _, v, err := r.source(s.name); err == nil && v != nil && v.read == s.through {
+		if _, v, err := r.Source(s.name); err == nil && v != nil && v.Read == s.through {
 			continue
 		}
 		s.through.Release()
@@ -107,21 +108,21 @@ func closeSources(sources []source) {
 
 // ResolveOffset implements broker.Broker.ResolveOffset.
 func (r *reader) ResolveOffset(ctx context.Context, name string, number int32, spec OffsetSpec) (int64, error) {
-	t, _, err := r.catalog.source(name)
+	t, _, err := r.Catalog.Source(name)
 	if r.fresh.mayKnow(ctx, &err, name) {
-		t, _, err = r.catalog.source(name)
+		t, _, err = r.Catalog.Source(name)
 	}
 	if err != nil {
 		return 0, err
 	}
-	at, err := t.place(number)
+	at, err := t.Place(number)
 	if err != nil {
 		return 0, err
 	}
-	if spec.At == OffsetEarliest && !at.here() && at.replica != nil && !r.leaders.hasQuorum(at) {
+	if spec.At == OffsetEarliest && !at.Here() && at.Replica != nil && !r.leaders.hasQuorum(at) {
 		return resolveHere(ctx, at, spec) // as the fetch will be answered here
 	}
-	for !at.here() {
+	for !at.Here() {
 		m := peerapi.Resolve{Topic: name, Number: number, At: uint8(spec.At), TimeMs: wholeMs(spec.Time)}
 		var answer peerapi.Offset
 		if _, err := r.leaders.ask(ctx, at, question{call: peerapi.CallResolve, message: &m, repeatable: true}, &answer); !errors.Is(err, errHere) {
@@ -134,8 +135,8 @@ func (r *reader) ResolveOffset(ctx context.Context, name string, number int32, s
 // wholeMs is the first whole millisecond that is not before t: records know no smaller ones.
 func wholeMs(t time.Time) int64 { return t.Add(time.Millisecond - 1).UnixMilli() }
 
-func resolveHere(ctx context.Context, at *place, spec OffsetSpec) (int64, error) {
-	p, err := at.toRead()
+func resolveHere(ctx context.Context, at *catalog.Place, spec OffsetSpec) (int64, error) {
+	p, err := at.ToRead()
 	if err != nil {
 		return 0, err
 	}

@@ -213,7 +213,7 @@ func TestPartitionThatIsNotReadyYet(t *testing.T) {
 	connect := b.opener.transport
 	b.opener.transport = func(name string) group.Transport { return slowStart{connect(name), slow} }
 	makeTopic(t, b, "slow", 1)
-	replica := b.catalog.table().topics.Get("slow").now().places[0].replica
+	replica := b.catalog.Table().Topics.Get("slow").Now().Places[0].Replica
 	_, err := b.ProduceBatches(t.Context(), "slow", 0, recordtest.Batch(t, "refused"))
 	wantCode(t, "produce", err, errcode.NotLeaderOrFollower)
 	if err := b.Ready(); err != nil {
@@ -226,7 +226,7 @@ func TestPartitionThatIsNotReadyYet(t *testing.T) {
 		return err == nil
 	})
 	await(t, b, "slow", 0, "first")
-	if b.catalog.table().topics.Get("slow").now().places[0].replica != replica {
+	if b.catalog.Table().Topics.Get("slow").Now().Places[0].Replica != replica {
 		t.Error("the partition was opened again")
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 	"github.com/hashicorp/raft"
 
+	"github.com/wasmill/wasmill/core/broker/internal/catalog"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/reassign"
 )
@@ -17,7 +18,7 @@ import (
 // succession gives the elector and the mover their view of Raft groups and of the other brokers.
 type succession struct {
 	member  *membership
-	catalog *catalog
+	catalog *catalog.Catalog
 }
 
 // opinionTimeout is how long other brokers may take to say whether they reach one that this broker does not.
@@ -29,14 +30,14 @@ func (svc *succession) groups(yield func(reassign.Group) bool) {
 	if len(metadata.Successors) > 1 && !yield(metadata) {
 		return
 	}
-	for t := range svc.catalog.states {
-		for i := range t.places {
-			at := &t.places[i]
-			if at.others == nil || at.replica == nil || at.replica.Failure() != nil {
+	for t := range svc.catalog.States {
+		for i := range t.Places {
+			at := &t.Places[i]
+			if at.Others == nil || at.Replica == nil || at.Replica.Failure() != nil {
 				continue
 			}
 			g := reassign.Group{
-				Name: at.name, Successors: successors(at), Leader: at.replica.Leader, Campaign: at.replica.Campaign,
+				Name: at.Name, Successors: successors(at), Leader: at.Replica.Leader, Campaign: at.Replica.Campaign,
 			}
 			if !yield(g) {
 				return
@@ -47,12 +48,12 @@ func (svc *succession) groups(yield func(reassign.Group) bool) {
 
 // successors are the replicas of a partition in the order in which they stand for election. Who follows the preferred leader
 // differs by partition, so that what a lost broker led is shared among the others.
-func successors(at *place) []string {
-	all := at.assignment.Replicas
+func successors(at *catalog.Place) []string {
+	all := at.Assignment.Replicas
 	if len(all) < 3 {
 		return all
 	}
-	next := 1 + xxhash.Sum64String(at.name)%uint64(len(all)-1)
+	next := 1 + xxhash.Sum64String(at.Name)%uint64(len(all)-1)
 	return slices.Concat(all[:1], all[next:], all[1:next])
 }
 
@@ -146,14 +147,14 @@ func (svc *succession) answerReaches(_ context.Context, _ raft.ServerID, id []by
 // What the metadata says is the newest, which the catalog may not have yet.
 func (svc *succession) led(yield func(reassign.Partition) bool) {
 	image := svc.member.meta.Image()
-	for t := range svc.catalog.states {
-		m := image.TopicByID(t.id)
-		for i := range t.places {
-			at := &t.places[i]
-			if m == nil || at.replica == nil || !at.replica.Leads() {
+	for t := range svc.catalog.States {
+		m := image.TopicByID(t.ID)
+		for i := range t.Places {
+			at := &t.Places[i]
+			if m == nil || at.Replica == nil || !at.Replica.Leads() {
 				continue
 			}
-			p := reassign.Partition{Topic: t.id, Number: int32(i), Name: at.name, Assignment: image.Assignment(m, int32(i)), Replica: at.replica}
+			p := reassign.Partition{Topic: t.ID, Number: int32(i), Name: at.Name, Assignment: image.Assignment(m, int32(i)), Replica: at.Replica}
 			if len(p.Assignment.Replicas) > 0 && !yield(p) {
 				return
 			}

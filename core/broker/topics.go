@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/broker/internal/catalog"
 	"github.com/wasmill/wasmill/core/broker/internal/request"
 	"github.com/wasmill/wasmill/core/controller"
 	"github.com/wasmill/wasmill/core/errcode"
@@ -26,7 +27,7 @@ type topicService struct {
 	directory *directory
 	leaders   *leaders
 	meta      *controller.Controller
-	catalog   *catalog
+	catalog   *catalog.Catalog
 	fresh     *freshness
 	changes   *proposer
 	writer    *writer
@@ -35,7 +36,7 @@ type topicService struct {
 
 // CreateTopic implements broker.Broker.CreateTopic.
 func (svc *topicService) CreateTopic(ctx context.Context, spec api.TopicSpec) (*api.Topic, error) {
-	if err := refuseInternal(spec.Name); err != nil {
+	if err := catalog.RefuseInternal(spec.Name); err != nil {
 		return nil, err
 	}
 	if err := svc.createTopic(ctx, spec); err != nil {
@@ -57,7 +58,7 @@ func (svc *topicService) createTopic(ctx context.Context, spec api.TopicSpec) er
 
 // AlterTopic implements broker.Broker.AlterTopic.
 func (svc *topicService) AlterTopic(ctx context.Context, name string, change api.TopicChange) (*api.Topic, error) {
-	if err := refuseInternal(name); err != nil {
+	if err := catalog.RefuseInternal(name); err != nil {
 		return nil, err
 	}
 	err := svc.place(ctx, name, func(image *metadata.Image, unreachable []string) (metadata.Command, [][]string) {
@@ -113,7 +114,7 @@ func defaultReplication(image *metadata.Image) int16 {
 
 // DeleteTopic implements broker.Broker.DeleteTopic.
 func (svc *topicService) DeleteTopic(ctx context.Context, name string) error {
-	if err := refuseInternal(name); err != nil {
+	if err := catalog.RefuseInternal(name); err != nil {
 		return err
 	}
 	_, err := svc.changes.serve(ctx, metadata.DeleteTopic{Name: name}, name)
@@ -122,11 +123,11 @@ func (svc *topicService) DeleteTopic(ctx context.Context, name string) error {
 
 // DeleteRecords implements broker.Broker.DeleteRecords.
 func (svc *topicService) DeleteRecords(ctx context.Context, name string, number int32, before int64) (int64, error) {
-	t, err := svc.catalog.topic(name)
+	t, err := svc.catalog.Writable(name)
 	if err != nil {
 		return 0, err
 	}
-	d, err := svc.writer.find(t.routing(), number)
+	d, err := svc.writer.find(t.Routing(), number)
 	if err != nil {
 		return 0, err
 	}
@@ -140,18 +141,18 @@ func (svc *topicService) DeleteRecords(ctx context.Context, name string, number 
 // Topics implements broker.Broker.Topics.
 func (svc *topicService) Topics(ctx context.Context) ([]api.Topic, error) {
 	elsewhere := svc.measureElsewhere(ctx)
-	tab, infos := svc.catalog.table(), []api.Topic{}
+	tab, infos := svc.catalog.Table(), []api.Topic{}
 	for _, m := range svc.meta.Image().Topics() {
-		topic := tab.topics.Get(m.Name)
-		if topic == nil || keptIn(m.Name) != "" {
+		topic := tab.Topics.Get(m.Name)
+		if topic == nil || catalog.KeptIn(m.Name) != "" {
 			continue
 		}
-		t := topic.now()
-		info := t.describe()
-		for i := range t.places {
-			at := &t.places[i]
-			records, bytes := at.size()
-			if told, ok := elsewhere[partitionID{t.id, int32(i)}]; ok && !at.here() {
+		t := topic.Now()
+		info := t.Describe()
+		for i := range t.Places {
+			at := &t.Places[i]
+			records, bytes := at.Size()
+			if told, ok := elsewhere[partitionID{t.ID, int32(i)}]; ok && !at.Here() {
 				records, bytes = told.Records, told.Bytes
 			}
 			info.Records += records
@@ -197,19 +198,19 @@ func (svc *topicService) measureElsewhere(ctx context.Context) map[partitionID]p
 
 // Topic implements broker.Broker.Topic.
 func (svc *topicService) Topic(ctx context.Context, name string) (*api.Topic, error) {
-	t, v, err := svc.catalog.source(name)
+	t, v, err := svc.catalog.Source(name)
 	if svc.fresh.mayKnow(ctx, &err, name) {
-		t, v, err = svc.catalog.source(name)
+		t, v, err = svc.catalog.Source(name)
 	}
 	if err != nil {
 		return nil, err
 	}
-	info := t.describe()
+	info := t.Describe()
 	if v != nil {
-		info.Name, info.ViewOf, info.PipelineVersion = name, t.name, v.meta.Version
+		info.Name, info.ViewOf, info.PipelineVersion = name, t.Name, v.Meta.Version
 	}
-	for i := range t.places {
-		info.State = append(info.State, t.places[i].describe(int32(i), svc.id))
+	for i := range t.Places {
+		info.State = append(info.State, t.Places[i].Describe(int32(i), svc.id))
 	}
 	svc.askStates(ctx, t, info.State)
 	for _, s := range info.State {
@@ -223,7 +224,7 @@ func (svc *topicService) Topic(ctx context.Context, name string) (*api.Topic, er
 const describeWait = 2 * time.Second
 
 // askStates replaces the states of partitions that other brokers lead by what those say.
-func (svc *topicService) askStates(ctx context.Context, t *topicState, states []api.PartitionState) {
+func (svc *topicService) askStates(ctx context.Context, t *catalog.TopicState, states []api.PartitionState) {
 	if svc.leaders.peers == nil {
 		return
 	}
@@ -232,15 +233,15 @@ func (svc *topicService) askStates(ctx context.Context, t *topicState, states []
 	var asked []raft.ServerID
 	var wait sync.WaitGroup
 	var mu sync.Mutex // covers states
-	for i := range t.places {
-		at := &t.places[i]
-		if at.here() || slices.Contains(asked, at.leader().id) {
+	for i := range t.Places {
+		at := &t.Places[i]
+		if at.Here() || slices.Contains(asked, at.Leader().ID) {
 			continue
 		}
-		to := at.leader().id
+		to := at.Leader().ID
 		asked = append(asked, to)
 		wait.Go(func() {
-			m := peerapi.Describe{Partition: peerapi.Partition{TopicID: uint64(t.id), Topic: t.name}}
+			m := peerapi.Describe{Partition: peerapi.Partition{TopicID: uint64(t.ID), Topic: t.Name}}
 			var answer peerapi.Described
 			if _, err := svc.leaders.call(ctx, to, question{call: peerapi.CallDescribe, message: &m}, &answer); err != nil {
 				return
@@ -259,10 +260,10 @@ func (svc *topicService) askStates(ctx context.Context, t *topicState, states []
 
 // EachPartition implements broker.Broker.EachPartition.
 func (svc *topicService) EachPartition(visit func(topic string, state api.PartitionState)) {
-	for t := range svc.catalog.states {
-		for i := range t.places {
-			if at := &t.places[i]; !at.away() {
-				visit(t.name, at.describe(int32(i), svc.id))
+	for t := range svc.catalog.States {
+		for i := range t.Places {
+			if at := &t.Places[i]; !at.Away() {
+				visit(t.Name, at.Describe(int32(i), svc.id))
 			}
 		}
 	}
@@ -270,10 +271,10 @@ func (svc *topicService) EachPartition(visit func(topic string, state api.Partit
 
 // EachComparison implements broker.Broker.EachComparison.
 func (svc *topicService) EachComparison(visit func(topic string, found rollout.Comparison)) {
-	for t := range svc.catalog.states {
-		if r := t.write.Current().Rollout(); r != nil {
+	for t := range svc.catalog.States {
+		if r := t.Write.Current().Rollout(); r != nil {
 			if found := r.Status().Comparison; found != nil {
-				visit(t.name, *found)
+				visit(t.Name, *found)
 			}
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/broker/internal/catalog"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/partition"
@@ -37,7 +38,7 @@ type transactions struct {
 // connect completes the zero value and registers it with h. It is not a constructor, because the writer of h needs x.
 func (x *transactions) connect(h *host, g *groups) {
 	x.groups = g
-	x.topic, x.needs = transactionsTopic, transactionsVersion
+	x.topic, x.needs = catalog.TransactionsTopic, transactionsVersion
 	x.start = func(p *partition.Partition, logger *slog.Logger) *txn.Coordinator {
 		c := txn.New(p, x, &x.counts, logger)
 		c.UseBudget(h.stateBudget)
@@ -134,7 +135,7 @@ func (x *transactions) Transactions(ctx context.Context) (all []api.TransactionS
 	if err != nil {
 		return nil, err
 	}
-	for number := range t.meta.Partitions {
+	for number := range t.Meta.Partitions {
 		answer, err := x.ask(ctx, t, number, &txn.Request{Do: txn.List})
 		if err != nil {
 			return nil, err

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/broker/internal/catalog"
 	"github.com/wasmill/wasmill/core/broker/internal/shape"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/partition"
@@ -175,13 +176,13 @@ func routingCluster(t *testing.T) *wiredCluster {
 		stages := pushCommands(t, b)
 		stages[0].OnError, stages[0].DeadLetterTopic = api.OnErrorDeadLetter, "dead"
 		transactAs(t, b, "x")
-		for number, p := range b.catalog.table().topics.Get(transactionsTopic).now().replicas {
-			c.opened[fmt.Sprint(b.id, transactionsTopic, number)] = p
+		for number, p := range b.catalog.Table().Topics.Get(catalog.TransactionsTopic).Now().Replicas {
+			c.opened[fmt.Sprint(b.id, catalog.TransactionsTopic, number)] = p
 		}
 		return third(b.SetPipeline(t.Context(), "orders", api.PipelineSpec{Stages: stages}, nil))
 	})
 	c.lead(t, "other", 0, 1)
-	c.lead(t, transactionsTopic, partitionOf("x"), 0)
+	c.lead(t, catalog.TransactionsTopic, partitionOf("x"), 0)
 	return c
 }
 
@@ -221,7 +222,7 @@ func TestNoTransactionHangs(t *testing.T) {
 	makeTopic(t, b, "gone", 1)
 	x, m, lost := transactAs(t, b, "x"), joinAs(t, b, "g", "m", "orders"), record.Transaction{ProducerID: 7}
 	m.expect(0)
-	p := b.catalog.table().topics.Get("orders").now().places[0].replica
+	p := b.catalog.Table().Topics.Get("orders").Now().Places[0].Replica
 	_, err := p.Append(ctx, partition.Append{Data: kafkaBatch(t, lost, "hanging"), Registered: true})
 	if err := errors.Join(err, b.transactions.Stage(ctx, lost, "g", m.at)); err != nil {
 		t.Fatal(err)
@@ -252,7 +253,7 @@ func TestForgedTransactions(t *testing.T) {
 	b, ctx := start(t, Options{}), t.Context()
 	makeTopic(t, b, "orders", 1)
 	view := api.ViewSpec{Topic: "orders", Stages: pushCommands(t, b)}
-	wantCode(t, "a view as the coordinator's log", third(b.PutView(ctx, transactionsTopic, view, nil)), errcode.InvalidTopic)
+	wantCode(t, "a view as the coordinator's log", third(b.PutView(ctx, catalog.TransactionsTopic, view, nil)), errcode.InvalidTopic)
 	x := transactAs(t, b, "x")
 	id, plain := x.tx.ProducerID, recordtest.Batch(t, "forged")
 	for what, c := range map[string]struct {
@@ -269,7 +270,7 @@ func TestForgedTransactions(t *testing.T) {
 	} {
 		wantCode(t, what, second(b.ProduceBatches(ctx, "orders", 0, c.body)), c.want)
 	}
-	wantCode(t, "the coordinator's log", second(b.ProduceBatches(ctx, transactionsTopic, 0, plain)), errcode.InvalidTopic)
+	wantCode(t, "the coordinator's log", second(b.ProduceBatches(ctx, catalog.TransactionsTopic, 0, plain)), errcode.InvalidTopic)
 	ahead := recordtest.Build(t, recordtest.Sequence(id, 99, 0), recordtest.Values("plain")...)
 	wantCode(t, "an idempotent batch", second(b.ProduceBatchesIn(ctx, x.tx, "orders", 0, ahead)), errcode.InvalidRequest)
 	x.abort() // the refused writes have aborted it

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/broker/internal/catalog"
 	"github.com/wasmill/wasmill/core/broker/internal/shape"
 	"github.com/wasmill/wasmill/core/controller"
 	"github.com/wasmill/wasmill/core/errcode"
@@ -16,7 +17,7 @@ import (
 type transformService struct {
 	peers   Peers
 	meta    *controller.Controller
-	catalog *catalog
+	catalog *catalog.Catalog
 	fresh   *freshness
 	changes *proposer
 	loader  *transform.Loader
@@ -25,7 +26,7 @@ type transformService struct {
 // SetPipeline implements broker.Broker.SetPipeline.
 func (svc *transformService) SetPipeline(ctx context.Context, topicName string, spec api.PipelineSpec, expected *uint64) (p *api.Pipeline, created bool, err error) {
 	stages, candidate := shape.StoredStages(spec.Stages), shape.StoredCandidate(spec.Candidate)
-	if err := svc.checkStages(ctx, writeSpec(topicName, 0, stages, candidate)); err != nil {
+	if err := svc.checkStages(ctx, catalog.WriteSpec(topicName, 0, stages, candidate)); err != nil {
 		return nil, false, err
 	}
 	r, err := svc.changes.serve(ctx, metadata.SetPipeline{
@@ -54,9 +55,9 @@ func (svc *transformService) newestWithTopic(ctx context.Context, topicName stri
 	if err := svc.fresh.refresh(ctx); err != nil {
 		return nil, err
 	}
-	_, err := svc.catalog.topic(topicName)
+	_, err := svc.catalog.Writable(topicName)
 	if svc.fresh.mayKnow(ctx, &err, topicName) {
-		_, err = svc.catalog.topic(topicName)
+		_, err = svc.catalog.Writable(topicName)
 	}
 	return svc.meta.Image(), err
 }
@@ -86,7 +87,7 @@ func (svc *transformService) DeletePipeline(ctx context.Context, topicName strin
 
 // PutView implements broker.Broker.PutView.
 func (svc *transformService) PutView(ctx context.Context, name string, spec api.ViewSpec, expected *uint64) (v *api.View, created bool, err error) {
-	if err := refuseInternal(name); err != nil {
+	if err := catalog.RefuseInternal(name); err != nil {
 		return nil, false, err
 	}
 	stages := shape.StoredStages(spec.Stages)
@@ -112,8 +113,8 @@ func (svc *transformService) View(_ context.Context, name string) (*api.View, er
 
 func (svc *transformService) describeView(m *metadata.View) *api.View {
 	info := shape.View(m)
-	if v := svc.catalog.table().views.Get(m.Name); v != nil {
-		info.Error, info.Failures, info.Stats = loaded(v.read)
+	if v := svc.catalog.Table().Views.Get(m.Name); v != nil {
+		info.Error, info.Failures, info.Stats = loaded(v.Read)
 	}
 	return info
 }

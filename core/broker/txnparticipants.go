@@ -8,6 +8,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/broker/internal/catalog"
 	"github.com/wasmill/wasmill/core/broker/internal/request"
 	"github.com/wasmill/wasmill/core/coordinator"
 	"github.com/wasmill/wasmill/core/errcode"
@@ -93,7 +94,7 @@ func (x *transactions) Append(ctx context.Context, p *partition.Partition, is pe
 // watch aborts hanging transactions until ctx ends.
 func (x *transactions) watch(ctx context.Context) {
 	for request.Rest(ctx, checkTransactionsEvery); ctx.Err() == nil; request.Rest(ctx, checkTransactionsEvery) {
-		if x.catalog.table().topics.Get(transactionsTopic) != nil {
+		if x.catalog.Table().Topics.Get(catalog.TransactionsTopic) != nil {
 			x.retryFailures(ctx)
 			x.abortHanging(ctx)
 		}
@@ -123,13 +124,13 @@ func (x *transactions) abortHanging(ctx context.Context) {
 
 // eachWaiting calls visit for the partitions and groups that this broker leads, with each transaction that is open there.
 func (x *transactions) eachWaiting(visit func(record.Transaction, txn.Participant)) {
-	for s := range x.catalog.states {
-		for number, p := range s.replicas {
+	for s := range x.catalog.States {
+		for number, p := range s.Replicas {
 			if !p.Leads() {
 				continue
 			}
 			for _, t := range p.OpenTransactions() {
-				visit(t, txn.Participant{TopicID: uint64(s.id), Topic: s.name, Partition: number})
+				visit(t, txn.Participant{TopicID: uint64(s.ID), Topic: s.Name, Partition: number})
 			}
 		}
 	}

@@ -55,7 +55,7 @@ func (r *produceRequest) checkTransaction(b record.Batch, index int) error {
 	}
 	return errcode.New(errcode.InvalidRequest,
 		"produce to %q: batch %d has another producer, epoch or transaction than the request; send it in one of its own, or copies with ?producer=none",
-		r.topic.name, index).With("batch", index)
+		r.topic.Name, index).With("batch", index)
 }
 
 // enlisted is batches as they are appended: as a part of the request's transaction, if it has one.

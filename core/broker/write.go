@@ -9,6 +9,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/wasmill/wasmill/core/admission"
+	"github.com/wasmill/wasmill/core/broker/internal/catalog"
 	"github.com/wasmill/wasmill/core/broker/internal/request"
 	"github.com/wasmill/wasmill/core/partition"
 	"github.com/wasmill/wasmill/core/transform"
@@ -17,14 +18,14 @@ import (
 // write is what a request writes to one partition, and where that is.
 type write struct {
 	transform.Part
-	where *place
+	where *catalog.Place
 }
 
 // locate finds the places of the parts. A partition that is not served here fails when it is written, alone.
 func (r *produceRequest) locate(parts []transform.Part) ([]write, error) {
 	writes := r.few.writes[:0]
 	for _, p := range parts {
-		at, err := r.topic.place(p.Number)
+		at, err := r.topic.Place(p.Number)
 		if err != nil {
 			return nil, err
 		}
@@ -43,9 +44,9 @@ func (r *produceRequest) produce(ctx context.Context, parts []transform.Part, ca
 	if err := r.hold(3*came.bytes + came.records*admission.RecordBytes); err != nil {
 		return nil, err
 	}
-	ctx, ph := r.phases.Begin(ctx, request.PhaseProduce, r.topic.name, AnyPartition)
+	ctx, ph := r.phases.Begin(ctx, request.PhaseProduce, r.topic.Name, AnyPartition)
 	defer func() { ph.End(err) }()
-	r.observer.Received(r.topic.name, came.batches, came.records, came.bytes)
+	r.observer.Received(r.topic.Name, came.batches, came.records, came.bytes)
 	if err = r.pipeline.Err(); err != nil {
 		return nil, err
 	}
@@ -63,7 +64,7 @@ func (r *produceRequest) produce(ctx context.Context, parts []transform.Part, ca
 		}
 		_ = g.Wait() // outcomes carry their own errors
 	}
-	r.observer.Produced(r.topic.name, &r.out.result)
+	r.observer.Produced(r.topic.Name, &r.out.result)
 	result, err := r.out.finish()
 	return result, err
 }
@@ -92,15 +93,15 @@ func (r *produceRequest) writeLater(ctx context.Context, w write, left []transfo
 // attempt writes a part, here or at the broker that leads. Batches are left if this broker has ceased to lead before they
 // had any effect, with the error that says so.
 func (r *produceRequest) attempt(ctx context.Context, w write) (left []transform.Batch, err error) {
-	if !w.where.here() {
+	if !w.where.Here() {
 		if r.relayed {
-			return w.Batches, w.where.elsewhere()
+			return w.Batches, w.where.Elsewhere()
 		}
 		if r.forward(ctx, w) {
 			return nil, nil
 		}
 	}
-	p, err := w.where.toWrite()
+	p, err := w.where.ToWrite()
 	switch {
 	case err != nil:
 		r.out.add(ProducedPartition{Partition: w.Number}, err)
@@ -122,7 +123,7 @@ func (r *produceRequest) appendPlain(ctx context.Context, p *partition.Partition
 		}
 		sent := sentRecords(unit)
 		appended, err := r.append(ctx, p, w.Number, partition.Append{Data: transform.Join(unit)})
-		if w.where.ceased(err) {
+		if w.where.Ceased(err) {
 			return w.Batches[done:], err
 		}
 		done += len(unit)
@@ -144,8 +145,8 @@ func (r *produceRequest) appendPlain(ctx context.Context, p *partition.Partition
 func (r *produceRequest) appendTransformed(ctx context.Context, p *partition.Partition, w write) (left []transform.Batch, err error) {
 	units := transform.Units(w.Batches)
 	for i, batches := range units {
-		if i > 0 && !w.where.here() {
-			return w.Batches[i:], w.where.elsewhere() // a unit of several is the only one
+		if i > 0 && !w.where.Here() {
+			return w.Batches[i:], w.where.Elsewhere() // a unit of several is the only one
 		}
 		write := r.appendRewritten
 		if batches[0].ProducerID() >= 0 {
@@ -176,7 +177,7 @@ func sentRecords(batches []transform.Batch) SentRecords {
 func (r *produceRequest) appendRewritten(ctx context.Context, p *partition.Partition, number int32, batches []transform.Batch, last bool) (ProducedPartition, error) {
 	done := ProducedPartition{Partition: number, BaseOffset: -1, Consecutive: batches[0].Data == nil}
 	all, err := r.rewrite(ctx, transform.Unit{
-		Pipeline: r.pipeline, Topic: r.topic.routing(), Number: number, Batches: batches, Topics: r.destinations,
+		Pipeline: r.pipeline, Topic: r.topic.Routing(), Number: number, Batches: batches, Topics: r.destinations,
 	})
 	if err != nil {
 		return done, err
@@ -200,7 +201,7 @@ func (r *produceRequest) appendRewritten(ctx context.Context, p *partition.Parti
 
 // rewrite runs batches that are appended at once through a pipeline.
 func (r *produceRequest) rewrite(ctx context.Context, unit transform.Unit) (done transform.Rewritten, err error) {
-	ctx, ph := r.phases.Begin(ctx, request.PhasePipeline, r.topic.name, unit.Number)
+	ctx, ph := r.phases.Begin(ctx, request.PhasePipeline, r.topic.Name, unit.Number)
 	defer func() { ph.End(err) }()
 	return transform.NewRewriter(r.budget).Rewrite(ctx, unit)
 }
@@ -215,7 +216,7 @@ func (r *produceRequest) partRewritten() {
 
 // append writes to one partition and waits for the acknowledgement.
 func (r *produceRequest) append(ctx context.Context, p *partition.Partition, number int32, a partition.Append) (done partition.Appended, err error) {
-	ctx, ph := r.phases.Begin(ctx, request.PhaseAppend, r.topic.name, number)
+	ctx, ph := r.phases.Begin(ctx, request.PhaseAppend, r.topic.Name, number)
 	defer func() { ph.End(err) }()
 	if r.transaction == nil {
 		return p.Append(ctx, a)

@@ -1,4 +1,4 @@
-package broker
+package catalog
 
 import (
 	"fmt"
@@ -8,32 +8,32 @@ import (
 	"github.com/wasmill/wasmill/raftstore/vfs"
 )
 
-// watchedFiles are the files of a damaged partition, by name, size and what tells that they changed. Reading a whole log again
+// WatchedFiles are the files of a damaged partition, by name, size and what tells that they changed. Reading a whole log again
 // and again only to find the same damage would be waste, so they are looked at first. They count as restored
 // when they differ from what was found damaged and are the same at two looks: to open a log while it is copied
 // would take it for one with a torn tail.
-type watchedFiles struct {
+type WatchedFiles struct {
 	found string // when the damage was found, after what opening has changed itself; "": not watched
 	last  string // at the last look
 	still bool   // the last look saw what the one before it did
 }
 
-func watchFiles(fsys vfs.FS, dir string) watchedFiles {
+func WatchFiles(fsys vfs.FS, dir string) WatchedFiles {
 	found := describeFiles(fsys, dir)
-	return watchedFiles{found: found, last: found}
+	return WatchedFiles{found: found, last: found}
 }
 
-func (w *watchedFiles) watched() bool { return w.found != "" }
+func (w *WatchedFiles) Watched() bool { return w.found != "" }
 
-// look looks at the files again.
-func (w *watchedFiles) look(fsys vfs.FS, dir string) {
-	if w.watched() {
+// Look looks at the files again.
+func (w *WatchedFiles) Look(fsys vfs.FS, dir string) {
+	if w.Watched() {
 		now := describeFiles(fsys, dir)
 		w.last, w.still = now, now == w.last
 	}
 }
 
-func (w *watchedFiles) restored() bool { return w.still && w.last != w.found }
+func (w *WatchedFiles) Restored() bool { return w.still && w.last != w.found }
 
 // describeFiles describes what lies in a directory and below. What cannot be read is a part of the description:
 // it changes when it can.

@@ -1,0 +1,47 @@
+package catalog
+
+import (
+	"github.com/hashicorp/raft"
+
+	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/broker/internal/shape"
+)
+
+// Describe leaves it to the caller how much there is in the topic.
+func (t *TopicState) Describe() api.Topic {
+	info := shape.Topic(t.Meta)
+	info.Effective = t.Config.Map()
+	info.PipelineVersion = t.Write.Current().Version()
+	for i := range t.Places {
+		if t.Places[i].Problem() != nil {
+			info.Failing++
+		}
+	}
+	return info
+}
+
+// Size is how much there is in the replica that this broker has; nothing if it has none.
+func (at *Place) Size() (records, bytes int64) {
+	if at.Replica == nil {
+		return 0, 0
+	}
+	bounds := at.Replica.Bounds()
+	return bounds.HighWatermark - bounds.LogStart, at.Replica.SizeBytes()
+}
+
+// Describe describes a partition that self, this broker, or another leads.
+func (at *Place) Describe(number int32, self raft.ServerID) api.PartitionState {
+	state := api.PartitionState{Partition: number, Leader: string(self)}
+	if at.Away() {
+		state.Leader = string(at.Leader().ID)
+	}
+	if p := at.Replica; p != nil {
+		bounds := p.Bounds()
+		state.LogStartOffset, state.HighWatermark, state.SizeBytes = bounds.LogStart, bounds.HighWatermark, p.SizeBytes()
+	}
+	state.State = at.state()
+	if err := at.Problem(); err != nil {
+		state.Error = err.Error()
+	}
+	return state
+}

@@ -1,0 +1,34 @@
+package catalog
+
+import "github.com/wasmill/wasmill/core/errcode"
+
+// GroupsTopic is the internal topic of consumer groups.
+const GroupsTopic = "__consumer_groups"
+
+// QueuesTopic is the internal topic of work queues.
+const QueuesTopic = "__work_queues"
+
+// TransactionsTopic is the internal topic of transactional ids.
+const TransactionsTopic = "__transactions"
+
+// KeptIn is what the broker keeps in a topic; empty if that is no internal one.
+func KeptIn(topic string) string {
+	switch topic {
+	case GroupsTopic:
+		return "consumer groups"
+	case QueuesTopic:
+		return "work queues"
+	case TransactionsTopic:
+		return "transactions"
+	default:
+		return ""
+	}
+}
+
+// RefuseInternal refuses a change of a topic that the broker keeps for itself.
+func RefuseInternal(topic string) error {
+	if what := KeptIn(topic); what != "" {
+		return errcode.New(errcode.InvalidTopic, "topic %s is the broker's own, which keeps the %s in it; choose another name", topic, what)
+	}
+	return nil
+}
