@@ -92,6 +92,7 @@ var layers = map[string][]string{
 	"core/broker/internal/shape":   brokerPart(),
 	"core/broker/internal/request": brokerPart("shape"),
 	"core/broker/internal/catalog": brokerPart("shape"),
+	"core/broker/internal/remote":  brokerPart("catalog"),
 
 	// The state of work queues, and who runs them.
 	"core/queue":    {"core/errcode"},

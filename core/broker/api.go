@@ -3,6 +3,7 @@ package broker
 import (
 	"context"
 
+	"github.com/wasmill/wasmill/core/broker/internal/remote"
 	"github.com/wasmill/wasmill/core/broker/internal/request"
 )
 
@@ -16,3 +17,6 @@ func CalledBy(ctx context.Context, c Caller) context.Context {
 
 // AnyPartition leaves the choice of the partition to the broker.
 const AnyPartition = request.AnyPartition
+
+// Peers carries calls to the other brokers and their calls to this one. *peer.Node implements it.
+type Peers = remote.Peers

@@ -15,6 +15,7 @@ import (
 
 	"github.com/wasmill/wasmill/core/admission"
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
+	"github.com/wasmill/wasmill/core/broker/internal/remote"
 	"github.com/wasmill/wasmill/core/controller"
 	"github.com/wasmill/wasmill/core/datadir"
 	"github.com/wasmill/wasmill/core/derive"
@@ -115,7 +116,7 @@ type Broker struct {
 	meta       *controller.Controller
 	ids        *controller.ProducerIDs
 	catalog    *catalog.Catalog
-	leaders    *leaders
+	leaders    *remote.Leaders
 	opener     *opener
 	origins    *origins
 	fresh      *freshness
@@ -227,7 +228,7 @@ func (b *Broker) openStores() (err error) {
 	if err != nil {
 		return err
 	}
-	b.files = &moduleFiles{Store: modules, peers: b.member.peers, others: b.member.directory.others}
+	b.files = &moduleFiles{Store: modules, peers: b.member.peers, others: b.member.directory.Others}
 	o.Engine.CacheDir, o.Engine.FS, o.Engine.Logger, o.Engine.Observer = b.dir.CompileCache(), o.FS, b.logger, o.Observer
 	b.engine, err = engine.New(o.Engine)
 	return err

@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
+	"github.com/wasmill/wasmill/core/broker/internal/remote"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/peerapi"
@@ -31,7 +32,7 @@ type freshness struct {
 	meta       upToDate
 	catalog    *catalog.Catalog
 	reconciler *reconciler
-	leaders    *leaders
+	leaders    *remote.Leaders
 	others     func() []raft.ServerID // all brokers but this one
 	turns      chan struct{}          // has an element for each refresh under way
 	current    chan struct{}          // closed when this broker serves what was the newest after its start
@@ -61,7 +62,7 @@ type upToDate interface {
 
 // start gets and serves the newest metadata after a start, when the broker may have been away for long.
 func (f *freshness) start(ctx context.Context) {
-	for retries := leaderBackoff(); f.refresh(ctx) != nil || f.serveAll(ctx) != nil; {
+	for retries := remote.LeaderBackoff(); f.refresh(ctx) != nil || f.serveAll(ctx) != nil; {
 		retries.Wait(ctx.Done())
 		if ctx.Err() != nil {
 			return
@@ -143,7 +144,7 @@ func behind(err error) error {
 // mayKnow reports whether a request that failed with err is to be tried again, as this broker knows more of a topic or a
 // view than before. If the newest metadata cannot be had, nobody knows whether there is such a topic: err says so then.
 func (f *freshness) mayKnow(ctx context.Context, err *error, name string) bool {
-	if *err == nil || f.leaders.peers == nil || !errcode.Is(*err, errcode.UnknownTopicOrPartition) {
+	if *err == nil || f.leaders.Peers == nil || !errcode.Is(*err, errcode.UnknownTopicOrPartition) {
 		return false
 	}
 	unsure := f.refresh(ctx)
@@ -158,7 +159,7 @@ func (f *freshness) mayKnow(ctx context.Context, err *error, name string) bool {
 
 // refresh gets the newest metadata. The error is NOT_LEADER_OR_FOLLOWER if that cannot be had.
 func (f *freshness) refresh(ctx context.Context) error {
-	if f.leaders.peers == nil {
+	if f.leaders.Peers == nil {
 		return nil // nobody else makes any
 	}
 	ctx, cancel := context.WithTimeout(ctx, catchUpWait)
@@ -178,17 +179,17 @@ func (f *freshness) refresh(ctx context.Context) error {
 // spread begins to wait until the other brokers serve what this one's metadata says now. done returns when they do, and
 // whether all of them do: one that cannot be reached, or takes long, is not waited for.
 func (f *freshness) spread(ctx context.Context) (done func() (all bool)) {
-	if f.leaders.peers == nil {
+	if f.leaders.Peers == nil {
 		return func() bool { return true }
 	}
 	ctx, cancel := context.WithTimeout(ctx, catchUpWait)
-	q := question{call: peerapi.CallServe, message: &peerapi.Serve{Version: f.meta.Image().Version()}}
+	q := remote.Question{Call: peerapi.CallServe, Message: &peerapi.Serve{Version: f.meta.Image().Version()}}
 	var wait sync.WaitGroup
 	var missing atomic.Bool
 	for _, id := range f.others() {
 		wait.Go(func() {
 			// An error is that of a broker which follows by itself, as soon as it can.
-			if _, err := f.leaders.call(ctx, id, q, &peerapi.Done{}); err != nil {
+			if _, err := f.leaders.Call(ctx, id, q, &peerapi.Done{}); err != nil {
 				missing.Store(true)
 			}
 		})

@@ -14,6 +14,7 @@ import (
 
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
+	"github.com/wasmill/wasmill/core/broker/internal/remote"
 	"github.com/wasmill/wasmill/core/broker/internal/shape"
 	"github.com/wasmill/wasmill/core/controller"
 	"github.com/wasmill/wasmill/core/errcode"
@@ -29,7 +30,7 @@ type clusterService struct {
 	startedAt  time.Time
 	member     *membership
 	peers      Peers
-	directory  *directory
+	directory  *remote.Directory
 	meta       *controller.Controller
 	ids        *controller.ProducerIDs
 	catalog    *catalog.Catalog
@@ -128,7 +129,7 @@ func (svc *clusterService) statusOf(ctx context.Context, m *metadata.Broker) api
 		return svc.status()
 	}
 	var info api.Broker
-	answer, err := svc.peers.Call(ctx, raft.ServerID(m.ID), serviceStatus)
+	answer, err := svc.peers.Call(ctx, raft.ServerID(m.ID), remote.ServiceStatus)
 	if err == nil {
 		err = json.Unmarshal(answer, &info)
 	}
@@ -184,13 +185,13 @@ type ClusterFigures struct {
 func (svc *clusterService) ClusterFigures() ClusterFigures {
 	status := svc.status()
 	f := ClusterFigures{UnderReplicated: int64(status.Behind), Failing: int64(status.Failing)}
-	for _, id := range svc.directory.others() {
-		if !svc.directory.reachable(id) {
+	for _, id := range svc.directory.Others() {
+		if !svc.directory.Reachable(id) {
 			f.Unreachable++
 		}
 	}
 	for g := range svc.succession.groups {
-		if leader := g.Leader(); leader == "" || !svc.directory.reachable(leader) {
+		if leader := g.Leader(); leader == "" || !svc.directory.Reachable(leader) {
 			f.Leaderless++
 		}
 	}
@@ -217,8 +218,8 @@ func (svc *clusterService) AllocateProducerID(ctx context.Context) (int64, error
 func (svc *clusterService) Repair(ctx context.Context) error {
 	svc.repairer.requestScrub()
 	var errs []error
-	for _, id := range svc.directory.others() {
-		_, err := svc.peers.Call(ctx, id, serviceScrub)
+	for _, id := range svc.directory.Others() {
+		_, err := svc.peers.Call(ctx, id, remote.ServiceScrub)
 		errs = append(errs, err)
 	}
 	if err := errors.Join(errs...); err != nil {

@@ -2,6 +2,7 @@ package broker
 
 import (
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
+	"github.com/wasmill/wasmill/core/broker/internal/remote"
 	"github.com/wasmill/wasmill/core/broker/internal/request"
 	"github.com/wasmill/wasmill/core/controller"
 	"github.com/wasmill/wasmill/core/derive"
@@ -29,9 +30,9 @@ func (b *Broker) composeMembership() {
 func (b *Broker) compose() {
 	o, meta, brokers := b.opts, b.meta, b.member.directory
 	shares := &catalog.GuestShares{All: o.Admission.Guests, Unpack: record.NewBudget(o.Admission.Unpack)}
-	b.leaders = &leaders{
-		peers: b.member.peers, reachable: brokers.reachable, alone: func() bool { return len(brokers.others()) == 0 },
-		version: func() uint64 { return meta.Image().Version() }, lifetime: b.ctx, wait: leaderWait,
+	b.leaders = &remote.Leaders{
+		Peers: b.member.peers, Reachable: brokers.Reachable, Alone: func() bool { return len(brokers.Others()) == 0 },
+		Version: func() uint64 { return meta.Image().Version() }, Lifetime: b.ctx, Wait: remote.LeaderWait,
 	}
 	b.loader = transform.NewLoader(transform.LoaderOptions{
 		Engine: b.engine, Modules: b.files, Image: meta.Image, Logger: b.logger,
@@ -85,7 +86,7 @@ func (b *Broker) composeReconciler(to destinations, shares *catalog.GuestShares)
 	})
 	b.fresh = newFreshness(&freshness{
 		meta: b.meta, catalog: b.catalog, reconciler: b.reconciler, leaders: b.leaders,
-		others: b.member.directory.others,
+		others: b.member.directory.Others,
 	}, !joined && len(b.meta.Members()) <= 1)
 	b.changes.reconciler, b.changes.fresh = b.reconciler, b.fresh
 }
@@ -142,12 +143,12 @@ func (b *Broker) composeCoordination() {
 func (b *Broker) composeCluster() {
 	id, meta, brokers := b.id, b.meta, b.member.directory
 	mover := reassign.New(reassign.Options{
-		Self: id, Led: b.succession.led, Reachable: brokers.reachable, Refresh: b.fresh.refresh,
+		Self: id, Led: b.succession.led, Reachable: brokers.Reachable, Refresh: b.fresh.refresh,
 		Propose: b.changes.propose, Logger: b.logger,
 	})
 	b.opener.onLeader = func(bool) { mover.Notify() }
 	balancer := &reassign.Balancer{
-		Leads: func() bool { return meta.Leader() == id }, Image: meta.Image, Unreachable: brokers.unreachableNow,
+		Leads: func() bool { return meta.Leader() == id }, Image: meta.Image, Unreachable: brokers.UnreachableNow,
 		Propose: b.changes.propose, Logger: b.logger,
 	}
 	b.cluster = &clusterService{
@@ -170,5 +171,5 @@ func (b *Broker) answerPeers() {
 		derivations: b.manager, internal: b.internal, logger: b.logger,
 	}
 	a.listen(peers)
-	peers.Handle(servicePipeline, b.transforms.answerPipeline)
+	peers.Handle(remote.ServicePipeline, b.transforms.answerPipeline)
 }

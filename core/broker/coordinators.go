@@ -12,6 +12,7 @@ import (
 
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
+	"github.com/wasmill/wasmill/core/broker/internal/remote"
 	"github.com/wasmill/wasmill/core/broker/internal/request"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/metadata"
@@ -54,7 +55,7 @@ type coordinators[C coordinating[Q, A], Q, A any] struct {
 	topic    string
 	needs    int // the version that all brokers must have agreed on before the topic is made
 	start    func(p *partition.Partition, logger *slog.Logger) C
-	question func(r *Q) question // says whether a request is repeatable, and how long it may wait
+	question func(r *Q) remote.Question // says whether a request is repeatable, and how long it may wait
 
 	mu    sync.Mutex                 // covers local
 	local map[*partition.Partition]C // of the partitions that this broker leads, or has led
@@ -155,14 +156,14 @@ func (c *coordinators[C, Q, A]) find(ctx context.Context) (*catalog.TopicState, 
 
 // ask has a request carried out by the broker that leads a partition of the topic. That is looked for a while.
 func (c *coordinators[C, Q, A]) ask(ctx context.Context, t *catalog.TopicState, number int32, r *Q) (*A, error) {
-	until := time.Now().Add(c.leaders.wait)
-	for retries := leaderBackoff(); ; {
+	until := time.Now().Add(c.leaders.Wait)
+	for retries := remote.LeaderBackoff(); ; {
 		at, err := t.Now().Place(number)
 		if err != nil {
 			return nil, err
 		}
 		answer, err := c.askAt(ctx, peerapi.Partition{TopicID: uint64(t.ID), Topic: t.Name, Number: number}, at, r)
-		if !errors.Is(err, errHere) && !at.Ceased(err) || ctx.Err() != nil || time.Now().After(until) {
+		if !errors.Is(err, remote.ErrHere) && !at.Ceased(err) || ctx.Err() != nil || time.Now().After(until) {
 			return answer, err
 		}
 		retries.Wait(ctx.Done())
@@ -182,9 +183,9 @@ func (c *coordinators[C, Q, A]) askAt(ctx context.Context, target peerapi.Partit
 		return nil, errcode.New(errcode.Unknown, "ask the coordinator of %s: %w", at.Name, err)
 	}
 	q := c.question(r)
-	q.call, q.message = peerapi.CallCoordinate, &peerapi.Coordinate{Partition: target, Request: request}
+	q.Call, q.Message = peerapi.CallCoordinate, &peerapi.Coordinate{Partition: target, Request: request}
 	var got peerapi.Coordinated
-	if _, err = c.leaders.ask(ctx, at, q, &got); err != nil {
+	if _, err = c.leaders.Ask(ctx, at, q, &got); err != nil {
 		return nil, err
 	}
 	answer := new(A)

@@ -6,6 +6,7 @@ import (
 
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
+	"github.com/wasmill/wasmill/core/broker/internal/remote"
 	"github.com/wasmill/wasmill/core/broker/internal/shape"
 	"github.com/wasmill/wasmill/core/controller"
 	"github.com/wasmill/wasmill/core/derive"
@@ -17,7 +18,7 @@ import (
 
 // derivationService manages derivations and reports their progress.
 type derivationService struct {
-	leaders        *leaders
+	leaders        *remote.Leaders
 	meta           *controller.Controller
 	fresh          *freshness
 	changes        *proposer

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/wasmill/wasmill/core/broker/internal/remote"
 	"github.com/wasmill/wasmill/core/broker/internal/shape"
 	"github.com/wasmill/wasmill/core/derive"
 	"github.com/wasmill/wasmill/core/metadata"
@@ -24,19 +25,19 @@ type derived struct {
 // askDerived asks the other brokers about a derivation and the partitions of its source that they lead; begun is as in
 // peerapi.Derivation. The error is one of a broker that has answered: others may have nothing to say.
 func (svc *derivationService) askDerived(ctx context.Context, id uint64, begun bool) (d derived, err error) {
-	if svc.leaders.peers == nil {
+	if svc.leaders.Peers == nil {
 		return d, nil
 	}
-	q := question{call: peerapi.CallDerivation, message: &peerapi.Derivation{ID: id, Begun: begun}, repeatable: true}
+	q := remote.Question{Call: peerapi.CallDerivation, Message: &peerapi.Derivation{ID: id, Begun: begun}, Repeatable: true}
 	var mu sync.Mutex // covers d and err
 	var wait sync.WaitGroup
 	for _, other := range svc.fresh.others() {
 		wait.Go(func() {
 			var answer peerapi.Derived
-			_, failure := svc.leaders.call(ctx, other, q, &answer)
+			_, failure := svc.leaders.Call(ctx, other, q, &answer)
 			mu.Lock()
 			defer mu.Unlock()
-			if failure != nil && !q.mayRepeat(failure) {
+			if failure != nil && !q.MayRepeat(failure) {
 				err = failure
 			}
 			d.stages.Add(shape.StageReport{Failures: answer.Failures, Stats: answer.Stats})
@@ -75,7 +76,7 @@ func (svc *derivationService) derivedOf(ctx context.Context, id uint64) (d deriv
 
 // settled says which replaced versions of derivations are needed no longer, at whichever broker.
 func (svc *derivationService) settled() []metadata.SettleDerivation {
-	if svc.leaders.peers == nil {
+	if svc.leaders.Peers == nil {
 		return svc.manager.Settled(nil)
 	}
 	told := map[uint64][]derive.Progress{}

@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
+	"github.com/wasmill/wasmill/core/broker/internal/remote"
 	"github.com/wasmill/wasmill/core/broker/internal/request"
 	"github.com/wasmill/wasmill/core/derive"
 	"github.com/wasmill/wasmill/core/errcode"
@@ -21,7 +22,7 @@ type destination struct {
 	number  int32
 	at      *catalog.Place
 	phases  request.Phases
-	leaders *leaders
+	leaders *remote.Leaders
 
 	transactions transactionCoordinator
 }
@@ -30,8 +31,8 @@ type destination struct {
 func (d *destination) Position(ctx context.Context, origin string) (partition.Position, bool, error) {
 	for !d.at.Here() {
 		var answer peerapi.PositionIs
-		err := d.ask(ctx, question{call: peerapi.CallPosition, message: &peerapi.Position{Partition: d.target(), Origin: origin}, repeatable: true}, &answer)
-		if !errors.Is(err, errHere) {
+		err := d.ask(ctx, remote.Question{Call: peerapi.CallPosition, Message: &peerapi.Position{Partition: d.target(), Origin: origin}, Repeatable: true}, &answer)
+		if !errors.Is(err, remote.ErrHere) {
 			return answer.Position, answer.Known, err
 		}
 	}
@@ -44,14 +45,14 @@ func (d *destination) Position(ctx context.Context, origin string) (partition.Po
 
 // Claim implements derive.Destination.
 func (d *destination) Claim(ctx context.Context, f partition.Fence, origin string) (partition.Position, bool, error) {
-	if d.leaders.alone() {
+	if d.leaders.Alone() {
 		f = partition.Fence{} // no other broker can have led the source since the last claim: there is nobody to refuse
 	}
 	for !d.at.Here() {
 		var answer peerapi.PositionIs
 		m := peerapi.Claim{Position: peerapi.Position{Partition: d.target(), Origin: origin}, Fence: f}
-		err := d.ask(ctx, question{call: peerapi.CallClaim, message: &m, repeatable: true}, &answer)
-		if !errors.Is(err, errHere) {
+		err := d.ask(ctx, remote.Question{Call: peerapi.CallClaim, Message: &m, Repeatable: true}, &answer)
+		if !errors.Is(err, remote.ErrHere) {
 			return answer.Position, answer.Known, err
 		}
 	}
@@ -68,11 +69,11 @@ func (d *destination) Append(ctx context.Context, a partition.Append) (done part
 	defer func() { ph.End(err) }()
 	for !d.at.Here() {
 		var answer peerapi.Appended
-		err := d.ask(ctx, question{
-			call: peerapi.CallAppend, message: &peerapi.Append{Partition: d.target(), Positions: a.Positions, Fence: a.Fence},
-			batches: [][]byte{a.Data}, repeatable: len(a.Positions) > 0 || a.IsMarker(),
+		err := d.ask(ctx, remote.Question{
+			Call: peerapi.CallAppend, Message: &peerapi.Append{Partition: d.target(), Positions: a.Positions, Fence: a.Fence},
+			Batches: [][]byte{a.Data}, Repeatable: len(a.Positions) > 0 || a.IsMarker(),
 		}, &answer)
-		if !errors.Is(err, errHere) {
+		if !errors.Is(err, remote.ErrHere) {
 			return partition.Appended(answer), err
 		}
 	}
@@ -86,8 +87,8 @@ func (d *destination) Append(ctx context.Context, a partition.Append) (done part
 // Sync implements derive.Destination.
 func (d *destination) Sync(ctx context.Context) error {
 	for !d.at.Here() {
-		err := d.ask(ctx, question{call: peerapi.CallSync, message: &peerapi.Sync{Partition: d.target()}, repeatable: true}, &peerapi.Done{})
-		if !errors.Is(err, errHere) {
+		err := d.ask(ctx, remote.Question{Call: peerapi.CallSync, Message: &peerapi.Sync{Partition: d.target()}, Repeatable: true}, &peerapi.Done{})
+		if !errors.Is(err, remote.ErrHere) {
 			return err
 		}
 	}
@@ -102,8 +103,8 @@ func (d *destination) Sync(ctx context.Context) error {
 func (d *destination) deleteRecords(ctx context.Context, before int64) (int64, error) {
 	for !d.at.Here() {
 		var answer peerapi.Offset
-		err := d.ask(ctx, question{call: peerapi.CallDeleteRecords, message: &peerapi.DeleteRecords{Partition: d.target(), Before: before}, repeatable: true}, &answer)
-		if !errors.Is(err, errHere) {
+		err := d.ask(ctx, remote.Question{Call: peerapi.CallDeleteRecords, Message: &peerapi.DeleteRecords{Partition: d.target(), Before: before}, Repeatable: true}, &answer)
+		if !errors.Is(err, remote.ErrHere) {
 			return answer.Offset, err
 		}
 	}
@@ -116,9 +117,9 @@ func (d *destination) deleteRecords(ctx context.Context, before int64) (int64, e
 
 // plan is that of an idempotent producer. A leader that is not known is not looked for.
 func (d *destination) plan(ctx context.Context, producerID int64) (string, error) {
-	if !d.at.Here() && d.leaders.peers != nil {
+	if !d.at.Here() && d.leaders.Peers != nil {
 		var answer peerapi.PlanIs
-		_, err := d.leaders.call(ctx, d.at.Leader().ID, question{call: peerapi.CallPlan, message: &peerapi.Plan{Partition: d.target(), ProducerID: producerID}}, &answer)
+		_, err := d.leaders.Call(ctx, d.at.Leader().ID, remote.Question{Call: peerapi.CallPlan, Message: &peerapi.Plan{Partition: d.target(), ProducerID: producerID}}, &answer)
 		return answer.Plan, err
 	}
 	p, err := d.at.ToWrite()
@@ -128,8 +129,8 @@ func (d *destination) plan(ctx context.Context, producerID int64) (string, error
 	return p.Plan(producerID)
 }
 
-func (d *destination) ask(ctx context.Context, q question, answer peerapi.Message) error {
-	_, err := d.leaders.ask(ctx, d.at, q, answer)
+func (d *destination) ask(ctx context.Context, q remote.Question, answer peerapi.Message) error {
+	_, err := d.leaders.Ask(ctx, d.at, q, answer)
 	return err
 }
 
@@ -159,7 +160,7 @@ type destinations struct {
 	*catalog.Catalog
 	phases  request.Phases
 	image   func() *metadata.Image
-	leaders *leaders
+	leaders *remote.Leaders
 
 	transactions transactionCoordinator
 }

@@ -52,7 +52,7 @@ func TestReplacedLeaderRoutesNothing(t *testing.T) {
 	}
 	f := p.fence()
 	f.Epoch += 2
-	p.b.leaders.alone = func() bool { return false }
+	p.b.leaders.Alone = func() bool { return false }
 	for _, d := range p.destinations() {
 		if _, _, err := d.Claim(t.Context(), f, "o"); err != nil {
 			t.Fatal(err)
@@ -67,7 +67,7 @@ func TestReplacedLeaderRoutesNothing(t *testing.T) {
 func TestReplacedPlanIsClaimed(t *testing.T) {
 	p := newRoutingProducer(t, 1)
 	defer p.close()
-	p.b.leaders.alone = func() bool { return false }
+	p.b.leaders.Alone = func() bool { return false }
 	if err := p.produce(); err != nil {
 		t.Fatal(err)
 	}

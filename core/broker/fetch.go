@@ -9,6 +9,7 @@ import (
 
 	"github.com/wasmill/wasmill/core/admission"
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
+	"github.com/wasmill/wasmill/core/broker/internal/remote"
 	"github.com/wasmill/wasmill/core/broker/internal/request"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/partition"
@@ -51,7 +52,7 @@ func (r *reader) Fetch(ctx context.Context, req FetchRequest) (*FetchResponse, e
 
 // fetchUncounted is Fetch without a report to the observer.
 func (r *reader) fetchUncounted(ctx context.Context, req FetchRequest) (*FetchResponse, error) {
-	if r.leaders.peers == nil {
+	if r.leaders.Peers == nil {
 		return r.fetch(ctx, req)
 	}
 	return r.fetchAnywhere(ctx, req)
@@ -60,7 +61,7 @@ func (r *reader) fetchUncounted(ctx context.Context, req FetchRequest) (*FetchRe
 // reader is the way of records out.
 type reader struct {
 	*catalog.Catalog
-	leaders  *leaders
+	leaders  *remote.Leaders
 	fresh    *freshness
 	phases   request.Phases
 	observer fetchObserver

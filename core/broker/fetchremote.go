@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
+	"github.com/wasmill/wasmill/core/broker/internal/remote"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/peerapi"
 )
@@ -67,7 +68,7 @@ func (r *reader) fetchAnywhere(ctx context.Context, asked FetchRequest) (*FetchR
 	req.identify = asked.identify
 	began := time.Now()
 	until := began.Add(req.Wait)
-	for retries := leaderBackoff(); ; {
+	for retries := remote.LeaderBackoff(); ; {
 		all := r.shares(ctx, req.Partitions)
 		var resp *FetchResponse
 		var err error
@@ -76,7 +77,7 @@ func (r *reader) fetchAnywhere(ctx context.Context, asked FetchRequest) (*FetchR
 		} else {
 			resp, err = r.fetchShares(ctx, req, all)
 		}
-		if err != nil || batchBytes(resp) > 0 || !resp.misdirected() || ctx.Err() != nil || r.lifetime.Err() != nil || time.Since(began) > r.leaders.wait/readsSooner {
+		if err != nil || batchBytes(resp) > 0 || !resp.misdirected() || ctx.Err() != nil || r.lifetime.Err() != nil || time.Since(began) > r.leaders.Wait/readsSooner {
 			return r.fromFollowers(ctx, req, resp), err
 		}
 		resp.Release()
@@ -277,11 +278,11 @@ func (r *reader) fetchRemote(ctx context.Context, req FetchRequest, s share, m *
 	resp := unanswered(req, nil)
 	var answer peerapi.FetchedEpochs
 	var into peerapi.Message = &answer.Fetched
-	q := question{call: peerapi.CallFetch, message: m, repeatable: true, wait: m.Wait}
+	q := remote.Question{Call: peerapi.CallFetch, Message: m, Repeatable: true, Wait: m.Wait}
 	if req.identify {
-		q.call, into = peerapi.CallFetchEpochs, &answer
+		q.Call, into = peerapi.CallFetchEpochs, &answer
 	}
-	batches, err := r.leaders.callReachable(ctx, s.broker, q, into)
+	batches, err := r.leaders.CallReachable(ctx, s.broker, q, into)
 	if err == nil && !fits(&answer.Fetched, len(resp.Partitions), len(batches)) {
 		err = errcode.New(errcode.Unknown, "broker %s has sent an answer to another fetch", s.broker)
 	}
@@ -292,7 +293,7 @@ func (r *reader) fetchRemote(ctx context.Context, req FetchRequest, s share, m *
 		out := &resp.Partitions[i]
 		if err != nil {
 			s.places[i].Redirected(s.broker, err)
-			out.Err = errcode.From(r.leaders.failure(s.places[i], s.broker, q, err))
+			out.Err = errcode.From(r.leaders.Failure(s.places[i], s.broker, q, err))
 			continue
 		}
 		if i < len(answer.Epochs) {

@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/broker/internal/remote"
 	"github.com/wasmill/wasmill/core/broker/internal/shape"
 	"github.com/wasmill/wasmill/core/errcode"
 )
@@ -30,7 +31,7 @@ func (svc *transformService) Pipeline(ctx context.Context, topicName string) (*a
 	for _, id := range svc.fresh.others() {
 		wait.Go(func() {
 			var other api.Pipeline
-			answer, err := svc.peers.Call(ctx, id, servicePipeline, []byte(topicName))
+			answer, err := svc.peers.Call(ctx, id, remote.ServicePipeline, []byte(topicName))
 			if err != nil || json.Unmarshal(answer, &other) != nil {
 				return // it counts when it answers again
 			}

@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
+	"github.com/wasmill/wasmill/core/broker/internal/remote"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/peerapi"
 	"github.com/wasmill/wasmill/core/record"
@@ -12,15 +13,15 @@ import (
 )
 
 // passOn sends a whole request to the broker that leads its partition, as it came: that one checks it. The error is
-// errHere if that is this broker, or the batches are for several partitions.
+// ErrHere if that is this broker, or the batches are for several partitions.
 func (r *produceRequest) passOn(ctx context.Context, number int32, body []byte) (*ProduceResult, error) {
 	if r.splits(number) {
-		return nil, errHere
+		return nil, remote.ErrHere
 	}
 	number = max(number, 0)
 	at, err := r.topic.Place(number)
 	if err != nil || at.Here() {
-		return nil, errHere
+		return nil, remote.ErrHere
 	}
 	came := size{bytes: len(body)}
 	repeatable := true
@@ -34,8 +35,8 @@ func (r *produceRequest) passOn(ctx context.Context, number int32, body []byte) 
 	}
 	var answer peerapi.Produced
 	q := r.relay(peerapi.Produce{Partition: r.partition(number)})
-	q.batches, q.repeatable = [][]byte{body}, repeatable
-	if _, err = r.leaders.ask(ctx, at, q, &answer); err != nil {
+	q.Batches, q.Repeatable = [][]byte{body}, repeatable
+	if _, err = r.leaders.Ask(ctx, at, q, &answer); err != nil {
 		return nil, err
 	}
 	r.observer.Received(r.topic.Name, came.batches, came.records, came.bytes)
@@ -51,20 +52,20 @@ func (r *produceRequest) partition(number int32) peerapi.Partition {
 // forward sends a part of the request to the broker that leads its partition; false if that is this one by now.
 func (r *produceRequest) forward(ctx context.Context, w write) bool {
 	q := r.relay(peerapi.Produce{Partition: r.partition(w.Number), Single: w.Batches[0].Data == nil, Keyed: r.keyed})
-	q.repeatable = true
+	q.Repeatable = true
 	for i := range w.Batches {
 		data, err := r.encoded(&w.Batches[i])
 		if err != nil {
 			r.out.add(ProducedPartition{Partition: w.Number}, err)
 			return true
 		}
-		q.batches = append(q.batches, data)
-		q.repeatable = q.repeatable && data.ProducerID() >= 0
+		q.Batches = append(q.Batches, data)
+		q.Repeatable = q.Repeatable && data.ProducerID() >= 0
 	}
 	var answer peerapi.Produced
-	_, err := r.leaders.ask(ctx, w.where, q, &answer)
+	_, err := r.leaders.Ask(ctx, w.where, q, &answer)
 	switch {
-	case errors.Is(err, errHere):
+	case errors.Is(err, remote.ErrHere):
 		return false
 	case err != nil:
 		r.out.add(ProducedPartition{Partition: w.Number}, err)

@@ -110,7 +110,7 @@ func startCluster(t testing.TB, n int) *wiredCluster {
 	for i := range n {
 		id := fmt.Sprint(i + 1)
 		b := start(t, Options{BrokerID: id, Peers: end{c.wire, raft.ServerID(id)}})
-		b.leaders.version = func() uint64 { return 0 } // their versions say nothing about each other
+		b.leaders.Version = func() uint64 { return 0 } // their versions say nothing about each other
 		c.brokers = append(c.brokers, b)
 	}
 	return c
@@ -355,7 +355,7 @@ func TestNoLeader(t *testing.T) {
 	c := startCluster(t, 3)
 	c.makeTopic(t, "orders", 3)
 	b := c.brokers[0]
-	b.leaders.wait = 50 * time.Millisecond
+	b.leaders.Wait = 50 * time.Millisecond
 	c.lose = func(to raft.ServerID, _ bool) error {
 		if to == "2" {
 			return peer.ErrUnreachable
@@ -381,7 +381,7 @@ func TestFollowersAnswerReads(t *testing.T) {
 	c := startCluster(t, 2)
 	c.makeTopic(t, "orders", 2)
 	b := c.brokers[0]
-	b.leaders.wait = 50 * time.Millisecond
+	b.leaders.Wait = 50 * time.Millisecond
 	c.lead(t, "orders", 1, 0)
 	put(t, b, "orders", 1, "a")
 	c.lose = func(raft.ServerID, bool) error { return peer.ErrUnreachable }
@@ -542,7 +542,7 @@ func TestLeaderCeases(t *testing.T) {
 	c := startCluster(t, 2)
 	c.makeTopic(t, "orders", 2)
 	b := c.brokers[0]
-	b.leaders.wait = 50 * time.Millisecond
+	b.leaders.Wait = 50 * time.Millisecond
 	why := errcode.New(errcode.NotLeaderOrFollower, "this broker does not lead the group just now")
 	goOn := func() *ProduceResult {
 		t.Helper()

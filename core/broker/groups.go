@@ -5,6 +5,7 @@ import (
 	"log/slog"
 
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
+	"github.com/wasmill/wasmill/core/broker/internal/remote"
 	"github.com/wasmill/wasmill/core/consumergroup"
 	"github.com/wasmill/wasmill/core/coordinator"
 	"github.com/wasmill/wasmill/core/errcode"
@@ -26,8 +27,8 @@ func newGroups(h *host) *groups {
 		c.UseBudget(h.stateBudget)
 		return c
 	}
-	svc.question = func(r *coordinator.Request) question {
-		return question{wait: r.Wait, repeatable: r.Do != coordinator.Reset && r.Do != coordinator.Delete}
+	svc.question = func(r *coordinator.Request) remote.Question {
+		return remote.Question{Wait: r.Wait, Repeatable: r.Do != coordinator.Reset && r.Do != coordinator.Delete}
 	}
 	svc.register(h)
 	return svc

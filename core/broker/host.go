@@ -10,6 +10,7 @@ import (
 	"github.com/wasmill/wasmill/core/admission"
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
+	"github.com/wasmill/wasmill/core/broker/internal/remote"
 	"github.com/wasmill/wasmill/core/broker/internal/request"
 	"github.com/wasmill/wasmill/core/consumergroup"
 	"github.com/wasmill/wasmill/core/controller"
@@ -22,7 +23,7 @@ type host struct {
 	meta        *controller.Controller
 	ids         *controller.ProducerIDs
 	catalog     *catalog.Catalog
-	leaders     *leaders
+	leaders     *remote.Leaders
 	fresh       *freshness
 	changes     *proposer
 	writer      *writer

@@ -39,7 +39,7 @@ func (svc *clusterService) countReplicas(info *api.Broker, t *catalog.TopicState
 // lagOf is why a replica is not in sync; "" for one that is.
 func (svc *clusterService) lagOf(f partition.Follower) string {
 	switch {
-	case !svc.directory.reachable(f.ID):
+	case !svc.directory.Reachable(f.ID):
 		return api.ReplicaUnreachable
 	case !f.Voter:
 		return api.ReplicaLearning

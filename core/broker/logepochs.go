@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 
+	"github.com/wasmill/wasmill/core/broker/internal/remote"
 	"github.com/wasmill/wasmill/core/coordinator"
 	"github.com/wasmill/wasmill/core/peerapi"
 )
@@ -33,8 +34,8 @@ func (h *host) validate(
 	}
 	m := &peerapi.Validate{Topic: name, Number: number, LeaderEpoch: epoch, Offset: offset}
 	if !at.Here() {
-		q := question{call: peerapi.CallValidate, message: m, repeatable: true}
-		if _, err := h.leaders.ask(ctx, at, q, &valid); !errors.Is(err, errHere) {
+		q := remote.Question{Call: peerapi.CallValidate, Message: m, Repeatable: true}
+		if _, err := h.leaders.Ask(ctx, at, q, &valid); !errors.Is(err, remote.ErrHere) {
 			return valid, err
 		}
 	}

@@ -22,7 +22,7 @@ func (svc *clusterService) Admit(ctx context.Context, spec api.BrokerSpec) (*api
 		return nil, errcode.New(errcode.InconsistentClusterID, "the broker's data belongs to cluster %s, and this is cluster %s", spec.ClusterID, cluster)
 	}
 	if member := svc.meta.Image().Broker(spec.ID); member != nil && member.Incarnation == spec.Directory {
-		svc.directory.learn(member, spec.Peer)
+		svc.directory.Learn(member, spec.Peer)
 	}
 	if len(svc.meta.Image().Brokers()) == 0 {
 		if err := svc.register(ctx, false); err != nil {
@@ -109,7 +109,7 @@ func (svc *clusterService) RemoveBroker(ctx context.Context, id string) error {
 func (svc *clusterService) Rebalance(ctx context.Context) ([]api.Move, error) {
 	moves := []api.Move{}
 	image := svc.meta.Image()
-	for _, m := range placement.Rebalance(image, svc.directory.unreachableNow()) {
+	for _, m := range placement.Rebalance(image, svc.directory.UnreachableNow()) {
 		if _, err := svc.changes.propose(ctx, m); err != nil {
 			return moves, err
 		}

@@ -14,6 +14,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/broker/internal/remote"
 	"github.com/wasmill/wasmill/core/controller"
 	"github.com/wasmill/wasmill/core/datadir"
 	"github.com/wasmill/wasmill/core/metadata"
@@ -51,7 +52,7 @@ type membership struct {
 
 	// Set by openPeers and openMetadata. The caller closes the node and the metadata, also after an error.
 	identity  datadir.Identity
-	directory *directory
+	directory *remote.Directory
 	witness   *witness.Witness
 	node      *peer.Node // nil for a broker that stays alone, as is network
 	network   *transport.Network
@@ -74,7 +75,7 @@ func (ms *membership) openPeers(ctx context.Context, onLost func()) (err error) 
 	if err != nil {
 		ms.logger.Warn("no other broker can join this one until it is started again", "error", err)
 	}
-	ms.directory = newDirectory(ms.id, o.Others, ms.identity.Cluster, onLost)
+	ms.directory = remote.NewDirectory(ms.id, o.Others, ms.identity.Cluster, onLost)
 	if err := ms.openWitness(); err != nil {
 		return err
 	}
@@ -82,7 +83,7 @@ func (ms *membership) openPeers(ctx context.Context, onLost func()) (err error) 
 		return nil
 	}
 	ms.node, err = peer.Start(peer.Options{
-		ID: ms.id, Cluster: ms.directory.clusterID, Address: ms.directory.address, Listener: o.Listener, TLS: o.TLS, OnReachable: ms.directory.note, Logger: ms.logger,
+		ID: ms.id, Cluster: ms.directory.ClusterID, Address: ms.directory.Address, Listener: o.Listener, TLS: o.TLS, OnReachable: ms.directory.Note, Logger: ms.logger,
 	})
 	if err != nil {
 		return err
@@ -103,14 +104,14 @@ func (ms *membership) transport(name string) group.Transport {
 // otherwise, or the cluster has no id yet.
 func (ms *membership) openMetadata(ctx context.Context, votes *stable.Store) (err error) {
 	ms.meta, err = controller.Open(controller.Options{
-		Dir: ms.dir.Metadata(), FS: ms.fs, ID: ms.id, Stable: votes.Group(controller.GroupName), Join: ms.identity.Joined, Forwarder: forwarder{ms.peers},
+		Dir: ms.dir.Metadata(), FS: ms.fs, ID: ms.id, Stable: votes.Group(controller.GroupName), Join: ms.identity.Joined, Forwarder: remote.Forwarder{Peers: ms.peers},
 		Transport: ms.transport, Logger: ms.logger,
 	})
 	if err != nil {
 		return err
 	}
 	image := ms.meta.Image
-	ms.directory.image.Store(&image)
+	ms.directory.Image.Store(&image)
 	if err := ms.dir.RecordBroker(ms.meta.Members()); errors.Is(err, datadir.ErrOtherBroker) {
 		return err // it would wait for a leader in vain
 	} else if err != nil {

@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/raft"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/wasmill/wasmill/core/broker/internal/remote"
 	"github.com/wasmill/wasmill/core/broker/internal/request"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/metadata"
@@ -38,7 +39,7 @@ func (m *moduleFiles) Get(ctx context.Context, hash string) ([]byte, error) {
 	}
 	for _, id := range m.others() {
 		ctx, cancel := context.WithTimeout(ctx, moduleTimeout)
-		wasm, askErr := m.peers.Call(ctx, id, serviceGetModule, []byte(hash))
+		wasm, askErr := m.peers.Call(ctx, id, remote.ServiceGetModule, []byte(hash))
 		cancel()
 		if askErr != nil {
 			err = errors.Join(err, fmt.Errorf("ask broker %s for it: %w", id, askErr))
@@ -124,7 +125,7 @@ func (m *moduleFiles) share(ctx context.Context, hash string, wasm []byte) error
 	var g errgroup.Group
 	for i, id := range others {
 		g.Go(func() error {
-			if _, errs[i] = m.peers.Call(ctx, id, servicePutModule, payload); errs[i] != nil {
+			if _, errs[i] = m.peers.Call(ctx, id, remote.ServicePutModule, payload); errs[i] != nil {
 				errs[i] = fmt.Errorf("broker %s: %w", id, errs[i])
 			}
 			return nil
@@ -146,10 +147,10 @@ func (m *moduleFiles) share(ctx context.Context, hash string, wasm []byte) error
 
 // serve answers the other brokers.
 func (m *moduleFiles) serve() {
-	m.peers.Handle(serviceGetModule, func(ctx context.Context, _ raft.ServerID, hash []byte) ([]byte, error) {
+	m.peers.Handle(remote.ServiceGetModule, func(ctx context.Context, _ raft.ServerID, hash []byte) ([]byte, error) {
 		return m.Store.Get(ctx, string(hash))
 	})
-	m.peers.Handle(servicePutModule, func(_ context.Context, _ raft.ServerID, payload []byte) ([]byte, error) {
+	m.peers.Handle(remote.ServicePutModule, func(_ context.Context, _ raft.ServerID, payload []byte) ([]byte, error) {
 		if len(payload) < hashLength {
 			return nil, errcode.New(errcode.InvalidRequest, "a module from another broker has %d bytes", len(payload))
 		}

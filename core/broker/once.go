@@ -9,6 +9,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/wasmill/wasmill/core/broker/internal/remote"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/partition"
 	"github.com/wasmill/wasmill/core/peerapi"
@@ -98,7 +99,7 @@ func (r *produceRequest) checkKey(ctx context.Context, key string, parts []trans
 			m.Epochs[part.Number] = append(m.Epochs[part.Number], batch.Data.ProducerEpoch())
 		}
 	}
-	if err := r.checkKeyHere(&m); err != nil || r.leaders.peers == nil {
+	if err := r.checkKeyHere(&m); err != nil || r.leaders.Peers == nil {
 		return err
 	}
 	var asked []raft.ServerID
@@ -108,7 +109,7 @@ func (r *produceRequest) checkKey(ctx context.Context, key string, parts []trans
 			continue
 		}
 		asked = append(asked, at.Leader().ID)
-		_, err := r.leaders.call(ctx, at.Leader().ID, question{call: peerapi.CallCheckKey, message: &m}, &peerapi.Done{})
+		_, err := r.leaders.Call(ctx, at.Leader().ID, remote.Question{Call: peerapi.CallCheckKey, Message: &m}, &peerapi.Done{})
 		if errcode.Is(err, errcode.IdempotencyKeyReused) {
 			return err
 		}

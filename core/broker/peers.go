@@ -6,6 +6,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/wasmill/wasmill/core/broker/internal/remote"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/witness"
@@ -14,7 +15,7 @@ import (
 // followBrokers keeps connections to the brokers that the metadata names.
 func (svc *clusterService) followBrokers() {
 	for image := svc.meta.Image(); ; {
-		svc.member.node.SetPeers(svc.directory.others())
+		svc.member.node.SetPeers(svc.directory.Others())
 		svc.witnessBrokers(image)
 		svc.mover.Notify()
 		next, _, err := svc.meta.WaitChange(svc.lifetime, image)
@@ -28,7 +29,7 @@ func (svc *clusterService) followBrokers() {
 // announce tells the cluster where this broker is now, until it knows. A broker that has always been alone has nobody to
 // tell.
 func (svc *clusterService) announce(ctx context.Context) {
-	for retries := leaderBackoff(); svc.meta.Image().Broker(string(svc.id)) != nil; {
+	for retries := remote.LeaderBackoff(); svc.meta.Image().Broker(string(svc.id)) != nil; {
 		err := svc.register(ctx, true)
 		if errcode.Is(err, errcode.BrokerIDNotRegistered) {
 			svc.member.leave()
@@ -48,17 +49,17 @@ func (svc *clusterService) joinPeers() {
 	svc.repairer.serve()
 	svc.modules.files.serve()
 	svc.tasks.Go(svc.modules.replicateModules)
-	svc.member.node.Handle(serviceMetadata, func(ctx context.Context, _ raft.ServerID, entry []byte) ([]byte, error) {
+	svc.member.node.Handle(remote.ServiceMetadata, func(ctx context.Context, _ raft.ServerID, entry []byte) ([]byte, error) {
 		return svc.meta.Serve(ctx, entry)
 	})
-	svc.member.node.Handle(serviceStatus, func(context.Context, raft.ServerID, []byte) ([]byte, error) {
+	svc.member.node.Handle(remote.ServiceStatus, func(context.Context, raft.ServerID, []byte) ([]byte, error) {
 		return json.Marshal(svc.status())
 	})
 	svc.tasks.Go(svc.followBrokers)
 	svc.tasks.Go(func() { svc.announce(svc.lifetime) })
-	svc.member.node.Handle(serviceReaches, svc.succession.answerReaches)
-	svc.member.node.Handle(serviceLed, svc.succession.answerLed)
-	svc.member.node.Handle(serviceRemoved, svc.member.answerRemoved)
+	svc.member.node.Handle(remote.ServiceReaches, svc.succession.answerReaches)
+	svc.member.node.Handle(remote.ServiceLed, svc.succession.answerLed)
+	svc.member.node.Handle(remote.ServiceRemoved, svc.member.answerRemoved)
 	svc.tasks.Go(svc.member.watchMembership)
 	svc.tasks.Go(func() { svc.mover.Run(svc.lifetime) })
 	svc.tasks.Go(func() { svc.elector.Run(svc.lifetime) })

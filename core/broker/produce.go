@@ -8,6 +8,7 @@ import (
 
 	"github.com/wasmill/wasmill/core/admission"
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
+	"github.com/wasmill/wasmill/core/broker/internal/remote"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/partition"
 	"github.com/wasmill/wasmill/core/record"
@@ -28,7 +29,7 @@ func (w *writer) produceBatches(ctx context.Context, in *record.Transaction, top
 	}
 	defer r.close()
 	r.transaction = in
-	if result, err := r.passOn(ctx, number, body); !errors.Is(err, errHere) {
+	if result, err := r.passOn(ctx, number, body); !errors.Is(err, remote.ErrHere) {
 		return result, err
 	}
 	batches, err := r.check(ctx, number, body)

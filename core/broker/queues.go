@@ -8,6 +8,7 @@ import (
 
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
+	"github.com/wasmill/wasmill/core/broker/internal/remote"
 	"github.com/wasmill/wasmill/core/broker/internal/request"
 	"github.com/wasmill/wasmill/core/broker/internal/shape"
 	"github.com/wasmill/wasmill/core/coordinator"
@@ -40,8 +41,8 @@ func newQueues(h *host) *queues {
 		c.LimitState(h.stateBudget.Account())
 		return c
 	}
-	svc.question = func(r *dispatch.Request) question {
-		return question{wait: r.Want.Wait, repeatable: r.Do != dispatch.Delete}
+	svc.question = func(r *dispatch.Request) remote.Question {
+		return remote.Question{Wait: r.Want.Wait, Repeatable: r.Do != dispatch.Delete}
 	}
 	svc.register(h)
 	return svc

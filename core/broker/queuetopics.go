@@ -6,6 +6,7 @@ import (
 
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
+	"github.com/wasmill/wasmill/core/broker/internal/remote"
 	"github.com/wasmill/wasmill/core/broker/internal/request"
 	"github.com/wasmill/wasmill/core/broker/internal/shape"
 	"github.com/wasmill/wasmill/core/dispatch"
@@ -160,7 +161,7 @@ func (t queueTopics) Await(ctx context.Context, topic string, ranges []queue.Ran
 		resp.Release()
 	}
 	if err != nil || hasError(resp) {
-		request.Rest(ctx, min(wait, lastPause))
+		request.Rest(ctx, min(wait, remote.LastPause))
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/wasmill/wasmill/core/broker/internal/remote"
 	"github.com/wasmill/wasmill/core/metadata"
 )
 
@@ -78,11 +79,11 @@ func (ms *membership) isRemoved(ctx context.Context) bool {
 	}
 	ctx, cancel := context.WithTimeout(ctx, membershipLook)
 	defer cancel()
-	others := ms.directory.others()
+	others := ms.directory.Others()
 	answers := make(chan bool, len(others))
 	for _, id := range others {
 		go func() {
-			answer, err := ms.node.Call(ctx, id, serviceRemoved, []byte(ms.identity.Directory))
+			answer, err := ms.node.Call(ctx, id, remote.ServiceRemoved, []byte(ms.identity.Directory))
 			answers <- err == nil && len(answer) == 1
 		}()
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
+	"github.com/wasmill/wasmill/core/broker/internal/remote"
 	"github.com/wasmill/wasmill/core/broker/internal/request"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/internal/backoff"
@@ -178,7 +179,7 @@ func (r *repairer) handOver(ctx context.Context, id catalog.ReplicaID, at *catal
 			continue
 		}
 		for ctx.Err() == nil && r.survey(ctx, at, query)[to].Voters == nil {
-			request.Rest(ctx, lastPause)
+			request.Rest(ctx, remote.LastPause)
 		}
 		return
 	}
@@ -193,7 +194,7 @@ func (r *repairer) survey(ctx context.Context, at *catalog.Place, q replicaQuery
 	for _, other := range at.Others.Brokers {
 		asked.Go(func() {
 			var report replicaReport
-			answer, err := r.peers.Call(ctx, other.ID, serviceReplica, query)
+			answer, err := r.peers.Call(ctx, other.ID, remote.ServiceReplica, query)
 			if err == nil && json.Unmarshal(answer, &report) == nil && report.Sound {
 				mu.Lock()
 				defer mu.Unlock()
@@ -223,11 +224,11 @@ func soundMajority(survey map[raft.ServerID]replicaReport) bool {
 
 // serve answers the other brokers.
 func (r *repairer) serve() {
-	r.peers.Handle(serviceScrub, func(context.Context, raft.ServerID, []byte) ([]byte, error) {
+	r.peers.Handle(remote.ServiceScrub, func(context.Context, raft.ServerID, []byte) ([]byte, error) {
 		r.requestScrub()
 		return nil, nil
 	})
-	r.peers.Handle(serviceReplica, func(ctx context.Context, _ raft.ServerID, query []byte) ([]byte, error) {
+	r.peers.Handle(remote.ServiceReplica, func(ctx context.Context, _ raft.ServerID, query []byte) ([]byte, error) {
 		var q replicaQuery
 		if err := json.Unmarshal(query, &q); err != nil {
 			return nil, errcode.New(errcode.InvalidRequest, "a query about a replica from another broker: %w", err)

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
+	"github.com/wasmill/wasmill/core/broker/internal/remote"
 	"github.com/wasmill/wasmill/core/broker/internal/shape"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/partition"
@@ -119,13 +120,13 @@ func (r *reader) ResolveOffset(ctx context.Context, name string, number int32, s
 	if err != nil {
 		return 0, err
 	}
-	if spec.At == OffsetEarliest && !at.Here() && at.Replica != nil && !r.leaders.hasQuorum(at) {
+	if spec.At == OffsetEarliest && !at.Here() && at.Replica != nil && !r.leaders.HasQuorum(at) {
 		return resolveHere(ctx, at, spec) // as the fetch will be answered here
 	}
 	for !at.Here() {
 		m := peerapi.Resolve{Topic: name, Number: number, At: uint8(spec.At), TimeMs: wholeMs(spec.Time)}
 		var answer peerapi.Offset
-		if _, err := r.leaders.ask(ctx, at, question{call: peerapi.CallResolve, message: &m, repeatable: true}, &answer); !errors.Is(err, errHere) {
+		if _, err := r.leaders.Ask(ctx, at, remote.Question{Call: peerapi.CallResolve, Message: &m, Repeatable: true}, &answer); !errors.Is(err, remote.ErrHere) {
 			return answer.Offset, err
 		}
 	}

@@ -5,6 +5,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/wasmill/wasmill/core/broker/internal/remote"
 	"github.com/wasmill/wasmill/core/witness"
 )
 
@@ -19,15 +20,15 @@ func (ms *membership) openWitness() (err error) {
 	ms.witness, err = witness.Open(witness.Options{
 		FS: ms.fs, File: ms.dir.Epochs(), Override: ms.dir.Restored(), Directory: ms.identity.Directory, Logger: ms.logger,
 		Call: func(ctx context.Context, to string, message []byte) ([]byte, error) {
-			return ms.node.Call(ctx, raft.ServerID(to), serviceEpochs, message)
+			return ms.node.Call(ctx, raft.ServerID(to), remote.ServiceEpochs, message)
 		},
 	})
 	if err != nil {
 		return err
 	}
 	for id, m := range ms.witness.Members() {
-		if id := raft.ServerID(id); ms.directory.told[id] == "" {
-			ms.directory.told[id] = m.Address
+		if id := raft.ServerID(id); ms.directory.Told[id] == "" {
+			ms.directory.Told[id] = m.Address
 		}
 	}
 	return nil
@@ -35,7 +36,7 @@ func (ms *membership) openWitness() (err error) {
 
 // startWitness refuses a stale directory before any Raft group runs, and keeps asking the brokers that come later.
 func (ms *membership) startWitness(ctx context.Context) error {
-	ms.node.Handle(serviceEpochs, func(_ context.Context, from raft.ServerID, message []byte) ([]byte, error) {
+	ms.node.Handle(remote.ServiceEpochs, func(_ context.Context, from raft.ServerID, message []byte) ([]byte, error) {
 		return ms.witness.Answer(string(from), message)
 	})
 	if err := ms.witness.Check(ctx); err != nil {

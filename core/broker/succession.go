@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
+	"github.com/wasmill/wasmill/core/broker/internal/remote"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/reassign"
 )
@@ -60,20 +61,20 @@ func successors(at *catalog.Place) []string {
 // reaches reports whether a broker can be reached, by this one or by another that is asked: where only the way between the
 // two is broken, the others go on with it. What only others say is not certain: they may not have noticed yet.
 func (svc *succession) reaches(ctx context.Context, id raft.ServerID) (reachable, certain bool) {
-	if svc.member.directory.reachable(id) {
+	if svc.member.directory.Reachable(id) {
 		return true, true
 	}
 	ctx, cancel := context.WithTimeout(ctx, opinionTimeout)
 	defer cancel()
 	var asked int
 	answers := make(chan bool, len(svc.member.meta.Image().Brokers()))
-	for _, other := range svc.member.directory.others() {
-		if other == id || !svc.member.directory.reachable(other) {
+	for _, other := range svc.member.directory.Others() {
+		if other == id || !svc.member.directory.Reachable(other) {
 			continue
 		}
 		asked++
 		go func() {
-			answer, err := svc.member.node.Call(ctx, other, serviceReaches, []byte(id))
+			answer, err := svc.member.node.Call(ctx, other, remote.ServiceReaches, []byte(id))
 			answers <- err == nil && len(answer) == 1
 		}()
 	}
@@ -94,13 +95,13 @@ func (svc *succession) ledElsewhere(ctx context.Context, groups []string) map[st
 	var mu sync.Mutex // covers led
 	led := map[string]bool{}
 	var asked sync.WaitGroup
-	for _, other := range svc.member.directory.others() {
-		if !svc.member.directory.reachable(other) {
+	for _, other := range svc.member.directory.Others() {
+		if !svc.member.directory.Reachable(other) {
 			continue
 		}
 		asked.Go(func() {
 			var known []string
-			answer, err := svc.member.node.Call(ctx, other, serviceLed, question)
+			answer, err := svc.member.node.Call(ctx, other, remote.ServiceLed, question)
 			if err != nil || json.Unmarshal(answer, &known) != nil {
 				return
 			}
@@ -128,7 +129,7 @@ func (svc *succession) answerLed(_ context.Context, from raft.ServerID, question
 	}
 	led := []string{}
 	for g := range svc.groups {
-		if leader := g.Leader(); wanted[g.Name] && leader != "" && leader != from && svc.member.directory.reachable(leader) {
+		if leader := g.Leader(); wanted[g.Name] && leader != "" && leader != from && svc.member.directory.Reachable(leader) {
 			led = append(led, g.Name)
 		}
 	}
@@ -137,7 +138,7 @@ func (svc *succession) answerLed(_ context.Context, from raft.ServerID, question
 
 // answerReaches says whether this broker reaches another.
 func (svc *succession) answerReaches(_ context.Context, _ raft.ServerID, id []byte) ([]byte, error) {
-	if svc.member.directory.reachable(raft.ServerID(id)) {
+	if svc.member.directory.Reachable(raft.ServerID(id)) {
 		return []byte{1}, nil
 	}
 	return nil, nil

@@ -12,6 +12,7 @@ import (
 
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
+	"github.com/wasmill/wasmill/core/broker/internal/remote"
 	"github.com/wasmill/wasmill/core/broker/internal/request"
 	"github.com/wasmill/wasmill/core/controller"
 	"github.com/wasmill/wasmill/core/errcode"
@@ -24,8 +25,8 @@ import (
 // topicService creates, changes and describes topics.
 type topicService struct {
 	id        raft.ServerID
-	directory *directory
-	leaders   *leaders
+	directory *remote.Directory
+	leaders   *remote.Leaders
 	meta      *controller.Controller
 	catalog   *catalog.Catalog
 	fresh     *freshness
@@ -78,7 +79,7 @@ func (svc *topicService) AlterTopic(ctx context.Context, name string, change api
 // meanwhile. Brokers that cannot be reached are named only when the others do not suffice, which is logged.
 func (svc *topicService) place(ctx context.Context, topic string, command func(image *metadata.Image, unreachable []string) (metadata.Command, [][]string)) error {
 	for tries := 1; ; tries++ {
-		unreachable := svc.directory.unreachableNow()
+		unreachable := svc.directory.UnreachableNow()
 		c, replicas := command(svc.meta.Image(), unreachable)
 		_, err := svc.changes.serve(ctx, c, topic)
 		if tries < maxPlacements && errcode.Is(err, errcode.InvalidReplicaAssignment) {
@@ -171,7 +172,7 @@ type partitionID struct {
 // measureElsewhere asks the other brokers how much there is in the partitions that they lead. What is not told in time is
 // missing.
 func (svc *topicService) measureElsewhere(ctx context.Context) map[partitionID]peerapi.MeasuredPartition {
-	if svc.leaders.peers == nil {
+	if svc.leaders.Peers == nil {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, describeWait)
@@ -182,7 +183,7 @@ func (svc *topicService) measureElsewhere(ctx context.Context) map[partitionID]p
 	for _, other := range svc.fresh.others() {
 		wait.Go(func() {
 			var answer peerapi.Measured
-			if _, err := svc.leaders.call(ctx, other, question{call: peerapi.CallMeasure, message: &peerapi.Measure{}}, &answer); err != nil {
+			if _, err := svc.leaders.Call(ctx, other, remote.Question{Call: peerapi.CallMeasure, Message: &peerapi.Measure{}}, &answer); err != nil {
 				return
 			}
 			mu.Lock()
@@ -225,7 +226,7 @@ const describeWait = 2 * time.Second
 
 // askStates replaces the states of partitions that other brokers lead by what those say.
 func (svc *topicService) askStates(ctx context.Context, t *catalog.TopicState, states []api.PartitionState) {
-	if svc.leaders.peers == nil {
+	if svc.leaders.Peers == nil {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, describeWait)
@@ -243,7 +244,7 @@ func (svc *topicService) askStates(ctx context.Context, t *catalog.TopicState, s
 		wait.Go(func() {
 			m := peerapi.Describe{Partition: peerapi.Partition{TopicID: uint64(t.ID), Topic: t.Name}}
 			var answer peerapi.Described
-			if _, err := svc.leaders.call(ctx, to, question{call: peerapi.CallDescribe, message: &m}, &answer); err != nil {
+			if _, err := svc.leaders.Call(ctx, to, remote.Question{Call: peerapi.CallDescribe, Message: &m}, &answer); err != nil {
 				return
 			}
 			mu.Lock()

@@ -10,6 +10,7 @@ import (
 
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
+	"github.com/wasmill/wasmill/core/broker/internal/remote"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/partition"
@@ -44,7 +45,7 @@ func (x *transactions) connect(h *host, g *groups) {
 		c.UseBudget(h.stateBudget)
 		return c
 	}
-	x.question = func(*txn.Request) question { return question{repeatable: true} }
+	x.question = func(*txn.Request) remote.Question { return remote.Question{Repeatable: true} }
 	x.register(h)
 }
 

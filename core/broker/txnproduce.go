@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/wasmill/wasmill/core/broker/internal/remote"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/partition"
 	"github.com/wasmill/wasmill/core/peerapi"
@@ -67,11 +68,11 @@ func (r *produceRequest) enlisted(batches []byte) []byte {
 }
 
 // relay is what has another broker write batches of the request.
-func (r *produceRequest) relay(m peerapi.Produce) question {
+func (r *produceRequest) relay(m peerapi.Produce) remote.Question {
 	if r.transaction == nil {
-		return question{call: peerapi.CallProduce, message: &m}
+		return remote.Question{Call: peerapi.CallProduce, Message: &m}
 	}
-	return question{call: peerapi.CallProduceIn, message: &peerapi.ProduceIn{Produce: m, Transaction: *r.transaction}}
+	return remote.Question{Call: peerapi.CallProduceIn, Message: &peerapi.ProduceIn{Produce: m, Transaction: *r.transaction}}
 }
 
 // afterBatches aborts the transaction that the first batch of a failed write names, if any.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/wasmill/wasmill/core/admission"
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
+	"github.com/wasmill/wasmill/core/broker/internal/remote"
 	"github.com/wasmill/wasmill/core/broker/internal/request"
 	"github.com/wasmill/wasmill/core/partition"
 	"github.com/wasmill/wasmill/core/transform"
@@ -78,8 +79,8 @@ func (r *produceRequest) write(ctx context.Context, w write) {
 
 // writeLater goes on with the batches of a part that were left when this broker ceased to lead. err says why they were.
 func (r *produceRequest) writeLater(ctx context.Context, w write, left []transform.Batch, err error) {
-	until := time.Now().Add(r.leaders.wait)
-	for retries := leaderBackoff(); len(left) > 0; {
+	until := time.Now().Add(r.leaders.Wait)
+	for retries := remote.LeaderBackoff(); len(left) > 0; {
 		if r.relayed || ctx.Err() != nil || time.Now().After(until) {
 			r.out.add(ProducedPartition{Partition: w.Number}, err)
 			return

@@ -1,4 +1,4 @@
-package broker
+package remote
 
 import (
 	"log/slog"
@@ -15,15 +15,15 @@ func TestLeaderThatWasRemoved(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	d := newDirectory("1", nil, "cluster", func() {})
-	node, err := peer.Start(peer.Options{ID: "1", Cluster: d.clusterID, Address: d.address, Listener: ln, OnReachable: d.note, Logger: slog.New(slog.DiscardHandler)})
+	d := NewDirectory("1", nil, "cluster", func() {})
+	node, err := peer.Start(peer.Options{ID: "1", Cluster: d.ClusterID, Address: d.Address, Listener: ln, OnReachable: d.Note, Logger: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer node.Close()
-	l := leaders{peers: node, reachable: new(directory).reachable, version: func() uint64 { return 0 }, lifetime: t.Context()}
-	q := question{call: peerapi.CallSync, message: &peerapi.Sync{}}
-	if _, err := l.call(t.Context(), "7", q, &peerapi.Done{}); !q.mayRepeat(err) {
+	l := Leaders{Peers: node, Reachable: new(Directory).Reachable, Version: func() uint64 { return 0 }, Lifetime: t.Context()}
+	q := Question{Call: peerapi.CallSync, Message: &peerapi.Sync{}}
+	if _, err := l.Call(t.Context(), "7", q, &peerapi.Done{}); !q.MayRepeat(err) {
 		t.Errorf("a request for a broker whose address nobody knows: %v", err)
 	}
 }

@@ -1,4 +1,4 @@
-package broker
+package remote
 
 import (
 	"fmt"
@@ -12,12 +12,12 @@ import (
 	"github.com/wasmill/wasmill/core/metadata"
 )
 
-// directory knows where the other brokers are. Safe for concurrent use.
-type directory struct {
+// Directory knows where the other brokers are. Safe for concurrent use.
+type Directory struct {
 	self    raft.ServerID
 	cluster string // "" for a broker that founds its cluster
-	told    map[raft.ServerID]string
-	image   atomic.Pointer[func() *metadata.Image] // nil before the metadata is open
+	Told    map[raft.ServerID]string
+	Image   atomic.Pointer[func() *metadata.Image] // nil before the metadata is open
 
 	onLost func() // a broker cannot be reached any more
 
@@ -29,48 +29,48 @@ type directory struct {
 // relocation is a broker's change of address. It holds for as long as the metadata has the old one.
 type relocation struct{ from, to string }
 
-func newDirectory(self raft.ServerID, others []api.Broker, cluster string, onLost func()) *directory {
-	d := &directory{
-		self: self, cluster: cluster, onLost: onLost, told: map[raft.ServerID]string{},
+func NewDirectory(self raft.ServerID, others []api.Broker, cluster string, onLost func()) *Directory {
+	d := &Directory{
+		self: self, cluster: cluster, onLost: onLost, Told: map[raft.ServerID]string{},
 		unreachable: map[raft.ServerID]bool{}, moved: map[raft.ServerID]relocation{},
 	}
 	for _, b := range others {
-		d.told[raft.ServerID(b.ID)] = b.Peer
+		d.Told[raft.ServerID(b.ID)] = b.Peer
 	}
 	return d
 }
 
-// clusterID is the id of the cluster, "" before it has one.
-func (d *directory) clusterID() string {
-	if image := d.image.Load(); d.cluster == "" && image != nil {
+// ClusterID is the id of the cluster, "" before it has one.
+func (d *Directory) ClusterID() string {
+	if image := d.Image.Load(); d.cluster == "" && image != nil {
 		return (*image)().ClusterID()
 	}
 	return d.cluster
 }
 
-// address is where a broker listens for the others.
-func (d *directory) address(id raft.ServerID) (string, error) {
-	if image := d.image.Load(); image != nil {
+// Address is where a broker listens for the others.
+func (d *Directory) Address(id raft.ServerID) (string, error) {
+	if image := d.Image.Load(); image != nil {
 		if b := (*image)().Broker(string(id)); b != nil {
 			return d.now(id, b.Peer), nil
 		}
 	}
-	if address := d.told[id]; address != "" {
+	if address := d.Told[id]; address != "" {
 		return address, nil
 	}
 	return "", fmt.Errorf("the address of broker %s is not known", id) // no code: a client's request goes to another broker
 }
 
-// learn takes over the address of a member that has come back at another one. When all of them have, nobody leads the
+// Learn takes over the address of a member that has come back at another one. When all of them have, nobody leads the
 // metadata who could record that, before they have found each other.
-func (d *directory) learn(member *metadata.Broker, address string) {
+func (d *Directory) Learn(member *metadata.Broker, address string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.moved[raft.ServerID(member.ID)] = relocation{member.Peer, address}
 }
 
 // now is where a broker is whose address in the metadata is recorded.
-func (d *directory) now(id raft.ServerID, recorded string) string {
+func (d *Directory) now(id raft.ServerID, recorded string) string {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if m := d.moved[id]; m.from == recorded {
@@ -79,8 +79,8 @@ func (d *directory) now(id raft.ServerID, recorded string) string {
 	return recorded
 }
 
-// note is peer.Options.OnReachable.
-func (d *directory) note(id raft.ServerID, reachable bool) {
+// Note is peer.Options.OnReachable.
+func (d *Directory) Note(id raft.ServerID, reachable bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if reachable {
@@ -91,15 +91,15 @@ func (d *directory) note(id raft.ServerID, reachable bool) {
 	d.onLost()
 }
 
-// reachable reports whether a broker answers, as far as is known.
-func (d *directory) reachable(id raft.ServerID) bool {
+// Reachable reports whether a broker answers, as far as is known.
+func (d *Directory) Reachable(id raft.ServerID) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return !d.unreachable[id]
 }
 
-// unreachableNow are the brokers that do not answer, sorted.
-func (d *directory) unreachableNow() []string {
+// UnreachableNow are the brokers that do not answer, sorted.
+func (d *Directory) UnreachableNow() []string {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	ids := make([]string, 0, len(d.unreachable))
@@ -110,10 +110,10 @@ func (d *directory) unreachableNow() []string {
 	return ids
 }
 
-// others are all brokers of the cluster but this one. The metadata must be open.
-func (d *directory) others() []raft.ServerID {
+// Others are all brokers of the cluster but this one. The metadata must be open.
+func (d *Directory) Others() []raft.ServerID {
 	var ids []raft.ServerID
-	for _, other := range (*d.image.Load())().Brokers() {
+	for _, other := range (*d.Image.Load())().Brokers() {
 		if id := raft.ServerID(other.ID); id != d.self {
 			ids = append(ids, id)
 		}

@@ -1,0 +1,34 @@
+package remote
+
+import (
+	"context"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/wasmill/wasmill/raftstore/peer"
+)
+
+// What brokers ask each other for, besides peerapi.Service. A number never gets another meaning.
+const (
+	ServiceMetadata  uint8 = 17 + iota // a change of the metadata, asked of the broker that leads it
+	ServiceStatus                      // an api.Broker as JSON
+	ServiceGetModule                   // a module's bytes, by its hash
+	ServicePutModule                   // a hash, and the bytes
+	ServiceReaches                     // whether the broker with an id can be reached: a byte, or none
+	ServiceLed                         // which groups of a list have a leader; lists of names as JSON
+	ServicePipeline                    // the write pipeline of a topic and what it did there: its name, an api.Pipeline as JSON
+	ServiceRemoved                     // whether the cluster has removed the broker that asks: a byte, or none
+	ServiceReplica                     // the condition of a replica: a replicaQuery and a replicaReport as JSON
+	ServiceScrub                       // begin to verify all replicas; no payload
+	ServiceEpochs                      // a message of package witness, and one in return
+)
+
+// Forwarder implements controller.Forwarder.
+type Forwarder struct{ Peers Peers } // nil for a broker that stays alone
+
+func (f Forwarder) Forward(ctx context.Context, to raft.ServerID, entry []byte) ([]byte, error) {
+	if f.Peers == nil {
+		return nil, peer.ErrUnreachable
+	}
+	return f.Peers.Call(ctx, to, ServiceMetadata, entry)
+}
