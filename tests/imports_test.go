@@ -93,6 +93,7 @@ var layers = map[string][]string{
 	"core/broker/internal/request": brokerPart("shape"),
 	"core/broker/internal/catalog": brokerPart("shape"),
 	"core/broker/internal/remote":  brokerPart("catalog"),
+	"core/broker/internal/disk":    brokerPart(),
 
 	// The state of work queues, and who runs them.
 	"core/queue":    {"core/errcode"},

@@ -15,6 +15,7 @@ import (
 
 	"github.com/wasmill/wasmill/core/admission"
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
+	"github.com/wasmill/wasmill/core/broker/internal/disk"
 	"github.com/wasmill/wasmill/core/broker/internal/remote"
 	"github.com/wasmill/wasmill/core/controller"
 	"github.com/wasmill/wasmill/core/datadir"
@@ -108,7 +109,7 @@ type Broker struct {
 
 	// The parts that the services share.
 	dir        *datadir.Dir
-	space      *space
+	space      *disk.Space
 	stable     *stable.Store
 	files      *moduleFiles
 	engine     *engine.Engine
@@ -220,7 +221,7 @@ func (b *Broker) firstPass(ctx context.Context) error {
 // openStores opens what the parts keep their files in.
 func (b *Broker) openStores() (err error) {
 	o := b.opts
-	b.space = openSpace(o.FS, o.DataDir, b.dir, o.RecycleBytes, b.logger)
+	b.space = disk.Open(o.FS, o.DataDir, b.dir, o.RecycleBytes, b.logger)
 	if b.stable, err = stable.Open(o.FS, b.dir.Stable()); err != nil {
 		return err
 	}

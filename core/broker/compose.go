@@ -76,7 +76,7 @@ func (b *Broker) composeReconciler(to destinations, shares *catalog.GuestShares)
 		OnSettled: b.settler.notify, Route: to.phases.Route, Halt: b.changes.haltDerivation, Logger: b.logger,
 	})
 	b.opener = newOpener(&opener{
-		id: b.id, fs: o.FS, dir: b.dir, stable: b.stable, recycler: b.space.recycler, transport: b.member.transport,
+		id: b.id, fs: o.FS, dir: b.dir, stable: b.stable, recycler: b.space.Recycler, transport: b.member.transport,
 		segments: log.NewSegmentCache(cachedSegments(o.MaxFiles)), appends: o.Admission.Appends,
 		catchUp: throttle(o.MoveRate), observer: o.Observer, logger: b.logger,
 	})

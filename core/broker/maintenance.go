@@ -6,13 +6,14 @@ import (
 	"time"
 
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
+	"github.com/wasmill/wasmill/core/broker/internal/disk"
 )
 
 // maintenance is what partitions need now and then.
 type maintenance struct {
 	catalog  *catalog.Catalog
 	rolled   <-chan struct{} // has an element when some partition sealed a segment
-	space    *space
+	space    *disk.Space
 	fresh    *freshness
 	every    time.Duration
 	logger   *slog.Logger
@@ -42,9 +43,9 @@ func (m *maintenance) run() {
 // partitions maintains those that rolled, or all. On a full disk retention goes on, and takes of the space that is
 // kept for that.
 func (m *maintenance) partitions(all bool) {
-	m.space.make(maintainRoom, changesKept)
+	m.space.Make(disk.MaintainRoom, disk.ChangesKept)
 	if all {
-		defer m.space.renew()
+		defer m.space.Renew()
 		m.fresh.confirm(m.lifetime) // partitions forget what no broker needs any more
 	}
 	for s := range m.catalog.States {

@@ -5,6 +5,7 @@ import (
 	"strconv"
 
 	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/broker/internal/disk"
 	"github.com/wasmill/wasmill/core/broker/internal/request"
 	"github.com/wasmill/wasmill/core/broker/internal/shape"
 	"github.com/wasmill/wasmill/core/errcode"
@@ -77,7 +78,7 @@ func nextID(image *metadata.Image, directory string) string {
 func (svc *clusterService) register(ctx context.Context, returns bool) error {
 	identity, err := svc.member.dir.Identity()
 	if err != nil {
-		return storageError(err)
+		return disk.StorageError(err)
 	}
 	_, err = svc.changes.propose(ctx, metadata.RegisterBroker{
 		ID: string(svc.id), Incarnation: identity.Directory, Peer: svc.member.options.Address, HTTP: svc.advertise, Rack: svc.member.options.Rack,

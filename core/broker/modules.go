@@ -12,6 +12,7 @@ import (
 
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
+	"github.com/wasmill/wasmill/core/broker/internal/disk"
 	"github.com/wasmill/wasmill/core/broker/internal/shape"
 	"github.com/wasmill/wasmill/core/controller"
 	"github.com/wasmill/wasmill/core/errcode"
@@ -50,7 +51,7 @@ func (svc *moduleService) PutModule(ctx context.Context, name string, wasm []byt
 	info := compiled.Info()
 	compiled.Release()
 	debug.FreeOSMemory() // a compilation leaves much, which the collector would not look at for minutes
-	if err := svc.changes.space.need(changeRoom + int64(len(wasm))); err != nil {
+	if err := svc.changes.space.Need(disk.ChangeRoom + int64(len(wasm))); err != nil {
 		return nil, false, err
 	}
 	var r metadata.Result
@@ -147,12 +148,12 @@ func (svc *moduleService) DeleteModule(ctx context.Context, name string, version
 		svc.engine.ForgetLogs(name)
 	}
 	debug.FreeOSMemory() // as in PutModule
-	return storageError(err)
+	return disk.StorageError(err)
 }
 
-// moduleFileError is storageError for a module's file. Unlike a failed log, the file can be repaired without a restart.
+// moduleFileError is StorageError for a module's file. Unlike a failed log, the file can be repaired without a restart.
 func moduleFileError(err error) error {
-	if coded := storageError(err); !errcode.Is(coded, errcode.StorageFailed) {
+	if coded := disk.StorageError(err); !errcode.Is(coded, errcode.StorageFailed) {
 		return coded
 	}
 	return errcode.New(errcode.ModuleUnavailable, "%w", err)

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
+	"github.com/wasmill/wasmill/core/broker/internal/disk"
 	"github.com/wasmill/wasmill/core/broker/internal/request"
 	"github.com/wasmill/wasmill/core/controller"
 	"github.com/wasmill/wasmill/core/errcode"
@@ -20,7 +21,7 @@ type proposer struct {
 	meta       *controller.Controller
 	reconciler *reconciler
 	fresh      *freshness
-	space      *space
+	space      *disk.Space
 	maxFiles   int // see Options
 	logger     *slog.Logger
 	lifetime   context.Context // of the broker
@@ -48,7 +49,7 @@ func (p *proposer) serve(ctx context.Context, c metadata.Command, topicName stri
 	case err != nil && ctx.Err() != nil:
 		err = errcode.New(errcode.RequestTimedOut, "the change is made, and will be served in a moment: %w", err)
 	}
-	return result, storageError(err)
+	return result, disk.StorageError(err)
 }
 
 // propose changes the metadata where the broker has nothing to do for it. Right after a start it waits until that can
@@ -76,11 +77,11 @@ func (p *proposer) room(c metadata.Command) error {
 			added = largestShare(int64(c.Partitions)-int64(t.Partitions), c.Replicas)
 		}
 		if added <= 0 {
-			return p.space.needToFree(removeRoom) // it may lower what retention keeps
+			return p.space.NeedToFree(disk.RemoveRoom) // it may lower what retention keeps
 		}
 	case metadata.DeleteTopic, metadata.DeletePipeline, metadata.DeleteView, metadata.DeleteDerivation, metadata.DeleteModule,
 		metadata.SettleDerivation:
-		return p.space.needToFree(removeRoom)
+		return p.space.NeedToFree(disk.RemoveRoom)
 	}
 	if wanted > metadata.MaxPartitions {
 		added = 0 // none is made: the answer is to say so, whatever room there is
@@ -88,7 +89,7 @@ func (p *proposer) room(c metadata.Command) error {
 	if err := p.filesFor(added); err != nil {
 		return err
 	}
-	return p.space.need(changeRoom + added*log.FirstSegmentBytes)
+	return p.space.Need(disk.ChangeRoom + added*log.FirstSegmentBytes)
 }
 
 // largestShare is the most replicas of new partitions that one broker gets. The limits of other brokers are not known, so this

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/broker/internal/disk"
 	"github.com/wasmill/wasmill/core/datadir"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/raftstore/log"
@@ -19,7 +20,7 @@ import (
 
 // fullSpace is the space of a disk on which the recycler keeps files of 4 MiB, the ballast is 1 MiB, and nothing else
 // is free.
-func fullSpace(t *testing.T, files int) (*space, *vfs.Mem) {
+func fullSpace(t *testing.T, files int) (*disk.Space, *vfs.Mem) {
 	t.Helper()
 	const capacity = 100 << 20
 	fsys := vfs.NewMem(vfs.WithCapacity(capacity))
@@ -32,21 +33,21 @@ func fullSpace(t *testing.T, files int) (*space, *vfs.Mem) {
 			t.Error(err)
 		}
 	})
-	s := &space{fs: fsys, dir: "/data", logger: slog.New(slog.DiscardHandler)}
-	if s.ballast, err = dir.OpenBallast(); err != nil {
+	s := &disk.Space{FS: fsys, Dir: "/data", Logger: slog.New(slog.DiscardHandler)}
+	if s.Ballast, err = dir.OpenBallast(); err != nil {
 		t.Fatal(err)
 	}
-	s.renew()
+	s.Renew()
 	if err := fsys.MkdirAll(dir.Recycle()); err != nil {
 		t.Fatal(err)
 	}
 	for i := range files {
 		take(t, fsys, fmt.Sprintf("%s/%020d.free", dir.Recycle(), i+1), 4<<20)
 	}
-	if s.recycler, err = log.OpenRecycler(fsys, dir.Recycle(), 1<<30); err != nil {
+	if s.Recycler, err = log.OpenRecycler(fsys, dir.Recycle(), 1<<30); err != nil {
 		t.Fatal(err)
 	}
-	free, _ := s.free()
+	free, _ := s.Free()
 	take(t, fsys, "/data/rest", free)
 	return s, fsys
 }
@@ -62,9 +63,9 @@ func take(t *testing.T, fsys vfs.FS, name string, bytes int64) {
 	}
 }
 
-func wantFree(t *testing.T, s *space, want int64) {
+func wantFree(t *testing.T, s *disk.Space, want int64) {
 	t.Helper()
-	if free, known := s.free(); !known || free != want {
+	if free, known := s.Free(); !known || free != want {
 		t.Fatalf("%d KiB are free, want %d", free>>10, want>>10)
 	}
 }
@@ -74,15 +75,15 @@ func wantFree(t *testing.T, s *space, want int64) {
 func TestRecyclerGivesWayFirst(t *testing.T) {
 	s, _ := fullSpace(t, 3)
 	wantFree(t, s, 0)
-	if err := s.need(changeRoom); err != nil {
+	if err := s.Need(disk.ChangeRoom); err != nil {
 		t.Error(err)
 	}
 	wantFree(t, s, 4<<20)
-	if err := s.need(10 << 20); err != nil {
+	if err := s.Need(10 << 20); err != nil {
 		t.Error(err)
 	}
 	wantFree(t, s, 12<<20)
-	wantCode(t, "more than there is", s.need(12<<20+1), errcode.DiskFull)
+	wantCode(t, "more than there is", s.Need(12<<20+1), errcode.DiskFull)
 	wantFree(t, s, 12<<20)
 }
 
@@ -90,48 +91,48 @@ func TestRecyclerGivesWayFirst(t *testing.T) {
 // is room.
 func TestBallastIsForWhatFreesSpace(t *testing.T) {
 	s, fsys := fullSpace(t, 0)
-	wantCode(t, "a topic more", s.need(changeRoom), errcode.DiskFull)
+	wantCode(t, "a topic more", s.Need(disk.ChangeRoom), errcode.DiskFull)
 	wantFree(t, s, 0)
-	if err := s.needToFree(removeRoom); err != nil {
+	if err := s.NeedToFree(disk.RemoveRoom); err != nil {
 		t.Error(err)
 	}
-	wantFree(t, s, removeRoom)
-	if err := s.needToFree(removeRoom); err != nil {
+	wantFree(t, s, disk.RemoveRoom)
+	if err := s.NeedToFree(disk.RemoveRoom); err != nil {
 		t.Error(err)
 	}
-	wantFree(t, s, removeRoom) // that is room enough
+	wantFree(t, s, disk.RemoveRoom) // that is room enough
 	for range 5 {
-		s.make(10<<20, changesKept)
+		s.Make(10<<20, disk.ChangesKept)
 	}
-	wantFree(t, s, 1<<20-changesKept)
-	s.renew() // there is less than it would leave
-	wantFree(t, s, 1<<20-changesKept)
+	wantFree(t, s, 1<<20-disk.ChangesKept)
+	s.Renew() // there is less than it would leave
+	wantFree(t, s, 1<<20-disk.ChangesKept)
 
-	free, _ := s.free()
+	free, _ := s.Free()
 	take(t, fsys, "/data/more", free)
-	for i := range changesKept / removeRoom {
-		if err := s.needToFree(removeRoom); err != nil {
+	for i := range disk.ChangesKept / disk.RemoveRoom {
+		if err := s.NeedToFree(disk.RemoveRoom); err != nil {
 			t.Fatalf("change %d on the full disk: %v", i, err)
 		}
-		take(t, fsys, fmt.Sprint("/data/more", i), removeRoom)
+		take(t, fsys, fmt.Sprint("/data/more", i), disk.RemoveRoom)
 	}
-	wantCode(t, "a change when nothing is left", s.needToFree(removeRoom), errcode.DiskFull)
+	wantCode(t, "a change when nothing is left", s.NeedToFree(disk.RemoveRoom), errcode.DiskFull)
 
 	if err := fsys.Remove("/data/rest"); err != nil {
 		t.Fatal(err)
 	}
-	before, _ := s.free()
-	s.renew()
+	before, _ := s.Free()
+	s.Renew()
 	wantFree(t, s, before-1<<20)
 }
 
 // TestSpaceWithoutWhatGivesWay: neither is needed to find out that the disk is full.
 func TestSpaceWithoutWhatGivesWay(t *testing.T) {
 	s, _ := fullSpace(t, 0)
-	s.recycler, s.ballast = nil, nil
-	wantCode(t, "a change", s.needToFree(removeRoom), errcode.DiskFull)
-	s.make(startRoom, 0)
-	s.renew()
+	s.Recycler, s.Ballast = nil, nil
+	wantCode(t, "a change", s.NeedToFree(disk.RemoveRoom), errcode.DiskFull)
+	s.Make(disk.StartRoom, 0)
+	s.Renew()
 	wantFree(t, s, 0)
 }
 
@@ -157,7 +158,7 @@ func TestStartMakesRoom(t *testing.T) {
 		if _, err := os.Stat(recycled); !errors.Is(err, fs.ErrNotExist) {
 			t.Errorf("the recycled file is kept: %v", err)
 		}
-		if want := ballast - startRoom*int64(1-kept); left != want {
+		if want := ballast - disk.StartRoom*int64(1-kept); left != want {
 			t.Errorf("with %d recycled files the ballast has %d bytes left, want %d", kept, left, want)
 		}
 		put(t, b, "a", 0, "second")
@@ -183,14 +184,14 @@ func TestMaintenanceMakesRoom(t *testing.T) {
 	}
 	counted.full = whole // nothing is free
 	b.maintenance.partitions(false)
-	want("room for snapshots", whole-maintainRoom)
+	want("room for snapshots", whole-disk.MaintainRoom)
 	b.maintenance.partitions(true)
-	want("there is room already", whole-maintainRoom)
-	for range whole / maintainRoom { // snapshots take it
+	want("there is room already", whole-disk.MaintainRoom)
+	for range whole / disk.MaintainRoom { // snapshots take it
 		counted.full = sizeOf(t, ballast)
 		b.maintenance.partitions(true)
 	}
-	want("the rest is for changes of the metadata", changesKept)
+	want("the rest is for changes of the metadata", disk.ChangesKept)
 	counted.full = 1 << 40
 	b.maintenance.partitions(true)
 	want("space is back", whole)
