@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
+	"github.com/wasmill/wasmill/core/broker/internal/reconcile"
 	"github.com/wasmill/wasmill/core/broker/internal/shape"
 	"github.com/wasmill/wasmill/core/derive"
 	"github.com/wasmill/wasmill/core/errcode"
@@ -29,7 +30,7 @@ type answerer struct {
 	reader      *reader
 	derivations *derive.Manager
 	internal    map[string]internalTopic
-	fresh       *freshness
+	fresh       *reconcile.Freshness
 	logger      *slog.Logger
 }
 
@@ -105,7 +106,7 @@ func (r peerRequest) decode(ctx context.Context, m peerapi.Request) (batches []b
 		return nil, errcode.New(errcode.InvalidRequest, "%w", err)
 	}
 	for name := range m.Names {
-		if err := r.fresh.catchUp(ctx, r.header.Metadata, name); err != nil {
+		if err := r.fresh.CatchUp(ctx, r.header.Metadata, name); err != nil {
 			return nil, err
 		}
 	}
@@ -214,10 +215,10 @@ func (a *answerer) measure(context.Context, *peerapi.Measure, []byte) (*peerapi.
 }
 
 func (a *answerer) serve(ctx context.Context, m *peerapi.Serve, _ []byte) (*peerapi.Done, error) {
-	if err := a.fresh.await(ctx, m.Version); err != nil {
+	if err := a.fresh.Await(ctx, m.Version); err != nil {
 		return nil, err
 	}
-	return &peerapi.Done{}, a.fresh.serveAll(ctx)
+	return &peerapi.Done{}, a.fresh.ServeAll(ctx)
 }
 
 func (a *answerer) plan(_ context.Context, m *peerapi.Plan, _ []byte) (*peerapi.PlanIs, error) {
@@ -280,7 +281,7 @@ func (a *answerer) produce(ctx context.Context, m *peerapi.Produce, body []byte)
 
 // write writes a client's batches, in a transaction unless that is nil. An error means that nothing was tried.
 func (a *answerer) write(ctx context.Context, in *record.Transaction, m *peerapi.Produce, body []byte) (*peerapi.Produced, error) {
-	if err := a.fresh.awaitCurrent(ctx); err != nil {
+	if err := a.fresh.AwaitCurrent(ctx); err != nil {
 		return nil, err
 	}
 	if _, err := a.led(m.Partition); err != nil {

@@ -15,7 +15,7 @@ import (
 func TestChangesAreLogged(t *testing.T) {
 	var log strings.Builder
 	b := start(t, Options{})
-	b.changes.logger = slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{ReplaceAttr: withoutTime}))
+	b.changes.Logger = slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{ReplaceAttr: withoutTime}))
 	ctx := CalledBy(t.Context(), Caller{Address: "10.0.0.1:5", Agent: "curl/8", RequestID: "r1"})
 	const by = ` by=10.0.0.1:5 agent=curl/8 request_id=r1`
 	stages := []api.Stage{{Module: "commands", Config: []byte(`{"secret":"s"}`)}}

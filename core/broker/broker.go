@@ -16,6 +16,7 @@ import (
 	"github.com/wasmill/wasmill/core/admission"
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
 	"github.com/wasmill/wasmill/core/broker/internal/disk"
+	"github.com/wasmill/wasmill/core/broker/internal/reconcile"
 	"github.com/wasmill/wasmill/core/broker/internal/remote"
 	"github.com/wasmill/wasmill/core/controller"
 	"github.com/wasmill/wasmill/core/datadir"
@@ -118,14 +119,14 @@ type Broker struct {
 	ids        *controller.ProducerIDs
 	catalog    *catalog.Catalog
 	leaders    *remote.Leaders
-	opener     *opener
+	opener     *reconcile.Opener
 	origins    *origins
-	fresh      *freshness
-	changes    *proposer
+	fresh      *reconcile.Freshness
+	changes    *reconcile.Proposer
 	succession *succession
 
 	// Background work.
-	reconciler  *reconciler
+	reconciler  *reconcile.Reconciler
 	manager     *derive.Manager
 	settler     *settler
 	maintenance *maintenance
@@ -158,8 +159,8 @@ func Open(ctx context.Context, o Options) (*Broker, error) {
 	if err := b.open(ctx); err != nil {
 		return nil, errors.Join(err, b.Close(ctx))
 	}
-	b.tasks.Go(b.reconciler.run)
-	b.tasks.Go(b.reconciler.watchMetadata)
+	b.tasks.Go(b.reconciler.Run)
+	b.tasks.Go(b.reconciler.WatchMetadata)
 	b.tasks.Go(b.maintenance.run)
 	b.tasks.Go(b.compaction.run)
 	b.tasks.Go(b.settler.run)
@@ -170,8 +171,8 @@ func Open(ctx context.Context, o Options) (*Broker, error) {
 	b.tasks.Go(func() { b.transactions.watch(b.ctx) })
 	b.answerPeers()
 	b.cluster.joinPeers()
-	if !b.fresh.isCurrent() {
-		b.tasks.Go(func() { b.fresh.start(b.ctx) })
+	if !b.fresh.IsCurrent() {
+		b.tasks.Go(func() { b.fresh.Start(b.ctx) })
 	}
 	return b, nil
 }
@@ -210,12 +211,12 @@ func (b *Broker) open(ctx context.Context) (err error) {
 // again while the others serve. Only a topic of which nothing can be served, as its configuration is not
 // understood, makes the start fail.
 func (b *Broker) firstPass(ctx context.Context) error {
-	failed := b.reconciler.pass(ctx)
+	failed := b.reconciler.Pass(ctx)
 	if err := ctx.Err(); err != nil {
 		return fmt.Errorf("open broker: %w", err)
 	}
 	maps.DeleteFunc(failed, func(name string, _ error) bool { return b.catalog.Table().Topics.Get(name) != nil })
-	return failed.joined()
+	return failed.Joined()
 }
 
 // openStores opens what the parts keep their files in.

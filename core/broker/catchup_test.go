@@ -32,7 +32,7 @@ func (l *late) Refresh(context.Context) error {
 func TestNewsAreLookedFor(t *testing.T) {
 	b := start(t, Options{Peers: end{newWire(), "1"}})
 	meta := &late{Controller: b.meta}
-	b.fresh.meta = meta
+	b.fresh.Meta = meta
 	arrive := func(topic string) func() {
 		return func() { // without the pass that follows it by itself, sooner or later
 			if _, err := b.meta.Propose(t.Context(), metadata.CreateTopic{Name: topic, Partitions: 1}); err != nil {
@@ -69,7 +69,7 @@ func TestNewsAreLookedFor(t *testing.T) {
 func TestChangesHoldEverywhere(t *testing.T) {
 	c := startCluster(t, 3)
 	changed := c.brokers[0]
-	changed.fresh.others = func() []raft.ServerID { return []raft.ServerID{"2", "3", "gone"} }
+	changed.fresh.Others = func() []raft.ServerID { return []raft.ServerID{"2", "3", "gone"} }
 	asked := map[raft.ServerID]int{}
 	c.lose = func(to raft.ServerID, done bool) error {
 		c.mu.Lock()

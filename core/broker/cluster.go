@@ -14,6 +14,7 @@ import (
 
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
+	"github.com/wasmill/wasmill/core/broker/internal/reconcile"
 	"github.com/wasmill/wasmill/core/broker/internal/remote"
 	"github.com/wasmill/wasmill/core/broker/internal/shape"
 	"github.com/wasmill/wasmill/core/controller"
@@ -34,8 +35,8 @@ type clusterService struct {
 	meta       *controller.Controller
 	ids        *controller.ProducerIDs
 	catalog    *catalog.Catalog
-	fresh      *freshness
-	changes    *proposer
+	fresh      *reconcile.Freshness
+	changes    *reconcile.Proposer
 	modules    *moduleService
 	repairer   *repairer
 	succession *succession

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
+	"github.com/wasmill/wasmill/core/broker/internal/reconcile"
 	"github.com/wasmill/wasmill/core/partition"
 	"github.com/wasmill/wasmill/raftstore/log"
 )
@@ -17,7 +18,7 @@ const forgetAbortedVersion = 6
 type compaction struct {
 	catalog    *catalog.Catalog
 	due        chan struct{} // has an element when maintenance has run since
-	changes    *proposer
+	changes    *reconcile.Proposer
 	tableBytes int64
 	rate       int64 // bytes per second; 0 for no limit
 	pace       pace
@@ -64,7 +65,7 @@ func (c *compaction) partition(topic string, p *partition.Partition) {
 	start := time.Now()
 	done, err := p.Compact(partition.Compaction{
 		TableBytes: c.tableBytes, Work: func(bytes int) error { return c.pace.wait(c.lifetime, bytes) },
-		MayForgetAborted: func() bool { return c.changes.agreeIfKnown(c.lifetime, forgetAbortedVersion) },
+		MayForgetAborted: func() bool { return c.changes.AgreeIfKnown(c.lifetime, forgetAbortedVersion) },
 	})
 	if err != nil && c.lifetime.Err() == nil {
 		c.logger.Warn("compaction failed; what is done stays, and maintenance tries again", "partition", p.Name(), "error", err)

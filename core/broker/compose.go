@@ -2,6 +2,7 @@ package broker
 
 import (
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
+	"github.com/wasmill/wasmill/core/broker/internal/reconcile"
 	"github.com/wasmill/wasmill/core/broker/internal/remote"
 	"github.com/wasmill/wasmill/core/broker/internal/request"
 	"github.com/wasmill/wasmill/core/controller"
@@ -54,7 +55,7 @@ func (b *Broker) compose() {
 	b.origins = &origins{
 		meta: b.meta, catalog: b.catalog, fresh: b.fresh, writer: b.writer, manager: b.manager, lifetime: b.ctx,
 	}
-	b.opener.ended = b.origins.ended
+	b.opener.Ended = b.origins.ended
 	b.composeMaintenance()
 	b.composeAdmin(shares)
 	b.composeCoordination()
@@ -64,31 +65,31 @@ func (b *Broker) compose() {
 // composeReconciler creates the parts that change the metadata and apply it to this broker.
 func (b *Broker) composeReconciler(to destinations, shares *catalog.GuestShares) {
 	o, joined := b.opts, b.member.identity.Joined
-	b.changes = &proposer{
-		self: string(b.id), meta: b.meta, space: b.space, maxFiles: o.MaxFiles, logger: b.logger, lifetime: b.ctx,
+	b.changes = &reconcile.Proposer{
+		Self: string(b.id), Meta: b.meta, Space: b.space, MaxFiles: o.MaxFiles, Logger: b.logger, Lifetime: b.ctx,
 	}
-	b.ids = controller.NewProducerIDs(b.changes.propose)
+	b.ids = controller.NewProducerIDs(b.changes.Propose)
 	b.settler = newSettler(&settler{
-		propose: b.changes.propose, every: o.MaintainEvery, logger: b.logger, lifetime: b.ctx,
+		propose: b.changes.Propose, every: o.MaintainEvery, logger: b.logger, lifetime: b.ctx,
 	})
 	b.manager = derive.NewManager(derive.Options{
 		Topics: to, Loader: b.loader, Budget: shares.Part().Unpack, AtStart: b.meta.Image().Derivations(),
-		OnSettled: b.settler.notify, Route: to.phases.Route, Halt: b.changes.haltDerivation, Logger: b.logger,
+		OnSettled: b.settler.notify, Route: to.phases.Route, Halt: b.changes.HaltDerivation, Logger: b.logger,
 	})
-	b.opener = newOpener(&opener{
-		id: b.id, fs: o.FS, dir: b.dir, stable: b.stable, recycler: b.space.Recycler, transport: b.member.transport,
-		segments: log.NewSegmentCache(cachedSegments(o.MaxFiles)), appends: o.Admission.Appends,
-		catchUp: throttle(o.MoveRate), observer: o.Observer, logger: b.logger,
+	b.opener = reconcile.NewOpener(&reconcile.Opener{
+		ID: b.id, FS: o.FS, Dir: b.dir, Stable: b.stable, Recycler: b.space.Recycler, Transport: b.member.transport,
+		Segments: log.NewSegmentCache(reconcile.CachedSegments(o.MaxFiles)), Appends: o.Admission.Appends,
+		CatchUp: throttle(o.MoveRate), Observer: o.Observer, Logger: b.logger,
 	})
-	b.reconciler = newReconciler(reconciler{
-		meta: b.meta, catalog: b.catalog, opener: b.opener, loader: b.loader, derivations: b.manager, joined: joined,
-		retries: newRetries(o.MaintainEvery), opened: b.elector.Notify, logger: b.logger, lifetime: b.ctx,
+	b.reconciler = reconcile.NewReconciler(reconcile.Reconciler{
+		Meta: b.meta, Catalog: b.catalog, Opener: b.opener, Loader: b.loader, Derivations: b.manager, Joined: joined,
+		Retries: reconcile.NewRetries(o.MaintainEvery), Opened: b.elector.Notify, Logger: b.logger, Lifetime: b.ctx,
 	})
-	b.fresh = newFreshness(&freshness{
-		meta: b.meta, catalog: b.catalog, reconciler: b.reconciler, leaders: b.leaders,
-		others: b.member.directory.Others,
+	b.fresh = reconcile.NewFreshness(&reconcile.Freshness{
+		Meta: b.meta, Catalog: b.catalog, Reconciler: b.reconciler, Leaders: b.leaders,
+		Others: b.member.directory.Others,
 	}, !joined && len(b.meta.Members()) <= 1)
-	b.changes.reconciler, b.changes.fresh = b.reconciler, b.fresh
+	b.changes.Reconciler, b.changes.Fresh = b.reconciler, b.fresh
 }
 
 func (b *Broker) composeMaintenance() {
@@ -98,7 +99,7 @@ func (b *Broker) composeMaintenance() {
 		observer: o.Observer, logger: b.logger, lifetime: b.ctx,
 	})
 	b.maintenance = &maintenance{
-		catalog: b.catalog, rolled: b.opener.rolled, every: o.MaintainEvery, logger: b.logger, lifetime: b.ctx,
+		catalog: b.catalog, rolled: b.opener.Rolled, every: o.MaintainEvery, logger: b.logger, lifetime: b.ctx,
 		space: b.space, fresh: b.fresh, done: b.compaction.notify,
 	}
 	b.repairer = newRepairer(&repairer{
@@ -143,13 +144,13 @@ func (b *Broker) composeCoordination() {
 func (b *Broker) composeCluster() {
 	id, meta, brokers := b.id, b.meta, b.member.directory
 	mover := reassign.New(reassign.Options{
-		Self: id, Led: b.succession.led, Reachable: brokers.Reachable, Refresh: b.fresh.refresh,
-		Propose: b.changes.propose, Logger: b.logger,
+		Self: id, Led: b.succession.led, Reachable: brokers.Reachable, Refresh: b.fresh.Refresh,
+		Propose: b.changes.Propose, Logger: b.logger,
 	})
-	b.opener.onLeader = func(bool) { mover.Notify() }
+	b.opener.OnLeader = func(bool) { mover.Notify() }
 	balancer := &reassign.Balancer{
 		Leads: func() bool { return meta.Leader() == id }, Image: meta.Image, Unreachable: brokers.UnreachableNow,
-		Propose: b.changes.propose, Logger: b.logger,
+		Propose: b.changes.Propose, Logger: b.logger,
 	}
 	b.cluster = &clusterService{
 		id: b.id, version: b.opts.Version, advertise: b.opts.Advertise, startedAt: b.startedAt,

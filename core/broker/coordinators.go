@@ -120,7 +120,7 @@ func (c *coordinators[C, Q, A]) maintain(ctx context.Context, t *catalog.TopicSt
 		}
 	}
 	if wanted := defaultReplication(c.meta.Image()); wanted > t.Meta.Replication && t.Places[0].Here() {
-		if _, err := c.changes.serve(ctx, metadata.AlterTopic{Name: c.topic, Replication: wanted}, c.topic); err != nil && ctx.Err() == nil {
+		if _, err := c.changes.Serve(ctx, metadata.AlterTopic{Name: c.topic, Replication: wanted}, c.topic); err != nil && ctx.Err() == nil {
 			c.logger.Warn("an internal topic does not get more replicas; retrying", "topic", c.topic, "replicas", wanted, "error", err)
 		}
 	}
@@ -133,7 +133,7 @@ func (c *coordinators[C, Q, A]) open(ctx context.Context) (*catalog.TopicState, 
 		return t, err
 	}
 	if c.needs > c.meta.Image().AgreedVersion() {
-		if _, err := c.changes.propose(ctx, metadata.AgreeVersion{Version: c.needs}); err != nil {
+		if _, err := c.changes.Propose(ctx, metadata.AgreeVersion{Version: c.needs}); err != nil {
 			return nil, err
 		}
 	}
@@ -148,7 +148,7 @@ func (c *coordinators[C, Q, A]) open(ctx context.Context) (*catalog.TopicState, 
 // find finds the topic: UNKNOWN_TOPIC_OR_PARTITION while it was never used.
 func (c *coordinators[C, Q, A]) find(ctx context.Context) (*catalog.TopicState, error) {
 	t, _, err := c.catalog.Source(c.topic)
-	if c.fresh.mayKnow(ctx, &err, c.topic) {
+	if c.fresh.MayKnow(ctx, &err, c.topic) {
 		t, _, err = c.catalog.Source(c.topic)
 	}
 	return t, err

@@ -35,7 +35,7 @@ func TestRestoredPartitionIsServedAgain(t *testing.T) {
 	b := start(t, Options{DataDir: dir, FS: fsys, MaintainEvery: 10 * time.Millisecond})
 	state := func() string {
 		t.Helper()
-		b.reconciler.retry()
+		b.reconciler.Retry()
 		info, err := b.Topic(t.Context(), "a")
 		if err != nil {
 			t.Fatal(err)

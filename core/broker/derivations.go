@@ -6,6 +6,7 @@ import (
 
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
+	"github.com/wasmill/wasmill/core/broker/internal/reconcile"
 	"github.com/wasmill/wasmill/core/broker/internal/remote"
 	"github.com/wasmill/wasmill/core/broker/internal/shape"
 	"github.com/wasmill/wasmill/core/controller"
@@ -20,8 +21,8 @@ import (
 type derivationService struct {
 	leaders        *remote.Leaders
 	meta           *controller.Controller
-	fresh          *freshness
-	changes        *proposer
+	fresh          *reconcile.Freshness
+	changes        *reconcile.Proposer
 	transforms     *transformService
 	manager        *derive.Manager
 	derivationWait time.Duration   // the constant, but in tests
@@ -61,7 +62,7 @@ func (svc *derivationService) PutDerivation(ctx context.Context, name string, sp
 
 // AlterDerivation implements broker.Broker.AlterDerivation.
 func (svc *derivationService) AlterDerivation(ctx context.Context, name string, change api.DerivationChange, expected *uint64) (*api.Derivation, error) {
-	r, err := svc.changes.serve(ctx, metadata.AlterDerivation{
+	r, err := svc.changes.Serve(ctx, metadata.AlterDerivation{
 		Name: name, Paused: change.Paused, StartFrom: change.StartFrom, Expected: expected,
 	}, "")
 	if err != nil {
@@ -86,7 +87,7 @@ func (svc *derivationService) proposeDerivation(ctx context.Context, c metadata.
 	defer cancel()
 	defer context.AfterFunc(svc.lifetime, cancel)()
 	for {
-		r, err := svc.changes.serve(ctx, c, "")
+		r, err := svc.changes.Serve(ctx, c, "")
 		if !errcode.Is(err, errcode.DerivationBusy) || !svc.awaitRetired(wait, c.Name, metadata.MaxRetiredDerivations-1) {
 			return r, err
 		}
@@ -163,7 +164,7 @@ func (svc *derivationService) Derivation(ctx context.Context, name string) (*api
 
 // DeleteDerivation implements broker.Broker.DeleteDerivation.
 func (svc *derivationService) DeleteDerivation(ctx context.Context, name string, expected *uint64) error {
-	_, err := svc.changes.serve(ctx, metadata.DeleteDerivation{Name: name, Expected: expected}, "")
+	_, err := svc.changes.Serve(ctx, metadata.DeleteDerivation{Name: name, Expected: expected}, "")
 	return err
 }
 

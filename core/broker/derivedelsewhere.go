@@ -31,7 +31,7 @@ func (svc *derivationService) askDerived(ctx context.Context, id uint64, begun b
 	q := remote.Question{Call: peerapi.CallDerivation, Message: &peerapi.Derivation{ID: id, Begun: begun}, Repeatable: true}
 	var mu sync.Mutex // covers d and err
 	var wait sync.WaitGroup
-	for _, other := range svc.fresh.others() {
+	for _, other := range svc.fresh.Others() {
 		wait.Go(func() {
 			var answer peerapi.Derived
 			_, failure := svc.leaders.Call(ctx, other, q, &answer)

@@ -16,7 +16,7 @@ func TestDerivationFromSeveralBrokers(t *testing.T) {
 	c.makeTopic(t, "source", 2)
 	c.makeTopic(t, "derived", 2)
 	c.each(t, func(b *Broker) error {
-		b.fresh.others = func() []raft.ServerID { return map[raft.ServerID][]raft.ServerID{"1": {"2"}, "2": {"1"}}[b.id] }
+		b.fresh.Others = func() []raft.ServerID { return map[raft.ServerID][]raft.ServerID{"1": {"2"}, "2": {"1"}}[b.id] }
 		_, _, err := b.PutDerivation(t.Context(), "d", api.DerivationSpec{
 			Topic: "source", Output: "derived", StartFrom: metadata.StartLatest, Stages: pushCommands(t, b),
 		}, nil)

@@ -96,7 +96,7 @@ func TestPositionsOutlastTheLastTask(t *testing.T) {
 		return nil
 	}
 	b := c.brokers[0]
-	b.fresh.others = func() []raft.ServerID { return []raft.ServerID{"2"} }
+	b.fresh.Others = func() []raft.ServerID { return []raft.ServerID{"2"} }
 	c.makeTopic(t, "source", 2)
 	c.makeTopic(t, "derived", 2)
 	c.each(t, func(b *Broker) error {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/wasmill/wasmill/core/admission"
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
+	"github.com/wasmill/wasmill/core/broker/internal/reconcile"
 	"github.com/wasmill/wasmill/core/broker/internal/remote"
 	"github.com/wasmill/wasmill/core/broker/internal/request"
 	"github.com/wasmill/wasmill/core/errcode"
@@ -62,7 +63,7 @@ func (r *reader) fetchUncounted(ctx context.Context, req FetchRequest) (*FetchRe
 type reader struct {
 	*catalog.Catalog
 	leaders  *remote.Leaders
-	fresh    *freshness
+	fresh    *reconcile.Freshness
 	phases   request.Phases
 	observer fetchObserver
 	loader   *transform.Loader

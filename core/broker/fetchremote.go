@@ -33,7 +33,7 @@ func (r *reader) shares(ctx context.Context, parts []FetchPartition) []share {
 	for i, p := range parts {
 		var broker raft.ServerID
 		at, err := r.placeOf(&p)
-		if r.fresh.mayKnow(ctx, &err, p.Topic) {
+		if r.fresh.MayKnow(ctx, &err, p.Topic) {
 			at, err = r.placeOf(&p)
 		}
 		if err == nil && !at.Here() {

@@ -28,7 +28,7 @@ func (svc *transformService) Pipeline(ctx context.Context, topicName string) (*a
 	defer cancel()
 	var mu sync.Mutex // covers p
 	var wait sync.WaitGroup
-	for _, id := range svc.fresh.others() {
+	for _, id := range svc.fresh.Others() {
 		wait.Go(func() {
 			var other api.Pipeline
 			answer, err := svc.peers.Call(ctx, id, remote.ServicePipeline, []byte(topicName))

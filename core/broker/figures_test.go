@@ -15,7 +15,7 @@ func TestPipelineFiguresOfSeveralBrokers(t *testing.T) {
 	c := startCluster(t, 2)
 	c.makeTopic(t, "orders", 2)
 	c.each(t, func(b *Broker) error {
-		b.fresh.others = func() []raft.ServerID { return map[raft.ServerID][]raft.ServerID{"1": {"2"}, "2": {"1", "3"}}[b.id] }
+		b.fresh.Others = func() []raft.ServerID { return map[raft.ServerID][]raft.ServerID{"1": {"2"}, "2": {"1", "3"}}[b.id] }
 		if _, _, err := b.PutModule(t.Context(), "second", wasmtest.Commands(1)); err != nil {
 			return err
 		}

@@ -10,6 +10,7 @@ import (
 	"github.com/wasmill/wasmill/core/admission"
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
+	"github.com/wasmill/wasmill/core/broker/internal/reconcile"
 	"github.com/wasmill/wasmill/core/broker/internal/remote"
 	"github.com/wasmill/wasmill/core/broker/internal/request"
 	"github.com/wasmill/wasmill/core/consumergroup"
@@ -24,8 +25,8 @@ type host struct {
 	ids         *controller.ProducerIDs
 	catalog     *catalog.Catalog
 	leaders     *remote.Leaders
-	fresh       *freshness
-	changes     *proposer
+	fresh       *reconcile.Freshness
+	changes     *reconcile.Proposer
 	writer      *writer
 	reader      *reader
 	topics      *topicService
@@ -59,7 +60,7 @@ func (h *host) offsetsAt(
 	ctx context.Context, topic string, numbers []int32, spec OffsetSpec, withEpochs bool,
 ) (offsets []coordinator.Offset, logs []coordinator.LogState, err error) {
 	t, _, err := h.catalog.Source(topic)
-	if h.fresh.mayKnow(ctx, &err, topic) {
+	if h.fresh.MayKnow(ctx, &err, topic) {
 		t, _, err = h.catalog.Source(topic)
 	}
 	if err == nil {

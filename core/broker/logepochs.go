@@ -17,7 +17,7 @@ const epochsVersion = 6
 
 // epochsEnabled reports whether leader epochs may be requested and stored.
 func (h *host) epochsEnabled(ctx context.Context) bool {
-	return h.changes.agreeIfKnown(ctx, epochsVersion)
+	return h.changes.AgreeIfKnown(ctx, epochsVersion)
 }
 
 // validate runs partition.ValidateOffset on the confirmed leader of a partition of a topic or view.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
 	"github.com/wasmill/wasmill/core/broker/internal/disk"
+	"github.com/wasmill/wasmill/core/broker/internal/reconcile"
 )
 
 // maintenance is what partitions need now and then.
@@ -14,7 +15,7 @@ type maintenance struct {
 	catalog  *catalog.Catalog
 	rolled   <-chan struct{} // has an element when some partition sealed a segment
 	space    *disk.Space
-	fresh    *freshness
+	fresh    *reconcile.Freshness
 	every    time.Duration
 	logger   *slog.Logger
 	done     func()          // partitions were maintained: compaction may be due
@@ -46,7 +47,7 @@ func (m *maintenance) partitions(all bool) {
 	m.space.Make(disk.MaintainRoom, disk.ChangesKept)
 	if all {
 		defer m.space.Renew()
-		m.fresh.confirm(m.lifetime) // partitions forget what no broker needs any more
+		m.fresh.Confirm(m.lifetime) // partitions forget what no broker needs any more
 	}
 	for s := range m.catalog.States {
 		for _, p := range s.Replicas {

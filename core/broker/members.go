@@ -53,7 +53,7 @@ func (svc *clusterService) admit(ctx context.Context, spec api.BrokerSpec) (id s
 		if spec.ID == "" {
 			command.ID = nextID(svc.meta.Image(), spec.Directory)
 		}
-		_, err := svc.changes.propose(ctx, command)
+		_, err := svc.changes.Propose(ctx, command)
 		if spec.ID != "" || !errcode.Is(err, errcode.DuplicateBrokerRegistration) {
 			return command.ID, err
 		}
@@ -80,7 +80,7 @@ func (svc *clusterService) register(ctx context.Context, returns bool) error {
 	if err != nil {
 		return disk.StorageError(err)
 	}
-	_, err = svc.changes.propose(ctx, metadata.RegisterBroker{
+	_, err = svc.changes.Propose(ctx, metadata.RegisterBroker{
 		ID: string(svc.id), Incarnation: identity.Directory, Peer: svc.member.options.Address, HTTP: svc.advertise, Rack: svc.member.options.Rack,
 		Knows: metadata.KnownVersion, Returns: returns,
 	})
@@ -89,7 +89,7 @@ func (svc *clusterService) register(ctx context.Context, returns bool) error {
 
 // AlterBroker implements broker.Broker.AlterBroker.
 func (svc *clusterService) AlterBroker(ctx context.Context, id string, change api.BrokerChange) (*api.Broker, error) {
-	r, err := svc.changes.propose(ctx, metadata.DrainBroker{ID: id, Draining: *change.Draining})
+	r, err := svc.changes.Propose(ctx, metadata.DrainBroker{ID: id, Draining: *change.Draining})
 	if err != nil {
 		return nil, err
 	}
@@ -102,7 +102,7 @@ func (svc *clusterService) RemoveBroker(ctx context.Context, id string) error {
 	if err := svc.modules.secureModules(ctx, id); err != nil {
 		return err
 	}
-	_, err := svc.changes.propose(ctx, metadata.RemoveBroker{ID: id})
+	_, err := svc.changes.Propose(ctx, metadata.RemoveBroker{ID: id})
 	return err
 }
 
@@ -111,7 +111,7 @@ func (svc *clusterService) Rebalance(ctx context.Context) ([]api.Move, error) {
 	moves := []api.Move{}
 	image := svc.meta.Image()
 	for _, m := range placement.Rebalance(image, svc.directory.UnreachableNow()) {
-		if _, err := svc.changes.propose(ctx, m); err != nil {
+		if _, err := svc.changes.Propose(ctx, m); err != nil {
 			return moves, err
 		}
 		if t := image.TopicByID(m.Topic); t != nil {

@@ -14,6 +14,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/broker/internal/reconcile"
 	"github.com/wasmill/wasmill/core/broker/internal/remote"
 	"github.com/wasmill/wasmill/core/controller"
 	"github.com/wasmill/wasmill/core/datadir"
@@ -121,7 +122,7 @@ func (ms *membership) openMetadata(ctx context.Context, votes *stable.Store) (er
 		return ms.awaitMembership(ctx)
 	}
 	if !ms.meta.Complete() || ms.meta.Image().ClusterID() == "" {
-		wait, cancel := context.WithTimeout(ctx, readyWait)
+		wait, cancel := context.WithTimeout(ctx, reconcile.ReadyWait)
 		defer cancel()
 		if err := ms.meta.WaitReady(wait); err != nil {
 			return err

@@ -13,6 +13,7 @@ import (
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
 	"github.com/wasmill/wasmill/core/broker/internal/disk"
+	"github.com/wasmill/wasmill/core/broker/internal/reconcile"
 	"github.com/wasmill/wasmill/core/broker/internal/shape"
 	"github.com/wasmill/wasmill/core/controller"
 	"github.com/wasmill/wasmill/core/errcode"
@@ -26,8 +27,8 @@ type moduleService struct {
 	id         raft.ServerID
 	meta       *controller.Controller
 	catalog    *catalog.Catalog
-	reconciler *reconciler
-	changes    *proposer
+	reconciler *reconcile.Reconciler
+	changes    *reconcile.Proposer
 	writer     *writer
 	engine     *engine.Engine
 	loader     *transform.Loader
@@ -51,7 +52,7 @@ func (svc *moduleService) PutModule(ctx context.Context, name string, wasm []byt
 	info := compiled.Info()
 	compiled.Release()
 	debug.FreeOSMemory() // a compilation leaves much, which the collector would not look at for minutes
-	if err := svc.changes.space.Need(disk.ChangeRoom + int64(len(wasm))); err != nil {
+	if err := svc.changes.Space.Need(disk.ChangeRoom + int64(len(wasm))); err != nil {
 		return nil, false, err
 	}
 	var r metadata.Result
@@ -60,7 +61,7 @@ func (svc *moduleService) PutModule(ctx context.Context, name string, wasm []byt
 		if refused = svc.files.share(ctx, hash, wasm); refused != nil {
 			return refused
 		}
-		r, refused = svc.changes.propose(ctx, metadata.AddModule{
+		r, refused = svc.changes.Propose(ctx, metadata.AddModule{
 			Name: name, SHA256: hash, Size: int64(len(wasm)), ABI: info.ABI, Fields: info.Fields.Names(),
 		})
 		return refused
@@ -73,7 +74,7 @@ func (svc *moduleService) PutModule(ctx context.Context, name string, wasm []byt
 		return nil, false, moduleFileError(err)
 	}
 	if !r.Created { // its file may have been missing or damaged: what could not be loaded can be now
-		if _, err := svc.reconciler.reconcile(ctx); err != nil {
+		if _, err := svc.reconciler.Reconcile(ctx); err != nil {
 			return nil, false, errcode.New(errcode.RequestTimedOut, "module %q is stored, and will be loaded in a moment: %w", name, err)
 		}
 	}
@@ -135,7 +136,7 @@ func (svc *moduleService) ModuleBytes(ctx context.Context, name string, version 
 // DeleteModule implements broker.Broker.DeleteModule.
 func (svc *moduleService) DeleteModule(ctx context.Context, name string, version int) error {
 	versions := svc.meta.Image().ModuleVersions(name)
-	if _, err := svc.changes.propose(ctx, metadata.DeleteModule{Name: name, Version: version}); err != nil {
+	if _, err := svc.changes.Propose(ctx, metadata.DeleteModule{Name: name, Version: version}); err != nil {
 		return err
 	}
 	hashes := make([]string, len(versions))

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
+	"github.com/wasmill/wasmill/core/broker/internal/reconcile"
 	"github.com/wasmill/wasmill/core/controller"
 	"github.com/wasmill/wasmill/core/datadir"
 	"github.com/wasmill/wasmill/core/derive"
@@ -15,7 +16,7 @@ import (
 type origins struct {
 	meta     *controller.Controller
 	catalog  *catalog.Catalog
-	fresh    *freshness
+	fresh    *reconcile.Freshness
 	writer   *writer
 	manager  *derive.Manager
 	lifetime context.Context // of the broker
@@ -41,7 +42,7 @@ func (svc *origins) ended(origin string) bool {
 //
 // An image from before the derivation was created knows no such id.
 func (svc *origins) derivationEnded(id uint64) bool {
-	image := svc.fresh.everywhere.Load()
+	image := svc.fresh.Everywhere.Load()
 	return image != nil && image.KnewDerivation(id) && image.DerivationByID(id) == nil && !svc.manager.Runs(id)
 }
 

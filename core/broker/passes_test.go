@@ -72,14 +72,14 @@ func TestPassesDoWhatChanged(t *testing.T) {
 		unchanged(what)
 	}
 	// What changes nothing does not even make a new table.
-	b.reconciler.retry() // the pass that the newest module has asked for
+	b.reconciler.Retry() // the pass that the newest module has asked for
 	tab := b.catalog.Table()
 	for range 3000 { // several blocks
 		if _, err := b.AllocateProducerID(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 	}
-	b.reconciler.retry()
+	b.reconciler.Retry()
 	if b.catalog.Table() != tab {
 		t.Error("producer ids make the broker look at its topics")
 	}
@@ -133,7 +133,7 @@ func TestNothingWaitsForAPass(t *testing.T) {
 	if err := <-created; err != nil {
 		t.Error(err)
 	}
-	b.reconciler.retry()
+	b.reconciler.Retry()
 	put(t, b, "slow", 0, "a")
 	put(t, b, "later", 0, "a")
 }
@@ -175,7 +175,7 @@ func TestDeletionThatFails(t *testing.T) {
 		t.Errorf("another topic's deletion: %v", err)
 	}
 	stuck.Store(false)
-	b.reconciler.retry()
+	b.reconciler.Retry()
 	if _, err := fsys.Stat(dir + "/partitions/gone.1"); err == nil {
 		t.Error("the removal was not tried again")
 	}
@@ -212,8 +212,8 @@ func TestOneFaultOfADeletion(t *testing.T) {
 				t.Fatal("the fault was not met")
 			}
 			makeTopic(t, b, "gone", 1)
-			if outcome, err := b.reconciler.reconcile(t.Context()); err != nil || len(outcome) > 0 || len(b.reconciler.leaving) > 0 {
-				t.Errorf("without a fault: %v, %v, %d topics are left", outcome, err, len(b.reconciler.leaving))
+			if outcome, err := b.reconciler.Reconcile(t.Context()); err != nil || len(outcome) > 0 || len(b.reconciler.Leaving) > 0 {
+				t.Errorf("without a fault: %v, %v, %d topics are left", outcome, err, len(b.reconciler.Leaving))
 			}
 		})
 	}

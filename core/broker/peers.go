@@ -69,7 +69,7 @@ func (svc *clusterService) joinPeers() {
 // witnessBrokers tells the witness of the brokers in an image. Metadata from before the start may lack some, so it drops none.
 func (svc *clusterService) witnessBrokers(image *metadata.Image) {
 	members := map[string]witness.Member{}
-	if !svc.fresh.isCurrent() {
+	if !svc.fresh.IsCurrent() {
 		members = svc.member.witness.Members()
 	}
 	for _, m := range image.Brokers() {

@@ -373,7 +373,7 @@ func TestPartitionThatCannotBeOpened(t *testing.T) {
 	}
 	put(t, b, "orders", 3, "d")
 	full.Store(false)
-	b.reconciler.retry()
+	b.reconciler.Retry()
 	put(t, b, "orders", 1, "c")
 	if err := b.Ready(); err != nil {
 		t.Error(err)

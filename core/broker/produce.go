@@ -8,6 +8,7 @@ import (
 
 	"github.com/wasmill/wasmill/core/admission"
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
+	"github.com/wasmill/wasmill/core/broker/internal/reconcile"
 	"github.com/wasmill/wasmill/core/broker/internal/remote"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/partition"
@@ -66,11 +67,11 @@ func (w *writer) produceRecords(ctx context.Context, in *record.Transaction, top
 
 // openProduce begins a client's request by metadata that is new enough for it.
 func (w *writer) openProduce(ctx context.Context, topicName string) (*produceRequest, error) {
-	if err := w.fresh.awaitCurrent(ctx); err != nil {
+	if err := w.fresh.AwaitCurrent(ctx); err != nil {
 		return nil, err
 	}
 	r, err := w.open(topicName)
-	if w.fresh.mayKnow(ctx, &err, topicName) {
+	if w.fresh.MayKnow(ctx, &err, topicName) {
 		r, err = w.open(topicName)
 	}
 	return r, err
@@ -103,7 +104,7 @@ type writer struct {
 	unpack   *record.Budget
 	guests   *catalog.GuestShares
 	loader   *transform.Loader // for versions of pipelines that were replaced
-	fresh    *freshness
+	fresh    *reconcile.Freshness
 	routing  *routingLocks
 }
 
@@ -233,7 +234,7 @@ func (r *produceRequest) checkProducer(ctx context.Context, id int64, batch int)
 	if id < 0 || r.image().GaveProducerID(id) || r.keyed && id >= partition.FirstKeyID {
 		return nil
 	}
-	if err := r.fresh.refresh(ctx); err != nil {
+	if err := r.fresh.Refresh(ctx); err != nil {
 		return err
 	}
 	if r.image().GaveProducerID(id) {

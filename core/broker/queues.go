@@ -172,7 +172,7 @@ func (svc *queues) queueSource(ctx context.Context, spec api.QueueSpec) (queue.S
 		return source, nil
 	}
 	t, err := svc.catalog.Writable(spec.DeadLetterTopic)
-	if svc.fresh.mayKnow(ctx, &err, spec.DeadLetterTopic) {
+	if svc.fresh.MayKnow(ctx, &err, spec.DeadLetterTopic) {
 		t, err = svc.catalog.Writable(spec.DeadLetterTopic)
 	}
 	if err == nil && uint64(t.ID) == source.ID {

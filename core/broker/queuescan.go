@@ -50,8 +50,8 @@ type queueScanner struct {
 // replaced before the record was written. It returns false if the queue's source is not being served.
 func (s *queueScanner) open(ctx context.Context, r *reader) (bool, error) {
 	topic, v, err := r.Source(s.queue.Topic)
-	if v != nil && !r.fresh.isCurrent() {
-		if err := r.fresh.awaitCurrent(ctx); err != nil {
+	if v != nil && !r.fresh.IsCurrent() {
+		if err := r.fresh.AwaitCurrent(ctx); err != nil {
 			return false, err
 		}
 		topic, v, err = r.Source(s.queue.Topic)

@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
+	"github.com/wasmill/wasmill/core/broker/internal/reconcile"
 	"github.com/wasmill/wasmill/core/broker/internal/remote"
 	"github.com/wasmill/wasmill/core/broker/internal/request"
 	"github.com/wasmill/wasmill/core/errcode"
@@ -33,7 +34,7 @@ const (
 // and they can elect a leader.
 type repairer struct {
 	catalog    *catalog.Catalog
-	reconciler *reconciler
+	reconciler *reconcile.Reconciler
 	peers      Peers                                      // nil for a broker that stays alone
 	pace       func(ctx context.Context, bytes int) error // of verifying; nil for no limit
 	logger     *slog.Logger
@@ -148,8 +149,8 @@ func (r *repairer) repair(ctx context.Context, id catalog.ReplicaID, at *catalog
 	}
 	r.survey(ctx, at, replicaQuery{ReplicaID: id, Resign: true})
 	select {
-	case r.reconciler.rebuilds <- id:
-		r.reconciler.retry() // returns when the catalog has the new replica
+	case r.reconciler.Rebuilds <- id:
+		r.reconciler.Retry() // returns when the catalog has the new replica
 		if r.replica(id) != nil {
 			r.rebuilt.Add(1)
 		}
@@ -161,7 +162,7 @@ func (r *repairer) repair(ctx context.Context, id catalog.ReplicaID, at *catalog
 func (r *repairer) backOff(id catalog.ReplicaID) {
 	a, known := r.attempts[id]
 	if !known {
-		a.retries = newRetries(maxRepairPause)
+		a.retries = reconcile.NewRetries(maxRepairPause)
 	}
 	a.next = time.Now().Add(a.retries.Next())
 	r.attempts[id] = a

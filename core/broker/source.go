@@ -40,8 +40,8 @@ func (r *reader) openSource(ctx context.Context, fp FetchPartition, followers bo
 	s := source{name: fp.Topic, number: fp.Partition, at: fp.Offset}
 	for {
 		t, v, err := r.Source(fp.Topic)
-		if err == nil && v != nil && !r.fresh.isCurrent() { // it may show less by now
-			if err = r.fresh.awaitCurrent(ctx); err == nil {
+		if err == nil && v != nil && !r.fresh.IsCurrent() { // it may show less by now
+			if err = r.fresh.AwaitCurrent(ctx); err == nil {
 				continue
 			}
 		}
@@ -110,7 +110,7 @@ func closeSources(sources []source) {
 // ResolveOffset implements broker.Broker.ResolveOffset.
 func (r *reader) ResolveOffset(ctx context.Context, name string, number int32, spec OffsetSpec) (int64, error) {
 	t, _, err := r.Catalog.Source(name)
-	if r.fresh.mayKnow(ctx, &err, name) {
+	if r.fresh.MayKnow(ctx, &err, name) {
 		t, _, err = r.Catalog.Source(name)
 	}
 	if err != nil {

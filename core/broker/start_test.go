@@ -125,7 +125,7 @@ func TestPanicWhileAPartitionIsOpened(t *testing.T) {
 		t.Fatal(err)
 	}
 	put(t, b, "b", 0, "second")
-	b.reconciler.retry()
+	b.reconciler.Retry()
 	_, err = b.ProduceBatches(t.Context(), "a", 0, recordtest.Batch(t, "refused"))
 	wantCode(t, "produce", err, errcode.StorageFailed)
 	info, err := b.Topic(t.Context(), "a")
@@ -209,9 +209,9 @@ func TestPartitionThatIsNotReadyYet(t *testing.T) {
 	b := start(t, Options{FS: slow})
 	leave := sync.OnceFunc(func() { close(slow.leave) })
 	t.Cleanup(leave) // before the broker closes
-	b.opener.readyWait = time.Millisecond
-	connect := b.opener.transport
-	b.opener.transport = func(name string) group.Transport { return slowStart{connect(name), slow} }
+	b.opener.ReadyWait = time.Millisecond
+	connect := b.opener.Transport
+	b.opener.Transport = func(name string) group.Transport { return slowStart{connect(name), slow} }
 	makeTopic(t, b, "slow", 1)
 	replica := b.catalog.Table().Topics.Get("slow").Now().Places[0].Replica
 	_, err := b.ProduceBatches(t.Context(), "slow", 0, recordtest.Batch(t, "refused"))

@@ -12,6 +12,7 @@ import (
 
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
+	"github.com/wasmill/wasmill/core/broker/internal/reconcile"
 	"github.com/wasmill/wasmill/core/broker/internal/remote"
 	"github.com/wasmill/wasmill/core/broker/internal/request"
 	"github.com/wasmill/wasmill/core/controller"
@@ -29,8 +30,8 @@ type topicService struct {
 	leaders   *remote.Leaders
 	meta      *controller.Controller
 	catalog   *catalog.Catalog
-	fresh     *freshness
-	changes   *proposer
+	fresh     *reconcile.Freshness
+	changes   *reconcile.Proposer
 	writer    *writer
 	logger    *slog.Logger
 }
@@ -81,7 +82,7 @@ func (svc *topicService) place(ctx context.Context, topic string, command func(i
 	for tries := 1; ; tries++ {
 		unreachable := svc.directory.UnreachableNow()
 		c, replicas := command(svc.meta.Image(), unreachable)
-		_, err := svc.changes.serve(ctx, c, topic)
+		_, err := svc.changes.Serve(ctx, c, topic)
 		if tries < maxPlacements && errcode.Is(err, errcode.InvalidReplicaAssignment) {
 			continue
 		}
@@ -118,7 +119,7 @@ func (svc *topicService) DeleteTopic(ctx context.Context, name string) error {
 	if err := catalog.RefuseInternal(name); err != nil {
 		return err
 	}
-	_, err := svc.changes.serve(ctx, metadata.DeleteTopic{Name: name}, name)
+	_, err := svc.changes.Serve(ctx, metadata.DeleteTopic{Name: name}, name)
 	return err
 }
 
@@ -180,7 +181,7 @@ func (svc *topicService) measureElsewhere(ctx context.Context) map[partitionID]p
 	var wait sync.WaitGroup
 	var mu sync.Mutex // covers all
 	all := map[partitionID]peerapi.MeasuredPartition{}
-	for _, other := range svc.fresh.others() {
+	for _, other := range svc.fresh.Others() {
 		wait.Go(func() {
 			var answer peerapi.Measured
 			if _, err := svc.leaders.Call(ctx, other, remote.Question{Call: peerapi.CallMeasure, Message: &peerapi.Measure{}}, &answer); err != nil {
@@ -200,7 +201,7 @@ func (svc *topicService) measureElsewhere(ctx context.Context) map[partitionID]p
 // Topic implements broker.Broker.Topic.
 func (svc *topicService) Topic(ctx context.Context, name string) (*api.Topic, error) {
 	t, v, err := svc.catalog.Source(name)
-	if svc.fresh.mayKnow(ctx, &err, name) {
+	if svc.fresh.MayKnow(ctx, &err, name) {
 		t, v, err = svc.catalog.Source(name)
 	}
 	if err != nil {

@@ -14,7 +14,7 @@ func TestTopicsCountAllRecords(t *testing.T) {
 	c := startCluster(t, 2)
 	c.makeTopic(t, "orders", 2)
 	for i, b := range c.brokers {
-		b.fresh.others = func() []raft.ServerID { return []raft.ServerID{c.brokers[1-i].id} }
+		b.fresh.Others = func() []raft.ServerID { return []raft.ServerID{c.brokers[1-i].id} }
 	}
 	put(t, c.brokers[0], "orders", 0, "a")
 	put(t, c.brokers[0], "orders", 1, "b", "c")

@@ -5,6 +5,7 @@ import (
 
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
+	"github.com/wasmill/wasmill/core/broker/internal/reconcile"
 	"github.com/wasmill/wasmill/core/broker/internal/shape"
 	"github.com/wasmill/wasmill/core/controller"
 	"github.com/wasmill/wasmill/core/errcode"
@@ -18,8 +19,8 @@ type transformService struct {
 	peers   Peers
 	meta    *controller.Controller
 	catalog *catalog.Catalog
-	fresh   *freshness
-	changes *proposer
+	fresh   *reconcile.Freshness
+	changes *reconcile.Proposer
 	loader  *transform.Loader
 }
 
@@ -29,7 +30,7 @@ func (svc *transformService) SetPipeline(ctx context.Context, topicName string, 
 	if err := svc.checkStages(ctx, catalog.WriteSpec(topicName, 0, stages, candidate)); err != nil {
 		return nil, false, err
 	}
-	r, err := svc.changes.serve(ctx, metadata.SetPipeline{
+	r, err := svc.changes.Serve(ctx, metadata.SetPipeline{
 		Topic: topicName, Stages: stages, Expected: expected, Retire: true, Candidate: candidate,
 	}, "")
 	return shape.Pipeline(r.Pipeline), r.Created, err
@@ -52,11 +53,11 @@ func (svc *transformService) checkStages(ctx context.Context, spec transform.Spe
 // newestWithTopic returns the newest metadata of the cluster, in which the topic must exist. A broker that has just started may
 // not know the topic yet, nor the versions of its pipeline and modules.
 func (svc *transformService) newestWithTopic(ctx context.Context, topicName string) (*metadata.Image, error) {
-	if err := svc.fresh.refresh(ctx); err != nil {
+	if err := svc.fresh.Refresh(ctx); err != nil {
 		return nil, err
 	}
 	_, err := svc.catalog.Writable(topicName)
-	if svc.fresh.mayKnow(ctx, &err, topicName) {
+	if svc.fresh.MayKnow(ctx, &err, topicName) {
 		_, err = svc.catalog.Writable(topicName)
 	}
 	return svc.meta.Image(), err
@@ -81,7 +82,7 @@ func loaded(p *transform.Pipeline) (problem string, failures []api.StageFailures
 
 // DeletePipeline implements broker.Broker.DeletePipeline.
 func (svc *transformService) DeletePipeline(ctx context.Context, topicName string, expected *uint64) error {
-	_, err := svc.changes.serve(ctx, metadata.DeletePipeline{Topic: topicName, Expected: expected, Retire: true}, "")
+	_, err := svc.changes.Serve(ctx, metadata.DeletePipeline{Topic: topicName, Expected: expected, Retire: true}, "")
 	return err
 }
 
@@ -94,7 +95,7 @@ func (svc *transformService) PutView(ctx context.Context, name string, spec api.
 	if err := svc.checkStages(ctx, transform.Spec{Name: spec.Topic, Place: abi.PlaceView, Topic: spec.Topic, Output: name, Stages: stages}); err != nil {
 		return nil, false, err
 	}
-	r, err := svc.changes.serve(ctx, metadata.PutView{Name: name, Topic: spec.Topic, Stages: stages, Expected: expected}, "")
+	r, err := svc.changes.Serve(ctx, metadata.PutView{Name: name, Topic: spec.Topic, Stages: stages, Expected: expected}, "")
 	return shape.View(r.View), r.Created, err
 }
 
@@ -121,6 +122,6 @@ func (svc *transformService) describeView(m *metadata.View) *api.View {
 
 // DeleteView implements broker.Broker.DeleteView.
 func (svc *transformService) DeleteView(ctx context.Context, name string, expected *uint64) error {
-	_, err := svc.changes.serve(ctx, metadata.DeleteView{Name: name, Expected: expected}, "")
+	_, err := svc.changes.Serve(ctx, metadata.DeleteView{Name: name, Expected: expected}, "")
 	return err
 }

@@ -60,7 +60,7 @@ func (x *transactions) Mark(ctx context.Context, t record.Transaction, p txn.Par
 	}
 	to := transform.Topic{ID: metadata.TopicID(p.TopicID), Name: p.Topic}
 	d, err := x.writer.find(to, p.Partition)
-	if x.fresh.mayKnow(ctx, &err, p.Topic) {
+	if x.fresh.MayKnow(ctx, &err, p.Topic) {
 		d, err = x.writer.find(to, p.Partition)
 	}
 	if err == nil {

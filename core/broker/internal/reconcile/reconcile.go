@@ -1,4 +1,4 @@
-package broker
+package reconcile
 
 import (
 	"context"
@@ -17,7 +17,7 @@ import (
 	"github.com/wasmill/wasmill/wasm/abi"
 )
 
-// reconciler makes the broker serve what the metadata says: it opens and removes partitions, loads pipelines
+// Reconciler makes the broker serve what the metadata says: it opens and removes partitions, loads pipelines
 // and starts and stops derivations. What it does at a time is a pass: it covers what has changed since the
 // last one, and what the last one could not do.
 //
@@ -25,40 +25,40 @@ import (
 // that a pass does is under a lock, however long partitions take to open, pipelines to compile and derivations
 // to stop: requests read the catalog, and those who change the metadata wait on a channel as long as their
 // context lasts.
-type reconciler struct {
-	meta        watched
-	catalog     *catalog.Catalog
-	opener      *opener
-	loader      *transform.Loader
-	derivations *derive.Manager
-	logger      *slog.Logger
-	lifetime    context.Context // of the broker: derivations run as long
-	joined      bool            // others have founded the cluster
+type Reconciler struct {
+	Meta        watched
+	Catalog     *catalog.Catalog
+	Opener      *Opener
+	Loader      *transform.Loader
+	Derivations *derive.Manager
+	Logger      *slog.Logger
+	Lifetime    context.Context // of the broker: derivations run as long
+	Joined      bool            // others have founded the cluster
 	current     func() bool     // whether the metadata was the newest at some time since the start; nil: it always is
-	opened      func()          // is called when there may be partitions that no broker leads yet
-	retries     backoff.Backoff // of what could not be done
+	Opened      func()          // is called when there may be partitions that no broker leads yet
+	Retries     backoff.Backoff // of what could not be done
 
-	requests chan chan failures     // run answers each with the outcome of a pass that began after it
-	rebuilds chan catalog.ReplicaID // damaged replicas that run is to replace by empty ones
+	requests chan chan Failures     // run answers each with the outcome of a pass that began after it
+	Rebuilds chan catalog.ReplicaID // damaged replicas that run is to replace by empty ones
 	ended    chan struct{}          // closed when run has returned
 
 	// Of the goroutine that makes passes, alone:
 	applied      *metadata.Image       // what the last pass was made with
 	unreconciled metadata.Changes      // what it could not do
-	leaving      []*catalog.TopicState // deleted topics whose files could not be removed
+	Leaving      []*catalog.TopicState // deleted topics whose files could not be removed
 	departing    []departure           // replicas that are to be deleted here, as others have them
 	rebuilding   catalog.ReplicaID     // of rebuilds, during its pass; else zero
 }
 
-// newReconciler completes a reconciler that has applied nothing yet.
-func newReconciler(r reconciler) *reconciler {
-	r.requests, r.rebuilds, r.ended = make(chan chan failures), make(chan catalog.ReplicaID), make(chan struct{})
+// NewReconciler completes a reconciler that has applied nothing yet.
+func NewReconciler(r Reconciler) *Reconciler {
+	r.requests, r.Rebuilds, r.ended = make(chan chan Failures), make(chan catalog.ReplicaID), make(chan struct{})
 	r.applied = metadata.NewImage()
 	return &r
 }
 
-// newRetries spaces the attempts at failed background work, from one second up to limit.
-func newRetries(limit time.Duration) backoff.Backoff { return backoff.New(time.Second, limit) }
+// NewRetries spaces the attempts at failed background work, from one second up to limit.
+func NewRetries(limit time.Duration) backoff.Backoff { return backoff.New(time.Second, limit) }
 
 // watched is the metadata as the reconciler sees it.
 type watched interface {
@@ -70,11 +70,11 @@ type watched interface {
 	Refresh(ctx context.Context) error
 }
 
-// failures are the topics that a pass could not bring to what the metadata says, with why.
-type failures map[string]error
+// Failures are the topics that a pass could not bring to what the metadata says, with why.
+type Failures map[string]error
 
-// joined is all failures in one error, nil when there are none.
-func (f failures) joined() error {
+// Joined is all failures in one error, nil when there are none.
+func (f Failures) Joined() error {
 	var errs []error
 	for name, err := range f {
 		errs = append(errs, fmt.Errorf("topic %q: %w", name, err))
@@ -82,48 +82,48 @@ func (f failures) joined() error {
 	return errors.Join(errs...)
 }
 
-// run makes passes until the lifetime ends: when they are asked for, and by itself, less and less often, while
+// Run makes passes until the lifetime ends: when they are asked for, and by itself, less and less often, while
 // something could not be done: there may be space now, or a file may be readable again.
-func (r *reconciler) run() {
+func (r *Reconciler) Run() {
 	defer close(r.ended)
 	for {
 		again, stop := r.nextRetry()
 		select {
-		case <-r.lifetime.Done():
+		case <-r.Lifetime.Done():
 			stop()
 			return
 		case first := <-r.requests:
-			waiting := append([]chan failures{first}, r.queued()...)
-			outcome := r.pass(r.lifetime)
+			waiting := append([]chan Failures{first}, r.queued()...)
+			outcome := r.Pass(r.Lifetime)
 			for _, w := range waiting {
 				w <- outcome
 			}
-			r.depart(r.lifetime)
-		case r.rebuilding = <-r.rebuilds:
+			r.depart(r.Lifetime)
+		case r.rebuilding = <-r.Rebuilds:
 			r.unreconciled.Topics = append(r.unreconciled.Topics, r.rebuilding.Topic)
-			r.pass(r.lifetime)
+			r.Pass(r.Lifetime)
 			r.rebuilding = catalog.ReplicaID{}
 		case <-again:
-			r.retries.Next() // or reset, when it does not
-			r.pass(r.lifetime)
-			r.depart(r.lifetime)
+			r.Retries.Next() // or reset, when it does not
+			r.Pass(r.Lifetime)
+			r.depart(r.Lifetime)
 		}
 		stop()
 	}
 }
 
 // nextRetry is when a pass is due although nobody asks for one; never when the last one left nothing undone.
-func (r *reconciler) nextRetry() (due <-chan time.Time, stop func()) {
-	if r.unreconciled.Empty() && len(r.leaving) == 0 && len(r.departing) == 0 {
-		r.retries.Reset()
+func (r *Reconciler) nextRetry() (due <-chan time.Time, stop func()) {
+	if r.unreconciled.Empty() && len(r.Leaving) == 0 && len(r.departing) == 0 {
+		r.Retries.Reset()
 		return nil, func() {}
 	}
-	timer := time.NewTimer(r.retries.Delay())
+	timer := time.NewTimer(r.Retries.Delay())
 	return timer.C, func() { timer.Stop() }
 }
 
 // queued takes the requests that wait meanwhile, so that one pass answers them all.
-func (r *reconciler) queued() (waiting []chan failures) {
+func (r *Reconciler) queued() (waiting []chan Failures) {
 	for {
 		select {
 		case w := <-r.requests:
@@ -134,10 +134,10 @@ func (r *reconciler) queued() (waiting []chan failures) {
 	}
 }
 
-// reconcile waits for a pass over the metadata as it is now, or newer. The error is that ctx or the broker
+// Reconcile waits for a pass over the metadata as it is now, or newer. The error is that ctx or the broker
 // ended before; the pass is made, or was, all the same.
-func (r *reconciler) reconcile(ctx context.Context) (failures, error) {
-	done := make(chan failures, 1)
+func (r *Reconciler) Reconcile(ctx context.Context) (Failures, error) {
+	done := make(chan Failures, 1)
 	select {
 	case r.requests <- done:
 	case <-ctx.Done():
@@ -153,30 +153,30 @@ func (r *reconciler) reconcile(ctx context.Context) (failures, error) {
 	}
 }
 
-// retry waits for a pass, which tries again what could not be done. The pass logs what fails; an error is the
+// Retry waits for a pass, which tries again what could not be done. The pass logs what fails; an error is the
 // broker's end.
-func (r *reconciler) retry() { _, _ = r.reconcile(r.lifetime) }
+func (r *Reconciler) Retry() { _, _ = r.Reconcile(r.Lifetime) }
 
-// watchMetadata follows every change of the metadata, whoever made it, until the lifetime ends.
-func (r *reconciler) watchMetadata() {
-	image := r.meta.Image()
+// WatchMetadata follows every change of the metadata, whoever made it, until the lifetime ends.
+func (r *Reconciler) WatchMetadata() {
+	image := r.Meta.Image()
 	for {
-		next, _, err := r.meta.WaitChange(r.lifetime, image)
+		next, _, err := r.Meta.WaitChange(r.Lifetime, image)
 		if err != nil {
 			return
 		}
 		image = next
-		r.retry()
+		r.Retry()
 	}
 }
 
-// pass brings the broker to the newest image, as far as that succeeds. What is new or changed in a topic shows
+// Pass brings the broker to the newest image, as far as that succeeds. What is new or changed in a topic shows
 // at once; new topics, and what is gone, with the new table: so a topic never takes records without its
 // pipeline.
-func (r *reconciler) pass(ctx context.Context) failures {
-	image := r.meta.Image()
-	if r.joined && image.Broker(string(r.opener.id)) == nil {
-		return failures{} // the image is one from before this broker was there: it would found what others have
+func (r *Reconciler) Pass(ctx context.Context) Failures {
+	image := r.Meta.Image()
+	if r.Joined && image.Broker(string(r.Opener.ID)) == nil {
+		return Failures{} // the image is one from before this broker was there: it would found what others have
 	}
 	todo := merge(metadata.Diff(r.applied, image), r.unreconciled)
 	if len(todo.Brokers) > 0 { // places name the addresses of brokers
@@ -187,11 +187,11 @@ func (r *reconciler) pass(ctx context.Context) failures {
 	}
 	r.sweep(image)
 	r.applied, r.unreconciled = image, metadata.Changes{}
-	failed := failures{}
-	if todo.Empty() && len(r.leaving) == 0 && len(r.departing) == 0 {
+	failed := Failures{}
+	if todo.Empty() && len(r.Leaving) == 0 && len(r.departing) == 0 {
 		return failed
 	}
-	old := r.catalog.Table()
+	old := r.Catalog.Table()
 	next := new(*old)
 	r.topics(ctx, next, todo.Topics, image, failed)
 	for _, name := range todo.Pipelines {
@@ -200,7 +200,7 @@ func (r *reconciler) pass(ctx context.Context) failures {
 	for _, name := range todo.Views {
 		r.view(ctx, next, name, image)
 	}
-	r.catalog.Newest.Store(next)
+	r.Catalog.Newest.Store(next)
 	r.releaseViews(old, next)
 	r.derive(todo, image) // before topics go: derivations from and into them end first
 	r.withdraw()
@@ -211,7 +211,7 @@ func (r *reconciler) pass(ctx context.Context) failures {
 
 // topics takes over the configurations of topics and opens the partitions that they lack. Those of all of them are
 // opened side by side: each waits for the disk a dozen times, and what several wait for is made durable at once.
-func (r *reconciler) topics(ctx context.Context, next *catalog.Table, names []string, image *metadata.Image, failed failures) {
+func (r *Reconciler) topics(ctx context.Context, next *catalog.Table, names []string, image *metadata.Image, failed Failures) {
 	var states []*catalog.TopicState
 	for _, name := range names {
 		s, err := r.topic(next, name, image)
@@ -222,7 +222,7 @@ func (r *reconciler) topics(ctx context.Context, next *catalog.Table, names []st
 			states = append(states, s)
 		}
 	}
-	r.opener.openMissing(ctx, states)
+	r.Opener.openMissing(ctx, states)
 	for _, s := range states {
 		if err := errors.Join(failed[s.Name], s.Failure()); err != nil {
 			failed[s.Name] = err
@@ -232,15 +232,15 @@ func (r *reconciler) topics(ctx context.Context, next *catalog.Table, names []st
 		}
 		s.State.Store(s)
 	}
-	r.opened()
+	r.Opened()
 }
 
 // topic is the next state of a topic, in which partitions may be missing; nil when there is none. The error is about
 // its configuration.
-func (r *reconciler) topic(next *catalog.Table, name string, image *metadata.Image) (*catalog.TopicState, error) {
+func (r *Reconciler) topic(next *catalog.Table, name string, image *metadata.Image) (*catalog.TopicState, error) {
 	m, t := image.Topic(name), next.Topics.Get(name)
 	if t != nil && (m == nil || m.ID != t.ID) {
-		r.leaving = append(r.leaving, t.Now())
+		r.Leaving = append(r.Leaving, t.Now())
 		next.Topics = next.Topics.Without(name)
 		t = nil
 	}
@@ -266,7 +266,7 @@ func (r *reconciler) topic(next *catalog.Table, name string, image *metadata.Ima
 
 // pipeline switches a topic's write pipeline in one step. One that cannot be loaded is put in force with its
 // error: writes are refused until it can, never let through unchecked.
-func (r *reconciler) pipeline(ctx context.Context, next *catalog.Table, name string, image *metadata.Image) {
+func (r *Reconciler) pipeline(ctx context.Context, next *catalog.Table, name string, image *metadata.Image) {
 	t, m := next.Topics.Get(name), image.Pipeline(name)
 	switch {
 	case t == nil && m == nil: // both are gone
@@ -275,7 +275,7 @@ func (r *reconciler) pipeline(ctx context.Context, next *catalog.Table, name str
 	case m == nil:
 		t.Write.Clear()
 	case !current(t.Write.Current(), m.Version):
-		p := r.loader.Load(ctx, catalog.WriteSpec(name, m.Version, m.Stages, m.Candidate))
+		p := r.Loader.Load(ctx, catalog.WriteSpec(name, m.Version, m.Stages, m.Candidate))
 		if p.Err() != nil {
 			r.unreconciled.Pipelines = append(r.unreconciled.Pipelines, name)
 		}
@@ -289,7 +289,7 @@ func current(p *transform.Pipeline, version uint64) bool {
 }
 
 // view makes a view anew.
-func (r *reconciler) view(ctx context.Context, next *catalog.Table, name string, image *metadata.Image) {
+func (r *Reconciler) view(ctx context.Context, next *catalog.Table, name string, image *metadata.Image) {
 	m, old := image.View(name), next.Views.Get(name)
 	if m == nil {
 		next.Views = next.Views.Without(name)
@@ -303,7 +303,7 @@ func (r *reconciler) view(ctx context.Context, next *catalog.Table, name string,
 	if old != nil && old.Source == source && current(old.Read, m.Version) {
 		return
 	}
-	v := &catalog.View{Meta: m, Source: source, Read: r.loader.Load(ctx, transform.Spec{
+	v := &catalog.View{Meta: m, Source: source, Read: r.Loader.Load(ctx, transform.Spec{
 		Name: name, Version: m.Version, Place: abi.PlaceView, Topic: m.Topic, Output: name, Stages: m.Stages,
 	})}
 	if v.Read.Err() != nil {
@@ -314,7 +314,7 @@ func (r *reconciler) view(ctx context.Context, next *catalog.Table, name string,
 
 // releaseViews gives up the pipelines of views that the new table does not have. Who fetches through one
 // finds out, and takes the new one.
-func (r *reconciler) releaseViews(old, next *catalog.Table) {
+func (r *Reconciler) releaseViews(old, next *catalog.Table) {
 	for name := range immutable.Differing(old.Views, next.Views, func(a, b *catalog.View) bool { return a == b }) {
 		if v := old.Views.Get(name); v != nil {
 			v.Read.Release()
@@ -323,7 +323,7 @@ func (r *reconciler) releaseViews(old, next *catalog.Table) {
 }
 
 // derive starts, replaces and stops derivations if any of them, or any of their sources, has changed.
-func (r *reconciler) derive(todo metadata.Changes, image *metadata.Image) {
+func (r *Reconciler) derive(todo metadata.Changes, image *metadata.Image) {
 	changed := func(topic string) bool {
 		_, found := slices.BinarySearch(todo.Topics, topic)
 		return found
@@ -342,7 +342,7 @@ func (r *reconciler) derive(todo metadata.Changes, image *metadata.Image) {
 	for _, m := range all {
 		specs = append(specs, r.derivation(m))
 	}
-	if !r.derivations.Reconcile(r.lifetime, specs) {
+	if !r.Derivations.Reconcile(r.Lifetime, specs) {
 		for _, m := range all { // the manager finds out which ones do not run
 			r.unreconciled.Derivations = append(r.unreconciled.Derivations, m.Name)
 		}
@@ -350,9 +350,9 @@ func (r *reconciler) derive(todo metadata.Changes, image *metadata.Image) {
 }
 
 // derivation is a derivation with the partitions of its source that are here.
-func (r *reconciler) derivation(m *metadata.Derivation) derive.Spec {
+func (r *Reconciler) derivation(m *metadata.Derivation) derive.Spec {
 	spec := derive.Spec{Derivation: m}
-	t := r.catalog.Table().Topics.Get(m.Topic)
+	t := r.Catalog.Table().Topics.Get(m.Topic)
 	if t == nil {
 		return spec
 	}
@@ -375,16 +375,16 @@ func (r *reconciler) derivation(m *metadata.Derivation) derive.Spec {
 
 // remove deletes what is left of topics that are gone, and tries again where that failed before. Who deleted a
 // topic learns that its files are not gone yet; who has made another of that name since is not concerned.
-func (r *reconciler) remove(ctx context.Context, failed failures) {
-	r.leaving = slices.DeleteFunc(r.leaving, func(s *catalog.TopicState) bool {
-		err := r.opener.remove(s)
+func (r *Reconciler) remove(ctx context.Context, failed Failures) {
+	r.Leaving = slices.DeleteFunc(r.Leaving, func(s *catalog.TopicState) bool {
+		err := r.Opener.remove(s)
 		switch {
 		case err == nil:
 			return true
-		case r.catalog.Table().Topics.Get(s.Name) == nil:
+		case r.Catalog.Table().Topics.Get(s.Name) == nil:
 			failed[s.Name] = err
 		case ctx.Err() == nil:
-			r.logger.Error("the files of a deleted topic are not removed; retrying", "topic", s.Name, "id", s.ID, "error", err)
+			r.Logger.Error("the files of a deleted topic are not removed; retrying", "topic", s.Name, "id", s.ID, "error", err)
 		}
 		return false
 	})
@@ -405,11 +405,11 @@ func merge(a, b metadata.Changes) metadata.Changes {
 }
 
 // report logs what failed, and notes what the next pass tries again.
-func (r *reconciler) report(ctx context.Context, failed failures) {
+func (r *Reconciler) report(ctx context.Context, failed Failures) {
 	for name, err := range failed {
 		r.unreconciled.Topics = append(r.unreconciled.Topics, name)
 		if ctx.Err() == nil {
-			r.logger.Error("a topic is not yet served as the metadata says; retrying", "topic", name, "error", err)
+			r.Logger.Error("a topic is not yet served as the metadata says; retrying", "topic", name, "error", err)
 		}
 	}
 }

@@ -1,4 +1,4 @@
-package broker
+package reconcile
 
 import (
 	"context"
@@ -22,54 +22,54 @@ import (
 	"github.com/wasmill/wasmill/raftstore/vfs"
 )
 
-// readyWait is how long a Raft group may take to serve after it was opened.
-const readyWait = 30 * time.Second
+// ReadyWait is how long a Raft group may take to serve after it was opened.
+const ReadyWait = 30 * time.Second
 
 // patient are the timers of partitions. The elector replaces a leader that is gone within a second or two, whatever they say;
 // long ones save most of what an idle partition costs, its heartbeats.
 var patient = group.Timing{Heartbeat: 4 * time.Second, Election: 4 * time.Second, Lease: 4 * time.Second, Commit: 4 * time.Second}
 
-// opener opens and removes the partitions of this broker.
-type opener struct {
-	id        raft.ServerID
-	fs        vfs.FS
-	dir       *datadir.Dir
-	stable    *stable.Store
-	recycler  *log.Recycler // may be nil
-	segments  *log.SegmentCache
-	logger    *slog.Logger
-	observer  logObserver
-	appends   *admission.Budget
-	transport func(group string) group.Transport
-	readyWait time.Duration                              // how long a partition may take until it takes writes, before it is left to itself
-	catchUp   func(ctx context.Context, bytes int) error // see partition.Options
-	ended     func(origin string) bool
-	onLeader  func(leads bool) // a partition begins to take writes here, or ends
-	rolled    chan struct{}    // gets an element when some partition sealed a segment; holds one
+// Opener opens and removes the partitions of this broker.
+type Opener struct {
+	ID        raft.ServerID
+	FS        vfs.FS
+	Dir       *datadir.Dir
+	Stable    *stable.Store
+	Recycler  *log.Recycler // may be nil
+	Segments  *log.SegmentCache
+	Logger    *slog.Logger
+	Observer  Observer
+	Appends   *admission.Budget
+	Transport func(group string) group.Transport
+	ReadyWait time.Duration                              // how long a partition may take until it takes writes, before it is left to itself
+	CatchUp   func(ctx context.Context, bytes int) error // see partition.Options
+	Ended     func(origin string) bool
+	OnLeader  func(leads bool) // a partition begins to take writes here, or ends
+	Rolled    chan struct{}    // gets an element when some partition sealed a segment; holds one
 }
 
-// newOpener completes o, whose dependencies must be set.
-func newOpener(o *opener) *opener {
-	o.readyWait, o.rolled = readyWait, make(chan struct{}, 1)
+// NewOpener completes o, whose dependencies must be set.
+func NewOpener(o *Opener) *Opener {
+	o.ReadyWait, o.Rolled = ReadyWait, make(chan struct{}, 1)
 	return o
 }
 
-// logObserver is the part of broker.Observer that observes logs.
-type logObserver interface {
+// Observer is the part of broker.Observer that observes logs.
+type Observer interface {
 	Log(topic string, partition int32) log.Observer
 }
 
 // openMissing opens the partitions of topics that have no place, could not be opened before, or were damaged and
 // have been restored, each whatever becomes of the others. It fills the places of the states in, which nobody else
 // may see yet; they carry their own errors.
-func (o *opener) openMissing(ctx context.Context, states []*catalog.TopicState) {
+func (o *Opener) openMissing(ctx context.Context, states []*catalog.TopicState) {
 	var g errgroup.Group
 	g.SetLimit(catalog.StartParallelism)
 	for _, s := range states {
 		for i := range s.Places {
 			at := &s.Places[i]
 			if at.Damage != nil {
-				at.Files.Look(o.fs, o.dir.Partition(s.DirTopic(), int32(i)))
+				at.Files.Look(o.FS, o.Dir.Partition(s.DirTopic(), int32(i)))
 			}
 			if at.Replica == nil && !at.Away() && (at.Damage == nil || at.Files.Restored()) {
 				g.Go(func() error {
@@ -83,7 +83,7 @@ func (o *opener) openMissing(ctx context.Context, states []*catalog.TopicState) 
 }
 
 // open opens a partition and waits until it serves. Whatever goes wrong concerns its place alone.
-func (o *opener) open(ctx context.Context, s *catalog.TopicState, number int32) {
+func (o *Opener) open(ctx context.Context, s *catalog.TopicState, number int32) {
 	at := &s.Places[number]
 	name := at.Name
 	at.Replica, at.Damage, at.Files, at.Failure = nil, nil, catalog.WatchedFiles{}, nil
@@ -92,15 +92,15 @@ func (o *opener) open(ctx context.Context, s *catalog.TopicState, number int32) 
 		if cause := recover(); cause != nil {
 			at.Damage = errcode.New(errcode.StorageFailed,
 				"partition %s is not served until the broker is started again: opening it ended in a panic: %v; please report this", name, cause)
-			o.logger.Error("opening a partition ended in a panic; the others are served", "partition", name,
+			o.Logger.Error("opening a partition ended in a panic; the others are served", "partition", name,
 				"error", cause, "stack", string(debug.Stack()))
 		}
 	}()
 	p, err := o.openReady(ctx, s, number)
 	switch {
 	case partition.IsDamage(err):
-		o.logger.Error("a partition is damaged and not served; the others are", "partition", name, "error", err)
-		at.Damage, at.Files = partition.DamageError(name, err), catalog.WatchFiles(o.fs, o.dir.Partition(s.DirTopic(), number))
+		o.Logger.Error("a partition is damaged and not served; the others are", "partition", name, "error", err)
+		at.Damage, at.Files = partition.DamageError(name, err), catalog.WatchFiles(o.FS, o.Dir.Partition(s.DirTopic(), number))
 	case err != nil:
 		at.Failure = err
 	default:
@@ -111,24 +111,24 @@ func (o *opener) open(ctx context.Context, s *catalog.TopicState, number int32) 
 // openReady opens a partition and waits until it takes writes, if no other broker may lead it. One that has not failed
 // and takes longer is left to itself: it serves reads, and writes as soon as it can, where to open it again would begin
 // all over.
-func (o *opener) openReady(ctx context.Context, s *catalog.TopicState, number int32) (*partition.Partition, error) {
+func (o *Opener) openReady(ctx context.Context, s *catalog.TopicState, number int32) (*partition.Partition, error) {
 	group := datadir.GroupName(uint64(s.ID), number)
-	founders, join := origin(s.Places[number].Assignment, o.id)
+	founders, join := origin(s.Places[number].Assignment, o.ID)
 	p, err := partition.Open(partition.Options{
-		Name: s.Places[number].Name, Group: group, FS: o.fs, Dir: o.dir.Partition(s.DirTopic(), number), ID: o.id,
+		Name: s.Places[number].Name, Group: group, FS: o.FS, Dir: o.Dir.Partition(s.DirTopic(), number), ID: o.ID,
 		Founders: founders, Join: join,
-		Stable: o.stable.Group(group), Transport: o.transport, Recycler: o.recycler, Segments: o.segments,
-		Config: partitionConfig(s.Config), Logger: o.logger,
-		Observer: o.observer.Log(s.Name, number), OnRoll: o.onRoll, Ended: o.ended, Appends: o.appends, OnLeadership: o.onLeader, Timing: patient, CatchUp: o.catchUp,
+		Stable: o.Stable.Group(group), Transport: o.Transport, Recycler: o.Recycler, Segments: o.Segments,
+		Config: partitionConfig(s.Config), Logger: o.Logger,
+		Observer: o.Observer.Log(s.Name, number), OnRoll: o.onRoll, Ended: o.Ended, Appends: o.Appends, OnLeadership: o.OnLeader, Timing: patient, CatchUp: o.CatchUp,
 	})
 	if err != nil || s.Places[number].Others != nil {
 		return p, err
 	}
-	wait, cancel := context.WithTimeout(ctx, o.readyWait)
+	wait, cancel := context.WithTimeout(ctx, o.ReadyWait)
 	defer cancel()
 	err = p.WaitReady(wait)
 	if err != nil && p.Failure() == nil && ctx.Err() == nil {
-		o.logger.Warn("a partition does not take writes yet", "partition", p.Name(), "error", err)
+		o.Logger.Warn("a partition does not take writes yet", "partition", p.Name(), "error", err)
 		return p, nil
 	}
 	if err != nil {
@@ -137,9 +137,9 @@ func (o *opener) openReady(ctx context.Context, s *catalog.TopicState, number in
 	return p, nil
 }
 
-func (o *opener) onRoll() {
+func (o *Opener) onRoll() {
 	select {
-	case o.rolled <- struct{}{}:
+	case o.Rolled <- struct{}{}:
 	default: // maintenance is due already
 	}
 }
@@ -162,14 +162,14 @@ func partitionConfig(c metadata.TopicConfig) partition.Config {
 
 // remove deletes a topic's partitions and then everything that is left of the topic, damaged files too. It
 // may be called again after a failure.
-func (o *opener) remove(s *catalog.TopicState) error {
+func (o *Opener) remove(s *catalog.TopicState) error {
 	var errs []error
 	for i := range s.Places {
 		if p := s.Places[i].Replica; p != nil {
 			errs = append(errs, p.Delete())
 		}
-		errs = append(errs, o.stable.DeleteGroup(datadir.GroupName(uint64(s.ID), int32(i))))
+		errs = append(errs, o.Stable.DeleteGroup(datadir.GroupName(uint64(s.ID), int32(i))))
 	}
 	s.Write.Clear() // not before: no record may pass unchecked
-	return errors.Join(append(errs, o.dir.RemoveTopic(s.DirTopic()))...)
+	return errors.Join(append(errs, o.Dir.RemoveTopic(s.DirTopic()))...)
 }

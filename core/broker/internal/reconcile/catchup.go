@@ -1,4 +1,4 @@
-package broker
+package reconcile
 
 import (
 	"context"
@@ -27,27 +27,27 @@ const (
 	refreshes = 4
 )
 
-// freshness keeps this broker up with what the others know. Safe for concurrent use.
-type freshness struct {
-	meta       upToDate
-	catalog    *catalog.Catalog
-	reconciler *reconciler
-	leaders    *remote.Leaders
-	others     func() []raft.ServerID // all brokers but this one
+// Freshness keeps this broker up with what the others know. Safe for concurrent use.
+type Freshness struct {
+	Meta       upToDate
+	Catalog    *catalog.Catalog
+	Reconciler *Reconciler
+	Leaders    *remote.Leaders
+	Others     func() []raft.ServerID // all brokers but this one
 	turns      chan struct{}          // has an element for each refresh under way
 	current    chan struct{}          // closed when this broker serves what was the newest after its start
-	// everywhere is the newest metadata of which confirm has found that all other brokers serve it, or what is newer; nil
+	// Everywhere is the newest metadata of which confirm has found that all other brokers serve it, or what is newer; nil
 	// for none.
-	everywhere atomic.Pointer[metadata.Image]
+	Everywhere atomic.Pointer[metadata.Image]
 }
 
-// newFreshness completes f, whose dependencies must be set. alone means that no other broker changes the metadata.
-func newFreshness(f *freshness, alone bool) *freshness {
+// NewFreshness completes f, whose dependencies must be set. alone means that no other broker changes the metadata.
+func NewFreshness(f *Freshness, alone bool) *Freshness {
 	f.turns, f.current = make(chan struct{}, refreshes), make(chan struct{})
 	if alone {
 		close(f.current)
 	}
-	f.reconciler.current = f.isCurrent
+	f.Reconciler.current = f.IsCurrent
 	return f
 }
 
@@ -60,19 +60,19 @@ type upToDate interface {
 	Refresh(ctx context.Context) error
 }
 
-// start gets and serves the newest metadata after a start, when the broker may have been away for long.
-func (f *freshness) start(ctx context.Context) {
-	for retries := remote.LeaderBackoff(); f.refresh(ctx) != nil || f.serveAll(ctx) != nil; {
+// Start gets and serves the newest metadata after a start, when the broker may have been away for long.
+func (f *Freshness) Start(ctx context.Context) {
+	for retries := remote.LeaderBackoff(); f.Refresh(ctx) != nil || f.ServeAll(ctx) != nil; {
 		retries.Wait(ctx.Done())
 		if ctx.Err() != nil {
 			return
 		}
 	}
 	close(f.current)
-	_ = f.serveAll(ctx) // derivations have waited for this; an error is the broker's end
+	_ = f.ServeAll(ctx) // derivations have waited for this; an error is the broker's end
 }
 
-func (f *freshness) isCurrent() bool {
+func (f *Freshness) IsCurrent() bool {
 	select {
 	case <-f.current:
 		return true
@@ -81,10 +81,10 @@ func (f *freshness) isCurrent() bool {
 	}
 }
 
-// awaitCurrent keeps records out of a broker that has just been started, until it has the newest metadata: their topic may
+// AwaitCurrent keeps records out of a broker that has just been started, until it has the newest metadata: their topic may
 // have got a pipeline that it does not know of. The error is NOT_LEADER_OR_FOLLOWER.
-func (f *freshness) awaitCurrent(ctx context.Context) error {
-	if f.isCurrent() {
+func (f *Freshness) AwaitCurrent(ctx context.Context) error {
+	if f.IsCurrent() {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, catchUpWait)
@@ -97,41 +97,41 @@ func (f *freshness) awaitCurrent(ctx context.Context) error {
 	}
 }
 
-// catchUp returns when this broker serves a topic or a view as a version of the metadata says, or a later one.
-func (f *freshness) catchUp(ctx context.Context, version uint64, name string) error {
-	image := f.meta.Image()
-	if image.Version() >= version && f.catalog.Table().Shows(image, name) {
+// CatchUp returns when this broker serves a topic or a view as a version of the metadata says, or a later one.
+func (f *Freshness) CatchUp(ctx context.Context, version uint64, name string) error {
+	image := f.Meta.Image()
+	if image.Version() >= version && f.Catalog.Table().Shows(image, name) {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, catchUpWait)
 	defer cancel()
-	if err := f.await(ctx, version); err != nil {
+	if err := f.Await(ctx, version); err != nil {
 		return err
 	}
 	return f.serve(ctx, name)
 }
 
-// await waits for a version of the metadata.
-func (f *freshness) await(ctx context.Context, version uint64) error {
-	if f.meta.Image().Version() >= version {
+// Await waits for a version of the metadata.
+func (f *Freshness) Await(ctx context.Context, version uint64) error {
+	if f.Meta.Image().Version() >= version {
 		return nil
 	}
-	if _, err := f.meta.WaitVersion(ctx, version-1); err != nil {
+	if _, err := f.Meta.WaitVersion(ctx, version-1); err != nil {
 		return behind(err)
 	}
 	return nil
 }
 
 // serve waits until a topic or a view is served as the newest image says.
-func (f *freshness) serve(ctx context.Context, name string) error {
-	if f.catalog.Table().Shows(f.meta.Image(), name) {
+func (f *Freshness) serve(ctx context.Context, name string) error {
+	if f.Catalog.Table().Shows(f.Meta.Image(), name) {
 		return nil
 	}
-	return f.serveAll(ctx)
+	return f.ServeAll(ctx)
 }
 
-func (f *freshness) serveAll(ctx context.Context) error {
-	if _, err := f.reconciler.reconcile(ctx); err != nil {
+func (f *Freshness) ServeAll(ctx context.Context) error {
+	if _, err := f.Reconciler.Reconcile(ctx); err != nil {
 		return behind(err)
 	}
 	return nil
@@ -141,13 +141,13 @@ func behind(err error) error {
 	return errcode.New(errcode.NotLeaderOrFollower, "this broker has not got the newest metadata yet; retry: %w", err)
 }
 
-// mayKnow reports whether a request that failed with err is to be tried again, as this broker knows more of a topic or a
+// MayKnow reports whether a request that failed with err is to be tried again, as this broker knows more of a topic or a
 // view than before. If the newest metadata cannot be had, nobody knows whether there is such a topic: err says so then.
-func (f *freshness) mayKnow(ctx context.Context, err *error, name string) bool {
-	if *err == nil || f.leaders.Peers == nil || !errcode.Is(*err, errcode.UnknownTopicOrPartition) {
+func (f *Freshness) MayKnow(ctx context.Context, err *error, name string) bool {
+	if *err == nil || f.Leaders.Peers == nil || !errcode.Is(*err, errcode.UnknownTopicOrPartition) {
 		return false
 	}
-	unsure := f.refresh(ctx)
+	unsure := f.Refresh(ctx)
 	if unsure == nil {
 		unsure = f.serve(ctx, name)
 	}
@@ -157,9 +157,9 @@ func (f *freshness) mayKnow(ctx context.Context, err *error, name string) bool {
 	return unsure == nil
 }
 
-// refresh gets the newest metadata. The error is NOT_LEADER_OR_FOLLOWER if that cannot be had.
-func (f *freshness) refresh(ctx context.Context) error {
-	if f.leaders.Peers == nil {
+// Refresh gets the newest metadata. The error is NOT_LEADER_OR_FOLLOWER if that cannot be had.
+func (f *Freshness) Refresh(ctx context.Context) error {
+	if f.Leaders.Peers == nil {
 		return nil // nobody else makes any
 	}
 	ctx, cancel := context.WithTimeout(ctx, catchUpWait)
@@ -170,7 +170,7 @@ func (f *freshness) refresh(ctx context.Context) error {
 		return behind(ctx.Err())
 	}
 	defer func() { <-f.turns }()
-	if err := f.meta.Refresh(ctx); err != nil {
+	if err := f.Meta.Refresh(ctx); err != nil {
 		return behind(err)
 	}
 	return nil
@@ -178,18 +178,18 @@ func (f *freshness) refresh(ctx context.Context) error {
 
 // spread begins to wait until the other brokers serve what this one's metadata says now. done returns when they do, and
 // whether all of them do: one that cannot be reached, or takes long, is not waited for.
-func (f *freshness) spread(ctx context.Context) (done func() (all bool)) {
-	if f.leaders.Peers == nil {
+func (f *Freshness) spread(ctx context.Context) (done func() (all bool)) {
+	if f.Leaders.Peers == nil {
 		return func() bool { return true }
 	}
 	ctx, cancel := context.WithTimeout(ctx, catchUpWait)
-	q := remote.Question{Call: peerapi.CallServe, Message: &peerapi.Serve{Version: f.meta.Image().Version()}}
+	q := remote.Question{Call: peerapi.CallServe, Message: &peerapi.Serve{Version: f.Meta.Image().Version()}}
 	var wait sync.WaitGroup
 	var missing atomic.Bool
-	for _, id := range f.others() {
+	for _, id := range f.Others() {
 		wait.Go(func() {
 			// An error is that of a broker which follows by itself, as soon as it can.
-			if _, err := f.leaders.Call(ctx, id, q, &peerapi.Done{}); err != nil {
+			if _, err := f.Leaders.Call(ctx, id, q, &peerapi.Done{}); err != nil {
 				missing.Store(true)
 			}
 		})
@@ -201,10 +201,10 @@ func (f *freshness) spread(ctx context.Context) (done func() (all bool)) {
 	}
 }
 
-// confirm finds out whether all brokers serve what this one's metadata says now: then everywhere has it.
-func (f *freshness) confirm(ctx context.Context) {
-	image := f.meta.Image()
-	if image != f.everywhere.Load() && f.spread(ctx)() {
-		f.everywhere.Store(image)
+// Confirm finds out whether all brokers serve what this one's metadata says now: then everywhere has it.
+func (f *Freshness) Confirm(ctx context.Context) {
+	image := f.Meta.Image()
+	if image != f.Everywhere.Load() && f.spread(ctx)() {
+		f.Everywhere.Store(image)
 	}
 }

@@ -1,4 +1,4 @@
-package broker
+package reconcile
 
 import (
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
@@ -7,13 +7,13 @@ import (
 
 // sweep removes what is left of topics that were made and deleted since the last pass: no pass has seen them, but the
 // broker may have had them before it was started.
-func (r *reconciler) sweep(image *metadata.Image) {
+func (r *Reconciler) sweep(image *metadata.Image) {
 	if !image.Missed(r.applied) {
 		return
 	}
 	seen, deleted := r.applied, catalog.DeletedIn(image)
-	err := r.opener.dir.Sweep(r.opener.stable, func(id uint64) bool { return deleted(id) && !seen.Knew(metadata.TopicID(id)) }, r.logger)
+	err := r.Opener.Dir.Sweep(r.Opener.Stable, func(id uint64) bool { return deleted(id) && !seen.Knew(metadata.TopicID(id)) }, r.Logger)
 	if err != nil {
-		r.logger.Warn("what is left of deleted topics could not be removed; the next start tries again", "error", err)
+		r.Logger.Warn("what is left of deleted topics could not be removed; the next start tries again", "error", err)
 	}
 }

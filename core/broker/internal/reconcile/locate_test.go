@@ -1,4 +1,4 @@
-package broker
+package reconcile
 
 import (
 	"context"
@@ -82,9 +82,9 @@ func TestReplicaOfOldMetadata(t *testing.T) {
 		if err := fsys.MkdirAll(files); err != nil {
 			t.Fatal(err)
 		}
-		r := newReconciler(reconciler{
-			meta:   &oldMetadata{image: old, newest: test.newest, failure: test.failure},
-			opener: &opener{id: "2", fs: fsys, dir: dir, stable: groups}, logger: slog.New(slog.DiscardHandler),
+		r := NewReconciler(Reconciler{
+			Meta:   &oldMetadata{image: old, newest: test.newest, failure: test.failure},
+			Opener: &Opener{ID: "2", FS: fsys, Dir: dir, Stable: groups}, Logger: slog.New(slog.DiscardHandler),
 		})
 		r.applied, r.departing = old, []departure{{topic: gone}}
 		r.depart(t.Context())

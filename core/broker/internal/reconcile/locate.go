@@ -1,4 +1,4 @@
-package broker
+package reconcile
 
 import (
 	"context"
@@ -29,7 +29,7 @@ func (d departure) isOver(image *metadata.Image, broker raft.ServerID) bool {
 
 // locate gives the partitions of a topic the places that the metadata names. What is open here stays, unless it is to
 // be elsewhere: then it is deleted at the end of the pass. old is the topic's state before, nil for none.
-func (r *reconciler) locate(s, old *catalog.TopicState, image *metadata.Image) {
+func (r *Reconciler) locate(s, old *catalog.TopicState, image *metadata.Image) {
 	for i := range s.Places {
 		at := &s.Places[i]
 		if old != nil && i < len(old.Places) {
@@ -37,7 +37,7 @@ func (r *reconciler) locate(s, old *catalog.TopicState, image *metadata.Image) {
 		}
 		at.Name = s.Name + "/" + strconv.Itoa(i)
 		at.Assignment = image.Assignment(s.Meta, int32(i))
-		at.Local = at.Assignment.Has(string(r.opener.id))
+		at.Local = at.Assignment.Has(string(r.Opener.ID))
 		at.Others = r.othersOf(at, image)
 		if at.Local {
 			if s.ReplicaID(i) == r.rebuilding && at.Corruption() != nil {
@@ -45,7 +45,7 @@ func (r *reconciler) locate(s, old *catalog.TopicState, image *metadata.Image) {
 			}
 			continue
 		}
-		if at.Replica != nil || r.opener.isLeftover(s.Topic, int32(i)) {
+		if at.Replica != nil || r.Opener.isLeftover(s.Topic, int32(i)) {
 			r.departing = append(r.departing, departure{s.Topic, int32(i), at.Replica})
 		}
 		at.Replica, at.Damage, at.Files, at.Failure = nil, nil, catalog.WatchedFiles{}, nil
@@ -53,25 +53,25 @@ func (r *reconciler) locate(s, old *catalog.TopicState, image *metadata.Image) {
 }
 
 // discard deletes a damaged replica. The pass opens an empty one, which gets everything from the leader.
-func (r *reconciler) discard(s *catalog.TopicState, number int32) {
+func (r *Reconciler) discard(s *catalog.TopicState, number int32) {
 	at := &s.Places[number]
-	r.logger.Warn("a replica is damaged; it is rebuilt from the others", "partition", at.Name, "error", at.Corruption())
+	r.Logger.Warn("a replica is damaged; it is rebuilt from the others", "partition", at.Name, "error", at.Corruption())
 	if at.Replica != nil {
 		_ = at.Replica.Withdraw() // the repairer has closed it, unless it was opened since
 	}
-	if err := r.opener.depart(departure{topic: s.Topic, number: number}); err != nil {
-		r.logger.Error("a damaged replica is not deleted", "partition", at.Name, "error", err)
+	if err := r.Opener.depart(departure{topic: s.Topic, number: number}); err != nil {
+		r.Logger.Error("a damaged replica is not deleted", "partition", at.Name, "error", err)
 	}
 	at.Replica, at.Damage = nil, nil
 }
 
 // othersOf are the other brokers that have a replica of a partition, nil for none. What was learned of them stays, while
 // they are the same.
-func (r *reconciler) othersOf(at *catalog.Place, image *metadata.Image) *catalog.Others {
+func (r *Reconciler) othersOf(at *catalog.Place, image *metadata.Image) *catalog.Others {
 	var brokers []catalog.Remote
 	for _, id := range slices.Concat(at.Assignment.Replicas, at.Assignment.Target) {
 		b := image.Broker(id)
-		if b == nil || b.ID == string(r.opener.id) || slices.ContainsFunc(brokers, func(other catalog.Remote) bool { return other.ID == raft.ServerID(id) }) {
+		if b == nil || b.ID == string(r.Opener.ID) || slices.ContainsFunc(brokers, func(other catalog.Remote) bool { return other.ID == raft.ServerID(id) }) {
 			continue
 		}
 		brokers = append(brokers, catalog.Remote{ID: raft.ServerID(id), HTTP: b.HTTP})
@@ -86,7 +86,7 @@ func (r *reconciler) othersOf(at *catalog.Place, image *metadata.Image) *catalog
 }
 
 // withdraw closes the replicas that are to be deleted, so that they take part in nothing that is decided from here on.
-func (r *reconciler) withdraw() {
+func (r *Reconciler) withdraw() {
 	for _, d := range r.departing {
 		if d.replica != nil {
 			_ = d.replica.Withdraw() // depart gets the same error
@@ -100,24 +100,24 @@ const departWait = time.Second
 // depart deletes the replicas that others have now, and tries again where that failed before. The metadata of a broker that
 // was away may be old, and a replica that it does not know of be one that the others count on: so the newest is asked for
 // after the replicas were closed, and those are kept that are to be here. The next pass opens them.
-func (r *reconciler) depart(ctx context.Context) {
+func (r *Reconciler) depart(ctx context.Context) {
 	if len(r.departing) == 0 {
 		return
 	}
 	wait, cancel := context.WithTimeout(ctx, departWait)
 	defer cancel()
-	if err := r.meta.Refresh(wait); err != nil {
-		r.logger.Debug("replicas that have moved to other brokers are kept until the newest metadata is there", "error", err)
+	if err := r.Meta.Refresh(wait); err != nil {
+		r.Logger.Debug("replicas that have moved to other brokers are kept until the newest metadata is there", "error", err)
 		return
 	}
-	newest := r.meta.Image()
+	newest := r.Meta.Image()
 	r.departing = slices.DeleteFunc(r.departing, func(d departure) bool {
-		if d.isOver(r.applied, r.opener.id) || d.isOver(newest, r.opener.id) {
+		if d.isOver(r.applied, r.Opener.ID) || d.isOver(newest, r.Opener.ID) {
 			return true
 		}
-		err := r.opener.depart(d)
+		err := r.Opener.depart(d)
 		if err != nil && ctx.Err() == nil {
-			r.logger.Error("a replica that has moved to other brokers is not deleted; retrying", "topic", d.topic.Name, "partition", d.number, "error", err)
+			r.Logger.Error("a replica that has moved to other brokers is not deleted; retrying", "topic", d.topic.Name, "partition", d.number, "error", err)
 		}
 		return err == nil
 	})
@@ -125,17 +125,17 @@ func (r *reconciler) depart(ctx context.Context) {
 
 // isLeftover reports whether there are files of a partition that is not open here, as after a crash in the middle of a
 // departure.
-func (o *opener) isLeftover(t *catalog.Topic, number int32) bool {
-	_, err := o.fs.Stat(o.dir.Partition(t.DirTopic(), number))
+func (o *Opener) isLeftover(t *catalog.Topic, number int32) bool {
+	_, err := o.FS.Stat(o.Dir.Partition(t.DirTopic(), number))
 	return err == nil
 }
 
 // depart deletes a replica. Its term and vote stay, so that the broker can have one again and keeps what it has promised.
-func (o *opener) depart(d departure) error {
+func (o *Opener) depart(d departure) error {
 	if d.replica != nil && d.replica.Leave() == nil {
 		return nil
 	}
-	return partition.Forget(o.fs, o.dir.Partition(d.topic.DirTopic(), d.number), o.stable.Group(datadir.GroupName(uint64(d.topic.ID), d.number)))
+	return partition.Forget(o.FS, o.Dir.Partition(d.topic.DirTopic(), d.number), o.Stable.Group(datadir.GroupName(uint64(d.topic.ID), d.number)))
 }
 
 // origin says how the group of a partition begins: founded by the brokers that got the partition first, or joined.

@@ -1,4 +1,4 @@
-package broker
+package reconcile
 
 import (
 	"cmp"
@@ -15,36 +15,36 @@ import (
 	"github.com/wasmill/wasmill/raftstore/log"
 )
 
-// proposer changes the metadata.
-type proposer struct {
-	self       string // this broker
-	meta       *controller.Controller
-	reconciler *reconciler
-	fresh      *freshness
-	space      *disk.Space
-	maxFiles   int // see Options
-	logger     *slog.Logger
-	lifetime   context.Context // of the broker
+// Proposer changes the metadata.
+type Proposer struct {
+	Self       string // this broker
+	Meta       *controller.Controller
+	Reconciler *Reconciler
+	Fresh      *Freshness
+	Space      *disk.Space
+	MaxFiles   int // see Options
+	Logger     *slog.Logger
+	Lifetime   context.Context // of the broker
 }
 
-// serve changes the metadata and returns when this broker serves the change, and the others that can be reached. It fails, with the change made,
+// Serve changes the metadata and returns when this broker serves the change, and the others that can be reached. It fails, with the change made,
 // when the topic of that name cannot be served; "" for a change that concerns no topic's partitions.
-func (p *proposer) serve(ctx context.Context, c metadata.Command, topicName string) (metadata.Result, error) {
-	if p.lifetime.Err() != nil {
+func (p *Proposer) Serve(ctx context.Context, c metadata.Command, topicName string) (metadata.Result, error) {
+	if p.Lifetime.Err() != nil {
 		return metadata.Result{}, errcode.New(errcode.ShuttingDown, "the broker is shutting down; retry in a moment")
 	}
-	result, err := p.propose(ctx, c)
+	result, err := p.Propose(ctx, c)
 	if err != nil {
 		return result, err
 	}
-	elsewhere := p.fresh.spread(ctx)
-	failed, err := p.reconciler.reconcile(ctx)
+	elsewhere := p.Fresh.spread(ctx)
+	failed, err := p.Reconciler.Reconcile(ctx)
 	elsewhere()
 	if err == nil {
 		err = failed[topicName]
 	}
 	switch {
-	case err != nil && p.lifetime.Err() != nil:
+	case err != nil && p.Lifetime.Err() != nil:
 		err = errcode.New(errcode.ShuttingDown, "the change is made, and served after the next start: the broker is shutting down: %w", err)
 	case err != nil && ctx.Err() != nil:
 		err = errcode.New(errcode.RequestTimedOut, "the change is made, and will be served in a moment: %w", err)
@@ -52,36 +52,36 @@ func (p *proposer) serve(ctx context.Context, c metadata.Command, topicName stri
 	return result, disk.StorageError(err)
 }
 
-// propose changes the metadata where the broker has nothing to do for it. Right after a start it waits until that can
+// Propose changes the metadata where the broker has nothing to do for it. Right after a start it waits until that can
 // be done.
-func (p *proposer) propose(ctx context.Context, c metadata.Command) (metadata.Result, error) {
+func (p *Proposer) Propose(ctx context.Context, c metadata.Command) (metadata.Result, error) {
 	if err := p.room(c); err != nil {
 		return metadata.Result{}, err
 	}
-	r, err := p.meta.Propose(ctx, c)
+	r, err := p.Meta.Propose(ctx, c)
 	if err == nil {
-		request.LogChange(ctx, p.logger, c, r)
+		request.LogChange(ctx, p.Logger, c, r)
 	}
 	return r, err
 }
 
 // room refuses a command that the disk has no room for, or that needs more open files than there may be.
-func (p *proposer) room(c metadata.Command) error {
+func (p *Proposer) room(c metadata.Command) error {
 	added, wanted := int64(0), int32(0) // partitions
 	switch c := c.(type) {
 	case metadata.CreateTopic:
 		added, wanted = largestShare(max(int64(c.Partitions), 1), c.Replicas), c.Partitions
 	case metadata.AlterTopic:
 		wanted = c.Partitions
-		if t := p.meta.Image().Topic(c.Name); t != nil {
+		if t := p.Meta.Image().Topic(c.Name); t != nil {
 			added = largestShare(int64(c.Partitions)-int64(t.Partitions), c.Replicas)
 		}
 		if added <= 0 {
-			return p.space.NeedToFree(disk.RemoveRoom) // it may lower what retention keeps
+			return p.Space.NeedToFree(disk.RemoveRoom) // it may lower what retention keeps
 		}
 	case metadata.DeleteTopic, metadata.DeletePipeline, metadata.DeleteView, metadata.DeleteDerivation, metadata.DeleteModule,
 		metadata.SettleDerivation:
-		return p.space.NeedToFree(disk.RemoveRoom)
+		return p.Space.NeedToFree(disk.RemoveRoom)
 	}
 	if wanted > metadata.MaxPartitions {
 		added = 0 // none is made: the answer is to say so, whatever room there is
@@ -89,7 +89,7 @@ func (p *proposer) room(c metadata.Command) error {
 	if err := p.filesFor(added); err != nil {
 		return err
 	}
-	return p.space.Need(disk.ChangeRoom + added*log.FirstSegmentBytes)
+	return p.Space.Need(disk.ChangeRoom + added*log.FirstSegmentBytes)
 }
 
 // largestShare is the most replicas of new partitions that one broker gets. The limits of other brokers are not known, so this
@@ -110,8 +110,8 @@ const (
 	otherFiles = 32
 )
 
-// cachedSegments is how many files that are read no more stay open, of those that the data may have.
-func cachedSegments(maxFiles int) int {
+// CachedSegments is how many files that are read no more stay open, of those that the data may have.
+func CachedSegments(maxFiles int) int {
 	const most = 1024
 	if maxFiles == 0 {
 		return most
@@ -121,29 +121,29 @@ func cachedSegments(maxFiles int) int {
 
 // filesFor refuses partitions that would leave too few files for those that are there: they could not go on to
 // another segment.
-func (p *proposer) filesFor(added int64) error {
-	image := p.meta.Image()
+func (p *Proposer) filesFor(added int64) error {
+	image := p.Meta.Image()
 	there := image.Partitions()
 	if len(image.Brokers()) > 1 {
-		there = int64(catalog.ReplicasOf(p.self, image))
+		there = int64(catalog.ReplicasOf(p.Self, image))
 	}
-	most := max(int64(p.maxFiles-otherFiles-cachedSegments(p.maxFiles)), 0) / filesPerPartition
-	if p.maxFiles == 0 || added == 0 || there+added <= most {
+	most := max(int64(p.MaxFiles-otherFiles-CachedSegments(p.MaxFiles)), 0) / filesPerPartition
+	if p.MaxFiles == 0 || added == 0 || there+added <= most {
 		return nil
 	}
 	return errcode.New(errcode.TooManyOpenFiles, "there are %d partitions, and this makes %d more: with the files that this broker may have open "+
 		"it can have %d; raise the limit (ulimit -n, LimitNOFILE) and start the broker again, or delete topics", there, added, most)
 }
 
-// haltDerivation is derive.Options.Halt. It does not wait for the reconciler, which waits for the task that calls it.
-func (p *proposer) haltDerivation(ctx context.Context, c metadata.HaltDerivation) error {
-	_, err := p.propose(ctx, c)
+// HaltDerivation is derive.Options.Halt. It does not wait for the reconciler, which waits for the task that calls it.
+func (p *Proposer) HaltDerivation(ctx context.Context, c metadata.HaltDerivation) error {
+	_, err := p.Propose(ctx, c)
 	return err
 }
 
-// agreeIfKnown reports whether a cluster version is agreed. It proposes the version once all brokers know it.
-func (p *proposer) agreeIfKnown(ctx context.Context, version int) bool {
-	image := p.meta.Image()
+// AgreeIfKnown reports whether a cluster version is agreed. It proposes the version once all brokers know it.
+func (p *Proposer) AgreeIfKnown(ctx context.Context, version int) bool {
+	image := p.Meta.Image()
 	if image.AgreedVersion() >= version {
 		return true
 	}
@@ -154,6 +154,6 @@ func (p *proposer) agreeIfKnown(ctx context.Context, version int) bool {
 	}
 	ctx, cancel := context.WithTimeout(ctx, request.LookupWait)
 	defer cancel()
-	_, err := p.propose(ctx, metadata.AgreeVersion{Version: version})
+	_, err := p.Propose(ctx, metadata.AgreeVersion{Version: version})
 	return err == nil // the next call retries
 }

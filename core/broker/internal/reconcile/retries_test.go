@@ -1,4 +1,4 @@
-package broker
+package reconcile
 
 import (
 	"slices"
@@ -9,7 +9,7 @@ import (
 // TestRetriesBackOff: what could not be done is tried again after a second, then after twice as long, up to the
 // interval of maintenance, and after a second again when everything was done in between.
 func TestRetriesBackOff(t *testing.T) {
-	b := newRetries(30 * time.Second)
+	b := NewRetries(30 * time.Second)
 	var got []time.Duration
 	for range 7 {
 		got = append(got, b.Delay())
@@ -26,7 +26,7 @@ func TestRetriesBackOff(t *testing.T) {
 	if d := b.Delay(); d != time.Second {
 		t.Errorf("after a success: %v", d)
 	}
-	short := newRetries(time.Millisecond)
+	short := NewRetries(time.Millisecond)
 	if d := short.Delay(); d != time.Millisecond {
 		t.Errorf("a short interval: %v", d)
 	}
