@@ -89,12 +89,13 @@ var layers = map[string][]string{
 	"core/telemetry":     with(leaves, "core/admission", "core/api", "raftstore", "wasm", "core/datadir", "core/immutable", "core/metadata", "core/controller", "core/partition", "core/transform", "core/derive", "core/broker", "core/httpapi"),
 
 	// The parts of the broker. None may import the facade, core/broker.
-	"core/broker/internal/shape":     brokerPart(),
-	"core/broker/internal/request":   brokerPart("shape"),
-	"core/broker/internal/catalog":   brokerPart("shape"),
-	"core/broker/internal/remote":    brokerPart("catalog"),
-	"core/broker/internal/disk":      brokerPart(),
-	"core/broker/internal/reconcile": brokerPart("request", "catalog", "remote", "disk"),
+	"core/broker/internal/shape":       brokerPart(),
+	"core/broker/internal/request":     brokerPart("shape"),
+	"core/broker/internal/catalog":     brokerPart("shape"),
+	"core/broker/internal/remote":      brokerPart("catalog"),
+	"core/broker/internal/disk":        brokerPart(),
+	"core/broker/internal/reconcile":   brokerPart("request", "catalog", "remote", "disk"),
+	"core/broker/internal/maintenance": brokerPart("request", "catalog", "remote", "disk", "reconcile"),
 
 	// The state of work queues, and who runs them.
 	"core/queue":    {"core/errcode"},

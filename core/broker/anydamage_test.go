@@ -69,7 +69,7 @@ func newDamaged(t *testing.T) *damaged {
 		d.values = append(d.values, fmt.Sprint(i)+strings.Repeat("x", 100<<10))
 		put(t, b, "a", 0, d.values[i])
 		if i == 5 {
-			b.maintenance.partitions(true) // a snapshot
+			b.maintenance.Partitions(true) // a snapshot
 		}
 	}
 	put(t, b, "b", 0, "first")

@@ -16,6 +16,7 @@ import (
 	"github.com/wasmill/wasmill/core/admission"
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
 	"github.com/wasmill/wasmill/core/broker/internal/disk"
+	"github.com/wasmill/wasmill/core/broker/internal/maintenance"
 	"github.com/wasmill/wasmill/core/broker/internal/reconcile"
 	"github.com/wasmill/wasmill/core/broker/internal/remote"
 	"github.com/wasmill/wasmill/core/controller"
@@ -129,9 +130,9 @@ type Broker struct {
 	reconciler  *reconcile.Reconciler
 	manager     *derive.Manager
 	settler     *settler
-	maintenance *maintenance
-	compaction  *compaction
-	repairer    *repairer
+	maintenance *maintenance.Maintenance
+	compaction  *maintenance.Compaction
+	repairer    *maintenance.Repairer
 	elector     *reassign.Elector
 	internal    map[string]internalTopic // by name
 
@@ -161,10 +162,10 @@ func Open(ctx context.Context, o Options) (*Broker, error) {
 	}
 	b.tasks.Go(b.reconciler.Run)
 	b.tasks.Go(b.reconciler.WatchMetadata)
-	b.tasks.Go(b.maintenance.run)
-	b.tasks.Go(b.compaction.run)
+	b.tasks.Go(b.maintenance.Run)
+	b.tasks.Go(b.compaction.Run)
 	b.tasks.Go(b.settler.run)
-	b.tasks.Go(func() { b.repairer.run(b.ctx) })
+	b.tasks.Go(func() { b.repairer.Run(b.ctx) })
 	for _, t := range b.internal {
 		b.tasks.Go(func() { t.run(b.ctx) })
 	}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
+	"github.com/wasmill/wasmill/core/broker/internal/maintenance"
 	"github.com/wasmill/wasmill/core/broker/internal/reconcile"
 	"github.com/wasmill/wasmill/core/broker/internal/remote"
 	"github.com/wasmill/wasmill/core/broker/internal/shape"
@@ -38,7 +39,7 @@ type clusterService struct {
 	fresh      *reconcile.Freshness
 	changes    *reconcile.Proposer
 	modules    *moduleService
-	repairer   *repairer
+	repairer   *maintenance.Repairer
 	succession *succession
 	mover      *reassign.Mover
 	elector    *reassign.Elector
@@ -151,7 +152,7 @@ func (svc *clusterService) status() api.Broker {
 	}
 	info.State, info.Metadata = api.BrokerServing, svc.roleOf(info.ID)
 	info.Version, info.StartedAt = svc.version, svc.startedAt
-	info.Verifying, info.Rebuilt = svc.repairer.scrubs.Load() > 0, int(svc.repairer.rebuilt.Load())
+	info.Verifying, info.Rebuilt = svc.repairer.Scrubs.Load() > 0, int(svc.repairer.Rebuilt.Load())
 	for t := range svc.catalog.States {
 		for i := range t.Places {
 			at := &t.Places[i]
@@ -217,7 +218,7 @@ func (svc *clusterService) AllocateProducerID(ctx context.Context) (int64, error
 
 // Repair implements broker.Broker.Repair.
 func (svc *clusterService) Repair(ctx context.Context) error {
-	svc.repairer.requestScrub()
+	svc.repairer.RequestScrub()
 	var errs []error
 	for _, id := range svc.directory.Others() {
 		_, err := svc.peers.Call(ctx, id, remote.ServiceScrub)

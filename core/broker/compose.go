@@ -2,6 +2,7 @@ package broker
 
 import (
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
+	"github.com/wasmill/wasmill/core/broker/internal/maintenance"
 	"github.com/wasmill/wasmill/core/broker/internal/reconcile"
 	"github.com/wasmill/wasmill/core/broker/internal/remote"
 	"github.com/wasmill/wasmill/core/broker/internal/request"
@@ -79,7 +80,7 @@ func (b *Broker) composeReconciler(to destinations, shares *catalog.GuestShares)
 	b.opener = reconcile.NewOpener(&reconcile.Opener{
 		ID: b.id, FS: o.FS, Dir: b.dir, Stable: b.stable, Recycler: b.space.Recycler, Transport: b.member.transport,
 		Segments: log.NewSegmentCache(reconcile.CachedSegments(o.MaxFiles)), Appends: o.Admission.Appends,
-		CatchUp: throttle(o.MoveRate), Observer: o.Observer, Logger: b.logger,
+		CatchUp: maintenance.Throttle(o.MoveRate), Observer: o.Observer, Logger: b.logger,
 	})
 	b.reconciler = reconcile.NewReconciler(reconcile.Reconciler{
 		Meta: b.meta, Catalog: b.catalog, Opener: b.opener, Loader: b.loader, Derivations: b.manager, Joined: joined,
@@ -94,17 +95,17 @@ func (b *Broker) composeReconciler(to destinations, shares *catalog.GuestShares)
 
 func (b *Broker) composeMaintenance() {
 	o := b.opts
-	b.compaction = newCompaction(&compaction{
-		catalog: b.catalog, changes: b.changes, tableBytes: o.CompactTableBytes, rate: o.CompactRate,
-		observer: o.Observer, logger: b.logger, lifetime: b.ctx,
+	b.compaction = maintenance.NewCompaction(&maintenance.Compaction{
+		Catalog: b.catalog, Changes: b.changes, TableBytes: o.CompactTableBytes, Rate: o.CompactRate,
+		Observer: o.Observer, Logger: b.logger, Lifetime: b.ctx,
 	})
-	b.maintenance = &maintenance{
-		catalog: b.catalog, rolled: b.opener.Rolled, every: o.MaintainEvery, logger: b.logger, lifetime: b.ctx,
-		space: b.space, fresh: b.fresh, done: b.compaction.notify,
+	b.maintenance = &maintenance.Maintenance{
+		Catalog: b.catalog, Rolled: b.opener.Rolled, Every: o.MaintainEvery, Logger: b.logger, Lifetime: b.ctx,
+		Space: b.space, Fresh: b.fresh, Done: b.compaction.Notify,
 	}
-	b.repairer = newRepairer(&repairer{
-		catalog: b.catalog, reconciler: b.reconciler, peers: b.member.peers, pace: throttle(o.MoveRate),
-		logger: b.logger,
+	b.repairer = maintenance.NewRepairer(&maintenance.Repairer{
+		Catalog: b.catalog, Reconciler: b.reconciler, Peers: b.member.peers, Pace: maintenance.Throttle(o.MoveRate),
+		Logger: b.logger,
 	})
 }
 

@@ -49,7 +49,7 @@ func TestDeletedDerivationsLeaveNoPositions(t *testing.T) {
 		}
 		return ok
 	}
-	b.maintenance.partitions(true)
+	b.maintenance.Partitions(true)
 	if !known("derived", "gone") || !known("other", "kept") {
 		t.Fatal("a position is forgotten although its derivation runs")
 	}
@@ -59,7 +59,7 @@ func TestDeletedDerivationsLeaveNoPositions(t *testing.T) {
 	if !known("source", "gone") {
 		t.Fatal("the derivation saved no position when it ended: this test proves nothing")
 	}
-	b.maintenance.partitions(true)
+	b.maintenance.Partitions(true)
 	if known("source", "gone") || known("derived", "gone") {
 		t.Error("a position of the deleted derivation is remembered")
 	}
@@ -111,7 +111,7 @@ func TestPositionsOutlastTheLastTask(t *testing.T) {
 	}
 	known := func() bool {
 		t.Helper()
-		b.maintenance.partitions(true)
+		b.maintenance.Partitions(true)
 		_, ok, err := derived.Position(t.Context(), origin)
 		if err != nil {
 			t.Fatal(err)

@@ -46,7 +46,7 @@ func (svc *clusterService) joinPeers() {
 	if svc.member.node == nil {
 		return
 	}
-	svc.repairer.serve()
+	svc.repairer.Serve()
 	svc.modules.files.serve()
 	svc.tasks.Go(svc.modules.replicateModules)
 	svc.member.node.Handle(remote.ServiceMetadata, func(ctx context.Context, _ raft.ServerID, entry []byte) ([]byte, error) {

@@ -300,7 +300,7 @@ func TestDamagedPartitionStandsAlone(t *testing.T) {
 	if err != nil || len(derivation.Progress) != 3 || !strings.Contains(derivation.Progress[1].Error, file) || derivation.Progress[0].Error != "" {
 		t.Errorf("the derivation has come to %+v, %v", derivation, err)
 	}
-	b.maintenance.partitions(true)
+	b.maintenance.Partitions(true)
 	if _, err := b.AlterTopic(t.Context(), "orders", api.TopicChange{Partitions: 4}); err != nil {
 		t.Errorf("growing a topic with a damaged partition: %v", err)
 	}

@@ -183,17 +183,17 @@ func TestMaintenanceMakesRoom(t *testing.T) {
 		}
 	}
 	counted.full = whole // nothing is free
-	b.maintenance.partitions(false)
+	b.maintenance.Partitions(false)
 	want("room for snapshots", whole-disk.MaintainRoom)
-	b.maintenance.partitions(true)
+	b.maintenance.Partitions(true)
 	want("there is room already", whole-disk.MaintainRoom)
 	for range whole / disk.MaintainRoom { // snapshots take it
 		counted.full = sizeOf(t, ballast)
-		b.maintenance.partitions(true)
+		b.maintenance.Partitions(true)
 	}
 	want("the rest is for changes of the metadata", disk.ChangesKept)
 	counted.full = 1 << 40
-	b.maintenance.partitions(true)
+	b.maintenance.Partitions(true)
 	want("space is back", whole)
 }
 
@@ -236,5 +236,5 @@ func TestStartWithoutARecycler(t *testing.T) {
 	b := start(t, Options{DataDir: dir, FS: fsys})
 	put(t, b, "a", 0, "second")
 	await(t, b, "a", 0, "first", "second")
-	b.maintenance.partitions(true)
+	b.maintenance.Partitions(true)
 }

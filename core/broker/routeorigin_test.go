@@ -51,7 +51,7 @@ func TestPositionOutlivesAllOthers(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	p.b.maintenance.partitions(true)
+	p.b.maintenance.Partitions(true)
 	for _, id := range []int64{1000, 1000 + others - 1} {
 		if _, ok, err := d.Position(t.Context(), routeOrigin{routingKey{in, 0, id}, 1}.String()); ok || err != nil {
 			t.Errorf("a position of producer %d, which is not known, is kept (%v)", id, err)

@@ -1,4 +1,4 @@
-package broker
+package maintenance
 
 import (
 	"context"
@@ -27,27 +27,27 @@ const (
 	maxRepairPause = time.Hour
 )
 
-// repairer replaces the damaged replicas of this broker by copies from the others.
+// Repairer replaces the damaged replicas of this broker by copies from the others.
 //
 // A damaged replica may have the last good copy of other records, and an empty one does not vote. So it is deleted only when a
 // majority of the voters, without it, have read their whole logs and found them sound. One of them then has each committed entry,
 // and they can elect a leader.
-type repairer struct {
-	catalog    *catalog.Catalog
-	reconciler *reconcile.Reconciler
-	peers      Peers                                      // nil for a broker that stays alone
-	pace       func(ctx context.Context, bytes int) error // of verifying; nil for no limit
-	logger     *slog.Logger
+type Repairer struct {
+	Catalog    *catalog.Catalog
+	Reconciler *reconcile.Reconciler
+	Peers      remote.Peers                               // nil for a broker that stays alone
+	Pace       func(ctx context.Context, bytes int) error // of verifying; nil for no limit
+	Logger     *slog.Logger
 
 	due     chan struct{} // has an element when a scrub was asked for
-	scrubs  atomic.Int32  // that are due or under way
-	rebuilt atomic.Int64  // replicas since the start
+	Scrubs  atomic.Int32  // that are due or under way
+	Rebuilt atomic.Int64  // replicas since the start
 
 	attempts map[catalog.ReplicaID]repairAttempts // of run alone
 }
 
-// newRepairer completes r, whose dependencies must be set.
-func newRepairer(r *repairer) *repairer {
+// NewRepairer completes r, whose dependencies must be set.
+func NewRepairer(r *Repairer) *Repairer {
 	r.due, r.attempts = make(chan struct{}, 1), map[catalog.ReplicaID]repairAttempts{}
 	return r
 }
@@ -72,17 +72,17 @@ type replicaReport struct {
 	Voters []raft.ServerID `json:"voters,omitempty"` // only the leader names them
 }
 
-func (r *repairer) requestScrub() {
-	r.scrubs.Add(1)
+func (r *Repairer) RequestScrub() {
+	r.Scrubs.Add(1)
 	select {
 	case r.due <- struct{}{}:
 	default:
-		r.scrubs.Add(-1) // one is due already
+		r.Scrubs.Add(-1) // one is due already
 	}
 }
 
-// run works until ctx ends.
-func (r *repairer) run(ctx context.Context) {
+// Run works until ctx ends.
+func (r *Repairer) Run(ctx context.Context) {
 	tick := time.NewTicker(repairEvery)
 	defer tick.Stop()
 	for {
@@ -93,7 +93,7 @@ func (r *repairer) run(ctx context.Context) {
 			clear(r.attempts)
 			r.scrub(ctx, tick.C)
 			r.repairAll(ctx)
-			r.scrubs.Add(-1)
+			r.Scrubs.Add(-1)
 		case <-ctx.Done():
 			return
 		}
@@ -101,10 +101,10 @@ func (r *repairer) run(ctx context.Context) {
 }
 
 // scrub verifies every open replica. That may take hours, so it repairs in between, when that is due.
-func (r *repairer) scrub(ctx context.Context, due <-chan time.Time) {
-	for s := range r.catalog.States {
+func (r *Repairer) scrub(ctx context.Context, due <-chan time.Time) {
+	for s := range r.Catalog.States {
 		for _, p := range s.Replicas {
-			_ = p.Verify(ctx, r.pace) // the partition logs what it finds, and remembers damage
+			_ = p.Verify(ctx, r.Pace) // the partition logs what it finds, and remembers damage
 			select {
 			case <-due:
 				r.repairAll(ctx)
@@ -116,8 +116,8 @@ func (r *repairer) scrub(ctx context.Context, due <-chan time.Time) {
 	}
 }
 
-func (r *repairer) repairAll(ctx context.Context) {
-	for s := range r.catalog.States {
+func (r *Repairer) repairAll(ctx context.Context) {
+	for s := range r.Catalog.States {
 		for i := range s.Places {
 			if at := &s.Places[i]; at.Others != nil && at.Corruption() != nil {
 				r.repair(ctx, s.ReplicaID(i), at)
@@ -127,7 +127,7 @@ func (r *repairer) repairAll(ctx context.Context) {
 }
 
 // repair has a damaged replica give up its leadership, and rebuilds it if the others allow that.
-func (r *repairer) repair(ctx context.Context, id catalog.ReplicaID, at *catalog.Place) {
+func (r *Repairer) repair(ctx context.Context, id catalog.ReplicaID, at *catalog.Place) {
 	if at.Here() {
 		r.handOver(ctx, id, at)
 	}
@@ -149,17 +149,17 @@ func (r *repairer) repair(ctx context.Context, id catalog.ReplicaID, at *catalog
 	}
 	r.survey(ctx, at, replicaQuery{ReplicaID: id, Resign: true})
 	select {
-	case r.reconciler.Rebuilds <- id:
-		r.reconciler.Retry() // returns when the catalog has the new replica
+	case r.Reconciler.Rebuilds <- id:
+		r.Reconciler.Retry() // returns when the catalog has the new replica
 		if r.replica(id) != nil {
-			r.rebuilt.Add(1)
+			r.Rebuilt.Add(1)
 		}
 	case <-ctx.Done():
 	}
 }
 
 // backOff notes an attempt, and forgets the other replicas that have needed none for long.
-func (r *repairer) backOff(id catalog.ReplicaID) {
+func (r *Repairer) backOff(id catalog.ReplicaID) {
 	a, known := r.attempts[id]
 	if !known {
 		a.retries = reconcile.NewRetries(maxRepairPause)
@@ -170,13 +170,13 @@ func (r *repairer) backOff(id catalog.ReplicaID) {
 }
 
 // handOver makes a sound replica the leader, so that clients can read what is damaged here, and waits until it leads.
-func (r *repairer) handOver(ctx context.Context, id catalog.ReplicaID, at *catalog.Place) {
+func (r *Repairer) handOver(ctx context.Context, id catalog.ReplicaID, at *catalog.Place) {
 	ctx, cancel := context.WithTimeout(ctx, catalog.HandOverTimeout)
 	defer cancel()
 	query := replicaQuery{ReplicaID: id}
 	for to := range r.survey(ctx, at, query) {
 		if err := at.Replica.TransferLeadership(ctx, to); err != nil {
-			r.logger.Warn("a damaged replica still leads; retrying", "partition", at.Name, "error", err)
+			r.Logger.Warn("a damaged replica still leads; retrying", "partition", at.Name, "error", err)
 			continue
 		}
 		for ctx.Err() == nil && r.survey(ctx, at, query)[to].Voters == nil {
@@ -187,7 +187,7 @@ func (r *repairer) handOver(ctx context.Context, id catalog.ReplicaID, at *catal
 }
 
 // survey asks the other replicas of a partition at once, and returns the reports of the sound ones.
-func (r *repairer) survey(ctx context.Context, at *catalog.Place, q replicaQuery) map[raft.ServerID]replicaReport {
+func (r *Repairer) survey(ctx context.Context, at *catalog.Place, q replicaQuery) map[raft.ServerID]replicaReport {
 	query, _ := json.Marshal(q) // plain fields
 	var mu sync.Mutex           // covers sound
 	sound := map[raft.ServerID]replicaReport{}
@@ -195,7 +195,7 @@ func (r *repairer) survey(ctx context.Context, at *catalog.Place, q replicaQuery
 	for _, other := range at.Others.Brokers {
 		asked.Go(func() {
 			var report replicaReport
-			answer, err := r.peers.Call(ctx, other.ID, remote.ServiceReplica, query)
+			answer, err := r.Peers.Call(ctx, other.ID, remote.ServiceReplica, query)
 			if err == nil && json.Unmarshal(answer, &report) == nil && report.Sound {
 				mu.Lock()
 				defer mu.Unlock()
@@ -223,13 +223,13 @@ func soundMajority(survey map[raft.ServerID]replicaReport) bool {
 	return false
 }
 
-// serve answers the other brokers.
-func (r *repairer) serve() {
-	r.peers.Handle(remote.ServiceScrub, func(context.Context, raft.ServerID, []byte) ([]byte, error) {
-		r.requestScrub()
+// Serve answers the other brokers.
+func (r *Repairer) Serve() {
+	r.Peers.Handle(remote.ServiceScrub, func(context.Context, raft.ServerID, []byte) ([]byte, error) {
+		r.RequestScrub()
 		return nil, nil
 	})
-	r.peers.Handle(remote.ServiceReplica, func(ctx context.Context, _ raft.ServerID, query []byte) ([]byte, error) {
+	r.Peers.Handle(remote.ServiceReplica, func(ctx context.Context, _ raft.ServerID, query []byte) ([]byte, error) {
 		var q replicaQuery
 		if err := json.Unmarshal(query, &q); err != nil {
 			return nil, errcode.New(errcode.InvalidRequest, "a query about a replica from another broker: %w", err)
@@ -238,9 +238,9 @@ func (r *repairer) serve() {
 	})
 }
 
-func (r *repairer) report(ctx context.Context, q replicaQuery) replicaReport {
+func (r *Repairer) report(ctx context.Context, q replicaQuery) replicaReport {
 	p := r.replica(q.ReplicaID)
-	if p == nil || !p.Sound() || q.Verify && p.Verify(ctx, r.pace) != nil {
+	if p == nil || !p.Sound() || q.Verify && p.Verify(ctx, r.Pace) != nil {
 		return replicaReport{}
 	}
 	if q.Resign && p.Leads() {
@@ -260,8 +260,8 @@ func (r *repairer) report(ctx context.Context, q replicaQuery) replicaReport {
 }
 
 // replica is the open replica of a partition; nil for none.
-func (r *repairer) replica(id catalog.ReplicaID) *partition.Partition {
-	t := r.catalog.Table().Topics.Get(id.Topic)
+func (r *Repairer) replica(id catalog.ReplicaID) *partition.Partition {
+	t := r.Catalog.Table().Topics.Get(id.Topic)
 	if t == nil || t.ID != id.TopicID {
 		return nil
 	}

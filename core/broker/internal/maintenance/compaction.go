@@ -1,4 +1,4 @@
-package broker
+package maintenance
 
 import (
 	"context"
@@ -14,46 +14,46 @@ import (
 // forgetAbortedVersion is the cluster version from which compaction drops aborted transactions from the state.
 const forgetAbortedVersion = 6
 
-// compaction compacts partitions, one at a time, apart from maintenance, which must not wait for it.
-type compaction struct {
-	catalog    *catalog.Catalog
+// Compaction compacts partitions, one at a time, apart from maintenance, which must not wait for it.
+type Compaction struct {
+	Catalog    *catalog.Catalog
 	due        chan struct{} // has an element when maintenance has run since
-	changes    *reconcile.Proposer
-	tableBytes int64
-	rate       int64 // bytes per second; 0 for no limit
+	Changes    *reconcile.Proposer
+	TableBytes int64
+	Rate       int64 // bytes per second; 0 for no limit
 	pace       pace
-	observer   compactionObserver
-	logger     *slog.Logger
-	lifetime   context.Context // of the broker
+	Observer   Observer
+	Logger     *slog.Logger
+	Lifetime   context.Context // of the broker
 }
 
-// newCompaction completes c, whose dependencies must be set.
-func newCompaction(c *compaction) *compaction {
-	c.due, c.pace = make(chan struct{}, 1), pace{perSecond: c.rate}
+// NewCompaction completes c, whose dependencies must be set.
+func NewCompaction(c *Compaction) *Compaction {
+	c.due, c.pace = make(chan struct{}, 1), pace{perSecond: c.Rate}
 	return c
 }
 
-// compactionObserver is the part of broker.Observer that counts compactions.
-type compactionObserver interface {
+// Observer is the part of broker.Observer that counts compactions.
+type Observer interface {
 	Compacted(topic string, done log.Compacted)
 }
 
-// notify has all partitions looked at once more. It does not wait.
-func (c *compaction) notify() {
+// Notify has all partitions looked at once more. It does not wait.
+func (c *Compaction) Notify() {
 	select {
 	case c.due <- struct{}{}:
 	default: // that is to come already
 	}
 }
 
-func (c *compaction) run() {
+func (c *Compaction) Run() {
 	for {
 		select {
-		case <-c.lifetime.Done():
+		case <-c.Lifetime.Done():
 			return
 		case <-c.due:
 		}
-		for s := range c.catalog.States {
+		for s := range c.Catalog.States {
 			for _, p := range s.Replicas {
 				c.partition(s.Name, p)
 			}
@@ -61,18 +61,18 @@ func (c *compaction) run() {
 	}
 }
 
-func (c *compaction) partition(topic string, p *partition.Partition) {
+func (c *Compaction) partition(topic string, p *partition.Partition) {
 	start := time.Now()
 	done, err := p.Compact(partition.Compaction{
-		TableBytes: c.tableBytes, Work: func(bytes int) error { return c.pace.wait(c.lifetime, bytes) },
-		MayForgetAborted: func() bool { return c.changes.AgreeIfKnown(c.lifetime, forgetAbortedVersion) },
+		TableBytes: c.TableBytes, Work: func(bytes int) error { return c.pace.wait(c.Lifetime, bytes) },
+		MayForgetAborted: func() bool { return c.Changes.AgreeIfKnown(c.Lifetime, forgetAbortedVersion) },
 	})
-	if err != nil && c.lifetime.Err() == nil {
-		c.logger.Warn("compaction failed; what is done stays, and maintenance tries again", "partition", p.Name(), "error", err)
+	if err != nil && c.Lifetime.Err() == nil {
+		c.Logger.Warn("compaction failed; what is done stays, and maintenance tries again", "partition", p.Name(), "error", err)
 	}
 	if done.Read > 0 {
-		c.observer.Compacted(topic, done)
-		c.logger.Info("log compacted", "partition", p.Name(), "records_removed", done.Records,
+		c.Observer.Compacted(topic, done)
+		c.Logger.Info("log compacted", "partition", p.Name(), "records_removed", done.Records,
 			"bytes_before", done.Read, "bytes_after", done.Written, "took", time.Since(start).Round(time.Millisecond))
 	}
 }

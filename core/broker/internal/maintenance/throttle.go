@@ -1,4 +1,4 @@
-package broker
+package maintenance
 
 import (
 	"context"
@@ -9,9 +9,9 @@ import (
 // moveBurst is how much new replicas may get at once.
 const moveBurst = 1 << 20
 
-// throttle lets so many bytes a second pass, of all who call what it returns together; nil for no limit. Clients share disks
+// Throttle lets so many bytes a second pass, of all who call what it returns together; nil for no limit. Clients share disks
 // and network with the replicas that are on their way to other brokers.
-func throttle(perSecond int64) func(ctx context.Context, bytes int) error {
+func Throttle(perSecond int64) func(ctx context.Context, bytes int) error {
 	if perSecond == 0 {
 		return nil
 	}

@@ -1,0 +1,62 @@
+package maintenance
+
+import (
+	"context"
+	"log/slog"
+	"time"
+
+	"github.com/wasmill/wasmill/core/broker/internal/catalog"
+	"github.com/wasmill/wasmill/core/broker/internal/disk"
+	"github.com/wasmill/wasmill/core/broker/internal/reconcile"
+)
+
+// Maintenance is what partitions need now and then.
+type Maintenance struct {
+	Catalog  *catalog.Catalog
+	Rolled   <-chan struct{} // has an element when some partition sealed a segment
+	Space    *disk.Space
+	Fresh    *reconcile.Freshness
+	Every    time.Duration
+	Logger   *slog.Logger
+	Done     func()          // partitions were maintained: compaction may be due
+	Lifetime context.Context // of the broker
+}
+
+// Run runs retention and snapshots, each partition's own when a segment rolled and all of them at an
+// interval.
+func (m *Maintenance) Run() {
+	tick := time.NewTicker(m.Every)
+	defer tick.Stop()
+	for {
+		var all bool
+		select {
+		case <-m.Lifetime.Done():
+			return
+		case <-tick.C:
+			all = true
+		case <-m.Rolled:
+		}
+		m.Partitions(all)
+		m.Done()
+	}
+}
+
+// Partitions maintains those that rolled, or all. On a full disk retention goes on, and takes of the space that is
+// kept for that.
+func (m *Maintenance) Partitions(all bool) {
+	m.Space.Make(disk.MaintainRoom, disk.ChangesKept)
+	if all {
+		defer m.Space.Renew()
+		m.Fresh.Confirm(m.Lifetime) // partitions forget what no broker needs any more
+	}
+	for s := range m.Catalog.States {
+		for _, p := range s.Replicas {
+			if !all && !p.Rolled() {
+				continue
+			}
+			if err := p.Maintain(time.Now()); err != nil && m.Lifetime.Err() == nil {
+				m.Logger.Warn("maintenance failed; retrying", "partition", p.Name(), "error", err)
+			}
+		}
+	}
+}
