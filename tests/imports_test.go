@@ -96,6 +96,7 @@ var layers = map[string][]string{
 	"core/broker/internal/disk":        brokerPart(),
 	"core/broker/internal/reconcile":   brokerPart("request", "catalog", "remote", "disk"),
 	"core/broker/internal/maintenance": brokerPart("request", "catalog", "remote", "disk", "reconcile"),
+	"core/broker/internal/produce":     brokerPart("shape", "request", "catalog", "remote", "reconcile"),
 
 	// The state of work queues, and who runs them.
 	"core/queue":    {"core/errcode"},

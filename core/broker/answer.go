@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
+	"github.com/wasmill/wasmill/core/broker/internal/produce"
 	"github.com/wasmill/wasmill/core/broker/internal/reconcile"
 	"github.com/wasmill/wasmill/core/broker/internal/shape"
 	"github.com/wasmill/wasmill/core/derive"
@@ -24,9 +25,9 @@ import (
 // answerer answers what other brokers ask about partitions that this one leads. It asks nobody else: who asks the wrong
 // broker is told which one leads. So NOT_LEADER_OR_FOLLOWER always means that nothing was done.
 type answerer struct {
-	destinations
+	produce.Destinations
 	id          raft.ServerID
-	writer      *writer // that counts nothing: the broker that has a client's request counts it
+	writer      *produce.Writer // that counts nothing: the broker that has a client's request counts it
 	reader      *reader
 	derivations *derive.Manager
 	internal    map[string]internalTopic
@@ -132,14 +133,14 @@ func carryOut[Q any, P interface {
 
 // led is a partition that this broker leads.
 func (a *answerer) led(p peerapi.Partition) (*partition.Partition, error) {
-	d, err := a.find(transform.Topic{ID: metadata.TopicID(p.TopicID), Name: p.Topic}, p.Number)
+	d, err := a.Find(transform.Topic{ID: metadata.TopicID(p.TopicID), Name: p.Topic}, p.Number)
 	if err != nil {
 		return nil, err
 	}
-	if !d.at.Here() {
-		return nil, d.at.Elsewhere()
+	if !d.At.Here() {
+		return nil, d.At.Elsewhere()
 	}
-	return d.at.ToWrite()
+	return d.At.ToWrite()
 }
 
 func (a *answerer) append(ctx context.Context, m *peerapi.Append, batches []byte) (*peerapi.Appended, error) {
@@ -147,7 +148,7 @@ func (a *answerer) append(ctx context.Context, m *peerapi.Append, batches []byte
 	if err != nil {
 		return nil, err
 	}
-	done, err := a.transactions.Append(ctx, p, m.Partition, partition.Append{Data: batches, Positions: m.Positions, Fence: m.Fence})
+	done, err := a.Transactions.Append(ctx, p, m.Partition, partition.Append{Data: batches, Positions: m.Positions, Fence: m.Fence})
 	return (*peerapi.Appended)(&done), err
 }
 
@@ -178,7 +179,7 @@ func (a *answerer) sync(ctx context.Context, m *peerapi.Sync, _ []byte) (*peerap
 }
 
 func (a *answerer) checkKey(_ context.Context, m *peerapi.CheckKey, _ []byte) (*peerapi.Done, error) {
-	return a.writer.checkRelayedKey(m)
+	return a.writer.CheckRelayedKey(m)
 }
 
 func (a *answerer) derivation(ctx context.Context, m *peerapi.Derivation, _ []byte) (*peerapi.Derived, error) {
@@ -287,7 +288,7 @@ func (a *answerer) write(ctx context.Context, in *record.Transaction, m *peerapi
 	if _, err := a.led(m.Partition); err != nil {
 		return nil, err
 	}
-	return a.writer.writeRelayed(ctx, in, m, body)
+	return a.writer.WriteRelayed(ctx, in, m, body)
 }
 
 // coordinate carries out what another broker asks of a coordinator.

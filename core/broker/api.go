@@ -3,6 +3,7 @@ package broker
 import (
 	"context"
 
+	"github.com/wasmill/wasmill/core/broker/internal/produce"
 	"github.com/wasmill/wasmill/core/broker/internal/remote"
 	"github.com/wasmill/wasmill/core/broker/internal/request"
 )
@@ -20,3 +21,25 @@ const AnyPartition = request.AnyPartition
 
 // Peers carries calls to the other brokers and their calls to this one. *peer.Node implements it.
 type Peers = remote.Peers
+
+// InputRecord is a record that arrives on its own rather than inside a record batch.
+type InputRecord = produce.InputRecord
+
+// ProduceResult is what became of every record of a produce request. Index counts the request's
+// records from 0 in the order in which they were sent.
+type ProduceResult = produce.ProduceResult
+
+// ProducedPartition is the outcome in one partition. Offsets of kept records are BaseOffset plus
+// their place among the records that were sent to this partition, dropped ones included; with Consecutive, among those
+// that were written.
+type ProducedPartition = produce.ProducedPartition
+
+// SentRecords are the request's records that were sent to a partition, in the order of their offsets: number Index[i],
+// or First+i when Index is nil.
+type SentRecords = produce.SentRecords
+
+// RejectedRecord is a record that a transform refused.
+type RejectedRecord = produce.RejectedRecord
+
+// RoutedRecord is a record that was written to another topic.
+type RoutedRecord = produce.RoutedRecord

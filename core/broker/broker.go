@@ -17,6 +17,7 @@ import (
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
 	"github.com/wasmill/wasmill/core/broker/internal/disk"
 	"github.com/wasmill/wasmill/core/broker/internal/maintenance"
+	"github.com/wasmill/wasmill/core/broker/internal/produce"
 	"github.com/wasmill/wasmill/core/broker/internal/reconcile"
 	"github.com/wasmill/wasmill/core/broker/internal/remote"
 	"github.com/wasmill/wasmill/core/controller"
@@ -97,7 +98,7 @@ type Broker struct {
 	startedAt time.Time
 
 	// The services.
-	writer       *writer
+	writer       *produce.Writer
 	reader       *reader
 	topics       *topicService
 	modules      *moduleService
@@ -121,7 +122,7 @@ type Broker struct {
 	catalog    *catalog.Catalog
 	leaders    *remote.Leaders
 	opener     *reconcile.Opener
-	origins    *origins
+	origins    *produce.Origins
 	fresh      *reconcile.Freshness
 	changes    *reconcile.Proposer
 	succession *succession

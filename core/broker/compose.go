@@ -3,6 +3,7 @@ package broker
 import (
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
 	"github.com/wasmill/wasmill/core/broker/internal/maintenance"
+	"github.com/wasmill/wasmill/core/broker/internal/produce"
 	"github.com/wasmill/wasmill/core/broker/internal/reconcile"
 	"github.com/wasmill/wasmill/core/broker/internal/remote"
 	"github.com/wasmill/wasmill/core/broker/internal/request"
@@ -40,23 +41,23 @@ func (b *Broker) compose() {
 		Engine: b.engine, Modules: b.files, Image: meta.Image, Logger: b.logger,
 	})
 	b.transactions = new(transactions) // completed by composeCoordination
-	to := destinations{
-		Catalog: b.catalog, phases: request.Phases{Tracer: o.Tracer, Observer: o.Observer}, image: meta.Image,
-		leaders: b.leaders, transactions: b.transactions,
+	to := produce.Destinations{
+		Catalog: b.catalog, Phases: request.Phases{Tracer: o.Tracer, Observer: o.Observer}, Image: meta.Image,
+		Leaders: b.leaders, Transactions: b.transactions,
 	}
 	b.composeReconciler(to, shares)
-	b.writer = newWriter(&writer{
-		destinations: to, fresh: b.fresh, loader: b.loader, observer: o.Observer,
-		bodies: o.Admission.Bodies, unpack: shares.Unpack, guests: shares,
+	b.writer = produce.NewWriter(&produce.Writer{
+		Destinations: to, Fresh: b.fresh, Loader: b.loader, Observer: o.Observer,
+		Bodies: o.Admission.Bodies, Unpack: shares.Unpack, Guests: shares,
 	})
 	b.reader = &reader{
-		Catalog: b.catalog, leaders: b.leaders, fresh: b.fresh, phases: to.phases, observer: o.Observer,
+		Catalog: b.catalog, leaders: b.leaders, fresh: b.fresh, phases: to.Phases, observer: o.Observer,
 		loader: b.loader, answers: o.Admission.Answers, guests: shares, ownPipelines: shares.Part(), lifetime: b.ctx,
 	}
-	b.origins = &origins{
-		meta: b.meta, catalog: b.catalog, fresh: b.fresh, writer: b.writer, manager: b.manager, lifetime: b.ctx,
+	b.origins = &produce.Origins{
+		Meta: b.meta, Catalog: b.catalog, Fresh: b.fresh, Writer: b.writer, Manager: b.manager, Lifetime: b.ctx,
 	}
-	b.opener.Ended = b.origins.ended
+	b.opener.Ended = b.origins.Ended
 	b.composeMaintenance()
 	b.composeAdmin(shares)
 	b.composeCoordination()
@@ -64,7 +65,7 @@ func (b *Broker) compose() {
 }
 
 // composeReconciler creates the parts that change the metadata and apply it to this broker.
-func (b *Broker) composeReconciler(to destinations, shares *catalog.GuestShares) {
+func (b *Broker) composeReconciler(to produce.Destinations, shares *catalog.GuestShares) {
 	o, joined := b.opts, b.member.identity.Joined
 	b.changes = &reconcile.Proposer{
 		Self: string(b.id), Meta: b.meta, Space: b.space, MaxFiles: o.MaxFiles, Logger: b.logger, Lifetime: b.ctx,
@@ -75,7 +76,7 @@ func (b *Broker) composeReconciler(to destinations, shares *catalog.GuestShares)
 	})
 	b.manager = derive.NewManager(derive.Options{
 		Topics: to, Loader: b.loader, Budget: shares.Part().Unpack, AtStart: b.meta.Image().Derivations(),
-		OnSettled: b.settler.notify, Route: to.phases.Route, Halt: b.changes.HaltDerivation, Logger: b.logger,
+		OnSettled: b.settler.notify, Route: to.Phases.Route, Halt: b.changes.HaltDerivation, Logger: b.logger,
 	})
 	b.opener = reconcile.NewOpener(&reconcile.Opener{
 		ID: b.id, FS: o.FS, Dir: b.dir, Stable: b.stable, Recycler: b.space.Recycler, Transport: b.member.transport,
@@ -169,7 +170,7 @@ func (b *Broker) answerPeers() {
 		return
 	}
 	a := &answerer{
-		destinations: b.writer.destinations, id: b.id, writer: b.writer.uncounted(), reader: b.reader, fresh: b.fresh,
+		Destinations: b.writer.Destinations, id: b.id, writer: b.writer.Uncounted(), reader: b.reader, fresh: b.fresh,
 		derivations: b.manager, internal: b.internal, logger: b.logger,
 	}
 	a.listen(peers)

@@ -70,11 +70,11 @@ func TestRecordsAreDecodedOnce(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			ends := highWatermarks(t, b, c.topic)
-			before := b.writer.unpack.Decodes()
+			before := b.writer.Unpack.Decodes()
 			if err := c.produce(c.topic); err != nil {
 				t.Fatal(err)
 			}
-			if n := b.writer.unpack.Decodes() - before; n != c.decodes {
+			if n := b.writer.Unpack.Decodes() - before; n != c.decodes {
 				t.Errorf("the records were read %d times, %d are enough", n, c.decodes)
 			}
 			var want []string

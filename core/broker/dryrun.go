@@ -71,7 +71,7 @@ func (svc *moduleService) leaveTrial(own string, place abi.Place) func(*pipeline
 	if place == abi.PlaceView {
 		return transform.RefuseRoute
 	}
-	outputs := transform.NewOutputs(svc.writer.destinations, nil)
+	outputs := transform.NewOutputs(svc.writer.Destinations, nil)
 	to, missing := outputs.Topic(own)
 	return func(l *pipeline.Leaving) error {
 		switch {

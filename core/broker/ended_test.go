@@ -39,7 +39,7 @@ func TestDeletedDerivationsLeaveNoPositions(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		d, err := b.writer.find(topic, 0)
+		d, err := b.writer.Find(topic, 0)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -68,10 +68,10 @@ func TestDeletedDerivationsLeaveNoPositions(t *testing.T) {
 	}
 	// Neither what runs nor what is only not running has ended.
 	b.manager.Close()
-	if b.manager.Runs(b.meta.Image().Derivation("kept").ID) || b.origins.ended(origins["kept"]) {
+	if b.manager.Runs(b.meta.Image().Derivation("kept").ID) || b.origins.Ended(origins["kept"]) {
 		t.Error("a derivation that is not deleted and does not run has ended")
 	}
-	if !b.origins.ended(origins["gone"]) || b.origins.ended("derivation/99/0") || b.origins.ended("another/1/0/1") {
+	if !b.origins.Ended(origins["gone"]) || b.origins.Ended("derivation/99/0") || b.origins.Ended("another/1/0/1") {
 		t.Error("a deleted derivation has not ended, or one that is not known yet has, or what is none")
 	}
 	deleted := &metadata.Derivation{ID: 1, Name: "slow to end", Topic: "source", Output: "derived"}
@@ -79,7 +79,7 @@ func TestDeletedDerivationsLeaveNoPositions(t *testing.T) {
 		deleted.ID = 2
 	}
 	b.manager.Reconcile(t.Context(), []derive.Spec{{Derivation: deleted}})
-	if b.origins.ended(origins["gone"]) {
+	if b.origins.Ended(origins["gone"]) {
 		t.Error("a derivation has ended whose tasks run")
 	}
 }

@@ -4,13 +4,14 @@ import (
 	"testing"
 
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
+	"github.com/wasmill/wasmill/core/broker/internal/produce"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/partition"
 	"github.com/wasmill/wasmill/wasm/wasmtest"
 )
 
 // destinations are the partitions that the producer's records are routed to.
-func (p *routingProducer) destinations() (all []*destination) {
+func (p *routingProducer) destinations() (all []*produce.Destination) {
 	p.t.Helper()
 	for _, name := range []string{wasmtest.CommandTopic, "dead"} {
 		to, err := p.b.writer.Topic(name)
@@ -18,7 +19,7 @@ func (p *routingProducer) destinations() (all []*destination) {
 			p.t.Fatal(err)
 		}
 		for number := range to.Partitions {
-			d, err := p.b.writer.find(to, number)
+			d, err := p.b.writer.Find(to, number)
 			if err != nil {
 				p.t.Fatal(err)
 			}
@@ -78,10 +79,10 @@ func TestReplacedPlanIsClaimed(t *testing.T) {
 	f := p.fence()
 	for _, d := range p.destinations() {
 		if at, _, err := d.Position(t.Context(), f.Origin); err != nil || at.Next != int64(f.Epoch) {
-			t.Errorf("%s/%d knows epoch %d, %v; it is %d", d.topic.Name, d.number, at.Next, err, f.Epoch)
+			t.Errorf("%s/%d knows epoch %d, %v; it is %d", d.Topic.Name, d.Number, at.Next, err, f.Epoch)
 		}
 	}
-	if p.b.origins.ended(f.Origin) {
+	if p.b.origins.Ended(f.Origin) {
 		t.Error("the fence of a topic that is there has ended")
 	}
 	if err := p.b.DeletePipeline(t.Context(), "in", nil); err != nil {
@@ -90,7 +91,7 @@ func TestReplacedPlanIsClaimed(t *testing.T) {
 	if err := p.b.DeleteTopic(t.Context(), "in"); err != nil {
 		t.Fatal(err)
 	}
-	if !p.b.origins.ended(f.Origin) {
+	if !p.b.origins.Ended(f.Origin) {
 		t.Error("the fence of a deleted topic has not ended")
 	}
 }

@@ -546,21 +546,21 @@ func TestLeaderCeases(t *testing.T) {
 	why := errcode.New(errcode.NotLeaderOrFollower, "this broker does not lead the group just now")
 	goOn := func() *ProduceResult {
 		t.Helper()
-		r, err := b.writer.open("orders")
+		r, err := b.writer.Open("orders")
 		if err != nil {
 			t.Fatal(err)
 		}
-		defer r.close()
-		batches, err := r.check(t.Context(), 1, slices.Concat(recordtest.Batch(t, "a", "b"), recordtest.Batch(t, "c")))
+		defer r.Close()
+		batches, err := r.Check(t.Context(), 1, slices.Concat(recordtest.Batch(t, "a", "b"), recordtest.Batch(t, "c")))
 		if err != nil {
 			t.Fatal(err)
 		}
-		writes, err := r.locate([]transform.Part{{Number: 1, Batches: batches}})
+		writes, err := r.Locate([]transform.Part{{Number: 1, Batches: batches}})
 		if err != nil {
 			t.Fatal(err)
 		}
-		r.writeLater(t.Context(), writes[0], batches[1:], why)
-		return &r.out.result
+		r.WriteLater(t.Context(), writes[0], batches[1:], why)
+		return &r.Out.Result
 	}
 	if got := goOn().Partitions; len(got) != 1 || got[0].Error != nil || got[0].Count != 1 || got[0].Sent.Number(0) != 2 {
 		t.Errorf("%+v", got)

@@ -10,6 +10,7 @@ import (
 	"github.com/wasmill/wasmill/core/admission"
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
+	"github.com/wasmill/wasmill/core/broker/internal/produce"
 	"github.com/wasmill/wasmill/core/broker/internal/reconcile"
 	"github.com/wasmill/wasmill/core/broker/internal/remote"
 	"github.com/wasmill/wasmill/core/broker/internal/request"
@@ -27,7 +28,7 @@ type host struct {
 	leaders     *remote.Leaders
 	fresh       *reconcile.Freshness
 	changes     *reconcile.Proposer
-	writer      *writer
+	writer      *produce.Writer
 	reader      *reader
 	topics      *topicService
 	answers     *admission.Budget        // memory for responses

@@ -13,6 +13,7 @@ import (
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
 	"github.com/wasmill/wasmill/core/broker/internal/disk"
+	"github.com/wasmill/wasmill/core/broker/internal/produce"
 	"github.com/wasmill/wasmill/core/broker/internal/reconcile"
 	"github.com/wasmill/wasmill/core/broker/internal/shape"
 	"github.com/wasmill/wasmill/core/controller"
@@ -29,7 +30,7 @@ type moduleService struct {
 	catalog    *catalog.Catalog
 	reconciler *reconcile.Reconciler
 	changes    *reconcile.Proposer
-	writer     *writer
+	writer     *produce.Writer
 	engine     *engine.Engine
 	loader     *transform.Loader
 	files      *moduleFiles

@@ -134,7 +134,7 @@ func TestPartitionLedElsewhere(t *testing.T) {
 	_, single := b.ProduceRecords(t.Context(), "orders", []InputRecord{{Record: record.Record{Value: []byte("a")}, Partition: 1}})
 	_, resolved := b.ResolveOffset(t.Context(), "orders", 1, OffsetSpec{At: OffsetLatest})
 	_, routed := b.ProduceBatches(t.Context(), "routing", 0, recordtest.Batch(t, "c"))
-	_, found := b.writer.find(b.catalog.Table().Topics.Get("orders").Now().Routing(), 1)
+	_, found := b.writer.Find(b.catalog.Table().Topics.Get("orders").Now().Routing(), 1)
 	if found != nil {
 		t.Errorf("a place elsewhere is not found: %v", found)
 	}
@@ -276,7 +276,7 @@ func TestDamagedPartitionStandsAlone(t *testing.T) {
 	if !strings.Contains(e.Detail, file) || !strings.Contains(e.Detail, "verify its log") {
 		t.Errorf("the reason is not told: %s", e.Detail)
 	}
-	d, err := b.writer.find(b.catalog.Table().Topics.Get("orders").Now().Routing(), 1)
+	d, err := b.writer.Find(b.catalog.Table().Topics.Get("orders").Now().Routing(), 1)
 	if err != nil {
 		t.Fatal(err)
 	}

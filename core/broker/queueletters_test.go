@@ -104,7 +104,7 @@ func TestUnstoredDeadLetterIsAnError(t *testing.T) {
 	w := newWorker(t, b, "q", api.QueueSpec{Topic: "filtered"})
 	w.createTopic("table", "cleanup.policy", "compact")
 	w.must(third(b.SetPipeline(ctx, "filtered", api.PipelineSpec{Stages: pushCommands(t, b)}, nil)))
-	write := b.writer.writeDeadLetter
+	write := b.writer.WriteDeadLetter
 	wantCode(t, "dropped", write(ctx, "filtered", largestRecord('d', 0)), errcode.InvalidRecord)
 	wantCode(t, "rejected", write(ctx, "filtered", largestRecord('r', 0)), errcode.InvalidRecord)
 	wantCode(t, "too many headers", write(ctx, "filtered", largestRecord('k', 1025)), errcode.MessageTooLarge)
@@ -130,7 +130,7 @@ func TestModulesCannotResetTheHopCount(t *testing.T) {
 	letter := recordtest.Values("job")[0]
 	letter.Headers = []record.RecordHeader{{Key: []byte("removed")}}
 	hopcount.DeadLetters.Set(&letter, 7)
-	w.must(b.writer.writeDeadLetter(ctx, "failed", letter))
+	w.must(b.writer.WriteDeadLetter(ctx, "failed", letter))
 	got := newWorker(t, b, "q", api.QueueSpec{Topic: "view"}).next()
 	if len(got.Headers) != 1 || hopcount.DeadLetters.Get(&got) != 7 {
 		t.Errorf("the headers are %s, want only a hop count of 7", got.Headers)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
+	"github.com/wasmill/wasmill/core/broker/internal/produce"
 	"github.com/wasmill/wasmill/core/broker/internal/remote"
 	"github.com/wasmill/wasmill/core/broker/internal/request"
 	"github.com/wasmill/wasmill/core/broker/internal/shape"
@@ -179,7 +180,7 @@ func (svc *queues) queueSource(ctx context.Context, spec api.QueueSpec) (queue.S
 		err = errcode.New(errcode.InvalidRequest, "the queue reads %q, and would deliver its own dead letters; choose another dead-letter topic", t.Name)
 	}
 	if err == nil {
-		err = refuseCompacted(t)
+		err = produce.RefuseCompacted(t)
 	}
 	return source, err
 }

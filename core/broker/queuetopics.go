@@ -63,7 +63,7 @@ func (t queueTopics) Read(ctx context.Context, q *queue.Queue, ranges []queue.Ra
 	}
 	defer resp.Release()
 	scanner := queueScanner{
-		queue: q, logger: t.logger, unpack: t.writer.unpack,
+		queue: q, logger: t.logger, unpack: t.writer.Unpack,
 		visit: func(at queue.Place, r *record.Record) bool { return visit(at, r, resp.Held) },
 	}
 	if ok, err := scanner.open(ctx, t.reader); !ok {
@@ -167,5 +167,5 @@ func (t queueTopics) Await(ctx context.Context, topic string, ranges []queue.Ran
 
 // Write implements dispatch.Topics.
 func (t queueTopics) Write(ctx context.Context, topic string, letter record.Record) error {
-	return t.writer.writeDeadLetter(ctx, topic, letter)
+	return t.writer.WriteDeadLetter(ctx, topic, letter)
 }

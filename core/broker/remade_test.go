@@ -15,13 +15,13 @@ func TestRemadeTopicIsAnotherTopic(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := b.writer.find(sorted, 0); err != nil {
+	if _, err := b.writer.Find(sorted, 0); err != nil {
 		t.Fatal(err)
 	}
 	if err := b.DeleteTopic(t.Context(), "orders"); err != nil {
 		t.Fatal(err)
 	}
 	makeTopic(t, b, "orders", 1)
-	_, err = b.writer.find(sorted, 0)
+	_, err = b.writer.Find(sorted, 0)
 	wantCode(t, "a topic that is gone", err, errcode.UnknownTopicOrPartition)
 }

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
+	"github.com/wasmill/wasmill/core/broker/internal/produce"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/partition"
 	"github.com/wasmill/wasmill/core/record/recordtest"
@@ -11,15 +12,15 @@ import (
 )
 
 func TestRouteOrigins(t *testing.T) {
-	o := routeOrigin{routingKey{topic: 12, number: 3, producerID: 1 << 40}, 1<<63 + 5}
-	if got, ok := parseRouteOrigin(o.String()); !ok || got != o {
+	o := produce.RouteOrigin{RoutingKey: produce.RoutingKey{Topic: 12, Number: 3, ProducerID: 1 << 40}, Run: 1<<63 + 5}
+	if got, ok := produce.ParseRouteOrigin(o.String()); !ok || got != o {
 		t.Errorf("%s is read as %+v, %v", o, got, ok)
 	}
-	if got, ok := parseRouteOrigin("route/1/0/9"); !ok || got != (routeOrigin{routingKey: routingKey{1, 0, 9}}) {
+	if got, ok := produce.ParseRouteOrigin("route/1/0/9"); !ok || got != (produce.RouteOrigin{RoutingKey: produce.RoutingKey{Topic: 1, Number: 0, ProducerID: 9}}) {
 		t.Errorf("of a version before: %+v, %v", got, ok)
 	}
 	for _, other := range []string{"derivation/1/0", "route/1/0", "route/1/0/9/1/2", "route/a/0/9/1", "route/1/0/9/x"} {
-		if got, ok := parseRouteOrigin(other); ok {
+		if got, ok := produce.ParseRouteOrigin(other); ok {
 			t.Errorf("%s is read as %+v", other, got)
 		}
 	}
@@ -35,7 +36,7 @@ func TestPositionOutlivesAllOthers(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	d, err := p.b.writer.find(to, 0)
+	d, err := p.b.writer.Find(to, 0)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -44,7 +45,7 @@ func TestPositionOutlivesAllOthers(t *testing.T) {
 	for first := int64(0); first < others; first += atOnce {
 		var positions []partition.Position
 		for id := first; id < first+atOnce; id++ {
-			origin := routeOrigin{routingKey{in, 0, 1000 + id}, 1}.String()
+			origin := produce.RouteOrigin{RoutingKey: produce.RoutingKey{Topic: in, Number: 0, ProducerID: 1000 + id}, Run: 1}.String()
 			positions = append(positions, partition.SequencePosition(origin, recordtest.Build(t, recordtest.Sequence(id, 0, 0), recordtest.Values("x")...)))
 		}
 		if _, err := d.Append(t.Context(), partition.Append{Positions: positions}); err != nil {
@@ -53,7 +54,7 @@ func TestPositionOutlivesAllOthers(t *testing.T) {
 	}
 	p.b.maintenance.Partitions(true)
 	for _, id := range []int64{1000, 1000 + others - 1} {
-		if _, ok, err := d.Position(t.Context(), routeOrigin{routingKey{in, 0, id}, 1}.String()); ok || err != nil {
+		if _, ok, err := d.Position(t.Context(), produce.RouteOrigin{RoutingKey: produce.RoutingKey{Topic: in, Number: 0, ProducerID: id}, Run: 1}.String()); ok || err != nil {
 			t.Errorf("a position of producer %d, which is not known, is kept (%v)", id, err)
 		}
 	}
@@ -72,20 +73,20 @@ func TestRoutingEnds(t *testing.T) {
 		t.Fatal(err)
 	}
 	run := p.run()
-	ended := func(what string, o routeOrigin, want bool) {
+	ended := func(what string, o produce.RouteOrigin, want bool) {
 		t.Helper()
-		if got := p.b.origins.ended(o.String()); got != want {
+		if got := p.b.origins.Ended(o.String()); got != want {
 			t.Errorf("%s: ended %v, want %v", what, got, want)
 		}
 	}
 	ended("the producer's run", run, false)
-	ended("another run", routeOrigin{run.routingKey, run.run + 2}, true)
-	ended("a run of a version before", routeOrigin{routingKey: routingKey{run.topic, 0, 78}}, true)
-	ended("an unknown producer", routeOrigin{routingKey{run.topic, 0, 78}, run.run}, true)
+	ended("another run", produce.RouteOrigin{RoutingKey: run.RoutingKey, Run: run.Run + 2}, true)
+	ended("a run of a version before", produce.RouteOrigin{RoutingKey: produce.RoutingKey{Topic: run.Topic, Number: 0, ProducerID: 78}}, true)
+	ended("an unknown producer", produce.RouteOrigin{RoutingKey: produce.RoutingKey{Topic: run.Topic, Number: 0, ProducerID: 78}, Run: run.Run}, true)
 	back := move(t, p.b, "in", 0, catalog.Place{Others: catalog.NewOthers(catalog.Remote{ID: "2"})})
-	ended("a partition elsewhere", routeOrigin{run.routingKey, run.run + 2}, false)
+	ended("a partition elsewhere", produce.RouteOrigin{RoutingKey: run.RoutingKey, Run: run.Run + 2}, false)
 	back()
-	ended("a topic that is not known yet", routeOrigin{routingKey{metadata.TopicID(99), 0, 77}, run.run}, false)
+	ended("a topic that is not known yet", produce.RouteOrigin{RoutingKey: produce.RoutingKey{Topic: metadata.TopicID(99), Number: 0, ProducerID: 77}, Run: run.Run}, false)
 	if err := p.b.DeleteTopic(t.Context(), "in"); err != nil {
 		t.Fatal(err)
 	}

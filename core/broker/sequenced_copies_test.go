@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
+	"github.com/wasmill/wasmill/core/broker/internal/produce"
 	"github.com/wasmill/wasmill/core/broker/internal/request"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/record/recordtest"
@@ -24,9 +25,9 @@ func TestCopiesOfABatchAtOnce(t *testing.T) {
 	p.setPipeline("second")
 	newer := p.request()
 	back := move(t, p.b, wasmtest.CommandTopic, 1, catalog.Place{Others: catalog.NewOthers(catalog.Remote{ID: "2"})})
-	key := routingKey{p.b.catalog.Table().Topics.Get("in").ID, 0, 77}
-	locks := p.b.writer.routing
-	unlock, err := locks.lock(t.Context(), key)
+	key := produce.RoutingKey{Topic: p.b.catalog.Table().Topics.Get("in").ID, Number: 0, ProducerID: 77}
+	locks := p.b.writer.Routing
+	unlock, err := locks.Lock(t.Context(), key)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -39,9 +40,9 @@ func TestCopiesOfABatchAtOnce(t *testing.T) {
 		})
 	}
 	waiting := func() int {
-		locks.mu.Lock()
-		defer locks.mu.Unlock()
-		return locks.held[key].users - 1
+		locks.Mu.Lock()
+		defer locks.Mu.Unlock()
+		return locks.Held[key].Users - 1
 	}
 	for waiting() < 2 {
 	}
@@ -121,8 +122,8 @@ func TestPlannedPartitionIsGone(t *testing.T) {
 // TestTurnIsNotWaitedForForEver: who waits for a turn holds memory that the one who has it may need.
 func TestTurnIsNotWaitedForForEver(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var locks routingLocks
-		unlock, err := locks.lock(t.Context(), routingKey{})
+		var locks produce.RoutingLocks
+		unlock, err := locks.Lock(t.Context(), produce.RoutingKey{})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -130,7 +131,7 @@ func TestTurnIsNotWaitedForForEver(t *testing.T) {
 		began := time.Now()
 		ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
 		defer cancel()
-		_, err = locks.lock(ctx, routingKey{})
+		_, err = locks.Lock(ctx, produce.RoutingKey{})
 		wantCode(t, "a turn that does not come", err, errcode.RequestTimedOut)
 		if waited := time.Since(began); waited > time.Minute {
 			t.Errorf("it was waited for for %v", waited)

@@ -18,6 +18,7 @@ import (
 
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
+	"github.com/wasmill/wasmill/core/broker/internal/produce"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/partition"
@@ -308,20 +309,20 @@ func (p *routingProducer) plan() string {
 }
 
 // run is the one that the producer's batches belong to.
-func (p *routingProducer) run() routeOrigin {
+func (p *routingProducer) run() produce.RouteOrigin {
 	p.t.Helper()
 	routing, err := transform.DecodeRouting(p.plan())
 	if err != nil {
 		p.t.Fatal(err)
 	}
-	return routeOrigin{routingKey{p.b.catalog.Table().Topics.Get("in").ID, 0, 77}, routing.Run}
+	return produce.RouteOrigin{RoutingKey: produce.RoutingKey{Topic: p.b.catalog.Table().Topics.Get("in").ID, Number: 0, ProducerID: 77}, Run: routing.Run}
 }
 
 // begin writes into a partition that is routed to what a first attempt of the next batch would have left there.
 func (p *routingProducer) begin(number int32) {
 	p.t.Helper()
 	t := p.b.catalog.Table().Topics.Get(wasmtest.CommandTopic).Now()
-	d, err := p.b.writer.find(t.Routing(), number)
+	d, err := p.b.writer.Find(t.Routing(), number)
 	if err != nil {
 		p.t.Fatal(err)
 	}
@@ -432,7 +433,7 @@ func TestOneRequestRoutes(t *testing.T) {
 	p := newRoutingProducer(t, 1)
 	defer p.close()
 	in := p.b.catalog.Table().Topics.Get("in")
-	unlock, err := p.b.writer.routing.lock(t.Context(), routingKey{in.ID, 0, 77})
+	unlock, err := p.b.writer.Routing.Lock(t.Context(), produce.RoutingKey{Topic: in.ID, Number: 0, ProducerID: 77})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -440,7 +441,7 @@ func TestOneRequestRoutes(t *testing.T) {
 	defer cancel()
 	_, err = p.b.ProduceBatches(ctx, "in", 0, p.batch())
 	wantCode(t, "while another request routes", err, errcode.RequestTimedOut)
-	if other, err := p.b.writer.routing.lock(t.Context(), routingKey{in.ID, 0, 78}); err != nil {
+	if other, err := p.b.writer.Routing.Lock(t.Context(), produce.RoutingKey{Topic: in.ID, Number: 0, ProducerID: 78}); err != nil {
 		t.Errorf("another producer: %v", err)
 	} else {
 		other()
@@ -450,7 +451,7 @@ func TestOneRequestRoutes(t *testing.T) {
 		t.Fatal(err)
 	}
 	p.check("in", wasmtest.CommandTopic)
-	if n := len(p.b.writer.routing.held); n != 0 {
+	if n := len(p.b.writer.Routing.Held); n != 0 {
 		t.Errorf("%d locks are left", n)
 	}
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
+	"github.com/wasmill/wasmill/core/broker/internal/produce"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/record/recordtest"
 	"github.com/wasmill/wasmill/wasm/wasmtest"
@@ -17,22 +18,22 @@ import (
 // request opens a request for the next batch, which sees the pipeline as it is now, and returns how to go on.
 func (p *routingProducer) request() func(ctx context.Context) error {
 	p.t.Helper()
-	r, err := p.b.writer.open("in")
+	r, err := p.b.writer.Open("in")
 	if err != nil {
 		p.t.Fatal(err)
 	}
 	return func(ctx context.Context) error {
-		defer r.close()
+		defer r.Close()
 		body := p.batch()
-		batches, err := r.check(ctx, 0, body)
+		batches, err := r.Check(ctx, 0, body)
 		if err != nil {
 			return err
 		}
-		parts, err := r.distribute(ctx, 0, batches)
+		parts, err := r.Distribute(ctx, 0, batches)
 		if err != nil {
 			return err
 		}
-		if _, err = r.produce(ctx, parts, size{}); err == nil {
+		if _, err = r.Produce(ctx, parts, produce.Size{}); err == nil {
 			p.sequence, p.values = p.sequence+10, p.values+10
 		}
 		return err

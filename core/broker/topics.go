@@ -12,6 +12,7 @@ import (
 
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
+	"github.com/wasmill/wasmill/core/broker/internal/produce"
 	"github.com/wasmill/wasmill/core/broker/internal/reconcile"
 	"github.com/wasmill/wasmill/core/broker/internal/remote"
 	"github.com/wasmill/wasmill/core/broker/internal/request"
@@ -32,7 +33,7 @@ type topicService struct {
 	catalog   *catalog.Catalog
 	fresh     *reconcile.Freshness
 	changes   *reconcile.Proposer
-	writer    *writer
+	writer    *produce.Writer
 	logger    *slog.Logger
 }
 
@@ -129,11 +130,11 @@ func (svc *topicService) DeleteRecords(ctx context.Context, name string, number 
 	if err != nil {
 		return 0, err
 	}
-	d, err := svc.writer.find(t.Routing(), number)
+	d, err := svc.writer.Find(t.Routing(), number)
 	if err != nil {
 		return 0, err
 	}
-	start, err := d.deleteRecords(ctx, before)
+	start, err := d.DeleteRecords(ctx, before)
 	if err == nil {
 		request.LogCall(ctx, svc.logger, "records deleted", "topic", name, "partition", number, "log_start_offset", start)
 	}

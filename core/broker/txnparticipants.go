@@ -59,9 +59,9 @@ func (x *transactions) Mark(ctx context.Context, t record.Transaction, p txn.Par
 		return err
 	}
 	to := transform.Topic{ID: metadata.TopicID(p.TopicID), Name: p.Topic}
-	d, err := x.writer.find(to, p.Partition)
+	d, err := x.writer.Find(to, p.Partition)
 	if x.fresh.MayKnow(ctx, &err, p.Topic) {
-		d, err = x.writer.find(to, p.Partition)
+		d, err = x.writer.Find(to, p.Partition)
 	}
 	if err == nil {
 		_, err = d.Append(ctx, partition.Append{Data: t.Marker(commit, time.Now().UnixMilli())})

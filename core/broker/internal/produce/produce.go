@@ -1,4 +1,4 @@
-package broker
+package produce
 
 import (
 	"context"
@@ -10,6 +10,7 @@ import (
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
 	"github.com/wasmill/wasmill/core/broker/internal/reconcile"
 	"github.com/wasmill/wasmill/core/broker/internal/remote"
+	"github.com/wasmill/wasmill/core/broker/internal/request"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/partition"
 	"github.com/wasmill/wasmill/core/record"
@@ -17,62 +18,62 @@ import (
 )
 
 // ProduceBatches implements broker.Broker.ProduceBatches.
-func (w *writer) ProduceBatches(ctx context.Context, topicName string, number int32, body []byte) (*ProduceResult, error) {
+func (w *Writer) ProduceBatches(ctx context.Context, topicName string, number int32, body []byte) (*ProduceResult, error) {
 	result, err := w.produceBatches(ctx, nil, topicName, number, body)
 	w.afterBatches(ctx, body, result, err)
 	return result, err
 }
 
-func (w *writer) produceBatches(ctx context.Context, in *record.Transaction, topicName string, number int32, body []byte) (*ProduceResult, error) {
+func (w *Writer) produceBatches(ctx context.Context, in *record.Transaction, topicName string, number int32, body []byte) (*ProduceResult, error) {
 	r, err := w.openProduce(ctx, topicName)
 	if err != nil {
 		return nil, err
 	}
-	defer r.close()
+	defer r.Close()
 	r.transaction = in
 	if result, err := r.passOn(ctx, number, body); !errors.Is(err, remote.ErrHere) {
 		return result, err
 	}
-	batches, err := r.check(ctx, number, body)
+	batches, err := r.Check(ctx, number, body)
 	if err != nil {
 		return nil, err
 	}
-	r.copies = w.bodies.Reserve(len(body))
-	parts, err := r.distribute(ctx, number, batches)
+	r.copies = w.Bodies.Reserve(len(body))
+	parts, err := r.Distribute(ctx, number, batches)
 	if err != nil {
 		return nil, err
 	}
 	last := batches[len(batches)-1]
-	return r.produce(ctx, parts, size{batches: len(batches), records: last.First + last.Count(), bytes: len(body)})
+	return r.Produce(ctx, parts, Size{batches: len(batches), records: last.First + last.Count(), bytes: len(body)})
 }
 
 // ProduceRecords implements broker.Broker.ProduceRecords.
-func (w *writer) ProduceRecords(ctx context.Context, topicName string, recs []InputRecord) (*ProduceResult, error) {
+func (w *Writer) ProduceRecords(ctx context.Context, topicName string, recs []InputRecord) (*ProduceResult, error) {
 	return w.produceRecords(ctx, nil, topicName, recs, record.CodecNone)
 }
 
-func (w *writer) produceRecords(ctx context.Context, in *record.Transaction, topicName string, recs []InputRecord, codec record.Codec) (*ProduceResult, error) {
+func (w *Writer) produceRecords(ctx context.Context, in *record.Transaction, topicName string, recs []InputRecord, codec record.Codec) (*ProduceResult, error) {
 	r, err := w.openProduce(ctx, topicName)
 	if err != nil {
 		return nil, err
 	}
-	defer r.close()
+	defer r.Close()
 	r.transaction = in
 	parts, err := r.collect(recs, r.partitioner(codec, true))
 	if err != nil {
 		return nil, err
 	}
-	return r.produce(ctx, parts, sizeOfRecords(parts, len(recs)))
+	return r.Produce(ctx, parts, sizeOfRecords(parts, len(recs)))
 }
 
 // openProduce begins a client's request by metadata that is new enough for it.
-func (w *writer) openProduce(ctx context.Context, topicName string) (*produceRequest, error) {
-	if err := w.fresh.AwaitCurrent(ctx); err != nil {
+func (w *Writer) openProduce(ctx context.Context, topicName string) (*produceRequest, error) {
+	if err := w.Fresh.AwaitCurrent(ctx); err != nil {
 		return nil, err
 	}
-	r, err := w.open(topicName)
-	if w.fresh.MayKnow(ctx, &err, topicName) {
-		r, err = w.open(topicName)
+	r, err := w.Open(topicName)
+	if w.Fresh.MayKnow(ctx, &err, topicName) {
+		r, err = w.Open(topicName)
 	}
 	return r, err
 }
@@ -81,12 +82,12 @@ func (w *writer) openProduce(ctx context.Context, topicName string) (*produceReq
 // they are compressed.
 const maxRequestRecords = 1 << 20
 
-// size is what a request brought, for the observer.
-type size struct{ batches, records, bytes int }
+// Size is what a request brought, for the observer.
+type Size struct{ batches, records, bytes int }
 
 // sizeOfRecords is the size of records that came one by one.
-func sizeOfRecords(parts []transform.Part, records int) size {
-	came := size{records: records}
+func sizeOfRecords(parts []transform.Part, records int) Size {
+	came := Size{records: records}
 	for _, p := range parts {
 		came.batches += len(p.Batches)
 		for i := range p.Batches {
@@ -96,33 +97,33 @@ func sizeOfRecords(parts []transform.Part, records int) size {
 	return came
 }
 
-// writer is the way of records in.
-type writer struct {
-	destinations
-	observer produceObserver
-	bodies   *admission.Budget
-	unpack   *record.Budget
-	guests   *catalog.GuestShares
-	loader   *transform.Loader // for versions of pipelines that were replaced
-	fresh    *reconcile.Freshness
-	routing  *routingLocks
+// Writer is the way of records in.
+type Writer struct {
+	Destinations
+	Observer Observer
+	Bodies   *admission.Budget
+	Unpack   *record.Budget
+	Guests   *catalog.GuestShares
+	Loader   *transform.Loader // for versions of pipelines that were replaced
+	Fresh    *reconcile.Freshness
+	Routing  *RoutingLocks
 }
 
-// newWriter completes w, whose dependencies must be set.
-func newWriter(w *writer) *writer {
-	w.routing = new(routingLocks)
+// NewWriter completes w, whose dependencies must be set.
+func NewWriter(w *Writer) *Writer {
+	w.Routing = new(RoutingLocks)
 	return w
 }
 
-// produceObserver is the part of broker.Observer that counts produce requests.
-type produceObserver interface {
+// Observer is the part of broker.Observer that counts produce requests.
+type Observer interface {
 	Received(topic string, batches, records, bytes int)
 	Produced(topic string, result *ProduceResult)
 }
 
 // produceRequest is a request to one topic. It sees one state of the topic and one version of its pipeline.
 type produceRequest struct {
-	*writer
+	*Writer
 	topic     *catalog.TopicState
 	pipeline  *transform.Pipeline // nil: the topic has none
 	unpacked  *record.Unpacked    // the batches' records, if they are needed; nil if not
@@ -131,7 +132,7 @@ type produceRequest struct {
 	release   func()              // gives back what is held for the pipeline; nil if nothing is
 	relayed   bool                // it comes from another broker, and goes to none
 	keyed     bool                // the batches name the producers that the request's key stands for
-	out       outcome
+	Out       outcome
 
 	copies admission.Reservation // memory of batches that are split by partition
 
@@ -147,17 +148,17 @@ type produceRequest struct {
 
 var unpackedRequests = sync.Pool{New: func() any { return new(record.Unpacked) }}
 
-// open begins a request; close must end it.
-func (w *writer) open(topicName string) (*produceRequest, error) {
+// Open begins a request; close must end it.
+func (w *Writer) Open(topicName string) (*produceRequest, error) {
 	t, err := w.Writable(topicName)
 	if err != nil {
 		return nil, err
 	}
 	r := &produceRequest{
-		writer: w, topic: t, pipeline: t.Write.Acquire(), budget: w.unpack, out: outcome{result: ProduceResult{Topic: t.Name}},
+		Writer: w, topic: t, pipeline: t.Write.Acquire(), budget: w.Unpack, Out: outcome{Result: ProduceResult{Topic: t.Name}},
 	}
 	if r.pipeline != nil {
-		r.budget = w.guests.Of(&t.Guests).Unpack
+		r.budget = w.Guests.Of(&t.Guests).Unpack
 	}
 	return r, nil
 }
@@ -165,12 +166,12 @@ func (w *writer) open(topicName string) (*produceRequest, error) {
 // hold counts a body of n bytes, or as many of records, among what waits for modules, if it will.
 func (r *produceRequest) hold(n int) (err error) {
 	if r.pipeline != nil && r.release == nil {
-		r.release, err = r.guests.Of(&r.topic.Guests).Hold(n)
+		r.release, err = r.Guests.Of(&r.topic.Guests).Hold(n)
 	}
 	return err
 }
 
-func (r *produceRequest) close() {
+func (r *produceRequest) Close() {
 	r.pipeline.Release()
 	r.copies.Release()
 	if r.release != nil {
@@ -182,9 +183,9 @@ func (r *produceRequest) close() {
 	}
 }
 
-// check validates the batches against the topic's limits. Their records stay decoded if they are needed
+// Check validates the batches against the topic's limits. Their records stay decoded if they are needed
 // again: to be split by key, or for the pipeline.
-func (r *produceRequest) check(ctx context.Context, number int32, body []byte) ([]transform.Batch, error) {
+func (r *produceRequest) Check(ctx context.Context, number int32, body []byte) ([]transform.Batch, error) {
 	name := r.topic.Name
 	if len(body) == 0 {
 		return nil, errcode.New(errcode.InvalidRequest, "produce to %q: the body holds no record batch", name)
@@ -231,13 +232,13 @@ func (r *produceRequest) check(ctx context.Context, number int32, body []byte) (
 // checkProducer refuses the id of a batch's producer unless the cluster has given it out, perhaps a moment ago, or the
 // request's key stands for it.
 func (r *produceRequest) checkProducer(ctx context.Context, id int64, batch int) error {
-	if id < 0 || r.image().GaveProducerID(id) || r.keyed && id >= partition.FirstKeyID {
+	if id < 0 || r.Image().GaveProducerID(id) || r.keyed && id >= partition.FirstKeyID {
 		return nil
 	}
-	if err := r.fresh.Refresh(ctx); err != nil {
+	if err := r.Fresh.Refresh(ctx); err != nil {
 		return err
 	}
-	if r.image().GaveProducerID(id) {
+	if r.Image().GaveProducerID(id) {
 		return nil
 	}
 	if r.transaction != nil {
@@ -259,14 +260,14 @@ func (r *produceRequest) validate(ctx context.Context, data record.Batch, limits
 
 // splits says whether batches for a partition number must be taken apart.
 func (r *produceRequest) splits(number int32) bool {
-	return number == AnyPartition && r.topic.Meta.Partitions > 1
+	return number == request.AnyPartition && r.topic.Meta.Partitions > 1
 }
 
-// distribute assigns the batches to partitions: as they are, or taken apart into one batch per partition, in
+// Distribute assigns the batches to partitions: as they are, or taken apart into one batch per partition, in
 // the codec that they came in.
-func (r *produceRequest) distribute(ctx context.Context, number int32, batches []transform.Batch) ([]transform.Part, error) {
+func (r *produceRequest) Distribute(ctx context.Context, number int32, batches []transform.Batch) ([]transform.Part, error) {
 	if !r.splits(number) {
-		if number == AnyPartition {
+		if number == request.AnyPartition {
 			number = 0
 		}
 		return append(r.few.parts[:0], transform.Part{Number: number, Batches: batches}), nil

@@ -1,4 +1,4 @@
-package broker
+package produce
 
 import (
 	"context"
@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/wasmill/wasmill/core/broker/internal/remote"
+	"github.com/wasmill/wasmill/core/broker/internal/request"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/partition"
 	"github.com/wasmill/wasmill/core/peerapi"
@@ -28,12 +29,12 @@ import (
 // well as other records under the same key, are refused before anything is written.
 
 // ProduceOnce implements broker.Broker.ProduceOnce.
-func (w *writer) ProduceOnce(ctx context.Context, topicName, key string, recs []InputRecord) (*ProduceResult, error) {
+func (w *Writer) ProduceOnce(ctx context.Context, topicName, key string, recs []InputRecord) (*ProduceResult, error) {
 	r, err := w.openProduce(ctx, topicName)
 	if err != nil {
 		return nil, err
 	}
-	defer r.close()
+	defer r.Close()
 	parts, err := r.collectOnce(key, recs)
 	if err != nil {
 		return nil, err
@@ -42,7 +43,7 @@ func (w *writer) ProduceOnce(ctx context.Context, topicName, key string, recs []
 	if err := r.checkKey(ctx, key, parts); err != nil {
 		return nil, err
 	}
-	return r.produce(ctx, parts, sizeOfRecords(parts, len(recs)))
+	return r.Produce(ctx, parts, sizeOfRecords(parts, len(recs)))
 }
 
 // keyProducer is the id of the producer that a key is for its n-th batch in a partition.
@@ -93,13 +94,13 @@ func contentEpoch(recs []InputRecord, index []int) int16 {
 // checkKey refuses a key that came before with something else. A partition that cannot be asked has no say, unless it
 // gets records itself: then that fails.
 func (r *produceRequest) checkKey(ctx context.Context, key string, parts []transform.Part) error {
-	m := peerapi.CheckKey{Partition: r.partition(AnyPartition), Key: key, Epochs: make([][]int16, r.topic.Meta.Partitions)}
+	m := peerapi.CheckKey{Partition: r.partition(request.AnyPartition), Key: key, Epochs: make([][]int16, r.topic.Meta.Partitions)}
 	for _, part := range parts {
 		for _, batch := range part.Batches {
 			m.Epochs[part.Number] = append(m.Epochs[part.Number], batch.Data.ProducerEpoch())
 		}
 	}
-	if err := r.checkKeyHere(&m); err != nil || r.leaders.Peers == nil {
+	if err := r.checkKeyHere(&m); err != nil || r.Leaders.Peers == nil {
 		return err
 	}
 	var asked []raft.ServerID
@@ -109,7 +110,7 @@ func (r *produceRequest) checkKey(ctx context.Context, key string, parts []trans
 			continue
 		}
 		asked = append(asked, at.Leader().ID)
-		_, err := r.leaders.Call(ctx, at.Leader().ID, remote.Question{Call: peerapi.CallCheckKey, Message: &m}, &peerapi.Done{})
+		_, err := r.Leaders.Call(ctx, at.Leader().ID, remote.Question{Call: peerapi.CallCheckKey, Message: &m}, &peerapi.Done{})
 		if errcode.Is(err, errcode.IdempotencyKeyReused) {
 			return err
 		}

@@ -1,4 +1,4 @@
-package broker
+package produce
 
 import (
 	"context"
@@ -79,7 +79,7 @@ func (u *sequencedUnit) write(ctx context.Context) (ProducedPartition, error) {
 	}
 	defer func() { a.Release() }() // of the last attempt
 	if !a.duplicate && (len(a.Routed) > 0 || a.plan != peeked.Plan) {
-		unlock, err := u.routing.lock(ctx, u.key())
+		unlock, err := u.Routing.Lock(ctx, u.key())
 		if err != nil {
 			return done, err
 		}
@@ -97,13 +97,13 @@ func (u *sequencedUnit) write(ctx context.Context) (ProducedPartition, error) {
 	if err != nil {
 		return done, err
 	}
-	u.out.verdicts(&a.Rewritten, routed)
+	u.Out.verdicts(&a.Rewritten, routed)
 	done.BaseOffset, done.Count, done.Duplicate = own.BaseOffset, a.Written, own.Duplicate
 	return done, nil
 }
 
-func (u *sequencedUnit) key() routingKey {
-	return routingKey{topic: u.topic.ID, number: u.number, producerID: u.batches[0].ProducerID()}
+func (u *sequencedUnit) key() RoutingKey {
+	return RoutingKey{Topic: u.topic.ID, Number: u.number, ProducerID: u.batches[0].ProducerID()}
 }
 
 // rewritten gives the decoded records back. Should the batch be run again, it is decoded anew.
@@ -116,7 +116,7 @@ func (u *sequencedUnit) rewritten() {
 
 // position says how far the producer's records will have been routed with the batch.
 func (u *sequencedUnit) position(r transform.Routing) partition.Position {
-	return partition.SequencePosition(routeOrigin{u.key(), r.Run}.String(), u.batches[0].Data)
+	return partition.SequencePosition(RouteOrigin{u.key(), r.Run}.String(), u.batches[0].Data)
 }
 
 // attempt runs the batch by the request's version of the pipeline. The plan is the producer's as far as that holds:
@@ -133,7 +133,7 @@ func (u *sequencedUnit) attempt(ctx context.Context, known partition.Peeked) (se
 	}
 	plan = plan.For(u.batches[0].Data, u.pipeline.Version())
 	for {
-		topics := transform.NewPlanned(u.destinations, u.pipeline, plan, false)
+		topics := transform.NewPlanned(u.Destinations, u.pipeline, plan, false)
 		if a.Rewritten, err = u.rewriteBy(ctx, u.pipeline, topics); err != nil {
 			return a, err
 		}
@@ -193,7 +193,7 @@ func (u *sequencedUnit) begun(ctx context.Context, plan transform.Plan) (bool, e
 	for topic := range u.All {
 		partitions, _ := plan.Partitions(topic.ID)
 		for number := range partitions {
-			d, err := u.find(topic, number)
+			d, err := u.Find(topic, number)
 			var at partition.Position
 			if err == nil {
 				at, _, err = d.Claim(ctx, u.fence, want.Origin)
@@ -220,7 +220,7 @@ func (u *sequencedUnit) repeat(ctx context.Context, plan transform.Plan) (transf
 		}
 		defer through.Release()
 	}
-	return u.rewriteBy(ctx, through, transform.NewPlanned(u.destinations, through, plan, true))
+	return u.rewriteBy(ctx, through, transform.NewPlanned(u.Destinations, through, plan, true))
 }
 
 // otherVersion finds a version of the topic's pipeline that is not the request's: a newer one, which another copy of
@@ -231,11 +231,11 @@ func (u *sequencedUnit) otherVersion(ctx context.Context, version uint64) (*tran
 	p := u.topic.Write.Acquire()
 	if p.Version() != version {
 		p.Release()
-		revision := u.image().RetiredPipeline(u.topic.Name, version)
+		revision := u.Image().RetiredPipeline(u.topic.Name, version)
 		if revision == nil {
 			return nil, u.routingChanged(version, fmt.Errorf("the last %d versions are kept", metadata.MaxRetiredPipelines))
 		}
-		p = u.loader.Load(ctx, catalog.WriteSpec(u.topic.Name, version, revision.Stages, revision.Candidate))
+		p = u.Loader.Load(ctx, catalog.WriteSpec(u.topic.Name, version, revision.Stages, revision.Candidate))
 	}
 	err := p.Err()
 	if err == nil {

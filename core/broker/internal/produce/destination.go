@@ -1,4 +1,4 @@
-package broker
+package produce
 
 import (
 	"context"
@@ -15,28 +15,28 @@ import (
 	"github.com/wasmill/wasmill/core/transform"
 )
 
-// destination is a partition that a request or a derivation writes to, whichever broker leads it. It implements
+// Destination is a partition that a request or a derivation writes to, whichever broker leads it. It implements
 // derive.Destination.
-type destination struct {
-	topic   transform.Topic
-	number  int32
-	at      *catalog.Place
+type Destination struct {
+	Topic   transform.Topic
+	Number  int32
+	At      *catalog.Place
 	phases  request.Phases
 	leaders *remote.Leaders
 
-	transactions transactionCoordinator
+	transactions Transactions
 }
 
 // Position implements derive.Destination.
-func (d *destination) Position(ctx context.Context, origin string) (partition.Position, bool, error) {
-	for !d.at.Here() {
+func (d *Destination) Position(ctx context.Context, origin string) (partition.Position, bool, error) {
+	for !d.At.Here() {
 		var answer peerapi.PositionIs
 		err := d.ask(ctx, remote.Question{Call: peerapi.CallPosition, Message: &peerapi.Position{Partition: d.target(), Origin: origin}, Repeatable: true}, &answer)
 		if !errors.Is(err, remote.ErrHere) {
 			return answer.Position, answer.Known, err
 		}
 	}
-	p, err := d.at.ToWrite()
+	p, err := d.At.ToWrite()
 	if err != nil {
 		return partition.Position{}, false, err
 	}
@@ -44,11 +44,11 @@ func (d *destination) Position(ctx context.Context, origin string) (partition.Po
 }
 
 // Claim implements derive.Destination.
-func (d *destination) Claim(ctx context.Context, f partition.Fence, origin string) (partition.Position, bool, error) {
+func (d *Destination) Claim(ctx context.Context, f partition.Fence, origin string) (partition.Position, bool, error) {
 	if d.leaders.Alone() {
 		f = partition.Fence{} // no other broker can have led the source since the last claim: there is nobody to refuse
 	}
-	for !d.at.Here() {
+	for !d.At.Here() {
 		var answer peerapi.PositionIs
 		m := peerapi.Claim{Position: peerapi.Position{Partition: d.target(), Origin: origin}, Fence: f}
 		err := d.ask(ctx, remote.Question{Call: peerapi.CallClaim, Message: &m, Repeatable: true}, &answer)
@@ -56,7 +56,7 @@ func (d *destination) Claim(ctx context.Context, f partition.Fence, origin strin
 			return answer.Position, answer.Known, err
 		}
 	}
-	p, err := d.at.ToWrite()
+	p, err := d.At.ToWrite()
 	if err != nil {
 		return partition.Position{}, false, err
 	}
@@ -64,10 +64,10 @@ func (d *destination) Claim(ctx context.Context, f partition.Fence, origin strin
 }
 
 // Append implements derive.Destination: it writes and waits for the acknowledgement.
-func (d *destination) Append(ctx context.Context, a partition.Append) (done partition.Appended, err error) {
-	ctx, ph := d.phases.Begin(ctx, request.PhaseAppend, d.topic.Name, d.number)
+func (d *Destination) Append(ctx context.Context, a partition.Append) (done partition.Appended, err error) {
+	ctx, ph := d.phases.Begin(ctx, request.PhaseAppend, d.Topic.Name, d.Number)
 	defer func() { ph.End(err) }()
-	for !d.at.Here() {
+	for !d.At.Here() {
 		var answer peerapi.Appended
 		err := d.ask(ctx, remote.Question{
 			Call: peerapi.CallAppend, Message: &peerapi.Append{Partition: d.target(), Positions: a.Positions, Fence: a.Fence},
@@ -77,7 +77,7 @@ func (d *destination) Append(ctx context.Context, a partition.Append) (done part
 			return partition.Appended(answer), err
 		}
 	}
-	p, err := d.at.ToWrite()
+	p, err := d.At.ToWrite()
 	if err != nil {
 		return partition.Appended{}, err
 	}
@@ -85,30 +85,30 @@ func (d *destination) Append(ctx context.Context, a partition.Append) (done part
 }
 
 // Sync implements derive.Destination.
-func (d *destination) Sync(ctx context.Context) error {
-	for !d.at.Here() {
+func (d *Destination) Sync(ctx context.Context) error {
+	for !d.At.Here() {
 		err := d.ask(ctx, remote.Question{Call: peerapi.CallSync, Message: &peerapi.Sync{Partition: d.target()}, Repeatable: true}, &peerapi.Done{})
 		if !errors.Is(err, remote.ErrHere) {
 			return err
 		}
 	}
-	p, err := d.at.ToWrite()
+	p, err := d.At.ToWrite()
 	if err != nil {
 		return err
 	}
 	return p.Sync(ctx)
 }
 
-// deleteRecords deletes the records before an offset, and returns the log start offset that there is then.
-func (d *destination) deleteRecords(ctx context.Context, before int64) (int64, error) {
-	for !d.at.Here() {
+// DeleteRecords deletes the records before an offset, and returns the log start offset that there is then.
+func (d *Destination) DeleteRecords(ctx context.Context, before int64) (int64, error) {
+	for !d.At.Here() {
 		var answer peerapi.Offset
 		err := d.ask(ctx, remote.Question{Call: peerapi.CallDeleteRecords, Message: &peerapi.DeleteRecords{Partition: d.target(), Before: before}, Repeatable: true}, &answer)
 		if !errors.Is(err, remote.ErrHere) {
 			return answer.Offset, err
 		}
 	}
-	p, err := d.at.ToWrite()
+	p, err := d.At.ToWrite()
 	if err != nil {
 		return 0, err
 	}
@@ -116,31 +116,31 @@ func (d *destination) deleteRecords(ctx context.Context, before int64) (int64, e
 }
 
 // plan is that of an idempotent producer. A leader that is not known is not looked for.
-func (d *destination) plan(ctx context.Context, producerID int64) (string, error) {
-	if !d.at.Here() && d.leaders.Peers != nil {
+func (d *Destination) plan(ctx context.Context, producerID int64) (string, error) {
+	if !d.At.Here() && d.leaders.Peers != nil {
 		var answer peerapi.PlanIs
-		_, err := d.leaders.Call(ctx, d.at.Leader().ID, remote.Question{Call: peerapi.CallPlan, Message: &peerapi.Plan{Partition: d.target(), ProducerID: producerID}}, &answer)
+		_, err := d.leaders.Call(ctx, d.At.Leader().ID, remote.Question{Call: peerapi.CallPlan, Message: &peerapi.Plan{Partition: d.target(), ProducerID: producerID}}, &answer)
 		return answer.Plan, err
 	}
-	p, err := d.at.ToWrite()
+	p, err := d.At.ToWrite()
 	if err != nil {
 		return "", err
 	}
 	return p.Plan(producerID)
 }
 
-func (d *destination) ask(ctx context.Context, q remote.Question, answer peerapi.Message) error {
-	_, err := d.leaders.Ask(ctx, d.at, q, answer)
+func (d *Destination) ask(ctx context.Context, q remote.Question, answer peerapi.Message) error {
+	_, err := d.leaders.Ask(ctx, d.At, q, answer)
 	return err
 }
 
-func (d *destination) target() peerapi.Partition {
-	return peerapi.Partition{TopicID: uint64(d.topic.ID), Topic: d.topic.Name, Number: d.number}
+func (d *Destination) target() peerapi.Partition {
+	return peerapi.Partition{TopicID: uint64(d.Topic.ID), Topic: d.Topic.Name, Number: d.Number}
 }
 
-// find finds a partition to write to, of the topic as it was when t was looked up. Topics of the same name
+// Find finds a partition to write to, of the topic as it was when t was looked up. Topics of the same name
 // that were made since are others.
-func (d destinations) find(t transform.Topic, number int32) (*destination, error) {
+func (d Destinations) Find(t transform.Topic, number int32) (*Destination, error) {
 	s, err := d.Writable(t.Name)
 	if err == nil && s.ID != t.ID {
 		err = errcode.New(errcode.UnknownTopicOrPartition, "topic %q has been deleted and made again; retry", t.Name)
@@ -152,21 +152,21 @@ func (d destinations) find(t transform.Topic, number int32) (*destination, error
 	if err != nil {
 		return nil, err
 	}
-	return &destination{topic: t, number: number, at: at, phases: d.phases, leaders: d.leaders, transactions: d.transactions}, nil
+	return &Destination{Topic: t, Number: number, At: at, phases: d.Phases, leaders: d.Leaders, transactions: d.Transactions}, nil
 }
 
-// destinations is the catalog as pipelines and derivations see it.
-type destinations struct {
+// Destinations is the catalog as pipelines and derivations see it.
+type Destinations struct {
 	*catalog.Catalog
-	phases  request.Phases
-	image   func() *metadata.Image
-	leaders *remote.Leaders
+	Phases  request.Phases
+	Image   func() *metadata.Image
+	Leaders *remote.Leaders
 
-	transactions transactionCoordinator
+	Transactions Transactions
 }
 
 // Topic implements transform.Topics.
-func (d destinations) Topic(name string) (transform.Topic, error) {
+func (d Destinations) Topic(name string) (transform.Topic, error) {
 	s, err := d.Writable(name)
 	if err != nil {
 		return transform.Topic{}, err
@@ -175,7 +175,7 @@ func (d destinations) Topic(name string) (transform.Topic, error) {
 }
 
 // All implements derive.Topics.
-func (d destinations) All(yield func(transform.Topic) bool) {
+func (d Destinations) All(yield func(transform.Topic) bool) {
 	for s := range d.States {
 		if !yield(s.Routing()) {
 			return
@@ -184,11 +184,11 @@ func (d destinations) All(yield func(transform.Topic) bool) {
 }
 
 // Followed implements derive.Topics.
-func (d destinations) Followed(name string) bool {
-	return d.image().Derived(func(topic string) bool { return topic == name })
+func (d Destinations) Followed(name string) bool {
+	return d.Image().Derived(func(topic string) bool { return topic == name })
 }
 
 // Destination implements derive.Topics.
-func (d destinations) Destination(t transform.Topic, number int32) (derive.Destination, error) {
-	return d.find(t, number)
+func (d Destinations) Destination(t transform.Topic, number int32) (derive.Destination, error) {
+	return d.Find(t, number)
 }

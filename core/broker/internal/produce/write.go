@@ -1,4 +1,4 @@
-package broker
+package produce
 
 import (
 	"context"
@@ -22,8 +22,8 @@ type write struct {
 	where *catalog.Place
 }
 
-// locate finds the places of the parts. A partition that is not served here fails when it is written, alone.
-func (r *produceRequest) locate(parts []transform.Part) ([]write, error) {
+// Locate finds the places of the parts. A partition that is not served here fails when it is written, alone.
+func (r *produceRequest) Locate(parts []transform.Part) ([]write, error) {
 	writes := r.few.writes[:0]
 	for _, p := range parts {
 		at, err := r.topic.Place(p.Number)
@@ -35,9 +35,9 @@ func (r *produceRequest) locate(parts []transform.Part) ([]write, error) {
 	return writes, nil
 }
 
-// produce writes every part and returns the outcomes, sorted by partition.
-func (r *produceRequest) produce(ctx context.Context, parts []transform.Part, came size) (*ProduceResult, error) {
-	writes, err := r.locate(parts)
+// Produce writes every part and returns the outcomes, sorted by partition.
+func (r *produceRequest) Produce(ctx context.Context, parts []transform.Part, came Size) (*ProduceResult, error) {
+	writes, err := r.Locate(parts)
 	if err != nil {
 		return nil, err
 	}
@@ -45,9 +45,9 @@ func (r *produceRequest) produce(ctx context.Context, parts []transform.Part, ca
 	if err := r.hold(3*came.bytes + came.records*admission.RecordBytes); err != nil {
 		return nil, err
 	}
-	ctx, ph := r.phases.Begin(ctx, request.PhaseProduce, r.topic.Name, AnyPartition)
+	ctx, ph := r.Phases.Begin(ctx, request.PhaseProduce, r.topic.Name, request.AnyPartition)
 	defer func() { ph.End(err) }()
-	r.observer.Received(r.topic.Name, came.batches, came.records, came.bytes)
+	r.Observer.Received(r.topic.Name, came.batches, came.records, came.bytes)
 	if err = r.pipeline.Err(); err != nil {
 		return nil, err
 	}
@@ -65,24 +65,24 @@ func (r *produceRequest) produce(ctx context.Context, parts []transform.Part, ca
 		}
 		_ = g.Wait() // outcomes carry their own errors
 	}
-	r.observer.Produced(r.topic.Name, &r.out.result)
-	result, err := r.out.finish()
+	r.Observer.Produced(r.topic.Name, &r.Out.Result)
+	result, err := r.Out.finish()
 	return result, err
 }
 
 // write writes a part of the request to its partition, wherever that is led.
 func (r *produceRequest) write(ctx context.Context, w write) {
 	if left, err := r.attempt(ctx, w); len(left) > 0 {
-		r.writeLater(ctx, w, left, err)
+		r.WriteLater(ctx, w, left, err)
 	}
 }
 
-// writeLater goes on with the batches of a part that were left when this broker ceased to lead. err says why they were.
-func (r *produceRequest) writeLater(ctx context.Context, w write, left []transform.Batch, err error) {
-	until := time.Now().Add(r.leaders.Wait)
+// WriteLater goes on with the batches of a part that were left when this broker ceased to lead. err says why they were.
+func (r *produceRequest) WriteLater(ctx context.Context, w write, left []transform.Batch, err error) {
+	until := time.Now().Add(r.Leaders.Wait)
 	for retries := remote.LeaderBackoff(); len(left) > 0; {
 		if r.relayed || ctx.Err() != nil || time.Now().After(until) {
-			r.out.add(ProducedPartition{Partition: w.Number}, err)
+			r.Out.add(ProducedPartition{Partition: w.Number}, err)
 			return
 		}
 		retries.Wait(ctx.Done())
@@ -105,7 +105,7 @@ func (r *produceRequest) attempt(ctx context.Context, w write) (left []transform
 	p, err := w.where.ToWrite()
 	switch {
 	case err != nil:
-		r.out.add(ProducedPartition{Partition: w.Number}, err)
+		r.Out.add(ProducedPartition{Partition: w.Number}, err)
 		return nil, nil
 	case r.pipeline == nil:
 		return r.appendPlain(ctx, p, w)
@@ -131,10 +131,10 @@ func (r *produceRequest) appendPlain(ctx context.Context, p *partition.Partition
 		if errors.Is(err, partition.ErrOtherPlan) { // it was routed by a pipeline that there was
 			produced, err := r.appendSequenced(ctx, p, w.Number, unit, false)
 			produced.Sent = sent
-			r.out.add(produced, err)
+			r.Out.add(produced, err)
 			continue
 		}
-		r.out.add(ProducedPartition{
+		r.Out.add(ProducedPartition{
 			Partition: w.Number, BaseOffset: appended.BaseOffset, Count: count, Duplicate: appended.Duplicate, Sent: sent,
 		}, err)
 	}
@@ -156,7 +156,7 @@ func (r *produceRequest) appendTransformed(ctx context.Context, p *partition.Par
 		sent := sentRecords(batches) // before they are given back
 		produced, err := write(ctx, p, w.Number, batches, i == len(units)-1)
 		produced.Sent = sent
-		r.out.add(produced, err)
+		r.Out.add(produced, err)
 	}
 	return nil, nil
 }
@@ -178,7 +178,7 @@ func sentRecords(batches []transform.Batch) SentRecords {
 func (r *produceRequest) appendRewritten(ctx context.Context, p *partition.Partition, number int32, batches []transform.Batch, last bool) (ProducedPartition, error) {
 	done := ProducedPartition{Partition: number, BaseOffset: -1, Consecutive: batches[0].Data == nil}
 	all, err := r.rewrite(ctx, transform.Unit{
-		Pipeline: r.pipeline, Topic: r.topic.Routing(), Number: number, Batches: batches, Topics: r.destinations,
+		Pipeline: r.pipeline, Topic: r.topic.Routing(), Number: number, Batches: batches, Topics: r.Destinations,
 	})
 	if err != nil {
 		return done, err
@@ -191,7 +191,7 @@ func (r *produceRequest) appendRewritten(ctx context.Context, p *partition.Parti
 	if err != nil {
 		return done, err
 	}
-	r.out.verdicts(&all, routed)
+	r.Out.verdicts(&all, routed)
 	if len(all.Data) == 0 {
 		return done, nil
 	}
@@ -202,7 +202,7 @@ func (r *produceRequest) appendRewritten(ctx context.Context, p *partition.Parti
 
 // rewrite runs batches that are appended at once through a pipeline.
 func (r *produceRequest) rewrite(ctx context.Context, unit transform.Unit) (done transform.Rewritten, err error) {
-	ctx, ph := r.phases.Begin(ctx, request.PhasePipeline, r.topic.Name, unit.Number)
+	ctx, ph := r.Phases.Begin(ctx, request.PhasePipeline, r.topic.Name, unit.Number)
 	defer func() { ph.End(err) }()
 	return transform.NewRewriter(r.budget).Rewrite(ctx, unit)
 }
@@ -217,11 +217,11 @@ func (r *produceRequest) partRewritten() {
 
 // append writes to one partition and waits for the acknowledgement.
 func (r *produceRequest) append(ctx context.Context, p *partition.Partition, number int32, a partition.Append) (done partition.Appended, err error) {
-	ctx, ph := r.phases.Begin(ctx, request.PhaseAppend, r.topic.Name, number)
+	ctx, ph := r.Phases.Begin(ctx, request.PhaseAppend, r.topic.Name, number)
 	defer func() { ph.End(err) }()
 	if r.transaction == nil {
 		return p.Append(ctx, a)
 	}
 	a.Data = r.enlisted(a.Data)
-	return r.transactions.Append(ctx, p, r.partition(number), a)
+	return r.Transactions.Append(ctx, p, r.partition(number), a)
 }

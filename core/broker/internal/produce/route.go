@@ -1,4 +1,4 @@
-package broker
+package produce
 
 import (
 	"context"
@@ -17,7 +17,7 @@ func (r *produceRequest) route(ctx context.Context, outputs []transform.Output, 
 	if len(outputs) == 0 {
 		return nil, nil
 	}
-	ctx, ph := r.phases.Begin(ctx, request.PhaseRoute, "", AnyPartition)
+	ctx, ph := r.Phases.Begin(ctx, request.PhaseRoute, "", request.AnyPartition)
 	defer func() { ph.End(err) }()
 	var failed error // the first
 	for _, o := range outputs {
@@ -38,7 +38,7 @@ func (r *produceRequest) route(ctx context.Context, outputs []transform.Output, 
 
 // routeTo writes to one partition and returns the first record's offset, -1 if it was there before.
 func (r *produceRequest) routeTo(ctx context.Context, o transform.Output, by partition.Append) (int64, error) {
-	d, err := r.find(o.Topic, o.Number)
+	d, err := r.Find(o.Topic, o.Number)
 	var done partition.Appended
 	if err == nil {
 		by.Data = r.enlisted(transform.Join(o.Batches))

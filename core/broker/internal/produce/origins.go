@@ -1,4 +1,4 @@
-package broker
+package produce
 
 import (
 	"context"
@@ -12,26 +12,26 @@ import (
 	"github.com/wasmill/wasmill/core/transform"
 )
 
-// origins decides when partitions may forget the positions of derivations and routing producers.
-type origins struct {
-	meta     *controller.Controller
-	catalog  *catalog.Catalog
-	fresh    *reconcile.Freshness
-	writer   *writer
-	manager  *derive.Manager
-	lifetime context.Context // of the broker
+// Origins decides when partitions may forget the positions of derivations and routing producers.
+type Origins struct {
+	Meta     *controller.Controller
+	Catalog  *catalog.Catalog
+	Fresh    *reconcile.Freshness
+	Writer   *Writer
+	Manager  *derive.Manager
+	Lifetime context.Context // of the broker
 }
 
-// ended implements partition.Options.Ended.
-func (svc *origins) ended(origin string) bool {
+// Ended implements partition.Options.Ended.
+func (svc *Origins) Ended(origin string) bool {
 	if id, ok := derive.DerivationOf(origin); ok {
 		return svc.derivationEnded(id)
 	}
 	if group, ok := partition.FencedGroup(origin); ok {
 		topic, _, ok := datadir.ParseGroup(group)
-		return ok && catalog.DeletedIn(svc.meta.Image())(topic)
+		return ok && catalog.DeletedIn(svc.Meta.Image())(topic)
 	}
-	o, ok := parseRouteOrigin(origin)
+	o, ok := ParseRouteOrigin(origin)
 	return ok && svc.routingEnded(o)
 }
 
@@ -41,31 +41,31 @@ func (svc *origins) ended(origin string) bool {
 // lost may still write a position afterwards. Nobody asks for that one, and the next maintenance forgets it.
 //
 // An image from before the derivation was created knows no such id.
-func (svc *origins) derivationEnded(id uint64) bool {
-	image := svc.fresh.Everywhere.Load()
-	return image != nil && image.KnewDerivation(id) && image.DerivationByID(id) == nil && !svc.manager.Runs(id)
+func (svc *Origins) derivationEnded(id uint64) bool {
+	image := svc.Fresh.Everywhere.Load()
+	return image != nil && image.KnewDerivation(id) && image.DerivationByID(id) == nil && !svc.Manager.Runs(id)
 }
 
 // routingEnded reports that no batch of a run comes any more: the partition that it came to has forgotten the producer,
 // or remembers another run, or is deleted. A partition that cannot be asked may remember it.
-func (svc *origins) routingEnded(o routeOrigin) bool {
-	image := svc.meta.Image()
-	m := image.TopicByID(o.topic)
+func (svc *Origins) routingEnded(o RouteOrigin) bool {
+	image := svc.Meta.Image()
+	m := image.TopicByID(o.Topic)
 	if m == nil {
-		return image.Knew(o.topic)
+		return image.Knew(o.Topic)
 	}
-	t := svc.catalog.Table().Topics.Get(m.Name)
-	if t == nil || t.ID != o.topic {
+	t := svc.Catalog.Table().Topics.Get(m.Name)
+	if t == nil || t.ID != o.Topic {
 		return false
 	}
-	d, err := svc.writer.find(t.Now().Routing(), o.number)
+	d, err := svc.Writer.Find(t.Now().Routing(), o.Number)
 	if err != nil {
 		return false
 	}
-	plan, err := d.plan(svc.lifetime, o.producerID)
+	plan, err := d.plan(svc.Lifetime, o.ProducerID)
 	if err != nil {
 		return false
 	}
 	routing, err := transform.DecodeRouting(plan)
-	return err == nil && (routing.Run != o.run || o.run == 0)
+	return err == nil && (routing.Run != o.Run || o.Run == 0)
 }

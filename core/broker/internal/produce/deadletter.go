@@ -1,4 +1,4 @@
-package broker
+package produce
 
 import (
 	"context"
@@ -14,8 +14,8 @@ import (
 	"github.com/wasmill/wasmill/wasm/pipeline"
 )
 
-// refuseCompacted refuses a dead-letter topic in which letters with the same key would replace each other.
-func refuseCompacted(t *catalog.TopicState) error {
+// RefuseCompacted refuses a dead-letter topic in which letters with the same key would replace each other.
+func RefuseCompacted(t *catalog.TopicState) error {
 	if t.Config.Cleanup == metadata.CleanupDelete {
 		return nil
 	}
@@ -23,24 +23,24 @@ func refuseCompacted(t *catalog.TopicState) error {
 		"dead-letter topic %q is compacted and would keep only one letter per key; use cleanup.policy=delete", t.Name)
 }
 
-// writeDeadLetter writes a dead letter of a queue.
+// WriteDeadLetter writes a dead letter of a queue.
 //
 // The letter is exempt from max.message.bytes, because the broker has already
 // accepted its record. The topic's pipeline therefore runs here, and its output is appended like routed records.
-func (w *writer) writeDeadLetter(ctx context.Context, topic string, letter record.Record) error {
+func (w *Writer) WriteDeadLetter(ctx context.Context, topic string, letter record.Record) error {
 	r, err := w.openProduce(ctx, topic)
 	if err != nil {
 		return err
 	}
-	defer r.close()
-	if err := refuseCompacted(r.topic); err != nil && letter.Key != nil {
+	defer r.Close()
+	if err := RefuseCompacted(r.topic); err != nil && letter.Key != nil {
 		return err
 	}
 	outputs, err := deadLetterOutputs(ctx, r, &letter)
 	if err != nil {
 		return err
 	}
-	r.observer.Received(topic, 1, 1, record.SizeAlone(&letter))
+	r.Observer.Received(topic, 1, 1, record.SizeAlone(&letter))
 	for _, o := range outputs {
 		if err := appendDurably(ctx, r, o); err != nil {
 			return err
@@ -51,7 +51,7 @@ func (w *writer) writeDeadLetter(ctx context.Context, topic string, letter recor
 
 // deadLetterOutputs runs a letter through the pipeline of the request's topic. It fails if no record is left.
 func deadLetterOutputs(ctx context.Context, r *produceRequest, letter *record.Record) ([]transform.Output, error) {
-	topic, outputs := r.topic.Routing(), transform.NewOutputs(r.destinations, nil)
+	topic, outputs := r.topic.Routing(), transform.NewOutputs(r.Destinations, nil)
 	if record.SizeAlone(letter) > topic.MaxMessageBytes {
 		outputs.SetCodec(record.CodecZstd)
 	}
@@ -111,7 +111,7 @@ func transformDeadLetter(
 
 // appendDurably also syncs a topic with flush=relaxed, because the queue forgets the record next.
 func appendDurably(ctx context.Context, r *produceRequest, o transform.Output) error {
-	d, err := r.find(o.Topic, o.Number)
+	d, err := r.Find(o.Topic, o.Number)
 	if err != nil {
 		return err
 	}
@@ -119,6 +119,6 @@ func appendDurably(ctx context.Context, r *produceRequest, o transform.Output) e
 		return err
 	}
 	written := ProducedPartition{Partition: o.Number, Count: sentRecords(o.Batches).Count}
-	r.observer.Produced(o.Topic.Name, &ProduceResult{Topic: o.Topic.Name, Partitions: []ProducedPartition{written}})
+	r.Observer.Produced(o.Topic.Name, &ProduceResult{Topic: o.Topic.Name, Partitions: []ProducedPartition{written}})
 	return d.Sync(ctx)
 }

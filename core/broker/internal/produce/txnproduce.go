@@ -1,4 +1,4 @@
-package broker
+package produce
 
 import (
 	"context"
@@ -11,8 +11,8 @@ import (
 	"github.com/wasmill/wasmill/core/record"
 )
 
-// transactionCoordinator connects writes to the coordinators of their transactions.
-type transactionCoordinator interface {
+// Transactions connects writes to the coordinators of their transactions.
+type Transactions interface {
 	// Append writes to a partition that this broker leads, and registers it with the batches' transaction, if any.
 	Append(context.Context, *partition.Partition, peerapi.Partition, partition.Append) (partition.Appended, error)
 	// FailTransaction aborts a transaction because one of its writes failed.
@@ -24,19 +24,19 @@ type transactionCoordinator interface {
 // are appended, so that everything before is as for any request. Only those with a sequence of their own may be repeated.
 
 // ProduceBatchesIn implements broker.Broker.ProduceBatchesIn.
-func (w *writer) ProduceBatchesIn(ctx context.Context, t record.Transaction, topicName string, number int32, body []byte) (*ProduceResult, error) {
+func (w *Writer) ProduceBatchesIn(ctx context.Context, t record.Transaction, topicName string, number int32, body []byte) (*ProduceResult, error) {
 	result, err := w.produceBatches(ctx, &t, topicName, number, body)
 	if anyFailed(result, err) && !safeToRetry(body, result, err) {
-		w.transactions.FailTransaction(ctx, t)
+		w.Transactions.FailTransaction(ctx, t)
 	}
 	return result, err
 }
 
 // ProduceRecordsIn implements broker.Broker.ProduceRecordsIn.
-func (w *writer) ProduceRecordsIn(ctx context.Context, t record.Transaction, topicName string, recs []InputRecord) (*ProduceResult, error) {
+func (w *Writer) ProduceRecordsIn(ctx context.Context, t record.Transaction, topicName string, recs []InputRecord) (*ProduceResult, error) {
 	result, err := w.produceRecords(ctx, &t, topicName, recs, record.CodecNone)
 	if anyFailed(result, err) {
-		w.transactions.FailTransaction(ctx, t)
+		w.Transactions.FailTransaction(ctx, t)
 	}
 	return result, err
 }
@@ -76,13 +76,13 @@ func (r *produceRequest) relay(m peerapi.Produce) remote.Question {
 }
 
 // afterBatches aborts the transaction that the first batch of a failed write names, if any.
-func (w *writer) afterBatches(ctx context.Context, body []byte, result *ProduceResult, err error) {
+func (w *Writer) afterBatches(ctx context.Context, body []byte, result *ProduceResult, err error) {
 	if !anyFailed(result, err) {
 		return
 	}
 	first, _, malformed := record.Split(body)
 	if malformed == nil && first.IsTransactional() && first.ProducerID() >= 0 && !safeToRetry(body, result, err) {
-		w.transactions.FailTransaction(ctx, first.Transaction())
+		w.Transactions.FailTransaction(ctx, first.Transaction())
 	}
 }
 

@@ -1,4 +1,4 @@
-package broker
+package produce
 
 import (
 	"context"
@@ -9,10 +9,10 @@ import (
 	"github.com/wasmill/wasmill/core/transform"
 )
 
-// uncounted returns a copy of the writer that reports no requests to the observer.
-func (w *writer) uncounted() *writer {
+// Uncounted returns a copy of the writer that reports no requests to the observer.
+func (w *Writer) Uncounted() *Writer {
 	other := *w
-	other.observer = noCounts{}
+	other.Observer = noCounts{}
 	return &other
 }
 
@@ -21,38 +21,38 @@ type noCounts struct{}
 func (noCounts) Received(string, int, int, int)  {}
 func (noCounts) Produced(string, *ProduceResult) {}
 
-// checkRelayedKey checks an idempotency key for another broker.
-func (w *writer) checkRelayedKey(m *peerapi.CheckKey) (*peerapi.Done, error) {
-	r, err := w.open(m.Topic)
+// CheckRelayedKey checks an idempotency key for another broker.
+func (w *Writer) CheckRelayedKey(m *peerapi.CheckKey) (*peerapi.Done, error) {
+	r, err := w.Open(m.Topic)
 	if err != nil {
 		return nil, err
 	}
-	defer r.close()
+	defer r.Close()
 	return &peerapi.Done{}, r.checkKeyHere(m)
 }
 
-// writeRelayed writes batches that another broker has forwarded, in a transaction unless in is nil.
-func (w *writer) writeRelayed(
+// WriteRelayed writes batches that another broker has forwarded, in a transaction unless in is nil.
+func (w *Writer) WriteRelayed(
 	ctx context.Context, in *record.Transaction, m *peerapi.Produce, body []byte,
 ) (*peerapi.Produced, error) {
-	r, err := w.open(m.Topic)
+	r, err := w.Open(m.Topic)
 	if err != nil {
 		return nil, err
 	}
-	defer r.close()
+	defer r.Close()
 	r.keyed, r.relayed, r.transaction = m.Keyed, true, in
-	batches, err := r.check(ctx, m.Number, body)
+	batches, err := r.Check(ctx, m.Number, body)
 	if err != nil {
 		return nil, err
 	}
 	if m.Single {
 		drafts(batches)
 	}
-	_, err = r.produce(ctx, []transform.Part{{Number: m.Number, Batches: batches}}, size{})
-	if err != nil && (len(r.out.result.Partitions) == 0 || r.out.result.Partitions[0].Sent.Count == 0) {
+	_, err = r.Produce(ctx, []transform.Part{{Number: m.Number, Batches: batches}}, Size{})
+	if err != nil && (len(r.Out.Result.Partitions) == 0 || r.Out.Result.Partitions[0].Sent.Count == 0) {
 		return nil, err // before the first batch
 	}
-	return produced(&r.out.result), nil
+	return produced(&r.Out.Result), nil
 }
 
 // drafts takes the records out of batches that were made only to send them: the pipeline is to find them as if they had
