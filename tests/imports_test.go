@@ -97,6 +97,7 @@ var layers = map[string][]string{
 	"core/broker/internal/reconcile":   brokerPart("request", "catalog", "remote", "disk"),
 	"core/broker/internal/maintenance": brokerPart("request", "catalog", "remote", "disk", "reconcile"),
 	"core/broker/internal/produce":     brokerPart("shape", "request", "catalog", "remote", "reconcile"),
+	"core/broker/internal/fetch":       brokerPart("shape", "request", "catalog", "remote", "reconcile"),
 
 	// The state of work queues, and who runs them.
 	"core/queue":    {"core/errcode"},

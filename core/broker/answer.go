@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
+	"github.com/wasmill/wasmill/core/broker/internal/fetch"
 	"github.com/wasmill/wasmill/core/broker/internal/produce"
 	"github.com/wasmill/wasmill/core/broker/internal/reconcile"
 	"github.com/wasmill/wasmill/core/broker/internal/shape"
@@ -28,7 +29,7 @@ type answerer struct {
 	produce.Destinations
 	id          raft.ServerID
 	writer      *produce.Writer // that counts nothing: the broker that has a client's request counts it
-	reader      *reader
+	reader      *fetch.Reader
 	derivations *derive.Manager
 	internal    map[string]internalTopic
 	fresh       *reconcile.Freshness
@@ -89,7 +90,7 @@ func (a *answerer) answer(ctx context.Context, from raft.ServerID, payload []byt
 		if _, err := r.decode(ctx, &m); err != nil {
 			return nil, err
 		}
-		return a.reader.fetchForPeer(ctx, &m, h.Call == peerapi.CallFetchEpochs)
+		return a.reader.FetchForPeer(ctx, &m, h.Call == peerapi.CallFetchEpochs)
 	}
 	return nil, errcode.New(errcode.UnsupportedVersion, "broker %s asks for call %d, which this version does not know", from, h.Call)
 }
@@ -272,7 +273,7 @@ func (a *answerer) resolve(ctx context.Context, m *peerapi.Resolve, _ []byte) (*
 	if err != nil {
 		return nil, err
 	}
-	offset, err := resolveHere(ctx, at, OffsetSpec{At: OffsetAt(m.At), Time: time.UnixMilli(m.TimeMs)})
+	offset, err := fetch.ResolveHere(ctx, at, OffsetSpec{At: OffsetAt(m.At), Time: time.UnixMilli(m.TimeMs)})
 	return &peerapi.Offset{Offset: offset}, err
 }
 
@@ -314,7 +315,7 @@ func (a *answerer) validate(_ context.Context, m *peerapi.Validate, _ []byte) (*
 	if err != nil {
 		return nil, err
 	}
-	valid, err := validateHere(t, m)
+	valid, err := fetch.ValidateHere(t, m)
 	return &valid, err
 }
 

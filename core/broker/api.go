@@ -3,6 +3,7 @@ package broker
 import (
 	"context"
 
+	"github.com/wasmill/wasmill/core/broker/internal/fetch"
 	"github.com/wasmill/wasmill/core/broker/internal/produce"
 	"github.com/wasmill/wasmill/core/broker/internal/remote"
 	"github.com/wasmill/wasmill/core/broker/internal/request"
@@ -43,3 +44,35 @@ type RejectedRecord = produce.RejectedRecord
 
 // RoutedRecord is a record that was written to another topic.
 type RoutedRecord = produce.RoutedRecord
+
+// FetchPartition asks for records of one partition of a topic or a view.
+type FetchPartition = fetch.FetchPartition
+
+// FetchRequest asks for records of any number of partitions.
+type FetchRequest = fetch.FetchRequest
+
+// FetchedPartition is one partition's part of an answer. Batches belong to the response until
+// FetchResponse.Release.
+type FetchedPartition = fetch.FetchedPartition
+
+// FetchResponse answers a FetchRequest in the request's order.
+type FetchResponse = fetch.FetchResponse
+
+// NewFetchResponse makes an answer whose release is called once, when the buffers that Batches point
+// to are not needed any more; it may be nil. It is for brokers other than this package's.
+func NewFetchResponse(partitions []FetchedPartition, release func()) *FetchResponse {
+	return fetch.NewFetchResponse(partitions, release)
+}
+
+// OffsetSpec names a place in a partition: exactly one of the constants, or a time.
+type OffsetSpec = fetch.OffsetSpec
+
+// OffsetAt says how an OffsetSpec is meant.
+type OffsetAt = fetch.OffsetAt
+
+// The places that can be named without knowing an offset.
+const (
+	OffsetEarliest = fetch.OffsetEarliest // log start offset
+	OffsetLatest   = fetch.OffsetLatest   // high watermark
+	OffsetAtTime   = fetch.OffsetAtTime
+)

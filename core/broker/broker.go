@@ -16,6 +16,7 @@ import (
 	"github.com/wasmill/wasmill/core/admission"
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
 	"github.com/wasmill/wasmill/core/broker/internal/disk"
+	"github.com/wasmill/wasmill/core/broker/internal/fetch"
 	"github.com/wasmill/wasmill/core/broker/internal/maintenance"
 	"github.com/wasmill/wasmill/core/broker/internal/produce"
 	"github.com/wasmill/wasmill/core/broker/internal/reconcile"
@@ -99,7 +100,7 @@ type Broker struct {
 
 	// The services.
 	writer       *produce.Writer
-	reader       *reader
+	reader       *fetch.Reader
 	topics       *topicService
 	modules      *moduleService
 	transforms   *transformService

@@ -2,6 +2,7 @@ package broker
 
 import (
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
+	"github.com/wasmill/wasmill/core/broker/internal/fetch"
 	"github.com/wasmill/wasmill/core/broker/internal/maintenance"
 	"github.com/wasmill/wasmill/core/broker/internal/produce"
 	"github.com/wasmill/wasmill/core/broker/internal/reconcile"
@@ -50,9 +51,9 @@ func (b *Broker) compose() {
 		Destinations: to, Fresh: b.fresh, Loader: b.loader, Observer: o.Observer,
 		Bodies: o.Admission.Bodies, Unpack: shares.Unpack, Guests: shares,
 	})
-	b.reader = &reader{
-		Catalog: b.catalog, leaders: b.leaders, fresh: b.fresh, phases: to.Phases, observer: o.Observer,
-		loader: b.loader, answers: o.Admission.Answers, guests: shares, ownPipelines: shares.Part(), lifetime: b.ctx,
+	b.reader = &fetch.Reader{
+		Catalog: b.catalog, Leaders: b.leaders, Fresh: b.fresh, Phases: to.Phases, Observer: o.Observer,
+		Loader: b.loader, Answers: o.Admission.Answers, Guests: shares, OwnPipelines: shares.Part(), Lifetime: b.ctx,
 	}
 	b.origins = &produce.Origins{
 		Meta: b.meta, Catalog: b.catalog, Fresh: b.fresh, Writer: b.writer, Manager: b.manager, Lifetime: b.ctx,

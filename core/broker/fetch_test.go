@@ -7,6 +7,7 @@ import (
 	"github.com/wasmill/wasmill/core/admission"
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
+	"github.com/wasmill/wasmill/core/broker/internal/fetch"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/partition"
 	"github.com/wasmill/wasmill/core/record/recordtest"
@@ -20,16 +21,16 @@ func TestPanicWhileReading(t *testing.T) {
 	makeTopic(t, b, "orders", 1)
 	put(t, b, "orders", 0, "a")
 	req := FetchRequest{Partitions: []FetchPartition{{Topic: "orders"}, {Topic: "orders"}}}
-	sources := b.reader.openSources(t.Context(), &req)
-	defer closeSources(sources)
-	sources[1].replica = nil
+	sources := b.reader.OpenSources(t.Context(), &req)
+	defer fetch.CloseSources(sources)
+	sources[1].Replica = nil
 	func() {
 		defer func() {
 			if recover() == nil {
 				t.Error("a source without a partition is read")
 			}
 		}()
-		resp, _, _, err := b.reader.read(t.Context(), req, sources)
+		resp, _, _, err := b.reader.Read(t.Context(), req, sources)
 		t.Errorf("%+v, %v", resp, err)
 	}()
 	for _, u := range memory.Usage() {

@@ -389,7 +389,7 @@ func TestFollowersAnswerReads(t *testing.T) {
 		t.Helper()
 		req := FetchRequest{Partitions: []FetchPartition{{Topic: "orders", Partition: 1, Offset: offset}}}
 		resp := &FetchResponse{Partitions: []FetchedPartition{{Err: errcode.New(errcode.NotLeaderOrFollower, "no leader")}}}
-		resp = b.reader.fromFollowers(t.Context(), req, resp)
+		resp = b.reader.FromFollowers(t.Context(), req, resp)
 		defer resp.Release()
 		return recordtest.ValuesOf(t, resp.Partitions[0].Batches), resp.Partitions[0].Err
 	}
@@ -477,7 +477,7 @@ func TestFetchAcrossBrokers(t *testing.T) {
 	if e := wantCode(t, "past the end", resp.Partitions[1].Err, errcode.OffsetOutOfRange); e.Fields["high_watermark"] != int64(3) {
 		t.Errorf("fields %v", e.Fields)
 	}
-	if held := b.reader.answers.InUse(); held != 0 {
+	if held := b.reader.Answers.InUse(); held != 0 {
 		t.Errorf("%d bytes are held for answers", held)
 	}
 }

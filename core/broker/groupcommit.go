@@ -7,6 +7,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/broker/internal/fetch"
 	"github.com/wasmill/wasmill/core/broker/internal/request"
 	"github.com/wasmill/wasmill/core/coordinator"
 )
@@ -27,7 +28,7 @@ func (svc *groups) CommitGroupProgress(ctx context.Context, group string, at api
 func (svc *groups) endsBefore(ctx context.Context, offsets []coordinator.Offset) []coordinator.LogState {
 	var unknown []coordinator.Offset
 	for _, o := range offsets {
-		at, err := svc.reader.placeOf(&FetchPartition{Topic: o.Topic, Partition: o.Number})
+		at, err := svc.reader.PlaceOf(&FetchPartition{Topic: o.Topic, Partition: o.Number})
 		if err == nil && o.Offset > at.KnownEnd() {
 			unknown = append(unknown, o)
 		}
@@ -44,7 +45,7 @@ func (svc *groups) endsBefore(ctx context.Context, offsets []coordinator.Offset)
 		all.Go(func() error {
 			end, err := svc.reader.ResolveOffset(ctx, o.Topic, o.Number, OffsetSpec{At: OffsetLatest})
 			if err == nil && end < o.Offset { // only a refusal needs a confirmed leader
-				end, err = svc.reader.ResolveOffset(ctx, o.Topic, o.Number, OffsetSpec{At: offsetConfirmedEnd})
+				end, err = svc.reader.ResolveOffset(ctx, o.Topic, o.Number, OffsetSpec{At: fetch.OffsetConfirmedEnd})
 			}
 			if err == nil && end < o.Offset {
 				logs[i] = coordinator.LogState{Partition: o.Partition, End: &end}

@@ -7,6 +7,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/broker/internal/fetch"
 	"github.com/wasmill/wasmill/core/broker/internal/request"
 	"github.com/wasmill/wasmill/core/coordinator"
 	"github.com/wasmill/wasmill/core/errcode"
@@ -19,11 +20,11 @@ func (svc *groups) checkFetch(ctx context.Context, f *GroupFetch, out *GroupFetc
 	var suspect []int
 	for i := range out.Partitions {
 		switch p, known := &out.Partitions[i], out.reads[i]; {
-		case epochOf(p).TopicID == 0 || known.TopicID == 0:
-		case epochOf(p).TopicID != known.TopicID:
-			out.withhold(i, errReplaced(p))
-		case p.Err != nil && !isOutOfRange(p):
-		case epochOf(p).LeaderEpoch > known.LeaderEpoch || isOutOfRange(p):
+		case fetch.EpochOf(p).TopicID == 0 || known.TopicID == 0:
+		case fetch.EpochOf(p).TopicID != known.TopicID:
+			out.withhold(i, fetch.ErrReplaced(p))
+		case p.Err != nil && !fetch.IsOutOfRange(p):
+		case fetch.EpochOf(p).LeaderEpoch > known.LeaderEpoch || fetch.IsOutOfRange(p):
 			suspect = append(suspect, i)
 		}
 	}
@@ -70,14 +71,14 @@ func (svc *groups) validateAll(ctx context.Context, out *GroupFetched, indexes [
 // validatePosition returns the zero value if there is nothing to store.
 func (svc *groups) validatePosition(ctx context.Context, out *GroupFetched, i int) coordinator.LogState {
 	p, known, position := &out.Partitions[i], out.reads[i], out.Asked[i].Offset
-	state := coordinator.LogState{Partition: known.Partition, LeaderEpoch: epochOf(p).LeaderEpoch}
+	state := coordinator.LogState{Partition: known.Partition, LeaderEpoch: fetch.EpochOf(p).LeaderEpoch}
 	switch {
 	case known.LeaderEpoch == 0 && position > p.HighWatermark:
 		return coordinator.LogState{} // left to setBack
 	case known.LeaderEpoch != 0:
 		valid, err := svc.validate(ctx, p.Topic, p.Partition, known.LeaderEpoch, position)
 		if err == nil && valid.TopicID != known.TopicID {
-			err = errReplaced(p)
+			err = fetch.ErrReplaced(p)
 		}
 		if err != nil {
 			out.withhold(i, errcode.New(errcode.NotLeaderOrFollower,

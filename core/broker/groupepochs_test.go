@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/broker/internal/fetch"
 	"github.com/wasmill/wasmill/core/errcode"
 )
 
@@ -132,12 +133,12 @@ func TestGroupChecksRemotePartitions(t *testing.T) {
 	b, ctx := c.brokers[0], t.Context()
 	put(t, b, "orders", 1, "a")
 	req := FetchRequest{Partitions: []FetchPartition{{Topic: "orders", Partition: 1}}}
-	resp, err := b.Fetch(ctx, withEpochs(req, true))
+	resp, err := b.Fetch(ctx, fetch.WithEpochs(req, true))
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer resp.Release()
-	p := epochOf(&resp.Partitions[0])
+	p := fetch.EpochOf(&resp.Partitions[0])
 	for epoch, want := range map[int32]int64{p.LeaderEpoch: 1, p.LeaderEpoch - 1: 0} {
 		got, err := b.consumers.validate(ctx, "orders", 1, epoch, 5)
 		if err != nil || got.Offset != want || got.TopicID != p.TopicID || got.LeaderEpoch != p.LeaderEpoch {

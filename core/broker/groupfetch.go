@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/broker/internal/fetch"
 	"github.com/wasmill/wasmill/core/consumergroup"
 	"github.com/wasmill/wasmill/core/coordinator"
 	"github.com/wasmill/wasmill/core/errcode"
@@ -64,7 +65,7 @@ func (svc *groups) FetchGroup(ctx context.Context, f GroupFetch) (*GroupFetched,
 		if err != nil {
 			return nil, err
 		}
-		if final && (!again || batchBytes(out.FetchResponse) > 0 || hasError(out.FetchResponse) || ctx.Err() != nil || svc.lifetime.Err() != nil) {
+		if final && (!again || fetch.BatchBytes(out.FetchResponse) > 0 || fetch.HasError(out.FetchResponse) || ctx.Err() != nil || svc.lifetime.Err() != nil) {
 			out.Ending = append(out.Ending, out.deleted...)
 			return out, nil
 		}
@@ -106,7 +107,7 @@ func (f *GroupFetch) assigned(is *coordinator.Answer) *GroupFetched {
 
 // fetchAssigned reads what there is, or waits for it. If final is false, the member may be to read something else by now.
 func (svc *groups) fetchAssigned(ctx context.Context, f *GroupFetch, out *GroupFetched, left time.Duration) (final bool, err error) {
-	if out.FetchResponse, err = svc.fetchBehindRemoved(ctx, out.Asked, withEpochs(FetchRequest{}, out.identify)); err != nil {
+	if out.FetchResponse, err = svc.fetchBehindRemoved(ctx, out.Asked, fetch.WithEpochs(FetchRequest{}, out.identify)); err != nil {
 		return false, err
 	}
 	out.passOverDeleted()
@@ -118,7 +119,7 @@ func (svc *groups) fetchAssigned(ctx context.Context, f *GroupFetch, out *GroupF
 		out.Release()
 		return false, err
 	}
-	if len(out.Ending) > 0 || left <= 0 || hasEnough(out.FetchResponse, f.MinBytes) || hasError(out.FetchResponse) || ctx.Err() != nil {
+	if len(out.Ending) > 0 || left <= 0 || fetch.HasEnough(out.FetchResponse, f.MinBytes) || fetch.HasError(out.FetchResponse) || ctx.Err() != nil {
 		return true, nil
 	}
 	out.giveBack()
@@ -128,13 +129,13 @@ func (svc *groups) fetchAssigned(ctx context.Context, f *GroupFetch, out *GroupF
 // passOverDeleted takes partitions out whose topic or view is not there any more, and reports whether there were any. The group
 // learns of it within moments; the member reads its other topics meanwhile, and this one if it is made again.
 func (out *GroupFetched) passOverDeleted() bool {
-	if !slices.ContainsFunc(out.Partitions, isDeleted) {
+	if !slices.ContainsFunc(out.Partitions, fetch.IsDeleted) {
 		return false
 	}
 	all, asked, reads := out.Partitions, out.Asked, out.reads
 	out.Partitions, out.Asked, out.reads = nil, nil, nil
 	for i, p := range all {
-		if isDeleted(p) {
+		if fetch.IsDeleted(p) {
 			out.deleted = append(out.deleted, api.GroupOffset{Topic: p.Topic, Partition: p.Partition, Offset: asked[i].Offset})
 			continue
 		}
@@ -174,7 +175,7 @@ func (svc *groups) fetchWhileSame(ctx context.Context, f *GroupFetch, out *Group
 		over.Wait()
 		return ends(), nil
 	}
-	req := withEpochs(FetchRequest{MinBytes: f.MinBytes, Wait: left}, out.identify)
+	req := fetch.WithEpochs(FetchRequest{MinBytes: f.MinBytes, Wait: left}, out.identify)
 	resp, err := svc.fetchBehindRemoved(wait, out.Asked, req)
 	ended := wait.Err() != nil
 	cancel()
@@ -191,10 +192,10 @@ func (svc *groups) fetchWhileSame(ctx context.Context, f *GroupFetch, out *Group
 		out.Release()
 		return false, err
 	}
-	if deleted && batchBytes(out.FetchResponse) == 0 {
+	if deleted && fetch.BatchBytes(out.FetchResponse) == 0 {
 		return ends(), nil
 	}
-	return batchBytes(out.FetchResponse) > 0 || !ended || ends(), nil
+	return fetch.BatchBytes(out.FetchResponse) > 0 || !ended || ends(), nil
 }
 
 // fetchBehindRemoved fetches. Where retention has removed the records that come next, it goes on with the oldest that are left.
@@ -211,7 +212,7 @@ func (svc *groups) fetchBehindRemoved(ctx context.Context, asked []FetchPartitio
 		removed := false
 		for i := range resp.Partitions {
 			p, from := &resp.Partitions[i], &asked[i].Offset
-			if !isOutOfRange(p) || *from > p.HighWatermark {
+			if !fetch.IsOutOfRange(p) || *from > p.HighWatermark {
 				continue
 			}
 			if removed = true; *from > 0 && *from < p.LogStartOffset {
@@ -234,10 +235,10 @@ func (svc *groups) setBack(ctx context.Context, group string, out *GroupFetched)
 	var to []coordinator.Offset
 	for i := range out.Partitions {
 		p := &out.Partitions[i]
-		if !isOutOfRange(p) {
+		if !fetch.IsOutOfRange(p) {
 			continue
 		}
-		end, err := svc.reader.ResolveOffset(ctx, p.Topic, p.Partition, OffsetSpec{At: offsetConfirmedEnd})
+		end, err := svc.reader.ResolveOffset(ctx, p.Topic, p.Partition, OffsetSpec{At: fetch.OffsetConfirmedEnd})
 		if err != nil || end >= out.Asked[i].Offset {
 			p.Err = errcode.New(errcode.NotLeaderOrFollower, "the records of %s/%d that come next are at another broker; retry", p.Topic, p.Partition)
 			continue

@@ -10,6 +10,7 @@ import (
 	"github.com/wasmill/wasmill/core/admission"
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
+	"github.com/wasmill/wasmill/core/broker/internal/fetch"
 	"github.com/wasmill/wasmill/core/broker/internal/produce"
 	"github.com/wasmill/wasmill/core/broker/internal/reconcile"
 	"github.com/wasmill/wasmill/core/broker/internal/remote"
@@ -29,7 +30,7 @@ type host struct {
 	fresh       *reconcile.Freshness
 	changes     *reconcile.Proposer
 	writer      *produce.Writer
-	reader      *reader
+	reader      *fetch.Reader
 	topics      *topicService
 	answers     *admission.Budget        // memory for responses
 	stateBudget *statebudget.Budget      // shared by all coordinators
@@ -56,7 +57,7 @@ func (h *host) logEnds() func(ctx context.Context, topic string) []api.Partition
 }
 
 // offsetsAt resolves spec in the given partitions of a topic, or in all if numbers is nil.
-// If withEpochs is set and epochs are enabled, logs has the epoch of each offset.
+// If WithEpochs is set and epochs are enabled, logs has the epoch of each offset.
 func (h *host) offsetsAt(
 	ctx context.Context, topic string, numbers []int32, spec OffsetSpec, withEpochs bool,
 ) (offsets []coordinator.Offset, logs []coordinator.LogState, err error) {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 
+	"github.com/wasmill/wasmill/core/broker/internal/fetch"
 	"github.com/wasmill/wasmill/core/broker/internal/remote"
 	"github.com/wasmill/wasmill/core/coordinator"
 	"github.com/wasmill/wasmill/core/peerapi"
@@ -39,7 +40,7 @@ func (h *host) validate(
 			return valid, err
 		}
 	}
-	return validateHere(t, m)
+	return fetch.ValidateHere(t, m)
 }
 
 // resolve is ResolveOffset with the state of the log that the offset refers to. The epoch is read before and after the

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/wasmill/wasmill/core/broker/internal/fetch"
 	"github.com/wasmill/wasmill/core/internal/hopcount"
 	"github.com/wasmill/wasmill/core/queue"
 	"github.com/wasmill/wasmill/core/record"
@@ -48,10 +49,10 @@ type queueScanner struct {
 
 // open acquires the queue's view, if any. It follows the fetch, so that no record passes through a view that was
 // replaced before the record was written. It returns false if the queue's source is not being served.
-func (s *queueScanner) open(ctx context.Context, r *reader) (bool, error) {
+func (s *queueScanner) open(ctx context.Context, r *fetch.Reader) (bool, error) {
 	topic, v, err := r.Source(s.queue.Topic)
-	if v != nil && !r.fresh.IsCurrent() {
-		if err := r.fresh.AwaitCurrent(ctx); err != nil {
+	if v != nil && !r.Fresh.IsCurrent() {
+		if err := r.Fresh.AwaitCurrent(ctx); err != nil {
 			return false, err
 		}
 		topic, v, err = r.Source(s.queue.Topic)
@@ -67,7 +68,7 @@ func (s *queueScanner) open(ctx context.Context, r *reader) (bool, error) {
 			v.Read.Release()
 			return false, err
 		}
-		s.view, s.unpack = v.Read, r.guests.Of(&v.Guests).Unpack
+		s.view, s.unpack = v.Read, r.Guests.Of(&v.Guests).Unpack
 	}
 	s.queueScratch, s.chunk, s.started = queueScratches.Get().(*queueScratch), firstViewChunk, time.Now()
 	return true, nil

@@ -6,6 +6,7 @@ import (
 
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
+	"github.com/wasmill/wasmill/core/broker/internal/fetch"
 	"github.com/wasmill/wasmill/core/broker/internal/remote"
 	"github.com/wasmill/wasmill/core/broker/internal/request"
 	"github.com/wasmill/wasmill/core/broker/internal/shape"
@@ -57,7 +58,7 @@ func (t queueTopics) Read(ctx context.Context, q *queue.Queue, ranges []queue.Ra
 		return nil, nil
 	}
 	req := FetchRequest{Partitions: fetchOfRanges(topic.Name, ranges, maxBytes)}
-	resp, err := t.reader.Fetch(ctx, withEpochs(req, t.epochsEnabled(ctx)))
+	resp, err := t.reader.Fetch(ctx, fetch.WithEpochs(req, t.epochsEnabled(ctx)))
 	if err != nil {
 		return nil, err
 	}
@@ -75,17 +76,17 @@ func (t queueTopics) Read(ctx context.Context, q *queue.Queue, ranges []queue.Ra
 		p, r := &resp.Partitions[i], &reads[i]
 		r.Range = queue.Range{Partition: asked.Partition, From: asked.From, To: asked.From}
 		switch {
-		case epochOf(p).TopicID != 0 && epochOf(p).TopicID != q.Source.ID: // the leader already serves a recreated topic
-		case epochOf(p).LeaderEpoch > q.Position(p.Partition).LeaderEpoch && (p.Err == nil || isOutOfRange(p)):
-			t.validate(ctx, q, epochOf(p).LeaderEpoch, r)
-		case isOutOfRange(p) && asked.From < p.LogStartOffset:
+		case fetch.EpochOf(p).TopicID != 0 && fetch.EpochOf(p).TopicID != q.Source.ID: // the leader already serves a recreated topic
+		case fetch.EpochOf(p).LeaderEpoch > q.Position(p.Partition).LeaderEpoch && (p.Err == nil || fetch.IsOutOfRange(p)):
+			t.validate(ctx, q, fetch.EpochOf(p).LeaderEpoch, r)
+		case fetch.IsOutOfRange(p) && asked.From < p.LogStartOffset:
 			r.To = min(asked.To, p.LogStartOffset)
 			if asked.From > 0 {
 				t.logger.Warn("a queue has missed records, which retention has removed", "topic", p.Topic, "partition", p.Partition, "from", r.From, "to", r.To)
 			}
-		case isOutOfRange(p):
+		case fetch.IsOutOfRange(p):
 			t.confirmLoss(ctx, q.Topic, r)
-		case p.Err != nil && !isDeleted(*p):
+		case p.Err != nil && !fetch.IsDeleted(*p):
 			r.Err = p.Err
 		case p.Err == nil && !stopped:
 			end := max(asked.From, min(asked.To, p.NextOffset))
@@ -120,7 +121,7 @@ func (t queueTopics) validate(ctx context.Context, q *queue.Queue, fetchedEpoch 
 // confirmLoss finds out whether a log ends before a range begins, as after a power loss of a relaxed topic. A leader that has been
 // replaced, and does not know it yet, only seems to have lost records.
 func (t queueTopics) confirmLoss(ctx context.Context, topic string, r *dispatch.Read) {
-	end, err := t.reader.ResolveOffset(ctx, topic, r.Partition, OffsetSpec{At: offsetConfirmedEnd})
+	end, err := t.reader.ResolveOffset(ctx, topic, r.Partition, OffsetSpec{At: fetch.OffsetConfirmedEnd})
 	if r.Err = err; err == nil && end < r.From {
 		t.logger.Warn("a queue is set back, as records are lost that it has read", "topic", topic, "partition", r.Partition, "offset", r.From, "high_watermark", end)
 		r.To, r.Truncated = end, true
@@ -156,11 +157,11 @@ func (t queueTopics) Await(ctx context.Context, topic string, ranges []queue.Ran
 	if s, _, err := t.catalog.Source(topic); err == nil {
 		topic = s.Name // only Read runs a view
 	}
-	resp, err := t.reader.fetchUncounted(ctx, FetchRequest{Partitions: fetchOfRanges(topic, ranges, 0), Wait: wait})
+	resp, err := t.reader.FetchUncounted(ctx, FetchRequest{Partitions: fetchOfRanges(topic, ranges, 0), Wait: wait})
 	if err == nil {
 		resp.Release()
 	}
-	if err != nil || hasError(resp) {
+	if err != nil || fetch.HasError(resp) {
 		request.Rest(ctx, min(wait, remote.LastPause))
 	}
 }

@@ -1,4 +1,4 @@
-package broker
+package fetch
 
 import (
 	"context"
@@ -28,13 +28,13 @@ type share struct {
 }
 
 // shares sorts the partitions of a request by who answers for them. What is wrong with one is found out here.
-func (r *reader) shares(ctx context.Context, parts []FetchPartition) []share {
+func (r *Reader) shares(ctx context.Context, parts []FetchPartition) []share {
 	var all []share
 	for i, p := range parts {
 		var broker raft.ServerID
-		at, err := r.placeOf(&p)
-		if r.fresh.MayKnow(ctx, &err, p.Topic) {
-			at, err = r.placeOf(&p)
+		at, err := r.PlaceOf(&p)
+		if r.Fresh.MayKnow(ctx, &err, p.Topic) {
+			at, err = r.PlaceOf(&p)
 		}
 		if err == nil && !at.Here() {
 			broker = at.Leader().ID
@@ -52,7 +52,7 @@ func (r *reader) shares(ctx context.Context, parts []FetchPartition) []share {
 	return all
 }
 
-func (r *reader) placeOf(p *FetchPartition) (*catalog.Place, error) {
+func (r *Reader) PlaceOf(p *FetchPartition) (*catalog.Place, error) {
 	t, _, err := r.Source(p.Topic)
 	if err != nil {
 		return nil, err
@@ -62,7 +62,7 @@ func (r *reader) placeOf(p *FetchPartition) (*catalog.Place, error) {
 
 // fetchAnywhere is fetch for partitions that may be led by other brokers. While a partition has no leader, and there is
 // nothing else to answer, it is looked for.
-func (r *reader) fetchAnywhere(ctx context.Context, asked FetchRequest) (*FetchResponse, error) {
+func (r *Reader) fetchAnywhere(ctx context.Context, asked FetchRequest) (*FetchResponse, error) {
 	// A copy, so that what is asked need not be on the heap where there are no other brokers.
 	req := FetchRequest{Partitions: slices.Clone(asked.Partitions), MinBytes: asked.MinBytes, Wait: asked.Wait}
 	req.identify = asked.identify
@@ -77,8 +77,8 @@ func (r *reader) fetchAnywhere(ctx context.Context, asked FetchRequest) (*FetchR
 		} else {
 			resp, err = r.fetchShares(ctx, req, all)
 		}
-		if err != nil || batchBytes(resp) > 0 || !resp.misdirected() || ctx.Err() != nil || r.lifetime.Err() != nil || time.Since(began) > r.leaders.Wait/readsSooner {
-			return r.fromFollowers(ctx, req, resp), err
+		if err != nil || BatchBytes(resp) > 0 || !resp.misdirected() || ctx.Err() != nil || r.Lifetime.Err() != nil || time.Since(began) > r.Leaders.Wait/readsSooner {
+			return r.FromFollowers(ctx, req, resp), err
 		}
 		resp.Release()
 		retries.Wait(ctx.Done())
@@ -88,9 +88,9 @@ func (r *reader) fetchAnywhere(ctx context.Context, asked FetchRequest) (*FetchR
 // readsSooner is by how much reads give a leader up sooner than writes: committed records can be read without one.
 const readsSooner = 5
 
-// fromFollowers answers for partitions without a leader what the replicas here have. They may be behind what a client has
+// FromFollowers answers for partitions without a leader what the replicas here have. They may be behind what a client has
 // read already: that is no offset out of range.
-func (r *reader) fromFollowers(ctx context.Context, req FetchRequest, resp *FetchResponse) *FetchResponse {
+func (r *Reader) FromFollowers(ctx context.Context, req FetchRequest, resp *FetchResponse) *FetchResponse {
 	if resp == nil || !resp.misdirected() {
 		return resp
 	}
@@ -120,7 +120,7 @@ func (r *FetchResponse) misdirected() bool {
 }
 
 // fetchShares asks several brokers.
-func (r *reader) fetchShares(ctx context.Context, req FetchRequest, all []share) (*FetchResponse, error) {
+func (r *Reader) fetchShares(ctx context.Context, req FetchRequest, all []share) (*FetchResponse, error) {
 	until := time.Now().Add(req.Wait)
 	for {
 		now := req
@@ -129,9 +129,9 @@ func (r *reader) fetchShares(ctx context.Context, req FetchRequest, all []share)
 		if err != nil {
 			return nil, err
 		}
-		bytes := batchBytes(resp)
+		bytes := BatchBytes(resp)
 		req.Wait = time.Until(until)
-		if hasEnough(resp, req.MinBytes) || hasError(resp) || req.Wait <= 0 || ctx.Err() != nil || r.lifetime.Err() != nil {
+		if HasEnough(resp, req.MinBytes) || HasError(resp) || req.Wait <= 0 || ctx.Err() != nil || r.Lifetime.Err() != nil {
 			return resp, nil
 		}
 		resp.Release() // the bounds stay, the memory is given back while waiting
@@ -143,7 +143,7 @@ func (r *reader) fetchShares(ctx context.Context, req FetchRequest, all []share)
 		if err != nil {
 			return nil, err
 		}
-		if bytes == 0 && batchBytes(found) >= req.MinBytes {
+		if bytes == 0 && BatchBytes(found) >= req.MinBytes {
 			for i := range found.Partitions {
 				if found.Partitions[i].Topic == "" { // its broker has not answered
 					found.Partitions[i] = resp.Partitions[i]
@@ -156,17 +156,17 @@ func (r *reader) fetchShares(ctx context.Context, req FetchRequest, all []share)
 }
 
 // fetchAll asks all brokers at once, and waits for every answer.
-func (r *reader) fetchAll(ctx context.Context, req FetchRequest, all []share) (*FetchResponse, error) {
+func (r *Reader) fetchAll(ctx context.Context, req FetchRequest, all []share) (*FetchResponse, error) {
 	return r.fetchBeside(ctx, req, all, func(*FetchResponse) bool { return false })
 }
 
 // fetchFirst asks all brokers at once, and ends their wait when one has something. What has no topic in the answer belongs
 // to brokers that had nothing until then.
-func (r *reader) fetchFirst(ctx context.Context, req FetchRequest, all []share) (*FetchResponse, error) {
-	return r.fetchBeside(ctx, req, all, func(resp *FetchResponse) bool { return batchBytes(resp) > 0 || hasError(resp) })
+func (r *Reader) fetchFirst(ctx context.Context, req FetchRequest, all []share) (*FetchResponse, error) {
+	return r.fetchBeside(ctx, req, all, func(resp *FetchResponse) bool { return BatchBytes(resp) > 0 || HasError(resp) })
 }
 
-func (r *reader) fetchBeside(ctx context.Context, req FetchRequest, all []share, enough func(*FetchResponse) bool) (*FetchResponse, error) {
+func (r *Reader) fetchBeside(ctx context.Context, req FetchRequest, all []share, enough func(*FetchResponse) bool) (*FetchResponse, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	var mu sync.Mutex // covers ended, failure and what the answers are put into
@@ -194,7 +194,7 @@ func (r *reader) fetchBeside(ctx context.Context, req FetchRequest, all []share,
 			case err != nil && !ended:
 				failure, ended = err, true
 			case err != nil:
-			case ended && batchBytes(resp) == 0:
+			case ended && BatchBytes(resp) == 0:
 				resp.Release()
 			default:
 				for i, n := range s.index {
@@ -218,7 +218,7 @@ func (r *reader) fetchBeside(ctx context.Context, req FetchRequest, all []share,
 }
 
 // fetchShare asks one broker for all of a request's partitions.
-func (r *reader) fetchShare(ctx context.Context, req FetchRequest, s share) (*FetchResponse, error) {
+func (r *Reader) fetchShare(ctx context.Context, req FetchRequest, s share) (*FetchResponse, error) {
 	if s.unsure != nil {
 		return unanswered(req, s.unsure), nil
 	}
@@ -243,19 +243,19 @@ func (r *reader) fetchShare(ctx context.Context, req FetchRequest, s share) (*Fe
 		return nil, err
 	}
 	// Nothing is held while the other broker waits for records: the memory is counted when they are there.
-	if held := r.answers.Clip(int64(batchBytes(resp))); r.answers.TryAcquire(held) {
+	if held := r.Answers.Clip(int64(BatchBytes(resp))); r.Answers.TryAcquire(held) {
 		return r.holding(resp, held), nil
 	}
-	room = r.answers.Clip(room)
-	if err := r.answers.Acquire(ctx, room); err != nil {
+	room = r.Answers.Clip(room)
+	if err := r.Answers.Acquire(ctx, room); err != nil {
 		return nil, err
 	}
 	m.Wait = 0
 	if resp, err = r.fetchRemote(ctx, req, s, &m); err != nil {
-		r.answers.Release(room)
+		r.Answers.Release(room)
 		return nil, err
 	}
-	return r.holding(resp, settle(r.answers, room, int64(batchBytes(resp)))), nil
+	return r.holding(resp, settle(r.Answers, room, int64(BatchBytes(resp)))), nil
 }
 
 // unanswered is an answer without records, in which each partition has the same error, or none.
@@ -268,13 +268,13 @@ func unanswered(req FetchRequest, err *errcode.Error) *FetchResponse {
 }
 
 // holding makes an answer give back what it holds.
-func (r *reader) holding(resp *FetchResponse, held int64) *FetchResponse {
-	resp.Held, resp.release = held, func() { r.answers.Release(held) }
+func (r *Reader) holding(resp *FetchResponse, held int64) *FetchResponse {
+	resp.Held, resp.release = held, func() { r.Answers.Release(held) }
 	return resp
 }
 
 // fetchRemote makes the call. A broker that cannot be reached is an error of its partitions.
-func (r *reader) fetchRemote(ctx context.Context, req FetchRequest, s share, m *peerapi.Fetch) (*FetchResponse, error) {
+func (r *Reader) fetchRemote(ctx context.Context, req FetchRequest, s share, m *peerapi.Fetch) (*FetchResponse, error) {
 	resp := unanswered(req, nil)
 	var answer peerapi.FetchedEpochs
 	var into peerapi.Message = &answer.Fetched
@@ -282,7 +282,7 @@ func (r *reader) fetchRemote(ctx context.Context, req FetchRequest, s share, m *
 	if req.identify {
 		q.Call, into = peerapi.CallFetchEpochs, &answer
 	}
-	batches, err := r.leaders.CallReachable(ctx, s.broker, q, into)
+	batches, err := r.Leaders.CallReachable(ctx, s.broker, q, into)
 	if err == nil && !fits(&answer.Fetched, len(resp.Partitions), len(batches)) {
 		err = errcode.New(errcode.Unknown, "broker %s has sent an answer to another fetch", s.broker)
 	}
@@ -293,7 +293,7 @@ func (r *reader) fetchRemote(ctx context.Context, req FetchRequest, s share, m *
 		out := &resp.Partitions[i]
 		if err != nil {
 			s.places[i].Redirected(s.broker, err)
-			out.Err = errcode.From(r.leaders.Failure(s.places[i], s.broker, q, err))
+			out.Err = errcode.From(r.Leaders.Failure(s.places[i], s.broker, q, err))
 			continue
 		}
 		if i < len(answer.Epochs) {

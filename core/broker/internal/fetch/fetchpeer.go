@@ -1,4 +1,4 @@
-package broker
+package fetch
 
 import (
 	"context"
@@ -9,8 +9,8 @@ import (
 	"github.com/wasmill/wasmill/core/peerapi"
 )
 
-// fetchForPeer reads partitions that this broker leads.
-func (r *reader) fetchForPeer(ctx context.Context, m *peerapi.Fetch, identify bool) ([]byte, error) {
+// FetchForPeer reads partitions that this broker leads.
+func (r *Reader) FetchForPeer(ctx context.Context, m *peerapi.Fetch, identify bool) ([]byte, error) {
 	req := FetchRequest{MinBytes: m.MinBytes, Wait: m.Wait, identify: identify}
 	for _, p := range m.Partitions {
 		fp := FetchPartition{Topic: p.Topic, Partition: p.Number, Offset: p.Offset, MaxBytes: p.MaxBytes}

@@ -1,4 +1,4 @@
-package broker
+package fetch
 
 import (
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
@@ -7,7 +7,7 @@ import (
 	"github.com/wasmill/wasmill/core/peerapi"
 )
 
-func validateHere(t *catalog.TopicState, m *peerapi.Validate) (valid peerapi.Validated, err error) {
+func ValidateHere(t *catalog.TopicState, m *peerapi.Validate) (valid peerapi.Validated, err error) {
 	p, err := catalog.ReplicaToRead(t, m.Number, false)
 	if err != nil {
 		return valid, err
@@ -24,22 +24,22 @@ func validateHere(t *catalog.TopicState, m *peerapi.Validate) (valid peerapi.Val
 }
 
 // identify adds the topic id and leader epoch to a partition that has just been read.
-func (r *reader) identify(s *source, out *FetchedPartition) {
-	if s.err != nil || isDeleted(*out) {
+func (r *Reader) identify(s *source, out *FetchedPartition) {
+	if s.err != nil || IsDeleted(*out) {
 		return
 	}
 	t, _, err := r.Source(s.name)
-	if err == nil && int(s.number) < len(t.Places) && t.Places[s.number].Replica == s.replica {
-		out.topicID, out.leaderEpoch = uint64(t.ID), partition.LeaderEpoch(s.replica)
+	if err == nil && int(s.number) < len(t.Places) && t.Places[s.number].Replica == s.Replica {
+		out.topicID, out.leaderEpoch = uint64(t.ID), partition.LeaderEpoch(s.Replica)
 		return
 	}
 	if err == nil {
-		err = errReplaced(out)
+		err = ErrReplaced(out)
 	}
 	out.Batches, out.NextOffset, out.Err = nil, s.at, errcode.From(err)
 }
 
-func errReplaced(p *FetchedPartition) *errcode.Error {
+func ErrReplaced(p *FetchedPartition) *errcode.Error {
 	return errcode.New(errcode.NotLeaderOrFollower,
 		"partition %s/%d was moved or created again during the fetch; retry", p.Topic, p.Partition)
 }

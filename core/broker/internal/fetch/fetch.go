@@ -1,4 +1,4 @@
-package broker
+package fetch
 
 import (
 	"context"
@@ -38,50 +38,50 @@ func keepBuffer(buf *[]byte) {
 }
 
 // Fetch implements broker.Broker.Fetch.
-func (r *reader) Fetch(ctx context.Context, req FetchRequest) (*FetchResponse, error) {
+func (r *Reader) Fetch(ctx context.Context, req FetchRequest) (*FetchResponse, error) {
 	if len(req.Partitions) == 0 {
 		return nil, errcode.New(errcode.InvalidRequest, "fetch: the request names no partitions")
 	}
-	ctx, ph := r.phases.Begin(ctx, request.PhaseFetch, "", AnyPartition)
-	resp, err := r.fetchUncounted(ctx, req)
+	ctx, ph := r.Phases.Begin(ctx, request.PhaseFetch, "", request.AnyPartition)
+	resp, err := r.FetchUncounted(ctx, req)
 	if err == nil {
-		r.observer.Fetched(resp)
+		r.Observer.Fetched(resp)
 	}
 	ph.End(err)
 	return resp, err
 }
 
-// fetchUncounted is Fetch without a report to the observer.
-func (r *reader) fetchUncounted(ctx context.Context, req FetchRequest) (*FetchResponse, error) {
-	if r.leaders.Peers == nil {
+// FetchUncounted is Fetch without a report to the observer.
+func (r *Reader) FetchUncounted(ctx context.Context, req FetchRequest) (*FetchResponse, error) {
+	if r.Leaders.Peers == nil {
 		return r.fetch(ctx, req)
 	}
 	return r.fetchAnywhere(ctx, req)
 }
 
-// reader is the way of records out.
-type reader struct {
+// Reader is the way of records out.
+type Reader struct {
 	*catalog.Catalog
-	leaders  *remote.Leaders
-	fresh    *reconcile.Freshness
-	phases   request.Phases
-	observer fetchObserver
-	loader   *transform.Loader
-	answers  *admission.Budget // memory of all answers
-	guests   *catalog.GuestShares
-	// ownPipelines is the memory for fetches that bring a pipeline of their own.
-	ownPipelines *catalog.Guests
-	lifetime     context.Context // of the broker: waits end with it
+	Leaders  *remote.Leaders
+	Fresh    *reconcile.Freshness
+	Phases   request.Phases
+	Observer Observer
+	Loader   *transform.Loader
+	Answers  *admission.Budget // memory of all answers
+	Guests   *catalog.GuestShares
+	// OwnPipelines is the memory for fetches that bring a pipeline of their own.
+	OwnPipelines *catalog.Guests
+	Lifetime     context.Context // of the broker: waits end with it
 }
 
-// fetchObserver is the part of broker.Observer that counts fetches.
-type fetchObserver interface {
+// Observer is the part of broker.Observer that counts fetches.
+type Observer interface {
 	Fetched(response *FetchResponse)
 }
 
-func (r *reader) fetch(ctx context.Context, req FetchRequest) (*FetchResponse, error) {
-	sources := r.openSources(ctx, &req)
-	defer closeSources(sources)
+func (r *Reader) fetch(ctx context.Context, req FetchRequest) (*FetchResponse, error) {
+	sources := r.OpenSources(ctx, &req)
+	defer CloseSources(sources)
 	var deadline <-chan time.Time
 	if req.Wait > 0 {
 		timer := time.NewTimer(req.Wait)
@@ -89,7 +89,7 @@ func (r *reader) fetch(ctx context.Context, req FetchRequest) (*FetchResponse, e
 		deadline = timer.C
 	}
 	for {
-		resp, bytes, final, err := r.read(ctx, req, sources)
+		resp, bytes, final, err := r.Read(ctx, req, sources)
 		if err != nil {
 			return nil, err
 		}
@@ -97,7 +97,7 @@ func (r *reader) fetch(ctx context.Context, req FetchRequest) (*FetchResponse, e
 			resp.Release()
 			continue
 		}
-		if final || hasEnough(resp, req.MinBytes) || req.Wait <= 0 || r.lifetime.Err() != nil {
+		if final || HasEnough(resp, req.MinBytes) || req.Wait <= 0 || r.Lifetime.Err() != nil {
 			return resp, nil
 		}
 		resp.Release() // the bounds stay, the memory is given back while waiting
@@ -110,9 +110,9 @@ func (r *reader) fetch(ctx context.Context, req FetchRequest) (*FetchResponse, e
 	}
 }
 
-// read reads what is there now. final says that waiting for more is no use.
-func (r *reader) read(ctx context.Context, req FetchRequest, sources []source) (resp *FetchResponse, bytes int, final bool, err error) {
-	ctx, ph := r.phases.Begin(ctx, request.PhaseRead, "", AnyPartition)
+// Read reads what is there now. final says that waiting for more is no use.
+func (r *Reader) Read(ctx context.Context, req FetchRequest, sources []source) (resp *FetchResponse, bytes int, final bool, err error) {
+	ctx, ph := r.Phases.Begin(ctx, request.PhaseRead, "", request.AnyPartition)
 	defer func() { ph.End(err) }()
 	answers := r.memoryFor(sources)
 	share := answers.Clip(shareOf(req, sources))
@@ -184,13 +184,13 @@ func settle(answers *admission.Budget, share, bytes int64) (held int64) {
 }
 
 // memoryFor is what a request takes its memory from: a pipeline's part when there is one among its sources.
-func (r *reader) memoryFor(sources []source) *admission.Budget {
+func (r *Reader) memoryFor(sources []source) *admission.Budget {
 	for i := range sources {
 		if s := &sources[i]; s.through != nil && s.err == nil {
 			return s.guests.Answers
 		}
 	}
-	return r.answers
+	return r.Answers
 }
 
 // shareOf is how much memory a request may need at a time.
@@ -215,7 +215,7 @@ func fetchLimit(asked int) int {
 
 // readPartition fills in one partition's part of the answer; limit is not positive when the partitions
 // before it have used all the room that there is for the answer.
-func (r *reader) readPartition(ctx context.Context, s *source, limit int, buf *[]byte, out *FetchedPartition) {
+func (r *Reader) readPartition(ctx context.Context, s *source, limit int, buf *[]byte, out *FetchedPartition) {
 	if s.err != nil {
 		out.Err = errcode.From(s.err)
 		return
@@ -224,9 +224,9 @@ func (r *reader) readPartition(ctx context.Context, s *source, limit int, buf *[
 	var err error
 	switch {
 	case limit <= 0:
-		f = partition.Fetched{Bounds: s.replica.Bounds(), Next: s.at}
+		f = partition.Fetched{Bounds: s.Replica.Bounds(), Next: s.at}
 	case s.through == nil:
-		f, err = s.replica.Fetch((*buf)[:0], s.at, limit)
+		f, err = s.Replica.Fetch((*buf)[:0], s.at, limit)
 	default:
 		f, err = r.readThrough(ctx, s, (*buf)[:0], limit)
 	}
@@ -244,13 +244,13 @@ func (r *reader) readPartition(ctx context.Context, s *source, limit int, buf *[
 }
 
 // readThrough reads through a pipeline. Offsets stay the source's; Next is how far it scanned.
-func (r *reader) readThrough(ctx context.Context, s *source, dst []byte, limit int) (partition.Fetched, error) {
+func (r *Reader) readThrough(ctx context.Context, s *source, dst []byte, limit int) (partition.Fetched, error) {
 	raw := buffers.Get().(*[]byte)
 	defer keepBuffer(raw)
-	read := transform.Read{Pipeline: s.through, Name: s.name, Partition: s.number, Source: s.replica.Name(), Limit: limit}
+	read := transform.Read{Pipeline: s.through, Name: s.name, Partition: s.number, Source: s.Replica.Name(), Limit: limit}
 	out := partition.Fetched{Batches: dst, Next: s.at}
 	for scanned := 0; scanned < maxScanBytes; {
-		f, err := s.replica.Fetch((*raw)[:0], out.Next, min(limit, maxScanBytes))
+		f, err := s.Replica.Fetch((*raw)[:0], out.Next, min(limit, maxScanBytes))
 		out.Bounds = f.Bounds
 		if err != nil {
 			return out, err
@@ -277,25 +277,25 @@ func (r *reader) readThrough(ctx context.Context, s *source, dst []byte, limit i
 
 // awaitMore waits until one of the partitions has something past what the answer has scanned; false
 // when the wait is over.
-func (r *reader) awaitMore(ctx context.Context, resp *FetchResponse, sources []source, deadline <-chan time.Time) bool {
+func (r *Reader) awaitMore(ctx context.Context, resp *FetchResponse, sources []source, deadline <-chan time.Time) bool {
 	if len(sources) == 1 { // by far the most frequent
 		select {
-		case <-sources[0].replica.Advanced(resp.Partitions[0].NextOffset):
+		case <-sources[0].Replica.Advanced(resp.Partitions[0].NextOffset):
 			return true
 		case <-deadline:
 		case <-ctx.Done():
-		case <-r.lifetime.Done():
+		case <-r.Lifetime.Done():
 		}
 		return false
 	}
 	cases := []reflect.SelectCase{
 		{Dir: reflect.SelectRecv, Chan: reflect.ValueOf(deadline)},
 		{Dir: reflect.SelectRecv, Chan: reflect.ValueOf(ctx.Done())},
-		{Dir: reflect.SelectRecv, Chan: reflect.ValueOf(r.lifetime.Done())},
+		{Dir: reflect.SelectRecv, Chan: reflect.ValueOf(r.Lifetime.Done())},
 	}
 	ends := len(cases)
 	for i := range sources {
-		wake := sources[i].replica.Advanced(resp.Partitions[i].NextOffset)
+		wake := sources[i].Replica.Advanced(resp.Partitions[i].NextOffset)
 		cases = append(cases, reflect.SelectCase{Dir: reflect.SelectRecv, Chan: reflect.ValueOf(wake)})
 	}
 	chosen, _, _ := reflect.Select(cases)

@@ -1,4 +1,4 @@
-package broker
+package fetch
 
 import (
 	"context"
@@ -19,14 +19,14 @@ import (
 type source struct {
 	name    string // the topic or view that was asked for
 	number  int32
-	replica *partition.Partition
+	Replica *partition.Partition
 	through *transform.Pipeline // a view's, or the request's own; nil for none
 	guests  *catalog.Guests     // memory for it
 	at      int64               // scanned to: moves past records that a pipeline leaves out
 	err     error               // why there is nothing to read; then the fields above may be unset
 }
 
-func (r *reader) openSources(ctx context.Context, req *FetchRequest) []source {
+func (r *Reader) OpenSources(ctx context.Context, req *FetchRequest) []source {
 	parts := req.Partitions
 	sources := make([]source, len(parts))
 	for i, fp := range parts {
@@ -35,31 +35,31 @@ func (r *reader) openSources(ctx context.Context, req *FetchRequest) []source {
 	return sources
 }
 
-// openSource finds a partition and holds its pipeline until closeSources.
-func (r *reader) openSource(ctx context.Context, fp FetchPartition, followers bool) source {
+// openSource finds a partition and holds its pipeline until CloseSources.
+func (r *Reader) openSource(ctx context.Context, fp FetchPartition, followers bool) source {
 	s := source{name: fp.Topic, number: fp.Partition, at: fp.Offset}
 	for {
 		t, v, err := r.Source(fp.Topic)
-		if err == nil && v != nil && !r.fresh.IsCurrent() { // it may show less by now
-			if err = r.fresh.AwaitCurrent(ctx); err == nil {
+		if err == nil && v != nil && !r.Fresh.IsCurrent() { // it may show less by now
+			if err = r.Fresh.AwaitCurrent(ctx); err == nil {
 				continue
 			}
 		}
 		if err == nil {
-			s.replica, err = catalog.ReplicaToRead(t, fp.Partition, followers)
+			s.Replica, err = catalog.ReplicaToRead(t, fp.Partition, followers)
 		}
 		switch {
 		case err != nil:
 		case len(fp.Stages) > 0 && v != nil:
 			err = errcode.New(errcode.InvalidRequest, "fetch %q: a view has its own pipeline; name its topic to run another", fp.Topic)
 		case len(fp.Stages) > 0:
-			s.guests = r.ownPipelines
+			s.guests = r.OwnPipelines
 			s.through, err = r.adHoc(ctx, t.Name, fp)
 		case v != nil && v.Read.Err() != nil:
 			err = v.Read.Err()
 		case v != nil && v.Read.Acquire():
-			s.through, s.guests = v.Read, r.guests.Of(&v.Guests)
-		case v != nil && r.lifetime.Err() == nil:
+			s.through, s.guests = v.Read, r.Guests.Of(&v.Guests)
+		case v != nil && r.Lifetime.Err() == nil:
 			// The view's pipeline was closed between the look at the table and Acquire, because the view was
 			// replaced or deleted: the table says so already, as pipelines are closed after it is published.
 			continue
@@ -76,7 +76,7 @@ func (r *reader) openSource(ctx context.Context, fp FetchPartition, followers bo
 
 // renew opens the sources anew whose views were replaced or deleted since they were opened, and reports whether there are
 // any. What was read through them is void then: a record that came after the change must not go by what was before.
-func (r *reader) renew(ctx context.Context, req *FetchRequest, sources []source) bool {
+func (r *Reader) renew(ctx context.Context, req *FetchRequest, sources []source) bool {
 	parts := req.Partitions
 	renewed := false
 	for i := range sources {
@@ -96,21 +96,21 @@ func (r *reader) renew(ctx context.Context, req *FetchRequest, sources []source)
 
 // adHoc compiles a pipeline for one request. The engine keeps compiled modules, so that this costs instances
 // and not compilations.
-func (r *reader) adHoc(ctx context.Context, topicName string, fp FetchPartition) (*transform.Pipeline, error) {
+func (r *Reader) adHoc(ctx context.Context, topicName string, fp FetchPartition) (*transform.Pipeline, error) {
 	spec := transform.Spec{Name: "fetch from " + topicName, Place: abi.PlaceView, Topic: topicName, Stages: shape.StoredStages(fp.Stages)}
-	return r.loader.Try(ctx, spec)
+	return r.Loader.Try(ctx, spec)
 }
 
-func closeSources(sources []source) {
+func CloseSources(sources []source) {
 	for i := range sources {
 		sources[i].through.Release()
 	}
 }
 
 // ResolveOffset implements broker.Broker.ResolveOffset.
-func (r *reader) ResolveOffset(ctx context.Context, name string, number int32, spec OffsetSpec) (int64, error) {
+func (r *Reader) ResolveOffset(ctx context.Context, name string, number int32, spec OffsetSpec) (int64, error) {
 	t, _, err := r.Catalog.Source(name)
-	if r.fresh.MayKnow(ctx, &err, name) {
+	if r.Fresh.MayKnow(ctx, &err, name) {
 		t, _, err = r.Catalog.Source(name)
 	}
 	if err != nil {
@@ -120,23 +120,23 @@ func (r *reader) ResolveOffset(ctx context.Context, name string, number int32, s
 	if err != nil {
 		return 0, err
 	}
-	if spec.At == OffsetEarliest && !at.Here() && at.Replica != nil && !r.leaders.HasQuorum(at) {
-		return resolveHere(ctx, at, spec) // as the fetch will be answered here
+	if spec.At == OffsetEarliest && !at.Here() && at.Replica != nil && !r.Leaders.HasQuorum(at) {
+		return ResolveHere(ctx, at, spec) // as the fetch will be answered here
 	}
 	for !at.Here() {
 		m := peerapi.Resolve{Topic: name, Number: number, At: uint8(spec.At), TimeMs: wholeMs(spec.Time)}
 		var answer peerapi.Offset
-		if _, err := r.leaders.Ask(ctx, at, remote.Question{Call: peerapi.CallResolve, Message: &m, Repeatable: true}, &answer); !errors.Is(err, remote.ErrHere) {
+		if _, err := r.Leaders.Ask(ctx, at, remote.Question{Call: peerapi.CallResolve, Message: &m, Repeatable: true}, &answer); !errors.Is(err, remote.ErrHere) {
 			return answer.Offset, err
 		}
 	}
-	return resolveHere(ctx, at, spec)
+	return ResolveHere(ctx, at, spec)
 }
 
 // wholeMs is the first whole millisecond that is not before t: records know no smaller ones.
 func wholeMs(t time.Time) int64 { return t.Add(time.Millisecond - 1).UnixMilli() }
 
-func resolveHere(ctx context.Context, at *catalog.Place, spec OffsetSpec) (int64, error) {
+func ResolveHere(ctx context.Context, at *catalog.Place, spec OffsetSpec) (int64, error) {
 	p, err := at.ToRead()
 	if err != nil {
 		return 0, err
@@ -146,7 +146,7 @@ func resolveHere(ctx context.Context, at *catalog.Place, spec OffsetSpec) (int64
 		return p.Bounds().LogStart, nil
 	case OffsetLatest:
 		return p.Bounds().HighWatermark, nil
-	case offsetConfirmedEnd:
+	case OffsetConfirmedEnd:
 		if err := p.Confirm(); err != nil {
 			return 0, err
 		}

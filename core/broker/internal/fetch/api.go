@@ -1,4 +1,4 @@
-package broker
+package fetch
 
 import (
 	"time"
@@ -79,6 +79,6 @@ const (
 	OffsetLatest                   // high watermark
 	OffsetAtTime
 
-	// offsetConfirmedEnd is the high watermark of a leader that a majority has just confirmed: no other broker has more.
-	offsetConfirmedEnd
+	// OffsetConfirmedEnd is the high watermark of a leader that a majority has just confirmed: no other broker has more.
+	OffsetConfirmedEnd
 )
