@@ -98,6 +98,9 @@ var layers = map[string][]string{
 	"core/broker/internal/maintenance": brokerPart("request", "catalog", "remote", "disk", "reconcile"),
 	"core/broker/internal/produce":     brokerPart("shape", "request", "catalog", "remote", "reconcile"),
 	"core/broker/internal/fetch":       brokerPart("shape", "request", "catalog", "remote", "reconcile"),
+	"core/broker/internal/admin": brokerPart(
+		"shape", "request", "catalog", "remote", "disk", "reconcile", "produce",
+	),
 
 	// The state of work queues, and who runs them.
 	"core/queue":    {"core/errcode"},

@@ -3,6 +3,7 @@ package broker
 import (
 	"context"
 
+	"github.com/wasmill/wasmill/core/broker/internal/admin"
 	"github.com/wasmill/wasmill/core/broker/internal/fetch"
 	"github.com/wasmill/wasmill/core/broker/internal/produce"
 	"github.com/wasmill/wasmill/core/broker/internal/remote"
@@ -76,3 +77,15 @@ const (
 	OffsetLatest   = fetch.OffsetLatest   // high watermark
 	OffsetAtTime   = fetch.OffsetAtTime
 )
+
+// DryRunRequest runs a module on given records and changes nothing.
+type DryRunRequest = admin.DryRunRequest
+
+// DryRunResult is what would have happened.
+type DryRunResult = admin.DryRunResult
+
+// DryRunVerdict is what became of one record. Outputs are the records that it would become.
+type DryRunVerdict = admin.DryRunVerdict
+
+// DryRunOutput is a record that would be written.
+type DryRunOutput = admin.DryRunOutput

@@ -14,6 +14,7 @@ import (
 	"go.opentelemetry.io/otel/trace/noop"
 
 	"github.com/wasmill/wasmill/core/admission"
+	"github.com/wasmill/wasmill/core/broker/internal/admin"
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
 	"github.com/wasmill/wasmill/core/broker/internal/disk"
 	"github.com/wasmill/wasmill/core/broker/internal/fetch"
@@ -101,10 +102,10 @@ type Broker struct {
 	// The services.
 	writer       *produce.Writer
 	reader       *fetch.Reader
-	topics       *topicService
-	modules      *moduleService
-	transforms   *transformService
-	derivations  *derivationService
+	topics       *admin.Topics
+	modules      *admin.Modules
+	transforms   *admin.Transforms
+	derivations  *admin.Derivations
 	consumers    *groups
 	queues       *queues
 	transactions *transactions
@@ -115,7 +116,7 @@ type Broker struct {
 	dir        *datadir.Dir
 	space      *disk.Space
 	stable     *stable.Store
-	files      *moduleFiles
+	files      *admin.ModuleFiles
 	engine     *engine.Engine
 	loader     *transform.Loader
 	meta       *controller.Controller
@@ -131,7 +132,7 @@ type Broker struct {
 	// Background work.
 	reconciler  *reconcile.Reconciler
 	manager     *derive.Manager
-	settler     *settler
+	settler     *admin.Settler
 	maintenance *maintenance.Maintenance
 	compaction  *maintenance.Compaction
 	repairer    *maintenance.Repairer
@@ -166,7 +167,7 @@ func Open(ctx context.Context, o Options) (*Broker, error) {
 	b.tasks.Go(b.reconciler.WatchMetadata)
 	b.tasks.Go(b.maintenance.Run)
 	b.tasks.Go(b.compaction.Run)
-	b.tasks.Go(b.settler.run)
+	b.tasks.Go(b.settler.Run)
 	b.tasks.Go(func() { b.repairer.Run(b.ctx) })
 	for _, t := range b.internal {
 		b.tasks.Go(func() { t.run(b.ctx) })
@@ -233,7 +234,7 @@ func (b *Broker) openStores() (err error) {
 	if err != nil {
 		return err
 	}
-	b.files = &moduleFiles{Store: modules, peers: b.member.peers, others: b.member.directory.Others}
+	b.files = &admin.ModuleFiles{Store: modules, Peers: b.member.peers, Others: b.member.directory.Others}
 	o.Engine.CacheDir, o.Engine.FS, o.Engine.Logger, o.Engine.Observer = b.dir.CompileCache(), o.FS, b.logger, o.Observer
 	b.engine, err = engine.New(o.Engine)
 	return err

@@ -16,7 +16,7 @@ import (
 // the last of them derives.
 func TestManyVersionsAtOnce(t *testing.T) {
 	b := start(t, Options{})
-	b.derivations.derivationWait = time.Hour // however slow the machine is
+	b.derivations.DerivationWait = time.Hour // however slow the machine is
 	stages := pushCommands(t, b)
 	makeTopic(t, b, "source", 2)
 	makeTopic(t, b, "derived", 1)

@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/broker/internal/admin"
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
 	"github.com/wasmill/wasmill/core/broker/internal/maintenance"
 	"github.com/wasmill/wasmill/core/broker/internal/reconcile"
@@ -38,7 +39,7 @@ type clusterService struct {
 	catalog    *catalog.Catalog
 	fresh      *reconcile.Freshness
 	changes    *reconcile.Proposer
-	modules    *moduleService
+	modules    *admin.Modules
 	repairer   *maintenance.Repairer
 	succession *succession
 	mover      *reassign.Mover

@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"github.com/wasmill/wasmill/core/broker/internal/admin"
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
 	"github.com/wasmill/wasmill/core/broker/internal/fetch"
 	"github.com/wasmill/wasmill/core/broker/internal/maintenance"
@@ -72,12 +73,12 @@ func (b *Broker) composeReconciler(to produce.Destinations, shares *catalog.Gues
 		Self: string(b.id), Meta: b.meta, Space: b.space, MaxFiles: o.MaxFiles, Logger: b.logger, Lifetime: b.ctx,
 	}
 	b.ids = controller.NewProducerIDs(b.changes.Propose)
-	b.settler = newSettler(&settler{
-		propose: b.changes.Propose, every: o.MaintainEvery, logger: b.logger, lifetime: b.ctx,
+	b.settler = admin.NewSettler(&admin.Settler{
+		Propose: b.changes.Propose, Every: o.MaintainEvery, Logger: b.logger, Lifetime: b.ctx,
 	})
 	b.manager = derive.NewManager(derive.Options{
 		Topics: to, Loader: b.loader, Budget: shares.Part().Unpack, AtStart: b.meta.Image().Derivations(),
-		OnSettled: b.settler.notify, Route: to.Phases.Route, Halt: b.changes.HaltDerivation, Logger: b.logger,
+		OnSettled: b.settler.Notify, Route: to.Phases.Route, Halt: b.changes.HaltDerivation, Logger: b.logger,
 	})
 	b.opener = reconcile.NewOpener(&reconcile.Opener{
 		ID: b.id, FS: o.FS, Dir: b.dir, Stable: b.stable, Recycler: b.space.Recycler, Transport: b.member.transport,
@@ -112,24 +113,24 @@ func (b *Broker) composeMaintenance() {
 }
 
 func (b *Broker) composeAdmin(shares *catalog.GuestShares) {
-	b.topics = &topicService{
-		id: b.id, directory: b.member.directory, leaders: b.leaders, meta: b.meta, catalog: b.catalog,
-		fresh: b.fresh, changes: b.changes, writer: b.writer, logger: b.logger,
+	b.topics = &admin.Topics{
+		ID: b.id, Directory: b.member.directory, Leaders: b.leaders, Meta: b.meta, Catalog: b.catalog,
+		Fresh: b.fresh, Changes: b.changes, Writer: b.writer, Logger: b.logger,
 	}
-	b.modules = &moduleService{
-		id: b.id, meta: b.meta, catalog: b.catalog, reconciler: b.reconciler, changes: b.changes,
-		writer: b.writer, engine: b.engine, loader: b.loader, files: b.files, uploads: shares.Part(),
-		logger: b.logger, lifetime: b.ctx,
+	b.modules = &admin.Modules{
+		ID: b.id, Meta: b.meta, Catalog: b.catalog, Reconciler: b.reconciler, Changes: b.changes,
+		Writer: b.writer, Engine: b.engine, Loader: b.loader, Files: b.files, Uploads: shares.Part(),
+		Logger: b.logger, Lifetime: b.ctx,
 	}
-	b.transforms = &transformService{
-		peers: b.member.peers, meta: b.meta, catalog: b.catalog, fresh: b.fresh, changes: b.changes,
-		loader: b.loader,
+	b.transforms = &admin.Transforms{
+		Peers: b.member.peers, Meta: b.meta, Catalog: b.catalog, Fresh: b.fresh, Changes: b.changes,
+		Loader: b.loader,
 	}
-	b.derivations = &derivationService{
-		leaders: b.leaders, meta: b.meta, fresh: b.fresh, changes: b.changes, transforms: b.transforms,
-		manager: b.manager, derivationWait: derivationWait, lifetime: b.ctx,
+	b.derivations = &admin.Derivations{
+		Leaders: b.leaders, Meta: b.meta, Fresh: b.fresh, Changes: b.changes, Transforms: b.transforms,
+		Manager: b.manager, DerivationWait: admin.DerivationWait, Lifetime: b.ctx,
 	}
-	b.settler.settled = b.derivations.settled
+	b.settler.Settled = b.derivations.Settled
 }
 
 func (b *Broker) composeCoordination() {
@@ -175,5 +176,5 @@ func (b *Broker) answerPeers() {
 		derivations: b.manager, internal: b.internal, logger: b.logger,
 	}
 	a.listen(peers)
-	peers.Handle(remote.ServicePipeline, b.transforms.answerPipeline)
+	peers.Handle(remote.ServicePipeline, b.transforms.AnswerPipeline)
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/broker/internal/admin"
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
 	"github.com/wasmill/wasmill/core/broker/internal/remote"
 	"github.com/wasmill/wasmill/core/broker/internal/request"
@@ -119,7 +120,7 @@ func (c *coordinators[C, Q, A]) maintain(ctx context.Context, t *catalog.TopicSt
 			former.Unload()
 		}
 	}
-	if wanted := defaultReplication(c.meta.Image()); wanted > t.Meta.Replication && t.Places[0].Here() {
+	if wanted := admin.DefaultReplication(c.meta.Image()); wanted > t.Meta.Replication && t.Places[0].Here() {
 		if _, err := c.changes.Serve(ctx, metadata.AlterTopic{Name: c.topic, Replication: wanted}, c.topic); err != nil && ctx.Err() == nil {
 			c.logger.Warn("an internal topic does not get more replicas; retrying", "topic", c.topic, "replicas", wanted, "error", err)
 		}
@@ -138,7 +139,7 @@ func (c *coordinators[C, Q, A]) open(ctx context.Context) (*catalog.TopicState, 
 		}
 	}
 	keep, small := "-1", "1048576"
-	err = c.topics.createTopic(ctx, api.TopicSpec{Name: c.topic, Partitions: internalPartitions, Config: map[string]string{"retention.ms": keep, "segment.bytes": small}})
+	err = c.topics.Create(ctx, api.TopicSpec{Name: c.topic, Partitions: internalPartitions, Config: map[string]string{"retention.ms": keep, "segment.bytes": small}})
 	if err != nil && !errcode.Is(err, errcode.TopicAlreadyExists) {
 		return nil, err
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/wasmill/wasmill/core/admission"
 	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/broker/internal/admin"
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
 	"github.com/wasmill/wasmill/core/broker/internal/fetch"
 	"github.com/wasmill/wasmill/core/broker/internal/produce"
@@ -31,7 +32,7 @@ type host struct {
 	changes     *reconcile.Proposer
 	writer      *produce.Writer
 	reader      *fetch.Reader
-	topics      *topicService
+	topics      *admin.Topics
 	answers     *admission.Budget        // memory for responses
 	stateBudget *statebudget.Budget      // shared by all coordinators
 	internal    map[string]internalTopic // by name; each kind of coordinator adds its topic

@@ -99,7 +99,7 @@ func (svc *clusterService) AlterBroker(ctx context.Context, id string, change ap
 
 // RemoveBroker implements broker.Broker.RemoveBroker.
 func (svc *clusterService) RemoveBroker(ctx context.Context, id string) error {
-	if err := svc.modules.secureModules(ctx, id); err != nil {
+	if err := svc.modules.SecureModules(ctx, id); err != nil {
 		return err
 	}
 	_, err := svc.changes.Propose(ctx, metadata.RemoveBroker{ID: id})

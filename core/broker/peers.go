@@ -47,8 +47,8 @@ func (svc *clusterService) joinPeers() {
 		return
 	}
 	svc.repairer.Serve()
-	svc.modules.files.serve()
-	svc.tasks.Go(svc.modules.replicateModules)
+	svc.modules.Files.Serve()
+	svc.tasks.Go(svc.modules.ReplicateModules)
 	svc.member.node.Handle(remote.ServiceMetadata, func(ctx context.Context, _ raft.ServerID, entry []byte) ([]byte, error) {
 		return svc.meta.Serve(ctx, entry)
 	})

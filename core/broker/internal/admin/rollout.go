@@ -1,4 +1,4 @@
-package broker
+package admin
 
 import (
 	"context"
@@ -13,7 +13,7 @@ import (
 )
 
 // RollbackPipeline implements broker.Broker.RollbackPipeline.
-func (svc *transformService) RollbackPipeline(ctx context.Context, topicName string, version int, expected *uint64) (p *api.Pipeline, created bool, err error) {
+func (svc *Transforms) RollbackPipeline(ctx context.Context, topicName string, version int, expected *uint64) (p *api.Pipeline, created bool, err error) {
 	image, err := svc.newestWithTopic(ctx, topicName)
 	if err != nil {
 		return nil, false, err
@@ -66,7 +66,7 @@ func missingRevision(kept []metadata.Revision, version uint64) string {
 }
 
 // PromotePipeline implements broker.Broker.PromotePipeline.
-func (svc *transformService) PromotePipeline(ctx context.Context, topicName string, expected *uint64) (*api.Pipeline, error) {
+func (svc *Transforms) PromotePipeline(ctx context.Context, topicName string, expected *uint64) (*api.Pipeline, error) {
 	image, err := svc.newestWithTopic(ctx, topicName)
 	if err != nil {
 		return nil, err

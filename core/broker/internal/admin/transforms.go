@@ -1,4 +1,4 @@
-package broker
+package admin
 
 import (
 	"context"
@@ -6,6 +6,7 @@ import (
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
 	"github.com/wasmill/wasmill/core/broker/internal/reconcile"
+	"github.com/wasmill/wasmill/core/broker/internal/remote"
 	"github.com/wasmill/wasmill/core/broker/internal/shape"
 	"github.com/wasmill/wasmill/core/controller"
 	"github.com/wasmill/wasmill/core/errcode"
@@ -14,23 +15,23 @@ import (
 	"github.com/wasmill/wasmill/wasm/abi"
 )
 
-// transformService manages write pipelines and views.
-type transformService struct {
-	peers   Peers
-	meta    *controller.Controller
-	catalog *catalog.Catalog
-	fresh   *reconcile.Freshness
-	changes *reconcile.Proposer
-	loader  *transform.Loader
+// Transforms manages write pipelines and views.
+type Transforms struct {
+	Peers   remote.Peers
+	Meta    *controller.Controller
+	Catalog *catalog.Catalog
+	Fresh   *reconcile.Freshness
+	Changes *reconcile.Proposer
+	Loader  *transform.Loader
 }
 
 // SetPipeline implements broker.Broker.SetPipeline.
-func (svc *transformService) SetPipeline(ctx context.Context, topicName string, spec api.PipelineSpec, expected *uint64) (p *api.Pipeline, created bool, err error) {
+func (svc *Transforms) SetPipeline(ctx context.Context, topicName string, spec api.PipelineSpec, expected *uint64) (p *api.Pipeline, created bool, err error) {
 	stages, candidate := shape.StoredStages(spec.Stages), shape.StoredCandidate(spec.Candidate)
 	if err := svc.checkStages(ctx, catalog.WriteSpec(topicName, 0, stages, candidate)); err != nil {
 		return nil, false, err
 	}
-	r, err := svc.changes.Serve(ctx, metadata.SetPipeline{
+	r, err := svc.Changes.Serve(ctx, metadata.SetPipeline{
 		Topic: topicName, Stages: stages, Expected: expected, Retire: true, Candidate: candidate,
 	}, "")
 	return shape.Pipeline(r.Pipeline), r.Created, err
@@ -38,7 +39,7 @@ func (svc *transformService) SetPipeline(ctx context.Context, topicName string, 
 
 // checkStages compiles the stages of spec, whose topic must exist, without putting them to use. Stages that name no version are
 // pinned to the one that is checked, in place: a newer one may be pushed before they are proposed.
-func (svc *transformService) checkStages(ctx context.Context, spec transform.Spec) error {
+func (svc *Transforms) checkStages(ctx context.Context, spec transform.Spec) error {
 	image, err := svc.newestWithTopic(ctx, spec.Topic)
 	if err != nil {
 		return err
@@ -47,20 +48,20 @@ func (svc *transformService) checkStages(ctx context.Context, spec transform.Spe
 	if spec.Candidate != nil {
 		pinVersions(image, spec.Candidate.Stages)
 	}
-	return svc.loader.Check(ctx, spec)
+	return svc.Loader.Check(ctx, spec)
 }
 
 // newestWithTopic returns the newest metadata of the cluster, in which the topic must exist. A broker that has just started may
 // not know the topic yet, nor the versions of its pipeline and modules.
-func (svc *transformService) newestWithTopic(ctx context.Context, topicName string) (*metadata.Image, error) {
-	if err := svc.fresh.Refresh(ctx); err != nil {
+func (svc *Transforms) newestWithTopic(ctx context.Context, topicName string) (*metadata.Image, error) {
+	if err := svc.Fresh.Refresh(ctx); err != nil {
 		return nil, err
 	}
-	_, err := svc.catalog.Writable(topicName)
-	if svc.fresh.MayKnow(ctx, &err, topicName) {
-		_, err = svc.catalog.Writable(topicName)
+	_, err := svc.Catalog.Writable(topicName)
+	if svc.Fresh.MayKnow(ctx, &err, topicName) {
+		_, err = svc.Catalog.Writable(topicName)
 	}
-	return svc.meta.Image(), err
+	return svc.Meta.Image(), err
 }
 
 // pinVersions gives stages that name no version the newest one. Unknown modules are left to the check.
@@ -81,13 +82,13 @@ func loaded(p *transform.Pipeline) (problem string, failures []api.StageFailures
 }
 
 // DeletePipeline implements broker.Broker.DeletePipeline.
-func (svc *transformService) DeletePipeline(ctx context.Context, topicName string, expected *uint64) error {
-	_, err := svc.changes.Serve(ctx, metadata.DeletePipeline{Topic: topicName, Expected: expected, Retire: true}, "")
+func (svc *Transforms) DeletePipeline(ctx context.Context, topicName string, expected *uint64) error {
+	_, err := svc.Changes.Serve(ctx, metadata.DeletePipeline{Topic: topicName, Expected: expected, Retire: true}, "")
 	return err
 }
 
 // PutView implements broker.Broker.PutView.
-func (svc *transformService) PutView(ctx context.Context, name string, spec api.ViewSpec, expected *uint64) (v *api.View, created bool, err error) {
+func (svc *Transforms) PutView(ctx context.Context, name string, spec api.ViewSpec, expected *uint64) (v *api.View, created bool, err error) {
 	if err := catalog.RefuseInternal(name); err != nil {
 		return nil, false, err
 	}
@@ -95,33 +96,33 @@ func (svc *transformService) PutView(ctx context.Context, name string, spec api.
 	if err := svc.checkStages(ctx, transform.Spec{Name: spec.Topic, Place: abi.PlaceView, Topic: spec.Topic, Output: name, Stages: stages}); err != nil {
 		return nil, false, err
 	}
-	r, err := svc.changes.Serve(ctx, metadata.PutView{Name: name, Topic: spec.Topic, Stages: stages, Expected: expected}, "")
+	r, err := svc.Changes.Serve(ctx, metadata.PutView{Name: name, Topic: spec.Topic, Stages: stages, Expected: expected}, "")
 	return shape.View(r.View), r.Created, err
 }
 
 // Views implements broker.Broker.Views.
-func (svc *transformService) Views(context.Context) ([]api.View, error) {
-	return shape.List(svc.meta.Image().Views(), svc.describeView), nil
+func (svc *Transforms) Views(context.Context) ([]api.View, error) {
+	return shape.List(svc.Meta.Image().Views(), svc.describeView), nil
 }
 
 // View implements broker.Broker.View.
-func (svc *transformService) View(_ context.Context, name string) (*api.View, error) {
-	if v := svc.meta.Image().View(name); v != nil {
+func (svc *Transforms) View(_ context.Context, name string) (*api.View, error) {
+	if v := svc.Meta.Image().View(name); v != nil {
 		return svc.describeView(v), nil
 	}
 	return nil, errcode.New(errcode.UnknownView, "there is no view %q; GET /v1/views lists them", name)
 }
 
-func (svc *transformService) describeView(m *metadata.View) *api.View {
+func (svc *Transforms) describeView(m *metadata.View) *api.View {
 	info := shape.View(m)
-	if v := svc.catalog.Table().Views.Get(m.Name); v != nil {
+	if v := svc.Catalog.Table().Views.Get(m.Name); v != nil {
 		info.Error, info.Failures, info.Stats = loaded(v.Read)
 	}
 	return info
 }
 
 // DeleteView implements broker.Broker.DeleteView.
-func (svc *transformService) DeleteView(ctx context.Context, name string, expected *uint64) error {
-	_, err := svc.changes.Serve(ctx, metadata.DeleteView{Name: name, Expected: expected}, "")
+func (svc *Transforms) DeleteView(ctx context.Context, name string, expected *uint64) error {
+	_, err := svc.Changes.Serve(ctx, metadata.DeleteView{Name: name, Expected: expected}, "")
 	return err
 }

@@ -1,4 +1,4 @@
-package broker
+package admin
 
 import (
 	"context"
@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/broker/internal/request"
 	"github.com/wasmill/wasmill/core/broker/internal/shape"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/record"
@@ -23,7 +24,7 @@ var dryRunPlaces = map[string]abi.Place{
 }
 
 // DryRun implements broker.Broker.DryRun.
-func (svc *moduleService) DryRun(ctx context.Context, name string, version int, req DryRunRequest) (*DryRunResult, error) {
+func (svc *Modules) DryRun(ctx context.Context, name string, version int, req DryRunRequest) (*DryRunResult, error) {
 	m, err := svc.Module(ctx, name, version)
 	if err != nil {
 		return nil, err
@@ -39,7 +40,7 @@ func (svc *moduleService) DryRun(ctx context.Context, name string, version int, 
 	stages := shape.StoredStages([]api.Stage{
 		{Module: name, Version: m.Version, Config: req.Config, OnError: req.OnError, DeadLetterTopic: req.DeadLetterTopic, Limits: req.Limits},
 	})
-	trial, err := svc.loader.Try(ctx, transform.Spec{Name: "dry-run of " + name, Place: place, Topic: req.Topic, Output: own, Trial: true, Stages: stages})
+	trial, err := svc.Loader.Try(ctx, transform.Spec{Name: "dry-run of " + name, Place: place, Topic: req.Topic, Output: own, Trial: true, Stages: stages})
 	if err != nil {
 		return nil, err
 	}
@@ -67,11 +68,11 @@ func (svc *moduleService) DryRun(ctx context.Context, name string, version int, 
 
 // leaveTrial refuses what could not be stored in use: the module fails on those records here too. own is the topic of records that
 // no action sends elsewhere. A topic that there is not takes everything.
-func (svc *moduleService) leaveTrial(own string, place abi.Place) func(*pipeline.Leaving) error {
+func (svc *Modules) leaveTrial(own string, place abi.Place) func(*pipeline.Leaving) error {
 	if place == abi.PlaceView {
 		return transform.RefuseRoute
 	}
-	outputs := transform.NewOutputs(svc.writer.Destinations, nil)
+	outputs := transform.NewOutputs(svc.Writer.Destinations, nil)
 	to, missing := outputs.Topic(own)
 	return func(l *pipeline.Leaving) error {
 		switch {
@@ -84,13 +85,13 @@ func (svc *moduleService) leaveTrial(own string, place abi.Place) func(*pipeline
 	}
 }
 
-func (svc *moduleService) isMissing(topicName string) bool {
-	_, err := svc.catalog.Writable(topicName)
+func (svc *Modules) isMissing(topicName string) bool {
+	_, err := svc.Catalog.Writable(topicName)
 	return errcode.Is(err, errcode.UnknownTopicOrPartition)
 }
 
 // missingTopics are those of routed records that there are not.
-func (svc *moduleService) missingTopics(routed []pipeline.Emitted) []string {
+func (svc *Modules) missingTopics(routed []pipeline.Emitted) []string {
 	var missing []string
 	for _, e := range routed {
 		if svc.isMissing(e.Topic) && !slices.Contains(missing, e.Topic) {
@@ -128,7 +129,7 @@ func dryRunVerdicts(result *pipeline.Result, topicName string, place abi.Place) 
 			continue // a view shows one record for each of its topic
 		}
 		v := &verdicts[e.Source]
-		v.Outputs = append(v.Outputs, DryRunOutput{Topic: topicName, Partition: AnyPartition, Record: cloneRecord(*e.Record)})
+		v.Outputs = append(v.Outputs, DryRunOutput{Topic: topicName, Partition: request.AnyPartition, Record: cloneRecord(*e.Record)})
 	}
 	for _, e := range result.Routed {
 		v := &verdicts[e.Source]

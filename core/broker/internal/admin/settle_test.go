@@ -1,4 +1,4 @@
-package broker
+package admin
 
 import (
 	"context"
@@ -16,10 +16,10 @@ func TestSettlerTriesAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		attempts, settled := 0, []metadata.SettleDerivation{{ID: 7, Version: 2}}
-		s := &settler{
-			due: make(chan struct{}, 1), every: time.Minute, logger: slog.New(slog.DiscardHandler), lifetime: ctx,
-			settled: func() []metadata.SettleDerivation { return settled },
-			propose: func(_ context.Context, c metadata.Command) (metadata.Result, error) {
+		s := &Settler{
+			due: make(chan struct{}, 1), Every: time.Minute, Logger: slog.New(slog.DiscardHandler), Lifetime: ctx,
+			Settled: func() []metadata.SettleDerivation { return settled },
+			Propose: func(_ context.Context, c metadata.Command) (metadata.Result, error) {
 				if attempts++; attempts < 3 {
 					return metadata.Result{}, errors.New("the disk is full")
 				}
@@ -30,11 +30,11 @@ func TestSettlerTriesAgain(t *testing.T) {
 				return metadata.Result{}, nil
 			},
 		}
-		s.notify()
+		s.Notify()
 		ended := make(chan struct{})
 		go func() {
 			defer close(ended)
-			s.run()
+			s.Run()
 		}()
 		time.Sleep(time.Hour) // of the bubble: no time passes
 		cancel()

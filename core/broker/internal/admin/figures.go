@@ -1,4 +1,4 @@
-package broker
+package admin
 
 import (
 	"cmp"
@@ -19,19 +19,19 @@ import (
 // of comparing its candidate; who asks gets the sums.
 
 // Pipeline implements broker.Broker.Pipeline.
-func (svc *transformService) Pipeline(ctx context.Context, topicName string) (*api.Pipeline, error) {
+func (svc *Transforms) Pipeline(ctx context.Context, topicName string) (*api.Pipeline, error) {
 	p, err := svc.pipelineHere(topicName)
-	if err != nil || svc.peers == nil {
+	if err != nil || svc.Peers == nil {
 		return p, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, progressWait)
 	defer cancel()
 	var mu sync.Mutex // covers p
 	var wait sync.WaitGroup
-	for _, id := range svc.fresh.Others() {
+	for _, id := range svc.Fresh.Others() {
 		wait.Go(func() {
 			var other api.Pipeline
-			answer, err := svc.peers.Call(ctx, id, remote.ServicePipeline, []byte(topicName))
+			answer, err := svc.Peers.Call(ctx, id, remote.ServicePipeline, []byte(topicName))
 			if err != nil || json.Unmarshal(answer, &other) != nil {
 				return // it counts when it answers again
 			}
@@ -47,12 +47,12 @@ func (svc *transformService) Pipeline(ctx context.Context, topicName string) (*a
 }
 
 // pipelineHere describes a topic's write pipeline, and what it did at this broker.
-func (svc *transformService) pipelineHere(topicName string) (*api.Pipeline, error) {
-	t, err := svc.catalog.Writable(topicName)
+func (svc *Transforms) pipelineHere(topicName string) (*api.Pipeline, error) {
+	t, err := svc.Catalog.Writable(topicName)
 	if err != nil {
 		return nil, err
 	}
-	m := svc.meta.Image().Pipeline(topicName)
+	m := svc.Meta.Image().Pipeline(topicName)
 	if m == nil {
 		return nil, errcode.New(errcode.NotFound, "topic %q has no write pipeline; set one with PUT /v1/topics/%s/pipeline", topicName, topicName)
 	}
@@ -64,8 +64,8 @@ func (svc *transformService) pipelineHere(topicName string) (*api.Pipeline, erro
 	return p, nil
 }
 
-// answerPipeline is pipelineHere for another broker.
-func (svc *transformService) answerPipeline(_ context.Context, _ raft.ServerID, topicName []byte) ([]byte, error) {
+// AnswerPipeline is pipelineHere for another broker.
+func (svc *Transforms) AnswerPipeline(_ context.Context, _ raft.ServerID, topicName []byte) ([]byte, error) {
 	p, err := svc.pipelineHere(string(topicName))
 	if err != nil {
 		return nil, err

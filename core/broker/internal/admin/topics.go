@@ -1,4 +1,4 @@
-package broker
+package admin
 
 import (
 	"cmp"
@@ -24,35 +24,35 @@ import (
 	"github.com/wasmill/wasmill/core/rollout"
 )
 
-// topicService creates, changes and describes topics.
-type topicService struct {
-	id        raft.ServerID
-	directory *remote.Directory
-	leaders   *remote.Leaders
-	meta      *controller.Controller
-	catalog   *catalog.Catalog
-	fresh     *reconcile.Freshness
-	changes   *reconcile.Proposer
-	writer    *produce.Writer
-	logger    *slog.Logger
+// Topics creates, changes and describes topics.
+type Topics struct {
+	ID        raft.ServerID
+	Directory *remote.Directory
+	Leaders   *remote.Leaders
+	Meta      *controller.Controller
+	Catalog   *catalog.Catalog
+	Fresh     *reconcile.Freshness
+	Changes   *reconcile.Proposer
+	Writer    *produce.Writer
+	Logger    *slog.Logger
 }
 
 // CreateTopic implements broker.Broker.CreateTopic.
-func (svc *topicService) CreateTopic(ctx context.Context, spec api.TopicSpec) (*api.Topic, error) {
+func (svc *Topics) CreateTopic(ctx context.Context, spec api.TopicSpec) (*api.Topic, error) {
 	if err := catalog.RefuseInternal(spec.Name); err != nil {
 		return nil, err
 	}
-	if err := svc.createTopic(ctx, spec); err != nil {
+	if err := svc.Create(ctx, spec); err != nil {
 		return nil, err
 	}
 	return svc.Topic(ctx, spec.Name)
 }
 
-func (svc *topicService) createTopic(ctx context.Context, spec api.TopicSpec) error {
+func (svc *Topics) Create(ctx context.Context, spec api.TopicSpec) error {
 	return svc.place(ctx, spec.Name, func(image *metadata.Image, unreachable []string) (metadata.Command, [][]string) {
 		c := metadata.CreateTopic{Name: spec.Name, Partitions: spec.Partitions, Replication: spec.Replication, Config: spec.Config}
 		if c.Replication == 0 {
-			c.Replication = defaultReplication(image)
+			c.Replication = DefaultReplication(image)
 		}
 		c.Replicas = placement.Places(image, unreachable, nil, max(c.Partitions, 1), c.Replication)
 		return c, c.Replicas
@@ -60,7 +60,7 @@ func (svc *topicService) createTopic(ctx context.Context, spec api.TopicSpec) er
 }
 
 // AlterTopic implements broker.Broker.AlterTopic.
-func (svc *topicService) AlterTopic(ctx context.Context, name string, change api.TopicChange) (*api.Topic, error) {
+func (svc *Topics) AlterTopic(ctx context.Context, name string, change api.TopicChange) (*api.Topic, error) {
 	if err := catalog.RefuseInternal(name); err != nil {
 		return nil, err
 	}
@@ -79,17 +79,17 @@ func (svc *topicService) AlterTopic(ctx context.Context, name string, change api
 
 // place changes the metadata by a command that names brokers for replicas. It is made again when one of them has left
 // meanwhile. Brokers that cannot be reached are named only when the others do not suffice, which is logged.
-func (svc *topicService) place(ctx context.Context, topic string, command func(image *metadata.Image, unreachable []string) (metadata.Command, [][]string)) error {
+func (svc *Topics) place(ctx context.Context, topic string, command func(image *metadata.Image, unreachable []string) (metadata.Command, [][]string)) error {
 	for tries := 1; ; tries++ {
-		unreachable := svc.directory.UnreachableNow()
-		c, replicas := command(svc.meta.Image(), unreachable)
-		_, err := svc.changes.Serve(ctx, c, topic)
+		unreachable := svc.Directory.UnreachableNow()
+		c, replicas := command(svc.Meta.Image(), unreachable)
+		_, err := svc.Changes.Serve(ctx, c, topic)
 		if tries < maxPlacements && errcode.Is(err, errcode.InvalidReplicaAssignment) {
 			continue
 		}
 		missing := slices.DeleteFunc(unreachable, func(id string) bool { return !slices.Contains(slices.Concat(replicas...), id) })
 		if err == nil && len(missing) > 0 {
-			svc.logger.Warn("a topic has replicas on brokers that cannot be reached, as the others do not suffice", "topic", topic, "brokers", missing)
+			svc.Logger.Warn("a topic has replicas on brokers that cannot be reached, as the others do not suffice", "topic", topic, "brokers", missing)
 		}
 		return err
 	}
@@ -101,8 +101,8 @@ const (
 	usualReplication = 3
 )
 
-// defaultReplication is the replication factor of topics that are made without one.
-func defaultReplication(image *metadata.Image) int16 {
+// DefaultReplication is the replication factor of topics that are made without one.
+func DefaultReplication(image *metadata.Image) int16 {
 	available := 0
 	for _, b := range image.Brokers() {
 		if !b.Draining {
@@ -116,36 +116,36 @@ func defaultReplication(image *metadata.Image) int16 {
 }
 
 // DeleteTopic implements broker.Broker.DeleteTopic.
-func (svc *topicService) DeleteTopic(ctx context.Context, name string) error {
+func (svc *Topics) DeleteTopic(ctx context.Context, name string) error {
 	if err := catalog.RefuseInternal(name); err != nil {
 		return err
 	}
-	_, err := svc.changes.Serve(ctx, metadata.DeleteTopic{Name: name}, name)
+	_, err := svc.Changes.Serve(ctx, metadata.DeleteTopic{Name: name}, name)
 	return err
 }
 
 // DeleteRecords implements broker.Broker.DeleteRecords.
-func (svc *topicService) DeleteRecords(ctx context.Context, name string, number int32, before int64) (int64, error) {
-	t, err := svc.catalog.Writable(name)
+func (svc *Topics) DeleteRecords(ctx context.Context, name string, number int32, before int64) (int64, error) {
+	t, err := svc.Catalog.Writable(name)
 	if err != nil {
 		return 0, err
 	}
-	d, err := svc.writer.Find(t.Routing(), number)
+	d, err := svc.Writer.Find(t.Routing(), number)
 	if err != nil {
 		return 0, err
 	}
 	start, err := d.DeleteRecords(ctx, before)
 	if err == nil {
-		request.LogCall(ctx, svc.logger, "records deleted", "topic", name, "partition", number, "log_start_offset", start)
+		request.LogCall(ctx, svc.Logger, "records deleted", "topic", name, "partition", number, "log_start_offset", start)
 	}
 	return start, err
 }
 
 // Topics implements broker.Broker.Topics.
-func (svc *topicService) Topics(ctx context.Context) ([]api.Topic, error) {
+func (svc *Topics) Topics(ctx context.Context) ([]api.Topic, error) {
 	elsewhere := svc.measureElsewhere(ctx)
-	tab, infos := svc.catalog.Table(), []api.Topic{}
-	for _, m := range svc.meta.Image().Topics() {
+	tab, infos := svc.Catalog.Table(), []api.Topic{}
+	for _, m := range svc.Meta.Image().Topics() {
 		topic := tab.Topics.Get(m.Name)
 		if topic == nil || catalog.KeptIn(m.Name) != "" {
 			continue
@@ -173,8 +173,8 @@ type partitionID struct {
 
 // measureElsewhere asks the other brokers how much there is in the partitions that they lead. What is not told in time is
 // missing.
-func (svc *topicService) measureElsewhere(ctx context.Context) map[partitionID]peerapi.MeasuredPartition {
-	if svc.leaders.Peers == nil {
+func (svc *Topics) measureElsewhere(ctx context.Context) map[partitionID]peerapi.MeasuredPartition {
+	if svc.Leaders.Peers == nil {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, describeWait)
@@ -182,10 +182,10 @@ func (svc *topicService) measureElsewhere(ctx context.Context) map[partitionID]p
 	var wait sync.WaitGroup
 	var mu sync.Mutex // covers all
 	all := map[partitionID]peerapi.MeasuredPartition{}
-	for _, other := range svc.fresh.Others() {
+	for _, other := range svc.Fresh.Others() {
 		wait.Go(func() {
 			var answer peerapi.Measured
-			if _, err := svc.leaders.Call(ctx, other, remote.Question{Call: peerapi.CallMeasure, Message: &peerapi.Measure{}}, &answer); err != nil {
+			if _, err := svc.Leaders.Call(ctx, other, remote.Question{Call: peerapi.CallMeasure, Message: &peerapi.Measure{}}, &answer); err != nil {
 				return
 			}
 			mu.Lock()
@@ -200,10 +200,10 @@ func (svc *topicService) measureElsewhere(ctx context.Context) map[partitionID]p
 }
 
 // Topic implements broker.Broker.Topic.
-func (svc *topicService) Topic(ctx context.Context, name string) (*api.Topic, error) {
-	t, v, err := svc.catalog.Source(name)
-	if svc.fresh.MayKnow(ctx, &err, name) {
-		t, v, err = svc.catalog.Source(name)
+func (svc *Topics) Topic(ctx context.Context, name string) (*api.Topic, error) {
+	t, v, err := svc.Catalog.Source(name)
+	if svc.Fresh.MayKnow(ctx, &err, name) {
+		t, v, err = svc.Catalog.Source(name)
 	}
 	if err != nil {
 		return nil, err
@@ -213,7 +213,7 @@ func (svc *topicService) Topic(ctx context.Context, name string) (*api.Topic, er
 		info.Name, info.ViewOf, info.PipelineVersion = name, t.Name, v.Meta.Version
 	}
 	for i := range t.Places {
-		info.State = append(info.State, t.Places[i].Describe(int32(i), svc.id))
+		info.State = append(info.State, t.Places[i].Describe(int32(i), svc.ID))
 	}
 	svc.askStates(ctx, t, info.State)
 	for _, s := range info.State {
@@ -227,8 +227,8 @@ func (svc *topicService) Topic(ctx context.Context, name string) (*api.Topic, er
 const describeWait = 2 * time.Second
 
 // askStates replaces the states of partitions that other brokers lead by what those say.
-func (svc *topicService) askStates(ctx context.Context, t *catalog.TopicState, states []api.PartitionState) {
-	if svc.leaders.Peers == nil {
+func (svc *Topics) askStates(ctx context.Context, t *catalog.TopicState, states []api.PartitionState) {
+	if svc.Leaders.Peers == nil {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, describeWait)
@@ -246,7 +246,7 @@ func (svc *topicService) askStates(ctx context.Context, t *catalog.TopicState, s
 		wait.Go(func() {
 			m := peerapi.Describe{Partition: peerapi.Partition{TopicID: uint64(t.ID), Topic: t.Name}}
 			var answer peerapi.Described
-			if _, err := svc.leaders.Call(ctx, to, remote.Question{Call: peerapi.CallDescribe, Message: &m}, &answer); err != nil {
+			if _, err := svc.Leaders.Call(ctx, to, remote.Question{Call: peerapi.CallDescribe, Message: &m}, &answer); err != nil {
 				return
 			}
 			mu.Lock()
@@ -262,19 +262,19 @@ func (svc *topicService) askStates(ctx context.Context, t *catalog.TopicState, s
 }
 
 // EachPartition implements broker.Broker.EachPartition.
-func (svc *topicService) EachPartition(visit func(topic string, state api.PartitionState)) {
-	for t := range svc.catalog.States {
+func (svc *Topics) EachPartition(visit func(topic string, state api.PartitionState)) {
+	for t := range svc.Catalog.States {
 		for i := range t.Places {
 			if at := &t.Places[i]; !at.Away() {
-				visit(t.Name, at.Describe(int32(i), svc.id))
+				visit(t.Name, at.Describe(int32(i), svc.ID))
 			}
 		}
 	}
 }
 
 // EachComparison implements broker.Broker.EachComparison.
-func (svc *topicService) EachComparison(visit func(topic string, found rollout.Comparison)) {
-	for t := range svc.catalog.States {
+func (svc *Topics) EachComparison(visit func(topic string, found rollout.Comparison)) {
+	for t := range svc.Catalog.States {
 		if r := t.Write.Current().Rollout(); r != nil {
 			if found := r.Status().Comparison; found != nil {
 				visit(t.Name, *found)
@@ -284,7 +284,7 @@ func (svc *topicService) EachComparison(visit func(topic string, found rollout.C
 }
 
 // Knows implements broker.Broker.Knows.
-func (svc *topicService) Knows(name string) bool {
-	image := svc.meta.Image()
+func (svc *Topics) Knows(name string) bool {
+	image := svc.Meta.Image()
 	return image.Topic(name) != nil || image.View(name) != nil
 }

@@ -1,4 +1,4 @@
-package broker
+package admin
 
 import (
 	"context"
@@ -23,23 +23,23 @@ const (
 	moduleTimeout = 10 * time.Second
 )
 
-// moduleFiles are the modules of the cluster. Every broker has all of them: one that is uploaded is given to the others
+// ModuleFiles are the modules of the cluster. Every broker has all of them: one that is uploaded is given to the others
 // before it gets a version, and what a broker lacks, as it is new or was away, it fetches from them.
-type moduleFiles struct {
+type ModuleFiles struct {
 	*store.Store
-	peers  Peers // nil for a broker that is alone
-	others func() []raft.ServerID
+	Peers  remote.Peers // nil for a broker that is alone
+	Others func() []raft.ServerID
 }
 
 // Get implements pipeline.ModuleSource. A module that is missing here, or damaged, comes from another broker.
-func (m *moduleFiles) Get(ctx context.Context, hash string) ([]byte, error) {
+func (m *ModuleFiles) Get(ctx context.Context, hash string) ([]byte, error) {
 	wasm, err := m.Store.Get(ctx, hash)
 	if err == nil || !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, store.ErrDamaged) {
 		return wasm, err
 	}
-	for _, id := range m.others() {
+	for _, id := range m.Others() {
 		ctx, cancel := context.WithTimeout(ctx, moduleTimeout)
-		wasm, askErr := m.peers.Call(ctx, id, remote.ServiceGetModule, []byte(hash))
+		wasm, askErr := m.Peers.Call(ctx, id, remote.ServiceGetModule, []byte(hash))
 		cancel()
 		if askErr != nil {
 			err = errors.Join(err, fmt.Errorf("ask broker %s for it: %w", id, askErr))
@@ -66,33 +66,33 @@ func eachModule(image *metadata.Image, do func(hash string) error) error {
 	return errors.Join(errs...)
 }
 
-// replicateModules fetches the modules that this broker lacks, until it closes. Nothing else would fetch a version that no
+// ReplicateModules fetches the modules that this broker lacks, until it closes. Nothing else would fetch a version that no
 // pipeline uses, which would be lost with the brokers that were there at its upload.
-func (svc *moduleService) replicateModules() {
-	for image := svc.meta.Image(); svc.lifetime.Err() == nil; image = svc.meta.Image() {
+func (svc *Modules) ReplicateModules() {
+	for image := svc.Meta.Image(); svc.Lifetime.Err() == nil; image = svc.Meta.Image() {
 		err := eachModule(image, func(hash string) (err error) {
-			if len(image.Brokers()) > 1 && !svc.files.Has(hash) {
-				_, err = svc.files.Get(svc.lifetime, hash)
+			if len(image.Brokers()) > 1 && !svc.Files.Has(hash) {
+				_, err = svc.Files.Get(svc.Lifetime, hash)
 			}
 			return err
 		})
-		if err != nil && svc.lifetime.Err() == nil {
-			svc.logger.Warn("modules cannot be fetched from other brokers; retrying", "error", err)
-			request.Rest(svc.lifetime, moduleTimeout)
+		if err != nil && svc.Lifetime.Err() == nil {
+			svc.Logger.Warn("modules cannot be fetched from other brokers; retrying", "error", err)
+			request.Rest(svc.Lifetime, moduleTimeout)
 			continue
 		}
-		_, _, _ = svc.meta.WaitChange(svc.lifetime, image) // an error is the broker's end
+		_, _, _ = svc.Meta.WaitChange(svc.Lifetime, image) // an error is the broker's end
 	}
 }
 
-// secureModules makes sure that a broker other than the leaving one has each module.
-func (svc *moduleService) secureModules(ctx context.Context, leaving string) error {
-	err := eachModule(svc.meta.Image(), func(hash string) error {
-		wasm, err := svc.files.Get(ctx, hash)
-		if err != nil || leaving != string(svc.id) {
+// SecureModules makes sure that a broker other than the leaving one has each module.
+func (svc *Modules) SecureModules(ctx context.Context, leaving string) error {
+	err := eachModule(svc.Meta.Image(), func(hash string) error {
+		wasm, err := svc.Files.Get(ctx, hash)
+		if err != nil || leaving != string(svc.ID) {
 			return err
 		}
-		return svc.files.share(ctx, hash, wasm)
+		return svc.Files.share(ctx, hash, wasm)
 	})
 	if err != nil {
 		return errcode.New(errcode.BrokerInUse,
@@ -102,7 +102,7 @@ func (svc *moduleService) secureModules(ctx context.Context, leaving string) err
 }
 
 // keep stores a module that another broker has sent.
-func (m *moduleFiles) keep(hash string, wasm []byte) error {
+func (m *ModuleFiles) keep(hash string, wasm []byte) error {
 	return m.Add(wasm, func(is string) error {
 		if is != hash {
 			return fmt.Errorf("module %s: another broker has sent module %s in its place: %w", hash, is, store.ErrDamaged)
@@ -113,8 +113,8 @@ func (m *moduleFiles) keep(hash string, wasm []byte) error {
 
 // share gives a module to the other brokers. It fails unless more than half of all brokers have it then: a version that
 // exists must not be lost with one of them.
-func (m *moduleFiles) share(ctx context.Context, hash string, wasm []byte) error {
-	others := m.others()
+func (m *ModuleFiles) share(ctx context.Context, hash string, wasm []byte) error {
+	others := m.Others()
 	if len(others) == 0 {
 		return nil
 	}
@@ -125,7 +125,7 @@ func (m *moduleFiles) share(ctx context.Context, hash string, wasm []byte) error
 	var g errgroup.Group
 	for i, id := range others {
 		g.Go(func() error {
-			if _, errs[i] = m.peers.Call(ctx, id, remote.ServicePutModule, payload); errs[i] != nil {
+			if _, errs[i] = m.Peers.Call(ctx, id, remote.ServicePutModule, payload); errs[i] != nil {
 				errs[i] = fmt.Errorf("broker %s: %w", id, errs[i])
 			}
 			return nil
@@ -145,12 +145,12 @@ func (m *moduleFiles) share(ctx context.Context, hash string, wasm []byte) error
 		have, len(others)+1, errors.Join(errs...))
 }
 
-// serve answers the other brokers.
-func (m *moduleFiles) serve() {
-	m.peers.Handle(remote.ServiceGetModule, func(ctx context.Context, _ raft.ServerID, hash []byte) ([]byte, error) {
+// Serve answers the other brokers.
+func (m *ModuleFiles) Serve() {
+	m.Peers.Handle(remote.ServiceGetModule, func(ctx context.Context, _ raft.ServerID, hash []byte) ([]byte, error) {
 		return m.Store.Get(ctx, string(hash))
 	})
-	m.peers.Handle(remote.ServicePutModule, func(_ context.Context, _ raft.ServerID, payload []byte) ([]byte, error) {
+	m.Peers.Handle(remote.ServicePutModule, func(_ context.Context, _ raft.ServerID, payload []byte) ([]byte, error) {
 		if len(payload) < hashLength {
 			return nil, errcode.New(errcode.InvalidRequest, "a module from another broker has %d bytes", len(payload))
 		}

@@ -1,4 +1,4 @@
-package broker
+package admin
 
 import (
 	"context"
@@ -17,26 +17,26 @@ import (
 	"github.com/wasmill/wasmill/wasm/abi"
 )
 
-// derivationService manages derivations and reports their progress.
-type derivationService struct {
-	leaders        *remote.Leaders
-	meta           *controller.Controller
-	fresh          *reconcile.Freshness
-	changes        *reconcile.Proposer
-	transforms     *transformService
-	manager        *derive.Manager
-	derivationWait time.Duration   // the constant, but in tests
-	lifetime       context.Context // of the broker
+// Derivations manages derivations and reports their progress.
+type Derivations struct {
+	Leaders        *remote.Leaders
+	Meta           *controller.Controller
+	Fresh          *reconcile.Freshness
+	Changes        *reconcile.Proposer
+	Transforms     *Transforms
+	Manager        *derive.Manager
+	DerivationWait time.Duration   // the constant, but in tests
+	Lifetime       context.Context // of the broker
 }
 
 // PutDerivation implements broker.Broker.PutDerivation.
-func (svc *derivationService) PutDerivation(ctx context.Context, name string, spec api.DerivationSpec, expected *uint64) (d *api.Derivation, created bool, err error) {
+func (svc *Derivations) PutDerivation(ctx context.Context, name string, spec api.DerivationSpec, expected *uint64) (d *api.Derivation, created bool, err error) {
 	if err := catalog.RefuseInternal(spec.Output); err != nil {
 		return nil, false, err
 	}
 	stages := shape.StoredStages(spec.Stages)
 	trial := transform.Spec{Name: spec.Topic, Place: abi.PlaceDerivation, Topic: spec.Topic, Output: spec.Output, Stages: stages}
-	if err := svc.transforms.checkStages(ctx, trial); err != nil {
+	if err := svc.Transforms.checkStages(ctx, trial); err != nil {
 		return nil, false, err
 	}
 	command := metadata.PutDerivation{
@@ -61,8 +61,8 @@ func (svc *derivationService) PutDerivation(ctx context.Context, name string, sp
 }
 
 // AlterDerivation implements broker.Broker.AlterDerivation.
-func (svc *derivationService) AlterDerivation(ctx context.Context, name string, change api.DerivationChange, expected *uint64) (*api.Derivation, error) {
-	r, err := svc.changes.Serve(ctx, metadata.AlterDerivation{
+func (svc *Derivations) AlterDerivation(ctx context.Context, name string, change api.DerivationChange, expected *uint64) (*api.Derivation, error) {
+	r, err := svc.Changes.Serve(ctx, metadata.AlterDerivation{
 		Name: name, Paused: change.Paused, StartFrom: change.StartFrom, Expected: expected,
 	}, "")
 	if err != nil {
@@ -76,18 +76,18 @@ func (svc *derivationService) AlterDerivation(ctx context.Context, name string, 
 	return svc.Derivation(ctx, name)
 }
 
-// derivationWait is how long PutDerivation waits until a derivation takes another version, and then until it is saved
+// DerivationWait is how long PutDerivation waits until a derivation takes another version, and then until it is saved
 // where that begins.
-const derivationWait = 10 * time.Second
+const DerivationWait = 10 * time.Second
 
 // proposeDerivation makes a derivation, or replaces it. One that has not finished its last versions takes another when it
 // has finished some, which is in a moment, unless something keeps it: then the error is DERIVATION_BUSY.
-func (svc *derivationService) proposeDerivation(ctx context.Context, c metadata.PutDerivation) (metadata.Result, error) {
-	wait, cancel := context.WithTimeout(ctx, svc.derivationWait)
+func (svc *Derivations) proposeDerivation(ctx context.Context, c metadata.PutDerivation) (metadata.Result, error) {
+	wait, cancel := context.WithTimeout(ctx, svc.DerivationWait)
 	defer cancel()
-	defer context.AfterFunc(svc.lifetime, cancel)()
+	defer context.AfterFunc(svc.Lifetime, cancel)()
 	for {
-		r, err := svc.changes.Serve(ctx, c, "")
+		r, err := svc.Changes.Serve(ctx, c, "")
 		if !errcode.Is(err, errcode.DerivationBusy) || !svc.awaitRetired(wait, c.Name, metadata.MaxRetiredDerivations-1) {
 			return r, err
 		}
@@ -96,18 +96,18 @@ func (svc *derivationService) proposeDerivation(ctx context.Context, c metadata.
 
 // awaitBegun returns when it is saved where a derivation begins: else a restart would decide anew what "latest" is,
 // and what was produced in between would be missing from the derivation.
-func (svc *derivationService) awaitBegun(ctx context.Context, d *metadata.Derivation) error {
-	ctx, cancel := context.WithTimeout(ctx, svc.derivationWait)
+func (svc *Derivations) awaitBegun(ctx context.Context, d *metadata.Derivation) error {
+	ctx, cancel := context.WithTimeout(ctx, svc.DerivationWait)
 	defer cancel()
-	defer context.AfterFunc(svc.lifetime, cancel)()
-	err := svc.manager.AwaitBegun(ctx, d.ID)
+	defer context.AfterFunc(svc.Lifetime, cancel)()
+	err := svc.Manager.AwaitBegun(ctx, d.ID)
 	if err == nil {
 		_, err = svc.askDerived(ctx, d.ID, true)
 	}
 	switch {
 	case err == nil || ctx.Err() == nil:
 		return err
-	case svc.lifetime.Err() != nil:
+	case svc.Lifetime.Err() != nil:
 		return errcode.New(errcode.ShuttingDown,
 			"derivation %s is made, but where it begins is not saved yet: the broker is shutting down: %w", d.Name, err)
 	default:
@@ -122,20 +122,20 @@ const settleWait = 2 * time.Second
 
 // awaitSettled returns when no replaced version of a derivation is needed any more, or after a while: so that
 // who replaced it can delete the modules of the version before.
-func (svc *derivationService) awaitSettled(ctx context.Context, name string) {
+func (svc *Derivations) awaitSettled(ctx context.Context, name string) {
 	ctx, cancel := context.WithTimeout(ctx, settleWait)
 	defer cancel()
 	svc.awaitRetired(ctx, name, 0)
 }
 
 // awaitRetired waits until at most so many replaced versions of a derivation are needed; false when ctx ends before.
-func (svc *derivationService) awaitRetired(ctx context.Context, name string, most int) bool {
-	for image := svc.meta.Image(); ; {
+func (svc *Derivations) awaitRetired(ctx context.Context, name string, most int) bool {
+	for image := svc.Meta.Image(); ; {
 		d := image.Derivation(name)
 		if d == nil || len(d.Retired) <= most {
 			return true
 		}
-		next, _, err := svc.meta.WaitChange(ctx, image)
+		next, _, err := svc.Meta.WaitChange(ctx, image)
 		if err != nil {
 			return false
 		}
@@ -144,17 +144,17 @@ func (svc *derivationService) awaitRetired(ctx context.Context, name string, mos
 }
 
 // Derivations implements broker.Broker.Derivations.
-func (svc *derivationService) Derivations(ctx context.Context) ([]api.Derivation, error) {
+func (svc *Derivations) Derivations(ctx context.Context) ([]api.Derivation, error) {
 	infos := []api.Derivation{}
-	for _, m := range svc.meta.Image().Derivations() {
+	for _, m := range svc.Meta.Image().Derivations() {
 		infos = append(infos, svc.describeDerivation(ctx, m))
 	}
 	return infos, nil
 }
 
 // Derivation implements broker.Broker.Derivation.
-func (svc *derivationService) Derivation(ctx context.Context, name string) (*api.Derivation, error) {
-	m := svc.meta.Image().Derivation(name)
+func (svc *Derivations) Derivation(ctx context.Context, name string) (*api.Derivation, error) {
+	m := svc.Meta.Image().Derivation(name)
 	if m == nil {
 		return nil, errcode.New(errcode.UnknownDerivation, "there is no derivation %q; GET /v1/derivations lists them", name)
 	}
@@ -163,12 +163,12 @@ func (svc *derivationService) Derivation(ctx context.Context, name string) (*api
 }
 
 // DeleteDerivation implements broker.Broker.DeleteDerivation.
-func (svc *derivationService) DeleteDerivation(ctx context.Context, name string, expected *uint64) error {
-	_, err := svc.changes.Serve(ctx, metadata.DeleteDerivation{Name: name, Expected: expected}, "")
+func (svc *Derivations) DeleteDerivation(ctx context.Context, name string, expected *uint64) error {
+	_, err := svc.Changes.Serve(ctx, metadata.DeleteDerivation{Name: name, Expected: expected}, "")
 	return err
 }
 
-func (svc *derivationService) describeDerivation(ctx context.Context, m *metadata.Derivation) api.Derivation {
+func (svc *Derivations) describeDerivation(ctx context.Context, m *metadata.Derivation) api.Derivation {
 	info := shape.Derivation(m)
 	info.Progress = []api.DerivationProgress{}
 	d, err := svc.derivedOf(ctx, m.ID)

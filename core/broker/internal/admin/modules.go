@@ -1,4 +1,4 @@
-package broker
+package admin
 
 import (
 	"context"
@@ -23,46 +23,46 @@ import (
 	"github.com/wasmill/wasmill/wasm/engine"
 )
 
-// moduleService stores, describes and dry-runs modules.
-type moduleService struct {
-	id         raft.ServerID
-	meta       *controller.Controller
-	catalog    *catalog.Catalog
-	reconciler *reconcile.Reconciler
-	changes    *reconcile.Proposer
-	writer     *produce.Writer
-	engine     *engine.Engine
-	loader     *transform.Loader
-	files      *moduleFiles
-	uploads    *catalog.Guests // memory for modules that are compiled
-	logger     *slog.Logger
-	lifetime   context.Context // of the broker
+// Modules stores, describes and dry-runs modules.
+type Modules struct {
+	ID         raft.ServerID
+	Meta       *controller.Controller
+	Catalog    *catalog.Catalog
+	Reconciler *reconcile.Reconciler
+	Changes    *reconcile.Proposer
+	Writer     *produce.Writer
+	Engine     *engine.Engine
+	Loader     *transform.Loader
+	Files      *ModuleFiles
+	Uploads    *catalog.Guests // memory for modules that are compiled
+	Logger     *slog.Logger
+	Lifetime   context.Context // of the broker
 }
 
 // PutModule implements broker.Broker.PutModule.
-func (svc *moduleService) PutModule(ctx context.Context, name string, wasm []byte) (m *api.Module, created bool, err error) {
-	release, err := svc.uploads.Hold(len(wasm))
+func (svc *Modules) PutModule(ctx context.Context, name string, wasm []byte) (m *api.Module, created bool, err error) {
+	release, err := svc.Uploads.Hold(len(wasm))
 	if err != nil {
 		return nil, false, err
 	}
 	defer release()
-	compiled, err := svc.engine.Compile(ctx, wasm)
+	compiled, err := svc.Engine.Compile(ctx, wasm)
 	if err != nil {
 		return nil, false, transform.ModuleError(name, err)
 	}
 	info := compiled.Info()
 	compiled.Release()
 	debug.FreeOSMemory() // a compilation leaves much, which the collector would not look at for minutes
-	if err := svc.changes.Space.Need(disk.ChangeRoom + int64(len(wasm))); err != nil {
+	if err := svc.Changes.Space.Need(disk.ChangeRoom + int64(len(wasm))); err != nil {
 		return nil, false, err
 	}
 	var r metadata.Result
 	var refused error // by the metadata; other errors are the store's
-	err = svc.files.Add(wasm, func(hash string) error {
-		if refused = svc.files.share(ctx, hash, wasm); refused != nil {
+	err = svc.Files.Add(wasm, func(hash string) error {
+		if refused = svc.Files.share(ctx, hash, wasm); refused != nil {
 			return refused
 		}
-		r, refused = svc.changes.Propose(ctx, metadata.AddModule{
+		r, refused = svc.Changes.Propose(ctx, metadata.AddModule{
 			Name: name, SHA256: hash, Size: int64(len(wasm)), ABI: info.ABI, Fields: info.Fields.Names(),
 		})
 		return refused
@@ -75,7 +75,7 @@ func (svc *moduleService) PutModule(ctx context.Context, name string, wasm []byt
 		return nil, false, moduleFileError(err)
 	}
 	if !r.Created { // its file may have been missing or damaged: what could not be loaded can be now
-		if _, err := svc.reconciler.Reconcile(ctx); err != nil {
+		if _, err := svc.Reconciler.Reconcile(ctx); err != nil {
 			return nil, false, errcode.New(errcode.RequestTimedOut, "module %q is stored, and will be loaded in a moment: %w", name, err)
 		}
 	}
@@ -83,13 +83,13 @@ func (svc *moduleService) PutModule(ctx context.Context, name string, wasm []byt
 }
 
 // Modules implements broker.Broker.Modules.
-func (svc *moduleService) Modules(context.Context) ([]api.Module, error) {
-	return shape.List(svc.meta.Image().Modules(), shape.Module), nil
+func (svc *Modules) Modules(context.Context) ([]api.Module, error) {
+	return shape.List(svc.Meta.Image().Modules(), shape.Module), nil
 }
 
 // Module implements broker.Broker.Module.
-func (svc *moduleService) Module(_ context.Context, name string, version int) (*api.Module, error) {
-	if m := svc.meta.Image().Module(name, version); m != nil {
+func (svc *Modules) Module(_ context.Context, name string, version int) (*api.Module, error) {
+	if m := svc.Meta.Image().Module(name, version); m != nil {
 		return shape.Module(m), nil
 	}
 	if version == 0 {
@@ -99,23 +99,23 @@ func (svc *moduleService) Module(_ context.Context, name string, version int) (*
 }
 
 // ModuleVersions implements broker.Broker.ModuleVersions.
-func (svc *moduleService) ModuleVersions(ctx context.Context, name string) ([]api.Module, error) {
+func (svc *Modules) ModuleVersions(ctx context.Context, name string) ([]api.Module, error) {
 	if _, err := svc.Module(ctx, name, 0); err != nil {
 		return nil, err
 	}
-	return shape.List(svc.meta.Image().ModuleVersions(name), shape.Module), nil
+	return shape.List(svc.Meta.Image().ModuleVersions(name), shape.Module), nil
 }
 
 // ModuleLogs implements broker.Broker.ModuleLogs.
-func (svc *moduleService) ModuleLogs(ctx context.Context, name string, after int64, wait time.Duration) ([]api.ModuleLogLine, error) {
+func (svc *Modules) ModuleLogs(ctx context.Context, name string, after int64, wait time.Duration) ([]api.ModuleLogLine, error) {
 	if _, err := svc.Module(ctx, name, 0); err != nil {
 		return nil, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
-	defer context.AfterFunc(svc.lifetime, cancel)()
+	defer context.AfterFunc(svc.Lifetime, cancel)()
 	lines := []api.ModuleLogLine{}
-	for _, l := range svc.engine.Logs(ctx, name, after) {
+	for _, l := range svc.Engine.Logs(ctx, name, after) {
 		lines = append(lines, api.ModuleLogLine{
 			Number: l.Number, Time: l.Time.UTC(), Level: strings.ToLower(l.Level.String()), Module: l.Module, Line: l.Text,
 			Suppressed: l.Suppressed,
@@ -125,29 +125,29 @@ func (svc *moduleService) ModuleLogs(ctx context.Context, name string, after int
 }
 
 // ModuleBytes implements broker.Broker.ModuleBytes.
-func (svc *moduleService) ModuleBytes(ctx context.Context, name string, version int) ([]byte, error) {
+func (svc *Modules) ModuleBytes(ctx context.Context, name string, version int) ([]byte, error) {
 	m, err := svc.Module(ctx, name, version)
 	if err != nil {
 		return nil, err
 	}
-	wasm, err := svc.files.Get(ctx, m.SHA256)
+	wasm, err := svc.Files.Get(ctx, m.SHA256)
 	return wasm, moduleFileError(err)
 }
 
 // DeleteModule implements broker.Broker.DeleteModule.
-func (svc *moduleService) DeleteModule(ctx context.Context, name string, version int) error {
-	versions := svc.meta.Image().ModuleVersions(name)
-	if _, err := svc.changes.Propose(ctx, metadata.DeleteModule{Name: name, Version: version}); err != nil {
+func (svc *Modules) DeleteModule(ctx context.Context, name string, version int) error {
+	versions := svc.Meta.Image().ModuleVersions(name)
+	if _, err := svc.Changes.Propose(ctx, metadata.DeleteModule{Name: name, Version: version}); err != nil {
 		return err
 	}
 	hashes := make([]string, len(versions))
 	for i, m := range versions {
 		hashes[i] = m.SHA256
 	}
-	err := svc.files.RemoveUnnamed(hashes, func(hash string) bool { return svc.meta.Image().HasHash(hash) })
+	err := svc.Files.RemoveUnnamed(hashes, func(hash string) bool { return svc.Meta.Image().HasHash(hash) })
 	svc.forget(hashes...)
-	if svc.meta.Image().Module(name, 0) == nil {
-		svc.engine.ForgetLogs(name)
+	if svc.Meta.Image().Module(name, 0) == nil {
+		svc.Engine.ForgetLogs(name)
 	}
 	debug.FreeOSMemory() // as in PutModule
 	return disk.StorageError(err)
@@ -162,10 +162,10 @@ func moduleFileError(err error) error {
 }
 
 // forget gives back the machine code of modules that have no name any more, or got none.
-func (svc *moduleService) forget(hashes ...string) {
+func (svc *Modules) forget(hashes ...string) {
 	for _, hash := range hashes {
-		if !svc.meta.Image().HasHash(hash) {
-			svc.engine.Forget(hash)
+		if !svc.Meta.Image().HasHash(hash) {
+			svc.Engine.Forget(hash)
 		}
 	}
 }

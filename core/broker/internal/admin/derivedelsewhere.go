@@ -1,4 +1,4 @@
-package broker
+package admin
 
 import (
 	"context"
@@ -24,17 +24,17 @@ type derived struct {
 
 // askDerived asks the other brokers about a derivation and the partitions of its source that they lead; begun is as in
 // peerapi.Derivation. The error is one of a broker that has answered: others may have nothing to say.
-func (svc *derivationService) askDerived(ctx context.Context, id uint64, begun bool) (d derived, err error) {
-	if svc.leaders.Peers == nil {
+func (svc *Derivations) askDerived(ctx context.Context, id uint64, begun bool) (d derived, err error) {
+	if svc.Leaders.Peers == nil {
 		return d, nil
 	}
 	q := remote.Question{Call: peerapi.CallDerivation, Message: &peerapi.Derivation{ID: id, Begun: begun}, Repeatable: true}
 	var mu sync.Mutex // covers d and err
 	var wait sync.WaitGroup
-	for _, other := range svc.fresh.Others() {
+	for _, other := range svc.Fresh.Others() {
 		wait.Go(func() {
 			var answer peerapi.Derived
-			_, failure := svc.leaders.Call(ctx, other, q, &answer)
+			_, failure := svc.Leaders.Call(ctx, other, q, &answer)
 			mu.Lock()
 			defer mu.Unlock()
 			if failure != nil && !q.MayRepeat(failure) {
@@ -54,8 +54,8 @@ func (svc *derivationService) askDerived(ctx context.Context, id uint64, begun b
 
 // derivedOf is how far a derivation has come in each partition of its source, as the broker says that leads it, and what its
 // stages did at all brokers. err is why its pipeline cannot be loaded here.
-func (svc *derivationService) derivedOf(ctx context.Context, id uint64) (d derived, err error) {
-	progress, err := svc.manager.Progress(id)
+func (svc *Derivations) derivedOf(ctx context.Context, id uint64) (d derived, err error) {
+	progress, err := svc.Manager.Progress(id)
 	ctx, cancel := context.WithTimeout(ctx, progressWait)
 	defer cancel()
 	told, _ := svc.askDerived(ctx, id, false) // of what is not told, this broker says what it knows
@@ -68,24 +68,24 @@ func (svc *derivationService) derivedOf(ctx context.Context, id uint64) (d deriv
 			progress[n] = p
 		}
 	}
-	p := svc.manager.Pipeline(id) // last: what failed before the offsets above is in it
+	p := svc.Manager.Pipeline(id) // last: what failed before the offsets above is in it
 	d = derived{progress, shape.StageReport{Failures: shape.Failures(p.Failures()), Stats: shape.Stats(p.Stats())}}
 	d.stages.Add(told.stages)
 	return d, err
 }
 
-// settled says which replaced versions of derivations are needed no longer, at whichever broker.
-func (svc *derivationService) settled() []metadata.SettleDerivation {
-	if svc.leaders.Peers == nil {
-		return svc.manager.Settled(nil)
+// Settled says which replaced versions of derivations are needed no longer, at whichever broker.
+func (svc *Derivations) Settled() []metadata.SettleDerivation {
+	if svc.Leaders.Peers == nil {
+		return svc.Manager.Settled(nil)
 	}
 	told := map[uint64][]derive.Progress{}
-	for _, d := range svc.meta.Image().Derivations() {
+	for _, d := range svc.Meta.Image().Derivations() {
 		if len(d.Retired) == 0 {
 			continue
 		}
-		all, _ := svc.derivedOf(svc.lifetime, d.ID)
+		all, _ := svc.derivedOf(svc.Lifetime, d.ID)
 		told[d.ID] = slices.DeleteFunc(all.progress, func(p derive.Progress) bool { return !p.Led })
 	}
-	return svc.manager.Settled(told)
+	return svc.Manager.Settled(told)
 }

@@ -1,0 +1,2 @@
+// Package admin creates, changes and describes topics, modules, write pipelines, views and derivations.
+package admin
