@@ -101,6 +101,9 @@ var layers = map[string][]string{
 	"core/broker/internal/admin": brokerPart(
 		"shape", "request", "catalog", "remote", "disk", "reconcile", "produce",
 	),
+	"core/broker/internal/coordination": brokerPart(
+		"shape", "request", "catalog", "remote", "reconcile", "produce", "fetch", "admin",
+	),
 
 	// The state of work queues, and who runs them.
 	"core/queue":    {"core/errcode"},

@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
+	"github.com/wasmill/wasmill/core/broker/internal/coordination"
 	"github.com/wasmill/wasmill/core/broker/internal/fetch"
 	"github.com/wasmill/wasmill/core/broker/internal/produce"
 	"github.com/wasmill/wasmill/core/broker/internal/reconcile"
@@ -31,7 +32,7 @@ type answerer struct {
 	writer      *produce.Writer // that counts nothing: the broker that has a client's request counts it
 	reader      *fetch.Reader
 	derivations *derive.Manager
-	internal    map[string]internalTopic
+	internal    map[string]coordination.InternalTopic
 	fresh       *reconcile.Freshness
 	logger      *slog.Logger
 }
@@ -306,7 +307,7 @@ func (a *answerer) coordinate(ctx context.Context, m *peerapi.Coordinate, _ []by
 	if err != nil {
 		return nil, err
 	}
-	answer, err := internal.answer(ctx, p, m.Request)
+	answer, err := internal.Answer(ctx, p, m.Request)
 	return &peerapi.Coordinated{Answer: answer}, err
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/wasmill/wasmill/core/broker/internal/admin"
+	"github.com/wasmill/wasmill/core/broker/internal/coordination"
 	"github.com/wasmill/wasmill/core/broker/internal/fetch"
 	"github.com/wasmill/wasmill/core/broker/internal/produce"
 	"github.com/wasmill/wasmill/core/broker/internal/remote"
@@ -89,3 +90,15 @@ type DryRunVerdict = admin.DryRunVerdict
 
 // DryRunOutput is a record that would be written.
 type DryRunOutput = admin.DryRunOutput
+
+// GroupPlace is a place that a group is set to: an offset, or what OffsetSpec says if that is negative.
+type GroupPlace = coordination.GroupPlace
+
+// GroupFetch asks for records of the partitions that a member of a group reads.
+type GroupFetch = coordination.GroupFetch
+
+// GroupFetched is the answer. Asked has the offsets that its partitions were asked for.
+type GroupFetched = coordination.GroupFetched
+
+// TransactionFigures are those of the transactions that a broker coordinates.
+type TransactionFigures = coordination.TransactionFigures

@@ -16,6 +16,7 @@ import (
 	"github.com/wasmill/wasmill/core/admission"
 	"github.com/wasmill/wasmill/core/broker/internal/admin"
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
+	"github.com/wasmill/wasmill/core/broker/internal/coordination"
 	"github.com/wasmill/wasmill/core/broker/internal/disk"
 	"github.com/wasmill/wasmill/core/broker/internal/fetch"
 	"github.com/wasmill/wasmill/core/broker/internal/maintenance"
@@ -106,9 +107,9 @@ type Broker struct {
 	modules      *admin.Modules
 	transforms   *admin.Transforms
 	derivations  *admin.Derivations
-	consumers    *groups
-	queues       *queues
-	transactions *transactions
+	consumers    *coordination.Groups
+	queues       *coordination.Queues
+	transactions *coordination.Transactions
 	cluster      *clusterService
 	member       *membership
 
@@ -137,7 +138,7 @@ type Broker struct {
 	compaction  *maintenance.Compaction
 	repairer    *maintenance.Repairer
 	elector     *reassign.Elector
-	internal    map[string]internalTopic // by name
+	internal    map[string]coordination.InternalTopic // by name
 
 	ctx    context.Context // ends when the broker closes
 	cancel context.CancelFunc
@@ -170,9 +171,9 @@ func Open(ctx context.Context, o Options) (*Broker, error) {
 	b.tasks.Go(b.settler.Run)
 	b.tasks.Go(func() { b.repairer.Run(b.ctx) })
 	for _, t := range b.internal {
-		b.tasks.Go(func() { t.run(b.ctx) })
+		b.tasks.Go(func() { t.Run(b.ctx) })
 	}
-	b.tasks.Go(func() { b.transactions.watch(b.ctx) })
+	b.tasks.Go(func() { b.transactions.Watch(b.ctx) })
 	b.answerPeers()
 	b.cluster.joinPeers()
 	if !b.fresh.IsCurrent() {

@@ -3,6 +3,7 @@ package broker
 import (
 	"github.com/wasmill/wasmill/core/broker/internal/admin"
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
+	"github.com/wasmill/wasmill/core/broker/internal/coordination"
 	"github.com/wasmill/wasmill/core/broker/internal/fetch"
 	"github.com/wasmill/wasmill/core/broker/internal/maintenance"
 	"github.com/wasmill/wasmill/core/broker/internal/produce"
@@ -42,7 +43,7 @@ func (b *Broker) compose() {
 	b.loader = transform.NewLoader(transform.LoaderOptions{
 		Engine: b.engine, Modules: b.files, Image: meta.Image, Logger: b.logger,
 	})
-	b.transactions = new(transactions) // completed by composeCoordination
+	b.transactions = new(coordination.Transactions) // completed by composeCoordination
 	to := produce.Destinations{
 		Catalog: b.catalog, Phases: request.Phases{Tracer: o.Tracer, Observer: o.Observer}, Image: meta.Image,
 		Leaders: b.leaders, Transactions: b.transactions,
@@ -134,15 +135,15 @@ func (b *Broker) composeAdmin(shares *catalog.GuestShares) {
 }
 
 func (b *Broker) composeCoordination() {
-	b.internal = map[string]internalTopic{}
-	h := &host{
-		meta: b.meta, ids: b.ids, catalog: b.catalog, leaders: b.leaders, fresh: b.fresh, changes: b.changes,
-		writer: b.writer, reader: b.reader, topics: b.topics, internal: b.internal,
-		answers: b.opts.Admission.Answers, stateBudget: statebudget.New(b.opts.CoordinatorStateBytes),
-		logger: b.logger, tasks: &b.tasks, lifetime: b.ctx,
+	b.internal = map[string]coordination.InternalTopic{}
+	h := &coordination.Host{
+		Meta: b.meta, IDs: b.ids, Catalog: b.catalog, Leaders: b.leaders, Fresh: b.fresh, Changes: b.changes,
+		Writer: b.writer, Reader: b.reader, Topics: b.topics, Internal: b.internal,
+		Answers: b.opts.Admission.Answers, StateBudget: statebudget.New(b.opts.CoordinatorStateBytes),
+		Logger: b.logger, Tasks: &b.tasks, Lifetime: b.ctx,
 	}
-	b.consumers, b.queues = newGroups(h), newQueues(h)
-	b.transactions.connect(h, b.consumers)
+	b.consumers, b.queues = coordination.NewGroups(h), coordination.NewQueues(h)
+	b.transactions.Connect(h, b.consumers)
 }
 
 func (b *Broker) composeCluster() {

@@ -140,7 +140,7 @@ func TestGroupChecksRemotePartitions(t *testing.T) {
 	defer resp.Release()
 	p := fetch.EpochOf(&resp.Partitions[0])
 	for epoch, want := range map[int32]int64{p.LeaderEpoch: 1, p.LeaderEpoch - 1: 0} {
-		got, err := b.consumers.validate(ctx, "orders", 1, epoch, 5)
+		got, err := b.consumers.Validate(ctx, "orders", 1, epoch, 5)
 		if err != nil || got.Offset != want || got.TopicID != p.TopicID || got.LeaderEpoch != p.LeaderEpoch {
 			t.Errorf("epoch %d: got %+v, %v; want offset %d", epoch, got, err, want)
 		}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
+	"github.com/wasmill/wasmill/core/broker/internal/coordination"
 	"github.com/wasmill/wasmill/core/consumergroup"
 	"github.com/wasmill/wasmill/core/coordinator"
 	"github.com/wasmill/wasmill/core/errcode"
@@ -179,7 +180,7 @@ func TestGroupBehindALostEnd(t *testing.T) {
 	put(t, b, "orders", 0, "a0", "a1")
 	x := joinAs(t, b, "g", "x", "orders")
 	beyond := coordinator.Offset{Partition: consumergroup.Partition{Topic: "orders"}, Offset: 50}
-	if _, err := b.consumers.coordinate(t.Context(), &coordinator.Request{Do: coordinator.Reset, Group: "g", Offsets: []coordinator.Offset{beyond}}); err != nil {
+	if _, err := b.consumers.Coordinate(t.Context(), &coordinator.Request{Do: coordinator.Reset, Group: "g", Offsets: []coordinator.Offset{beyond}}); err != nil {
 		t.Fatal(err)
 	}
 	x.expect(0)
@@ -271,13 +272,13 @@ func TestAnyBrokerCoordinates(t *testing.T) {
 	c.makeTopic(t, "orders", 3)
 	const group = "g"
 	c.each(t, func(b *Broker) error {
-		_, err := b.consumers.open(t.Context())
+		_, err := b.consumers.Open(t.Context())
 		for number, p := range b.catalog.Table().Topics.Get(catalog.GroupsTopic).Now().Replicas {
 			c.opened[fmt.Sprint(b.id, catalog.GroupsTopic, number)] = p
 		}
 		return err
 	})
-	c.lead(t, catalog.GroupsTopic, partitionOf(group), 2)
+	c.lead(t, catalog.GroupsTopic, coordination.PartitionOf(group), 2)
 	x, y := joinAs(t, c.brokers[0], group, "x", "orders"), joinAs(t, c.brokers[1], group, "y", "orders")
 	for number := range int32(3) {
 		put(t, c.brokers[0], "orders", number, fmt.Sprint("p", number))

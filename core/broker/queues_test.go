@@ -9,6 +9,7 @@ import (
 
 	"github.com/wasmill/wasmill/core/admission"
 	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/broker/internal/coordination"
 	"github.com/wasmill/wasmill/core/broker/internal/shape"
 	"github.com/wasmill/wasmill/core/dispatch"
 	"github.com/wasmill/wasmill/core/errcode"
@@ -29,7 +30,7 @@ type worker struct {
 func newWorker(t *testing.T, b *Broker, name string, spec api.QueueSpec) *worker {
 	t.Helper()
 	w := &worker{t, b, name, map[string]string{}}
-	spec.LeaseMS = maxLeaseMS
+	spec.LeaseMS = coordination.MaxLeaseMS
 	w.must(third(b.PutQueue(t.Context(), name, spec, OffsetSpec{})))
 	return w
 }
@@ -137,8 +138,8 @@ func TestQueueBehindTheEndOfItsLog(t *testing.T) {
 	makeTopic(t, b, "jobs", 1)
 	w := newWorker(t, b, "q", api.QueueSpec{Topic: "jobs"})
 	w.queue = "ahead"
-	w.must(second(b.queues.askQueue(t.Context(), &dispatch.Request{
-		Do: dispatch.Put, Queue: w.queue, Source: queueTopics{b.queues.host}.Source("jobs"), Start: []int64{7}, Config: queue.Config{Topic: "jobs", LeaseMS: maxLeaseMS, MaxPending: 9},
+	w.must(second(b.queues.AskQueue(t.Context(), &dispatch.Request{
+		Do: dispatch.Put, Queue: w.queue, Source: coordination.QueueTopics{Host: b.queues.Host}.Source("jobs"), Start: []int64{7}, Config: queue.Config{Topic: "jobs", LeaseMS: coordination.MaxLeaseMS, MaxPending: 9},
 	})))
 	w.expect()
 	put(t, b, "jobs", 0, "new")

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/broker/internal/coordination"
 	"github.com/wasmill/wasmill/core/queue"
 	"github.com/wasmill/wasmill/wasm/wasmtest"
 )
@@ -59,7 +60,7 @@ func TestPurgedRecordsLeaveAFullQueue(t *testing.T) {
 	w := newWorker(t, b, "q", api.QueueSpec{Topic: "jobs", MaxPending: 3})
 	put(t, b, "jobs", 0, "delayed", "leased", "stays", "x", "y", "z")
 	w.expect("delayed#1", "leased#1", "stays#1")
-	delay := api.QueueSettle{Receipts: []string{w.receipts["delayed"]}, DelayMS: maxDelayMS}
+	delay := api.QueueSettle{Receipts: []string{w.receipts["delayed"]}, DelayMS: coordination.MaxDelayMS}
 	w.must(b.Settle(t.Context(), "q", queue.Nack, delay))
 	w.must(second(b.DeleteRecords(t.Context(), "jobs", 0, 2)))
 	w.expect("x#1", "y#1")

@@ -11,6 +11,7 @@ import (
 
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
+	"github.com/wasmill/wasmill/core/broker/internal/coordination"
 	"github.com/wasmill/wasmill/core/broker/internal/shape"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/partition"
@@ -182,7 +183,7 @@ func routingCluster(t *testing.T) *wiredCluster {
 		return third(b.SetPipeline(t.Context(), "orders", api.PipelineSpec{Stages: stages}, nil))
 	})
 	c.lead(t, "other", 0, 1)
-	c.lead(t, catalog.TransactionsTopic, partitionOf("x"), 0)
+	c.lead(t, catalog.TransactionsTopic, coordination.PartitionOf("x"), 0)
 	return c
 }
 
@@ -195,14 +196,14 @@ func TestOffsetsInTransactions(t *testing.T) {
 	x, zombie := transactAs(t, b, "x"), joinAs(t, b, "g", "m", "in")
 	zombie.expect(long, "a")
 	x.put("out", 0, "A")
-	_, err := b.transactions.coordinate(ctx, &txn.Request{Do: txn.Add, Transaction: x.tx, Participant: txn.Participant{Group: "g"}})
+	_, err := b.transactions.Coordinate(ctx, &txn.Request{Do: txn.Add, Transaction: x.tx, Participant: txn.Participant{Group: "g"}})
 	if err := errors.Join(err, b.transactions.Stage(ctx, x.tx, "g", zombie.at)); err != nil { // a commit has come so far
 		t.Fatal(err)
 	}
 	put(t, b, "in", 0, "b")
 	m := joinAs(t, b, "g", "m", "in")
-	b.transactions.abortHanging(ctx) // it does not hang
-	m.expect(3 * unstableWait)
+	b.transactions.AbortHanging(ctx) // it does not hang
+	m.expect(3 * coordination.UnstableWait)
 	x.commit()
 	m.expect(long, "b")
 
@@ -236,7 +237,7 @@ func TestNoTransactionHangs(t *testing.T) {
 	x.put("gone", 0, "anew")
 	x.commit()
 	shows(t, b, "gone", "anew")
-	b.transactions.abortHanging(ctx)
+	b.transactions.AbortHanging(ctx)
 	m = joinAs(t, b, "g", "m", "orders")
 	m.expect(0, "kept")
 
@@ -280,7 +281,7 @@ func TestForgedTransactions(t *testing.T) {
 	}
 	x.commit() // its marker is not taken for a late one
 	shows(t, b, "orders", "kept", "plain")
-	if v := b.meta.Image().AgreedVersion(); v < transactionsVersion {
+	if v := b.meta.Image().AgreedVersion(); v < coordination.TransactionsVersion {
 		t.Errorf("brokers of version %d may open this", v)
 	}
 }

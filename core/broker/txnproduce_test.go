@@ -34,7 +34,7 @@ func TestFailedWriteAbortsItsTransaction(t *testing.T) {
 			return b.ProduceBatchesIn(ctx, x.tx, "checked", 0, recordtest.Batch(t, "kept", "r"))
 		},
 		"that the coordinator has not heard of": func() (*ProduceResult, error) {
-			b.transactions.failed.add(x.tx)
+			b.transactions.Failed.Add(x.tx)
 			return &ProduceResult{}, nil
 		},
 		"as a whole": func() (*ProduceResult, error) {

@@ -1,4 +1,4 @@
-package broker
+package coordination
 
 import (
 	"context"
@@ -28,57 +28,57 @@ const checkTransactionsEvery = 5 * time.Second
 func partitionOfProducer(id int64) int32 { return int32(id % internalPartitions) }
 
 // NewProducerID implements txn.Cluster.
-func (x *transactions) NewProducerID(ctx context.Context, transactionalID string) (int64, error) {
+func (x *Transactions) NewProducerID(ctx context.Context, transactionalID string) (int64, error) {
 	for {
-		if id, err := x.ids.Next(ctx); err != nil || partitionOfProducer(id) == partitionOf(transactionalID) {
+		if id, err := x.IDs.Next(ctx); err != nil || partitionOfProducer(id) == PartitionOf(transactionalID) {
 			return id, err
 		}
 	}
 }
 
 // Go implements txn.Cluster. Only the broker's own tasks call it.
-func (x *transactions) Go(task func(ctx context.Context)) {
-	x.tasks.Go(func() { task(x.lifetime) })
+func (x *Transactions) Go(task func(ctx context.Context)) {
+	x.Tasks.Go(func() { task(x.Lifetime) })
 }
 
 // Stage implements txn.Cluster.
-func (x *transactions) Stage(ctx context.Context, t record.Transaction, group string, at api.GroupPosition) error {
+func (x *Transactions) Stage(ctx context.Context, t record.Transaction, group string, at api.GroupPosition) error {
 	r := offsetsRequest(coordinator.Stage, group, &at)
 	r.Transaction, r.Logs = t.String(), x.groups.endsBefore(ctx, r.Offsets)
-	_, err := x.groups.coordinate(ctx, r)
+	_, err := x.groups.Coordinate(ctx, r)
 	return unknownMember(r, err)
 }
 
 // Mark implements txn.Cluster.
-func (x *transactions) Mark(ctx context.Context, t record.Transaction, p txn.Participant, commit bool) error {
+func (x *Transactions) Mark(ctx context.Context, t record.Transaction, p txn.Participant, commit bool) error {
 	if p.Group != "" {
-		_, err := x.groups.coordinate(ctx, &coordinator.Request{Do: coordinator.Resolve, Group: p.Group, Transaction: t.String(), Committed: commit})
+		_, err := x.groups.Coordinate(ctx, &coordinator.Request{Do: coordinator.Resolve, Group: p.Group, Transaction: t.String(), Committed: commit})
 		if errcode.Is(err, errcode.GroupIDNotFound) {
 			return nil
 		}
 		return err
 	}
 	to := transform.Topic{ID: metadata.TopicID(p.TopicID), Name: p.Topic}
-	d, err := x.writer.Find(to, p.Partition)
-	if x.fresh.MayKnow(ctx, &err, p.Topic) {
-		d, err = x.writer.Find(to, p.Partition)
+	d, err := x.Writer.Find(to, p.Partition)
+	if x.Fresh.MayKnow(ctx, &err, p.Topic) {
+		d, err = x.Writer.Find(to, p.Partition)
 	}
 	if err == nil {
 		_, err = d.Append(ctx, partition.Append{Data: t.Marker(commit, time.Now().UnixMilli())})
 	}
-	if image := x.meta.Image(); image.Knew(to.ID) && image.TopicByID(to.ID) == nil {
+	if image := x.Meta.Image(); image.Knew(to.ID) && image.TopicByID(to.ID) == nil {
 		return nil // deleted, and not just unknown here so far
 	}
 	return err
 }
 
 // Append writes to a partition that this broker leads. If the records begin a transaction there, its coordinator is told first.
-func (x *transactions) Append(ctx context.Context, p *partition.Partition, is peerapi.Partition, a partition.Append) (partition.Appended, error) {
+func (x *Transactions) Append(ctx context.Context, p *partition.Partition, is peerapi.Partition, a partition.Append) (partition.Appended, error) {
 	done, err := p.Append(ctx, a)
 	if !errors.Is(err, partition.ErrUnregistered) {
 		return done, err
 	}
-	_, err = x.coordinate(ctx, &txn.Request{
+	_, err = x.Coordinate(ctx, &txn.Request{
 		Do: txn.Add, Transaction: record.Batch(a.Data).Transaction(), Participant: txn.Participant{TopicID: is.TopicID, Topic: is.Topic, Partition: is.Number},
 	})
 	if err != nil && errcode.From(err).Retriable() { // it is not about this partition's leader
@@ -91,25 +91,25 @@ func (x *transactions) Append(ctx context.Context, p *partition.Partition, is pe
 	return p.Append(ctx, a)
 }
 
-// watch aborts hanging transactions until ctx ends.
-func (x *transactions) watch(ctx context.Context) {
+// Watch aborts hanging transactions until ctx ends.
+func (x *Transactions) Watch(ctx context.Context) {
 	for request.Rest(ctx, checkTransactionsEvery); ctx.Err() == nil; request.Rest(ctx, checkTransactionsEvery) {
-		if x.catalog.Table().Topics.Get(catalog.TransactionsTopic) != nil {
+		if x.Catalog.Table().Topics.Get(catalog.TransactionsTopic) != nil {
 			x.retryFailures(ctx)
-			x.abortHanging(ctx)
+			x.AbortHanging(ctx)
 		}
 	}
 }
 
-// abortHanging ends the transactions that participants here wait for and no coordinator will end: offsets that reached their group
+// AbortHanging ends the transactions that participants here wait for and no coordinator will end: offsets that reached their group
 // after the marker, and records whose coordinator has lost its state, as by the restore of a backup. A transaction that is just
 // complete has left its marker first, so that this one does nothing.
-func (x *transactions) abortHanging(ctx context.Context) {
+func (x *Transactions) AbortHanging(ctx context.Context) {
 	var checks errgroup.Group
 	checks.SetLimit(request.AppendParallelism)
 	check := func(t record.Transaction, p txn.Participant) {
 		checks.Go(func() error {
-			answer, err := x.coordinate(ctx, &txn.Request{Do: txn.Check, Transaction: t, Participant: p})
+			answer, err := x.Coordinate(ctx, &txn.Request{Do: txn.Check, Transaction: t, Participant: p})
 			if err != nil || answer.Awaited {
 				return err
 			}
@@ -118,13 +118,13 @@ func (x *transactions) abortHanging(ctx context.Context) {
 	}
 	x.eachWaiting(check)
 	if err := checks.Wait(); err != nil {
-		x.logger.Debug("open transactions are not checked; retrying", "error", err)
+		x.Logger.Debug("open transactions are not checked; retrying", "error", err)
 	}
 }
 
 // eachWaiting calls visit for the partitions and groups that this broker leads, with each transaction that is open there.
-func (x *transactions) eachWaiting(visit func(record.Transaction, txn.Participant)) {
-	for s := range x.catalog.States {
+func (x *Transactions) eachWaiting(visit func(record.Transaction, txn.Participant)) {
+	for s := range x.Catalog.States {
 		for number, p := range s.Replicas {
 			if !p.Leads() {
 				continue

@@ -1,4 +1,4 @@
-package broker
+package coordination
 
 import (
 	"cmp"
@@ -19,8 +19,8 @@ import (
 )
 
 const (
-	// transactionsVersion is the version of the cluster from which all brokers know markers.
-	transactionsVersion = 4
+	// TransactionsVersion is the version of the cluster from which all brokers know markers.
+	TransactionsVersion = 4
 
 	defaultTransactionTimeout = time.Minute
 	minTransactionTimeout     = time.Second
@@ -28,32 +28,32 @@ const (
 	maxTransactionTimeout = 15 * time.Minute
 )
 
-// transactions are the coordinators of transactions, and the cluster as these see it.
-type transactions struct {
+// Transactions are the coordinators of transactions, and the cluster as these see it.
+type Transactions struct {
 	coordinators[*txn.Coordinator, txn.Request, txn.Answer]
-	groups *groups
+	groups *Groups
 	counts txn.Counts
-	failed failedTransactions
+	Failed failedTransactions
 }
 
-// connect completes the zero value and registers it with h. It is not a constructor, because the writer of h needs x.
-func (x *transactions) connect(h *host, g *groups) {
+// Connect completes the zero value and registers it with h. It is not a constructor, because the writer of h needs x.
+func (x *Transactions) Connect(h *Host, g *Groups) {
 	x.groups = g
-	x.topic, x.needs = catalog.TransactionsTopic, transactionsVersion
+	x.topic, x.needs = catalog.TransactionsTopic, TransactionsVersion
 	x.start = func(p *partition.Partition, logger *slog.Logger) *txn.Coordinator {
 		c := txn.New(p, x, &x.counts, logger)
-		c.UseBudget(h.stateBudget)
+		c.UseBudget(h.StateBudget)
 		return c
 	}
 	x.question = func(*txn.Request) remote.Question { return remote.Question{Repeatable: true} }
 	x.register(h)
 }
 
-// coordinate has a request carried out by the coordinator of its transactional id, or else of its transaction.
-func (x *transactions) coordinate(ctx context.Context, r *txn.Request) (*txn.Answer, error) {
+// Coordinate has a request carried out by the coordinator of its transactional id, or else of its transaction.
+func (x *Transactions) Coordinate(ctx context.Context, r *txn.Request) (*txn.Answer, error) {
 	find := x.find
 	if r.Do == txn.Init {
-		find = x.open
+		find = x.Open
 	}
 	t, err := find(ctx)
 	if errcode.Is(err, errcode.UnknownTopicOrPartition) {
@@ -65,19 +65,19 @@ func (x *transactions) coordinate(ctx context.Context, r *txn.Request) (*txn.Ans
 	if r.ID == "" {
 		return x.ask(ctx, t, partitionOfProducer(r.Transaction.ProducerID), r)
 	}
-	return x.ask(ctx, t, partitionOf(r.ID), r)
+	return x.ask(ctx, t, PartitionOf(r.ID), r)
 }
 
 // serve is coordinate for a client's request, which names a transactional id.
-func (x *transactions) serve(ctx context.Context, r *txn.Request) (*txn.Answer, error) {
+func (x *Transactions) serve(ctx context.Context, r *txn.Request) (*txn.Answer, error) {
 	if err := metadata.CheckName(errcode.InvalidRequest, "transactional id", r.ID); err != nil {
 		return nil, err
 	}
-	return x.coordinate(ctx, r)
+	return x.Coordinate(ctx, r)
 }
 
 // next is serve for a request that is answered with the producer's next transaction.
-func (x *transactions) next(ctx context.Context, r *txn.Request) (record.Transaction, error) {
+func (x *Transactions) next(ctx context.Context, r *txn.Request) (record.Transaction, error) {
 	answer, err := x.serve(ctx, r)
 	if err != nil {
 		return record.Transaction{}, err
@@ -86,7 +86,7 @@ func (x *transactions) next(ctx context.Context, r *txn.Request) (record.Transac
 }
 
 // InitTransactions implements broker.Broker.InitTransactions.
-func (x *transactions) InitTransactions(ctx context.Context, id string, init api.TransactionInit) (record.Transaction, error) {
+func (x *Transactions) InitTransactions(ctx context.Context, id string, init api.TransactionInit) (record.Transaction, error) {
 	ms := cmp.Or(init.TimeoutMS, defaultTransactionTimeout.Milliseconds())
 	if least, most := minTransactionTimeout.Milliseconds(), maxTransactionTimeout.Milliseconds(); ms < least || ms > most {
 		return record.Transaction{}, errcode.New(errcode.InvalidTransactionTimeout, "timeout_ms is %d; it must be from %d to %d", ms, least, most)
@@ -95,7 +95,7 @@ func (x *transactions) InitTransactions(ctx context.Context, id string, init api
 }
 
 // CommitTransaction implements broker.Broker.CommitTransaction.
-func (x *transactions) CommitTransaction(ctx context.Context, id string, t record.Transaction, group string, at *api.GroupPosition) (record.Transaction, error) {
+func (x *Transactions) CommitTransaction(ctx context.Context, id string, t record.Transaction, group string, at *api.GroupPosition) (record.Transaction, error) {
 	if (group == "") != (at == nil) {
 		return record.Transaction{}, errcode.New(errcode.InvalidRequest, "commit transaction %v: give both group and position, or neither", t)
 	}
@@ -104,7 +104,7 @@ func (x *transactions) CommitTransaction(ctx context.Context, id string, t recor
 			return record.Transaction{}, err
 		}
 	}
-	if x.failed.has(t) {
+	if x.Failed.has(t) {
 		if err := x.reportFailure(ctx, t); err != nil {
 			return record.Transaction{}, err
 		}
@@ -113,12 +113,12 @@ func (x *transactions) CommitTransaction(ctx context.Context, id string, t recor
 }
 
 // AbortTransaction implements broker.Broker.AbortTransaction.
-func (x *transactions) AbortTransaction(ctx context.Context, id string, t record.Transaction) (record.Transaction, error) {
+func (x *Transactions) AbortTransaction(ctx context.Context, id string, t record.Transaction) (record.Transaction, error) {
 	return x.next(ctx, &txn.Request{Do: txn.Abort, ID: id, Transaction: t})
 }
 
 // Transaction implements broker.Broker.Transaction.
-func (x *transactions) Transaction(ctx context.Context, id string) (*api.TransactionState, error) {
+func (x *Transactions) Transaction(ctx context.Context, id string) (*api.TransactionState, error) {
 	answer, err := x.serve(ctx, &txn.Request{Do: txn.Describe, ID: id})
 	if err != nil {
 		return nil, err
@@ -128,7 +128,7 @@ func (x *transactions) Transaction(ctx context.Context, id string) (*api.Transac
 }
 
 // Transactions implements broker.Broker.Transactions.
-func (x *transactions) Transactions(ctx context.Context) (all []api.TransactionState, err error) {
+func (x *Transactions) Transactions(ctx context.Context) (all []api.TransactionState, err error) {
 	t, err := x.find(ctx)
 	if errcode.Is(err, errcode.UnknownTopicOrPartition) {
 		return nil, nil
@@ -172,7 +172,7 @@ type TransactionFigures struct {
 }
 
 // TransactionFigures implements broker.Broker.TransactionFigures.
-func (x *transactions) TransactionFigures() TransactionFigures {
+func (x *Transactions) TransactionFigures() TransactionFigures {
 	counts := &x.counts
 	f := TransactionFigures{Committed: counts.Committed.Load(), Aborted: counts.Aborted.Load(), TimedOut: counts.TimedOut.Load()}
 	for c := range x.led {

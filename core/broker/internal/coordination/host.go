@@ -1,4 +1,4 @@
-package broker
+package coordination
 
 import (
 	"context"
@@ -22,33 +22,33 @@ import (
 	"github.com/wasmill/wasmill/core/internal/statebudget"
 )
 
-// host holds the parts of the broker that groups, queues and transactions share.
-type host struct {
-	meta        *controller.Controller
-	ids         *controller.ProducerIDs
-	catalog     *catalog.Catalog
-	leaders     *remote.Leaders
-	fresh       *reconcile.Freshness
-	changes     *reconcile.Proposer
-	writer      *produce.Writer
-	reader      *fetch.Reader
-	topics      *admin.Topics
-	answers     *admission.Budget        // memory for responses
-	stateBudget *statebudget.Budget      // shared by all coordinators
-	internal    map[string]internalTopic // by name; each kind of coordinator adds its topic
-	logger      *slog.Logger
-	tasks       *sync.WaitGroup // the broker waits for them when it closes
-	lifetime    context.Context // of the broker
+// Host holds the parts of the broker that groups, queues and transactions share.
+type Host struct {
+	Meta        *controller.Controller
+	IDs         *controller.ProducerIDs
+	Catalog     *catalog.Catalog
+	Leaders     *remote.Leaders
+	Fresh       *reconcile.Freshness
+	Changes     *reconcile.Proposer
+	Writer      *produce.Writer
+	Reader      *fetch.Reader
+	Topics      *admin.Topics
+	Answers     *admission.Budget        // memory for responses
+	StateBudget *statebudget.Budget      // shared by all coordinators
+	Internal    map[string]InternalTopic // by name; each kind of coordinator adds its topic
+	Logger      *slog.Logger
+	Tasks       *sync.WaitGroup // the broker waits for them when it closes
+	Lifetime    context.Context // of the broker
 }
 
 // logEnds returns what finds the states of a topic's partitions, asking for each topic once. Of one that is not there, there
 // are none.
-func (h *host) logEnds() func(ctx context.Context, topic string) []api.PartitionState {
+func (h *Host) logEnds() func(ctx context.Context, topic string) []api.PartitionState {
 	known := map[string][]api.PartitionState{}
 	return func(ctx context.Context, topic string) []api.PartitionState {
 		states, asked := known[topic]
 		if !asked {
-			if t, err := h.topics.Topic(ctx, topic); err == nil {
+			if t, err := h.Topics.Topic(ctx, topic); err == nil {
 				states = t.State
 			}
 			known[topic] = states
@@ -59,12 +59,12 @@ func (h *host) logEnds() func(ctx context.Context, topic string) []api.Partition
 
 // offsetsAt resolves spec in the given partitions of a topic, or in all if numbers is nil.
 // If WithEpochs is set and epochs are enabled, logs has the epoch of each offset.
-func (h *host) offsetsAt(
-	ctx context.Context, topic string, numbers []int32, spec OffsetSpec, withEpochs bool,
+func (h *Host) offsetsAt(
+	ctx context.Context, topic string, numbers []int32, spec fetch.OffsetSpec, withEpochs bool,
 ) (offsets []coordinator.Offset, logs []coordinator.LogState, err error) {
-	t, _, err := h.catalog.Source(topic)
-	if h.fresh.MayKnow(ctx, &err, topic) {
-		t, _, err = h.catalog.Source(topic)
+	t, _, err := h.Catalog.Source(topic)
+	if h.Fresh.MayKnow(ctx, &err, topic) {
+		t, _, err = h.Catalog.Source(topic)
 	}
 	if err == nil {
 		err = catalog.RefuseInternal(topic)
@@ -87,7 +87,7 @@ func (h *host) offsetsAt(
 		offsets[i] = coordinator.Offset{Partition: consumergroup.Partition{Topic: topic, Number: number}}
 		g.Go(func() (err error) {
 			if logs == nil {
-				offsets[i].Offset, err = h.reader.ResolveOffset(ctx, topic, number, spec)
+				offsets[i].Offset, err = h.Reader.ResolveOffset(ctx, topic, number, spec)
 				return err
 			}
 			logs[i].Partition = offsets[i].Partition

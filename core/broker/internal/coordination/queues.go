@@ -1,4 +1,4 @@
-package broker
+package coordination
 
 import (
 	"cmp"
@@ -8,6 +8,7 @@ import (
 
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
+	"github.com/wasmill/wasmill/core/broker/internal/fetch"
 	"github.com/wasmill/wasmill/core/broker/internal/produce"
 	"github.com/wasmill/wasmill/core/broker/internal/remote"
 	"github.com/wasmill/wasmill/core/broker/internal/request"
@@ -21,25 +22,25 @@ import (
 )
 
 const (
-	defaultLeaseMS, minLeaseMS, maxLeaseMS = 30_000, 100, 12 * 3600_000
-	maxDelayMS                             = 7 * 24 * 3600_000
+	defaultLeaseMS, minLeaseMS, MaxLeaseMS = 30_000, 100, 12 * 3600_000
+	MaxDelayMS                             = 7 * 24 * 3600_000
 	defaultDeliveries, maxDeliveries       = 5, 10_000
 	defaultPending, maxPending             = 10_000, 100_000
 	maxReceipts                            = 1000 // of one receive, and of one settlement
 )
 
-// queues are the coordinators of work queues.
-type queues struct {
+// Queues are the coordinators of work queues.
+type Queues struct {
 	coordinators[*dispatch.Coordinator, dispatch.Request, dispatch.Answer]
 }
 
-// newQueues creates the coordinators and registers them with h.
-func newQueues(h *host) *queues {
-	svc := new(queues)
+// NewQueues creates the coordinators and registers them with h.
+func NewQueues(h *Host) *Queues {
+	svc := new(Queues)
 	svc.topic, svc.needs = catalog.QueuesTopic, 4
 	svc.start = func(p *partition.Partition, _ *slog.Logger) *dispatch.Coordinator {
-		c := dispatch.New(h.lifetime, p, queueTopics{h}, h.answers)
-		c.LimitState(h.stateBudget.Account())
+		c := dispatch.New(h.Lifetime, p, QueueTopics{h}, h.Answers)
+		c.LimitState(h.StateBudget.Account())
 		return c
 	}
 	svc.question = func(r *dispatch.Request) remote.Question {
@@ -49,8 +50,8 @@ func newQueues(h *host) *queues {
 	return svc
 }
 
-// askQueue has a request carried out by the broker that coordinates its queue.
-func (svc *queues) askQueue(ctx context.Context, r *dispatch.Request) (*dispatch.Answer, error) {
+// AskQueue has a request carried out by the broker that coordinates its queue.
+func (svc *Queues) AskQueue(ctx context.Context, r *dispatch.Request) (*dispatch.Answer, error) {
 	t, err := svc.find(ctx)
 	if errcode.Is(err, errcode.UnknownTopicOrPartition) {
 		err = dispatch.Unknown(r.Queue)
@@ -58,7 +59,7 @@ func (svc *queues) askQueue(ctx context.Context, r *dispatch.Request) (*dispatch
 	if err != nil {
 		return nil, err
 	}
-	return svc.ask(ctx, t, partitionOf(r.Queue), r)
+	return svc.ask(ctx, t, PartitionOf(r.Queue), r)
 }
 
 // checkRange refuses a number of a request that is neither 0, for its default, nor within bounds.
@@ -69,10 +70,10 @@ func checkRange(field string, n, least, most int64) error {
 	return errcode.New(errcode.InvalidRequest, "%s is %d; it must be from %d to %d", field, n, least, most)
 }
 
-func checkLease(ms int64) error { return checkRange("lease_ms", ms, minLeaseMS, maxLeaseMS) }
+func checkLease(ms int64) error { return checkRange("lease_ms", ms, minLeaseMS, MaxLeaseMS) }
 
 // Receive implements broker.Broker.Receive.
-func (svc *queues) Receive(ctx context.Context, name string, want dispatch.Want) (*dispatch.Received, error) {
+func (svc *Queues) Receive(ctx context.Context, name string, want dispatch.Want) (*dispatch.Received, error) {
 	if want.Wait < 0 {
 		return nil, errcode.New(errcode.InvalidRequest, "wait_ms must not be negative")
 	}
@@ -80,7 +81,7 @@ func (svc *queues) Receive(ctx context.Context, name string, want dispatch.Want)
 		return nil, err
 	}
 	want.MaxRecords = max(want.MaxRecords, 1)
-	switch answer, err := svc.askQueue(ctx, &dispatch.Request{Do: dispatch.Receive, Queue: name, Want: want}); {
+	switch answer, err := svc.AskQueue(ctx, &dispatch.Request{Do: dispatch.Receive, Queue: name, Want: want}); {
 	case err == nil:
 		return &answer.Received, nil
 	case ctx.Err() != nil:
@@ -91,19 +92,19 @@ func (svc *queues) Receive(ctx context.Context, name string, want dispatch.Want)
 }
 
 // UndoReceive implements broker.Broker.UndoReceive.
-func (svc *queues) UndoReceive(ctx context.Context, name string, got *dispatch.Received) {
-	if _, err := svc.askQueue(context.WithoutCancel(ctx), &dispatch.Request{Do: dispatch.Settle, Queue: name, Action: queue.Undo, Receipts: got.Receipts()}); err != nil {
-		svc.logger.Warn("records that were not sent stay leased", "queue", name, "error", err)
+func (svc *Queues) UndoReceive(ctx context.Context, name string, got *dispatch.Received) {
+	if _, err := svc.AskQueue(context.WithoutCancel(ctx), &dispatch.Request{Do: dispatch.Settle, Queue: name, Action: queue.Undo, Receipts: got.Receipts()}); err != nil {
+		svc.Logger.Warn("records that were not sent stay leased", "queue", name, "error", err)
 	}
 }
 
 // Settle implements broker.Broker.Settle.
-func (svc *queues) Settle(ctx context.Context, name string, action queue.Action, s api.QueueSettle) error {
+func (svc *Queues) Settle(ctx context.Context, name string, action queue.Action, s api.QueueSettle) error {
 	if s.Receipts == nil || s.DelayMS != 0 && action != queue.Nack || s.LeaseMS != 0 && action != queue.Extend {
 		return errcode.New(errcode.InvalidRequest,
 			"the request needs a list of receipts; delay_ms is valid only for nack, and lease_ms only for extend")
 	}
-	err := cmp.Or(checkLease(s.LeaseMS), checkRange("delay_ms", s.DelayMS, 0, maxDelayMS), checkRange("the number of receipts", int64(len(s.Receipts)), 0, maxReceipts))
+	err := cmp.Or(checkLease(s.LeaseMS), checkRange("delay_ms", s.DelayMS, 0, MaxDelayMS), checkRange("the number of receipts", int64(len(s.Receipts)), 0, maxReceipts))
 	if err != nil {
 		return err
 	}
@@ -113,7 +114,7 @@ func (svc *queues) Settle(ctx context.Context, name string, action queue.Action,
 			return err
 		}
 	}
-	answer, err := svc.askQueue(ctx, &dispatch.Request{Do: dispatch.Settle, Queue: name, Action: action, Receipts: receipts, ForMS: max(s.DelayMS, s.LeaseMS)})
+	answer, err := svc.AskQueue(ctx, &dispatch.Request{Do: dispatch.Settle, Queue: name, Action: action, Receipts: receipts, ForMS: max(s.DelayMS, s.LeaseMS)})
 	if err != nil || len(answer.Invalid) == 0 {
 		return err
 	}
@@ -123,7 +124,7 @@ func (svc *queues) Settle(ctx context.Context, name string, action queue.Action,
 }
 
 // PutQueue implements broker.Broker.PutQueue.
-func (svc *queues) PutQueue(ctx context.Context, name string, spec api.QueueSpec, start OffsetSpec) (q *api.Queue, created bool, err error) {
+func (svc *Queues) PutQueue(ctx context.Context, name string, spec api.QueueSpec, start fetch.OffsetSpec) (q *api.Queue, created bool, err error) {
 	r := &dispatch.Request{Do: dispatch.Put, Queue: name}
 	if r.Config, err = queueConfig(name, spec); err != nil {
 		return nil, false, err
@@ -131,20 +132,20 @@ func (svc *queues) PutQueue(ctx context.Context, name string, spec api.QueueSpec
 	if r.Source, err = svc.queueSource(ctx, spec); err != nil {
 		return nil, false, err
 	}
-	offsets, logs, err := svc.offsetsAt(ctx, spec.Topic, nil, start, start.At != OffsetEarliest)
+	offsets, logs, err := svc.offsetsAt(ctx, spec.Topic, nil, start, start.At != fetch.OffsetEarliest)
 	if err != nil {
 		return nil, false, err
 	}
 	r.Start = shape.Convert(offsets, func(o coordinator.Offset) int64 { return o.Offset })
 	r.Epochs = shape.Convert(logs, func(l coordinator.LogState) int32 { return l.LeaderEpoch })
-	if _, err := svc.open(ctx); err != nil {
+	if _, err := svc.Open(ctx); err != nil {
 		return nil, false, err
 	}
-	answer, err := svc.askQueue(ctx, r)
+	answer, err := svc.AskQueue(ctx, r)
 	if err != nil {
 		return nil, false, err
 	}
-	request.LogCall(ctx, svc.logger, "queue set", "queue", name, "topic", spec.Topic)
+	request.LogCall(ctx, svc.Logger, "queue set", "queue", name, "topic", spec.Topic)
 	return &svc.queueShapes(ctx, answer.Queues)[0], answer.Created, nil
 }
 
@@ -164,17 +165,17 @@ func queueConfig(name string, spec api.QueueSpec) (queue.Config, error) {
 }
 
 // queueSource finds the topic of a queue, and checks that its dead-letter topic is another one that can be written to.
-func (svc *queues) queueSource(ctx context.Context, spec api.QueueSpec) (queue.Source, error) {
-	if _, err := svc.topics.Topic(ctx, spec.Topic); err != nil {
+func (svc *Queues) queueSource(ctx context.Context, spec api.QueueSpec) (queue.Source, error) {
+	if _, err := svc.Topics.Topic(ctx, spec.Topic); err != nil {
 		return queue.Source{}, err
 	}
-	source := queueTopics{svc.host}.Source(spec.Topic)
+	source := QueueTopics{svc.Host}.Source(spec.Topic)
 	if spec.DeadLetterTopic == "" {
 		return source, nil
 	}
-	t, err := svc.catalog.Writable(spec.DeadLetterTopic)
-	if svc.fresh.MayKnow(ctx, &err, spec.DeadLetterTopic) {
-		t, err = svc.catalog.Writable(spec.DeadLetterTopic)
+	t, err := svc.Catalog.Writable(spec.DeadLetterTopic)
+	if svc.Fresh.MayKnow(ctx, &err, spec.DeadLetterTopic) {
+		t, err = svc.Catalog.Writable(spec.DeadLetterTopic)
 	}
 	if err == nil && uint64(t.ID) == source.ID {
 		err = errcode.New(errcode.InvalidRequest, "the queue reads %q, and would deliver its own dead letters; choose another dead-letter topic", t.Name)
@@ -186,17 +187,17 @@ func (svc *queues) queueSource(ctx context.Context, spec api.QueueSpec) (queue.S
 }
 
 // DeleteQueue implements broker.Broker.DeleteQueue.
-func (svc *queues) DeleteQueue(ctx context.Context, name string) error {
-	_, err := svc.askQueue(ctx, &dispatch.Request{Do: dispatch.Delete, Queue: name})
+func (svc *Queues) DeleteQueue(ctx context.Context, name string) error {
+	_, err := svc.AskQueue(ctx, &dispatch.Request{Do: dispatch.Delete, Queue: name})
 	if err == nil {
-		request.LogCall(ctx, svc.logger, "queue deleted", "queue", name)
+		request.LogCall(ctx, svc.Logger, "queue deleted", "queue", name)
 	}
 	return err
 }
 
 // Queue implements broker.Broker.Queue.
-func (svc *queues) Queue(ctx context.Context, name string) (*api.Queue, error) {
-	answer, err := svc.askQueue(ctx, &dispatch.Request{Do: dispatch.Describe, Queue: name})
+func (svc *Queues) Queue(ctx context.Context, name string) (*api.Queue, error) {
+	answer, err := svc.AskQueue(ctx, &dispatch.Request{Do: dispatch.Describe, Queue: name})
 	if err != nil {
 		return nil, err
 	}
@@ -204,7 +205,7 @@ func (svc *queues) Queue(ctx context.Context, name string) (*api.Queue, error) {
 }
 
 // Queues implements broker.Broker.Queues.
-func (svc *queues) Queues(ctx context.Context) ([]api.Queue, error) {
+func (svc *Queues) Queues(ctx context.Context) ([]api.Queue, error) {
 	var views []dispatch.View
 	t, err := svc.find(ctx)
 	for number := int32(0); err == nil && number < internalPartitions; number++ {
@@ -225,7 +226,7 @@ func (svc *queues) Queues(ctx context.Context) ([]api.Queue, error) {
 }
 
 // CoordinatedQueues implements broker.Broker.CoordinatedQueues.
-func (svc *queues) CoordinatedQueues(ctx context.Context) []api.Queue {
+func (svc *Queues) CoordinatedQueues(ctx context.Context) []api.Queue {
 	var views []dispatch.View
 	for c := range svc.led {
 		if answer, err := c.Serve(ctx, &dispatch.Request{Do: dispatch.List}); err == nil { // else another broker shows them now
@@ -235,7 +236,7 @@ func (svc *queues) CoordinatedQueues(ctx context.Context) []api.Queue {
 	return svc.queueShapes(ctx, views)
 }
 
-func (svc *queues) queueShapes(ctx context.Context, views []dispatch.View) []api.Queue {
+func (svc *Queues) queueShapes(ctx context.Context, views []dispatch.View) []api.Queue {
 	ends := svc.logEnds()
 	return shape.Convert(views, func(v dispatch.View) api.Queue {
 		q := api.Queue{Name: v.Name, Topic: v.Topic, LeaseMS: v.LeaseMS, MaxDeliveries: v.MaxDeliveries, DeadLetterTopic: v.DeadLetterTopic, MaxPending: v.MaxPending}

@@ -1,4 +1,4 @@
-package broker
+package coordination
 
 import (
 	"context"
@@ -18,14 +18,14 @@ import (
 // minRangeBytes is the least that is fetched of a range, however many share a read.
 const minRangeBytes = 4 << 10
 
-// queueTopics implements dispatch.Topics by the broker's ordinary fetch and produce.
-type queueTopics struct{ *host }
+// QueueTopics implements dispatch.Topics by the broker's ordinary fetch and produce.
+type QueueTopics struct{ *Host }
 
-var _ dispatch.Retention = queueTopics{}
+var _ dispatch.Retention = QueueTopics{}
 
 // Source implements dispatch.Topics.
-func (t queueTopics) Source(name string) queue.Source {
-	image := t.meta.Image()
+func (t QueueTopics) Source(name string) queue.Source {
+	image := t.Meta.Image()
 	source := queue.Source{AsOf: image.Version()}
 	if topic := sourceIn(image, name); topic != nil {
 		source.ID, source.Partitions = uint64(topic.ID), topic.Partitions
@@ -38,36 +38,36 @@ func (t queueTopics) Source(name string) queue.Source {
 
 // served returns the topic that the queue's offsets belong to, or nil if the queue's topic or view now resolves to
 // another one. The catalog lags behind the metadata.
-func (t queueTopics) served(q *queue.Queue) *catalog.TopicState {
-	if s, _, err := t.catalog.Source(q.Topic); err == nil && uint64(s.ID) == q.Source.ID {
+func (t QueueTopics) served(q *queue.Queue) *catalog.TopicState {
+	if s, _, err := t.Catalog.Source(q.Topic); err == nil && uint64(s.ID) == q.Source.ID {
 		return s
 	}
 	return nil
 }
 
-func fetchOfRanges(topic string, ranges []queue.Range, maxBytes int) []FetchPartition {
-	return shape.Convert(ranges, func(r queue.Range) FetchPartition {
-		return FetchPartition{Topic: topic, Partition: r.Partition, Offset: r.From, MaxBytes: max(maxBytes/len(ranges), minRangeBytes)}
+func fetchOfRanges(topic string, ranges []queue.Range, maxBytes int) []fetch.FetchPartition {
+	return shape.Convert(ranges, func(r queue.Range) fetch.FetchPartition {
+		return fetch.FetchPartition{Topic: topic, Partition: r.Partition, Offset: r.From, MaxBytes: max(maxBytes/len(ranges), minRangeBytes)}
 	})
 }
 
 // Read implements dispatch.Topics.
-func (t queueTopics) Read(ctx context.Context, q *queue.Queue, ranges []queue.Range, maxBytes int, visit dispatch.Visit) ([]dispatch.Read, error) {
+func (t QueueTopics) Read(ctx context.Context, q *queue.Queue, ranges []queue.Range, maxBytes int, visit dispatch.Visit) ([]dispatch.Read, error) {
 	topic := t.served(q)
 	if topic == nil {
 		return nil, nil
 	}
-	req := FetchRequest{Partitions: fetchOfRanges(topic.Name, ranges, maxBytes)}
-	resp, err := t.reader.Fetch(ctx, fetch.WithEpochs(req, t.epochsEnabled(ctx)))
+	req := fetch.FetchRequest{Partitions: fetchOfRanges(topic.Name, ranges, maxBytes)}
+	resp, err := t.Reader.Fetch(ctx, fetch.WithEpochs(req, t.epochsEnabled(ctx)))
 	if err != nil {
 		return nil, err
 	}
 	defer resp.Release()
 	scanner := queueScanner{
-		queue: q, logger: t.logger, unpack: t.writer.Unpack,
+		queue: q, logger: t.Logger, unpack: t.Writer.Unpack,
 		visit: func(at queue.Place, r *record.Record) bool { return visit(at, r, resp.Held) },
 	}
-	if ok, err := scanner.open(ctx, t.reader); !ok {
+	if ok, err := scanner.open(ctx, t.Reader); !ok {
 		return nil, err
 	}
 	defer scanner.close()
@@ -82,7 +82,7 @@ func (t queueTopics) Read(ctx context.Context, q *queue.Queue, ranges []queue.Ra
 		case fetch.IsOutOfRange(p) && asked.From < p.LogStartOffset:
 			r.To = min(asked.To, p.LogStartOffset)
 			if asked.From > 0 {
-				t.logger.Warn("a queue has missed records, which retention has removed", "topic", p.Topic, "partition", p.Partition, "from", r.From, "to", r.To)
+				t.Logger.Warn("a queue has missed records, which retention has removed", "topic", p.Topic, "partition", p.Partition, "from", r.From, "to", r.To)
 			}
 		case fetch.IsOutOfRange(p):
 			t.confirmLoss(ctx, q.Topic, r)
@@ -99,7 +99,7 @@ func (t queueTopics) Read(ctx context.Context, q *queue.Queue, ranges []queue.Ra
 
 // validate checks the queue's position before it reads under a later leader epoch. If the log has lost records that
 // the queue has read, others may have taken their offsets, and the queue is rewound to the first of them.
-func (t queueTopics) validate(ctx context.Context, q *queue.Queue, fetchedEpoch int32, r *dispatch.Read) {
+func (t QueueTopics) validate(ctx context.Context, q *queue.Queue, fetchedEpoch int32, r *dispatch.Read) {
 	at := q.Position(r.Partition)
 	if at.LeaderEpoch == 0 || at.Next == 0 {
 		r.LeaderEpoch = fetchedEpoch
@@ -107,12 +107,12 @@ func (t queueTopics) validate(ctx context.Context, q *queue.Queue, fetchedEpoch 
 	}
 	ctx, cancel := context.WithTimeout(ctx, request.LookupWait)
 	defer cancel()
-	valid, err := t.host.validate(ctx, q.Topic, r.Partition, at.LeaderEpoch, at.Next)
+	valid, err := t.Host.Validate(ctx, q.Topic, r.Partition, at.LeaderEpoch, at.Next)
 	if r.Err = err; err != nil || valid.TopicID != q.Source.ID {
 		return
 	}
 	if r.LeaderEpoch = valid.LeaderEpoch; valid.Offset < at.Next {
-		t.logger.Warn("queue rewound: its position is not in the log",
+		t.Logger.Warn("queue rewound: its position is not in the log",
 			"topic", q.Topic, "partition", r.Partition, "offset", at.Next, "diverges_at", valid.Offset)
 		r.To, r.Truncated = valid.Offset, true
 	}
@@ -120,20 +120,20 @@ func (t queueTopics) validate(ctx context.Context, q *queue.Queue, fetchedEpoch 
 
 // confirmLoss finds out whether a log ends before a range begins, as after a power loss of a relaxed topic. A leader that has been
 // replaced, and does not know it yet, only seems to have lost records.
-func (t queueTopics) confirmLoss(ctx context.Context, topic string, r *dispatch.Read) {
-	end, err := t.reader.ResolveOffset(ctx, topic, r.Partition, OffsetSpec{At: fetch.OffsetConfirmedEnd})
+func (t QueueTopics) confirmLoss(ctx context.Context, topic string, r *dispatch.Read) {
+	end, err := t.Reader.ResolveOffset(ctx, topic, r.Partition, fetch.OffsetSpec{At: fetch.OffsetConfirmedEnd})
 	if r.Err = err; err == nil && end < r.From {
-		t.logger.Warn("a queue is set back, as records are lost that it has read", "topic", topic, "partition", r.Partition, "offset", r.From, "high_watermark", end)
+		t.Logger.Warn("a queue is set back, as records are lost that it has read", "topic", topic, "partition", r.Partition, "offset", r.From, "high_watermark", end)
 		r.To, r.Truncated = end, true
 	}
 }
 
 // LogStarts implements dispatch.Retention.
-func (t queueTopics) LogStarts(ctx context.Context, q *queue.Queue) []queue.Place {
+func (t QueueTopics) LogStarts(ctx context.Context, q *queue.Queue) []queue.Place {
 	if t.served(q) == nil {
 		return nil
 	}
-	topic, err := t.topics.Topic(ctx, q.Topic)
+	topic, err := t.Topics.Topic(ctx, q.Topic)
 	if err != nil || t.served(q) == nil {
 		return nil
 	}
@@ -143,21 +143,21 @@ func (t queueTopics) LogStarts(ctx context.Context, q *queue.Queue) []queue.Plac
 }
 
 // Removed implements dispatch.Retention.
-func (t queueTopics) Removed(name string, logStart queue.Place, records int64) {
-	t.logger.Warn("retention or a purge deleted pending records of a queue",
+func (t QueueTopics) Removed(name string, logStart queue.Place, records int64) {
+	t.Logger.Warn("retention or a purge deleted pending records of a queue",
 		"queue", name, "partition", logStart.Partition, "log_start_offset", logStart.Offset, "records", records)
 }
 
 // Await implements dispatch.Topics. What it fetches is not counted as read: nobody gets it.
-func (t queueTopics) Await(ctx context.Context, topic string, ranges []queue.Range, wait time.Duration) {
+func (t QueueTopics) Await(ctx context.Context, topic string, ranges []queue.Range, wait time.Duration) {
 	if len(ranges) == 0 || ctx.Err() != nil {
 		request.Rest(ctx, wait)
 		return
 	}
-	if s, _, err := t.catalog.Source(topic); err == nil {
+	if s, _, err := t.Catalog.Source(topic); err == nil {
 		topic = s.Name // only Read runs a view
 	}
-	resp, err := t.reader.FetchUncounted(ctx, FetchRequest{Partitions: fetchOfRanges(topic, ranges, 0), Wait: wait})
+	resp, err := t.Reader.FetchUncounted(ctx, fetch.FetchRequest{Partitions: fetchOfRanges(topic, ranges, 0), Wait: wait})
 	if err == nil {
 		resp.Release()
 	}
@@ -167,6 +167,6 @@ func (t queueTopics) Await(ctx context.Context, topic string, ranges []queue.Ran
 }
 
 // Write implements dispatch.Topics.
-func (t queueTopics) Write(ctx context.Context, topic string, letter record.Record) error {
-	return t.writer.WriteDeadLetter(ctx, topic, letter)
+func (t QueueTopics) Write(ctx context.Context, topic string, letter record.Record) error {
+	return t.Writer.WriteDeadLetter(ctx, topic, letter)
 }

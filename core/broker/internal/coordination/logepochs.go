@@ -1,4 +1,4 @@
-package broker
+package coordination
 
 import (
 	"context"
@@ -17,15 +17,15 @@ import (
 const epochsVersion = 6
 
 // epochsEnabled reports whether leader epochs may be requested and stored.
-func (h *host) epochsEnabled(ctx context.Context) bool {
-	return h.changes.AgreeIfKnown(ctx, epochsVersion)
+func (h *Host) epochsEnabled(ctx context.Context) bool {
+	return h.Changes.AgreeIfKnown(ctx, epochsVersion)
 }
 
-// validate runs partition.ValidateOffset on the confirmed leader of a partition of a topic or view.
-func (h *host) validate(
+// Validate runs partition.ValidateOffset on the confirmed leader of a partition of a topic or view.
+func (h *Host) Validate(
 	ctx context.Context, name string, number, epoch int32, offset int64,
 ) (valid peerapi.Validated, err error) {
-	t, _, err := h.catalog.Source(name)
+	t, _, err := h.Catalog.Source(name)
 	if err != nil {
 		return valid, err
 	}
@@ -36,7 +36,7 @@ func (h *host) validate(
 	m := &peerapi.Validate{Topic: name, Number: number, LeaderEpoch: epoch, Offset: offset}
 	if !at.Here() {
 		q := remote.Question{Call: peerapi.CallValidate, Message: m, Repeatable: true}
-		if _, err := h.leaders.Ask(ctx, at, q, &valid); !errors.Is(err, remote.ErrHere) {
+		if _, err := h.Leaders.Ask(ctx, at, q, &valid); !errors.Is(err, remote.ErrHere) {
 			return valid, err
 		}
 	}
@@ -45,17 +45,17 @@ func (h *host) validate(
 
 // resolve is ResolveOffset with the state of the log that the offset refers to. The epoch is read before and after the
 // offset: an older epoch would rewind the group, and a newer one would hide a truncation.
-func (h *host) resolve(ctx context.Context, state *coordinator.LogState, spec OffsetSpec) (int64, error) {
+func (h *Host) resolve(ctx context.Context, state *coordinator.LogState, spec fetch.OffsetSpec) (int64, error) {
 	for {
-		before, err := h.validate(ctx, state.Topic, state.Number, 0, 0)
+		before, err := h.Validate(ctx, state.Topic, state.Number, 0, 0)
 		if err != nil {
 			return 0, err
 		}
-		offset, err := h.reader.ResolveOffset(ctx, state.Topic, state.Number, spec)
+		offset, err := h.Reader.ResolveOffset(ctx, state.Topic, state.Number, spec)
 		if err != nil {
 			return 0, err
 		}
-		if after, err := h.validate(ctx, state.Topic, state.Number, 0, 0); err != nil || after == before {
+		if after, err := h.Validate(ctx, state.Topic, state.Number, 0, 0); err != nil || after == before {
 			state.TopicID, state.LeaderEpoch = after.TopicID, after.LeaderEpoch
 			return offset, err
 		}

@@ -1,4 +1,4 @@
-package broker
+package coordination
 
 import (
 	"context"
@@ -26,8 +26,8 @@ type GroupFetch struct {
 
 // GroupFetched is the answer. Asked has the offsets that its partitions were asked for.
 type GroupFetched struct {
-	*FetchResponse
-	Asked      []FetchPartition
+	*fetch.FetchResponse
+	Asked      []fetch.FetchPartition
 	Generation int32
 	// Ending is how far the member has come in partitions that it gives up with its next question. It is to commit that before.
 	Ending []api.GroupOffset
@@ -39,14 +39,14 @@ type GroupFetched struct {
 	unstable bool                // one is left out, as a transaction is about to decide what is committed
 }
 
-// unstableWait is how long a fetch waits for records until it asks again whether a transaction has ended.
-const unstableWait = 50 * time.Millisecond
+// UnstableWait is how long a fetch waits for records until it asks again whether a transaction has ended.
+const UnstableWait = 50 * time.Millisecond
 
 // FetchGroup implements broker.Broker.FetchGroup.
-func (svc *groups) FetchGroup(ctx context.Context, f GroupFetch) (*GroupFetched, error) {
+func (svc *Groups) FetchGroup(ctx context.Context, f GroupFetch) (*GroupFetched, error) {
 	heartbeat := memberRequest(coordinator.Heartbeat, f.Group, &f.At)
 	for until := time.Now().Add(f.Wait); ; {
-		is, err := svc.coordinate(ctx, heartbeat)
+		is, err := svc.Coordinate(ctx, heartbeat)
 		if err != nil {
 			return nil, unknownMember(heartbeat, err)
 		}
@@ -57,15 +57,15 @@ func (svc *groups) FetchGroup(ctx context.Context, f GroupFetch) (*GroupFetched,
 		}
 		out.identify = out.identify || svc.epochsEnabled(ctx)
 		left := time.Until(until)
-		again := out.unstable && left > unstableWait && len(out.Ending) == 0
+		again := out.unstable && left > UnstableWait && len(out.Ending) == 0
 		if again {
-			left = unstableWait
+			left = UnstableWait
 		}
 		final, err := svc.fetchAssigned(ctx, &f, out, left)
 		if err != nil {
 			return nil, err
 		}
-		if final && (!again || fetch.BatchBytes(out.FetchResponse) > 0 || fetch.HasError(out.FetchResponse) || ctx.Err() != nil || svc.lifetime.Err() != nil) {
+		if final && (!again || fetch.BatchBytes(out.FetchResponse) > 0 || fetch.HasError(out.FetchResponse) || ctx.Err() != nil || svc.Lifetime.Err() != nil) {
 			out.Ending = append(out.Ending, out.deleted...)
 			return out, nil
 		}
@@ -98,7 +98,7 @@ func (f *GroupFetch) assigned(is *coordinator.Answer) *GroupFetched {
 		}
 		share := max(1, min(f.MaxBytes, left))
 		left -= share
-		out.Asked = append(out.Asked, FetchPartition{Topic: r.Topic, Partition: r.Number, Offset: offset, MaxBytes: share})
+		out.Asked = append(out.Asked, fetch.FetchPartition{Topic: r.Topic, Partition: r.Number, Offset: offset, MaxBytes: share})
 		out.reads = append(out.reads, r)
 		out.identify = out.identify || r.LeaderEpoch != 0 // the metadata here may lag
 	}
@@ -106,8 +106,8 @@ func (f *GroupFetch) assigned(is *coordinator.Answer) *GroupFetched {
 }
 
 // fetchAssigned reads what there is, or waits for it. If final is false, the member may be to read something else by now.
-func (svc *groups) fetchAssigned(ctx context.Context, f *GroupFetch, out *GroupFetched, left time.Duration) (final bool, err error) {
-	if out.FetchResponse, err = svc.fetchBehindRemoved(ctx, out.Asked, fetch.WithEpochs(FetchRequest{}, out.identify)); err != nil {
+func (svc *Groups) fetchAssigned(ctx context.Context, f *GroupFetch, out *GroupFetched, left time.Duration) (final bool, err error) {
+	if out.FetchResponse, err = svc.fetchBehindRemoved(ctx, out.Asked, fetch.WithEpochs(fetch.FetchRequest{}, out.identify)); err != nil {
 		return false, err
 	}
 	out.passOverDeleted()
@@ -158,24 +158,24 @@ func (out *GroupFetched) giveBack() {
 }
 
 // fetchWhileSame waits for records until the member is to read something else.
-func (svc *groups) fetchWhileSame(ctx context.Context, f *GroupFetch, out *GroupFetched, left time.Duration) (final bool, err error) {
+func (svc *Groups) fetchWhileSame(ctx context.Context, f *GroupFetch, out *GroupFetched, left time.Duration) (final bool, err error) {
 	wait, cancel := context.WithTimeout(ctx, left)
 	defer cancel()
-	defer context.AfterFunc(svc.lifetime, cancel)()
-	ends := func() bool { return ctx.Err() != nil || svc.lifetime.Err() != nil }
+	defer context.AfterFunc(svc.Lifetime, cancel)()
+	ends := func() bool { return ctx.Err() != nil || svc.Lifetime.Err() != nil }
 	await := memberRequest(coordinator.Await, f.Group, &api.GroupPosition{Member: f.At.Member, Generation: out.Generation})
 	await.Wait = left
 	var over sync.WaitGroup
 	over.Go(func() {
 		defer cancel()
 		// Whatever ends it, the next question of the member finds out.
-		_, _ = svc.coordinate(wait, await)
+		_, _ = svc.Coordinate(wait, await)
 	})
 	if len(out.Asked) == 0 {
 		over.Wait()
 		return ends(), nil
 	}
-	req := fetch.WithEpochs(FetchRequest{MinBytes: f.MinBytes, Wait: left}, out.identify)
+	req := fetch.WithEpochs(fetch.FetchRequest{MinBytes: f.MinBytes, Wait: left}, out.identify)
 	resp, err := svc.fetchBehindRemoved(wait, out.Asked, req)
 	ended := wait.Err() != nil
 	cancel()
@@ -199,13 +199,13 @@ func (svc *groups) fetchWhileSame(ctx context.Context, f *GroupFetch, out *Group
 }
 
 // fetchBehindRemoved fetches. Where retention has removed the records that come next, it goes on with the oldest that are left.
-func (svc *groups) fetchBehindRemoved(ctx context.Context, asked []FetchPartition, req FetchRequest) (*FetchResponse, error) {
+func (svc *Groups) fetchBehindRemoved(ctx context.Context, asked []fetch.FetchPartition, req fetch.FetchRequest) (*fetch.FetchResponse, error) {
 	if len(asked) == 0 {
-		return NewFetchResponse(nil, nil), nil
+		return fetch.NewFetchResponse(nil, nil), nil
 	}
 	for {
 		req.Partitions = asked
-		resp, err := svc.reader.Fetch(ctx, req)
+		resp, err := svc.Reader.Fetch(ctx, req)
 		if err != nil {
 			return nil, err
 		}
@@ -216,7 +216,7 @@ func (svc *groups) fetchBehindRemoved(ctx context.Context, asked []FetchPartitio
 				continue
 			}
 			if removed = true; *from > 0 && *from < p.LogStartOffset {
-				svc.logger.Warn("a consumer group has missed records, which retention has removed", "topic", p.Topic, "partition", p.Partition,
+				svc.Logger.Warn("a consumer group has missed records, which retention has removed", "topic", p.Topic, "partition", p.Partition,
 					"offset", *from, "log_start_offset", p.LogStartOffset)
 			}
 			*from = max(*from, p.LogStartOffset)
@@ -231,19 +231,19 @@ func (svc *groups) fetchBehindRemoved(ctx context.Context, asked []FetchPartitio
 // setBack sets a group back where a log ends before what the group has read, and reports whether there is such a one: a power
 // loss has cost the newest records of a relaxed topic, or a backup was restored. The group would pass over what is written there
 // from now on. A leader that has been replaced, and does not know it yet, may just seem to have lost records.
-func (svc *groups) setBack(ctx context.Context, group string, out *GroupFetched) (lost bool, err error) {
+func (svc *Groups) setBack(ctx context.Context, group string, out *GroupFetched) (lost bool, err error) {
 	var to []coordinator.Offset
 	for i := range out.Partitions {
 		p := &out.Partitions[i]
 		if !fetch.IsOutOfRange(p) {
 			continue
 		}
-		end, err := svc.reader.ResolveOffset(ctx, p.Topic, p.Partition, OffsetSpec{At: fetch.OffsetConfirmedEnd})
+		end, err := svc.Reader.ResolveOffset(ctx, p.Topic, p.Partition, fetch.OffsetSpec{At: fetch.OffsetConfirmedEnd})
 		if err != nil || end >= out.Asked[i].Offset {
 			p.Err = errcode.New(errcode.NotLeaderOrFollower, "the records of %s/%d that come next are at another broker; retry", p.Topic, p.Partition)
 			continue
 		}
-		svc.logger.Warn("a consumer group is set back, as records are lost that it has read", "group", group, "topic", p.Topic, "partition", p.Partition,
+		svc.Logger.Warn("a consumer group is set back, as records are lost that it has read", "group", group, "topic", p.Topic, "partition", p.Partition,
 			"offset", out.Asked[i].Offset, "high_watermark", end)
 		to = append(to, coordinator.Offset{
 			Partition: consumergroup.Partition{Topic: p.Topic, Number: p.Partition}, Offset: min(end, max(out.reads[i].Offset, p.LogStartOffset)),
@@ -252,6 +252,6 @@ func (svc *groups) setBack(ctx context.Context, group string, out *GroupFetched)
 	if len(to) == 0 {
 		return false, nil
 	}
-	_, err = svc.coordinate(ctx, &coordinator.Request{Do: coordinator.Reset, Group: group, Offsets: to})
+	_, err = svc.Coordinate(ctx, &coordinator.Request{Do: coordinator.Reset, Group: group, Offsets: to})
 	return true, err
 }

@@ -1,4 +1,4 @@
-package broker
+package coordination
 
 import (
 	"context"
@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/broker/internal/fetch"
 	"github.com/wasmill/wasmill/core/consumergroup"
 	"github.com/wasmill/wasmill/core/coordinator"
 	"github.com/wasmill/wasmill/core/errcode"
@@ -23,7 +24,7 @@ const (
 )
 
 // JoinGroup implements broker.Broker.JoinGroup.
-func (svc *groups) JoinGroup(ctx context.Context, group string, join api.GroupJoin, start OffsetSpec) (*api.GroupPosition, error) {
+func (svc *Groups) JoinGroup(ctx context.Context, group string, join api.GroupJoin, start fetch.OffsetSpec) (*api.GroupPosition, error) {
 	anonymous := join.Member == ""
 	r, err := joinRequest(group, &join)
 	if err != nil {
@@ -31,15 +32,15 @@ func (svc *groups) JoinGroup(ctx context.Context, group string, join api.GroupJo
 	}
 	r.Anonymous = anonymous
 	for _, topic := range join.Topics {
-		offsets, logs, err := svc.offsetsAt(ctx, topic, nil, start, start.At != OffsetEarliest)
+		offsets, logs, err := svc.offsetsAt(ctx, topic, nil, start, start.At != fetch.OffsetEarliest)
 		if err != nil {
 			return nil, err
 		}
-		if start.At != OffsetEarliest { // else what is the first when it is read
+		if start.At != fetch.OffsetEarliest { // else what is the first when it is read
 			r.Offsets, r.Logs = append(r.Offsets, offsets...), append(r.Logs, logs...)
 		}
 	}
-	answer, err := svc.coordinate(ctx, r)
+	answer, err := svc.Coordinate(ctx, r)
 	if err != nil {
 		return nil, err
 	}
@@ -86,14 +87,14 @@ func joinRequest(group string, join *api.GroupJoin) (*coordinator.Request, error
 }
 
 // CommitGroup implements broker.Broker.CommitGroup.
-func (svc *groups) CommitGroup(ctx context.Context, group string, at api.GroupPosition) error {
+func (svc *Groups) CommitGroup(ctx context.Context, group string, at api.GroupPosition) error {
 	_, err := svc.CommitGroupProgress(ctx, group, at)
 	return err
 }
 
 // LeaveGroup implements broker.Broker.LeaveGroup.
-func (svc *groups) LeaveGroup(ctx context.Context, group string, at api.GroupPosition) error {
-	_, err := svc.coordinate(ctx, memberRequest(coordinator.Leave, group, &at))
+func (svc *Groups) LeaveGroup(ctx context.Context, group string, at api.GroupPosition) error {
+	_, err := svc.Coordinate(ctx, memberRequest(coordinator.Leave, group, &at))
 	if errcode.Is(err, errcode.UnknownMemberID) || errcode.Is(err, errcode.GroupIDNotFound) {
 		return nil
 	}

@@ -1,4 +1,4 @@
-package broker
+package coordination
 
 import (
 	"context"
@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/broker/internal/fetch"
 	"github.com/wasmill/wasmill/core/broker/internal/request"
 	"github.com/wasmill/wasmill/core/broker/internal/shape"
 	"github.com/wasmill/wasmill/core/consumergroup"
@@ -15,7 +16,7 @@ import (
 )
 
 // Groups implements broker.Broker.Groups.
-func (svc *groups) Groups(ctx context.Context) ([]api.Group, error) {
+func (svc *Groups) Groups(ctx context.Context) ([]api.Group, error) {
 	t, err := svc.find(ctx)
 	if errcode.Is(err, errcode.UnknownTopicOrPartition) {
 		return []api.Group{}, nil
@@ -40,7 +41,7 @@ func (svc *groups) Groups(ctx context.Context) ([]api.Group, error) {
 }
 
 // CoordinatedGroups implements broker.Broker.CoordinatedGroups.
-func (svc *groups) CoordinatedGroups(ctx context.Context) []api.Group {
+func (svc *Groups) CoordinatedGroups(ctx context.Context) []api.Group {
 	var groups []api.Group
 	ends := svc.logEnds()
 	for c := range svc.led {
@@ -56,8 +57,8 @@ func (svc *groups) CoordinatedGroups(ctx context.Context) []api.Group {
 }
 
 // Group implements broker.Broker.Group.
-func (svc *groups) Group(ctx context.Context, name string) (*api.Group, error) {
-	answer, err := svc.coordinate(ctx, &coordinator.Request{Do: coordinator.Describe, Group: name})
+func (svc *Groups) Group(ctx context.Context, name string) (*api.Group, error) {
+	answer, err := svc.Coordinate(ctx, &coordinator.Request{Do: coordinator.Describe, Group: name})
 	if err != nil {
 		return nil, err
 	}
@@ -66,21 +67,21 @@ func (svc *groups) Group(ctx context.Context, name string) (*api.Group, error) {
 }
 
 // DeleteGroup implements broker.Broker.DeleteGroup.
-func (svc *groups) DeleteGroup(ctx context.Context, name string) error {
-	_, err := svc.coordinate(ctx, &coordinator.Request{Do: coordinator.Delete, Group: name})
+func (svc *Groups) DeleteGroup(ctx context.Context, name string) error {
+	_, err := svc.Coordinate(ctx, &coordinator.Request{Do: coordinator.Delete, Group: name})
 	if err == nil {
-		request.LogCall(ctx, svc.logger, "consumer group deleted", "group", name)
+		request.LogCall(ctx, svc.Logger, "consumer group deleted", "group", name)
 	}
 	return err
 }
 
 // ResetGroup implements broker.Broker.ResetGroup.
-func (svc *groups) ResetGroup(ctx context.Context, name, topic string, partitions []int32, to GroupPlace) ([]api.GroupOffset, error) {
+func (svc *Groups) ResetGroup(ctx context.Context, name, topic string, partitions []int32, to GroupPlace) ([]api.GroupOffset, error) {
 	if err := metadata.CheckName(errcode.InvalidGroupID, "consumer group", name); err != nil {
 		return nil, err
 	}
 	if to.Offset >= 0 {
-		to.OffsetSpec = OffsetSpec{At: OffsetLatest}
+		to.OffsetSpec = fetch.OffsetSpec{At: fetch.OffsetLatest}
 	}
 	offsets, logs, err := svc.offsetsAt(ctx, topic, partitions, to.OffsetSpec, true)
 	if err != nil {
@@ -92,10 +93,10 @@ func (svc *groups) ResetGroup(ctx context.Context, name, topic string, partition
 		}
 	}
 	reset := &coordinator.Request{Do: coordinator.Reset, Group: name, Offsets: offsets, Logs: logs}
-	if _, err := svc.coordinate(ctx, reset); err != nil {
+	if _, err := svc.Coordinate(ctx, reset); err != nil {
 		return nil, err
 	}
-	request.LogCall(ctx, svc.logger, "consumer group reset", "group", name, "topic", topic)
+	request.LogCall(ctx, svc.Logger, "consumer group reset", "group", name, "topic", topic)
 	return shape.Convert(offsets, func(o coordinator.Offset) api.GroupOffset {
 		return api.GroupOffset{Topic: o.Topic, Partition: o.Number, Offset: o.Offset}
 	}), nil
@@ -103,7 +104,7 @@ func (svc *groups) ResetGroup(ctx context.Context, name, topic string, partition
 
 // GroupPlace is a place that a group is set to: an offset, or what OffsetSpec says if that is negative.
 type GroupPlace struct {
-	OffsetSpec
+	fetch.OffsetSpec
 	Offset int64
 }
 

@@ -1,4 +1,4 @@
-package broker
+package coordination
 
 import (
 	"context"
@@ -13,18 +13,18 @@ import (
 	"github.com/wasmill/wasmill/core/partition"
 )
 
-// groups are the coordinators of consumer groups.
-type groups struct {
+// Groups are the coordinators of consumer groups.
+type Groups struct {
 	coordinators[*coordinator.Coordinator, coordinator.Request, coordinator.Answer]
 }
 
-// newGroups creates the coordinators and registers them with h.
-func newGroups(h *host) *groups {
-	svc := new(groups)
+// NewGroups creates the coordinators and registers them with h.
+func NewGroups(h *Host) *Groups {
+	svc := new(Groups)
 	svc.topic = catalog.GroupsTopic
 	svc.start = func(p *partition.Partition, logger *slog.Logger) *coordinator.Coordinator {
-		c := coordinator.New(p, groupTopics{h.meta.Image}, logger)
-		c.UseBudget(h.stateBudget)
+		c := coordinator.New(p, groupTopics{h.Meta.Image}, logger)
+		c.UseBudget(h.StateBudget)
 		return c
 	}
 	svc.question = func(r *coordinator.Request) remote.Question {
@@ -68,11 +68,11 @@ func sourceIn(image *metadata.Image, name string) *metadata.Topic {
 	return image.Topic(name)
 }
 
-// coordinate has a request carried out by the broker that coordinates its group.
-func (svc *groups) coordinate(ctx context.Context, r *coordinator.Request) (*coordinator.Answer, error) {
+// Coordinate has a request carried out by the broker that coordinates its group.
+func (svc *Groups) Coordinate(ctx context.Context, r *coordinator.Request) (*coordinator.Answer, error) {
 	find := svc.find
 	if r.Do == coordinator.Join || r.Do == coordinator.Reset {
-		find = svc.open
+		find = svc.Open
 	}
 	t, err := find(ctx)
 	if errcode.Is(err, errcode.UnknownTopicOrPartition) {
@@ -81,5 +81,5 @@ func (svc *groups) coordinate(ctx context.Context, r *coordinator.Request) (*coo
 	if err != nil {
 		return nil, err
 	}
-	return svc.ask(ctx, t, partitionOf(r.Group), r)
+	return svc.ask(ctx, t, PartitionOf(r.Group), r)
 }

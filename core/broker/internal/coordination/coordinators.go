@@ -1,4 +1,4 @@
-package broker
+package coordination
 
 import (
 	"context"
@@ -31,8 +31,8 @@ const (
 	coordinateEvery = time.Second
 )
 
-// partitionOf is the partition of an internal topic that has a name.
-func partitionOf(name string) int32 {
+// PartitionOf is the partition of an internal topic that has a name.
+func PartitionOf(name string) int32 {
 	hash := fnv.New32a()
 	_, _ = hash.Write([]byte(name)) // a hash takes all that is written to it
 	return int32(hash.Sum32() % internalPartitions)
@@ -44,15 +44,15 @@ type coordinating[Q, A any] interface {
 	Maintain() error
 }
 
-// internalTopic is coordinators, whatever they are asked.
-type internalTopic interface {
-	run(ctx context.Context)
-	answer(ctx context.Context, p *partition.Partition, request []byte) ([]byte, error)
+// InternalTopic is coordinators, whatever they are asked.
+type InternalTopic interface {
+	Run(ctx context.Context)
+	Answer(ctx context.Context, p *partition.Partition, request []byte) ([]byte, error)
 }
 
 // coordinators are those of one internal topic, wherever they are. Safe for concurrent use.
 type coordinators[C coordinating[Q, A], Q, A any] struct {
-	*host
+	*Host
 	topic    string
 	needs    int // the version that all brokers must have agreed on before the topic is made
 	start    func(p *partition.Partition, logger *slog.Logger) C
@@ -63,9 +63,9 @@ type coordinators[C coordinating[Q, A], Q, A any] struct {
 }
 
 // register has a broker, which is being composed, maintain the coordinators and answer for them.
-func (c *coordinators[C, Q, A]) register(h *host) {
-	c.host, c.local = h, map[*partition.Partition]C{}
-	c.internal[c.topic] = c
+func (c *coordinators[C, Q, A]) register(h *Host) {
+	c.Host, c.local = h, map[*partition.Partition]C{}
+	c.Internal[c.topic] = c
 }
 
 // of is the coordinator of a partition.
@@ -73,14 +73,14 @@ func (c *coordinators[C, Q, A]) of(p *partition.Partition) C {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if _, ok := c.local[p]; !ok {
-		c.local[p] = c.start(p, c.logger.With("partition", p.Name()))
+		c.local[p] = c.start(p, c.Logger.With("partition", p.Name()))
 	}
 	return c.local[p]
 }
 
 // led yields the coordinators of the partitions that this broker leads.
 func (c *coordinators[C, Q, A]) led(yield func(C) bool) {
-	if t := c.catalog.Table().Topics.Get(c.topic); t != nil {
+	if t := c.Catalog.Table().Topics.Get(c.topic); t != nil {
 		for _, p := range t.Now().Replicas {
 			if p.Leads() && !yield(c.of(p)) {
 				return
@@ -89,10 +89,10 @@ func (c *coordinators[C, Q, A]) led(yield func(C) bool) {
 	}
 }
 
-// run maintains the coordinators until ctx ends.
-func (c *coordinators[C, Q, A]) run(ctx context.Context) {
+// Run maintains the coordinators until ctx ends.
+func (c *coordinators[C, Q, A]) Run(ctx context.Context) {
 	for request.Rest(ctx, coordinateEvery); ctx.Err() == nil; request.Rest(ctx, coordinateEvery) {
-		if t := c.catalog.Table().Topics.Get(c.topic); t != nil {
+		if t := c.Catalog.Table().Topics.Get(c.topic); t != nil {
 			c.maintain(ctx, t.Now())
 		}
 	}
@@ -107,7 +107,7 @@ func (c *coordinators[C, Q, A]) maintain(ctx context.Context, t *catalog.TopicSt
 			continue
 		}
 		if err := c.of(p).Maintain(); err != nil && ctx.Err() == nil {
-			c.logger.Warn("maintenance of a coordinator failed; retrying", "partition", p.Name(), "error", err)
+			c.Logger.Warn("maintenance of a coordinator failed; retrying", "partition", p.Name(), "error", err)
 		}
 	}
 	c.mu.Lock()
@@ -120,26 +120,26 @@ func (c *coordinators[C, Q, A]) maintain(ctx context.Context, t *catalog.TopicSt
 			former.Unload()
 		}
 	}
-	if wanted := admin.DefaultReplication(c.meta.Image()); wanted > t.Meta.Replication && t.Places[0].Here() {
-		if _, err := c.changes.Serve(ctx, metadata.AlterTopic{Name: c.topic, Replication: wanted}, c.topic); err != nil && ctx.Err() == nil {
-			c.logger.Warn("an internal topic does not get more replicas; retrying", "topic", c.topic, "replicas", wanted, "error", err)
+	if wanted := admin.DefaultReplication(c.Meta.Image()); wanted > t.Meta.Replication && t.Places[0].Here() {
+		if _, err := c.Changes.Serve(ctx, metadata.AlterTopic{Name: c.topic, Replication: wanted}, c.topic); err != nil && ctx.Err() == nil {
+			c.Logger.Warn("an internal topic does not get more replicas; retrying", "topic", c.topic, "replicas", wanted, "error", err)
 		}
 	}
 }
 
-// open finds the topic, or makes it.
-func (c *coordinators[C, Q, A]) open(ctx context.Context) (*catalog.TopicState, error) {
+// Open finds the topic, or makes it.
+func (c *coordinators[C, Q, A]) Open(ctx context.Context) (*catalog.TopicState, error) {
 	t, err := c.find(ctx)
 	if !errcode.Is(err, errcode.UnknownTopicOrPartition) {
 		return t, err
 	}
-	if c.needs > c.meta.Image().AgreedVersion() {
-		if _, err := c.changes.Propose(ctx, metadata.AgreeVersion{Version: c.needs}); err != nil {
+	if c.needs > c.Meta.Image().AgreedVersion() {
+		if _, err := c.Changes.Propose(ctx, metadata.AgreeVersion{Version: c.needs}); err != nil {
 			return nil, err
 		}
 	}
 	keep, small := "-1", "1048576"
-	err = c.topics.Create(ctx, api.TopicSpec{Name: c.topic, Partitions: internalPartitions, Config: map[string]string{"retention.ms": keep, "segment.bytes": small}})
+	err = c.Topics.Create(ctx, api.TopicSpec{Name: c.topic, Partitions: internalPartitions, Config: map[string]string{"retention.ms": keep, "segment.bytes": small}})
 	if err != nil && !errcode.Is(err, errcode.TopicAlreadyExists) {
 		return nil, err
 	}
@@ -148,16 +148,16 @@ func (c *coordinators[C, Q, A]) open(ctx context.Context) (*catalog.TopicState, 
 
 // find finds the topic: UNKNOWN_TOPIC_OR_PARTITION while it was never used.
 func (c *coordinators[C, Q, A]) find(ctx context.Context) (*catalog.TopicState, error) {
-	t, _, err := c.catalog.Source(c.topic)
-	if c.fresh.MayKnow(ctx, &err, c.topic) {
-		t, _, err = c.catalog.Source(c.topic)
+	t, _, err := c.Catalog.Source(c.topic)
+	if c.Fresh.MayKnow(ctx, &err, c.topic) {
+		t, _, err = c.Catalog.Source(c.topic)
 	}
 	return t, err
 }
 
 // ask has a request carried out by the broker that leads a partition of the topic. That is looked for a while.
 func (c *coordinators[C, Q, A]) ask(ctx context.Context, t *catalog.TopicState, number int32, r *Q) (*A, error) {
-	until := time.Now().Add(c.leaders.Wait)
+	until := time.Now().Add(c.Leaders.Wait)
 	for retries := remote.LeaderBackoff(); ; {
 		at, err := t.Now().Place(number)
 		if err != nil {
@@ -186,7 +186,7 @@ func (c *coordinators[C, Q, A]) askAt(ctx context.Context, target peerapi.Partit
 	q := c.question(r)
 	q.Call, q.Message = peerapi.CallCoordinate, &peerapi.Coordinate{Partition: target, Request: request}
 	var got peerapi.Coordinated
-	if _, err = c.leaders.Ask(ctx, at, q, &got); err != nil {
+	if _, err = c.Leaders.Ask(ctx, at, q, &got); err != nil {
 		return nil, err
 	}
 	answer := new(A)
@@ -196,8 +196,8 @@ func (c *coordinators[C, Q, A]) askAt(ctx context.Context, target peerapi.Partit
 	return answer, nil
 }
 
-// answer carries out a request of another broker.
-func (c *coordinators[C, Q, A]) answer(ctx context.Context, p *partition.Partition, request []byte) ([]byte, error) {
+// Answer carries out a request of another broker.
+func (c *coordinators[C, Q, A]) Answer(ctx context.Context, p *partition.Partition, request []byte) ([]byte, error) {
 	r := new(Q)
 	if err := json.Unmarshal(request, r); err != nil {
 		return nil, errcode.New(errcode.InvalidRequest, "a request to the coordinator of %s cannot be read: %w", p.Name(), err)

@@ -1,4 +1,4 @@
-package broker
+package coordination
 
 import (
 	"context"
@@ -13,10 +13,10 @@ import (
 )
 
 // CommitGroupProgress implements broker.Broker.CommitGroupProgress.
-func (svc *groups) CommitGroupProgress(ctx context.Context, group string, at api.GroupPosition) (bool, error) {
+func (svc *Groups) CommitGroupProgress(ctx context.Context, group string, at api.GroupPosition) (bool, error) {
 	r := offsetsRequest(coordinator.Commit, group, &at)
 	r.Logs = svc.endsBefore(ctx, r.Offsets)
-	answer, err := svc.coordinate(ctx, r)
+	answer, err := svc.Coordinate(ctx, r)
 	if err != nil {
 		return false, unknownMember(r, err)
 	}
@@ -25,10 +25,10 @@ func (svc *groups) CommitGroupProgress(ctx context.Context, group string, at api
 
 // endsBefore returns the logs that end before an offset of a commit. A partition without a reachable leader does not
 // block the commit: its next leader has a later epoch, so the next fetch validates the offset.
-func (svc *groups) endsBefore(ctx context.Context, offsets []coordinator.Offset) []coordinator.LogState {
+func (svc *Groups) endsBefore(ctx context.Context, offsets []coordinator.Offset) []coordinator.LogState {
 	var unknown []coordinator.Offset
 	for _, o := range offsets {
-		at, err := svc.reader.PlaceOf(&FetchPartition{Topic: o.Topic, Partition: o.Number})
+		at, err := svc.Reader.PlaceOf(&fetch.FetchPartition{Topic: o.Topic, Partition: o.Number})
 		if err == nil && o.Offset > at.KnownEnd() {
 			unknown = append(unknown, o)
 		}
@@ -43,9 +43,9 @@ func (svc *groups) endsBefore(ctx context.Context, offsets []coordinator.Offset)
 	all.SetLimit(request.AppendParallelism)
 	for i, o := range unknown {
 		all.Go(func() error {
-			end, err := svc.reader.ResolveOffset(ctx, o.Topic, o.Number, OffsetSpec{At: OffsetLatest})
+			end, err := svc.Reader.ResolveOffset(ctx, o.Topic, o.Number, fetch.OffsetSpec{At: fetch.OffsetLatest})
 			if err == nil && end < o.Offset { // only a refusal needs a confirmed leader
-				end, err = svc.reader.ResolveOffset(ctx, o.Topic, o.Number, OffsetSpec{At: fetch.OffsetConfirmedEnd})
+				end, err = svc.Reader.ResolveOffset(ctx, o.Topic, o.Number, fetch.OffsetSpec{At: fetch.OffsetConfirmedEnd})
 			}
 			if err == nil && end < o.Offset {
 				logs[i] = coordinator.LogState{Partition: o.Partition, End: &end}
@@ -54,7 +54,7 @@ func (svc *groups) endsBefore(ctx context.Context, offsets []coordinator.Offset)
 		})
 	}
 	if err := all.Wait(); err != nil {
-		svc.logger.Debug("cannot compare a committed offset with the end of its log", "error", err)
+		svc.Logger.Debug("cannot compare a committed offset with the end of its log", "error", err)
 	}
 	return slices.DeleteFunc(logs, func(l coordinator.LogState) bool { return l.End == nil })
 }

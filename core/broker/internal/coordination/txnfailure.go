@@ -1,4 +1,4 @@
-package broker
+package coordination
 
 import (
 	"context"
@@ -25,7 +25,7 @@ type failedTransactions struct {
 	set map[record.Transaction]bool
 }
 
-func (f *failedTransactions) add(t record.Transaction) {
+func (f *failedTransactions) Add(t record.Transaction) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.set == nil {
@@ -55,29 +55,29 @@ func (f *failedTransactions) all() []record.Transaction {
 }
 
 // FailTransaction implements broker.Broker.FailTransaction.
-func (x *transactions) FailTransaction(ctx context.Context, t record.Transaction) {
-	x.failed.add(t)
+func (x *Transactions) FailTransaction(ctx context.Context, t record.Transaction) {
+	x.Failed.Add(t)
 	if err := x.reportFailure(context.WithoutCancel(ctx), t); err != nil {
-		x.logger.Debug("cannot abort the transaction of a failed write; retrying", "transaction", t, "error", err)
+		x.Logger.Debug("cannot abort the transaction of a failed write; retrying", "transaction", t, "error", err)
 	}
 }
 
 // reportFailure tells the coordinator of a failed write.
-func (x *transactions) reportFailure(ctx context.Context, t record.Transaction) error {
+func (x *Transactions) reportFailure(ctx context.Context, t record.Transaction) error {
 	ctx, cancel := context.WithTimeout(ctx, reportFailureWait)
 	defer cancel()
-	_, err := x.coordinate(ctx, &txn.Request{Do: txn.Fail, Transaction: t})
+	_, err := x.Coordinate(ctx, &txn.Request{Do: txn.Fail, Transaction: t})
 	if err != nil && !errcode.Is(err, errcode.InvalidProducerIDMapping) {
 		return err
 	}
-	x.failed.remove(t)
+	x.Failed.remove(t)
 	return nil
 }
 
 // retryFailures reports the remaining failures. It skips a coordinator after its first error.
-func (x *transactions) retryFailures(ctx context.Context) {
+func (x *Transactions) retryFailures(ctx context.Context) {
 	unavailable := map[int32]bool{}
-	for _, t := range x.failed.all() {
+	for _, t := range x.Failed.all() {
 		if number := partitionOfProducer(t.ProducerID); !unavailable[number] {
 			unavailable[number] = x.reportFailure(ctx, t) != nil
 		}

@@ -1,4 +1,4 @@
-package broker
+package coordination
 
 import (
 	"context"
@@ -16,7 +16,7 @@ import (
 // checkFetch keeps a group from skipping records. A member gets records only from the topic that its offsets refer to,
 // and records of a later leader epoch only after its position is validated and the group has stored that epoch. If
 // repeat is true, the fetched records must be discarded.
-func (svc *groups) checkFetch(ctx context.Context, f *GroupFetch, out *GroupFetched) (repeat bool, err error) {
+func (svc *Groups) checkFetch(ctx context.Context, f *GroupFetch, out *GroupFetched) (repeat bool, err error) {
 	var suspect []int
 	for i := range out.Partitions {
 		switch p, known := &out.Partitions[i], out.reads[i]; {
@@ -35,7 +35,7 @@ func (svc *groups) checkFetch(ctx context.Context, f *GroupFetch, out *GroupFetc
 	if r.Logs = svc.validateAll(ctx, out, suspect); len(r.Logs) == 0 {
 		return false, nil
 	}
-	if _, err := svc.coordinate(ctx, r); err != nil {
+	if _, err := svc.Coordinate(ctx, r); err != nil {
 		if errcode.Is(err, errcode.IllegalGeneration) {
 			return true, nil
 		}
@@ -44,7 +44,7 @@ func (svc *groups) checkFetch(ctx context.Context, f *GroupFetch, out *GroupFetc
 	for _, l := range r.Logs {
 		if l.End != nil {
 			repeat = true
-			svc.logger.Warn("consumer group rewound: its position is not in the log",
+			svc.Logger.Warn("consumer group rewound: its position is not in the log",
 				"group", f.Group, "topic", l.Topic, "partition", l.Number, "diverges_at", *l.End)
 		}
 	}
@@ -52,7 +52,7 @@ func (svc *groups) checkFetch(ctx context.Context, f *GroupFetch, out *GroupFetc
 }
 
 // validateAll validates the member's positions in some partitions of a fetch, and returns the results to be stored.
-func (svc *groups) validateAll(ctx context.Context, out *GroupFetched, indexes []int) []coordinator.LogState {
+func (svc *Groups) validateAll(ctx context.Context, out *GroupFetched, indexes []int) []coordinator.LogState {
 	ctx, cancel := context.WithTimeout(ctx, request.LookupWait)
 	defer cancel()
 	logs := make([]coordinator.LogState, len(indexes))
@@ -69,14 +69,14 @@ func (svc *groups) validateAll(ctx context.Context, out *GroupFetched, indexes [
 }
 
 // validatePosition returns the zero value if there is nothing to store.
-func (svc *groups) validatePosition(ctx context.Context, out *GroupFetched, i int) coordinator.LogState {
+func (svc *Groups) validatePosition(ctx context.Context, out *GroupFetched, i int) coordinator.LogState {
 	p, known, position := &out.Partitions[i], out.reads[i], out.Asked[i].Offset
 	state := coordinator.LogState{Partition: known.Partition, LeaderEpoch: fetch.EpochOf(p).LeaderEpoch}
 	switch {
 	case known.LeaderEpoch == 0 && position > p.HighWatermark:
 		return coordinator.LogState{} // left to setBack
 	case known.LeaderEpoch != 0:
-		valid, err := svc.validate(ctx, p.Topic, p.Partition, known.LeaderEpoch, position)
+		valid, err := svc.Validate(ctx, p.Topic, p.Partition, known.LeaderEpoch, position)
 		if err == nil && valid.TopicID != known.TopicID {
 			err = fetch.ErrReplaced(p)
 		}
