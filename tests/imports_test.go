@@ -104,6 +104,9 @@ var layers = map[string][]string{
 	"core/broker/internal/coordination": brokerPart(
 		"shape", "request", "catalog", "remote", "reconcile", "produce", "fetch", "admin",
 	),
+	"core/broker/internal/cluster": brokerPart(
+		"shape", "request", "catalog", "remote", "disk", "reconcile", "maintenance", "admin",
+	),
 
 	// The state of work queues, and who runs them.
 	"core/queue":    {"core/errcode"},

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/wasmill/wasmill/core/broker/internal/admin"
+	"github.com/wasmill/wasmill/core/broker/internal/cluster"
 	"github.com/wasmill/wasmill/core/broker/internal/coordination"
 	"github.com/wasmill/wasmill/core/broker/internal/fetch"
 	"github.com/wasmill/wasmill/core/broker/internal/produce"
@@ -102,3 +103,15 @@ type GroupFetched = coordination.GroupFetched
 
 // TransactionFigures are those of the transactions that a broker coordinates.
 type TransactionFigures = coordination.TransactionFigures
+
+// ClusterFigures are what one broker knows of the cluster's health.
+type ClusterFigures = cluster.ClusterFigures
+
+// PeerOptions are for a broker that may have others beside it.
+type PeerOptions = cluster.PeerOptions
+
+// ErrRemoved means that the cluster has removed this broker. What it has is of no use to anybody any more.
+var ErrRemoved = cluster.ErrRemoved
+
+// ErrStale means that the data directory is an outdated copy, whose votes could lose acknowledged records.
+var ErrStale = cluster.ErrStale

@@ -16,6 +16,7 @@ import (
 	"github.com/wasmill/wasmill/core/admission"
 	"github.com/wasmill/wasmill/core/broker/internal/admin"
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
+	"github.com/wasmill/wasmill/core/broker/internal/cluster"
 	"github.com/wasmill/wasmill/core/broker/internal/coordination"
 	"github.com/wasmill/wasmill/core/broker/internal/disk"
 	"github.com/wasmill/wasmill/core/broker/internal/fetch"
@@ -110,8 +111,8 @@ type Broker struct {
 	consumers    *coordination.Groups
 	queues       *coordination.Queues
 	transactions *coordination.Transactions
-	cluster      *clusterService
-	member       *membership
+	cluster      *cluster.Service
+	member       *cluster.Membership
 
 	// The parts that the services share.
 	dir        *datadir.Dir
@@ -128,7 +129,7 @@ type Broker struct {
 	origins    *produce.Origins
 	fresh      *reconcile.Freshness
 	changes    *reconcile.Proposer
-	succession *succession
+	succession *cluster.Succession
 
 	// Background work.
 	reconciler  *reconcile.Reconciler
@@ -175,7 +176,7 @@ func Open(ctx context.Context, o Options) (*Broker, error) {
 	}
 	b.tasks.Go(func() { b.transactions.Watch(b.ctx) })
 	b.answerPeers()
-	b.cluster.joinPeers()
+	b.cluster.JoinPeers()
 	if !b.fresh.IsCurrent() {
 		b.tasks.Go(func() { b.fresh.Start(b.ctx) })
 	}
@@ -188,18 +189,18 @@ func (b *Broker) open(ctx context.Context) (err error) {
 		return err
 	}
 	b.composeMembership()
-	if err := b.member.openPeers(ctx, b.elector.Notify); err != nil {
+	if err := b.member.OpenPeers(ctx, b.elector.Notify); err != nil {
 		return fmt.Errorf("open broker: %w", err)
 	}
 	if err := b.openStores(); err != nil {
 		return fmt.Errorf("open broker: %w", err)
 	}
-	err = b.member.openMetadata(ctx, b.stable)
-	b.meta = b.member.meta // Close needs it after an error too
+	err = b.member.OpenMetadata(ctx, b.stable)
+	b.meta = b.member.Meta // Close needs it after an error too
 	if err != nil {
 		return fmt.Errorf("open broker: %w", err)
 	}
-	if n := len(b.meta.Image().Brokers()); n > 1 && b.member.node == nil {
+	if n := len(b.meta.Image().Brokers()); n > 1 && b.member.Node == nil {
 		return fmt.Errorf("open broker: %w: it is one of %d brokers", ErrUnreachable, n)
 	}
 	b.compose()
@@ -235,7 +236,7 @@ func (b *Broker) openStores() (err error) {
 	if err != nil {
 		return err
 	}
-	b.files = &admin.ModuleFiles{Store: modules, Peers: b.member.peers, Others: b.member.directory.Others}
+	b.files = &admin.ModuleFiles{Store: modules, Peers: b.member.Peers, Others: b.member.Directory.Others}
 	o.Engine.CacheDir, o.Engine.FS, o.Engine.Logger, o.Engine.Observer = b.dir.CompileCache(), o.FS, b.logger, o.Observer
 	b.engine, err = engine.New(o.Engine)
 	return err

@@ -27,8 +27,8 @@ func (b *Broker) shutdown(ctx context.Context) error {
 	if b.engine != nil {
 		errs = append(errs, b.engine.Close(ctx))
 	}
-	if b.member != nil && b.member.node != nil { // after the groups that it serves
-		errs = append(errs, b.member.node.Close())
+	if b.member != nil && b.member.Node != nil { // after the groups that it serves
+		errs = append(errs, b.member.Node.Close())
 	}
 	if b.stable != nil {
 		errs = append(errs, b.stable.Close())

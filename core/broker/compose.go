@@ -3,6 +3,7 @@ package broker
 import (
 	"github.com/wasmill/wasmill/core/broker/internal/admin"
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
+	"github.com/wasmill/wasmill/core/broker/internal/cluster"
 	"github.com/wasmill/wasmill/core/broker/internal/coordination"
 	"github.com/wasmill/wasmill/core/broker/internal/fetch"
 	"github.com/wasmill/wasmill/core/broker/internal/maintenance"
@@ -21,23 +22,23 @@ import (
 
 // composeMembership creates the parts that must exist before other brokers can connect.
 func (b *Broker) composeMembership() {
-	b.member = newMembership(&membership{
-		id: b.id, fs: b.opts.FS, dir: b.dir, options: b.opts.Peer, peers: b.opts.Peers,
-		logger: b.logger, tasks: &b.tasks, lifetime: b.ctx,
+	b.member = cluster.NewMembership(&cluster.Membership{
+		ID: b.id, FS: b.opts.FS, Dir: b.dir, Options: b.opts.Peer, Peers: b.opts.Peers,
+		Logger: b.logger, Tasks: &b.tasks, Lifetime: b.ctx,
 	})
-	b.succession = &succession{member: b.member, catalog: b.catalog}
+	b.succession = &cluster.Succession{Member: b.member, Catalog: b.catalog}
 	b.elector = reassign.NewElector(reassign.Elector{
-		Self: b.id, Groups: b.succession.groups, Reachable: b.succession.reaches, Led: b.succession.ledElsewhere,
+		Self: b.id, Groups: b.succession.Groups, Reachable: b.succession.Reaches, Led: b.succession.LedElsewhere,
 		Logger: b.logger,
 	})
 }
 
 // compose connects the parts, once the stores and the metadata are open. None of them runs yet.
 func (b *Broker) compose() {
-	o, meta, brokers := b.opts, b.meta, b.member.directory
+	o, meta, brokers := b.opts, b.meta, b.member.Directory
 	shares := &catalog.GuestShares{All: o.Admission.Guests, Unpack: record.NewBudget(o.Admission.Unpack)}
 	b.leaders = &remote.Leaders{
-		Peers: b.member.peers, Reachable: brokers.Reachable, Alone: func() bool { return len(brokers.Others()) == 0 },
+		Peers: b.member.Peers, Reachable: brokers.Reachable, Alone: func() bool { return len(brokers.Others()) == 0 },
 		Version: func() uint64 { return meta.Image().Version() }, Lifetime: b.ctx, Wait: remote.LeaderWait,
 	}
 	b.loader = transform.NewLoader(transform.LoaderOptions{
@@ -69,7 +70,7 @@ func (b *Broker) compose() {
 
 // composeReconciler creates the parts that change the metadata and apply it to this broker.
 func (b *Broker) composeReconciler(to produce.Destinations, shares *catalog.GuestShares) {
-	o, joined := b.opts, b.member.identity.Joined
+	o, joined := b.opts, b.member.Identity.Joined
 	b.changes = &reconcile.Proposer{
 		Self: string(b.id), Meta: b.meta, Space: b.space, MaxFiles: o.MaxFiles, Logger: b.logger, Lifetime: b.ctx,
 	}
@@ -82,7 +83,7 @@ func (b *Broker) composeReconciler(to produce.Destinations, shares *catalog.Gues
 		OnSettled: b.settler.Notify, Route: to.Phases.Route, Halt: b.changes.HaltDerivation, Logger: b.logger,
 	})
 	b.opener = reconcile.NewOpener(&reconcile.Opener{
-		ID: b.id, FS: o.FS, Dir: b.dir, Stable: b.stable, Recycler: b.space.Recycler, Transport: b.member.transport,
+		ID: b.id, FS: o.FS, Dir: b.dir, Stable: b.stable, Recycler: b.space.Recycler, Transport: b.member.Transport,
 		Segments: log.NewSegmentCache(reconcile.CachedSegments(o.MaxFiles)), Appends: o.Admission.Appends,
 		CatchUp: maintenance.Throttle(o.MoveRate), Observer: o.Observer, Logger: b.logger,
 	})
@@ -92,7 +93,7 @@ func (b *Broker) composeReconciler(to produce.Destinations, shares *catalog.Gues
 	})
 	b.fresh = reconcile.NewFreshness(&reconcile.Freshness{
 		Meta: b.meta, Catalog: b.catalog, Reconciler: b.reconciler, Leaders: b.leaders,
-		Others: b.member.directory.Others,
+		Others: b.member.Directory.Others,
 	}, !joined && len(b.meta.Members()) <= 1)
 	b.changes.Reconciler, b.changes.Fresh = b.reconciler, b.fresh
 }
@@ -108,14 +109,14 @@ func (b *Broker) composeMaintenance() {
 		Space: b.space, Fresh: b.fresh, Done: b.compaction.Notify,
 	}
 	b.repairer = maintenance.NewRepairer(&maintenance.Repairer{
-		Catalog: b.catalog, Reconciler: b.reconciler, Peers: b.member.peers, Pace: maintenance.Throttle(o.MoveRate),
+		Catalog: b.catalog, Reconciler: b.reconciler, Peers: b.member.Peers, Pace: maintenance.Throttle(o.MoveRate),
 		Logger: b.logger,
 	})
 }
 
 func (b *Broker) composeAdmin(shares *catalog.GuestShares) {
 	b.topics = &admin.Topics{
-		ID: b.id, Directory: b.member.directory, Leaders: b.leaders, Meta: b.meta, Catalog: b.catalog,
+		ID: b.id, Directory: b.member.Directory, Leaders: b.leaders, Meta: b.meta, Catalog: b.catalog,
 		Fresh: b.fresh, Changes: b.changes, Writer: b.writer, Logger: b.logger,
 	}
 	b.modules = &admin.Modules{
@@ -124,7 +125,7 @@ func (b *Broker) composeAdmin(shares *catalog.GuestShares) {
 		Logger: b.logger, Lifetime: b.ctx,
 	}
 	b.transforms = &admin.Transforms{
-		Peers: b.member.peers, Meta: b.meta, Catalog: b.catalog, Fresh: b.fresh, Changes: b.changes,
+		Peers: b.member.Peers, Meta: b.meta, Catalog: b.catalog, Fresh: b.fresh, Changes: b.changes,
 		Loader: b.loader,
 	}
 	b.derivations = &admin.Derivations{
@@ -147,9 +148,9 @@ func (b *Broker) composeCoordination() {
 }
 
 func (b *Broker) composeCluster() {
-	id, meta, brokers := b.id, b.meta, b.member.directory
+	id, meta, brokers := b.id, b.meta, b.member.Directory
 	mover := reassign.New(reassign.Options{
-		Self: id, Led: b.succession.led, Reachable: brokers.Reachable, Refresh: b.fresh.Refresh,
+		Self: id, Led: b.succession.Led, Reachable: brokers.Reachable, Refresh: b.fresh.Refresh,
 		Propose: b.changes.Propose, Logger: b.logger,
 	})
 	b.opener.OnLeader = func(bool) { mover.Notify() }
@@ -157,18 +158,18 @@ func (b *Broker) composeCluster() {
 		Leads: func() bool { return meta.Leader() == id }, Image: meta.Image, Unreachable: brokers.UnreachableNow,
 		Propose: b.changes.Propose, Logger: b.logger,
 	}
-	b.cluster = &clusterService{
-		id: b.id, version: b.opts.Version, advertise: b.opts.Advertise, startedAt: b.startedAt,
-		member: b.member, peers: b.member.peers, directory: b.member.directory, meta: b.meta, ids: b.ids,
-		catalog: b.catalog, fresh: b.fresh, changes: b.changes, modules: b.modules, repairer: b.repairer,
-		succession: b.succession, mover: mover, elector: b.elector, balancer: balancer, logger: b.logger,
-		tasks: &b.tasks, lifetime: b.ctx,
+	b.cluster = &cluster.Service{
+		ID: b.id, Version: b.opts.Version, Advertise: b.opts.Advertise, StartedAt: b.startedAt,
+		Member: b.member, Peers: b.member.Peers, Directory: b.member.Directory, Meta: b.meta, IDs: b.ids,
+		Catalog: b.catalog, Fresh: b.fresh, Changes: b.changes, Modules: b.modules, Repairer: b.repairer,
+		Succession: b.succession, Mover: mover, Elector: b.elector, Balancer: balancer, Logger: b.logger,
+		Tasks: &b.tasks, Lifetime: b.ctx,
 	}
 }
 
 // answerPeers begins to answer the other brokers, if there can be any.
 func (b *Broker) answerPeers() {
-	peers := b.member.peers
+	peers := b.member.Peers
 	if peers == nil {
 		return
 	}

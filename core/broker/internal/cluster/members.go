@@ -1,4 +1,4 @@
-package broker
+package cluster
 
 import (
 	"context"
@@ -14,18 +14,18 @@ import (
 )
 
 // Admit implements broker.Broker.Admit.
-func (svc *clusterService) Admit(ctx context.Context, spec api.BrokerSpec) (*api.Joined, error) {
-	cluster := svc.meta.Image().ClusterID()
+func (svc *Service) Admit(ctx context.Context, spec api.BrokerSpec) (*api.Joined, error) {
+	cluster := svc.Meta.Image().ClusterID()
 	switch {
-	case svc.member.node == nil:
-		return nil, errcode.New(errcode.InvalidRequest, "broker %s listens for no other brokers; start it with --peer and a free address", svc.id)
+	case svc.Member.Node == nil:
+		return nil, errcode.New(errcode.InvalidRequest, "broker %s listens for no other brokers; start it with --peer and a free address", svc.ID)
 	case spec.ClusterID != "" && spec.ClusterID != cluster:
 		return nil, errcode.New(errcode.InconsistentClusterID, "the broker's data belongs to cluster %s, and this is cluster %s", spec.ClusterID, cluster)
 	}
-	if member := svc.meta.Image().Broker(spec.ID); member != nil && member.Incarnation == spec.Directory {
-		svc.directory.Learn(member, spec.Peer)
+	if member := svc.Meta.Image().Broker(spec.ID); member != nil && member.Incarnation == spec.Directory {
+		svc.Directory.Learn(member, spec.Peer)
 	}
-	if len(svc.meta.Image().Brokers()) == 0 {
+	if len(svc.Meta.Image().Brokers()) == 0 {
 		if err := svc.register(ctx, false); err != nil {
 			return nil, err
 		}
@@ -34,9 +34,9 @@ func (svc *clusterService) Admit(ctx context.Context, spec api.BrokerSpec) (*api
 	if err != nil {
 		return nil, err
 	}
-	request.LogCall(ctx, svc.logger, "broker admitted", "broker", id, "http", spec.HTTP, "peer", spec.Peer)
+	request.LogCall(ctx, svc.Logger, "broker admitted", "broker", id, "http", spec.HTTP, "peer", spec.Peer)
 	joined := &api.Joined{ID: id, ClusterID: cluster}
-	for _, other := range svc.meta.Image().Brokers() {
+	for _, other := range svc.Meta.Image().Brokers() {
 		joined.Brokers = append(joined.Brokers, shape.Broker(other))
 	}
 	return joined, nil
@@ -44,16 +44,16 @@ func (svc *clusterService) Admit(ctx context.Context, spec api.BrokerSpec) (*api
 
 // admit registers a broker. One that has no id yet gets the next number, or the one that it got before for the same data
 // directory.
-func (svc *clusterService) admit(ctx context.Context, spec api.BrokerSpec) (id string, err error) {
+func (svc *Service) admit(ctx context.Context, spec api.BrokerSpec) (id string, err error) {
 	command := metadata.RegisterBroker{
 		ID: spec.ID, Incarnation: spec.Directory, Peer: spec.Peer, HTTP: spec.HTTP, Rack: spec.Rack, Knows: spec.Knows,
 		Returns: spec.ID != "" && spec.ClusterID != "", // its directory says so only after it was taken in
 	}
 	for {
 		if spec.ID == "" {
-			command.ID = nextID(svc.meta.Image(), spec.Directory)
+			command.ID = nextID(svc.Meta.Image(), spec.Directory)
 		}
-		_, err := svc.changes.Propose(ctx, command)
+		_, err := svc.Changes.Propose(ctx, command)
 		if spec.ID != "" || !errcode.Is(err, errcode.DuplicateBrokerRegistration) {
 			return command.ID, err
 		}
@@ -75,21 +75,21 @@ func nextID(image *metadata.Image, directory string) string {
 }
 
 // register tells the cluster where this broker is, if it does not know. returns is metadata.RegisterBroker's.
-func (svc *clusterService) register(ctx context.Context, returns bool) error {
-	identity, err := svc.member.dir.Identity()
+func (svc *Service) register(ctx context.Context, returns bool) error {
+	identity, err := svc.Member.Dir.Identity()
 	if err != nil {
 		return disk.StorageError(err)
 	}
-	_, err = svc.changes.Propose(ctx, metadata.RegisterBroker{
-		ID: string(svc.id), Incarnation: identity.Directory, Peer: svc.member.options.Address, HTTP: svc.advertise, Rack: svc.member.options.Rack,
+	_, err = svc.Changes.Propose(ctx, metadata.RegisterBroker{
+		ID: string(svc.ID), Incarnation: identity.Directory, Peer: svc.Member.Options.Address, HTTP: svc.Advertise, Rack: svc.Member.Options.Rack,
 		Knows: metadata.KnownVersion, Returns: returns,
 	})
 	return err
 }
 
 // AlterBroker implements broker.Broker.AlterBroker.
-func (svc *clusterService) AlterBroker(ctx context.Context, id string, change api.BrokerChange) (*api.Broker, error) {
-	r, err := svc.changes.Propose(ctx, metadata.DrainBroker{ID: id, Draining: *change.Draining})
+func (svc *Service) AlterBroker(ctx context.Context, id string, change api.BrokerChange) (*api.Broker, error) {
+	r, err := svc.Changes.Propose(ctx, metadata.DrainBroker{ID: id, Draining: *change.Draining})
 	if err != nil {
 		return nil, err
 	}
@@ -98,20 +98,20 @@ func (svc *clusterService) AlterBroker(ctx context.Context, id string, change ap
 }
 
 // RemoveBroker implements broker.Broker.RemoveBroker.
-func (svc *clusterService) RemoveBroker(ctx context.Context, id string) error {
-	if err := svc.modules.SecureModules(ctx, id); err != nil {
+func (svc *Service) RemoveBroker(ctx context.Context, id string) error {
+	if err := svc.Modules.SecureModules(ctx, id); err != nil {
 		return err
 	}
-	_, err := svc.changes.Propose(ctx, metadata.RemoveBroker{ID: id})
+	_, err := svc.Changes.Propose(ctx, metadata.RemoveBroker{ID: id})
 	return err
 }
 
 // Rebalance implements broker.Broker.Rebalance.
-func (svc *clusterService) Rebalance(ctx context.Context) ([]api.Move, error) {
+func (svc *Service) Rebalance(ctx context.Context) ([]api.Move, error) {
 	moves := []api.Move{}
-	image := svc.meta.Image()
-	for _, m := range placement.Rebalance(image, svc.directory.UnreachableNow()) {
-		if _, err := svc.changes.Propose(ctx, m); err != nil {
+	image := svc.Meta.Image()
+	for _, m := range placement.Rebalance(image, svc.Directory.UnreachableNow()) {
+		if _, err := svc.Changes.Propose(ctx, m); err != nil {
 			return moves, err
 		}
 		if t := image.TopicByID(m.Topic); t != nil {

@@ -1,4 +1,4 @@
-package broker
+package cluster
 
 import (
 	"context"
@@ -13,46 +13,46 @@ import (
 var ErrStale = witness.ErrStale
 
 // Stale implements broker.Broker.Stale.
-func (ms *membership) Stale() <-chan struct{} { return ms.witness.Stale() }
+func (ms *Membership) Stale() <-chan struct{} { return ms.witness.Stale() }
 
 // openWitness reads the epochs, and tells the directory where the others were: they are asked before the metadata is open.
-func (ms *membership) openWitness() (err error) {
+func (ms *Membership) openWitness() (err error) {
 	ms.witness, err = witness.Open(witness.Options{
-		FS: ms.fs, File: ms.dir.Epochs(), Override: ms.dir.Restored(), Directory: ms.identity.Directory, Logger: ms.logger,
+		FS: ms.FS, File: ms.Dir.Epochs(), Override: ms.Dir.Restored(), Directory: ms.Identity.Directory, Logger: ms.Logger,
 		Call: func(ctx context.Context, to string, message []byte) ([]byte, error) {
-			return ms.node.Call(ctx, raft.ServerID(to), remote.ServiceEpochs, message)
+			return ms.Node.Call(ctx, raft.ServerID(to), remote.ServiceEpochs, message)
 		},
 	})
 	if err != nil {
 		return err
 	}
 	for id, m := range ms.witness.Members() {
-		if id := raft.ServerID(id); ms.directory.Told[id] == "" {
-			ms.directory.Told[id] = m.Address
+		if id := raft.ServerID(id); ms.Directory.Told[id] == "" {
+			ms.Directory.Told[id] = m.Address
 		}
 	}
 	return nil
 }
 
 // startWitness refuses a stale directory before any Raft group runs, and keeps asking the brokers that come later.
-func (ms *membership) startWitness(ctx context.Context) error {
-	ms.node.Handle(remote.ServiceEpochs, func(_ context.Context, from raft.ServerID, message []byte) ([]byte, error) {
+func (ms *Membership) startWitness(ctx context.Context) error {
+	ms.Node.Handle(remote.ServiceEpochs, func(_ context.Context, from raft.ServerID, message []byte) ([]byte, error) {
 		return ms.witness.Answer(string(from), message)
 	})
 	if err := ms.witness.Check(ctx); err != nil {
 		return err
 	}
-	if announce := ms.options.Announce; announce != nil {
-		ms.tasks.Go(func() { announce(ms.lifetime) })
+	if announce := ms.Options.Announce; announce != nil {
+		ms.Tasks.Go(func() { announce(ms.Lifetime) })
 	}
-	ms.tasks.Go(func() { ms.witness.Run(ms.lifetime) })
-	ms.tasks.Go(func() {
+	ms.Tasks.Go(func() { ms.witness.Run(ms.Lifetime) })
+	ms.Tasks.Go(func() {
 		select {
 		case <-ms.Stale():
-		case <-ms.lifetime.Done():
+		case <-ms.Lifetime.Done():
 		}
 		if ms.witness.Err() != nil {
-			_ = ms.node.Close() // no vote leaves during the shutdown
+			_ = ms.Node.Close() // no vote leaves during the shutdown
 		}
 	})
 	return nil

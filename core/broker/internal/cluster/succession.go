@@ -1,4 +1,4 @@
-package broker
+package cluster
 
 import (
 	"context"
@@ -16,22 +16,22 @@ import (
 	"github.com/wasmill/wasmill/core/reassign"
 )
 
-// succession gives the elector and the mover their view of Raft groups and of the other brokers.
-type succession struct {
-	member  *membership
-	catalog *catalog.Catalog
+// Succession gives the elector and the mover their view of Raft groups and of the other brokers.
+type Succession struct {
+	Member  *Membership
+	Catalog *catalog.Catalog
 }
 
 // opinionTimeout is how long other brokers may take to say whether they reach one that this broker does not.
 const opinionTimeout = 200 * time.Millisecond
 
-// groups yields the Raft groups that others may lead, for the elector.
-func (svc *succession) groups(yield func(reassign.Group) bool) {
-	metadata := reassign.Group{Name: "metadata", Successors: svc.member.meta.Voters(), Leader: svc.member.meta.Leader, Campaign: svc.member.meta.Campaign}
+// Groups yields the Raft groups that others may lead, for the elector.
+func (svc *Succession) Groups(yield func(reassign.Group) bool) {
+	metadata := reassign.Group{Name: "metadata", Successors: svc.Member.Meta.Voters(), Leader: svc.Member.Meta.Leader, Campaign: svc.Member.Meta.Campaign}
 	if len(metadata.Successors) > 1 && !yield(metadata) {
 		return
 	}
-	for t := range svc.catalog.States {
+	for t := range svc.Catalog.States {
 		for i := range t.Places {
 			at := &t.Places[i]
 			if at.Others == nil || at.Replica == nil || at.Replica.Failure() != nil {
@@ -58,23 +58,23 @@ func successors(at *catalog.Place) []string {
 	return slices.Concat(all[:1], all[next:], all[1:next])
 }
 
-// reaches reports whether a broker can be reached, by this one or by another that is asked: where only the way between the
+// Reaches reports whether a broker can be reached, by this one or by another that is asked: where only the way between the
 // two is broken, the others go on with it. What only others say is not certain: they may not have noticed yet.
-func (svc *succession) reaches(ctx context.Context, id raft.ServerID) (reachable, certain bool) {
-	if svc.member.directory.Reachable(id) {
+func (svc *Succession) Reaches(ctx context.Context, id raft.ServerID) (reachable, certain bool) {
+	if svc.Member.Directory.Reachable(id) {
 		return true, true
 	}
 	ctx, cancel := context.WithTimeout(ctx, opinionTimeout)
 	defer cancel()
 	var asked int
-	answers := make(chan bool, len(svc.member.meta.Image().Brokers()))
-	for _, other := range svc.member.directory.Others() {
-		if other == id || !svc.member.directory.Reachable(other) {
+	answers := make(chan bool, len(svc.Member.Meta.Image().Brokers()))
+	for _, other := range svc.Member.Directory.Others() {
+		if other == id || !svc.Member.Directory.Reachable(other) {
 			continue
 		}
 		asked++
 		go func() {
-			answer, err := svc.member.node.Call(ctx, other, remote.ServiceReaches, []byte(id))
+			answer, err := svc.Member.Node.Call(ctx, other, remote.ServiceReaches, []byte(id))
 			answers <- err == nil && len(answer) == 1
 		}()
 	}
@@ -84,8 +84,8 @@ func (svc *succession) reaches(ctx context.Context, id raft.ServerID) (reachable
 	return reachable, !reachable
 }
 
-// ledElsewhere asks the other brokers which groups have a leader.
-func (svc *succession) ledElsewhere(ctx context.Context, groups []string) map[string]bool {
+// LedElsewhere asks the other brokers which groups have a leader.
+func (svc *Succession) LedElsewhere(ctx context.Context, groups []string) map[string]bool {
 	ctx, cancel := context.WithTimeout(ctx, opinionTimeout)
 	defer cancel()
 	question, err := json.Marshal(groups)
@@ -95,13 +95,13 @@ func (svc *succession) ledElsewhere(ctx context.Context, groups []string) map[st
 	var mu sync.Mutex // covers led
 	led := map[string]bool{}
 	var asked sync.WaitGroup
-	for _, other := range svc.member.directory.Others() {
-		if !svc.member.directory.Reachable(other) {
+	for _, other := range svc.Member.Directory.Others() {
+		if !svc.Member.Directory.Reachable(other) {
 			continue
 		}
 		asked.Go(func() {
 			var known []string
-			answer, err := svc.member.node.Call(ctx, other, remote.ServiceLed, question)
+			answer, err := svc.Member.Node.Call(ctx, other, remote.ServiceLed, question)
 			if err != nil || json.Unmarshal(answer, &known) != nil {
 				return
 			}
@@ -118,7 +118,7 @@ func (svc *succession) ledElsewhere(ctx context.Context, groups []string) map[st
 
 // answerLed says which groups have a leader that this broker knows and reaches. The one that asks does not lead: it has
 // started anew since.
-func (svc *succession) answerLed(_ context.Context, from raft.ServerID, question []byte) ([]byte, error) {
+func (svc *Succession) answerLed(_ context.Context, from raft.ServerID, question []byte) ([]byte, error) {
 	var names []string
 	if err := json.Unmarshal(question, &names); err != nil {
 		return nil, errcode.New(errcode.InvalidRequest, "a list of groups from another broker: %w", err)
@@ -128,8 +128,8 @@ func (svc *succession) answerLed(_ context.Context, from raft.ServerID, question
 		wanted[name] = true
 	}
 	led := []string{}
-	for g := range svc.groups {
-		if leader := g.Leader(); wanted[g.Name] && leader != "" && leader != from && svc.member.directory.Reachable(leader) {
+	for g := range svc.Groups {
+		if leader := g.Leader(); wanted[g.Name] && leader != "" && leader != from && svc.Member.Directory.Reachable(leader) {
 			led = append(led, g.Name)
 		}
 	}
@@ -137,18 +137,18 @@ func (svc *succession) answerLed(_ context.Context, from raft.ServerID, question
 }
 
 // answerReaches says whether this broker reaches another.
-func (svc *succession) answerReaches(_ context.Context, _ raft.ServerID, id []byte) ([]byte, error) {
-	if svc.member.directory.Reachable(raft.ServerID(id)) {
+func (svc *Succession) answerReaches(_ context.Context, _ raft.ServerID, id []byte) ([]byte, error) {
+	if svc.Member.Directory.Reachable(raft.ServerID(id)) {
 		return []byte{1}, nil
 	}
 	return nil, nil
 }
 
-// led yields the partitions that this broker leads, if others may have replicas of them.
+// Led yields the partitions that this broker leads, if others may have replicas of them.
 // What the metadata says is the newest, which the catalog may not have yet.
-func (svc *succession) led(yield func(reassign.Partition) bool) {
-	image := svc.member.meta.Image()
-	for t := range svc.catalog.States {
+func (svc *Succession) Led(yield func(reassign.Partition) bool) {
+	image := svc.Member.Meta.Image()
+	for t := range svc.Catalog.States {
 		m := image.TopicByID(t.ID)
 		for i := range t.Places {
 			at := &t.Places[i]

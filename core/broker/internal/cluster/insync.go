@@ -1,4 +1,4 @@
-package broker
+package cluster
 
 import (
 	"slices"
@@ -18,7 +18,7 @@ const (
 
 // countReplicas takes into info which replicas of a partition that this broker leads are in sync. Those of brokers that
 // answer are, if they vote and have had everything that the leader had at some moment of the last maxLag.
-func (svc *clusterService) countReplicas(info *api.Broker, t *catalog.TopicState, number int32) {
+func (svc *Service) countReplicas(info *api.Broker, t *catalog.TopicState, number int32) {
 	at := &t.Places[number]
 	inSync := 1 // this one
 	for _, f := range at.Replica.Followers() {
@@ -37,9 +37,9 @@ func (svc *clusterService) countReplicas(info *api.Broker, t *catalog.TopicState
 }
 
 // lagOf is why a replica is not in sync; "" for one that is.
-func (svc *clusterService) lagOf(f partition.Follower) string {
+func (svc *Service) lagOf(f partition.Follower) string {
 	switch {
-	case !svc.directory.Reachable(f.ID):
+	case !svc.Directory.Reachable(f.ID):
 		return api.ReplicaUnreachable
 	case !f.Voter:
 		return api.ReplicaLearning

@@ -1,4 +1,4 @@
-package broker
+package cluster
 
 import (
 	"context"
@@ -19,20 +19,20 @@ var ErrRemoved = errors.New("the cluster has removed this broker")
 const membershipLook = 2 * time.Second
 
 // Removed implements broker.Broker.Removed.
-func (ms *membership) Removed() <-chan struct{} { return ms.removed }
+func (ms *Membership) Removed() <-chan struct{} { return ms.removed }
 
 // leave notes that the cluster has removed this broker.
-func (ms *membership) leave() {
+func (ms *Membership) leave() {
 	ms.leaving.Do(func() {
-		ms.logger.Error("the cluster has removed this broker", "broker", string(ms.id), "cluster", ms.meta.Image().ClusterID())
+		ms.Logger.Error("the cluster has removed this broker", "broker", string(ms.ID), "cluster", ms.Meta.Image().ClusterID())
 		close(ms.removed)
 	})
 }
 
 // watchMembership finds out that this broker was removed.
-func (ms *membership) watchMembership() {
-	for image := ms.meta.Image(); ; {
-		next, err := ms.nextImage(ms.lifetime, image)
+func (ms *Membership) watchMembership() {
+	for image := ms.Meta.Image(); ; {
+		next, err := ms.nextImage(ms.Lifetime, image)
 		if errors.Is(err, ErrRemoved) {
 			ms.leave()
 		}
@@ -45,19 +45,19 @@ func (ms *membership) watchMembership() {
 
 // isMember reports whether this broker is in the cluster, as of an image. The id alone does not say so: that of a removed
 // broker is given to the next one that joins.
-func (ms *membership) isMember(image *metadata.Image) bool {
-	member := image.Broker(string(ms.id))
-	return member != nil && member.Incarnation == ms.identity.Directory
+func (ms *Membership) isMember(image *metadata.Image) bool {
+	member := image.Broker(string(ms.ID))
+	return member != nil && member.Incarnation == ms.Identity.Directory
 }
 
 // nextImage waits for a change of the metadata. The error is ErrRemoved if there will be none as this broker was removed.
 // Others are ErrStale and those of WaitChange.
 //
 // An image without this broker is no proof: it may be one of before it joined.
-func (ms *membership) nextImage(ctx context.Context, since *metadata.Image) (*metadata.Image, error) {
+func (ms *Membership) nextImage(ctx context.Context, since *metadata.Image) (*metadata.Image, error) {
 	for {
 		wait, cancel := context.WithTimeout(ctx, membershipLook)
-		next, _, err := ms.meta.WaitChange(wait, since)
+		next, _, err := ms.Meta.WaitChange(wait, since)
 		cancel()
 		switch {
 		case err == nil:
@@ -66,24 +66,24 @@ func (ms *membership) nextImage(ctx context.Context, since *metadata.Image) (*me
 			return nil, err
 		case ms.witness.Err() != nil:
 			return nil, ErrStale
-		case (ms.meta.Leader() == "" || !ms.isMember(since)) && ms.isRemoved(ctx):
+		case (ms.Meta.Leader() == "" || !ms.isMember(since)) && ms.isRemoved(ctx):
 			return nil, ErrRemoved
 		}
 	}
 }
 
 // isRemoved asks the other brokers whether the cluster has removed this one. Without an answer it has not.
-func (ms *membership) isRemoved(ctx context.Context) bool {
-	if ms.node == nil {
+func (ms *Membership) isRemoved(ctx context.Context) bool {
+	if ms.Node == nil {
 		return false
 	}
 	ctx, cancel := context.WithTimeout(ctx, membershipLook)
 	defer cancel()
-	others := ms.directory.Others()
+	others := ms.Directory.Others()
 	answers := make(chan bool, len(others))
 	for _, id := range others {
 		go func() {
-			answer, err := ms.node.Call(ctx, id, remote.ServiceRemoved, []byte(ms.identity.Directory))
+			answer, err := ms.Node.Call(ctx, id, remote.ServiceRemoved, []byte(ms.Identity.Directory))
 			answers <- err == nil && len(answer) == 1
 		}()
 	}
@@ -96,11 +96,11 @@ func (ms *membership) isRemoved(ctx context.Context) bool {
 }
 
 // answerRemoved says whether the newest metadata lacks the broker that asks, with its data directory.
-func (ms *membership) answerRemoved(ctx context.Context, from raft.ServerID, directory []byte) ([]byte, error) {
-	if err := ms.meta.Refresh(ctx); err != nil {
+func (ms *Membership) answerRemoved(ctx context.Context, from raft.ServerID, directory []byte) ([]byte, error) {
+	if err := ms.Meta.Refresh(ctx); err != nil {
 		return nil, err
 	}
-	if member := ms.meta.Image().Broker(string(from)); member == nil || member.Incarnation != string(directory) {
+	if member := ms.Meta.Image().Broker(string(from)); member == nil || member.Incarnation != string(directory) {
 		return []byte{1}, nil
 	}
 	return nil, nil

@@ -1,4 +1,4 @@
-package broker
+package cluster
 
 import (
 	"context"
@@ -25,41 +25,41 @@ import (
 	"github.com/wasmill/wasmill/core/reassign"
 )
 
-// clusterService describes the cluster, changes its members and runs its background tasks.
-type clusterService struct {
-	id         raft.ServerID
-	version    string
-	advertise  string
-	startedAt  time.Time
-	member     *membership
-	peers      Peers
-	directory  *remote.Directory
-	meta       *controller.Controller
-	ids        *controller.ProducerIDs
-	catalog    *catalog.Catalog
-	fresh      *reconcile.Freshness
-	changes    *reconcile.Proposer
-	modules    *admin.Modules
-	repairer   *maintenance.Repairer
-	succession *succession
-	mover      *reassign.Mover
-	elector    *reassign.Elector
-	balancer   *reassign.Balancer
-	logger     *slog.Logger
-	tasks      *sync.WaitGroup // the broker waits for them when it closes
-	lifetime   context.Context // of the broker
+// Service describes the cluster, changes its members and runs its background tasks.
+type Service struct {
+	ID         raft.ServerID
+	Version    string
+	Advertise  string
+	StartedAt  time.Time
+	Member     *Membership
+	Peers      remote.Peers
+	Directory  *remote.Directory
+	Meta       *controller.Controller
+	IDs        *controller.ProducerIDs
+	Catalog    *catalog.Catalog
+	Fresh      *reconcile.Freshness
+	Changes    *reconcile.Proposer
+	Modules    *admin.Modules
+	Repairer   *maintenance.Repairer
+	Succession *Succession
+	Mover      *reassign.Mover
+	Elector    *reassign.Elector
+	Balancer   *reassign.Balancer
+	Logger     *slog.Logger
+	Tasks      *sync.WaitGroup // the broker waits for them when it closes
+	Lifetime   context.Context // of the broker
 }
 
 // statusTimeout is how long other brokers may take to say how they are.
 const statusTimeout = time.Second
 
 // Ready implements broker.Broker.Ready.
-func (svc *clusterService) Ready() error {
-	if svc.lifetime.Err() != nil {
+func (svc *Service) Ready() error {
+	if svc.Lifetime.Err() != nil {
 		return errcode.New(errcode.ShuttingDown, "the broker is shutting down")
 	}
 	var failure error
-	for t := range svc.catalog.States {
+	for t := range svc.Catalog.States {
 		for _, p := range t.Replicas {
 			if failure = p.Failure(); failure == nil {
 				return nil
@@ -70,12 +70,12 @@ func (svc *clusterService) Ready() error {
 }
 
 // Cluster implements broker.Broker.Cluster.
-func (svc *clusterService) Cluster(ctx context.Context) (*api.Cluster, error) {
+func (svc *Service) Cluster(ctx context.Context) (*api.Cluster, error) {
 	brokers, err := svc.Brokers(ctx)
 	if err != nil {
 		return nil, err
 	}
-	image := svc.meta.Image()
+	image := svc.Meta.Image()
 	partitions, led := 0, 0
 	for _, t := range image.Topics() {
 		partitions += int(t.Partitions)
@@ -88,7 +88,7 @@ func (svc *clusterService) Cluster(ctx context.Context) (*api.Cluster, error) {
 		addProgress(&moves[i], brokers)
 	}
 	return &api.Cluster{
-		ClusterID: image.ClusterID(), Version: svc.version, Leader: string(svc.meta.Leader()), Brokers: brokers,
+		ClusterID: image.ClusterID(), Version: svc.Version, Leader: string(svc.Meta.Leader()), Brokers: brokers,
 		Topics: len(image.Topics()), Partitions: partitions, Leaderless: max(partitions-led, 0),
 		Views: len(image.Views()), Modules: len(image.Modules()), Moves: moves,
 	}, nil
@@ -108,8 +108,8 @@ func movesIn(image *metadata.Image) []api.Move {
 }
 
 // Brokers implements broker.Broker.Brokers.
-func (svc *clusterService) Brokers(ctx context.Context) ([]api.Broker, error) {
-	registered := svc.meta.Image().Brokers()
+func (svc *Service) Brokers(ctx context.Context) ([]api.Broker, error) {
+	registered := svc.Meta.Image().Brokers()
 	if len(registered) == 0 {
 		return []api.Broker{svc.status()}, nil
 	}
@@ -127,34 +127,34 @@ func (svc *clusterService) Brokers(ctx context.Context) ([]api.Broker, error) {
 }
 
 // statusOf asks a broker how it is. Of one that does not answer, what the metadata says is all that is known.
-func (svc *clusterService) statusOf(ctx context.Context, m *metadata.Broker) api.Broker {
-	if m.ID == string(svc.id) {
+func (svc *Service) statusOf(ctx context.Context, m *metadata.Broker) api.Broker {
+	if m.ID == string(svc.ID) {
 		return svc.status()
 	}
 	var info api.Broker
-	answer, err := svc.peers.Call(ctx, raft.ServerID(m.ID), remote.ServiceStatus)
+	answer, err := svc.Peers.Call(ctx, raft.ServerID(m.ID), remote.ServiceStatus)
 	if err == nil {
 		err = json.Unmarshal(answer, &info)
 	}
 	if err != nil {
 		info = shape.Broker(m)
-		info.State, info.Partitions = api.BrokerUnreachable, catalog.ReplicasOf(m.ID, svc.meta.Image())
+		info.State, info.Partitions = api.BrokerUnreachable, catalog.ReplicasOf(m.ID, svc.Meta.Image())
 	}
 	info.Metadata = svc.roleOf(m.ID)
 	return info
 }
 
 // status describes this broker.
-func (svc *clusterService) status() api.Broker {
-	info := api.Broker{ID: string(svc.id), HTTP: svc.advertise}
-	image := svc.meta.Image()
+func (svc *Service) status() api.Broker {
+	info := api.Broker{ID: string(svc.ID), HTTP: svc.Advertise}
+	image := svc.Meta.Image()
 	if m := image.Broker(info.ID); m != nil {
 		info = shape.Broker(m)
 	}
 	info.State, info.Metadata = api.BrokerServing, svc.roleOf(info.ID)
-	info.Version, info.StartedAt = svc.version, svc.startedAt
-	info.Verifying, info.Rebuilt = svc.repairer.Scrubs.Load() > 0, int(svc.repairer.Rebuilt.Load())
-	for t := range svc.catalog.States {
+	info.Version, info.StartedAt = svc.Version, svc.StartedAt
+	info.Verifying, info.Rebuilt = svc.Repairer.Scrubs.Load() > 0, int(svc.Repairer.Rebuilt.Load())
+	for t := range svc.Catalog.States {
 		for i := range t.Places {
 			at := &t.Places[i]
 			if at.Away() {
@@ -185,16 +185,16 @@ type ClusterFigures struct {
 }
 
 // ClusterFigures implements broker.Broker.ClusterFigures.
-func (svc *clusterService) ClusterFigures() ClusterFigures {
+func (svc *Service) ClusterFigures() ClusterFigures {
 	status := svc.status()
 	f := ClusterFigures{UnderReplicated: int64(status.Behind), Failing: int64(status.Failing)}
-	for _, id := range svc.directory.Others() {
-		if !svc.directory.Reachable(id) {
+	for _, id := range svc.Directory.Others() {
+		if !svc.Directory.Reachable(id) {
 			f.Unreachable++
 		}
 	}
-	for g := range svc.succession.groups {
-		if leader := g.Leader(); leader == "" || !svc.directory.Reachable(leader) {
+	for g := range svc.Succession.Groups {
+		if leader := g.Leader(); leader == "" || !svc.Directory.Reachable(leader) {
 			f.Leaderless++
 		}
 	}
@@ -202,27 +202,27 @@ func (svc *clusterService) ClusterFigures() ClusterFigures {
 }
 
 // roleOf is what a broker is in the metadata group.
-func (svc *clusterService) roleOf(id string) string {
-	if string(svc.meta.Leader()) == id {
+func (svc *Service) roleOf(id string) string {
+	if string(svc.Meta.Leader()) == id {
 		return api.MetadataLeader
 	}
-	if slices.Contains(svc.meta.Voters(), id) {
+	if slices.Contains(svc.Meta.Voters(), id) {
 		return api.MetadataVoter
 	}
 	return api.MetadataLearner
 }
 
 // AllocateProducerID implements broker.Broker.AllocateProducerID.
-func (svc *clusterService) AllocateProducerID(ctx context.Context) (int64, error) {
-	return svc.ids.Next(ctx)
+func (svc *Service) AllocateProducerID(ctx context.Context) (int64, error) {
+	return svc.IDs.Next(ctx)
 }
 
 // Repair implements broker.Broker.Repair.
-func (svc *clusterService) Repair(ctx context.Context) error {
-	svc.repairer.RequestScrub()
+func (svc *Service) Repair(ctx context.Context) error {
+	svc.Repairer.RequestScrub()
 	var errs []error
-	for _, id := range svc.directory.Others() {
-		_, err := svc.peers.Call(ctx, id, remote.ServiceScrub)
+	for _, id := range svc.Directory.Others() {
+		_, err := svc.Peers.Call(ctx, id, remote.ServiceScrub)
 		errs = append(errs, err)
 	}
 	if err := errors.Join(errs...); err != nil {

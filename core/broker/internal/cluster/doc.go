@@ -1,0 +1,2 @@
+// Package cluster manages membership: joining, leaving, broker status and the succession of lost leaders.
+package cluster
