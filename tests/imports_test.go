@@ -107,6 +107,9 @@ var layers = map[string][]string{
 	"core/broker/internal/cluster": brokerPart(
 		"shape", "request", "catalog", "remote", "disk", "reconcile", "maintenance", "admin",
 	),
+	"core/broker/internal/peerserver": brokerPart(
+		"shape", "catalog", "remote", "reconcile", "produce", "fetch", "coordination",
+	),
 
 	// The state of work queues, and who runs them.
 	"core/queue":    {"core/errcode"},

@@ -7,6 +7,7 @@ import (
 	"github.com/wasmill/wasmill/core/broker/internal/coordination"
 	"github.com/wasmill/wasmill/core/broker/internal/fetch"
 	"github.com/wasmill/wasmill/core/broker/internal/maintenance"
+	"github.com/wasmill/wasmill/core/broker/internal/peerserver"
 	"github.com/wasmill/wasmill/core/broker/internal/produce"
 	"github.com/wasmill/wasmill/core/broker/internal/reconcile"
 	"github.com/wasmill/wasmill/core/broker/internal/remote"
@@ -173,10 +174,10 @@ func (b *Broker) answerPeers() {
 	if peers == nil {
 		return
 	}
-	a := &answerer{
-		Destinations: b.writer.Destinations, id: b.id, writer: b.writer.Uncounted(), reader: b.reader, fresh: b.fresh,
-		derivations: b.manager, internal: b.internal, logger: b.logger,
+	a := &peerserver.Server{
+		Destinations: b.writer.Destinations, ID: b.id, Writer: b.writer.Uncounted(), Reader: b.reader, Fresh: b.fresh,
+		Derivations: b.manager, Internal: b.internal, Logger: b.logger,
 	}
-	a.listen(peers)
+	a.Listen(peers)
 	peers.Handle(remote.ServicePipeline, b.transforms.AnswerPipeline)
 }

@@ -1,4 +1,4 @@
-package broker
+package peerserver
 
 import (
 	"context"
@@ -14,6 +14,7 @@ import (
 	"github.com/wasmill/wasmill/core/broker/internal/fetch"
 	"github.com/wasmill/wasmill/core/broker/internal/produce"
 	"github.com/wasmill/wasmill/core/broker/internal/reconcile"
+	"github.com/wasmill/wasmill/core/broker/internal/remote"
 	"github.com/wasmill/wasmill/core/broker/internal/shape"
 	"github.com/wasmill/wasmill/core/derive"
 	"github.com/wasmill/wasmill/core/errcode"
@@ -24,27 +25,27 @@ import (
 	"github.com/wasmill/wasmill/core/transform"
 )
 
-// answerer answers what other brokers ask about partitions that this one leads. It asks nobody else: who asks the wrong
+// Server answers what other brokers ask about partitions that this one leads. It asks nobody else: who asks the wrong
 // broker is told which one leads. So NOT_LEADER_OR_FOLLOWER always means that nothing was done.
-type answerer struct {
+type Server struct {
 	produce.Destinations
-	id          raft.ServerID
-	writer      *produce.Writer // that counts nothing: the broker that has a client's request counts it
-	reader      *fetch.Reader
-	derivations *derive.Manager
-	internal    map[string]coordination.InternalTopic
-	fresh       *reconcile.Freshness
-	logger      *slog.Logger
+	ID          raft.ServerID
+	Writer      *produce.Writer // that counts nothing: the broker that has a client's request counts it
+	Reader      *fetch.Reader
+	Derivations *derive.Manager
+	Internal    map[string]coordination.InternalTopic
+	Fresh       *reconcile.Freshness
+	Logger      *slog.Logger
 }
 
-// listen begins to answer the other brokers.
-func (a *answerer) listen(peers Peers) { peers.Handle(peerapi.Service, a.answer) }
+// Listen begins to answer the other brokers.
+func (a *Server) Listen(peers remote.Peers) { peers.Handle(peerapi.Service, a.answer) }
 
 // answer carries out a call of another broker.
-func (a *answerer) answer(ctx context.Context, from raft.ServerID, payload []byte) (answer []byte, err error) {
+func (a *Server) answer(ctx context.Context, from raft.ServerID, payload []byte) (answer []byte, err error) {
 	defer func() {
 		if cause := recover(); cause != nil {
-			a.logger.Error("answering another broker ended in a panic; please report this", "broker", from, "panic", fmt.Sprint(cause), "stack", string(debug.Stack()))
+			a.Logger.Error("answering another broker ended in a panic; please report this", "broker", from, "panic", fmt.Sprint(cause), "stack", string(debug.Stack()))
 			err = errcode.New(errcode.Unknown, "the broker that leads the partition failed on the request; its log has the reason")
 		}
 	}()
@@ -52,7 +53,7 @@ func (a *answerer) answer(ctx context.Context, from raft.ServerID, payload []byt
 	if err != nil {
 		return nil, errcode.New(errcode.InvalidRequest, "%w", err)
 	}
-	r := peerRequest{answerer: a, header: h, payload: payload}
+	r := peerRequest{Server: a, header: h, payload: payload}
 	switch h.Call {
 	case peerapi.CallProduce:
 		return carryOut(ctx, r, a.produce)
@@ -91,14 +92,14 @@ func (a *answerer) answer(ctx context.Context, from raft.ServerID, payload []byt
 		if _, err := r.decode(ctx, &m); err != nil {
 			return nil, err
 		}
-		return a.reader.FetchForPeer(ctx, &m, h.Call == peerapi.CallFetchEpochs)
+		return a.Reader.FetchForPeer(ctx, &m, h.Call == peerapi.CallFetchEpochs)
 	}
 	return nil, errcode.New(errcode.UnsupportedVersion, "broker %s asks for call %d, which this version does not know", from, h.Call)
 }
 
 // peerRequest is a call of another broker whose header has been read.
 type peerRequest struct {
-	*answerer
+	*Server
 	header  peerapi.Header
 	payload []byte
 }
@@ -109,7 +110,7 @@ func (r peerRequest) decode(ctx context.Context, m peerapi.Request) (batches []b
 		return nil, errcode.New(errcode.InvalidRequest, "%w", err)
 	}
 	for name := range m.Names {
-		if err := r.fresh.CatchUp(ctx, r.header.Metadata, name); err != nil {
+		if err := r.Fresh.CatchUp(ctx, r.header.Metadata, name); err != nil {
 			return nil, err
 		}
 	}
@@ -134,7 +135,7 @@ func carryOut[Q any, P interface {
 }
 
 // led is a partition that this broker leads.
-func (a *answerer) led(p peerapi.Partition) (*partition.Partition, error) {
+func (a *Server) led(p peerapi.Partition) (*partition.Partition, error) {
 	d, err := a.Find(transform.Topic{ID: metadata.TopicID(p.TopicID), Name: p.Topic}, p.Number)
 	if err != nil {
 		return nil, err
@@ -145,7 +146,7 @@ func (a *answerer) led(p peerapi.Partition) (*partition.Partition, error) {
 	return d.At.ToWrite()
 }
 
-func (a *answerer) append(ctx context.Context, m *peerapi.Append, batches []byte) (*peerapi.Appended, error) {
+func (a *Server) append(ctx context.Context, m *peerapi.Append, batches []byte) (*peerapi.Appended, error) {
 	p, err := a.led(m.Partition)
 	if err != nil {
 		return nil, err
@@ -154,7 +155,7 @@ func (a *answerer) append(ctx context.Context, m *peerapi.Append, batches []byte
 	return (*peerapi.Appended)(&done), err
 }
 
-func (a *answerer) position(ctx context.Context, m *peerapi.Position, _ []byte) (*peerapi.PositionIs, error) {
+func (a *Server) position(ctx context.Context, m *peerapi.Position, _ []byte) (*peerapi.PositionIs, error) {
 	p, err := a.led(m.Partition)
 	if err != nil {
 		return nil, err
@@ -163,7 +164,7 @@ func (a *answerer) position(ctx context.Context, m *peerapi.Position, _ []byte) 
 	return &peerapi.PositionIs{Position: position, Known: known}, err
 }
 
-func (a *answerer) claim(ctx context.Context, m *peerapi.Claim, _ []byte) (*peerapi.PositionIs, error) {
+func (a *Server) claim(ctx context.Context, m *peerapi.Claim, _ []byte) (*peerapi.PositionIs, error) {
 	p, err := a.led(m.Partition)
 	if err != nil {
 		return nil, err
@@ -172,7 +173,7 @@ func (a *answerer) claim(ctx context.Context, m *peerapi.Claim, _ []byte) (*peer
 	return &peerapi.PositionIs{Position: position, Known: known}, err
 }
 
-func (a *answerer) sync(ctx context.Context, m *peerapi.Sync, _ []byte) (*peerapi.Done, error) {
+func (a *Server) sync(ctx context.Context, m *peerapi.Sync, _ []byte) (*peerapi.Done, error) {
 	p, err := a.led(m.Partition)
 	if err != nil {
 		return nil, err
@@ -180,18 +181,18 @@ func (a *answerer) sync(ctx context.Context, m *peerapi.Sync, _ []byte) (*peerap
 	return &peerapi.Done{}, p.Sync(ctx)
 }
 
-func (a *answerer) checkKey(_ context.Context, m *peerapi.CheckKey, _ []byte) (*peerapi.Done, error) {
-	return a.writer.CheckRelayedKey(m)
+func (a *Server) checkKey(_ context.Context, m *peerapi.CheckKey, _ []byte) (*peerapi.Done, error) {
+	return a.Writer.CheckRelayedKey(m)
 }
 
-func (a *answerer) derivation(ctx context.Context, m *peerapi.Derivation, _ []byte) (*peerapi.Derived, error) {
+func (a *Server) derivation(ctx context.Context, m *peerapi.Derivation, _ []byte) (*peerapi.Derived, error) {
 	if m.Begun {
-		if err := a.derivations.AwaitBegun(ctx, m.ID); err != nil {
+		if err := a.Derivations.AwaitBegun(ctx, m.ID); err != nil {
 			return nil, err
 		}
 	}
 	answer := new(peerapi.Derived)
-	progress, err := a.derivations.Progress(m.ID)
+	progress, err := a.Derivations.Progress(m.ID)
 	for _, p := range progress {
 		if p.Led {
 			answer.Partitions = append(answer.Partitions, peerapi.DerivedPartition{
@@ -199,12 +200,12 @@ func (a *answerer) derivation(ctx context.Context, m *peerapi.Derivation, _ []by
 			})
 		}
 	}
-	p := a.derivations.Pipeline(m.ID) // last: what failed before the offsets above is in it
+	p := a.Derivations.Pipeline(m.ID) // last: what failed before the offsets above is in it
 	answer.Failures, answer.Stats = shape.Failures(p.Failures()), shape.Stats(p.Stats())
 	return answer, err
 }
 
-func (a *answerer) measure(context.Context, *peerapi.Measure, []byte) (*peerapi.Measured, error) {
+func (a *Server) measure(context.Context, *peerapi.Measure, []byte) (*peerapi.Measured, error) {
 	answer := new(peerapi.Measured)
 	for t := range a.Catalog.States {
 		for i := range t.Places {
@@ -217,14 +218,14 @@ func (a *answerer) measure(context.Context, *peerapi.Measure, []byte) (*peerapi.
 	return answer, nil
 }
 
-func (a *answerer) serve(ctx context.Context, m *peerapi.Serve, _ []byte) (*peerapi.Done, error) {
-	if err := a.fresh.Await(ctx, m.Version); err != nil {
+func (a *Server) serve(ctx context.Context, m *peerapi.Serve, _ []byte) (*peerapi.Done, error) {
+	if err := a.Fresh.Await(ctx, m.Version); err != nil {
 		return nil, err
 	}
-	return &peerapi.Done{}, a.fresh.ServeAll(ctx)
+	return &peerapi.Done{}, a.Fresh.ServeAll(ctx)
 }
 
-func (a *answerer) plan(_ context.Context, m *peerapi.Plan, _ []byte) (*peerapi.PlanIs, error) {
+func (a *Server) plan(_ context.Context, m *peerapi.Plan, _ []byte) (*peerapi.PlanIs, error) {
 	p, err := a.led(m.Partition)
 	if err != nil {
 		return nil, err
@@ -233,7 +234,7 @@ func (a *answerer) plan(_ context.Context, m *peerapi.Plan, _ []byte) (*peerapi.
 	return &peerapi.PlanIs{Plan: plan}, err
 }
 
-func (a *answerer) describe(_ context.Context, m *peerapi.Describe, _ []byte) (*peerapi.Described, error) {
+func (a *Server) describe(_ context.Context, m *peerapi.Describe, _ []byte) (*peerapi.Described, error) {
 	t, _, err := a.Source(m.Topic)
 	if err != nil {
 		return nil, err
@@ -241,13 +242,13 @@ func (a *answerer) describe(_ context.Context, m *peerapi.Describe, _ []byte) (*
 	answer := new(peerapi.Described)
 	for i := range t.Places {
 		if at := &t.Places[i]; at.Here() {
-			answer.States = append(answer.States, at.Describe(int32(i), a.id))
+			answer.States = append(answer.States, at.Describe(int32(i), a.ID))
 		}
 	}
 	return answer, nil
 }
 
-func (a *answerer) deleteRecords(ctx context.Context, m *peerapi.DeleteRecords, _ []byte) (*peerapi.Offset, error) {
+func (a *Server) deleteRecords(ctx context.Context, m *peerapi.DeleteRecords, _ []byte) (*peerapi.Offset, error) {
 	p, err := a.led(m.Partition)
 	if err != nil {
 		return nil, err
@@ -257,7 +258,7 @@ func (a *answerer) deleteRecords(ctx context.Context, m *peerapi.DeleteRecords, 
 }
 
 // ledSource is the place of a partition that this broker leads, of anything that can be read.
-func (a *answerer) ledSource(topic string, number int32) (*catalog.Place, error) {
+func (a *Server) ledSource(topic string, number int32) (*catalog.Place, error) {
 	t, _, err := a.Source(topic)
 	if err != nil {
 		return nil, err
@@ -269,33 +270,33 @@ func (a *answerer) ledSource(topic string, number int32) (*catalog.Place, error)
 	return at, err
 }
 
-func (a *answerer) resolve(ctx context.Context, m *peerapi.Resolve, _ []byte) (*peerapi.Offset, error) {
+func (a *Server) resolve(ctx context.Context, m *peerapi.Resolve, _ []byte) (*peerapi.Offset, error) {
 	at, err := a.ledSource(m.Topic, m.Number)
 	if err != nil {
 		return nil, err
 	}
-	offset, err := fetch.ResolveHere(ctx, at, OffsetSpec{At: OffsetAt(m.At), Time: time.UnixMilli(m.TimeMs)})
+	offset, err := fetch.ResolveHere(ctx, at, fetch.OffsetSpec{At: fetch.OffsetAt(m.At), Time: time.UnixMilli(m.TimeMs)})
 	return &peerapi.Offset{Offset: offset}, err
 }
 
-func (a *answerer) produce(ctx context.Context, m *peerapi.Produce, body []byte) (*peerapi.Produced, error) {
+func (a *Server) produce(ctx context.Context, m *peerapi.Produce, body []byte) (*peerapi.Produced, error) {
 	return a.write(ctx, nil, m, body)
 }
 
 // write writes a client's batches, in a transaction unless that is nil. An error means that nothing was tried.
-func (a *answerer) write(ctx context.Context, in *record.Transaction, m *peerapi.Produce, body []byte) (*peerapi.Produced, error) {
-	if err := a.fresh.AwaitCurrent(ctx); err != nil {
+func (a *Server) write(ctx context.Context, in *record.Transaction, m *peerapi.Produce, body []byte) (*peerapi.Produced, error) {
+	if err := a.Fresh.AwaitCurrent(ctx); err != nil {
 		return nil, err
 	}
 	if _, err := a.led(m.Partition); err != nil {
 		return nil, err
 	}
-	return a.writer.WriteRelayed(ctx, in, m, body)
+	return a.Writer.WriteRelayed(ctx, in, m, body)
 }
 
 // coordinate carries out what another broker asks of a coordinator.
-func (a *answerer) coordinate(ctx context.Context, m *peerapi.Coordinate, _ []byte) (*peerapi.Coordinated, error) {
-	internal := a.internal[m.Topic]
+func (a *Server) coordinate(ctx context.Context, m *peerapi.Coordinate, _ []byte) (*peerapi.Coordinated, error) {
+	internal := a.Internal[m.Topic]
 	if internal == nil {
 		return nil, errcode.New(errcode.UnsupportedVersion, "this version of the broker has no coordinator for topic %q", m.Topic)
 	}
@@ -311,7 +312,7 @@ func (a *answerer) coordinate(ctx context.Context, m *peerapi.Coordinate, _ []by
 	return &peerapi.Coordinated{Answer: answer}, err
 }
 
-func (a *answerer) validate(_ context.Context, m *peerapi.Validate, _ []byte) (*peerapi.Validated, error) {
+func (a *Server) validate(_ context.Context, m *peerapi.Validate, _ []byte) (*peerapi.Validated, error) {
 	t, _, err := a.Source(m.Topic)
 	if err != nil {
 		return nil, err
@@ -320,6 +321,6 @@ func (a *answerer) validate(_ context.Context, m *peerapi.Validate, _ []byte) (*
 	return &valid, err
 }
 
-func (a *answerer) produceIn(ctx context.Context, m *peerapi.ProduceIn, body []byte) (*peerapi.Produced, error) {
+func (a *Server) produceIn(ctx context.Context, m *peerapi.ProduceIn, body []byte) (*peerapi.Produced, error) {
 	return a.write(ctx, &m.Transaction, &m.Produce, body)
 }
