@@ -135,7 +135,7 @@ var layers = map[string][]string{
 }
 
 // kits help tests; nothing that is shipped imports them.
-var kits = []string{"core/httpapi/apitest", "core/record/recordtest", "core/replica/replicatest", "core/statelog/statelogtest", "raftstore/peer/peertest", "raftstore/vfs/vfstest", "sdk/conformance", "sdk/go/wasmilltest", "wasm/wasmtest"}
+var kits = []string{"core/broker/internal/brokertest", "core/httpapi/apitest", "core/record/recordtest", "core/replica/replicatest", "core/statelog/statelogtest", "raftstore/peer/peertest", "raftstore/vfs/vfstest", "sdk/conformance", "sdk/go/wasmilltest", "wasm/wasmtest"}
 
 // inTests is what the tests of a layer may import besides what the layer itself can reach: guests are
 // tried out in the engine that will run them, and groups run over the stores.
@@ -146,6 +146,8 @@ var inTests = map[string][]string{
 	"raftstore/group": {"raftstore"},
 	"sdk/client/go":   {"core/httpapi"},   // the examples' server
 	"core/transform":  {"core/admission"}, // the memory that the broker gives it
+
+	"core/broker/internal": reachable(layers, "core/broker"), // they start a real broker
 }
 
 func with(base []string, more ...string) []string { return append(slices.Clone(base), more...) }

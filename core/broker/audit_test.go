@@ -1,4 +1,4 @@
-package broker
+package broker_test
 
 import (
 	"log/slog"
@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/broker"
+	"github.com/wasmill/wasmill/core/broker/internal/brokertest"
 	"github.com/wasmill/wasmill/core/broker/internal/request"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/wasm/wasmtest"
@@ -14,9 +16,9 @@ import (
 // TestChangesAreLogged: each change has one line that says what changed and who did it; what changes nothing has none.
 func TestChangesAreLogged(t *testing.T) {
 	var log strings.Builder
-	b := start(t, Options{})
-	b.changes.Logger = slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{ReplaceAttr: withoutTime}))
-	ctx := CalledBy(t.Context(), Caller{Address: "10.0.0.1:5", Agent: "curl/8", RequestID: "r1"})
+	b := brokertest.Start(t, broker.Options{})
+	b.Parts.Changes.Logger = slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{ReplaceAttr: withoutTime}))
+	ctx := broker.CalledBy(t.Context(), broker.Caller{Address: "10.0.0.1:5", Agent: "curl/8", RequestID: "r1"})
 	const by = ` by=10.0.0.1:5 agent=curl/8 request_id=r1`
 	stages := []api.Stage{{Module: "commands", Config: []byte(`{"secret":"s"}`)}}
 	ten := "10000"

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/wasmill/wasmill/core/api"
-	"github.com/wasmill/wasmill/core/broker"
+	"github.com/wasmill/wasmill/core/broker/internal/brokertest"
 	"github.com/wasmill/wasmill/core/record/recordtest"
 	"github.com/wasmill/wasmill/wasm/wasmtest"
 )
@@ -28,7 +28,7 @@ func BenchmarkProduce(b *testing.B) {
 }
 
 func benchmarkProduce(b *testing.B, guest string) {
-	br := open(b, b.TempDir())
+	br := brokertest.OpenDir(b, b.TempDir())
 	_, err := br.CreateTopic(b.Context(), api.TopicSpec{Name: "load", Config: map[string]string{
 		"flush": "relaxed", "retention.bytes": "67108864", "segment.bytes": "16777216",
 	}})
@@ -50,7 +50,7 @@ func benchmarkProduce(b *testing.B, guest string) {
 	}
 }
 
-func usePipeline(b *testing.B, br *broker.Broker, guest string) {
+func usePipeline(b *testing.B, br *brokertest.Broker, guest string) {
 	b.Helper()
 	wasm, err := os.ReadFile(guest)
 	if err != nil {
@@ -72,16 +72,16 @@ func usePipeline(b *testing.B, br *broker.Broker, guest string) {
 func BenchmarkFetch(b *testing.B) {
 	for _, name := range []string{"load", "seen"} {
 		b.Run(name, func(b *testing.B) {
-			br := open(b, b.TempDir())
-			createTopic(b, br, "load", 1)
-			stage := push(b, br, "identity", wasmtest.Identity())
+			br := brokertest.OpenDir(b, b.TempDir())
+			brokertest.MakeTopic(b, br, "load", 1)
+			stage := brokertest.Push(b, br, "identity", wasmtest.Identity())
 			if _, _, err := br.PutView(b.Context(), "seen", api.ViewSpec{Topic: "load", Stages: []api.Stage{stage}}, nil); err != nil {
 				b.Fatal(err)
 			}
-			produce(b, br, "load", 0, slices.Repeat([]string{strings.Repeat("x", 1000)}, 64)...)
+			brokertest.Produce(b, br, "load", 0, slices.Repeat([]string{strings.Repeat("x", 1000)}, 64)...)
 			b.ReportAllocs()
 			for b.Loop() {
-				resp, err := br.Fetch(b.Context(), fetchOf(name, 0, 0))
+				resp, err := br.Fetch(b.Context(), brokertest.FetchOf(name, 0, 0))
 				if err != nil || len(resp.Partitions[0].Batches) < 64000 {
 					b.Fatal(resp.Partitions[0].Err, err)
 				}
@@ -93,7 +93,7 @@ func BenchmarkFetch(b *testing.B) {
 
 // BenchmarkDerive counts what a batch of 64 records of 1 KiB costs from the producer to a derivation's output.
 func BenchmarkDerive(b *testing.B) {
-	br := open(b, b.TempDir())
+	br := brokertest.OpenDir(b, b.TempDir())
 	for _, name := range []string{"load", "derived"} {
 		_, err := br.CreateTopic(b.Context(), api.TopicSpec{Name: name, Config: map[string]string{
 			"flush": "relaxed", "retention.bytes": "67108864", "segment.bytes": "16777216",
@@ -102,7 +102,7 @@ func BenchmarkDerive(b *testing.B) {
 			b.Fatal(err)
 		}
 	}
-	stage := push(b, br, "identity", wasmtest.Identity())
+	stage := brokertest.Push(b, br, "identity", wasmtest.Identity())
 	spec := api.DerivationSpec{Topic: "load", Output: "derived", Stages: []api.Stage{stage}}
 	if _, _, err := br.PutDerivation(b.Context(), "d", spec, nil); err != nil {
 		b.Fatal(err)
@@ -116,7 +116,7 @@ func BenchmarkDerive(b *testing.B) {
 		if _, err := br.ProduceBatches(b.Context(), "load", 0, body); err != nil {
 			b.Fatal(err)
 		}
-		req := fetchOf("derived", 0, next)
+		req := brokertest.FetchOf("derived", 0, next)
 		req.Wait = time.Minute
 		resp, err := br.Fetch(b.Context(), req)
 		if err != nil || resp.Partitions[0].Err != nil {

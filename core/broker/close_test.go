@@ -9,6 +9,7 @@ import (
 
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker"
+	"github.com/wasmill/wasmill/core/broker/internal/brokertest"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/record"
 )
@@ -41,11 +42,11 @@ func (l *untilShutdown) run(what string, call func(i int) error) {
 // after a start, and in the derivation's output once.
 func TestCloseUnderLoad(t *testing.T) {
 	dir := t.TempDir()
-	b := open(t, dir)
-	createTopic(t, b, "orders", 2)
-	createTopic(t, b, "copies", 2)
-	stage := commands(t, b)
-	setPipeline(t, b, "orders", stage)
+	b := brokertest.OpenDir(t, dir)
+	brokertest.MakeTopic(t, b, "orders", 2)
+	brokertest.MakeTopic(t, b, "copies", 2)
+	stage := brokertest.Commands(t, b)
+	brokertest.SetPipeline(t, b, "orders", stage)
 	if _, _, err := b.PutView(t.Context(), "seen", api.ViewSpec{Topic: "orders", Stages: []api.Stage{stage}}, nil); err != nil {
 		t.Fatal(err)
 	}
@@ -79,8 +80,8 @@ func TestCloseUnderLoad(t *testing.T) {
 		return b.Ready() // a fetch that is cut short by the shutdown is answered
 	}
 	for number := range int32(2) {
-		l.run("fetch", func(int) error { return fetch(fetchOf("orders", number, 0)) })
-		l.run("fetch through a view", func(int) error { return fetch(fetchOf("seen", number, 0)) })
+		l.run("fetch", func(int) error { return fetch(brokertest.FetchOf("orders", number, 0)) })
+		l.run("fetch through a view", func(int) error { return fetch(brokertest.FetchOf("seen", number, 0)) })
 	}
 	l.run("add and delete a topic", func(i int) error {
 		name := fmt.Sprint("topic", i)
@@ -89,7 +90,7 @@ func TestCloseUnderLoad(t *testing.T) {
 		}
 		return b.DeleteTopic(context.Background(), name)
 	})
-	waiting := fetchOf("orders", 0, 0)
+	waiting := brokertest.FetchOf("orders", 0, 0)
 	waiting.MinBytes, waiting.Wait = 1<<30, time.Hour
 	l.load.Go(func() {
 		var err error
@@ -103,15 +104,15 @@ func TestCloseUnderLoad(t *testing.T) {
 	for range len(acked) + 5 {
 		<-l.started
 	}
-	closeBroker(t, b)
+	brokertest.CloseBroker(t, b)
 	l.load.Wait()
 
-	b = open(t, dir)
+	b = brokertest.OpenDir(t, dir)
 	wantAcknowledged(t, b, acked)
 }
 
 // wantAcknowledged looks for the values k0-0, k0-1, ... of every producer in orders, and compares copies.
-func wantAcknowledged(t *testing.T, b *broker.Broker, acked []int) {
+func wantAcknowledged(t *testing.T, b *brokertest.Broker, acked []int) {
 	t.Helper()
 	want := map[string]bool{}
 	for w, n := range acked {
@@ -121,12 +122,12 @@ func wantAcknowledged(t *testing.T, b *broker.Broker, acked []int) {
 	}
 	var got []string
 	for p := range int32(2) {
-		values, next := read(t, b, "orders", p, 0)
+		values, next := brokertest.Read(t, b, "orders", p, 0)
 		for more := values; len(more) > 0; values = append(values, more...) { // one fetch takes a MiB
-			more, next = read(t, b, "orders", p, next)
+			more, next = brokertest.Read(t, b, "orders", p, next)
 		}
 		got = append(got, values...)
-		wantValues(t, readN(t, b, "copies", p, int(next)), values...)
+		brokertest.WantValues(t, brokertest.ReadN(t, b, "copies", p, int(next)), values...)
 	}
 	for _, v := range got {
 		delete(want, v)

@@ -31,8 +31,8 @@ const (
 	coordinateEvery = time.Second
 )
 
-// PartitionOf is the partition of an internal topic that has a name.
-func PartitionOf(name string) int32 {
+// partitionOf is the partition of an internal topic that has a name.
+func partitionOf(name string) int32 {
 	hash := fnv.New32a()
 	_, _ = hash.Write([]byte(name)) // a hash takes all that is written to it
 	return int32(hash.Sum32() % internalPartitions)
@@ -127,8 +127,8 @@ func (c *coordinators[C, Q, A]) maintain(ctx context.Context, t *catalog.TopicSt
 	}
 }
 
-// Open finds the topic, or makes it.
-func (c *coordinators[C, Q, A]) Open(ctx context.Context) (*catalog.TopicState, error) {
+// open finds the topic, or makes it.
+func (c *coordinators[C, Q, A]) open(ctx context.Context) (*catalog.TopicState, error) {
 	t, err := c.find(ctx)
 	if !errcode.Is(err, errcode.UnknownTopicOrPartition) {
 		return t, err

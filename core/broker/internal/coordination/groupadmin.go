@@ -58,7 +58,7 @@ func (svc *Groups) CoordinatedGroups(ctx context.Context) []api.Group {
 
 // Group implements broker.Broker.Group.
 func (svc *Groups) Group(ctx context.Context, name string) (*api.Group, error) {
-	answer, err := svc.Coordinate(ctx, &coordinator.Request{Do: coordinator.Describe, Group: name})
+	answer, err := svc.coordinate(ctx, &coordinator.Request{Do: coordinator.Describe, Group: name})
 	if err != nil {
 		return nil, err
 	}
@@ -68,7 +68,7 @@ func (svc *Groups) Group(ctx context.Context, name string) (*api.Group, error) {
 
 // DeleteGroup implements broker.Broker.DeleteGroup.
 func (svc *Groups) DeleteGroup(ctx context.Context, name string) error {
-	_, err := svc.Coordinate(ctx, &coordinator.Request{Do: coordinator.Delete, Group: name})
+	_, err := svc.coordinate(ctx, &coordinator.Request{Do: coordinator.Delete, Group: name})
 	if err == nil {
 		request.LogCall(ctx, svc.Logger, "consumer group deleted", "group", name)
 	}
@@ -93,7 +93,7 @@ func (svc *Groups) ResetGroup(ctx context.Context, name, topic string, partition
 		}
 	}
 	reset := &coordinator.Request{Do: coordinator.Reset, Group: name, Offsets: offsets, Logs: logs}
-	if _, err := svc.Coordinate(ctx, reset); err != nil {
+	if _, err := svc.coordinate(ctx, reset); err != nil {
 		return nil, err
 	}
 	request.LogCall(ctx, svc.Logger, "consumer group reset", "group", name, "topic", topic)

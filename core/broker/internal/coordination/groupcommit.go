@@ -16,7 +16,7 @@ import (
 func (svc *Groups) CommitGroupProgress(ctx context.Context, group string, at api.GroupPosition) (bool, error) {
 	r := offsetsRequest(coordinator.Commit, group, &at)
 	r.Logs = svc.endsBefore(ctx, r.Offsets)
-	answer, err := svc.Coordinate(ctx, r)
+	answer, err := svc.coordinate(ctx, r)
 	if err != nil {
 		return false, unknownMember(r, err)
 	}

@@ -35,7 +35,7 @@ func (svc *Groups) checkFetch(ctx context.Context, f *GroupFetch, out *GroupFetc
 	if r.Logs = svc.validateAll(ctx, out, suspect); len(r.Logs) == 0 {
 		return false, nil
 	}
-	if _, err := svc.Coordinate(ctx, r); err != nil {
+	if _, err := svc.coordinate(ctx, r); err != nil {
 		if errcode.Is(err, errcode.IllegalGeneration) {
 			return true, nil
 		}
@@ -76,7 +76,7 @@ func (svc *Groups) validatePosition(ctx context.Context, out *GroupFetched, i in
 	case known.LeaderEpoch == 0 && position > p.HighWatermark:
 		return coordinator.LogState{} // left to setBack
 	case known.LeaderEpoch != 0:
-		valid, err := svc.Validate(ctx, p.Topic, p.Partition, known.LeaderEpoch, position)
+		valid, err := svc.validate(ctx, p.Topic, p.Partition, known.LeaderEpoch, position)
 		if err == nil && valid.TopicID != known.TopicID {
 			err = fetch.ErrReplaced(p)
 		}

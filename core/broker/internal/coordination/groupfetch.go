@@ -39,14 +39,14 @@ type GroupFetched struct {
 	unstable bool                // one is left out, as a transaction is about to decide what is committed
 }
 
-// UnstableWait is how long a fetch waits for records until it asks again whether a transaction has ended.
-const UnstableWait = 50 * time.Millisecond
+// unstableWait is how long a fetch waits for records until it asks again whether a transaction has ended.
+const unstableWait = 50 * time.Millisecond
 
 // FetchGroup implements broker.Broker.FetchGroup.
 func (svc *Groups) FetchGroup(ctx context.Context, f GroupFetch) (*GroupFetched, error) {
 	heartbeat := memberRequest(coordinator.Heartbeat, f.Group, &f.At)
 	for until := time.Now().Add(f.Wait); ; {
-		is, err := svc.Coordinate(ctx, heartbeat)
+		is, err := svc.coordinate(ctx, heartbeat)
 		if err != nil {
 			return nil, unknownMember(heartbeat, err)
 		}
@@ -57,9 +57,9 @@ func (svc *Groups) FetchGroup(ctx context.Context, f GroupFetch) (*GroupFetched,
 		}
 		out.identify = out.identify || svc.epochsEnabled(ctx)
 		left := time.Until(until)
-		again := out.unstable && left > UnstableWait && len(out.Ending) == 0
+		again := out.unstable && left > unstableWait && len(out.Ending) == 0
 		if again {
-			left = UnstableWait
+			left = unstableWait
 		}
 		final, err := svc.fetchAssigned(ctx, &f, out, left)
 		if err != nil {
@@ -169,7 +169,7 @@ func (svc *Groups) fetchWhileSame(ctx context.Context, f *GroupFetch, out *Group
 	over.Go(func() {
 		defer cancel()
 		// Whatever ends it, the next question of the member finds out.
-		_, _ = svc.Coordinate(wait, await)
+		_, _ = svc.coordinate(wait, await)
 	})
 	if len(out.Asked) == 0 {
 		over.Wait()
@@ -252,6 +252,6 @@ func (svc *Groups) setBack(ctx context.Context, group string, out *GroupFetched)
 	if len(to) == 0 {
 		return false, nil
 	}
-	_, err = svc.Coordinate(ctx, &coordinator.Request{Do: coordinator.Reset, Group: group, Offsets: to})
+	_, err = svc.coordinate(ctx, &coordinator.Request{Do: coordinator.Reset, Group: group, Offsets: to})
 	return true, err
 }

@@ -40,7 +40,7 @@ func (svc *Groups) JoinGroup(ctx context.Context, group string, join api.GroupJo
 			r.Offsets, r.Logs = append(r.Offsets, offsets...), append(r.Logs, logs...)
 		}
 	}
-	answer, err := svc.Coordinate(ctx, r)
+	answer, err := svc.coordinate(ctx, r)
 	if err != nil {
 		return nil, err
 	}
@@ -94,7 +94,7 @@ func (svc *Groups) CommitGroup(ctx context.Context, group string, at api.GroupPo
 
 // LeaveGroup implements broker.Broker.LeaveGroup.
 func (svc *Groups) LeaveGroup(ctx context.Context, group string, at api.GroupPosition) error {
-	_, err := svc.Coordinate(ctx, memberRequest(coordinator.Leave, group, &at))
+	_, err := svc.coordinate(ctx, memberRequest(coordinator.Leave, group, &at))
 	if errcode.Is(err, errcode.UnknownMemberID) || errcode.Is(err, errcode.GroupIDNotFound) {
 		return nil
 	}

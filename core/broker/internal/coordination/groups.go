@@ -68,11 +68,11 @@ func sourceIn(image *metadata.Image, name string) *metadata.Topic {
 	return image.Topic(name)
 }
 
-// Coordinate has a request carried out by the broker that coordinates its group.
-func (svc *Groups) Coordinate(ctx context.Context, r *coordinator.Request) (*coordinator.Answer, error) {
+// coordinate has a request carried out by the broker that coordinates its group.
+func (svc *Groups) coordinate(ctx context.Context, r *coordinator.Request) (*coordinator.Answer, error) {
 	find := svc.find
 	if r.Do == coordinator.Join || r.Do == coordinator.Reset {
-		find = svc.Open
+		find = svc.open
 	}
 	t, err := find(ctx)
 	if errcode.Is(err, errcode.UnknownTopicOrPartition) {
@@ -81,5 +81,5 @@ func (svc *Groups) Coordinate(ctx context.Context, r *coordinator.Request) (*coo
 	if err != nil {
 		return nil, err
 	}
-	return svc.ask(ctx, t, PartitionOf(r.Group), r)
+	return svc.ask(ctx, t, partitionOf(r.Group), r)
 }

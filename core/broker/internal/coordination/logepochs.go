@@ -21,8 +21,8 @@ func (h *Host) epochsEnabled(ctx context.Context) bool {
 	return h.Changes.AgreeIfKnown(ctx, epochsVersion)
 }
 
-// Validate runs partition.ValidateOffset on the confirmed leader of a partition of a topic or view.
-func (h *Host) Validate(
+// validate runs partition.ValidateOffset on the confirmed leader of a partition of a topic or view.
+func (h *Host) validate(
 	ctx context.Context, name string, number, epoch int32, offset int64,
 ) (valid peerapi.Validated, err error) {
 	t, _, err := h.Catalog.Source(name)
@@ -47,7 +47,7 @@ func (h *Host) Validate(
 // offset: an older epoch would rewind the group, and a newer one would hide a truncation.
 func (h *Host) resolve(ctx context.Context, state *coordinator.LogState, spec fetch.OffsetSpec) (int64, error) {
 	for {
-		before, err := h.Validate(ctx, state.Topic, state.Number, 0, 0)
+		before, err := h.validate(ctx, state.Topic, state.Number, 0, 0)
 		if err != nil {
 			return 0, err
 		}
@@ -55,7 +55,7 @@ func (h *Host) resolve(ctx context.Context, state *coordinator.LogState, spec fe
 		if err != nil {
 			return 0, err
 		}
-		if after, err := h.Validate(ctx, state.Topic, state.Number, 0, 0); err != nil || after == before {
+		if after, err := h.validate(ctx, state.Topic, state.Number, 0, 0); err != nil || after == before {
 			state.TopicID, state.LeaderEpoch = after.TopicID, after.LeaderEpoch
 			return offset, err
 		}

@@ -22,8 +22,8 @@ import (
 )
 
 const (
-	defaultLeaseMS, minLeaseMS, MaxLeaseMS = 30_000, 100, 12 * 3600_000
-	MaxDelayMS                             = 7 * 24 * 3600_000
+	defaultLeaseMS, minLeaseMS, maxLeaseMS = 30_000, 100, 12 * 3600_000
+	maxDelayMS                             = 7 * 24 * 3600_000
 	defaultDeliveries, maxDeliveries       = 5, 10_000
 	defaultPending, maxPending             = 10_000, 100_000
 	maxReceipts                            = 1000 // of one receive, and of one settlement
@@ -39,7 +39,7 @@ func NewQueues(h *Host) *Queues {
 	svc := new(Queues)
 	svc.topic, svc.needs = catalog.QueuesTopic, 4
 	svc.start = func(p *partition.Partition, _ *slog.Logger) *dispatch.Coordinator {
-		c := dispatch.New(h.Lifetime, p, QueueTopics{h}, h.Answers)
+		c := dispatch.New(h.Lifetime, p, queueTopics{h}, h.Answers)
 		c.LimitState(h.StateBudget.Account())
 		return c
 	}
@@ -50,8 +50,8 @@ func NewQueues(h *Host) *Queues {
 	return svc
 }
 
-// AskQueue has a request carried out by the broker that coordinates its queue.
-func (svc *Queues) AskQueue(ctx context.Context, r *dispatch.Request) (*dispatch.Answer, error) {
+// askQueue has a request carried out by the broker that coordinates its queue.
+func (svc *Queues) askQueue(ctx context.Context, r *dispatch.Request) (*dispatch.Answer, error) {
 	t, err := svc.find(ctx)
 	if errcode.Is(err, errcode.UnknownTopicOrPartition) {
 		err = dispatch.Unknown(r.Queue)
@@ -59,7 +59,7 @@ func (svc *Queues) AskQueue(ctx context.Context, r *dispatch.Request) (*dispatch
 	if err != nil {
 		return nil, err
 	}
-	return svc.ask(ctx, t, PartitionOf(r.Queue), r)
+	return svc.ask(ctx, t, partitionOf(r.Queue), r)
 }
 
 // checkRange refuses a number of a request that is neither 0, for its default, nor within bounds.
@@ -70,7 +70,7 @@ func checkRange(field string, n, least, most int64) error {
 	return errcode.New(errcode.InvalidRequest, "%s is %d; it must be from %d to %d", field, n, least, most)
 }
 
-func checkLease(ms int64) error { return checkRange("lease_ms", ms, minLeaseMS, MaxLeaseMS) }
+func checkLease(ms int64) error { return checkRange("lease_ms", ms, minLeaseMS, maxLeaseMS) }
 
 // Receive implements broker.Broker.Receive.
 func (svc *Queues) Receive(ctx context.Context, name string, want dispatch.Want) (*dispatch.Received, error) {
@@ -81,7 +81,7 @@ func (svc *Queues) Receive(ctx context.Context, name string, want dispatch.Want)
 		return nil, err
 	}
 	want.MaxRecords = max(want.MaxRecords, 1)
-	switch answer, err := svc.AskQueue(ctx, &dispatch.Request{Do: dispatch.Receive, Queue: name, Want: want}); {
+	switch answer, err := svc.askQueue(ctx, &dispatch.Request{Do: dispatch.Receive, Queue: name, Want: want}); {
 	case err == nil:
 		return &answer.Received, nil
 	case ctx.Err() != nil:
@@ -93,7 +93,7 @@ func (svc *Queues) Receive(ctx context.Context, name string, want dispatch.Want)
 
 // UndoReceive implements broker.Broker.UndoReceive.
 func (svc *Queues) UndoReceive(ctx context.Context, name string, got *dispatch.Received) {
-	if _, err := svc.AskQueue(context.WithoutCancel(ctx), &dispatch.Request{Do: dispatch.Settle, Queue: name, Action: queue.Undo, Receipts: got.Receipts()}); err != nil {
+	if _, err := svc.askQueue(context.WithoutCancel(ctx), &dispatch.Request{Do: dispatch.Settle, Queue: name, Action: queue.Undo, Receipts: got.Receipts()}); err != nil {
 		svc.Logger.Warn("records that were not sent stay leased", "queue", name, "error", err)
 	}
 }
@@ -104,7 +104,7 @@ func (svc *Queues) Settle(ctx context.Context, name string, action queue.Action,
 		return errcode.New(errcode.InvalidRequest,
 			"the request needs a list of receipts; delay_ms is valid only for nack, and lease_ms only for extend")
 	}
-	err := cmp.Or(checkLease(s.LeaseMS), checkRange("delay_ms", s.DelayMS, 0, MaxDelayMS), checkRange("the number of receipts", int64(len(s.Receipts)), 0, maxReceipts))
+	err := cmp.Or(checkLease(s.LeaseMS), checkRange("delay_ms", s.DelayMS, 0, maxDelayMS), checkRange("the number of receipts", int64(len(s.Receipts)), 0, maxReceipts))
 	if err != nil {
 		return err
 	}
@@ -114,7 +114,7 @@ func (svc *Queues) Settle(ctx context.Context, name string, action queue.Action,
 			return err
 		}
 	}
-	answer, err := svc.AskQueue(ctx, &dispatch.Request{Do: dispatch.Settle, Queue: name, Action: action, Receipts: receipts, ForMS: max(s.DelayMS, s.LeaseMS)})
+	answer, err := svc.askQueue(ctx, &dispatch.Request{Do: dispatch.Settle, Queue: name, Action: action, Receipts: receipts, ForMS: max(s.DelayMS, s.LeaseMS)})
 	if err != nil || len(answer.Invalid) == 0 {
 		return err
 	}
@@ -138,10 +138,10 @@ func (svc *Queues) PutQueue(ctx context.Context, name string, spec api.QueueSpec
 	}
 	r.Start = shape.Convert(offsets, func(o coordinator.Offset) int64 { return o.Offset })
 	r.Epochs = shape.Convert(logs, func(l coordinator.LogState) int32 { return l.LeaderEpoch })
-	if _, err := svc.Open(ctx); err != nil {
+	if _, err := svc.open(ctx); err != nil {
 		return nil, false, err
 	}
-	answer, err := svc.AskQueue(ctx, r)
+	answer, err := svc.askQueue(ctx, r)
 	if err != nil {
 		return nil, false, err
 	}
@@ -169,7 +169,7 @@ func (svc *Queues) queueSource(ctx context.Context, spec api.QueueSpec) (queue.S
 	if _, err := svc.Topics.Topic(ctx, spec.Topic); err != nil {
 		return queue.Source{}, err
 	}
-	source := QueueTopics{svc.Host}.Source(spec.Topic)
+	source := queueTopics{svc.Host}.Source(spec.Topic)
 	if spec.DeadLetterTopic == "" {
 		return source, nil
 	}
@@ -188,7 +188,7 @@ func (svc *Queues) queueSource(ctx context.Context, spec api.QueueSpec) (queue.S
 
 // DeleteQueue implements broker.Broker.DeleteQueue.
 func (svc *Queues) DeleteQueue(ctx context.Context, name string) error {
-	_, err := svc.AskQueue(ctx, &dispatch.Request{Do: dispatch.Delete, Queue: name})
+	_, err := svc.askQueue(ctx, &dispatch.Request{Do: dispatch.Delete, Queue: name})
 	if err == nil {
 		request.LogCall(ctx, svc.Logger, "queue deleted", "queue", name)
 	}
@@ -197,7 +197,7 @@ func (svc *Queues) DeleteQueue(ctx context.Context, name string) error {
 
 // Queue implements broker.Broker.Queue.
 func (svc *Queues) Queue(ctx context.Context, name string) (*api.Queue, error) {
-	answer, err := svc.AskQueue(ctx, &dispatch.Request{Do: dispatch.Describe, Queue: name})
+	answer, err := svc.askQueue(ctx, &dispatch.Request{Do: dispatch.Describe, Queue: name})
 	if err != nil {
 		return nil, err
 	}

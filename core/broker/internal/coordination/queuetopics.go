@@ -18,13 +18,13 @@ import (
 // minRangeBytes is the least that is fetched of a range, however many share a read.
 const minRangeBytes = 4 << 10
 
-// QueueTopics implements dispatch.Topics by the broker's ordinary fetch and produce.
-type QueueTopics struct{ *Host }
+// queueTopics implements dispatch.Topics by the broker's ordinary fetch and produce.
+type queueTopics struct{ *Host }
 
-var _ dispatch.Retention = QueueTopics{}
+var _ dispatch.Retention = queueTopics{}
 
 // Source implements dispatch.Topics.
-func (t QueueTopics) Source(name string) queue.Source {
+func (t queueTopics) Source(name string) queue.Source {
 	image := t.Meta.Image()
 	source := queue.Source{AsOf: image.Version()}
 	if topic := sourceIn(image, name); topic != nil {
@@ -38,7 +38,7 @@ func (t QueueTopics) Source(name string) queue.Source {
 
 // served returns the topic that the queue's offsets belong to, or nil if the queue's topic or view now resolves to
 // another one. The catalog lags behind the metadata.
-func (t QueueTopics) served(q *queue.Queue) *catalog.TopicState {
+func (t queueTopics) served(q *queue.Queue) *catalog.TopicState {
 	if s, _, err := t.Catalog.Source(q.Topic); err == nil && uint64(s.ID) == q.Source.ID {
 		return s
 	}
@@ -52,7 +52,7 @@ func fetchOfRanges(topic string, ranges []queue.Range, maxBytes int) []fetch.Fet
 }
 
 // Read implements dispatch.Topics.
-func (t QueueTopics) Read(ctx context.Context, q *queue.Queue, ranges []queue.Range, maxBytes int, visit dispatch.Visit) ([]dispatch.Read, error) {
+func (t queueTopics) Read(ctx context.Context, q *queue.Queue, ranges []queue.Range, maxBytes int, visit dispatch.Visit) ([]dispatch.Read, error) {
 	topic := t.served(q)
 	if topic == nil {
 		return nil, nil
@@ -99,7 +99,7 @@ func (t QueueTopics) Read(ctx context.Context, q *queue.Queue, ranges []queue.Ra
 
 // validate checks the queue's position before it reads under a later leader epoch. If the log has lost records that
 // the queue has read, others may have taken their offsets, and the queue is rewound to the first of them.
-func (t QueueTopics) validate(ctx context.Context, q *queue.Queue, fetchedEpoch int32, r *dispatch.Read) {
+func (t queueTopics) validate(ctx context.Context, q *queue.Queue, fetchedEpoch int32, r *dispatch.Read) {
 	at := q.Position(r.Partition)
 	if at.LeaderEpoch == 0 || at.Next == 0 {
 		r.LeaderEpoch = fetchedEpoch
@@ -107,7 +107,7 @@ func (t QueueTopics) validate(ctx context.Context, q *queue.Queue, fetchedEpoch 
 	}
 	ctx, cancel := context.WithTimeout(ctx, request.LookupWait)
 	defer cancel()
-	valid, err := t.Host.Validate(ctx, q.Topic, r.Partition, at.LeaderEpoch, at.Next)
+	valid, err := t.Host.validate(ctx, q.Topic, r.Partition, at.LeaderEpoch, at.Next)
 	if r.Err = err; err != nil || valid.TopicID != q.Source.ID {
 		return
 	}
@@ -120,7 +120,7 @@ func (t QueueTopics) validate(ctx context.Context, q *queue.Queue, fetchedEpoch 
 
 // confirmLoss finds out whether a log ends before a range begins, as after a power loss of a relaxed topic. A leader that has been
 // replaced, and does not know it yet, only seems to have lost records.
-func (t QueueTopics) confirmLoss(ctx context.Context, topic string, r *dispatch.Read) {
+func (t queueTopics) confirmLoss(ctx context.Context, topic string, r *dispatch.Read) {
 	end, err := t.Reader.ResolveOffset(ctx, topic, r.Partition, fetch.OffsetSpec{At: fetch.OffsetConfirmedEnd})
 	if r.Err = err; err == nil && end < r.From {
 		t.Logger.Warn("a queue is set back, as records are lost that it has read", "topic", topic, "partition", r.Partition, "offset", r.From, "high_watermark", end)
@@ -129,7 +129,7 @@ func (t QueueTopics) confirmLoss(ctx context.Context, topic string, r *dispatch.
 }
 
 // LogStarts implements dispatch.Retention.
-func (t QueueTopics) LogStarts(ctx context.Context, q *queue.Queue) []queue.Place {
+func (t queueTopics) LogStarts(ctx context.Context, q *queue.Queue) []queue.Place {
 	if t.served(q) == nil {
 		return nil
 	}
@@ -143,13 +143,13 @@ func (t QueueTopics) LogStarts(ctx context.Context, q *queue.Queue) []queue.Plac
 }
 
 // Removed implements dispatch.Retention.
-func (t QueueTopics) Removed(name string, logStart queue.Place, records int64) {
+func (t queueTopics) Removed(name string, logStart queue.Place, records int64) {
 	t.Logger.Warn("retention or a purge deleted pending records of a queue",
 		"queue", name, "partition", logStart.Partition, "log_start_offset", logStart.Offset, "records", records)
 }
 
 // Await implements dispatch.Topics. What it fetches is not counted as read: nobody gets it.
-func (t QueueTopics) Await(ctx context.Context, topic string, ranges []queue.Range, wait time.Duration) {
+func (t queueTopics) Await(ctx context.Context, topic string, ranges []queue.Range, wait time.Duration) {
 	if len(ranges) == 0 || ctx.Err() != nil {
 		request.Rest(ctx, wait)
 		return
@@ -167,6 +167,6 @@ func (t QueueTopics) Await(ctx context.Context, topic string, ranges []queue.Ran
 }
 
 // Write implements dispatch.Topics.
-func (t QueueTopics) Write(ctx context.Context, topic string, letter record.Record) error {
+func (t queueTopics) Write(ctx context.Context, topic string, letter record.Record) error {
 	return t.Writer.WriteDeadLetter(ctx, topic, letter)
 }

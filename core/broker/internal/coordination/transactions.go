@@ -19,8 +19,8 @@ import (
 )
 
 const (
-	// TransactionsVersion is the version of the cluster from which all brokers know markers.
-	TransactionsVersion = 4
+	// transactionsVersion is the version of the cluster from which all brokers know markers.
+	transactionsVersion = 4
 
 	defaultTransactionTimeout = time.Minute
 	minTransactionTimeout     = time.Second
@@ -33,13 +33,13 @@ type Transactions struct {
 	coordinators[*txn.Coordinator, txn.Request, txn.Answer]
 	groups *Groups
 	counts txn.Counts
-	Failed failedTransactions
+	failed failedTransactions
 }
 
 // Connect completes the zero value and registers it with h. It is not a constructor, because the writer of h needs x.
 func (x *Transactions) Connect(h *Host, g *Groups) {
 	x.groups = g
-	x.topic, x.needs = catalog.TransactionsTopic, TransactionsVersion
+	x.topic, x.needs = catalog.TransactionsTopic, transactionsVersion
 	x.start = func(p *partition.Partition, logger *slog.Logger) *txn.Coordinator {
 		c := txn.New(p, x, &x.counts, logger)
 		c.UseBudget(h.StateBudget)
@@ -49,11 +49,11 @@ func (x *Transactions) Connect(h *Host, g *Groups) {
 	x.register(h)
 }
 
-// Coordinate has a request carried out by the coordinator of its transactional id, or else of its transaction.
-func (x *Transactions) Coordinate(ctx context.Context, r *txn.Request) (*txn.Answer, error) {
+// coordinate has a request carried out by the coordinator of its transactional id, or else of its transaction.
+func (x *Transactions) coordinate(ctx context.Context, r *txn.Request) (*txn.Answer, error) {
 	find := x.find
 	if r.Do == txn.Init {
-		find = x.Open
+		find = x.open
 	}
 	t, err := find(ctx)
 	if errcode.Is(err, errcode.UnknownTopicOrPartition) {
@@ -65,7 +65,7 @@ func (x *Transactions) Coordinate(ctx context.Context, r *txn.Request) (*txn.Ans
 	if r.ID == "" {
 		return x.ask(ctx, t, partitionOfProducer(r.Transaction.ProducerID), r)
 	}
-	return x.ask(ctx, t, PartitionOf(r.ID), r)
+	return x.ask(ctx, t, partitionOf(r.ID), r)
 }
 
 // serve is coordinate for a client's request, which names a transactional id.
@@ -73,7 +73,7 @@ func (x *Transactions) serve(ctx context.Context, r *txn.Request) (*txn.Answer, 
 	if err := metadata.CheckName(errcode.InvalidRequest, "transactional id", r.ID); err != nil {
 		return nil, err
 	}
-	return x.Coordinate(ctx, r)
+	return x.coordinate(ctx, r)
 }
 
 // next is serve for a request that is answered with the producer's next transaction.
@@ -104,7 +104,7 @@ func (x *Transactions) CommitTransaction(ctx context.Context, id string, t recor
 			return record.Transaction{}, err
 		}
 	}
-	if x.Failed.has(t) {
+	if x.failed.has(t) {
 		if err := x.reportFailure(ctx, t); err != nil {
 			return record.Transaction{}, err
 		}

@@ -25,7 +25,7 @@ type failedTransactions struct {
 	set map[record.Transaction]bool
 }
 
-func (f *failedTransactions) Add(t record.Transaction) {
+func (f *failedTransactions) add(t record.Transaction) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.set == nil {
@@ -56,7 +56,7 @@ func (f *failedTransactions) all() []record.Transaction {
 
 // FailTransaction implements broker.Broker.FailTransaction.
 func (x *Transactions) FailTransaction(ctx context.Context, t record.Transaction) {
-	x.Failed.Add(t)
+	x.failed.add(t)
 	if err := x.reportFailure(context.WithoutCancel(ctx), t); err != nil {
 		x.Logger.Debug("cannot abort the transaction of a failed write; retrying", "transaction", t, "error", err)
 	}
@@ -66,18 +66,18 @@ func (x *Transactions) FailTransaction(ctx context.Context, t record.Transaction
 func (x *Transactions) reportFailure(ctx context.Context, t record.Transaction) error {
 	ctx, cancel := context.WithTimeout(ctx, reportFailureWait)
 	defer cancel()
-	_, err := x.Coordinate(ctx, &txn.Request{Do: txn.Fail, Transaction: t})
+	_, err := x.coordinate(ctx, &txn.Request{Do: txn.Fail, Transaction: t})
 	if err != nil && !errcode.Is(err, errcode.InvalidProducerIDMapping) {
 		return err
 	}
-	x.Failed.remove(t)
+	x.failed.remove(t)
 	return nil
 }
 
 // retryFailures reports the remaining failures. It skips a coordinator after its first error.
 func (x *Transactions) retryFailures(ctx context.Context) {
 	unavailable := map[int32]bool{}
-	for _, t := range x.Failed.all() {
+	for _, t := range x.failed.all() {
 		if number := partitionOfProducer(t.ProducerID); !unavailable[number] {
 			unavailable[number] = x.reportFailure(ctx, t) != nil
 		}

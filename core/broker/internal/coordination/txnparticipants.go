@@ -30,7 +30,7 @@ func partitionOfProducer(id int64) int32 { return int32(id % internalPartitions)
 // NewProducerID implements txn.Cluster.
 func (x *Transactions) NewProducerID(ctx context.Context, transactionalID string) (int64, error) {
 	for {
-		if id, err := x.IDs.Next(ctx); err != nil || partitionOfProducer(id) == PartitionOf(transactionalID) {
+		if id, err := x.IDs.Next(ctx); err != nil || partitionOfProducer(id) == partitionOf(transactionalID) {
 			return id, err
 		}
 	}
@@ -45,14 +45,14 @@ func (x *Transactions) Go(task func(ctx context.Context)) {
 func (x *Transactions) Stage(ctx context.Context, t record.Transaction, group string, at api.GroupPosition) error {
 	r := offsetsRequest(coordinator.Stage, group, &at)
 	r.Transaction, r.Logs = t.String(), x.groups.endsBefore(ctx, r.Offsets)
-	_, err := x.groups.Coordinate(ctx, r)
+	_, err := x.groups.coordinate(ctx, r)
 	return unknownMember(r, err)
 }
 
 // Mark implements txn.Cluster.
 func (x *Transactions) Mark(ctx context.Context, t record.Transaction, p txn.Participant, commit bool) error {
 	if p.Group != "" {
-		_, err := x.groups.Coordinate(ctx, &coordinator.Request{Do: coordinator.Resolve, Group: p.Group, Transaction: t.String(), Committed: commit})
+		_, err := x.groups.coordinate(ctx, &coordinator.Request{Do: coordinator.Resolve, Group: p.Group, Transaction: t.String(), Committed: commit})
 		if errcode.Is(err, errcode.GroupIDNotFound) {
 			return nil
 		}
@@ -78,7 +78,7 @@ func (x *Transactions) Append(ctx context.Context, p *partition.Partition, is pe
 	if !errors.Is(err, partition.ErrUnregistered) {
 		return done, err
 	}
-	_, err = x.Coordinate(ctx, &txn.Request{
+	_, err = x.coordinate(ctx, &txn.Request{
 		Do: txn.Add, Transaction: record.Batch(a.Data).Transaction(), Participant: txn.Participant{TopicID: is.TopicID, Topic: is.Topic, Partition: is.Number},
 	})
 	if err != nil && errcode.From(err).Retriable() { // it is not about this partition's leader
@@ -96,20 +96,20 @@ func (x *Transactions) Watch(ctx context.Context) {
 	for request.Rest(ctx, checkTransactionsEvery); ctx.Err() == nil; request.Rest(ctx, checkTransactionsEvery) {
 		if x.Catalog.Table().Topics.Get(catalog.TransactionsTopic) != nil {
 			x.retryFailures(ctx)
-			x.AbortHanging(ctx)
+			x.abortHanging(ctx)
 		}
 	}
 }
 
-// AbortHanging ends the transactions that participants here wait for and no coordinator will end: offsets that reached their group
+// abortHanging ends the transactions that participants here wait for and no coordinator will end: offsets that reached their group
 // after the marker, and records whose coordinator has lost its state, as by the restore of a backup. A transaction that is just
 // complete has left its marker first, so that this one does nothing.
-func (x *Transactions) AbortHanging(ctx context.Context) {
+func (x *Transactions) abortHanging(ctx context.Context) {
 	var checks errgroup.Group
 	checks.SetLimit(request.AppendParallelism)
 	check := func(t record.Transaction, p txn.Participant) {
 		checks.Go(func() error {
-			answer, err := x.Coordinate(ctx, &txn.Request{Do: txn.Check, Transaction: t, Participant: p})
+			answer, err := x.coordinate(ctx, &txn.Request{Do: txn.Check, Transaction: t, Participant: p})
 			if err != nil || answer.Awaited {
 				return err
 			}

@@ -18,8 +18,8 @@ import (
 const (
 	ChangeRoom = 1 << 20
 	RemoveRoom = 64 << 10
-	// StartRoom is what a start takes of the disk: terms and votes, and what Raft writes as a leader.
-	StartRoom = 256 << 10
+	// startRoom is what a start takes of the disk: terms and votes, and what Raft writes as a leader.
+	startRoom = 256 << 10
 	// MaintainRoom is what snapshots take as a rule.
 	MaintainRoom = 256 << 10
 	// ChangesKept is what maintenance leaves of the ballast, for changes of the metadata.
@@ -50,25 +50,25 @@ func Open(fsys vfs.FS, path string, dir *datadir.Dir, recycleBytes int64, logger
 			logger.Warn("dropped segment files are not kept for reuse until the next start", "error", err)
 		}
 	}
-	s.Make(StartRoom, 0)
+	s.Make(startRoom, 0)
 	s.Renew()
 	return s
 }
 
-// Free is how many bytes the disk has; false where that is not known.
-func (s *Space) Free() (int64, bool) {
+// free is how many bytes the disk has; false where that is not known.
+func (s *Space) free() (int64, bool) {
 	free, err := s.FS.FreeBytes(s.Dir)
 	return int64(min(free, math.MaxInt64)), err == nil
 }
 
 // Need refuses what a full disk could not take.
 func (s *Space) Need(bytes int64) error {
-	free, known := s.Free()
+	free, known := s.free()
 	if !known || free >= bytes {
 		return nil // where it is not known, trying is the way to find out
 	}
 	if s.Recycler != nil && s.Recycler.Release(bytes-free) > 0 {
-		free, _ = s.Free()
+		free, _ = s.free()
 	}
 	if free >= bytes {
 		return nil
@@ -89,7 +89,7 @@ func (s *Space) NeedToFree(bytes int64) error {
 // of the ballast.
 func (s *Space) Make(bytes, keep int64) {
 	if s.Need(bytes) != nil {
-		free, _ := s.Free()
+		free, _ := s.free()
 		s.giveUp(bytes-free, keep)
 	}
 }
@@ -107,7 +107,7 @@ func (s *Space) giveUp(bytes, keep int64) int64 {
 
 // Renew keeps space for the next time when the disk is full, if there is enough now.
 func (s *Space) Renew() {
-	free, known := s.Free()
+	free, known := s.free()
 	if !known || s.Ballast == nil {
 		return
 	}

@@ -80,8 +80,8 @@ type Observer interface {
 }
 
 func (r *Reader) fetch(ctx context.Context, req FetchRequest) (*FetchResponse, error) {
-	sources := r.OpenSources(ctx, &req)
-	defer CloseSources(sources)
+	sources := r.openSources(ctx, &req)
+	defer closeSources(sources)
 	var deadline <-chan time.Time
 	if req.Wait > 0 {
 		timer := time.NewTimer(req.Wait)
@@ -89,7 +89,7 @@ func (r *Reader) fetch(ctx context.Context, req FetchRequest) (*FetchResponse, e
 		deadline = timer.C
 	}
 	for {
-		resp, bytes, final, err := r.Read(ctx, req, sources)
+		resp, bytes, final, err := r.read(ctx, req, sources)
 		if err != nil {
 			return nil, err
 		}
@@ -110,8 +110,8 @@ func (r *Reader) fetch(ctx context.Context, req FetchRequest) (*FetchResponse, e
 	}
 }
 
-// Read reads what is there now. final says that waiting for more is no use.
-func (r *Reader) Read(ctx context.Context, req FetchRequest, sources []source) (resp *FetchResponse, bytes int, final bool, err error) {
+// read reads what is there now. final says that waiting for more is no use.
+func (r *Reader) read(ctx context.Context, req FetchRequest, sources []source) (resp *FetchResponse, bytes int, final bool, err error) {
 	ctx, ph := r.Phases.Begin(ctx, request.PhaseRead, "", request.AnyPartition)
 	defer func() { ph.End(err) }()
 	answers := r.memoryFor(sources)
@@ -224,9 +224,9 @@ func (r *Reader) readPartition(ctx context.Context, s *source, limit int, buf *[
 	var err error
 	switch {
 	case limit <= 0:
-		f = partition.Fetched{Bounds: s.Replica.Bounds(), Next: s.at}
+		f = partition.Fetched{Bounds: s.replica.Bounds(), Next: s.at}
 	case s.through == nil:
-		f, err = s.Replica.Fetch((*buf)[:0], s.at, limit)
+		f, err = s.replica.Fetch((*buf)[:0], s.at, limit)
 	default:
 		f, err = r.readThrough(ctx, s, (*buf)[:0], limit)
 	}
@@ -247,10 +247,10 @@ func (r *Reader) readPartition(ctx context.Context, s *source, limit int, buf *[
 func (r *Reader) readThrough(ctx context.Context, s *source, dst []byte, limit int) (partition.Fetched, error) {
 	raw := buffers.Get().(*[]byte)
 	defer keepBuffer(raw)
-	read := transform.Read{Pipeline: s.through, Name: s.name, Partition: s.number, Source: s.Replica.Name(), Limit: limit}
+	read := transform.Read{Pipeline: s.through, Name: s.name, Partition: s.number, Source: s.replica.Name(), Limit: limit}
 	out := partition.Fetched{Batches: dst, Next: s.at}
 	for scanned := 0; scanned < maxScanBytes; {
-		f, err := s.Replica.Fetch((*raw)[:0], out.Next, min(limit, maxScanBytes))
+		f, err := s.replica.Fetch((*raw)[:0], out.Next, min(limit, maxScanBytes))
 		out.Bounds = f.Bounds
 		if err != nil {
 			return out, err
@@ -280,7 +280,7 @@ func (r *Reader) readThrough(ctx context.Context, s *source, dst []byte, limit i
 func (r *Reader) awaitMore(ctx context.Context, resp *FetchResponse, sources []source, deadline <-chan time.Time) bool {
 	if len(sources) == 1 { // by far the most frequent
 		select {
-		case <-sources[0].Replica.Advanced(resp.Partitions[0].NextOffset):
+		case <-sources[0].replica.Advanced(resp.Partitions[0].NextOffset):
 			return true
 		case <-deadline:
 		case <-ctx.Done():
@@ -295,7 +295,7 @@ func (r *Reader) awaitMore(ctx context.Context, resp *FetchResponse, sources []s
 	}
 	ends := len(cases)
 	for i := range sources {
-		wake := sources[i].Replica.Advanced(resp.Partitions[i].NextOffset)
+		wake := sources[i].replica.Advanced(resp.Partitions[i].NextOffset)
 		cases = append(cases, reflect.SelectCase{Dir: reflect.SelectRecv, Chan: reflect.ValueOf(wake)})
 	}
 	chosen, _, _ := reflect.Select(cases)

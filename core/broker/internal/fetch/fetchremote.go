@@ -78,7 +78,7 @@ func (r *Reader) fetchAnywhere(ctx context.Context, asked FetchRequest) (*FetchR
 			resp, err = r.fetchShares(ctx, req, all)
 		}
 		if err != nil || BatchBytes(resp) > 0 || !resp.misdirected() || ctx.Err() != nil || r.Lifetime.Err() != nil || time.Since(began) > r.Leaders.Wait/readsSooner {
-			return r.FromFollowers(ctx, req, resp), err
+			return r.fromFollowers(ctx, req, resp), err
 		}
 		resp.Release()
 		retries.Wait(ctx.Done())
@@ -88,9 +88,9 @@ func (r *Reader) fetchAnywhere(ctx context.Context, asked FetchRequest) (*FetchR
 // readsSooner is by how much reads give a leader up sooner than writes: committed records can be read without one.
 const readsSooner = 5
 
-// FromFollowers answers for partitions without a leader what the replicas here have. They may be behind what a client has
+// fromFollowers answers for partitions without a leader what the replicas here have. They may be behind what a client has
 // read already: that is no offset out of range.
-func (r *Reader) FromFollowers(ctx context.Context, req FetchRequest, resp *FetchResponse) *FetchResponse {
+func (r *Reader) fromFollowers(ctx context.Context, req FetchRequest, resp *FetchResponse) *FetchResponse {
 	if resp == nil || !resp.misdirected() {
 		return resp
 	}

@@ -29,8 +29,8 @@ func (r *Reader) identify(s *source, out *FetchedPartition) {
 		return
 	}
 	t, _, err := r.Source(s.name)
-	if err == nil && int(s.number) < len(t.Places) && t.Places[s.number].Replica == s.Replica {
-		out.topicID, out.leaderEpoch = uint64(t.ID), partition.LeaderEpoch(s.Replica)
+	if err == nil && int(s.number) < len(t.Places) && t.Places[s.number].Replica == s.replica {
+		out.topicID, out.leaderEpoch = uint64(t.ID), partition.LeaderEpoch(s.replica)
 		return
 	}
 	if err == nil {

@@ -19,14 +19,14 @@ import (
 type source struct {
 	name    string // the topic or view that was asked for
 	number  int32
-	Replica *partition.Partition
+	replica *partition.Partition
 	through *transform.Pipeline // a view's, or the request's own; nil for none
 	guests  *catalog.Guests     // memory for it
 	at      int64               // scanned to: moves past records that a pipeline leaves out
 	err     error               // why there is nothing to read; then the fields above may be unset
 }
 
-func (r *Reader) OpenSources(ctx context.Context, req *FetchRequest) []source {
+func (r *Reader) openSources(ctx context.Context, req *FetchRequest) []source {
 	parts := req.Partitions
 	sources := make([]source, len(parts))
 	for i, fp := range parts {
@@ -35,7 +35,7 @@ func (r *Reader) OpenSources(ctx context.Context, req *FetchRequest) []source {
 	return sources
 }
 
-// openSource finds a partition and holds its pipeline until CloseSources.
+// openSource finds a partition and holds its pipeline until closeSources.
 func (r *Reader) openSource(ctx context.Context, fp FetchPartition, followers bool) source {
 	s := source{name: fp.Topic, number: fp.Partition, at: fp.Offset}
 	for {
@@ -46,7 +46,7 @@ func (r *Reader) openSource(ctx context.Context, fp FetchPartition, followers bo
 			}
 		}
 		if err == nil {
-			s.Replica, err = catalog.ReplicaToRead(t, fp.Partition, followers)
+			s.replica, err = catalog.ReplicaToRead(t, fp.Partition, followers)
 		}
 		switch {
 		case err != nil:
@@ -101,7 +101,7 @@ func (r *Reader) adHoc(ctx context.Context, topicName string, fp FetchPartition)
 	return r.Loader.Try(ctx, spec)
 }
 
-func CloseSources(sources []source) {
+func closeSources(sources []source) {
 	for i := range sources {
 		sources[i].through.Release()
 	}

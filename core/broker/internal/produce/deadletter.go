@@ -32,7 +32,7 @@ func (w *Writer) WriteDeadLetter(ctx context.Context, topic string, letter recor
 	if err != nil {
 		return err
 	}
-	defer r.Close()
+	defer r.close()
 	if err := RefuseCompacted(r.topic); err != nil && letter.Key != nil {
 		return err
 	}

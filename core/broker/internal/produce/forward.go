@@ -23,7 +23,7 @@ func (r *produceRequest) passOn(ctx context.Context, number int32, body []byte) 
 	if err != nil || at.Here() {
 		return nil, remote.ErrHere
 	}
-	came := Size{bytes: len(body)}
+	came := size{bytes: len(body)}
 	repeatable := true
 	for batch, err := range record.All(body) {
 		if err != nil {
@@ -41,8 +41,8 @@ func (r *produceRequest) passOn(ctx context.Context, number int32, body []byte) 
 	}
 	r.Observer.Received(r.topic.Name, came.batches, came.records, came.bytes)
 	r.takeOver(&answer, number, at, SentRecords{Count: came.records})
-	r.Observer.Produced(r.topic.Name, &r.Out.Result)
-	return r.Out.finish()
+	r.Observer.Produced(r.topic.Name, &r.out.result)
+	return r.out.finish()
 }
 
 func (r *produceRequest) partition(number int32) peerapi.Partition {
@@ -56,7 +56,7 @@ func (r *produceRequest) forward(ctx context.Context, w write) bool {
 	for i := range w.Batches {
 		data, err := r.encoded(&w.Batches[i])
 		if err != nil {
-			r.Out.add(ProducedPartition{Partition: w.Number}, err)
+			r.out.add(ProducedPartition{Partition: w.Number}, err)
 			return true
 		}
 		q.Batches = append(q.Batches, data)
@@ -68,7 +68,7 @@ func (r *produceRequest) forward(ctx context.Context, w write) bool {
 	case errors.Is(err, remote.ErrHere):
 		return false
 	case err != nil:
-		r.Out.add(ProducedPartition{Partition: w.Number}, err)
+		r.out.add(ProducedPartition{Partition: w.Number}, err)
 	default:
 		r.takeOver(&answer, w.Number, w.where, sentRecords(w.Batches))
 	}
@@ -96,7 +96,7 @@ func (r *produceRequest) encoded(b *transform.Batch) (record.Batch, error) {
 // takeOver notes what the leader of a partition has made of the records that it was sent.
 func (r *produceRequest) takeOver(answer *peerapi.Produced, number int32, at *catalog.Place, sent SentRecords) {
 	if !answer.Within(sent.Count) {
-		r.Out.add(ProducedPartition{Partition: number}, errcode.New(errcode.RequestTimedOut,
+		r.out.add(ProducedPartition{Partition: number}, errcode.New(errcode.RequestTimedOut,
 			"produce to %s/%d: the answer of the broker that leads it is about other records; the records may be written", r.topic.Name, number))
 		return
 	}
@@ -105,7 +105,7 @@ func (r *produceRequest) takeOver(answer *peerapi.Produced, number int32, at *ca
 			Partition: number, BaseOffset: w.BaseOffset, Count: w.Count, Duplicate: w.Duplicate, Consecutive: w.Consecutive,
 			Sent: sent.part(w.First, w.Sent), Leader: at.Leader().HTTP,
 		}
-		r.Out.add(produced, asError(w.Error))
+		r.out.add(produced, asError(w.Error))
 	}
 	var verdicts transform.Rewritten
 	for _, index := range answer.Dropped {
@@ -120,7 +120,7 @@ func (r *produceRequest) takeOver(answer *peerapi.Produced, number int32, at *ca
 		v.Index = sent.Number(v.Index)
 		routed[i] = RoutedRecord(v)
 	}
-	r.Out.verdicts(&verdicts, routed)
+	r.out.verdicts(&verdicts, routed)
 }
 
 // asError is e, nil if that is nil.

@@ -34,7 +34,7 @@ func (w *Writer) ProduceOnce(ctx context.Context, topicName, key string, recs []
 	if err != nil {
 		return nil, err
 	}
-	defer r.Close()
+	defer r.close()
 	parts, err := r.collectOnce(key, recs)
 	if err != nil {
 		return nil, err
@@ -43,7 +43,7 @@ func (w *Writer) ProduceOnce(ctx context.Context, topicName, key string, recs []
 	if err := r.checkKey(ctx, key, parts); err != nil {
 		return nil, err
 	}
-	return r.Produce(ctx, parts, sizeOfRecords(parts, len(recs)))
+	return r.produce(ctx, parts, sizeOfRecords(parts, len(recs)))
 }
 
 // keyProducer is the id of the producer that a key is for its n-th batch in a partition.

@@ -31,7 +31,7 @@ func (svc *Origins) Ended(origin string) bool {
 		topic, _, ok := datadir.ParseGroup(group)
 		return ok && catalog.DeletedIn(svc.Meta.Image())(topic)
 	}
-	o, ok := ParseRouteOrigin(origin)
+	o, ok := parseRouteOrigin(origin)
 	return ok && svc.routingEnded(o)
 }
 
@@ -48,7 +48,7 @@ func (svc *Origins) derivationEnded(id uint64) bool {
 
 // routingEnded reports that no batch of a run comes any more: the partition that it came to has forgotten the producer,
 // or remembers another run, or is deleted. A partition that cannot be asked may remember it.
-func (svc *Origins) routingEnded(o RouteOrigin) bool {
+func (svc *Origins) routingEnded(o routeOrigin) bool {
 	image := svc.Meta.Image()
 	m := image.TopicByID(o.Topic)
 	if m == nil {

@@ -11,7 +11,7 @@ import (
 // outcome collects what became of a produce request. It is safe for concurrent use until finish.
 type outcome struct {
 	mu     sync.Mutex // covers all fields: the partitions of a request are written concurrently
-	Result ProduceResult
+	result ProduceResult
 	failed int
 	first  error
 	one    [1]ProducedPartition // room for the usual request's
@@ -28,34 +28,34 @@ func (o *outcome) add(p ProducedPartition, err error) {
 			o.first = err
 		}
 	}
-	if o.Result.Partitions == nil {
-		o.Result.Partitions = o.one[:0]
+	if o.result.Partitions == nil {
+		o.result.Partitions = o.one[:0]
 	}
-	o.Result.Partitions = append(o.Result.Partitions, p)
+	o.result.Partitions = append(o.result.Partitions, p)
 }
 
 // verdicts notes what became of records that were not simply written.
 func (o *outcome) verdicts(r *transform.Rewritten, routed []RoutedRecord) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	o.Result.Dropped = append(o.Result.Dropped, r.Dropped...)
+	o.result.Dropped = append(o.result.Dropped, r.Dropped...)
 	for _, rejected := range r.Rejected {
-		o.Result.Rejected = append(o.Result.Rejected, RejectedRecord(rejected))
+		o.result.Rejected = append(o.result.Rejected, RejectedRecord(rejected))
 	}
-	o.Result.Routed = append(o.Result.Routed, routed...)
+	o.result.Routed = append(o.result.Routed, routed...)
 }
 
 // finish sorts the result. If every partition failed, the first failure is the request's.
 func (o *outcome) finish() (*ProduceResult, error) {
-	if o.failed > 0 && o.failed == len(o.Result.Partitions) {
+	if o.failed > 0 && o.failed == len(o.result.Partitions) {
 		return nil, o.first
 	}
-	if len(o.Result.Partitions) == 1 && len(o.Result.Dropped)+len(o.Result.Rejected)+len(o.Result.Routed) == 0 {
-		return &o.Result, nil
+	if len(o.result.Partitions) == 1 && len(o.result.Dropped)+len(o.result.Rejected)+len(o.result.Routed) == 0 {
+		return &o.result, nil
 	}
-	slices.SortStableFunc(o.Result.Partitions, func(a, b ProducedPartition) int { return int(a.Partition - b.Partition) })
-	slices.Sort(o.Result.Dropped)
-	slices.SortFunc(o.Result.Rejected, func(a, b RejectedRecord) int { return a.Index - b.Index })
-	slices.SortStableFunc(o.Result.Routed, func(a, b RoutedRecord) int { return a.Index - b.Index })
-	return &o.Result, nil
+	slices.SortStableFunc(o.result.Partitions, func(a, b ProducedPartition) int { return int(a.Partition - b.Partition) })
+	slices.Sort(o.result.Dropped)
+	slices.SortFunc(o.result.Rejected, func(a, b RejectedRecord) int { return a.Index - b.Index })
+	slices.SortStableFunc(o.result.Routed, func(a, b RoutedRecord) int { return a.Index - b.Index })
+	return &o.result, nil
 }

@@ -29,22 +29,22 @@ func (w *Writer) produceBatches(ctx context.Context, in *record.Transaction, top
 	if err != nil {
 		return nil, err
 	}
-	defer r.Close()
+	defer r.close()
 	r.transaction = in
 	if result, err := r.passOn(ctx, number, body); !errors.Is(err, remote.ErrHere) {
 		return result, err
 	}
-	batches, err := r.Check(ctx, number, body)
+	batches, err := r.check(ctx, number, body)
 	if err != nil {
 		return nil, err
 	}
 	r.copies = w.Bodies.Reserve(len(body))
-	parts, err := r.Distribute(ctx, number, batches)
+	parts, err := r.distribute(ctx, number, batches)
 	if err != nil {
 		return nil, err
 	}
 	last := batches[len(batches)-1]
-	return r.Produce(ctx, parts, Size{batches: len(batches), records: last.First + last.Count(), bytes: len(body)})
+	return r.produce(ctx, parts, size{batches: len(batches), records: last.First + last.Count(), bytes: len(body)})
 }
 
 // ProduceRecords implements broker.Broker.ProduceRecords.
@@ -57,13 +57,13 @@ func (w *Writer) produceRecords(ctx context.Context, in *record.Transaction, top
 	if err != nil {
 		return nil, err
 	}
-	defer r.Close()
+	defer r.close()
 	r.transaction = in
 	parts, err := r.collect(recs, r.partitioner(codec, true))
 	if err != nil {
 		return nil, err
 	}
-	return r.Produce(ctx, parts, sizeOfRecords(parts, len(recs)))
+	return r.produce(ctx, parts, sizeOfRecords(parts, len(recs)))
 }
 
 // openProduce begins a client's request by metadata that is new enough for it.
@@ -71,9 +71,9 @@ func (w *Writer) openProduce(ctx context.Context, topicName string) (*produceReq
 	if err := w.Fresh.AwaitCurrent(ctx); err != nil {
 		return nil, err
 	}
-	r, err := w.Open(topicName)
+	r, err := w.open(topicName)
 	if w.Fresh.MayKnow(ctx, &err, topicName) {
-		r, err = w.Open(topicName)
+		r, err = w.open(topicName)
 	}
 	return r, err
 }
@@ -82,12 +82,12 @@ func (w *Writer) openProduce(ctx context.Context, topicName string) (*produceReq
 // they are compressed.
 const maxRequestRecords = 1 << 20
 
-// Size is what a request brought, for the observer.
-type Size struct{ batches, records, bytes int }
+// size is what a request brought, for the observer.
+type size struct{ batches, records, bytes int }
 
 // sizeOfRecords is the size of records that came one by one.
-func sizeOfRecords(parts []transform.Part, records int) Size {
-	came := Size{records: records}
+func sizeOfRecords(parts []transform.Part, records int) size {
+	came := size{records: records}
 	for _, p := range parts {
 		came.batches += len(p.Batches)
 		for i := range p.Batches {
@@ -106,12 +106,12 @@ type Writer struct {
 	Guests   *catalog.GuestShares
 	Loader   *transform.Loader // for versions of pipelines that were replaced
 	Fresh    *reconcile.Freshness
-	Routing  *RoutingLocks
+	routing  *routingLocks
 }
 
 // NewWriter completes w, whose dependencies must be set.
 func NewWriter(w *Writer) *Writer {
-	w.Routing = new(RoutingLocks)
+	w.routing = new(routingLocks)
 	return w
 }
 
@@ -132,7 +132,7 @@ type produceRequest struct {
 	release   func()              // gives back what is held for the pipeline; nil if nothing is
 	relayed   bool                // it comes from another broker, and goes to none
 	keyed     bool                // the batches name the producers that the request's key stands for
-	Out       outcome
+	out       outcome
 
 	copies admission.Reservation // memory of batches that are split by partition
 
@@ -148,14 +148,14 @@ type produceRequest struct {
 
 var unpackedRequests = sync.Pool{New: func() any { return new(record.Unpacked) }}
 
-// Open begins a request; close must end it.
-func (w *Writer) Open(topicName string) (*produceRequest, error) {
+// open begins a request; close must end it.
+func (w *Writer) open(topicName string) (*produceRequest, error) {
 	t, err := w.Writable(topicName)
 	if err != nil {
 		return nil, err
 	}
 	r := &produceRequest{
-		Writer: w, topic: t, pipeline: t.Write.Acquire(), budget: w.Unpack, Out: outcome{Result: ProduceResult{Topic: t.Name}},
+		Writer: w, topic: t, pipeline: t.Write.Acquire(), budget: w.Unpack, out: outcome{result: ProduceResult{Topic: t.Name}},
 	}
 	if r.pipeline != nil {
 		r.budget = w.Guests.Of(&t.Guests).Unpack
@@ -171,7 +171,7 @@ func (r *produceRequest) hold(n int) (err error) {
 	return err
 }
 
-func (r *produceRequest) Close() {
+func (r *produceRequest) close() {
 	r.pipeline.Release()
 	r.copies.Release()
 	if r.release != nil {
@@ -183,9 +183,9 @@ func (r *produceRequest) Close() {
 	}
 }
 
-// Check validates the batches against the topic's limits. Their records stay decoded if they are needed
+// check validates the batches against the topic's limits. Their records stay decoded if they are needed
 // again: to be split by key, or for the pipeline.
-func (r *produceRequest) Check(ctx context.Context, number int32, body []byte) ([]transform.Batch, error) {
+func (r *produceRequest) check(ctx context.Context, number int32, body []byte) ([]transform.Batch, error) {
 	name := r.topic.Name
 	if len(body) == 0 {
 		return nil, errcode.New(errcode.InvalidRequest, "produce to %q: the body holds no record batch", name)
@@ -263,9 +263,9 @@ func (r *produceRequest) splits(number int32) bool {
 	return number == request.AnyPartition && r.topic.Meta.Partitions > 1
 }
 
-// Distribute assigns the batches to partitions: as they are, or taken apart into one batch per partition, in
+// distribute assigns the batches to partitions: as they are, or taken apart into one batch per partition, in
 // the codec that they came in.
-func (r *produceRequest) Distribute(ctx context.Context, number int32, batches []transform.Batch) ([]transform.Part, error) {
+func (r *produceRequest) distribute(ctx context.Context, number int32, batches []transform.Batch) ([]transform.Part, error) {
 	if !r.splits(number) {
 		if number == request.AnyPartition {
 			number = 0

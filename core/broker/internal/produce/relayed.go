@@ -23,11 +23,11 @@ func (noCounts) Produced(string, *ProduceResult) {}
 
 // CheckRelayedKey checks an idempotency key for another broker.
 func (w *Writer) CheckRelayedKey(m *peerapi.CheckKey) (*peerapi.Done, error) {
-	r, err := w.Open(m.Topic)
+	r, err := w.open(m.Topic)
 	if err != nil {
 		return nil, err
 	}
-	defer r.Close()
+	defer r.close()
 	return &peerapi.Done{}, r.checkKeyHere(m)
 }
 
@@ -35,24 +35,24 @@ func (w *Writer) CheckRelayedKey(m *peerapi.CheckKey) (*peerapi.Done, error) {
 func (w *Writer) WriteRelayed(
 	ctx context.Context, in *record.Transaction, m *peerapi.Produce, body []byte,
 ) (*peerapi.Produced, error) {
-	r, err := w.Open(m.Topic)
+	r, err := w.open(m.Topic)
 	if err != nil {
 		return nil, err
 	}
-	defer r.Close()
+	defer r.close()
 	r.keyed, r.relayed, r.transaction = m.Keyed, true, in
-	batches, err := r.Check(ctx, m.Number, body)
+	batches, err := r.check(ctx, m.Number, body)
 	if err != nil {
 		return nil, err
 	}
 	if m.Single {
 		drafts(batches)
 	}
-	_, err = r.Produce(ctx, []transform.Part{{Number: m.Number, Batches: batches}}, Size{})
-	if err != nil && (len(r.Out.Result.Partitions) == 0 || r.Out.Result.Partitions[0].Sent.Count == 0) {
+	_, err = r.produce(ctx, []transform.Part{{Number: m.Number, Batches: batches}}, size{})
+	if err != nil && (len(r.out.result.Partitions) == 0 || r.out.result.Partitions[0].Sent.Count == 0) {
 		return nil, err // before the first batch
 	}
-	return produced(&r.Out.Result), nil
+	return produced(&r.out.result), nil
 }
 
 // drafts takes the records out of batches that were made only to send them: the pipeline is to find them as if they had

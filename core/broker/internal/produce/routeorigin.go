@@ -10,19 +10,19 @@ import (
 
 const routePrefix = "route/"
 
-// RouteOrigin is whose records a position counts that are routed from the batches of an idempotent producer: those of
+// routeOrigin is whose records a position counts that are routed from the batches of an idempotent producer: those of
 // one run of its batches in a partition.
-type RouteOrigin struct {
+type routeOrigin struct {
 	RoutingKey
 	Run uint64 // transform.Routing.Run
 }
 
-func (o RouteOrigin) String() string {
+func (o routeOrigin) String() string {
 	return fmt.Sprintf("%s%d/%d/%d/%x", routePrefix, o.Topic, o.Number, o.ProducerID, o.Run)
 }
 
-// ParseRouteOrigin reads what String wrote. Origins of versions that named no run have the run 0, which is none.
-func ParseRouteOrigin(origin string) (o RouteOrigin, ok bool) {
+// parseRouteOrigin reads what String wrote. Origins of versions that named no run have the run 0, which is none.
+func parseRouteOrigin(origin string) (o routeOrigin, ok bool) {
 	rest, ok := strings.CutPrefix(origin, routePrefix)
 	fields := strings.Split(rest, "/")
 	if !ok || len(fields) < 3 || len(fields) > 4 {

@@ -16,41 +16,41 @@ type RoutingKey struct {
 	ProducerID int64
 }
 
-// RoutingLocks let one request at a time route the batches of a producer in a partition. The zero value is ready
+// routingLocks let one request at a time route the batches of a producer in a partition. The zero value is ready
 // for use. Safe for concurrent use.
-type RoutingLocks struct {
-	Mu   sync.Mutex // covers held, and the users of its elements
-	Held map[RoutingKey]*routingLock
+type routingLocks struct {
+	mu   sync.Mutex // covers held, and the users of its elements
+	held map[RoutingKey]*routingLock
 }
 
 type routingLock struct {
 	turn  chan struct{} // has an element while it is taken
-	Users int           // that have it or wait for it
+	users int           // that have it or wait for it
 }
 
 // routingWait bounds the wait for a turn: who waits holds memory that the one who has the turn may need.
 const routingWait = 10 * time.Second
 
-// Lock waits for the turn of a request, as long as ctx lasts and not too long. The error is REQUEST_TIMED_OUT.
-func (l *RoutingLocks) Lock(ctx context.Context, key RoutingKey) (unlock func(), err error) {
+// lock waits for the turn of a request, as long as ctx lasts and not too long. The error is REQUEST_TIMED_OUT.
+func (l *routingLocks) lock(ctx context.Context, key RoutingKey) (unlock func(), err error) {
 	ctx, cancel := context.WithTimeout(ctx, routingWait)
 	defer cancel()
-	l.Mu.Lock()
-	if l.Held == nil {
-		l.Held = map[RoutingKey]*routingLock{}
+	l.mu.Lock()
+	if l.held == nil {
+		l.held = map[RoutingKey]*routingLock{}
 	}
-	k := l.Held[key]
+	k := l.held[key]
 	if k == nil {
 		k = &routingLock{turn: make(chan struct{}, 1)}
-		l.Held[key] = k
+		l.held[key] = k
 	}
-	k.Users++
-	l.Mu.Unlock()
+	k.users++
+	l.mu.Unlock()
 	leave := func() {
-		l.Mu.Lock()
-		defer l.Mu.Unlock()
-		if k.Users--; k.Users == 0 {
-			delete(l.Held, key)
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		if k.users--; k.users == 0 {
+			delete(l.held, key)
 		}
 	}
 	select {

@@ -79,7 +79,7 @@ func (u *sequencedUnit) write(ctx context.Context) (ProducedPartition, error) {
 	}
 	defer func() { a.Release() }() // of the last attempt
 	if !a.duplicate && (len(a.Routed) > 0 || a.plan != peeked.Plan) {
-		unlock, err := u.Routing.Lock(ctx, u.key())
+		unlock, err := u.routing.lock(ctx, u.key())
 		if err != nil {
 			return done, err
 		}
@@ -97,7 +97,7 @@ func (u *sequencedUnit) write(ctx context.Context) (ProducedPartition, error) {
 	if err != nil {
 		return done, err
 	}
-	u.Out.verdicts(&a.Rewritten, routed)
+	u.out.verdicts(&a.Rewritten, routed)
 	done.BaseOffset, done.Count, done.Duplicate = own.BaseOffset, a.Written, own.Duplicate
 	return done, nil
 }
@@ -116,7 +116,7 @@ func (u *sequencedUnit) rewritten() {
 
 // position says how far the producer's records will have been routed with the batch.
 func (u *sequencedUnit) position(r transform.Routing) partition.Position {
-	return partition.SequencePosition(RouteOrigin{u.key(), r.Run}.String(), u.batches[0].Data)
+	return partition.SequencePosition(routeOrigin{u.key(), r.Run}.String(), u.batches[0].Data)
 }
 
 // attempt runs the batch by the request's version of the pipeline. The plan is the producer's as far as that holds:

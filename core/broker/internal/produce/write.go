@@ -22,8 +22,8 @@ type write struct {
 	where *catalog.Place
 }
 
-// Locate finds the places of the parts. A partition that is not served here fails when it is written, alone.
-func (r *produceRequest) Locate(parts []transform.Part) ([]write, error) {
+// locate finds the places of the parts. A partition that is not served here fails when it is written, alone.
+func (r *produceRequest) locate(parts []transform.Part) ([]write, error) {
 	writes := r.few.writes[:0]
 	for _, p := range parts {
 		at, err := r.topic.Place(p.Number)
@@ -35,9 +35,9 @@ func (r *produceRequest) Locate(parts []transform.Part) ([]write, error) {
 	return writes, nil
 }
 
-// Produce writes every part and returns the outcomes, sorted by partition.
-func (r *produceRequest) Produce(ctx context.Context, parts []transform.Part, came Size) (*ProduceResult, error) {
-	writes, err := r.Locate(parts)
+// produce writes every part and returns the outcomes, sorted by partition.
+func (r *produceRequest) produce(ctx context.Context, parts []transform.Part, came size) (*ProduceResult, error) {
+	writes, err := r.locate(parts)
 	if err != nil {
 		return nil, err
 	}
@@ -65,24 +65,24 @@ func (r *produceRequest) Produce(ctx context.Context, parts []transform.Part, ca
 		}
 		_ = g.Wait() // outcomes carry their own errors
 	}
-	r.Observer.Produced(r.topic.Name, &r.Out.Result)
-	result, err := r.Out.finish()
+	r.Observer.Produced(r.topic.Name, &r.out.result)
+	result, err := r.out.finish()
 	return result, err
 }
 
 // write writes a part of the request to its partition, wherever that is led.
 func (r *produceRequest) write(ctx context.Context, w write) {
 	if left, err := r.attempt(ctx, w); len(left) > 0 {
-		r.WriteLater(ctx, w, left, err)
+		r.writeLater(ctx, w, left, err)
 	}
 }
 
-// WriteLater goes on with the batches of a part that were left when this broker ceased to lead. err says why they were.
-func (r *produceRequest) WriteLater(ctx context.Context, w write, left []transform.Batch, err error) {
+// writeLater goes on with the batches of a part that were left when this broker ceased to lead. err says why they were.
+func (r *produceRequest) writeLater(ctx context.Context, w write, left []transform.Batch, err error) {
 	until := time.Now().Add(r.Leaders.Wait)
 	for retries := remote.LeaderBackoff(); len(left) > 0; {
 		if r.relayed || ctx.Err() != nil || time.Now().After(until) {
-			r.Out.add(ProducedPartition{Partition: w.Number}, err)
+			r.out.add(ProducedPartition{Partition: w.Number}, err)
 			return
 		}
 		retries.Wait(ctx.Done())
@@ -105,7 +105,7 @@ func (r *produceRequest) attempt(ctx context.Context, w write) (left []transform
 	p, err := w.where.ToWrite()
 	switch {
 	case err != nil:
-		r.Out.add(ProducedPartition{Partition: w.Number}, err)
+		r.out.add(ProducedPartition{Partition: w.Number}, err)
 		return nil, nil
 	case r.pipeline == nil:
 		return r.appendPlain(ctx, p, w)
@@ -131,10 +131,10 @@ func (r *produceRequest) appendPlain(ctx context.Context, p *partition.Partition
 		if errors.Is(err, partition.ErrOtherPlan) { // it was routed by a pipeline that there was
 			produced, err := r.appendSequenced(ctx, p, w.Number, unit, false)
 			produced.Sent = sent
-			r.Out.add(produced, err)
+			r.out.add(produced, err)
 			continue
 		}
-		r.Out.add(ProducedPartition{
+		r.out.add(ProducedPartition{
 			Partition: w.Number, BaseOffset: appended.BaseOffset, Count: count, Duplicate: appended.Duplicate, Sent: sent,
 		}, err)
 	}
@@ -156,7 +156,7 @@ func (r *produceRequest) appendTransformed(ctx context.Context, p *partition.Par
 		sent := sentRecords(batches) // before they are given back
 		produced, err := write(ctx, p, w.Number, batches, i == len(units)-1)
 		produced.Sent = sent
-		r.Out.add(produced, err)
+		r.out.add(produced, err)
 	}
 	return nil, nil
 }
@@ -191,7 +191,7 @@ func (r *produceRequest) appendRewritten(ctx context.Context, p *partition.Parti
 	if err != nil {
 		return done, err
 	}
-	r.Out.verdicts(&all, routed)
+	r.out.verdicts(&all, routed)
 	if len(all.Data) == 0 {
 		return done, nil
 	}

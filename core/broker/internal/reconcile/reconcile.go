@@ -45,7 +45,7 @@ type Reconciler struct {
 	// Of the goroutine that makes passes, alone:
 	applied      *metadata.Image       // what the last pass was made with
 	unreconciled metadata.Changes      // what it could not do
-	Leaving      []*catalog.TopicState // deleted topics whose files could not be removed
+	leaving      []*catalog.TopicState // deleted topics whose files could not be removed
 	departing    []departure           // replicas that are to be deleted here, as others have them
 	rebuilding   catalog.ReplicaID     // of rebuilds, during its pass; else zero
 }
@@ -114,7 +114,7 @@ func (r *Reconciler) Run() {
 
 // nextRetry is when a pass is due although nobody asks for one; never when the last one left nothing undone.
 func (r *Reconciler) nextRetry() (due <-chan time.Time, stop func()) {
-	if r.unreconciled.Empty() && len(r.Leaving) == 0 && len(r.departing) == 0 {
+	if r.unreconciled.Empty() && len(r.leaving) == 0 && len(r.departing) == 0 {
 		r.Retries.Reset()
 		return nil, func() {}
 	}
@@ -188,7 +188,7 @@ func (r *Reconciler) Pass(ctx context.Context) Failures {
 	r.sweep(image)
 	r.applied, r.unreconciled = image, metadata.Changes{}
 	failed := Failures{}
-	if todo.Empty() && len(r.Leaving) == 0 && len(r.departing) == 0 {
+	if todo.Empty() && len(r.leaving) == 0 && len(r.departing) == 0 {
 		return failed
 	}
 	old := r.Catalog.Table()
@@ -240,7 +240,7 @@ func (r *Reconciler) topics(ctx context.Context, next *catalog.Table, names []st
 func (r *Reconciler) topic(next *catalog.Table, name string, image *metadata.Image) (*catalog.TopicState, error) {
 	m, t := image.Topic(name), next.Topics.Get(name)
 	if t != nil && (m == nil || m.ID != t.ID) {
-		r.Leaving = append(r.Leaving, t.Now())
+		r.leaving = append(r.leaving, t.Now())
 		next.Topics = next.Topics.Without(name)
 		t = nil
 	}
@@ -376,7 +376,7 @@ func (r *Reconciler) derivation(m *metadata.Derivation) derive.Spec {
 // remove deletes what is left of topics that are gone, and tries again where that failed before. Who deleted a
 // topic learns that its files are not gone yet; who has made another of that name since is not concerned.
 func (r *Reconciler) remove(ctx context.Context, failed Failures) {
-	r.Leaving = slices.DeleteFunc(r.Leaving, func(s *catalog.TopicState) bool {
+	r.leaving = slices.DeleteFunc(r.leaving, func(s *catalog.TopicState) bool {
 		err := r.Opener.remove(s)
 		switch {
 		case err == nil:

@@ -1,0 +1,52 @@
+package coordination
+
+import (
+	"context"
+
+	"github.com/wasmill/wasmill/core/broker/internal/catalog"
+	"github.com/wasmill/wasmill/core/coordinator"
+	"github.com/wasmill/wasmill/core/dispatch"
+	"github.com/wasmill/wasmill/core/peerapi"
+	"github.com/wasmill/wasmill/core/record"
+	"github.com/wasmill/wasmill/core/txn"
+)
+
+func (x *Transactions) AddFailed(t record.Transaction) { x.failed.add(t) }
+
+var PartitionOf = partitionOf
+
+func (c *coordinators[C, Q, A]) Open(ctx context.Context) (*catalog.TopicState, error) {
+	return c.open(ctx)
+}
+
+const UnstableWait = unstableWait
+
+func (svc *Groups) Coordinate(ctx context.Context, r *coordinator.Request) (*coordinator.Answer, error) {
+	return svc.coordinate(ctx, r)
+}
+
+func (h *Host) Validate(
+	ctx context.Context, name string, number, epoch int32, offset int64,
+) (valid peerapi.Validated, err error) {
+	return h.validate(ctx, name, number, epoch, offset)
+}
+
+const MaxLeaseMS = maxLeaseMS
+
+const MaxDelayMS = maxDelayMS
+
+func (svc *Queues) AskQueue(ctx context.Context, r *dispatch.Request) (*dispatch.Answer, error) {
+	return svc.askQueue(ctx, r)
+}
+
+type QueueTopics = queueTopics
+
+const TransactionsVersion = transactionsVersion
+
+func (x *Transactions) Coordinate(ctx context.Context, r *txn.Request) (*txn.Answer, error) {
+	return x.coordinate(ctx, r)
+}
+
+func (x *Transactions) AbortHanging(ctx context.Context) {
+	x.abortHanging(ctx)
+}

@@ -1,0 +1,19 @@
+package fetch
+
+import "context"
+
+func (s *source) DropReplica() { s.replica = nil }
+
+func (r *Reader) Read(ctx context.Context, req FetchRequest, sources []source) (resp *FetchResponse, bytes int, final bool, err error) {
+	return r.read(ctx, req, sources)
+}
+
+func (r *Reader) FromFollowers(ctx context.Context, req FetchRequest, resp *FetchResponse) *FetchResponse {
+	return r.fromFollowers(ctx, req, resp)
+}
+
+func (r *Reader) OpenSources(ctx context.Context, req *FetchRequest) []source {
+	return r.openSources(ctx, req)
+}
+
+var CloseSources = closeSources

@@ -1,0 +1,98 @@
+package produce_test
+
+import (
+	"testing"
+
+	"github.com/wasmill/wasmill/core/broker/internal/brokertest"
+	"github.com/wasmill/wasmill/core/broker/internal/catalog"
+	"github.com/wasmill/wasmill/core/broker/internal/produce"
+	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/partition"
+	"github.com/wasmill/wasmill/wasm/wasmtest"
+)
+
+// destinations are the partitions that the producer's records are routed to.
+func (p *routingProducer) destinations() (all []*produce.Destination) {
+	p.t.Helper()
+	for _, name := range []string{wasmtest.CommandTopic, "dead"} {
+		to, err := p.b.Parts.Writer.Topic(name)
+		if err != nil {
+			p.t.Fatal(err)
+		}
+		for number := range to.Partitions {
+			d, err := p.b.Parts.Writer.Find(to, number)
+			if err != nil {
+				p.t.Fatal(err)
+			}
+			all = append(all, d)
+		}
+	}
+	return all
+}
+
+// fence is the leadership under which the broker routes.
+func (p *routingProducer) fence() partition.Fence {
+	p.t.Helper()
+	in, err := catalog.ReplicaToRead(p.b.Parts.Catalog.Table().Topics.Get("in").Now(), 0, false)
+	if err != nil {
+		p.t.Fatal(err)
+	}
+	f, err := in.Fence()
+	if err != nil {
+		p.t.Fatal(err)
+	}
+	return f
+}
+
+// TestReplacedLeaderRoutesNothing: a broker that does not know yet that another one leads the topic routes nothing, and
+// acknowledges nothing.
+func TestReplacedLeaderRoutesNothing(t *testing.T) {
+	p := newRoutingProducer(t, 1)
+	defer p.close()
+	if err := p.produce(); err != nil {
+		t.Fatal(err)
+	}
+	f := p.fence()
+	f.Epoch += 2
+	p.b.Parts.Leaders.Alone = func() bool { return false }
+	for _, d := range p.destinations() {
+		if _, _, err := d.Claim(t.Context(), f, "o"); err != nil {
+			t.Fatal(err)
+		}
+	}
+	brokertest.WantCode(t, "a batch at the former leader", p.produce(), errcode.FencedLeaderEpoch)
+	p.check("in", wasmtest.CommandTopic)
+}
+
+// TestReplacedPlanIsClaimed: before another plan takes its place, every partition of the last one knows who leads the topic,
+// also those that have got no record.
+func TestReplacedPlanIsClaimed(t *testing.T) {
+	p := newRoutingProducer(t, 1)
+	defer p.close()
+	p.b.Parts.Leaders.Alone = func() bool { return false }
+	if err := p.produce(); err != nil {
+		t.Fatal(err)
+	}
+	p.setPipeline("second")
+	if err := p.produce(); err != nil {
+		t.Fatal(err)
+	}
+	f := p.fence()
+	for _, d := range p.destinations() {
+		if at, _, err := d.Position(t.Context(), f.Origin); err != nil || at.Next != int64(f.Epoch) {
+			t.Errorf("%s/%d knows epoch %d, %v; it is %d", d.Topic.Name, d.Number, at.Next, err, f.Epoch)
+		}
+	}
+	if p.b.Parts.Origins.Ended(f.Origin) {
+		t.Error("the fence of a topic that is there has ended")
+	}
+	if err := p.b.DeletePipeline(t.Context(), "in", nil); err != nil {
+		t.Fatal(err)
+	}
+	if err := p.b.DeleteTopic(t.Context(), "in"); err != nil {
+		t.Fatal(err)
+	}
+	if !p.b.Parts.Origins.Ended(f.Origin) {
+		t.Error("the fence of a deleted topic has not ended")
+	}
+}

@@ -1,0 +1,3 @@
+package reconcile
+
+func (r *Reconciler) Leaving() int { return len(r.leaving) }
