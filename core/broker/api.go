@@ -12,12 +12,17 @@ import (
 	"github.com/wasmill/wasmill/core/broker/internal/request"
 )
 
-// Caller is who asks for a change, for the log.
+// Caller identifies the client that sent a request.
 type Caller = request.Caller
 
 // CalledBy says in a context who calls.
 func CalledBy(ctx context.Context, c Caller) context.Context {
 	return request.CalledBy(ctx, c)
+}
+
+// CallerOf returns the caller that CalledBy attached to ctx.
+func CallerOf(ctx context.Context) (Caller, bool) {
+	return request.CallerOf(ctx)
 }
 
 // AnyPartition leaves the choice of the partition to the broker.

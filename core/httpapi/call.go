@@ -62,16 +62,7 @@ func (s *Server) newCall(ctx *fasthttp.RequestCtx) *call {
 // start is called when the route is known.
 func (c *call) start(rt *route) {
 	c.route = rt
-	client := &c.http.Conn().(*conn).client
-	c.ctx = client.calls
-	if rt.waits {
-		c.ctx = client.polls
-	}
-	if rt.administers() {
-		c.ctx = broker.CalledBy(c.ctx, broker.Caller{
-			Address: c.http.RemoteAddr().String(), Agent: string(clip(c.http.UserAgent())), RequestID: string(c.info.ID),
-		})
-	}
+	c.ctx = c.http.Conn().(*conn).client.contextFor(rt, c.http, c.info.ID)
 	headers := Headers{&c.http.Request.Header}
 	if c.s.opts.TraceContext != nil {
 		c.ctx = c.s.opts.TraceContext(c.ctx, headers)

@@ -14,6 +14,7 @@ type client struct {
 	calls, polls context.Context // of the server, until the client leaves
 	leave        func()
 	waits        atomic.Bool // it has sent a request and has no answer yet
+	cached       callerContexts
 }
 
 // connect is called before the first request.

@@ -18,23 +18,15 @@ type route struct {
 	handle   handler
 	segments []string // "" marks a parameter
 
-	waits  bool // long polls and streams: ends at once when the server shuts down
-	always bool // answered during shutdown too
-	query  bool // has parameters in its query, which the handler reads
+	waits    bool // long polls and streams: ends at once when the server shuts down
+	produces bool // writes records
+	always   bool // answered during shutdown too
+	query    bool // has parameters in its query, which the handler reads
 }
 
 // refusesQuery reports that the call changes something and has no parameters. One in its query is an error: who asks for a
 // part of a change, or for a trial, must not get the whole of it.
 func (r *route) refusesQuery() bool { return r.method != "GET" && !r.query }
-
-// administers reports that the call changes topics, modules or what runs them, which is logged with who did it.
-func (r *route) administers() bool {
-	switch r.method {
-	case "PUT", "PATCH", "DELETE":
-		return true
-	}
-	return r.method == "POST" && r.pattern == "/v1/topics"
-}
 
 // maxSegments is more than any route has.
 const maxSegments = 8

@@ -14,7 +14,7 @@ func routes() []*route {
 		broker     = "/v1/brokers/{broker}"
 	)
 	return slices.Concat(groupRoutes(), queueRoutes(), transactionRoutes(), []*route{
-		{method: post, pattern: topic + "/records", handle: (*call).produce, query: true},
+		{method: post, pattern: topic + "/records", handle: (*call).produce, produces: true, query: true},
 		{method: get, pattern: topic + "/records", handle: (*call).topicRecords, waits: true},
 		{method: get, pattern: topic + "/partitions/{partition}/records", handle: (*call).fetchRecords, waits: true},
 		{method: del, pattern: topic + "/partitions/{partition}/records", handle: (*call).deleteRecords, query: true},

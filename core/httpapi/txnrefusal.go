@@ -33,7 +33,7 @@ func (s *Server) failTransaction(ctx *fasthttp.RequestCtx) {
 		return
 	}
 	if t, err := record.ParseTransaction(string(name)); err == nil {
-		failer.FailTransaction(s.base, t)
+		failer.FailTransaction(broker.CalledBy(s.base, newCaller(ctx)), t)
 	}
 }
 
@@ -71,6 +71,7 @@ func (s *Server) failUnparsedTransaction(ctx *fasthttp.RequestCtx) {
 		return
 	}
 	var parsed fasthttp.RequestCtx
+	parsed.SetRemoteAddr(ctx.RemoteAddr())
 	parsed.Request.Header.SetMethod(start[0])
 	parsed.Request.SetRequestURI(start[1])
 	for _, line := range lines[1:] {

@@ -9,11 +9,11 @@ import (
 	"github.com/wasmill/wasmill/core/metadata"
 )
 
-// Caller is who asks for a change, for the log.
+// Caller identifies the client that sent a request.
 type Caller struct {
 	Address   string // of the connection's other end
 	Agent     string // the name that its program gives itself; may be empty
-	RequestID string
+	RequestID string // may be empty for produce and fetch requests, which are not audited
 }
 
 // callerKey is where a context keeps the Caller.
@@ -22,6 +22,12 @@ type callerKey struct{}
 // CalledBy says in a context who calls.
 func CalledBy(ctx context.Context, c Caller) context.Context {
 	return context.WithValue(ctx, callerKey{}, c)
+}
+
+// CallerOf returns the caller that CalledBy attached to ctx.
+func CallerOf(ctx context.Context) (Caller, bool) {
+	c, ok := ctx.Value(callerKey{}).(Caller)
+	return c, ok
 }
 
 // LogChange writes down what was changed and who did it. The configuration of stages is not told: it may hold secrets.
@@ -38,7 +44,7 @@ func LogChange(ctx context.Context, logger *slog.Logger, c metadata.Command, r m
 
 // LogCall writes down what was done for the caller that the context has.
 func LogCall(ctx context.Context, logger *slog.Logger, message string, what ...any) {
-	if by, ok := ctx.Value(callerKey{}).(Caller); ok {
+	if by, ok := CallerOf(ctx); ok {
 		what = append(what, "by", by.Address, "agent", by.Agent, "request_id", by.RequestID)
 	}
 	logger.Info(message, what...)
