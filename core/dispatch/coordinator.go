@@ -15,6 +15,7 @@ import (
 
 	"github.com/wasmill/wasmill/core/admission"
 	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/internal/remedy"
 	"github.com/wasmill/wasmill/core/internal/statebudget"
 	"github.com/wasmill/wasmill/core/queue"
 	"github.com/wasmill/wasmill/core/record"
@@ -104,7 +105,7 @@ func (c *Coordinator) update(name string, apply func(q *queue.Queue, now int64))
 
 // Unknown is the error for a queue that does not exist.
 func Unknown(name string) error {
-	return errcode.New(errcode.UnknownQueue, "there is no queue %.255q; make it first with PUT /v1/queues/{queue}", name)
+	return remedy.CreateQueue.New(errcode.UnknownQueue, "there is no queue %.255q", name)
 }
 
 func (c *Coordinator) carryOut(changes []*change, write func([]statelog.Record) error) error {

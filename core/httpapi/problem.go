@@ -57,7 +57,7 @@ func writeProblem(ctx *fasthttp.RequestCtx, e *errcode.Error, requestID []byte) 
 	if len(requestID) > 0 {
 		e = e.With("request_id", string(requestID))
 	}
-	ctx.Response.SetBodyRaw(e.Problem())
+	ctx.Response.SetBodyRaw(withAdvice(e).Problem())
 }
 
 func setBound(h *fasthttp.ResponseHeader, name string, v any) {

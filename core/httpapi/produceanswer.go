@@ -76,7 +76,7 @@ func appendProducedPartition(dst []byte, p *broker.ProducedPartition) []byte {
 
 // appendError appends an error inside of an answer.
 func appendError(dst []byte, e *errcode.Error) []byte {
-	b, err := e.MarshalJSON()
+	b, err := withAdvice(e).MarshalJSON()
 	if err != nil {
 		return append(dst, "null"...)
 	}

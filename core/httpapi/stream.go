@@ -260,11 +260,11 @@ func (s *recordStream) fail(out []byte, err error) {
 	s.call.info.Err = e
 	if s.form == mediaSSE {
 		s.end = io.EOF
-		out = append(append(out, "event: error\ndata: "...), e.Problem()...)
+		out = append(append(out, "event: error\ndata: "...), withAdvice(e).Problem()...)
 		s.give(append(out, "\n\n"...))
 		return
 	}
 	s.end = errCut
-	out = append(append(out, `{"error":`...), e.Problem()...)
+	out = append(append(out, `{"error":`...), withAdvice(e).Problem()...)
 	s.give(append(out, "}\n"...))
 }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/internal/remedy"
 	"github.com/wasmill/wasmill/wasm/abi"
 )
 
@@ -157,8 +158,8 @@ func (c PutDerivation) startFrom(old *Derivation) (string, error) {
 		return "", err
 	}
 	if old != nil && (old.Topic != c.Topic || old.Output != c.Output || old.StartFrom != start) {
-		return "", errcode.New(errcode.AlreadyExists,
-			"derivation %s goes from %s (%s) to %s and its progress is counted there: change where it begins with PATCH, or delete it and make a new one",
+		return "", remedy.AlterDerivation.New(errcode.AlreadyExists,
+			"derivation %s goes from %s (%s) to %s and its progress is counted there",
 			c.Name, old.Topic, old.StartFrom, old.Output)
 	}
 	return start, nil

@@ -8,6 +8,7 @@ import (
 
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/internal/remedy"
 	"github.com/wasmill/wasmill/core/record"
 )
 
@@ -105,6 +106,6 @@ func (r *Request) Unknown() error {
 	if r.ID != "" {
 		return errcode.New(errcode.TransactionalIDNotFound, "there is no transactional id %q: it has expired, or was never there; init it", r.ID)
 	}
-	return errcode.New(errcode.InvalidProducerIDMapping,
-		"transaction %v is of no transactional id; get one with POST /v1/transactions/{id}/init, or write copies of fetched batches with ?producer=none", r.Transaction)
+	return remedy.InitTransactions.New(errcode.InvalidProducerIDMapping,
+		"transaction %v is of no transactional id", r.Transaction)
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/wasmill/wasmill/core/controller"
 	"github.com/wasmill/wasmill/core/derive"
 	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/internal/remedy"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/transform"
 	"github.com/wasmill/wasmill/wasm/abi"
@@ -156,7 +157,7 @@ func (svc *Derivations) Derivations(ctx context.Context) ([]api.Derivation, erro
 func (svc *Derivations) Derivation(ctx context.Context, name string) (*api.Derivation, error) {
 	m := svc.Meta.Image().Derivation(name)
 	if m == nil {
-		return nil, errcode.New(errcode.UnknownDerivation, "there is no derivation %q; GET /v1/derivations lists them", name)
+		return nil, remedy.ListDerivations.New(errcode.UnknownDerivation, "there is no derivation %q", name)
 	}
 	info := svc.describeDerivation(ctx, m)
 	return &info, nil

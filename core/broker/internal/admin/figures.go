@@ -13,6 +13,7 @@ import (
 	"github.com/wasmill/wasmill/core/broker/internal/remote"
 	"github.com/wasmill/wasmill/core/broker/internal/shape"
 	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/internal/remedy"
 )
 
 // A write pipeline runs where the partitions of its topic are led. Each broker counts what its stages did there, and what came
@@ -54,7 +55,7 @@ func (svc *Transforms) pipelineHere(topicName string) (*api.Pipeline, error) {
 	}
 	m := svc.Meta.Image().Pipeline(topicName)
 	if m == nil {
-		return nil, errcode.New(errcode.NotFound, "topic %q has no write pipeline; set one with PUT /v1/topics/%s/pipeline", topicName, topicName)
+		return nil, remedy.SetPipeline.New(errcode.NotFound, "topic %q has no write pipeline", topicName)
 	}
 	p, now := shape.Pipeline(m), t.Write.Current()
 	p.Error, p.Failures, p.Stats = loaded(now)

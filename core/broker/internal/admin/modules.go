@@ -18,6 +18,7 @@ import (
 	"github.com/wasmill/wasmill/core/broker/internal/shape"
 	"github.com/wasmill/wasmill/core/controller"
 	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/internal/remedy"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/transform"
 	"github.com/wasmill/wasmill/wasm/engine"
@@ -93,9 +94,9 @@ func (svc *Modules) Module(_ context.Context, name string, version int) (*api.Mo
 		return shape.Module(m), nil
 	}
 	if version == 0 {
-		return nil, errcode.New(errcode.UnknownModule, "there is no module %q; upload it first with PUT /v1/modules/%s", name, name)
+		return nil, remedy.UploadModule.New(errcode.UnknownModule, "there is no module %q", name)
 	}
-	return nil, errcode.New(errcode.UnknownModule, "module %q has no version %d; GET /v1/modules/%s/versions lists them", name, version, name)
+	return nil, remedy.ListModuleVersions.New(errcode.UnknownModule, "module %q has no version %d", name, version)
 }
 
 // ModuleVersions implements broker.Broker.ModuleVersions.

@@ -10,6 +10,7 @@ import (
 	"github.com/wasmill/wasmill/core/broker/internal/shape"
 	"github.com/wasmill/wasmill/core/controller"
 	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/internal/remedy"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/transform"
 	"github.com/wasmill/wasmill/wasm/abi"
@@ -110,7 +111,7 @@ func (svc *Transforms) View(_ context.Context, name string) (*api.View, error) {
 	if v := svc.Meta.Image().View(name); v != nil {
 		return svc.describeView(v), nil
 	}
-	return nil, errcode.New(errcode.UnknownView, "there is no view %q; GET /v1/views lists them", name)
+	return nil, remedy.ListViews.New(errcode.UnknownView, "there is no view %q", name)
 }
 
 func (svc *Transforms) describeView(m *metadata.View) *api.View {

@@ -12,6 +12,7 @@ import (
 	"github.com/wasmill/wasmill/core/datadir"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/immutable"
+	"github.com/wasmill/wasmill/core/internal/remedy"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/partition"
 	"github.com/wasmill/wasmill/core/record"
@@ -139,8 +140,7 @@ func (c *Catalog) Source(name string) (*TopicState, *View, error) {
 }
 
 func unknownTopic(name string) error {
-	return errcode.New(errcode.UnknownTopicOrPartition,
-		"there is no topic or view %q; create a topic first with POST /v1/topics", name)
+	return remedy.CreateTopic.New(errcode.UnknownTopicOrPartition, "there is no topic or view %q", name)
 }
 
 // States are all topics as they are now, in no order.

@@ -12,6 +12,7 @@ import (
 	"github.com/wasmill/wasmill/core/broker/internal/remote"
 	"github.com/wasmill/wasmill/core/broker/internal/request"
 	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/internal/remedy"
 	"github.com/wasmill/wasmill/core/partition"
 	"github.com/wasmill/wasmill/core/record"
 	"github.com/wasmill/wasmill/core/transform"
@@ -242,13 +243,13 @@ func (r *produceRequest) checkProducer(ctx context.Context, id int64, batch int)
 		return nil
 	}
 	if r.transaction != nil {
-		return errcode.New(errcode.InvalidProducerIDMapping,
-			"produce to %q: batch %d is of a transaction of producer %d, which this cluster does not know; get one with "+
-				"POST /v1/transactions/{id}/init, or write copies of another cluster's batches with ?producer=none", r.topic.Name, batch, id).With("batch", batch)
+		return remedy.InitTransactions.New(errcode.InvalidProducerIDMapping,
+			"produce to %q: batch %d is of a transaction of producer %d, which this cluster does not know",
+			r.topic.Name, batch, id).With("batch", batch)
 	}
-	return errcode.New(errcode.UnknownProducerID,
-		"produce to %q: batch %d has producer id %d, which this cluster has not given out; get one with POST /v1/producers, "+
-			"or write copies of another cluster's batches with ?producer=none", r.topic.Name, batch, id).With("batch", batch)
+	return remedy.AllocateProducerID.New(errcode.UnknownProducerID,
+		"produce to %q: batch %d has producer id %d, which this cluster has not given out",
+		r.topic.Name, batch, id).With("batch", batch)
 }
 
 func (r *produceRequest) validate(ctx context.Context, data record.Batch, limits record.Limits) error {
@@ -274,8 +275,8 @@ func (r *produceRequest) distribute(ctx context.Context, number int32, batches [
 	}
 	for i := range batches {
 		if batches[i].ProducerID() >= 0 {
-			return nil, errcode.New(errcode.InvalidRequest,
-				"produce to %q: batches of an idempotent producer must name their partition (?partition=)", r.topic.Name)
+			return nil, remedy.NamePartition.New(errcode.InvalidRequest,
+				"produce to %q: batches of an idempotent producer must name their partition", r.topic.Name)
 		}
 	}
 	return r.partitioner(batches[0].Data.Codec(), batches[0].Decoded != nil).Split(ctx, r.budget, batches)

@@ -6,6 +6,7 @@ import (
 
 	"github.com/wasmill/wasmill/core/broker/internal/remote"
 	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/internal/remedy"
 	"github.com/wasmill/wasmill/core/partition"
 	"github.com/wasmill/wasmill/core/peerapi"
 	"github.com/wasmill/wasmill/core/record"
@@ -54,8 +55,8 @@ func (r *produceRequest) checkTransaction(b record.Batch, index int) error {
 	if fits {
 		return nil
 	}
-	return errcode.New(errcode.InvalidRequest,
-		"produce to %q: batch %d has another producer, epoch or transaction than the request; send it in one of its own, or copies with ?producer=none",
+	return remedy.SeparateBatches.New(errcode.InvalidRequest,
+		"produce to %q: batch %d has another producer, epoch or transaction than the request",
 		r.topic.Name, index).With("batch", index)
 }
 
