@@ -1,3 +1,4 @@
+import { WasmillError } from "./errors.js";
 import { ConsumedRecord, type Fetched } from "./records.js";
 import { type Call, noContent, type Transport } from "./transport.js";
 
@@ -58,6 +59,9 @@ export class Delivery extends ConsumedRecord {
 
 /** Milliseconds that an aborted receive waits for a response, which may already carry leased records. */
 const RECEIVE_GRACE = 250;
+
+/** The fraction of its lease that a prefetched record may have used when the application gets it. */
+const MAX_LEASE_USED = 0.02;
 
 type Deliveries = Delivery | readonly Delivery[];
 
@@ -123,11 +127,31 @@ export class Queue {
       const prefetched = await this.receive(options);
       const stopExtending = this.keepLeased(prefetched);
       try {
-        for (let next; !options.signal?.aborted && (next = prefetched.shift()); ) yield next;
+        let renewedAt = performance.now();
+        while (prefetched[0] && !options.signal?.aborted) {
+          const { lease } = prefetched[0];
+          if (performance.now() - renewedAt > lease * MAX_LEASE_USED) {
+            await this.renew(prefetched, lease);
+            renewedAt = performance.now();
+          } else {
+            yield prefetched.shift()!;
+          }
+        }
       } finally {
         stopExtending();
         await this.releaseUnseen(prefetched);
       }
+    }
+  }
+
+  /** Restarts the leases of `prefetched`, and removes the records that this consumer no longer holds. */
+  private async renew(prefetched: Delivery[], lease: number): Promise<void> {
+    try {
+      await this.extend(prefetched, { lease });
+    } catch (error) {
+      if (!(error instanceof WasmillError) || error.code !== "INVALID_RECORD_STATE") throw error;
+      const lost = new Set(error.fields["receipts"] as string[]);
+      prefetched.splice(0, prefetched.length, ...prefetched.filter((r) => !lost.has(r.receipt)));
     }
   }
 
@@ -136,7 +160,7 @@ export class Queue {
     const lease = prefetched[1]?.lease;
     if (!lease) return () => {};
     const timer = setInterval(() => {
-      // Settling a record reports a lease that was lost.
+      // `renew` detects a lost lease before the application gets the record.
       if (prefetched.length > 0) this.extend(prefetched, { lease }).catch(() => {});
     }, lease / 3);
     (timer as { unref?: () => void }).unref?.(); // an abandoned iterator must not keep Node.js running

@@ -26,3 +26,36 @@ test("a loop that ends releases its prefetched records", async (t) => {
   const left = await queue.receive({ maxRecords: 4 });
   assert.deepEqual(left.map((job) => [job.text(), job.deliveries]), [["c", 1], ["d", 1]]);
 });
+
+test("a prefetched record that another worker holds is skipped", async (t) => {
+  const client = new Client((await Broker.start(t)).address);
+  await client.createTopic("jobs");
+  await client.produce("jobs", ["a", "b", "c"]);
+  const queue = client.queue("q");
+  await queue.set("jobs", { lease: 600_000 });
+  t.mock.timers.enable({ apis: ["setInterval"] }); // as if the loop body blocked the event loop
+  const jobs = queue.records({ maxRecords: 3, lease: 1000 });
+  await queue.ack((await jobs.next()).value!);
+  const [taken] = await queue.receive({ wait: 60_000 });
+  const next = (await jobs.next()).value!;
+  assert.deepEqual([taken?.text(), next.text()], ["b", "c"]);
+  await jobs.return();
+});
+
+test("a prefetched record starts with a renewed lease", async (t) => {
+  const client = new Client((await Broker.start(t)).address);
+  await client.createTopic("jobs");
+  await client.produce("jobs", ["a", "b", "c"]);
+  const queue = client.queue("q");
+  await queue.set("jobs", { lease: 600_000 });
+  let now = performance.now();
+  t.mock.method(performance, "now", () => now);
+  const extend = t.mock.method(queue, "extend");
+  const renewals = [];
+  for await (const job of queue.records({ maxRecords: 3 })) {
+    renewals.push(extend.mock.callCount());
+    if (job.text() === "a") now += 60_000;
+    if (job.text() === "c") break;
+  }
+  assert.deepEqual(renewals, [0, 1, 1]);
+});
