@@ -105,6 +105,7 @@ func TestFrom(t *testing.T) {
 		{"joined", errors.Join(io.EOF, inner), errcode.DiskFull},
 		{"outermost first", errcode.New(errcode.Overloaded, "busy: %w", inner), errcode.Overloaded},
 		{"deadline", fmt.Errorf("wait: %w", context.DeadlineExceeded), errcode.RequestTimedOut},
+		{"canceled", fmt.Errorf("wait: %w", context.Canceled), errcode.RequestTimedOut},
 		{"other", io.EOF, errcode.Unknown},
 	}
 	for _, tt := range tests {

@@ -81,8 +81,8 @@ func (e *Error) Retriable() bool { return e.info().Retriable }
 func (e *Error) HTTPStatus() int { return e.info().HTTPStatus }
 
 // From is the first *Error in err's chain. A chain without one becomes REQUEST_TIMED_OUT when a
-// deadline passed, else UNKNOWN; err is then its cause. From(nil) is nil, and so is From of an error
-// that holds a nil *Error.
+// deadline passed or a context was canceled, as in a shutdown, else UNKNOWN; err is then its cause.
+// From(nil) is nil, and so is From of an error that holds a nil *Error.
 func From(err error) *Error {
 	if err == nil {
 		return nil
@@ -91,7 +91,7 @@ func From(err error) *Error {
 	if errors.As(err, &e) {
 		return e
 	}
-	if errors.Is(err, context.DeadlineExceeded) {
+	if errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled) {
 		return &Error{Code: RequestTimedOut, Detail: err.Error(), Cause: err}
 	}
 	return &Error{Code: Unknown, Detail: err.Error(), Cause: err}
