@@ -119,6 +119,9 @@ func (a *admin) check(ctx context.Context, t *testing.T, c *client.Client) {
 // Kills that fall on the creation and deletion of topics, uploads of modules and changes of pipelines leave
 // each either done or undone, and done if it was acknowledged.
 func TestKillDuringAdministration(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow; make test-full runs it")
+	}
 	t.Parallel()
 	seed := setting(t, seedVariable, rand.Uint64())
 	rounds := setting(t, roundsVariable, 4)

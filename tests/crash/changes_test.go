@@ -421,6 +421,9 @@ func readAll(ctx context.Context, t *testing.T, c *client.Client, place Place) (
 // by key into topics that grow as well, and both are replaced; retention drops segments. The broker is killed over
 // and over, also while it starts. Nothing that was acknowledged is lost, and nothing is there or derived twice.
 func TestKillWhileEverythingChanges(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow; make test-full runs it")
+	}
 	t.Parallel()
 	seed := setting(t, seedVariable, rand.Uint64())
 	rounds := setting(t, roundsVariable, 5)

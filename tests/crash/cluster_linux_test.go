@@ -43,6 +43,9 @@ func (a *tally) add(f *fleet) {
 // are at work, topics are made and change their replication factors, and brokers join and leave: what was acknowledged is
 // there, once and in order, whoever is asked, and all replicas are the same.
 func TestClusterFaults(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow; make test-full runs it")
+	}
 	t.Parallel()
 	first := setting(t, seedVariable, rand.Uint64())
 	all := tally{done: map[string]int{}}

@@ -101,6 +101,9 @@ func (w *changes) fault(key string, change int) string {
 // TestCompactionUnderFaults: brokers of a cluster are killed while a topic is written to and compacted. Then every replica has the
 // last acknowledged change of each key, and none that was deleted comes back.
 func TestCompactionUnderFaults(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow; make test-full runs it")
+	}
 	t.Parallel()
 	seed := setting(t, seedVariable, rand.Uint64())
 	seconds := setting(t, secondsVariable, 10)

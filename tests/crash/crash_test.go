@@ -68,6 +68,9 @@ func TestKillLoop(t *testing.T) {
 // A broker that is paused for longer than its clients wait is asked again while their first requests
 // are still there. When it goes on, each batch is written once.
 func TestPauseLoop(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow; make test-full runs it")
+	}
 	t.Parallel()
 	seed := setting(t, seedVariable, rand.Uint64())
 	rounds := setting(t, roundsVariable, 3)

@@ -104,6 +104,9 @@ func (c *crew) toil(ctx context.Context, name string, cl *client.Client) error {
 // TestGroupFaults: members of a group come, go and die while brokers, their network and a disk fail, also those that coordinate
 // the group: no record is skipped, none is done by two, and nothing committed goes back.
 func TestGroupFaults(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow; make test-full runs it")
+	}
 	t.Parallel()
 	seed := setting(t, seedVariable, rand.Uint64())
 	t.Logf("seed: %s=%d", seedVariable, seed)
@@ -206,6 +209,9 @@ func (c *crew) finish(cl *client.Client) map[int32]int64 {
 // TestPlainMembers: consumers that send back what they were answered, as curl can. One falls silent with records in hand and
 // comes back when others have its partition.
 func TestPlainMembers(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow; make test-full runs it")
+	}
 	t.Parallel()
 	b := harness.Start(t, harness.Options{})
 	cl := b.Client(t)

@@ -36,6 +36,9 @@ func (f *fleet) produceKeyed(broker int, key string) (written client.ProducedPar
 
 // TestKeyOutlastsItsLeader: the brokers that are left know a request that a killed leader has written.
 func TestKeyOutlastsItsLeader(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow; make test-full runs it")
+	}
 	t.Parallel()
 	f := newFleet(t, 1, 3, "")
 	f.rest()

@@ -105,6 +105,9 @@ func (f *fleet) countValues(c *client.Client, topic string) map[string]int {
 // TestQueueFaults: many more consumers than partitions work at all brokers while brokers, their network and a disk fail. No record
 // is lost, none is delivered after a confirmed acknowledgement, and none has two holders at a time.
 func TestQueueFaults(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow; make test-full runs it")
+	}
 	t.Parallel()
 	seed := setting(t, seedVariable, rand.Uint64())
 	t.Logf("seed: %s=%d", seedVariable, seed)

@@ -20,6 +20,9 @@ import (
 // group that copies what they write, while brokers, their network and a disk fail. Each transaction is there whole or not at all,
 // as its producer was told; each record is copied once; and no transaction stays open.
 func TestTransactionFaults(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow; make test-full runs it")
+	}
 	t.Parallel()
 	seed := setting(t, seedVariable, rand.Uint64())
 	t.Logf("seed: %s=%d", seedVariable, seed)

@@ -144,6 +144,9 @@ var forgetsMarkers = harness.Change{
 
 // TestHalfCommitIsCaught shows that the checker finds out a broker whose commits are not atomic.
 func TestHalfCommitIsCaught(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow; make test-full runs it")
+	}
 	t.Parallel()
 	for binary, sound := range map[string]bool{"": true, harness.Variant(t, forgetsMarkers): false} {
 		x := newTransfers(t, harness.Start(t, harness.Options{Binary: binary}).URL)

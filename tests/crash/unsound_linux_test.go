@@ -54,6 +54,9 @@ func cutOffLeader(t *testing.T, binary string) (faults []string) {
 
 // TestAcknowledgementBeforeQuorum shows that the checker finds out a broker that acknowledges what no quorum has.
 func TestAcknowledgementBeforeQuorum(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow; make test-full runs it")
+	}
 	t.Parallel()
 	if faults := cutOffLeader(t, ""); len(faults) > 0 {
 		t.Errorf("a sound broker: %q", faults)

@@ -51,6 +51,9 @@ func awaitLog(t *testing.T, b *harness.Broker, text string) {
 // TestStaticList: brokers with one list of host names form one cluster. When the first has lost its disk it founds no second
 // one, although the member that is left cannot take it in.
 func TestStaticList(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow; make test-full runs it")
+	}
 	t.Parallel()
 	addresses := []string{freeAddress(t), freeAddress(t)}
 	list := strings.Join(addresses, ",")
@@ -72,6 +75,9 @@ func TestStaticList(t *testing.T) {
 
 // TestUnreachableNewcomerSaysSo: a broker that was taken in, and to which the others cannot connect, says what to check.
 func TestUnreachableNewcomerSaysSo(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow; make test-full runs it")
+	}
 	t.Parallel()
 	first := harness.Start(t, harness.Options{})
 	b := harness.Launch(t, harness.Options{Args: []string{"--advertise-peer", "127.0.0.1:1", "--join", first.URL}})

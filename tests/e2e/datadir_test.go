@@ -215,6 +215,9 @@ func TestGarbledTail(t *testing.T) {
 
 // Damage that no crash can do is reported with file and position, and never skipped in silence.
 func TestGarbledMiddle(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow; make test-full runs it")
+	}
 	t.Parallel()
 	for _, end := range []string{"kill", "stop"} {
 		t.Run("after "+end, func(t *testing.T) {
@@ -241,6 +244,9 @@ func TestGarbledMiddle(t *testing.T) {
 // Damage in a sealed segment behind the newest snapshot, which Raft reads at the start, costs that partition
 // alone: the broker starts, and says which partition it is and why.
 func TestGarbledBehindTheSnapshot(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow; make test-full runs it")
+	}
 	t.Parallel()
 	b := harness.Start(t, harness.Options{})
 	w := newWitness(t, b)

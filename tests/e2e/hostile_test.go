@@ -206,6 +206,9 @@ func TestHostileModules(t *testing.T) {
 
 // Modules that do not come to an end before there is a record are refused where they are named.
 func TestEndlessStarts(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow; make test-full runs it")
+	}
 	t.Parallel()
 	b := harness.Start(t, harness.Options{})
 	w := newWitness(t, b)

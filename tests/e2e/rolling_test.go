@@ -52,6 +52,9 @@ func awaitSound(t *testing.T, c *client.Client, partitions int) {
 // TestRollingRestart restarts the brokers of a cluster one after the other, as docs/operations.md says, while producers are at
 // work: none of their records fails, and each is there once.
 func TestRollingRestart(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow; make test-full runs it")
+	}
 	t.Parallel()
 	const partitions, writers = 6, 12
 	brokers := startCluster(t, 3)

@@ -19,6 +19,9 @@ import (
 // Requests hold memory while they wait for a module. However many wait for one that does not come to an end, there is room for
 // all others, with modules and without.
 func TestLoopingModulesLeaveRoom(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow; make test-full runs it")
+	}
 	t.Parallel()
 	large := strings.Repeat("0", 1<<20-100)
 	module := wasmtest.With(wasmtest.Parts{

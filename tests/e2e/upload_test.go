@@ -167,6 +167,9 @@ func TestOversizedBody(t *testing.T) {
 
 // Clients that send a byte a second take their own time, not that of others, and not for ever.
 func TestSlowLoris(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow; make test-full runs it")
+	}
 	t.Parallel()
 	b := harness.Start(t, harness.Options{})
 	w := newWitness(t, b)
