@@ -202,9 +202,11 @@ func (k *Consumer) fail(p *position, err error, out *outcome) {
 	}
 }
 
-// transient reports whether a consumer waits for a partition error to end. Corruption is reported instead, because
-// its repair may need an operator.
-func transient(err error) bool { return mayRepeat(err, true) && !IsCode(err, errcode.CorruptMessage) }
+// transient reports whether a consumer waits for a partition error to end. A damaged log or module is reported instead,
+// because its repair may need an operator.
+func transient(err error) bool {
+	return mayRepeat(err, true) && !IsCode(err, errcode.CorruptMessage) && !IsCode(err, errcode.ModuleUnavailable)
+}
 
 // take hands out one partition's records and moves its position on.
 func (k *Consumer) take(p *position, f *FetchedPartition, handle func(*ConsumedRecord) error, out *outcome) {

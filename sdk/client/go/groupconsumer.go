@@ -173,7 +173,7 @@ func (g *GroupConsumer) poll(ctx context.Context, round func() (int, error)) (in
 
 // retry marks what another attempt may not meet.
 func (g *GroupConsumer) retry(err error) error {
-	if err != nil && (mayRepeat(err, true) || IsCode(err, errcode.UnknownMemberID)) {
+	if err != nil && (transient(err) || IsCode(err, errcode.UnknownMemberID)) {
 		return retriable{err}
 	}
 	return err
