@@ -58,7 +58,7 @@ func TestGoRefusedCommitDoesNotHideAHandlerError(t *testing.T) {
 	e.equal("Poll returns the handler's error", errors.Is(err, failure), true)
 }
 
-func TestGoShortDeadlineLeavesAHungAddress(t *testing.T) {
+func TestGoCancelledCallLeavesAHungAddress(t *testing.T) {
 	e := goEnv(t)
 	hung := e.newProxy(httptest.NewServer)
 	hung.inject(hang)
@@ -66,8 +66,9 @@ func TestGoShortDeadlineLeavesAHungAddress(t *testing.T) {
 	e.must(nil, err)
 	defer c.Close()
 	e.await("a call to succeed", func() bool {
-		ctx, cancel := context.WithTimeout(e.ctx, time.Second)
+		ctx, cancel := context.WithCancel(e.ctx)
 		defer cancel()
+		time.AfterFunc(time.Second, cancel)
 		_, err := c.Topic(ctx, "t")
 		return err == nil
 	})

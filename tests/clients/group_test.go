@@ -4,6 +4,7 @@ package clients
 
 import (
 	"context"
+	"encoding/json"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -76,6 +77,26 @@ func TestMemberResumesAtTheUnfinishedRecord(t *testing.T) {
 			e.equal("read", values(e.read(job{Op: "group", Member: member}, 4)), numbers(13)[3*i:3*i+4])
 			e.equal("still a member", e.members() == 1, member != "")
 		}
+	})
+}
+
+func TestLostJoinResponseLeavesNoPhantom(t *testing.T) {
+	conform(t, func(e *env) {
+		e.topic("t", 1)
+		e.fill("x")
+		var lost atomic.Pointer[response]
+		e.proxy.inject(on("/join", firstAttempts(func(x *exchange) *response {
+			lost.Store(forward(x))
+			return nil
+		})))
+		e.ok(job{Op: "group"}, func(received) action {
+			var first client.GroupPosition
+			e.must(nil, json.Unmarshal(lost.Load().body, &first))
+			g, err := e.admin.Group(e.ctx, "g")
+			e.must(nil, err)
+			e.equal("members and owner", []any{g.MemberCount, g.Partitions[0].Member}, []any{1, first.Member})
+			return stop
+		})
 	})
 }
 
