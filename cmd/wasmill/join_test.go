@@ -40,6 +40,9 @@ func TestRefusedBrokersAreNoMembers(t *testing.T) {
 
 // TestRemovedBrokersEnd: the process of a broker that was removed says so and what to do, and so does each later start.
 func TestRemovedBrokersEnd(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow; make test-full runs it")
+	}
 	dir := t.TempDir()
 	first := serve(t, filepath.Join(dir, "first"), "--peer", "127.0.0.1:0")
 	join := []string{"--peer", "127.0.0.1:0", "--join", strings.TrimPrefix(first.url, "http://")}

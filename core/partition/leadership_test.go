@@ -110,6 +110,9 @@ func (rs *replicas) caughtUp(p, leader *Partition) {
 
 // A leader that was replaced without knowing it lacks a producer's last batch, and must not blame the producer.
 func TestReplacedLeaderFindsNoGap(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow; make test-full runs it")
+	}
 	rs := startReplicas(t, replicatest.Patient, nil)
 	a := rs.lead("a")
 	appendValues(t, a, &record.Producer{ID: 7}, "first")

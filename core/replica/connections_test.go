@@ -96,6 +96,9 @@ func TestReplicasOutlastConnections(t *testing.T) {
 // TestStalledLeaderIsReplaced: Raft's heartbeats do not wait for the disk. Those of a leader that cannot store anything
 // must end, and so must the answers of such followers.
 func TestStalledLeaderIsReplaced(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow; make test-full runs it")
+	}
 	var mu sync.Mutex
 	stalled := map[raft.ServerID]chan struct{}{}
 	stall := func(ids ...raft.ServerID) (end func()) {

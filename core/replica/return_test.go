@@ -55,6 +55,9 @@ func returnEmpty(t *testing.T, leave func(b *member)) bool {
 // TestReturningReplicaDoesNotVote before it has what it had: others count on that. It is found out what happens if it
 // does not know.
 func TestReturningReplicaDoesNotVote(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow; make test-full runs it")
+	}
 	for name, leave := range map[string]func(b *member){
 		"in order": func(b *member) {
 			last, term := b.lastEntry()

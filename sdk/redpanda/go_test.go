@@ -11,6 +11,9 @@ import (
 
 // TestGoSDK builds the guest as Redpanda's documentation says. The SDK comes from where the other modules of Go come from.
 func TestGoSDK(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow; make test-full runs it")
+	}
 	file := filepath.Join(t.TempDir(), "guest.wasm")
 	cmd := exec.CommandContext(t.Context(), "go", "build", "-o", file, ".")
 	cmd.Dir = "go"

@@ -83,6 +83,9 @@ func TestEndlessModulesAreStopped(t *testing.T) {
 
 // TestEndlessStarts: a module that never starts is refused, at the upload or with its configuration.
 func TestEndlessStarts(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow; make test-full runs it")
+	}
 	start := wasmtest.New()
 	start.Func("wasmill_alloc", i32s, i32s, 0, func(c *wasmtest.Code) { c.I32(8) })
 	start.Func("wasmill_process_v1", i32s+i32s, i64s, 0, func(c *wasmtest.Code) { c.I64(0) })

@@ -78,6 +78,9 @@ func (s *script) load(t *testing.T, wasm []byte, name string) (api.Module, error
 }
 
 func TestSpecificationRunsAlike(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow; make test-full runs it")
+	}
 	scripts, spectest := wasmtest.SpecTests(t)
 	calls := 0
 	for _, tests := range scripts {
