@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"os/exec"
+	"os/signal"
 	"syscall"
 	"time"
 
@@ -19,6 +20,14 @@ const (
 	// signal all processes of a service, so the command may exit first.
 	signalLag = 50 * time.Millisecond
 )
+
+// untilHangup also stops a worker when its terminal is closed, unless it runs under nohup.
+func untilHangup(ctx context.Context) (context.Context, context.CancelFunc) {
+	if signal.Ignored(syscall.SIGHUP) {
+		return context.WithCancel(ctx)
+	}
+	return signal.NotifyContext(ctx, syscall.SIGHUP)
+}
 
 // jobCommand is the command that a worker runs for each record.
 type jobCommand struct {

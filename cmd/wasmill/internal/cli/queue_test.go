@@ -6,8 +6,10 @@ import (
 	"context"
 	"encoding/json"
 	"os"
+	"os/signal"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 )
 
@@ -57,9 +59,13 @@ func TestWorkerFaultsUseUpNoDelivery(t *testing.T) {
 		"not-executable": {script: "#!/bin/sh\n/dev/null", grace: "1h", fails: true},
 		"terminated":     {script: "#!/bin/sh\necho; exec sleep 600", grace: "1h"},
 		"killed":         {script: "#!/bin/sh\ntrap '' TERM; echo; exec sleep 600", grace: "10ms"},
+		"hangup":         {script: "#!/bin/sh\nkill -HUP $PPID; exec sleep 600", grace: "1h"},
 		"finishes":       {script: "#!/bin/sh\ntrap 'exit 0' TERM; echo; while :; do :; done", grace: "1h", finished: true},
 	} {
 		t.Run(name, func(t *testing.T) {
+			if name == "hangup" && signal.Ignored(syscall.SIGHUP) {
+				t.Skip("the tests run under nohup")
+			}
 			command := filepath.Join(t.TempDir(), "job")
 			if err := os.WriteFile(command, []byte(c.script+"\n"), 0o700); err != nil {
 				t.Fatal(err)

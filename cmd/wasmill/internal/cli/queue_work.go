@@ -39,14 +39,16 @@ or exits with 126 or 127 (not executable, not found), the record is released and
 				return usage(cmd, "--grace-period must be positive")
 			}
 			job := jobCommand{args: given[1:], stdout: a.Out, stderr: a.Err, grace: grace}
-			ctx, stop := context.WithCancel(cmd.Context())
+			running, release := untilHangup(cmd.Context())
+			defer release()
+			ctx, stop := context.WithCancel(running)
 			defer stop()
 			return a.withClient(func(c *client.Client) error {
 				return c.Work(ctx, given[0], client.WorkOptions{RetryDelay: cmp.Or(delay, -1), OnRetry: a.retrying}, func(d *client.Delivery) error {
 					if most--; most == 0 {
 						stop()
 					}
-					err := job.run(cmd.Context(), d)
+					err := job.run(running, d)
 					if err != nil && !errors.Is(err, client.ErrRelease) {
 						a.warn("%s/%d, offset %d, delivery %d: %v", d.Topic, d.Partition, d.Offset, d.Deliveries, err)
 					}
