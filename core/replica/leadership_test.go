@@ -55,6 +55,9 @@ func TestNewLeaderAdmitsNothingBeforeItsLog(t *testing.T) {
 // TestLeadershipComesAndGoes moves the leadership round under load: what is acknowledged is there once, on
 // every member, and every refusal has a code that may be tried again.
 func TestLeadershipComesAndGoes(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow; make test-full runs it")
+	}
 	ms := startThree(t)
 	var mu sync.Mutex
 	acknowledged := map[string]bool{}

@@ -86,6 +86,9 @@ func afterCompactionCrash(t testing.TB, before *keyedLog, disk vfs.FS, stored ui
 }
 
 func TestCompactionSurvivesPowerLoss(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow; make test-full runs it")
+	}
 	if err := compactionCrash(t, asIs); err != nil {
 		t.Fatal(err)
 	}

@@ -74,6 +74,9 @@ func wantDamage(t *testing.T, what string, err error) {
 // TestStableGarbled: wherever one byte is another, the store has all its values or is refused as damaged. It
 // never has other values or fewer, and bbolt never panics.
 func TestStableGarbled(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow; make test-full runs it")
+	}
 	noLeaks(t)
 	file, holds := written(t)
 	name := filepath.Join(t.TempDir(), "stable")

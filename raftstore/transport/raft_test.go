@@ -311,6 +311,9 @@ func TestHeartbeatsWaitForRaft(t *testing.T) {
 
 // A candidate that nobody answers would stay in its term: raft's own attempts end with the pre-vote.
 func TestCandidateConcedes(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow; make test-full runs it")
+	}
 	members := startCluster(t, "1", "2").found("orders")
 	m := leaderOf(t, members)
 	for _, other := range members {

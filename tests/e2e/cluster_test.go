@@ -121,9 +121,16 @@ func TestAllAddressesChange(t *testing.T) {
 		b.WaitReady(t)
 	}
 	must(brokers[2].Client(t).ProduceValue(ctx, "orders", client.Value{Value: []byte("x")}))(t)
-	for i, b := range must(brokers[1].Client(t).Brokers(ctx))(t) {
-		if b.Peer == before[i].Peer {
-			t.Errorf("broker %s is where it was: this test proves nothing", b.ID)
+	tick := time.NewTicker(50 * time.Millisecond)
+	defer tick.Stop()
+	follower := brokers[1].Client(t) // its metadata may lag
+	for i, old := range before {
+		for must(follower.Brokers(ctx))(t)[i].Peer == old.Peer {
+			select {
+			case <-tick.C:
+			case <-ctx.Done():
+				t.Fatalf("broker %s is where it was: this test proves nothing", old.ID)
+			}
 		}
 	}
 }

@@ -32,6 +32,9 @@ func buildGo(t testing.TB, dir string) []byte {
 
 // TestGoGuestsRunAlike compares the plugins in Go and the examples of the Go SDK.
 func TestGoGuestsRunAlike(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow; make test-full runs it")
+	}
 	for dir, config := range map[string]string{
 		"plugins/redact-email":   `{}`,
 		"sdk/go/examples/filter": `{"prefix":"key-1"}`,
