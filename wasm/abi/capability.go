@@ -19,6 +19,24 @@ var capabilities = map[string][]string{
 // GrantsLog reports whether a module with these capabilities may write to logs. A nil list grants all.
 func GrantsLog(granted []string) bool { return granted == nil || slices.Contains(granted, "log") }
 
+// GrantsMetrics reports whether a module with these capabilities may record metrics. A nil list grants all.
+func GrantsMetrics(granted []string) bool {
+	return granted == nil || slices.Contains(granted, "metrics")
+}
+
+// ExportOptionalMetrics marks a module that also runs without the metrics capability. The host never calls it.
+const ExportOptionalMetrics = "wasmill_optional_metrics_v1"
+
+// RequiredImports returns the imports that a stage must grant to a module with these exports.
+func RequiredImports(imports, exports []string) []string {
+	if !slices.Contains(exports, ExportOptionalMetrics) {
+		return imports
+	}
+	return slices.DeleteFunc(slices.Clone(imports), func(name string) bool {
+		return slices.Contains(capabilities["metrics"], name)
+	})
+}
+
 // CheckGrants returns why a module with these imports, each module.name, cannot run with the capabilities that are granted, or
 // that one of those is unknown. A nil list grants all, an empty one none.
 func CheckGrants(imports, granted []string) error {

@@ -33,6 +33,8 @@ type PoolOptions struct {
 	NoLog bool
 	// Trial keeps the instances apart from those whose output is used: a module may remember what it has seen.
 	Trial bool
+	// NoMetrics discards what the module passes to metric_add.
+	NoMetrics bool
 }
 
 type poolKey struct {
@@ -40,6 +42,7 @@ type poolKey struct {
 	limits        Limits
 	topic, output string // empty for modules that do not see them
 	noLog, trial  bool
+	noMetrics     bool
 }
 
 // Pool lends instances of one module with one configuration. Safe for concurrent use.
@@ -86,7 +89,10 @@ func (m *Module) Pool(ctx context.Context, opts PoolOptions) (*Pool, error) {
 	if most := c.engine.opts.MaxMemoryBytes; limits.MemoryBytes < abi.PageSize || limits.MemoryBytes > most {
 		return nil, fmt.Errorf("%s: memory limit of %d bytes is not within %d and %d", opts.Label, limits.MemoryBytes, abi.PageSize, most)
 	}
-	key := poolKey{label: opts.Label, config: string(raw), limits: limits, noLog: opts.NoLog, trial: opts.Trial}
+	key := poolKey{
+		label: opts.Label, config: string(raw), limits: limits,
+		noLog: opts.NoLog, noMetrics: opts.NoMetrics, trial: opts.Trial,
+	}
 	if c.info.ABI == redpanda.Name {
 		key.topic, key.output = opts.Topic, cmp.Or(opts.Output, opts.Topic)
 	}
@@ -98,7 +104,7 @@ func (m *Module) Pool(ctx context.Context, opts PoolOptions) (*Pool, error) {
 		return p, nil
 	}
 	sandbox := newSandbox(c.engine, c.engine.opts.Observer, opts.Label, raw, limits.MemoryBytes)
-	sandbox.config, sandbox.log.off = values, opts.NoLog
+	sandbox.config, sandbox.log.off, sandbox.noMetrics = values, opts.NoLog, opts.NoMetrics
 	if c.info.ABI == redpanda.Name {
 		if err := sandbox.adopt(redpanda.Topics{Input: key.topic, Output: key.output}); err != nil {
 			return nil, err

@@ -31,6 +31,7 @@ type sandbox struct {
 	topics      redpanda.Topics // of such a module
 	log         *guestLog
 	meters      guestMetrics
+	noMetrics   bool
 	pace        pace
 }
 
@@ -142,6 +143,9 @@ func (c *call) logLine(level slog.Level, line []byte) {
 
 // count adds to a sum of the module's own.
 func (c *call) count(name []byte, delta int64) {
+	if c.sandbox.noMetrics {
+		return
+	}
 	if c.in == nil {
 		c.sandbox.meters.add(name, delta)
 		return

@@ -137,12 +137,13 @@ func compileStage(ctx context.Context, e *engine.Engine, source ModuleSource, in
 		return nil, err
 	}
 	defer m.Release() // the pool keeps the module
-	if err := abi.CheckGrants(m.Info().Imports, s.Capabilities); err != nil {
+	if err := abi.CheckGrants(abi.RequiredImports(m.Info().Imports, m.Info().Exports), s.Capabilities); err != nil {
 		return nil, err
 	}
 	noLog := !abi.GrantsLog(s.Capabilities)
 	pool, err := m.Pool(ctx, engine.PoolOptions{
 		Label: s.label(), Config: s.Config, Limits: s.Limits, Topic: in.Topic, Output: in.Output, NoLog: noLog, Trial: in.Trial,
+		NoMetrics: !abi.GrantsMetrics(s.Capabilities),
 	})
 	if err != nil {
 		return nil, err
