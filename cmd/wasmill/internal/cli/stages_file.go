@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"regexp"
+	"slices"
 
 	"go.yaml.in/yaml/v3"
 
@@ -95,6 +96,10 @@ func (v *yamlValue) UnmarshalYAML(n *yaml.Node) error {
 		v.value = members
 		return err
 	case n.Kind == yaml.SequenceNode:
+		// A dash without a value is ignored, unlike an explicit null.
+		n.Content = slices.DeleteFunc(n.Content, func(item *yaml.Node) bool {
+			return item.ShortTag() == "!!null" && item.Value == ""
+		})
 		items := []*yamlValue{} // the decoder skips nulls unless the elements are pointers
 		err := n.Decode(&items)
 		v.value = items

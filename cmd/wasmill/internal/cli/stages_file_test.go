@@ -11,6 +11,7 @@ func TestYAMLScalarsKeepTheirMeaning(t *testing.T) {
 		`[a, null, ~]`:                         `["a",null,null]`,
 		`{01234: a, 1.10: b, null: c}`:         `{"01234":"a","1.10":"b","null":"c"}`,
 		`[&zip 01234, *zip]`:                   `["01234","01234"]`,
+		"- a\n- # b\n- ''":                     `["a",""]`,
 	} {
 		if got, err := yamlToJSON([]byte(text)); err != nil || string(got) != want {
 			t.Errorf("%s: got %s, %v; want %s", text, got, err, want)

@@ -19,8 +19,13 @@ var doubtfulPaths = []struct {
 	{regexp.MustCompile(`^(key|headers)($|[.\[])`), "it selects a JSON field, not the record's key or headers"},
 	{regexp.MustCompile(`^value$`), `it selects a JSON field named "value", not the whole value`},
 	{regexp.MustCompile(`\.\d+($|\.)`), "a number is an object key, not an array index"},
+	{regexp.MustCompile(`\[[-\d:?(]`), "an index or filter is part of the key; use [*] for all array elements"},
+	{regexp.MustCompile(`\[[^\]]*$`), "an unclosed bracket is part of the key"},
+	{regexp.MustCompile(`^\$(\[\*?\])*$`), "it selects a JSON field with that name, not the whole value"},
 	{regexp.MustCompile(`^\s|\s$|[/,]|\*($|[^\]])`), "spaces, slashes, commas and asterisks are part of the key"},
 }
+
+var quotedKey = regexp.MustCompile(`\['[^']*'\]|\["[^"]*"\]`)
 
 // warnAboutPaths checks the paths of the built-in plugins that hide data. A quoted key, as in ['key'], is explicit.
 func warnAboutPaths(w io.Writer, stages []client.Stage) {
@@ -36,7 +41,7 @@ func warnAboutPaths(w io.Writer, stages []client.Stage) {
 			continue
 		}
 		for _, path := range slices.Concat(config.Remove, config.Mask, config.Hash, config.Fields) {
-			unquoted, _, _ := strings.Cut(path, "'")
+			unquoted := quotedKey.ReplaceAllString(path, ".k")
 			for _, doubt := range doubtfulPaths {
 				if doubt.pattern.MatchString(unquoted) {
 					fmt.Fprintf(w, "warning: %s: the path %q may match nothing: %s\n", name, path, doubt.reason)

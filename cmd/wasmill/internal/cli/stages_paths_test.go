@@ -9,8 +9,11 @@ import (
 
 func TestDoubtfulPathsCauseAWarning(t *testing.T) {
 	for warns, paths := range map[bool][]string{
-		true:  {"key", "headers.token", "headers['a']", "value", "users.0.mail", "/users/mail", "a,b", " a", "pass*"},
-		false: {"keys", "$.headers.token", "value.mail", "users[*].mail", "['a/b']", "first name"},
+		true: {
+			"key", "headers.token", "headers['a']", "value", "users.0.mail", "/users/mail", "a,b", " a", "pass*",
+			"a[0]", "$['a'][0].b", "$.a[?(@.b)]", "$.*.a", "$", "$['a",
+		},
+		false: {"keys", "$.headers.token", "value.mail", "users[*].mail", "['a/b']", "first name", "['a[0]']"},
 	} {
 		for _, path := range paths {
 			var stderr strings.Builder
