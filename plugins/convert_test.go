@@ -65,6 +65,9 @@ func TestObjectsAreNotMixed(t *testing.T) {
 
 func TestConvertEscapesFormulas(t *testing.T) {
 	becomes(t, load(t, "convert", `{"to":"csv","columns":["a","b"]}`),
+		`{"a":"=A1","b":"@SUM(A1)"}`, `'=A1,'@SUM(A1)`,
+		`{"a":"+x|y!A1","b":"-1+A1"}`, `'+x|y!A1,'-1+A1`)
+	becomes(t, load(t, "convert", `{"to":"csv","columns":["a","b"],"escape_formulas":true}`),
 		`{"a":"=SUM(1,2)","b":"@A1"}`, `"'=SUM(1,2)",'@A1`,
 		`{"a":"+A1","b":"-1+A1"}`, `'+A1,'-1+A1`,
 		`{"a":"\t=A1","b":" \u003dA1"}`, "'\t=A1,' =A1",

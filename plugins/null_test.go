@@ -81,11 +81,11 @@ func TestRouteCopiesTombstones(t *testing.T) {
 	}
 }
 
-func TestMissingEqualsNull(t *testing.T) {
+func TestMissingOperands(t *testing.T) {
 	becomes(t, load(t, "filter", `{"keep":"value.a != null"}`),
 		`{}`, "dropped", `{"a":null}`, "dropped", `{"a":0}`, "kept")
 	becomes(t, load(t, "filter", `{"keep":"value.a in [1, null]"}`),
-		`{}`, "kept", `{"a":1}`, "kept", `{"a":2}`, "dropped")
+		`{}`, "dropped", `{"a":1}`, "kept", `{"a":2}`, "dropped")
 	becomes(t, load(t, "filter", `{"keep":"key == null and headers.h == null"}`), `x`, "kept")
 	becomes(t, load(t, "dedupe", `{"by":"value.a"}`), `{"a":null}`, "kept", `{"a":null}`, "kept")
 }

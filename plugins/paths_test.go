@@ -43,14 +43,14 @@ func TestLiteralKeysTakePrecedence(t *testing.T) {
 		`{"id":1,"value":{"id":3}}`, "kept", `{"id":2,"value":{"id":3}}`, "kept")
 }
 
-func TestUnsupportedPathsAreRefused(t *testing.T) {
+func TestPathsWithoutAReadingAreRefused(t *testing.T) {
 	for path, want := range map[string]string{
 		`$.u[0].m`: "array index", `$.*.m`: "wildcard", `$.u[?(@.a)]`: "filter", `$..m`: "empty key",
 		`$['u`: "unclosed bracket", `$[*]`: "no key",
 	} {
-		refusals(t, "redact", map[string]string{`{"mask":[` + quoted(path) + `]}`: want})
 		refusals(t, "sample", map[string]string{`{"percent":1,"by":` + quoted(path) + `}`: want})
 	}
+	refusals(t, "redact", map[string]string{`{"mask":["$..m"]}`: "empty key"})
 	refusals(t, "filter", map[string]string{`{"keep":"value.tags[*] == 1"}`: "contains"})
 }
 

@@ -208,7 +208,7 @@ func TestPIICorpus(t *testing.T) {
 	for name, limit := range map[string]struct {
 		recall, precision float64
 		changed           int
-	}{"development": {99.9, 99.9, 0}, "held-out": {97.8, 98.5, 137}} {
+	}{"development": {99.9, 99.9, 0}, "held-out": {97.8, 98.5, 138}} {
 		t.Run(name, func(t *testing.T) {
 			s := scoreCorpus(t, name)
 			recall, precision := 100*float64(s.found)/float64(s.personal), 100*float64(s.correct)/float64(s.masks)

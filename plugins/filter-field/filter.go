@@ -60,7 +60,7 @@ func (x *filter) setting(key string, value []byte) (err error) {
 	kind := jsonscan.KindOf(value)
 	switch {
 	case key == "field" && kind == jsonscan.String:
-		x.field, err = jsonscan.ParseSingleField(text)
+		x.field = jsonscan.NewField(text)
 	case key == "equals" && kind != jsonscan.Object && kind != jsonscan.Array:
 		x.lists = append(x.lists, []scalar{newScalar(value)})
 	case key == "in" && kind == jsonscan.Array:

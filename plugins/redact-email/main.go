@@ -62,9 +62,8 @@ func (x *redactor) initFields(array []byte) error {
 		if jsonscan.KindOf(value) != jsonscan.String {
 			return errFields
 		}
-		path, err := jsonscan.ParseField(string(jsonscan.AppendUnquoted(nil, value)))
-		x.paths = append(x.paths, path)
-		return err
+		x.paths = append(x.paths, jsonscan.NewField(string(jsonscan.AppendUnquoted(nil, value))))
+		return nil
 	})
 }
 

@@ -65,9 +65,7 @@ func (x *router) setting(key string, value []byte) error {
 	kind := jsonscan.KindOf(value)
 	switch {
 	case key == "field" && kind == jsonscan.String:
-		var err error
-		x.field, err = jsonscan.ParseSingleField(string(jsonscan.AppendUnquoted(nil, value)))
-		return err
+		x.field = jsonscan.NewField(string(jsonscan.AppendUnquoted(nil, value)))
 	case key == "default" && kind == jsonscan.String:
 		x.fallback = string(jsonscan.AppendUnquoted(nil, value))
 	case key == "copy" && kind == jsonscan.Bool:

@@ -29,7 +29,8 @@ impl Columns {
         Columns { names, normalized, initials }
     }
 
-    /// Returns the layout if the row names every column. With `strict`, a row that names half of them is an error.
+    /// Returns the layout if the row names every column. With `strict`, a row that names half of them is an error,
+    /// unless a number shows that it is data.
     #[inline(never)]
     pub fn header(&self, row: &Row, strict: bool) -> Result<Option<Layout>, String> {
         let plausible = row.cells().filter(|cell| cell.first().is_some_and(|&c| self.initials[usize::from(c)])).count();
@@ -46,7 +47,7 @@ impl Columns {
         };
         let named = places.iter().flatten().count();
         let in_place = places.iter().enumerate().any(|(column, place)| *place == Some(column));
-        if strict && 2 * named >= places.len() && (named > 1 || in_place) {
+        if strict && 2 * named >= places.len() && (named > 1 || in_place) && !row.cells().any(json::is_number) {
             let remedy = r#"correct "columns", or set "header" to "skip" or "none""#;
             return Err(format!("the header has no column {:?}; {remedy}", self.names[missing]));
         }

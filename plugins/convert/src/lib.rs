@@ -39,8 +39,8 @@ impl Transform for Convert {
         }
         let separator = match s.string("separator")?.as_deref().map(str::as_bytes) {
             None => None,
-            Some(&[c]) if !matches!(c, b'"' | b'\r' | b'\n') => Some(c),
-            _ => return Err(r#""separator" must be one character of ASCII, not a quote or a line end"#.into()),
+            Some(&[c]) if to_csv || c != b'"' => Some(c),
+            _ => return Err(r#""separator" must be one character of ASCII, not a quote"#.into()),
         };
         let numbers = s.bool("numbers")?.unwrap_or(false);
         let direction = if to_csv {

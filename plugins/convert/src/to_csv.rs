@@ -18,13 +18,14 @@ pub struct ToCsv {
     fields: Fields,
     columns: usize,
     separator: u8,
-    escape_formulas: bool,
+    /// By default, only cells that compute something are escaped.
+    escape_formulas: Option<bool>,
 }
 
 impl ToCsv {
     pub fn new(s: &mut Settings, separator: u8) -> Result<Self, String> {
         let columns = s.paths("columns")?;
-        let escape_formulas = s.bool("escape_formulas")?.unwrap_or(true);
+        let escape_formulas = s.bool("escape_formulas")?;
         Ok(ToCsv { fields: Fields::new(&columns), columns: columns.len(), separator, escape_formulas })
     }
 
@@ -71,7 +72,8 @@ impl ToCsv {
             match found.iter().find(|f| f.path == column).map(|f| &object[f.start..f.end]) {
                 Some(value) if kind(value) != Kind::Null => {
                     let cell = text(value);
-                    write_cell(&cell, self.escape_formulas && is_formula(&cell), self.separator, to);
+                    let escape = is_formula(&cell) && self.escape_formulas.unwrap_or_else(|| computes(&cell));
+                    write_cell(&cell, escape, self.separator, to);
                 }
                 _ => (),
             }
@@ -89,6 +91,14 @@ fn is_formula(cell: &[u8]) -> bool {
         Some(b' ' | b'\n') => matches!(cell.trim_ascii_start(), [b'=' | b'+' | b'-' | b'@', ..]),
         _ => false,
     }
+}
+
+/// Whether a possible formula has an operator, a call or a link, unlike `+1 (555) 123-4567`, `@ann` and `- note`.
+#[inline(never)]
+fn computes(cell: &[u8]) -> bool {
+    let [first, rest @ ..] = cell.trim_ascii_start() else { return false };
+    let call = rest.contains(&b'(') && rest.iter().any(|&c| c >= b'A');
+    *first == b'=' || call || rest.iter().any(|c| b"=+*^&|!#[".contains(c))
 }
 
 /// Quotes the cell if necessary. `as_text` adds the apostrophe that stops a spreadsheet from evaluating it.

@@ -117,8 +117,9 @@ impl Parser<'_> {
                 return Err(self.expected(OPERATORS));
             }
         };
-        let test = if matches!(&test, Test::In(list) if list.contains(&Literal::Null)) {
-            // A missing subject equals null, as in jq.
+        // A missing field satisfies neither `== null` nor `!= null`. A missing key, value or header is null.
+        let missing_is_null = negated || !matches!(subject, Subject::Field(_));
+        let test = if missing_is_null && matches!(&test, Test::In(list) if list.contains(&Literal::Null)) {
             let missing = Expr::Not(Box::new(Expr::Test(subject.clone(), Test::Exists)));
             Expr::Any(vec![missing, Expr::Test(subject, test)])
         } else {

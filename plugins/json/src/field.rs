@@ -13,14 +13,14 @@ pub struct Field {
 
 impl Field {
     pub fn new(text: &str) -> Result<Self, String> {
-        Self::with_literal(text, text)
+        Self::with_literal(text, Some(text))
     }
 
-    /// Like `new`, but takes the literal reading from another text.
-    pub fn with_literal(text: &str, literal: &str) -> Result<Self, String> {
-        let parsed = parse(text).map_err(|why| format!("the field {text:?} {why}"))?;
-        let path = Path::new(literal).unwrap_or_else(|_| parsed.clone());
-        Ok(Field { text: text.into(), alternative: (parsed != path).then_some(parsed), path })
+    /// Like `new`, but takes the literal reading from another text. A path is refused only if it has no reading.
+    pub fn with_literal(text: &str, literal: Option<&str>) -> Result<Self, String> {
+        let parsed = parse(text).map_err(|why| format!("the field {text:?} {why}"));
+        let path = literal.and_then(|literal| Path::new(literal).ok()).map_or_else(|| parsed.clone(), Ok)?;
+        Ok(Field { text: text.into(), alternative: parsed.ok().filter(|parsed| *parsed != path), path })
     }
 }
 

@@ -20,8 +20,8 @@ impl Identity {
         match (by.as_str(), strip_root(&by)) {
             ("key", _) => Ok(Self::Key),
             ("value", _) => Ok(Self::Value),
-            (_, Some(rest)) => {
-                let field = Field::with_literal(&by, rest.strip_prefix('.').unwrap_or(rest));
+            (_, Some(_)) => {
+                let field = Field::with_literal(&by, by.strip_prefix("value."));
                 Ok(Self::Field(Fields::new(&[field.map_err(|e| settings.error("by", e))?])))
             }
             _ => Err(settings.error("by", format!("is {by:?}; it can be \"key\", \"value\" or a field such as \"value.user.id\""))),

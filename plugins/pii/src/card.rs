@@ -10,11 +10,29 @@ pub fn find(text: &[u8], first: Range<usize>, context: &Context) -> Option<Range
     if follows(text, first.start, b'.') {
         return None;
     }
-    match first.len() {
-        13..=19 => is_ungrouped_card(text, first.clone(), context).then_some(first),
-        4 | 6 | 8 => grouped_end(text, first.clone(), context).map(|end| first.start..end),
+    let end = match first.len() {
+        13..=19 => is_ungrouped_card(text, first.clone(), context).then_some(first.end),
+        4 | 6 | 8 => grouped_end(text, first.clone(), context),
         _ => None,
+    };
+    end.or_else(|| irregular_end(text, first.clone(), context)).map(|end| first.start..end)
+}
+
+/// Accepts any grouping if the number is the whole text or follows a mention of a card.
+#[inline(never)]
+fn irregular_end(text: &[u8], first: Range<usize>, context: &Context) -> Option<usize> {
+    let (mut end, mut count) = (first.end, first.len());
+    while count <= 19 && (continues(text, end, b' ') || continues(text, end, b'-')) {
+        let next = digits_end(text, end + 1);
+        (end, count) = (next, count + next - end - 1);
     }
+    let expected = || match context.label(text, first.start) {
+        Label::Card => true,
+        Label::None => end - first.start == text.len() || mentions(text, first.start, &["card", "paid", "pay"]),
+        _ => false,
+    };
+    let grouped = end > first.end && (13..=19).contains(&count);
+    (grouped && is_grouped_card(text, first.start..end, context) && expected()).then_some(end)
 }
 
 #[inline(never)]
@@ -109,12 +127,17 @@ fn in_iban(head: &[u8]) -> bool {
 fn is_issued(digits: &[u8]) -> bool {
     let prefix = digits[..4].iter().fold(0, |n, c| n * 10 + u32::from(c - b'0'));
     match digits.len() {
+        _ if matches!(prefix, 5018 | 5020 | 5038 | 5893 | 6304 | 6759 | 6761..=6763) => true, // Maestro
         13 => matches!(prefix, 4000..=4999),                             // Visa
         14 => matches!(prefix, 3000..=3059 | 3600..=3699 | 3800..=3999), // Diners Club
         15 => matches!(prefix, 3400..=3499 | 3700..=3799),               // American Express
         16 => matches!(prefix, 2200..=2720 | 3000..=3099 | 3500..=3699 | 3800..=6999),
         19 if digits[0] == b'4' => true,
-        _ => matches!(prefix, 6011 | 6200..=6399 | 6700..=6799), // Discover, UnionPay, Maestro
+        _ => {
+            // Mir, Diners Club, JCB and Verve; then Discover, UnionPay and Maestro
+            matches!(prefix, 2200..=2204 | 3000..=3059 | 3528..=3699 | 5060..=5079)
+                || matches!(prefix, 6011 | 6200..=6599 | 6700..=6799)
+        }
     }
 }
 

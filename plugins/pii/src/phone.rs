@@ -41,11 +41,17 @@ fn international(text: &[u8], first: Range<usize>, context: &Context) -> Option<
     let number = &text[plus..end];
     let last_separator = number.iter().rposition(|c| !c.is_ascii_digit()).unwrap_or(0);
     let signed_number = match number[last_separator] {
-        b'+' => count < 10,
+        b'+' => count < 10 && !has_short_numbers(&number[1..]),
         b'.' => plus + last_separator == first.end || number.len() - last_separator == 3 && text[first.end] != b'.',
         _ => false,
     };
     (count >= 8 && (!signed_number || context.label(text, plus) == Label::Phone)).then_some(plus..end)
+}
+
+/// Whether the country, such as Andorra, Greenland or a Pacific island, has numbers of fewer than ten digits.
+fn has_short_numbers(number: &[u8]) -> bool {
+    matches!(&number[..number.len().min(3)], b"247" | b"290" | b"298" | b"299" | b"352" | b"376" | b"500" | b"508")
+        || matches!(number, [b'6', b'7' | b'8', ..])
 }
 
 /// The number of digits, with the country code, after which another group is no longer part of the number.
@@ -112,7 +118,7 @@ fn north_american(text: &[u8], first: Range<usize>, context: &Context) -> Option
     let end = group(exchange_end + 1, 4)?;
     let start = first.start - usize::from(text[first.end] == b')' && before(text, first.start, 1) == b'(');
     let usual = match (text[area_end], text[exchange_end]) {
-        (b')', b'-' | b'.' | b' ') | (b'-' | b' ', b'-') | (b'.', b'.') | (b'-', b' ') => true,
+        (b')' | b'-', b'-' | b'.' | b' ') | (b' ' | b'.', b'-') | (b'.', b'.') => true,
         // Log lines have such columns of numbers too.
         (b' ', b' ') => {
             end - start == text.len() || mentions(text, start, &["call", "phone", "contact", "number", " at ", " on "])

@@ -146,4 +146,8 @@ fn remove(value: &[u8], end: usize, to: &mut Vec<u8>) -> usize {
     end
 }
 
+/// Lets a stage without the `metrics` capability run this module. The match counters are then discarded.
+#[no_mangle]
+extern "C" fn wasmill_optional_metrics_v1() {}
+
 wasmill::transform!(Redact);

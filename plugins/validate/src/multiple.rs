@@ -30,9 +30,6 @@ thread_local! {
 pub fn install(schema: &mut Value, compiler: &mut Compiler) -> Result<(), String> {
     let mut divisors = Vec::new();
     rewrite(schema, &mut divisors);
-    if divisors.len() > CHECKS.len() {
-        return Err(format!("at most {} distinct fractional multipleOf values are supported", CHECKS.len()));
-    }
     for (index, &func) in CHECKS[..divisors.len()].iter().enumerate() {
         let name: &str = format!("{FORMAT_PREFIX}{index}").leak();
         compiler.register_format(Format { name, func });
@@ -64,14 +61,14 @@ fn rewrite(schema: &mut Value, divisors: &mut Vec<Number>) {
     }
 }
 
-/// Leaves invalid keywords in place for the compiler to report.
+/// Leaves invalid keywords in place for the compiler to report, and divisors beyond `CHECKS` for boon to evaluate.
 fn replace_keyword(keywords: &mut Map<String, Value>, divisors: &mut Vec<Number>) {
     let Some(Value::Number(divisor)) = keywords.get("multipleOf").cloned() else { return };
-    if !divisor.as_f64().is_some_and(|d| d.fract() > 0.0) {
+    let index = divisors.iter().position(|d| *d == divisor).unwrap_or(divisors.len());
+    if index == CHECKS.len() || !divisor.as_f64().is_some_and(|d| d.fract() > 0.0) {
         return;
     }
     let Value::Array(all_of) = keywords.entry("allOf").or_insert(json!([])) else { return };
-    let index = divisors.iter().position(|d| *d == divisor).unwrap_or(divisors.len());
     if index == divisors.len() {
         divisors.push(divisor);
     }

@@ -1,7 +1,6 @@
 package jsonscan
 
 import (
-	"errors"
 	"slices"
 	"strings"
 )
@@ -11,12 +10,12 @@ import (
 // A Field is not safe for concurrent use.
 type Field struct {
 	literal  *Path
-	parsed   *Path // nil if it equals literal
+	parsed   *Path // nil if there is no other reading
 	wildcard bool
 }
 
-// ParseField reads a path for use with All. It refuses array indexes, filters and key wildcards.
-func ParseField(path string) (*Field, error) {
+// NewField reads a path. A path with an array index, a filter or a key wildcard matches only literal keys.
+func NewField(path string) *Field {
 	f := &Field{literal: NewPath(path)}
 	var keys []string // escaped as for NewPath
 	for rest := withoutRoot(path); rest != "" || keys == nil; {
@@ -26,23 +25,14 @@ func ParseField(path string) (*Field, error) {
 		}
 		var key string
 		if key, rest = cutKey(rest); key == "" {
-			return nil, errors.New(`the path "` + path + `" is not supported; use .key, ['any key'] and [*]`)
+			return f
 		}
 		keys = append(keys, key)
 	}
 	if parsed := NewPath(strings.Join(keys, ".")); !slices.Equal(parsed.keys, f.literal.keys) {
 		f.parsed = parsed
 	}
-	return f, nil
-}
-
-// ParseSingleField reads a path for use with Find. It also refuses [*].
-func ParseSingleField(path string) (*Field, error) {
-	f, err := ParseField(path)
-	if err == nil && f.wildcard {
-		return nil, errors.New(`the path "` + path + `" selects array elements; it must select one value`)
-	}
-	return f, err
+	return f
 }
 
 // withoutRoot returns the steps of a path, each of which starts with a dot or a bracket.
@@ -84,10 +74,10 @@ func cutKey(s string) (key, rest string) {
 	return "", ""
 }
 
-// Find is like Path.Find. It does not enter arrays.
+// Find is like Path.Find. It does not enter arrays, so [*] is part of a literal key.
 func (f *Field) Find(doc []byte) ([]byte, error) {
 	value, err := f.literal.Find(doc)
-	if f.parsed == nil || value != nil || err != nil {
+	if f.parsed == nil || f.wildcard || value != nil || err != nil {
 		return value, err
 	}
 	// If the document has a container or null named "value", value.a refers only into that.

@@ -11,11 +11,17 @@ func TestField(t *testing.T) {
 		{`value.a`, `{"a":1,"value":{"a":2}}`, "2", "2"},
 		{`value.a`, `{"a":1,"value":{}}`, "1", ""},
 		{`a.b`, `{"a":[{"b":1},]}`, "", ""},
+		{``, `{"a":[2],"":1}`, "1", "1"},
+		{`a[0]`, `{"a":[2],"a[0]":1}`, "1", "1"},
+		{`a[]`, `{"a":[2],"a[]":1}`, "1", "1"},
+		{`a[*]`, `{"a":[2],"a[*]":1}`, "1", "1"},
+		{`*`, `{"a":[2],"*":1}`, "1", "1"},
+		{`$`, `{"a":[2],"$":1}`, "1", "1"},
+		{`['a`, `{"a":[2],"['a":1}`, "1", "1"},
+		{`a['b']`, `{"a":[2],"a['b']":1}`, "1", "1"},
+		{`$..a`, `{"$":{"":{"a":1}}}`, "1", "1"},
 	} {
-		f, err := ParseField(c.path)
-		if err != nil {
-			t.Fatal(err)
-		}
+		f := NewField(c.path)
 		spans, err := f.All([]byte(c.doc))
 		var all []byte
 		for _, at := range spans {
@@ -24,11 +30,6 @@ func TestField(t *testing.T) {
 		found, _ := f.Find([]byte(c.doc))
 		if string(all) != c.all || string(found) != c.find || (err == nil) != Valid([]byte(c.doc)) {
 			t.Errorf("%+v: All gives %q, %v; Find gives %q", c, all, err, found)
-		}
-	}
-	for _, path := range []string{``, `a[0]`, `*.a`, `$..a`, `['a`, `[*]`, `a[*].b`} {
-		if _, err := ParseSingleField(path); err == nil {
-			t.Errorf("%q is accepted", path)
 		}
 	}
 }
