@@ -30,11 +30,13 @@ func TestAllPluginsReadTheSamePaths(t *testing.T) {
 	}
 }
 
-func TestLiteralKeysTakePrecedence(t *testing.T) {
+func TestAmbiguousPaths(t *testing.T) {
 	becomes(t, load(t, "redact", `{"remove":["value.id","tags[]","user[mail]","['a[0]']"]}`),
-		`{"id":1,"value":{"id":2}}`, `{"id":1,"value":{}}`,
+		`{"id":1,"value":{"id":2}}`, `{"value":{}}`,
 		`{"id":1,"value":{}}`, `{"value":{}}`,
-		`{"tags":1,"tags[]":2,"user[mail]":3,"a[0]":4}`, `{"tags":1}`)
+		`{"tags":1,"tags[]":2,"user[mail]":3,"a[0]":4}`, `{}`)
+	becomes(t, load(t, "pii", `{"fields":["value.m"]}`),
+		`{"m":"a@x.org","value":{"m":"b@x.org"}}`, `{"m":"[email]","value":{"m":"[email]"}}`)
 	becomes(t, load(t, "project", `{"fields":{"x":"value.id","y":"$.id"}}`),
 		`{"id":1,"value":{"id":2}}`, `{"x":2,"y":1}`,
 		`{"id":1,"value":{}}`, `{"y":1}`,

@@ -93,3 +93,10 @@ func TestPIIKeepsJSONValid(t *testing.T) {
 		}
 	}
 }
+
+func TestPIIKeepsJSONLinesValid(t *testing.T) {
+	becomes(t, load(t, "pii", `{}`),
+		"{\"a\":4111111111111111}\r\n\n[4111111111111111]\n", "{\"a\":\"[card]\"}\r\n\n[\"[card]\"]\n",
+		"[1]\n[2]", "kept",
+		"[\"a@x.org\"]\nb@x.org", "[\"[email]\"]\n[email]")
+}

@@ -41,7 +41,7 @@ impl Fields {
         Ok(self.choice.as_mut().map_or(found, |choice| choice.choose(found, Some(text))))
     }
 
-    /// Finds fields to hide, including repeated keys. An alternative applies unless the preferred reading matches.
+    /// Finds fields to hide, including repeated keys. Both readings of a path apply.
     #[inline(always)]
     pub fn find_all(&mut self, text: &[u8]) -> Result<&[Found], Invalid> {
         let found = self.paths.find_all(text)?;
@@ -50,14 +50,14 @@ impl Fields {
 }
 
 impl Choice {
-    /// `text` is given if a member named "value" overrides that root.
+    /// `text` is given if only one reading of each path applies.
     #[inline(never)]
     fn choose(&mut self, found: &[Found], text: Option<&[u8]>) -> &[Found] {
         let (fields, mut enveloped) = (self.matched.len(), false);
         self.matched.fill(false);
         for f in found {
             if f.path < fields {
-                self.matched[f.path] = true;
+                self.matched[f.path] = text.is_some();
             } else if f.path == fields + self.alternatives.len() {
                 enveloped |= text.is_some_and(|text| matches!(text[f.start], b'{' | b'[' | b'n'));
             }

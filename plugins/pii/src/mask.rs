@@ -5,6 +5,7 @@ use crate::cursor::digits_end;
 use crate::detect::{clue, Detector, Kind};
 use json::{leaves, quote, text, Fields, Invalid, MatchCounters};
 use std::ops::Range;
+use wasmill::bytes::{find, only};
 
 /// The fields to which a search is limited.
 pub struct Scope {
@@ -68,12 +69,28 @@ impl Masker {
                 })
             }),
         };
-        if json.is_err() {
+        if json.is_err() && !self.json_lines(value, &mut progress) {
             return self.text(value);
         }
         let kind = progress.first?;
         self.value.extend_from_slice(&value[progress.done..]);
         Some(Finding { kind, binary: false })
+    }
+
+    /// Masks a value with one JSON object or array per line. Returns false if it has any other line.
+    #[inline(never)]
+    fn json_lines(&mut self, value: &[u8], progress: &mut Progress) -> bool {
+        self.value.clear();
+        *progress = Progress::default();
+        let mut rest = value.trim_ascii_start();
+        while let [b'{' | b'[', ..] = rest {
+            let (start, length) = (value.len() - rest.len(), find(rest, 0, [only(b'\n')]));
+            if self.json(value, start..start + length, 0, progress).is_err() {
+                return false;
+            }
+            rest = rest[length..].trim_ascii_start();
+        }
+        rest.is_empty()
     }
 
     /// Masks a value that is not JSON.

@@ -6,7 +6,7 @@ import (
 )
 
 // Field is a path in the syntax of the built-in plugins: users.mail, value.users.mail, $.users[*].mail or
-// $['any key']. If a document has the literal keys that NewPath would read from the path, those take precedence.
+// $['any key']. If a document has the literal keys that NewPath would read from the path, Find prefers those.
 // A Field is not safe for concurrent use.
 type Field struct {
 	literal  *Path
@@ -90,13 +90,17 @@ func (f *Field) Find(doc []byte) ([]byte, error) {
 	return f.parsed.Find(doc)
 }
 
-// All is like Path.All, but also searches the elements of arrays on the way.
+// All is like Path.All, but also searches the elements of arrays on the way. It returns the matches of both
+// readings, so one span can contain another.
 func (f *Field) All(doc []byte) ([]Span, error) {
 	spans, err := f.literal.allThroughArrays(doc)
-	if f.parsed == nil || len(spans) > 0 || err != nil {
+	if f.parsed == nil || err != nil {
 		return spans, err
 	}
-	return f.parsed.allThroughArrays(doc)
+	more, err := f.parsed.allThroughArrays(doc)
+	spans = append(spans, more...)
+	slices.SortFunc(spans, func(a, b Span) int { return a.Start - b.Start })
+	return spans, err
 }
 
 func (p *Path) allThroughArrays(doc []byte) ([]Span, error) {
