@@ -108,6 +108,25 @@ func TestTLSIsNeverDowngraded(t *testing.T) {
 	})
 }
 
+func TestOnlySafeRedirectsAreFollowed(t *testing.T) {
+	conform(t, func(e *env) {
+		e.topic("t", 1)
+		write := func(status int, to *proxy) string {
+			e.proxy.inject(on("/records", func(x *exchange) *response {
+				return &response{status: status, header: http.Header{"Location": {to.URL + x.RequestURI}}}
+			}))
+			return e.run(job{Op: "write", Records: inputs("x")}, nil).Error
+		}
+		e.equal("redirect to a GET", write(302, e.tlsProxy), "HTTP_302")
+		e.equal("redirect loop", write(307, e.proxy), "HTTP_307")
+		want := []any{"", 1}
+		if e.driver == "go" {
+			want = []any{"HTTP_308", 0}
+		}
+		e.equal("redirect to TLS", []any{write(308, e.tlsProxy), len(e.stored("t"))}, want)
+	})
+}
+
 func TestTopicsAndErrors(t *testing.T) {
 	conform(t, func(e *env) {
 		res := e.run(job{Op: "write", Records: inputs("x")}, nil)

@@ -3,6 +3,7 @@ import { errorOf, WasmillError, type Problem } from "./errors.js";
 export const firstPause = 50; // milliseconds between two attempts, at most
 export const lastPause = 2000;
 const hungAfter = 500; // milliseconds that a response must be overdue for an aborted call to count against its server
+const maxRedirects = 10;
 const connectErrors = ["ECONNREFUSED", "ENOTFOUND", "EAI_AGAIN", "UND_ERR_CONNECT_TIMEOUT"];
 
 /** As `expect`: the call has no response body. */
@@ -75,11 +76,10 @@ export class Transport {
     const url = this.servers[server] + path + (query ? "?" + new URLSearchParams(query) : "");
     const limit = AbortSignal.timeout(this.timeout + wait);
     try {
-      const response = await fetch(url, {
+      const response = await fetchFollowing(url, {
         method,
         body: body ?? null,
         headers: headers ?? {},
-        redirect: "manual", // a redirect can turn a POST into a GET that succeeds, or lead from https to http
         signal: signal ? AbortSignal.any([signal, limit]) : limit,
       });
       return { body: parse(response, await response.text(), expect) as T, headers: response.headers };
@@ -101,6 +101,21 @@ export class Transport {
   private leave(server: number): void {
     if (this.current === server) this.current = (server + 1) % this.servers.length;
   }
+}
+
+/**
+ * Follows a redirect unless it would turn a write into a GET or lead from https to http. Browsers hide the status and
+ * the target, so no redirect is followed there.
+ */
+async function fetchFollowing(url: string, request: RequestInit, redirects: number = maxRedirects): Promise<Response> {
+  const response = await fetch(url, { ...request, redirect: "manual" });
+  const location = response.headers.get("Location");
+  const keepsMethod = (request.method === "GET" ? [301, 302, 303, 307, 308] : [307, 308]).includes(response.status);
+  if (!keepsMethod || location === null || redirects === 0) return response;
+  const target = new URL(location, url);
+  if (target.protocol !== "https:" && target.protocol !== new URL(url).protocol) return response;
+  await response.body?.cancel();
+  return fetchFollowing(target.href, request, redirects - 1);
 }
 
 /** The JSON of a broker's successful response. Throws a WasmillError for anything else. */

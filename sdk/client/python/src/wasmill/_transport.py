@@ -8,7 +8,7 @@ import random
 import time
 from collections.abc import Awaitable, Callable, Mapping
 from typing import Any, NamedTuple, TypeVar
-from urllib.parse import quote, urlsplit
+from urllib.parse import quote, urljoin, urlsplit
 
 import aiohttp
 
@@ -18,6 +18,7 @@ T = TypeVar("T")
 
 FIRST_PAUSE, LAST_PAUSE = 0.05, 2.0  # seconds between two attempts, at most
 HUNG_AFTER = 0.5  # seconds that a response must be overdue for a cancelled call to count against its server
+MAX_REDIRECTS = 10
 NO_CONTENT = "204"  # as `expect`: the call has no response body
 
 
@@ -64,6 +65,18 @@ def _parse(status: int, headers: Mapping[str, str], raw: bytes, expect: str) -> 
     delay = headers.get("Retry-After", "")
     delay_ms = int(delay) * 1000 if delay.isdecimal() else 0
     raise WasmillError(f"HTTP_{status}", detail, status=status, retriable=retriable, retry_after_ms=delay_ms)
+
+
+def _safe_redirect(response: aiohttp.ClientResponse) -> str | None:
+    """The target of a redirect, unless it would turn a write into a GET or lead from https to http."""
+    keeps_method = response.status in (307, 308) or (response.method == "GET" and response.status in (301, 302, 303))
+    if not keeps_method or "Location" not in response.headers:
+        return None
+    try:
+        target = urljoin(str(response.url), response.headers["Location"])
+    except ValueError:
+        return None
+    return target if urlsplit(target).scheme in ("https", response.url.scheme) else None
 
 
 class Transport:
@@ -126,17 +139,20 @@ class Transport:
         """
         if self._session is None:
             self._session = aiohttp.ClientSession(connector=aiohttp.TCPConnector(limit=0))
-        server, start = self._current, time.monotonic()
+        session, server, start = self._session, self._current, time.monotonic()
         url = self._servers[server] + path
         timeout = aiohttp.ClientTimeout(total=self._timeout + wait, sock_connect=self._timeout)
         sent = {**(headers or {}), **({"Content-Type": content_type} if content_type else {})}
         try:
-            # A redirect can turn a POST into a GET that succeeds, or lead from https to http.
-            async with self._session.request(
-                method, url, params=query, data=data, headers=sent, timeout=timeout, allow_redirects=False
-            ) as response:
-                body = _parse(response.status, response.headers, await response.read(), expect)
-                return Response(body, response.headers)
+            for _ in range(MAX_REDIRECTS + 1):
+                async with session.request(
+                    method, url, params=query, data=data, headers=sent, timeout=timeout, allow_redirects=False
+                ) as response:
+                    raw = await response.read()
+                if (target := _safe_redirect(response)) is None:
+                    break
+                url, query = target, None
+            return Response(_parse(response.status, response.headers, raw, expect), response.headers)
         except (aiohttp.ClientError, asyncio.TimeoutError, OSError) as e:
             self._leave(server)
             unsent = isinstance(e, aiohttp.ClientConnectorError)
