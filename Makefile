@@ -49,7 +49,8 @@ help: ## list the targets
 build: ## build bin/wasmill
 	CGO_ENABLED=0 $(GO) build -trimpath -ldflags '-s -w -X main.version=$(VERSION)' -o $(BIN)/wasmill ./cmd/wasmill
 
-plugins: ## build the ready-made plugins anew, after a change of their sources; installs Rust's target where it is missing
+plugins: ## build the Go example plugins into bin/plugins, then rebuild the built-in plugins; installs Rust's target
+	$(GO) run ./plugins/build -o $(BIN)/plugins
 	plugins/build.sh
 
 test: fmt-check vet api-check ## formatting, vet, API compatibility and the short tests of every package
