@@ -12,10 +12,10 @@ import (
 
 // panels are the curves of the picture: rows of one series each.
 var panels = [][]struct{ series, name string }{
-	{{"partitions", "start"}, {"partitions", "memory"}, {"partitions", "idle processor"}, {"partitions", "open files"}, {"partitions", "requests"}},
-	{{"topics", "make processor time"}, {"topics", "start"}, {"topics", "memory"}, {"topics", "idle processor"}, {"topics", "size of metrics"}},
-	{{"connections", "memory"}, {"connections", "busy memory"}, {"connections", "open files"}, {"connections", "requests"}, {"connections", "request processor time"}},
-	{{"cluster", "start"}, {"cluster", "memory"}, {"cluster", "idle processor"}, {"cluster", "open files"}, {"cluster", "make"}},
+	{{"partitions", "start"}, {"partitions", "memory"}, {"partitions", "idle CPU"}, {"partitions", "open files"}, {"partitions", "requests"}},
+	{{"topics", "make CPU time"}, {"topics", "start"}, {"topics", "memory"}, {"topics", "idle CPU"}, {"topics", "size of metrics"}},
+	{{"connections", "memory"}, {"connections", "busy memory"}, {"connections", "open files"}, {"connections", "requests"}, {"connections", "request CPU time"}},
+	{{"cluster", "start"}, {"cluster", "memory"}, {"cluster", "idle CPU"}, {"cluster", "open files"}, {"cluster", "make"}},
 }
 
 // The picture's measures, in pixels.

@@ -2,7 +2,7 @@
 // processor time to make and to start, an idle broker's processor time, memory and open files, and the rate of
 // requests. It writes one line for each figure, and draws the lines of such a file as curves.
 //
-//	go run ./benchmarks/scale -out docs/scale.csv -version after         # adds the figures of this tree
+//	go run ./benchmarks/scale -out docs/scale.csv -version current       # adds the figures of this tree
 //	go run ./benchmarks/scale -out docs/scale.csv -draw docs/scale.svg   # makes the picture
 package main
 

@@ -164,7 +164,7 @@ func (m *measurement) cost(b *subject, name string, do func() error) error {
 	took := time.Since(began)
 	after, err := b.cpu()
 	m.note(name, "ms", milliseconds(took))
-	m.note(name+" processor time", "ms", milliseconds(after-before))
+	m.note(name+" CPU time", "ms", milliseconds(after-before))
 	return err
 }
 
@@ -182,7 +182,7 @@ func (m *measurement) restart(ctx context.Context, b *subject) error {
 	}
 	m.note("start", "ms", milliseconds(time.Since(began)))
 	cpu, err := b.cpu()
-	m.note("start processor time", "ms", milliseconds(cpu))
+	m.note("start CPU time", "ms", milliseconds(cpu))
 	return err
 }
 
@@ -195,7 +195,7 @@ func (m *measurement) idle(ctx context.Context, b *subject) error {
 	}
 	time.Sleep(idleFor)
 	u, err := b.usage(ctx)
-	m.note("idle processor", "% of a core", 100*float64(u.cpu-before)/float64(idleFor))
+	m.note("idle CPU", "% of a core", 100*float64(u.cpu-before)/float64(idleFor))
 	m.note("memory", "MB", u.memory)
 	m.note("open files", "", u.files)
 	m.note("goroutines", "", u.routines)
@@ -232,7 +232,7 @@ func (m *measurement) produce(ctx context.Context, b *subject, connections int, 
 	}
 	memory, err := b.memory()
 	m.note("requests", "/s", float64(r.Batches)/r.Elapsed.Seconds())
-	m.note("request processor time", "us", float64((after-before).Microseconds())/float64(max(r.Batches, 1)))
+	m.note("request CPU time", "us", float64((after-before).Microseconds())/float64(max(r.Batches, 1)))
 	m.note("busy memory", "MB", memory)
 	return err
 }
