@@ -12,6 +12,7 @@ import (
 
 	"github.com/wasmill/wasmill/core/admission"
 	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/record"
 )
 
 // firstChunk is the most that is set aside for a body before any of it has come, in bytes. More is
@@ -73,6 +74,7 @@ func (c *call) readBody(limit int) (body, error) {
 		err = c.fillDecoded(&b, coding, limit)
 	}
 	if err != nil {
+		c.refusedHead = bytes.Clone(b.bytes()[:min(len(b.bytes()), record.HeaderSize)])
 		b.close()
 		return body{}, err
 	}

@@ -40,6 +40,8 @@ type call struct {
 
 	upload    upload // the request's body
 	bodyEnded bool   // it was read to its end, or broke
+
+	refusedHead []byte // the start of a body that was refused while it was read
 }
 
 // callKey is where fasthttp keeps the call; values that are io.Closers are closed with the request.

@@ -24,6 +24,7 @@ func (c *call) fail(err error) {
 	}
 	c.info.Err = e
 	c.s.failTransaction(c.http)
+	failBatchTransaction(c, e)
 	writeProblem(c.http, e, c.info.ID)
 	c.info.BytesOut = int64(len(c.http.Response.Body()))
 	if c.stillSending() {

@@ -81,8 +81,9 @@ func (w *Writer) afterBatches(ctx context.Context, body []byte, result *ProduceR
 	if !anyFailed(result, err) {
 		return
 	}
-	first, _, malformed := record.Split(body)
-	if malformed == nil && first.IsTransactional() && first.ProducerID() >= 0 && !safeToRetry(body, result, err) {
+	first := record.Batch(body) // only its header is read, so the batch may be malformed
+	if len(first) >= record.HeaderSize && first.IsTransactional() && first.ProducerID() >= 0 &&
+		!safeToRetry(body, result, err) {
 		w.Transactions.FailTransaction(ctx, first.Transaction())
 	}
 }
