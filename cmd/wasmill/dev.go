@@ -33,21 +33,21 @@ func devCommand(s cli.Streams) *cobra.Command {
 	d := devCluster{out: s.Out, errs: s.Err}
 	cmd := &cobra.Command{
 		Use:   "dev",
-		Short: "Run a cluster of several brokers on this machine, to try things out",
-		Long: `Run a cluster of several brokers on this machine, to try things out. Each is a process of its own, on a port of
-its own: the first on that of --http, the others on every tenth after it. Any of them takes any request.
+		Short: "Run a local multi-broker cluster for development",
+		Long: `Run a local multi-broker cluster for development. Each broker is a separate process. The first listens on
+the port of --http, and the others on every tenth port after it. Any broker accepts any request.
 
-A broker that is killed is started again after some seconds. SIGINT and SIGTERM stop all. Without --data everything is
-deleted then.`,
+A killed broker is restarted after a few seconds. SIGINT and SIGTERM stop all brokers. Without --data,
+all data is deleted on exit.`,
 		Example: `  wasmill dev --brokers 3
   wasmill topic create orders --partitions 6 --replication 3
   wasmill cluster status`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return d.run(cmd.Context()) },
 	}
-	cmd.Flags().IntVar(&d.brokers, "brokers", 3, "how many brokers to run")
+	cmd.Flags().IntVar(&d.brokers, "brokers", 3, "number of brokers to run")
 	cmd.Flags().StringVar(&d.http, "http", "127.0.0.1:8640", "address of the first broker")
-	cmd.Flags().StringVar(&d.data, "data", "", "directory that keeps everything (default: one that is deleted at the end)")
+	cmd.Flags().StringVar(&d.data, "data", "", "data directory (default: a temporary directory, deleted on exit)")
 	return cmd
 }
 
@@ -62,12 +62,12 @@ type devCluster struct {
 
 func (d *devCluster) run(ctx context.Context) (err error) {
 	if d.brokers < 1 || d.brokers > 99 {
-		return cli.UsageError(fmt.Errorf("--brokers: %d is not between 1 and 99", d.brokers), "Three show what a cluster is.")
+		return cli.UsageError(fmt.Errorf("--brokers: %d is not between 1 and 99", d.brokers), "Use 3 for a typical cluster.")
 	}
 	host, first, err := net.SplitHostPort(d.http)
 	port, numErr := strconv.Atoi(first)
 	if err != nil || numErr != nil || port < 1 || port+d.brokers*portsPerBroker > 1<<16 {
-		return cli.UsageError(fmt.Errorf("--http: %q is not HOST:PORT with room for %d brokers after it", d.http, d.brokers), "Give an address such as 127.0.0.1:8640.")
+		return cli.UsageError(fmt.Errorf("--http: %q is not HOST:PORT with room for %d brokers after it", d.http, d.brokers), "Specify an address such as 127.0.0.1:8640.")
 	}
 	if d.data == "" {
 		if d.data, err = os.MkdirTemp("", "wasmill-dev-"); err != nil {
@@ -92,7 +92,7 @@ func (d *devCluster) run(ctx context.Context) (err error) {
 			return nil
 		}
 	}
-	d.say(d.out, "all brokers are ready; stop them with Ctrl-C, or kill one and see\n")
+	d.say(d.out, "all brokers are ready; stop them with Ctrl-C, or kill one to test failover\n")
 	<-ctx.Done()
 	return nil
 }
@@ -118,7 +118,7 @@ func (b *devBroker) keep(ctx context.Context) {
 		if ctx.Err() != nil {
 			return
 		}
-		b.cluster.say(b.cluster.errs, "broker %s has ended (%v); its log is %s; starting it again in %v\n", b.id, err, b.log(), restartAfter)
+		b.cluster.say(b.cluster.errs, "broker %s exited (%v); its log is %s; restarting it in %v\n", b.id, err, b.log(), restartAfter)
 		select {
 		case <-time.After(restartAfter):
 		case <-ctx.Done():

@@ -34,7 +34,7 @@ func TestDocumentation(t *testing.T) {
 // document writes one section per command.
 func document(root *cobra.Command) string {
 	var b bytes.Buffer
-	b.WriteString("# The command line\n\nMade from the commands' own help. Every command takes the flags of [wasmill](#wasmill) too.\n")
+	b.WriteString("# The command line\n\nGenerated from the command help. All commands accept the flags of [wasmill](#wasmill).\n")
 	root.InitDefaultCompletionCmd()
 	documentTree(&b, root)
 	return b.String()

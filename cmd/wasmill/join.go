@@ -57,11 +57,11 @@ func enter(ctx context.Context, cfg config.Config, http net.Listener, peers *bro
 		return cmp.Or(id, firstBroker), nil
 	}
 	if identity.Broker != "" && id != identity.Broker { // before the cluster makes it a member that never comes
-		return "", fmt.Errorf("%w: it is that of broker %s, and this is broker %s", datadir.ErrOtherBroker, identity.Broker, id)
+		return "", fmt.Errorf("%w: it belongs to broker %s, and this is broker %s", datadir.ErrOtherBroker, identity.Broker, id)
 	}
 	if identity.Broker != "" && !identity.Joined && identity.Cluster == "" {
-		return "", cli.Hinted(fmt.Errorf("it is not recorded to which cluster the data in %s belongs", cfg.Data),
-			"Start the broker once without --join, which records that, or choose an empty directory with --data.")
+		return "", cli.Hinted(fmt.Errorf("no cluster id is recorded for the data in %s", cfg.Data),
+			"Start the broker once without --join to record the id, or choose an empty directory with --data.")
 	}
 	j := joiner{logger: logger, spec: client.BrokerSpec{
 		ID: id, ClusterID: identity.Cluster, Directory: identity.Directory, HTTP: cfg.Advertise, Peer: peers.Address, Rack: cfg.Rack,
@@ -101,7 +101,7 @@ func (j *joiner) announce(ctx context.Context) {
 			_, err := j.ask(ctx, seed)
 			var refusal *client.Error
 			if errors.As(err, &refusal) && !refusal.Retriable {
-				j.logger.Error("a broker in --join does not take this one for a member", "error", refused(seed, refusal))
+				j.logger.Error("a broker in --join does not recognize this broker as a member", "error", refused(seed, refusal))
 				return
 			}
 			if err == nil {
@@ -136,7 +136,7 @@ func (j *joiner) join(ctx context.Context) (*client.Joined, error) {
 			return nil, nil
 		}
 		if tries%10 == 0 {
-			j.logger.Warn("no broker takes this one in yet; trying again until one does", "join", strings.Join(j.seeds, ","), "error", failed)
+			j.logger.Warn("cannot join the cluster yet; retrying", "join", strings.Join(j.seeds, ","), "error", failed)
 		}
 		select {
 		case <-time.After(joinAgain):
@@ -151,11 +151,11 @@ func refused(seed string, refusal *client.Error) error {
 	err := fmt.Errorf("join the cluster of %s: %w", seed, refusal)
 	switch refusal.Code {
 	case errcode.DuplicateBrokerRegistration:
-		return cli.Hinted(err, "Leave --broker-id out, and the cluster gives this broker a number. To replace a broker that is lost, drain and remove it with 'wasmill cluster'.")
+		return cli.Hinted(err, "Omit --broker-id to have the cluster assign an id. To replace a lost broker, drain and remove it with 'wasmill cluster'.")
 	case errcode.BrokerIDNotRegistered:
-		return cli.Hinted(err, "Nothing is lost: the other brokers have everything. To have this machine in the cluster again, start it with an empty directory in --data.")
+		return cli.Hinted(err, "Nothing is lost: the other brokers have all data. To rejoin the cluster, start this broker with an empty directory in --data.")
 	case errcode.InconsistentClusterID:
-		return cli.Hinted(err, "Choose an empty directory with --data for a new broker, or leave --join out. 'wasmill copy' brings topics from one cluster to another.")
+		return cli.Hinted(err, "Choose an empty directory with --data for a new broker, or omit --join. 'wasmill copy' copies topics from one cluster to another.")
 	}
 	return err
 }
@@ -189,6 +189,6 @@ func openPeers(cfg config.Config, http net.Listener, logger *slog.Logger) (broke
 	case cfg.Peer != "" || len(cfg.Seeds()) > 0:
 		return o, cli.Hinted(fmt.Errorf("listen on %s for other brokers: %w", address, err), "Choose another address with --peer.")
 	}
-	logger.Warn("no other broker can join this one until it is started with a free address in --peer", "peer", address, "error", err)
+	logger.Warn("other brokers cannot join until this broker is restarted with a free address in --peer", "peer", address, "error", err)
 	return o, nil
 }

@@ -21,8 +21,8 @@ func TestRefusedBrokersAreNoMembers(t *testing.T) {
 	alone := serve(t, filepath.Join(dir, "alone"), "--peer", "127.0.0.1:0")
 	alone.stop(t, syscall.SIGTERM)
 	for _, c := range []struct{ data, id, says, hint string }{
-		{"second", "7", "that of broker 2, and this is broker 7", "as --broker-id"},
-		{"new", "2", "DUPLICATE_BROKER_REGISTRATION", "Leave --broker-id out"},
+		{"second", "7", "belongs to broker 2, and this is broker 7", "Set --broker-id"},
+		{"new", "2", "DUPLICATE_BROKER_REGISTRATION", "Omit --broker-id"},
 		{"alone", "1", "INCONSISTENT_CLUSTER_ID", "empty directory"},
 	} {
 		args := []string{"serve", "--http", "127.0.0.1:0", "--data", filepath.Join(dir, c.data), "--broker-id", c.id}

@@ -32,7 +32,7 @@ func servePprof(address string, logger *slog.Logger) (stop func() error, err err
 	go func() {
 		defer close(done)
 		if err := server.Serve(ln); !errors.Is(err, http.ErrServerClosed) && !errors.Is(err, net.ErrClosed) {
-			logger.Error("profiles are not served any more", "error", err)
+			logger.Error("pprof server stopped", "error", err)
 		}
 	}()
 	logger.Info("serving profiles", "address", "http://"+ln.Addr().String()+"/debug/pprof/")

@@ -134,7 +134,7 @@ func TestLogTellsTheStory(t *testing.T) {
 	}
 	log := b.errs.String()
 	for _, want := range []string{
-		"level=INFO msg=starting version=devel pid=", " advertise=" + b.url, `msg="variables that name no setting have no effect" variables=`,
+		"level=INFO msg=starting version=devel pid=", " advertise=" + b.url, `msg="ignoring unknown environment variables" variables=`,
 		"WASMILL_LOGLEVEL", "level=INFO msg=ready took=", `level=INFO msg="topic created" topic=orders partitions=3 config=map[] by=127.0.0.1:`,
 		`level=INFO msg="topic deleted" topic=orders by=127.0.0.1:`, "level=INFO msg=stopped",
 	} {
@@ -251,7 +251,7 @@ func TestServeSaysWhyItCannotStart(t *testing.T) {
 		{"address in use", []string{"--data", t.TempDir(), "--http", address}, 1, []string{"address " + address + " is in use", "--http"}},
 		{"not a directory", []string{"--data", filepath.Join(file, "x"), "--http", "127.0.0.1:0"}, 1, []string{"cannot be used", "--data"}},
 		{"newer format", []string{"--data", newer, "--http", "127.0.0.1:0"}, 1, []string{"newer version"}},
-		{"another broker's", []string{"--data", other, "--broker-id", "1", "--http", "127.0.0.1:0"}, 1, []string{"broker 7, and this is broker 1", "--broker-id"}},
+		{"belongs to another broker", []string{"--data", other, "--broker-id", "1", "--http", "127.0.0.1:0"}, 1, []string{"broker 7, and this is broker 1", "--broker-id"}},
 		{"bad configuration", []string{"--http", "x", "--log-level", "loud"}, 2, []string{"http: ", "log-level: ", "serve --help"}},
 		{"missing file", []string{"--config", file + ".yaml"}, 2, []string{file + ".yaml"}},
 	} {

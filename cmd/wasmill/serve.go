@@ -23,16 +23,16 @@ func serveCommand(s cli.Streams) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "serve",
 		Short: "Run a broker",
-		Long: `Run a broker. It needs no configuration: data goes to ./wasmill-data, the HTTP API listens on
+		Long: `Run a broker. No configuration is required: data is stored in ./wasmill-data, and the HTTP API listens on
 127.0.0.1:8640.
 
-Every flag is also a variable (--log-level is WASMILL_LOG_LEVEL) and a key of the YAML file that
---config or WASMILL_CONFIG names (log-level: debug). Flags win over variables, variables over the
-file.
+Every flag is also an environment variable (--log-level is WASMILL_LOG_LEVEL) and a key in the YAML file
+set by --config or WASMILL_CONFIG (log-level: debug). Flags override variables, and variables override
+the file.
 
-When the broker is ready it prints one line with its address to standard output. Logs go to standard
-error. SIGINT and SIGTERM stop it after it has answered what it accepted; a second signal stops it at
-once, which loses nothing that was acknowledged.`,
+When the broker is ready, it prints one line with its address to standard output. Logs go to standard
+error. On SIGINT or SIGTERM, it finishes accepted requests and stops. A second signal stops it
+immediately, without losing acknowledged records.`,
 		Example: `  wasmill serve
   wasmill serve --data /var/lib/wasmill --http 0.0.0.0:8640 --advertise http://broker-1:8640
   wasmill serve --config /etc/wasmill.yaml --log-format json
@@ -42,8 +42,8 @@ once, which loses nothing that was acknowledged.`,
 			memory, cgroupErr := cgroupMemory()
 			cfg, err := config.LoadWithin(cmd.Flags(), file, memory)
 			if err != nil {
-				return cli.UsageError(fmt.Errorf("the configuration has faults:\n  %s", strings.ReplaceAll(err.Error(), "\n", "\n  ")),
-					"Run 'wasmill serve --help' for what each value means.")
+				return cli.UsageError(fmt.Errorf("invalid configuration:\n  %s", strings.ReplaceAll(err.Error(), "\n", "\n  ")),
+					"Run 'wasmill serve --help' for a description of each setting.")
 			}
 			logger, err := newLogger(s.Err, cfg)
 			if err != nil {
@@ -78,7 +78,7 @@ func listen(address string) (net.Listener, error) {
 	switch {
 	case errors.Is(err, syscall.EADDRINUSE):
 		return nil, cli.Hinted(fmt.Errorf("address %s is in use", address),
-			"Is a broker running already? Stop it, choose another address with --http, or take a free one with --http 127.0.0.1:0.")
+			"Is a broker running already? Stop it, choose another address with --http, or select a free port with --http 127.0.0.1:0.")
 	case errors.Is(err, os.ErrPermission):
 		return nil, cli.Hinted(fmt.Errorf("address %s may not be used: %w", address, err), "Choose a port above 1023 with --http.")
 	case err != nil:

@@ -111,7 +111,7 @@ func logStart(logger *slog.Logger, cfg config.Config, ln net.Listener) {
 	logger.Info("starting", "version", version, "pid", os.Getpid(), "broker_id", cfg.BrokerID, "data", cfg.Data,
 		"http", ln.Addr().String(), "advertise", cfg.Advertise)
 	if unused := config.Unused(os.Environ()); len(unused) > 0 {
-		logger.Warn("variables that name no setting have no effect", "variables", unused)
+		logger.Warn("ignoring unknown environment variables", "variables", unused)
 	}
 }
 
@@ -195,7 +195,7 @@ func shareFiles(asked int, files uint64, known bool, logger *slog.Logger) fileSh
 	all := int(min(files, math.MaxInt32))
 	connections := min(asked, max(all/2, 1))
 	if connections < asked {
-		logger.Info("fewer connections than --max-connections, as the process may have few files open; raise the limit (ulimit -n)",
+		logger.Info("the open file limit allows fewer connections than --max-connections; raise the limit (ulimit -n)",
 			"max_connections", asked, "connections", connections, "files", files)
 	}
 	return fileShares{connections: connections, data: max(all-connections, 1)}
@@ -219,11 +219,11 @@ func openError(err error, cfg config.Config) error {
 	case errors.Is(err, datadir.ErrNewer):
 		return cli.Hinted(err, "Start the newer version of wasmill, or choose another directory with --data.")
 	case errors.Is(err, datadir.ErrOtherBroker):
-		return cli.Hinted(err, "Give the id that the directory was made with as --broker-id, or choose another directory with --data.")
+		return cli.Hinted(err, "Set --broker-id to the id that the directory was created with, or choose another directory with --data.")
 	case errors.Is(err, broker.ErrUnreachable):
-		return cli.Hinted(err, "Its address for them is in use: the port after that of HTTP, or the one in --peer. Stop who has it, or choose another with --peer.")
+		return cli.Hinted(err, "The peer address (--peer, or the port after the HTTP port) is in use. Stop the process that uses it, or choose another with --peer.")
 	case errors.Is(err, broker.ErrRemoved):
-		return cli.Hinted(err, "Nothing is lost: the other brokers have everything. To have this machine in the cluster again, start it with --join and an empty directory in --data.")
+		return cli.Hinted(err, "Nothing is lost: the other brokers have all data. To rejoin the cluster, start this broker with --join and an empty directory in --data.")
 	case errors.Is(err, datadir.ErrUnusable) && errors.Is(err, syscall.ENOSPC):
 		return cli.Hinted(err, "Free space on its disk, or choose another directory with --data.")
 	case errors.Is(err, broker.ErrStale):

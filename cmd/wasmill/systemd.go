@@ -19,6 +19,6 @@ func notifySystemd(logger *slog.Logger, state string) {
 		_ = conn.Close() // the datagram is sent
 	}
 	if err != nil {
-		logger.Warn("the service manager could not be told", "state", state, "error", err)
+		logger.Warn("cannot notify the service manager", "state", state, "error", err)
 	}
 }

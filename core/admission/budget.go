@@ -141,7 +141,7 @@ func (b *Budget) Release(n int64) {
 func (b *Budget) Refusal(cause error) *errcode.Error {
 	r := b.rule
 	e := errcode.New(errcode.Overloaded,
-		"%s fill their share of %d out of the %d bytes that the broker has for all requests; %s after the time in Retry-After",
+		"%s fill their share of %d out of the %d bytes of request memory; %s after the time in Retry-After",
 		r.full, r.limit, r.total, r.advice).With("retry_after_ms", r.retry.Milliseconds())
 	e.Cause = cause
 	return e
@@ -150,6 +150,6 @@ func (b *Budget) Refusal(cause error) *errcode.Error {
 func (b *Budget) tooLarge(n int64) *errcode.Error {
 	r := b.rule
 	return errcode.New(errcode.RecordListTooLarge,
-		"the request needs %d bytes at once; %s share %d out of the %d bytes that the broker has for all requests: send less at once",
+		"the request needs %d bytes at once; %s share %d out of the %d bytes of request memory: send a smaller request",
 		n, r.full, r.limit, r.total)
 }

@@ -88,18 +88,18 @@ func Divide(total int64) Shares {
 // New divides total bytes, at least MinTotal.
 func New(total int64) (*Controller, error) {
 	if total < MinTotal {
-		return nil, fmt.Errorf("admission: %d bytes for all requests together are too few; give at least %d", total, MinTotal)
+		return nil, fmt.Errorf("admission: %d bytes of request memory are too few; set at least %d", total, MinTotal)
 	}
 	s := Divide(total)
 	c := &Controller{
 		total: total,
 		Answers: newBudget(rule{
 			name: "answers", limit: s.Answers, total: total, wait: queueWait, retry: retryOthers,
-			full: "fetched answers that wait for their readers", advice: "ask for fewer bytes, or fetch again",
+			full: "unsent fetch responses", advice: "ask for fewer bytes, or fetch again",
 		}),
 		Bodies: newBudget(rule{
 			name: "bodies", limit: s.Bodies, total: total, retry: retryBodies,
-			full: "request bodies in flight", advice: "send this one again",
+			full: "request bodies in flight", advice: "retry this request",
 		}),
 		Unpack: newBudget(rule{
 			name: "unpack", limit: s.Unpack, total: total, wait: patient, retry: retryOthers,

@@ -43,7 +43,7 @@ func (e *Error) UnmarshalJSON(b []byte) error {
 	}
 	*e = Error{Fields: m}
 	if err := json.Unmarshal(m["code"], &e.Code); err != nil {
-		return fmt.Errorf("problem document without a number as its code: %w", err)
+		return fmt.Errorf("problem document without a numeric code: %w", err)
 	}
 	for name, dst := range map[string]any{
 		"name": &e.Name, "status": &e.Status, "detail": &e.Detail, "retriable": &e.Retriable,

@@ -148,7 +148,7 @@ type Broker struct {
 }
 
 // ErrUnreachable means that a member of a cluster cannot listen for the others.
-var ErrUnreachable = errors.New("the other brokers of the cluster cannot reach this one")
+var ErrUnreachable = errors.New("the other brokers of the cluster cannot reach this broker")
 
 // Open opens the data directory, making it when missing, starts every local partition and returns
 // when those serve that can. A second broker on the same directory is refused.
@@ -208,7 +208,7 @@ func (b *Broker) open(ctx context.Context) (err error) {
 		return err
 	}
 	if err := b.engine.SweepCache(b.meta.Image().HasHash); err != nil {
-		b.logger.Warn("compiled code that nobody uses is not removed; the next start tries again", "error", err)
+		b.logger.Warn("cannot remove unused compiled code; retrying at the next startup", "error", err)
 	}
 	return nil
 }

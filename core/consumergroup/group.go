@@ -100,7 +100,7 @@ func (g *Group) Topics() map[string]Topic { return g.topics }
 func (g *Group) Join(id string, s Spec, begin map[Partition]int64) error {
 	old := g.members.Get(id)
 	if old == nil && g.members.Len() >= MaxMembers {
-		return errcode.New(errcode.GroupMaxSizeReached, "the group has %d members, and takes no more", MaxMembers)
+		return errcode.New(errcode.GroupMaxSizeReached, "the group has reached its limit of %d members", MaxMembers)
 	}
 	g.Generation++
 	m := &Member{Spec: s, Joined: g.Generation, Changed: g.Generation}
@@ -137,10 +137,10 @@ func (g *Group) Check(id string, generation int32) (*Member, error) {
 	switch {
 	case m == nil:
 		return nil, errcode.New(errcode.UnknownMemberID,
-			"the group has no member %q: it was silent for too long, has left, or was never there; join again", id)
+			"the group has no member %q: its session timed out, it left, or it never joined; join again", id)
 	case generation < m.Joined:
 		return nil, errcode.New(errcode.IllegalGeneration,
-			"member %q has joined anew in generation %d, this is generation %d: another process has taken its place", id, m.Joined, generation)
+			"member %q rejoined in generation %d, but the request has generation %d: another process has replaced it", id, m.Joined, generation)
 	case generation > g.Generation:
 		return nil, errcode.New(errcode.IllegalGeneration, "the group is in generation %d, and was never in %d", g.Generation, generation)
 	}
@@ -201,14 +201,14 @@ func (g *Group) committable(id string, generation int32, offsets map[Partition]i
 		c, has := m.claim(p)
 		switch {
 		case offset < 0:
-			return nil, errcode.New(errcode.InvalidRequest, "offset %d of %s/%d: there is none before 0", offset, p.Topic, p.Number)
+			return nil, errcode.New(errcode.InvalidRequest, "offset %d of %s/%d: must not be negative", offset, p.Topic, p.Number)
 		case !has && g.deleted(p.Topic):
 		case !has:
 			return nil, errcode.New(errcode.IllegalGeneration,
-				"member %q does not read %s/%d, or does so no longer; nothing was committed: go on with what the next fetch answers", id, p.Topic, p.Number)
+				"member %q is not assigned %s/%d; nothing was committed: resume from the next fetch response", id, p.Topic, p.Number)
 		case generation < c.Since:
 			return nil, errcode.New(errcode.IllegalGeneration,
-				"member %q reads %s/%d anew since generation %d, this is generation %d; nothing was committed: go on with what the next fetch answers",
+				"member %q was reassigned %s/%d in generation %d, but the request has generation %d; nothing was committed: resume from the next fetch response",
 				id, p.Topic, p.Number, c.Since, generation)
 		case !g.deleted(p.Topic):
 			taken = append(taken, Offset{p, offset})

@@ -184,7 +184,7 @@ func (g *Group) restore(kind string, fields int, part string, number int32, valu
 		err = json.Unmarshal(value, &v)
 		g.setEpochs(part, v.LeaderEpochs)
 	default:
-		err = errors.New("this version does not know it")
+		err = errors.New("not supported by this version")
 	}
 	return err
 }

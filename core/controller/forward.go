@@ -38,7 +38,7 @@ func (c *Controller) Serve(ctx context.Context, entry []byte) ([]byte, error) {
 	enc := json.NewEncoder(&out)
 	enc.SetEscapeHTML(false) // the configurations of stages keep their bytes
 	if err := enc.Encode(answer); err != nil {
-		return nil, errcode.New(errcode.Unknown, "answer a forwarded metadata command: %w", err)
+		return nil, errcode.New(errcode.Unknown, "handle a forwarded metadata command: %w", err)
 	}
 	return out.Bytes(), nil
 }
@@ -62,18 +62,18 @@ func (c *Controller) ask(ctx context.Context, op string, leader raft.ServerID, e
 	defer context.AfterFunc(c.life, cancel)() // a broker that closes hears of nothing any more
 	data, err := c.options.Forwarder.Forward(ctx, leader, entry)
 	if errors.Is(err, peer.ErrUnreachable) {
-		return metadata.Result{}, errcode.New(errcode.NotLeaderOrFollower, "%s: broker %s leads the metadata: %w", op, leader, err)
+		return metadata.Result{}, errcode.New(errcode.NotLeaderOrFollower, "%s: broker %s is the metadata leader: %w", op, leader, err)
 	}
 	var answer served
 	if err == nil {
 		err = json.Unmarshal(data, &answer)
 	}
 	if err != nil {
-		return metadata.Result{}, errcode.New(errcode.RequestTimedOut, "%s: the answer of broker %s is lost, and it may have taken effect: %w", op, leader, err)
+		return metadata.Result{}, errcode.New(errcode.RequestTimedOut, "%s: the response from broker %s was lost; the command may have taken effect: %w", op, leader, err)
 	}
 	refusal := answer.Error
 	if refusal != nil && (refusal.Code == errcode.NotLeaderOrFollower || refusal.Code == errcode.ShuttingDown) {
-		return metadata.Result{}, errcode.New(errcode.NotLeaderOrFollower, "%s: broker %s does not take it: %w", op, leader, refusal)
+		return metadata.Result{}, errcode.New(errcode.NotLeaderOrFollower, "%s: broker %s refused the command: %w", op, leader, refusal)
 	}
 	if answer.Image > 0 && await {
 		_, err = c.WaitVersion(ctx, answer.Image-1)
@@ -82,7 +82,7 @@ func (c *Controller) ask(ctx context.Context, op string, leader raft.ServerID, e
 	case refusal != nil:
 		return metadata.Result{}, refusal
 	case err != nil:
-		return metadata.Result{}, errcode.New(errcode.RequestTimedOut, "%s: it is done, and this broker has not heard of it yet: %w", op, err)
+		return metadata.Result{}, errcode.New(errcode.RequestTimedOut, "%s: the command is committed, but this broker has not applied it yet: %w", op, err)
 	}
 	return answer.Result, nil
 }

@@ -83,7 +83,7 @@ func (c *Controller) keepMembers() {
 	if err := c.setMembers(current, image, leaving); err != nil && current.Err() == nil {
 		again = time.After(membersPause)
 		if !errcode.Is(err, errcode.NotLeaderOrFollower) {
-			c.options.Logger.Warn("the members of the metadata group are not as wanted; trying again", "error", err)
+			c.options.Logger.Warn("cannot update the members of the metadata group; retrying", "error", err)
 		}
 	}
 	select {
@@ -134,6 +134,6 @@ func (c *Controller) handOver() {
 	defer cancel()
 	err := c.replica.TransferLeadership(ctx, "")
 	if err != nil && !errors.Is(err, replica.ErrAlone) && !errcode.Is(err, errcode.NotLeaderOrFollower) {
-		c.options.Logger.Warn("no other broker leads the metadata yet; the others will elect one", "error", err)
+		c.options.Logger.Warn("metadata leadership was not transferred; the other brokers will elect a leader", "error", err)
 	}
 }

@@ -55,7 +55,7 @@ func (c *Controller) atLeader(ctx context.Context, op string, do func(leader raf
 		if c.replica.State() >= replica.Failed {
 			leader = c.options.ID // the refusal says why nothing goes on here
 		}
-		err := error(errcode.New(errcode.NotLeaderOrFollower, "this broker knows of no leader"))
+		err := error(errcode.New(errcode.NotLeaderOrFollower, "no leader is known to this broker"))
 		if leader != "" {
 			err = do(leader)
 		}
@@ -68,7 +68,7 @@ func (c *Controller) atLeader(ctx context.Context, op string, do func(leader raf
 		case <-patience.C:
 		case <-ctx.Done():
 		}
-		return errcode.New(errcode.NotLeaderOrFollower, "%s: no broker that leads the metadata can be reached; it had no effect, retry: %w", op, err).
+		return errcode.New(errcode.NotLeaderOrFollower, "%s: the metadata leader is unreachable; the command had no effect, retry: %w", op, err).
 			With("retry_after_ms", 1000)
 	}
 }
@@ -104,7 +104,7 @@ func (c *Controller) execute(ctx context.Context, command metadata.Command) (met
 	}
 	a, ok := reply.(answer)
 	if !ok {
-		return metadata.Result{}, errcode.New(errcode.Unknown, "%s: the state machine answered %T", op, reply)
+		return metadata.Result{}, errcode.New(errcode.Unknown, "%s: the state machine returned %T", op, reply)
 	}
 	return a.result, a.err
 }

@@ -92,7 +92,7 @@ func (c *Controller) awaitRetirement(ctx context.Context, id string, heeded <-ch
 		case <-time.After(leaderPause):
 		case <-ctx.Done():
 			return errcode.New(errcode.RequestTimedOut,
-				"broker %s is not removed: it has a vote on the metadata, which no other broker has taken over yet; start or remove those that cannot be reached, then retry", id)
+				"cannot remove broker %s: no other broker has replaced it as a metadata voter yet; start or remove unreachable brokers, then retry", id)
 		}
 	}
 }

@@ -83,7 +83,7 @@ func (c *Coordinator) carryOut(changes []*change, write func([]statelog.Record) 
 			g = *before
 			g.Refresh(c.topics)
 		} else if c.full(next) {
-			ch.err = errcode.New(errcode.Overloaded, "consumer group %q: there are %d groups beside it, and no room for another; delete some", ch.group, maxGroups)
+			ch.err = errcode.New(errcode.Overloaded, "consumer group %q: its coordinator has reached the limit of %d groups; delete unused groups", ch.group, maxGroups)
 			continue
 		}
 		after, err := ch.apply(&g, before == nil)

@@ -29,7 +29,7 @@ func (c *Coordinator) load(replay statelog.Replay) error {
 	}
 	c.account.Set(size)
 	if len(groups) > 0 {
-		c.logger.Info("consumer groups are coordinated here", "groups", len(groups), "took", time.Since(began))
+		c.logger.Info("consumer group coordinator loaded", "groups", len(groups), "took", time.Since(began))
 	}
 	return nil
 }

@@ -11,7 +11,7 @@ import (
 
 func (c *Coordinator) join(r *Request) (*Answer, error) {
 	if r.Spec == nil || r.Member == "" {
-		return nil, errcode.New(errcode.InvalidRequest, "join consumer group %q: the member does not say who it is, or what it reads", r.Group)
+		return nil, errcode.New(errcode.InvalidRequest, "join consumer group %q: the member's identity or subscription is missing", r.Group)
 	}
 	begin := offsetsOf(r)
 	g, err := c.change(r.Group, func(g *consumergroup.Group, isNew bool) (*consumergroup.Group, error) {

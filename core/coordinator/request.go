@@ -141,5 +141,5 @@ func (c *Coordinator) serve(ctx context.Context, r *Request) (*Answer, error) {
 	case List:
 		return c.list()
 	}
-	return nil, errcode.New(errcode.UnsupportedVersion, "this version of the broker does not know what %q of a consumer group is", r.Do)
+	return nil, errcode.New(errcode.UnsupportedVersion, "this broker version does not support the consumer group operation %q", r.Do)
 }

@@ -61,7 +61,7 @@ func (c *Coordinator) maintain(name string) func(g *consumergroup.Group, isNew b
 		defer c.mu.Unlock()
 		if e := c.groups[name]; e != nil {
 			for id, why := range e.goneLocked(now) {
-				c.logger.Info("a member is taken out of its consumer group", "group", name, "member", id, "reason", why)
+				c.logger.Info("member removed from consumer group", "group", name, "member", id, "reason", why)
 				g.Leave(id, now)
 			}
 		}
@@ -88,10 +88,10 @@ func (e *entry) goneLocked(now time.Time) map[string]string {
 		case s.owes.IsZero():
 			s.owes = now
 		case now.Sub(s.owes) > m.RebalanceTimeout:
-			why = "it does not give up partitions that others are to read"
+			why = "it did not release its revoked partitions"
 		}
 		if s.polls == 0 && now.Sub(s.seen) > m.SessionTimeout {
-			why = "it was silent for too long"
+			why = "its session timed out"
 		}
 		if s.unconfirmed && now.Sub(s.seen) > lostJoinTimeout && e.retriedLocked(m) {
 			why = "it sent no request after its join, which the client appears to have retried"

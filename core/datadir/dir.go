@@ -26,7 +26,7 @@ var (
 	ErrNewer = errors.New("the data directory was written by a newer version of Wasmill")
 	// ErrOtherBroker is returned when the directory is that of a broker with another id: its Raft groups have
 	// that broker as a member, and would never elect this one.
-	ErrOtherBroker = errors.New("the data directory is another broker's")
+	ErrOtherBroker = errors.New("the data directory belongs to another broker")
 	// ErrUnusable is returned when the directory cannot be made, read or written.
 	ErrUnusable = errors.New("the data directory cannot be used")
 )
@@ -141,7 +141,7 @@ func (d *Dir) checkFormat(version string) error {
 		return fmt.Errorf("%w: %s: %w; restore the file", ErrUnusable, name, err)
 	}
 	if d.info.Format > format {
-		return fmt.Errorf("%w: %s has format %d, this broker knows %d", ErrNewer, d.root, d.info.Format, format)
+		return fmt.Errorf("%w: %s has format %d, this broker supports %d", ErrNewer, d.root, d.info.Format, format)
 	}
 	if id := d.info.BrokerID; id != "" && d.broker != "" && id != d.broker {
 		return d.otherBroker(id)
@@ -150,7 +150,7 @@ func (d *Dir) checkFormat(version string) error {
 }
 
 func (d *Dir) otherBroker(id string) error {
-	return fmt.Errorf("%w: %s is that of broker %s, and this is broker %s", ErrOtherBroker, d.root, id, d.broker)
+	return fmt.Errorf("%w: %s belongs to broker %s, and this is broker %s", ErrOtherBroker, d.root, id, d.broker)
 }
 
 func (d *Dir) writeFormat(info formatInfo) error {

@@ -75,7 +75,7 @@ func (d *Dir) Sweep(groups GroupStore, deleted func(topicID uint64) bool, logger
 	}
 	for _, entry := range entries {
 		if t, ok := parseTopicDir(entry.Name()); ok && deleted(t.ID) {
-			logger.Info("removing what is left of a deleted topic", "directory", entry.Name())
+			logger.Info("removing the remaining files of a deleted topic", "directory", entry.Name())
 			errs = append(errs, d.fs.RemoveAll(path.Join(d.partitions(), entry.Name())))
 		}
 	}

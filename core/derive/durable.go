@@ -11,7 +11,7 @@ import (
 )
 
 // errBehind says that a partition no longer has what was derived into it.
-var errBehind = errors.New("it ends before what was derived into it; that is derived again")
+var errBehind = errors.New("the output lost derived records; deriving them again")
 
 // written is which partitions hold records from behind the saved position, and up to which source offset. They are
 // to be durable before a greater position is saved: a power loss could otherwise take the records and leave the
@@ -91,7 +91,7 @@ func (t *task) awaitMore(ctx context.Context, next int64) error {
 		return fmt.Errorf("make the source durable: %w", err)
 	}
 	if t.source.DurableEnd() <= next {
-		return fmt.Errorf("make %s durable: it is not, after a sync", t.source.Name())
+		return fmt.Errorf("make %s durable: still not durable after a sync", t.source.Name())
 	}
 	return nil
 }

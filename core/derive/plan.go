@@ -68,7 +68,7 @@ func (t *task) findUntil(ctx context.Context) {
 			at, err := t.positionIn(ctx, target, number, t.claim)
 			switch {
 			case err != nil && t.unknown == nil:
-				t.unknown = fmt.Errorf("whether %s/%d has a part of what comes next is not known: %w", target.Name, number, err)
+				t.unknown = fmt.Errorf("cannot determine whether %s/%d already has some of the next records: %w", target.Name, number, err)
 			case err == nil && at.Next > t.saved:
 				t.written.note(target, number, at.Next)
 				t.until = max(t.until, at.Next)
@@ -153,13 +153,13 @@ func (t *task) pipelineOf(ctx context.Context) (*transform.Pipeline, error) {
 	if t.replaced == nil {
 		stages := t.meta.RetiredVersion(version)
 		if stages == nil {
-			return nil, fmt.Errorf("what version %d began cannot be finished: the metadata has that version no longer; delete the derivation and make a new one", version)
+			return nil, fmt.Errorf("cannot finish the pending writes of version %d: that version is no longer in the metadata; delete and recreate the derivation", version)
 		}
 		t.replaced = t.Loader.Load(ctx, pipelineSpec(t.meta, version, stages.Stages))
 	}
 	if err := t.replaced.Err(); err != nil {
 		t.releaseReplaced() // it is tried again
-		return nil, fmt.Errorf("what version %d began is to be finished: %w", version, err)
+		return nil, fmt.Errorf("finish the pending writes of version %d: %w", version, err)
 	}
 	return t.replaced, nil
 }

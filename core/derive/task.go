@@ -115,7 +115,7 @@ func (t *task) run(ctx context.Context) {
 		retry.Wait(ctx.Done())
 	}
 	if err := t.end(context.WithoutCancel(ctx)); err != nil {
-		t.logger.Warn("the position of a derivation was not saved: its last second is repeated", "error", err)
+		t.logger.Warn("cannot save the position of a derivation; its last second of work will be repeated", "error", err)
 	}
 }
 
@@ -131,7 +131,7 @@ func (t *task) pauseFor(ctx context.Context, err error) bool {
 	t.logger.Error("derivation paused", "error", err, "next_offset", t.next.Load())
 	halt := metadata.HaltDerivation{Name: t.meta.Name, Version: t.meta.Version, Resumed: t.meta.Resumed, Reason: text}
 	if err := t.Halt(ctx, halt); err != nil && ctx.Err() == nil {
-		t.logger.Warn("the pause of a derivation was not saved: it holds for this partition, until the broker restarts", "error", err)
+		t.logger.Warn("cannot save the pause of a derivation; it applies to this partition until the broker restarts", "error", err)
 	}
 	<-ctx.Done()
 	return true
@@ -208,7 +208,7 @@ func (t *task) savedPosition(ctx context.Context) (saved partition.Position, fou
 	}
 	if !t.start.Time.IsZero() {
 		if t.begin, err = t.source.OffsetForTime(ctx, t.start.Time); err != nil {
-			return saved, false, fmt.Errorf("find where to begin: %w", err)
+			return saved, false, fmt.Errorf("find the start position: %w", err)
 		}
 	}
 	t.written = written{}
@@ -263,7 +263,7 @@ func (t *task) own(ctx context.Context) error {
 		return fmt.Errorf("read the saved position: %w", err)
 	}
 	if saved.Next != t.saved || saved.Plan != t.planned {
-		return fmt.Errorf("the saved position is %d, this task saved %d: another has gone on; resuming there", saved.Next, t.saved)
+		return fmt.Errorf("the saved position is %d, this task saved %d: another task has advanced; resuming there", saved.Next, t.saved)
 	}
 	return nil
 }
@@ -318,7 +318,7 @@ func (t *task) advance(ctx context.Context) (moved bool, err error) {
 	next := t.next.Load()
 	f, err := t.source.FetchDurable((*buf)[:0], next, stretchBytes)
 	if errcode.Is(err, errcode.OffsetOutOfRange) && next < f.LogStart {
-		t.logger.Warn("a derivation fell behind retention: records are lost to it", "from", next, "to", f.LogStart)
+		t.logger.Warn("a derivation fell behind retention and missed records", "from", next, "to", f.LogStart)
 		t.next.Store(f.LogStart)
 		return true, nil
 	}

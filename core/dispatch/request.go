@@ -101,7 +101,7 @@ func (c *Coordinator) Serve(ctx context.Context, r *Request) (*Answer, error) {
 	case Settle:
 		return c.settle(r)
 	}
-	return nil, errcode.New(errcode.UnsupportedVersion, "this version of the broker does not know what %q of a queue is", r.Do)
+	return nil, errcode.New(errcode.UnsupportedVersion, "this broker version does not support the queue operation %q", r.Do)
 }
 
 func (a *Answer) add(name string, q *queue.Queue) {
@@ -113,7 +113,7 @@ func (c *Coordinator) put(r *Request) (*Answer, error) {
 	return answer, c.change(r.Queue, func(q *queue.Queue) (*queue.Queue, error) {
 		switch {
 		case q == nil && len(c.all()) >= maxQueues:
-			return nil, errcode.New(errcode.InvalidRequest, "queue %q: its coordinator has %d queues, and no room for another; delete some", r.Queue, maxQueues)
+			return nil, errcode.New(errcode.InvalidRequest, "queue %q: its coordinator has reached the limit of %d queues; delete unused queues", r.Queue, maxQueues)
 		case q == nil:
 			q, answer.Created = queue.New(r.Config, r.Source, r.Start), true
 			for partition, epoch := range r.Epochs {

@@ -137,7 +137,7 @@ func TestJSON(t *testing.T) {
 	wantObject := `{"code":1,"name":"OFFSET_OUT_OF_RANGE","detail":"offset 9 of <orders>/0 is past the end","retriable":false,` +
 		`"high_watermark":5,"log_start_offset":0,"nan":"NaN"}`
 	wantProblem := `{"type":"https://github.com/wasmill/wasmill/blob/main/docs/errors.md#offset_out_of_range",` +
-		`"title":"The offset lies before the log start offset or past the high watermark; both are in the answer.",` +
+		`"title":"The offset is before the log start offset or after the high watermark. The response includes both.",` +
 		`"status":416,"detail":"offset 9 of <orders>/0 is past the end","code":1,"name":"OFFSET_OUT_OF_RANGE","retriable":false,` +
 		`"high_watermark":5,"log_start_offset":0,"nan":"NaN"}`
 	object, err := e.MarshalJSON()
@@ -177,9 +177,9 @@ func FuzzUnmarshal(f *testing.F) {
 func document() []byte {
 	var b bytes.Buffer
 	b.WriteString("# Error codes\n\n" +
-		"Made from the table in `core/errcode` by `go test ./core/errcode -update`.\n\n" +
-		"Every error answer is `application/problem+json` with `code`, `name`, `retriable`, `status` and a `detail` " +
-		"that says what happened, to what, and what to do next. Codes below 1000 are Kafka's for the same failure. " +
+		"Generated from the table in `core/errcode` by `go test ./core/errcode -update`.\n\n" +
+		"Every error response is `application/problem+json` with `code`, `name`, `retriable`, `status` and a `detail` " +
+		"that states the problem and the remedy. Codes below 1000 match Kafka's. " +
 		"`retriable` means that the same request may succeed later, unchanged.\n")
 	for _, row := range errcode.Table() {
 		retry := "not retriable"

@@ -48,7 +48,7 @@ func (l *patientListener) Accept() (net.Conn, error) {
 		if !passes(err) {
 			return nil, err
 		}
-		l.log.Warn("a connection cannot be accepted; trying again", "after", retry.Delay(), "error", err)
+		l.log.Warn("cannot accept a connection; retrying", "after", retry.Delay(), "error", err)
 		if !retry.Wait(l.closed) {
 			return nil, net.ErrClosed
 		}

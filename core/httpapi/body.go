@@ -95,7 +95,7 @@ func checkBodyHeaders(h *fasthttp.RequestHeader) error {
 		}
 	}
 	if !h.IsHTTP11() && !hasLength {
-		return errcode.New(errcode.InvalidRequest, "a request of HTTP/1.0 with a body needs Content-Length; send it, or use HTTP/1.1")
+		return errcode.New(errcode.InvalidRequest, "an HTTP/1.0 request with a body needs Content-Length; send it, or use HTTP/1.1")
 	}
 	if types > 1 {
 		return errcode.New(errcode.InvalidRequest, "header Content-Type is given %d times; send one", types)
@@ -119,7 +119,7 @@ func (c *call) fillDecoded(b *body, coding string, limit int) error {
 }
 
 func tooLarge(limit int) *errcode.Error {
-	return errcode.New(errcode.RecordListTooLarge, "the body is larger than this call takes; send at most %d bytes at once", limit).
+	return errcode.New(errcode.RecordListTooLarge, "the body is too large for this endpoint; send at most %d bytes per request", limit).
 		With("max_body_bytes", limit)
 }
 
@@ -227,12 +227,12 @@ func (c *call) incomplete(got, want int, err error) error {
 	var timeout net.Error
 	if errors.As(err, &timeout) && timeout.Timeout() {
 		return errcode.New(errcode.RequestIncomplete,
-			"the body came too slowly: %d bytes within %v; after %v at least %d bytes a second must arrive. Nothing was done",
+			"the body arrived too slowly: %d bytes within %v; after %v at least %d bytes per second must arrive. Nothing was done",
 			got, time.Since(c.info.Started).Round(time.Millisecond), c.s.opts.BodyGrace, c.s.opts.MinBodyRate).
 			With("received_bytes", got)
 	}
 	if want < 0 {
-		return errcode.New(errcode.RequestIncomplete, "the body broke off after %d bytes; nothing was done: %w", got, err).
+		return errcode.New(errcode.RequestIncomplete, "the body was interrupted after %d bytes; nothing was done: %w", got, err).
 			With("received_bytes", got)
 	}
 	return errcode.New(errcode.RequestIncomplete, "the body ended after %d of its %d bytes; nothing was done. Send it again in full", got, want).

@@ -27,7 +27,7 @@ type Broker interface {
 func optional[I any](c *call) (I, error) {
 	part, ok := c.s.broker.(I)
 	if !ok {
-		return part, errcode.New(errcode.NotFound, "this broker does not have what the call is about")
+		return part, errcode.New(errcode.NotFound, "this broker does not support the operation")
 	}
 	return part, nil
 }

@@ -83,7 +83,7 @@ func (c *call) Close() error {
 	}
 	if to, ok := c.http.Conn().(*conn); ok {
 		if err := to.separate(); err != nil {
-			c.s.log.Debug("http: the end of an answer was not sent", "error", err)
+			c.s.log.Debug("http: the end of a response was not sent", "error", err)
 		}
 	}
 	if c.observed {
@@ -116,7 +116,7 @@ func (c *call) recoverPanic() {
 }
 
 func (c *call) logPanic(p any) {
-	c.s.log.Error("panic while answering a request", "request_id", string(c.info.ID), "method", string(c.http.Method()),
+	c.s.log.Error("panic while handling a request", "request_id", string(c.info.ID), "method", string(c.http.Method()),
 		"path", string(c.http.Path()), "panic", fmt.Sprint(p), "stack", string(debug.Stack()))
 }
 
@@ -131,7 +131,7 @@ func (c *call) partition(i int) (int32, error) {
 func parsePartition(v []byte) (int32, error) {
 	n, err := strconv.ParseUint(string(v), 10, 31)
 	if err != nil {
-		return 0, errcode.New(errcode.InvalidRequest, "partition is %q; it must be a number from 0 on", clip(v))
+		return 0, errcode.New(errcode.InvalidRequest, "partition is %q; it must be a non-negative integer", clip(v))
 	}
 	return int32(n), nil
 }

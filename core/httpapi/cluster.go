@@ -42,7 +42,7 @@ func (c *call) alterBroker() error {
 		return err
 	}
 	if change.Draining == nil {
-		return errcode.New(errcode.InvalidRequest, `change broker %q: say what to change: {"draining":true}`, id)
+		return errcode.New(errcode.InvalidRequest, `change broker %q: specify a change: {"draining":true}`, id)
 	}
 	b, err := c.s.broker.AlterBroker(c.ctx, id, change)
 	if err != nil {

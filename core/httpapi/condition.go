@@ -19,15 +19,15 @@ func (c *call) expected() (*uint64, error) {
 	case match == nil && none == nil:
 		return nil, nil
 	case match != nil && none != nil:
-		return nil, errcode.New(errcode.InvalidRequest, "If-Match and If-None-Match exclude each other")
+		return nil, errcode.New(errcode.InvalidRequest, "If-Match and If-None-Match are mutually exclusive")
 	case none != nil:
 		if string(none) != "*" {
-			return nil, errcode.New(errcode.InvalidRequest, "If-None-Match is %s; this call takes * alone: nothing of this name must be there yet", clip(none))
+			return nil, errcode.New(errcode.InvalidRequest, "If-None-Match is %s; this endpoint accepts only *, which requires that the resource does not exist", clip(none))
 		}
 	default:
 		n, err := strconv.ParseUint(unquoted(match), 10, 64)
 		if err != nil || n == 0 {
-			return nil, errcode.New(errcode.InvalidRequest, `If-Match is %s; it must be one ETag as this address answers it, a version in quotes such as "3"`, clip(match))
+			return nil, errcode.New(errcode.InvalidRequest, `If-Match is %s; it must be one ETag returned by this resource, a version in quotes such as "3"`, clip(match))
 		}
 		version = n
 	}

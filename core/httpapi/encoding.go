@@ -36,7 +36,7 @@ func (c *call) coding() (string, error) {
 		if found != "" || name != codingGzip && name != codingZstd {
 			c.http.Response.Header.Set(fasthttp.HeaderAcceptEncoding, strings.Join(codings, ", "))
 			return "", errcode.New(errcode.UnsupportedMediaType,
-				"Content-Encoding %q is not taken; send the body as it is, or in one of %q", clip(headerList(&c.http.Request.Header, fasthttp.HeaderContentEncoding)), codings)
+				"Content-Encoding %q is not supported; send the body uncompressed, or in one of %q", clip(headerList(&c.http.Request.Header, fasthttp.HeaderContentEncoding)), codings)
 		}
 		found = name
 	}
@@ -115,7 +115,7 @@ func notCoded(coding string, err error) error {
 	if errors.As(err, &cause) {
 		return cause
 	}
-	return errcode.New(errcode.InvalidRequest, "the body is not what its Content-Encoding says, %s: %w; nothing was done", coding, err)
+	return errcode.New(errcode.InvalidRequest, "the body does not match its Content-Encoding, %s: %w; nothing was done", coding, err)
 }
 
 // minCoded is the size from which an answer is worth to be compressed, in bytes.
@@ -150,7 +150,7 @@ func (c *call) compress() {
 	if coding == codingZstd {
 		out.b = zstdEncoder().EncodeAll(plain, out.b)
 	} else if err := appendGzip(out, plain); err != nil {
-		c.s.log.Error("an answer cannot be compressed", "request_id", string(c.info.ID), "error", err)
+		c.s.log.Error("a response cannot be compressed", "request_id", string(c.info.ID), "error", err)
 		out.free()
 		return
 	}

@@ -57,7 +57,7 @@ func (c *call) fetchRecords() error {
 	}
 	if form == mediaBatches {
 		if q.limit > 0 || q.text {
-			return errcode.New(errcode.InvalidRequest, "limit and text are for records one by one; %s gives whole batches", mediaBatches)
+			return errcode.New(errcode.InvalidRequest, "limit and text apply to individual records; %s returns whole batches", mediaBatches)
 		}
 		c.setFetchHeaders(fp, fp.NextOffset)
 		c.answerRaw(fasthttp.StatusOK, mediaBatches, fp.Batches)
@@ -75,7 +75,7 @@ func (c *call) offsetIn(topic string, partition int32, q *fetchQuery) (int64, er
 		return c.s.broker.ResolveOffset(c.ctx, topic, partition, q.spec)
 	}
 	if len(q.from) > 1 || q.from[0].partition != partition {
-		return 0, errcode.New(errcode.InvalidRequest, "the position is one of other partitions; this call reads partition %d alone", partition)
+		return 0, errcode.New(errcode.InvalidRequest, "the position refers to other partitions; this request reads only partition %d", partition)
 	}
 	return q.from[0].offset, nil
 }
@@ -319,6 +319,6 @@ func corrupt(partition int32, err error) error {
 	if errors.As(err, &busy) { // there was no memory to look at them
 		return busy
 	}
-	return errcode.New(errcode.CorruptMessage, "records of partition %d cannot be read: %w; fetch them as %s to get past them", partition, err, mediaBatches).
+	return errcode.New(errcode.CorruptMessage, "records of partition %d cannot be read: %w; fetch them as %s to skip them", partition, err, mediaBatches).
 		InStorage()
 }

@@ -92,9 +92,9 @@ func (q *fetchQuery) parameter(k, v []byte, o *Options) (bit uint, err error) {
 
 func unknownParameter(k []byte, known ...string) error {
 	if len(known) == 0 {
-		return errcode.New(errcode.InvalidRequest, "this call has no parameter %q; it takes none", clip(k))
+		return errcode.New(errcode.InvalidRequest, "this endpoint has no parameter %q; it takes none", clip(k))
 	}
-	return errcode.New(errcode.InvalidRequest, "this call has no parameter %q; it knows %q", clip(k), known)
+	return errcode.New(errcode.InvalidRequest, "this endpoint has no parameter %q; it accepts %q", clip(k), known)
 }
 
 // checkParameters refuses parameters that a call does not know, and those that are given twice.
@@ -137,7 +137,7 @@ func (q *fetchQuery) parseOffset(v []byte) error {
 	t, err := time.Parse(time.RFC3339Nano, string(v))
 	if err != nil {
 		return errcode.New(errcode.InvalidRequest,
-			"offset is %q; it must be a number from 0 on, earliest, latest, a time such as 2006-01-02T15:04:05Z (a + in it must be written %%2B), or partition:offset with commas between several", clip(v))
+			"offset is %q; it must be a non-negative integer, earliest, latest, a time such as 2006-01-02T15:04:05Z (a + in it must be written %%2B), or partition:offset separated by commas", clip(v))
 	}
 	q.spec = broker.OffsetSpec{At: broker.OffsetAtTime, Time: t}
 	return nil
@@ -196,7 +196,7 @@ func (q *fetchQuery) configure() error {
 func parseAmount(k, v []byte, least int) (int, error) {
 	n, err := strconv.ParseInt(string(v), 10, 64)
 	if err != nil || n < int64(least) {
-		return 0, errcode.New(errcode.InvalidRequest, "%s is %q; it must be a whole number from %d on", k, clip(v), least)
+		return 0, errcode.New(errcode.InvalidRequest, "%s is %q; it must be an integer of at least %d", k, clip(v), least)
 	}
 	return int(n), nil
 }

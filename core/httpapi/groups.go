@@ -127,7 +127,7 @@ func positionMember(id string, got *broker.GroupFetched) ([]byte, error) {
 	at.Offsets = append(at.Offsets, got.Ending...)
 	text, err := json.Marshal(at)
 	if err != nil {
-		return nil, errcode.New(errcode.Unknown, "encode answer: %w", err)
+		return nil, errcode.New(errcode.Unknown, "encode response: %w", err)
 	}
 	return append([]byte(`,"position":`), text...), nil
 }
@@ -190,7 +190,7 @@ func (c *call) resetGroup() error {
 		return err
 	}
 	if q.from != nil {
-		return errcode.New(errcode.InvalidRequest, "to is %q; name the partitions by themselves", clip([]byte(in.To)))
+		return errcode.New(errcode.InvalidRequest, "to is %q; list the partitions separately", clip([]byte(in.To)))
 	}
 	offsets, err := c.s.broker.ResetGroup(c.ctx, group, in.Topic, in.Partitions, broker.GroupPlace{OffsetSpec: q.spec, Offset: q.offset})
 	if err != nil {

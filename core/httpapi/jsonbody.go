@@ -38,7 +38,7 @@ func (c *call) wantJSON() error {
 	if len(t) == 0 || isMedia(t, mediaJSON) || isAlias(t, mediaJSON) {
 		return nil
 	}
-	return errcode.New(errcode.UnsupportedMediaType, "Content-Type is %q; this call takes %s", clip(t), mediaJSON)
+	return errcode.New(errcode.UnsupportedMediaType, "Content-Type is %q; this endpoint accepts %s", clip(t), mediaJSON)
 }
 
 // answerJSON answers with v as JSON.
@@ -47,7 +47,7 @@ func (c *call) answerJSON(status int, v any) error {
 	enc := json.NewEncoder((*bufferWriter)(out))
 	enc.SetEscapeHTML(false)
 	if err := enc.Encode(v); err != nil {
-		return errcode.New(errcode.Unknown, "encode answer: %w", err)
+		return errcode.New(errcode.Unknown, "encode response: %w", err)
 	}
 	if c.http.IsGet() && len(out.b) > uncountedText { // other methods have taken effect and cannot be refused
 		if err := c.hold(len(out.b)); err != nil {

@@ -99,7 +99,7 @@ func negotiate(accept []byte, offers []string) (string, error) {
 		}
 	}
 	if bestQ == 0 {
-		return "", errcode.New(errcode.NotAcceptable, "Accept is %q; this call answers in one of %q", clip(accept), offers).
+		return "", errcode.New(errcode.NotAcceptable, "Accept is %q; this endpoint returns one of %q", clip(accept), offers).
 			With("offers", offers)
 	}
 	return best, nil

@@ -142,7 +142,7 @@ func (c *call) version() (int, error) {
 	}
 	n, err := strconv.ParseUint(string(v), 10, 31)
 	if err != nil || n == 0 {
-		return 0, errcode.New(errcode.InvalidRequest, "version is %q; it must be a number from 1 on", clip(v))
+		return 0, errcode.New(errcode.InvalidRequest, "version is %q; it must be a positive integer", clip(v))
 	}
 	return int(n), nil
 }

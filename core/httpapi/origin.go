@@ -27,7 +27,7 @@ func (s *Server) checkSender(ctx *fasthttp.RequestCtx) error {
 	h := &ctx.Request.Header
 	if host := hostName(ctx.Host()); !s.isOwnHost(host) {
 		return errcode.New(errcode.OriginNotAllowed,
-			"the request is for host %q, which this broker does not know as its own; use its address, or add the name to allowed-host in the broker's configuration", clip(host)).
+			"the request is for host %q, which is not allowed; use the broker's address, or add the name to allowed-host in the broker's configuration", clip(host)).
 			With("host", string(clip(host)))
 	}
 	origin := h.Peek(fasthttp.HeaderOrigin)

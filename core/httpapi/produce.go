@@ -45,7 +45,7 @@ func (c *call) produce() error {
 	}
 	key := c.http.Request.Header.Peek(headerIdempotencyKey)
 	if len(key) > maxIdempotencyKey || key != nil && (len(key) == 0 || form == formBatches) {
-		return errcode.New(errcode.InvalidRequest, "%s must have 1 to %d bytes, and goes with JSON, NDJSON and single values: record batches name their producer themselves",
+		return errcode.New(errcode.InvalidRequest, "%s must have 1 to %d bytes and applies only to JSON, NDJSON and single values: record batches carry their own producer id",
 			headerIdempotencyKey, maxIdempotencyKey)
 	}
 	b, err := c.readBody(c.s.opts.MaxBodyBytes)
@@ -123,7 +123,7 @@ func checkRecordHeaders(h *fasthttp.RequestHeader, form bodyForm) error {
 	for name := range h.All() {
 		if string(name) == headerKey || string(name) == headerKeyBase64 || bytes.HasPrefix(name, []byte(headerRecordPrefix)) {
 			return errcode.New(errcode.InvalidRequest,
-				"header %s goes with a body that is one value; this one holds records: give each its own key and headers there", clip(name))
+				"header %s applies only to a single-value body; this body contains records, so set the key and headers in each record", clip(name))
 		}
 	}
 	return nil
@@ -202,7 +202,7 @@ func valueKey(h *fasthttp.RequestHeader) ([]byte, error) {
 		return plain, nil
 	}
 	if plain != nil {
-		return nil, errcode.New(errcode.InvalidRequest, "%s and %s exclude each other", headerKey, headerKeyBase64)
+		return nil, errcode.New(errcode.InvalidRequest, "%s and %s are mutually exclusive", headerKey, headerKeyBase64)
 	}
 	key, err := base64.StdEncoding.DecodeString(string(encoded))
 	if err != nil {

@@ -63,20 +63,20 @@ func produceForm(contentType []byte) (bodyForm, error) {
 	case len(t) == 0:
 		return formValue, nil
 	case !isMediaType(t):
-		return 0, unproducible(t, "is no media type")
+		return 0, unproducible(t, "is not a media type")
 	case isMedia(t, "application/x-www-form-urlencoded"), hasMediaPrefix(t, "multipart/"):
-		return 0, unproducible(t, "is what tools send by default")
+		return 0, unproducible(t, "is the default of many HTTP tools")
 	case hasMediaPrefix(t, "application/vnd.wasmill."):
 		return 0, unproducible(t, "cannot be produced")
 	case holdsSeveral(t):
-		return 0, unproducible(t, "holds several records elsewhere, in a form that is not read here")
+		return 0, unproducible(t, "is an unsupported multi-record format")
 	}
 	return formValue, nil
 }
 
 func unproducible(t []byte, why string) error {
 	return errcode.New(errcode.UnsupportedMediaType,
-		`Content-Type %q %s; set %s for {"records":[...]}, %s for one record per line or %s, or the type of the value that the body is (for example text/plain)`,
+		`Content-Type %q %s; set %s for {"records":[...]}, %s for one record per line or %s, or the media type of a single value (for example text/plain)`,
 		clip(t), why, mediaJSON, mediaNDJSON, mediaBatches)
 }
 

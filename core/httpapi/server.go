@@ -132,7 +132,7 @@ func (s *Server) Shutdown(ctx context.Context) error {
 		// The error of closing a connection that is abandoned has no use.
 		_ = c.Close()
 	}
-	return fmt.Errorf("shut down HTTP server: %d connections closed before they were answered: %w", n, err)
+	return fmt.Errorf("shut down HTTP server: %d connections closed without a response: %w", n, err)
 }
 
 // idleGrace is how long a shutdown leaves idle connections to fasthttp, which gives new ones as long for their first request.
@@ -187,7 +187,7 @@ func (s *Server) handle(ctx *fasthttp.RequestCtx) {
 	}
 	c.start(rt)
 	if s.draining.Load() && !rt.always {
-		c.fail(errcode.New(errcode.ShuttingDown, "the broker is shutting down; send the request to another one, or again when it is back").
+		c.fail(errcode.New(errcode.ShuttingDown, "the broker is shutting down; retry on another broker or after the restart").
 			With("retry_after_ms", retryShutdownMillis))
 		return
 	}
@@ -221,7 +221,7 @@ func (s *Server) admit(ctx *fasthttp.RequestCtx, params *[maxParams][]byte) (rt 
 	}
 	if slashless := bytes.TrimRight(path, "/"); len(allow) == 0 && len(slashless) < len(path) {
 		if other, methods := s.router.find(ctx.Method(), slashless, params); other != nil || len(methods) > 0 {
-			return nil, nil, errcode.New(errcode.NotFound, "there is nothing at %q; leave out the slash at its end", ctx.Path())
+			return nil, nil, errcode.New(errcode.NotFound, "no resource at %q; remove the trailing slash", ctx.Path())
 		}
 	}
 	return nil, nil, noRoute(ctx, allow)
@@ -249,9 +249,9 @@ func (s *Server) expect(ctx *fasthttp.RequestCtx) int {
 
 func noRoute(ctx *fasthttp.RequestCtx, allow []string) error {
 	if len(allow) == 0 {
-		return errcode.New(errcode.NotFound, "there is nothing at %q; GET /openapi.json lists every call", ctx.Path())
+		return errcode.New(errcode.NotFound, "no resource at %q; GET /openapi.json lists all endpoints", ctx.Path())
 	}
-	return errcode.New(errcode.MethodNotAllowed, "%q does not take %s; it takes %v", ctx.Path(), ctx.Method(), allow).
+	return errcode.New(errcode.MethodNotAllowed, "%q does not support %s; it supports %v", ctx.Path(), ctx.Method(), allow).
 		With("allow", allow)
 }
 

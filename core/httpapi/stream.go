@@ -21,7 +21,7 @@ const growEvery = time.Second
 const memoryRetry = 100 * time.Millisecond
 
 // errCut ends an answer so that its client can tell that it is not complete.
-var errCut = errors.New("stream broke off")
+var errCut = errors.New("stream interrupted")
 
 // recordStream is the body of an answer that is longer than what is held in memory: reading it reads records, and waits
 // for them if it follows. It runs on the connection's goroutine; fasthttp flushes what each Read gave.
@@ -251,7 +251,7 @@ func (s *recordStream) give(out []byte) { s.call.out.b, s.unread = out, out }
 // proper end would seem complete; an event stream has none. A client that has left gets nothing of it.
 func (s *recordStream) fail(out []byte, err error) {
 	if s.ctx.Err() != nil {
-		err = errcode.New(errcode.ShuttingDown, "the broker is shutting down; reconnect to go on after the last record")
+		err = errcode.New(errcode.ShuttingDown, "the broker is shutting down; reconnect to resume after the last record")
 	} else {
 		s.call.s.log.Warn("stream ended with an error", "topic", s.parts[0].Topic, "position", s.next(),
 			"request_id", string(s.call.info.ID), "error", err)

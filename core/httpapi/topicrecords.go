@@ -21,7 +21,7 @@ func (c *call) resume(q *fetchQuery) error {
 	}
 	seen, ok := parsePosition(id)
 	if !ok {
-		return errcode.New(errcode.InvalidRequest, "Last-Event-ID is %q; ids of event streams are partition:offset, with commas between several", clip(id))
+		return errcode.New(errcode.InvalidRequest, "Last-Event-ID is %q; an event id is a comma-separated list of partition:offset", clip(id))
 	}
 	for i := range seen {
 		seen[i].offset++
@@ -55,7 +55,7 @@ func (c *call) topicRecords() error {
 		return err
 	}
 	if q.offset >= 0 {
-		return errcode.New(errcode.InvalidRequest, "offset is the number %d, which every partition has; name it with its partition, such as 0:%d", q.offset, q.offset)
+		return errcode.New(errcode.InvalidRequest, "offset %d is ambiguous across partitions; include the partition, such as 0:%d", q.offset, q.offset)
 	}
 	offers := topicForms
 	if q.follow {

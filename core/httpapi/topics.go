@@ -73,7 +73,7 @@ func (c *call) deleteRecords() error {
 		}
 	}
 	if c.http.QueryArgs().Len() != 1 {
-		return errcode.New(errcode.InvalidRequest, "say once which records to delete: before=OFFSET, before=latest for all, or a time")
+		return errcode.New(errcode.InvalidRequest, "specify exactly once which records to delete: before=OFFSET, before=latest for all, or a time")
 	}
 	before, err := c.offsetIn(topic, partition, &q)
 	if err != nil {

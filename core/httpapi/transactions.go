@@ -95,7 +95,7 @@ func (c *call) getTransaction(x Transactions) error {
 func parseTransaction(text string) (record.Transaction, error) {
 	t, err := record.ParseTransaction(text)
 	if err != nil {
-		return t, errcode.New(errcode.InvalidRequest, "%w; send what the last init, commit or abort has answered", err)
+		return t, errcode.New(errcode.InvalidRequest, "%w; send the value that the last init, commit or abort returned", err)
 	}
 	return t, nil
 }
@@ -105,7 +105,7 @@ func parseTransaction(text string) (record.Transaction, error) {
 func (c *call) produceIn(produce func(Transactions, record.Transaction) (*broker.ProduceResult, error)) (*broker.ProduceResult, error) {
 	if c.http.Request.Header.Peek(headerIdempotencyKey) != nil {
 		return nil, errcode.New(errcode.InvalidRequest,
-			"%s does not go with a transaction; when a request fails, abort the transaction and repeat all of it", headerIdempotencyKey)
+			"%s cannot be used in a transaction; when a request fails, abort the transaction and retry all of it", headerIdempotencyKey)
 	}
 	t, err := parseTransaction(string(c.http.QueryArgs().Peek(parameterTransaction)))
 	if err != nil {

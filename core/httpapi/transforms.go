@@ -158,7 +158,7 @@ func (c *call) alterDerivation() error {
 		return err
 	}
 	if change == (api.DerivationChange{}) {
-		return errcode.New(errcode.InvalidRequest, `change derivation %q: say what to change: {"paused":true}`, name)
+		return errcode.New(errcode.InvalidRequest, `change derivation %q: specify a change: {"paused":true}`, name)
 	}
 	expected, err := c.expected()
 	if err != nil {

@@ -68,7 +68,7 @@ func (c AgreeVersion) apply(next *Image, _ time.Time) (Result, error) {
 	}
 	for _, b := range next.Brokers() {
 		if b.Knows < c.Version {
-			return Result{}, errcode.New(errcode.UnsupportedVersion, "version %d of the cluster cannot be agreed on, as broker %s knows up to %d: upgrade it, then retry",
+			return Result{}, errcode.New(errcode.UnsupportedVersion, "cannot agree on cluster version %d because broker %s supports up to %d: upgrade it, then retry",
 				c.Version, b.ID, b.Knows)
 		}
 	}
@@ -83,7 +83,7 @@ func (c AgreeVersion) check() error {
 		return errcode.New(errcode.InvalidRequest, "there is no version %d of the cluster to agree on", c.Version)
 	}
 	if c.Version > KnownVersion {
-		return errcode.New(errcode.UnsupportedVersion, "the brokers have agreed on version %d of the cluster, this one knows up to %d", c.Version, KnownVersion)
+		return errcode.New(errcode.UnsupportedVersion, "the brokers have agreed on version %d of the cluster, this broker supports up to %d", c.Version, KnownVersion)
 	}
 	return nil
 }

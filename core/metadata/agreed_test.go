@@ -74,7 +74,7 @@ func TestNewerAgreementIsRefused(t *testing.T) {
 	image := build(t, CreateTopic{Name: "a"})
 	image.agreed = KnownVersion + 1
 	_, err := DecodeImage(encode(t, image))
-	if !errors.Is(err, ErrSnapshotVersion) || !strings.Contains(err.Error(), "start a broker that knows it") {
+	if !errors.Is(err, ErrSnapshotVersion) || !strings.Contains(err.Error(), "start a broker that supports it") {
 		t.Errorf("got %v", err)
 	}
 }

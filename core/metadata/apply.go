@@ -54,7 +54,7 @@ func Apply(image *Image, e Entry) (*Image, Result, error) {
 func canonicalTime(t time.Time) (time.Time, error) {
 	c := time.UnixMilli(t.UnixMilli()).UTC()
 	if year := c.Year(); year < 1 || year > 9999 {
-		return time.Time{}, errcode.New(errcode.InvalidRequest, "a metadata command of the year %d cannot be kept: set the broker's clock", year)
+		return time.Time{}, errcode.New(errcode.InvalidRequest, "a metadata command dated in the year %d cannot be stored: set the broker's clock", year)
 	}
 	return c, nil
 }
@@ -64,7 +64,7 @@ func expectVersion(what string, expected *uint64, current uint64) error {
 	if expected == nil || *expected == current {
 		return nil
 	}
-	return errcode.New(errcode.VersionConflict, "%s has version %d, not %d: read it again and decide anew", what, current, *expected).
+	return errcode.New(errcode.VersionConflict, "%s has version %d, not %d: read it again before retrying", what, current, *expected).
 		With("version", current)
 }
 
@@ -78,12 +78,12 @@ func (c AllocateProducerIDs) apply(next *Image, _ time.Time) (Result, error) {
 	ids := next.producerIDs
 	if c.From != 0 && ids.first == 0 {
 		if c.From < ids.next {
-			return Result{}, errcode.New(errcode.InvalidRequest, "producer ids cannot begin at %d: %d have been given out", c.From, ids.next)
+			return Result{}, errcode.New(errcode.InvalidRequest, "producer ids cannot begin at %d: %d have been issued", c.From, ids.next)
 		}
 		ids = producerIDs{old: ids.next, first: c.From, next: c.From}
 	}
 	if ids.next > maxProducerID-int64(c.Count) {
-		return Result{}, errcode.New(errcode.Unknown, "every producer id has been given out")
+		return Result{}, errcode.New(errcode.Unknown, "every producer id has been issued")
 	}
 	block := Result{Changed: true, FirstProducerID: ids.next, ProducerIDs: c.Count}
 	ids.next += int64(c.Count)
@@ -116,5 +116,5 @@ func (c SetClusterInfo) apply(next *Image, _ time.Time) (Result, error) {
 		next.clusterID = c.ClusterID
 		return Result{Changed: true}, nil
 	}
-	return Result{}, errcode.New(errcode.AlreadyExists, "the cluster's id is %q and stays so", next.clusterID)
+	return Result{}, errcode.New(errcode.AlreadyExists, "the cluster's id is %q and cannot be changed", next.clusterID)
 }

@@ -18,12 +18,12 @@ func (c RegisterBroker) apply(next *Image, at time.Time) (Result, error) {
 	old := next.brokers.Get(c.ID)
 	if c.Returns && (old == nil || old.Incarnation != c.Incarnation) { // its id may be another broker's meanwhile
 		return Result{}, errcode.New(errcode.BrokerIDNotRegistered,
-			"broker %s was removed from the cluster, which keeps nothing that its data directory has: start it with an empty one to take it in as a new broker", c.ID)
+			"broker %s was removed from the cluster and its data is obsolete: start it with an empty data directory to join as a new broker", c.ID)
 	}
 	if old != nil {
 		if old.Incarnation != c.Incarnation {
 			return Result{}, errcode.New(errcode.DuplicateBrokerRegistration,
-				"broker %s is registered with another data directory: give this one an id of its own, or remove the other from the cluster first", c.ID)
+				"broker %s is registered with another data directory: use a unique id, or remove the registered broker from the cluster first", c.ID)
 		}
 		b.Draining, b.JoinedAt = old.Draining, old.JoinedAt
 		if b == *old {
@@ -56,7 +56,7 @@ func (c RegisterBroker) check(agreed int) error {
 		}
 	}
 	if c.Knows < agreed {
-		return errcode.New(errcode.UnsupportedVersion, "broker %s knows up to version %d of the cluster, whose brokers have agreed on %d: upgrade it, then retry",
+		return errcode.New(errcode.UnsupportedVersion, "broker %s supports up to version %d of the cluster, whose brokers have agreed on %d: upgrade it, then retry",
 			c.ID, c.Knows, agreed)
 	}
 	return nil
@@ -87,7 +87,7 @@ func (c RemoveBroker) apply(next *Image, _ time.Time) (Result, error) {
 		return Result{}, err
 	}
 	if n := next.replicasAt(c.ID); n > 0 {
-		return Result{}, errcode.New(errcode.BrokerInUse, "broker %s has, or is to get, replicas of %d partitions: drain it and wait until it has none", c.ID, n).
+		return Result{}, errcode.New(errcode.BrokerInUse, "broker %s has current or planned replicas of %d partitions: drain it and wait until it has none", c.ID, n).
 			With("partitions", n)
 	}
 	if err := next.checkLeaving(b); err != nil {
@@ -112,11 +112,11 @@ func (i *Image) checkLeaving(b *Broker) error {
 	}
 	left := i.available() - 1
 	if left == 0 {
-		return errcode.New(errcode.BrokerInUse, "broker %s is the last that takes replicas: add another one first", b.ID)
+		return errcode.New(errcode.BrokerInUse, "broker %s is the last broker that accepts replicas: add another broker first", b.ID)
 	}
 	for _, t := range i.Topics() {
 		if int(t.Replication) > left {
-			return errcode.New(errcode.BrokerInUse, "broker %s is needed: topic %s has a replication factor of %d, and %d other brokers take replicas: add one, or lower the factor",
+			return errcode.New(errcode.BrokerInUse, "broker %s is needed: topic %s has a replication factor of %d, and %d other brokers accept replicas: add one, or lower the factor",
 				b.ID, t.Name, t.Replication, left)
 		}
 	}
@@ -168,7 +168,7 @@ func (c CompleteMove) apply(next *Image, _ time.Time) (Result, error) {
 		return Result{}, err
 	}
 	if a.Target == nil || a.Moved != c.Moved || !slices.Equal(a.Target, c.Target) {
-		return Result{}, errcode.New(errcode.VersionConflict, "topic %s: the replicas of partition %d are to be elsewhere meanwhile", t.Name, c.Partition)
+		return Result{}, errcode.New(errcode.VersionConflict, "topic %s: the target replicas of partition %d have changed", t.Name, c.Partition)
 	}
 	return next.reassign(t, c.Partition, Assignment{Replicas: a.Target, Moved: a.Moved + 1}), nil
 }

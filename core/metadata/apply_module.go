@@ -57,7 +57,7 @@ func (c DeleteModule) apply(next *Image, _ time.Time) (Result, error) {
 		if c.Version != 0 {
 			what = ModuleRef(c.Name, c.Version)
 		}
-		return Result{}, errcode.New(errcode.ModuleInUse, "module %s is used by %s: let those name another version first", what, listed(users)).
+		return Result{}, errcode.New(errcode.ModuleInUse, "module %s is used by %s: switch them to another version first", what, listed(users)).
 			With("used_by", users)
 	}
 	var left []*Module

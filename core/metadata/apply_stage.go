@@ -18,10 +18,10 @@ import (
 // an *errcode.Error whose field "stage" is the stage's index.
 func (i *Image) ResolveStages(place abi.Place, topic string, stages []Stage) ([]Stage, error) {
 	if len(stages) == 0 {
-		return nil, errcode.New(errcode.InvalidPipeline, "there are no stages: name at least one module")
+		return nil, errcode.New(errcode.InvalidPipeline, "there are no stages: specify at least one module")
 	}
 	if len(stages) > abi.MaxStages {
-		return nil, errcode.New(errcode.InvalidPipeline, "there are %d stages, the most is %d", len(stages), abi.MaxStages)
+		return nil, errcode.New(errcode.InvalidPipeline, "there are %d stages, the limit is %d", len(stages), abi.MaxStages)
 	}
 	out := make([]Stage, len(stages))
 	for n, s := range stages {
@@ -68,7 +68,7 @@ func (i *Image) resolveStage(place abi.Place, topic string, s Stage) (Stage, err
 		return Stage{}, err
 	}
 	if version != 0 && s.Version != 0 && version != s.Version {
-		return Stage{}, errcode.New(errcode.InvalidPipeline, "it names module %s and version %d: which one?", s.Module, s.Version)
+		return Stage{}, errcode.New(errcode.InvalidPipeline, "it specifies both module %s and version %d: specify only one version", s.Module, s.Version)
 	}
 	m, err := i.mustModule(name, max(version, s.Version))
 	if err != nil {
@@ -105,7 +105,7 @@ func (i *Image) resolvePolicy(place abi.Place, topic string, s Stage) (abi.OnErr
 	case policy != abi.OnErrorDeadLetter:
 		return policy, nil
 	case s.DeadLetterTopic == topic:
-		return "", errcode.New(errcode.InvalidPipeline, "the dead-letter topic cannot be %s itself: failed records would meet the same stage again", topic)
+		return "", errcode.New(errcode.InvalidPipeline, "the dead-letter topic cannot be %s itself: failed records would pass through the same stage again", topic)
 	}
 	_, err = i.mustTopic(s.DeadLetterTopic)
 	return policy, err
@@ -118,7 +118,7 @@ func canonicalConfig(config json.RawMessage) (json.RawMessage, error) {
 		return nil, nil
 	}
 	if len(config) > abi.MaxWrittenConfigBytes {
-		return nil, errcode.New(errcode.InvalidPipeline, "its config takes %d bytes, the most is %d", len(config), abi.MaxWrittenConfigBytes)
+		return nil, errcode.New(errcode.InvalidPipeline, "its config is %d bytes, the limit is %d", len(config), abi.MaxWrittenConfigBytes)
 	}
 	var buf bytes.Buffer
 	if err := json.Compact(&buf, config); err != nil {

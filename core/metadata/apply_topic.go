@@ -53,7 +53,7 @@ func (c AlterTopic) apply(next *Image, _ time.Time) (Result, error) {
 			return Result{}, err
 		}
 		if c.Partitions < old.Partitions {
-			return Result{}, errcode.New(errcode.InvalidPartitions, "topic %s has %d partitions and cannot go down to %d: make a new topic",
+			return Result{}, errcode.New(errcode.InvalidPartitions, "topic %s has %d partitions and cannot shrink to %d: create a new topic",
 				c.Name, old.Partitions, c.Partitions).With("partitions", old.Partitions)
 		}
 		t.Partitions = c.Partitions
@@ -119,7 +119,7 @@ func (i *Image) mustTopic(name string) (*Topic, error) {
 		return t, nil
 	}
 	if v := i.views.Get(name); v != nil {
-		return nil, errcode.New(errcode.ViewReadOnly, "%s is a view of topic %s: name the topic", name, v.Topic)
+		return nil, errcode.New(errcode.ViewReadOnly, "%s is a view of topic %s: specify the topic", name, v.Topic)
 	}
 	return nil, errcode.New(errcode.UnknownTopicOrPartition, "there is no topic %q: create it first", clip(name))
 }
@@ -131,10 +131,10 @@ func (i *Image) checkNewName(what, name string) error {
 		return err
 	}
 	if i.topics.Get(name) != nil {
-		return errcode.New(errcode.TopicAlreadyExists, "there is a topic %s already", name)
+		return errcode.New(errcode.TopicAlreadyExists, "topic %s already exists", name)
 	}
 	if i.views.Get(name) != nil {
-		return errcode.New(errcode.TopicAlreadyExists, "there is a view %s already; topics and views share their names", name)
+		return errcode.New(errcode.TopicAlreadyExists, "view %s already exists; topics and views share a namespace", name)
 	}
 	if taken, ok := i.names.Lookup(collisionKey(name)); ok {
 		return errcode.New(errcode.InvalidTopic, "%s name %s collides with %s: '.' and '_' count as the same character", what, name, taken)

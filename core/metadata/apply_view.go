@@ -111,7 +111,7 @@ func (c PutDerivation) retire(old *Derivation) ([]Revision, error) {
 	}
 	if len(old.Retired) >= MaxRetiredDerivations {
 		return nil, errcode.New(errcode.DerivationBusy,
-			"derivation %s is in the middle of %d versions already, and takes another when it has finished some: its progress says what keeps it",
+			"derivation %s already has %d unfinished versions; check its progress for the cause, and retry when some have finished",
 			c.Name, len(old.Retired))
 	}
 	return append(slices.Clone(old.Retired), Revision{Version: old.Version, Stages: old.Stages}), nil
@@ -159,7 +159,7 @@ func (c PutDerivation) startFrom(old *Derivation) (string, error) {
 	}
 	if old != nil && (old.Topic != c.Topic || old.Output != c.Output || old.StartFrom != start) {
 		return "", remedy.AlterDerivation.New(errcode.AlreadyExists,
-			"derivation %s goes from %s (%s) to %s and its progress is counted there",
+			"derivation %s runs from %s (%s) to %s and its progress is tracked there",
 			c.Name, old.Topic, old.StartFrom, old.Output)
 	}
 	return start, nil
@@ -177,7 +177,7 @@ func (i *Image) checkLoop(d *Derivation) error {
 			}
 			for _, to := range destinations(other) {
 				if to == d.Topic {
-					return errcode.New(errcode.InvalidPipeline, "derivation %s would feed itself: its records come back to %s by way of derivation %s",
+					return errcode.New(errcode.InvalidPipeline, "derivation %s would feed itself: its records return to %s through derivation %s",
 						d.Name, d.Topic, other.Name)
 				}
 				if !slices.Contains(reached, to) {

@@ -91,7 +91,7 @@ func (i *Image) checkReplicas(topic string, brokers, have []string, replication 
 		case b == nil:
 			return errcode.New(errcode.InvalidReplicaAssignment, "topic %s: there is no broker %q for a replica", topic, clip(id))
 		case b.Draining && !slices.Contains(have, id):
-			return errcode.New(errcode.InvalidReplicaAssignment, "topic %s: broker %s is drained and gets no new replica", topic, id)
+			return errcode.New(errcode.InvalidReplicaAssignment, "topic %s: broker %s is drained and accepts no new replicas", topic, id)
 		case slices.Contains(brokers[:n], id):
 			return errcode.New(errcode.InvalidReplicaAssignment, "topic %s: broker %s is named for two replicas of one partition", topic, id)
 		}
@@ -104,7 +104,7 @@ func (i *Image) checkReplication(topic string, replication int16) error {
 	available := max(1, i.available())
 	if replication < 1 || int(replication) > available {
 		return errcode.New(errcode.InvalidReplicationFactor,
-			"topic %s: the replication factor cannot be %d, as the number of brokers that take replicas is %d", topic, replication, available).
+			"topic %s: the replication factor cannot be %d because the number of brokers that accept replicas is %d", topic, replication, available).
 			With("brokers", available)
 	}
 	return nil
@@ -143,7 +143,7 @@ func (i *Image) adoptAssignments(t *Topic) error {
 		a := &t.Assignments[n]
 		for _, id := range slices.Concat(a.Replicas, a.Target) {
 			if i.brokers.Get(id) == nil {
-				return fmt.Errorf("partition %d of topic %s has a replica at broker %q, which is not there", n, t.Name, id)
+				return fmt.Errorf("partition %d of topic %s has a replica at broker %q, which does not exist", n, t.Name, id)
 			}
 		}
 		if len(a.Replicas) == 0 || a.Moved < 0 {

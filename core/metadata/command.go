@@ -336,7 +336,7 @@ func EncodeEntry(e Entry) ([]byte, error) {
 		return nil, errcode.New(errcode.InvalidRequest, "encode metadata command %s: %w", kind, err)
 	}
 	if len(out) > MaxCommandBytes {
-		return nil, errcode.New(errcode.RecordListTooLarge, "metadata command %s takes %d bytes, the most is %d: make its configuration smaller",
+		return nil, errcode.New(errcode.RecordListTooLarge, "metadata command %s takes %d bytes, the limit is %d: make its configuration smaller",
 			kind, len(out), MaxCommandBytes)
 	}
 	return out, nil
@@ -346,7 +346,7 @@ func EncodeEntry(e Entry) ([]byte, error) {
 // UNSUPPORTED_VERSION; bytes that are no command are INVALID_REQUEST.
 func DecodeEntry(data []byte) (Entry, error) {
 	if len(data) > MaxCommandBytes {
-		return Entry{}, errcode.New(errcode.RecordListTooLarge, "metadata command takes %d bytes, the most is %d", len(data), MaxCommandBytes)
+		return Entry{}, errcode.New(errcode.RecordListTooLarge, "metadata command takes %d bytes, the limit is %d", len(data), MaxCommandBytes)
 	}
 	var env envelope
 	if err := strict(data, &env); err != nil {
@@ -364,7 +364,7 @@ func DecodeEntry(data []byte) (Entry, error) {
 		return Entry{}, errcode.New(errcode.InvalidRequest, "decode metadata command %s: %w", env.Type, err)
 	}
 	if _, version := command.kind(); version != env.Version {
-		return Entry{}, errcode.New(errcode.UnsupportedVersion, "metadata command %s says that it is of version %d, and is of version %d", env.Type, env.Version, version)
+		return Entry{}, errcode.New(errcode.UnsupportedVersion, "metadata command %s declares version %d, but has version %d", env.Type, env.Version, version)
 	}
 	if agree, ok := command.(AgreeVersion); ok {
 		if err := agree.check(); err != nil {
@@ -383,7 +383,7 @@ func strict(data []byte, to any) error {
 		return err
 	}
 	if _, err := dec.Token(); err != io.EOF {
-		return fmt.Errorf("something follows at byte %d", dec.InputOffset())
+		return fmt.Errorf("unexpected data at byte %d", dec.InputOffset())
 	}
 	return nil
 }

@@ -276,7 +276,7 @@ func (c TopicConfig) faults() []ConfigFault {
 		key string
 		ms  int64
 	}{{keyTimestampAfter, c.TimestampAfterMs}, {keyTimestampBefore, c.TimestampBeforeMs}} {
-		check(bound.ms >= 0, bound.key, "must be from 0 to %d milliseconds; the greatest sets no bound", int64(math.MaxInt64))
+		check(bound.ms >= 0, bound.key, "must be from 0 to %d milliseconds; the maximum means no limit", int64(math.MaxInt64))
 	}
 	check(c.TimestampType == "CreateTime", keyTimestampType, "must be CreateTime: the producer's timestamps are kept")
 	check(c.RetentionBytes == Unlimited || c.RetentionBytes >= 1, keyRetentionBytes, "must be -1 (no limit) or at least 1 byte")
@@ -295,7 +295,7 @@ func configError(faults []ConfigFault) error {
 	for i, f := range faults {
 		texts[i] = fmt.Sprintf("%s = %q: %s", f.Key, f.Value, f.Reason)
 	}
-	return errcode.New(errcode.InvalidConfig, "topic configuration is not acceptable: %s", strings.Join(texts, "; ")).
+	return errcode.New(errcode.InvalidConfig, "invalid topic configuration: %s", strings.Join(texts, "; ")).
 		With("faults", faults)
 }
 
@@ -311,13 +311,13 @@ func unknownKey(name string) string {
 		}
 	}
 	if best != "" {
-		return "there is no such key; did you mean " + best + "?"
+		return "unknown key; did you mean " + best + "?"
 	}
 	names := make([]string, len(configKeys))
 	for i, k := range configKeys {
 		names[i] = k.name
 	}
-	return "there is no such key; the keys are " + strings.Join(names, ", ")
+	return "unknown key; the keys are " + strings.Join(names, ", ")
 }
 
 // editDistance counts the insertions, deletions and replacements of bytes that turn a into b.

@@ -12,7 +12,7 @@ import (
 // rules for topics hold for every name.
 func CheckName(code errcode.Code, what, name string) error {
 	if fault := abi.NameFault(name); fault != "" {
-		return errcode.New(code, "%s name %q is not legal: %s", what, clip(name), fault)
+		return errcode.New(code, "%s name %q is invalid: %s", what, clip(name), fault)
 	}
 	return nil
 }
@@ -36,7 +36,7 @@ func ParseModuleRef(ref string) (name string, version int, err error) {
 	if found {
 		v, convErr := strconv.ParseInt(number, 10, 32)
 		if convErr != nil || v < 1 {
-			return "", 0, errcode.New(errcode.UnknownModule, "module reference %q: the version after '@' must be a number from 1", clip(ref))
+			return "", 0, errcode.New(errcode.UnknownModule, "module reference %q: the version after '@' must be a positive integer", clip(ref))
 		}
 		version = int(v)
 	}

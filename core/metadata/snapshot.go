@@ -133,7 +133,7 @@ func (i *Image) Encode() ([]byte, error) {
 // DecodeImage reads what Encode wrote. The error wraps ErrSnapshotCorrupt or ErrSnapshotVersion.
 func DecodeImage(data []byte) (*Image, error) {
 	if len(data) < snapshotHeader || string(data[:8]) != snapshotMagic {
-		return nil, fmt.Errorf("decode metadata image of %d bytes: %w: it does not begin as one", len(data), ErrSnapshotCorrupt)
+		return nil, fmt.Errorf("decode metadata image of %d bytes: %w: invalid header", len(data), ErrSnapshotCorrupt)
 	}
 	version := binary.LittleEndian.Uint32(data[8:])
 	if version < snapshotVersion || version > snapshotNewest {
@@ -155,8 +155,8 @@ func DecodeImage(data []byte) (*Image, error) {
 		return nil, fmt.Errorf("decode metadata image: %w: its header says version %d, its members are of %d", ErrSnapshotCorrupt, version, v)
 	}
 	if b.AgreedVersion > KnownVersion {
-		return nil, fmt.Errorf("decode metadata image: %w: the brokers have agreed on version %d of the cluster, this one knows up to %d: "+
-			"start a broker that knows it, or restore a backup from before", ErrSnapshotVersion, b.AgreedVersion, KnownVersion)
+		return nil, fmt.Errorf("decode metadata image: %w: the brokers have agreed on version %d of the cluster, "+
+			"this broker supports up to %d: start a broker that supports it, or restore an earlier backup", ErrSnapshotVersion, b.AgreedVersion, KnownVersion)
 	}
 	image, err := b.image()
 	if err != nil {
@@ -182,7 +182,7 @@ func (b *body) fillBrokers(i *Image) error {
 	brokers := map[string]*Broker{}
 	for n, broker := range b.Brokers {
 		if broker == nil || broker.ID == "" || brokers[broker.ID] != nil {
-			return fmt.Errorf("broker %d of the list has no id, or is there twice", n)
+			return fmt.Errorf("broker %d of the list has no id, or appears twice", n)
 		}
 		brokers[broker.ID] = broker
 	}
@@ -198,7 +198,7 @@ func (b *body) fillTopics(i *Image) error {
 	topics, byID, views, names := map[string]*Topic{}, map[TopicID]*Topic{}, map[string]*View{}, map[string]string{}
 	for n, t := range b.Topics {
 		if t == nil || topics[t.Name] != nil || byID[t.ID] != nil || t.ID >= i.nextTopic {
-			return fmt.Errorf("topic %d of the list is there twice or out of bounds", n)
+			return fmt.Errorf("topic %d of the list appears twice or out of bounds", n)
 		}
 		if t.Config == nil {
 			t.Config = map[string]string{}
@@ -211,7 +211,7 @@ func (b *body) fillTopics(i *Image) error {
 	}
 	for n, v := range b.Views {
 		if v == nil || views[v.Name] != nil {
-			return fmt.Errorf("view %d of the list is there twice", n)
+			return fmt.Errorf("view %d of the list appears twice", n)
 		}
 		views[v.Name], names[collisionKey(v.Name)] = v, v.Name
 	}
@@ -242,13 +242,13 @@ func (b *body) fillPipelines(i *Image) error {
 	pipelines := map[string]*Pipeline{}
 	for n, p := range b.Pipelines {
 		if p == nil || pipelines[p.Topic] != nil {
-			return fmt.Errorf("pipeline %d of the list is there twice", n)
+			return fmt.Errorf("pipeline %d of the list appears twice", n)
 		}
 		pipelines[p.Topic] = p
 	}
 	for topic, list := range b.RetiredPipelines {
 		if i.topics.Get(topic) == nil || len(list) == 0 {
-			return fmt.Errorf("versions of the pipeline of topic %q, which is not there", topic)
+			return fmt.Errorf("versions of the pipeline of topic %q, which does not exist", topic)
 		}
 	}
 	i.pipelines, i.retired = immutable.Of(pipelines), immutable.Of(b.RetiredPipelines)
@@ -259,7 +259,7 @@ func (b *body) fillDerivations(i *Image) error {
 	derivations, byID := map[string]*Derivation{}, map[uint64]*Derivation{}
 	for n, d := range b.Derivations {
 		if d == nil || derivations[d.Name] != nil {
-			return fmt.Errorf("derivation %d of the list is there twice", n)
+			return fmt.Errorf("derivation %d of the list appears twice", n)
 		}
 		if d.SourcePartitions < 0 {
 			return fmt.Errorf("derivation %d of the list had a source of %d partitions", n, d.SourcePartitions)

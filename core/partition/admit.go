@@ -87,7 +87,7 @@ func (p *Partition) admitLocked(l replica.Leadership, a *pendingAppend) (Peeked,
 	pending := p.pendingOfLocked(l, a.seq.id, known)
 	if a.seq.id >= FirstKeyID && isOtherRequest(known, pending, a.seq.epoch) {
 		return Peeked{}, errcode.New(errcode.IdempotencyKeyReused,
-			"%s: the key came with other records, perhaps at the same time; send new records with a new key", p.ops.append)
+			"%s: the key was already used with other records, possibly concurrently; send new records with a new key", p.ops.append)
 	}
 	peeked := Peeked{Plan: known.planned()}
 	verdict, offset := known.check(a.seq)
@@ -150,15 +150,15 @@ func (p *Partition) sequenceError(v sequenceVerdict, s sequenced, expected int32
 	switch v {
 	case refuseStale:
 		e = errcode.New(errcode.InvalidProducerEpoch,
-			"%s: producer %d has epoch %d no longer; stop this producer, a newer one has taken its place", p.ops.append, s.id, s.epoch)
+			"%s: producer %d no longer has epoch %d; stop this producer because a newer one has replaced it", p.ops.append, s.id, s.epoch)
 	case refuseGap:
 		e = errcode.New(errcode.OutOfOrderSequence,
-			"%s: producer %d sent sequence %d where %d comes next: send the missing batches first, or begin with 0 under a new producer id",
+			"%s: producer %d sent sequence %d, expected %d: send the missing batches first, or start at 0 with a new producer id",
 			p.ops.append, s.id, s.first, expected)
 	case refuseOverlap:
 		e = errcode.New(errcode.OverlappingSequence,
-			"%s: producer %d sent sequences %d to %d, a part of which is written or pending and a part is not; nothing of it was written now: "+
-				"repeat batches as they were first sent, and go on with %d", p.ops.append, s.id, s.first, s.last, expected)
+			"%s: producer %d sent sequences %d to %d, of which only some are written or pending; the batch was not "+
+				"written: retry batches unchanged, and continue with %d", p.ops.append, s.id, s.first, s.last, expected)
 	default:
 		return nil
 	}
@@ -173,7 +173,7 @@ func (p *Partition) confirmGap(refusal error) error {
 		return refusal
 	}
 	if err := p.replica.Sync(p.ops.append); err != nil {
-		return errcode.New(errcode.NotLeaderOrFollower, "%s: this broker may lead the partition no longer; nothing was written, retry: %w", p.ops.append, err)
+		return errcode.New(errcode.NotLeaderOrFollower, "%s: this broker may no longer lead the partition; nothing was written, retry: %w", p.ops.append, err)
 	}
 	return refusal
 }

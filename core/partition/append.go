@@ -182,7 +182,7 @@ func (p *Partition) submit(pending *pendingAppend, a Append) (*proposal, Appende
 	defer p.mu.Unlock()
 	leadership, err := p.lead(p.ops.append)
 	if err == nil && a.Leadership != 0 && a.Leadership != leadership {
-		err = errcode.New(errcode.NotLeaderOrFollower, "%s: another leadership has begun since this was decided; retry", p.ops.append)
+		err = errcode.New(errcode.NotLeaderOrFollower, "%s: leadership changed after the write was prepared; retry", p.ops.append)
 	}
 	if err != nil {
 		return nil, Appended{}, err

@@ -29,8 +29,8 @@ func IsDamage(err error) bool {
 // DamageError is the answer to reads of a partition that could not be opened because of cause, which is
 // damage. Who opened it opens it again when its files have changed.
 func DamageError(name string, cause error) *errcode.Error {
-	return errcode.New(errcode.CorruptMessage, "partition %s is damaged and not served: %w; "+
-		"verify its log and restore its files from a backup; it is opened again when they have changed", name, cause).
+	return errcode.New(errcode.CorruptMessage, "partition %s is damaged and unavailable: %w; verify its log and "+
+		"restore its files from a backup; it is reopened when the files change", name, cause).
 		InStorage()
 }
 

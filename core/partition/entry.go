@@ -81,7 +81,7 @@ func decodeEntryMeta(b []byte) (entryMeta, error) {
 		return m, nil
 	}
 	if b[0] != extVersion {
-		return m, fmt.Errorf("%w: version %d, this broker knows %d", ErrEntry, b[0], extVersion)
+		return m, fmt.Errorf("%w: version %d, this broker supports %d", ErrEntry, b[0], extVersion)
 	}
 	for b = b[1:]; len(b) > 0; {
 		if len(b) < 3 {

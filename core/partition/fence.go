@@ -93,6 +93,6 @@ func (p *Partition) fencedLocked(f Fence) error {
 		return nil
 	}
 	return errcode.New(errcode.FencedLeaderEpoch,
-		"%s: it comes from a broker that led %s in epoch %d, and another one has led that since, in epoch %d; retry there",
+		"%s: the sender led %s in epoch %d, but another broker became leader in epoch %d; retry there",
 		p.ops.append, strings.TrimPrefix(f.Origin, fencePrefix), f.Epoch, newest)
 }

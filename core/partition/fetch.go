@@ -105,7 +105,7 @@ func (p *Partition) readLog(f *Fetched, end int64, maxBytes int) (transactional 
 
 func (p *Partition) outOfRange(offset int64, b Bounds) error {
 	return errcode.New(errcode.OffsetOutOfRange,
-		"fetch %s: offset %d is not in the log, which begins at %d and ends before %d; use one of these or earliest/latest",
+		"fetch %s: offset %d is not in the log, which begins at %d and ends before %d; use an offset in this range or earliest/latest",
 		p.name, offset, b.LogStart, b.HighWatermark).
 		With("log_start_offset", b.LogStart).With("high_watermark", b.HighWatermark)
 }
@@ -116,8 +116,8 @@ func (p *Partition) readError(offset int64, err error) error {
 	if errors.As(err, &damage) {
 		p.damage.Store(damage)
 		return errcode.New(errcode.CorruptMessage,
-			"fetch %s at offset %d: the log on disk is damaged (%w); retry if the partition has other replicas, which take over; "+
-				"else verify the partition's log and restore the file from a backup",
+			"fetch %s at offset %d: the log on disk is damaged (%w); retry if the partition has other replicas, "+
+				"which take over; otherwise verify the partition's log and restore the file from a backup",
 			p.name, offset, err).InStorage()
 	}
 	return errcode.New(errcode.StorageFailed, "fetch %s at offset %d: %w", p.name, offset, err)

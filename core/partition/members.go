@@ -34,7 +34,7 @@ func (p *Partition) Followers() []Follower {
 	for _, f := range p.replica.Followers() {
 		behind, err := p.log.BytesAfter(f.Last)
 		if err != nil {
-			p.logger.Debug("how much a replica lacks is not known", "broker", string(f.ID), "error", err)
+			p.logger.Debug("cannot determine replica lag", "broker", string(f.ID), "error", err)
 		}
 		all = append(all, Follower{f, behind})
 	}

@@ -57,13 +57,13 @@ func SequencePosition(origin string, last record.Batch) Position {
 func (p Position) check() error {
 	switch {
 	case p.Origin == "" || len(p.Origin) > MaxOriginBytes:
-		return fmt.Errorf("its origin has %d bytes, 1 to %d are possible", len(p.Origin), MaxOriginBytes)
+		return fmt.Errorf("its origin has %d bytes, 1 to %d are allowed", len(p.Origin), MaxOriginBytes)
 	case len(p.Plan) > MaxPlanBytes:
 		return fmt.Errorf("its plan has %d bytes, over the limit of %d", len(p.Plan), MaxPlanBytes)
 	case p.Kind != PositionOffset && p.Kind != PositionSequence:
 		return fmt.Errorf("its kind %d is not known", p.Kind)
 	case p.Next < 0 || p.Kind == PositionSequence && p.Next == 0:
-		return fmt.Errorf("nothing comes before %d", p.Next)
+		return fmt.Errorf("invalid position %d", p.Next)
 	}
 	return nil
 }

@@ -176,7 +176,7 @@ func decodeState(b []byte) (*state, error) {
 		return nil, fmt.Errorf("%w: magic %#x", ErrState, magic)
 	}
 	if r.version = r.u16(); r.version < 1 || r.version > stateVersion {
-		return nil, fmt.Errorf("%w: version %d, this broker knows 1 to %d", ErrState, r.version, stateVersion)
+		return nil, fmt.Errorf("%w: version %d, this broker supports 1 to %d", ErrState, r.version, stateVersion)
 	}
 	s := newState()
 	s.next, s.logStart, s.entryClock = r.i64(), r.i64(), r.clock()

@@ -43,7 +43,7 @@ func (p *Partition) appendTransactional(ctx context.Context, a Append) (Appended
 		return done, err
 	}
 	if err := p.Sync(ctx); err != nil { // whose code may say that nothing was written
-		return Appended{}, errcode.New(errcode.RequestTimedOut, "%s: it is written, and not known to be durable: %w", p.ops.append, err)
+		return Appended{}, errcode.New(errcode.RequestTimedOut, "%s: written, but durability is not confirmed: %w", p.ops.append, err)
 	}
 	return done, nil
 }
@@ -77,7 +77,7 @@ func (p *Partition) admitTransactionalLocked(l replica.Leadership, a *Append) (*
 		return nil, Appended{BaseOffset: -1, Duplicate: over}, nil
 	case over:
 		err = errcode.New(errcode.InvalidProducerEpoch,
-			"%s: transaction %v is over: it was ended, timed out, or another producer has taken over; abort it to learn which", p.ops.append, t)
+			"%s: transaction %v is over: it was ended, timed out, or another producer has taken over; abort it to find the cause", p.ops.append, t)
 	case isOpen && open.epoch < t.Epoch:
 		err = errcode.New(errcode.ConcurrentTransactions, "%s: a transaction before %v is still open here; retry when that has ended", p.ops.append, t)
 	case isOpen:

@@ -83,7 +83,7 @@ func (c *coder) bool(v *bool) {
 	switch {
 	case !c.reading: // others may write the same message at this moment
 	case b > 1:
-		c.fail(fmt.Errorf("%d is neither true nor false", b))
+		c.fail(fmt.Errorf("%d is not a valid boolean", b))
 	default:
 		*v = b == 1
 	}

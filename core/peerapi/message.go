@@ -113,7 +113,7 @@ func DecodeAnswer(payload []byte, m Message) (batches []byte, err error) {
 func begin(c *coder) {
 	v := byte(version)
 	if c.byte(&v); c.err == nil && v != version {
-		c.fail(fmt.Errorf("it has version %d, this broker knows %d", v, version))
+		c.fail(fmt.Errorf("it has version %d, this broker supports %d", v, version))
 	}
 }
 

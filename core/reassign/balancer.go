@@ -62,7 +62,7 @@ func (b *Balancer) balance(ctx context.Context, image *metadata.Image, unreachab
 		}
 	}
 	if len(moves) > 0 {
-		b.Logger.Info("replicas begin to move", "partitions", len(moves))
+		b.Logger.Info("replica reassignment started", "partitions", len(moves))
 	}
 	b.seen, b.unreachable = image.Version(), unreachable
 }

@@ -195,7 +195,7 @@ func (m *Mover) move(ctx context.Context, p Partition) bool {
 	case errcode.Is(err, errcode.NotLeaderOrFollower):
 		return true // another broker leads the partition now, and goes on
 	case err != nil && ctx.Err() == nil:
-		logger.Warn("the replicas of a partition are not yet where they are to be; retrying", "error", err)
+		logger.Warn("replica reassignment is incomplete; retrying", "error", err)
 	}
 	if err != nil || p.Assignment.Target == nil {
 		return err == nil
@@ -205,9 +205,9 @@ func (m *Mover) move(ctx context.Context, p Partition) bool {
 	})
 	switch {
 	case err == nil:
-		logger.Info("the replicas of a partition have moved", "from", p.Assignment.Replicas)
+		logger.Info("replica reassignment completed", "from", p.Assignment.Replicas)
 	case ctx.Err() == nil:
-		logger.Warn("the replicas of a partition have moved, which is not recorded yet; retrying", "error", err)
+		logger.Warn("cannot record a completed replica reassignment; retrying", "error", err)
 	}
 	return err == nil
 }
@@ -229,7 +229,7 @@ func (m *Mover) handOver(ctx context.Context, p Partition) bool {
 	to := p.Assignment.Wanted()[0]
 	err := p.Replica.TransferLeadership(ctx, raft.ServerID(to))
 	if err != nil && ctx.Err() == nil {
-		m.Logger.Warn("a partition stays with this broker, although another is to lead it; retrying", "partition", p.Name, "preferred", to, "error", err)
+		m.Logger.Warn("cannot transfer partition leadership; retrying", "partition", p.Name, "preferred", to, "error", err)
 	}
 	return err == nil
 }

@@ -143,7 +143,7 @@ func (w *Builder) AppendFrom(d *Decoded, from, to int) {
 	}
 	w.start()
 	if !w.like || d.batch.BaseTimestamp() != w.baseTimestamp {
-		w.misuse("record of another batch than Replace was given")
+		w.misuse("the record is not from the batch passed to Replace")
 		return
 	}
 	if from >= to {

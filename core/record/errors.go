@@ -9,7 +9,7 @@ import (
 // base offset and, where it applies, the record's index.
 var (
 	// ErrTooShort means that the buffer ends before the batch does.
-	ErrTooShort = errors.New("record batch is cut short")
+	ErrTooShort = errors.New("record batch is truncated")
 	// ErrLength means that the length field is impossible, or does not match the bytes given.
 	ErrLength = errors.New("record batch has a wrong length field")
 	// ErrMagic means that the batch is of another format version.

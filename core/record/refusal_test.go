@@ -38,9 +38,9 @@ func TestRefusalsSayWhatIsWrong(t *testing.T) {
 		return err
 	}
 	for want, refused := range map[string]func() error{
-		"record batch is cut short: 7 bytes left, need 61":                                              split(7),
-		"batch at offset 0: record batch is cut short: 8 bytes left, need 61":                           split(8),
-		"batch at offset 0: record batch has a wrong length field: 0, the least is 49":                  func() error { _, _, err := Split(make([]byte, 12)); return err },
+		"record batch is truncated: 7 bytes left, need 61":                                              split(7),
+		"batch at offset 0: record batch is truncated: 8 bytes left, need 61":                           split(8),
+		"batch at offset 0: record batch has a wrong length field: 0, the minimum is 49":                func() error { _, _, err := Split(make([]byte, 12)); return err },
 		"batch at offset 0: record batch has a wrong length field: 62, but 61 bytes follow":             func() error { return good[:len(good)-1].Validate(Limits{}) },
 		"batch at offset 7: record 1: malformed record: length 7 with 7 bytes left":                     second(14, 0, 0, 2, 1, 1, 0),
 		"batch at offset 7: record 1: malformed record: fields reach beyond its 7 bytes":                second(12, 0, 0, 2, 9, 1, 0),

@@ -21,7 +21,7 @@ const (
 	maxSnappyRatio = 22
 )
 
-var errSnappyClaim = errors.New("snappy: a block claims a length that it cannot have")
+var errSnappyClaim = errors.New("snappy: invalid block length")
 
 func compressSnappy(dst, src []byte) ([]byte, error) {
 	most := snappy.MaxEncodedLen(len(src)) // not -1: maxSection is below 4 GiB
@@ -35,12 +35,12 @@ func decompressSnappy(dst, src []byte, limit int) ([]byte, error) {
 		return appendSnappyBlock(dst[:0], src, limit)
 	}
 	if len(src) < xerialHeader {
-		return dst, corrupt(errors.New("snappy: framing header cut short"))
+		return dst, corrupt(errors.New("snappy: framing header truncated"))
 	}
 	dst, src = dst[:0], src[xerialHeader:]
 	for len(src) > 0 {
 		if len(src) < 4 {
-			return dst, corrupt(errors.New("snappy: block length cut short"))
+			return dst, corrupt(errors.New("snappy: block length truncated"))
 		}
 		n := int64(binary.BigEndian.Uint32(src))
 		if src = src[4:]; n > int64(len(src)) {

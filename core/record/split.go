@@ -14,7 +14,7 @@ func Split(buf []byte) (first Batch, rest []byte, err error) {
 	}
 	length := int32(binary.BigEndian.Uint32(buf[offLength : offLength+4]))
 	if length < minLength {
-		return nil, nil, batchError(Batch(buf), ErrLength, "%d, the least is %d", length, minLength)
+		return nil, nil, batchError(Batch(buf), ErrLength, "%d, the minimum is %d", length, minLength)
 	}
 	size := prefixSize + int64(length)
 	if size > int64(len(buf)) {

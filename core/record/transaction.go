@@ -103,5 +103,5 @@ func (b Batch) Commits() (bool, error) {
 			return key == commitKey, nil
 		}
 	}
-	return false, batchError(b, ErrAttributes, "no transaction marker that this version knows")
+	return false, batchError(b, ErrAttributes, "unknown transaction marker")
 }

@@ -44,7 +44,7 @@ type keptBatch struct {
 }
 
 // errNoRoom means that a batch is sound or has not been checked, but that its records cannot be kept.
-var errNoRoom = errors.New("no room to keep a batch unpacked")
+var errNoRoom = errors.New("not enough memory to keep a decompressed batch")
 
 // Add checks the request's next batch as Budget.ValidateProduced does, with the same errors, and keeps its
 // records if it can. The batch must not change until Release. After an error only Release may be called.

@@ -22,7 +22,7 @@ func (b Batch) checkHeader(l *Limits) error {
 		return batchError(b, ErrTooLarge, "%d records, the limit is %d", count, l.MaxRecords)
 	}
 	if sum := b.checksum(); sum != b.CRC() {
-		return batchError(b, ErrCRC, "field says %#08x, the bytes give %#08x", b.CRC(), sum)
+		return batchError(b, ErrCRC, "stored %#08x, computed %#08x", b.CRC(), sum)
 	}
 	return nil
 }

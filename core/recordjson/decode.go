@@ -68,7 +68,7 @@ func (s *scanner) decode(v reflect.Value, path string) error {
 		}
 		return nil
 	}
-	panic("no JSON is read into a " + v.Type().String())
+	panic("cannot decode JSON into a " + v.Type().String())
 }
 
 // named is what should be at a place, with the name of the place.
@@ -85,7 +85,7 @@ func (s *scanner) decodeStruct(v reflect.Value, path string) error {
 	return s.object(named(path, "an object"), func(name []byte, at int) error {
 		i := slices.Index(names, string(name))
 		if i < 0 {
-			return s.errorAt(at, "unknown member %q; there are %s", clip(name), strings.Join(names, ", "))
+			return s.errorAt(at, "unknown member %q; valid members are %s", clip(name), strings.Join(names, ", "))
 		}
 		if seen[i] {
 			return s.repeated(name, at)

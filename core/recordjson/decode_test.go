@@ -53,7 +53,7 @@ func TestDecodeSaysWhere(t *testing.T) {
 		says   string
 	}{
 		{`{"name":"a","name":"b"}`, 13, `"name" is given twice`},
-		{`{"Name":"a"}`, 2, `unknown member "Name"; there are name, count`},
+		{`{"Name":"a"}`, 2, `unknown member "Name"; valid members are name, count`},
 		{`{"settings":{"a":"1","a":"2"}}`, 22, "twice"},
 		{`{"steps":[{"config":{"a":1,"b":[{"c":1,"c":2}]}}]}`, 40, "twice"},
 		{`{"steps":[{"config":{"\u0061":1,"a":2}}]}`, 33, "twice"},

@@ -203,7 +203,7 @@ func (r *Reader) record() error {
 		case member == 0:
 			return r.scan.errorAt(at, "a record has no member %q; it has key, key_b64, value, value_b64, headers, timestamp and partition", clip(name))
 		case seen&member != 0:
-			return r.scan.errorAt(at, "member %q is given twice, or as text and as base64 too", clip(name))
+			return r.scan.errorAt(at, "member %q is given twice, or as both text and base64", clip(name))
 		}
 		seen |= member
 		return r.member(&rec, &partition, name, member)
@@ -389,6 +389,6 @@ func (r *Reader) partitionNumber() (int32, error) {
 	if r.scan.null() {
 		return r.Partition, nil
 	}
-	n, err := r.scan.integer("partition", "a number from 0 on", 0, 1<<31-1)
+	n, err := r.scan.integer("partition", "a non-negative integer", 0, 1<<31-1)
 	return int32(n), err
 }

@@ -38,7 +38,7 @@ func (s *scanner) quoted() (start, end int, escaped bool, err error) {
 		case c == '"':
 			if !ascii {
 				if bad := invalidUTF8(s.b[start:i]); bad >= 0 {
-					return 0, 0, false, s.errorAt(start+bad, "the string is not valid UTF-8; bytes go into a member whose name ends in _b64")
+					return 0, 0, false, s.errorAt(start+bad, "the string is not valid UTF-8; put binary data in a member whose name ends in _b64")
 				}
 			}
 			s.pos = i + 1
@@ -46,7 +46,7 @@ func (s *scanner) quoted() (start, end int, escaped bool, err error) {
 		case c == '\\':
 			n := escapeLen(s.b[i:])
 			if n == 0 {
-				return 0, 0, false, s.errorAt(i, "this is no escape sequence")
+				return 0, 0, false, s.errorAt(i, "invalid escape sequence")
 			}
 			escaped = true
 			i += n - 1

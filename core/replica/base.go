@@ -39,7 +39,7 @@ const (
 
 // errBaseHeader refuses a snapshot that a leader sends without a sound header. A leader whose version knows no
 // base snapshots sends such ones: its state would be taken for that of the base.
-var errBaseHeader = errors.New("this is no snapshot with the base of a log")
+var errBaseHeader = errors.New("the snapshot has no log base")
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 

@@ -24,13 +24,13 @@ func (r *Replica) Error(op string, err error) *errcode.Error {
 	}
 	switch {
 	case errors.Is(err, syscall.ENOSPC), errors.Is(err, syscall.EDQUOT):
-		return errcode.New(errcode.DiskFull, "%s: the disk is full; reads go on, free space and retry: %w", op, err).
+		return errcode.New(errcode.DiskFull, "%s: the disk is full; reads continue, free space and retry: %w", op, err).
 			With("retry_after_ms", retryMs)
 	case errors.Is(err, raft.ErrNotLeader), errors.Is(err, raft.ErrLeadershipTransferInProgress), errors.Is(err, errStale),
 		errors.Is(err, errNoMajority), errors.Is(err, group.ErrDiverged):
-		return errcode.New(errcode.NotLeaderOrFollower, "%s: this broker does not lead the group just now; retry: %w", op, err)
+		return errcode.New(errcode.NotLeaderOrFollower, "%s: this broker is not the group's leader; retry: %w", op, err)
 	case errors.Is(err, raft.ErrLeadershipLost):
-		return errcode.New(errcode.RequestTimedOut, "%s: leadership was lost on the way; it may still take effect: %w", op, err)
+		return errcode.New(errcode.RequestTimedOut, "%s: leadership was lost during the request; it may still take effect: %w", op, err)
 	case errors.Is(err, raft.ErrEnqueueTimeout):
 		return overloaded(op, err)
 	case errors.Is(err, raft.ErrRaftShutdown):
@@ -40,7 +40,7 @@ func (r *Replica) Error(op string, err error) *errcode.Error {
 }
 
 // errFull says that maxPending proposals are not answered.
-var errFull = errors.New("too many proposals wait for the disk")
+var errFull = errors.New("too many proposals are waiting for the disk")
 
 func overloaded(op string, err error) *errcode.Error {
 	return errcode.New(errcode.Overloaded, "%s: slow down and retry: %w", op, err).With("retry_after_ms", retryMs)
@@ -55,7 +55,7 @@ func (r *Replica) refusal(op string, s State) *errcode.Error {
 		return r.Error(op, raft.ErrRaftShutdown)
 	case CatchingUp:
 		return errcode.New(errcode.NotLeaderOrFollower,
-			"%s: this broker has just been elected and still applies what is in its log; retry", op).With("retry_after_ms", electedRetryMs)
+			"%s: this broker was just elected and is still applying its log; retry", op).With("retry_after_ms", electedRetryMs)
 	}
 	return r.Error(op, raft.ErrNotLeader)
 }

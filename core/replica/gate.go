@@ -78,7 +78,7 @@ func (g storeGate) StoreLogs(entries []*raft.Log) error {
 
 // errLostByOthers is why a replica fails whose leader lacks entries that were committed. Servers that lost the power can
 // have lost them, under a flush mode that acknowledges what is not durable yet.
-var errLostByOthers = errors.New("the group has lost records that this replica has applied; make the replica anew from the others")
+var errLostByOthers = errors.New("the group has lost records that this replica has applied; rebuild the replica from its peers")
 
 // DeleteRange removes entries that are not the leader's. Were they applied, the state would go on to include them, and
 // those that come in their place would never be applied.

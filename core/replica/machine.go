@@ -44,7 +44,7 @@ type Entry struct {
 
 // errCount is the failure of a state machine that does not apply all entries, or does not count them right,
 // and gives no error for it.
-var errCount = errors.New("the state machine has passed over entries without an error")
+var errCount = errors.New("the state machine skipped entries without an error")
 
 // errNotApplied is the answer to entries from the first that could not be applied on.
 var errNotApplied = errors.New("the entry was not applied")

@@ -85,7 +85,7 @@ func (r *Replica) step(ctx context.Context, op string, w wanted) (done bool, err
 		return true, r.WaitReady(ctx)
 	case handover:
 		if id, err = r.transfer(ctx, op, w.voters); err == nil {
-			err = errcode.New(errcode.NotLeaderOrFollower, "%s: %s leads now, and goes on", op, id)
+			err = errcode.New(errcode.NotLeaderOrFollower, "%s: %s is now the leader and continues the change", op, id)
 		}
 		return false, err
 	case promotion:
@@ -170,7 +170,7 @@ func (r *Replica) TransferLeadership(ctx context.Context, to raft.ServerID) erro
 		}
 	}
 	if len(candidates) == 0 && to != "" {
-		return errcode.New(errcode.InvalidRequest, "%s: %s is no other voter of the group", op, to)
+		return errcode.New(errcode.InvalidRequest, "%s: %s is not another voter of the group", op, to)
 	}
 	_, err := r.transfer(ctx, op, candidates)
 	return err
@@ -214,7 +214,7 @@ func (r *Replica) transfer(ctx context.Context, op string, to []raft.ServerID) (
 	case errors.Is(err, raft.ErrNotLeader), errors.Is(err, raft.ErrLeadershipTransferInProgress), errors.Is(err, raft.ErrRaftShutdown):
 		return "", r.Error(op, err)
 	}
-	return "", errcode.New(errcode.RequestTimedOut, "%s: %s did not take it; this broker still leads, retry: %w", op, id, err)
+	return "", errcode.New(errcode.RequestTimedOut, "%s: %s did not accept leadership; this broker still leads, retry: %w", op, id, err)
 }
 
 // awaitEnd waits until the replica knows that a leadership is over which Raft has ended.
@@ -292,7 +292,7 @@ func (r *Replica) progress(op string, ids []raft.ServerID) ([]Progress, error) {
 		asked.Go(func() {
 			p, err := g.Progress(raft.Server{ID: id, Address: raft.ServerAddress(id)})
 			if err != nil {
-				r.logger.Debug("a server does not say how far it is", "server", string(id), "error", err)
+				r.logger.Debug("a server did not report its progress", "server", string(id), "error", err)
 				return
 			}
 			all[i] = p
@@ -307,7 +307,7 @@ func (r *Replica) Followers() []group.Follower {
 	if r.State() != Ready {
 		return nil
 	}
-	g, leave, err := r.enterRaft("look at the followers")
+	g, leave, err := r.enterRaft("check the followers")
 	if err != nil {
 		return nil
 	}

@@ -18,7 +18,7 @@ const (
 )
 
 // errNoMajority makes Raft step down.
-var errNoMajority = errors.New("a majority of the group has stored nothing for long")
+var errNoMajority = errors.New("a majority of the group has stopped storing entries")
 
 // await waits for something that depends on what was proposed to Raft under a leadership, which ends if nothing is
 // committed for long meanwhile.
@@ -51,7 +51,7 @@ func (r *Replica) stepDown(l Leadership) {
 	if now := condition(r.condition.Load()); !ok || now.leadership() != l || now.state() == Follower {
 		return
 	}
-	r.logger.Warn("giving up the leadership of a group: a majority stores nothing")
+	r.logger.Warn("stepping down as leader: a majority has stopped storing entries")
 	r.ended.Store(uint64(l))
 	running.Raft().Barrier(time.Millisecond) // if the queue is full, something else is stored next
 }

@@ -90,7 +90,7 @@ func (f Future) Wait() (any, error) {
 // as long as ctx lasts. Errors are as those of Wait; REQUEST_TIMED_OUT also says that ctx has ended.
 func (r *Replica) Execute(ctx context.Context, p Proposal) (any, error) {
 	late := func(err error) error {
-		return errcode.New(errcode.RequestTimedOut, "%s: it came too late (%w) and had no effect", p.Op, err)
+		return errcode.New(errcode.RequestTimedOut, "%s: the request arrived too late (%w) and had no effect", p.Op, err)
 	}
 	if err := ctx.Err(); err != nil {
 		return nil, late(err)

@@ -15,7 +15,7 @@ var ErrLogShort = errors.New("the end of the log is damaged")
 
 // errRenewed is the answer to a leader whose snapshot was installed by starting Raft anew. It sends it again, and
 // the log holds its base by then.
-var errRenewed = errors.New("the snapshot is installed, and Raft starts anew after it")
+var errRenewed = errors.New("snapshot installed; Raft must restart")
 
 // rebase empties the log, which begins anew at the base of a snapshot that is durable. From here until the
 // snapshot is restored, the log begins after what the state machine has. If anything fails meanwhile, the
@@ -59,7 +59,7 @@ func (r *Replica) renew() {
 			err = r.start()
 		}
 		if err != nil {
-			r.Fail(fmt.Errorf("start Raft anew after a snapshot was installed: %w", err))
+			r.Fail(fmt.Errorf("restart Raft after a snapshot was installed: %w", err))
 		}
 	})
 }
@@ -97,19 +97,19 @@ func (r *Replica) reconcile(l RecordLog) error {
 			return err
 		}
 		if h.compacted {
-			r.logger.Info("a crash interrupted the installation of a snapshot: the replica goes on with what it had", "index", h.index)
+			r.logger.Info("a crash interrupted the installation of a snapshot: the replica keeps its previous state", "index", h.index)
 			if err := r.stores.Snapshots.Discard(newest.ID); err != nil {
 				return err
 			}
 			return r.reconcile(l)
 		}
-		r.logger.Info("a crash interrupted the installation of a snapshot: the log begins anew after it", "index", h.index)
+		r.logger.Info("a crash interrupted the installation of a snapshot: the log restarts after the snapshot", "index", h.index)
 		return l.Reset(h.index, h.term, h.offset)
 	}
 	last, err := l.LastIndex()
 	if last = max(last, begins.index); err != nil || last >= newest.Index {
 		return err
 	}
-	return fmt.Errorf("%w: it ends at raft index %d, but a snapshot proves that index %d was durable; "+
-		"verifying the log names the place; restore the last segment file from a backup", ErrLogShort, last, newest.Index)
+	return fmt.Errorf("%w: it ends at raft index %d, but a snapshot proves that index %d was durable; verify the "+
+		"log to locate the damage; restore the last segment file from a backup", ErrLogShort, last, newest.Index)
 }

@@ -257,11 +257,11 @@ func (r *Replica) Fail(cause error) {
 		return
 	}
 	r.failure.Store(errcode.New(errcode.StorageFailed,
-		"%s takes no writes: %w; check the disk, then restart the broker", r.options.Name, cause))
+		"%s refuses writes: %w; check the disk, then restart the broker", r.options.Name, cause))
 	if s := r.State(); s == Closing || s == Closed {
 		return // Close ends the orderer
 	}
-	r.logger.Error("replica stopped: its storage failed; reads go on", "error", cause)
+	r.logger.Error("replica stopped: its storage failed; reads continue", "error", cause)
 	r.toLocked(Failed)
 	if o := r.orderer; o != nil {
 		r.ending.Go(func() { r.endFailed(o) })
@@ -272,7 +272,7 @@ func (r *Replica) Fail(cause error) {
 func (r *Replica) endFailed(o orderer) {
 	r.work.Wait()
 	if err := o.close(); err != nil {
-		r.logger.Error("ending Raft after the storage failed", "error", err)
+		r.logger.Error("stopping Raft after the storage failed", "error", err)
 	}
 }
 
@@ -336,7 +336,7 @@ func (r *Replica) lastSnapshot(o orderer) {
 		return
 	}
 	if err := r.takeSnapshot(o); err != nil {
-		r.logger.Warn("no snapshot at the end; the next start reads more of the log", "error", err)
+		r.logger.Warn("no snapshot was taken at shutdown; the next startup replays more of the log", "error", err)
 	}
 }
 

@@ -205,7 +205,7 @@ func (k *sink) dropRecords() {
 	}
 	_ = k.records.Close() // it may be incomplete
 	if err := k.s.log.DropReceived(); err != nil {
-		k.s.r.logger.Warn("records of a snapshot that was not installed take space until the next start", "error", err)
+		k.s.r.logger.Warn("records of a snapshot that was not installed take space until the next startup", "error", err)
 	}
 }
 

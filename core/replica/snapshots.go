@@ -43,7 +43,7 @@ const (
 )
 
 // errNoState means that no snapshot reaches the log's base, which was set after such a one was durable.
-var errNoState = errors.New("no snapshot includes what the log has dropped")
+var errNoState = errors.New("no snapshot covers the entries that the log has dropped")
 
 // List implements raft.SnapshotStore. Raft reads nothing but the ID of what it sends.
 func (s *snapshots) List() ([]*raft.SnapshotMeta, error) {

@@ -125,7 +125,7 @@ func (l *Log[C]) Confirm() error {
 	}
 	_, loaded, err := l.loaded()
 	if err == nil && !loaded {
-		return errcode.New(errcode.NotLeaderOrFollower, "the log of the %s has had another leader meanwhile; retry", l.what)
+		return errcode.New(errcode.NotLeaderOrFollower, "the %s log has a new leader; retry", l.what)
 	}
 	return err
 }

@@ -11,10 +11,10 @@ import (
 func (t *Telemetry) RegisterCluster(figures func() broker.ClusterFigures) { t.cluster.Store(&figures) }
 
 func (i *instruments) makeCluster(show func(into *gauge, name, unit, help string)) {
-	show(&i.unreachable, "wasmill.cluster.unreachable_brokers", "", "Brokers that this one cannot reach.")
-	show(&i.underReplicated, "wasmill.cluster.under_replicated_partitions", "", "Partitions led here with fewer replicas in sync than wanted.")
-	show(&i.leaderless, "wasmill.cluster.leaderless_groups", "", "Replicated partitions here, and the metadata, without a known leader.")
-	show(&i.failingReplicas, "wasmill.cluster.failing_replicas", "", "Replicas here that are damaged, stopped or not open.")
+	show(&i.unreachable, "wasmill.cluster.unreachable_brokers", "", "Brokers that this broker cannot reach.")
+	show(&i.underReplicated, "wasmill.cluster.under_replicated_partitions", "", "Partitions led by this broker with fewer in-sync replicas than configured.")
+	show(&i.leaderless, "wasmill.cluster.leaderless_groups", "", "Replicated partitions on this broker, including the metadata, without a known leader.")
+	show(&i.failingReplicas, "wasmill.cluster.failing_replicas", "", "Replicas on this broker that are damaged, stopped or not open.")
 }
 
 func (t *Telemetry) collectCluster(o metric.Observer) {

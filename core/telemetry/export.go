@@ -29,7 +29,7 @@ func (l *exportLog) note(err error) {
 	case err != nil && !l.failing.Swap(true):
 		l.logger.Warn("telemetry export failed; retrying", "error", err)
 	case err == nil && l.failing.Swap(false):
-		l.logger.Info("telemetry export works again")
+		l.logger.Info("telemetry export recovered")
 	}
 }
 

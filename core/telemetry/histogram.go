@@ -115,11 +115,11 @@ func (d durations) Produce(context.Context) ([]metricdata.ScopeMetrics, error) {
 			all.Metrics = append(all.Metrics, metricdata.Metrics{Name: name, Description: help, Unit: "s", Data: data})
 		}
 	}
-	show("wasmill.phase.duration", "Time by phase of a record's path.", phases)
+	show("wasmill.phase.duration", "Duration of each phase of record processing.", phases)
 	if len(all.Metrics) > 0 {
 		all.Metrics = append(all.Metrics, stageDuration(all.Metrics[0]))
 	}
-	show("wasmill.module.call.duration", "Time of one call of a module with one batch.", modules)
-	show("wasmill.http.request.duration", "Time from an HTTP request's first byte to its answer's last one.", requests)
+	show("wasmill.module.call.duration", "Duration of a module call for one batch.", modules)
+	show("wasmill.http.request.duration", "Time from the first byte of an HTTP request to the last byte of its response.", requests)
 	return []metricdata.ScopeMetrics{all}, nil
 }

@@ -85,6 +85,6 @@ func BatchError(topicName string, number, position int, err error) error {
 // tooLarge refuses record index of a request.
 func tooLarge(t Topic, index int, why error) error {
 	return errcode.New(errcode.MessageTooLarge,
-		"produce to %q: record %d is over the limit: %w; send smaller ones or raise max.message.bytes", t.Name, index, why).
+		"produce to %q: record %d is over the limit: %w; send smaller records or raise max.message.bytes", t.Name, index, why).
 		With("limit", t.MaxMessageBytes)
 }

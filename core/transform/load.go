@@ -59,7 +59,7 @@ func (l *Loader) Load(ctx context.Context, spec Spec) *Pipeline {
 	p, err := l.compile(ctx, spec, l.Logger)
 	if err != nil {
 		l.backoff.note(key, time.Since(begin), err)
-		l.Logger.Error("a pipeline cannot be loaded: it refuses everything until it can",
+		l.Logger.Error("cannot load a pipeline; it refuses all records until it loads",
 			"pipeline", spec.Name, "version", spec.Version, "error", err)
 		return newPipeline(spec.Version, nil, err)
 	}
@@ -119,7 +119,7 @@ func (l *Loader) try(ctx context.Context, spec Spec, active *pipeline.Pipeline, 
 		return rollout.Compare(active, l.comparisons, func(ctx context.Context) (*pipeline.Pipeline, error) {
 			candidate, err := l.compileStages(ctx, spec.candidate(), logger)
 			if err != nil && ctx.Err() == nil {
-				l.Logger.Warn("a candidate cannot be loaded: nothing is compared with it until it can", "pipeline", spec.Name, "version", spec.Version, "error", err)
+				l.Logger.Warn("cannot load a candidate; comparison is suspended until it loads", "pipeline", spec.Name, "version", spec.Version, "error", err)
 			}
 			return candidate, err
 		}), nil

@@ -163,7 +163,7 @@ func decodePlanHead(encoded string) (p Plan, rest planReader, err error) {
 		return p, rest, nil
 	}
 	if encoded[0] != planVersion {
-		return p, rest, fmt.Errorf("%w: version %d, this broker knows %d", ErrPlan, encoded[0], planVersion)
+		return p, rest, fmt.Errorf("%w: version %d, this broker supports %d", ErrPlan, encoded[0], planVersion)
 	}
 	r := planReader{b: encoded[1:]}
 	p = Plan{Version: r.number(math.MaxUint64), Sources: int32(r.number(math.MaxInt32))}

@@ -79,7 +79,7 @@ func (w *Rewriter) Rewrite(ctx context.Context, unit Unit) (Rewritten, error) {
 		}
 		if n := len(r.done.Data) + r.outputs.Held(); n > maxUnitBytes {
 			return Rewritten{}, errcode.New(errcode.RecordListTooLarge,
-				"produce to %q: what the pipeline makes of %d of the request's batches takes %d bytes, the most is %d; send fewer of them at once",
+				"produce to %q: the pipeline's output for %d of the request's batches is %d bytes, the limit is %d; send fewer batches per request",
 				unit.Topic.Name, i+1, n, maxUnitBytes).With("limit", maxUnitBytes)
 		}
 	}
@@ -112,7 +112,7 @@ const maxMessageBytes = 4 << 20
 // message is what a rejected record's producer is told.
 func (r *rewriting) message(v *pipeline.Verdict) string {
 	if r.messages += len(v.Message); r.messages > maxMessageBytes {
-		return "(left out: the messages of the records before take too much room)"
+		return "(omitted: the messages of earlier records reached the size limit)"
 	}
 	return v.Message
 }

@@ -22,7 +22,7 @@ func (c *Coordinator) init(ctx context.Context, id string, timeout time.Duration
 		seen, taken := c.state(id), false
 		if seen.Status == "" && c.count() >= maxIDs {
 			return record.Transaction{}, errcode.New(errcode.Overloaded,
-				"transactional id %q: there are %d beside it, and no room until some expire; let each producer keep its id over restarts", id, maxIDs)
+				"transactional id %q: its coordinator is at the limit of %d ids until some expire; reuse each producer's id across restarts", id, maxIDs)
 		}
 		next, err := c.successor(ctx, id, &seen)
 		if err != nil {
@@ -57,7 +57,7 @@ func (c *Coordinator) successor(ctx context.Context, id string, s *State) (next 
 // unavailable keeps an error about another partition's leader from being taken for one about the coordinator's.
 func unavailable(err error) error {
 	if errcode.Is(err, errcode.NotLeaderOrFollower) {
-		return errcode.New(errcode.CoordinatorNotAvailable, "the transaction's coordinator waits for another broker; repeat the request: %w", err)
+		return errcode.New(errcode.CoordinatorNotAvailable, "the transaction coordinator is waiting for another broker; retry the request: %w", err)
 	}
 	return err
 }
@@ -97,7 +97,7 @@ func (c *Coordinator) commit(ctx context.Context, r *Request) (record.Transactio
 		return c.end(ctx, r, true)
 	}
 	return record.Transaction{}, cmp.Or[error](err, errcode.New(errcode.TransactionAbortable,
-		"transaction %v was aborted, as group %q refuses its offsets (%w); abort it to get the next one, and fetch again from what is committed",
+		"transaction %v was aborted because group %q refused its offsets (%w); abort it to get the next one, and fetch again from the committed offsets",
 		r.Transaction, r.Participant.Group, refused))
 }
 
@@ -144,7 +144,7 @@ func (c *Coordinator) finish(ctx context.Context, id string, s State) (State, er
 	}
 	if err := markers.Wait(); err != nil {
 		return s, errcode.New(errcode.ConcurrentTransactions,
-			"transaction %v of %q is decided (%s), which not all of its partitions and groups know yet; repeat the request: %w", s.Current, id, s.Status, err)
+			"transaction %v of %q is decided (%s), but some of its partitions and groups have not been notified yet; retry the request: %w", s.Current, id, s.Status, err)
 	}
 	next, err := c.successor(ctx, id, &s)
 	if err != nil {

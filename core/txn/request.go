@@ -96,7 +96,7 @@ func (c *Coordinator) serve(ctx context.Context, r *Request) (a Answer, err erro
 			a.States[id] = s
 		}
 	default:
-		err = errcode.New(errcode.UnsupportedVersion, "this version of the broker does not know what %q of a transaction is", r.Do)
+		err = errcode.New(errcode.UnsupportedVersion, "this broker version does not support the transaction operation %q", r.Do)
 	}
 	return a, err
 }
@@ -104,8 +104,8 @@ func (c *Coordinator) serve(ctx context.Context, r *Request) (a Answer, err erro
 // Unknown is the error of a request whose transactional id, or producer id, is not there.
 func (r *Request) Unknown() error {
 	if r.ID != "" {
-		return errcode.New(errcode.TransactionalIDNotFound, "there is no transactional id %q: it has expired, or was never there; init it", r.ID)
+		return errcode.New(errcode.TransactionalIDNotFound, "there is no transactional id %q: it expired or never existed; initialize it", r.ID)
 	}
 	return remedy.InitTransactions.New(errcode.InvalidProducerIDMapping,
-		"transaction %v is of no transactional id", r.Transaction)
+		"transaction %v has no transactional id", r.Transaction)
 }

@@ -79,11 +79,11 @@ func (s *State) add(t record.Transaction, p Participant, now time.Time) error {
 	switch {
 	case !s.takes(t):
 		return errcode.New(errcode.InvalidProducerEpoch,
-			"transaction %v is not open: it was ended, timed out, or another producer has taken over; abort it to learn which", t)
+			"transaction %v is not open: it was ended, timed out, or another producer has taken over; abort it to find the cause", t)
 	case slices.Contains(s.Participants, p):
 		return nil
 	case len(s.Participants) >= MaxParticipants:
-		return errcode.New(errcode.InvalidTxnState, "transaction %v has %d partitions and groups, and takes no more; make smaller ones", t, MaxParticipants)
+		return errcode.New(errcode.InvalidTxnState, "transaction %v has reached the limit of %d partitions and groups; use smaller transactions", t, MaxParticipants)
 	}
 	s.become(Ongoing, now)
 	s.Participants = append(slices.Clip(s.Participants), p)
@@ -108,16 +108,16 @@ func (s *State) decide(t record.Transaction, commit bool, now time.Time) error {
 	case s.Fenced || s.Current != t && !s.completed(t):
 		return fenced(t)
 	case committed && !commit:
-		return errcode.New(errcode.InvalidTxnState, "transaction %v is committed, and cannot be aborted; repeat the commit to get the next one", t)
+		return errcode.New(errcode.InvalidTxnState, "transaction %v is committed, and cannot be aborted; retry the commit to get the next one", t)
 	case !committed && commit:
 		return errcode.New(errcode.TransactionAbortable,
-			"transaction %v was aborted, on request, for a failed write or after its timeout of %v; abort it to get the next one, and do its work again", t, s.Timeout)
+			"transaction %v was aborted, on request, for a failed write or after its timeout of %v; abort it to get the next one, and retry the work", t, s.Timeout)
 	}
 	return nil
 }
 
 func fenced(t record.Transaction) error {
-	return errcode.New(errcode.ProducerFenced, "transaction %v is not the producer's any more: another one has taken over the transactional id; stop this one", t)
+	return errcode.New(errcode.ProducerFenced, "transaction %v is fenced: another producer has taken over the transactional id; stop this producer", t)
 }
 
 // fence takes the open transaction from its producer, and aborts it unless it is decided.
@@ -169,7 +169,7 @@ func decodeState(value []byte) (s State, err error) {
 	}
 	s.Since = s.Since.UTC()
 	if year := s.Since.Year(); year < 0 || year > 9999 { // it could not be written again
-		return State{}, fmt.Errorf("no transaction is of the year %d", year)
+		return State{}, fmt.Errorf("invalid transaction year %d", year)
 	}
 	return s, nil
 }

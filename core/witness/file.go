@@ -43,7 +43,7 @@ func load(o Options) (state, error) {
 	if _, err := o.FS.Stat(o.Override); err != nil && damage == nil {
 		return s.clone(), nil
 	}
-	o.Logger.Warn("the data directory is taken as current without a check", "error", damage)
+	o.Logger.Warn("assuming that the data directory is current, without verification", "error", damage)
 	s.Epoch = max(s.Epoch, uint64(time.Now().UnixMilli()))
 	if err := s.store(o); err != nil {
 		return s, err

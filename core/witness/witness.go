@@ -184,7 +184,7 @@ func (w *Witness) save(s state) bool {
 		return true
 	}
 	if err := s.store(w.options); err != nil {
-		w.options.Logger.Debug("the epochs of the brokers are not saved; retrying", "error", err)
+		w.options.Logger.Debug("cannot save broker epochs; retrying", "error", err)
 		return false
 	}
 	w.saved = s

@@ -156,11 +156,11 @@ func (l *Log) unseal(index uint64, entry *raft.Log) error {
 	n := len(entry.Extensions) - checksumSize
 	switch {
 	case entry.Index != index:
-		return fmt.Errorf("it says that it is entry %d", entry.Index)
+		return fmt.Errorf("its stored index is %d", entry.Index)
 	case n == -checksumSize && index < l.sealed: // of a version before
 		return nil
 	case n < 0 || binary.LittleEndian.Uint32(entry.Extensions[n:]) != checksum(entry, entry.Extensions[:n]):
-		return errors.New("its checksum is another")
+		return errors.New("its checksum does not match")
 	}
 	entry.Extensions = entry.Extensions[:n:n]
 	return nil

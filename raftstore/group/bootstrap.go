@@ -73,7 +73,7 @@ const joinedKey = "Joined"
 // on it does not start without them. What a snapshot includes others have agreed on without this server.
 func MarkJoined(s raft.StableStore) error {
 	if err := s.SetUint64([]byte(joinedKey), 1); err != nil {
-		return fmt.Errorf("note that this server has joined: %w", err)
+		return fmt.Errorf("record that this server has joined: %w", err)
 	}
 	return nil
 }

@@ -35,7 +35,7 @@ func (e logEnd) before(o logEnd) bool {
 const lostKey = "LostLog"
 
 // errWithheld is why a server gives no vote.
-var errWithheld = errors.New("this server has begun anew, and does not vote before it has what it had")
+var errWithheld = errors.New("replica was reset and cannot vote until it catches up")
 
 // MarkLost notes, durably, that the log will be removed of which this is the last entry. From then on the server joins
 // its group instead of founding it. Nothing may be stored after that entry.
@@ -49,7 +49,7 @@ func MarkLost(s raft.StableStore, index, term uint64) error {
 	}
 	value := binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(nil, end.term), end.index)
 	if err := s.Set([]byte(lostKey), value); err != nil {
-		return fmt.Errorf("note the end of a log that is removed: %w", err)
+		return fmt.Errorf("record the end of a removed log: %w", err)
 	}
 	return nil
 }

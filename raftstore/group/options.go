@@ -110,7 +110,7 @@ func (o Options) Validate() error {
 	require(o.Transport != nil, "Transport")
 	require(o.FSM != nil, "FSM")
 	if o.Founders != nil && !slices.Contains(o.Founders, o.ID) {
-		errs = append(errs, fmt.Errorf("group options %q: %s is none of the founders %s", o.Name, o.ID, o.Founders))
+		errs = append(errs, fmt.Errorf("group options %q: %s is not one of the founders %s", o.Name, o.ID, o.Founders))
 	}
 	return errors.Join(errs...)
 }

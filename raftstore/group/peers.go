@@ -258,7 +258,7 @@ func (p *peers) probe(r *raft.Raft, s raft.Server) (Progress, error) {
 	}
 	var answer raft.AppendEntriesResponse
 	if err := p.Transport.AppendEntries(s.ID, s.Address, args, &answer); err != nil {
-		return Progress{}, fmt.Errorf("ask %s what it has: %w", s.ID, err)
+		return Progress{}, fmt.Errorf("query the log state of %s: %w", s.ID, err)
 	}
 	if answer.Success {
 		p.mu.Lock()

@@ -19,7 +19,7 @@ type stall struct {
 // stallPause is between two looks at a log that does not answer.
 const stallPause = 100 * time.Millisecond
 
-var errStalled = errors.New("the log of this server does not answer; check the disk")
+var errStalled = errors.New("the log of this server is unresponsive; check the disk")
 
 func newStall(limit time.Duration) *stall { return &stall{limit: limit, begun: time.Now()} }
 

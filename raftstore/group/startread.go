@@ -88,7 +88,7 @@ func (s *startRead) read(log raft.LogStore, index uint64, entry *raft.Log) error
 		return readFailure(fmt.Sprintf("log entry %d", index), err)
 	}
 	if entry.Index != index {
-		return damaged("log entry %d says that it is entry %d", index, entry.Index)
+		return damaged("log entry %d has the stored index %d", index, entry.Index)
 	}
 	switch entry.Type {
 	case raft.LogCommand, raft.LogNoop, raft.LogBarrier:

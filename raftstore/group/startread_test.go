@@ -71,7 +71,7 @@ func TestStartReadsWhatRaftWillRead(t *testing.T) {
 		"bad sector":         {fails(syscall.EIO), ErrUnreadable, "input/output error"},
 		"too many files":     {fails(syscall.EMFILE), ErrUnreadable, "too many open files"},
 		"a hole":             {fails(raft.ErrLogNotFound), ErrDamaged, "log not found"},
-		"another entry":      {changed(func(l *raft.Log) { l.Index += 5 }), ErrDamaged, "says that it is entry"},
+		"another entry":      {changed(func(l *raft.Log) { l.Index += 5 }), ErrDamaged, "has the stored index"},
 		"unknown type":       {changed(func(l *raft.Log) { l.Type = 77 }), ErrDamaged, "unknown type 77"},
 		"bad configuration":  {changed(func(l *raft.Log) { l.Type, l.Data = raft.LogConfiguration, []byte{1} }), ErrDamaged, "configuration"},
 		"a term that sinks":  {changed(func(l *raft.Log) { l.Term = 1 }), ErrDamaged, "after one of term"},

@@ -227,7 +227,7 @@ func (c *compactor) collect(segments []*segment, from, end int64) error {
 	return nil
 }
 
-var errTableFull = errors.New("there is no room for more keys")
+var errTableFull = errors.New("the key map is full")
 
 // collectBatch notes the keys of a batch. The error is errTableFull if there is no room for all: clean is then up to where
 // there was.

@@ -18,7 +18,7 @@ var (
 	// ErrClosed is returned after Close.
 	ErrClosed = errors.New("log closed")
 	// ErrGap means that the indexes of new entries do not follow the log's last one.
-	ErrGap = errors.New("log index does not follow")
+	ErrGap = errors.New("log index is not contiguous")
 	// ErrMalformedEntry means that an entry's data is too large, or is not record batches back to back, or that
 	// it is of no type that entries have.
 	ErrMalformedEntry = errors.New("malformed log entry")

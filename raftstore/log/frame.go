@@ -30,8 +30,8 @@ const noAppendedAt = math.MinInt64
 var (
 	errFrameShort  = errors.New("frame reaches beyond the end")
 	errFrameMagic  = errors.New("no frame starts here")
-	errFrameHeader = errors.New("frame header checksum differs")
-	errFrameData   = errors.New("frame data checksum differs")
+	errFrameHeader = errors.New("frame header checksum mismatch")
+	errFrameData   = errors.New("frame data checksum mismatch")
 )
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)

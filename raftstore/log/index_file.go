@@ -24,7 +24,7 @@ const (
 var indexFileMagic = [8]byte{'W', 'M', 'I', 'N', 'D', 'E', 'X', 0}
 
 var (
-	errIndexFile  = errors.New("index file does not check")
+	errIndexFile  = errors.New("index file fails validation")
 	errIndexStale = errors.New("index file describes another state of its segment")
 )
 

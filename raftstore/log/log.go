@@ -331,7 +331,7 @@ func (l *Log) fail(cause error) error {
 	if !l.failure.CompareAndSwap(nil, &err) {
 		return l.Failed()
 	}
-	l.o.Logger.Error("log failed; it takes no more entries", "dir", l.dir, "error", cause)
+	l.o.Logger.Error("log failed and accepts no more entries", "dir", l.dir, "error", cause)
 	if l.o.OnFailed != nil {
 		l.o.OnFailed(err)
 	}

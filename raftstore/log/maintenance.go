@@ -120,7 +120,7 @@ func (l *Log) prepareNextLocked() {
 	m.prepared.Broadcast()
 	if err != nil {
 		m.prepareFailed = true
-		l.o.Logger.Warn("next log segment not prepared ahead; an append will make it", "dir", l.dir, "error", err)
+		l.o.Logger.Warn("cannot preallocate the next log segment; an append will create it", "dir", l.dir, "error", err)
 		return
 	}
 	l.next = next

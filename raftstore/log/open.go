@@ -200,7 +200,7 @@ func (s *segment) describe(block []byte, size int64) (err error) {
 	var active bool
 	s.segmentActivation, active = decodeActivation(block[activationPos:], s.seed)
 	if active && size < s.capacity {
-		err = corrupt(s.name, size, "the file ends here, but was made %d bytes long", s.capacity)
+		err = corrupt(s.name, size, "the file ends here, but was created with %d bytes", s.capacity)
 	}
 	if !active {
 		s.capacity = size
@@ -218,7 +218,7 @@ func (s *segment) describeCompacted(block []byte) error {
 	c, ok := decodeCompaction(block[compactionPos:], s.seed)
 	if !ok || !c.fits(s) {
 		s.tail.Store(s.emptyTail())
-		return corrupt(s.name, compactionPos, "the compaction record does not check")
+		return corrupt(s.name, compactionPos, "the compaction record fails validation")
 	}
 	s.compaction = c
 	s.tail.Store(c.tail())
@@ -230,7 +230,7 @@ func (s *segment) describeCompacted(block []byte) error {
 func (set *segmentSet) link(s *segment) error {
 	for _, u := range set.unused {
 		if u.sequence == s.prevSequence {
-			return corrupt(u.name, activationPos, "the activation record does not check, but segment %d continues this one", s.sequence)
+			return corrupt(u.name, activationPos, "the activation record fails validation, but segment %d continues this one", s.sequence)
 		}
 	}
 	n := len(set.segments)
@@ -250,7 +250,7 @@ func (set *segmentSet) link(s *segment) error {
 func (s *segment) follows(base logBase) error {
 	if s.prevSequence != base.sequence || s.baseIndex != base.index+1 || s.baseOffset != base.offset {
 		return corrupt(s.name, activationPos,
-			"it continues segment %d at raft index %d, offset %d, but the log starts behind segment %d at %d, %d: segments are missing",
+			"it continues segment %d at raft index %d, offset %d, but the log starts after segment %d at %d, %d: segments are missing",
 			s.prevSequence, s.baseIndex, s.baseOffset, base.sequence, base.index+1, base.offset)
 	}
 	return nil
@@ -260,7 +260,7 @@ func (s *segment) follows(base logBase) error {
 func (s *segment) sealBy(next *segmentActivation) error {
 	if s.compacted {
 		if end := s.end(); next.baseIndex != end.index+1 || next.baseOffset != end.offset || next.prevTerm != end.term {
-			return corrupt(s.name, compactionPos, "it ends at raft index %d of term %d, offset %d, but the segment after it begins behind %d of term %d, %d",
+			return corrupt(s.name, compactionPos, "it ends at raft index %d of term %d, offset %d, but the segment after it begins after %d of term %d, %d",
 				end.index, end.term, end.offset, next.baseIndex-1, next.prevTerm, next.baseOffset)
 		}
 		return nil

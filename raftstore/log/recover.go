@@ -126,7 +126,7 @@ func (s *segment) checkTail(scan *frameScan, why error) (trailing, error) {
 		return trailing{}, fmt.Errorf("read %s: %w", s.name, err)
 	}
 	if rest.provenAt != 0 {
-		return rest, corrupt(s.name, scan.pos, "%v; the frame at byte %d was written after this place was durable", why, rest.provenAt)
+		return rest, corrupt(s.name, scan.pos, "%v; the frame at byte %d was written after this position was durable", why, rest.provenAt)
 	}
 	return rest, nil
 }

@@ -106,7 +106,7 @@ func (l *Log) tooOld(s *segment, p Retention) bool {
 	case errors.As(err, &damage):
 		return p.passed(noAppendedAt, newest) // what is damaged must not stay for ever
 	case err != nil:
-		l.o.Logger.Warn("segment not dropped: when it was last appended to cannot be read", "file", s.name, "error", err)
+		l.o.Logger.Warn("segment not dropped: cannot read its last append time", "file", s.name, "error", err)
 		return false
 	}
 	return p.passed(appended, newest)

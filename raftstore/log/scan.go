@@ -126,7 +126,7 @@ func (c *frameScan) next(h *frameHeader) error {
 	}
 	switch {
 	case c.cut.voids(h, c.pos):
-		return stop("frame of generation %d is void since the log was cut (generation %d)", h.generation, c.cut.generation)
+		return stop("frame of generation %d is obsolete because the log was truncated (generation %d)", h.generation, c.cut.generation)
 	case h.generation > c.cut.generation:
 		return stop("frame of generation %d, but the segment knows only %d", h.generation, c.cut.generation)
 	case !c.segment.expects(c.nextIndex, c.nextOffset, h):

@@ -35,7 +35,7 @@ var segmentMagic = [8]byte{'W', 'M', 'S', 'E', 'G', 'M', 'N', 'T'}
 var (
 	errSegmentMagic   = errors.New("not a log segment")
 	errSegmentVersion = errors.New("log segment of an unknown format version")
-	errSegmentSum     = errors.New("segment identity checksum differs")
+	errSegmentSum     = errors.New("segment identity checksum mismatch")
 )
 
 // segmentIdentity tells the present use of a segment file from earlier ones.

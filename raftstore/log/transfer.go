@@ -174,7 +174,7 @@ func (r *receiver) begin() (err error) {
 		return err
 	}
 	if n := len(r.segments); n > 0 && !r.segments[n-1].endsAt(s.base()) {
-		return fmt.Errorf("%w: it does not continue the one before", errIncomplete)
+		return fmt.Errorf("%w: it does not continue the previous segment", errIncomplete)
 	}
 	r.segments = append(r.segments, s)
 	err = l.o.Recycler.relieved(s.compaction.size, func() (err error) {
@@ -197,7 +197,7 @@ func (r *receiver) end() error {
 	s := r.segments[len(r.segments)-1]
 	_, whole, err := s.readSealed()
 	if err == nil && !whole {
-		err = corrupt(s.name, segmentHeaderSize, "a compacted segment was sent damaged")
+		err = corrupt(s.name, segmentHeaderSize, "received a damaged compacted segment")
 	}
 	err = errors.Join(err, r.file.Sync(), r.file.Close())
 	r.file = nil
@@ -229,7 +229,7 @@ func (r *receiver) Close() error {
 func (l *Log) removeAll(segments []*segment) {
 	for _, s := range segments {
 		if err := l.fs.Remove(s.name); err != nil && !errors.Is(err, fs.ErrNotExist) {
-			l.o.Logger.Warn("received log segment not removed; the next start removes it", "file", s.name, "error", err)
+			l.o.Logger.Warn("received log segment not removed; the next startup removes it", "file", s.name, "error", err)
 		}
 	}
 }

@@ -282,7 +282,7 @@ func (l *Log) discard(s *segment, name string) {
 		_ = l.fs.Remove(index)
 		if r := l.o.Recycler; r == nil || !r.put(name) {
 			if err := l.fs.Remove(name); err != nil {
-				l.o.Logger.Warn("dropped log segment not removed; the next start removes it", "file", name, "error", err)
+				l.o.Logger.Warn("dropped log segment not removed; the next startup removes it", "file", name, "error", err)
 			}
 		}
 	})

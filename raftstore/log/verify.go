@@ -39,8 +39,8 @@ const maxFaults = 1000
 const (
 	adviceRestore = "restore this replica from another one or a backup; entries from here on cannot be trusted"
 	adviceIndex   = "delete the file; it is rebuilt from the segment when needed"
-	adviceBatch   = "the frame is as it was written: the batch was damaged before it was stored; consumers will refuse it"
-	adviceTail    = "nothing: the write was never acknowledged, and the next start removes it"
+	adviceBatch   = "the frame is intact: the batch was damaged before it was stored; consumers will refuse it"
+	adviceTail    = "no action needed: the write was never acknowledged, and the next startup removes it"
 )
 
 // Verify checks the segments' headers and that they continue each other, every frame, the checksum and offsets

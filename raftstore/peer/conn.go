@@ -76,11 +76,11 @@ func (c *Conn) Send(ctx context.Context, call *Call) error {
 		size += len(p)
 	}
 	if size > MaxPayload {
-		return c.failure(ErrUnreachable, fmt.Errorf("%d bytes are too many, the most is %d", size, MaxPayload))
+		return c.failure(ErrUnreachable, fmt.Errorf("%d bytes are too many, the limit is %d", size, MaxPayload))
 	}
 	call.cost = cost(size)
 	if err := c.acquire(ctx, call.cost); err != nil {
-		return c.failure(ErrUnreachable, fmt.Errorf("it has not answered what it got before: %w", err))
+		return c.failure(ErrUnreachable, fmt.Errorf("it has not responded to earlier requests: %w", err))
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -238,7 +238,7 @@ func (c *Conn) read() error {
 				call.Done(c.result(h.kind, payload))
 			}
 		default:
-			return fmt.Errorf("message of kind %d to who has dialed", h.kind)
+			return fmt.Errorf("unexpected message of kind %d on an outbound connection", h.kind)
 		}
 	}
 }
@@ -249,7 +249,7 @@ func (c *Conn) admit(h header) error {
 	call := c.calls[h.id]
 	c.mu.Unlock()
 	if call == nil || !c.out.isComplete(&call.message) {
-		return fmt.Errorf("an answer to call %d, which was not sent", h.id)
+		return fmt.Errorf("a response to call %d, which was not sent", h.id)
 	}
 	return nil
 }

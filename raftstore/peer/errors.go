@@ -13,7 +13,7 @@ var (
 // Why a connection is refused. They come with ErrUnreachable.
 var (
 	// ErrVersion means that the two brokers have no version of the protocol in common.
-	ErrVersion = errors.New("the broker speaks another version of the protocol between brokers")
+	ErrVersion = errors.New("the broker uses a different peer protocol version")
 	// ErrOtherCluster means that the broker at this address belongs to another cluster.
 	ErrOtherCluster = errors.New("the broker belongs to another cluster")
 	// ErrOtherBroker means that the address is that of another broker.
@@ -21,11 +21,11 @@ var (
 	// ErrSameID means that the broker at the address has the id of the one that calls.
 	ErrSameID = errors.New("the two brokers have the same id")
 	// ErrNoPeer means that there is no broker at the address, but something else.
-	ErrNoPeer = errors.New("what answers is no broker's port for other brokers")
+	ErrNoPeer = errors.New("the address is not a broker's peer port")
 )
 
 var (
 	errClosed  = errors.New("the node is closed")
-	errSilent  = errors.New("the broker has been silent for too long")
-	errRemoved = errors.New("the broker is no peer any more")
+	errSilent  = errors.New("the broker stopped responding")
+	errRemoved = errors.New("the broker is no longer a peer")
 )

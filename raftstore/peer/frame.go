@@ -55,7 +55,7 @@ func (h header) check() error {
 	case h.kind == 0 || h.kind > lastKind:
 		return fmt.Errorf("frame of unknown kind %d", h.kind)
 	case h.total > MaxPayload:
-		return fmt.Errorf("message of %d bytes, the most is %d", h.total, MaxPayload)
+		return fmt.Errorf("message of %d bytes, the limit is %d", h.total, MaxPayload)
 	case h.size > h.total || h.size == 0 && h.total > 0:
 		return fmt.Errorf("frame of %d bytes in a message of %d", h.size, h.total)
 	case h.kind >= kindCancel && h.total > 0:

@@ -78,7 +78,7 @@ func (n *Node) introduce(ctx context.Context, conn net.Conn, own hello) error {
 		}
 	}
 	if ctx.Err() != nil {
-		return fmt.Errorf("no answer to the handshake: %w", context.Cause(ctx))
+		return fmt.Errorf("no response to the handshake: %w", context.Cause(ctx))
 	}
 	return err
 }
@@ -94,7 +94,7 @@ func (n *Node) accept() {
 			return
 		}
 		if err != nil {
-			n.logger.Warn("cannot accept a connection of another broker", "error", err)
+			n.logger.Warn("cannot accept a connection from another broker", "error", err)
 			select {
 			case <-time.After(acceptPause):
 			case <-n.ctx.Done():

@@ -43,7 +43,7 @@ func (h hello) encode() ([]byte, error) {
 	b = append(b, h.verdict, 0, 0)
 	for _, name := range []string{h.cluster, string(h.from), string(h.to)} {
 		if len(name) > maxName {
-			return nil, fmt.Errorf("the name %.20q... has %d bytes, the most is %d", name, len(name), maxName)
+			return nil, fmt.Errorf("the name %.20q... has %d bytes, the limit is %d", name, len(name), maxName)
 		}
 		b = append(b, byte(len(name)))
 		b = append(b, name...)
@@ -72,7 +72,7 @@ func readHello(r io.Reader) (hello, error) {
 	var names [3]string
 	for i := range names {
 		if len(rest) == 0 || len(rest) < 1+int(rest[0]) {
-			return hello{}, fmt.Errorf("%w: its hello is cut off", ErrNoPeer)
+			return hello{}, fmt.Errorf("%w: its hello is truncated", ErrNoPeer)
 		}
 		end := 1 + int(rest[0])
 		names[i], rest = string(rest[1:end]), rest[end:]
@@ -102,29 +102,29 @@ func judge(cluster string, self raft.ServerID, h hello) (verdict byte) {
 // refusal is the error of an answer to a dialer, who has said own. nil if it is welcome.
 func refusal(own, answer hello) error {
 	if answer.version != version { // then nothing else of it can be read
-		return fmt.Errorf("%w: %d, and this one %d; give both the same release", ErrVersion, answer.version, version)
+		return fmt.Errorf("%w: %d, and this broker uses %d; run the same release on both", ErrVersion, answer.version, version)
 	}
 	switch answer.verdict {
 	case welcome:
 		return nil
 	case refusedVersion:
-		return fmt.Errorf("%w: it does not take version %d", ErrVersion, version)
+		return fmt.Errorf("%w: it does not support version %d", ErrVersion, version)
 	case refusedCluster:
 		if answer.cluster == "" {
 			return fmt.Errorf("%w: it has not joined one yet", ErrOtherCluster)
 		}
-		return fmt.Errorf("%w: %s, and this one to %s", ErrOtherCluster, answer.cluster, own.cluster)
+		return fmt.Errorf("%w: %s, and this broker to %s", ErrOtherCluster, answer.cluster, own.cluster)
 	case refusedBroker:
 		return fmt.Errorf("%w: %s, not %s", ErrOtherBroker, answer.from, own.to)
 	case refusedSameID:
 		return fmt.Errorf("%w: %s; start one of them with another id", ErrSameID, own.from)
 	}
-	return fmt.Errorf("%w: it answers with verdict %d", ErrNoPeer, answer.verdict)
+	return fmt.Errorf("%w: it responded with verdict %d", ErrNoPeer, answer.verdict)
 }
 
 // errRefused is what the end that was dialed has against the dialer.
 func errRefused(verdict byte, h hello) error {
-	reason := errors.New("it takes this broker for another one")
+	reason := errors.New("it expected a different broker")
 	switch verdict {
 	case refusedVersion:
 		reason = ErrVersion

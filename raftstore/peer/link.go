@@ -149,7 +149,7 @@ func (l *link) watch() {
 			return
 		}
 		if text := cause(err); text != logged {
-			l.node.logger.Warn("broker cannot be reached; trying again", "broker", l.to, "error", err)
+			l.node.logger.Warn("broker cannot be reached; retrying", "broker", l.to, "error", err)
 			logged = text
 		}
 		l.report(false)

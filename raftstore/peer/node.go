@@ -171,7 +171,7 @@ func (n *Node) Await(ctx context.Context, id raft.ServerID) error {
 // Connect returns the connection to another broker for a lane, and makes it if there is none.
 func (n *Node) Connect(ctx context.Context, to raft.ServerID, l Lane) (*Conn, error) {
 	if to == n.options.ID {
-		return nil, fmt.Errorf("connect to broker %s: %w: it is this one", to, ErrUnreachable)
+		return nil, fmt.Errorf("connect to broker %s: %w: it is the local broker", to, ErrUnreachable)
 	}
 	n.mu.Lock()
 	link := n.linkLocked(to)

@@ -32,7 +32,7 @@ func (r *Request) Answer(parts ...[]byte) {
 		size += len(p)
 	}
 	if size > MaxPayload {
-		r.Fail(errcode.New(errcode.MessageTooLarge, "the answer between brokers has %d bytes, the most is %d; ask for less", size, MaxPayload))
+		r.Fail(errcode.New(errcode.MessageTooLarge, "the response between brokers has %d bytes, the limit is %d; ask for less", size, MaxPayload))
 		return
 	}
 	r.finish(kindAnswer, parts)
@@ -86,9 +86,9 @@ const maxHeld = 2 * windowBytes
 
 // Reasons for which the context of a handler ends.
 var (
-	errAnswered  = errors.New("the answer has been sent")
-	errCancelled = errors.New("the broker that called does not wait any more")
-	errHungUp    = errors.New("the connection to the broker that called has ended")
+	errAnswered  = errors.New("the response has been sent")
+	errCancelled = errors.New("the calling broker is no longer waiting")
+	errHungUp    = errors.New("the connection to the calling broker is closed")
 )
 
 func newServed(n *Node, from raft.ServerID, conn net.Conn) *served {
@@ -122,10 +122,10 @@ func (s *served) admit(h header) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if h.kind != kindCall {
-		return fmt.Errorf("message of kind %d from who has dialed", h.kind)
+		return fmt.Errorf("unexpected message of kind %d on an inbound connection", h.kind)
 	}
 	if s.held += cost(int(h.total)); s.held > maxHeld {
-		return fmt.Errorf("calls of %d bytes that are not answered, the most is %d", s.held, maxHeld)
+		return fmt.Errorf("%d bytes of pending calls, the limit is %d", s.held, maxHeld)
 	}
 	return nil
 }
@@ -173,7 +173,7 @@ func (s *served) read() error {
 		case kindCall:
 			s.node.dispatch(&Request{From: s.from, Service: h.service, Payload: payload, served: s, id: h.id, cost: cost(len(payload))})
 		default:
-			return fmt.Errorf("message of kind %d from who has dialed", h.kind)
+			return fmt.Errorf("unexpected message of kind %d on an inbound connection", h.kind)
 		}
 	}
 }

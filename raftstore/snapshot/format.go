@@ -67,7 +67,7 @@ func corrupt(format string, args ...any) error {
 func decodeHeader(h []byte, fileSize int64) (m *raft.SnapshotMeta, dataSum uint32, err error) {
 	le := binary.LittleEndian
 	if len(h) < fixedSize || string(h[:8]) != magic || uint64(le.Uint32(h[8:])) != uint64(len(h)) {
-		return nil, 0, corrupt("header is not one of a snapshot")
+		return nil, 0, corrupt("not a snapshot header")
 	}
 	if sum := crc32.Checksum(h[summedFrom:], castagnoli); sum != le.Uint32(h[12:]) {
 		return nil, 0, corrupt("checksum of the header at byte 0 is %08x, stored %08x", sum, le.Uint32(h[12:]))
@@ -107,14 +107,14 @@ func decodeServers(b []byte, count uint32) ([]raft.Server, error) {
 	var servers []raft.Server
 	for range count {
 		if len(b) == 0 {
-			return nil, corrupt("configuration is cut short")
+			return nil, corrupt("configuration is truncated")
 		}
 		suffrage := raft.ServerSuffrage(b[0])
 		b = b[1:]
 		id, ok := text()
 		address, ok2 := text()
 		if !ok || !ok2 {
-			return nil, corrupt("configuration is cut short")
+			return nil, corrupt("configuration is truncated")
 		}
 		servers = append(servers, raft.Server{Suffrage: suffrage, ID: raft.ServerID(id), Address: raft.ServerAddress(address)})
 	}

@@ -270,7 +270,7 @@ func (s *Store) added(meta *raft.SnapshotMeta) {
 func (s *Store) removeLocked(id string) bool {
 	err := s.fsys.Remove(s.file(id))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		s.options.Logger.Error("old snapshot not removed; the next one tries again", "error", err)
+		s.options.Logger.Error("old snapshot not removed; retrying at the next snapshot", "error", err)
 		return false
 	}
 	return true

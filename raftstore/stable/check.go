@@ -11,8 +11,8 @@ import (
 )
 
 // remedy is what to do about a stable store that is damaged.
-const remedy = "restore the file from the backup that has the logs of the same moment, or remove this server " +
-	"from its groups and let it join again under a new id; a group without it has lost a vote"
+const remedy = "restore the file from the same backup as the logs, or remove this server from its groups and let it " +
+	"join again under a new id; a group without it has lost a vote"
 
 // withRemedy adds the remedy to an error that is damage.
 func withRemedy(err error) error {

@@ -17,7 +17,7 @@ const (
 
 // errTermGoesBack refuses a term that is older than the stored one. Raft's terms only grow: somebody writes by what is not so
 // any more, and a vote of the newer term could be given again.
-var errTermGoesBack = errors.New("the term would go back")
+var errTermGoesBack = errors.New("the term would decrease")
 
 // groupStore is the raft.StableStore of one group.
 //

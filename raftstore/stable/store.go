@@ -101,7 +101,7 @@ func (s *Store) commit(change func(*bbolt.Tx) error) error {
 func (s *Store) load(k, v []byte) error {
 	group, key, ok := decodeKey(k)
 	if !ok {
-		return damage("key %x is none", k)
+		return damage("key %x is invalid", k)
 	}
 	s.groupLocked(group).values[key] = bytes.Clone(v)
 	return nil

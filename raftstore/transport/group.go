@@ -106,7 +106,7 @@ func (g *Group) await(ctx context.Context, to raft.ServerID, failures int) error
 	}
 }
 
-var errAnswer = errors.New("the answer cannot be read")
+var errAnswer = errors.New("the response cannot be read")
 
 // ask makes a call that says yes or no.
 func (g *Group) ask(call string, to raft.ServerID, service uint8, payload []byte) (verdict, error) {

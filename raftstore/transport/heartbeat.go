@@ -91,7 +91,7 @@ func (h *heartbeats) send() {
 }
 
 // errNotAnswered is for a heartbeat that the group on the other broker did not answer.
-var errNotAnswered = errors.New("the group is not open there, or its log does not answer")
+var errNotAnswered = errors.New("the group is not open on the peer, or its log is unresponsive")
 
 func finish(all []*heartbeat, answer []byte, err error) {
 	m := reader{rest: answer}

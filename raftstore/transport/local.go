@@ -18,7 +18,7 @@ var (
 	// ErrNoPeers is returned for every call to another server: a group of one voter has none.
 	ErrNoPeers = errors.New("this group has no peers")
 	// ErrBusy means that the group has not taken the calls which were made before.
-	ErrBusy = errors.New("too many calls wait for the group")
+	ErrBusy = errors.New("too many calls are waiting for the group")
 )
 
 // Local is the transport of a group with one voter: every call to a peer fails with

@@ -49,8 +49,8 @@ type pipeline struct {
 }
 
 var (
-	errRejected = errors.New("the follower has other entries")
-	errUnread   = errors.New("raft does not read the answers of the pipeline")
+	errRejected = errors.New("the follower has conflicting entries")
+	errUnread   = errors.New("raft is not reading pipeline responses")
 )
 
 // AppendEntriesPipeline implements raft.Transport.

@@ -102,7 +102,7 @@ func (g *Group) receiveSnapshot(r *peer.Request, m *reader) error {
 	key := streamKey{r.From, number}
 	data, writer := io.Pipe()
 	if _, exists := g.network.streams.LoadOrStore(key, writer); exists {
-		return fmt.Errorf("snapshot %d has begun before", number)
+		return fmt.Errorf("snapshot %d has already started", number)
 	}
 	r.Go(func(ctx context.Context) ([]byte, error) {
 		defer g.network.streams.Delete(key)

@@ -20,7 +20,7 @@ const (
 	serviceSnapshotData
 )
 
-var errCutOff = errors.New("the message is cut off")
+var errCutOff = errors.New("the message is truncated")
 
 // reader reads numbers and names from a message. After the first error everything is zero.
 type reader struct {

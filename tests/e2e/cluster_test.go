@@ -69,7 +69,7 @@ func TestStaticList(t *testing.T) {
 	}
 	first.Kill(t)
 	wiped := launch(0, list)
-	awaitLog(t, wiped, "no broker takes this one in yet")
+	awaitLog(t, wiped, "cannot join the cluster yet")
 	wiped.Kill(t)
 }
 
@@ -81,7 +81,7 @@ func TestUnreachableNewcomerSaysSo(t *testing.T) {
 	t.Parallel()
 	first := harness.Start(t, harness.Options{})
 	b := harness.Launch(t, harness.Options{Args: []string{"--advertise-peer", "127.0.0.1:1", "--join", first.URL}})
-	awaitLog(t, b, "check that they reach its peer address")
+	awaitLog(t, b, "that they can reach this broker's peer address")
 	b.Kill(t)
 }
 
@@ -92,7 +92,7 @@ func TestBrokerOutwaitsItsCluster(t *testing.T) {
 	seed := freeAddress(t)
 	b := harness.Launch(t, harness.Options{Args: []string{"--peer", "127.0.0.1:0", "--join", seed}})
 	ctx := deadline(t)
-	awaitLog(t, b, "no broker takes this one in yet")
+	awaitLog(t, b, "cannot join the cluster yet")
 	harness.Start(t, harness.Options{HTTP: seed, Args: []string{"--peer", "127.0.0.1:0"}})
 	b.WaitReady(t)
 	if c := must(b.Client(t).Cluster(ctx))(t); len(c.Brokers) != 2 {

@@ -111,7 +111,7 @@ func TestDiskFull(t *testing.T) {
 	c := b.ClientWith(t, client.Options{Retries: -1})
 	topic(t, c, "orders", 1)
 	free := fill(t, disk)
-	want := refusal{code: errcode.DiskFull, says: []string{"orders/0", "reads go on", "retry"}}
+	want := refusal{code: errcode.DiskFull, says: []string{"orders/0", "reads continue", "retry"}}
 	acked, refusals := 0, 0
 	for refusals < 5 {
 		body := batch(t, record.BuilderOptions{}, fmt.Sprintf("%06d", acked)+strings.Repeat("x", 30_000))

@@ -45,7 +45,7 @@ func fillWithRecords(t *testing.T) (*fullBroker, bool) {
 	for _, name := range []string{"unwanted", "bulk", "orders"} {
 		for b.acked[name] < 100 || name == "orders" {
 			if a := b.write(t, name); a.Status != 200 {
-				refusal{code: errcode.DiskFull, says: []string{"reads go on", "retry"}}.expect(t, a)
+				refusal{code: errcode.DiskFull, says: []string{"reads continue", "retry"}}.expect(t, a)
 				break
 			}
 		}

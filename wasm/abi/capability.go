@@ -46,7 +46,7 @@ func CheckGrants(imports, granted []string) error {
 	known := slices.Sorted(maps.Keys(capabilities))
 	for _, name := range granted {
 		if !slices.Contains(known, name) {
-			return fmt.Errorf("capability %.40q is none of %s", name, strings.Join(known, ", "))
+			return fmt.Errorf("capability %.40q is not one of %s", name, strings.Join(known, ", "))
 		}
 	}
 	var missing []string
@@ -58,7 +58,7 @@ func CheckGrants(imports, granted []string) error {
 		}
 	}
 	if len(missing) > 0 {
-		return fmt.Errorf("the stage does not grant what the module's imports need: %s; add that to its capabilities, or use another module", strings.Join(missing, ", "))
+		return fmt.Errorf("the stage does not grant the capabilities that the module imports: %s; add them to its capabilities, or use another module", strings.Join(missing, ", "))
 	}
 	return nil
 }

@@ -52,13 +52,13 @@ var policies = [...][]OnError{
 // empty on_error. It does not look at the topic's name, nor whether the topic exists.
 func (p Place) Policy(onError OnError, deadLetterTopic string) (OnError, error) {
 	if int(p) >= len(policies) {
-		return "", fmt.Errorf("there is no place %d where stages run", p)
+		return "", fmt.Errorf("unknown pipeline place %d", p)
 	}
 	if onError == "" {
 		onError = policies[p][0]
 	}
 	if !slices.Contains(policies[p], onError) {
-		return "", fmt.Errorf("on_error %q is not possible in a %s pipeline; possible are %q", clip(string(onError)), p, policies[p])
+		return "", fmt.Errorf("on_error %q is not allowed in a %s pipeline; allowed values are %q", clip(string(onError)), p, policies[p])
 	}
 	switch {
 	case onError != OnErrorDeadLetter && deadLetterTopic != "":

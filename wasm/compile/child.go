@@ -28,7 +28,7 @@ func Child(args []string) int {
 func child(args []string, in io.Reader) (code int, err error) {
 	var t task
 	if len(args) != 1 {
-		return exitSystem, errors.New("this command is the broker's own: it compiles a module in a process with limits")
+		return exitSystem, errors.New("this command is internal: it compiles a module in a process with limits")
 	}
 	if err := json.Unmarshal([]byte(args[0]), &t); err != nil {
 		return exitSystem, err
@@ -49,7 +49,7 @@ func child(args []string, in io.Reader) (code int, err error) {
 func compile(t task) (code int, err error) {
 	defer func() {
 		if r := recover(); r != nil {
-			code, err = exitRefused, fmt.Errorf("it cannot handle it: %v", r)
+			code, err = exitRefused, fmt.Errorf("cannot compile the module: %v", r)
 		}
 	}()
 	ctx := context.Background()

@@ -30,7 +30,7 @@ import (
 // Why a module was not compiled. Other errors are the system's and not the module's.
 var (
 	ErrRefused = errors.New("the compiler refuses the module")
-	ErrLimit   = errors.New("the module is over the limits of a compilation")
+	ErrLimit   = errors.New("the module exceeds the compilation limits")
 )
 
 // Limits of one compilation. A field that is zero takes its value of DefaultLimits.

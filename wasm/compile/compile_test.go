@@ -107,8 +107,8 @@ func TestHostileModules(t *testing.T) {
 		says   string
 	}{
 		"not a module":       {[]byte("hello, world"), Limits{}, ErrRefused, "magic"},
-		"too much processor": {nested(100_000), Limits{CPU: time.Second}, ErrLimit, "processor time"},
-		"too much memory":    {claiming(1 << 30), Limits{MemoryBytes: 512 << 20}, ErrLimit, "the compiler ended"},
+		"too much processor": {nested(100_000), Limits{CPU: time.Second}, ErrLimit, "CPU time"},
+		"too much memory":    {claiming(1 << 30), Limits{MemoryBytes: 512 << 20}, ErrLimit, "the compiler exited"},
 		"resident memory":    {nested(100_000), Limits{ResidentBytes: 16 << 20}, ErrLimit, "more than 16 MiB"},
 		"too much code":      {wasmtest.Commands(0), Limits{CodeBytes: 100}, ErrLimit, "larger than 100 bytes"},
 		"too late":           {nested(100_000), Limits{Wait: time.Nanosecond}, ErrLimit, "not compiled within"},

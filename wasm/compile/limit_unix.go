@@ -22,7 +22,7 @@ func limit(l Limits) error {
 	signal.Notify(spent, unix.SIGXCPU)
 	go func() {
 		<-spent
-		fmt.Fprintf(os.Stderr, "it takes more than %v of processor time to compile\n", l.CPU)
+		fmt.Fprintf(os.Stderr, "it takes more than %v of CPU time to compile\n", l.CPU)
 		os.Exit(exitLimit) //nolint:forbidigo // nothing else runs in this process
 	}()
 	// Best effort: a seccomp filter may forbid the call, and the priority may be lower already.

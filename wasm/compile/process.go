@@ -95,9 +95,9 @@ func exitError(ended *exec.ExitError, reason string, limits Limits) error {
 	case code == exitSystem:
 		return fmt.Errorf("compile: %s", reason)
 	case code == exitRuntime && !strings.Contains(reason, "thread"), ended.UserTime()+ended.SystemTime() >= limits.CPU:
-		return fmt.Errorf("%w: the compiler ended (%w): %s", ErrLimit, ended, reason)
+		return fmt.Errorf("%w: the compiler exited (%w): %s", ErrLimit, ended, reason)
 	default: // killed from outside, or unable to create a thread
-		return fmt.Errorf("compile: the compiler ended (%w): %s", ended, reason)
+		return fmt.Errorf("compile: the compiler exited (%w): %s", ended, reason)
 	}
 }
 

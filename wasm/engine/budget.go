@@ -9,7 +9,7 @@ import (
 
 // ErrFull means that all modules together have as much memory, or machine code, as they may. No module is at fault: the same
 // call may succeed later.
-var ErrFull = errors.New("the limit of all modules together is reached")
+var ErrFull = errors.New("the total limit for all modules is reached")
 
 // budget is what all modules share. What nobody uses at the moment is given up for those who need some.
 type budget struct {

@@ -102,7 +102,7 @@ func (e *Engine) removeCache(hash [sha256.Size]byte) {
 		return
 	}
 	if err := e.opts.FS.RemoveAll(e.cacheOf(hash)); err != nil {
-		e.opts.Logger.Warn("compiled code that nobody uses is not removed; the next start tries again", "dir", e.cacheOf(hash), "error", err)
+		e.opts.Logger.Warn("cannot remove unused compiled code; retrying at the next startup", "dir", e.cacheOf(hash), "error", err)
 	}
 }
 

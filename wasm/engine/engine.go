@@ -116,7 +116,7 @@ func New(opts Options) (*Engine, error) {
 		return nil, fmt.Errorf("wasm engine: memory limit of %d bytes is not within %d and %d", opts.MaxMemoryBytes, abi.PageSize, abi.MaxMemoryBytes)
 	}
 	if opts.Compile != nil && opts.CacheDir == "" {
-		return nil, errors.New("wasm engine: another process can compile into a cache directory alone")
+		return nil, errors.New("wasm engine: compiling in a separate process requires a cache directory")
 	}
 	e := &Engine{opts: opts, compilations: make(queue, 2), checks: make(queue, 1), turns: newTurns(), codes: map[[sha256.Size]byte]*code{}}
 	e.lifetime, e.interrupt = context.WithCancel(context.Background())
@@ -133,10 +133,10 @@ func New(opts Options) (*Engine, error) {
 			return nil, fmt.Errorf("wasm engine: %w", err)
 		}
 		if !usable && opts.Compile != nil {
-			return nil, fmt.Errorf("wasm engine: %s is not on a file system of the operating system, where another process could put machine code", opts.CacheDir)
+			return nil, fmt.Errorf("wasm engine: %s is not on an OS file system, which the compiler process requires", opts.CacheDir)
 		}
 		if !usable {
-			opts.Logger.Info("compiled code is not cached: the cache is not on a file system of the operating system", "dir", opts.CacheDir)
+			opts.Logger.Info("compiled code is not cached: the cache is not on an OS file system", "dir", opts.CacheDir)
 			e.opts.CacheDir = ""
 		}
 	}

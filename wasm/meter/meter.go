@@ -74,12 +74,12 @@ func Rewrite(m *validate.Module, wasm []byte) ([]byte, error) {
 func checkReserved(m *validate.Module) error {
 	for _, i := range m.Imports {
 		if i.Module == ImportModule {
-			return fmt.Errorf("%w: import %s.%s; modules named %s belong to the broker", module.ErrReserved, i.Module, i.Name, ImportModule)
+			return fmt.Errorf("%w: import %s.%s; modules named %s are reserved for the broker", module.ErrReserved, i.Module, i.Name, ImportModule)
 		}
 	}
 	for _, e := range m.Exports {
 		if e.Name == ExportFuel || e.Name == ExportStart {
-			return fmt.Errorf("%w: export %s belongs to the broker; rename it", module.ErrReserved, e.Name)
+			return fmt.Errorf("%w: export %s is reserved for the broker; rename it", module.ErrReserved, e.Name)
 		}
 	}
 	return nil

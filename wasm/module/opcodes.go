@@ -73,7 +73,7 @@ func unsupported(op uint16) string {
 	case op == 0xfe:
 		extension = "threads; build without them (clang: -mno-atomics, Rust: -C target-feature=-atomics)"
 	case op>>8 == prefixVector:
-		extension = "relaxed SIMD; build for SIMD128 alone"
+		extension = "relaxed SIMD; build for SIMD128 only"
 	default:
 		return fmt.Sprintf("instruction %#x is not known", op)
 	}

@@ -137,7 +137,7 @@ func (r *Reader) Count(what string, limit int) int {
 	case r.err != nil:
 		return 0
 	case uint64(n) > uint64(r.Left()):
-		r.FailAt(start, ErrMalformed, "%d %s are announced in %d bytes", n, what, r.Left())
+		r.FailAt(start, ErrMalformed, "%d %s are declared in %d bytes", n, what, r.Left())
 		return 0
 	case uint64(n) > uint64(limit):
 		r.FailAt(start, ErrTooLarge, "%d %s, the limit is %d", n, what, limit)

@@ -59,11 +59,11 @@ func Open(wasm []byte) (*Reader, error) {
 	case !bytes.HasPrefix(wasm, preamble[:min(len(wasm), 4)]):
 		return nil, fmt.Errorf("%w: it begins with % x instead of 00 61 73 6d; send the binary .wasm file, not its text or source", ErrNotWasm, wasm[:min(len(wasm), 4)])
 	case len(wasm) < PreambleSize:
-		return nil, fmt.Errorf("%w: %d bytes are fewer than a module's first 8; upload the file again", ErrTruncated, len(wasm))
+		return nil, fmt.Errorf("%w: the upload of %d bytes is shorter than the 8-byte module header; upload the file again", ErrTruncated, len(wasm))
 	case wasm[6] == 1 && wasm[7] == 0:
 		return nil, fmt.Errorf("%w: this is a WebAssembly component; build a core module, for example Go with GOOS=wasip1 -buildmode=c-shared, Rust for wasm32-unknown-unknown or wasm32-wasip1, C with --target=wasm32", ErrComponent)
 	case !bytes.HasPrefix(wasm, preamble):
-		return nil, fmt.Errorf("%w: version % x, only version 1 is known", ErrNotWasm, wasm[4:8])
+		return nil, fmt.Errorf("%w: version % x, only version 1 is supported", ErrNotWasm, wasm[4:8])
 	}
 	return NewReader(wasm[PreambleSize:], PreambleSize), nil
 }

@@ -33,7 +33,7 @@ type BusyError struct {
 }
 
 func (e *BusyError) Error() string {
-	return fmt.Sprintf("pipeline %s: stage %d (%s) keeps failing, and %d requests or more are in it: %s",
+	return fmt.Sprintf("pipeline %s: stage %d (%s) keeps failing, and %d requests or more are pending in it: %s",
 		e.Pipeline, e.Failures.Stage, e.Failures.Module, maxFailingRuns, e.Failures.Reason)
 }
 
@@ -92,10 +92,10 @@ func (l *failureLog) note(now time.Time, reason string) {
 	}
 	l.mu.Unlock()
 	if l.noReasons {
-		reason = "not logged, as the stage does not grant log; see the failures of the pipeline"
+		reason = "not logged because the stage does not grant log; see the failures of the pipeline"
 	}
 	if due {
-		l.logger.Warn("a module fails on records, which get the stage's on_error", "records", since, "error", reason)
+		l.logger.Warn("a module is failing on records; applying the stage's on_error policy", "records", since, "error", reason)
 	}
 }
 

@@ -169,7 +169,7 @@ func load(ctx context.Context, e *engine.Engine, source ModuleSource, hash strin
 	}
 	if sum := m.Info().SHA256; hex.EncodeToString(sum[:]) != hash {
 		m.Release()
-		return nil, fmt.Errorf("%w: its bytes have the SHA-256 %x, expected was %s; push the module again",
+		return nil, fmt.Errorf("%w: its bytes have the SHA-256 %x, expected %s; push the module again",
 			engine.ErrUnavailable, sum, hash)
 	}
 	return m, nil

@@ -33,10 +33,10 @@ func (t *Topics) Environment(config map[string]string) ([]string, error) {
 		case name == inputVariable || name == outputVariable+"0":
 			return nil, fmt.Errorf("configuration: the broker sets %s; further topics to write to are %s1, %s2 and so on", name, outputVariable, outputVariable)
 		case name == "" || strings.ContainsAny(name, "=\x00") || strings.Contains(value, "\x00"):
-			return nil, fmt.Errorf("configuration: %.64q cannot be a variable of the environment, as which this module gets it: it is empty, or has a = or a zero byte", name)
+			return nil, fmt.Errorf("configuration: %.64q cannot be passed to this module as an environment variable: it is empty, or contains = or a zero byte", name)
 		case strings.HasPrefix(name, outputVariable):
 			if fault := abi.NameFault(value); fault != "" {
-				return nil, fmt.Errorf("configuration: %s names no topic: %s", name, fault)
+				return nil, fmt.Errorf("configuration: %s is not a valid topic name: %s", name, fault)
 			}
 			t.Others = append(t.Others, value)
 		}

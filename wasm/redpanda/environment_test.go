@@ -13,7 +13,7 @@ func TestEnvironment(t *testing.T) {
 		t.Errorf("got %q, %q, %v", got, topics.Others, err)
 	}
 	for name, value := range map[string]string{
-		"REDPANDA_INPUT_TOPIC": "x", "REDPANDA_OUTPUT_TOPIC_0": "x", "REDPANDA_OUTPUT_TOPIC_1": "no topic",
+		"REDPANDA_INPUT_TOPIC": "x", "REDPANDA_OUTPUT_TOPIC_0": "x", "REDPANDA_OUTPUT_TOPIC_1": "not a valid topic name",
 		"": "x", "a=b": "x", "a\x00b": "x", "a": "x\x00b=c",
 	} {
 		if _, err := new(Topics).Environment(map[string]string{name: value}); err == nil {

@@ -16,7 +16,7 @@ type body struct {
 // readBody checks the locals and instructions of one function.
 func (m *reading) readBody(r *module.Reader, function int) error {
 	if r.Left() > m.limits.MaxBodyBytes {
-		r.Fail(module.ErrTooLarge, "%d bytes of code, the limit is %d; divide the function", r.Left(), m.limits.MaxBodyBytes)
+		r.Fail(module.ErrTooLarge, "%d bytes of code, the limit is %d; split the function", r.Left(), m.limits.MaxBodyBytes)
 	}
 	locals := len(m.Signature(uint32(function)).Params) + m.readLocals(r)
 	b := &m.body
@@ -48,7 +48,7 @@ func (m *reading) limitCompilation(r *module.Reader, took time.Duration) {
 	m.compileTime += took
 	switch {
 	case took > m.limits.MaxBodyCompileTime:
-		r.Fail(module.ErrTooLarge, "compiling the function would take about %v, the limit is %v; divide it into functions with fewer blocks and variables", took.Round(time.Second), m.limits.MaxBodyCompileTime)
+		r.Fail(module.ErrTooLarge, "compiling the function would take about %v, the limit is %v; split it into functions with fewer blocks and variables", took.Round(time.Second), m.limits.MaxBodyCompileTime)
 	case m.compileTime > m.limits.MaxCompileTime:
 		r.Fail(module.ErrTooLarge, "compiling the functions up to here would take more than %v", m.limits.MaxCompileTime)
 	}
@@ -76,7 +76,7 @@ func (m *reading) openBlock(r *module.Reader) {
 		m.typed(r, &b.in)
 	}
 	if b.blocks = append(b.blocks, byte(b.in.Op)); len(b.blocks) > m.limits.MaxNesting {
-		r.Fail(module.ErrTooLarge, "blocks are nested more than %d deep; divide the function", m.limits.MaxNesting)
+		r.Fail(module.ErrTooLarge, "blocks are nested more than %d deep; split the function", m.limits.MaxNesting)
 	}
 }
 

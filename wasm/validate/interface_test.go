@@ -101,7 +101,7 @@ func badPreambles() []badModule {
 		{"ELF", []byte("\x7fELF\x02\x01\x01\x00"), module.ErrNotWasm, "7f 45 4c 46"},
 		{"component", []byte("\x00asm\x0d\x00\x01\x00"), module.ErrComponent, "this is a WebAssembly component; build a core module"},
 		{"version 2", []byte("\x00asm\x02\x00\x00\x00"), module.ErrNotWasm, "only version 1"},
-		{"half a preamble", []byte("\x00asm\x01"), module.ErrTruncated, "fewer than"},
+		{"half a preamble", []byte("\x00asm\x01"), module.ErrTruncated, "shorter than"},
 	}
 }
 
@@ -133,7 +133,7 @@ func TestCheckRefusesSegments(t *testing.T) {
 		"long constant":        {section(6, append([]byte{1, 0x7f, 0}, bytes.Repeat([]byte{0x41, 0}, 40)...)...), module.ErrUnsupported, "more than one instruction"},
 		"call in a constant":   {section(6, 1, 0x7f, 0, 0x10, 0, 0x0b), module.ErrUnsupported, "instruction 0x10"},
 		"element form":         {section(9, 1, 8), module.ErrMalformed, "form 8"},
-		"element count":        {section(9, append([]byte{1, 1, 0}, many...)...), module.ErrMalformed, "4294967295 elements are announced"},
+		"element count":        {section(9, append([]byte{1, 1, 0}, many...)...), module.ErrMalformed, "4294967295 elements are declared"},
 		"data form":            {section(11, 1, 3), module.ErrMalformed, "form 3"},
 		"data size":            {section(11, append([]byte{1, 1}, many...)...), module.ErrTruncated, "are left"},
 		"bodies":               {section(10, 1, 2, 0, 0x0b), module.ErrMalformed, "1 function bodies for 0 functions"},
@@ -187,7 +187,7 @@ func TestUnsupportedInstructions(t *testing.T) {
 		"exceptions; build without them":              {0x06, 0x40},
 		"threads; build without them":                 {0xfe, 0x03, 0},
 		"typed references and garbage collection":     {0xfb, 0},
-		"relaxed SIMD; build for SIMD128 alone":       {0xfd, 0x80, 0x02},
+		"relaxed SIMD; build for SIMD128 only":        {0xfd, 0x80, 0x02},
 		"instruction 0x27 is not known":               {0x27},
 		"memory 1; a module has one memory":           {0x3f, 1},
 		"byte 26, code section, function 0: instruct": {0x01, 0x16},

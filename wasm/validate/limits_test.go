@@ -56,7 +56,7 @@ var overLimit = map[string]struct {
 	"MaxValues":          {binaryOf(part{1, 1, append(append([]byte{0x60}, 0xe9, 0x07), make([]byte, 1001)...)}), "1001 values"},
 	"MaxImports":         {binaryOf(part{1, 1, []byte{0x60, 0, 0}}, part{2, 257, []byte{0, 0, 0, 0}}), "257 imports"},
 	"MaxFunctions":       {binaryOf(part{1, 1, []byte{0x60, 0, 0}}, part{3, 200_001, []byte{0}}), "200001 functions"},
-	"MaxBodyBytes":       {functions(1, 0, make([]byte, 1<<20)), "divide the function"},
+	"MaxBodyBytes":       {functions(1, 0, make([]byte, 1<<20)), "split the function"},
 	"MaxNesting":         {functions(1, 0, bytes.Repeat([]byte{0x02, 0x40}, 100_000)), "nested more than 10000 deep"},
 	"MaxLocals":          {functions(1, 50_001, nil), "50001 locals"},
 	"MaxAllLocals":       {functions(41, 50_000, nil), "more than 2000000 locals in all functions"},

@@ -142,7 +142,7 @@ func (m *reading) readMemory(r *module.Reader) {
 	const most = 1 << 16 // pages
 	b := readBounds(r)
 	if b.Min > most || b.Max > most {
-		r.Fail(module.ErrMalformed, "a memory of %d to %d pages, there can be %d", b.Min, b.Max, most)
+		r.Fail(module.ErrMalformed, "a memory of %d to %d pages, the limit is %d", b.Min, b.Max, most)
 	}
 	if m.Memories = append(m.Memories, b); len(m.Memories) > 1 {
 		r.Fail(module.ErrUnsupported, "more than one memory")

@@ -99,7 +99,7 @@ func Read(wasm []byte, limits Limits) (*Module, error) {
 		if id != module.SectionCustom {
 			at := order(id)
 			if at <= last {
-				sections.FailAt(start, module.ErrMalformed, "the %s is not known, appears twice or is not in its place", module.SectionName(id))
+				sections.FailAt(start, module.ErrMalformed, "the %s is unknown, appears twice or is out of order", module.SectionName(id))
 			}
 			last = at
 		}
@@ -134,7 +134,7 @@ func (m *reading) complete(end *module.Reader) error {
 		end.Fail(module.ErrMalformed, "%d function bodies for %d functions", m.bodies, declared)
 	}
 	if m.announced >= 0 && m.announced != m.data {
-		end.Fail(module.ErrMalformed, "%d data segments, %d were announced", m.data, m.announced)
+		end.Fail(module.ErrMalformed, "%d data segments, %d were declared", m.data, m.announced)
 	}
 	return end.Err()
 }

@@ -128,7 +128,7 @@ func rewrite(f vfs.File, from, to int64) error {
 // openError explains an error of opening.
 func openError(name string, err error) error {
 	if errors.Is(err, bolterrors.ErrTimeout) {
-		return fmt.Errorf("%s is open in another process: stop that one first", name)
+		return fmt.Errorf("%s is open in another process: stop that process first", name)
 	}
 	return fmt.Errorf("%s: %w", name, err)
 }
@@ -144,7 +144,7 @@ func Call(name string, f func() error) (err error) {
 			return
 		}
 		if fault, ok := p.(interface{ Addr() uintptr }); ok {
-			err = fmt.Errorf("read %s: %w at %#x of memory: the file was cut or the disk does not return the page", name, errFault, fault.Addr())
+			err = fmt.Errorf("read %s: %w at %#x of memory: the file was truncated or the disk does not return the page", name, errFault, fault.Addr())
 			return
 		}
 		err = &Damage{name, fmt.Sprint(p)}

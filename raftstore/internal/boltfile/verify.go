@@ -133,7 +133,7 @@ func (c *checker) page(id uint64) ([]byte, error) {
 	}
 	overflow := uint64(order.Uint32(header[12:]))
 	if order.Uint64(header) != id || overflow >= c.pages-id {
-		return nil, c.damage("page %d is none", id)
+		return nil, c.damage("page %d is invalid", id)
 	}
 	for n := id; n <= id+overflow; n++ {
 		if c.seen[n] {
@@ -196,11 +196,11 @@ func (c *checker) walkBelow(id uint64, flags uint16, e, value []byte) error {
 	case order.Uint32(e)&bucketValue == 0:
 		return nil
 	case len(value) < 16:
-		return c.damage("a bucket in page %d is cut short", id)
+		return c.damage("a bucket in page %d is truncated", id)
 	case order.Uint64(value) != 0:
 		return c.walk(order.Uint64(value))
 	case len(value) < 16+pageHeader:
-		return c.damage("a bucket in page %d is cut short", id)
+		return c.damage("a bucket in page %d is truncated", id)
 	}
 	return c.walkElements(id, value[16:])
 }

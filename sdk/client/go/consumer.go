@@ -102,7 +102,7 @@ const lookEvery = 2 * time.Second
 
 // ErrTopicReplaced says that a topic was deleted and another one made under its name. A Consumer without
 // an end goes on with the new one, from its beginning, and tells OnRetry; one with an end gives up.
-var ErrTopicReplaced = errors.New("the topic was deleted and made again")
+var ErrTopicReplaced = errors.New("the topic was deleted and recreated")
 
 // PartitionError is why a Consumer does not go on reading one partition. The others are not affected.
 type PartitionError struct {

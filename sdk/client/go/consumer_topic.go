@@ -28,7 +28,7 @@ type bound struct {
 }
 
 // ErrStart is returned for a ConsumerOptions.Start or End that makes no sense.
-var ErrStart = errors.New("no such place in a topic")
+var ErrStart = errors.New("invalid position in a topic")
 
 // parseBound reads the ways to name a place.
 func parseBound(text string) (bound, error) {
@@ -46,7 +46,7 @@ func parseBound(text string) (bound, error) {
 	}
 	t, err := time.Parse(time.RFC3339Nano, text)
 	if err != nil {
-		return b, fmt.Errorf("%w: %q; give earliest, latest, an offset, or a time such as 2006-01-02T15:04:05Z", ErrStart, text)
+		return b, fmt.Errorf("%w: %q; use earliest, latest, an offset, or a time such as 2006-01-02T15:04:05Z", ErrStart, text)
 	}
 	b.name, b.time = text, t.UnixMilli()
 	return b, nil

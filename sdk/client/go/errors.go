@@ -29,7 +29,7 @@ type ConnError struct {
 
 func (e *ConnError) Error() string {
 	if e.Sent {
-		return fmt.Sprintf("no answer from %s: %v", e.Server, e.Err)
+		return fmt.Sprintf("no response from %s: %v", e.Server, e.Err)
 	}
 	return fmt.Sprintf("cannot reach %s: %v", e.Server, e.Err)
 }
@@ -38,7 +38,7 @@ func (e *ConnError) Unwrap() error { return e.Err }
 
 // ErrBadAnswer is wrapped when an answer breaks the protocol: not the announced form, or a size or
 // count that cannot be.
-var ErrBadAnswer = errors.New("the server's answer cannot be used")
+var ErrBadAnswer = errors.New("invalid response from the server")
 
 // errorFrom makes the error of an answer whose status is not a success.
 func errorFrom(resp *fasthttp.Response) *Error {
@@ -102,6 +102,6 @@ func excerpt(body []byte) string {
 func unknownPartition(topic string, partition, partitions int32) *Error {
 	return &Error{
 		Code: errcode.UnknownTopicOrPartition, Name: errcode.UnknownTopicOrPartition.Info().Name,
-		Detail: fmt.Sprintf("%s has no partition %d; it has partitions 0 to %d: name one of these, or add partitions to the topic", topic, partition, partitions-1),
+		Detail: fmt.Sprintf("%s has no partition %d; it has partitions 0 to %d: use one of these, or add partitions to the topic", topic, partition, partitions-1),
 	}
 }

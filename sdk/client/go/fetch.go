@@ -166,11 +166,11 @@ func parseFetch(body []byte, asked []FetchFrom) ([]FetchedPartition, error) {
 		return nil, err
 	}
 	if len(head.Partitions) != len(asked) {
-		return nil, fmt.Errorf("%d partitions in answer to %d", len(head.Partitions), len(asked))
+		return nil, fmt.Errorf("%d partitions in the response, expected %d", len(head.Partitions), len(asked))
 	}
 	for i := range head.Partitions {
 		if p := &head.Partitions[i]; p.Topic != asked[i].Topic || p.Partition != asked[i].Partition {
-			return nil, fmt.Errorf("partition %s/%d in the place of %s/%d", p.Topic, p.Partition, asked[i].Topic, asked[i].Partition)
+			return nil, fmt.Errorf("partition %s/%d instead of %s/%d", p.Topic, p.Partition, asked[i].Topic, asked[i].Partition)
 		}
 	}
 	return head.Partitions, nil
@@ -188,11 +188,11 @@ type fetched struct {
 
 func parseFetched(body []byte) (*fetched, error) {
 	if len(body) < 4 {
-		return nil, fmt.Errorf("%d bytes are no fetch answer", len(body))
+		return nil, fmt.Errorf("%d bytes are not a valid fetch response", len(body))
 	}
 	n, rest := binary.LittleEndian.Uint32(body), body[4:]
 	if uint64(n) > uint64(len(rest)) {
-		return nil, fmt.Errorf("header of %d bytes in an answer of %d", n, len(body))
+		return nil, fmt.Errorf("header of %d bytes in a response of %d", n, len(body))
 	}
 	head := new(fetched)
 	if err := json.Unmarshal(rest[:n], head); err != nil {

@@ -18,7 +18,7 @@ func (g *GroupConsumer) Records(ctx context.Context) iter.Seq2[*ConsumedRecord, 
 	return polled(ctx, g.Poll)
 }
 
-var errLoopLeft = errors.New("the loop over the records was left")
+var errLoopLeft = errors.New("the record loop exited")
 
 func polled(ctx context.Context, poll func(context.Context, func(*ConsumedRecord) error) (int, error)) iter.Seq2[*ConsumedRecord, error] {
 	return func(yield func(*ConsumedRecord, error) bool) {

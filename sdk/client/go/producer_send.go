@@ -47,7 +47,7 @@ func (q *queue) deliver(batches []*openBatch) {
 		default:
 			// If it was written, then so may be what was sent behind it: to send that under another name might write it twice.
 			for len(batches) > 0 && batches[0].unsure {
-				q.fail(batches[0], fmt.Errorf("not known to be written, as the batch before it: %w", err))
+				q.fail(batches[0], fmt.Errorf("outcome unknown, as for the previous batch: %w", err))
 				batches = batches[1:]
 			}
 		}

@@ -113,11 +113,11 @@ func Root(version string, serve ...*cobra.Command) *cobra.Command {
 func (a *app) root(serve ...*cobra.Command) *cobra.Command {
 	root := &cobra.Command{
 		Use:   "wasmill",
-		Short: "A durable event log that runs your WebAssembly on the way in and on the way out",
+		Short: "A durable event log that runs WebAssembly transforms on writes and reads",
 		Long: `Wasmill is a durable, partitioned event log. WebAssembly modules that you upload validate, change,
 redact, filter and route records before they are written and when they are read.
 
-Commands talk to the broker at --server, or WASMILL_SERVER, or ` + client.DefaultServer + `.
+Commands connect to the broker at --server, or WASMILL_SERVER, or ` + client.DefaultServer + `.
 
 ` + exitHelp,
 		Example: `  wasmill serve
@@ -139,10 +139,10 @@ Commands talk to the broker at --server, or WASMILL_SERVER, or ` + client.Defaul
 		server = v
 	}
 	f := root.PersistentFlags()
-	f.StringVar(&a.server, "server", server, "address of the broker, or of several of a cluster with commas between them (WASMILL_SERVER)")
+	f.StringVar(&a.server, "server", server, "broker address, or comma-separated addresses in one cluster (WASMILL_SERVER)")
 	f.Lookup("server").DefValue = client.DefaultServer // help must not depend on the environment
 	f.BoolVar(&a.json, "json", false, "write JSON for scripts")
-	f.DurationVar(&a.timeout, "timeout", 30*time.Second, "how long one call to the broker may take")
+	f.DurationVar(&a.timeout, "timeout", 30*time.Second, "timeout for each request to the broker")
 	f.BoolVar(&a.noColor, "no-color", false, "no colours (NO_COLOR)")
 	asGroup(root)
 	root.AddCommand(serve...)
@@ -163,7 +163,7 @@ func (a *app) client() (*client.Client, error) {
 	servers := strings.Split(a.server, ",")
 	c, err := client.New(client.Options{Server: servers[0], Others: servers[1:], Timeout: a.timeout, UserAgent: "wasmill/" + a.version})
 	if errors.Is(err, client.ErrServerAddress) {
-		return nil, &usageError{err: err, hint: "Give --server http://HOST:PORT, or set WASMILL_SERVER."}
+		return nil, &usageError{err: err, hint: "Specify --server http://HOST:PORT, or set WASMILL_SERVER."}
 	}
 	return c, err
 }

@@ -41,14 +41,14 @@ func (a *app) benchCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "bench",
 		Short: "Measure a broker's throughput and latency",
-		Long: `Measure a broker's throughput and latency: record batches in and out over --connections connections,
-each of which sends its next request when the last one is answered.
+		Long: `Measure a broker's throughput and latency by producing and fetching record batches over --connections
+connections. Each connection has one request in flight.
 
---raw measures in the same run what the machine gives without a broker (bytes over loopback TCP into
-a preallocated file and back, with the same sizes, connections and durability) and prints the ratio.
-It uses the disk of --data, which should be the broker's, and this machine, which should be too.
+--raw also measures a baseline without a broker and prints the ratio. The baseline sends bytes over
+loopback TCP to a preallocated file and back, with the same sizes, connections and durability. Run it on
+the broker's machine, with --data on the broker's disk.
 
---start runs a broker for the benchmark, in a directory of its own, and removes both afterwards.`,
+--start runs a broker in a temporary directory and removes both afterwards.`,
 		Example: `  wasmill bench --start --raw
   wasmill bench --duration 30s --connections 8 --partitions 8 --record-bytes 100
   wasmill bench --start --flush relaxed --mode produce --json`,
@@ -61,21 +61,21 @@ It uses the disk of --data, which should be the broker's, and this machine, whic
 		},
 	}
 	fl := cmd.Flags()
-	fl.StringVar(&f.mode, "mode", "both", "produce, fetch (of what the topic holds) or both")
-	fl.StringVar(&f.topic, "topic", "", "topic to use (default: one that is made for it and deleted afterwards)")
-	fl.BoolVar(&f.keep, "keep", false, "keep the topic that was made")
+	fl.StringVar(&f.mode, "mode", "both", "produce, fetch (the topic's existing records) or both")
+	fl.StringVar(&f.topic, "topic", "", "topic to use (default: a temporary topic)")
+	fl.BoolVar(&f.keep, "keep", false, "keep the temporary topic")
 	fl.BoolVar(&f.start, "start", false, "start a broker for the benchmark")
-	fl.StringVar(&f.data, "data", os.TempDir(), "directory below which --start and --raw put their files")
-	fl.Lookup("data").DefValue = "the system's for temporary files"
+	fl.StringVar(&f.data, "data", os.TempDir(), "parent directory for the files of --start and --raw")
+	fl.Lookup("data").DefValue = "the system's temporary directory"
 	fl.StringVar(&f.flush, "flush", "fsync", "fsync or relaxed: when a write is acknowledged")
-	fl.Var(&f.recordBytes, "record-bytes", "value of a record")
+	fl.Var(&f.recordBytes, "record-bytes", "size of each record value")
 	fl.Var(&f.batchBytes, "batch-bytes", "record batch")
-	fl.Var(&f.fetchBytes, "fetch-bytes", "most that one fetch asks for")
-	fl.Var(&f.rawFile, "raw-file-bytes", "file of --raw, written round and round")
-	fl.IntVarP(&f.connections, "connections", "c", 4, "connections at a time")
-	fl.Int32VarP(&f.partitions, "partitions", "p", 4, "partitions of the topic")
-	fl.DurationVarP(&f.duration, "duration", "d", 10*time.Second, "of each measurement")
-	fl.BoolVar(&f.raw, "raw", false, "measure the machine's own limit too")
+	fl.Var(&f.fetchBytes, "fetch-bytes", "maximum size of a fetch response")
+	fl.Var(&f.rawFile, "raw-file-bytes", "size of the circular file that --raw writes")
+	fl.IntVarP(&f.connections, "connections", "c", 4, "number of concurrent connections")
+	fl.Int32VarP(&f.partitions, "partitions", "p", 4, "number of partitions in the topic")
+	fl.DurationVarP(&f.duration, "duration", "d", 10*time.Second, "duration of each measurement")
+	fl.BoolVar(&f.raw, "raw", false, "also measure a baseline without a broker")
 	complete(cmd, "mode", "produce", "fetch", "both")
 	complete(cmd, "flush", "fsync", "relaxed")
 	return cmd

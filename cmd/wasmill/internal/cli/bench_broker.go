@@ -30,7 +30,7 @@ func startBroker(ctx context.Context, parent string, log io.Writer) (*brokerProc
 	}
 	dir, err := os.MkdirTemp(parent, "wasmill-")
 	if err != nil {
-		return nil, hinted{error: fmt.Errorf("start a broker: %w", err), hint: "Name a directory that can be written to with --data or TMPDIR."}
+		return nil, hinted{error: fmt.Errorf("start a broker: %w", err), hint: "Specify a writable directory with --data or TMPDIR."}
 	}
 	b := &brokerProcess{dir: dir, cmd: exec.CommandContext(ctx, exe, "serve", "--data", dir, "--http", "127.0.0.1:0", "--log-level", "warn")}
 	b.cmd.Stderr = log

@@ -114,10 +114,10 @@ func (a *app) clusterDrain() *cobra.Command {
 	var undo bool
 	cmd := &cobra.Command{
 		Use:   "drain BROKER",
-		Short: "Move a broker's replicas to the others",
-		Long: `Move a broker's replicas and leaderships to the others, and give it no new ones. The command returns
-when that is complete; the broker goes on to serve what it has until then. With --undo it may have replicas
-again.`,
+		Short: "Move a broker's replicas to other brokers",
+		Long: `Move a broker's replicas and leaderships to other brokers, and stop assigning new ones to it. The command
+returns when the moves are complete. Until then, the broker continues to serve its partitions. --undo
+makes the broker eligible for replicas again.`,
 		Example: "  wasmill cluster drain 2\n  wasmill cluster drain 2 --undo",
 		Args:    args(1, 1),
 		RunE: func(cmd *cobra.Command, given []string) error {
@@ -133,16 +133,16 @@ again.`,
 				}
 				return a.output(b, func(w io.Writer) error {
 					if undo {
-						_, err := fmt.Fprintf(w, "Broker %s takes replicas again.\n", b.ID)
+						_, err := fmt.Fprintf(w, "Broker %s accepts replicas again.\n", b.ID)
 						return err
 					}
-					_, err := fmt.Fprintf(w, "Broker %s has no replicas any more.\n", b.ID)
+					_, err := fmt.Fprintf(w, "Broker %s has no replicas left.\n", b.ID)
 					return err
 				})
 			})
 		},
 	}
-	cmd.Flags().BoolVar(&undo, "undo", false, "let the broker have replicas again")
+	cmd.Flags().BoolVar(&undo, "undo", false, "make the broker eligible for replicas again")
 	return cmd
 }
 
@@ -163,7 +163,7 @@ func (a *app) awaitDrained(ctx context.Context, c *client.Client, id string) (*c
 		at := slices.IndexFunc(brokers, func(b client.Broker) bool { return b.ID == id })
 		switch {
 		case at < 0:
-			return nil, fmt.Errorf("broker %s is gone: somebody has removed it", id)
+			return nil, fmt.Errorf("broker %s was removed from the cluster", id)
 		case !brokers[at].Draining && brokers[at].Partitions == 0: // it has just been started, and speaks of old metadata
 		case brokers[at].Partitions == 0:
 			return &brokers[at], nil
@@ -187,7 +187,7 @@ func (a *app) awaitDrained(ctx context.Context, c *client.Client, id string) (*c
 // obstacle is what keeps the drain of a broker from ending, and what to do about it; "" for nothing.
 func obstacle(c *client.Cluster, draining client.Broker) string {
 	if missing := awaited(c); len(missing) > 0 {
-		return fmt.Sprintf("Replicas are to move to %s, which cannot be reached: start it, or start another broker and drain this one, too.",
+		return fmt.Sprintf("Replicas are waiting to move to %s, which cannot be reached: start it, or add a broker and drain the unreachable one.",
 			strings.Join(missing, ", "))
 	}
 	var topics []string
@@ -216,7 +216,7 @@ func awaited(c *client.Cluster) (ids []string) {
 }
 
 func (a *app) clusterRemove() *cobra.Command {
-	cmd := a.deleteCommand("broker", "Remove brokers that have no replicas any more, as after a drain", "  wasmill cluster remove 2", nil,
+	cmd := a.deleteCommand("broker", "Remove drained brokers from the cluster", "  wasmill cluster remove 2", nil,
 		func(ctx context.Context, c *client.Client, id string) error { return c.RemoveBroker(ctx, id) })
 	cmd.Use = "remove BROKER..."
 	return cmd
@@ -226,8 +226,8 @@ func (a *app) clusterRebalance() *cobra.Command {
 	return &cobra.Command{
 		Use:   "rebalance",
 		Short: "Spread replicas and leaders evenly over the brokers",
-		Long: `Spread replicas and leaders evenly over the brokers and their racks, with as few moves as that takes. The
-command returns when the moves have begun; 'wasmill cluster status' shows those that are not completed.`,
+		Long: `Spread replicas and leaders evenly over brokers and racks with the fewest moves. The command returns when
+the moves have started; 'wasmill cluster status' shows the moves in progress.`,
 		Example: "  wasmill cluster rebalance",
 		Args:    args(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -238,7 +238,7 @@ command returns when the moves have begun; 'wasmill cluster status' shows those 
 				}
 				return a.output(listOf("moves", moves), func(w io.Writer) error {
 					if len(moves) == 0 {
-						a.say("Replicas and leaders are spread evenly already.")
+						a.say("Replicas and leaders are already balanced.")
 						return nil
 					}
 					return a.movesTable(w, moves)
@@ -259,9 +259,9 @@ func (a *app) clusterRepair() *cobra.Command {
 	return &cobra.Command{
 		Use:   "repair",
 		Short: "Verify all replicas, and rebuild the damaged ones",
-		Long: `Have every broker read all its records, at its --move-rate, and replace damaged replicas by copies from the
-others. The brokers go on serving. The command returns when all is read; 'wasmill cluster status' shows the
-replicas that still catch up. The exit code is 1 when failing replicas are left.`,
+		Long: `Verify all records on every broker, at its --move-rate, and rebuild damaged replicas from healthy ones.
+Brokers continue to serve requests. The command returns when verification is complete; 'wasmill cluster
+status' shows the replicas that are still catching up. The exit code is 1 if failing replicas remain.`,
 		Example: "  wasmill cluster repair",
 		Args:    args(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -278,7 +278,7 @@ replicas that still catch up. The exit code is 1 when failing replicas are left.
 					return err
 				}
 				return Hinted(fmt.Errorf("%s not repaired", plural(int64(r.Failing), "replica")),
-					"A replica is rebuilt when most replicas of its partition are sound. 'wasmill status' names the brokers, and their logs the files.")
+					"A replica is rebuilt only if a majority of its partition's replicas are healthy. 'wasmill status' lists the affected brokers, whose logs name the files.")
 			})
 		},
 	}
@@ -297,7 +297,7 @@ func repair(ctx context.Context, c *client.Client) (r repaired, err error) {
 	for _, b := range now {
 		at := slices.IndexFunc(before, func(old client.Broker) bool { return old.ID == b.ID && old.StartedAt.Equal(b.StartedAt) })
 		if at < 0 {
-			return r, fmt.Errorf("broker %s was not there all the time; run the repair again", b.ID)
+			return r, fmt.Errorf("broker %s was unavailable during the repair; run the repair again", b.ID)
 		}
 		r.Verified += b.Partitions
 		r.Rebuilt += b.Rebuilt - before[at].Rebuilt

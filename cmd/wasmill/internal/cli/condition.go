@@ -15,12 +15,12 @@ type conditionFlag struct {
 
 // registerPut adds the flag to a command that makes or replaces something.
 func (f *conditionFlag) registerPut(cmd *cobra.Command) {
-	f.register(cmd, "go on only if this version is in force, 0 for none yet")
+	f.register(cmd, "apply only if the current version matches (0: must not exist)")
 }
 
 // registerDelete adds the flag to a command that deletes things: with it, one at a time.
 func (f *conditionFlag) registerDelete(cmd *cobra.Command) {
-	f.register(cmd, "go on only if this version is in force; for one name at a time")
+	f.register(cmd, "apply only if the current version matches; requires a single name")
 	count := cmd.Args
 	cmd.Args = func(cmd *cobra.Command, names []string) error {
 		if err := count(cmd, names); err != nil {
@@ -28,7 +28,7 @@ func (f *conditionFlag) registerDelete(cmd *cobra.Command) {
 		}
 		switch {
 		case f.flag.Changed && len(names) > 1:
-			return usage(cmd, "--if-version is one version: delete one at a time")
+			return usage(cmd, "--if-version applies to a single name: delete one at a time")
 		case f.flag.Changed && f.version == 0:
 			return usage(cmd, "--if-version 0 means that there is nothing to delete")
 		}

@@ -30,23 +30,23 @@ func (a *app) consumeCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "consume TOPIC|VIEW",
 		Short: "Read records of a topic or a view",
-		Long: `Read records of a topic or a view, all partitions together, in offset order within each partition.
+		Long: `Read records from all partitions of a topic or a view, in offset order within each partition.
 
-Without --follow it ends at what was the end of the log when it began. With --follow it goes on
-until it is interrupted, which is no failure: through restarts of the broker, and with partitions that
-are added. --tail begins with the newest records, in time order.
+Without --follow, the command stops at the end offsets that the log had when the command started. With
+--follow, it continues across broker restarts, includes new partitions, and exits successfully when
+interrupted. --tail starts with the newest records, in timestamp order.
 
-With --group it shares the work with all others that read in the group: each record goes to one of them.
-It goes on where the group has come to, until it is interrupted; --from says where a new group begins.
+With --group, the command joins a consumer group, and each record goes to one member. It resumes from the
+committed offsets and runs until interrupted. --from sets the start position of a new group.
 ` + selectionHelp + `
 
 Formats:
   value    the value and a newline
   kv       key, a tab, the value and a newline
-  json     one JSON object per line, which 'produce --format ndjson' takes back
-  pretty   for reading: partition, offset, time, headers, key and value
-  raw      values alone, nothing between them
-  batches  record batches of the records, which 'produce --format batches' takes back
+  json     one JSON object per line, which 'produce --format ndjson' accepts
+  pretty   human-readable: partition, offset, time, headers, key and value
+  raw      values only, without separators
+  batches  record batches, which 'produce --format batches' accepts
 ` + templateHelp,
 		Example: `  wasmill consume orders
   wasmill consume orders --follow --tail 10
@@ -63,7 +63,7 @@ Formats:
 			if len(given) == 1 && name == "" {
 				name = given[0]
 			} else if name == "" || len(given) == 1 {
-				return usage(cmd, "give the name of a topic or a view, once")
+				return usage(cmd, "specify exactly one topic or view")
 			}
 			if a.json && !cmd.Flags().Changed("format") {
 				f.format = "json"
@@ -76,14 +76,14 @@ Formats:
 	}
 	a.registerSelection(cmd, &f.selection)
 	fl := cmd.Flags()
-	fl.BoolVarP(&f.follow, "follow", "F", false, "wait for more at the end")
-	fl.IntVar(&f.tail, "tail", 0, "begin with the newest records, this many of all partitions together")
-	fl.BoolVar(&f.untilEnd, "until-end", false, "end at the end of the log (the default without --follow)")
+	fl.BoolVarP(&f.follow, "follow", "F", false, "wait for new records at the end of the log")
+	fl.IntVar(&f.tail, "tail", 0, "start with this many of the newest records, across all partitions")
+	fl.BoolVar(&f.untilEnd, "until-end", false, "stop at the end of the log (the default without --follow)")
 	fl.StringVar(&f.view, "view", "", "view to read; the same as naming it as the argument")
-	fl.StringVarP(&f.group, "group", "g", "", "consumer group to read in")
-	fl.Int64VarP(&f.most, "count", "n", 0, "end after this many records; 0: no limit")
-	fl.StringVar(&f.format, "format", "value", "value, kv, json, pretty, raw, batches, or text with %")
-	fl.BoolVar(&f.progress, "progress", false, "show progress although there is no terminal")
+	fl.StringVarP(&f.group, "group", "g", "", "consumer group to join")
+	fl.Int64VarP(&f.most, "count", "n", 0, "stop after this many records; 0: no limit")
+	fl.StringVar(&f.format, "format", "value", "value, kv, json, pretty, raw, batches, or a template with %")
+	fl.BoolVar(&f.progress, "progress", false, "show progress even without a terminal")
 	complete(cmd, "format", formats...)
 	completeFlag(cmd, "view", a.names(views))
 	completeFlag(cmd, "group", a.names(groups))
@@ -95,9 +95,9 @@ func (a *app) consume(cmd *cobra.Command, name string, f consumeFlags) error {
 	changed := cmd.Flags().Changed
 	switch {
 	case f.follow && (f.untilEnd || changed("until")):
-		return usage(cmd, "--follow excludes --until-end and --until")
+		return usage(cmd, "--follow cannot be combined with --until-end or --until")
 	case changed("tail") && (changed("from") || changed("offset") || changed("until")):
-		return usage(cmd, "--tail excludes --from, --offset and --until")
+		return usage(cmd, "--tail cannot be combined with --from, --offset or --until")
 	case f.tail < 0 || f.most < 0:
 		return usage(cmd, "--tail and --count must not be negative")
 	}
@@ -141,7 +141,7 @@ func (a *app) consume(cmd *cobra.Command, name string, f consumeFlags) error {
 // retrying says that an outage is waited out.
 func (a *app) retrying(cause error) {
 	if errors.Is(cause, client.ErrTopicReplaced) {
-		a.warn("%v; reading the new one from its beginning", cause)
+		a.warn("%v; reading the new topic from its beginning", cause)
 		return
 	}
 	a.warn("%v; trying again", cause)
@@ -155,12 +155,12 @@ func (a *app) skipDeleted(name string, o client.ConsumerOptions) func(int32, int
 		given, ok := o.Offsets[p]
 		switch {
 		case asked < start:
-			a.warn("%s/%d: records %d to %d are deleted; going on at %d", name, p, asked, start-1, start)
+			a.warn("%s/%d: records %d to %d were deleted; resuming at %d", name, p, asked, start-1, start)
 			return start, nil
 		case ok && asked == given || o.Start == fmt.Sprint(asked):
 			return 0, cause // there never was such a record
 		}
-		a.warn("%s/%d: the log ends at %d, records up to %d are lost; going on at its end", name, p, end, asked-1)
+		a.warn("%s/%d: the log ends at %d, records up to %d are lost; resuming at its end", name, p, end, asked-1)
 		return end, nil
 	}
 }
@@ -169,7 +169,7 @@ func (a *app) skipDeleted(name string, o client.ConsumerOptions) func(int32, int
 func readHint(err error) error {
 	switch {
 	case client.IsCode(err, errcode.OffsetOutOfRange):
-		return hinted{error: err, hint: "Begin with --from earliest, or at an offset within the bounds ('wasmill topic describe')."}
+		return hinted{error: err, hint: "Use --from earliest, or an offset in the range that 'wasmill topic describe' shows."}
 	case client.IsCode(err, errcode.CorruptMessage):
 		return hinted{error: err, hint: damagedLog}
 	}
@@ -179,7 +179,7 @@ func readHint(err error) error {
 // adHocStages pairs --module with --module-config.
 func adHocStages(cmd *cobra.Command, modules, configs []string) ([]client.AdHocStage, error) {
 	if len(configs) > len(modules) {
-		return nil, usage(cmd, "there are more --module-config than --module")
+		return nil, usage(cmd, "there are more --module-config flags than --module flags")
 	}
 	var out []client.AdHocStage
 	for i, m := range modules {

@@ -46,7 +46,7 @@ func newRecordWriter(w *bufio.Writer, format string, colors bool) (recordWriter,
 	case "batches":
 		return &batchWriter{w: w}, nil
 	}
-	return nil, fmt.Errorf("unknown --format %q: one of %s, or text with %%s", format, strings.Join(formats, ", "))
+	return nil, fmt.Errorf("unknown --format %q: one of %s, or a template with %%s", format, strings.Join(formats, ", "))
 }
 
 var newline, tab = []byte{'\n'}, []byte{'\t'}

@@ -86,7 +86,7 @@ func (r *readout) awaitTopic(ctx context.Context, gone error) error {
 		patience = 10 * time.Second
 		again    = 100 * time.Millisecond
 	)
-	r.warn("%s is gone; waiting for it to be made again", r.name)
+	r.warn("%s was deleted; waiting for it to be recreated", r.name)
 	over := time.NewTimer(min(patience, r.timeout))
 	defer over.Stop()
 	tick := time.NewTicker(again)

@@ -11,9 +11,9 @@ import (
 )
 
 const templateHelp = `
-A format with % in it is written for every record, as kcat does: %s value, %S its length, %k key, %K its
-length, %h headers, %t topic, %p partition, %o offset, %T time in ms since 1970, %% a percent sign;
-\n, \r, \t, \\ and \xHH are bytes. The length of a null is -1.`
+A format that contains % is a template for each record, as in kcat: %s value, %S value length, %k key,
+%K key length, %h headers, %t topic, %p partition, %o offset, %T Unix time in ms, %% a percent sign.
+\n, \r, \t, \\ and \xHH are escape sequences. The length of a null is -1.`
 
 // template writes records in a form that the user gives, piece by piece.
 type template []func(*bufio.Writer, *client.ConsumedRecord)
@@ -65,7 +65,7 @@ func parseTemplate(text string) (template, error) {
 		switch text[0] {
 		case '%':
 			if len(text) < 2 || verbs[text[1]] == nil {
-				return nil, fmt.Errorf("--format: %q is none of %%s %%S %%k %%K %%h %%t %%p %%o %%T %%%%", text[:min(2, len(text))])
+				return nil, fmt.Errorf("--format: %q is not one of %%s %%S %%k %%K %%h %%t %%p %%o %%T %%%%", text[:min(2, len(text))])
 			}
 			t, text = append(t, verbs[text[1]]), text[2:]
 		default:
@@ -84,7 +84,7 @@ func parseTemplate(text string) (template, error) {
 	return t, nil
 }
 
-var errEscape = errors.New(`--format: a \ begins \n, \r, \t, \\ or \xHH`)
+var errEscape = errors.New(`--format: an escape sequence must be \n, \r, \t, \\ or \xHH`)
 
 // unescape reads the escapes of a format.
 func unescape(text string) (string, error) {

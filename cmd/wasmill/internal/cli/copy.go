@@ -28,12 +28,12 @@ func (a *app) copyCommand() *cobra.Command {
 	var f copyFlags
 	cmd := &cobra.Command{
 		Use:   "copy TOPIC|VIEW TOPIC",
-		Short: "Copy records into another topic, of this broker or another one",
-		Long: `Copy records into another topic, of this broker or another one, with their keys, headers and times.
-Between topics with as many partitions each record goes to the same one, otherwise by key. The topic
-that is written to must be there; its write pipeline applies.
+		Short: "Copy records to another topic on the same or another broker",
+		Long: `Copy records to another topic on the same or another broker, with their keys, headers and timestamps. If
+both topics have the same partition count, records keep their partition; otherwise they are partitioned
+by key. The destination topic must exist, and its write pipeline applies.
 
-When it ends early it says which --offset goes on behind what was copied.
+If the command stops early, it prints the --offset from which to resume.
 ` + selectionHelp,
 		Example: `  wasmill copy orders orders-backup
   wasmill copy orders orders --to-server http://other:8640 --follow
@@ -44,11 +44,11 @@ When it ends early it says which --offset goes on behind what was copied.
 	}
 	a.registerSelection(cmd, &f.selection)
 	fl := cmd.Flags()
-	fl.StringVar(&f.toServer, "to-server", "", "broker to write to (default: the one that is read from)")
+	fl.StringVar(&f.toServer, "to-server", "", "destination broker (default: the source broker)")
 	fl.StringVar(&f.compression, "compression", "none", "none, gzip, snappy, lz4 or zstd")
-	fl.BoolVarP(&f.follow, "follow", "F", false, "go on with what is written later, until interrupted")
-	fl.BoolVar(&f.allowRejects, "allow-rejects", false, "exit with 0 although records were rejected")
-	fl.BoolVar(&f.progress, "progress", false, "show progress although there is no terminal")
+	fl.BoolVarP(&f.follow, "follow", "F", false, "continue copying new records until interrupted")
+	fl.BoolVar(&f.allowRejects, "allow-rejects", false, "exit with 0 even if records were rejected")
+	fl.BoolVar(&f.progress, "progress", false, "show progress even without a terminal")
 	complete(cmd, "compression", codecs...)
 	return cmd
 }
@@ -65,7 +65,7 @@ func (a *app) copy(cmd *cobra.Command, from, to string, f copyFlags) error {
 	o.OnRetry = a.retrying
 	if f.follow {
 		if cmd.Flags().Changed("until") {
-			return usage(cmd, "--follow excludes --until")
+			return usage(cmd, "--follow cannot be combined with --until")
 		}
 		if from == to && f.toServer == "" {
 			return usage(cmd, "--follow of a topic into itself would never catch up")
@@ -164,5 +164,5 @@ func (r *copying) rest(err error) error {
 	for _, p := range r.from.Positions() {
 		next = append(next, fmt.Sprintf("%d:%d", p.Partition, p.Next))
 	}
-	return inPart(hinted{err, "What was read is copied. Go on with --offset " + strings.Join(next, ",")})
+	return inPart(hinted{err, "All records read so far were copied. Resume with --offset " + strings.Join(next, ",")})
 }

@@ -15,8 +15,8 @@ func (a *app) countCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "count TOPIC|VIEW",
 		Short: "Count the records of a topic or a view",
-		Long: `Count the records of a topic or a view, or those that the flags select. They are read for it, so that
-the number is exact also where pipelines left records out.
+		Long: `Count the records of a topic or a view, or only the records that the flags select. The command reads the
+records, so the count is exact even if a pipeline dropped some.
 ` + selectionHelp,
 		Example:           "  wasmill count orders\n  wasmill count orders --from -1h --key customer-17",
 		Args:              args(1, 1),

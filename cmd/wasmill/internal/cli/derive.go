@@ -22,7 +22,7 @@ records through a pipeline into other topics, each exactly once.`,
   wasmill derive list`,
 	})
 	var condition conditionFlag
-	remove := a.deleteCommand("derivation", "Stop and delete derivations; what they wrote stays", "  wasmill derive delete totals", a.arguments(derivations),
+	remove := a.deleteCommand("derivation", "Stop and delete derivations, keeping their output", "  wasmill derive delete totals", a.arguments(derivations),
 		func(ctx context.Context, c *client.Client, name string) error {
 			return c.DeleteDerivation(ctx, name, condition.conditions()...)
 		})
@@ -58,7 +58,7 @@ func (a *app) deriveCreate() *cobra.Command {
 				}
 			}
 			if spec.Topic == "" || spec.Output == "" {
-				return usage(cmd, "give the topics with --topic and --output")
+				return usage(cmd, "specify the topics with --topic and --output")
 			}
 			if spec.StartFrom != "" {
 				if spec.StartFrom, err = parsePlace(spec.StartFrom, time.Now()); err != nil {
@@ -77,9 +77,9 @@ func (a *app) deriveCreate() *cobra.Command {
 	}
 	f.register(cmd, a)
 	condition.registerPut(cmd)
-	cmd.Flags().StringVarP(&spec.Topic, "topic", "t", "", "topic to read")
-	cmd.Flags().StringVarP(&spec.Output, "output", "o", "", "topic for the records that no stage sends elsewhere")
-	cmd.Flags().StringVar(&spec.StartFrom, "start-from", "", "earliest (default), latest, an offset, a time, or how long ago (-1h); counts when it is created")
+	cmd.Flags().StringVarP(&spec.Topic, "topic", "t", "", "source topic")
+	cmd.Flags().StringVarP(&spec.Output, "output", "o", "", "output topic for records that no stage routes elsewhere")
+	cmd.Flags().StringVar(&spec.StartFrom, "start-from", "", "earliest (default), latest, an offset, a time, or a relative time (-1h); applies only at creation")
 	completeFlag(cmd, "topic", a.names(topics))
 	completeFlag(cmd, "output", a.names(topics))
 	complete(cmd, "start-from", client.Earliest, client.Latest)
@@ -91,16 +91,16 @@ func (a *app) derivePause(pause bool) *cobra.Command {
 	done := "paused"
 	cmd := &cobra.Command{
 		Use:   "pause DERIVATION...",
-		Short: "Stop deriving until it is resumed",
-		Long: `Stop deriving until 'wasmill derive resume'. Derivations keep their place, also through restarts, and go
-on from there.`,
+		Short: "Pause derivations",
+		Long: `Pause derivations until 'wasmill derive resume'. A paused derivation keeps its position across restarts
+and resumes from it.`,
 		Example:           "  wasmill derive pause totals",
 		Args:              args(1, -1),
 		ValidArgsFunction: a.arguments(derivations),
 	}
 	if !pause {
-		done, cmd.Use, cmd.Short = "resumed", "resume DERIVATION...", "Go on with derivations that were paused"
-		cmd.Long = "Go on with derivations that were paused, or have paused by themselves because of a module."
+		done, cmd.Use, cmd.Short = "resumed", "resume DERIVATION...", "Resume paused derivations"
+		cmd.Long = "Resume derivations that were paused manually, or automatically because a module failed."
 		cmd.Example = "  wasmill derive resume totals"
 	}
 	cmd.RunE = func(cmd *cobra.Command, names []string) error {
@@ -116,19 +116,19 @@ func (a *app) deriveReplay() *cobra.Command {
 	var from string
 	cmd := &cobra.Command{
 		Use:   "replay DERIVATION",
-		Short: "Let a derivation begin anew from a place in its source",
-		Long: `Let a derivation begin anew from a place in its source. What it has derived stays, and is derived once
-more from there on: for each record to be there once, empty the output before with 'wasmill topic purge'.
+		Short: "Restart a derivation from a position in its source topic",
+		Long: `Restart a derivation from a position in its source topic. Existing output is kept, and records from that
+position are processed again. To avoid duplicates, first empty the output with 'wasmill topic purge'.
 
-Places are earliest, latest, an offset, a time (2026-01-31T08:00:00Z, 2026-01-31, in UTC), or how long
-ago (-90s, -1h, -7d). A time stands for the first record that is not older.`,
+A position is earliest, latest, an offset, a time (2026-01-31T08:00:00Z, 2026-01-31, in UTC), or a
+relative time (-90s, -1h, -7d). A time selects the first record at or after that time.`,
 		Example: `  wasmill derive replay totals --from -2h
   wasmill derive replay totals --from earliest`,
 		Args:              args(1, 1),
 		ValidArgsFunction: a.arguments(derivations),
 		RunE: func(cmd *cobra.Command, given []string) error {
 			if from == "" {
-				return usage(cmd, "say where it begins with --from")
+				return usage(cmd, "specify the start position with --from")
 			}
 			place, err := parsePlace(from, time.Now())
 			if err != nil {
@@ -143,7 +143,7 @@ ago (-90s, -1h, -7d). A time stands for the first record that is not older.`,
 			})
 		},
 	}
-	cmd.Flags().StringVar(&from, "from", "", "place to begin at")
+	cmd.Flags().StringVar(&from, "from", "", "start position")
 	complete(cmd, "from", client.Earliest, client.Latest)
 	return cmd
 }
@@ -152,7 +152,7 @@ func (a *app) deriveList() *cobra.Command {
 	return &cobra.Command{
 		Use:     "list",
 		Aliases: []string{"ls"},
-		Short:   "List the derivations and how far behind they are",
+		Short:   "List derivations and their lag",
 		Example: "  wasmill derive list",
 		Args:    args(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {

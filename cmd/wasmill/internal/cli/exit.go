@@ -32,10 +32,10 @@ const (
 )
 
 // exitHelp is the part of help that lists them.
-const exitHelp = `Exit codes: 0 done; 1 failed; 2 wrong use of the command line; 3 no such topic, module, view or the
-like; 4 refused by the broker; 5 broker not reachable, busy or too slow; 6 records were rejected, the
-others are written; 7 done in part: the output says what; 130 interrupted, 143 terminated (but 0 where
-a command runs until then).`
+const exitHelp = `Exit codes: 0 success; 1 failure; 2 usage error; 3 topic, module, view or other resource not found;
+4 refused by the broker; 5 broker unreachable, busy or timed out; 6 some records were rejected and the
+others written; 7 partial success (see the output); 130 interrupted; 143 terminated. Commands that run
+until a signal arrives exit with 0.`
 
 // ErrRejected is returned by produce when records were rejected and --allow-rejects is not given.
 var ErrRejected = errors.New("records were rejected")
@@ -50,7 +50,7 @@ func (e *usageError) Error() string { return e.err.Error() }
 func (e *usageError) Unwrap() error { return e.err }
 
 func usage(cmd *cobra.Command, format string, args ...any) *usageError {
-	return &usageError{err: fmt.Errorf(format, args...), hint: fmt.Sprintf("Run '%s --help' for its use.", cmd.CommandPath())}
+	return &usageError{err: fmt.Errorf(format, args...), hint: fmt.Sprintf("Run '%s --help' for usage.", cmd.CommandPath())}
 }
 
 // hinted adds what to do next to an error.
@@ -174,15 +174,15 @@ func hint(err error) string {
 	case errors.As(err, &use):
 		return use.hint
 	case errors.As(err, &conn) && errors.Is(err, context.DeadlineExceeded):
-		return "The broker did not answer in time. Ask it with 'curl " + conn.Server + "/readyz', or give it more time with --timeout."
+		return "The broker did not respond in time. Check it with 'curl " + conn.Server + "/readyz', or increase --timeout."
 	case errors.As(err, &conn) && !conn.Sent:
-		return "Is the broker running? Start one with 'wasmill serve', or name another with --server or WASMILL_SERVER."
+		return "Is the broker running? Start one with 'wasmill serve', or specify another with --server or WASMILL_SERVER."
 	case errors.As(err, &conn):
-		return "The connection broke before the answer came: whether the request took effect is not known. Look before you repeat it."
+		return "The connection closed before the response arrived, so the request may have taken effect. Check before you retry."
 	case errors.As(err, &refusal):
 		return nextCommands[refusal.Code]
 	case errors.Is(err, client.ErrBadAnswer):
-		return "Is this a Wasmill broker, of a version that fits this command? See 'wasmill version' and --server."
+		return "Check that --server is a Wasmill broker of a compatible version. See 'wasmill version'."
 	}
 	return ""
 }

@@ -17,7 +17,7 @@ func (a *app) pipelineTables(w io.Writer, stages []client.Stage, problem string,
 		return err
 	}
 	if problem != "" {
-		fmt.Fprintf(w, "\nIt cannot be loaded and refuses everything: %s\n", escapeControls(problem))
+		fmt.Fprintf(w, "\nThe pipeline cannot be loaded and refuses all records: %s\n", escapeControls(problem))
 	}
 	if err := a.statTable(w, stats); err != nil || len(failures) == 0 {
 		return err

@@ -21,14 +21,14 @@ func (a *app) groupCommand() *cobra.Command {
 	cmd := asGroup(&cobra.Command{
 		Use:   "group",
 		Short: "List, show, reset and delete consumer groups",
-		Long: `List, show, reset and delete consumer groups. The members of a group share the partitions of topics,
-and the group remembers how far it has come. It is there as soon as somebody reads in it.`,
+		Long: `List, show, reset and delete consumer groups. The members of a group share the partitions of topics, and
+the group stores their committed offsets. A group is created when its first member joins.`,
 		Example: `  wasmill consume orders --group billing
   wasmill group get billing
   wasmill group reset billing --topic orders --to -1h`,
 	})
 	cmd.AddCommand(a.groupList(), a.groupGet(), a.groupReset(),
-		a.deleteCommand("group", "Delete consumer groups without members, with what they remember", "  wasmill group delete billing", a.arguments(groups),
+		a.deleteCommand("group", "Delete empty consumer groups and their committed offsets", "  wasmill group delete billing", a.arguments(groups),
 			func(ctx context.Context, c *client.Client, name string) error { return c.DeleteGroup(ctx, name) }))
 	return cmd
 }
@@ -48,7 +48,7 @@ func (a *app) groupList() *cobra.Command {
 				}
 				return a.output(listOf("groups", all), func(w io.Writer) error {
 					if len(all) == 0 {
-						a.say("No consumer groups yet. Read in one with 'wasmill consume TOPIC --group GROUP'; 'wasmill group get GROUP' shows it.")
+						a.say("No consumer groups yet. Create one with 'wasmill consume TOPIC --group GROUP'; 'wasmill group get GROUP' shows it.")
 						return nil
 					}
 					t := a.newTable(table.Row{"group", "state", "members", "lag"}, 3, 4)
@@ -66,7 +66,7 @@ func (a *app) groupGet() *cobra.Command {
 	return &cobra.Command{
 		Use:               "get GROUP",
 		Aliases:           []string{"describe"},
-		Short:             "Show who reads what in a consumer group, and how far it has come",
+		Short:             "Show a consumer group's assignments, offsets and lag",
 		Example:           "  wasmill group get billing",
 		Args:              args(1, 1),
 		ValidArgsFunction: a.arguments(groups),
@@ -98,17 +98,17 @@ func (a *app) groupReset() *cobra.Command {
 	var partitions []int32
 	cmd := &cobra.Command{
 		Use:   "reset GROUP",
-		Short: "Set where a consumer group goes on in a topic",
-		Long: `Set where a consumer group goes on in a topic. Members that read it go on there at once. A group that is
-not there yet is made, and begins there.
+		Short: "Reset a consumer group's offsets for a topic",
+		Long: `Reset a consumer group's offsets for a topic. Active members continue from the new offsets immediately.
+If the group does not exist, it is created with these offsets.
 
---to is earliest, latest, an offset, a time (2026-01-31T08:00:00Z), or how long ago (-1h).`,
+--to is earliest, latest, an offset, a time (2026-01-31T08:00:00Z), or a relative time (-1h).`,
 		Example:           "  wasmill group reset billing --topic orders --to earliest\n  wasmill group reset billing --topic orders --partition 2 --to 1200",
 		Args:              args(1, 1),
 		ValidArgsFunction: a.arguments(groups),
 		RunE: func(cmd *cobra.Command, given []string) error {
 			if topic == "" || to == "" {
-				return usage(cmd, "give the topic with --topic, and the place with --to")
+				return usage(cmd, "specify the topic with --topic and the position with --to")
 			}
 			place, err := parsePlace(to, time.Now())
 			if err != nil {
@@ -130,7 +130,7 @@ not there yet is made, and begins there.
 		},
 	}
 	cmd.Flags().StringVarP(&topic, "topic", "t", "", "topic or view")
-	cmd.Flags().StringVar(&to, "to", "", "place to go on at")
+	cmd.Flags().StringVar(&to, "to", "", "position to resume from")
 	cmd.Flags().Int32SliceVarP(&partitions, "partition", "p", nil, "partitions to set, comma-separated (default all)")
 	completeFlag(cmd, "topic", a.names(topics, views))
 	complete(cmd, "to", client.Earliest, client.Latest, "-1h")

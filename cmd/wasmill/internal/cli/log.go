@@ -23,10 +23,10 @@ var ErrDamaged = errors.New("the log is damaged")
 func (a *app) logCommand() *cobra.Command {
 	cmd := asGroup(&cobra.Command{
 		Use:   "log",
-		Short: "Look into the files of a partition while its broker is stopped",
-		Long: `Look into the files of a partition while its broker is stopped. Nothing is changed.
+		Short: "Inspect the files of a partition while its broker is stopped",
+		Long: `Inspect the files of a partition while its broker is stopped. The files are not modified.
 
-A log is named by its directory, or as TOPIC/PARTITION below the --data directory.`,
+Specify a log by its directory, or as TOPIC/PARTITION under the --data directory.`,
 		Example: `  wasmill log verify
   wasmill log verify orders/0 --data /var/lib/wasmill
   wasmill log dump orders/0 --records -n 5`,
@@ -43,7 +43,7 @@ type logFlags struct {
 
 func (f *logFlags) register(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&f.data, "data", "./wasmill-data", "data directory of the broker")
-	cmd.Flags().BoolVar(&f.live, "live", false, "read although a broker has the directory open: the end of the log may look torn")
+	cmd.Flags().BoolVar(&f.live, "live", false, "read even if a broker has the directory open: the end of the log may look torn")
 }
 
 // open makes sure that no broker writes below dir, which is a data directory or inside of one, for as
@@ -61,7 +61,7 @@ func (f *logFlags) open(dir string) (io.Closer, error) {
 	lock, err := datadir.Lock(vfs.OS(), data.Root())
 	switch {
 	case errors.Is(err, datadir.ErrInUse):
-		return nil, hinted{error: fmt.Errorf("a broker has %s open", filepath.FromSlash(data.Root())), hint: "Stop it first, or read what is there with --live."}
+		return nil, hinted{error: fmt.Errorf("a broker has %s open", filepath.FromSlash(data.Root())), hint: "Stop it first, or read the open files with --live."}
 	case err != nil && (errors.Is(err, os.ErrPermission) || errors.Is(err, os.ErrNotExist)):
 		return none, nil // a copy that cannot be written to: no broker writes to it
 	case err != nil:
@@ -94,16 +94,16 @@ func (f *logFlags) find(cmd *cobra.Command, name string) (string, error) {
 	case 1:
 		return found[0], nil
 	case 0:
-		return "", hinted{error: fmt.Errorf("%w: no log of %s in %s", os.ErrNotExist, name, f.data), hint: "'wasmill log verify --data DIR' lists the logs that there are."}
+		return "", hinted{error: fmt.Errorf("%w: no log of %s in %s", os.ErrNotExist, name, f.data), hint: "'wasmill log verify --data DIR' lists the available logs."}
 	}
-	return "", usage(cmd, "%s is ambiguous, name one of the directories: %s", name, strings.Join(found, ", "))
+	return "", usage(cmd, "%s is ambiguous; specify one of the directories: %s", name, strings.Join(found, ", "))
 }
 
 // all lists the logs below the data directory.
 func (f *logFlags) all() ([]datadir.Partition, error) {
 	logs, err := datadir.At(filepath.ToSlash(f.data)).Partitions(vfs.OS())
 	if errors.Is(err, os.ErrNotExist) {
-		return nil, hinted{error: fmt.Errorf("%s holds no logs: %w", f.data, err), hint: "Name the broker's data directory with --data."}
+		return nil, hinted{error: fmt.Errorf("%s holds no logs: %w", f.data, err), hint: "Specify the broker's data directory with --data."}
 	}
 	return logs, err
 }
@@ -112,10 +112,10 @@ func (a *app) logVerify() *cobra.Command {
 	var f logFlags
 	cmd := &cobra.Command{
 		Use:   "verify [DIR | TOPIC/PARTITION]...",
-		Short: "Check every byte of logs that can be checked",
-		Long: `Check every byte of logs that can be checked: the chain of segments, every frame's checksum, every
-record batch. Without arguments, all logs below --data. A torn tail is what a crash leaves behind: it
-was never acknowledged, and the next start removes it. Any other fault makes the exit code 1.`,
+		Short: "Verify the integrity of partition logs",
+		Long: `Verify the integrity of partition logs: the segment chain, every frame checksum and every record batch.
+Without arguments, all logs under --data are verified. A torn tail is an unacknowledged write left by a
+crash, and the next startup removes it. Any other fault results in exit code 1.`,
 		Example: "  wasmill log verify --data /var/lib/wasmill\n  wasmill log verify orders/0 --json",
 		Args:    args(0, -1),
 		RunE: func(cmd *cobra.Command, names []string) error {
@@ -196,7 +196,7 @@ func (a *app) verifyLogs(dirs []string, f *logFlags) (err error) {
 		return err
 	})
 	if err == nil && faults > 0 {
-		err = hinted{error: fmt.Errorf("%w: %s", ErrDamaged, plural(int64(faults), "fault")), hint: "Do what each fault's advice says before the broker starts on this directory."}
+		err = hinted{error: fmt.Errorf("%w: %s", ErrDamaged, plural(int64(faults), "fault")), hint: "Follow the advice for each fault before you start the broker on this directory."}
 	}
 	return err
 }
@@ -240,7 +240,7 @@ func (a *app) logDump() *cobra.Command {
 	var d dumper
 	cmd := &cobra.Command{
 		Use:   "dump DIR | TOPIC/PARTITION",
-		Short: "Show what a log holds, frame by frame",
+		Short: "Show the contents of a log, frame by frame",
 		Example: `  wasmill log dump orders/0 --data /var/lib/wasmill
   wasmill log dump orders/0 --records --offset 1200 -n 1
   wasmill log dump orders/0 --json | jq 'select(.type == "LogCommand").batches[].count'`,
@@ -270,6 +270,6 @@ func (a *app) logDump() *cobra.Command {
 	f.register(cmd)
 	cmd.Flags().BoolVar(&d.records, "records", false, "show the records too")
 	cmd.Flags().Int64Var(&d.from, "offset", 0, "begin at the frame with this offset")
-	cmd.Flags().Int64VarP(&d.most, "count", "n", 0, "end after this many frames; 0: no limit")
+	cmd.Flags().Int64VarP(&d.most, "count", "n", 0, "stop after this many frames; 0: no limit")
 	return cmd
 }

@@ -23,7 +23,7 @@ import (
 func (a *app) moduleCommand() *cobra.Command {
 	cmd := asGroup(&cobra.Command{
 		Use:   "module",
-		Short: "Upload, try out, show and delete WebAssembly modules",
+		Short: "Upload, test, show and delete WebAssembly modules",
 		Example: `  wasmill module push redact redact.wasm
   echo '{"value": {"email": "a@b.c"}}' | wasmill module test redact
   wasmill module list`,
@@ -37,11 +37,11 @@ func moduleRef(cmd *cobra.Command, s string) (name string, version int, err erro
 	name, v, given := strings.Cut(s, "@")
 	if given {
 		if version, err = strconv.Atoi(v); err != nil || version < 1 {
-			return "", 0, usage(cmd, "%q: a version is a number from 1 on", s)
+			return "", 0, usage(cmd, "%q: a version must be a positive integer", s)
 		}
 	}
 	if name == "" {
-		return "", 0, usage(cmd, "%q names no module", s)
+		return "", 0, usage(cmd, "%q has no module name", s)
 	}
 	return name, version, nil
 }
@@ -51,9 +51,9 @@ func (a *app) modulePush() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "push [NAME] {FILE | --builtin PLUGIN}",
 		Short: "Upload a module, or a new version of it",
-		Long: `Upload a module, or a new version of it: a .wasm file, a transform written in JavaScript in a .js file, or one
-of the ready-made plugins that 'wasmill plugin list' shows. Without NAME it is called as the file or the
-plugin is. The same bytes again are no new version. Pipelines go on with the version that they name.`,
+		Long: `Upload a module or a new version of it: a .wasm file, a JavaScript transform in a .js file, or a built-in
+plugin from 'wasmill plugin list'. NAME defaults to the name of the file or plugin. Uploading identical
+bytes does not create a version. Pipelines continue to use the version that they reference.`,
 		Example: `  wasmill module push redact build/redact.wasm
   wasmill module push redact.js
   wasmill module push --builtin redact`,
@@ -68,7 +68,7 @@ plugin is. The same bytes again are no new version. Pipelines go on with the ver
 			})
 		},
 	}
-	cmd.Flags().StringVar(&builtin, "builtin", "", "a ready-made plugin in place of a file")
+	cmd.Flags().StringVar(&builtin, "builtin", "", "built-in plugin to upload instead of a file")
 	complete(cmd, "builtin", plugins.Names()...)
 	return cmd
 }
@@ -77,7 +77,7 @@ plugin is. The same bytes again are no new version. Pipelines go on with the ver
 func moduleToPush(cmd *cobra.Command, given []string, builtin string) (name string, wasm []byte, err error) {
 	if builtin != "" {
 		if len(given) > 1 {
-			return "", nil, usage(cmd, "unexpected argument %q: with --builtin there is no file", given[1])
+			return "", nil, usage(cmd, "unexpected argument %q: --builtin does not take a file", given[1])
 		}
 		if wasm, err = plugins.Module(builtin); err != nil {
 			return "", nil, usage(cmd, "--builtin %w", err)
@@ -85,11 +85,11 @@ func moduleToPush(cmd *cobra.Command, given []string, builtin string) (name stri
 		return append(given, builtin)[0], wasm, nil
 	}
 	if len(given) == 0 {
-		return "", nil, usage(cmd, "missing argument: name a file, or a ready-made plugin with --builtin")
+		return "", nil, usage(cmd, "missing argument: specify a file, or a built-in plugin with --builtin")
 	}
 	file := given[len(given)-1]
 	if wasm, err = os.ReadFile(file); err != nil {
-		return "", nil, &usageError{err: err, hint: "Name a WebAssembly file; 'wasmill plugin new' makes a project that builds one."}
+		return "", nil, &usageError{err: err, hint: "Specify a WebAssembly file; 'wasmill plugin new' creates a project that builds one."}
 	}
 	if len(given) == 2 {
 		return given[0], wasm, nil
@@ -170,7 +170,7 @@ func (a *app) moduleGet() *cobra.Command {
 				return err
 			}
 			if out == "" && isTerminal(a.Out) {
-				return usage(cmd, "the bytes of a module are not for a terminal: give --output FILE")
+				return usage(cmd, "cannot write a binary module to a terminal: use --output FILE")
 			}
 			return a.withClient(func(c *client.Client) error {
 				wasm, err := c.ModuleBytes(cmd.Context(), name, version)
@@ -189,7 +189,7 @@ func (a *app) moduleGet() *cobra.Command {
 			})
 		},
 	}
-	cmd.Flags().StringVarP(&out, "output", "o", "", "file to write; standard output without it")
+	cmd.Flags().StringVarP(&out, "output", "o", "", "output file (default: standard output)")
 	return cmd
 }
 
@@ -209,13 +209,13 @@ func (a *app) moduleTest() *cobra.Command {
 	var file, config string
 	cmd := &cobra.Command{
 		Use:   "test {NAME[@VERSION] | FILE}",
-		Short: "Run a module on records and show what it would do; nothing is written",
-		Long: `Run a module on records and show what it would do; nothing is written. A .wasm or .js file is run as a broker
-would, without one.
+		Short: "Run a module on sample records without writing them",
+		Long: `Run a module on sample records without writing them. A .wasm or .js file runs locally, as it would in a
+broker.
 
-Records are read as with 'produce --format ndjson': one JSON object per line with key, value, headers
-and timestamp. Shown are what becomes of each, its fuel and time in a call of its own, what the module
-logs and counts, and topics that are missing.`,
+The input is the same as for 'produce --format ndjson': one JSON object per line with key, value, headers
+and timestamp. The output shows each record's result, its fuel and time when run alone, the module's logs
+and metrics, and any missing topics.`,
 		Example: `  echo '{"key": "k", "value": {"email": "a@b.c"}}' | wasmill module test redact
   wasmill module test redact.js --file samples.ndjson
   wasmill module test filter@2 --file samples.ndjson --config '{"field":"status"}' --json`,
@@ -243,14 +243,14 @@ logs and counts, and topics that are missing.`,
 	fl := cmd.Flags()
 	fl.StringVarP(&file, "file", "f", "-", "file with the records, - for standard input")
 	fl.StringVar(&config, "config", "", "configuration of the module, JSON or @FILE")
-	fl.StringVar(&in.Topic, "topic", "test", "topic name that the module is given")
-	fl.Int32Var(&in.Partition, "partition", 0, "partition that the module is given")
+	fl.StringVar(&in.Topic, "topic", "test", "topic name passed to the module")
+	fl.Int32Var(&in.Partition, "partition", 0, "partition passed to the module")
 	fl.StringVar(&in.Place, "place", "write", "write, view or derivation")
-	fl.StringVar((*string)(&in.OnError), "on-error", "", "what becomes of records that the module fails on: reject, skip, drop or dead_letter")
+	fl.StringVar((*string)(&in.OnError), "on-error", "", "policy for records that the module fails on: reject, skip, drop or dead_letter")
 	fl.StringVar(&in.DeadLetterTopic, "dead-letter-topic", "", "topic of --on-error dead_letter")
-	fl.StringVar(&in.Output, "output", "", "topic that a derivation writes to (default: that of --topic)")
-	fl.Int64Var(&in.Limits.FuelPerRecord, "fuel", 0, "instructions that one record may take (default: as in a stage)")
-	fl.Func("memory", "limit of an instance's memory, a `size` such as 128MiB (default: as in a stage)", func(text string) (err error) {
+	fl.StringVar(&in.Output, "output", "", "output topic of a derivation (default: --topic)")
+	fl.Int64Var(&in.Limits.FuelPerRecord, "fuel", 0, "instruction limit per record (default: as in a stage)")
+	fl.Func("memory", "memory limit per instance, a `size` such as 128MiB (default: as in a stage)", func(text string) (err error) {
 		in.Limits.MemoryBytes, err = parseMemory(text)
 		return err
 	})
@@ -291,7 +291,7 @@ func sampleRecords(text []byte) ([]client.JSONRecord, error) {
 		out = append(out, r)
 	}
 	if len(out) == 0 {
-		return nil, fmt.Errorf("there are no records to try the module on")
+		return nil, fmt.Errorf("there are no records to test the module on")
 	}
 	return out, nil
 }
@@ -317,9 +317,9 @@ func (a *app) verdictTable(w io.Writer, res *client.DryRunResult, alone bool) er
 		return err
 	}
 	showNotes(w, res)
-	missing := "Topic %s does not exist: in use, the module's stage would fail on the records that go there."
+	missing := "Topic %s does not exist: in a pipeline, the stage would fail on records routed to it."
 	if alone {
-		missing = "In use, topic %s must exist: else the module's stage fails on the records that go there."
+		missing = "In a pipeline, topic %s must exist, or the stage fails on records routed to it."
 	}
 	for _, topic := range res.MissingTopics {
 		fmt.Fprintf(w, "\n"+missing+"\n", topic)

@@ -38,7 +38,7 @@ func (a *app) withModule(cmd *cobra.Command, arg string, f func(c *client.Client
 	}
 	code, err := os.ReadFile(arg)
 	if err != nil {
-		return &usageError{err: err, hint: "Name a file, or a module without .wasm or .js."}
+		return &usageError{err: err, hint: "Specify a file, or a module without .wasm or .js."}
 	}
 	var log bytes.Buffer // of no interest once the broker runs
 	broker, err := startBroker(cmd.Context(), "", &log)

@@ -19,10 +19,10 @@ func (a *app) moduleLogs() *cobra.Command {
 	var follow bool
 	cmd := &cobra.Command{
 		Use:   "logs NAME",
-		Short: "Print what a module logged, and why it failed",
-		Long: `Print what the versions of a module logged, what they wrote to standard output and standard error, and
-why they failed. The broker that is asked tells its own lines; it keeps the last ones until it stops. Of a
-module that says more than 10 lines a second some are lost, and the next line tells how many.`,
+		Short: "Print a module's logs and errors",
+		Long: `Print the log messages, standard output, standard error and failures of all versions of a module. Each
+broker returns only its own recent lines, which it keeps until it stops. Above 10 lines per second, a
+module's lines are dropped, and the next line reports how many.`,
 		Example:           "  wasmill module logs redact\n  wasmill module logs redact --follow --json",
 		Args:              args(1, 1),
 		ValidArgsFunction: a.arguments(modules),
@@ -32,7 +32,7 @@ module that says more than 10 lines a second some are lost, and the next line te
 			})
 		},
 	}
-	cmd.Flags().BoolVarP(&follow, "follow", "F", false, "go on with new lines as they come, until interrupted")
+	cmd.Flags().BoolVarP(&follow, "follow", "F", false, "print new lines until interrupted")
 	return cmd
 }
 
@@ -52,7 +52,7 @@ func (a *app) printLogs(ctx context.Context, c *client.Client, name string, foll
 		}
 		if !follow {
 			if len(lines) == 0 && !a.json {
-				a.say("Module %s has said nothing to this broker since it started.", name)
+				a.say("Module %s has logged nothing on this broker since it started.", name)
 			}
 			return nil
 		}
@@ -65,7 +65,7 @@ func (a *app) printLogLine(w io.Writer, l *client.ModuleLogLine) error {
 		return json.NewEncoder(w).Encode(l)
 	}
 	if l.Suppressed > 0 {
-		if _, err := fmt.Fprintf(w, "(%s lost: more than the broker keeps in a second)\n", plural(int64(l.Suppressed), "line")); err != nil {
+		if _, err := fmt.Fprintf(w, "(%s lost: log rate limit exceeded)\n", plural(int64(l.Suppressed), "line")); err != nil {
 			return err
 		}
 	}

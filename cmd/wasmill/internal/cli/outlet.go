@@ -11,7 +11,7 @@ import (
 
 // errReaderGone says that nobody reads the output any more, as behind '| head': a command ends, and that is no
 // failure.
-var errReaderGone = errors.New("nobody reads the output any more")
+var errReaderGone = errors.New("the output was closed by its reader")
 
 // outlet is standard output. It tells a closed pipe from connections that break, whose errors are the same.
 type outlet struct{ io.Writer }

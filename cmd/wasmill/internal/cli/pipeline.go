@@ -16,14 +16,15 @@ func (a *app) pipelineCommand() *cobra.Command {
 	cmd := asGroup(&cobra.Command{
 		Use:   "pipeline",
 		Short: "Set, try, promote, roll back, list, show and delete write pipelines of topics",
-		Long: `Set, try, promote, roll back, list, show and delete write pipelines of topics: the modules that every
-record passes before it is written. A record sees one version.`,
+		Long: `Set, try, promote, roll back, list, show and delete write pipelines. A write pipeline is the list of
+modules that process every record before it is written to a topic. Each record is processed by one
+version.`,
 		Example: `  wasmill pipeline set orders --stage check@3 --stage redact@2,on_error=skip
   wasmill pipeline list
   wasmill pipeline get orders`,
 	})
 	var condition conditionFlag
-	remove := a.deleteCommand("topic", "Take the write pipelines of topics away", "  wasmill pipeline delete orders", a.arguments(topics),
+	remove := a.deleteCommand("topic", "Delete the write pipelines of topics", "  wasmill pipeline delete orders", a.arguments(topics),
 		func(ctx context.Context, c *client.Client, name string) error {
 			return pipelineHint(name, c.DeletePipeline(ctx, name, condition.conditions()...))
 		})
@@ -138,7 +139,7 @@ func (a *app) showPipeline(p *client.Pipeline) error {
 	return a.output(p, func(w io.Writer) error {
 		fmt.Fprintf(w, "Topic    %s\nVersion  %d\nUpdated  %s\n\n", p.Topic, p.Version, when(p.UpdatedAt))
 		if len(p.Stages) == 0 {
-			fmt.Fprintln(w, "Records pass as they are, but for those of the candidate.")
+			fmt.Fprintln(w, "Records pass unchanged, except for the candidate's share.")
 		} else if err := a.pipelineTables(w, p.Stages, p.Error, p.Stats, p.Failures); err != nil {
 			return err
 		}

@@ -16,18 +16,18 @@ func (a *app) pipelineTry() *cobra.Command {
 	var candidate client.CandidateSpec
 	cmd := &cobra.Command{
 		Use:   "try TOPIC",
-		Short: "Try another version of a write pipeline out: beside it, or on a share of the records",
-		Long: `Try another version of a write pipeline out, the candidate.
+		Short: "Test a candidate write pipeline as a shadow or a canary",
+		Long: `Test a candidate version of a write pipeline.
 
-Without --percent and --partitions it is a shadow: it runs beside the pipeline on copies of the records and
-changes nothing, and 'wasmill pipeline get' shows of how many records it makes something else, with samples.
-It costs producers nothing; what it cannot keep up with is skipped.
+Without --percent and --partitions, the candidate is a shadow: it runs on copies of the records and
+changes nothing. 'wasmill pipeline get' shows how many records get a different result, with samples. A
+shadow does not delay producers; it skips records when it falls behind.
 
-With them it is a canary: its share of the records goes through it in place of the pipeline. --percent
-chooses by key, so that all records of a key go through one version.
+With either flag, the candidate is a canary: it replaces the pipeline for its share of the records.
+--percent selects by key, so all records with the same key use the same version.
 
-'wasmill pipeline promote' puts it in force, 'wasmill pipeline rollback' takes it away. Without --stage and
---file the candidate that there is gets another share.
+'wasmill pipeline promote' activates the candidate, and 'wasmill pipeline rollback' removes it. Without
+--stage and --file, the command changes the share of the existing candidate.
 ` + stageHelp,
 		Example: `  wasmill pipeline try orders --stage redact@3
   wasmill pipeline try orders --percent 10
@@ -52,8 +52,8 @@ chooses by key, so that all records of a key go through one version.
 		},
 	}
 	f.register(cmd, a)
-	cmd.Flags().IntVar(&candidate.Percent, "percent", 0, "how many percent of the records go through it, by key")
-	cmd.Flags().Int32SliceVarP(&candidate.Partitions, "partitions", "p", nil, "partitions whose records go through it, comma-separated")
+	cmd.Flags().IntVar(&candidate.Percent, "percent", 0, "percentage of records that the candidate processes, selected by key")
+	cmd.Flags().Int32SliceVarP(&candidate.Partitions, "partitions", "p", nil, "partitions that the candidate processes, comma-separated")
 	return cmd
 }
 
@@ -61,7 +61,7 @@ func (a *app) pipelinePromote() *cobra.Command {
 	var condition conditionFlag
 	cmd := &cobra.Command{
 		Use:               "promote TOPIC",
-		Short:             "Put the candidate of a write pipeline in force for all records",
+		Short:             "Activate the candidate of a write pipeline for all records",
 		Example:           "  wasmill pipeline promote orders",
 		Args:              args(1, 1),
 		ValidArgsFunction: a.arguments(topics),
@@ -84,16 +84,16 @@ func (a *app) pipelineRollback() *cobra.Command {
 	var condition conditionFlag
 	cmd := &cobra.Command{
 		Use:   "rollback TOPIC",
-		Short: "Take a candidate away, or put the write pipeline that was replaced last in force again",
-		Long: `Take the candidate of a write pipeline away. Without one, put the stages that were replaced or deleted
-last in force again, as a new version; another rollback undoes it. The last eight versions are kept, but not
-their modules: when one was deleted, the pipeline stays as it is.`,
+		Short: "Remove a candidate, or restore the previous write pipeline",
+		Long: `Remove the candidate of a write pipeline. If there is no candidate, restore the most recently replaced or
+deleted stages as a new version; a second rollback undoes this. The last eight versions are kept, but
+their modules are not. If a required module was deleted, the pipeline stays unchanged.`,
 		Example:           "  wasmill pipeline rollback orders\n  wasmill pipeline rollback orders --to 3",
 		Args:              args(1, 1),
 		ValidArgsFunction: a.arguments(topics),
 		RunE: func(cmd *cobra.Command, given []string) error {
 			if to < 0 {
-				return usage(cmd, "--to is a version, from 1 on")
+				return usage(cmd, "--to must be a version number of at least 1")
 			}
 			return a.withClient(func(c *client.Client) error {
 				p, err := c.RollbackPipeline(cmd.Context(), given[0], int(to), condition.conditions()...)
@@ -102,7 +102,7 @@ their modules: when one was deleted, the pipeline stays as it is.`,
 				}
 				if p == nil {
 					return a.output(map[string]any{"deleted": given}, func(w io.Writer) error {
-						_, err := fmt.Fprintf(w, "topic %s has no write pipeline any more\n", given[0])
+						_, err := fmt.Fprintf(w, "topic %s no longer has a write pipeline\n", given[0])
 						return err
 					})
 				}
@@ -111,7 +111,7 @@ their modules: when one was deleted, the pipeline stays as it is.`,
 		},
 	}
 	condition.registerPut(cmd)
-	cmd.Flags().Int32Var(&to, "to", 0, "version of the pipeline (default: what was before)")
+	cmd.Flags().Int32Var(&to, "to", 0, "pipeline version to restore (default: the previous version)")
 	return cmd
 }
 
@@ -141,9 +141,9 @@ func (a *app) candidateTables(w io.Writer, c *client.Candidate) error {
 	if found == nil {
 		return nil
 	}
-	fmt.Fprintf(w, "\nOf %s records it made something else of %s; %s were skipped.\n", count(found.Compared), count(found.Differing), count(found.Skipped))
+	fmt.Fprintf(w, "\nOf %s records, %s got a different result; %s were skipped.\n", count(found.Compared), count(found.Differing), count(found.Skipped))
 	if found.Problem != "" {
-		fmt.Fprintf(w, "The last were skipped because of this: %s\n", escapeControls(found.Problem))
+		fmt.Fprintf(w, "Last reason for skipping: %s\n", escapeControls(found.Problem))
 	}
 	if len(found.Samples) == 0 {
 		return nil

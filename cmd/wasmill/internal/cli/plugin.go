@@ -17,7 +17,7 @@ import (
 func (a *app) pluginCommand() *cobra.Command {
 	cmd := asGroup(&cobra.Command{
 		Use:     "plugin",
-		Short:   "List ready-made transforms, make projects for your own",
+		Short:   "List built-in transforms and develop your own",
 		Example: "  wasmill plugin list\n  wasmill plugin new mask --lang go",
 	})
 	cmd.AddCommand(a.pluginList(), a.pluginNew(), a.pluginBuild(), a.pluginTest(), a.pluginDeploy())
@@ -28,9 +28,9 @@ func (a *app) pluginList() *cobra.Command {
 	return &cobra.Command{
 		Use:     "list",
 		Aliases: []string{"ls"},
-		Short:   "List the ready-made plugins, which need no code",
-		Long: `List the ready-made plugins, each with a configuration as an example. 'wasmill module push --builtin NAME'
-uploads one; docs/ready-made.md has all that can be configured.`,
+		Short:   "List the built-in plugins, which need no code",
+		Long: `List the built-in plugins, each with an example configuration. 'wasmill module push --builtin NAME'
+uploads a plugin; docs/ready-made.md describes all settings.`,
 		Example: `  wasmill plugin list
   wasmill module push --builtin redact
   wasmill pipeline set orders --stage 'redact,config={"mask":["card"]}'`,
@@ -53,8 +53,8 @@ func (a *app) pluginNew() *cobra.Command {
 	languages := sdk.Languages()
 	cmd := &cobra.Command{
 		Use:   "new NAME",
-		Short: "Make a project that builds into a module",
-		Long: `Make a project that builds into a module: sources with a test, the SDK and a README that says how to
+		Short: "Create a project that builds into a module",
+		Long: `Create a project that builds into a module: sources with a test, the SDK and a README that explains how to
 build, test and deploy it.
 
 Languages: ` + strings.Join(languages, ", ") + `.`,
@@ -71,20 +71,20 @@ Languages: ` + strings.Join(languages, ", ") + `.`,
 			case errors.Is(err, sdk.ErrLanguage), errors.Is(err, sdk.ErrName):
 				return usage(cmd, "%w", err)
 			case errors.Is(err, sdk.ErrNotEmpty):
-				return hinted{error: err, hint: "Name another directory with --dir."}
+				return hinted{error: err, hint: "Specify another directory with --dir."}
 			case err != nil:
 				return err
 			}
 			made := map[string]string{"name": name, "lang": lang, "dir": dir}
 			return a.output(made, func(w io.Writer) error {
-				_, err := fmt.Fprintf(w, "made %s\n\nNext:\n  wasmill plugin test %s\n  wasmill plugin deploy %s\n\n%s says more.\n", dir, dir, dir,
+				_, err := fmt.Fprintf(w, "created %s\n\nNext:\n  wasmill plugin test %s\n  wasmill plugin deploy %s\n\nSee %s for details.\n", dir, dir, dir,
 					filepath.Join(dir, "README.md"))
 				return err
 			})
 		},
 	}
 	cmd.Flags().StringVarP(&lang, "lang", "l", "go", strings.Join(languages, ", "))
-	cmd.Flags().StringVarP(&dir, "dir", "d", "", "directory to make (default: the name)")
+	cmd.Flags().StringVarP(&dir, "dir", "d", "", "directory to create (default: the name)")
 	complete(cmd, "lang", languages...)
 	return cmd
 }

@@ -47,10 +47,10 @@ type caseOutput struct {
 }
 
 func (a *app) pluginTest() *cobra.Command {
-	return a.projectCommand("test", "Build a project and test it; no broker needs to run",
-		`Build a project and test it; no broker needs to run. The tests of the project's language come first, then the
-cases in `+casesFile+`: each takes records through the module as a broker does, and says what must become
-of them.`,
+	return a.projectCommand("test", "Build and test a project without a broker",
+		`Build and test a project without a broker. The project's unit tests run first, followed by the
+cases in `+casesFile+`. Each case runs records through the module as a broker would, and checks
+the results.`,
 		func(cmd *cobra.Command, p *sdk.Project) error {
 			if err := p.RunBuild(cmd.Context(), a.Err); err != nil {
 				return err

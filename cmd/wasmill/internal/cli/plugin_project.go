@@ -24,7 +24,7 @@ func (a *app) projectCommand(use, short, long string, run func(cmd *cobra.Comman
 		RunE: func(cmd *cobra.Command, given []string) error {
 			p, err := sdk.OpenProject(append(given, ".")[0])
 			if errors.Is(err, fs.ErrNotExist) {
-				return &usageError{err: err, hint: "Name the directory of a project; 'wasmill plugin new' makes one."}
+				return &usageError{err: err, hint: "Specify the directory of a project; 'wasmill plugin new' creates one."}
 			}
 			if err != nil {
 				return err
@@ -55,8 +55,8 @@ func (a *app) pluginBuild() *cobra.Command {
 
 func (a *app) pluginDeploy() *cobra.Command {
 	return a.projectCommand("deploy", "Build the module of a project and upload it",
-		`Build the module of a project and upload it. Pipelines go on with the version that they name until 'wasmill
-pipeline set' names the new one.`,
+		`Build the module of a project and upload it. Pipelines continue to use their current version until you
+select the new one with 'wasmill pipeline set'.`,
 		func(cmd *cobra.Command, p *sdk.Project) error {
 			if err := p.RunBuild(cmd.Context(), a.Err); err != nil {
 				return err

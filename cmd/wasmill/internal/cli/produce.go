@@ -43,14 +43,14 @@ func (a *app) produceCommand() *cobra.Command {
 Formats:
   lines    each line is a record's value
   ndjson   each line is a record: {"key": ..., "value": ..., "headers": {...}, "timestamp": ...,
-           "partition": ...}, of which all are optional
+           "partition": ...}, all fields are optional
   json     the same records, in arrays, in {"records": [...]} or one by one, over any number of lines
   raw      the whole input is one record's value
   batches  record batches back to back, as 'consume --format batches' writes them
 
-Delivery is idempotent: repeated attempts never duplicate a record. What the topic's write pipeline
-did to the records is counted in the summary. When it rejected any, the exit code is 6 unless
---allow-rejects is given; all other records are written nevertheless.`,
+Delivery is idempotent: retries never duplicate a record. The summary counts the results of the
+topic's write pipeline. If the pipeline rejected any record, the exit code is 6 unless
+--allow-rejects is given; all other records are still written.`,
 		Example: `  echo hello | wasmill produce greetings
   wasmill produce orders --file orders.ndjson --format ndjson --compression zstd
   tail -F app.log | wasmill produce logs --header host=web-1
@@ -66,17 +66,17 @@ did to the records is counted in the summary. When it rejected any, the exit cod
 	fl := cmd.Flags()
 	fl.StringVarP(&f.file, "file", "f", "-", "file to read, - for standard input")
 	fl.StringVar(&f.format, "format", "lines", "lines, ndjson, json, raw or batches")
-	fl.StringVarP(&f.key, "key", "k", "", "key of every record that has none of its own")
-	fl.StringVar(&f.keySeparator, "key-separator", "", "what ends the key at the beginning of a line")
+	fl.StringVarP(&f.key, "key", "k", "", "default key for records without one")
+	fl.StringVar(&f.keySeparator, "key-separator", "", "separator between the key and the value in each line")
 	fl.StringArrayVarP(&f.headers, "header", "H", nil, "NAME=VALUE header of every record, repeatable")
 	fl.StringVar(&f.compression, "compression", "none", "none, gzip, snappy, lz4 or zstd")
-	fl.Int32VarP(&f.partition, "partition", "p", -1, "partition to write to; -1: by key, or in turn")
+	fl.Int32VarP(&f.partition, "partition", "p", -1, "partition to write to; -1: by key, or round-robin")
 	fl.IntVar(&f.batchBytes, "batch-bytes", 64<<10, "size at which a batch is sent")
 	fl.DurationVar(&f.linger, "linger", 5*time.Millisecond, "how long a batch waits for more records")
 	fl.DurationVar(&f.patience, "delivery-timeout", 2*time.Minute, "how long to try to deliver a record")
-	fl.IntVar(&f.maxRecord, "max-record-bytes", 8<<20, "longest line or record to take")
-	fl.BoolVar(&f.allowRejects, "allow-rejects", false, "exit with 0 although records were rejected")
-	fl.BoolVar(&f.progress, "progress", false, "show progress although there is no terminal")
+	fl.IntVar(&f.maxRecord, "max-record-bytes", 8<<20, "maximum size of a line or record")
+	fl.BoolVar(&f.allowRejects, "allow-rejects", false, "exit with 0 even if records were rejected")
+	fl.BoolVar(&f.progress, "progress", false, "show progress even without a terminal")
 	complete(cmd, "format", "lines", "ndjson", "json", "raw", "batches")
 	complete(cmd, "compression", codecs...)
 	return cmd
@@ -92,10 +92,10 @@ func (a *app) produce(cmd *cobra.Command, topic string, f produceFlags) (err err
 		return usage(cmd, "--compression: %w", err)
 	}
 	if f.format == "batches" && (f.hasKey || f.keySeparator != "" || len(f.headers) > 0) {
-		return usage(cmd, "--format batches takes batches as they are: no --key, --key-separator, --header")
+		return usage(cmd, "--format batches sends batches unchanged: omit --key, --key-separator and --header")
 	}
 	if f.keySeparator != "" && f.format != "lines" {
-		return usage(cmd, "--key-separator goes with --format lines alone")
+		return usage(cmd, "--key-separator requires --format lines")
 	}
 	if f.maxRecord < 1 || f.batchBytes < 1 || f.patience <= 0 {
 		return usage(cmd, "--max-record-bytes, --batch-bytes and --delivery-timeout must be positive")
@@ -159,7 +159,7 @@ func noZero(d time.Duration) time.Duration {
 }
 
 // errInterrupted ends the input when the user does.
-var errInterrupted = errors.New("interrupted; what was read before is delivered")
+var errInterrupted = errors.New("interrupted; all records read so far were delivered")
 
 // openInput opens the file, or standard input for "-"; total is its size in bytes, -1 if unknown.
 func (a *app) openInput(ctx context.Context, name string) (in io.ReadCloser, total int64, err error) {
@@ -171,7 +171,7 @@ func (a *app) openInput(ctx context.Context, name string) (in io.ReadCloser, tot
 	}
 	file, err := os.Open(name)
 	if err != nil {
-		return nil, 0, &usageError{err: err, hint: "Name a file that can be read, or - for standard input."}
+		return nil, 0, &usageError{err: err, hint: "Specify a readable file, or - for standard input."}
 	}
 	total = -1
 	if info, err := file.Stat(); err == nil && info.Mode().IsRegular() {

@@ -45,7 +45,7 @@ func (s *batchSender) add(ctx context.Context, in io.Reader) (more bool, err err
 	if _, err := io.ReadFull(in, header[:]); errors.Is(err, io.EOF) {
 		return false, nil
 	} else if err != nil {
-		return false, fmt.Errorf("its header is cut short: %w", err)
+		return false, fmt.Errorf("its header is truncated: %w", err)
 	}
 	b := record.Batch(header[:])
 	size, limit := int64(b.Length())+12, record.DefaultLimits().MaxBatchBytes

@@ -100,7 +100,7 @@ func (s *jsonSource) next() (input, error) {
 			return input{}, io.EOF
 		}
 		if err != nil {
-			return input{}, fmt.Errorf("JSON at byte %d, behind record %d: %w", s.dec.InputOffset(), s.n-1, err)
+			return input{}, fmt.Errorf("JSON at byte %d, after record %d: %w", s.dec.InputOffset(), s.n-1, err)
 		}
 		if text == nil {
 			continue
@@ -153,7 +153,7 @@ func (s *jsonSource) begin() error {
 		s.members.Reset()
 		s.members.WriteByte('{')
 	default:
-		return errors.New(`there is neither a record, nor an array of records, nor {"records": [...]}`)
+		return errors.New(`expected a record, an array of records, or {"records": [...]}`)
 	}
 	return nil
 }

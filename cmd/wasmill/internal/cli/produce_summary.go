@@ -123,7 +123,7 @@ func (s *summary) failure() error {
 	}
 	err := fmt.Errorf("%s not delivered: %w", plural(s.Failed, "record"), s.err)
 	if errors.Is(err, context.DeadlineExceeded) {
-		return hinted{err, "See whether the broker is well with 'wasmill status'; --delivery-timeout is how long produce tries."}
+		return hinted{err, "Check the broker's health with 'wasmill status'; --delivery-timeout sets how long produce retries."}
 	}
 	return err
 }
@@ -135,7 +135,7 @@ func (s *summary) verdict(allowRejects bool) error {
 	}
 	return hinted{
 		error: fmt.Errorf("%w: %s of %s", ErrRejected, count(s.Rejected), count(s.Records)),
-		hint:  "The others are written. Mend the records, or look at the pipeline with 'wasmill pipeline get " + s.Topic + "'; --allow-rejects makes this no failure.",
+		hint:  "The other records were written. Fix the rejected records, or inspect the pipeline with 'wasmill pipeline get " + s.Topic + "'; --allow-rejects ignores rejections.",
 	}
 }
 

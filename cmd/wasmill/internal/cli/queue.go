@@ -21,9 +21,9 @@ func queues(ctx context.Context, c *client.Client, _ string) ([]string, error) {
 func (a *app) queueCommand() *cobra.Command {
 	cmd := asGroup(&cobra.Command{
 		Use:   "queue",
-		Short: "Make work queues, take records from them, and show their backlog",
-		Long: `Make work queues, take records from them, and show their backlog. A queue leases each record of a topic
-to one of any number of consumers, and delivers it again unless that one acknowledges it.`,
+		Short: "Create, consume and inspect work queues",
+		Long: `Create, consume and inspect work queues. A queue leases each record of a topic to one of its consumers,
+and redelivers the record unless that consumer acknowledges it.`,
 		Example: `  wasmill queue set mailer --topic mails --dead-letter-topic mails-failed
   wasmill queue work mailer -- ./send-mail
   wasmill queue get mailer`,
@@ -41,13 +41,13 @@ func (a *app) queueSet() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:               "set QUEUE",
 		Aliases:           []string{"create"},
-		Short:             "Make a work queue, or replace all its settings",
+		Short:             "Create a work queue, or replace all its settings",
 		Example:           "  wasmill queue set mailer --topic mails --lease 2m --max-deliveries 3 --dead-letter-topic mails-failed",
 		Args:              args(1, 1),
 		ValidArgsFunction: a.arguments(queues),
 		RunE: func(cmd *cobra.Command, given []string) (err error) {
 			if spec.Topic == "" {
-				return usage(cmd, "give the topic or view with --topic")
+				return usage(cmd, "specify the topic or view with --topic")
 			}
 			if spec.Start, err = parsePlace(spec.Start, time.Now()); err != nil {
 				return usage(cmd, "--from: %w", err)
@@ -58,11 +58,11 @@ func (a *app) queueSet() *cobra.Command {
 	}
 	fl := cmd.Flags()
 	fl.StringVarP(&spec.Topic, "topic", "t", "", "topic or view")
-	fl.StringVar(&spec.Start, "from", client.Earliest, "where a new queue begins: earliest, latest, a time, or how long ago (-1h)")
-	fl.DurationVar(&lease, "lease", 0, "how long a consumer has for a record (default 30s)")
+	fl.StringVar(&spec.Start, "from", client.Earliest, "start position of a new queue: earliest, latest, a time, or a relative time (-1h)")
+	fl.DurationVar(&lease, "lease", 0, "lease duration for each record (default 30s)")
 	fl.Int32Var(&spec.MaxDeliveries, "max-deliveries", 0, "failed deliveries after which a record is dead (default 5 with a dead-letter topic, else no limit)")
 	fl.StringVar(&spec.DeadLetterTopic, "dead-letter-topic", "", "topic for dead records; without one they are discarded")
-	fl.Int64Var(&spec.MaxPending, "max-pending", 0, "most records that are delivered and not finished (default 10000)")
+	fl.Int64Var(&spec.MaxPending, "max-pending", 0, "maximum number of delivered but unfinished records (default 10000)")
 	completeFlag(cmd, "topic", a.names(topics, views))
 	completeFlag(cmd, "dead-letter-topic", a.names(topics))
 	complete(cmd, "from", client.Earliest, client.Latest, "-1h")
@@ -84,7 +84,7 @@ func (a *app) queueList() *cobra.Command {
 				}
 				return a.output(listOf("queues", all), func(w io.Writer) error {
 					if len(all) == 0 {
-						a.say("No work queues yet. Make one with 'wasmill queue set QUEUE --topic TOPIC'.")
+						a.say("No work queues yet. Create one with 'wasmill queue set QUEUE --topic TOPIC'.")
 						return nil
 					}
 					t := a.newTable(table.Row{"queue", "topic", "available", "leased", "delayed", "dead"}, 3, 4, 5, 6)

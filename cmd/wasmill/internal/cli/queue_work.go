@@ -57,9 +57,9 @@ or exits with 126 or 127 (not executable, not found), the record is released and
 			})
 		},
 	}
-	cmd.Flags().DurationVar(&delay, "retry-delay", time.Second, "until a record on which the command has failed is delivered again")
+	cmd.Flags().DurationVar(&delay, "retry-delay", time.Second, "delay before a failed record is redelivered")
 	cmd.Flags().DurationVar(&grace, "grace-period", 5*time.Second, "time for the command to exit when the worker stops")
-	cmd.Flags().IntVarP(&most, "count", "n", 0, "end after this many deliveries; 0: no limit")
+	cmd.Flags().IntVarP(&most, "count", "n", 0, "stop after this many deliveries; 0: no limit")
 	return cmd
 }
 
@@ -82,9 +82,9 @@ func (a *app) queueReceive() *cobra.Command {
 			})
 		},
 	}
-	cmd.Flags().IntVarP(&o.MaxRecords, "count", "n", 1, "most records to lease")
-	cmd.Flags().DurationVar(&o.Wait, "wait", 10*time.Second, "how long to wait for the first")
-	cmd.Flags().DurationVar(&o.Lease, "lease", 0, "how long they are leased (default: the queue's setting)")
+	cmd.Flags().IntVarP(&o.MaxRecords, "count", "n", 1, "maximum number of records to lease")
+	cmd.Flags().DurationVar(&o.Wait, "wait", 10*time.Second, "how long to wait for the first record")
+	cmd.Flags().DurationVar(&o.Lease, "lease", 0, "lease duration (default: the queue's setting)")
 	return cmd
 }
 
@@ -137,10 +137,10 @@ func (a *app) queueSettlements() []*cobra.Command {
 			},
 		}
 	}
-	nack := command("nack", "Gave back", "Give received records back, to be delivered again", timed((*client.Client).Nack))
-	nack.Flags().DurationVar(&d, "delay", 0, "until they are delivered again")
+	nack := command("nack", "Gave back", "Return received records for redelivery", timed((*client.Client).Nack))
+	nack.Flags().DurationVar(&d, "delay", 0, "delay before redelivery")
 	extend := command("extend", "Extended the lease of", "Extend the lease of received records", timed((*client.Client).Extend))
-	extend.Flags().DurationVar(&d, "lease", 0, "from now on (default: the queue's setting)")
+	extend.Flags().DurationVar(&d, "lease", 0, "new lease duration, starting now (default: the queue's setting)")
 	return []*cobra.Command{
 		command("ack", "Acknowledged", "Acknowledge received records: they are never delivered again", (*client.Client).Ack),
 		command("reject", "Rejected", "Send received records to the dead-letter topic, or discard them if there is none", (*client.Client).Reject),

@@ -26,19 +26,19 @@ type selection struct {
 }
 
 const selectionHelp = `
-Places are earliest, latest, an offset, a time (2026-01-31T08:00:00Z, 2026-01-31, in UTC), or how long
-ago (-90s, -1h, -7d). A time stands for the first record that is not older.`
+A position is earliest, latest, an offset, a time (2026-01-31T08:00:00Z, 2026-01-31, in UTC), or a
+relative time (-90s, -1h, -7d). A time selects the first record at or after that time.`
 
 func (a *app) registerSelection(cmd *cobra.Command, s *selection) {
 	fl := cmd.Flags()
-	fl.StringVar(&s.from, "from", client.Earliest, "place to begin at")
-	fl.StringVar(&s.until, "until", client.Latest, "place to end before; the end of the log as of the start at the latest")
-	fl.StringVarP(&s.offset, "offset", "o", "", "offset to begin at, or one for each partition: 0:1200,1:37")
+	fl.StringVar(&s.from, "from", client.Earliest, "start position")
+	fl.StringVar(&s.until, "until", client.Latest, "end position (exclusive); at most the end of the log when the command starts")
+	fl.StringVarP(&s.offset, "offset", "o", "", "start offset, or one per partition: 0:1200,1:37")
 	fl.Int32SliceVarP(&s.partitions, "partition", "p", nil, "partitions to read, comma-separated (default all)")
 	fl.StringVarP(&s.key, "key", "k", "", "only records with this key")
-	fl.StringArrayVar(&s.modules, "module", nil, "NAME[@VERSION] to read through for this once, repeatable")
-	fl.StringArrayVar(&s.configs, "module-config", nil, "configuration of the --module in the same place, JSON or @FILE")
-	fl.IntVar(&s.maxBytes, "max-bytes", 1<<20, "how much to fetch of a partition at once")
+	fl.StringArrayVar(&s.modules, "module", nil, "module NAME[@VERSION] to apply to this read only, repeatable")
+	fl.StringArrayVar(&s.configs, "module-config", nil, "configuration of the corresponding --module, JSON or @FILE")
+	fl.IntVar(&s.maxBytes, "max-bytes", 1<<20, "maximum fetch size per partition")
 	complete(cmd, "from", client.Earliest, client.Latest, "-1h", "-1d")
 	complete(cmd, "until", client.Latest, "-1h", "-1d")
 	completeFlag(cmd, "module", a.names(modules))
@@ -58,11 +58,11 @@ func (s *selection) options(cmd *cobra.Command, name string) (o client.ConsumerO
 	if s.offset != "" {
 		one := !strings.Contains(s.offset, ":")
 		if one && cmd.Flags().Changed("from") {
-			return o, usage(cmd, "--offset and --from exclude each other, unless --offset names partitions")
+			return o, usage(cmd, "--offset and --from are mutually exclusive, unless --offset names partitions")
 		}
 		if one {
 			if n, err := strconv.ParseInt(s.offset, 10, 64); err != nil || n < 0 {
-				return o, usage(cmd, "--offset %s: an offset is a number from 0 on; --tail reads from the end", s.offset)
+				return o, usage(cmd, "--offset %s: an offset must be a non-negative integer; --tail reads from the end", s.offset)
 			}
 			o.Start = s.offset
 		} else if o.Offsets, err = parseOffsets(s.offset); err != nil {
@@ -89,7 +89,7 @@ func parseOffsets(text string) (map[int32]int64, error) {
 			return nil, fmt.Errorf("%q is not PARTITION:OFFSET", pair)
 		}
 		if _, twice := out[int32(partition)]; twice {
-			return nil, fmt.Errorf("partition %d is there twice", partition)
+			return nil, fmt.Errorf("partition %d is listed twice", partition)
 		}
 		out[int32(partition)] = offset
 	}
@@ -117,7 +117,7 @@ func parsePlace(text string, now time.Time) (string, error) {
 			return t.UTC().Format(time.RFC3339Nano), nil
 		}
 	}
-	return "", fmt.Errorf("%q is no place; give earliest, latest, an offset, a time such as 2026-01-31T08:00:00Z, or how long ago: -1h", text)
+	return "", fmt.Errorf("%q is not a valid position; use earliest, latest, an offset, a time such as 2026-01-31T08:00:00Z, or a relative time such as -1h", text)
 }
 
 // parseDuration reads Go's durations, and days.

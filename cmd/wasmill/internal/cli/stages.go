@@ -18,17 +18,17 @@ import (
 
 // stageHelp is the part of help that pipelines, views and derivations share.
 const stageHelp = `
-A --stage is MODULE[@VERSION], then comma-separated settings, of which config comes last:
-  on_error=reject|skip|drop|dead_letter   what becomes of a record that the stage fails on
+A --stage is MODULE[@VERSION], then comma-separated settings, with config last:
+  on_error=reject|skip|drop|dead_letter   policy for a record that the stage fails on
   dead_letter_topic=TOPIC                 where on_error=dead_letter sends it
-  memory=SIZE                             limit of one instance's memory, such as 64MiB
-  fuel=N                                  instructions that one record may take, such as 1000000000
-  batch_fuel=N                            and those of a batch that loop, together
-  capabilities=clock+log+metrics+random   what the module may import: some of these, or none; all by default
-  config=JSON or config=@FILE             what the module is configured with
+  memory=SIZE                             memory limit per instance, such as 64MiB
+  fuel=N                                  instruction limit per record, such as 1000000000
+  batch_fuel=N                            combined limit for the looping records of a batch
+  capabilities=clock+log+metrics+random   allowed imports: any of these, or none; all by default
+  config=JSON or config=@FILE             module configuration
 
 A --file is YAML or JSON: {"stages": [{"module": "redact@2", "config": {...}, "on_error": "skip"}]}.
-What 'get --json' prints is such a file.`
+The output of 'get --json' is a valid file.`
 
 // stageFlags are how stages are given.
 type stageFlags struct {
@@ -51,7 +51,7 @@ func (f *stageFlags) read(cmd *cobra.Command, in io.Reader) (client.DerivationSp
 	var p client.DerivationSpec
 	switch {
 	case f.file != "" && len(f.stages) > 0:
-		return p, usage(cmd, "--stage and --file exclude each other")
+		return p, usage(cmd, "--stage and --file are mutually exclusive")
 	case f.file != "":
 		b, err := readFile(f.file, in)
 		if err == nil {
@@ -70,7 +70,7 @@ func (f *stageFlags) read(cmd *cobra.Command, in io.Reader) (client.DerivationSp
 		}
 	}
 	if len(p.Stages) == 0 {
-		return p, usage(cmd, "give at least one --stage, or a --file with stages")
+		return p, usage(cmd, "specify at least one --stage, or a --file with stages")
 	}
 	warnAboutPaths(cmd.ErrOrStderr(), p.Stages)
 	return p, nil
@@ -102,7 +102,7 @@ func parseStage(text string) (client.Stage, error) {
 	name, rest, _ := strings.Cut(text, ",")
 	s := client.Stage{Module: strings.TrimSpace(name)}
 	if s.Module == "" {
-		return s, errors.New("it names no module")
+		return s, errors.New("the module name is missing")
 	}
 	for rest != "" {
 		var setting string

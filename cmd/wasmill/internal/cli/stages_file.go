@@ -52,7 +52,7 @@ func decodeStrictly(text []byte, v any) error {
 		return err
 	}
 	if _, err := d.Token(); !errors.Is(err, io.EOF) {
-		return fmt.Errorf("there is more behind the first document, which ends at byte %d", d.InputOffset())
+		return fmt.Errorf("unexpected data after the first document, which ends at byte %d", d.InputOffset())
 	}
 	return nil
 }

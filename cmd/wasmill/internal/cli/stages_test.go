@@ -34,7 +34,7 @@ func TestStageFilesAreReadExactly(t *testing.T) {
 		"times and text": {"stages:\n- module: m\n  config: {d: 2026-01-02, s: 'yes', b: true, z: null}", `{"b":true,"d":"2026-01-02","s":"yes","z":null}`, ""},
 		"mark":           {"\ufeff" + `{"stages":[{"module":"m","config":{ "a": 1.0 }}]}`, `{ "a": 1.0 }`, ""},
 		"two of YAML":    {"stages:\n- module: m\n---\nstages: []", "", "another document begins"},
-		"two of JSON":    {`{"stages":[{"module":"m"}]} {}`, "", "more behind the first document"},
+		"two of JSON":    {`{"stages":[{"module":"m"}]} {}`, "", "unexpected data after the first document"},
 		"repeated":       {"stages: []\nstages: []", "", "already defined"},
 		"unknown":        {"stagse: []", "", `unknown field "stagse"`},
 		"text":           {"hello", "", "cannot unmarshal"},

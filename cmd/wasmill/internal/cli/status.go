@@ -37,10 +37,9 @@ type problem struct {
 
 func (a *app) statusCommand() *cobra.Command {
 	return &cobra.Command{
-		Use:   "status",
-		Short: "Show whether the brokers, their partitions and derivations are well",
-		Long: `Show whether the brokers, their partitions and derivations are well. The exit code is 1 when there are
-problems.`,
+		Use:     "status",
+		Short:   "Show the health of brokers, partitions and derivations",
+		Long:    `Show the health of brokers, partitions and derivations. The exit code is 1 if there are problems.`,
 		Example: "  wasmill status\n  wasmill status --json | jq '.problems[]'",
 		Args:    args(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -97,7 +96,7 @@ func (h *health) examineBrokers(c *client.Cluster) {
 			h.add("broker", b.ID, "it cannot be reached at "+b.HTTP)
 		}
 		if b.Failing > 0 && len(c.Brokers) > 1 { // topics show the state of leaders alone
-			h.add("broker", b.ID, plural(int64(b.Failing), "replica")+" damaged or stopped: its log says why")
+			h.add("broker", b.ID, plural(int64(b.Failing), "replica")+" damaged or stopped: see the broker's log")
 		}
 		if b.HTTP == h.Server || len(c.Brokers) == 1 {
 			h.StartedAt = b.StartedAt
@@ -107,13 +106,13 @@ func (h *health) examineBrokers(c *client.Cluster) {
 		return // what its partitions lack is said of each
 	}
 	if c.Leader == "" {
-		h.add("cluster", c.ClusterID, "more than half of the brokers that vote must be there to change topics, modules and pipelines")
+		h.add("cluster", c.ClusterID, "a majority of the voting brokers must be available to change topics, modules and pipelines")
 	}
 	if c.Leaderless > 0 {
-		h.add("cluster", c.ClusterID, plural(int64(c.Leaderless), "partition")+" without a leader: no writes until more than half of the replicas are there")
+		h.add("cluster", c.ClusterID, plural(int64(c.Leaderless), "partition")+" without a leader: no writes until a majority of the replicas are available")
 	}
 	if behind > 0 {
-		h.add("cluster", c.ClusterID, plural(int64(behind), "partition")+" with fewer replicas than wanted")
+		h.add("cluster", c.ClusterID, plural(int64(behind), "partition")+" with fewer replicas than configured")
 	}
 }
 

@@ -59,7 +59,7 @@ func TestStatusOfAClusterThatLacksBrokers(t *testing.T) {
 	for _, p := range h.Problems {
 		said.WriteString(p.What + " " + p.Name + ": " + p.Error + "\n")
 	}
-	for _, want := range []string{"broker 2: it cannot be reached at http://b:8640", "1 replica damaged", "vote", "2 partitions without a leader", "3 partitions with fewer replicas"} {
+	for _, want := range []string{"broker 2: it cannot be reached at http://b:8640", "1 replica damaged", "voting", "2 partitions without a leader", "3 partitions with fewer replicas"} {
 		if !strings.Contains(said.String(), want) {
 			t.Errorf("no %q in\n%s", want, said.String())
 		}

@@ -65,12 +65,12 @@ func (a *app) topicCreate() *cobra.Command {
 	}
 	f := cmd.Flags()
 	f.Int32VarP(&spec.Partitions, "partitions", "p", 0, "number of partitions (default: the broker's, 1)")
-	f.Int16Var(&spec.Replication, "replication", 0, "copies of each partition, on as many brokers (default: 3, or 1 with fewer than three brokers)")
-	f.StringVar(&cleanup, "cleanup", "", "what is given up: delete, records that are old; compact, those with the key of a later one; or compact,delete (default: delete)")
+	f.Int16Var(&spec.Replication, "replication", 0, "replicas per partition, each on a different broker (default: 3, or 1 with fewer than three brokers)")
+	f.StringVar(&cleanup, "cleanup", "", "cleanup policy: delete (remove old records), compact (keep the latest record per key) or compact,delete (default: delete)")
 	completeFlag(cmd, "cleanup", cobra.FixedCompletions([]string{"delete", "compact", "compact,delete"}, cobra.ShellCompDirectiveNoFileComp))
 	f.StringArrayVarP(&config, "config", "c", nil, "KEY=VALUE, repeatable")
 	completeFlag(cmd, "config", a.names(topicConfigPairs))
-	f.BoolVar(&ifAbsent, "if-absent", false, "succeed when the topic is there already")
+	f.BoolVar(&ifAbsent, "if-absent", false, "succeed if the topic already exists")
 	return cmd
 }
 
@@ -172,10 +172,10 @@ func (a *app) topicAlter() *cobra.Command {
 	var config, reset []string
 	cmd := &cobra.Command{
 		Use:   "alter TOPIC",
-		Short: "Change a topic's configuration, add partitions or copies of them",
-		Long: `Change a topic's configuration, add partitions or copies of them.
+		Short: "Change a topic's configuration, partition count or replication factor",
+		Long: `Change a topic's configuration, partition count or replication factor.
 
-Added partitions change which partition a key belongs to from then on.`,
+Adding partitions changes the key-to-partition mapping for new records.`,
 		Example: `  wasmill topic alter orders --config retention.ms=86400000
   wasmill topic alter orders --reset retention.ms
   wasmill topic alter orders --partitions 16
@@ -207,10 +207,10 @@ Added partitions change which partition a key belongs to from then on.`,
 		},
 	}
 	f := cmd.Flags()
-	f.Int32VarP(&change.Partitions, "partitions", "p", 0, "new number of partitions; it may only grow")
-	f.Int16Var(&change.Replication, "replication", 0, "new number of copies of each partition; they are made or deleted after the command")
+	f.Int32VarP(&change.Partitions, "partitions", "p", 0, "new number of partitions; can only increase")
+	f.Int16Var(&change.Replication, "replication", 0, "new replication factor; replicas are added or removed in the background")
 	f.StringArrayVarP(&config, "config", "c", nil, "KEY=VALUE to set, repeatable")
-	f.StringArrayVar(&reset, "reset", nil, "KEY to set back to its default, repeatable")
+	f.StringArrayVar(&reset, "reset", nil, "KEY to reset to its default, repeatable")
 	completeFlag(cmd, "config", a.names(topicConfigPairs))
 	completeFlag(cmd, "reset", a.names(topicConfig))
 	return cmd

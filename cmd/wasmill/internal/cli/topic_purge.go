@@ -25,17 +25,17 @@ func (a *app) topicPurge() *cobra.Command {
 	var partitions []int32
 	cmd := &cobra.Command{
 		Use:   "purge TOPIC",
-		Short: "Delete the oldest records of a topic, or all",
-		Long: `Delete the oldest records of a topic, or all. Offsets go on as before. Nothing brings the records back;
-the disk has their space as the broker maintains its logs.
+		Short: "Delete a topic's oldest records, or all its records",
+		Long: `Delete a topic's oldest records, or all its records. Offsets are not reset. This cannot be undone. Disk
+space is reclaimed during log maintenance.
 
---before is latest for all records, an offset, a time (2026-01-31T08:00:00Z), or how long ago (-7d).`,
+--before is latest for all records, an offset, a time (2026-01-31T08:00:00Z), or a relative time (-7d).`,
 		Example:           "  wasmill topic purge orders --before -7d\n  wasmill topic purge orders --partition 0 --before 1200\n  wasmill topic purge orders --before latest",
 		Args:              args(1, 1),
 		ValidArgsFunction: a.arguments(topics),
 		RunE: func(cmd *cobra.Command, given []string) error {
 			if before == "" {
-				return usage(cmd, "say which records to delete: --before latest for all, an offset or a time")
+				return usage(cmd, "specify which records to delete: --before latest for all, an offset or a time")
 			}
 			at, err := parsePlace(before, time.Now())
 			if err != nil {
@@ -71,7 +71,7 @@ the disk has their space as the broker maintains its logs.
 			})
 		},
 	}
-	cmd.Flags().StringVar(&before, "before", "", "delete what is before this place")
+	cmd.Flags().StringVar(&before, "before", "", "delete records before this position")
 	cmd.Flags().Int32SliceVarP(&partitions, "partition", "p", nil, "partitions to purge, comma-separated (default all)")
 	complete(cmd, "before", client.Latest, "-7d")
 	return cmd

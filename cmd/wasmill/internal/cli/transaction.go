@@ -26,13 +26,13 @@ func (a *app) transactionCommand() *cobra.Command {
 		Use:     "transaction",
 		Aliases: []string{"txn"},
 		Short:   "List, show and abort transactions",
-		Long: `List, show and abort transactions, by the transactional ids of their producers. Readers of a partition
-wait for a transaction that is open in it. The broker aborts one after its timeout.`,
+		Long: `List, show and abort transactions by transactional id. Consumers of a partition wait for its open
+transactions. The broker aborts a transaction when it times out.`,
 		Example: "  wasmill transaction list --open\n  wasmill transaction abort billing-1",
 	})
 	cmd.AddCommand(a.transactionList(),
 		a.transactionVerb("get", "Show the transaction of a transactional id, with its partitions and groups", a.showTransaction),
-		a.transactionVerb("abort", "Abort the open transaction of a transactional id; its producer can go on with the next", a.abortTransaction))
+		a.transactionVerb("abort", "Abort the open transaction of a transactional id; its producer can start a new one", a.abortTransaction))
 	return cmd
 }
 
@@ -65,7 +65,7 @@ func (a *app) transactionList() *cobra.Command {
 			})
 		},
 	}
-	cmd.Flags().BoolVar(&open, "open", false, "only those with an open transaction")
+	cmd.Flags().BoolVar(&open, "open", false, "list only ids with an open transaction")
 	return cmd
 }
 
@@ -111,7 +111,7 @@ func (a *app) abortTransaction(ctx context.Context, c *client.Client, s *client.
 	if open {
 		err := c.AbortTransaction(ctx, s.ID, s.Transaction)
 		if client.IsCode(err, errcode.ProducerFenced) || client.IsCode(err, errcode.InvalidTxnState) { // their texts are for producers
-			return fmt.Errorf("transaction %s is decided already; 'wasmill transaction get %s' shows what is open now", s.Transaction, s.ID)
+			return fmt.Errorf("transaction %s is already decided; 'wasmill transaction get %s' shows the current transaction", s.Transaction, s.ID)
 		}
 		if err != nil {
 			return err

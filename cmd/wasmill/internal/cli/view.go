@@ -16,12 +16,12 @@ func (a *app) viewCommand() *cobra.Command {
 		Use:   "view",
 		Short: "Create, list, show and delete views",
 		Long: `Create, list, show and delete views. A view is a read-only topic name: a topic seen through a
-pipeline that runs when records are read. Offsets stay the topic's.`,
+pipeline that runs when records are read. Records keep their offsets.`,
 		Example: `  wasmill view create orders-public --topic orders --stage redact@2
   wasmill consume orders-public`,
 	})
 	var condition conditionFlag
-	remove := a.deleteCommand("view", "Delete views; their topics stay", "  wasmill view delete orders-public", a.arguments(views),
+	remove := a.deleteCommand("view", "Delete views, keeping their topics", "  wasmill view delete orders-public", a.arguments(views),
 		func(ctx context.Context, c *client.Client, name string) error {
 			return c.DeleteView(ctx, name, condition.conditions()...)
 		})
@@ -52,7 +52,7 @@ func (a *app) viewCreate() *cobra.Command {
 				topic = in.Topic
 			}
 			if topic == "" {
-				return usage(cmd, "give the topic with --topic")
+				return usage(cmd, "specify the topic with --topic")
 			}
 			return a.withClient(func(c *client.Client) error {
 				v, err := c.PutView(cmd.Context(), given[0], topic, in.Stages, condition.conditions()...)
@@ -65,7 +65,7 @@ func (a *app) viewCreate() *cobra.Command {
 	}
 	f.register(cmd, a)
 	condition.registerPut(cmd)
-	cmd.Flags().StringVarP(&topic, "topic", "t", "", "topic to look at")
+	cmd.Flags().StringVarP(&topic, "topic", "t", "", "source topic of the view")
 	completeFlag(cmd, "topic", a.names(topics))
 	return cmd
 }

@@ -18,10 +18,10 @@ func checkAdvertised(s string) error {
 		return err
 	}
 	if ip := net.ParseIP(u.Hostname()); ip != nil && ip.IsUnspecified() {
-		return fmt.Errorf("%q stands for all addresses: clients cannot connect to it", u.Hostname())
+		return fmt.Errorf("%q is a wildcard address: clients cannot connect to it", u.Hostname())
 	}
 	if u.Hostname() == "" || u.Port() == "0" || u.User != nil || u.RawQuery != "" || u.Fragment != "" {
-		return fmt.Errorf("%q is more or less than scheme, host and port", withoutUser(s))
+		return fmt.Errorf("%q must consist of a scheme, host and port only", withoutUser(s))
 	}
 	return nil
 }

@@ -40,31 +40,31 @@ func (c Config) Seeds() []string { return elements(c.Join) }
 func (c Config) validateCluster(fault func(name, format string, args ...any)) {
 	name := func(flag, s string) {
 		if len(s) > 64 || strings.ContainsAny(s, " \t\n/") {
-			fault(flag, "%q must be 1 to 64 characters without blanks and slashes", s)
+			fault(flag, "%q must be 1 to 64 characters without spaces or slashes", s)
 		}
 	}
 	name("broker-id", c.BrokerID)
 	name("rack", c.Rack)
 	if c.Peer != "" {
 		if err := checkAddress(c.Peer); err != nil {
-			fault("peer", "%v; give HOST:PORT such as 127.0.0.1:8641", err)
+			fault("peer", "%v; use HOST:PORT such as 127.0.0.1:8641", err)
 		}
 	}
 	if c.AdvertisePeer != "" {
 		if err := checkAddress(c.AdvertisePeer); err != nil {
-			fault("advertise-peer", "%v; give HOST:PORT such as broker-1.example.com:8641", err)
+			fault("advertise-peer", "%v; use HOST:PORT such as broker-1.example.com:8641", err)
 		}
 	}
 	if c.PeerCert+c.PeerKey+c.PeerCA != "" {
 		for _, f := range []struct{ flag, file string }{{"peer-cert", c.PeerCert}, {"peer-key", c.PeerKey}, {"peer-ca", c.PeerCA}} {
 			if _, err := os.Stat(f.file); err != nil {
-				fault(f.flag, "%q is no file that can be read; peer-cert, peer-key and peer-ca go together", f.file)
+				fault(f.flag, "%q is not a readable file; peer-cert, peer-key and peer-ca must be set together", f.file)
 			}
 		}
 	}
 	for _, seed := range c.Seeds() {
 		if err := checkAddress(strings.TrimPrefix(strings.TrimPrefix(seed, "http://"), "https://")); err != nil {
-			fault("join", "%v; give HOST:PORT of a broker's HTTP API such as broker-1:8640", err)
+			fault("join", "%v; use HOST:PORT of a broker's HTTP API such as broker-1:8640", err)
 		}
 	}
 }

@@ -155,41 +155,41 @@ func Flags(f *pflag.FlagSet) {
 
 // flags declares the flags that set c, which has the defaults.
 func (c *Config) flags(f *pflag.FlagSet) {
-	f.StringVar(&c.Data, "data", c.Data, "directory that holds all data; made when missing")
-	f.StringVar(&c.HTTP, "http", c.HTTP, "address to listen on; port 0 takes a free one")
-	f.StringVar(&c.Advertise, "advertise", c.Advertise, "URL under which clients reach this broker (default: the address that it listens on; where that is all of them, the one that this machine uses to reach others)")
-	f.StringVar(&c.BrokerID, "broker-id", c.BrokerID, "name of this broker in its cluster (default: that of the data directory; a new cluster's first broker is 1, others get the next number)")
-	f.StringVar(&c.Peer, "peer", c.Peer, "address to listen on for the other brokers of the cluster (default: that of --http, with the next port)")
-	f.StringVar(&c.AdvertisePeer, "advertise-peer", c.AdvertisePeer, "address under which the other brokers reach this one, where that is not the address of --peer, as behind a port that is forwarded (default: that of --peer)")
-	f.StringVar(&c.PeerCert, "peer-cert", c.PeerCert, "file with this broker's certificate, in PEM: brokers then encrypt what they say to each other, and talk to nobody without a certificate of --peer-ca (default: none)")
-	f.StringVar(&c.PeerKey, "peer-key", c.PeerKey, "file with the key of --peer-cert, in PEM")
-	f.StringVar(&c.PeerCA, "peer-ca", c.PeerCA, "file with the certificates of the authorities that sign those of the brokers, in PEM")
-	f.Var((*list)(&c.Join), "join", "HTTP addresses of brokers whose cluster this one joins, such as broker-1:8640; one that answers is enough (default: none)")
-	f.StringVar(&c.Rack, "rack", c.Rack, "rack, room or zone of this broker: replicas are spread over them (default: none)")
+	f.StringVar(&c.Data, "data", c.Data, "data directory; created if missing")
+	f.StringVar(&c.HTTP, "http", c.HTTP, "address to listen on; port 0 selects a free port")
+	f.StringVar(&c.Advertise, "advertise", c.Advertise, "URL that clients use to reach this broker (default: the listen address, or this machine's outbound address when listening on all interfaces)")
+	f.StringVar(&c.BrokerID, "broker-id", c.BrokerID, "id of this broker in its cluster (default: the id stored in the data directory; a new cluster's first broker is 1, and others get the next number)")
+	f.StringVar(&c.Peer, "peer", c.Peer, "listen address for inter-broker traffic (default: the --http address with the next port)")
+	f.StringVar(&c.AdvertisePeer, "advertise-peer", c.AdvertisePeer, "address that other brokers use to reach this broker, for example behind port forwarding (default: the --peer address)")
+	f.StringVar(&c.PeerCert, "peer-cert", c.PeerCert, "PEM file with this broker's certificate; enables mutual TLS between brokers, which requires certificates signed by --peer-ca (default: none)")
+	f.StringVar(&c.PeerKey, "peer-key", c.PeerKey, "PEM file with the private key for --peer-cert")
+	f.StringVar(&c.PeerCA, "peer-ca", c.PeerCA, "PEM file with the CA certificates that sign broker certificates")
+	f.Var((*list)(&c.Join), "join", "HTTP addresses of brokers in the cluster to join, such as broker-1:8640; one reachable broker is enough (default: none)")
+	f.StringVar(&c.Rack, "rack", c.Rack, "rack, room or zone of this broker; replicas are spread across racks (default: none)")
 	f.Var((*list)(&c.CORSOrigin), "cors-origin", "origins of web pages that may use this broker, such as https://console.example.com; * for all (default: none)")
-	f.Var((*list)(&c.AllowedHost), "allowed-host", "further host names that clients use for this broker, as behind a proxy; addresses, names without a dot, those of private domains and of --advertise need not be told; * for any")
+	f.Var((*list)(&c.AllowedHost), "allowed-host", "additional host names that clients use for this broker, for example behind a proxy; IP addresses, names without a dot, private domains and the --advertise host are always allowed; * for any")
 	f.StringVar(&c.LogLevel, "log-level", c.LogLevel, "debug, info, warn or error")
 	f.StringVar(&c.LogFormat, "log-format", c.LogFormat, "text or json")
-	f.Var(&c.MaxBodyBytes, "max-body-bytes", "largest body of a request")
-	f.Var(&c.MaxModuleBytes, "max-module-bytes", "largest module that may be uploaded")
-	f.Var(&c.MaxFetchBytes, "max-fetch-bytes", "most that one fetch answers; at most a quarter of --max-in-flight-bytes")
-	f.Var(&c.MaxInFlightBytes, "max-in-flight-bytes", "memory of all requests together: half for bodies and their parsed records, a quarter for answers, an eighth each for decompressed batches and for records that wait for the disk; what does not fit is told to wait")
-	f.Var((*count)(&c.MaxConnections), "max-connections", "connections at a time")
+	f.Var(&c.MaxBodyBytes, "max-body-bytes", "maximum size of a request body")
+	f.Var(&c.MaxModuleBytes, "max-module-bytes", "maximum size of an uploaded module")
+	f.Var(&c.MaxFetchBytes, "max-fetch-bytes", "maximum size of a fetch response; at most a quarter of --max-in-flight-bytes")
+	f.Var(&c.MaxInFlightBytes, "max-in-flight-bytes", "total memory for requests: half for bodies and their parsed records, a quarter for responses, and an eighth each for decompressed batches and pending writes; excess requests are told to retry later")
+	f.Var((*count)(&c.MaxConnections), "max-connections", "number of concurrent connections")
 	f.Var(&c.RecycleBytes, "recycle-bytes", "deleted segment files kept for reuse; 0 for none")
-	f.Var(&c.MoveRate, "move-rate", "bytes a second that this broker sends to new replicas, all of them together")
-	f.Var((*count)(&c.WasmInstances), "wasm-instances", "instances of a module that run at a time; 0: one per processor")
-	f.Var(&c.WasmMemoryBytes, "wasm-memory-bytes", "memory of all instances of modules together")
-	f.Var(&c.WasmCodeBytes, "wasm-code-bytes", "machine code of all modules together that is in memory")
+	f.Var(&c.MoveRate, "move-rate", "total bytes per second that this broker sends to new replicas")
+	f.Var((*count)(&c.WasmInstances), "wasm-instances", "maximum concurrent instances per module; 0: one per CPU")
+	f.Var(&c.WasmMemoryBytes, "wasm-memory-bytes", "total memory for module instances")
+	f.Var(&c.WasmCodeBytes, "wasm-code-bytes", "total memory for the compiled code of modules")
 	f.Var(&c.MemoryLimit, "memory-limit", "memory available to the broker; lowers the defaults of all memory budgets "+
 		"and of --max-connections, and sets Go's memory limit; 0 for none (default: the cgroup limit)")
 	f.Var(&c.CompileMemoryBytes, "compile-memory-bytes", "total memory of the processes that compile modules")
 	f.Var(&c.CoordinatorMemoryBytes, "coordinator-memory-bytes", "memory for the state of groups, queues and transactions")
-	f.Var(&c.CompactMemoryBytes, "compact-memory-bytes", "memory for the keys of the log that is being compacted, 16 bytes for each; a log with more changed keys is gone over several times")
-	f.Var(&c.CompactRate, "compact-rate", "bytes a second that compaction reads and writes; 0 for no limit")
-	f.DurationVar(&c.MaintainEvery, "maintain-every", c.MaintainEvery, "how often retention is looked after")
-	f.DurationVar(&c.ShutdownTimeout, "shutdown-timeout", c.ShutdownTimeout, "how long requests may take to end when the broker stops")
+	f.Var(&c.CompactMemoryBytes, "compact-memory-bytes", "memory for the compaction key map, at 16 bytes per key; a log with more changed keys needs several passes")
+	f.Var(&c.CompactRate, "compact-rate", "bytes per second that compaction reads and writes; 0 for no limit")
+	f.DurationVar(&c.MaintainEvery, "maintain-every", c.MaintainEvery, "interval between retention checks")
+	f.DurationVar(&c.ShutdownTimeout, "shutdown-timeout", c.ShutdownTimeout, "time allowed for requests to finish during shutdown")
 	f.StringVar(&c.OTLPEndpoint, "otlp-endpoint", c.OTLPEndpoint, "URL of an OpenTelemetry collector to export to, such as http://127.0.0.1:4318 (default: none)")
-	f.StringVar(&c.Pprof, "pprof", c.Pprof, "address for Go profiles under /debug/pprof/; only for people you trust (default: none)")
+	f.StringVar(&c.Pprof, "pprof", c.Pprof, "address for Go profiles under /debug/pprof/; restrict it to trusted users (default: none)")
 }
 
 // keys are the names of all values, sorted.
@@ -211,21 +211,21 @@ func (c Config) Validate() error {
 		fault("data", "must name a directory")
 	}
 	if err := checkAddress(c.HTTP); err != nil {
-		fault("http", "%v; give HOST:PORT such as 127.0.0.1:8640", err)
+		fault("http", "%v; use HOST:PORT such as 127.0.0.1:8640", err)
 	}
 	if c.Advertise != "" {
 		if err := checkAdvertised(c.Advertise); err != nil {
-			fault("advertise", "%v; give a URL such as http://broker-1.example.com:8640", err)
+			fault("advertise", "%v; use a URL such as http://broker-1.example.com:8640", err)
 		}
 	}
 	if c.Pprof != "" {
 		if err := checkAddress(c.Pprof); err != nil {
-			fault("pprof", "%v; give HOST:PORT such as 127.0.0.1:6060", err)
+			fault("pprof", "%v; use HOST:PORT such as 127.0.0.1:6060", err)
 		}
 	}
 	if c.OTLPEndpoint != "" {
 		if err := checkURL(c.OTLPEndpoint); err != nil {
-			fault("otlp-endpoint", "%v; give a URL such as http://127.0.0.1:4318", err)
+			fault("otlp-endpoint", "%v; use a URL such as http://127.0.0.1:4318", err)
 		}
 	}
 	c.validateCluster(fault)
@@ -271,7 +271,7 @@ func (c Config) validateLimits(fault func(name, format string, args ...any)) {
 			c.MaxInFlightBytes, 2*buffer, largest, buffer)
 	}
 	if answers := c.answerBytes(); c.MaxFetchBytes > answers {
-		fault("max-fetch-bytes", "%s is more than a quarter of max-in-flight-bytes, %s: answers get no more; lower it, or raise max-in-flight-bytes to %s",
+		fault("max-fetch-bytes", "%s is more than a quarter of max-in-flight-bytes, %s, the share for responses; lower it, or raise max-in-flight-bytes to %s",
 			c.MaxFetchBytes, answers, 4*c.MaxFetchBytes)
 	}
 	if c.MaxConnections < 1 || c.MaxConnections > 1<<20 {

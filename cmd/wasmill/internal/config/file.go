@@ -33,11 +33,11 @@ func readFile(name string, known *pflag.FlagSet) (map[string]string, error) {
 		key := pair[0].Value
 		fl := known.Lookup(key)
 		if fl == nil {
-			fault(pair[0], "unknown key %q; known are %s", key, strings.Join(keys(), ", "))
+			fault(pair[0], "unknown key %q; valid keys are %s", key, strings.Join(keys(), ", "))
 			continue
 		}
 		if _, repeated := values[key]; repeated {
-			fault(pair[0], "%s is there a second time; remove one of the two", key)
+			fault(pair[0], "%s is set twice; remove one entry", key)
 			continue
 		}
 		text, err := scalarText(pair[1], fl.Value.Type())
@@ -59,7 +59,7 @@ func onlyDocument(content []byte) (*yaml.Node, error) {
 		return nil, err
 	}
 	if err := d.Decode(&next); err == nil {
-		return nil, fmt.Errorf("line %d: another document begins; only one is read, join them", next.Line)
+		return nil, fmt.Errorf("line %d: another document begins; only one is read, so merge them", next.Line)
 	} else if !errors.Is(err, io.EOF) {
 		return nil, err
 	}
@@ -70,7 +70,7 @@ func onlyDocument(content []byte) (*yaml.Node, error) {
 	case root.ShortTag() == "!!null":
 		return &yaml.Node{}, nil
 	}
-	return nil, fmt.Errorf("line %d: there must be lines such as log-level: debug", root.Line)
+	return nil, fmt.Errorf("line %d: expected lines such as log-level: debug", root.Line)
 }
 
 // scalarText returns what stands for a value of a flag's type, exactly as it is written. What YAML takes for
@@ -93,7 +93,7 @@ func scalarText(n *yaml.Node, kind string) (string, error) {
 	case kind == "int":
 		return "", fmt.Errorf("%q is not a whole number in decimal digits without quotes", n.Value)
 	case tag != "!!str" || n.Style == 0 && isSwitch(n.Value):
-		return "", fmt.Errorf("%s is no text to every reader of YAML; put it into quotes if it is meant as it is written", n.Value)
+		return "", fmt.Errorf("%s is not a string in every YAML parser; put it in quotes to use it literally", n.Value)
 	}
 	return n.Value, nil
 }

@@ -16,7 +16,7 @@ func (c Config) PeerTLS() (*tls.Config, error) {
 	certificate := func() (*tls.Certificate, error) {
 		pair, err := tls.LoadX509KeyPair(c.PeerCert, c.PeerKey)
 		if err != nil {
-			return nil, fmt.Errorf("certificate for other brokers, of --peer-cert and --peer-key: %w", err)
+			return nil, fmt.Errorf("peer certificate (--peer-cert, --peer-key): %w", err)
 		}
 		return &pair, nil
 	}
@@ -25,11 +25,11 @@ func (c Config) PeerTLS() (*tls.Config, error) {
 	}
 	text, err := os.ReadFile(c.PeerCA)
 	if err != nil {
-		return nil, fmt.Errorf("authorities of other brokers, of --peer-ca: %w", err)
+		return nil, fmt.Errorf("peer CA certificates (--peer-ca): %w", err)
 	}
 	authorities := x509.NewCertPool()
 	if !authorities.AppendCertsFromPEM(text) {
-		return nil, fmt.Errorf("%s, of --peer-ca, has no certificate in PEM", c.PeerCA)
+		return nil, fmt.Errorf("%s (--peer-ca) contains no PEM certificate", c.PeerCA)
 	}
 	return &tls.Config{
 		MinVersion:           tls.VersionTLS13,

@@ -69,7 +69,7 @@ func checkOrigin(s string) error {
 func (c Config) validateSenders(fault func(name, format string, args ...any)) {
 	for _, origin := range c.Origins() {
 		if err := checkOrigin(origin); err != nil {
-			fault("cors-origin", "%v; give scheme, host and port as the browser shows them, such as https://console.example.com, or * for every page", err)
+			fault("cors-origin", "%v; use scheme, host and port as the browser shows them, such as https://console.example.com, or * for every page", err)
 		}
 	}
 	for _, host := range elements(c.AllowedHost) {

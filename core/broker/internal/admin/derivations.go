@@ -110,10 +110,10 @@ func (svc *Derivations) awaitBegun(ctx context.Context, d *metadata.Derivation) 
 		return err
 	case svc.Lifetime.Err() != nil:
 		return errcode.New(errcode.ShuttingDown,
-			"derivation %s is made, but where it begins is not saved yet: the broker is shutting down: %w", d.Name, err)
+			"derivation %s was created, but its start position is not saved yet: the broker is shutting down: %w", d.Name, err)
 	default:
 		return errcode.New(errcode.RequestTimedOut,
-			"derivation %s is made, but where it begins is not saved yet; repeat the request to wait for it: %w", d.Name, err)
+			"derivation %s was created, but its start position is not saved yet; retry the request to wait for it: %w", d.Name, err)
 	}
 }
 

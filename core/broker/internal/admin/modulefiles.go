@@ -105,7 +105,7 @@ func (svc *Modules) SecureModules(ctx context.Context, leaving string) error {
 func (m *ModuleFiles) keep(hash string, wasm []byte) error {
 	return m.Add(wasm, func(is string) error {
 		if is != hash {
-			return fmt.Errorf("module %s: another broker has sent module %s in its place: %w", hash, is, store.ErrDamaged)
+			return fmt.Errorf("module %s: another broker sent module %s instead: %w", hash, is, store.ErrDamaged)
 		}
 		return nil
 	})
@@ -141,7 +141,7 @@ func (m *ModuleFiles) share(ctx context.Context, hash string, wasm []byte) error
 	if 2*have > len(others)+1 {
 		return nil
 	}
-	return errcode.New(errcode.NotLeaderOrFollower, "a module must be with more than half of the brokers, and is with %d of %d; retry when the others can be reached: %w",
+	return errcode.New(errcode.NotLeaderOrFollower, "a module must be stored on a majority of brokers, but is on %d of %d; retry when more brokers are reachable: %w",
 		have, len(others)+1, errors.Join(errs...))
 }
 

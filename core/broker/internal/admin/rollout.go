@@ -59,10 +59,10 @@ func stagesBefore(image *metadata.Image, topicName string, version uint64) ([]me
 // missingRevision says why there is no such version among those that are kept; 0 is the last one.
 func missingRevision(kept []metadata.Revision, version uint64) string {
 	if version == 0 || len(kept) == 0 {
-		return "no version before is kept"
+		return "no earlier version is kept"
 	}
 	numbers := shape.Convert(kept, func(r metadata.Revision) string { return strconv.FormatUint(r.Version, 10) })
-	return "version " + strconv.FormatUint(version, 10) + " is not among those that are kept: " + strings.Join(numbers, ", ")
+	return "version " + strconv.FormatUint(version, 10) + " is not among the retained versions: " + strings.Join(numbers, ", ")
 }
 
 // PromotePipeline implements broker.Broker.PromotePipeline.

@@ -44,7 +44,7 @@ func (s *Settler) Run() {
 		}
 		for _, settled := range s.Settled() {
 			if _, err := s.Propose(s.Lifetime, settled); err != nil && s.Lifetime.Err() == nil {
-				s.Logger.Warn("replaced versions of a derivation are kept longer than needed; retrying", "derivation", settled.ID, "error", err)
+				s.Logger.Warn("cannot release retired versions of a derivation; retrying", "derivation", settled.ID, "error", err)
 			}
 		}
 	}

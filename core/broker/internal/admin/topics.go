@@ -89,7 +89,7 @@ func (svc *Topics) place(ctx context.Context, topic string, command func(image *
 		}
 		missing := slices.DeleteFunc(unreachable, func(id string) bool { return !slices.Contains(slices.Concat(replicas...), id) })
 		if err == nil && len(missing) > 0 {
-			svc.Logger.Warn("a topic has replicas on brokers that cannot be reached, as the others do not suffice", "topic", topic, "brokers", missing)
+			svc.Logger.Warn("a topic has replicas on unreachable brokers because too few brokers are reachable", "topic", topic, "brokers", missing)
 		}
 		return err
 	}

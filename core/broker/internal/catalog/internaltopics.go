@@ -28,7 +28,7 @@ func KeptIn(topic string) string {
 // RefuseInternal refuses a change of a topic that the broker keeps for itself.
 func RefuseInternal(topic string) error {
 	if what := KeptIn(topic); what != "" {
-		return errcode.New(errcode.InvalidTopic, "topic %s is the broker's own, which keeps the %s in it; choose another name", topic, what)
+		return errcode.New(errcode.InvalidTopic, "topic %s is an internal topic that stores the %s; choose another name", topic, what)
 	}
 	return nil
 }

@@ -121,7 +121,7 @@ func (at *Place) served() (*partition.Partition, error) {
 		return nil, at.Elsewhere()
 	}
 	return nil, errcode.New(errcode.NotLeaderOrFollower,
-		"partition %s is not served yet: it could not be opened, which is tried again (%w)", at.Name, at.Failure).
+		"partition %s is not available yet: opening it failed and will be retried (%w)", at.Name, at.Failure).
 		With("retry_after_ms", 1000)
 }
 
@@ -129,7 +129,7 @@ func (at *Place) served() (*partition.Partition, error) {
 func (at *Place) Elsewhere() *errcode.Error {
 	leader := at.known()
 	if leader == nil {
-		return errcode.New(errcode.NotLeaderOrFollower, "partition %s is not led by this broker, and it does not know by which; retry", at.Name)
+		return errcode.New(errcode.NotLeaderOrFollower, "partition %s is not led by this broker, and its leader is unknown; retry", at.Name)
 	}
 	e := errcode.New(errcode.NotLeaderOrFollower,
 		"partition %s is led by broker %s; send the request there", at.Name, leader.ID).With("leader_id", string(leader.ID))

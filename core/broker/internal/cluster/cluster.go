@@ -226,7 +226,7 @@ func (svc *Service) Repair(ctx context.Context) error {
 		errs = append(errs, err)
 	}
 	if err := errors.Join(errs...); err != nil {
-		return errcode.New(errcode.NotLeaderOrFollower, "not all brokers verify their replicas; start or upgrade them, then retry: %w", err)
+		return errcode.New(errcode.NotLeaderOrFollower, "not all brokers can verify their replicas; start or upgrade them, then retry: %w", err)
 	}
 	return nil
 }

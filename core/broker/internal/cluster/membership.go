@@ -74,7 +74,7 @@ func (ms *Membership) OpenPeers(ctx context.Context, onLost func()) (err error) 
 	o := ms.Options
 	ms.Identity, err = ms.Dir.Identity()
 	if err != nil {
-		ms.Logger.Warn("no other broker can join this one until it is started again", "error", err)
+		ms.Logger.Warn("other brokers cannot join until this broker is restarted", "error", err)
 	}
 	ms.Directory = remote.NewDirectory(ms.ID, o.Others, ms.Identity.Cluster, onLost)
 	if err := ms.openWitness(); err != nil {
@@ -116,7 +116,7 @@ func (ms *Membership) OpenMetadata(ctx context.Context, votes *stable.Store) (er
 	if err := ms.Dir.RecordBroker(ms.Meta.Members()); errors.Is(err, datadir.ErrOtherBroker) {
 		return err // it would wait for a leader in vain
 	} else if err != nil {
-		ms.Logger.Warn("whose data directory this is could not be recorded; the next start tries again", "error", err)
+		ms.Logger.Warn("cannot record the owner of the data directory; retrying at the next startup", "error", err)
 	}
 	if ms.Identity.Joined || len(ms.Meta.Members()) > 1 {
 		return ms.awaitMembership(ctx)
@@ -132,7 +132,7 @@ func (ms *Membership) OpenMetadata(ctx context.Context, votes *stable.Store) (er
 		}
 	}
 	if err := ms.Dir.RecordCluster(ms.Meta.Image().ClusterID()); err != nil {
-		ms.Logger.Warn("to which cluster the data belongs could not be recorded; the next start tries again", "error", err)
+		ms.Logger.Warn("cannot record the cluster id; retrying at the next startup", "error", err)
 	}
 	return nil
 }
@@ -141,8 +141,8 @@ func (ms *Membership) OpenMetadata(ctx context.Context, votes *stable.Store) (er
 // others.
 func (ms *Membership) awaitMembership(ctx context.Context) error {
 	defer time.AfterFunc(2*membershipLook, func() {
-		ms.Logger.Warn("this broker waits for the metadata from the others; check that they reach its peer address, "+
-			"and that all or none have certificates, which name their addresses; their logs say what fails", "peer", ms.Options.Address)
+		ms.Logger.Warn("waiting for metadata from other brokers; check their logs, that they can reach this "+
+			"broker's peer address, and that either no broker has a certificate or all have one for their address", "peer", ms.Options.Address)
 	}).Stop()
 	for image := ms.Meta.Image(); !ms.isMember(image); {
 		next, err := ms.nextImage(ctx, image)

@@ -122,7 +122,7 @@ func (c *coordinators[C, Q, A]) maintain(ctx context.Context, t *catalog.TopicSt
 	}
 	if wanted := admin.DefaultReplication(c.Meta.Image()); wanted > t.Meta.Replication && t.Places[0].Here() {
 		if _, err := c.Changes.Serve(ctx, metadata.AlterTopic{Name: c.topic, Replication: wanted}, c.topic); err != nil && ctx.Err() == nil {
-			c.Logger.Warn("an internal topic does not get more replicas; retrying", "topic", c.topic, "replicas", wanted, "error", err)
+			c.Logger.Warn("cannot add replicas to an internal topic; retrying", "topic", c.topic, "replicas", wanted, "error", err)
 		}
 	}
 }
@@ -191,7 +191,7 @@ func (c *coordinators[C, Q, A]) askAt(ctx context.Context, target peerapi.Partit
 	}
 	answer := new(A)
 	if err := json.Unmarshal(got.Answer, answer); err != nil {
-		return nil, errcode.New(errcode.Unknown, "the answer of the coordinator of %s cannot be read: %w", at.Name, err)
+		return nil, errcode.New(errcode.Unknown, "the response of the coordinator of %s cannot be read: %w", at.Name, err)
 	}
 	return answer, nil
 }

@@ -216,7 +216,7 @@ func (svc *Groups) fetchBehindRemoved(ctx context.Context, asked []fetch.FetchPa
 				continue
 			}
 			if removed = true; *from > 0 && *from < p.LogStartOffset {
-				svc.Logger.Warn("a consumer group has missed records, which retention has removed", "topic", p.Topic, "partition", p.Partition,
+				svc.Logger.Warn("retention deleted records before a consumer group read them", "topic", p.Topic, "partition", p.Partition,
 					"offset", *from, "log_start_offset", p.LogStartOffset)
 			}
 			*from = max(*from, p.LogStartOffset)
@@ -240,10 +240,10 @@ func (svc *Groups) setBack(ctx context.Context, group string, out *GroupFetched)
 		}
 		end, err := svc.Reader.ResolveOffset(ctx, p.Topic, p.Partition, fetch.OffsetSpec{At: fetch.OffsetConfirmedEnd})
 		if err != nil || end >= out.Asked[i].Offset {
-			p.Err = errcode.New(errcode.NotLeaderOrFollower, "the records of %s/%d that come next are at another broker; retry", p.Topic, p.Partition)
+			p.Err = errcode.New(errcode.NotLeaderOrFollower, "the next records of %s/%d are on another broker; retry", p.Topic, p.Partition)
 			continue
 		}
-		svc.Logger.Warn("a consumer group is set back, as records are lost that it has read", "group", group, "topic", p.Topic, "partition", p.Partition,
+		svc.Logger.Warn("consumer group rewound: records that it had read were lost", "group", group, "topic", p.Topic, "partition", p.Partition,
 			"offset", out.Asked[i].Offset, "high_watermark", end)
 		to = append(to, coordinator.Offset{
 			Partition: consumergroup.Partition{Topic: p.Topic, Number: p.Partition}, Offset: min(end, max(out.reads[i].Offset, p.LogStartOffset)),

@@ -59,11 +59,11 @@ func joinRequest(group string, join *api.GroupJoin) (*coordinator.Request, error
 	}
 	spec := &consumergroup.Spec{Rack: join.Rack, Topics: slices.Compact(slices.Sorted(slices.Values(join.Topics)))}
 	if n := len(spec.Topics); n == 0 || n > consumergroup.MaxTopics || len(join.Rack) > 255 {
-		return nil, errcode.New(errcode.InvalidRequest, "join consumer group %q: name 1 to %d topics, and a rack of 255 bytes at most", group, consumergroup.MaxTopics)
+		return nil, errcode.New(errcode.InvalidRequest, "join consumer group %q: specify 1 to %d topics, and a rack of 255 bytes at most", group, consumergroup.MaxTopics)
 	}
 	assignor := consumergroup.Assignor(join.Assignor)
 	if assignor != "" && assignor != consumergroup.Sticky && assignor != consumergroup.Range {
-		return nil, errcode.New(errcode.InvalidRequest, "join consumer group %q: there is no assignor %.40q; it is sticky or range", group, join.Assignor)
+		return nil, errcode.New(errcode.InvalidRequest, "join consumer group %q: unknown assignor %.40q; use sticky or range", group, join.Assignor)
 	}
 	for _, timeout := range []struct {
 		name         string

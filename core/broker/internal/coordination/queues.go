@@ -119,7 +119,7 @@ func (svc *Queues) Settle(ctx context.Context, name string, action queue.Action,
 		return err
 	}
 	return errcode.New(errcode.InvalidRecordState,
-		"queue %q: %d of %d receipts are no longer valid, as their records were settled, given up or delivered again; if work takes longer than the lease, extend it",
+		"queue %q: %d of %d receipts are no longer valid because their records were settled, abandoned or redelivered; if work takes longer than the lease, extend it",
 		name, len(answer.Invalid), len(receipts)).With("receipts", shape.Convert(answer.Invalid, queue.Receipt.String))
 }
 

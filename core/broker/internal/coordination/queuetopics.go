@@ -82,7 +82,7 @@ func (t queueTopics) Read(ctx context.Context, q *queue.Queue, ranges []queue.Ra
 		case fetch.IsOutOfRange(p) && asked.From < p.LogStartOffset:
 			r.To = min(asked.To, p.LogStartOffset)
 			if asked.From > 0 {
-				t.Logger.Warn("a queue has missed records, which retention has removed", "topic", p.Topic, "partition", p.Partition, "from", r.From, "to", r.To)
+				t.Logger.Warn("retention deleted records before a queue read them", "topic", p.Topic, "partition", p.Partition, "from", r.From, "to", r.To)
 			}
 		case fetch.IsOutOfRange(p):
 			t.confirmLoss(ctx, q.Topic, r)
@@ -123,7 +123,7 @@ func (t queueTopics) validate(ctx context.Context, q *queue.Queue, fetchedEpoch 
 func (t queueTopics) confirmLoss(ctx context.Context, topic string, r *dispatch.Read) {
 	end, err := t.Reader.ResolveOffset(ctx, topic, r.Partition, fetch.OffsetSpec{At: fetch.OffsetConfirmedEnd})
 	if r.Err = err; err == nil && end < r.From {
-		t.Logger.Warn("a queue is set back, as records are lost that it has read", "topic", topic, "partition", r.Partition, "offset", r.From, "high_watermark", end)
+		t.Logger.Warn("queue rewound: records that it had read were lost", "topic", topic, "partition", r.Partition, "offset", r.From, "high_watermark", end)
 		r.To, r.Truncated = end, true
 	}
 }

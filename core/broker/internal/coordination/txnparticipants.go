@@ -82,7 +82,7 @@ func (x *Transactions) Append(ctx context.Context, p *partition.Partition, is pe
 		Do: txn.Add, Transaction: record.Batch(a.Data).Transaction(), Participant: txn.Participant{TopicID: is.TopicID, Topic: is.Topic, Partition: is.Number},
 	})
 	if err != nil && errcode.From(err).Retriable() { // it is not about this partition's leader
-		err = errcode.New(errcode.CoordinatorNotAvailable, "append %s: nothing was written, as the transaction's coordinator cannot be told: %w", p.Name(), err)
+		err = errcode.New(errcode.CoordinatorNotAvailable, "append %s: nothing was written because the transaction coordinator could not be notified: %w", p.Name(), err)
 	}
 	if err != nil {
 		return done, err
@@ -118,7 +118,7 @@ func (x *Transactions) abortHanging(ctx context.Context) {
 	}
 	x.eachWaiting(check)
 	if err := checks.Wait(); err != nil {
-		x.Logger.Debug("open transactions are not checked; retrying", "error", err)
+		x.Logger.Debug("cannot check open transactions; retrying", "error", err)
 	}
 }
 

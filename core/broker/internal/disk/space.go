@@ -43,11 +43,11 @@ func Open(fsys vfs.FS, path string, dir *datadir.Dir, recycleBytes int64, logger
 	s := &Space{FS: fsys, Dir: path, Logger: logger}
 	var err error
 	if s.Ballast, err = dir.OpenBallast(); err != nil {
-		logger.Warn("no space is kept for a full disk until the next start", "error", err)
+		logger.Warn("no disk space is reserved until the next startup", "error", err)
 	}
 	if recycleBytes > 0 {
 		if s.Recycler, err = log.OpenRecycler(fsys, dir.Recycle(), recycleBytes); err != nil {
-			logger.Warn("dropped segment files are not kept for reuse until the next start", "error", err)
+			logger.Warn("segment file recycling is disabled until the next startup", "error", err)
 		}
 	}
 	s.Make(startRoom, 0)
@@ -73,7 +73,7 @@ func (s *Space) Need(bytes int64) error {
 	if free >= bytes {
 		return nil
 	}
-	return fullDisk("the disk has %d KiB free and this takes %d", free>>10, bytes>>10)
+	return fullDisk("the disk has %d KiB free and the operation needs %d", free>>10, bytes>>10)
 }
 
 // NeedToFree is need for what frees space: it takes of the ballast too.
@@ -100,7 +100,7 @@ func (s *Space) giveUp(bytes, keep int64) int64 {
 	}
 	freed := s.Ballast.GiveUp(bytes, keep)
 	if freed > 0 {
-		s.Logger.Warn("the disk is full: gave up space that is kept for that", "bytes", freed)
+		s.Logger.Warn("disk full; released reserved space", "bytes", freed)
 	}
 	return freed
 }
@@ -112,14 +112,14 @@ func (s *Space) Renew() {
 		return
 	}
 	if err := s.Ballast.Renew(free); err != nil {
-		s.Logger.Warn("no space could be kept for a full disk; retrying", "error", err)
+		s.Logger.Warn("cannot reserve disk space; retrying", "error", err)
 	}
 }
 
 // fullDisk is the refusal for want of space.
 func fullDisk(format string, args ...any) *errcode.Error {
-	return errcode.New(errcode.DiskFull, format+"; reads go on; delete a topic, lower retention.bytes or retention.ms, "+
-		"or remove other files, and retry", args...).With("retry_after_ms", 1000)
+	return errcode.New(errcode.DiskFull, format+"; reads continue; delete a topic, lower retention.bytes or "+
+		"retention.ms, or remove other files, and retry", args...).With("retry_after_ms", 1000)
 }
 
 // StorageError gives a failure of the storage its code, unless it has one.

@@ -284,7 +284,7 @@ func (r *Reader) fetchRemote(ctx context.Context, req FetchRequest, s share, m *
 	}
 	batches, err := r.Leaders.CallReachable(ctx, s.broker, q, into)
 	if err == nil && !fits(&answer.Fetched, len(resp.Partitions), len(batches)) {
-		err = errcode.New(errcode.Unknown, "broker %s has sent an answer to another fetch", s.broker)
+		err = errcode.New(errcode.Unknown, "broker %s sent a response that does not match the fetch", s.broker)
 	}
 	if err != nil && ctx.Err() != nil {
 		return nil, ctx.Err()

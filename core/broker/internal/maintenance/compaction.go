@@ -68,7 +68,7 @@ func (c *Compaction) partition(topic string, p *partition.Partition) {
 		MayForgetAborted: func() bool { return c.Changes.AgreeIfKnown(c.Lifetime, forgetAbortedVersion) },
 	})
 	if err != nil && c.Lifetime.Err() == nil {
-		c.Logger.Warn("compaction failed; what is done stays, and maintenance tries again", "partition", p.Name(), "error", err)
+		c.Logger.Warn("compaction failed; progress is kept and maintenance will retry", "partition", p.Name(), "error", err)
 	}
 	if done.Read > 0 {
 		c.Observer.Compacted(topic, done)

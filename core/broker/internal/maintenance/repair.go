@@ -176,7 +176,7 @@ func (r *Repairer) handOver(ctx context.Context, id catalog.ReplicaID, at *catal
 	query := replicaQuery{ReplicaID: id}
 	for to := range r.survey(ctx, at, query) {
 		if err := at.Replica.TransferLeadership(ctx, to); err != nil {
-			r.Logger.Warn("a damaged replica still leads; retrying", "partition", at.Name, "error", err)
+			r.Logger.Warn("a damaged replica is still the leader; retrying", "partition", at.Name, "error", err)
 			continue
 		}
 		for ctx.Err() == nil && r.survey(ctx, at, query)[to].Voters == nil {

@@ -45,8 +45,8 @@ func (a *Server) Listen(peers remote.Peers) { peers.Handle(peerapi.Service, a.an
 func (a *Server) answer(ctx context.Context, from raft.ServerID, payload []byte) (answer []byte, err error) {
 	defer func() {
 		if cause := recover(); cause != nil {
-			a.Logger.Error("answering another broker ended in a panic; please report this", "broker", from, "panic", fmt.Sprint(cause), "stack", string(debug.Stack()))
-			err = errcode.New(errcode.Unknown, "the broker that leads the partition failed on the request; its log has the reason")
+			a.Logger.Error("panic while handling a request from another broker; please report this", "broker", from, "panic", fmt.Sprint(cause), "stack", string(debug.Stack()))
+			err = errcode.New(errcode.Unknown, "the request failed on the partition leader; see the leader's log")
 		}
 	}()
 	h, payload, err := peerapi.DecodeHeader(payload)
@@ -94,7 +94,7 @@ func (a *Server) answer(ctx context.Context, from raft.ServerID, payload []byte)
 		}
 		return a.Reader.FetchForPeer(ctx, &m, h.Call == peerapi.CallFetchEpochs)
 	}
-	return nil, errcode.New(errcode.UnsupportedVersion, "broker %s asks for call %d, which this version does not know", from, h.Call)
+	return nil, errcode.New(errcode.UnsupportedVersion, "broker %s sent call %d, which this version does not support", from, h.Call)
 }
 
 // peerRequest is a call of another broker whose header has been read.

@@ -143,7 +143,7 @@ func (d *Destination) target() peerapi.Partition {
 func (d Destinations) Find(t transform.Topic, number int32) (*Destination, error) {
 	s, err := d.Writable(t.Name)
 	if err == nil && s.ID != t.ID {
-		err = errcode.New(errcode.UnknownTopicOrPartition, "topic %q has been deleted and made again; retry", t.Name)
+		err = errcode.New(errcode.UnknownTopicOrPartition, "topic %q was deleted and recreated; retry", t.Name)
 	}
 	if err != nil {
 		return nil, err

@@ -97,7 +97,7 @@ func (r *produceRequest) encoded(b *transform.Batch) (record.Batch, error) {
 func (r *produceRequest) takeOver(answer *peerapi.Produced, number int32, at *catalog.Place, sent SentRecords) {
 	if !answer.Within(sent.Count) {
 		r.out.add(ProducedPartition{Partition: number}, errcode.New(errcode.RequestTimedOut,
-			"produce to %s/%d: the answer of the broker that leads it is about other records; the records may be written", r.topic.Name, number))
+			"produce to %s/%d: the leader's response does not match the request; the records may be written", r.topic.Name, number))
 		return
 	}
 	for _, w := range answer.Written {

@@ -132,8 +132,8 @@ func (r *produceRequest) checkKeyHere(m *peerapi.CheckKey) error {
 		for n, epoch := range append(m.Epochs[number], record.NoProducerEpoch) { // behind the last there was none
 			if known := p.ProducerEpoch(keyProducer(m.Key, n)); known >= 0 && known != epoch {
 				return errcode.New(errcode.IdempotencyKeyReused,
-					"produce to %q: the key came before with other records for partition %d, or before the topic got partitions or another max.message.bytes; "+
-						"send new records with a new key", r.topic.Name, number).With("partition", number)
+					"produce to %q: the key was already used with other records for partition %d, or before the "+
+						"topic changed its partition count or max.message.bytes; send new records with a new key", r.topic.Name, number).With("partition", number)
 			}
 		}
 	}

@@ -218,7 +218,7 @@ func (r *produceRequest) check(ctx context.Context, number int32, body []byte) (
 		position += len(data)
 		if records += int(data.Count()); records > maxRequestRecords && r.unpacked != nil {
 			return nil, errcode.New(errcode.RecordListTooLarge,
-				"produce to %q: the request has %d records or more, the most is %d where they are taken one by one; send fewer at once",
+				"produce to %q: the request has %d records or more, the limit is %d when records are processed individually; send fewer per request",
 				name, records, maxRequestRecords).With("limit", maxRequestRecords)
 		}
 	}
@@ -244,11 +244,11 @@ func (r *produceRequest) checkProducer(ctx context.Context, id int64, batch int)
 	}
 	if r.transaction != nil {
 		return remedy.InitTransactions.New(errcode.InvalidProducerIDMapping,
-			"produce to %q: batch %d is of a transaction of producer %d, which this cluster does not know",
+			"produce to %q: batch %d belongs to a transaction of producer %d, which this cluster does not know",
 			r.topic.Name, batch, id).With("batch", batch)
 	}
 	return remedy.AllocateProducerID.New(errcode.UnknownProducerID,
-		"produce to %q: batch %d has producer id %d, which this cluster has not given out",
+		"produce to %q: batch %d has producer id %d, which this cluster has not issued",
 		r.topic.Name, batch, id).With("batch", batch)
 }
 

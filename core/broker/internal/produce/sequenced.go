@@ -173,8 +173,9 @@ func (u *sequencedUnit) agree(ctx context.Context, a *sequencedAttempt, known st
 	}
 	begun, err := u.begun(ctx, plan)
 	if err != nil {
-		return errcode.From(err).Reword("produce to %q: the pipeline was replaced, and whether it has routed a part of the batch before cannot be found out: %w; "+
-			"that is possible again when the partition is served or its topic is deleted, and a new producer id goes on without it", u.topic.Name, err)
+		return errcode.From(err).Reword("produce to %q: the pipeline was replaced, and the broker cannot determine "+
+			"whether it routed part of the batch: %w; retry when the partition is available or its topic is "+
+			"deleted, or continue with a new producer id", u.topic.Name, err)
 	}
 	if begun {
 		a.use(plan)
@@ -250,7 +251,8 @@ func (u *sequencedUnit) otherVersion(ctx context.Context, version uint64) (*tran
 
 func (u *sequencedUnit) routingChanged(version uint64, why error) error {
 	return errcode.New(errcode.RoutingChanged,
-		"produce to %q: the batch was routed in part by version %d of the pipeline, which cannot be run any more (%w): "+
-			"what is missing cannot be written in the same way; look into the topics that it routes to, and go on under a new producer id",
+		"produce to %q: the batch was routed in part by version %d of the pipeline, which can no longer run (%w): "+
+			"the remaining records cannot be written in the same way; check its destination topics and continue "+
+			"with a new producer id",
 		u.topic.Name, version, why)
 }

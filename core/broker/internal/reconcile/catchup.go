@@ -138,7 +138,7 @@ func (f *Freshness) ServeAll(ctx context.Context) error {
 }
 
 func behind(err error) error {
-	return errcode.New(errcode.NotLeaderOrFollower, "this broker has not got the newest metadata yet; retry: %w", err)
+	return errcode.New(errcode.NotLeaderOrFollower, "this broker has not received the latest metadata yet; retry: %w", err)
 }
 
 // MayKnow reports whether a request that failed with err is to be tried again, as this broker knows more of a topic or a

@@ -55,12 +55,12 @@ func (r *Reconciler) locate(s, old *catalog.TopicState, image *metadata.Image) {
 // discard deletes a damaged replica. The pass opens an empty one, which gets everything from the leader.
 func (r *Reconciler) discard(s *catalog.TopicState, number int32) {
 	at := &s.Places[number]
-	r.Logger.Warn("a replica is damaged; it is rebuilt from the others", "partition", at.Name, "error", at.Corruption())
+	r.Logger.Warn("a replica is damaged; rebuilding it from its peers", "partition", at.Name, "error", at.Corruption())
 	if at.Replica != nil {
 		_ = at.Replica.Withdraw() // the repairer has closed it, unless it was opened since
 	}
 	if err := r.Opener.depart(departure{topic: s.Topic, number: number}); err != nil {
-		r.Logger.Error("a damaged replica is not deleted", "partition", at.Name, "error", err)
+		r.Logger.Error("cannot delete a damaged replica", "partition", at.Name, "error", err)
 	}
 	at.Replica, at.Damage = nil, nil
 }
@@ -107,7 +107,7 @@ func (r *Reconciler) depart(ctx context.Context) {
 	wait, cancel := context.WithTimeout(ctx, departWait)
 	defer cancel()
 	if err := r.Meta.Refresh(wait); err != nil {
-		r.Logger.Debug("replicas that have moved to other brokers are kept until the newest metadata is there", "error", err)
+		r.Logger.Debug("keeping moved replicas until the metadata is up to date", "error", err)
 		return
 	}
 	newest := r.Meta.Image()
@@ -117,7 +117,7 @@ func (r *Reconciler) depart(ctx context.Context) {
 		}
 		err := r.Opener.depart(d)
 		if err != nil && ctx.Err() == nil {
-			r.Logger.Error("a replica that has moved to other brokers is not deleted; retrying", "topic", d.topic.Name, "partition", d.number, "error", err)
+			r.Logger.Error("cannot delete a moved replica; retrying", "topic", d.topic.Name, "partition", d.number, "error", err)
 		}
 		return err == nil
 	})

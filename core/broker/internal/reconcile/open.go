@@ -91,15 +91,15 @@ func (o *Opener) open(ctx context.Context, s *catalog.TopicState, number int32) 
 		// What the panic left open is unknown: a second log over the same files could destroy them.
 		if cause := recover(); cause != nil {
 			at.Damage = errcode.New(errcode.StorageFailed,
-				"partition %s is not served until the broker is started again: opening it ended in a panic: %v; please report this", name, cause)
-			o.Logger.Error("opening a partition ended in a panic; the others are served", "partition", name,
+				"partition %s is unavailable until the broker restarts: panic while opening it: %v; please report this", name, cause)
+			o.Logger.Error("panic while opening a partition; other partitions remain available", "partition", name,
 				"error", cause, "stack", string(debug.Stack()))
 		}
 	}()
 	p, err := o.openReady(ctx, s, number)
 	switch {
 	case partition.IsDamage(err):
-		o.Logger.Error("a partition is damaged and not served; the others are", "partition", name, "error", err)
+		o.Logger.Error("a partition is damaged and unavailable; other partitions remain available", "partition", name, "error", err)
 		at.Damage, at.Files = partition.DamageError(name, err), catalog.WatchFiles(o.FS, o.Dir.Partition(s.DirTopic(), number))
 	case err != nil:
 		at.Failure = err
@@ -128,7 +128,7 @@ func (o *Opener) openReady(ctx context.Context, s *catalog.TopicState, number in
 	defer cancel()
 	err = p.WaitReady(wait)
 	if err != nil && p.Failure() == nil && ctx.Err() == nil {
-		o.Logger.Warn("a partition does not take writes yet", "partition", p.Name(), "error", err)
+		o.Logger.Warn("a partition does not accept writes yet", "partition", p.Name(), "error", err)
 		return p, nil
 	}
 	if err != nil {

@@ -45,9 +45,9 @@ func (p *Proposer) Serve(ctx context.Context, c metadata.Command, topicName stri
 	}
 	switch {
 	case err != nil && p.Lifetime.Err() != nil:
-		err = errcode.New(errcode.ShuttingDown, "the change is made, and served after the next start: the broker is shutting down: %w", err)
+		err = errcode.New(errcode.ShuttingDown, "the change is committed and takes effect at the next startup: the broker is shutting down: %w", err)
 	case err != nil && ctx.Err() != nil:
-		err = errcode.New(errcode.RequestTimedOut, "the change is made, and will be served in a moment: %w", err)
+		err = errcode.New(errcode.RequestTimedOut, "the change is committed and takes effect shortly: %w", err)
 	}
 	return result, disk.StorageError(err)
 }
@@ -131,8 +131,8 @@ func (p *Proposer) filesFor(added int64) error {
 	if p.MaxFiles == 0 || added == 0 || there+added <= most {
 		return nil
 	}
-	return errcode.New(errcode.TooManyOpenFiles, "there are %d partitions, and this makes %d more: with the files that this broker may have open "+
-		"it can have %d; raise the limit (ulimit -n, LimitNOFILE) and start the broker again, or delete topics", there, added, most)
+	return errcode.New(errcode.TooManyOpenFiles, "there are %d partitions and this request adds %d, but the open "+
+		"file limit allows %d; raise the limit (ulimit -n, LimitNOFILE) and restart the broker, or delete topics", there, added, most)
 }
 
 // HaltDerivation is derive.Options.Halt. It does not wait for the reconciler, which waits for the task that calls it.

@@ -384,7 +384,7 @@ func (r *Reconciler) remove(ctx context.Context, failed Failures) {
 		case r.Catalog.Table().Topics.Get(s.Name) == nil:
 			failed[s.Name] = err
 		case ctx.Err() == nil:
-			r.Logger.Error("the files of a deleted topic are not removed; retrying", "topic", s.Name, "id", s.ID, "error", err)
+			r.Logger.Error("cannot remove the files of a deleted topic; retrying", "topic", s.Name, "id", s.ID, "error", err)
 		}
 		return false
 	})
@@ -409,7 +409,7 @@ func (r *Reconciler) report(ctx context.Context, failed Failures) {
 	for name, err := range failed {
 		r.unreconciled.Topics = append(r.unreconciled.Topics, name)
 		if ctx.Err() == nil {
-			r.Logger.Error("a topic is not yet served as the metadata says; retrying", "topic", name, "error", err)
+			r.Logger.Error("cannot apply a topic's metadata yet; retrying", "topic", name, "error", err)
 		}
 	}
 }

@@ -14,6 +14,6 @@ func (r *Reconciler) sweep(image *metadata.Image) {
 	seen, deleted := r.applied, catalog.DeletedIn(image)
 	err := r.Opener.Dir.Sweep(r.Opener.Stable, func(id uint64) bool { return deleted(id) && !seen.Knew(metadata.TopicID(id)) }, r.Logger)
 	if err != nil {
-		r.Logger.Warn("what is left of deleted topics could not be removed; the next start tries again", "error", err)
+		r.Logger.Warn("cannot remove the files of deleted topics; retrying at the next startup", "error", err)
 	}
 }

@@ -142,10 +142,10 @@ func (l *Leaders) Failure(at *catalog.Place, to raft.ServerID, q Question, err e
 		return errcode.New(errcode.ShuttingDown, "the broker is shutting down; retry in a moment: %w", err)
 	case errors.Is(err, peer.ErrUncertain) && !q.Repeatable:
 		return errcode.New(errcode.RequestTimedOut,
-			"partition %s: broker %s, which leads it, has got the request and not answered; it may still take effect: %w", at.Name, to, err)
+			"partition %s: its leader, broker %s, received the request but did not respond; it may still take effect: %w", at.Name, to, err)
 	case q.MayRepeat(err):
 		return errcode.New(errcode.NotLeaderOrFollower,
-			"partition %s has no leader that can be reached just now; retry: %w", at.Name, err).With("retry_after_ms", 1000)
+			"partition %s currently has no reachable leader; retry: %w", at.Name, err).With("retry_after_ms", 1000)
 	}
 	return err
 }
