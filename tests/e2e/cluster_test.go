@@ -154,7 +154,7 @@ func TestMemberMustBeReachable(t *testing.T) {
 	if serves {
 		t.Fatal("it serves")
 	}
-	if log := again.Log(); !strings.Contains(log, "cannot reach this one: it is one of 2 brokers") || !strings.Contains(log, "--peer") {
+	if log := again.Log(); !strings.Contains(log, "cannot reach this broker: it is one of 2 brokers") || !strings.Contains(log, "--peer") {
 		t.Errorf("it says\n%s", log)
 	}
 }
