@@ -130,7 +130,7 @@ func (m *transactionModel) check(rt *rapid.T) {
 // partition that syncs nothing of its own accord.
 func TestProducerTransactionsAgreeWithAModel(t *testing.T) {
 	removed := int64(0)
-	rapid.Check(t, func(rt *rapid.T) {
+	property := func(rt *rapid.T) {
 		r := newRig(t, vfs.NewMem())
 		r.config.SegmentBytes, r.config.Flush, r.config.Compact = 64<<10, log.FlushRelaxed, rapid.Bool().Draw(rt, "compact")
 		m := &transactionModel{t: t, p: r.open(), ended: map[record.Transaction]bool{}}
@@ -155,7 +155,10 @@ func TestProducerTransactionsAgreeWithAModel(t *testing.T) {
 				m.p = r.open()
 			},
 		})
-	})
+	}
+	for round := 0; removed == 0 && round < 20; round++ { // one round may miss the case, especially with -short
+		rapid.Check(t, property)
+	}
 	if removed == 0 {
 		t.Error("nothing was compacted")
 	}

@@ -192,7 +192,7 @@ func TestBriefResultsSayTheSame(t *testing.T) {
 	pipelines := subjects(t)
 	full, brief := &Result{}, &Result{}
 	seen := 0
-	rapid.Check(t, func(rt *rapid.T) {
+	property := func(rt *rapid.T) {
 		m := model{stages: rapid.IntRange(1, 2).Draw(rt, "stages"), policy: abi.OnErrorSkip, place: abi.PlaceWrite}
 		commands := rapid.SampledFrom([]string{"kd", "kkddkkddr", alphabet}).Draw(rt, "commands")
 		in := input(rapid.SliceOfN(rapid.StringOfN(rapid.SampledFrom([]rune(commands)), 2, 2, -1), 1, 12).Draw(rt, "values")...)
@@ -214,7 +214,10 @@ func TestBriefResultsSayTheSame(t *testing.T) {
 		} else if show(full) != show(brief) || !slices.Equal(full.Verdicts, brief.Verdicts) {
 			rt.Fatalf("%s\n%s\n%+v\n%+v", show(full), show(brief), full.Verdicts, brief.Verdicts)
 		}
-	})
+	}
+	for round := 0; seen == 0 && round < 20; round++ { // one round may miss the case, especially with -short
+		rapid.Check(t, property)
+	}
 	if seen == 0 {
 		t.Error("no result was brief")
 	}
