@@ -6,6 +6,7 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"github.com/wasmill/wasmill/core/broker"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/record"
 )
@@ -29,7 +30,7 @@ func failBatchTransaction(c *call, refusal *errcode.Error) {
 		return
 	}
 	if !first.HasSequence() || !refusal.Retriable() {
-		failer.FailTransaction(c.s.base, first.Transaction())
+		failer.FailTransaction(broker.CalledBy(c.s.base, newCaller(c.http)), first.Transaction())
 	}
 }
 
