@@ -117,17 +117,17 @@ fuzz: ## run every fuzz target on FUZZTIME (50000x) new inputs each
 		done; \
 	done
 
-crash: ## the crash and fault tests alone, not from the cache, with ROUNDS (30) kills in each loop
+crash: ## the crash and fault tests, uncached, with ROUNDS (30) kills per loop
 	WASMILL_CRASH_ROUNDS=$(ROUNDS) $(GO) test -count=1 -timeout 30m -run '$(CRASH)' $(CRASH_PACKAGES)
 
-kill: ## the kill loops alone: ROUNDS kills under load in each, with figures; make kill ROUNDS=300 takes a while
+kill: ## the kill loops only: ROUNDS kills under load per loop, with statistics
 	WASMILL_CRASH_ROUNDS=$(ROUNDS) $(GO) test -count=1 -timeout 4h -v -run 'Kill' ./tests/crash
 
-faults: ## brokers of a cluster, their network, clocks and disks fail for SECONDS (60) in each of ROUNDS (30) clusters, with figures
+faults: ## inject broker, network, clock and disk faults for SECONDS (60) into each of ROUNDS (30) clusters
 	WASMILL_CLUSTER_MACHINES=1 WASMILL_CLUSTER_ROUNDS=$(ROUNDS) WASMILL_CLUSTER_SECONDS=$(SECONDS) \
 		$(GO) test -count=1 -timeout 4h -v -run ClusterFaults ./tests/crash
 
-mutate: $(MUTATE:%=.mutate/%.json) ## change the code of MUTATE's packages on purpose, see whether their own tests fail
+mutate: $(MUTATE:%=.mutate/%.json) ## mutation testing of the packages in MUTATE
 
 # One change at a time, at the lowest priority, so that timeouts are those of a machine that is not busy with it.
 # The time limit of a change is a multiple of the first run of the tests: that one must not come from the cache.
@@ -143,17 +143,17 @@ cross: ## build everything for each of PLATFORMS, unoptimised for speed
 		GOOS=$${platform%/*} GOARCH=$${platform#*/} CGO_ENABLED=0 $(GO) build -gcflags='all=-N -l' ./...; \
 	done
 
-vuln: $(VULN) ## known vulnerabilities of what is used; asks Go's vulnerability database
+vuln: $(VULN) ## check dependencies against Go's vulnerability database
 	$(VULN) ./...
 
-bench: ## the broker against the raw limits of this machine (BENCHFLAGS go to it)
+bench: ## benchmark against the raw limits of this machine (options in BENCHFLAGS)
 	$(GO) run ./benchmarks $(BENCHFLAGS)
 
-compare: ## the broker against another version's binary, turn by turn: make compare BASE=path/to/wasmill
+compare: ## benchmark against another binary in alternating rounds: make compare BASE=path/to/wasmill
 	@test -x '$(BASE)' || { echo "name the other version's binary: make compare BASE=path/to/wasmill"; exit 2; }
 	$(GO) run ./benchmarks -compare $(abspath $(BASE)) $(BENCHFLAGS)
 
-peers: ## the broker beside Apache Kafka and NATS, turn by turn (BENCHFLAGS go to it); needs Java and Maven
+peers: ## benchmark against Apache Kafka and NATS (options in BENCHFLAGS); needs Java and Maven
 	$(GO) run ./benchmarks/peers $(BENCHFLAGS)
 
 demo: ## the main job, start to end, on real input
@@ -202,5 +202,5 @@ $(VULN):
 $(GREMLINS):
 	GOBIN=$(@D) $(GO) install github.com/go-gremlins/gremlins/cmd/gremlins@$(GREMLINS_VERSION)
 
-clean: ## remove what make built, the tools excepted
+clean: ## remove build output; keeps .tools
 	rm -rf $(BIN)

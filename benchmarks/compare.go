@@ -31,7 +31,7 @@ type turn struct {
 func compare(ctx context.Context, r *runner, base string) error {
 	fmt.Printf("\nThis broker against %s, %d rounds of %v each. Ratios are this one's to the other's: medians,\n", base, r.rounds, r.each)
 	fmt.Print("lowest and highest in brackets.\n\n")
-	fmt.Println("| workload | requests/s, other | this | ratio | ratio of processor time a request | ratio of p99 |")
+	fmt.Println("| workload | requests/s, other | this | ratio | ratio of CPU time per request | ratio of p99 |")
 	fmt.Println("|---|---|---|---|---|---|")
 	for _, c := range contests {
 		if r.only != "" && !strings.Contains(","+r.only+",", ","+c.name+",") {

@@ -122,7 +122,7 @@ func (r *runner) transformsOf(ctx context.Context, p *process, t transformTable)
 	if err := warmUp(ctx, o); err != nil {
 		return err
 	}
-	fmt.Printf("\n%s\n\n| | write, k records/s | ratio | processor time a batch, us | fetch, k records/s | ratio |\n|---|---|---|---|---|---|\n", title)
+	fmt.Printf("\n%s\n\n| | write, k records/s | ratio | CPU time per batch, us | fetch, k records/s | ratio |\n|---|---|---|---|---|---|\n", title)
 	write, fetch := make([][]measured, len(t.stages)+1), make([][]measured, len(t.stages)+1)
 	for _, way := range []struct { // fetch first, while the topic has what no guest has changed
 		of  [][]measured

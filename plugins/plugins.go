@@ -29,11 +29,11 @@ var all = []Plugin{
 	{"pii", "masks e-mail addresses, card and phone numbers, IP addresses", `{"detect":["email","card"]}`},
 	{"filter", "keeps the records for which a condition holds", `{"keep":"value.size >= 1000 and key startsWith 'eu-'"}`},
 	{"route", "sends records to topics by conditions", `{"routes":[{"when":"value.land == 'fr'","to":"orders-fr"}]}`},
-	{"validate", "rejects values that do not fit a JSON Schema, and says where", `{"schema":{"type":"object","required":["id"]}}`},
+	{"validate", "rejects values that do not match a JSON Schema", `{"schema":{"type":"object","required":["id"]}}`},
 	{"project", "picks, renames and flattens fields of JSON values", `{"fields":{"id":"id","mail":"user.mail"}}`},
 	{"enrich", "adds a field or a header from a table", `{"by":"value.land","table":{"fr":"Europe"},"field":"region"}`},
-	{"sample", "keeps a part of the records", `{"percent":10}`},
-	{"dedupe", "drops records whose key is in the same batch again", `{"keep":"last"}`},
+	{"sample", "keeps a percentage of the records", `{"percent":10}`},
+	{"dedupe", "drops records with duplicate keys within a batch", `{"keep":"last"}`},
 	{"convert", "converts between JSON and CSV", `{"to":"csv","columns":["id","user.mail"]}`},
 }
 

@@ -20,7 +20,7 @@ func (t table) head() {
 	for _, p := range t.peers[1:] {
 		fmt.Printf(" ratio to %s |", p.name())
 	}
-	fmt.Println(" p50 / p99, us | processor time a record, us |")
+	fmt.Println(" p50 / p99, us | CPU time per record, us |")
 	fmt.Println("|---" + strings.Repeat("|---", 2*len(t.peers)+1) + "|")
 }
 

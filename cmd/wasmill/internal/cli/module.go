@@ -298,7 +298,7 @@ func sampleRecords(text []byte) ([]client.JSONRecord, error) {
 
 // verdictTable shows a dry run; alone says that the broker was there for it alone, and had no topics.
 func (a *app) verdictTable(w io.Writer, res *client.DryRunResult, alone bool) error {
-	t := a.newTable(table.Row{"record", "verdict", "fuel", "time", "what becomes of it"}, 1, 3, 4)
+	t := a.newTable(table.Row{"record", "verdict", "fuel", "time", "result"}, 1, 3, 4)
 	for _, v := range res.Verdicts {
 		verdict, fuel, took := v.Verdict, count(v.Fuel), time.Duration(v.ElapsedNS).String()
 		if v.Failed {
