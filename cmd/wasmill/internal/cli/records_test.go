@@ -226,7 +226,7 @@ func follow(t *testing.T, name, want string, then func(), args ...string) {
 	w := &until{want: want, reached: cancel}
 	if then != nil {
 		var wg sync.WaitGroup
-		wg.Go(then)
+		w.started = func() { wg.Go(then) } // earlier, it could change where --tail starts
 		defer wg.Wait()
 	}
 	if r := (invocation{server: server, in: strings.NewReader(""), tee: w}).run(t, ctx, append([]string{"consume", name, "--follow"}, args...)...); r.code != ExitOK || r.out != want {
@@ -238,9 +238,13 @@ func follow(t *testing.T, name, want string, then func(), args ...string) {
 type until struct {
 	got, want string
 	reached   func()
+	started   func() // called at the first output; may be nil
 }
 
 func (u *until) Write(p []byte) (int, error) {
+	if u.started != nil && u.got == "" && len(p) > 0 {
+		u.started()
+	}
 	if u.got += string(p); len(u.got) >= len(u.want) {
 		u.reached()
 	}
