@@ -128,9 +128,9 @@ fn is_issued(digits: &[u8]) -> bool {
     let prefix = digits[..4].iter().fold(0, |n, c| n * 10 + u32::from(c - b'0'));
     match digits.len() {
         _ if matches!(prefix, 5018 | 5020 | 5038 | 5893 | 6304 | 6759 | 6761..=6763) => true, // Maestro
-        13 => matches!(prefix, 4000..=4999),                             // Visa
-        14 => matches!(prefix, 3000..=3059 | 3600..=3699 | 3800..=3999), // Diners Club
-        15 => matches!(prefix, 3400..=3499 | 3700..=3799),               // American Express
+        13 => matches!(prefix, 4000..=4999),                                                  // Visa
+        14 => matches!(prefix, 3000..=3059 | 3600..=3699 | 3800..=3999),                      // Diners Club
+        15 => matches!(prefix, 3400..=3499 | 3700..=3799),                                    // American Express
         16 => matches!(prefix, 2200..=2720 | 3000..=3099 | 3500..=3699 | 3800..=6999),
         19 if digits[0] == b'4' => true,
         _ => {
