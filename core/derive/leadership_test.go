@@ -23,6 +23,7 @@ func restingTask(t *testing.T) (m *Manager, source, derived *fakePartition) {
 	source.produce(t, recordtest.Values("k0")...)
 	m.Reconcile(t.Context(), []Spec{c.spec(1, metadata.StartEarliest, commands)})
 	for next := int64(0); next < 1; {
+		<-time.After(firstPause)
 		next, _ = source.savedPosition(origin)
 	}
 	return m, source, derived
@@ -31,18 +32,22 @@ func restingTask(t *testing.T) (m *Manager, source, derived *fakePartition) {
 // TestNothingIsDerivedWithoutLeadership: a task whose broker does not lead the source any more derives nothing, and
 // goes on when it leads it again, from where the other leader came.
 func TestNothingIsDerivedWithoutLeadership(t *testing.T) {
-	m, source, derived := restingTask(t)
-	source.set(func() { source.noAnswer = errcode.New(errcode.NotLeaderOrFollower, "led elsewhere") })
-	source.produce(t, recordtest.Values("k1")...)
-	for failed := false; !failed; {
-		progress, err := m.Progress(7)
-		failed = err == nil && progress[0].Err != "" || len(derived.values(t)) > 1
-	}
-	wantValues(t, "without leadership", derived.values(t), "k0")
-	source.set(func() { source.positions[origin] = partition.OffsetPosition(origin, 2) })
-	source.set(func() { source.noAnswer = nil })
-	source.produce(t, recordtest.Values("k2")...)
-	wantValues(t, "derived", derived.await(t, 2), "k0", "k2")
+	synctest.Test(t, func(t *testing.T) {
+		m, source, derived := restingTask(t)
+		synctest.Wait()
+		source.set(func() { source.noAnswer = errcode.New(errcode.NotLeaderOrFollower, "led elsewhere") })
+		source.produce(t, recordtest.Values("k1")...)
+		for failed := false; !failed; {
+			<-time.After(firstPause)
+			progress, err := m.Progress(7)
+			failed = err == nil && progress[0].Err != "" || len(derived.values(t)) > 1
+		}
+		wantValues(t, "without leadership", derived.values(t), "k0")
+		source.set(func() { source.positions[origin] = partition.OffsetPosition(origin, 2) })
+		source.set(func() { source.noAnswer = nil })
+		source.produce(t, recordtest.Values("k2")...)
+		wantValues(t, "derived", derived.await(t, 2), "k0", "k2")
+	})
 }
 
 // A task that has recovered reports no error, also when it has nothing to derive.
@@ -67,65 +72,75 @@ func TestIdleTaskForgetsItsError(t *testing.T) {
 
 // TestOtherLeaderMeanwhile: leadership was lost and won again without the task's notice.
 func TestOtherLeaderMeanwhile(t *testing.T) {
-	_, source, derived := restingTask(t)
-	source.set(func() { source.positions[origin] = partition.OffsetPosition(origin, 2) })
-	source.produce(t, recordtest.Values("k1")...)
-	source.produce(t, recordtest.Values("k2")...)
-	wantValues(t, "derived", derived.await(t, 2), "k0", "k2")
+	synctest.Test(t, func(t *testing.T) {
+		_, source, derived := restingTask(t)
+		synctest.Wait()
+		source.set(func() { source.positions[origin] = partition.OffsetPosition(origin, 2) })
+		source.produce(t, recordtest.Values("k1")...)
+		source.produce(t, recordtest.Values("k2")...)
+		wantValues(t, "derived", derived.await(t, 2), "k0", "k2")
+	})
 }
 
 // TestSourceComesBack: the replica of the source was closed, as it moved to another broker, and there is a new one. The task
 // goes on with that.
 func TestSourceComesBack(t *testing.T) {
-	m, source, derived := restingTask(t)
-	back := newPartition("source/0")
-	back.produce(t, recordtest.Values("k0", "k1")...)
-	source.set(func() {
-		back.positions[origin] = source.positions[origin]
-		source.fail = errcode.New(errcode.ShuttingDown, "closed")
+	synctest.Test(t, func(t *testing.T) {
+		m, source, derived := restingTask(t)
+		synctest.Wait()
+		back := newPartition("source/0")
+		back.produce(t, recordtest.Values("k0", "k1")...)
+		source.set(func() {
+			back.positions[origin] = source.positions[origin]
+			source.fail = errcode.New(errcode.ShuttingDown, "closed")
+		})
+		spec := derived.cluster.spec(1, metadata.StartEarliest, commands)
+		spec.Sources[0].Source = back
+		m.Reconcile(t.Context(), []Spec{spec})
+		wantValues(t, "derived", derived.await(t, 2), "k0", "k1")
 	})
-	spec := derived.cluster.spec(1, metadata.StartEarliest, commands)
-	spec.Sources[0].Source = back
-	m.Reconcile(t.Context(), []Spec{spec})
-	wantValues(t, "derived", derived.await(t, 2), "k0", "k1")
 }
 
 // TestOtherLeadersPlan: a broker that has led the source meanwhile has saved another plan at the same place, and written
 // a part of what follows. This task goes on by that plan, and not by its own or the one as of now.
 func TestOtherLeadersPlan(t *testing.T) {
-	c := newCluster(map[string]int{"source": 1, "derived": 1})
-	m, _ := manage(t, c)
-	source := c.at("source", 0)
-	m.Reconcile(t.Context(), []Spec{c.spec(1, metadata.StartEarliest, commands)})
-	if err := m.AwaitBegun(t.Context(), 7); err != nil {
-		t.Fatal(err)
-	}
-	c.grow("derived", 2)
-	derived, err := c.Topic("derived")
-	if err != nil {
-		t.Fatal(err)
-	}
-	plan := transform.Plan{Version: 1, Sources: 1}.With(derived)
-	source.set(func() {
-		source.positions[origin] = partition.Position{Origin: origin, Kind: partition.PositionOffset, Plan: plan.Encode()}
-	})
-	// A record that three partitions would send elsewhere than two.
-	var moving record.Record
-	for n := 0; moving.Key == nil; n++ {
-		if key := fmt.Append(nil, n); record.PartitionForKey(key, 2) == 1 && record.PartitionForKey(key, 3) != 1 {
-			moving = record.Record{Timestamp: 1, Key: key, Value: []byte("k moving")}
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(map[string]int{"source": 1, "derived": 1})
+		m, _ := manage(t, c)
+		source := c.at("source", 0)
+		m.Reconcile(t.Context(), []Spec{c.spec(1, metadata.StartEarliest, commands)})
+		if err := m.AwaitBegun(t.Context(), 7); err != nil {
+			t.Fatal(err)
 		}
-	}
-	other := c.at("derived", 1)
-	other.produce(t, moving)
-	other.set(func() { other.positions[origin] = partition.OffsetPosition(origin, 1) })
-	c.grow("derived", 3)
-	source.produce(t, moving)
-	for source.Bounds().HighWatermark == 0 || !rests(t, m) {
-	}
-	wantValues(t, "derived/1", other.values(t), "k moving")
-	wantValues(t, "derived/0", c.at("derived", 0).values(t))
-	wantValues(t, "derived/2", c.at("derived", 2).values(t))
+		synctest.Wait() // unlike a real leader, the simulated one does not fence a stretch that is under way
+		c.grow("derived", 2)
+		derived, err := c.Topic("derived")
+		if err != nil {
+			t.Fatal(err)
+		}
+		plan := transform.Plan{Version: 1, Sources: 1}.With(derived)
+		source.set(func() {
+			source.positions[origin] = partition.Position{Origin: origin, Kind: partition.PositionOffset, Plan: plan.Encode()}
+		})
+		// A record that three partitions would send elsewhere than two.
+		var moving record.Record
+		for n := 0; moving.Key == nil; n++ {
+			if key := fmt.Append(nil, n); record.PartitionForKey(key, 2) == 1 && record.PartitionForKey(key, 3) != 1 {
+				moving = record.Record{Timestamp: 1, Key: key, Value: []byte("k moving")}
+			}
+		}
+		other := c.at("derived", 1)
+		other.produce(t, moving)
+		other.set(func() { other.positions[origin] = partition.OffsetPosition(origin, 1) })
+		c.grow("derived", 3)
+		source.produce(t, moving)
+		for source.Bounds().HighWatermark == 0 || !rests(t, m) {
+			<-time.After(firstPause)
+		}
+		wantValues(t, "derived/1", other.values(t), "k moving")
+		wantValues(t, "derived/0", c.at("derived", 0).values(t))
+		wantValues(t, "derived/2", c.at("derived", 2).values(t))
+	})
 }
 
 // ledIn is the source as a broker has it that leads, or led, it in an epoch.
