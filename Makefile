@@ -86,7 +86,7 @@ interop-test: ## test with nginx and with the Java client of Apache Kafka; needs
 	WASMILL_TEST_KAFKA_JARS=$(TOOLS)/kafka-jars $(GO) test -count=1 -run '^TestJava' ./core/record
 
 race: ## every test under the race detector, three times over, in a random order
-	CGO_ENABLED=1 $(GO) test -race -count=3 -shuffle=on -timeout 40m ./...
+	for round in 1 2 3; do CGO_ENABLED=1 $(GO) test -race -count=1 -shuffle=on -timeout 40m ./... || exit; done
 
 lint: $(GOLANGCI) ## golangci-lint (built once into .tools, about two minutes)
 	$(GOLANGCI) run ./...
