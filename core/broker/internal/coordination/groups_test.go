@@ -124,13 +124,17 @@ func TestWaitEndsWithARebalance(t *testing.T) {
 	b := brokertest.Start(t, broker.Options{})
 	brokertest.MakeTopic(t, b, "orders", 2)
 	x := joinAs(t, b, "g", "x", "orders")
-	over := make(chan struct{})
+	started, over := time.Now(), make(chan struct{})
 	go func() {
 		defer close(over)
 		x.expect(long)
 		x.expect(0) // gives it up
 	}()
 	y := joinAs(t, b, "g", "y", "orders")
+	<-over // until then, x owns the partition and may get its records
+	if time.Since(started) >= long {
+		t.Fatal("the rebalance did not end the wait")
+	}
 	brokertest.Put(t, b, "orders", 1, "b0")
 	for deadline := time.Now().Add(long); ; {
 		if got, _ := y.fetch(time.Second); len(got) == 1 {
@@ -140,7 +144,6 @@ func TestWaitEndsWithARebalance(t *testing.T) {
 			t.Fatal("the partition never came")
 		}
 	}
-	<-over
 }
 
 // TestGroupBeginsWhereItIsTold: at the end, at records that are left, or where it was set to.
