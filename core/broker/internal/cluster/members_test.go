@@ -23,6 +23,9 @@ import (
 // TestClusterGrowsAndShrinks begins with one broker and its records, adds three, moves replicas to them and takes the first
 // one out: every record stays readable through every broker.
 func TestClusterGrowsAndShrinks(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow; make test-full runs it")
+	}
 	first := brokertest.StartMember(t, nil)
 	brokertest.MakeTopic(t, first, "old", 2)
 	brokertest.Produce(t, first, "old", 1, "a", "b")
@@ -65,6 +68,9 @@ func TestClusterGrowsAndShrinks(t *testing.T) {
 
 // TestLeaderFails closes a broker in the middle of writes: the others go on with all that was acknowledged.
 func TestLeaderFails(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow; make test-full runs it")
+	}
 	first := brokertest.StartMember(t, nil)
 	second, third := brokertest.StartMember(t, first), brokertest.StartMember(t, first)
 	if _, err := first.CreateTopic(t.Context(), api.TopicSpec{Name: "orders", Partitions: 3}); err != nil {
@@ -99,6 +105,9 @@ func TestLeaderFails(t *testing.T) {
 
 // TestDamagedReplicaIsMadeAnew garbles the log of a broker that is stopped: it starts with what the others have.
 func TestDamagedReplicaIsMadeAnew(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow; make test-full runs it")
+	}
 	first := brokertest.StartMember(t, nil)
 	brokertest.StartMember(t, first)
 	third, o := brokertest.MemberAt(t, first)
@@ -161,6 +170,9 @@ func TestNewTopicsAvoidLostBrokers(t *testing.T) {
 
 // TestPartitionsWithoutALeader: what is left of a cluster says that its partitions take no writes.
 func TestPartitionsWithoutALeader(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow; make test-full runs it")
+	}
 	first := brokertest.StartMember(t, nil)
 	second, third := brokertest.StartMember(t, first), brokertest.StartMember(t, first)
 	brokertest.MakeTopic(t, first, "orders", 3)

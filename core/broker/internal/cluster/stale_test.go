@@ -15,6 +15,9 @@ import (
 // TestRestoredBackupDoesNotVote: a broker is restored from a backup, and meets one that has missed a record. Together they would
 // be a majority without that record. The copy is refused, whichever starts first, until the operator insists.
 func TestRestoredBackupDoesNotVote(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow; make test-full runs it")
+	}
 	t.Parallel()
 	c := brokertest.NewTrio(t)
 	brokertest.CloseBroker(t, c.Brokers[1])

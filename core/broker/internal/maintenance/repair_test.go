@@ -15,6 +15,9 @@ import (
 
 // TestReadRepairsTheLeader: a leader that finds damage in a fetch hands over, and is rebuilt without a restart.
 func TestReadRepairsTheLeader(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow; make test-full runs it")
+	}
 	t.Parallel()
 	c := brokertest.NewTrio(t)
 	leader := -1
@@ -34,6 +37,9 @@ func TestReadRepairsTheLeader(t *testing.T) {
 }
 
 func TestRepairFindsWhatNobodyReads(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow; make test-full runs it")
+	}
 	t.Parallel()
 	c := brokertest.NewTrio(t)
 	c.Rot(2, brokertest.Early)
@@ -43,6 +49,9 @@ func TestRepairFindsWhatNobodyReads(t *testing.T) {
 
 // TestDamagedReplicaStartsFirst: a replica is also rebuilt if its partition has no leader when the damage is found.
 func TestDamagedReplicaStartsFirst(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow; make test-full runs it")
+	}
 	t.Parallel()
 	c := brokertest.NewTrio(t)
 	for _, b := range c.Brokers {
@@ -57,6 +66,9 @@ func TestDamagedReplicaStartsFirst(t *testing.T) {
 
 // TestLastGoodCopyIsKept: a damaged replica is not deleted if the others have damage too, which nobody has noticed yet.
 func TestLastGoodCopyIsKept(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow; make test-full runs it")
+	}
 	t.Parallel()
 	c := brokertest.NewTrio(t)
 	brokertest.CloseBroker(t, c.Brokers[2])
@@ -90,6 +102,9 @@ func (d undeletable) RemoveAll(name string) error {
 
 // TestFailingRepairBacksOff: each attempt has the others read their whole logs and change their leader.
 func TestFailingRepairBacksOff(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow; make test-full runs it")
+	}
 	t.Parallel()
 	c := brokertest.NewTrio(t)
 	brokertest.CloseBroker(t, c.Brokers[2])

@@ -89,6 +89,9 @@ func TestDeletedDerivationsLeaveNoPositions(t *testing.T) {
 // TestPositionsOutlastTheLastTask: a partition forgets the positions of a deleted derivation only when every broker serves
 // its deletion: until then a task of another one may go on from them.
 func TestPositionsOutlastTheLastTask(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow; make test-full runs it")
+	}
 	c := brokertest.StartCluster(t, 2)
 	var cut atomic.Bool
 	c.Lose = func(raft.ServerID, bool) error {

@@ -100,6 +100,9 @@ func (d *damaged) try(name, what string, damage func(name string) error) {
 // TestAnyDamageStandsAlone: whatever becomes of any one file of a partition between two starts, the broker starts and
 // serves the others, and that partition returns what was written, or an error from where it cannot.
 func TestAnyDamageStandsAlone(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow; make test-full runs it")
+	}
 	d := newDamaged(t)
 	var files []string
 	err := filepath.WalkDir(filepath.Join(d.sound, damagedPartition), func(name string, entry fs.DirEntry, err error) error {

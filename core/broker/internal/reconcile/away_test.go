@@ -19,6 +19,9 @@ import (
 // TestDeletedWhileAway has a broker come back with a partition whose topic was deleted meanwhile, which its own metadata has
 // never heard of, as after a crash: the files go.
 func TestDeletedWhileAway(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow; make test-full runs it")
+	}
 	first := brokertest.StartMember(t, nil)
 	brokertest.StartMember(t, first)
 	third, o := brokertest.MemberAt(t, first)
@@ -72,6 +75,9 @@ func TestPipelineChangesAfterBeingAway(t *testing.T) {
 // TestWithoutAQuorum takes two of three brokers away: writes and changes are refused in bounded time, as something to
 // repeat, and what is committed can be read. When one is back all goes on.
 func TestWithoutAQuorum(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow; make test-full runs it")
+	}
 	first := brokertest.StartMember(t, nil)
 	second, o := brokertest.MemberAt(t, first)
 	third := brokertest.StartMember(t, first)
@@ -123,6 +129,9 @@ func TestWithoutAQuorum(t *testing.T) {
 // TestNothingPassesAnOldPipeline has a broker come back alone that leads a partition, and has not heard that its topic got a
 // write pipeline: it takes no record, and shows no view, before it has the newest metadata.
 func TestNothingPassesAnOldPipeline(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow; make test-full runs it")
+	}
 	first := brokertest.StartMember(t, nil)
 	second, o2 := brokertest.MemberAt(t, first)
 	third, o3 := brokertest.MemberAt(t, first)
