@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"crypto/tls"
 	"errors"
 	"net"
 	"os"
@@ -19,6 +20,17 @@ type conn struct {
 
 	joining bool    // the next Write is kept for the one after it. Of the goroutine that writes
 	kept    *buffer // nil: nothing
+}
+
+// tlsState returns the result of the TLS handshake, or nil for a plaintext connection. It is complete once a request has
+// been read. PeerCertificates is verified if it is not empty.
+func (c *conn) tlsState() *tls.ConnectionState {
+	secured, ok := c.Conn.(*tls.Conn)
+	if !ok {
+		return nil
+	}
+	state := secured.ConnectionState()
+	return &state
 }
 
 // Close implements net.Conn.
