@@ -66,12 +66,31 @@ func (c *Client) do(ctx context.Context, r call, resp *fasthttp.Response) error 
 	}
 }
 
-// attempt sends the call once.
-func (c *Client) attempt(ctx context.Context, r call, resp *fasthttp.Response) (err error) {
+// attempt sends the call once. After a 401 response, it sends the call again if the token source has a new token.
+func (c *Client) attempt(ctx context.Context, r call, resp *fasthttp.Response) error {
+	auth, err := c.auth.get(ctx, nil)
+	if err != nil {
+		return err
+	}
+	if err = r.send(ctx, c, auth, resp); !c.auth.renewable(err) {
+		return err
+	}
+	renewed, renewErr := c.auth.get(ctx, auth)
+	if renewErr != nil {
+		return fmt.Errorf("%w; %w", err, renewErr)
+	}
+	if renewed.value == auth.value {
+		return err
+	}
+	resp.Reset()
+	return r.send(ctx, c, renewed, resp)
+}
+
+func (r *call) send(ctx context.Context, c *Client, auth *authorization, resp *fasthttp.Response) (err error) {
 	req := fasthttp.AcquireRequest()
 	defer fasthttp.ReleaseRequest(req)
 	to := c.servers.choose(r.of)
-	r.fill(req, to, c.o.UserAgent)
+	r.fill(req, to, c.o.UserAgent, auth)
 	span := c.startSpan(ctx, r.op, &req.Header)
 	defer func() { endSpan(span, err) }()
 	caller, start := ctx, time.Now()
@@ -86,15 +105,17 @@ func (c *Client) attempt(ctx context.Context, r call, resp *fasthttp.Response) (
 		if caller.Err() == nil || time.Since(start) > r.wait+hungAfter {
 			c.servers.failed(to)
 		}
-		return &ConnError{Server: to.base, Sent: sent, Err: err}
+		return c.servers.connError(to, sent, err)
 	}
+	to.tlsRefused.Store(false)
+	auth.redact(resp)
 	c.servers.answered(to, r.of, resp)
 	return c.servers.observe(to, r.check(resp))
 }
 
 // fill writes the request line and header straight, past fasthttp's URI, which would normalise
 // escaped names.
-func (r *call) fill(req *fasthttp.Request, to *server, userAgent string) {
+func (r *call) fill(req *fasthttp.Request, to *server, userAgent string, auth *authorization) {
 	uri := to.prefix + r.path
 	if len(r.query) > 0 {
 		uri += "?" + r.query.Encode()
@@ -104,6 +125,9 @@ func (r *call) fill(req *fasthttp.Request, to *server, userAgent string) {
 	h.SetRequestURI(uri)
 	h.SetHost(to.host)
 	h.SetUserAgent(userAgent)
+	if auth != nil {
+		h.Set(fasthttp.HeaderAuthorization, auth.value)
+	}
 	if r.accept != "" {
 		h.Set(fasthttp.HeaderAccept, r.accept)
 	}
@@ -118,9 +142,12 @@ func (r *call) fill(req *fasthttp.Request, to *server, userAgent string) {
 
 // mayRepeat reports whether a failed call can be sent again without risking that it takes effect twice.
 func mayRepeat(err error, repeatable bool) bool {
+	if errors.Is(err, ErrCredentials) {
+		return false
+	}
 	var ce *ConnError
 	if errors.As(err, &ce) {
-		return (!ce.Sent || repeatable) && !errors.Is(err, errClosed)
+		return (!ce.Sent || repeatable) && !errors.Is(err, errClosed) && !errors.As(err, new(tlsRefusal))
 	}
 	if invalid, ok := errors.AsType[invalidResponse](err); ok {
 		return repeatable && invalid.outage
@@ -129,8 +156,13 @@ func mayRepeat(err error, repeatable bool) bool {
 	if !errors.As(err, &e) || !e.Retriable {
 		return false
 	}
-	// These two are said before anything is done.
-	return repeatable || e.Code == errcode.Overloaded || e.Code == errcode.ThrottlingQuotaExceeded
+	return repeatable || refusedEarly(e)
+}
+
+// refusedEarly reports whether a broker returns the error before it executes the request.
+func refusedEarly(e *Error) bool {
+	return e.Code == errcode.Overloaded || e.Code == errcode.ThrottlingQuotaExceeded ||
+		e.Name == "AUTHENTICATION_UNAVAILABLE" || e.Status == fasthttp.StatusUnauthorized
 }
 
 // backoff is how long to wait before the attempt after the given one (from 0).

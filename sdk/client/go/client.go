@@ -13,6 +13,7 @@ package client
 
 import (
 	"cmp"
+	"context"
 	"crypto/tls"
 	"errors"
 	"fmt"
@@ -38,11 +39,20 @@ type Options struct {
 	MaxBackoff       time.Duration // default 2 s
 	MaxResponseBytes int           // an answer's body beyond this is an error; default 128 MiB
 	MaxIdleConns     int           // connections kept for reuse; default 64
-	TLS              *tls.Config   // for https; nil for the system's defaults
+	TLS              *tls.Config   // for https: CAs and a client certificate; nil for the system's defaults
 	UserAgent        string        // default "wasmill-go"
 	// TracerProvider gets an OpenTelemetry span for each request, whose trace the broker continues; nil for none. The span of a
 	// Producer's batch begins a trace, as its records may belong to many.
 	TracerProvider trace.TracerProvider
+
+	// Token is a Wasmill or OIDC bearer token. Set at most one of Token, TokenSource, and Username with Password.
+	Token string `json:"-"`
+	// TokenSource supplies tokens that expire. It is called before the first request, and again after a 401 response;
+	// the refused request is then retried once. Calls do not overlap. Its errors are not retried.
+	TokenSource func(context.Context) (string, error) `json:"-"`
+	// Username and Password are sent with Basic authentication, which requires https or a loopback address.
+	Username string
+	Password string `json:"-"`
 }
 
 // Client talks to a Wasmill cluster, of one broker or several.
@@ -50,21 +60,29 @@ type Client struct {
 	o       Options
 	base    string // of the first server
 	servers *servers
+	auth    *credentials
 	tracer  trace.Tracer // nil for none
 }
 
 // New checks the options. It does not connect: the first call does.
 //
 // An address without a scheme means http, unless another address is https. A client with an https address does not
-// use the http addresses that brokers advertise.
+// use the http addresses that brokers advertise. A client with credentials uses an advertised http address only if it
+// is also in the options, or if it and all addresses in the options are loopback addresses.
 func New(o Options) (*Client, error) {
 	o = o.withDefaults()
-	c := &Client{o: o}
+	auth, err := newCredentials(&o)
+	if err != nil {
+		return nil, err
+	}
+	o.Token, o.Password = "", "" // fmt prints unexported fields without Options.Format
+	c := &Client{o: o, auth: auth}
 	if o.TracerProvider != nil {
 		c.tracer = o.TracerProvider.Tracer(tracerName)
 	}
 	c.servers = &servers{
 		o: &c.o, named: map[string]*server{}, avoided: map[string]time.Time{}, leaders: map[partitionKey]*server{},
+		credentials: auth.configured(), loopback: true,
 	}
 	addresses := append([]string{o.Server}, o.Others...)
 	c.servers.secure = slices.ContainsFunc(addresses, func(s string) bool {
@@ -75,8 +93,13 @@ func New(o Options) (*Client, error) {
 		if err != nil {
 			return nil, err
 		}
+		if auth.password && u.Scheme != "https" && !isLoopback(u) {
+			return nil, fmt.Errorf("%w: a password is not sent unencrypted to %s; use an https address", ErrCredentials, u)
+		}
+		c.servers.loopback = c.servers.loopback && isLoopback(u)
 		c.servers.given = append(c.servers.given, newServer(u, &c.o))
 	}
+	c.servers.configured = slices.Clone(c.servers.given)
 	c.base = c.servers.given[0].base
 	return c, nil
 }
@@ -106,11 +129,13 @@ func parseServer(s string, secure bool) (*url.URL, error) {
 		s = "http://" + s
 	}
 	u, err := url.Parse(s)
+	if strings.Contains(s, "@") && (err != nil || u.User != nil || u.RawQuery != "" || u.Hostname() == "") {
+		return nil, fmt.Errorf("%w: it must not contain credentials; set them separately", ErrServerAddress)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("%w %q: %w", ErrServerAddress, s, err)
 	}
-	if (u.Scheme != "http" && u.Scheme != "https") || u.Hostname() == "" ||
-		u.RawQuery != "" || u.User != nil {
+	if (u.Scheme != "http" && u.Scheme != "https") || u.Hostname() == "" || u.RawQuery != "" {
 		return nil, fmt.Errorf("%w %q: give http://HOST:PORT or https://HOST:PORT", ErrServerAddress, s)
 	}
 	return u, nil

@@ -106,6 +106,15 @@ func (c *conn) send(h *fasthttp.RequestHeader, body []byte) error {
 	return err
 }
 
+// read reads one response.
+func (c *conn) read(resp *fasthttp.Response, maxBody int) error {
+	// fasthttp reports any error on the first byte as io.EOF, including the alert for a refused client certificate.
+	if _, err := c.r.Peek(1); err != nil {
+		return err
+	}
+	return resp.ReadLimitBody(c.r, maxBody)
+}
+
 // put gives a connection back whose last call ended cleanly.
 func (p *pool) put(c *conn) {
 	now := time.Now()
@@ -166,7 +175,13 @@ func (p *pool) roundTrip(ctx context.Context, req *fasthttp.Request, resp *fasth
 	stop := context.AfterFunc(ctx, func() { _ = c.SetDeadline(time.Unix(1, 0)) })
 	err = c.send(&req.Header, req.Body())
 	if err == nil {
-		err = resp.ReadLimitBody(c.r, maxBody)
+		err = c.read(resp, maxBody)
+	} else if readErr := c.read(resp, maxBody); readErr == nil && resp.StatusCode() >= 400 {
+		// The server refused the request and closed the connection without reading the body.
+		err = nil
+		resp.SetConnectionClose()
+	} else if refusedByTLS(readErr) {
+		err = readErr
 	}
 	// When stop is called too late the deadline may yet be set: the connection must not be reused.
 	if !stop() || err != nil || resp.ConnectionClose() {

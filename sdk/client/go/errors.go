@@ -73,6 +73,14 @@ func proxyStatus(err error) int {
 	return 0
 }
 
+// statusOf is the HTTP status of an error response, and 0 for any other error.
+func statusOf(err error) int {
+	if e, ok := errors.AsType[*Error](err); ok {
+		return e.Status
+	}
+	return 0
+}
+
 func tooLargeForProxy(err error) bool {
 	return proxyStatus(err) == fasthttp.StatusRequestEntityTooLarge
 }

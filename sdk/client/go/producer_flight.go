@@ -189,6 +189,9 @@ func (q *queue) repeat() {
 		b.unsure = true
 		endSpan(b.span, batches[0].failure)
 	}
+	if q.p.c.auth.renewable(batches[0].failure) {
+		batches[0].failure = nil // the next attempt renews the token
+	}
 	q.id.sequence = batches[0].sequence
 	q.deliver(batches)
 	q.signal()
@@ -203,6 +206,7 @@ func (q *queue) answer(c *conn, from *server, b *openBatch, resp *fasthttp.Respo
 		}
 		return nil, fmt.Errorf("%s: %w", op, &ConnError{Server: from.base, Sent: true, Err: err})
 	}
+	q.p.c.auth.header.Load().redact(resp)
 	var out produceResponse
 	r := call{decode: out.decode}
 	if err := q.p.c.servers.observe(from, r.check(resp)); err != nil {
@@ -221,7 +225,7 @@ func (q *queue) read(c *conn, b *openBatch, resp *fasthttp.Response) error {
 	if err := c.SetReadDeadline(late); err != nil {
 		return err
 	}
-	err := resp.ReadLimitBody(c.r, q.p.c.o.MaxResponseBytes)
+	err := c.read(resp, q.p.c.o.MaxResponseBytes)
 	switch {
 	case err == nil:
 		return nil
@@ -235,11 +239,12 @@ func (q *queue) read(c *conn, b *openBatch, resp *fasthttp.Response) error {
 
 // header is that of every request to a server.
 func (q *queue) header(to *server) *fasthttp.RequestHeader {
-	if q.requestTo != to {
+	// The request for the producer id has already called the token source.
+	if auth := q.p.c.auth.header.Load(); q.requestTo != to || q.requestAuth != auth {
 		r := produceCall(q.p.o.Topic, q.partition)
 		r.contentType = typeBatches
-		q.request, q.requestTo = new(fasthttp.Request), to
-		r.fill(q.request, to, q.p.c.o.UserAgent)
+		q.request, q.requestTo, q.requestAuth = new(fasthttp.Request), to, auth
+		r.fill(q.request, to, q.p.c.o.UserAgent, auth)
 	}
 	return &q.request.Header
 }

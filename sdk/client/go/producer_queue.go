@@ -77,10 +77,11 @@ type queue struct {
 	wake      chan struct{} // a token: look again
 
 	// sending is held by who sends requests, from the choice of a batch on: they leave in order.
-	sending   sync.Mutex
-	id        identity          // guarded by sending
-	request   *fasthttp.Request // whose header is that of every request; guarded by sending
-	requestTo *server           // that request is addressed to; guarded by sending
+	sending     sync.Mutex
+	id          identity          // guarded by sending
+	request     *fasthttp.Request // whose header is that of every request; guarded by sending
+	requestTo   *server           // that request is addressed to; guarded by sending
+	requestAuth *authorization    // in that header; guarded by sending
 
 	mu      sync.Mutex // guards what follows; held for moments
 	started bool

@@ -141,7 +141,8 @@ func refusedUntouched(err error) bool {
 	if errors.As(err, &ce) {
 		return !ce.Sent
 	}
-	return IsCode(err, errcode.Overloaded) || IsCode(err, errcode.ThrottlingQuotaExceeded)
+	e, ok := errors.AsType[*Error](err)
+	return ok && refusedEarly(e)
 }
 
 // identify makes sure that the partition has a producer id.

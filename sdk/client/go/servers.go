@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/valyala/fasthttp"
@@ -19,6 +20,8 @@ type server struct {
 	base   string // for messages
 	prefix string // of every path, escaped
 	pool   *pool
+
+	tlsRefused atomic.Bool // the last request failed because of a certificate
 }
 
 func newServer(u *url.URL, o *Options) *server {
@@ -55,8 +58,11 @@ const avoidFor = time.Minute
 // servers are the brokers that a client knows: any of them takes any request, and a partition's leader is the quickest
 // for what concerns that. Safe for concurrent use.
 type servers struct {
-	o      *Options
-	secure bool // the options have an https address
+	o           *Options
+	configured  []*server // by the options
+	secure      bool      // the options have an https address
+	loopback    bool      // the options have only loopback addresses
+	credentials bool      // requests have an Authorization header
 
 	mu      sync.Mutex           // covers the fields below, and is held for moments
 	given   []*server            // by the options, and then by answers; the one that is asked comes first
@@ -134,13 +140,45 @@ func (s *servers) namedLocked(address string) *server {
 		return to
 	}
 	u, err := parseServer(address, s.secure)
-	if err != nil || s.closed || s.secure && u.Scheme != "https" {
+	if err != nil || s.closed {
 		return nil
 	}
 	to := newServer(u, s.o)
+	if u.Scheme != "https" && !s.allowsPlaintext(u, to) {
+		return nil
+	}
 	s.named[address] = to
 	s.given = append(s.given, to) // it is asked when the others cannot be reached
 	return to
+}
+
+// allowsPlaintext reports whether requests may go to an http address that a broker has named.
+func (s *servers) allowsPlaintext(u *url.URL, to *server) bool {
+	return !s.secure && (!s.credentials || s.loopback && isLoopback(u) ||
+		slices.ContainsFunc(s.configured, func(known *server) bool { return known.base == to.base }))
+}
+
+// tlsRefusal is a certificate error that is not retried, because all configured servers have one.
+type tlsRefusal struct{ error }
+
+func (e tlsRefusal) Unwrap() error { return e.error }
+
+// refusedByTLS reports whether either side rejected the certificate of the other.
+func refusedByTLS(err error) bool {
+	if op, ok := errors.AsType[*net.OpError](err); ok && op.Op == "remote error" {
+		return strings.Contains(op.Err.Error(), "certificate") // crypto/tls does not export the type of its alerts
+	}
+	return errors.As(err, new(*tls.CertificateVerificationError))
+}
+
+// connError describes a request that got no response.
+func (s *servers) connError(to *server, sent bool, err error) error {
+	refused := refusedByTLS(err)
+	to.tlsRefused.Store(refused)
+	if refused && !slices.ContainsFunc(s.configured, func(known *server) bool { return !known.tlsRefused.Load() }) {
+		err = tlsRefusal{err}
+	}
+	return &ConnError{Server: to.base, Sent: sent && !refused, Err: err}
 }
 
 // failed is called when a server could not be reached, or did not answer: others are asked for a while.
