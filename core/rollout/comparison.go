@@ -67,6 +67,7 @@ type comparison struct {
 type batch struct {
 	topic     string
 	partition int32
+	principal string
 	records   []record.Record
 	outcomes  []digest
 	bytes     int64
@@ -98,7 +99,7 @@ func (c *comparison) offer(in pipeline.Input, out *pipeline.Result) {
 		return
 	}
 	b := &batch{
-		topic: in.Topic, partition: in.Partition, records: clone(in.Records, int(bytes)),
+		topic: in.Topic, partition: in.Partition, principal: in.Principal, records: clone(in.Records, int(bytes)),
 		outcomes: digests(len(in.Records), out), bytes: bytes,
 	}
 	select {
@@ -220,7 +221,9 @@ func (c *comparison) note(problem error) {
 func (c *comparison) compare(ctx context.Context, candidate *pipeline.Pipeline, b *batch, result *pipeline.Result) {
 	limited, cancel := context.WithTimeout(ctx, maxRun)
 	defer cancel()
-	err := candidate.Run(limited, pipeline.Input{Topic: b.topic, Partition: b.partition, BaseOffset: -1, Records: b.records}, result)
+	err := candidate.Run(limited, pipeline.Input{
+		Topic: b.topic, Partition: b.partition, BaseOffset: -1, Records: b.records, Principal: b.principal,
+	}, result)
 	if errors.Is(err, context.DeadlineExceeded) {
 		err = fmt.Errorf("it takes more than %v for %d records", maxRun, len(b.records))
 	}

@@ -10,10 +10,11 @@ import (
 // capabilities are what a stage may grant its module, each with the imports that need it, as module.name. The other imports that
 // an upload may have give a module its records and its configuration, or do nothing.
 var capabilities = map[string][]string{
-	"clock":   {ImportModule + "." + ImportNow, WASIModule + ".clock_time_get"},
-	"log":     {ImportModule + "." + ImportLog, WASIModule + ".fd_write"},
-	"metrics": {ImportModule + "." + ImportMetricAdd},
-	"random":  {ImportModule + "." + ImportRandom, WASIModule + ".random_get"},
+	"clock":     {ImportModule + "." + ImportNow, WASIModule + ".clock_time_get"},
+	"log":       {ImportModule + "." + ImportLog, WASIModule + ".fd_write"},
+	"metrics":   {ImportModule + "." + ImportMetricAdd},
+	"principal": {ImportModule + "." + ImportPrincipal},
+	"random":    {ImportModule + "." + ImportRandom, WASIModule + ".random_get"},
 }
 
 // GrantsLog reports whether a module with these capabilities may write to logs. A nil list grants all.
@@ -24,17 +25,31 @@ func GrantsMetrics(granted []string) bool {
 	return granted == nil || slices.Contains(granted, "metrics")
 }
 
-// ExportOptionalMetrics marks a module that also runs without the metrics capability. The host never calls it.
-const ExportOptionalMetrics = "wasmill_optional_metrics_v1"
+// GrantsPrincipal reports whether a module with these capabilities may read the producer's principal. A nil list
+// grants all.
+func GrantsPrincipal(granted []string) bool {
+	return granted == nil || slices.Contains(granted, "principal")
+}
+
+// These exports mark a module that also runs without a capability. The host never calls them.
+const (
+	ExportOptionalMetrics   = "wasmill_optional_metrics_v1"
+	ExportOptionalPrincipal = "wasmill_optional_principal_v1"
+)
+
+// optionalCapabilities maps each marker export to its capability.
+var optionalCapabilities = map[string]string{ExportOptionalMetrics: "metrics", ExportOptionalPrincipal: "principal"}
 
 // RequiredImports returns the imports that a stage must grant to a module with these exports.
 func RequiredImports(imports, exports []string) []string {
-	if !slices.Contains(exports, ExportOptionalMetrics) {
-		return imports
+	for marker, capability := range optionalCapabilities {
+		if slices.Contains(exports, marker) {
+			imports = slices.DeleteFunc(slices.Clone(imports), func(name string) bool {
+				return slices.Contains(capabilities[capability], name)
+			})
+		}
 	}
-	return slices.DeleteFunc(slices.Clone(imports), func(name string) bool {
-		return slices.Contains(capabilities["metrics"], name)
-	})
+	return imports
 }
 
 // CheckGrants returns why a module with these imports, each module.name, cannot run with the capabilities that are granted, or

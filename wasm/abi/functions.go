@@ -70,6 +70,7 @@ var Exports = []Function{
 	{ExportInit, signature([]ValueType{I32, I32}, I32), false},
 	{ExportFields, signature(nil, I32), false},
 	{ExportOptionalMetrics, signature(nil), false},
+	{ExportOptionalPrincipal, signature(nil), false},
 	{ExportInitialize, signature(nil), false},
 }
 
@@ -80,6 +81,7 @@ const (
 	ImportMetricAdd = "metric_add"
 	ImportNow       = "now"
 	ImportRandom    = "random"
+	ImportPrincipal = "principal"
 )
 
 // HostFunctions are the functions of ImportModule. What package validate lets a binary import and what
@@ -90,4 +92,5 @@ var HostFunctions = []Function{
 	{Name: ImportMetricAdd, Signature: signature([]ValueType{I32, I32, I64})},
 	{Name: ImportNow, Signature: signature(nil, I64)},
 	{Name: ImportRandom, Signature: signature([]ValueType{I32, I32})},
+	{Name: ImportPrincipal, Signature: signature([]ValueType{I32, I32}, I32)},
 }

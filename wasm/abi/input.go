@@ -16,6 +16,7 @@ type Input struct {
 	BaseTimestamp int64           // ms
 	BaseOffset    int64           // offset of OffsetDelta 0; -1: not known yet
 	Records       []record.Record // read only; an OffsetDelta of -1 has no offset
+	Principal     string          // of the producer; empty if there is none
 }
 
 // Size is how many bytes Encode writes.

@@ -22,6 +22,7 @@ var hostFunctions = map[string]hostFunction{
 	abi.ImportMetricAdd: hostMetricAdd,
 	abi.ImportNow:       func(c *call, _ api.Memory, stack []uint64) { stack[0] = uint64(c.now()) },
 	abi.ImportRandom:    hostRandom,
+	abi.ImportPrincipal: hostPrincipal,
 }
 
 // linkHost offers the host functions to a runtime. They are plain stack functions: the reflective kind
@@ -67,10 +68,27 @@ func hostConfigGet(c *call, mem api.Memory, stack []uint64) {
 		stack[0] = api.EncodeI32(-1)
 		return
 	}
-	if len(value) > 0 && uint64(uint32(stack[3])) >= uint64(len(value)) {
-		copy(c.view(mem, stack[2], uint64(len(value))), value)
+	stack[0] = c.give(mem, stack[2], stack[3], value)
+}
+
+func hostPrincipal(c *call, mem api.Memory, stack []uint64) {
+	switch {
+	case c.sandbox.noPrincipal:
+		stack[0] = api.EncodeI32(-1)
+	case c.in == nil:
+		stack[0] = 0
+	default:
+		stack[0] = c.give(mem, stack[0], stack[1], c.in.Principal)
 	}
-	stack[0] = uint64(len(value))
+}
+
+// give copies value to the module's buffer if it fits, and returns its length.
+func (c *call) give(mem api.Memory, ptr, capacity uint64, value string) uint64 {
+	size := uint64(len(value))
+	if size > 0 && uint64(uint32(capacity)) >= size {
+		copy(c.view(mem, ptr, size), value)
+	}
+	return size
 }
 
 func hostMetricAdd(c *call, mem api.Memory, stack []uint64) {

@@ -35,6 +35,8 @@ type PoolOptions struct {
 	Trial bool
 	// NoMetrics discards what the module passes to metric_add.
 	NoMetrics bool
+	// NoPrincipal makes the principal import return -1.
+	NoPrincipal bool
 }
 
 type poolKey struct {
@@ -43,6 +45,7 @@ type poolKey struct {
 	topic, output string // empty for modules that do not see them
 	noLog, trial  bool
 	noMetrics     bool
+	noPrincipal   bool
 }
 
 // Pool lends instances of one module with one configuration. Safe for concurrent use.
@@ -91,7 +94,7 @@ func (m *Module) Pool(ctx context.Context, opts PoolOptions) (*Pool, error) {
 	}
 	key := poolKey{
 		label: opts.Label, config: string(raw), limits: limits,
-		noLog: opts.NoLog, noMetrics: opts.NoMetrics, trial: opts.Trial,
+		noLog: opts.NoLog, noMetrics: opts.NoMetrics, noPrincipal: opts.NoPrincipal, trial: opts.Trial,
 	}
 	if c.info.ABI == redpanda.Name {
 		key.topic, key.output = opts.Topic, cmp.Or(opts.Output, opts.Topic)
@@ -105,6 +108,7 @@ func (m *Module) Pool(ctx context.Context, opts PoolOptions) (*Pool, error) {
 	}
 	sandbox := newSandbox(c.engine, c.engine.opts.Observer, opts.Label, raw, limits.MemoryBytes)
 	sandbox.config, sandbox.log.off, sandbox.noMetrics = values, opts.NoLog, opts.NoMetrics
+	sandbox.noPrincipal = opts.NoPrincipal
 	if c.info.ABI == redpanda.Name {
 		if err := sandbox.adopt(redpanda.Topics{Input: key.topic, Output: key.output}); err != nil {
 			return nil, err

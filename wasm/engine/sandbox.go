@@ -32,6 +32,7 @@ type sandbox struct {
 	log         *guestLog
 	meters      guestMetrics
 	noMetrics   bool
+	noPrincipal bool
 	pace        pace
 }
 

@@ -143,7 +143,7 @@ func compileStage(ctx context.Context, e *engine.Engine, source ModuleSource, in
 	noLog := !abi.GrantsLog(s.Capabilities)
 	pool, err := m.Pool(ctx, engine.PoolOptions{
 		Label: s.label(), Config: s.Config, Limits: s.Limits, Topic: in.Topic, Output: in.Output, NoLog: noLog, Trial: in.Trial,
-		NoMetrics: !abi.GrantsMetrics(s.Capabilities),
+		NoMetrics: !abi.GrantsMetrics(s.Capabilities), NoPrincipal: !abi.GrantsPrincipal(s.Capabilities),
 	})
 	if err != nil {
 		return nil, err

@@ -24,6 +24,7 @@ type Input struct {
 	Place      abi.Place // the one that the pipeline was compiled for
 	BaseOffset int64     // of OffsetDelta 0; -1: not known yet
 	Records    []record.Record
+	Principal  string // of the producer; empty if there is none
 	// Leave is asked about every record that is about to leave the pipeline, and may change it. An error is a failure
 	// of the stage on the record that it comes from. nil allows everything.
 	Leave func(*Leaving) error
@@ -68,7 +69,7 @@ func (p *Pipeline) Run(ctx context.Context, in Input, out *Result) error {
 	}()
 	r.call = abi.Input{
 		Topic: in.Topic, Partition: in.Partition, Place: p.place,
-		BaseTimestamp: in.Records[0].Timestamp, BaseOffset: in.BaseOffset,
+		BaseTimestamp: in.Records[0].Timestamp, BaseOffset: in.BaseOffset, Principal: in.Principal,
 	}
 	r.from = set{records: in.Records}
 	for i, s := range p.stages {

@@ -24,7 +24,7 @@ A --stage is MODULE[@VERSION], then comma-separated settings, with config last:
   memory=SIZE                             memory limit per instance, such as 64MiB
   fuel=N                                  instruction limit per record, such as 1000000000
   batch_fuel=N                            combined limit for the looping records of a batch
-  capabilities=clock+log+metrics+random   allowed imports: any of these, or none; all by default
+  capabilities=clock+log                  any of clock, log, metrics, principal and random, or none; all by default
   config=JSON or config=@FILE             module configuration
 
 A --file is YAML or JSON: {"stages": [{"module": "redact@2", "config": {...}, "on_error": "skip"}]}.
