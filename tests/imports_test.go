@@ -42,6 +42,7 @@ var layers = map[string][]string{
 	"core/recordjson":        {"core/errcode", "core/record"},
 	"core/internal":          {"core/errcode"},
 	"core/internal/hopcount": {"core/record"},
+	"core/internal/auth":     {"core/api", "core/errcode"},
 	"core/witness":           {"raftstore/vfs"},
 	"core/datadir":           {"raftstore/vfs"},
 

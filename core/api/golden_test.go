@@ -28,6 +28,8 @@ func shapes() []any {
 		&TransactionInit{}, &TransactionRef{}, &TransactionCommit{}, &TransactionList{},
 		&GroupJoin{}, &GroupPosition{}, &GroupFetch{}, &GroupList{}, &GroupReset{}, &GroupOffsets{},
 		&QueueSpec{}, &QueueList{}, &QueueReceive{}, &QueueSettle{},
+		&Identity{}, &AccessQuery{}, &AccessDecision{}, &UserSpec{}, &UserList{}, &TokenSpec{}, &TokenList{}, &ACLList{},
+		&RoleList{}, &SecretSpec{}, &SecretList{}, &QuotaList{},
 	}
 }
 

@@ -35,8 +35,9 @@ type ModuleLogs struct {
 type ModuleLogLine struct {
 	Number     int64     `json:"number"` // grows; what "after" names
 	Time       time.Time `json:"time"`
-	Level      string    `json:"level"`  // debug, info, warn, error
-	Module     string    `json:"module"` // name@version
+	Level      string    `json:"level"`           // debug, info, warn, error
+	Module     string    `json:"module"`          // name@version
+	Topic      string    `json:"topic,omitempty"` // whose records the module was processing
 	Line       string    `json:"line"`
 	Suppressed int       `json:"suppressed,omitempty"` // lines before this one that were over the limit of the rate
 }

@@ -33,6 +33,8 @@ type Stage struct {
 	DeadLetterTopic string          `json:"dead_letter_topic,omitempty"`
 	Limits          StageLimits     `json:"limits,omitzero"`
 	Capabilities    []string        `json:"capabilities,omitzero"` // that the module is granted; nil for all
+	// Routes are the other topics that the stage may write to: names, or prefixes that end in "*". nil allows all.
+	Routes []string `json:"routes,omitzero"`
 }
 
 // MaxStages is the most stages that a pipeline, a view, a derivation or a fetch may have.

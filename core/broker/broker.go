@@ -2,6 +2,7 @@ package broker
 
 import (
 	"context"
+	"crypto/ed25519"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -47,6 +48,10 @@ type Options struct {
 	Peers     Peers        // in place of a node at Peer.Listener; for tests
 	Observer  Observer     // nil: nothing is observed
 	Tracer    trace.Tracer // nil: nothing is traced
+
+	Auth AuthOptions
+	// ModuleKeys are the keys of which one must have signed each uploaded module. Without any, no signature is needed.
+	ModuleKeys []ed25519.PublicKey
 
 	// CoordinatorStateBytes limits the memory for the state of consumer groups, transactions and queues; 0 for 128 MiB.
 	CoordinatorStateBytes int64

@@ -123,7 +123,8 @@ func (b *Broker) composeAdmin(shares *catalog.GuestShares) {
 	b.modules = &admin.Modules{
 		ID: b.id, Meta: b.meta, Catalog: b.catalog, Reconciler: b.reconciler, Changes: b.changes,
 		Writer: b.writer, Engine: b.engine, Loader: b.loader, Files: b.files, Uploads: shares.Part(),
-		Logger: b.logger, Lifetime: b.ctx,
+		TrustedKeys: b.opts.ModuleKeys,
+		Logger:      b.logger, Lifetime: b.ctx,
 	}
 	b.transforms = &admin.Transforms{
 		Peers: b.member.Peers, Meta: b.meta, Catalog: b.catalog, Fresh: b.fresh, Changes: b.changes,

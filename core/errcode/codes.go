@@ -13,83 +13,92 @@ type Code int16
 
 // The codes. The table below says what each means.
 const (
-	Unknown                     Code = -1
-	OffsetOutOfRange            Code = 1
-	CorruptMessage              Code = 2
-	UnknownTopicOrPartition     Code = 3
-	NotLeaderOrFollower         Code = 6
-	RequestTimedOut             Code = 7
-	MessageTooLarge             Code = 10
-	CoordinatorNotAvailable     Code = 15
-	InvalidTopic                Code = 17
-	RecordListTooLarge          Code = 18
-	IllegalGeneration           Code = 22
-	InvalidGroupID              Code = 24
-	UnknownMemberID             Code = 25
-	InvalidSessionTimeout       Code = 26
-	InvalidTimestamp            Code = 32
-	UnsupportedVersion          Code = 35
-	TopicAlreadyExists          Code = 36
-	InvalidPartitions           Code = 37
-	InvalidReplicationFactor    Code = 38
-	InvalidReplicaAssignment    Code = 39
-	InvalidConfig               Code = 40
-	InvalidRequest              Code = 42
-	UnsupportedForMessageFormat Code = 43
-	OutOfOrderSequence          Code = 45
-	DuplicateSequence           Code = 46
-	InvalidProducerEpoch        Code = 47
-	InvalidTxnState             Code = 48
-	InvalidProducerIDMapping    Code = 49
-	InvalidTransactionTimeout   Code = 50
-	ConcurrentTransactions      Code = 51
-	StorageFailed               Code = 56
-	UnknownProducerID           Code = 59
-	NonEmptyGroup               Code = 68
-	GroupIDNotFound             Code = 69
-	FencedLeaderEpoch           Code = 74
-	UnsupportedCompressionType  Code = 76
-	GroupMaxSizeReached         Code = 81
-	InvalidRecord               Code = 87
-	ThrottlingQuotaExceeded     Code = 89
-	ProducerFenced              Code = 90
-	DuplicateBrokerRegistration Code = 101
-	BrokerIDNotRegistered       Code = 102
-	InconsistentClusterID       Code = 104
-	TransactionalIDNotFound     Code = 105
-	TransactionAbortable        Code = 120
-	InvalidRecordState          Code = 121
+	Unknown                            Code = -1
+	OffsetOutOfRange                   Code = 1
+	CorruptMessage                     Code = 2
+	UnknownTopicOrPartition            Code = 3
+	NotLeaderOrFollower                Code = 6
+	RequestTimedOut                    Code = 7
+	MessageTooLarge                    Code = 10
+	CoordinatorNotAvailable            Code = 15
+	InvalidTopic                       Code = 17
+	RecordListTooLarge                 Code = 18
+	IllegalGeneration                  Code = 22
+	InvalidGroupID                     Code = 24
+	UnknownMemberID                    Code = 25
+	InvalidSessionTimeout              Code = 26
+	TopicAuthorizationFailed           Code = 29
+	GroupAuthorizationFailed           Code = 30
+	ClusterAuthorizationFailed         Code = 31
+	InvalidTimestamp                   Code = 32
+	UnsupportedVersion                 Code = 35
+	TopicAlreadyExists                 Code = 36
+	InvalidPartitions                  Code = 37
+	InvalidReplicationFactor           Code = 38
+	InvalidReplicaAssignment           Code = 39
+	InvalidConfig                      Code = 40
+	InvalidRequest                     Code = 42
+	UnsupportedForMessageFormat        Code = 43
+	OutOfOrderSequence                 Code = 45
+	DuplicateSequence                  Code = 46
+	InvalidProducerEpoch               Code = 47
+	InvalidTxnState                    Code = 48
+	InvalidProducerIDMapping           Code = 49
+	InvalidTransactionTimeout          Code = 50
+	ConcurrentTransactions             Code = 51
+	TransactionalIDAuthorizationFailed Code = 53
+	StorageFailed                      Code = 56
+	AuthenticationFailed               Code = 58
+	UnknownProducerID                  Code = 59
+	NonEmptyGroup                      Code = 68
+	GroupIDNotFound                    Code = 69
+	FencedLeaderEpoch                  Code = 74
+	UnsupportedCompressionType         Code = 76
+	GroupMaxSizeReached                Code = 81
+	InvalidRecord                      Code = 87
+	ThrottlingQuotaExceeded            Code = 89
+	ProducerFenced                     Code = 90
+	DuplicateBrokerRegistration        Code = 101
+	BrokerIDNotRegistered              Code = 102
+	InconsistentClusterID              Code = 104
+	TransactionalIDNotFound            Code = 105
+	TransactionAbortable               Code = 120
+	InvalidRecordState                 Code = 121
 
-	InvalidJSON           Code = 1000
-	UnsupportedMediaType  Code = 1001
-	NotAcceptable         Code = 1002
-	DiskFull              Code = 1003
-	Overloaded            Code = 1004
-	ShuttingDown          Code = 1005
-	RequestIncomplete     Code = 1006
-	InvalidModule         Code = 1010
-	UnknownModule         Code = 1011
-	ModuleInUse           Code = 1012
-	InvalidPipeline       Code = 1013
-	UnknownView           Code = 1014
-	UnknownDerivation     Code = 1015
-	ViewReadOnly          Code = 1016
-	AlreadyExists         Code = 1017
-	TransformFailed       Code = 1018
-	UnknownQueue          Code = 1019
-	MethodNotAllowed      Code = 1020
-	NotFound              Code = 1021
-	DecompressionTooLarge Code = 1022
-	VersionConflict       Code = 1023
-	TopicInUse            Code = 1024
-	OverlappingSequence   Code = 1025
-	DerivationBusy        Code = 1026
-	RoutingChanged        Code = 1027
-	OriginNotAllowed      Code = 1028
-	IdempotencyKeyReused  Code = 1029
-	TooManyOpenFiles      Code = 1030
-	BrokerInUse           Code = 1031
-	ModuleUnavailable     Code = 1032
+	InvalidJSON               Code = 1000
+	UnsupportedMediaType      Code = 1001
+	NotAcceptable             Code = 1002
+	DiskFull                  Code = 1003
+	Overloaded                Code = 1004
+	ShuttingDown              Code = 1005
+	RequestIncomplete         Code = 1006
+	InvalidModule             Code = 1010
+	UnknownModule             Code = 1011
+	ModuleInUse               Code = 1012
+	InvalidPipeline           Code = 1013
+	UnknownView               Code = 1014
+	UnknownDerivation         Code = 1015
+	ViewReadOnly              Code = 1016
+	AlreadyExists             Code = 1017
+	TransformFailed           Code = 1018
+	UnknownQueue              Code = 1019
+	MethodNotAllowed          Code = 1020
+	NotFound                  Code = 1021
+	DecompressionTooLarge     Code = 1022
+	VersionConflict           Code = 1023
+	TopicInUse                Code = 1024
+	OverlappingSequence       Code = 1025
+	DerivationBusy            Code = 1026
+	RoutingChanged            Code = 1027
+	OriginNotAllowed          Code = 1028
+	IdempotencyKeyReused      Code = 1029
+	TooManyOpenFiles          Code = 1030
+	BrokerInUse               Code = 1031
+	ModuleUnavailable         Code = 1032
+	AuthorizationFailed       Code = 1033
+	AuthenticationUnavailable Code = 1034
+	SecretInUse               Code = 1035
+	AuthenticationDisabled    Code = 1036
 )
 
 // Info is what the table says about a code.
@@ -119,6 +128,12 @@ var table = []Info{
 	{InvalidGroupID, "INVALID_GROUP_ID", false, http.StatusBadRequest, "The consumer group name or member name is invalid."},
 	{UnknownMemberID, "UNKNOWN_MEMBER_ID", false, http.StatusConflict, "The consumer group has no such member: its session timed out, it left, or it never joined. Rejoin the group."},
 	{InvalidSessionTimeout, "INVALID_SESSION_TIMEOUT", false, http.StatusBadRequest, "The session timeout or rebalance timeout is out of range."},
+	{TopicAuthorizationFailed, "TOPIC_AUTHORIZATION_FAILED", false, http.StatusForbidden,
+		"The principal lacks a permission on the topic or view, whether or not it exists."},
+	{GroupAuthorizationFailed, "GROUP_AUTHORIZATION_FAILED", false, http.StatusForbidden,
+		"The principal lacks a permission on the consumer group."},
+	{ClusterAuthorizationFailed, "CLUSTER_AUTHORIZATION_FAILED", false, http.StatusForbidden,
+		"The principal lacks a permission on the cluster."},
 	{InvalidTimestamp, "INVALID_TIMESTAMP", false, http.StatusUnprocessableEntity, "A record's timestamp differs from the broker's clock by more than the topic's message.timestamp.before.max.ms and message.timestamp.after.max.ms allow."},
 	{UnsupportedVersion, "UNSUPPORTED_VERSION", false, http.StatusBadRequest, "This version of the broker does not support the request, command or format version."},
 	{TopicAlreadyExists, "TOPIC_ALREADY_EXISTS", false, http.StatusConflict, "A topic or view with this name already exists."},
@@ -135,7 +150,11 @@ var table = []Info{
 	{InvalidProducerIDMapping, "INVALID_PRODUCER_ID_MAPPING", false, http.StatusBadRequest, "The producer id of the transaction belongs to no transactional id: it was never issued or has expired."},
 	{InvalidTransactionTimeout, "INVALID_TRANSACTION_TIMEOUT", false, http.StatusBadRequest, "The transaction timeout is out of range."},
 	{ConcurrentTransactions, "CONCURRENT_TRANSACTIONS", true, http.StatusServiceUnavailable, "A transaction's outcome has not reached all of its partitions yet. Retry the request."},
+	{TransactionalIDAuthorizationFailed, "TRANSACTIONAL_ID_AUTHORIZATION_FAILED", false, http.StatusForbidden,
+		"The principal lacks a permission on the transactional id."},
 	{StorageFailed, "STORAGE_FAILED", false, http.StatusServiceUnavailable, "The partition's storage failed. It refuses writes until the broker is restarted on a healthy disk."},
+	{AuthenticationFailed, "AUTHENTICATION_FAILED", false, http.StatusUnauthorized,
+		"Credentials are missing, malformed, wrong, expired or revoked."},
 	{UnknownProducerID, "UNKNOWN_PRODUCER_ID", false, http.StatusConflict, "This cluster did not issue the idempotent producer's id. The id is invalid or belongs to another cluster."},
 	{NonEmptyGroup, "NON_EMPTY_GROUP", false, http.StatusConflict, "The consumer group has members; it can be deleted when they have left."},
 	{GroupIDNotFound, "GROUP_ID_NOT_FOUND", false, http.StatusNotFound, "The consumer group does not exist."},
@@ -182,6 +201,14 @@ var table = []Info{
 	{BrokerInUse, "BROKER_IN_USE", false, http.StatusConflict, "The broker still has replicas, or no other broker can replace it."},
 	{ModuleUnavailable, "MODULE_UNAVAILABLE", true, http.StatusServiceUnavailable,
 		"The broker cannot store or load a module: its file is missing or damaged, or the compiler cannot run."},
+	{AuthorizationFailed, "AUTHORIZATION_FAILED", false, http.StatusForbidden,
+		"The principal lacks a permission on another kind of resource. The response names the operation and resource."},
+	{AuthenticationUnavailable, "AUTHENTICATION_UNAVAILABLE", true, http.StatusServiceUnavailable,
+		"The broker cannot verify credentials: the identity provider or the metadata quorum is unreachable."},
+	{SecretInUse, "SECRET_IN_USE", false, http.StatusConflict,
+		"A pipeline, view or derivation references the secret, so it cannot be changed or deleted."},
+	{AuthenticationDisabled, "AUTHENTICATION_DISABLED", false, http.StatusConflict,
+		"Users, tokens, ACLs and quotas cannot be managed through a broker that runs without authentication."},
 }
 
 // Info is the code's row of the table. A code that the table lacks, as one sent by a newer broker,

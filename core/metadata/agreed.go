@@ -16,7 +16,9 @@ const (
 	// KnownVersion is the newest that this broker knows. Version 4 also stands for internal topics, and
 	// entries of partitions, that earlier ones would take for something else. Version 6 adds leader epochs to the
 	// state of consumers, and partition snapshots without the aborted transactions that compaction has removed.
-	KnownVersion = 6
+	KnownVersion = SecurityVersion
+	// SecurityVersion adds users, tokens, ACLs, quotas, secrets, stage routes and owners of producer ids.
+	SecurityVersion = 7
 )
 
 // AgreeVersion says that every broker, from now on, knows the commands of a version. The agreed version never
@@ -30,22 +32,33 @@ type AgreeVersion struct {
 var agreedSince = map[string]map[int]int{
 	"create_topic":          {2: 2, 3: 3},
 	"alter_topic":           {2: 2, 3: 3},
-	"set_pipeline":          {2: 2, 3: 2, 4: 3, 5: 4},
+	"set_pipeline":          {2: 2, 3: 2, 4: 3, 5: 4, 6: 7},
 	"delete_pipeline":       {2: 2},
-	"put_view":              {2: 2, 3: 2, 4: 4},
+	"put_view":              {2: 2, 3: 2, 4: 4, 5: 7},
 	"delete_view":           {2: 2},
-	"put_derivation":        {2: 2, 3: 2, 4: 2, 5: 3, 6: 4},
+	"put_derivation":        {2: 2, 3: 2, 4: 2, 5: 3, 6: 4, 7: 7},
 	"alter_derivation":      {1: 3},
 	"halt_derivation":       {1: 5},
 	"delete_derivation":     {2: 2},
 	"settle_derivation":     {1: 2, 2: 2},
-	"allocate_producer_ids": {2: 2},
+	"allocate_producer_ids": {2: 2, 3: 7},
 	"agree_version":         {1: FirstVersion}, // an older broker that meets it stops, as it must
 	"register_broker":       {1: 3, 2: 3},
 	"drain_broker":          {1: 3},
 	"remove_broker":         {1: 3},
 	"move_replicas":         {1: 3},
 	"complete_move":         {1: 3},
+	"put_user":              {1: 7},
+	"delete_user":           {1: 7},
+	"add_token":             {1: 7},
+	"seed_admin_token":      {1: 7},
+	"revoke_token":          {1: 7},
+	"add_acls":              {1: 7},
+	"delete_acls":           {1: 7},
+	"set_quota":             {1: 7},
+	"delete_quota":          {1: 7},
+	"put_secret":            {1: 7},
+	"delete_secret":         {1: 7},
 }
 
 // Needs is the version that brokers must have agreed on before a command is proposed.

@@ -19,6 +19,9 @@ type Result struct {
 	View       *View
 	Derivation *Derivation
 	Broker     *Broker
+	Token      *Token    `json:",omitempty"`
+	ACLs       []ACL     `json:",omitempty"` // that were deleted
+	At         time.Time `json:",omitzero"`  // when a user or secret was last changed
 
 	FirstProducerID int64 // AllocateProducerIDs: the block begins here
 	ProducerIDs     int32 // and is this long
@@ -82,11 +85,15 @@ func (c AllocateProducerIDs) apply(next *Image, _ time.Time) (Result, error) {
 		}
 		ids = producerIDs{old: ids.next, first: c.From, next: c.From}
 	}
-	if ids.next > maxProducerID-int64(c.Count) {
+	if ids.next > maxProducerID-int64(c.Count) || c.Owner != "" && ids.next > maxProducerID-ownedRange {
 		return Result{}, errcode.New(errcode.Unknown, "every producer id has been issued")
 	}
 	block := Result{Changed: true, FirstProducerID: ids.next, ProducerIDs: c.Count}
-	ids.next += int64(c.Count)
+	if c.Owner != "" {
+		block.FirstProducerID = next.access.allocateOwned(c.Owner, c.Count, &ids)
+	} else {
+		ids.next += int64(c.Count)
+	}
 	next.producerIDs = ids
 	return block, nil
 }

@@ -91,6 +91,13 @@ func (i *Image) resolveStage(place abi.Place, topic string, s Stage) (Stage, err
 	s.Capabilities = slices.Clone(s.Capabilities) // an empty list stays one
 	slices.Sort(s.Capabilities)
 	s.Capabilities = slices.Compact(s.Capabilities)
+	if s.Routes, err = resolveRoutes(s.Routes); err != nil {
+		return Stage{}, err
+	}
+	s.Secrets = append([]string(nil), s.Secrets...)
+	if _, _, err := i.access.ExpandSecrets(s); err != nil {
+		return Stage{}, err
+	}
 	if s.OnError, err = i.resolvePolicy(place, topic, s); err != nil {
 		return Stage{}, err
 	}

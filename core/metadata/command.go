@@ -149,6 +149,8 @@ type AllocateProducerIDs struct {
 	Count int32 `json:"count"` // 1 to MaxProducerIDBlock
 	// From is where the cluster's ids begin if this is the first block that says so; 0 leaves them where they are.
 	From int64 `json:"from,omitempty"`
+	// Owner gets the block from a range that is reserved for it; see Access.ProducerOwner.
+	Owner string `json:"owner,omitempty"`
 }
 
 // SetClusterInfo gives a new cluster its id. It never changes after that.
@@ -215,11 +217,13 @@ func (AddModule) kind() (string, int)    { return "add_module", 1 }
 func (DeleteModule) kind() (string, int) { return "delete_module", 1 }
 func (c SetPipeline) kind() (string, int) {
 	return "set_pipeline", max(since(2, c.Retire), since(3, limitFuel(c.Stages)), since(4, c.Candidate != nil),
-		since(5, grant(c.Stages) || c.Candidate != nil && grant(c.Candidate.Stages)))
+		since(5, grant(c.Stages) || c.Candidate != nil && grant(c.Candidate.Stages)),
+		since(6, secured(c.Stages) || c.Candidate != nil && secured(c.Candidate.Stages)))
 }
 func (c DeletePipeline) kind() (string, int) { return "delete_pipeline", since(2, c.Retire) }
 func (c PutView) kind() (string, int) {
-	return "put_view", max(since(2, c.Expected != nil), since(3, limitFuel(c.Stages)), since(4, grant(c.Stages)))
+	return "put_view", max(since(2, c.Expected != nil), since(3, limitFuel(c.Stages)), since(4, grant(c.Stages)),
+		since(5, secured(c.Stages)))
 }
 func (c DeleteView) kind() (string, int) { return "delete_view", since(2, c.Expected != nil) }
 func (c DeleteDerivation) kind() (string, int) {
@@ -237,12 +241,12 @@ func (RemoveBroker) kind() (string, int) { return "remove_broker", 1 }
 func (MoveReplicas) kind() (string, int) { return "move_replicas", 1 }
 func (CompleteMove) kind() (string, int) { return "complete_move", 1 }
 func (c AllocateProducerIDs) kind() (string, int) {
-	return "allocate_producer_ids", since(2, c.From != 0)
+	return "allocate_producer_ids", max(since(2, c.From != 0), since(3, c.Owner != ""))
 }
 
 func (c PutDerivation) kind() (string, int) {
 	return "put_derivation", max(since(2, c.Expected != nil), since(3, c.Retire), since(4, limitFuel(c.Stages)), since(5, c.Begin != ""),
-		since(6, grant(c.Stages)))
+		since(6, grant(c.Stages)), since(7, secured(c.Stages)))
 }
 func (AlterDerivation) kind() (string, int) { return "alter_derivation", 1 }
 
@@ -262,49 +266,6 @@ func since(version int, says bool) int {
 		return version
 	}
 	return 1
-}
-
-// decoders read the data of every command that this version knows.
-var decoders = map[string]func([]byte) (Command, error){
-	"create_topic":          decodeAs[CreateTopic],
-	"alter_topic":           decodeAs[AlterTopic],
-	"delete_topic":          decodeAs[DeleteTopic],
-	"add_module":            decodeAs[AddModule],
-	"delete_module":         decodeAs[DeleteModule],
-	"set_pipeline":          decodeAs[SetPipeline],
-	"delete_pipeline":       decodeAs[DeletePipeline],
-	"put_view":              decodeAs[PutView],
-	"delete_view":           decodeAs[DeleteView],
-	"put_derivation":        decodeAs[PutDerivation],
-	"alter_derivation":      decodeAs[AlterDerivation],
-	"halt_derivation":       decodeAs[HaltDerivation],
-	"delete_derivation":     decodeAs[DeleteDerivation],
-	"settle_derivation":     decodeAs[SettleDerivation],
-	"allocate_producer_ids": decodeAs[AllocateProducerIDs],
-	"set_cluster_info":      decodeAs[SetClusterInfo],
-	"agree_version":         decodeAs[AgreeVersion],
-	"register_broker":       decodeAs[RegisterBroker],
-	"drain_broker":          decodeAs[DrainBroker],
-	"remove_broker":         decodeAs[RemoveBroker],
-	"move_replicas":         decodeAs[MoveReplicas],
-	"complete_move":         decodeAs[CompleteMove],
-}
-
-// newest is the newest version of a kind of command.
-func newest(kind string) int {
-	n := 1
-	for version := range agreedSince[kind] {
-		n = max(n, version)
-	}
-	return n
-}
-
-func decodeAs[C Command](data []byte) (Command, error) {
-	var c C
-	if err := strict(data, &c); err != nil {
-		return nil, err
-	}
-	return c, nil
 }
 
 // Entry is a command in the log, with the time at which it was proposed. Apply knows no other time.

@@ -33,6 +33,7 @@ type Image struct {
 	// counters remember the last version of every module, pipeline, view and derivation name, also of
 	// removed ones, so that a name and a version are never used again. Keys: see counterKey.
 	counters immutable.Map[string, uint64]
+	access   Access
 }
 
 // NewImage is the state before the first command.

@@ -74,6 +74,10 @@ type Stage struct {
 	DeadLetterTopic string          `json:"dead_letter_topic,omitempty"`
 	Limits          StageLimits     `json:"limits,omitzero"`
 	Capabilities    []string        `json:"capabilities,omitzero"` // that the module is granted; nil for all
+	// Routes are the other topics that the stage may write to: names, or prefixes that end in "*". nil allows all.
+	Routes []string `json:"routes,omitzero"`
+	// Secrets are the secrets that Config references; see SecretRefs. References to others are ordinary JSON.
+	Secrets []string `json:"secrets,omitempty"`
 }
 
 // Pipeline is a topic's write pipeline. Version counts each change of this topic's pipeline.

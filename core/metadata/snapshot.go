@@ -27,7 +27,8 @@ const (
 	snapshotMagic   = "wmillmd\n"
 	snapshotVersion = 1
 	snapshotSecond  = 2 // with retired versions, or an agreed version
-	snapshotNewest  = 3 // with brokers, a derivation that is or was paused, or a candidate of a pipeline
+	snapshotThird   = 3 // with brokers, a derivation that is or was paused, or a candidate of a pipeline
+	snapshotNewest  = 4 // from agreed version 7
 	snapshotHeader  = 24
 )
 
@@ -66,12 +67,18 @@ type body struct {
 	// Members of version 3, as are the assignments of topics, pauses of derivations, and candidates of pipelines.
 	Brokers     []*Broker `json:"brokers,omitempty"`
 	FirstBroker string    `json:"first_broker,omitempty"`
+
+	// Member of version 4, as are the routes and secrets of stages.
+	Access *accessBody `json:"access,omitempty"`
 }
 
 // version is the oldest format that has all of the body.
 func (b *body) version() uint32 {
-	if b.third() {
+	if b.Access != nil || b.AgreedVersion >= SecurityVersion {
 		return snapshotNewest
+	}
+	if b.third() {
+		return snapshotThird
 	}
 	second := func(d *Derivation) bool { return d != nil && (len(d.Retired) > 0 || d.SourcePartitions != 0) }
 	if b.AgreedVersion != 0 || b.FirstProducerID != 0 || b.OldProducerIDs != 0 || len(b.RetiredPipelines) > 0 || slices.ContainsFunc(b.Derivations, second) {
@@ -114,6 +121,7 @@ func (i *Image) Encode() ([]byte, error) {
 		OldProducerIDs:   i.producerIDs.old,
 		Brokers:          i.Brokers(),
 		FirstBroker:      i.firstBroker,
+		Access:           i.access.body(),
 	}
 	for _, versions := range sorted(i.modules) {
 		b.Modules = append(b.Modules, versions...)
@@ -175,7 +183,8 @@ func (b *body) image() (*Image, error) {
 	i.nextTopic, i.nextDerived = b.NextTopicID, b.NextDerivationID
 	i.producerIDs = producerIDs{old: b.OldProducerIDs, first: b.FirstProducerID, next: b.NextProducerID}
 	i.counters = immutable.Of(b.Counters)
-	return i, errors.Join(b.fillBrokers(i), b.fillTopics(i), b.fillModules(i), b.fillPipelines(i), b.fillDerivations(i), i.compactConfigs())
+	return i, errors.Join(b.fillBrokers(i), b.fillTopics(i), b.fillModules(i), b.fillPipelines(i), b.fillDerivations(i),
+		b.Access.fill(&i.access), i.compactConfigs())
 }
 
 func (b *body) fillBrokers(i *Image) error {

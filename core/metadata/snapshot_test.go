@@ -77,7 +77,7 @@ func TestProducerIDsSnapshotGolden(t *testing.T) {
 
 // TestBrokersSnapshotGolden: an image with brokers is of the third format version.
 func TestBrokersSnapshotGolden(t *testing.T) {
-	checkLater(t, snapshotNewest, "image-v3.golden", append(joinCommands(3),
+	checkLater(t, snapshotThird, "image-v3.golden", append(joinCommands(3),
 		CreateTopic{Name: "new", Partitions: 2, Replication: 2, Replicas: [][]string{{"1", "2"}, {"3", "1"}}},
 		MoveReplicas{Topic: 1, Partition: 1, Target: []string{"2"}}, CompleteMove{Topic: 1, Partition: 1, Target: []string{"2"}},
 		MoveReplicas{Topic: 4, Partition: 0, Target: []string{"3", "2"}}, DrainBroker{ID: "1", Draining: true})...)
@@ -85,7 +85,7 @@ func TestBrokersSnapshotGolden(t *testing.T) {
 
 // TestPausedSnapshotGolden: so is one with a derivation that is paused.
 func TestPausedSnapshotGolden(t *testing.T) {
-	checkLater(t, snapshotNewest, "image-v3-paused.golden", AlterDerivation{Name: "copy", Paused: ptr(true)})
+	checkLater(t, snapshotThird, "image-v3-paused.golden", AlterDerivation{Name: "copy", Paused: ptr(true)})
 }
 
 // TestCandidateSnapshotGolden: so is one with a candidate of a pipeline, and a replaced one that took records.
@@ -93,7 +93,7 @@ func TestCandidateSnapshotGolden(t *testing.T) {
 	try := func(c Candidate) Command {
 		return SetPipeline{Topic: "orders", Stages: stage("redact"), Retire: true, Candidate: &c}
 	}
-	checkLater(t, snapshotNewest, "image-v3-candidate.golden", try(Candidate{Stages: stage("spare"), Percent: 10}),
+	checkLater(t, snapshotThird, "image-v3-candidate.golden", try(Candidate{Stages: stage("spare"), Percent: 10}),
 		try(Candidate{Stages: stage("spare"), Partitions: []int32{1, 0, 1}}), try(Candidate{Stages: stage("spare")}))
 }
 
@@ -175,12 +175,12 @@ func TestDamagedSnapshot(t *testing.T) {
 		{"view twice", seal(`{"views":[{"name":"a"},{"name":"a"}]}`), ErrSnapshotCorrupt},
 		{"pipeline twice", seal(`{"pipelines":[{"topic":"a"},{"topic":"a"}]}`), ErrSnapshotCorrupt},
 		{"source of fewer than no partitions", sealAs(snapshotSecond, `{"derivations":[{"name":"a","source_partitions":-1}]}`), ErrSnapshotCorrupt},
-		{"null broker", sealAs(snapshotNewest, `{"brokers":[null]}`), ErrSnapshotCorrupt},
-		{"broker twice", sealAs(snapshotNewest, `{"brokers":[{"id":"a"},{"id":"a"}],"first_broker":"a"}`), ErrSnapshotCorrupt},
-		{"no first broker", sealAs(snapshotNewest, `{"brokers":[{"id":"a"}]}`), ErrSnapshotCorrupt},
-		{"replica at no broker", sealAs(snapshotNewest, `{"next_topic_id":9,"topics":[{"id":1,"name":"t","partitions":1,"assignments":[{"replicas":["b"]}]}],"brokers":[{"id":"a"}],"first_broker":"a"}`), ErrSnapshotCorrupt},
-		{"partition without replicas", sealAs(snapshotNewest, `{"next_topic_id":9,"topics":[{"id":1,"name":"t","partitions":1,"assignments":[{"replicas":[]}]}],"brokers":[{"id":"a"}],"first_broker":"a"}`), ErrSnapshotCorrupt},
-		{"too few assignments", sealAs(snapshotNewest, `{"next_topic_id":9,"topics":[{"id":1,"name":"t","partitions":2,"assignments":[{"replicas":["a"]}]}],"brokers":[{"id":"a"}],"first_broker":"a"}`), ErrSnapshotCorrupt},
+		{"null broker", sealAs(snapshotThird, `{"brokers":[null]}`), ErrSnapshotCorrupt},
+		{"broker twice", sealAs(snapshotThird, `{"brokers":[{"id":"a"},{"id":"a"}],"first_broker":"a"}`), ErrSnapshotCorrupt},
+		{"no first broker", sealAs(snapshotThird, `{"brokers":[{"id":"a"}]}`), ErrSnapshotCorrupt},
+		{"replica at no broker", sealAs(snapshotThird, `{"next_topic_id":9,"topics":[{"id":1,"name":"t","partitions":1,"assignments":[{"replicas":["b"]}]}],"brokers":[{"id":"a"}],"first_broker":"a"}`), ErrSnapshotCorrupt},
+		{"partition without replicas", sealAs(snapshotThird, `{"next_topic_id":9,"topics":[{"id":1,"name":"t","partitions":1,"assignments":[{"replicas":[]}]}],"brokers":[{"id":"a"}],"first_broker":"a"}`), ErrSnapshotCorrupt},
+		{"too few assignments", sealAs(snapshotThird, `{"next_topic_id":9,"topics":[{"id":1,"name":"t","partitions":2,"assignments":[{"replicas":["a"]}]}],"brokers":[{"id":"a"}],"first_broker":"a"}`), ErrSnapshotCorrupt},
 		{"null derivation", seal(`{"derivations":[null]}`), ErrSnapshotCorrupt},
 		{"derivation twice", seal(`{"derivations":[{"name":"a"},{"name":"a"}]}`), ErrSnapshotCorrupt},
 	}
@@ -247,6 +247,7 @@ func TestCommandGolden(t *testing.T) {
 		CreateTopic{Name: "t", Config: map[string]string{"cleanup.policy": "compact"}},
 		AlterTopic{Name: "t", Config: map[string]*string{"min.compaction.lag.ms": nil}},
 		SetPipeline{Topic: "t", Stages: []Stage{}, Retire: true, Candidate: &Candidate{Stages: []Stage{{Module: "m", Version: 2}}, Percent: 10, Partitions: []int32{1}}})
+	commands = append(commands, accessCommands()...)
 	var lines bytes.Buffer
 	seen := map[string]bool{}
 	for _, c := range commands {

@@ -2,6 +2,7 @@ package admin
 
 import (
 	"context"
+	"crypto/ed25519"
 	"fmt"
 	"log/slog"
 	"runtime/debug"
@@ -26,6 +27,8 @@ import (
 
 // Modules stores, describes and dry-runs modules.
 type Modules struct {
+	TrustedKeys []ed25519.PublicKey // see broker.Options.ModuleKeys
+
 	ID         raft.ServerID
 	Meta       *controller.Controller
 	Catalog    *catalog.Catalog

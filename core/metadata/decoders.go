@@ -1,0 +1,55 @@
+package metadata
+
+// decoders read the data of every command that this version knows.
+var decoders = map[string]func([]byte) (Command, error){
+	"create_topic":          decodeAs[CreateTopic],
+	"alter_topic":           decodeAs[AlterTopic],
+	"delete_topic":          decodeAs[DeleteTopic],
+	"add_module":            decodeAs[AddModule],
+	"delete_module":         decodeAs[DeleteModule],
+	"set_pipeline":          decodeAs[SetPipeline],
+	"delete_pipeline":       decodeAs[DeletePipeline],
+	"put_view":              decodeAs[PutView],
+	"delete_view":           decodeAs[DeleteView],
+	"put_derivation":        decodeAs[PutDerivation],
+	"alter_derivation":      decodeAs[AlterDerivation],
+	"halt_derivation":       decodeAs[HaltDerivation],
+	"delete_derivation":     decodeAs[DeleteDerivation],
+	"settle_derivation":     decodeAs[SettleDerivation],
+	"allocate_producer_ids": decodeAs[AllocateProducerIDs],
+	"set_cluster_info":      decodeAs[SetClusterInfo],
+	"agree_version":         decodeAs[AgreeVersion],
+	"register_broker":       decodeAs[RegisterBroker],
+	"drain_broker":          decodeAs[DrainBroker],
+	"remove_broker":         decodeAs[RemoveBroker],
+	"move_replicas":         decodeAs[MoveReplicas],
+	"complete_move":         decodeAs[CompleteMove],
+	"put_user":              decodeAs[PutUser],
+	"delete_user":           decodeAs[DeleteUser],
+	"add_token":             decodeAs[AddToken],
+	"seed_admin_token":      decodeAs[SeedAdminToken],
+	"revoke_token":          decodeAs[RevokeToken],
+	"add_acls":              decodeAs[AddACLs],
+	"delete_acls":           decodeAs[DeleteACLs],
+	"set_quota":             decodeAs[SetQuota],
+	"delete_quota":          decodeAs[DeleteQuota],
+	"put_secret":            decodeAs[PutSecret],
+	"delete_secret":         decodeAs[DeleteSecret],
+}
+
+// newest is the newest version of a kind of command.
+func newest(kind string) int {
+	n := 1
+	for version := range agreedSince[kind] {
+		n = max(n, version)
+	}
+	return n
+}
+
+func decodeAs[C Command](data []byte) (Command, error) {
+	var c C
+	if err := strict(data, &c); err != nil {
+		return nil, err
+	}
+	return c, nil
+}
