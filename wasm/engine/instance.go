@@ -53,6 +53,7 @@ func (c *code) instantiate(ctx context.Context, s *sandbox) (*instance, error) {
 	for _, name := range starts {
 		if f := exported(in.mod, name); f != nil {
 			if err := in.enter(f, nil); err != nil {
+				in.call.tank.charge()
 				c.probation.discard(ctx, in)
 				return nil, in.guestError("start", err)
 			}

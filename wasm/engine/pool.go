@@ -186,6 +186,7 @@ func (c *code) start(ctx context.Context, s *sandbox) (*instance, error) {
 	if err = in.configure(); err == nil && in.memory.denied() {
 		err = in.guestError("init", errDenied)
 	}
+	in.call.tank.charge()
 	if err != nil {
 		c.probation.discard(ctx, in)
 		return nil, err
@@ -241,6 +242,7 @@ func (p *Pool) Process(ctx context.Context, in *abi.Input, use *Usage, arena *ab
 		}
 		took := time.Since(begin)
 		use.add(c.tank.used(), took, err)
+		c.tank.charge()
 		retry = retry && errors.As(err, new(*GuestError)) && !IsOutOfFuel(err)
 		c.settle(len(in.Records) > 1 || retry, use.Trial, err)
 		if use.Trial == nil {

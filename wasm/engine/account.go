@@ -1,0 +1,20 @@
+package engine
+
+import "context"
+
+// Account receives the fuel that modules use. Add is called from many goroutines.
+type Account interface{ Add(fuel int64) }
+
+type accountKey struct{}
+
+// WithAccount returns a context under which every call and instance start is charged to a, even if it fails.
+func WithAccount(ctx context.Context, a Account) context.Context {
+	return context.WithValue(ctx, accountKey{}, a)
+}
+
+// charge reports the fuel used since the tank was filled. Call it once, before the instance is closed.
+func (t *tank) charge() {
+	if a, ok := t.ctx.Value(accountKey{}).(Account); ok {
+		a.Add(t.used())
+	}
+}
