@@ -20,6 +20,7 @@ import (
 	"runtime"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/wasmill/wasmill/raftstore/vfs"
@@ -94,6 +95,8 @@ type Engine struct {
 	turns queue // of long calls: see share.go
 
 	budget budget
+
+	privatePools atomic.Uint64 // created so far
 
 	// lifetime ends with Interrupt, and with it every call.
 	lifetime  context.Context

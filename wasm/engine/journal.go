@@ -22,6 +22,7 @@ type LogLine struct {
 	Time       time.Time
 	Level      slog.Level
 	Module     string // label of the pool: name@version
+	Topic      string // whose records the instance processes; empty if unknown
 	Text       string
 	Suppressed int // lines before this one that were over the limit of the rate, and are lost
 }

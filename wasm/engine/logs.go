@@ -18,6 +18,7 @@ const (
 // every record must not fill the broker's disk, nor hide what others say.
 type guestLog struct {
 	label    string
+	topic    string
 	logger   *slog.Logger
 	journals *journals
 	now      func() time.Time
@@ -57,7 +58,10 @@ func (g *guestLog) note(level slog.Level, line []byte) (l LogLine, ok bool) {
 	if !ok || g.off {
 		return l, false
 	}
-	l = LogLine{Time: now, Level: level, Module: g.label, Text: strings.ToValidUTF8(string(line), "\uFFFD"), Suppressed: suppressed}
+	l = LogLine{
+		Time: now, Level: level, Module: g.label, Topic: g.topic,
+		Text: strings.ToValidUTF8(string(line), "\uFFFD"), Suppressed: suppressed,
+	}
 	g.journals.add(l)
 	return l, true
 }

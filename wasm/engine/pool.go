@@ -21,7 +21,7 @@ type Limits struct {
 	FuelPerRecord, FuelPerBatch int64
 }
 
-// PoolOptions say what a pool is for. Pools of the same module with equal options are one.
+// PoolOptions say what a pool is for. Pools of the same module with equal options are one, unless they are Private.
 type PoolOptions struct {
 	Label  string // for errors, logs and metrics: "redact@2"
 	Config []byte // a JSON object, or empty
@@ -37,15 +37,24 @@ type PoolOptions struct {
 	NoMetrics bool
 	// NoPrincipal makes the principal import return -1.
 	NoPrincipal bool
+	// Private gives the caller instances of its own, which Close frees. A module can remember records, so whoever
+	// shares an instance can read them.
+	Private bool
+	// Scope names the users that may share the pool.
+	Scope string
+	// LogTopic is the Topic of the module's log lines.
+	LogTopic string
 }
 
 type poolKey struct {
-	label, config string
-	limits        Limits
-	topic, output string // empty for modules that do not see them
-	noLog, trial  bool
-	noMetrics     bool
-	noPrincipal   bool
+	label, config   string
+	limits          Limits
+	topic, output   string // empty for modules that do not see them
+	noLog, trial    bool
+	noMetrics       bool
+	noPrincipal     bool
+	scope, logTopic string
+	private         uint64 // unique for a private pool; otherwise 0
 }
 
 // Pool lends instances of one module with one configuration. Safe for concurrent use.
@@ -95,6 +104,10 @@ func (m *Module) Pool(ctx context.Context, opts PoolOptions) (*Pool, error) {
 	key := poolKey{
 		label: opts.Label, config: string(raw), limits: limits,
 		noLog: opts.NoLog, noMetrics: opts.NoMetrics, noPrincipal: opts.NoPrincipal, trial: opts.Trial,
+		scope: opts.Scope, logTopic: opts.LogTopic,
+	}
+	if opts.Private {
+		key.private = c.engine.privatePools.Add(1)
 	}
 	if c.info.ABI == redpanda.Name {
 		key.topic, key.output = opts.Topic, cmp.Or(opts.Output, opts.Topic)
@@ -108,7 +121,7 @@ func (m *Module) Pool(ctx context.Context, opts PoolOptions) (*Pool, error) {
 	}
 	sandbox := newSandbox(c.engine, c.engine.opts.Observer, opts.Label, raw, limits.MemoryBytes)
 	sandbox.config, sandbox.log.off, sandbox.noMetrics = values, opts.NoLog, opts.NoMetrics
-	sandbox.noPrincipal = opts.NoPrincipal
+	sandbox.noPrincipal, sandbox.log.topic = opts.NoPrincipal, opts.LogTopic
 	if c.info.ABI == redpanda.Name {
 		if err := sandbox.adopt(redpanda.Topics{Input: key.topic, Output: key.output}); err != nil {
 			return nil, err
@@ -334,14 +347,18 @@ func (p *Pool) release(in *instance) {
 	}
 }
 
-// Close drops one reference. After the last one the pool is kept for a while, with its instances, for who asks for the same:
-// the next fetch through a pipeline of its own, or the next trial of a stage. Few are, as each fetch may name another one.
+// Close drops one reference. After the last one, a shared pool keeps its instances for a while, for the next fetch with
+// the same ad-hoc pipeline. The number of such pools is bounded, because each fetch may name different stages.
 func (p *Pool) Close() {
 	p.code.mu.Lock()
 	p.refs--
 	unused := p.refs == 0
 	p.code.mu.Unlock()
 	if !unused {
+		return
+	}
+	if p.key.private != 0 {
+		p.finish()
 		return
 	}
 	if old := p.code.engine.keep(p); old != nil {

@@ -53,6 +53,14 @@ type Spec struct {
 	Trial   bool             // its output is only looked at: see engine.PoolOptions
 	Now     func() time.Time // when records fail; nil: time.Now
 	Logger  *slog.Logger     // told of records on which stages fail; nil: nothing is
+
+	// Scope lets pipelines reuse each other's instances if their readers may see the same records. If it is empty, every
+	// stage has instances of its own.
+	Scope string
+	// LogTopic is the topic that the modules' log lines are attributed to.
+	LogTopic string
+	// NoMetrics discards the counters that the modules define.
+	NoMetrics bool
 }
 
 func (s Spec) withDefaults() Spec {
@@ -143,7 +151,8 @@ func compileStage(ctx context.Context, e *engine.Engine, source ModuleSource, in
 	noLog := !abi.GrantsLog(s.Capabilities)
 	pool, err := m.Pool(ctx, engine.PoolOptions{
 		Label: s.label(), Config: s.Config, Limits: s.Limits, Topic: in.Topic, Output: in.Output, NoLog: noLog, Trial: in.Trial,
-		NoMetrics: !abi.GrantsMetrics(s.Capabilities), NoPrincipal: !abi.GrantsPrincipal(s.Capabilities),
+		NoMetrics: in.NoMetrics || !abi.GrantsMetrics(s.Capabilities), NoPrincipal: !abi.GrantsPrincipal(s.Capabilities),
+		Private: in.Scope == "", Scope: in.Scope, LogTopic: in.LogTopic,
 	})
 	if err != nil {
 		return nil, err

@@ -350,7 +350,7 @@ func TestCompiledModulesAreNotReadAgain(t *testing.T) {
 	first := f.compile(t, abi.PlaceWrite, stages...)
 	clear(f.shelf)
 	second := f.compile(t, abi.PlaceWrite, stages...)
-	if first.stages[0].pool != second.stages[0].pool {
-		t.Error("two pipelines with equal stages have instances of their own")
+	if first.stages[0].pool == second.stages[0].pool {
+		t.Error("two pipelines with equal stages share instances")
 	}
 }
