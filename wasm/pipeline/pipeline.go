@@ -38,6 +38,7 @@ type StageSpec struct {
 	DeadLetterTopic string
 	Limits          engine.Limits // zero values: the engine's defaults
 	Capabilities    []string      // see abi.CheckGrants
+	Routes          []string      // topics or "prefix*" patterns that the module may write to; nil: any
 }
 
 func (s StageSpec) label() string { return fmt.Sprintf("%s@%d", s.Module, s.Version) }
@@ -103,6 +104,7 @@ type stage struct {
 	mask    abi.Mask
 	policy  abi.OnError
 	dead    string // dead-letter topic
+	routes  routes
 	breaker breaker
 	log     failureLog
 	totals  totals
@@ -158,7 +160,7 @@ func compileStage(ctx context.Context, e *engine.Engine, source ModuleSource, in
 		return nil, err
 	}
 	return &stage{
-		label: s.label(), pool: pool, mask: pool.Mask(), policy: policy, dead: s.DeadLetterTopic,
+		label: s.label(), pool: pool, mask: pool.Mask(), policy: policy, dead: s.DeadLetterTopic, routes: routesOf(in, s),
 		breaker: breaker{observer: pool.Observer(), module: s.label()}, log: failureLog{noReasons: noLog},
 	}, nil
 }

@@ -345,6 +345,11 @@ func (r *run) check(i int, group []abi.Action) (own *record.Record, why error) {
 		if a.Topic == "" && !r.last {
 			continue
 		}
+		if a.Topic != "" {
+			if err := r.current.routes.check(a.Topic); err != nil {
+				return nil, err
+			}
+		}
 		if err := r.mayLeave(i, rec, l); err != nil {
 			return nil, err
 		}
