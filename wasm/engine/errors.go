@@ -24,6 +24,8 @@ type GuestError struct {
 	Op     string // what it was asked to do, for example "process"
 	Cause  error
 	Stderr string // what the module wrote to standard error first, or logged as an error last, during the call; may be empty
+
+	secrets *secrets
 }
 
 func (e *GuestError) Error() string { return e.Module + ": " + e.Op + ": " + e.Reason() }
@@ -32,7 +34,9 @@ func (e *GuestError) Error() string { return e.Module + ": " + e.Op + ": " + e.R
 func (e *GuestError) Unwrap() error { return e.Cause }
 
 // Reason is the cause in one line, without the stack of a trap but with Stderr.
-func (e *GuestError) Reason() string {
+func (e *GuestError) Reason() string { return e.secrets.mask(e.reason(), maxMessage) }
+
+func (e *GuestError) reason() string {
 	var failure *abi.Failure
 	if errors.As(e.Cause, &failure) {
 		return failure.Message

@@ -19,8 +19,9 @@ const (
 	// spentShare is the part of FuelPerRecord that a record still gets when its batch has used up its own.
 	spentShare = 100
 	// A call of a host function costs as much as the instructions that take the same time.
-	hostCallFuel = 200
-	logLineFuel  = 500
+	hostCallFuel    = 200
+	logLineFuel     = 500
+	maskFuelPerByte = 20
 )
 
 // OutOfFuelError means that a module did not come to an end. It is the Cause of a GuestError.

@@ -59,7 +59,7 @@ func hostLog(c *call, mem api.Memory, stack []uint64) {
 		level = levels[n]
 	}
 	line := c.view(mem, stack[1], stack[2])
-	c.logLine(level, line[:min(len(line), maxLogLine)])
+	c.logLine(level, c.masked(line[:min(len(line), maxLogLine)]))
 }
 
 func hostConfigGet(c *call, mem api.Memory, stack []uint64) {

@@ -116,7 +116,8 @@ func (c *code) newInstance(s *sandbox) (in *instance, err error) {
 // guestError is the error of a call that failed: a *GuestError, unless the module was stopped for another's sake.
 func (in *instance) guestError(op string, cause error) error {
 	if in.memory.refused {
-		return fmt.Errorf("%s: %s: %w: %d bytes of memory (%s)", in.sandbox.label, op, ErrFull, in.sandbox.engine.opts.TotalMemoryBytes, firstLine(cause))
+		return fmt.Errorf("%s: %s: %w: %d bytes of memory (%s)", in.sandbox.label, op, ErrFull, in.sandbox.engine.opts.TotalMemoryBytes,
+			in.sandbox.secrets.mask(firstLine(cause), maxMessage))
 	}
 	if in.memory.err != nil {
 		return fmt.Errorf("%s: %s: %w: %w", in.sandbox.label, op, ErrUnavailable, in.memory.err)
@@ -125,7 +126,7 @@ func (in *instance) guestError(op string, cause error) error {
 	if errors.As(cause, &by) {
 		return fmt.Errorf("%s: %s: %w", in.sandbox.label, op, by.cause)
 	}
-	return &GuestError{Module: in.sandbox.label, Op: op, Cause: cause, Stderr: in.call.stderr}
+	return &GuestError{Module: in.sandbox.label, Op: op, Cause: cause, Stderr: in.call.stderr, secrets: in.sandbox.secrets}
 }
 
 // close frees the instance and its memory. No view of the memory may be in use.

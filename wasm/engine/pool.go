@@ -44,6 +44,8 @@ type PoolOptions struct {
 	Scope string
 	// LogTopic is the Topic of the module's log lines.
 	LogTopic string
+	// Secrets are values in Config that must not appear in errors, logs or metric names.
+	Secrets []string
 }
 
 type poolKey struct {
@@ -54,6 +56,7 @@ type poolKey struct {
 	noMetrics       bool
 	noPrincipal     bool
 	scope, logTopic string
+	secrets         string
 	private         uint64 // unique for a private pool; otherwise 0
 }
 
@@ -104,7 +107,7 @@ func (m *Module) Pool(ctx context.Context, opts PoolOptions) (*Pool, error) {
 	key := poolKey{
 		label: opts.Label, config: string(raw), limits: limits,
 		noLog: opts.NoLog, noMetrics: opts.NoMetrics, noPrincipal: opts.NoPrincipal, trial: opts.Trial,
-		scope: opts.Scope, logTopic: opts.LogTopic,
+		scope: opts.Scope, logTopic: opts.LogTopic, secrets: fmt.Sprintf("%q", opts.Secrets),
 	}
 	if opts.Private {
 		key.private = c.engine.privatePools.Add(1)
@@ -122,6 +125,7 @@ func (m *Module) Pool(ctx context.Context, opts PoolOptions) (*Pool, error) {
 	sandbox := newSandbox(c.engine, c.engine.opts.Observer, opts.Label, raw, limits.MemoryBytes)
 	sandbox.config, sandbox.log.off, sandbox.noMetrics = values, opts.NoLog, opts.NoMetrics
 	sandbox.noPrincipal, sandbox.log.topic = opts.NoPrincipal, opts.LogTopic
+	sandbox.secrets = newSecrets(opts.Secrets)
 	if c.info.ABI == redpanda.Name {
 		if err := sandbox.adopt(redpanda.Topics{Input: key.topic, Output: key.output}); err != nil {
 			return nil, err

@@ -33,6 +33,7 @@ type sandbox struct {
 	meters      guestMetrics
 	noMetrics   bool
 	noPrincipal bool
+	secrets     *secrets // of config; nil if it has none
 	pace        pace
 }
 
@@ -116,8 +117,9 @@ type callKey struct{}
 
 func newCall(s *sandbox) *call {
 	c := &call{sandbox: s, starting: true}
-	c.out.line = func(line []byte) { c.logLine(slog.LevelInfo, line) }
+	c.out.line = func(line []byte) { c.logLine(slog.LevelInfo, c.masked(line)) }
 	c.err.line = func(line []byte) {
+		line = c.masked(line)
 		if c.stderr == "" || strings.HasSuffix(c.stderr, ":") && len(c.stderr) < maxStderr { // Rust says where it panics, and why in the next line
 			text := strings.TrimSpace(c.stderr + " " + string(line[:min(len(line), maxStderr-len(c.stderr))]))
 			c.stderr = strings.ToValidUTF8(text, "\uFFFD")
@@ -146,6 +148,12 @@ func (c *call) logLine(level slog.Level, line []byte) {
 func (c *call) count(name []byte, delta int64) {
 	if c.sandbox.noMetrics {
 		return
+	}
+	if s := c.sandbox.secrets; s != nil && validMetric(name) {
+		c.tank.pay(maskFuelPerByte * int64(len(name)))
+		if text := string(name); s.mask(text, maxMessage) != text {
+			return
+		}
 	}
 	if c.in == nil {
 		c.sandbox.meters.add(name, delta)

@@ -39,6 +39,7 @@ type StageSpec struct {
 	Limits          engine.Limits // zero values: the engine's defaults
 	Capabilities    []string      // see abi.CheckGrants
 	Routes          []string      // topics or "prefix*" patterns that the module may write to; nil: any
+	Secrets         []string      // values in Config that are masked in all messages
 }
 
 func (s StageSpec) label() string { return fmt.Sprintf("%s@%d", s.Module, s.Version) }
@@ -154,7 +155,7 @@ func compileStage(ctx context.Context, e *engine.Engine, source ModuleSource, in
 	pool, err := m.Pool(ctx, engine.PoolOptions{
 		Label: s.label(), Config: s.Config, Limits: s.Limits, Topic: in.Topic, Output: in.Output, NoLog: noLog, Trial: in.Trial,
 		NoMetrics: in.NoMetrics || !abi.GrantsMetrics(s.Capabilities), NoPrincipal: !abi.GrantsPrincipal(s.Capabilities),
-		Private: in.Scope == "", Scope: in.Scope, LogTopic: in.LogTopic,
+		Private: in.Scope == "", Scope: in.Scope, LogTopic: in.LogTopic, Secrets: s.Secrets,
 	})
 	if err != nil {
 		return nil, err

@@ -291,12 +291,12 @@ var kept = []abi.Action{{Kind: abi.Keep, Count: 1, Partition: abi.ByKey}}
 func (r *run) record(i int, group []abi.Action) {
 	r.detail()
 	if group[0].Kind == abi.Reject {
-		r.reject(i, group[0].Code, group[0].Message)
+		r.reject(i, group[0].Code, r.current.pool.MaskSecrets(group[0].Message))
 		return
 	}
 	own, why := r.check(i, group)
 	if why != nil {
-		r.fail(i, 0, why.Error())
+		r.fail(i, 0, r.current.pool.MaskSecrets(why.Error())) // it can name the topic that the module chose
 		return
 	}
 	r.outcome.In++
