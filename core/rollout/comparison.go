@@ -68,6 +68,7 @@ type batch struct {
 	topic     string
 	partition int32
 	principal string
+	nonce     uint64
 	records   []record.Record
 	outcomes  []digest
 	bytes     int64
@@ -99,8 +100,8 @@ func (c *comparison) offer(in pipeline.Input, out *pipeline.Result) {
 		return
 	}
 	b := &batch{
-		topic: in.Topic, partition: in.Partition, principal: in.Principal, records: clone(in.Records, int(bytes)),
-		outcomes: digests(len(in.Records), out), bytes: bytes,
+		topic: in.Topic, partition: in.Partition, principal: in.Principal, nonce: in.Nonce,
+		records: clone(in.Records, int(bytes)), outcomes: digests(len(in.Records), out), bytes: bytes,
 	}
 	select {
 	case c.waiting <- b:
@@ -222,7 +223,7 @@ func (c *comparison) compare(ctx context.Context, candidate *pipeline.Pipeline, 
 	limited, cancel := context.WithTimeout(ctx, maxRun)
 	defer cancel()
 	err := candidate.Run(limited, pipeline.Input{
-		Topic: b.topic, Partition: b.partition, BaseOffset: -1, Records: b.records, Principal: b.principal,
+		Topic: b.topic, Partition: b.partition, BaseOffset: -1, Records: b.records, Principal: b.principal, Nonce: b.nonce,
 	}, result)
 	if errors.Is(err, context.DeadlineExceeded) {
 		err = fmt.Errorf("it takes more than %v for %d records", maxRun, len(b.records))

@@ -2,7 +2,11 @@ package transform
 
 import (
 	"context"
+	"encoding/binary"
+	"math/rand/v2"
 	"sync"
+
+	"github.com/cespare/xxhash/v2"
 
 	"github.com/wasmill/wasmill/core/record"
 	"github.com/wasmill/wasmill/wasm/abi"
@@ -101,12 +105,27 @@ func (x *Transformer) Codec() record.Codec { return x.decoded.Codec() }
 
 // Run takes the part at hand through a pipeline, into Result. The error is that of Pipeline.Run.
 func (x *Transformer) Run(ctx context.Context, p *Pipeline, in Input) error {
-	baseOffset := int64(-1) // not known before the append
-	if b := x.decoded.Batch(); b != nil && in.Place != abi.PlaceWrite {
+	baseOffset, nonce := int64(-1), uint64(0) // offsets are not known before the append
+	if b := x.decoded.Batch(); in.Place == abi.PlaceWrite {
+		nonce = nonceOf(b)
+	} else if b != nil {
 		baseOffset = b.BaseOffset()
 	}
 	return p.Run(ctx, pipeline.Input{
-		Topic: in.Topic, Partition: in.Partition, Place: in.Place, BaseOffset: baseOffset,
+		Topic: in.Topic, Partition: in.Partition, Place: in.Place, BaseOffset: baseOffset, Nonce: nonce,
 		Records: x.Records(), Leave: in.Leave, MayStay: in.MayStay, Brief: in.Brief,
 	}, &x.Result)
+}
+
+// nonceOf identifies a produced batch, which is nil for a draft. Only a batch with a sequence can be recognized when it
+// is retried, and its retry must be routed like the first attempt.
+func nonceOf(b record.Batch) uint64 {
+	if b == nil || !b.HasSequence() {
+		return rand.Uint64()
+	}
+	var id [14]byte
+	binary.LittleEndian.PutUint64(id[0:], uint64(b.ProducerID()))
+	binary.LittleEndian.PutUint16(id[8:], uint16(b.ProducerEpoch()))
+	binary.LittleEndian.PutUint32(id[10:], uint32(b.BaseSequence()))
+	return xxhash.Sum64(id[:])
 }

@@ -17,6 +17,17 @@ type Input struct {
 	BaseOffset    int64           // offset of OffsetDelta 0; -1: not known yet
 	Records       []record.Record // read only; an OffsetDelta of -1 has no offset
 	Principal     string          // of the producer; empty if there is none
+	Salt          Salt
+}
+
+// Salt distinguishes calls with equal topic, partition, base timestamp and first offset, so that they get different
+// random bytes. The module does not see it.
+type Salt struct {
+	Batch uint64 // identifies a batch without offsets
+	Stage int64
+	// Set if the first record has no offset:
+	Source int64 // offset, or index in the batch, of the input record that it comes from
+	First  int64 // its index among the stage's records
 }
 
 // Size is how many bytes Encode writes.

@@ -144,6 +144,7 @@ func TestNowAndRandomDependOnTheBatchAlone(t *testing.T) {
 		"partition": func(in *abi.Input) { in.Partition = 1 },
 		"timestamp": func(in *abi.Input) { in.BaseTimestamp++ },
 		"offset":    func(in *abi.Input) { in.BaseOffset = 7 },
+		"salt":      func(in *abi.Input) { in.Salt.Batch = 1 },
 	} {
 		in := batch("a")
 		change(in)

@@ -2,6 +2,7 @@ package engine
 
 import (
 	"context"
+	cryptorand "crypto/rand"
 	"crypto/sha256"
 	"encoding/binary"
 	"encoding/json"
@@ -183,19 +184,25 @@ func (c *call) begin(in *abi.Input) {
 
 func (c *call) end() { c.in = nil }
 
-// fill writes bytes that depend on the module and the batch alone.
+// fill writes random bytes. During a batch they depend only on the module and the call, so that a retry repeats them.
+// Otherwise they are cryptographic: instances must not seed their generators and hash tables alike.
 func (c *call) fill(b []byte) {
+	if c.in == nil {
+		_, _ = cryptorand.Read(b) // never fails
+		return
+	}
 	if !c.seeded {
 		seed := sha256.New()
 		seed.Write(c.sandbox.raw)
 		seed.Write([]byte(c.sandbox.label))
-		if c.in != nil {
-			var n [20]byte
-			binary.LittleEndian.PutUint32(n[0:], uint32(c.in.Partition))
-			binary.LittleEndian.PutUint64(n[4:], uint64(c.in.BaseTimestamp))
-			binary.LittleEndian.PutUint64(n[12:], uint64(c.in.Offset(0)))
-			seed.Write(n[:])
-			seed.Write([]byte(c.in.Topic))
+		var n [20]byte
+		binary.LittleEndian.PutUint32(n[0:], uint32(c.in.Partition))
+		binary.LittleEndian.PutUint64(n[4:], uint64(c.in.BaseTimestamp))
+		binary.LittleEndian.PutUint64(n[12:], uint64(c.in.Offset(0)))
+		seed.Write(n[:])
+		seed.Write([]byte(c.in.Topic))
+		if c.in.Salt != (abi.Salt{}) {
+			_ = binary.Write(seed, binary.LittleEndian, c.in.Salt) // a hash takes every write
 		}
 		c.random = rand.NewChaCha8([32]byte(seed.Sum(nil)))
 		c.seeded = true

@@ -2,7 +2,6 @@ package engine
 
 import (
 	"context"
-	"crypto/rand"
 	"encoding/binary"
 	"strings"
 	"time"
@@ -215,11 +214,7 @@ func wasiRandom(c *call, mem api.Memory, p []uint64) uint32 {
 		return wasiFault
 	}
 	c.tank.pay(int64(len(b)))
-	if c.in == nil {
-		_, _ = rand.Read(b) // never fails; the seeds of hash tables must not be known to who makes keys
-	} else {
-		c.fill(b)
-	}
+	c.fill(b)
 	return wasiOK
 }
 

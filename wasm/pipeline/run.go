@@ -25,6 +25,8 @@ type Input struct {
 	BaseOffset int64     // of OffsetDelta 0; -1: not known yet
 	Records    []record.Record
 	Principal  string // of the producer; empty if there is none
+	// Nonce identifies a batch without offsets. Runs get the same random bytes only if it is equal.
+	Nonce uint64
 	// Leave is asked about every record that is about to leave the pipeline, and may change it. An error is a failure
 	// of the stage on the record that it comes from. nil allows everything.
 	Leave func(*Leaving) error
@@ -157,7 +159,7 @@ func (r *run) process(a, b int, searching bool) error {
 	if b-a > 1 && r.failed >= breakerThreshold {
 		return r.halves(a, b)
 	}
-	r.call.Records = r.from.records[a:b]
+	r.selectRecords(a, b)
 	if r.pipeline.place == abi.PlaceDerivation {
 		r.use.Endless = 0 // records may be run again, in other batches: what becomes of one must not depend on the others
 	}
@@ -193,6 +195,16 @@ func (r *run) process(a, b int, searching bool) error {
 	s.breaker.fail()
 	r.fail(a, 0, guest.Reason())
 	return nil
+}
+
+// selectRecords makes records [a, b) of r.from the input of the next call.
+func (r *run) selectRecords(a, b int) {
+	r.call.Records = r.from.records[a:b]
+	r.call.Salt = abi.Salt{Batch: r.in.Nonce, Stage: int64(r.current.index)}
+	if r.call.Offset(0) < 0 {
+		r.call.Salt.Source = max(r.in.BaseOffset, 0) + int64(r.in.Records[r.source(a)].OffsetDelta)
+		r.call.Salt.First = int64(a)
+	}
 }
 
 func (r *run) halves(a, b int) error {
