@@ -31,6 +31,7 @@ const (
 	CallProduceIn                     // ProduceIn, answered with Produced
 	CallFetchEpochs                   // Fetch, answered with FetchedEpochs; agreed version 6
 	CallValidate                      // Validate, answered with Validated; agreed version 6
+	CallOnBehalf                      // OnBehalf, answered with Charged; agreed version 7
 )
 
 // version is that of all messages.

@@ -41,6 +41,7 @@ var requests = []struct {
 	{CallMeasure, &Measure{}, "011ac8017261772062617463686573"},
 	{CallProduceIn, &ProduceIn{Produce{Partition: orders}, record.Transaction{ProducerID: 7, Epoch: 3}}, "0120c801ac02066f72646572730400000e067261772062617463686573"},
 	{CallValidate, &Validate{Topic: "seen", Number: 1, LeaderEpoch: 2, Offset: 3}, "0124c801047365656e0204067261772062617463686573"},
+	{CallOnBehalf, &OnBehalf{Principal: "User:a", Call: CallFetch}, "0126c80106557365723a610a7261772062617463686573"},
 	{CallCoordinate, &Coordinate{Partition: orders, Request: []byte("{}")}, "011ec801ac02066f726465727304027b7d7261772062617463686573"},
 }
 
@@ -71,6 +72,7 @@ var answers = []struct {
 	{&Coordinated{Answer: []byte("{}")}, "01027b7d04000000"},
 	{&Validated{LogEpoch{300, 2}, 3}, "01ac02040605000000"},
 	{&FetchedEpochs{Epochs: []LogEpoch{{300, 2}}}, "010001ac020406000000"},
+	{&Charged{Fuel: 300}, "01d8040004000000"},
 	{&PlanIs{Plan: "p"}, "01017003000000"},
 	{&Described{States: []api.PartitionState{{Partition: 1, Leader: "2", HighWatermark: 3, SizeBytes: 4, State: api.PartitionServing}}}, "01010201320006080773657276696e670011000000"},
 }

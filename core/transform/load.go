@@ -25,6 +25,7 @@ type Spec struct {
 	Output  string // where those go that no action sends elsewhere; empty: to Topic
 	Stages  []metadata.Stage
 	Trial   bool // a dry run or a shadow: it shares no instances with pipelines in use
+	AdHoc   bool // it belongs to one fetch
 	// Candidate is tried beside the stages, of which there may be none then; nil for nothing.
 	Candidate *metadata.Candidate
 }
@@ -74,6 +75,11 @@ func (l *Loader) Try(ctx context.Context, spec Spec) (*Pipeline, error) {
 		return nil, err
 	}
 	spec.Stages, spec.Candidate = resolved, nil
+	for i, s := range resolved {
+		if err := metadata.CheckSecretRefs(s.Config); err != nil {
+			return nil, errcode.From(err).Reword("stage %d: %w", i, err).With("stage", i)
+		}
+	}
 	return l.compile(ctx, spec, nil)
 }
 
@@ -155,18 +161,24 @@ func (l *Loader) compileStages(ctx context.Context, spec Spec, logger *slog.Logg
 		if m == nil {
 			return nil, errcode.New(errcode.UnknownModule, "%s: stage %d names module %s@%d, which does not exist", spec.Name, i, s.Module, s.Version)
 		}
+		config, secrets, err := image.Access().ExpandSecrets(s)
+		if err != nil {
+			return nil, errcode.From(err).Reword("%s: stage %d: %w", spec.Name, i, err)
+		}
 		stages[i] = pipeline.StageSpec{
-			Module: s.Module, Version: m.Version, Hash: m.SHA256, Config: s.Config,
+			Module: s.Module, Version: m.Version, Hash: m.SHA256, Config: config, Secrets: secrets, MayRoute: s.MayRoute,
 			OnError: s.OnError, DeadLetterTopic: s.DeadLetterTopic, Capabilities: s.Capabilities,
 			Limits: engine.Limits{
 				MemoryBytes: s.Limits.MemoryBytes, FuelPerRecord: s.Limits.FuelPerRecord, FuelPerBatch: s.Limits.FuelPerBatch,
 			},
 		}
 	}
-	run, err := pipeline.Compile(ctx, l.Engine, l.Modules, pipeline.Spec{
+	built := pipeline.Spec{
 		Name: spec.Name, Version: spec.Version, Place: spec.Place, Topic: spec.Topic, Output: spec.Output, Stages: stages, Logger: logger,
 		Trial: spec.Trial,
-	})
+	}
+	attribute(ctx, image, spec, &built)
+	run, err := pipeline.Compile(metered(ctx), l.Engine, l.Modules, built)
 	switch {
 	case err != nil && (ctx.Err() != nil || isBrokerFault(err)):
 		return nil, fmt.Errorf("%s: %w", spec.Name, runError(err))

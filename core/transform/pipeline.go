@@ -9,7 +9,9 @@ import (
 	"time"
 
 	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/internal/auth"
 	"github.com/wasmill/wasmill/core/rollout"
+	"github.com/wasmill/wasmill/wasm/abi"
 	"github.com/wasmill/wasmill/wasm/pipeline"
 )
 
@@ -135,6 +137,10 @@ func (p *Pipeline) deadLetterTopics() (topics []string) {
 // Run takes records through the stages. Its error is never a module's or a record's fault, and has a code that says
 // so: the same request may succeed later.
 func (p *Pipeline) Run(ctx context.Context, in pipeline.Input, out *pipeline.Result) error {
+	if in.Place == abi.PlaceWrite {
+		in.Principal = auth.PrincipalOf(ctx)
+	}
+	ctx = metered(ctx)
 	if p.rollout != nil {
 		return runError(p.rollout.Run(ctx, in, out))
 	}

@@ -38,8 +38,10 @@ type StageSpec struct {
 	DeadLetterTopic string
 	Limits          engine.Limits // zero values: the engine's defaults
 	Capabilities    []string      // see abi.CheckGrants
-	Routes          []string      // topics or "prefix*" patterns that the module may write to; nil: any
 	Secrets         []string      // values in Config that are masked in all messages
+
+	// MayRoute reports whether the module may write to another topic. nil allows all.
+	MayRoute func(topic string) bool
 }
 
 func (s StageSpec) label() string { return fmt.Sprintf("%s@%d", s.Module, s.Version) }
@@ -99,16 +101,16 @@ type Pipeline struct {
 }
 
 type stage struct {
-	index   int
-	label   string
-	pool    *engine.Pool
-	mask    abi.Mask
-	policy  abi.OnError
-	dead    string // dead-letter topic
-	routes  routes
-	breaker breaker
-	log     failureLog
-	totals  totals
+	index    int
+	label    string
+	pool     *engine.Pool
+	mask     abi.Mask
+	policy   abi.OnError
+	dead     string // dead-letter topic
+	routable func(topic string) error
+	breaker  breaker
+	log      failureLog
+	totals   totals
 
 	exhausted atomic.Int64 // records in a row that the module did not come to an end on
 }
@@ -161,7 +163,7 @@ func compileStage(ctx context.Context, e *engine.Engine, source ModuleSource, in
 		return nil, err
 	}
 	return &stage{
-		label: s.label(), pool: pool, mask: pool.Mask(), policy: policy, dead: s.DeadLetterTopic, routes: routesOf(in, s),
+		label: s.label(), pool: pool, mask: pool.Mask(), policy: policy, dead: s.DeadLetterTopic, routable: routeCheck(in, s),
 		breaker: breaker{observer: pool.Observer(), module: s.label()}, log: failureLog{noReasons: noLog},
 	}, nil
 }

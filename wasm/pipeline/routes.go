@@ -1,35 +1,19 @@
 package pipeline
 
 import (
+	"cmp"
 	"fmt"
-	"slices"
-	"strings"
 )
 
-// routes are the topics that a stage may write to: names, or prefixes followed by "*". nil allows every topic.
-type routes []string
-
-// routesOf adds the destinations that a stage always has to its list. The source of a derivation is not one of them:
-// a derivation's owner may only be allowed to read it.
-func routesOf(in *Spec, s StageSpec) routes {
-	if s.Routes == nil {
-		return nil
+// routeCheck returns the check for a stage's destinations. The stage's own topic and its dead-letter topic always pass.
+// The own topic of a derivation is its output: its owner may only be allowed to read the source. The check does not
+// look a topic up, so its error cannot reveal whether the topic exists.
+func routeCheck(in *Spec, s StageSpec) func(topic string) error {
+	own := cmp.Or(in.Output, in.Topic)
+	return func(topic string) error {
+		if s.MayRoute == nil || topic == own || topic == s.DeadLetterTopic || s.MayRoute(topic) {
+			return nil
+		}
+		return fmt.Errorf("route: the stage may not write to topic %q; add the topic to the stage's routes", topic)
 	}
-	own := in.Output
-	if own == "" {
-		own = in.Topic
-	}
-	return append(slices.Clone(s.Routes), own, s.DeadLetterTopic)
-}
-
-// check refuses a topic that is not listed. It does not look the topic up, so the error cannot reveal that it exists.
-func (r routes) check(topic string) error {
-	matches := func(pattern string) bool {
-		prefix, wildcard := strings.CutSuffix(pattern, "*")
-		return topic == pattern || wildcard && strings.HasPrefix(topic, prefix)
-	}
-	if r == nil || slices.ContainsFunc(r, matches) {
-		return nil
-	}
-	return fmt.Errorf("route: the stage may not write to topic %q; add the topic to the stage's routes", topic)
 }

@@ -358,7 +358,7 @@ func (r *run) check(i int, group []abi.Action) (own *record.Record, why error) {
 			continue
 		}
 		if a.Topic != "" {
-			if err := r.current.routes.check(a.Topic); err != nil {
+			if err := r.current.routable(a.Topic); err != nil {
 				return nil, err
 			}
 		}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"runtime/debug"
+	"slices"
 	"strings"
 	"time"
 
@@ -21,8 +22,11 @@ import (
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/internal/remedy"
 	"github.com/wasmill/wasmill/core/metadata"
+	"github.com/wasmill/wasmill/core/peerapi"
 	"github.com/wasmill/wasmill/core/transform"
+	"github.com/wasmill/wasmill/wasm/abi"
 	"github.com/wasmill/wasmill/wasm/engine"
+	"github.com/wasmill/wasmill/wasm/module"
 )
 
 // Modules stores, describes and dry-runs modules.
@@ -57,6 +61,10 @@ func (svc *Modules) PutModule(ctx context.Context, name string, wasm []byte) (m 
 	info := compiled.Info()
 	compiled.Release()
 	debug.FreeOSMemory() // a compilation leaves much, which the collector would not look at for minutes
+	if err := svc.checkSupported(ctx, name, info); err != nil {
+		svc.forget(fmt.Sprintf("%x", info.SHA256))
+		return nil, false, err
+	}
 	if err := svc.Changes.Space.Need(disk.ChangeRoom + int64(len(wasm))); err != nil {
 		return nil, false, err
 	}
@@ -84,6 +92,17 @@ func (svc *Modules) PutModule(ctx context.Context, name string, wasm []byte) (m 
 		}
 	}
 	return shape.Module(r.Module), r.Created, nil
+}
+
+// checkSupported refuses a module that an older broker of the cluster could not load.
+func (svc *Modules) checkSupported(ctx context.Context, name string, info module.Info) error {
+	if !slices.Contains(info.Imports, abi.ImportModule+"."+abi.ImportPrincipal) ||
+		svc.Changes.AgreeIfKnown(ctx, peerapi.OnBehalfVersion) {
+		return nil
+	}
+	return errcode.New(errcode.UnsupportedVersion,
+		"module %q imports %s, which needs version %d of the cluster; upgrade all brokers, then retry",
+		name, abi.ImportPrincipal, peerapi.OnBehalfVersion)
 }
 
 // Modules implements broker.Broker.Modules.
@@ -122,7 +141,7 @@ func (svc *Modules) ModuleLogs(ctx context.Context, name string, after int64, wa
 	for _, l := range svc.Engine.Logs(ctx, name, after) {
 		lines = append(lines, api.ModuleLogLine{
 			Number: l.Number, Time: l.Time.UTC(), Level: strings.ToLower(l.Level.String()), Module: l.Module, Line: l.Text,
-			Suppressed: l.Suppressed,
+			Topic: l.Topic, Suppressed: l.Suppressed,
 		})
 	}
 	return lines, nil

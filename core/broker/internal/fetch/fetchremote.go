@@ -279,6 +279,7 @@ func (r *Reader) fetchRemote(ctx context.Context, req FetchRequest, s share, m *
 	var answer peerapi.FetchedEpochs
 	var into peerapi.Message = &answer.Fetched
 	q := remote.Question{Call: peerapi.CallFetch, Message: m, Repeatable: true, Wait: m.Wait}
+	q.ForClient = r.runsModules(req)
 	if req.identify {
 		q.Call, into = peerapi.CallFetchEpochs, &answer
 	}
@@ -310,6 +311,15 @@ func (r *Reader) fetchRemote(ctx context.Context, req FetchRequest, s share, m *
 		}
 	}
 	return resp, nil
+}
+
+// runsModules reports whether a leader would run modules for a request, and can report their fuel.
+func (r *Reader) runsModules(req FetchRequest) bool {
+	image := r.Loader.Image()
+	return image.AgreedVersion() >= peerapi.OnBehalfVersion &&
+		slices.ContainsFunc(req.Partitions, func(p FetchPartition) bool {
+			return len(p.Stages) > 0 || image.View(p.Topic) != nil
+		})
 }
 
 // fits reports whether an answer is one for so many partitions, and describes the batches that came with it.

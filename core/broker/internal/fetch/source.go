@@ -97,7 +97,10 @@ func (r *Reader) renew(ctx context.Context, req *FetchRequest, sources []source)
 // adHoc compiles a pipeline for one request. The engine keeps compiled modules, so that this costs instances
 // and not compilations.
 func (r *Reader) adHoc(ctx context.Context, topicName string, fp FetchPartition) (*transform.Pipeline, error) {
-	spec := transform.Spec{Name: "fetch from " + topicName, Place: abi.PlaceView, Topic: topicName, Stages: shape.StoredStages(fp.Stages)}
+	spec := transform.Spec{
+		Name: "fetch from " + topicName, Place: abi.PlaceView, Topic: topicName, Stages: shape.StoredStages(fp.Stages),
+		AdHoc: true,
+	}
 	return r.Loader.Try(ctx, spec)
 }
 

@@ -18,6 +18,7 @@ import (
 	"github.com/wasmill/wasmill/core/broker/internal/shape"
 	"github.com/wasmill/wasmill/core/derive"
 	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/internal/auth"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/partition"
 	"github.com/wasmill/wasmill/core/peerapi"
@@ -53,7 +54,32 @@ func (a *Server) answer(ctx context.Context, from raft.ServerID, payload []byte)
 	if err != nil {
 		return nil, errcode.New(errcode.InvalidRequest, "%w", err)
 	}
-	r := peerRequest{Server: a, header: h, payload: payload}
+	r := peerRequest{Server: a, from: from, header: h, payload: payload}
+	if h.Call == peerapi.CallOnBehalf {
+		return a.onBehalf(ctx, r)
+	}
+	return a.dispatch(ctx, r)
+}
+
+// onBehalf carries out the wrapped call for a client of the other broker.
+func (a *Server) onBehalf(ctx context.Context, r peerRequest) ([]byte, error) {
+	var m peerapi.OnBehalf
+	wrapped, err := peerapi.Decode(r.payload, &m)
+	if err != nil {
+		return nil, errcode.New(errcode.InvalidRequest, "%w", err)
+	}
+	r.header.Call, r.payload = m.Call, wrapped
+	meter := new(auth.FuelMeter)
+	answer, err := a.dispatch(auth.WithMeter(auth.WithPrincipal(ctx, m.Principal), meter), r)
+	charged := peerapi.Charged{Fuel: meter.Take()}
+	if err != nil {
+		charged.Error = errcode.From(err)
+	}
+	return peerapi.AppendAnswer(answer, &charged), nil
+}
+
+func (a *Server) dispatch(ctx context.Context, r peerRequest) ([]byte, error) {
+	h := r.header
 	switch h.Call {
 	case peerapi.CallProduce:
 		return carryOut(ctx, r, a.produce)
@@ -94,12 +120,13 @@ func (a *Server) answer(ctx context.Context, from raft.ServerID, payload []byte)
 		}
 		return a.Reader.FetchForPeer(ctx, &m, h.Call == peerapi.CallFetchEpochs)
 	}
-	return nil, errcode.New(errcode.UnsupportedVersion, "broker %s sent call %d, which this version does not support", from, h.Call)
+	return nil, errcode.New(errcode.UnsupportedVersion, "broker %s sent call %d, which this version does not support", r.from, h.Call)
 }
 
 // peerRequest is a call of another broker whose header has been read.
 type peerRequest struct {
 	*Server
+	from    raft.ServerID
 	header  peerapi.Header
 	payload []byte
 }

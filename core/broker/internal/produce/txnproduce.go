@@ -70,10 +70,14 @@ func (r *produceRequest) enlisted(batches []byte) []byte {
 
 // relay is what has another broker write batches of the request.
 func (r *produceRequest) relay(m peerapi.Produce) remote.Question {
+	// Also without a pipeline here: the leader may already have one.
+	q := remote.Question{ForClient: r.Image().AgreedVersion() >= peerapi.OnBehalfVersion}
 	if r.transaction == nil {
-		return remote.Question{Call: peerapi.CallProduce, Message: &m}
+		q.Call, q.Message = peerapi.CallProduce, &m
+	} else {
+		q.Call, q.Message = peerapi.CallProduceIn, &peerapi.ProduceIn{Produce: m, Transaction: *r.transaction}
 	}
-	return remote.Question{Call: peerapi.CallProduceIn, Message: &peerapi.ProduceIn{Produce: m, Transaction: *r.transaction}}
+	return q
 }
 
 // afterBatches aborts the transaction that the first batch of a failed write names, if any.

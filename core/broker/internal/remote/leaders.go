@@ -10,6 +10,7 @@ import (
 
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
 	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/internal/auth"
 	"github.com/wasmill/wasmill/core/internal/backoff"
 	"github.com/wasmill/wasmill/core/peerapi"
 	"github.com/wasmill/wasmill/raftstore/peer"
@@ -59,6 +60,9 @@ type Question struct {
 	// Repeatable says that nothing is done twice if the request is made again when its answer was lost.
 	Repeatable bool
 	Wait       time.Duration // that the leader may take longer than usual
+	// ForClient passes on the context's principal and adds the fuel that the leader uses to the context's meter. It needs
+	// peerapi.OnBehalfVersion.
+	ForClient bool
 }
 
 // Ask sends a request to the broker that leads a partition, and looks for that one for a while. It is made again only if
@@ -117,16 +121,41 @@ func (l *Leaders) Call(ctx context.Context, to raft.ServerID, q Question, answer
 	ctx, cancel := context.WithTimeout(ctx, answerWait+q.Wait)
 	defer cancel()
 	defer context.AfterFunc(l.Lifetime, cancel)()
-	head := peerapi.Encode(peerapi.Header{Call: q.Call, Metadata: l.Version()}, q.Message)
-	got, err := l.Peers.Call(ctx, to, peerapi.Service, append([][]byte{head}, q.Batches...)...)
-	var failure *errcode.Error
-	if errors.As(err, &failure) {
-		return nil, peerapi.Restored(failure)
+	header := peerapi.Header{Call: q.Call, Metadata: l.Version()}
+	var got []byte
+	if q.ForClient && (auth.PrincipalOf(ctx) != "" || auth.MeterOf(ctx) != nil) {
+		got, err = l.sendOnBehalf(ctx, to, header, q)
+	} else {
+		got, err = l.send(ctx, to, peerapi.Encode(header, q.Message), q.Batches)
 	}
 	if err != nil {
 		return nil, err
 	}
 	return peerapi.DecodeAnswer(got, answer)
+}
+
+func (l *Leaders) send(ctx context.Context, to raft.ServerID, head []byte, batches [][]byte) ([]byte, error) {
+	got, err := l.Peers.Call(ctx, to, peerapi.Service, append([][]byte{head}, batches...)...)
+	if failure, ok := errors.AsType[*errcode.Error](err); ok {
+		return nil, peerapi.Restored(failure)
+	}
+	return got, err
+}
+
+func (l *Leaders) sendOnBehalf(ctx context.Context, to raft.ServerID, h peerapi.Header, q Question) ([]byte, error) {
+	got, err := l.send(ctx, to, peerapi.EncodeOnBehalf(h, auth.PrincipalOf(ctx), q.Message), q.Batches)
+	if err != nil {
+		return nil, err
+	}
+	var charged peerapi.Charged
+	if got, err = peerapi.DecodeAnswer(got, &charged); err != nil {
+		return nil, err
+	}
+	auth.MeterOf(ctx).Add(charged.Fuel)
+	if charged.Error != nil {
+		return nil, charged.Error
+	}
+	return got, nil
 }
 
 // MayRepeat reports whether the request can be made again after an error.
