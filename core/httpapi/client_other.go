@@ -2,7 +2,13 @@
 
 package httpapi
 
-import "net"
+import (
+	"net"
+	"os"
+)
 
-// closedByPeer is not known on these systems: requests go on when their client has left.
-func closedByPeer(net.Conn) bool { return false }
+// socketClosed is not known on these systems: requests go on when their client has left.
+func socketClosed(net.Conn) bool { return false }
+
+// readNow never has data on these systems.
+func readNow(net.Conn, []byte) (int, error) { return 0, os.ErrDeadlineExceeded }

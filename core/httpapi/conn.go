@@ -3,6 +3,7 @@ package httpapi
 import (
 	"crypto/tls"
 	"errors"
+	"io"
 	"net"
 	"os"
 	"sync"
@@ -25,12 +26,20 @@ type conn struct {
 // tlsState returns the result of the TLS handshake, or nil for a plaintext connection. It is complete once a request has
 // been read. PeerCertificates is verified if it is not empty.
 func (c *conn) tlsState() *tls.ConnectionState {
-	secured, ok := c.Conn.(*tls.Conn)
-	if !ok {
-		return nil
+	if secured, ok := c.Conn.(*tlsConn); ok {
+		if session := secured.session.Load(); session != nil {
+			return session.state
+		}
 	}
-	state := secured.ConnectionState()
-	return &state
+	return nil
+}
+
+// closedByPeer reports whether the client has closed a connection. One that has sent unread data counts as connected.
+func closedByPeer(c net.Conn) bool {
+	if secured, ok := c.(*tlsConn); ok {
+		return secured.closedByPeer()
+	}
+	return socketClosed(c)
 }
 
 // Close implements net.Conn.
@@ -49,6 +58,10 @@ func (c *conn) Read(p []byte) (int, error) {
 	for {
 		n, err := c.Conn.Read(p)
 		c.head.observe(p[:n])
+		if n == 0 && err == io.EOF && c.reads.expired() {
+			// crypto/tls repeats io.EOF regardless of the deadline, so lastChunkSeen would accept a truncated body.
+			return 0, os.ErrDeadlineExceeded
+		}
 		if err == nil || !c.reads.tooEarly(err, c.Conn.SetReadDeadline) {
 			return n, err
 		}
@@ -139,12 +152,17 @@ type deadline struct {
 	mu     sync.Mutex // covers all fields: who reads and who ends the reading may be two goroutines
 	wanted time.Time  // zero: none
 	armed  time.Time  // what the connection has; zero: none
+	// exact passes every deadline on, because TLS cannot resume a write that timed out. It is set before the first use.
+	exact bool
 }
 
 func (d *deadline) set(t time.Time, arm func(time.Time) error) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.wanted = t
+	if d.exact {
+		return arm(t)
+	}
 	if !d.armed.IsZero() && (t.IsZero() || !t.Before(d.armed)) || t.IsZero() && d.armed.IsZero() {
 		return nil
 	}
@@ -152,9 +170,16 @@ func (d *deadline) set(t time.Time, arm func(time.Time) error) error {
 	return arm(t)
 }
 
+// expired reports whether the wanted deadline has passed.
+func (d *deadline) expired() bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return !d.wanted.IsZero() && !time.Now().Before(d.wanted)
+}
+
 // tooEarly reports whether an error is the expiry of a deadline before the one that is wanted, which is set then.
 func (d *deadline) tooEarly(err error, arm func(time.Time) error) bool {
-	if !errors.Is(err, os.ErrDeadlineExceeded) {
+	if d.exact || !errors.Is(err, os.ErrDeadlineExceeded) {
 		return false
 	}
 	d.mu.Lock()

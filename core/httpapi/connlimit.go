@@ -36,7 +36,8 @@ func newConnLimiter(o Options, ids *requestIDs) *connLimiter {
 }
 
 // refuse responds with OVERLOADED and closes c. With linger it waits for the request and drains it: closing a
-// connection with unread data resets it, which can discard the response. Without linger it does not block.
+// connection with unread data resets it, which can discard the response. Without linger it does not block, so a
+// TLS client, which needs a handshake, gets no response.
 func (l *connLimiter) refuse(c net.Conn, linger bool) {
 	defer c.Close()
 	total := l.refused.Add(1)
@@ -46,25 +47,39 @@ func (l *connLimiter) refuse(c net.Conn, linger bool) {
 	if o, ok := l.observer.(interface{ ConnectionRefused() }); ok {
 		o.ConnectionRefused()
 	}
-	var ctx fasthttp.RequestCtx
-	id := l.ids.forRequest(nil, nil)
-	ctx.Response.Header.SetBytesV(headerRequestID, id)
-	ctx.SetConnectionClose()
-	writeProblem(&ctx, errcode.New(errcode.Overloaded,
-		"the broker has reached its limit of %d connections; retry, close idle connections or raise --max-connections",
-		cap(l.open)).With("max_connections", cap(l.open)), id)
-	// Errors below mean that the client is gone or slow.
 	if linger {
+		// Errors here mean that the client is gone or slow.
 		_ = c.SetReadDeadline(time.Now().Add(lingerTime))
 		_, _ = c.Read(make([]byte, 1)) // clients discard a response that precedes their request
 	}
-	_ = c.SetDeadline(time.Now().Add(lingerTime))
-	if _, err := ctx.Response.WriteTo(c); err != nil || !linger {
-		return
+	refusal := errcode.New(errcode.Overloaded,
+		"the broker has reached its limit of %d connections; retry, close idle connections or raise --max-connections",
+		cap(l.open)).With("max_connections", cap(l.open))
+	if writeRefusal(c, refusal, l.ids) == nil && linger {
+		drain(c)
 	}
+}
+
+// writeRefusal responds with a problem on a connection that fasthttp does not serve.
+func writeRefusal(c net.Conn, refusal *errcode.Error, ids *requestIDs) error {
+	var ctx fasthttp.RequestCtx
+	id := ids.forRequest(nil, nil)
+	ctx.Response.Header.SetBytesV(headerRequestID, id)
+	ctx.SetConnectionClose()
+	writeProblem(&ctx, refusal, id)
+	if err := c.SetWriteDeadline(time.Now().Add(lingerTime)); err != nil {
+		return err
+	}
+	_, err := ctx.Response.WriteTo(c)
+	return err
+}
+
+// drain discards a refused client's data for at most lingerTime. Errors mean that the client is gone or slow.
+func drain(c net.Conn) {
 	if tcp, ok := c.(*net.TCPConn); ok {
 		_ = tcp.CloseWrite()
 	}
+	_ = c.SetReadDeadline(time.Now().Add(lingerTime))
 	_, _ = io.CopyN(io.Discard, c, lingerBytes)
 }
 
@@ -83,6 +98,9 @@ func (ln *limitedListener) Accept() (net.Conn, error) {
 			return nil, err
 		}
 		c := accepted.(*conn)
+		if _, secured := c.Conn.(*tlsConn); secured {
+			c.reads.exact, c.writes.exact = true, true
+		}
 		select {
 		case l.open <- struct{}{}:
 			c.release = sync.OnceFunc(func() { <-l.open })
