@@ -2,7 +2,6 @@ package peer
 
 import (
 	"context"
-	"crypto/tls"
 	"fmt"
 	"net"
 	"time"
@@ -36,12 +35,9 @@ func (n *Node) dial(ctx context.Context, to raft.ServerID, l Lane) (*Conn, error
 	}
 	ctx, cancel := context.WithTimeout(ctx, n.options.Patience)
 	defer cancel()
-	conn, err := n.options.Dial(ctx, "tcp", address)
+	conn, err := n.open(ctx, address)
 	if err != nil {
 		return nil, err
-	}
-	if n.options.TLS != nil {
-		conn = tls.Client(conn, clientConfig(n.options.TLS, address))
 	}
 	if err := n.introduce(ctx, conn, hello{version: version, verdict: byte(l), cluster: n.options.Cluster(), from: n.options.ID, to: to}); err != nil {
 		conn.Close()
@@ -50,18 +46,6 @@ func (n *Node) dial(ctx context.Context, to raft.ServerID, l Lane) (*Conn, error
 	c := newConn(to, conn)
 	c.pulse = startPulse(n.patience(l), c.ping, func() { c.close(errSilent) })
 	return c, nil
-}
-
-// clientConfig fills in whose certificate is expected.
-func clientConfig(config *tls.Config, address string) *tls.Config {
-	if config.ServerName != "" || config.InsecureSkipVerify {
-		return config
-	}
-	config = config.Clone()
-	if host, _, err := net.SplitHostPort(address); err == nil {
-		config.ServerName = host
-	}
-	return config
 }
 
 // introduce says who this node is and returns why the other end refuses it.
@@ -106,15 +90,19 @@ func (n *Node) accept() {
 }
 
 // serve ends the handshake of who has dialed, and serves its calls.
-func (n *Node) serve(conn net.Conn) {
-	defer conn.Close()
-	defer context.AfterFunc(n.ctx, func() { conn.Close() })()
-	if n.options.TLS != nil {
-		conn = tls.Server(conn, n.options.TLS)
+func (n *Node) serve(socket net.Conn) {
+	defer socket.Close()
+	defer context.AfterFunc(n.ctx, func() { socket.Close() })()
+	var h hello
+	conn, err := socket, socket.SetDeadline(time.Now().Add(maxPatience))
+	if err == nil {
+		conn, err = n.secure(socket)
 	}
-	h, err := n.receive(conn)
+	if err == nil {
+		h, err = n.receive(conn)
+	}
 	if err != nil {
-		n.logger.Debug("connection refused", "remote", conn.RemoteAddr(), "error", err)
+		n.logger.Debug("connection refused", "remote", socket.RemoteAddr(), "error", err)
 		return
 	}
 	s := newServed(n, h.from, conn)
@@ -123,11 +111,8 @@ func (n *Node) serve(conn net.Conn) {
 	n.logger.Debug("connection ended", "broker", h.from, "remote", conn.RemoteAddr(), "error", err)
 }
 
-// receive reads who has dialed, and answers.
+// receive reads who has dialed, answers, and removes the deadline of the handshake.
 func (n *Node) receive(conn net.Conn) (hello, error) {
-	if err := conn.SetDeadline(time.Now().Add(maxPatience)); err != nil {
-		return hello{}, err
-	}
 	h, err := readHello(conn)
 	if err != nil {
 		return hello{}, err

@@ -27,6 +27,11 @@ type Options struct {
 
 	// TLS is for both ends of a connection, so that it has the authorities for both, and the certificates. nil for none.
 	TLS *tls.Config
+	// GetTLS, if set, replaces TLS. It is called for every connection, so that certificates and CAs can be reloaded.
+	GetTLS func() *tls.Config
+	// AllowPlaintext lets a node with TLS accept plaintext, and use it with brokers that have no TLS. It gives up
+	// authentication, and is meant for enabling TLS in a running cluster.
+	AllowPlaintext bool
 	// Patience is how long a broker may be silent before it counts as unreachable. Zero: a second.
 	Patience time.Duration
 	// OnReachable is called when it is known whether a broker of SetPeers can be reached, and at every change; one call

@@ -33,6 +33,9 @@ type PeerOptions struct {
 	Address  string       // HOST:PORT under which they reach it
 	Rack     string       // "" for none
 	TLS      *tls.Config  // see peer.Options; nil for none
+	// GetTLS and AllowPlaintext are as in peer.Options.
+	GetTLS         func() *tls.Config
+	AllowPlaintext bool
 	// Others are those that the broker was told of when it joined, for as long as the metadata is not there.
 	Others []api.Broker
 	// Announce, unless it is nil, tells the cluster by another way where this broker is, until ctx ends. It is not called for a
@@ -84,7 +87,8 @@ func (ms *Membership) OpenPeers(ctx context.Context, onLost func()) (err error) 
 		return nil
 	}
 	ms.Node, err = peer.Start(peer.Options{
-		ID: ms.ID, Cluster: ms.Directory.ClusterID, Address: ms.Directory.Address, Listener: o.Listener, TLS: o.TLS, OnReachable: ms.Directory.Note, Logger: ms.Logger,
+		ID: ms.ID, Cluster: ms.Directory.ClusterID, Address: ms.Directory.Address, Listener: o.Listener,
+		TLS: o.TLS, GetTLS: o.GetTLS, AllowPlaintext: o.AllowPlaintext, OnReachable: ms.Directory.Note, Logger: ms.Logger,
 	})
 	if err != nil {
 		return err
