@@ -42,6 +42,8 @@ type instruments struct {
 
 	unreachable, underReplicated, leaderless, failingReplicas gauge
 
+	certificateExpiry gauge
+
 	logStart, highWatermark, size, failed gauge
 
 	derivationLag, derivationFailing, derivationPaused gauge
@@ -96,6 +98,7 @@ func (i *instruments) make(m metric.Meter, collect metric.Callback) error {
 	show(&i.failed, "wasmill.partition.failed", "", "1 while the partition refuses writes after a storage failure; otherwise absent.")
 
 	i.makeCluster(show)
+	i.makeSecurity(show)
 	i.makeTransactions(count, show)
 	show(&i.derivationLag, "wasmill.derivation.lag", "", "Records of a source partition that a derivation has yet to read.")
 	show(&i.derivationPaused, "wasmill.derivation.paused", "", "1 when a derivation is paused by its owner.")
@@ -154,6 +157,7 @@ func (t *Telemetry) collect(_ context.Context, o metric.Observer) error {
 	t.forgetDeleted()
 	t.collectPartitions(o)
 	t.collectCluster(o)
+	t.collectSecurity(o)
 	t.collectTransactions(o)
 	t.collectDerivations(o)
 	t.collectGroups(o)
