@@ -18,7 +18,7 @@ var update = flag.Bool("update", false, "write docs/cli.md anew")
 // docs/cli.md is made from the commands' help, here.
 func TestDocumentation(t *testing.T) {
 	const file = "../../docs/cli.md"
-	got := document(cli.Root("devel", serveCommand(cli.StandardStreams()), devCommand(cli.StandardStreams())))
+	got := document(cli.Root("devel", localCommands(cli.StandardStreams())...))
 	if *update {
 		if err := os.WriteFile(file, []byte(got), 0o644); err != nil {
 			t.Fatal(err)

@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -30,29 +31,35 @@ const (
 
 // findPeers lets other brokers connect, and finds out which broker this is. The broker closes the listener; after an error
 // the process ends.
-func findPeers(ctx context.Context, cfg config.Config, http net.Listener, logger *slog.Logger) (peers broker.PeerOptions, id string, err error) {
-	if peers, err = openPeers(cfg, http, logger); err == nil {
-		id, err = enter(ctx, cfg, http, &peers, logger)
+func findPeers(ctx context.Context, cfg config.Config, http net.Listener, sec *security) (peers broker.PeerOptions, id string, err error) {
+	if peers, err = openPeers(cfg, http, sec); err == nil {
+		id, err = enter(ctx, cfg, http, &peers, sec)
 	}
 	return peers, id, err
 }
 
 // joiner asks brokers to take this one in.
 type joiner struct {
-	seeds  []string // without this broker's own address
-	first  bool     // the list begins with the address that this broker advertises
-	spec   client.BrokerSpec
-	logger *slog.Logger
+	seeds    []string // URLs, without this broker's own
+	first    bool     // the list begins with the address that this broker advertises
+	spec     client.BrokerSpec
+	security *security
+	logger   *slog.Logger
 }
 
 // enter decides which broker this is: the one that the configuration names, or the data directory, or as which the
 // cluster takes it in, and completes peers. Without --join a new broker is the first of a cluster of its own.
-func enter(ctx context.Context, cfg config.Config, http net.Listener, peers *broker.PeerOptions, logger *slog.Logger) (id string, err error) {
+func enter(ctx context.Context, cfg config.Config, http net.Listener, peers *broker.PeerOptions, sec *security) (id string, err error) {
 	identity, err := datadir.Identify(vfs.OS(), cfg.Data, version)
 	if err != nil {
 		return "", err
 	}
 	id = cmp.Or(cfg.BrokerID, identity.Broker)
+	_, err = os.Stat(datadir.At(cfg.Data).Epochs())
+	member := identity.Joined || err == nil
+	if member && cfg.PeerPortClosed() {
+		return "", broker.ErrUnreachable
+	}
 	if len(cfg.Seeds()) == 0 {
 		return cmp.Or(id, firstBroker), nil
 	}
@@ -63,24 +70,26 @@ func enter(ctx context.Context, cfg config.Config, http net.Listener, peers *bro
 		return "", cli.Hinted(fmt.Errorf("no cluster id is recorded for the data in %s", cfg.Data),
 			"Start the broker once without --join to record the id, or choose an empty directory with --data.")
 	}
-	j := joiner{logger: logger, spec: client.BrokerSpec{
+	j := joiner{logger: sec.logger, security: sec, spec: client.BrokerSpec{
 		ID: id, ClusterID: identity.Cluster, Directory: identity.Directory, HTTP: cfg.Advertise, Peer: peers.Address, Rack: cfg.Rack,
 		Knows: metadata.KnownVersion,
 	}}
-	own := strings.TrimPrefix(strings.TrimPrefix(cfg.Advertise, "http://"), "https://")
 	for n, seed := range cfg.Seeds() {
-		if seed == own || "http://"+seed == cfg.Advertise || seed == cfg.Advertise {
+		if withoutScheme(seed) == withoutScheme(cfg.Advertise) {
 			j.first = n == 0
 			continue
 		}
+		if seed == withoutScheme(seed) {
+			seed = cfg.Scheme() + "://" + seed
+		}
 		j.seeds = append(j.seeds, seed)
 	}
-	if _, err := os.Stat(datadir.At(cfg.Data).Epochs()); identity.Joined || err == nil { // it is a member: the others may wait for this one
+	if member { // the others may wait for this one
 		peers.Announce = j.announce
 		return id, nil
 	}
 	if identity.Cluster == "" {
-		defer answerJoining(http.(*net.TCPListener), identity.Directory)()
+		defer answerJoining(http.(*net.TCPListener), identity.Directory, sec.certificates.HTTP())()
 	}
 	joined, err := j.join(ctx)
 	switch {
@@ -93,6 +102,10 @@ func enter(ctx context.Context, cfg config.Config, http net.Listener, peers *bro
 	return joined.ID, datadir.Join(vfs.OS(), cfg.Data, version, joined.ID, joined.ClusterID)
 }
 
+func withoutScheme(address string) string {
+	return strings.TrimPrefix(strings.TrimPrefix(address, "http://"), "https://")
+}
+
 // announce tells the brokers in --join where this one is now, until one of them has it recorded. A member tells the cluster by
 // itself, unless all addresses have changed, and nobody finds anybody.
 func (j *joiner) announce(ctx context.Context) {
@@ -100,6 +113,11 @@ func (j *joiner) announce(ctx context.Context) {
 		for _, seed := range j.seeds {
 			_, err := j.ask(ctx, seed)
 			var refusal *client.Error
+			if errors.As(err, &refusal) && lacksPermission(refusal) {
+				j.logger.Info("cannot announce this broker through --join without a join token; this matters only if "+
+					"the addresses of all brokers have changed", "error", refusal)
+				return
+			}
 			if errors.As(err, &refusal) && !refusal.Retriable {
 				j.logger.Error("a broker in --join does not recognize this broker as a member", "error", refused(seed, refusal))
 				return
@@ -130,6 +148,10 @@ func (j *joiner) join(ctx context.Context) (*client.Joined, error) {
 			if errors.As(err, &refusal) && !refusal.Retriable {
 				return nil, refused(seed, refusal)
 			}
+			if untrusted := new(tls.CertificateVerificationError); errors.As(err, &untrusted) {
+				return nil, cli.Hinted(fmt.Errorf("join the cluster of %s: %w", seed, untrusted),
+					"Set --join-ca to the CA of the cluster's HTTP ports, and use an address that the certificate names.")
+			}
 			failed = err
 		}
 		if j.spec.ClusterID != "" || j.mayFound(ctx) {
@@ -149,6 +171,10 @@ func (j *joiner) join(ctx context.Context) (*client.Joined, error) {
 // refused says what to do when a cluster does not take this broker in.
 func refused(seed string, refusal *client.Error) error {
 	err := fmt.Errorf("join the cluster of %s: %w", seed, refusal)
+	if lacksPermission(refusal) {
+		return cli.Hinted(err, "The cluster requires authentication. Set --auth, and put a token that may alter the "+
+			"cluster in WASMILL_JOIN_TOKEN or WASMILL_ADMIN_TOKEN.")
+	}
 	switch refusal.Code {
 	case errcode.DuplicateBrokerRegistration:
 		return cli.Hinted(err, "Omit --broker-id to have the cluster assign an id. To replace a lost broker, drain and remove it with 'wasmill cluster'.")
@@ -160,12 +186,19 @@ func refused(seed string, refusal *client.Error) error {
 	return err
 }
 
+func lacksPermission(refusal *client.Error) bool {
+	return refusal.Code == errcode.AuthenticationFailed || refusal.Code == errcode.ClusterAuthorizationFailed
+}
+
 func (j *joiner) ask(ctx context.Context, seed string) (*client.Joined, error) {
 	timeout := joinTimeout
 	if j.spec.ClusterID != "" {
 		timeout = backTimeout // the others may wait for this one
 	}
-	c, err := client.New(client.Options{Server: seed, Timeout: timeout, Retries: -1, UserAgent: "wasmill/" + version})
+	c, err := client.New(client.Options{
+		Server: seed, Timeout: timeout, Retries: -1, UserAgent: "wasmill/" + version,
+		TLS: j.security.joinTLS(), Token: j.security.joinToken,
+	})
 	if err != nil {
 		return nil, err
 	}
@@ -174,12 +207,12 @@ func (j *joiner) ask(ctx context.Context, seed string) (*client.Joined, error) {
 }
 
 // openPeers takes the address for other brokers. A broker that is to be alone can do without: others cannot join it then.
-func openPeers(cfg config.Config, http net.Listener, logger *slog.Logger) (broker.PeerOptions, error) {
-	secured, err := cfg.PeerTLS()
-	if err != nil {
-		return broker.PeerOptions{}, err
+func openPeers(cfg config.Config, http net.Listener, sec *security) (broker.PeerOptions, error) {
+	o := broker.PeerOptions{Rack: cfg.Rack, GetTLS: sec.certificates.Peer, AllowPlaintext: cfg.PlaintextPeers()}
+	if cfg.PeerPortClosed() {
+		sec.logger.Info("the peer port stays closed: with --auth=on, other brokers can join only with peer certificates")
+		return o, nil
 	}
-	o := broker.PeerOptions{Rack: cfg.Rack, TLS: secured}
 	address := cfg.PeerAddress(http.Addr().(*net.TCPAddr))
 	ln, err := net.Listen("tcp", address)
 	switch {
@@ -189,6 +222,6 @@ func openPeers(cfg config.Config, http net.Listener, logger *slog.Logger) (broke
 	case cfg.Peer != "" || len(cfg.Seeds()) > 0:
 		return o, cli.Hinted(fmt.Errorf("listen on %s for other brokers: %w", address, err), "Choose another address with --peer.")
 	}
-	logger.Warn("other brokers cannot join until this broker is restarted with a free address in --peer", "peer", address, "error", err)
+	sec.logger.Warn("other brokers cannot join until this broker is restarted with a free address in --peer", "peer", address, "error", err)
 	return o, nil
 }

@@ -7,7 +7,10 @@ import (
 	"os"
 	"runtime/debug"
 
+	"github.com/spf13/cobra"
+
 	"github.com/wasmill/wasmill/benchmarks/rawlimit"
+	"github.com/wasmill/wasmill/cmd/wasmill/internal/certs"
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli"
 	"github.com/wasmill/wasmill/wasm/compile"
 )
@@ -26,5 +29,10 @@ func main() {
 		version = info.Main.Version // installed with go install ...@version
 	}
 	s := cli.StandardStreams()
-	os.Exit(cli.Run(context.Background(), s, version, os.Args[1:], serveCommand(s), devCommand(s)))
+	os.Exit(cli.Run(context.Background(), s, version, os.Args[1:], localCommands(s)...))
+}
+
+// localCommands are those that package cli does not implement.
+func localCommands(s cli.Streams) []*cobra.Command {
+	return []*cobra.Command{serveCommand(s), devCommand(s), certs.Command()}
 }

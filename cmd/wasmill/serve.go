@@ -32,12 +32,22 @@ the file.
 
 When the broker is ready, it prints one line with its address to standard output. Logs go to standard
 error. On SIGINT or SIGTERM, it finishes accepted requests and stops. A second signal stops it
-immediately, without losing acknowledged records.`,
+immediately, without losing acknowledged records.
+
+With --auth, WASMILL_ADMIN_TOKEN sets the superuser's token. A joining broker sends WASMILL_JOIN_TOKEN,
+or else the admin token. Certificates are reloaded when their files change and on SIGHUP.`,
 		Example: `  wasmill serve
   wasmill serve --data /var/lib/wasmill --http 0.0.0.0:8640 --advertise http://broker-1:8640
+  wasmill serve --tls-dir certs/brokers/localhost --auth
   wasmill serve --config /etc/wasmill.yaml --log-format json
   WASMILL_LOG_LEVEL=debug wasmill serve --http 127.0.0.1:0`,
-		Args: cobra.NoArgs,
+		Args: func(cmd *cobra.Command, args []string) error {
+			if len(args) > 0 && (cmd.Flags().Changed("auth") || cmd.Flags().Changed("allow-plaintext")) {
+				return cli.UsageError(errors.New("serve takes no arguments"),
+					"Attach the values of --auth and --allow-plaintext with an equals sign, as in --auth=log.")
+			}
+			return cobra.NoArgs(cmd, args)
+		},
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			memory, cgroupErr := cgroupMemory()
 			cfg, err := config.LoadWithin(cmd.Flags(), file, memory)
@@ -89,6 +99,7 @@ func listen(address string) (net.Listener, error) {
 
 // announce prints the line by which people and scripts know that the broker is ready.
 func announce(w io.Writer, ln net.Listener, cfg config.Config) error {
-	_, err := fmt.Fprintf(w, "wasmill ready on http://%s data=%s version=%s pid=%d\n", ln.Addr(), cfg.Data, version, os.Getpid())
+	_, err := fmt.Fprintf(w, "wasmill ready on %s://%s data=%s version=%s pid=%d\n",
+		cfg.Scheme(), ln.Addr(), cfg.Data, version, os.Getpid())
 	return err
 }

@@ -33,6 +33,11 @@ import (
 func runBroker(ctx context.Context, cfg config.Config, logger *slog.Logger, out io.Writer) (err error) {
 	began := time.Now()
 	tuneGC()
+	sec, err := loadSecurity(cfg, logger)
+	if err != nil {
+		return err
+	}
+	defer sec.watchCertificates()()
 	ln, err := listen(cfg.HTTP)
 	if err != nil {
 		return err
@@ -48,12 +53,30 @@ func runBroker(ctx context.Context, cfg config.Config, logger *slog.Logger, out 
 	}
 	defer func() { err = errors.Join(err, stopPprof()) }()
 	cfg.Advertise = cfg.Advertised(ln.Addr().(*net.TCPAddr), config.OwnAddress())
-	peers, id, err := findPeers(ctx, cfg, ln, logger)
+	peers, id, err := findPeers(ctx, cfg, ln, sec)
 	if err != nil {
 		return openError(err, cfg)
 	}
 	cfg.BrokerID = id
 	logStart(logger, cfg, ln)
+	sec.warn(ln, cfg.Advertise, peers)
+	return serveBroker(ctx, launch{cfg: cfg, logger: logger, out: out, ln: ln, peers: peers, security: sec, began: began})
+}
+
+// launch is a broker that has its listeners and its id.
+type launch struct {
+	cfg      config.Config
+	logger   *slog.Logger
+	out      io.Writer
+	ln       net.Listener
+	peers    broker.PeerOptions
+	security *security
+	began    time.Time
+}
+
+// serveBroker opens the data and serves it until ctx ends.
+func serveBroker(ctx context.Context, l launch) error {
+	cfg, logger, ln, sec := l.cfg, l.logger, l.ln, l.security
 	applyMemoryLimit(cfg, logger)
 	memory, err := admission.New(int64(cfg.MaxInFlightBytes))
 	if err != nil {
@@ -68,7 +91,7 @@ func runBroker(ctx context.Context, cfg config.Config, logger *slog.Logger, out 
 	limit, known := maxFiles()
 	files := shareFiles(cfg.MaxConnections, limit, known, logger)
 	options := brokerOptions(cfg, logger, tel, memory, files)
-	options.Peer = peers
+	options.Peer, options.Auth, options.ModuleKeys = l.peers, sec.auth, sec.moduleKeys
 	b, err := broker.Open(ctx, options)
 	if err != nil {
 		return errors.Join(openError(err, cfg), tel.Shutdown(ctx))
@@ -78,17 +101,18 @@ func runBroker(ctx context.Context, cfg config.Config, logger *slog.Logger, out 
 		return errors.Join(err, b.Close(ctx), tel.Shutdown(ctx))
 	}
 	watch(tel, memory, b)
+	tel.RegisterCertificates(sec.certificates.Expiries)
 	served := make(chan error, 1)
-	go func() { served <- server.Serve(ln) }()
-	logger.Info("ready", "took", time.Since(began).Round(time.Millisecond))
+	go func() { served <- sec.serve(server, ln) }()
+	logger.Info("ready", "took", time.Since(l.began).Round(time.Millisecond))
 	notifySystemd(logger, "READY=1")
-	if err = announce(out, ln, cfg); err == nil {
+	if err = announce(l.out, ln, cfg); err == nil {
 		debug.FreeOSMemory() // opening thousands of partitions leaves much, which an idle broker would keep
 		err = awaitEnd(ctx, cfg, b, served)
 	}
 	notifySystemd(logger, "STOPPING=1")
 	err = errors.Join(err, shutdown(cfg, logger, server, b, tel))
-	logger.Info("stopped", "ran", time.Since(began).Round(time.Millisecond))
+	logger.Info("stopped", "ran", time.Since(l.began).Round(time.Millisecond))
 	return err
 }
 
@@ -220,6 +244,9 @@ func openError(err error, cfg config.Config) error {
 		return cli.Hinted(err, "Start the newer version of wasmill, or choose another directory with --data.")
 	case errors.Is(err, datadir.ErrOtherBroker):
 		return cli.Hinted(err, "Set --broker-id to the id that the directory was created with, or choose another directory with --data.")
+	case errors.Is(err, broker.ErrUnreachable) && cfg.PeerPortClosed():
+		return cli.Hinted(err, "A cluster with --auth=on requires mutual TLS between brokers. Create certificates with "+
+			"'wasmill certs' and set --tls-dir. To migrate a running cluster, start with --auth=log --allow-plaintext.")
 	case errors.Is(err, broker.ErrUnreachable):
 		return cli.Hinted(err, "The peer address (--peer, or the port after the HTTP port) is in use. Stop the process that uses it, or choose another with --peer.")
 	case errors.Is(err, broker.ErrRemoved):

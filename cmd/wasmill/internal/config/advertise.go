@@ -35,7 +35,11 @@ func (c Config) Advertised(listens *net.TCPAddr, own string) string {
 	case !listens.IP.IsUnspecified():
 		own = listens.IP.String()
 	}
-	return "http://" + net.JoinHostPort(own, strconv.Itoa(listens.Port))
+	scheme := "https"
+	if c.PlaintextHTTP() { // during a migration, clients without the CA must still reach the partition leaders
+		scheme = "http"
+	}
+	return scheme + "://" + net.JoinHostPort(own, strconv.Itoa(listens.Port))
 }
 
 // OwnAddress is the address from which this machine reaches others, or its name if it reaches none. Nothing is sent to

@@ -22,6 +22,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/wasmill/wasmill/core/admission"
+	"github.com/wasmill/wasmill/core/api"
 )
 
 // Bytes is a size; in text it may bear a unit such as 64MiB.
@@ -83,11 +84,22 @@ type Config struct {
 
 	Peer          string // "" for the port after that of HTTP: see PeerAddress
 	AdvertisePeer string // "" for the address that is listened on: see AdvertisedPeer
-	// PeerCert, PeerKey and PeerCA are files: see PeerTLS. All or none.
+	// PeerCert, PeerKey and PeerCA are files. All or none.
 	PeerCert, PeerKey, PeerCA string
 
 	Join string // elements with commas between them: see Seeds
 	Rack string
+
+	TLSDir                               string // see applyTLSDir
+	TLSCert, TLSKey, TLSClientCA, JoinCA string // files
+	TLSRequireClientCert                 bool
+	AllowPlaintext                       string // see PlaintextHTTP and PlaintextPeers
+
+	Auth           string // api.AuthOff, api.AuthLog or api.AuthOn
+	AdminTokenFile string // see Tokens
+	ModuleKeys     string // a file
+
+	OIDCIssuer, OIDCAudience, OIDCSubjectClaim, OIDCGroupsClaim, OIDCCA string
 
 	CORSOrigin  string // elements with commas between them: see Origins
 	AllowedHost string // likewise: see Hosts
@@ -136,6 +148,11 @@ func Default() Config {
 		WasmMemoryBytes:  1 << 30,
 		WasmCodeBytes:    1 << 30,
 
+		AllowPlaintext:   plaintextNone,
+		Auth:             api.AuthOff,
+		OIDCSubjectClaim: "sub",
+		OIDCGroupsClaim:  "groups",
+
 		CompileMemoryBytes:     6 << 30,
 		CoordinatorMemoryBytes: 128 << 20,
 
@@ -165,6 +182,7 @@ func (c *Config) flags(f *pflag.FlagSet) {
 	f.StringVar(&c.PeerKey, "peer-key", c.PeerKey, "PEM file with the private key for --peer-cert")
 	f.StringVar(&c.PeerCA, "peer-ca", c.PeerCA, "PEM file with the CA certificates that sign broker certificates")
 	f.Var((*list)(&c.Join), "join", "HTTP addresses of brokers in the cluster to join, such as broker-1:8640; one reachable broker is enough (default: none)")
+	c.securityFlags(f)
 	f.StringVar(&c.Rack, "rack", c.Rack, "rack, room or zone of this broker; replicas are spread across racks (default: none)")
 	f.Var((*list)(&c.CORSOrigin), "cors-origin", "origins of web pages that may use this broker, such as https://console.example.com; * for all (default: none)")
 	f.Var((*list)(&c.AllowedHost), "allowed-host", "additional host names that clients use for this broker, for example behind a proxy; IP addresses, names without a dot, private domains and the --advertise host are always allowed; * for any")
@@ -189,7 +207,7 @@ func (c *Config) flags(f *pflag.FlagSet) {
 	f.DurationVar(&c.MaintainEvery, "maintain-every", c.MaintainEvery, "interval between retention checks")
 	f.DurationVar(&c.ShutdownTimeout, "shutdown-timeout", c.ShutdownTimeout, "time allowed for requests to finish during shutdown")
 	f.StringVar(&c.OTLPEndpoint, "otlp-endpoint", c.OTLPEndpoint, "URL of an OpenTelemetry collector to export to, such as http://127.0.0.1:4318 (default: none)")
-	f.StringVar(&c.Pprof, "pprof", c.Pprof, "address for Go profiles under /debug/pprof/; restrict it to trusted users (default: none)")
+	f.StringVar(&c.Pprof, "pprof", c.Pprof, "address for Go profiles under /debug/pprof/; restrict it to trusted users; must be loopback with --auth (default: none)")
 }
 
 // keys are the names of all values, sorted.
@@ -229,6 +247,8 @@ func (c Config) Validate() error {
 		}
 	}
 	c.validateCluster(fault)
+	c.validateTLS(fault)
+	c.validateAuth(fault)
 	if _, err := c.Level(); err != nil {
 		fault("log-level", "%q is not debug, info, warn or error", c.LogLevel)
 	}

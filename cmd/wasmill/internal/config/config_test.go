@@ -81,12 +81,17 @@ func TestEveryFaultIsReportedAtOnce(t *testing.T) {
 		"--broker-id", "a b", "--rack", "a/b", "--peer", "x", "--advertise-peer", "x", "--peer-cert", "nowhere", "--join", "y", "--cors-origin", "https://a/b", "--allowed-host", "a:1", "--advertise", "me", "--otlp-endpoint", "ftp://x", "--max-body-bytes", "1",
 		"--max-module-bytes", "1", "--max-fetch-bytes", "1", "--max-in-flight-bytes", "1", "--max-connections", "0", "--move-rate", "1",
 		"--memory-limit", "1", "--compile-memory-bytes", "1", "--coordinator-memory-bytes", "1",
-		"--wasm-instances", "-1", "--wasm-memory-bytes", "1", "--wasm-code-bytes", "1", "--compact-memory-bytes", "1", "--compact-rate", "1", "--pprof", "x", "--maintain-every", "1ms", "--shutdown-timeout", "1ms")
+		"--wasm-instances", "-1", "--wasm-memory-bytes", "1", "--wasm-code-bytes", "1", "--compact-memory-bytes", "1", "--compact-rate", "1", "--pprof", "x", "--maintain-every", "1ms", "--shutdown-timeout", "1ms",
+		"--tls-dir", "x", "--tls-cert", "x", "--tls-client-ca", "x", "--tls-require-client-cert", "--join-ca", "x", "--allow-plaintext=x",
+		"--auth=x", "--admin-token-file", "x", "--module-keys", "x", "--oidc-issuer", "x", "--oidc-ca", "x", "--oidc-subject-claim", "")
 	if err == nil {
 		t.Fatal("no error")
 	}
 	for _, name := range keys() {
-		if name == "recycle-bytes" { // every value that the flag takes is fine
+		if name == "recycle-bytes" || name == "oidc-groups-claim" { // every value that the flag takes is fine
+			continue
+		}
+		if name == "tls-require-client-cert" { // valid here; TestSecurityFaults covers it
 			continue
 		}
 		if !strings.Contains(err.Error(), name+": ") {
@@ -195,7 +200,11 @@ func TestEveryFieldHasItsFlag(t *testing.T) {
 		c := Default()
 		f := pflag.NewFlagSet("", pflag.ContinueOnError)
 		c.flags(f)
-		if err := errors.Join(f.Set(name, "98765s"), f.Set(name, "98765")); err != nil && c == Default() {
+		values := []string{"98765s", "98765"}
+		if f.Lookup(name).Value.Type() == "bool" {
+			values = []string{"true", "true"}
+		}
+		if err := errors.Join(f.Set(name, values[0]), f.Set(name, values[1])); err != nil && c == Default() {
 			t.Errorf("--%s takes nothing: %v", name, err)
 		}
 		for i := range fields.NumField() {

@@ -86,6 +86,8 @@ func scalarText(n *yaml.Node, kind string) (string, error) {
 	switch {
 	case tag == "!!null":
 		return "", errors.New("has no value; give one, or remove the line for the default")
+	case kind == "mode" || kind == "bool": // on and true mean the same, whichever type a parser gives them
+		return n.Value, nil
 	case tag == "!!int" && isPlainNumber(n.Value) && kind != "duration":
 		return n.Value, nil
 	case tag == "!!int" && kind == "duration":

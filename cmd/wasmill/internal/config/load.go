@@ -56,6 +56,7 @@ func LoadWithin(f *pflag.FlagSet, name string, memory Bytes) (Config, error) {
 	if err := errors.Join(faults...); err != nil {
 		return c, err
 	}
+	c.applyTLSDir(own.Changed)
 	if own.Changed("memory-limit") && c.MemoryLimit > 0 && c.MemoryLimit < minMemoryLimit {
 		err := fmt.Errorf("memory-limit: %s is less than %s; 0 sets no limit", c.MemoryLimit, minMemoryLimit)
 		return c, errors.Join(err, c.Validate())
@@ -76,7 +77,10 @@ func Variable(flag string) string {
 // Unused are the variables of environ that look like ours and name no value, sorted: most often one is misspelt.
 // They are no fault, as other programs set such names too: Kubernetes does for a service that is called wasmill.
 func Unused(environ []string) []string {
-	known := []string{envFile, envPrefix + "SERVER"} // the second one is the command line's
+	known := []string{envFile, envAdminToken, envJoinToken}
+	for _, ofCLI := range []string{"server", "token"} {
+		known = append(known, Variable(ofCLI))
+	}
 	f := pflag.NewFlagSet("", pflag.ContinueOnError)
 	Flags(f)
 	f.VisitAll(func(fl *pflag.Flag) { known = append(known, Variable(fl.Name)) })

@@ -1,0 +1,232 @@
+// Package tlsfiles turns a broker's certificate files into TLS configurations, and reloads them when they change.
+package tlsfiles
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"log/slog"
+	"os"
+	"slices"
+	"sync/atomic"
+	"time"
+)
+
+// pollInterval is how often the files are compared with the loaded ones. Comparing content also detects replaced
+// symbolic links, which Kubernetes and ACME clients use.
+const pollInterval = time.Second
+
+// Files are paths of PEM files. A port without a certificate has no TLS.
+type Files struct {
+	Cert, Key, ClientCA       string // ClientCA is optional
+	RequireClientCert         bool
+	PeerCert, PeerKey, PeerCA string
+}
+
+// Store holds the last valid content of the files. Its getters are safe for concurrent use.
+type Store struct {
+	requireClientCert bool
+	logger            *slog.Logger
+	http, peer        port
+}
+
+// port is the TLS state of one listener.
+type port struct {
+	name          string
+	cert, key, ca file // without content
+	configure     func(*identity) error
+	current       atomic.Pointer[identity] // nil: no TLS
+	failure       string                   // the last reload error that was logged
+}
+
+// Open loads the files.
+func Open(f Files, logger *slog.Logger) (*Store, error) {
+	s := &Store{requireClientCert: f.RequireClientCert, logger: logger}
+	s.http = port{
+		name: "http", configure: s.configureHTTP, cert: file{setting: "tls-cert", path: f.Cert},
+		key: file{setting: "tls-key", path: f.Key}, ca: file{setting: "tls-client-ca", path: f.ClientCA},
+	}
+	s.peer = port{
+		name: "peer", configure: s.configurePeer, cert: file{setting: "peer-cert", path: f.PeerCert},
+		key: file{setting: "peer-key", path: f.PeerKey}, ca: file{setting: "peer-ca", path: f.PeerCA},
+	}
+	for _, p := range s.ports() {
+		id, err := p.load()
+		if err != nil {
+			return nil, err
+		}
+		if err := id.checkValidity(); err != nil { // the broker starts, and loads the renewed certificate later
+			logger.Warn("TLS handshakes will fail; renew the certificate", "error", err)
+		}
+		p.current.Store(id)
+	}
+	return s, nil
+}
+
+// ports are those with TLS.
+func (s *Store) ports() []*port {
+	return slices.DeleteFunc([]*port{&s.http, &s.peer}, func(p *port) bool { return p.cert.path == "" })
+}
+
+// load returns the identity in the files: the current one if they have not changed.
+func (p *port) load() (*identity, error) {
+	var id identity
+	var errs [3]error
+	id.cert, errs[0] = p.cert.read()
+	id.key, errs[1] = p.key.read()
+	id.ca, errs[2] = p.ca.read()
+	if err := errors.Join(errs[:]...); err != nil {
+		return nil, err
+	}
+	if current := p.current.Load(); current != nil && current.sameFiles(&id) {
+		return current, nil
+	}
+	if err := id.parse(); err != nil {
+		return nil, err
+	}
+	return &id, p.configure(&id)
+}
+
+func (s *Store) configureHTTP(id *identity) error {
+	id.config = &tls.Config{
+		MinVersion: tls.VersionTLS12, Certificates: []tls.Certificate{id.pair}, NextProtos: []string{"http/1.1", "http/1.0"},
+		ClientCAs: id.pool, SessionTicketsDisabled: true, // every connection is verified against the current CAs
+		DynamicRecordSizingDisabled: true,
+	}
+	switch {
+	case s.requireClientCert:
+		id.config.ClientAuth = tls.RequireAndVerifyClientCert
+	case id.pool != nil:
+		id.config.ClientAuth = tls.VerifyClientCertIfGiven
+	}
+	return checkSeparateCAs(id, s.peer.current.Load())
+}
+
+func (s *Store) configurePeer(id *identity) error {
+	id.config = &tls.Config{
+		MinVersion: tls.VersionTLS13, Certificates: []tls.Certificate{id.pair}, SessionTicketsDisabled: true,
+		// A certificate of another CA is sent too, so that the error names the cause.
+		GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &id.pair, nil },
+		RootCAs:              id.pool, ClientCAs: id.pool, ClientAuth: tls.RequireAndVerifyClientCert,
+		// A peer can read and write all data, so a client's certificate is refused even if --peer-ca signed it.
+		VerifyConnection: func(state tls.ConnectionState) error {
+			if s.http.current.Load().acceptsClient(state.PeerCertificates) {
+				return errors.New("the certificate is a client certificate: --tls-client-ca accepts it")
+			}
+			if err := id.verify(state.PeerCertificates, x509.ExtKeyUsageServerAuth); err != nil {
+				return fmt.Errorf("the certificate is not a broker's: %w", err)
+			}
+			return nil
+		},
+	}
+	return checkSeparateCAs(s.http.current.Load(), id)
+}
+
+// checkSeparateCAs refuses files with which brokers would take each other for clients. Either argument may be nil.
+func checkSeparateCAs(http, peer *identity) error {
+	if peer != nil && http.acceptsClient(peer.chain) {
+		return http.ca.errorf("it also accepts the peer certificate %s, so clients could act as brokers; "+
+			"use separate CAs for clients and peers", peer.cert.path)
+	}
+	return nil
+}
+
+// Watch reloads changed files until ctx ends, and immediately on a signal. It must be called at most once.
+func (s *Store) Watch(ctx context.Context, signals <-chan os.Signal) {
+	tick := time.NewTicker(pollInterval)
+	defer tick.Stop()
+	for {
+		select {
+		case <-tick.C:
+			s.reload(false)
+		case <-signals:
+			s.reload(true)
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// reload replaces each identity whose files have changed and are valid. It logs each outcome once, or always if asked.
+func (s *Store) reload(asked bool) {
+	for _, p := range s.ports() {
+		old := p.current.Load()
+		id, err := p.load()
+		if err == nil && !id.chain[0].Equal(old.chain[0]) {
+			err = id.checkValidity()
+		}
+		if err != nil {
+			if asked || err.Error() != p.failure {
+				s.logger.Warn("cannot reload TLS files; keeping the previous ones", "port", p.name, "error", err)
+			}
+			p.failure = err.Error()
+			continue
+		}
+		p.current.Store(id)
+		if asked || id != old || p.failure != "" {
+			s.logger.Info("reloaded TLS files", "port", p.name, "expires", id.chain[0].NotAfter)
+		}
+		p.failure = ""
+	}
+}
+
+// HTTP returns the configuration of the HTTP port, which follows reloads, or nil if that port has no TLS.
+func (s *Store) HTTP() *tls.Config {
+	if s.http.current.Load() == nil {
+		return nil
+	}
+	return &tls.Config{
+		MinVersion:         tls.VersionTLS12,
+		GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) { return s.http.current.Load().config, nil },
+	}
+}
+
+// Peer returns the current configuration for both ends of a peer connection, or nil if peers use no TLS.
+func (s *Store) Peer() *tls.Config {
+	if id := s.peer.current.Load(); id != nil {
+		return id.config
+	}
+	return nil
+}
+
+// ClientCertificates has the HTTP port's certificate if other brokers accept it as a client certificate.
+func (s *Store) ClientCertificates() []tls.Certificate {
+	if id := s.http.current.Load(); id != nil && id.acceptsClient(id.chain) {
+		return []tls.Certificate{id.pair}
+	}
+	return nil
+}
+
+// CheckHosts reports the certificates that do not name the advertised hosts. An empty host is not checked.
+func (s *Store) CheckHosts(httpHost, peerHost string) error {
+	check := func(id *identity, host string) error {
+		if id == nil || host == "" {
+			return nil
+		}
+		if err := id.chain[0].VerifyHostname(host); err != nil {
+			return id.cert.errorf("%w", err)
+		}
+		return nil
+	}
+	return errors.Join(check(s.http.current.Load(), httpHost), check(s.peer.current.Load(), peerHost))
+}
+
+// Expiries returns the earliest expiry among the loaded certificates of each file, by the name of its setting.
+func (s *Store) Expiries() map[string]time.Time {
+	expiries := map[string]time.Time{}
+	note := func(f file, certificates []*x509.Certificate) {
+		for _, c := range certificates {
+			if earliest, ok := expiries[f.setting]; !ok || c.NotAfter.Before(earliest) {
+				expiries[f.setting] = c.NotAfter
+			}
+		}
+	}
+	for _, p := range s.ports() {
+		id := p.current.Load()
+		note(id.cert, id.chain)
+		note(id.ca, id.authorities)
+	}
+	return expiries
+}
