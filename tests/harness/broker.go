@@ -29,12 +29,14 @@ type Options struct {
 	Files int
 	// Binary is started in place of that of this tree, unless it is "": see Variant.
 	Binary string
+	// Security, unless it is nil, gives the broker TLS on both ports, --auth=on and an admin token. Args can override them.
+	Security *Security
 }
 
 // Broker is a running broker.
 type Broker struct {
 	*Process
-	URL  string // http://HOST:PORT; empty before it is ready
+	URL  string // http://HOST:PORT or https://HOST:PORT; empty before it is ready
 	Data string
 	opts Options
 	done bool // ended by the test: the cleanup has nothing left to do
@@ -59,7 +61,11 @@ func Launch(tb testing.TB, o Options) *Broker {
 	if address == "" {
 		address = "127.0.0.1:0"
 	}
-	p, err := spawn(o, append([]string{"serve", "--data", o.Data, "--http", address}, o.Args...)...)
+	run := o
+	if o.Security != nil {
+		run = o.Security.apply(tb, o, address)
+	}
+	p, err := spawn(run, append([]string{"serve", "--data", o.Data, "--http", address}, run.Args...)...)
 	if err != nil {
 		tb.Fatal(err)
 	}
@@ -75,7 +81,7 @@ func Launch(tb testing.TB, o Options) *Broker {
 	return b
 }
 
-var readyLine = regexp.MustCompile(`(?m)^wasmill ready on (http://\S+) `)
+var readyLine = regexp.MustCompile(`(?m)^wasmill ready on (https?://\S+) `)
 
 // Await waits until the broker is ready or has ended, and returns which.
 func (b *Broker) Await(tb testing.TB) (ready bool) {
@@ -157,16 +163,22 @@ func (b *Broker) Relaunch(tb testing.TB) *Broker {
 	return Launch(tb, o)
 }
 
-// Client returns a client of the broker that the test closes.
+// Client returns a client of the broker that the test closes. With Options.Security it is the superuser's.
 func (b *Broker) Client(tb testing.TB) *client.Client {
 	tb.Helper()
+	if s := b.opts.Security; s != nil {
+		return b.ClientWith(tb, client.Options{Token: s.AdminToken})
+	}
 	return b.ClientWith(tb, client.Options{})
 }
 
-// ClientWith is Client with options; the server is filled in.
+// ClientWith is Client with options; the server and its CA are filled in, but no credentials.
 func (b *Broker) ClientWith(tb testing.TB, o client.Options) *client.Client {
 	tb.Helper()
 	o.Server = b.URL
+	if s := b.opts.Security; s != nil && o.TLS == nil {
+		o.TLS = s.TLS(tb)
+	}
 	c, err := client.New(o)
 	if err != nil {
 		tb.Fatal(err)

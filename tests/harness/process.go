@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"regexp"
 	"strings"
 	"sync"
 	"syscall"
@@ -104,6 +105,22 @@ func (p *Process) Stdout() string { return p.stdout.String() }
 
 // Log is what the process has written to standard error so far.
 func (p *Process) Log() string { return p.stderr.String() }
+
+// WaitLog waits until a line of the log matches a regular expression.
+func (p *Process) WaitLog(tb testing.TB, pattern string) {
+	tb.Helper()
+	for re, late := regexp.MustCompile(pattern), time.After(readyWithin); ; {
+		found, more := p.stderr.find(re)
+		if found != nil {
+			return
+		}
+		select {
+		case <-more:
+		case <-late:
+			tb.Fatalf("no %q in the log of process %d", pattern, p.Pid())
+		}
+	}
+}
 
 // Exited is closed when the process has ended and was reaped.
 func (p *Process) Exited() <-chan struct{} { return p.exited }
