@@ -42,7 +42,7 @@ func serveTLS(t *testing.T, o Options, allowPlaintext bool) *tlsServer {
 		served <- ts.server.ServeTLS(ln, TLSOptions{Config: donor.TLS, AllowPlaintext: allowPlaintext})
 	}()
 	t.Cleanup(func() {
-		ln.Close()
+		ts.shutdown()
 		if err := <-served; err != nil {
 			t.Error(err)
 		}

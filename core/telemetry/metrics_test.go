@@ -66,6 +66,9 @@ func observe(t testing.TB, tel *Telemetry) {
 	tel.RegisterCluster(func() broker.ClusterFigures {
 		return broker.ClusterFigures{Unreachable: 1, UnderReplicated: 2, Leaderless: 3, Failing: 4}
 	})
+	tel.RegisterCertificates(func() map[string]time.Time {
+		return map[string]time.Time{"tls-cert": time.Unix(1_900_000_000, 0)}
+	})
 	tel.RegisterTransactions(func() broker.TransactionFigures {
 		return broker.TransactionFigures{Committed: 5, Aborted: 3, TimedOut: 1, Open: 2, Oldest: 4 * time.Second}
 	})
