@@ -59,6 +59,11 @@ func (e End) Handle(number uint8, handler func(context.Context, raft.ServerID, [
 	e.handlers[service{e.ID, number}] = handler
 }
 
+// withoutValues ends with its context but hides its values, which do not cross a network.
+type withoutValues struct{ context.Context }
+
+func (withoutValues) Value(any) any { return nil }
+
 func (e End) Call(ctx context.Context, to raft.ServerID, number uint8, payload ...[]byte) ([]byte, error) {
 	e.Mu.Lock()
 	handler := e.handlers[service{to, number}]
@@ -70,7 +75,7 @@ func (e End) Call(ctx context.Context, to raft.ServerID, number uint8, payload .
 	if err := e.lost(to, false); err != nil {
 		return nil, err
 	}
-	sent, cancel := context.WithCancel(ctx)
+	sent, cancel := context.WithCancel(withoutValues{ctx})
 	answer, err := handler(sent, e.ID, bytes.Join(payload, nil))
 	answer = bytes.Clone(answer)
 	cancel()
