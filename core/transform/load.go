@@ -3,9 +3,11 @@ package transform
 import (
 	"cmp"
 	"context"
+	"crypto/ed25519"
 	"fmt"
 	"log/slog"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/wasmill/wasmill/core/errcode"
@@ -30,12 +32,14 @@ type Spec struct {
 	Candidate *metadata.Candidate
 }
 
-// LoaderOptions say what pipelines are compiled with. All are required.
+// LoaderOptions say what pipelines are compiled with. All but TrustedKeys are required.
 type LoaderOptions struct {
 	Engine  *engine.Engine
 	Modules pipeline.ModuleSource
 	Image   func() *metadata.Image // the newest
 	Logger  *slog.Logger
+	// TrustedKeys, if there are any, must have signed the modules of new pipelines.
+	TrustedKeys []ed25519.PublicKey
 }
 
 // Loader compiles pipelines. Safe for concurrent use.
@@ -43,6 +47,7 @@ type Loader struct {
 	LoaderOptions
 	comparisons *rollout.Allowance
 	backoff     loadBackoff
+	verified    sync.Map // module hash → result of signature.Verify
 }
 
 // NewLoader makes a loader. There is one for a broker, as candidates that are compared share what they may take.
@@ -70,7 +75,8 @@ func (l *Loader) Load(ctx context.Context, spec Spec) *Pipeline {
 // Try resolves stages as the metadata would for spec.Topic, and compiles them, without a candidate. The caller releases the
 // result.
 func (l *Loader) Try(ctx context.Context, spec Spec) (*Pipeline, error) {
-	resolved, err := l.Image().ResolveStages(spec.Place, spec.Topic, spec.Stages)
+	image := l.Image()
+	resolved, err := image.ResolveStages(spec.Place, spec.Topic, spec.Stages)
 	if err != nil {
 		return nil, err
 	}
@@ -79,6 +85,9 @@ func (l *Loader) Try(ctx context.Context, spec Spec) (*Pipeline, error) {
 		if err := metadata.CheckSecretRefs(s.Config); err != nil {
 			return nil, errcode.From(err).Reword("stage %d: %w", i, err).With("stage", i)
 		}
+	}
+	if err := l.checkSigned(ctx, image, spec); err != nil {
+		return nil, err
 	}
 	return l.compile(ctx, spec, nil)
 }

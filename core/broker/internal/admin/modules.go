@@ -54,6 +54,9 @@ func (svc *Modules) PutModule(ctx context.Context, name string, wasm []byte) (m 
 		return nil, false, err
 	}
 	defer release()
+	if err := transform.CheckUpload(name, wasm, svc.TrustedKeys); err != nil {
+		return nil, false, err
+	}
 	compiled, err := svc.Engine.Compile(ctx, wasm)
 	if err != nil {
 		return nil, false, transform.ModuleError(name, err)
