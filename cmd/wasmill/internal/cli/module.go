@@ -23,12 +23,13 @@ import (
 func (a *app) moduleCommand() *cobra.Command {
 	cmd := asGroup(&cobra.Command{
 		Use:   "module",
-		Short: "Upload, test, show and delete WebAssembly modules",
+		Short: "Upload, sign, test, show and delete WebAssembly modules",
 		Example: `  wasmill module push redact redact.wasm
   echo '{"value": {"email": "a@b.c"}}' | wasmill module test redact
   wasmill module list`,
 	})
 	cmd.AddCommand(a.modulePush(), a.moduleList(), a.moduleShow(), a.moduleGet(), a.moduleTest(), a.moduleLogs(), a.moduleDelete())
+	cmd.AddCommand(moduleSign(a), moduleKeygen(a))
 	return cmd
 }
 
@@ -47,7 +48,7 @@ func moduleRef(cmd *cobra.Command, s string) (name string, version int, err erro
 }
 
 func (a *app) modulePush() *cobra.Command {
-	var builtin string
+	var builtin, keyFile string
 	cmd := &cobra.Command{
 		Use:   "push [NAME] {FILE | --builtin PLUGIN}",
 		Short: "Upload a module, or a new version of it",
@@ -56,20 +57,27 @@ plugin from 'wasmill plugin list'. NAME defaults to the name of the file or plug
 bytes does not create a version. Pipelines continue to use the version that they reference.`,
 		Example: `  wasmill module push redact build/redact.wasm
   wasmill module push redact.js
-  wasmill module push --builtin redact`,
+  wasmill module push --builtin redact
+  wasmill module push --builtin redact --sign-key release.key`,
 		Args: args(0, 2),
 		RunE: func(cmd *cobra.Command, given []string) error {
 			name, wasm, err := moduleToPush(cmd, given, builtin)
 			if err != nil {
 				return err
 			}
-			return a.withClient(func(c *client.Client) error {
-				return a.push(cmd.Context(), c, name, wasm, builtin == "" && isScript(given[len(given)-1]))
-			})
+			script := builtin == "" && isScript(given[len(given)-1])
+			if keyFile != "" {
+				if wasm, err = signModule(cmd, keyFile, name, wasm, script); err != nil {
+					return err
+				}
+				script = false
+			}
+			return a.withClient(func(c *client.Client) error { return a.push(cmd.Context(), c, name, wasm, script) })
 		},
 	}
 	cmd.Flags().StringVar(&builtin, "builtin", "", "built-in plugin to upload instead of a file")
 	complete(cmd, "builtin", plugins.Names()...)
+	signKeyFlag(cmd, &keyFile)
 	return cmd
 }
 
