@@ -2,8 +2,10 @@ package cli
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
+	"net/http"
 
 	"github.com/jedib0t/go-pretty/v6/table"
 	"github.com/spf13/cobra"
@@ -105,7 +107,9 @@ func pipelines(ctx context.Context, c *client.Client) ([]client.Pipeline, error)
 			continue
 		}
 		p, err := c.Pipeline(ctx, t.Name)
-		switch {
+		switch refusal, _ := errors.AsType[*client.Error](err); {
+		case refusal != nil && refusal.Status == http.StatusForbidden:
+			continue // the principal may see the topic but not its pipeline
 		case client.IsCode(err, errcode.NotFound), client.IsCode(err, errcode.UnknownTopicOrPartition):
 			continue // it was deleted meanwhile
 		case err != nil:

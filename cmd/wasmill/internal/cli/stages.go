@@ -24,7 +24,9 @@ A --stage is MODULE[@VERSION], then comma-separated settings, with config last:
   memory=SIZE                             memory limit per instance, such as 64MiB
   fuel=N                                  instruction limit per record, such as 1000000000
   batch_fuel=N                            combined limit for the looping records of a batch
-  capabilities=clock+log                  any of clock, log, metrics, principal and random, or none; all by default
+  capabilities=clock+log                  clock, log, metrics, principal, random, or none; all by default
+  routes=audit+eu-*                       other topics that the stage may write to, or none
+  secret.KEY=NAME                         set the config key KEY to the value of the secret NAME
   config=JSON or config=@FILE             module configuration
 
 A --file is YAML or JSON: {"stages": [{"module": "redact@2", "config": {...}, "on_error": "skip"}]}.
@@ -73,6 +75,7 @@ func (f *stageFlags) read(cmd *cobra.Command, in io.Reader) (client.DerivationSp
 		return p, usage(cmd, "specify at least one --stage, or a --file with stages")
 	}
 	warnAboutPaths(cmd.ErrOrStderr(), p.Stages)
+	warnAboutInlineSecrets(cmd.ErrOrStderr(), p.Stages)
 	return p, nil
 }
 
@@ -104,6 +107,7 @@ func parseStage(text string) (client.Stage, error) {
 	if s.Module == "" {
 		return s, errors.New("the module name is missing")
 	}
+	var secrets [][2]string // key and name; they are added to the config, which comes last
 	for rest != "" {
 		var setting string
 		if strings.HasPrefix(rest, "config=") {
@@ -115,7 +119,15 @@ func parseStage(text string) (client.Stage, error) {
 		if !ok || value == "" {
 			return s, fmt.Errorf("%q is not KEY=VALUE", setting)
 		}
-		if err := setStage(&s, key, value); err != nil {
+		if configKey, secret := strings.CutPrefix(key, secretSetting); secret {
+			secrets = append(secrets, [2]string{configKey, value})
+		} else if err := setStage(&s, key, value); err != nil {
+			return s, err
+		}
+	}
+	for _, secret := range secrets {
+		var err error
+		if s.Config, err = withSecret(s.Config, secret[0], secret[1]); err != nil {
 			return s, err
 		}
 	}
@@ -135,16 +147,24 @@ func setStage(s *client.Stage, key, value string) (err error) {
 	case "batch_fuel":
 		s.Limits.FuelPerBatch, err = strconv.ParseInt(value, 10, 64)
 	case "capabilities":
-		s.Capabilities = []string{}
-		if value != "none" {
-			s.Capabilities = strings.Split(value, "+")
-		}
+		s.Capabilities = parseList(value)
+	case "routes":
+		s.Routes = parseList(value)
 	case "config":
 		s.Config, err = jsonArgument(value)
 	default:
-		err = fmt.Errorf("unknown setting %q: one of on_error, dead_letter_topic, memory, fuel, batch_fuel, capabilities, config", key)
+		err = fmt.Errorf("unknown setting %q: one of on_error, dead_letter_topic, memory, fuel, batch_fuel, "+
+			"capabilities, routes, secret.KEY, config", key)
 	}
 	return err
+}
+
+// parseList reads "a+b". "none" is an empty list, which differs from nil.
+func parseList(text string) []string {
+	if text == "none" {
+		return []string{}
+	}
+	return strings.Split(text, "+")
 }
 
 // parseMemory reads the limit of an instance's memory, in bytes.
@@ -173,7 +193,7 @@ func (a *app) stageTable(w io.Writer, stages []client.Stage) error {
 	return render(w, t)
 }
 
-// stageLimits are the limits and capabilities that a stage sets, by their names in --stage.
+// stageLimits are the limits, capabilities and routes that a stage sets, by their names in --stage.
 func stageLimits(s client.Stage) string {
 	var set []string
 	if n := s.Limits.MemoryBytes; n != 0 {
@@ -187,6 +207,9 @@ func stageLimits(s client.Stage) string {
 	}
 	if s.Capabilities != nil {
 		set = append(set, "capabilities="+cmp.Or(strings.Join(s.Capabilities, "+"), "none"))
+	}
+	if s.Routes != nil {
+		set = append(set, "routes="+cmp.Or(strings.Join(s.Routes, "+"), "none"))
 	}
 	return strings.Join(set, ",")
 }
