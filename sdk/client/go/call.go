@@ -49,6 +49,7 @@ const hungAfter = 500 * time.Millisecond
 
 // do sends the call, retrying where that is safe, and leaves a successful answer in resp.
 func (c *Client) do(ctx context.Context, r call, resp *fasthttp.Response) error {
+	start := time.Now()
 	for attempt := 0; ; attempt++ {
 		err := c.attempt(ctx, r, resp)
 		if err == nil {
@@ -56,7 +57,9 @@ func (c *Client) do(ctx context.Context, r call, resp *fasthttp.Response) error 
 		}
 		err = fmt.Errorf("%s: %w", r.op, err)
 		retry := mayRepeat(err, r.repeatable) || r.repeatable && errors.As(err, new(invalidResponse))
-		if r.once || attempt >= c.o.Retries || ctx.Err() != nil || !retry {
+		// A quota can refuse a healthy request many times, so time limits these retries.
+		throttled := c.o.Retries > 0 && IsCode(err, errcode.ThrottlingQuotaExceeded) && time.Since(start) < c.o.Timeout
+		if r.once || attempt >= c.o.Retries && !throttled || ctx.Err() != nil || !retry {
 			return err
 		}
 		if waitErr := sleep(ctx, c.backoff(attempt, err)); waitErr != nil {
@@ -161,8 +164,12 @@ func mayRepeat(err error, repeatable bool) bool {
 
 // refusedEarly reports whether a broker returns the error before it executes the request.
 func refusedEarly(e *Error) bool {
-	return e.Code == errcode.Overloaded || e.Code == errcode.ThrottlingQuotaExceeded ||
-		e.Name == "AUTHENTICATION_UNAVAILABLE" || e.Status == fasthttp.StatusUnauthorized
+	return e.Code == errcode.Overloaded || e.Status == fasthttp.StatusUnauthorized || notAdmitted(e)
+}
+
+// notAdmitted reports whether a broker refused the request temporarily, without effect on its transaction.
+func notAdmitted(err error) bool {
+	return IsCode(err, errcode.ThrottlingQuotaExceeded) || IsCode(err, errcode.AuthenticationUnavailable)
 }
 
 // backoff is how long to wait before the attempt after the given one (from 0).

@@ -48,7 +48,7 @@ type Options struct {
 	// Token is a Wasmill or OIDC bearer token. Set at most one of Token, TokenSource, and Username with Password.
 	Token string `json:"-"`
 	// TokenSource supplies tokens that expire. It is called before the first request, and again after a 401 response;
-	// the refused request is then retried once. Calls do not overlap. Its errors are not retried.
+	// the refused request is then retried once. Calls do not overlap and end with Timeout. Errors are not retried.
 	TokenSource func(context.Context) (string, error) `json:"-"`
 	// Username and Password are sent with Basic authentication, which requires https or a loopback address.
 	Username string

@@ -192,6 +192,10 @@ func (k *Consumer) fail(p *position, err error, out *outcome) {
 	case err == nil:
 	case transient(err), isUnknown(err): // whether the topic is gone is seen at the next look
 		out.retry = err
+	case accessRefused(err): // the partition stays: a later Poll must not report io.EOF
+		if !slices.ContainsFunc(out.errs, accessRefused) {
+			out.errs = append(out.errs, err)
+		}
 	default:
 		var refusal *Error
 		if errors.As(err, &refusal) {

@@ -2,6 +2,7 @@ package client
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/base64"
 	"errors"
@@ -10,6 +11,7 @@ import (
 	"net/url"
 	"strings"
 	"sync/atomic"
+	"time"
 
 	"github.com/valyala/fasthttp"
 )
@@ -34,6 +36,7 @@ func (o Options) Format(f fmt.State, verb rune) {
 // credentials supplies the Authorization header. Safe for concurrent use.
 type credentials struct {
 	source   func(context.Context) (string, error) // nil if the header never changes
+	timeout  time.Duration                         // of a call of source
 	password bool
 	calling  chan struct{} // full during a call of source
 	header   atomic.Pointer[authorization]
@@ -44,7 +47,8 @@ type authorization struct{ value string }
 
 func newCredentials(o *Options) (*credentials, error) {
 	c := &credentials{
-		source: o.TokenSource, password: o.Username != "" || o.Password != "", calling: make(chan struct{}, 1),
+		source: o.TokenSource, timeout: o.Timeout, calling: make(chan struct{}, 1),
+		password: o.Username != "" || o.Password != "",
 	}
 	switch {
 	case o.Token != "" && c.source != nil, c.password && (o.Token != "" || c.source != nil):
@@ -88,6 +92,8 @@ func (c *credentials) get(ctx context.Context, refused *authorization) (*authori
 	if header := c.header.Load(); header != refused && header != nil {
 		return header, nil
 	}
+	ctx, cancel := context.WithTimeout(ctx, c.timeout)
+	defer cancel()
 	token, err := c.source(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("%w: get a token: %w", ErrCredentials, err)
@@ -102,6 +108,17 @@ func (c *credentials) get(ctx context.Context, refused *authorization) (*authori
 // renewable reports whether err is a 401 response that a new token may resolve.
 func (c *credentials) renewable(err error) bool {
 	return c.source != nil && statusOf(err) == fasthttp.StatusUnauthorized
+}
+
+// accessRefused reports whether err concerns the client's credentials or permissions. Such an error ends a consumer or
+// worker as a whole.
+func accessRefused(err error) bool {
+	status := 0
+	if e, ok := errors.AsType[*Error](err); ok {
+		status = cmp.Or(e.Status, e.Code.Info().HTTPStatus) // the error of one partition has no status
+	}
+	return status == fasthttp.StatusUnauthorized || status == fasthttp.StatusForbidden ||
+		errors.Is(err, ErrCredentials) || errors.As(err, new(tlsRefusal))
 }
 
 // redact removes the credential from an error response. Some proxies quote the request's headers.

@@ -40,7 +40,7 @@ func (c *Client) Work(ctx context.Context, queue string, o WorkOptions, handle f
 		got, err := w.receive(ctx, o.ReceiveOptions)
 		switch {
 		case len(got) > 0:
-			if err = w.process(ctx, got); w.fault != nil || ctx.Err() != nil {
+			if err = w.process(ctx, got); w.fault != nil || ctx.Err() != nil || accessRefused(err) {
 				return errors.Join(w.fault, err)
 			}
 		case ctx.Err() != nil:

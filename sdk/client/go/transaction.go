@@ -20,6 +20,7 @@ var errTransactionOver = errors.New("the transaction is over")
 type Transaction struct {
 	c       *Client
 	limits  *batchLimits
+	timeout time.Duration // how long a write waits for admission
 	commit  api.TransactionCommit
 	batches map[partitionKey]*record.Builder // not written yet
 	bytes   int                              // of these

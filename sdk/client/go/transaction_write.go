@@ -6,6 +6,7 @@ import (
 	"net/url"
 	"strconv"
 	"sync"
+	"time"
 
 	"github.com/wasmill/wasmill/core/record"
 )
@@ -69,7 +70,8 @@ func (tx *Transaction) write(ctx context.Context, to partitionKey, w *record.Bui
 	return nil
 }
 
-// request sends a batch once: after any error, a part of it may have been written.
+// request sends a batch. It retries only if the broker did not admit the request: after other errors, a part of the
+// batch may have been written.
 func (tx *Transaction) request(ctx context.Context, to partitionKey, batch record.Batch) error {
 	r := produceCall(to.topic, to.number)
 	if r.query == nil {
@@ -77,7 +79,14 @@ func (tx *Transaction) request(ctx context.Context, to partitionKey, batch recor
 	}
 	r.query.Set("transaction", tx.commit.Transaction)
 	r.body, r.contentType, r.once = batch, typeBatches, true
+	start := time.Now()
 	res, err := tx.c.produce(ctx, r)
+	for attempt := 0; notAdmitted(err) && time.Since(start) < tx.timeout; attempt++ {
+		if sleep(ctx, tx.c.backoff(attempt, err)) != nil {
+			break
+		}
+		res, err = tx.c.produce(ctx, r)
+	}
 	switch {
 	case err != nil:
 		return err

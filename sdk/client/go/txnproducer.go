@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -29,6 +30,7 @@ type TransactionalProducer struct {
 	c       *Client
 	id      string
 	limits  *batchLimits
+	timeout time.Duration
 	current string
 	used    bool // current has been begun, and the next one is not known
 }
@@ -39,7 +41,10 @@ func NewTransactionalProducer(ctx context.Context, c *Client, o TransactionOptio
 	if err != nil {
 		return nil, err
 	}
-	return &TransactionalProducer{c: c, id: o.ID, current: first, limits: &batchLimits{topics: map[string]int{}}}, nil
+	return &TransactionalProducer{
+		c: c, id: o.ID, current: first, limits: &batchLimits{topics: map[string]int{}},
+		timeout: cmp.Or(o.Timeout, time.Minute),
+	}, nil
 }
 
 // Transact commits what work sends, or aborts it if work or a write fails. While brokers cannot be reached, the commit is repeated
@@ -52,7 +57,7 @@ func (p *TransactionalProducer) Transact(ctx context.Context, work func(*Transac
 		return fmt.Errorf("%w: %w", ErrAborted, err)
 	}
 	tx := &Transaction{c: p.c, commit: api.TransactionCommit{Transaction: p.current}, batches: map[partitionKey]*record.Builder{}}
-	tx.limits, p.used = p.limits, true
+	tx.limits, tx.timeout, p.used = p.limits, p.timeout, true
 	err := work(tx)
 	if err == nil {
 		err = tx.Flush(ctx)
