@@ -10,7 +10,8 @@ from ._group import AsyncGroup
 from ._producer import AsyncProducer
 from ._queue import AsyncQueue, Delivery
 from ._records import Place, Record, Value
-from ._sync import Client, Consumer, Group, Producer, Queue, TransactionalProducer
+from ._security import AsyncSecurity
+from ._sync import Client, Consumer, Group, Producer, Queue, Security, TransactionalProducer
 from ._transaction import AsyncTransactionalProducer, Transaction
 
 __all__ = [
@@ -19,6 +20,7 @@ __all__ = [
     "AsyncGroup",
     "AsyncProducer",
     "AsyncQueue",
+    "AsyncSecurity",
     "AsyncTransactionalProducer",
     "Client",
     "Consumer",
@@ -30,6 +32,7 @@ __all__ = [
     "Queue",
     "Record",
     "RecordRejected",
+    "Security",
     "Transaction",
     "TransactionAborted",
     "TransactionalProducer",

@@ -9,12 +9,14 @@ from types import TracebackType
 from typing import Any
 
 from ._consumer import AsyncConsumer
+from ._credentials import CredentialOptions, File, TokenSource
 from ._errors import WasmillError
 from ._group import AsyncGroup
 from ._produce import Outcome, produce
 from ._producer import AsyncProducer
 from ._queue import AsyncQueue
 from ._records import Value, encode
+from ._security import AsyncSecurity
 from ._transaction import AsyncTransactionalProducer
 from ._transport import NO_CONTENT, Transport, segment
 
@@ -24,10 +26,29 @@ class AsyncClient:
 
     `server` is an address, or several with commas between them. `timeout` is how long one attempt of a call may take, and
     `retry_for` how long a call is repeated that fails for a moment, both in seconds. To be used in one event loop.
+
+    `token` is a bearer token, or a function that returns one. The function is called before the first request, and again
+    after a 401 response. `username` and `password` require https or a loopback address. `ca_file` replaces the system's
+    CAs. `cert_file` and `key_file` are a client certificate. All three files are in PEM format.
     """
 
-    def __init__(self, server: str = "http://127.0.0.1:8640", *, timeout: float = 30, retry_for: float = 60):
-        self._transport = Transport([s.strip() for s in server.split(",")], timeout, retry_for)
+    def __init__(
+        self,
+        server: str = "http://127.0.0.1:8640",
+        *,
+        timeout: float = 30,
+        retry_for: float = 60,
+        token: str | TokenSource | None = None,
+        username: str | None = None,
+        password: str | None = None,
+        ca_file: File | None = None,
+        cert_file: File | None = None,
+        key_file: File | None = None,
+    ):
+        credentials = CredentialOptions(
+            token=token, username=username, password=password, ca_file=ca_file, cert_file=cert_file, key_file=key_file
+        )
+        self._transport = Transport([s.strip() for s in server.split(",")], timeout, retry_for, credentials)
         self._producers: weakref.WeakSet[AsyncProducer] = weakref.WeakSet()
 
     async def __aenter__(self) -> AsyncClient:
@@ -128,3 +149,7 @@ class AsyncClient:
     def queue(self, name: str) -> AsyncQueue:
         """The work queue of that name; its `set` makes it."""
         return AsyncQueue(self._transport, name)
+
+    def security(self) -> AsyncSecurity:
+        """The calls for users, tokens, ACLs, quotas and secrets."""
+        return AsyncSecurity(self._transport)

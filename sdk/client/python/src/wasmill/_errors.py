@@ -24,6 +24,11 @@ class WasmillError(Exception):
         self.retriable = retriable
         self.fields = fields
 
+    @property
+    def _refused_early(self) -> bool:
+        """Whether the broker refused the request temporarily, before it executed any of it."""
+        return self.name in ("THROTTLING_QUOTA_EXCEEDED", "AUTHENTICATION_UNAVAILABLE")
+
     @classmethod
     def of(cls, problem: dict[str, Any]) -> WasmillError:
         """The error that an answer describes."""

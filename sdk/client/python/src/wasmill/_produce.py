@@ -51,7 +51,7 @@ class _Request:
                 expect="records",
             )
         except WasmillError as e:
-            self._maybe_written |= e.retriable and not e.fields.get("unsent")
+            self._maybe_written |= e.retriable and not e.fields.get("unsent") and not e._refused_early
             raise
         for failure in _failures(self._response):
             if failure.retriable:

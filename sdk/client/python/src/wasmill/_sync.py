@@ -18,11 +18,13 @@ from typing import Any, ParamSpec, TypeVar
 
 from ._aio import AsyncClient
 from ._consumer import AsyncConsumer
+from ._credentials import File, TokenSource
 from ._group import AsyncGroup
 from ._produce import Outcome
 from ._producer import AsyncProducer
 from ._queue import AsyncQueue, Delivery
 from ._records import Place, Record, Value, encode
+from ._security import AsyncSecurity
 from ._transaction import AsyncTransactionalProducer, Transaction
 
 P = ParamSpec("P")
@@ -111,8 +113,30 @@ def _close_clients() -> None:
 class Client:
     """AsyncClient for threads: see there. Safe for concurrent use."""
 
-    def __init__(self, server: str = "http://127.0.0.1:8640", *, timeout: float = 30, retry_for: float = 60):
-        self._client = AsyncClient(server, timeout=timeout, retry_for=retry_for)
+    def __init__(
+        self,
+        server: str = "http://127.0.0.1:8640",
+        *,
+        timeout: float = 30,
+        retry_for: float = 60,
+        token: str | TokenSource | None = None,
+        username: str | None = None,
+        password: str | None = None,
+        ca_file: File | None = None,
+        cert_file: File | None = None,
+        key_file: File | None = None,
+    ):
+        self._client = AsyncClient(
+            server,
+            timeout=timeout,
+            retry_for=retry_for,
+            token=token,
+            username=username,
+            password=password,
+            ca_file=ca_file,
+            cert_file=cert_file,
+            key_file=key_file,
+        )
         self._loop = _Loop()
         self._producers: weakref.WeakSet[Producer] = weakref.WeakSet()
         _open_clients.add(self)
@@ -200,6 +224,10 @@ class Client:
     def queue(self, name: str) -> Queue:
         """The work queue of that name; its `set` makes it."""
         return Queue(self._loop, self._client.queue(name))
+
+    def security(self) -> Security:
+        """The calls for users, tokens, ACLs, quotas and secrets."""
+        return Security(self._loop, self._client.security())
 
 
 class Producer:
@@ -362,3 +390,27 @@ class Queue:
     def __iter__(self) -> Iterator[Delivery]:
         while True:
             yield from self.receive()
+
+
+class Security:
+    """AsyncSecurity for threads: see there. Safe for concurrent use."""
+
+    def __init__(self, loop: _Loop, security: AsyncSecurity):
+        self.whoami = loop.blocking(security.whoami)
+        self.check = loop.blocking(security.check)
+        self.users = loop.blocking(security.users)
+        self.set_user = loop.blocking(security.set_user)
+        self.delete_user = loop.blocking(security.delete_user)
+        self.tokens = loop.blocking(security.tokens)
+        self.create_token = loop.blocking(security.create_token)
+        self.revoke_token = loop.blocking(security.revoke_token)
+        self.acls = loop.blocking(security.acls)
+        self.create_acls = loop.blocking(security.create_acls)
+        self.delete_acls = loop.blocking(security.delete_acls)
+        self.roles = loop.blocking(security.roles)
+        self.quotas = loop.blocking(security.quotas)
+        self.set_quota = loop.blocking(security.set_quota)
+        self.delete_quota = loop.blocking(security.delete_quota)
+        self.secrets = loop.blocking(security.secrets)
+        self.set_secret = loop.blocking(security.set_secret)
+        self.delete_secret = loop.blocking(security.delete_secret)

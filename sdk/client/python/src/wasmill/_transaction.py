@@ -142,12 +142,11 @@ class AsyncTransactionalProducer:
                 await self._request(topic, bytes(body))
 
     async def _request(self, topic: str, body: bytes) -> None:
-        """Never retried, as a part may have been written. Only a body that a proxy refused is sent again, in halves."""
+        """Retried only if nothing can have been written. A body that is too large for a proxy is sent in halves."""
         path = f"/v1/topics/{segment(topic)}/records"
+        options = {"query": self._current, "data": body, "content_type": "application/x-ndjson", "expect": "partitions"}
         try:
-            result, _ = await self._transport.once(
-                "POST", path, query=self._current, data=body, content_type="application/x-ndjson", expect="partitions"
-            )
+            result = await self._transport.call("POST", path, repeatable=False, **options)
         except WasmillError as e:
             if e.name != "HTTP_413" or len(lines := body.splitlines(keepends=True)) < 2:
                 raise

@@ -5,13 +5,15 @@ from __future__ import annotations
 import asyncio
 import json
 import random
+import re
 import time
 from collections.abc import Awaitable, Callable, Mapping
 from typing import Any, NamedTuple, TypeVar
-from urllib.parse import quote, urljoin, urlsplit
+from urllib.parse import quote, unquote, urljoin, urlsplit
 
 import aiohttp
 
+from ._credentials import Authorization, CredentialOptions, Credentials
 from ._errors import WasmillError
 
 T = TypeVar("T")
@@ -20,11 +22,22 @@ FIRST_PAUSE, LAST_PAUSE = 0.05, 2.0  # seconds between two attempts, at most
 HUNG_AFTER = 0.5  # seconds that a response must be overdue for a cancelled call to count against its server
 MAX_REDIRECTS = 10
 NO_CONTENT = "204"  # as `expect`: the call has no response body
+_CERTIFICATE_ALERT = re.compile(r"ALERT_(\w*CERTIFICATE|UNKNOWN_CA)")
 
 
 class Response(NamedTuple):
     body: Any
     headers: Mapping[str, str]
+
+
+class _Request(NamedTuple):
+    method: str
+    path: str
+    query: Mapping[str, str | int] | None
+    data: bytes | None
+    headers: Mapping[str, str]
+    wait: float
+    expect: str
 
 
 def segment(name: str) -> str:
@@ -39,31 +52,53 @@ def _base_urls(servers: list[str]) -> list[str]:
     for url in urls or [""]:
         parts = urlsplit(url)
         if parts.scheme not in ("http", "https") or not parts.hostname or parts.port == 0 or "?" in url or "#" in url:
-            raise ValueError(f"invalid server address {url!r}: use http[s]://HOST:PORT[/PREFIX]")
+            shown = re.sub(r"(?<=://).*@", "", url)
+            raise ValueError(f"invalid server address {shown!r}: use http[s]://HOST:PORT[/PREFIX]")
     return [url.rstrip("/") for url in urls]
 
 
-def _parse(status: int, headers: Mapping[str, str], raw: bytes, expect: str) -> Any:
+def _split_userinfo(urls: list[str], options: CredentialOptions) -> tuple[list[str], CredentialOptions]:
+    """Moves USER:PASSWORD@ from the addresses, which errors quote, to the options."""
+    users = {(parts.username, parts.password) for parts in map(urlsplit, urls)}
+    if users == {(None, None)}:
+        return urls, options
+    if len(users) > 1 or options.get("username") or options.get("password"):
+        raise ValueError("the server addresses have conflicting credentials; pass username and password instead")
+    username, password = (unquote(part or "") for part in users.pop())
+    return [re.sub(r"(?<=://)[^/]*@", "", url) for url in urls], {**options, "username": username, "password": password}
+
+
+def _origin(url: str) -> tuple[str, str]:
+    parts = urlsplit(url)
+    return parts.scheme, parts.netloc.lower().removesuffix(":443" if parts.scheme == "https" else ":80")
+
+
+def _parse(status: int, headers: Mapping[str, str], raw: bytes, expect: str, auth: Authorization | None) -> Any:
     """The JSON of a broker's successful response. Raises WasmillError for anything else."""
+    if auth and status >= 300:
+        raw = auth.redact(raw)
     try:
         body = json.loads(raw)
     except ValueError:
         body = None
     if status == 204 and expect in ("", NO_CONTENT):
         return None
+    delay = headers.get("Retry-After", "")
+    delay_ms = int(delay) * 1000 if delay.isdecimal() else 0
     if isinstance(body, dict):
         if status < 300 and expect != NO_CONTENT and (not expect or expect in body):
             return body
         if status >= 400 and "name" in body and "retriable" in body:
-            raise WasmillError.of({"status": status, **body})
+            raise WasmillError.of({"status": status, **({"retry_after_ms": delay_ms} if status == 429 else {}), **body})
     detail = " ".join(raw[:160].decode(errors="replace").split()) or "empty body"
     if status < 300:
         raise WasmillError("INVALID_RESPONSE", f"not a broker's response: {detail}", status=status, retriable=True)
     if status < 400:
-        detail = f"redirect to {headers.get('Location')} not followed; configure the final address"
+        target = headers.get("Location", "another address").encode(errors="replace")
+        detail = (
+            f"redirect to {(auth.redact(target) if auth else target).decode()} not followed; configure the final address"
+        )
     retriable = status in (408, 429) or (status >= 500 and status not in (501, 505))
-    delay = headers.get("Retry-After", "")
-    delay_ms = int(delay) * 1000 if delay.isdecimal() else 0
     raise WasmillError(f"HTTP_{status}", detail, status=status, retriable=retriable, retry_after_ms=delay_ms)
 
 
@@ -82,8 +117,10 @@ def _safe_redirect(response: aiohttp.ClientResponse) -> str | None:
 class Transport:
     """Calls one of several brokers: the one that answered last, or the next when that cannot be reached."""
 
-    def __init__(self, servers: list[str], timeout: float, retry_for: float):
-        self._servers = _base_urls(servers)
+    def __init__(self, servers: list[str], timeout: float, retry_for: float, credentials: CredentialOptions):
+        self._servers, credentials = _split_userinfo(_base_urls(servers), credentials)
+        self._credentials = Credentials(self._servers, credentials)
+        self._tls_refused: set[int] = set()  # servers whose last request failed because of a certificate
         self._current = 0
         self._timeout = timeout
         self.retry_for = retry_for
@@ -94,8 +131,11 @@ class Transport:
             await self._session.close()
             self._session = None
 
-    async def retrying(self, attempt: Callable[[], Awaitable[T]]) -> T:
-        """Retries for `retry_for` seconds, and beyond that until every address has been tried once."""
+    async def retrying(self, attempt: Callable[[], Awaitable[T]], repeatable: bool = True) -> T:
+        """Retries for `retry_for` seconds, and beyond that until every address has been tried once.
+
+        An attempt that is not `repeatable` is retried only if the broker did not execute it.
+        """
         clock = asyncio.get_running_loop().time
         until, pause = clock() + self.retry_for, FIRST_PAUSE
         untried = len(self._servers) if self.retry_for > 0 else 0
@@ -104,9 +144,11 @@ class Transport:
                 return await attempt()
             except WasmillError as e:
                 untried -= 1
-                advised = min(e.fields.get("retry_after_ms", 0) / 1000, self.retry_for / 2)
+                advised = e.fields.get("retry_after_ms", 0) / 1000
+                if e.name != "THROTTLING_QUOTA_EXCEEDED":
+                    advised = min(advised, self.retry_for / 2)
                 rest = max(pause * random.uniform(0.5, 1), advised)
-                if not e.retriable or (clock() + rest > until and untried <= 0):
+                if not e.retriable or not (repeatable or e._refused_early) or (clock() + rest > until and untried <= 0):
                     raise
             await asyncio.sleep(rest)
             pause = min(2 * pause, LAST_PAUSE)
@@ -115,11 +157,13 @@ class Transport:
         """The JSON of the response to `request`, None without one."""
         return (await self.request(method, path, body, **options)).body
 
-    async def request(self, method: str, path: str, body: Any = None, **options: Any) -> Response:
+    async def request(
+        self, method: str, path: str, body: Any = None, *, repeatable: bool = True, **options: Any
+    ) -> Response:
         """once, with a body in JSON, and again while that fails with a retriable error."""
         if body is not None:
             options |= {"data": json.dumps(body).encode(), "content_type": "application/json"}
-        return await self.retrying(lambda: self.once(method, path, **options))
+        return await self.retrying(lambda: self.once(method, path, **options), repeatable)
 
     async def once(
         self,
@@ -133,31 +177,54 @@ class Transport:
         wait: float = 0,
         expect: str = "",
     ) -> Response:
-        """One attempt. The broker may take `wait` seconds longer than the timeout.
+        """One attempt, and a second one if a 401 response leads to a new token.
+
+        The broker may take `wait` seconds longer than the timeout.
 
         `expect` is a field that the response must have, or NO_CONTENT. It tells a result from the page of a proxy.
         """
+        sent = {**(headers or {}), **({"Content-Type": content_type} if content_type else {})}
+        request = _Request(method, path, query, data, sent, wait, expect)
+        auth = await self._credentials.get(self._timeout)
+        try:
+            return await self._send(request, auth)
+        except WasmillError as e:
+            if e.status != 401 or auth is None:
+                raise
+            renewed = await self._credentials.get(self._timeout, refused=auth)
+            if renewed is None or renewed.value == auth.value:
+                raise
+        return await self._send(request, renewed)
+
+    async def _send(self, request: _Request, auth: Authorization | None) -> Response:
         if self._session is None:
-            self._session = aiohttp.ClientSession(connector=aiohttp.TCPConnector(limit=0))
+            self._session = aiohttp.ClientSession(connector=aiohttp.TCPConnector(limit=0, ssl=self._credentials.tls or True))
+        method, path, query, data, headers, wait, expect = request
         session, server, start = self._session, self._current, time.monotonic()
         url = self._servers[server] + path
         timeout = aiohttp.ClientTimeout(total=self._timeout + wait, sock_connect=self._timeout)
-        sent = {**(headers or {}), **({"Content-Type": content_type} if content_type else {})}
         try:
             for _ in range(MAX_REDIRECTS + 1):
                 async with session.request(
-                    method, url, params=query, data=data, headers=sent, timeout=timeout, allow_redirects=False
+                    method,
+                    url,
+                    params=query,
+                    data=data,
+                    headers={**headers, "Authorization": auth.value} if auth else headers,
+                    timeout=timeout,
+                    allow_redirects=False,
                 ) as response:
                     raw = await response.read()
-                if (target := _safe_redirect(response)) is None:
+                if (target := _safe_redirect(response)) is None or not self._may_go_to(target):
                     break
                 url, query = target, None
-            return Response(_parse(response.status, response.headers, raw, expect), response.headers)
+            self._tls_refused.discard(server)
+            return Response(_parse(response.status, response.headers, raw, expect, auth), response.headers)
         except (aiohttp.ClientError, asyncio.TimeoutError, OSError) as e:
             self._leave(server)
-            unsent = isinstance(e, aiohttp.ClientConnectorError)
-            detail = f"{method} {url}: {str(e) or 'timed out'}"
-            raise WasmillError("UNREACHABLE", detail, retriable=True, unsent=unsent) from e
+            # The repr of a ClientResponseError can include the request's headers.
+            cause = None if isinstance(e, aiohttp.ClientResponseError) else e
+            raise self._unreachable(server, f"{method} {url}: {str(e) or 'timed out'}", e) from cause
         except WasmillError as e:
             if e.retriable and (e.status >= 500 or e.status < 300):
                 self._leave(server)
@@ -166,6 +233,17 @@ class Transport:
             if time.monotonic() - start > wait + HUNG_AFTER:
                 self._leave(server)
             raise
+
+    def _may_go_to(self, url: str) -> bool:
+        """Credentials follow a redirect only to the origin of a configured address."""
+        return not self._credentials.configured or _origin(url) in map(_origin, self._servers)
+
+    def _unreachable(self, server: int, detail: str, error: Exception) -> WasmillError:
+        """A rejected certificate is not retried once it has occurred at all addresses."""
+        refused = isinstance(error, aiohttp.ClientConnectorCertificateError) or _CERTIFICATE_ALERT.search(str(error))
+        (self._tls_refused.add if refused else self._tls_refused.discard)(server)
+        unsent = bool(refused) or isinstance(error, aiohttp.ClientConnectorError)
+        return WasmillError("UNREACHABLE", detail, retriable=len(self._tls_refused) < len(self._servers), unsent=unsent)
 
     def _leave(self, server: int) -> None:
         """Moves to the next address, unless a concurrent call has already done so."""
