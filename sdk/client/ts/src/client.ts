@@ -1,15 +1,17 @@
 import { Consumer, type ConsumerOptions } from "./consumer.js";
+import type { CredentialOptions } from "./credentials.js";
 import { WasmillError } from "./errors.js";
 import { consumeGroup, type GroupOptions } from "./group.js";
 import { produce, type Outcome } from "./produce.js";
 import { Producer, type ProducerOptions } from "./producer.js";
 import { Queue } from "./queue.js";
 import { encode, type ConsumedRecord, type Value } from "./records.js";
+import { Security } from "./security.js";
 import { TransactionalProducer } from "./transaction.js";
 import { baseURLs, noContent, postJSON, Transport } from "./transport.js";
 
 /** How a client talks to the broker. */
-export interface ClientOptions {
+export interface ClientOptions extends CredentialOptions {
   /** How long one attempt of a call may take, in milliseconds: 30,000 by default. */
   timeout?: number;
   /** How long a call is repeated that fails for a moment, in milliseconds: 60,000 by default. */
@@ -40,7 +42,7 @@ export class Client {
 
   /** @param server an address, or several with commas between them */
   constructor(server = "http://127.0.0.1:8640", options: ClientOptions = {}) {
-    this.transport = new Transport(baseURLs(server), options.timeout ?? 30_000, options.retryFor ?? 60_000);
+    this.transport = new Transport(baseURLs(server), options.timeout ?? 30_000, options.retryFor ?? 60_000, options);
   }
 
   async createTopic(name: string, { existOk, ...spec }: TopicOptions = {}): Promise<void> {
@@ -97,5 +99,10 @@ export class Client {
   /** The work queue of that name; its `set` makes it. */
   queue(name: string): Queue {
     return new Queue(this.transport, name);
+  }
+
+  /** The calls for users, tokens, ACLs, quotas and secrets. */
+  security(): Security {
+    return new Security(this.transport);
   }
 }

@@ -69,3 +69,8 @@ export interface Problem {
 export function errorOf({ name, detail, title, status, retriable, ...fields }: Problem): WasmillError {
   return new WasmillError(name ?? "UNKNOWN", detail ?? title ?? "the broker gives no reason", status, retriable, fields);
 }
+
+/** Whether the broker refused a request temporarily, before it executed any of it. */
+export function refusedEarly({ code }: WasmillError): boolean {
+  return code === "THROTTLING_QUOTA_EXCEEDED" || code === "AUTHENTICATION_UNAVAILABLE";
+}

@@ -1,9 +1,12 @@
 export { Client, type ClientOptions, type Topic, type TopicOptions } from "./client.js";
 export { Consumer, type ConsumerOptions } from "./consumer.js";
+export type { CredentialOptions } from "./credentials.js";
 export { PartlyFailed, RecordRejected, TransactionAborted, WasmillError } from "./errors.js";
 export type { GroupOptions } from "./group.js";
 export type { Outcome } from "./produce.js";
 export { Producer, type ProducerOptions } from "./producer.js";
 export type { Delivery, Queue, QueueInfo, QueueOptions, ReceiveOptions } from "./queue.js";
 export type { ConsumedRecord, Place, RecordOptions, Value } from "./records.js";
+export type { ACL, Identity, QuotaLimits, Security, Token } from "./security.js";
+export type { TLSOptions } from "./tls.js";
 export { TransactionalProducer, type Transaction } from "./transaction.js";

@@ -1,4 +1,4 @@
-import { errorOf, RecordRejected, WasmillError, type Problem } from "./errors.js";
+import { errorOf, RecordRejected, refusedEarly, WasmillError, type Problem } from "./errors.js";
 import type { Place } from "./records.js";
 import { randomID, type Transport } from "./transport.js";
 
@@ -77,7 +77,7 @@ class ProduceRequest {
       for (const failure of failures(body)) if (failure.retriable) throw failure;
       return body;
     } catch (e) {
-      this.maybeWritten ||= e instanceof WasmillError && e.retriable && !e.fields["unsent"];
+      this.maybeWritten ||= e instanceof WasmillError && e.retriable && !e.fields["unsent"] && !refusedEarly(e);
       throw e;
     }
   }

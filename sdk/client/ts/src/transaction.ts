@@ -94,13 +94,13 @@ export class TransactionalProducer {
     }
   }
 
-  /** Never retried, as a part may have been written. Only a body that a proxy refused is sent again, in halves. */
+  /** Retried only if nothing can have been written. A body that is too large for a proxy is sent in halves. */
   private async write(topic: string, body: string): Promise<void> {
     const headers = { "Content-Type": "application/x-ndjson" };
-    const call = { method: "POST", query: this.current, body, headers, expect: "partitions" };
+    const call = { method: "POST", query: this.current, body, headers, expect: "partitions", repeatable: false };
     let result: Answer;
     try {
-      result = (await this.transport.once<Answer>(`/v1/topics/${encodeURIComponent(topic)}/records`, call)).body;
+      result = await this.transport.call<Answer>(`/v1/topics/${encodeURIComponent(topic)}/records`, call);
     } catch (e) {
       const lines = body.trimEnd().split("\n");
       if (!(e instanceof WasmillError && e.code === "HTTP_413") || lines.length < 2) throw e;
