@@ -18,6 +18,7 @@ import (
 // Options describe a workload.
 type Options struct {
 	Server      string
+	Client      client.Options // credentials and TLS; its Server is ignored
 	Topic       string
 	Partitions  int32 // connections take them in turn; 0: the broker chooses them
 	RecordBytes int   // of a value
@@ -143,10 +144,11 @@ func Run(ctx context.Context, o Options, drive Drive) (Result, error) {
 	results := make([]Result, o.Connections)
 	errs := make([]error, o.Connections)
 	var wg sync.WaitGroup
+	o.Client.Server = o.Server
 	start := time.Now()
 	for i := range o.Connections {
 		wg.Go(func() {
-			c, err := client.New(client.Options{Server: o.Server})
+			c, err := client.New(o.Client)
 			if err != nil {
 				errs[i] = err
 				return

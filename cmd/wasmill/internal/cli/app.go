@@ -38,8 +38,8 @@ func StandardStreams() Streams {
 // app is the state that the commands of one invocation share.
 type app struct {
 	Streams
+	connection
 	version string
-	server  string        // --server
 	json    bool          // --json
 	timeout time.Duration // --timeout, of one call
 	noColor bool          // --no-color
@@ -117,7 +117,7 @@ func (a *app) root(serve ...*cobra.Command) *cobra.Command {
 		Long: `Wasmill is a durable, partitioned event log. WebAssembly modules that you upload validate, change,
 redact, filter and route records before they are written and when they are read.
 
-Commands connect to the broker at --server, or WASMILL_SERVER, or ` + client.DefaultServer + `.
+` + connectionHelp + `
 
 ` + exitHelp,
 		Example: `  wasmill serve
@@ -134,13 +134,10 @@ Commands connect to the broker at --server, or WASMILL_SERVER, or ` + client.Def
 	root.SetErr(a.Err)
 	root.SetVersionTemplate("wasmill {{.Version}}\n")
 	root.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error { return usage(cmd, "%w", err) })
-	server := client.DefaultServer
-	if v := a.Getenv("WASMILL_SERVER"); v != "" {
-		server = v
-	}
 	f := root.PersistentFlags()
-	f.StringVar(&a.server, "server", server, "broker address, or comma-separated addresses in one cluster (WASMILL_SERVER)")
-	f.Lookup("server").DefValue = client.DefaultServer // help must not depend on the environment
+	f.StringVar(&a.server, "server", "", "broker address, or comma-separated addresses in one cluster (WASMILL_SERVER)")
+	f.Lookup("server").DefValue = client.DefaultServer
+	a.register(f, "")
 	f.BoolVar(&a.json, "json", false, "write JSON for scripts")
 	f.DurationVar(&a.timeout, "timeout", 30*time.Second, "timeout for each request to the broker")
 	f.BoolVar(&a.noColor, "no-color", false, "no colours (NO_COLOR)")
@@ -149,23 +146,26 @@ Commands connect to the broker at --server, or WASMILL_SERVER, or ` + client.Def
 	root.AddCommand(a.statusCommand(), a.clusterCommand(), a.topicCommand(), a.produceCommand(), a.consumeCommand(), a.groupCommand(), a.queueCommand(),
 		a.transactionCommand(), a.countCommand(), a.copyCommand(), a.moduleCommand(), a.pipelineCommand(),
 		a.viewCommand(), a.deriveCommand(), a.pluginCommand(), a.logCommand(), a.benchCommand(), a.versionCommand())
+	root.AddCommand(securityCommands(a)...)
 	return root
 }
 
-// firstServer is the chosen server, or the first of several.
-func (a *app) firstServer() string {
-	first, _, _ := strings.Cut(a.server, ",")
-	return first
+// clientOptions returns the options for the chosen cluster and credentials.
+func (a *app) clientOptions() (client.Options, error) {
+	t, err := a.resolve(a.Getenv, false)
+	if err != nil {
+		return client.Options{}, err
+	}
+	return t.options(a)
 }
 
 // client connects to the chosen server.
 func (a *app) client() (*client.Client, error) {
-	servers := strings.Split(a.server, ",")
-	c, err := client.New(client.Options{Server: servers[0], Others: servers[1:], Timeout: a.timeout, UserAgent: "wasmill/" + a.version})
-	if errors.Is(err, client.ErrServerAddress) {
-		return nil, &usageError{err: err, hint: "Specify --server http://HOST:PORT, or set WASMILL_SERVER."}
+	o, err := a.clientOptions()
+	if err != nil {
+		return nil, err
 	}
-	return c, err
+	return newClient(o)
 }
 
 // withClient runs f with a client that is closed afterwards.

@@ -140,9 +140,13 @@ func (a *app) bench(ctx context.Context, f benchFlags) (err error) {
 			return err
 		}
 		defer func() { err = errors.Join(err, broker.stop()) }()
-		a.server = broker.url
+		a.connection = connection{server: broker.url, local: true}
 	}
-	return a.withClient(func(c *client.Client) (err error) {
+	o, err := a.clientOptions()
+	if err != nil {
+		return err
+	}
+	return withOptions(o, func(c *client.Client) (err error) {
 		if f.topic == "" {
 			f.topic = fmt.Sprintf("bench-%08x", rand.Uint32())
 			_, err := c.CreateTopic(ctx, client.TopicSpec{Name: f.topic, Partitions: f.partitions, Config: map[string]string{"flush": f.flush}})
@@ -157,7 +161,7 @@ func (a *app) bench(ctx context.Context, f benchFlags) (err error) {
 		} else if t, err := c.Topic(ctx, f.topic); err == nil { // and not a view, which is only read
 			f.flush = t.Effective["flush"]
 		}
-		report, err := a.measure(ctx, f)
+		report, err := a.measure(ctx, f, o)
 		if err != nil {
 			return err
 		}
@@ -166,14 +170,15 @@ func (a *app) bench(ctx context.Context, f benchFlags) (err error) {
 }
 
 // measure runs the phases one after the other, each with its raw limit right after it.
-func (a *app) measure(ctx context.Context, f benchFlags) (*benchReport, error) {
+func (a *app) measure(ctx context.Context, f benchFlags, via client.Options) (*benchReport, error) {
 	report := &benchReport{
-		Server: a.firstServer(), Flush: f.flush, RecordBytes: int64(f.recordBytes), BatchBytes: int64(f.batchBytes),
+		Server: via.Server, Flush: f.flush, RecordBytes: int64(f.recordBytes), BatchBytes: int64(f.batchBytes),
 		Connections: f.connections, Partitions: f.partitions,
 	}
 	o := load.Options{
-		Server: a.firstServer(), Topic: f.topic, Partitions: f.partitions, RecordBytes: int(f.recordBytes), BatchBytes: int(f.batchBytes),
+		Server: via.Server, Topic: f.topic, Partitions: f.partitions, RecordBytes: int(f.recordBytes), BatchBytes: int(f.batchBytes),
 		Connections: f.connections, Duration: f.duration,
+		Client: client.Options{Token: via.Token, TokenSource: via.TokenSource, TLS: via.TLS},
 	}
 	raw := rawlimit.Options{
 		Dir: f.data, BatchBytes: int(f.batchBytes), Connections: f.connections, Duration: f.duration,

@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -33,6 +34,7 @@ func startBroker(ctx context.Context, parent string, log io.Writer) (*brokerProc
 		return nil, hinted{error: fmt.Errorf("start a broker: %w", err), hint: "Specify a writable directory with --data or TMPDIR."}
 	}
 	b := &brokerProcess{dir: dir, cmd: exec.CommandContext(ctx, exe, "serve", "--data", dir, "--http", "127.0.0.1:0", "--log-level", "warn")}
+	b.cmd.Env = withoutSecurity(b.cmd.Environ())
 	b.cmd.Stderr = log
 	b.cmd.Cancel = func() error { return b.cmd.Process.Signal(syscall.SIGTERM) }
 	b.cmd.WaitDelay = 10 * time.Second
@@ -51,6 +53,15 @@ func startBroker(ctx context.Context, parent string, log io.Writer) (*brokerProc
 	}
 	b.url, _, _ = strings.Cut(rest, " ")
 	return b, nil
+}
+
+// withoutSecurity removes the variables that would make a broker require TLS or credentials.
+func withoutSecurity(environ []string) []string {
+	return slices.DeleteFunc(withoutCredentials(environ), func(pair string) bool {
+		return slices.ContainsFunc([]string{"WASMILL_AUTH", "WASMILL_TLS_", "WASMILL_OIDC_"}, func(prefix string) bool {
+			return strings.HasPrefix(pair, prefix)
+		})
+	})
 }
 
 // stop ends the broker in order and removes its directory.

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -17,7 +18,7 @@ import (
 // copyFlags are the flags of copy.
 type copyFlags struct {
 	selection
-	toServer     string
+	to           connection
 	compression  string
 	follow       bool
 	allowRejects bool
@@ -25,7 +26,7 @@ type copyFlags struct {
 }
 
 func (a *app) copyCommand() *cobra.Command {
-	var f copyFlags
+	f := copyFlags{to: connection{prefix: "to-"}}
 	cmd := &cobra.Command{
 		Use:   "copy TOPIC|VIEW TOPIC",
 		Short: "Copy records to another topic on the same or another broker",
@@ -33,10 +34,14 @@ func (a *app) copyCommand() *cobra.Command {
 both topics have the same partition count, records keep their partition; otherwise they are partitioned
 by key. The destination topic must exist, and its write pipeline applies.
 
+The source's credentials are never sent to --to-server. Specify --to-context, or --to-token-file
+(or WASMILL_TO_TOKEN) and the other --to flags.
+
 If the command stops early, it prints the --offset from which to resume.
 ` + selectionHelp,
 		Example: `  wasmill copy orders orders-backup
   wasmill copy orders orders --to-server http://other:8640 --follow
+  wasmill copy orders orders --context staging --to-context prod
   wasmill copy orders replay --from -1h --key customer-17`,
 		Args:              args(2, 2),
 		ValidArgsFunction: a.arguments(topics, views),
@@ -44,7 +49,8 @@ If the command stops early, it prints the --offset from which to resume.
 	}
 	a.registerSelection(cmd, &f.selection)
 	fl := cmd.Flags()
-	fl.StringVar(&f.toServer, "to-server", "", "destination broker (default: the source broker)")
+	fl.StringVar(&f.to.server, "to-server", "", "destination broker (default: the source broker)")
+	f.to.register(fl, " for the destination")
 	fl.StringVar(&f.compression, "compression", "none", "none, gzip, snappy, lz4 or zstd")
 	fl.BoolVarP(&f.follow, "follow", "F", false, "continue copying new records until interrupted")
 	fl.BoolVar(&f.allowRejects, "allow-rejects", false, "exit with 0 even if records were rejected")
@@ -67,23 +73,27 @@ func (a *app) copy(cmd *cobra.Command, from, to string, f copyFlags) error {
 		if cmd.Flags().Changed("until") {
 			return usage(cmd, "--follow cannot be combined with --until")
 		}
-		if from == to && f.toServer == "" {
+		if from == to && !f.elsewhere(a.Getenv) {
 			return usage(cmd, "--follow of a topic into itself would never catch up")
 		}
 		o.End, o.Wait = "", 10*time.Second
 	}
+	sourceOptions, err := a.clientOptions()
+	if err != nil {
+		return err
+	}
 	bar := a.startProgress(f.progress || isTerminal(a.Err), -1)
 	defer bar.finish()
-	return a.withClient(func(source *client.Client) error {
+	return withOptions(sourceOptions, func(source *client.Client) error {
 		k, err := client.NewConsumer(cmd.Context(), source, o)
 		if err != nil {
 			return err
 		}
-		target := *a
-		if f.toServer != "" {
-			target.server = f.toServer
+		destination, err := f.destination(a, sourceOptions)
+		if err != nil {
+			return err
 		}
-		return target.withClient(func(c *client.Client) error {
+		return withOptions(destination, func(c *client.Client) error {
 			p, err := client.NewProducer(cmd.Context(), c, client.ProducerOptions{Topic: to, Codec: codec, KeepTimestamps: true})
 			if err != nil {
 				return err
@@ -98,6 +108,27 @@ func (a *app) copy(cmd *cobra.Command, from, to string, f copyFlags) error {
 			return errors.Join(a.report(run.sum), run.rest(err), run.sum.verdict(f.allowRejects))
 		})
 	})
+}
+
+// elsewhere reports whether the destination has its own servers.
+func (f *copyFlags) elsewhere(getenv func(string) string) bool {
+	return cmp.Or(f.to.server, f.to.context, getenv("WASMILL_TO_SERVER"), getenv("WASMILL_TO_CONTEXT")) != ""
+}
+
+// destination returns the client options for the destination.
+func (f *copyFlags) destination(a *app, source client.Options) (client.Options, error) {
+	if !f.elsewhere(a.Getenv) {
+		if f.to != (connection{prefix: f.to.prefix}) {
+			err := errors.New("the destination's credentials need --to-server or --to-context")
+			return source, &usageError{err: err, hint: "To write to the source cluster as another principal, repeat its address."}
+		}
+		return source, nil
+	}
+	t, err := f.to.resolve(a.Getenv, false)
+	if err != nil {
+		return client.Options{}, err
+	}
+	return t.options(a)
 }
 
 // copying is one run of copy.

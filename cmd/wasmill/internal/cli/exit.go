@@ -53,6 +53,18 @@ func usage(cmd *cobra.Command, format string, args ...any) *usageError {
 	return &usageError{err: fmt.Errorf(format, args...), hint: fmt.Sprintf("Run '%s --help' for usage.", cmd.CommandPath())}
 }
 
+// notFound is a missing object that the command detected itself.
+type notFound struct{ kind, name string }
+
+func (e notFound) Error() string { return fmt.Sprintf("%s %q does not exist", e.kind, e.name) }
+func (e notFound) Unwrap() error { return os.ErrNotExist }
+
+// hasStatus reports whether err is a response with the HTTP status.
+func hasStatus(err error, status int) bool {
+	e, ok := errors.AsType[*client.Error](err)
+	return ok && e.Status == status
+}
+
 // hinted adds what to do next to an error.
 type hinted struct {
 	error
@@ -173,6 +185,8 @@ func hint(err error) string {
 		return h.hint
 	case errors.As(err, &use):
 		return use.hint
+	case accessHint(err) != "":
+		return accessHint(err)
 	case errors.As(err, &conn) && errors.Is(err, context.DeadlineExceeded):
 		return "The broker did not respond in time. Check it with 'curl " + conn.Server + "/readyz', or increase --timeout."
 	case errors.As(err, &conn) && !conn.Sent:

@@ -1,6 +1,13 @@
 package cli
 
 import (
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"net"
+	"net/http"
+	"strings"
+
 	"github.com/wasmill/wasmill/core/errcode"
 	client "github.com/wasmill/wasmill/sdk/client/go"
 )
@@ -32,6 +39,27 @@ var nextCommands = map[errcode.Code]string{
 // damagedLog is also for records that cannot be read; to the producer of a broken batch, which has the same
 // code, it does not apply.
 const damagedLog = "On the broker's machine 'wasmill log verify TOPIC/PARTITION' shows which file is damaged and where."
+
+// accessHint says what to do about refused credentials, permissions and certificates.
+func accessHint(err error) string {
+	var alert *net.OpError
+	switch {
+	case hasStatus(err, http.StatusUnauthorized):
+		return "Run 'wasmill login', or set WASMILL_TOKEN or --token-file. " +
+			"A stored token is sent only to the servers that 'wasmill context list' shows for it."
+	case hasStatus(err, http.StatusForbidden):
+		return "See your identity with 'wasmill whoami'. An administrator can give access with 'wasmill acl grant'."
+	case errors.As(err, new(x509.UnknownAuthorityError)):
+		return "Specify the CA that signed the broker's certificate with --ca FILE or WASMILL_CA."
+	case errors.As(err, new(*tls.CertificateVerificationError)):
+		return "Check that the broker's certificate is current and names the host in --server."
+	case errors.As(err, new(tls.RecordHeaderError)):
+		return "The server does not use TLS on this port. Check the scheme and port in --server."
+	case errors.As(err, &alert) && alert.Op == "remote error" && strings.Contains(alert.Err.Error(), "certificate"):
+		return "The broker requires a client certificate from a CA that it trusts. Specify --client-cert and --client-key."
+	}
+	return ""
+}
 
 // pipelineHint is for a topic without a pipeline, whose code is that of everything that is not found.
 func pipelineHint(topic string, err error) error {

@@ -7,6 +7,7 @@ import (
 	"io"
 	"os/exec"
 	"os/signal"
+	"slices"
 	"syscall"
 	"time"
 
@@ -32,6 +33,7 @@ func untilHangup(ctx context.Context) (context.Context, context.CancelFunc) {
 // jobCommand is the command that a worker runs for each record.
 type jobCommand struct {
 	args           []string
+	environ        []string
 	stdout, stderr io.Writer
 	grace          time.Duration // between SIGTERM and SIGKILL
 }
@@ -40,7 +42,7 @@ type jobCommand struct {
 func (j jobCommand) run(ctx context.Context, d *client.Delivery) error {
 	child := exec.CommandContext(ctx, j.args[0], j.args[1:]...)
 	child.Stdin, child.Stdout, child.Stderr = bytes.NewReader(d.Value), j.stdout, j.stderr
-	child.Env = append(child.Environ(), fmt.Sprint("RECORD_PARTITION=", d.Partition),
+	child.Env = append(slices.Clip(j.environ), fmt.Sprint("RECORD_PARTITION=", d.Partition),
 		fmt.Sprint("RECORD_OFFSET=", d.Offset), fmt.Sprint("RECORD_DELIVERIES=", d.Deliveries))
 	child.Cancel = func() error { return child.Process.Signal(syscall.SIGTERM) }
 	child.WaitDelay = j.grace

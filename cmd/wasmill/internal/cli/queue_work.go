@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"os"
 	"os/exec"
 	"time"
 
@@ -17,13 +18,15 @@ import (
 func (a *app) queueWork() *cobra.Command {
 	var delay, grace time.Duration
 	var most int
+	var keepCredentials bool
 	cmd := &cobra.Command{
 		Use:   "work QUEUE -- COMMAND...",
 		Short: "Run a command for each record of a work queue",
 		Long: `Run a command for each record of a work queue, until interrupted. The command reads the value from its
 standard input, and finds RECORD_PARTITION, RECORD_OFFSET and RECORD_DELIVERIES in its environment.
 The lease is extended while it runs. Exit code 0 acknowledges the record; after any other it is
-delivered again.
+delivered again. The command does not inherit WASMILL_TOKEN or other variables with credentials, unless
+--keep-credentials is set.
 
 On SIGINT or SIGTERM a running command receives SIGTERM, and is killed after --grace-period. Unless it
 exits with 0, its record is released and the delivery does not count. If the command cannot be started,
@@ -38,7 +41,10 @@ or exits with 126 or 127 (not executable, not found), the record is released and
 			if grace <= 0 {
 				return usage(cmd, "--grace-period must be positive")
 			}
-			job := jobCommand{args: given[1:], stdout: a.Out, stderr: a.Err, grace: grace}
+			job := jobCommand{args: given[1:], stdout: a.Out, stderr: a.Err, grace: grace, environ: os.Environ()}
+			if !keepCredentials {
+				job.environ = withoutCredentials(job.environ)
+			}
 			running, release := untilHangup(cmd.Context())
 			defer release()
 			ctx, stop := context.WithCancel(running)
@@ -59,6 +65,7 @@ or exits with 126 or 127 (not executable, not found), the record is released and
 	}
 	cmd.Flags().DurationVar(&delay, "retry-delay", time.Second, "delay before a failed record is redelivered")
 	cmd.Flags().DurationVar(&grace, "grace-period", 5*time.Second, "time for the command to exit when the worker stops")
+	cmd.Flags().BoolVar(&keepCredentials, "keep-credentials", false, "pass the variables with credentials to the command")
 	cmd.Flags().IntVarP(&most, "count", "n", 0, "stop after this many deliveries; 0: no limit")
 	return cmd
 }
