@@ -61,6 +61,10 @@ func TestPanic(t *testing.T) {
 	conformance.Panic(t, guest(t, "conformance/panic.wasm"), "assertion failed: wm_is_null(r->value) at conformance/panic.c:7")
 }
 
+func TestPrincipal(t *testing.T) {
+	conformance.Principal(t, guest(t, "examples/principal/principal.wasm"), guest(t, "examples/router/router.wasm"))
+}
+
 func TestJSON(t *testing.T) {
 	conformance.JSON(t, guest(t, "conformance/json.wasm"))
 	conformance.JSONDepth(t, guest(t, "conformance/json.wasm"))

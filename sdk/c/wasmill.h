@@ -101,6 +101,7 @@ int32_t wm_import_config_get(const void *key, uint32_t key_len, void *buf, uint3
 WM_IMPORT("metric_add") void wm_import_metric_add(const void *name, uint32_t len, int64_t delta);
 WM_IMPORT("now") int64_t wm_import_now(void);
 WM_IMPORT("random") void wm_import_random(void *ptr, uint32_t len);
+WM_IMPORT("principal") int32_t wm_import_principal(void *buf, uint32_t cap);
 
 /* ---- Bytes ---------------------------------------------------------------------------- */
 
@@ -310,6 +311,16 @@ static inline wm_bytes wm_config(const char *key) {
     if (len < 0) return (wm_bytes){NULL, 0};
     uint8_t *buf = (uint8_t *)wm_alloc((uint32_t)len);
     wm_import_config_get(key, n, buf, (uint32_t)len);
+    return (wm_bytes){buf, (uint32_t)len};
+}
+
+/* wm_principal returns the authenticated producer of the batch, such as "User:alice", valid until the batch ends. It is
+ * empty without authentication, in views and derivations, and in init. */
+static inline wm_bytes wm_principal(void) {
+    int32_t len = wm_import_principal(NULL, 0);
+    if (len <= 0) return wm_str("");
+    uint8_t *buf = (uint8_t *)wm_alloc((uint32_t)len);
+    wm_import_principal(buf, (uint32_t)len);
     return (wm_bytes){buf, (uint32_t)len};
 }
 

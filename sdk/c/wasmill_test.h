@@ -37,6 +37,7 @@ typedef struct {
 static struct {
     wm_batch batch; /* topic, partition, place and time */
     uint64_t seed;  /* of wm_random */
+    const char *principal; /* the producer; only write pipelines can read it */
 
     char log[4097]; /* the last line */
     wmt_metric metrics[64];
@@ -96,6 +97,13 @@ void wm_import_metric_add(const void *name, uint32_t len, int64_t delta) {
         m->value += delta;
         return;
     }
+}
+
+int32_t wm_import_principal(void *buf, uint32_t cap) {
+    if (wmt.principal == NULL || wmt.out.record == NULL || wmt.batch.place != WM_WRITE) return 0;
+    uint32_t len = wm_strlen(wmt.principal);
+    if (len > 0 && len <= cap) __builtin_memcpy(buf, wmt.principal, len);
+    return (int32_t)len;
 }
 
 int64_t wm_import_now(void) { return wmt.batch.base_timestamp; }

@@ -26,8 +26,9 @@ func (s source) Get(context.Context, string) ([]byte, error) { return s, nil }
 
 // Guest is a module that is ready to run as the only stage of a write pipeline.
 type Guest struct {
-	t        testing.TB
-	pipeline *pipeline.Pipeline
+	t         testing.TB
+	pipeline  *pipeline.Pipeline
+	principal string
 }
 
 // Load makes a module the stage of a pipeline; the error is why the broker or the module
@@ -70,7 +71,8 @@ func (g *Guest) Run(records ...record.Record) *pipeline.Result {
 		records[i].OffsetDelta = int32(i)
 	}
 	result := &pipeline.Result{}
-	err := g.pipeline.Run(context.Background(), pipeline.Input{Topic: Topic, BaseOffset: -1, Records: records}, result)
+	in := pipeline.Input{Topic: Topic, BaseOffset: -1, Records: records, Principal: g.principal}
+	err := g.pipeline.Run(context.Background(), in, result)
 	if err != nil {
 		g.t.Fatalf("run the pipeline: %v", err)
 	}

@@ -45,3 +45,15 @@ func Config(key string) (value string, ok bool) {
 	}
 	return string(buf[:n]), true
 }
+
+// Principal returns the authenticated producer of the current batch, such as "User:alice". It is empty without
+// authentication, in views and derivations, and in Init. Each batch can have a different principal.
+func Principal() string {
+	buf := make([]byte, 64)
+	n := hostPrincipal(buf)
+	if n > len(buf) {
+		buf = make([]byte, n)
+		n = hostPrincipal(buf)
+	}
+	return string(buf[:max(n, 0)])
+}

@@ -19,6 +19,9 @@ func importNow() int64
 //go:wasmimport wasmill_v1 random
 func importRandom(buf unsafe.Pointer, size uint32)
 
+//go:wasmimport wasmill_v1 principal
+func importPrincipal(buf unsafe.Pointer, size uint32) int32
+
 func hostLog(level int32, message string) { importLog(level, message) }
 
 func hostNow() int64 { return importNow() }
@@ -29,4 +32,8 @@ func hostMetricAdd(name string, delta int64) { importMetricAdd(name, delta) }
 
 func hostConfigGet(key string, buf []byte) int {
 	return int(importConfigGet(key, unsafe.Pointer(&buf[0]), uint32(len(buf))))
+}
+
+func hostPrincipal(buf []byte) int {
+	return int(importPrincipal(unsafe.Pointer(&buf[0]), uint32(len(buf))))
 }

@@ -12,6 +12,7 @@ type Host struct {
 	Random    func(b []byte)
 	AddMetric func(name string, delta int64)
 	Config    func(key string) (value string, ok bool)
+	Principal func() string
 }
 
 // calling is the host of the instance that is being called: Log, Now and the others are
@@ -105,4 +106,15 @@ func hostConfigGet(key string, buf []byte) int {
 		copy(buf, value)
 	}
 	return len(value)
+}
+
+func hostPrincipal(buf []byte) int {
+	if calling.host.Principal == nil {
+		return 0
+	}
+	principal := calling.host.Principal()
+	if len(principal) <= len(buf) {
+		copy(buf, principal)
+	}
+	return len(principal)
 }

@@ -80,6 +80,8 @@ func TestGuests(t *testing.T) {
 	}
 }
 
+func TestPrincipal(t *testing.T) { conformance.Principal(t, guest(t, "principal"), guest(t, "router")) }
+
 // TestGuestsTakeManyLargeBatches lets the garbage collector of a Go guest run between and during calls.
 func TestGuestsTakeManyLargeBatches(t *testing.T) {
 	g, err := conformance.Load(t, guest(t, "redact"), `{"field":"m","with":"-"}`)

@@ -81,11 +81,16 @@ func Place(p wasmill.Place) Option { return func(r *Runner) { r.call.place = p }
 // Now is the time of the batch in milliseconds since 1970, 0 unless given.
 func Now(ms int64) Option { return func(r *Runner) { r.call.now = ms } }
 
+// Principal is the producer of the records, such as "User:alice". As in a broker, only write pipelines can read it.
+func Principal(name string) Option { return func(r *Runner) { r.producer = name } }
+
 // Runner is one instance of a transform with its configuration.
 type Runner struct {
 	t        testing.TB
 	instance *wasmill.Instance
 	config   string
+	producer string
+	started  bool // Init has returned
 	call     call
 	metrics  map[string]int64
 	logs     []string
@@ -103,8 +108,11 @@ func Start(t testing.TB, transform wasmill.Transform, options ...Option) (*Runne
 		Random:    func(b []byte) { fill(b, r.call.now) },
 		AddMetric: func(name string, delta int64) { r.metrics[name] += delta },
 		Config:    r.lookup,
+		Principal: r.principal,
 	})
-	return r, r.instance.Init([]byte(r.config))
+	err := r.instance.Init([]byte(r.config))
+	r.started = true
+	return r, err
 }
 
 // New starts an instance of a transform and fails the test when it refuses its configuration.
@@ -176,6 +184,13 @@ func (r *Runner) Metrics() map[string]int64 { return r.metrics }
 
 // Logs are the lines that the transform has logged.
 func (r *Runner) Logs() []string { return r.logs }
+
+func (r *Runner) principal() string {
+	if !r.started || r.call.place != wasmill.PlaceWrite {
+		return ""
+	}
+	return r.producer
+}
 
 func (r *Runner) lookup(key string) (string, bool) {
 	var config map[string]json.RawMessage
