@@ -45,6 +45,7 @@ toolchain_js() {
         debian wasi-libc libclang-rt-19-dev-wasm32
     fi
     command -v cargo >/dev/null || debian cargo-web
+    toolchain_ts # npm fetches core-js
 }
 
 # toolchain_ts only looks for npm, which installs the AssemblyScript compiler for each project.

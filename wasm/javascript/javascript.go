@@ -6,6 +6,7 @@
 package javascript
 
 import (
+	"bytes"
 	_ "embed"
 	"errors"
 	"fmt"
@@ -39,7 +40,12 @@ func Module(file string, script []byte) ([]byte, error) {
 		return nil, err
 	}
 	text := append(append([]byte(file), 0), script...)
-	b := append(make([]byte, 0, len(core)+len(text)+64), core[:p.code]...)
+	b := append(make([]byte, 0, len(core)+len(text)+64), core[:p.imports]...)
+	imports := core[p.importsBody:p.importsEnd]
+	if !bytes.Contains(script, []byte(principalAccessor)) {
+		imports = bytes.Replace(imports, principalImport, unusedImport, 1)
+	}
+	b = append(section(b, module.SectionImport, imports), core[p.importsEnd:p.code]...)
 	b = section(b, module.SectionDataCount, module.AppendU32(nil, p.segments+1))
 
 	b = append(b, module.SectionCode)
@@ -55,6 +61,20 @@ func Module(file string, script []byte) ([]byte, error) {
 	data = module.AppendU32(data, uint32(len(text)))
 	b = section(b, module.SectionData, append(data, text...))
 	return append(b, core[p.dataEnd:]...), nil
+}
+
+// Only scripts that contain principalAccessor import the principal: older brokers and stages without that capability
+// refuse the import. Other scripts get an import of the same type in its place, which core.c never calls.
+const principalAccessor = "wasmill.principal"
+
+var (
+	principalImport = importName("wasmill_v1", "principal")
+	unusedImport    = importName("wasi_snapshot_preview1", "args_sizes_get")
+)
+
+func importName(from, name string) []byte {
+	b := append(module.AppendU32(nil, uint32(len(from))), from...)
+	return append(module.AppendU32(b, uint32(len(name))), name...)
 }
 
 func section(b []byte, id byte, content []byte) []byte {
@@ -86,11 +106,13 @@ func giveSegment(segment uint32, size int) []byte {
 
 // places are offsets in core.
 type places struct {
-	code              int    // the code section, from its first byte
-	codeBody, codeEnd int    // its content
-	body, bodyEnd     int    // the function of core/script.c, with its size
-	data, dataEnd     int    // the segments, without their number
-	segments          uint32 // their number
+	imports                 int    // the import section, from its first byte
+	importsBody, importsEnd int    // its content
+	code                    int    // the code section, from its first byte
+	codeBody, codeEnd       int    // its content
+	body, bodyEnd           int    // the function of core/script.c, with its size
+	data, dataEnd           int    // the segments, without their number
+	segments                uint32 // their number
 }
 
 const exportScript = "wasmill_script"
@@ -107,6 +129,7 @@ var place = sync.OnceValues(func() (p places, err error) {
 		id, s := r.Byte(), r.Sized()
 		switch id {
 		case module.SectionImport:
+			p.imports, p.importsBody, p.importsEnd = begin, s.Offset(), s.Offset()+s.Left()
 			imported = s.U32() // core imports functions alone
 		case module.SectionExport:
 			for range s.U32() {

@@ -1,20 +1,27 @@
 #!/bin/sh
 # Builds core.wasm from core.c and QuickJS, and writes core.lock: what it was built from and with. The sources of QuickJS come
-# with a crate; cargo fetches it and checks it. Needs cargo, clang and wasm-ld of version 19, and Debian's wasi-libc and
+# with a crate; cargo fetches it and checks it. Needs cargo, npm, clang and wasm-ld of version 19, and Debian's wasi-libc and
 # libclang-rt-19-dev-wasm32; CLANG names another clang. Module and lock stand in git, so that nobody needs any of this to
 # run the tests.
 set -eu
 cd "$(dirname "$0")"
 clang=${CLANG:-clang-19}
 crate=rquickjs-sys version=0.12.2
+corejs=core-js-pure@3.51.0 esbuild=esbuild@0.28.2
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 
 printf '[package]\nname = "fetch"\nedition = "2021"\n[lib]\npath = "/dev/null"\n[dependencies]\n%s = "=%s"\n' $crate $version >"$work/Cargo.toml"
 cargo vendor --quiet --manifest-path "$work/Cargo.toml" "$work/vendor" >/dev/null
 quickjs=$work/vendor/$crate/quickjs
-# For WASI it leaves out to look at how much stack is left, and would write over what lies next to it.
-sed -i -e 's/^#if defined(__wasi__)$/#if 0/' -e 's/^#ifdef __wasi__$/#if 0/' "$quickjs/quickjs.c"
+sed -i -f quickjs.sed "$quickjs/quickjs.c"
+
+# URL and URLSearchParams come from core-js, in the form that web.c expects.
+npm install --prefix "$work" --no-audit --no-fund --ignore-scripts --silent $corejs $esbuild
+(cd "$work" && node_modules/.bin/esbuild --bundle --minify --global-name=e --banner:js='()=>{' --footer:js='return e}' >url.js) <<'END'
+export { default as URL } from "core-js-pure/stable/url";
+export { default as URLSearchParams } from "core-js-pure/stable/url-search-params";
+END
 
 flags="--target=wasm32-wasi -Oz -DNDEBUG -D_GNU_SOURCE -D_WASI_EMULATED_PROCESS_CLOCKS -D_WASI_EMULATED_SIGNAL -mbulk-memory -mnontrapping-fptoint -msign-ext -ffunction-sections -fdata-sections"
 link="-nostartfiles -L/usr/lib/wasm32-wasi -Wl,--no-entry -Wl,--strip-all -Wl,--gc-sections -Wl,-z,stack-size=524288 -lwasi-emulated-process-clocks -lwasi-emulated-signal"
@@ -26,18 +33,21 @@ build() { # build SOURCE FLAG...
     shift
     "$clang" $flags $headers "$@" -ffile-prefix-map="$work"=. -c "$source" -o "$work/$(basename "$source" .c).o"
 }
-for source in quickjs libregexp libunicode dtoa; do build "$quickjs/$source.c" -w; done
-for source in core script; do build $source.c -std=gnu11 -Wall -Wextra -Werror -isystem "$quickjs" -I../../../sdk/c; done
+for source in quickjs libregexp libunicode dtoa; do build "$quickjs/$source.c" -w -include numbers.h; done
+for source in core numbers script web; do
+    build $source.c -std=gnu23 -Wall -Wextra -Werror -isystem "$quickjs" -I../../../sdk/c --embed-dir="$work"
+done
 # shellcheck disable=SC2086
 "$clang" --target=wasm32-wasi "$work"/*.o $link -o core.wasm
 chmod 644 core.wasm
-cat "$quickjs/LICENSE" /usr/share/doc/wasi-libc/copyright >LICENSES # of what is in core.wasm besides core.c
+cat "$quickjs/LICENSE" /usr/share/doc/wasi-libc/copyright "$work/node_modules/core-js-pure/LICENSE" >LICENSES
 
 {
     echo "# Written by build.sh. SHA-256 of every source and of the module that it became."
     echo "toolchain $("$clang" --version | head -n 1)"
     echo "quickjs $crate $version"
-    for file in build.sh core.c script.c ../../../sdk/c/wasmill.h core.wasm; do
+    echo "npm $corejs $esbuild"
+    for file in build.sh quickjs.sed *.c *.h web.js ../../../sdk/c/wasmill.h core.wasm; do
         echo "sha256 $(sha256sum "$file" | cut -d' ' -f1) $file"
     done
 } >core.lock

@@ -5,8 +5,10 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "numbers.h"
 #include "quickjs.h"
 #include "wasmill.h"
+#include "web.h"
 
 uint32_t wasmill_script(char *where); /* script.c */
 void __wasm_call_ctors(void);
@@ -18,11 +20,21 @@ static JSContext *js;
 static JSValue exports, transform, record, out;
 static uint32_t fields = WM_ALL;
 static const char *file; /* the script's name */
+static wm_bytes script;
 
 /* What record and out are about, during a call of the script. */
 static const wm_record *current;
 static wm_out *decisions;
 static JSValue texts[2]; /* the current record's key and value, once they were asked for */
+static bool read_headers; /* the script asked for record.headers */
+
+/* A header name or value that is not UTF-8. If the script writes the same string, the original bytes are written. */
+typedef struct lossy {
+    struct lossy *next;
+    JSValue text;
+    wm_bytes bytes;
+} lossy;
+static lossy *lossy_texts;
 
 /* ---- Errors --------------------------------------------------------------------------- */
 
@@ -78,6 +90,16 @@ static JSValue text(wm_bytes b) {
     return wm_is_null(b) ? JS_NULL : JS_NewStringLen(js, (const char *)b.ptr, b.len);
 }
 
+static JSValue header_text(wm_bytes b) {
+    if (web_is_utf8(b.ptr, b.len)) return text(b);
+    for (lossy *l = lossy_texts; l != NULL; l = l->next)
+        if (l->bytes.ptr == b.ptr) return JS_DupValue(js, l->text);
+    lossy *l = wm_alloc(sizeof *l);
+    *l = (lossy){lossy_texts, text(b), b};
+    lossy_texts = l;
+    return JS_DupValue(js, l->text);
+}
+
 enum { KEY, VALUE };
 
 static wm_bytes part(int which) { return which == KEY ? current->key : current->value; }
@@ -111,11 +133,12 @@ static JSValue record_json(JSContext *ctx, JSValueConst this, int argc, JSValueC
 static JSValue get_headers(JSContext *ctx, JSValueConst this) {
     (void)this;
     if (current == NULL) return gone();
+    read_headers = true;
     JSValue list = JS_NewArray(ctx);
     wm_bytes key, value;
     uint32_t n = 0;
     for (uint32_t at = 0; wm_next_header(current, &at, &key, &value); n++) {
-        JSValue pair[2] = {text(key), text(value)};
+        JSValue pair[2] = {header_text(key), header_text(value)};
         if (JS_SetPropertyUint32(ctx, list, n, JS_NewArrayFrom(ctx, 2, pair)) < 0) {
             JS_FreeValue(ctx, list);
             return JS_EXCEPTION;
@@ -124,12 +147,13 @@ static JSValue get_headers(JSContext *ctx, JSValueConst this) {
     return list;
 }
 
-static JSValue record_header(JSContext *ctx, JSValueConst this, int argc, JSValueConst *argv) {
-    (void)this, (void)ctx, (void)argc;
+static JSValue record_header(JSContext *ctx, JSValueConst this, int argc, JSValueConst *argv, int as_bytes) {
+    (void)this, (void)argc;
     wm_bytes name, value;
     if (current == NULL) return gone();
     if (!text_of(argv[0], &name)) return JS_EXCEPTION;
-    return wm_header(current, name, &value) ? text(value) : JS_UNDEFINED;
+    if (!wm_header(current, name, &value)) return JS_UNDEFINED;
+    return as_bytes && !wm_is_null(value) ? JS_NewUint8ArrayCopy(ctx, value.ptr, value.len) : header_text(value);
 }
 
 enum { INDEX, TIMESTAMP, OFFSET, TOPIC, PARTITION, PLACE };
@@ -161,10 +185,24 @@ static const JSCFunctionListEntry record_members[] = {
     JS_CGETSET_MAGIC_DEF("partition", get_detail, NULL, PARTITION),
     JS_CGETSET_MAGIC_DEF("place", get_detail, NULL, PLACE),
     JS_CFUNC_DEF("json", 0, record_json),
-    JS_CFUNC_DEF("header", 1, record_header),
+    JS_CFUNC_MAGIC_DEF("header", 1, record_header, false),
+    JS_CFUNC_MAGIC_DEF("headerBytes", 1, record_header, true),
 };
 
 /* ---- out ------------------------------------------------------------------------------ */
+
+static bool is_same_string(JSValueConst a, JSValueConst b) {
+    return JS_IsString(a) && JS_IsString(b) && JS_VALUE_GET_PTR(a) == JS_VALUE_GET_PTR(b);
+}
+
+/* original_or_text is text_of, except that an untouched key, value or header keeps its bytes even if they are binary. */
+static bool original_or_text(JSValueConst v, wm_bytes *b) {
+    for (int i = KEY; i <= VALUE; i++)
+        if (is_same_string(v, texts[i])) return *b = part(i), true;
+    for (lossy *l = lossy_texts; l != NULL; l = l->next)
+        if (is_same_string(v, l->text)) return *b = l->bytes, true;
+    return text_of(v, b);
+}
 
 /* bytes_of makes a part of a record from what a script gives: text, bytes, null, or anything else that JSON can say. */
 static bool bytes_of(JSValueConst v, wm_bytes *b) {
@@ -173,7 +211,7 @@ static bool bytes_of(JSValueConst v, wm_bytes *b) {
         *b = (wm_bytes){NULL, 0};
         return true;
     }
-    if (JS_IsString(v)) return text_of(v, b);
+    if (JS_IsString(v)) return original_or_text(v, b);
     if (JS_GetTypedArrayType(v) == JS_TYPED_ARRAY_UINT8 || JS_IsArrayBuffer(v)) {
         const uint8_t *from = JS_IsArrayBuffer(v) ? JS_GetArrayBuffer(js, &n, v) : JS_GetUint8Array(js, &n, v);
         if (from == NULL && n > 0) return false;
@@ -257,16 +295,38 @@ static bool emit_header(JSValueConst pair, wm_emission *e) {
         return false;
     }
     JSValue k = JS_GetPropertyUint32(js, pair, 0), v = JS_GetPropertyUint32(js, pair, 1);
-    bool ok = !JS_IsException(k) && !JS_IsException(v) && text_of(k, &key) && (JS_IsUndefined(v) || bytes_of(v, &value));
+    bool ok = !JS_IsException(k) && !JS_IsException(v) && original_or_text(k, &key) &&
+              (JS_IsUndefined(v) || bytes_of(v, &value));
     if (ok) wm_append_header(e, key, value);
     JS_FreeValue(js, k);
     JS_FreeValue(js, v);
     return ok;
 }
 
+/* header_pairs converts an object or an iterable to a list of [name, value], and frees it. */
+static JSValue header_pairs(JSValue headers) {
+    static const char source[] =
+        "(h) => {"
+        "  if (Object(h) !== h) throw new TypeError('headers is a list of [name, value], an object or a Map');"
+        "  if (Symbol.iterator in h) return [...h];"
+        "  if (Array.isArray(h[0])) throw new TypeError('record.headers is a list: use [...record.headers, [name, value]]');"
+        "  return Object.entries(h).filter((pair) => pair[1] !== undefined);"
+        "}";
+    static JSValue convert = JS_UNDEFINED;
+    if (!JS_IsObject(convert)) convert = JS_Eval(js, source, sizeof source - 1, "<headers>", JS_EVAL_TYPE_GLOBAL);
+    JSValue pairs = JS_IsException(convert) ? JS_EXCEPTION : JS_Call(js, convert, JS_UNDEFINED, 1, &headers);
+    JS_FreeValue(js, headers);
+    return pairs;
+}
+
 static bool emit_headers(JSValueConst from, wm_emission *e) {
     JSValue list = JS_GetPropertyStr(js, from, "headers");
     e->inherit_headers = JS_IsUndefined(list);
+    if (!e->inherit_headers && read_headers && !(fields & WM_HEADERS)) {
+        JS_FreeValue(js, list);
+        list = JS_ThrowTypeError(js, "record.headers was empty, so the headers would be lost: add \"headers\" to fields");
+    }
+    if (!e->inherit_headers && !JS_IsException(list) && !JS_IsArray(list)) list = header_pairs(list);
     int64_t n = 0;
     bool ok = !JS_IsException(list) && (e->inherit_headers || JS_GetLength(js, list, &n) == 0);
     for (int64_t i = 0; ok && i < n; i++) {
@@ -337,6 +397,18 @@ static JSValue metric_add(JSContext *ctx, JSValueConst this, int argc, JSValueCo
     return JS_UNDEFINED;
 }
 
+/* Package javascript removes the import unless the script contains this name, so that older brokers can load it. */
+#define PRINCIPAL "wasmill.principal"
+
+static JSValue principal(JSContext *ctx, JSValueConst this, int argc, JSValueConst *argv) {
+    static bool imported;
+    (void)this, (void)argc, (void)argv;
+    imported = imported || memmem(script.ptr, script.len, PRINCIPAL, sizeof PRINCIPAL - 1) != NULL;
+    if (!imported) return JS_ThrowTypeError(ctx, "write " PRINCIPAL "() literally: the broker looks for that text");
+    wm_bytes name = wm_principal();
+    return name.len == 0 ? JS_NULL : text(name);
+}
+
 /* random gives the same numbers when the broker repeats a call. */
 static JSValue random_number(JSContext *ctx, JSValueConst this, int argc, JSValueConst *argv) {
     (void)this, (void)argc, (void)argv;
@@ -350,7 +422,10 @@ static const JSCFunctionListEntry console_members[] = {
     JS_CFUNC_MAGIC_DEF("info", 0, say, WM_INFO),   JS_CFUNC_MAGIC_DEF("warn", 0, say, WM_WARN),
     JS_CFUNC_MAGIC_DEF("error", 0, say, WM_ERROR),
 };
-static const JSCFunctionListEntry wasmill_members[] = {JS_CFUNC_DEF("metricAdd", 2, metric_add)};
+static const JSCFunctionListEntry wasmill_members[] = {
+    JS_CFUNC_DEF("metricAdd", 2, metric_add),
+    JS_CFUNC_DEF("principal", 0, principal),
+};
 
 /* ---- The script ----------------------------------------------------------------------- */
 
@@ -368,13 +443,14 @@ static void add_globals(void) {
     JS_SetPropertyStr(js, math, "random", JS_NewCFunction(js, random_number, "random", 0));
     JS_SetPropertyStr(js, global, "console", console);
     JS_SetPropertyStr(js, global, "wasmill", wasmill);
+    web_add_globals(js);
     JS_FreeValue(js, math);
     JS_FreeValue(js, global);
 }
 
 static JSModuleDef *no_other_module(JSContext *ctx, const char *name, void *opaque) {
     (void)opaque;
-    JS_ThrowReferenceError(ctx, "import of '%s': a transform is one file; bundle it, for example with esbuild --bundle --format=esm", name);
+    JS_ThrowReferenceError(ctx, "import of '%s': a transform is one file; bundle it with its imports before you upload it", name);
     return NULL;
 }
 
@@ -387,6 +463,8 @@ static void run_module(void) {
     text[size] = 0;
     file = text;
     uint32_t head = (uint32_t)strlen(file) + 1;
+    script = (wm_bytes){(const uint8_t *)text + head, size - head};
+    web_preload(js, text + head);
     JS_SetModuleLoaderFunc(runtime, NULL, no_other_module, NULL);
     JSValue module = JS_Eval(js, text + head, size - head, file, JS_EVAL_TYPE_MODULE | JS_EVAL_FLAG_COMPILE_ONLY);
     if (JS_IsException(module)) stop(exception());
@@ -432,6 +510,7 @@ WM_EXPORT("_initialize") void initialize(void) {
     add_globals();
     run_module();
     read_fields();
+    numbers_settle();
     transform = JS_GetPropertyStr(js, exports, "transform");
     if (!JS_IsFunction(js, transform)) stop("the script has no \"export function transform(record, out)\"");
 }
@@ -453,6 +532,7 @@ static bool init(wm_bytes config) {
     copy[config.len] = 0;
     JSValue parsed = JS_ParseJSON(js, copy, config.len, "configuration");
     const char *why = JS_IsException(parsed) ? exception() : call(function, 1, &parsed);
+    numbers_settle();
     JS_FreeValue(js, parsed);
     JS_FreeValue(js, function);
     if (why != NULL) wm_log(WM_ERROR, wm_str(why));
@@ -469,6 +549,9 @@ static void process(const wm_record *r, wm_out *o) {
         JS_FreeValue(js, texts[i]);
         texts[i] = JS_UNDEFINED;
     }
+    for (; lossy_texts != NULL; lossy_texts = lossy_texts->next) JS_FreeValue(js, lossy_texts->text);
+    read_headers = false;
+    numbers_reset();
     if (why != NULL) wm_fail(o, why);
 }
 

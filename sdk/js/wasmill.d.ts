@@ -1,0 +1,56 @@
+// Types of the API for Wasmill transforms in JavaScript and TypeScript.
+
+declare namespace wasmill {
+  /** The parts of a record that `export const fields` can request. */
+  type Field = "key" | "value" | "headers" | "timestamp";
+
+  /** Strings and bytes are written unchanged, null as null, and all other values as JSON. */
+  type Data = string | Uint8Array | ArrayBuffer | number | bigint | boolean | object | null;
+
+  /** The current record. It is valid only during the call to `transform`. */
+  interface Record {
+    readonly key: string | null;
+    readonly value: string | null;
+    readonly keyBytes: Uint8Array | null;
+    readonly valueBytes: Uint8Array | null;
+    readonly headers: [name: string, value: string | null][];
+    /** Unix milliseconds. */
+    readonly timestamp: number;
+    /** -1 in a write pipeline. */
+    readonly offset: number;
+    readonly index: number;
+    readonly topic: string;
+    readonly partition: number;
+    readonly place: "write" | "view" | "derivation";
+    /** Parses the value. Returns null for a tombstone. */
+    json<T = unknown>(): T | null;
+    /** Returns the last value of a header, or undefined if there is no such header. */
+    header(name: string): string | null | undefined;
+    headerBytes(name: string): Uint8Array | null | undefined;
+  }
+
+  /** A new record. Omitted fields come from the input. */
+  interface Emission {
+    topic?: string;
+    partition?: number;
+    key?: Data;
+    value?: Data;
+    /** Replaces all headers. */
+    headers?: Iterable<readonly [name: string, value: Data]> | { [name: string]: Data | undefined };
+    timestamp?: number;
+  }
+
+  /** A record is dropped unless the transform calls one of these methods. */
+  interface Output {
+    keep(): void;
+    keepValue(value: Data): void;
+    reject(code: number, message: string): void;
+    route(topic: string, partition?: number): void;
+    emit(record: Emission): void;
+  }
+
+  function metricAdd(name: string, delta: number): void;
+
+  /** Returns the authenticated producer. Returns null without authentication and outside write pipelines. */
+  function principal(): string | null;
+}

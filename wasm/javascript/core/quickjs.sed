@@ -1,0 +1,26 @@
+# Changes to quickjs.c. The tests in sdk/js fail if one of them no longer applies.
+
+# On WASI, QuickJS skips its stack check and would overwrite the memory next to the stack.
+s/^#if defined(__wasi__)$/#if 0/
+s/^#ifdef __wasi__$/#if 0/
+
+# Exact JSON numbers, see numbers.c: when parsed, converted to text, and converted to BigInt.
+/^static int json_parse_number(/,/^}/ {
+/js_float64(strtod(/c\
+    double d;\
+    if (!numbers_parse((const char *)p_start, (const char *)p, &d)) return JS_ThrowOutOfMemory(s->ctx), -1;\
+    s->token.u.num.val = js_float64(d);
+}
+/^static JSValue js_dtoa2(/,/^}/ {
+/JSDTOATempMem dtoa_mem;/a\
+    const char *exact = radix == 10 && flags == JS_DTOA_FORMAT_FREE ? numbers_text(d) : NULL;\
+    if (exact) return JS_NewString(ctx, exact);
+}
+/^static JSValue JS_ToBigIntCtorFree(.*)$/,/^}/ {
+/double d = JS_VALUE_GET_FLOAT64(val);/a\
+    const char *exact = numbers_text(d);\
+    if (exact && !strchr(exact, '.')) { val = JS_NewString(ctx, exact); if (JS_IsException(val)) break; goto redo; }
+}
+
+# JSON.stringify writes a BigInt as a number.
+s/JS_ThrowTypeError(ctx, "BigInt are forbidden in JSON.stringify");/goto concat_value;/
