@@ -19,12 +19,13 @@ const ProjectFile = "plugin.json"
 // Project is the content of a ProjectFile.
 type Project struct {
 	Name   string            `json:"name"`            // of the module in the broker
-	Module string            `json:"module"`          // the file that is uploaded, which Build leaves
+	Module string            `json:"module"`          // the file that Build leaves, or the entry point of a script
 	Build  [][]string        `json:"build,omitempty"` // commands, one after another
 	Env    map[string]string `json:"env,omitempty"`   // for Build
 	Test   [][]string        `json:"test,omitempty"`  // commands that run the language's own tests
 
-	dir string
+	dir     string
+	bundled bool // the last build wrote a bundle
 }
 
 // ErrNoTool means that a program is not installed that a project needs. The error says what to install.
@@ -51,8 +52,12 @@ func OpenProject(dir string) (*Project, error) {
 func (p *Project) Path(file string) string { return filepath.Join(p.dir, file) }
 
 // RunBuild builds the module. What the tools say goes to out. They know themselves what has changed since the last time.
+// A script is then bundled with its imports. Output names the result.
 func (p *Project) RunBuild(ctx context.Context, out io.Writer) error {
-	return p.run(ctx, out, p.Build, p.Env)
+	if err := p.run(ctx, out, p.Build, p.Env); err != nil || !p.isScript() {
+		return err
+	}
+	return p.bundle(out)
 }
 
 // RunTests runs the tests of the project's language, if it has any.

@@ -24,6 +24,7 @@ import (
 //go:embed c/*.h
 //go:embed rust/src
 //go:embed assemblyscript/*.ts assemblyscript/testing.js
+//go:embed js/wasmill.d.ts
 //go:embed all:templates
 var Files embed.FS
 
@@ -62,6 +63,10 @@ var languages = map[string]language{
 			"assemblyscript/wasmill.ts": "assembly/wasmill.ts", "assemblyscript/json.ts": "assembly/json.ts", "assemblyscript/testing.js": "tests/testing.js",
 		},
 		"assembly/index.ts", "runs tests/transform.test.js in Node.js, and the cases in the module", "Node.js 20 or newer with npm, which installs the AssemblyScript compiler",
+	},
+	"typescript": {
+		map[string]string{"js/wasmill.d.ts": "wasmill.d.ts"},
+		"index.ts", "runs the cases in the broker's JavaScript engine", "no toolchain, except npm to add packages or check types",
 	},
 	"js": {nil, "NAME.js", "runs the cases in the broker's JavaScript engine", "no toolchain: the broker runs the script"},
 }

@@ -31,6 +31,8 @@ func TestEveryProjectIsComplete(t *testing.T) {
 		"c":    {"transform.c", "transform_test.c", "wasmill.h", "wasmill_json.h", "wasmill_test.h"},
 		"rust": {"Cargo.toml", ".cargo/config.toml", "src/lib.rs", "wasmill-sdk/Cargo.toml", "wasmill-sdk/src/lib.rs", "wasmill-sdk/src/json/mod.rs"},
 		"ts":   {"package.json", "assembly/index.ts", "assembly/tsconfig.json", "assembly/wasmill.ts", "assembly/json.ts", "tests/testing.js", "tests/transform.test.js"},
+
+		"typescript": {"index.ts", "wasmill.d.ts", "package.json", "tsconfig.json", ".gitignore"},
 	}
 	if len(files) != len(sdk.Languages()) {
 		t.Fatalf("languages %v", sdk.Languages())

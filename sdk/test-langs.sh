@@ -49,6 +49,8 @@ test_js() { # the module takes the place of the one in git while its tests are b
     "$work/wasm/javascript/core/build.sh"
     echo "{\"Replace\":{\"$(dirname "$sdk")/wasm/javascript/core/core.wasm\":\"$work/wasm/javascript/core/core.wasm\"}}" >"$work/overlay"
     project js my-transform.js my-transform.js
+    "$work/wasmill" plugin new typed --lang typescript --dir "$work/typed" >/dev/null
+    "$work/wasmill" plugin test "$work/typed"
     go test -count=1 -overlay "$work/overlay" ./js
 }
 

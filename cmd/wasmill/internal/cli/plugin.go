@@ -57,7 +57,8 @@ func (a *app) pluginNew() *cobra.Command {
 		Long: `Create a project that builds into a module: sources with a test, the SDK and a README that explains how to
 build, test and deploy it.
 
-Languages: ` + strings.Join(languages, ", ") + `.`,
+Languages: ` + strings.Join(languages, ", ") + `.
+'typescript' runs in the JavaScript engine and can use npm packages. 'ts' is AssemblyScript.`,
 		Example: `  wasmill plugin new redact
   wasmill plugin new redact --lang rust --dir ./plugins/redact`,
 		Args: args(1, 1),

@@ -67,7 +67,7 @@ the results.`,
 			if err := decodeStrictly(text, &cases); err != nil { // a misspelled expectation must not pass
 				return fmt.Errorf("%s: %w", file, err)
 			}
-			return a.withModule(cmd, p.Path(p.Module), func(c *client.Client, name string, version int) error {
+			return a.withModule(cmd, p.Output(), func(c *client.Client, name string, version int) error {
 				return a.runCases(cmd.Context(), c, client.Module{Name: name, Version: version}, cases)
 			})
 		})

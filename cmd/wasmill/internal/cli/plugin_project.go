@@ -36,18 +36,21 @@ func (a *app) projectCommand(use, short, long string, run func(cmd *cobra.Comman
 
 func (a *app) pluginBuild() *cobra.Command {
 	return a.projectCommand("build", "Build the module of a project",
-		"Build the module of a project, with the commands in its "+sdk.ProjectFile+".",
+		"Build the module of a project, with the commands in its "+sdk.ProjectFile+`.
+
+TypeScript, and JavaScript with imports, is bundled with esbuild into dist/NAME.js. Install npm
+packages first. Types are not checked.`,
 		func(cmd *cobra.Command, p *sdk.Project) error {
 			if err := p.RunBuild(cmd.Context(), a.Err); err != nil {
 				return err
 			}
-			info, err := os.Stat(p.Path(p.Module))
+			info, err := os.Stat(p.Output())
 			if err != nil {
 				return err
 			}
-			built := map[string]any{"name": p.Name, "file": p.Path(p.Module), "size": info.Size()}
+			built := map[string]any{"name": p.Name, "file": p.Output(), "size": info.Size()}
 			return a.output(built, func(w io.Writer) error {
-				_, err := fmt.Fprintf(w, "%s: %s\n", p.Path(p.Module), size(info.Size()))
+				_, err := fmt.Fprintf(w, "%s: %s\n", p.Output(), size(info.Size()))
 				return err
 			})
 		})
@@ -61,12 +64,12 @@ select the new one with 'wasmill pipeline set'.`,
 			if err := p.RunBuild(cmd.Context(), a.Err); err != nil {
 				return err
 			}
-			code, err := os.ReadFile(p.Path(p.Module))
+			code, err := os.ReadFile(p.Output())
 			if err != nil {
 				return err
 			}
 			return a.withClient(func(c *client.Client) error {
-				return a.push(cmd.Context(), c, p.Name, code, isScript(p.Module))
+				return a.push(cmd.Context(), c, p.Name, code, isScript(p.Output()))
 			})
 		})
 }

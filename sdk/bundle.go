@@ -1,0 +1,90 @@
+package sdk
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	esbuild "github.com/evanw/esbuild/pkg/api"
+)
+
+// isScript reports whether the module is JavaScript or TypeScript source.
+func (p *Project) isScript() bool {
+	return slices.Contains([]string{".js", ".mjs", ".ts", ".mts"}, filepath.Ext(p.Module))
+}
+
+// Output returns the path of the file to upload. Call it after RunBuild, which decides whether a script needs a bundle.
+func (p *Project) Output() string {
+	if p.bundled {
+		return p.Path(filepath.Join("dist", filepath.Base(p.Name)+".js"))
+	}
+	return p.Path(p.Module)
+}
+
+// bundle compiles the script and its imports into one file. A .js file without imports is uploaded unchanged, so that
+// errors refer to its own lines.
+func (p *Project) bundle(out io.Writer) error {
+	dir, err := filepath.Abs(p.dir)
+	if err != nil {
+		return err
+	}
+	if _, err := os.Stat(p.Path(p.Module)); err != nil {
+		return err
+	}
+	result := esbuild.Build(esbuild.BuildOptions{
+		AbsWorkingDir: dir,
+		EntryPoints:   []string{filepath.Join(dir, p.Module)},
+		Bundle:        true,
+		Metafile:      true,
+		Format:        esbuild.FormatESModule,
+		Target:        esbuild.ES2023,
+		Platform:      esbuild.PlatformBrowser, // selects the builds of packages that need no Node.js modules
+		Define:        map[string]string{"global": "globalThis", "process.env.NODE_ENV": `"production"`},
+	})
+	if len(result.Errors) > 0 {
+		return p.bundleError(result.Errors)
+	}
+	if _, err := io.WriteString(out, formatMessages(result.Warnings, esbuild.WarningMessage)); err != nil {
+		return err
+	}
+	var meta struct{ Inputs map[string]any }
+	if err := json.Unmarshal([]byte(result.Metafile), &meta); err != nil {
+		return fmt.Errorf("bundle %s: %w", p.Module, err)
+	}
+	if p.bundled = len(meta.Inputs) > 1 || filepath.Ext(p.Module) != ".js"; !p.bundled {
+		return nil
+	}
+	if _, isSource := meta.Inputs["dist/"+filepath.Base(p.Output())]; isSource {
+		return fmt.Errorf("the bundle would overwrite its source %s; move that file", p.Output())
+	}
+	return write(p.Output(), result.OutputFiles[0].Contents)
+}
+
+// bundleError replaces esbuild's advice on imports, which names options that projects cannot set.
+func (p *Project) bundleError(messages []esbuild.Message) error {
+	_, err := os.Stat(p.Path("node_modules"))
+	advice := "Check the path, or install the package with npm."
+	if errors.Is(err, fs.ErrNotExist) {
+		advice = "Check the path, or install the project's packages with npm: it has no node_modules directory."
+	}
+	for i, m := range messages {
+		if !strings.HasPrefix(m.Text, "Could not resolve") {
+			continue
+		}
+		messages[i].Notes = []esbuild.Note{{Text: advice}}
+		if len(m.Notes) > 0 && strings.Contains(m.Notes[0].Text, "built into node") {
+			messages[i].Notes[0].Text = "Transforms have no Node.js modules. Use a package that works in browsers."
+		}
+	}
+	return fmt.Errorf("bundle %s:\n%s", p.Module, strings.TrimSpace(formatMessages(messages, esbuild.ErrorMessage)))
+}
+
+func formatMessages(messages []esbuild.Message, kind esbuild.MessageKind) string {
+	return strings.Join(esbuild.FormatMessages(messages, esbuild.FormatMessagesOptions{Kind: kind}), "")
+}
