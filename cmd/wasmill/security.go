@@ -14,6 +14,7 @@ import (
 	"syscall"
 
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/config"
+	"github.com/wasmill/wasmill/cmd/wasmill/internal/oidc"
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/tlsfiles"
 	"github.com/wasmill/wasmill/core/broker"
 	"github.com/wasmill/wasmill/core/httpapi"
@@ -26,6 +27,7 @@ type security struct {
 
 	certificates *tlsfiles.Store
 	joinCA       *x509.CertPool // nil: the system's
+	oidcCA       *x509.CertPool // likewise
 	joinToken    string
 	auth         broker.AuthOptions
 	moduleKeys   []ed25519.PublicKey
@@ -42,6 +44,9 @@ func loadSecurity(cfg config.Config, logger *slog.Logger) (_ *security, err erro
 		return nil, err
 	}
 	if s.joinCA, err = tlsfiles.ReadCA("join-ca", cfg.JoinCA); err != nil {
+		return nil, err
+	}
+	if s.oidcCA, err = tlsfiles.ReadCA("oidc-ca", cfg.OIDCCA); err != nil {
 		return nil, err
 	}
 	if s.moduleKeys, err = tlsfiles.ReadModuleKeys(cfg.ModuleKeys); err != nil {
@@ -75,6 +80,19 @@ func (s *security) watchCertificates() (stop func()) {
 		watching.Wait()
 		signal.Stop(signals)
 	}
+}
+
+// startVerifier accepts the tokens of the identity provider, if there is one, until stop is called.
+func (s *security) startVerifier() (stop func()) {
+	if s.cfg.OIDCIssuer == "" {
+		return func() {}
+	}
+	verifier := oidc.Start(oidc.Options{
+		Issuer: s.cfg.OIDCIssuer, Audience: s.cfg.OIDCAudience, CA: s.oidcCA, Logger: s.logger,
+		SubjectClaim: s.cfg.OIDCSubjectClaim, GroupsClaim: s.cfg.OIDCGroupsClaim,
+	})
+	s.auth.Verifier = verifier
+	return verifier.Close
 }
 
 // joinTLS is the configuration for connecting to the brokers in --join.

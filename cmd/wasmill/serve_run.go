@@ -77,6 +77,7 @@ type launch struct {
 // serveBroker opens the data and serves it until ctx ends.
 func serveBroker(ctx context.Context, l launch) error {
 	cfg, logger, ln, sec := l.cfg, l.logger, l.ln, l.security
+	defer sec.startVerifier()()
 	applyMemoryLimit(cfg, logger)
 	memory, err := admission.New(int64(cfg.MaxInFlightBytes))
 	if err != nil {
