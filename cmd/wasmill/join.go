@@ -172,8 +172,8 @@ func (j *joiner) join(ctx context.Context) (*client.Joined, error) {
 func refused(seed string, refusal *client.Error) error {
 	err := fmt.Errorf("join the cluster of %s: %w", seed, refusal)
 	if lacksPermission(refusal) {
-		return cli.Hinted(err, "The cluster requires authentication. Set --auth, and put a token that may alter the "+
-			"cluster in WASMILL_JOIN_TOKEN or WASMILL_ADMIN_TOKEN.")
+		return cli.Hinted(err, "The cluster requires authentication. Set --auth, and set WASMILL_JOIN_TOKEN to the "+
+			"admin token or to a token with cluster_action on the cluster.")
 	}
 	switch refusal.Code {
 	case errcode.DuplicateBrokerRegistration:

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"sync"
@@ -63,9 +64,12 @@ func (r *registry) all() []*Process {
 // spawn starts the binary with the variables, and within the limits, of o. This process's own WASMILL_ variables are not
 // passed on.
 func spawn(o Options, args ...string) (*Process, error) {
+	work, err := workDir()
+	if err != nil {
+		return nil, err
+	}
 	bin := o.Binary
 	if bin == "" {
-		var err error
 		if bin, err = Binary(); err != nil {
 			return nil, err
 		}
@@ -82,6 +86,7 @@ func spawn(o Options, args ...string) (*Process, error) {
 		}
 	}
 	p.cmd.Env = append(p.cmd.Env, "GOTRACEBACK=all", "GORACE=atexit_sleep_ms=0")
+	p.cmd.Env = append(p.cmd.Env, "XDG_CONFIG_HOME="+filepath.Join(work, "config")) // not the user's CLI contexts
 	p.cmd.Env = append(p.cmd.Env, o.Env...)
 	p.cmd.Stdout, p.cmd.Stderr = &p.stdout, &p.stderr
 	p.cmd.SysProcAttr = spawnAttributes()

@@ -186,7 +186,8 @@ func TestBadVariables(t *testing.T) {
 }
 
 func TestUnusedVariables(t *testing.T) {
-	got := Unused([]string{"WASMILL_LOGLEVEL=debug", "WASMILL_LOG_LEVEL=debug", "WASMILL_CONFIG=x", "WASMILL_SERVER=x", "PATH=x", "WASMILL_A=1=2"})
+	got := Unused([]string{"WASMILL_LOGLEVEL=debug", "WASMILL_LOG_LEVEL=debug", "WASMILL_CONFIG=x", "WASMILL_SERVER=x", "PATH=x", "WASMILL_A=1=2",
+		"WASMILL_ADMIN_TOKEN=x", "WASMILL_JOIN_TOKEN=x", "WASMILL_CLIENT_CERT=x", "WASMILL_TO_TOKEN=x"})
 	if want := []string{"WASMILL_A", "WASMILL_LOGLEVEL"}; !slices.Equal(got, want) {
 		t.Errorf("%v, want %v", got, want)
 	}

@@ -78,7 +78,7 @@ func Variable(flag string) string {
 // They are no fault, as other programs set such names too: Kubernetes does for a service that is called wasmill.
 func Unused(environ []string) []string {
 	known := []string{envFile, envAdminToken, envJoinToken}
-	for _, ofCLI := range []string{"server", "token"} {
+	for _, ofCLI := range []string{"server", "token", "token-file", "context", "ca", "client-cert", "client-key"} {
 		known = append(known, Variable(ofCLI))
 	}
 	f := pflag.NewFlagSet("", pflag.ContinueOnError)
@@ -87,7 +87,8 @@ func Unused(environ []string) []string {
 	var unused []string
 	for _, assignment := range environ {
 		name, _, _ := strings.Cut(assignment, "=")
-		if strings.HasPrefix(name, envPrefix) && !slices.Contains(known, name) {
+		ofCopy := strings.HasPrefix(name, envPrefix+"TO_")
+		if strings.HasPrefix(name, envPrefix) && !ofCopy && !slices.Contains(known, name) {
 			unused = append(unused, name)
 		}
 	}
