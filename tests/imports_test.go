@@ -42,7 +42,7 @@ var layers = map[string][]string{
 	"core/recordjson":        {"core/errcode", "core/record"},
 	"core/internal":          {"core/errcode"},
 	"core/internal/hopcount": {"core/record"},
-	"core/internal/auth":     {"core/api", "core/errcode"},
+	"core/internal/auth":     {"core/api", "core/errcode", "wasm/abi"},
 	"core/witness":           {"raftstore/vfs"},
 	"core/datadir":           {"raftstore/vfs"},
 
@@ -108,6 +108,9 @@ var layers = map[string][]string{
 	"core/broker/internal/cluster": brokerPart(
 		"shape", "request", "catalog", "remote", "disk", "reconcile", "maintenance", "admin",
 	),
+	"core/broker/internal/authn":    brokerPart("request"),
+	"core/broker/internal/accounts": brokerPart("shape", "request", "reconcile", "authn"),
+	"core/broker/internal/access":   brokerPart("shape", "request", "catalog", "produce", "fetch", "authn"),
 	"core/broker/internal/peerserver": brokerPart(
 		"shape", "catalog", "remote", "reconcile", "produce", "fetch", "coordination",
 	),

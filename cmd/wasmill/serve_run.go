@@ -163,7 +163,7 @@ func watch(tel *telemetry.Telemetry, memory *admission.Controller, b *broker.Bro
 	})
 	tel.RegisterNames(b.Knows)
 	tel.RegisterDerivations(func() []api.Derivation {
-		list, err := b.Derivations(context.Background())
+		list, err := b.AllDerivations(context.Background())
 		if err != nil {
 			return nil // asked again with the next reading
 		}

@@ -5,75 +5,101 @@ import (
 	"time"
 
 	"github.com/wasmill/wasmill/core/api"
-	"github.com/wasmill/wasmill/core/rollout"
+	"github.com/wasmill/wasmill/core/broker/internal/access"
+	"github.com/wasmill/wasmill/core/internal/auth"
 )
 
 // CreateTopic makes a topic; it takes records when the call returns.
 func (b *Broker) CreateTopic(ctx context.Context, spec api.TopicSpec) (*api.Topic, error) {
+	if err := b.guard.Allow(ctx, auth.Create, auth.Topic.Named(spec.Name)); err != nil {
+		return nil, err
+	}
 	return b.topics.CreateTopic(ctx, spec)
 }
 
 // AlterTopic changes a topic's configuration or adds partitions.
 func (b *Broker) AlterTopic(ctx context.Context, name string, change api.TopicChange) (*api.Topic, error) {
+	resizes := change.Partitions != 0 || change.Replication != 0
+	if resizes {
+		if err := b.guard.Allow(ctx, auth.Alter, auth.Topic.Named(name)); err != nil {
+			return nil, err
+		}
+	}
+	if len(change.Config) > 0 || !resizes {
+		if err := b.guard.Allow(ctx, auth.AlterConfigs, auth.Topic.Named(name)); err != nil {
+			return nil, err
+		}
+	}
 	return b.topics.AlterTopic(ctx, name, change)
 }
 
 // DeleteTopic deletes a topic and its records.
 func (b *Broker) DeleteTopic(ctx context.Context, name string) error {
+	if err := b.guard.Allow(ctx, auth.Delete, auth.Topic.Named(name)); err != nil {
+		return err
+	}
+	if b.meta.Image().Pipeline(name) != nil { // it is deleted too, and a new topic of this name would have none
+		if err := b.guard.Allow(ctx, auth.Delete, auth.Pipeline.Named(name)); err != nil {
+			return err
+		}
+	}
 	return b.topics.DeleteTopic(ctx, name)
 }
 
 // DeleteRecords deletes the records of a partition before an offset, and returns the log start offset that there is
 // then.
 func (b *Broker) DeleteRecords(ctx context.Context, name string, number int32, before int64) (int64, error) {
+	if err := b.guard.Allow(ctx, auth.Delete, auth.Topic.Named(name)); err != nil {
+		return 0, err
+	}
 	return b.topics.DeleteRecords(ctx, name, number, before)
 }
 
 // Topics describes all topics by name but the internal one, without the state of their partitions.
 func (b *Broker) Topics(ctx context.Context) ([]api.Topic, error) {
-	return b.topics.Topics(ctx)
+	return access.List(ctx, b.guard, auth.Topic, b.topics.Topics, func(x api.Topic) string { return x.Name })
 }
 
 // Topic describes a topic, or the one that a view shows, and the state of its partitions.
 func (b *Broker) Topic(ctx context.Context, name string) (*api.Topic, error) {
-	return b.topics.Topic(ctx, name)
-}
-
-// EachPartition calls visit for every partition that is to be served by this broker, for metrics. It may be
-// called while the broker closes and afterwards; then it shows what there was.
-func (b *Broker) EachPartition(visit func(topic string, state api.PartitionState)) {
-	b.topics.EachPartition(visit)
-}
-
-// EachComparison calls visit for every write pipeline whose candidate is compared, for metrics; likewise.
-func (b *Broker) EachComparison(visit func(topic string, found rollout.Comparison)) {
-	b.topics.EachComparison(visit)
-}
-
-// Knows reports whether there is a topic or a view of a name, for metrics.
-func (b *Broker) Knows(name string) bool {
-	return b.topics.Knows(name)
+	if err := b.guard.AllowSource(ctx, auth.Describe, name); err != nil {
+		return nil, err
+	}
+	result, err := b.topics.Topic(ctx, name)
+	if err := b.guard.AllowSource(ctx, auth.Describe, name); err != nil { // the name may be new here
+		return nil, err
+	}
+	return result, err
 }
 
 // PutModule stores a module and gives it the name's next version; the same bytes as the newest
 // version's get that version again. The module is compiled before it gets one, so that a version that
 // exists also runs. created is whether there is a new version.
 func (b *Broker) PutModule(ctx context.Context, name string, wasm []byte) (m *api.Module, created bool, err error) {
+	if err := b.guard.Allow(ctx, auth.Alter, auth.Module.Named(name)); err != nil {
+		return nil, false, err
+	}
 	return b.modules.PutModule(ctx, name, wasm)
 }
 
 // Modules lists the newest version of every module.
 func (b *Broker) Modules(ctx context.Context) ([]api.Module, error) {
-	return b.modules.Modules(ctx)
+	return access.List(ctx, b.guard, auth.Module, b.modules.Modules, func(x api.Module) string { return x.Name })
 }
 
 // Module describes one version; 0 is the newest.
 func (b *Broker) Module(ctx context.Context, name string, version int) (*api.Module, error) {
+	if err := b.guard.Allow(ctx, auth.Describe, auth.Module.Named(name)); err != nil {
+		return nil, err
+	}
 	return b.modules.Module(ctx, name, version)
 }
 
 // ModuleVersions lists a module's versions, oldest first.
 func (b *Broker) ModuleVersions(ctx context.Context, name string) ([]api.Module, error) {
+	if err := b.guard.Allow(ctx, auth.Describe, auth.Module.Named(name)); err != nil {
+		return nil, err
+	}
 	return b.modules.ModuleVersions(ctx, name)
 }
 
@@ -82,11 +108,26 @@ func (b *Broker) ModuleVersions(ctx context.Context, name string) ([]api.Module,
 func (b *Broker) ModuleLogs(
 	ctx context.Context, name string, after int64, wait time.Duration,
 ) ([]api.ModuleLogLine, error) {
-	return b.modules.ModuleLogs(ctx, name, after, wait)
+	check := func() error { return b.guard.Allow(ctx, auth.Read, auth.Module.Named(name)) }
+	for until := time.Now().Add(wait); ; {
+		lines, err := access.Watched(ctx, b.guard, check, func(ctx context.Context) ([]api.ModuleLogLine, error) {
+			return b.modules.ModuleLogs(ctx, name, after, time.Until(until))
+		}, nil)
+		if err != nil || len(lines) == 0 {
+			return lines, err
+		}
+		after = lines[len(lines)-1].Number
+		if lines = b.redact.Lines(ctx, lines); len(lines) > 0 || !time.Now().Before(until) {
+			return lines, nil
+		}
+	}
 }
 
 // ModuleBytes returns a version's bytes.
 func (b *Broker) ModuleBytes(ctx context.Context, name string, version int) ([]byte, error) {
+	if err := b.guard.Allow(ctx, auth.Read, auth.Module.Named(name)); err != nil {
+		return nil, err
+	}
 	return b.modules.ModuleBytes(ctx, name, version)
 }
 
@@ -94,13 +135,26 @@ func (b *Broker) ModuleBytes(ctx context.Context, name string, version int) ([]b
 // pushed between the look at the versions and their deletion may leave its file behind: it is used again
 // when the same bytes are pushed.
 func (b *Broker) DeleteModule(ctx context.Context, name string, version int) error {
+	if err := b.guard.Allow(ctx, auth.Delete, auth.Module.Named(name)); err != nil {
+		return err
+	}
 	return b.modules.DeleteModule(ctx, name, version)
 }
 
 // DryRun runs a module on given records and returns every verdict. Nothing is written, nor is it seen in the module's log
 // and metrics. Routes are shown whether or not their topics exist, except in a view, which has none.
 func (b *Broker) DryRun(ctx context.Context, name string, version int, req DryRunRequest) (*DryRunResult, error) {
-	return b.modules.DryRun(ctx, name, version, req)
+	stage := api.Stage{Module: name, Config: req.Config, DeadLetterTopic: req.DeadLetterTopic}
+	if err := b.rules.Stages(ctx, []api.Stage{stage}); err != nil {
+		return nil, err
+	}
+	ctx, tab := b.quotas.Open(ctx)
+	defer tab.ChargeFuel()
+	result, err := b.modules.DryRun(ctx, name, version, req)
+	if err == nil {
+		result.MissingTopics = b.redact.Topics(ctx, result.MissingTopics)
+	}
+	return result, err
 }
 
 // SetPipeline makes stages a topic's write pipeline. They are compiled, with their configuration,
@@ -110,11 +164,17 @@ func (b *Broker) DryRun(ctx context.Context, name string, version int, req DryRu
 func (b *Broker) SetPipeline(
 	ctx context.Context, topicName string, spec api.PipelineSpec, expected *uint64,
 ) (p *api.Pipeline, created bool, err error) {
+	if spec, err = b.rules.Pipeline(ctx, topicName, spec); err != nil {
+		return nil, false, err
+	}
 	return b.transforms.SetPipeline(ctx, topicName, spec, expected)
 }
 
 // DeletePipeline takes a topic's write pipeline away; expected is as in SetPipeline.
 func (b *Broker) DeletePipeline(ctx context.Context, topicName string, expected *uint64) error {
+	if err := b.guard.Allow(ctx, auth.Delete, auth.Pipeline.Named(topicName)); err != nil {
+		return err
+	}
 	return b.transforms.DeletePipeline(ctx, topicName, expected)
 }
 
@@ -122,27 +182,45 @@ func (b *Broker) DeletePipeline(ctx context.Context, topicName string, expected 
 func (b *Broker) PutView(
 	ctx context.Context, name string, spec api.ViewSpec, expected *uint64,
 ) (v *api.View, created bool, err error) {
+	if err := b.rules.View(ctx, name, spec); err != nil {
+		return nil, false, err
+	}
 	return b.transforms.PutView(ctx, name, spec, expected)
 }
 
 // Views lists the views by name.
 func (b *Broker) Views(ctx context.Context) ([]api.View, error) {
-	return b.transforms.Views(ctx)
+	all, err := access.List(ctx, b.guard, auth.View, b.transforms.Views, func(x api.View) string { return x.Name })
+	for n := range all {
+		b.redact.View(ctx, &all[n])
+	}
+	return all, err
 }
 
 // View describes a view.
 func (b *Broker) View(ctx context.Context, name string) (*api.View, error) {
-	return b.transforms.View(ctx, name)
+	if err := b.guard.Allow(ctx, auth.Describe, auth.View.Named(name)); err != nil {
+		return nil, err
+	}
+	v, err := b.transforms.View(ctx, name)
+	return b.redact.View(ctx, v), err
 }
 
 // DeleteView deletes a view; its topic stays. expected is as in SetPipeline.
 func (b *Broker) DeleteView(ctx context.Context, name string, expected *uint64) error {
+	if err := b.guard.Allow(ctx, auth.Delete, auth.View.Named(name)); err != nil {
+		return err
+	}
 	return b.transforms.DeleteView(ctx, name, expected)
 }
 
 // Pipeline describes a topic's write pipeline, and what it did at the brokers that can be reached.
 func (b *Broker) Pipeline(ctx context.Context, topicName string) (*api.Pipeline, error) {
-	return b.transforms.Pipeline(ctx, topicName)
+	if err := b.guard.Allow(ctx, auth.Describe, auth.Pipeline.Named(topicName)); err != nil {
+		return nil, err
+	}
+	p, err := b.transforms.Pipeline(ctx, topicName)
+	return b.redact.Pipeline(ctx, p), err
 }
 
 // RollbackPipeline takes the candidate of a topic's write pipeline away. Without one it puts the stages that were replaced or
@@ -152,19 +230,41 @@ func (b *Broker) Pipeline(ctx context.Context, topicName string) (*api.Pipeline,
 func (b *Broker) RollbackPipeline(
 	ctx context.Context, topicName string, version int, expected *uint64,
 ) (p *api.Pipeline, created bool, err error) {
-	return b.transforms.RollbackPipeline(ctx, topicName, version, expected)
+	if err := b.rules.ChangePipeline(ctx, topicName); err != nil {
+		return nil, false, err
+	}
+	stages, current, err := b.transforms.RollbackStages(ctx, topicName, version, expected)
+	if err != nil {
+		return nil, false, err
+	}
+	if len(stages) == 0 {
+		return nil, false, b.DeletePipeline(ctx, topicName, &current)
+	}
+	return b.SetPipeline(ctx, topicName, api.PipelineSpec{Stages: stages}, &current)
 }
 
 // PromotePipeline puts the candidate of a topic's write pipeline in force, for all records. expected is as in SetPipeline.
 func (b *Broker) PromotePipeline(ctx context.Context, topicName string, expected *uint64) (*api.Pipeline, error) {
-	return b.transforms.PromotePipeline(ctx, topicName, expected)
+	if err := b.rules.ChangePipeline(ctx, topicName); err != nil {
+		return nil, err
+	}
+	stages, current, err := b.transforms.CandidateStages(ctx, topicName, expected)
+	if err != nil {
+		return nil, err
+	}
+	p, _, err := b.SetPipeline(ctx, topicName, api.PipelineSpec{Stages: stages}, &current)
+	return p, err
 }
 
 // PutDerivation makes a derivation or changes its stages; expected and created are as in SetPipeline.
 func (b *Broker) PutDerivation(
 	ctx context.Context, name string, spec api.DerivationSpec, expected *uint64,
 ) (d *api.Derivation, created bool, err error) {
-	return b.derivations.PutDerivation(ctx, name, spec, expected)
+	if spec, err = b.rules.Derivation(ctx, name, spec); err != nil {
+		return nil, false, err
+	}
+	d, created, err = b.derivations.PutDerivation(ctx, name, spec, expected)
+	return b.redact.Derivation(ctx, d), created, err
 }
 
 // AlterDerivation pauses a derivation or resumes it, or lets it begin anew somewhere: what it has derived stays, and is
@@ -173,20 +273,35 @@ func (b *Broker) PutDerivation(
 func (b *Broker) AlterDerivation(
 	ctx context.Context, name string, change api.DerivationChange, expected *uint64,
 ) (*api.Derivation, error) {
-	return b.derivations.AlterDerivation(ctx, name, change, expected)
+	if err := b.rules.AlterDerivation(ctx, name, change); err != nil {
+		return nil, err
+	}
+	d, err := b.derivations.AlterDerivation(ctx, name, change, expected)
+	return b.redact.Derivation(ctx, d), err
 }
 
 // Derivations lists the derivations by name with their progress.
 func (b *Broker) Derivations(ctx context.Context) ([]api.Derivation, error) {
-	return b.derivations.Derivations(ctx)
+	all, err := access.List(ctx, b.guard, auth.Derivation, b.derivations.Derivations, func(x api.Derivation) string { return x.Name })
+	for n := range all {
+		b.redact.Derivation(ctx, &all[n])
+	}
+	return all, err
 }
 
 // Derivation describes a derivation and its progress.
 func (b *Broker) Derivation(ctx context.Context, name string) (*api.Derivation, error) {
-	return b.derivations.Derivation(ctx, name)
+	if err := b.guard.Allow(ctx, auth.Describe, auth.Derivation.Named(name)); err != nil {
+		return nil, err
+	}
+	d, err := b.derivations.Derivation(ctx, name)
+	return b.redact.Derivation(ctx, d), err
 }
 
 // DeleteDerivation stops and forgets a derivation; what it wrote stays. expected is as in SetPipeline.
 func (b *Broker) DeleteDerivation(ctx context.Context, name string, expected *uint64) error {
+	if err := b.guard.Allow(ctx, auth.Delete, auth.Derivation.Named(name)); err != nil {
+		return err
+	}
 	return b.derivations.DeleteDerivation(ctx, name, expected)
 }

@@ -1,12 +1,14 @@
 package broker
 
 import (
+	"cmp"
 	"context"
 	"crypto/ed25519"
 	"errors"
 	"fmt"
 	"log/slog"
 	"maps"
+	"slices"
 	"sync"
 	"time"
 
@@ -15,6 +17,7 @@ import (
 	"go.opentelemetry.io/otel/trace/noop"
 
 	"github.com/wasmill/wasmill/core/admission"
+	"github.com/wasmill/wasmill/core/broker/internal/access"
 	"github.com/wasmill/wasmill/core/broker/internal/admin"
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
 	"github.com/wasmill/wasmill/core/broker/internal/cluster"
@@ -75,6 +78,7 @@ func (o Options) withDefaults() Options {
 	if o.BrokerID == "" {
 		o.BrokerID = "1"
 	}
+	o.Auth.Mode = cmp.Or(o.Auth.Mode, AuthOff)
 	if o.Observer == nil {
 		o.Observer = noopObserver{}
 	}
@@ -98,13 +102,25 @@ func (o Options) withDefaults() Options {
 
 // Broker is safe for concurrent use. Its methods' errors are, or wrap, *errcode.Error.
 //
-// It is a facade: each method delegates to a service. No service holds the Broker, so only client requests pass through
+// It is a facade: each method authorizes the caller, charges its quota and delegates to a service.
+// No service holds the Broker, so only client requests pass through
 // its methods. Queues, group fetches, derivations and requests of other brokers use the services directly.
 type Broker struct {
+	figures
+
 	opts      Options
 	id        raft.ServerID
 	logger    *slog.Logger
 	startedAt time.Time
+
+	// The rules.
+	guard     *access.Guard
+	rules     access.Transforms
+	readers   access.Readers
+	redact    access.Redactor
+	producers *access.Producers
+	quotas    *access.Quotas
+	security  *Security
 
 	// The services.
 	writer       *produce.Writer
@@ -159,6 +175,9 @@ var ErrUnreachable = errors.New("the other brokers of the cluster cannot reach t
 // when those serve that can. A second broker on the same directory is refused.
 func Open(ctx context.Context, o Options) (*Broker, error) {
 	o = o.withDefaults()
+	if !slices.Contains([]AuthMode{AuthOff, AuthLog, AuthOn}, o.Auth.Mode) {
+		return nil, fmt.Errorf("open broker: auth mode is %q; use off, log or on", o.Auth.Mode)
+	}
 	b := &Broker{opts: o, id: raft.ServerID(o.BrokerID), logger: o.Logger, startedAt: time.Now(), catalog: catalog.New()}
 	b.ctx, b.cancel = context.WithCancel(context.Background())
 	var once sync.Once
@@ -185,6 +204,7 @@ func Open(ctx context.Context, o Options) (*Broker, error) {
 	if !b.fresh.IsCurrent() {
 		b.tasks.Go(func() { b.fresh.Start(b.ctx) })
 	}
+	b.startSecurity(ctx)
 	return b, nil
 }
 

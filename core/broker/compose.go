@@ -1,7 +1,13 @@
 package broker
 
 import (
+	"context"
+	"path"
+
+	"github.com/wasmill/wasmill/core/broker/internal/access"
+	"github.com/wasmill/wasmill/core/broker/internal/accounts"
 	"github.com/wasmill/wasmill/core/broker/internal/admin"
+	"github.com/wasmill/wasmill/core/broker/internal/authn"
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
 	"github.com/wasmill/wasmill/core/broker/internal/cluster"
 	"github.com/wasmill/wasmill/core/broker/internal/coordination"
@@ -65,8 +71,10 @@ func (b *Broker) compose() {
 	b.opener.Ended = b.origins.Ended
 	b.composeMaintenance()
 	b.composeAdmin(shares)
+	b.composeSecurity()
 	b.composeCoordination()
 	b.composeCluster()
+	b.figures = figures{b.topics, b.derivations, b.consumers, b.queues, b.transactions, b.cluster}
 }
 
 // composeReconciler creates the parts that change the metadata and apply it to this broker.
@@ -137,10 +145,46 @@ func (b *Broker) composeAdmin(shares *catalog.GuestShares) {
 	b.settler.Settled = b.derivations.Settled
 }
 
+func (b *Broker) composeSecurity() {
+	o, meta := b.opts.Auth, b.meta
+	lease := authn.NewLease(meta.Refresh, func() bool {
+		return !b.member.Identity.Joined && len(meta.Members()) <= 1 && len(meta.Image().Brokers()) <= 1
+	})
+	g := &access.Guard{
+		Mode: o.Mode, Image: meta.Image, Refresh: b.fresh.Refresh, Catalog: b.catalog, Lease: lease, Logger: b.logger,
+	}
+	b.guard, b.rules, b.readers, b.redact = g, access.Transforms{Guard: g}, access.Readers{Guard: g}, access.Redactor{Guard: g}
+	b.producers = &access.Producers{
+		Guard: g, Propose: b.changes.Propose, TransactionalID: b.transactions.TransactionalID,
+	}
+	b.quotas = &access.Quotas{Image: meta.Image}
+	b.security = &Security{guard: g, quotas: b.quotas, accounts: &accounts.Service{Changes: b.changes}}
+	b.security.logins = &authn.Authenticator{
+		Image: meta.Image, Lease: lease, Verifier: o.Verifier, Logger: b.logger, Enforces: o.Mode == AuthOn,
+	}
+}
+
+// startSecurity starts the background work of authentication. A broker that is alone has its admin token on return.
+func (b *Broker) startSecurity(ctx context.Context) {
+	if b.guard.Off() {
+		return
+	}
+	b.tasks.Go(func() { b.guard.Lease.Run(b.ctx) })
+	b.tasks.Go(func() { b.quotas.Run(b.ctx) })
+	seeder := &accounts.Seeder{
+		Changes: b.changes, Token: b.opts.Auth.AdminToken, FS: b.opts.FS, Logger: b.logger,
+		File: path.Join(b.dir.Root(), "admin.token"),
+	}
+	if !b.fresh.IsCurrent() || seeder.Seed(ctx) != nil {
+		b.tasks.Go(func() { seeder.Run(b.ctx) })
+	}
+}
+
 func (b *Broker) composeCoordination() {
 	b.internal = map[string]coordination.InternalTopic{}
 	h := &coordination.Host{
-		Meta: b.meta, IDs: b.ids, Catalog: b.catalog, Leaders: b.leaders, Fresh: b.fresh, Changes: b.changes,
+		Meta: b.meta, Catalog: b.catalog, Leaders: b.leaders, Fresh: b.fresh, Changes: b.changes,
+		IDs:    b.producers.Allocator(access.TransactionsOwner),
 		Writer: b.writer, Reader: b.reader, Topics: b.topics, Internal: b.internal,
 		Answers: b.opts.Admission.Answers, StateBudget: statebudget.New(b.opts.CoordinatorStateBytes),
 		Logger: b.logger, Tasks: &b.tasks, Lifetime: b.ctx,
@@ -162,7 +206,7 @@ func (b *Broker) composeCluster() {
 	}
 	b.cluster = &cluster.Service{
 		ID: b.id, Version: b.opts.Version, Advertise: b.opts.Advertise, StartedAt: b.startedAt,
-		Member: b.member, Peers: b.member.Peers, Directory: b.member.Directory, Meta: b.meta, IDs: b.ids,
+		Member: b.member, Peers: b.member.Peers, Directory: b.member.Directory, Meta: b.meta,
 		Catalog: b.catalog, Fresh: b.fresh, Changes: b.changes, Modules: b.modules, Repairer: b.repairer,
 		Succession: b.succession, Mover: mover, Elector: b.elector, Balancer: balancer, Logger: b.logger,
 		Tasks: &b.tasks, Lifetime: b.ctx,

@@ -61,10 +61,14 @@ func (s *Server) newCall(ctx *fasthttp.RequestCtx) *call {
 	return c
 }
 
-// start is called when the route is known.
-func (c *call) start(rt *route) {
+// start is called when the route is known. It refuses a request with invalid credentials or over its quota.
+func (c *call) start(rt *route) (refusal error) {
 	c.route = rt
-	c.ctx = c.http.Conn().(*conn).client.contextFor(rt, c.http, c.info.ID)
+	if c.s.gate == nil || rt.public {
+		c.ctx = c.http.Conn().(*conn).client.contextFor(rt, c.http, c.info.ID)
+	} else {
+		refusal = c.s.gate.admit(c)
+	}
 	headers := Headers{&c.http.Request.Header}
 	if c.s.opts.TraceContext != nil {
 		c.ctx = c.s.opts.TraceContext(c.ctx, headers)
@@ -74,6 +78,7 @@ func (c *call) start(rt *route) {
 		c.ctx = c.s.opts.Observer.RequestStarted(c.ctx, &c.info)
 		c.observed = true
 	}
+	return refusal
 }
 
 // Close ends the call. fasthttp calls it once per request, after the last use of the answer.

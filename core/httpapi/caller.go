@@ -11,7 +11,7 @@ import (
 // callerContexts are a client's contexts with its caller attached. The cache belongs to the connection's goroutine.
 // The contexts are immutable, so work that outlives a request never sees the caller of the next one.
 type callerContexts struct {
-	caller       broker.Caller // without a request id
+	caller       broker.Caller // without a request id and an identity
 	calls, polls context.Context
 }
 
@@ -20,20 +20,38 @@ func newCaller(http *fasthttp.RequestCtx) broker.Caller {
 	return broker.Caller{Address: http.RemoteAddr().String(), Agent: string(clip(http.UserAgent()))}
 }
 
-// contextFor returns the context of a request, which carries its caller. Produce requests and polls are not audited,
-// so they omit the request id and share a cached context instead of allocating one.
-func (c *client) contextFor(rt *route, http *fasthttp.RequestCtx, requestID []byte) context.Context {
+// caller returns the sender of the connection's current request.
+func (c *client) caller(http *fasthttp.RequestCtx, requestID []byte) broker.Caller {
+	c.refreshCache(http)
+	caller := c.cached.caller
+	caller.RequestID = string(requestID)
+	return caller
+}
+
+func (c *client) refreshCache(http *fasthttp.RequestCtx) {
 	if c.cached.calls == nil || c.cached.caller.Agent != string(clip(http.UserAgent())) {
 		caller := newCaller(http)
 		c.cached = callerContexts{caller, broker.CalledBy(c.calls, caller), broker.CalledBy(c.polls, caller)}
 	}
+}
+
+// parent returns the context that ends a request of a route.
+func (c *client) parent(rt *route) context.Context {
+	if rt.waits {
+		return c.polls
+	}
+	return c.calls
+}
+
+// contextFor returns the context of a request to a broker without authentication. Produce requests and polls are not
+// audited there, so they omit the request id and share a cached context instead of allocating one.
+func (c *client) contextFor(rt *route, http *fasthttp.RequestCtx, requestID []byte) context.Context {
+	c.refreshCache(http)
 	switch {
 	case rt.waits:
 		return c.cached.polls
 	case rt.produces:
 		return c.cached.calls
 	}
-	caller := c.cached.caller
-	caller.RequestID = string(requestID)
-	return broker.CalledBy(c.calls, caller)
+	return broker.CalledBy(c.calls, c.caller(http, requestID))
 }

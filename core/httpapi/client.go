@@ -15,6 +15,7 @@ type client struct {
 	leave        func()
 	waits        atomic.Bool // it has sent a request and has no answer yet
 	cached       callerContexts
+	session      session
 }
 
 // connect is called before the first request.

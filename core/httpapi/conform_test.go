@@ -84,7 +84,7 @@ func conforms(r *http.Request, sent []byte, resp *http.Response) error {
 		}
 		return visit(doc, "Problem", body)
 	}
-	options := &openapi3filter.Options{IncludeResponseStatus: true}
+	options := &openapi3filter.Options{AuthenticationFunc: openapi3filter.NoopAuthenticationFunc, IncludeResponseStatus: true}
 	asked := r.Clone(context.Background())
 	asked.Body = io.NopCloser(bytes.NewReader(sent))
 	in := &openapi3filter.RequestValidationInput{Request: asked, PathParams: params, Route: route, Options: options}

@@ -46,6 +46,11 @@ func (c *call) ready() error {
 
 // metrics lets the handler from the options answer.
 func (c *call) metrics() error {
+	if c.s.gate != nil {
+		if err := c.s.gate.security.AuthorizeMetrics(c.ctx); err != nil {
+			return err
+		}
+	}
 	if c.s.opts.Metrics == nil {
 		return errcode.New(errcode.NotFound, "this broker serves no metrics")
 	}

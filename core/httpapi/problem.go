@@ -23,7 +23,7 @@ func (c *call) fail(err error) {
 			"path", string(c.http.Path()), "error", err)
 	}
 	c.info.Err = e
-	c.s.failTransaction(c.http)
+	c.s.failTransaction(c.http.Conn().(*conn), c.http)
 	failBatchTransaction(c, e)
 	writeProblem(c.http, e, c.info.ID)
 	c.info.BytesOut = int64(len(c.http.Response.Body()))
@@ -47,6 +47,8 @@ func writeProblem(ctx *fasthttp.RequestCtx, e *errcode.Error, requestID []byte) 
 		if allow, ok := e.Fields["allow"].([]string); ok {
 			h.Set(fasthttp.HeaderAllow, strings.Join(allow, ", "))
 		}
+	case errcode.AuthenticationFailed: // not Basic, for which browsers would prompt and then resend on their own
+		h.Set(fasthttp.HeaderWWWAuthenticate, `Bearer realm="wasmill"`)
 	case errcode.OffsetOutOfRange:
 		setBound(h, headerLogStart, e.Fields["log_start_offset"])
 		setBound(h, headerHighWatermark, e.Fields["high_watermark"])

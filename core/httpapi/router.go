@@ -18,10 +18,12 @@ type route struct {
 	handle   handler
 	segments []string // "" marks a parameter
 
-	waits    bool // long polls and streams: ends at once when the server shuts down
-	produces bool // writes records
-	always   bool // answered during shutdown too
-	query    bool // has parameters in its query, which the handler reads
+	waits      bool // long polls and streams: ends at once when the server shuts down
+	produces   bool // writes records
+	always     bool // answered during shutdown too
+	public     bool // needs no credentials
+	runsModule bool // uses fuel, without producing or fetching
+	query      bool // has parameters in its query, which the handler reads
 }
 
 // refusesQuery reports that the call changes something and has no parameters. One in its query is an error: who asks for a

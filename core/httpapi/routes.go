@@ -13,7 +13,7 @@ func routes() []*route {
 		derivation = "/v1/derivations/{derivation}"
 		broker     = "/v1/brokers/{broker}"
 	)
-	return slices.Concat(groupRoutes(), queueRoutes(), transactionRoutes(), []*route{
+	return slices.Concat(groupRoutes(), queueRoutes(), transactionRoutes(), securityRoutes(), []*route{
 		{method: post, pattern: topic + "/records", handle: (*call).produce, produces: true, query: true},
 		{method: get, pattern: topic + "/records", handle: (*call).topicRecords, waits: true},
 		{method: get, pattern: topic + "/partitions/{partition}/records", handle: (*call).fetchRecords, waits: true},
@@ -33,7 +33,7 @@ func routes() []*route {
 		{method: del, pattern: module, handle: (*call).deleteModule, query: true},
 		{method: get, pattern: module + "/versions", handle: (*call).moduleVersions},
 		{method: get, pattern: module + "/logs", handle: (*call).moduleLogs, waits: true},
-		{method: post, pattern: module + "/dry-run", handle: (*call).dryRun, query: true},
+		{method: post, pattern: module + "/dry-run", handle: (*call).dryRun, query: true, runsModule: true},
 
 		{method: put, pattern: topic + "/pipeline", handle: (*call).putPipeline},
 		{method: get, pattern: topic + "/pipeline", handle: (*call).getPipeline},
@@ -57,10 +57,10 @@ func routes() []*route {
 		{method: post, pattern: "/v1/brokers", handle: (*call).admitBroker},
 		{method: patch, pattern: broker, handle: (*call).alterBroker},
 		{method: del, pattern: broker, handle: (*call).removeBroker},
-		{method: get, pattern: "/healthz", handle: (*call).health, always: true},
-		{method: get, pattern: "/readyz", handle: (*call).ready, always: true},
+		{method: get, pattern: "/healthz", handle: (*call).health, always: true, public: true},
+		{method: get, pattern: "/readyz", handle: (*call).ready, always: true, public: true},
 		{method: get, pattern: "/metrics", handle: (*call).metrics, always: true},
-		{method: get, pattern: "/openapi.json", handle: (*call).openAPI, always: true},
+		{method: get, pattern: "/openapi.json", handle: (*call).openAPI, always: true, public: true},
 	})
 }
 

@@ -28,6 +28,7 @@ type Server struct {
 	log    *slog.Logger
 	broker Broker
 	router *router
+	gate   *gate // nil without authentication
 	http   *fasthttp.Server
 	unpack *record.Budget // for records that are shown one by one
 	calls  sync.Pool      // of *call
@@ -59,6 +60,7 @@ func New(o Options, b Broker) (*Server, error) {
 		opts:   o,
 		log:    o.Logger,
 		broker: b,
+		gate:   newGate(b),
 		unpack: record.NewBudget(o.Admission.Unpack),
 		conns:  make(map[*conn]struct{}),
 	}
@@ -185,7 +187,10 @@ func (s *Server) handle(ctx *fasthttp.RequestCtx) {
 		answerOptions(ctx, allow)
 		return
 	}
-	c.start(rt)
+	if err := c.start(rt); err != nil {
+		c.fail(err)
+		return
+	}
 	if s.draining.Load() && !rt.always {
 		c.fail(errcode.New(errcode.ShuttingDown, "the broker is shutting down; retry on another broker or after the restart").
 			With("retry_after_ms", retryShutdownMillis))
@@ -231,17 +236,20 @@ func (s *Server) admit(ctx *fasthttp.RequestCtx, params *[maxParams][]byte) (rt 
 // no look at the body comes in place of the body's transfer.
 func (s *Server) expect(ctx *fasthttp.RequestCtx) int {
 	var params [maxParams][]byte
-	_, _, err := s.admit(ctx, &params)
+	rt, _, err := s.admit(ctx, &params)
+	c, id := ctx.Conn().(*conn), s.ids.forRequest(nil, ctx.Request.Header.Peek(headerRequestID))
+	if rt != nil && !rt.public && s.gate != nil {
+		_, err = s.gate.identify(c, ctx, id)
+	}
 	if most := max(s.opts.MaxBodyBytes, s.opts.MaxModuleBytes); err == nil && ctx.Request.Header.ContentLength() > most {
 		err = tooLarge(most)
 	}
 	if err == nil {
 		return fasthttp.StatusContinue
 	}
-	s.failTransaction(ctx)
-	s.shareAnswer(ctx)
-	id := s.ids.forRequest(nil, ctx.Request.Header.Peek(headerRequestID))
 	ctx.Response.Header.SetBytesV(headerRequestID, id)
+	s.failTransaction(c, ctx)
+	s.shareAnswer(ctx)
 	e := errcode.From(err)
 	writeProblem(ctx, e, id)
 	return e.HTTPStatus()

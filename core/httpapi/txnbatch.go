@@ -6,7 +6,6 @@ import (
 
 	"github.com/valyala/fasthttp"
 
-	"github.com/wasmill/wasmill/core/broker"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/record"
 )
@@ -25,12 +24,16 @@ func failBatchTransaction(c *call, refusal *errcode.Error) {
 		c.s.checkSender(c.http) != nil {
 		return
 	}
+	caller, ok := c.s.refusalContext(c.http.Conn().(*conn), c.http)
+	if !ok {
+		return
+	}
 	first := refusedBatchHeader(c)
 	if len(first) < record.HeaderSize || !first.IsTransactional() || first.ProducerID() < 0 {
 		return
 	}
 	if !first.HasSequence() || !refusal.Retriable() {
-		failer.FailTransaction(broker.CalledBy(c.s.base, newCaller(c.http)), first.Transaction())
+		failer.FailTransaction(caller, first.Transaction())
 	}
 }
 

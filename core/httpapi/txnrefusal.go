@@ -22,8 +22,9 @@ type transactionFailer interface {
 var _ transactionFailer = (*broker.Broker)(nil)
 
 // failTransaction prevents the commit of the transaction that a refused request names in its query, if any. It must be
-// called before the error response is sent. A request from a forbidden origin or host has no effect.
-func (s *Server) failTransaction(ctx *fasthttp.RequestCtx) {
+// called before the error response is sent. A request from a forbidden origin or host, or with invalid
+// credentials, has no effect.
+func (s *Server) failTransaction(c *conn, ctx *fasthttp.RequestCtx) {
 	failer, ok := s.broker.(transactionFailer)
 	if !ok || ctx.IsGet() || ctx.IsHead() || ctx.IsOptions() || ctx.UserValue(refusedByBrokerKey) != nil {
 		return
@@ -33,7 +34,9 @@ func (s *Server) failTransaction(ctx *fasthttp.RequestCtx) {
 		return
 	}
 	if t, err := record.ParseTransaction(string(name)); err == nil {
-		failer.FailTransaction(broker.CalledBy(s.base, newCaller(ctx)), t)
+		if caller, ok := s.refusalContext(c, ctx); ok {
+			failer.FailTransaction(caller, t)
+		}
 	}
 }
 
@@ -79,5 +82,5 @@ func (s *Server) failUnparsedTransaction(ctx *fasthttp.RequestCtx) {
 			parsed.Request.Header.Set(name, strings.TrimSpace(value))
 		}
 	}
-	s.failTransaction(&parsed)
+	s.failTransaction(c, &parsed)
 }

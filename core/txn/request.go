@@ -24,6 +24,7 @@ const (
 	Fail     Do = "fail"     // Transaction: a write of it has failed
 	Check    Do = "check"    // Transaction, Participant; answered with Awaited
 	Describe Do = "describe" // ID; answered with States, of one
+	Identify Do = "identify" // Transaction; answered with ID. Needs agreed version 7
 	List     Do = "list"     // answered with all States of the partition, without their participants
 )
 
@@ -39,6 +40,7 @@ type Request struct {
 
 // Answer is what a coordinator answers.
 type Answer struct {
+	ID      string             `json:"id,omitempty"`
 	Next    record.Transaction `json:"next,omitzero"`
 	Awaited bool               `json:"awaited,omitempty"` // a marker is still to be sent to the participant
 	States  map[string]State   `json:"states,omitempty"`
@@ -50,7 +52,7 @@ func (c *Coordinator) Serve(ctx context.Context, r *Request) (*Answer, error) {
 		return nil, err
 	}
 	loads := c.loads.Load()
-	confirm := r.Do == Fail || r.Do == Check || r.Do == Describe || r.Do == List
+	confirm := r.Do == Fail || r.Do == Check || r.Do == Describe || r.Do == List || r.Do == Identify
 	if confirm {
 		if err := c.log.Confirm(); err != nil {
 			return nil, err
@@ -89,6 +91,10 @@ func (c *Coordinator) serve(ctx context.Context, r *Request) (a Answer, err erro
 		a.Awaited = s.Current == r.Transaction && slices.Contains(s.Participants, r.Participant)
 	case Describe:
 		a.States = map[string]State{r.ID: c.state(r.ID)}
+	case Identify:
+		if a.ID = c.idOf(r.Transaction); a.ID == "" {
+			err = r.Unknown()
+		}
 	case List:
 		a.States = c.States()
 		for id, s := range a.States {

@@ -12,24 +12,20 @@ import (
 	"github.com/wasmill/wasmill/core/metadata"
 )
 
-// RollbackPipeline implements broker.Broker.RollbackPipeline.
-func (svc *Transforms) RollbackPipeline(ctx context.Context, topicName string, version int, expected *uint64) (p *api.Pipeline, created bool, err error) {
+// RollbackStages returns the stages that a rollback restores, and the pipeline version that it replaces.
+func (svc *Transforms) RollbackStages(
+	ctx context.Context, topicName string, version int, expected *uint64,
+) ([]api.Stage, uint64, error) {
 	image, err := svc.newestWithTopic(ctx, topicName)
 	if err != nil {
-		return nil, false, err
+		return nil, 0, err
 	}
 	current, err := image.ExpectPipeline(topicName, expected) // what was before holds for this version alone
 	if err != nil {
-		return nil, false, err
+		return nil, 0, err
 	}
 	stages, err := stagesBefore(image, topicName, uint64(version))
-	if err != nil {
-		return nil, false, err
-	}
-	if len(stages) == 0 {
-		return nil, false, svc.DeletePipeline(ctx, topicName, &current)
-	}
-	return svc.SetPipeline(ctx, topicName, api.PipelineSpec{Stages: shape.Stages(stages)}, &current)
+	return shape.Stages(stages), current, err
 }
 
 // stagesBefore are what a rollback returns to.
@@ -65,20 +61,21 @@ func missingRevision(kept []metadata.Revision, version uint64) string {
 	return "version " + strconv.FormatUint(version, 10) + " is not among the retained versions: " + strings.Join(numbers, ", ")
 }
 
-// PromotePipeline implements broker.Broker.PromotePipeline.
-func (svc *Transforms) PromotePipeline(ctx context.Context, topicName string, expected *uint64) (*api.Pipeline, error) {
+// CandidateStages returns the stages that a promotion activates, and the pipeline version that it replaces.
+func (svc *Transforms) CandidateStages(
+	ctx context.Context, topicName string, expected *uint64,
+) ([]api.Stage, uint64, error) {
 	image, err := svc.newestWithTopic(ctx, topicName)
 	if err != nil {
-		return nil, err
+		return nil, 0, err
 	}
 	current, err := image.ExpectPipeline(topicName, expected)
 	if err != nil {
-		return nil, err
+		return nil, 0, err
 	}
 	now := image.Pipeline(topicName)
 	if now == nil || now.Candidate == nil {
-		return nil, errcode.New(errcode.NotFound, "the pipeline of topic %s has no candidate", topicName)
+		return nil, 0, errcode.New(errcode.NotFound, "the pipeline of topic %s has no candidate", topicName)
 	}
-	p, _, err := svc.SetPipeline(ctx, topicName, api.PipelineSpec{Stages: shape.Stages(now.Candidate.Stages)}, &current)
-	return p, err
+	return shape.Stages(now.Candidate.Stages), current, nil
 }

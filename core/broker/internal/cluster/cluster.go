@@ -35,7 +35,6 @@ type Service struct {
 	Peers      remote.Peers
 	Directory  *remote.Directory
 	Meta       *controller.Controller
-	IDs        *controller.ProducerIDs
 	Catalog    *catalog.Catalog
 	Fresh      *reconcile.Freshness
 	Changes    *reconcile.Proposer
@@ -210,11 +209,6 @@ func (svc *Service) roleOf(id string) string {
 		return api.MetadataVoter
 	}
 	return api.MetadataLearner
-}
-
-// AllocateProducerID implements broker.Broker.AllocateProducerID.
-func (svc *Service) AllocateProducerID(ctx context.Context) (int64, error) {
-	return svc.IDs.Next(ctx)
 }
 
 // Repair implements broker.Broker.Repair.

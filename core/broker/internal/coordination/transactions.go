@@ -127,6 +127,15 @@ func (x *Transactions) Transaction(ctx context.Context, id string) (*api.Transac
 	return &shape, nil
 }
 
+// TransactionalID returns the transactional id that has the producer id of t.
+func (x *Transactions) TransactionalID(ctx context.Context, t record.Transaction) (string, error) {
+	answer, err := x.coordinate(ctx, &txn.Request{Do: txn.Identify, Transaction: t})
+	if err != nil {
+		return "", err
+	}
+	return answer.ID, nil
+}
+
 // Transactions implements broker.Broker.Transactions.
 func (x *Transactions) Transactions(ctx context.Context) (all []api.TransactionState, err error) {
 	t, err := x.find(ctx)

@@ -52,6 +52,15 @@ func (p *Proposer) Serve(ctx context.Context, c metadata.Command, topicName stri
 	return result, disk.StorageError(err)
 }
 
+// Spread changes metadata that needs no reconciling, and returns when the brokers that can be reached have the change.
+func (p *Proposer) Spread(ctx context.Context, c metadata.Command) (metadata.Result, error) {
+	result, err := p.Propose(ctx, c)
+	if err == nil {
+		p.Fresh.spread(ctx)()
+	}
+	return result, err
+}
+
 // Propose changes the metadata where the broker has nothing to do for it. Right after a start it waits until that can
 // be done.
 func (p *Proposer) Propose(ctx context.Context, c metadata.Command) (metadata.Result, error) {
@@ -61,6 +70,8 @@ func (p *Proposer) Propose(ctx context.Context, c metadata.Command) (metadata.Re
 	r, err := p.Meta.Propose(ctx, c)
 	if err == nil {
 		request.LogChange(ctx, p.Logger, c, r)
+	} else if _, called := request.CallerOf(ctx); called && errcode.Is(err, errcode.RequestTimedOut) {
+		request.LogCall(ctx, p.Logger, "change timed out and may have taken effect", "command", metadata.Kind(c))
 	}
 	return r, err
 }
@@ -80,7 +91,7 @@ func (p *Proposer) room(c metadata.Command) error {
 			return p.Space.NeedToFree(disk.RemoveRoom) // it may lower what retention keeps
 		}
 	case metadata.DeleteTopic, metadata.DeletePipeline, metadata.DeleteView, metadata.DeleteDerivation, metadata.DeleteModule,
-		metadata.SettleDerivation:
+		metadata.SettleDerivation, metadata.RevokeToken, metadata.DeleteUser, metadata.DeleteACLs, metadata.SeedAdminToken:
 		return p.Space.NeedToFree(disk.RemoveRoom)
 	}
 	if wanted > metadata.MaxPartitions {

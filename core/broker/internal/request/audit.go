@@ -1,34 +1,15 @@
 package request
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
 
 	"github.com/wasmill/wasmill/core/broker/internal/shape"
+	"github.com/wasmill/wasmill/core/internal/auth"
 	"github.com/wasmill/wasmill/core/metadata"
 )
-
-// Caller identifies the client that sent a request.
-type Caller struct {
-	Address   string // of the connection's other end
-	Agent     string // the name that its program gives itself; may be empty
-	RequestID string // may be empty for produce and fetch requests, which are not audited
-}
-
-// callerKey is where a context keeps the Caller.
-type callerKey struct{}
-
-// CalledBy says in a context who calls.
-func CalledBy(ctx context.Context, c Caller) context.Context {
-	return context.WithValue(ctx, callerKey{}, c)
-}
-
-// CallerOf returns the caller that CalledBy attached to ctx.
-func CallerOf(ctx context.Context) (Caller, bool) {
-	c, ok := ctx.Value(callerKey{}).(Caller)
-	return c, ok
-}
 
 // LogChange writes down what was changed and who did it. The configuration of stages is not told: it may hold secrets.
 func LogChange(ctx context.Context, logger *slog.Logger, c metadata.Command, r metadata.Result) {
@@ -44,10 +25,21 @@ func LogChange(ctx context.Context, logger *slog.Logger, c metadata.Command, r m
 
 // LogCall writes down what was done for the caller that the context has.
 func LogCall(ctx context.Context, logger *slog.Logger, message string, what ...any) {
+	logger.Info(message, withCaller(ctx, what)...)
+}
+
+// LogRefusal audits a failed authentication or a denial.
+func LogRefusal(ctx context.Context, logger *slog.Logger, message string, what ...any) {
+	logger.Warn(message, withCaller(ctx, what)...)
+}
+
+// withCaller appends the fields of an audit line. Text from clients is safe only as a field value, which slog quotes.
+func withCaller(ctx context.Context, what []any) []any {
 	if by, ok := CallerOf(ctx); ok {
-		what = append(what, "by", by.Address, "agent", by.Agent, "request_id", by.RequestID)
+		what = append(what, "by", by.Address, "agent", by.Agent, "request_id", by.RequestID,
+			"principal", cmp.Or(auth.PrincipalOf(ctx), auth.Anonymous))
 	}
-	logger.Info(message, what...)
+	return append(what, "audit", true)
 }
 
 // DescribeChange returns nothing for what the broker does on its own accord.
@@ -82,6 +74,39 @@ func DescribeChange(c metadata.Command, r metadata.Result) (message string, what
 		return "derivation changed", []any{"derivation", c.Name, "paused", r.Derivation.Paused, "start_from", r.Derivation.StartFrom, "begins_anew", c.StartFrom != ""}
 	case metadata.DeleteDerivation:
 		return "derivation deleted", []any{"derivation", c.Name}
+	case metadata.DrainBroker:
+		return "broker changed", []any{"broker", c.ID, "draining", c.Draining}
+	case metadata.RemoveBroker:
+		return "broker removed", []any{"broker", c.ID}
+	}
+	return describeAccessChange(c, r)
+}
+
+// describeAccessChange omits credentials, hashes and the values of secrets.
+func describeAccessChange(c metadata.Command, r metadata.Result) (message string, what []any) {
+	switch c := c.(type) {
+	case metadata.PutUser:
+		return "user set", []any{"user", c.Name, "created", r.Created}
+	case metadata.DeleteUser:
+		return "user deleted", []any{"user", c.Name}
+	case metadata.AddToken:
+		return "token created", []any{"token_id", c.ID, "owner", c.Principal, "lifetime_ms", c.LifetimeMS}
+	case metadata.SeedAdminToken:
+		return "admin token replaced", []any{"token_id", c.ID}
+	case metadata.RevokeToken:
+		return "token revoked", []any{"token_id", c.ID, "owner", r.Token.Principal}
+	case metadata.AddACLs:
+		return "ACLs added", []any{"acls", c.ACLs}
+	case metadata.DeleteACLs:
+		return "ACLs deleted", []any{"acls", r.ACLs}
+	case metadata.SetQuota:
+		return "quota set", []any{"quota", c.Quota}
+	case metadata.DeleteQuota:
+		return "quota deleted", []any{"owner", c.Principal}
+	case metadata.PutSecret:
+		return "secret set", []any{"secret", c.Name, "created", r.Created}
+	case metadata.DeleteSecret:
+		return "secret deleted", []any{"secret", c.Name}
 	}
 	return "", nil
 }

@@ -1,0 +1,105 @@
+package access
+
+import (
+	"context"
+	"slices"
+
+	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/internal/auth"
+)
+
+// Redactor removes the parts of descriptions that the caller may not see. Stages need describe_configs. Text that a
+// module wrote can quote records, so it also needs read on the module's input topic.
+type Redactor struct{ *Guard }
+
+// hidden replaces a message. The fact that there is a problem stays visible.
+const hidden = "details are hidden: the caller lacks a permission"
+
+func hide(message *string, visible bool) {
+	if *message != "" && !visible {
+		*message = hidden
+	}
+}
+
+// sight is what a caller may see of one transform.
+type sight struct{ stages, records bool }
+
+func (r Redactor) sight(ctx context.Context, of auth.Resource, topic string) sight {
+	stages := r.Permits(ctx, auth.DescribeConfigs, of)
+	return sight{stages, stages && r.Permits(ctx, auth.Read, auth.Topic.Named(topic))}
+}
+
+func (s sight) apply(stages *[]api.Stage, failures []api.StageFailures) {
+	if !s.stages {
+		*stages = []api.Stage{}
+	}
+	for n := range failures {
+		hide(&failures[n].LastError, s.records)
+	}
+}
+
+// Pipeline redacts p, which may be nil.
+func (r Redactor) Pipeline(ctx context.Context, p *api.Pipeline) *api.Pipeline {
+	if p == nil {
+		return nil
+	}
+	s := r.sight(ctx, auth.Pipeline.Named(p.Topic), p.Topic)
+	s.apply(&p.Stages, p.Failures)
+	hide(&p.Error, s.stages)
+	if c := p.Candidate; c != nil {
+		s.apply(&c.Stages, c.Failures)
+		if c.Comparison != nil && !s.records {
+			c.Comparison.Samples = nil
+			hide(&c.Comparison.Problem, false)
+		}
+	}
+	return p
+}
+
+// View redacts v, which may be nil.
+func (r Redactor) View(ctx context.Context, v *api.View) *api.View {
+	if v != nil {
+		s := r.sight(ctx, auth.View.Named(v.Name), v.Topic)
+		s.apply(&v.Stages, v.Failures)
+		hide(&v.Error, s.stages)
+	}
+	return v
+}
+
+// Derivation redacts d, which may be nil.
+func (r Redactor) Derivation(ctx context.Context, d *api.Derivation) *api.Derivation {
+	if d != nil {
+		s := r.sight(ctx, auth.Derivation.Named(d.Name), d.Topic)
+		s.apply(&d.Stages, d.Failures)
+		for n := range d.Progress {
+			hide(&d.Progress[n].Error, s.records)
+		}
+	}
+	return d
+}
+
+// Group removes the topics and views that the caller may not describe from g, which may be nil.
+func (r Redactor) Group(ctx context.Context, g *api.Group) *api.Group {
+	if g == nil || !r.enforces() {
+		return g
+	}
+	unseen := func(name string) bool { return !r.Permits(ctx, auth.Describe, source.Named(name)) }
+	g.Partitions = slices.DeleteFunc(g.Partitions, func(p api.GroupPartition) bool { return unseen(p.Topic) })
+	for n := range g.Members {
+		g.Members[n].Topics = slices.DeleteFunc(slices.Clone(g.Members[n].Topics), unseen)
+	}
+	return g
+}
+
+// Topics removes the topics that the caller may not describe.
+func (r Redactor) Topics(ctx context.Context, names []string) []string {
+	return slices.DeleteFunc(names, func(name string) bool { return !r.Permits(ctx, auth.Describe, auth.Topic.Named(name)) })
+}
+
+// Lines removes the log lines about topics that the caller may not read. Only the superuser sees lines without a topic.
+func (r Redactor) Lines(ctx context.Context, lines []api.ModuleLogLine) []api.ModuleLogLine {
+	superuser := !r.enforces() || auth.PrincipalOf(ctx) == auth.Admin
+	return slices.DeleteFunc(lines, func(l api.ModuleLogLine) bool {
+		return !superuser && (l.Topic == "" || !r.Permits(ctx, auth.Read, auth.Topic.Named(l.Topic)))
+	})
+}

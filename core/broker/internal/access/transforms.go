@@ -1,0 +1,170 @@
+package access
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/broker/internal/request"
+	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/internal/auth"
+	"github.com/wasmill/wasmill/core/metadata"
+)
+
+// Transforms authorizes pipelines, views and derivations. They run without a caller, so everything that they can read
+// and write is checked against the principal that configures them.
+type Transforms struct{ *Guard }
+
+// Pipeline authorizes a write pipeline, which sees the records of its topic. It returns spec with restricted routes.
+func (t Transforms) Pipeline(ctx context.Context, topic string, spec api.PipelineSpec) (_ api.PipelineSpec, err error) {
+	if err := t.ChangePipeline(ctx, topic); err != nil {
+		return spec, err
+	}
+	if err := t.Allow(ctx, auth.Read, auth.Topic.Named(topic)); err != nil {
+		return spec, err
+	}
+	if spec.Stages, err = t.routingStages(ctx, spec.Stages); err != nil || spec.Candidate == nil {
+		return spec, err
+	}
+	spec.Candidate = new(*spec.Candidate)
+	spec.Candidate.Stages, err = t.routingStages(ctx, spec.Candidate.Stages)
+	return spec, err
+}
+
+// ChangePipeline requires alter and describe_configs. A client that edits a pipeline whose stages it cannot see would
+// remove them.
+func (t Transforms) ChangePipeline(ctx context.Context, topic string) error {
+	if err := t.Allow(ctx, auth.Alter, auth.Pipeline.Named(topic)); err != nil {
+		return err
+	}
+	return t.Allow(ctx, auth.DescribeConfigs, auth.Pipeline.Named(topic))
+}
+
+// View authorizes a view.
+func (t Transforms) View(ctx context.Context, name string, spec api.ViewSpec) error {
+	if err := t.Allow(ctx, auth.Alter, auth.View.Named(name)); err != nil {
+		return err
+	}
+	if err := t.Allow(ctx, auth.Read, auth.Topic.Named(spec.Topic)); err != nil {
+		return err
+	}
+	return t.Stages(ctx, spec.Stages)
+}
+
+// Derivation authorizes a derivation. It returns spec with restricted routes.
+func (t Transforms) Derivation(ctx context.Context, name string, spec api.DerivationSpec) (_ api.DerivationSpec, err error) {
+	if err := t.Allow(ctx, auth.Alter, auth.Derivation.Named(name)); err != nil {
+		return spec, err
+	}
+	if err := t.copy(ctx, spec.Topic, spec.Output); err != nil {
+		return spec, err
+	}
+	spec.Stages, err = t.routingStages(ctx, spec.Stages)
+	return spec, err
+}
+
+// AlterDerivation authorizes a change. A replay reads and writes records again.
+func (t Transforms) AlterDerivation(ctx context.Context, name string, change api.DerivationChange) error {
+	if err := t.Allow(ctx, auth.Alter, auth.Derivation.Named(name)); err != nil {
+		return err
+	}
+	if d := t.Image().Derivation(name); d != nil && change.StartFrom != "" {
+		return t.copy(ctx, d.Topic, d.Output)
+	}
+	return nil
+}
+
+func (t Transforms) copy(ctx context.Context, from, to string) error {
+	if err := t.Allow(ctx, auth.Read, auth.Topic.Named(from)); err != nil {
+		return err
+	}
+	return t.Allow(ctx, auth.Write, auth.Topic.Named(to))
+}
+
+// Stages authorizes the modules, secrets and dead-letter topics of stages.
+func (t Transforms) Stages(ctx context.Context, stages []api.Stage) error {
+	if t.Off() {
+		return nil
+	}
+	for _, s := range stages {
+		module, _, _ := strings.Cut(s.Module, "@")
+		if err := t.Allow(ctx, auth.Read, auth.Module.Named(module)); err != nil {
+			return err
+		}
+		for _, secret := range metadata.SecretRefs(s.Config) {
+			if err := t.Allow(ctx, auth.Read, auth.Secret.Named(secret)); err != nil {
+				return err
+			}
+		}
+		if s.DeadLetterTopic == "" {
+			continue
+		}
+		if err := t.Allow(ctx, auth.Write, auth.Topic.Named(s.DeadLetterTopic)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// routingStages is Stages for stages that can route. Those without routes get the topics that the caller may write.
+func (t Transforms) routingStages(ctx context.Context, stages []api.Stage) (_ []api.Stage, err error) {
+	if err := t.Stages(ctx, stages); err != nil || t.Off() {
+		return stages, err
+	}
+	stages = slices.Clone(stages)
+	for n, s := range stages {
+		if s.Routes == nil && t.enforces() {
+			if stages[n].Routes, err = t.writable(request.IdentityOf(ctx)); err != nil {
+				return nil, err
+			}
+		}
+		for _, route := range s.Routes {
+			if err := t.route(ctx, route); err != nil {
+				return nil, err
+			}
+		}
+	}
+	return stages, nil
+}
+
+func (t Transforms) route(ctx context.Context, route string) error {
+	prefix, prefixed := strings.CutSuffix(route, "*")
+	if !prefixed {
+		return t.Allow(ctx, auth.Write, auth.Topic.Named(route))
+	}
+	return t.require(ctx, auth.Write, auth.Topic.Named(route), t.enforces(), func(id *auth.Identity) bool {
+		return t.Policy().Covers(id, auth.Write, auth.Topic, prefix)
+	})
+}
+
+// writable returns the topics that id may write, as routes; nil for all. Of a prefix that is partly denied, it returns
+// the existing topics.
+func (t Transforms) writable(id *auth.Identity) ([]string, error) {
+	policy := t.Policy()
+	if policy.Covers(id, auth.Write, auth.Topic, "") {
+		return nil, nil
+	}
+	names, prefixes := policy.Grants(id, auth.Write, auth.Topic)
+	routes := []string{}
+	for _, prefix := range prefixes[:min(len(prefixes), metadata.MaxRoutes+1)] {
+		if policy.Covers(id, auth.Write, auth.Topic, prefix) {
+			routes = append(routes, prefix+"*")
+			continue
+		}
+		for _, topic := range t.Image().Topics() {
+			if strings.HasPrefix(topic.Name, prefix) {
+				names = append(names, topic.Name)
+			}
+		}
+	}
+	routes = append(routes, slices.DeleteFunc(names, func(name string) bool {
+		return !t.allows(id, auth.Write, auth.Topic.Named(name))
+	})...)
+	if len(routes) > metadata.MaxRoutes || len(prefixes) > metadata.MaxRoutes {
+		return nil, errcode.New(errcode.InvalidPipeline,
+			"%s has write permissions on more than %d topics or prefixes; list the routes of each stage",
+			id.Principal, metadata.MaxRoutes)
+	}
+	return routes, nil
+}

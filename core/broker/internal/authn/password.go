@@ -1,0 +1,98 @@
+package authn
+
+import (
+	"crypto/hmac"
+	"crypto/rand"
+	"crypto/sha256"
+	"sync"
+	"unicode/utf8"
+
+	"github.com/xdg-go/scram"
+
+	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/internal/auth"
+	"github.com/wasmill/wasmill/core/metadata"
+)
+
+const (
+	minPasswordLength = 8 // characters
+	maxPasswordBytes  = 1024
+	// scramIterations is the highest count that Kafka accepts.
+	scramIterations = 16384
+	scramSHA256     = "SCRAM-SHA-256"
+	scramSHA512     = "SCRAM-SHA-512"
+)
+
+var mechanisms = map[string]scram.HashGeneratorFcn{scramSHA256: scram.SHA256, scramSHA512: scram.SHA512}
+
+// NewCredentials derives the SCRAM credentials of a password. The first is for SCRAM-SHA-256.
+func NewCredentials(password string) ([]metadata.Credential, error) {
+	if utf8.RuneCountInString(password) < minPasswordLength || len(password) > maxPasswordBytes {
+		return nil, errcode.New(errcode.InvalidRequest, "a password must have at least %d characters and at most %d bytes",
+			minPasswordLength, maxPasswordBytes)
+	}
+	var all []metadata.Credential
+	for _, mechanism := range []string{scramSHA256, scramSHA512} {
+		c := metadata.Credential{Mechanism: mechanism, Salt: []byte(rand.Text()), Iterations: scramIterations}
+		if err := deriveKeys(&c, password); err != nil {
+			return nil, errcode.New(errcode.InvalidRequest, "the password is not usable: %w", err)
+		}
+		all = append(all, c)
+	}
+	return all, nil
+}
+
+// deriveKeys fills in the keys of c. As in Kafka, the password is not normalized with SASLprep.
+func deriveKeys(c *metadata.Credential, password string) error {
+	client, err := mechanisms[c.Mechanism].NewClientUnprepped("", password, "")
+	if err != nil {
+		return err
+	}
+	keys, err := client.GetStoredCredentialsWithError(scram.KeyFactors{Salt: string(c.Salt), Iters: c.Iterations})
+	c.StoredKey, c.ServerKey = keys.StoredKey, keys.ServerKey
+	return err
+}
+
+// passwords verifies passwords. The zero value is ready and safe for concurrent use.
+type passwords struct {
+	// mu limits key derivation to one CPU, and keeps concurrent guesses within the limit of attempts.
+	mu sync.Mutex
+	// accepted has a salted digest of each user's last correct password. It spares that password the key derivation,
+	// and exempts it from the limit per user, so that guesses from other addresses do not lock the user out.
+	accepted map[string][]byte
+}
+
+func (p *passwords) verify(access *metadata.Access, c Credentials, tries *attempts, host string) (*auth.Identity, error) {
+	// An unknown user takes as long as a wrong password.
+	stored := metadata.Credential{Mechanism: scramSHA256, Salt: []byte("no such user"), Iterations: scramIterations}
+	id := &auth.Identity{Principal: auth.UserPrefix + c.Username, Method: auth.MethodPassword}
+	if u := access.User(c.Username); u != nil && len(u.Credentials) > 0 {
+		stored, id.UserRevision = u.Credentials[0], u.Revision
+	}
+	mac := hmac.New(sha256.New, stored.Salt)
+	mac.Write([]byte(c.Password))
+	digest, address, user := mac.Sum(nil), "password "+host, "user "+HashToken(c.Username)
+
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if err := tries.check(address); err != nil { // before the cache, which would confirm guesses at any rate
+		return nil, err
+	}
+	if hmac.Equal(p.accepted[c.Username], digest) {
+		return id, nil
+	}
+	if err := tries.check(user); err != nil {
+		tries.fail(address)
+		return nil, err
+	}
+	presented := stored
+	if deriveKeys(&presented, c.Password) != nil || !hmac.Equal(presented.StoredKey, stored.StoredKey) {
+		tries.fail(address, user)
+		return nil, failed("the user name or password is wrong")
+	}
+	if p.accepted == nil {
+		p.accepted = map[string][]byte{}
+	}
+	p.accepted[c.Username] = digest
+	return id, nil
+}
