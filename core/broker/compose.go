@@ -49,7 +49,7 @@ func (b *Broker) compose() {
 		Version: func() uint64 { return meta.Image().Version() }, Lifetime: b.ctx, Wait: remote.LeaderWait,
 	}
 	b.loader = transform.NewLoader(transform.LoaderOptions{
-		Engine: b.engine, Modules: b.files, Image: meta.Image, Logger: b.logger,
+		Engine: b.engine, Modules: b.files, Image: meta.Image, Logger: b.logger, TrustedKeys: o.ModuleKeys,
 	})
 	b.transactions = new(coordination.Transactions) // completed by composeCoordination
 	to := produce.Destinations{
