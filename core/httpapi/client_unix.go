@@ -16,7 +16,7 @@ import (
 func socketClosed(c net.Conn) bool {
 	var next [1]byte
 	_, err := receive(c, next[:], unix.MSG_PEEK)
-	return err == io.EOF || errors.Is(err, unix.ECONNRESET)
+	return errors.Is(err, io.EOF) || errors.Is(err, unix.ECONNRESET)
 }
 
 // readNow reads the data that has arrived, regardless of the deadline. Without data it returns os.ErrDeadlineExceeded.

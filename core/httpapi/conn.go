@@ -58,7 +58,7 @@ func (c *conn) Read(p []byte) (int, error) {
 	for {
 		n, err := c.Conn.Read(p)
 		c.head.observe(p[:n])
-		if n == 0 && err == io.EOF && c.reads.expired() {
+		if n == 0 && errors.Is(err, io.EOF) && c.reads.expired() {
 			// crypto/tls repeats io.EOF regardless of the deadline, so lastChunkSeen would accept a truncated body.
 			return 0, os.ErrDeadlineExceeded
 		}

@@ -135,7 +135,7 @@ func (c *tlsConn) handshake(w *wire) bool {
 	secured := tls.Server(w, c.listener.options.Config)
 	err := c.SetWriteDeadline(time.Now().Add(c.listener.server.opts.HeaderTimeout))
 	if err == nil {
-		err = secured.Handshake()
+		err = secured.HandshakeContext(c.listener.server.base)
 	}
 	if err != nil {
 		c.listener.warn("TLS handshake failed", "remote", c.RemoteAddr().String(), "error", err)
