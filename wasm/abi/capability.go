@@ -25,31 +25,17 @@ func GrantsMetrics(granted []string) bool {
 	return granted == nil || slices.Contains(granted, "metrics")
 }
 
-// GrantsPrincipal reports whether a module with these capabilities may read the producer's principal. A nil list
-// grants all.
-func GrantsPrincipal(granted []string) bool {
-	return granted == nil || slices.Contains(granted, "principal")
-}
-
-// These exports mark a module that also runs without a capability. The host never calls them.
-const (
-	ExportOptionalMetrics   = "wasmill_optional_metrics_v1"
-	ExportOptionalPrincipal = "wasmill_optional_principal_v1"
-)
-
-// optionalCapabilities maps each marker export to its capability.
-var optionalCapabilities = map[string]string{ExportOptionalMetrics: "metrics", ExportOptionalPrincipal: "principal"}
+// ExportOptionalMetrics marks a module that also runs without the metrics capability. The host never calls it.
+const ExportOptionalMetrics = "wasmill_optional_metrics_v1"
 
 // RequiredImports returns the imports that a stage must grant to a module with these exports.
 func RequiredImports(imports, exports []string) []string {
-	for marker, capability := range optionalCapabilities {
-		if slices.Contains(exports, marker) {
-			imports = slices.DeleteFunc(slices.Clone(imports), func(name string) bool {
-				return slices.Contains(capabilities[capability], name)
-			})
-		}
+	if !slices.Contains(exports, ExportOptionalMetrics) {
+		return imports
 	}
-	return imports
+	return slices.DeleteFunc(slices.Clone(imports), func(name string) bool {
+		return slices.Contains(capabilities["metrics"], name)
+	})
 }
 
 // CheckGrants returns why a module with these imports, each module.name, cannot run with the capabilities that are granted, or

@@ -70,7 +70,6 @@ var Exports = []Function{
 	{ExportInit, signature([]ValueType{I32, I32}, I32), false},
 	{ExportFields, signature(nil, I32), false},
 	{ExportOptionalMetrics, signature(nil), false},
-	{ExportOptionalPrincipal, signature(nil), false},
 	{ExportInitialize, signature(nil), false},
 }
 

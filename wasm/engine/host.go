@@ -72,14 +72,11 @@ func hostConfigGet(c *call, mem api.Memory, stack []uint64) {
 }
 
 func hostPrincipal(c *call, mem api.Memory, stack []uint64) {
-	switch {
-	case c.sandbox.noPrincipal:
-		stack[0] = api.EncodeI32(-1)
-	case c.in == nil:
-		stack[0] = 0
-	default:
-		stack[0] = c.give(mem, stack[0], stack[1], c.in.Principal)
+	principal := ""
+	if c.in != nil {
+		principal = c.in.Principal
 	}
+	stack[0] = c.give(mem, stack[0], stack[1], principal)
 }
 
 // give copies value to the module's buffer if it fits, and returns its length.

@@ -35,8 +35,6 @@ type PoolOptions struct {
 	Trial bool
 	// NoMetrics discards what the module passes to metric_add.
 	NoMetrics bool
-	// NoPrincipal makes the principal import return -1.
-	NoPrincipal bool
 	// Private gives the caller instances of its own, which Close frees. A module can remember records, so whoever
 	// shares an instance can read them.
 	Private bool
@@ -54,7 +52,6 @@ type poolKey struct {
 	topic, output   string // empty for modules that do not see them
 	noLog, trial    bool
 	noMetrics       bool
-	noPrincipal     bool
 	scope, logTopic string
 	secrets         string
 	private         uint64 // unique for a private pool; otherwise 0
@@ -106,7 +103,7 @@ func (m *Module) Pool(ctx context.Context, opts PoolOptions) (*Pool, error) {
 	}
 	key := poolKey{
 		label: opts.Label, config: string(raw), limits: limits,
-		noLog: opts.NoLog, noMetrics: opts.NoMetrics, noPrincipal: opts.NoPrincipal, trial: opts.Trial,
+		noLog: opts.NoLog, noMetrics: opts.NoMetrics, trial: opts.Trial,
 		scope: opts.Scope, logTopic: opts.LogTopic, secrets: fmt.Sprintf("%q", opts.Secrets),
 	}
 	if opts.Private {
@@ -124,8 +121,7 @@ func (m *Module) Pool(ctx context.Context, opts PoolOptions) (*Pool, error) {
 	}
 	sandbox := newSandbox(c.engine, c.engine.opts.Observer, opts.Label, raw, limits.MemoryBytes)
 	sandbox.config, sandbox.log.off, sandbox.noMetrics = values, opts.NoLog, opts.NoMetrics
-	sandbox.noPrincipal, sandbox.log.topic = opts.NoPrincipal, opts.LogTopic
-	sandbox.secrets = newSecrets(opts.Secrets)
+	sandbox.log.topic, sandbox.secrets = opts.LogTopic, newSecrets(opts.Secrets)
 	if c.info.ABI == redpanda.Name {
 		if err := sandbox.adopt(redpanda.Topics{Input: key.topic, Output: key.output}); err != nil {
 			return nil, err

@@ -33,7 +33,6 @@ type sandbox struct {
 	log         *guestLog
 	meters      guestMetrics
 	noMetrics   bool
-	noPrincipal bool
 	secrets     *secrets // of config; nil if it has none
 	pace        pace
 }

@@ -156,8 +156,8 @@ func compileStage(ctx context.Context, e *engine.Engine, source ModuleSource, in
 	noLog := !abi.GrantsLog(s.Capabilities)
 	pool, err := m.Pool(ctx, engine.PoolOptions{
 		Label: s.label(), Config: s.Config, Limits: s.Limits, Topic: in.Topic, Output: in.Output, NoLog: noLog, Trial: in.Trial,
-		NoMetrics: in.NoMetrics || !abi.GrantsMetrics(s.Capabilities), NoPrincipal: !abi.GrantsPrincipal(s.Capabilities),
-		Private: in.Scope == "", Scope: in.Scope, LogTopic: in.LogTopic, Secrets: s.Secrets,
+		NoMetrics: in.NoMetrics || !abi.GrantsMetrics(s.Capabilities),
+		Private:   in.Scope == "", Scope: in.Scope, LogTopic: in.LogTopic, Secrets: s.Secrets,
 	})
 	if err != nil {
 		return nil, err
