@@ -136,27 +136,27 @@ func (s *stretch) transform(ctx context.Context, x *transform.Transformer, batch
 	}
 	defer x.Release()
 	s.outputs.SetCodec(x.Codec())
+	in := transform.Input{Topic: s.meta.Topic, Partition: s.number, Place: abi.PlaceDerivation, Leave: s.leave}
+	behind := func() int64 { return min(batch.BaseOffset()+int64(x.Behind()), s.end) } // Run can shorten the part
 	for s.outputs.Bytes() <= maxStretchOutput && x.Next() {
-		behind := min(batch.BaseOffset()+int64(x.Behind()), s.end)
-		if behind > s.begin {
-			if next, err = s.part(ctx, x, batch.BaseOffset(), behind); err != nil || next < behind {
+		if behind() > s.begin {
+			s.source = x.Records()
+			if err := x.Run(ctx, s.through, in); err != nil {
+				return 0, err
+			}
+			if next, err = s.take(x, batch.BaseOffset(), behind()); err != nil || next < behind() {
 				return next, err
 			}
 		}
-		if behind == s.end {
-			return behind, nil
+		if behind() == s.end {
+			break
 		}
 	}
-	return min(batch.BaseOffset()+int64(x.Behind()), s.end), nil
+	return behind(), nil
 }
 
-// part runs the part at hand, which ends before the source offset behind, of a batch that begins at base.
-func (s *stretch) part(ctx context.Context, x *transform.Transformer, base, behind int64) (next int64, err error) {
-	s.source = x.Records()
-	in := transform.Input{Topic: s.meta.Topic, Partition: s.number, Place: abi.PlaceDerivation, Leave: s.leave}
-	if err := x.Run(ctx, s.through, in); err != nil {
-		return 0, err
-	}
+// take adds the results of the part at hand, which ends before the source offset behind, of a batch that begins at base.
+func (s *stretch) take(x *transform.Transformer, base, behind int64) (next int64, err error) {
 	offsetOf := func(source int) int64 { return base + int64(s.source[source].OffsetDelta) }
 	if next, err = s.useTopics(x.Result.Routed, offsetOf, behind); err != nil {
 		return 0, err

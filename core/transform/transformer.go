@@ -3,6 +3,7 @@ package transform
 import (
 	"context"
 	"encoding/binary"
+	"errors"
 	"math/rand/v2"
 	"sync"
 
@@ -49,6 +50,7 @@ type Transformer struct {
 	unpacked   bool            // decoded is the unpacker's
 	decoded    *record.Decoded // the batch at hand
 	start, end int             // the part at hand: records of decoded
+	pending    []int           // ends of the parts that Run has split off, the next one last
 	rebuild    rebuild
 }
 
@@ -84,12 +86,16 @@ func (x *Transformer) Release() {
 	if x.unpacked {
 		x.unpacker.Release()
 	}
-	x.decoded, x.unpacked = nil, false
+	x.decoded, x.unpacked, x.pending = nil, false, x.pending[:0]
 	x.rebuild.out, x.rebuild.extras = nil, nil // they are the caller's
 }
 
 // Next moves on to the next part of the batch at hand; false behind the last.
 func (x *Transformer) Next() bool {
+	if n := len(x.pending) - 1; n >= 0 {
+		x.start, x.end, x.pending = x.end, x.pending[n], x.pending[:n]
+		return true
+	}
 	x.start, x.end = x.end, x.decoded.Part(x.end, partBytes)
 	return x.start < x.end
 }
@@ -104,6 +110,9 @@ func (x *Transformer) Place(i int) int { return x.start + i }
 func (x *Transformer) Codec() record.Codec { return x.decoded.Codec() }
 
 // Run takes the part at hand through a pipeline, into Result. The error is that of Pipeline.Run.
+//
+// In a view or derivation, no producer can send smaller batches. There, Run halves a part whose output is too large, and
+// leaves the rest to Next. The split depends only on the part, so a repeated read makes the same calls.
 func (x *Transformer) Run(ctx context.Context, p *Pipeline, in Input) error {
 	baseOffset, nonce := int64(-1), uint64(0) // offsets are not known before the append
 	if b := x.decoded.Batch(); in.Place == abi.PlaceWrite {
@@ -111,10 +120,16 @@ func (x *Transformer) Run(ctx context.Context, p *Pipeline, in Input) error {
 	} else if b != nil {
 		baseOffset = b.BaseOffset()
 	}
-	return p.Run(ctx, pipeline.Input{
-		Topic: in.Topic, Partition: in.Partition, Place: in.Place, BaseOffset: baseOffset, Nonce: nonce,
-		Records: x.Records(), Leave: in.Leave, MayStay: in.MayStay, Brief: in.Brief,
-	}, &x.Result)
+	for {
+		err := p.Run(ctx, pipeline.Input{
+			Topic: in.Topic, Partition: in.Partition, Place: in.Place, BaseOffset: baseOffset, Nonce: nonce,
+			Records: x.Records(), Leave: in.Leave, MayStay: in.MayStay, Brief: in.Brief, MaySplit: in.Place != abi.PlaceWrite,
+		}, &x.Result)
+		if !errors.Is(err, pipeline.ErrSplit) {
+			return err
+		}
+		x.pending, x.end = append(x.pending, x.end), (x.start+x.end)/2
+	}
 }
 
 // nonceOf identifies a produced batch, which is nil for a draft. Only a batch with a sequence can be recognized when it

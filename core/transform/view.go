@@ -95,7 +95,9 @@ func (r Read) through(ctx context.Context, x *Transformer, v *viewed, from int64
 		if err := x.Run(ctx, r.Pipeline, in); err != nil {
 			return from, codedError(err, "read %s through %q: %w", r.Source, r.Name, err).InStorage()
 		}
-		if err := x.Keep(); err != nil {
+		if behind() <= from { // Run has shortened the part
+			x.Skip()
+		} else if err := x.Keep(); err != nil {
 			return from, fmt.Errorf("read %s: %w", r.Source, err)
 		}
 	}

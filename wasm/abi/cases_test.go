@@ -123,10 +123,6 @@ func brokenActionCases() []vectorCase {
 		r.patch = func(b []byte) { binary.LittleEndian.PutUint32(b[at:], v) }
 		return answers(r)
 	}
-	many := make([]rawAction, 17)
-	for i := range many {
-		many[i] = rawAction{kind: uint8(Emit), value: []byte("x")}
-	}
 	headers := []record.RecordHeader{{Key: []byte("a"), Value: []byte("1")}}
 	withHeaders := rawAction{kind: uint8(Emit), headers: headers}
 	elsewhere := rawAction{kind: uint8(Route), topic: "audit"}
@@ -142,7 +138,6 @@ func brokenActionCases() []vectorCase {
 		{"bad-reject-and-emit", "", in, AllFields, answers(act(Reject, 1), act(Emit, 1)), ErrConflict},
 		{"bad-route-home", "", in, AllFields, answers(rawAction{kind: uint8(Route), topic: "orders"}), ErrConflict},
 		{"bad-route-nowhere", "", in, AllFields, answers(act(Route, 0)), ErrConflict},
-		{"bad-too-many", "17 actions for one record", in, AllFields, answers(many...), ErrLimit},
 		{"bad-topic", "", in, AllFields, answers(rawAction{kind: uint8(Route), topic: "a/b"}), ErrTopic},
 		{"bad-topic-dots", "", in, AllFields, answers(rawAction{kind: uint8(Route), topic: ".."}), ErrTopic},
 		{"bad-topic-long", "", in, AllFields, answers(rawAction{kind: uint8(Route), topic: string(bytes.Repeat([]byte("a"), 250))}), ErrTopic},

@@ -130,6 +130,9 @@ func (d *decoder) account(r *record.Record) error {
 		return fmt.Errorf("record of %d bytes and %d headers, limits are %d and %d: %w",
 			size, len(r.Headers), d.limits.MaxRecordBytes, d.limits.MaxHeaders, ErrLimit)
 	}
+	if d.named > freeActions {
+		size += actionCost
+	}
 	if d.bytes += size; d.bytes > d.limits.MaxOutputBytes {
 		return d.tooMuch()
 	}

@@ -1,6 +1,9 @@
 package abi
 
-import "cmp"
+import (
+	"cmp"
+	"math"
+)
 
 // The limits of modules and stages that every part of the broker keeps to.
 const (
@@ -38,10 +41,14 @@ type Limits struct {
 	MaxOutputBytes      int // all emitted and routed records of one call
 }
 
+// Beyond the first freeActions of a record, each action counts actionCost bytes toward MaxOutputBytes, because even an
+// empty record takes the host's memory.
+const freeActions, actionCost = 16, 256
+
 // DefaultLimits are the limits of a broker without configuration. They let pass what a topic may hold at most, records of
 // 16 MiB; a topic's own limits are checked when a record leaves the pipeline.
 func DefaultLimits() Limits {
-	return Limits{MaxActionsPerRecord: 16, MaxRecordBytes: 17 << 20, MaxHeaders: 1024, MaxOutputBytes: 34 << 20}
+	return Limits{MaxActionsPerRecord: math.MaxInt32, MaxRecordBytes: 17 << 20, MaxHeaders: 1024, MaxOutputBytes: 34 << 20}
 }
 
 // WithDefaults fills the fields that are not set.

@@ -128,7 +128,7 @@ func TestBadGuests(t *testing.T) {
 	for name, c := range badGuests() {
 		t.Run(name, func(t *testing.T) {
 			// The limits are small so that a module of a few pages can break them.
-			limits := Limits{Answer: abi.Limits{MaxRecordBytes: 1000}}
+			limits := Limits{Answer: abi.Limits{MaxRecordBytes: 1000, MaxActionsPerRecord: 16}}
 			wasm := c.wasm
 			p := newPool(t, e, wasm, PoolOptions{Limits: limits})
 			_, err := p.Process(t.Context(), batch("a", "b"), new(Usage), &abi.Arena{}, nil)

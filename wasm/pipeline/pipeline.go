@@ -28,6 +28,9 @@ import (
 // ErrClosed means that the pipeline was closed; run the version that replaced it.
 var ErrClosed = errors.New("pipeline is closed")
 
+// ErrSplit means that the output of a run is too large; run fewer records at a time. See Input.MaySplit.
+var ErrSplit = errors.New("the output of the batch is too large")
+
 // StageSpec is one stage.
 type StageSpec struct {
 	Module          string

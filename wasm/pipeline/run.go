@@ -12,7 +12,6 @@ import (
 
 const (
 	maxCallBytes = 512 << 10 // input of one call; a single record may be larger
-	maxPerSource = 256       // records that one stage leaves of one source
 	maxRunBytes  = 64 << 20  // new bytes of one run
 	noOffset     = -1        // OffsetDelta of a record that has no place in the input
 )
@@ -34,6 +33,8 @@ type Input struct {
 	MayStay bool
 	// Brief says that the result may be so: nobody needs a verdict for each record. Only with MayStay, or without Leave.
 	Brief bool
+	// MaySplit makes Run return ErrSplit instead of failing records when several together produce too much.
+	MaySplit bool
 	// Trial takes what the modules do in place of their logs, metrics and totals; nil: it is no trial.
 	Trial *engine.Trial
 }
@@ -102,15 +103,13 @@ type run struct {
 	failed  int          // records that current failed on alone since it last succeeded in this run
 	use     engine.Usage // what current took in this run
 	outcome engine.Outcome
-	same    int32 // source of the last record left, and how many it has left
-	count   int
 	leaving Leaving // what Leave is asked about: its address is on the heap already
 	held    int64   // bytes of what the run made that count as memory of modules
 }
 
 // stage takes all records of r.from through s.
 func (r *run) stage(s *stage) error {
-	r.current, r.failed, r.same, r.count = s, 0, -1, 0
+	r.current, r.failed = s, 0
 	r.outcome, r.use = engine.Outcome{}, engine.Usage{Trial: r.in.Trial}
 	if err := r.calls(); err != nil {
 		return err
@@ -150,6 +149,9 @@ func (r *run) calls() error {
 func (r *run) process(a, b int, searching bool) error {
 	s := r.current
 	if r.made() > maxRunBytes {
+		if r.in.MaySplit && len(r.in.Records) > 1 {
+			return ErrSplit
+		}
 		why := fmt.Sprintf("the batch grew by more than %d bytes; send smaller batches", maxRunBytes)
 		for i := a; i < b; i++ {
 			r.fail(i, 0, why)
@@ -341,9 +343,6 @@ func (r *run) record(i int, group []abi.Action) {
 // check reports why the actions on record i cannot be followed although they keep the rules of the ABI. It returns the
 // record as it is kept, or nil when it is not.
 func (r *run) check(i int, group []abi.Action) (own *record.Record, why error) {
-	if r.count+len(group) > maxPerSource && r.same == int32(r.source(i)) {
-		return nil, fmt.Errorf("more than %d records come of one", maxPerSource)
-	}
 	for k := range group {
 		a := &group[k]
 		rec, l := a.Record, Leaving{Topic: a.Topic, Partition: a.Partition}
@@ -390,10 +389,6 @@ func (r *run) leave(i int, rec *record.Record, intact bool) {
 	if r.out.Verdicts[source].Kind == Rejected {
 		return // nothing of the source will be written
 	}
-	if r.same != int32(source) {
-		r.same, r.count = int32(source), 0
-	}
-	r.count++
 	if r.last {
 		r.out.addOwn(rec, source, intact)
 		return
