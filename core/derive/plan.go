@@ -33,6 +33,9 @@ func (t *task) current() (transform.Plan, error) {
 		return transform.Plan{}, err
 	}
 	plan := topics.Plan()
+	// A version that is already running keeps its partitioning, so that no key moves in the middle of the stream.
+	plan.Rekey = t.plan.Rekey ||
+		t.plan.Version != t.meta.Version && t.Loader.Image().AgreedVersion() >= transform.RekeyVersion
 	for _, target := range t.targets {
 		if now, err := t.Topics.Topic(target.Name); err == nil && now.ID == target.ID && !plan.Full() {
 			plan = plan.With(now)
@@ -109,6 +112,7 @@ func (t *task) adopt(ctx context.Context) (transform.Plan, error) {
 	if err != nil {
 		return plan, err
 	}
+	plan.Rekey = false
 	for topic := range t.Topics.All {
 		for number := range topic.Partitions {
 			at, err := t.positionIn(ctx, topic, number, t.look)

@@ -1,6 +1,7 @@
 package derive
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"math"
@@ -209,13 +210,17 @@ func (s *stretch) leave(l *pipeline.Leaving) error {
 }
 
 // outputPartition keeps records in the partition of their number when the output has as many as the
-// source, so that order per key survives; else the key decides.
+// source, so that order per key survives; else the key decides, as it does for a record with a new key.
 func (s *stretch) outputPartition(e pipeline.Emitted) int32 {
-	if s.output.Partitions == s.plan.Sources || e.Record.Key == nil {
+	rekeyed := s.plan.Rekey && !e.Intact && !sameKey(e.Key, s.source[e.Source].Key)
+	if s.output.Partitions == s.plan.Sources && !rekeyed || e.Record.Key == nil {
 		return s.number % s.output.Partitions
 	}
 	return transform.AnyPartition
 }
+
+// sameKey tells a null key from an empty one.
+func sameKey(a, b []byte) bool { return (a == nil) == (b == nil) && bytes.Equal(a, b) }
 
 // add takes a result of a record into the stretch, unless the record lies outside of it.
 func (s *stretch) add(topicName string, number int32, e pipeline.Emitted, sourceOffset, next int64) error {

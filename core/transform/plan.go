@@ -30,6 +30,8 @@ const MaxPlanBytes = 48 << 10
 type Plan struct {
 	Version uint64 // of the pipeline
 	Sources int32  // partitions of the topic that the records come from; 0 where nothing depends on it
+	// Rekey sends a derived record whose key has changed to the partition of its new key.
+	Rekey   bool
 	Routing Routing
 	topics  []planTopic
 }
@@ -113,12 +115,21 @@ func (p Plan) With(t Topic) Plan {
 // id is above the one before, and its partitions.
 const planVersion = 1
 
+// planVersionRekey has the same layout and sets Rekey. It needs the agreed version RekeyVersion.
+const planVersionRekey = 2
+
+// RekeyVersion is the agreed version that Plan.Rekey needs.
+const RekeyVersion = 7
+
 // Encode is the plan's bytes; none for one without topics, by which nothing was sent anywhere.
 func (p Plan) Encode() string {
 	if len(p.topics) == 0 {
 		return ""
 	}
 	b := binary.AppendUvarint([]byte{planVersion}, p.Version)
+	if p.Rekey {
+		b[0] = planVersionRekey
+	}
 	b = binary.AppendUvarint(b, uint64(p.Sources))
 	b = binary.AppendUvarint(b, p.Routing.Run)
 	b = binary.AppendUvarint(b, uint64(uint16(p.Routing.Epoch)))
@@ -162,11 +173,12 @@ func decodePlanHead(encoded string) (p Plan, rest planReader, err error) {
 	if encoded == "" {
 		return p, rest, nil
 	}
-	if encoded[0] != planVersion {
-		return p, rest, fmt.Errorf("%w: version %d, this broker supports %d", ErrPlan, encoded[0], planVersion)
+	if encoded[0] != planVersion && encoded[0] != planVersionRekey {
+		return p, rest, fmt.Errorf("%w: version %d, this broker supports %d", ErrPlan, encoded[0], planVersionRekey)
 	}
 	r := planReader{b: encoded[1:]}
 	p = Plan{Version: r.number(math.MaxUint64), Sources: int32(r.number(math.MaxInt32))}
+	p.Rekey = encoded[0] == planVersionRekey
 	p.Routing = Routing{
 		Run: r.number(math.MaxUint64), Epoch: int16(uint16(r.number(math.MaxUint16))), Since: int32(uint32(r.number(math.MaxUint32))),
 	}

@@ -29,7 +29,11 @@ func TestPlanGolden(t *testing.T) {
 	if routing, err := DecodeRouting(plan.Encode()); err != nil || routing != plan.Routing {
 		t.Errorf("its routing is read as %+v, %v", routing, err)
 	}
-	if _, err := DecodeRouting("\x02"); !errors.Is(err, ErrPlan) {
+	plan.Rekey = true
+	if got, err := DecodePlan(plan.Encode()); err != nil || !got.Rekey || plan.Encode()[0] != 2 {
+		t.Errorf("%x is read as %+v, %v", plan.Encode(), got, err)
+	}
+	if _, err := DecodeRouting("\x03"); !errors.Is(err, ErrPlan) {
 		t.Errorf("the routing of a later version's plan: %v", err)
 	}
 	if none := (Plan{Version: 3}).Encode(); none != "" {

@@ -5,6 +5,7 @@ package wasmtest
 //
 //	p emit the principal            u emit 16 random bytes        k emit the key
 //	s store the value and keep      g emit the stored value       t trap
+//	K emit with the key as the record key
 //	l log the key and keep          m count a metric named after the key and keep
 //	r reject with the key           b fail the call with the key  x route to the topic that the key names
 //
@@ -61,6 +62,7 @@ func Probe() []byte {
 		})
 		on('g', func() { g.act(c, 3, inherit); g.last(c, 28, storedAt); field().GlobalGet(storedLen).Store32(32) })
 		on('k', func() { withKey(3, inherit, 28) })
+		on('K', func() { withKey(3, 8+16, 20) })
 		on('r', func() { withKey(4, 0, 56) })
 		on('x', func() { withKey(2, 0, 8) })
 		on('l', func() { c.I32(1).I32(keyAt).GlobalGet(keyLen).Call(log); g.act(c, 1, 0) })
@@ -69,5 +71,15 @@ func Probe() []byte {
 		on('t', func() { c.Unreachable() })
 		g.act(c, 1, 0)
 		c.End()
+	})
+}
+
+// Rekey gives every record the key "new". It has no imports.
+func Rekey() []byte {
+	g := newGuest(New().Data(dataAt, "new"))
+	return g.each(func(c *Code) {
+		g.act(c, 3, 8+16)
+		g.last(c, 20, dataAt)
+		g.last(c, 24, 3)
 	})
 }

@@ -40,6 +40,7 @@ func (svc *Derivations) PutDerivation(ctx context.Context, name string, spec api
 	if err := svc.Transforms.checkStages(ctx, trial); err != nil {
 		return nil, false, err
 	}
+	svc.Changes.AgreeIfKnown(ctx, transform.RekeyVersion) // until then, new keys stay in their source's partition
 	command := metadata.PutDerivation{
 		Name: name, Topic: spec.Topic, Output: spec.Output, StartFrom: spec.StartFrom, Stages: stages,
 		Expected: expected, Retire: true,
