@@ -36,6 +36,7 @@ func (c *code) build(ctx context.Context, wasm []byte, limits validate.Limits) e
 		return err
 	}
 	c.hostBytes = int64(parsed.HostBytes)
+	c.setupFuel = min(setupFuel+setupFuelPerByte*int64(parsed.PassiveBytes), maxSetupFuel)
 	if err := c.compileInTurn(ctx, parsed, wasm); err != nil {
 		return err
 	}

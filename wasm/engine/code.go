@@ -26,6 +26,7 @@ type code struct {
 	info  module.Info
 
 	hostBytes int64 // that an instance takes beside its memory
+	setupFuel int64 // that the start of an instance may use
 	probation *probation
 
 	runtime  wazero.Runtime

@@ -16,6 +16,9 @@ import (
 const (
 	// setupFuel is for the start of an instance, with its configuration.
 	setupFuel = 1_000_000_000
+	// Each byte of passive data adds to it, up to maxSetupFuel: that is the script which a JavaScript module must parse.
+	setupFuelPerByte = 10_000
+	maxSetupFuel     = 16_000_000_000
 	// spentShare is the part of FuelPerRecord that a record still gets when its batch has used up its own.
 	spentShare = 100
 	// A call of a host function costs as much as the instructions that take the same time.

@@ -45,7 +45,7 @@ func (c *code) instantiate(ctx context.Context, s *sandbox) (*instance, error) {
 	if err != nil {
 		return nil, err
 	}
-	in.call.tank.fill(ctx, OutOfFuelError{Limit: setupFuel, Start: true}, time.Now())
+	in.call.tank.fill(ctx, OutOfFuelError{Limit: c.setupFuel, Start: true}, time.Now())
 	starts := []string{meter.ExportStart, abi.ExportInitialize}
 	if in.call.command != nil {
 		starts = starts[:1] // its main function runs with the stage's configuration

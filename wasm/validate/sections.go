@@ -254,7 +254,8 @@ func (m *reading) readElements(r *module.Reader) {
 }
 
 func (m *reading) readData(r *module.Reader) {
-	switch form := r.U32(); form {
+	form := r.U32()
+	switch form {
 	case 2:
 		index(r, "memory", len(m.Memories))
 		m.constant(r)
@@ -265,7 +266,9 @@ func (m *reading) readData(r *module.Reader) {
 	default:
 		r.Fail(module.ErrMalformed, "data segment of form %d", form)
 	}
-	r.Bytes(int(r.U32()))
+	if data := r.Bytes(int(r.U32())); form == 1 {
+		m.PassiveBytes += len(data)
+	}
 	m.data++
 }
 
