@@ -17,7 +17,7 @@ import (
 func (a *app) pipelineCommand() *cobra.Command {
 	cmd := asGroup(&cobra.Command{
 		Use:   "pipeline",
-		Short: "Set, try, promote, roll back, list, show and delete write pipelines of topics",
+		Short: "Set, test, try, promote, roll back, list, show and delete write pipelines of topics",
 		Long: `Set, try, promote, roll back, list, show and delete write pipelines. A write pipeline is the list of
 modules that process every record before it is written to a topic. Each record is processed by one
 version.`,
@@ -32,6 +32,7 @@ version.`,
 		})
 	condition.registerDelete(remove)
 	cmd.AddCommand(a.pipelineSet(), a.pipelineTry(), a.pipelinePromote(), a.pipelineRollback(), a.pipelineList(), a.pipelineGet(), remove)
+	cmd.AddCommand(pipelineTest(a))
 	return cmd
 }
 
