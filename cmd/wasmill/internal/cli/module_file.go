@@ -47,7 +47,7 @@ func (a *app) withModule(cmd *cobra.Command, arg string, f func(c *client.Client
 		return err
 	}
 	defer func() { err = errors.Join(err, broker.stop()) }()
-	a.server = broker.url
+	a.connection = connection{server: broker.url, local: true}
 	return a.withClient(func(c *client.Client) error {
 		m, err := upload(cmd.Context(), c, nameOfFile(arg), code, isScript(arg))
 		if err != nil {
