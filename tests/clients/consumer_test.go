@@ -50,9 +50,8 @@ func TestSeekInALoop(t *testing.T) {
 func TestPositionSkipsFilteredRecords(t *testing.T) {
 	conform(t, func(e *env) {
 		e.topic("t", 1)
-		e.cli("module", "push", "--builtin", "filter")
-		e.cli("view", "create", "v", "--topic", "t", "--stage", `filter,config={"keep":"value.n == 900"}`)
-		e.fill(sequence(`{"n":%d}`, 1000)...)
+		e.must(e.admin.PutView(e.ctx, "v", "t", e.commands()))
+		e.fill(slices.Replace(sequence("drop %d", 1000), 900, 901, "900")...)
 		var offsets []int64
 		res := e.ok(job{Op: "consume", Topic: "v", Bytes: 100}, func(r received) action {
 			offsets = append(offsets, r.Offset)

@@ -22,13 +22,23 @@ type job struct {
 	//	transact  commit each of Transactions, and pass an empty record to the handler after each
 	//	work      pass queue deliveries to the handler and acknowledge them
 	//	describe  describe Topic in three concurrent calls
+	//	security  make every call for users, tokens, ACLs, quotas and secrets
+	//	new       only create the client
 	// or a single call: create, list, delete, write, queue-set, queue-backlog, queue-delete, receive, ack, nack,
-	// reject, extend.
+	// reject, extend, whoami.
 	Op        string `json:"op"`
 	Server    string `json:"server"`
 	TimeoutMS int    `json:"timeout_ms"`
 	NoRetry   bool   `json:"no_retry"`
 	Topic     string `json:"topic"`
+
+	Token    string   `json:"token,omitempty"`
+	Tokens   []string `json:"tokens,omitempty"` // the results of a token callback, which fails after the last
+	Username string   `json:"username,omitempty"`
+	Password string   `json:"password,omitempty"`
+	CAFile   string   `json:"ca_file,omitempty"`
+	CertFile string   `json:"cert_file,omitempty"`
+	KeyFile  string   `json:"key_file,omitempty"`
 
 	Records      []input   `json:"records,omitempty"`
 	Transactions [][]input `json:"transactions,omitempty"`
@@ -87,6 +97,9 @@ type result struct {
 	Error    string // the name of the error that ended the job
 	Status   int
 	Failed   int // records, according to flush
+
+	TokenCalls int    `json:"token_calls"`
+	Printed    string // after an error: the client and the error, in the most detailed forms that the language prints
 }
 
 var driverCommands = map[string][]string{

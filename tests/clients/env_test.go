@@ -21,6 +21,7 @@ import (
 
 	client "github.com/wasmill/wasmill/sdk/client/go"
 	"github.com/wasmill/wasmill/tests/harness"
+	"github.com/wasmill/wasmill/wasm/wasmtest"
 )
 
 const scenarioTimeout = 3 * time.Minute
@@ -33,15 +34,17 @@ type env struct {
 	idle   chan *driverProcess
 
 	broker   *harness.Broker
-	admin    *client.Client // bypasses the proxy
+	security *harness.Security // nil without authentication
+	admin    *client.Client    // bypasses the proxy
 	proxy    *proxy
 	tlsProxy *proxy
 	trust    *tls.Config
 	certFile string
 }
 
-func newEnv(t *testing.T, driver string) *env {
-	e := &env{T: t, driver: driver, idle: make(chan *driverProcess, 8), broker: harness.Start(t, harness.Options{})}
+func newEnv(t *testing.T, driver string, security *harness.Security) *env {
+	e := &env{T: t, driver: driver, idle: make(chan *driverProcess, 8), security: security}
+	e.broker = harness.Start(t, harness.Options{Security: security})
 	ctx, cancel := context.WithTimeout(t.Context(), scenarioTimeout)
 	t.Cleanup(cancel)
 	e.ctx, e.admin = ctx, e.broker.Client(t)
@@ -54,7 +57,12 @@ func newEnv(t *testing.T, driver string) *env {
 }
 
 func (e *env) newProxy(start func(http.Handler) *httptest.Server) *proxy {
-	p := &proxy{broker: e.broker.URL}
+	p := &proxy{broker: e.broker.URL, upstream: &http.Transport{
+		DisableKeepAlives: true, MaxResponseHeaderBytes: maxHeaderBytes,
+	}}
+	if e.security != nil {
+		p.upstream.TLSClientConfig = e.security.TLS(e)
+	}
 	p.inject(forward)
 	p.Server = start(p)
 	e.Cleanup(func() {
@@ -68,6 +76,9 @@ func (e *env) newProxy(start func(http.Handler) *httptest.Server) *proxy {
 func (e *env) run(j job, handle handler) (res result) {
 	j.Server, j.Topic, j.Start = cmp.Or(j.Server, e.proxy.URL), cmp.Or(j.Topic, "t"), cmp.Or(j.Start, "earliest")
 	j.TimeoutMS, j.Bytes = cmp.Or(j.TimeoutMS, 30_000), cmp.Or(j.Bytes, 1<<20)
+	if e.security != nil && j.Server == e.broker.URL {
+		j.CAFile = cmp.Or(j.CAFile, e.security.CAFile)
+	}
 	if handle == nil {
 		handle = func(received) action { return next }
 	}
@@ -159,11 +170,12 @@ func (e *env) start() {
 	e.admin = e.broker.Client(e)
 }
 
-func (e *env) cli(args ...string) {
+// commands uploads a module that drops values that begin with d, rejects those with r and keeps those with a digit. It
+// is tiny, because a broker that runs under the race detector compiles slowly.
+func (e *env) commands() []client.Stage {
 	e.Helper()
-	if res := harness.Run(e, nil, append(args, "--server", e.broker.URL)...); res.Code != 0 {
-		e.Fatal(res.Stderr)
-	}
+	e.must(e.admin.PutModule(e.ctx, "commands", wasmtest.Commands(0)))
+	return []client.Stage{{Module: "commands"}}
 }
 
 // topic creates a topic. Each setting is "name=value".
@@ -193,7 +205,11 @@ func (e *env) fill(values ...string) {
 // stored returns the committed records of a topic, read without the proxy.
 func (e *env) stored(topic string) (records []received) {
 	e.Helper()
-	res := runGo(e.ctx, job{Op: "consume", Server: e.broker.URL, Topic: topic}, nil, func(r received) action {
+	j := job{Op: "consume", Server: e.broker.URL, Topic: topic}
+	if e.security != nil {
+		j.Token, j.CAFile = e.security.AdminToken, e.security.CAFile
+	}
+	res := runGo(e.ctx, j, nil, func(r received) action {
 		records = append(records, r)
 		return next
 	})

@@ -19,7 +19,7 @@ func goEnv(t *testing.T) *env {
 		t.Skip("starts a broker process")
 	}
 	t.Parallel()
-	e := newEnv(t, "go")
+	e := newEnv(t, "go", nil)
 	e.topic("t", 3)
 	e.fill(numbers(30)...)
 	return e

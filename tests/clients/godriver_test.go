@@ -36,7 +36,12 @@ func runGo(ctx context.Context, j job, trust *tls.Config, handle handler) result
 		o.Retries = -1
 	}
 	d := &goDriver{job: j, handle: handle}
-	if err := d.run(ctx, o); err != nil {
+	err := d.authenticate(&o)
+	if err == nil {
+		err = d.run(ctx, o)
+	}
+	if err != nil {
+		d.Printed = fmt.Sprintf("%v %+[1]v %#[1]v %+v %#[2]v %+v %#[3]v", o, d.c, err)
 		d.Error = errorName(err)
 		if e, ok := errors.AsType[*client.Error](err); ok {
 			d.Status = e.Status
@@ -47,12 +52,14 @@ func runGo(ctx context.Context, j job, trust *tls.Config, handle handler) result
 }
 
 func errorName(err error) string {
-	if e, ok := errors.AsType[*client.Error](err); ok {
+	if e, ok := errors.AsType[*client.Error](err); ok && !errors.Is(err, errNoMoreTokens) {
 		return e.Name
 	}
 	switch {
 	case errors.As(err, new(*client.ConnError)):
 		return "UNREACHABLE"
+	case errors.Is(err, errNoMoreTokens):
+		return "TOKEN_UNAVAILABLE"
 	case errors.Is(err, client.ErrBadAnswer):
 		return "INVALID_RESPONSE"
 	}
@@ -90,6 +97,8 @@ func (d *goDriver) run(ctx context.Context, o client.Options) (err error) {
 		return err
 	case "describe":
 		return d.describe(ctx)
+	case "new", "whoami", "security":
+		return d.security(ctx)
 	case "write":
 		return d.write(ctx)
 	default:

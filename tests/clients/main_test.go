@@ -22,11 +22,22 @@ func TestMain(m *testing.M) {
 // conform runs a scenario with each driver and a new broker.
 func conform(t *testing.T, scenario func(*env)) {
 	t.Helper()
+	eachDriver(t, func(t *testing.T, driver string) { scenario(newEnv(t, driver, nil)) })
+}
+
+// conformSecured is conform with a broker that requires TLS and credentials. Jobs trust its CA by default.
+func conformSecured(t *testing.T, scenario func(*env)) {
+	t.Helper()
+	eachDriver(t, func(t *testing.T, driver string) { scenario(newEnv(t, driver, harness.NewSecurity(t))) })
+}
+
+func eachDriver(t *testing.T, f func(t *testing.T, driver string)) {
+	t.Helper()
 	if testing.Short() {
 		t.Skip("starts broker processes")
 	}
 	t.Parallel()
 	for _, name := range strings.Fields("go " + strings.ReplaceAll(os.Getenv("WASMILL_CLIENTS"), ",", " ")) {
-		t.Run(name, func(t *testing.T) { scenario(newEnv(t, name)) })
+		t.Run(name, func(t *testing.T) { f(t, name) })
 	}
 }

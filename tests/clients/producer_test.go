@@ -68,18 +68,15 @@ func TestProducerSurvivesBrokerKills(t *testing.T) {
 func TestTransformVerdicts(t *testing.T) {
 	conform(t, func(e *env) {
 		e.topic("t", 1)
-		e.cli("module", "push", "--builtin", "validate")
-		e.cli("module", "push", "--builtin", "filter")
-		e.cli("pipeline", "set", "t", "--stage", `validate,config={"schema":{"required":["id"]}}`,
-			"--stage", `filter,config={"keep":"value.id > 1"}`)
-		records := inputs(`{"x":1}`, `{"id":1}`, `{"id":2}`)
+		e.must(e.admin.SetPipeline(e.ctx, "t", e.commands()))
+		records := inputs("rejected", "dropped", "1")
 		res := e.run(job{Op: "produce", Records: records}, nil)
 		e.equal("outcomes", res.Outcomes[:2], []string{"INVALID_RECORD", "dropped"})
 		e.equal("place", parsePosition(res.Outcomes[2]), map[int32]int64{0: e.stored("t")[0].Offset})
 		res = e.run(job{Op: "produce", Records: records[:2], Unobserved: true}, nil)
 		e.equal("flush", []any{res.Error, res.Failed}, []any{"INVALID_RECORD", 1})
-		e.equal("write", e.ok(job{Op: "write", Records: inputs("{}")}, nil).Outcomes, []string{"INVALID_RECORD"})
-		e.equal("stored", values(e.stored("t")), []string{`{"id":2}`})
+		e.equal("write", e.ok(job{Op: "write", Records: records[:1]}, nil).Outcomes, []string{"INVALID_RECORD"})
+		e.equal("stored", values(e.stored("t")), []string{"1"})
 	})
 }
 

@@ -17,8 +17,9 @@ import (
 // An exchange is a request that has reached the proxy.
 type exchange struct {
 	*http.Request
-	body   []byte
-	broker string
+	body     []byte
+	broker   string
+	upstream *http.Transport
 }
 
 type response struct {
@@ -33,8 +34,6 @@ type fault func(*exchange) *response
 // maxHeaderBytes bounds the request line and the response headers, as the default buffers of nginx do.
 const maxHeaderBytes = 4 << 10
 
-var upstream = &http.Transport{DisableKeepAlives: true, MaxResponseHeaderBytes: maxHeaderBytes}
-
 // forward passes the request to the broker.
 func forward(x *exchange) *response {
 	if len(x.RequestURI) > maxHeaderBytes {
@@ -46,7 +45,7 @@ func forward(x *exchange) *response {
 	}
 	req.Header = x.Header.Clone()
 	req.Header.Set("Accept-Encoding", "identity")
-	resp, err := upstream.RoundTrip(req)
+	resp, err := x.upstream.RoundTrip(req)
 	if err != nil {
 		return nil
 	}
@@ -135,6 +134,7 @@ func firstAttempts(f fault) fault {
 type proxy struct {
 	*httptest.Server
 	broker   string
+	upstream *http.Transport
 	fault    atomic.Pointer[fault]
 	requests atomic.Int64
 }
@@ -147,7 +147,7 @@ func (p *proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if err != nil {
 		panic(http.ErrAbortHandler)
 	}
-	resp := (*p.fault.Load())(&exchange{r, body, p.broker})
+	resp := (*p.fault.Load())(&exchange{r, body, p.broker, p.upstream})
 	if resp == nil {
 		panic(http.ErrAbortHandler)
 	}

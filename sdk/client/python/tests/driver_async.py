@@ -1,8 +1,10 @@
 """Drives AsyncClient for the conformance suite."""
 
 import asyncio
+import contextlib
+import functools
 
-from driver_protocol import BACKLOG, Json, ask, client_options, delivery, describe, send_arguments, serve
+from driver_protocol import BACKLOG, Json, ask, client_options, delivery, describe, security_calls, send_arguments, serve
 
 import wasmill
 
@@ -14,7 +16,11 @@ async def copy(tx: wasmill.Transaction, record: wasmill.Record) -> None:
 
 async def run(job: Json, result: Json) -> None:
     topic, size, seconds, outcomes = job["topic"], job["bytes"], job["duration_ms"] / 1000, result["outcomes"]
-    async with wasmill.AsyncClient(**client_options(job)) as client:
+    options = client_options(job, result)
+    if callable(source := options["token"]):
+        options["token"] = functools.partial(asyncio.to_thread, source)  # a coroutine function
+    async with wasmill.AsyncClient(**options) as client:
+        result["client"] = client
         queue = client.queue("q")
         match job["op"]:
             case "produce":
@@ -58,6 +64,15 @@ async def run(job: Json, result: Json) -> None:
                         break
             case "describe":
                 outcomes += [str(t["partitions"]) for t in await asyncio.gather(*map(client.topic, [topic] * 3))]
+            case "new":
+                pass
+            case "whoami":
+                outcomes.append((await client.security().whoami())["principal"])
+            case "security":
+                calls, reply = security_calls(client.security(), outcomes), None
+                with contextlib.suppress(StopIteration):
+                    while True:
+                        reply = await calls.send(reply)
             case "create":
                 await client.create_topic(topic)
             case "list":

@@ -1,8 +1,9 @@
 """Drives Client for the conformance suite."""
 
+import contextlib
 from concurrent.futures import ThreadPoolExecutor
 
-from driver_protocol import BACKLOG, Json, ask, client_options, delivery, describe, send_arguments, serve
+from driver_protocol import BACKLOG, Json, ask, client_options, delivery, describe, security_calls, send_arguments, serve
 
 import wasmill
 
@@ -14,7 +15,8 @@ def copy(tx: wasmill.Transaction, record: wasmill.Record) -> None:
 
 def run(job: Json, result: Json) -> None:
     topic, size, seconds, outcomes = job["topic"], job["bytes"], job["duration_ms"] / 1000, result["outcomes"]
-    with wasmill.Client(**client_options(job)) as client:
+    with wasmill.Client(**client_options(job, result)) as client:
+        result["client"] = client
         queue = client.queue("q")
         match job["op"]:
             case "produce":
@@ -58,6 +60,15 @@ def run(job: Json, result: Json) -> None:
                         break
             case "describe":
                 outcomes += [str(t["partitions"]) for t in ThreadPoolExecutor().map(client.topic, [topic] * 3)]
+            case "new":
+                pass
+            case "whoami":
+                outcomes.append(client.security().whoami()["principal"])
+            case "security":
+                calls, reply = security_calls(client.security(), outcomes), None
+                with contextlib.suppress(StopIteration):
+                    while True:
+                        reply = calls.send(reply)
             case "create":
                 client.create_topic(topic)
             case "list":

@@ -1,8 +1,9 @@
 // Drives the client for the conformance suite. tests/clients/driver_test.go defines the protocol.
 import { createInterface } from "node:readline";
+import { inspect } from "node:util";
 
 import { Client, PartlyFailed, RecordRejected, TransactionAborted, WasmillError } from "@wasmill/client";
-import type { Delivery, Place, RecordOptions, Value } from "@wasmill/client";
+import type { Delivery, Place, RecordOptions, Security, Value } from "@wasmill/client";
 
 interface Datum {
   value: Value;
@@ -24,6 +25,13 @@ interface Job {
   timeout_ms: number;
   no_retry: boolean;
   topic: string;
+  token?: string;
+  tokens?: string[];
+  username?: string;
+  password?: string;
+  ca_file?: string;
+  cert_file?: string;
+  key_file?: string;
   records: Input[];
   transactions: Input[][];
   bytes: number;
@@ -41,6 +49,8 @@ interface Result {
   error?: string;
   status?: number;
   failed?: number;
+  token_calls: number;
+  printed?: string;
 }
 
 const lines = createInterface(process.stdin)[Symbol.asyncIterator]();
@@ -75,8 +85,43 @@ function describe(outcome: unknown): string {
   return outcome === null ? "dropped" : `${(outcome as Place).partition}:${(outcome as Place).offset}`;
 }
 
-function operations(job: Job, result: Result): Record<string, () => Promise<unknown>> {
-  const client = new Client(job.server, { timeout: job.timeout_ms, retryFor: job.no_retry ? 0 : 60_000 });
+function newClient(job: Job, result: Result): Client {
+  const { tokens, username, password, ca_file: caFile, cert_file: certFile, key_file: keyFile } = job;
+  const nextToken = async () => tokens?.[result.token_calls++] ?? Promise.reject(new Error("no more tokens"));
+  return new Client(job.server, {
+    timeout: job.timeout_ms,
+    retryFor: job.no_retry ? 0 : 60_000,
+    token: tokens ? nextToken : job.token,
+    username,
+    password,
+    tls: caFile ? { caFile, certFile, keyFile } : undefined,
+  });
+}
+
+async function securityCalls(security: Security, outcomes: string[]): Promise<void> {
+  const acl = { principal: "User:u", operation: "read", resource_type: "topic", name: "t" };
+  await security.setUser("u", "correct horse battery");
+  const token = await security.createToken({ principal: "User:u", expires_in_ms: 3_600_000 });
+  await security.createACLs(acl);
+  await security.setQuota("User:u", { requests_per_second: 7 });
+  await security.setSecret("s", "a secret value");
+  outcomes.push(
+    ...(await security.users()).map((u) => u.name),
+    ...(await security.tokens()).filter((t) => t.expires_at).map((t) => t.principal),
+    ...(await security.acls("User:u")).map((a) => `${a.operation}`),
+    ...(await security.quotas()).map((q) => `${q.requests_per_second}`),
+    ...(await security.secrets()).map((s) => s.name),
+    ...(await security.roles()).map((r) => r.name).filter((name) => name === "consumer"),
+    `${(await security.check(acl)).allowed}`,
+  );
+  await security.deleteSecret("s");
+  await security.deleteQuota("User:u");
+  await security.deleteACLs(acl);
+  await security.revokeToken(token.id);
+  await security.deleteUser("u");
+}
+
+function operations(client: Client, job: Job, result: Result): Record<string, () => Promise<unknown>> {
   const { topic, bytes, start, follow, member } = job;
   const [queue, delivery, outcomes] = [client.queue("q"), { receipt: job.receipt } as Delivery, result.outcomes];
   return {
@@ -137,6 +182,9 @@ function operations(job: Job, result: Result): Record<string, () => Promise<unkn
       outcomes.push(...[total, available, leased, delayed, dead].map(String));
     },
     describe: () => Promise.all([1, 2, 3].map(async () => outcomes.push(`${(await client.topic(topic)).partitions}`))),
+    new: async () => {},
+    whoami: async () => outcomes.push((await client.security().whoami()).principal),
+    security: () => securityCalls(client.security(), outcomes),
     create: () => client.createTopic(topic),
     list: async () => outcomes.push(...(await client.topics())),
     delete: () => client.deleteTopic(topic),
@@ -151,10 +199,13 @@ function operations(job: Job, result: Result): Record<string, () => Promise<unkn
 }
 
 for (let job; (job = await read<Job>()); ) {
-  const result: Result = { outcomes: [] };
+  const result: Result = { outcomes: [], token_calls: 0 };
+  let client: Client | undefined;
   try {
-    await operations(job, result)[job.op]!();
+    client = newClient(job, result);
+    await operations(client, job, result)[job.op]!();
   } catch (e) {
+    result.printed = inspect([client, e], { depth: null, showHidden: true }) + JSON.stringify([client, e]);
     result.error = describe(e);
     if (e instanceof PartlyFailed) result.failed = e.failed;
     if (e instanceof WasmillError) {
