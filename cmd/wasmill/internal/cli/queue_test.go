@@ -86,3 +86,17 @@ func TestWorkerFaultsUseUpNoDelivery(t *testing.T) {
 		})
 	}
 }
+
+func TestJobDoesNotInheritTheToken(t *testing.T) {
+	t.Setenv("WASMILL_TOKEN", "secret")
+	t.Setenv("WASMILL_SERVER", "server")
+	must(t, "", "topic", "create", "inherit")
+	must(t, "a\nb\n", "produce", "inherit")
+	must(t, "", "queue", "set", "inherit", "--topic", "inherit")
+	for flag, want := range map[string]string{"--keep-credentials=false": "server\n", "--keep-credentials": "server secret\n"} {
+		out := must(t, "", "queue", "work", "inherit", "-n", "1", flag, "--", "sh", "-c", "echo $WASMILL_SERVER $WASMILL_TOKEN")
+		if out != want {
+			t.Errorf("%s: the command saw %q", flag, out)
+		}
+	}
+}
