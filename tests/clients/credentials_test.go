@@ -95,7 +95,8 @@ func TestUnsafeCredentialsAreRefused(t *testing.T) {
 				e.Errorf("%+v: %s\n%s", c.job, res.Error, res.Printed)
 			}
 		}
-		e.ok(job{Op: "new", Server: "https://broker.invalid,http://localhost,http://[::1]", Username: "u", Password: secret}, nil)
+		const safe = "https://broker.invalid,http://localhost,http://[::1]"
+		e.ok(job{Op: "new", Server: safe, Username: "u", Password: secret}, nil)
 	})
 }
 
@@ -138,7 +139,8 @@ func TestCredentialsStayWithTheConfiguredServers(t *testing.T) {
 
 		before := e.proxy.requests.Load()
 		e.tlsProxy.inject(edit(func(r *response) { r.header.Set("Wasmill-Leader", e.proxy.URL) }))
-		e.ok(job{Op: "produce", Server: e.tlsProxy.URL, Token: write.Token, Records: inputs(numbers(100)...), Bytes: 500}, nil)
+		records := inputs(numbers(100)...)
+		e.ok(job{Op: "produce", Server: e.tlsProxy.URL, Token: write.Token, Records: records, Bytes: 500}, nil)
 		e.equal("plaintext requests", e.proxy.requests.Load(), before)
 	})
 }

@@ -15,10 +15,10 @@ import (
 	client "github.com/wasmill/wasmill/sdk/client/go"
 )
 
-const aclHelp = `A bare principal means User:NAME, and '*' means every authenticated caller. A resource name that ends in *
-is a prefix, and '*' alone matches every name. Resource flags can be repeated. 'wasmill acl roles' lists the
-roles. The operations are all, read, write, create, delete, alter, describe, describe_configs,
-alter_configs and cluster_action.`
+const aclHelp = `A bare principal means User:NAME, and '*' means every authenticated caller. A resource
+name that ends in * is a prefix, and '*' alone matches every name. Resource flags can be repeated.
+'wasmill acl roles' lists the roles. The operations are all, read, write, create, delete, alter, describe,
+describe_configs, alter_configs and cluster_action.`
 
 // The resource types, as flags.
 var (
@@ -98,7 +98,8 @@ func (f *aclFlags) acls(cmd *cobra.Command, who, permission string) (out []clien
 	}
 	for _, acl := range resources {
 		for _, operation := range operations {
-			acl.Principal, acl.Permission, acl.Role, acl.Operation = principal(who), permission, f.role, apiName(operation)
+			acl.Principal, acl.Permission = principal(who), permission
+			acl.Role, acl.Operation = f.role, apiName(operation)
 			out = append(out, acl)
 		}
 	}
@@ -142,8 +143,8 @@ func (a aclCommands) revoke() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "revoke PRINCIPAL",
 		Short: "Delete ACLs",
-		Long: `Delete the ACLs that 'acl grant', or with --deny 'acl deny', creates from the same arguments, and list them.
-Other ACLs may still allow the operation; check with 'wasmill can-i'.
+		Long: `Delete the ACLs that 'acl grant', or with --deny 'acl deny', creates from the same arguments, and
+list them. Other ACLs may still allow the operation; check with 'wasmill can-i'.
 
 ` + aclHelp,
 		Example: "  wasmill acl revoke analyst --role consumer --view orders-masked\n  wasmill acl revoke analyst --all",

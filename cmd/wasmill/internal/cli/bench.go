@@ -176,7 +176,8 @@ func (a *app) measure(ctx context.Context, f benchFlags, via client.Options) (*b
 		Connections: f.connections, Partitions: f.partitions,
 	}
 	o := load.Options{
-		Server: via.Server, Topic: f.topic, Partitions: f.partitions, RecordBytes: int(f.recordBytes), BatchBytes: int(f.batchBytes),
+		Server: via.Server, Topic: f.topic, Partitions: f.partitions,
+		RecordBytes: int(f.recordBytes), BatchBytes: int(f.batchBytes),
 		Connections: f.connections, Duration: f.duration,
 		Client: client.Options{Token: via.Token, TokenSource: via.TokenSource, TLS: via.TLS},
 	}

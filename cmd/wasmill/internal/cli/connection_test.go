@@ -44,7 +44,7 @@ func TestChoiceOfServersAndCredentials(t *testing.T) {
 			name, value, _ := strings.Cut(pair, "=")
 			env = env.with("WASMILL_"+name, value)
 		}
-		to, err := tc.flags.resolve(func(k string) string { return env.env[k] }, false)
+		to, err := tc.flags.resolve(env.getenv, false)
 		got := strings.Fields(fmt.Sprintln(to.Servers, cmp.Or(to.tokenFile, to.Token), to.CA))
 		if err != nil || strings.Join(got, " ") != tc.want {
 			t.Errorf("%+v: %v, %v", tc, got, err)

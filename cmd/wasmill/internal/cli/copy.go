@@ -120,7 +120,7 @@ func (f *copyFlags) destination(a *app, source client.Options) (client.Options, 
 	if !f.elsewhere(a.Getenv) {
 		if f.to != (connection{prefix: f.to.prefix}) {
 			err := errors.New("the destination's credentials need --to-server or --to-context")
-			return source, &usageError{err: err, hint: "To write to the source cluster as another principal, repeat its address."}
+			return source, &usageError{err: err, hint: "For the source cluster, repeat its address in --to-server."}
 		}
 		return source, nil
 	}

@@ -84,7 +84,8 @@ func (l *login) login(ctx context.Context) error {
 	if l.Getenv("WASMILL_TOKEN") != "" || l.Getenv("WASMILL_TOKEN_FILE") != "" {
 		l.warn("WASMILL_TOKEN or WASMILL_TOKEN_FILE is set and overrides the context; unset it")
 	}
-	return l.done(describeContext(name, name, t.savedContext), "Logged in as %s (context %s).", plain(t.Principal), plain(name))
+	info := describeContext(name, name, t.savedContext)
+	return l.done(info, "Logged in as %s (context %s).", plain(t.Principal), plain(name))
 }
 
 func (l *login) exchangePassword(ctx context.Context, t *target) error {
@@ -177,7 +178,9 @@ func logout(ctx context.Context, a *app) error {
 	if t.LoginID != "" {
 		o, err := t.options(a)
 		if err == nil {
-			err = withOptions(o, func(c *client.Client) error { return client.NewSecurity(c).RevokeToken(ctx, t.LoginID) })
+			err = withOptions(o, func(c *client.Client) error {
+				return client.NewSecurity(c).RevokeToken(ctx, t.LoginID)
+			})
 		}
 		if err != nil && !hasStatus(err, http.StatusUnauthorized) && !client.IsCode(err, client.CodeNotFound) {
 			return hinted{err, "The token is still valid and stored. Retry, or discard it with 'wasmill context delete'."}
@@ -217,11 +220,12 @@ func (c contextCommands) root() *cobra.Command {
 		c.change("use", "Select the context for later commands", "Selected", func(saved *savedContexts, name string) {
 			saved.Current = name
 		}),
-		c.change("delete", "Delete a context without revoking its token", "Deleted", func(saved *savedContexts, name string) {
-			if delete(saved.Contexts, name); saved.Current == name {
-				saved.Current = ""
-			}
-		}))
+		c.change("delete", "Delete a context without revoking its token", "Deleted",
+			func(saved *savedContexts, name string) {
+				if delete(saved.Contexts, name); saved.Current == name {
+					saved.Current = ""
+				}
+			}))
 }
 
 func (c contextCommands) list() *cobra.Command {

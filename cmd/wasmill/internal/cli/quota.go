@@ -56,7 +56,7 @@ func (q quotaCommands) set() *cobra.Command {
 		Short: "Set limits for a principal",
 		Long: `Set limits for a principal on each broker. Omitted limits stay as they are, and 0 removes a limit.
 The quota of '*' applies separately to each principal that has none of its own.`,
-		Example: "  wasmill quota set ingest --produce-bytes 10MiB --connections 20\n  wasmill quota set '*' --requests 1000",
+		Example: "  wasmill quota set ingest --produce-bytes 10MiB\n  wasmill quota set '*' --requests 1000",
 		Args:    args(1, 1),
 		PreRunE: func(cmd *cobra.Command, _ []string) error {
 			maps.DeleteFunc(changes, func(flag string, _ *int64) bool { return !cmd.Flags().Changed(flag) })
@@ -85,7 +85,9 @@ The quota of '*' applies separately to each principal that has none of its own.`
 	return cmd
 }
 
-func changeQuota(ctx context.Context, c *client.Security, who string, changes map[string]*int64) (*client.Quota, error) {
+func changeQuota(
+	ctx context.Context, c *client.Security, who string, changes map[string]*int64,
+) (*client.Quota, error) {
 	all, err := c.Quotas(ctx)
 	if err != nil {
 		return nil, err

@@ -30,7 +30,7 @@ func (s secretCommands) set() *cobra.Command {
 		Short: "Create or replace a secret",
 		Long: `Create or replace a secret. The value comes from --file, standard input or a prompt, and must be UTF-8.
 One trailing newline (LF or CRLF) is removed, unless --raw is set.`,
-		Example: "  openssl rand -hex 32 | wasmill secret set hmac-key\n  wasmill secret set signing-key --file key.pem --raw",
+		Example: "  openssl rand -hex 32 | wasmill secret set hmac-key\n  wasmill secret set key --file key.pem --raw",
 		Args:    args(1, 1),
 		RunE: s.run(func(ctx context.Context, c *client.Security, given []string) error {
 			value, err := input.read(ctx, s.Streams)

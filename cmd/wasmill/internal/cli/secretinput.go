@@ -13,8 +13,8 @@ import (
 
 const maxSecretBytes = 1 << 20
 
-// secretInput reads a password, token or secret from a file, a pipe or a prompt. No flag takes the value itself, because
-// other users can read a command line.
+// secretInput reads a password, token or secret from a file, a pipe or a prompt. No flag takes the value itself,
+// because other users can read a command line.
 type secretInput struct {
 	what    string // for the prompt: "password"
 	file    string // empty or "-" for standard input

@@ -152,7 +152,8 @@ func (l *lifetime) Set(text string) error {
 	const day = 24 * time.Hour
 	d, err := time.ParseDuration(text)
 	if number, ok := strings.CutSuffix(text, "d"); ok {
-		if days, convErr := strconv.ParseInt(number, 10, 64); convErr == nil && days > 0 && days <= int64(math.MaxInt64/day) {
+		days, convErr := strconv.ParseInt(number, 10, 64)
+		if convErr == nil && days > 0 && days <= int64(math.MaxInt64/day) {
 			d, err = time.Duration(days)*day, nil
 		}
 	}

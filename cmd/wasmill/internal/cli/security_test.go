@@ -64,7 +64,8 @@ func startSecured(t *testing.T, mode broker.AuthMode) securedBroker {
 	config := s.createCertificate(t)
 	logger := slog.New(slog.DiscardHandler)
 	b, err := broker.Open(t.Context(), broker.Options{
-		DataDir: t.TempDir(), Logger: logger, Version: "test", Auth: broker.AuthOptions{Mode: mode, AdminToken: s.adminToken},
+		DataDir: t.TempDir(), Logger: logger, Version: "test",
+		Auth: broker.AuthOptions{Mode: mode, AdminToken: s.adminToken},
 	})
 	noError(t, err)
 	api, err := httpapi.New(httpapi.Options{Logger: logger}, b)
@@ -98,6 +99,8 @@ func adminShell(t *testing.T, b securedBroker) shell {
 	return s
 }
 
+func (s shell) getenv(name string) string { return s.env[name] }
+
 // with returns a shell that has one more variable.
 func (s shell) with(name, value string) shell {
 	s.env = maps.Clone(s.env)
@@ -108,7 +111,7 @@ func (s shell) with(name, value string) shell {
 // run splits line at blanks and appends more.
 func (s shell) run(stdin, line string, more ...string) result {
 	var out, errs bytes.Buffer
-	streams := Streams{In: strings.NewReader(stdin), Out: &out, Err: &errs, Getenv: func(k string) string { return s.env[k] }}
+	streams := Streams{In: strings.NewReader(stdin), Out: &out, Err: &errs, Getenv: s.getenv}
 	code := Run(s.Context(), streams, "test", append(strings.Fields(line), more...))
 	return result{code, out.String(), errs.String()}
 }
@@ -141,7 +144,7 @@ func (s shell) as(principal string) shell {
 }
 
 func (s shell) contextFile() string {
-	return string(findContextFile(func(k string) string { return s.env[k] }))
+	return string(findContextFile(s.getenv))
 }
 
 func (s shell) stored() (text string, saved savedContexts) {
@@ -257,7 +260,8 @@ func TestCopyUsesSeparateCredentials(t *testing.T) {
 	s.expect(ExitUsage, "--to-server", "", "copy t t --to-token-file", s.file(to.adminToken))
 
 	// The source's token would be valid at this destination, if it were sent.
-	bare := newShell(t).with("WASMILL_SERVER", from.url).with("WASMILL_CA", from.ca).with("WASMILL_TOKEN", from.adminToken)
+	bare := newShell(t).with("WASMILL_SERVER", from.url).with("WASMILL_CA", from.ca).
+		with("WASMILL_TOKEN", from.adminToken)
 	bare.expect(ExitRefused, "AUTHENTICATION_FAILED", "", "copy t t --to-server", from.url, "--to-ca", from.ca)
 }
 

@@ -74,7 +74,7 @@ export class Security {
     return this.list("tokens");
   }
 
-  /** Only this result has the field `token`. Without a principal, the caller's password is exchanged for a login token. */
+  /** Only this result has the field `token`. Without a principal, it exchanges the caller's password for a token. */
   createToken(
     spec: { principal?: string; description?: string; expires_in_ms?: number } = {},
   ): Promise<Token & { token: string }> {

@@ -142,10 +142,10 @@ export class Transport {
   }
 
   /**
-   * Follows a redirect unless it would turn a write into a GET, lead from https to http, or take credentials to an origin
-   * that is not configured. Browsers hide the status and the target, so no redirect is followed there.
+   * Follows a redirect unless it would turn a write into a GET, lead from https to http, or take credentials to an
+   * origin that is not configured. Browsers hide the status and the target, so no redirect is followed there.
    */
-  private async follow(send: Send, url: string, request: Outgoing, redirects: number = maxRedirects): Promise<Response> {
+  private async follow(send: Send, url: string, request: Outgoing, redirects = maxRedirects): Promise<Response> {
     const response = await send(url, request);
     const location = response.headers.get("Location");
     const keepsMethod = (request.method === "GET" ? [301, 302, 303, 307, 308] : [307, 308]).includes(response.status);
