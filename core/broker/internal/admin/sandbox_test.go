@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"log/slog"
+	"os"
 	"strings"
 	"sync"
 	"testing"
@@ -275,6 +276,15 @@ func TestRoutesRestrictDestinations(t *testing.T) {
 	canary := &api.CandidateSpec{Stages: []api.Stage{to("vault")}, Percent: 100}
 	if why := refusal(api.PipelineSpec{Candidate: canary}); why != denied {
 		t.Errorf("a canary: %q", why)
+	}
+
+	wasm, err := os.ReadFile("../../../../sdk/redpanda/rust/guest.wasm")
+	s.check(err)
+	redpanda := brokertest.Push(t, s.Broker, "redpanda", wasm)
+	redpanda.Config, redpanda.Routes = json.RawMessage(`{"MARK":"!","REDPANDA_OUTPUT_TOPIC_1":"vault"}`), []string{}
+	brokertest.SetPipeline(t, s.Broker, "in", redpanda)
+	if result := s.produce(t.Context(), "in", "route"); len(result.Rejected) != 1 || result.Rejected[0].Message != denied {
+		t.Errorf("a Redpanda module: %+v", result)
 	}
 
 	stage := to("vault")
