@@ -169,6 +169,7 @@ func watch(tel *telemetry.Telemetry, memory *admission.Controller, b *broker.Bro
 		}
 		return list
 	})
+	tel.RegisterSecurity(b.Security().Figures)
 	tel.RegisterCluster(b.ClusterFigures)
 	tel.RegisterTransactions(b.TransactionFigures)
 	tel.RegisterGroups(func() []api.Group { return b.CoordinatedGroups(context.Background()) })

@@ -42,7 +42,8 @@ type instruments struct {
 
 	unreachable, underReplicated, leaderless, failingReplicas gauge
 
-	certificateExpiry gauge
+	certificateExpiry                         gauge
+	failedAuthentications, denials, throttled counter
 
 	logStart, highWatermark, size, failed gauge
 
@@ -98,7 +99,7 @@ func (i *instruments) make(m metric.Meter, collect metric.Callback) error {
 	show(&i.failed, "wasmill.partition.failed", "", "1 while the partition refuses writes after a storage failure; otherwise absent.")
 
 	i.makeCluster(show)
-	i.makeSecurity(show)
+	i.makeSecurity(count, show)
 	i.makeTransactions(count, show)
 	show(&i.derivationLag, "wasmill.derivation.lag", "", "Records of a source partition that a derivation has yet to read.")
 	show(&i.derivationPaused, "wasmill.derivation.paused", "", "1 when a derivation is paused by its owner.")

@@ -69,6 +69,9 @@ func observe(t testing.TB, tel *Telemetry) {
 	tel.RegisterCertificates(func() map[string]time.Time {
 		return map[string]time.Time{"tls-cert": time.Unix(1_900_000_000, 0)}
 	})
+	tel.RegisterSecurity(func() broker.SecurityFigures {
+		return broker.SecurityFigures{FailedAuthentications: 1, Denials: 2, Throttled: 3}
+	})
 	tel.RegisterTransactions(func() broker.TransactionFigures {
 		return broker.TransactionFigures{Committed: 5, Aborted: 3, TimedOut: 1, Open: 2, Oldest: 4 * time.Second}
 	})

@@ -102,6 +102,7 @@ type Telemetry struct {
 	derivationsNow atomic.Pointer[func() []api.Derivation]
 	groupsNow      atomic.Pointer[func() []api.Group]
 	queuesNow      atomic.Pointer[func() []api.Queue]
+	security       atomic.Pointer[func() broker.SecurityFigures]
 	certificates   atomic.Pointer[func() map[string]time.Time]
 	memoryUsage    atomic.Pointer[func() []admission.Usage]
 
