@@ -89,6 +89,9 @@ var layers = map[string][]string{
 	"core/httpapi":       with(leaves, "core/admission", "core/api", "core/recordjson", "core/broker", "core/dispatch", "core/queue", "wasm/javascript"),
 	"core/telemetry":     with(leaves, "core/admission", "core/api", "raftstore", "wasm", "core/datadir", "core/immutable", "core/metadata", "core/controller", "core/partition", "core/transform", "core/derive", "core/broker", "core/httpapi"),
 
+	// The Kafka adapter calls only the facade.
+	"core/kafkaapi": with(leaves, "core/admission", "core/api", "core/broker"),
+
 	// The parts of the broker. None may import the facade, core/broker.
 	"core/broker/internal/shape":       brokerPart(),
 	"core/broker/internal/request":     brokerPart("shape"),
@@ -139,7 +142,7 @@ var layers = map[string][]string{
 }
 
 // kits help tests; nothing that is shipped imports them.
-var kits = []string{"core/broker/internal/brokertest", "core/httpapi/apitest", "core/record/recordtest", "core/replica/replicatest", "core/statelog/statelogtest", "raftstore/peer/peertest", "raftstore/vfs/vfstest", "sdk/conformance", "sdk/go/wasmilltest", "wasm/wasmtest"}
+var kits = []string{"core/broker/internal/brokertest", "core/httpapi/apitest", "core/kafkaapi/internal/kafkatest", "core/record/recordtest", "core/replica/replicatest", "core/statelog/statelogtest", "raftstore/peer/peertest", "raftstore/vfs/vfstest", "sdk/conformance", "sdk/go/wasmilltest", "wasm/wasmtest"}
 
 // inTests is what the tests of a layer may import besides what the layer itself can reach: guests are
 // tried out in the engine that will run them, and groups run over the stores.

@@ -1,0 +1,48 @@
+// Package kafkaapi serves the Kafka protocol on a broker.
+package kafkaapi
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"log/slog"
+	"net"
+	"slices"
+
+	"github.com/wasmill/wasmill/core/admission"
+	"github.com/wasmill/wasmill/core/broker"
+	"github.com/wasmill/wasmill/core/kafkaapi/internal/admin"
+	"github.com/wasmill/wasmill/core/kafkaapi/internal/groups"
+	"github.com/wasmill/wasmill/core/kafkaapi/internal/records"
+	"github.com/wasmill/wasmill/core/kafkaapi/internal/security"
+	"github.com/wasmill/wasmill/core/kafkaapi/internal/txns"
+	"github.com/wasmill/wasmill/core/kafkaapi/internal/wire"
+)
+
+// Options configure a Server. The zero value is valid.
+type Options struct {
+	Logger     *slog.Logger          // nil: nothing is logged
+	Admission  *admission.Controller // should be the broker's; nil: one of the default size
+	TLS        *tls.Config           // nil for plaintext
+	AutoCreate bool                  // create the missing topics that clients ask for
+}
+
+// Server is safe for concurrent use.
+type Server struct{ wire *wire.Server }
+
+// New makes a server for a broker.
+func New(b *broker.Broker, o Options) *Server {
+	env := &wire.Env{
+		Broker: b, Logger: cmp.Or(o.Logger, slog.New(slog.DiscardHandler)),
+		Admission: cmp.Or(o.Admission, admission.Default()), AutoCreate: o.AutoCreate,
+	}
+	apis := slices.Concat(records.APIs(env), admin.APIs(env), security.APIs(env), groups.APIs(env), txns.APIs(env))
+	return &Server{wire.NewServer(wire.Options{Env: *env, TLS: o.TLS}, security.Gate(env), apis)}
+}
+
+// Serve accepts connections and closes ln. After Shutdown it returns nil.
+func (s *Server) Serve(ln net.Listener) error { return s.wire.Serve(ln) }
+
+// Shutdown stops accepting connections and reading requests, and answers the requests that have begun. When ctx ends
+// first, it cancels them and returns an error.
+func (s *Server) Shutdown(ctx context.Context) error { return s.wire.Shutdown(ctx) }
