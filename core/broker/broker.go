@@ -52,6 +52,9 @@ type Options struct {
 	Observer  Observer     // nil: nothing is observed
 	Tracer    trace.Tracer // nil: nothing is traced
 
+	// AdvertiseKafka is the HOST:PORT under which clients reach this broker's Kafka listener; "" if it has none.
+	AdvertiseKafka string
+
 	Auth AuthOptions
 	// ModuleKeys are the keys of which one must have signed each uploaded module. Without any, no signature is needed.
 	ModuleKeys []ed25519.PublicKey
@@ -133,6 +136,7 @@ type Broker struct {
 	queues       *coordination.Queues
 	transactions *coordination.Transactions
 	cluster      *cluster.Service
+	locator      *cluster.Locator
 	member       *cluster.Membership
 
 	// The parts that the services share.

@@ -211,6 +211,7 @@ func (b *Broker) composeCluster() {
 		Succession: b.succession, Mover: mover, Elector: b.elector, Balancer: balancer, Logger: b.logger,
 		Tasks: &b.tasks, Lifetime: b.ctx,
 	}
+	b.locator = &cluster.Locator{Cluster: b.cluster, Address: b.opts.AdvertiseKafka}
 }
 
 // answerPeers begins to answer the other brokers, if there can be any.
@@ -225,4 +226,5 @@ func (b *Broker) answerPeers() {
 	}
 	a.Listen(peers)
 	peers.Handle(remote.ServicePipeline, b.transforms.AnswerPipeline)
+	peers.Handle(remote.ServiceLeaders, b.locator.Answer)
 }

@@ -21,6 +21,7 @@ const (
 	ServiceReplica                     // the condition of a replica: a replicaQuery and a replicaReport as JSON
 	ServiceScrub                       // begin to verify all replicas; no payload
 	ServiceEpochs                      // a message of package witness, and one in return
+	ServiceLeaders                     // the Kafka address and what a broker leads: a leaderQuery and a leaderReport as JSON
 )
 
 // Forwarder implements controller.Forwarder.

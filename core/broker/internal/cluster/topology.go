@@ -1,0 +1,233 @@
+package cluster
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"net"
+	"slices"
+	"strconv"
+	"sync"
+
+	"github.com/cespare/xxhash/v2"
+	"github.com/hashicorp/raft"
+
+	"github.com/wasmill/wasmill/core/broker/internal/catalog"
+	"github.com/wasmill/wasmill/core/broker/internal/remote"
+	"github.com/wasmill/wasmill/core/broker/internal/shape"
+	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/metadata"
+	"github.com/wasmill/wasmill/core/partition"
+)
+
+// NoNode stands for a leader that is unknown or has no Kafka listener.
+const NoNode int32 = -1
+
+// NodeID is the number by which Kafka clients know a broker: its id if that is a number, else a hash of it. It is below
+// 2^30, because the Java client uses MaxInt32 minus the number for its connection to a coordinator.
+func NodeID(broker string) int32 {
+	const hashed = 1 << 29
+	if n, err := strconv.ParseInt(broker, 10, 32); err == nil && n >= 0 && n < hashed && strconv.FormatInt(n, 10) == broker {
+		return int32(n)
+	}
+	return hashed + int32(xxhash.Sum64String(broker)%hashed)
+}
+
+// Node is a broker with a Kafka listener.
+type Node struct {
+	ID   int32
+	Host string
+	Port int32
+	Rack string
+}
+
+// PartitionLayout says where a partition is. Brokers are named by NodeID.
+type PartitionLayout struct {
+	Leader      int32 // NoNode, or one of the nodes
+	LeaderEpoch int32 // -1 without a leader
+	Replicas    []int32
+	InSync      []int32
+	// Adding and Removing are the Replicas that a move in progress adds and removes.
+	Adding, Removing []int32
+}
+
+// Locator finds the brokers' Kafka addresses and the leaders of partitions. It asks the brokers each time and stores
+// nothing in the metadata, so a listener needs no agreed version. It is safe for concurrent use.
+type Locator struct {
+	Cluster *Service
+	Address string // of this broker's Kafka listener; "" for none
+
+	addresses sync.Map // by raft.ServerID, what each broker last reported
+}
+
+// leadership is what the leader of a partition reports.
+type leadership struct {
+	Topic     metadata.TopicID `json:"topic"`
+	Partition int32            `json:"partition"`
+	Epoch     int32            `json:"epoch"`
+	InSync    []string         `json:"in_sync,omitempty"` // besides the leader
+}
+
+// leaderQuery and leaderReport are the messages of remote.ServiceLeaders.
+type (
+	leaderQuery struct {
+		Topics []metadata.TopicID `json:"topics,omitempty"`
+	}
+	leaderReport struct {
+		Kafka string       `json:"kafka,omitempty"`
+		Leads []leadership `json:"leads,omitempty"`
+	}
+)
+
+// Answer handles remote.ServiceLeaders.
+func (l *Locator) Answer(_ context.Context, _ raft.ServerID, question []byte) ([]byte, error) {
+	var q leaderQuery
+	if err := json.Unmarshal(question, &q); err != nil {
+		return nil, errcode.New(errcode.InvalidRequest, "a list of topics from another broker: %w", err)
+	}
+	return json.Marshal(l.report(q))
+}
+
+func (l *Locator) report(q leaderQuery) leaderReport {
+	svc, r := l.Cluster, leaderReport{Kafka: l.Address}
+	image, table := svc.Meta.Image(), svc.Catalog.Table()
+	for _, id := range q.Topics {
+		m := image.TopicByID(id)
+		if m == nil {
+			continue
+		}
+		t := table.Topics.Get(m.Name)
+		if t == nil || t.ID != id {
+			continue
+		}
+		s := t.Now()
+		for number, p := range s.Replicas {
+			// The epoch is read first: after a loss of the leadership, it may be the successor's.
+			led := leadership{Topic: id, Partition: number, Epoch: partition.LeaderEpoch(p)}
+			if !s.Places[number].Here() || p.Failure() != nil {
+				continue
+			}
+			for _, f := range p.Followers() {
+				if svc.lagOf(f) == "" {
+					led.InSync = append(led.InSync, string(f.ID))
+				}
+			}
+			r.Leads = append(r.Leads, led)
+		}
+	}
+	return r
+}
+
+// ask gets the report of a broker. One that is slow keeps its address; one that is unreachable, or of a version without
+// the service, has none.
+func (l *Locator) ask(ctx context.Context, id raft.ServerID, q leaderQuery) (r leaderReport) {
+	svc := l.Cluster
+	if id == svc.ID {
+		return l.report(q)
+	}
+	question, err := json.Marshal(q)
+	if err != nil || svc.Peers == nil || !svc.Directory.Reachable(id) {
+		return r
+	}
+	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
+	defer cancel()
+	answer, err := svc.Peers.Call(ctx, id, remote.ServiceLeaders, question)
+	if err == nil && json.Unmarshal(answer, &r) == nil {
+		l.addresses.Store(id, r.Kafka)
+		return r
+	}
+	if last, ok := l.addresses.Load(id); ok && ctx.Err() != nil {
+		r.Kafka, _ = last.(string)
+	}
+	return leaderReport{Kafka: r.Kafka}
+}
+
+func (l *Locator) node(id raft.ServerID, address string) (Node, bool) {
+	host, digits, err := net.SplitHostPort(address)
+	port, badPort := strconv.ParseUint(digits, 10, 16)
+	n := Node{ID: NodeID(string(id)), Host: host, Port: int32(port)}
+	if id == l.Cluster.ID {
+		n.Rack = l.Cluster.Member.Options.Rack
+	} else if m := l.Cluster.Meta.Image().Broker(string(id)); m != nil {
+		n.Rack = m.Rack
+	}
+	return n, err == nil && badPort == nil
+}
+
+// Node returns a broker if it is reachable and has a Kafka listener.
+func (l *Locator) Node(ctx context.Context, id raft.ServerID) (Node, bool) {
+	return l.node(id, l.ask(ctx, id, leaderQuery{}).Kafka)
+}
+
+// Locate returns the reachable brokers with a Kafka listener by id, and the partitions of topics.
+func (l *Locator) Locate(
+	ctx context.Context, topics []*catalog.TopicState,
+) ([]Node, map[metadata.TopicID][]PartitionLayout) {
+	var q leaderQuery
+	layouts := make(map[metadata.TopicID][]PartitionLayout, len(topics))
+	for _, t := range topics {
+		if layouts[t.ID] == nil {
+			q.Topics, layouts[t.ID] = append(q.Topics, t.ID), l.assigned(t)
+		}
+	}
+	brokers := append(l.Cluster.Directory.Others(), l.Cluster.ID)
+	reports := make([]leaderReport, len(brokers))
+	var asked sync.WaitGroup
+	for i, id := range brokers {
+		asked.Go(func() { reports[i] = l.ask(ctx, id, q) })
+	}
+	asked.Wait()
+	var nodes []Node
+	for i, r := range reports {
+		n, listens := l.node(brokers[i], r.Kafka)
+		if !listens {
+			continue
+		}
+		nodes = append(nodes, n)
+		for _, led := range r.Leads {
+			if all := layouts[led.Topic]; led.Partition >= 0 && int(led.Partition) < len(all) {
+				all[led.Partition].claim(n.ID, led)
+			}
+		}
+	}
+	slices.SortFunc(nodes, func(a, b Node) int { return cmp.Compare(a.ID, b.ID) })
+	return nodes, layouts
+}
+
+// assigned returns the partitions of a topic without their leaders.
+func (l *Locator) assigned(t *catalog.TopicState) []PartitionLayout {
+	all := make([]PartitionLayout, len(t.Places))
+	for i := range all {
+		a := t.Places[i].Assignment
+		p := PartitionLayout{Leader: NoNode, LeaderEpoch: -1, Replicas: shape.Convert(a.Wanted(), NodeID)}
+		if len(p.Replicas) == 0 {
+			p.Replicas = []int32{NodeID(string(l.Cluster.ID))}
+		}
+		for _, id := range a.Target {
+			if !slices.Contains(a.Replicas, id) {
+				p.Adding = append(p.Adding, NodeID(id))
+			}
+		}
+		for _, id := range a.Replicas {
+			if !slices.Contains(a.Wanted(), id) {
+				p.Removing = append(p.Removing, NodeID(id))
+			}
+		}
+		p.Replicas = append(p.Replicas, p.Removing...)
+		all[i] = p
+	}
+	return all
+}
+
+// claim records a leader, unless a later one is known: a deposed leader may not have noticed yet.
+func (p *PartitionLayout) claim(node int32, led leadership) {
+	if led.Epoch <= p.LeaderEpoch {
+		return
+	}
+	inSync := append(shape.Convert(led.InSync, NodeID), node)
+	if !slices.Contains(p.Replicas, node) { // the leader's metadata is of another version
+		p.Replicas = append(p.Replicas, node)
+	}
+	p.Leader, p.LeaderEpoch = node, led.Epoch
+	p.InSync = slices.DeleteFunc(slices.Clone(p.Replicas), func(id int32) bool { return !slices.Contains(inSync, id) })
+}
