@@ -191,6 +191,35 @@ func TestQuotaLosesNothing(t *testing.T) {
 	})
 }
 
+// The broker aborts a transaction whose write it cannot delay long enough. The retry must not commit a part of it.
+func TestThrottledTransactionStaysAtomic(t *testing.T) {
+	conformSecured(t, func(e *env) {
+		e.topic("t", 1)
+		e.topic("out", 1)
+		e.allow(everyPermission...)
+		e.must(e.access().PutQuota(e.ctx, "User:app", client.QuotaLimits{ProduceBytesPerSecond: 1}))
+		var oneAtATime sync.Mutex
+		var throttled atomic.Bool
+		e.proxy.inject(on("/records", func(x *exchange) *response {
+			oneAtATime.Lock()
+			defer oneAtATime.Unlock()
+			r := forward(x)
+			if r == nil || r.status != http.StatusTooManyRequests {
+				return r
+			}
+			throttled.Store(true)
+			e.must(nil, e.access().DeleteQuota(e.ctx, "User:app"))
+			return refusal(errcode.ThrottlingQuotaExceeded, "0")(x) // without the long wait
+		}))
+		both := slices.Repeat(inputs(strings.Repeat("x", 1000)), 2)
+		both[1].Topic = "out"
+		res := e.ok(job{Op: "transact", Token: e.token().Token, Transactions: [][]input{both, both}}, nil)
+		committed := strings.Count(strings.Join(res.Outcomes, " "), "committed")
+		e.equal("throttled, and the last outcome", []any{throttled.Load(), res.Outcomes[1]}, []any{true, "committed"})
+		e.equal("stored", []int{len(e.stored("t")), len(e.stored("out"))}, []int{committed, committed})
+	})
+}
+
 func TestUnavailableAuthenticationIsRetriedElsewhere(t *testing.T) {
 	conform(t, func(e *env) {
 		e.topic("t", 1)

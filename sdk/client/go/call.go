@@ -167,7 +167,7 @@ func refusedEarly(e *Error) bool {
 	return e.Code == errcode.Overloaded || e.Status == fasthttp.StatusUnauthorized || notAdmitted(e)
 }
 
-// notAdmitted reports whether a broker refused the request temporarily, without effect on its transaction.
+// notAdmitted reports whether a broker refused the request temporarily, because of the caller.
 func notAdmitted(err error) bool {
 	return IsCode(err, errcode.ThrottlingQuotaExceeded) || IsCode(err, errcode.AuthenticationUnavailable)
 }

@@ -71,7 +71,7 @@ func (tx *Transaction) write(ctx context.Context, to partitionKey, w *record.Bui
 }
 
 // request sends a batch. It retries only if the broker did not admit the request: after other errors, a part of the
-// batch may have been written.
+// batch may have been written. If the refusal has aborted the transaction, the retry fails.
 func (tx *Transaction) request(ctx context.Context, to partitionKey, batch record.Batch) error {
 	r := produceCall(to.topic, to.number)
 	if r.query == nil {

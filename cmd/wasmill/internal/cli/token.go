@@ -62,7 +62,7 @@ func (t tokenCommands) revoke() *cobra.Command {
 	return &cobra.Command{
 		Use:     "revoke ID",
 		Short:   "Revoke a token by the ID that 'token list' shows",
-		Example: "  wasmill token revoke 3f9c2a7d41b8e605",
+		Example: "  wasmill token revoke 3jhsfmo6x62l",
 		Args:    args(1, 1),
 		RunE: t.run(func(ctx context.Context, c *client.Security, given []string) error {
 			if err := c.RevokeToken(ctx, given[0]); err != nil {
