@@ -62,7 +62,7 @@ func TestCompatibleSchemaWithManyDivisors(t *testing.T) {
 	}
 	zeros := "[" + strings.Repeat("0,", 39)
 	becomes(t, load(t, "validate", `{"schema":{"prefixItems":[`+strings.Join(items, ",")+`]}}`),
-		zeros+"79]", "kept", zeros+"80]", "rejected 2: /39: 80 is not multipleOf 39.5")
+		zeros+"79]", "kept", zeros+"80]", "rejected 2: /39: is not multipleOf 39.5")
 }
 
 func TestCompatiblePII(t *testing.T) {

@@ -13,7 +13,7 @@ func TestMultipleOfIsDecimal(t *testing.T) {
 		for cents := -300; cents < 2100; cents++ {
 			price, want := fmt.Sprint(float64(cents)/100), "kept"
 			if cents%step != 0 {
-				want = fmt.Sprintf("rejected 2: the value: %s is not multipleOf %v", price, float64(step)/100)
+				want = fmt.Sprintf("rejected 2: the value: is not multipleOf %v", float64(step)/100)
 			}
 			becomes(t, g, price, want)
 		}
@@ -28,8 +28,8 @@ func TestMultipleOfInSubschemas(t *testing.T) {
 			"data":{"enum":[{"multipleOf":0.5}]}}}}`),
 			`{"enum":19.99,"odd":0.35,"data":{"multipleOf":0.5}}`, "kept",
 			`{"enum":9999999999999.99}`, "kept", `{"enum":1e300}`, "kept", `{"enum":"text"}`, "kept",
-			`{"enum":0.015}`, "rejected 2: /enum: 0.015 is not multipleOf 0.01",
-			`{"enum":-1}`, "rejected 2: /enum: must be >=0, but got -1",
+			`{"enum":0.015}`, "rejected 2: /enum: is not multipleOf 0.01",
+			`{"enum":-1}`, "rejected 2: /enum: must be >=0",
 			`{"odd":0.3}`, "rejected 2: /odd: not failed")
 	}
 	becomes(t, load(t, "validate", `{"schema":{"multipleOf":0.1,"format":"date"}}`), `"not a date"`, "kept")

@@ -69,7 +69,7 @@ func TestRouteCopiesTombstones(t *testing.T) {
 		deletion, record.Record{Key: []byte("us-1")}, record.Record{Key: []byte("jp-1")}, record.Record{})
 	expectFates(t, "route", routes+`,"tombstones":"evaluate"}`, "to rest", deletion)
 
-	for count, want := range map[int]string{15: "to t14", 16: "rejected 2: cannot copy a tombstone"} {
+	for count, want := range map[int]string{15: "to t14", 40: "to t39"} {
 		many := make([]string, count)
 		for i := range many {
 			many[i] = fmt.Sprintf(`{"when":"value.n == %d","to":"t%[1]d"}`, i)

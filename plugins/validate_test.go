@@ -5,6 +5,8 @@ package plugins_test
 import (
 	"strings"
 	"testing"
+
+	"github.com/wasmill/wasmill/core/record"
 )
 
 func TestValidate(t *testing.T) {
@@ -14,7 +16,7 @@ func TestValidate(t *testing.T) {
 		`{"id":1,"mail":"a@b.c","items":[{"sku":"x","n":1.5}]}`, "kept",
 		`{}`, `rejected 2: the value: missing properties 'id'`,
 		`{"id":0,"items":[{"sku":"x"},{"n":"1"}]}`,
-		`rejected 2: /id: must be >=1, but got 0; /items/1: missing properties 'sku'; /items/1/n: want number, but got string`,
+		`rejected 2: /id: must be >=1; /items/1: missing properties 'sku'; /items/1/n: want number, but got string`,
 		`{"id":1`, `rejected 1: the value is not valid JSON: EOF while parsing an object at line 1 column 7`,
 		``, `rejected 1: the value is not valid JSON: EOF while parsing a value at line 1 column 0`)
 }
@@ -27,7 +29,7 @@ func TestValidateDrafts(t *testing.T) {
 		becomes(t, load(t, "validate", `{"schema":{"$schema":"`+draft+`","properties":{"a":{"type":"string"}}}}`),
 			`{"a":"x"}`, "kept", `{"a":1}`, "rejected 2: /a: want string, but got number")
 	}
-	becomes(t, load(t, "validate", `{"schema":{"format":"date"},"formats":true}`), `"2026-01-31"`, "kept", `"2026-01-32"`, "rejected 2: the value: '2026-01-32' is not valid date: 32 days in month")
+	becomes(t, load(t, "validate", `{"schema":{"format":"date"},"formats":true}`), `"2026-01-31"`, "kept", `"2026-01-32"`, "rejected 2: the value: is not valid date")
 }
 
 func TestValidateRefuses(t *testing.T) {
@@ -45,4 +47,18 @@ func TestValidateHostileValues(t *testing.T) {
 	nested := func(n int) string { return strings.Repeat(`[`, n) + strings.Repeat(`]`, n) }
 	becomes(t, g, nested(120), "kept", nested(100_000), "rejected 1: the value is not valid JSON: recursion limit exceeded at line 1 column 128",
 		`[`+strings.Repeat(`1,`, 1<<14)+`1]`, "kept")
+}
+
+func TestValidateQuotesNoValues(t *testing.T) {
+	for _, schema := range []string{
+		`{"pattern":"^x","maximum":1}`, `{"format":"email","exclusiveMaximum":1}`, `{"const":1}`, `{"enum":[1,2]}`,
+		`{"maxLength":1,"multipleOf":2}`, `{"minLength":9,"multipleOf":0.4}`, `{"type":"number","exclusiveMinimum":9999}`,
+	} {
+		g := load(t, "validate", `{"formats":true,"schema":`+schema+`}`)
+		for _, got := range fates(g.Run(record.Record{Value: []byte(`"4111"`)}, record.Record{Value: []byte(`4111`)})) {
+			if !strings.HasPrefix(got, "rejected 2") || strings.Contains(got, "4111") {
+				t.Errorf("%s: %s", schema, got)
+			}
+		}
+	}
 }

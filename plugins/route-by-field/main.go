@@ -11,7 +11,7 @@
 // "1" is for "1", 1 and 1.0. The field may lie deeper: "address.city".
 //
 // A tombstone (a key with a null value) stays and is copied to every destination, since any of
-// them may hold the key. It is rejected if there are more than 15 destinations.
+// them may hold the key.
 package main
 
 import (
@@ -22,11 +22,6 @@ import (
 
 	wasmill "github.com/wasmill/wasmill/sdk/go"
 	"github.com/wasmill/wasmill/sdk/go/jsonscan"
-)
-
-const (
-	codeTooManyTopics = 2
-	maxCopies         = 15 // the broker allows 16 actions per record, and one keeps the tombstone
 )
 
 type router struct {
@@ -110,10 +105,6 @@ func (x *router) record(r *wasmill.Record, out *wasmill.Output) {
 
 // broadcast keeps a tombstone and copies it to every destination.
 func (x *router) broadcast(out *wasmill.Output) {
-	if len(x.topics) > maxCopies {
-		out.Reject(codeTooManyTopics, "cannot copy a tombstone to more than 15 topics; split the routes across stages")
-		return
-	}
 	out.Keep()
 	for _, topic := range x.topics {
 		out.Route(topic)

@@ -24,12 +24,14 @@ const bytesOf = (part) => (typeof part === "string" ? utf8.encode(part) : part);
 
 /**
  * Starts a module with a configuration. What the broker offers besides is in options: topic ("test"), partition (0), place
- * ("write", "view" or "derivation"), now (0, in milliseconds since 1970) and seed (1, of the random numbers).
+ * ("write", "view" or "derivation"), now (0, in milliseconds since 1970), seed (1, of the random numbers) and principal
+ * ("", the producer; only write pipelines can read it).
  */
 export async function load(file, config = {}, options = {}) {
   const transform = new Transform(config, options);
   const { instance } = await WebAssembly.instantiate(await readFile(file), { wasmill_v1: transform.imports() });
   transform.start(instance.exports);
+  transform.started = true;
   return transform;
 }
 
@@ -40,7 +42,7 @@ class Transform {
   metrics = {};
 
   constructor(config, options) {
-    Object.assign(this, { topic: "test", partition: 0, place: "write", now: 0, seed: 1, config }, options);
+    Object.assign(this, { topic: "test", partition: 0, place: "write", now: 0, seed: 1, principal: "", config }, options);
   }
 
   /** Takes records { key, value, headers, timestamp, offset } through the transform: what became of each, in their order. */
@@ -88,6 +90,11 @@ class Transform {
       metric_add: (name, length, delta) => {
         const key = text(this.read(name, length));
         this.metrics[key] = (this.metrics[key] ?? 0) + Number(delta);
+      },
+      principal: (to, room) => {
+        const bytes = utf8.encode(this.started && this.place === "write" ? this.principal : "");
+        if (bytes.length <= room) this.read(to, bytes.length).set(bytes);
+        return bytes.length;
       },
       now: () => BigInt(this.now),
       random: (at, length) => {
@@ -151,7 +158,6 @@ class Transform {
     decisions.forEach((kinds, i) => {
       if (kinds.filter((k) => k === 1).length > 1) throw new Error(`record ${i} is kept twice`);
       if (kinds.includes(4) && kinds.length > 1) throw new Error(`record ${i} is rejected, and something else too`);
-      if (kinds.length > 16) throw new Error(`there are more than 16 decisions on record ${i}`);
     });
     return results;
   }

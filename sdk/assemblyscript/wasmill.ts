@@ -404,6 +404,8 @@ declare function importMetricAdd(name: usize, len: u32, delta: i64): void;
 declare function importNow(): i64;
 @external("wasmill_v1", "random")
 declare function importRandom(ptr: usize, len: u32): void;
+@external("wasmill_v1", "principal")
+declare function importPrincipal(buf: usize, cap: u32): i32;
 
 /** Writes a line to the broker's log. */
 export function log(level: i32, message: string): void {
@@ -418,6 +420,18 @@ export function config(key: string): string | null {
   if (n < 0) return null;
   const buf = new ArrayBuffer(n);
   importConfigGet(name.ptr, name.length, changetype<usize>(buf), n);
+  return String.UTF8.decode(buf);
+}
+
+/**
+ * The authenticated producer of the batch, such as "User:alice". It is empty without authentication, in views and
+ * derivations, and during initialization. Each batch can have a different principal.
+ */
+export function principal(): string {
+  const n = importPrincipal(0, 0);
+  if (n <= 0) return "";
+  const buf = new ArrayBuffer(n);
+  importPrincipal(changetype<usize>(buf), n);
   return String.UTF8.decode(buf);
 }
 

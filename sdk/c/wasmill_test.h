@@ -141,7 +141,6 @@ static inline void wmt_check_rules(uint32_t record) {
     }
     wmt_checked(kept <= 1, "a record is kept twice", "record", (int)record);
     wmt_checked(rejected == 0 || all == 1, "a record is rejected, and something else too", "record", (int)record);
-    wmt_checked(all <= 16, "there are more than 16 decisions on one record", "record", (int)record);
 }
 
 /* wmt_run_batch takes records through the transform. They must stay until the next run. */

@@ -4,7 +4,7 @@ import "unsafe"
 
 // Output takes the decisions about the record that the handler was called for. Decisions may
 // be combined: a record can be kept in its topic and routed to another, with changes in
-// between, up to 16 decisions for one record. A record without any decision is dropped.
+// between. A record without any decision is dropped.
 type Output struct {
 	space  *space
 	batch  *Batch

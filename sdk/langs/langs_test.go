@@ -45,6 +45,7 @@ func TestLanguages(t *testing.T) {
 			t.Run("json", func(t *testing.T) { conformance.JSON(t, guest(t, "json")) })
 			t.Run("json depth", func(t *testing.T) { conformance.JSONDepth(t, guest(t, "json")) })
 			t.Run("panic", func(t *testing.T) { conformance.Panic(t, guest(t, "panic"), l.panic) })
+			t.Run("principal", func(t *testing.T) { conformance.Principal(t, guest(t, "principal"), guest(t, "router")) })
 			conformance.Examples(t, guest)
 		})
 	}

@@ -17,7 +17,12 @@ pub enum OnInvalid {
 impl OnInvalid {
     /// Reads "on_invalid", which is "reject" when nothing is said.
     pub fn new(settings: &mut Settings) -> Result<Self, String> {
-        settings.choice("on_invalid", &[("reject", Self::Reject), ("drop", Self::Drop), ("keep", Self::Keep)])
+        Self::named(settings, "on_invalid")
+    }
+
+    /// Reads the same choice from another setting.
+    pub fn named(settings: &mut Settings, key: &'static str) -> Result<Self, String> {
+        settings.choice(key, &[("reject", Self::Reject), ("drop", Self::Drop), ("keep", Self::Keep)])
     }
 
     pub fn settle(self, why: Invalid, out: &mut Output) {

@@ -105,6 +105,24 @@ impl<'a> Settings<'a> {
         self.strings(key)?.iter().map(|s| Field::new(s).map_err(|e| self.error(key, format!("has a mistake: {e}")))).collect()
     }
 
+    /// An object that maps fields to strings. Two spellings of one field are refused.
+    pub fn path_pairs(&mut self, key: &'static str) -> Result<(Vec<Field>, Vec<String>), String> {
+        let (mut fields, mut texts) = (Vec::<Field>::new(), Vec::new());
+        for (path, value) in self.pairs(key)? {
+            let field = Field::new(&path).map_err(|e| self.error(key, format!("has a mistake: {e}")))?;
+            let usual = |f: &Field| f.alternative.clone().unwrap_or_else(|| f.path.clone());
+            if fields.iter().any(|other| usual(other) == usual(&field)) {
+                return Err(self.error(key, format!("has the field {path:?} twice")));
+            }
+            if kind(value) != Kind::String {
+                return Err(self.error(key, format!("must hold strings, and has {}", String::from_utf8_lossy(value))));
+            }
+            fields.push(field);
+            texts.push(string(value));
+        }
+        Ok((fields, texts))
+    }
+
     /// Objects in an array, each with its own keys.
     pub fn objects(&mut self, key: &'static str) -> Result<Vec<Settings<'a>>, String> {
         let list = self.list(key)?;

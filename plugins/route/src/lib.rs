@@ -4,12 +4,6 @@ use expr::{Conditions, Truth};
 use json::{OnInvalid, Settings};
 use wasmill::{Output, Record, Transform};
 
-/// The rejection code for a tombstone with more possible destinations than `MAX_COPIES`.
-const CODE_TOO_MANY_TOPICS: u16 = 2;
-
-/// The broker allows 16 actions per record, and one of them keeps the tombstone.
-const MAX_COPIES: usize = 15;
-
 struct Route {
     conditions: Conditions,
     topics: Vec<String>, // where a record goes for which a condition holds
@@ -86,14 +80,8 @@ impl Route {
         }
         topics.extend(last.filter(|topic| !topics.contains(topic)));
         topics.retain(|topic| topic.as_bytes() != r.batch.topic());
-        if topics.len() > MAX_COPIES {
-            let remedy = r#"split the routes across stages or set "tombstones" to "evaluate""#;
-            let message = format!("cannot copy a tombstone to more than {MAX_COPIES} topics; {remedy}");
-            out.reject(CODE_TOO_MANY_TOPICS, &message);
-        } else {
-            out.keep();
-            topics.into_iter().for_each(|topic| out.route(topic));
-        }
+        out.keep();
+        topics.into_iter().for_each(|topic| out.route(topic));
         true
     }
 }

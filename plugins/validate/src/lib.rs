@@ -68,6 +68,14 @@ fn name_mistakes(error: &ValidationError, to: &mut Vec<String>) {
         let place = error.instance_location.to_string();
         let reason = match &error.kind {
             ErrorKind::Format { want, err, .. } if want.starts_with(multiple::FORMAT_PREFIX) => err.to_string(),
+            // The library's messages for these quote the value, and messages reach dead-letter headers.
+            ErrorKind::Format { want, .. } => format!("is not valid {want}"),
+            ErrorKind::Pattern { want, .. } => format!("does not match pattern '{want}'"),
+            ErrorKind::Minimum { want, .. } => format!("must be >={want}"),
+            ErrorKind::Maximum { want, .. } => format!("must be <={want}"),
+            ErrorKind::ExclusiveMinimum { want, .. } => format!("must be >{want}"),
+            ErrorKind::ExclusiveMaximum { want, .. } => format!("must be <{want}"),
+            ErrorKind::MultipleOf { want, .. } => format!("is not multipleOf {want}"),
             kind => kind.to_string(),
         };
         to.push(format!("{}: {reason}", if place.is_empty() { "the value" } else { &place }));

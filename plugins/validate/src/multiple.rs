@@ -84,7 +84,7 @@ fn check(value: &Value, index: usize) -> Result<(), Box<dyn Error>> {
         if divisor.divides_short(number) || Decimal::new(number).is_multiple_of(divisor) {
             return Ok(());
         }
-        Err(format!("{number} is not multipleOf {text}").into())
+        Err(format!("is not multipleOf {text}").into())
     })
 }
 

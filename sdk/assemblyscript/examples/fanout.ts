@@ -1,6 +1,6 @@
 // Sends a copy of each record to every topic of a list, and keeps it. It reads no part of the records.
 //
-// Configuration: {"topics": ["audit", "search"]}, at most 15
+// Configuration: {"topics": ["audit", "search"]}
 
 import { Bytes, Output, Record, TIMESTAMP, config, register } from "../wasmill";
 import { JsonItems, textOf } from "../json";

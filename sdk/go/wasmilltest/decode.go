@@ -187,8 +187,8 @@ func (d *decoder) conflicts(actions []Action) (rest []Action) {
 			rejected++
 		}
 	}
-	if kept > 1 || rejected > 0 && n > 1 || n > maxActions {
-		d.fail("the %d actions for record %d are too many or contradict each other", n, index)
+	if kept > 1 || rejected > 0 && n > 1 {
+		d.fail("the %d actions for record %d contradict each other", n, index)
 	}
 	return actions[n:]
 }

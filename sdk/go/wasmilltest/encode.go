@@ -15,7 +15,6 @@ const (
 	actionSize     = 64
 	outputHeader   = 16
 	null           = 0xFFFFFFFF
-	maxActions     = 16 // per record
 
 	flagPartition = 1
 	flagTimestamp = 2

@@ -32,6 +32,14 @@ pub fn config(key: &str) -> Option<String> {
     }
 }
 
+/// The authenticated producer of the batch, such as "User:alice". `None` without authentication, in views and
+/// derivations, and in `new`. Each batch can have a different principal.
+pub fn principal() -> Option<String> {
+    let mut buf = vec![0u8; usize::try_from(host::principal(&mut [])).ok().filter(|&n| n > 0)?];
+    host::principal(&mut buf);
+    String::from_utf8(buf).ok()
+}
+
 /// Adds to a counter of the module.
 pub fn metric_add(name: &str, delta: i64) {
     host::metric_add(name, delta);
@@ -60,6 +68,7 @@ mod host {
             pub fn metric_add(name: *const u8, len: u32, delta: i64);
             pub fn now() -> i64;
             pub fn random(ptr: *mut u8, len: u32);
+            pub fn principal(buf: *mut u8, cap: u32) -> i32;
         }
     }
 
@@ -73,6 +82,10 @@ mod host {
 
     pub fn metric_add(name: &str, delta: i64) {
         unsafe { import::metric_add(name.as_ptr(), name.len() as u32, delta) }
+    }
+
+    pub fn principal(buf: &mut [u8]) -> i32 {
+        unsafe { import::principal(buf.as_mut_ptr(), buf.len() as u32) }
     }
 
     pub fn now() -> i64 {

@@ -45,7 +45,7 @@ mod output;
 pub mod testing;
 
 pub use batch::{Batch, Headers, Place, Record};
-pub use host::{config, log, metric_add, now, random, Level};
+pub use host::{config, log, metric_add, now, principal, random, Level};
 pub use output::{Emission, Output, Part};
 
 use alloc::string::{String, ToString};

@@ -113,6 +113,8 @@ pub struct Broker {
     pub now: i64,
     /// Of the random numbers.
     pub seed: u64,
+    /// The producer, such as "User:alice". Leave it empty to test a view or derivation.
+    pub principal: String,
     pub logs: Vec<(Level, String)>,
     pub metrics: BTreeMap<String, i64>,
 }
@@ -188,7 +190,6 @@ impl<T: Transform> Runner<T> {
             let verdict = &mut done.verdicts[index];
             assert!(!matches!(verdict, Verdict::Rejected { .. }) && (kind != 4 || decisions[index] == 1), "record {index} is rejected, and something else too");
             assert!(kind != 1 || *verdict != Verdict::Kept, "record {index} is kept twice");
-            assert!(decisions[index] <= 16, "there are more than 16 decisions on record {index}");
             if kind == 4 {
                 let message = String::from_utf8_lossy(self.bytes(a, 56)).into_owned();
                 *verdict = Verdict::Rejected { code: u16::from_le_bytes([a[2], a[3]]), message };
@@ -293,6 +294,15 @@ pub(crate) mod host {
 
     pub fn metric_add(name: &str, delta: i64) {
         with(|b| *b.metrics.entry(name.into()).or_default() += delta);
+    }
+
+    pub fn principal(buf: &mut [u8]) -> i32 {
+        with(|b| {
+            if let Some(room) = buf.get_mut(..b.principal.len()) {
+                room.copy_from_slice(b.principal.as_bytes());
+            }
+            b.principal.len() as i32
+        })
     }
 
     pub fn now() -> i64 {

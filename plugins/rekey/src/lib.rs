@@ -1,0 +1,86 @@
+//! Sets the key of a record from fields of its JSON value.
+
+use json::{kind, text, Field, Fields, Found, Kind, OnInvalid, Settings};
+use wasmill::{Emission, Output, Part, Record, Transform};
+
+const CODE_NOT_A_SCALAR: u16 = 2;
+const CODE_MISSING: u16 = 3;
+
+struct Rekey {
+    paths: Vec<Field>,
+    fields: Fields,
+    separator: u8,
+    keep_tombstones: bool,
+    on_invalid: OnInvalid,
+    on_missing: OnInvalid,
+    key: Vec<u8>,
+}
+
+impl Transform for Rekey {
+    const FIELDS: u32 = wasmill::VALUE;
+
+    fn new(config: &str) -> Result<Self, String> {
+        let mut s = Settings::new(config)?;
+        let paths = s.paths("fields")?;
+        let separator = match s.string("separator")?.as_deref().map(str::as_bytes) {
+            None => b':',
+            Some(&[c]) if c != b'\\' => c,
+            _ => return Err(r#""separator" must be one ASCII character, not a backslash"#.into()),
+        };
+        let keep_tombstones = s.choice("tombstones", &[("keep", true), ("drop", false)])?;
+        let (on_invalid, on_missing) = (OnInvalid::new(&mut s)?, OnInvalid::named(&mut s, "on_missing")?);
+        s.finish()?;
+        if paths.is_empty() {
+            return Err(r#"give "fields", such as ["user.id"]"#.into());
+        }
+        let fields = Fields::new(&paths);
+        Ok(Rekey { paths, fields, separator, keep_tombstones, on_invalid, on_missing, key: Vec::new() })
+    }
+
+    fn record(&mut self, r: &Record, out: &mut Output) {
+        let Some(value) = r.value() else {
+            return if self.keep_tombstones {
+                out.keep()
+            };
+        };
+        let found = match self.fields.find(value) {
+            Ok(found) => found,
+            Err(why) => return self.on_invalid.settle(why, out),
+        };
+        self.key.clear();
+        for (index, path) in self.paths.iter().enumerate() {
+            let part = match scalar(value, found, index) {
+                Ok(part) => text(part),
+                Err((code, why)) => {
+                    let policy = if code == CODE_MISSING { self.on_missing } else { self.on_invalid };
+                    return policy.refuse(code, &format!("{} {why}", path.text), out);
+                }
+            };
+            if index > 0 {
+                self.key.push(self.separator);
+            }
+            for &c in part.iter() {
+                // Otherwise "a:b" and "c" would give the same key as "a" and "b:c".
+                if self.paths.len() > 1 && (c == self.separator || c == b'\\') {
+                    self.key.push(b'\\');
+                }
+                self.key.push(c);
+            }
+        }
+        out.emit(&Emission { key: Part::Bytes(&self.key), ..Default::default() });
+    }
+}
+
+/// Returns the only match of a path, or the rejection code and reason.
+fn scalar<'a>(value: &'a [u8], found: &[Found], path: usize) -> Result<&'a [u8], (u16, &'static str)> {
+    let mut matches = found.iter().filter(|f| f.path == path).map(|f| &value[f.start..f.end]);
+    let first = matches.next().unwrap_or(b"null");
+    match kind(first) {
+        _ if matches.next().is_some() => Err((CODE_NOT_A_SCALAR, "matches several fields; split the array first")),
+        Kind::Null => Err((CODE_MISSING, "is missing or null")),
+        Kind::Array | Kind::Object => Err((CODE_NOT_A_SCALAR, "is not a string, number or boolean")),
+        _ => Ok(first),
+    }
+}
+
+wasmill::transform!(Rekey);
