@@ -31,10 +31,11 @@ type produceFlags struct {
 	allowRejects bool
 	progress     bool
 	maxRecord    int
+	csv          csvFlags
 }
 
 func (a *app) produceCommand() *cobra.Command {
-	var f produceFlags
+	f := produceFlags{csv: csvFlags{say: a.say}}
 	cmd := &cobra.Command{
 		Use:   "produce TOPIC",
 		Short: "Write records to a topic",
@@ -45,6 +46,7 @@ Formats:
   ndjson   each line is a record: {"key": ..., "value": ..., "headers": {...}, "timestamp": ...,
            "partition": ...}, all fields are optional
   json     the same records, in arrays, in {"records": [...]} or one by one, over any number of lines
+  csv      each row is a JSON object, with the names in the header; titles above it are skipped
   raw      the whole input is one record's value
   batches  record batches back to back, as 'consume --format batches' writes them
 
@@ -53,6 +55,7 @@ topic's write pipeline. If the pipeline rejected any record, the exit code is 6 
 --allow-rejects is given; all other records are still written.`,
 		Example: `  echo hello | wasmill produce greetings
   wasmill produce orders --file orders.ndjson --format ndjson --compression zstd
+  wasmill produce orders --file orders.csv --format csv --key-column id --numbers price
   tail -F app.log | wasmill produce logs --header host=web-1
   printf 'k1:v1\nk2:v2\n' | wasmill produce pairs --key-separator :
   wasmill produce images --format raw --key logo --file logo.png`,
@@ -65,7 +68,7 @@ topic's write pipeline. If the pipeline rejected any record, the exit code is 6 
 	}
 	fl := cmd.Flags()
 	fl.StringVarP(&f.file, "file", "f", "-", "file to read, - for standard input")
-	fl.StringVar(&f.format, "format", "lines", "lines, ndjson, json, raw or batches")
+	fl.StringVar(&f.format, "format", "lines", "lines, ndjson, json, csv, raw or batches")
 	fl.StringVarP(&f.key, "key", "k", "", "default key for records without one")
 	fl.StringVar(&f.keySeparator, "key-separator", "", "separator between the key and the value in each line")
 	fl.StringArrayVarP(&f.headers, "header", "H", nil, "NAME=VALUE header of every record, repeatable")
@@ -77,7 +80,8 @@ topic's write pipeline. If the pipeline rejected any record, the exit code is 6 
 	fl.IntVar(&f.maxRecord, "max-record-bytes", 8<<20, "maximum size of a line or record")
 	fl.BoolVar(&f.allowRejects, "allow-rejects", false, "exit with 0 even if records were rejected")
 	fl.BoolVar(&f.progress, "progress", false, "show progress even without a terminal")
-	complete(cmd, "format", "lines", "ndjson", "json", "raw", "batches")
+	f.csv.register(cmd)
+	complete(cmd, "format", "lines", "ndjson", "json", "csv", "raw", "batches")
 	complete(cmd, "compression", codecs...)
 	return cmd
 }
@@ -85,12 +89,7 @@ topic's write pipeline. If the pipeline rejected any record, the exit code is 6 
 // codecs are the names of the compressions.
 var codecs = []string{"none", "gzip", "snappy", "lz4", "zstd"}
 
-// produce checks the flags, opens the input and runs the right loop.
-func (a *app) produce(cmd *cobra.Command, topic string, f produceFlags) (err error) {
-	codec, err := record.ParseCodec(f.compression)
-	if err != nil {
-		return usage(cmd, "--compression: %w", err)
-	}
+func (f *produceFlags) check(cmd *cobra.Command) error {
 	if f.format == "batches" && (f.hasKey || f.keySeparator != "" || len(f.headers) > 0) {
 		return usage(cmd, "--format batches sends batches unchanged: omit --key, --key-separator and --header")
 	}
@@ -99,6 +98,21 @@ func (a *app) produce(cmd *cobra.Command, topic string, f produceFlags) (err err
 	}
 	if f.maxRecord < 1 || f.batchBytes < 1 || f.patience <= 0 {
 		return usage(cmd, "--max-record-bytes, --batch-bytes and --delivery-timeout must be positive")
+	}
+	if err := f.csv.parse(f.format, f.maxRecord); err != nil {
+		return usage(cmd, "%w", err)
+	}
+	return nil
+}
+
+// produce checks the flags, opens the input and runs the right loop.
+func (a *app) produce(cmd *cobra.Command, topic string, f produceFlags) (err error) {
+	codec, err := record.ParseCodec(f.compression)
+	if err != nil {
+		return usage(cmd, "--compression: %w", err)
+	}
+	if err := f.check(cmd); err != nil {
+		return err
 	}
 	headers, err := headerList(cmd, f.headers)
 	if err != nil {
@@ -109,6 +123,11 @@ func (a *app) produce(cmd *cobra.Command, topic string, f produceFlags) (err err
 		return err
 	}
 	defer func() { err = errors.Join(err, in.Close()) }()
+	if file, ok := in.(io.ReadSeeker); ok && total >= 0 && f.format == "csv" {
+		if err := checkCSV(file, f.csv.Options); err != nil {
+			return err
+		}
+	}
 	bar := a.startProgress(f.progress, total)
 	defer bar.finish()
 	read := counted{in, bar}

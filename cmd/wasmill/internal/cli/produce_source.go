@@ -68,12 +68,14 @@ func newSource(r io.Reader, f produceFlags, headers []record.RecordHeader) (sour
 		return &ndjsonSource{lines: newLines(r, f.maxRecord), records: newRecordReader(), defaults: d}, nil
 	case "json":
 		return newJSONSource(r, d), nil
+	case "csv":
+		return &csvSource{in: r, flags: f.csv, defaults: d}, nil
 	case "raw":
 		return &rawSource{r: r, most: f.maxRecord, defaults: d}, nil
 	case "batches":
 		return nil, nil // they are never taken apart
 	}
-	return nil, fmt.Errorf("unknown --format %q: one of lines, ndjson, json, raw, batches", f.format)
+	return nil, fmt.Errorf("unknown --format %q: one of lines, ndjson, json, csv, raw, batches", f.format)
 }
 
 // lines cuts the input at newlines; a carriage return before one belongs to it.
