@@ -25,6 +25,8 @@ type Options struct {
 	Admission  *admission.Controller // should be the broker's; nil: one of the default size
 	TLS        *tls.Config           // nil for plaintext
 	AutoCreate bool                  // create the missing topics that clients ask for
+
+	MaxFetchBytes int // of a fetch response, unless its first batch is larger; 0 for 16 MiB
 }
 
 // Server is safe for concurrent use.
@@ -35,6 +37,7 @@ func New(b *broker.Broker, o Options) *Server {
 	env := &wire.Env{
 		Broker: b, Logger: cmp.Or(o.Logger, slog.New(slog.DiscardHandler)),
 		Admission: cmp.Or(o.Admission, admission.Default()), AutoCreate: o.AutoCreate,
+		MaxFetchBytes: cmp.Or(o.MaxFetchBytes, 16<<20),
 	}
 	apis := slices.Concat(records.APIs(env), admin.APIs(env), security.APIs(env), groups.APIs(env), txns.APIs(env))
 	return &Server{wire.NewServer(wire.Options{Env: *env, TLS: o.TLS}, security.Gate(env), apis)}

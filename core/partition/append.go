@@ -34,6 +34,8 @@ type Append struct {
 	// written alone.
 	Data      []byte
 	Positions []Position
+	// Submitted, unless nil, is called when the batches have their place in the log, before they are committed.
+	Submitted func()
 	// Plan is the one by which an idempotent producer's batch was routed; empty if nothing was. Unless it is
 	// the producer's, see Peek and FixPlan, nothing is written and the error is ErrOtherPlan.
 	Plan string
@@ -147,6 +149,9 @@ func (p *Partition) append(ctx context.Context, a Append) (Appended, error) {
 			break
 		}
 		<-same.done // the same batch, its position, or its producer's plan or marker is pending: the outcome decides
+	}
+	if a.Submitted != nil {
+		a.Submitted()
 	}
 	return p.await(pending, len(a.Data) > 0)
 }

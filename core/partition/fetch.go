@@ -174,45 +174,16 @@ func (p *Partition) endWaits() {
 // OffsetForTime is the offset of the first record whose timestamp is not before t; the high watermark
 // when there is none.
 func (p *Partition) OffsetForTime(ctx context.Context, t time.Time) (int64, error) {
-	b := p.Bounds()
+	end := p.Bounds().HighWatermark
 	ms := t.Add(time.Millisecond - 1).UnixMilli() // records know whole milliseconds: none is before t
-	at, ok, err := p.lookUpTime(ms)
-	if err != nil {
+	found, err := Reader{Partition: p}.First(ctx, ms)
+	switch {
+	case err != nil:
 		return 0, err
+	case found == notFound:
+		return end, nil
 	}
-	if !ok {
-		return b.HighWatermark, nil
-	}
-	// The log knows batches; the record is found by reading on from there.
-	var dec record.Decoder
-	var records []record.Record
-	for at = max(at, b.LogStart); at < b.HighWatermark; {
-		if err := ctx.Err(); err != nil {
-			return 0, err
-		}
-		f, err := p.Fetch(nil, at, 64<<10)
-		if err != nil {
-			return 0, err
-		}
-		for batch, err := range record.All(f.Batches) {
-			if err != nil {
-				return 0, p.readError(at, err)
-			}
-			if batch.MaxTimestamp() < ms {
-				continue
-			}
-			if records, err = dec.Decode(batch, records[:0]); err != nil {
-				return 0, p.readError(at, err)
-			}
-			for _, r := range records {
-				if r.Timestamp >= ms && batch.BaseOffset()+int64(r.OffsetDelta) >= b.LogStart {
-					return batch.BaseOffset() + int64(r.OffsetDelta), nil
-				}
-			}
-		}
-		at = f.Next
-	}
-	return b.HighWatermark, nil
+	return found.Offset, nil
 }
 
 func (p *Partition) lookUpTime(ms int64) (int64, bool, error) {

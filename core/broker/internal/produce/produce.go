@@ -131,13 +131,14 @@ type produceRequest struct {
 	budget    *record.Budget      // for the batches to be unpacked in
 	rewriting atomic.Int32        // parts that have not yet been through the pipeline
 	release   func()              // gives back what is held for the pipeline; nil if nothing is
-	relayed   bool                // it comes from another broker, and goes to none
+	relayed   bool                // it comes from another broker or is direct, and goes to none
 	keyed     bool                // the batches name the producers that the request's key stands for
 	out       outcome
 
 	copies admission.Reservation // memory of batches that are split by partition
 
 	transaction *record.Transaction // of all that it writes; nil for none
+	direct      *Direct             // nil unless the request is one
 
 	// few is room for what the usual request has: one batch for one partition.
 	few struct {

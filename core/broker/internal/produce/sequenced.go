@@ -44,7 +44,8 @@ type sequencedAttempt struct {
 	transform.Rewritten
 	plan      string // by which it is routed
 	routing   transform.Routing
-	duplicate bool // the partition has the batch: nothing is written any more
+	duplicate bool  // the partition has the batch: nothing is written any more
+	refusal   error // see produceRequest.refusal
 }
 
 func (a *sequencedAttempt) use(plan transform.Plan) { a.plan, a.routing = plan.Encode(), plan.Routing }
@@ -78,7 +79,7 @@ func (u *sequencedUnit) write(ctx context.Context) (ProducedPartition, error) {
 		return done, err
 	}
 	defer func() { a.Release() }() // of the last attempt
-	if !a.duplicate && (len(a.Routed) > 0 || a.plan != peeked.Plan) {
+	if !a.duplicate && (len(a.Routed) > 0 || a.plan != peeked.Plan || a.refusal != nil) {
 		unlock, err := u.routing.lock(ctx, u.key())
 		if err != nil {
 			return done, err
@@ -139,10 +140,19 @@ func (u *sequencedUnit) attempt(ctx context.Context, known partition.Peeked) (se
 		}
 		if !topics.Stale() {
 			a.use(topics.Plan())
+			a.refusal = u.judge(ctx, &a.Rewritten)
 			return a, nil
 		}
 		plan = plan.Anew()
 	}
+}
+
+// judge is refusal, for which it gives the decoded records back.
+func (u *sequencedUnit) judge(ctx context.Context, made *transform.Rewritten) error {
+	if u.direct != nil {
+		u.rewritten()
+	}
+	return u.refusal(ctx, made)
 }
 
 func (u *sequencedUnit) rewriteBy(ctx context.Context, through *transform.Pipeline, topics transform.Topics) (transform.Rewritten, error) {
@@ -164,7 +174,7 @@ func (u *sequencedUnit) agree(ctx context.Context, a *sequencedAttempt, known st
 			return err
 		}
 	}
-	if a.plan == now.Plan || a.duplicate {
+	if a.plan == now.Plan && a.refusal == nil || a.duplicate {
 		return nil
 	}
 	plan, err := transform.DecodePlan(now.Plan)
@@ -179,8 +189,16 @@ func (u *sequencedUnit) agree(ctx context.Context, a *sequencedAttempt, known st
 	}
 	if begun {
 		a.use(plan)
-		a.Rewritten, err = u.repeat(ctx, plan)
-		return err
+		if a.Rewritten, err = u.repeat(ctx, plan); err != nil {
+			return err
+		}
+		if err := u.judge(ctx, &a.Rewritten); err != nil { // it is too late to refuse, and an earlier run succeeded
+			return errcode.New(errcode.RequestTimedOut, "the batch was routed in part; retry it: %w", err)
+		}
+		return nil
+	}
+	if a.refusal != nil {
+		return u.refuse(&a.Rewritten, a.refusal)
 	}
 	fixed, err := u.partition.FixPlan(ctx, batch, a.plan)
 	a.duplicate = fixed.Duplicate

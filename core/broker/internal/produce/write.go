@@ -187,6 +187,9 @@ func (r *produceRequest) appendRewritten(ctx context.Context, p *partition.Parti
 	if last {
 		r.partRewritten()
 	}
+	if err := r.refusal(ctx, &all); err != nil {
+		return done, r.refuse(&all, err)
+	}
 	routed, err := r.route(ctx, all.Routed, partition.Append{}, false)
 	if err != nil {
 		return done, err
@@ -219,6 +222,9 @@ func (r *produceRequest) partRewritten() {
 func (r *produceRequest) append(ctx context.Context, p *partition.Partition, number int32, a partition.Append) (done partition.Appended, err error) {
 	ctx, ph := r.Phases.Begin(ctx, request.PhaseAppend, r.topic.Name, number)
 	defer func() { ph.End(err) }()
+	if r.direct != nil {
+		a.Submitted = r.direct.Submitted
+	}
 	if r.transaction == nil {
 		return p.Append(ctx, a)
 	}

@@ -17,6 +17,8 @@ type Env struct {
 	Logger     *slog.Logger
 	Admission  *admission.Controller
 	AutoCreate bool // Metadata may create missing topics
+
+	MaxFetchBytes int // of a fetch response, unless its first batch is larger
 }
 
 // API is one kind of request. A connection runs its requests one at a time, in order, except those made by Pipeline.

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"runtime/debug"
 	"strconv"
 	"time"
 
@@ -48,7 +47,7 @@ type conn struct {
 func (c *conn) serve() {
 	c.last = make(chan struct{})
 	close(c.last)
-	err := c.guarded(func() error {
+	err := guarded(func() error {
 		for {
 			if err := c.next(); err != nil {
 				return err
@@ -61,20 +60,11 @@ func (c *conn) serve() {
 	c.session.close()
 }
 
-// guarded turns a panic into an error, so that it ends only this connection.
-func (c *conn) guarded(f func() error) (err error) {
-	defer func() {
-		if cause := recover(); cause != nil {
-			c.server.Logger.Error("Kafka request panicked", "remote", c.address, "panic", cause, "stack", string(debug.Stack()))
-			err = net.ErrClosed
-		}
-	}()
-	return f()
-}
-
 // fail closes the connection.
 func (c *conn) fail(err error) {
-	if !errors.Is(err, io.EOF) && !errors.Is(err, net.ErrClosed) {
+	if p, ok := errors.AsType[*panicError](err); ok {
+		c.server.Logger.Error("Kafka request panicked", "remote", c.address, "panic", p.cause, "stack", string(p.stack))
+	} else if !errors.Is(err, io.EOF) && !errors.Is(err, net.ErrClosed) {
 		c.server.Logger.Info("closing a Kafka connection", "remote", c.address, "reason", err)
 	}
 	c.endWaits()
@@ -153,7 +143,7 @@ func (c *conn) exchangeRaw(handler RawHandler, size int64) error {
 	if err != nil {
 		return err
 	}
-	return c.write(kbin.AppendBytes(nil, answer))
+	return c.write(net.Buffers{kbin.AppendBytes(nil, answer)})
 }
 
 func (c *conn) start(a *API, r *Request, finish Finish) {
@@ -167,11 +157,12 @@ func (c *conn) start(a *API, r *Request, finish Finish) {
 	c.last, c.pipelined = done, a.pipelined
 	go func() {
 		defer close(done)
-		err := c.guarded(func() error {
+		err := guarded(func() error {
 			resp, err := finish(ctx)
 			<-previous
 			if resp != nil {
-				err = errors.Join(err, c.write(encode(nil, r, resp)))
+				frame, _ := encode(r, resp)
+				err = errors.Join(err, c.write(frame))
 			}
 			return err
 		})
@@ -186,10 +177,10 @@ func (c *conn) start(a *API, r *Request, finish Finish) {
 	}()
 }
 
-func (c *conn) write(frame []byte) error {
+func (c *conn) write(frame net.Buffers) error {
 	if err := c.socket.SetWriteDeadline(time.Now().Add(time.Minute)); err != nil {
 		return err
 	}
-	_, err := c.socket.Write(frame)
+	_, err := frame.WriteTo(c.socket)
 	return err
 }

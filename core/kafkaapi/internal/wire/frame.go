@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"net"
 
 	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -39,14 +40,27 @@ func decode(key kmsg.Key, r *Request, frame []byte) (kmsg.Request, error) {
 	return q, nil
 }
 
-// encode appends the frame of a response to an empty buffer.
-func encode(out []byte, r *Request, resp kmsg.Response) []byte {
+// Segmented is a response that is sent without copying its large parts.
+type Segmented interface {
+	// Segments returns what AppendTo would, in pieces of which the first begins with head.
+	Segments(head []byte) net.Buffers
+}
+
+// encode returns the frame of a response.
+func encode(r *Request, resp kmsg.Response) (frame net.Buffers, size int) {
 	forVersion(resp, r.Version)
-	out = kbin.AppendInt32(append(out, 0, 0, 0, 0), r.correlation)
+	head := kbin.AppendInt32(make([]byte, sizeBytes, 128), r.correlation)
 	if resp.IsFlexible() && resp.Key() != int16(kmsg.ApiVersions) {
-		out = append(out, 0) // no tags
+		head = append(head, 0) // no tags
 	}
-	out = resp.AppendTo(out)
-	binary.BigEndian.PutUint32(out, uint32(len(out)-sizeBytes))
-	return out
+	if s, ok := resp.(Segmented); ok {
+		frame = s.Segments(head)
+	} else {
+		frame = net.Buffers{resp.AppendTo(head)}
+	}
+	for _, segment := range frame {
+		size += len(segment)
+	}
+	binary.BigEndian.PutUint32(frame[0], uint32(size-sizeBytes))
+	return frame, size
 }

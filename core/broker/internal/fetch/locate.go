@@ -1,0 +1,94 @@
+package fetch
+
+import (
+	"context"
+	"math"
+
+	"github.com/wasmill/wasmill/core/broker/internal/catalog"
+	"github.com/wasmill/wasmill/core/partition"
+)
+
+// Landmark is a kind of offset that can be looked up.
+type Landmark uint8
+
+// The landmarks.
+const (
+	LandmarkStart    Landmark = iota // the log start offset
+	LandmarkEnd                      // the end at the isolation level
+	LandmarkTime                     // the first record with a timestamp of at least Value
+	LandmarkNewest                   // the first record with the greatest timestamp
+	LandmarkEpochEnd                 // where the first leader epoch after Value begins, else the end of the log
+)
+
+// OffsetQuery looks up an offset in a partition that this broker leads.
+type OffsetQuery struct {
+	Target
+	Landmark    Landmark
+	Value       int64
+	Uncommitted bool // as in DirectFetch
+}
+
+// Located is the answer to an OffsetQuery. What does not exist or apply is -1.
+type Located struct {
+	Offset, Timestamp int64
+	Epoch             int32 // the leader epoch at the offset; for LandmarkEpochEnd, the one that ends there
+	LeaderEpoch       int32 // the current one, also with FENCED_LEADER_EPOCH
+}
+
+// NotLocated has no offset.
+func NotLocated() Located { return Located{-1, -1, -1, -1} }
+
+// Locate implements broker.Partitions.Locate.
+func Locate(ctx context.Context, r *Reader, q OffsetQuery) (Located, error) {
+	at := NotLocated()
+	t, view, err := r.Source(q.Topic)
+	if r.Fresh.MayKnow(ctx, &err, q.Topic) {
+		t, view, err = r.Source(q.Topic)
+	}
+	if err != nil {
+		return at, err
+	}
+	p, err := catalog.ReplicaToRead(t, q.Partition, false)
+	if err != nil {
+		return at, err
+	}
+	if at.LeaderEpoch, err = q.check(p); err != nil {
+		return at, err
+	}
+	if q.Landmark != LandmarkStart {
+		if err := confirm(p); err != nil {
+			return at, err
+		}
+	}
+	log := partition.Reader{Partition: p, Uncommitted: q.Uncommitted && view == nil}
+	found, err := q.find(ctx, log)
+	if err != nil || found.Offset < 0 {
+		return at, err
+	}
+	epoch := int32(min(q.Value, int64(at.LeaderEpoch)))
+	if q.Landmark != LandmarkEpochEnd {
+		if epoch, err = log.EpochAt(found.Offset); err != nil {
+			return at, err
+		}
+	}
+	at.Offset, at.Timestamp, at.Epoch = found.Offset, found.Timestamp, epoch
+	return at, nil
+}
+
+func (q OffsetQuery) find(ctx context.Context, log partition.Reader) (found partition.Found, err error) {
+	found.Timestamp = -1
+	switch q.Landmark {
+	case LandmarkTime:
+		return log.First(ctx, q.Value)
+	case LandmarkNewest:
+		return log.Newest(ctx)
+	case LandmarkEnd:
+		found.Offset = log.End()
+	case LandmarkEpochEnd:
+		found.Offset, err = partition.ValidateOffset(log.Partition, int32(q.Value), math.MaxInt64)
+		found.Offset = max(found.Offset, log.Bounds().LogStart)
+	case LandmarkStart:
+		found.Offset = log.Bounds().LogStart
+	}
+	return found, err
+}

@@ -1,0 +1,114 @@
+package produce
+
+import (
+	"context"
+
+	"github.com/wasmill/wasmill/core/broker/internal/request"
+	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/metadata"
+	"github.com/wasmill/wasmill/core/record"
+	"github.com/wasmill/wasmill/core/transform"
+)
+
+// Direct is one batch for a partition that this broker leads. It is never forwarded, and it is written or refused whole.
+type Direct struct {
+	Topic     string
+	Partition int32
+	Batch     []byte // patched in place
+	// Submitted, unless nil, is called when the batch has its place in the log, before it is committed. A batch that is
+	// appended after that follows it. It is not called for a batch that is refused or a duplicate.
+	Submitted func()
+}
+
+// DirectResult is the outcome of a Direct write.
+type DirectResult struct {
+	BaseOffset int64            // record i has this offset plus i, unless the pipeline removed it; -1 if unknown
+	LogStart   int64            // -1 after an error
+	Rejected   []RejectedRecord // by index; the error is then INVALID_RECORD, and nothing was written or routed
+}
+
+// ProduceDirect implements broker.Partitions.Append. A failure does not abort the batch's transaction.
+func (w *Writer) ProduceDirect(ctx context.Context, d Direct) (DirectResult, error) {
+	failed := DirectResult{BaseOffset: -1, LogStart: -1}
+	r, err := w.openProduce(ctx, d.Topic)
+	if err != nil {
+		return failed, err
+	}
+	defer r.close()
+	r.direct, r.relayed = &d, true
+	at, err := r.topic.Place(d.Partition)
+	if err != nil {
+		return failed, err
+	}
+	if !at.Here() {
+		return failed, at.Elsewhere()
+	}
+	if _, rest, err := record.Split(d.Batch); len(d.Batch) == 0 || err == nil && len(rest) > 0 {
+		return failed, errcode.New(errcode.InvalidRecord, "produce to %q: send exactly one batch per partition", d.Topic)
+	}
+	batches, err := r.check(ctx, d.Partition, d.Batch)
+	if err != nil {
+		return failed, err
+	}
+	if r.pipeline == nil {
+		if err := r.checkKeys(ctx, d.Batch); err != nil {
+			return failed, err
+		}
+	}
+	parts := append(r.few.parts[:0], transform.Part{Number: d.Partition, Batches: batches})
+	result, err := r.produce(ctx, parts, size{batches: 1, records: batches[0].Count(), bytes: len(d.Batch)})
+	if err != nil {
+		failed.Rejected = r.out.result.Rejected
+		return failed, err
+	}
+	return DirectResult{BaseOffset: result.Partitions[0].BaseOffset, LogStart: at.Replica.Bounds().LogStart}, nil
+}
+
+// refusal returns why a direct write must not store or route what its pipeline made. The request's decoded records must
+// have been released.
+func (r *produceRequest) refusal(ctx context.Context, made *transform.Rewritten) error {
+	if r.direct == nil {
+		return nil
+	}
+	if len(made.Rejected) == 0 {
+		return r.checkKeys(ctx, made.Data)
+	}
+	first := made.Rejected[0]
+	return errcode.New(errcode.InvalidRecord,
+		"produce to %q: the batch was refused because the pipeline rejected %d of its records, first record %d (%s: %s); "+
+			"set the stage's on_error to dead_letter to accept the others",
+		r.topic.Name, len(made.Rejected), first.Index, first.Module, first.Message)
+}
+
+// refuse reports the rejected records of a refused batch.
+func (r *produceRequest) refuse(made *transform.Rewritten, refusal error) error {
+	r.out.verdicts(&transform.Rewritten{Rejected: made.Rejected}, nil)
+	return refusal
+}
+
+// checkKeys refuses records without a key in a compacted topic.
+func (r *produceRequest) checkKeys(ctx context.Context, batches []byte) error {
+	if policy := r.topic.Config.Cleanup; policy != metadata.CleanupCompact && policy != metadata.CleanupBoth {
+		return nil
+	}
+	u := request.Unpackers.Get().(*record.Unpacker)
+	defer request.Unpackers.Put(u)
+	for batch, err := range record.All(batches) {
+		if err == nil {
+			err = u.Decode(ctx, r.budget, batch)
+		}
+		if err != nil {
+			return transform.BatchError(r.topic.Name, 0, 0, err)
+		}
+		keyless := false
+		for i := range u.Records {
+			keyless = keyless || u.Records[i].Key == nil
+		}
+		u.Release()
+		if keyless {
+			return errcode.New(errcode.InvalidRecord,
+				"produce to %q: a record has no key, but the topic is compacted; give every record a key", r.topic.Name)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,92 @@
+package broker
+
+import (
+	"context"
+
+	"github.com/wasmill/wasmill/core/broker/internal/access"
+	"github.com/wasmill/wasmill/core/broker/internal/fetch"
+	"github.com/wasmill/wasmill/core/broker/internal/produce"
+	"github.com/wasmill/wasmill/core/internal/auth"
+	"github.com/wasmill/wasmill/core/internal/quota"
+)
+
+// The requests and results of Partitions.
+type (
+	// DirectAppend is one batch for one partition.
+	DirectAppend = produce.Direct
+	// DirectAppended says where the batch went.
+	DirectAppended = produce.DirectResult
+	// Target names a partition of a topic or view.
+	Target = fetch.Target
+	// DirectFetch reads partitions.
+	DirectFetch = fetch.DirectFetch
+	// DirectPartition is one partition of a DirectFetch.
+	DirectPartition = fetch.DirectPartition
+	// DirectFetched answers a DirectFetch in its order.
+	DirectFetched = fetch.DirectFetched
+	// Slice is what was read of a partition.
+	Slice = fetch.Slice
+	// OffsetQuery looks up an offset.
+	OffsetQuery = fetch.OffsetQuery
+	// Landmark is a kind of offset that can be looked up.
+	Landmark = fetch.Landmark
+	// Located answers an OffsetQuery.
+	Located = fetch.Located
+)
+
+// The landmarks.
+const (
+	LandmarkStart    = fetch.LandmarkStart
+	LandmarkEnd      = fetch.LandmarkEnd
+	LandmarkTime     = fetch.LandmarkTime
+	LandmarkNewest   = fetch.LandmarkNewest
+	LandmarkEpochEnd = fetch.LandmarkEpochEnd
+)
+
+// Partitions is the part of the facade that writes and reads the partitions that this broker leads. It forwards nothing:
+// the error for any other partition is NOT_LEADER_OR_FOLLOWER. It is safe for concurrent use.
+type Partitions struct{ b *Broker }
+
+// NewPartitions returns the partitions of a broker.
+func NewPartitions(b *Broker) *Partitions { return &Partitions{b} }
+
+// Append writes a batch through the topic's pipeline, or refuses it whole. A failure does not abort the batch's
+// transaction: that is left to its producer.
+func (p *Partitions) Append(ctx context.Context, a DirectAppend) (DirectAppended, error) {
+	w := access.Write{Topic: a.Topic, Batches: a.Batch}
+	if err := p.b.producers.Write(ctx, w); err != nil {
+		return DirectAppended{BaseOffset: -1, LogStart: -1}, err
+	}
+	ctx, tab := p.b.quotas.Open(ctx)
+	tab.ChargeWrite(w)
+	defer tab.ChargeFuel()
+	return p.b.writer.ProduceDirect(ctx, a)
+}
+
+// Fetch reads partitions. It answers when it has MinBytes, a partition fails or has more than one read takes, or the wait
+// is over. The call's own error means that there is no memory for the response.
+func (p *Partitions) Fetch(ctx context.Context, req DirectFetch) (DirectFetched, error) {
+	ctx, tab := p.b.quotas.Open(ctx)
+	defer tab.ChargeFuel()
+	req.MaxBytes = tab.FetchLimit(req.MaxBytes, 1)
+	allow := func(name string) error { return p.b.guard.AllowSource(ctx, auth.Read, name) }
+	fetched, err := fetch.FetchDirect(ctx, p.b.reader, p.b.writer.Unpack, allow, req)
+	bytes := 0
+	for i := range fetched.Partitions {
+		bytes += len(fetched.Partitions[i].Batches)
+	}
+	tab.Charge(quota.FetchedBytes, bytes)
+	return fetched, err
+}
+
+// Locate looks up an offset. Except for the log start, a majority confirms the leadership first.
+func (p *Partitions) Locate(ctx context.Context, q OffsetQuery) (Located, error) {
+	if err := p.b.guard.AllowSource(ctx, auth.Describe, q.Topic); err != nil {
+		return fetch.NotLocated(), err
+	}
+	at, err := fetch.Locate(ctx, p.b.reader, q)
+	if err := p.b.guard.AllowSource(ctx, auth.Describe, q.Topic); err != nil { // the name may be new here
+		return fetch.NotLocated(), err
+	}
+	return at, err
+}

@@ -1,0 +1,165 @@
+package records
+
+import (
+	"context"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/wasmill/wasmill/core/broker"
+	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/kafkaapi/internal/wire"
+	"github.com/wasmill/wasmill/core/record"
+)
+
+const (
+	minFetchMarkers      = 5 // clients of version 4 may hand markers to the application
+	minFetchStorageError = 6
+	minFetchTopicIDs     = 13
+)
+
+// scanned is how far the scan came for each partition of the connection's last fetch, if it found no record. It is for
+// clients that cannot be told. Requests use it one at a time.
+type scanned map[position]int64
+
+type position struct {
+	partitionKey
+	offset    int64
+	isolation int8
+}
+
+// fetching is a fetch request and its response.
+type fetching struct {
+	*handlers
+	q     *kmsg.FetchRequest
+	resp  *kmsg.FetchResponse
+	req   broker.DirectFetch
+	names []string                            // by topic; "" for an unknown id
+	asked []position                          // by partition of req
+	outs  []*kmsg.FetchResponseTopicPartition // likewise
+}
+
+func (h *handlers) fetch(ctx context.Context, r *wire.Request, q *kmsg.FetchRequest) (kmsg.Response, error) {
+	f := fetching{handlers: h, q: q, resp: kmsg.NewPtrFetchResponse()}
+	if q.SessionID != 0 && q.SessionEpoch > 0 { // session id 0 in every response declines sessions
+		f.resp.ErrorCode = kerr.FetchSessionIDNotFound.Code
+		return f.resp, nil
+	}
+	skipped := wire.State[scanned](r.Session)
+	f.prepare(ctx, *skipped)
+	*skipped = nil
+	until := time.Now().Add(f.req.Wait)
+	fetched, err := h.partitions.Fetch(ctx, f.req)
+	if err != nil {
+		for _, out := range f.outs {
+			out.ErrorCode = readCodes.Of(err)
+		}
+		wire.Rest(ctx, time.Until(until))
+		return fetchResponse{f.resp}, nil
+	}
+	r.Defer(fetched.Release)
+	for i, s := range fetched.Partitions {
+		f.fill(i, s)
+		if q.Version < minFetchMarkers && len(s.Batches) == 0 && s.Next > f.asked[i].offset {
+			if *skipped == nil {
+				*skipped = scanned{}
+			}
+			(*skipped)[f.asked[i]] = s.Next
+		}
+	}
+	f.recheckIDs(ctx)
+	return fetchResponse{f.resp}, nil
+}
+
+// prepare lays out the response and translates the request.
+func (f *fetching) prepare(ctx context.Context, skipped scanned) {
+	q := f.q
+	f.req = broker.DirectFetch{
+		MinBytes: int(q.MinBytes), MaxBytes: min(int(q.MaxBytes), f.MaxFetchBytes),
+		Wait: time.Duration(q.MaxWaitMillis) * time.Millisecond, Uncommitted: uncommitted(q.IsolationLevel),
+	}
+	f.resp.Topics, f.names = make([]kmsg.FetchResponseTopic, len(q.Topics)), make([]string, len(q.Topics))
+	for i, t := range q.Topics {
+		name, code := f.nameOf(ctx, t)
+		outs := make([]kmsg.FetchResponseTopicPartition, len(t.Partitions))
+		f.names[i], f.resp.Topics[i] = name, kmsg.FetchResponseTopic{Topic: t.Topic, TopicID: t.TopicID, Partitions: outs}
+		for j, p := range t.Partitions {
+			if outs[j] = failedPartition(p.Partition, code); code != 0 {
+				f.req.Wait = 0
+				continue
+			}
+			at := position{partitionKey{name, p.Partition}, p.FetchOffset, q.IsolationLevel}
+			offset, ok := skipped[at]
+			if !ok {
+				offset = p.FetchOffset
+			}
+			f.asked, f.outs = append(f.asked, at), append(f.outs, &outs[j])
+			f.req.Partitions = append(f.req.Partitions, broker.DirectPartition{
+				Target: broker.Target{Topic: name, Partition: p.Partition, LeaderEpoch: p.CurrentLeaderEpoch},
+				Offset: offset, MaxBytes: int(p.PartitionMaxBytes),
+			})
+		}
+	}
+}
+
+func failedPartition(number int32, code int16) kmsg.FetchResponseTopicPartition {
+	out := kmsg.NewFetchResponseTopicPartition()
+	out.Partition, out.ErrorCode, out.HighWatermark, out.RecordBatches = number, code, -1, []byte{}
+	return out
+}
+
+func (f *fetching) nameOf(ctx context.Context, t kmsg.FetchRequestTopic) (name string, code int16) {
+	if f.q.Version < minFetchTopicIDs {
+		return t.Topic, 0
+	}
+	name, err := f.topology.NameOf(ctx, t.TopicID)
+	if errcode.Is(err, errcode.UnknownTopicOrPartition) {
+		return "", kerr.UnknownTopicID.Code
+	}
+	return name, readCodes.Of(err)
+}
+
+// recheckIDs discards what was read under a name that has passed to another topic during the request.
+func (f *fetching) recheckIDs(ctx context.Context) {
+	for i, t := range f.q.Topics {
+		if f.names[i] == "" {
+			continue
+		}
+		if _, code := f.nameOf(ctx, t); code != 0 {
+			for j, p := range t.Partitions {
+				f.resp.Topics[i].Partitions[j] = failedPartition(p.Partition, code)
+			}
+		}
+	}
+}
+
+func (f *fetching) fill(i int, s broker.Slice) {
+	out := f.outs[i]
+	if s.Err != nil {
+		out.ErrorCode = readCode(s.Err, f.req.Partitions[i].LeaderEpoch, s.LeaderEpoch)
+		if out.ErrorCode == kerr.KafkaStorageError.Code && f.q.Version < minFetchStorageError {
+			out.ErrorCode = kerr.NotLeaderForPartition.Code
+		}
+		return
+	}
+	out.HighWatermark, out.LastStableOffset, out.LogStartOffset = s.End, s.Stable, s.LogStart
+	if !f.req.Uncommitted { // aborted records have been removed
+		out.AbortedTransactions = []kmsg.FetchResponseTopicPartitionAbortedTransaction{}
+	}
+	if len(s.Batches) > 0 {
+		out.RecordBatches = s.Batches
+	}
+	if s.Gap && f.q.Version >= minFetchMarkers {
+		out.RecordBatches = append(out.RecordBatches, gapMarker(s.Next-1, s.GapEpoch)...)
+	}
+}
+
+// gapMarker is a commit marker without a producer. It is the only thing that moves every client past offsets without
+// records.
+func gapMarker(offset int64, leaderEpoch int32) record.Batch {
+	b := record.Transaction{ProducerID: -1, Epoch: -2}.Marker(true, time.Now().UnixMilli()) // raises the epoch to -1
+	b.SetBaseOffset(offset)
+	b.SetLeaderEpoch(leaderEpoch)
+	return b
+}

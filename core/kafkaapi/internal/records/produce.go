@@ -1,0 +1,130 @@
+package records
+
+import (
+	"context"
+	"fmt"
+	"sync"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/wasmill/wasmill/core/broker"
+	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/kafkaapi/internal/wire"
+	"github.com/wasmill/wasmill/core/record"
+)
+
+const (
+	minProduce     = 3 // the first version with record batches
+	minProduceZstd = 7
+	// appendParallelism bounds the partitions of one request that are written at the same time.
+	appendParallelism = 32
+	// maxRecordErrors bounds the rejected records that a response lists per partition.
+	maxRecordErrors = 1000
+)
+
+// produceCodes sends temporary errors as the codes that all clients retry.
+var produceCodes = wire.Codes{
+	errcode.Overloaded:                kerr.NotEnoughReplicas,
+	errcode.CoordinatorNotAvailable:   kerr.NotEnoughReplicas,
+	errcode.ConcurrentTransactions:    kerr.NotEnoughReplicas,
+	errcode.AuthenticationUnavailable: kerr.NotEnoughReplicas,
+	errcode.AuthenticationFailed:      kerr.NotEnoughReplicas, // expired during the request; the retry reconnects
+	errcode.UnknownModule:             kerr.NotEnoughReplicas,
+	errcode.InvalidModule:             kerr.NotEnoughReplicas,
+	errcode.InvalidPipeline:           kerr.NotEnoughReplicas,
+	errcode.FencedLeaderEpoch:         kerr.NotLeaderForPartition,
+	errcode.ProducerFenced:            kerr.InvalidProducerEpoch,
+	errcode.AuthorizationFailed:       kerr.UnknownProducerID, // another principal's
+	errcode.InvalidRequest:            kerr.InvalidRecord,
+}
+
+// write is one partition of a request.
+type write struct {
+	topic string
+	in    *kmsg.ProduceRequestTopicPartition
+	out   *kmsg.ProduceResponseTopicPartition
+	turn  *turn
+}
+
+// produce gives each partition its turn, in arrival order.
+func (h *handlers) produce(r *wire.Request, q *kmsg.ProduceRequest) wire.Finish {
+	resp := kmsg.NewPtrProduceResponse()
+	resp.Topics = make([]kmsg.ProduceResponseTopic, len(q.Topics))
+	order := wire.State[order](r.Session)
+	var writes []write
+	for i, t := range q.Topics {
+		out := make([]kmsg.ProduceResponseTopicPartition, len(t.Partitions))
+		resp.Topics[i] = kmsg.ProduceResponseTopic{Topic: t.Topic, Partitions: out}
+		for j := range t.Partitions {
+			writes = append(writes, write{t.Topic, &t.Partitions[j], &out[j], order.next(t.Topic, t.Partitions[j].Partition)})
+		}
+	}
+	return func(ctx context.Context) (kmsg.Response, error) {
+		if err := wire.Each(len(writes), appendParallelism, func(i int) { h.write(ctx, q, writes[i]) }); err != nil {
+			return nil, err
+		}
+		if q.Acks != 0 {
+			return resp, nil
+		}
+		for _, w := range writes {
+			if w.out.ErrorCode != 0 { // a closed connection is the only signal that such a producer gets
+				return nil, fmt.Errorf("a write with acks=0 failed: %s", *w.out.ErrorMessage)
+			}
+		}
+		return nil, nil
+	}
+}
+
+func (h *handlers) write(ctx context.Context, q *kmsg.ProduceRequest, w write) {
+	pass := sync.OnceFunc(w.turn.pass)
+	defer pass()
+	w.turn.wait()
+	done, err := broker.DirectAppended{BaseOffset: -1, LogStart: -1}, checkProduce(q, w.in.Records)
+	if err == nil {
+		done, err = h.partitions.Append(ctx, broker.DirectAppend{
+			Topic: w.topic, Partition: w.in.Partition, Batch: w.in.Records, Submitted: pass,
+		})
+	}
+	w.out.Default()
+	w.out.Partition, w.out.BaseOffset, w.out.LogStartOffset = w.in.Partition, done.BaseOffset, done.LogStart
+	if err == nil {
+		return
+	}
+	w.out.ErrorCode, w.out.ErrorMessage = produceCode(err, q.Version), wire.Message(err)
+	for _, rejected := range done.Rejected[:min(len(done.Rejected), maxRecordErrors)] {
+		w.out.ErrorRecords = append(w.out.ErrorRecords, kmsg.ProduceResponseTopicPartitionErrorRecord{
+			RelativeOffset: int32(rejected.Index), ErrorMessage: new(wire.Clip(rejected.Message)),
+		})
+	}
+	if len(done.Rejected) > 0 { // most clients do not show the reason. A module's message may quote the record.
+		h.refusals.Do(func() {
+			h.Logger.Warn("refused a Kafka batch with rejected records; on_error=dead_letter would accept the others",
+				"topic", w.topic, "partition", w.in.Partition, "rejected", len(done.Rejected), "module", done.Rejected[0].Module)
+		})
+	}
+}
+
+func checkProduce(q *kmsg.ProduceRequest, batch record.Batch) error {
+	switch {
+	case q.Version < minProduce:
+		return kerr.UnsupportedVersion
+	case q.Acks < -1 || q.Acks > 1:
+		return kerr.InvalidRequiredAcks
+	case q.Version < minProduceZstd && len(batch) >= record.HeaderSize && batch.Codec() == record.CodecZstd:
+		return kerr.UnsupportedCompressionType
+	}
+	return nil
+}
+
+// produceCode replaces the codes that a version does not know.
+func produceCode(err error, version int16) int16 {
+	code := produceCodes.Of(err)
+	switch {
+	case code == kerr.KafkaStorageError.Code && version < 4:
+		return kerr.NotLeaderForPartition.Code
+	case code == kerr.TransactionAbortable.Code && version < 11:
+		return kerr.InvalidTxnState.Code
+	}
+	return code
+}

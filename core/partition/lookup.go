@@ -1,0 +1,142 @@
+package partition
+
+import (
+	"context"
+	"errors"
+	"math"
+
+	"github.com/wasmill/wasmill/core/record"
+	"github.com/wasmill/wasmill/raftstore/log"
+)
+
+// Reader reads a partition at an isolation level. It is safe for concurrent use.
+type Reader struct {
+	*Partition
+	// Uncommitted reads the whole replicated log, including markers and open and aborted transactions.
+	Uncommitted bool
+}
+
+// End is the offset after the last one that the reader can see.
+func (r Reader) End() int64 {
+	if r.Uncommitted {
+		return r.highWatermark.Load()
+	}
+	return r.stable.Load()
+}
+
+// Fetch is Partition.Fetch up to End.
+func (r Reader) Fetch(dst []byte, offset int64, maxBytes int) (Fetched, error) {
+	if !r.Uncommitted {
+		return r.Partition.Fetch(dst, offset, maxBytes)
+	}
+	f := Fetched{Batches: dst, Bounds: r.Bounds(), Next: offset}
+	if !r.life.beginRead() {
+		return f, r.refusal("fetch "+r.name, r.life.now())
+	}
+	defer r.life.readers.RUnlock()
+	var err error
+	switch end := r.End(); {
+	case offset < f.LogStart || offset > end:
+		err = r.outOfRange(offset, f.Bounds)
+	case offset < end:
+		_, err = r.readLog(&f, end, maxBytes)
+	}
+	return f, err
+}
+
+// Advanced returns a channel that is closed when End may have moved past offset.
+func (r Reader) Advanced(offset int64) <-chan struct{} {
+	changed := r.Partition.Advanced(offset)
+	if r.End() > offset { // a later change closes the channel
+		return closedChannel
+	}
+	return changed
+}
+
+// EpochAt returns the leader epoch of the batch that has an offset, else of the next batch, else the current one.
+func (r Reader) EpochAt(offset int64) (int32, error) {
+	if !r.life.beginRead() {
+		return 0, r.refusal("fetch "+r.name, r.life.now())
+	}
+	defer r.life.readers.RUnlock()
+	current, end := LeaderEpoch(r.Partition), r.highWatermark.Load()
+	if offset >= end {
+		return current, nil
+	}
+	data, err := r.log.Read(nil, offset, end, 1)
+	var damage *log.CorruptionError
+	switch {
+	case errors.Is(err, log.ErrOffsetOutOfRange), errors.As(err, &damage): // a fetch will report it
+		return current, nil
+	case err != nil:
+		return 0, r.readError(offset, err)
+	case len(data) == 0:
+		return current, nil
+	}
+	return record.Batch(data).LeaderEpoch(), nil
+}
+
+// Found is a record that was looked up by time.
+type Found struct {
+	Offset    int64 // -1: there is none
+	Timestamp int64 // ms since 1970; -1 without a record
+}
+
+var notFound = Found{-1, -1}
+
+// First returns the first record whose timestamp is at least ms.
+func (r Reader) First(ctx context.Context, ms int64) (Found, error) {
+	start, end := r.Bounds().LogStart, r.End()
+	at, ok, err := r.lookUpTime(ms)
+	if err != nil || !ok {
+		return notFound, err
+	}
+	// The log knows batches; the record is found by reading on from there.
+	var dec record.Decoder
+	var records []record.Record
+	for at = max(at, start); at < end; {
+		if err := ctx.Err(); err != nil {
+			return notFound, err
+		}
+		f, err := r.Fetch(nil, at, 64<<10)
+		if err != nil {
+			return notFound, err
+		}
+		for batch, err := range record.All(f.Batches) {
+			if err != nil {
+				return notFound, r.readError(at, err)
+			}
+			if batch.MaxTimestamp() < ms || batch.IsControl() {
+				continue
+			}
+			if records, err = dec.Decode(batch, records[:0]); err != nil {
+				return notFound, r.readError(at, err)
+			}
+			for _, rec := range records {
+				if offset := batch.BaseOffset() + int64(rec.OffsetDelta); rec.Timestamp >= ms && offset >= start {
+					return Found{offset, rec.Timestamp}, nil
+				}
+			}
+		}
+		at = f.Next
+	}
+	return notFound, nil
+}
+
+// Newest returns the first record with the greatest timestamp.
+func (r Reader) Newest(ctx context.Context) (Found, error) {
+	best := notFound
+	for high := int64(math.MaxInt64 - 1); best.Timestamp < high; { // no record is after high
+		ms := high - int64((uint64(high-best.Timestamp)-1)/2)
+		found, err := r.First(ctx, ms)
+		switch {
+		case err != nil:
+			return notFound, err
+		case found == notFound:
+			high = ms - 1
+		default:
+			best = found
+		}
+	}
+	return best, nil
+}
