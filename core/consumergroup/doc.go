@@ -15,7 +15,7 @@
 //
 // # Other protocols
 //
-// The machine knows nothing of HTTP. A heartbeat of Kafka's protocol of KIP-848 is Heartbeat, by the member's epoch, once
-// the member does not list the partitions any more that it is to give up. A member of the classic protocol gives everything
-// up before a generation, and gets its claims from the member that leads the group in place of Balance.
+// Members of Kafka's consumer protocol (KIP-848) use the same claims. Their epoch is Member.Changed, and they give a
+// partition up by no longer listing it. Members of Kafka's classic protocol are in Group.Classic and have no claims.
+// All kinds share the offsets.
 package consumergroup

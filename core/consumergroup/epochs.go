@@ -54,7 +54,7 @@ func (g *Group) Truncate(ends map[Partition]int64) {
 	}
 	for p, end := range ends {
 		if g.offsets.Get(p) > end {
-			g.offsets = g.offsets.With(p, end)
+			g.setOffset(Offset{Partition: p, Offset: end})
 		}
 	}
 	for transaction, offsets := range g.pending.All() {

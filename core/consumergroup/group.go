@@ -8,6 +8,7 @@ import (
 
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/immutable"
+	"github.com/wasmill/wasmill/core/internal/classicgroup"
 )
 
 const (
@@ -49,12 +50,17 @@ type Group struct {
 	Generation int32
 	Assignor   Assignor
 	EmptySince time.Time // when the last member went; zero while there are any
+	Kind       Kind      // of the members, or of the last ones
+	Classic    classicgroup.Group
 
 	topics  map[string]Topic // that are read, or were; never changed in place
 	members immutable.Map[string, *Member]
 	offsets immutable.Map[Partition, int64] // committed: the next to be read
 	pending immutable.Map[string, []Offset] // by transaction, sorted by partition
 	epochs  map[string][]int32              // by topic and partition, see LeaderEpoch; never changed in place
+
+	details       immutable.Map[Partition, Detail]
+	metadataBytes int // in details
 }
 
 // Member is a consumer of a group. It never changes: a change makes another one.
@@ -74,6 +80,7 @@ type Spec struct {
 	SessionTimeout time.Duration `json:"session_timeout"`
 	// RebalanceTimeout is how long it may take to give a partition up.
 	RebalanceTimeout time.Duration `json:"rebalance_timeout"`
+	Kafka            *Subscription `json:"kafka,omitempty"`
 }
 
 // Claim is a member's right to read a partition.
@@ -113,7 +120,7 @@ func (g *Group) Join(id string, s Spec, begin map[Partition]int64) error {
 	}
 	for p, offset := range begin {
 		if _, known := g.topics[p.Topic]; !known {
-			g.offsets = g.offsets.With(p, offset)
+			g.setOffset(Offset{Partition: p, Offset: offset})
 		}
 	}
 	g.members, g.EmptySince = g.members.With(id, m), time.Time{}
@@ -135,7 +142,7 @@ func (g *Group) Leave(id string, at time.Time) {
 func (g *Group) Check(id string, generation int32) (*Member, error) {
 	m := g.members.Get(id)
 	switch {
-	case m == nil:
+	case m == nil || m.Kafka != nil:
 		return nil, errcode.New(errcode.UnknownMemberID,
 			"the group has no member %q: its session timed out, it left, or it never joined; join again", id)
 	case generation < m.Joined:
@@ -211,7 +218,7 @@ func (g *Group) committable(id string, generation int32, offsets map[Partition]i
 				"member %q was reassigned %s/%d in generation %d, but the request has generation %d; nothing was committed: resume from the next fetch response",
 				id, p.Topic, p.Number, c.Since, generation)
 		case !g.deleted(p.Topic):
-			taken = append(taken, Offset{p, offset})
+			taken = append(taken, Offset{Partition: p, Offset: offset})
 		}
 	}
 	return taken, nil
@@ -219,8 +226,8 @@ func (g *Group) committable(id string, generation int32, offsets map[Partition]i
 
 func (g *Group) advance(offsets []Offset) {
 	for _, o := range offsets {
-		if committed, ok := g.offsets.Lookup(o.Partition); !ok || o.Offset > committed {
-			g.offsets = g.offsets.With(o.Partition, o.Offset)
+		if committed, ok := g.offsets.Lookup(o.Partition); !ok || o.Offset > committed || o.Detail != (Detail{}) {
+			g.setOffset(o)
 		}
 	}
 }
@@ -235,7 +242,7 @@ func (g *Group) Reset(offsets map[Partition]int64) {
 		g.topics = map[string]Topic{}
 	}
 	for p, offset := range offsets {
-		g.offsets = g.offsets.With(p, offset)
+		g.setOffset(Offset{Partition: p, Offset: offset})
 		if _, known := g.topics[p.Topic]; !known {
 			g.topics[p.Topic] = Topic{} // who joins later begins here
 		}
@@ -275,8 +282,8 @@ func (g *Group) deleted(topic string) bool {
 // know takes over which topics there are. What the group has of a topic goes with it, also when another one has its name.
 func (g *Group) know(topics Topics) {
 	known := map[string]Topic{} // what members read, and what there is besides
-	for _, m := range g.members.All() {
-		for _, name := range m.Topics {
+	for names := range g.subscriptions {
+		for _, name := range names {
 			if _, seen := known[name]; !seen {
 				known[name] = g.topics[name].updated(topics.Topic(name))
 			}
@@ -309,7 +316,7 @@ func (g *Group) forget(topic string) {
 	g.dropPending(func(o Offset) bool { return o.Topic == topic })
 	for p := range g.offsets.All() {
 		if p.Topic == topic {
-			g.offsets = g.offsets.Without(p)
+			g.dropOffset(p)
 		}
 	}
 	for id, m := range g.members.All() {

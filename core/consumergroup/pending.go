@@ -12,7 +12,8 @@ import (
 // Offset is a place in a partition.
 type Offset struct {
 	Partition
-	Offset int64 `json:"offset"`
+	Offset int64  `json:"offset"`
+	Detail Detail `json:"detail,omitzero"`
 }
 
 // Pending are the offsets that wait for the end of transactions, by transaction. They must not be changed.

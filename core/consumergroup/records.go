@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/wasmill/wasmill/core/immutable"
+	"github.com/wasmill/wasmill/core/internal/classicgroup"
 )
 
 // ErrRecord is returned for a record that this version cannot read.
@@ -22,6 +23,7 @@ var ErrRecord = errors.New("malformed record of a consumer group")
 //	["offset",NAME,TOPIC,PARTITION]    what is committed
 //	["pending",NAME,TRANSACTION]       offsets that wait for the end of a transaction
 //	["epochs",NAME,TOPIC]              leader epochs by partition; agreed version 6
+//	["classic",NAME,ID]                a member of Kafka's classic protocol; agreed version 7
 //
 // The records of one change are in one entry of the log.
 const (
@@ -30,6 +32,7 @@ const (
 	kindOffset  = "offset"
 	kindPending = "pending"
 	kindEpochs  = "epochs"
+	kindClassic = "classic"
 )
 
 // Record is a part of a group's state.
@@ -39,10 +42,12 @@ type Record = struct {
 }
 
 type groupValue struct {
-	Generation int32            `json:"generation"`
-	Assignor   Assignor         `json:"assignor"`
-	Topics     map[string]Topic `json:"topics"`
-	EmptySince time.Time        `json:"empty_since,omitzero"`
+	Generation int32             `json:"generation"`
+	Assignor   Assignor          `json:"assignor"`
+	Topics     map[string]Topic  `json:"topics"`
+	EmptySince time.Time         `json:"empty_since,omitzero"`
+	Kind       Kind              `json:"kind,omitempty"`
+	Classic    classicgroup.Head `json:"classic,omitzero"`
 }
 
 type memberValue struct {
@@ -53,7 +58,8 @@ type memberValue struct {
 }
 
 type offsetValue struct {
-	Offset int64 `json:"offset"`
+	Offset int64  `json:"offset"`
+	Detail Detail `json:"detail,omitzero"`
 }
 
 type pendingValue struct {
@@ -72,16 +78,26 @@ func Changes(name string, from, to *Group) []Record {
 	case to != nil && (from == nil || !before.head().equal(after.head())):
 		put(after.head(), kindGroup, name)
 	}
-	for _, id := range slices.Sorted(immutable.Differing(before.members, after.members, func(a, b *Member) bool { return a == b })) {
+	for _, id := range slices.Sorted(immutable.Differing(before.members, after.members, same)) {
 		if m := after.members.Get(id); m != nil {
 			put(memberValue{m.Spec, m.Joined, m.Changed, m.Claims}, kindMember, name, id)
 		} else {
 			end(kindMember, name, id)
 		}
 	}
-	for _, p := range slices.SortedFunc(immutable.Differing(before.offsets, after.offsets, func(a, b int64) bool { return a == b }), Partition.Compare) {
+	for _, id := range slices.Sorted(immutable.Differing(before.Classic.Members, after.Classic.Members, same)) {
+		if m := after.Classic.Members.Get(id); m != nil {
+			put(m, kindClassic, name, id)
+		} else {
+			end(kindClassic, name, id)
+		}
+	}
+	changed := slices.Collect(immutable.Differing(before.offsets, after.offsets, same))
+	changed = slices.AppendSeq(changed, immutable.Differing(before.details, after.details, same))
+	slices.SortFunc(changed, Partition.Compare)
+	for _, p := range slices.Compact(changed) {
 		if offset, ok := after.offsets.Lookup(p); ok {
-			put(offsetValue{offset}, kindOffset, name, p.Topic, p.Number)
+			put(offsetValue{offset, after.details.Get(p)}, kindOffset, name, p.Topic, p.Number)
 		} else {
 			end(kindOffset, name, p.Topic, p.Number)
 		}
@@ -96,6 +112,8 @@ func Changes(name string, from, to *Group) []Record {
 	return append(out, epochChanges(name, before, after)...)
 }
 
+func same[T comparable](a, b T) bool { return a == b }
+
 func or(g *Group) *Group {
 	if g == nil {
 		return &Group{}
@@ -104,11 +122,12 @@ func or(g *Group) *Group {
 }
 
 func (g *Group) head() groupValue {
-	return groupValue{g.Generation, g.Assignor, g.topics, g.EmptySince}
+	return groupValue{g.Generation, g.Assignor, g.topics, g.EmptySince, g.Kind, g.Classic.Head}
 }
 
 func (v groupValue) equal(other groupValue) bool {
-	return v.Generation == other.Generation && v.Assignor == other.Assignor && v.EmptySince.Equal(other.EmptySince) && maps.Equal(v.Topics, other.Topics)
+	return v.Generation == other.Generation && v.Assignor == other.Assignor && v.EmptySince.Equal(other.EmptySince) && maps.Equal(v.Topics, other.Topics) &&
+		v.Kind == other.Kind && v.Classic == other.Classic
 }
 
 // encode is JSON of what always has some.
@@ -159,6 +178,13 @@ func (g *Group) restore(kind string, fields int, part string, number int32, valu
 		var v groupValue
 		err = json.Unmarshal(value, &v)
 		g.Generation, g.Assignor, g.topics, g.EmptySince = v.Generation, v.Assignor, v.Topics, v.EmptySince
+		g.Kind, g.Classic.Head = v.Kind, v.Classic
+	case kind == kindClassic && fields == 3 && value == nil:
+		g.Classic.Members = g.Classic.Members.Without(part)
+	case kind == kindClassic && fields == 3:
+		m := new(classicgroup.Member)
+		err = json.Unmarshal(value, m)
+		g.Classic.Members = g.Classic.Members.With(part, m)
 	case kind == kindMember && fields == 3 && value == nil:
 		g.members = g.members.Without(part)
 	case kind == kindMember && fields == 3:
@@ -166,11 +192,11 @@ func (g *Group) restore(kind string, fields int, part string, number int32, valu
 		err = json.Unmarshal(value, &v)
 		g.members = g.members.With(part, &Member{v.Spec, v.Joined, v.Changed, v.Claims})
 	case kind == kindOffset && fields == 4 && value == nil:
-		g.offsets = g.offsets.Without(Partition{part, number})
+		g.dropOffset(Partition{part, number})
 	case kind == kindOffset && fields == 4:
 		var v offsetValue
 		err = json.Unmarshal(value, &v)
-		g.offsets = g.offsets.With(Partition{part, number}, v.Offset)
+		g.setOffset(Offset{Partition{part, number}, v.Offset, v.Detail})
 	case kind == kindPending && fields == 3 && value == nil:
 		g.pending = g.pending.Without(part)
 	case kind == kindPending && fields == 3:

@@ -15,6 +15,9 @@ func (c *Coordinator) reset(r *Request) (*Answer, error) {
 		if isNew {
 			g.Assignor, g.EmptySince = consumergroup.Sticky, time.Now().UTC()
 		}
+		if g.Kind != consumergroup.Native && g.Size() > 0 { // they would not notice, and overwrite the offsets
+			return nil, errKafkaMembers("reset", r.Group)
+		}
 		epochs, err := c.epochsOf(r)
 		if err == nil {
 			err = c.admit(g, isNew, r)
@@ -34,7 +37,7 @@ func (c *Coordinator) reset(r *Request) (*Answer, error) {
 
 func (c *Coordinator) delete(r *Request) (*Answer, error) {
 	_, err := c.change(r.Group, func(g *consumergroup.Group, isNew bool) (*consumergroup.Group, error) {
-		switch n := g.Members().Len(); {
+		switch n := g.Size(); {
 		case isNew:
 			return nil, errcode.New(errcode.GroupIDNotFound, "there is no consumer group %q", r.Group)
 		case n > 0:
@@ -53,14 +56,22 @@ func (c *Coordinator) describe(r *Request) (*Answer, error) {
 	}
 	v := viewOf(r.Group, g)
 	for id, m := range g.Members().All() {
-		v.Members = append(v.Members, MemberView{id, m.Spec, m.Claims})
+		v.Members = append(v.Members, memberView(id, m))
+	}
+	for id, m := range g.Classic.Members.All() {
+		v.Members = append(v.Members, classicView(id, m, g.Classic.Head))
 	}
 	slices.SortFunc(v.Members, func(a, b MemberView) int { return cmp.Compare(a.ID, b.ID) })
 	return &Answer{Groups: []View{v}}, nil
 }
 
+func memberView(id string, m *consumergroup.Member) MemberView {
+	return MemberView{ID: id, Spec: m.Spec, Claims: m.Claims, Epoch: m.Changed}
+}
+
 func viewOf(name string, g *consumergroup.Group) View {
-	v := View{Name: name, Generation: g.Generation, Assignor: g.Assignor, Count: g.Members().Len(), EmptySince: g.EmptySince, Topics: g.Topics()}
+	v := View{Name: name, Generation: g.Generation, Assignor: g.Assignor, Count: g.Size(), EmptySince: g.EmptySince, Topics: g.Topics()}
+	v.Kind, v.Classic = g.Kind, g.Classic.Head
 	for _, m := range g.Members().All() {
 		v.Owes = v.Owes || m.Owes()
 	}

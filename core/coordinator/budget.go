@@ -32,7 +32,7 @@ func groupSize(g *consumergroup.Group) int64 {
 	if g == nil {
 		return 0
 	}
-	size := int64(groupBytes)
+	size := groupBytes + classicSize(g) + detailsSize(g) + int64(g.MetadataBytes())
 	for name, t := range g.Topics() {
 		size += topicSize(name, t)
 	}
@@ -40,12 +40,11 @@ func groupSize(g *consumergroup.Group) int64 {
 		size += memberSize(id, &m.Spec)
 	}
 	for _, offsets := range g.Pending().All() {
-		size += 2 * sparseEntryBytes
 		for _, o := range offsets {
-			size += int64(partitionBytes/2 + len(o.Topic))
+			size += int64(len(o.Detail.Metadata))
 		}
 	}
-	return size
+	return size + pendingSize(g)
 }
 
 func topicSize(name string, t consumergroup.Topic) int64 {
@@ -54,11 +53,18 @@ func topicSize(name string, t consumergroup.Topic) int64 {
 }
 
 func memberSize(id string, s *consumergroup.Spec) int64 {
-	size := memberBytes + 2*len(id) + len(s.Rack)
-	for _, name := range s.Topics {
-		size += 32 + len(name)
+	size := memberBytes + 2*len(id) + len(s.Rack) + namesSize(s.Topics)
+	if k := s.Kafka; k != nil {
+		size += clientSize(k.Client) + len(k.Pattern) + namesSize(k.Names)
 	}
 	return int64(size)
+}
+
+func namesSize(names []string) (size int) {
+	for _, name := range names {
+		size += 32 + len(name)
+	}
+	return size
 }
 
 // admit refuses a Join or Reset whose state does not fit into the budget. The caller has the log's turn.

@@ -2,6 +2,7 @@ package coordinator
 
 import (
 	"cmp"
+	"iter"
 	"log/slog"
 	"sync"
 	"time"
@@ -23,6 +24,7 @@ type Coordinator struct {
 
 	account  *statebudget.Account // nil: no limit
 	admitted admitted             // covered by the log's turn
+	issued   issuedIDs
 
 	mu     sync.Mutex // covers groups; held for moments
 	groups map[string]*entry
@@ -33,6 +35,7 @@ type entry struct {
 	group    *consumergroup.Group // as it is written
 	sessions map[string]*session  // by member
 	changed  chan struct{}        // closed when group is replaced; nil while nobody waits for that
+	barrier  barrier
 }
 
 // session is what shows that a member is alive.
@@ -155,15 +158,21 @@ func (e *entry) replaceLocked(g *consumergroup.Group) {
 		return
 	}
 	for id := range e.sessions {
-		if g.Member(id) == nil {
+		if g.Member(id) == nil && g.Classic.Members.Get(id) == nil {
 			delete(e.sessions, id)
 		}
 	}
-	if len(e.sessions) < g.Members().Len() {
-		for id := range g.Members().All() {
-			if e.sessions[id] == nil {
-				e.sessions[id] = &session{seen: time.Now()}
-			}
+	if len(e.sessions) < g.Size() {
+		startSessions(e.sessions, g.Members().All())
+		startSessions(e.sessions, g.Classic.Members.All())
+	}
+	e.barrier.follow(g.Classic.Head)
+}
+
+func startSessions[M any](sessions map[string]*session, members iter.Seq2[string, M]) {
+	for id := range members {
+		if sessions[id] == nil {
+			sessions[id] = &session{seen: time.Now()}
 		}
 	}
 }

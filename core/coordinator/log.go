@@ -47,7 +47,7 @@ func (c *Coordinator) all() map[string]*consumergroup.Group {
 
 func (c *Coordinator) countRecords() (n int) {
 	for _, g := range c.all() {
-		n += 1 + len(g.Topics()) + g.Members().Len() + g.Committed().Len() + g.Pending().Len()
+		n += 1 + len(g.Topics()) + g.Size() + g.Committed().Len() + g.Pending().Len()
 	}
 	return n
 }

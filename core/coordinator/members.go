@@ -1,6 +1,7 @@
 package coordinator
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"time"
@@ -15,11 +16,10 @@ func (c *Coordinator) join(r *Request) (*Answer, error) {
 	}
 	begin := offsetsOf(r)
 	g, err := c.change(r.Group, func(g *consumergroup.Group, isNew bool) (*consumergroup.Group, error) {
-		if r.Assignor != "" {
-			g.Assignor = r.Assignor
-		} else if isNew {
-			g.Assignor = consumergroup.Sticky
+		if !g.Become(consumergroup.Native) {
+			return nil, errKafkaMembers("join", r.Group)
 		}
+		g.Assignor = cmp.Or(r.Assignor, g.Assignor, consumergroup.Sticky)
 		epochs, err := c.epochsOf(r)
 		if err == nil {
 			err = c.admit(g, isNew, r)

@@ -2,10 +2,12 @@ package coordinator
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"github.com/wasmill/wasmill/core/consumergroup"
 	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/internal/classicgroup"
 )
 
 // Do says what a Request asks for.
@@ -27,6 +29,18 @@ const (
 	List      Do = "list"     // answered with all Groups of the partition, without their members
 )
 
+// Operations for Kafka clients. They need agreed version 7.
+const (
+	StoreOffsets  Do = "store_offsets"  // By, Offsets, and optionally Transaction
+	FetchOffsets  Do = "fetch_offsets"  // By; answered with Offsets and Unstable
+	DeleteOffsets Do = "delete_offsets" // Offsets; answered with Refusals
+	ClassicJoin   Do = "classic_join"   // Join, Handshake, Wait; answered with Joined
+	ClassicSync   Do = "classic_sync"   // Sync, Wait; answered with Synced
+	ClassicBeat   Do = "classic_beat"   // By
+	Remove        Do = "remove"         // Leaving; answered with Refusals
+	Reconcile     Do = "reconcile"      // Beat; answered with Generation and Own
+)
+
 // Request is what a member or an administrator asks of a group.
 type Request struct {
 	Do         Do                     `json:"do"`
@@ -45,6 +59,14 @@ type Request struct {
 	Logs []LogState `json:"logs,omitempty"`
 	// Anonymous means that the broker generated the Member of a Join, so that a retry creates another member.
 	Anonymous bool `json:"anonymous,omitempty"`
+
+	By   classicgroup.Caller `json:"by,omitzero"`
+	Join *classicgroup.Join  `json:"join,omitempty"`
+	// Handshake means that a new dynamic member only gets its id, and has to join again with it.
+	Handshake bool                  `json:"handshake,omitempty"`
+	Sync      *classicgroup.Sync    `json:"sync,omitempty"`
+	Leaving   []classicgroup.Caller `json:"leaving,omitempty"`
+	Beat      *Beat                 `json:"beat,omitempty"`
 }
 
 // Offset is a place in a partition.
@@ -57,6 +79,15 @@ type Answer struct {
 	Groups     []View `json:"groups,omitempty"`
 	// Rebalance, after a Commit, means that the assignment of the member has changed or it has partitions to release.
 	Rebalance bool `json:"rebalance,omitempty"`
+
+	// Refusal replaces the error if that is a classicgroup.Refusal, which is no *errcode.Error.
+	Refusal  classicgroup.Refusal      `json:"refusal,omitempty"`
+	Refusals []classicgroup.Refusal    `json:"refusals,omitempty"` // for each item of the request; 0 for none
+	Offsets  []Offset                  `json:"offsets,omitempty"`
+	Unstable []consumergroup.Partition `json:"unstable,omitempty"` // with a pending offset
+	Joined   *classicgroup.Joined      `json:"joined,omitempty"`
+	Synced   *classicgroup.Synced      `json:"synced,omitempty"`
+	Own      *MemberView               `json:"own,omitempty"`
 }
 
 // Read is a partition that a member reads.
@@ -86,6 +117,9 @@ type View struct {
 	// Topics are those that it reads, or has read.
 	Topics  map[string]consumergroup.Topic `json:"topics"`
 	Offsets []Offset                       `json:"offsets,omitempty"` // committed, sorted by partition
+
+	Kind    consumergroup.Kind `json:"kind,omitempty"`
+	Classic classicgroup.Head  `json:"classic,omitzero"`
 }
 
 // MemberView is a member as others see it.
@@ -93,6 +127,10 @@ type MemberView struct {
 	ID string `json:"id"`
 	consumergroup.Spec
 	Claims []consumergroup.Claim `json:"claims"`
+	Epoch  int32                 `json:"epoch,omitempty"`
+	// Metadata, for the group's protocol, and Assignment are those of a classic member.
+	Metadata   []byte `json:"metadata,omitempty"`
+	Assignment []byte `json:"assignment,omitempty"`
 }
 
 // Serve carries out a request. Its errors are *errcode.Error; NOT_LEADER_OR_FOLLOWER says that another broker coordinates the
@@ -104,6 +142,9 @@ func (c *Coordinator) Serve(ctx context.Context, r *Request) (*Answer, error) {
 			return nil, unsure
 		}
 	}
+	if refusal, ok := errors.AsType[classicgroup.Refusal](err); ok {
+		return &Answer{Refusal: refusal}, nil
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -112,6 +153,9 @@ func (c *Coordinator) Serve(ctx context.Context, r *Request) (*Answer, error) {
 
 // isRefusal reports whether err depends on the state of a group, which may not be the newest.
 func isRefusal(err error) bool {
+	if refusal, ok := errors.AsType[classicgroup.Refusal](err); ok {
+		return refusal != classicgroup.RebalanceInProgress // after which a member loses nothing
+	}
 	return errcode.Is(err, errcode.UnknownMemberID) || errcode.Is(err, errcode.IllegalGeneration) ||
 		errcode.Is(err, errcode.GroupIDNotFound) || errcode.Is(err, errcode.NonEmptyGroup)
 }
@@ -140,6 +184,8 @@ func (c *Coordinator) serve(ctx context.Context, r *Request) (*Answer, error) {
 		return c.describe(r)
 	case List:
 		return c.list()
+	case StoreOffsets, FetchOffsets, DeleteOffsets, ClassicJoin, ClassicSync, ClassicBeat, Remove, Reconcile:
+		return kafka{c}.serve(ctx, r)
 	}
 	return nil, errcode.New(errcode.UnsupportedVersion, "this broker version does not support the consumer group operation %q", r.Do)
 }

@@ -1,6 +1,7 @@
 package coordinator
 
 import (
+	"maps"
 	"slices"
 	"time"
 
@@ -43,7 +44,7 @@ func (c *Coordinator) due(now time.Time) (names []string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for name, e := range c.groups {
-		if len(e.goneLocked(now)) > 0 || e.group.Outdated(c.topics) || isUnused(e.group, now) {
+		if len(e.goneLocked(now)) > 0 || e.group.Outdated(c.topics) || isUnused(e.group, now) || e.overdueLocked(now) {
 			names = append(names, name)
 		}
 	}
@@ -60,10 +61,20 @@ func (c *Coordinator) maintain(name string) func(g *consumergroup.Group, isNew b
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		if e := c.groups[name]; e != nil {
-			for id, why := range e.goneLocked(now) {
+			if e.overdueLocked(now) && e.barrier.holds(g.Classic.Head) {
+				for _, id := range g.Classic.TimeOut() {
+					c.logger.Info("member removed from consumer group", "group", name, "member", id,
+						"reason", "it did not complete the rebalance in time")
+				}
+				e.barrier.since = now // static members may keep the group at the barrier
+			}
+			gone := e.goneLocked(now)
+			for id, why := range gone {
 				c.logger.Info("member removed from consumer group", "group", name, "member", id, "reason", why)
 				g.Leave(id, now)
 			}
+			g.Classic.Leave(slices.Collect(maps.Keys(gone))...)
+			g.NoteEmptiness(now)
 		}
 		return g, nil
 	}
@@ -74,7 +85,7 @@ func isUnused(g *consumergroup.Group, now time.Time) bool {
 	if g.Committed().Len() == 0 {
 		keep = unusedRetention
 	}
-	return g.Members().Len() == 0 && now.Sub(g.EmptySince) > keep
+	return g.Size() == 0 && now.Sub(g.EmptySince) > keep && g.Pending().Len() == 0 && !g.CommittedSince(now.Add(-keep))
 }
 
 // goneLocked are the members that are not to stay, and why.
@@ -82,6 +93,10 @@ func (e *entry) goneLocked(now time.Time) map[string]string {
 	var gone map[string]string
 	for id, s := range e.sessions {
 		m, why := e.group.Member(id), ""
+		if m == nil { // only the session of a classic member can end here
+			m = &consumergroup.Member{}
+			m.SessionTimeout = e.group.Classic.Members.Get(id).SessionTimeout
+		}
 		switch {
 		case !m.Owes():
 			s.owes = time.Time{}
