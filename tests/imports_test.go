@@ -82,15 +82,17 @@ var layers = map[string][]string{
 	"core/statelog":   with(leaves, "core/partition", "core/replica"),
 	"core/txn":        with(leaves, "core/api", "core/statelog"),
 	// What consumer groups agree on, and who runs them.
-	"core/consumergroup": {"core/errcode", "core/immutable"},
-	"core/coordinator":   with(leaves, "core/consumergroup", "core/statelog"),
-	"core/reassign":      {"core/errcode", "core/metadata", "core/placement", "core/replica"},
-	"core/broker":        belowBroker,
-	"core/httpapi":       with(leaves, "core/admission", "core/api", "core/recordjson", "core/broker", "core/dispatch", "core/queue", "wasm/javascript"),
-	"core/telemetry":     with(leaves, "core/admission", "core/api", "raftstore", "wasm", "core/datadir", "core/immutable", "core/metadata", "core/controller", "core/partition", "core/transform", "core/derive", "core/broker", "core/httpapi"),
+	"core/internal/classicgroup": {"core/immutable"},
+	"core/consumergroup":         {"core/errcode", "core/immutable"},
+	"core/coordinator":           with(leaves, "core/consumergroup", "core/statelog"),
+	"core/reassign":              {"core/errcode", "core/metadata", "core/placement", "core/replica"},
+	"core/broker":                belowBroker,
+	"core/httpapi":               with(leaves, "core/admission", "core/api", "core/recordjson", "core/broker", "core/dispatch", "core/queue", "wasm/javascript"),
+	"core/telemetry":             with(leaves, "core/admission", "core/api", "raftstore", "wasm", "core/datadir", "core/immutable", "core/metadata", "core/controller", "core/partition", "core/transform", "core/derive", "core/broker", "core/httpapi"),
 
 	// The Kafka adapter calls only the facade.
-	"core/kafkaapi": with(leaves, "core/admission", "core/api", "core/broker"),
+	"core/kafkaapi":                 with(leaves, "core/admission", "core/api", "core/broker"),
+	"core/kafkaapi/internal/groups": with(leaves, "core/broker", "core/consumergroup", "core/kafkaapi/internal/wire"),
 
 	// The parts of the broker. None may import the facade, core/broker.
 	"core/broker/internal/shape":       brokerPart(),

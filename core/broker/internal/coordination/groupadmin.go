@@ -12,6 +12,7 @@ import (
 	"github.com/wasmill/wasmill/core/consumergroup"
 	"github.com/wasmill/wasmill/core/coordinator"
 	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/internal/classicgroup"
 	"github.com/wasmill/wasmill/core/metadata"
 )
 
@@ -58,11 +59,11 @@ func (svc *Groups) CoordinatedGroups(ctx context.Context) []api.Group {
 
 // Group implements broker.Broker.Group.
 func (svc *Groups) Group(ctx context.Context, name string) (*api.Group, error) {
-	answer, err := svc.coordinate(ctx, &coordinator.Request{Do: coordinator.Describe, Group: name})
+	v, err := svc.Describe(ctx, name)
 	if err != nil {
 		return nil, err
 	}
-	g := groupShape(ctx, &answer.Groups[0], svc.logEnds())
+	g := groupShape(ctx, v, svc.logEnds())
 	return &g, nil
 }
 
@@ -78,7 +79,9 @@ func (svc *Groups) DeleteGroup(ctx context.Context, name string) error {
 // ResetGroup implements broker.Broker.ResetGroup.
 func (svc *Groups) ResetGroup(ctx context.Context, name, topic string, partitions []int32, to GroupPlace) ([]api.GroupOffset, error) {
 	if err := metadata.CheckName(errcode.InvalidGroupID, "consumer group", name); err != nil {
-		return nil, err
+		if _, missing := svc.Describe(ctx, name); missing != nil { // else a Kafka client has created it
+			return nil, err
+		}
 	}
 	if to.Offset >= 0 {
 		to.OffsetSpec = fetch.OffsetSpec{At: fetch.OffsetLatest}
@@ -112,15 +115,18 @@ func groupShape(ctx context.Context, v *coordinator.View, ends func(ctx context.
 	g := api.Group{
 		Name: v.Name, State: api.GroupStable, Generation: v.Generation, Assignor: string(v.Assignor), MemberCount: v.Count, EmptySince: v.EmptySince,
 	}
+	if v.Kind == consumergroup.Classic {
+		g.Generation, g.Assignor = v.Classic.Generation, v.Classic.Protocol
+	}
 	switch {
 	case v.Count == 0:
 		g.State = api.GroupEmpty
-	case v.Owes:
+	case v.Owes, v.Kind == consumergroup.Classic && v.Classic.State != classicgroup.Stable:
 		g.State = api.GroupRebalancing
 	}
 	readers := map[consumergroup.Partition]string{}
 	for _, m := range v.Members {
-		g.Members = append(g.Members, api.GroupMember{Member: m.ID, Topics: m.Topics, Rack: m.Rack, Partitions: len(m.Claims)})
+		g.Members = append(g.Members, api.GroupMember{Member: m.ID, Topics: append([]string{}, m.Topics...), Rack: m.Rack, Partitions: len(m.Claims)})
 		for _, c := range m.Claims {
 			readers[c.Partition] = m.ID
 		}

@@ -28,7 +28,7 @@ func NewGroups(h *Host) *Groups {
 		return c
 	}
 	svc.question = func(r *coordinator.Request) remote.Question {
-		return remote.Question{Wait: r.Wait, Repeatable: r.Do != coordinator.Reset && r.Do != coordinator.Delete}
+		return remote.Question{Wait: r.Wait, Repeatable: repeatable(r.Do)}
 	}
 	svc.register(h)
 	return svc

@@ -1,0 +1,146 @@
+package broker
+
+import (
+	"context"
+	"slices"
+
+	"github.com/wasmill/wasmill/core/broker/internal/access"
+	"github.com/wasmill/wasmill/core/broker/internal/catalog"
+	"github.com/wasmill/wasmill/core/broker/internal/remote"
+	"github.com/wasmill/wasmill/core/broker/internal/request"
+	"github.com/wasmill/wasmill/core/consumergroup"
+	"github.com/wasmill/wasmill/core/coordinator"
+	"github.com/wasmill/wasmill/core/internal/auth"
+	"github.com/wasmill/wasmill/core/internal/classicgroup"
+)
+
+// The types of a GroupService.
+type (
+	// GroupPartition is a partition of a topic or a view.
+	GroupPartition = consumergroup.Partition
+	// GroupOffset is a position in a partition.
+	GroupOffset = consumergroup.Offset
+	// OffsetDetail is stored with a GroupOffset.
+	OffsetDetail = consumergroup.Detail
+	// GroupMember identifies the sender of a request.
+	GroupMember = classicgroup.Caller
+	// GroupRefusal is an error that has no errcode.Code.
+	GroupRefusal = classicgroup.Refusal
+	// GroupView describes a group.
+	GroupView = coordinator.View
+	// MemberView describes a member.
+	MemberView = coordinator.MemberView
+)
+
+// GroupService is the part of the facade for consumers that fetch from partitions themselves and use a group only for
+// membership and offsets, as Kafka's do. Any broker accepts its requests. It is safe for concurrent use.
+type GroupService struct{ b *Broker }
+
+// NewGroupService returns the group service of a broker.
+func NewGroupService(b *Broker) *GroupService { return &GroupService{b} }
+
+// Coordinator is the broker to which the requests for a group or a transactional id are best sent.
+type Coordinator struct {
+	Node
+	Err error
+}
+
+// Coordinators finds the coordinators of groups, or of transactional ids.
+func (g *GroupService) Coordinators(ctx context.Context, transactional bool, names ...string) []Coordinator {
+	kind, locate := auth.Group, g.b.consumers.Locate
+	if transactional {
+		kind, locate = auth.TransactionalID, g.b.transactions.Locate
+	}
+	found := make([]Coordinator, len(names))
+	for i, name := range names {
+		found[i].Err = g.b.guard.Allow(ctx, auth.Describe, kind.Named(name))
+	}
+	if !slices.ContainsFunc(found, func(c Coordinator) bool { return c.Err == nil }) {
+		return found
+	}
+	var leaders []Coordinator
+	t, numbers, err := locate(ctx, names)
+	if err == nil {
+		leaders = g.leaders(ctx, t, numbers)
+	}
+	for i := range found {
+		if found[i].Err == nil && err != nil {
+			found[i].Err = err
+		} else if found[i].Err == nil {
+			found[i] = leaders[i]
+		}
+	}
+	return found
+}
+
+// leaders waits briefly for elections. This broker stands in for a leader that clients cannot reach, and forwards.
+func (g *GroupService) leaders(ctx context.Context, t *catalog.TopicState, numbers []int32) []Coordinator {
+	found := make([]Coordinator, len(numbers))
+	var self Coordinator
+	self.Node, self.Err = NewTopology(g.b).Node(ctx, string(g.b.id))
+	wait, cancel := context.WithTimeout(ctx, request.LookupWait)
+	defer cancel()
+	for retries := remote.LeaderBackoff(); ; retries.Wait(wait.Done()) {
+		nodes, layouts := g.b.locator.Locate(ctx, []*catalog.TopicState{t.Now()})
+		complete := true
+		for i, number := range numbers {
+			at := slices.IndexFunc(nodes, func(n Node) bool { return n.ID == layouts[t.ID][number].Leader })
+			if at < 0 {
+				found[i], complete = self, false
+			} else {
+				found[i] = Coordinator{Node: nodes[at]}
+			}
+		}
+		if complete || wait.Err() != nil {
+			return found
+		}
+	}
+}
+
+// List returns the groups that this broker coordinates and the caller may describe, without members and offsets.
+func (g *GroupService) List(ctx context.Context) ([]GroupView, error) {
+	list := func(ctx context.Context) ([]GroupView, error) {
+		all, err := g.b.consumers.Led(ctx)
+		for i := range all {
+			all[i].Topics, all[i].Offsets = nil, nil
+		}
+		return all, err
+	}
+	return access.List(ctx, g.b.guard, auth.Group, list, func(v GroupView) string { return v.Name })
+}
+
+// GroupDescription is a group and what the caller may do with it besides describing it.
+type GroupDescription struct {
+	GroupView
+	MayRead, MayDelete bool
+}
+
+// Describe returns a group with its members, but without offsets. Topics that the caller may not describe are omitted,
+// except from the opaque data of classic members.
+func (g *GroupService) Describe(ctx context.Context, name string) (*GroupDescription, error) {
+	group := auth.Group.Named(name)
+	if err := g.b.guard.Allow(ctx, auth.Describe, group); err != nil {
+		return nil, err
+	}
+	v, err := g.b.consumers.Describe(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	v.Topics, v.Offsets = nil, nil
+	for i := range v.Members {
+		g.redact(ctx, &v.Members[i])
+	}
+	return &GroupDescription{*v, g.b.guard.Permits(ctx, auth.Read, group), g.b.guard.Permits(ctx, auth.Delete, group)}, nil
+}
+
+// redact replaces the parts of m that it changes, because the coordinator shares them.
+func (g *GroupService) redact(ctx context.Context, m *MemberView) {
+	m.Topics = g.b.readers.Permitted(ctx, auth.Describe, m.Topics)
+	m.Claims = slices.DeleteFunc(slices.Clone(m.Claims), func(c consumergroup.Claim) bool {
+		return !g.b.readers.PermitsSource(ctx, auth.Describe, c.Topic)
+	})
+	if m.Kafka != nil {
+		m.Kafka = new(*m.Kafka)
+		m.Kafka.Names = g.b.readers.Permitted(ctx, auth.Describe, m.Kafka.Names)
+	}
+}

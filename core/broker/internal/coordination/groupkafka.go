@@ -1,0 +1,95 @@
+package coordination
+
+import (
+	"context"
+	"slices"
+	"unicode/utf8"
+
+	"github.com/wasmill/wasmill/core/broker/internal/catalog"
+	"github.com/wasmill/wasmill/core/coordinator"
+	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/metadata"
+)
+
+// maxGroupIDBytes limits a name that is part of the key of each of the group's records.
+const maxGroupIDBytes = 1024
+
+// CheckGroupID checks the name of a group that a Kafka client uses.
+func CheckGroupID(name string) error {
+	if name == "" || len(name) > maxGroupIDBytes || !utf8.ValidString(name) {
+		return errcode.New(errcode.InvalidGroupID,
+			"group id %.64q is invalid; use 1 to %d bytes of UTF-8", name, maxGroupIDBytes)
+	}
+	return nil
+}
+
+// Locate returns the internal topic, which it creates if necessary, and the partition for each name.
+func (c *coordinators[C, Q, A]) Locate(ctx context.Context, names []string) (*catalog.TopicState, []int32, error) {
+	numbers := make([]int32, len(names))
+	for i, name := range names {
+		numbers[i] = partitionOf(name)
+	}
+	t, err := c.open(ctx)
+	return t, numbers, err
+}
+
+// ServeKafka has one of the operations for Kafka clients carried out by the group's coordinator. With a
+// classicgroup.Refusal as the error, it returns the answer too.
+func (svc *Groups) ServeKafka(ctx context.Context, r *coordinator.Request) (*coordinator.Answer, error) {
+	if err := CheckGroupID(r.Group); err != nil {
+		return nil, err
+	}
+	if !svc.Changes.AgreeIfKnown(ctx, metadata.SecurityVersion) {
+		return nil, errcode.New(errcode.CoordinatorNotAvailable,
+			"Kafka consumer groups need cluster version %d; upgrade all brokers, then retry", metadata.SecurityVersion)
+	}
+	t, err := svc.open(ctx)
+	if err != nil {
+		return nil, err
+	}
+	answer, err := svc.ask(ctx, t, partitionOf(r.Group), r)
+	if err == nil && answer.Refusal != 0 {
+		err = answer.Refusal
+	}
+	return answer, err
+}
+
+// Describe returns a group as its coordinator sees it.
+func (svc *Groups) Describe(ctx context.Context, name string) (*coordinator.View, error) {
+	answer, err := svc.coordinate(ctx, &coordinator.Request{Do: coordinator.Describe, Group: name})
+	if err != nil {
+		return nil, err
+	}
+	return &answer.Groups[0], nil
+}
+
+// Led lists the groups that this broker coordinates, without their members.
+func (svc *Groups) Led(ctx context.Context) (all []coordinator.View, _ error) {
+	for c := range svc.led {
+		answer, err := c.Serve(ctx, &coordinator.Request{Do: coordinator.List})
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, answer.Groups...)
+	}
+	return all, nil
+}
+
+// Partitions returns the partition counts of topics and views, with 0 for those that do not exist. It gets the newest
+// metadata before it reports fewer partitions than a caller expects.
+func (svc *Groups) Partitions(ctx context.Context, expected []coordinator.Offset) (func(string) int32, error) {
+	count := func(name string) int32 { return groupTopics{svc.Meta.Image}.Topic(name).Partitions }
+	if slices.ContainsFunc(expected, func(o coordinator.Offset) bool { return o.Number >= count(o.Topic) }) {
+		return count, svc.Fresh.Refresh(ctx)
+	}
+	return count, nil
+}
+
+// repeatable reports whether a request may be sent again when its answer is lost. A delayed copy of a Kafka commit
+// would overwrite a later one.
+func repeatable(do coordinator.Do) bool {
+	return !slices.Contains([]coordinator.Do{
+		coordinator.Reset, coordinator.Delete, coordinator.StoreOffsets, coordinator.DeleteOffsets,
+		coordinator.ClassicJoin, coordinator.Remove, coordinator.Reconcile,
+	}, do)
+}
