@@ -210,6 +210,12 @@ func TestModuleMemoryStaysWithItsStage(t *testing.T) {
 	s.produce(ctx, "raw", "g")
 	brokertest.WantValues(t, s.fetch(ctx, "raw", 1, s.probe), "s-raw") // one reader's fetches reuse an instance
 	brokertest.WantValues(t, s.fetch(s.as("User:bob"), "raw", 1, s.probe), "")
+	s.view("first", "raw", s.probe)
+	s.view("second", "raw", s.probe)
+	brokertest.WantValues(t, s.fetch(ctx, "first", 0), "s-raw", "s-raw")
+	brokertest.WantValues(t, s.fetch(ctx, "second", 1), "")
+	s.check(s.DeleteView(ctx, "first", nil))
+	s.check(s.DeleteView(ctx, "second", nil))
 	s.check(s.DeleteDerivation(ctx, "copy", nil))
 	s.check(s.DeleteTopic(ctx, "raw"))
 	brokertest.MakeTopic(t, s.Broker, "raw", 1)
