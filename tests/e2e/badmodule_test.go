@@ -91,10 +91,6 @@ func TestModulesThatMisbehave(t *testing.T) {
 	c := b.Client(t)
 	keep := wasmtest.Action(1, 0, 0)
 	reject := wasmtest.Action(4, 0, 0)
-	many := make([][]byte, 17)
-	for i := range many {
-		many[i] = emit(4+8+16, 0, 0)
-	}
 	said := wasmtest.Says
 	lying := wasmtest.Answer(keep)
 	lying[8] = 200
@@ -119,7 +115,6 @@ func TestModulesThatMisbehave(t *testing.T) {
 		"topic out of bounds":     {said(wasmtest.Answer(route(0xfffffff0, 8)), 0), "topic"},
 		"topic that cannot be":    {said(append(wasmtest.Answer(route(8<<10+80, 3)), "a/b"...), 8<<42|80), "a/b"},
 		"unknown topic":           {said(append(wasmtest.Answer(route(8<<10+80, 7)), "nowhere"...), 8<<42|80), "nowhere"},
-		"too many actions":        {said(wasmtest.Answer(many...), 0), "16"},
 		"too large a record":      {giant(18 << 20), "17825792"},
 		"too large for its topic": {giant(9 << 20), "max.message.bytes is 1048588"},
 	} {

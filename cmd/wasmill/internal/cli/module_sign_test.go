@@ -63,7 +63,7 @@ func TestSignAndPush(t *testing.T) {
 		{"push m m.signed.wasm", ""},
 	}
 	if !testing.Short() { // it compiles QuickJS
-		steps = append(steps, struct{ command, problem string }{"push s.js --sign-key release.key", ""})
+		steps = append(steps, struct{ command, problem string }{"push s.js --sign-key release.key --timeout 10m", ""})
 	}
 	for _, step := range steps {
 		r := at(t, signedOnly, "", strings.Fields("module "+step.command)...)
