@@ -98,6 +98,8 @@ func (p *Partition) admitLocked(l replica.Leadership, a *pendingAppend) (Peeked,
 	expected := known.expectedIn(a.seq.epoch)
 	if len(pending) > 0 {
 		verdict, expected = checkAfter(known, pending, a.seq)
+	} else if a.resume && p.state.mayResume(a.seq) {
+		verdict = admit
 	}
 	return peeked, p.sequenceError(verdict, a.seq, expected)
 }

@@ -47,6 +47,9 @@ type Append struct {
 	Leadership replica.Leadership
 	// Registered says that the coordinator of the transaction, to which all of Data belongs, will send its marker here.
 	Registered bool
+	Serial     int64 // of the transaction, as the coordinator gave it when it registered the partition
+	// Resume accepts any first sequence from a producer that the partition may have forgotten, as Kafka does.
+	Resume bool
 }
 
 // ErrOtherPlan is returned by Append when the batch's producer has another plan than the one that it was
@@ -98,6 +101,7 @@ type pendingAppend struct {
 	ext       []byte // the positions as the entry carries them
 	plan      string // by which the batch was routed; for FixPlan the one to be fixed
 	fence     Fence
+	resume    bool // see Append.Resume
 }
 
 // appender is the write half of a partition.
@@ -131,6 +135,7 @@ func (p *Partition) append(ctx context.Context, a Append) (Appended, error) {
 	}
 	pending := &pendingAppend{
 		positions: a.Positions, ext: entryMeta{positions: a.Positions, trimTo: -1}.encode(), seq: sequenced{id: -1}, plan: a.Plan, fence: a.Fence,
+		resume: a.Resume,
 	}
 	leave, err := p.enterAppend(ctx, len(a.Data), len(pending.ext))
 	if err != nil {

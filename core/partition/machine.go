@@ -40,9 +40,10 @@ func (m machine) Apply(entries []replica.Entry) (applied int, err error) {
 
 // Snapshot copies the state; the records stay in the log.
 func (m machine) Snapshot() (io.WriterTo, error) {
+	version5 := m.p.readsVersion5 != nil && m.p.readsVersion5()
 	m.p.stateMu.RLock()
 	defer m.p.stateMu.RUnlock()
-	return bytes.NewReader(m.p.state.encode()), nil
+	return bytes.NewReader(m.p.state.encodeFor(version5)), nil
 }
 
 // Pass lets readers see records which the state knows already.

@@ -66,6 +66,8 @@ type Options struct {
 	CatchUp func(ctx context.Context, bytes int) error
 	// Uptime is a monotonic clock, which no setting of the system clock moves; nil: the process's.
 	Uptime func() time.Duration
+	// AllReadVersion5 reports whether all brokers can restore a snapshot of version 5. nil means false.
+	AllReadVersion5 func() bool
 }
 
 // Config is what a topic's configuration says about each of its partitions.
@@ -99,7 +101,8 @@ type Partition struct {
 
 	damage atomic.Pointer[log.CorruptionError] // see Damage
 
-	fenceOrigin string // see Fence
+	fenceOrigin   string      // see Fence
+	readsVersion5 func() bool // see Options.AllReadVersion5
 
 	rolled   atomic.Bool // a segment was sealed since the last Maintain
 	onRolled func()
@@ -172,7 +175,7 @@ func newPartition(o Options) (*Partition, error) {
 		ops:      ops{append: "append " + o.Name, position: "read a position of " + o.Name, maintain: "maintain " + o.Name, sync: "sync " + o.Name},
 		appender: newAppender(o.Appends), onRolled: o.OnRoll, fenceOrigin: fencePrefix + o.Group, aging: retentionClock{uptime: o.Uptime}, ended: o.Ended,
 		pending: map[int64][]*pendingAppend{}, pendingPositions: map[string]*pendingAppend{},
-		fixing: map[int64]*proposal{}, markers: map[int64]*proposal{}, state: newState(),
+		fixing: map[int64]*proposal{}, markers: map[int64]*proposal{}, state: newState(), readsVersion5: o.AllReadVersion5,
 	}
 	p.config.Store(&o.Config)
 	p.durable.flushes(o.Config.Flush, 0)

@@ -24,11 +24,21 @@ type Peeked struct {
 // batch lies that it repeats, or why its sequence is refused. Whoever writes elsewhere on the batch's
 // behalf before it is appended asks first, as what follows a refused batch may not have come yet.
 // Batches of other producers are never refused.
-func (p *Partition) Peek(b record.Batch) (Peeked, error) {
+func (p *Partition) Peek(b record.Batch) (Peeked, error) { return Planner{Partition: p}.Peek(b) }
+
+// Planner is Peek and FixPlan for batches that are appended with a choice of Append.Resume.
+type Planner struct {
+	Partition *Partition
+	Resume    bool
+}
+
+// Peek is Partition.Peek.
+func (pl Planner) Peek(b record.Batch) (Peeked, error) {
+	p := pl.Partition
 	if b.ProducerID() < 0 {
 		return Peeked{}, nil
 	}
-	known, err := p.peek(&pendingAppend{seq: sequenceOf(b)})
+	known, err := p.peek(&pendingAppend{seq: sequenceOf(b), resume: pl.Resume})
 	return known, p.confirmGap(err)
 }
 
@@ -50,11 +60,17 @@ func (p *Partition) peek(a *pendingAppend) (Peeked, error) {
 // been routed under the plan before, which only the caller knows; nor may two fix plans of one producer at a time.
 // A duplicate is told as by Append, and fixes nothing. The errors and the use of ctx are Append's.
 func (p *Partition) FixPlan(ctx context.Context, b record.Batch, plan string) (Appended, error) {
+	return Planner{Partition: p}.FixPlan(ctx, b, plan)
+}
+
+// FixPlan is Partition.FixPlan.
+func (pl Planner) FixPlan(ctx context.Context, b record.Batch, plan string) (Appended, error) {
+	p := pl.Partition
 	if len(plan) > MaxPlanBytes {
 		return Appended{}, errcode.New(errcode.InvalidRequest, "%s: the plan of producer %d has %d bytes, over the limit of %d",
 			p.ops.append, b.ProducerID(), len(plan), MaxPlanBytes)
 	}
-	a := &pendingAppend{seq: sequenceOf(b)}
+	a := &pendingAppend{seq: sequenceOf(b), resume: pl.Resume}
 	ext := entryMeta{trimTo: -1, producer: &producerPlan{id: a.seq.id, epoch: a.seq.epoch, plan: plan}}.encode()
 	leave, err := p.enterAppend(ctx, 0, len(ext))
 	if err != nil {

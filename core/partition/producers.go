@@ -21,11 +21,14 @@ type batchRange struct {
 
 // producer is what a partition remembers of one idempotent producer.
 type producer struct {
-	epoch   int16
-	n       uint8                   // batches in use
-	batches [keptBatches]batchRange // each begins where the one before it ends
-	lastMs  int64                   // when its last entry was appended, by entryClock.passed
-	plan    unique.Handle[string]   // by which its records are routed from its next batch on; many have the same
+	epoch int16
+	n     uint8 // batches in use
+	// returning: a plan or a marker made this entry for a producer that may have been forgotten, and no batch has followed.
+	returning bool
+	serial    int64                   // of its first transaction in the epoch that has not ended here
+	batches   [keptBatches]batchRange // each begins where the one before it ends
+	lastMs    int64                   // when its last entry was appended, by entryClock.passed
+	plan      unique.Handle[string]   // by which its records are routed from its next batch on; many have the same
 }
 
 // planned is the producer's plan; empty without one, and of a producer that is not known (nil).
@@ -121,11 +124,15 @@ func (p *producer) has(s sequenced) bool {
 
 // append records that s was written at baseOffset.
 func (p *producer) append(s sequenced, baseOffset, nowMs int64) {
-	// Versions before this one let a forgotten producer go on anywhere. What comes after such a gap says
+	// A forgotten producer may go on anywhere: see mayResume. What comes after such a gap says
 	// nothing about the sequences within it, so nothing before it is remembered.
+	if s.epoch != p.epoch {
+		p.serial = 0
+	}
 	if s.epoch != p.epoch || s.first != p.expected() {
 		p.epoch, p.n = s.epoch, 0
 	}
+	p.returning = false
 	if p.n == keptBatches {
 		copy(p.batches[:], p.batches[1:])
 		p.n--

@@ -43,6 +43,8 @@ type state struct {
 	keys      int                 // how many of the producers are keys
 	positions map[string]Position // by origin, until that has ended: see forgetEnded
 	planBytes int                 // of the producers' plans, each counted as if no other were the same
+	// forgottenBelow is above the id of every producer that was forgotten, except keys. Snapshots before version 5 lack it.
+	forgottenBelow int64
 }
 
 func newState() *state {
@@ -132,7 +134,7 @@ func (s *state) applyPlan(q producerPlan) {
 func (s *state) raiseEpoch(id int64, epoch int16) *producer {
 	p := s.producer(id, epoch)
 	if epoch > p.epoch {
-		p.epoch, p.n, p.batches = epoch, 0, [keptBatches]batchRange{}
+		*p = producer{epoch: epoch, plan: p.plan}
 	}
 	p.lastMs = s.passed
 	return p
@@ -142,10 +144,18 @@ func (s *state) raiseEpoch(id int64, epoch int16) *producer {
 func (s *state) producer(id int64, epoch int16) *producer {
 	p := s.producers[id]
 	if p == nil {
-		p = &producer{epoch: epoch}
+		p = &producer{epoch: epoch, returning: id < s.forgottenBelow}
 		s.remember(id, p)
 	}
 	return p
+}
+
+// mayResume reports whether q may have any first sequence, because its producer's earlier batches may be forgotten.
+func (s *state) mayResume(q sequenced) bool {
+	if p := s.producers[q.id]; p != nil {
+		return p.returning && p.epoch == q.epoch
+	}
+	return q.id < s.forgottenBelow
 }
 
 func (s *state) remember(id int64, p *producer) {
@@ -166,10 +176,12 @@ func (s *state) boundProducers() {
 }
 
 // forgetOldest drops the longest silent tenth of those that count, by time and then by id so that replicas agree.
+// Producers with a serial go last: without it, a repeated marker would end their next transaction.
 func (s *state) forgetOldest(counts func(id int64) bool) {
 	ids := slices.DeleteFunc(slices.Collect(maps.Keys(s.producers)), func(id int64) bool { return !counts(id) })
 	slices.SortFunc(ids, func(a, b int64) int {
-		return cmp.Or(cmp.Compare(s.producers[a].lastMs, s.producers[b].lastMs), cmp.Compare(a, b))
+		x, y := s.producers[a], s.producers[b]
+		return cmp.Or(cmp.Compare(min(x.serial, 1), min(y.serial, 1)), cmp.Compare(x.lastMs, y.lastMs), cmp.Compare(a, b))
 	})
 	for _, id := range ids[:max(1, len(ids)/10)] {
 		s.forget(id)
@@ -180,6 +192,8 @@ func (s *state) forget(id int64) {
 	s.planBytes -= len(s.producers[id].planned())
 	if id >= FirstKeyID {
 		s.keys--
+	} else {
+		s.forgottenBelow = max(s.forgottenBelow, id+1)
 	}
 	delete(s.producers, id)
 }

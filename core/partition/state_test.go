@@ -82,7 +82,7 @@ func TestStateOfEarlierVersions(t *testing.T) {
 	if got, err := decodeState(v2); err != nil || !reflect.DeepEqual(got, want) {
 		t.Errorf("version 2: %+v, %v", got, err)
 	}
-	for _, version := range []byte{0, 5} {
+	for _, version := range []byte{0, stateVersion + 1} {
 		v2[4] = version
 		if _, err := decodeState(v2); !errors.Is(err, ErrState) {
 			t.Errorf("version %d: %v", version, err)

@@ -9,27 +9,36 @@ import (
 
 // The snapshot of a partition, little-endian; integrity is the snapshot store's duty:
 //
-//	u32 magic "WMPS", u16 version (3 or 4), i64 next, i64 logStart, i64 lastMs,
+//	u32 magic "WMPS", u16 version (3 to 5), i64 next, i64 logStart, i64 lastMs,
 //	i64 passed, i64 jump by, i64 jump at: versions 1 and 2 had none
 //	u32 producers, each: i64 id, i16 epoch, i64 lastMs, u8 n, n * (i32 first, i32 last, i64 offset), plan
 //	u32 positions, each: i64 0 (earlier versions: when it was written), u16 length, position as in an entry, plan
 //	plan: u16 length, that many bytes; version 1 had none
 //	version 4: u32 open transactions, each: i64 producer id, i16 epoch, i64 first offset
 //	           u32 aborted ones, each: i64 producer id, i64 first offset, i64 offset of the marker
+//	version 5: i64 forgottenBelow
+//	           u32 producers with a serial or returning, each: i64 id, i64 serial, u8 returning
+//	           u32 open transactions with a serial, each: i64 producer id, i64 serial
 const (
-	stateMagic   = 0x53504d57
-	stateVersion = 4 // written only if there are transactions, which all brokers know then
-	statePlanned = 2 // the first version with plans
-	stateClocked = 3 // the first version with more of the clock than lastMs
+	stateMagic         = 0x53504d57
+	stateVersion       = 5 // written only if it has something to add, and all brokers know it
+	stateTransactional = 4 // written only if there are transactions, which all brokers know then
+	statePlanned       = 2 // the first version with plans
+	stateClocked       = 3 // the first version with more of the clock than lastMs
 )
 
 // encode writes the state in canonical order.
-func (s *state) encode() []byte {
+func (s *state) encode() []byte { return s.encodeFor(true) }
+
+// encodeFor is encode that omits what was forgotten unless all brokers read version 5. Serials imply that they do.
+func (s *state) encodeFor(version5 bool) []byte {
 	le := binary.LittleEndian
 	b := le.AppendUint32(nil, stateMagic)
 	version := uint16(stateClocked)
-	if len(s.open)+s.abortedCount > 0 {
+	if version5 && s.forgottenBelow > 0 || s.hasSerials() {
 		version = stateVersion
+	} else if len(s.open)+s.abortedCount > 0 {
+		version = stateTransactional
 	}
 	b = le.AppendUint16(b, version)
 	for _, v := range []int64{s.next, s.logStart, s.lastMs, s.passed, s.jump.by, s.jump.at} {
@@ -49,10 +58,69 @@ func (s *state) encode() []byte {
 		b = appendPosition(b, p)
 		b = appendPlan(b, p.Plan)
 	}
-	if version == stateVersion {
+	if version >= stateTransactional {
 		b = s.appendTransactions(b)
 	}
+	if version == stateVersion {
+		b = s.appendSerials(b, ids)
+	}
 	return b
+}
+
+func (s *state) hasSerials() bool {
+	for _, p := range s.producers {
+		if p.serial > 0 {
+			return true
+		}
+	}
+	for _, open := range s.open {
+		if open.serial > 0 {
+			return true
+		}
+	}
+	return false
+}
+
+// appendSerials writes the part of version 5. It reuses ids, which are those of all producers, sorted.
+func (s *state) appendSerials(b []byte, ids []int64) []byte {
+	le := binary.LittleEndian
+	ids = slices.DeleteFunc(ids, func(id int64) bool { return s.producers[id].serial == 0 && !s.producers[id].returning })
+	b = le.AppendUint32(le.AppendUint64(b, uint64(s.forgottenBelow)), uint32(len(ids)))
+	for _, id := range ids {
+		p, returning := s.producers[id], byte(0)
+		if p.returning {
+			returning = 1
+		}
+		b = append(le.AppendUint64(le.AppendUint64(b, uint64(id)), uint64(p.serial)), returning)
+	}
+	ids = slices.DeleteFunc(slices.Sorted(maps.Keys(s.open)), func(id int64) bool { return s.open[id].serial == 0 })
+	b = le.AppendUint32(b, uint32(len(ids)))
+	for _, id := range ids {
+		b = le.AppendUint64(le.AppendUint64(b, uint64(id)), uint64(s.open[id].serial))
+	}
+	return b
+}
+
+func (s *state) decodeSerials(r *stateReader) error {
+	s.forgottenBelow = r.i64()
+	for n := r.u32(); n > 0 && !r.bad; n-- {
+		id := r.i64()
+		p := s.producers[id]
+		if p == nil {
+			return fmt.Errorf("%w: a serial of the unknown producer %d", ErrState, id)
+		}
+		p.serial, p.returning = r.i64(), r.take(1)[0] != 0
+	}
+	for n := r.u32(); n > 0 && !r.bad; n-- {
+		id := r.i64()
+		open, isOpen := s.open[id]
+		if !isOpen {
+			return fmt.Errorf("%w: a serial of producer %d, which has no open transaction", ErrState, id)
+		}
+		open.serial = r.i64()
+		s.open[id] = open
+	}
+	return nil
 }
 
 func (t *transactions) appendTransactions(b []byte) []byte {
@@ -190,8 +258,13 @@ func decodeState(b []byte) (*state, error) {
 			return nil, err
 		}
 	}
-	if r.version == stateVersion {
+	if r.version >= stateTransactional {
 		s.decodeTransactions(r)
+	}
+	if r.version == stateVersion {
+		if err := s.decodeSerials(r); err != nil {
+			return nil, err
+		}
 	}
 	if r.bad || len(r.b) != 0 {
 		return nil, fmt.Errorf("%w: wrong length", ErrState)

@@ -20,6 +20,9 @@ import (
 //	is registered
 //	hangs                             aborts: marker with epoch 6       refuses epoch 5 from now on
 //	is appended                                                         refuses that
+//
+// A producer that keeps its epoch gets the same protection from serials: a marker ends one serial, and whatever carries
+// an ended serial is ignored (markers) or refused (registered writes).
 
 // ErrUnregistered is returned by Append for records that would begin a transaction here, unless Append.Registered is set.
 var ErrUnregistered = errors.New("the partition is not known to be a part of the transaction")
@@ -66,18 +69,21 @@ func (p *Partition) admitTransactionalLocked(l replica.Leadership, a *Append) (*
 	p.stateMu.RLock()
 	defer p.stateMu.RUnlock()
 	open, isOpen := p.state.open[t.ProducerID]
-	known := p.state.producers[t.ProducerID]
-	over := known != nil && known.epoch > t.Epoch
-	if isOpen {
-		over = open.epoch > t.Epoch
-	}
+	unended := p.state.firstUnended(t.ProducerID)
 	var err error
 	switch {
 	case a.IsMarker():
-		return nil, Appended{BaseOffset: -1, Duplicate: over}, nil
-	case over:
+		m, err := record.ParseMarker(a.Data)
+		if err != nil {
+			return nil, Appended{}, errcode.New(errcode.InvalidRequest, "%s: %w", p.ops.append, err)
+		}
+		return nil, Appended{BaseOffset: -1, Duplicate: m.Of.Before(unended)}, nil
+	case t.Epoch < unended.Transaction.Epoch:
 		err = errcode.New(errcode.InvalidProducerEpoch,
 			"%s: transaction %v is over: it was ended, timed out, or another producer has taken over; abort it to find the cause", p.ops.append, t)
+	case a.Registered && record.Numbered{Transaction: t, Serial: a.Serial}.Before(unended):
+		err = errcode.New(errcode.ConcurrentTransactions,
+			"%s: nothing was written because transaction %v ended during the write; retry", p.ops.append, t)
 	case isOpen && open.epoch < t.Epoch:
 		err = errcode.New(errcode.ConcurrentTransactions, "%s: a transaction before %v is still open here; retry when that has ended", p.ops.append, t)
 	case isOpen:
@@ -102,10 +108,18 @@ func (p *Partition) tooManyAborted() error {
 
 // OpenTransactions are those that have records here and no marker, in no order.
 func (p *Partition) OpenTransactions() (all []record.Transaction) {
+	for _, n := range Unended(p) {
+		all = append(all, n.Transaction)
+	}
+	return all
+}
+
+// Unended is OpenTransactions with serials. A marker for one of them ends no transaction that begins later.
+func Unended(p *Partition) (all []record.Numbered) {
 	p.stateMu.RLock()
 	defer p.stateMu.RUnlock()
-	for id, open := range p.state.open {
-		all = append(all, record.Transaction{ProducerID: id, Epoch: open.epoch})
+	for id := range p.state.open {
+		all = append(all, p.state.firstUnended(id))
 	}
 	return all
 }

@@ -21,7 +21,9 @@ type transactions struct {
 // openTransaction has records in the log, and no marker yet.
 type openTransaction struct {
 	epoch int16
-	first int64 // where the entry with its first record begins, as the log is read up to the end of an entry
+	// serial is at most the transaction's, and above that of every marker before it. Batches do not carry the exact one.
+	serial int64
+	first  int64 // where the entry with its first record begins, as the log is read up to the end of an entry
 }
 
 // abortedTransaction spans all records of a transaction, and none of its producer's others.
@@ -37,23 +39,42 @@ func (s *state) applyTransactional(b record.Batch, entry int64) error {
 	open, isOpen := s.open[t.ProducerID]
 	if !b.IsControl() {
 		if !isOpen {
-			s.open[t.ProducerID] = openTransaction{epoch: t.Epoch, first: entry}
+			open = openTransaction{epoch: t.Epoch, first: entry}
+			if p := s.producers[t.ProducerID]; p != nil && p.epoch == t.Epoch {
+				open.serial = p.serial
+			}
+			s.open[t.ProducerID] = open
 		}
 		return nil
 	}
-	commits, err := b.Commits()
+	m, err := record.ParseMarker(b)
 	if err != nil {
 		return err
 	}
 	if isOpen && open.epoch <= t.Epoch {
 		delete(s.open, t.ProducerID)
-		if !commits || open.epoch < t.Epoch {
+		if !m.Commit || open.epoch < t.Epoch {
 			s.addAborted(t.ProducerID, abortedTransaction{first: open.first, marker: b.BaseOffset()})
 		}
 	}
-	s.raiseEpoch(t.ProducerID, b.ProducerEpoch())
+	if p := s.raiseEpoch(t.ProducerID, b.ProducerEpoch()); !m.KeepsEpoch {
+		p.returning = false
+	} else if p.epoch == t.Epoch {
+		p.serial = max(p.serial, m.Of.Serial+1)
+	}
 	s.boundProducers()
 	return nil
+}
+
+// firstUnended is the earliest transaction of a producer that has not ended here.
+func (s *state) firstUnended(id int64) record.Numbered {
+	n := record.Numbered{Transaction: record.Transaction{ProducerID: id}}
+	if open, isOpen := s.open[id]; isOpen {
+		n.Transaction.Epoch, n.Serial = open.epoch, open.serial
+	} else if p := s.producers[id]; p != nil {
+		n.Transaction.Epoch, n.Serial = p.epoch, p.serial
+	}
+	return n
 }
 
 func (t *transactions) addAborted(id int64, a abortedTransaction) {

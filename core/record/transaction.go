@@ -8,7 +8,8 @@ import (
 	"strings"
 )
 
-// Transaction names a transaction, as the headers of its batches do. A producer gets a new epoch for each one (KIP-890).
+// Transaction names a transaction, as the headers of its batches do. A producer gets a new epoch for each one (KIP-890),
+// unless it keeps its epoch: see Numbered.
 type Transaction struct {
 	ProducerID int64
 	Epoch      int16 // 0 to MaxTransactionEpoch
@@ -45,7 +46,7 @@ func (t *Transaction) UnmarshalText(text []byte) (err error) {
 
 // Transaction is the one that a transactional batch belongs to, or that a marker ends.
 func (b Batch) Transaction() Transaction {
-	if b.IsControl() {
+	if b.IsControl() && b.BaseSequence() != sameEpoch {
 		return Transaction{b.ProducerID(), b.ProducerEpoch() - 1}
 	}
 	return Transaction{b.ProducerID(), b.ProducerEpoch()}
@@ -69,39 +70,14 @@ func (t Transaction) Enlist(batches []byte) []byte {
 	return out
 }
 
-// The keys of control records: version 0 and the type, each a big-endian int16 (KIP-98).
-const (
-	abortKey  = "\x00\x00\x00\x00"
-	commitKey = "\x00\x00\x00\x01"
-)
-
 // Marker is the control batch that ends the transaction in a partition. It has the epoch after the transaction's, which fences
 // what comes late (KIP-890). timestamp is in ms since 1970.
 func (t Transaction) Marker(commit bool, timestamp int64) Batch {
-	key := abortKey
-	if commit {
-		key = commitKey
-	}
-	var w Builder
-	w.Reset(BuilderOptions{
-		Attributes: AttrTransactional | AttrControl, Producer: &Producer{ID: t.ProducerID, Epoch: t.Epoch + 1, BaseSequence: NoSequence},
-	})
-	w.Append(Record{Timestamp: timestamp, Key: []byte(key), Value: make([]byte, 2+4)}) // version and coordinator epoch, both 0
-	w.putHeader(w.batch, CodecNone, 0)
-	return w.batch
+	return Marker{Of: Numbered{Transaction: t}, Commit: commit}.Batch(timestamp)
 }
 
 // Commits reports whether a marker commits its transaction. The error is for a batch that is no marker.
 func (b Batch) Commits() (bool, error) {
-	var d Decoder
-	records, err := d.Decode(b, nil)
-	if err != nil {
-		return false, err
-	}
-	if b.IsControl() && len(records) == 1 {
-		if key := string(records[0].Key); key == commitKey || key == abortKey {
-			return key == commitKey, nil
-		}
-	}
-	return false, batchError(b, ErrAttributes, "unknown transaction marker")
+	m, err := ParseMarker(b)
+	return m.Commit, err
 }
