@@ -9,4 +9,7 @@
 // Each transaction has an epoch of its own (KIP-890). So a marker can be repeated at any time, also by a coordinator that has been
 // replaced, and a request that comes late is never taken for one of the next transaction. A producer learns its next transaction
 // when it ends one. Init skips an epoch that nobody else learns, which fences all earlier producers of the transactional id.
+//
+// Kafka clients without KIP-890 keep their epoch from one transaction to the next. Serials then take the place of
+// epochs between the coordinator and the participants: see kafka.go.
 package txn

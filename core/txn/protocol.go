@@ -17,8 +17,8 @@ const markParallelism = 32
 func now() time.Time { return time.Now().UTC() }
 
 // init gives a transactional id to a new producer, when the transaction that the one before has left is complete.
-func (c *Coordinator) init(ctx context.Context, id string, timeout time.Duration) (record.Transaction, error) {
-	for {
+func (c *Coordinator) init(ctx context.Context, r *Request) (record.Transaction, error) {
+	for id := r.ID; ; {
 		seen, taken := c.state(id), false
 		if seen.Status == "" && c.count() >= maxIDs {
 			return record.Transaction{}, errcode.New(errcode.Overloaded,
@@ -28,19 +28,24 @@ func (c *Coordinator) init(ctx context.Context, id string, timeout time.Duration
 		if err != nil {
 			return next, err
 		}
-		s, err := c.change(id, func(s *State) error {
-			if s.Open() {
+		fresh := State{Status: Empty, Current: next, Timeout: r.Timeout, Kafka: r.Do == InitKafka}
+		s, err := c.change(id, func(s *State) (err error) {
+			fresh.Since = now()
+			switch {
+			case r.Previous != nil && s.Status != "":
+				taken, err = s.resume(*r.Previous, seen.Current, fresh)
+			case s.Open():
 				s.fence()
-			} else if taken = s.Current == seen.Current; taken {
-				*s = State{Status: Empty, Current: next, Timeout: timeout, Since: now()}
+			case s.Current == seen.Current:
+				*s, taken = fresh, true
 			}
-			return nil
+			return err
 		})
 		if err == nil {
 			_, err = c.finish(ctx, id, s)
 		}
 		if taken || err != nil {
-			return next, err
+			return s.Current, err
 		}
 	}
 }
@@ -62,19 +67,27 @@ func unavailable(err error) error {
 	return err
 }
 
-func (c *Coordinator) add(r *Request) error {
+// add registers a partition that has received a write, and returns the serial of the transaction.
+func (c *Coordinator) add(r *Request) (int64, error) {
 	id := c.idOf(r.Transaction)
 	if id == "" {
-		return r.Unknown()
+		return 0, r.Unknown()
 	}
-	_, err := c.change(id, func(s *State) error { return s.add(r.Transaction, r.Participant, now()) })
-	return err
+	s, err := c.change(id, func(s *State) error {
+		if err := s.checkWrite(r); err != nil {
+			return err
+		}
+		return s.add(r.Transaction, r.Participant, now())
+	})
+	return s.Serial, err
 }
 
 // fail decides to abort a transaction, unless it is decided or over. Its producer's abort sends the markers, or else Maintain.
 func (c *Coordinator) fail(t record.Transaction) error {
 	_, err := c.change(c.idOf(t), func(s *State) error {
-		if s.takes(t) {
+		if s.takes(t) && s.Kafka {
+			s.doom(now())
+		} else if s.takes(t) {
 			s.become(PrepareAbort, now())
 		}
 		return nil
@@ -107,6 +120,9 @@ func (c *Coordinator) stage(ctx context.Context, r *Request) error {
 		return nil
 	}
 	s, err := c.change(r.ID, func(s *State) error {
+		if s.takes(r.Transaction) && s.Serial > 0 { // Stage would name another transaction
+			return errcode.New(errcode.InvalidTxnState, "transaction %v is in use by a Kafka client", r.Transaction)
+		}
 		if s.Current == r.Transaction && s.decided() || s.completed(r.Transaction) {
 			return nil
 		}
@@ -120,12 +136,20 @@ func (c *Coordinator) stage(ctx context.Context, r *Request) error {
 
 // end decides a transaction, and returns the next one when all participants have the decision.
 func (c *Coordinator) end(ctx context.Context, r *Request, commit bool) (record.Transaction, error) {
-	s, err := c.change(r.ID, func(s *State) error { return s.decide(r.Transaction, commit, now()) })
+	s, err := c.change(r.ID, func(s *State) error {
+		if r.KeepsEpoch {
+			return s.decideInEpoch(r.Transaction, commit, now())
+		}
+		return s.decide(r.Transaction, commit, now())
+	})
 	if err == nil {
 		s, err = c.finish(ctx, r.ID, s)
 	}
 	if err == nil && !s.completed(r.Transaction) {
 		err = fenced(r.Transaction)
+	}
+	if err == nil && !r.KeepsEpoch && s.Current == r.Transaction {
+		return c.end(ctx, r, commit) // an earlier attempt kept the epoch, but this producer restarts its sequences
 	}
 	return s.Current, err
 }
@@ -137,22 +161,26 @@ func (c *Coordinator) finish(ctx context.Context, id string, s State) (State, er
 		return s, nil
 	}
 	commit := s.Status == PrepareCommit
+	marker := record.Marker{Of: s.numbered(), Commit: commit, KeepsEpoch: s.KeepsEpoch}
 	var markers errgroup.Group
 	markers.SetLimit(markParallelism)
 	for _, p := range s.Participants {
-		markers.Go(func() error { return c.cluster.Mark(ctx, s.Current, p, commit) })
+		markers.Go(func() error { return c.mark(ctx, marker, p) })
 	}
 	if err := markers.Wait(); err != nil {
 		return s, errcode.New(errcode.ConcurrentTransactions,
 			"transaction %v of %q is decided (%s), but some of its partitions and groups have not been notified yet; retry the request: %w", s.Current, id, s.Status, err)
 	}
-	next, err := c.successor(ctx, id, &s)
-	if err != nil {
-		return s, err
+	next := s.Current
+	if !s.KeepsEpoch {
+		var err error
+		if next, err = c.successor(ctx, id, &s); err != nil {
+			return s, err
+		}
 	}
 	first := false
 	after, err := c.change(id, func(is *State) error {
-		if first = is.Current == s.Current; first {
+		if first = is.numbered() == s.numbered(); first {
 			is.complete(next, now())
 		}
 		return nil

@@ -18,14 +18,19 @@ type Do string
 // What can be asked for. Each may be repeated.
 const (
 	Init     Do = "init"     // ID, Timeout; answered with Next
-	Add      Do = "add"      // Transaction, Participant
+	Add      Do = "add"      // Transaction, Participant, Sequenced; answered with Serial
 	Commit   Do = "commit"   // ID, Transaction, and perhaps a group as Participant with a Position; answered with Next
 	Abort    Do = "abort"    // ID, Transaction; answered with Next
 	Fail     Do = "fail"     // Transaction: a write of it has failed
-	Check    Do = "check"    // Transaction, Participant; answered with Awaited
+	Check    Do = "check"    // Transaction, Serial, Participant; answered with Awaited
 	Describe Do = "describe" // ID; answered with States, of one
 	Identify Do = "identify" // Transaction; answered with ID. Needs agreed version 7
 	List     Do = "list"     // answered with all States of the partition, without their participants
+
+	// These need agreed version 7.
+	InitKafka Do = "init_kafka" // as Init, perhaps with Previous
+	Enroll    Do = "enroll"     // ID, Transaction, Participants, KeepsEpoch; answered with Serial
+	Verify    Do = "verify"     // as Enroll, but the Participants must be enrolled already
 )
 
 // Request is what a producer, a participant or an administrator asks of a coordinator.
@@ -36,6 +41,13 @@ type Request struct {
 	Transaction record.Transaction `json:"transaction,omitzero"`
 	Participant Participant        `json:"participant,omitzero"`
 	Position    *api.GroupPosition `json:"position,omitempty"`
+
+	Previous     *record.Transaction `json:"previous,omitempty"` // the producer id and epoch of a producer that resumes
+	Participants []Participant       `json:"participants,omitempty"`
+	Serial       int64               `json:"serial,omitempty"`
+	// KeepsEpoch says that the producer does not follow KIP-890. With Commit and Abort it needs agreed version 7.
+	KeepsEpoch bool `json:"keeps_epoch,omitempty"`
+	Sequenced  bool `json:"sequenced,omitempty"` // the producer sent the write to this partition; it was not routed
 }
 
 // Answer is what a coordinator answers.
@@ -44,6 +56,7 @@ type Answer struct {
 	Next    record.Transaction `json:"next,omitzero"`
 	Awaited bool               `json:"awaited,omitempty"` // a marker is still to be sent to the participant
 	States  map[string]State   `json:"states,omitempty"`
+	Serial  int64              `json:"serial,omitempty"`
 }
 
 // Serve carries out a request. Its errors are *errcode.Error; NOT_LEADER_OR_FOLLOWER says that another broker coordinates.
@@ -52,7 +65,8 @@ func (c *Coordinator) Serve(ctx context.Context, r *Request) (*Answer, error) {
 		return nil, err
 	}
 	loads := c.loads.Load()
-	confirm := r.Do == Fail || r.Do == Check || r.Do == Describe || r.Do == List || r.Do == Identify
+	// These can succeed without a write. A replaced coordinator would answer for an earlier transaction of the epoch.
+	confirm := r.KeepsEpoch || slices.Contains([]Do{Fail, Check, Describe, List, Identify, InitKafka, Enroll, Verify}, r.Do)
 	if confirm {
 		if err := c.log.Confirm(); err != nil {
 			return nil, err
@@ -72,14 +86,16 @@ func (c *Coordinator) Serve(ctx context.Context, r *Request) (*Answer, error) {
 }
 
 func (c *Coordinator) serve(ctx context.Context, r *Request) (a Answer, err error) {
-	if (r.Do == Commit || r.Do == Abort || r.Do == Describe) && c.state(r.ID).Status == "" {
+	if slices.Contains([]Do{Commit, Abort, Describe, Enroll, Verify}, r.Do) && c.state(r.ID).Status == "" {
 		return a, r.Unknown()
 	}
 	switch r.Do {
-	case Init:
-		a.Next, err = c.init(ctx, r.ID, r.Timeout)
+	case Init, InitKafka:
+		a.Next, err = c.init(ctx, r)
 	case Add:
-		err = c.add(r)
+		a.Serial, err = c.add(r)
+	case Enroll, Verify:
+		a.Serial, err = c.enroll(r)
 	case Commit:
 		a.Next, err = c.commit(ctx, r)
 	case Abort:
@@ -88,7 +104,8 @@ func (c *Coordinator) serve(ctx context.Context, r *Request) (a Answer, err erro
 		err = c.fail(r.Transaction)
 	case Check:
 		s := c.state(c.idOf(r.Transaction))
-		a.Awaited = s.Current == r.Transaction && slices.Contains(s.Participants, r.Participant)
+		a.Awaited = s.Current == r.Transaction && slices.Contains(s.Participants, r.Participant) &&
+			(r.Participant.Group == "" || r.Serial == s.Serial) // only groups know the exact serial
 	case Describe:
 		a.States = map[string]State{r.ID: c.state(r.ID)}
 	case Identify:

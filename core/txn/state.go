@@ -45,6 +45,13 @@ type State struct {
 	Since   time.Time          `json:"since"` // when Current was opened; else since when none is open
 
 	Participants []Participant `json:"participants,omitempty"`
+
+	// Kafka is set if the id was initialized with InitKafka. The other fields are used only then.
+	Kafka      bool  `json:"kafka,omitempty"`
+	Serial     int64 `json:"serial,omitempty"`      // of Current: see record.Numbered
+	KeepsEpoch bool  `json:"keeps_epoch,omitempty"` // a part of the decision
+	Failed     bool  `json:"failed,omitempty"`      // a write of Current was refused, so it can only be aborted
+	Resumed    bool  `json:"resumed,omitempty"`     // Current was given to the producer of Ended, by an init
 }
 
 // Open reports whether the current transaction has begun and is not complete.
@@ -82,12 +89,27 @@ func (s *State) add(t record.Transaction, p Participant, now time.Time) error {
 			"transaction %v is not open: it was ended, timed out, or another producer has taken over; abort it to find the cause", t)
 	case slices.Contains(s.Participants, p):
 		return nil
-	case len(s.Participants) >= MaxParticipants:
-		return errcode.New(errcode.InvalidTxnState, "transaction %v has reached the limit of %d partitions and groups; use smaller transactions", t, MaxParticipants)
+	}
+	return s.extend([]Participant{p}, now)
+}
+
+// extend adds participants that the current transaction lacks.
+func (s *State) extend(more []Participant, now time.Time) error {
+	limit := MaxParticipants
+	if s.Kafka {
+		limit = MaxKafkaParticipants
+	}
+	if len(s.Participants)+len(more) > limit {
+		return errcode.New(errcode.InvalidTxnState, "transaction %v has reached the limit of %d partitions and groups; use smaller transactions", s.Current, limit)
 	}
 	s.become(Ongoing, now)
-	s.Participants = append(slices.Clip(s.Participants), p)
+	s.Participants = slices.Concat(s.Participants, more)
 	return nil
+}
+
+// numbered is the transaction that is open, or is the next to be.
+func (s *State) numbered() record.Numbered {
+	return record.Numbered{Transaction: s.Current, Serial: s.Serial}
 }
 
 func (s *State) become(open Status, now time.Time) {
@@ -101,6 +123,9 @@ func (s *State) become(open Status, now time.Time) {
 func (s *State) decide(t record.Transaction, commit bool, now time.Time) error {
 	committed := s.Status == PrepareCommit || s.Status == CompleteCommit
 	switch {
+	case s.takes(t) && commit && s.Failed:
+		return errcode.New(errcode.TransactionAbortable,
+			"transaction %v cannot be committed because one of its writes was refused; abort it, and retry the work", t)
 	case s.takes(t) && commit:
 		s.become(PrepareCommit, now)
 	case s.takes(t):
@@ -130,12 +155,16 @@ func (s *State) fence() {
 // complete ends a decided transaction whose participants all have its marker.
 func (s *State) complete(next record.Transaction, now time.Time) {
 	status := CompleteAbort
-	if s.Fenced {
+	if s.Fenced && !s.KeepsEpoch {
 		status = Empty // its producer must not learn the next one
 	} else if s.Status == PrepareCommit {
 		status = CompleteCommit
 	}
-	*s = State{Status: status, Current: next, Ended: s.Current, Timeout: s.Timeout, Since: now}
+	var serial int64
+	if s.KeepsEpoch {
+		serial = s.Serial + 1
+	}
+	*s = State{Status: status, Current: next, Ended: s.Current, Timeout: s.Timeout, Since: now, Kafka: s.Kafka, Serial: serial}
 }
 
 // timedOut reports whether the transaction is to be aborted. One that seems to begin far in the future is too: else a clock that

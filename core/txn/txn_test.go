@@ -243,8 +243,8 @@ const golden = `{"status":"prepare_abort","current":"7.3","ended":"7.2","fenced"
 
 func TestStateGolden(t *testing.T) {
 	s := State{
-		PrepareAbort, record.Transaction{ProducerID: 7, Epoch: 3}, record.Transaction{ProducerID: 7, Epoch: 2}, true,
-		time.Second, time.Unix(1, 0).UTC(), []Participant{right, group},
+		Status: PrepareAbort, Current: record.Transaction{ProducerID: 7, Epoch: 3}, Ended: record.Transaction{ProducerID: 7, Epoch: 2},
+		Fenced: true, Timeout: time.Second, Since: time.Unix(1, 0).UTC(), Participants: []Participant{right, group},
 	}
 	if got, err := decodeState([]byte(golden)); err != nil || !reflect.DeepEqual(got, s) || string(s.encode("id").Value) != golden {
 		t.Errorf("read as %+v, %v; written as %s", got, err, s.encode("id").Value)

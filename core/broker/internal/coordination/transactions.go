@@ -52,7 +52,7 @@ func (x *Transactions) Connect(h *Host, g *Groups) {
 // coordinate has a request carried out by the coordinator of its transactional id, or else of its transaction.
 func (x *Transactions) coordinate(ctx context.Context, r *txn.Request) (*txn.Answer, error) {
 	find := x.find
-	if r.Do == txn.Init {
+	if r.Do == txn.Init || r.Do == txn.InitKafka {
 		find = x.open
 	}
 	t, err := find(ctx)

@@ -51,8 +51,13 @@ func (x *Transactions) Stage(ctx context.Context, t record.Transaction, group st
 
 // Mark implements txn.Cluster.
 func (x *Transactions) Mark(ctx context.Context, t record.Transaction, p txn.Participant, commit bool) error {
+	return x.WriteMarker(ctx, record.Marker{Of: record.Numbered{Transaction: t}, Commit: commit}, p)
+}
+
+// WriteMarker implements txn.MarkerWriter.
+func (x *Transactions) WriteMarker(ctx context.Context, m record.Marker, p txn.Participant) error {
 	if p.Group != "" {
-		_, err := x.groups.coordinate(ctx, &coordinator.Request{Do: coordinator.Resolve, Group: p.Group, Transaction: t.String(), Committed: commit})
+		_, err := x.groups.coordinate(ctx, &coordinator.Request{Do: coordinator.Resolve, Group: p.Group, Transaction: m.Of.String(), Committed: m.Commit})
 		if errcode.Is(err, errcode.GroupIDNotFound) {
 			return nil
 		}
@@ -64,7 +69,7 @@ func (x *Transactions) Mark(ctx context.Context, t record.Transaction, p txn.Par
 		d, err = x.Writer.Find(to, p.Partition)
 	}
 	if err == nil {
-		_, err = d.Append(ctx, partition.Append{Data: t.Marker(commit, time.Now().UnixMilli())})
+		_, err = d.Append(ctx, partition.Append{Data: m.Batch(time.Now().UnixMilli())})
 	}
 	if image := x.Meta.Image(); image.Knew(to.ID) && image.TopicByID(to.ID) == nil {
 		return nil // deleted, and not just unknown here so far
@@ -78,8 +83,9 @@ func (x *Transactions) Append(ctx context.Context, p *partition.Partition, is pe
 	if !errors.Is(err, partition.ErrUnregistered) {
 		return done, err
 	}
-	_, err = x.coordinate(ctx, &txn.Request{
+	answer, err := x.coordinate(ctx, &txn.Request{
 		Do: txn.Add, Transaction: record.Batch(a.Data).Transaction(), Participant: txn.Participant{TopicID: is.TopicID, Topic: is.Topic, Partition: is.Number},
+		Sequenced: record.Batch(a.Data).HasSequence(),
 	})
 	if err != nil && errcode.From(err).Retriable() { // it is not about this partition's leader
 		err = errcode.New(errcode.CoordinatorNotAvailable, "append %s: nothing was written because the transaction coordinator could not be notified: %w", p.Name(), err)
@@ -87,7 +93,7 @@ func (x *Transactions) Append(ctx context.Context, p *partition.Partition, is pe
 	if err != nil {
 		return done, err
 	}
-	a.Registered = true
+	a.Registered, a.Serial = true, answer.Serial
 	return p.Append(ctx, a)
 }
 
@@ -107,13 +113,13 @@ func (x *Transactions) Watch(ctx context.Context) {
 func (x *Transactions) abortHanging(ctx context.Context) {
 	var checks errgroup.Group
 	checks.SetLimit(request.AppendParallelism)
-	check := func(t record.Transaction, p txn.Participant) {
+	check := func(t record.Numbered, p txn.Participant) {
 		checks.Go(func() error {
-			answer, err := x.coordinate(ctx, &txn.Request{Do: txn.Check, Transaction: t, Participant: p})
+			answer, err := x.coordinate(ctx, &txn.Request{Do: txn.Check, Transaction: t.Transaction, Serial: t.Serial, Participant: p})
 			if err != nil || answer.Awaited {
 				return err
 			}
-			return x.Mark(ctx, t, p, false)
+			return x.WriteMarker(ctx, record.Marker{Of: t}, p)
 		})
 	}
 	x.eachWaiting(check)
@@ -123,20 +129,20 @@ func (x *Transactions) abortHanging(ctx context.Context) {
 }
 
 // eachWaiting calls visit for the partitions and groups that this broker leads, with each transaction that is open there.
-func (x *Transactions) eachWaiting(visit func(record.Transaction, txn.Participant)) {
+func (x *Transactions) eachWaiting(visit func(record.Numbered, txn.Participant)) {
 	for s := range x.Catalog.States {
 		for number, p := range s.Replicas {
 			if !p.Leads() {
 				continue
 			}
-			for _, t := range p.OpenTransactions() {
+			for _, t := range partition.Unended(p) {
 				visit(t, txn.Participant{TopicID: uint64(s.ID), Topic: s.Name, Partition: number})
 			}
 		}
 	}
 	for c := range x.groups.led {
 		for group, name := range c.Pending {
-			if t, err := record.ParseTransaction(name); err == nil {
+			if t, err := record.ParseNumbered(name); err == nil {
 				visit(t, txn.Participant{Group: group})
 			}
 		}

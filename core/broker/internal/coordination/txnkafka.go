@@ -1,0 +1,114 @@
+package coordination
+
+import (
+	"context"
+	"math"
+	"slices"
+	"strings"
+	"time"
+	"unicode/utf8"
+
+	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/metadata"
+	"github.com/wasmill/wasmill/core/record"
+	"github.com/wasmill/wasmill/core/txn"
+)
+
+// maxTransactionalIDBytes is the length of the longest string in Kafka's protocol.
+const maxTransactionalIDBytes = math.MaxInt16
+
+// KafkaTransactions serves producers that may keep their epoch, under transactional ids that are any text.
+type KafkaTransactions struct{ *Transactions }
+
+// Ask has a request carried out by the coordinator of its transactional id.
+func (k KafkaTransactions) Ask(ctx context.Context, r *txn.Request) (*txn.Answer, error) {
+	if r.ID == "" || len(r.ID) > maxTransactionalIDBytes || !utf8.ValidString(r.ID) {
+		return nil, errcode.New(errcode.InvalidRequest,
+			"transactional id %.40q must be 1 to %d bytes of UTF-8", r.ID, maxTransactionalIDBytes)
+	}
+	if r.Do != txn.Describe && !k.Changes.AgreeIfKnown(ctx, metadata.SecurityVersion) {
+		return nil, errcode.New(errcode.CoordinatorNotAvailable,
+			"transactions of Kafka clients need agreed version %d; upgrade all brokers, then retry", metadata.SecurityVersion)
+	}
+	return k.coordinate(ctx, r)
+}
+
+// Init implements broker.TransactionService.Init.
+func (k KafkaTransactions) Init(
+	ctx context.Context, id string, timeout time.Duration, previous *record.Transaction,
+) (record.Transaction, error) {
+	if timeout <= 0 || timeout > maxTransactionTimeout {
+		return record.Transaction{}, errcode.New(errcode.InvalidTransactionTimeout,
+			"the transaction timeout is %v; it must be positive and at most %v", timeout, maxTransactionTimeout)
+	}
+	answer, err := k.Ask(ctx, &txn.Request{Do: txn.InitKafka, ID: id, Timeout: timeout, Previous: previous})
+	if err != nil {
+		return record.Transaction{}, err
+	}
+	return answer.Next, nil
+}
+
+// Participant resolves a partition that a producer is about to write to. With refresh, a miss is looked up again in
+// the newest metadata.
+func (k KafkaTransactions) Participant(
+	ctx context.Context, p api.TransactionPartition, refresh bool,
+) (txn.Participant, error) {
+	find := func() (txn.Participant, error) {
+		s, err := k.Catalog.Writable(p.Topic)
+		if err != nil {
+			return txn.Participant{}, err
+		}
+		_, err = s.Place(p.Partition)
+		return txn.Participant{TopicID: uint64(s.ID), Topic: s.Name, Partition: p.Partition}, err
+	}
+	found, err := find()
+	if refresh && k.Fresh.MayKnow(ctx, &err, p.Topic) {
+		return find()
+	}
+	return found, err
+}
+
+// End implements broker.TransactionService.End.
+func (k KafkaTransactions) End(
+	ctx context.Context, id string, t record.Transaction, commit, keepsEpoch bool,
+) (record.Transaction, error) {
+	r := &txn.Request{Do: txn.Abort, ID: id, Transaction: t, KeepsEpoch: keepsEpoch}
+	if commit {
+		r.Do = txn.Commit
+	}
+	if k.failed.has(t) { // also before an abort, or the failure would count for the next transaction of the epoch
+		if err := k.reportFailure(ctx, t); err != nil {
+			return record.Transaction{}, err
+		}
+	}
+	answer, err := k.Ask(ctx, r)
+	if err != nil {
+		return record.Transaction{}, err
+	}
+	return answer.Next, nil
+}
+
+// Describe implements broker.TransactionService.Describe.
+func (k KafkaTransactions) Describe(ctx context.Context, id string) (*api.TransactionState, error) {
+	answer, err := k.Ask(ctx, &txn.Request{Do: txn.Describe, ID: id})
+	if err != nil {
+		return nil, err
+	}
+	return new(transactionShape(id, answer.States[id])), nil
+}
+
+// Coordinated implements broker.TransactionService.Coordinated.
+func (k KafkaTransactions) Coordinated(ctx context.Context) (all []api.TransactionState, err error) {
+	for c := range k.led {
+		answer, err := c.Serve(ctx, &txn.Request{Do: txn.List})
+		if err != nil {
+			return nil, err
+		}
+		for id, s := range answer.States {
+			all = append(all, transactionShape(id, s))
+		}
+	}
+	slices.SortFunc(all, func(a, b api.TransactionState) int { return strings.Compare(a.ID, b.ID) })
+	return all, nil
+}
