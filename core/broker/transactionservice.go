@@ -1,0 +1,125 @@
+package broker
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/broker/internal/access"
+	"github.com/wasmill/wasmill/core/broker/internal/coordination"
+	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/internal/auth"
+	"github.com/wasmill/wasmill/core/record"
+	"github.com/wasmill/wasmill/core/txn"
+)
+
+// TransactionService is the part of the facade for producers that run the steps of a transaction themselves, as Kafka's
+// clients do. Any broker serves them. It is safe for concurrent use.
+type TransactionService struct {
+	b            *Broker
+	coordinators coordination.KafkaTransactions
+}
+
+// NewTransactionService returns the transaction service of a broker.
+func NewTransactionService(b *Broker) *TransactionService {
+	return &TransactionService{b: b, coordinators: coordination.KafkaTransactions{Transactions: b.transactions}}
+}
+
+// TransactionalProducer identifies the sender of a request.
+type TransactionalProducer struct {
+	ID          string // the transactional id
+	Transaction record.Transaction
+	// KeepsEpoch says that the producer runs several transactions in one epoch and adds their participants itself.
+	KeepsEpoch bool
+}
+
+func (s *TransactionService) allowWrite(ctx context.Context, id string) error {
+	return s.b.guard.Allow(ctx, auth.Write, auth.TransactionalID.Named(id))
+}
+
+// Init is Broker.InitTransactions for any id. With previous it fences nobody: it aborts that producer's transaction and
+// returns its next epoch, or fails with PRODUCER_FENCED if another producer has the id.
+func (s *TransactionService) Init(
+	ctx context.Context, id string, timeout time.Duration, previous *record.Transaction,
+) (record.Transaction, error) {
+	if err := s.allowWrite(ctx, id); err != nil {
+		return record.Transaction{}, err
+	}
+	return s.coordinators.Init(ctx, id, timeout, previous)
+}
+
+// AddPartitions adds all partitions to the producer's transaction, or none. If refused is not nil, it has the error of
+// each partition that is denied or does not exist.
+func (s *TransactionService) AddPartitions(
+	ctx context.Context, p TransactionalProducer, partitions []api.TransactionPartition,
+) (refused []error, err error) {
+	if err := s.allowWrite(ctx, p.ID); err != nil {
+		return nil, err
+	}
+	if len(partitions) > txn.MaxKafkaParticipants {
+		return nil, errcode.New(errcode.InvalidTxnState,
+			"a transaction has at most %d partitions; use smaller transactions", txn.MaxKafkaParticipants)
+	}
+	participants := make([]txn.Participant, len(partitions))
+	for i, partition := range partitions {
+		err := s.b.guard.Allow(ctx, auth.Write, auth.Topic.Named(partition.Topic))
+		if err == nil {
+			participants[i], err = s.coordinators.Participant(ctx, partition, refused == nil)
+		}
+		if err != nil && refused == nil {
+			refused = make([]error, len(partitions))
+		}
+		if err != nil {
+			refused[i] = err
+		}
+	}
+	if refused == nil {
+		_, err = s.ask(ctx, txn.Enroll, p, participants...)
+	}
+	return refused, err
+}
+
+func (s *TransactionService) ask(
+	ctx context.Context, do txn.Do, p TransactionalProducer, participants ...txn.Participant,
+) (*txn.Answer, error) {
+	return s.coordinators.Ask(ctx, &txn.Request{
+		Do: do, ID: p.ID, Transaction: p.Transaction, KeepsEpoch: p.KeepsEpoch, Participants: participants,
+	})
+}
+
+// End commits or aborts the producer's transaction. It returns the next one when every participant has the outcome.
+// It may be repeated.
+func (s *TransactionService) End(ctx context.Context, p TransactionalProducer, commit bool) (record.Transaction, error) {
+	if err := s.allowWrite(ctx, p.ID); err != nil {
+		return record.Transaction{}, err
+	}
+	// A postponed refusal is never cleared, so it would fail every later transaction of a kept epoch.
+	if commit && !p.KeepsEpoch && s.b.producers.Refused(ctx, p.Transaction) {
+		if err := s.b.producers.Transaction(ctx, p.Transaction); err != nil {
+			return record.Transaction{}, err
+		}
+		s.b.transactions.FailTransaction(ctx, p.Transaction)
+	}
+	return s.coordinators.End(ctx, p.ID, p.Transaction, commit, p.KeepsEpoch)
+}
+
+// Describe is Broker.Transaction for any id. It omits the partitions of topics that the caller may not describe.
+func (s *TransactionService) Describe(ctx context.Context, id string) (*api.TransactionState, error) {
+	if err := s.b.guard.Allow(ctx, auth.Describe, auth.TransactionalID.Named(id)); err != nil {
+		return nil, err
+	}
+	state, err := s.coordinators.Describe(ctx, id)
+	if err == nil {
+		state.Partitions = slices.DeleteFunc(state.Partitions, func(p api.TransactionPartition) bool {
+			return !s.b.guard.Permits(ctx, auth.Describe, auth.Topic.Named(p.Topic))
+		})
+	}
+	return state, err
+}
+
+// Coordinated is Broker.Transactions for the ids that this broker coordinates.
+func (s *TransactionService) Coordinated(ctx context.Context) ([]api.TransactionState, error) {
+	return access.List(ctx, s.b.guard, auth.TransactionalID, s.coordinators.Coordinated,
+		func(x api.TransactionState) string { return x.ID })
+}
