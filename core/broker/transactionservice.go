@@ -80,12 +80,49 @@ func (s *TransactionService) AddPartitions(
 	return refused, err
 }
 
+// AddGroup adds a consumer group to the producer's transaction.
+func (s *TransactionService) AddGroup(ctx context.Context, p TransactionalProducer, group string) error {
+	_, err := s.askGroup(ctx, txn.Enroll, p, group)
+	return err
+}
+
+func (s *TransactionService) askGroup(
+	ctx context.Context, do txn.Do, p TransactionalProducer, group string,
+) (*txn.Answer, error) {
+	if err := s.allowWrite(ctx, p.ID); err != nil {
+		return nil, err
+	}
+	if err := s.b.readers.Group(ctx, group); err != nil {
+		return nil, err
+	}
+	if err := coordination.CheckGroupID(group); err != nil {
+		return nil, err
+	}
+	return s.ask(ctx, do, p, txn.Participant{Group: group})
+}
+
 func (s *TransactionService) ask(
 	ctx context.Context, do txn.Do, p TransactionalProducer, participants ...txn.Participant,
 ) (*txn.Answer, error) {
 	return s.coordinators.Ask(ctx, &txn.Request{
 		Do: do, ID: p.ID, Transaction: p.Transaction, KeepsEpoch: p.KeepsEpoch, Participants: participants,
 	})
+}
+
+// CommitOffsets commits offsets together with the producer's transaction. A producer that keeps its epoch calls
+// AddGroup first. errs[i] is the result of c.Offsets[i]; err refuses all.
+func (s *TransactionService) CommitOffsets(
+	ctx context.Context, p TransactionalProducer, c OffsetCommit,
+) (errs []error, err error) {
+	do := txn.Enroll
+	if p.KeepsEpoch {
+		do = txn.Verify
+	}
+	answer, err := s.askGroup(ctx, do, p, c.Group)
+	if err != nil {
+		return nil, err
+	}
+	return NewGroupService(s.b).commit(ctx, c, record.Numbered{Transaction: p.Transaction, Serial: answer.Serial}.String())
 }
 
 // End commits or aborts the producer's transaction. It returns the next one when every participant has the outcome.

@@ -223,7 +223,7 @@ func (r *produceRequest) append(ctx context.Context, p *partition.Partition, num
 	ctx, ph := r.Phases.Begin(ctx, request.PhaseAppend, r.topic.Name, number)
 	defer func() { ph.End(err) }()
 	if r.direct != nil {
-		a.Submitted = r.direct.Submitted
+		a.Submitted, a.Resume = r.direct.Submitted, true
 	}
 	if r.transaction == nil {
 		return p.Append(ctx, a)

@@ -92,6 +92,7 @@ func (h *handlers) write(ctx context.Context, q *kmsg.ProduceRequest, w write) {
 		return
 	}
 	w.out.ErrorCode, w.out.ErrorMessage = produceCode(err, q.Version), wire.Message(err)
+	h.preventCommit(ctx, w.in.Records, err, w.out.ErrorCode)
 	for _, rejected := range done.Rejected[:min(len(done.Rejected), maxRecordErrors)] {
 		w.out.ErrorRecords = append(w.out.ErrorRecords, kmsg.ProduceResponseTopicPartitionErrorRecord{
 			RelativeOffset: int32(rejected.Index), ErrorMessage: new(wire.Clip(rejected.Message)),
