@@ -68,7 +68,7 @@ func (c *Cluster) add(o Options) {
 	n := &Node{Address: kafka.Addr().String(), kafka: o.Kafka, t: t}
 	n.Options = broker.Options{
 		DataDir: t.TempDir(), Advertise: "http://" + n.Address, Version: "test", Logger: slog.New(slog.DiscardHandler),
-		Auth: broker.AuthOptions{Mode: o.Auth}, Admission: admission.Default(),
+		Auth: broker.AuthOptions{Mode: o.Auth}, Admission: admission.Default(), AdvertiseKafka: n.Address,
 	}
 	if os.Getenv("KAFKATEST_LOG") != "" {
 		n.Options.Logger = slog.New(slog.NewTextHandler(t.Output(), nil)).With("node", len(c.Nodes))
