@@ -105,6 +105,7 @@ fmt-check: # every file is formatted
 tidy-check: # go.mod and go.sum name what is needed, and nothing else
 	$(GO) mod tidy -diff
 	$(GO) -C tests/compat/goapi mod tidy -diff
+	$(GO) -C tests/oidcprovider mod tidy -diff
 
 vet: # go vet
 	$(GO) vet ./...

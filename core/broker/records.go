@@ -93,6 +93,11 @@ func (b *Broker) Fetch(ctx context.Context, req FetchRequest) (*FetchResponse, e
 	if b.guard.Off() {
 		return b.reader.Fetch(ctx, req)
 	}
+	return b.guardedFetch(ctx, req)
+}
+
+// guardedFetch is separate from Fetch because its closures move req to the heap.
+func (b *Broker) guardedFetch(ctx context.Context, req FetchRequest) (*FetchResponse, error) {
 	ctx, tab := b.quotas.Open(ctx)
 	defer tab.ChargeFuel()
 	req.Partitions = tab.Limit(req.Partitions)

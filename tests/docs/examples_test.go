@@ -25,6 +25,9 @@ const (
 	cliReference = "docs/cli.md"
 	// separator encloses the output of each command that has a "# prints:" comment.
 	separator = "\x1e"
+	// startServer runs a page's own "wasmill serve" command on a free port until the script ends.
+	startServer = `coproc { exec %s --http 127.0.0.1:0 2>serve.log; }; trap "kill $COPROC_PID; wait" EXIT; ` +
+		`read -r _ _ _ ready _ <&"${COPROC[0]}"; unset WASMILL_SERVER` + "\n"
 	// pageTimeout stops an example that never ends.
 	pageTimeout = 8 * time.Minute
 )
@@ -43,6 +46,7 @@ func TestMain(m *testing.M) {
 type script struct {
 	source   string
 	files    map[string]string // written to the working directory first
+	server string // the address by which the page names a broker that it starts
 	expected []string          // the text of each "# prints:" comment
 }
 
@@ -53,6 +57,9 @@ func newScript(p page) (script, error) {
 		switch {
 		case b.markers["file"] != "":
 			s.files[b.markers["file"]] = b.code
+		case b.markers["server"] != "":
+			s.source += fmt.Sprintf(startServer, strings.TrimSpace(b.code))
+			s.server = b.markers["server"]
 		case !slices.Contains([]string{"sh", "bash", "shell"}, b.language), reason != "":
 		case skip, needsSkip.MatchString(b.code):
 			return s, fmt.Errorf("%s:%d: the example needs a marker <!-- skip: REASON -->", p.path, b.line)
@@ -92,9 +99,13 @@ func (s *script) run(t *testing.T) error {
 	defer cancel()
 	const strict = `set -euo pipefail; trap 'echo "line $LINENO failed: $BASH_COMMAND" >&2' ERR; `
 	source := strings.ReplaceAll(s.source, documentedAddress, strings.TrimPrefix(broker.URL, "http://"))
+	if host, _, ok := strings.Cut(s.server, ":"); ok {
+		source = strings.ReplaceAll(source, s.server, host+":${ready##*:}")
+	}
 	cmd := exec.CommandContext(ctx, "bash", "-c", strict+source)
 	cmd.Dir = dir
-	cmd.Env = append(os.Environ(), "WASMILL_SERVER="+broker.URL, "PATH="+filepath.Dir(binary)+":"+os.Getenv("PATH"))
+	cmd.Env = append(os.Environ(), "WASMILL_SERVER="+broker.URL, "PATH="+filepath.Dir(binary)+":"+os.Getenv("PATH"),
+		"XDG_CONFIG_HOME="+t.TempDir(), "WASMILL_KAFKA=off")
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
 	output, err := cmd.CombinedOutput()
