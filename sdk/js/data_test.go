@@ -80,6 +80,7 @@ func TestHeaders(t *testing.T) {
 	}
 	// The first two values read as the same text.
 	in := []record.RecordHeader{header("a", "\xff"), header("b", "\xfe"), {Key: []byte("null")}, header("é", "")}
+	in = append(in, header("start", "\xff23456789"), header("end", "12345678\xff"))
 	added := append(in[:len(in):len(in)], header("n", "1"))
 	g := evaluator(t, `{}`)
 	for headers, want := range map[string][]record.RecordHeader{

@@ -39,6 +39,11 @@ static int sequence(const uint8_t *p, size_t left) {
 }
 
 bool web_is_utf8(const uint8_t *bytes, size_t length) {
+    if (length >= 8) { /* most text is ASCII */
+        uint64_t all = wm_load64(bytes + length - 8);
+        for (size_t i = 0; i < length - 8; i += 8) all |= wm_load64(bytes + i);
+        if ((all & 0x8080808080808080u) == 0) return true;
+    }
     for (size_t i = 0; i < length;) {
         int n = bytes[i] < 0x80 ? 1 : sequence(bytes + i, length - i);
         if (n < 0) return false;
