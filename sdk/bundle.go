@@ -30,6 +30,7 @@ func (p *Project) Output() string {
 // bundle compiles the script and its imports into one file. A .js file without imports is uploaded unchanged, so that
 // errors refer to its own lines.
 func (p *Project) bundle(out io.Writer) error {
+	p.bundled = false
 	dir, err := filepath.Abs(p.dir)
 	if err != nil {
 		return err
@@ -48,6 +49,9 @@ func (p *Project) bundle(out io.Writer) error {
 		Define:        map[string]string{"global": "globalThis", "process.env.NODE_ENV": `"production"`},
 	})
 	if len(result.Errors) > 0 {
+		if p.isStandalone(dir) {
+			return nil
+		}
 		return p.bundleError(result.Errors)
 	}
 	if _, err := io.WriteString(out, formatMessages(result.Warnings, esbuild.WarningMessage)); err != nil {
@@ -64,6 +68,18 @@ func (p *Project) bundle(out io.Writer) error {
 		return fmt.Errorf("the bundle would overwrite its source %s; move that file", p.Output())
 	}
 	return write(p.Output(), result.OutputFiles[0].Contents)
+}
+
+// isStandalone reports whether the module is JavaScript without import statements. Such a file runs as it is, even if
+// it has a guarded require() of a Node.js module, as the output of other bundlers often does.
+func (p *Project) isStandalone(dir string) bool {
+	result := esbuild.Build(esbuild.BuildOptions{
+		EntryPoints: []string{filepath.Join(dir, p.Module)},
+		Format:      esbuild.FormatESModule,
+		Metafile:    true,
+	})
+	return filepath.Ext(p.Module) == ".js" && len(result.Errors) == 0 &&
+		!strings.Contains(result.Metafile, `"import-statement"`)
 }
 
 // bundleError replaces esbuild's advice on imports, which names options that projects cannot set.

@@ -93,3 +93,13 @@ func TestBundleErrors(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyImportStatementsMustResolve(t *testing.T) {
+	p, err := buildScript(t, "js", map[string]string{"my.js": `if (globalThis.process) require("crypto"); export {}`})
+	if err != nil || p.Output() != p.Path("my.js") {
+		t.Errorf("a guarded require: built %s, %v", p.Output(), err)
+	}
+	if _, err := buildScript(t, "js", map[string]string{"my.js": `import "zod"`}); err == nil {
+		t.Error("a missing package is accepted")
+	}
+}
