@@ -137,6 +137,19 @@ func TestNextTransactionOfAnEpochMustRegister(t *testing.T) {
 	}
 }
 
+// TestAbortEndsTheRoutingRun: under the old plan, destinations would take reused sequences for duplicates.
+func TestAbortEndsTheRoutingRun(t *testing.T) {
+	r := newRig(t, vfs.NewMem())
+	k := newEpochKeeper(t, r.open())
+	defer r.close(k.p)
+	_, err := k.p.FixPlan(t.Context(), batchOf(t, 0, &record.Producer{ID: 7}, "v"), "plan")
+	succeeds(t, err, k.end(true, true))
+	afterCommit := k.p.planOf(7)
+	if succeeds(t, k.end(false, true)); afterCommit != "plan" || k.p.planOf(7) != "" {
+		t.Errorf("the plan is %q after a commit and %q after an abort", afterCommit, k.p.planOf(7))
+	}
+}
+
 func TestProducersWithSerialsAreForgottenLast(t *testing.T) {
 	s := newState()
 	s.remember(1, &producer{serial: 1})

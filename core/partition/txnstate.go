@@ -61,6 +61,9 @@ func (s *state) applyTransactional(b record.Batch, entry int64) error {
 		p.returning = false
 	} else if p.epoch == t.Epoch {
 		p.serial = max(p.serial, m.Of.Serial+1)
+		if !m.Commit { // a batch that was routed in part is void now, and its sequences may be used again in a new run
+			s.applyPlan(producerPlan{id: t.ProducerID, epoch: t.Epoch})
+		}
 	}
 	s.boundProducers()
 	return nil
