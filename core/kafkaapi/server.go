@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"net"
 	"slices"
+	"time"
 
 	"github.com/wasmill/wasmill/core/admission"
 	"github.com/wasmill/wasmill/core/broker"
@@ -21,13 +22,23 @@ import (
 
 // Options configure a Server. The zero value is valid.
 type Options struct {
-	Logger     *slog.Logger          // nil: nothing is logged
-	Admission  *admission.Controller // should be the broker's; nil: one of the default size
-	TLS        *tls.Config           // nil for plaintext
-	AutoCreate bool                  // create the missing topics that clients ask for
+	Logger    *slog.Logger          // nil: nothing is logged
+	Admission *admission.Controller // should be the broker's; nil: one of the default size
+	Observer  Observer              // nil: nothing is observed
 
-	MaxFetchBytes int // of a fetch response, unless its first batch is larger; 0 for 16 MiB
+	TLS            *tls.Config // nil for plaintext
+	AllowPlaintext bool        // besides TLS, while clients migrate
+
+	AutoCreate    bool // create the missing topics that clients ask for
+	MaxFetchBytes int  // of a fetch response, unless its first batch is larger; 0 for 16 MiB
+	// StallTimeout is the time for a TLS handshake and for each 256 KiB of a request or response; 0 for 30 s.
+	StallTimeout time.Duration
+	// TakeConnection counts a connection until release is called, or refuses it. Nil means no limit.
+	TakeConnection func() (release func(), ok bool)
 }
+
+// Observer is told of each handled request. It must be safe for concurrent use.
+type Observer = wire.Observer
 
 // Server is safe for concurrent use.
 type Server struct{ wire *wire.Server }
@@ -40,7 +51,10 @@ func New(b *broker.Broker, o Options) *Server {
 		MaxFetchBytes: cmp.Or(o.MaxFetchBytes, 16<<20),
 	}
 	apis := slices.Concat(records.APIs(env), admin.APIs(env), security.APIs(env), groups.APIs(env), txns.APIs(env))
-	return &Server{wire.NewServer(wire.Options{Env: *env, TLS: o.TLS}, security.Gate(env), apis)}
+	return &Server{wire.NewServer(wire.Options{
+		Env: *env, TLS: o.TLS, AllowPlaintext: o.AllowPlaintext, StallTimeout: cmp.Or(o.StallTimeout, 30*time.Second),
+		TakeConnection: o.TakeConnection, Observer: o.Observer,
+	}, security.Gate(env), apis)}
 }
 
 // Serve accepts connections and closes ln. After Shutdown it returns nil.

@@ -177,25 +177,25 @@ func (d *directRead) reader(s *source) partition.Reader {
 // readOne fills in a slice, with at most room bytes unless it is the first with records.
 func (d *directRead) readOne(ctx context.Context, i, room int, memory *answerMemory) {
 	s, out := &d.sources[i], &d.slices[i]
-	if out.Err = s.err; s.err != nil {
-		return
-	}
-	if log := d.reader(s); s.at != log.End() && room > 0 {
+	if log := d.reader(s); s.err == nil && s.at != log.End() && room > 0 {
 		f, err := d.scan(ctx, s, memory.buffer(), min(room, max(d.req.Partitions[i].MaxBytes, 1)))
 		switch {
 		case err != nil:
-			out.Err = err
+			s.err = err
 		case d.bytes > 0 && len(f.Batches) > room:
 			d.final = true
 		case f.Next > s.at:
-			out.Err = d.take(ctx, log, f, out)
+			s.err = d.take(ctx, log, f, out)
 			d.final = d.final || f.Next < f.HighWatermark
 		}
 	}
-	if out.Err == nil {
+	// A view whose modules are busy or not there yet has no records for now.
+	if s.err != nil && (s.replica == nil || !errcode.Is(s.err, errcode.Overloaded) && !errcode.Is(s.err, errcode.ModuleUnavailable)) {
+		out.Err = s.err
+	} else {
 		bounds := s.replica.Bounds()
 		out.LogStart, out.Stable = bounds.LogStart, bounds.HighWatermark
-		out.End = max(out.Stable, partition.Reader{Partition: s.replica, Uncommitted: s.through == nil}.End())
+		out.End = max(out.Stable, partition.Reader{Partition: s.replica, Uncommitted: s.through == nil && s.err == nil}.End())
 	}
 }
 
@@ -288,7 +288,9 @@ func (d *directRead) await(ctx context.Context) {
 	watch(ctx.Done())
 	watch(d.Lifetime.Done())
 	for i := range d.sources {
-		watch(d.reader(&d.sources[i]).Advanced(d.slices[i].Next))
+		if s := &d.sources[i]; s.err == nil {
+			watch(d.reader(s).Advanced(d.slices[i].Next))
+		}
 	}
 	reflect.Select(cases)
 }

@@ -17,6 +17,8 @@ const (
 	minFetchMarkers      = 5 // clients of version 4 may hand markers to the application
 	minFetchStorageError = 6
 	minFetchTopicIDs     = 13
+
+	maxWait = 5 * time.Minute
 )
 
 // scanned is how far the scan came for each partition of the connection's last fetch, if it found no record. It is for
@@ -77,7 +79,7 @@ func (f *fetching) prepare(ctx context.Context, skipped scanned) {
 	q := f.q
 	f.req = broker.DirectFetch{
 		MinBytes: int(q.MinBytes), MaxBytes: min(int(q.MaxBytes), f.MaxFetchBytes),
-		Wait: time.Duration(q.MaxWaitMillis) * time.Millisecond, Uncommitted: uncommitted(q.IsolationLevel),
+		Wait: min(time.Duration(q.MaxWaitMillis)*time.Millisecond, maxWait), Uncommitted: uncommitted(q.IsolationLevel),
 	}
 	f.resp.Topics, f.names = make([]kmsg.FetchResponseTopic, len(q.Topics)), make([]string, len(q.Topics))
 	for i, t := range q.Topics {

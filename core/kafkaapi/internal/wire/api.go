@@ -4,6 +4,7 @@ package wire
 import (
 	"context"
 	"log/slog"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -36,7 +37,10 @@ type API struct {
 
 	pipelined bool
 	begin     func(*Request, kmsg.Request) Finish
+	layouts   []func() *layout // by version
 }
+
+func (a *API) serves(version int16) bool { return version >= a.Min && version <= a.Max }
 
 // Feature is a finalized feature, such as transaction.version. Levels 0 to Level are advertised as supported.
 type Feature struct {
@@ -87,7 +91,18 @@ type Request struct {
 	ClientID string
 
 	correlation int32
+	size        int // of the frame
+	began       time.Time
+	throttled   time.Duration
+	memory      frameMemory
 	releases    []func()
+}
+
+func (r *Request) release() {
+	r.memory.release()
+	for _, release := range r.releases {
+		release()
+	}
 }
 
 // Defer runs release after the response is written or abandoned.

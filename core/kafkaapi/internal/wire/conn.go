@@ -1,14 +1,16 @@
 package wire
 
 import (
-	"bufio"
 	"context"
 	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
 	"net"
+	"os"
 	"strconv"
+	"sync/atomic"
+	"syscall"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kbin"
@@ -18,25 +20,31 @@ import (
 )
 
 const (
-	maxInFlight   = 16       // pipelined requests of one connection
-	maxSmallFrame = 64 << 10 // before authentication
-	maxFrame      = 100 << 20
+	maxInFlight   = 16        // pipelined requests of one connection
+	maxSmallFrame = 64 << 10  // before authentication
+	maxFrame      = 100 << 20 // Kafka's socket.request.max.bytes
 	maxAgent      = 256
+	// A frame's memory starts at firstPart and grows by frameGrowth, so a client must send bytes to occupy it.
+	firstPart   = 64 << 10
+	frameGrowth = 16
+
+	idleTimeout = 10 * time.Minute // Kafka's connections.max.idle.ms
 )
 
 // conn is one connection. One goroutine reads requests; each request has another that handles it and then writes its
 // response after the previous one.
 type conn struct {
+	socket
 	server  *Server
-	socket  net.Conn
-	in      *bufio.Reader
 	session *Session
 	address string
 	id      string
+	opened  time.Time
 
-	waits    context.Context // ends when the client disconnects or the server begins to shut down
-	endWaits context.CancelFunc
-	slots    chan struct{} // semaphore of requests in flight
+	open   context.Context // ends when no more requests will be read
+	end    context.CancelCauseFunc
+	slots  chan struct{} // semaphore of requests in flight
+	broken atomic.Bool   // a response is missing, so no later one may be sent
 
 	// Only the reading goroutine uses these.
 	last      chan struct{} // closed when the latest request is done
@@ -47,28 +55,45 @@ type conn struct {
 func (c *conn) serve() {
 	c.last = make(chan struct{})
 	close(c.last)
-	err := guarded(func() error {
-		for {
-			if err := c.next(); err != nil {
-				return err
-			}
+	stop := context.AfterFunc(c.open, c.interrupt)
+	err := guarded(func() (err error) {
+		if err = c.await(); err == nil {
+			c.session.TLS, err = c.secure(c.open, c.server.TLS, c.server.AllowPlaintext)
 		}
+		for err == nil {
+			err = c.next()
+		}
+		return err
 	})
-	c.endWaits()
-	<-c.last
+	stop()
 	c.fail(err)
+	<-c.last
 	c.session.close()
+	if cause := context.Cause(c.open); !disconnected(cause) {
+		if c.server.open.Err() == nil {
+			c.server.warn("closed a Kafka connection", "remote", c.address, "reason", cause)
+		}
+		c.linger()
+	}
 }
 
-// fail closes the connection.
+var errIdle = errors.New("idle")
+
+func disconnected(err error) bool {
+	for _, cause := range []error{io.EOF, io.ErrUnexpectedEOF, net.ErrClosed, syscall.ECONNRESET, syscall.EPIPE, errIdle} {
+		if errors.Is(err, cause) {
+			return true
+		}
+	}
+	return false
+}
+
+// fail stops the reading of requests.
 func (c *conn) fail(err error) {
 	if p, ok := errors.AsType[*panicError](err); ok {
 		c.server.Logger.Error("Kafka request panicked", "remote", c.address, "panic", p.cause, "stack", string(p.stack))
-	} else if !errors.Is(err, io.EOF) && !errors.Is(err, net.ErrClosed) {
-		c.server.Logger.Info("closing a Kafka connection", "remote", c.address, "reason", err)
 	}
-	c.endWaits()
-	_ = c.socket.Close() // nothing is left to report to
+	c.end(err)
 }
 
 func (c *conn) caller(parent context.Context, agent string) context.Context {
@@ -78,57 +103,123 @@ func (c *conn) caller(parent context.Context, agent string) context.Context {
 	})
 }
 
+// anonymous reports whether the client has yet to authenticate.
+func (c *conn) anonymous() bool {
+	return c.session.Identity() == nil && c.server.Broker.Security().Mode() == broker.AuthOn
+}
+
+// await waits for the first byte of a request.
+func (c *conn) await() error {
+	for c.in.Buffered() == 0 {
+		busy, anonymous, deadline := len(c.slots) > 0, c.anonymous(), time.Now().Add(idleTimeout)
+		if anonymous {
+			deadline = time.Now().Add(c.stall)
+		}
+		if err := c.readBy(c.open, deadline); err != nil {
+			return err
+		}
+		_, err := c.in.Peek(1)
+		if !errors.Is(err, os.ErrDeadlineExceeded) {
+			return err
+		}
+		if !busy && anonymous == c.anonymous() {
+			return errIdle
+		}
+	}
+	return nil
+}
+
 // next reads a request and starts its handler.
 func (c *conn) next() error {
-	if _, err := c.in.Peek(1); err != nil {
+	if err := c.await(); err != nil {
 		return err
 	}
 	if !c.pipelined {
 		<-c.last
 	}
+	if c.anonymous() && time.Since(c.opened) > 2*c.stall {
+		return errors.New("the client did not authenticate in time")
+	}
 	c.requests++
 	var head [sizeBytes + prefixBytes]byte
-	if _, err := io.ReadFull(c.in, head[:sizeBytes]); err != nil {
+	if err := c.read(c.open, head[:sizeBytes]); err != nil {
 		return err
 	}
 	size := int64(binary.BigEndian.Uint32(head[:]))
 	if raw := c.session.takeRaw(); raw != nil {
 		return c.exchangeRaw(raw, size)
 	}
-	if size < prefixBytes || size > maxFrame {
-		return fmt.Errorf("%w: a frame of %d bytes", errMalformed, size)
+	if limit := min(maxFrame, c.server.Admission.Bodies.Limit()); size < prefixBytes || size > limit {
+		return fmt.Errorf("%w: a frame of %d bytes, the limit is %d; is this a Kafka client?", errMalformed, size, limit)
 	}
-	if _, err := io.ReadFull(c.in, head[sizeBytes:]); err != nil {
+	if err := c.read(c.open, head[sizeBytes:]); err != nil {
 		return err
 	}
 	prefix := kbin.Reader{Src: head[sizeBytes:]}
 	key := kmsg.Key(prefix.Int16())
-	r := &Request{Session: c.session, Version: prefix.Int16(), correlation: prefix.Int32()}
+	r := &Request{Session: c.session, Version: prefix.Int16(), correlation: prefix.Int32(), size: int(size), began: time.Now()}
 	a := c.server.apis[key]
-	if a == nil || key != kmsg.ApiVersions && (r.Version < a.Min || r.Version > a.Max) {
+	if a == nil || key != kmsg.ApiVersions && !a.serves(r.Version) {
 		return fmt.Errorf("unsupported request: %s (key %d) v%d", key.Name(), key, r.Version)
 	}
+	if err := c.admit(a, r); err != nil {
+		return err
+	}
+	r.memory = frameMemory{budget: c.server.bodies, pipelined: a.pipelined}
+	var finish Finish
+	err := guarded(func() (err error) {
+		finish, err = c.receive(a, r)
+		return err
+	})
+	if err != nil {
+		r.memory.release()
+		return err
+	}
+	c.start(a, r, finish)
+	return nil
+}
+
+// admit waits until the body of a request may be read.
+func (c *conn) admit(a *API, r *Request) (err error) {
 	if !a.pipelined {
 		<-c.last
 	}
-	if err := c.server.gate(c.caller(c.waits, ""), c.session, key); err != nil {
+	if err := c.open.Err(); err != nil {
 		return err
 	}
-	frame := make([]byte, size-prefixBytes)
-	if _, err := io.ReadFull(c.in, frame); err != nil {
+	if err := c.server.gate(c.caller(c.open, ""), c.session, a.Key); err != nil {
 		return err
 	}
-	if r.Version < a.Min || r.Version > a.Max {
+	if r.size > maxSmallFrame && c.anonymous() {
+		return fmt.Errorf("%w: a frame of %d bytes before authentication", errMalformed, r.size)
+	}
+	handshake := a.Key == kmsg.ApiVersions || a.Key == kmsg.SASLHandshake || a.Key == kmsg.SASLAuthenticate
+	if c.session.Identity() != nil && !handshake {
+		r.throttled, err = throttle(c.caller(c.open, ""), c.server.Broker.Security(), a.Work)
+	}
+	return err
+}
+
+// receive reads and decodes the rest of a request.
+func (c *conn) receive(a *API, r *Request) (Finish, error) {
+	m, size := &r.memory, r.size-prefixBytes
+	for had := 0; had < size; had = len(m.data) {
+		if err := m.grow(c.open, min(size, max(firstPart, had*frameGrowth))); err != nil {
+			return nil, err
+		}
+		if err := c.read(c.open, m.data[had:]); err != nil {
+			return nil, err
+		}
+	}
+	if !a.serves(r.Version) {
 		r.Version = 0
-		c.start(a, r, unsupportedVersions)
-		return nil
+		return unsupportedVersions, nil
 	}
-	q, err := decode(key, r, frame)
+	q, err := decode(a, r, m.data, func(elements int) error { return m.hold(c.open, cap(m.data)+elements*elementBytes) })
 	if err != nil {
-		return err
+		return nil, err
 	}
-	c.start(a, r, a.begin(r, q))
-	return nil
+	return a.begin(r, q), nil
 }
 
 func (c *conn) exchangeRaw(handler RawHandler, size int64) error {
@@ -136,10 +227,10 @@ func (c *conn) exchangeRaw(handler RawHandler, size int64) error {
 		return fmt.Errorf("%w: a SASL token of %d bytes", errMalformed, size)
 	}
 	frame := make([]byte, size)
-	if _, err := io.ReadFull(c.in, frame); err != nil {
+	if err := c.read(c.open, frame); err != nil {
 		return err
 	}
-	answer, err := handler(c.caller(c.waits, ""), frame)
+	answer, err := handler(c.caller(c.open, ""), frame)
 	if err != nil {
 		return err
 	}
@@ -150,37 +241,36 @@ func (c *conn) start(a *API, r *Request, finish Finish) {
 	c.slots <- struct{}{}
 	parent := c.server.calls
 	if a.Waits {
-		parent = c.waits
+		parent = c.open
 	}
 	ctx := c.caller(parent, r.ClientID)
 	previous, done := c.last, make(chan struct{})
 	c.last, c.pipelined = done, a.pipelined
 	go func() {
 		defer close(done)
+		sent := 0
 		err := guarded(func() error {
 			resp, err := finish(ctx)
-			<-previous
-			if resp != nil {
-				frame, _ := encode(r, resp)
-				err = errors.Join(err, c.write(frame))
+			if a.pipelined { // the response may wait for earlier ones
+				r.memory.release()
 			}
-			return err
+			<-previous
+			if resp == nil || c.broken.Load() {
+				return err
+			}
+			var frame net.Buffers
+			frame, sent = encode(r, resp)
+			return errors.Join(err, c.write(frame))
 		})
+		<-previous
 		if err != nil {
+			c.broken.Store(true)
 			c.fail(err)
 		}
-		for _, release := range r.releases {
-			release()
+		r.release()
+		if o := c.server.Observer; o != nil {
+			o.KafkaRequest(a.Key.Name(), time.Since(r.began), sizeBytes+r.size, sent)
 		}
-		<-previous
 		<-c.slots
 	}()
-}
-
-func (c *conn) write(frame net.Buffers) error {
-	if err := c.socket.SetWriteDeadline(time.Now().Add(time.Minute)); err != nil {
-		return err
-	}
-	_, err := frame.WriteTo(c.socket)
-	return err
 }

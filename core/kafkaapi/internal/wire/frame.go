@@ -17,25 +17,25 @@ const (
 
 var errMalformed = errors.New("malformed request")
 
-// decode parses a frame after its prefix.
-func decode(key kmsg.Key, r *Request, frame []byte) (kmsg.Request, error) {
-	q := key.Request()
+// decode parses a frame after its prefix. reserve gets the number of array elements before they are allocated.
+func decode(a *API, r *Request, frame []byte, reserve func(elements int) error) (kmsg.Request, error) {
+	q := a.Key.Request()
 	q.SetVersion(r.Version)
-	in := kbin.Reader{Src: frame}
-	if id := in.NullableString(); id != nil {
+	w := walker{Reader: kbin.Reader{Src: frame}, flexible: q.IsFlexible()}
+	if id := w.NullableString(); id != nil {
 		r.ClientID = *id
 	}
-	if q.IsFlexible() {
-		for n := in.Uvarint(); n > 0 && in.Ok(); n-- {
-			in.Uvarint()
-			in.Span(int(in.Uvarint()))
-		}
+	w.tags()
+	body := w.Src
+	if w.walk(a.layouts[r.Version]()); !w.ok() {
+		return nil, fmt.Errorf("%w: %s v%d is incomplete or has over %d elements",
+			errMalformed, a.Key.Name(), r.Version, maxElements)
 	}
-	if !in.Ok() {
-		return nil, fmt.Errorf("%w: %s v%d has an incomplete header", errMalformed, key.Name(), r.Version)
+	if err := reserve(w.elements); err != nil {
+		return nil, err
 	}
-	if err := q.ReadFrom(in.Src); err != nil {
-		return nil, fmt.Errorf("%w: %s v%d: %w", errMalformed, key.Name(), r.Version, err)
+	if err := q.ReadFrom(body); err != nil {
+		return nil, fmt.Errorf("%w: %s v%d: %w", errMalformed, a.Key.Name(), r.Version, err)
 	}
 	return q, nil
 }
@@ -49,6 +49,9 @@ type Segmented interface {
 // encode returns the frame of a response.
 func encode(r *Request, resp kmsg.Response) (frame net.Buffers, size int) {
 	forVersion(resp, r.Version)
+	if t, ok := resp.(kmsg.SetThrottleResponse); ok && r.throttled > 0 {
+		t.SetThrottle(int32(r.throttled.Milliseconds()))
+	}
 	head := kbin.AppendInt32(make([]byte, sizeBytes, 128), r.correlation)
 	if resp.IsFlexible() && resp.Key() != int16(kmsg.ApiVersions) {
 		head = append(head, 0) // no tags

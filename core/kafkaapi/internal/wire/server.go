@@ -8,20 +8,39 @@ import (
 	"errors"
 	"net"
 	"sync"
+	"syscall"
 	"time"
+
+	"golang.org/x/time/rate"
+
+	"github.com/wasmill/wasmill/core/admission"
+	"github.com/wasmill/wasmill/core/internal/backoff"
 )
 
 // Options configure a Server.
 type Options struct {
 	Env
-	TLS *tls.Config // nil for plaintext
+	TLS            *tls.Config // nil for plaintext
+	AllowPlaintext bool        // besides TLS
+	// StallTimeout ends a connection that makes too little progress with a handshake, a request or a response.
+	StallTimeout time.Duration
+	// TakeConnection counts a connection until release is called, or refuses it. Nil means no limit.
+	TakeConnection func() (release func(), ok bool)
+	Observer       Observer // may be nil
+}
+
+// Observer is told of each handled request. It must be safe for concurrent use.
+type Observer interface {
+	KafkaRequest(api string, took time.Duration, bytesIn, bytesOut int)
 }
 
 // Server serves connections. It is safe for concurrent use.
 type Server struct {
 	Options
-	apis table
-	gate Gate
+	apis   table
+	gate   Gate
+	bodies *admission.Budget // half of that of all listeners: requests here wait for memory, and would starve the others
+	lines  *rate.Limiter
 
 	calls    context.Context // ends when a shutdown runs out of time
 	endCalls context.CancelFunc
@@ -34,7 +53,8 @@ type Server struct {
 
 // NewServer makes a server for some APIs and ApiVersions.
 func NewServer(o Options, gate Gate, apis []API) *Server {
-	s := &Server{Options: o, apis: newTable(apis), gate: gate}
+	s := &Server{Options: o, apis: newTable(apis), gate: gate, lines: rate.NewLimiter(1, 20)}
+	s.bodies = o.Admission.Bodies.Sub(o.Admission.Bodies.Limit() / 2)
 	s.calls, s.endCalls = context.WithCancel(context.Background())
 	s.open, s.endOpen = context.WithCancel(s.calls)
 	return s
@@ -45,46 +65,67 @@ func (s *Server) Serve(ln net.Listener) error {
 	defer ln.Close()
 	defer context.AfterFunc(s.open, func() { _ = ln.Close() })()
 	for {
-		socket, err := ln.Accept()
-		if err == nil && s.spawn(socket) {
-			continue
+		raw, err := s.accept(ln)
+		if err == nil {
+			s.spawn(raw)
 		}
 		if s.open.Err() != nil {
 			return nil
 		}
-		return err
+		if err != nil {
+			return err
+		}
 	}
 }
 
-func (s *Server) spawn(socket net.Conn) bool {
+// accept retries while the system lacks the means for a connection.
+func (s *Server) accept(ln net.Listener) (net.Conn, error) {
+	for retry := backoff.New(5*time.Millisecond, time.Second); ; {
+		raw, err := ln.Accept()
+		errno, _ := errors.AsType[syscall.Errno](err)
+		if !errno.Temporary() && errno != syscall.ENOMEM && errno != syscall.ENOBUFS {
+			return raw, err
+		}
+		s.warn("cannot accept a Kafka connection; retrying", "error", err)
+		if !retry.Wait(s.open.Done()) {
+			return nil, err
+		}
+	}
+}
+
+// warn logs what clients can cause at will.
+func (s *Server) warn(message string, args ...any) {
+	if s.lines.Allow() {
+		s.Logger.Warn(message, args...)
+	}
+}
+
+func (s *Server) spawn(raw net.Conn) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.open.Err() != nil {
-		_ = socket.Close() // the client retries elsewhere
-		return false
+	release, ok := func() {}, s.open.Err() == nil
+	if ok && s.TakeConnection != nil {
+		release, ok = s.TakeConnection()
 	}
-	s.tasks.Go(func() { s.serveConn(socket) })
-	return true
+	if !ok {
+		_ = raw.Close() // the protocol has no refusal
+		return
+	}
+	s.tasks.Go(func() {
+		defer release()
+		s.serveConn(raw)
+	})
 }
 
-func (s *Server) serveConn(socket net.Conn) {
-	defer socket.Close()
-	defer context.AfterFunc(s.calls, func() { _ = socket.Close() })()
-	defer context.AfterFunc(s.open, func() { _ = socket.SetReadDeadline(time.Now()) })()
+func (s *Server) serveConn(raw net.Conn) {
+	defer raw.Close()
+	defer context.AfterFunc(s.calls, func() { _ = raw.Close() })()
 	c := &conn{
-		server: s, socket: socket, address: socket.RemoteAddr().String(), id: "k" + rand.Text()[:10] + "-",
-		session: &Session{Local: socket.LocalAddr(), Remote: socket.RemoteAddr()}, slots: make(chan struct{}, maxInFlight),
+		socket: socket{raw: raw, stream: raw, in: bufio.NewReader(raw), stall: s.StallTimeout},
+		server: s, address: raw.RemoteAddr().String(), id: "k" + rand.Text()[:10] + "-", opened: time.Now(),
+		session: &Session{Local: raw.LocalAddr(), Remote: raw.RemoteAddr()}, slots: make(chan struct{}, maxInFlight),
 	}
-	c.waits, c.endWaits = context.WithCancel(s.open)
-	if s.TLS != nil {
-		secured := tls.Server(socket, s.TLS)
-		if err := secured.HandshakeContext(s.open); err != nil {
-			c.fail(err)
-			return
-		}
-		c.socket, c.session.TLS = secured, new(secured.ConnectionState())
-	}
-	c.in = bufio.NewReader(c.socket)
+	c.open, c.end = context.WithCancelCause(s.open)
 	c.serve()
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"sync"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -19,6 +20,9 @@ func newTable(apis []API) table {
 	for _, a := range append(slices.Clone(apis), Handle(0, maxAPIVersions, t.versions)) {
 		if t[a.Key] != nil {
 			panic("wire: two handlers for " + a.Key.Name())
+		}
+		for version := range a.Max + 1 {
+			a.layouts = append(a.layouts, sync.OnceValue(func() *layout { return new(layoutOf(a.Key, version)) }))
 		}
 		t[a.Key] = &a
 	}

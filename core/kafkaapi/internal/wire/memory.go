@@ -1,0 +1,87 @@
+package wire
+
+import (
+	"context"
+	"math/bits"
+	"sync"
+	"time"
+
+	"github.com/wasmill/wasmill/core/admission"
+	"github.com/wasmill/wasmill/core/internal/backoff"
+)
+
+const (
+	// freeBytes is what a request that is not pipelined may take outside the budget, so that heartbeats pass when
+	// producers fill it.
+	freeBytes = 16 << 10
+	// elementBytes estimates a decoded array element and its part of the response.
+	elementBytes = 256
+	// memoryWait is how long a request waits for memory before its connection is closed.
+	memoryWait = 15 * time.Second
+
+	maxPooledBits = 24
+)
+
+// framePools has a pool of *[]byte for each power of two.
+var framePools [maxPooledBits + 1]sync.Pool
+
+// frameMemory is a request's frame and its share of the budget.
+type frameMemory struct {
+	budget    *admission.Budget
+	pipelined bool // only these frames are pooled: other handlers may keep a part
+	data      []byte
+	pooled    *[]byte
+	held      int64
+}
+
+// hold raises the share to n bytes. The protocol has no way to refuse an unread request, so it waits.
+func (m *frameMemory) hold(ctx context.Context, n int) error {
+	more := m.budget.Clip(int64(n)) - m.held
+	if more <= 0 || !m.pipelined && n <= freeBytes {
+		return nil
+	}
+	until := time.Now().Add(memoryWait)
+	for retry := backoff.New(time.Millisecond, 50*time.Millisecond); !m.budget.TryAcquire(more); {
+		if !retry.Wait(ctx.Done()) || time.Now().After(until) {
+			return m.budget.Refusal(ctx.Err())
+		}
+	}
+	m.held += more
+	return nil
+}
+
+// grow extends the frame to n bytes.
+func (m *frameMemory) grow(ctx context.Context, n int) error {
+	class := bits.Len(uint(n - 1))
+	if !m.pipelined || class > maxPooledBits {
+		err := m.hold(ctx, n)
+		if err == nil {
+			m.replace(make([]byte, n), nil)
+		}
+		return err
+	}
+	if err := m.hold(ctx, 1<<class); err != nil {
+		return err
+	}
+	buf, ok := framePools[class].Get().(*[]byte)
+	if !ok {
+		buf = new(make([]byte, 1<<class))
+	}
+	m.replace((*buf)[:n], buf)
+	return nil
+}
+
+func (m *frameMemory) replace(data []byte, pooled *[]byte) {
+	copy(data, m.data)
+	if m.pooled != nil {
+		framePools[bits.Len(uint(len(*m.pooled)-1))].Put(m.pooled)
+	}
+	m.data, m.pooled = data, pooled
+}
+
+// release is idempotent.
+func (m *frameMemory) release() {
+	m.replace(nil, nil)
+	m.budget.Release(m.held)
+	m.held = 0
+}
