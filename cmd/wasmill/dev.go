@@ -2,6 +2,7 @@ package main
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,7 +12,9 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"syscall"
 	"time"
@@ -19,6 +22,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli"
+	"github.com/wasmill/wasmill/cmd/wasmill/internal/config"
 )
 
 const (
@@ -35,7 +39,8 @@ func devCommand(s cli.Streams) *cobra.Command {
 		Use:   "dev",
 		Short: "Run a local multi-broker cluster for development",
 		Long: `Run a local multi-broker cluster for development. Each broker is a separate process. The first listens on
-the port of --http, and the others on every tenth port after it. Any broker accepts any request.
+the port of --http, and the others on every tenth port after it. Any broker accepts any HTTP request. For
+Kafka clients, the brokers listen on consecutive ports; the bootstrap address is printed.
 
 A killed broker is restarted after a few seconds. SIGINT and SIGTERM stop all brokers. Without --data,
 all data is deleted on exit.`,
@@ -46,15 +51,17 @@ all data is deleted on exit.`,
 		RunE: func(cmd *cobra.Command, _ []string) error { return d.run(cmd.Context()) },
 	}
 	cmd.Flags().IntVar(&d.brokers, "brokers", 3, "number of brokers to run")
-	cmd.Flags().StringVar(&d.http, "http", "127.0.0.1:8640", "address of the first broker")
+	cmd.Flags().StringVar(&d.http, "http", config.Default().HTTP, "address of the first broker")
+	cmd.Flags().StringVar(&d.kafka, "kafka", "", "Kafka address of the first broker, or off (default: "+config.DefaultKafka+
+		" if it is free and --http is not set; else two ports after each HTTP port)")
 	cmd.Flags().StringVar(&d.data, "data", "", "data directory (default: a temporary directory, deleted on exit)")
 	return cmd
 }
 
 // devCluster is a cluster on one machine.
 type devCluster struct {
-	brokers    int
-	http, data string
+	brokers           int
+	http, kafka, data string
 
 	mu        sync.Mutex // covers writing to out and errs
 	out, errs io.Writer
@@ -69,6 +76,10 @@ func (d *devCluster) run(ctx context.Context) (err error) {
 	if err != nil || numErr != nil || port < 1 || port+d.brokers*portsPerBroker > 1<<16 {
 		return cli.UsageError(fmt.Errorf("--http: %q is not HOST:PORT with room for %d brokers after it", d.http, d.brokers), "Specify an address such as 127.0.0.1:8640.")
 	}
+	kafka, err := d.kafkaAddresses(port)
+	if err != nil {
+		return err
+	}
 	if d.data == "" {
 		if d.data, err = os.MkdirTemp("", "wasmill-dev-"); err != nil {
 			return err
@@ -80,7 +91,7 @@ func (d *devCluster) run(ctx context.Context) (err error) {
 	for n := range d.brokers {
 		b := devBroker{
 			cluster: d, id: strconv.Itoa(n + 1), http: net.JoinHostPort(host, strconv.Itoa(port+n*portsPerBroker)),
-			ready: make(chan struct{}),
+			kafka: kafka[n], ready: make(chan struct{}),
 		}
 		if n > 0 {
 			b.join = d.http
@@ -92,9 +103,39 @@ func (d *devCluster) run(ctx context.Context) (err error) {
 			return nil
 		}
 	}
+	if d.kafka != config.KafkaOff {
+		d.say(d.out, "Kafka bootstrap address: %s\n", strings.Join(kafka, ","))
+	}
 	d.say(d.out, "all brokers are ready; stop them with Ctrl-C, or kill one to test failover\n")
 	<-ctx.Done()
 	return nil
+}
+
+// kafkaAddresses returns each broker's value of --kafka.
+func (d *devCluster) kafkaAddresses(httpPort int) ([]string, error) {
+	if d.kafka == config.KafkaOff {
+		return slices.Repeat([]string{config.KafkaOff}, d.brokers), nil
+	}
+	host, first, err := net.SplitHostPort(cmp.Or(d.kafka, config.DefaultKafka))
+	port, numErr := strconv.Atoi(first)
+	if err != nil || numErr != nil || port < 1 || port+d.brokers > 1<<16 {
+		return nil, cli.UsageError(fmt.Errorf("--kafka: %q is not HOST:PORT with room for %d brokers", d.kafka, d.brokers),
+			"Specify an address such as "+config.DefaultKafka+", or off.")
+	}
+	addresses := func(port, step int) (all []string) {
+		for n := range d.brokers {
+			all = append(all, net.JoinHostPort(host, strconv.Itoa(port+n*step)))
+		}
+		return all
+	}
+	taken := func(address string) bool {
+		ln, err := net.Listen("tcp", address)
+		return err != nil || ln.Close() != nil
+	}
+	if d.kafka == "" && (d.http != config.Default().HTTP || slices.ContainsFunc(addresses(port, 1), taken)) {
+		return addresses(httpPort+2, portsPerBroker), nil
+	}
+	return addresses(port, 1), nil
 }
 
 func (d *devCluster) say(w io.Writer, format string, args ...any) {
@@ -105,10 +146,10 @@ func (d *devCluster) say(w io.Writer, format string, args ...any) {
 
 // devBroker is one broker of the cluster, whichever process it is.
 type devBroker struct {
-	cluster        *devCluster
-	id, http, join string
-	ready          chan struct{} // closed when it served for the first time
-	served         bool
+	cluster               *devCluster
+	id, http, kafka, join string
+	ready                 chan struct{} // closed when it served for the first time
+	served                bool
 }
 
 // keep runs the broker until ctx ends, again and again.
@@ -146,6 +187,7 @@ func (b *devBroker) serve(ctx context.Context) error {
 	}
 	defer log.Close()
 	args := []string{"serve", "--data", filepath.Join(b.cluster.data, "broker-"+b.id), "--http", b.http, "--broker-id", b.id}
+	args = append(args, "--kafka", b.kafka)
 	if b.join != "" {
 		args = append(args, "--join", b.join)
 	}

@@ -109,9 +109,9 @@ func (s *security) serve(server *httpapi.Server, ln net.Listener) error {
 }
 
 // warn logs the ways in which the broker is exposed, and certificates that do not match its addresses.
-func (s *security) warn(ln net.Listener, advertise string, peers broker.PeerOptions) {
+func (s *security) warn(ln, kafka net.Listener, advertise string, peers broker.PeerOptions) {
 	exposed := func(ln net.Listener) bool { return ln != nil && !ln.Addr().(*net.TCPAddr).IP.IsLoopback() }
-	for _, message := range exposures(s.cfg, exposed(ln), exposed(peers.Listener)) {
+	for _, message := range exposures(s.cfg, exposed(ln) || exposed(kafka), exposed(peers.Listener)) {
 		s.logger.Warn(message)
 	}
 	peerHost, _, _ := net.SplitHostPort(peers.Address) // empty without a peer port

@@ -20,6 +20,7 @@ import (
 	"github.com/wasmill/wasmill/core/broker"
 	"github.com/wasmill/wasmill/core/datadir"
 	"github.com/wasmill/wasmill/core/httpapi"
+	"github.com/wasmill/wasmill/core/kafkaapi"
 	"github.com/wasmill/wasmill/core/rollout"
 	"github.com/wasmill/wasmill/core/telemetry"
 	"github.com/wasmill/wasmill/wasm/compile"
@@ -53,14 +54,21 @@ func runBroker(ctx context.Context, cfg config.Config, logger *slog.Logger, out 
 	}
 	defer func() { err = errors.Join(err, stopPprof()) }()
 	cfg.Advertise = cfg.Advertised(ln.Addr().(*net.TCPAddr), config.OwnAddress())
+	kafka, err := listenKafka(cfg, logger)
+	if err != nil {
+		return err
+	}
+	defer kafka.close()
 	peers, id, err := findPeers(ctx, cfg, ln, sec)
 	if err != nil {
 		return openError(err, cfg)
 	}
 	cfg.BrokerID = id
 	logStart(logger, cfg, ln)
-	sec.warn(ln, cfg.Advertise, peers)
-	return serveBroker(ctx, launch{cfg: cfg, logger: logger, out: out, ln: ln, peers: peers, security: sec, began: began})
+	sec.warn(ln, kafka.ln, cfg.Advertise, peers)
+	return serveBroker(ctx, launch{
+		cfg: cfg, logger: logger, out: out, ln: ln, kafka: kafka, peers: peers, security: sec, began: began,
+	})
 }
 
 // launch is a broker that has its listeners and its id.
@@ -69,6 +77,7 @@ type launch struct {
 	logger   *slog.Logger
 	out      io.Writer
 	ln       net.Listener
+	kafka    *kafkaListener
 	peers    broker.PeerOptions
 	security *security
 	began    time.Time
@@ -93,6 +102,7 @@ func serveBroker(ctx context.Context, l launch) error {
 	files := shareFiles(cfg.MaxConnections, limit, known, logger)
 	options := brokerOptions(cfg, logger, tel, memory, files)
 	options.Peer, options.Auth, options.ModuleKeys = l.peers, sec.auth, sec.moduleKeys
+	options.AdvertiseKafka = l.kafka.advertise
 	b, err := broker.Open(ctx, options)
 	if err != nil {
 		return errors.Join(openError(err, cfg), tel.Shutdown(ctx))
@@ -103,16 +113,20 @@ func serveBroker(ctx context.Context, l launch) error {
 	}
 	watch(tel, memory, b)
 	tel.RegisterCertificates(sec.certificates.Expiries)
-	served := make(chan error, 1)
+	served := make(chan error, 2)
 	go func() { served <- sec.serve(server, ln) }()
+	l.kafka.start(b, kafkaapi.Options{
+		Logger: logger, Admission: memory, Observer: tel, TLS: sec.certificates.HTTP(), AllowPlaintext: cfg.PlaintextHTTP(),
+		AutoCreate: cfg.KafkaAutoCreate, MaxFetchBytes: int(cfg.MaxFetchBytes), TakeConnection: server.TakeConnection,
+	}, served)
 	logger.Info("ready", "took", time.Since(l.began).Round(time.Millisecond))
 	notifySystemd(logger, "READY=1")
-	if err = announce(l.out, ln, cfg); err == nil {
+	if err = announce(l.out, ln, l.kafka.advertise, cfg); err == nil {
 		debug.FreeOSMemory() // opening thousands of partitions leaves much, which an idle broker would keep
 		err = awaitEnd(ctx, cfg, b, served)
 	}
 	notifySystemd(logger, "STOPPING=1")
-	err = errors.Join(err, shutdown(cfg, logger, server, b, tel))
+	err = errors.Join(err, l.shutdown(server, b, tel))
 	logger.Info("stopped", "ran", time.Since(l.began).Round(time.Millisecond))
 	return err
 }
@@ -180,15 +194,17 @@ func watch(tel *telemetry.Telemetry, memory *admission.Controller, b *broker.Bro
 // moduleWait is how long a shutdown lets calls of modules go on. One that loops would hold it up until its fuel is used up.
 const moduleWait = time.Second
 
-// shutdown ends the server before the broker: what was accepted is answered. Telemetry goes last, as
+// shutdown ends the servers before the broker: what was accepted is answered. Telemetry goes last, as
 // the others are observed until they end. All are tried.
-func shutdown(cfg config.Config, logger *slog.Logger, server *httpapi.Server, b *broker.Broker, tel *telemetry.Telemetry) error {
-	logger.Info("shutting down", "timeout", cfg.ShutdownTimeout)
-	ctx, cancel := context.WithTimeout(context.Background(), cfg.ShutdownTimeout)
+func (l launch) shutdown(server *httpapi.Server, b *broker.Broker, tel *telemetry.Telemetry) error {
+	l.logger.Info("shutting down", "timeout", l.cfg.ShutdownTimeout)
+	ctx, cancel := context.WithTimeout(context.Background(), l.cfg.ShutdownTimeout)
 	defer cancel()
 	interrupt := time.AfterFunc(moduleWait, b.InterruptModules)
 	defer interrupt.Stop()
-	return errors.Join(server.Shutdown(ctx), b.Close(ctx), tel.Shutdown(ctx))
+	kafka := make(chan error, 1)
+	go func() { kafka <- l.kafka.shutdown(ctx) }()
+	return errors.Join(server.Shutdown(ctx), <-kafka, b.Close(ctx), tel.Shutdown(ctx))
 }
 
 func brokerOptions(cfg config.Config, logger *slog.Logger, tel *telemetry.Telemetry, memory *admission.Controller, files fileShares) broker.Options {

@@ -35,11 +35,19 @@ func newConnLimiter(o Options, ids *requestIDs) *connLimiter {
 	}
 }
 
-// refuse responds with OVERLOADED and closes c. With linger it waits for the request and drains it: closing a
-// connection with unread data resets it, which can discard the response. Without linger it does not block, so a
-// TLS client, which needs a handshake, gets no response.
-func (l *connLimiter) refuse(c net.Conn, linger bool) {
-	defer c.Close()
+// TakeConnection counts a connection of another protocol against Options.MaxConnections until release is called, once.
+// At the limit it reports a refusal.
+func (s *Server) TakeConnection() (release func(), ok bool) {
+	select {
+	case s.limiter.open <- struct{}{}:
+		return func() { <-s.limiter.open }, true
+	default:
+		s.limiter.countRefusal()
+		return nil, false
+	}
+}
+
+func (l *connLimiter) countRefusal() {
 	total := l.refused.Add(1)
 	l.warnings.Do(func() {
 		l.log.Warn("connection limit reached; refusing connections", "max_connections", cap(l.open), "refused", total)
@@ -47,6 +55,14 @@ func (l *connLimiter) refuse(c net.Conn, linger bool) {
 	if o, ok := l.observer.(interface{ ConnectionRefused() }); ok {
 		o.ConnectionRefused()
 	}
+}
+
+// refuse responds with OVERLOADED and closes c. With linger it waits for the request and drains it: closing a
+// connection with unread data resets it, which can discard the response. Without linger it does not block, so a
+// TLS client, which needs a handshake, gets no response.
+func (l *connLimiter) refuse(c net.Conn, linger bool) {
+	defer c.Close()
+	l.countRefusal()
 	if linger {
 		// Errors here mean that the client is gone or slow.
 		_ = c.SetReadDeadline(time.Now().Add(lingerTime))

@@ -93,12 +93,15 @@ type durations struct{ t *Telemetry }
 
 // Produce implements the SDK's metric.Producer.
 func (d durations) Produce(context.Context) ([]metricdata.ScopeMetrics, error) {
-	var phases, modules, requests []*histogram
+	var phases, modules, requests, kafka []*histogram
 	for c := range d.t.phases.each() {
 		phases = append(phases, c)
 	}
 	for c := range d.t.modules.each() {
 		modules = append(modules, &c.duration)
+	}
+	for c := range d.t.kafka.each() {
+		kafka = append(kafka, &c.duration)
 	}
 	for c := range d.t.requests.each() {
 		requests = append(requests, &c.duration)
@@ -121,5 +124,6 @@ func (d durations) Produce(context.Context) ([]metricdata.ScopeMetrics, error) {
 	}
 	show("wasmill.module.call.duration", "Duration of a module call for one batch.", modules)
 	show("wasmill.http.request.duration", "Time from the first byte of an HTTP request to the last byte of its response.", requests)
+	show("wasmill.kafka.request.duration", "Time from the header of a Kafka request to the last byte of its response.", kafka)
 	return []metricdata.ScopeMetrics{all}, nil
 }

@@ -58,6 +58,7 @@ type instruments struct {
 	requestBytes, answerBytes, failures counter
 	refusedConnections                  metric.Int64Counter // rare, so it needs no cell
 	activeRequests                      gauge
+	kafkaReceived, kafkaSent            counter
 	memoryInUse, memoryLimit, inFlight  gauge
 }
 
@@ -132,6 +133,8 @@ func (i *instruments) makeRequests(count func(into *counter, name, unit, help st
 	count(&i.requestBytes, "wasmill.http.received", "By", "Size of HTTP request bodies.")
 	count(&i.answerBytes, "wasmill.http.sent", "By", "Size of HTTP response bodies.")
 	count(&i.failures, "wasmill.errors", "{error}", "Errors by source and code.")
+	count(&i.kafkaReceived, "wasmill.kafka.received", "By", "Size of Kafka requests.")
+	count(&i.kafkaSent, "wasmill.kafka.sent", "By", "Size of Kafka responses.")
 	show(&i.activeRequests, "wasmill.http.active_requests", "{request}", "HTTP requests in flight, including long polls and streams.")
 	show(&i.inFlight, "wasmill.http.in_flight", "By", "Deprecated: use wasmill_memory_in_use_bytes.")
 }
@@ -147,6 +150,7 @@ func (t *Telemetry) makeCells() {
 	t.modules = newCells(maxModules, other, newModuleCell)
 	t.phases = newCells(maxPhases, other, newPhaseHistogram)
 	t.requests = newCells(maxRequests, requestKey{method: other, route: other}, newRequestCell)
+	t.kafka = newCells(maxRequests, other, newKafkaCell)
 	t.failures = newCells(maxFailures, failureKey{operation: other}, newFailureCell)
 }
 
@@ -171,6 +175,7 @@ func (t *Telemetry) collect(_ context.Context, o metric.Observer) error {
 		c.observe(i, o)
 	}
 	t.collectRequests(o)
+	t.collectKafka(o)
 	for c := range t.failures.each() {
 		o.ObserveInt64(i.failures, c.count.Load(), c.labels)
 	}

@@ -94,6 +94,7 @@ func observe(t testing.TB, tel *Telemetry) {
 	tel.GuestMetric("redact@2", "redacted", -2)
 
 	tel.ConnectionRefused()
+	tel.KafkaRequest("Produce", time.Millisecond, 100, 50)
 	request := &httpapi.Request{Method: "POST", Route: "/v1/topics/{topic}/records", BytesIn: 4096}
 	ctx := tel.RequestStarted(t.Context(), request)
 	tel.RequestStarted(t.Context(), request) // still under way

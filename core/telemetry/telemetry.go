@@ -91,6 +91,7 @@ type Telemetry struct {
 	modules     *cells[string, moduleCell]
 	phases      *cells[string, histogram]
 	requests    *cells[requestKey, requestCell]
+	kafka       *cells[string, kafkaCell]
 	failures    *cells[failureKey, failureCell]
 
 	activeRequests atomic.Int64

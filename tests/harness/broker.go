@@ -36,10 +36,11 @@ type Options struct {
 // Broker is a running broker.
 type Broker struct {
 	*Process
-	URL  string // http://HOST:PORT or https://HOST:PORT; empty before it is ready
-	Data string
-	opts Options
-	done bool // ended by the test: the cleanup has nothing left to do
+	URL   string // http://HOST:PORT or https://HOST:PORT; empty before it is ready
+	Kafka string // HOST:PORT for Kafka clients, new with each start unless Args has --kafka; empty without a listener
+	Data  string
+	opts  Options
+	done  bool // ended by the test: the cleanup has nothing left to do
 }
 
 // Start starts a broker and waits until it is ready. When the test ends the broker is stopped,
@@ -81,7 +82,7 @@ func Launch(tb testing.TB, o Options) *Broker {
 	return b
 }
 
-var readyLine = regexp.MustCompile(`(?m)^wasmill ready on (https?://\S+) `)
+var readyLine = regexp.MustCompile(`(?m)^wasmill ready on (https?://\S+) (?:.* kafka=(\S+) )?.*\n`)
 
 // Await waits until the broker is ready or has ended, and returns which.
 func (b *Broker) Await(tb testing.TB) (ready bool) {
@@ -90,7 +91,7 @@ func (b *Broker) Await(tb testing.TB) (ready bool) {
 	for {
 		m, more := b.stdout.find(readyLine)
 		if m != nil {
-			b.URL = m[1]
+			b.URL, b.Kafka = m[1], m[2]
 			return true
 		}
 		select {

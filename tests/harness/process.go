@@ -87,6 +87,7 @@ func spawn(o Options, args ...string) (*Process, error) {
 	}
 	p.cmd.Env = append(p.cmd.Env, "GOTRACEBACK=all", "GORACE=atexit_sleep_ms=0")
 	p.cmd.Env = append(p.cmd.Env, "XDG_CONFIG_HOME="+filepath.Join(work, "config")) // not the user's CLI contexts
+	p.cmd.Env = append(p.cmd.Env, "WASMILL_KAFKA=127.0.0.1:0")                      // not a flag, which older binaries would refuse
 	p.cmd.Env = append(p.cmd.Env, o.Env...)
 	p.cmd.Stdout, p.cmd.Stderr = &p.stdout, &p.stderr
 	p.cmd.SysProcAttr = spawnAttributes()

@@ -42,6 +42,7 @@ type Options struct {
 type Broker struct {
 	Client *client.Client
 	URL    string
+	Kafka  string // HOST:PORT for Kafka clients; empty without a listener
 
 	cmd *exec.Cmd
 }
@@ -57,6 +58,7 @@ func Start(ctx context.Context, o Options) (*Broker, error) {
 	args := append([]string{"serve", "--data", o.DataDir, "--http", o.Address}, o.Args...)
 	cmd := exec.CommandContext(ctx, o.Binary, args...)
 	cmd.Stderr = o.Log
+	cmd.Env = append(os.Environ(), "WASMILL_KAFKA=127.0.0.1:0") // not a flag, which older binaries would refuse
 	out, err := cmd.StdoutPipe()
 	if err != nil {
 		return nil, err
@@ -70,6 +72,11 @@ func Start(ctx context.Context, o Options) (*Broker, error) {
 		return nil, errors.Join(fmt.Errorf("the broker did not start; it said %q", line), cmd.Process.Kill(), cmd.Wait())
 	}
 	b := &Broker{URL: fields[3], cmd: cmd}
+	for _, field := range fields {
+		if address, ok := strings.CutPrefix(field, "kafka="); ok {
+			b.Kafka = address
+		}
+	}
 	b.Client, err = client.New(client.Options{Server: b.URL})
 	if err != nil {
 		return nil, errors.Join(err, b.Kill())

@@ -82,6 +82,9 @@ type Config struct {
 	Advertise string
 	BrokerID  string // "" for what the data directory or the cluster says
 
+	Kafka, AdvertiseKafka string // see KafkaAddress and AdvertisedKafka
+	KafkaAutoCreate       bool
+
 	Peer          string // "" for the port after that of HTTP: see PeerAddress
 	AdvertisePeer string // "" for the address that is listened on: see AdvertisedPeer
 	// PeerCert, PeerKey and PeerCA are files. All or none.
@@ -183,6 +186,7 @@ func (c *Config) flags(f *pflag.FlagSet) {
 	f.StringVar(&c.PeerCA, "peer-ca", c.PeerCA, "PEM file with the CA certificates that sign broker certificates")
 	f.Var((*list)(&c.Join), "join", "HTTP addresses of brokers in the cluster to join, such as broker-1:8640; one reachable broker is enough (default: none)")
 	c.securityFlags(f)
+	c.kafkaFlags(f)
 	f.StringVar(&c.Rack, "rack", c.Rack, "rack, room or zone of this broker; replicas are spread across racks (default: none)")
 	f.Var((*list)(&c.CORSOrigin), "cors-origin", "origins of web pages that may use this broker, such as https://console.example.com; * for all (default: none)")
 	f.Var((*list)(&c.AllowedHost), "allowed-host", "additional host names that clients use for this broker, for example behind a proxy; IP addresses, names without a dot, private domains and the --advertise host are always allowed; * for any")
@@ -192,7 +196,7 @@ func (c *Config) flags(f *pflag.FlagSet) {
 	f.Var(&c.MaxModuleBytes, "max-module-bytes", "maximum size of an uploaded module")
 	f.Var(&c.MaxFetchBytes, "max-fetch-bytes", "maximum size of a fetch response; at most a quarter of --max-in-flight-bytes")
 	f.Var(&c.MaxInFlightBytes, "max-in-flight-bytes", "total memory for requests: half for bodies and their parsed records, a quarter for responses, and an eighth each for decompressed batches and pending writes; excess requests are told to retry later")
-	f.Var((*count)(&c.MaxConnections), "max-connections", "number of concurrent connections")
+	f.Var((*count)(&c.MaxConnections), "max-connections", "number of concurrent HTTP and Kafka connections")
 	f.Var(&c.RecycleBytes, "recycle-bytes", "deleted segment files kept for reuse; 0 for none")
 	f.Var(&c.MoveRate, "move-rate", "total bytes per second that this broker sends to new replicas")
 	f.Var((*count)(&c.WasmInstances), "wasm-instances", "maximum concurrent instances per module; 0: one per CPU")
@@ -247,6 +251,7 @@ func (c Config) Validate() error {
 		}
 	}
 	c.validateCluster(fault)
+	c.validateKafka(fault)
 	c.validateTLS(fault)
 	c.validateAuth(fault)
 	if _, err := c.Level(); err != nil {

@@ -54,16 +54,16 @@ func (c *Config) securityFlags(f *pflag.FlagSet) {
 	f.StringVar(&c.TLSDir, "tls-dir", c.TLSDir, "broker directory created by 'wasmill certs'; provides defaults for "+
 		"--tls-cert, --tls-key, --tls-client-ca, --join-ca, --peer-cert, --peer-key and --peer-ca")
 	f.StringVar(&c.TLSCert, "tls-cert", c.TLSCert,
-		"PEM file with the certificate chain of the HTTP port; enables HTTPS (default: none)")
+		"PEM file with the certificate chain of the HTTP and Kafka ports; enables TLS (default: none)")
 	f.StringVar(&c.TLSKey, "tls-key", c.TLSKey, "PEM file with the private key for --tls-cert")
 	f.StringVar(&c.TLSClientCA, "tls-client-ca", c.TLSClientCA,
 		"PEM file with the CAs that sign client certificates, which are verified if presented (default: none)")
 	f.BoolVar(&c.TLSRequireClientCert, "tls-require-client-cert", c.TLSRequireClientCert,
-		"refuse HTTP connections without a client certificate, including health probes")
+		"refuse HTTP and Kafka connections without a client certificate, including health probes")
 	f.StringVar(&c.JoinCA, "join-ca", c.JoinCA,
 		"PEM file with the CAs that sign the HTTPS certificates of the brokers in --join (default: the system's CAs)")
 	f.StringVar(&c.AllowPlaintext, "allow-plaintext", c.AllowPlaintext,
-		"ports that accept plaintext as well as TLS during a migration: none, http, peer or all")
+		"ports that accept plaintext as well as TLS during a migration: none, http (includes Kafka), peer or all")
 	f.Lookup("allow-plaintext").NoOptDefVal = plaintextAll
 	f.Var((*mode)(&c.Auth), "auth", "authentication and ACLs: off, log (log denials but allow the requests) or on")
 	f.Lookup("auth").NoOptDefVal = api.AuthOn

@@ -120,6 +120,8 @@ func (s *Server) spawn(raw net.Conn) {
 func (s *Server) serveConn(raw net.Conn) {
 	defer raw.Close()
 	defer context.AfterFunc(s.calls, func() { _ = raw.Close() })()
+	// A shutdown does not wait long for a client that has stopped reading.
+	defer context.AfterFunc(s.open, func() { _ = raw.SetWriteDeadline(time.Now().Add(time.Second)) })()
 	c := &conn{
 		socket: socket{raw: raw, stream: raw, in: bufio.NewReader(raw), stall: s.StallTimeout},
 		server: s, address: raw.RemoteAddr().String(), id: "k" + rand.Text()[:10] + "-", opened: time.Now(),

@@ -30,6 +30,7 @@ class Broker:
             str(self._data),
             "--http",
             self.address,
+            "--kafka=off",
             "--peer",
             "127.0.0.1:0",
         ]

@@ -34,6 +34,7 @@ export class Broker {
 
   async start(): Promise<void> {
     const args = ["serve", "--data", this.data, "--http", this.address, "--peer", "127.0.0.1:0"];
+    args.push("--kafka=off");
     this.process = spawn(binary, args, { stdio: ["ignore", "pipe", "ignore"] });
     await once(this.process.stdout!, "data"); // the line that says it is ready
   }

@@ -1,0 +1,67 @@
+package config
+
+import (
+	"net"
+	"net/url"
+	"strconv"
+
+	"github.com/spf13/pflag"
+)
+
+const (
+	// DefaultKafka is where Kafka clients look for a broker first.
+	DefaultKafka = "127.0.0.1:9092"
+	// KafkaOff is the value of Kafka that disables the listener.
+	KafkaOff = "off"
+)
+
+func (c *Config) kafkaFlags(f *pflag.FlagSet) {
+	f.StringVar(&c.Kafka, "kafka", c.Kafka, "address to listen on for Kafka clients, or off "+
+		"(default: "+DefaultKafka+" unless it is in use; a free port if --http has port 0)")
+	f.StringVar(&c.AdvertiseKafka, "advertise-kafka", c.AdvertiseKafka, "HOST:PORT that Kafka clients use to reach this "+
+		"broker (default: the --kafka address, with the --advertise host when listening on all interfaces)")
+	f.BoolVar(&c.KafkaAutoCreate, "kafka-auto-create", c.KafkaAutoCreate,
+		"create missing topics when Kafka clients request them")
+}
+
+// KafkaAddress is the address of the Kafka listener, "" for none. If it is optional, the broker starts without it when it
+// is unavailable.
+func (c Config) KafkaAddress() (address string, optional bool) {
+	switch _, port, _ := net.SplitHostPort(c.HTTP); {
+	case c.Kafka == KafkaOff:
+		return "", false
+	case c.Kafka != "":
+		return c.Kafka, false
+	case c.AdvertiseKafka != "":
+		return DefaultKafka, false
+	case port == "0":
+		return "127.0.0.1:0", true
+	}
+	return DefaultKafka, true
+}
+
+// AdvertisedKafka is the HOST:PORT under which Kafka clients reach a listener. Advertise must be set.
+func (c Config) AdvertisedKafka(listens *net.TCPAddr) string {
+	if c.AdvertiseKafka != "" {
+		return c.AdvertiseKafka
+	}
+	host := listens.IP.String()
+	if u, err := url.Parse(c.Advertise); err == nil && listens.IP.IsUnspecified() {
+		host = u.Hostname()
+	}
+	return net.JoinHostPort(host, strconv.Itoa(listens.Port))
+}
+
+func (c Config) validateKafka(fault func(name, format string, args ...any)) {
+	if err := checkAddress(c.Kafka); err != nil && c.Kafka != "" && c.Kafka != KafkaOff {
+		fault("kafka", "%v; use HOST:PORT such as %s, or off", err, DefaultKafka)
+	}
+	if c.AdvertiseKafka == "" {
+		return
+	}
+	host, port, _ := net.SplitHostPort(c.AdvertiseKafka)
+	if checkAddress(c.AdvertiseKafka) != nil || host == "" || port == "0" || net.ParseIP(host).IsUnspecified() {
+		fault("advertise-kafka", "%q is not an address that clients can connect to; use HOST:PORT such as broker-1:9092",
+			withoutUser(c.AdvertiseKafka))
+	}
+}
