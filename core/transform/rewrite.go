@@ -52,6 +52,7 @@ type Unit struct {
 	Number   int32
 	Batches  []Batch
 	Topics   Topics // that records may be routed to
+	Span     bool   // keep an offset for every record of encoded batches, whatever is left of them
 }
 
 // maxUnitBytes bounds what a unit becomes: what records unpack to is bounded batch by batch, and a request may
@@ -216,5 +217,5 @@ func (r *rewriting) finish(x *Transformer, b *Batch) (err error) {
 // spans reports whether a batch keeps all its offsets, whatever is left of it: when others of the unit follow it, whose
 // offsets must be what their producer counts on, or when an idempotent producer counts on its sequence.
 func (r *rewriting) spans(b *Batch) bool {
-	return b.ProducerID() >= 0 || b.Data != nil && b != &r.Batches[len(r.Batches)-1]
+	return b.ProducerID() >= 0 || b.Data != nil && (r.Span || b != &r.Batches[len(r.Batches)-1])
 }

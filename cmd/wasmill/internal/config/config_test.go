@@ -83,12 +83,13 @@ func TestEveryFaultIsReportedAtOnce(t *testing.T) {
 		"--memory-limit", "1", "--compile-memory-bytes", "1", "--coordinator-memory-bytes", "1",
 		"--wasm-instances", "-1", "--wasm-memory-bytes", "1", "--wasm-code-bytes", "1", "--compact-memory-bytes", "1", "--compact-rate", "1", "--pprof", "x", "--maintain-every", "1ms", "--shutdown-timeout", "1ms",
 		"--tls-dir", "x", "--tls-cert", "x", "--tls-client-ca", "x", "--tls-require-client-cert", "--join-ca", "x", "--allow-plaintext=x",
+		"--kafka", "x", "--advertise-kafka", "0.0.0.0:9092",
 		"--auth=x", "--admin-token-file", "x", "--module-keys", "x", "--oidc-issuer", "x", "--oidc-ca", "x", "--oidc-subject-claim", "")
 	if err == nil {
 		t.Fatal("no error")
 	}
 	for _, name := range keys() {
-		if name == "recycle-bytes" || name == "oidc-groups-claim" { // every value that the flag takes is fine
+		if name == "recycle-bytes" || name == "oidc-groups-claim" || name == "kafka-auto-create" { // every value that the flag takes is fine
 			continue
 		}
 		if name == "tls-require-client-cert" { // valid here; TestSecurityFaults covers it

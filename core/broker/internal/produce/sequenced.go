@@ -70,7 +70,7 @@ func (u *sequencedUnit) write(ctx context.Context) (ProducedPartition, error) {
 	if u.fence, err = u.partition.Fence(); err != nil {
 		return done, err
 	}
-	peeked, err := u.partition.Peek(u.batches[0].Data)
+	peeked, err := u.planner().Peek(u.batches[0].Data)
 	if err != nil {
 		return done, err
 	}
@@ -101,6 +101,10 @@ func (u *sequencedUnit) write(ctx context.Context) (ProducedPartition, error) {
 	u.out.verdicts(&a.Rewritten, routed)
 	done.BaseOffset, done.Count, done.Duplicate = own.BaseOffset, a.Written, own.Duplicate
 	return done, nil
+}
+
+func (u *sequencedUnit) planner() partition.Planner {
+	return partition.Planner{Partition: u.partition, Resume: u.direct != nil}
 }
 
 func (u *sequencedUnit) key() RoutingKey {
@@ -165,7 +169,7 @@ func (u *sequencedUnit) rewriteBy(ctx context.Context, through *transform.Pipeli
 // by which the batch may have been routed in part; or it fixes the attempt's.
 func (u *sequencedUnit) agree(ctx context.Context, a *sequencedAttempt, known string) error {
 	batch := u.batches[0].Data
-	now, err := u.partition.Peek(batch)
+	now, err := u.planner().Peek(batch)
 	if err != nil {
 		return err
 	}
@@ -200,7 +204,7 @@ func (u *sequencedUnit) agree(ctx context.Context, a *sequencedAttempt, known st
 	if a.refusal != nil {
 		return u.refuse(&a.Rewritten, a.refusal)
 	}
-	fixed, err := u.partition.FixPlan(ctx, batch, a.plan)
+	fixed, err := u.planner().FixPlan(ctx, batch, a.plan)
 	a.duplicate = fixed.Duplicate
 	return err
 }

@@ -179,6 +179,7 @@ func (r *produceRequest) appendRewritten(ctx context.Context, p *partition.Parti
 	done := ProducedPartition{Partition: number, BaseOffset: -1, Consecutive: batches[0].Data == nil}
 	all, err := r.rewrite(ctx, transform.Unit{
 		Pipeline: r.pipeline, Topic: r.topic.Routing(), Number: number, Batches: batches, Topics: r.Destinations,
+		Span: r.direct != nil,
 	})
 	if err != nil {
 		return done, err

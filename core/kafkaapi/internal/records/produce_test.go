@@ -225,7 +225,7 @@ func TestIdempotentProducerAcrossTheLossOfALeader(t *testing.T) {
 
 func TestOnlyTheLeaderServes(t *testing.T) {
 	t.Parallel()
-	c := kafkatest.Start(t, kafkatest.Options{Brokers: 2})
+	c := kafkatest.Start(t, kafkatest.Options{Brokers: 3})
 	_, err := c.Nodes[0].CreateTopic(c.Admin(), api.TopicSpec{Name: "orders", Partitions: 1, Replication: 1})
 	must(t, err)
 	must(t, c.Client().ProduceSync(t.Context(), &kgo.Record{Topic: "orders"}).FirstErr())
@@ -235,7 +235,7 @@ func TestOnlyTheLeaderServes(t *testing.T) {
 		codes = append(codes,
 			f.produce("orders", batch("x")).ErrorCode, f.fetch(fetchRequest("orders", 0))[0].ErrorCode, f.listOffset("orders", -1, 0).ErrorCode)
 	}
-	if slices.Sort(codes); !slices.Equal(codes, []int16{0, 0, 0, 6, 6, 6}) {
+	if slices.Sort(codes); !slices.Equal(codes, []int16{0, 0, 0, 6, 6, 6, 6, 6, 6}) {
 		t.Errorf("got the codes %v", codes)
 	}
 }
