@@ -41,7 +41,7 @@ func (p *Partition) Compact(o Compaction) (log.Compacted, error) {
 	}
 	done, err := p.log.Compact(log.Compaction{
 		SafeIndex: index, DirtyRatio: dirtyRatio, MinAge: c.CompactAfter, TombstoneAge: c.TombstoneAge,
-		Now: time.UnixMilli(aged), TableBytes: o.TableBytes,
+		MaxAge: c.CompactWithin, Now: time.UnixMilli(aged), TableBytes: o.TableBytes,
 		Work: func(bytes int) error {
 			if p.life.now() != serving {
 				return errEnding

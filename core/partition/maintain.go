@@ -46,6 +46,7 @@ func (p *Partition) Maintain(now time.Time) error {
 	if config.Compact && crowded {
 		given.MaxAge = min(given.MaxAge, crowdedCompactWithin)
 	}
+	given.MaxAge = config.sealAfter(given.MaxAge)
 	rolled := p.log.RollExpired(given)                             // what cannot be sealed now stays until the next time, and keeps nothing else
 	err := p.trim(min(p.log.RetentionOffset(retention), observed)) // the clock has not observed later records
 	if err == nil {
@@ -57,6 +58,16 @@ func (p *Partition) Maintain(now time.Time) error {
 		return nil // it was closed meanwhile, which explains any error
 	}
 	return errors.Join(rolled, err)
+}
+
+// sealAfter lowers the age at which the active segment is sealed to the configured limits. 0 means never.
+func (c *Config) sealAfter(age time.Duration) time.Duration {
+	for _, limit := range []time.Duration{c.SegmentAge, c.CompactWithin} {
+		if limit > 0 && (age == 0 || limit < age) {
+			age = limit
+		}
+	}
+	return age
 }
 
 // retention is what the log may give up at a time.

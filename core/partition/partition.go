@@ -81,6 +81,9 @@ type Config struct {
 	DirtyRatio   float64       // part of the log that is not compacted when that is due
 	TombstoneAge time.Duration // how long tombstones stay after what they delete
 	CompactAfter time.Duration // how long records stay as they were written
+
+	SegmentAge    time.Duration // age of its first record at which the active segment is sealed; 0: no limit
+	CompactWithin time.Duration // age of a record at which compaction ignores DirtyRatio; 0: no limit
 }
 
 // Partition is safe for concurrent use.

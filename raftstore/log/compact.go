@@ -19,6 +19,8 @@ type Compaction struct {
 	// MinAge is how long, at Now, entries stay part of Raft's log after they were appended. A replica that was away for less
 	// gets what it lacks from there.
 	MinAge time.Duration
+	// MaxAge is how long, at Now, DirtyRatio may keep a record from being compacted; 0 for no limit.
+	MaxAge time.Duration
 	// TombstoneAge is how long, at Now, a tombstone stays after the records before it have gone.
 	TombstoneAge time.Duration
 	Now          time.Time
@@ -167,7 +169,18 @@ func (c *compactor) isDue(segments []*segment, dirty int) bool {
 			changed += size
 		}
 	}
-	return segments[dirty].compacted || float64(changed) >= c.DirtyRatio*float64(all)
+	return segments[dirty].compacted || float64(changed) >= c.DirtyRatio*float64(all) || c.overdue(segments[dirty:])
+}
+
+// overdue reports whether the first record of the dirty segments is older than MaxAge, or of unknown age.
+func (c *compactor) overdue(dirty []*segment) bool {
+	for _, s := range dirty {
+		if c.MaxAge > 0 && s.tail.Load().nextOffset > s.baseOffset {
+			appended, err := c.log.appendedAt(s, s.baseOffset, &s.firstAppended)
+			return err != nil || appended == noAppendedAt || c.Now.Sub(appendedAtTime(appended)) >= c.MaxAge
+		}
+	}
+	return false
 }
 
 // dropTombstones goes over the segments that have tombstones whose time has come, when nothing else is to be done.
