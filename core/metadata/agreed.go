@@ -30,8 +30,8 @@ type AgreeVersion struct {
 // agreedSince is the agreed version that commands need, by their version, where it is not FirstVersion. A
 // command that is new, or of a new version, gets a line, and the first such one after a release a new KnownVersion.
 var agreedSince = map[string]map[int]int{
-	"create_topic":          {2: 2, 3: 3},
-	"alter_topic":           {2: 2, 3: 3},
+	"create_topic":          {2: 2, 3: 3, 4: 7},
+	"alter_topic":           {2: 2, 3: 3, 4: 7},
 	"set_pipeline":          {2: 2, 3: 2, 4: 3, 5: 4, 6: 7},
 	"delete_pipeline":       {2: 2},
 	"put_view":              {2: 2, 3: 2, 4: 4, 5: 7},

@@ -21,7 +21,7 @@ func (c CreateTopic) apply(next *Image, at time.Time) (Result, error) {
 	if err := next.checkReplication(c.Name, replication); err != nil {
 		return Result{}, err
 	}
-	if _, err := ParseTopicConfig(c.Config); err != nil {
+	if err := checkConfig(c.Config, c.Config, c.Extended, replication); err != nil {
 		return Result{}, err
 	}
 	assignments, err := next.assign(c.Name, nil, partitions, replication, c.Replicas)
@@ -75,7 +75,7 @@ func (c AlterTopic) apply(next *Image, _ time.Time) (Result, error) {
 			t.Config[key] = *value
 		}
 	}
-	if _, err := ParseTopicConfig(t.Config); err != nil {
+	if err := checkConfig(t.Config, given(c.Config), c.Extended, t.Replication); err != nil {
 		return Result{}, err
 	}
 	if t.Partitions == old.Partitions && t.Replication == old.Replication && maps.Equal(t.Config, old.Config) {

@@ -34,6 +34,8 @@ type CreateTopic struct {
 	// Replicas are the brokers of every partition, the preferred leader first, as package placement chooses them. Nil
 	// puts all partitions at the cluster's first broker alone.
 	Replicas [][]string `json:"replicas,omitempty"`
+	// Extended lets Config have what only ParseExtendedConfig accepts.
+	Extended bool `json:"extended,omitempty"`
 }
 
 // AlterTopic changes a topic. Partitions may only grow (0: unchanged); a null value in Config resets the
@@ -47,6 +49,7 @@ type AlterTopic struct {
 	Replication int16 `json:"replication,omitempty"`
 	// Replicas are the brokers of the partitions that are added, as in CreateTopic.
 	Replicas [][]string `json:"replicas,omitempty"`
+	Extended bool       `json:"extended,omitempty"` // as in CreateTopic
 }
 
 // DeleteTopic removes a topic and its write pipeline. It is refused while anything else names it.
@@ -207,10 +210,12 @@ func Kind(c Command) string {
 }
 
 func (c CreateTopic) kind() (string, int) {
-	return "create_topic", max(since(2, setsSecond(c.Config)), since(3, len(c.Replicas) > 0 || setsThird(c.Config)))
+	return "create_topic", max(since(2, setsSecond(c.Config)), since(3, len(c.Replicas) > 0 || setsThird(c.Config)),
+		since(4, c.Extended))
 }
 func (c AlterTopic) kind() (string, int) {
-	return "alter_topic", max(since(2, setsSecond(c.Config)), since(3, len(c.Replicas) > 0 || c.Replication != 0 || setsThird(c.Config)))
+	return "alter_topic", max(since(2, setsSecond(c.Config)), since(3, len(c.Replicas) > 0 || c.Replication != 0 || setsThird(c.Config)),
+		since(4, c.Extended))
 }
 func (DeleteTopic) kind() (string, int)  { return "delete_topic", 1 }
 func (AddModule) kind() (string, int)    { return "add_module", 1 }

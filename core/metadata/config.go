@@ -77,6 +77,11 @@ type TopicConfig struct {
 	TombstoneRetention time.Duration // how long a compacted log keeps a tombstone after what it deletes
 	DirtyRatio         float64       // part of a log, from 0 to 1, that must have changed before it is compacted
 	CompactionLag      time.Duration // how long records stay as they were written at least
+
+	// Only an extended configuration sets these. Zero means no limit.
+	SegmentAge       time.Duration // at which the active segment is sealed
+	MaxCompactionLag time.Duration // how long DirtyRatio may delay the compaction of a record
+	MinInSync        int           // replicas that must have a write; never more than the majority, which always does
 }
 
 // DefaultTopicConfig is the configuration of a topic that sets no key.

@@ -152,7 +152,10 @@ func partitionConfig(c metadata.TopicConfig) partition.Config {
 	p := partition.Config{
 		SegmentBytes: c.SegmentBytes, Flush: flush, RetentionBytes: c.RetentionBytes, RetentionAge: c.Retention,
 		Compact: c.Cleanup != metadata.CleanupDelete, DirtyRatio: c.DirtyRatio,
-		TombstoneAge: c.TombstoneRetention, CompactAfter: c.CompactionLag,
+		TombstoneAge: c.TombstoneRetention, CompactAfter: c.CompactionLag, SegmentAge: c.SegmentAge,
+	}
+	if p.Compact {
+		p.CompactWithin = c.MaxCompactionLag
 	}
 	if c.Cleanup == metadata.CleanupCompact {
 		p.RetentionBytes, p.RetentionAge = metadata.Unlimited, metadata.Unlimited

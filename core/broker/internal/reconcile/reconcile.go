@@ -247,7 +247,7 @@ func (r *Reconciler) topic(next *catalog.Table, name string, image *metadata.Ima
 	if m == nil {
 		return nil, nil
 	}
-	config, err := metadata.ParseTopicConfig(m.Config)
+	config, err := metadata.ParseExtendedConfig(m.Config)
 	if err != nil {
 		return nil, err
 	}

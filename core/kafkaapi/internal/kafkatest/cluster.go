@@ -48,7 +48,7 @@ type Node struct {
 	t     testing.TB
 }
 
-// Start starts a cluster and waits until all brokers vote.
+// Start starts a cluster and waits until its metadata group has all of its voters.
 func Start(t testing.TB, o Options) *Cluster {
 	t.Helper()
 	c := &Cluster{t: t}
@@ -57,7 +57,8 @@ func Start(t testing.TB, o Options) *Cluster {
 	}
 	replicatest.Await(t, "all brokers vote", func() bool {
 		all, err := c.Nodes[0].Brokers(c.Admin())
-		return err == nil && !slices.ContainsFunc(all, func(b api.Broker) bool { return b.Metadata == api.MetadataLearner })
+		voters := slices.DeleteFunc(all, func(b api.Broker) bool { return b.Metadata == api.MetadataLearner })
+		return err == nil && len(voters) >= min((len(c.Nodes)-1)|1, 5) // an odd number
 	})
 	return c
 }

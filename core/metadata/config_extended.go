@@ -1,0 +1,220 @@
+package metadata
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// An extended configuration has the keys and values of Apache Kafka that ParseTopicConfig refuses. It needs agreed
+// version 7, and a command must declare it: a log may hold commands with such settings that were refused, and must stay so.
+
+const (
+	keySegmentMs        = "segment.ms"
+	keyMaxCompactionLag = "max.compaction.lag.ms"
+	keyMinInSync        = "min.insync.replicas"
+	keyFlushMessages    = "flush.messages"
+	keyFlushMs          = "flush.ms"
+
+	never = "9223372036854775807"
+)
+
+// extendedKey is a key that only an extended configuration has.
+type extendedKey struct {
+	preset string // Kafka's default; "" for a key that is accepted but not described
+	set    func(*TopicConfig, string) error
+}
+
+var extendedKeys = map[string]extendedKey{
+	keySegmentMs:        {"604800000", func(c *TopicConfig, v string) error { return setLimit(&c.SegmentAge, v) }},
+	keyMaxCompactionLag: {never, func(c *TopicConfig, v string) error { return setLimit(&c.MaxCompactionLag, v) }},
+	keyMinInSync:        {"1", setMinInSync},
+	keyFlushMessages:    {never, checkFlushInterval},
+	keyFlushMs:          {never, checkFlushInterval},
+
+	"remote.storage.enable":               {"false", only("false", "there is no tiered storage")},
+	"message.timestamp.difference.max.ms": {"", only(never, "set "+keyTimestampBefore+" and "+keyTimestampAfter)},
+
+	// These have no effect.
+	"compression.gzip.level":                  {"-1", anyNumber},
+	"compression.lz4.level":                   {"9", anyNumber},
+	"compression.zstd.level":                  {"3", anyNumber},
+	"file.delete.delay.ms":                    {"60000", anyNumber},
+	"follower.replication.throttled.replicas": {"", anyText},
+	"index.interval.bytes":                    {"4096", anyNumber},
+	"leader.replication.throttled.replicas":   {"", anyText},
+	"local.retention.bytes":                   {"-2", anyNumber},
+	"local.retention.ms":                      {"-2", anyNumber},
+	"message.downconversion.enable":           {"", anyBool},
+	"message.format.version":                  {"", anyText},
+	"preallocate":                             {"false", anyBool},
+	"remote.log.copy.disable":                 {"false", anyBool},
+	"remote.log.delete.on.disable":            {"false", anyBool},
+	"segment.index.bytes":                     {"10485760", anyNumber},
+	"segment.jitter.ms":                       {"0", anyNumber},
+	"unclean.leader.election.enable":          {"false", anyBool},
+}
+
+// setLimit sets a duration for which 0 means no limit.
+func setLimit(to *time.Duration, text string) error {
+	ms, err := strconv.ParseInt(text, 10, 64)
+	if err != nil || ms < 1 {
+		return errors.New("must be at least 1 millisecond")
+	}
+	if ms <= maxRetentionMs {
+		*to = time.Duration(ms) * time.Millisecond
+	}
+	return nil
+}
+
+func setMinInSync(c *TopicConfig, text string) error {
+	if err := setInt(&c.MinInSync, text); err != nil || c.MinInSync < 1 {
+		return errors.New("must be at least 1")
+	}
+	return nil
+}
+
+// checkFlushInterval accepts any interval where each write is synced anyway.
+func checkFlushInterval(c *TopicConfig, text string) error {
+	if c.Flush == FlushRelaxed && text != never {
+		return errors.New("cannot be combined with flush=relaxed; set flush=fsync")
+	}
+	return anyNumber(c, text)
+}
+
+func only(value, reason string) func(*TopicConfig, string) error {
+	return func(_ *TopicConfig, text string) error {
+		if !strings.EqualFold(text, value) {
+			return fmt.Errorf("must be %s: %s", value, reason)
+		}
+		return nil
+	}
+}
+
+func anyNumber(_ *TopicConfig, text string) error { return setInt(new(int64), text) }
+
+func anyText(*TopicConfig, string) error { return nil }
+
+func anyBool(_ *TopicConfig, text string) error {
+	if !strings.EqualFold(text, "true") && !strings.EqualFold(text, "false") {
+		return errors.New("must be true or false")
+	}
+	return nil
+}
+
+// narrow replaces a value that only Kafka accepts by the nearest one that ParseTopicConfig accepts.
+func narrow(key, value string) string {
+	value = strings.TrimSpace(value)
+	n, err := strconv.ParseInt(value, 10, 64)
+	switch {
+	case key == keyCleanupPolicy:
+		policies := strings.Split(strings.ReplaceAll(value, " ", ""), ",")
+		slices.Sort(policies)
+		return strings.Join(slices.Compact(policies), ",")
+	case key == keyCompressionType && slices.Contains([]string{"uncompressed", "gzip", "snappy", "lz4", "zstd"}, value):
+		return "producer"
+	case err != nil:
+		return value
+	case key == keyRetentionMs && n > maxRetentionMs, key == keyRetentionBytes && n < 0:
+		n = Unlimited
+	case (key == keyRetentionMs || key == keyRetentionBytes) && n == 0:
+		n = 1
+	case key == keyTombstoneMs, key == keyCompactionLag:
+		n = min(n, maxRetentionMs)
+	case key == keySegmentBytes && n <= math.MaxInt32:
+		n = min(n, maxSegmentBytes)
+	}
+	return strconv.FormatInt(n, 10)
+}
+
+// ParseExtendedConfig reads the configuration of a stored topic, which may be extended. Errors are as in
+// ParseTopicConfig.
+func ParseExtendedConfig(set map[string]string) (TopicConfig, error) {
+	base := make(map[string]string, len(set))
+	for key, value := range set {
+		if _, extended := extendedKeys[key]; !extended {
+			base[key] = narrow(key, value)
+		}
+	}
+	c, err := ParseTopicConfig(base)
+	if err != nil {
+		return TopicConfig{}, err
+	}
+	var faults []ConfigFault
+	for key, value := range set {
+		if k, extended := extendedKeys[key]; extended {
+			if err := k.set(&c, strings.TrimSpace(value)); err != nil {
+				faults = append(faults, ConfigFault{key, clip(value), err.Error()})
+			}
+		}
+	}
+	if c.MaxCompactionLag != 0 && c.MaxCompactionLag < c.CompactionLag {
+		if _, both := set[keyCompactionLag]; both {
+			faults = append(faults, ConfigFault{keyMaxCompactionLag, set[keyMaxCompactionLag], "must be at least " + keyCompactionLag})
+		}
+		c.CompactionLag = c.MaxCompactionLag
+	}
+	return c, configError(faults)
+}
+
+// checkConfig refuses the configuration that a topic is to have. given are the settings of the command.
+func checkConfig(all, given map[string]string, extended bool, replication int16) error {
+	if !extended {
+		if _, err := ParseTopicConfig(given); err != nil {
+			return err
+		}
+	}
+	c, err := ParseExtendedConfig(all)
+	if err == nil && c.MinInSync > majority(replication) {
+		return configError([]ConfigFault{{keyMinInSync, clip(all[keyMinInSync]), fmt.Sprintf(
+			"a write is acknowledged by %d of %d replicas; lower the setting or raise the replication factor",
+			majority(replication), replication)}})
+	}
+	return err
+}
+
+func majority(replication int16) int { return int(replication)/2 + 1 }
+
+// given returns the settings that a change does not reset.
+func given(change map[string]*string) map[string]string {
+	set := map[string]string{}
+	for key, value := range change {
+		if value != nil {
+			set[key] = *value
+		}
+	}
+	return set
+}
+
+// Extend returns a CreateTopic or AlterTopic with Extended set if its settings need it.
+func Extend(c Command) Command {
+	needs := func(set map[string]string) bool {
+		_, err := ParseTopicConfig(set)
+		return err != nil
+	}
+	switch c := c.(type) {
+	case CreateTopic:
+		c.Extended = needs(c.Config)
+		return c
+	case AlterTopic:
+		c.Extended = needs(given(c.Config))
+		return c
+	}
+	return c
+}
+
+// ExtendedDefaults returns the default of each key of an extended configuration.
+func ExtendedDefaults(replication int16) map[string]string {
+	defaults := DefaultTopicConfig().Map()
+	for key, k := range extendedKeys {
+		defaults[key] = k.preset
+	}
+	maps.DeleteFunc(defaults, func(_, value string) bool { return value == "" })
+	defaults[keyMinInSync] = strconv.Itoa(majority(replication))
+	return defaults
+}
