@@ -21,6 +21,7 @@ import (
 	"github.com/wasmill/wasmill/core/controller"
 	"github.com/wasmill/wasmill/core/derive"
 	"github.com/wasmill/wasmill/core/internal/statebudget"
+	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/reassign"
 	"github.com/wasmill/wasmill/core/record"
 	"github.com/wasmill/wasmill/core/transform"
@@ -95,6 +96,7 @@ func (b *Broker) composeReconciler(to produce.Destinations, shares *catalog.Gues
 		ID: b.id, FS: o.FS, Dir: b.dir, Stable: b.stable, Recycler: b.space.Recycler, Transport: b.member.Transport,
 		Segments: log.NewSegmentCache(reconcile.CachedSegments(o.MaxFiles)), Appends: o.Admission.Appends,
 		CatchUp: maintenance.Throttle(o.MoveRate), Observer: o.Observer, Logger: b.logger,
+		AllReadVersion5: func() bool { return b.meta.Image().AgreedVersion() >= metadata.SecurityVersion },
 	})
 	b.reconciler = reconcile.NewReconciler(reconcile.Reconciler{
 		Meta: b.meta, Catalog: b.catalog, Opener: b.opener, Loader: b.loader, Derivations: b.manager, Joined: joined,

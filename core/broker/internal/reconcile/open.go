@@ -46,6 +46,8 @@ type Opener struct {
 	Ended     func(origin string) bool
 	OnLeader  func(leads bool) // a partition begins to take writes here, or ends
 	Rolled    chan struct{}    // gets an element when some partition sealed a segment; holds one
+
+	AllReadVersion5 func() bool // see partition.Options
 }
 
 // NewOpener completes o, whose dependencies must be set.
@@ -120,6 +122,7 @@ func (o *Opener) openReady(ctx context.Context, s *catalog.TopicState, number in
 		Stable: o.Stable.Group(group), Transport: o.Transport, Recycler: o.Recycler, Segments: o.Segments,
 		Config: partitionConfig(s.Config), Logger: o.Logger,
 		Observer: o.Observer.Log(s.Name, number), OnRoll: o.onRoll, Ended: o.Ended, Appends: o.Appends, OnLeadership: o.OnLeader, Timing: patient, CatchUp: o.CatchUp,
+		AllReadVersion5: o.AllReadVersion5,
 	})
 	if err != nil || s.Places[number].Others != nil {
 		return p, err
