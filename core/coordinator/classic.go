@@ -202,7 +202,9 @@ func classicView(id string, m *classicgroup.Member, head classicgroup.Head) Memb
 		return v
 	}
 	v.Metadata, _ = m.Metadata(head.Protocol)
-	v.Assignment = m.Assignment.Data
+	if v.Assignment = m.Assignment.Data; head.ProtocolType != classicgroup.ConsumerType {
+		return v // its Partitions are a misreading
+	}
 	for _, topic := range slices.Sorted(maps.Keys(m.Assignment.Partitions)) {
 		for _, number := range m.Assignment.Partitions[topic] {
 			v.Claims = append(v.Claims, consumergroup.Claim{Partition: consumergroup.Partition{Topic: topic, Number: number}})

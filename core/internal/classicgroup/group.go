@@ -20,6 +20,9 @@ import (
 // MaxMembers limits the size of a group.
 const MaxMembers = 10_000
 
+// ConsumerType is the protocol type whose members have Topics and Partitions.
+const ConsumerType = "consumer"
+
 // State is the phase of a group, by Kafka's name.
 type State string
 

@@ -14,7 +14,7 @@ import (
 
 func groups(ctx context.Context, c *client.Client, _ string) ([]string, error) {
 	all, err := c.Groups(ctx)
-	return namesOf(all, func(g client.Group) string { return g.Name }), err
+	return namesOf(all, func(g client.Group) string { return plain(g.Name) }), err
 }
 
 func (a *app) groupCommand() *cobra.Command {
@@ -53,7 +53,7 @@ func (a *app) groupList() *cobra.Command {
 					}
 					t := a.newTable(table.Row{"group", "state", "members", "lag"}, 3, 4)
 					for _, g := range all {
-						t.AppendRow(table.Row{g.Name, g.State, g.MemberCount, count(g.Lag)})
+						t.AppendRow(table.Row{plain(g.Name), g.State, g.MemberCount, count(g.Lag)})
 					}
 					return render(w, t)
 				})
@@ -77,14 +77,14 @@ func (a *app) groupGet() *cobra.Command {
 					return err
 				}
 				return a.output(g, func(w io.Writer) error {
-					fmt.Fprintf(w, "Group    %s\nState    %s\nMembers  %d\nLag      %s\n\n", g.Name, g.State, g.MemberCount, plural(g.Lag, "record"))
+					fmt.Fprintf(w, "Group    %s\nState    %s\nMembers  %d\nLag      %s\n\n", plain(g.Name), g.State, g.MemberCount, plural(g.Lag, "record"))
 					t := a.newTable(table.Row{"topic", "partition", "committed", "end", "lag", "member"}, 2, 3, 4, 5)
 					for _, p := range g.Partitions {
 						committed := any(p.Offset)
 						if p.Offset < 0 {
 							committed = "-"
 						}
-						t.AppendRow(table.Row{p.Topic, p.Partition, committed, p.HighWatermark, count(p.Lag), p.Member})
+						t.AppendRow(table.Row{p.Topic, p.Partition, committed, p.HighWatermark, count(p.Lag), plain(p.Member)})
 					}
 					return render(w, t)
 				})
@@ -100,7 +100,7 @@ func (a *app) groupReset() *cobra.Command {
 		Use:   "reset GROUP",
 		Short: "Reset a consumer group's offsets for a topic",
 		Long: `Reset a consumer group's offsets for a topic. Active members continue from the new offsets immediately.
-If the group does not exist, it is created with these offsets.
+Kafka consumers must be stopped first. If the group does not exist, it is created with these offsets.
 
 --to is earliest, latest, an offset, a time (2026-01-31T08:00:00Z), or a relative time (-1h).`,
 		Example:           "  wasmill group reset billing --topic orders --to earliest\n  wasmill group reset billing --topic orders --partition 2 --to 1200",

@@ -3,6 +3,7 @@ package groups_test
 import (
 	"context"
 	"fmt"
+	"reflect"
 	"slices"
 	"sync"
 	"testing"
@@ -11,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/wasmill/wasmill/core/broker"
 	"github.com/wasmill/wasmill/core/kafkaapi/internal/kafkatest"
 	"github.com/wasmill/wasmill/core/replica/replicatest"
 )
@@ -89,6 +91,30 @@ func (r *readers) round(name string, share int) {
 	producer := r.cluster.Client(kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	kafkatest.Must(r.t, producer.ProduceSync(r.t.Context(), records...).FirstErr())
 	await("the records are committed", func() bool { return len(r.seen) == before+partitions })
+}
+
+func TestMembersOutliveTheirCoordinator(t *testing.T) {
+	if testing.Short() {
+		t.Skip("waits for elections")
+	}
+	t.Parallel()
+	cluster := kafkatest.Start(t, kafkatest.Options{Brokers: 3})
+	cluster.CreateTopic("a", partitions)
+	r := &readers{t: t, cluster: cluster, owners: map[int32]string{}, seen: map[string]int{}}
+	r.start("x")
+	r.start("y")
+	r.round("y", partitions/2)
+	before, err := cluster.Nodes[0].Group(cluster.Admin(), group)
+	kafkatest.Must(t, err)
+	found := broker.NewGroupService(cluster.Nodes[0].Broker).Coordinators(cluster.Admin(), false, group)[0]
+	kafkatest.Must(t, found.Err)
+	i := slices.IndexFunc(cluster.Nodes, func(n *kafkatest.Node) bool { return n.Address == fmt.Sprint(found.Host, ":", found.Port) })
+	cluster.Nodes[i].Stop()
+	r.round("y", partitions/2)
+	after, err := cluster.Nodes[(i+1)%3].Group(cluster.Admin(), group)
+	if err != nil || !reflect.DeepEqual(after.Members, before.Members) {
+		t.Errorf("the group was %+v and is %+v, %v", before, after, err)
+	}
 }
 
 func TestConsumersShareAndHandOver(t *testing.T) {

@@ -5,12 +5,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/wasmill/wasmill/core/broker"
+	"github.com/wasmill/wasmill/core/internal/classicgroup"
 )
 
 // consumerProtocol is the protocol type whose metadata and assignments have a standard layout. They are decoded only to
 // show lag and owners and to protect offsets, so data that cannot be decoded is no error. All versions of both
 // layouts begin alike.
-const consumerProtocol = "consumer"
+const consumerProtocol = classicgroup.ConsumerType
 
 // maxDecodedBytes keeps data that the facade will refuse from being decoded first.
 const maxDecodedBytes = 1 << 20
