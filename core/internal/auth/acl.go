@@ -52,10 +52,21 @@ func ParseQuery(q api.AccessQuery) (Operation, Resource, error) {
 	if r.Type.singleton() {
 		return op, r.Type.Named(Wildcard), nil
 	}
-	if fault := abi.NameFault(r.Name); fault != "" {
+	if fault := nameFault(r.Type, r.Name); fault != "" {
 		return op, r, invalid("name %.64q is invalid: %s", r.Name, fault)
 	}
 	return op, r, nil
+}
+
+// nameFault is abi.NameFault, except for the types that Kafka clients can give any name.
+func nameFault(t Type, name string) string {
+	if t != Group && t != TransactionalID || name == "" {
+		return abi.NameFault(name)
+	}
+	if len(name) > maxPrincipalBytes || !utf8.ValidString(name) || strings.ContainsFunc(name, unicode.IsControl) {
+		return "it must be UTF-8 text of at most 1024 bytes, without control characters"
+	}
+	return ""
 }
 
 func checkOperation(op Operation, t Type) error {
@@ -125,7 +136,7 @@ func expandRole(acl api.ACL) ([]api.ACL, error) {
 func complete(acl *api.ACL) error {
 	acl.Permission, acl.Pattern = cmp.Or(acl.Permission, Allow), cmp.Or(acl.Pattern, Literal)
 	op, t := Operation(acl.Operation), Type(acl.ResourceType)
-	if op == All {
+	if op == All || acl.Permission == Allow && slices.Contains(unchecked[t], op) {
 		op = Describe // exists for each type
 	}
 	if err := cmp.Or(CheckPrincipal(acl.Principal), checkOperation(op, t)); err != nil {
@@ -150,7 +161,7 @@ func complete(acl *api.ACL) error {
 	case strings.Contains(acl.Name, Wildcard):
 		return invalid("name %.64q is invalid; for a prefix, omit the * and set pattern to prefixed", acl.Name)
 	}
-	if fault := abi.NameFault(acl.Name); fault != "" {
+	if fault := nameFault(t, acl.Name); fault != "" {
 		return invalid("name %.64q is invalid: %s", acl.Name, fault)
 	}
 	return nil

@@ -20,6 +20,7 @@ const (
 	DescribeConfigs Operation = "describe_configs"
 	AlterConfigs    Operation = "alter_configs"
 	ClusterAction   Operation = "cluster_action"
+	IdempotentWrite Operation = "idempotent_write"
 )
 
 // Type is a kind of resource.
@@ -55,11 +56,17 @@ var operations = map[Type][]Operation{
 	Security:        {Alter, Describe},
 }
 
+// unchecked lists the operations that Kafka's tools grant and no request needs. An ACL can allow them, but not deny them.
+var unchecked = map[Type][]Operation{Topic: {DescribeConfigs}, Cluster: {DescribeConfigs, IdempotentWrite}}
+
+// Has reports whether requests need an operation on this type.
+func (t Type) Has(op Operation) bool { return op == All || t.has(op) }
+
 // implies reports whether an ACL that allows op also allows other. An ACL that denies op denies nothing else.
 func (op Operation) implies(other Operation) bool {
 	switch other {
 	case Describe:
-		return op != Create && op != ClusterAction
+		return op != Create && op != ClusterAction && op != IdempotentWrite
 	case DescribeConfigs:
 		return op == Alter
 	}

@@ -54,18 +54,23 @@ func (a *Authenticator) Authenticate(ctx context.Context, c Credentials) (*auth.
 	if err == nil {
 		return id, nil
 	}
+	return nil, a.audit(ctx, c.Username, err)
+}
+
+// audit counts and logs a failure, and returns it.
+func (a *Authenticator) audit(ctx context.Context, username string, err error) error {
 	a.Failures.Add(1)
 	if suppressed, ok := a.lines.Take(); ok {
 		what := []any{"reason", errcode.From(err).Detail, "enforced", a.Enforces}
-		if c.Username != "" && a.Image().Access().User(c.Username) != nil { // an unknown name may be a password
-			what = append(what, "user", c.Username)
+		if username != "" && a.Image().Access().User(username) != nil { // an unknown name may be a password
+			what = append(what, "user", username)
 		}
 		if suppressed > 0 {
 			what = append(what, "suppressed", suppressed)
 		}
 		request.LogRefusal(ctx, a.Logger, "authentication failed", what...)
 	}
-	return nil, err
+	return err
 }
 
 func (a *Authenticator) identify(ctx context.Context, c Credentials) (*auth.Identity, error) {

@@ -1,8 +1,8 @@
 package authn
 
 import (
-	"sync"
 	"context"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"

@@ -60,6 +60,8 @@ type passwords struct {
 	// accepted has a salted digest of each user's last correct password. It spares that password the key derivation,
 	// and exempts it from the limit per user, so that guesses from other addresses do not lock the user out.
 	accepted map[string][]byte
+	// proven has the pairs of address and user that have logged in with SCRAM. It exempts them in the same way.
+	proven map[string]bool
 }
 
 func (p *passwords) verify(access *metadata.Access, c Credentials, tries *attempts, host string) (*auth.Identity, error) {
@@ -69,7 +71,7 @@ func (p *passwords) verify(access *metadata.Access, c Credentials, tries *attemp
 	if u := access.User(c.Username); u != nil && len(u.Credentials) > 0 {
 		stored, id.UserRevision = u.Credentials[0], u.Revision
 	}
-	mac := hmac.New(sha256.New, stored.Salt)
+	mac := hmac.New(sha256.New, stored.StoredKey) // not the salt, which a client can reuse for a new password
 	mac.Write([]byte(c.Password))
 	digest, address, user := mac.Sum(nil), "password "+host, "user "+HashToken(c.Username)
 
