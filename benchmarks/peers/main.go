@@ -3,6 +3,7 @@
 //
 //	go run ./benchmarks/peers                              # all of it, in about 20 minutes
 //	go run ./benchmarks/peers -only 'batch-1k-*' -peers kafka -rounds 3
+//	go run ./benchmarks/peers -peers listener,kafka        # also Wasmill's Kafka listener
 //	go run ./benchmarks/peers -brokers 3                   # clusters, with three copies of everything
 //
 // What is equal: connections, bytes of a request, partitions (a stream in NATS), durability, and the way in which
@@ -41,7 +42,7 @@ func main() {
 	var s settings
 	list := flag.Bool("list", false, "list the workloads")
 	flag.StringVar(&s.only, "only", "", "workloads to run, by comma-separated names or patterns such as 'single-*'; all by default")
-	flag.StringVar(&s.peers, "peers", "kafka,nats", "peers to run beside Wasmill")
+	flag.StringVar(&s.peers, "peers", "kafka,nats", "peers to run beside Wasmill: kafka, nats, or listener for its own Kafka listener")
 	flag.IntVar(&s.brokers, "brokers", 1, "brokers of each peer; as many copies are kept")
 	flag.IntVar(&s.rounds, "rounds", 5, "how often each is measured; the median counts")
 	flag.DurationVar(&s.each, "each", 2*time.Second, "length of one measurement")
@@ -109,9 +110,14 @@ func start(ctx context.Context, s settings, dir string) ([]peer, error) {
 	}
 	peers := []peer{w}
 	for name := range strings.FieldsFuncSeq(s.peers, func(r rune) bool { return r == ',' }) {
-		run := map[string]func(ctx context.Context, dir, tools string, brokers int) (peer, error){"kafka": startKafka, "nats": startNATS}[name]
+		run := map[string]func(ctx context.Context, dir, tools string, brokers int) (peer, error){
+			"kafka": startKafka, "nats": startNATS,
+			"listener": func(ctx context.Context, dir, _ string, brokers int) (peer, error) {
+				return startListener(ctx, dir, s.binary, brokers)
+			},
+		}[name]
 		if run == nil {
-			return peers, fmt.Errorf("there is no peer %q: kafka and nats are known", name)
+			return peers, fmt.Errorf("there is no peer %q: kafka, nats and listener are known", name)
 		}
 		p, err := run(ctx, dir, s.tools, s.brokers)
 		if err != nil {

@@ -23,7 +23,7 @@ type wasmill struct {
 	data           string
 }
 
-func startWasmill(ctx context.Context, dir, binary string, brokers int) (peer, error) {
+func startWasmill(ctx context.Context, dir, binary string, brokers int) (*wasmill, error) {
 	if binary == "" {
 		var err error
 		if binary, err = launch.Build(ctx, dir); err != nil {
