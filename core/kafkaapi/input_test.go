@@ -12,6 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/wasmill/wasmill/core/admission"
 	"github.com/wasmill/wasmill/core/broker"
 	"github.com/wasmill/wasmill/core/kafkaapi"
 	"github.com/wasmill/wasmill/core/kafkaapi/internal/kafkatest"
@@ -95,6 +96,30 @@ func TestStalledClientsAreClosed(t *testing.T) {
 	_, err = conn.Read(make([]byte, 1)) // and no more
 	kafkatest.Must(t, err)
 	replicatest.Await(t, "the connection is closed", func() bool { return open.Load() == 0 })
+	awaitNoMemory(t, n)
+}
+
+func TestPartlyReadFramesDoNotWaitForEachOther(t *testing.T) {
+	t.Parallel()
+	memory, err := admission.New(8 << 20) // 2 MiB for Kafka's frames
+	kafkatest.Must(t, err)
+	n := kafkatest.Start(t, kafkatest.Options{Change: func(o *broker.Options) { o.Admission = memory }}).Nodes[0]
+	q := &kmsg.ProduceRequest{Version: 7, Acks: 1, Topics: []kmsg.ProduceRequestTopic{
+		{Topic: "missing", Partitions: []kmsg.ProduceRequestTopicPartition{{Records: make([]byte, 3<<19)}}},
+	}}
+	request, conns := new(kmsg.RequestFormatter).AppendRequest(nil, q, 1), []*kafkatest.Conn{n.Dial(), n.Dial()}
+	const first = 100 << 10
+	for _, conn := range conns {
+		_, err := conn.Write(request[:first])
+		kafkatest.Must(t, err)
+	}
+	replicatest.Await(t, "the budget is full", func() bool { return memory.Bodies.InUse() == 2<<20 })
+	for _, conn := range conns {
+		_, err := conn.Write(request[first:])
+		kafkatest.Must(t, err)
+		_, err = conn.Read(make([]byte, 1))
+		kafkatest.Must(t, err)
+	}
 	awaitNoMemory(t, n)
 }
 

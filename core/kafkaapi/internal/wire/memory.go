@@ -27,7 +27,11 @@ var framePools [maxPooledBits + 1]sync.Pool
 
 // frameMemory is a request's frame and its share of the budget.
 type frameMemory struct {
-	budget    *admission.Budget
+	budget *admission.Budget
+	// overdraft is a semaphore that lets one frame of the server grow beyond the budget. Otherwise partly read frames
+	// could fill it and wait for each other.
+	overdraft chan struct{}
+	overdrawn bool
 	pipelined bool // only these frames are pooled: other handlers may keep a part
 	data      []byte
 	pooled    *[]byte
@@ -37,11 +41,19 @@ type frameMemory struct {
 // hold raises the share to n bytes. The protocol has no way to refuse an unread request, so it waits.
 func (m *frameMemory) hold(ctx context.Context, n int) error {
 	more := m.budget.Clip(int64(n)) - m.held
-	if more <= 0 || !m.pipelined && n <= freeBytes {
+	if more <= 0 || m.overdrawn || !m.pipelined && n <= freeBytes {
 		return nil
 	}
 	until := time.Now().Add(memoryWait)
 	for retry := backoff.New(time.Millisecond, 50*time.Millisecond); !m.budget.TryAcquire(more); {
+		if m.held > 0 {
+			select {
+			case m.overdraft <- struct{}{}:
+				m.overdrawn = true
+				return nil
+			default:
+			}
+		}
 		if !retry.Wait(ctx.Done()) || time.Now().After(until) {
 			return m.budget.Refusal(ctx.Err())
 		}
@@ -83,5 +95,8 @@ func (m *frameMemory) replace(data []byte, pooled *[]byte) {
 func (m *frameMemory) release() {
 	m.replace(nil, nil)
 	m.budget.Release(m.held)
-	m.held = 0
+	if m.overdrawn {
+		<-m.overdraft
+	}
+	m.held, m.overdrawn = 0, false
 }

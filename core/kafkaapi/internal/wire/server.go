@@ -37,10 +37,11 @@ type Observer interface {
 // Server serves connections. It is safe for concurrent use.
 type Server struct {
 	Options
-	apis   table
-	gate   Gate
-	bodies *admission.Budget // half of that of all listeners: requests here wait for memory, and would starve the others
-	lines  *rate.Limiter
+	apis      table
+	gate      Gate
+	bodies    *admission.Budget // half of that of all listeners: requests here wait for memory, and would starve the others
+	overdraft chan struct{}     // see frameMemory
+	lines     *rate.Limiter
 
 	calls    context.Context // ends when a shutdown runs out of time
 	endCalls context.CancelFunc
@@ -54,7 +55,7 @@ type Server struct {
 // NewServer makes a server for some APIs and ApiVersions.
 func NewServer(o Options, gate Gate, apis []API) *Server {
 	s := &Server{Options: o, apis: newTable(apis), gate: gate, lines: rate.NewLimiter(1, 20)}
-	s.bodies = o.Admission.Bodies.Sub(o.Admission.Bodies.Limit() / 2)
+	s.bodies, s.overdraft = o.Admission.Bodies.Sub(o.Admission.Bodies.Limit()/2), make(chan struct{}, 1)
 	s.calls, s.endCalls = context.WithCancel(context.Background())
 	s.open, s.endOpen = context.WithCancel(s.calls)
 	return s
