@@ -12,7 +12,10 @@ import (
 // failed have their requests answered with an error, and Brokers counts them: that is no reason to send the requests of
 // all others elsewhere. Only when every partition here has failed is it the broker's disk.
 func (b *Broker) Ready() error {
-	return b.cluster.Ready()
+	if err := b.cluster.Ready(); err != nil || b.guard.Mode != AuthOn {
+		return err
+	}
+	return b.guard.Lease.Check()
 }
 
 // Cluster describes the cluster.

@@ -159,7 +159,7 @@ func (b *Broker) composeSecurity() {
 	b.producers = &access.Producers{
 		Guard: g, Propose: b.changes.Propose, TransactionalID: b.transactions.TransactionalID,
 	}
-	b.quotas = &access.Quotas{Image: meta.Image}
+	b.quotas = &access.Quotas{Image: meta.Image, Logger: b.logger}
 	b.security = &Security{guard: g, quotas: b.quotas, accounts: &accounts.Service{Changes: b.changes}}
 	b.security.logins = &authn.Authenticator{
 		Image: meta.Image, Lease: lease, Verifier: o.Verifier, Logger: b.logger, Enforces: o.Mode == AuthOn,
@@ -169,6 +169,9 @@ func (b *Broker) composeSecurity() {
 // startSecurity starts the background work of authentication. A broker that is alone has its admin token on return.
 func (b *Broker) startSecurity(ctx context.Context) {
 	if b.guard.Off() {
+		if len(b.meta.Image().Access().Seeds()) > 0 {
+			b.logger.Warn("this cluster has used authentication, but this broker has it off and serves all data to anyone")
+		}
 		return
 	}
 	b.tasks.Go(func() { b.guard.Lease.Run(b.ctx) })

@@ -204,12 +204,10 @@ func TestThrottledTransactionStaysAtomic(t *testing.T) {
 			oneAtATime.Lock()
 			defer oneAtATime.Unlock()
 			r := forward(x)
-			if r == nil || r.status != http.StatusTooManyRequests {
-				return r
+			if r != nil && r.status == http.StatusConflict && !throttled.Swap(true) {
+				e.must(nil, e.access().DeleteQuota(e.ctx, "User:app"))
 			}
-			throttled.Store(true)
-			e.must(nil, e.access().DeleteQuota(e.ctx, "User:app"))
-			return refusal(errcode.ThrottlingQuotaExceeded, "0")(x) // without the long wait
+			return r
 		}))
 		both := slices.Repeat(inputs(strings.Repeat("x", 1000)), 2)
 		both[1].Topic = "out"

@@ -240,6 +240,9 @@ func TestRevocationEndsStreams(t *testing.T) {
 	if a := c.read(c.send(c.brokers[0], monitor, "GET /metrics", "")); !strings.Contains(string(a.Body), "wasmill_") {
 		t.Errorf("no metrics without a quorum: %.200s", a.Body)
 	}
+	if a := c.read(must(c.http.Get(c.brokers[0].URL + "/readyz"))(t)); a.Status != http.StatusServiceUnavailable {
+		t.Errorf("/readyz without a quorum: %d", a.Status)
+	}
 	c.brokers[1].Resume(t)
 	c.brokers[2].Resume(t)
 	if a := c.read(c.send(c.brokers[0], monitor, "GET /v1/topics", "")); !strings.Contains(string(a.Body), "raw") {

@@ -151,7 +151,7 @@ func (c *call) count(name []byte, delta int64) {
 	}
 	if s := c.sandbox.secrets; s != nil && validMetric(name) {
 		c.tank.pay(maskFuelPerByte * int64(len(name)))
-		if text := string(name); s.mask(text, maxMessage) != text {
+		if s.inName(string(name)) {
 			return
 		}
 	}

@@ -22,6 +22,7 @@ const (
 type secrets struct {
 	forms    []string // the values as text may spell them, longest first
 	replacer *strings.Replacer
+	stems    []string // the start of each form, as stem returns it
 }
 
 func newSecrets(values []string) *secrets {
@@ -33,11 +34,14 @@ func newSecrets(values []string) *secrets {
 		return nil
 	}
 	slices.SortStableFunc(forms, func(a, b string) int { return len(b) - len(a) })
-	var pairs []string
+	var pairs, stems []string
 	for _, form := range forms {
+		if s := stem(form); s != "" {
+			stems = append(stems, s[:min(len(s), secretFragment)])
+		}
 		pairs = append(pairs, form, SecretMask)
 	}
-	return &secrets{forms: forms, replacer: strings.NewReplacer(pairs...)}
+	return &secrets{forms: forms, stems: stems, replacer: strings.NewReplacer(pairs...)}
 }
 
 // spellings are a value, its quoted forms and its lines, because standard output is logged line by line.
@@ -72,6 +76,22 @@ func (s *secrets) mask(text string, limit int) string {
 		masked = strings.ToValidUTF8(masked[:max(len(masked)-len(s.forms[0]), 0)], "\uFFFD") + "..."
 	}
 	return masked
+}
+
+// stem keeps the ASCII letters and digits of a text, in lower case.
+func stem(text string) string {
+	return strings.Map(func(r rune) rune {
+		if r >= 'a' && r <= 'z' || r >= '0' && r <= '9' {
+			return r
+		}
+		return -1
+	}, strings.ToLower(text))
+}
+
+// inName reports whether a metric name may contain a secret. Modules adapt text to the syntax and length of names.
+func (s *secrets) inName(name string) bool {
+	name = stem(name)
+	return slices.ContainsFunc(s.stems, func(start string) bool { return strings.Contains(name, start) })
 }
 
 // maskFragments replaces parts of values, which a module may quote when it refuses its configuration. It is only for

@@ -14,6 +14,7 @@ func routeCheck(in *Spec, s StageSpec) func(topic string) error {
 		if s.MayRoute == nil || topic == own || topic == s.DeadLetterTopic || s.MayRoute(topic) {
 			return nil
 		}
-		return fmt.Errorf("route: the stage may not write to topic %q; add the topic to the stage's routes", topic)
+		return fmt.Errorf("route: the stage may not write to topic %q; add the topic to the stage's routes, "+
+			"which needs write permission on it", topic)
 	}
 }

@@ -35,6 +35,9 @@ func CheckPrincipal(principal string) error {
 		return invalid("principal %.64q is invalid; write User:NAME or Group:NAME", principal)
 	case len(principal) > maxPrincipalBytes || !utf8.ValidString(name) || strings.ContainsFunc(name, unicode.IsControl):
 		return invalid("a principal must be UTF-8 text of at most %d bytes, without control characters", maxPrincipalBytes)
+	case kind+":" == UserPrefix && strings.Contains(name, ":") && !strings.Contains(name, "=") &&
+		!strings.HasPrefix(principal, OIDCPrefix):
+		return invalid("principal %.64q is invalid; a user name has no colon, and groups begin with Group:", principal)
 	case principal == Anonymous:
 		return invalid("%s is reserved; requests without credentials are always refused", Anonymous)
 	case strings.HasSuffix(name, Wildcard) && principal != Everyone:
@@ -91,7 +94,7 @@ func Expand(acls []api.ACL) ([]api.ACL, error) {
 			err = complete(&expanded[i])
 		}
 		if err != nil {
-			return nil, errcode.From(err).Reword("ACL %d: %w", n, err)
+			return nil, invalid("ACL %d: %s", n, errcode.From(err).Detail)
 		}
 		all = append(all, expanded...)
 	}

@@ -73,6 +73,7 @@ func TestExpandRefusesACLsThatWouldNotMeanWhatTheySay(t *testing.T) {
 	for want, acl := range map[string]api.ACL{
 		"User:NAME":         {Principal: "alice", Operation: "read", ResourceType: "topic", Name: "t"},
 		"only wildcard":     {Principal: "User:a*", Operation: "read", ResourceType: "topic", Name: "t"},
+		"no colon":          {Principal: "User:Gruop:ops", Operation: "read", ResourceType: "topic", Name: "t"},
 		"control":           {Principal: "User:a\nb", Operation: "read", ResourceType: "topic", Name: "t"},
 		"reserved":          {Principal: Anonymous, Operation: "read", ResourceType: "topic", Name: "t"},
 		"superuser":         {Principal: Admin, Permission: Deny, Operation: "read", ResourceType: "topic", Name: "t"},

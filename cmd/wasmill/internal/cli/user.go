@@ -52,6 +52,9 @@ One trailing newline is removed.`,
 			if err != nil {
 				return err
 			}
+			if create && name == "admin" {
+				return u.done(user, "Created user admin. It is the superuser: this password grants full access.")
+			}
 			if create {
 				return u.done(user, "Created user %s. Give it access with 'wasmill acl grant'.", plain(user.Name))
 			}

@@ -32,7 +32,7 @@ type Guard struct {
 
 	compiling sync.Mutex
 	compiled  atomic.Pointer[compiledACLs]
-	rehearsal rehearsal
+	logged    minutely // in log mode, where the requests keep succeeding at their full rate
 }
 
 type compiledACLs struct {
@@ -158,7 +158,7 @@ func (g *Guard) require(
 		return err
 	}
 	g.Denials.Add(1)
-	if enforce || g.rehearsal.first(ctx, op, r) {
+	if enforce || g.logged.first(ctx, op, r) {
 		request.LogRefusal(ctx, g.Logger, "access denied",
 			"operation", op, "resource_type", r.Type, "resource", clip(r.Name), "enforced", enforce)
 	}

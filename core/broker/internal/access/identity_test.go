@@ -180,6 +180,10 @@ func TestLogModeReportsWhatItWouldDeny(t *testing.T) {
 		!strings.Contains(lines[0], "principal=User:ANONYMOUS") || !strings.Contains(lines[1], "principal=User:app") {
 		t.Errorf("logged %q", lines)
 	}
+	p, _, err := s.SetPipeline(s.as("app"), "out", api.PipelineSpec{Stages: commands}, nil)
+	if s.check(err); p.Stages[0].Routes != nil || len(s.log.lines("routes=[raw] enforced=false")) != 1 {
+		t.Errorf("routes %q, logged %q", p.Stages[0].Routes, s.log.lines("routes"))
+	}
 	s.want(errcode.AuthenticationFailed, second(s.Security().AddACLs(anonymous, acls("me", "all security *"))))
 	s.want(errcode.AuthorizationFailed, second(s.Security().AddACLs(s.as("app"), acls("app", "all security *"))))
 

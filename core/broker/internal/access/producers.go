@@ -54,7 +54,7 @@ func (p *Producers) Allocate(ctx context.Context, unowned *controller.ProducerID
 	if p.Off() {
 		return unowned.Next(ctx)
 	}
-	err := p.require(ctx, auth.Write, auth.Topic.Named(auth.Wildcard), p.enforces(), func(id *auth.Identity) bool {
+	err := p.require(ctx, auth.Write, auth.Topic.Named("(at least one)"), p.enforces(), func(id *auth.Identity) bool {
 		names, prefixes := p.Policy().Grants(id, auth.Write, auth.Topic)
 		return len(names)+len(prefixes) > 0
 	})

@@ -2,6 +2,7 @@ package access
 
 import (
 	"context"
+	"log/slog"
 	"math/rand/v2"
 	"slices"
 	"sync/atomic"
@@ -48,7 +49,9 @@ const (
 // Quotas enforces the quotas of authenticated callers. It is safe for concurrent use.
 type Quotas struct {
 	Image     func() *metadata.Image
+	Logger    *slog.Logger
 	Throttled atomic.Int64
+	logged    minutely
 	ledger    quota.Ledger
 }
 
@@ -94,7 +97,11 @@ func (q *Quotas) Admit(ctx context.Context, w Work) error {
 			deadline = time.Now().Add(maxTransactionWait)
 		}
 		if w != ProduceInTransaction || wait > time.Until(deadline) || ctx.Err() != nil {
-			return q.refuse(ctx, u, exceeded.String(), wait)
+			refusal := q.refuse(ctx, u, exceeded.String(), wait)
+			if w == ProduceInTransaction { // a client would resend the write into the aborted transaction, and pay for it
+				refusal.Code = errcode.TransactionAbortable
+			}
+			return refusal
 		}
 		request.Rest(ctx, wait)
 	}
@@ -109,12 +116,16 @@ func (q *Quotas) Connect(ctx context.Context) (release func(), err error) {
 	return nil, q.refuse(ctx, u, "connections", time.Second)
 }
 
-func (q *Quotas) refuse(ctx context.Context, u usage, limit string, wait time.Duration) error {
+func (q *Quotas) refuse(ctx context.Context, u usage, limit string, wait time.Duration) *errcode.Error {
 	q.Throttled.Add(1)
+	if q.logged.first(ctx, auth.Operation(limit), auth.Resource{}) {
+		request.LogRefusal(ctx, q.Logger, "quota exceeded", "quota", limit)
+	}
 	if frequent, _ := q.ledger.Admit(u.principal, u.limits, quota.Refusals); frequent > 0 {
 		request.Rest(ctx, stall/2+rand.N(stall/2))
 	}
-	return errcode.New(errcode.ThrottlingQuotaExceeded, "%s has exceeded its quota %s; retry later", u.principal, limit).
+	return errcode.New(errcode.ThrottlingQuotaExceeded, "%s has exceeded its quota %s; retry in %v",
+		u.principal, limit, (wait+time.Second-1).Truncate(time.Second)).
 		With("quota", limit).With("retry_after_ms", wait.Milliseconds()+1)
 }
 

@@ -53,8 +53,12 @@ func TestEachQuotaIsCharged(t *testing.T) {
 		ctx := s.as(user)
 		s.check(s.Security().Admit(ctx, c.work))
 		s.check(c.do(ctx))
-		if err := s.Security().Admit(ctx, c.work); !errcode.Is(err, errcode.ThrottlingQuotaExceeded) {
-			t.Errorf("%s: %v", user, err)
+		want := errcode.ThrottlingQuotaExceeded
+		if c.work == broker.WorkProduceInTransaction {
+			want = errcode.TransactionAbortable
+		}
+		if err := s.Security().Admit(ctx, c.work); !errcode.Is(err, want) || len(s.log.lines("principal=User:"+user+" ")) != 1 {
+			t.Errorf("%s: %v; logged %q", user, err, s.log.lines("quota exceeded"))
 		}
 		s.check(s.Security().Admit(ctx, broker.WorkAdminister))
 		s.check(s.Security().Admit(s.admin, c.work))

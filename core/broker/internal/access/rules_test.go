@@ -241,6 +241,13 @@ func TestAnalystReadsOnlyTheView(t *testing.T) {
 	}
 }
 
+func TestACLThatMistakesAViewForATopicIsRefused(t *testing.T) {
+	s := start(t, broker.AuthOn)
+	s.want(errcode.InvalidRequest, second(s.Security().AddACLs(s.admin, acls("a", "deny read topic masked"))))
+	s.want(errcode.InvalidRequest, second(s.Security().AddACLs(s.admin, acls("a", "read view raw"))))
+	ok(s.Security().AddACLs(s.admin, acls("a", "read topic masked", "read view masked", "read topic masked*")))(t)
+}
+
 func TestDenialRevealsNothing(t *testing.T) {
 	s := start(t, broker.AuthOn)
 	nobody := s.as("nobody")

@@ -114,8 +114,8 @@ func (t Transforms) routingStages(ctx context.Context, stages []api.Stage) (_ []
 	}
 	stages = slices.Clone(stages)
 	for n, s := range stages {
-		if s.Routes == nil && t.enforces() {
-			if stages[n].Routes, err = t.writable(request.IdentityOf(ctx)); err != nil {
+		if s.Routes == nil {
+			if stages[n].Routes, err = t.defaultRoutes(ctx, s.Module); err != nil {
 				return nil, err
 			}
 		}
@@ -126,6 +126,23 @@ func (t Transforms) routingStages(ctx context.Context, stages []api.Stage) (_ []
 		}
 	}
 	return stages, nil
+}
+
+// defaultRoutes returns the routes of a stage that lists none, and audits a restriction. The log mode restricts nothing.
+func (t Transforms) defaultRoutes(ctx context.Context, module string) ([]string, error) {
+	id := request.IdentityOf(ctx)
+	if id == nil {
+		return nil, nil // only in log mode, which has reported the request already
+	}
+	routes, err := t.writable(id)
+	if routes != nil {
+		request.LogRefusal(ctx, t.Logger, "stage may route only to the topics that its author may write",
+			"module", clip(module), "routes", routes, "enforced", t.enforces())
+	}
+	if !t.enforces() {
+		return nil, nil
+	}
+	return routes, err
 }
 
 func (t Transforms) route(ctx context.Context, route string) error {

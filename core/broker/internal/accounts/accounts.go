@@ -81,7 +81,7 @@ func (s *Service) Login(ctx context.Context, id *auth.Identity, spec api.TokenSp
 
 func (s *Service) addToken(ctx context.Context, spec api.TokenSpec, most time.Duration, login uint64) (*api.Token, error) {
 	if spec.ExpiresInMS < 0 || spec.ExpiresInMS > most.Milliseconds() {
-		return nil, invalid("expires_in_ms is %d; it must be from 1 to %d", spec.ExpiresInMS, most.Milliseconds())
+		return nil, invalid("the lifetime (expires_in_ms) must be positive and at most %d days", most/(24*time.Hour))
 	}
 	if len(spec.Description) > maxDescriptionBytes || strings.ContainsFunc(spec.Description, unicode.IsControl) {
 		return nil, invalid("a description must have at most %d bytes and no control characters", maxDescriptionBytes)
@@ -112,7 +112,38 @@ func (s *Service) AddACLs(ctx context.Context, acls []api.ACL) ([]api.ACL, error
 	if err != nil {
 		return nil, err
 	}
+	if err := checkSources(s.Changes.Meta.Image(), expanded); err != nil {
+		return nil, err
+	}
 	return expanded, s.Apply(ctx, metadata.AddACLs{ACLs: shape.StoredACLs(expanded)})
+}
+
+// checkSources refuses an ACL that takes an existing view for a topic, or the reverse, and so would have no effect.
+// A request that names both types is not mistaken.
+func checkSources(image *metadata.Image, acls []api.ACL) error {
+	named := map[auth.Resource]bool{}
+	for _, acl := range acls {
+		if acl.Pattern == auth.Literal {
+			named[auth.Type(acl.ResourceType).Named(acl.Name)] = true
+		}
+	}
+	for r := range named {
+		if actual := mistakenSource(image, r); actual != "" && !named[actual.Named(r.Name)] {
+			return invalid("%s is a %s, not a %s; use the resource type %[2]s", r.Name, actual, r.Type)
+		}
+	}
+	return nil
+}
+
+// mistakenSource returns the actual type of a view that r calls a topic, or of a topic that r calls a view; else "".
+func mistakenSource(image *metadata.Image, r auth.Resource) auth.Type {
+	switch {
+	case r.Type == auth.Topic && image.View(r.Name) != nil:
+		return auth.View
+	case r.Type == auth.View && image.Topic(r.Name) != nil:
+		return auth.Topic
+	}
+	return ""
 }
 
 // DeleteACLs returns the ACLs that existed.

@@ -17,6 +17,7 @@ import (
 	"github.com/wasmill/wasmill/core/broker/internal/disk"
 	"github.com/wasmill/wasmill/core/broker/internal/produce"
 	"github.com/wasmill/wasmill/core/broker/internal/reconcile"
+	"github.com/wasmill/wasmill/core/broker/internal/request"
 	"github.com/wasmill/wasmill/core/broker/internal/shape"
 	"github.com/wasmill/wasmill/core/controller"
 	"github.com/wasmill/wasmill/core/errcode"
@@ -55,6 +56,7 @@ func (svc *Modules) PutModule(ctx context.Context, name string, wasm []byte) (m 
 	}
 	defer release()
 	if err := transform.CheckUpload(name, wasm, svc.TrustedKeys); err != nil {
+		request.LogRefusal(ctx, svc.Logger, "module without a trusted signature refused", "module", name[:min(len(name), 255)])
 		return nil, false, err
 	}
 	compiled, err := svc.Engine.Compile(ctx, wasm)

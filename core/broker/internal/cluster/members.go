@@ -18,7 +18,7 @@ func (svc *Service) Admit(ctx context.Context, spec api.BrokerSpec) (*api.Joined
 	cluster := svc.Meta.Image().ClusterID()
 	switch {
 	case svc.Member.Node == nil:
-		return nil, errcode.New(errcode.InvalidRequest, "broker %s has no peer listener; start it with --peer and a free address", svc.ID)
+		return nil, errcode.New(errcode.InvalidRequest, "broker %s has no peer listener; start it with --peer and a free address, and with peer certificates if --auth is on", svc.ID)
 	case spec.ClusterID != "" && spec.ClusterID != cluster:
 		return nil, errcode.New(errcode.InconsistentClusterID, "the broker's data belongs to cluster %s, and this is cluster %s", spec.ClusterID, cluster)
 	}

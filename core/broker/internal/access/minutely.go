@@ -1,0 +1,47 @@
+package access
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/wasmill/wasmill/core/broker/internal/request"
+	"github.com/wasmill/wasmill/core/internal/auth"
+)
+
+const (
+	minutelyWindow  = time.Minute
+	minutelyEntries = 10_000 // per window; further denials are only counted
+)
+
+// minutely limits frequent refusals to one log line per minute for each principal, operation and resource. The zero
+// value is ready and safe for concurrent use.
+type minutely struct {
+	mu    sync.Mutex
+	seen  map[logKey]bool // guarded by mu
+	since time.Time       // guarded by mu
+}
+
+type logKey struct {
+	principal string
+	operation auth.Operation
+	resource  auth.Resource
+}
+
+// first reports whether a denial is to be logged.
+func (m *minutely) first(ctx context.Context, op auth.Operation, resource auth.Resource) bool {
+	key := logKey{auth.Anonymous, op, resource.Type.Named(clip(resource.Name))}
+	if id := request.IdentityOf(ctx); id != nil {
+		key.principal = id.Principal
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.seen == nil || time.Since(m.since) > minutelyWindow {
+		m.seen, m.since = map[logKey]bool{}, time.Now()
+	}
+	if m.seen[key] || len(m.seen) >= minutelyEntries {
+		return false
+	}
+	m.seen[key] = true
+	return true
+}
