@@ -44,7 +44,8 @@ func (a TopicAdmin) Create(ctx context.Context, spec api.TopicSpec, o TopicOptio
 	if err != nil {
 		return api.TopicSpec{}, err
 	}
-	return api.TopicSpec{Name: t.Name, Partitions: t.Partitions, Replication: t.Replication, Config: maps.Clone(t.Config)}, nil
+	return api.TopicSpec{Name: t.Name, Partitions: t.Partitions, Replication: t.Replication,
+		Config: maps.Clone(t.Config)}, nil
 }
 
 // Configure sets configuration keys, and resets those with a nil value.
@@ -85,7 +86,8 @@ func (a TopicAdmin) plan(o TopicOptions) (admin.Plan, error) {
 		var ids []string
 		for _, node := range nodes {
 			if brokers[node] == "" || slices.Contains(ids, brokers[node]) {
-				return plan, errcode.New(errcode.InvalidReplicaAssignment, "broker %d is unknown, or named twice for a partition", node)
+				return plan, errcode.New(errcode.InvalidReplicaAssignment, "broker %d is unknown, or named twice for a partition",
+					node)
 			}
 			ids = append(ids, brokers[node])
 		}

@@ -93,8 +93,8 @@ func (t *Topology) Names(ctx context.Context) ([]string, error) {
 	return names, nil
 }
 
-// NameOf returns the name of the topic or view with an id, if the caller may describe it. The error for an unknown id is
-// UNKNOWN_TOPIC_OR_PARTITION. No error contains the name. A known id costs no I/O.
+// NameOf returns the name of the topic or view with an id, if the caller may describe it. The error for an unknown id
+// is UNKNOWN_TOPIC_OR_PARTITION. No error contains the name. A known id costs no I/O.
 func (t *Topology) NameOf(ctx context.Context, id [16]byte) (string, error) {
 	if err := t.b.guard.Authenticated(ctx); err != nil {
 		return "", err
@@ -111,7 +111,8 @@ func (t *Topology) NameOf(ctx context.Context, id [16]byte) (string, error) {
 	}
 	err := t.b.guard.AllowSource(ctx, auth.Describe, name)
 	if errcode.Is(err, errcode.TopicAuthorizationFailed) {
-		return "", errcode.New(errcode.TopicAuthorizationFailed, "the caller may not describe the topic or view with the id %x", id)
+		return "", errcode.New(errcode.TopicAuthorizationFailed,
+			"the caller may not describe the topic or view with the id %x", id)
 	}
 	if err != nil {
 		return "", err

@@ -12,7 +12,8 @@ import (
 )
 
 // An extended configuration has the keys and values of Apache Kafka that ParseTopicConfig refuses. It needs agreed
-// version 7, and a command must declare it: a log may hold commands with such settings that were refused, and must stay so.
+// version 7, and a command must declare it: a log may hold commands with such settings that were refused, and must
+// stay so.
 
 const (
 	keySegmentMs        = "segment.ms"
@@ -155,7 +156,8 @@ func ParseExtendedConfig(set map[string]string) (TopicConfig, error) {
 	}
 	if c.MaxCompactionLag != 0 && c.MaxCompactionLag < c.CompactionLag {
 		if _, both := set[keyCompactionLag]; both {
-			faults = append(faults, ConfigFault{keyMaxCompactionLag, set[keyMaxCompactionLag], "must be at least " + keyCompactionLag})
+			faults = append(faults, ConfigFault{keyMaxCompactionLag, set[keyMaxCompactionLag],
+				"must be at least " + keyCompactionLag})
 		}
 		c.CompactionLag = c.MaxCompactionLag
 	}

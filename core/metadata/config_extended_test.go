@@ -10,7 +10,8 @@ import (
 
 // A log of an earlier version may hold such a command, which was refused then.
 func TestExtendedSettingsMustBeDeclared(t *testing.T) {
-	for key, value := range map[string]string{"segment.ms": "1000", "retention.ms": "0", "cleanup.policy": "compact, delete"} {
+	for key, value := range map[string]string{"segment.ms": "1000", "retention.ms": "0",
+		"cleanup.policy": "compact, delete"} {
 		plain := CreateTopic{Name: "orders", Config: map[string]string{key: value}}
 		if _, _, err := Apply(NewImage(), Entry{time.Now(), plain}); !errcode.Is(err, errcode.InvalidConfig) {
 			t.Errorf("%s without the declaration: %v", key, err)
@@ -19,7 +20,8 @@ func TestExtendedSettingsMustBeDeclared(t *testing.T) {
 			t.Errorf("%s: %v, needs version %d", key, err, Needs(Extend(plain)))
 		}
 	}
-	if c := Extend(AlterTopic{Name: "orders", Config: map[string]*string{"retention.ms": new("5"), "segment.ms": nil}}); Needs(c) != 1 {
+	if c := Extend(AlterTopic{Name: "orders",
+		Config: map[string]*string{"retention.ms": new("5"), "segment.ms": nil}}); Needs(c) != 1 {
 		t.Errorf("ordinary settings need version %d", Needs(c))
 	}
 }
@@ -27,7 +29,8 @@ func TestExtendedSettingsMustBeDeclared(t *testing.T) {
 func TestExtendedCommandGolden(t *testing.T) {
 	const want = `{"type":"create_topic","v":4,"at":"1970-01-01T00:00:00Z",` +
 		`"data":{"name":"orders","config":{"segment.ms":"1"},"extended":true}}`
-	data, err := EncodeEntry(Entry{time.Unix(0, 0), Extend(CreateTopic{Name: "orders", Config: map[string]string{"segment.ms": "1"}})})
+	data, err := EncodeEntry(Entry{time.Unix(0, 0),
+		Extend(CreateTopic{Name: "orders", Config: map[string]string{"segment.ms": "1"}})})
 	if err != nil || string(data) != want {
 		t.Fatalf("got %s, %v", data, err)
 	}

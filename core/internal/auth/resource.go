@@ -56,7 +56,8 @@ var operations = map[Type][]Operation{
 	Security:        {Alter, Describe},
 }
 
-// unchecked lists the operations that Kafka's tools grant and no request needs. An ACL can allow them, but not deny them.
+// unchecked lists the operations that Kafka's tools grant and no request needs. An ACL can allow them, but not deny
+// them.
 var unchecked = map[Type][]Operation{Topic: {DescribeConfigs}, Cluster: {DescribeConfigs, IdempotentWrite}}
 
 // Has reports whether requests need an operation on this type.

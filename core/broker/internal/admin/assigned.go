@@ -21,16 +21,17 @@ type Plan struct {
 
 // CreateBy creates a topic, and returns it as it is or would be.
 func (svc *Topics) CreateBy(ctx context.Context, spec api.TopicSpec, p Plan) (*metadata.Topic, error) {
-	return svc.carryOut(ctx, spec.Name, p, func(image *metadata.Image, unreachable []string) (metadata.Command, [][]string) {
-		c := metadata.CreateTopic{
-			Name: spec.Name, Partitions: spec.Partitions, Config: spec.Config, Replicas: p.in(image),
-			Replication: cmp.Or(spec.Replication, DefaultReplication(image)),
-		}
-		if c.Replicas == nil {
-			c.Replicas = placement.Places(image, unreachable, nil, max(c.Partitions, 1), c.Replication)
-		}
-		return metadata.Extend(c), c.Replicas
-	})
+	return svc.carryOut(ctx, spec.Name, p,
+		func(image *metadata.Image, unreachable []string) (metadata.Command, [][]string) {
+			c := metadata.CreateTopic{
+				Name: spec.Name, Partitions: spec.Partitions, Config: spec.Config, Replicas: p.in(image),
+				Replication: cmp.Or(spec.Replication, DefaultReplication(image)),
+			}
+			if c.Replicas == nil {
+				c.Replicas = placement.Places(image, unreachable, nil, max(c.Partitions, 1), c.Replication)
+			}
+			return metadata.Extend(c), c.Replicas
+		})
 }
 
 // AlterBy changes a topic's configuration or adds partitions.
@@ -73,7 +74,8 @@ func (svc *Topics) carryOut(
 		return nil, err
 	}
 	if slices.ContainsFunc(image.Brokers(), func(b *metadata.Broker) bool { return b.Knows < metadata.Needs(c) }) {
-		return nil, errcode.New(errcode.InvalidConfig, "topic %s: some brokers do not support these settings; upgrade them", name)
+		return nil, errcode.New(errcode.InvalidConfig, "topic %s: some brokers do not support these settings; upgrade them",
+			name)
 	}
 	if p.ValidateOnly {
 		return result.Topic, nil

@@ -53,7 +53,8 @@ func (a *Authenticator) Begin(mechanism string) (*Exchange, error) {
 func (e *Exchange) credential(mechanism, name string) metadata.Credential {
 	image := e.logins.Image()
 	if u := image.Access().User(name); u != nil {
-		if at := slices.IndexFunc(u.Credentials, func(c metadata.Credential) bool { return c.Mechanism == mechanism }); at >= 0 {
+		if at := slices.IndexFunc(u.Credentials,
+			func(c metadata.Credential) bool { return c.Mechanism == mechanism }); at >= 0 {
 			e.revision = u.Revision
 			return u.Credentials[at]
 		}
@@ -122,7 +123,8 @@ func CredentialOf(p SaltedPassword) (metadata.Credential, error) {
 	if hash == nil || p.Iterations < minIterations || p.Iterations > scramIterations ||
 		len(p.Salt) == 0 || len(p.Salt) > maxSaltBytes || len(p.Hash) != hash().Size() {
 		return metadata.Credential{}, errcode.New(errcode.InvalidRequest,
-			"a credential needs a SCRAM mechanism, %d to %d iterations, a salt and a salted password", minIterations, scramIterations)
+			"a credential needs a SCRAM mechanism, %d to %d iterations, a salt and a salted password", minIterations,
+			scramIterations)
 	}
 	key := func(label string) []byte {
 		mac := hmac.New(hash, p.Hash)

@@ -10,8 +10,8 @@ import (
 )
 
 // UUID identifies a topic or view across clusters. It is derived, not stored. A topic's is a hash of the cluster id
-// followed by the topic's id. A view's is a hash of the cluster id, its topic's id and its name, so it lasts for as long
-// as the view's offsets keep their meaning.
+// followed by the topic's id. A view's is a hash of the cluster id, its topic's id and its name, so it lasts for as
+// long as the view's offsets keep their meaning.
 type UUID = [16]byte
 
 // The first byte of a UUID has viewBit, and never the top bit: Kafka's tools would take the base64 form of such an id,

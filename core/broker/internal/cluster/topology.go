@@ -27,7 +27,8 @@ const NoNode int32 = -1
 // 2^30, because the Java client uses MaxInt32 minus the number for its connection to a coordinator.
 func NodeID(broker string) int32 {
 	const hashed = 1 << 29
-	if n, err := strconv.ParseInt(broker, 10, 32); err == nil && n >= 0 && n < hashed && strconv.FormatInt(n, 10) == broker {
+	if n, err := strconv.ParseInt(broker, 10, 32); err == nil && n >= 0 && n < hashed &&
+		strconv.FormatInt(n, 10) == broker {
 		return int32(n)
 	}
 	return hashed + int32(xxhash.Sum64String(broker)%hashed)

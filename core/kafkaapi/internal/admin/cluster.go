@@ -17,7 +17,9 @@ const (
 	maxPartitionsPerResponse = 2000
 )
 
-func (d describer) cluster(ctx context.Context, r *wire.Request, q *kmsg.DescribeClusterRequest) (kmsg.Response, error) {
+func (d describer) cluster(
+	ctx context.Context, r *wire.Request, q *kmsg.DescribeClusterRequest,
+) (kmsg.Response, error) {
 	resp := kmsg.NewPtrDescribeClusterResponse()
 	if r.Version >= 1 && q.EndpointType != brokerEndpoints {
 		resp.ErrorCode, resp.ErrorMessage = kerr.MismatchedEndpointType.Code, new("there are only broker endpoints")

@@ -148,7 +148,8 @@ func (c configs) settingsOf(
 	}
 	self := strconv.Itoa(int(c.topology.Self()))
 	if r.ResourceName != self {
-		return nil, true, errcode.New(errcode.InvalidRequest, "this is broker %s; ask broker %.20q itself", self, r.ResourceName)
+		return nil, true, errcode.New(errcode.InvalidRequest, "this is broker %s; ask broker %.20q itself", self,
+			r.ResourceName)
 	}
 	values := map[string]string{
 		"node.id": self, "broker.id": self, "num.partitions": "1", "delete.topic.enable": "true",
@@ -186,7 +187,8 @@ func (c configs) alter(ctx context.Context, _ *wire.Request, q *kmsg.AlterConfig
 			err = c.apply(ctx, key(r), edits, true, q.ValidateOnly)
 		}
 		resp.Resources = append(resp.Resources, kmsg.AlterConfigsResponseResource{
-			ErrorCode: adminCodes.Of(err), ErrorMessage: wire.Message(err), ResourceType: r.ResourceType, ResourceName: r.ResourceName,
+			ErrorCode: adminCodes.Of(err), ErrorMessage: wire.Message(err), ResourceType: r.ResourceType,
+			ResourceName: r.ResourceName,
 		})
 	}
 	return resp, nil
@@ -206,7 +208,8 @@ func (c configs) alterIncrementally(
 			err = c.apply(ctx, key(r), r.Configs, false, q.ValidateOnly)
 		}
 		resp.Resources = append(resp.Resources, kmsg.IncrementalAlterConfigsResponseResource{
-			ErrorCode: adminCodes.Of(err), ErrorMessage: wire.Message(err), ResourceType: r.ResourceType, ResourceName: r.ResourceName,
+			ErrorCode: adminCodes.Of(err), ErrorMessage: wire.Message(err), ResourceType: r.ResourceType,
+			ResourceName: r.ResourceName,
 		})
 	}
 	return resp, nil

@@ -168,7 +168,9 @@ func (t topics) createPartitions(
 	return resp, nil
 }
 
-func (t topics) deleteRecords(ctx context.Context, _ *wire.Request, q *kmsg.DeleteRecordsRequest) (kmsg.Response, error) {
+func (t topics) deleteRecords(
+	ctx context.Context, _ *wire.Request, q *kmsg.DeleteRecordsRequest,
+) (kmsg.Response, error) {
 	resp := kmsg.NewPtrDeleteRecordsResponse()
 	for _, wanted := range q.Topics {
 		topic := kmsg.DeleteRecordsResponseTopic{Topic: wanted.Topic}
@@ -187,7 +189,9 @@ func (t topics) deleteRecords(ctx context.Context, _ *wire.Request, q *kmsg.Dele
 }
 
 // deleteBefore takes -1 for the end. Like Kafka, it protects a topic whose policy deletes nothing.
-func (t topics) deleteBefore(ctx context.Context, topic broker.TopicLayout, partition int32, offset int64) (int64, error) {
+func (t topics) deleteBefore(
+	ctx context.Context, topic broker.TopicLayout, partition int32, offset int64,
+) (int64, error) {
 	if topic.Err != nil {
 		return 0, topic.Err
 	}
@@ -196,7 +200,8 @@ func (t topics) deleteBefore(ctx context.Context, topic broker.TopicLayout, part
 	}
 	if offset == -1 {
 		var err error
-		if offset, err = t.Broker.ResolveOffset(ctx, topic.Name, partition, broker.OffsetSpec{At: broker.OffsetLatest}); err != nil {
+		if offset, err = t.Broker.ResolveOffset(ctx, topic.Name, partition,
+			broker.OffsetSpec{At: broker.OffsetLatest}); err != nil {
 			return 0, err
 		}
 	}

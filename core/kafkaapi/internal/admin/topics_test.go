@@ -23,7 +23,9 @@ func newTopic(name string, config ...string) kmsg.CreateTopicsRequestTopic {
 	return topic
 }
 
-func create(conn *kafkatest.Conn, topic kmsg.CreateTopicsRequestTopic, validateOnly bool) kmsg.CreateTopicsResponseTopic {
+func create(
+	conn *kafkatest.Conn, topic kmsg.CreateTopicsRequestTopic, validateOnly bool,
+) kmsg.CreateTopicsResponseTopic {
 	q := &kmsg.CreateTopicsRequest{Version: 7, Topics: []kmsg.CreateTopicsRequestTopic{topic}, ValidateOnly: validateOnly}
 	return kafkatest.Ask[*kmsg.CreateTopicsResponse](conn, q).Topics[0]
 }
@@ -53,7 +55,8 @@ func TestTopicLifecycle(t *testing.T) {
 	}
 	expectCode(t, "again", create(conn, newTopic("orders"), true).ErrorCode, kerr.TopicAlreadyExists)
 	for _, want := range []*kerr.Error{nil, kerr.InvalidPartitions} {
-		q := &kmsg.CreatePartitionsRequest{Version: 3, Topics: []kmsg.CreatePartitionsRequestTopic{{Topic: "orders", Count: 3}}}
+		q := &kmsg.CreatePartitionsRequest{Version: 3,
+			Topics: []kmsg.CreatePartitionsRequestTopic{{Topic: "orders", Count: 3}}}
 		expectCode(t, "grow", kafkatest.Ask[*kmsg.CreatePartitionsResponse](conn, q).Topics[0].ErrorCode, want)
 	}
 	page := kafkatest.Ask[*kmsg.DescribeTopicPartitionsResponse](conn, &kmsg.DescribeTopicPartitionsRequest{
@@ -110,7 +113,8 @@ func TestSettings(t *testing.T) {
 	})
 	c.Nodes[0].Restart()
 	conn = c.Nodes[0].Dial()
-	want := map[string]string{"retention.ms": "9223372036854775807", "cleanup.policy": "delete,compact", "segment.ms": "5000"}
+	want := map[string]string{"retention.ms": "9223372036854775807", "cleanup.policy": "delete,compact",
+		"segment.ms": "5000"}
 	if got := overrides(conn, "orders"); !maps.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)
 	}
@@ -135,7 +139,8 @@ func TestDeleteRecords(t *testing.T) {
 		topic         string
 		offset, start int64
 		code          *kerr.Error
-	}{{"orders", 1, 1, nil}, {"orders", 3, -1, kerr.OffsetOutOfRange}, {"orders", -1, 2, nil}, {"state", 0, -1, kerr.PolicyViolation}} {
+	}{{"orders", 1, 1, nil}, {"orders", 3, -1, kerr.OffsetOutOfRange}, {"orders", -1, 2, nil},
+		{"state", 0, -1, kerr.PolicyViolation}} {
 		q := &kmsg.DeleteRecordsRequest{Version: 2, Topics: []kmsg.DeleteRecordsRequestTopic{
 			{Topic: step.topic, Partitions: []kmsg.DeleteRecordsRequestTopicPartition{{Offset: step.offset}}},
 		}}
@@ -155,7 +160,8 @@ func TestAgeLimitsLetCompactionRun(t *testing.T) {
 		"rolled":  {"segment.ms", "1", "min.compaction.lag.ms", "0", "min.cleanable.dirty.ratio", "0"},
 		"overdue": {"max.compaction.lag.ms", "1", "min.cleanable.dirty.ratio", "1"},
 	} {
-		expectCode(t, name, create(conn, newTopic(name, append(config, "cleanup.policy", "compact")...), false).ErrorCode, nil)
+		expectCode(t, name, create(conn, newTopic(name, append(config, "cleanup.policy", "compact")...), false).ErrorCode,
+			nil)
 		client := c.Client(kgo.DefaultProduceTopic(name))
 		for range 3 { // after the first round, only part of the log is dirty
 			written, err := client.ProduceSync(t.Context(), kgo.KeyStringRecord("key", "value")).First()

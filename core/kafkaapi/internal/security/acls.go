@@ -21,7 +21,8 @@ type acls struct{ security *broker.Security }
 
 // mayAlter refuses a caller that may not change users, ACLs and quotas, even if its request would change nothing.
 func mayAlter(ctx context.Context, security *broker.Security) error {
-	decision, err := security.Check(ctx, api.AccessQuery{Operation: string(auth.Alter), ResourceType: string(auth.Security)})
+	decision, err := security.Check(ctx,
+		api.AccessQuery{Operation: string(auth.Alter), ResourceType: string(auth.Security)})
 	if err == nil && !decision.Allowed {
 		return errcode.New(errcode.AuthorizationFailed, "%s lacks the permission alter on security", decision.Principal)
 	}
@@ -70,14 +71,16 @@ func (a acls) describe(ctx context.Context, _ *wire.Request, q *kmsg.DescribeACL
 func (a acls) create(ctx context.Context, _ *wire.Request, q *kmsg.CreateACLsRequest) (kmsg.Response, error) {
 	resp := kmsg.NewPtrCreateACLsResponse()
 	for _, c := range q.Creations {
-		parts, err := binding{c.ResourceType, c.ResourceName, c.ResourcePatternType, c.Principal, c.Operation, c.PermissionType}.acls()
+		parts, err := binding{c.ResourceType, c.ResourceName, c.ResourcePatternType, c.Principal, c.Operation,
+			c.PermissionType}.acls()
 		if c.Host != anyHost {
 			err = invalid("ACLs apply to all hosts; use the host *")
 		}
 		if err == nil {
 			_, err = a.security.AddACLs(ctx, parts)
 		}
-		resp.Results = append(resp.Results, kmsg.CreateACLsResponseResult{ErrorCode: codes.Of(err), ErrorMessage: wire.Message(err)})
+		resp.Results = append(resp.Results,
+			kmsg.CreateACLsResponseResult{ErrorCode: codes.Of(err), ErrorMessage: wire.Message(err)})
 	}
 	return resp, nil
 }

@@ -68,7 +68,8 @@ func TestACLsRoundTrip(t *testing.T) {
 	}
 	everything := kmsg.DeleteACLsRequestFilter{ResourceType: 1, ResourcePatternType: 1, Operation: 1, PermissionType: 1}
 	q := &kmsg.DeleteACLsRequest{Version: 3, Filters: []kmsg.DeleteACLsRequestFilter{matching, everything}}
-	expectCode(t, "deleted by alice", kafkatest.Ask[*kmsg.DeleteACLsResponse](alice, q).Results[0].ErrorCode, kerr.ClusterAuthorizationFailed)
+	expectCode(t, "deleted by alice", kafkatest.Ask[*kmsg.DeleteACLsResponse](alice, q).Results[0].ErrorCode,
+		kerr.ClusterAuthorizationFailed)
 	deleted := kafkatest.Ask[*kmsg.DeleteACLsResponse](admin, q).Results
 	left, err := f.security.ACLs(f.Admin(), "")
 	if len(deleted[0].MatchingACLs) != 3 || len(deleted[1].MatchingACLs) != 5 || len(left) != 0 || err != nil {
@@ -81,7 +82,8 @@ func TestAnAnalystReadsAViewButNotItsTopic(t *testing.T) {
 	f.CreateTopic("orders", 1)
 	_, _, err := f.Nodes[0].PutModule(f.Admin(), "pass", wasmtest.Identity())
 	kafkatest.Must(t, err)
-	_, _, err = f.Nodes[0].PutView(f.Admin(), "clean", api.ViewSpec{Topic: "orders", Stages: []api.Stage{{Module: "pass"}}}, nil)
+	_, _, err = f.Nodes[0].PutView(f.Admin(), "clean",
+		api.ViewSpec{Topic: "orders", Stages: []api.Stage{{Module: "pass"}}}, nil)
 	kafkatest.Must(t, err)
 	_, err = f.Nodes[0].ProduceRecords(f.Admin(), "orders", []broker.InputRecord{{}})
 	kafkatest.Must(t, err)
@@ -106,14 +108,16 @@ func TestAnAnalystReadsAViewButNotItsTopic(t *testing.T) {
 		expectCode(t, "metadata", topics[i].ErrorCode, kerr.TopicAuthorizationFailed)
 		fetch, partition := kmsg.NewPtrFetchRequest(), kmsg.NewFetchRequestTopicPartition()
 		fetch.Version, partition.PartitionMaxBytes = version, 1<<20
-		fetch.Topics = []kmsg.FetchRequestTopic{{Topic: "orders", TopicID: id, Partitions: []kmsg.FetchRequestTopicPartition{partition}}}
+		fetch.Topics = []kmsg.FetchRequestTopic{{Topic: "orders", TopicID: id,
+			Partitions: []kmsg.FetchRequestTopicPartition{partition}}}
 		got := kafkatest.Ask[*kmsg.FetchResponse](alice, fetch).Topics[0].Partitions[0]
 		if expectCode(t, "fetch", got.ErrorCode, kerr.TopicAuthorizationFailed); len(got.RecordBatches) > 0 {
 			t.Error("the topic was read")
 		}
 	}
 	deletion := &kmsg.DeleteTopicsRequest{Version: 5, TopicNames: []string{"clean"}}
-	expectCode(t, "deleting a view", kafkatest.Ask[*kmsg.DeleteTopicsResponse](admin, deletion).Topics[0].ErrorCode, kerr.InvalidTopicException)
+	expectCode(t, "deleting a view", kafkatest.Ask[*kmsg.DeleteTopicsResponse](admin, deletion).Topics[0].ErrorCode,
+		kerr.InvalidTopicException)
 }
 
 func TestTheFacadeRefusesACallerWithoutPermissions(t *testing.T) {
@@ -135,7 +139,8 @@ func TestTheFacadeRefusesACallerWithoutPermissions(t *testing.T) {
 		"Iterations": last(credentials.Iterations(ctx)), "Set": credentials.Set(ctx, "alice", broker.SaltedPassword{}),
 		"Delete": credentials.Delete(ctx, "alice", "SCRAM-SHA-256"),
 	} {
-		if e := errcode.From(err); e == nil || !strings.HasPrefix(e.Code.String(), "AUTHENTICATION_F") && !strings.HasSuffix(e.Code.String(), "AUTHORIZATION_FAILED") {
+		if e := errcode.From(err); e == nil || !strings.HasPrefix(e.Code.String(), "AUTHENTICATION_F") &&
+			!strings.HasSuffix(e.Code.String(), "AUTHORIZATION_FAILED") {
 			t.Errorf("%s: %v", name, err)
 		}
 	}

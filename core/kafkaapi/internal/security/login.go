@@ -164,7 +164,9 @@ func (l logins) advance(ctx context.Context, s *wire.Session, state *login, mess
 	return reply, err
 }
 
-func (l logins) authenticate(ctx context.Context, r *wire.Request, q *kmsg.SASLAuthenticateRequest) (kmsg.Response, error) {
+func (l logins) authenticate(
+	ctx context.Context, r *wire.Request, q *kmsg.SASLAuthenticateRequest,
+) (kmsg.Response, error) {
 	resp, state := kmsg.NewPtrSASLAuthenticateResponse(), wire.State[login](r.Session)
 	if state.step == nil {
 		resp.ErrorCode, resp.ErrorMessage = kerr.IllegalSaslState.Code, new("send SaslHandshake first")

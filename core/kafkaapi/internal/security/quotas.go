@@ -27,7 +27,9 @@ func limits(q *api.Quota) map[string]*int64 {
 	return map[string]*int64{"producer_byte_rate": &q.ProduceBytesPerSecond, "consumer_byte_rate": &q.FetchBytesPerSecond}
 }
 
-func (h quotas) describe(ctx context.Context, _ *wire.Request, q *kmsg.DescribeClientQuotasRequest) (kmsg.Response, error) {
+func (h quotas) describe(
+	ctx context.Context, _ *wire.Request, q *kmsg.DescribeClientQuotasRequest,
+) (kmsg.Response, error) {
 	all, err := h.security.Quotas(ctx)
 	resp := &kmsg.DescribeClientQuotasResponse{
 		ErrorCode: codes.Of(err), ErrorMessage: wire.Message(err), Entries: []kmsg.DescribeClientQuotasResponseEntry{},

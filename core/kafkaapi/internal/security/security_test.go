@@ -5,6 +5,7 @@ import (
 	"crypto/pbkdf2"
 	"crypto/sha512"
 	"errors"
+	"io"
 	"strings"
 	"testing"
 
@@ -128,9 +129,20 @@ func TestSCRAMHidesUnknownUsers(t *testing.T) {
 		}
 		return rest
 	}
-	if known, unknown := salt("alice"), salt("nobody"); len(unknown) != len(known) || unknown != salt("nobody") || unknown == salt("other") {
+	if known, unknown := salt("alice"), salt("nobody"); len(unknown) != len(known) || unknown != salt("nobody") ||
+		unknown == salt("other") {
 		t.Errorf("salts: %q and %q", known, unknown)
 	}
+}
+
+func TestFailedSCRAMLoginsAreLimited(t *testing.T) {
+	f := start(t, kafkatest.Options{})
+	for range 200 {
+		if _, err := login(f.Nodes[0].Dial(), passwordMechanisms("alice", "wrong password")[1]); errors.Is(err, io.EOF) {
+			return
+		}
+	}
+	t.Error("every guess got a verdict")
 }
 
 func TestSessionsEndWithTheirCredentials(t *testing.T) {
@@ -171,7 +183,8 @@ func TestWrongPasswordsAreServedUnlessEnforced(t *testing.T) {
 
 func TestQuotas(t *testing.T) {
 	f := start(t, kafkatest.Options{})
-	_, err := f.security.SetQuota(f.Admin(), api.Quota{Principal: "User:alice", QuotaLimits: api.QuotaLimits{Connections: 1}})
+	_, err := f.security.SetQuota(f.Admin(),
+		api.Quota{Principal: "User:alice", QuotaLimits: api.QuotaLimits{Connections: 1}})
 	kafkatest.Must(t, err)
 	admin, alice := f.connect("admin"), f.connect("alice")
 	if _, err := login(f.Nodes[0].Dial(), bearer(f.token("alice", 0))); err == nil {
@@ -181,7 +194,8 @@ func TestQuotas(t *testing.T) {
 		Entity: []kmsg.AlterClientQuotasRequestEntryEntity{{Type: "user", Name: new("alice")}},
 		Ops:    []kmsg.AlterClientQuotasRequestEntryOp{{Key: "producer_byte_rate", Value: 1000}},
 	}}}
-	expectCode(t, "by alice", kafkatest.Ask[*kmsg.AlterClientQuotasResponse](alice, q).Entries[0].ErrorCode, kerr.ClusterAuthorizationFailed)
+	expectCode(t, "by alice", kafkatest.Ask[*kmsg.AlterClientQuotasResponse](alice, q).Entries[0].ErrorCode,
+		kerr.ClusterAuthorizationFailed)
 	expectCode(t, "by admin", kafkatest.Ask[*kmsg.AlterClientQuotasResponse](admin, q).Entries[0].ErrorCode, nil)
 	stored, err := f.security.Quotas(f.Admin())
 	listed := kafkatest.Ask[*kmsg.DescribeClientQuotasResponse](admin, &kmsg.DescribeClientQuotasRequest{}).Entries
@@ -216,7 +230,8 @@ func TestCredentialsSetOverKafka(t *testing.T) {
 	expectCode(t, "with the same salt", set(admin, "second"), nil)
 	expect("first", false, false, false)
 	deletion := &kmsg.AlterUserSCRAMCredentialsRequest{Deletions: []kmsg.AlterUserSCRAMCredentialsRequestDeletion{{Name: "bob", Mechanism: 2}}}
-	expectCode(t, "delete", kafkatest.Ask[*kmsg.AlterUserSCRAMCredentialsResponse](admin, deletion).Results[0].ErrorCode, nil)
+	expectCode(t, "delete", kafkatest.Ask[*kmsg.AlterUserSCRAMCredentialsResponse](admin, deletion).Results[0].ErrorCode,
+		nil)
 	f.Nodes[0].Restart()
 	expect("second", false, false, false)
 }

@@ -44,9 +44,10 @@ func (u users) describe(
 			result.ErrorCode, result.ErrorMessage = kerr.ResourceNotFound.Code, new("the user has no credentials")
 		default:
 			for _, mechanism := range slices.Sorted(maps.Keys(all[name])) {
-				result.CredentialInfos = append(result.CredentialInfos, kmsg.DescribeUserSCRAMCredentialsResponseResultCredentialInfo{
-					Mechanism: keyOf(scramMechanisms, mechanism), Iterations: int32(all[name][mechanism]),
-				})
+				result.CredentialInfos = append(result.CredentialInfos,
+					kmsg.DescribeUserSCRAMCredentialsResponseResultCredentialInfo{
+						Mechanism: keyOf(scramMechanisms, mechanism), Iterations: int32(all[name][mechanism]),
+					})
 			}
 		}
 		resp.Results = append(resp.Results, result)
@@ -60,7 +61,9 @@ type credentialChange struct {
 	deletes  bool
 }
 
-func (u users) alter(ctx context.Context, _ *wire.Request, q *kmsg.AlterUserSCRAMCredentialsRequest) (kmsg.Response, error) {
+func (u users) alter(
+	ctx context.Context, _ *wire.Request, q *kmsg.AlterUserSCRAMCredentialsRequest,
+) (kmsg.Response, error) {
 	changes := map[string][]credentialChange{}
 	for _, d := range q.Deletions {
 		changes[d.Name] = append(changes[d.Name],
@@ -74,7 +77,8 @@ func (u users) alter(ctx context.Context, _ *wire.Request, q *kmsg.AlterUserSCRA
 	resp := kmsg.NewPtrAlterUserSCRAMCredentialsResponse()
 	for _, name := range slices.Sorted(maps.Keys(changes)) {
 		err := u.change(ctx, name, changes[name])
-		result := kmsg.AlterUserSCRAMCredentialsResponseResult{User: name, ErrorCode: codes.Of(err), ErrorMessage: wire.Message(err)}
+		result := kmsg.AlterUserSCRAMCredentialsResponseResult{User: name, ErrorCode: codes.Of(err),
+			ErrorMessage: wire.Message(err)}
 		if errcode.Is(err, errcode.InvalidRequest) {
 			result.ErrorCode = kerr.UnacceptableCredential.Code
 		}
