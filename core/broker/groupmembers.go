@@ -47,8 +47,13 @@ func (g *GroupService) Join(ctx context.Context, group string, j ClassicJoin, ha
 		return nil, err
 	}
 	if j.SessionTimeout < minGroupSession || j.SessionTimeout > coordinator.MaxSession {
-		return nil, errcode.New(errcode.InvalidSessionTimeout,
-			"the session timeout is %v; it must be from %v to %v", j.SessionTimeout, minGroupSession, coordinator.MaxSession)
+		return nil, errcode.New(
+			errcode.InvalidSessionTimeout,
+			"the session timeout is %v; it must be from %v to %v",
+			j.SessionTimeout,
+			minGroupSession,
+			coordinator.MaxSession,
+		)
 	}
 	size := 0
 	for _, p := range j.Protocols {
@@ -112,9 +117,13 @@ func (g *GroupService) Leave(ctx context.Context, group string, members []GroupM
 		return nil, err
 	}
 	if len(members) > classicgroup.MaxMembers {
-		return nil, errcode.New(errcode.InvalidRequest, "a request can remove at most %d members", classicgroup.MaxMembers)
+		return nil, errcode.New(
+			errcode.InvalidRequest, "a request can remove at most %d members", classicgroup.MaxMembers,
+		)
 	}
-	answer, err := g.b.consumers.ServeKafka(ctx, &coordinator.Request{Do: coordinator.Remove, Group: group, Leaving: members})
+	answer, err := g.b.consumers.ServeKafka(
+		ctx, &coordinator.Request{Do: coordinator.Remove, Group: group, Leaving: members},
+	)
 	if err != nil {
 		return nil, err
 	}

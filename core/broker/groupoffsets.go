@@ -154,7 +154,9 @@ func (g *GroupService) DeleteOffsets(
 		}
 	}
 	if deleted > 0 {
-		request.LogCall(ctx, g.b.consumers.Logger, "consumer group offsets deleted", "group", group, "partitions", deleted)
+		request.LogCall(
+			ctx, g.b.consumers.Logger, "consumer group offsets deleted", "group", group, "partitions", deleted,
+		)
 	}
 	return errs, nil
 }

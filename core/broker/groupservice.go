@@ -130,7 +130,11 @@ func (g *GroupService) Describe(ctx context.Context, name string) (*GroupDescrip
 	for i := range v.Members {
 		g.redact(ctx, &v.Members[i])
 	}
-	return &GroupDescription{*v, g.b.guard.Permits(ctx, auth.Read, group), g.b.guard.Permits(ctx, auth.Delete, group)}, nil
+	return &GroupDescription{
+		*v,
+		g.b.guard.Permits(ctx, auth.Read, group),
+		g.b.guard.Permits(ctx, auth.Delete, group),
+	}, nil
 }
 
 // redact replaces the parts of m that it changes, because the coordinator shares them.

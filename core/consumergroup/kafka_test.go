@@ -24,14 +24,21 @@ func TestKafkaRecordsGolden(t *testing.T) {
 		Protocols: []classicgroup.Protocol{{Name: "range", Metadata: []byte{0xff}}},
 	}})
 	err = errors.Join(err, classic.Classic.Assign(&classicgroup.Sync{
-		Caller:      classicgroup.Caller{Member: "m", Generation: 1},
-		Assignments: map[string]classicgroup.Assignment{"m": {Data: []byte{1}, Partitions: map[string][]int32{"a": {0}}}},
+		Caller: classicgroup.Caller{Member: "m", Generation: 1},
+		Assignments: map[string]classicgroup.Assignment{
+			"m": {Data: []byte{1}, Partitions: map[string][]int32{"a": {0}}},
+		},
 	}), consumer.Join("m", Spec{Kafka: &Subscription{client, []string{"a"}, "b.*", true}}, nil))
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, transaction := range []string{"", "t"} {
-		classic.Store(transaction, []Offset{{Partition{"a", 1}, 5, Detail{LeaderEpoch: 3, Metadata: "x"}}}, oneTopic{}, time.UnixMilli(9))
+		classic.Store(
+			transaction,
+			[]Offset{{Partition{"a", 1}, 5, Detail{LeaderEpoch: 3, Metadata: "x"}}},
+			oneTopic{},
+			time.UnixMilli(9),
+		)
 	}
 	const detail, process = `"detail":{"committed_ms":9,"leader_epoch":3,"metadata":"x"}`, `"instance":"i","client_id":"c","client_host":"/h"`
 	for g, want := range map[*Group][]string{
@@ -94,7 +101,13 @@ func TestStoredOffsets(t *testing.T) {
 	if g.Reset(map[Partition]int64{p0: 1}); g.Details().Len() != 1 || g.MetadataBytes() != 1 {
 		t.Error("a reset kept the metadata of another offset")
 	}
-	if g.DeleteOffsets(map[Partition]bool{p0: true, p1: true}); g.Committed().Len()+len(g.Topics())+g.MetadataBytes() != 0 {
+	if g.DeleteOffsets(
+		map[Partition]bool{p0: true, p1: true},
+	); g.Committed().
+		Len()+
+		len(
+			g.Topics(),
+		)+g.MetadataBytes() != 0 {
 		t.Errorf("after the deletion: %+v", g)
 	}
 }

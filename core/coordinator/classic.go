@@ -164,7 +164,9 @@ func (k kafka) classicBeat(r *Request) (*Answer, error) {
 }
 
 // wait asks passed after each change of the group, until it is done or fails. The member is alive meanwhile.
-func (k kafka) wait(ctx context.Context, r *Request, member string, passed func(*classicgroup.Group) (bool, error)) error {
+func (k kafka) wait(
+	ctx context.Context, r *Request, member string, passed func(*classicgroup.Group) (bool, error),
+) error {
 	ctx, cancel := context.WithTimeout(ctx, r.Wait)
 	defer cancel()
 	recheck := time.NewTicker(recheckLeadership)
@@ -181,7 +183,9 @@ func (k kafka) wait(ctx context.Context, r *Request, member string, passed func(
 			return nil
 		}
 		if ctx.Err() != nil {
-			return errcode.New(errcode.CoordinatorNotAvailable, "consumer group %q is still rebalancing; retry", r.Group)
+			return errcode.New(
+				errcode.CoordinatorNotAvailable, "consumer group %q is still rebalancing; retry", r.Group,
+			)
 		}
 		changed, leave := k.poll(g, &Request{Group: r.Group, Member: member})
 		select {
@@ -207,7 +211,9 @@ func classicView(id string, m *classicgroup.Member, head classicgroup.Head) Memb
 	}
 	for _, topic := range slices.Sorted(maps.Keys(m.Assignment.Partitions)) {
 		for _, number := range m.Assignment.Partitions[topic] {
-			v.Claims = append(v.Claims, consumergroup.Claim{Partition: consumergroup.Partition{Topic: topic, Number: number}})
+			v.Claims = append(
+				v.Claims, consumergroup.Claim{Partition: consumergroup.Partition{Topic: topic, Number: number}},
+			)
 		}
 	}
 	return v

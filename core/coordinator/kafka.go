@@ -129,7 +129,8 @@ func (k kafka) deleteOffsets(r *Request) (*Answer, error) {
 		if isNew {
 			return nil, errcode.New(errcode.GroupIDNotFound, "there is no consumer group %q", r.Group)
 		}
-		if g.Classic.Members.Len() > 0 && g.Classic.ProtocolType != classicgroup.ConsumerType { // their topics are unknown
+		if g.Classic.Members.Len() > 0 &&
+			g.Classic.ProtocolType != classicgroup.ConsumerType { // their topics are unknown
 			return nil, errKafkaMembers("delete offsets of", r.Group)
 		}
 		subscribed, deleted := g.Subscribed(), map[consumergroup.Partition]bool{}

@@ -19,8 +19,13 @@ var outside = classicgroup.Caller{Generation: -1}
 func classicJoin(member, instance string) Request {
 	return Request{Do: ClassicJoin, Wait: time.Hour, Join: &classicgroup.Join{
 		Member: member, ProtocolType: "consumer", Spec: classicgroup.Spec{
-			Client: classicgroup.Client{Instance: instance}, SessionTimeout: 10 * time.Second, RebalanceTimeout: time.Minute,
-			Protocols: []classicgroup.Protocol{{Name: "range"}}, Topics: []string{"a"},
+			Client: classicgroup.Client{
+				Instance: instance,
+			},
+			SessionTimeout:   10 * time.Second,
+			RebalanceTimeout: time.Minute,
+			Protocols:        []classicgroup.Protocol{{Name: "range"}},
+			Topics:           []string{"a"},
 		},
 	}}
 }
@@ -90,7 +95,10 @@ func TestRebalanceSurvivesFailover(t *testing.T) {
 		expect(t, second, Request{Do: ClassicBeat, By: x}, classicgroup.RebalanceInProgress)
 		expect(t, second, Request{Do: StoreOffsets, By: x, Offsets: offsets(0, 5)}, 0)
 		joined := expect(t, second, classicJoin(x.Member, ""), 0)
-		if again := expect(t, second, classicJoin(y, ""), 0); len(joined.Joined.Members) != 2 || again.Joined.Head != joined.Joined.Head {
+		if again := expect(
+			t, second, classicJoin(y, ""), 0,
+		); len(joined.Joined.Members) != 2 ||
+			again.Joined.Head != joined.Joined.Head {
 			t.Errorf("the leader got %+v, the follower %+v", joined.Joined, again.Joined)
 		}
 		commit := Request{Do: StoreOffsets, By: x, Offsets: offsets(0, 6)}
@@ -102,7 +110,11 @@ func TestRebalanceSurvivesFailover(t *testing.T) {
 		commit.Transaction = "t"
 		expect(t, second, commit, 0)
 		expect(t, second, classicSync(callerOf(joined)), 0)
-		if got := expect(t, coordinate(log.Elect()), classicSync(callerOf(joined)), 0); string(got.Synced.Assignment) != "own" {
+		if got := expect(
+			t, coordinate(log.Elect()), classicSync(callerOf(joined)), 0,
+		); string(
+			got.Synced.Assignment,
+		) != "own" {
 			t.Errorf("the third coordinator answers %+v", got.Synced)
 		}
 	})

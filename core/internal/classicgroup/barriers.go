@@ -46,7 +46,8 @@ type Synced struct {
 // Accepts checks that a member has a protocol in common with the group.
 func (g *Group) Accepts(j *Join) error {
 	own := cmp.Or(g.Static(j.Instance), j.Member)
-	if j.ProtocolType == "" || g.Members.Len() > 0 && j.ProtocolType != g.ProtocolType || len(g.common(&j.Spec, own)) == 0 {
+	if j.ProtocolType == "" || g.Members.Len() > 0 && j.ProtocolType != g.ProtocolType ||
+		len(g.common(&j.Spec, own)) == 0 {
 		return InconsistentProtocol
 	}
 	return nil

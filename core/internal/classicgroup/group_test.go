@@ -203,7 +203,11 @@ func TestRandomHistoriesAreSafeAndSettle(t *testing.T) {
 
 func TestMostMembersDecideTheProtocol(t *testing.T) {
 	var g Group
-	clients := []*client{{protocols: []string{"a", "b"}}, {protocols: []string{"c", "b", "a"}}, {protocols: []string{"b", "a"}}}
+	clients := []*client{
+		{protocols: []string{"a", "b"}},
+		{protocols: []string{"c", "b", "a"}},
+		{protocols: []string{"b", "a"}},
+	}
 	for i, c := range clients {
 		c.Member = fmt.Sprint(i)
 		if _, err := g.Add(c.join()); err != nil {

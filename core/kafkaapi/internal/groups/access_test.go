@@ -28,7 +28,9 @@ func secured(t *testing.T, acls ...api.ACL) (*kafkatest.Cluster, *broker.GroupSe
 		_, err = security.AddACLs(cluster.Admin(), acls)
 		kafkatest.Must(t, err)
 	}
-	return cluster, svc, broker.CalledBy(t.Context(), broker.Caller{Identity: &broker.Identity{Principal: "User:alice"}})
+	return cluster, svc, broker.CalledBy(
+		t.Context(), broker.Caller{Identity: &broker.Identity{Principal: "User:alice"}},
+	)
 }
 
 func bothTopics() broker.OffsetCommit {
@@ -72,11 +74,17 @@ func TestEveryMethodNeedsPermission(t *testing.T) {
 func TestForbiddenTopicsStayHidden(t *testing.T) {
 	t.Parallel()
 	cluster, svc, ctx := secured(t, allowRead("group", "g"), allowRead("topic", "a1"), allowRead("topic", "a3"))
-	if errs, err := svc.Commit(ctx, bothTopics()); err != nil || errs[0] != nil || !errcode.Is(errs[1], errcode.TopicAuthorizationFailed) {
+	if errs, err := svc.Commit(
+		ctx, bothTopics(),
+	); err != nil || errs[0] != nil ||
+		!errcode.Is(errs[1], errcode.TopicAuthorizationFailed) {
 		t.Errorf("commit: %v, %v", errs, err)
 	}
 	for _, topics := range [][]string{nil, {"a1", "a2"}} {
-		if got, err := svc.Offsets(ctx, "g", outside, topics); err != nil || len(got.Offsets) != 1 || len(got.Refused) != len(topics)/2 {
+		if got, err := svc.Offsets(
+			ctx, "g", outside, topics,
+		); err != nil || len(got.Offsets) != 1 ||
+			len(got.Refused) != len(topics)/2 {
 			t.Errorf("the offsets of %v: %+v, %v", topics, got, err)
 		}
 	}
@@ -90,7 +98,10 @@ func TestForbiddenTopicsStayHidden(t *testing.T) {
 	cluster.CreateTopic("a3", 1)
 	_, err = svc.Reconcile(ctx, "g", broker.MemberBeat{Member: "m", Epoch: own.Epoch})
 	kafkatest.Must(t, err)
-	if d, err := svc.Describe(cluster.Admin(), "g"); err != nil || !slices.Equal(d.Members[0].Topics, []string{"a1", "a3"}) {
+	if d, err := svc.Describe(
+		cluster.Admin(), "g",
+	); err != nil ||
+		!slices.Equal(d.Members[0].Topics, []string{"a1", "a3"}) {
 		t.Errorf("a subscription by pattern: %+v, %v", d, err)
 	}
 }

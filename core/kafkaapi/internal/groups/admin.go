@@ -47,7 +47,8 @@ func stateOf(v *broker.GroupView) string {
 
 func (h *handlers) list(ctx context.Context, _ *wire.Request, q *kmsg.ListGroupsRequest) (kmsg.Response, error) {
 	passes := func(filter []string, value string) bool {
-		return len(filter) == 0 || slices.ContainsFunc(filter, func(s string) bool { return strings.EqualFold(s, value) })
+		return len(filter) == 0 ||
+			slices.ContainsFunc(filter, func(s string) bool { return strings.EqualFold(s, value) })
 	}
 	all, err := h.groups.List(ctx)
 	out := kmsg.NewPtrListGroupsResponse()
@@ -91,7 +92,9 @@ func operations(d *broker.GroupDescription, wanted bool) int32 {
 	return bits
 }
 
-func (h *handlers) describe(ctx context.Context, r *wire.Request, q *kmsg.DescribeGroupsRequest) (kmsg.Response, error) {
+func (h *handlers) describe(
+	ctx context.Context, r *wire.Request, q *kmsg.DescribeGroupsRequest,
+) (kmsg.Response, error) {
 	out := kmsg.NewPtrDescribeGroupsResponse()
 	for _, name := range distinct(q.Groups) {
 		g := kmsg.DescribeGroupsResponseGroup{Group: name, AuthorizedOperations: omittedOperations}
@@ -105,7 +108,8 @@ func (h *handlers) describe(ctx context.Context, r *wire.Request, q *kmsg.Descri
 			if g.State, g.ProtocolType = string(head.State), head.ProtocolType; head.State == classicgroup.Stable {
 				g.Protocol = head.Protocol
 			}
-			g.Members, g.AuthorizedOperations = classicMembers(&d.GroupView), operations(d, q.IncludeAuthorizedOperations)
+			g.Members = classicMembers(&d.GroupView)
+			g.AuthorizedOperations = operations(d, q.IncludeAuthorizedOperations)
 		}
 		g.ErrorCode, g.ErrorMessage = Code(err), message(err)
 		out.Groups = append(out.Groups, g)

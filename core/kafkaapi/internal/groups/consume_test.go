@@ -44,9 +44,18 @@ func (r *readers) start(name string) (stop func()) {
 			}
 		}
 	}
-	client := r.cluster.Client(append(slices.Clone(r.options),
-		kgo.ConsumerGroup(group), kgo.ConsumeTopics("a"), kgo.HeartbeatInterval(100*time.Millisecond), kgo.DisableAutoCommit(),
-		kgo.OnPartitionsAssigned(move(name)), kgo.OnPartitionsRevoked(move("")), kgo.OnPartitionsLost(move("")))...)
+	client := r.cluster.Client(append(
+		slices.Clone(r.options),
+		kgo.ConsumerGroup(
+			group,
+		),
+		kgo.ConsumeTopics("a"),
+		kgo.HeartbeatInterval(100*time.Millisecond),
+		kgo.DisableAutoCommit(),
+		kgo.OnPartitionsAssigned(move(name)),
+		kgo.OnPartitionsRevoked(move("")),
+		kgo.OnPartitionsLost(move("")),
+	)...)
 	var polling sync.WaitGroup
 	polling.Go(func() {
 		for fetches := (kgo.Fetches{}); !fetches.IsClientClosed(); fetches = client.PollFetches(context.Background()) {
@@ -108,7 +117,9 @@ func TestMembersOutliveTheirCoordinator(t *testing.T) {
 	kafkatest.Must(t, err)
 	found := broker.NewGroupService(cluster.Nodes[0].Broker).Coordinators(cluster.Admin(), false, group)[0]
 	kafkatest.Must(t, found.Err)
-	i := slices.IndexFunc(cluster.Nodes, func(n *kafkatest.Node) bool { return n.Address == fmt.Sprint(found.Host, ":", found.Port) })
+	i := slices.IndexFunc(
+		cluster.Nodes, func(n *kafkatest.Node) bool { return n.Address == fmt.Sprint(found.Host, ":", found.Port) },
+	)
 	cluster.Nodes[i].Stop()
 	r.round("y", partitions/2)
 	after, err := cluster.Nodes[(i+1)%3].Group(cluster.Admin(), group)
@@ -144,7 +155,9 @@ func TestConsumersShareAndHandOver(t *testing.T) {
 					t.Errorf("record %s was consumed %d times", value, n)
 				}
 			}
-			listed := kafkatest.Ask[*kmsg.ListGroupsResponse](cluster.Nodes[0].Dial(), &kmsg.ListGroupsRequest{Version: 5}).Groups
+			listed := kafkatest.Ask[*kmsg.ListGroupsResponse](
+				cluster.Nodes[0].Dial(), &kmsg.ListGroupsRequest{Version: 5},
+			).Groups
 			if len(listed) != 1 || (listed[0].GroupType == "consumer") != (name == "consumer") {
 				t.Errorf("the groups are %+v", listed)
 			}

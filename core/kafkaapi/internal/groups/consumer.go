@@ -39,7 +39,10 @@ func (h *handlers) consumerHeartbeat(
 }
 
 func (h *handlers) reconcile(
-	ctx context.Context, r *wire.Request, q *kmsg.ConsumerGroupHeartbeatRequest, out *kmsg.ConsumerGroupHeartbeatResponse,
+	ctx context.Context,
+	r *wire.Request,
+	q *kmsg.ConsumerGroupHeartbeatRequest,
+	out *kmsg.ConsumerGroupHeartbeatResponse,
 ) error {
 	beat, err := beatOf(r, q)
 	if err == nil {
@@ -70,7 +73,9 @@ func beatOf(r *wire.Request, q *kmsg.ConsumerGroupHeartbeatRequest) (beat broker
 	case q.MemberEpoch < -2, q.MemberID == "" && (r.Version > 0 || !joins):
 		return beat, errcode.New(errcode.InvalidRequest, "the heartbeat needs a member id and an epoch of at least -2")
 	case joins && (q.RebalanceTimeoutMillis <= 0 || q.SubscribedTopicNames == nil && q.SubscribedTopicRegex == nil):
-		return beat, errcode.New(errcode.InvalidRequest, "the first heartbeat needs a rebalance timeout and a subscription")
+		return beat, errcode.New(
+			errcode.InvalidRequest, "the first heartbeat needs a rebalance timeout and a subscription",
+		)
 	}
 	beat = broker.MemberBeat{
 		Client: clientOf(r, q.InstanceID), Member: text(q.MemberID), Epoch: q.MemberEpoch, Rack: optional(q.RackID),
@@ -95,7 +100,9 @@ func isGone(err error) bool {
 }
 
 // owned returns the partitions that a member reports by topic name, or nil if it reports nothing.
-func (h *handlers) owned(ctx context.Context, topics []kmsg.ConsumerGroupHeartbeatRequestTopic) (map[string][]int32, error) {
+func (h *handlers) owned(
+	ctx context.Context, topics []kmsg.ConsumerGroupHeartbeatRequestTopic,
+) (map[string][]int32, error) {
 	var owned map[string][]int32
 	if topics != nil {
 		owned = map[string][]int32{}
@@ -112,7 +119,9 @@ func (h *handlers) owned(ctx context.Context, topics []kmsg.ConsumerGroupHeartbe
 }
 
 // identified adds the ids of topics.
-func (h *handlers) identified(ctx context.Context, topics []kmsg.ConsumerMemberAssignmentTopic) (a kmsg.Assignment, _ error) {
+func (h *handlers) identified(
+	ctx context.Context, topics []kmsg.ConsumerMemberAssignmentTopic,
+) (a kmsg.Assignment, _ error) {
 	for _, t := range topics {
 		id, err := h.topology.IDOf(ctx, t.Topic)
 		if err == nil {

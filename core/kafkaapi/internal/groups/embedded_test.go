@@ -18,7 +18,8 @@ func FuzzEmbedded(f *testing.F) {
 	f.Fuzz(func(t *testing.T, data []byte) {
 		topics, partitions := subscribedTopics(data), assignedPartitions(data)
 		var m kmsg.ConsumerMemberMetadata
-		if m.ReadFrom(data) == nil && !slices.EqualFunc(topics, m.Topics, func(a, b string) bool { return a == text(b) }) {
+		if m.ReadFrom(data) == nil &&
+			!slices.EqualFunc(topics, m.Topics, func(a, b string) bool { return a == text(b) }) {
 			t.Errorf("the topics are %q, want %q", topics, m.Topics)
 		}
 		var a kmsg.ConsumerMemberAssignment

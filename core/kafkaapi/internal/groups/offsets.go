@@ -19,7 +19,9 @@ func Offset(topic string, partition int32, offset int64, leaderEpoch int32, meta
 	}
 }
 
-func (h *handlers) commitOffsets(ctx context.Context, _ *wire.Request, q *kmsg.OffsetCommitRequest) (kmsg.Response, error) {
+func (h *handlers) commitOffsets(
+	ctx context.Context, _ *wire.Request, q *kmsg.OffsetCommitRequest,
+) (kmsg.Response, error) {
 	c := broker.OffsetCommit{Group: q.Group, By: Member(q.MemberID, q.InstanceID, q.Generation)}
 	for _, t := range q.Topics {
 		for _, p := range t.Partitions {
@@ -42,7 +44,9 @@ func (h *handlers) commitOffsets(ctx context.Context, _ *wire.Request, q *kmsg.O
 	return out, nil
 }
 
-func (h *handlers) fetchOffsets(ctx context.Context, r *wire.Request, q *kmsg.OffsetFetchRequest) (kmsg.Response, error) {
+func (h *handlers) fetchOffsets(
+	ctx context.Context, r *wire.Request, q *kmsg.OffsetFetchRequest,
+) (kmsg.Response, error) {
 	out := kmsg.NewPtrOffsetFetchResponse()
 	if r.Version >= 8 {
 		seen := map[string]bool{} // a repeated group would multiply the response
@@ -62,7 +66,9 @@ func (h *handlers) fetchOffsets(ctx context.Context, r *wire.Request, q *kmsg.Of
 	}
 	g := h.groupOffsets(ctx, asked, q.RequireStable)
 	if out.ErrorCode = g.ErrorCode; g.ErrorCode != 0 && r.Version < 2 { // which has no error code of its own
-		g.Topics = offsetTopics(asked.Topics, func(p broker.GroupPartition) offsetResult { return noOffset(p, g.ErrorCode) })
+		g.Topics = offsetTopics(
+			asked.Topics, func(p broker.GroupPartition) offsetResult { return noOffset(p, g.ErrorCode) },
+		)
 	}
 	for _, t := range g.Topics {
 		topic := kmsg.OffsetFetchResponseTopic{Topic: t.Topic}
@@ -136,7 +142,9 @@ func offsetTopics(
 	return out
 }
 
-func (h *handlers) deleteOffsets(ctx context.Context, _ *wire.Request, q *kmsg.OffsetDeleteRequest) (kmsg.Response, error) {
+func (h *handlers) deleteOffsets(
+	ctx context.Context, _ *wire.Request, q *kmsg.OffsetDeleteRequest,
+) (kmsg.Response, error) {
 	var partitions []broker.GroupPartition
 	for _, t := range q.Topics {
 		for _, p := range t.Partitions {

@@ -27,9 +27,19 @@ func expect(t *testing.T, what string, code int16, want error) {
 }
 
 func commit(c *kafkatest.Conn, version int16, topic string, offset int64, metadata string) int16 {
-	q := &kmsg.OffsetCommitRequest{Version: version, Group: group, Generation: -1, Topics: []kmsg.OffsetCommitRequestTopic{{
-		Topic: topic, Partitions: []kmsg.OffsetCommitRequestTopicPartition{{Offset: offset, LeaderEpoch: 4, Metadata: &metadata}},
-	}}}
+	q := &kmsg.OffsetCommitRequest{
+		Version:    version,
+		Group:      group,
+		Generation: -1,
+		Topics: []kmsg.OffsetCommitRequestTopic{
+			{
+				Topic: topic,
+				Partitions: []kmsg.OffsetCommitRequestTopicPartition{
+					{Offset: offset, LeaderEpoch: 4, Metadata: &metadata},
+				},
+			},
+		},
+	}
 	return kafkatest.Ask[*kmsg.OffsetCommitResponse](c, q).Topics[0].Partitions[0].ErrorCode
 }
 
@@ -56,12 +66,21 @@ func TestOffsets(t *testing.T) {
 	expect(t, "large metadata", commit(c, 9, "a", 1, strings.Repeat("x", 4097)), kerr.OffsetMetadataTooLarge)
 	node.Restart()
 	c = node.Dial()
-	if p := committed(c, 7); p[0].Offset != 50 || p[0].LeaderEpoch != 4 || *p[0].Metadata != "stream time" || p[1].Offset != -1 {
+	if p := committed(
+		c, 7,
+	); p[0].Offset != 50 || p[0].LeaderEpoch != 4 || *p[0].Metadata != "stream time" ||
+		p[1].Offset != -1 {
 		t.Errorf("after a restart: %+v", p)
 	}
-	q := &kmsg.OffsetFetchRequest{Version: 9, Groups: []kmsg.OffsetFetchRequestGroup{{Group: group, MemberEpoch: -1}, {Group: "\xff"}}}
+	q := &kmsg.OffsetFetchRequest{
+		Version: 9,
+		Groups:  []kmsg.OffsetFetchRequestGroup{{Group: group, MemberEpoch: -1}, {Group: "\xff"}},
+	}
 	all := kafkatest.Ask[*kmsg.OffsetFetchResponse](c, q).Groups
-	if expect(t, "invalid id", all[1].ErrorCode, kerr.InvalidGroupID); len(all[0].Topics) != 1 || len(all[0].Topics[0].Partitions) != 1 {
+	if expect(
+		t, "invalid id", all[1].ErrorCode, kerr.InvalidGroupID,
+	); len(all[0].Topics) != 1 ||
+		len(all[0].Topics[0].Partitions) != 1 {
 		t.Errorf("all offsets: %+v", all[0])
 	}
 
@@ -113,7 +132,13 @@ func TestStaticLeaderRestartsWithoutRebalance(t *testing.T) {
 		t.Errorf("a new client gets %+v", last)
 	}
 	syncAs(t, c, last, nil)
-	beat := &kmsg.HeartbeatRequest{Version: 4, Group: group, Generation: first.Generation, MemberID: first.MemberID, InstanceID: new("i")}
+	beat := &kmsg.HeartbeatRequest{
+		Version:    4,
+		Group:      group,
+		Generation: first.Generation,
+		MemberID:   first.MemberID,
+		InstanceID: new("i"),
+	}
 	expect(t, "the former process", kafkatest.Ask[*kmsg.HeartbeatResponse](c, beat).ErrorCode, kerr.FencedInstanceID)
 }
 
@@ -128,12 +153,18 @@ func TestAdministration(t *testing.T) {
 	expect(t, "first join", issued.ErrorCode, kerr.MemberIDRequired)
 	syncAs(t, c, join(c, 4, issued.MemberID, nil), assignment)
 
-	listed := kafkatest.Ask[*kmsg.ListGroupsResponse](c, &kmsg.ListGroupsRequest{Version: 5, StatesFilter: []string{"STABLE"}}).Groups
-	if len(listed) != 1 || listed[0].Group != group || listed[0].ProtocolType != "consumer" || listed[0].GroupType != "classic" {
+	listed := kafkatest.Ask[*kmsg.ListGroupsResponse](
+		c, &kmsg.ListGroupsRequest{Version: 5, StatesFilter: []string{"STABLE"}},
+	).Groups
+	if len(listed) != 1 || listed[0].Group != group || listed[0].ProtocolType != "consumer" ||
+		listed[0].GroupType != "classic" {
 		t.Errorf("the groups are %+v", listed)
 	}
-	described := kafkatest.Ask[*kmsg.DescribeGroupsResponse](c, &kmsg.DescribeGroupsRequest{Version: 5, Groups: []string{group, "none"}}).Groups
-	if g := described[0]; g.Protocol != "range" || !slices.Equal(g.Members[0].MemberAssignment, assignment) || described[1].State != "Dead" {
+	described := kafkatest.Ask[*kmsg.DescribeGroupsResponse](
+		c, &kmsg.DescribeGroupsRequest{Version: 5, Groups: []string{group, "none"}},
+	).Groups
+	if g := described[0]; g.Protocol != "range" || !slices.Equal(g.Members[0].MemberAssignment, assignment) ||
+		described[1].State != "Dead" {
 		t.Errorf("the descriptions are %+v", described)
 	}
 	g, err := node.Group(ctx, group)
@@ -178,7 +209,9 @@ func TestAnyBrokerServesAGroupAndOneListsIt(t *testing.T) {
 		replicatest.Await(t, "a coordinator", func() bool {
 			q := &kmsg.FindCoordinatorRequest{Version: 3, CoordinatorType: kind, CoordinatorKey: group}
 			got := kafkatest.Ask[*kmsg.FindCoordinatorResponse](conns[1], q)
-			return slices.ContainsFunc(cluster.Nodes, func(n *kafkatest.Node) bool { return n.Address == fmt.Sprint(got.Host, ":", got.Port) })
+			return slices.ContainsFunc(
+				cluster.Nodes, func(n *kafkatest.Node) bool { return n.Address == fmt.Sprint(got.Host, ":", got.Port) },
+			)
 		})
 	}
 	for i, c := range conns {
