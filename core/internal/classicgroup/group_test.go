@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"math/rand/v2"
 	"reflect"
 	"slices"
 	"strings"
@@ -18,6 +19,7 @@ type client struct {
 	protocols []string
 	step      string // "join", "joining", "sync", "syncing", "stable" or "fenced"
 	joined    *Joined
+	minimum   int32 // the first generation that can answer its join
 }
 
 func (c *client) join() *Join {
@@ -30,6 +32,7 @@ func (c *client) join() *Join {
 
 type world struct {
 	*rapid.T
+	random      *rand.Rand // uniform: rapid prefers small values, with which few rebalances would complete
 	group       Group
 	clients     []*client
 	ids         int
@@ -72,7 +75,10 @@ func (w *world) request(c *client) (err error) {
 			_, err = g.Add(j)
 		}
 		if err == nil {
-			c.step, c.Member = "joining", j.Member
+			c.step, c.Member, c.minimum = "joining", j.Member, g.Generation
+			if g.State == Preparing {
+				c.minimum++
+			}
 		}
 	case "joining":
 		if c.joined, err = g.Joined(c.Caller); c.joined != nil {
@@ -98,6 +104,9 @@ func (w *world) request(c *client) (err error) {
 }
 
 func (w *world) checkJoined(c *client) {
+	if c.Generation < c.minimum {
+		w.Fatalf("%s passed the barrier before generation %d", c.Member, c.minimum)
+	}
 	first, seen := w.generations[c.Generation]
 	if !seen {
 		w.generations[c.Generation] = c.joined.Head
@@ -138,15 +147,15 @@ func (w *world) checkGroup(before Group) {
 }
 
 func (w *world) act() {
-	protocols := rapid.SampledFrom([][]string{{"a"}, {"b"}, {"a", "b"}, {"b", "a"}})
-	action := rapid.IntRange(0, 19).Draw(w.T, "action")
-	if action < 2 || len(w.clients) == 0 {
-		instance := rapid.SampledFrom([]string{"", "", "s1-", "s2-"}).Draw(w.T, "instance")
-		c := &client{Caller: Caller{Instance: instance}, protocols: protocols.Draw(w.T, "protocols"), step: "join"}
+	protocols := [][]string{{"a"}, {"b"}, {"a", "b"}, {"b", "a"}}[w.random.IntN(4)]
+	action := w.random.IntN(30)
+	if action < 2 && len(w.clients) < 5 || len(w.clients) == 0 {
+		instance := []string{"", "", "s1-", "s2-"}[w.random.IntN(4)]
+		c := &client{Caller: Caller{Instance: instance}, protocols: protocols, step: "join"}
 		w.clients = append(w.clients, c)
 		return
 	}
-	i := rapid.IntRange(0, len(w.clients)-1).Draw(w.T, "client")
+	i := w.random.IntN(len(w.clients))
 	switch c := w.clients[i]; action {
 	case 2: // it crashes
 		w.clients = slices.Delete(w.clients, i, i+1)
@@ -156,7 +165,7 @@ func (w *world) act() {
 		w.group.TimeOut()
 	case 5: // it loses a response, or changes its subscription
 		if c.step != "fenced" {
-			c.step, c.protocols = "join", protocols.Draw(w.T, "protocols")
+			c.step, c.protocols = "join", protocols
 		}
 	default:
 		w.advance(c)
@@ -188,7 +197,8 @@ func (w *world) settle() {
 func TestRandomHistoriesAreSafeAndSettle(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		w := &world{T: t, generations: map[int32]Head{}}
-		for range rapid.IntRange(20, 300).Draw(t, "steps") {
+		w.random = rand.New(rand.NewPCG(rapid.Uint64().Draw(t, "seed"), 0))
+		for range 1000 {
 			before, members := w.group, maps.Collect(w.group.Members.All())
 			w.act()
 			w.checkGroup(before)
