@@ -16,7 +16,7 @@ import (
 type layout struct {
 	kind   kind
 	size   int      // of kindFixed
-	fields []layout // of kindStruct; the element of kindArray
+	fields []layout // of kindStruct; the element of kindArray and kindNullable
 }
 
 type kind uint8
@@ -27,6 +27,7 @@ const (
 	kindBytes
 	kindArray
 	kindStruct
+	kindNullable // a struct after a byte that is -1 for null
 )
 
 // prober derives the layout of a request by changing its fields.
@@ -67,6 +68,10 @@ func (p prober) value(v reflect.Value) (_ layout, inline bool) {
 		return p.array(v)
 	case t.Kind() == reflect.Struct:
 		return p.structure(v)
+	case t.Kind() == reflect.Pointer:
+		v.Set(reflect.New(t.Elem()))
+		element, inline := p.structure(v.Elem())
+		return layout{kind: kindNullable, fields: []layout{element}}, inline
 	}
 	other := any(113) // no field's default
 	switch v.Kind() {
@@ -125,6 +130,10 @@ func (w *walker) walk(l *layout) {
 	case kindArray:
 		for n := w.length(l.kind); n > 0 && w.ok(); n-- {
 			w.elements++
+			w.walk(&l.fields[0])
+		}
+	case kindNullable:
+		if w.Int8() != -1 {
 			w.walk(&l.fields[0])
 		}
 	case kindStruct:
