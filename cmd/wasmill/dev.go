@@ -52,8 +52,8 @@ all data is deleted on exit.`,
 	}
 	cmd.Flags().IntVar(&d.brokers, "brokers", 3, "number of brokers to run")
 	cmd.Flags().StringVar(&d.http, "http", config.Default().HTTP, "address of the first broker")
-	cmd.Flags().StringVar(&d.kafka, "kafka", "", "Kafka address of the first broker, or off (default: "+config.DefaultKafka+
-		" if it is free and --http is not set; else two ports after each HTTP port)")
+	cmd.Flags().StringVar(&d.kafka, "kafka", "", "Kafka address of the first broker, or off (default: "+
+		config.DefaultKafka+" if it is free and --http is not set; else two ports after each HTTP port)")
 	cmd.Flags().StringVar(&d.data, "data", "", "data directory (default: a temporary directory, deleted on exit)")
 	return cmd
 }

@@ -43,8 +43,8 @@ const (
 	LandmarkEpochEnd = fetch.LandmarkEpochEnd
 )
 
-// Partitions is the part of the facade that writes and reads the partitions that this broker leads. It forwards nothing:
-// the error for any other partition is NOT_LEADER_OR_FOLLOWER. It is safe for concurrent use.
+// Partitions is the part of the facade that writes and reads the partitions that this broker leads. It forwards
+// nothing: the error for any other partition is NOT_LEADER_OR_FOLLOWER. It is safe for concurrent use.
 type Partitions struct{ b *Broker }
 
 // NewPartitions returns the partitions of a broker.
@@ -63,8 +63,8 @@ func (p *Partitions) Append(ctx context.Context, a DirectAppend) (DirectAppended
 	return p.b.writer.ProduceDirect(ctx, a)
 }
 
-// Fetch reads partitions. It answers when it has MinBytes, a partition fails or has more than one read takes, or the wait
-// is over. The call's own error means that there is no memory for the response.
+// Fetch reads partitions. It answers when it has MinBytes, a partition fails or has more than one read takes, or the
+// wait is over. The call's own error means that there is no memory for the response.
 func (p *Partitions) Fetch(ctx context.Context, req DirectFetch) (DirectFetched, error) {
 	ctx, tab := p.b.quotas.Open(ctx)
 	defer tab.ChargeFuel()

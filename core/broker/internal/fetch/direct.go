@@ -39,7 +39,7 @@ type DirectPartition struct {
 
 // Slice is what was read of a partition.
 type Slice struct {
-	Batches               []byte // without markers and empty batches; unless empty, the last record is not before the offset
+	Batches               []byte // no markers or empty batches; the last record is not before the offset
 	LogStart, Stable, End int64  // a view ends at Stable
 	Next                  int64  // the offset to ask for next
 	// Gap says that the read advanced to Next without a record at Next-1. GapEpoch is the leader epoch there.
@@ -190,12 +190,14 @@ func (d *directRead) readOne(ctx context.Context, i, room int, memory *answerMem
 		}
 	}
 	// A view whose modules are busy or not there yet has no records for now.
-	if s.err != nil && (s.replica == nil || !errcode.Is(s.err, errcode.Overloaded) && !errcode.Is(s.err, errcode.ModuleUnavailable)) {
+	busy := errcode.Is(s.err, errcode.Overloaded) || errcode.Is(s.err, errcode.ModuleUnavailable)
+	if s.err != nil && (s.replica == nil || !busy) {
 		out.Err = s.err
 	} else {
 		bounds := s.replica.Bounds()
 		out.LogStart, out.Stable = bounds.LogStart, bounds.HighWatermark
-		out.End = max(out.Stable, partition.Reader{Partition: s.replica, Uncommitted: s.through == nil && s.err == nil}.End())
+		whole := partition.Reader{Partition: s.replica, Uncommitted: s.through == nil && !busy}
+		out.End = max(out.Stable, whole.End())
 	}
 }
 

@@ -10,7 +10,7 @@ import (
 	"github.com/wasmill/wasmill/core/transform"
 )
 
-// Direct is one batch for a partition that this broker leads. It is never forwarded, and it is written or refused whole.
+// Direct is one batch for a partition that this broker leads. It is never forwarded, and is written or refused whole.
 type Direct struct {
 	Topic     string
 	Partition int32

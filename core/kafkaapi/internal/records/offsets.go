@@ -31,7 +31,9 @@ var landmarks = map[int64]struct {
 	earliestLocal: {broker.LandmarkStart, 8}, latestTiered: {broker.LandmarkStart, 9},
 }
 
-func (h *handlers) listOffsets(ctx context.Context, _ *wire.Request, q *kmsg.ListOffsetsRequest) (kmsg.Response, error) {
+func (h *handlers) listOffsets(
+	ctx context.Context, _ *wire.Request, q *kmsg.ListOffsetsRequest,
+) (kmsg.Response, error) {
 	resp := kmsg.NewPtrListOffsetsResponse()
 	var lookups []func()
 	for _, t := range q.Topics {
@@ -69,7 +71,8 @@ func (h *handlers) listOffset(
 		query.Landmark = special.landmark
 	}
 	at, err := h.partitions.Locate(ctx, query)
-	if out.ErrorCode = readCode(err, p.CurrentLeaderEpoch, at.LeaderEpoch); p.Timestamp != latestTiered { // nothing is tiered
+	out.ErrorCode = readCode(err, p.CurrentLeaderEpoch, at.LeaderEpoch)
+	if p.Timestamp != latestTiered { // nothing is tiered
 		out.Offset, out.Timestamp, out.LeaderEpoch = at.Offset, at.Timestamp, at.Epoch
 	}
 	return out

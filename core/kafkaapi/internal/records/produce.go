@@ -101,7 +101,8 @@ func (h *handlers) write(ctx context.Context, q *kmsg.ProduceRequest, w write) {
 	if len(done.Rejected) > 0 { // most clients do not show the reason. A module's message may quote the record.
 		h.refusals.Do(func() {
 			h.Logger.Warn("refused a Kafka batch with rejected records; on_error=dead_letter would accept the others",
-				"topic", w.topic, "partition", w.in.Partition, "rejected", len(done.Rejected), "module", done.Rejected[0].Module)
+				"topic", w.topic, "partition", w.in.Partition, "rejected", len(done.Rejected),
+				"module", done.Rejected[0].Module)
 		})
 	}
 }

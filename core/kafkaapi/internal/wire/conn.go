@@ -80,7 +80,8 @@ func (c *conn) serve() {
 var errIdle = errors.New("idle")
 
 func disconnected(err error) bool {
-	for _, cause := range []error{io.EOF, io.ErrUnexpectedEOF, net.ErrClosed, syscall.ECONNRESET, syscall.EPIPE, errIdle} {
+	causes := []error{io.EOF, io.ErrUnexpectedEOF, net.ErrClosed, syscall.ECONNRESET, syscall.EPIPE, errIdle}
+	for _, cause := range causes {
 		if errors.Is(err, cause) {
 			return true
 		}
@@ -157,7 +158,8 @@ func (c *conn) next() error {
 	}
 	prefix := kbin.Reader{Src: head[sizeBytes:]}
 	key := kmsg.Key(prefix.Int16())
-	r := &Request{Session: c.session, Version: prefix.Int16(), correlation: prefix.Int32(), size: int(size), began: time.Now()}
+	r := &Request{Session: c.session, size: int(size), began: time.Now()}
+	r.Version, r.correlation = prefix.Int16(), prefix.Int32()
 	a := c.server.apis[key]
 	if a == nil || key != kmsg.ApiVersions && !a.serves(r.Version) {
 		return fmt.Errorf("unsupported request: %s (key %d) v%d", key.Name(), key, r.Version)

@@ -25,8 +25,8 @@ func guarded(f func() error) (err error) {
 	return f()
 }
 
-// Each calls f for 0 to n-1, starting in order and at most limit at a time. The error is a panic of f, which the handler
-// must return. The other calls are still made.
+// Each calls f for 0 to n-1, starting in order and at most limit at a time. The error is a panic of f, which the
+// handler must return. The other calls are still made.
 func Each(n, limit int, f func(i int)) error {
 	call := func(i int) error { return guarded(func() error { f(i); return nil }) }
 	if n == 1 {

@@ -39,7 +39,7 @@ type Server struct {
 	Options
 	apis      table
 	gate      Gate
-	bodies    *admission.Budget // half of that of all listeners: requests here wait for memory, and would starve the others
+	bodies    *admission.Budget // half of the total: requests here wait for memory, and would starve other listeners
 	overdraft chan struct{}     // see frameMemory
 	lines     *rate.Limiter
 
@@ -63,7 +63,7 @@ func NewServer(o Options, gate Gate, apis []API) *Server {
 
 // Serve accepts connections and closes ln. After Shutdown it returns nil.
 func (s *Server) Serve(ln net.Listener) error {
-	defer ln.Close()
+	defer func() { _ = ln.Close() }() // closed already after a shutdown
 	defer context.AfterFunc(s.open, func() { _ = ln.Close() })()
 	for {
 		raw, err := s.accept(ln)
