@@ -13,6 +13,7 @@ func APIs(env *wire.Env) []wire.API {
 	return []wire.API{
 		wire.Handle(0, 13, d.metadata),
 		wire.Handle(0, 2, d.cluster),
+		wire.Handle(0, 0, d.topicPartitions),
 		wire.Handle(0, 0, d.reassignments),
 		wire.Handle(0, 7, t.create),
 		wire.Handle(0, 6, t.delete),

@@ -11,7 +11,11 @@ import (
 	"github.com/wasmill/wasmill/core/kafkaapi/internal/wire"
 )
 
-const brokerEndpoints = 1
+const (
+	brokerEndpoints = 1
+	// maxPartitionsPerResponse is Kafka's max.request.partition.size.limit.
+	maxPartitionsPerResponse = 2000
+)
 
 func (d describer) cluster(
 	ctx context.Context, r *wire.Request, q *kmsg.DescribeClusterRequest,
@@ -51,6 +55,55 @@ func (d describer) describeSorted(ctx context.Context, names []string, all bool)
 		layout.Topics = slices.DeleteFunc(layout.Topics, func(t broker.TopicLayout) bool { return t.Err != nil })
 	}
 	return layout, err
+}
+
+func (d describer) topicPartitions(
+	ctx context.Context, _ *wire.Request, q *kmsg.DescribeTopicPartitionsRequest,
+) (kmsg.Response, error) {
+	var names []string
+	for _, t := range q.Topics {
+		names = append(names, t.Topic)
+	}
+	layout, err := d.describeSorted(ctx, names, len(names) == 0)
+	if err != nil {
+		return nil, err
+	}
+	resp := kmsg.NewPtrDescribeTopicPartitionsResponse()
+	room := int(min(max(q.ResponsePartitionLimit, 1), maxPartitionsPerResponse))
+	for _, t := range layout.Topics {
+		first := 0
+		if q.Cursor != nil && t.Name < q.Cursor.Topic {
+			continue
+		} else if q.Cursor != nil && t.Name == q.Cursor.Topic {
+			first = min(max(int(q.Cursor.Partition), 0), len(t.Partitions))
+		}
+		end := min(first+room, len(t.Partitions))
+		if room > 0 || t.Err != nil {
+			resp.Topics = append(resp.Topics, d.partitionRange(ctx, t, layout.Nodes, first, end))
+		}
+		if room -= end - first; end < len(t.Partitions) {
+			resp.NextCursor = &kmsg.DescribeTopicPartitionsResponseNextCursor{Topic: t.Name, Partition: int32(end)}
+			break
+		}
+	}
+	return resp, nil
+}
+
+func (d describer) partitionRange(
+	ctx context.Context, t broker.TopicLayout, nodes []broker.Node, first, end int,
+) kmsg.DescribeTopicPartitionsResponseTopic {
+	topic := kmsg.NewDescribeTopicPartitionsResponseTopic()
+	topic.Topic, topic.TopicID, topic.IsInternal, topic.ErrorCode = &t.Name, t.ID, t.Internal, metadataCodes.Of(t.Err)
+	if t.Err == nil {
+		topic.AuthorizedOperations = d.topicOperations(ctx, t)
+	}
+	for i, p := range t.Partitions[first:end] {
+		topic.Partitions = append(topic.Partitions, kmsg.DescribeTopicPartitionsResponseTopicPartition{
+			Partition: int32(first + i), LeaderID: p.Leader, LeaderEpoch: p.LeaderEpoch, Replicas: p.Replicas, ISR: p.InSync,
+			EligibleLeaderReplicas: []int32{}, LastKnownELR: []int32{}, OfflineReplicas: offline(p, nodes),
+		})
+	}
+	return topic
 }
 
 func (d describer) reassignments(

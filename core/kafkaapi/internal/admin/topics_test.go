@@ -59,6 +59,12 @@ func TestTopicLifecycle(t *testing.T) {
 			Topics: []kmsg.CreatePartitionsRequestTopic{{Topic: "orders", Count: 3}}}
 		expectCode(t, "grow", kafkatest.Ask[*kmsg.CreatePartitionsResponse](conn, q).Topics[0].ErrorCode, want)
 	}
+	page := kafkatest.Ask[*kmsg.DescribeTopicPartitionsResponse](conn, &kmsg.DescribeTopicPartitionsRequest{
+		ResponsePartitionLimit: 1, Cursor: &kmsg.DescribeTopicPartitionsRequestCursor{Topic: "orders", Partition: 1},
+	})
+	if got := page.Topics[0].Partitions; len(got) != 1 || got[0].Partition != 1 || page.NextCursor.Partition != 2 {
+		t.Errorf("page: %+v", page)
+	}
 	dirs := kafkatest.Ask[*kmsg.DescribeLogDirsResponse](conn, &kmsg.DescribeLogDirsRequest{Version: 4}).Dirs
 	if len(dirs[0].Topics[0].Partitions) != 3 {
 		t.Errorf("log directories: %+v", dirs)
