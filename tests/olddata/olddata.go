@@ -103,3 +103,9 @@ func (e Expectation) Save(name string) error {
 	}
 	return nil
 }
+
+// The credentials in directories of version 7 and later. They protect nothing.
+const (
+	AdminToken = "admin-token-of-old-data-directories"
+	Password   = "password of old data directories"
+)

@@ -155,6 +155,9 @@ func openOld(t *testing.T, name string) {
 	b.Stop(t)
 	b = b.Restart(t)
 	expectSame(t, "after an orderly stop", now, observe(t, b.Client(t)))
+	if b.Stop(t); want.Version >= 7 {
+		checkSecured(t, data)
+	}
 }
 
 // repeat sends a producer's last batch again: it is recognised and answered as it was at first.

@@ -65,10 +65,17 @@ func attempt(ctx context.Context, binary, out string, version int) (behind bool,
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(work)) }()
 	dir := filepath.Join(work, "data")
+	var flags []string
 	w := workload{
 		version: version,
-		start:   func() (*launch.Broker, error) { return start(ctx, binary, dir) },
+		start:   func() (*launch.Broker, error) { return start(ctx, binary, dir, flags...) },
 		filters: []olddata.Filter{{Derivation: "copy", Source: "plain", Output: "derived", From: []int64{0, 0}}},
+	}
+	if version >= securedSince {
+		flags = []string{"--auth=log"}
+		if err := os.Setenv("WASMILL_ADMIN_TOKEN", olddata.AdminToken); err != nil {
+			return false, err
+		}
 	}
 	if err := w.run(ctx); err != nil {
 		return false, err
@@ -93,8 +100,9 @@ func attempt(ctx context.Context, binary, out string, version int) (behind bool,
 	return true, e.Save(out + ".json")
 }
 
-func start(ctx context.Context, binary, dir string) (*launch.Broker, error) {
-	return launch.Start(ctx, launch.Options{Binary: binary, DataDir: dir, Args: []string{"--maintain-every", "100ms", "--log-level", "warn"}})
+func start(ctx context.Context, binary, dir string, flags ...string) (*launch.Broker, error) {
+	flags = append([]string{"--maintain-every", "100ms", "--log-level", "warn"}, flags...)
+	return launch.Start(ctx, launch.Options{Binary: binary, DataDir: dir, Args: flags})
 }
 
 // observe lets the broker say what is in the archive.

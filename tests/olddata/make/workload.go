@@ -40,6 +40,9 @@ func (w *workload) run(ctx context.Context) error {
 	if err = w.before(ctx); err == nil {
 		err = apply(ctx, w.c, w.version, beforeRestart)
 	}
+	if err == nil && w.version >= securedSince {
+		err = storeSecured(ctx, b, "early")
+	}
 	if err := errors.Join(err, b.Stop()); err != nil {
 		return err
 	}
@@ -47,7 +50,10 @@ func (w *workload) run(ctx context.Context) error {
 		return err
 	}
 	w.c = b.Client
-	if err := apply(ctx, w.c, w.version, beforeKill); err != nil {
+	if w.version >= securedSince {
+		err = storeSecured(ctx, b, "late")
+	}
+	if err := errors.Join(err, apply(ctx, w.c, w.version, beforeKill)); err != nil {
 		return errors.Join(err, b.Kill())
 	}
 	return w.after(ctx, b.Kill)
