@@ -17,7 +17,8 @@ const (
 	// entries of partitions, that earlier ones would take for something else. Version 6 adds leader epochs to the
 	// state of consumers, and partition snapshots without the aborted transactions that compaction has removed.
 	KnownVersion = SecurityVersion
-	// SecurityVersion adds users, tokens, ACLs, quotas, secrets, stage routes and owners of producer ids.
+	// SecurityVersion adds users, tokens, ACLs, quotas, secrets, stage routes and owners of producer ids. It also covers
+	// re-keying derivations, and the groups, transactions and topic settings of Kafka clients.
 	SecurityVersion = 7
 )
 
