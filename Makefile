@@ -40,7 +40,7 @@ PLATFORMS ?= $(filter-out $(shell $(GO) env GOOS)/$(shell $(GO) env GOARCH), \
 	linux/amd64 linux/arm64 darwin/amd64 darwin/arm64 windows/amd64)
 
 .PHONY: help build plugins test test-full test-race api-check sdk-test client-test install-test docs-test interop-test \
-	race lint lint-other fmt fmt-check tidy-check vet fuzz crash kill faults mutate cross vuln bench compare peers \
+	kafka-test race lint lint-other fmt fmt-check tidy-check vet fuzz crash kill faults mutate cross vuln bench compare peers \
 	demo cluster-demo check ci ci-full ci-race ci-crash ci-fuzz tools clean
 
 help: ## list the targets
@@ -84,6 +84,10 @@ interop-test: ## test with nginx and with the Java client of Apache Kafka; needs
 	WASMILL_TEST_NGINX=$$(command -v nginx || echo /usr/sbin/nginx) $(GO) test -count=1 -run '^TestNginx' ./tests/e2e
 	mvn -B -q -f core/record/testdata/java/pom.xml dependency:copy-dependencies -DoutputDirectory=$(TOOLS)/kafka-jars
 	WASMILL_TEST_KAFKA_JARS=$(TOOLS)/kafka-jars $(GO) test -count=1 -run '^TestJava' ./core/record
+
+kafka-test: ## test with Kafka clients and programs; needs Linux, a JDK, Maven, Python and Node.js
+	tests/kafka/install.sh $(TOOLS)/kafka-test
+	WASMILL_TEST_KAFKA_TOOLS=$(TOOLS)/kafka-test $(GO) test -count=1 -timeout 30m $(TESTFLAGS) ./tests/kafka
 
 race: ## every test under the race detector, three times over, in a random order
 	for round in 1 2 3; do CGO_ENABLED=1 $(GO) test -race -count=1 -shuffle=on -timeout 40m ./... || exit; done

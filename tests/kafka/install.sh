@@ -1,0 +1,43 @@
+#!/bin/sh
+# Installs the pinned Kafka programs and builds the drivers in the directory given as the argument.
+# It needs a JDK, Maven, Python and Node.js. kcat comes from Debian if it is missing.
+set -eu
+mkdir -p "$1"
+tools=$(cd "$1" && pwd)
+cd "$(dirname "$0")/../.."
+# shellcheck source=sdk/toolchains.sh
+. sdk/toolchains.sh
+command -v kcat >/dev/null || debian kcat
+cd tests/kafka/testdata
+
+# install NAME FUNCTION PINS calls the function to fill $tools/NAME, unless it was filled from the same pins.
+install() {
+    if ! cmp -s "$3" "$tools/$1.pins"; then
+        rm -rf "${tools:?}/$1" "$tools/$1.pins"
+        "$2" "$3" "$tools/$1"
+        cp "$3" "$tools/$1.pins"
+    fi
+}
+
+jars() {
+    mvn --batch-mode --quiet --file "$1" dependency:copy-dependencies -DoutputDirectory="$2"
+}
+
+wheels() {
+    python3 -m venv "$2"
+    "$2/bin/pip" --quiet --disable-pip-version-check install --requirement "$1"
+}
+
+packages() {
+    mkdir "$2"
+    cp "$1" "$2"
+    npm install --prefix "$2" --no-audit --no-fund --loglevel=error
+}
+
+install java jars java/pom.xml
+install connect jars connect/pom.xml
+install python wheels python/requirements.txt
+install python-old wheels python/requirements-old.txt
+install kafkajs packages kafkajs/package.json
+javac -proc:none -cp "$tools/java/*" -d "$tools/classes" java/*.java
+go -C sarama build -o "$tools/sarama" .

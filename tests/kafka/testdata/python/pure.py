@@ -1,0 +1,48 @@
+"""Drives kafka-python 2.0 and 3.0. clients_test.go describes the commands."""
+
+import logging
+import sys
+import threading
+
+from kafka import KafkaConsumer, KafkaProducer
+
+
+def produce(servers: str, topic: str, transactional_id: str) -> None:
+    config = {"acks": "all", "retries": 10_000, "compression_type": "gzip", "max_in_flight_requests_per_connection": 1}
+    if transactional_id:
+        config |= {"transactional_id": transactional_id, "transaction_timeout_ms": 600_000}
+    producer = KafkaProducer(bootstrap_servers=servers.split(","), **config)
+    if transactional_id:
+        producer.init_transactions()
+    pending = []
+    for line in map(str.strip, sys.stdin):
+        if " " in line:
+            key, value = line.encode().split(b" ", 1)
+            pending.append(producer.send(topic, key=key, value=value))
+            continue
+        if line == "flush":
+            while pending:
+                pending.pop().get()
+        else:
+            getattr(producer, f"{line}_transaction")()
+        print(line)
+    producer.close()
+
+
+def consume(servers: str, group: str, _protocol: str, *topics: str) -> None:
+    config = {"group_id": group, "auto_offset_reset": "earliest"}
+    if "isolation_level" in KafkaConsumer.DEFAULT_CONFIG:
+        config["isolation_level"] = "read_committed"
+    consumer = KafkaConsumer(*topics, bootstrap_servers=servers.split(","), **config)
+    running = threading.Thread(target=sys.stdin.read, daemon=True)
+    running.start()
+    while running.is_alive():
+        for records in consumer.poll(200).values():
+            for record in records:
+                print(record.topic, record.partition, record.offset, record.value.decode())
+    consumer.commit()
+    consumer.close()
+
+
+logging.basicConfig(level=logging.WARNING)
+{"produce": produce, "consume": consume}[sys.argv[1]](*sys.argv[2:])
