@@ -93,12 +93,26 @@ func (b *Broker) Fetch(ctx context.Context, req FetchRequest) (*FetchResponse, e
 	if b.guard.Off() {
 		return b.reader.Fetch(ctx, req)
 	}
-	return b.guardedFetch(ctx, req)
+	ctx, tab := b.quotas.Open(ctx)
+	if req.Wait > 0 || tab.Limited() {
+		return b.watchedFetch(ctx, tab, req)
+	}
+	if err := b.readers.Partitions(ctx, req.Partitions); err != nil {
+		return nil, err
+	}
+	resp, err := b.reader.Fetch(ctx, req)
+	if err != nil {
+		return nil, err
+	}
+	if err := b.readers.Partitions(ctx, req.Partitions); err != nil { // a name may be new here
+		resp.Release()
+		return nil, err
+	}
+	return resp, nil
 }
 
-// guardedFetch is separate from Fetch because its closures move req to the heap.
-func (b *Broker) guardedFetch(ctx context.Context, req FetchRequest) (*FetchResponse, error) {
-	ctx, tab := b.quotas.Open(ctx)
+// watchedFetch is Fetch for a request that can wait for records or for its quota.
+func (b *Broker) watchedFetch(ctx context.Context, tab access.Tab, req FetchRequest) (*FetchResponse, error) {
 	defer tab.ChargeFuel()
 	req.Partitions = tab.Limit(req.Partitions)
 	check := func() error { return b.readers.Partitions(ctx, req.Partitions) }

@@ -65,8 +65,8 @@ func (s *Security) Valid(id *Identity) bool { return authn.Valid(id, s.guard.Ima
 
 // Admit counts a request against the caller's quotas. A listener calls it before it reads the request's body.
 func (s *Security) Admit(ctx context.Context, w Work) error {
-	if w != WorkAdminister {
-		if err := s.guard.Authenticated(ctx); err != nil {
+	if w != WorkAdminister && s.Mode() == AuthOn {
+		if err := s.guard.Lease.Check(); err != nil {
 			return err
 		}
 	}

@@ -54,7 +54,7 @@ func (g *gate) identify(c *conn, http *fasthttp.RequestCtx, requestID []byte) (b
 	s, caller := &c.client.session, c.client.caller(http, requestID)
 	header := http.Request.Header.Peek(fasthttp.HeaderAuthorization)
 	same := subtle.ConstantTimeCompare(header, s.authorization) == 1
-	if time.Since(s.verified) > sessionLifetime || !same || !g.security.Valid(s.identity) {
+	if http.Time().Sub(s.verified) > sessionLifetime || !same || !g.security.Valid(s.identity) {
 		id, err := g.security.Authenticate(broker.CalledBy(c.client.calls, caller), credentials(c, header))
 		if err != nil {
 			http.SetUserValue(unauthenticatedKey, true)

@@ -18,3 +18,13 @@ func (t *tank) charge() {
 		a.Add(t.used())
 	}
 }
+
+// instanceFuel is charged for creating an instance, which runs few of the module's instructions but takes the host about
+// as long as this many. A module that traps needs a new instance each time.
+const instanceFuel = 1_000_000
+
+func chargeInstance(ctx context.Context) {
+	if a, ok := ctx.Value(accountKey{}).(Account); ok {
+		a.Add(instanceFuel)
+	}
+}

@@ -200,6 +200,7 @@ func (c *code) start(ctx context.Context, s *sandbox) (*instance, error) {
 		err = in.guestError("init", errDenied)
 	}
 	in.call.tank.charge()
+	chargeInstance(ctx)
 	if err != nil {
 		c.probation.discard(ctx, in)
 		return nil, err

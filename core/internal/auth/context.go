@@ -12,13 +12,20 @@ type (
 
 // WithPrincipal attaches the principal that write pipelines see as the producer.
 func WithPrincipal(ctx context.Context, principal string) context.Context {
-	return context.WithValue(ctx, principalKey{}, principal)
+	return context.WithValue(ctx, principalKey{}, &principal)
+}
+
+// WithIdentity is WithPrincipal for the principal of id, without copying it to the heap.
+func WithIdentity(ctx context.Context, id *Identity) context.Context {
+	return context.WithValue(ctx, principalKey{}, &id.Principal)
 }
 
 // PrincipalOf returns the principal that WithPrincipal attached, or "".
 func PrincipalOf(ctx context.Context) string {
-	principal, _ := ctx.Value(principalKey{}).(string)
-	return principal
+	if principal, ok := ctx.Value(principalKey{}).(*string); ok {
+		return *principal
+	}
+	return ""
 }
 
 // FuelMeter sums the WebAssembly fuel that a request uses. A nil meter counts nothing. Safe for concurrent use.

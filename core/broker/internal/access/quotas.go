@@ -150,6 +150,9 @@ func (q *Quotas) Open(ctx context.Context) (context.Context, Tab) {
 	return ctx, t
 }
 
+// Limited reports whether the caller has a quota.
+func (t Tab) Limited() bool { return t.quotas != nil }
+
 // Charge records usage.
 func (t Tab) Charge(kind quota.Kind, n int) {
 	if t.quotas != nil {

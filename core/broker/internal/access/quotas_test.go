@@ -45,6 +45,9 @@ func TestEachQuotaIsCharged(t *testing.T) {
 		"pipeline": {fuel, broker.WorkProduce, func(ctx context.Context) error {
 			return second(s.ProduceRecords(ctx, "out", records("w")))
 		}},
+		"trap": {api.QuotaLimits{FuelPerSecond: 10_000}, broker.WorkProduce, func(ctx context.Context) error {
+			return second(s.ProduceRecords(ctx, "out", records("t", "t", "t")))
+		}},
 		"dry-run": {fuel, broker.WorkRunModule, func(ctx context.Context) error {
 			return second(s.DryRun(ctx, "commands", 0, broker.DryRunRequest{Records: recordtest.Values("w")}))
 		}},

@@ -17,22 +17,39 @@ type Caller struct {
 // callerKey is where a context keeps the Caller.
 type callerKey struct{}
 
+// calledContext carries a caller in one allocation, which every authenticated request needs.
+type calledContext struct {
+	context.Context
+	caller Caller
+}
+
+func (c *calledContext) Value(key any) any {
+	if key == (callerKey{}) {
+		return &c.caller
+	}
+	return c.Context.Value(key)
+}
+
 // CalledBy says in a context who calls.
 func CalledBy(ctx context.Context, c Caller) context.Context {
 	if c.Identity != nil {
-		ctx = auth.WithPrincipal(ctx, c.Identity.Principal)
+		ctx = auth.WithIdentity(ctx, c.Identity)
 	}
-	return context.WithValue(ctx, callerKey{}, c)
+	return &calledContext{ctx, c}
 }
 
 // CallerOf returns the caller that CalledBy attached to ctx.
 func CallerOf(ctx context.Context) (Caller, bool) {
-	c, ok := ctx.Value(callerKey{}).(Caller)
-	return c, ok
+	if c, ok := ctx.Value(callerKey{}).(*Caller); ok {
+		return *c, true
+	}
+	return Caller{}, false
 }
 
 // IdentityOf returns the identity of the caller of ctx, or nil.
 func IdentityOf(ctx context.Context) *auth.Identity {
-	c, _ := CallerOf(ctx)
-	return c.Identity
+	if c, ok := ctx.Value(callerKey{}).(*Caller); ok {
+		return c.Identity
+	}
+	return nil
 }
