@@ -16,6 +16,23 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
+// connectWorker returns the command of a distributed worker, and the URL that it will serve.
+func connectWorker(t *testing.T, c *cluster, settings ...string) (command []string, rest string) {
+	t.Helper()
+	rest = "http://" + loopbackHost() + ":18083"
+	command = java("connect", "org.apache.kafka.connect.cli.ConnectDistributed", file(t, append(settings,
+		"bootstrap.servers="+c.servers, "group.id=workers", "listeners="+rest, "plugin.discovery=service_load",
+		"key.converter=org.apache.kafka.connect.storage.StringConverter",
+		"value.converter=org.apache.kafka.connect.storage.StringConverter",
+		"config.storage.topic=connect-configs", "offset.storage.topic=connect-offsets",
+		"status.storage.topic=connect-status",
+		"offset.storage.partitions=3", "status.storage.partitions=1",
+		"exactly.once.source.support=enabled", "consumer.isolation.level=read_committed",
+		"offset.flush.interval.ms=1000", "scheduled.rebalance.max.delay.ms=0", "consumer.session.timeout.ms=10000",
+	)...))
+	return command, rest
+}
+
 // putConnector creates a connector as soon as the worker accepts it.
 func putConnector(t *testing.T, worker *program, url string, config map[string]string) {
 	t.Helper()
@@ -45,17 +62,7 @@ func TestConnect(t *testing.T) {
 	c.createTopics(t, "lines")
 	c.wasmill(t, "module", "push", "--builtin", "pii")
 	c.wasmill(t, "pipeline", "set", "lines", "--stage", "pii")
-	rest := "http://" + loopbackHost() + ":18083"
-	command := java("connect", "org.apache.kafka.connect.cli.ConnectDistributed", file(t,
-		"bootstrap.servers="+c.servers, "group.id=workers", "listeners="+rest, "plugin.discovery=service_load",
-		"key.converter=org.apache.kafka.connect.storage.StringConverter",
-		"value.converter=org.apache.kafka.connect.storage.StringConverter",
-		"config.storage.topic=connect-configs", "offset.storage.topic=connect-offsets",
-		"status.storage.topic=connect-status",
-		"offset.storage.partitions=3", "status.storage.partitions=1",
-		"exactly.once.source.support=enabled", "consumer.isolation.level=read_committed",
-		"offset.flush.interval.ms=1000", "scheduled.rebalance.max.delay.ms=0", "consumer.session.timeout.ms=10000",
-	))
+	command, rest := connectWorker(t, c)
 	worker := start(t, "Connect", command...)
 	source, err := os.Create(filepath.Join(t.TempDir(), "source"))
 	check(t, err)

@@ -20,7 +20,13 @@ install() {
 }
 
 jars() {
-    mvn --batch-mode --quiet --file "$1" dependency:copy-dependencies -DoutputDirectory="$2"
+    mvn --batch-mode --quiet --global-settings settings.xml --file "$1" \
+        dependency:copy-dependencies -DoutputDirectory="$2"
+}
+
+# Connect expects each plugin in a subdirectory.
+plugin() {
+    jars "$1" "$2/plugin"
 }
 
 wheels() {
@@ -36,6 +42,7 @@ packages() {
 
 install java jars java/pom.xml
 install connect jars connect/pom.xml
+[ -z "${WASMILL_TEST_POSTGRES:-}" ] || install debezium plugin debezium/pom.xml
 install python wheels python/requirements.txt
 install python-old wheels python/requirements-old.txt
 install kafkajs packages kafkajs/package.json

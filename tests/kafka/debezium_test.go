@@ -1,0 +1,109 @@
+//go:build linux
+
+package kafka
+
+import (
+	"encoding/json"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"syscall"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+const postgresPort = "15432"
+
+// startPostgres returns the host of a new server, and a function that runs SQL there.
+func startPostgres(t *testing.T, bin string) (host string, sql func(string)) {
+	t.Helper()
+	dir, err := os.MkdirTemp("", "postgres-") //nolint:usetesting // another user cannot enter the test's directory
+	check(t, err)
+	t.Cleanup(func() { check(t, os.RemoveAll(dir)) })
+	var asUser []string
+	if os.Getuid() == 0 { // PostgreSQL refuses to run as root
+		check(t, os.Chown(dir, 65534, 65534))
+		asUser = []string{"setpriv", "--reuid=65534", "--regid=65534", "--clear-groups", "--pdeathsig=KILL"}
+	}
+	run := func(name string, args ...string) *program {
+		return start(t, name, slices.Concat(asUser, []string{filepath.Join(bin, name), "-D", dir}, args)...)
+	}
+	run("initdb", "--username=postgres", "--auth=trust", "--no-sync", "--encoding=UTF8", "--no-locale").finish(t)
+	host = loopbackHost()
+	server := run("postgres", "-h", host, "-p", postgresPort, "-k", dir, "-c", "wal_level=logical")
+	t.Cleanup(func() {
+		_ = server.cmd.Process.Signal(syscall.SIGQUIT) // unlike a kill, this ends its children first
+		<-server.exited
+	})
+	eventually(t, func() error {
+		return exec.Command(filepath.Join(bin, "pg_isready"), "-h", host, "-p", postgresPort).Run()
+	}, server)
+	return host, func(statements string) {
+		start(t, "psql", filepath.Join(bin, "psql"), "-X", "-h", host, "-p", postgresPort, "-U", "postgres",
+			"-c", statements).finish(t)
+	}
+}
+
+// change formats the key, operation and new address of a change event.
+func change(r *kgo.Record) string {
+	if r.Value == nil {
+		return string(r.Key) + " tombstone"
+	}
+	var event struct {
+		Op    string
+		After struct{ Email string }
+	}
+	if err := json.Unmarshal(r.Value, &event); err != nil {
+		return err.Error()
+	}
+	return fmt.Sprintf("%s %s %s", r.Key, event.Op, event.After.Email)
+}
+
+// TestDebezium captures a table's snapshot and changes through a pipeline that masks addresses.
+func TestDebezium(t *testing.T) {
+	needPrograms(t)
+	bin := os.Getenv("WASMILL_TEST_POSTGRES")
+	if bin == "" {
+		t.Skip("set WASMILL_TEST_POSTGRES to PostgreSQL's bin directory")
+	}
+	host, sql := startPostgres(t, bin)
+	const topic = "shop.public.customers"
+	c := startCluster(t, 3, nil)
+	c.createTopics(t, topic)
+	c.wasmill(t, "module", "push", "--builtin", "pii")
+	c.wasmill(t, "pipeline", "set", topic, "--stage", "pii")
+	var want []string
+	expect := func(first, last int, event string) {
+		for id := first; id <= last; id++ {
+			want = append(want, fmt.Sprintf(`{"id":%d} %s`, id, event))
+		}
+	}
+	sql(`CREATE TABLE customers (id int PRIMARY KEY, email text);
+		INSERT INTO customers SELECT n, n || '@example.org' FROM generate_series(1, 100) n`)
+	expect(1, 100, "r [email]")
+
+	command, rest := connectWorker(t, c, "plugin.path="+filepath.Join(installed, "debezium"))
+	worker := start(t, "Connect", command...)
+	const converter = "org.apache.kafka.connect.json.JsonConverter"
+	putConnector(t, worker, rest+"/connectors/shop", map[string]string{
+		"connector.class": "io.debezium.connector.postgresql.PostgresConnector", "plugin.name": "pgoutput",
+		"database.hostname": host, "database.port": postgresPort, "database.user": "postgres",
+		"database.dbname": "postgres", "topic.prefix": "shop", "exactly.once.support": "required",
+		"key.converter": converter, "key.converter.schemas.enable": "false",
+		"value.converter": converter, "value.converter.schemas.enable": "false",
+	})
+	c.await(t, topic, want, change, worker)
+
+	c.brokers[0].Kill(t)
+	sql(`INSERT INTO customers SELECT n, n || '@example.org' FROM generate_series(101, 200) n;
+		UPDATE customers SET email = 'now ' || email WHERE id <= 50;
+		DELETE FROM customers WHERE id > 190`)
+	expect(101, 200, "c [email]")
+	expect(1, 50, "u now [email]")
+	expect(191, 200, "d ")
+	expect(191, 200, "tombstone")
+	c.await(t, topic, want, change, worker)
+}
