@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"log/slog"
 	"runtime"
+	"sync/atomic"
 	"testing"
 
 	"github.com/wasmill/wasmill/core/consumergroup"
@@ -16,11 +17,11 @@ import (
 // deposable is a leader that can learn that it was replaced.
 type deposable struct {
 	*statelogtest.Leader
-	deposed bool
+	deposed atomic.Bool
 }
 
 func (d *deposable) Lead() (replica.Leadership, error) {
-	if d.deposed {
+	if d.deposed.Load() {
 		return 0, errcode.New(errcode.NotLeaderOrFollower, "deposed")
 	}
 	return d.Leader.Lead()
@@ -49,7 +50,7 @@ func TestFullBudgetRefusesOnlyNewState(t *testing.T) {
 		join(t, next, fmt.Sprint(i))
 	}
 	refused(t, next, Request{Do: Join, Member: "extra", Spec: spec()}, errcode.Overloaded)
-	leader.deposed = true
+	leader.deposed.Store(true)
 	if c.Unload(); budget.Used() != 0 {
 		t.Errorf("the former leader holds %d bytes", budget.Used())
 	}
@@ -85,7 +86,7 @@ func TestBudgetCoversTheHeap(t *testing.T) {
 			ask(t, c, Request{Do: Join, Group: fmt.Sprint(i), Member: "x", Spec: spec(), Offsets: all})
 		}
 		counted, loaded := budget.Used(), liveHeap()
-		leader.deposed = true
+		leader.deposed.Store(true)
 		c.Unload()
 		if measured := loaded - liveHeap(); counted < measured || counted > 2*measured {
 			t.Errorf("%d partitions: %d bytes counted, %d measured", partitions, counted, measured)

@@ -89,7 +89,7 @@ func TestRebalanceSurvivesFailover(t *testing.T) {
 		waiting := begin(t, first, classicJoin(y, ""))
 
 		second := coordinate(log.Elect())
-		if leader.deposed = true; <-waiting != nil {
+		if leader.deposed.Store(true); <-waiting != nil {
 			t.Error("the former coordinator answered the join")
 		}
 		expect(t, second, Request{Do: ClassicBeat, By: x}, classicgroup.RebalanceInProgress)
@@ -246,7 +246,7 @@ func TestBudgetCoversTheHeapOfKafkaGroups(t *testing.T) {
 			expect(t, c, join, 0)
 		}
 		counted, loaded := budget.Used(), liveHeap()
-		leader.deposed = true
+		leader.deposed.Store(true)
 		c.Unload()
 		if measured := loaded - liveHeap(); counted < measured || counted > 2*measured {
 			t.Errorf("%d partitions: %d bytes counted, %d measured", partitions, counted, measured)

@@ -46,7 +46,7 @@ func TestMain(m *testing.M) {
 type script struct {
 	source   string
 	files    map[string]string // written to the working directory first
-	server string // the address by which the page names a broker that it starts
+	server   string            // the address by which the page names a broker that it starts
 	expected []string          // the text of each "# prints:" comment
 }
 

@@ -144,7 +144,9 @@ func (c *securedCluster) read(resp *http.Response) answer {
 
 // documentedRoutes lists the routes of the OpenAPI document, which httpapi's tests compare with the router.
 func (c *securedCluster) documentedRoutes() (calls []string) {
-	var doc struct{ Paths map[string]map[string]json.RawMessage }
+	var doc struct {
+		Paths map[string]map[string]json.RawMessage
+	}
 	if err := json.Unmarshal(c.read(c.send(c.brokers[0], "", "GET /openapi.json", "")).Body, &doc); err != nil {
 		c.t.Fatal(err)
 	}

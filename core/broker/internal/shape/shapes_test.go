@@ -19,6 +19,7 @@ func TestShapesAreWhole(t *testing.T) {
 	stages := []metadata.Stage{{
 		Module: "m", Version: 2, Config: json.RawMessage(`{}`), OnError: abi.OnErrorDeadLetter,
 		DeadLetterTopic: "dead", Limits: metadata.StageLimits{MemoryBytes: 1 << 20}, Capabilities: []string{"log"},
+		Routes: []string{"eu-*"},
 	}}
 	candidate := &metadata.Candidate{Stages: stages, Percent: 10, Partitions: []int32{1}}
 	for _, c := range []struct {
