@@ -161,6 +161,19 @@ func (x kafkaTransfers) fence(ctx context.Context, id string) error {
 	return err
 }
 
+// produceUntilDone is ProduceSync that returns when ctx ends. ProduceSync can wait forever for a request that was
+// queued when the context of the client was canceled.
+func produceUntilDone(ctx context.Context, c *kgo.Client, records ...*kgo.Record) error {
+	result := make(chan error, 1)
+	go func() { result <- c.ProduceSync(ctx, records...).FirstErr() }()
+	select {
+	case err := <-result:
+		return err
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
 // book makes a transfer. decide is called when all legs but the last are written.
 func (x kafkaTransfers) book(ctx context.Context, c *kgo.Client, name string, decide func() kgo.TransactionEndTry) error {
 	outcome, end := toldAborted, kgo.TryAbort
@@ -174,7 +187,7 @@ func (x kafkaTransfers) book(ctx context.Context, c *kgo.Client, name string, de
 		if leg == legs-1 {
 			end = decide()
 		}
-		err = c.ProduceSync(ctx, &kgo.Record{Topic: booked, Partition: leg, Value: []byte(name)}).FirstErr()
+		err = produceUntilDone(ctx, c, &kgo.Record{Topic: booked, Partition: leg, Value: []byte(name)})
 	}
 	if err != nil {
 		return err
@@ -204,7 +217,7 @@ func (x kafkaTransfers) copy(ctx context.Context, id string) error {
 			copies = append(copies, &kgo.Record{Topic: copied, Partition: rand.Int32N(legs), Value: r.Value})
 		}
 		if err = s.Begin(); err == nil {
-			err = s.ProduceSync(ctx, copies...).FirstErr()
+			err = produceUntilDone(ctx, s.Client(), copies...)
 		}
 		if err == nil {
 			_, err = s.End(ctx, rand.IntN(10) > 0)
