@@ -104,9 +104,11 @@ func (s *TransactionService) askGroup(
 func (s *TransactionService) ask(
 	ctx context.Context, do txn.Do, p TransactionalProducer, participants ...txn.Participant,
 ) (*txn.Answer, error) {
-	return s.coordinators.Ask(ctx, &txn.Request{
-		Do: do, ID: p.ID, Transaction: p.Transaction, KeepsEpoch: p.KeepsEpoch, Participants: participants,
-	})
+	r := &txn.Request{Do: do, ID: p.ID, Transaction: p.Transaction, KeepsEpoch: p.KeepsEpoch}
+	if len(participants) > 0 {
+		r.Participants = &participants
+	}
+	return s.coordinators.Ask(ctx, r)
 }
 
 // CommitOffsets commits offsets together with the producer's transaction. A producer that keeps its epoch calls

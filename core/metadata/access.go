@@ -98,7 +98,19 @@ type Access struct {
 }
 
 // Access returns the users, tokens, ACLs, quotas and secrets.
-func (i *Image) Access() *Access { return &i.access }
+func (i *Image) Access() *Access {
+	if i.access == nil {
+		return &Access{}
+	}
+	return i.access
+}
+
+// changeAccess gives the image its own copy of the access state, which earlier images share, and returns the copy.
+func (i *Image) changeAccess() *Access {
+	a := *i.Access()
+	i.access = &a
+	return &a
+}
 
 // User returns the user with this name, or nil.
 func (a *Access) User(name string) *User { return a.users.Get(name) }

@@ -140,8 +140,8 @@ func TestACLsAreASortedSet(t *testing.T) {
 	if e.must(AddACLs{[]ACL{a}}).Changed || len(before.Access().ACLs()) != 1 {
 		t.Error("a duplicate changed the state, or an older image changed")
 	}
-	if r := e.must(DeleteACLs{[]ACL{b, acl("User:y", "b")}}); !slices.Equal(r.ACLs, []ACL{b}) {
-		t.Errorf("deleted %v", r.ACLs)
+	if r := e.must(DeleteACLs{[]ACL{b, acl("User:y", "b")}}); !slices.Equal(r.DeletedACLs(), []ACL{b}) {
+		t.Errorf("deleted %v", r.DeletedACLs())
 	}
 	e.refuse(DeleteACLs{[]ACL{b}}, errcode.NotFound)
 }

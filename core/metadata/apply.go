@@ -20,11 +20,19 @@ type Result struct {
 	Derivation *Derivation
 	Broker     *Broker
 	Token      *Token    `json:",omitempty"`
-	ACLs       []ACL     `json:",omitempty"` // that were deleted
+	ACLs       *[]ACL    `json:",omitempty"` // that were deleted; a pointer keeps Result comparable
 	At         time.Time `json:",omitzero"`  // when a user or secret was last changed
 
 	FirstProducerID int64 // AllocateProducerIDs: the block begins here
 	ProducerIDs     int32 // and is this long
+}
+
+// DeletedACLs returns the ACLs that the command deleted.
+func (r Result) DeletedACLs() []ACL {
+	if r.ACLs == nil {
+		return nil
+	}
+	return *r.ACLs
 }
 
 // Apply applies a command. It leaves the image given as it is, and returns that same image when the
@@ -90,7 +98,7 @@ func (c AllocateProducerIDs) apply(next *Image, _ time.Time) (Result, error) {
 	}
 	block := Result{Changed: true, FirstProducerID: ids.next, ProducerIDs: c.Count}
 	if c.Owner != "" {
-		block.FirstProducerID = next.access.allocateOwned(c.Owner, c.Count, &ids)
+		block.FirstProducerID = next.changeAccess().allocateOwned(c.Owner, c.Count, &ids)
 	} else {
 		ids.next += int64(c.Count)
 	}

@@ -104,7 +104,7 @@ func (a *Access) revoke(match func(*Token) bool) {
 }
 
 func (c PutUser) apply(next *Image, at time.Time) (Result, error) {
-	a := &next.access
+	a := next.changeAccess()
 	if err := CheckName(errcode.InvalidRequest, "user", c.Name); err != nil {
 		return Result{}, err
 	}
@@ -120,7 +120,7 @@ func (c PutUser) apply(next *Image, at time.Time) (Result, error) {
 }
 
 func (c DeleteUser) apply(next *Image, _ time.Time) (Result, error) {
-	a, principal := &next.access, userPrefix+c.Name
+	a, principal := next.changeAccess(), userPrefix+c.Name
 	if a.User(c.Name) == nil {
 		return Result{}, errcode.New(errcode.NotFound, "user %q does not exist", clip(c.Name))
 	}
@@ -131,7 +131,7 @@ func (c DeleteUser) apply(next *Image, _ time.Time) (Result, error) {
 }
 
 func (c AddToken) apply(next *Image, at time.Time) (Result, error) {
-	a := &next.access
+	a := next.changeAccess()
 	t := &Token{ID: c.ID, SHA256: c.SHA256, Principal: c.Principal, Description: c.Description, CreatedAt: at}
 	if c.LifetimeMS != 0 {
 		expires, err := canonicalTime(time.UnixMilli(at.UnixMilli() + c.LifetimeMS))
@@ -168,7 +168,7 @@ func (a *Access) addToken(t *Token) (Result, error) {
 }
 
 func (c SeedAdminToken) apply(next *Image, at time.Time) (Result, error) {
-	a := &next.access
+	a := next.changeAccess()
 	if slices.Contains(a.seeds, c.SHA256) || c.IfFirst && len(a.seeds) > 0 {
 		return Result{}, nil
 	}
@@ -180,16 +180,18 @@ func (c SeedAdminToken) apply(next *Image, at time.Time) (Result, error) {
 }
 
 func (c RevokeToken) apply(next *Image, _ time.Time) (Result, error) {
-	t := next.access.TokenByID(c.ID)
+	t := next.Access().TokenByID(c.ID)
 	if t == nil {
 		return Result{}, errcode.New(errcode.NotFound, "there is no token with this id")
 	}
-	next.access.tokens = next.access.tokens.Without(t.SHA256)
+	changed := next.changeAccess()
+	changed.tokens = changed.tokens.Without(t.SHA256)
 	return Result{Changed: true, Token: t}, nil
 }
 
 func (c AddACLs) apply(next *Image, _ time.Time) (Result, error) {
-	a, before := &next.access, len(next.access.acls)
+	a := next.changeAccess()
+	before := len(a.acls)
 	added := slices.Compact(slices.SortedFunc(slices.Values(c.ACLs), compareACLs))
 	merged, rest := make([]ACL, 0, before+len(added)), a.acls
 	for _, acl := range added {
@@ -207,7 +209,8 @@ func (c AddACLs) apply(next *Image, _ time.Time) (Result, error) {
 func (c DeleteACLs) apply(next *Image, _ time.Time) (Result, error) {
 	unwanted := slices.SortedFunc(slices.Values(c.ACLs), compareACLs)
 	var deleted []ACL
-	next.access.acls = slices.DeleteFunc(slices.Clone(next.access.acls), func(acl ACL) bool {
+	changed := next.changeAccess()
+	changed.acls = slices.DeleteFunc(slices.Clone(changed.acls), func(acl ACL) bool {
 		_, found := slices.BinarySearchFunc(unwanted, acl, compareACLs)
 		if found {
 			deleted = append(deleted, acl)
@@ -217,19 +220,21 @@ func (c DeleteACLs) apply(next *Image, _ time.Time) (Result, error) {
 	if len(deleted) == 0 {
 		return Result{}, errcode.New(errcode.NotFound, "no ACL matches exactly; list the ACLs to see which exist")
 	}
-	return Result{Changed: true, ACLs: deleted}, nil
+	return Result{Changed: true, ACLs: &deleted}, nil
 }
 
 func (c SetQuota) apply(next *Image, _ time.Time) (Result, error) {
-	old := next.access.Quota(c.Quota.Principal)
-	next.access.quotas = next.access.quotas.With(c.Quota.Principal, &c.Quota)
+	old := next.Access().Quota(c.Quota.Principal)
+	changed := next.changeAccess()
+	changed.quotas = changed.quotas.With(c.Quota.Principal, &c.Quota)
 	return Result{Changed: old == nil || *old != c.Quota, Created: old == nil}, nil
 }
 
 func (c DeleteQuota) apply(next *Image, _ time.Time) (Result, error) {
-	if next.access.Quota(c.Principal) == nil {
+	if next.Access().Quota(c.Principal) == nil {
 		return Result{}, errcode.New(errcode.NotFound, "%q has no quota", clip(c.Principal))
 	}
-	next.access.quotas = next.access.quotas.Without(c.Principal)
+	changed := next.changeAccess()
+	changed.quotas = changed.quotas.Without(c.Principal)
 	return Result{Changed: true}, nil
 }

@@ -95,7 +95,7 @@ func (i *Image) resolveStage(place abi.Place, topic string, s Stage) (Stage, err
 		return Stage{}, err
 	}
 	s.Secrets = append([]string(nil), s.Secrets...)
-	if _, _, err := i.access.ExpandSecrets(s); err != nil {
+	if _, _, err := i.Access().ExpandSecrets(s); err != nil {
 		return Stage{}, err
 	}
 	if s.OnError, err = i.resolvePolicy(place, topic, s); err != nil {

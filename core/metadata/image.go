@@ -33,11 +33,11 @@ type Image struct {
 	// counters remember the last version of every module, pipeline, view and derivation name, also of
 	// removed ones, so that a name and a version are never used again. Keys: see counterKey.
 	counters immutable.Map[string, uint64]
-	access   Access
+	access   *Access // a pointer keeps Image comparable; see changeAccess
 }
 
 // NewImage is the state before the first command.
-func NewImage() *Image { return &Image{nextTopic: 1, nextDerived: 1} }
+func NewImage() *Image { return &Image{nextTopic: 1, nextDerived: 1, access: &Access{}} }
 
 // Version counts the commands that changed something: a later state has a higher one.
 func (i *Image) Version() uint64 { return i.version }

@@ -35,25 +35,27 @@ func (c PutSecret) apply(next *Image, at time.Time) (Result, error) {
 	if c.Value == "" || len(c.Value) > MaxSecretBytes {
 		return Result{}, errcode.New(errcode.InvalidRequest, "a secret must have 1 to %d bytes", MaxSecretBytes)
 	}
-	old := next.access.Secret(c.Name)
+	old := next.Access().Secret(c.Name)
 	if old != nil && old.Value == c.Value {
 		return Result{At: old.UpdatedAt}, nil
 	}
 	if err := checkSecretUnused(next, c.Name); err != nil {
 		return Result{}, err
 	}
-	next.access.secrets = next.access.secrets.With(c.Name, &Secret{c.Name, c.Value, at})
+	changed := next.changeAccess()
+	changed.secrets = changed.secrets.With(c.Name, &Secret{c.Name, c.Value, at})
 	return Result{Changed: true, Created: old == nil, At: at}, nil
 }
 
 func (c DeleteSecret) apply(next *Image, _ time.Time) (Result, error) {
-	if _, err := next.access.mustSecret(errcode.NotFound, c.Name); err != nil {
+	if _, err := next.Access().mustSecret(errcode.NotFound, c.Name); err != nil {
 		return Result{}, err
 	}
 	if err := checkSecretUnused(next, c.Name); err != nil {
 		return Result{}, err
 	}
-	next.access.secrets = next.access.secrets.Without(c.Name)
+	changed := next.changeAccess()
+	changed.secrets = changed.secrets.Without(c.Name)
 	return Result{Changed: true}, nil
 }
 

@@ -121,7 +121,7 @@ func (i *Image) Encode() ([]byte, error) {
 		OldProducerIDs:   i.producerIDs.old,
 		Brokers:          i.Brokers(),
 		FirstBroker:      i.firstBroker,
-		Access:           i.access.body(),
+		Access:           i.Access().body(),
 	}
 	for _, versions := range sorted(i.modules) {
 		b.Modules = append(b.Modules, versions...)
@@ -184,7 +184,7 @@ func (b *body) image() (*Image, error) {
 	i.producerIDs = producerIDs{old: b.OldProducerIDs, first: b.FirstProducerID, next: b.NextProducerID}
 	i.counters = immutable.Of(b.Counters)
 	return i, errors.Join(b.fillBrokers(i), b.fillTopics(i), b.fillModules(i), b.fillPipelines(i), b.fillDerivations(i),
-		b.Access.fill(&i.access), i.compactConfigs())
+		b.Access.fill(i.changeAccess()), i.compactConfigs())
 }
 
 func (b *body) fillBrokers(i *Image) error {

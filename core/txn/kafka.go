@@ -41,7 +41,7 @@ func (c *Coordinator) enroll(r *Request) (int64, error) {
 		if err := s.checkOpenable(r.Transaction, r.KeepsEpoch); err != nil {
 			return err
 		}
-		missing := s.missing(r.Participants)
+		missing := s.missing(r.participants())
 		switch {
 		case len(missing) == 0:
 			return nil

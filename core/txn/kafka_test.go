@@ -53,7 +53,7 @@ func (w *kafkaWorld) ask(r Request) *Answer {
 }
 
 func enroll(t record.Transaction, ps ...Participant) Request {
-	return Request{Do: Enroll, Transaction: t, Participants: ps, KeepsEpoch: true}
+	return Request{Do: Enroll, Transaction: t, Participants: &ps, KeepsEpoch: true}
 }
 
 func keeping(do Do, t record.Transaction) Request {
@@ -125,7 +125,7 @@ func TestWriteOpensNoLaterTransactionOfAnEpoch(t *testing.T) {
 	w.ask(keeping(Commit, tx))
 	routed := Request{Do: Add, Transaction: tx, Participant: right}
 	sent := Request{Do: Add, Transaction: tx, Participant: right, Sequenced: true}
-	offsets := Request{Do: Verify, Transaction: tx, Participants: []Participant{group}}
+	offsets := Request{Do: Verify, Transaction: tx, Participants: &[]Participant{group}}
 	for _, r := range []Request{routed, sent, offsets, transaction(tx)[2]} {
 		if _, err := w.try(r); err == nil || w.c.state("id").Status == Ongoing {
 			t.Fatalf("%+v: %v", r, err)
@@ -157,7 +157,7 @@ func TestReplacedCoordinatorRepeatsNothing(t *testing.T) {
 		w := newKafkaWorld(t)
 		tx := w.ask(Request{Do: InitKafka}).Next
 		w.ask(enroll(tx, group))
-		stale := Request{Do: Verify, Transaction: tx, Participants: []Participant{group}}
+		stale := Request{Do: Verify, Transaction: tx, Participants: &[]Participant{group}}
 		if ended {
 			stale = keeping(Commit, tx)
 			w.ask(stale)
@@ -205,7 +205,7 @@ func TestTimeoutRaisesAKeptEpoch(t *testing.T) {
 		w.ask(enroll(tx, left))
 		w.pass(2 * time.Minute)
 		w.refused(enroll(tx, right), errcode.InvalidProducerEpoch)
-		w.refused(Request{Do: Enroll, Transaction: tx, Participants: []Participant{group}}, errcode.TransactionAbortable)
+		w.refused(Request{Do: Enroll, Transaction: tx, Participants: &[]Participant{group}}, errcode.TransactionAbortable)
 		w.refused(keeping(Commit, tx), errcode.InvalidProducerEpoch)
 		w.ask(keeping(Abort, tx))
 		w.ask(enroll(w.ask(resuming(tx)).Next, left))

@@ -42,12 +42,19 @@ type Request struct {
 	Participant Participant        `json:"participant,omitzero"`
 	Position    *api.GroupPosition `json:"position,omitempty"`
 
-	Previous     *record.Transaction `json:"previous,omitempty"` // the producer id and epoch of a producer that resumes
-	Participants []Participant       `json:"participants,omitempty"`
+	Previous     *record.Transaction `json:"previous,omitempty"`     // the producer id and epoch of a producer that resumes
+	Participants *[]Participant      `json:"participants,omitempty"` // a pointer keeps Request comparable
 	Serial       int64               `json:"serial,omitempty"`
 	// KeepsEpoch says that the producer does not follow KIP-890. With Commit and Abort it needs agreed version 7.
 	KeepsEpoch bool `json:"keeps_epoch,omitempty"`
 	Sequenced  bool `json:"sequenced,omitempty"` // the producer sent the write to this partition; it was not routed
+}
+
+func (r *Request) participants() []Participant {
+	if r.Participants == nil {
+		return nil
+	}
+	return *r.Participants
 }
 
 // Answer is what a coordinator answers.

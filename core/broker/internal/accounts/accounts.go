@@ -153,7 +153,7 @@ func (s *Service) DeleteACLs(ctx context.Context, acls []api.ACL) ([]api.ACL, er
 		return nil, err
 	}
 	r, err := s.Changes.Spread(ctx, metadata.DeleteACLs{ACLs: shape.StoredACLs(expanded)})
-	return shape.ACLs(r.ACLs), err
+	return shape.ACLs(r.DeletedACLs()), err
 }
 
 // SetQuota replaces a quota.

@@ -98,7 +98,7 @@ func describeAccessChange(c metadata.Command, r metadata.Result) (message string
 	case metadata.AddACLs:
 		return "ACLs added", []any{"acls", c.ACLs}
 	case metadata.DeleteACLs:
-		return "ACLs deleted", []any{"acls", r.ACLs}
+		return "ACLs deleted", []any{"acls", r.DeletedACLs()}
 	case metadata.SetQuota:
 		return "quota set", []any{"quota", c.Quota}
 	case metadata.DeleteQuota:
