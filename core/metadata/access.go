@@ -106,7 +106,7 @@ func (i *Image) Access() *Access {
 }
 
 // changeAccess gives the image its own copy of the access state, which earlier images share, and returns the copy.
-func (i *Image) changeAccess() *Access {
+func changeAccess(i *Image) *Access {
 	a := *i.Access()
 	i.access = &a
 	return &a

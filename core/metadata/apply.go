@@ -98,7 +98,7 @@ func (c AllocateProducerIDs) apply(next *Image, _ time.Time) (Result, error) {
 	}
 	block := Result{Changed: true, FirstProducerID: ids.next, ProducerIDs: c.Count}
 	if c.Owner != "" {
-		block.FirstProducerID = next.changeAccess().allocateOwned(c.Owner, c.Count, &ids)
+		block.FirstProducerID = changeAccess(next).allocateOwned(c.Owner, c.Count, &ids)
 	} else {
 		ids.next += int64(c.Count)
 	}

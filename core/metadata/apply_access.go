@@ -104,7 +104,7 @@ func (a *Access) revoke(match func(*Token) bool) {
 }
 
 func (c PutUser) apply(next *Image, at time.Time) (Result, error) {
-	a := next.changeAccess()
+	a := changeAccess(next)
 	if err := CheckName(errcode.InvalidRequest, "user", c.Name); err != nil {
 		return Result{}, err
 	}
@@ -120,7 +120,7 @@ func (c PutUser) apply(next *Image, at time.Time) (Result, error) {
 }
 
 func (c DeleteUser) apply(next *Image, _ time.Time) (Result, error) {
-	a, principal := next.changeAccess(), userPrefix+c.Name
+	a, principal := changeAccess(next), userPrefix+c.Name
 	if a.User(c.Name) == nil {
 		return Result{}, errcode.New(errcode.NotFound, "user %q does not exist", clip(c.Name))
 	}
@@ -131,7 +131,7 @@ func (c DeleteUser) apply(next *Image, _ time.Time) (Result, error) {
 }
 
 func (c AddToken) apply(next *Image, at time.Time) (Result, error) {
-	a := next.changeAccess()
+	a := changeAccess(next)
 	t := &Token{ID: c.ID, SHA256: c.SHA256, Principal: c.Principal, Description: c.Description, CreatedAt: at}
 	if c.LifetimeMS != 0 {
 		expires, err := canonicalTime(time.UnixMilli(at.UnixMilli() + c.LifetimeMS))
@@ -168,7 +168,7 @@ func (a *Access) addToken(t *Token) (Result, error) {
 }
 
 func (c SeedAdminToken) apply(next *Image, at time.Time) (Result, error) {
-	a := next.changeAccess()
+	a := changeAccess(next)
 	if slices.Contains(a.seeds, c.SHA256) || c.IfFirst && len(a.seeds) > 0 {
 		return Result{}, nil
 	}
@@ -184,13 +184,13 @@ func (c RevokeToken) apply(next *Image, _ time.Time) (Result, error) {
 	if t == nil {
 		return Result{}, errcode.New(errcode.NotFound, "there is no token with this id")
 	}
-	changed := next.changeAccess()
+	changed := changeAccess(next)
 	changed.tokens = changed.tokens.Without(t.SHA256)
 	return Result{Changed: true, Token: t}, nil
 }
 
 func (c AddACLs) apply(next *Image, _ time.Time) (Result, error) {
-	a := next.changeAccess()
+	a := changeAccess(next)
 	before := len(a.acls)
 	added := slices.Compact(slices.SortedFunc(slices.Values(c.ACLs), compareACLs))
 	merged, rest := make([]ACL, 0, before+len(added)), a.acls
@@ -209,7 +209,7 @@ func (c AddACLs) apply(next *Image, _ time.Time) (Result, error) {
 func (c DeleteACLs) apply(next *Image, _ time.Time) (Result, error) {
 	unwanted := slices.SortedFunc(slices.Values(c.ACLs), compareACLs)
 	var deleted []ACL
-	changed := next.changeAccess()
+	changed := changeAccess(next)
 	changed.acls = slices.DeleteFunc(slices.Clone(changed.acls), func(acl ACL) bool {
 		_, found := slices.BinarySearchFunc(unwanted, acl, compareACLs)
 		if found {
@@ -225,7 +225,7 @@ func (c DeleteACLs) apply(next *Image, _ time.Time) (Result, error) {
 
 func (c SetQuota) apply(next *Image, _ time.Time) (Result, error) {
 	old := next.Access().Quota(c.Quota.Principal)
-	changed := next.changeAccess()
+	changed := changeAccess(next)
 	changed.quotas = changed.quotas.With(c.Quota.Principal, &c.Quota)
 	return Result{Changed: old == nil || *old != c.Quota, Created: old == nil}, nil
 }
@@ -234,7 +234,7 @@ func (c DeleteQuota) apply(next *Image, _ time.Time) (Result, error) {
 	if next.Access().Quota(c.Principal) == nil {
 		return Result{}, errcode.New(errcode.NotFound, "%q has no quota", clip(c.Principal))
 	}
-	changed := next.changeAccess()
+	changed := changeAccess(next)
 	changed.quotas = changed.quotas.Without(c.Principal)
 	return Result{Changed: true}, nil
 }

@@ -42,7 +42,7 @@ func (c PutSecret) apply(next *Image, at time.Time) (Result, error) {
 	if err := checkSecretUnused(next, c.Name); err != nil {
 		return Result{}, err
 	}
-	changed := next.changeAccess()
+	changed := changeAccess(next)
 	changed.secrets = changed.secrets.With(c.Name, &Secret{c.Name, c.Value, at})
 	return Result{Changed: true, Created: old == nil, At: at}, nil
 }
@@ -54,7 +54,7 @@ func (c DeleteSecret) apply(next *Image, _ time.Time) (Result, error) {
 	if err := checkSecretUnused(next, c.Name); err != nil {
 		return Result{}, err
 	}
-	changed := next.changeAccess()
+	changed := changeAccess(next)
 	changed.secrets = changed.secrets.Without(c.Name)
 	return Result{Changed: true}, nil
 }

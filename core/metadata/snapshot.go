@@ -184,7 +184,7 @@ func (b *body) image() (*Image, error) {
 	i.producerIDs = producerIDs{old: b.OldProducerIDs, first: b.FirstProducerID, next: b.NextProducerID}
 	i.counters = immutable.Of(b.Counters)
 	return i, errors.Join(b.fillBrokers(i), b.fillTopics(i), b.fillModules(i), b.fillPipelines(i), b.fillDerivations(i),
-		b.Access.fill(i.changeAccess()), i.compactConfigs())
+		b.Access.fill(changeAccess(i)), i.compactConfigs())
 }
 
 func (b *body) fillBrokers(i *Image) error {
