@@ -28,7 +28,9 @@ func TestRetentionUnderReaders(t *testing.T) {
 	padding := strings.Repeat("x", 4<<10)
 	for i := range overtaken {
 		readers.Go(func() {
-			for offset := int64(0); !over.Load(); {
+			// The writer can finish before the late reader is scheduled.
+			pending := func() bool { return i == 0 && overtaken[0] == 0 && p.Bounds().LogStart > 0 }
+			for offset := int64(0); !over.Load() || pending(); {
 				if i == 2 && offset%64 == 0 { // begin anew at the oldest record again and again
 					at, err := p.OffsetForTime(t.Context(), time.UnixMilli(1))
 					if err != nil && !errcode.Is(err, errcode.OffsetOutOfRange) {
