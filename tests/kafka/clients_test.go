@@ -243,8 +243,11 @@ func (s *session) verify(t *testing.T, c *cluster, p *program, group string) {
 			t.Errorf("%s got %d records from %s, want %d", p.name, len(got[topic]), topic, len(want))
 		}
 	}
-	offsets, err := c.committed(t.Context(), group)
-	check(t, err)
+	var offsets map[position]int64
+	eventually(t, func() (err error) { // the first request can use a connection to a broker that was killed
+		offsets, err = c.committed(t.Context(), group)
+		return err
+	})
 	for at, want := range next {
 		if offsets[at] < want {
 			t.Errorf("%s committed %d for %v, want at least %d", p.name, offsets[at], at, want)
