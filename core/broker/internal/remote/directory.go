@@ -23,6 +23,7 @@ type Directory struct {
 
 	mu          sync.Mutex // covers the fields below
 	unreachable map[raft.ServerID]bool
+	disks       map[raft.ServerID]string     // see NoteDisk
 	moved       map[raft.ServerID]relocation // brokers that have said where they are now
 }
 
@@ -33,6 +34,7 @@ func NewDirectory(self raft.ServerID, others []api.Broker, cluster string, onLos
 	d := &Directory{
 		self: self, cluster: cluster, onLost: onLost, Told: map[raft.ServerID]string{},
 		unreachable: map[raft.ServerID]bool{}, moved: map[raft.ServerID]relocation{},
+		disks: map[raft.ServerID]string{},
 	}
 	for _, b := range others {
 		d.Told[raft.ServerID(b.ID)] = b.Peer
