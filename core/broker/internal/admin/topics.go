@@ -35,6 +35,8 @@ type Topics struct {
 	Changes   *reconcile.Proposer
 	Writer    *produce.Writer
 	Logger    *slog.Logger
+
+	MinReplication MinReplication
 }
 
 // CreateTopic implements broker.Broker.CreateTopic.
@@ -52,7 +54,7 @@ func (svc *Topics) Create(ctx context.Context, spec api.TopicSpec) error {
 	return svc.place(ctx, spec.Name, func(image *metadata.Image, unreachable []string) (metadata.Command, [][]string) {
 		c := metadata.CreateTopic{Name: spec.Name, Partitions: spec.Partitions, Replication: spec.Replication, Config: spec.Config}
 		if c.Replication == 0 {
-			c.Replication = DefaultReplication(image)
+			c.Replication = svc.MinReplication.Default(image)
 		}
 		c.Replicas = placement.Places(image, unreachable, nil, max(c.Partitions, 1), c.Replication)
 		return c, c.Replicas
@@ -81,15 +83,19 @@ func (svc *Topics) AlterTopic(ctx context.Context, name string, change api.Topic
 // meanwhile. Brokers that cannot be reached are named only when the others do not suffice, which is logged.
 func (svc *Topics) place(ctx context.Context, topic string, command func(image *metadata.Image, unreachable []string) (metadata.Command, [][]string)) error {
 	for tries := 1; ; tries++ {
-		unreachable := svc.Directory.UnreachableNow()
+		unreachable := svc.Directory.Unavailable()
 		c, replicas := command(svc.Meta.Image(), unreachable)
+		if err := svc.MinReplication.Check(svc.Meta.Image(), c); err != nil {
+			return err
+		}
 		_, err := svc.Changes.Serve(ctx, c, topic)
 		if tries < maxPlacements && errcode.Is(err, errcode.InvalidReplicaAssignment) {
 			continue
 		}
 		missing := slices.DeleteFunc(unreachable, func(id string) bool { return !slices.Contains(slices.Concat(replicas...), id) })
 		if err == nil && len(missing) > 0 {
-			svc.Logger.Warn("a topic has replicas on unreachable brokers because too few brokers are reachable", "topic", topic, "brokers", missing)
+			svc.Logger.Warn("a topic has replicas on brokers that are unreachable or cannot write, because too few others exist",
+				"topic", topic, "brokers", missing)
 		}
 		return err
 	}

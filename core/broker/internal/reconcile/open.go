@@ -48,6 +48,8 @@ type Opener struct {
 	Rolled    chan struct{}    // gets an element when some partition sealed a segment; holds one
 
 	AllReadVersion5 func() bool // see partition.Options
+	// Rejoin, if set, is called before a replica joins an existing group. After an error, opening is retried.
+	Rejoin func(ctx context.Context, id catalog.ReplicaID, at *catalog.Place) error
 }
 
 // NewOpener completes o, whose dependencies must be set.
@@ -116,6 +118,11 @@ func (o *Opener) open(ctx context.Context, s *catalog.TopicState, number int32) 
 func (o *Opener) openReady(ctx context.Context, s *catalog.TopicState, number int32) (*partition.Partition, error) {
 	group := datadir.GroupName(uint64(s.ID), number)
 	founders, join := origin(s.Places[number].Assignment, o.ID)
+	if join && o.Rejoin != nil {
+		if err := o.Rejoin(ctx, s.ReplicaID(int(number)), &s.Places[number]); err != nil {
+			return nil, err
+		}
+	}
 	p, err := partition.Open(partition.Options{
 		Name: s.Places[number].Name, Group: group, FS: o.FS, Dir: o.Dir.Partition(s.DirTopic(), number), ID: o.ID,
 		Founders: founders, Join: join,
