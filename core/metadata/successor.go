@@ -1,0 +1,41 @@
+package metadata
+
+import "fmt"
+
+// Gaps that Successor leaves after the ids in use. The lost part of the metadata may have issued further ids, and the
+// surviving partitions may still hold state under them.
+const (
+	successorIDGap       = 1000
+	successorProducerGap = 1 << 40
+)
+
+// Successor returns the first image of a cluster that continues another one under a new id. The brokers and topics
+// replace those of the image.
+func Successor(image *Image, clusterID string, brokers []*Broker, topics []*Topic) (*Image, error) {
+	data, err := image.Encode()
+	if err != nil {
+		return nil, err
+	}
+	var b body
+	if err := strict(data[snapshotHeader:], &b); err != nil {
+		return nil, err
+	}
+	b.Version++
+	b.ClusterID, b.Brokers, b.Topics = clusterID, brokers, topics
+	b.NextTopicID += successorIDGap
+	b.NextDerivationID += successorIDGap
+	if b.NextProducerID > 0 {
+		b.NextProducerID += successorProducerGap
+	}
+	if b.Access != nil {
+		for n := range b.Access.ProducerRanges {
+			r := &b.Access.ProducerRanges[n]
+			r.Next = r.First + ownedRange
+		}
+	}
+	next, err := b.image()
+	if err != nil {
+		return nil, fmt.Errorf("derive the metadata of cluster %s: %w", clusterID, err)
+	}
+	return next, nil
+}
