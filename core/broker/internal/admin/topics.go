@@ -37,6 +37,8 @@ type Topics struct {
 	Logger    *slog.Logger
 
 	MinReplication MinReplication
+	// Formed, if set, waits until a new cluster has its expected size.
+	Formed func(context.Context) error
 }
 
 // CreateTopic implements broker.Broker.CreateTopic.
@@ -82,6 +84,11 @@ func (svc *Topics) AlterTopic(ctx context.Context, name string, change api.Topic
 // place changes the metadata by a command that names brokers for replicas. It is made again when one of them has left
 // meanwhile. Brokers that cannot be reached are named only when the others do not suffice, which is logged.
 func (svc *Topics) place(ctx context.Context, topic string, command func(image *metadata.Image, unreachable []string) (metadata.Command, [][]string)) error {
+	if svc.Formed != nil {
+		if err := svc.Formed(ctx); err != nil {
+			return err
+		}
+	}
 	for tries := 1; ; tries++ {
 		unreachable := svc.Directory.Unavailable()
 		c, replicas := command(svc.Meta.Image(), unreachable)
