@@ -133,6 +133,7 @@ func (a *app) consume(cmd *cobra.Command, name string, f consumeFlags) error {
 		if r.consumer, err = client.NewConsumer(cmd.Context(), c, o); err != nil {
 			return err
 		}
+		r.ends = endsFor(cmd.Context(), c, r.consumer, o)
 		err := r.run(cmd.Context())
 		return errors.Join(err, write.close(), out.Flush())
 	})

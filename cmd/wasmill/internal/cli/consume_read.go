@@ -19,6 +19,7 @@ type readout struct {
 	*app
 	name     string // of the topic or view
 	consumer *client.Consumer
+	ends     logEnds
 	flags    consumeFlags
 	out      *bufio.Writer
 	write    recordWriter // to out
@@ -46,6 +47,8 @@ func (r *readout) read(ctx context.Context) error {
 		err := r.poll(ctx)
 		var partition *client.PartitionError
 		switch {
+		case errors.Is(err, io.EOF) && len(r.failed) == 0:
+			return r.ends.check(r.consumer)
 		case errors.Is(err, errEnough), errors.Is(err, io.EOF):
 			return errors.Join(r.failed...)
 		case errors.As(err, &partition):

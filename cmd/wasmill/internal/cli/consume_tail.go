@@ -21,12 +21,23 @@ func (a *app) newest(ctx context.Context, c *client.Client, o client.ConsumerOpt
 	if err != nil {
 		return nil, nil, err
 	}
-	ends = map[int32]int64{}
 	var states []client.PartitionState
+	var partitions []int32
 	for _, p := range t.State {
 		if o.Partitions == nil || slices.Contains(o.Partitions, p.Partition) {
-			states, ends[p.Partition] = append(states, p), p.HighWatermark
+			states, partitions = append(states, p), append(partitions, p.Partition)
 		}
+	}
+	led := leaderEnds(ctx, c, o.Topic, partitions)
+	unknown := slices.DeleteFunc(partitions, func(p int32) bool { _, known := led.known[p]; return known })
+	if err := led.unknown(unknown); err != nil && !f.follow {
+		return nil, nil, err
+	}
+	ends = map[int32]int64{}
+	for i := range states {
+		p := &states[i]
+		p.HighWatermark = max(p.HighWatermark, led.known[p.Partition])
+		ends[p.Partition] = p.HighWatermark
 	}
 	last := make([][]client.ConsumedRecord, len(states))
 	g, gctx := errgroup.WithContext(ctx)
@@ -67,6 +78,9 @@ func newestOf(ctx context.Context, c *client.Client, o client.ConsumerOptions, f
 		}
 		if !errors.Is(err, io.EOF) {
 			return nil, err
+		}
+		if k.Positions()[0].Next < p.HighWatermark && !f.follow {
+			return nil, logEnds{topic: o.Topic}.unknown(o.Partitions)
 		}
 		if len(found) >= f.tail || start == p.LogStartOffset {
 			return found, nil

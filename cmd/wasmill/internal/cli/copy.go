@@ -100,6 +100,7 @@ func (a *app) copy(cmd *cobra.Command, from, to string, f copyFlags) error {
 			}
 			run := copying{flags: &f, from: k, to: p, sum: newSummary(to), bar: bar}
 			run.same = len(k.Positions()) == int(p.Partitions()) && o.Partitions == nil
+			run.ends = endsFor(cmd.Context(), source, k, o)
 			err = run.run(cmd.Context())
 			bar.finish()
 			if run.sum.Records == 0 && err != nil {
@@ -135,6 +136,7 @@ func (f *copyFlags) destination(a *app, source client.Options) (client.Options, 
 type copying struct {
 	flags *copyFlags
 	from  *client.Consumer
+	ends  logEnds // of from
 	to    *client.Producer
 	same  bool // both topics have as many partitions
 	sum   *summary
@@ -152,7 +154,9 @@ func (r *copying) run(ctx context.Context) error {
 	for err == nil {
 		_, err = r.from.Poll(ctx, func(rec *client.ConsumedRecord) error { return r.send(ctx, rec) })
 	}
-	if errors.Is(err, io.EOF) || errors.Is(err, errUndelivered) || r.flags.follow && ctx.Err() != nil {
+	if errors.Is(err, io.EOF) {
+		err = r.ends.check(r.from)
+	} else if errors.Is(err, errUndelivered) || r.flags.follow && ctx.Err() != nil {
 		err = nil // what was not delivered is in the summary
 	}
 	const patience = 30 * time.Second
@@ -195,5 +199,9 @@ func (r *copying) rest(err error) error {
 	for _, p := range r.from.Positions() {
 		next = append(next, fmt.Sprintf("%d:%d", p.Partition, p.Next))
 	}
-	return inPart(hinted{err, "All records read so far were copied. Resume with --offset " + strings.Join(next, ",")})
+	resume := "All records read so far were copied. Resume with --offset " + strings.Join(next, ",")
+	if h, ok := errors.AsType[hinted](err); ok {
+		resume = h.hint + "\n" + resume
+	}
+	return inPart(hinted{err, resume})
 }
