@@ -1,74 +1,74 @@
 package main
 
 import (
-	"bufio"
 	"context"
-	"crypto/tls"
 	"errors"
-	"fmt"
 	"io"
 	"net"
 	"net/http"
 	"net/http/httptrace"
+	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"syscall"
 	"time"
+
+	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli"
+	"github.com/wasmill/wasmill/cmd/wasmill/internal/config"
 )
 
-// With the same --join list on all machines, the first of the list founds the cluster. It must not do so beside one that exists,
-// as after the loss of its disk. So a broker without a cluster says that on its HTTP port, and whoever else is there counts as a
-// member.
+// With the same --join list on all machines, the first of the list founds the cluster. It must not do so beside one
+// that exists, as after the loss of its disk. A broker that does not answer may hold such a cluster, so the first
+// broker waits until the others have said that they are empty too.
 
-const (
-	// joiningHeader has the identity of the data directory of a broker that has no cluster yet.
-	joiningHeader = "Wasmill-Joining"
-	probeTimeout  = 2 * time.Second
-)
+const probeTimeout = 2 * time.Second
 
-// answerJoining answers all requests with 503 and joiningHeader until stop is called, which leaves the listener open.
-// secured is nil if the port has no TLS.
-func answerJoining(ln *net.TCPListener, directory string, secured *tls.Config) (stop func()) {
-	var accepting sync.WaitGroup
-	accepting.Go(func() {
-		for conn, err := ln.Accept(); err == nil; conn, err = ln.Accept() {
-			accepting.Go(func() { sayJoining(conn, directory, secured) })
+// seedURLs returns the URLs in --join without this broker's own, and the position of that; -1 if it is not listed.
+func seedURLs(cfg config.Config) (others []string, own int) {
+	own = -1
+	for n, seed := range cfg.Seeds() {
+		if withoutScheme(seed) == withoutScheme(cfg.Advertise) {
+			if own < 0 {
+				own = n
+			}
+			continue
 		}
-	})
-	return func() { // a listener that refuses deadlines is closed, which the server reports
-		_ = ln.SetDeadline(time.Now())
-		accepting.Wait()
-		_ = ln.SetDeadline(time.Time{})
+		if seed == withoutScheme(seed) {
+			seed = cfg.Scheme() + "://" + seed
+		}
+		others = append(others, seed)
 	}
+	return others, own
 }
 
-// sayJoining responds to one request, over TLS if the client starts a handshake. The response has no secret.
-func sayJoining(conn net.Conn, directory string, secured *tls.Config) {
-	const recordTypeHandshake = 0x16
-	_ = conn.SetDeadline(time.Now().Add(probeTimeout)) // fails on a closed connection, as the read then does
-	in := bufio.NewReader(io.LimitReader(conn, 64<<10))
-	if first, err := in.Peek(1); err == nil && first[0] == recordTypeHandshake && secured != nil {
-		conn = tls.Server(bufferedConn{conn, in}, secured)
-		in = bufio.NewReader(conn)
-	}
-	if r, err := http.ReadRequest(in); err == nil && r.Body.Close() == nil {
-		fmt.Fprintf(conn, "HTTP/1.1 503 Service Unavailable\r\n%s: %s\r\nConnection: close\r\n\r\n"+
-			"this broker has not joined its cluster yet", joiningHeader, directory)
-	}
-	_ = conn.Close() // the client asks again
+func withoutScheme(address string) string {
+	return strings.TrimPrefix(strings.TrimPrefix(address, "http://"), "https://")
 }
 
-// bufferedConn reads a connection through a buffer.
-type bufferedConn struct {
-	net.Conn
-	in *bufio.Reader
+// probed is who is at an address.
+type probed struct {
+	header http.Header // of the response; nil without one
+	member bool        // of a cluster, as far as can be told
 }
 
-func (c bufferedConn) Read(p []byte) (int, error) { return c.in.Read(p) }
+// joining returns the directory of a broker without a cluster; "" for anybody else.
+func (p probed) joining() string { return p.header.Get(joiningHeader) }
 
-// probe finds out who is at an address: a broker without a cluster, with its directory, or a member of one, or nobody. A member
-// that is starting, or hangs, accepts the connection and does not answer. One whose TLS settings differ counts as a member too.
-func (j *joiner) probe(ctx context.Context, seed string) (joining string, member bool) {
+// probeAll probes addresses concurrently.
+func probeAll(ctx context.Context, sec *security, seeds []string) []probed {
+	found := make([]probed, len(seeds))
+	var probing sync.WaitGroup
+	for n, seed := range seeds {
+		probing.Go(func() { found[n] = probe(ctx, sec, seed) })
+	}
+	probing.Wait()
+	return found
+}
+
+// probe finds out who is at an address. A member that is starting, or hangs, accepts the connection and does not
+// answer. One whose TLS settings differ counts as a member too.
+func probe(ctx context.Context, sec *security, seed string) probed {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 	var connected atomic.Bool
@@ -77,29 +77,79 @@ func (j *joiner) probe(ctx context.Context, seed string) (joining string, member
 	}})
 	r, err := http.NewRequestWithContext(ctx, http.MethodGet, seed+"/healthz", nil)
 	if err != nil {
-		return "", false
+		return probed{}
 	}
-	transport := &http.Transport{DisableKeepAlives: true, TLSClientConfig: j.security.joinTLS(), TLSHandshakeTimeout: probeTimeout}
+	transport := &http.Transport{DisableKeepAlives: true, TLSClientConfig: sec.joinTLS(), TLSHandshakeTimeout: probeTimeout}
 	answer, err := transport.RoundTrip(r)
 	if err != nil {
 		hungUp := errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) // as a proxy without a broker does
-		return "", connected.Load() && (ctx.Err() != nil || r.URL.Scheme == "https" && !hungUp)
+		return probed{member: connected.Load() && (ctx.Err() != nil || r.URL.Scheme == "https" && !hungUp)}
 	}
 	defer answer.Body.Close()
+	p := probed{header: answer.Header}
 	// A TLS port refuses plaintext with 400.
-	return answer.Header.Get(joiningHeader), answer.StatusCode == http.StatusOK || answer.StatusCode == http.StatusBadRequest
+	p.member = p.joining() == "" && (answer.StatusCode == http.StatusOK || answer.StatusCode == http.StatusBadRequest)
+	return p
 }
 
-// mayFound reports whether this broker is the first in --join, under whatever name, and none of the others has a cluster. A single
-// name that leads here is not enough: it may stand for all brokers in turn.
-func (j *joiner) mayFound(ctx context.Context) bool {
-	first := j.first
-	for n, seed := range j.seeds {
-		joining, member := j.probe(ctx, seed)
-		first = first || n == 0 && len(j.seeds) > 1 && joining == j.spec.Directory
-		if member || !first {
-			return false
+// census is what an empty broker knows of the others at one moment.
+type census struct {
+	own     int      // position of this broker in --join, under whatever name; -1 if it is not listed
+	empty   int      // brokers without a cluster, this one included
+	missing []string // listed brokers that have not said that they are empty
+	member  bool     // some broker has a cluster
+	next    bool     // this broker is listed, and all brokers before it are empty
+}
+
+// count asks the brokers in --join, and adds those that have asked this one.
+func (j *joiner) count(ctx context.Context) census {
+	c, empty := census{own: j.own}, map[string]bool{j.spec.Directory: true}
+	found := probeAll(ctx, j.security, j.seeds)
+	for n, p := range found {
+		c.member = c.member || p.member
+		if p.joining() == "" {
+			c.missing = append(c.missing, j.seeds[n])
+			continue
+		}
+		empty[p.joining()] = true
+		// A single name that leads here is not enough: it may stand for all brokers in turn.
+		if p.joining() == j.spec.Directory && len(j.seeds) > 1 && (c.own < 0 || n < c.own) {
+			c.own = n
 		}
 	}
-	return first
+	for caller := range j.lobby.present() {
+		if c.member = c.member || caller.member; !caller.member {
+			empty[caller.directory] = true
+		}
+	}
+	c.empty = len(empty)
+	c.next = c.own >= 0 && !slices.ContainsFunc(found[:c.own], func(p probed) bool { return p.joining() == "" })
+	return c
+}
+
+// mayFound reports whether this broker is to found a cluster of the expected size; 0 stands for all listed brokers.
+func (c census) mayFound(size int) bool {
+	return c.own == 0 && !c.member && c.empty >= size && (size > 0 || len(c.missing) == 0)
+}
+
+// refuseCalled returns an error if other brokers connect to the peer port of a broker that is about to found a cluster
+// by itself: its address belongs to a member of theirs. They retry every 100 ms.
+func refuseCalled(ln *net.TCPListener) error {
+	const peerMagic = 'W'
+	until := time.Now().Add(250 * time.Millisecond)
+	_ = ln.SetDeadline(until) // fails on a closed listener, as Accept then does
+	defer func() { _ = ln.SetDeadline(time.Time{}) }()
+	for conn, err := ln.Accept(); err == nil; conn, err = ln.Accept() {
+		var first [1]byte
+		_ = conn.SetDeadline(until.Add(time.Second))
+		_, _ = conn.Read(first[:]) // stays zero after an error
+		_ = conn.Close()
+		if first[0] == peerMagic || first[0] == tlsHandshake {
+			return cli.Hinted(
+				errors.New("the data directory is empty, but a broker at "+conn.RemoteAddr().String()+
+					" expects a member of its cluster at this address"),
+				"Set --join to return to that cluster, or --cluster-size 1 to create a new one.")
+		}
+	}
+	return nil
 }

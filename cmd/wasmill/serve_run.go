@@ -10,6 +10,7 @@ import (
 	"net"
 	"os"
 	"runtime/debug"
+	"sync"
 	"syscall"
 	"time"
 
@@ -59,7 +60,11 @@ func runBroker(ctx context.Context, cfg config.Config, logger *slog.Logger, out 
 		return err
 	}
 	defer kafka.close()
-	peers, id, err := findPeers(ctx, cfg, ln, sec)
+	started := sync.OnceValue(func() error {
+		notifySystemd(logger, "READY=1")
+		return announce(out, ln, kafka.advertise, cfg)
+	})
+	peers, id, err := findPeers(ctx, cfg, ln, sec, started)
 	if err != nil {
 		return openError(err, cfg)
 	}
@@ -67,7 +72,7 @@ func runBroker(ctx context.Context, cfg config.Config, logger *slog.Logger, out 
 	logStart(logger, cfg, ln)
 	sec.warn(ln, kafka.ln, cfg.Advertise, peers)
 	return serveBroker(ctx, launch{
-		cfg: cfg, logger: logger, out: out, ln: ln, kafka: kafka, peers: peers, security: sec, began: began,
+		cfg: cfg, logger: logger, started: started, ln: ln, kafka: kafka, peers: peers, security: sec, began: began,
 	})
 }
 
@@ -75,7 +80,7 @@ func runBroker(ctx context.Context, cfg config.Config, logger *slog.Logger, out 
 type launch struct {
 	cfg      config.Config
 	logger   *slog.Logger
-	out      io.Writer
+	started  func() error // reports readiness, once
 	ln       net.Listener
 	kafka    *kafkaListener
 	peers    broker.PeerOptions
@@ -120,8 +125,7 @@ func serveBroker(ctx context.Context, l launch) error {
 		AutoCreate: cfg.KafkaAutoCreate, MaxFetchBytes: int(cfg.MaxFetchBytes), TakeConnection: server.TakeConnection,
 	}, served)
 	logger.Info("ready", "took", time.Since(l.began).Round(time.Millisecond))
-	notifySystemd(logger, "READY=1")
-	if err = announce(l.out, ln, l.kafka.advertise, cfg); err == nil {
+	if err = l.started(); err == nil {
 		debug.FreeOSMemory() // opening thousands of partitions leaves much, which an idle broker would keep
 		err = awaitEnd(ctx, cfg, b, served)
 	}

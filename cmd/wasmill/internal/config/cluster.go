@@ -45,6 +45,9 @@ func (c Config) validateCluster(fault func(name, format string, args ...any)) {
 	}
 	name("broker-id", c.BrokerID)
 	name("rack", c.Rack)
+	if c.ClusterSize < 0 {
+		fault("cluster-size", "%d must not be negative", c.ClusterSize)
+	}
 	if c.Peer != "" {
 		if err := checkAddress(c.Peer); err != nil {
 			fault("peer", "%v; use HOST:PORT such as 127.0.0.1:8641", err)

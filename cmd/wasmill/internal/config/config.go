@@ -93,6 +93,8 @@ type Config struct {
 	Join string // elements with commas between them: see Seeds
 	Rack string
 
+	ClusterSize int // 0 for the number of brokers in Join
+
 	TLSDir                               string // see applyTLSDir
 	TLSCert, TLSKey, TLSClientCA, JoinCA string // files
 	TLSRequireClientCert                 bool
@@ -185,6 +187,7 @@ func (c *Config) flags(f *pflag.FlagSet) {
 	f.StringVar(&c.PeerKey, "peer-key", c.PeerKey, "PEM file with the private key for --peer-cert")
 	f.StringVar(&c.PeerCA, "peer-ca", c.PeerCA, "PEM file with the CA certificates that sign broker certificates")
 	f.Var((*list)(&c.Join), "join", "HTTP addresses of brokers in the cluster to join, such as broker-1:8640; one reachable broker is enough (default: none)")
+	f.IntVar(&c.ClusterSize, "cluster-size", c.ClusterSize, "number of empty brokers that must be present before a new cluster forms and creates topics; 0: all brokers in --join")
 	c.securityFlags(f)
 	c.kafkaFlags(f)
 	f.StringVar(&c.Rack, "rack", c.Rack, "rack, room or zone of this broker; replicas are spread across racks (default: none)")

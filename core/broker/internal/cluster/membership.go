@@ -41,6 +41,8 @@ type PeerOptions struct {
 	// Announce, unless it is nil, tells the cluster by another way where this broker is, until ctx ends. It is not called for a
 	// directory that the start finds stale: a clone must not take the address of its original.
 	Announce func(ctx context.Context)
+	// ClusterSize is how many brokers a new cluster must have before it creates topics.
+	ClusterSize int
 }
 
 // Membership is this broker's link to its cluster: its identity, peer connections and metadata group.
@@ -154,6 +156,9 @@ func (ms *Membership) awaitMembership(ctx context.Context) error {
 			return fmt.Errorf("wait for the metadata of the cluster: %w", err)
 		}
 		image = next
+	}
+	if len(ms.Options.Others) > 0 { // it has just joined, and the rest of a new cluster is about to
+		_ = ms.AwaitFormed(ctx) // topic creation reports it
 	}
 	return nil
 }
