@@ -1,5 +1,5 @@
 #!/bin/sh
-# Builds the plugins and writes plugins.lock: what they were built from and with. Needs cargo. Modules and lock stand in git, so
+# Builds the plugins and writes plugins.lock: what they were built from and with. Needs cargo and Go. Modules and lock stand in git, so
 # that nobody needs Rust to build Wasmill or to run its tests; plugins_test.go fails when a source has moved on without them. With
 # a directory as its argument it writes only the modules, and there: the tests run those that they find in $PLUGINS.
 set -eu
@@ -29,11 +29,13 @@ for module in ../bin/cargo/"$target"/release/*.wasm; do
     cp "$module" "$name/"
     chmod 644 "$name/$name.wasm"
 done
+CARGO=$CARGO RUSTFLAGS=$flags go run ../cmd/internal/cratenotices >../bin/cargo/LICENSES
+mv ../bin/cargo/LICENSES LICENSES
 {
     echo "# Written by build.sh. SHA-256 of every source and of the module that it became."
     echo "toolchain $("${RUSTC:-rustc}" --version)"
     echo "flags $flags"
-    for file in build.sh Cargo.toml Cargo.lock ../sdk/rust/src/*.rs ../sdk/rust/src/*/*.rs ../sdk/rust/Cargo.toml */Cargo.toml */build.rs */src/*.rs */*.wasm; do
+    for file in build.sh Cargo.toml Cargo.lock ../sdk/rust/src/*.rs ../sdk/rust/src/*/*.rs ../sdk/rust/Cargo.toml */Cargo.toml */build.rs */src/*.rs */*.wasm LICENSES; do
         echo "sha256 $(sha256sum "$file" | cut -d' ' -f1) $file"
     done
 } >plugins.lock

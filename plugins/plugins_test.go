@@ -43,7 +43,7 @@ func TestModulesAreBuiltFromTheirSources(t *testing.T) {
 	}
 	different, err := conformance.Stale(".", lock,
 		"build.sh", "Cargo.toml", "Cargo.lock", "../sdk/rust/src/*.rs", "../sdk/rust/src/*/*.rs", "../sdk/rust/Cargo.toml",
-		"*/Cargo.toml", "*/build.rs", "*/src/*.rs", "*/*.wasm")
+		"*/Cargo.toml", "*/build.rs", "*/src/*.rs", "*/*.wasm", "LICENSES")
 	if err != nil || len(different) > 0 {
 		t.Errorf("%s changed without the modules (%v): run plugins/build.sh and commit the modules with plugins.lock", strings.Join(different, ", "), err)
 	}

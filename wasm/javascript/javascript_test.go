@@ -48,7 +48,8 @@ func TestCoreIsBuiltFromItsSources(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	different, err := conformance.Stale("core", lock, "build.sh", "*.sed", "*.[ch]", "*.js", "*.wasm", "../../../sdk/c/wasmill.h")
+	different, err := conformance.Stale("core", lock,
+		"build.sh", "*.sed", "*.[ch]", "*.js", "*.wasm", "LICENSES", "../../../sdk/c/wasmill.h")
 	if err != nil || len(different) > 0 {
 		t.Errorf("%s changed without the module (%v): run wasm/javascript/core/build.sh and commit the module with core.lock", strings.Join(different, ", "), err)
 	}

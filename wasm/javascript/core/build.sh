@@ -12,6 +12,7 @@ work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 
 printf '[package]\nname = "fetch"\nedition = "2021"\n[lib]\npath = "/dev/null"\n[dependencies]\n%s = "=%s"\n' $crate $version >"$work/Cargo.toml"
+echo 'unicode-ident = "=1.0.27"' >>"$work/Cargo.toml" # for the license of QuickJS's Unicode tables
 cargo vendor --quiet --manifest-path "$work/Cargo.toml" "$work/vendor" >/dev/null
 quickjs=$work/vendor/$crate/quickjs
 sed -i -f quickjs.sed "$quickjs/quickjs.c"
@@ -40,14 +41,27 @@ done
 # shellcheck disable=SC2086
 "$clang" --target=wasm32-wasi "$work"/*.o $link -o core.wasm
 chmod 644 core.wasm
-cat "$quickjs/LICENSE" /usr/share/doc/wasi-libc/copyright "$work/node_modules/core-js-pure/LICENSE" >LICENSES
+
+section() { # section TITLE FILE
+    printf '\n======== %s ========\n\n' "$1"
+    cat "$2"
+}
+{
+    echo "Third-party code in the JavaScript engine of Wasmill"
+    section "QuickJS, from $crate $version" "$quickjs/LICENSE"
+    section "Unicode data in QuickJS" "$work/vendor/unicode-ident/LICENSE-UNICODE"
+    section "$corejs" "$work/node_modules/core-js-pure/LICENSE"
+    section wasi-libc /usr/share/doc/wasi-libc/copyright
+    sed '/^Files: debian/,$d' /usr/share/doc/libclang-rt-19-dev-wasm32/copyright | section "LLVM compiler-rt" -
+    for license in Apache-2.0 CC0-1.0; do section $license /usr/share/common-licenses/$license; done
+} >LICENSES
 
 {
     echo "# Written by build.sh. SHA-256 of every source and of the module that it became."
     echo "toolchain $("$clang" --version | head -n 1)"
     echo "quickjs $crate $version"
     echo "npm $corejs $esbuild"
-    for file in build.sh quickjs.sed *.c *.h web.js ../../../sdk/c/wasmill.h core.wasm; do
+    for file in build.sh quickjs.sed *.c *.h web.js ../../../sdk/c/wasmill.h core.wasm LICENSES; do
         echo "sha256 $(sha256sum "$file" | cut -d' ' -f1) $file"
     done
 } >core.lock
