@@ -1,0 +1,63 @@
+package main
+
+import (
+	"archive/tar"
+	"archive/zip"
+	"bytes"
+	"compress/gzip"
+	"errors"
+	"io/fs"
+	"time"
+)
+
+// modified is the time of every file, so that an archive does not depend on when it was built.
+var modified = time.Date(2000, time.January, 1, 0, 0, 0, 0, time.UTC)
+
+// entry is a file in an archive.
+type entry struct {
+	name       string // with slashes, below the archive's directory
+	content    []byte
+	executable bool
+}
+
+func (e entry) mode() fs.FileMode {
+	if e.executable {
+		return 0o755
+	}
+	return 0o644
+}
+
+func writeTar(dir string, entries []entry) ([]byte, error) {
+	var archive bytes.Buffer
+	compressed := gzip.NewWriter(&archive)
+	w := tar.NewWriter(compressed)
+	for _, e := range entries {
+		h := tar.Header{Name: dir + "/" + e.name, Size: int64(len(e.content)), Mode: int64(e.mode()), ModTime: modified}
+		if err := w.WriteHeader(&h); err != nil {
+			return nil, err
+		}
+		if _, err := w.Write(e.content); err != nil {
+			return nil, err
+		}
+	}
+	err := errors.Join(w.Close(), compressed.Close())
+	return archive.Bytes(), err
+}
+
+func writeZip(dir string, entries []entry) ([]byte, error) {
+	var archive bytes.Buffer
+	w := zip.NewWriter(&archive)
+	for _, e := range entries {
+		h := zip.FileHeader{Name: dir + "/" + e.name, Method: zip.Deflate, Modified: modified}
+		h.SetMode(e.mode())
+		file, err := w.CreateHeader(&h)
+		if err != nil {
+			return nil, err
+		}
+		if _, err := file.Write(e.content); err != nil {
+			return nil, err
+		}
+	}
+	err := w.Close()
+	return archive.Bytes(), err
+}
