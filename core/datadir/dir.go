@@ -140,6 +140,9 @@ func (d *Dir) checkFormat(version string) error {
 	if err := json.NewDecoder(io.NewSectionReader(f, 0, 1<<16)).Decode(&d.info); err != nil {
 		return fmt.Errorf("%w: %s: %w; restore the file", ErrUnusable, name, err)
 	}
+	if d.info.Format == unfinishedFormat {
+		return fmt.Errorf("%w: %s", ErrUnfinished, d.root)
+	}
 	if d.info.Format > format {
 		return fmt.Errorf("%w: %s has format %d, this broker supports %d", ErrNewer, d.root, d.info.Format, format)
 	}
