@@ -47,6 +47,8 @@ type Service struct {
 	Logger     *slog.Logger
 	Tasks      *sync.WaitGroup // the broker waits for them when it closes
 	Lifetime   context.Context // of the broker
+
+	MinReplication admin.MinReplication // also the number of brokers that must remain
 }
 
 // statusTimeout is how long other brokers may take to say how they are.
