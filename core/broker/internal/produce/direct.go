@@ -80,6 +80,16 @@ func (r *produceRequest) refusal(ctx context.Context, made *transform.Rewritten)
 		r.topic.Name, len(made.Rejected), first.Index, first.Module, first.Message)
 }
 
+// afterRouting returns the error of a write that failed after it may have routed records. Kafka's clients take other
+// errors than a timeout to mean that nothing was written: they may give up, commit the rest, or reuse the sequences. A
+// permanent error in a transaction stays, because it prevents the commit.
+func (r *produceRequest) afterRouting(made *transform.Rewritten, err error) error {
+	if r.direct == nil || len(made.Routed) == 0 || r.transaction != nil && !errcode.From(err).Retriable() {
+		return err
+	}
+	return errcode.New(errcode.RequestTimedOut, "the batch may have been routed in part; retry it: %w", err)
+}
+
 // refuse reports the rejected records of a refused batch.
 func (r *produceRequest) refuse(made *transform.Rewritten, refusal error) error {
 	r.out.verdicts(&transform.Rewritten{Rejected: made.Rejected}, nil)

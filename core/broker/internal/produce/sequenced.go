@@ -92,11 +92,11 @@ func (u *sequencedUnit) write(ctx context.Context) (ProducedPartition, error) {
 	u.rewritten()
 	routed, err := u.route(ctx, a.Routed, partition.Append{Positions: []partition.Position{u.position(a.routing)}, Fence: u.fence}, a.duplicate)
 	if err != nil {
-		return done, err
+		return done, u.afterRouting(&a.Rewritten, err)
 	}
 	own, err := u.append(ctx, u.partition, u.number, partition.Append{Data: a.Data, Plan: a.plan})
 	if err != nil {
-		return done, err
+		return done, u.afterRouting(&a.Rewritten, err)
 	}
 	u.out.verdicts(&a.Rewritten, routed)
 	done.BaseOffset, done.Count, done.Duplicate = own.BaseOffset, a.Written, own.Duplicate
