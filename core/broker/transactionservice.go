@@ -133,14 +133,18 @@ func (s *TransactionService) End(ctx context.Context, p TransactionalProducer, c
 	if err := s.allowWrite(ctx, p.ID); err != nil {
 		return record.Transaction{}, err
 	}
-	// A postponed refusal is never cleared, so it would fail every later transaction of a kept epoch.
-	if commit && !p.KeepsEpoch && s.b.producers.Refused(ctx, p.Transaction) {
+	refused := s.b.producers.Refused(ctx, p.Transaction)
+	if commit && refused {
 		if err := s.b.producers.Transaction(ctx, p.Transaction); err != nil {
 			return record.Transaction{}, err
 		}
 		s.b.transactions.FailTransaction(ctx, p.Transaction)
 	}
-	return s.coordinators.End(ctx, p.ID, p.Transaction, commit, p.KeepsEpoch)
+	next, err := s.coordinators.End(ctx, p.ID, p.Transaction, commit, p.KeepsEpoch)
+	if err == nil && refused {
+		s.b.producers.ClearRefusal(ctx, p.Transaction)
+	}
+	return next, err
 }
 
 // Describe is Broker.Transaction for any id. It omits the partitions of topics that the caller may not describe.

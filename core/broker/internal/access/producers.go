@@ -203,3 +203,8 @@ func (p *Producers) Refused(ctx context.Context, t record.Transaction) bool {
 	refused, _ := p.refused.get(refusedWrite{auth.PrincipalOf(ctx), t})
 	return refused
 }
+
+// ClearRefusal is called when t has ended, because the next transaction may have the same producer id and epoch.
+func (p *Producers) ClearRefusal(ctx context.Context, t record.Transaction) {
+	p.refused.put(refusedWrite{auth.PrincipalOf(ctx), t}, false)
+}

@@ -1,6 +1,7 @@
 package txns_test
 
 import (
+	"context"
 	"strings"
 	"testing"
 	"time"
@@ -233,6 +234,30 @@ func TestServiceAuthorizes(t *testing.T) {
 	denied(errcode.TopicAuthorizationFailed, refused[0])
 	if state, err := s.Describe(ctx, "id"); err != nil || len(state.Partitions) > 0 {
 		t.Errorf("described as %+v, %v", state, err)
+	}
+}
+
+// A broker that cannot ask who owns a transaction postpones the effect of a refused write until the commit.
+func TestPostponedRefusalFailsOnlyItsTransaction(t *testing.T) {
+	t.Parallel()
+	c := kafkatest.Start(t, kafkatest.Options{Brokers: 2, Auth: broker.AuthOn})
+	c.CreateTopic("orders", 1)
+	canceled, cancel := context.WithCancel(c.Admin())
+	cancel()
+	tx, err := broker.NewTransactionService(c.Nodes[0].Broker).Init(c.Admin(), "id", 10*time.Minute, nil)
+	must(t, err)
+	p := broker.TransactionalProducer{ID: "id", Transaction: tx, KeepsEpoch: true}
+	for _, n := range c.Nodes { // one of them is not the coordinator
+		s := broker.NewTransactionService(n.Broker)
+		begin := func() { must(t, second(s.AddPartitions(c.Admin(), p, []api.TransactionPartition{{Topic: "orders"}}))) }
+		begin()
+		n.FailTransaction(canceled, tx)
+		if _, err := s.End(c.Admin(), p, true); !errcode.Is(err, errcode.TransactionAbortable) {
+			t.Fatalf("commit after a refused write: %v", err)
+		}
+		must(t, second(s.End(c.Admin(), p, false)))
+		begin()
+		must(t, second(s.End(c.Admin(), p, true)))
 	}
 }
 
