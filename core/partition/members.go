@@ -50,6 +50,9 @@ func (p *Partition) TransferLeadership(ctx context.Context, to raft.ServerID) er
 // Campaign makes this broker stand for election: see replica.Replica.Campaign.
 func (p *Partition) Campaign() error { return p.replica.Campaign() }
 
+// StandingOf describes a replica to a broker that rejoins the partition: see group.Rejoin.
+func StandingOf(p *Partition) (group.Standing, error) { return replica.StandingOf(p.replica) }
+
 // Withdraw is the first half of Leave, which can still follow: it closes the replica and keeps the files, with which the
 // partition can be opened again.
 func (p *Partition) Withdraw() error {

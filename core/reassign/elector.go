@@ -20,8 +20,10 @@ const (
 	turn = 500 * time.Millisecond
 	// patience is how long a leader that others know may take to make itself known here.
 	patience = 5 * time.Second
-	// longestPause is between two elections that were lost.
-	longestPause = 2 * time.Second
+	// longestPause is between two elections that were lost. It must fit an election on slow disks.
+	longestPause = 8 * time.Second
+	// longestRush bounds how long elections in other groups postpone a candidacy.
+	longestRush = 2 * time.Second
 )
 
 // Group is a Raft group that this broker votes in, and that others may lead.
@@ -152,10 +154,10 @@ func (e *Elector) look(ctx context.Context) (again time.Duration) {
 	return again
 }
 
-// waited is how long it is since a moment, less the time in which other groups got their leaders, up to longestPause. Hundreds of
+// waited is how long it is since a moment, less the time in which other groups got their leaders, up to longestRush. Hundreds of
 // elections at once are slow and not lost: another candidacy would only undo one.
 func (e *Elector) waited(since time.Time) time.Duration {
-	return time.Since(since) - min(max(e.filled.Sub(since), 0), longestPause)
+	return time.Since(since) - min(max(e.filled.Sub(since), 0), longestRush)
 }
 
 // mayStand reports whether it is this broker's turn among those that may lead a group now, and more than half of them are

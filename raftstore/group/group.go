@@ -73,7 +73,8 @@ func (h *History) start() (*Group, error) {
 	if err != nil {
 		return nil, err
 	}
-	o.Stable = raftStable{o.Stable, failures, &withhold{until: lost, log: o.Log, snapshots: o.Snapshots}}
+	joiner := joinerStable{pacedStable{o.Stable, peers}, o.Join, peers.sender.Addr, o.Log, o.Snapshots}
+	o.Stable = raftStable{joiner, failures, &withhold{until: lost, log: o.Log, snapshots: o.Snapshots}, joiner.refusesCandidacy}
 	o.Transport = peers
 	if g.raft, err = newRaft(config, o); err != nil {
 		return nil, errors.Join(err, peers.Close())

@@ -37,7 +37,8 @@ func (g *guard) failed() error {
 type raftStable struct {
 	raft.StableStore
 	*guard
-	votes *withhold
+	votes            *withhold
+	refusesCandidacy func(candidate []byte) error
 }
 
 // SetUint64 implements raft.StableStore. It never fails for the term. The term of a vote is stored before the vote is
@@ -62,6 +63,11 @@ func (s raftStable) SetUint64(key []byte, val uint64) error {
 
 // Set implements raft.StableStore.
 func (s raftStable) Set(key, val []byte) error {
+	if string(key) == voteCandidateKey {
+		if err := s.refusesCandidacy(val); err != nil {
+			return err
+		}
+	}
 	if err := s.failed(); err != nil {
 		return err
 	}

@@ -31,6 +31,10 @@ func (e logEnd) before(o logEnd) bool {
 	return e.term < o.term || e.term == o.term && e.index < o.index
 }
 
+func (e logEnd) encode() []byte {
+	return binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(nil, e.term), e.index)
+}
+
 // lostKey is of the logEnd that a server has to reach before it votes.
 const lostKey = "LostLog"
 
@@ -47,8 +51,7 @@ func MarkLost(s raft.StableStore, index, term uint64) error {
 	if now := (logEnd{term: term, index: index}); end.before(now) {
 		end = now
 	}
-	value := binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(nil, end.term), end.index)
-	if err := s.Set([]byte(lostKey), value); err != nil {
+	if err := s.Set([]byte(lostKey), end.encode()); err != nil {
 		return fmt.Errorf("record the end of a removed log: %w", err)
 	}
 	return nil
@@ -71,11 +74,13 @@ func MarkLostAt(s raft.StableStore) error {
 }
 
 // storedLoss is what MarkLost has noted; it is before all others if there is nothing.
-func storedLoss(s raft.StableStore) (logEnd, error) {
-	value, err := s.Get([]byte(lostKey))
+func storedLoss(s raft.StableStore) (logEnd, error) { return storedEnd(s, lostKey) }
+
+func storedEnd(s raft.StableStore, key string) (logEnd, error) {
+	value, err := s.Get([]byte(key))
 	switch {
 	case err != nil && err.Error() != notFound:
-		return logEnd{}, readFailure(lostKey, err)
+		return logEnd{}, readFailure(key, err)
 	case len(value) == 0:
 		return logEnd{}, nil
 	case len(value) != 16:
@@ -124,6 +129,11 @@ func (w *withhold) end() (logEnd, error) {
 
 // MayVote reports whether the server with these stores has got back all that it may have lost. It is false if they cannot be read.
 func MayVote(s raft.StableStore, log raft.LogStore, snapshots raft.SnapshotStore) bool {
-	lost, err := storedLoss(s)
-	return err == nil && (&withhold{until: lost, log: log, snapshots: snapshots}).check() == nil
+	for _, key := range []string{lostKey, incompleteKey} {
+		end, err := storedEnd(s, key)
+		if err != nil || (&withhold{until: end, log: log, snapshots: snapshots}).check() != nil {
+			return false
+		}
+	}
+	return true
 }

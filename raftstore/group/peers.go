@@ -24,6 +24,7 @@ type peers struct {
 	payloads *payloads
 	synced   syncGate
 	stall    *stall
+	pace     pace
 	raft     atomic.Pointer[raft.Raft]
 	sender   raft.RPCHeader
 	limit    func(context.Context, int) error // Options.CatchUp
@@ -65,6 +66,7 @@ func newPeers(o Options, failures *guard) *peers {
 		stall: newStall(o.Timing.Heartbeat), followers: map[raft.ServerID]*follower{}, started: make(chan struct{}),
 		sender: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(o.ID), Addr: self},
 	}
+	p.pace.base = o.Timing.Election
 	p.ctx, p.cancel = context.WithCancel(context.Background())
 	if t, ok := o.Transport.(acknowledging); ok {
 		t.OnAcknowledged(p.acknowledged)

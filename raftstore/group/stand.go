@@ -47,7 +47,7 @@ type conceding interface {
 
 // Campaign makes this server stand for election at once, for when the leader is known to be gone or there never was one. The
 // others vote although they may still follow that leader. It returns before the election, and does nothing at a leader or a
-// server without a vote.
+// server without a vote, or while a slow disk delays an election that may still succeed.
 //
 // Raft ignores this of a candidate, which after a split vote would wait for its election timeout: it concedes first.
 func (g *Group) Campaign() error {
@@ -60,6 +60,9 @@ func (g *Group) Campaign() error {
 	}
 	if g.peers.stall.lasts() {
 		return errStalled
+	}
+	if g.peers.pace.electing() {
+		return nil
 	}
 	if t, ok := g.peers.Transport.(conceding); ok && state == raft.Candidate {
 		if err := t.Concede(term); err != nil {

@@ -1,6 +1,10 @@
 package group
 
-import "github.com/hashicorp/raft"
+import (
+	"time"
+
+	"github.com/hashicorp/raft"
+)
 
 // Raft's paper has a server vote for whoever has as much as it, whether its own configuration has the candidate or not. This
 // raft refuses candidates that do not vote by the configuration that the server has, which may be an old one. A group can
@@ -22,7 +26,12 @@ import "github.com/hashicorp/raft"
 func (p *peers) RequestVote(id raft.ServerID, to raft.ServerAddress, args *raft.RequestVoteRequest, answer *raft.RequestVoteResponse) error {
 	unnamed := *args
 	unnamed.ID = nil
-	return p.Transport.RequestVote(id, to, &unnamed, answer)
+	asked := time.Now()
+	err := p.Transport.RequestVote(id, to, &unnamed, answer)
+	if err == nil && answer.Granted {
+		p.pace.granted(asked)
+	}
+	return err
 }
 
 // RequestPreVote implements raft.WithPreVote.

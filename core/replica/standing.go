@@ -1,0 +1,17 @@
+package replica
+
+import "github.com/wasmill/wasmill/raftstore/group"
+
+// StandingOf describes a started replica to a server that rejoins its group: see group.Rejoin.
+func StandingOf(r *Replica) (group.Standing, error) {
+	before, notLeading := r.Lead("")
+	standing, err := group.ReadStanding(r.stores.Stable, r.stores.Log, r.stores.Snapshots)
+	for _, m := range r.Members() {
+		if m.Voter {
+			standing.Voters = append(standing.Voters, m.ID)
+		}
+	}
+	after, _ := r.Lead("")
+	standing.Leads = notLeading == nil && after == before
+	return standing, err
+}
