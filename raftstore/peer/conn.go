@@ -46,6 +46,7 @@ type Call struct {
 // Conn is a connection that this broker has dialed. Safe for concurrent use.
 type Conn struct {
 	to     raft.ServerID
+	names  names // in its hello
 	conn   net.Conn
 	out    *outbox
 	pulse  *pulse

@@ -39,11 +39,14 @@ func (n *Node) dial(ctx context.Context, to raft.ServerID, l Lane) (*Conn, error
 	if err != nil {
 		return nil, err
 	}
-	if err := n.introduce(ctx, conn, hello{version: version, verdict: byte(l), cluster: n.options.Cluster(), from: n.options.ID, to: to}); err != nil {
+	both := n.namesFor(to)
+	own := hello{version: version, verdict: byte(l), cluster: n.options.Cluster(), from: both.from, to: both.to}
+	if err := n.introduce(ctx, conn, own); err != nil {
 		conn.Close()
 		return nil, fmt.Errorf("%s: %w", address, err)
 	}
 	c := newConn(to, conn)
+	c.names = both
 	c.pulse = startPulse(n.patience(l), c.ping, func() { c.close(errSilent) })
 	return c, nil
 }
@@ -105,7 +108,9 @@ func (n *Node) serve(socket net.Conn) {
 		n.logger.Debug("connection refused", "remote", socket.RemoteAddr(), "error", err)
 		return
 	}
+	h, generation := n.unqualify(h)
 	s := newServed(n, h.from, conn)
+	s.generation = generation
 	s.pulse = startPulse(idlePatience, nil, s.close)
 	err = s.run()
 	n.logger.Debug("connection ended", "broker", h.from, "remote", conn.RemoteAddr(), "error", err)
@@ -118,7 +123,8 @@ func (n *Node) receive(conn net.Conn) (hello, error) {
 		return hello{}, err
 	}
 	cluster := n.options.Cluster()
-	verdict := judge(cluster, n.options.ID, h)
+	plain, _ := n.unqualify(h)
+	verdict := judge(cluster, n.options.ID, plain)
 	b, err := hello{version: version, verdict: verdict, cluster: cluster, from: n.options.ID, to: h.from}.encode()
 	if err != nil {
 		return hello{}, err

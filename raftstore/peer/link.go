@@ -105,12 +105,20 @@ func (l *link) try(a *attempt, which Lane) {
 	}
 	a.conn = conn
 	close(a.done)
+	l.node.refence(conn) // Refence skips a connection during its handshake
 	defer context.AfterFunc(l.ctx, func() { conn.close(context.Cause(l.ctx)) })()
 	conn.run()
 }
 
 // hangUp ends all connections, so that nobody waits for answers that cannot come.
 func (l *link) hangUp(reason error) {
+	for conn := range l.connections {
+		conn.close(reason) // an attempt in progress finds out by itself
+	}
+}
+
+// connections yields the established connections.
+func (l *link) connections(yield func(*Conn) bool) {
 	for i := range l.lanes {
 		lane := &l.lanes[i]
 		lane.mu.Lock()
@@ -121,10 +129,10 @@ func (l *link) hangUp(reason error) {
 		}
 		select {
 		case <-a.done:
-			if a.err == nil {
-				a.conn.close(reason)
+			if a.err == nil && !yield(a.conn) {
+				return
 			}
-		default: // it finds out by itself
+		default:
 		}
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"net"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -81,7 +82,8 @@ type Node struct {
 	logger  *slog.Logger
 	ctx     context.Context // ends with Close
 	stop    context.CancelCauseFunc
-	running sync.WaitGroup // every goroutine; added to by start, or by one that is in it
+	running sync.WaitGroup        // every goroutine; added to by start, or by one that is in it
+	fence   atomic.Pointer[Fence] // nil before SetFence
 
 	mu       sync.Mutex // covers the fields below, for a few instructions
 	closed   bool
@@ -214,6 +216,10 @@ func (n *Node) Receive(service uint8, receiver func(*Request)) {
 }
 
 func (n *Node) dispatch(r *Request) {
+	if n.fences(r) {
+		r.Refuse(errReplaced.Error())
+		return
+	}
 	n.mu.Lock()
 	receiver := n.services[r.Service]
 	n.mu.Unlock()

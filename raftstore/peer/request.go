@@ -72,6 +72,8 @@ type served struct {
 	out   *outbox
 	pulse *pulse
 
+	generation int // of the dialer; see Fence
+
 	ctx    context.Context // ends with the connection
 	hangUp context.CancelCauseFunc
 
