@@ -40,7 +40,7 @@ func accessCommands() []Command {
 }
 
 func TestAccessSnapshotGolden(t *testing.T) {
-	checkLater(t, snapshotNewest, "image-v4.golden", accessCommands()...)
+	checkLater(t, snapshotFourth, "image-v4.golden", accessCommands()...)
 	for _, c := range accessCommands()[1:] {
 		if Needs(c) != SecurityVersion {
 			t.Errorf("%s needs version %d", Kind(c), Needs(c))

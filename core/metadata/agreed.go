@@ -46,7 +46,8 @@ var agreedSince = map[string]map[int]int{
 	"settle_derivation":     {1: 2, 2: 2},
 	"allocate_producer_ids": {2: 2, 3: 7},
 	"agree_version":         {1: FirstVersion}, // an older broker that meets it stops, as it must
-	"register_broker":       {1: 3, 2: 3},
+	"register_broker":       {1: 3, 2: 3, 3: 8},
+	"drain_and_shrink":      {1: 8},
 	"drain_broker":          {1: 3},
 	"remove_broker":         {1: 3},
 	"move_replicas":         {1: 3},

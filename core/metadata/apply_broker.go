@@ -20,12 +20,17 @@ func (c RegisterBroker) apply(next *Image, at time.Time) (Result, error) {
 		return Result{}, errcode.New(errcode.BrokerIDNotRegistered,
 			"broker %s was removed from the cluster and its data is obsolete: start it with an empty data directory to join as a new broker", c.ID)
 	}
-	if old != nil {
+	if old != nil && old.Incarnation == c.Replaces && c.Replaces != c.Incarnation {
+		if err := replaceBroker(next, c.ID); err != nil {
+			return Result{}, err
+		}
+		b.Draining, b.Generation = old.Draining, old.Generation+1
+	} else if old != nil {
 		if old.Incarnation != c.Incarnation {
 			return Result{}, errcode.New(errcode.DuplicateBrokerRegistration,
 				"broker %s is registered with another data directory: use a unique id, or remove the registered broker from the cluster first", c.ID)
 		}
-		b.Draining, b.JoinedAt = old.Draining, old.JoinedAt
+		b.Draining, b.JoinedAt, b.Generation = old.Draining, old.JoinedAt, old.Generation
 		if b == *old {
 			return Result{Broker: old}, nil
 		}

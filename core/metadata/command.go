@@ -162,7 +162,7 @@ type SetClusterInfo struct {
 }
 
 // RegisterBroker takes a broker into the cluster, or updates what is known of it. Another data directory cannot take the
-// place of a broker that is registered.
+// place of a broker that is registered, except by Replaces.
 type RegisterBroker struct {
 	ID          string `json:"id"`
 	Incarnation string `json:"incarnation"`
@@ -172,6 +172,8 @@ type RegisterBroker struct {
 	Knows       int    `json:"knows"`
 	// Returns says that the broker was in the cluster before. If it is not there any more, it was removed, and is refused.
 	Returns bool `json:"returns,omitempty"`
+	// Replaces is the incarnation whose id and replicas pass to this one, which has an empty data directory.
+	Replaces string `json:"replaces,omitempty"`
 }
 
 // DrainBroker says whether a broker is to give up its replicas. While it is, it gets no new ones.
@@ -239,7 +241,7 @@ func (c SettleDerivation) kind() (string, int) {
 }
 func (SetClusterInfo) kind() (string, int) { return "set_cluster_info", 1 }
 func (c RegisterBroker) kind() (string, int) {
-	return "register_broker", since(2, c.Returns)
+	return "register_broker", max(since(2, c.Returns), since(3, c.Replaces != ""))
 }
 func (DrainBroker) kind() (string, int)  { return "drain_broker", 1 }
 func (RemoveBroker) kind() (string, int) { return "remove_broker", 1 }

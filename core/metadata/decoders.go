@@ -21,6 +21,7 @@ var decoders = map[string]func([]byte) (Command, error){
 	"agree_version":         decodeAs[AgreeVersion],
 	"register_broker":       decodeAs[RegisterBroker],
 	"drain_broker":          decodeAs[DrainBroker],
+	"drain_and_shrink":      decodeAs[DrainAndShrink],
 	"remove_broker":         decodeAs[RemoveBroker],
 	"move_replicas":         decodeAs[MoveReplicas],
 	"complete_move":         decodeAs[CompleteMove],

@@ -21,6 +21,8 @@ type Broker struct {
 	Knows       int       `json:"knows"`              // the newest version of the cluster that it knows, as KnownVersion
 	Draining    bool      `json:"draining,omitempty"` // it gets no new replicas, and is to give up those that it has
 	JoinedAt    time.Time `json:"joined_at"`
+	// Generation counts the data directories that had this id before; see RegisterBroker.Replaces.
+	Generation int `json:"generation,omitempty"`
 }
 
 // Assignment says which brokers have the replicas of a partition. Lists name brokers by id.

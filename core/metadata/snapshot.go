@@ -28,7 +28,8 @@ const (
 	snapshotVersion = 1
 	snapshotSecond  = 2 // with retired versions, or an agreed version
 	snapshotThird   = 3 // with brokers, a derivation that is or was paused, or a candidate of a pipeline
-	snapshotNewest  = 4 // from agreed version 7
+	snapshotFourth  = 4 // from agreed version 7
+	snapshotNewest  = 5 // with a broker that has been replaced
 	snapshotHeader  = 24
 )
 
@@ -74,8 +75,11 @@ type body struct {
 
 // version is the oldest format that has all of the body.
 func (b *body) version() uint32 {
-	if b.Access != nil || b.AgreedVersion >= SecurityVersion {
+	if slices.ContainsFunc(b.Brokers, func(m *Broker) bool { return m != nil && m.Generation != 0 }) {
 		return snapshotNewest
+	}
+	if b.Access != nil || b.AgreedVersion >= SecurityVersion {
+		return snapshotFourth
 	}
 	if b.third() {
 		return snapshotThird

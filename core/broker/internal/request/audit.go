@@ -76,6 +76,8 @@ func DescribeChange(c metadata.Command, r metadata.Result) (message string, what
 		return "derivation deleted", []any{"derivation", c.Name}
 	case metadata.DrainBroker:
 		return "broker changed", []any{"broker", c.ID, "draining", c.Draining}
+	case metadata.DrainAndShrink:
+		return "broker changed", []any{"broker", c.ID, "draining", true, "fewer_replicas", c.Topics}
 	case metadata.RemoveBroker:
 		return "broker removed", []any{"broker", c.ID}
 	}
