@@ -9,13 +9,14 @@ import (
 
 // layout is where all replicas are to be once every move is complete. Brokers and racks are numbers in it.
 type layout struct {
-	brokers    []*metadata.Broker // by id
-	racks      []int              // of each broker
-	takers     []int              // brokers that take new replicas, by rack
-	away       []bool             // brokers that cannot be reached: they get replicas only when the others do not suffice
-	numbers    map[string]int     // of brokers, by id
-	load       load               // of all topics
-	partitions []*partition
+	brokers        []*metadata.Broker // by id
+	racks          []int              // of each broker
+	takers         []int              // brokers that take new replicas, by rack
+	away           []bool             // brokers with a problem: they get replicas only when the others do not suffice
+	impaired, lost []bool             // those of them that Conditions list so
+	numbers        map[string]int     // of brokers, by id
+	load           load               // of all topics
+	partitions     []*partition
 }
 
 // load is what each broker and each rack has.
@@ -47,10 +48,11 @@ type topic struct {
 }
 
 type partition struct {
-	topic  *topic
-	number int32
-	places []int // brokers, the preferred leader first; changed with layout.place
-	moving bool  // a move has begun
+	topic   *topic
+	number  int32
+	places  []int // brokers, the preferred leader first; changed with layout.place
+	moving  bool  // a move has begun
+	urgency int   // negative if it lacks copies; lower with fewer copies left
 }
 
 // brokersOf is a layout without partitions.
@@ -69,15 +71,13 @@ func brokersOf(image *metadata.Image) *layout {
 		l.numbers[b.ID] = n
 	}
 	l.load, l.away = l.newLoad(), make([]bool, len(l.brokers))
+	l.impaired, l.lost = make([]bool, len(l.brokers)), make([]bool, len(l.brokers))
 	return l
 }
 
-// newLayout is the layout of an image; unreachable are the ids of brokers.
-func newLayout(image *metadata.Image, unreachable []string) *layout {
-	l := brokersOf(image)
-	for n, b := range l.brokers {
-		l.away[n] = slices.Contains(unreachable, b.ID)
-	}
+// newLayout is the layout of an image.
+func newLayout(image *metadata.Image, c Conditions) *layout {
+	l := c.mark(brokersOf(image))
 	if len(l.brokers) == 0 {
 		return l
 	}
@@ -87,6 +87,9 @@ func newLayout(image *metadata.Image, unreachable []string) *layout {
 			a := image.Assignment(t.Topic, n)
 			p := &partition{topic: t, number: n, moving: a.Target != nil}
 			l.place(p, l.numbered(a.Wanted()))
+			if missing := l.countAway(p.places); missing > 0 {
+				p.urgency = len(p.places) - missing - len(l.brokers)
+			}
 			l.partitions = append(l.partitions, p)
 		}
 	}

@@ -14,9 +14,9 @@ func (l *layout) level(partitions []*partition, counts []int) {
 			at[b] = append(at[b], p)
 		}
 	}
-	var order []int // brokers that take replicas, those with the most first
+	var order []int // brokers that take or give replicas, those with the most first
 	for b, broker := range l.brokers {
-		if !broker.Draining && !l.away[b] {
+		if !broker.Draining && (!l.away[b] || l.impaired[b]) {
 			order = append(order, b)
 		}
 	}
@@ -31,6 +31,9 @@ func (l *layout) relieve(at [][]*partition, counts, order []int, from int) bool 
 	for _, to := range slices.Backward(order) {
 		if counts[to] > counts[from]-2 {
 			return false
+		}
+		if l.away[to] {
+			continue
 		}
 		if p := l.movable(at[from], from, to); p != nil {
 			l.replace(p, slices.Index(p.places, from), to)
@@ -48,7 +51,7 @@ func (l *layout) movable(partitions []*partition, from, to int) *partition {
 	most := 0
 	for _, p := range partitions {
 		gain := p.topic.load.replicas[from] - p.topic.load.replicas[to]
-		if gain <= most || slices.Contains(p.places, to) {
+		if gain <= most || slices.Contains(p.places, to) || !l.mayTake(p, from) {
 			continue
 		}
 		rest := without(p.places, slices.Index(p.places, from))

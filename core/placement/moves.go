@@ -9,16 +9,29 @@ import (
 // Repair is the moves that cannot wait for a Rebalance: off brokers that are drained, and to as many replicas as each
 // topic is to have. It moves nothing else. Brokers that are unreachable get replicas only when the others do not suffice.
 func Repair(image *metadata.Image, unreachable []string) []metadata.MoveReplicas {
-	l := newLayout(image, unreachable)
+	return Conditions{Unreachable: unreachable}.Repair(image)
+}
+
+// Repair is the function Repair, and also re-creates the replicas of lost brokers. Partitions that lack copies come
+// first.
+func (c Conditions) Repair(image *metadata.Image) []metadata.MoveReplicas {
+	l := newLayout(image, c)
 	l.repair()
+	l.replaceLost(image)
 	return l.moves(image)
 }
 
 // Rebalance is the moves of Repair, and as few more as it takes to spread replicas over racks and brokers, and preferred
 // leaders over brokers. Partitions that are being moved already stay out of it. Unreachable is as in Repair.
 func Rebalance(image *metadata.Image, unreachable []string) []metadata.MoveReplicas {
-	l := newLayout(image, unreachable)
+	return Conditions{Unreachable: unreachable}.Rebalance(image)
+}
+
+// Rebalance is the function Rebalance, based on Conditions.Repair. It takes no good copy from a partition that lacks one.
+func (c Conditions) Rebalance(image *metadata.Image) []metadata.MoveReplicas {
+	l := newLayout(image, c)
 	l.repair()
+	l.replaceLost(image)
 	var settled []*partition
 	for _, p := range l.partitions {
 		if !p.moving {
@@ -26,7 +39,9 @@ func Rebalance(image *metadata.Image, unreachable []string) []metadata.MoveRepli
 		}
 	}
 	for _, p := range settled {
-		l.spreadRacks(p)
+		if l.countAway(p.places) == 0 {
+			l.spreadRacks(p)
+		}
 	}
 	l.level(settled, l.load.replicas)
 	l.balanceLeaders(settled)
@@ -36,9 +51,9 @@ func Rebalance(image *metadata.Image, unreachable []string) []metadata.MoveRepli
 // moves are the partitions that are not where the image wants them.
 func (l *layout) moves(image *metadata.Image) []metadata.MoveReplicas {
 	var moves []metadata.MoveReplicas
-	for _, p := range l.partitions {
+	for _, p := range l.byUrgency() {
 		target := l.named(p.places)
-		if !slices.Equal(target, image.Assignment(p.topic.Topic, p.number).Wanted()) {
+		if len(target) == int(p.topic.Replication) && !slices.Equal(target, image.Assignment(p.topic.Topic, p.number).Wanted()) {
 			moves = append(moves, metadata.MoveReplicas{Topic: p.topic.ID, Partition: p.number, Target: target})
 		}
 	}
@@ -47,7 +62,11 @@ func (l *layout) moves(image *metadata.Image) []metadata.MoveReplicas {
 
 func (l *layout) repair() {
 	var repaired []*partition
+	available := l.available()
 	for _, p := range l.partitions {
+		if int(p.topic.Replication) > available {
+			continue // as after a restore into a smaller cluster; it waits for more brokers
+		}
 		places := slices.DeleteFunc(slices.Clone(p.places), func(b int) bool { return l.brokers[b].Draining })
 		if len(places) == len(p.places) && len(places) == int(p.topic.Replication) {
 			continue

@@ -6,7 +6,7 @@ import "github.com/wasmill/wasmill/core/metadata"
 // a new one. The result is nil while no broker is registered, and when the command will be refused: for too many
 // partitions, or more replicas than brokers. Unreachable is as in Repair.
 func Places(image *metadata.Image, unreachable []string, of *metadata.Topic, partitions int32, replication int16) [][]string {
-	l := newLayout(image, unreachable)
+	l := newLayout(image, Conditions{Unreachable: unreachable})
 	if partitions < 1 || partitions > metadata.MaxPartitions || replication < 1 || int(replication) > l.available() {
 		return nil
 	}

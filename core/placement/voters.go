@@ -12,8 +12,18 @@ import (
 // until it is removed. All other brokers follow the group without a vote. There are no voters while no broker is
 // registered.
 func Voters(image *metadata.Image, current []string) []string {
-	l := brokersOf(image)
-	count := min(len(l.brokers), 5)
+	return Conditions{}.Voters(image, current)
+}
+
+// Voters is the function Voters, but lost brokers give up their votes where three others remain, and brokers with a
+// problem get a vote only if the others are too few.
+func (c Conditions) Voters(image *metadata.Image, current []string) []string {
+	l := c.mark(brokersOf(image))
+	present := 0
+	for _, lost := range l.lost {
+		present += last(!lost)
+	}
+	count := min(len(l.brokers), max(present, 3), 5)
 	if count%2 == 0 {
 		count--
 	}
@@ -34,6 +44,8 @@ func Voters(image *metadata.Image, current []string) []string {
 func (l *layout) compareVoters(current []string, chosen []int, a, b int) int {
 	isNew := func(broker int) bool { return !slices.Contains(current, l.brokers[broker].ID) }
 	return cmp.Or(
+		cmp.Compare(last(l.away[a] && isNew(a)), last(l.away[b] && isNew(b))),
+		cmp.Compare(last(l.lost[a]), last(l.lost[b])),
 		cmp.Compare(last(l.brokers[a].Draining), last(l.brokers[b].Draining)),
 		cmp.Compare(l.inRack(chosen, a), l.inRack(chosen, b)),
 		cmp.Compare(last(isNew(a)), last(isNew(b))),

@@ -13,7 +13,7 @@ import (
 // balanceEvery is how often a Balancer looks at the metadata: moves take much longer.
 const balanceEvery = time.Second
 
-// Balancer decides where replicas are to be, on the broker that leads the metadata: off brokers that are drained, to as
+// Balancer decides where replicas are to be, on the broker that leads the metadata: off brokers that are drained or lost, to as
 // many replicas as each topic is to have, and onto brokers that are new. Moves that only make things more even are begun
 // by people: see placement.Rebalance.
 type Balancer struct {
@@ -22,12 +22,14 @@ type Balancer struct {
 	Image func() *metadata.Image
 	// Unreachable are the brokers that cannot be reached, sorted.
 	Unreachable func() []string
-	Propose     Propose
-	Logger      *slog.Logger
+	// Conditions, if set, replaces Unreachable, and also names impaired and lost brokers.
+	Conditions func() placement.Conditions
+	Propose    Propose
+	Logger     *slog.Logger
 
 	// For this everything is proposed:
-	seen        uint64   // version of the image
-	unreachable []string // brokers
+	seen       uint64 // version of the image
+	conditions placement.Conditions
 }
 
 // Run works until ctx ends.
@@ -40,18 +42,25 @@ func (b *Balancer) Run(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		}
-		image, unreachable := b.Image(), b.Unreachable()
-		if (image.Version() != b.seen || !slices.Equal(unreachable, b.unreachable)) && b.Leads() {
-			b.balance(ctx, image, unreachable)
+		image, now := b.Image(), b.now()
+		if (image.Version() != b.seen || !now.Equal(b.conditions)) && b.Leads() {
+			b.balance(ctx, image, now)
 		}
 	}
 }
 
+func (b *Balancer) now() placement.Conditions {
+	if b.Conditions != nil {
+		return b.Conditions()
+	}
+	return placement.Conditions{Unreachable: b.Unreachable()}
+}
+
 // balance proposes the moves that an image needs. After a refusal they are found anew, from a newer image.
-func (b *Balancer) balance(ctx context.Context, image *metadata.Image, unreachable []string) {
-	moves := placement.Repair(image, unreachable)
-	if len(moves) == 0 && hasEmptyBroker(image, unreachable) {
-		moves = placement.Rebalance(image, unreachable)
+func (b *Balancer) balance(ctx context.Context, image *metadata.Image, now placement.Conditions) {
+	moves := now.Repair(image)
+	if len(moves) == 0 && hasEmptyBroker(image, slices.Concat(now.Unreachable, now.Impaired)) {
+		moves = now.Rebalance(image)
 	}
 	for _, m := range moves {
 		if _, err := b.Propose(ctx, m); err != nil {
@@ -64,7 +73,7 @@ func (b *Balancer) balance(ctx context.Context, image *metadata.Image, unreachab
 	if len(moves) > 0 {
 		b.Logger.Info("replica reassignment started", "partitions", len(moves))
 	}
-	b.seen, b.unreachable = image.Version(), unreachable
+	b.seen, b.conditions = image.Version(), now
 }
 
 // hasEmptyBroker reports whether a broker takes replicas and is to have none, as one that has just joined.

@@ -61,7 +61,7 @@ type Options struct {
 	Self raft.ServerID
 	// Led yields the partitions that this broker leads just now, if their assignment names brokers.
 	Led func(yield func(Partition) bool)
-	// Reachable reports whether another broker answers.
+	// Reachable reports whether another broker answers and can write.
 	Reachable func(raft.ServerID) bool
 	// Refresh returns when the assignments of Led are the newest.
 	Refresh func(context.Context) error
@@ -120,12 +120,12 @@ func (m *Mover) Run(ctx context.Context) {
 // broker which is lost, and was to have a replica.
 func (m *Mover) look(ctx context.Context) {
 	led := map[key]bool{}
-	for p := range m.Led {
+	for p, slots := range m.byUrgency {
 		led[p.key()] = true
 		if j, busy := m.busy[p.key()]; busy && !slices.Equal(j.wanted, p.Assignment.Wanted()) {
 			j.stop()
 			continue
-		} else if busy || len(m.busy) >= maxMoves {
+		} else if busy || len(m.busy) >= slots {
 			continue
 		}
 		if work := m.next(p); work != nil {
@@ -146,6 +146,27 @@ func (m *Mover) look(ctx context.Context) {
 	for k := range m.since {
 		if !led[k] {
 			delete(m.since, k)
+		}
+	}
+}
+
+// byUrgency yields the led partitions, each with the number of jobs beside which it may still start one. Moves that
+// restore a missing copy come first, and need not wait for other moves to end.
+func (m *Mover) byUrgency(yield func(p Partition, slots int) bool) {
+	var others []Partition
+	for p := range m.Led {
+		urgent := p.Assignment.Target != nil && slices.ContainsFunc(p.Assignment.Replicas, func(id string) bool {
+			return id != string(m.Self) && !m.Reachable(raft.ServerID(id))
+		})
+		if !urgent {
+			others = append(others, p)
+		} else if !yield(p, 2*maxMoves) {
+			return
+		}
+	}
+	for _, p := range others {
+		if !yield(p, maxMoves) {
+			return
 		}
 	}
 }
@@ -227,7 +248,9 @@ func (m *Mover) isWrong(p Partition) (now Partition, wrong bool) {
 // handOver makes the preferred leader the leader.
 func (m *Mover) handOver(ctx context.Context, p Partition) bool {
 	to := p.Assignment.Wanted()[0]
-	err := p.Replica.TransferLeadership(ctx, raft.ServerID(to))
+	attempt, cancel := context.WithTimeout(ctx, settled) // one that lags must not occupy a job for long
+	defer cancel()
+	err := p.Replica.TransferLeadership(attempt, raft.ServerID(to))
 	if err != nil && ctx.Err() == nil {
 		m.Logger.Warn("cannot transfer partition leadership; retrying", "partition", p.Name, "preferred", to, "error", err)
 	}
