@@ -37,6 +37,22 @@ func (c *Controller) members(match func(replica.Member) bool) (ids []string) {
 // Campaign makes this broker stand for election at once: see replica.Replica.Campaign.
 func (c *Controller) Campaign() error { return c.replica.Campaign() }
 
+// TransferLeadership has another voter lead the group: see replica.Replica.TransferLeadership.
+func (c *Controller) TransferLeadership(ctx context.Context, to raft.ServerID) error {
+	return c.replica.TransferLeadership(ctx, to)
+}
+
+// SetConditions says which brokers have problems. While this broker leads, it moves the votes of lost brokers.
+func (c *Controller) SetConditions(now placement.Conditions) {
+	d := c.departures
+	d.mu.Lock()
+	same := d.conditions.Equal(now)
+	d.mu.Unlock()
+	if !same {
+		d.change(func() { d.conditions = now })
+	}
+}
+
 // onChange is called with the replica's new states.
 func (c *Controller) onChange(s replica.State) {
 	if s != replica.Ready {
@@ -62,7 +78,7 @@ const membersPause = time.Second
 // keepMembers changes the group to what the image says, and returns when there is something to do again: other brokers,
 // which end a change that waits for one, another leadership, or a failure that may have passed.
 func (c *Controller) keepMembers() {
-	leaving, changed := c.departures.heed() // before the image: who is removed meanwhile is in one of them
+	absent, changed := c.departures.heed() // before the image: who is removed meanwhile is in one of them
 	image := c.Image()
 	current, end := context.WithCancel(c.life)
 	var watch sync.WaitGroup
@@ -80,7 +96,7 @@ func (c *Controller) keepMembers() {
 	defer watch.Wait()
 	defer end()
 	var again <-chan time.Time
-	if err := c.setMembers(current, image, leaving); err != nil && current.Err() == nil {
+	if err := c.setMembers(current, image, absent); err != nil && current.Err() == nil {
 		again = time.After(membersPause)
 		if !errcode.Is(err, errcode.NotLeaderOrFollower) {
 			c.options.Logger.Warn("cannot update the members of the metadata group; retrying", "error", err)
@@ -105,11 +121,16 @@ func (c *Controller) waitBrokers(ctx context.Context, image *metadata.Image) {
 }
 
 // setMembers changes the group to the brokers of an image. Those that are leaving do not vote.
-func (c *Controller) setMembers(ctx context.Context, image *metadata.Image, leaving []string) error {
-	staying := c.without(image, leaving)
-	vote := placement.Voters(staying, c.Voters())
+func (c *Controller) setMembers(ctx context.Context, image *metadata.Image, absent absences) error {
+	staying := c.without(image, absent.leaving)
+	vote := absent.conditions.Voters(staying, c.Voters())
 	if len(vote) == 1 { // the leader is preferred: it would else hand back to a leaving voter, of whose removal it does not know yet
 		vote = placement.Voters(staying, []string{string(c.options.ID)})
+	}
+	if len(absent.replaced) > 0 { // only take votes: a promotion might wait for another broker that is down
+		vote = slices.DeleteFunc(c.Voters(), func(id string) bool {
+			return slices.Contains(absent.replaced, id) || staying.Broker(id) == nil
+		})
 	}
 	if len(vote) == 0 {
 		return nil // this broker has always been alone

@@ -8,29 +8,38 @@ import (
 
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/metadata"
+	"github.com/wasmill/wasmill/core/placement"
 )
 
 // departures are the brokers that are being removed. They lose their votes before the image loses them: afterwards nobody
 // knows their addresses, and they end, so that a majority that needs one of them would never be found. Safe for concurrent
 // use.
 type departures struct {
-	mu      sync.Mutex // covers what follows
-	ids     []string   // one for each call that removes it
-	changed chan struct{}
-	heeded  chan struct{} // closed when runMembers gives none of them a vote any more
+	mu         sync.Mutex // covers what follows
+	ids        []string   // one for each call that removes it
+	replaced   []string   // the same for calls that replace it
+	conditions placement.Conditions
+	changed    chan struct{}
+	heeded     chan struct{} // closed when runMembers gives none of them a vote any more
+}
+
+// absences are the departures at one moment.
+type absences struct {
+	leaving, replaced []string
+	conditions        placement.Conditions
 }
 
 func newDepartures() *departures {
 	return &departures{changed: make(chan struct{}), heeded: make(chan struct{})}
 }
 
-// add has a broker lose its vote until back is called.
-func (d *departures) add(id string) (heeded <-chan struct{}, back func()) {
-	heeded = d.change(func() { d.ids = append(d.ids, id) })
+// add puts a broker on one of the lists, so that it loses its vote until back is called.
+func (d *departures) add(list *[]string, id string) (heeded <-chan struct{}, back func()) {
+	heeded = d.change(func() { *list = append(*list, id) })
 	return heeded, func() {
 		d.change(func() {
-			at := slices.Index(d.ids, id)
-			d.ids = slices.Delete(d.ids, at, at+1)
+			at := slices.Index(*list, id)
+			*list = slices.Delete(*list, at, at+1)
 		})
 	}
 }
@@ -40,13 +49,18 @@ func (d *departures) change(do func()) (heeded <-chan struct{}) {
 	defer d.mu.Unlock()
 	do()
 	close(d.changed)
-	d.changed, d.heeded = make(chan struct{}), make(chan struct{})
+	d.changed = make(chan struct{})
+	select {
+	case <-d.heeded:
+		d.heeded = make(chan struct{})
+	default: // earlier callers still wait for it
+	}
 	return d.heeded
 }
 
 // heed returns the brokers, for who changes the group's members and has ended all earlier changes, and what is closed when
 // they are others.
-func (d *departures) heed() (ids []string, changed <-chan struct{}) {
+func (d *departures) heed() (now absences, changed <-chan struct{}) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	select {
@@ -54,7 +68,7 @@ func (d *departures) heed() (ids []string, changed <-chan struct{}) {
 	default:
 		close(d.heeded)
 	}
-	return slices.Clone(d.ids), d.changed
+	return absences{slices.Clone(d.ids), slices.Clone(d.replaced), d.conditions}, d.changed
 }
 
 // retirePatience is how long a removal waits for another broker that takes over a vote.
@@ -62,12 +76,31 @@ const retirePatience = 10 * time.Second
 
 // remove carries out a RemoveBroker at the leader. What the image refuses costs the broker no vote.
 func (c *Controller) remove(ctx context.Context, command metadata.RemoveBroker) (metadata.Result, error) {
+	return c.executeRetired(ctx, command, &c.departures.ids, command.ID)
+}
+
+// replace gives a broker's id to an empty data directory, at the leader. The id loses its vote first, so that the new
+// directory begins as a learner and votes only when it has caught up.
+func (c *Controller) replace(ctx context.Context, command metadata.RegisterBroker) (metadata.Result, error) {
+	return c.executeRetired(ctx, command, &c.departures.replaced, command.ID)
+}
+
+// executeRetired carries out a command while a broker has no vote.
+func (c *Controller) executeRetired(
+	ctx context.Context, command metadata.Command, list *[]string, id string,
+) (metadata.Result, error) {
 	if _, _, err := metadata.Apply(c.Image(), metadata.Entry{At: c.options.Now(), Command: command}); err != nil {
-		return c.execute(ctx, command) // the image may be an old one
+		// The image may be an old one. If the newest accepts the command, the vote must still go first.
+		if err := c.replica.Confirm("check broker " + id); err != nil {
+			return metadata.Result{}, err
+		}
+		if _, _, err := metadata.Apply(c.Image(), metadata.Entry{At: c.options.Now(), Command: command}); err != nil {
+			return metadata.Result{}, err
+		}
 	}
-	heeded, back := c.departures.add(command.ID)
+	heeded, back := c.departures.add(list, id)
 	defer back()
-	if err := c.awaitRetirement(ctx, command.ID, heeded); err != nil {
+	if err := c.awaitRetirement(ctx, id, heeded); err != nil {
 		return metadata.Result{}, err
 	}
 	return c.execute(context.WithoutCancel(ctx), command) // the broker gets its vote back when the outcome is known, not before
@@ -84,7 +117,7 @@ func (c *Controller) awaitRetirement(ctx context.Context, id string, heeded <-ch
 		select {
 		case <-heeded:
 			if !slices.Contains(c.Voters(), id) {
-				return nil
+				return nil // the command follows the demotion in the log, so it cannot be committed without it
 			}
 		default:
 		}
@@ -92,7 +125,7 @@ func (c *Controller) awaitRetirement(ctx context.Context, id string, heeded <-ch
 		case <-time.After(leaderPause):
 		case <-ctx.Done():
 			return errcode.New(errcode.RequestTimedOut,
-				"cannot remove broker %s: no other broker has replaced it as a metadata voter yet; start or remove unreachable brokers, then retry", id)
+				"cannot remove or replace broker %s: no other broker has replaced it as a metadata voter yet; start or remove unreachable brokers, then retry", id)
 		}
 	}
 }
