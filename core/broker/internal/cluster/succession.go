@@ -27,7 +27,7 @@ const opinionTimeout = 200 * time.Millisecond
 
 // Groups yields the Raft groups that others may lead, for the elector.
 func (svc *Succession) Groups(yield func(reassign.Group) bool) {
-	metadata := reassign.Group{Name: "metadata", Successors: svc.Member.Meta.Voters(), Leader: svc.Member.Meta.Leader, Campaign: svc.Member.Meta.Campaign}
+	metadata := reassign.Group{Name: "metadata", Successors: svc.writableFirst(svc.Member.Meta.Voters()), Leader: svc.Member.Meta.Leader, Campaign: svc.Member.Meta.Campaign}
 	if len(metadata.Successors) > 1 && !yield(metadata) {
 		return
 	}
@@ -38,13 +38,28 @@ func (svc *Succession) Groups(yield func(reassign.Group) bool) {
 				continue
 			}
 			g := reassign.Group{
-				Name: at.Name, Successors: successors(at), Leader: at.Replica.Leader, Campaign: at.Replica.Campaign,
+				Name: at.Name, Successors: svc.writableFirst(successors(at)), Leader: at.Replica.Leader, Campaign: at.Replica.Campaign,
 			}
 			if !yield(g) {
 				return
 			}
 		}
 	}
+}
+
+// writableFirst lets brokers whose disks cannot be written stand last.
+func (svc *Succession) writableFirst(ids []string) []string {
+	impaired := func(id string) bool { return svc.Member.Directory.DiskProblem(raft.ServerID(id)) != "" }
+	if !slices.ContainsFunc(ids, impaired) {
+		return ids
+	}
+	ordered := slices.DeleteFunc(slices.Clone(ids), impaired)
+	for _, id := range ids {
+		if !slices.Contains(ordered, id) {
+			ordered = append(ordered, id)
+		}
+	}
+	return ordered
 }
 
 // successors are the replicas of a partition in the order in which they stand for election. Who follows the preferred leader

@@ -122,3 +122,13 @@ func (d *Directory) Others() []raft.ServerID {
 	}
 	return ids
 }
+
+// Generation returns how often a broker has been replaced, and its data directory; zero values if it is not known.
+func (d *Directory) Generation(id raft.ServerID) (generation int, directory string) {
+	if image := d.Image.Load(); image != nil {
+		if b := (*image)().Broker(string(id)); b != nil {
+			return b.Generation, b.Incarnation
+		}
+	}
+	return 0, ""
+}

@@ -22,6 +22,8 @@ const (
 	ServiceScrub                       // begin to verify all replicas; no payload
 	ServiceEpochs                      // a message of package witness, and one in return
 	ServiceLeaders                     // the Kafka address and what a broker leads: a leaderQuery and a leaderReport as JSON
+	ServiceDisk                        // why a broker's disk cannot be written: a word, or none
+	ServiceRejoin                      // a rejoinQuery and a group.Standing as JSON
 )
 
 // Forwarder implements controller.Forwarder.

@@ -1,0 +1,197 @@
+package cluster
+
+import (
+	"context"
+	"log/slog"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/hashicorp/raft"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/wasmill/wasmill/core/broker/internal/disk"
+	"github.com/wasmill/wasmill/core/broker/internal/remote"
+	"github.com/wasmill/wasmill/core/placement"
+	"github.com/wasmill/wasmill/core/reassign"
+)
+
+const (
+	// healEvery is how often brokers ask each other about their disks, and how long they wait for the response.
+	healEvery = time.Second
+	// transferTimeout is how long the successor of a leader that cannot write may take to catch up.
+	transferTimeout = 2 * time.Second
+	// maxTransfers bounds the concurrent leadership transfers.
+	maxTransfers = 64
+)
+
+// Healer reacts to failed disks and brokers. It moves leadership off this broker while its disk cannot be written, and
+// tells the balancer and the metadata group which brokers to avoid or replace.
+type Healer struct {
+	Succession *Succession
+	Disk       *disk.Health
+	Outages    reassign.Outages
+	Logger     *slog.Logger
+
+	lost atomic.Pointer[[]string]
+}
+
+// Conditions are the current problems of the cluster's brokers.
+func (h *Healer) Conditions() placement.Conditions {
+	brokers := h.Succession.Member.Directory
+	c := placement.Conditions{Unreachable: brokers.UnreachableNow(), Impaired: brokers.Impaired()}
+	if lost := h.lost.Load(); lost != nil {
+		c.Lost = slices.DeleteFunc(slices.Clone(*lost), func(id string) bool { return brokers.Available(raft.ServerID(id)) })
+	}
+	return c
+}
+
+// Run works until ctx ends. It is idle until the cluster has a second broker.
+func (h *Healer) Run(ctx context.Context) {
+	ms := h.Succession.Member
+	if ms.Node == nil {
+		return
+	}
+	ms.Node.Handle(remote.ServiceDisk, func(context.Context, raft.ServerID, []byte) ([]byte, error) {
+		return []byte(ms.Directory.DiskProblem(ms.ID)), nil
+	})
+	for image := ms.Meta.Image(); len(image.Brokers()) < 2; {
+		var err error
+		if image, _, err = ms.Meta.WaitChange(ctx, image); err != nil {
+			return
+		}
+	}
+	var tasks sync.WaitGroup
+	defer tasks.Wait()
+	tasks.Go(func() { h.Disk.Run(ctx) })
+	tasks.Go(func() { every(ctx, h.resign) }) // apart from the rest: a stalled disk can block it
+	every(ctx, func(ctx context.Context) {
+		h.checkOwnDisk()
+		h.askDisks(ctx)
+		h.findLost(ctx)
+	})
+}
+
+func every(ctx context.Context, do func(context.Context)) {
+	tick := time.NewTicker(healEvery)
+	defer tick.Stop()
+	for ctx.Err() == nil {
+		do(ctx)
+		select {
+		case <-tick.C:
+		case <-ctx.Done():
+		}
+	}
+}
+
+// checkOwnDisk publishes the condition of this broker's disk. A replica that met an I/O error stays stopped until the
+// broker restarts, so the disk counts as failing for as long.
+func (h *Healer) checkOwnDisk() {
+	ms, problem := h.Succession.Member, h.Disk.Problem()
+	for t := range h.Succession.Catalog.States {
+		for _, p := range t.Replicas {
+			if disk.IsFailure(p.Failure()) {
+				problem = disk.Failing
+			}
+		}
+	}
+	switch before := ms.Directory.DiskProblem(ms.ID); {
+	case problem == before:
+	case problem == "":
+		h.Logger.Info("the disk accepts writes again")
+	default:
+		h.Logger.Error("the disk cannot be written; transferring leadership to other brokers", "disk", problem)
+	}
+	ms.Directory.NoteDisk(ms.ID, problem)
+}
+
+// askDisks learns the condition of the other brokers' disks. Brokers of older releases count as healthy.
+func (h *Healer) askDisks(ctx context.Context) {
+	ms := h.Succession.Member
+	ctx, cancel := context.WithTimeout(ctx, healEvery)
+	defer cancel()
+	var asked sync.WaitGroup
+	for _, id := range ms.Directory.Others() {
+		asked.Go(func() {
+			if problem, err := ms.Node.Call(ctx, id, remote.ServiceDisk); err == nil || ctx.Err() == nil {
+				ms.Directory.NoteDisk(id, string(problem))
+			}
+		})
+	}
+	asked.Wait()
+}
+
+// findLost advances the outages by one interval. A broker is down if no broker reaches it, or if its disk is broken. A
+// full disk does not count: moving its data could fill the other disks too.
+func (h *Healer) findLost(ctx context.Context) {
+	ms := h.Succession.Member
+	image := ms.Meta.Image()
+	var down []string
+	for _, b := range image.Brokers() {
+		id := raft.ServerID(b.ID)
+		reachable, _ := h.Succession.Reaches(ctx, id)
+		if problem := ms.Directory.DiskProblem(id); !reachable || problem == disk.Failing || problem == disk.Stalled {
+			down = append(down, b.ID)
+		}
+	}
+	var elapsed time.Duration
+	if leader := ms.Meta.Leader(); leader != "" && ms.Directory.Reachable(leader) {
+		elapsed = healEvery // not the clock's time, which also passes while this process is frozen
+	}
+	lost := h.Outages.Observe(image, down, elapsed)
+	before := h.lost.Swap(&lost)
+	for _, id := range lost {
+		if before == nil || !slices.Contains(*before, id) {
+			h.Logger.Warn("a broker is lost; its replicas and metadata vote move to other brokers where possible", "broker", id)
+		}
+	}
+	ms.Meta.SetConditions(h.Conditions())
+}
+
+// resign transfers every leadership of a broker that cannot write.
+func (h *Healer) resign(ctx context.Context) {
+	ms := h.Succession.Member
+	if ms.Directory.DiskProblem(ms.ID) == "" {
+		return
+	}
+	var transfers errgroup.Group
+	transfers.SetLimit(maxTransfers)
+	start := func(name string, voters []string, transfer func(context.Context, raft.ServerID) error) {
+		transfers.Go(func() error {
+			h.transfer(ctx, name, voters, transfer)
+			return nil
+		})
+	}
+	if ms.Meta.Leader() == ms.ID {
+		start("metadata", ms.Meta.Voters(), ms.Meta.TransferLeadership)
+	}
+	for t := range h.Succession.Catalog.States {
+		for i := range t.Places {
+			if at := &t.Places[i]; at.Replica != nil && at.Replica.Leads() {
+				start(at.Name, successors(at), at.Replica.TransferLeadership)
+			}
+		}
+	}
+	_ = transfers.Wait() // they return no error
+}
+
+// transfer passes one leadership to the first voter that can write and has caught up. It does nothing unless a majority
+// can write: the new leader would accept entries that it cannot commit, and they would block retention.
+func (h *Healer) transfer(ctx context.Context, name string, voters []string, to func(context.Context, raft.ServerID) error) {
+	healthy := slices.DeleteFunc(slices.Clone(voters), func(id string) bool {
+		return !h.Succession.Member.Directory.Available(raft.ServerID(id))
+	})
+	if 2*len(healthy) <= len(voters) {
+		return
+	}
+	for _, id := range healthy {
+		attempt, cancel := context.WithTimeout(ctx, transferTimeout)
+		err := to(attempt, raft.ServerID(id))
+		cancel()
+		if err == nil {
+			return
+		}
+		h.Logger.Debug("cannot transfer leadership; retrying", "group", name, "to", id, "error", err)
+	}
+}
