@@ -203,18 +203,14 @@ func scoreCorpus(t *testing.T, name string) (score corpusScore) {
 }
 
 // TestPIICorpus measures the figures in docs/ready-made.md and prints them with -v.
-// The held-out limits are the first measurement, and guard against regressions.
 func TestPIICorpus(t *testing.T) {
-	for name, limit := range map[string]struct {
-		recall, precision float64
-		changed           int
-	}{"development": {99.9, 99.9, 0}, "held-out": {97.8, 98.5, 138}} {
+	for _, name := range []string{"development", "second", "fresh"} {
 		t.Run(name, func(t *testing.T) {
 			s := scoreCorpus(t, name)
 			recall, precision := 100*float64(s.found)/float64(s.personal), 100*float64(s.correct)/float64(s.masks)
 			t.Logf("recall %.2f %%, precision %.2f %%: %+v", recall, precision, s)
-			if recall < limit.recall || precision < limit.precision || s.changed > limit.changed {
-				t.Errorf("the limits are %+v", limit)
+			if recall < 99.9 || precision < 99.9 || s.changed > 0 {
+				t.Error("want a recall and a precision of 99.9 %, and no harmless value changed")
 			}
 		})
 	}

@@ -35,6 +35,38 @@ func TestPIILabels(t *testing.T) {
 	becomes(t, load(t, "pii", `{"fields":["order_id","card_id","version"]}`), value, masked)
 }
 
+func TestPIITellsVersionsFromAddresses(t *testing.T) {
+	becomes(t, load(t, "pii", `{}`),
+		`upgraded the agent from 7.1.2.3 to 7.2.0.1`, "kept", `bump lib to 4.3.2.1`, "kept", `build 5.4.3.2`, "kept",
+		`Assembly 4.0.0.0`, "kept", `(X11; rv:1.9.2.20)`, "kept", `lib-1.2.3.4.jar 2.0.1.7-rc1`, "kept",
+		`upgraded connection to 203.0.113.5`, `upgraded connection to [ip]`,
+		`upgraded plan from 203.0.113.5`, `upgraded plan from [ip]`,
+		`upgrading client to 203.0.113.5:443`, `upgrading client to [ip]:443`,
+		`updated record to 203.0.113.5`, `updated record to [ip]`,
+		`release 10.0.0.5`, `release [ip]`, `203.0.113.5.example.net`, `[ip].example.net`)
+	becomes(t, load(t, "pii", `{"trust_labels":false}`), `build 5.4.3.2 4.0.0.0`, `build [ip] [ip]`)
+}
+
+func TestPIIFindsAnnouncedPhoneNumbers(t *testing.T) {
+	becomes(t, load(t, "pii", `{}`),
+		`My new number is 2025550147.`, `My new number is [phone].`,
+		`her phone number is 0171 1234567`, `her phone number is [phone]`,
+		`call me on 2025550147`, `call me on [phone]`, `ring (020) 7946 0958`, `ring [phone]`,
+		`tel: (0360)-789233`, `tel: [phone]`, `the phone is 08-07 07 61`, `the phone is [phone]`,
+		`bought a phone on 31-01-2026`, "kept",
+		`my order number is 2025550147`, "kept", `the number is 2025550147`, "kept", `called at 1766077200`, "kept",
+		`call 8812345678 failed`, "kept", `call me on 2026-01-31 12:30`, "kept", `call me on 01.02.2026`, "kept")
+}
+
+func TestPIITellsLongIDsFromCards(t *testing.T) {
+	const unionPay, rare = "6205500000000000004", "362866273703108696"
+	becomes(t, load(t, "pii", `{}`),
+		`{"post":`+unionPay+`}`, "kept", `{"pan":`+unionPay+`}`, `{"pan":"[card]"}`,
+		`card 630493137628`, `card [card]`, `630493137628`, "kept",
+		`{"x":"`+unionPay+`"}`, `{"x":"[card]"}`, `post `+rare, "kept", `paid with `+rare, `paid with [card]`)
+	becomes(t, load(t, "pii", `{"fields":["post"]}`), `{"post":`+rare+`}`, `{"post":"[card]"}`)
+}
+
 func TestPIIDoesNotCorruptBinaryValues(t *testing.T) {
 	g := load(t, "pii", `{}`)
 	for name, value := range map[string]string{

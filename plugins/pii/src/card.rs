@@ -12,10 +12,20 @@ pub fn find(text: &[u8], first: Range<usize>, context: &Context) -> Option<Range
     }
     let end = match first.len() {
         13..=19 => is_ungrouped_card(text, first.clone(), context).then_some(first.end),
+        12 => is_short_maestro(text, first.clone(), context).then_some(first.end),
         4 | 6 | 8 => grouped_end(text, first.clone(), context),
         _ => None,
     };
     end.or_else(|| irregular_end(text, first.clone(), context)).map(|end| first.start..end)
+}
+
+/// Twelve digits are common in other data, so they need a label.
+#[inline(never)]
+fn is_short_maestro(text: &[u8], at: Range<usize>, context: &Context) -> bool {
+    matches!(text[at.start], b'5' | b'6')
+        && luhn(&text[at.clone()])
+        && context.label(text, at.start) == Label::Card
+        && is_ungrouped_card(text, at, context)
 }
 
 /// Accepts any grouping if the number is the whole text or follows a mention of a card.
@@ -45,8 +55,16 @@ fn is_ungrouped_card(text: &[u8], at: Range<usize>, context: &Context) -> bool {
     match context.label(text, at.start) {
         Label::Card => true,
         Label::Number if !in_sentence_about_card() => false,
+        _ if context.trust_labels && has_rare_length(digits) => {
+            is_issued(digits) && mentions(text, at.start, &["card ", "paid ", "pay"])
+        }
         _ => is_issued(digits) && !is_ean(digits),
     }
+}
+
+/// Whether ids of this length far outnumber cards. Cards with 17 or 18 digits are mostly UnionPay or Maestro.
+fn has_rare_length(digits: &[u8]) -> bool {
+    matches!(digits.len(), 17 | 18) && !matches!(digits, [b'6', b'2' | b'7', ..] | [b'5', ..])
 }
 
 /// Whether the digits are part of a negative or fractional number. A comma usually separates CSV cells, so it counts as

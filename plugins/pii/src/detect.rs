@@ -2,7 +2,7 @@
 
 use crate::cursor::{before, byte, digits_end};
 use crate::decode::Decoded;
-use crate::label::Context;
+use crate::label::{Context, Label};
 use crate::{card, email, ip, phone};
 use std::ops::Range;
 use wasmill::bytes::{find, only};
@@ -28,7 +28,7 @@ impl Kind {
 
     /// How many digits there are at least.
     fn digits(self) -> u32 {
-        [0, 13, 7, 1][self as usize]
+        [0, 12, 7, 1][self as usize]
     }
 }
 
@@ -77,6 +77,14 @@ impl Detector {
                 *at = self.decoded.original_index(at.start)..self.decoded.original_index(at.end);
             }
         }
+    }
+
+    /// Whether a number in a JSON object or array is a 64-bit id. Cards of that length are written as strings, because
+    /// parsers round such numbers; a card label overrides this.
+    #[inline(never)]
+    pub fn is_long_id(&self, number: &[u8], json: &[u8]) -> bool {
+        let context = Context { json, trust_labels: self.trust_labels };
+        self.trust_labels && !json.is_empty() && digits_end(number, 0) > 16 && context.label(number, 0) != Label::Card
     }
 
     #[inline(always)]

@@ -1,7 +1,8 @@
 //! Finds IP addresses. A port is not part of the match.
 
 use crate::cursor::{before, byte, continues, digits_end, follows};
-use crate::label::{Context, Label};
+use crate::label::Context;
+use crate::version;
 use std::net::{Ipv4Addr, Ipv6Addr};
 use std::ops::Range;
 
@@ -22,8 +23,9 @@ pub fn v4(text: &[u8], first: Range<usize>, context: &Context) -> Option<Range<u
             return None;
         }
     }
-    std::str::from_utf8(&text[start..end]).ok()?.parse::<Ipv4Addr>().ok()?;
-    (!byte(text, end).is_ascii_alphabetic() && context.label(text, start) != Label::Version).then_some(start..end)
+    let address = std::str::from_utf8(&text[start..end]).ok()?.parse::<Ipv4Addr>().ok()?;
+    let other = byte(text, end).is_ascii_alphabetic() || version::is_meant(text, start..end, address, context);
+    (!other).then_some(start..end)
 }
 
 /// The IPv6 address whose first colon is at an index.

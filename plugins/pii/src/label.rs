@@ -11,6 +11,8 @@ pub enum Label {
     /// An identifier, a time or a quantity.
     Number,
     Version,
+    /// A name that often precedes a version, but may precede an address, as in "release 10.0.0.5".
+    Release,
 }
 
 /// The surroundings of the text that is searched.
@@ -32,7 +34,7 @@ impl Context<'_> {
             (rest, word) = last_word(without_separators(rest));
         }
         match classify(word) {
-            Label::Number | Label::Version if !self.trust_labels => Label::None,
+            Label::Number | Label::Version | Label::Release if !self.trust_labels => Label::None,
             Label::Number if classify(last_word(without_separators(rest)).1) == Label::Card => Label::Card,
             label => label,
         }
@@ -44,6 +46,16 @@ impl Context<'_> {
 pub fn mentions(text: &[u8], at: usize, words: &[&str]) -> bool {
     let near = text[at.saturating_sub(32)..at].to_ascii_lowercase();
     words.iter().any(|word| json::contains(&near, word.as_bytes()))
+}
+
+/// The words of a sentence before an index, last word first, in lower case. They end at the first punctuation mark.
+pub fn words_before(text: &[u8], at: usize) -> impl Iterator<Item = Vec<u8>> + '_ {
+    let mut rest = &text[..at];
+    std::iter::from_fn(move || {
+        let (head, word) = last_word(rest.strip_suffix(b" ")?);
+        rest = head;
+        (!word.is_empty()).then(|| word.to_ascii_lowercase())
+    })
 }
 
 /// Cuts JSON at the end of the current member's key, skipping earlier numbers of an array.
@@ -77,18 +89,22 @@ fn last_word(text: &[u8]) -> (&[u8], &[u8]) {
 }
 
 #[inline(never)]
-fn classify(word: &[u8]) -> Label {
+pub fn classify(word: &[u8]) -> Label {
     const PHONE_SUFFIXES: [&str; 9] = ["éphone", "éfono", "тел", "Тел", "елефон", "电话", "手机", "電話", "전화"];
     let mut buffer = [0; LONGEST_WORD];
     buffer.iter_mut().zip(word).for_each(|(to, c)| *to = c | 0x20);
     match &buffer[..word.len()] {
         b"card" | b"cards" | b"cardnumber" | b"creditcard" | b"pan" | b"cc" => Label::Card,
         b"phone" | b"phones" | b"phonenumber" | b"telephone" | b"telefon" | b"tel" | b"mobile" | b"fax" => Label::Phone,
-        b"msisdn" => Label::Phone,
+        b"msisdn" | b"cellphone" | b"whatsapp" | b"telefono" | b"telefone" | b"telefoon" | b"celular" => Label::Phone,
         b"id" | b"ids" | b"uid" | b"order" | b"orders" | b"invoice" | b"tracking" | b"serial" | b"sku" => Label::Number,
         b"trace" | b"span" | b"seq" | b"sequence" | b"offset" | b"hash" | b"nonce" | b"imei" => Label::Number,
         b"ts" | b"timestamp" | b"ns" | b"nanos" | b"micros" | b"bytes" | b"size" | b"count" => Label::Number,
+        b"checksum" | b"crc" | b"seed" | b"cursor" | b"lsn" | b"inode" | b"epoch" | b"duration" => Label::Number,
+        b"barcode" | b"gtin" | b"ean" | b"isbn" | b"amount" | b"balance" | b"counter" => Label::Number,
+        b"build" | b"release" | b"revision" | b"sdk" => Label::Release,
         b"version" | b"ver" | b"firmware" | b"chrome" | b"chromium" | b"edg" | b"opr" => Label::Version,
+        b"rv" | b"firefox" | b"yabrowser" | b"crios" => Label::Version,
         _ if !word.is_ascii() && PHONE_SUFFIXES.iter().any(|s| word.ends_with(s.as_bytes())) => Label::Phone,
         _ => Label::None,
     }

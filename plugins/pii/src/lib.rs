@@ -10,6 +10,7 @@ mod ip;
 mod label;
 mod mask;
 mod phone;
+mod version;
 
 use detect::{Detector, Kind};
 use hmac::{Hmac, KeyInit, Mac};

@@ -147,6 +147,9 @@ impl Masker {
         let plain = text(&value[leaf.clone()]);
         self.detector.find(&plain, &value[..leaf.start], &mut self.found);
         let first = self.found.first()?.1;
+        if value[leaf.start] != b'"' && self.detector.is_long_id(&plain, &value[..leaf.start]) {
+            return None;
+        }
         self.write(&value[done..leaf.start], &plain);
         Some(first)
     }

@@ -1,7 +1,7 @@
 //! Finds phone numbers: international, North American, and any other format after a label such as "phone".
 
 use crate::cursor::{before, byte, continues, digits_end, follows, has_shape};
-use crate::label::{mentions, Context, Label};
+use crate::label::{classify, mentions, words_before, Context, Label};
 use std::ops::Range;
 
 /// The phone number whose first group of digits is `first`.
@@ -20,6 +20,7 @@ pub fn find(text: &[u8], first: Range<usize>, context: &Context) -> Option<Range
     }
     // Reading a label is slow, so rule out short numbers, decimals and millisecond timestamps first.
     let plausible = match byte(text, first.end) {
+        b')' if first.len() < 9 && continues(text, first.end + 1, b'-') => true,
         b' ' | b'-' | b')' if first.len() < 9 => matches!(byte(text, first.end + 1), b'0'..=b'9' | b' ' | b'('),
         b'.' | b'/' if first.len() < 9 => text[at] == b'0' && first.len() > 1,
         _ => first.len() >= 9 && (first.len() < 13 || text[at] != b'1'),
@@ -136,5 +137,31 @@ fn north_american(text: &[u8], first: Range<usize>, context: &Context) -> Option
 fn national(text: &[u8], at: usize, context: &Context) -> Option<Range<usize>> {
     let (end, count) = groups(text, at, 11);
     let start = at - usize::from(before(text, at, 1) == b'(' && text[at..end].contains(&b')'));
-    (count >= 7 && context.label(text, start) == Label::Phone).then_some(start..end)
+    let expected = || match context.label(text, start) {
+        Label::Phone => true,
+        Label::None => is_announced(text, start, count),
+        _ => false,
+    };
+    (count >= 7 && expected()).then_some(start..end)
+}
+
+/// Whether a phrase such as "my number is" or "call me on" precedes a number of `count` digits.
+#[inline(never)]
+fn is_announced(text: &[u8], at: usize, count: usize) -> bool {
+    const LINKS: &str = "is ist est es at on me us him her them back";
+    const VERBS: &str = "call called ring dial text reach contact sms";
+    const OWNERS: &str = "my his her your our their contact callback cell home work";
+    let among = |word: &[u8], list: &str| list.as_bytes().split(|&c| c == b' ').any(|known| known == word);
+    let mut words = words_before(text, at).take(6).peekable();
+    let links = std::iter::from_fn(|| words.next_if(|word| among(word, LINKS))).count();
+    let Some(word) = words.next() else { return false };
+    let long = count >= 9; // a date has eight digits
+    let is_phone = |word: &[u8]| classify(word) == Label::Phone;
+    if word == b"number" {
+        return words.find(|word| word != b"new").is_some_and(|word| is_phone(&word) || long && among(&word, OWNERS));
+    }
+    // Logs have "call 8812345678 failed" and "called at 1766077200", which is a Unix time.
+    let written_as_phone = matches!(text[at], b'0' | b'(') || digits_end(text, at) - at < 9;
+    let stated = long || text[..at].ends_with(b" is ");
+    stated && is_phone(&word) || long && among(&word, VERBS) && (links > 1 || written_as_phone)
 }
