@@ -29,6 +29,11 @@ func (n *Node) patience(l Lane) time.Duration {
 
 // dial makes a connection to another broker, and ends its handshake.
 func (n *Node) dial(ctx context.Context, to raft.ServerID, l Lane) (*Conn, error) {
+	if l != Requests && n.options.BeforeRaft != nil {
+		if err := n.options.BeforeRaft(ctx, to); err != nil {
+			return nil, err
+		}
+	}
 	address, err := n.options.Address(to)
 	if err != nil {
 		return nil, err

@@ -38,6 +38,9 @@ type Options struct {
 	// OnReachable is called when it is known whether a broker of SetPeers can be reached, and at every change; one call
 	// at a time for each. It delays the next attempt to connect. May be nil.
 	OnReachable func(id raft.ServerID, reachable bool)
+	// BeforeRaft, if set, is called before a Control or Bulk connection is made, and may call the broker. An error fails
+	// the attempt.
+	BeforeRaft func(ctx context.Context, to raft.ServerID) error
 	// Dial is nil for TCP.
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
 	// Logger is nil for no logs.
