@@ -105,7 +105,7 @@ func (a TopicAdmin) DefaultReplication(ctx context.Context) (int16, error) {
 	if err := a.b.guard.Allow(ctx, auth.Describe, auth.TheCluster); err != nil {
 		return 0, err
 	}
-	return admin.DefaultReplication(a.b.meta.Image()), nil
+	return a.b.topics.MinReplication.Default(a.b.meta.Image()), nil
 }
 
 // ReplicaSize is the disk space of one replica.

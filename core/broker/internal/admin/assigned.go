@@ -25,7 +25,7 @@ func (svc *Topics) CreateBy(ctx context.Context, spec api.TopicSpec, p Plan) (*m
 		func(image *metadata.Image, unreachable []string) (metadata.Command, [][]string) {
 			c := metadata.CreateTopic{
 				Name: spec.Name, Partitions: spec.Partitions, Config: spec.Config, Replicas: p.in(image),
-				Replication: cmp.Or(spec.Replication, DefaultReplication(image)),
+				Replication: cmp.Or(spec.Replication, svc.MinReplication.Default(image)),
 			}
 			if c.Replicas == nil {
 				c.Replicas = placement.Places(image, unreachable, nil, max(c.Partitions, 1), c.Replication)
@@ -68,7 +68,10 @@ func (svc *Topics) carryOut(
 		return nil, err
 	}
 	image := svc.Meta.Image()
-	c, _ := command(image, svc.Directory.UnreachableNow())
+	c, _ := command(image, svc.Directory.Unavailable())
+	if err := svc.MinReplication.Check(image, c); err != nil {
+		return nil, err
+	}
 	_, result, err := metadata.Apply(image, metadata.Entry{At: time.Now(), Command: c})
 	if err != nil {
 		return nil, err

@@ -22,6 +22,10 @@ const (
 	healEvery = time.Second
 	// transferTimeout is how long the successor of a leader that cannot write may take to catch up.
 	transferTimeout = 2 * time.Second
+	// fencedPatience is how long a broker may lack its lease, as after each start, before it resigns.
+	fencedPatience = 3 * time.Second
+	// fenced takes the place of a disk problem for a broker without a lease.
+	fenced = "fenced"
 	// maxTransfers bounds the concurrent leadership transfers.
 	maxTransfers = 64
 )
@@ -32,9 +36,12 @@ type Healer struct {
 	Succession *Succession
 	Disk       *disk.Health
 	Outages    reassign.Outages
-	Logger     *slog.Logger
+	// Fenced, if set, reports that this broker has no metadata lease. It then resigns as if it could not write.
+	Fenced func() bool
+	Logger *slog.Logger
 
-	lost atomic.Pointer[[]string]
+	fencedFor time.Duration // of checkOwnDisk alone
+	lost      atomic.Pointer[[]string]
 }
 
 // Conditions are the current problems of the cluster's brokers.
@@ -96,8 +103,14 @@ func (h *Healer) checkOwnDisk() {
 			}
 		}
 	}
+	if h.fencedFor += healEvery; h.Fenced == nil || !h.Fenced() {
+		h.fencedFor = 0
+	}
+	if problem == "" && h.fencedFor > fencedPatience {
+		problem = fenced
+	}
 	switch before := ms.Directory.DiskProblem(ms.ID); {
-	case problem == before:
+	case problem == before, problem == fenced, problem == "" && before == fenced: // the lease logs its own changes
 	case problem == "":
 		h.Logger.Info("the disk accepts writes again")
 	default:

@@ -49,6 +49,9 @@ func (svc *Service) admit(ctx context.Context, spec api.BrokerSpec) (id string, 
 		ID: spec.ID, Incarnation: spec.Directory, Peer: spec.Peer, HTTP: spec.HTTP, Rack: spec.Rack, Knows: spec.Knows,
 		Returns: spec.ID != "" && spec.ClusterID != "", // its directory says so only after it was taken in
 	}
+	if command.Replaces, err = svc.predecessor(ctx, spec); err != nil {
+		return "", err
+	}
 	for {
 		if spec.ID == "" {
 			command.ID = nextID(svc.Meta.Image(), spec.Directory)
@@ -89,7 +92,13 @@ func (svc *Service) register(ctx context.Context, returns bool) error {
 
 // AlterBroker implements broker.Broker.AlterBroker.
 func (svc *Service) AlterBroker(ctx context.Context, id string, change api.BrokerChange) (*api.Broker, error) {
-	r, err := svc.Changes.Propose(ctx, metadata.DrainBroker{ID: id, Draining: *change.Draining})
+	command, err := metadata.Command(metadata.DrainBroker{ID: id}), error(nil)
+	if *change.Draining {
+		if command, err = svc.drain(id); err != nil {
+			return nil, err
+		}
+	}
+	r, err := svc.Changes.Propose(ctx, command)
 	if err != nil {
 		return nil, err
 	}
@@ -99,6 +108,9 @@ func (svc *Service) AlterBroker(ctx context.Context, id string, change api.Broke
 
 // RemoveBroker implements broker.Broker.RemoveBroker.
 func (svc *Service) RemoveBroker(ctx context.Context, id string) error {
+	if err := svc.MinReplication.CheckLeaving(svc.Meta.Image(), id); err != nil {
+		return err
+	}
 	if err := svc.Modules.SecureModules(ctx, id); err != nil {
 		return err
 	}
@@ -110,7 +122,8 @@ func (svc *Service) RemoveBroker(ctx context.Context, id string) error {
 func (svc *Service) Rebalance(ctx context.Context) ([]api.Move, error) {
 	moves := []api.Move{}
 	image := svc.Meta.Image()
-	for _, m := range placement.Rebalance(image, svc.Directory.UnreachableNow()) {
+	now := placement.Conditions{Unreachable: svc.Directory.UnreachableNow(), Impaired: svc.Directory.Impaired()}
+	for _, m := range now.Rebalance(image) {
 		if _, err := svc.Changes.Propose(ctx, m); err != nil {
 			return moves, err
 		}

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/wasmill/wasmill/core/api"
-	"github.com/wasmill/wasmill/core/broker/internal/admin"
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
 	"github.com/wasmill/wasmill/core/broker/internal/remote"
 	"github.com/wasmill/wasmill/core/broker/internal/request"
@@ -120,7 +119,7 @@ func (c *coordinators[C, Q, A]) maintain(ctx context.Context, t *catalog.TopicSt
 			former.Unload()
 		}
 	}
-	if wanted := admin.DefaultReplication(c.Meta.Image()); wanted > t.Meta.Replication && t.Places[0].Here() {
+	if wanted := c.Topics.MinReplication.Internal(c.Meta.Image()); wanted > t.Meta.Replication && t.Places[0].Here() {
 		if _, err := c.Changes.Serve(ctx, metadata.AlterTopic{Name: c.topic, Replication: wanted}, c.topic); err != nil && ctx.Err() == nil {
 			c.Logger.Warn("cannot add replicas to an internal topic; retrying", "topic", c.topic, "replicas", wanted, "error", err)
 		}

@@ -17,7 +17,8 @@ func (d *Directory) NoteDisk(id raft.ServerID, problem string) {
 	d.disks[id] = problem
 }
 
-// DiskProblem returns "full", "failing" or "stalled" for a broker that cannot write, and otherwise "".
+// DiskProblem returns "full", "failing" or "stalled" for a broker that cannot write, "fenced" for one without a
+// metadata lease, and otherwise "".
 func (d *Directory) DiskProblem(id raft.ServerID) string {
 	d.mu.Lock()
 	defer d.mu.Unlock()
