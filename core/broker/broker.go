@@ -66,6 +66,11 @@ type Options struct {
 	RecycleBytes int64                 // dropped segment files kept for reuse; 0 for 256 MiB, -1 for none
 	MoveRate     int64                 // bytes a second that new replicas get from this broker; 0 for no limit
 
+	// ReplaceAfter is how long a broker must be down before its replicas are re-created elsewhere; 0 for never.
+	ReplaceAfter time.Duration
+	// MinReplication is the lowest replication factor that a topic may be given; 0 for any.
+	MinReplication int16
+
 	CompactTableBytes int64 // memory for the keys of the log that is being compacted; 0 for 128 MiB
 	CompactRate       int64 // bytes a second that compaction reads and writes; 0 for no limit
 
@@ -164,6 +169,8 @@ type Broker struct {
 	compaction  *maintenance.Compaction
 	repairer    *maintenance.Repairer
 	elector     *reassign.Elector
+	healer      *cluster.Healer
+	rejoiner    *cluster.Rejoiner
 	internal    map[string]coordination.InternalTopic // by name
 
 	ctx    context.Context // ends when the broker closes
@@ -203,6 +210,8 @@ func Open(ctx context.Context, o Options) (*Broker, error) {
 		b.tasks.Go(func() { t.Run(b.ctx) })
 	}
 	b.tasks.Go(func() { b.transactions.Watch(b.ctx) })
+	b.tasks.Go(func() { b.healer.Run(b.ctx) })
+	b.tasks.Go(func() { b.rejoiner.Run(b.ctx) })
 	b.answerPeers()
 	b.cluster.JoinPeers()
 	if !b.fresh.IsCurrent() {
@@ -221,6 +230,7 @@ func (b *Broker) open(ctx context.Context) (err error) {
 	if err := b.member.OpenPeers(ctx, b.elector.Notify); err != nil {
 		return fmt.Errorf("open broker: %w", err)
 	}
+	cluster.FenceReplaced(b.member)
 	if err := b.openStores(); err != nil {
 		return fmt.Errorf("open broker: %w", err)
 	}

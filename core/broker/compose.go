@@ -75,6 +75,7 @@ func (b *Broker) compose() {
 	b.composeSecurity()
 	b.composeCoordination()
 	b.composeCluster()
+	composeHealing(b)
 	b.figures = figures{b.topics, b.derivations, b.consumers, b.queues, b.transactions, b.cluster}
 }
 
@@ -201,7 +202,7 @@ func (b *Broker) composeCoordination() {
 func (b *Broker) composeCluster() {
 	id, meta, brokers := b.id, b.meta, b.member.Directory
 	mover := reassign.New(reassign.Options{
-		Self: id, Led: b.succession.Led, Reachable: brokers.Reachable, Refresh: b.fresh.Refresh,
+		Self: id, Led: b.succession.Led, Reachable: brokers.Available, Refresh: b.fresh.Refresh,
 		Propose: b.changes.Propose, Logger: b.logger,
 	})
 	b.opener.OnLeader = func(bool) { mover.Notify() }

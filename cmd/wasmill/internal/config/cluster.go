@@ -6,6 +6,7 @@ import (
 	"os"
 	"strconv"
 	"strings"
+	"time"
 )
 
 // PeerAddress is the address to listen on for other brokers, where HTTP is served on listens.
@@ -47,6 +48,12 @@ func (c Config) validateCluster(fault func(name, format string, args ...any)) {
 	name("rack", c.Rack)
 	if c.ClusterSize < 0 {
 		fault("cluster-size", "%d must not be negative", c.ClusterSize)
+	}
+	if c.ReplaceAfter != 0 && c.ReplaceAfter < time.Second {
+		fault("replace-after", "%v is less than 1s; use 0s for never", c.ReplaceAfter)
+	}
+	if c.MinReplication < 1 || c.MinReplication > 100 {
+		fault("min-replication", "%d is not between 1 and 100", c.MinReplication)
 	}
 	if c.Peer != "" {
 		if err := checkAddress(c.Peer); err != nil {

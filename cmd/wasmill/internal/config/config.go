@@ -131,6 +131,8 @@ type Config struct {
 	CompactRate        Bytes // a second; 0: no limit
 
 	MaintainEvery   time.Duration
+	ReplaceAfter    time.Duration
+	MinReplication  int
 	ShutdownTimeout time.Duration
 	OTLPEndpoint    string
 	Pprof           string
@@ -165,6 +167,8 @@ func Default() Config {
 		CompactRate:        64 << 20,
 
 		MaintainEvery:   30 * time.Second,
+		ReplaceAfter:    15 * time.Minute,
+		MinReplication:  1,
 		ShutdownTimeout: 30 * time.Second,
 	}
 }
@@ -201,6 +205,10 @@ func (c *Config) flags(f *pflag.FlagSet) {
 	f.Var(&c.MaxInFlightBytes, "max-in-flight-bytes", "total memory for requests: half for bodies and their parsed records, a quarter for responses, and an eighth each for decompressed batches and pending writes; excess requests are told to retry later")
 	f.Var((*count)(&c.MaxConnections), "max-connections", "number of concurrent HTTP and Kafka connections")
 	f.Var(&c.RecycleBytes, "recycle-bytes", "deleted segment files kept for reuse; 0 for none")
+	f.DurationVar(&c.ReplaceAfter, "replace-after", c.ReplaceAfter,
+		"time after which the replicas and metadata vote of a broker that is down are re-created on other brokers; 0s for never")
+	f.Var((*count)(&c.MinReplication), "min-replication",
+		"lowest replication factor of new and altered topics, and the number of brokers that must remain after a drain")
 	f.Var(&c.MoveRate, "move-rate", "total bytes per second that this broker sends to new replicas")
 	f.Var((*count)(&c.WasmInstances), "wasm-instances", "maximum concurrent instances per module; 0: one per CPU")
 	f.Var(&c.WasmMemoryBytes, "wasm-memory-bytes", "total memory for module instances")
