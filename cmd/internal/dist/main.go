@@ -98,7 +98,7 @@ func (p platform) build(version string) (entry, error) {
 	if err != nil {
 		return entry{}, err
 	}
-	defer os.RemoveAll(dir)
+	defer func() { _ = os.RemoveAll(dir) }() // a leftover does not affect the archive
 	binary := entry{name: "wasmill", executable: true}
 	if p.os == "windows" {
 		binary.name += ".exe"
