@@ -1,0 +1,120 @@
+# Prometheus alert rules for brokers that are scraped as the job "wasmill". See docs/deployment.md.
+groups:
+  - name: wasmill-cluster
+    rules:
+      - alert: WasmillBrokerDown
+        expr: up{job="wasmill"} == 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: Broker {{ $labels.instance }} does not respond
+          description: Check the process and its log.
+      - alert: WasmillBrokerNotReady
+        expr: wasmill_ready == 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: Broker {{ $labels.instance }} is not ready
+          description: GET /readyz states the reason.
+      - alert: WasmillBrokerFenced
+        expr: wasmill_metadata_fenced == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: Broker {{ $labels.instance }} has no metadata lease and refuses writes
+          description: Check its disk and its connections to the other brokers.
+      - alert: WasmillBrokerUnreachable
+        expr: wasmill_cluster_unreachable_brokers > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: Broker {{ $labels.instance }} cannot reach another broker
+          description: Run 'wasmill cluster status'.
+      - alert: WasmillQuorumLost
+        expr: wasmill_cluster_leaderless_groups > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: Partitions or metadata on {{ $labels.instance }} have no leader
+          description: Start the missing brokers.
+      - alert: WasmillUnderReplicated
+        expr: wasmill_cluster_under_replicated_partitions > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: Partitions led by {{ $labels.instance }} have too few in-sync replicas
+          description: Run 'wasmill cluster status'.
+      - alert: WasmillReplicaFailing
+        expr: wasmill_cluster_failing_replicas > 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: Replicas on {{ $labels.instance }} are damaged, stopped or not open
+          description: Run 'wasmill status' and check the disk.
+  - name: wasmill-resources
+    rules:
+      - alert: WasmillDiskFull
+        expr: wasmill_disk_full == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: The disk of {{ $labels.instance }} is full
+          description: Enlarge the disk, delete topics or lower their retention.
+      - alert: WasmillDiskFilling
+        expr: predict_linear(wasmill_disk_free_bytes[1h], 6 * 3600) < 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: The disk of {{ $labels.instance }} will be full within six hours
+          description: Enlarge the disk, delete topics or lower their retention.
+      - alert: WasmillOverloaded
+        expr: sum without (operation, code) (rate(wasmill_errors_total{code="OVERLOADED"}[5m])) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: Broker {{ $labels.instance }} keeps refusing requests for lack of memory
+          description: Raise its memory limit or add brokers.
+      - alert: WasmillCertificateExpiring
+        expr: wasmill_tls_certificate_expiry_timestamp_seconds - time() < 14 * 86400
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The {{ $labels.setting }} certificate of {{ $labels.instance }} expires within 14 days
+          description: Replace the file; the broker reloads it.
+  - name: wasmill-processing
+    rules:
+      - alert: WasmillGroupLagGrowing
+        expr: deriv(sum without (instance, pod, node, partition) (wasmill_group_lag)[15m:1m]) > 1
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: Group {{ $labels.group }} is falling behind on {{ $labels.topic }}
+          description: Run 'wasmill group get'. Add or restart consumers.
+      - alert: WasmillQueueBacklogGrowing
+        expr: deriv(sum without (instance, pod, node) (wasmill_queue_backlog{state="available"})[15m:1m]) > 1
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: The backlog of queue {{ $labels.queue }} is growing
+          description: Add workers or raise the queue's max_pending.
+      - alert: WasmillTransactionStuck
+        expr: wasmill_transactions_oldest_seconds > 300
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: A transaction on {{ $labels.instance }} blocks consumers
+          description: Run 'wasmill transaction list --open'.
+      - alert: WasmillDerivationFailing
+        expr: max without (instance, pod, node, partition) (wasmill_derivation_failing) == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: Derivation {{ $labels.derivation }} is failing
+          description: Run 'wasmill derive get'.
+      - alert: WasmillCircuitBreakerOpen
+        expr: wasmill_module_breakers_open > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: Module {{ $labels.module }} fails on every record on {{ $labels.instance }}
+          description: Run 'wasmill module logs'. Fix the module or roll back its pipeline.
