@@ -1,0 +1,111 @@
+//go:build unix
+
+package deploy
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	client "github.com/wasmill/wasmill/sdk/client/go"
+	"github.com/wasmill/wasmill/tests/harness"
+)
+
+const previousRelease = "46a387c"
+
+// TestRollingUpgrade follows the procedure in docs/deployment.md under load, and then adds Kafka clients.
+func TestRollingUpgrade(t *testing.T) {
+	skipIfShort(t)
+	old := cli{binary: harness.Release(t, previousRelease)}
+	network := fmt.Sprintf("127.%d.%d", 1+rand.IntN(250), rand.IntN(250))
+	var addresses []string
+	for i := range 3 {
+		addresses = append(addresses, fmt.Sprintf("%s.%d:8640", network, i+1))
+		old.servers = append(old.servers, "http://"+addresses[i])
+	}
+	var hosts []*host
+	for _, address := range addresses {
+		hosts = append(hosts, newHost(t, old.binary, address, addresses))
+	}
+	old.awaitHealthy(t)
+	w := startWorkload(t, old)
+	// The changelog lists this fault of the previous release.
+	w.update(func() { w.excused = func(err error) bool { return client.IsCode(err, client.CodeUnknown) } })
+
+	var kafka []string
+	for _, h := range hosts {
+		h.upgrade(t)
+		w.awaitProgress()
+		kafka = append(kafka, h.broker.Kafka)
+	}
+	w.update(func() { w.excused = nil })
+	for _, b := range must(w.client.Cluster(deadline(t)))(t).Brokers {
+		if b.Version == previousRelease {
+			t.Errorf("broker %s was not upgraded", b.ID)
+		}
+	}
+
+	w.produceWithKafka(kafka)
+	w.awaitProgress()
+	w.finish()
+	check(t, compare(consumeWithKafka(t, kafka, "billed", len(w.written)), w.written))
+}
+
+func consumeWithKafka(t *testing.T, brokers []string, topic string, count int) (values []string) {
+	t.Helper()
+	consumer := must(kgo.NewClient(kgo.SeedBrokers(brokers...), kgo.ConsumerGroup("kafka"), kgo.ConsumeTopics(topic),
+		kgo.FetchIsolationLevel(kgo.ReadCommitted())))(t)
+	defer consumer.Close()
+	for ctx := deadline(t); len(values) < count; {
+		fetches := consumer.PollFetches(ctx)
+		check(t, fetches.Err())
+		fetches.EachRecord(func(r *kgo.Record) { values = append(values, string(r.Value)) })
+	}
+	check(t, consumer.CommitUncommittedOffsets(deadline(t)))
+	return values
+}
+
+// host is a machine with an installed binary and a service that runs it.
+type host struct {
+	bin    string // stands for /usr/local/bin
+	broker *harness.Broker
+}
+
+func newHost(t *testing.T, binary, address string, cluster []string) *host {
+	t.Helper()
+	h := &host{bin: t.TempDir()}
+	installed := filepath.Join(h.bin, "wasmill")
+	check(t, failure(exec.Command("install", binary, installed)))
+	h.broker = harness.Start(t, harness.Options{
+		Binary: installed, HTTP: address, Args: []string{"--join", strings.Join(cluster, ",")},
+	})
+	return h
+}
+
+// upgrade runs the documented commands in the directory of the new binary. The test takes the place of systemd.
+func (h *host) upgrade(t *testing.T) {
+	t.Helper()
+	page := must(os.ReadFile("../../docs/deployment.md"))(t)
+	block := regexp.MustCompile("(?s)<!-- upgrade -->\n```sh\n(.*?)```").FindSubmatch(page)
+	if block == nil {
+		t.Fatal("docs/deployment.md has no upgrade procedure")
+	}
+	for line := range strings.Lines(string(block[1])) {
+		if line == "systemctl restart wasmill\n" {
+			h.broker.Stop(t)
+			h.broker = h.broker.Restart(t)
+			continue
+		}
+		cmd := exec.CommandContext(deadline(t), "sh", "-ec", strings.ReplaceAll(line, "/usr/local/bin", h.bin))
+		cmd.Dir = filepath.Dir(must(harness.Binary())(t))
+		cmd.Env = []string{"PATH=" + h.bin + ":" + os.Getenv("PATH"), "WASMILL_SERVER=" + h.broker.URL}
+		check(t, failure(cmd))
+	}
+}
