@@ -39,7 +39,10 @@ MUTATE ?= core/record core/replica core/partition raftstore/log raftstore/stable
 PLATFORMS ?= $(filter-out $(shell $(GO) env GOOS)/$(shell $(GO) env GOARCH), \
 	linux/amd64 linux/arm64 darwin/amd64 darwin/arm64 windows/amd64)
 
-.PHONY: help build plugins test test-full test-race api-check sdk-test client-test install-test docs-test interop-test \
+# Platforms for which make dist builds archives.
+DIST_PLATFORMS ?= linux/amd64 linux/arm64 darwin/amd64 darwin/arm64 windows/amd64
+
+.PHONY: help build dist deploy-test plugins test test-full test-race api-check sdk-test client-test install-test docs-test interop-test \
 	kafka-test race lint lint-other fmt fmt-check tidy-check vet fuzz crash kill faults mutate cross vuln bench compare peers \
 	demo cluster-demo check ci ci-full ci-race ci-crash ci-fuzz tools clean
 
@@ -48,6 +51,10 @@ help: ## list the targets
 
 build: ## build bin/wasmill
 	CGO_ENABLED=0 $(GO) build -trimpath -ldflags '-s -w -X main.version=$(VERSION)' -o $(BIN)/wasmill ./cmd/wasmill
+
+dist: ## build reproducible archives for DIST_PLATFORMS, with license notices and SHA256SUMS, into bin/dist
+	rm -rf $(BIN)/dist
+	$(GO) run ./cmd/internal/dist -version '$(VERSION)' -o $(BIN)/dist $(DIST_PLATFORMS)
 
 plugins: ## build the Go example plugins into bin/plugins, then rebuild the built-in plugins; installs Rust's target
 	$(GO) run ./plugins/build -o $(BIN)/plugins
@@ -88,6 +95,10 @@ interop-test: ## test with nginx and with the Java client of Apache Kafka; needs
 kafka-test: ## test with Kafka clients and programs; needs Linux, a JDK, Maven, Python and Node.js
 	tests/kafka/install.sh $(TOOLS)/kafka-test
 	WASMILL_TEST_KAFKA_TOOLS=$(TOOLS)/kafka-test $(GO) test -count=1 -timeout 30m $(TESTFLAGS) ./tests/kafka
+
+deploy-test: ## test docs/deploy and a rolling upgrade; needs Linux, Python, and Prometheus or apt-get
+	tests/deploy/install.sh $(TOOLS)/deploy-test
+	WASMILL_TEST_DEPLOY_TOOLS=$(TOOLS)/deploy-test $(GO) test -count=1 -timeout 20m $(TESTFLAGS) ./tests/deploy
 
 race: ## every test under the race detector, three times over, in a random order
 	for round in 1 2 3; do CGO_ENABLED=1 $(GO) test -race -count=1 -shuffle=on -timeout 40m ./... || exit; done
@@ -177,8 +188,9 @@ ci: ## everything that must pass before a change is merged; installs missing too
 # CI_UNRACED mostly compiles WebAssembly or runs other programs, where the race detector only costs time.
 CI_LOOPS    := ^Test(Kill|Pause)Loop
 CI_MEMORY   := ^TestMemoryLimit
-CI_UNRACED  := ./plugins/... ./sdk ./sdk/go/examples ./sdk/js ./sdk/redpanda ./tests/compat ./tests/olddata
-CI_SEPARATE := ./tests/docs
+CI_UNRACED  := ./plugins/... ./sdk ./sdk/go/examples ./sdk/js ./sdk/redpanda ./tests/compat ./tests/olddata \
+	./cmd/internal/dist
+CI_SEPARATE := ./tests/docs ./tests/deploy
 CI_RACED     = $(filter-out $(shell $(GO) list -e $(CI_UNRACED) $(CI_SEPARATE)),$(shell $(GO) list -e ./...))
 
 ci-full:
