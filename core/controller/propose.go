@@ -89,6 +89,9 @@ func (c *Controller) carryOut(ctx context.Context, command metadata.Command) (me
 	if removal, ok := command.(metadata.RemoveBroker); ok {
 		return c.remove(ctx, removal)
 	}
+	if r, ok := command.(metadata.RegisterBroker); ok && r.Replaces != "" {
+		return c.replace(ctx, r)
+	}
 	return c.execute(ctx, command)
 }
 
