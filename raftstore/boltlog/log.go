@@ -9,6 +9,7 @@ import (
 	"hash/crc32"
 	"slices"
 	"sync"
+	"syscall"
 
 	"github.com/hashicorp/raft"
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
@@ -21,7 +22,8 @@ import (
 // Log implements raft.LogStore. Safe for concurrent use.
 //
 // The log is fail-stop: what a failed commit left on disk is unknown, and bbolt goes on from what is in
-// memory, so every later change returns the same error. Reads go on.
+// memory, so every later change returns the same error. Reads go on. The exception is a commit that found the disk full
+// and left the log as it was: it can be retried.
 type Log struct {
 	fsys     vfs.FS
 	name     string
@@ -61,18 +63,31 @@ func (l *Log) commit(transaction func() error) error {
 	return l.fsys.CommitMapped(l.name, func() error { return boltfile.Call(l.name, transaction) })
 }
 
-// changeStore is commit, unless one has failed.
-func (l *Log) changeStore(transaction func() error) error {
+// changeStore is commit, unless one has failed. unchanged reports that the transaction is certainly not visible.
+func (l *Log) changeStore(transaction func() error, unchanged func() bool) error {
 	l.change.Lock()
 	defer l.change.Unlock()
 	if l.failed != nil {
 		return l.failed
 	}
-	if err := l.commit(transaction); err != nil {
-		l.failed = fmt.Errorf("commit log %s: %w", l.name, err)
-		l.onFailed(l.failed)
+	err := l.commit(transaction)
+	if err == nil {
+		return nil
 	}
-	return l.failed
+	err = fmt.Errorf("commit log %s: %w", l.name, err)
+	// bbolt writes a transaction to unused pages, syncs them, and then writes the meta page that refers to them. Readers
+	// see that page as soon as it is written. If they see no change, nothing refers to the pages that failed.
+	if (errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)) && unchanged() {
+		return err
+	}
+	l.failed = err
+	l.onFailed(err)
+	return err
+}
+
+// lacks reports that the log certainly has no entry at an index.
+func (l *Log) lacks(index uint64) bool {
+	return errors.Is(l.GetLog(index, new(raft.Log)), raft.ErrLogNotFound)
 }
 
 // FirstIndex implements raft.LogStore; 0 if there are no entries.
@@ -111,7 +126,8 @@ func (l *Log) StoreLogs(entries []*raft.Log) error {
 	for i, entry := range entries {
 		sealed[i] = seal(entry)
 	}
-	return l.changeStore(func() error { return l.store.StoreLogs(sealed) })
+	return l.changeStore(func() error { return l.store.StoreLogs(sealed) },
+		func() bool { return len(entries) > 0 && l.lacks(entries[0].Index) })
 }
 
 // The checksum of an entry is stored behind its extensions: CRC-32C, little-endian, of index and term, 8 bytes each,
@@ -168,7 +184,8 @@ func (l *Log) unseal(index uint64, entry *raft.Log) error {
 
 // DeleteRange implements raft.LogStore, for any inclusive range.
 func (l *Log) DeleteRange(first, last uint64) error {
-	return l.changeStore(func() error { return l.store.DeleteRange(first, last) })
+	return l.changeStore(func() error { return l.store.DeleteRange(first, last) },
+		func() bool { return l.GetLog(last, new(raft.Log)) == nil })
 }
 
 // Close closes the file. It is idempotent.
