@@ -23,7 +23,7 @@ var belowBroker = with(leaves,
 
 // brokerPart is belowBroker plus the named packages of core/broker/internal.
 func brokerPart(names ...string) []string {
-	allowed := slices.Clone(belowBroker)
+	allowed := append(slices.Clone(belowBroker), "core/broker/internal/lease")
 	for _, name := range names {
 		allowed = append(allowed, "core/broker/internal/"+name)
 	}
@@ -95,6 +95,7 @@ var layers = map[string][]string{
 	"core/kafkaapi/internal/groups": with(leaves, "core/broker", "core/consumergroup", "core/kafkaapi/internal/wire"),
 
 	// The parts of the broker. None may import the facade, core/broker.
+	"core/broker/internal/lease":       {"core/errcode", "core/metadata"},
 	"core/broker/internal/shape":       brokerPart(),
 	"core/broker/internal/request":     brokerPart("shape"),
 	"core/broker/internal/catalog":     brokerPart("shape"),

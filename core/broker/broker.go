@@ -214,6 +214,10 @@ func Open(ctx context.Context, o Options) (*Broker, error) {
 	b.tasks.Go(func() { b.rejoiner.Run(b.ctx) })
 	b.answerPeers()
 	b.cluster.JoinPeers()
+	if b.member.Node != nil {
+		b.changes.Renewals.Listen()
+	}
+	b.tasks.Go(func() { b.fresh.Lease.Run(b.ctx) })
 	if !b.fresh.IsCurrent() {
 		b.tasks.Go(func() { b.fresh.Start(b.ctx) })
 	}

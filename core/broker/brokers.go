@@ -12,10 +12,7 @@ import (
 // failed have their requests answered with an error, and Brokers counts them: that is no reason to send the requests of
 // all others elsewhere. Only when every partition here has failed is it the broker's disk.
 func (b *Broker) Ready() error {
-	if err := b.cluster.Ready(); err != nil || b.guard.Mode != AuthOn {
-		return err
-	}
-	return b.guard.Lease.Check()
+	return b.cluster.Ready()
 }
 
 // Cluster describes the cluster.

@@ -12,6 +12,7 @@ import (
 	"github.com/wasmill/wasmill/core/broker/internal/cluster"
 	"github.com/wasmill/wasmill/core/broker/internal/coordination"
 	"github.com/wasmill/wasmill/core/broker/internal/fetch"
+	"github.com/wasmill/wasmill/core/broker/internal/lease"
 	"github.com/wasmill/wasmill/core/broker/internal/maintenance"
 	"github.com/wasmill/wasmill/core/broker/internal/peerserver"
 	"github.com/wasmill/wasmill/core/broker/internal/produce"
@@ -85,13 +86,13 @@ func (b *Broker) composeReconciler(to produce.Destinations, shares *catalog.Gues
 	b.changes = &reconcile.Proposer{
 		Self: string(b.id), Meta: b.meta, Space: b.space, MaxFiles: o.MaxFiles, Logger: b.logger, Lifetime: b.ctx,
 	}
+	b.changes.Renewals = &reconcile.Renewals{Self: b.id, Meta: b.meta, Peers: b.member.Peers}
+	held := lease.New(lease.Source{Refresh: b.meta.Refresh, Image: b.meta.Image, Alone: func() bool {
+		return len(b.meta.Members()) <= 1 && len(b.meta.Image().Brokers()) <= 1 && (!joined || b.fresh.IsCurrent())
+	}})
 	b.ids = controller.NewProducerIDs(b.changes.Propose)
 	b.settler = admin.NewSettler(&admin.Settler{
 		Propose: b.changes.Propose, Every: o.MaintainEvery, Logger: b.logger, Lifetime: b.ctx,
-	})
-	b.manager = derive.NewManager(derive.Options{
-		Topics: to, Loader: b.loader, Budget: shares.Part().Unpack, AtStart: b.meta.Image().Derivations(),
-		OnSettled: b.settler.Notify, Route: to.Phases.Route, Halt: b.changes.HaltDerivation, Logger: b.logger,
 	})
 	b.opener = reconcile.NewOpener(&reconcile.Opener{
 		ID: b.id, FS: o.FS, Dir: b.dir, Stable: b.stable, Recycler: b.space.Recycler, Transport: b.member.Transport,
@@ -100,11 +101,17 @@ func (b *Broker) composeReconciler(to produce.Destinations, shares *catalog.Gues
 		AllReadVersion5: func() bool { return b.meta.Image().AgreedVersion() >= metadata.SecurityVersion },
 	})
 	b.reconciler = reconcile.NewReconciler(reconcile.Reconciler{
-		Meta: b.meta, Catalog: b.catalog, Opener: b.opener, Loader: b.loader, Derivations: b.manager, Joined: joined,
+		Meta: b.meta, Catalog: b.catalog, Opener: b.opener, Loader: b.loader, Lease: held, Joined: joined,
 		Retries: reconcile.NewRetries(o.MaintainEvery), Opened: b.elector.Notify, Logger: b.logger, Lifetime: b.ctx,
 	})
+	b.manager = derive.NewManager(derive.Options{
+		Topics: to, Loader: b.loader, Budget: shares.Part().Unpack, AtStart: b.meta.Image().Derivations(),
+		OnSettled: b.settler.Notify, Route: to.Phases.Route, Halt: b.changes.HaltDerivation, Logger: b.logger,
+		Load: b.reconciler.LoadDerivation, Guard: b.reconciler.DerivationGuard,
+	})
+	b.reconciler.Derivations = b.manager
 	b.fresh = reconcile.NewFreshness(&reconcile.Freshness{
-		Meta: b.meta, Catalog: b.catalog, Reconciler: b.reconciler, Leaders: b.leaders,
+		Meta: b.meta, Catalog: b.catalog, Reconciler: b.reconciler, Lease: held, Leaders: b.leaders,
 		Others: b.member.Directory.Others,
 	}, !joined && len(b.meta.Members()) <= 1)
 	b.changes.Reconciler, b.changes.Fresh = b.reconciler, b.fresh
@@ -150,11 +157,8 @@ func (b *Broker) composeAdmin(shares *catalog.GuestShares) {
 
 func (b *Broker) composeSecurity() {
 	o, meta := b.opts.Auth, b.meta
-	lease := authn.NewLease(meta.Refresh, func() bool {
-		return !b.member.Identity.Joined && len(meta.Members()) <= 1 && len(meta.Image().Brokers()) <= 1
-	})
 	g := &access.Guard{
-		Mode: o.Mode, Image: meta.Image, Refresh: b.fresh.Refresh, Catalog: b.catalog, Lease: lease, Logger: b.logger,
+		Mode: o.Mode, Image: meta.Image, Refresh: b.fresh.Refresh, Catalog: b.catalog, Lease: b.fresh.Lease, Logger: b.logger,
 	}
 	b.guard, b.rules, b.readers, b.redact = g, access.Transforms{Guard: g}, access.Readers{Guard: g}, access.Redactor{Guard: g}
 	b.producers = &access.Producers{
@@ -163,7 +167,7 @@ func (b *Broker) composeSecurity() {
 	b.quotas = &access.Quotas{Image: meta.Image, Logger: b.logger}
 	b.security = &Security{guard: g, quotas: b.quotas, accounts: &accounts.Service{Changes: b.changes}}
 	b.security.logins = &authn.Authenticator{
-		Image: meta.Image, Lease: lease, Verifier: o.Verifier, Logger: b.logger, Enforces: o.Mode == AuthOn,
+		Image: meta.Image, Lease: b.fresh.Lease, Verifier: o.Verifier, Logger: b.logger, Enforces: o.Mode == AuthOn,
 	}
 }
 
@@ -175,7 +179,6 @@ func (b *Broker) startSecurity(ctx context.Context) {
 		}
 		return
 	}
-	b.tasks.Go(func() { b.guard.Lease.Run(b.ctx) })
 	b.tasks.Go(func() { b.quotas.Run(b.ctx) })
 	seeder := &accounts.Seeder{
 		Changes: b.changes, Token: b.opts.Auth.AdminToken, FS: b.opts.FS, Logger: b.logger,

@@ -66,7 +66,7 @@ func (s *Security) Valid(id *Identity) bool { return authn.Valid(id, s.guard.Ima
 // Admit counts a request against the caller's quotas. A listener calls it before it reads the request's body.
 func (s *Security) Admit(ctx context.Context, w Work) error {
 	if w != WorkAdminister && s.Mode() == AuthOn {
-		if err := s.guard.Lease.Check(); err != nil {
+		if err := authn.Current(ctx, s.guard.Lease); err != nil {
 			return err
 		}
 	}

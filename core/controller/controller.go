@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"path"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -32,6 +33,7 @@ type Controller struct {
 	patience  time.Duration // of atLeader
 
 	departures *departures
+	elected    atomic.Pointer[time.Time] // nil unless this broker leads and is ready
 
 	ready chan struct{}      // has an element when this broker has begun to lead
 	life  context.Context    // ends when the controller closes
@@ -67,7 +69,7 @@ func (c *Controller) open() (err error) {
 	o := c.options
 	c.replica, err = replica.New(replica.Options{
 		Name: "the metadata", Group: GroupName, ID: o.ID, Transport: o.Transport, Machine: c.machine, Join: o.Join, ApplyAlone: true,
-		Logger: o.Logger, OnChange: c.onChange, Timing: o.Timing,
+		Logger: o.Logger, OnChange: c.noteState, Timing: o.Timing,
 	})
 	if err != nil {
 		return err
@@ -99,6 +101,23 @@ func (c *Controller) WaitReady(ctx context.Context) error { return c.replica.Wai
 
 // Leader is the broker that leads the group, as far as this one knows; empty while none is known.
 func (c *Controller) Leader() raft.ServerID { return c.replica.Leader() }
+
+// LeadsSince returns when this broker's current leadership of the group became ready, if it leads.
+func (c *Controller) LeadsSince() (since time.Time, leads bool) {
+	if at := c.elected.Load(); at != nil {
+		return *at, true
+	}
+	return time.Time{}, false
+}
+
+func (c *Controller) noteState(s replica.State) {
+	if s == replica.Ready {
+		c.elected.Store(new(time.Now()))
+	} else {
+		c.elected.Store(nil)
+	}
+	c.onChange(s)
+}
 
 // Image is the newest state, never nil. It costs one atomic load.
 func (c *Controller) Image() *metadata.Image { return c.machine.image.Load() }

@@ -69,7 +69,7 @@ type Topics interface {
 	Destination(t transform.Topic, number int32) (Destination, error)
 }
 
-// Options make a Manager. All are required but AtStart.
+// Options make a Manager. All are required but AtStart, Load and Guard.
 type Options struct {
 	Topics Topics
 	Loader *transform.Loader
@@ -78,6 +78,10 @@ type Options struct {
 	// AtStart are the derivations that there were when the process started: it does not know what of them the last one
 	// has begun.
 	AtStart []*metadata.Derivation
+	// Load replaces Loader.Load in Manager.Reconcile, so that its owner can load pipelines in the background.
+	Load func(context.Context, transform.Spec) *transform.Pipeline
+	// Guard returns the guard for the writes of a derivation in one state. Manager.Reconcile calls it.
+	Guard func(*metadata.Derivation) partition.Guard
 	// OnSettled is called when Settled may have something new. It must not block.
 	OnSettled func()
 	// Halt proposes the pause of a derivation, so that it outlasts restarts and leaders.

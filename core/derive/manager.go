@@ -39,7 +39,12 @@ type derivation struct {
 }
 
 // NewManager makes a manager that runs nothing yet.
-func NewManager(o Options) *Manager { return &Manager{options: o, running: map[uint64]*derivation{}} }
+func NewManager(o Options) *Manager {
+	if o.Load == nil {
+		o.Load = o.Loader.Load
+	}
+	return &Manager{options: o, running: map[uint64]*derivation{}}
+}
 
 // Runs reports whether tasks of a derivation may be under way.
 func (m *Manager) Runs(id uint64) bool {
@@ -94,7 +99,7 @@ func (m *Manager) replace(ctx context.Context, old *derivation, spec Spec) *deri
 	if old != nil && old.meta.Version == spec.Version && old.pipeline.Err() == nil && old.pipeline.Acquire() {
 		d.pipeline = old.pipeline
 	} else {
-		d.pipeline = m.options.Loader.Load(ctx, pipelineSpec(spec.Derivation, spec.Version, spec.Stages))
+		d.pipeline = m.options.Load(ctx, pipelineSpec(spec.Derivation, spec.Version, spec.Stages))
 	}
 	d.ctx, d.cancel = context.WithCancel(ctx)
 	if old != nil {
@@ -168,6 +173,9 @@ func (m *Manager) newTask(d *derivation, at SourceAt, saved *versions) *task {
 		Options: &m.options, meta: d.meta, pipeline: d.pipeline, number: at.Number, source: at.Source,
 		origin: originOf(d.meta.ID, at.Number), versions: saved, begun: make(chan struct{}), ended: make(chan struct{}),
 		logger: m.options.Logger.With("derivation", d.meta.Name, "partition", at.Number),
+	}
+	if m.options.Guard != nil {
+		t.guard = m.options.Guard(d.meta)
 	}
 	if !d.added(at.Number) {
 		t.start, _ = metadata.ParseStart(d.meta.StartFrom) // the metadata has no other

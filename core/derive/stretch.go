@@ -50,6 +50,11 @@ func (t *task) newStretch(ctx context.Context) (*stretch, error) {
 
 // derive runs one stretch of the source, writes what it becomes, and returns where it ended.
 func (t *task) derive(ctx context.Context, f partition.Fetched) (next int64, err error) {
+	if t.guard != nil {
+		if err := t.guard.Check(); err != nil {
+			return 0, err // the appends would be refused
+		}
+	}
 	s, err := t.newStretch(ctx)
 	if err != nil {
 		return 0, err
@@ -242,7 +247,9 @@ func (s *stretch) write(ctx context.Context, outputs []transform.Output, next in
 	for _, o := range outputs {
 		d, err := s.Topics.Destination(o.Topic, o.Number)
 		if err == nil {
-			_, err = d.Append(ctx, partition.Append{Data: transform.Join(o.Batches), Positions: positions, Fence: s.fence})
+			_, err = d.Append(ctx, partition.Append{
+				Data: transform.Join(o.Batches), Positions: positions, Fence: s.fence, Guard: s.guard,
+			})
 		}
 		if err != nil {
 			s.fail(fmt.Errorf("derive into %q: %w", o.Topic.Name, err))

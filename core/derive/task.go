@@ -42,7 +42,8 @@ type task struct {
 	pipeline *transform.Pipeline
 	number   int32
 	source   Source
-	origin   string // under which positions are kept
+	guard    partition.Guard // of its writes; may be nil
+	origin   string          // under which positions are kept
 	logger   *slog.Logger
 
 	start    metadata.Start         // where the derivation begins in this partition

@@ -50,6 +50,14 @@ type Append struct {
 	Serial     int64 // of the transaction, as the coordinator gave it when it registered the partition
 	// Resume accepts any first sequence from a producer that the partition may have forgotten, as Kafka does.
 	Resume bool
+	// Guard, unless nil, is checked immediately before the batches get their place in the log.
+	Guard Guard
+}
+
+// Guard can refuse an append at the last moment.
+type Guard interface {
+	// Check returns why nothing may be written now. It must not block or call the partition.
+	Check() error
 }
 
 // ErrOtherPlan is returned by Append when the batch's producer has another plan than the one that it was
@@ -193,6 +201,9 @@ func (p *Partition) submit(pending *pendingAppend, a Append) (*proposal, Appende
 	leadership, err := p.lead(p.ops.append)
 	if err == nil && a.Leadership != 0 && a.Leadership != leadership {
 		err = errcode.New(errcode.NotLeaderOrFollower, "%s: leadership changed after the write was prepared; retry", p.ops.append)
+	}
+	if err == nil && a.Guard != nil {
+		err = a.Guard.Check()
 	}
 	if err != nil {
 		return nil, Appended{}, err

@@ -12,6 +12,7 @@ import (
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker/internal/authn"
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
+	"github.com/wasmill/wasmill/core/broker/internal/lease"
 	"github.com/wasmill/wasmill/core/broker/internal/request"
 	"github.com/wasmill/wasmill/core/broker/internal/shape"
 	"github.com/wasmill/wasmill/core/errcode"
@@ -25,7 +26,7 @@ type Guard struct {
 	Image   func() *metadata.Image
 	Catalog *catalog.Catalog
 	Refresh func(context.Context) error // gets the newest metadata
-	Lease   *authn.Lease
+	Lease   *lease.Lease
 	Logger  *slog.Logger
 
 	Denials atomic.Int64
@@ -65,11 +66,11 @@ func (g *Guard) enforces() bool { return g.Mode == api.AuthOn }
 
 // Identify returns the caller's identity if it is valid and the metadata is current. It does so in log mode too.
 func (g *Guard) Identify(ctx context.Context) (*auth.Identity, error) {
-	id := request.IdentityOf(ctx)
+	id, stale := request.IdentityOf(ctx), authn.Current(ctx, g.Lease) // first: a renewal may revoke the identity
 	if err := authn.Valid(id, g.Image()); err != nil {
 		return nil, err
 	}
-	return id, g.Lease.Check()
+	return id, stale
 }
 
 // Authenticated requires valid credentials, but no permission.

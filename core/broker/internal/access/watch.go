@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// recheckEvery plus authn.LeaseTime is the longest that a waiting request outlives a revocation.
+// recheckEvery plus lease.Time is the longest that a waiting request outlives a revocation.
 const recheckEvery = 500 * time.Millisecond
 
 // Watched runs a read that may wait. It calls check before the read, periodically during it, and after it. If a later

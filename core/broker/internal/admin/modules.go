@@ -92,7 +92,7 @@ func (svc *Modules) PutModule(ctx context.Context, name string, wasm []byte) (m 
 		return nil, false, moduleFileError(err)
 	}
 	if !r.Created { // its file may have been missing or damaged: what could not be loaded can be now
-		if _, err := svc.Reconciler.Reconcile(ctx); err != nil {
+		if err := svc.Reconciler.RetryLoads(ctx); err != nil {
 			return nil, false, errcode.New(errcode.RequestTimedOut, "module %q is stored, and will be loaded in a moment: %w", name, err)
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/wasmill/wasmill/core/broker/internal/lease"
 	"github.com/wasmill/wasmill/core/broker/internal/request"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/internal/auth"
@@ -27,7 +28,7 @@ type Credentials struct {
 // Authenticator is safe for concurrent use.
 type Authenticator struct {
 	Image    func() *metadata.Image
-	Lease    *Lease
+	Lease    *lease.Lease
 	Verifier auth.TokenVerifier // may be nil
 	Logger   *slog.Logger
 	Enforces bool // false: failures are logged as what would be refused
@@ -90,10 +91,8 @@ func (a *Authenticator) identify(ctx context.Context, c Credentials) (*auth.Iden
 
 // unlessStale replaces a failure that may be due to outdated metadata.
 func (a *Authenticator) unlessStale(err error) error {
-	if errcode.Is(err, errcode.AuthenticationFailed) {
-		if stale := a.Lease.Check(); stale != nil {
-			return stale
-		}
+	if errcode.Is(err, errcode.AuthenticationFailed) && a.Lease.Check() != nil {
+		return unavailable()
 	}
 	return err
 }

@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/wasmill/wasmill/core/broker/internal/lease"
 	"github.com/wasmill/wasmill/core/datadir"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/immutable"
@@ -32,7 +33,9 @@ type Topic struct {
 	Name  string
 	State atomic.Pointer[TopicState]
 	Write transform.Slot // the write pipeline
-	turn  atomic.Uint32  // next partition for records without a key
+	// Permits say until when requests may write through Write, or without a pipeline.
+	Permits lease.Slot
+	turn    atomic.Uint32 // next partition for records without a key
 
 	Guests atomic.Pointer[Guests] // of the write pipeline; see GuestShares
 }
@@ -98,6 +101,7 @@ type View struct {
 	Meta   *metadata.View
 	Source *Topic
 	Read   *transform.Pipeline
+	Permit *lease.Permit // says until when Read may be used
 	Guests atomic.Pointer[Guests]
 }
 

@@ -10,7 +10,7 @@ import (
 func (t *Table) Shows(image *metadata.Image, name string) bool {
 	if m := image.Topic(name); m != nil {
 		served := t.Topics.Get(name)
-		return served != nil && served.Now().Meta == m && served.Write.Current().Version() == pipelineVersion(image.Pipeline(name))
+		return served != nil && served.Now().Meta == m && served.Write.Current().Version() == PipelineVersion(image.Pipeline(name))
 	}
 	if m := image.View(name); m != nil {
 		served := t.Views.Get(name)
@@ -19,7 +19,8 @@ func (t *Table) Shows(image *metadata.Image, name string) bool {
 	return t.Topics.Get(name) == nil && t.Views.Get(name) == nil
 }
 
-func pipelineVersion(m *metadata.Pipeline) uint64 {
+// PipelineVersion is 0 for no pipeline.
+func PipelineVersion(m *metadata.Pipeline) uint64 {
 	if m == nil {
 		return 0
 	}

@@ -59,6 +59,9 @@ func (svc *Service) Ready() error {
 	if svc.Lifetime.Err() != nil {
 		return errcode.New(errcode.ShuttingDown, "the broker is shutting down")
 	}
+	if err := svc.Fresh.Lease.Await(svc.Lifetime); err != nil {
+		return err
+	}
 	var failure error
 	for t := range svc.Catalog.States {
 		for _, p := range t.Replicas {

@@ -51,8 +51,8 @@ type queueScanner struct {
 // replaced before the record was written. It returns false if the queue's source is not being served.
 func (s *queueScanner) open(ctx context.Context, r *fetch.Reader) (bool, error) {
 	topic, v, err := r.Source(s.queue.Topic)
-	if v != nil && !r.Fresh.IsCurrent() {
-		if err := r.Fresh.AwaitCurrent(ctx); err != nil {
+	for v != nil && !v.Permit.Admits() {
+		if err := v.Permit.Wait(ctx); err != nil {
 			return false, err
 		}
 		topic, v, err = r.Source(s.queue.Topic)

@@ -210,10 +210,8 @@ func (d *directRead) scan(ctx context.Context, s *source, buf *[]byte, limit int
 	if f.Batches != nil {
 		*buf = f.Batches
 	}
-	if s.through != nil {
-		if _, v, _ := d.Source(s.name); v == nil || v.Read != s.through { // the view has changed: see renew
-			return partition.Fetched{Next: s.at}, nil
-		}
+	if s.through != nil && !d.inForce(s) { // see renew
+		return partition.Fetched{Next: s.at}, nil
 	}
 	if errcode.Is(err, errcode.OffsetOutOfRange) && s.at > f.LogStart { // a deposed leader can lack the offset
 		err = cmp.Or(confirm(s.replica), err)

@@ -40,8 +40,8 @@ func (r *Reader) openSource(ctx context.Context, fp FetchPartition, followers bo
 	s := source{name: fp.Topic, number: fp.Partition, at: fp.Offset}
 	for {
 		t, v, err := r.Source(fp.Topic)
-		if err == nil && v != nil && !r.Fresh.IsCurrent() { // it may show less by now
-			if err = r.Fresh.AwaitCurrent(ctx); err == nil {
+		if err == nil && v != nil && !v.Permit.Admits() { // it may show less by now
+			if err = v.Permit.Wait(ctx); err == nil {
 				continue
 			}
 		}
@@ -84,7 +84,7 @@ func (r *Reader) renew(ctx context.Context, req *FetchRequest, sources []source)
 		if s.through == nil || len(parts[i].Stages) > 0 {
 			continue
 		}
-		if _, v, err := r.Source(s.name); err == nil && v != nil && v.Read == s.through {
+		if r.inForce(s) {
 			continue
 		}
 		s.through.Release()
@@ -92,6 +92,12 @@ func (r *Reader) renew(ctx context.Context, req *FetchRequest, sources []source)
 		renewed = true
 	}
 	return renewed
+}
+
+// inForce reports whether the view that a source was opened with is still the one to read through.
+func (r *Reader) inForce(s *source) bool {
+	_, v, _ := r.Source(s.name)
+	return v != nil && v.Read == s.through && v.Permit.Check() == nil
 }
 
 // adHoc compiles a pipeline for one request. The engine keeps compiled modules, so that this costs instances

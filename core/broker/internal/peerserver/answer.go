@@ -24,6 +24,7 @@ import (
 	"github.com/wasmill/wasmill/core/peerapi"
 	"github.com/wasmill/wasmill/core/record"
 	"github.com/wasmill/wasmill/core/transform"
+	"github.com/wasmill/wasmill/wasm/abi"
 )
 
 // Server answers what other brokers ask about partitions that this one leads. It asks nobody else: who asks the wrong
@@ -40,7 +41,10 @@ type Server struct {
 }
 
 // Listen begins to answer the other brokers.
-func (a *Server) Listen(peers remote.Peers) { peers.Handle(peerapi.Service, a.answer) }
+func (a *Server) Listen(peers remote.Peers) {
+	peers.Handle(peerapi.Service, a.answer)
+	peers.Handle(remote.ServiceApply, a.Fresh.AnswerApply)
+}
 
 // answer carries out a call of another broker.
 func (a *Server) answer(ctx context.Context, from raft.ServerID, payload []byte) (answer []byte, err error) {
@@ -178,7 +182,11 @@ func (a *Server) append(ctx context.Context, m *peerapi.Append, batches []byte) 
 	if err != nil {
 		return nil, err
 	}
-	done, err := a.Transactions.Append(ctx, p, m.Partition, partition.Append{Data: batches, Positions: m.Positions, Fence: m.Fence})
+	write := partition.Append{Data: batches, Positions: m.Positions, Fence: m.Fence}
+	if !write.IsMarker() { // ending a transaction does not depend on the metadata
+		write.Guard = a.Fresh.Lease // without waiting: the sender must check its own permit again
+	}
+	done, err := a.Transactions.Append(ctx, p, m.Partition, write)
 	return (*peerapi.Appended)(&done), err
 }
 
@@ -214,6 +222,11 @@ func (a *Server) checkKey(_ context.Context, m *peerapi.CheckKey, _ []byte) (*pe
 
 func (a *Server) derivation(ctx context.Context, m *peerapi.Derivation, _ []byte) (*peerapi.Derived, error) {
 	if m.Begun {
+		if d := a.Image().DerivationByID(m.ID); d != nil {
+			if err := a.Fresh.Load(ctx, reconcile.Subject{Place: abi.PlaceDerivation, Name: d.Name}); err != nil {
+				return nil, err
+			}
+		}
 		if err := a.Derivations.AwaitBegun(ctx, m.ID); err != nil {
 			return nil, err
 		}
@@ -249,7 +262,10 @@ func (a *Server) serve(ctx context.Context, m *peerapi.Serve, _ []byte) (*peerap
 	if err := a.Fresh.Await(ctx, m.Version); err != nil {
 		return nil, err
 	}
-	return &peerapi.Done{}, a.Fresh.ServeAll(ctx)
+	if err := a.Fresh.ServeAll(ctx); err != nil {
+		return nil, err
+	}
+	return &peerapi.Done{}, a.Fresh.Reconciler.AwaitAllLoaded(ctx) // older releases do not say what has changed
 }
 
 func (a *Server) plan(_ context.Context, m *peerapi.Plan, _ []byte) (*peerapi.PlanIs, error) {

@@ -115,7 +115,7 @@ func appendDurably(ctx context.Context, r *produceRequest, o transform.Output) e
 	if err != nil {
 		return err
 	}
-	if _, err := d.Append(ctx, partition.Append{Data: transform.Join(o.Batches)}); err != nil {
+	if _, err := d.Append(ctx, partition.Append{Data: transform.Join(o.Batches), Guard: r.permit}); err != nil {
 		return err
 	}
 	written := ProducedPartition{Partition: o.Number, Count: sentRecords(o.Batches).Count}

@@ -71,7 +71,7 @@ func (d *Destination) Append(ctx context.Context, a partition.Append) (done part
 		var answer peerapi.Appended
 		err := d.ask(ctx, remote.Question{
 			Call: peerapi.CallAppend, Message: &peerapi.Append{Partition: d.target(), Positions: a.Positions, Fence: a.Fence},
-			Batches: [][]byte{a.Data}, Repeatable: len(a.Positions) > 0 || a.IsMarker(),
+			Batches: [][]byte{a.Data}, Repeatable: len(a.Positions) > 0 || a.IsMarker(), Guard: a.Guard,
 		}, &answer)
 		if !errors.Is(err, remote.ErrHere) {
 			return partition.Appended(answer), err

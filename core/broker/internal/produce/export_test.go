@@ -3,6 +3,7 @@ package produce
 import (
 	"context"
 
+	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/transform"
 )
 
@@ -21,7 +22,13 @@ func (r *produceRequest) Result() *ProduceResult { return &r.out.result }
 type Size = size
 
 func (w *Writer) Open(topicName string) (*produceRequest, error) {
-	return w.open(topicName)
+	return w.open(context.Background(), topicName)
+}
+
+// Unfence lets a request outlive the confirmation of a change, as one does that merely overlaps it.
+func (r *produceRequest) Unfence() {
+	r.permit.Leave()
+	r.permit = r.Fresh.Lease.Permit("", 0, func(*metadata.Image) bool { return true })
 }
 
 func (r *produceRequest) Close() {

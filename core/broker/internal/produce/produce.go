@@ -8,6 +8,7 @@ import (
 
 	"github.com/wasmill/wasmill/core/admission"
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
+	"github.com/wasmill/wasmill/core/broker/internal/lease"
 	"github.com/wasmill/wasmill/core/broker/internal/reconcile"
 	"github.com/wasmill/wasmill/core/broker/internal/remote"
 	"github.com/wasmill/wasmill/core/broker/internal/request"
@@ -72,9 +73,9 @@ func (w *Writer) openProduce(ctx context.Context, topicName string) (*produceReq
 	if err := w.Fresh.AwaitCurrent(ctx); err != nil {
 		return nil, err
 	}
-	r, err := w.open(topicName)
+	r, err := w.open(ctx, topicName)
 	if w.Fresh.MayKnow(ctx, &err, topicName) {
-		r, err = w.open(topicName)
+		r, err = w.open(ctx, topicName)
 	}
 	return r, err
 }
@@ -127,6 +128,7 @@ type produceRequest struct {
 	*Writer
 	topic     *catalog.TopicState
 	pipeline  *transform.Pipeline // nil: the topic has none
+	permit    *lease.Permit       // guards every append
 	unpacked  *record.Unpacked    // the batches' records, if they are needed; nil if not
 	budget    *record.Budget      // for the batches to be unpacked in
 	rewriting atomic.Int32        // parts that have not yet been through the pipeline
@@ -150,14 +152,28 @@ type produceRequest struct {
 
 var unpackedRequests = sync.Pool{New: func() any { return new(record.Unpacked) }}
 
+// enter finds a topic and a permit to write to it. It waits briefly for the lease, or for a pipeline that is loading.
+func (w *Writer) enter(ctx context.Context, topicName string) (*catalog.TopicState, *lease.Permit, error) {
+	for {
+		t, err := w.Writable(topicName)
+		if err != nil {
+			return nil, nil, err
+		}
+		if permit, err := t.Permits.Enter(ctx); permit != nil || err != nil {
+			return t, permit, err
+		}
+	}
+}
+
 // open begins a request; close must end it.
-func (w *Writer) open(topicName string) (*produceRequest, error) {
-	t, err := w.Writable(topicName)
+func (w *Writer) open(ctx context.Context, topicName string) (*produceRequest, error) {
+	t, permit, err := w.enter(ctx, topicName) // before Acquire: the pipeline must not be older than the permit
 	if err != nil {
 		return nil, err
 	}
 	r := &produceRequest{
-		Writer: w, topic: t, pipeline: t.Write.Acquire(), budget: w.Unpack, out: outcome{result: ProduceResult{Topic: t.Name}},
+		Writer: w, topic: t, permit: permit, pipeline: t.Write.Acquire(), budget: w.Unpack,
+		out: outcome{result: ProduceResult{Topic: t.Name}},
 	}
 	if r.pipeline != nil {
 		r.budget = w.Guests.Of(&t.Guests).Unpack
@@ -174,6 +190,7 @@ func (r *produceRequest) hold(n int) (err error) {
 }
 
 func (r *produceRequest) close() {
+	r.permit.Leave()
 	r.pipeline.Release()
 	r.copies.Release()
 	if r.release != nil {

@@ -23,11 +23,11 @@ func (noCounts) Produced(string, *ProduceResult) {}
 
 // CheckRelayedKey checks an idempotency key for another broker.
 func (w *Writer) CheckRelayedKey(m *peerapi.CheckKey) (*peerapi.Done, error) {
-	r, err := w.open(m.Topic)
+	t, err := w.Writable(m.Topic)
 	if err != nil {
 		return nil, err
 	}
-	defer r.close()
+	r := produceRequest{Writer: w, topic: t}
 	return &peerapi.Done{}, r.checkKeyHere(m)
 }
 
@@ -35,7 +35,7 @@ func (w *Writer) CheckRelayedKey(m *peerapi.CheckKey) (*peerapi.Done, error) {
 func (w *Writer) WriteRelayed(
 	ctx context.Context, in *record.Transaction, m *peerapi.Produce, body []byte,
 ) (*peerapi.Produced, error) {
-	r, err := w.open(m.Topic)
+	r, err := w.open(ctx, m.Topic)
 	if err != nil {
 		return nil, err
 	}

@@ -41,7 +41,7 @@ func (r *produceRequest) routeTo(ctx context.Context, o transform.Output, by par
 	d, err := r.Find(o.Topic, o.Number)
 	var done partition.Appended
 	if err == nil {
-		by.Data = r.enlisted(transform.Join(o.Batches))
+		by.Data, by.Guard = r.enlisted(transform.Join(o.Batches)), r.permit
 		done, err = d.Append(ctx, by)
 	}
 	if err != nil {

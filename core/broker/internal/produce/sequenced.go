@@ -254,7 +254,12 @@ func (u *sequencedUnit) otherVersion(ctx context.Context, version uint64) (*tran
 	p := u.topic.Write.Acquire()
 	if p.Version() != version {
 		p.Release()
-		revision := u.Image().RetiredPipeline(u.topic.Name, version)
+		image := u.Image()
+		if catalog.PipelineVersion(image.Pipeline(u.topic.Name)) == version {
+			return nil, errcode.New(errcode.NotLeaderOrFollower,
+				"produce to %q: this broker is still loading version %d of the pipeline; retry", u.topic.Name, version)
+		}
+		revision := image.RetiredPipeline(u.topic.Name, version)
 		if revision == nil {
 			return nil, u.routingChanged(version, fmt.Errorf("the last %d versions are kept", metadata.MaxRetiredPipelines))
 		}

@@ -24,6 +24,7 @@ func (p *routingProducer) request() func(ctx context.Context) error {
 	if err != nil {
 		p.t.Fatal(err)
 	}
+	r.Unfence()
 	return func(ctx context.Context) error {
 		defer r.Close()
 		body := p.batch()

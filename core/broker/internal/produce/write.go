@@ -223,6 +223,7 @@ func (r *produceRequest) partRewritten() {
 func (r *produceRequest) append(ctx context.Context, p *partition.Partition, number int32, a partition.Append) (done partition.Appended, err error) {
 	ctx, ph := r.Phases.Begin(ctx, request.PhaseAppend, r.topic.Name, number)
 	defer func() { ph.End(err) }()
+	a.Guard = r.permit
 	if r.direct != nil {
 		a.Submitted, a.Resume = r.direct.Submitted, true
 	}

@@ -9,10 +9,11 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
+	"github.com/wasmill/wasmill/core/broker/internal/lease"
 	"github.com/wasmill/wasmill/core/broker/internal/remote"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/metadata"
-	"github.com/wasmill/wasmill/core/peerapi"
+	"github.com/wasmill/wasmill/wasm/abi"
 )
 
 // What one broker has answered to a client holds at all others. Who changes the metadata waits until every broker serves
@@ -32,6 +33,7 @@ type Freshness struct {
 	Meta       upToDate
 	Catalog    *catalog.Catalog
 	Reconciler *Reconciler
+	Lease      *lease.Lease
 	Leaders    *remote.Leaders
 	Others     func() []raft.ServerID // all brokers but this one
 	turns      chan struct{}          // has an element for each refresh under way
@@ -68,6 +70,7 @@ func (f *Freshness) Start(ctx context.Context) {
 			return
 		}
 	}
+	f.Lease.Renew(ctx)
 	close(f.current)
 	_ = f.ServeAll(ctx) // derivations have waited for this; an error is the broker's end
 }
@@ -122,12 +125,23 @@ func (f *Freshness) Await(ctx context.Context, version uint64) error {
 	return nil
 }
 
-// serve waits until a topic or a view is served as the newest image says.
+// serve waits until a topic or a view is served as the newest image says. Writes wait for a topic's pipeline themselves.
 func (f *Freshness) serve(ctx context.Context, name string) error {
 	if f.Catalog.Table().Shows(f.Meta.Image(), name) {
 		return nil
 	}
-	return f.ServeAll(ctx)
+	return f.Load(ctx, Subject{abi.PlaceView, name})
+}
+
+// Load waits for a pass, and for the pipeline of s if that is loading.
+func (f *Freshness) Load(ctx context.Context, s Subject) error {
+	if err := f.ServeAll(ctx); err != nil {
+		return err
+	}
+	if err := f.Reconciler.AwaitLoaded(ctx, s); err != nil {
+		return behind(err)
+	}
+	return nil
 }
 
 func (f *Freshness) ServeAll(ctx context.Context) error {
@@ -183,13 +197,13 @@ func (f *Freshness) spread(ctx context.Context) (done func() (all bool)) {
 		return func() bool { return true }
 	}
 	ctx, cancel := context.WithTimeout(ctx, catchUpWait)
-	q := remote.Question{Call: peerapi.CallServe, Message: &peerapi.Serve{Version: f.Meta.Image().Version()}}
+	c := change{Version: f.Meta.Image().Version(), Pass: true}
 	var wait sync.WaitGroup
 	var missing atomic.Bool
 	for _, id := range f.Others() {
 		wait.Go(func() {
 			// An error is that of a broker which follows by itself, as soon as it can.
-			if _, err := f.Leaders.Call(ctx, id, q, &peerapi.Done{}); err != nil {
+			if f.ask(ctx, id, c) != nil {
 				missing.Store(true)
 			}
 		})

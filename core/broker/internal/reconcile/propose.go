@@ -21,14 +21,16 @@ type Proposer struct {
 	Meta       *controller.Controller
 	Reconciler *Reconciler
 	Fresh      *Freshness
+	Renewals   *Renewals
 	Space      *disk.Space
 	MaxFiles   int // see Options
 	Logger     *slog.Logger
 	Lifetime   context.Context // of the broker
 }
 
-// Serve changes the metadata and returns when this broker serves the change, and the others that can be reached. It fails, with the change made,
-// when the topic of that name cannot be served; "" for a change that concerns no topic's partitions.
+// Serve changes the metadata and returns when this broker serves the change. A change of a pipeline, view or derivation
+// is then in force on every broker that is not fenced; other changes wait only for the brokers that can be reached. It
+// fails, with the change made, when the topic of that name cannot be served; "" if no topic's partitions are concerned.
 func (p *Proposer) Serve(ctx context.Context, c metadata.Command, topicName string) (metadata.Result, error) {
 	if p.Lifetime.Err() != nil {
 		return metadata.Result{}, errcode.New(errcode.ShuttingDown, "the broker is shutting down; retry in a moment")
@@ -37,9 +39,7 @@ func (p *Proposer) Serve(ctx context.Context, c metadata.Command, topicName stri
 	if err != nil {
 		return result, err
 	}
-	elsewhere := p.Fresh.spread(ctx)
-	failed, err := p.Reconciler.Reconcile(ctx)
-	elsewhere()
+	failed, err := p.applyEverywhere(ctx, change{Version: p.Meta.Image().Version(), Pass: true, Subject: subjectOf(c)})
 	if err == nil {
 		err = failed[topicName]
 	}
@@ -52,11 +52,21 @@ func (p *Proposer) Serve(ctx context.Context, c metadata.Command, topicName stri
 	return result, disk.StorageError(err)
 }
 
-// Spread changes metadata that needs no reconciling, and returns when the brokers that can be reached have the change.
+func (p *Proposer) applyEverywhere(ctx context.Context, c change) (Failures, error) {
+	if c.Subject.Name == "" {
+		defer p.Fresh.spread(ctx)()
+		return p.Fresh.apply(ctx, c)
+	}
+	elsewhere := p.enforce(ctx, c)
+	failed, err := p.Fresh.apply(ctx, c)
+	return failed, cmp.Or(err, elsewhere())
+}
+
+// Spread changes metadata that needs no reconciling, and returns when every broker has the change or is fenced.
 func (p *Proposer) Spread(ctx context.Context, c metadata.Command) (metadata.Result, error) {
 	result, err := p.Propose(ctx, c)
 	if err == nil {
-		p.Fresh.spread(ctx)()
+		err = p.enforce(ctx, change{Version: p.Meta.Image().Version()})()
 	}
 	return result, err
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
+	"github.com/wasmill/wasmill/core/broker/internal/lease"
 	"github.com/wasmill/wasmill/core/derive"
 	"github.com/wasmill/wasmill/core/immutable"
 	"github.com/wasmill/wasmill/core/internal/backoff"
@@ -22,14 +23,15 @@ import (
 // last one, and what the last one could not do.
 //
 // All passes are made by one goroutine, run, one after the other (the first by Open, before it). So nothing
-// that a pass does is under a lock, however long partitions take to open, pipelines to compile and derivations
-// to stop: requests read the catalog, and those who change the metadata wait on a channel as long as their
-// context lasts.
+// that a pass does is under a lock, however long partitions take to open and derivations to stop: requests read the
+// catalog, and those who change the metadata wait on a channel as long as their context lasts. Pipelines load in the
+// background, and a later pass installs them. Until then the previous version serves, as long as its permit lasts.
 type Reconciler struct {
 	Meta        watched
 	Catalog     *catalog.Catalog
 	Opener      *Opener
 	Loader      *transform.Loader
+	Lease       *lease.Lease
 	Derivations *derive.Manager
 	Logger      *slog.Logger
 	Lifetime    context.Context // of the broker: derivations run as long
@@ -40,7 +42,8 @@ type Reconciler struct {
 
 	requests chan chan Failures     // run answers each with the outcome of a pass that began after it
 	Rebuilds chan catalog.ReplicaID // damaged replicas that run is to replace by empty ones
-	ended    chan struct{}          // closed when run has returned
+	loads    *loads
+	ended    chan struct{} // closed when run has returned
 
 	// Of the goroutine that makes passes, alone:
 	applied      *metadata.Image       // what the last pass was made with
@@ -53,7 +56,7 @@ type Reconciler struct {
 // NewReconciler completes a reconciler that has applied nothing yet.
 func NewReconciler(r Reconciler) *Reconciler {
 	r.requests, r.Rebuilds, r.ended = make(chan chan Failures), make(chan catalog.ReplicaID), make(chan struct{})
-	r.applied = metadata.NewImage()
+	r.applied, r.loads = metadata.NewImage(), newLoads(r.Lifetime, r.Loader)
 	return &r
 }
 
@@ -86,6 +89,7 @@ func (f Failures) Joined() error {
 // something could not be done: there may be space now, or a file may be readable again.
 func (r *Reconciler) Run() {
 	defer close(r.ended)
+	defer r.loads.close()
 	for {
 		again, stop := r.nextRetry()
 		select {
@@ -94,18 +98,20 @@ func (r *Reconciler) Run() {
 			return
 		case first := <-r.requests:
 			waiting := append([]chan Failures{first}, r.queued()...)
-			outcome := r.Pass(r.Lifetime)
+			outcome := r.pass(r.Lifetime)
 			for _, w := range waiting {
 				w <- outcome
 			}
 			r.depart(r.Lifetime)
 		case r.rebuilding = <-r.Rebuilds:
 			r.unreconciled.Topics = append(r.unreconciled.Topics, r.rebuilding.Topic)
-			r.Pass(r.Lifetime)
+			r.pass(r.Lifetime)
 			r.rebuilding = catalog.ReplicaID{}
+		case <-r.loads.finished:
+			r.pass(r.Lifetime)
 		case <-again:
 			r.Retries.Next() // or reset, when it does not
-			r.Pass(r.Lifetime)
+			r.pass(r.Lifetime)
 			r.depart(r.Lifetime)
 		}
 		stop()
@@ -170,10 +176,10 @@ func (r *Reconciler) WatchMetadata() {
 	}
 }
 
-// Pass brings the broker to the newest image, as far as that succeeds. What is new or changed in a topic shows
-// at once; new topics, and what is gone, with the new table: so a topic never takes records without its
-// pipeline.
-func (r *Reconciler) Pass(ctx context.Context) Failures {
+// pass brings the broker to the newest image, as far as that succeeds. What is new or changed in a topic shows
+// at once; new topics, and what is gone, with the new table.
+func (r *Reconciler) pass(ctx context.Context) Failures {
+	defer r.loads.settle()
 	image := r.Meta.Image()
 	if r.Joined && image.Broker(string(r.Opener.ID)) == nil {
 		return Failures{} // the image is one from before this broker was there: it would found what others have
@@ -195,13 +201,13 @@ func (r *Reconciler) Pass(ctx context.Context) Failures {
 	next := new(*old)
 	r.topics(ctx, next, todo.Topics, image, failed)
 	for _, name := range todo.Pipelines {
-		r.pipeline(ctx, next, name, image)
+		r.pipeline(next, name, image)
 	}
 	for _, name := range todo.Views {
-		r.view(ctx, next, name, image)
+		r.view(next, name, image)
 	}
 	r.Catalog.Newest.Store(next)
-	r.releaseViews(old, next)
+	r.retire(old, next)
 	r.derive(todo, image) // before topics go: derivations from and into them end first
 	r.withdraw()
 	r.remove(ctx, failed)
@@ -253,6 +259,11 @@ func (r *Reconciler) topic(next *catalog.Table, name string, image *metadata.Ima
 	}
 	if t == nil {
 		t = catalog.NewTopic(m)
+		if image.Pipeline(name) == nil {
+			r.permitWrites(t, image.Version())
+		} else {
+			t.Permits.Replace(r.loadingPermit(name)) // it never takes records without its pipeline
+		}
 		next.Topics = next.Topics.With(name, t)
 	}
 	s := &catalog.TopicState{Topic: t, Meta: m, Config: config, Places: make([]catalog.Place, m.Partitions)}
@@ -266,7 +277,7 @@ func (r *Reconciler) topic(next *catalog.Table, name string, image *metadata.Ima
 
 // pipeline switches a topic's write pipeline in one step. One that cannot be loaded is put in force with its
 // error: writes are refused until it can, never let through unchecked.
-func (r *Reconciler) pipeline(ctx context.Context, next *catalog.Table, name string, image *metadata.Image) {
+func (r *Reconciler) pipeline(next *catalog.Table, name string, image *metadata.Image) {
 	t, m := next.Topics.Get(name), image.Pipeline(name)
 	switch {
 	case t == nil && m == nil: // both are gone
@@ -274,12 +285,16 @@ func (r *Reconciler) pipeline(ctx context.Context, next *catalog.Table, name str
 		r.unreconciled.Pipelines = append(r.unreconciled.Pipelines, name)
 	case m == nil:
 		t.Write.Clear()
+		r.permitWrites(t, image.Version())
 	case !current(t.Write.Current(), m.Version):
-		p := r.Loader.Load(ctx, catalog.WriteSpec(name, m.Version, m.Stages, m.Candidate))
-		if p.Err() != nil {
+		p := r.loads.take(catalog.WriteSpec(name, m.Version, m.Stages, m.Candidate))
+		if p == nil || p.Err() != nil {
 			r.unreconciled.Pipelines = append(r.unreconciled.Pipelines, name)
 		}
-		t.Write.Replace(p)
+		if p != nil {
+			t.Write.Replace(p)
+			r.permitWrites(t, image.Version())
+		}
 	}
 }
 
@@ -289,7 +304,7 @@ func current(p *transform.Pipeline, version uint64) bool {
 }
 
 // view makes a view anew.
-func (r *Reconciler) view(ctx context.Context, next *catalog.Table, name string, image *metadata.Image) {
+func (r *Reconciler) view(next *catalog.Table, name string, image *metadata.Image) {
 	m, old := image.View(name), next.Views.Get(name)
 	if m == nil {
 		next.Views = next.Views.Without(name)
@@ -303,20 +318,29 @@ func (r *Reconciler) view(ctx context.Context, next *catalog.Table, name string,
 	if old != nil && old.Source == source && current(old.Read, m.Version) {
 		return
 	}
-	v := &catalog.View{Meta: m, Source: source, Read: r.Loader.Load(ctx, transform.Spec{
+	p := r.loads.take(transform.Spec{
 		Name: name, Version: m.Version, Place: abi.PlaceView, Topic: m.Topic, Output: name, Stages: m.Stages,
-	})}
-	if v.Read.Err() != nil {
+	})
+	if p == nil || p.Err() != nil {
 		r.unreconciled.Views = append(r.unreconciled.Views, name)
 	}
-	next.Views = next.Views.With(name, v)
+	switch {
+	case p != nil:
+		next.Views = next.Views.With(name, &catalog.View{Meta: m, Source: source, Read: p, Permit: r.viewPermit(m)})
+	case old != nil && next.Topics.Get(old.Source.Name) != old.Source:
+		next.Views = next.Views.Without(name)
+	}
 }
 
-// releaseViews gives up the pipelines of views that the new table does not have. Who fetches through one
-// finds out, and takes the new one.
-func (r *Reconciler) releaseViews(old, next *catalog.Table) {
+// retire gives up the views and topics that the new table does not have. Requests that use or wait for one look it up
+// again.
+func (r *Reconciler) retire(old, next *catalog.Table) {
+	for _, s := range r.leaving {
+		s.Permits.Retire()
+	}
 	for name := range immutable.Differing(old.Views, next.Views, func(a, b *catalog.View) bool { return a == b }) {
 		if v := old.Views.Get(name); v != nil {
+			v.Permit.Retire()
 			v.Read.Release()
 		}
 	}

@@ -75,6 +75,9 @@ func TestPipelineThatCannotBeLoaded(t *testing.T) {
 		t.Fatal(err)
 	}
 	brokertest.MakeTopic(t, b, "another", 1) // any change of the metadata makes the broker try again
+	if err := b.Parts.Reconciler.AwaitAllLoaded(t.Context()); err != nil {
+		t.Fatal(err)
+	}
 	brokertest.Produce(t, b, "checked", 0, "drop", "keep too")
 	got, _ = brokertest.Read(t, b, "checked", 0, 0)
 	brokertest.WantValues(t, got, "keep", "keep too")

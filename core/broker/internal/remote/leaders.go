@@ -12,6 +12,7 @@ import (
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/internal/auth"
 	"github.com/wasmill/wasmill/core/internal/backoff"
+	"github.com/wasmill/wasmill/core/partition"
 	"github.com/wasmill/wasmill/core/peerapi"
 	"github.com/wasmill/wasmill/raftstore/peer"
 )
@@ -63,6 +64,8 @@ type Question struct {
 	// ForClient passes on the context's principal and adds the fuel that the leader uses to the context's meter. It needs
 	// peerapi.OnBehalfVersion.
 	ForClient bool
+	// Guard, unless nil, is checked before each attempt of Ask.
+	Guard partition.Guard
 }
 
 // Ask sends a request to the broker that leads a partition, and looks for that one for a while. It is made again only if
@@ -76,6 +79,11 @@ func (l *Leaders) Ask(ctx context.Context, at *catalog.Place, q Question, answer
 	for retries := LeaderBackoff(); ; {
 		if at.Here() {
 			return nil, ErrHere
+		}
+		if q.Guard != nil {
+			if err := q.Guard.Check(); err != nil {
+				return nil, err
+			}
 		}
 		to := at.Leader().ID
 		batches, err := l.CallReachable(ctx, to, q, answer)
