@@ -15,6 +15,8 @@ func APIs(env *wire.Env) []wire.API {
 		wire.Handle(0, 2, d.cluster),
 		wire.Handle(0, 0, d.topicPartitions),
 		wire.Handle(0, 0, d.reassignments),
+		wire.Handle(0, 2, d.electLeaders).Waiting(),
+		wire.Handle(0, 1, t.reassign),
 		wire.Handle(0, 7, t.create),
 		wire.Handle(0, 6, t.delete),
 		wire.Handle(0, 3, t.createPartitions),
