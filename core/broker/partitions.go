@@ -4,10 +4,12 @@ import (
 	"context"
 
 	"github.com/wasmill/wasmill/core/broker/internal/access"
+	"github.com/wasmill/wasmill/core/broker/internal/catalog"
 	"github.com/wasmill/wasmill/core/broker/internal/fetch"
 	"github.com/wasmill/wasmill/core/broker/internal/produce"
 	"github.com/wasmill/wasmill/core/internal/auth"
 	"github.com/wasmill/wasmill/core/internal/quota"
+	"github.com/wasmill/wasmill/core/partition"
 )
 
 // The requests and results of Partitions.
@@ -63,6 +65,17 @@ func (p *Partitions) Append(ctx context.Context, a DirectAppend) (DirectAppended
 	return p.b.writer.ProduceDirect(ctx, a)
 }
 
+// AppendTime returns the timestamp of the batch that Append has written at an offset, or -1 unless the topic has
+// message.timestamp.type=LogAppendTime.
+func (p *Partitions) AppendTime(topic string, number int32, offset int64) int64 {
+	if t, _, err := p.b.catalog.Source(topic); err == nil && t.Config.TimestampType != "CreateTime" {
+		if replica, err := catalog.ReplicaToRead(t, number, true); err == nil {
+			return partition.AppendTime(replica, offset)
+		}
+	}
+	return -1
+}
+
 // Fetch reads partitions. It answers when it has MinBytes, a partition fails or has more than one read takes, or the
 // wait is over. The call's own error means that there is no memory for the response.
 func (p *Partitions) Fetch(ctx context.Context, req DirectFetch) (DirectFetched, error) {
@@ -77,6 +90,18 @@ func (p *Partitions) Fetch(ctx context.Context, req DirectFetch) (DirectFetched,
 	}
 	tab.Charge(quota.FetchedBytes, bytes)
 	return fetched, err
+}
+
+// Producers returns the idempotent and transactional producers that a partition remembers.
+func (p *Partitions) Producers(ctx context.Context, t Target) ([]partition.ProducerState, error) {
+	if err := p.b.guard.AllowSource(ctx, auth.Read, t.Topic); err != nil {
+		return nil, err
+	}
+	all, err := fetch.Producers(ctx, p.b.reader, t)
+	if err := p.b.guard.AllowSource(ctx, auth.Read, t.Topic); err != nil { // the name may be new here
+		return nil, err
+	}
+	return all, err
 }
 
 // Locate looks up an offset. Except for the log start, a majority confirms the leadership first.

@@ -84,6 +84,8 @@ type Config struct {
 
 	SegmentAge    time.Duration // age of its first record at which the active segment is sealed; 0: no limit
 	CompactWithin time.Duration // age of a record at which compaction ignores DirtyRatio; 0: no limit
+
+	AppendTime bool // records get the leader's time instead of their producer's
 }
 
 // Partition is safe for concurrent use.

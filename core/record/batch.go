@@ -72,7 +72,7 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 // Batch is exactly one record batch. Its accessors read the bytes in place, allocate nothing and
 // need at least HeaderSize bytes, which Split and CheckHeader make sure of. A Batch may be read
-// concurrently; SetBaseOffset, SetLeaderEpoch, ClearProducer and ValidateProduced write.
+// concurrently; SetBaseOffset, SetLeaderEpoch, SetAppendTime, ClearProducer and ValidateProduced write.
 type Batch []byte
 
 // BaseOffset is the offset from which the records' offset deltas count.
@@ -201,6 +201,13 @@ func (b Batch) ClearProducer() {
 	for i := offProducerID; i < offCount; i++ {
 		b[i] = 0xff // id, epoch and base sequence are -1
 	}
+	binary.BigEndian.PutUint32(b[offCRC:offCRC+4], b.checksum())
+}
+
+// SetAppendTime gives all records of b one timestamp of the type LogAppendTime, and makes the checksum fit.
+func (b Batch) SetAppendTime(ms int64) {
+	b[offAttributes+1] |= byte(AttrLogAppendTime)
+	binary.BigEndian.PutUint64(b[offMaxTimestamp:offMaxTimestamp+8], uint64(ms))
 	binary.BigEndian.PutUint32(b[offCRC:offCRC+4], b.checksum())
 }
 

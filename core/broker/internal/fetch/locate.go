@@ -75,6 +75,25 @@ func Locate(ctx context.Context, r *Reader, q OffsetQuery) (Located, error) {
 	return at, nil
 }
 
+// Producers implements broker.Partitions.Producers.
+func Producers(ctx context.Context, r *Reader, target Target) ([]partition.ProducerState, error) {
+	t, view, err := r.Source(target.Topic)
+	if r.Fresh.MayKnow(ctx, &err, target.Topic) {
+		t, view, err = r.Source(target.Topic)
+	}
+	if err != nil {
+		return nil, err
+	}
+	p, err := catalog.ReplicaToRead(t, target.Partition, false)
+	if err == nil {
+		_, err = target.check(p)
+	}
+	if err != nil || view != nil { // nobody produces to a view
+		return nil, err
+	}
+	return partition.Producers(p), nil
+}
+
 func (q OffsetQuery) find(ctx context.Context, log partition.Reader) (found partition.Found, err error) {
 	found.Timestamp = -1
 	switch q.Landmark {

@@ -30,7 +30,10 @@ func APIs(env *wire.Env) []wire.API {
 	produce.Work = broker.WorkProduce
 	fetch := wire.Handle(4, 17, h.fetch).Waiting()
 	fetch.Work = broker.WorkFetch
-	return []wire.API{produce, fetch, wire.Handle(1, 10, h.listOffsets), wire.Handle(0, 4, h.offsetForLeaderEpoch)}
+	return []wire.API{
+		produce, fetch, wire.Handle(1, 10, h.listOffsets), wire.Handle(0, 4, h.offsetForLeaderEpoch),
+		wire.Handle(0, 0, h.describeProducers),
+	}
 }
 
 // readCodes has only errors that consumers retry: the Java client throws on most others.
