@@ -4,12 +4,19 @@ import (
 	"errors"
 
 	"github.com/wasmill/wasmill/core/record"
+	"github.com/wasmill/wasmill/core/replica"
 	"github.com/wasmill/wasmill/raftstore/log"
 )
 
 // LeaderEpoch returns the leader epoch of the last entry in the replica's log. No record that was read before the call
 // has a greater epoch. If records are lost, those that take their offsets have a greater epoch.
 func LeaderEpoch(p *Partition) int32 { return int32(uint32(log.LastTerm(p.log))) }
+
+// CurrentEpoch returns the leader epoch of the next record that this broker appends as the leader. Unlike LeaderEpoch,
+// it does not rise with the first write to a single replica, which would fence the Kafka clients that wait for it.
+func CurrentEpoch(p *Partition) int32 {
+	return int32(uint32(max(log.LastTerm(p.log), replica.SoleTerm(p.replica))))
+}
 
 // ValidateOffset checks the position of a consumer that has read only records of at most the given leader epoch. It
 // returns offset if the log still has that history. Otherwise it returns the lower offset at which the log diverges:

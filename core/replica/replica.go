@@ -30,6 +30,7 @@ type Replica struct {
 	// last elected. It is false from the moment that the group loses its leadership, whatever the state.
 	caughtUp atomic.Bool
 	epoch    atomic.Uint64 // of the last leadership under which it was ready
+	soleTerm atomic.Uint64 // see SoleTerm
 	applied  atomic.Uint64 // index of the last entry that the state machine has seen since Start
 	discard  atomic.Bool   // no last snapshot
 	complete atomic.Bool   // see Complete

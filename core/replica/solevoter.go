@@ -83,8 +83,15 @@ func (q *queue) join(other queue) {
 func newSoleVoter(r *Replica, h *group.History, t group.Transport) *soleVoter {
 	v := &soleVoter{r: r, fsm: r.fsm, self: t.EncodePeer(r.options.ID, t.LocalAddr()), last: r.fsm.index}
 	v.servers, v.configured = h.Configuration()
+	if term, err := group.CurrentTerm(r.stores.Stable); err == nil { // else the first entry fails too
+		r.soleTerm.Store(term + 1)
+	}
 	return v
 }
+
+// SoleTerm returns the term in which the replica last led alone, or 0. The term is known before its first entry begins
+// it. No later leader has a lower one.
+func SoleTerm(r *Replica) uint64 { return r.soleTerm.Load() }
 
 func (v *soleVoter) propose(log raft.Log) outcome { return v.add(&entry{log: log}) }
 
