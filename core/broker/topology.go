@@ -72,6 +72,9 @@ func (t *Topology) Node(ctx context.Context, brokerID string) (Node, error) {
 	return n, nil
 }
 
+// Own returns the Kafka address of this broker.
+func (t *Topology) Own(ctx context.Context) (Node, error) { return t.Node(ctx, string(t.b.id)) }
+
 // Names lists the topics and views that the caller may describe, in order.
 func (t *Topology) Names(ctx context.Context) ([]string, error) {
 	if err := t.b.guard.Authenticated(ctx); err != nil {

@@ -12,7 +12,8 @@ import (
 )
 
 const (
-	brokerEndpoints = 1
+	brokerEndpoints     = 1
+	controllerEndpoints = 2
 	// maxPartitionsPerResponse is Kafka's max.request.partition.size.limit.
 	maxPartitionsPerResponse = 2000
 )
@@ -23,6 +24,9 @@ func (d describer) cluster(
 	resp := kmsg.NewPtrDescribeClusterResponse()
 	if r.Version >= 1 && q.EndpointType != brokerEndpoints {
 		resp.ErrorCode, resp.ErrorMessage = kerr.MismatchedEndpointType.Code, new("there are only broker endpoints")
+		if q.EndpointType != controllerEndpoints {
+			resp.ErrorCode = kerr.UnsupportedEndpointType.Code
+		}
 		return resp, nil
 	}
 	layout, err := d.topology.Describe(ctx)

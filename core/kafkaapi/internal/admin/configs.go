@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"maps"
+	"net"
 	"slices"
 	"strconv"
 	"strings"
@@ -25,7 +26,8 @@ type configs struct {
 type setting = kmsg.DescribeConfigsResponseResourceConfig
 
 const (
-	cleanupPolicy = "cleanup.policy"
+	cleanupPolicy       = "cleanup.policy"
+	advertisedListeners = "advertised.listeners"
 	// flush is described only on request, and survives AlterConfigs: Kafka would refuse a copy of it.
 	flush = "flush"
 )
@@ -49,12 +51,8 @@ var brokerSynonyms = map[string]string{
 	"unclean.leader.election.enable":  "unclean.leader.election.enable",
 }
 
-func errNoValue(key string) error {
-	return errcode.New(errcode.InvalidConfig, "setting %.100q has no value", key)
-}
-
 func isList(key string) bool {
-	return key == cleanupPolicy || strings.HasSuffix(key, ".throttled.replicas")
+	return key == cleanupPolicy || key == advertisedListeners || strings.HasSuffix(key, ".throttled.replicas")
 }
 
 func splitList(value string) []string {
@@ -120,6 +118,9 @@ func (c configs) describe(ctx context.Context, _ *wire.Request, q *kmsg.Describe
 			if all[i].ReadOnly = readOnly; !q.IncludeSynonyms {
 				all[i].ConfigSynonyms = nil
 			}
+			if !q.IncludeDocumentation {
+				all[i].Documentation = nil
+			}
 		}
 		resp.Resources = append(resp.Resources, kmsg.DescribeConfigsResponseResource{
 			ErrorCode: adminCodes.Of(err), ErrorMessage: wire.Message(err),
@@ -156,12 +157,26 @@ func (c configs) settingsOf(
 		"default.replication.factor": strconv.Itoa(int(replication)),
 		"auto.create.topics.enable":  strconv.FormatBool(c.AutoCreate),
 	}
+	node, err := c.topology.Own(ctx)
+	if err != nil {
+		return nil, true, err
+	}
+	values[advertisedListeners] = "CLIENT://" + net.JoinHostPort(node.Host, strconv.Itoa(int(node.Port)))
+	docs := map[string]*string{advertisedListeners: new("The address that --advertise-kafka sets.")}
 	for key, value := range broker.TopicDefaults(replication) {
 		if name := brokerSynonyms[key]; name != "" {
-			values[name] = value
+			values[name], docs[name] = value, new("The default of the topic setting "+key+".")
 		}
 	}
-	return settings(nil, values, r.ConfigNames), true, nil
+	all = settings(nil, values, r.ConfigNames)
+	for i := range all {
+		s := &all[i]
+		if s.Documentation = docs[s.Name]; s.Name == advertisedListeners {
+			s.Source, s.IsDefault = kmsg.ConfigSourceStaticBrokerConfig, false
+			s.ConfigSynonyms[0].Source = s.Source
+		}
+	}
+	return all, true, nil
 }
 
 // resource is something with settings.
@@ -253,7 +268,7 @@ func edited(e edit, current string) (*string, error) {
 	case e.Op == kmsg.IncrementalAlterConfigOpDelete:
 		return nil, nil
 	case e.Value == nil:
-		return nil, errNoValue(e.Name)
+		return nil, errcode.New(errcode.InvalidRequest, "setting %.100q has no value", e.Name)
 	case e.Op == kmsg.IncrementalAlterConfigOpSet:
 		return e.Value, nil
 	case e.Op != kmsg.IncrementalAlterConfigOpAppend && e.Op != kmsg.IncrementalAlterConfigOpSubtract:

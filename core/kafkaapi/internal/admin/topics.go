@@ -75,7 +75,7 @@ func topicSpec(t kmsg.CreateTopicsRequestTopic) (spec api.TopicSpec, replicas []
 	}
 	for _, c := range t.Configs {
 		if c.Value == nil {
-			return spec, nil, errNoValue(c.Name)
+			return spec, nil, errcode.New(errcode.InvalidConfig, "setting %.100q has no value", c.Name)
 		}
 		spec.Config[c.Name] = *c.Value
 	}
@@ -136,7 +136,10 @@ func (t topics) delete(ctx context.Context, _ *wire.Request, q *kmsg.DeleteTopic
 			topic.Topic = &name
 		}
 		if err == nil {
-			err = t.Broker.DeleteTopic(ctx, name)
+			id, _ := t.topology.IDOf(ctx, name) // DeleteTopic reports what is wrong with the name
+			if err = t.Broker.DeleteTopic(ctx, name); err == nil {
+				topic.TopicID = id
+			}
 		}
 		topic.ErrorCode, topic.ErrorMessage = adminCodes.Of(err), wire.Message(err)
 		if byID {

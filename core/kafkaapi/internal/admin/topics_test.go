@@ -93,7 +93,7 @@ func TestSettings(t *testing.T) {
 	c := kafkatest.Start(t, kafkatest.Options{})
 	conn := c.Nodes[0].Dial()
 	for _, config := range [][]string{
-		{"min.insync.replicas", "2"}, {"message.timestamp.type", "LogAppendTime"}, {"remote.storage.enable", "true"},
+		{"min.insync.replicas", "2"}, {"message.timestamp.type", "Other"}, {"remote.storage.enable", "true"},
 		{"flush", "relaxed", "flush.messages", "1"}, {"segment.ms", "0"}, {"no.such.key", "1"},
 		{"min.compaction.lag.ms", "2", "max.compaction.lag.ms", "1"},
 	} {

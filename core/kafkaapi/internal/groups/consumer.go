@@ -70,6 +70,8 @@ func (h *handlers) reconcile(
 
 func beatOf(r *wire.Request, q *kmsg.ConsumerGroupHeartbeatRequest) (beat broker.MemberBeat, _ error) {
 	switch joins := q.MemberEpoch == 0; {
+	case q.Group == "":
+		return beat, errcode.New(errcode.InvalidRequest, "the heartbeat needs a group id")
 	case q.MemberEpoch < -2, q.MemberID == "" && (r.Version > 0 || !joins):
 		return beat, errcode.New(errcode.InvalidRequest, "the heartbeat needs a member id and an epoch of at least -2")
 	case joins && (q.RebalanceTimeoutMillis <= 0 || q.SubscribedTopicNames == nil && q.SubscribedTopicRegex == nil):
@@ -169,7 +171,7 @@ func (h *handlers) describeConsumers(
 		member := kmsg.ConsumerGroupDescribeResponseGroupMember{
 			MemberID: m.ID, InstanceID: nullable(m.Kafka.Instance), RackID: nullable(m.Rack), MemberEpoch: m.Epoch,
 			ClientID: m.Kafka.ClientID, ClientHost: m.Kafka.ClientHost, MemberType: consumerMember,
-			SubscribedTopics: m.Kafka.Names, SubscribedTopicRegex: nullable(m.Kafka.Pattern),
+			SubscribedTopics: m.Kafka.Names, SubscribedTopicRegex: &m.Kafka.Pattern,
 		}
 		if m.Kafka.Away {
 			member.MemberEpoch = -2
