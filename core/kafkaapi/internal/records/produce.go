@@ -89,6 +89,7 @@ func (h *handlers) write(ctx context.Context, q *kmsg.ProduceRequest, w write) {
 	w.out.Default()
 	w.out.Partition, w.out.BaseOffset, w.out.LogStartOffset = w.in.Partition, done.BaseOffset, done.LogStart
 	if err == nil {
+		w.out.LogAppendTime = h.partitions.AppendTime(w.topic, w.in.Partition, done.BaseOffset)
 		return
 	}
 	w.out.ErrorCode, w.out.ErrorMessage = produceCode(err, q.Version), wire.Message(err)
@@ -123,6 +124,8 @@ func checkProduce(q *kmsg.ProduceRequest, batch record.Batch) error {
 func produceCode(err error, version int16) int16 {
 	code := produceCodes.Of(err)
 	switch {
+	case isMalformed(err):
+		return kerr.InvalidRecord.Code
 	case code == kerr.KafkaStorageError.Code && version < 4:
 		return kerr.NotLeaderForPartition.Code
 	case code == kerr.TransactionAbortable.Code && version < 11:
