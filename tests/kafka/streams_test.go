@@ -45,8 +45,11 @@ func (s *shop) sell(t *testing.T, c *cluster) {
 // interrupt sells, and returns as soon as the application has written output, which is then rarely committed yet.
 func (s *shop) interrupt(t *testing.T, c *cluster, app *program) {
 	t.Helper()
-	before, err := c.ends(t.Context(), "paid")
-	check(t, err)
+	var before map[int32]int64
+	eventually(t, func() (err error) { // the request can use a connection to a broker that was killed
+		before, err = c.ends(t.Context(), "paid")
+		return err
+	}, app)
 	s.sell(t, c)
 	eventually(t, func() error {
 		now, err := c.ends(t.Context(), "paid")

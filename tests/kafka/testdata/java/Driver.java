@@ -5,6 +5,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Properties;
 import java.util.concurrent.CompletableFuture;
+import org.apache.kafka.clients.consumer.CooperativeStickyAssignor;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
@@ -59,7 +60,11 @@ public class Driver {
 
     static void consume(Properties config, String group, String protocol, List<String> topics) {
         config.put("group.id", group);
-        config.put("group.protocol", protocol);
+        if (protocol.equals("cooperative")) {
+            config.put("partition.assignment.strategy", CooperativeStickyAssignor.class.getName());
+        } else {
+            config.put("group.protocol", protocol);
+        }
         config.put("auto.offset.reset", "earliest");
         config.put("isolation.level", "read_committed");
         var end = CompletableFuture.supplyAsync(() -> INPUT.lines().count());

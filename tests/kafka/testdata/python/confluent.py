@@ -35,9 +35,12 @@ def produce(servers: str, topic: str, transactional_id: str) -> None:
 
 
 def consume(servers: str, group: str, protocol: str, *topics: str) -> None:
-    consumer = Consumer(
-        {"bootstrap.servers": servers, "group.id": group, "group.protocol": protocol, "auto.offset.reset": "earliest"}
-    )
+    config = {"bootstrap.servers": servers, "group.id": group, "auto.offset.reset": "earliest"}
+    if protocol == "cooperative":
+        config["partition.assignment.strategy"] = "cooperative-sticky"
+    else:
+        config["group.protocol"] = protocol
+    consumer = Consumer(config)
     consumer.subscribe(list(topics))
     running = threading.Thread(target=sys.stdin.read, daemon=True)
     running.start()
