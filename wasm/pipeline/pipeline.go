@@ -45,6 +45,8 @@ type StageSpec struct {
 
 	// MayRoute reports whether the module may write to another topic. nil allows all.
 	MayRoute func(topic string) bool
+	// NewCodec, if set, provides the Codec that converts values for the module during one run.
+	NewCodec func(context.Context) Codec
 }
 
 func (s StageSpec) label() string { return fmt.Sprintf("%s@%d", s.Module, s.Version) }
@@ -111,6 +113,7 @@ type stage struct {
 	policy   abi.OnError
 	dead     string // dead-letter topic
 	routable func(topic string) error
+	newCodec func(context.Context) Codec // may be nil
 	breaker  breaker
 	log      failureLog
 	totals   totals
@@ -133,7 +136,7 @@ func Compile(ctx context.Context, e *engine.Engine, source ModuleSource, spec Sp
 			p.Close()
 			return nil, fmt.Errorf("pipeline %s: stage %d (%s): %w", spec.Name, i, s.label(), err)
 		}
-		st.index = i
+		st.index, st.newCodec = i, s.NewCodec
 		st.log.logger = spec.Logger.With("pipeline", spec.Name, "place", spec.Place, "stage", i, "module", st.label, "on_error", st.policy)
 		p.stages = append(p.stages, st)
 	}

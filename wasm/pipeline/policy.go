@@ -36,6 +36,9 @@ func (r *run) reject(i int, code uint16, message string) {
 // fail applies the stage's on_error to record i.
 func (r *run) fail(i int, code uint16, message string) {
 	r.detail()
+	if r.aborted != nil {
+		return // not this record's fault
+	}
 	r.outcome.In++
 	r.outcome.Failed++
 	r.current.log.note(r.pipeline.now(), message)

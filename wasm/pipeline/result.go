@@ -68,6 +68,8 @@ type Result struct {
 	sets    [2]set // what one stage leaves for the next; stages use them alternately
 	run     run
 	halves  *[2]half // of Split
+
+	decoding decoding
 }
 
 // set is what a stage sees. The slices have equal lengths.

@@ -1,6 +1,7 @@
 package pipeline
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -95,6 +96,7 @@ type run struct {
 	in       Input
 	out      *Result
 	call     abi.Input
+	aborted  error // an *AbortError that ends the run
 
 	current *stage
 	last    bool         // current is the last stage: what it leaves goes to out.Own
@@ -111,8 +113,8 @@ type run struct {
 func (r *run) stage(s *stage) error {
 	r.current, r.failed = s, 0
 	r.outcome, r.use = engine.Outcome{}, engine.Usage{Trial: r.in.Trial}
-	if err := r.calls(); err != nil {
-		return err
+	if err := r.calls(); err != nil || r.aborted != nil {
+		return cmp.Or(err, r.aborted)
 	}
 	r.outcome.Fuel, r.outcome.Took = r.use.Fuel, r.use.Took
 	if r.in.Trial != nil {
@@ -126,6 +128,9 @@ func (r *run) stage(s *stage) error {
 
 // calls makes calls of a bounded size.
 func (r *run) calls() error {
+	if r.current.newCodec != nil {
+		return r.decodedCalls()
+	}
 	for a := 0; a < len(r.from.records); {
 		b, size := a, 0
 		for b < len(r.from.records) {
@@ -201,7 +206,7 @@ func (r *run) process(a, b int, searching bool) error {
 
 // selectRecords makes records [a, b) of r.from the input of the next call.
 func (r *run) selectRecords(a, b int) {
-	r.call.Records = r.from.records[a:b]
+	r.call.Records = r.input(a, b)
 	r.call.Salt = abi.Salt{Batch: r.in.Nonce, Stage: int64(r.current.index)}
 	if r.call.Offset(0) < 0 {
 		r.call.Salt.Source = max(r.in.BaseOffset, 0) + int64(r.in.Records[r.source(a)].OffsetDelta)
@@ -352,6 +357,8 @@ func (r *run) check(i int, group []abi.Action) (own *record.Record, why error) {
 				own = r.out.arena.Record(own) // as it may be changed
 			}
 			rec = own
+		} else if err := r.encode(i, rec); err != nil {
+			return nil, err
 		}
 		if a.Topic == "" && !r.last {
 			continue
@@ -375,12 +382,12 @@ func (r *run) asks(l *Leaving) bool {
 
 // mayLeave asks whether rec, which comes of record i, may leave the pipeline as l says. rec may be changed.
 func (r *run) mayLeave(i int, rec *record.Record, l Leaving) error {
-	if !r.asks(&l) {
-		return nil
+	if r.aborted != nil || !r.asks(&l) {
+		return r.aborted
 	}
 	r.leaving = l
 	r.leaving.Record, r.leaving.Source = rec, r.source(i)
-	return r.in.Leave(&r.leaving)
+	return r.noteAbort(r.in.Leave(&r.leaving))
 }
 
 // leave passes a record on to the next stage, or out of the pipeline.

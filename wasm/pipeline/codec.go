@@ -1,0 +1,121 @@
+package pipeline
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+
+	"github.com/wasmill/wasmill/core/record"
+	"github.com/wasmill/wasmill/wasm/abi"
+)
+
+// Codec converts record values for one stage of one run. An error is a failure of the stage on that record, unless it
+// is an *AbortError.
+type Codec interface {
+	// Decode appends the form of a value that the module gets.
+	Decode(dst, value []byte) ([]byte, error)
+	// Encode converts a value that the module made from original. The result is valid until the next call.
+	Encode(made, original []byte) ([]byte, error)
+	Close()
+}
+
+// AbortError, returned by a Codec or by Input.Leave, ends the run instead of failing one record.
+type AbortError struct{ Err error }
+
+func (e *AbortError) Error() string { return e.Err.Error() }
+func (e *AbortError) Unwrap() error { return e.Err }
+
+// decoding is the state of a stage that has a Codec.
+type decoding struct {
+	codec   Codec           // nil for any other stage
+	first   int             // index in run.from of records[0]
+	records []record.Record // the input of the current call, with decoded values
+	values  []byte
+}
+
+// noteAbort remembers err if it ends the run, and returns it.
+func (r *run) noteAbort(err error) error {
+	if err != nil && errors.As(err, new(*AbortError)) {
+		r.aborted = err
+	}
+	return err
+}
+
+// decodedCalls is calls for a stage with a Codec. Only the values of one call are decoded at a time.
+func (r *run) decodedCalls() error {
+	d := &r.out.decoding
+	d.codec = r.current.newCodec(r.ctx)
+	defer func() {
+		d.codec.Close()
+		clear(d.records[:cap(d.records)])
+		if d.codec = nil; cap(d.values) > 4*maxCallBytes {
+			d.values = nil
+		}
+	}()
+	for a := 0; a < len(r.from.records) && r.aborted == nil; {
+		fault := r.noteAbort(r.decodeFrom(a))
+		if r.aborted != nil {
+			break
+		}
+		if a += len(d.records); a > d.first {
+			if err := r.process(d.first, a, false); err != nil {
+				return err
+			}
+		}
+		if fault != nil {
+			r.fail(a, 0, fault.Error())
+			a++
+		}
+	}
+	return nil
+}
+
+// decodeFrom decodes the records of a call that begins at record a. An error is that of the record after them.
+func (r *run) decodeFrom(a int) error {
+	d := &r.out.decoding
+	d.first, d.records, d.values = a, d.records[:0], d.values[:0]
+	size := 0
+	for _, rec := range r.from.records[a:] {
+		start := len(d.values)
+		if rec.Value != nil {
+			values, err := d.codec.Decode(d.values, rec.Value)
+			if err != nil {
+				return err
+			}
+			d.values, rec.Value = values, values[start:len(values):len(values)]
+		}
+		size += abi.DescriptorSize + abi.RecordSize(&rec, r.current.mask|abi.FieldValue)
+		if len(d.records) > 0 && size > maxCallBytes {
+			break
+		}
+		d.records = append(d.records, rec)
+	}
+	return nil
+}
+
+// input returns records [a, b) of r.from as the module gets them.
+func (r *run) input(a, b int) []record.Record {
+	if d := &r.out.decoding; d.codec != nil {
+		return d.records[a-d.first : b-d.first]
+	}
+	return r.from.records[a:b]
+}
+
+// encode replaces the value of a record that the module made from record i. An unchanged value keeps its bytes.
+func (r *run) encode(i int, made *record.Record) error {
+	d := &r.out.decoding
+	if d.codec == nil || made.Value == nil {
+		return nil
+	}
+	original := r.from.records[i].Value
+	if original != nil && bytes.Equal(made.Value, d.records[i-d.first].Value) {
+		made.Value = original
+		return nil
+	}
+	value, err := d.codec.Encode(made.Value, original)
+	if err != nil {
+		return r.noteAbort(fmt.Errorf("output: %w", err))
+	}
+	made.Value = r.out.arena.Copy(value)
+	return nil
+}
