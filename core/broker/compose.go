@@ -137,6 +137,7 @@ func (b *Broker) composeAdmin(shares *catalog.GuestShares) {
 	b.topics = &admin.Topics{
 		ID: b.id, Directory: b.member.Directory, Leaders: b.leaders, Meta: b.meta, Catalog: b.catalog,
 		Fresh: b.fresh, Changes: b.changes, Writer: b.writer, Logger: b.logger,
+		Formed: b.member.AwaitFormed,
 	}
 	b.modules = &admin.Modules{
 		ID: b.id, Meta: b.meta, Catalog: b.catalog, Reconciler: b.reconciler, Changes: b.changes,
