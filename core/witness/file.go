@@ -18,10 +18,12 @@ const maxFileBytes = 16 << 20
 type state struct {
 	Epoch uint64          `json:"epoch"`
 	Peers map[string]peer `json:"peers"` // by broker id
+	// Address is where this broker last listened for the others.
+	Address string `json:"address,omitempty"`
 }
 
 // clone never returns a nil map.
-func (s state) clone() state { return state{s.Epoch, maps.Collect(maps.All(s.Peers))} }
+func (s state) clone() state { return state{s.Epoch, maps.Collect(maps.All(s.Peers)), s.Address} }
 
 func (s state) store(o Options) error {
 	text, err := json.Marshal(s)

@@ -113,6 +113,25 @@ func (w *Witness) Err() error {
 	}
 }
 
+// MarkStale closes Stale, for other evidence than epochs.
+func (w *Witness) MarkStale() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.Err() == nil {
+		close(w.stale)
+	}
+}
+
+// Address is what SetAddress was last given, also by an earlier run; "" if that is not known.
+func (w *Witness) Address() string { return w.now().Address }
+
+// SetAddress records where this broker listens for the others.
+func (w *Witness) SetAddress(address string) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.state.Address = address
+}
+
 // Members are the other brokers by id, as they were last known.
 func (w *Witness) Members() map[string]Member {
 	members := map[string]Member{}
@@ -180,7 +199,8 @@ func (w *Witness) advance() bool {
 
 // save reports whether a state is durable.
 func (w *Witness) save(s state) bool {
-	if s.Epoch == w.saved.Epoch && maps.Equal(s.Peers, w.saved.Peers) {
+	moved := s.Address != w.saved.Address && len(s.Peers) > 0
+	if s.Epoch == w.saved.Epoch && maps.Equal(s.Peers, w.saved.Peers) && !moved {
 		return true
 	}
 	if err := s.store(w.options); err != nil {
@@ -197,13 +217,18 @@ func (w *Witness) exchange(ctx context.Context) {
 	defer cancel()
 	var calls sync.WaitGroup
 	for id := range w.now().Peers {
-		calls.Go(func() {
-			if answer, err := w.options.Call(ctx, id, w.messageTo(id)); err == nil {
-				_ = w.receive(id, answer) // garbage proves nothing either
-			}
-		})
+		calls.Go(func() { _ = w.Exchange(ctx, id) })
 	}
 	calls.Wait()
+}
+
+// Exchange exchanges epochs with one broker. The error is that of the call; Err has the result.
+func (w *Witness) Exchange(ctx context.Context, id string) error {
+	answer, err := w.options.Call(ctx, id, w.messageTo(id))
+	if err == nil {
+		_ = w.receive(id, answer) // garbage proves nothing either
+	}
+	return err
 }
 
 // Answer serves the call of another broker.

@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -64,6 +65,8 @@ type Membership struct {
 	network   *transport.Network
 	Meta      *controller.Controller
 
+	original atomic.Bool // no other process was found to run as this broker
+
 	removed chan struct{} // see Removed
 	leaving sync.Once     // closes removed
 }
@@ -89,7 +92,7 @@ func (ms *Membership) OpenPeers(ctx context.Context, onLost func()) (err error) 
 		return nil
 	}
 	ms.Node, err = peer.Start(peer.Options{
-		ID: ms.ID, Cluster: ms.Directory.ClusterID, Address: ms.Directory.Address, Listener: o.Listener,
+		ID: ms.ID, Cluster: ms.clusterID, Address: ms.Directory.Address, Listener: o.Listener,
 		TLS: o.TLS, GetTLS: o.GetTLS, AllowPlaintext: o.AllowPlaintext, OnReachable: ms.Directory.Note, Logger: ms.Logger,
 	})
 	if err != nil {

@@ -39,9 +39,19 @@ func (ms *Membership) startWitness(ctx context.Context) error {
 	ms.Node.Handle(remote.ServiceEpochs, func(_ context.Context, from raft.ServerID, message []byte) ([]byte, error) {
 		return ms.witness.Answer(string(from), message)
 	})
+	if err := ms.checkOriginal(ctx); err != nil {
+		return err
+	}
+	ms.checkSuccessor(ctx, true)
+	if err := ms.witness.Err(); err != nil {
+		return err
+	}
+	ms.original.Store(true)
 	if err := ms.witness.Check(ctx); err != nil {
 		return err
 	}
+	ms.witness.SetAddress(ms.Options.Address)
+	ms.Tasks.Go(ms.watchSuccessor)
 	if announce := ms.Options.Announce; announce != nil {
 		ms.Tasks.Go(func() { announce(ms.Lifetime) })
 	}
@@ -56,4 +66,12 @@ func (ms *Membership) startWitness(ctx context.Context) error {
 		}
 	})
 	return nil
+}
+
+// clusterID is peer.Options.Cluster. The node talks to nobody while this process may be a copy of a running broker.
+func (ms *Membership) clusterID() string {
+	if !ms.original.Load() {
+		return ""
+	}
+	return ms.Directory.ClusterID()
 }
