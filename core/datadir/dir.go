@@ -191,6 +191,13 @@ func (d *Dir) RecordCluster(id string) error {
 	return d.writeFormat(info)
 }
 
+// Succeed makes the directory a member of the cluster that a recovery has made of its own.
+func (d *Dir) Succeed(cluster string) error {
+	info := d.info
+	info.ClusterID, info.Joined = cluster, true
+	return d.writeFormat(info)
+}
+
 // RecordBroker records whose directory this is, if it was made by a version that did not. members are those of the
 // metadata group that lies in it: ErrOtherBroker if this broker is none of them. After another error nothing is
 // recorded, and the next start can do that.

@@ -5,7 +5,8 @@
 //	DATA/LOCK                    held while a broker runs
 //	DATA/stable.db               term and vote of every Raft group
 //	DATA/epochs.json             in a cluster: the epochs of this directory and of the other brokers'
-//	DATA/RESTORED                made by an operator: the next start accepts an outdated directory
+//	DATA/RESTORED                made by an operator: the directory is a copy, to be recovered with the other brokers'
+//	DATA/recovery.json           the plan of a recovery that is under way; recovered.json is that of the last one
 //	DATA/metadata/               the metadata group's log and snapshots
 //	DATA/modules/                uploaded modules
 //	DATA/wasm-cache/             compiled code
@@ -70,6 +71,12 @@ func (l Layout) Epochs() string { return path.Join(l.root, "epochs.json") }
 
 // Restored is the file that an operator makes to have an outdated copy accepted.
 func (l Layout) Restored() string { return path.Join(l.root, "RESTORED") }
+
+// Recovery is the plan of an unfinished recovery.
+func (l Layout) Recovery() string { return path.Join(l.root, "recovery.json") }
+
+// Recovered is the plan of the last finished recovery.
+func (l Layout) Recovered() string { return path.Join(l.root, "recovered.json") }
 
 // Metadata is the directory of the metadata group.
 func (l Layout) Metadata() string { return path.Join(l.root, "metadata") }
