@@ -38,6 +38,9 @@ func findPeers(
 	ctx context.Context, cfg config.Config, http net.Listener, sec *security, started func() error,
 ) (peers broker.PeerOptions, id string, err error) {
 	if peers, err = openPeers(cfg, http, sec); err == nil {
+		err = recoverer{cfg, http.(*net.TCPListener), peers, sec}.finishPending(ctx)
+	}
+	if err == nil {
 		j := joiner{logger: sec.logger, security: sec, size: cfg.ClusterSize, started: started}
 		j.seeds, j.own = seedURLs(cfg)
 		id, err = j.enter(ctx, cfg, http.(*net.TCPListener), &peers)

@@ -34,5 +34,5 @@ func main() {
 
 // localCommands are those that package cli does not implement.
 func localCommands(s cli.Streams) []*cobra.Command {
-	return []*cobra.Command{serveCommand(s), devCommand(s), certs.Command()}
+	return []*cobra.Command{serveCommand(s), recoverCommand(s), devCommand(s), certs.Command()}
 }

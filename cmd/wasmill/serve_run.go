@@ -277,8 +277,8 @@ func openError(err error, cfg config.Config) error {
 	case errors.Is(err, datadir.ErrUnusable) && errors.Is(err, syscall.ENOSPC):
 		return cli.Hinted(err, "Free space on its disk, or choose another directory with --data.")
 	case errors.Is(err, broker.ErrStale):
-		return cli.Hinted(err, "Start a new broker with --join and an empty directory, then drain and remove this one if its data is lost. "+
-			"To use this copy, and risk losing what was written since it was made, create the file "+datadir.At(cfg.Data).Restored()+".")
+		return cli.Hinted(err, "To return this broker to its cluster, start it with --join and an empty directory. To start "+
+			"a separate cluster from copies of all brokers, create the file "+datadir.At(cfg.Data).Restored()+" in each copy.")
 	case errors.Is(err, datadir.ErrUnusable):
 		return cli.Hinted(err, "Choose another directory with --data, or change its permissions.")
 	}
