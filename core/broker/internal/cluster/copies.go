@@ -20,6 +20,7 @@ const (
 	// originalPatience is how long a broker that has moved waits for a silent process at its previous address.
 	originalPatience = 10 * time.Second
 	successorTimeout = 500 * time.Millisecond
+	compareTimeout   = 2 * time.Second
 )
 
 // checkOriginal returns ErrStale if this broker still runs where the data directory was last used. The node must not
@@ -36,6 +37,37 @@ func (ms *Membership) checkOriginal(ctx context.Context) error {
 		}
 	}
 	return ctx.Err()
+}
+
+// compareEpochs is peer.Options.BeforeRaft. A copy that was cut off at its start learns that it is stale before it sends
+// any Raft message to a broker of the original cluster.
+func (ms *Membership) compareEpochs(ctx context.Context, to raft.ServerID) error {
+	address, err := ms.Directory.Address(to)
+	key := [2]string{string(to), address}
+	if _, done := ms.compared.Load(key); done || err != nil {
+		return errors.Join(err, ms.witness.Err())
+	}
+	ctx, cancel := context.WithTimeout(ctx, compareTimeout)
+	defer cancel()
+	if _, err := ms.Node.Connect(ctx, to, peer.Requests); err != nil {
+		return rootCause(err)
+	}
+	// A refusal is no error: it comes from a release without epochs.
+	if err := ms.witness.Exchange(ctx, string(to)); err != nil && (ctx.Err() != nil || errors.Is(err, peer.ErrUncertain)) {
+		return err
+	}
+	ms.compared.Store(key, true)
+	return ms.witness.Err()
+}
+
+// rootCause strips the prefix of a connection error, which the node adds again.
+func rootCause(err error) error {
+	var joined interface{ Unwrap() []error }
+	if errors.As(err, &joined) {
+		causes := joined.Unwrap()
+		return causes[len(causes)-1]
+	}
+	return err
 }
 
 // checkSuccessor marks the data directory as stale if a broker that cannot be reached has continued the cluster

@@ -66,6 +66,7 @@ type Membership struct {
 	Meta      *controller.Controller
 
 	original atomic.Bool // no other process was found to run as this broker
+	compared sync.Map    // has a key for each broker and address that compareEpochs has dealt with
 
 	removed chan struct{} // see Removed
 	leaving sync.Once     // closes removed
@@ -94,6 +95,7 @@ func (ms *Membership) OpenPeers(ctx context.Context, onLost func()) (err error) 
 	ms.Node, err = peer.Start(peer.Options{
 		ID: ms.ID, Cluster: ms.clusterID, Address: ms.Directory.Address, Listener: o.Listener,
 		TLS: o.TLS, GetTLS: o.GetTLS, AllowPlaintext: o.AllowPlaintext, OnReachable: ms.Directory.Note, Logger: ms.Logger,
+		BeforeRaft: ms.compareEpochs,
 	})
 	if err != nil {
 		return err
