@@ -44,8 +44,11 @@ type segment struct {
 	index   []indexEntry // of a sealed segment; valid if indexed
 	indexed bool
 	refs    int              // references, see above
+	pins    int              // see Pinned; they delay dispose, but keep no file open
 	dropped bool             // it has left the log
 	dispose func(f vfs.File) // to be called when dropped and refs is 0; nil afterwards
+
+	pinOpened bool // see openDropped
 }
 
 // segmentTail describes the readable part of a segment. Immutable.
@@ -163,7 +166,7 @@ func (s *segment) drop(dispose func(vfs.File)) {
 
 // detachLocked returns file and dispose if the segment is to be disposed of now, and nil for dispose if not.
 func (s *segment) detachLocked() (vfs.File, func(vfs.File)) {
-	if !s.dropped || s.refs > 0 || s.dispose == nil {
+	if !s.dropped || s.refs > 0 || s.pins > 0 || s.dispose == nil {
 		return nil, nil
 	}
 	f, dispose := s.file, s.dispose
