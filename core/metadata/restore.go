@@ -1,0 +1,99 @@
+package metadata
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/immutable"
+)
+
+// brokersVersion is the agreed version that introduced registered brokers.
+const brokersVersion = 3
+
+// Restoration describes the cluster that a backup is restored to.
+type Restoration struct {
+	// Brokers are the members. Without any, the cluster is one broker that others can join.
+	Brokers []Broker
+	// MaxReplication lowers greater replication factors; 0 for no limit. The number of Brokers is also a limit.
+	MaxReplication int16
+	// KeepRecords removes the retention limits of the topics for which it returns true. It may be nil.
+	KeepRecords func(topic string) bool
+	// Place returns the replicas of each partition of a topic, given the topics that were placed before.
+	Place func(placed *Image, t *Topic) [][]string
+}
+
+// Restore returns the metadata of a new cluster that has the contents of old, but none of its brokers and no id.
+// Rename completes it.
+func Restore(old *Image, r Restoration) (*Image, error) {
+	next := *old
+	next.clusterID, next.firstBroker, next.brokers = "", "", immutable.Map[string, *Broker]{}
+	next.topics, next.topicsByID = immutable.Map[string, *Topic]{}, immutable.Map[TopicID, *Topic]{}
+	for _, b := range r.Brokers {
+		next.agreed = max(next.agreed, brokersVersion)
+		b.Knows = next.agreed // until the broker registers itself
+		check := RegisterBroker{ID: b.ID, Incarnation: b.ID, Peer: b.Peer, HTTP: b.Peer, Rack: b.Rack, Knows: b.Knows}
+		if err := check.check(next.agreed); err != nil {
+			return nil, err
+		}
+		if next.brokers.Get(b.ID) != nil {
+			return nil, errcode.New(errcode.InvalidRequest, "broker %s is listed twice", b.ID)
+		}
+		next.firstBroker, next.brokers = r.Brokers[0].ID, next.brokers.With(b.ID, &b)
+	}
+	for _, was := range old.Topics() {
+		t, err := r.topic(&next, *was)
+		if err != nil {
+			return nil, err
+		}
+		next.topics, next.topicsByID = next.topics.With(t.Name, t), next.topicsByID.With(t.ID, t)
+	}
+	return &next, nil
+}
+
+func (r Restoration) topic(next *Image, t Topic) (_ *Topic, err error) {
+	t.Assignments = nil
+	if r.MaxReplication > 0 {
+		t.Replication = min(t.Replication, r.MaxReplication)
+	}
+	if r.KeepRecords != nil && r.KeepRecords(t.Name) {
+		t.Config = maps.Clone(t.Config)
+		t.Config[keyRetentionMs], t.Config[keyRetentionBytes] = "-1", "-1"
+	}
+	if len(r.Brokers) == 0 {
+		return &t, nil
+	}
+	t.Replication = int16(min(int(t.Replication), len(r.Brokers)))
+	for _, replicas := range r.Place(next, &t) {
+		t.Assignments = append(t.Assignments, Assignment{Replicas: replicas})
+	}
+	if len(t.Assignments) == 0 {
+		return nil, errcode.New(errcode.InvalidReplicaAssignment, "topic %s cannot be placed on the brokers", t.Name)
+	}
+	return &t, next.adoptAssignments(&t)
+}
+
+// producerIDGap is the least distance between the producer ids of a restored cluster and those in its backup. The
+// original cluster would need 4,096 further principals, or 2^42 producers, to cross it.
+const producerIDGap = 1 << 42
+
+// Rename gives a restored image its identity. The brokers' incarnations derive from the cluster id. Producer ids
+// continue at a distance that seed varies, so that none equals an id that the original issued after the backup.
+func Rename(restored *Image, clusterID string, seed uint64) *Image {
+	next := *restored
+	next.clusterID = clusterID
+	for _, was := range restored.Brokers() {
+		b := *was
+		b.Incarnation = clusterID + "-" + b.ID
+		next.brokers = next.brokers.With(b.ID, &b)
+	}
+	if next.producerIDs.first != 0 { // otherwise each cluster picks a random first id
+		next.producerIDs.next += producerIDGap + int64(seed%producerIDGap)
+	}
+	access := changeAccess(&next)
+	access.producers = slices.Clone(access.producers)
+	for n, r := range access.producers {
+		access.producers[n].Next = r.First + ownedRange
+	}
+	return &next
+}

@@ -1,0 +1,128 @@
+package partition
+
+import (
+	"fmt"
+	"sync"
+
+	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/replica"
+	"github.com/wasmill/wasmill/raftstore/log"
+)
+
+// Hold keeps a leader from proposing entries. Entries that were already proposed still commit.
+type Hold struct {
+	p          *Partition
+	leadership replica.Leadership
+}
+
+// HoldProposals blocks all writes to a partition that this broker leads. The caller must call Release once, within a
+// bounded time. Two callers that each hold several partitions can deadlock.
+func HoldProposals(p *Partition) (Hold, error) {
+	p.mu.Lock()
+	leadership, err := p.Lead()
+	if err != nil {
+		p.mu.Unlock()
+		return Hold{}, err
+	}
+	return Hold{p, leadership}, nil
+}
+
+// Release lets writes continue.
+func (h Hold) Release() { h.p.mu.Unlock() }
+
+// Capture is a partition's committed records and state at one moment. It is safe for concurrent use.
+type Capture struct {
+	// The records have offsets in [StartOffset, EndOffset). Those before CompactedEnd may have gaps.
+	StartOffset, CompactedEnd, EndOffset int64
+	Term                                 uint64 // of the leader
+	Bytes                                int64  // approximate size of the records
+	State                                []byte // snapshot data
+
+	hold   Hold
+	mu     sync.Mutex  // covers pinned; above life.readers
+	pinned *log.Pinned // nil after Release
+}
+
+// Capture captures the partition. The result is valid only if Confirm succeeds, and must be released.
+func (h Hold) Capture() (*Capture, error) {
+	p, op := h.p, "back up "+h.p.name
+	epoch, err := p.replica.Epoch(op)
+	if err != nil {
+		return nil, err
+	}
+	if s, entered := p.life.enter(); !entered {
+		return nil, p.refusal(op, s)
+	}
+	defer p.life.work.Done()
+	// While no entry is applied, compaction cannot remove a record because of one that the capture lacks.
+	p.stateMu.RLock()
+	defer p.stateMu.RUnlock()
+	pinned, err := log.Pin(p.log)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", op, err)
+	}
+	start := max(p.state.logStart, pinned.StartOffset)
+	return &Capture{
+		StartOffset: start, CompactedEnd: max(start, pinned.CompactedEnd), EndOffset: p.state.next,
+		Term: max(epoch, log.LastTerm(p.log)), Bytes: pinned.Size(start, p.state.next), State: p.state.encodeFor(true),
+		hold: h, pinned: pinned,
+	}, nil
+}
+
+// Confirm returns nil if no other leader can have committed an entry before the capture. Call it after Hold.Release.
+func (c *Capture) Confirm() error {
+	p := c.hold.p
+	if err := p.Confirm(); err != nil {
+		return err
+	}
+	if now, err := p.Lead(); err != nil || now != c.hold.leadership {
+		return errcode.New(errcode.NotLeaderOrFollower, "the leader of %s changed", p.name)
+	}
+	return nil
+}
+
+// Export appends captured entries to dst. See log.Pinned.Export.
+func (c *Capture) Export(dst []byte, r log.ExportRange) ([]byte, error) {
+	p := c.hold.p
+	if r.From < c.StartOffset || r.To > c.EndOffset {
+		return dst, errcode.New(errcode.OffsetOutOfRange, "back up %s: offsets %d to %d are outside %d to %d",
+			p.name, r.From, r.To, c.StartOffset, c.EndOffset)
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.pinned == nil || !p.life.beginRead() {
+		return dst, errcode.New(errcode.NotFound,
+			"partition %s was deleted, moved or closed during the backup; run the backup again", p.name)
+	}
+	defer p.life.readers.RUnlock()
+	dst, err := c.pinned.Export(dst, r)
+	if err != nil {
+		return dst, errcode.New(errcode.StorageFailed,
+			"back up %s: %w; repair the replica, then run the backup again", p.name, err)
+	}
+	return dst, nil
+}
+
+// Release frees the disk space that only the capture needs. It is idempotent.
+func (c *Capture) Release() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	switch life := &c.hold.p.life; {
+	case c.pinned == nil:
+	case life.beginRead():
+		c.pinned.Release()
+		life.readers.RUnlock()
+	default:
+		c.pinned.Abandon()
+	}
+	c.pinned = nil
+}
+
+// CheckState returns an error unless state is the readable state of a partition that ends at the offset.
+func CheckState(state []byte, end int64) error {
+	s, err := decodeState(state)
+	if err == nil && s.next != end {
+		err = fmt.Errorf("%w: it ends at offset %d, not %d", ErrState, s.next, end)
+	}
+	return err
+}
