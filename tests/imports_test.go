@@ -114,6 +114,7 @@ var layers = map[string][]string{
 	"core/broker/internal/cluster": brokerPart(
 		"shape", "request", "catalog", "remote", "disk", "reconcile", "maintenance", "admin",
 	),
+	"core/broker/internal/backup":   brokerPart("catalog", "remote"),
 	"core/broker/internal/authn":    brokerPart("request"),
 	"core/broker/internal/accounts": brokerPart("shape", "request", "reconcile", "authn"),
 	"core/broker/internal/access":   brokerPart("shape", "request", "catalog", "produce", "fetch", "authn"),

@@ -19,6 +19,7 @@ import (
 	"github.com/wasmill/wasmill/core/admission"
 	"github.com/wasmill/wasmill/core/broker/internal/access"
 	"github.com/wasmill/wasmill/core/broker/internal/admin"
+	"github.com/wasmill/wasmill/core/broker/internal/backup"
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
 	"github.com/wasmill/wasmill/core/broker/internal/cluster"
 	"github.com/wasmill/wasmill/core/broker/internal/coordination"
@@ -143,6 +144,7 @@ type Broker struct {
 	cluster      *cluster.Service
 	locator      *cluster.Locator
 	member       *cluster.Membership
+	backups      *backup.Service
 
 	// The parts that the services share.
 	dir        *datadir.Dir
@@ -213,6 +215,7 @@ func Open(ctx context.Context, o Options) (*Broker, error) {
 	b.tasks.Go(func() { b.healer.Run(b.ctx) })
 	b.tasks.Go(func() { b.rejoiner.Run(b.ctx) })
 	b.answerPeers()
+	startBackups(b)
 	b.cluster.JoinPeers()
 	if b.member.Node != nil {
 		b.changes.Renewals.Listen()

@@ -16,6 +16,7 @@ import (
 
 // Sets of principals. Each is named after the role that it has on all resources; "nobody" has none.
 const (
+	superuser  = "" // no role is enough
 	admins     = "admin"
 	operators  = admins + " operator"
 	observers  = operators + " monitor"
@@ -42,6 +43,10 @@ var routeRules = map[string][2]string{
 	"GET /v1/cluster": {observers}, "GET /v1/brokers": {observers}, "POST /v1/brokers": {admins, `{}`},
 	"POST /v1/cluster/rebalance": {operators}, "POST /v1/cluster/repair": {operators},
 	"PATCH /v1/brokers/x": {operators, `{"draining":true}`}, "DELETE /v1/brokers/x": {operators},
+
+	"POST /v1/backup/sessions": {superuser}, "POST /v1/backup/sessions/x/renew": {superuser},
+	"DELETE /v1/backup/sessions/x": {superuser}, "POST /v1/backup/read": {superuser, `{}`},
+	"GET /v1/backup/modules/x": {superuser},
 
 	"GET /v1/topics": {everybody}, "POST /v1/topics": {managers, `{"name":"created"}`},
 	"GET /v1/topics/x": {withRoles}, "PATCH /v1/topics/x": {managers, `{"partitions":2}`},
