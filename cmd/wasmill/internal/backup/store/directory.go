@@ -1,0 +1,137 @@
+package store
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"io"
+	"io/fs"
+	"iter"
+	"path"
+	"slices"
+
+	"github.com/wasmill/wasmill/raftstore/vfs"
+)
+
+// TempSuffix ends the name of an object that an interrupted Put left in a Directory.
+const TempSuffix = ".tmp"
+
+// Directory is a Backend that keeps each object in a file that only its owner can read.
+type Directory struct {
+	FS   vfs.FS
+	Root string
+}
+
+// Put implements Backend.
+func (d Directory) Put(ctx context.Context, name string, data []byte) error {
+	name = path.Join(d.Root, name)
+	temp := name + "." + rand.Text() + TempSuffix
+	f, err := d.FS.Create(temp)
+	if errors.Is(err, fs.ErrNotExist) {
+		if err = d.makeDir(path.Dir(name)); err == nil {
+			f, err = d.FS.Create(temp)
+		}
+	}
+	if err != nil {
+		return err
+	}
+	if _, err = f.WriteAt(data, 0); err == nil {
+		err = f.SyncData()
+	}
+	if err = errors.Join(err, f.Close(), ctx.Err()); err == nil {
+		err = d.FS.Rename(temp, name)
+	}
+	if err != nil {
+		_ = d.FS.Remove(temp) // otherwise pruning removes it
+	}
+	return err
+}
+
+func (d Directory) makeDir(dir string) error {
+	if dir == path.Clean(d.Root) {
+		return vfs.MkdirAllSynced(d.FS, dir)
+	}
+	return d.FS.MkdirAll(dir) // Flush syncs it
+}
+
+// Get implements Backend.
+func (d Directory) Get(_ context.Context, dst []byte, name string, limit int64) ([]byte, error) {
+	f, err := d.FS.OpenReadOnly(path.Join(d.Root, name))
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	size, err := f.Size()
+	if err != nil {
+		return nil, err
+	}
+	return appendN(dst, io.NewSectionReader(f, 0, size), min(size, limit))
+}
+
+func appendN(dst []byte, r io.Reader, n int64) ([]byte, error) {
+	dst = slices.Grow(dst, int(n))
+	_, err := io.ReadFull(r, dst[len(dst):][:n])
+	return dst[:len(dst)+int(n)], err
+}
+
+// List implements Backend.
+func (d Directory) List(_ context.Context, dir string) iter.Seq2[Object, error] {
+	return func(yield func(Object, error) bool) { d.walk(dir, yield) }
+}
+
+func (d Directory) walk(dir string, yield func(Object, error) bool) (more bool) {
+	entries, err := d.FS.ReadDir(path.Join(d.Root, dir))
+	if err != nil {
+		return errors.Is(err, fs.ErrNotExist) || yield(Object{}, err)
+	}
+	for _, e := range entries {
+		name := path.Join(dir, e.Name())
+		if name == "lost+found" {
+			continue
+		}
+		info, err := d.FS.Stat(path.Join(d.Root, name))
+		switch {
+		case errors.Is(err, fs.ErrNotExist):
+			continue
+		case err != nil:
+			more = yield(Object{}, err)
+		case e.IsDir():
+			more = d.walk(name, yield)
+		default:
+			more = yield(Object{name, info.Size(), info.ModTime()}, nil)
+		}
+		if !more {
+			return false
+		}
+	}
+	return true
+}
+
+// Delete implements Backend.
+func (d Directory) Delete(_ context.Context, name string) error {
+	if err := d.FS.Remove(path.Join(d.Root, name)); !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return nil
+}
+
+// Flush implements Backend.
+func (d Directory) Flush(_ context.Context, dir string) error {
+	if err := d.syncTree(path.Join(d.Root, dir)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return d.FS.SyncDir(d.Root)
+}
+
+func (d Directory) syncTree(dir string) error {
+	entries, err := d.FS.ReadDir(dir)
+	for _, e := range entries {
+		if err == nil && e.IsDir() && e.Name() != "lost+found" {
+			err = d.syncTree(path.Join(dir, e.Name()))
+		}
+	}
+	if err != nil {
+		return err
+	}
+	return d.FS.SyncDir(dir)
+}

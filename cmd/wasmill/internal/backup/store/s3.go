@@ -1,0 +1,149 @@
+package store
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"iter"
+	"net/url"
+	"path"
+	"strings"
+
+	"github.com/minio/minio-go/v7"
+	"github.com/minio/minio-go/v7/pkg/credentials"
+	"github.com/minio/minio-go/v7/pkg/s3utils"
+)
+
+// S3Options say how to reach a bucket.
+type S3Options struct {
+	Location string // s3://BUCKET/PREFIX
+	Endpoint string // "" for AWS_ENDPOINT_URL_S3, AWS_ENDPOINT_URL or AWS
+	Getenv   func(string) string
+}
+
+// S3 is a Backend in an S3-compatible bucket. It needs read-after-write consistency, also for listings.
+type S3 struct {
+	client         minio.Core
+	bucket, prefix string
+}
+
+// NewS3 checks the options. It does not connect.
+func NewS3(o S3Options) (*S3, error) {
+	bucket, prefix, _ := strings.Cut(strings.TrimPrefix(o.Location, "s3://"), "/")
+	if s3utils.CheckValidBucketName(bucket) != nil {
+		return nil, errors.New("the bucket name is invalid; use s3://BUCKET/PREFIX, without credentials or a port")
+	}
+	address := cmp.Or(o.Endpoint, o.Getenv("AWS_ENDPOINT_URL_S3"), o.Getenv("AWS_ENDPOINT_URL"), "s3.amazonaws.com")
+	if !strings.Contains(address, "://") {
+		address = "https://" + address
+	}
+	endpoint, err := url.Parse(address)
+	if err != nil || endpoint.Scheme != "http" && endpoint.Scheme != "https" || endpoint.User != nil ||
+		strings.Trim(endpoint.Path, "/") != "" {
+		return nil, errors.New("the S3 endpoint is invalid; use https://HOST[:PORT] or http://HOST[:PORT]")
+	}
+	creds, err := findCredentials(o.Getenv, s3utils.IsAmazonEndpoint(*endpoint))
+	if err != nil {
+		return nil, err
+	}
+	client, err := minio.NewCore(endpoint.Host, &minio.Options{
+		Creds: creds, Secure: endpoint.Scheme == "https",
+		Region: cmp.Or(o.Getenv("AWS_REGION"), o.Getenv("AWS_DEFAULT_REGION")),
+	})
+	if err != nil {
+		return nil, fmt.Errorf("S3 endpoint %s: %w", endpoint.Host, err)
+	}
+	return &S3{*client, bucket, strings.Trim(path.Clean("/"+prefix), "/")}, nil
+}
+
+// findCredentials tries the variables, then the shared credentials file. It asks for the role of the instance or pod
+// only for an AWS endpoint.
+func findCredentials(getenv func(string) string, aws bool) (*credentials.Credentials, error) {
+	id, secret := getenv("AWS_ACCESS_KEY_ID"), getenv("AWS_SECRET_ACCESS_KEY")
+	if id != "" && secret != "" {
+		return credentials.NewStaticV4(id, secret, getenv("AWS_SESSION_TOKEN")), nil
+	}
+	if id != "" || secret != "" {
+		return nil, errors.New("the S3 credentials are incomplete; set both AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY")
+	}
+	name := cmp.Or(getenv("AWS_SHARED_CREDENTIALS_FILE"), path.Join(getenv("HOME"), ".aws", "credentials"))
+	file := credentials.NewFileAWSCredentials(name, cmp.Or(getenv("AWS_PROFILE"), "default"))
+	if found, err := file.GetWithContext(nil); err == nil && found.AccessKeyID != "" {
+		return file, nil
+	}
+	if !aws || getenv("AWS_PROFILE") != "" || strings.EqualFold(getenv("AWS_EC2_METADATA_DISABLED"), "true") {
+		return nil, errors.New("no S3 credentials were found; set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, " +
+			"or set AWS_PROFILE to a profile in ~/.aws/credentials")
+	}
+	return credentials.NewIAM(""), nil
+}
+
+func (s *S3) key(name string) string { return path.Join(s.prefix, name) }
+
+// Put implements Backend. The server checks the data against its MD5 digest.
+func (s *S3) Put(ctx context.Context, name string, data []byte) error {
+	_, err := s.client.Client.PutObject(ctx, s.bucket, s.key(name), bytes.NewReader(data), int64(len(data)),
+		minio.PutObjectOptions{DisableMultipart: true, SendContentMd5: true, DisableContentSha256: true})
+	return explain(err)
+}
+
+// Get implements Backend.
+func (s *S3) Get(ctx context.Context, dst []byte, name string, limit int64) ([]byte, error) {
+	const attempts = 3 // the library retries a request, but not the transfer of its body
+	for attempt := 1; ; attempt++ {
+		body, info, _, err := s.client.GetObject(ctx, s.bucket, s.key(name), minio.GetObjectOptions{})
+		if err != nil {
+			return nil, explain(err)
+		}
+		data, err := appendN(dst, body, min(max(info.Size, 0), limit))
+		_ = body.Close() // only read
+		if err == nil || attempt == attempts {
+			return data, err
+		}
+	}
+}
+
+// List implements Backend.
+func (s *S3) List(ctx context.Context, dir string) iter.Seq2[Object, error] {
+	return func(yield func(Object, error) bool) {
+		o := minio.ListObjectsOptions{Prefix: strings.TrimPrefix(s.key(dir)+"/", "/"), Recursive: true}
+		for info := range s.client.ListObjectsIter(ctx, s.bucket, o) {
+			if info.Err == nil && strings.HasSuffix(info.Key, "/") { // a folder that a console created
+				continue
+			}
+			name := strings.TrimPrefix(info.Key, s.prefix+"/")
+			if !yield(Object{name, info.Size, info.LastModified}, explain(info.Err)) {
+				return
+			}
+		}
+		if err := ctx.Err(); err != nil { // the library ends a canceled listing silently
+			yield(Object{}, err)
+		}
+	}
+}
+
+// Delete implements Backend.
+func (s *S3) Delete(ctx context.Context, name string) error {
+	return explain(s.client.RemoveObject(ctx, s.bucket, s.key(name), minio.RemoveObjectOptions{}))
+}
+
+// Flush implements Backend. Acknowledged changes are already durable.
+func (*S3) Flush(context.Context, string) error { return nil }
+
+func explain(err error) error {
+	switch code := minio.ToErrorResponse(err).Code; code {
+	case "":
+		return err
+	case "NoSuchKey":
+		return fs.ErrNotExist
+	case "NoSuchBucket":
+		return errors.New("the bucket does not exist; create it first")
+	case "AccessDenied", "InvalidAccessKeyId", "SignatureDoesNotMatch", "ExpiredToken":
+		return fmt.Errorf("the store refused access (%s); check the S3 credentials and the bucket policy", code)
+	default:
+		return fmt.Errorf("%s: %w", code, err)
+	}
+}

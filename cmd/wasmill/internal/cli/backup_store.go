@@ -1,0 +1,154 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"syscall"
+	"time"
+
+	"github.com/dustin/go-humanize"
+	"github.com/schollz/progressbar/v3"
+	"github.com/spf13/cobra"
+
+	"github.com/wasmill/wasmill/cmd/wasmill/internal/backup"
+	"github.com/wasmill/wasmill/cmd/wasmill/internal/backup/store"
+	"github.com/wasmill/wasmill/core/datadir"
+	"github.com/wasmill/wasmill/raftstore/vfs"
+)
+
+const locationHelp = `LOCATION is a directory or s3://BUCKET/PREFIX. S3 credentials come from AWS_ACCESS_KEY_ID and
+AWS_SECRET_ACCESS_KEY, ~/.aws/credentials or, on AWS, the role of the instance or pod.`
+
+// storeFlags are the flags of the commands that use a backup location.
+type storeFlags struct {
+	*app
+	endpoint, rate string
+	storeTimeout   time.Duration
+	progress       bool
+}
+
+func (f *storeFlags) addTo(cmd *cobra.Command, transfers bool) *cobra.Command {
+	flags := cmd.Flags()
+	flags.StringVar(&f.endpoint, "s3-endpoint", "", "URL of an S3-compatible store (AWS_ENDPOINT_URL)")
+	flags.DurationVar(&f.storeTimeout, "store-timeout", time.Minute, "timeout for each operation on the store")
+	if transfers {
+		flags.StringVar(&f.rate, "rate", "", "maximum bytes per second, for example 50MB")
+		flags.BoolVar(&f.progress, "progress", false, "print progress even without a terminal")
+	}
+	return cmd
+}
+
+// with runs use with the repository at a location, shows progress and adds a remedy to errors.
+func (f *storeFlags) with(cmd *cobra.Command, location string, use func(*backup.Repository) error) error {
+	backend, err := f.backend(location)
+	if err != nil {
+		return usage(cmd, "%w", err)
+	}
+	if f.storeTimeout <= 0 {
+		return usage(cmd, "--store-timeout must be positive")
+	}
+	r := &backup.Repository{Store: &store.Store{Backend: backend, Location: location, Timeout: f.storeTimeout}}
+	if f.rate != "" {
+		n, err := humanize.ParseBytes(strings.TrimSuffix(f.rate, "/s"))
+		if err != nil || n > math.MaxInt64 {
+			return usage(cmd, "--rate %q is not a size such as 50MB", f.rate)
+		}
+		r.Rate = int64(n)
+	}
+	if f.progress || !f.json && isTerminal(f.Err) {
+		p := &transfer{app: f.app}
+		r.OnStart, r.OnProgress = p.start, p.add
+		defer p.finish()
+	}
+	return explainBackupError(use(r), location)
+}
+
+func (f *storeFlags) backend(location string) (store.Backend, error) {
+	switch {
+	case strings.HasPrefix(location, "s3://"):
+		return store.NewS3(store.S3Options{Location: location, Endpoint: f.endpoint, Getenv: f.Getenv})
+	case location == "" || strings.Contains(location, "://") || strings.HasPrefix(strings.ToLower(location), "s3:"):
+		return nil, errors.New("the location must be a directory or s3://BUCKET/PREFIX")
+	case f.endpoint != "":
+		return nil, errors.New("--s3-endpoint needs a location of the form s3://BUCKET/PREFIX")
+	}
+	root, err := filepath.Abs(location)
+	return store.Directory{FS: vfs.OS(), Root: filepath.ToSlash(root)}, err
+}
+
+func explainBackupError(err error, location string) error {
+	switch {
+	case errors.Is(err, backup.ErrNoBackup):
+		return Hinted(missingBackup{err}, "Check the location with 'wasmill backup list "+location+"'.")
+	case errors.Is(err, backup.ErrNewer):
+		return Hinted(err, "Use the version of Wasmill that wrote the backup, or a later one.")
+	case errors.Is(err, backup.ErrDamaged):
+		return Hinted(err, "Choose another backup from 'wasmill backup list', or take a new one with --full. "+
+			"Remove the damaged one with 'wasmill backup delete'.")
+	case errors.Is(err, store.ErrTimeout):
+		return Hinted(storeTimedOut{err}, "Check the store, or increase --store-timeout. Earlier backups are unchanged.")
+	case errors.Is(err, datadir.ErrNotEmpty), errors.Is(err, datadir.ErrInUse):
+		return Hinted(err, "Nothing was changed. Choose a new or empty directory with --data.")
+	case errors.Is(err, syscall.ENOSPC):
+		return Hinted(err, "Free disk space, then run the command again. Earlier backups are unchanged.")
+	}
+	return err
+}
+
+// missingBackup and storeTimedOut give errors their exit codes.
+type (
+	missingBackup struct{ error }
+	storeTimedOut struct{ error }
+)
+
+func (missingBackup) Unwrap() error { return os.ErrNotExist }
+func (storeTimedOut) Unwrap() error { return context.DeadlineExceeded }
+
+// transfer shows how many bytes were copied: as a bar on a terminal, and otherwise as a line every two seconds.
+type transfer struct {
+	*app
+	mu           sync.Mutex // covers the fields below
+	bar          *progressbar.ProgressBar
+	done, total  int64
+	began, shown time.Time
+}
+
+func (t *transfer) start(total int64) {
+	t.finish()
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.done, t.total, t.began = 0, total, time.Now()
+	if isTerminal(t.Err) {
+		t.bar = progressbar.NewOptions64(max(total, 1), progressbar.OptionSetWriter(t.Err),
+			progressbar.OptionShowBytes(true), progressbar.OptionShowCount(), progressbar.OptionClearOnFinish(),
+			progressbar.OptionThrottle(100*time.Millisecond))
+	}
+}
+
+func (t *transfer) add(bytes int64) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.done += bytes
+	switch {
+	case t.bar != nil:
+		_ = t.bar.Set64(min(t.done, t.total)) // display only
+	case !t.began.IsZero() && time.Since(t.shown) > 2*time.Second:
+		t.shown = time.Now()
+		fmt.Fprintf(t.Err, "%s of %s, %s/s\n",
+			size(t.done), size(max(t.done, t.total)), size(rate(t.done, time.Since(t.began))))
+	}
+}
+
+func (t *transfer) finish() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.bar != nil {
+		_ = t.bar.Finish() // display only
+	}
+}
