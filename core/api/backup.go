@@ -31,7 +31,7 @@ type BackupPartition struct {
 type BackupRead struct {
 	Session   string `json:"session"`
 	Broker    string `json:"broker"`
-	TopicID   uint64 `json:"topic_id"`
+	TopicID   int64  `json:"topic_id"`
 	Partition int32  `json:"partition"`
 	// State selects the partition's state. Otherwise the first chunk of the records in [From, To) is read.
 	State bool  `json:"state,omitempty"`

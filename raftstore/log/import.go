@@ -12,6 +12,10 @@ import (
 	"github.com/wasmill/wasmill/raftstore/vfs"
 )
 
+// importBase is the Raft index before the first imported entry. Exported entries lack their extensions, so a new replica
+// must begin with a snapshot. Raft sends one if index 1 is missing, and GetLog still answers for the base.
+const importBase = 2
+
 // Import describes a log that is built from exported entries.
 type Import struct {
 	// The log has the offsets in [StartOffset, EndOffset). Only those before CompactedEnd may have gaps.
@@ -22,8 +26,7 @@ type Import struct {
 }
 
 // Importer writes the segment files of a new log. The same entries always get the same Raft indexes, so logs that are
-// imported separately are replicas of each other. The first index is not 1: exported entries lack their extensions, so
-// a new replica must begin with a snapshot. Not safe for concurrent use.
+// imported separately are replicas of each other. Not safe for concurrent use.
 type Importer struct {
 	Import
 	fs  vfs.FS
@@ -90,7 +93,7 @@ func (m *Importer) add(e Exported) error {
 // advance prepares for an entry at an offset. It writes the start file, and ends the compacted part, when due.
 func (m *Importer) advance(offset int64, compacted bool) error {
 	if m.end.index == 0 {
-		m.end = logBase{index: 1, term: 1, offset: min(offset, m.StartOffset)}
+		m.end = logBase{index: importBase, term: 1, offset: min(offset, m.StartOffset)}
 		start := logStart{base: m.end, startOffset: m.StartOffset}
 		if err := vfs.ReplaceFile(m.fs, path.Join(m.dir, startFile), start.encode()); err != nil {
 			return err

@@ -254,7 +254,7 @@ type partitionCopy struct {
 func (c *creation) copyPartition(ctx context.Context, p *Partition, broker string, earlier []Chunk) error {
 	writes, ctx := errgroup.WithContext(ctx)
 	pc := &partitionCopy{creation: c, writes: writes, chunks: p.Chunks, query: api.BackupRead{
-		Session: c.session.ID, Broker: broker, TopicID: p.TopicID, Partition: p.Number,
+		Session: c.session.ID, Broker: broker, TopicID: int64(p.TopicID), Partition: p.Number,
 	}}
 	writes.Go(func() error {
 		q := pc.query

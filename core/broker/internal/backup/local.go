@@ -176,7 +176,7 @@ func (s *sessions) read(dst []byte, q api.BackupRead) ([]byte, error) {
 		return dst, errcode.New(errcode.NotFound,
 			"the backup session expired, or broker %s restarted; run the backup again", q.Broker)
 	}
-	c := found.partitions[partitionID{q.TopicID, q.Partition}]
+	c := found.partitions[partitionID{uint64(q.TopicID), q.Partition}]
 	switch {
 	case c == nil:
 		return dst, errcode.New(errcode.NotFound, "the backup session has no such partition on broker %s", q.Broker)
