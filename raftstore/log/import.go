@@ -44,6 +44,9 @@ type Importer struct {
 
 // NewImporter creates dir, which must not contain a log. The caller must call Close.
 func NewImporter(fsys vfs.FS, dir string, o Import) (*Importer, error) {
+	if o.CompactedEnd <= o.StartOffset {
+		o.CompactedEnd = 0 // the first entry may begin before the start offset
+	}
 	m := &Importer{Import: o, fs: fsys, dir: dir, previous: segmentTail{maxTimestamp: noTimestamp}}
 	m.syncs.SetLimit(1)
 	return m, vfs.MkdirAllSynced(fsys, dir)
