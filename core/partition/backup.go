@@ -1,7 +1,9 @@
 package partition
 
 import (
+	"context"
 	"fmt"
+	"math"
 	"sync"
 
 	"github.com/wasmill/wasmill/core/errcode"
@@ -44,11 +46,14 @@ type Capture struct {
 }
 
 // Capture captures the partition. The result is valid only if Confirm succeeds, and must be released.
-func (h Hold) Capture() (*Capture, error) {
+func (h Hold) Capture(ctx context.Context) (*Capture, error) {
 	p, op := h.p, "back up "+h.p.name
 	epoch, err := p.replica.Epoch(op)
 	if err != nil {
 		return nil, err
+	}
+	if err := h.awaitApplied(ctx); err != nil {
+		return nil, fmt.Errorf("%s: %w", op, err)
 	}
 	if s, entered := p.life.enter(); !entered {
 		return nil, p.refusal(op, s)
@@ -67,6 +72,24 @@ func (h Hold) Capture() (*Capture, error) {
 		Term: max(epoch, log.LastTerm(p.log)), Bytes: pinned.Size(start, p.state.next), State: p.state.encodeFor(true),
 		hold: h, pinned: pinned,
 	}, nil
+}
+
+// awaitApplied waits until the leader has applied its stored records. A consumer may have read them from a follower.
+func (h Hold) awaitApplied(ctx context.Context) error {
+	for end := h.p.log.EndOffset(); ; {
+		moved := h.p.Advanced(math.MaxInt64)
+		if h.p.highWatermark.Load() >= end {
+			return nil
+		}
+		if _, err := h.p.Lead(); err != nil {
+			return err
+		}
+		select {
+		case <-moved:
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
 }
 
 // Confirm returns nil if no other leader can have committed an entry before the capture. Call it after Hold.Release.

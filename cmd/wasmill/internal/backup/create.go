@@ -42,6 +42,7 @@ type creation struct {
 	CreateOptions
 	session *api.BackupSession
 	stored  inventory // before the backup; immutable
+	written sync.Map  // set of Blob
 	buffers buffers
 
 	readBytes, writtenBytes atomic.Int64
@@ -209,6 +210,9 @@ func (c *creation) estimate(earlier [][]Chunk) (bytes int64) {
 func (c *creation) write(ctx context.Context, data []byte) (Blob, error) {
 	b := blobOf(data)
 	if c.stored.has(b) {
+		return b, nil
+	}
+	if _, duplicate := c.written.LoadOrStore(b, nil); duplicate { // if that write fails, so does the backup
 		return b, nil
 	}
 	c.writtenBytes.Add(b.Size)

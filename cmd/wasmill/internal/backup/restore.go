@@ -11,6 +11,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/hashicorp/raft"
 
@@ -55,7 +56,7 @@ type Restored struct {
 	// Replication is the greatest replication factor. Lowered lists the topics whose factor had to be lowered.
 	Replication int16    `json:"replication"`
 	Lowered     []string `json:"lowered_replication"`
-	// Expiring lists the topics whose age limit may delete restored records.
+	// Expiring lists the topics with restored records that are past their age limit.
 	Expiring []string `json:"expiring"`
 }
 
@@ -258,16 +259,22 @@ func (rs *restoration) describe(old *metadata.Image, share *Manifest) *Restored 
 	for _, t := range rs.image.Topics() {
 		result.Topics++
 		result.Replication = max(result.Replication, t.Replication)
-		if isInternal(t.Name) {
-			continue
-		}
-		if t.Replication < old.Topic(t.Name).Replication {
+		if !isInternal(t.Name) && t.Replication < old.Topic(t.Name).Replication {
 			result.Lowered = append(result.Lowered, t.Name)
 		}
-		c, err := metadata.ParseTopicConfig(t.Config)
-		if err == nil && c.Retention > 0 && c.Cleanup != metadata.CleanupCompact {
-			result.Expiring = append(result.Expiring, t.Name)
+	}
+	for _, p := range share.Partitions {
+		if hasExpired(rs.image.Topic(p.Topic), &p) {
+			result.Expiring = append(result.Expiring, p.Topic)
 		}
 	}
+	result.Expiring = slices.Compact(result.Expiring)
 	return result
+}
+
+// hasExpired reports whether a partition's first chunk is older than the topic's retention allows.
+func hasExpired(t *metadata.Topic, p *Partition) bool {
+	c, err := metadata.ParseTopicConfig(t.Config)
+	return err == nil && len(p.Chunks) > 0 && c.Retention > 0 && c.Cleanup != metadata.CleanupCompact &&
+		time.Since(time.Unix(0, p.Chunks[0].LastAppendedAt)) > c.Retention
 }

@@ -42,6 +42,7 @@ type sessions struct {
 type hold struct {
 	session    string
 	partitions map[partitionID]partition.Hold
+	until      time.Time
 	expiry     *time.Timer
 }
 
@@ -57,7 +58,7 @@ func (s *sessions) hold(id string, limit time.Duration) error {
 	if s.held != nil || len(s.captured) >= maxSessions {
 		return errcode.New(errcode.Overloaded, "other backups are in progress")
 	}
-	h := &hold{session: id, partitions: map[partitionID]partition.Hold{}}
+	h := &hold{session: id, partitions: map[partitionID]partition.Hold{}, until: time.Now().Add(limit)}
 	for t := range s.catalog.States {
 		for number, p := range t.Replicas {
 			if held, err := partition.HoldProposals(p); err == nil {
@@ -69,35 +70,38 @@ func (s *sessions) hold(id string, limit time.Duration) error {
 	return nil
 }
 
-// takeHold returns the partitions that a session holds. The caller must release them.
-func (s *sessions) takeHold(id string) (_ map[partitionID]partition.Hold, ok bool) {
+// takeHold returns the hold of a session, or nil. The caller must release its partitions.
+func (s *sessions) takeHold(id string) *hold {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	h := s.held
 	if h == nil || h.session != id {
-		return nil, false
+		return nil
 	}
 	h.expiry.Stop()
 	s.held = nil
-	return h.partitions, true
+	return h
 }
 
 func (s *sessions) unhold(id string) {
-	held, _ := s.takeHold(id)
-	for _, h := range held {
-		h.Release()
+	if held := s.takeHold(id); held != nil {
+		for _, h := range held.partitions {
+			h.Release()
+		}
 	}
 }
 
 // capture captures and releases the held partitions. It omits those whose leadership it cannot confirm.
 func (s *sessions) capture(ctx context.Context, id string) ([]api.BackupPartition, error) {
-	held, ok := s.takeHold(id)
-	if !ok {
+	held := s.takeHold(id)
+	if held == nil {
 		return nil, errcode.New(errcode.RequestTimedOut, "the other brokers took too long to pause their writes")
 	}
 	captures := map[partitionID]*partition.Capture{}
-	for at, h := range held {
-		if c, err := h.Capture(); err == nil {
+	holding, cancel := context.WithDeadline(ctx, held.until)
+	defer cancel()
+	for at, h := range held.partitions {
+		if c, err := h.Capture(holding); err == nil {
 			captures[at] = c
 		}
 		h.Release()

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"iter"
 	"net/url"
@@ -98,12 +99,20 @@ func (s *S3) Get(ctx context.Context, dst []byte, name string, limit int64) ([]b
 		if err != nil {
 			return nil, explain(err)
 		}
-		data, err := appendN(dst, body, min(max(info.Size, 0), limit))
+		data, err := readBody(dst, body, info.Size, limit)
 		_ = body.Close() // only read
 		if err == nil || attempt == attempts {
 			return data, err
 		}
 	}
+}
+
+func readBody(dst []byte, body io.Reader, size, limit int64) ([]byte, error) {
+	if size >= 0 {
+		return appendN(dst, body, min(size, limit))
+	}
+	data, err := io.ReadAll(io.LimitReader(body, limit)) // a proxy has removed the length
+	return append(dst, data...), err
 }
 
 // List implements Backend.
