@@ -100,6 +100,10 @@ deploy-test: ## test docs/deploy and a rolling upgrade; needs Linux, Python, and
 	tests/deploy/install.sh $(TOOLS)/deploy-test
 	WASMILL_TEST_DEPLOY_TOOLS=$(TOOLS)/deploy-test $(GO) test -count=1 -timeout 20m $(TESTFLAGS) ./tests/deploy
 
+s3-test: ## test backups against SeaweedFS; needs micromamba
+	tests/backup/install.sh $(TOOLS)/seaweedfs
+	WASMILL_TEST_SEAWEEDFS=$(TOOLS)/seaweedfs/bin/weed $(GO) test -count=1 -run '^TestS3$$' $(TESTFLAGS) ./tests/backup
+
 race: ## every test under the race detector, three times over, in a random order
 	for round in 1 2 3; do CGO_ENABLED=1 $(GO) test -race -count=1 -shuffle=on -timeout 40m ./... || exit; done
 
