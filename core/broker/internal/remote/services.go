@@ -24,6 +24,10 @@ const (
 	ServiceLeaders                     // the Kafka address and what a broker leads: a leaderQuery and a leaderReport as JSON
 	ServiceDisk                        // why a broker's disk cannot be written: a word, or none
 	ServiceRejoin                      // a rejoinQuery and a group.Standing as JSON
+	ServiceApply                       // wait until a metadata change is in force: a change as JSON, no response
+	ServiceExpired                     // whether a broker's lease has expired: an expiryQuery as JSON; a byte, or none
+	ServiceLagging                     // the replicas of the asking broker that are not in sync: a lagReport as JSON
+	ServiceBackup                      // one step of a backup session, as JSON
 )
 
 // Forwarder implements controller.Forwarder.
