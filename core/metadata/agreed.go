@@ -33,13 +33,13 @@ type AgreeVersion struct {
 // agreedSince is the agreed version that commands need, by their version, where it is not FirstVersion. A
 // command that is new, or of a new version, gets a line, and the first such one after a release a new KnownVersion.
 var agreedSince = map[string]map[int]int{
-	"create_topic":          {2: 2, 3: 3, 4: 7},
-	"alter_topic":           {2: 2, 3: 3, 4: 7},
-	"set_pipeline":          {2: 2, 3: 2, 4: 3, 5: 4, 6: 7},
+	"create_topic":          {2: 2, 3: 3, 4: 7, 5: 8},
+	"alter_topic":           {2: 2, 3: 3, 4: 7, 5: 8},
+	"set_pipeline":          {2: 2, 3: 2, 4: 3, 5: 4, 6: 7, 7: 8},
 	"delete_pipeline":       {2: 2},
-	"put_view":              {2: 2, 3: 2, 4: 4, 5: 7},
+	"put_view":              {2: 2, 3: 2, 4: 4, 5: 7, 6: 8},
 	"delete_view":           {2: 2},
-	"put_derivation":        {2: 2, 3: 2, 4: 2, 5: 3, 6: 4, 7: 7},
+	"put_derivation":        {2: 2, 3: 2, 4: 2, 5: 3, 6: 4, 7: 7, 8: 8},
 	"alter_derivation":      {1: 3},
 	"halt_derivation":       {1: 5},
 	"delete_derivation":     {2: 2},

@@ -213,11 +213,11 @@ func Kind(c Command) string {
 
 func (c CreateTopic) kind() (string, int) {
 	return "create_topic", max(since(2, setsSecond(c.Config)), since(3, len(c.Replicas) > 0 || setsThird(c.Config)),
-		since(4, c.Extended))
+		since(4, c.Extended), since(5, c.Extended && setsSubject(c.Config)))
 }
 func (c AlterTopic) kind() (string, int) {
 	return "alter_topic", max(since(2, setsSecond(c.Config)), since(3, len(c.Replicas) > 0 || c.Replication != 0 || setsThird(c.Config)),
-		since(4, c.Extended))
+		since(4, c.Extended), since(5, c.Extended && setsSubject(c.Config)))
 }
 func (DeleteTopic) kind() (string, int)  { return "delete_topic", 1 }
 func (AddModule) kind() (string, int)    { return "add_module", 1 }
@@ -225,12 +225,13 @@ func (DeleteModule) kind() (string, int) { return "delete_module", 1 }
 func (c SetPipeline) kind() (string, int) {
 	return "set_pipeline", max(since(2, c.Retire), since(3, limitFuel(c.Stages)), since(4, c.Candidate != nil),
 		since(5, grant(c.Stages) || c.Candidate != nil && grant(c.Candidate.Stages)),
-		since(6, secured(c.Stages) || c.Candidate != nil && secured(c.Candidate.Stages)))
+		since(6, secured(c.Stages) || c.Candidate != nil && secured(c.Candidate.Stages)),
+		since(7, decodes(c.Stages) || c.Candidate != nil && decodes(c.Candidate.Stages)))
 }
 func (c DeletePipeline) kind() (string, int) { return "delete_pipeline", since(2, c.Retire) }
 func (c PutView) kind() (string, int) {
 	return "put_view", max(since(2, c.Expected != nil), since(3, limitFuel(c.Stages)), since(4, grant(c.Stages)),
-		since(5, secured(c.Stages)))
+		since(5, secured(c.Stages)), since(6, decodes(c.Stages)))
 }
 func (c DeleteView) kind() (string, int) { return "delete_view", since(2, c.Expected != nil) }
 func (c DeleteDerivation) kind() (string, int) {
@@ -253,7 +254,7 @@ func (c AllocateProducerIDs) kind() (string, int) {
 
 func (c PutDerivation) kind() (string, int) {
 	return "put_derivation", max(since(2, c.Expected != nil), since(3, c.Retire), since(4, limitFuel(c.Stages)), since(5, c.Begin != ""),
-		since(6, grant(c.Stages)), since(7, secured(c.Stages)))
+		since(6, grant(c.Stages)), since(7, secured(c.Stages)), since(8, decodes(c.Stages)))
 }
 func (AlterDerivation) kind() (string, int) { return "alter_derivation", 1 }
 

@@ -82,6 +82,8 @@ type TopicConfig struct {
 	SegmentAge       time.Duration // at which the active segment is sealed
 	MaxCompactionLag time.Duration // how long DirtyRatio may delay the compaction of a record
 	MinInSync        int           // replicas that must have a write; never more than the majority, which always does
+	KeySubject       string        // the registry subject whose schemas keys must have; empty for none
+	ValueSubject     string        // likewise for values
 }
 
 // DefaultTopicConfig is the configuration of a topic that sets no key.

@@ -38,6 +38,9 @@ var extendedKeys = map[string]extendedKey{
 	keyFlushMessages:    {never, checkFlushInterval},
 	keyFlushMs:          {never, checkFlushInterval},
 
+	keyKeySubject:   {"", func(c *TopicConfig, v string) error { return setSubject(&c.KeySubject, v) }},
+	keyValueSubject: {"", func(c *TopicConfig, v string) error { return setSubject(&c.ValueSubject, v) }},
+
 	"remote.storage.enable":               {"false", only("false", "there is no tiered storage")},
 	"message.timestamp.difference.max.ms": {"", only(never, "set "+keyTimestampBefore+" and "+keyTimestampAfter)},
 

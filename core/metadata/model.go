@@ -80,6 +80,8 @@ type Stage struct {
 	Routes []string `json:"routes,omitzero"`
 	// Secrets are the secrets that Config references; see SecretRefs. References to others are ordinary JSON.
 	Secrets []string `json:"secrets,omitempty"`
+	// Decode gives the module values as JSON, and encodes its output with the schema of the input.
+	Decode bool `json:"decode,omitempty"`
 }
 
 // Pipeline is a topic's write pipeline. Version counts each change of this topic's pipeline.
