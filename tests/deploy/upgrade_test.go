@@ -24,6 +24,7 @@ const previousRelease = "46a387c"
 func TestRollingUpgrade(t *testing.T) {
 	skipIfShort(t)
 	old := cli{binary: harness.Release(t, previousRelease)}
+	archive := filepath.Dir(must(harness.Binary())(t)) // built before the load starts
 	network := fmt.Sprintf("127.%d.%d", 1+rand.IntN(250), rand.IntN(250))
 	var addresses []string
 	for i := range 3 {
@@ -41,7 +42,7 @@ func TestRollingUpgrade(t *testing.T) {
 
 	var kafka []string
 	for _, h := range hosts {
-		h.upgrade(t)
+		h.upgrade(t, archive)
 		w.awaitProgress()
 		kafka = append(kafka, h.broker.Kafka)
 	}
@@ -90,7 +91,7 @@ func newHost(t *testing.T, binary, address string, cluster []string) *host {
 }
 
 // upgrade runs the documented commands in the directory of the new binary. The test takes the place of systemd.
-func (h *host) upgrade(t *testing.T) {
+func (h *host) upgrade(t *testing.T, archive string) {
 	t.Helper()
 	page := must(os.ReadFile("../../docs/deployment.md"))(t)
 	block := regexp.MustCompile("(?s)<!-- upgrade -->\n```sh\n(.*?)```").FindSubmatch(page)
@@ -104,7 +105,7 @@ func (h *host) upgrade(t *testing.T) {
 			continue
 		}
 		cmd := exec.CommandContext(deadline(t), "sh", "-ec", strings.ReplaceAll(line, "/usr/local/bin", h.bin))
-		cmd.Dir = filepath.Dir(must(harness.Binary())(t))
+		cmd.Dir = archive
 		cmd.Env = []string{"PATH=" + h.bin + ":" + os.Getenv("PATH"), "WASMILL_SERVER=" + h.broker.URL}
 		check(t, failure(cmd))
 	}
