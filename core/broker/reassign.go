@@ -3,6 +3,7 @@ package broker
 import (
 	"context"
 	"slices"
+	"time"
 
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker/internal/admin"
@@ -11,6 +12,8 @@ import (
 	"github.com/wasmill/wasmill/core/internal/auth"
 	"github.com/wasmill/wasmill/core/metadata"
 )
+
+const balancerWait = 20 * time.Second
 
 // Reassignment names the brokers of a partition by NodeID, the preferred leader first. Nil cancels a move.
 type Reassignment struct {
@@ -52,14 +55,41 @@ func (a TopicAdmin) Reassign(ctx context.Context, topic string, moves []Reassign
 			errs[i] = errcode.New(errcode.InvalidReplicationFactor,
 				"topic %s has %d replicas per partition; to change that, reassign all its partitions at once", topic, replication)
 		case len(image.Brokers()) > 0: // else this broker is alone, and the only possible target
-			move := metadata.MoveReplicas{Topic: t.ID, Partition: m.Partition, Target: target}
-			if _, errs[i] = a.b.cluster.Changes.Propose(ctx, move); errs[i] == nil {
-				request.LogCall(ctx, a.b.logger, "replica reassignment requested", "topic", topic, "partition", m.Partition,
-					"to", target)
+			errs[i] = a.move(ctx, metadata.MoveReplicas{Topic: t.ID, Partition: m.Partition, Target: target})
+			if errcode.Is(errs[i], errcode.RequestTimedOut) {
+				err = errs[i] // the other partitions would wait as long
 			}
 		}
 	}
 	return errs, nil
+}
+
+// move starts a move. After a change of the replication factor it first lets the balancer choose brokers, because a
+// choice that the balancer made meanwhile would replace the target.
+func (a TopicAdmin) move(ctx context.Context, move metadata.MoveReplicas) error {
+	waiting, cancel := context.WithTimeout(ctx, balancerWait)
+	defer cancel()
+	for {
+		image := a.b.meta.Image()
+		t := image.TopicByID(move.Topic)
+		if t == nil {
+			return errcode.New(errcode.UnknownTopicOrPartition, "the topic was deleted")
+		}
+		if len(image.Assignment(t, move.Partition).Wanted()) == int(t.Replication) {
+			_, err := a.b.cluster.Changes.Propose(ctx, move)
+			if err == nil {
+				request.LogCall(ctx, a.b.logger, "replica reassignment requested", "topic", t.Name, "partition", move.Partition,
+					"to", move.Target)
+			}
+			return err
+		}
+		select {
+		case <-time.After(electionPoll):
+		case <-waiting.Done():
+			return errcode.New(errcode.RequestTimedOut,
+				"topic %s is still changing its replication factor; retry when enough brokers are reachable", t.Name)
+		}
+	}
 }
 
 func (a TopicAdmin) target(image *metadata.Image, t *metadata.Topic, m Reassignment) ([]string, error) {

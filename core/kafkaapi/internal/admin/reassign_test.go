@@ -55,3 +55,32 @@ func TestReassignments(t *testing.T) {
 		t.Errorf("read %v: %v", records, fetches.Err())
 	}
 }
+
+// The balancer also chooses brokers when the replication factor rises. Its choice must not replace the client's.
+func TestReassignmentsOutlastTheBalancer(t *testing.T) {
+	if testing.Short() {
+		t.Skip("moves replicas")
+	}
+	t.Parallel()
+	c := kafkatest.Start(t, kafkatest.Options{Brokers: 3})
+	conn := c.Nodes[0].Dial()
+	c.CreateTopic("other", 3) // so that no broker is empty
+	topic, asked := newTopic("orders"), kmsg.AlterPartitionAssignmentsRequestTopic{Topic: "orders"}
+	target := []int32{1, 2}
+	for i := range int32(24) {
+		topic.ReplicaAssignment = append(topic.ReplicaAssignment,
+			kmsg.CreateTopicsRequestTopicReplicaAssignment{Partition: i, Replicas: target[:1]})
+		asked.Partitions = append(asked.Partitions,
+			kmsg.AlterPartitionAssignmentsRequestTopicPartition{Partition: i, Replicas: target})
+	}
+	expectCode(t, "create", create(conn, topic, false).ErrorCode, nil)
+	q := &kmsg.AlterPartitionAssignmentsRequest{Topics: []kmsg.AlterPartitionAssignmentsRequestTopic{asked}}
+	for _, p := range kafkatest.Ask[*kmsg.AlterPartitionAssignmentsResponse](conn, q).Topics[0].Partitions {
+		expectCode(t, "reassign", p.ErrorCode, nil)
+	}
+	for _, p := range metadata(conn, "orders").Topics[0].Partitions {
+		if !slices.Equal(p.Replicas[:2], target) { // the brokers that a move removes follow
+			t.Errorf("partition %d has the replicas %v", p.Partition, p.Replicas)
+		}
+	}
+}
