@@ -84,6 +84,7 @@ type Config struct {
 
 	Kafka, AdvertiseKafka string // see KafkaAddress and AdvertisedKafka
 	KafkaAutoCreate       bool
+	KafkaPartitions       int
 
 	Peer          string // "" for the port after that of HTTP: see PeerAddress
 	AdvertisePeer string // "" for the address that is listened on: see AdvertisedPeer
@@ -150,6 +151,7 @@ func Default() Config {
 		MaxFetchBytes:    16 << 20,
 		MaxInFlightBytes: admission.DefaultTotal,
 		MaxConnections:   16384,
+		KafkaPartitions:  1,
 		RecycleBytes:     256 << 20,
 		MoveRate:         64 << 20,
 		WasmMemoryBytes:  1 << 30,

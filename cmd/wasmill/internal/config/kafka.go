@@ -6,6 +6,8 @@ import (
 	"strconv"
 
 	"github.com/spf13/pflag"
+
+	"github.com/wasmill/wasmill/core/metadata"
 )
 
 const (
@@ -22,6 +24,8 @@ func (c *Config) kafkaFlags(f *pflag.FlagSet) {
 		"broker (default: the --kafka address, with the --advertise host when listening on all interfaces)")
 	f.BoolVar(&c.KafkaAutoCreate, "kafka-auto-create", c.KafkaAutoCreate,
 		"create missing topics when Kafka clients request them")
+	f.IntVar(&c.KafkaPartitions, "kafka-partitions", c.KafkaPartitions,
+		"partitions of a topic that a Kafka client creates without a count, like Kafka's num.partitions")
 }
 
 // KafkaAddress is the address of the Kafka listener, "" for none. If it is optional, the broker starts without it when it
@@ -55,6 +59,9 @@ func (c Config) AdvertisedKafka(listens *net.TCPAddr) string {
 func (c Config) validateKafka(fault func(name, format string, args ...any)) {
 	if err := checkAddress(c.Kafka); err != nil && c.Kafka != "" && c.Kafka != KafkaOff {
 		fault("kafka", "%v; use HOST:PORT such as %s, or off", err, DefaultKafka)
+	}
+	if c.KafkaPartitions < 1 || c.KafkaPartitions > metadata.MaxPartitions {
+		fault("kafka-partitions", "must be from 1 to %d", metadata.MaxPartitions)
 	}
 	if c.AdvertiseKafka == "" {
 		return

@@ -153,7 +153,8 @@ func (c configs) settingsOf(
 			r.ResourceName)
 	}
 	values := map[string]string{
-		"node.id": self, "broker.id": self, "num.partitions": "1", "delete.topic.enable": "true",
+		"node.id": self, "broker.id": self, "delete.topic.enable": "true",
+		"num.partitions":             strconv.Itoa(int(c.DefaultPartitions)),
 		"default.replication.factor": strconv.Itoa(int(replication)),
 		"auto.create.topics.enable":  strconv.FormatBool(c.AutoCreate),
 	}

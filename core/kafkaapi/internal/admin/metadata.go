@@ -110,7 +110,7 @@ func (d describer) createMissing(ctx context.Context, before *broker.Layout, nam
 	refusals := map[int]error{}
 	for i, t := range before.Topics {
 		if errcode.Is(t.Err, errcode.UnknownTopicOrPartition) {
-			_, refusals[i] = d.Broker.CreateTopic(ctx, api.TopicSpec{Name: t.Name})
+			_, refusals[i] = d.Broker.CreateTopic(ctx, api.TopicSpec{Name: t.Name, Partitions: d.DefaultPartitions})
 		}
 	}
 	if len(refusals) == 0 {

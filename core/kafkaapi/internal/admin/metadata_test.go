@@ -121,3 +121,15 @@ func TestAutoCreationNeedsBothSides(t *testing.T) {
 	}
 	expectCode(t, "internal topic", topics[1].ErrorCode, kerr.InvalidTopicException)
 }
+
+func TestDefaultPartitions(t *testing.T) {
+	t.Parallel()
+	c := kafkatest.Start(t, kafkatest.Options{Kafka: kafkaapi.Options{AutoCreate: true, DefaultPartitions: 4}})
+	conn := c.Nodes[0].Dial()
+	create(conn, newTopic("created"), false)
+	for _, topic := range metadata(conn, "created", "requested").Topics {
+		if len(topic.Partitions) != 4 {
+			t.Errorf("%s has %d partitions", *topic.Topic, len(topic.Partitions))
+		}
+	}
+}

@@ -46,6 +46,7 @@ func (t topics) create(ctx context.Context, _ *wire.Request, q *kmsg.CreateTopic
 	for _, wanted := range unique {
 		topic := kmsg.NewCreateTopicsResponseTopic()
 		spec, replicas, err := topicSpec(wanted)
+		spec.Partitions = cmp.Or(spec.Partitions, t.DefaultPartitions)
 		if counts[wanted.Topic] > 1 {
 			err = errRepeated
 		}

@@ -19,7 +19,8 @@ type Env struct {
 	Admission  *admission.Controller
 	AutoCreate bool // Metadata may create missing topics
 
-	MaxFetchBytes int // of a fetch response, unless its first batch is larger
+	MaxFetchBytes     int   // of a fetch response, unless its first batch is larger
+	DefaultPartitions int32 // of a topic that is created without a count
 }
 
 // API is one kind of request. A connection runs its requests one at a time, in order, except those made by Pipeline.
