@@ -24,7 +24,7 @@ func (c *Config) kafkaFlags(f *pflag.FlagSet) {
 		"broker (default: the --kafka address, with the --advertise host when listening on all interfaces)")
 	f.BoolVar(&c.KafkaAutoCreate, "kafka-auto-create", c.KafkaAutoCreate,
 		"create missing topics when Kafka clients request them")
-	f.IntVar(&c.KafkaPartitions, "kafka-partitions", c.KafkaPartitions,
+	f.Var((*count)(&c.KafkaPartitions), "kafka-partitions",
 		"partitions of a topic that a Kafka client creates without a count, like Kafka's num.partitions")
 }
 
