@@ -99,7 +99,8 @@ func (h *handlers) write(ctx context.Context, q *kmsg.ProduceRequest, w write) {
 			RelativeOffset: int32(rejected.Index), ErrorMessage: new(wire.Clip(rejected.Message)),
 		})
 	}
-	if len(done.Rejected) > 0 { // most clients do not show the reason. A module's message may quote the record.
+	// Most clients do not show the reason. A module's message may quote the record.
+	if len(done.Rejected) > 0 && done.Rejected[0].Module != "" {
 		h.refusals.Do(func() {
 			h.Logger.Warn("refused a Kafka batch with rejected records; on_error=dead_letter would accept the others",
 				"topic", w.topic, "partition", w.in.Partition, "rejected", len(done.Rejected),
