@@ -43,7 +43,7 @@ PLATFORMS ?= $(filter-out $(shell $(GO) env GOOS)/$(shell $(GO) env GOARCH), \
 DIST_PLATFORMS ?= linux/amd64 linux/arm64 darwin/amd64 darwin/arm64 windows/amd64
 
 .PHONY: help build dist deploy-test plugins test test-full test-race api-check sdk-test client-test install-test docs-test interop-test \
-	kafka-test race lint lint-other fmt fmt-check tidy-check vet fuzz crash kill faults mutate cross vuln bench compare peers \
+	kafka-test s3-test race lint lint-other fmt fmt-check tidy-check vet fuzz crash kill faults mutate cross vuln bench compare peers \
 	demo cluster-demo check ci ci-full ci-race ci-crash ci-fuzz tools clean
 
 help: ## list the targets

@@ -8,6 +8,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -18,6 +19,7 @@ import (
 	"os/signal"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -32,7 +34,7 @@ import (
 const (
 	partitions = 4
 	producers  = 8
-	loadTime   = 3 * time.Second
+	loadTime   = 2 * time.Second
 )
 
 type bench struct {
@@ -46,9 +48,9 @@ func main() {
 	var b bench
 	flag.StringVar(&b.binary, "binary", "", "program to measure; built from this tree by default")
 	flag.StringVar(&b.dir, "dir", "", "directory on the disk to measure; the temporary directory by default")
-	flag.StringVar(&b.rate, "rate", "50MB", "rate limit of the throttled backup")
+	flag.StringVar(&b.rate, "rate", "20MB,50MB", "rate limits of the throttled backups")
 	flag.IntVar(&b.megabytes, "mib", 1024, "size of the records")
-	flag.IntVar(&b.rounds, "rounds", 3, "rounds, of which the median is reported")
+	flag.IntVar(&b.rounds, "rounds", 5, "rounds, of which the median is reported")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	err := b.run(ctx)
@@ -145,7 +147,9 @@ func (b *bench) compareCopies(ctx context.Context) error {
 	rates, peak := make([][]float64, len(commands)), make([]int64, len(commands))
 	for range b.rounds {
 		for n, args := range commands {
-			syscall.Sync()
+			if err := b.warm(ctx); err != nil {
+				return err
+			}
 			cmd, began := exec.CommandContext(ctx, args[0], args[1:]...), time.Now()
 			if out, err := cmd.CombinedOutput(); err != nil {
 				return fmt.Errorf("%s: %w: %s", names[n], err, bytes.TrimSpace(out))
@@ -164,6 +168,13 @@ func (b *bench) compareCopies(ctx context.Context) error {
 	return nil
 }
 
+// warm reads the backup, if there is one, into the page cache, and waits for earlier writes.
+func (b *bench) warm(ctx context.Context) error {
+	defer syscall.Sync()
+	const read = `[ ! -d "$0" ] || find "$0" -type f -exec cat {} + >/dev/null`
+	return exec.CommandContext(ctx, "sh", "-c", read, b.path("backup")).Run()
+}
+
 func (b *bench) remove(names ...string) (err error) {
 	for _, name := range names {
 		err = errors.Join(err, os.RemoveAll(b.path(name)))
@@ -172,33 +183,35 @@ func (b *bench) remove(names ...string) (err error) {
 }
 
 func (b *bench) compareProducers(ctx context.Context) error {
-	var alone, beside []float64
+	limits := append([]string{""}, strings.Split(b.rate, ",")...)
+	rates := make([][]float64, len(limits))
 	for range b.rounds {
-		rate, err := b.producerRate(ctx, false)
-		if err != nil {
-			return err
+		for n, limit := range limits {
+			rate, err := b.producerRate(ctx, limit)
+			if err != nil {
+				return err
+			}
+			rates[n] = append(rates[n], rate)
 		}
-		alone = append(alone, rate)
-		if rate, err = b.producerRate(ctx, true); err != nil {
-			return err
-		}
-		beside = append(beside, rate)
 	}
-	fmt.Printf("producers: %.0f MiB/s alone, %.0f MiB/s during a backup at %s/s: %.0f %%; rounds %.0f and %.0f\n",
-		median(alone), median(beside), b.rate, 100*median(beside)/median(alone), alone, beside)
+	for n, limit := range limits {
+		fmt.Printf("producers, backup rate %4s: %4.0f MiB/s, %3.0f %%; rounds %.0f\n",
+			cmp.Or(limit, "none"), median(rates[n]), 100*median(rates[n])/median(rates[0]), rates[n])
+	}
 	return nil
 }
 
-// producerRate includes the start of the backup, and so its pause of the writes.
-func (b *bench) producerRate(ctx context.Context, withBackup bool) (_ float64, err error) {
+// producerRate includes the start of the backup, and so its pause of the writes. Without a limit, no
+// backup runs.
+func (b *bench) producerRate(ctx context.Context, limit string) (_ float64, err error) {
 	c := b.broker.Client
 	if _, err := c.CreateTopic(ctx, client.TopicSpec{Name: "load", Partitions: partitions}); err != nil {
 		return 0, err
 	}
 	defer func() { err = errors.Join(err, c.DeleteTopic(ctx, "load"), b.remove("backup")) }()
 	syscall.Sync()
-	if withBackup {
-		args := append(b.backupArgs(), "--rate", b.rate)
+	if limit != "" {
+		args := append(b.backupArgs(), "--rate", limit)
 		cmd := exec.CommandContext(ctx, args[0], args[1:]...)
 		if err := cmd.Start(); err != nil {
 			return 0, err

@@ -17,8 +17,8 @@ type Restoration struct {
 	Brokers []Broker
 	// MaxReplication lowers greater replication factors; 0 for no limit. The number of Brokers is also a limit.
 	MaxReplication int16
-	// KeepRecords removes the retention limits of the topics for which it returns true. It may be nil.
-	KeepRecords func(topic string) bool
+	// KeepRecords removes all retention limits.
+	KeepRecords bool
 	// Place returns the replicas of each partition of a topic, given the topics that were placed before.
 	Place func(placed *Image, t *Topic) [][]string
 }
@@ -51,12 +51,12 @@ func Restore(old *Image, r Restoration) (*Image, error) {
 	return &next, nil
 }
 
-func (r Restoration) topic(next *Image, t Topic) (_ *Topic, err error) {
+func (r Restoration) topic(next *Image, t Topic) (*Topic, error) {
 	t.Assignments = nil
 	if r.MaxReplication > 0 {
 		t.Replication = min(t.Replication, r.MaxReplication)
 	}
-	if r.KeepRecords != nil && r.KeepRecords(t.Name) {
+	if r.KeepRecords && t.Config[keyCleanupPolicy] != string(CleanupCompact) {
 		t.Config = maps.Clone(t.Config)
 		t.Config[keyRetentionMs], t.Config[keyRetentionBytes] = "-1", "-1"
 	}

@@ -42,7 +42,7 @@ type RestoreOptions struct {
 	// Token makes the restores of the same backup and Brokers members of one cluster. It is required with Brokers.
 	Token          string
 	MaxReplication int16 // 0 for no limit
-	KeepRecords    bool  // remove the retention limits of all but the internal topics
+	KeepRecords    bool  // remove all retention limits
 }
 
 // Restored describes a restored data directory.
@@ -106,8 +106,7 @@ func (r *Repository) Restore(ctx context.Context, m *Manifest, o RestoreOptions)
 // on, so members that were restored with different options refuse each other.
 func (o RestoreOptions) newCluster(old *metadata.Image, m *Manifest) (*metadata.Image, error) {
 	plan := metadata.Restoration{
-		Brokers: slices.Clone(o.Brokers), MaxReplication: o.MaxReplication,
-		KeepRecords: func(topic string) bool { return o.KeepRecords && !isInternal(topic) },
+		Brokers: slices.Clone(o.Brokers), MaxReplication: o.MaxReplication, KeepRecords: o.KeepRecords,
 		Place: func(placed *metadata.Image, t *metadata.Topic) [][]string {
 			return placement.Places(placed, nil, nil, t.Partitions, t.Replication)
 		},
@@ -130,10 +129,6 @@ func (o RestoreOptions) newCluster(old *metadata.Image, m *Manifest) (*metadata.
 	sum := sha256.Sum256(fmt.Appendf(encoded, "\x00%s\x00%s", m.ID, o.Token))
 	id := base32.StdEncoding.EncodeToString(sum[:])[:26]
 	return metadata.Rename(image, id, binary.LittleEndian.Uint64(sum[24:])), nil
-}
-
-func isInternal(topic string) bool {
-	return topic == "__consumer_groups" || topic == "__work_queues" || topic == "__transactions"
 }
 
 func (rs *restoration) replicas(p *Partition) []string {
@@ -259,7 +254,7 @@ func (rs *restoration) describe(old *metadata.Image, share *Manifest) *Restored 
 	for _, t := range rs.image.Topics() {
 		result.Topics++
 		result.Replication = max(result.Replication, t.Replication)
-		if !isInternal(t.Name) && t.Replication < old.Topic(t.Name).Replication {
+		if t.Replication < old.Topic(t.Name).Replication {
 			result.Lowered = append(result.Lowered, t.Name)
 		}
 	}

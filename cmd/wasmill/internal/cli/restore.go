@@ -19,12 +19,12 @@ import (
 	"github.com/wasmill/wasmill/raftstore/vfs"
 )
 
-const restoreHelp = `Restore a backup into a new or empty data directory, then start a broker on it. The restored cluster has a new
-id and never contacts the original.
+const restoreHelp = `Restore a backup into a new or empty data directory, then start a broker on it. The restored
+cluster has a new id and never contacts the original.
 
-By default, one broker gets all data, and other brokers can join it. To restore several brokers directly, run the
-command on each with its own --broker-id and otherwise the same options, including --peers and --cluster-token. Each
-broker then reads only its share.
+By default, one broker gets all data, and other brokers can join it. To restore several brokers directly,
+run the command on each with its own --broker-id and otherwise the same options, including --peers and
+--cluster-token. Each broker then reads only its share.
 
 ` + locationHelp
 
@@ -43,8 +43,7 @@ func restoreCommand(a *app) *cobra.Command {
 		Short: "Restore a backup as a new cluster",
 		Long:  restoreHelp,
 		Example: `  wasmill restore /backup/wasmill --data /var/lib/wasmill
-  wasmill restore s3://backups/wasmill --data /var/lib/wasmill --broker-id 2 \
-    --peers 1=a:8641,2=b:8641,3=c:8641 --cluster-token drill-1`,
+  wasmill restore s3://backups/wasmill --data data --broker-id 2 --peers 1=a:8641,2=b:8641 --cluster-token drill`,
 		Args: args(1, 1),
 		RunE: func(cmd *cobra.Command, given []string) error {
 			if err := f.complete(); err != nil {

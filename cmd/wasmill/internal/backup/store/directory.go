@@ -35,7 +35,8 @@ func (d Directory) Put(ctx context.Context, name string, data []byte) error {
 	if err != nil {
 		return err
 	}
-	if _, err = f.WriteAt(data, 0); err == nil {
+	n := writeDirect(d.FS, temp, data)
+	if _, err = f.WriteAt(data[n:], int64(n)); err == nil {
 		err = f.SyncData()
 	}
 	if err = errors.Join(err, f.Close(), ctx.Err()); err == nil {
