@@ -2,7 +2,6 @@ package metadata
 
 import (
 	"maps"
-	"slices"
 
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/immutable"
@@ -57,8 +56,9 @@ func (r Restoration) topic(next *Image, t Topic) (*Topic, error) {
 		t.Replication = min(t.Replication, r.MaxReplication)
 	}
 	if r.KeepRecords && t.Config[keyCleanupPolicy] != string(CleanupCompact) {
-		t.Config = maps.Clone(t.Config)
-		t.Config[keyRetentionMs], t.Config[keyRetentionBytes] = "-1", "-1"
+		config := map[string]string{}
+		maps.Copy(config, t.Config)
+		config[keyRetentionMs], config[keyRetentionBytes], t.Config = "-1", "-1", config
 	}
 	if len(r.Brokers) == 0 {
 		return &t, nil
@@ -77,23 +77,18 @@ func (r Restoration) topic(next *Image, t Topic) (*Topic, error) {
 // original cluster would need 4,096 further principals, or 2^42 producers, to cross it.
 const producerIDGap = 1 << 42
 
-// Rename gives a restored image its identity. The brokers' incarnations derive from the cluster id. Producer ids
-// continue at a distance that seed varies, so that none equals an id that the original issued after the backup.
-func Rename(restored *Image, clusterID string, seed uint64) *Image {
-	next := *restored
-	next.clusterID = clusterID
+// Rename gives a restored image its identity. The brokers' incarnations derive from the cluster id. Unlike that of
+// a Successor, the original may keep running, so producer ids continue at a greater distance, which seed varies.
+func Rename(restored *Image, clusterID string, seed uint64) (*Image, error) {
+	var brokers []*Broker
 	for _, was := range restored.Brokers() {
 		b := *was
 		b.Incarnation = clusterID + "-" + b.ID
-		next.brokers = next.brokers.With(b.ID, &b)
+		brokers = append(brokers, &b)
 	}
-	if next.producerIDs.first != 0 { // otherwise each cluster picks a random first id
+	next, err := Successor(restored, clusterID, brokers, restored.Topics())
+	if err == nil && next.producerIDs.first != 0 { // otherwise each cluster picks a random first id
 		next.producerIDs.next += producerIDGap + int64(seed%producerIDGap)
 	}
-	access := changeAccess(&next)
-	access.producers = slices.Clone(access.producers)
-	for n, r := range access.producers {
-		access.producers[n].Next = r.First + ownedRange
-	}
-	return &next
+	return next, err
 }

@@ -59,7 +59,9 @@ func serve(t *testing.T, dir string) served {
 	})
 	t.Cleanup(s.stop)
 	if _, err := s.Topic(t.Context(), "t"); err != nil {
-		must(s.CreateTopic(t.Context(), client.TopicSpec{Name: "t", Partitions: 1}))(t)
+		kafkaOnly := map[string]string{"segment.ms": "86400000", "min.insync.replicas": "1"}
+		spec := client.TopicSpec{Name: "t", Partitions: 1, Config: kafkaOnly}
+		must(broker.NewTopicAdmin(b).Create(t.Context(), spec, broker.TopicOptions{}))(t)
 	}
 	return s
 }
@@ -169,6 +171,20 @@ func TestStoreFailsAnywhere(t *testing.T) {
 		}
 		must(repository(before).Create(t.Context(), s.options))(t)
 		must(0, errors.Join(before.RemoveAll("/b/locks"), before.SyncDir("/b")))(t)
+	}
+}
+
+// Checksums do not prove that the chunks are the right ones.
+func TestVerifyRefusesWhatRestoreRefuses(t *testing.T) {
+	s, r := serve(t, t.TempDir()), repository(vfs.NewMem())
+	s.append(t, "a")
+	must(r.Create(t.Context(), s.options))(t)
+	s.append(t, "b")
+	m := must(r.Create(t.Context(), s.options))(t).Manifest
+	m.Partitions[0].Chunks[1].Blob = m.Partitions[0].Chunks[0].Blob
+	_, err := r.Restore(t.Context(), m, RestoreOptions{FS: vfs.OS(), DataDir: t.TempDir(), BrokerID: "1"})
+	if verified := r.Verify(t.Context(), m); !errors.Is(err, ErrDamaged) || !errors.Is(verified, ErrDamaged) {
+		t.Errorf("restore: %v; verify: %v", err, verified)
 	}
 }
 

@@ -18,6 +18,7 @@ import (
 	"github.com/wasmill/wasmill/core/controller"
 	"github.com/wasmill/wasmill/core/datadir"
 	"github.com/wasmill/wasmill/core/metadata"
+	"github.com/wasmill/wasmill/core/partition"
 	"github.com/wasmill/wasmill/core/placement"
 	"github.com/wasmill/wasmill/raftstore/group"
 	"github.com/wasmill/wasmill/raftstore/log"
@@ -128,7 +129,7 @@ func (o RestoreOptions) newCluster(old *metadata.Image, m *Manifest) (*metadata.
 	}
 	sum := sha256.Sum256(fmt.Appendf(encoded, "\x00%s\x00%s", m.ID, o.Token))
 	id := base32.StdEncoding.EncodeToString(sum[:])[:26]
-	return metadata.Rename(image, id, binary.LittleEndian.Uint64(sum[24:])), nil
+	return metadata.Rename(image, id, binary.LittleEndian.Uint64(sum[24:]))
 }
 
 func (rs *restoration) replicas(p *Partition) []string {
@@ -180,36 +181,39 @@ func (rs *restoration) writeMetadata() error {
 }
 
 func (rs *restoration) writePartition(ctx context.Context, p *Partition, pool buffers) error {
-	state, err := rs.state(ctx, p)
+	g, state, err := rs.writeLog(ctx, p, pool, rs.dir.Partition(datadir.Topic{Name: p.Topic, ID: p.TopicID}, p.Number))
 	if err != nil {
 		return err
 	}
-	config, err := metadata.ParseTopicConfig(rs.image.Topic(p.Topic).Config)
+	return rs.found(g, state)
+}
+
+// writeLog checks a partition and writes its segments to dir. It returns the group to found, and its state.
+func (rs *restoration) writeLog(ctx context.Context, p *Partition, pool buffers, dir string) (raftGroup, []byte, error) {
+	g := raftGroup{name: datadir.GroupName(p.TopicID, p.Number), dir: dir, term: p.Term + termGap, voters: rs.replicas(p)}
+	state, err := rs.read(ctx, nil, p.State)
 	if err != nil {
-		return fmt.Errorf("%w: %w", ErrNewer, err)
+		return g, nil, err
 	}
-	g := raftGroup{
-		name: datadir.GroupName(p.TopicID, p.Number), term: p.Term + termGap, voters: rs.replicas(p),
-		dir: rs.dir.Partition(datadir.Topic{Name: p.Topic, ID: p.TopicID}, p.Number),
+	config, err := metadata.ParseExtendedConfig(rs.image.Topic(p.Topic).Config)
+	if err = errors.Join(err, partition.CheckState(state, p.EndOffset)); err != nil { // the checksums were right
+		return g, nil, fmt.Errorf("%w: %w", ErrNewer, err)
 	}
-	importer, err := log.NewImporter(rs.FS, g.dir, log.Import{
+	importer, err := log.NewImporter(rs.FS, dir, log.Import{
 		StartOffset: p.StartOffset, CompactedEnd: p.CompactedEnd, EndOffset: p.EndOffset,
 		Term: g.term, SegmentBytes: config.SegmentBytes,
 	})
 	if err != nil {
-		return err
+		return g, nil, err
 	}
 	defer importer.Close()
 	if err = rs.eachChunk(ctx, p, pool, importer.Add); err == nil {
 		g.index, err = importer.Finish()
 	}
 	if errors.Is(err, log.ErrExport) {
-		return damaged("%w", err)
+		err = damaged("%w", err)
 	}
-	if err != nil {
-		return err
-	}
-	return rs.found(g, state)
+	return g, state, err
 }
 
 // raftGroup is the history with which a restored Raft group begins.
@@ -269,7 +273,7 @@ func (rs *restoration) describe(old *metadata.Image, share *Manifest) *Restored 
 
 // hasExpired reports whether a partition's first chunk is older than the topic's retention allows.
 func hasExpired(t *metadata.Topic, p *Partition) bool {
-	c, err := metadata.ParseTopicConfig(t.Config)
+	c, err := metadata.ParseExtendedConfig(t.Config)
 	return err == nil && len(p.Chunks) > 0 && c.Retention > 0 && c.Cleanup != metadata.CleanupCompact &&
 		time.Since(time.Unix(0, p.Chunks[0].LastAppendedAt)) > c.Retention
 }

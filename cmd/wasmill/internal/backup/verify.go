@@ -5,18 +5,20 @@ import (
 	"fmt"
 
 	"golang.org/x/sync/errgroup"
-
-	"github.com/wasmill/wasmill/core/partition"
-	"github.com/wasmill/wasmill/raftstore/log"
 )
 
-// Verify reads a whole backup and checks that this release can restore it.
+// Verify reads a whole backup and runs the checks of Restore, without writing.
 func (r *Repository) Verify(ctx context.Context, m *Manifest) error {
 	if err := r.checkPresent(ctx, m); err != nil {
 		return err
 	}
 	r.start(m.Bytes())
-	if _, err := r.image(ctx, m); err != nil {
+	old, err := r.image(ctx, m)
+	if err != nil {
+		return err
+	}
+	rs := &restoration{Repository: r, RestoreOptions: RestoreOptions{FS: discardFS{}}}
+	if rs.image, err = rs.newCluster(old, m); err != nil {
 		return err
 	}
 	for _, b := range m.Modules {
@@ -25,31 +27,9 @@ func (r *Repository) Verify(ctx context.Context, m *Manifest) error {
 		}
 	}
 	return r.eachPartition(ctx, m.Partitions, func(ctx context.Context, p *Partition, pool buffers) error {
-		if _, err := r.state(ctx, p); err != nil {
-			return err
-		}
-		return r.eachChunk(ctx, p, pool, checkChunk)
+		_, _, err := rs.writeLog(ctx, p, pool, "/")
+		return err
 	})
-}
-
-func checkChunk(data []byte) error {
-	for _, err := range log.ExportedEntries(data) {
-		if err != nil {
-			return damaged("%w", err)
-		}
-	}
-	return nil
-}
-
-func (r *Repository) state(ctx context.Context, p *Partition) ([]byte, error) {
-	state, err := r.read(ctx, nil, p.State)
-	if err != nil {
-		return nil, err
-	}
-	if err := partition.CheckState(state, p.EndOffset); err != nil { // the checksum was right
-		return nil, fmt.Errorf("%w: %w", ErrNewer, err)
-	}
-	return state, nil
 }
 
 // eachPartition calls f for several partitions at a time.
