@@ -106,14 +106,17 @@ func (r *Replica) isStale(entries []*raft.Log) bool {
 
 // joined notes, once in the life of the process, that a replica of a group which others belong to has something to
 // lose: the leader counts on what this call is the end of. The beginnings of a relaxed log are durable first. After an error
-// Raft does not know what the log holds: the replica fails.
+// Raft does not know what the log holds: the replica fails, unless the disk was only full.
 func (r *Replica) joined() error {
 	if !r.options.Join && len(r.options.Founders) < 2 || r.hasJoined.Load() {
 		return nil
 	}
 	err := r.stores.Log.Sync()
 	if err == nil {
-		err = group.MarkJoined(r.stores.Stable)
+		err = group.RetryIfFull(group.MarkJoined(r.stores.Stable))
+	}
+	if errors.Is(err, group.ErrDiverged) {
+		return err // Raft restarts from the stores
 	}
 	if err != nil {
 		r.Fail(err)

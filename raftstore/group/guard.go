@@ -2,8 +2,10 @@ package group
 
 import (
 	"errors"
+	"fmt"
 	"math"
 	"sync/atomic"
+	"syscall"
 
 	"github.com/hashicorp/raft"
 )
@@ -32,6 +34,17 @@ func (g *guard) failed() error {
 	return nil
 }
 
+func isFull(err error) bool { return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) }
+
+// RetryIfFull adds ErrDiverged to the error of a stable store that found the disk full. The store is intact, so Raft
+// can restart from it instead of stopping for good.
+func RetryIfFull(err error) error {
+	if isFull(err) {
+		return fmt.Errorf("%w: %w", ErrDiverged, err)
+	}
+	return err
+}
+
 // raftStable is the stable store as raft gets it. A term that could not be stored is accepted in memory:
 // a term must be durable for the votes and entries of it alone, and all of those are refused.
 type raftStable struct {
@@ -44,6 +57,9 @@ type raftStable struct {
 // SetUint64 implements raft.StableStore. It never fails for the term. The term of a vote is stored before the vote is
 // given: an error refuses it.
 func (s raftStable) SetUint64(key []byte, val uint64) error {
+	if string(key) == currentTermKey && val == 0 {
+		return nil // a missing term is 0, and a start must not need disk space
+	}
 	if string(key) == voteTermKey {
 		if err := s.votes.check(); err != nil {
 			return err
@@ -52,7 +68,7 @@ func (s raftStable) SetUint64(key []byte, val uint64) error {
 	err := s.failed()
 	if err == nil {
 		if err = s.StableStore.SetUint64(key, val); err != nil {
-			s.fail(err)
+			s.fail(RetryIfFull(err))
 		}
 	}
 	if string(key) == currentTermKey {
@@ -72,7 +88,7 @@ func (s raftStable) Set(key, val []byte) error {
 		return err
 	}
 	err := s.StableStore.Set(key, val)
-	if err != nil {
+	if err != nil && !isFull(err) { // on a full disk the vote is merely refused
 		s.fail(err)
 	}
 	return err
@@ -123,6 +139,9 @@ func (l raftLog) StoreLogs(entries []*raft.Log) error {
 		err = l.store(entries)
 	}
 	if err != nil {
+		if errors.Is(err, ErrDiverged) {
+			l.fail(err)
+		}
 		l.fenceIfDiverged(entries, err)
 		return err
 	}

@@ -10,6 +10,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"syscall"
 
 	"github.com/hashicorp/raft"
 	"go.etcd.io/bbolt"
@@ -33,7 +34,7 @@ var bucketName = []byte("raft")
 // not touch the disk: all values are held in memory, about 100 bytes a group. Safe for concurrent use.
 //
 // The store is fail-stop: what a failed transaction left on disk is unknown, so every later write returns
-// the same error.
+// the same error. The exception is an error that wraps ENOSPC or EDQUOT: nothing was changed, and a retry may succeed.
 type Store struct {
 	fsys  vfs.FS
 	db    *bbolt.DB
@@ -206,9 +207,11 @@ func (s *Store) runCommitter() {
 		s.mu.Unlock()
 		if len(batch) > 0 {
 			if err == nil {
-				err = s.commit(func(tx *bbolt.Tx) error { return applyChanges(tx, batch) })
+				err = s.commitBatch(batch)
 			}
-			s.finish(batch, err)
+			for _, w := range batch {
+				w.result <- err
+			}
 		}
 		if closed {
 			return
@@ -216,21 +219,37 @@ func (s *Store) runCommitter() {
 	}
 }
 
-// finish gives the writers of a batch their result. A failure is noted first, so that none of them can
-// queue another write and find the store usable.
-func (s *Store) finish(batch []*change, err error) {
-	if err != nil {
-		err = fmt.Errorf("commit stable store %s: %w", s.db.Path(), err)
-		s.mu.Lock()
-		if s.failed == nil {
-			s.failed = err
+// commitBatch commits changes. A failure is noted before it returns, so that no writer of the batch can queue another
+// write and find the store usable.
+func (s *Store) commitBatch(batch []*change) error {
+	before := s.lastTransaction()
+	err := s.commit(func(tx *bbolt.Tx) error { return applyChanges(tx, batch) })
+	if err == nil {
+		return nil
+	}
+	err = fmt.Errorf("commit stable store %s: %w", s.db.Path(), err)
+	if errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
+		// bbolt writes to unused pages first. While the meta page is unchanged, nothing refers to them.
+		if before != 0 && s.lastTransaction() == before {
+			return err
 		}
-		err = s.failed
-		s.mu.Unlock()
+		err = errors.New(err.Error()) // free space would not help
 	}
-	for _, w := range batch {
-		w.result <- err
-	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.failed = err
+	return err
+}
+
+// lastTransaction is the id in the newest meta page; 0 if it cannot be read.
+func (s *Store) lastTransaction() (id int) {
+	_ = boltfile.Call(s.db.Path(), func() error {
+		return s.db.View(func(tx *bbolt.Tx) error {
+			id = tx.ID()
+			return nil
+		})
+	})
+	return id
 }
 
 func applyChanges(tx *bbolt.Tx, batch []*change) error {
