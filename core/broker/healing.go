@@ -12,7 +12,9 @@ func composeHealing(b *Broker) {
 	health := &disk.Health{Space: b.space}
 	b.healer = &cluster.Healer{
 		Succession: b.succession, Disk: health, Outages: reassign.Outages{Delay: b.opts.ReplaceAfter}, Logger: b.logger,
+		OnBroken: b.elector.Notify, Fenced: func() bool { return b.fresh.Lease.Check() != nil },
 	}
+	b.elector.Reachable = b.healer.Reaches
 	b.rejoiner = &cluster.Rejoiner{Member: b.member, Catalog: b.catalog, Stable: b.stable}
 	b.opener.FS, b.opener.Rejoin = health.Watch(), b.rejoiner.Rejoin
 	b.cluster.Balancer.Conditions = b.healer.Conditions

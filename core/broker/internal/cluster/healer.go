@@ -36,6 +36,8 @@ type Healer struct {
 	Succession *Succession
 	Disk       *disk.Health
 	Outages    reassign.Outages
+	// OnBroken is called while some broker's disk is failing or stalled.
+	OnBroken func()
 	// Fenced, if set, reports that this broker has no metadata lease. It then resigns as if it could not write.
 	Fenced func() bool
 	Logger *slog.Logger
@@ -135,6 +137,20 @@ func (h *Healer) askDisks(ctx context.Context) {
 	asked.Wait()
 }
 
+func (h *Healer) isBroken(id raft.ServerID) bool {
+	problem := h.Succession.Member.Directory.DiskProblem(id)
+	return problem == disk.Failing || problem == disk.Stalled
+}
+
+// Reaches is Succession.Reaches, except that a broker with a broken disk counts as gone: it may be unable to transfer
+// its leaderships.
+func (h *Healer) Reaches(ctx context.Context, id raft.ServerID) (reachable, certain bool) {
+	if h.isBroken(id) {
+		return false, true
+	}
+	return h.Succession.Reaches(ctx, id)
+}
+
 // findLost advances the outages by one interval. A broker is down if no broker reaches it, or if its disk is broken. A
 // full disk does not count: moving its data could fill the other disks too.
 func (h *Healer) findLost(ctx context.Context) {
@@ -143,9 +159,12 @@ func (h *Healer) findLost(ctx context.Context) {
 	var down []string
 	for _, b := range image.Brokers() {
 		id := raft.ServerID(b.ID)
-		reachable, _ := h.Succession.Reaches(ctx, id)
-		if problem := ms.Directory.DiskProblem(id); !reachable || problem == disk.Failing || problem == disk.Stalled {
+		reachable, _ := h.Reaches(ctx, id)
+		if !reachable {
 			down = append(down, b.ID)
+		}
+		if h.isBroken(id) {
+			h.OnBroken()
 		}
 	}
 	var elapsed time.Duration

@@ -14,6 +14,7 @@ import (
 	"github.com/wasmill/wasmill/core/broker/internal/remote"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/reassign"
+	"github.com/wasmill/wasmill/raftstore/group"
 )
 
 // Succession gives the elector and the mover their view of Raft groups and of the other brokers.
@@ -21,6 +22,10 @@ type Succession struct {
 	Member  *Membership
 	Catalog *catalog.Catalog
 }
+
+// metadataTiming leaves room for commits on slow disks: a follower answers no heartbeat while it syncs, and a leader
+// steps down after Lease without answers. The elector replaces a leader that is gone much sooner.
+var metadataTiming = group.Timing{Heartbeat: 3 * time.Second, Election: 3 * time.Second, Lease: 3 * time.Second}
 
 // opinionTimeout is how long other brokers may take to say whether they reach one that this broker does not.
 const opinionTimeout = 200 * time.Millisecond
