@@ -12,6 +12,7 @@ import (
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker"
 	"github.com/wasmill/wasmill/core/datadir"
+	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/replica/replicatest"
 	"github.com/wasmill/wasmill/raftstore/vfs"
@@ -43,8 +44,13 @@ func MemberAt(t *testing.T, of *Broker, changes ...func(*broker.Options)) (*Brok
 		if err != nil {
 			t.Fatal(err)
 		}
-		joined, err := of.Admit(t.Context(), api.BrokerSpec{
-			Directory: identity.Directory, HTTP: o.Advertise, Peer: o.Peer.Address, Knows: metadata.KnownVersion,
+		var joined *api.Joined
+		replicatest.Await(t, "the cluster admits or refuses the broker", func() bool {
+			joined, err = of.Admit(t.Context(), api.BrokerSpec{
+				ID: o.BrokerID, Directory: identity.Directory, HTTP: o.Advertise, Peer: o.Peer.Address,
+				Knows: metadata.KnownVersion,
+			})
+			return !errcode.Is(err, errcode.RequestTimedOut)
 		})
 		if err != nil {
 			t.Fatal(err)
