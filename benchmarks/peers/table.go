@@ -12,16 +12,37 @@ type table struct {
 	peers []peer // Wasmill first
 }
 
+// ratio names two peers by index.
+type ratio struct{ of, to int }
+
+// ratios compares Wasmill with each other product, and its Kafka listener with its HTTP API and with Kafka.
+func (t table) ratios() (all []ratio) {
+	for i := 1; i < len(t.peers); i++ {
+		if _, isListener := t.peers[i].(listener); !isListener {
+			all = append(all, ratio{0, i})
+			continue
+		}
+		all = append(all, ratio{i, 0})
+		for j, p := range t.peers {
+			if _, isKafka := p.(*kafka); isKafka {
+				all = append(all, ratio{i, j})
+			}
+		}
+	}
+	return all
+}
+
 func (t table) head() {
 	fmt.Print("| work |")
 	for _, p := range t.peers {
 		fmt.Printf(" %s |", p.name())
 	}
-	for _, p := range t.peers[1:] {
-		fmt.Printf(" ratio to %s |", p.name())
+	ratios := t.ratios()
+	for _, r := range ratios {
+		fmt.Printf(" %s / %s |", t.peers[r.of].name(), t.peers[r.to].name())
 	}
 	fmt.Println(" p50 / p99, us | CPU time per record, us |")
-	fmt.Println("|---" + strings.Repeat("|---", 2*len(t.peers)+1) + "|")
+	fmt.Println("|---" + strings.Repeat("|---", len(t.peers)+len(ratios)+2) + "|")
 }
 
 // row prints the samples of each peer; one without any did not take part.
@@ -31,8 +52,8 @@ func (t table) row(w workload, samples [][]sample) {
 	for _, of := range samples {
 		cells = append(cells, median(of, rate, w.unit()))
 	}
-	for _, of := range samples[1:] {
-		cells = append(cells, measure.Ratio(each(of, rate), each(samples[0], rate)))
+	for _, r := range t.ratios() {
+		cells = append(cells, measure.Ratio(each(samples[r.to], rate), each(samples[r.of], rate)))
 	}
 	var latencies, processor []string
 	for _, of := range samples {
