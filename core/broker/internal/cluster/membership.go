@@ -117,7 +117,7 @@ func (ms *Membership) Transport(name string) group.Transport {
 func (ms *Membership) OpenMetadata(ctx context.Context, votes *stable.Store) (err error) {
 	ms.Meta, err = controller.Open(controller.Options{
 		Dir: ms.Dir.Metadata(), FS: ms.FS, ID: ms.ID, Stable: votes.Group(controller.GroupName), Join: ms.Identity.Joined, Forwarder: remote.Forwarder{Peers: ms.Peers},
-		Transport: ms.Transport, Logger: ms.Logger,
+		Transport: ms.Transport, Logger: ms.Logger, Timing: metadataTiming,
 	})
 	if err != nil {
 		return err
