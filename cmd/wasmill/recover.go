@@ -46,10 +46,12 @@ An interrupted recovery is finished by repeating the command, or by starting the
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			cfg, err := config.Load(cmd.Flags(), file)
 			if err != nil {
-				return cli.UsageError(fmt.Errorf("invalid configuration: %w", err), "Run 'wasmill serve --help' for the settings.")
+				return cli.UsageError(fmt.Errorf("invalid configuration: %w", err),
+					"Run 'wasmill serve --help' for the settings.")
 			}
 			if len(request.Lost) == 0 && !request.RecreateEmpty && !recovery.Pending(vfs.OS(), datadir.At(cfg.Data)) {
-				return cli.UsageError(errors.New("--lost is required"), "Run 'wasmill recover --help' for the procedure.")
+				return cli.UsageError(errors.New("--lost is required"),
+					"Run 'wasmill recover --help' for the procedure.")
 			}
 			return runRecovery(cmd.Context(), cfg, request, s)
 		},
@@ -60,18 +62,22 @@ An interrupted recovery is finished by repeating the command, or by starting the
 	f.StringVar(&file, "config", "", "YAML file to read (WASMILL_CONFIG)")
 	f.StringSliceVar(&request.Lost, "lost", nil, "ids of the brokers that are permanently lost")
 	f.BoolVar(&request.DryRun, "dry-run", false, "report what may be lost, and change nothing")
-	f.BoolVar(&request.RecreateEmpty, "recreate-empty", false, "recreate partitions that have no surviving replica, empty")
+	f.BoolVar(&request.RecreateEmpty, "recreate-empty", false,
+		"recreate partitions that have no surviving replica; their records are lost")
 	return cmd
 }
 
 // hideUnlessAddress keeps the settings that do not affect a recovery out of its help. They are still accepted.
 func hideUnlessAddress(f *pflag.Flag) {
-	f.Hidden = !slices.Contains([]string{"data", "http", "advertise", "peer", "advertise-peer", "join", "tls-dir"}, f.Name)
+	shown := []string{"data", "http", "advertise", "peer", "advertise-peer", "join", "tls-dir"}
+	f.Hidden = !slices.Contains(shown, f.Name)
 }
 
-func runRecovery(ctx context.Context, cfg config.Config, request recovery.Request, s cli.Streams) error {
-	if _, err := os.Stat(datadir.At(cfg.Data).Metadata()); err != nil && !recovery.Pending(vfs.OS(), datadir.At(cfg.Data)) {
-		return cli.Hinted(fmt.Errorf("%s is not the data directory of a broker: %w", cfg.Data, err), "Specify one with --data.")
+func runRecovery(ctx context.Context, cfg config.Config, request recovery.Request, s cli.Streams) (err error) {
+	dir := datadir.At(cfg.Data)
+	if _, err := os.Stat(dir.Metadata()); err != nil && !recovery.Pending(vfs.OS(), dir) {
+		return cli.Hinted(fmt.Errorf("%s is not the data directory of a broker: %w", cfg.Data, err),
+			"Specify one with --data.")
 	}
 	if _, err := datadir.Identify(vfs.OS(), cfg.Data, version); errors.Is(err, datadir.ErrInUse) {
 		return cli.Hinted(err, "Stop all surviving brokers first.")
@@ -88,14 +94,14 @@ func runRecovery(ctx context.Context, cfg config.Config, request recovery.Reques
 	if err != nil {
 		return err
 	}
-	defer http.Close()
+	defer func() { err = errors.Join(err, http.Close()) }()
 	cfg.Advertise = cfg.Advertised(http.Addr().(*net.TCPAddr), config.OwnAddress())
 	peers, err := openPeers(cfg, http, sec)
 	if err != nil {
 		return err
 	}
 	if peers.Listener != nil {
-		defer peers.Listener.Close()
+		defer func() { err = errors.Join(err, peers.Listener.Close()) }()
 	}
 	return recoverer{cfg, http.(*net.TCPListener), peers, sec}.run(ctx, request, s.Out)
 }
@@ -149,9 +155,11 @@ func (r recoverer) run(ctx context.Context, request recovery.Request, report io.
 	}
 	switch err = recovery.Run(ctx, o); {
 	case errors.Is(err, recovery.ErrReachable):
-		return cli.Hinted(err, "Stop that broker. If its data is intact, leave it out of --lost and run the recovery on it too.")
+		return cli.Hinted(err,
+			"Stop that broker. If its data is intact, leave it out of --lost and run the recovery on it too.")
 	case errors.Is(err, recovery.ErrNoReplica):
-		return cli.Hinted(err, "To give up their records, run 'wasmill recover' with --recreate-empty on every survivor.")
+		return cli.Hinted(err,
+			"To give up their records, run 'wasmill recover' with --recreate-empty on every survivor.")
 	}
 	return err
 }

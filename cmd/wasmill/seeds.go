@@ -79,7 +79,9 @@ func probe(ctx context.Context, sec *security, seed string) probed {
 	if err != nil {
 		return probed{}
 	}
-	transport := &http.Transport{DisableKeepAlives: true, TLSClientConfig: sec.joinTLS(), TLSHandshakeTimeout: probeTimeout}
+	transport := &http.Transport{
+		DisableKeepAlives: true, TLSClientConfig: sec.joinTLS(), TLSHandshakeTimeout: probeTimeout,
+	}
 	answer, err := transport.RoundTrip(r)
 	if err != nil {
 		hungUp := errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) // as a proxy without a broker does

@@ -49,7 +49,9 @@ func startSite(t *testing.T, binary string) *site {
 func (s *site) launch(i int, data string) *harness.Broker {
 	s.brokers[i] = harness.Launch(s.t, harness.Options{
 		Binary: s.binary, Security: s.security, Data: data, HTTP: s.addresses[i],
-		Args: []string{"--join", strings.Join(s.addresses, ","), "--cluster-size", "3", "--broker-id", fmt.Sprint(i + 1)},
+		Args: []string{
+			"--join", strings.Join(s.addresses, ","), "--cluster-size", "3", "--broker-id", fmt.Sprint(i + 1),
+		},
 	})
 	return s.brokers[i]
 }
@@ -97,7 +99,8 @@ func (s *site) shell(i int, command string) (string, error) {
 func (s *site) expect(i int, command string, fails bool, says ...string) {
 	s.t.Helper()
 	out, err := s.shell(i, command)
-	if (err != nil) != fails || slices.ContainsFunc(says, func(text string) bool { return !strings.Contains(out, text) }) {
+	missing := func(text string) bool { return !strings.Contains(out, text) }
+	if (err != nil) != fails || slices.ContainsFunc(says, missing) {
 		s.t.Errorf("%s: %v, want %q in:\n%s", command, err, says, out)
 	}
 }
@@ -211,7 +214,8 @@ func TestRecoverLostMajority(t *testing.T) {
 	}
 	reads.Wait()
 	report := s.follow(0, "dry-run")
-	if strings.Count(report, "NO SURVIVING REPLICA") != 2 || !strings.Contains(report, "orders/0: records from offset 3 on") {
+	if strings.Count(report, "NO SURVIVING REPLICA") != 2 ||
+		!strings.Contains(report, "orders/0: records from offset 3 on") {
 		t.Errorf("the dry run says:\n%s", report)
 	}
 	before := fileHashes(t, s.brokers[0].Data)

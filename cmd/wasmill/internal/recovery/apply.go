@@ -131,7 +131,8 @@ func (w *rewriter) extend(t *metadata.Topic, dir string, part partitionPlan) (er
 			positions = append(positions, partition.OffsetPosition(r.Origin, r.Next))
 		}
 		entries = append(entries, &raft.Log{
-			Index: part.Index + 2, Term: w.Term, Type: raft.LogCommand, Extensions: partition.PositionExtensions(positions),
+			Index: part.Index + 2, Term: w.Term, Type: raft.LogCommand,
+			Extensions: partition.PositionExtensions(positions),
 		})
 	}
 	l, err := log.Open(w.fs, dir, log.Options{SegmentBytes: config.SegmentBytes, Flush: log.FlushFsync})

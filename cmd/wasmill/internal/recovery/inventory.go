@@ -219,7 +219,8 @@ func (inv *inventory) readReplicas(fsys vfs.FS, dir datadir.Layout) error {
 			inv.Replicas[name] = replica{Problem: err.Error()}
 			continue
 		}
-		r := replica{End: logEnd{stored.End.Term, stored.End.Index}, Offset: stored.End.Offset, Snapshot: stored.Snapshot}
+		end := stored.End
+		r := replica{End: logEnd{end.Term, end.Index}, Offset: end.Offset, Snapshot: stored.Snapshot}
 		for origin, position := range stored.Positions {
 			if _, derived := derive.DerivationOf(origin); derived {
 				r.Positions = append(r.Positions, position)

@@ -71,7 +71,8 @@ func Run(ctx context.Context, o Options) error {
 	}
 	s := &session{Options: o, identity: identity}
 	if slices.Contains(o.Lost, identity.Broker) {
-		return fmt.Errorf("this is broker %s, which is named as lost; run the recovery on the survivors", identity.Broker)
+		return fmt.Errorf("this is broker %s, which is named as lost; run the recovery on the survivors",
+			identity.Broker)
 	}
 	d, err := readDecision(o.FS, o.Dir.Recovery())
 	if err != nil {
@@ -87,7 +88,8 @@ func Run(ctx context.Context, o Options) error {
 		return ErrStandalone
 	}
 	if s.isRepetition() {
-		_, err := fmt.Fprintf(o.Report, "This broker has already been recovered; its cluster is %s.\n", identity.Cluster)
+		_, err := fmt.Fprintf(o.Report, "This broker has already been recovered; its cluster is %s.\n",
+			identity.Cluster)
 		return err
 	}
 	d, err = s.agree(ctx)
@@ -115,7 +117,8 @@ func (s *session) resume(ctx context.Context, d *decision) (err error) {
 			return err
 		}
 	}
-	if err = errors.Join(err, s.finish(d)); err == nil && len(s.Lost) > 0 && !slices.Equal(s.Lost, d.Plan.Request.Lost) {
+	err = errors.Join(err, s.finish(d))
+	if err == nil && len(s.Lost) > 0 && !slices.Equal(s.Lost, d.Plan.Request.Lost) {
 		return errors.New("an interrupted recovery with other lost brokers was finished instead; run the command " +
 			"again for those that are still members")
 	}

@@ -211,8 +211,10 @@ func TestLaggingReplicaDoesNotVote(t *testing.T) {
 	if stored := must(partition.Inspect(vfs.OS(), files)); stored.End.Index != all["1"].Replicas[name].End.Index {
 		t.Errorf("the lagging log now ends at %+v", stored.End)
 	}
-	votes, l := must(stable.Open(vfs.OS(), dir.Stable())), must(log.Open(vfs.OS(), files, log.Options{SegmentBytes: 1 << 20}))
-	if group.MayVote(votes.Group(name), l, must(snapshot.Open(vfs.OS(), files+"/snapshots", snapshot.Options{Retain: 2}))) {
+	votes := must(stable.Open(vfs.OS(), dir.Stable()))
+	snapshots := must(snapshot.Open(vfs.OS(), files+"/snapshots", snapshot.Options{Retain: 2}))
+	l := must(log.Open(vfs.OS(), files, log.Options{SegmentBytes: 1 << 20}))
+	if group.MayVote(votes.Group(name), l, snapshots) {
 		t.Error("the lagging replica may vote")
 	}
 	check(errors.Join(votes.Close(), l.Close()))
@@ -231,7 +233,8 @@ func TestChoose(t *testing.T) {
 		"6": with(replica{}),
 	}}
 	part, _ := p.choose("g")
-	if part.Index != 50 || !slices.Equal(part.Voters, []string{"2", "3"}) || !slices.Equal(part.Discard, []string{"4", "5"}) {
+	if part.Index != 50 || !slices.Equal(part.Voters, []string{"2", "3"}) ||
+		!slices.Equal(part.Discard, []string{"4", "5"}) {
 		t.Errorf("%+v", part)
 	}
 }

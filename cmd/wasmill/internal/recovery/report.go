@@ -43,7 +43,8 @@ func (f *findings) note(topic string, part partitionPlan, best replica, old meta
 	case len(part.Voters) == 0:
 		f.partitions = append(f.partitions, name+": starts empty, because its brokers had not created it yet")
 	case 2*gone > len(old.Wanted()) || 2*gone > len(old.Replicas) || old.Target != nil && gone > 0 || problems != "":
-		f.partitions = append(f.partitions, fmt.Sprintf("%s: records from offset %d on may be lost; continues from broker %s%s",
+		f.partitions = append(f.partitions, fmt.Sprintf(
+			"%s: records from offset %d on may be lost; continues from broker %s%s",
 			name, best.Offset, part.Voters[0], problems))
 	default:
 		f.complete++
@@ -62,7 +63,8 @@ func (p *planner) report() string {
 	if f.restored {
 		line("The directories are copies: everything written after they were taken is lost.")
 	}
-	lostVoters := slices.DeleteFunc(slices.Clone(p.newest.Voters), func(id string) bool { return p.survivors[id] != nil })
+	survives := func(id string) bool { return p.survivors[id] != nil }
+	lostVoters := slices.DeleteFunc(slices.Clone(p.newest.Voters), survives)
 	if 2*len(lostVoters) > len(p.newest.Voters) {
 		line("Metadata: changes that did not reach broker %s may be lost. Review topics, pipelines, users and ACLs.",
 			p.newest.Broker)
@@ -88,7 +90,8 @@ func (p *planner) report() string {
 		needed = max(needed, int(t.Replication))
 	}
 	if needed > len(p.survivors) {
-		line("Topics keep their replication factors, and get their replicas back once the cluster has %d brokers.", needed)
+		line("Topics keep their replication factors, and get their replicas back once the cluster has %d brokers.",
+			needed)
 	}
 	return b.String()
 }

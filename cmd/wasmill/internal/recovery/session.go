@@ -149,8 +149,9 @@ func (s *session) gather(ctx context.Context, m *meeting) (all survivors, newest
 func (s *session) wait(ctx context.Context, brokers []string, cause error) error {
 	if time.Since(s.warned) > warnEvery && cause != nil {
 		s.warned = time.Now()
-		s.Logger.Warn("waiting for other brokers to take part in the recovery; restore or recover all of them in the same "+
-			"way, or name the missing ones in 'wasmill recover --lost'", "brokers", strings.Join(brokers, ","), "error", cause)
+		s.Logger.Warn("waiting for other brokers to take part in the recovery; restore or recover all of them in "+
+			"the same way, or name the missing ones in 'wasmill recover --lost'",
+			"brokers", strings.Join(brokers, ","), "error", cause)
 	}
 	select {
 	case <-time.After(meetAgain):
@@ -182,7 +183,8 @@ func (s *session) accept(text []byte) error {
 	var d decision
 	err := json.Unmarshal(text, &d)
 	if err != nil || d.Version != decisionVersion || d.Plan.Brokers[s.own.Broker].Digest != s.own.digest() {
-		return errcode.New(errcode.VersionConflict, "the data of broker %s has changed since the plan was made", s.own.Broker)
+		return errcode.New(errcode.VersionConflict, "the data of broker %s has changed since the plan was made",
+			s.own.Broker)
 	}
 	if !d.Plan.Request.equal(s.Request) {
 		return fmt.Errorf("broker %s was given other options than %+v", s.own.Broker, d.Plan.Request)

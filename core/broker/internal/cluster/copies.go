@@ -32,15 +32,16 @@ func (ms *Membership) checkOriginal(ctx context.Context) error {
 		if err == nil && id == ms.ID && cluster != "" && cluster == ms.Identity.Cluster {
 			return fmt.Errorf("%w; broker %s is still running at %s", ErrStale, id, address)
 		}
-		if !errors.Is(err, peer.ErrNoResponse) || address == ms.Options.Address || time.Since(began) > originalPatience {
+		if !errors.Is(err, peer.ErrNoResponse) || address == ms.Options.Address ||
+			time.Since(began) > originalPatience {
 			break
 		}
 	}
 	return ctx.Err()
 }
 
-// compareEpochs is peer.Options.BeforeRaft. A copy that was cut off at its start learns that it is stale before it sends
-// any Raft message to a broker of the original cluster.
+// compareEpochs is peer.Options.BeforeRaft. A copy that was cut off at its start learns that it is stale before it
+// sends any Raft message to a broker of the original cluster.
 func (ms *Membership) compareEpochs(ctx context.Context, to raft.ServerID) error {
 	address, err := ms.Directory.Address(to)
 	key := [2]string{string(to), address}
@@ -53,7 +54,8 @@ func (ms *Membership) compareEpochs(ctx context.Context, to raft.ServerID) error
 		return rootCause(err)
 	}
 	// A refusal is no error: it comes from a release without epochs.
-	if err := ms.witness.Exchange(ctx, string(to)); err != nil && (ctx.Err() != nil || errors.Is(err, peer.ErrUncertain)) {
+	err = ms.witness.Exchange(ctx, string(to))
+	if err != nil && (ctx.Err() != nil || errors.Is(err, peer.ErrUncertain)) {
 		return err
 	}
 	ms.compared.Store(key, true)
