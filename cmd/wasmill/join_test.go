@@ -22,7 +22,7 @@ func TestRefusedBrokersAreNoMembers(t *testing.T) {
 	alone.stop(t, syscall.SIGTERM)
 	for _, c := range []struct{ data, id, says, hint string }{
 		{"second", "7", "belongs to broker 2, and this is broker 7", "Set --broker-id"},
-		{"new", "2", "DUPLICATE_BROKER_REGISTRATION", "Omit --broker-id"},
+		{"new", "1", "DUPLICATE_BROKER_REGISTRATION", "Omit --broker-id"},
 		{"alone", "1", "INCONSISTENT_CLUSTER_ID", "empty directory"},
 	} {
 		args := []string{"serve", "--http", "127.0.0.1:0", "--data", filepath.Join(dir, c.data), "--broker-id", c.id}
