@@ -59,7 +59,7 @@ func (r Reader) EpochAt(offset int64) (int32, error) {
 		return 0, r.refusal("fetch "+r.name, r.life.now())
 	}
 	defer r.life.readers.RUnlock()
-	current, end := LeaderEpoch(r.Partition), r.highWatermark.Load()
+	current, end := CurrentEpoch(r.Partition), r.highWatermark.Load()
 	if offset >= end {
 		return current, nil
 	}

@@ -104,7 +104,7 @@ func (l *Locator) report(q leaderQuery) leaderReport {
 		s := t.Now()
 		for number, p := range s.Replicas {
 			// The epoch is read first: after a loss of the leadership, it may be the successor's.
-			led := leadership{Topic: id, Partition: number, Epoch: partition.LeaderEpoch(p)}
+			led := leadership{Topic: id, Partition: number, Epoch: partition.CurrentEpoch(p)}
 			if !s.Places[number].Here() || p.Failure() != nil {
 				continue
 			}

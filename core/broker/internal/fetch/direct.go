@@ -162,7 +162,7 @@ func (d *directRead) open(ctx context.Context) (share int64) {
 
 // check returns the leader epoch. The error is FENCED_LEADER_EPOCH if the client knows another.
 func (t Target) check(p *partition.Partition) (int32, error) {
-	epoch := partition.LeaderEpoch(p)
+	epoch := partition.CurrentEpoch(p)
 	if t.LeaderEpoch >= 0 && t.LeaderEpoch != epoch {
 		return epoch, errcode.New(errcode.FencedLeaderEpoch,
 			"partition %s/%d has leader epoch %d, not %d; refresh the metadata", t.Topic, t.Partition, epoch, t.LeaderEpoch)
