@@ -213,11 +213,11 @@ func Kind(c Command) string {
 
 func (c CreateTopic) kind() (string, int) {
 	return "create_topic", max(since(2, setsSecond(c.Config)), since(3, len(c.Replicas) > 0 || setsThird(c.Config)),
-		since(4, c.Extended), since(5, c.Extended && setsSubject(c.Config)))
+		since(4, c.Extended), since(5, c.Extended && (setsSubject(c.Config) || setsAppendTime(c.Config))))
 }
 func (c AlterTopic) kind() (string, int) {
 	return "alter_topic", max(since(2, setsSecond(c.Config)), since(3, len(c.Replicas) > 0 || c.Replication != 0 || setsThird(c.Config)),
-		since(4, c.Extended), since(5, c.Extended && setsSubject(c.Config)))
+		since(4, c.Extended), since(5, c.Extended && (setsSubject(c.Config) || setsAppendTime(given(c.Config)))))
 }
 func (DeleteTopic) kind() (string, int)  { return "delete_topic", 1 }
 func (AddModule) kind() (string, int)    { return "add_module", 1 }

@@ -22,7 +22,8 @@ const (
 	keyFlushMessages    = "flush.messages"
 	keyFlushMs          = "flush.ms"
 
-	never = "9223372036854775807"
+	never         = "9223372036854775807"
+	logAppendTime = "LogAppendTime"
 )
 
 // extendedKey is a key that only an extended configuration has.
@@ -145,9 +146,15 @@ func ParseExtendedConfig(set map[string]string) (TopicConfig, error) {
 			base[key] = narrow(key, value)
 		}
 	}
+	if setsAppendTime(set) {
+		delete(base, keyTimestampType)
+	}
 	c, err := ParseTopicConfig(base)
 	if err != nil {
 		return TopicConfig{}, err
+	}
+	if setsAppendTime(set) { // the producer's timestamps are replaced, so any will do
+		c.TimestampType, c.TimestampBeforeMs, c.TimestampAfterMs = logAppendTime, math.MaxInt64, math.MaxInt64
 	}
 	var faults []ConfigFault
 	for key, value := range set {
@@ -165,6 +172,10 @@ func ParseExtendedConfig(set map[string]string) (TopicConfig, error) {
 		c.CompactionLag = c.MaxCompactionLag
 	}
 	return c, configError(faults)
+}
+
+func setsAppendTime(set map[string]string) bool {
+	return strings.TrimSpace(set[keyTimestampType]) == logAppendTime
 }
 
 // checkConfig refuses the configuration that a topic is to have. given are the settings of the command.

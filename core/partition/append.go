@@ -129,6 +129,7 @@ func newAppender(appends *admission.Budget) appender {
 // of producer sequences and transactions. ctx bounds the wait for a turn; an entry that Raft has is waited for whatever ctx
 // says, as its bytes are in use.
 func (p *Partition) Append(ctx context.Context, a Append) (done Appended, err error) {
+	a.Data = p.config.Load().Stamp(a.Data)
 	if a.Transactional() {
 		done, err = p.appendTransactional(ctx, a)
 	} else {

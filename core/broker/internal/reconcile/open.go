@@ -163,6 +163,7 @@ func partitionConfig(c metadata.TopicConfig) partition.Config {
 		SegmentBytes: c.SegmentBytes, Flush: flush, RetentionBytes: c.RetentionBytes, RetentionAge: c.Retention,
 		Compact: c.Cleanup != metadata.CleanupDelete, DirtyRatio: c.DirtyRatio,
 		TombstoneAge: c.TombstoneRetention, CompactAfter: c.CompactionLag, SegmentAge: c.SegmentAge,
+		AppendTime: c.TimestampType == "LogAppendTime",
 	}
 	if p.Compact {
 		p.CompactWithin = c.MaxCompactionLag
