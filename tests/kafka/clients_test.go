@@ -11,6 +11,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/wasmill/wasmill/tests/harness"
 )
 
 // library is a client library and its driver. A driver has two commands:
@@ -328,4 +330,27 @@ func TestKcatTransactions(t *testing.T) {
 	if got, want := p.finish(t), "0 first\n2 second\n"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
+}
+
+// Debian's librdkafka 2.0 repeats its nonce in the final SCRAM message.
+func TestKcatWithSCRAM(t *testing.T) {
+	needPrograms(t)
+	security := harness.NewSecurity(t)
+	c := startCluster(t, 1, security)
+	c.wasmill(t, "user", "create", "ann", "--password-file", file(t, "ann-passphrase"))
+	list := func(mechanism, password string) *program {
+		return start(t, "kcat -L", "kcat", "-L", "-m", "60", "-b", c.servers, "-X", "security.protocol=SASL_SSL",
+			"-X", "ssl.ca.location="+security.CAFile, "-X", "ssl.endpoint.identification.algorithm=none",
+			"-X", "sasl.mechanism="+mechanism, "-X", "sasl.username=ann", "-X", "sasl.password="+password)
+	}
+	for _, mechanism := range []string{"SCRAM-SHA-256", "SCRAM-SHA-512"} {
+		list(mechanism, "ann-passphrase").finish(t)
+	}
+	wrong := list("SCRAM-SHA-256", "wrong")
+	eventually(t, func() error {
+		if log := wrong.read("stderr"); !strings.Contains(log, "the user name or password is wrong") {
+			return fmt.Errorf("kcat reports %q", log)
+		}
+		return nil
+	}, wrong)
 }

@@ -25,6 +25,11 @@ type Exchange struct {
 	conversation *scram.ServerConversation
 	revision     uint64 // of the user; 0 if it has no credential for the mechanism
 	begun        bool
+
+	// For verifyRepeatedNonce: the credential and the first two messages.
+	hash           scram.HashGeneratorFcn
+	stored         metadata.Credential
+	hello, greeted string
 }
 
 // Begin starts a login with SCRAM-SHA-256 or SCRAM-SHA-512.
@@ -33,9 +38,10 @@ func (a *Authenticator) Begin(mechanism string) (*Exchange, error) {
 	if hash == nil {
 		return nil, errcode.New(errcode.InvalidRequest, "mechanism %.40q is unknown", mechanism)
 	}
-	e := &Exchange{logins: a}
+	e := &Exchange{logins: a, hash: hash}
 	server, err := hash.NewServer(func(name string) (scram.StoredCredentials, error) {
 		c := e.credential(mechanism, name)
+		e.stored = c
 		return scram.StoredCredentials{
 			KeyFactors: scram.KeyFactors{Salt: string(c.Salt), Iters: c.Iterations},
 			StoredKey:  c.StoredKey, ServerKey: c.ServerKey,
@@ -74,6 +80,7 @@ func (e *Exchange) Step(ctx context.Context, message []byte) (reply []byte, id *
 	} else {
 		e.begun = true
 		text, err = e.conversation.Step(string(message))
+		e.hello, e.greeted = string(message), text
 		if other := e.conversation.AuthzID(); err != nil || other != "" && other != e.conversation.Username() {
 			err = failed("the SCRAM message is malformed, or asks for channel binding or another identity")
 		}
@@ -98,7 +105,11 @@ func (e *Exchange) finish(ctx context.Context, proof string) (string, *auth.Iden
 		return "", nil, err
 	}
 	reply, err := e.conversation.Step(proof)
-	if err != nil || !e.conversation.Valid() || e.revision == 0 {
+	valid := err == nil && e.conversation.Valid()
+	if !valid {
+		reply, valid = e.verifyRepeatedNonce(proof)
+	}
+	if !valid || e.revision == 0 {
 		a.attempts.fail(address, user)
 		return "", nil, a.unlessStale(failed("the user name or password is wrong"))
 	}
