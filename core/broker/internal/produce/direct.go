@@ -51,7 +51,7 @@ func (w *Writer) ProduceDirect(ctx context.Context, d Direct) (DirectResult, err
 		return failed, err
 	}
 	if r.pipeline == nil {
-		if err := r.checkKeys(ctx, d.Batch); err != nil {
+		if failed.Rejected, err = r.checkKeys(ctx, d.Batch); err != nil {
 			return failed, err
 		}
 	}
@@ -71,7 +71,8 @@ func (r *produceRequest) refusal(ctx context.Context, made *transform.Rewritten)
 		return nil
 	}
 	if len(made.Rejected) == 0 {
-		return r.checkKeys(ctx, made.Data)
+		_, err := r.checkKeys(ctx, made.Data) // the indexes are not those of the request
+		return err
 	}
 	first := made.Rejected[0]
 	return errcode.New(errcode.InvalidRecord,
@@ -96,11 +97,12 @@ func (r *produceRequest) refuse(made *transform.Rewritten, refusal error) error 
 	return refusal
 }
 
-// checkKeys refuses records without a key in a compacted topic.
-func (r *produceRequest) checkKeys(ctx context.Context, batches []byte) error {
+// checkKeys refuses records without a key in a compacted topic, and lists those of the first such batch.
+func (r *produceRequest) checkKeys(ctx context.Context, batches []byte) (keyless []RejectedRecord, _ error) {
 	if policy := r.topic.Config.Cleanup; policy != metadata.CleanupCompact && policy != metadata.CleanupBoth {
-		return nil
+		return nil, nil
 	}
+	const problem = "a record has no key, but the topic is compacted; give every record a key"
 	u := request.Unpackers.Get().(*record.Unpacker)
 	defer request.Unpackers.Put(u)
 	for batch, err := range record.All(batches) {
@@ -108,17 +110,20 @@ func (r *produceRequest) checkKeys(ctx context.Context, batches []byte) error {
 			err = u.Decode(ctx, r.budget, batch)
 		}
 		if err != nil {
-			return transform.BatchError(r.topic.Name, 0, 0, err)
+			return nil, transform.BatchError(r.topic.Name, 0, 0, err)
 		}
-		keyless := false
 		for i := range u.Records {
-			keyless = keyless || u.Records[i].Key == nil
+			if u.Records[i].Key == nil && len(keyless) < maxKeyless {
+				keyless = append(keyless, RejectedRecord{Index: i, Message: problem})
+			}
 		}
 		u.Release()
-		if keyless {
-			return errcode.New(errcode.InvalidRecord,
-				"produce to %q: a record has no key, but the topic is compacted; give every record a key", r.topic.Name)
+		if keyless != nil {
+			return keyless, errcode.New(errcode.InvalidRecord, "produce to %q: %s", r.topic.Name, problem)
 		}
 	}
-	return nil
+	return nil, nil
 }
+
+// maxKeyless bounds the records that checkKeys lists.
+const maxKeyless = 1000
