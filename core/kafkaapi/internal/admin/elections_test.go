@@ -23,10 +23,14 @@ func TestElectLeaders(t *testing.T) {
 	state := func() kmsg.MetadataResponseTopicPartition { return metadata(conn, "orders").Topics[0].Partitions[0] }
 	elect := func() int16 {
 		return kafkatest.Ask[*kmsg.ElectLeadersResponse](conn, &kmsg.ElectLeadersRequest{
-			Version: 2, TimeoutMillis: 60_000, Topics: []kmsg.ElectLeadersRequestTopic{{Topic: "orders", Partitions: []int32{0}}},
+			Version: 2, TimeoutMillis: 60_000,
+			Topics: []kmsg.ElectLeadersRequestTopic{{Topic: "orders", Partitions: []int32{0}}},
 		}).Topics[0].Partitions[0].ErrorCode
 	}
-	replicatest.Await(t, "the preferred broker leads", func() bool { p := state(); return p.Leader == 3 && len(p.ISR) == 3 })
+	replicatest.Await(t, "the preferred broker leads", func() bool {
+		p := state()
+		return p.Leader == 3 && len(p.ISR) == 3
+	})
 	c.Nodes[2].Stop()
 	replicatest.Await(t, "another broker leads", func() bool { p := state(); return p.Leader > 0 && len(p.ISR) == 2 })
 	expectCode(t, "while it is down", elect(), kerr.PreferredLeaderNotAvailable)
