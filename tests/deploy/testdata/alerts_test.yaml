@@ -1,0 +1,260 @@
+# promtool test rules: each alert is pending for its "for" period, then fires for b1 and not for the healthy "ok".
+rule_files: [../../../docs/deploy/alerts.yaml]
+evaluation_interval: 1m
+tests:
+  - name: WasmillBrokerDown
+    interval: 1m
+    input_series:
+      - series: up{job="wasmill", instance="b1"}
+        values: 0x400
+      - series: up{job="wasmill", instance="ok"}
+        values: 1x400
+    alert_rule_test:
+      - {alertname: WasmillBrokerDown, eval_time: 1m}
+      - alertname: WasmillBrokerDown
+        eval_time: 4m
+        exp_alerts:
+          - exp_labels: {job: wasmill, instance: b1, severity: warning}
+            exp_annotations:
+              summary: Broker b1 does not respond
+              description: Check the process and its log.
+  - name: WasmillBrokerNotReady
+    interval: 1m
+    input_series:
+      - series: wasmill_ready{job="wasmill", instance="b1"}
+        values: 0x400
+      - series: wasmill_ready{job="wasmill", instance="ok"}
+        values: 1x400
+    alert_rule_test:
+      - {alertname: WasmillBrokerNotReady, eval_time: 9m}
+      - alertname: WasmillBrokerNotReady
+        eval_time: 12m
+        exp_alerts:
+          - exp_labels: {job: wasmill, instance: b1, severity: warning}
+            exp_annotations:
+              summary: Broker b1 is not ready
+              description: GET /readyz states the reason.
+  - name: WasmillBrokerFenced
+    interval: 1m
+    input_series:
+      - series: wasmill_metadata_fenced{job="wasmill", instance="b1"}
+        values: 1x400
+      - series: wasmill_metadata_fenced{job="wasmill", instance="ok"}
+        values: 0x400
+    alert_rule_test:
+      - {alertname: WasmillBrokerFenced, eval_time: 0m}
+      - alertname: WasmillBrokerFenced
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: {job: wasmill, instance: b1, severity: critical}
+            exp_annotations:
+              summary: Broker b1 has no metadata lease and refuses writes
+              description: Check its disk and its connections to the other brokers.
+  - name: WasmillBrokerUnreachable
+    interval: 1m
+    input_series:
+      - series: wasmill_cluster_unreachable_brokers{job="wasmill", instance="b1"}
+        values: 1x400
+      - series: wasmill_cluster_unreachable_brokers{job="wasmill", instance="ok"}
+        values: 0x400
+    alert_rule_test:
+      - {alertname: WasmillBrokerUnreachable, eval_time: 4m}
+      - alertname: WasmillBrokerUnreachable
+        eval_time: 7m
+        exp_alerts:
+          - exp_labels: {job: wasmill, instance: b1, severity: warning}
+            exp_annotations:
+              summary: Broker b1 cannot reach another broker
+              description: Run 'wasmill cluster status'.
+  - name: WasmillQuorumLost
+    interval: 1m
+    input_series:
+      - series: wasmill_cluster_leaderless_groups{job="wasmill", instance="b1"}
+        values: 2x400
+      - series: wasmill_cluster_leaderless_groups{job="wasmill", instance="ok"}
+        values: 0x400
+    alert_rule_test:
+      - {alertname: WasmillQuorumLost, eval_time: 0m}
+      - alertname: WasmillQuorumLost
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: {job: wasmill, instance: b1, severity: critical}
+            exp_annotations:
+              summary: Partitions or metadata on b1 have no leader
+              description: Start the missing brokers.
+  - name: WasmillUnderReplicated
+    interval: 1m
+    input_series:
+      - series: wasmill_cluster_under_replicated_partitions{job="wasmill", instance="b1"}
+        values: 2x400
+      - series: wasmill_cluster_under_replicated_partitions{job="wasmill", instance="ok"}
+        values: 0x400
+    alert_rule_test:
+      - {alertname: WasmillUnderReplicated, eval_time: 9m}
+      - alertname: WasmillUnderReplicated
+        eval_time: 12m
+        exp_alerts:
+          - exp_labels: {job: wasmill, instance: b1, severity: warning}
+            exp_annotations:
+              summary: Partitions led by b1 have too few in-sync replicas
+              description: Run 'wasmill cluster status'.
+  - name: WasmillReplicaFailing
+    interval: 1m
+    input_series:
+      - series: wasmill_cluster_failing_replicas{job="wasmill", instance="b1"}
+        values: 1x400
+      - series: wasmill_cluster_failing_replicas{job="wasmill", instance="ok"}
+        values: 0x400
+    alert_rule_test:
+      - {alertname: WasmillReplicaFailing, eval_time: 1m}
+      - alertname: WasmillReplicaFailing
+        eval_time: 4m
+        exp_alerts:
+          - exp_labels: {job: wasmill, instance: b1, severity: critical}
+            exp_annotations:
+              summary: Replicas on b1 are damaged, stopped or not open
+              description: Run 'wasmill status' and check the disk.
+  - name: WasmillDiskFull
+    interval: 1m
+    input_series:
+      - series: wasmill_disk_full{job="wasmill", instance="b1"}
+        values: 1x400
+      - series: wasmill_disk_full{job="wasmill", instance="ok"}
+        values: 0x400
+    alert_rule_test:
+      - {alertname: WasmillDiskFull, eval_time: 0m}
+      - alertname: WasmillDiskFull
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: {job: wasmill, instance: b1, severity: critical}
+            exp_annotations:
+              summary: The disk of b1 is full
+              description: Enlarge the disk, delete topics or lower their retention.
+  - name: WasmillDiskFilling
+    interval: 1m
+    input_series:
+      - series: wasmill_disk_free_bytes{job="wasmill", instance="b1"}
+        values: 100000-500x200
+      - series: wasmill_disk_free_bytes{job="wasmill", instance="ok"}
+        values: 100000-10x400
+    alert_rule_test:
+      - {alertname: WasmillDiskFilling, eval_time: 29m}
+      - alertname: WasmillDiskFilling
+        eval_time: 32m
+        exp_alerts:
+          - exp_labels: {job: wasmill, instance: b1, severity: warning}
+            exp_annotations:
+              summary: The disk of b1 will be full within six hours
+              description: Enlarge the disk, delete topics or lower their retention.
+  - name: WasmillOverloaded
+    interval: 1m
+    input_series:
+      - series: wasmill_errors_total{job="wasmill", instance="b1", code="OVERLOADED", operation="http"}
+        values: 0+5x400
+      - series: wasmill_errors_total{job="wasmill", instance="ok", code="OVERLOADED", operation="http"}
+        values: 7x400
+    alert_rule_test:
+      - {alertname: WasmillOverloaded, eval_time: 9m}
+      - alertname: WasmillOverloaded
+        eval_time: 12m
+        exp_alerts:
+          - exp_labels: {job: wasmill, instance: b1, severity: warning}
+            exp_annotations:
+              summary: Broker b1 keeps refusing requests for lack of memory
+              description: Raise its memory limit or add brokers.
+  - name: WasmillCertificateExpiring
+    interval: 1m
+    input_series:
+      - series: wasmill_tls_certificate_expiry_timestamp_seconds{job="wasmill", instance="b1", setting="tls-cert"}
+        values: 1200000x400
+      - series: wasmill_tls_certificate_expiry_timestamp_seconds{job="wasmill", instance="ok", setting="tls-cert"}
+        values: 1300000x400
+    alert_rule_test:
+      - {alertname: WasmillCertificateExpiring, eval_time: 4m}
+      - alertname: WasmillCertificateExpiring
+        eval_time: 7m
+        exp_alerts:
+          - exp_labels: {job: wasmill, instance: b1, setting: tls-cert, severity: warning}
+            exp_annotations:
+              summary: The tls-cert certificate of b1 expires within 14 days
+              description: Replace the file; the broker reloads it.
+  - name: WasmillGroupLagGrowing
+    interval: 1m
+    input_series:
+      - series: wasmill_group_lag{job="wasmill", instance="b1", group="g", topic="t", partition="0"}
+        values: 0+600x400
+      - series: wasmill_group_lag{job="wasmill", instance="ok", group="ok", topic="t", partition="0"}
+        values: 9000x400
+    alert_rule_test:
+      - {alertname: WasmillGroupLagGrowing, eval_time: 29m}
+      - alertname: WasmillGroupLagGrowing
+        eval_time: 32m
+        exp_alerts:
+          - exp_labels: {job: wasmill, group: g, topic: t, severity: warning}
+            exp_annotations:
+              summary: Group g is falling behind on t
+              description: Run 'wasmill group get'. Add or restart consumers.
+  - name: WasmillQueueBacklogGrowing
+    interval: 1m
+    input_series:
+      - series: wasmill_queue_backlog{job="wasmill", instance="b1", queue="q", state="available"}
+        values: 0+600x400
+      - series: wasmill_queue_backlog{job="wasmill", instance="ok", queue="ok", state="available"}
+        values: 9000x400
+    alert_rule_test:
+      - {alertname: WasmillQueueBacklogGrowing, eval_time: 29m}
+      - alertname: WasmillQueueBacklogGrowing
+        eval_time: 32m
+        exp_alerts:
+          - exp_labels: {job: wasmill, queue: q, state: available, severity: warning}
+            exp_annotations:
+              summary: The backlog of queue q is growing
+              description: Add workers or raise the queue's max_pending.
+  - name: WasmillTransactionStuck
+    interval: 1m
+    input_series:
+      - series: wasmill_transactions_oldest_seconds{job="wasmill", instance="b1"}
+        values: 400+60x400
+      - series: wasmill_transactions_oldest_seconds{job="wasmill", instance="ok"}
+        values: 60x400
+    alert_rule_test:
+      - {alertname: WasmillTransactionStuck, eval_time: 4m}
+      - alertname: WasmillTransactionStuck
+        eval_time: 7m
+        exp_alerts:
+          - exp_labels: {job: wasmill, instance: b1, severity: warning}
+            exp_annotations:
+              summary: A transaction on b1 blocks consumers
+              description: Run 'wasmill transaction list --open'.
+  - name: WasmillDerivationFailing
+    interval: 1m
+    input_series:
+      - series: wasmill_derivation_failing{job="wasmill", instance="b1", derivation="d", partition="0"}
+        values: 1x400
+      - series: wasmill_derivation_failing{job="wasmill", instance="ok", derivation="ok", partition="0"}
+        values: 0x400
+    alert_rule_test:
+      - {alertname: WasmillDerivationFailing, eval_time: 4m}
+      - alertname: WasmillDerivationFailing
+        eval_time: 7m
+        exp_alerts:
+          - exp_labels: {job: wasmill, derivation: d, severity: warning}
+            exp_annotations:
+              summary: Derivation d is failing
+              description: Run 'wasmill derive get'.
+  - name: WasmillCircuitBreakerOpen
+    interval: 1m
+    input_series:
+      - series: wasmill_module_breakers_open{job="wasmill", instance="b1", module="m@1"}
+        values: 1x400
+      - series: wasmill_module_breakers_open{job="wasmill", instance="ok", module="m@1"}
+        values: 0x400
+    alert_rule_test:
+      - {alertname: WasmillCircuitBreakerOpen, eval_time: 4m}
+      - alertname: WasmillCircuitBreakerOpen
+        eval_time: 7m
+        exp_alerts:
+          - exp_labels: {job: wasmill, instance: b1, module: m@1, severity: warning}
+            exp_annotations:
+              summary: Module m@1 fails on every record on b1
+              description: Run 'wasmill module logs'. Fix the module or roll back its pipeline.
