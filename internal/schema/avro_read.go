@@ -1,0 +1,221 @@
+package schema
+
+import (
+	"encoding/binary"
+	"errors"
+	"math"
+	"strconv"
+	"unicode/utf8"
+
+	"github.com/twmb/avro"
+
+	"github.com/wasmill/wasmill/internal/schema/jsondoc"
+)
+
+var (
+	errTruncated = errors.New("the data ends too early")
+	errRange     = errors.New("a number, length or index is out of range")
+	errUTF8      = errors.New("a string is not valid UTF-8")
+	errTrailing  = errors.New("there are bytes after the end of the data")
+)
+
+// avroReader converts a payload to JSON. It stops at the first error, and returns zero values from then on.
+type avroReader struct {
+	in    []byte
+	at    int
+	out   []byte
+	limit int // of len(out)
+	err   error
+	index *Scratch // if set, gets a node and the span in the payload for each value
+}
+
+func (f *avroFormat) check(w *Scratch, payload []byte) (err error) {
+	w.text, err = f.read(w.text[:0], payload, nil)
+	return err
+}
+
+func (f *avroFormat) appendJSON(dst, payload []byte) ([]byte, error) {
+	return f.read(dst, payload, nil)
+}
+
+func (f *avroFormat) read(dst, payload []byte, index *Scratch) ([]byte, error) {
+	r := avroReader{in: payload, out: dst, limit: len(dst) + jsonLimit(payload), index: index}
+	if r.value(f.root, jsondoc.Span{}, 0); r.at < len(payload) {
+		r.fail(errTrailing)
+	}
+	return r.out, r.err
+}
+
+func (r *avroReader) fail(err error) {
+	if r.err == nil {
+		r.err, r.at = err, len(r.in)
+	}
+}
+
+func (r *avroReader) long() int64 {
+	v, n := binary.Varint(r.in[r.at:])
+	switch {
+	case n == 0:
+		r.fail(errTruncated)
+	case n < 0:
+		r.fail(errRange)
+	default:
+		r.at += n
+	}
+	return v
+}
+
+func (r *avroReader) take(n int64) []byte {
+	if n < 0 || n > int64(len(r.in)-r.at) {
+		r.fail(errTruncated)
+		return nil
+	}
+	r.at += int(n)
+	return r.in[r.at-int(n) : r.at]
+}
+
+// choose reads an index below n.
+func (r *avroReader) choose(n int) (int, bool) {
+	i := r.long()
+	if i < 0 || i >= int64(n) {
+		r.fail(errRange)
+	}
+	return int(i), r.err == nil
+}
+
+func (r *avroReader) value(t *avroType, key jsondoc.Span, depth int) {
+	node, text, payload := 0, len(r.out), r.at
+	if r.index != nil {
+		node = len(r.index.spans)
+		r.index.spans, r.index.old.Nodes = append(r.index.spans, jsondoc.Span{}), append(r.index.old.Nodes, jsondoc.Node{})
+	}
+	if t.kind == avroUnion {
+		i, ok := r.choose(len(t.branches))
+		if !ok {
+			return
+		}
+		t = t.branches[i]
+	}
+	switch {
+	case t.kind < avroArray:
+		r.scalar(t)
+	case depth >= jsondoc.MaxDepth:
+		r.fail(jsondoc.ErrTooDeep)
+	case t.kind == avroRecord:
+		r.record(t, depth+1)
+	default:
+		r.collection(t, depth+1)
+	}
+	if len(r.out) > r.limit {
+		r.fail(errExpands)
+	}
+	if r.index != nil {
+		r.index.spans[node] = span(payload, r.at)
+		r.index.old.Nodes[node] = jsondoc.Node{Span: span(text, len(r.out)), Key: key, End: int32(len(r.index.spans))}
+	}
+}
+
+func span(from, to int) jsondoc.Span { return jsondoc.Span{From: int32(from), To: int32(to)} }
+
+func (r *avroReader) scalar(t *avroType) {
+	switch t.kind {
+	case avroBoolean:
+		if b := r.take(1); b != nil && b[0] <= 1 {
+			r.out = strconv.AppendBool(r.out, b[0] == 1)
+		} else {
+			r.fail(errRange)
+		}
+	case avroInt, avroLong:
+		n := r.long()
+		if t.kind == avroInt && int64(int32(n)) != n {
+			r.fail(errRange)
+		}
+		r.out = strconv.AppendInt(r.out, n, 10)
+	case avroFloat:
+		if b := r.take(4); b != nil {
+			r.out = jsondoc.AppendFloat(r.out, float64(math.Float32frombits(binary.LittleEndian.Uint32(b))), 32)
+		}
+	case avroDouble:
+		if b := r.take(8); b != nil {
+			r.out = jsondoc.AppendFloat(r.out, math.Float64frombits(binary.LittleEndian.Uint64(b)), 64)
+		}
+	case avroString:
+		r.text()
+	case avroBytes:
+		r.bytes(t, r.take(r.long()))
+	case avroFixed:
+		r.bytes(t, r.take(int64(t.size)))
+	case avroEnum:
+		if i, ok := r.choose(len(t.symbols)); ok {
+			r.out = jsondoc.AppendString(r.out, t.symbols[i])
+		}
+	default:
+		r.out = append(r.out, "null"...)
+	}
+}
+
+func (r *avroReader) text() {
+	s := r.take(r.long())
+	if !utf8.Valid(s) {
+		r.fail(errUTF8)
+	}
+	r.out = jsondoc.AppendString(r.out, s)
+}
+
+func (r *avroReader) bytes(t *avroType, b []byte) {
+	switch {
+	case t.precision == 0:
+		r.out = jsondoc.AppendBytes(r.out, b)
+	case len(b) > maxDecimalDigits/2:
+		r.fail(errRange)
+	default:
+		r.out = append(r.out, avro.RatFromBytes(b, t.scale).FloatString(t.scale)...)
+	}
+}
+
+func (r *avroReader) record(t *avroType, depth int) {
+	r.out = append(r.out, '{')
+	for i := range t.fields {
+		f := &t.fields[i]
+		if i > 0 {
+			r.out = append(r.out, ',')
+		}
+		key := span(len(r.out), len(r.out)+len(f.key))
+		r.out = append(append(r.out, f.key...), ':')
+		if r.value(f.typ, key, depth); r.err != nil {
+			r.err = inField(f.name, r.err)
+			return
+		}
+	}
+	r.out = append(r.out, '}')
+}
+
+func (r *avroReader) collection(t *avroType, depth int) {
+	brackets := "[]"
+	if t.kind == avroMap {
+		brackets = "{}"
+	}
+	r.out = append(r.out, brackets[0])
+	start := len(r.out)
+	for count := r.long(); count != 0 && r.err == nil; count = r.long() {
+		if count < 0 {
+			count = -count
+			r.long() // the size of the block
+		}
+		if count < 0 {
+			r.fail(errRange)
+		}
+		for ; count > 0 && r.err == nil; count-- {
+			if len(r.out) > start {
+				r.out = append(r.out, ',')
+			}
+			var key jsondoc.Span
+			if from := len(r.out); t.kind == avroMap {
+				r.text()
+				key, r.out = span(from, len(r.out)), append(r.out, ':')
+			}
+			r.value(t.items, key, depth)
+		}
+	}
+	r.out = append(r.out, brackets[1])
+}

@@ -1,0 +1,264 @@
+package schema
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"math"
+	"math/big"
+	"slices"
+	"strconv"
+
+	"github.com/wasmill/wasmill/internal/schema/jsondoc"
+)
+
+var (
+	errRequired  = errors.New("it is required; replace its value instead of removing it")
+	errAmbiguous = errors.New("it takes too long to match with the schema")
+)
+
+// typeError says which type a value should have had.
+type typeError string
+
+func (e typeError) Error() string { return "it is not a valid " + string(e) }
+
+// avroWriter converts JSON to a payload. Values whose JSON is unchanged are copied from the original.
+type avroWriter struct {
+	*Scratch
+	original []byte
+	out      []byte
+	steps    int // left; trying the branches of nested unions is exponential
+}
+
+func (f *avroFormat) encode(s *Scratch, dst, text, original []byte) (_ []byte, err error) {
+	if err := s.made.Parse(text); err != nil {
+		return nil, err
+	}
+	s.spans, s.old.Nodes, s.fields = s.spans[:0], s.old.Nodes[:0], s.fields[:0]
+	if s.text, err = f.read(s.text[:0], original, s); err != nil {
+		return nil, err
+	}
+	s.old.Text = s.text
+	w := avroWriter{Scratch: s, original: original, out: dst, steps: 1<<16 + 16*len(text)}
+	err = w.value(f.root, s.made.Root(), s.old.Root())
+	return w.out, err
+}
+
+// bytesOf returns the part of the original that a value came from.
+func (w *avroWriter) bytesOf(old jsondoc.Value) []byte {
+	s := w.spans[old.Index]
+	return w.original[s.From:s.To]
+}
+
+func (w *avroWriter) value(t *avroType, v, old jsondoc.Value) error {
+	switch {
+	case v.Same(old):
+		w.out = append(w.out, w.bytesOf(old)...)
+		return nil
+	case t.kind == avroUnion:
+		return w.union(t, v, old)
+	}
+	return w.changed(t, v, old)
+}
+
+// union keeps the original branch if the value still fits it, and otherwise takes the first that does.
+func (w *avroWriter) union(t *avroType, v, old jsondoc.Value) error {
+	start, tried := len(w.out), int64(-1)
+	var err error = typeError("value of any branch of the union")
+	if old.Exists() {
+		tried, _ = binary.Varint(w.bytesOf(old))
+		w.out = binary.AppendVarint(w.out, tried)
+		if err = w.changed(t.branches[tried], v, old); err == nil {
+			return nil
+		}
+	}
+	for i, branch := range t.branches {
+		w.out = binary.AppendVarint(w.out[:start], int64(i))
+		if int64(i) != tried && w.changed(branch, v, jsondoc.Value{}) == nil {
+			return nil
+		}
+		if w.steps < 0 {
+			return errAmbiguous
+		}
+	}
+	return err
+}
+
+func (w *avroWriter) changed(t *avroType, v, old jsondoc.Value) error {
+	switch w.steps -= 1 + len(t.fields); {
+	case w.steps < 0:
+		return errAmbiguous
+	case t.kind == avroRecord && v.Is('{'):
+		return w.record(t, v, old)
+	case t.kind == avroMap && v.Is('{'), t.kind == avroArray && v.Is('['):
+		return w.collection(t, v, old)
+	case w.scalar(t, v, old):
+		return nil
+	case t.precision > 0:
+		return typeError("decimal of this precision and scale")
+	}
+	return typeError(avroKinds[t.kind])
+}
+
+func (w *avroWriter) scalar(t *avroType, v, old jsondoc.Value) (ok bool) {
+	var n int64
+	var b []byte
+	switch t.kind {
+	case avroNull:
+		return v.Is('n')
+	case avroBoolean:
+		if v.Is('t') {
+			n = 1
+		}
+		w.out = append(w.out, byte(n))
+		return v.Is('t') || v.Is('f')
+	case avroFloat:
+		f, ok := sameFloat(v, old, 32)
+		w.out = binary.LittleEndian.AppendUint32(w.out, math.Float32bits(float32(f)))
+		return ok
+	case avroDouble:
+		f, ok := sameFloat(v, old, 64)
+		w.out = binary.LittleEndian.AppendUint64(w.out, math.Float64bits(f))
+		return ok
+	case avroFixed:
+		b, ok = t.bytesOf(v, old)
+		w.out = append(w.out, b...)
+		return ok && len(b) == t.size
+	case avroInt:
+		n, ok = v.Int(32)
+	case avroLong:
+		n, ok = v.Int(64)
+	case avroEnum:
+		symbol, _ := v.Text()
+		i, known := t.positions[string(symbol)]
+		n, ok = int64(i), known
+	case avroString:
+		b, ok = v.Text()
+		n = int64(len(b))
+	case avroBytes:
+		b, ok = t.bytesOf(v, old)
+		n = int64(len(b))
+	default:
+	}
+	w.out = append(binary.AppendVarint(w.out, n), b...)
+	return ok
+}
+
+// sameFloat reads a number, and keeps the sign of an old zero, which JavaScript does not print.
+func sameFloat(v, old jsondoc.Value, bits int) (float64, bool) {
+	f, ok := v.Float(bits)
+	if f == 0 && old.Exists() && string(old.Raw()) == "-0" {
+		return math.Copysign(0, -1), ok
+	}
+	return f, ok
+}
+
+// bytesOf returns the content of a value of type bytes or fixed.
+func (t *avroType) bytesOf(v, old jsondoc.Value) ([]byte, bool) {
+	if t.precision == 0 {
+		return v.Bytes()
+	}
+	r, ok := exactDecimal(v, old)
+	if !ok {
+		return nil, false
+	}
+	power := func(n int) *big.Int { return new(big.Int).Exp(big.NewInt(10), big.NewInt(int64(n)), nil) }
+	if r.Mul(r, new(big.Rat).SetInt(power(t.scale))); !r.IsInt() || r.Num().CmpAbs(power(t.precision)) >= 0 {
+		return nil, false
+	}
+	n, negative := r.Num(), r.Sign() < 0
+	if negative {
+		n.Not(n)
+	}
+	size := n.BitLen()/8 + 1
+	if t.kind == avroFixed {
+		size = max(size, min(t.size, maxDecimalDigits/2))
+	}
+	b := n.FillBytes(make([]byte, size))
+	for i := 0; negative && i < len(b); i++ {
+		b[i] = ^b[i]
+	}
+	return b, true
+}
+
+// exactDecimal reads a number. If that is only the old one after a trip through a float64, it returns the old one.
+func exactDecimal(v, old jsondoc.Value) (*big.Rat, bool) {
+	r, ok := v.Rat()
+	if !ok || !old.Exists() {
+		return r, ok
+	}
+	f, _ := old.Float(64)
+	if rounded, finite := new(big.Rat).SetString(strconv.FormatFloat(f, 'e', -1, 64)); finite && rounded.Cmp(r) == 0 {
+		return old.Rat()
+	}
+	return r, true
+}
+
+func (w *avroWriter) record(t *avroType, v, old jsondoc.Value) error {
+	// w.fields is a stack. It gets the new value and the old value of each field.
+	base, n := len(w.fields), len(t.fields)
+	w.fields = slices.Grow(w.fields, 2*n)[:base+2*n]
+	defer func() { w.fields = w.fields[:base] }()
+	clear(w.fields[base:])
+	if err := t.assign(w.fields[base:base+n], v); err != nil {
+		return err
+	}
+	i := base + n
+	for member := range old.Children {
+		w.fields[i] = member
+		i++
+	}
+	for i := range t.fields {
+		f, made, was := &t.fields[i], w.fields[base+i], w.fields[base+n+i]
+		if !made.Exists() {
+			made, was = f.fallback, jsondoc.Value{}
+		}
+		if !made.Exists() {
+			return inField(f.name, errRequired)
+		}
+		if err := w.value(f.typ, made, was); err != nil {
+			return inField(f.name, err)
+		}
+	}
+	return nil
+}
+
+// assign puts the members of an object at the positions of their fields.
+func (t *avroType) assign(fields []jsondoc.Value, object jsondoc.Value) error {
+	i := 0
+	for member := range object.Children {
+		if i >= len(fields) || !bytes.Equal(member.RawKey(), []byte(t.fields[i].key)) {
+			name, _ := member.Key()
+			var known bool
+			if i, known = t.positions[string(name)]; !known {
+				return unknownField(member.RawKey())
+			}
+		}
+		if fields[i].Exists() {
+			return inField(t.fields[i].name, errRepeatedField)
+		}
+		fields[i] = member
+		i++
+	}
+	return nil
+}
+
+func (w *avroWriter) collection(t *avroType, v, old jsondoc.Value) error {
+	if n := v.Len(); n > 0 {
+		w.out = binary.AppendVarint(w.out, int64(n))
+	}
+	for child, origin := range v.Pairs(old) {
+		if t.kind == avroMap {
+			key, ok := child.Key()
+			if !ok {
+				return errUTF8
+			}
+			w.out = append(binary.AppendVarint(w.out, int64(len(key))), key...)
+		}
+		if err := w.value(t.items, child, origin.Value); err != nil {
+			return err
+		}
+	}
+	w.out = append(w.out, 0)
+	return nil
+}

@@ -1,0 +1,50 @@
+package jsondoc
+
+import (
+	"encoding/base64"
+	"math"
+	"strconv"
+)
+
+// AppendString appends valid UTF-8 as a JSON string, with the escapes that JavaScript uses.
+func AppendString[T string | []byte](dst []byte, s T) []byte {
+	const hex, short = "0123456789abcdef", "........btn.fr"
+	dst = append(dst, '"')
+	from := 0
+	for i := range len(s) {
+		c := s[i]
+		if c >= ' ' && c != '"' && c != '\\' {
+			continue
+		}
+		dst, from = append(dst, s[from:i]...), i+1
+		switch {
+		case c >= ' ':
+			dst = append(dst, '\\', c)
+		case int(c) < len(short) && short[c] != '.':
+			dst = append(dst, '\\', short[c])
+		default:
+			dst = append(dst, '\\', 'u', '0', '0', hex[c>>4], hex[c&15])
+		}
+	}
+	return append(append(dst, s[from:]...), '"')
+}
+
+// AppendBytes appends a string in base64.
+func AppendBytes(dst, b []byte) []byte {
+	return append(base64.StdEncoding.AppendEncode(append(dst, '"'), b), '"')
+}
+
+// AppendFloat appends a number, or "NaN", "Infinity" or "-Infinity".
+func AppendFloat(dst []byte, f float64, bits int) []byte {
+	switch size := math.Abs(f); {
+	case math.IsNaN(f):
+		return append(dst, `"NaN"`...)
+	case math.IsInf(f, 1):
+		return append(dst, `"Infinity"`...)
+	case math.IsInf(f, -1):
+		return append(dst, `"-Infinity"`...)
+	case size != 0 && size < 1e-6 || size >= 1e15: // without an exponent, large numbers would pass for exact integers
+		return strconv.AppendFloat(dst, f, 'e', -1, bits)
+	}
+	return strconv.AppendFloat(dst, f, 'f', -1, bits)
+}

@@ -1,0 +1,163 @@
+package jsondoc
+
+import (
+	"bytes"
+	"encoding/base64"
+	"encoding/json"
+	"iter"
+	"math"
+	"math/big"
+	"slices"
+	"strconv"
+	"unicode/utf8"
+)
+
+// Value is a node of a Doc. The zero Value stands for one that is absent.
+type Value struct {
+	doc   *Doc
+	Index int32 // in Doc.Nodes
+}
+
+// Exists reports whether v is not the zero Value.
+func (v Value) Exists() bool { return v.doc != nil }
+
+// Raw returns the text of the value.
+func (v Value) Raw() []byte {
+	n := &v.doc.Nodes[v.Index]
+	return v.doc.Text[n.From:n.To]
+}
+
+// Is reports whether the text begins with c, such as '{', '[' or the 'n' of null.
+func (v Value) Is(c byte) bool { return v.doc != nil && v.doc.Text[v.doc.Nodes[v.Index].From] == c }
+
+// Same reports whether old exists and has the same text.
+func (v Value) Same(old Value) bool { return old.Exists() && bytes.Equal(v.Raw(), old.Raw()) }
+
+// Children yields the elements of an array or the members of an object.
+func (v Value) Children(yield func(Value) bool) {
+	if v.doc == nil {
+		return
+	}
+	for i := v.Index + 1; i < v.doc.Nodes[v.Index].End && yield(Value{v.doc, i}); {
+		i = v.doc.Nodes[i].End
+	}
+}
+
+// Len counts the children.
+func (v Value) Len() (n int) {
+	for range v.Children {
+		n++
+	}
+	return n
+}
+
+// RawKey returns the name of a member as it is written, with its quotes.
+func (v Value) RawKey() []byte {
+	key := v.doc.Nodes[v.Index].Key
+	return v.doc.Text[key.From:key.To]
+}
+
+// Key returns the name of a member.
+func (v Value) Key() ([]byte, bool) { return unquote(v.RawKey()) }
+
+// Text returns the content of a string.
+func (v Value) Text() ([]byte, bool) { return unquote(v.Raw()) }
+
+func unquote(raw []byte) ([]byte, bool) {
+	if len(raw) < 2 || raw[0] != '"' || !utf8.Valid(raw) {
+		return nil, false
+	}
+	if bytes.IndexByte(raw, '\\') < 0 {
+		return raw[1 : len(raw)-1], true
+	}
+	var s string
+	err := json.Unmarshal(raw, &s)
+	return []byte(s), err == nil
+}
+
+// Bytes returns the content of a string in base64.
+func (v Value) Bytes() ([]byte, bool) {
+	text, ok := v.Text()
+	b, err := base64.StdEncoding.AppendDecode([]byte{}, text)
+	return b, ok && err == nil
+}
+
+// Rat returns a number exactly.
+func (v Value) Rat() (*big.Rat, bool) { return new(big.Rat).SetString(string(v.Raw())) }
+
+// Int returns a whole number that fits into a signed integer with this many bits.
+func (v Value) Int(bits int) (int64, bool) {
+	n, err := strconv.ParseInt(v.integer(), 10, bits)
+	return n, err == nil
+}
+
+// Uint is Int for an unsigned integer.
+func (v Value) Uint(bits int) (uint64, bool) {
+	n, err := strconv.ParseUint(v.integer(), 10, bits)
+	return n, err == nil
+}
+
+// integer rewrites whole numbers such as 1.0 and 1e3.
+func (v Value) integer() string {
+	if bytes.ContainsAny(v.Raw(), ".eE") {
+		if r, ok := v.Rat(); ok {
+			return r.RatString()
+		}
+	}
+	return string(v.Raw())
+}
+
+// Float returns a number, or one of the strings of AppendFloat.
+func (v Value) Float(bits int) (float64, bool) {
+	switch string(v.Raw()) {
+	case `"NaN"`:
+		return math.NaN(), true
+	case `"Infinity"`:
+		return math.Inf(1), true
+	case `"-Infinity"`:
+		return math.Inf(-1), true
+	}
+	f, err := strconv.ParseFloat(string(v.Raw()), bits)
+	return f, err == nil
+}
+
+// Origin is the child of an earlier version that a child corresponds to.
+type Origin struct {
+	Value        // zero if there is none
+	Position int // among its siblings
+}
+
+// Pairs yields each child of v with its origin in old. Members correspond by name. Elements correspond by their text,
+// or else by position if the array has kept its length.
+func (v Value) Pairs(old Value) iter.Seq2[Value, Origin] {
+	return func(yield func(Value, Origin) bool) {
+		identity, sameLength := Value.RawKey, false
+		if v.Is('[') {
+			identity, sameLength = Value.Raw, v.Len() == old.Len()
+		}
+		olds := slices.Collect(old.Children)
+		var positions map[string]int
+		i := 0
+		for child := range v.Children {
+			at, found := i, i < len(olds) && bytes.Equal(identity(child), identity(olds[i]))
+			if !found && len(olds) > 0 {
+				if positions == nil {
+					positions = make(map[string]int, len(olds))
+					for n, o := range olds {
+						positions[string(identity(o))] = n
+					}
+				}
+				if at, found = positions[string(identity(child))]; !found && sameLength {
+					at, found = i, true
+				}
+			}
+			var origin Origin
+			if found {
+				origin = Origin{olds[at], at}
+			}
+			if i++; !yield(child, origin) {
+				return
+			}
+		}
+	}
+}

@@ -1,0 +1,180 @@
+// Package schema compiles Avro, Protobuf and JSON schemas, checks their compatibility, and converts values in
+// Confluent's wire format to JSON and back. It never reads a file or a URL. Errors about values do not quote them.
+package schema
+
+import (
+	"bytes"
+	"cmp"
+	"crypto/sha256"
+	"encoding/binary"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/wasmill/wasmill/internal/schema/jsondoc"
+)
+
+// headerSize is the size of a zero byte and a big-endian schema id, which precede the payload of a value.
+const headerSize = 5
+
+// ErrUnframed is returned for a value that is not in Confluent's wire format.
+var ErrUnframed = errors.New("it does not begin with a zero byte and a schema id; use a schema registry serializer")
+
+// ID returns the schema id of a value.
+func ID(value []byte) (int, error) {
+	if len(value) < headerSize || value[0] != 0 {
+		return 0, ErrUnframed
+	}
+	return int(int32(binary.BigEndian.Uint32(value[1:]))), nil
+}
+
+// format is the part of a schema that depends on its language. Payloads have no header.
+type format interface {
+	check(w *Scratch, payload []byte) error
+	appendJSON(dst, payload []byte) ([]byte, error)
+	encode(w *Scratch, dst, text, original []byte) ([]byte, error)
+	// reads lists why data that was written with a schema of the same language cannot be read.
+	reads(writer format) []string
+}
+
+// Schema is a compiled schema. It is safe for concurrent use.
+type Schema struct {
+	// Text is the form to store and serve. Normalized does not depend on the order of attributes either.
+	Text, Normalized string
+	// Serialized is the base64 descriptor of a Protobuf schema.
+	Serialized string
+	// Fingerprint is equal for schemas that differ only in formatting.
+	Fingerprint string
+
+	language Type
+	format   format
+	identity []byte // hashed into Fingerprint
+}
+
+// Scratch is reusable memory for conversions. It is not safe for concurrent use.
+type Scratch struct {
+	made, old jsondoc.Doc
+	text      []byte
+	spans     []jsondoc.Span
+	fields    []jsondoc.Value
+}
+
+// Size is roughly the memory that w holds.
+func (w *Scratch) Size() int { return cap(w.text) + 32*(cap(w.made.Nodes)+cap(w.old.Nodes)) }
+
+// Compile parses and validates a schema.
+func Compile(source Source) (s *Schema, err error) {
+	defer func() {
+		if p := recover(); p != nil { // three parsers see untrusted text
+			s, err = nil, fmt.Errorf("it cannot be parsed: %v", p)
+		}
+	}()
+	compile := map[Type]func(Source) (*Schema, error){Avro: compileAvro, Protobuf: compileProto, JSON: compileJSON}
+	switch {
+	case compile[source.Language()] == nil:
+		return nil, fmt.Errorf("unknown schema type %.32q; use AVRO, PROTOBUF or JSON", source.Type)
+	case strings.TrimSpace(source.Text) == "":
+		return nil, errors.New("it is empty; send the text of the schema")
+	case len(source.Text) > MaxTextBytes:
+		return nil, errTextTooLarge
+	}
+	if s, err = compile[source.Language()](source); err != nil {
+		return nil, err
+	}
+	if max(len(s.Text), len(s.Normalized)) > MaxTextBytes {
+		return nil, errTextTooLarge
+	}
+	s.language = source.Language()
+	references := slices.SortedFunc(slices.Values(source.References), func(a, b Reference) int {
+		return cmp.Compare(a.Name, b.Name)
+	})
+	hash := sha256.New()
+	for _, r := range references {
+		fmt.Fprintf(hash, "%q %q %d\n", r.Name, r.Subject, r.Version)
+	}
+	fmt.Fprintf(hash, "%s\n%s", s.language, s.identity)
+	s.Fingerprint, s.identity = fmt.Sprintf("%x", hash.Sum(nil)), nil
+	return s, nil
+}
+
+var errTextTooLarge = fmt.Errorf("it is larger than %d bytes; split it with references", MaxTextBytes)
+
+// Reads lists the reasons why s cannot read all data that was written with another schema.
+func (s *Schema) Reads(writer *Schema) []string {
+	if s.language != writer.language {
+		return []string{fmt.Sprintf("a %s schema cannot read %s data", s.language, writer.language)}
+	}
+	return s.format.reads(writer.format)
+}
+
+// Check returns why a value is not an instance of the schema. The value must have an ID.
+func (s *Schema) Check(w *Scratch, value []byte) error { return s.format.check(w, value[headerSize:]) }
+
+// AppendJSON appends a value as JSON. The value must have an ID.
+func (s *Schema) AppendJSON(dst, value []byte) ([]byte, error) {
+	return s.format.appendJSON(dst, value[headerSize:])
+}
+
+// Encode appends the value for text, which is the JSON of original after a change. The parts that did not change keep
+// what JSON cannot express, such as union branches and unknown fields.
+func (s *Schema) Encode(w *Scratch, dst, text, original []byte) ([]byte, error) {
+	return s.format.encode(w, append(dst, original[:headerSize]...), text, original[headerSize:])
+}
+
+// jsonLimit bounds the JSON of a payload: a few bytes can stand for any number of nulls or default values.
+func jsonLimit(payload []byte) int { return min(16<<20, 64<<10+256*len(payload)) }
+
+var errExpands = errors.New("its JSON form is too large")
+
+// jsonForms returns a schema that is written in JSON without white space, and also with sorted attributes.
+func jsonForms(text string) (*Schema, error) {
+	const maxObjects = 10_000 // the time to compile is not linear
+	var doc jsondoc.Doc
+	if err := doc.Parse([]byte(text)); err != nil {
+		return nil, err
+	}
+	objects := 0
+	for _, n := range doc.Nodes {
+		if c := text[n.From]; c == '{' || c == 't' || c == 'f' { // true and false are JSON schemas too
+			objects++
+		}
+	}
+	if objects > maxObjects {
+		return nil, fmt.Errorf("it has more than %d definitions and fields; simplify it", maxObjects)
+	}
+	var compact, sorted bytes.Buffer
+	var tree any
+	in, out := json.NewDecoder(strings.NewReader(text)), json.NewEncoder(&sorted)
+	in.UseNumber()
+	out.SetEscapeHTML(false)
+	if err := cmp.Or(json.Compact(&compact, []byte(text)), in.Decode(&tree)); err != nil {
+		return nil, fmt.Errorf("invalid JSON: %w", err)
+	}
+	if err := out.Encode(tree); err != nil {
+		return nil, err
+	}
+	return &Schema{Text: compact.String(), Normalized: strings.TrimSpace(sorted.String())}, nil
+}
+
+// fieldError locates an error in a value. Its path has no map keys, which are data.
+type fieldError struct {
+	path string
+	err  error
+}
+
+func (e *fieldError) Error() string { return fmt.Sprintf("field %.255s: %v", e.path, e.err) }
+func (e *fieldError) Unwrap() error { return e.err }
+
+func inField(name string, err error) error {
+	var inner *fieldError
+	if errors.As(err, &inner) {
+		return &fieldError{name + "." + inner.path, inner.err}
+	}
+	return &fieldError{name, err}
+}
+
+func unknownField(key []byte) error { return fmt.Errorf("the schema has no field %.64s", key) }
+
+var errRepeatedField = errors.New("it occurs more than once")
