@@ -1,0 +1,202 @@
+package registry
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+
+	"github.com/wasmill/wasmill/core/statelog"
+	"github.com/wasmill/wasmill/internal/schema"
+)
+
+// Limits of the registry. Soft-deleted versions count.
+const (
+	maxRecords         = 50_000 // schemas, versions and settings
+	maxBytes           = 32 << 20
+	maxSubjectVersions = 1000
+)
+
+// changes return the records that carry out a request.
+var changes = map[Op]func(*query) ([]statelog.Record, error){
+	Register:      (*query).register,
+	DeleteVersion: (*query).deleteVersion,
+	DeleteSubject: (*query).deleteSubject,
+	SetLevel:      levels.set,
+	DeleteLevel:   levels.unset,
+	SetMode:       modes.set,
+	DeleteMode:    modes.unset,
+}
+
+func sizeOf(d schema.Definition) int {
+	size := len(d.Text)
+	for _, r := range d.References {
+		size += len(r.Name) + len(r.Subject) + 32
+	}
+	return size
+}
+
+// admit refuses to grow beyond the limits.
+func (s *state) admit(records, bytes int) error {
+	for _, stored := range s.schemas {
+		bytes += sizeOf(stored.Definition)
+	}
+	if s.count()+records > maxRecords || bytes > maxBytes {
+		return Refuse(NotPermitted, "The registry is full (%d entries or %d bytes); permanently delete unused subjects.",
+			maxRecords, maxBytes)
+	}
+	return nil
+}
+
+func explain(reasons []string, format string, v Version, found []string) []string {
+	for _, reason := range found {
+		reasons = append(reasons, fmt.Sprintf("%.1000s", fmt.Sprintf(format, v.Version, reason)))
+	}
+	return reasons
+}
+
+func (q *query) writable() error {
+	if mode := modes.of(q.s, q.Subject); mode == readOnly || mode == readOnlyOverride {
+		return Refuse(NotPermitted, "Subject %.255q is in read-only mode; set the mode to READWRITE.", q.Subject)
+	}
+	return nil
+}
+
+func (q *query) register() ([]statelog.Record, error) {
+	compiled, d, err := q.submitted()
+	if err != nil {
+		return nil, err
+	}
+	live, _ := q.s.versions(q.Subject, false)
+	same := slices.DeleteFunc(slices.Clone(live), func(v Version) bool {
+		return q.ID > 0 && v.ID != q.ID || q.Version > 0 && v.Version != q.Version
+	})
+	if v, ok := q.find(same, compiled); ok {
+		return nil, q.show(v)
+	}
+	v, err := q.number(compiled)
+	if err != nil {
+		return nil, err
+	}
+	if modes.of(q.s, q.Subject) != importing {
+		reasons, err := q.incompatibilities(compiled, live)
+		if err != nil {
+			return nil, err
+		}
+		if len(reasons) > 0 {
+			return nil, Refuse(Incompatible, "Schema being registered is incompatible with an earlier schema for subject "+
+				"%q: %s. Change the schema or the compatibility level (%s).",
+				q.Subject, strings.Join(reasons, "; "), levels.of(q.s, q.Subject))
+		}
+	}
+	records, size := []statelog.Record{v.record()}, 0
+	stored, exists := q.s.schemas[v.ID]
+	if !exists {
+		stored, size = storedSchema{d, compiled.Fingerprint}, sizeOf(d)
+		records = append(records, put(schemaKey(v.ID), stored), put(kindLastID, max(v.ID, q.s.lastID)))
+	}
+	v.Definition = stored.Definition
+	q.answer.Versions = []Version{v}
+	return records, q.s.admit(len(records), size)
+}
+
+// number gives a new version its number and id. Only an import may choose them.
+func (q *query) number(compiled *schema.Schema) (Version, error) {
+	all, v := q.s.subjects[q.Subject], Version{Subject: q.Subject, Version: 1}
+	if len(all) > 0 {
+		v.Version = all[len(all)-1].Version + 1
+	}
+	for id, stored := range q.s.schemas {
+		if stored.Fingerprint == compiled.Fingerprint && (v.ID == 0 || id < v.ID) {
+			v.ID = id
+		}
+	}
+	if err := q.writable(); err != nil {
+		return v, err
+	}
+	imports := modes.of(q.s, q.Subject) == importing
+	switch {
+	case imports && q.ID <= 0:
+		return v, Refuse(NotPermitted, "Subject %q is in import mode; send an id, or set the mode to READWRITE.", q.Subject)
+	case !imports && (q.ID > 0 || q.Version > 0 && q.Version != v.Version):
+		return v, Refuse(NotPermitted, "Subject %q is not in import mode; omit id and version.", q.Subject)
+	case imports:
+		if v.ID = q.ID; q.Version > 0 {
+			v.Version = q.Version
+		}
+	case v.ID == 0:
+		v.ID = q.s.lastID + 1
+	}
+	stored, taken := q.s.schemas[v.ID]
+	switch {
+	case taken && stored.Fingerprint != compiled.Fingerprint:
+		return v, Refuse(NotPermitted, "Id %d belongs to another schema; overwriting it is not permitted.", v.ID)
+	case slices.ContainsFunc(all, func(old Version) bool { return old.Version == v.Version && old.ID != v.ID }):
+		return v, Refuse(NotPermitted, "Version %d has another schema; overwriting it is not permitted.", v.Version)
+	case max(v.ID, v.Version) > math.MaxInt32:
+		return v, Refuse(NotPermitted, "Ids and versions must not exceed %d.", math.MaxInt32)
+	case len(all) >= maxSubjectVersions:
+		return v, Refuse(NotPermitted, "Subject %q has %d versions; permanently delete old ones.", q.Subject, len(all))
+	}
+	return v, nil
+}
+
+func (q *query) deleteVersion() ([]statelog.Record, error) {
+	v, err := q.s.version(q.Subject, q.Version, q.Permanent || q.Version != Latest)
+	switch {
+	case err != nil:
+		return nil, err
+	case q.Permanent && !v.Deleted:
+		return nil, Refuse(VersionNotSoftDeleted, "Version %d must be soft-deleted first; omit permanent.", v.Version)
+	case !q.Permanent && v.Deleted:
+		return nil, Refuse(VersionSoftDeleted, "Version %d was soft-deleted; set permanent=true.", v.Version)
+	}
+	return q.delete([]Version{v})
+}
+
+func (q *query) deleteSubject() ([]statelog.Record, error) {
+	all, err := q.s.versions(q.Subject, true)
+	live, _ := q.s.versions(q.Subject, false)
+	switch {
+	case err != nil:
+		return nil, err
+	case q.Permanent && len(live) > 0:
+		return nil, Refuse(SubjectNotSoftDeleted, "Subject %q must be soft-deleted first; omit permanent.", q.Subject)
+	case !q.Permanent && len(live) == 0:
+		return nil, Refuse(SubjectSoftDeleted, "Subject %q was soft-deleted; set permanent=true.", q.Subject)
+	case !q.Permanent:
+		all = live
+	}
+	records, err := q.delete(all)
+	return append(records, remove(levels.key(q.Subject)), remove(modes.key(q.Subject))), err
+}
+
+// delete removes versions of the subject. A schema goes with the last version that has it, so that its id is unknown.
+func (q *query) delete(versions []Version) (records []statelog.Record, err error) {
+	if err := q.writable(); err != nil {
+		return nil, err
+	}
+	going, kept := map[int]bool{}, map[int]bool{} // version numbers; schema ids
+	for _, v := range versions {
+		going[v.Version] = true
+	}
+	for _, v := range q.s.where(func(v Version) bool { return v.Subject != q.Subject || !going[v.Version] }) {
+		kept[v.ID] = true
+		for _, r := range q.s.schemas[v.ID].References {
+			if r.Subject == q.Subject && going[r.Version] && (q.Permanent || !v.Deleted) {
+				return nil, Refuse(ReferenceExists, "Schema %d references version %d; delete it first.", v.ID, r.Version)
+			}
+		}
+	}
+	for _, v := range versions {
+		if v.Deleted = true; !q.Permanent {
+			records = append(records, v.record())
+			continue
+		}
+		if records = append(records, remove(v.key())); !kept[v.ID] {
+			records = append(records, remove(schemaKey(v.ID)))
+		}
+	}
+	q.answer.Versions = versions
+	return records, nil
+}

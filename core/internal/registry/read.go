@@ -1,0 +1,201 @@
+package registry
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/wasmill/wasmill/internal/schema"
+)
+
+// query is a request that is evaluated against one state.
+type query struct {
+	*Request
+	s      *state
+	ctx    context.Context
+	answer Answer
+}
+
+var reads = map[Op]func(*query) error{
+	ListSubjects: (*query).listSubjects,
+	ListSchemas:  (*query).listSchemas,
+	ListVersions: (*query).listVersions,
+	GetVersion:   (*query).getVersion,
+	ReferencedBy: (*query).referencedBy,
+	GetID:        (*query).getID,
+	Lookup:       (*query).lookup,
+	Test:         (*query).test,
+	GetLevel:     levels.get,
+	GetMode:      modes.get,
+}
+
+func (q *query) list(latestOnly bool) {
+	all := q.s.where(func(v Version) bool { return (q.Deleted || !v.Deleted) && strings.HasPrefix(v.Subject, q.Subject) })
+	for i, v := range all {
+		if !latestOnly || i+1 == len(all) || all[i+1].Subject != v.Subject {
+			q.answer.Versions = append(q.answer.Versions, v)
+		}
+	}
+}
+
+func (q *query) listSubjects() error {
+	q.list(true)
+	return nil
+}
+
+func (q *query) listSchemas() error {
+	const maxBytes = 8 << 20
+	q.list(q.LatestOnly)
+	size := 0
+	for i := range q.answer.Versions {
+		v := &q.answer.Versions[i]
+		v.Definition = q.s.schemas[v.ID].Definition
+		if size += sizeOf(v.Definition); size > maxBytes {
+			return Refuse(NotPermitted, "The schemas are larger than %d bytes; set subjectPrefix or latestOnly.", maxBytes)
+		}
+	}
+	return nil
+}
+
+func (q *query) listVersions() (err error) {
+	q.answer.Versions, err = q.s.versions(q.Subject, q.Deleted)
+	return err
+}
+
+// definition returns a schema in the format that the request asks for.
+func (q *query) definition(id int) (schema.Definition, error) {
+	d := q.s.schemas[id].Definition
+	if !q.Serialized || d.Type != schema.Protobuf {
+		return d, nil
+	}
+	compiled, err := q.s.compile(d)
+	if err == nil {
+		d.Text = compiled.Serialized
+	}
+	return d, err
+}
+
+func (q *query) show(v Version) (err error) {
+	v.Definition, err = q.definition(v.ID)
+	q.answer.Versions = []Version{v}
+	return err
+}
+
+func (q *query) getVersion() error {
+	v, err := q.s.version(q.Subject, q.Version, q.Deleted)
+	if err != nil {
+		return err
+	}
+	return q.show(v)
+}
+
+func (q *query) referencedBy() error {
+	v, err := q.s.version(q.Subject, q.Version, true)
+	q.answer.Versions = q.s.referrers(v, false)
+	return err
+}
+
+func (q *query) getID() error {
+	stored, ok := q.s.schemas[q.ID]
+	if !ok {
+		return Refuse(SchemaNotFound, "Schema %d not found.", q.ID)
+	}
+	source, err := q.s.source(stored.Definition)
+	if err == nil {
+		source.Definition, err = q.definition(q.ID)
+	}
+	q.answer.Source, q.answer.Fingerprint = &source, stored.Fingerprint
+	q.answer.Versions = q.s.where(func(v Version) bool { return v.ID == q.ID })
+	return err
+}
+
+// submitted compiles the request's schema, and brings its definition into the stored form.
+func (q *query) submitted() (*schema.Schema, schema.Definition, error) {
+	d := schema.Definition{Type: q.Type, Text: q.Text, References: slices.Clone(q.References)}
+	if d.Type == schema.Avro {
+		d.Type = ""
+	}
+	for i, r := range d.References {
+		v, err := q.s.version(r.Subject, r.Version, false)
+		if err != nil {
+			return nil, d, Refuse(InvalidSchema, "Invalid schema: reference %.255q: %v Register it first.", r.Name, err)
+		}
+		d.References[i].Version = v.Version
+	}
+	compiled, err := q.s.compile(d)
+	if err != nil {
+		return nil, d, err
+	}
+	if d.Text = compiled.Text; q.Normalize {
+		d.Text = compiled.Normalized
+	}
+	return compiled, d, nil
+}
+
+// find returns the latest of the versions that has a schema.
+func (q *query) find(versions []Version, compiled *schema.Schema) (Version, bool) {
+	for _, v := range slices.Backward(versions) {
+		if q.s.schemas[v.ID].Fingerprint == compiled.Fingerprint {
+			return v, true
+		}
+	}
+	return Version{}, false
+}
+
+func (q *query) lookup() error {
+	versions, err := q.s.versions(q.Subject, q.Deleted)
+	if err != nil {
+		return err
+	}
+	compiled, _, err := q.submitted()
+	if err != nil {
+		return err
+	}
+	if v, ok := q.find(versions, compiled); ok {
+		return q.show(v)
+	}
+	return Refuse(SchemaNotFound, "Schema not found in subject %.255q.", q.Subject)
+}
+
+func (q *query) test() error {
+	versions, _ := q.s.versions(q.Subject, false)
+	if q.Version > 0 || q.Version == Latest && len(versions) > 0 { // a first schema is compatible
+		v, err := q.s.version(q.Subject, q.Version, false)
+		if err != nil {
+			return err
+		}
+		versions = []Version{v}
+	}
+	compiled, _, err := q.submitted()
+	if err == nil {
+		q.answer.Reasons, err = q.incompatibilities(compiled, versions)
+	}
+	return err
+}
+
+// incompatibilities applies the subject's level. It stops at the latest version that is incompatible.
+func (q *query) incompatibilities(compiled *schema.Schema, versions []Version) (reasons []string, err error) {
+	level, transitive := strings.CutSuffix(levels.of(q.s, q.Subject), "_TRANSITIVE")
+	if level == "NONE" {
+		return nil, nil
+	}
+	for _, v := range slices.Backward(versions) {
+		old, err := q.s.compile(q.s.schemas[v.ID].Definition)
+		if err != nil {
+			return nil, err
+		}
+		if level != "FORWARD" {
+			reasons = explain(reasons, "the new schema cannot read version %d: %s", v, compiled.Reads(old))
+		}
+		if level != "BACKWARD" {
+			reasons = explain(reasons, "version %d cannot read the new schema: %s", v, old.Reads(compiled))
+		}
+		if len(reasons) > 0 || !transitive {
+			break
+		}
+		if err := q.ctx.Err(); err != nil {
+			return nil, timedOut(err)
+		}
+	}
+	return reasons, nil
+}

@@ -1,0 +1,143 @@
+package serde
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"sync"
+
+	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/record"
+	"github.com/wasmill/wasmill/internal/schema"
+	"github.com/wasmill/wasmill/wasm/pipeline"
+)
+
+// Session works on the records of one request or run, and asks the registry at most once for each id. It implements
+// pipeline.Codec. An error is the fault of a record, unless it is a *pipeline.AbortError: then the registry is
+// unavailable. It is not safe for concurrent use.
+type Session struct {
+	ctx     context.Context
+	cache   *Cache
+	known   map[int]found
+	lastID  int
+	scratch schema.Scratch
+	encoded []byte
+}
+
+type found struct {
+	*entry       // nil: the id is unknown
+	current bool // the registry said so during this session
+}
+
+var sessions = sync.Pool{New: func() any { return &Session{known: map[int]found{}} }}
+
+// Begin starts a session, which must be closed. A nil Cache has no registry.
+func (c *Cache) Begin(ctx context.Context) *Session {
+	s := sessions.Get().(*Session)
+	s.ctx, s.cache, s.lastID = ctx, c, math.MaxInt32
+	return s
+}
+
+// Close ends the session.
+func (s *Session) Close() {
+	const maxPooledBytes = 1 << 20
+	clear(s.known)
+	if s.ctx, s.cache = nil, nil; s.scratch.Size()+cap(s.encoded) <= maxPooledBytes {
+		sessions.Put(s)
+	}
+}
+
+// schemaOf finds the schema of a value. It must belong to the subject, unless that is empty.
+func (s *Session) schemaOf(value []byte, subject string) (*schema.Schema, int, error) {
+	id, err := schema.ID(value)
+	if err != nil {
+		return nil, 0, err
+	}
+	f, seen := s.known[id]
+	if !seen && s.cache != nil {
+		f = found{entry: s.cache.get(s.ctx, id)}
+		f.current = f.entry == nil && (id <= 0 || id > s.lastID)
+		s.known[id] = f
+	}
+	if !f.current && (f.entry == nil || subject != "" && !f.subjects[subject]) { // never refuse by cached knowledge
+		if f.entry, s.lastID, err = s.fetch(id); err != nil {
+			s.lastID = math.MaxInt32
+			return nil, id, &pipeline.AbortError{Err: errcode.New(errcode.Overloaded,
+				"cannot get schema %d from the schema registry: %v; retry", id, err).With("retry_after_ms", 1000)}
+		}
+		s.known[id] = found{f.entry, true}
+	}
+	switch {
+	case f.entry == nil:
+		return nil, id, fmt.Errorf("schema id %d is unknown; register the schema with this cluster", id)
+	case subject != "" && !f.subjects[subject]:
+		return nil, id, fmt.Errorf("schema %d is not a version of subject %q; register it there", id, subject)
+	}
+	return f.Schema, id, nil
+}
+
+func (s *Session) fetch(id int) (*entry, int, error) {
+	if s.cache == nil {
+		return nil, 0, errors.New("there is none")
+	}
+	return s.cache.fetch(s.ctx, id)
+}
+
+func mismatch(id int, err error) error {
+	if err == nil {
+		return nil
+	}
+	return fmt.Errorf("it does not match schema %d: %w", id, err)
+}
+
+// Decode appends a value as JSON.
+func (s *Session) Decode(dst, value []byte) ([]byte, error) {
+	compiled, id, err := s.schemaOf(value, "")
+	if err == nil {
+		dst, err = compiled.AppendJSON(dst, value)
+		err = mismatch(id, err)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("cannot decode the value: %w", err)
+	}
+	return dst, nil
+}
+
+// Encode converts JSON that was made from original, with the schema of original.
+func (s *Session) Encode(made, original []byte) ([]byte, error) {
+	if original == nil {
+		return nil, errors.New("a tombstone has no schema to encode a value with")
+	}
+	compiled, id, err := s.schemaOf(original, "")
+	if err != nil {
+		return nil, err
+	}
+	s.encoded, err = compiled.Encode(&s.scratch, s.encoded[:0], made, original)
+	return s.encoded, mismatch(id, err)
+}
+
+// Requirement names the subjects whose schemas the records of a topic must have. An empty name requires nothing.
+type Requirement struct{ Key, Value string }
+
+// Check returns why a record does not meet a requirement. A null key or value always does.
+func (s *Session) Check(r *record.Record, required Requirement) error {
+	if err := s.check(r.Key, required.Key); err != nil {
+		return fmt.Errorf("key: %w", err)
+	}
+	if err := s.check(r.Value, required.Value); err != nil {
+		return fmt.Errorf("value: %w", err)
+	}
+	return nil
+}
+
+func (s *Session) check(data []byte, subject string) error {
+	if data == nil || subject == "" {
+		return nil
+	}
+	compiled, id, err := s.schemaOf(data, subject)
+	if err != nil {
+		return err
+	}
+	return mismatch(id, compiled.Check(&s.scratch, data))
+}
