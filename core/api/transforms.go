@@ -35,6 +35,8 @@ type Stage struct {
 	Capabilities    []string        `json:"capabilities,omitzero"` // that the module is granted; nil for all
 	// Routes are the other topics that the stage may write to: names, or prefixes that end in "*". nil allows all.
 	Routes []string `json:"routes,omitzero"`
+	// Decode gives the module Avro, Protobuf and JSON Schema values as JSON, and encodes its output with their schemas.
+	Decode bool `json:"decode,omitempty"`
 }
 
 // MaxStages is the most stages that a pipeline, a view, a derivation or a fetch may have.

@@ -44,9 +44,13 @@ func codedError(cause error, format string, args ...any) *errcode.Error {
 
 // runError gives a code to an error of pipeline.Run, or of waiting for the engine.
 func runError(err error) error {
-	switch {
-	case err == nil:
+	if err == nil {
 		return nil
+	}
+	var abort *pipeline.AbortError
+	switch {
+	case errors.As(err, &abort) && errors.As(abort.Err, new(*errcode.Error)):
+		return abort.Err
 	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled):
 		return errcode.New(errcode.RequestTimedOut, "%w; retry", err)
 	case errors.Is(err, pipeline.ErrClosed), errors.Is(err, engine.ErrClosed):

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/internal/serde"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/rollout"
 	"github.com/wasmill/wasmill/wasm/abi"
@@ -47,6 +48,7 @@ type Loader struct {
 	LoaderOptions
 	comparisons *rollout.Allowance
 	backoff     loadBackoff
+	schemas     *serde.Cache
 	verified    sync.Map // module hash → result of signature.Verify
 }
 
@@ -114,6 +116,7 @@ func (l *Loader) Check(ctx context.Context, spec Spec) error {
 // all modules together have as much as they may.
 func (l *Loader) compile(ctx context.Context, spec Spec, logger *slog.Logger) (_ *Pipeline, err error) {
 	p := newPipeline(spec.Version, nil, nil)
+	p.loader, p.output = l, cmp.Or(spec.Output, spec.Topic)
 	if len(spec.Stages) > 0 || spec.Candidate == nil {
 		if p.run, err = l.compileStages(ctx, spec, logger); err != nil {
 			return nil, err
@@ -180,6 +183,9 @@ func (l *Loader) compileStages(ctx context.Context, spec Spec, logger *slog.Logg
 			Limits: engine.Limits{
 				MemoryBytes: s.Limits.MemoryBytes, FuelPerRecord: s.Limits.FuelPerRecord, FuelPerBatch: s.Limits.FuelPerBatch,
 			},
+		}
+		if s.Decode {
+			stages[i].NewCodec = l.newCodec
 		}
 	}
 	built := pipeline.Spec{

@@ -24,6 +24,8 @@ type Pipeline struct {
 	rollout *rollout.Rollout   // of a candidate; nil without one
 	err     error              // it could not be loaded: writes are refused rather than let through unchecked
 	refs    atomic.Int64       // 1 for its owner, 1 for every request
+	loader  *Loader            // that compiled it; may be nil
+	output  string             // the topic of the records that it does not route
 }
 
 // newPipeline is a pipeline that its owner holds. run is nil when err says why there is none.
@@ -144,6 +146,7 @@ func (p *Pipeline) Run(ctx context.Context, in pipeline.Input, out *pipeline.Res
 		in.Principal = auth.PrincipalOf(ctx)
 	}
 	ctx = metered(ctx)
+	defer p.guard(ctx, &in).close()
 	if p.rollout != nil {
 		return runError(p.rollout.Run(ctx, in, out))
 	}

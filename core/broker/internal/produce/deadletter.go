@@ -37,6 +37,9 @@ func (w *Writer) WriteDeadLetter(ctx context.Context, topic string, letter recor
 		return err
 	}
 	outputs, err := deadLetterOutputs(ctx, r, &letter)
+	if err == nil {
+		err = r.checkLetterSchemas(ctx, outputs)
+	}
 	if err != nil {
 		return err
 	}

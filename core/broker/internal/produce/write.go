@@ -54,6 +54,9 @@ func (r *produceRequest) produce(ctx context.Context, parts []transform.Part, ca
 	if err = r.pipeline.Busy(); err != nil {
 		return nil, err
 	}
+	if err = r.checkSchemas(ctx, parts); err != nil {
+		return nil, err
+	}
 	r.rewriting.Store(int32(len(writes)))
 	if len(writes) == 1 {
 		r.write(ctx, writes[0])

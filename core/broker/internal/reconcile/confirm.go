@@ -32,6 +32,10 @@ func subjectOf(command metadata.Command) Subject {
 		return Subject{abi.PlaceWrite, c.Topic}
 	case metadata.DeletePipeline:
 		return Subject{abi.PlaceWrite, c.Topic}
+	case metadata.AlterTopic:
+		if c.Config["key.schema.subject"] != nil || c.Config["value.schema.subject"] != nil {
+			return Subject{abi.PlaceWrite, c.Name} // a required schema is in force like a pipeline
+		}
 	case metadata.PutView:
 		return Subject{abi.PlaceView, c.Name}
 	case metadata.DeleteView:

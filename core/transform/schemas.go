@@ -1,0 +1,134 @@
+package transform
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"sync"
+
+	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/internal/serde"
+	"github.com/wasmill/wasmill/core/metadata"
+	"github.com/wasmill/wasmill/core/record"
+	"github.com/wasmill/wasmill/wasm/abi"
+	"github.com/wasmill/wasmill/wasm/pipeline"
+)
+
+// UseSchemas connects the loader's pipelines to the schema registry. Call it before the first pipeline is loaded.
+func (l *Loader) UseSchemas(schemas *serde.Cache) { l.schemas = schemas }
+
+func (l *Loader) newCodec(ctx context.Context) pipeline.Codec { return l.schemas.Begin(ctx) }
+
+// requirement returns the schemas that a topic requires.
+func requirement(image *metadata.Image, topic string) serde.Requirement {
+	t := image.Topic(topic)
+	if t == nil {
+		return serde.Requirement{}
+	}
+	return serde.Requirement{
+		Key:   strings.TrimSpace(t.Config["key.schema.subject"]),
+		Value: strings.TrimSpace(t.Config["value.schema.subject"]),
+	}
+}
+
+// CheckSchemas refuses the records of a request if one of them lacks a schema that the topic requires. The caller must
+// hold no share of the budget, unless all batches are decoded.
+func (l *Loader) CheckSchemas(ctx context.Context, budget *record.Budget, topic string, parts []Part) error {
+	required := requirement(l.Image(), topic)
+	if required == (serde.Requirement{}) {
+		return nil
+	}
+	x, session := GetTransformer(), l.schemas.Begin(ctx)
+	defer PutTransformer(x)
+	defer session.Close()
+	check := func(b *Batch) error {
+		if err := x.take(ctx, budget, b); err != nil {
+			return BatchError(topic, 0, 0, err)
+		}
+		defer x.Release()
+		for i := range x.decoded.Records {
+			if err := session.Check(&x.decoded.Records[i], required); err != nil {
+				return schemaRefusal(topic, b.RequestIndex(i), err)
+			}
+		}
+		return nil
+	}
+	for _, part := range parts {
+		for i := range part.Batches {
+			if err := check(&part.Batches[i]); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+func schemaRefusal(topic string, index int, err error) error {
+	if abort := (*pipeline.AbortError)(nil); errors.As(err, &abort) {
+		return abort.Err
+	}
+	return errcode.New(errcode.InvalidRecord,
+		"produce to %q: the topic requires a schema: record %d: %w", topic, index, err).With("record", index)
+}
+
+// schemaGate checks the records that leave one run against the requirements of their destinations.
+type schemaGate struct {
+	ctx      context.Context
+	pipeline *Pipeline
+	image    *metadata.Image
+	next     func(*pipeline.Leaving) error // the run's own Leave
+	leave    func(*pipeline.Leaving) error // g.check, allocated once
+	topic    string                        // of the last record
+	required serde.Requirement             // by topic
+	session  *serde.Session                // nil until a record needs it
+}
+
+var schemaGates = sync.Pool{New: func() any {
+	g := new(schemaGate)
+	g.leave = g.check
+	return g
+}}
+
+// guard adds a gate to a run whose records are stored. It returns nil for any other run.
+func (p *Pipeline) guard(ctx context.Context, in *pipeline.Input) *schemaGate {
+	if p.loader == nil || in.Leave == nil || in.Place == abi.PlaceView {
+		return nil
+	}
+	g := schemaGates.Get().(*schemaGate)
+	g.ctx, g.pipeline, g.image, g.next, in.Leave = ctx, p, p.loader.Image(), in.Leave, g.leave
+	return g
+}
+
+func (g *schemaGate) close() {
+	if g == nil {
+		return
+	}
+	if g.session != nil {
+		g.session.Close()
+	}
+	*g = schemaGate{leave: g.leave}
+	schemaGates.Put(g)
+}
+
+func (g *schemaGate) check(l *pipeline.Leaving) error {
+	if topic := cmp.Or(l.Topic, g.pipeline.output); topic != g.topic {
+		g.topic, g.required = topic, requirement(g.image, topic)
+	}
+	if g.required == (serde.Requirement{}) {
+		return g.next(l)
+	}
+	if g.session == nil {
+		g.session = g.pipeline.loader.schemas.Begin(g.ctx)
+	}
+	err := g.session.Check(l.Record, g.required)
+	switch {
+	case err == nil:
+		return g.next(l)
+	case l.DeadLetter && !errors.As(err, new(*pipeline.AbortError)): // a derivation would drop the record
+		return &pipeline.AbortError{Err: errcode.New(errcode.InvalidPipeline,
+			"dead-letter topic %q requires a schema that a record lacks; choose a topic that requires none", g.topic)}
+	}
+	return fmt.Errorf("topic %q requires a schema: %w", g.topic, err)
+}
