@@ -173,6 +173,7 @@ type Broker struct {
 	elector     *reassign.Elector
 	healer      *cluster.Healer
 	rejoiner    *cluster.Rejoiner
+	schemas     *coordination.Schemas
 	internal    map[string]coordination.InternalTopic // by name
 
 	ctx    context.Context // ends when the broker closes

@@ -21,6 +21,7 @@ import (
 	"github.com/wasmill/wasmill/core/broker/internal/request"
 	"github.com/wasmill/wasmill/core/controller"
 	"github.com/wasmill/wasmill/core/derive"
+	"github.com/wasmill/wasmill/core/internal/serde"
 	"github.com/wasmill/wasmill/core/internal/statebudget"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/reassign"
@@ -201,6 +202,8 @@ func (b *Broker) composeCoordination() {
 	}
 	b.consumers, b.queues = coordination.NewGroups(h), coordination.NewQueues(h)
 	b.transactions.Connect(h, b.consumers)
+	b.schemas = coordination.NewSchemas(h)
+	b.loader.UseSchemas(&serde.Cache{Ask: b.schemas.Ask})
 }
 
 func (b *Broker) composeCluster() {

@@ -17,7 +17,7 @@ const headerRetryAfter = "Retry-After"
 
 // fail answers with the error as problem details, in place of whatever the handler had prepared.
 func (c *call) fail(err error) {
-	e := errcode.From(err)
+	refusal, e := registryError(err)
 	if e.Code == errcode.Unknown {
 		c.s.log.Error("request failed", "request_id", string(c.info.ID), "method", string(c.http.Method()),
 			"path", string(c.http.Path()), "error", err)
@@ -26,6 +26,9 @@ func (c *call) fail(err error) {
 	c.s.failTransaction(c.http.Conn().(*conn), c.http)
 	failBatchTransaction(c, e)
 	writeProblem(c.http, e, c.info.ID)
+	if c.route != nil && c.route.registry {
+		writeRegistryError(c.http, refusal)
+	}
 	c.info.BytesOut = int64(len(c.http.Response.Body()))
 	if c.stillSending() {
 		c.linger()

@@ -24,6 +24,7 @@ type route struct {
 	public     bool // needs no credentials
 	runsModule bool // uses fuel, without producing or fetching
 	query      bool // has parameters in its query, which the handler reads
+	registry   bool // its errors have the format of Confluent's Schema Registry
 }
 
 // refusesQuery reports that the call changes something and has no parameters. One in its query is an error: who asks for a

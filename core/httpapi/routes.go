@@ -13,7 +13,7 @@ func routes() []*route {
 		derivation = "/v1/derivations/{derivation}"
 		broker     = "/v1/brokers/{broker}"
 	)
-	return slices.Concat(groupRoutes(), queueRoutes(), transactionRoutes(), securityRoutes(), backupRoutes(), []*route{
+	return slices.Concat(groupRoutes(), queueRoutes(), transactionRoutes(), securityRoutes(), registryRoutes(), backupRoutes(), []*route{
 		{method: post, pattern: topic + "/records", handle: (*call).produce, produces: true, query: true},
 		{method: get, pattern: topic + "/records", handle: (*call).topicRecords, waits: true},
 		{method: get, pattern: topic + "/partitions/{partition}/records", handle: (*call).fetchRecords, waits: true},

@@ -33,6 +33,7 @@ const (
 const (
 	positionBody = `{"member":"m","generation":1,"offsets":[]}`
 	stagesBody   = `"stages":[{"module":"x"}]`
+	schemaBody   = `{"schema":"\"int\""}`
 	aclsBody     = `{"acls":[{"principal":"User:x","role":"monitor"}]}`
 )
 
@@ -94,6 +95,36 @@ var routeRules = map[string][2]string{
 	"GET /v1/quotas": {admins}, "PUT /v1/quotas/x": {admins, `{}`}, "DELETE /v1/quotas/x": {admins},
 	"GET /v1/secrets": {everybody}, "PUT /v1/secrets/x": {developers, `{"value":"v"}`},
 	"DELETE /v1/secrets/x": {developers},
+
+	"GET /subjects":                             {everybody},
+	"POST /subjects/x":                          {withRoles, schemaBody},
+	"DELETE /subjects/x":                        {developers},
+	"GET /subjects/x/versions":                  {withRoles},
+	"POST /subjects/x/versions":                 {producers, schemaBody},
+	"GET /subjects/x/versions/1":                {withRoles},
+	"DELETE /subjects/x/versions/1":             {developers},
+	"GET /subjects/x/versions/1/schema":         {withRoles},
+	"GET /subjects/x/versions/1/referencedby":   {withRoles},
+	"GET /schemas":                              {everybody},
+	"GET /schemas/types":                        {everybody},
+	"GET /schemas/ids/x":                        {everybody},
+	"GET /schemas/ids/x/schema":                 {everybody},
+	"GET /schemas/ids/x/subjects":               {everybody},
+	"GET /schemas/ids/x/versions":               {everybody},
+	"POST /compatibility/subjects/x/versions":   {withRoles, schemaBody},
+	"POST /compatibility/subjects/x/versions/1": {withRoles, schemaBody},
+	"GET /config":                               {everybody},
+	"PUT /config":                               {operators, `{"compatibility":"NONE"}`},
+	"DELETE /config":                            {operators},
+	"GET /config/x":                             {withRoles},
+	"PUT /config/x":                             {managers, `{"compatibility":"NONE"}`},
+	"DELETE /config/x":                          {managers},
+	"GET /mode":                                 {everybody},
+	"PUT /mode":                                 {operators, `{"mode":"READWRITE"}`},
+	"DELETE /mode":                              {operators},
+	"GET /mode/x":                               {withRoles},
+	"PUT /mode/x":                               {managers, `{"mode":"READWRITE"}`},
+	"DELETE /mode/x":                            {managers},
 }
 
 // securedCluster is three brokers with TLS and authentication, and a topic raw with one replica.
@@ -157,7 +188,7 @@ func (c *securedCluster) documentedRoutes() (calls []string) {
 	}
 	for path, methods := range doc.Paths {
 		for method := range methods {
-			path := strings.ReplaceAll(path, "{partition}", "0")
+			path := strings.NewReplacer("{partition}", "0", "{version}", "1").Replace(path)
 			if method == "get" && strings.HasSuffix(path, "/records") {
 				path = strings.ReplaceAll(path, "{topic}", "raw")
 			}

@@ -1,0 +1,101 @@
+package broker
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/wasmill/wasmill/core/broker/internal/request"
+	"github.com/wasmill/wasmill/core/internal/auth"
+	"github.com/wasmill/wasmill/core/internal/registry"
+	"github.com/wasmill/wasmill/core/metadata"
+)
+
+// Schemas is the part of the facade for the schema registry. It is safe for concurrent use.
+type Schemas struct{ b *Broker }
+
+// NewSchemas returns the schema registry of a broker.
+func NewSchemas(b *Broker) Schemas { return Schemas{b} }
+
+// subjectOperations are what requests for one subject need.
+var subjectOperations = map[registry.Op]auth.Operation{
+	registry.Register: auth.Write, registry.DeleteVersion: auth.Delete, registry.DeleteSubject: auth.Delete,
+	registry.SetLevel: auth.AlterConfigs, registry.DeleteLevel: auth.AlterConfigs,
+	registry.SetMode: auth.AlterConfigs, registry.DeleteMode: auth.AlterConfigs,
+}
+
+// topicOf returns the topic whose ACLs govern a subject.
+func topicOf(subject string) auth.Resource {
+	name, cut := strings.CutSuffix(subject, "-value")
+	if !cut {
+		name = strings.TrimSuffix(subject, "-key")
+	}
+	return auth.Topic.Named(name)
+}
+
+// Serve carries out a request. An error is a *registry.Refusal or an *errcode.Error.
+func (s Schemas) Serve(ctx context.Context, r *registry.Request) (*registry.Answer, error) {
+	if err := s.b.guard.Authenticated(ctx); err != nil {
+		return nil, err
+	}
+	if err := r.Check(); err != nil {
+		return nil, err
+	}
+	if err := s.authorize(ctx, r); err != nil {
+		return nil, err
+	}
+	answer, err := s.b.schemas.Ask(ctx, r)
+	if err != nil {
+		return nil, err
+	}
+	if answer.Refusal != nil {
+		return nil, answer.Refusal
+	}
+	if r.Op.Changes() {
+		request.LogCall(ctx, s.b.logger, "schema registry request", "operation", r.Op, "subject", r.Subject,
+			"setting", r.Setting, "permanent", r.Permanent, "versions", len(answer.Versions))
+		return answer, nil
+	}
+	answer.Versions = slices.DeleteFunc(answer.Versions, func(v registry.Version) bool { return !s.visible(ctx, v.Subject) })
+	if r.Op == registry.GetID && len(answer.Versions) == 0 { // as if it did not exist
+		return nil, registry.Refuse(registry.SchemaNotFound, "Schema %d not found.", r.ID)
+	}
+	return answer, nil
+}
+
+func (s Schemas) authorize(ctx context.Context, r *registry.Request) error {
+	subjects := []string{r.Subject}
+	switch {
+	case r.Op == registry.ListSubjects, r.Op == registry.ListSchemas, r.Op == registry.GetID:
+		return nil // the response is filtered
+	case r.Subject == "" && !r.Op.Changes():
+		return nil
+	case r.Subject == "", r.Op == registry.Register && r.ID > 0: // ids are global
+		return s.b.guard.Allow(ctx, auth.Alter, auth.TheCluster)
+	case r.Op.Changes():
+		if err := s.b.guard.Allow(ctx, subjectOperations[r.Op], topicOf(r.Subject)); err != nil {
+			return err
+		}
+		subjects = nil
+	}
+	for _, reference := range r.References {
+		subjects = append(subjects, reference.Subject)
+	}
+	for _, subject := range subjects {
+		if !s.visible(ctx, subject) || !s.b.guard.Off() && s.b.guard.Mode != AuthOn { // log mode reports denials
+			if err := s.b.guard.Allow(ctx, auth.Describe, topicOf(subject)); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// visible reports whether the caller may describe the subject's topic, or read a view of it.
+func (s Schemas) visible(ctx context.Context, subject string) bool {
+	topic := topicOf(subject)
+	return s.b.guard.Permits(ctx, auth.Describe, topic) ||
+		slices.ContainsFunc(s.b.meta.Image().Views(), func(v *metadata.View) bool {
+			return v.Topic == topic.Name && s.b.guard.Permits(ctx, auth.Read, auth.View.Named(v.Name))
+		})
+}
