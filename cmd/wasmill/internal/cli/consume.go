@@ -83,6 +83,7 @@ Formats:
 	fl.StringVarP(&f.group, "group", "g", "", "consumer group to join")
 	fl.Int64VarP(&f.most, "count", "n", 0, "stop after this many records; 0: no limit")
 	fl.StringVar(&f.format, "format", "value", "value, kv, json, pretty, raw, batches, or a template with %")
+	fl.Bool("decode", false, "print values that have a schema as JSON (the default except for json, raw and batches)")
 	fl.BoolVar(&f.progress, "progress", false, "show progress even without a terminal")
 	complete(cmd, "format", formats...)
 	completeFlag(cmd, "view", a.names(views))
@@ -106,7 +107,7 @@ func (a *app) consume(cmd *cobra.Command, name string, f consumeFlags) error {
 		return err
 	}
 	out := bufio.NewWriterSize(a.Out, 64<<10)
-	write, err := newRecordWriter(out, f.format, a.colored(a.Out))
+	write, err := newConsumeWriter(a, cmd, out, f.format)
 	if err != nil {
 		return usage(cmd, "%w", err)
 	}

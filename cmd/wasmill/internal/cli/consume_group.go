@@ -27,7 +27,7 @@ func (a *app) consumeGroup(cmd *cobra.Command, topic string, f consumeFlags) err
 		return usage(cmd, "--from: %w", err)
 	}
 	out := bufio.NewWriterSize(a.Out, 64<<10)
-	write, err := newRecordWriter(out, f.format, a.colored(a.Out))
+	write, err := newConsumeWriter(a, cmd, out, f.format)
 	if err != nil {
 		return usage(cmd, "%w", err)
 	}

@@ -26,6 +26,7 @@ A --stage is MODULE[@VERSION], then comma-separated settings, with config last:
   batch_fuel=N                            combined limit for the looping records of a batch
   capabilities=clock+log                  clock, log, metrics, principal, random, or none; all by default
   routes=audit+eu-*                       other topics that the stage may write to, or none
+  decode=true                             give the module Avro, Protobuf and JSON Schema values as JSON
   secret.KEY=NAME                         set the config key KEY to the value of the secret NAME
   config=JSON or config=@FILE             module configuration
 
@@ -150,11 +151,13 @@ func setStage(s *client.Stage, key, value string) (err error) {
 		s.Capabilities = parseList(value)
 	case "routes":
 		s.Routes = parseList(value)
+	case "decode":
+		s.Decode, err = strconv.ParseBool(value)
 	case "config":
 		s.Config, err = jsonArgument(value)
 	default:
 		err = fmt.Errorf("unknown setting %q: one of on_error, dead_letter_topic, memory, fuel, batch_fuel, "+
-			"capabilities, routes, secret.KEY, config", key)
+			"capabilities, routes, decode, secret.KEY, config", key)
 	}
 	return err
 }
@@ -210,6 +213,9 @@ func stageLimits(s client.Stage) string {
 	}
 	if s.Routes != nil {
 		set = append(set, "routes="+cmp.Or(strings.Join(s.Routes, "+"), "none"))
+	}
+	if s.Decode {
+		set = append(set, "decode=true")
 	}
 	return strings.Join(set, ",")
 }
