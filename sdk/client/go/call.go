@@ -100,7 +100,7 @@ func (r *call) send(ctx context.Context, c *Client, auth *authorization, resp *f
 	ctx, cancel := context.WithTimeout(ctx, c.o.Timeout+r.wait)
 	defer cancel()
 	resp.SkipBody = r.method == fasthttp.MethodHead
-	sent, err := to.pool.roundTrip(ctx, req, resp, c.o.MaxResponseBytes)
+	sent, err := to.pool.roundTrip(ctx, req, resp, c.o.MaxResponseBytes, to.watchdog)
 	switch {
 	case errors.Is(err, fasthttp.ErrBodyTooLarge):
 		return fmt.Errorf("%w: its body is larger than %d bytes", ErrBadAnswer, c.o.MaxResponseBytes)

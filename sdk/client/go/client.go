@@ -97,7 +97,7 @@ func New(o Options) (*Client, error) {
 			return nil, fmt.Errorf("%w: a password is not sent unencrypted to %s; use an https address", ErrCredentials, u)
 		}
 		c.servers.loopback = c.servers.loopback && isLoopback(u)
-		c.servers.given = append(c.servers.given, newServer(u, &c.o))
+		c.servers.addLocked(newServer(u, &c.o))
 	}
 	c.servers.configured = slices.Clone(c.servers.given)
 	c.base = c.servers.given[0].base

@@ -34,9 +34,10 @@ type pool struct {
 	dialTimeout time.Duration
 	maxIdle     int
 
-	mu     sync.Mutex
-	idle   []*conn
-	closed bool
+	mu        sync.Mutex
+	idle      []*conn
+	responded time.Time // when a call last ended cleanly
+	closed    bool
 }
 
 // conn is one connection and its buffers.
@@ -122,6 +123,7 @@ func (p *pool) put(c *conn) {
 	c.lastUsed = now
 	c.writing.Unlock()
 	p.mu.Lock()
+	p.responded = now
 	stale := p.expireLocked(now)
 	if p.closed || len(p.idle) >= p.maxIdle {
 		stale = append(stale, c)
@@ -130,6 +132,12 @@ func (p *pool) put(c *conn) {
 	}
 	p.mu.Unlock()
 	closeAll(stale)
+}
+
+func (p *pool) respondedSince(t time.Time) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.responded.After(t)
 }
 
 func (p *pool) expireLocked(now time.Time) []*conn {
@@ -160,8 +168,10 @@ func closeAll(cs []*conn) {
 }
 
 // roundTrip sends one request and reads its answer. sent is whether any of it may have reached the
-// server. Neither req nor resp is used after it returns, whatever ctx does.
-func (p *pool) roundTrip(ctx context.Context, req *fasthttp.Request, resp *fasthttp.Response, maxBody int) (sent bool, err error) {
+// server. Neither req nor resp is used after it returns, whatever ctx does. w may be nil.
+func (p *pool) roundTrip(
+	ctx context.Context, req *fasthttp.Request, resp *fasthttp.Response, maxBody int, w *watchdog,
+) (sent bool, err error) {
 	c, err := p.get(ctx)
 	if err != nil {
 		return false, err
@@ -173,6 +183,7 @@ func (p *pool) roundTrip(ctx context.Context, req *fasthttp.Request, resp *fasth
 	}
 	// A deadline in the past wakes a blocked read or write.
 	stop := context.AfterFunc(ctx, func() { _ = c.SetDeadline(time.Unix(1, 0)) })
+	unwatch := w.watch(c)
 	err = c.send(&req.Header, req.Body())
 	if err == nil {
 		err = c.read(resp, maxBody)
@@ -184,10 +195,14 @@ func (p *pool) roundTrip(ctx context.Context, req *fasthttp.Request, resp *fasth
 		err = readErr
 	}
 	// When stop is called too late the deadline may yet be set: the connection must not be reused.
-	if !stop() || err != nil || resp.ConnectionClose() {
+	frozen := unwatch()
+	if !stop() || frozen || err != nil || resp.ConnectionClose() {
 		_ = c.Close()
 	} else {
 		p.put(c)
+	}
+	if frozen && err != nil {
+		return true, errFrozen
 	}
 	return true, cause(ctx, err)
 }

@@ -200,7 +200,7 @@ func (q *queue) repeat() {
 // answer reads the answer to a batch that was sent ahead.
 func (q *queue) answer(c *conn, from *server, b *openBatch, resp *fasthttp.Response) (*ProduceResult, error) {
 	op := q.op()
-	if err := q.read(c, b, resp); err != nil {
+	if err := q.read(c, from, b, resp); err != nil {
 		if q.p.ctx.Err() == nil {
 			q.p.c.servers.failed(from)
 		}
@@ -217,7 +217,7 @@ func (q *queue) answer(c *conn, from *server, b *openBatch, resp *fasthttp.Respo
 }
 
 // read waits for the answer as long as for that of any call, and no longer than for the batch's delivery.
-func (q *queue) read(c *conn, b *openBatch, resp *fasthttp.Response) error {
+func (q *queue) read(c *conn, from *server, b *openBatch, resp *fasthttp.Response) error {
 	late, cause := b.first.Add(q.p.o.DeliveryTimeout), errTooLate
 	if soon := time.Now().Add(q.p.c.o.Timeout); soon.Before(late) {
 		late, cause = soon, context.DeadlineExceeded
@@ -225,10 +225,13 @@ func (q *queue) read(c *conn, b *openBatch, resp *fasthttp.Response) error {
 	if err := c.SetReadDeadline(late); err != nil {
 		return err
 	}
+	unwatch := from.watchdog.watch(c)
 	err := c.read(resp, q.p.c.o.MaxResponseBytes)
-	switch {
+	switch frozen := unwatch(); {
 	case err == nil:
 		return nil
+	case frozen:
+		return errFrozen
 	case q.p.ctx.Err() != nil:
 		return context.Cause(q.p.ctx)
 	case isTimeout(err):

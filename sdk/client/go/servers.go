@@ -16,10 +16,11 @@ import (
 
 // server is one broker, and the connections to it.
 type server struct {
-	host   string // as the Host header says it
-	base   string // for messages
-	prefix string // of every path, escaped
-	pool   *pool
+	host     string // as the Host header says it
+	base     string // for messages
+	prefix   string // of every path, escaped
+	pool     *pool
+	watchdog *watchdog
 
 	tlsRefused atomic.Bool // the last request failed because of a certificate
 }
@@ -45,6 +46,15 @@ func newServer(u *url.URL, o *Options) *server {
 	}
 }
 
+// addLocked makes a server one that can be asked.
+func (s *servers) addLocked(to *server) {
+	to.watchdog = &watchdog{servers: s, server: to}
+	s.given = append(s.given, to)
+	if to.base != s.given[0].base {
+		s.hasAlternative.Store(true)
+	}
+}
+
 // partitionKey is a partition that a call is about; the zero value is none.
 type partitionKey struct {
 	topic  string // or a view
@@ -63,6 +73,8 @@ type servers struct {
 	secure      bool      // the options have an https address
 	loopback    bool      // the options have only loopback addresses
 	credentials bool      // requests have an Authorization header
+
+	hasAlternative atomic.Bool // at least two addresses are known
 
 	mu      sync.Mutex           // covers the fields below, and is held for moments
 	given   []*server            // by the options, and then by answers; the one that is asked comes first
@@ -148,7 +160,7 @@ func (s *servers) namedLocked(address string) *server {
 		return nil
 	}
 	s.named[address] = to
-	s.given = append(s.given, to) // it is asked when the others cannot be reached
+	s.addLocked(to) // it is asked when the others cannot be reached
 	return to
 }
 

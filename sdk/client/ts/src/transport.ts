@@ -1,6 +1,7 @@
 import { type Authorization, type CredentialOptions, Credentials } from "./credentials.js";
 import { errorOf, refusedEarly, WasmillError, type Problem } from "./errors.js";
 import { type Outgoing, type Send, sendByFetch, sendWithTLS, type TLSOptions } from "./tls.js";
+import { Watchdog } from "./watchdog.js";
 
 export const firstPause = 50; // milliseconds between two attempts, at most
 export const lastPause = 2000;
@@ -52,6 +53,7 @@ export class Transport {
   private readonly tls: TLSOptions | undefined;
   private sender: Promise<Send> | undefined;
   private readonly tlsRefused = new Set<number>(); // servers whose last request failed because of a certificate
+  private readonly watchdogs: readonly Watchdog[]; // none if there is no other address to go to
 
   constructor(
     private readonly servers: readonly string[],
@@ -61,6 +63,7 @@ export class Transport {
   ) {
     this.credentials = new Credentials(servers, options);
     this.tls = options.tls;
+    this.watchdogs = servers.length > 1 ? servers.map((url, n) => new Watchdog(url, () => this.leave(n))) : [];
   }
 
   /** Retries for `retryFor` milliseconds, and beyond that until every address has been tried once. */
@@ -105,14 +108,18 @@ export class Transport {
     const [server, start] = [this.current, performance.now()];
     const url = this.servers[server] + path + (query ? "?" + new URLSearchParams(query) : "");
     const limit = AbortSignal.timeout(this.timeout + wait);
+    const watch = this.watchdogs[server]?.watch(send);
+    const others = [signal, watch?.signal].filter((s) => s !== undefined);
+    let responded = false;
     try {
       const response = await this.follow(send, url, {
         method,
         body: body ?? null,
         headers: { ...headers, ...(auth && { Authorization: auth.value() }) },
-        signal: signal ? AbortSignal.any([signal, limit]) : limit,
+        signal: others.length > 0 ? AbortSignal.any([...others, limit]) : limit,
       });
       this.tlsRefused.delete(server);
+      responded = true;
       return { body: parse(response, await response.text(), expect, auth) as T, headers: response.headers };
     } catch (e) {
       if (e instanceof WasmillError) {
@@ -122,12 +129,15 @@ export class Transport {
       if (!signal?.aborted || performance.now() - start > wait + hungAfter) this.leave(server);
       signal?.throwIfAborted();
       const { cause } = e as { cause?: { code?: string } };
-      const reason = limit.aborted ? "timed out" : String(cause ?? e);
+      const frozen = watch?.signal.aborted ? "the broker has stopped responding, also to /readyz" : undefined;
+      const reason = frozen ?? (limit.aborted ? "timed out" : String(cause ?? e));
       const refused = certificateErrors.test(cause?.code ?? "");
       this.tlsRefused[refused ? "add" : "delete"](server);
       const unsent = refused || connectErrors.includes(cause?.code ?? "");
       const retriable = this.tlsRefused.size < this.servers.length;
       throw new WasmillError("UNREACHABLE", `${method} ${url}: ${reason}`, 0, retriable, { unsent });
+    } finally {
+      watch?.stop(responded);
     }
   }
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import functools
 import json
 import random
 import re
@@ -15,6 +16,7 @@ import aiohttp
 
 from ._credentials import Authorization, CredentialOptions, Credentials
 from ._errors import WasmillError
+from ._watchdog import Watchdog
 
 T = TypeVar("T")
 
@@ -125,8 +127,11 @@ class Transport:
         self._timeout = timeout
         self.retry_for = retry_for
         self._session: aiohttp.ClientSession | None = None
+        self._watchdogs = [Watchdog(url, functools.partial(self._leave, n)) for n, url in enumerate(self._servers)]
 
     async def close(self) -> None:
+        for watchdog in self._watchdogs:
+            await watchdog.close()
         if self._session is not None:
             await self._session.close()
             self._session = None
@@ -199,25 +204,14 @@ class Transport:
     async def _send(self, request: _Request, auth: Authorization | None) -> Response:
         if self._session is None:
             self._session = aiohttp.ClientSession(connector=aiohttp.TCPConnector(limit=0, ssl=self._credentials.tls or True))
-        method, path, query, data, headers, wait, expect = request
+        method, path, _, _, _, wait, expect = request
         session, server, start = self._session, self._current, time.monotonic()
         url = self._servers[server] + path
-        timeout = aiohttp.ClientTimeout(total=self._timeout + wait, sock_connect=self._timeout)
         try:
-            for _ in range(MAX_REDIRECTS + 1):
-                async with session.request(
-                    method,
-                    url,
-                    params=query,
-                    data=data,
-                    headers={**headers, "Authorization": auth.value} if auth else headers,
-                    timeout=timeout,
-                    allow_redirects=False,
-                ) as response:
-                    raw = await response.read()
-                if (target := _safe_redirect(response)) is None or not self._may_go_to(target):
-                    break
-                url, query = target, None
+            exchange = self._exchange(session, url, request, auth)
+            if len(self._servers) > 1:
+                exchange = self._watchdogs[server].watch(session, exchange)
+            response, raw = await exchange
             self._tls_refused.discard(server)
             return Response(_parse(response.status, response.headers, raw, expect, auth), response.headers)
         except (aiohttp.ClientError, asyncio.TimeoutError, OSError) as e:
@@ -233,6 +227,28 @@ class Transport:
             if time.monotonic() - start > wait + HUNG_AFTER:
                 self._leave(server)
             raise
+
+    async def _exchange(
+        self, session: aiohttp.ClientSession, url: str, request: _Request, auth: Authorization | None
+    ) -> tuple[aiohttp.ClientResponse, bytes]:
+        """Sends a request and follows its redirects. Returns the last response and its body."""
+        method, _, query, data, headers, wait, _ = request
+        timeout = aiohttp.ClientTimeout(total=self._timeout + wait, sock_connect=self._timeout)
+        for _ in range(MAX_REDIRECTS + 1):
+            async with session.request(
+                method,
+                url,
+                params=query,
+                data=data,
+                headers={**headers, "Authorization": auth.value} if auth else headers,
+                timeout=timeout,
+                allow_redirects=False,
+            ) as response:
+                raw = await response.read()
+            if (target := _safe_redirect(response)) is None or not self._may_go_to(target):
+                break
+            url, query = target, None
+        return response, raw
 
     def _may_go_to(self, url: str) -> bool:
         """Credentials follow a redirect only to the origin of a configured address."""

@@ -1,0 +1,71 @@
+//go:build unix
+
+package clients
+
+import (
+	"net/http"
+	"net/http/httptest"
+	"sync"
+	"testing"
+	"time"
+
+	client "github.com/wasmill/wasmill/sdk/client/go"
+	"github.com/wasmill/wasmill/tests/harness"
+)
+
+// noTimeout outlasts a scenario, so a client that waits for its request timeout fails it.
+const noTimeout = int(2 * scenarioTimeout / time.Millisecond)
+
+// emptyTwin starts another broker with an empty topic "t". It stands for a member whose replica gets nothing more.
+func (e *env) emptyTwin() *harness.Broker {
+	twin := harness.Start(e, harness.Options{})
+	e.must(twin.Client(e).CreateTopic(e.ctx, client.TopicSpec{Name: "t", Partitions: 1}))
+	return twin
+}
+
+func TestClientsLeaveAFrozenBroker(t *testing.T) {
+	conform(t, func(e *env) {
+		e.topic("t", 1)
+		twin := e.emptyTwin()
+		front := e.newProxy(httptest.NewServer)
+		front.broker = twin.URL
+		servers := front.URL + "," + e.broker.URL
+		// The broker freezes in the middle of the job, when the producer has its id and sends its first batch.
+		pause := sync.OnceFunc(func() { twin.Pause(e) })
+		front.inject(on("/records", func(x *exchange) *response {
+			pause()
+			return forward(x)
+		}))
+		defer twin.Resume(e)
+		e.must(e.admin.AllocateProducerID(e.ctx)) // so that both brokers have issued the producer's id
+		e.ok(job{Op: "produce", Server: servers, TimeoutMS: noTimeout, Records: inputs(numbers(3)...)}, nil)
+
+		consume := job{Op: "consume", Server: twin.URL + "," + e.broker.URL, TimeoutMS: noTimeout}
+		e.equal("consumed", values(e.read(consume, 0)), numbers(3))
+	})
+}
+
+func TestConsumersLeaveABrokerThatIsNotReady(t *testing.T) {
+	conform(t, func(e *env) {
+		e.topic("t", 1)
+		e.fill("fresh")
+		front := e.newProxy(httptest.NewServer)
+		front.broker = e.emptyTwin().URL
+		// A broker that is cut off serves a fetch from its own replica, after it has looked for the leader.
+		probed := make(chan struct{})
+		note := sync.OnceFunc(func() { close(probed) })
+		front.inject(func(x *exchange) *response {
+			if x.URL.Path == "/readyz" {
+				note()
+				return page(http.StatusServiceUnavailable, "application/json", "{}")(x)
+			}
+			select {
+			case <-probed:
+			case <-x.Context().Done():
+			}
+			return forward(x)
+		})
+		consume := job{Op: "consume", Server: front.URL + "," + e.broker.URL, TimeoutMS: noTimeout, Follow: true}
+		e.equal("consumed", values(e.read(consume, 1)), []string{"fresh"})
+	})
+}
