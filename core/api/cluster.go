@@ -15,6 +15,8 @@ type Cluster struct {
 	Views      int    `json:"views"`
 	Modules    int    `json:"modules"`
 	Moves      []Move `json:"moves"` // that are not completed
+	// UnderReplicatedTopics have a partition with fewer in-sync replicas than configured. Sorted.
+	UnderReplicatedTopics []string `json:"under_replicated_topics,omitempty"`
 }
 
 // States of a broker as others see it.
@@ -51,7 +53,25 @@ type Broker struct {
 	Rebuilt int `json:"rebuilt_replicas,omitempty"`
 	// Lagging are replicas of partitions that it leads which are not in sync, the first few.
 	Lagging []LaggingReplica `json:"lagging_replicas,omitempty"`
+	// UnderReplicatedTopics are the topics of the partitions that Behind counts. Sorted.
+	UnderReplicatedTopics []string `json:"under_replicated_topics,omitempty"`
+	// CatchingUp counts its replicas that have not caught up since it started or was fenced.
+	CatchingUp int `json:"catching_up_replicas,omitempty"`
+	// Fenced means that it has no metadata lease, and refuses writes and reads through views.
+	Fenced          bool   `json:"fenced,omitempty"`
+	MetadataVersion uint64 `json:"metadata_version,omitempty"`
+	// MetadataLagMS is the time since it last confirmed that it had all metadata.
+	MetadataLagMS int64  `json:"metadata_lag_ms,omitempty"`
+	DiskFreeBytes *int64 `json:"disk_free_bytes,omitempty"` // nil if unknown
+	DiskProblem   string `json:"disk_problem,omitempty"`    // one of the constants below; "" for none
 }
+
+// Reasons why the disk of a broker cannot be written.
+const (
+	DiskFull    = "full"
+	DiskFailing = "failing"
+	DiskStalled = "stalled"
+)
 
 // States of a replica that is not in sync.
 const (

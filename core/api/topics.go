@@ -34,6 +34,15 @@ type Topic struct {
 	State           []PartitionState  `json:"partition_state,omitempty"`
 	PipelineVersion uint64            `json:"pipeline_version,omitempty"` // of the write pipeline, or of a view's; 0: none
 	ViewOf          string            `json:"view_of,omitempty"`          // the topic behind the name, when it is a view's
+
+	Replicas []PartitionReplicas `json:"partition_replicas,omitempty"` // in the order of State
+}
+
+// PartitionReplicas names the brokers that have a partition.
+type PartitionReplicas struct {
+	Partition int32    `json:"partition"`
+	Replicas  []string `json:"replicas"` // the preferred leader first; includes the new replicas of a move
+	InSync    []string `json:"in_sync"`  // as the leader reports them; empty if no leader does
 }
 
 // PartitionState is the state of one partition.

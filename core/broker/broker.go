@@ -220,6 +220,7 @@ func Open(ctx context.Context, o Options) (*Broker, error) {
 	b.cluster.JoinPeers()
 	if b.member.Node != nil {
 		b.changes.Renewals.Listen()
+		b.tasks.Go(b.cluster.WatchCatchUp)
 	}
 	b.tasks.Go(func() { b.fresh.Lease.Run(b.ctx) })
 	if !b.fresh.IsCurrent() {

@@ -8,9 +8,8 @@ import (
 	"github.com/wasmill/wasmill/core/internal/auth"
 )
 
-// Ready is why the broker does not serve, nil when it does. Partitions that are damaged, could not be opened or have
-// failed have their requests answered with an error, and Brokers counts them: that is no reason to send the requests of
-// all others elsewhere. Only when every partition here has failed is it the broker's disk.
+// Ready returns nil if the broker holds the metadata lease and its replicas have caught up since it acquired it. Single
+// partitions that are damaged or have failed do not count; a broker on which all have failed is not ready.
 func (b *Broker) Ready() error {
 	return b.cluster.Ready()
 }

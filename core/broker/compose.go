@@ -225,6 +225,7 @@ func (b *Broker) composeCluster() {
 		Tasks: &b.tasks, Lifetime: b.ctx,
 	}
 	b.locator = &cluster.Locator{Cluster: b.cluster, Address: b.opts.AdvertiseKafka}
+	b.topics.Replicas = b.locator.Replicas
 }
 
 // answerPeers begins to answer the other brokers, if there can be any.

@@ -1,6 +1,8 @@
 package telemetry
 
 import (
+	"time"
+
 	"go.opentelemetry.io/otel/metric"
 
 	"github.com/wasmill/wasmill/core/broker"
@@ -15,6 +17,16 @@ func (i *instruments) makeCluster(show func(into *gauge, name, unit, help string
 	show(&i.underReplicated, "wasmill.cluster.under_replicated_partitions", "", "Partitions led by this broker with fewer in-sync replicas than configured.")
 	show(&i.leaderless, "wasmill.cluster.leaderless_groups", "", "Replicated partitions on this broker, including the metadata, without a known leader.")
 	show(&i.failingReplicas, "wasmill.cluster.failing_replicas", "", "Replicas on this broker that are damaged, stopped or not open.")
+	show(&i.underReplicatedTopics, "wasmill.cluster.under_replicated_topics", "",
+		"Topics with an under-replicated partition that this broker leads.")
+	show(&i.catchingUp, "wasmill.cluster.catching_up_replicas", "",
+		"Replicas on this broker that have not caught up since it started or was fenced.")
+	show(&i.ready, "wasmill.ready", "", "1 while the broker passes its readiness check.")
+	show(&i.fenced, "wasmill.metadata.fenced", "", "1 while the broker has no metadata lease and refuses writes.")
+	show(&i.metadataVersion, "wasmill.metadata.applied_version", "", "Version of this broker's metadata.")
+	show(&i.metadataLag, "wasmill.metadata.lag", "s", "Time since the broker last confirmed that it had all metadata.")
+	show(&i.diskFree, "wasmill.disk.free", "By", "Free space for the data directory.")
+	show(&i.diskFull, "wasmill.disk.full", "", "1 while the disk is too full for writes.")
 }
 
 func (t *Telemetry) collectCluster(o metric.Observer) {
@@ -27,4 +39,15 @@ func (t *Telemetry) collectCluster(o metric.Observer) {
 	o.ObserveInt64(i.underReplicated, f.UnderReplicated)
 	o.ObserveInt64(i.leaderless, f.Leaderless)
 	o.ObserveInt64(i.failingReplicas, f.Failing)
+	o.ObserveInt64(i.underReplicatedTopics, f.UnderReplicatedTopics)
+	o.ObserveInt64(i.catchingUp, f.CatchingUp)
+	o.ObserveInt64(i.metadataVersion, int64(f.MetadataVersion))
+	o.ObserveInt64(i.metadataLag, int64(f.MetadataLag/time.Second))
+	if f.DiskFreeBytes >= 0 {
+		o.ObserveInt64(i.diskFree, f.DiskFreeBytes)
+	}
+	flag := map[bool]int64{true: 1}
+	o.ObserveInt64(i.ready, flag[f.Ready])
+	o.ObserveInt64(i.fenced, flag[f.Fenced])
+	o.ObserveInt64(i.diskFull, flag[f.DiskFull])
 }

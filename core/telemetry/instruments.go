@@ -41,6 +41,8 @@ type instruments struct {
 	transactionsOpen, transactionAge       gauge
 
 	unreachable, underReplicated, leaderless, failingReplicas gauge
+	underReplicatedTopics, catchingUp, ready, fenced          gauge
+	metadataVersion, metadataLag, diskFree, diskFull          gauge
 
 	certificateExpiry                         gauge
 	failedAuthentications, denials, throttled counter

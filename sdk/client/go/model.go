@@ -49,6 +49,8 @@ type (
 	TransactionState     = api.TransactionState
 	TransactionPartition = api.TransactionPartition
 
+	PartitionReplicas = api.PartitionReplicas
+
 	Cluster    = api.Cluster
 	Broker     = api.Broker
 	Move       = api.Move

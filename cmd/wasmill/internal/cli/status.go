@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 	"time"
 
 	"github.com/jedib0t/go-pretty/v6/table"
@@ -26,6 +27,15 @@ type health struct {
 	Derivations int       `json:"derivations"`
 	Lag         int64     `json:"lag"` // records that derivations have yet to read
 	Problems    []problem `json:"problems"`
+
+	Brokers               []brokerHealth `json:"brokers,omitempty"` // those that report their disk and metadata
+	UnderReplicatedTopics []string       `json:"under_replicated_topics,omitempty"`
+}
+
+type brokerHealth struct {
+	ID            string `json:"id"`
+	DiskFreeBytes *int64 `json:"disk_free_bytes,omitempty"`
+	MetadataLagMS int64  `json:"metadata_lag_ms"`
 }
 
 // problem is something that does not work as it should.
@@ -98,6 +108,7 @@ func (h *health) examineBrokers(c *client.Cluster) {
 		if b.Failing > 0 && len(c.Brokers) > 1 { // topics show the state of leaders alone
 			h.add("broker", b.ID, plural(int64(b.Failing), "replica")+" damaged or stopped: see the broker's log")
 		}
+		h.examineCondition(b)
 		if b.HTTP == h.Server || len(c.Brokers) == 1 {
 			h.StartedAt = b.StartedAt
 		}
@@ -113,6 +124,51 @@ func (h *health) examineBrokers(c *client.Cluster) {
 	}
 	if behind > 0 {
 		h.add("cluster", c.ClusterID, plural(int64(behind), "partition")+" with fewer replicas than configured")
+	}
+	h.UnderReplicatedTopics = c.UnderReplicatedTopics
+	for _, name := range c.UnderReplicatedTopics[:min(len(c.UnderReplicatedTopics), maxListedTopics)] {
+		h.add("topic", name, "too few copies are in sync: wasmill topic describe "+name)
+	}
+	if more := len(c.UnderReplicatedTopics) - maxListedTopics; more > 0 {
+		h.add("cluster", c.ClusterID, plural(int64(more), "more topic")+" with too few copies: wasmill status --json")
+	}
+}
+
+const maxListedTopics = 10
+
+// examineCondition looks at the disk and the metadata of a broker.
+func (h *health) examineCondition(b client.Broker) {
+	if b.MetadataVersion > 0 {
+		h.Brokers = append(h.Brokers, brokerHealth{b.ID, b.DiskFreeBytes, b.MetadataLagMS})
+	}
+	if b.DiskProblem == api.DiskFull {
+		h.add("broker", b.ID, "its disk is full: free space, delete topics or lower their retention")
+	} else if b.DiskProblem != "" {
+		h.add("broker", b.ID, "its disk is "+b.DiskProblem+": see the broker's log")
+	}
+	if b.Fenced {
+		h.add("broker", b.ID, fmt.Sprintf(
+			"it is fenced and refuses writes: its metadata was last confirmed %d s ago; check its network and disk",
+			b.MetadataLagMS/1000))
+	} else if b.CatchingUp > 0 {
+		h.add("broker", b.ID, plural(int64(b.CatchingUp), "replica")+" catching up: do not stop another broker yet")
+	}
+}
+
+// showBrokers prints the free space and the metadata lag of each broker.
+func (h *health) showBrokers(w io.Writer) {
+	var disks, lags []string
+	for _, b := range h.Brokers {
+		if b.DiskFreeBytes != nil {
+			disks = append(disks, size(*b.DiskFreeBytes)+" free on broker "+b.ID)
+		}
+		lags = append(lags, fmt.Sprintf("%.1f s on broker %s", float64(b.MetadataLagMS)/1000, b.ID))
+	}
+	if len(disks) > 0 {
+		fmt.Fprintf(w, "Disk         %s\n", strings.Join(disks, ", "))
+	}
+	if len(lags) > 1 || len(lags) == 1 && h.Brokers[0].MetadataLagMS > 0 {
+		fmt.Fprintf(w, "Metadata     lag of %s\n", strings.Join(lags, ", "))
 	}
 }
 
@@ -153,6 +209,7 @@ func (a *app) showHealth(w io.Writer, h *health) error {
 	fmt.Fprintf(w, "Broker       %s, version %s, since %s\n", h.Server, h.Version, when(h.StartedAt))
 	fmt.Fprintf(w, "Topics       %s, %s, %s, %s\n", count(h.Topics), plural(h.Partitions, "partition"), plural(h.Records, "record"), size(h.SizeBytes))
 	fmt.Fprintf(w, "Derivations  %s, %s behind\n", count(h.Derivations), plural(h.Lag, "record"))
+	h.showBrokers(w)
 	if len(h.Problems) == 0 {
 		_, err := fmt.Fprintln(w, "Problems     none")
 		return err

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -151,9 +152,15 @@ func (a *app) describeTopic(w io.Writer, t *client.Topic) error {
 		return err
 	}
 	fmt.Fprintln(w)
-	parts := a.newTable(table.Row{"partition", "leader", "start", "end", "records", "size", "state"}, 1, 3, 4, 5, 6)
-	for _, p := range t.State {
-		parts.AppendRow(table.Row{p.Partition, p.Leader, p.LogStartOffset, p.HighWatermark,
+	parts := a.newTable(
+		table.Row{"partition", "leader", "replicas", "in sync", "start", "end", "records", "size", "state"}, 1, 5, 6, 7, 8)
+	brokers := func(ids []string) string { return cmp.Or(strings.Join(ids, ","), "-") }
+	for i, p := range t.State {
+		var at client.PartitionReplicas
+		if i < len(t.Replicas) { // older brokers do not report them
+			at = t.Replicas[i]
+		}
+		parts.AppendRow(table.Row{p.Partition, p.Leader, brokers(at.Replicas), brokers(at.InSync), p.LogStartOffset, p.HighWatermark,
 			count(p.HighWatermark - p.LogStartOffset), size(p.SizeBytes), partitionState(p)})
 	}
 	return render(w, parts)

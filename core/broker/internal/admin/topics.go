@@ -39,6 +39,8 @@ type Topics struct {
 	MinReplication MinReplication
 	// Formed, if set, waits until a new cluster has its expected size.
 	Formed func(context.Context) error
+	// Replicas asks the leaders of a topic which replicas are in sync.
+	Replicas func(context.Context, *catalog.TopicState) []api.PartitionReplicas
 }
 
 // CreateTopic implements broker.Broker.CreateTopic.
@@ -228,7 +230,10 @@ func (svc *Topics) Topic(ctx context.Context, name string) (*api.Topic, error) {
 	for i := range t.Places {
 		info.State = append(info.State, t.Places[i].Describe(int32(i), svc.ID))
 	}
+	var asked sync.WaitGroup
+	asked.Go(func() { info.Replicas = svc.Replicas(ctx, t) })
 	svc.askStates(ctx, t, info.State)
+	asked.Wait()
 	for _, s := range info.State {
 		info.Records += s.HighWatermark - s.LogStartOffset
 		info.SizeBytes += s.SizeBytes

@@ -49,29 +49,12 @@ type Service struct {
 	Lifetime   context.Context // of the broker
 
 	MinReplication admin.MinReplication // also the number of brokers that must remain
+
+	catchUp catchUp
 }
 
 // statusTimeout is how long other brokers may take to say how they are.
 const statusTimeout = time.Second
-
-// Ready implements broker.Broker.Ready.
-func (svc *Service) Ready() error {
-	if svc.Lifetime.Err() != nil {
-		return errcode.New(errcode.ShuttingDown, "the broker is shutting down")
-	}
-	if err := svc.Fresh.Lease.Await(svc.Lifetime); err != nil {
-		return err
-	}
-	var failure error
-	for t := range svc.Catalog.States {
-		for _, p := range t.Replicas {
-			if failure = p.Failure(); failure == nil {
-				return nil
-			}
-		}
-	}
-	return failure
-}
 
 // Cluster implements broker.Broker.Cluster.
 func (svc *Service) Cluster(ctx context.Context) (*api.Cluster, error) {
@@ -95,6 +78,7 @@ func (svc *Service) Cluster(ctx context.Context) (*api.Cluster, error) {
 		ClusterID: image.ClusterID(), Version: svc.Version, Leader: string(svc.Meta.Leader()), Brokers: brokers,
 		Topics: len(image.Topics()), Partitions: partitions, Leaderless: max(partitions-led, 0),
 		Views: len(image.Views()), Modules: len(image.Modules()), Moves: moves,
+		UnderReplicatedTopics: underReplicated(image, brokers),
 	}, nil
 }
 
@@ -158,7 +142,9 @@ func (svc *Service) status() api.Broker {
 	info.State, info.Metadata = api.BrokerServing, svc.roleOf(info.ID)
 	info.Version, info.StartedAt = svc.Version, svc.StartedAt
 	info.Verifying, info.Rebuilt = svc.Repairer.Scrubs.Load() > 0, int(svc.Repairer.Rebuilt.Load())
+	svc.addHealth(&info)
 	for t := range svc.Catalog.States {
+		behind := info.Behind
 		for i := range t.Places {
 			at := &t.Places[i]
 			if at.Away() {
@@ -173,7 +159,11 @@ func (svc *Service) status() api.Broker {
 				svc.countReplicas(&info, t, int32(i))
 			}
 		}
+		if info.Behind > behind {
+			info.UnderReplicatedTopics = append(info.UnderReplicatedTopics, t.Name)
+		}
 	}
+	slices.Sort(info.UnderReplicatedTopics)
 	if info.Draining { // whoever waits for 0 must also wait for those that are not open yet
 		info.Partitions = max(info.Partitions, catalog.ReplicasOf(info.ID, image))
 	}
@@ -186,12 +176,28 @@ type ClusterFigures struct {
 	UnderReplicated int64 // partitions that it leads
 	Leaderless      int64 // replicated Raft groups here
 	Failing         int64 // replicas here
+
+	UnderReplicatedTopics int64 // with such partitions
+	CatchingUp            int64 // replicas here
+	Ready, Fenced         bool
+	MetadataVersion       uint64
+	MetadataLag           time.Duration // since the broker last knew that it had all metadata
+	DiskFreeBytes         int64         // -1 if unknown
+	DiskFull              bool
 }
 
 // ClusterFigures implements broker.Broker.ClusterFigures.
 func (svc *Service) ClusterFigures() ClusterFigures {
 	status := svc.status()
-	f := ClusterFigures{UnderReplicated: int64(status.Behind), Failing: int64(status.Failing)}
+	f := ClusterFigures{
+		UnderReplicated: int64(status.Behind), Failing: int64(status.Failing),
+		UnderReplicatedTopics: int64(len(status.UnderReplicatedTopics)), CatchingUp: int64(status.CatchingUp),
+		Ready: svc.readiness() == nil, Fenced: status.Fenced, MetadataVersion: status.MetadataVersion,
+		MetadataLag: svc.Fresh.Lease.Age(), DiskFreeBytes: -1, DiskFull: status.DiskProblem == api.DiskFull,
+	}
+	if status.DiskFreeBytes != nil {
+		f.DiskFreeBytes = *status.DiskFreeBytes
+	}
 	for _, id := range svc.Directory.Others() {
 		if !svc.Directory.Reachable(id) {
 			f.Unreachable++

@@ -11,6 +11,7 @@ import (
 	"context"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/wasmill/wasmill/core/metadata"
@@ -46,6 +47,7 @@ type Lease struct {
 	source Source
 	origin time.Time // other times are durations since then, on the monotonic clock
 	any    *Permit   // every grant covers it
+	term   atomic.Uint64
 
 	mu      sync.Mutex    // guards the fields below, and Permit.waiting
 	grants  []grant       // those that may not have expired
@@ -78,6 +80,9 @@ func (l *Lease) Await(ctx context.Context) error {
 	}
 	return l.any.Wait(ctx)
 }
+
+// Term counts the times that the broker has acquired the lease: 0 before the first grant, and one more after each lapse.
+func (l *Lease) Term() uint64 { return l.term.Load() }
 
 // Age is the time since the broker last knew that it had all metadata, or since its start.
 func (l *Lease) Age() time.Duration {
@@ -128,6 +133,9 @@ func (l *Lease) grant(start time.Duration) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	now := l.now()
+	if len(l.grants) == 0 || l.renewed+Time <= now {
+		l.term.Add(1)
+	}
 	l.grants = slices.DeleteFunc(l.grants, func(g grant) bool {
 		return g.until <= now || g.image == image && g.until <= start+Time
 	})

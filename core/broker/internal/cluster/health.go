@@ -1,0 +1,95 @@
+package cluster
+
+import (
+	"context"
+	"math"
+	"slices"
+	"sync"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/broker/internal/catalog"
+	"github.com/wasmill/wasmill/core/broker/internal/disk"
+	"github.com/wasmill/wasmill/core/metadata"
+)
+
+// addHealth adds the condition of this broker's disk and metadata.
+func (svc *Service) addHealth(info *api.Broker) {
+	held := svc.Fresh.Lease
+	info.Fenced, info.CatchingUp = held.Check() != nil, int(svc.catchUp.behind.Load())
+	info.MetadataVersion, info.MetadataLagMS = svc.Meta.Image().Version(), held.Age().Milliseconds()
+	switch problem := svc.Directory.DiskProblem(svc.ID); problem {
+	case api.DiskFull, api.DiskFailing, api.DiskStalled:
+		info.DiskProblem = problem
+	}
+	if free, err := svc.Member.FS.FreeBytes(svc.Member.Dir.Root()); err == nil {
+		info.DiskFreeBytes = new(int64(min(free, math.MaxInt64)))
+		if free < disk.ChangeRoom && info.DiskProblem == "" {
+			info.DiskProblem = api.DiskFull
+		}
+	}
+}
+
+// underReplicated returns the sorted names of the topics with too few copies. Leaders report most of them. A partition
+// with a replica on an unreachable broker counts too, because it may have no leader.
+func underReplicated(image *metadata.Image, brokers []api.Broker) (names []string) {
+	var unreachable []string
+	for _, b := range brokers {
+		names = append(names, b.UnderReplicatedTopics...)
+		if b.State == api.BrokerUnreachable {
+			unreachable = append(unreachable, b.ID)
+		}
+	}
+	gone := func(id string) bool { return slices.Contains(unreachable, id) }
+	for _, t := range image.Topics() {
+		for p := int32(0); p < t.Partitions && len(unreachable) > 0; p++ {
+			if slices.ContainsFunc(image.Assignment(t, p).Replicas, gone) {
+				names = append(names, t.Name)
+				break
+			}
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+// Replicas returns where the partitions of a topic are, and which replicas their leaders consider in sync.
+func (l *Locator) Replicas(ctx context.Context, t *catalog.TopicState) []api.PartitionReplicas {
+	all, epochs := make([]api.PartitionReplicas, len(t.Places)), make([]int32, len(t.Places))
+	brokers := []string{string(l.Cluster.ID)}
+	for i := range all {
+		a := t.Places[i].Assignment
+		all[i] = api.PartitionReplicas{Partition: int32(i), Replicas: slices.Clone(a.Replicas), InSync: []string{}}
+		if len(a.Replicas) == 0 {
+			all[i].Replicas = []string{string(l.Cluster.ID)}
+		}
+		for _, id := range a.Target {
+			if !slices.Contains(a.Replicas, id) {
+				all[i].Replicas = append(all[i].Replicas, id)
+			}
+		}
+		brokers, epochs[i] = append(brokers, all[i].Replicas...), -1
+	}
+	slices.Sort(brokers)
+	var mu sync.Mutex // guards all and epochs
+	var asked sync.WaitGroup
+	for _, id := range slices.Compact(brokers) {
+		asked.Go(func() {
+			report := l.ask(ctx, raft.ServerID(id), leaderQuery{Topics: []metadata.TopicID{t.ID}})
+			mu.Lock()
+			defer mu.Unlock()
+			for _, led := range report.Leads {
+				// A deposed leader may not have noticed yet.
+				if n := int(led.Partition); n >= 0 && n < len(all) && led.Epoch > epochs[n] {
+					epochs[n] = led.Epoch
+					all[n].InSync = slices.DeleteFunc(slices.Clone(all[n].Replicas), func(replica string) bool {
+						return replica != id && !slices.Contains(led.InSync, replica)
+					})
+				}
+			}
+		})
+	}
+	asked.Wait()
+	return all
+}
