@@ -97,7 +97,7 @@ func (svc *Topics) place(ctx context.Context, topic string, command func(image *
 		if err := svc.MinReplication.Check(svc.Meta.Image(), c); err != nil {
 			return err
 		}
-		_, err := svc.Changes.Serve(ctx, c, topic)
+		_, err := svc.Changes.Serve(ctx, allowSubjects(c), topic)
 		if tries < maxPlacements && errcode.Is(err, errcode.InvalidReplicaAssignment) {
 			continue
 		}

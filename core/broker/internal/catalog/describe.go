@@ -11,6 +11,11 @@ import (
 func (t *TopicState) Describe() api.Topic {
 	info := shape.Topic(t.Meta)
 	info.Effective = t.Config.Map()
+	for _, key := range []string{"key.schema.subject", "value.schema.subject"} {
+		if subject, set := t.Meta.Config[key]; set {
+			info.Effective[key] = subject
+		}
+	}
 	info.PipelineVersion = t.Write.Current().Version()
 	for i := range t.Places {
 		if t.Places[i].Problem() != nil {
