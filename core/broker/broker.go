@@ -217,11 +217,11 @@ func Open(ctx context.Context, o Options) (*Broker, error) {
 	b.tasks.Go(func() { b.rejoiner.Run(b.ctx) })
 	b.answerPeers()
 	startBackups(b)
-	b.cluster.JoinPeers()
 	if b.member.Node != nil {
 		b.changes.Renewals.Listen()
 		b.tasks.Go(b.cluster.WatchCatchUp)
 	}
+	b.cluster.JoinPeers()
 	b.tasks.Go(func() { b.fresh.Lease.Run(b.ctx) })
 	if !b.fresh.IsCurrent() {
 		b.tasks.Go(func() { b.fresh.Start(b.ctx) })

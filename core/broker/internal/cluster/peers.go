@@ -49,9 +49,6 @@ func (svc *Service) JoinPeers() {
 	svc.Repairer.Serve()
 	svc.Modules.Files.Serve()
 	svc.Tasks.Go(svc.Modules.ReplicateModules)
-	svc.Member.Node.Handle(remote.ServiceMetadata, func(ctx context.Context, _ raft.ServerID, entry []byte) ([]byte, error) {
-		return svc.Meta.Serve(ctx, entry)
-	})
 	svc.Member.Node.Handle(remote.ServiceStatus, func(context.Context, raft.ServerID, []byte) ([]byte, error) {
 		return json.Marshal(svc.status())
 	})
