@@ -142,6 +142,24 @@ func TestDivergedHistoryIsCopiedAgain(t *testing.T) {
 	}
 }
 
+func TestPruneNeedsNoSpace(t *testing.T) {
+	s, disk := serve(t, t.TempDir()), vfs.NewFaulty(vfs.NewMem(), nil)
+	r := repository(disk)
+	for _, letter := range []string{"a", "b"} {
+		s.append(t, letter)
+		must(r.Create(t.Context(), s.options))(t)
+	}
+	disk.SetHook(func(op vfs.Op) error {
+		if op.Kind == vfs.OpWrite && op.Length > 0 {
+			return syscall.ENOSPC
+		}
+		return nil
+	})
+	if pruned := must(r.Prune(t.Context(), PruneOptions{Keep: 1}))(t); len(pruned.Deleted) != 1 {
+		t.Errorf("pruned %+v", pruned)
+	}
+}
+
 // The store fills up, and then loses power, at every operation of a backup and of a prune.
 func TestStoreFailsAnywhere(t *testing.T) {
 	s, before := serve(t, t.TempDir()), vfs.NewMem()

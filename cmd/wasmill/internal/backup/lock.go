@@ -59,7 +59,7 @@ func acquire(ctx context.Context, s *store.Store, kind, excluded string) (*lock,
 
 func (l *lock) renew(ctx context.Context) error {
 	now := time.Now()
-	err := l.store.Put(ctx, l.name, []byte(now.UTC().Format(time.RFC3339Nano)+"\n"))
+	err := l.store.Put(ctx, l.name, nil) // empty, so that pruning works on a full disk
 	if err == nil {
 		l.renewed.Store(now.UnixNano())
 	}
