@@ -288,7 +288,18 @@ func TestRestoreOfLoadedCluster(t *testing.T) {
 	l.stop()
 
 	t.Run("one broker that grows to three", func(t *testing.T) {
-		grown := grow(t, restoreOne(t, nil, o, location, "--backup", first.ID), o, 3)
+		alone := restoreOne(t, nil, o, location, "--backup", first.ID)
+		eventually(t, func(ctx context.Context) error { // internal topics shrink, and the others are a problem
+			topics := must(alone.Client(t).Cluster(ctx))(t).UnderReplicatedTopics
+			if !slices.Contains(topics, "chain") || slices.Contains(topics, "__consumer_groups") {
+				return fmt.Errorf("under-replicated topics: %v", topics)
+			}
+			return nil
+		})
+		if r := harness.Run(t, nil, "status", "--server", alone.URL); r.Code != 1 || !strings.Contains(r.Stdout, "add brokers") {
+			t.Errorf("status exits with %d:\n%s", r.Code, r.Stdout)
+		}
+		grown := grow(t, alone, o, 3)
 		c := grown[1].Client(t)
 		awaitReplicas(t, c, 3)
 		if topic := must(c.Topic(t.Context(), "chain"))(t); topic.Replication != 3 {

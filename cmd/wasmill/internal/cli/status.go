@@ -113,13 +113,11 @@ func (h *health) examineBrokers(c *client.Cluster) {
 			h.StartedAt = b.StartedAt
 		}
 	}
-	if len(c.Brokers) == 1 {
-		return // what its partitions lack is said of each
-	}
-	if c.Leader == "" {
+	alone := len(c.Brokers) == 1 // then each partition reports its own problem
+	if c.Leader == "" && !alone {
 		h.add("cluster", c.ClusterID, "a majority of the voting brokers must be available to change topics, modules and pipelines")
 	}
-	if c.Leaderless > 0 {
+	if c.Leaderless > 0 && !alone {
 		h.add("cluster", c.ClusterID, plural(int64(c.Leaderless), "partition")+" without a leader: no writes until a majority of the replicas are available")
 	}
 	if behind > 0 {
@@ -127,7 +125,11 @@ func (h *health) examineBrokers(c *client.Cluster) {
 	}
 	h.UnderReplicatedTopics = c.UnderReplicatedTopics
 	for _, name := range c.UnderReplicatedTopics[:min(len(c.UnderReplicatedTopics), maxListedTopics)] {
-		h.add("topic", name, "too few copies are in sync: wasmill topic describe "+name)
+		remedy := "wasmill topic describe " + name
+		if alone {
+			remedy = "add brokers, or run wasmill topic alter " + name + " --replication 1"
+		}
+		h.add("topic", name, "too few copies are in sync: "+remedy)
 	}
 	if more := len(c.UnderReplicatedTopics) - maxListedTopics; more > 0 {
 		h.add("cluster", c.ClusterID, plural(int64(more), "more topic")+" with too few copies: wasmill status --json")

@@ -14,9 +14,15 @@ func (m MinReplication) Default(image *metadata.Image) int16 {
 	return max(DefaultReplication(image), int16(m))
 }
 
-// Internal is the replication factor that an existing internal topic grows to.
-func (m MinReplication) Internal(image *metadata.Image) int16 {
-	return min(m.Default(image), Accepting(image))
+// Internal returns the replication factor that an internal topic should have, and whether it has another. The topic
+// grows with the cluster. It exceeds the cluster after a restore or a recovery, and then shrinks.
+func (m MinReplication) Internal(image *metadata.Image, topic string) (wanted int16, differs bool) {
+	t := image.Topic(topic)
+	if t == nil {
+		return 0, false
+	}
+	wanted = min(max(m.Default(image), t.Replication), Accepting(image))
+	return wanted, wanted != t.Replication
 }
 
 // Check refuses a command that creates a topic below the minimum, or sets its replication factor below it.

@@ -119,9 +119,9 @@ func (c *coordinators[C, Q, A]) maintain(ctx context.Context, t *catalog.TopicSt
 			former.Unload()
 		}
 	}
-	if wanted := c.Topics.MinReplication.Internal(c.Meta.Image()); wanted > t.Meta.Replication && t.Places[0].Here() {
+	if wanted, differs := c.Topics.MinReplication.Internal(c.Meta.Image(), c.topic); differs && t.Places[0].Here() {
 		if _, err := c.Changes.Serve(ctx, metadata.AlterTopic{Name: c.topic, Replication: wanted}, c.topic); err != nil && ctx.Err() == nil {
-			c.Logger.Warn("cannot add replicas to an internal topic; retrying", "topic", c.topic, "replicas", wanted, "error", err)
+			c.Logger.Warn("cannot resize an internal topic; retrying", "topic", c.topic, "replicas", wanted, "error", err)
 		}
 	}
 }
