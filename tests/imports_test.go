@@ -43,9 +43,9 @@ var layers = map[string][]string{
 	"core/internal":          {"core/errcode"},
 	"core/internal/hopcount": {"core/record"},
 	"core/internal/auth":     {"core/api", "core/errcode", "wasm/abi"},
-	"core/internal/registry": with(leaves, "core/statelog", "internal/schema"),
-	"core/internal/serde":    with(leaves, "internal/schema", "wasm/pipeline"),
-	"internal/schema":        nil,
+	"core/internal/registry": with(leaves, "core/statelog"),
+	"core/internal/serde":    with(leaves, "wasm/pipeline"),
+	"core/schema":            nil,
 	"core/witness":           {"raftstore/vfs"},
 	"core/datadir":           {"raftstore/vfs"},
 
@@ -90,7 +90,7 @@ var layers = map[string][]string{
 	"core/coordinator":           with(leaves, "core/consumergroup", "core/statelog"),
 	"core/reassign":              {"core/errcode", "core/metadata", "core/placement", "core/replica"},
 	"core/broker":                belowBroker,
-	"core/httpapi":               with(leaves, "core/admission", "core/api", "core/recordjson", "core/broker", "core/dispatch", "core/queue", "wasm/javascript", "internal/schema"),
+	"core/httpapi":               with(leaves, "core/admission", "core/api", "core/recordjson", "core/broker", "core/dispatch", "core/queue", "wasm/javascript"),
 	"core/telemetry":             with(leaves, "core/admission", "core/api", "raftstore", "wasm", "core/datadir", "core/immutable", "core/metadata", "core/controller", "core/partition", "core/transform", "core/derive", "core/broker", "core/httpapi"),
 
 	// The Kafka adapter calls only the facade.
@@ -143,7 +143,7 @@ var layers = map[string][]string{
 	"benchmarks/rawlimit": nil,
 	"tests/launch":        {"sdk/client/go"},
 
-	"cmd":        {"core", "internal", "raftstore", "wasm", "sdk", "plugins", "benchmarks/load", "benchmarks/rawlimit"}, // bench runs the workloads
+	"cmd":        {"core", "raftstore", "wasm", "sdk", "plugins", "benchmarks/load", "benchmarks/rawlimit"}, // bench runs the workloads
 	"benchmarks": {"core", "raftstore", "wasm", "sdk", "plugins", "tests/launch"},
 	"tests":      {"core", "raftstore", "wasm", "sdk", "plugins", "cmd"},
 }

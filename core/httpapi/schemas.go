@@ -12,7 +12,7 @@ import (
 	"github.com/wasmill/wasmill/core/broker"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/internal/registry"
-	"github.com/wasmill/wasmill/internal/schema"
+	"github.com/wasmill/wasmill/core/internal/schema"
 )
 
 const mediaRegistry = "application/vnd.schemaregistry.v1+json"

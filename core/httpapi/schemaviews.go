@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/wasmill/wasmill/core/internal/registry"
-	"github.com/wasmill/wasmill/internal/schema"
+	"github.com/wasmill/wasmill/core/internal/schema"
 )
 
 // listed converts the versions of a response. Soft-deleted ones are omitted from those of an id unless they are wanted.

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/wasmill/wasmill/core/internal/schema"
 	"github.com/wasmill/wasmill/core/statelog"
-	"github.com/wasmill/wasmill/internal/schema"
 )
 
 // Limits of the registry. Soft-deleted versions count.

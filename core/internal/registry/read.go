@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/wasmill/wasmill/internal/schema"
+	"github.com/wasmill/wasmill/core/internal/schema"
 )
 
 // query is a request that is evaluated against one state.

@@ -11,8 +11,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/internal/schema"
 	"github.com/wasmill/wasmill/core/statelog"
-	"github.com/wasmill/wasmill/internal/schema"
 )
 
 const (

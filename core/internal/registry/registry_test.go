@@ -7,9 +7,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/wasmill/wasmill/core/internal/schema"
 	"github.com/wasmill/wasmill/core/statelog"
 	"github.com/wasmill/wasmill/core/statelog/statelogtest"
-	"github.com/wasmill/wasmill/internal/schema"
 )
 
 func register(subject, text string) *Request {

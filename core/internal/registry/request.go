@@ -5,7 +5,7 @@ package registry
 import (
 	"fmt"
 
-	"github.com/wasmill/wasmill/internal/schema"
+	"github.com/wasmill/wasmill/core/internal/schema"
 )
 
 // Op is the kind of a Request.

@@ -9,8 +9,8 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/wasmill/wasmill/core/internal/schema"
 	"github.com/wasmill/wasmill/core/statelog"
-	"github.com/wasmill/wasmill/internal/schema"
 )
 
 // The kinds of records: a key is a kind, a slash and a name.

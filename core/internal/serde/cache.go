@@ -11,7 +11,7 @@ import (
 	"golang.org/x/sync/singleflight"
 
 	"github.com/wasmill/wasmill/core/internal/registry"
-	"github.com/wasmill/wasmill/internal/schema"
+	"github.com/wasmill/wasmill/core/internal/schema"
 )
 
 const (

@@ -8,8 +8,8 @@ import (
 	"sync"
 
 	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/internal/schema"
 	"github.com/wasmill/wasmill/core/record"
-	"github.com/wasmill/wasmill/internal/schema"
 	"github.com/wasmill/wasmill/wasm/pipeline"
 )
 

@@ -9,9 +9,9 @@ import (
 
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/internal/registry"
+	"github.com/wasmill/wasmill/core/internal/schema"
 	"github.com/wasmill/wasmill/core/record"
 	"github.com/wasmill/wasmill/core/statelog/statelogtest"
-	"github.com/wasmill/wasmill/internal/schema"
 	"github.com/wasmill/wasmill/wasm/pipeline"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/wasmill/wasmill/internal/schema"
+	"github.com/wasmill/wasmill/core/schema"
 	client "github.com/wasmill/wasmill/sdk/client/go"
 )
 

@@ -14,7 +14,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/wasmill/wasmill/internal/schema"
+	"github.com/wasmill/wasmill/core/schema"
 )
 
 type schemaCommands struct{ a *app }

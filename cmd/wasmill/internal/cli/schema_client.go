@@ -11,7 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/sr"
 
-	"github.com/wasmill/wasmill/internal/schema"
+	"github.com/wasmill/wasmill/core/schema"
 )
 
 // registryClient calls the schema registry of the chosen cluster.
@@ -62,13 +62,9 @@ func (r *registryClient) compile(ctx context.Context, id int) (*schema.Schema, e
 	if err := r.do(ctx, http.MethodGet, "/schemas/ids/"+strconv.Itoa(id), nil, &d); err != nil {
 		return nil, err
 	}
-	source, err := schema.Resolve(d, func(to schema.Reference) (d schema.Definition, err error) {
+	return schema.Compile(d, func(to schema.Reference) (d schema.Definition, err error) {
 		path := fmt.Sprintf("%s/versions/%d?deleted=true", subjectPath(to.Subject), to.Version)
 		err = r.do(ctx, http.MethodGet, path, nil, &d)
 		return d, err
 	})
-	if err != nil {
-		return nil, err
-	}
-	return schema.Compile(source)
 }

@@ -13,7 +13,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/wasmill/wasmill/internal/schema/jsondoc"
+	"github.com/wasmill/wasmill/core/internal/schema/jsondoc"
 )
 
 // headerSize is the size of a zero byte and a big-endian schema id, which precede the payload of a value.

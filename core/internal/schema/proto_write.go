@@ -6,7 +6,7 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
-	"github.com/wasmill/wasmill/internal/schema/jsondoc"
+	"github.com/wasmill/wasmill/core/internal/schema/jsondoc"
 )
 
 // encode applies the differences between two JSON forms to the original message, which keeps its unknown fields.

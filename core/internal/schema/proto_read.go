@@ -14,7 +14,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/types/dynamicpb"
 
-	"github.com/wasmill/wasmill/internal/schema/jsondoc"
+	"github.com/wasmill/wasmill/core/internal/schema/jsondoc"
 )
 
 const (

@@ -8,7 +8,7 @@ import (
 
 	"github.com/twmb/avro"
 
-	"github.com/wasmill/wasmill/internal/schema/jsondoc"
+	"github.com/wasmill/wasmill/core/internal/schema/jsondoc"
 )
 
 type avroKind uint8

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/wasmill/wasmill/internal/schema/jsondoc"
+	"github.com/wasmill/wasmill/core/internal/schema/jsondoc"
 )
 
 var (

@@ -1,0 +1,51 @@
+// Package schema lets a consumer convert values in the schema registry's wire format to JSON.
+package schema
+
+import "github.com/wasmill/wasmill/core/internal/schema"
+
+// The JSON forms of these types are those of the registry's API.
+type (
+	// Type is a schema language.
+	Type = schema.Type
+	// Definition is a schema as it is registered.
+	Definition = schema.Definition
+	// Reference binds a name that a schema uses to a version of a subject.
+	Reference = schema.Reference
+)
+
+// The schema languages.
+const (
+	Avro     = schema.Avro
+	Protobuf = schema.Protobuf
+	JSON     = schema.JSON
+)
+
+// ErrUnframed is returned for a value that does not begin with a zero byte and a schema id.
+var ErrUnframed = schema.ErrUnframed
+
+// ID returns the schema id of a value.
+func ID(value []byte) (int, error) { return schema.ID(value) }
+
+// Schema is a compiled schema. It is safe for concurrent use.
+type Schema struct{ compiled *schema.Schema }
+
+// Compile parses a schema. lookup returns the schemas that it references, directly or not.
+func Compile(d Definition, lookup func(Reference) (Definition, error)) (*Schema, error) {
+	source, err := schema.Resolve(d, lookup)
+	if err != nil {
+		return nil, err
+	}
+	compiled, err := schema.Compile(source)
+	if err != nil {
+		return nil, err
+	}
+	return &Schema{compiled}, nil
+}
+
+// AppendJSON appends a value that was written with this schema as JSON.
+func (s *Schema) AppendJSON(dst, value []byte) ([]byte, error) {
+	if _, err := ID(value); err != nil {
+		return dst, err
+	}
+	return s.compiled.AppendJSON(dst, value)
+}
