@@ -26,7 +26,8 @@ func newRegistryClient(a *app) (*registryClient, error) {
 		return nil, err
 	}
 	r := &registryClient{http: &http.Client{Timeout: o.Timeout, Transport: &http.Transport{TLSClientConfig: o.TLS}}}
-	authorize := func(req *http.Request) (err error) {
+	prepare := func(req *http.Request) (err error) {
+		req.URL.RawQuery, _ = req.Context().Value(registryQuery{}).(string)
 		token := o.Token
 		if o.TokenSource != nil {
 			token, err = o.TokenSource(req.Context())
@@ -37,15 +38,19 @@ func newRegistryClient(a *app) (*registryClient, error) {
 		return err
 	}
 	r.client, err = sr.NewClient(sr.URLs(append([]string{o.Server}, o.Others...)...), sr.HTTPClient(r.http),
-		sr.UserAgent(o.UserAgent), sr.PreReq(authorize))
+		sr.UserAgent(o.UserAgent), sr.PreReq(prepare))
 	return r, err
 }
 
 func (r *registryClient) close() { r.http.CloseIdleConnections() }
 
+// registryQuery is the context key of a query, which sr.Client.Do would escape as a part of the path.
+type registryQuery struct{}
+
 // do sends a request. in may be nil.
 func (r *registryClient) do(ctx context.Context, method, path string, in, out any) error {
-	err := r.client.Do(ctx, method, path, in, out)
+	path, query, _ := strings.Cut(path, "?")
+	err := r.client.Do(context.WithValue(ctx, registryQuery{}, query), method, path, in, out)
 	if refusal := (*sr.ResponseError)(nil); errors.As(err, &refusal) && refusal.StatusCode == http.StatusNotFound {
 		return fmt.Errorf("%w: %w", errNotInRegistry, err)
 	}
