@@ -11,7 +11,6 @@ import (
 	"github.com/twmb/avro"
 	"github.com/twmb/franz-go/pkg/sr"
 
-	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/record"
 	client "github.com/wasmill/wasmill/sdk/client/go"
 	"github.com/wasmill/wasmill/tests/harness"
@@ -118,7 +117,7 @@ func TestTopicRequiresASchema(t *testing.T) {
 		string([]byte{0, 0, 0, 0, byte(other)}): "not a version of subject",
 	} {
 		_, err := c.ProduceBatches(ctx, "users", 0, batch(t, record.BuilderOptions{Codec: record.CodecZstd}, good, bad))
-		if !errcode.Is(err, errcode.InvalidRecord) || !strings.Contains(err.Error(), want) {
+		if text := fmt.Sprint(err); !strings.Contains(text, "INVALID_RECORD") || !strings.Contains(text, want) {
 			t.Errorf("%q: %v", bad, err)
 		}
 	}

@@ -31,6 +31,7 @@ func compileProto(source Source) (*Schema, error) {
 			return nil, fmt.Errorf("it is neither a .proto file nor a file descriptor: %w", err)
 		}
 		root.Proto.Name, root.Proto.SourceCodeInfo = proto.String(rootFile), nil
+		addJSONNames(root.Proto.GetExtension(), root.Proto.GetMessageType())
 	} else if err := checkNesting(text); err != nil {
 		return nil, err
 	}
@@ -54,6 +55,23 @@ func compileProto(source Source) (*Schema, error) {
 		Text: text, Normalized: printed, Serialized: base64.StdEncoding.EncodeToString(descriptor),
 		format: &protoFormat{file}, identity: []byte(printed),
 	}, nil
+}
+
+var underscores = regexp.MustCompile(`_+.?`)
+
+// addJSONNames gives fields their default JSON names, which generated code omits and the compiler expects.
+func addJSONNames(fields []*descriptorpb.FieldDescriptorProto, messages []*descriptorpb.DescriptorProto) {
+	for _, f := range fields {
+		if f.JsonName == nil {
+			f.JsonName = new(underscores.ReplaceAllStringFunc(f.GetName(), func(s string) string {
+				return strings.ToUpper(strings.TrimLeft(s, "_"))
+			}))
+		}
+	}
+	for _, m := range messages {
+		addJSONNames(m.GetField(), m.GetNestedType())
+		addJSONNames(m.GetExtension(), nil)
+	}
 }
 
 // link compiles a file. Imports come from the references, or are built in.
