@@ -40,7 +40,8 @@ func (a *tally) add(f *fleet) {
 }
 
 // TestClusterFaults has the brokers of a cluster, their network and a disk fail while producers, a pipeline and a derivation
-// are at work, topics are made and change their replication factors, and brokers join and leave: what was acknowledged is
+// are at work, topics are made and change their replication factors, and brokers join, leave and lose
+// their disks: what was acknowledged is
 // there, once and in order, whoever is asked, and all replicas are the same.
 func TestClusterFaults(t *testing.T) {
 	if testing.Short() {
@@ -70,7 +71,12 @@ func failAndCheck(t *testing.T, seed uint64, machineBinary string, all *tally) {
 	var log, topics *Operations
 	f.load(5*time.Second, func() {
 		log, topics = f.observe(seed, func() {
+			replaced := false // each round has a replacement; change may add more
 			for end := time.Now().Add(time.Duration(seconds) * time.Second); time.Now().Before(end); {
+				if !replaced && f.leaving < 0 && time.Until(end) < time.Duration(seconds)*time.Second*2/3 {
+					f.replace(f.any(), seed/2%2 == 0)
+					replaced = true
+				}
 				f.wait(300 * time.Millisecond)
 				f.fail()
 				if f.rng.IntN(3) == 0 {

@@ -165,15 +165,13 @@ func (f *fleet) pause(broker int) {
 	f.brokers[broker].Resume(f.t)
 }
 
-// fillDisk has the broker that has a disk of its own find no space for a while. Then that is done what the broker asks for if
-// it could not store what it had to: it is started again.
+// fillDisk has the broker that has a disk of its own find no space for a while. It must recover without a restart.
 func (f *fleet) fillDisk(int) {
 	f.disk.fill()
-	f.wait(3 * time.Second)
+	f.wait(4 * time.Second)
+	f.create()
+	f.wait(4 * time.Second)
 	f.disk.free()
-	if f.brokers[0] != nil {
-		f.kill(0)
-	}
 }
 
 func (f *fleet) killAll(int) {

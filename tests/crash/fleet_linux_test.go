@@ -72,7 +72,12 @@ func newFleet(t *testing.T, seed uint64, size int, binary string) *fleet {
 func (f *fleet) launch(t *testing.T, number int) *harness.Broker {
 	t.Helper()
 	f.started++
-	f.ids[number] = fmt.Sprint(f.started)
+	return f.launchAs(t, number, fmt.Sprint(f.started))
+}
+
+func (f *fleet) launchAs(t *testing.T, number int, id string) *harness.Broker {
+	t.Helper()
+	f.ids[number] = id
 	o := harness.Options{Binary: f.binary, Env: f.machines[number].Env(), HTTP: strings.TrimPrefix(f.urls[number], "http://"), Args: []string{
 		"--maintain-every", "150ms", "--broker-id", f.ids[number], "--advertise-peer", f.peers[number],
 		"--kafka", kafkaAddress(f.urls[number]),
@@ -104,10 +109,13 @@ func (f *fleet) any() int {
 	return members[f.rng.IntN(len(members))]
 }
 
-// change changes what the cluster consists of: a broker joins or leaves, or a topic gets another replication factor.
+// change changes what the cluster consists of: a broker joins, leaves or is replaced, or a topic gets another
+// replication factor.
 func (f *fleet) change() {
 	free := slices.Index(f.brokers, nil)
 	switch {
+	case f.leaving < 0 && f.rng.IntN(4) == 0:
+		f.replace(f.any(), f.rng.IntN(2) == 0)
 	case f.rng.IntN(2) == 0:
 		name := []string{In, Other, Plain, Derived}[f.rng.IntN(4)]
 		if f.tried(f.alter(name, int16(1+f.rng.IntN(3)))) {
@@ -147,12 +155,20 @@ func (f *fleet) remove() {
 	gone.Stop(f.t)
 	f.brokers[f.leaving] = nil
 	f.broker, f.others = f.brokers[f.members()[0]], f.urls // a new client asks that one first, and repeats nothing
-	f.until("the broker is removed", func() bool { return f.tried(f.client().RemoveBroker(f.deadline(), b.ID)) })
+	f.removeID(b.ID)
 	if err := os.RemoveAll(gone.Data); err != nil {
 		f.t.Error(err)
 	}
 	f.leaving = -1
 	f.done["removed"]++
+}
+
+// removeID removes a broker that has no replicas. An attempt that timed out may have succeeded.
+func (f *fleet) removeID(id string) {
+	f.until("the broker is removed", func() bool {
+		err := f.client().RemoveBroker(f.deadline(), id)
+		return client.IsCode(err, errcode.BrokerIDNotRegistered) || f.tried(err)
+	})
 }
 
 // create makes a topic. One whose creation is acknowledged must be there in the end.
