@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/bufbuild/protocompile"
-	"github.com/jhump/protoreflect/desc"
+	"github.com/jhump/protoreflect/desc" //nolint:staticcheck // the printer needs it, and its successor is a beta
 	"github.com/jhump/protoreflect/desc/protoprint"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protodesc"
