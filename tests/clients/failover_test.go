@@ -3,9 +3,12 @@
 package clients
 
 import (
+	"context"
 	"net/http"
 	"net/http/httptest"
+	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -26,21 +29,27 @@ func (e *env) emptyTwin() *harness.Broker {
 func TestClientsLeaveAFrozenBroker(t *testing.T) {
 	conform(t, func(e *env) {
 		e.topic("t", 1)
-		twin := e.emptyTwin()
+		// The first address falls silent in the middle of the job, when the producer sends its first batch.
+		var frozen atomic.Bool
 		front := e.newProxy(httptest.NewServer)
-		front.broker = twin.URL
-		servers := front.URL + "," + e.broker.URL
-		// The broker freezes in the middle of the job, when the producer has its id and sends its first batch.
-		pause := sync.OnceFunc(func() { twin.Pause(e) })
-		front.inject(on("/records", func(x *exchange) *response {
-			pause()
-			return forward(x)
-		}))
-		defer twin.Resume(e)
-		e.must(e.admin.AllocateProducerID(e.ctx)) // so that both brokers have issued the producer's id
-		e.ok(job{Op: "produce", Server: servers, TimeoutMS: noTimeout, Records: inputs(numbers(3)...)}, nil)
+		front.inject(when(func(x *exchange) bool {
+			if strings.HasSuffix(x.URL.Path, "/records") {
+				frozen.Store(true)
+			}
+			return frozen.Load()
+		}, hang))
+		produce := job{Op: "produce", Server: front.URL + "," + e.broker.URL, TimeoutMS: noTimeout, Records: inputs(numbers(3)...)}
+		e.equal("outcomes", e.ok(produce, nil).Outcomes, sequence("0:%d", 3))
 
-		consume := job{Op: "consume", Server: twin.URL + "," + e.broker.URL, TimeoutMS: noTimeout}
+		stopped := harness.Start(e, harness.Options{})
+		stopped.Pause(e)
+		defer stopped.Resume(e)
+		e.await("the broker to stop responding", func() bool {
+			ctx, cancel := context.WithTimeout(e.ctx, time.Second)
+			defer cancel()
+			return stopped.Client(e).Healthy(ctx) != nil
+		})
+		consume := job{Op: "consume", Server: stopped.URL + "," + e.broker.URL, TimeoutMS: noTimeout}
 		e.equal("consumed", values(e.read(consume, 0)), numbers(3))
 	})
 }
