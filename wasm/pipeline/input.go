@@ -1,0 +1,40 @@
+package pipeline
+
+import (
+	"github.com/wasmill/wasmill/core/record"
+	"github.com/wasmill/wasmill/wasm/abi"
+	"github.com/wasmill/wasmill/wasm/engine"
+)
+
+// Input is one batch of records of one partition.
+type Input struct {
+	Topic      string
+	Partition  int32
+	Place      abi.Place // the one that the pipeline was compiled for
+	BaseOffset int64     // of OffsetDelta 0; -1: not known yet
+	Records    []record.Record
+	Principal  string // of the producer; empty if there is none
+	// Nonce identifies a batch without offsets. Runs get the same random bytes only if it is equal.
+	Nonce uint64
+	// Leave is asked about every record that is about to leave the pipeline, and may change it. An error is a failure
+	// of the stage on the record that it comes from. nil allows everything.
+	Leave func(*Leaving) error
+	// MayStay says that Leave need not be asked about records that stay in their topic as they were.
+	MayStay bool
+	// Brief says that the result may be so: nobody needs a verdict for each record. Only with MayStay, or without Leave.
+	Brief bool
+	// MaySplit makes Run return ErrSplit instead of failing records when several together produce too much.
+	MaySplit bool
+	// Trial takes what the modules do in place of their logs, metrics and totals; nil: it is no trial.
+	Trial *engine.Trial
+}
+
+// Leaving is a record that is about to leave a pipeline. It is valid during the call.
+type Leaving struct {
+	*record.Record        // its headers may be replaced, not written to
+	Source         int    // index of the input record that it comes from
+	Intact         bool   // it is its source, unchanged
+	Topic          string // where it is routed to; empty: it stays in its own
+	Partition      int32  // of Topic; abi.ByKey: any
+	DeadLetter     bool   // the broker routes it, as on_error says, and not the module
+}
