@@ -43,6 +43,7 @@ func (g *GroupService) commit(ctx context.Context, c OffsetCommit, transaction s
 		}
 	}
 	if len(r.Offsets) > 0 {
+		g.b.consumers.NoteRecovery(r.Offsets)
 		_, err = g.b.consumers.ServeKafka(ctx, r)
 	}
 	for i := range errs {
@@ -112,6 +113,9 @@ func (g *GroupService) Offsets(
 		return wanted[topic] || topics == nil && g.b.readers.PermitsSource(ctx, auth.Describe, topic)
 	}
 	out.Offsets = slices.DeleteFunc(answer.Offsets, func(o GroupOffset) bool { return !visible(o.Topic) })
+	if err := g.b.consumers.RewindLost(ctx, out.Offsets); err != nil {
+		return nil, err
+	}
 	for _, p := range answer.Unstable {
 		if visible(p.Topic) {
 			out.Unstable[p] = true

@@ -16,6 +16,7 @@ type Detail struct {
 	CommittedMS int64  `json:"committed_ms"` // Unix time, set by Store
 	LeaderEpoch int32  `json:"leader_epoch"` // as sent by the client; -1 for none
 	Metadata    string `json:"metadata,omitempty"`
+	Recovery    int32  `json:"recovery,omitempty"` // the first leader epoch after the cluster's last recovery
 }
 
 // Details returns the details of the committed offsets that have any.

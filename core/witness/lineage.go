@@ -23,6 +23,12 @@ func Supersedes(cluster, other string) bool {
 	return origin == otherOrigin && generation > otherGeneration
 }
 
+// Generation returns the generation in a cluster id, or 0 for a cluster that was never recovered.
+func Generation(cluster string) uint64 {
+	_, generation := lineage(cluster)
+	return generation
+}
+
 func lineage(cluster string) (origin string, generation uint64) {
 	if parts := strings.Split(cluster, "."); len(parts) == 3 {
 		if generation, err := strconv.ParseUint(parts[1], 10, 64); err == nil {

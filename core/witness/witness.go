@@ -25,8 +25,9 @@ import (
 	"github.com/wasmill/wasmill/raftstore/vfs"
 )
 
-// ErrStale means that other brokers have seen this broker with newer data.
-var ErrStale = errors.New("the data directory is an outdated copy: other brokers have seen this broker with newer data")
+// ErrStale means that the cluster has continued without this data directory.
+var ErrStale = errors.New("the data directory is an outdated copy: other brokers have seen this broker with newer " +
+	"data, or were recovered without it")
 
 const (
 	exchangeEvery   = time.Second

@@ -14,6 +14,9 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"github.com/wasmill/wasmill/core/replica/replicatest"
 	client "github.com/wasmill/wasmill/sdk/client/go"
 	"github.com/wasmill/wasmill/tests/harness"
@@ -323,6 +326,70 @@ func derivesReusedOffsets(t *testing.T, binary string) bool {
 	}
 	replicatest.Await(t, "the last records are derived", func() bool { return count("last") >= 3 })
 	return count("before") == 3 && count("first") == 3 && count("last") == 3
+}
+
+// Without a peer certificate, the command cannot ask who listens at a lost broker's address.
+func TestRecoveryWithoutCertificateNoticesLiveBrokers(t *testing.T) {
+	skipSlowRecovery(t)
+	s := newSite(t, "", harness.NewSecurity(t))
+	s.start(0, 1, 2)
+	s.settle()
+	s.brokers[0].Kill(t)
+	s.expect(0, "wasmill recover --data /var/lib/wasmill --lost 2,3", true, "requires a peer certificate")
+}
+
+// A Kafka group must not skip the new records that take the offsets of lost ones.
+func TestKafkaGroupAfterRecovery(t *testing.T) {
+	skipSlowRecovery(t)
+	s := startSite(t, "")
+	must(s.client(0).CreateTopic(deadline(t), client.TopicSpec{Name: "orders", Partitions: 3, Replication: 1}))(t)
+	fill := func(values ...string) {
+		for partition := range int32(3) {
+			produce(t, s.client(0), "orders", partition, values...)
+		}
+	}
+	commit := func(offset int64) {
+		q := &kmsg.OffsetCommitRequest{Group: "g", Generation: -1, Topics: []kmsg.OffsetCommitRequestTopic{{Topic: "orders"}}}
+		for partition := range int32(3) {
+			q.Topics[0].Partitions = append(q.Topics[0].Partitions,
+				kmsg.OffsetCommitRequestTopicPartition{Partition: partition, Offset: offset, LeaderEpoch: -1})
+		}
+		replicatest.Await(t, "the commit succeeds", func() bool {
+			resp, err := s.askKafka(q)
+			return err == nil && resp.(*kmsg.OffsetCommitResponse).Topics[0].Partitions[0].ErrorCode == 0
+		})
+	}
+	committed := func() (offsets []int64) {
+		replicatest.Await(t, "the offsets are available", func() bool {
+			resp, err := s.askKafka(&kmsg.OffsetFetchRequest{Group: "g"})
+			if err != nil || len(resp.(*kmsg.OffsetFetchResponse).Topics) == 0 {
+				return false
+			}
+			for _, p := range resp.(*kmsg.OffsetFetchResponse).Topics[0].Partitions {
+				offsets = append(offsets, p.Offset)
+			}
+			return true
+		})
+		return slices.Sorted(slices.Values(offsets))
+	}
+	fill("a", "b")
+	commit(2)
+	s.settle()
+	s.recoverWithoutThird(0, 1, 2)
+	fill("c", "d", "e")
+	if got := committed(); !slices.Equal(got, []int64{0, 2, 2}) {
+		t.Errorf("after the loss of one partition, the group resumes at %v", got)
+	}
+	commit(3)
+	if got := committed(); !slices.Equal(got, []int64{3, 3, 3}) {
+		t.Errorf("after a new commit, the group resumes at %v", got)
+	}
+}
+
+func (s *site) askKafka(q kmsg.Request) (kmsg.Response, error) {
+	k := must(kgo.NewClient(kgo.SeedBrokers(s.brokers[0].Kafka)))(s.t)
+	defer k.Close()
+	return k.Request(deadline(s.t), q)
 }
 
 // refusesRecentCopy starts a snapshot of a running broker, which has the same epoch as its original.

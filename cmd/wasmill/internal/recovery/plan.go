@@ -81,7 +81,7 @@ type planner struct {
 // makePlan returns ErrNoReplica together with a plan, for its report.
 func makePlan(request Request, all survivors, newest *inventory) (*plan, error) {
 	p := &planner{
-		plan:      plan{Request: request, Cluster: rand.Text(), Brokers: map[string]member{}},
+		plan:      plan{Request: request, Brokers: map[string]member{}},
 		survivors: all, newest: newest, chosen: map[string]replica{},
 	}
 	var brokers []*metadata.Broker
@@ -94,9 +94,11 @@ func makePlan(request Request, all survivors, newest *inventory) (*plan, error) 
 		brokers, p.Brokers[id] = append(brokers, &b), member{b.Peer, inv.digest()}
 		p.Term, p.findings.restored = max(p.Term, inv.Term+termGap), p.findings.restored || inv.Restored
 	}
-	if len(request.Lost) > 0 && !p.findings.restored { // a copy must never make its original look obsolete
-		p.Cluster = witness.SuccessorID(newest.image.ClusterID(), p.Term)
+	origin := rand.Text() // a copy must never make its original look obsolete
+	if len(request.Lost) > 0 && !p.findings.restored {
+		origin = newest.image.ClusterID()
 	}
+	p.Cluster = witness.SuccessorID(origin, p.Term)
 	var topics []*metadata.Topic
 	for _, old := range newest.image.Topics() {
 		t := *old
