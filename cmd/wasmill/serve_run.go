@@ -278,7 +278,8 @@ func openError(err error, cfg config.Config) error {
 	case errors.Is(err, datadir.ErrUnusable) && errors.Is(err, syscall.ENOSPC):
 		return cli.Hinted(err, "Free space on its disk, or choose another directory with --data.")
 	case errors.Is(err, broker.ErrStale):
-		return cli.Hinted(err, "To return this broker to its cluster, start it with --join and an empty directory. To start "+
+		return cli.Hinted(err, "After a recovery, keep the directory: it may have records that the cluster lacks. "+
+			"To return this broker to its cluster, start it with --join and an empty directory. To start "+
 			"a separate cluster from copies of all brokers, create the file "+datadir.At(cfg.Data).Restored()+" in each copy.")
 	case errors.Is(err, datadir.ErrUnusable):
 		return cli.Hinted(err, "Choose another directory with --data, or change its permissions.")

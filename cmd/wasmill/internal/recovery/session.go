@@ -2,6 +2,7 @@ package recovery
 
 import (
 	"context"
+	"crypto/tls"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -66,8 +67,13 @@ func (s *session) agree(ctx context.Context) (*decision, error) {
 // recordedAddresses are where the other brokers were. A broker that has moved relies on --join instead, if it has
 // such a list: it may be a copy, and the recorded addresses those of the original cluster.
 func (s *session) recordedAddresses() map[string]string {
-	addresses := map[string]string{}
-	if b := s.own.image.Broker(s.own.Broker); b == nil || b.Peer == s.own.Peer || s.Discover == nil {
+	addresses, b := map[string]string{}, s.own.image.Broker(s.own.Broker)
+	moved := b != nil && b.Peer != s.own.Peer
+	if moved && s.Discover == nil {
+		s.Logger.Warn("other survivors expect this broker at another address; use the broker's settings, or set --join "+
+			"if it has moved", "expected", b.Peer, "peer", s.own.Peer)
+	}
+	if !moved || s.Discover == nil {
 		for _, b := range s.own.image.Brokers() {
 			addresses[b.ID] = b.Peer
 		}
@@ -174,8 +180,27 @@ func (s *session) checkLost(ctx context.Context, m *meeting, image *metadata.Ima
 		if runs || all != nil && errors.Is(err, peer.ErrNoResponse) && !s.IsEmpty(ctx, b.HTTP) {
 			return fmt.Errorf("%w: broker %s at %s", ErrReachable, id, b.Peer)
 		}
+		if err != nil && !errors.Is(err, peer.ErrNoResponse) && servesTLS(ctx, b.Peer) {
+			return fmt.Errorf("%w: broker %s at %s requires a peer certificate; run the command with the broker's "+
+				"TLS settings", ErrReachable, id, b.Peer)
+		}
 	}
 	return ctx.Err()
+}
+
+// servesTLS reports whether a server at an address presents any certificate. It sends no data.
+func servesTLS(ctx context.Context, address string) (presented bool) {
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	dialer := tls.Dialer{Config: &tls.Config{
+		InsecureSkipVerify: true, // VerifyConnection refuses every server
+		VerifyConnection: func(tls.ConnectionState) error {
+			presented = true
+			return ErrReachable
+		},
+	}}
+	_, _ = dialer.DialContext(ctx, "tcp", address) // it always fails
+	return presented
 }
 
 // accept stores the decision of another broker.
