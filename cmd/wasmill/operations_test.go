@@ -105,7 +105,7 @@ func TestImageStartsABroker(t *testing.T) {
 		env[string(m[1])] = string(m[2])
 	}
 	cfg := load(t, nil, env)
-	if !strings.Contains(string(recipe), "\nVOLUME "+cfg.Data+"\n") || !strings.Contains(string(recipe), "\nEXPOSE "+strings.TrimPrefix(cfg.HTTP, "0.0.0.0:")+"\n") {
+	if !strings.Contains(string(recipe), "\nVOLUME "+cfg.Data+"\n") || !strings.Contains(string(recipe), "\nEXPOSE "+strings.TrimPrefix(cfg.HTTP, "0.0.0.0:")+" ") {
 		t.Errorf("data in %s, listening on %s", cfg.Data, cfg.HTTP)
 	}
 	module, err := os.ReadFile("../../go.mod")

@@ -19,7 +19,7 @@ func TestShapesAreWhole(t *testing.T) {
 	stages := []metadata.Stage{{
 		Module: "m", Version: 2, Config: json.RawMessage(`{}`), OnError: abi.OnErrorDeadLetter,
 		DeadLetterTopic: "dead", Limits: metadata.StageLimits{MemoryBytes: 1 << 20}, Capabilities: []string{"log"},
-		Routes: []string{"eu-*"},
+		Routes: []string{"eu-*"}, Decode: true,
 	}}
 	candidate := &metadata.Candidate{Stages: stages, Percent: 10, Partitions: []int32{1}}
 	for _, c := range []struct {
@@ -28,7 +28,7 @@ func TestShapesAreWhole(t *testing.T) {
 	}{
 		{Topic(&metadata.Topic{
 			ID: 1, Name: "t", Partitions: 2, Replication: 3, Config: map[string]string{"a": "b"}, CreatedAt: at,
-		}), []string{"Effective", "Records", "SizeBytes", "Failing", "State", "PipelineVersion", "ViewOf"}},
+		}), []string{"Effective", "Records", "SizeBytes", "Failing", "State", "Replicas", "PipelineVersion", "ViewOf"}},
 		{*Module(&metadata.Module{
 			Name: "m", Version: 1, SHA256: "aa", Size: 2, ABI: "v1", Fields: []string{"key"}, CreatedAt: at,
 		}), nil},
