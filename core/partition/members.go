@@ -51,7 +51,9 @@ func (p *Partition) TransferLeadership(ctx context.Context, to raft.ServerID) er
 func (p *Partition) Campaign() error { return p.replica.Campaign() }
 
 // StandingOf describes a replica to a broker that rejoins the partition: see group.Rejoin.
-func StandingOf(p *Partition) (group.Standing, error) { return replica.StandingOf(p.replica) }
+func StandingOf(p *Partition, to raft.ServerID) (group.Standing, error) {
+	return replica.StandingOf(p.replica, to)
+}
 
 // Withdraw is the first half of Leave, which can still follow: it closes the replica and keeps the files, with which the
 // partition can be opened again.

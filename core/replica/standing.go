@@ -1,9 +1,18 @@
 package replica
 
-import "github.com/wasmill/wasmill/raftstore/group"
+import (
+	"github.com/hashicorp/raft"
 
-// StandingOf describes a started replica to a server that rejoins its group: see group.Rejoin.
-func StandingOf(r *Replica) (group.Standing, error) {
+	"github.com/wasmill/wasmill/raftstore/group"
+)
+
+// StandingOf describes a started replica to a server that rejoins its group: see group.Rejoin. That server no longer
+// counts as in sync.
+func StandingOf(r *Replica, to raft.ServerID) (group.Standing, error) {
+	if g, leave, err := r.enterRaft("report to " + string(to)); err == nil {
+		g.ForgetProgress(to)
+		leave()
+	}
 	before, notLeading := r.Lead("")
 	standing, err := group.ReadStanding(r.stores.Stable, r.stores.Log, r.stores.Snapshots)
 	for _, m := range r.Members() {

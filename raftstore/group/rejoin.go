@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/hashicorp/raft"
 )
@@ -70,6 +71,16 @@ func RejoinPair(s raft.StableStore, self raft.ServerID, survivor Standing) (bool
 		return false, fmt.Errorf("record the end of the surviving log: %w", err)
 	}
 	return true, storeTerm(s, survivor.Term)
+}
+
+// ForgetProgress makes a leader report a follower as behind until it has caught up: it has lost what it acknowledged.
+func (g *Group) ForgetProgress(id raft.ServerID) {
+	p := g.peers
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	r := newReach()
+	r.hadAll = r.hadAll.Add(-time.Hour)
+	p.followerLocked(id).reach = r
 }
 
 // incompleteKey holds the logEnd that a server must reach before it stands for election, or counts as a survivor.

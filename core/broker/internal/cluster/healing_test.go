@@ -97,6 +97,10 @@ func TestDiskIsReplacedUnderItsID(t *testing.T) {
 
 	old := c.Options[2]
 	c.Brokers[2], c.Options[2] = brokertest.MemberAt(t, first, func(o *broker.Options) { o.BrokerID = "3" })
+	awaitWhole(t, first, 3)
+	if name, _ := c.Find(2, brokertest.Late); name == "" {
+		t.Error("the cluster reports all copies while the replacement is still empty")
+	}
 	var err error
 	old.Peer.Listener, err = net.Listen("tcp", "127.0.0.1:0")
 	<-brokertest.OpenMember(t, must(t, old, err)).Removed()

@@ -128,7 +128,7 @@ func (r *Rejoiner) answer(_ context.Context, from raft.ServerID, payload []byte)
 	r.Member.Node.Refence()
 	if t := r.Catalog.Table().Topics.Get(q.Topic); t != nil && t.ID == q.TopicID {
 		if at, err := t.Now().Place(q.Partition); err == nil && at.Replica != nil && at.Replica.Sound() {
-			standing, err := partition.StandingOf(at.Replica)
+			standing, err := partition.StandingOf(at.Replica, from)
 			if err != nil {
 				return nil, err
 			}
