@@ -155,7 +155,10 @@ func openOld(t *testing.T, name string) {
 	b.Stop(t)
 	b = b.Restart(t)
 	expectSame(t, "after an orderly stop", now, observe(t, b.Client(t)))
-	if b.Stop(t); want.Version >= 7 {
+	if b.Stop(t); want.Version >= 8 {
+		checkSchemas(t, data)
+	}
+	if want.Version >= 7 {
 		checkSecured(t, data)
 	}
 }

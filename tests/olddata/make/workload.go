@@ -43,6 +43,9 @@ func (w *workload) run(ctx context.Context) error {
 	if err == nil && w.version >= securedSince {
 		err = storeSecured(ctx, b, "early")
 	}
+	if err == nil && w.version >= schemasSince {
+		err = storeSchemas(ctx, b, "early")
+	}
 	if err := errors.Join(err, b.Stop()); err != nil {
 		return err
 	}
@@ -52,6 +55,9 @@ func (w *workload) run(ctx context.Context) error {
 	w.c = b.Client
 	if w.version >= securedSince {
 		err = storeSecured(ctx, b, "late")
+	}
+	if err == nil && w.version >= schemasSince {
+		err = storeSchemas(ctx, b, "late")
 	}
 	if err := errors.Join(err, apply(ctx, w.c, w.version, beforeKill)); err != nil {
 		return errors.Join(err, b.Kill())
