@@ -19,7 +19,7 @@ type Codec interface {
 	Close()
 }
 
-// AbortError, returned by a Codec or by Input.Leave, ends the run instead of failing one record.
+// AbortError ends the run instead of failing one record, if a Codec or Input.Leave returns it.
 type AbortError struct{ Err error }
 
 func (e *AbortError) Error() string { return e.Err.Error() }

@@ -92,8 +92,9 @@ func (svc *Service) register(ctx context.Context, returns bool) error {
 
 // AlterBroker implements broker.Broker.AlterBroker.
 func (svc *Service) AlterBroker(ctx context.Context, id string, change api.BrokerChange) (*api.Broker, error) {
-	command, err := metadata.Command(metadata.DrainBroker{ID: id}), error(nil)
+	var command metadata.Command = metadata.DrainBroker{ID: id}
 	if *change.Draining {
+		var err error
 		if command, err = svc.drain(id); err != nil {
 			return nil, err
 		}
