@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/wasmill/wasmill/core/errcode"
 	client "github.com/wasmill/wasmill/sdk/client/go"
 )
 
@@ -75,13 +76,14 @@ func (l *lobby) answer(conn net.Conn, secured *tls.Config) {
 	if r.URL.Path == "/v1/brokers" && json.NewDecoder(r.Body).Decode(&spec) == nil && spec.Directory != "" {
 		l.note(caller{spec.Directory, spec.ClusterID != ""})
 	}
-	status := http.StatusServiceUnavailable
+	status, kind := http.StatusServiceUnavailable, errcode.ProblemContentType
+	body := (&errcode.Error{Code: errcode.ShuttingDown, Detail: l.reason}).Problem()
 	if r.URL.Path == "/healthz" || r.URL.Path == "/readyz" && l.ready.Load() {
-		status = http.StatusOK
+		status, kind, body = http.StatusOK, "text/plain", []byte(l.reason)
 	}
 	if r.Body.Close() == nil {
-		fmt.Fprintf(conn, "HTTP/1.1 %d %s\r\n%s: %s\r\nConnection: close\r\n\r\n%s",
-			status, http.StatusText(status), l.header, l.value, l.reason)
+		fmt.Fprintf(conn, "HTTP/1.1 %d %s\r\n%s: %s\r\nContent-Type: %s\r\nConnection: close\r\n\r\n%s",
+			status, http.StatusText(status), l.header, l.value, kind, body)
 	}
 }
 

@@ -148,7 +148,8 @@ func (r *Repository) Find(ctx context.Context, id string) (*Manifest, error) {
 	case len(ids) == 0:
 		return nil, fmt.Errorf("%w: %s has no complete backup", ErrNoBackup, r.Store.Location)
 	case slices.ContainsFunc(ids, func(other string) bool { return clusterOf(other) != clusterOf(ids[0]) }):
-		return nil, fmt.Errorf("%s has backups of several clusters; choose one by its id", r.Store.Location)
+		return nil, fmt.Errorf("%s has backups of several clusters; give the id of a backup, as 'wasmill backup list' "+
+			"shows it (for a restore, with --backup)", r.Store.Location)
 	}
 	return r.Manifest(ctx, ids[len(ids)-1])
 }

@@ -102,7 +102,9 @@ func (h *health) examineBrokers(c *client.Cluster) {
 	behind := 0
 	for _, b := range c.Brokers {
 		behind += b.Behind
-		if b.State == api.BrokerUnreachable {
+		if b.State == api.BrokerUnreachable && b.HTTP == "" {
+			h.add("broker", b.ID, "it has not connected to the cluster yet")
+		} else if b.State == api.BrokerUnreachable {
 			h.add("broker", b.ID, "it cannot be reached at "+b.HTTP)
 		}
 		if b.Failing > 0 && len(c.Brokers) > 1 { // topics show the state of leaders alone
