@@ -76,11 +76,15 @@ func (r *Rejoiner) Rejoin(ctx context.Context, id catalog.ReplicaID, at *catalog
 		return errNotRejoined
 	}
 	standings := r.survey(ctx, id, at.Others.Brokers)
-	done, err := group.Rejoin(votes, standings)
-	// A move away from the other replica may have left the predecessor as the only voter.
+	// A pair comes first: its leader steps down soon, and then needs a vote that group.Rejoin would withhold. It does
+	// not apply during a move away from the other replica, which may have left the predecessor as the only voter.
+	done, err := false, error(nil)
 	other := at.Others.Brokers[0].ID
-	if !done && err == nil && len(at.Others.Brokers) == 1 && slices.Contains(at.Assignment.Wanted(), string(other)) {
+	if len(at.Others.Brokers) == 1 && slices.Contains(at.Assignment.Wanted(), string(other)) {
 		done, err = group.RejoinPair(votes, ms.ID, standings[other])
+	}
+	if !done && err == nil {
+		done, err = group.Rejoin(votes, standings)
 	}
 	if !done && err == nil {
 		return errNotRejoined
