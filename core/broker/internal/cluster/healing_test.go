@@ -104,7 +104,6 @@ func TestDiskIsReplacedUnderItsID(t *testing.T) {
 	var err error
 	old.Peer.Listener, err = net.Listen("tcp", "127.0.0.1:0")
 	<-brokertest.OpenMember(t, must(t, old, err)).Removed()
-	c.AwaitRecords(2)
 	for p := range int32(3) {
 		write(t, first, "pairs", p, "after")
 		if got, _ := brokertest.Read(t, c.Brokers[2], "pairs", p, 0); len(got) < 2 || got[0] != "before" {
