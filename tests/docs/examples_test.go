@@ -58,8 +58,9 @@ func newScript(p page) (script, error) {
 		case b.markers["file"] != "":
 			s.files[b.markers["file"]] = b.code
 		case b.markers["server"] != "":
-			s.source += fmt.Sprintf(startServer, strings.TrimSpace(b.code))
 			s.server = b.markers["server"]
+			// run replaces the address with the one that this command reports, so the command must not contain it.
+			s.source += fmt.Sprintf(startServer, strings.ReplaceAll(strings.TrimSpace(b.code), s.server, "127.0.0.1:0"))
 		case !slices.Contains([]string{"sh", "bash", "shell"}, b.language), reason != "":
 		case skip, needsSkip.MatchString(b.code):
 			return s, fmt.Errorf("%s:%d: the example needs a marker <!-- skip: REASON -->", p.path, b.line)
