@@ -100,8 +100,10 @@ func TestClusterRunbooks(t *testing.T) {
 	var want []string
 	step := func(name, host string) {
 		t.Helper()
+		// A client does not repeat a plain write, so it must have no connection to a broker that a runbook has stopped.
+		producer := m.brokers["1"].Client(t)
 		for p := range int32(4) {
-			produce(t, c, "orders", p, name)
+			produce(t, producer, "orders", p, name)
 		}
 		want = append(want, name)
 		if name == "replace-broker" {
