@@ -18,7 +18,6 @@ import (
 	"os/exec"
 	"os/signal"
 	"path/filepath"
-	"slices"
 	"strings"
 	"sync/atomic"
 	"syscall"
@@ -26,6 +25,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/wasmill/wasmill/benchmarks/measure"
 	"github.com/wasmill/wasmill/core/record"
 	client "github.com/wasmill/wasmill/sdk/client/go"
 	"github.com/wasmill/wasmill/tests/launch"
@@ -162,8 +162,9 @@ func (b *bench) compareCopies(ctx context.Context) error {
 		}
 	}
 	for n, name := range names {
+		rate := measure.Median(rates[n])
 		fmt.Printf("%-9s of %4d MiB: %5.0f MiB/s, %3.0f %% of the file copy, peak memory %3d MiB; rounds %.0f\n",
-			name, topic.SizeBytes>>20, median(rates[n]), 100*median(rates[n])/median(rates[1]), peak[n], rates[n])
+			name, topic.SizeBytes>>20, rate, 100*rate/measure.Median(rates[1]), peak[n], rates[n])
 	}
 	return nil
 }
@@ -195,8 +196,9 @@ func (b *bench) compareProducers(ctx context.Context) error {
 		}
 	}
 	for n, limit := range limits {
+		rate := measure.Median(rates[n])
 		fmt.Printf("producers, backup rate %4s: %4.0f MiB/s, %3.0f %%; rounds %.0f\n",
-			cmp.Or(limit, "none"), median(rates[n]), 100*median(rates[n])/median(rates[0]), rates[n])
+			cmp.Or(limit, "none"), rate, 100*rate/measure.Median(rates[0]), rates[n])
 	}
 	return nil
 }
@@ -226,5 +228,3 @@ func (b *bench) producerRate(ctx context.Context, limit string) (_ float64, err 
 	written, err := b.produce(ctx, "load", func(int64) bool { return time.Since(began) > loadTime })
 	return float64(written) / (1 << 20) / time.Since(began).Seconds(), err
 }
-
-func median(values []float64) float64 { return slices.Sorted(slices.Values(values))[len(values)/2] }

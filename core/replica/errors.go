@@ -2,12 +2,12 @@ package replica
 
 import (
 	"errors"
-	"syscall"
 
 	"github.com/hashicorp/raft"
 
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/raftstore/group"
+	"github.com/wasmill/wasmill/raftstore/vfs"
 )
 
 // retryMs is after how many milliseconds a refused request may be retried.
@@ -23,7 +23,7 @@ func (r *Replica) Error(op string, err error) *errcode.Error {
 		return failure
 	}
 	switch {
-	case errors.Is(err, syscall.ENOSPC), errors.Is(err, syscall.EDQUOT):
+	case vfs.IsFull(err):
 		return errcode.New(errcode.DiskFull, "%s: the disk is full; reads continue, free space and retry: %w", op, err).
 			With("retry_after_ms", retryMs)
 	case errors.Is(err, raft.ErrNotLeader), errors.Is(err, raft.ErrLeadershipTransferInProgress), errors.Is(err, errStale),

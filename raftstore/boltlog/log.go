@@ -9,7 +9,6 @@ import (
 	"hash/crc32"
 	"slices"
 	"sync"
-	"syscall"
 
 	"github.com/hashicorp/raft"
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
@@ -77,7 +76,7 @@ func (l *Log) changeStore(transaction func() error, unchanged func() bool) error
 	err = fmt.Errorf("commit log %s: %w", l.name, err)
 	// bbolt writes a transaction to unused pages, syncs them, and then writes the meta page that refers to them. Readers
 	// see that page as soon as it is written. If they see no change, nothing refers to the pages that failed.
-	if (errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)) && unchanged() {
+	if vfs.IsFull(err) && unchanged() {
 		return err
 	}
 	l.failed = err

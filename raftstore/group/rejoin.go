@@ -123,7 +123,7 @@ func (s joinerStable) refusesCandidacy(candidate []byte) error {
 	return (&withhold{until: end, log: s.log, snapshots: s.snapshots}).check()
 }
 
-// storeTerm is the last write of a rejoin: a stored term marks it as complete.
+// storeTerm stores the current term. It must be the last write of a rejoin, which it marks as complete.
 func storeTerm(s raft.StableStore, term uint64) error {
 	if err := s.SetUint64([]byte(currentTermKey), term); err != nil {
 		return fmt.Errorf("store term %d: %w", term, err)

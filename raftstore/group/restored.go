@@ -1,16 +1,14 @@
 package group
 
 import (
-	"fmt"
-
 	"github.com/hashicorp/raft"
 )
 
 // MarkRestored prepares the stable store of a server whose log and snapshot come from a backup and end in the given
 // term. If the server loses them, it does not found the group again.
 func MarkRestored(s raft.StableStore, term uint64) error {
-	if err := s.SetUint64([]byte(currentTermKey), term); err != nil {
-		return fmt.Errorf("store term %d: %w", term, err)
+	if err := storeTerm(s, term); err != nil {
+		return err
 	}
 	return MarkJoined(s)
 }

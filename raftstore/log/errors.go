@@ -3,7 +3,8 @@ package log
 import (
 	"errors"
 	"fmt"
-	"syscall"
+
+	"github.com/wasmill/wasmill/raftstore/vfs"
 )
 
 var (
@@ -48,7 +49,7 @@ func corrupt(file string, pos int64, format string, args ...any) error {
 
 // diskFull adds ErrDiskFull to an error that means that the file system has no space.
 func diskFull(err error) error {
-	if errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
+	if vfs.IsFull(err) {
 		return fmt.Errorf("%w: %w", ErrDiskFull, err)
 	}
 	return err

@@ -10,7 +10,6 @@ import (
 	"maps"
 	"slices"
 	"sync"
-	"syscall"
 
 	"github.com/hashicorp/raft"
 	"go.etcd.io/bbolt"
@@ -228,7 +227,7 @@ func (s *Store) commitBatch(batch []*change) error {
 		return nil
 	}
 	err = fmt.Errorf("commit stable store %s: %w", s.db.Path(), err)
-	if errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
+	if vfs.IsFull(err) {
 		// bbolt writes to unused pages first. While the meta page is unchanged, nothing refers to them.
 		if before != 0 && s.lastTransaction() == before {
 			return err

@@ -12,6 +12,7 @@ import (
 	"io/fs"
 	"os"
 	"path"
+	"syscall"
 )
 
 // ErrLocked means that another owner, in this process or another, holds the lock.
@@ -129,4 +130,25 @@ func totalLen(bufs [][]byte) int {
 		n += len(b)
 	}
 	return n
+}
+
+// IsFull reports whether an error means that the disk or the quota is full.
+func IsFull(err error) bool { return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) }
+
+// ReadFile returns the content of a file.
+func ReadFile(fsys FS, name string) ([]byte, error) {
+	f, err := fsys.OpenReadOnly(name)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	size, err := f.Size()
+	if err != nil {
+		return nil, err
+	}
+	content := make([]byte, size)
+	if _, err := io.ReadFull(io.NewSectionReader(f, 0, size), content); err != nil {
+		return nil, err
+	}
+	return content, nil
 }

@@ -12,7 +12,6 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"path"
 	"sync"
@@ -106,17 +105,8 @@ func (s *Store) Has(hash string) bool {
 }
 
 func (s *Store) read(hash string) ([]byte, error) {
-	f, err := s.fs.OpenReadOnly(s.path(hash))
+	wasm, err := vfs.ReadFile(s.fs, s.path(hash))
 	if err != nil {
-		return nil, err
-	}
-	defer f.Close()
-	size, err := f.Size()
-	if err != nil {
-		return nil, err
-	}
-	wasm := make([]byte, size)
-	if _, err := io.ReadFull(io.NewSectionReader(f, 0, size), wasm); err != nil {
 		return nil, err
 	}
 	if sum := sha256.Sum256(wasm); hex.EncodeToString(sum[:]) != hash {

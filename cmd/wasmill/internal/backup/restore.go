@@ -15,6 +15,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/wasmill/wasmill/cmd/wasmill/internal/genesis"
 	"github.com/wasmill/wasmill/core/controller"
 	"github.com/wasmill/wasmill/core/datadir"
 	"github.com/wasmill/wasmill/core/metadata"
@@ -22,7 +23,6 @@ import (
 	"github.com/wasmill/wasmill/core/placement"
 	"github.com/wasmill/wasmill/raftstore/group"
 	"github.com/wasmill/wasmill/raftstore/log"
-	"github.com/wasmill/wasmill/raftstore/snapshot"
 	"github.com/wasmill/wasmill/raftstore/stable"
 	"github.com/wasmill/wasmill/raftstore/vfs"
 	modulestore "github.com/wasmill/wasmill/wasm/store"
@@ -225,29 +225,11 @@ type raftGroup struct {
 
 // found stores a group's term and first snapshot.
 func (rs *restoration) found(g raftGroup, state []byte) error {
-	var members raft.Configuration
-	for n, id := range slices.Concat(g.voters, g.learners) {
-		server := raft.Server{Suffrage: raft.Voter, ID: raft.ServerID(id), Address: raft.ServerAddress(id)}
-		if n >= len(g.voters) {
-			server.Suffrage = raft.Nonvoter
-		}
-		members.Servers = append(members.Servers, server)
-	}
 	if err := group.MarkRestored(rs.votes.Group(g.name), g.term); err != nil {
 		return err
 	}
-	snapshots, err := snapshot.Open(rs.FS, path.Join(g.dir, "snapshots"), snapshot.Options{Retain: 1})
-	if err != nil {
-		return err
-	}
-	sink, err := snapshots.Create(raft.SnapshotVersionMax, g.index, g.term, members, 1, nil)
-	if err != nil {
-		return err
-	}
-	if _, err := sink.Write(state); err != nil {
-		return errors.Join(err, sink.Cancel())
-	}
-	return sink.Close()
+	at := raft.SnapshotMeta{Index: g.index, Term: g.term, Configuration: genesis.Members(g.voters, g.learners)}
+	return genesis.WriteSnapshot(rs.FS, path.Join(g.dir, "snapshots"), at, state)
 }
 
 func (rs *restoration) describe(old *metadata.Image, share *Manifest) *Restored {

@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/wasmill/wasmill/cmd/wasmill/internal/genesis"
 	"github.com/wasmill/wasmill/core/controller"
 	"github.com/wasmill/wasmill/core/datadir"
 	"github.com/wasmill/wasmill/core/metadata"
@@ -16,7 +17,6 @@ import (
 	"github.com/wasmill/wasmill/raftstore/boltlog"
 	"github.com/wasmill/wasmill/raftstore/group"
 	"github.com/wasmill/wasmill/raftstore/log"
-	"github.com/wasmill/wasmill/raftstore/snapshot"
 	"github.com/wasmill/wasmill/raftstore/stable"
 	"github.com/wasmill/wasmill/raftstore/vfs"
 )
@@ -124,7 +124,7 @@ func (w *rewriter) extend(t *metadata.Topic, dir string, part partitionPlan) (er
 	if err != nil {
 		return err
 	}
-	entries := []*raft.Log{w.configuration(part.Index+1, part.Voters, nil)}
+	entries := []*raft.Log{w.configuration(part.Index+1, genesis.Members(part.Voters, nil))}
 	if len(part.Rewind) > 0 {
 		var positions []partition.Position
 		for _, r := range part.Rewind {
@@ -152,15 +152,7 @@ func (w *rewriter) extend(t *metadata.Topic, dir string, part partitionPlan) (er
 }
 
 // configuration is an entry of the new term that names the servers of a group.
-func (w *rewriter) configuration(index uint64, voters, learners []string) *raft.Log {
-	var c raft.Configuration
-	for _, id := range slices.Concat(voters, learners) {
-		s := raft.Server{Suffrage: raft.Nonvoter, ID: raft.ServerID(id), Address: raft.ServerAddress(id)}
-		if slices.Contains(voters, id) {
-			s.Suffrage = raft.Voter
-		}
-		c.Servers = append(c.Servers, s)
-	}
+func (w *rewriter) configuration(index uint64, c raft.Configuration) *raft.Log {
 	return &raft.Log{Index: index, Term: w.Term, Type: raft.LogConfiguration, Data: raft.EncodeConfiguration(c)}
 }
 
@@ -172,13 +164,14 @@ func (w *rewriter) metadata() error {
 			learners = append(learners, b.ID)
 		}
 	}
-	entry := w.configuration(2, w.Voters, learners)
+	members := genesis.Members(w.Voters, learners)
 	err := errors.Join(w.fs.RemoveAll(w.dir.Metadata()), w.votes.DeleteGroup(controller.GroupName))
 	if err == nil {
 		err = errors.Join(vfs.MkdirAllSynced(w.fs, w.dir.Metadata()), w.raiseTerm(controller.GroupName))
 	}
 	if err == nil {
-		err = w.writeSnapshot(raft.DecodeConfiguration(entry.Data))
+		at := raft.SnapshotMeta{Index: 1, Term: w.Term, Configuration: members}
+		err = genesis.WriteSnapshot(w.fs, metadataSnapshots(w.dir.Layout), at, w.Image)
 	}
 	if err != nil {
 		return err
@@ -187,20 +180,5 @@ func (w *rewriter) metadata() error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(entries.StoreLog(entry), entries.Close())
-}
-
-func (w *rewriter) writeSnapshot(c raft.Configuration) error {
-	store, err := snapshot.Open(w.fs, metadataSnapshots(w.dir.Layout), snapshot.Options{Retain: 1})
-	if err != nil {
-		return err
-	}
-	sink, err := store.Create(raft.SnapshotVersionMax, 1, w.Term, c, 1, nil)
-	if err != nil {
-		return err
-	}
-	if _, err := sink.Write(w.Image); err != nil {
-		return errors.Join(err, sink.Cancel())
-	}
-	return sink.Close()
+	return errors.Join(entries.StoreLog(w.configuration(2, members)), entries.Close())
 }

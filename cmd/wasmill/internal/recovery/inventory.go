@@ -109,7 +109,7 @@ func metadataSnapshots(dir datadir.Layout) string { return path.Join(dir.Metadat
 
 // copyFile does nothing if there is no such file.
 func copyFile(fsys vfs.FS, from, to string) error {
-	data, err := readFile(fsys, from)
+	data, err := vfs.ReadFile(fsys, from)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}

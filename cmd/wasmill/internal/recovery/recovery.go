@@ -153,7 +153,7 @@ func (d *decision) store(fsys vfs.FS, name string) error {
 
 // readDecision returns nil if there is no such file.
 func readDecision(fsys vfs.FS, name string) (*decision, error) {
-	text, err := readFile(fsys, name)
+	text, err := vfs.ReadFile(fsys, name)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
@@ -168,19 +168,6 @@ func readDecision(fsys vfs.FS, name string) (*decision, error) {
 		return nil, fmt.Errorf("%s has version %d; run the release that wrote it", name, d.Version)
 	}
 	return &d, nil
-}
-
-func readFile(fsys vfs.FS, name string) ([]byte, error) {
-	f, err := fsys.OpenReadOnly(name)
-	if err != nil {
-		return nil, err
-	}
-	defer f.Close()
-	size, err := f.Size()
-	if err != nil {
-		return nil, err
-	}
-	return io.ReadAll(io.NewSectionReader(f, 0, size))
 }
 
 func exists(fsys vfs.FS, name string) bool {

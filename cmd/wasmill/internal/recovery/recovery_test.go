@@ -269,7 +269,7 @@ func TestGolden(t *testing.T) {
 	fsys := vfs.NewMem()
 	check(vfs.ReplaceFile(fsys, "/plan", []byte(goldenDecision)))
 	check(must(readDecision(fsys, "/plan")).store(fsys, "/plan"))
-	if got := string(must(readFile(fsys, "/plan"))); got != goldenDecision {
+	if got := string(must(vfs.ReadFile(fsys, "/plan"))); got != goldenDecision {
 		t.Error(got)
 	}
 }

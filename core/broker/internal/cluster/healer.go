@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker/internal/disk"
 	"github.com/wasmill/wasmill/core/broker/internal/remote"
 	"github.com/wasmill/wasmill/core/placement"
@@ -38,7 +39,7 @@ type Healer struct {
 	Outages    reassign.Outages
 	// OnBroken is called while some broker's disk is failing or stalled.
 	OnBroken func()
-	// Fenced, if set, reports that this broker has no metadata lease. It then resigns as if it could not write.
+	// Fenced reports that this broker has no metadata lease. It then resigns as if it could not write.
 	Fenced func() bool
 	Logger *slog.Logger
 
@@ -74,16 +75,17 @@ func (h *Healer) Run(ctx context.Context) {
 	var tasks sync.WaitGroup
 	defer tasks.Wait()
 	tasks.Go(func() { h.Disk.Run(ctx) })
-	tasks.Go(func() { every(ctx, h.resign) }) // apart from the rest: a stalled disk can block it
-	every(ctx, func(ctx context.Context) {
+	tasks.Go(func() { every(ctx, healEvery, h.resign) }) // apart from the rest: a stalled disk can block it
+	every(ctx, healEvery, func(ctx context.Context) {
 		h.checkOwnDisk()
 		h.askDisks(ctx)
 		h.findLost(ctx)
 	})
 }
 
-func every(ctx context.Context, do func(context.Context)) {
-	tick := time.NewTicker(healEvery)
+// every calls do now and then at an interval, until ctx ends.
+func every(ctx context.Context, interval time.Duration, do func(context.Context)) {
+	tick := time.NewTicker(interval)
 	defer tick.Stop()
 	for ctx.Err() == nil {
 		do(ctx)
@@ -101,11 +103,11 @@ func (h *Healer) checkOwnDisk() {
 	for t := range h.Succession.Catalog.States {
 		for _, p := range t.Replicas {
 			if disk.IsFailure(p.Failure()) {
-				problem = disk.Failing
+				problem = api.DiskFailing
 			}
 		}
 	}
-	if h.fencedFor += healEvery; h.Fenced == nil || !h.Fenced() {
+	if h.fencedFor += healEvery; !h.Fenced() {
 		h.fencedFor = 0
 	}
 	if problem == "" && h.fencedFor > fencedPatience {
@@ -139,7 +141,7 @@ func (h *Healer) askDisks(ctx context.Context) {
 
 func (h *Healer) isBroken(id raft.ServerID) bool {
 	problem := h.Succession.Member.Directory.DiskProblem(id)
-	return problem == disk.Failing || problem == disk.Stalled
+	return problem == api.DiskFailing || problem == api.DiskStalled
 }
 
 // Reaches is Succession.Reaches, except that a broker with a broken disk counts as gone: it may be unable to transfer

@@ -91,16 +91,7 @@ func (svc *Service) storageFailure() (failure error) {
 // WatchCatchUp serves remote.ServiceLagging and keeps the readiness current, until the broker closes.
 func (svc *Service) WatchCatchUp() {
 	svc.Peers.Handle(remote.ServiceLagging, svc.answerLagging)
-	tick := time.NewTicker(catchUpEvery)
-	defer tick.Stop()
-	for {
-		svc.checkCatchUp()
-		select {
-		case <-tick.C:
-		case <-svc.Lifetime.Done():
-			return
-		}
-	}
+	every(svc.Lifetime, catchUpEvery, func(context.Context) { svc.checkCatchUp() })
 }
 
 func (svc *Service) checkCatchUp() {

@@ -10,14 +10,8 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/raftstore/vfs"
-)
-
-// The reasons why a disk cannot be written.
-const (
-	Full    = "full"
-	Failing = "failing"
-	Stalled = "stalled"
 )
 
 const (
@@ -28,7 +22,7 @@ const (
 	stallAfter = 4 * time.Second
 	// calmFor is how long a disk must work before it counts as healthy again. It keeps leaders from bouncing.
 	calmFor = 5 * time.Second
-	// recoveredRoom is the free space that ends the condition Full. It exceeds what the ballast releases at a time.
+	// recoveredRoom is the free space that ends api.DiskFull. It exceeds what the ballast releases at a time.
 	recoveredRoom = 4 * ChangeRoom
 	// refusalMemory is how long a segment that did not fit counts. A replica that still needs it tries again sooner.
 	refusalMemory = 30 * time.Second
@@ -46,13 +40,13 @@ type Health struct {
 	refusedAt time.Time
 }
 
-// Problem returns Full, Failing or Stalled, or "" for a healthy disk. It does not access the disk.
+// Problem returns api.DiskFull, DiskFailing or DiskStalled, or "" for a healthy disk. It does not access the disk.
 func (h *Health) Problem() string {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	switch {
 	case !h.probing.IsZero() && time.Since(h.probing) > stallAfter:
-		return Stalled
+		return api.DiskStalled
 	case time.Since(h.problemAt) < calmFor, h.problem != "" && !h.probing.IsZero():
 		return h.problem
 	}
@@ -77,7 +71,7 @@ func (h *Health) probe() {
 	if time.Since(h.problemAt) >= calmFor+probeEvery {
 		h.problem = ""
 	}
-	if h.problem == Full {
+	if h.problem == api.DiskFull {
 		need = recoveredRoom
 	}
 	if time.Since(h.refusedAt) < refusalMemory {
@@ -91,7 +85,7 @@ func (h *Health) probe() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if time.Since(h.probing) > stallAfter {
-		problem = Stalled
+		problem = api.DiskStalled
 	}
 	if problem != "" {
 		h.problem, h.problemAt = problem, time.Now()
@@ -106,13 +100,13 @@ func (h *Health) examine(need int64) string {
 	s := h.Space
 	if s.Need(need) != nil {
 		s.Make(RemoveRoom, ChangesKept) // a leadership transfer stores terms and votes
-		return Full
+		return api.DiskFull
 	}
 	switch err := rewrite(s.FS, path.Join(s.Dir, probeFile)); {
-	case isFull(err):
-		return Full
+	case vfs.IsFull(err):
+		return api.DiskFull
 	case IsFailure(err):
-		return Failing
+		return api.DiskFailing
 	}
 	return "" // other errors, such as too many open files, are not the disk's
 }
@@ -130,8 +124,6 @@ func rewrite(fsys vfs.FS, name string) error {
 	}
 	return errors.Join(err, f.Close())
 }
-
-func isFull(err error) bool { return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) }
 
 // IsFailure reports whether an error comes from a broken disk.
 func IsFailure(err error) bool { return errors.Is(err, syscall.EIO) || errors.Is(err, syscall.EROFS) }
@@ -164,7 +156,7 @@ func (f watchedFile) Allocate(size int64) error {
 	h := f.health
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if isFull(err) {
+	if vfs.IsFull(err) {
 		h.refused, h.refusedAt = size, time.Now()
 	} else if err == nil && size >= h.refused {
 		h.refused = 0

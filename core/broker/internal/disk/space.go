@@ -128,7 +128,7 @@ func StorageError(err error) error {
 	switch {
 	case err == nil, errors.As(err, &known):
 		return err
-	case errors.Is(err, syscall.ENOSPC), errors.Is(err, syscall.EDQUOT):
+	case vfs.IsFull(err):
 		return fullDisk("the disk is full: %w", err)
 	case errors.Is(err, syscall.EMFILE), errors.Is(err, syscall.ENFILE):
 		return errcode.New(errcode.TooManyOpenFiles, "%w; raise the limit (ulimit -n, LimitNOFILE), close connections or delete topics", err)

@@ -41,14 +41,7 @@ func NotLocated() Located { return Located{-1, -1, -1, -1} }
 // Locate implements broker.Partitions.Locate.
 func Locate(ctx context.Context, r *Reader, q OffsetQuery) (Located, error) {
 	at := NotLocated()
-	t, view, err := r.Source(q.Topic)
-	if r.Fresh.MayKnow(ctx, &err, q.Topic) {
-		t, view, err = r.Source(q.Topic)
-	}
-	if err != nil {
-		return at, err
-	}
-	p, err := catalog.ReplicaToRead(t, q.Partition, false)
+	p, view, err := q.replica(ctx, r)
 	if err != nil {
 		return at, err
 	}
@@ -77,14 +70,7 @@ func Locate(ctx context.Context, r *Reader, q OffsetQuery) (Located, error) {
 
 // Producers implements broker.Partitions.Producers.
 func Producers(ctx context.Context, r *Reader, target Target) ([]partition.ProducerState, error) {
-	t, view, err := r.Source(target.Topic)
-	if r.Fresh.MayKnow(ctx, &err, target.Topic) {
-		t, view, err = r.Source(target.Topic)
-	}
-	if err != nil {
-		return nil, err
-	}
-	p, err := catalog.ReplicaToRead(t, target.Partition, false)
+	p, view, err := target.replica(ctx, r)
 	if err == nil {
 		_, err = target.check(p)
 	}
@@ -92,6 +78,19 @@ func Producers(ctx context.Context, r *Reader, target Target) ([]partition.Produ
 		return nil, err
 	}
 	return partition.Producers(p), nil
+}
+
+// replica finds the local replica of a target, and the view if the target names one.
+func (t Target) replica(ctx context.Context, r *Reader) (*partition.Partition, *catalog.View, error) {
+	topic, view, err := r.Source(t.Topic)
+	if r.Fresh.MayKnow(ctx, &err, t.Topic) {
+		topic, view, err = r.Source(t.Topic)
+	}
+	if err != nil {
+		return nil, nil, err
+	}
+	p, err := catalog.ReplicaToRead(topic, t.Partition, false)
+	return p, view, err
 }
 
 func (q OffsetQuery) find(ctx context.Context, log partition.Reader) (found partition.Found, err error) {
