@@ -16,12 +16,14 @@ const (
 	// KnownVersion is the newest that this broker knows. Version 4 also stands for internal topics, and
 	// entries of partitions, that earlier ones would take for something else. Version 6 adds leader epochs to the
 	// state of consumers, and partition snapshots without the aborted transactions that compaction has removed.
-	KnownVersion = OperationsVersion
+	KnownVersion = StateVersion
 	// SecurityVersion adds users, tokens, ACLs, quotas, secrets, stage routes and owners of producer ids. It also covers
 	// re-keying derivations, and the groups, transactions and topic settings of Kafka clients.
 	SecurityVersion = 7
 	// OperationsVersion adds the commands and formats for replacing brokers and recovering a cluster.
 	OperationsVersion = 8
+	// StateVersion adds derivations with state, and write pipelines that apply to records from other topics.
+	StateVersion = 9
 )
 
 // AgreeVersion says that every broker, from now on, knows the commands of a version. The agreed version never
