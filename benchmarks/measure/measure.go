@@ -5,6 +5,7 @@ package measure
 import (
 	"fmt"
 	"os"
+	"path/filepath"
 	"runtime"
 	"slices"
 	"strconv"
@@ -27,9 +28,24 @@ func Machine() string {
 }
 
 // ProcessorTime is what a process has used so far, of all its threads; 0 where the system does not say.
-func ProcessorTime(pid int) time.Duration {
+func ProcessorTime(pid int) time.Duration { return statTime(fmt.Sprintf("/proc/%d/stat", pid)) }
+
+// CompilerTime is the CPU time of a JVM's just-in-time compiler threads. It is 0 for other processes.
+func CompilerTime(pid int) (all time.Duration) {
+	threads, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*", pid)) // the pattern is valid
+	for _, thread := range threads {
+		name, err := os.ReadFile(filepath.Join(thread, "comm"))
+		if err == nil && strings.Contains(string(name), " CompilerThre") { // Linux cuts names at 15 bytes
+			all += statTime(filepath.Join(thread, "stat"))
+		}
+	}
+	return all
+}
+
+// statTime reads the CPU time from the stat file of a process or thread.
+func statTime(path string) time.Duration {
 	const ticksPerSecond = 100 // the kernel's unit for user space, on every architecture
-	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
+	b, err := os.ReadFile(path)
 	if err != nil {
 		return 0
 	}

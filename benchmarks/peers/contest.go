@@ -7,77 +7,59 @@ import (
 	"time"
 )
 
-// contest measures peers in turns.
+// contest measures workloads on the peers.
 type contest struct {
-	peers    []peer // Wasmill first
-	rounds   int
-	warm     time.Duration // how long a peer works before it is measured
-	each     time.Duration
-	tools    string
-	compiled bool // Kafka has had its compileTurn
+	peers  []peer // Wasmill first
+	method method
+	warm   time.Duration // how long a peer works before each measurement
+	each   time.Duration
+	tools  string
 }
 
-// firstTurn is how long Kafka works in the round that does not count: it compiles its code meanwhile.
-const firstTurn = 4 * time.Second
-
-// compileTurn is how long it works for each of its brokers before the first row, when it has compiled nothing yet.
-const compileTurn = 20 * time.Second
-
-// firstTurnOf is how long a peer works in the round that does not count.
-func (c *contest) firstTurnOf(p peer, t topic) time.Duration {
-	if _, isKafka := p.(*kafka); !isKafka {
-		return c.warm
-	}
-	if c.compiled {
-		return firstTurn
-	}
-	c.compiled = true
-	return compileTurn * time.Duration(len(p.pids(t)))
+// prime warms up Kafka's request path with many small requests. A JVM compiles code only after thousands of calls,
+// so a workload with few requests per second looks steady while it is still interpreted.
+func (c *contest) prime(ctx context.Context) error {
+	w := workload{"prime", single, 100, 16, 1, false}
+	t := topic{name: w.name, partitions: w.partitions}
+	return c.forEach(w, func(p peer) error {
+		if _, isKafka := p.(*kafka); !isKafka {
+			return nil
+		}
+		_, err := c.method.warmUp(entrant{turn: func() (sample, error) { return c.turn(ctx, w, p, t) }})
+		return err
+	})
 }
 
-// measure returns every peer's samples, one a round; none of a peer that the workload does not concern.
-func (c *contest) measure(ctx context.Context, w workload) (samples [][]sample, err error) {
+// measure runs one workload on every peer that it concerns.
+func (c *contest) measure(ctx context.Context, w workload) (r result, err error) {
 	if err := fillPageCache(ctx, c.tools); err != nil {
-		return nil, err
+		return r, err
 	}
 	t := topic{name: w.name, partitions: w.partitions, sync: w.sync}
 	if w.reads() {
-		defer func() {
-			err = errors.Join(err, c.inTurn(w, 0, func(_ int, p peer) error { return p.remove(ctx, t) }))
-		}()
-		fill := func(_ int, p peer) error { return errors.Join(p.create(ctx, t), w.fill(ctx, p, t)) }
-		if err := c.inTurn(w, 0, fill); err != nil {
-			return nil, err
+		defer func() { err = errors.Join(err, c.forEach(w, func(p peer) error { return p.remove(ctx, t) })) }()
+		fill := func(p peer) error { return errors.Join(p.create(ctx, t), w.fill(ctx, p, t)) }
+		if err := c.forEach(w, fill); err != nil {
+			return r, err
 		}
 	}
-	samples = make([][]sample, len(c.peers))
-	for round := range c.rounds + 1 {
-		err := c.inTurn(w, round, func(i int, p peer) error {
-			if round == 0 {
-				_, err := c.turn(ctx, w, p, t, c.firstTurnOf(p, t))
-				return err
-			}
-			s, err := c.turn(ctx, w, p, t, c.warm)
-			samples[i] = append(samples[i], s)
-			return err
-		})
-		if err != nil {
-			return nil, err
+	entrants := make([]entrant, len(c.peers))
+	for i, p := range c.peers {
+		if w.concerns(p) {
+			entrants[i] = entrant{p.name(), func() (sample, error) { return c.turn(ctx, w, p, t) }}
 		}
 	}
-	return samples, nil
+	return c.method.run(entrants, table{c.peers}.ratios())
 }
 
-// inTurn does something with every peer that the workload concerns. Who is first changes from round to round, as
-// machines drift.
-func (c *contest) inTurn(w workload, round int, do func(i int, p peer) error) error {
-	for k := range c.peers {
-		i := (k + round) % len(c.peers)
-		if !w.concerns(c.peers[i]) {
+// forEach calls do for every peer that the workload concerns.
+func (c *contest) forEach(w workload, do func(p peer) error) error {
+	for _, p := range c.peers {
+		if !w.concerns(p) {
 			continue
 		}
-		if err := do(i, c.peers[i]); err != nil {
-			return fmt.Errorf("%s: %w", c.peers[i].name(), err)
+		if err := do(p); err != nil {
+			return fmt.Errorf("%s: %w", p.name(), err)
 		}
 	}
 	return nil
@@ -85,13 +67,13 @@ func (c *contest) inTurn(w workload, round int, do func(i int, p peer) error) er
 
 // turn measures one peer once. What is written goes into a topic that is new and removed at once, so that nobody
 // pays for what another one wrote.
-func (c *contest) turn(ctx context.Context, w workload, p peer, t topic, warm time.Duration) (sample, error) {
+func (c *contest) turn(ctx context.Context, w workload, p peer, t topic) (sample, error) {
 	if w.reads() {
-		return w.turn(ctx, p, t, warm, c.each)
+		return w.turn(ctx, p, t, c.warm, c.each)
 	}
 	if err := p.create(ctx, t); err != nil {
 		return sample{}, err
 	}
-	s, err := w.turn(ctx, p, t, warm, c.each)
+	s, err := w.turn(ctx, p, t, c.warm, c.each)
 	return s, errors.Join(err, p.remove(ctx, t), settle(ctx))
 }

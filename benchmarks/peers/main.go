@@ -1,7 +1,7 @@
 // Command peers measures Wasmill beside Apache Kafka and NATS JetStream: the same load generator gives each the same
 // work, in turns, and a table says how they compare. Kafka and NATS are fetched from their registries into .tools.
 //
-//	go run ./benchmarks/peers                              # all of it, in about 20 minutes
+//	go run ./benchmarks/peers                              # all of it, in up to an hour
 //	go run ./benchmarks/peers -only 'batch-1k-*' -peers kafka -rounds 3
 //	go run ./benchmarks/peers -peers listener,kafka        # also Wasmill's Kafka listener
 //	go run ./benchmarks/peers -brokers 3                   # clusters, with three copies of everything
@@ -30,7 +30,7 @@ type settings struct {
 	only    string
 	peers   string
 	brokers int
-	rounds  int
+	method  method
 	warm    time.Duration
 	each    time.Duration
 	binary  string
@@ -44,9 +44,15 @@ func main() {
 	flag.StringVar(&s.only, "only", "", "workloads to run, by comma-separated names or patterns such as 'single-*'; all by default")
 	flag.StringVar(&s.peers, "peers", "kafka,nats", "peers to run beside Wasmill: kafka, nats, or listener for its own Kafka listener")
 	flag.IntVar(&s.brokers, "brokers", 1, "brokers of each peer; as many copies are kept")
-	flag.IntVar(&s.rounds, "rounds", 5, "how often each is measured; the median counts")
-	flag.DurationVar(&s.each, "each", 2*time.Second, "length of one measurement")
-	flag.DurationVar(&s.warm, "warm", 500*time.Millisecond, "how long a peer works before each measurement")
+	flag.IntVar(&s.method.rounds, "rounds", 5, "minimum number of rounds; the median counts")
+	flag.Float64Var(&s.method.precision, "precision", 0.1,
+		"add rounds until each ratio's confidence interval is within this fraction of its median")
+	flag.DurationVar(&s.method.limit, "limit", time.Minute,
+		"stop adding rounds to a workload after this time; 0 runs exactly -rounds")
+	flag.DurationVar(&s.method.warmLimit, "warm-limit", time.Minute,
+		"maximum time for a peer's rate to become steady on a workload; 0 skips the warm-up")
+	flag.DurationVar(&s.each, "each", time.Second, "length of one measurement")
+	flag.DurationVar(&s.warm, "warm", 300*time.Millisecond, "how long a peer works before each measurement")
 	flag.StringVar(&s.binary, "binary", "", "Wasmill's binary; built from this tree by default")
 	flag.StringVar(&s.tools, "tools", ".tools", "folder for Kafka and NATS, which are fetched when they are not there")
 	flag.StringVar(&s.dir, "dir", "", "folder for data; a temporary one by default")
@@ -68,6 +74,9 @@ func main() {
 }
 
 func compare(ctx context.Context, s settings) (err error) {
+	if s.method.rounds < 1 {
+		return errors.New("-rounds must be at least 1")
+	}
 	chosen, err := selected(s.only)
 	if err != nil {
 		return err
@@ -79,7 +88,7 @@ func compare(ctx context.Context, s settings) (err error) {
 	if err != nil {
 		return err
 	}
-	c := contest{rounds: s.rounds, warm: s.warm, each: s.each, tools: s.tools}
+	c := contest{method: s.method, warm: s.warm, each: s.each, tools: s.tools}
 	defer func() {
 		for _, p := range c.peers {
 			err = errors.Join(err, p.stop())
@@ -89,15 +98,18 @@ func compare(ctx context.Context, s settings) (err error) {
 	if c.peers, err = start(ctx, s, dir); err != nil {
 		return err
 	}
-	fmt.Printf("%s. %d rounds of %v each; medians, lowest and highest ratio in brackets.\n\n", measure.Machine(), s.rounds, s.each)
+	if err := c.prime(ctx); err != nil {
+		return err
+	}
+	fmt.Printf("%s. Rounds of %v. %s\n\n", measure.Machine(), s.each, s.method.legend())
 	t := table{c.peers}
 	t.head()
 	for _, w := range chosen {
-		samples, err := c.measure(ctx, w)
+		res, err := c.measure(ctx, w)
 		if err != nil {
 			return fmt.Errorf("%s: %w", w.name, err)
 		}
-		t.row(w, samples)
+		t.row(w, res)
 	}
 	return nil
 }

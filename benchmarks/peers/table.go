@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"strconv"
 	"strings"
 
 	"github.com/wasmill/wasmill/benchmarks/measure"
@@ -41,26 +42,26 @@ func (t table) head() {
 	for _, r := range ratios {
 		fmt.Printf(" %s / %s |", t.peers[r.of].name(), t.peers[r.to].name())
 	}
-	fmt.Println(" p50 / p99, us | CPU time per record, us |")
-	fmt.Println("|---" + strings.Repeat("|---", len(t.peers)+len(ratios)+2) + "|")
+	fmt.Println(" p50 / p99, us | CPU time per record, us | rounds |")
+	fmt.Println("|---" + strings.Repeat("|---", len(t.peers)+len(ratios)+3) + "|")
 }
 
 // row prints the samples of each peer; one without any did not take part.
-func (t table) row(w workload, samples [][]sample) {
-	rate := func(s sample) float64 { return s.rate }
+func (t table) row(w workload, res result) {
+	samples := res.samples
 	cells := []string{fmt.Sprintf("`%s`: %s", w.name, w)}
-	for _, of := range samples {
-		cells = append(cells, median(of, rate, w.unit()))
+	for i, of := range samples {
+		cells = append(cells, median(of, rateOf, w.unit())+res.coldMark(i))
 	}
 	for _, r := range t.ratios() {
-		cells = append(cells, measure.Ratio(each(samples[r.to], rate), each(samples[r.of], rate)))
+		cells = append(cells, res.ratioCell(r))
 	}
 	var latencies, processor []string
 	for _, of := range samples {
 		latencies = append(latencies, quantile(of, .5)+" / "+quantile(of, .99))
 		processor = append(processor, median(of, func(s sample) float64 { return s.processor }, ""))
 	}
-	cells = append(cells, strings.Join(latencies, "; "), strings.Join(processor, "; "))
+	cells = append(cells, strings.Join(latencies, "; "), strings.Join(processor, "; "), strconv.Itoa(res.rounds))
 	fmt.Println("| " + strings.Join(cells, " | ") + " |")
 }
 
@@ -85,7 +86,7 @@ func median(samples []sample, value func(sample) float64, unit string) string {
 	if len(samples) == 0 {
 		return "-"
 	}
-	v := measure.Median(each(samples, value))
+	v := measure.MedianInterval(each(samples, value)).Median
 	digits := 0
 	for limit := 100.0; v > 0 && v < limit && digits < 4; limit /= 10 {
 		digits++

@@ -53,6 +53,7 @@ func (m *meter) exchange(ctx context.Context, x exchange, err error) error {
 type sample struct {
 	rate      float64 // in the workload's unit
 	processor float64 // microseconds of the brokers' processor time a record
+	compiling float64 // share of one CPU that just-in-time compilers used
 	latencies []time.Duration
 }
 
@@ -88,7 +89,7 @@ func (w workload) turn(ctx context.Context, p peer, t topic, warm, each time.Dur
 	}
 	pause(ctx, warm)
 	on.Store(true)
-	began, processor := time.Now(), processorTime(p.pids(t))
+	before := usageOf(p.pids(t))
 	records, bytes := total()
 	recordsAfter, bytesAfter := records, bytes
 	for recordsAfter == records && ctx.Err() == nil { // NATS acknowledges thousands at once, after as many syncs
@@ -96,7 +97,7 @@ func (w workload) turn(ctx context.Context, p peer, t topic, warm, each time.Dur
 		recordsAfter, bytesAfter = total()
 	}
 	on.Store(false)
-	elapsed, used := time.Since(began), processorTime(p.pids(t))-processor
+	used := usageOf(p.pids(t)).since(before)
 	cancel()
 	wg.Wait()
 	var s sample
@@ -107,19 +108,32 @@ func (w workload) turn(ctx context.Context, p peer, t topic, warm, each time.Dur
 		s.latencies = append(s.latencies, meters[i].latencies...)
 	}
 	slices.Sort(s.latencies)
-	s.rate = float64(bytesAfter-bytes) / elapsed.Seconds() / 1e6
+	s.rate = float64(bytesAfter-bytes) / used.elapsed.Seconds() / 1e6
 	if w.unit() == "k/s" {
-		s.rate = float64(recordsAfter-records) / elapsed.Seconds() / 1e3
+		s.rate = float64(recordsAfter-records) / used.elapsed.Seconds() / 1e3
 	}
-	s.processor = float64(used.Microseconds()) / float64(recordsAfter-records)
+	s.processor = float64(used.processor.Microseconds()) / float64(recordsAfter-records)
+	s.compiling = used.compiler.Seconds() / used.elapsed.Seconds()
 	return s, errors.Join(errs...)
 }
 
-func processorTime(pids []int) (all time.Duration) {
+// usage is a reading of the clock and of the CPU time of some processes, or the difference of two readings.
+type usage struct{ elapsed, processor, compiler time.Duration }
+
+// started is the origin of all clock readings.
+var started = time.Now()
+
+func usageOf(pids []int) (u usage) {
 	for _, pid := range pids {
-		all += measure.ProcessorTime(pid)
+		u.compiler += measure.CompilerTime(pid)
+		u.processor += measure.ProcessorTime(pid)
 	}
-	return all
+	u.elapsed = time.Since(started)
+	return u
+}
+
+func (u usage) since(before usage) usage {
+	return usage{u.elapsed - before.elapsed, u.processor - before.processor, u.compiler - before.compiler}
 }
 
 func pause(ctx context.Context, d time.Duration) {

@@ -1,0 +1,134 @@
+package main
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/wasmill/wasmill/benchmarks/measure"
+)
+
+// method decides how long peers are warmed up and how many rounds are measured.
+type method struct {
+	rounds    int           // minimum
+	precision float64       // of a settled ratio, as a fraction of its median
+	limit     time.Duration // after which no rounds are added
+	warmLimit time.Duration // for each entrant
+}
+
+// entrant is one side of a comparison. The zero value does not take part.
+type entrant struct {
+	name string
+	turn func() (sample, error)
+}
+
+// result holds the samples of one comparison, indexed like its entrants.
+type result struct {
+	samples   [][]sample
+	steady    []bool // the warm-up ended before its limit
+	rounds    int
+	precision float64
+}
+
+// Marks on figures that must not be trusted as much as the others.
+const (
+	markUnsettled = "†"
+	markCold      = "‡"
+)
+
+func (m method) legend() string {
+	return fmt.Sprintf("Medians, with the %.0f%% confidence interval of each ratio. "+
+		"%s: the interval is wider than ±%.0f%%, or is the range of fewer than five rounds. "+
+		"%s: the rate was not steady when the warm-up ended.",
+		100*measure.Confidence, markUnsettled, 100*m.precision, markCold)
+}
+
+// run warms up each entrant, then measures rounds until the ratios settle or the time is up. The order of the
+// entrants rotates, because the machine's speed drifts.
+func (m method) run(entrants []entrant, ratios []ratio) (result, error) {
+	n := len(entrants)
+	r := result{samples: make([][]sample, n), steady: make([]bool, n), precision: m.precision}
+	for i, e := range entrants {
+		if e.turn == nil {
+			continue
+		}
+		var err error
+		if r.steady[i], err = m.warmUp(e); err != nil {
+			return r, fmt.Errorf("%s: %w", e.name, err)
+		}
+	}
+	for began := time.Now(); r.rounds < m.rounds || (!r.settled(ratios) && time.Since(began) < m.limit); r.rounds++ {
+		for k := range n {
+			i := (k + r.rounds) % n
+			if entrants[i].turn == nil {
+				continue
+			}
+			s, err := entrants[i].turn()
+			if err != nil {
+				return r, fmt.Errorf("%s: %w", entrants[i].name, err)
+			}
+			r.samples[i] = append(r.samples[i], s)
+		}
+	}
+	return r, nil
+}
+
+// warmUp discards turns until the entrant is steady. It returns false if the time ran out first.
+func (m method) warmUp(e entrant) (bool, error) {
+	var turns []sample
+	for began := time.Now(); time.Since(began) < m.warmLimit; {
+		s, err := e.turn()
+		if err != nil {
+			return false, err
+		}
+		if turns = append(turns, s); steady(turns) {
+			return true, nil
+		}
+	}
+	return false, nil
+}
+
+// steady reports whether the last two turns were hardly faster than the two before, and compiled little. The rate
+// alone is not enough: a JVM's rate can stay flat for seconds while its compiler occupies a CPU.
+func steady(turns []sample) bool {
+	const maxGain, maxCompiling = 1.05, 0.05
+	if len(turns) < 4 {
+		return false
+	}
+	t := turns[len(turns)-4:]
+	return t[2].rate+t[3].rate <= maxGain*(t[0].rate+t[1].rate) && (t[2].compiling+t[3].compiling)/2 <= maxCompiling
+}
+
+func rateOf(s sample) float64 { return s.rate }
+
+func (r result) interval(q ratio, value func(sample) float64) (measure.Interval, bool) {
+	return measure.RatioInterval(each(r.samples[q.to], value), each(r.samples[q.of], value))
+}
+
+func (r result) settled(ratios []ratio) bool {
+	for _, q := range ratios {
+		if i, ok := r.interval(q, rateOf); ok && !i.Within(r.precision) {
+			return false
+		}
+	}
+	return true
+}
+
+// ratioCell formats the ratio of two entrants' rates.
+func (r result) ratioCell(q ratio) string {
+	i, ok := r.interval(q, rateOf)
+	switch {
+	case !ok:
+		return "-"
+	case !i.Within(r.precision):
+		return i.String() + " " + markUnsettled
+	}
+	return i.String()
+}
+
+// coldMark is the suffix for the i-th entrant's rate.
+func (r result) coldMark(i int) string {
+	if len(r.samples[i]) == 0 || r.steady[i] {
+		return ""
+	}
+	return " " + markCold
+}
