@@ -1,6 +1,10 @@
 package catalog
 
-import "github.com/wasmill/wasmill/core/errcode"
+import (
+	"strings"
+
+	"github.com/wasmill/wasmill/core/errcode"
+)
 
 // GroupsTopic is the internal topic of consumer groups.
 const GroupsTopic = "__consumer_groups"
@@ -14,8 +18,14 @@ const TransactionsTopic = "__transactions"
 // SchemasTopic is the internal topic of the schema registry.
 const SchemasTopic = "__schema_registry"
 
+// StateTopicPrefix, followed by a derivation's id, names the changelog of that derivation's state.
+const StateTopicPrefix = "__derivation_state_"
+
 // KeptIn is what the broker keeps in a topic; empty if that is no internal one.
 func KeptIn(topic string) string {
+	if strings.HasPrefix(topic, StateTopicPrefix) {
+		return "state of a derivation"
+	}
 	switch topic {
 	case GroupsTopic:
 		return "consumer groups"
