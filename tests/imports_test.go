@@ -34,20 +34,21 @@ func brokerPart(names ...string) []string {
 // the packages below it too, and the longest entry that fits counts; a package may always import what
 // is below itself.
 var layers = map[string][]string{
-	"core/errcode":           nil,
-	"core/admission":         {"core/errcode"},
-	"raftstore/vfs":          nil,
-	"core/record":            {"core/errcode"},
-	"core/api":               {"core/errcode"},
-	"core/recordjson":        {"core/errcode", "core/record"},
-	"core/internal":          {"core/errcode"},
-	"core/internal/hopcount": {"core/record"},
-	"core/internal/auth":     {"core/api", "core/errcode", "wasm/abi"},
-	"core/internal/registry": with(leaves, "core/statelog"),
-	"core/internal/serde":    with(leaves, "wasm/pipeline"),
-	"core/schema":            nil,
-	"core/witness":           {"raftstore/vfs"},
-	"core/datadir":           {"raftstore/vfs"},
+	"core/errcode":             nil,
+	"core/admission":           {"core/errcode"},
+	"raftstore/vfs":            nil,
+	"core/record":              {"core/errcode"},
+	"core/api":                 {"core/errcode"},
+	"core/recordjson":          {"core/errcode", "core/record"},
+	"core/internal":            {"core/errcode"},
+	"core/internal/hopcount":   {"core/record"},
+	"core/internal/auth":       {"core/api", "core/errcode", "wasm/abi"},
+	"core/internal/registry":   with(leaves, "core/statelog"),
+	"core/internal/serde":      with(leaves, "wasm/pipeline"),
+	"core/internal/statestore": {"core/errcode", "core/record", "wasm/state"},
+	"core/schema":              nil,
+	"core/witness":             {"raftstore/vfs"},
+	"core/datadir":             {"raftstore/vfs"},
 
 	// The stores do not know each other; the group sees them through Raft's interfaces alone.
 	"raftstore":           nil,
@@ -68,7 +69,8 @@ var layers = map[string][]string{
 	"wasm/compile":    {"wasm/abi"},
 	"wasm/engine":     with(leaves, "wasm/abi", "wasm/module", "wasm/redpanda", "wasm/validate", "wasm/meter", "wasm/compile"),
 	"wasm/store":      {"raftstore/vfs"},
-	"wasm/pipeline":   with(leaves, "wasm/abi", "wasm/module", "wasm/engine"),
+	"wasm/pipeline":   with(leaves, "wasm/abi", "wasm/module", "wasm/engine", "wasm/state"),
+	"wasm/state":      nil,
 	"wasm/javascript": {"wasm/module"},
 	"wasm/wasmtest":   with(leaves, "wasm/abi"),
 
@@ -121,6 +123,9 @@ var layers = map[string][]string{
 	"core/broker/internal/authn":    brokerPart("request"),
 	"core/broker/internal/accounts": brokerPart("shape", "request", "reconcile", "authn"),
 	"core/broker/internal/access":   brokerPart("shape", "request", "catalog", "produce", "fetch", "authn"),
+	"core/broker/internal/derivestate": brokerPart(
+		"catalog", "remote", "fetch", "admin",
+	),
 	"core/broker/internal/peerserver": brokerPart(
 		"shape", "catalog", "remote", "reconcile", "produce", "fetch", "coordination",
 	),

@@ -15,6 +15,7 @@ var capabilities = map[string][]string{
 	"metrics":   {ImportModule + "." + ImportMetricAdd},
 	"principal": {ImportModule + "." + ImportPrincipal},
 	"random":    {ImportModule + "." + ImportRandom, WASIModule + ".random_get"},
+	"state":     stateImports,
 }
 
 // GrantsLog reports whether a module with these capabilities may write to logs. A nil list grants all.

@@ -92,4 +92,11 @@ var HostFunctions = []Function{
 	{Name: ImportNow, Signature: signature(nil, I64)},
 	{Name: ImportRandom, Signature: signature([]ValueType{I32, I32})},
 	{Name: ImportPrincipal, Signature: signature([]ValueType{I32, I32}, I32)},
+	{Name: ImportStateGet, Signature: signature([]ValueType{I32, I32, I32, I32}, I32)},
+	{Name: ImportStatePut, Signature: signature([]ValueType{I32, I32, I32, I32, I64})},
+	{Name: ImportStateDelete, Signature: signature([]ValueType{I32, I32})},
+	{Name: ImportStateRange, Signature: signature([]ValueType{I32, I32, I32, I32, I32, I32}, I32)},
+	{Name: ImportStateTime, Signature: signature(nil, I64)},
+	{Name: ImportTimerSet, Signature: signature([]ValueType{I32, I32, I64})},
+	{Name: ImportTimerDelete, Signature: signature([]ValueType{I32, I32, I64})},
 }

@@ -18,6 +18,8 @@ type Input struct {
 	Records       []record.Record // read only; an OffsetDelta of -1 has no offset
 	Principal     string          // of the producer; empty if there is none
 	Salt          Salt
+	State         State // of a stateful stage; else nil
+	Timer         bool  // the only record is a timer, whose key and timestamp are copied whatever the mask says
 }
 
 // Salt distinguishes calls with equal topic, partition, base timestamp and first offset, so that they get different
@@ -30,8 +32,16 @@ type Salt struct {
 	First  int64 // its index among the stage's records
 }
 
+func (in *Input) fields(mask Mask) Mask {
+	if in.Timer {
+		return mask | FieldKey | FieldTimestamp
+	}
+	return mask
+}
+
 // Size is how many bytes Encode writes.
 func (in *Input) Size(mask Mask) (int, error) {
+	mask = in.fields(mask)
 	n := int64(inputHeaderSize) + int64(len(in.Records))*descriptorSize + int64(len(in.Topic))
 	for i := range in.Records {
 		n += int64(RecordSize(&in.Records[i], mask))
@@ -71,7 +81,7 @@ func headersSize(headers []record.RecordHeader) int {
 // Encode writes the batch to the start of dst, which is usually the module's own memory, and returns the
 // bytes written. dst must hold at least Size bytes. It allocates nothing.
 func (in *Input) Encode(dst []byte, mask Mask) int {
-	le := binary.LittleEndian
+	le, mask := binary.LittleEndian, in.fields(mask)
 	at := inputHeaderSize + len(in.Records)*descriptorSize // where the next bytes go
 	header := dst[:inputHeaderSize]
 	le.PutUint32(header[0:], inputHeaderSize)
@@ -109,6 +119,9 @@ func (in *Input) Encode(dst []byte, mask Mask) int {
 		if mask&FieldHeaders != 0 {
 			at = in.encodeHeadersOf(r, dst, d, at)
 		}
+	}
+	if in.Timer {
+		le.PutUint32(dst[inputHeaderSize+28:], flagTimer)
 	}
 	return at
 }

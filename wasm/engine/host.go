@@ -23,6 +23,14 @@ var hostFunctions = map[string]hostFunction{
 	abi.ImportNow:       func(c *call, _ api.Memory, stack []uint64) { stack[0] = uint64(c.now()) },
 	abi.ImportRandom:    hostRandom,
 	abi.ImportPrincipal: hostPrincipal,
+
+	abi.ImportStateGet:    hostStateGet,
+	abi.ImportStatePut:    hostStatePut,
+	abi.ImportStateDelete: hostStateDelete,
+	abi.ImportStateRange:  hostStateRange,
+	abi.ImportStateTime:   hostStateTime,
+	abi.ImportTimerSet:    hostTimerSet,
+	abi.ImportTimerDelete: hostTimerDelete,
 }
 
 // linkHost offers the host functions to a runtime. They are plain stack functions: the reflective kind

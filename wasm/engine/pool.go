@@ -271,6 +271,9 @@ func (p *Pool) Process(ctx context.Context, in *abi.Input, use *Usage, arena *ab
 		if !retry {
 			break
 		}
+		if in.State != nil {
+			in.State.Undo()
+		}
 		if instance, err = p.start(ctx); err != nil {
 			break
 		}

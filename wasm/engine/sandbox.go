@@ -109,6 +109,7 @@ type call struct {
 	notes    notes     // of the call under way
 	stderr   string    // the first words on standard error since the call began, or the last line that was logged as an error: why it traps
 	elapsed  int64     // monotonic clock, ns
+	changed  int       // bytes of state that the call has changed
 }
 
 const maxStderr = 256 // bytes of call.stderr
@@ -178,7 +179,7 @@ func (c *call) nanotime() int64 {
 
 // begin and end enclose one batch.
 func (c *call) begin(in *abi.Input) {
-	c.in, c.seeded, c.starting, c.stderr = in, false, false, ""
+	c.in, c.seeded, c.starting, c.stderr, c.changed = in, false, false, "", 0
 }
 
 func (c *call) end() { c.in = nil }

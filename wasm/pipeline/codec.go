@@ -41,17 +41,17 @@ func (r *run) noteAbort(err error) error {
 	return err
 }
 
+func (d *decoding) close() {
+	d.codec.Close()
+	clear(d.records[:cap(d.records)])
+	if d.codec = nil; cap(d.values) > 4*maxCallBytes {
+		d.values = nil
+	}
+}
+
 // decodedCalls is calls for a stage with a Codec. Only the values of one call are decoded at a time.
 func (r *run) decodedCalls() error {
 	d := &r.out.decoding
-	d.codec = r.current.newCodec(r.ctx)
-	defer func() {
-		d.codec.Close()
-		clear(d.records[:cap(d.records)])
-		if d.codec = nil; cap(d.values) > 4*maxCallBytes {
-			d.values = nil
-		}
-	}()
 	for a := 0; a < len(r.from.records) && r.aborted == nil; {
 		fault := r.noteAbort(r.decodeFrom(a))
 		if r.aborted != nil {

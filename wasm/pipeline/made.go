@@ -6,6 +6,9 @@ import (
 	"github.com/wasmill/wasmill/wasm/engine"
 )
 
+// stateWeight is what a changed byte of state counts for: the checkpoint copies it.
+const stateWeight = 2
+
 // made is how much memory the run takes for what it made, in bytes. Copies of records share theirs, but not the notes on them.
 func (r *run) made() int {
 	const notes = 256 // of each record
@@ -13,7 +16,7 @@ func (r *run) made() int {
 	if r.from.sources != nil {
 		records += len(r.from.records)
 	}
-	return r.out.arena.Used() + notes*records
+	return r.out.arena.Used() + notes*records + stateWeight*r.stateBytes
 }
 
 // hold counts what the run has made as memory of modules, unless it is little: a run may wait for an instance with it, and there

@@ -96,6 +96,8 @@ type Pipeline struct {
 	now     func() time.Time
 	runs    atomic.Int64 // under way
 
+	stateNames []string // of the stateful stages
+
 	// close waits for runs under way and frees the stages. Idempotent.
 	close func()
 
@@ -118,6 +120,9 @@ type stage struct {
 	log      failureLog
 	totals   totals
 
+	stateful  bool
+	stateName string
+
 	exhausted atomic.Int64 // records in a row that the module did not come to an end on
 }
 
@@ -137,6 +142,9 @@ func Compile(ctx context.Context, e *engine.Engine, source ModuleSource, spec Sp
 			return nil, fmt.Errorf("pipeline %s: stage %d (%s): %w", spec.Name, i, s.label(), err)
 		}
 		st.index, st.newCodec = i, s.NewCodec
+		if st.stateful {
+			st.stateName = p.nameState(s.Module)
+		}
 		st.log.logger = spec.Logger.With("pipeline", spec.Name, "place", spec.Place, "stage", i, "module", st.label, "on_error", st.policy)
 		p.stages = append(p.stages, st)
 	}
@@ -159,6 +167,10 @@ func compileStage(ctx context.Context, e *engine.Engine, source ModuleSource, in
 	if err := abi.CheckGrants(abi.RequiredImports(m.Info().Imports, m.Info().Exports), s.Capabilities); err != nil {
 		return nil, err
 	}
+	stateful := abi.IsStateful(m.Info().Imports)
+	if stateful && in.Place != abi.PlaceDerivation {
+		return nil, ErrStatePlace
+	}
 	noLog := !abi.GrantsLog(s.Capabilities)
 	pool, err := m.Pool(ctx, engine.PoolOptions{
 		Label: s.label(), Config: s.Config, Limits: s.Limits, Topic: in.Topic, Output: in.Output, NoLog: noLog, Trial: in.Trial,
@@ -170,7 +182,7 @@ func compileStage(ctx context.Context, e *engine.Engine, source ModuleSource, in
 	}
 	return &stage{
 		label: s.label(), pool: pool, mask: pool.Mask(), policy: policy, dead: s.DeadLetterTopic, routable: routeCheck(in, s),
-		breaker: breaker{observer: pool.Observer(), module: s.label()}, log: failureLog{noReasons: noLog},
+		breaker: breaker{observer: pool.Observer(), module: s.label()}, log: failureLog{noReasons: noLog}, stateful: stateful,
 	}, nil
 }
 

@@ -42,7 +42,11 @@ func (r *run) fail(i int, code uint16, message string) {
 	r.outcome.In++
 	r.outcome.Failed++
 	r.current.log.note(r.pipeline.now(), message)
-	switch r.current.policy {
+	policy := r.current.policy
+	if policy == abi.OnErrorSkip && r.call.Timer {
+		policy = abi.OnErrorDrop // there is no record to pass on
+	}
+	switch policy {
 	case abi.OnErrorSkip:
 		r.skip(i, code, message)
 	case abi.OnErrorDrop:

@@ -42,12 +42,22 @@ func (p *Pipeline) Run(ctx context.Context, in Input, out *Result) error {
 		Topic: in.Topic, Partition: in.Partition, Place: p.place,
 		BaseTimestamp: in.Records[0].Timestamp, BaseOffset: in.BaseOffset, Principal: in.Principal,
 	}
+	mark := 0
+	if len(p.stateNames) > 0 {
+		if err := r.openState(); err != nil {
+			return err
+		}
+		mark = r.state.Table.Mark()
+	}
 	r.from = set{records: in.Records}
 	for i, s := range p.stages {
 		r.to = &out.sets[i%2]
 		r.to.reset()
 		r.last = i == len(p.stages)-1
 		if err := r.stage(s); err != nil {
+			if r.state != nil {
+				r.state.Table.Rollback(mark)
+			}
 			return fmt.Errorf("pipeline %s: stage %d: %w", p.name, i, err)
 		}
 		r.from = *r.to
@@ -74,6 +84,10 @@ type run struct {
 	outcome engine.Outcome
 	leaving Leaving // what Leave is asked about: its address is on the heap already
 	held    int64   // bytes of what the run made that count as memory of modules
+
+	state      *State // nil unless a stage is stateful
+	stateBytes int    // changed by the run
+	nth        int    // in a stateful stage: calls so far for the same source record
 }
 
 // stage takes all records of r.from through s.
@@ -95,6 +109,13 @@ func (r *run) stage(s *stage) error {
 
 // calls makes calls of a bounded size.
 func (r *run) calls() error {
+	if r.current.newCodec != nil {
+		r.out.decoding.codec = r.current.newCodec(r.ctx)
+		defer r.out.decoding.close()
+	}
+	if r.current.stateful {
+		return r.statefulCalls()
+	}
 	if r.current.newCodec != nil {
 		return r.decodedCalls()
 	}
@@ -177,7 +198,7 @@ func (r *run) selectRecords(a, b int) {
 	r.call.Salt = abi.Salt{Batch: r.in.Nonce, Stage: int64(r.current.index)}
 	if r.call.Offset(0) < 0 {
 		r.call.Salt.Source = max(r.in.BaseOffset, 0) + int64(r.in.Records[r.source(a)].OffsetDelta)
-		r.call.Salt.First = int64(a)
+		r.call.Salt.First = int64(a + r.nth)
 	}
 }
 

@@ -1,0 +1,137 @@
+package pipeline
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+
+	"github.com/wasmill/wasmill/core/record"
+	"github.com/wasmill/wasmill/wasm/abi"
+	"github.com/wasmill/wasmill/wasm/state"
+)
+
+// A stateful stage gets one record or timer per call. Its results then depend only on the state and the records, not on
+// how they were batched, and a failure needs no bisection: only that call's changes are undone.
+
+const (
+	// maxTimerBytes bounds what the timers after one source record produce, because all outputs of a source record are
+	// written together. Timers that are still due fire after the next record.
+	maxTimerBytes = 32 << 20
+	// timerItemBytes is what each timer and each of its outputs counts for, besides its bytes.
+	timerItemBytes = 256
+)
+
+// ErrStatePlace means that a stateful module is used outside a derivation.
+var ErrStatePlace = errors.New("the module keeps state, which only derivations can; use it in a derivation")
+
+// State is the state that runs of a stateful pipeline use.
+type State struct {
+	Table *state.Table
+	// Stateful stages drop the records whose source offset is not in [Begin, End): those belong to other runs.
+	Begin, End int64
+}
+
+type stateKey struct{}
+
+// WithState returns a context for runs that use s. A run that fails leaves the table unchanged. Without a state, only
+// trials can run stateful stages, each on an empty table.
+func WithState(ctx context.Context, s *State) context.Context {
+	return context.WithValue(ctx, stateKey{}, s)
+}
+
+// StateNames returns the names under which the stateful stages keep their state, in order: the module's name, followed
+// by #2, #3 and so on if it is repeated. A new version of a pipeline thus finds the state of the old one.
+func (p *Pipeline) StateNames() []string { return slices.Clone(p.stateNames) }
+
+func (p *Pipeline) nameState(module string) string {
+	name := module
+	for n := 2; slices.Contains(p.stateNames, name); n++ {
+		name = fmt.Sprintf("%s#%d", module, n)
+	}
+	p.stateNames = append(p.stateNames, name)
+	return name
+}
+
+func (r *run) openState() error {
+	if r.state, _ = r.ctx.Value(stateKey{}).(*State); r.state != nil {
+		return nil
+	}
+	if r.in.Trial == nil {
+		return fmt.Errorf("pipeline %s: %w", r.pipeline.name, ErrStatePlace)
+	}
+	r.state = &State{Table: state.NewTable(nil, state.Usage{}), Begin: math.MinInt64, End: math.MaxInt64}
+	return nil
+}
+
+// statefulCalls takes each record of r.from through the stage, followed by the timers that are due.
+func (r *run) statefulCalls() error {
+	r.detail()
+	all, base, st := r.from, r.call.BaseTimestamp, r.state.Table.Stage(r.current.stateName)
+	r.call.State = st
+	defer func() { r.from, r.call.State, r.call.Timer, r.call.BaseTimestamp, r.nth = all, nil, false, base, 0 }()
+	one := set{sources: []int32{-1}, intact: []bool{false}}
+	timerBytes := 0
+	for i := range all.records {
+		source := int32(i)
+		if all.sources != nil {
+			source = all.sources[i]
+		}
+		if at := r.in.BaseOffset + int64(r.in.Records[source].OffsetDelta); at < r.state.Begin || at >= r.state.End {
+			continue
+		}
+		if source != one.sources[0] {
+			r.nth, timerBytes = 0, 0
+		}
+		one.records, one.sources[0], one.intact[0] = all.records[i:i+1], source, all.intact == nil || all.intact[i]
+		r.from, r.call.Timer = one, false
+		if _, err := r.statefulCall(st); err != nil {
+			return err
+		}
+		for timerBytes < maxTimerBytes {
+			key, at, due := st.PopTimer()
+			if !due {
+				break
+			}
+			r.from.records = []record.Record{{Key: key, Timestamp: at, OffsetDelta: noOffset}}
+			r.from.intact[0], r.call.Timer = false, true
+			size, err := r.statefulCall(st)
+			if err != nil {
+				return err
+			}
+			timerBytes += size + timerItemBytes + len(key)
+		}
+	}
+	st.Flush()
+	return r.state.Table.Err()
+}
+
+// statefulCall processes the only record of r.from, and returns the size of what it has produced.
+func (r *run) statefulCall(st *state.Stage) (size int, err error) {
+	failed := r.outcome.Failed
+	r.call.BaseTimestamp = r.from.records[0].Timestamp
+	st.Begin(r.call.BaseTimestamp)
+	if r.out.decoding.codec != nil {
+		err = r.decodedCalls()
+	} else {
+		err = r.process(0, 1, false)
+	}
+	if err = cmp.Or(r.state.Table.Err(), err, r.aborted); err != nil {
+		return 0, err
+	}
+	r.nth++
+	if r.outcome.Failed > failed || len(r.out.actions) > 0 && r.out.actions[0].Kind == abi.Reject {
+		st.Abort()
+		return 0, nil
+	}
+	r.stateBytes += st.Written()
+	size = stateWeight * st.Written()
+	for i := range r.out.actions {
+		if size += timerItemBytes; r.out.actions[i].Record != nil {
+			size += abi.RecordSize(r.out.actions[i].Record, abi.AllFields)
+		}
+	}
+	return size, nil
+}

@@ -1,0 +1,165 @@
+package state
+
+import "math"
+
+// Stage is the part of a table that belongs to one stage. It implements abi.State.
+type Stage struct {
+	table          *Table
+	values, timers string // key prefixes
+	clockKey       []byte
+	key            []byte // scratch
+	clock
+	begun   clock // at Begin
+	mark    int
+	written int
+}
+
+type clock struct {
+	time      int64  // stream time
+	timerFrom string // no timer has a smaller stored key
+	timerAt   int64  // no timer is due earlier
+}
+
+// Stage opens the state of the stage with this name, which must not contain a zero byte.
+func (t *Table) Stage(name string) *Stage {
+	if s := t.stages[name]; s != nil {
+		return s
+	}
+	s := &Stage{
+		table: t, values: prefixOf(name, kindValue), timers: prefixOf(name, kindTimer),
+		clockKey: []byte(prefixOf(name, kindClock)),
+	}
+	s.clock = clock{time: math.MinInt64, timerFrom: s.timers, timerAt: math.MinInt64}
+	if stored := t.get(s.clockKey); stored != nil {
+		s.time = timeOf(stored)
+	}
+	t.stages[name] = s
+	return s
+}
+
+// Begin starts a call for a record or a timer, and advances stream time to its timestamp.
+func (s *Stage) Begin(timestamp int64) {
+	s.begun, s.mark, s.written = s.clock, s.table.Mark(), 0
+	s.time = max(s.time, timestamp)
+}
+
+// Undo reverts the changes of the call. Stream time stays, so that the call can be repeated.
+func (s *Stage) Undo() {
+	s.table.revert(s.mark)
+	s.timerFrom, s.timerAt, s.written = s.begun.timerFrom, s.begun.timerAt, 0
+}
+
+// Abort reverts the call, including its effect on stream time.
+func (s *Stage) Abort() {
+	s.Undo()
+	s.clock = s.begun
+}
+
+// Written is the size of the keys and values that the call has changed.
+func (s *Stage) Written() int { return s.written }
+
+// Flush writes stream time to the table. It must follow the last call of a run.
+func (s *Stage) Flush() {
+	if stored := s.table.get(s.clockKey); stored == nil || timeOf(stored) != s.time {
+		s.table.set(s.clockKey, appendTime(nil, s.time))
+	}
+}
+
+// Time is the greatest timestamp so far.
+func (s *Stage) Time() int64 { return s.time }
+
+func (s *Stage) valueKey(key []byte) []byte {
+	s.key = append(append(s.key[:0], s.values...), key...)
+	return s.key
+}
+
+func (s *Stage) timerKey(key []byte, at int64) []byte {
+	s.key = append(appendTime(append(s.key[:0], s.timers...), at), key...)
+	return s.key
+}
+
+func (s *Stage) set(key, value []byte) {
+	s.written += len(key) + len(value)
+	s.table.set(key, value)
+}
+
+func (s *Stage) live(stored []byte) bool {
+	_, expires := decodeValue(stored)
+	return expires == never || expires > s.time
+}
+
+// Get returns a value unless it has expired.
+func (s *Stage) Get(key []byte) (value []byte, found bool) {
+	stored := s.table.get(s.valueKey(key))
+	if stored == nil || !s.live(stored) {
+		return nil, false
+	}
+	value, _ = decodeValue(stored)
+	return value, true
+}
+
+// Put stores a value that expires after ttl milliseconds of stream time, or never if ttl is 0.
+func (s *Stage) Put(key, value []byte, ttl int64) {
+	expires := s.time + ttl
+	if expires <= s.time { // no ttl, or an overflow
+		expires = never
+	}
+	s.set(s.valueKey(key), encodeValue(value, expires))
+}
+
+// Delete removes a value, if there is one.
+func (s *Stage) Delete(key []byte) { s.set(s.valueKey(key), nil) }
+
+// First returns the first entry with from <= key < to. An empty to means no upper bound.
+func (s *Stage) First(from, to []byte) (key, value []byte, found bool) {
+	end := s.values + string(to)
+	if len(to) == 0 {
+		end = behind(s.values)
+	}
+	storedKey, stored := s.table.first(s.values+string(from), end, s.live)
+	if stored == nil {
+		return nil, nil, false
+	}
+	value, _ = decodeValue(stored)
+	return []byte(storedKey[len(s.values):]), value, true
+}
+
+// behind is the first key after those that start with a stage's prefix.
+func behind(prefix string) string {
+	n := len(prefix) - 1
+	return prefix[:n] + string(prefix[n]+1)
+}
+
+var timerValue = []byte{0}
+
+// SetTimer adds a timer, unless one with this key and time exists.
+func (s *Stage) SetTimer(key []byte, at int64) {
+	stored := s.timerKey(key, at)
+	s.set(stored, timerValue)
+	if string(stored) < s.timerFrom {
+		s.timerFrom, s.timerAt = string(stored), at
+	}
+}
+
+// DeleteTimer removes a timer, if there is one.
+func (s *Stage) DeleteTimer(key []byte, at int64) { s.set(s.timerKey(key, at), nil) }
+
+// PopTimer removes the first timer, by time and then by key, if stream time has reached it.
+func (s *Stage) PopTimer() (key []byte, at int64, due bool) {
+	if s.timerAt > s.time {
+		return nil, 0, false
+	}
+	end := behind(s.timers)
+	first, value := s.table.first(s.timerFrom, end, func([]byte) bool { return true })
+	if value == nil {
+		s.timerFrom, s.timerAt = end, never
+		return nil, 0, false
+	}
+	stored := []byte(first)
+	s.timerFrom, s.timerAt = first, timeOf(stored[len(s.timers):])
+	if s.timerAt > s.time {
+		return nil, 0, false
+	}
+	s.table.set(stored, nil)
+	return stored[len(s.timers)+timeBytes:], s.timerAt, true
+}

@@ -1,0 +1,253 @@
+// Package state implements the key-value store and the timers of stateful stages, as changes in memory on top of a
+// stored checkpoint.
+package state
+
+import (
+	"bytes"
+	"iter"
+	"strings"
+
+	"github.com/RaduBerinde/btreemap"
+)
+
+// Base is the content of the last checkpoint.
+type Base interface {
+	// Get returns a value that the caller owns, or nil.
+	Get(key []byte) ([]byte, error)
+	// Scan visits the entries with from <= key < to in order, until visit returns false. Their bytes are valid during
+	// the visit.
+	Scan(from, to string, visit func(key, value []byte) bool) error
+}
+
+// Usage is the size of a table, including expired values that have not been removed yet.
+type Usage struct {
+	Bytes    int64 // of keys and values as stored
+	Expiring int64 // values that have an expiry time
+}
+
+// entryBytes is about the memory that an entry takes besides its key and value.
+const entryBytes = 128
+
+// entry is a key that was read or changed since the last checkpoint.
+type entry struct {
+	key   string
+	value []byte // nil: absent
+	dirty bool
+}
+
+type change struct {
+	entry  *entry
+	before []byte
+}
+
+// Table is the state of all stages of a pipeline in one source partition. Not safe for concurrent use.
+type Table struct {
+	base    Base // nil: empty
+	err     error
+	usage   Usage
+	entries map[string]*entry
+	held    int // memory of entries and undo
+
+	dirty   []*entry
+	sorted  *btreemap.BTreeMap[string, *entry] // of dirty[:indexed]; only scans pay for the order
+	indexed int
+	undo    []change
+
+	stages map[string]*Stage
+	swept  string // where Sweep continues
+}
+
+// NewTable returns a table without changes. A nil base makes a temporary table.
+func NewTable(base Base, usage Usage) *Table {
+	return &Table{
+		base: base, usage: usage, entries: map[string]*entry{}, stages: map[string]*Stage{},
+		sorted: btreemap.New[string, *entry](16, strings.Compare),
+	}
+}
+
+// Err is the first failure to read the base. All results since then are void.
+func (t *Table) Err() error { return t.err }
+
+// Usage includes the changes.
+func (t *Table) Usage() Usage { return t.usage }
+
+// Held is about the memory that the next checkpoint frees.
+func (t *Table) Held() int { return t.held }
+
+func (t *Table) fail(err error) {
+	if t.err == nil {
+		t.err = err
+	}
+}
+
+// read returns a value without keeping it in memory.
+func (t *Table) read(key []byte) []byte {
+	if t.base == nil {
+		return nil
+	}
+	value, err := t.base.Get(key)
+	t.fail(err)
+	return value
+}
+
+// maxCached is the memory above which reading keeps no more entries: unlike changes, reads have no limit per call.
+const maxCached = 32 << 20
+
+func (t *Table) get(key []byte) []byte {
+	if e := t.entries[string(key)]; e != nil {
+		return e.value
+	}
+	value := t.read(key)
+	if t.held < maxCached {
+		t.keep(key, value)
+	}
+	return value
+}
+
+func (t *Table) keep(key, value []byte) *entry {
+	e := &entry{key: string(key), value: value}
+	t.entries[e.key] = e
+	t.held += entryBytes + len(key) + len(value)
+	return e
+}
+
+// set takes ownership of value. A nil value deletes.
+func (t *Table) set(key, value []byte) {
+	e := t.entries[string(key)]
+	if e == nil {
+		e = t.keep(key, t.read(key))
+	}
+	if value == nil && e.value == nil {
+		return
+	}
+	if !e.dirty {
+		e.dirty, t.dirty = true, append(t.dirty, e)
+	}
+	t.undo = append(t.undo, change{e, e.value})
+	t.held += len(value)
+	t.replace(e, key, value)
+}
+
+func (t *Table) replace(e *entry, key, value []byte) {
+	t.count(key, e.value, -1)
+	t.count(key, value, 1)
+	e.value = value
+}
+
+func (t *Table) count(key, value []byte, sign int64) {
+	if value == nil {
+		return
+	}
+	t.usage.Bytes += sign * int64(len(key)+len(value))
+	if value[0] != expiring {
+		return
+	}
+	if _, kind, _ := split(key); kind == kindValue {
+		t.usage.Expiring += sign
+	}
+}
+
+// first returns the first entry with from <= key < to whose value is accepted. The value is nil if there is none.
+func (t *Table) first(from, to string, accept func(value []byte) bool) (key string, value []byte) {
+	if from >= to {
+		return "", nil
+	}
+	for _, e := range t.dirty[t.indexed:] {
+		t.sorted.ReplaceOrInsert(e.key, e)
+	}
+	t.indexed = len(t.dirty)
+	for _, e := range t.sorted.Ascend(btreemap.GE(from), btreemap.LT(to)) {
+		if e.value != nil && accept(e.value) {
+			key, value, to = e.key, e.value, e.key
+			break
+		}
+	}
+	if t.base == nil || from == to {
+		return key, value
+	}
+	t.fail(t.base.Scan(from, to, func(k, v []byte) bool {
+		if e := t.entries[string(k)]; e != nil && e.dirty || !accept(v) {
+			return true
+		}
+		key, value = string(k), bytes.Clone(v)
+		return false
+	}))
+	return key, value
+}
+
+// Mark returns a point that Rollback can return to, until Commit.
+func (t *Table) Mark() int { return len(t.undo) }
+
+// Rollback reverts the changes since a Mark. Stages must be opened again.
+func (t *Table) Rollback(mark int) {
+	t.revert(mark)
+	clear(t.stages)
+}
+
+func (t *Table) revert(mark int) {
+	for i := len(t.undo) - 1; i >= mark; i-- {
+		c := t.undo[i]
+		t.held -= len(c.entry.value)
+		t.replace(c.entry, []byte(c.entry.key), c.before)
+	}
+	clear(t.undo[mark:])
+	t.undo = t.undo[:mark]
+}
+
+// Commit makes the changes so far irreversible.
+func (t *Table) Commit() {
+	for _, c := range t.undo {
+		t.held -= len(c.before)
+	}
+	clear(t.undo)
+	t.undo = t.undo[:0]
+}
+
+// Changes yields the stored keys that were changed since the last checkpoint, with nil for those that are deleted.
+func (t *Table) Changes() iter.Seq2[string, []byte] {
+	return func(yield func(string, []byte) bool) {
+		for _, e := range t.dirty {
+			if !yield(e.key, e.value) {
+				return
+			}
+		}
+	}
+}
+
+// Changed is the number of Changes.
+func (t *Table) Changed() int { return len(t.dirty) }
+
+// Checkpointed frees the changes, which the base must now contain.
+func (t *Table) Checkpointed() {
+	t.entries, t.held, t.dirty, t.indexed, t.undo = map[string]*entry{}, 0, nil, 0, nil
+	t.sorted.Clear(false)
+}
+
+// Sweep deletes the expired values among the next entries of the base, and starts over at its end. Modules cannot
+// observe it. It stops early when the table holds maxHeld bytes.
+func (t *Table) Sweep(entries, maxHeld int) {
+	if t.base == nil || t.usage.Expiring == 0 {
+		return
+	}
+	from := t.swept
+	t.swept = ""
+	t.fail(t.base.Scan(from, "\xff", func(key, value []byte) bool {
+		if entries--; entries < 0 || t.held >= maxHeld {
+			t.swept = string(key)
+			return false
+		}
+		stage, kind, _ := split(key)
+		if kind != kindValue || value[0] != expiring {
+			return true
+		}
+		e := t.entries[string(key)]
+		if e != nil && e.dirty || t.Stage(string(stage)).live(value) {
+			return true
+		}
+		if e == nil {
+			t.keep(key, bytes.Clone(value))
+		}
+		t.set(key, nil)
+		return true
+	}))
+}

@@ -1,0 +1,175 @@
+package state
+
+import (
+	"bytes"
+	"cmp"
+	"maps"
+	"math"
+	"slices"
+	"testing"
+
+	"pgregory.net/rapid"
+)
+
+type mapBase map[string][]byte
+
+func (b mapBase) Get(key []byte) ([]byte, error) { return bytes.Clone(b[string(key)]), nil }
+
+func (b mapBase) Scan(from, to string, visit func(key, value []byte) bool) error {
+	for _, key := range slices.Sorted(maps.Keys(b)) {
+		if key >= from && key < to && !visit([]byte(key), b[key]) {
+			break
+		}
+	}
+	return nil
+}
+
+type modelValue struct {
+	value   string
+	expires int64
+}
+
+type modelTimer struct {
+	at  int64
+	key string
+}
+
+type model struct {
+	time   int64
+	values map[string]modelValue
+	timers map[modelTimer]bool
+}
+
+func (m model) clone() model { return model{m.time, maps.Clone(m.values), maps.Clone(m.timers)} }
+
+func (m model) first(from, to string) (key, value string, found bool) {
+	for _, key := range slices.Sorted(maps.Keys(m.values)) {
+		if v := m.values[key]; key >= from && (to == "" || key < to) && v.expires > m.time {
+			return key, v.value, true
+		}
+	}
+	return "", "", false
+}
+
+func (m model) pop() (modelTimer, bool) {
+	for _, t := range slices.SortedFunc(maps.Keys(m.timers), func(a, b modelTimer) int {
+		return cmp.Or(cmp.Compare(a.at, b.at), cmp.Compare(a.key, b.key))
+	}) {
+		if t.at <= m.time {
+			delete(m.timers, t)
+			return t, true
+		}
+	}
+	return modelTimer{}, false
+}
+
+// operate applies one random operation to a stage and to its model.
+func operate(t *rapid.T, s *Stage, m model) {
+	keys := rapid.SampledFrom([]string{"", "a", "a\x00", "ab", "b", "\xff"})
+	key, n := keys.Draw(t, "key"), rapid.Int64Range(0, 6).Draw(t, "n")
+	switch rapid.IntRange(0, 5).Draw(t, "operation") {
+	case 0:
+		v := modelValue{keys.Draw(t, "value"), m.time + n}
+		if s.Put([]byte(key), []byte(v.value), n); n == 0 {
+			v.expires = math.MaxInt64
+		}
+		m.values[key] = v
+	case 1:
+		s.Delete([]byte(key))
+		delete(m.values, key)
+	case 2:
+		s.SetTimer([]byte(key), m.time+n-1)
+		m.timers[modelTimer{m.time + n - 1, key}] = true
+	case 3:
+		s.DeleteTimer([]byte(key), m.time+n-1)
+		delete(m.timers, modelTimer{m.time + n - 1, key})
+	case 4:
+		value, found := s.Get([]byte(key))
+		if _, want, ok := m.first(key, key+"\x00"); found != ok || string(value) != want {
+			t.Fatalf("get %q: %q, %v; want %q, %v", key, value, found, want, ok)
+		}
+	case 5:
+		to := keys.Draw(t, "to")
+		k, v, found := s.First([]byte(key), []byte(to))
+		if wantKey, want, ok := m.first(key, to); found != ok || string(k) != wantKey || string(v) != want {
+			t.Fatalf("range %q to %q: %q=%q, %v; want %q=%q, %v", key, to, k, v, found, wantKey, want, ok)
+		}
+	}
+}
+
+// call processes one record, and fires the timers that are due.
+func call(t *rapid.T, s *Stage, m model) model {
+	before, at := m.clone(), max(m.time, -5)+rapid.Int64Range(-2, 3).Draw(t, "step")
+	s.Begin(at)
+	m.time = max(m.time, at)
+	for range rapid.IntRange(0, 6).Draw(t, "operations") {
+		operate(t, s, m)
+	}
+	if rapid.IntRange(0, 4).Draw(t, "fails") == 0 {
+		s.Abort()
+		m = before
+	}
+	for more := true; more; {
+		key, at, due := s.PopTimer()
+		want, ok := m.pop()
+		if more = due; due != ok || want != (modelTimer{at, string(key)}) {
+			t.Fatalf("timer %q at %d, %v; want %+v, %v", key, at, due, want, ok)
+		}
+	}
+	s.Flush()
+	return m
+}
+
+func checkpoint(t *rapid.T, table *Table, base mapBase) {
+	table.Sweep(rapid.IntRange(1, 9).Draw(t, "swept"), math.MaxInt)
+	for key, value := range table.Changes() {
+		if base[key] = value; value == nil {
+			delete(base, key)
+		}
+		if !Valid([]byte(key), value) {
+			t.Fatalf("%q=%q is not valid", key, value)
+		}
+	}
+	table.Checkpointed()
+	counted := NewTable(nil, Usage{})
+	for key, value := range base {
+		counted.count([]byte(key), value, 1)
+	}
+	if table.Usage() != counted.Usage() {
+		t.Fatalf("usage %+v, stored %+v", table.Usage(), counted.Usage())
+	}
+}
+
+func TestTableMatchesModel(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		base, models := mapBase{}, map[string]model{}
+		table := NewTable(base, Usage{})
+		for _, name := range []string{"s", "s#2"} {
+			models[name] = model{math.MinInt64, map[string]modelValue{}, map[modelTimer]bool{}}
+		}
+		for range 60 {
+			name, mark := rapid.SampledFrom([]string{"s", "s#2"}).Draw(t, "stage"), table.Mark()
+			after := call(t, table.Stage(name), models[name].clone())
+			switch rapid.IntRange(0, 5).Draw(t, "then") {
+			case 0:
+				table.Rollback(mark)
+				continue
+			case 1:
+				checkpoint(t, table, base)
+			case 2:
+				checkpoint(t, table, base)
+				table = NewTable(base, table.Usage())
+			}
+			models[name] = after
+		}
+	})
+}
+
+func TestSweepFreesExpiredValues(t *testing.T) {
+	base := mapBase{"s\x00c": appendTime(nil, 10), "s\x00ka": encodeValue(nil, 10), "s\x00kb": encodeValue(nil, 11)}
+	table := NewTable(base, Usage{Bytes: 37, Expiring: 2})
+	table.Sweep(10, math.MaxInt)
+	if changes := maps.Collect(table.Changes()); len(changes) != 1 || table.Usage() != (Usage{Bytes: 24, Expiring: 1}) {
+		t.Errorf("changes %q, usage %+v", changes, table.Usage())
+	}
+}
