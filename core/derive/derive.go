@@ -69,7 +69,7 @@ type Topics interface {
 	Destination(t transform.Topic, number int32) (Destination, error)
 }
 
-// Options make a Manager. All are required but AtStart, Load and Guard.
+// Options make a Manager. All are required but AtStart, Load, Guard and State.
 type Options struct {
 	Topics Topics
 	Loader *transform.Loader
@@ -82,6 +82,8 @@ type Options struct {
 	Load func(context.Context, transform.Spec) *transform.Pipeline
 	// Guard returns the guard for the writes of a derivation in one state. Manager.Reconcile calls it.
 	Guard func(*metadata.Derivation) partition.Guard
+	// State lets derivations have stateful stages.
+	State *StateOptions
 	// OnSettled is called when Settled may have something new. It must not block.
 	OnSettled func()
 	// Halt proposes the pause of a derivation, so that it outlasts restarts and leaders.

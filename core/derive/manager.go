@@ -36,6 +36,8 @@ type derivation struct {
 	cancel     func()          // ends the tasks
 	ctx        context.Context // of the tasks
 	wait       sync.WaitGroup  // for the tasks
+
+	locals map[int32]*localState // by source partition
 }
 
 // NewManager makes a manager that runs nothing yet.
@@ -75,6 +77,7 @@ func (m *Manager) Reconcile(ctx context.Context, specs []Spec) (complete bool) {
 	for id, d := range m.running {
 		if !wanted[id] {
 			d.stop()
+			d.dropLocals(nil)
 			m.set(id, nil)
 		}
 	}
@@ -95,7 +98,7 @@ func pipelineSpec(d *metadata.Derivation, version uint64, stages []metadata.Stag
 // not run. The new one has no tasks yet, but remembers which partitions old has seen. The pipeline is compiled while old
 // still runs; old is stopped even if that fails.
 func (m *Manager) replace(ctx context.Context, old *derivation, spec Spec) *derivation {
-	d := &derivation{meta: spec.Derivation, partitions: -1}
+	d := &derivation{meta: spec.Derivation, partitions: -1, locals: map[int32]*localState{}}
 	if old != nil && old.meta.Version == spec.Version && old.pipeline.Err() == nil && old.pipeline.Acquire() {
 		d.pipeline = old.pipeline
 	} else {
@@ -103,7 +106,7 @@ func (m *Manager) replace(ctx context.Context, old *derivation, spec Spec) *deri
 	}
 	d.ctx, d.cancel = context.WithCancel(ctx)
 	if old != nil {
-		d.partitions, d.sources, d.allHere = old.partitions, old.sources, old.allHere
+		d.partitions, d.sources, d.allHere, d.locals = old.partitions, old.sources, old.allHere, old.locals
 		old.stop()
 	}
 	m.set(spec.ID, d)
@@ -134,6 +137,7 @@ func (m *Manager) follow(d *derivation, spec Spec) {
 			t.run(ctx)
 		})
 	}
+	d.dropLocals(tasks)
 	slices.SortFunc(tasks, func(a, b *task) int { return int(a.number - b.number) })
 	m.mu.Lock()
 	d.meta, d.tasks, d.absent = spec.Derivation, tasks, absent
@@ -172,7 +176,7 @@ func (m *Manager) newTask(d *derivation, at SourceAt, saved *versions) *task {
 	t := &task{
 		Options: &m.options, meta: d.meta, pipeline: d.pipeline, number: at.Number, source: at.Source,
 		origin: originOf(d.meta.ID, at.Number), versions: saved, begun: make(chan struct{}), ended: make(chan struct{}),
-		logger: m.options.Logger.With("derivation", d.meta.Name, "partition", at.Number),
+		logger: m.options.Logger.With("derivation", d.meta.Name, "partition", at.Number), local: d.localOf(at.Number),
 	}
 	if m.options.Guard != nil {
 		t.guard = m.options.Guard(d.meta)

@@ -65,7 +65,7 @@ func (t *task) follow(plan transform.Plan, saved string) {
 // lies behind the saved position is noted, to be made durable. A topic that was deleted meanwhile has nothing. The outputs
 // are claimed: a leader of the source that was replaced, and does not know yet, adds nothing to that part.
 func (t *task) findUntil(ctx context.Context) {
-	t.until, t.unknown = t.next.Load(), nil
+	t.until, t.unknown = max(t.next.Load(), t.saved), nil
 	for _, target := range t.targets {
 		for number := range target.Partitions {
 			at, err := t.positionIn(ctx, target, number, t.claim)

@@ -26,6 +26,9 @@ type stretch struct {
 	source  []record.Record // what is in the pipeline
 	follows map[string]bool // by topic that a module routed to: whether a derivation reads it
 	failed  error           // the first failure to read an output partition's position
+
+	state       *pipeline.State // nil if the derivation keeps none
+	stateBefore int64           // its size at begin
 }
 
 // newStretch begins an attempt.
@@ -59,7 +62,11 @@ func (t *task) derive(ctx context.Context, f partition.Fetched) (next int64, err
 	if err != nil {
 		return 0, err
 	}
-	next, err = s.run(ctx, f)
+	ctx, endState := s.withState(ctx)
+	defer func() { endState(err == nil) }()
+	if next, err = s.run(ctx, f); err == nil {
+		err = s.checkQuota()
+	}
 	if err != nil {
 		return 0, fmt.Errorf("derive from %s: %w", t.source.Name(), err)
 	}
@@ -67,7 +74,13 @@ func (t *task) derive(ctx context.Context, f partition.Fetched) (next int64, err
 	if err != nil {
 		return 0, err
 	}
-	if err := t.change(ctx, s.topics.Plan()); err != nil { // it may have got new topics
+	plan := s.topics.Plan() // it may have got new topics
+	if s.state != nil && plan.Encode() != t.planned {
+		// The plan is saved with the position before the stretch, and so is the state. The stretch is then repeated.
+		endState(false)
+		return s.begin, t.change(ctx, plan)
+	}
+	if err := t.change(ctx, plan); err != nil {
 		return 0, err
 	}
 	// A stretch that is begun is finished: another version of the derivation might send what is missing to
@@ -87,11 +100,16 @@ func (s *stretch) run(ctx context.Context, f partition.Fetched) (next int64, err
 		if err != nil {
 			return 0, err
 		}
-		if next < batch.NextOffset() || s.outputs.Bytes() > maxStretchOutput {
+		if next < batch.NextOffset() || s.large() {
 			return next, nil
 		}
 	}
 	return min(f.Next, s.end), nil
+}
+
+// large reports that the stretch must end.
+func (s *stretch) large() bool {
+	return s.outputs.Bytes() > maxStretchOutput || s.state != nil && s.table.Mark() > 0 && s.stateFull()
 }
 
 // skip leaves out the records that a partition of an output has already. Nobody but this task moves the
@@ -144,13 +162,23 @@ func (s *stretch) transform(ctx context.Context, x *transform.Transformer, batch
 	s.outputs.SetCodec(x.Codec())
 	in := transform.Input{Topic: s.meta.Topic, Partition: s.number, Place: abi.PlaceDerivation, Leave: s.leave}
 	behind := func() int64 { return min(batch.BaseOffset()+int64(x.Behind()), s.end) } // Run can shorten the part
-	for s.outputs.Bytes() <= maxStretchOutput && x.Next() {
+	for !s.large() && x.Next() {
 		if behind() > s.begin {
 			s.source = x.Records()
+			mark := 0
+			if s.state != nil {
+				mark = s.table.Mark()
+			}
 			if err := x.Run(ctx, s.through, in); err != nil {
 				return 0, err
 			}
-			if next, err = s.take(x, batch.BaseOffset(), behind()); err != nil || next < behind() {
+			next, err = s.take(x, batch.BaseOffset(), behind())
+			if err == nil && next < behind() && s.state != nil { // the state must not include the records from next on
+				s.table.Rollback(mark)
+				s.state.End = next
+				return next, x.Run(ctx, s.through, in)
+			}
+			if err != nil || next < behind() {
 				return next, err
 			}
 		}

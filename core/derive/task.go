@@ -16,6 +16,7 @@ import (
 	"github.com/wasmill/wasmill/core/record"
 	"github.com/wasmill/wasmill/core/transform"
 	"github.com/wasmill/wasmill/wasm/pipeline"
+	"github.com/wasmill/wasmill/wasm/state"
 )
 
 const (
@@ -54,6 +55,7 @@ type task struct {
 	begun    chan struct{}          // closed by the task when there is a saved position: begin is not needed any more
 	cancel   context.CancelFunc     // ends the task
 	ended    chan struct{}          // closed when it has
+	local    *localState
 
 	// Of the task's goroutine alone:
 	fence    partition.Fence // under which it writes to outputs
@@ -67,6 +69,7 @@ type task struct {
 	planned  string              // the plan that is saved with the position
 	targets  []transform.Topic   // the plan's topics, as it has them, without those that are deleted
 	replaced *transform.Pipeline // the version of the plan when it is another than the task's; nil until it is needed
+	table    *state.Table        // the state as of next; nil if the derivation keeps none
 }
 
 // settle decides where to begin without a saved position, unless that is at a time: see savedPosition.
@@ -103,6 +106,7 @@ func (t *task) run(ctx context.Context) {
 		if t.pauseFor(ctx, err) {
 			break
 		}
+		t.releaseState()
 		text := err.Error()
 		if t.failed.Swap(&text) == nil {
 			retry.Reset() // it has come further since the last failure
@@ -120,14 +124,16 @@ func (t *task) run(ctx context.Context) {
 	}
 }
 
-// pauseFor waits until ctx ends if err says that a module does not come to an end on the records that are next. Trying
-// again would cost as much and change nothing, so the derivation is paused until it gets another version or is
+// pauseFor waits until ctx ends if err says that a module does not come to an end on the records that are next, or that
+// they exceed the quota of the state. Trying again would cost as much and change nothing, so the derivation is paused until it gets another version or is
 // resumed. Nothing of the records is written, nor lost.
 func (t *task) pauseFor(ctx context.Context, err error) bool {
-	if !errors.As(err, new(*pipeline.ExhaustedError)) {
+	text := fmt.Sprintf("paused: partition %d: %v", t.number, err)
+	if errors.As(err, new(*pipeline.ExhaustedError)) {
+		text += "; give the derivation another module or configuration, or resume it to try again"
+	} else if !errors.As(err, new(*quotaError)) {
 		return false
 	}
-	text := fmt.Sprintf("paused: partition %d: %v; give the derivation another module or configuration, or resume it to try again", t.number, err)
 	t.failed.Store(&text)
 	t.logger.Error("derivation paused", "error", err, "next_offset", t.next.Load())
 	halt := metadata.HaltDerivation{Name: t.meta.Name, Version: t.meta.Version, Resumed: t.meta.Resumed, Reason: text}
@@ -154,6 +160,9 @@ func (t *task) end(ctx context.Context) error {
 
 // attempt derives until something fails or ctx ends.
 func (t *task) attempt(ctx context.Context) error {
+	if err := t.createChangelog(ctx); err != nil {
+		return err
+	}
 	if err := t.resume(ctx); err != nil {
 		return err
 	}
@@ -166,7 +175,7 @@ func (t *task) attempt(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		if !moved || time.Since(t.savedAt) > saveEvery {
+		if !moved || time.Since(t.savedAt) > saveEvery || t.stateFull() {
 			if err := t.save(ctx, t.plan); err != nil {
 				return err
 			}
@@ -212,6 +221,13 @@ func (t *task) savedPosition(ctx context.Context) (saved partition.Position, fou
 			return saved, false, fmt.Errorf("find the start position: %w", err)
 		}
 	}
+	position, err := t.openState(ctx)
+	if err != nil {
+		return saved, false, err
+	}
+	if position >= 0 {
+		t.begin = position
+	}
 	t.written = written{}
 	t.saved, t.planned, t.until, t.unknown = -1, "", t.begin, nil
 	t.next.Store(t.begin)
@@ -246,11 +262,15 @@ func (t *task) resume(ctx context.Context) error {
 	if err == nil && saved.Plan == "" {
 		plan, err = t.adopt(ctx)
 	}
+	next := saved.Next
+	if err == nil {
+		next, err = t.resumeState(ctx, saved, plan.Version)
+	}
 	if err != nil {
 		return fmt.Errorf("resume from the saved position: %w", err)
 	}
 	t.saved, t.resumed = saved.Next, true
-	t.next.Store(saved.Next)
+	t.next.Store(next)
 	t.follow(plan, saved.Plan)
 	t.findUntil(ctx)
 	return nil
@@ -274,9 +294,12 @@ func (t *task) own(ctx context.Context) error {
 func (t *task) save(ctx context.Context, plan transform.Plan) error {
 	next, encoded := t.next.Load(), plan.Encode()
 	if next <= t.saved && encoded == t.planned {
-		return nil
+		return t.checkpoint(ctx, next) // it has changes only while it catches up with the saved position
 	}
 	if err := t.syncWritten(ctx); err != nil {
+		return err
+	}
+	if err := t.checkpoint(ctx, next); err != nil {
 		return err
 	}
 	t.versions.maybe(plan.Version)

@@ -1,0 +1,242 @@
+// Package statestore keeps the state of derivations. A changelog partition is the durable, replicated form. A broker
+// has a local copy, in Pebble, for each source partition that it leads; copies are discarded at startup.
+package statestore
+
+import (
+	"bytes"
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"log/slog"
+	"os"
+	"sync"
+
+	"github.com/cockroachdb/pebble/v2"
+	"github.com/cockroachdb/pebble/v2/bloom"
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/wasmill/wasmill/core/errcode"
+)
+
+// The memory of the database is shared by all copies. Pebble counts memtables against the cache.
+const (
+	cacheBytes    = 80 << 20
+	memtableBytes = 16 << 20
+	maxOpenFiles  = 128
+)
+
+var errClosed = errcode.New(errcode.ShuttingDown, "the state store is closed: the broker is shutting down")
+
+// Store holds the local copies of one broker. It opens its database on first use. Safe for concurrent use.
+type Store struct {
+	dir    string
+	disk   *patientFS
+	logger *slog.Logger
+	writer chan struct{} // held during a write
+	drops  sync.WaitGroup
+
+	mu     sync.RWMutex // covers closed; held for reading while db is in use
+	closed bool
+
+	opening sync.Mutex // covers the fields below; db does not change once a copy exists
+	db      *pebble.DB
+	copies  uint32 // made so far
+}
+
+// Open discards the previous content of dir. With an empty dir the store is in memory.
+func Open(dir string, logger *slog.Logger) (*Store, error) {
+	if dir == "" {
+		return newStore(vfs.NewMem(), "state", logger), nil
+	}
+	if err := os.RemoveAll(dir); err != nil {
+		return nil, fmt.Errorf("discard the local copies of derivation state: %w", err)
+	}
+	return newStore(vfs.Default, dir, logger), nil
+}
+
+func newStore(fs vfs.FS, dir string, logger *slog.Logger) *Store {
+	return &Store{dir: dir, disk: newPatientFS(fs), logger: logger, writer: make(chan struct{}, 1)}
+}
+
+// NewCopy returns an empty copy, which the caller must Drop.
+func (s *Store) NewCopy() (*Copy, error) {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	if s.closed {
+		return nil, errClosed
+	}
+	s.opening.Lock()
+	defer s.opening.Unlock()
+	if s.db == nil {
+		if err := s.openLocked(); err != nil {
+			return nil, storageError(err)
+		}
+	}
+	s.copies++
+	return &Copy{store: s, prefix: binary.BigEndian.AppendUint32(nil, s.copies)}, nil
+}
+
+func (s *Store) openLocked() error {
+	o := &pebble.Options{
+		FS: s.disk, Logger: pebbleLogger{s.logger}, DisableWAL: true, CacheSize: cacheBytes, MemTableSize: memtableBytes,
+		MaxOpenFiles: maxOpenFiles,
+		// The default ends the process. The failed read makes its task rebuild the copy.
+		EventListener: &pebble.EventListener{DataCorruption: func(info pebble.DataCorruptionInfo) {
+			s.logger.Error("a local copy of derivation state is damaged", "file", info.Path, "error", info.Details)
+		}},
+	}
+	o.Levels[0].FilterPolicy = bloom.FilterPolicy(10)
+	if err := errors.Join(s.disk.RemoveAll(s.dir), s.disk.MkdirAll(s.dir, 0o700)); err != nil {
+		return err
+	}
+	db, err := pebble.Open(s.dir, o)
+	if err == nil {
+		s.db = db
+		s.disk.beginRetries()
+	}
+	return err
+}
+
+// Close releases the database and deletes its files. Idempotent.
+func (s *Store) Close() error {
+	s.disk.abandon()
+	s.drops.Wait()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	open := s.db != nil && !s.closed
+	if s.closed = true; !open {
+		return nil
+	}
+	return errors.Join(s.db.Close(), s.disk.RemoveAll(s.dir))
+}
+
+func (s *Store) use(do func(*pebble.DB) error) error {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	if s.closed {
+		return errClosed
+	}
+	return storageError(do(s.db))
+}
+
+// write returns early if ctx ends or the disk refuses writes: Pebble would block until it accepts them. The write may
+// then still happen.
+func (s *Store) write(ctx context.Context, do func(*pebble.DB) error) error {
+	stuck, done := s.disk.stuck(), make(chan error, 1)
+	if stuck.Err() != nil {
+		return storageError(context.Cause(stuck))
+	}
+	for turn := s.writer; ; turn = nil {
+		select {
+		case turn <- struct{}{}:
+			go func() {
+				done <- s.use(do)
+				<-s.writer
+			}()
+		case err := <-done:
+			return err
+		case <-stuck.Done():
+			return storageError(context.Cause(stuck))
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+}
+
+// Copy is the local copy of one partition's state. It implements state.Base. Safe for concurrent use.
+type Copy struct {
+	store  *Store
+	prefix []byte
+}
+
+func (c *Copy) key(key string) []byte {
+	return append(append(make([]byte, 0, len(c.prefix)+len(key)), c.prefix...), key...)
+}
+
+// Get returns a value that the caller owns, or nil.
+func (c *Copy) Get(key []byte) (value []byte, err error) {
+	err = c.store.use(func(db *pebble.DB) error {
+		found, closer, err := db.Get(c.key(string(key)))
+		if errors.Is(err, pebble.ErrNotFound) {
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+		value = bytes.Clone(found)
+		return closer.Close()
+	})
+	return value, err
+}
+
+// Scan visits the entries with from <= key < to in order, until visit returns false. visit may call Get.
+func (c *Copy) Scan(from, to string, visit func(key, value []byte) bool) error {
+	return c.store.use(func(db *pebble.DB) error {
+		it, err := db.NewIter(&pebble.IterOptions{LowerBound: c.key(from), UpperBound: c.key(to)})
+		if err != nil {
+			return err
+		}
+		for more := it.First(); more; {
+			more = visit(it.Key()[len(c.prefix):], it.Value()) && it.Next()
+		}
+		return it.Close()
+	})
+}
+
+// Batch collects changes of a copy.
+type Batch struct {
+	copy  *Copy
+	batch *pebble.Batch
+	key   []byte
+}
+
+// NewBatch returns an empty batch.
+func (c *Copy) NewBatch() *Batch { return &Batch{copy: c, batch: new(pebble.Batch)} }
+
+// Set copies a change. A nil value deletes.
+func (b *Batch) Set(key, value []byte) {
+	b.key = append(append(b.key[:0], b.copy.prefix...), key...)
+	if value == nil {
+		_ = b.batch.Delete(b.key, nil) // only an indexed batch can fail
+	} else {
+		_ = b.batch.Set(b.key, value, nil)
+	}
+}
+
+// Apply writes the changes atomically. After an error the copy must be dropped.
+func (b *Batch) Apply(ctx context.Context) error {
+	return b.copy.store.write(ctx, func(db *pebble.DB) error { return db.Apply(b.batch, pebble.NoSync) })
+}
+
+// Drop deletes the copy in the background. It must not be called concurrently with Store.Close.
+func (c *Copy) Drop() {
+	s := c.store
+	s.drops.Go(func() {
+		s.writer <- struct{}{}
+		defer func() { <-s.writer }()
+		err := s.use(func(db *pebble.DB) error {
+			err := db.DeleteRange(c.prefix, c.key("\xff"), pebble.NoSync)
+			if err == nil && !s.disk.abandoned() {
+				_, err = db.AsyncFlush() // frees the space
+			}
+			return err
+		})
+		if err != nil && !errors.Is(err, errClosed) {
+			s.logger.Warn("cannot delete a local copy of derivation state; a restart frees its space", "error", err)
+		}
+	})
+}
+
+// pebbleLogger reports Pebble's errors. Its Fatalf does not end the process, because the database is only a cache.
+type pebbleLogger struct{ logger *slog.Logger }
+
+func (pebbleLogger) Infof(string, ...any) {}
+
+func (l pebbleLogger) Errorf(format string, args ...any) {
+	l.logger.Warn("the local store of derivation state reports an error", "error", fmt.Sprintf(format, args...))
+}
+
+func (l pebbleLogger) Fatalf(format string, args ...any) {
+	l.logger.Error("the local store of derivation state failed; restart the broker", "error", fmt.Sprintf(format, args...))
+}

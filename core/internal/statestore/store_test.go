@@ -1,0 +1,145 @@
+package statestore
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
+
+	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/record"
+	"github.com/wasmill/wasmill/wasm/state"
+)
+
+func newCopy(t testing.TB, fs vfs.FS) *Copy {
+	s := newStore(fs, "state", slog.New(slog.DiscardHandler))
+	t.Cleanup(func() { _ = s.Close() })
+	c, err := s.NewCopy()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return c
+}
+
+func fetchOnce(data []byte) Fetch {
+	return func(context.Context, int64) ([]byte, int64, error) { return data, 1, nil }
+}
+
+func exampleCheckpoint(t testing.TB) []byte {
+	c := newCopy(t, vfs.NewMem())
+	table := state.NewTable(c, state.Usage{})
+	s := table.Stage("m")
+	s.Begin(16)
+	s.Put([]byte("a"), []byte("1"), 0)
+	s.Put([]byte("b"), []byte("2"), 16)
+	s.Put([]byte("c"), nil, 0)
+	s.Delete([]byte("c"))
+	s.SetTimer([]byte("a"), 48)
+	s.Flush()
+	data, _, err := c.Checkpoint(table, 7, time.UnixMilli(0))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return data
+}
+
+// The records are those of docs/formats/state.md.
+func TestCheckpointFormat(t *testing.T) {
+	data := exampleCheckpoint(t)
+	records, err := record.NewDecoder(record.StoredLimits()).Decode(data, nil)
+	var got []string
+	for _, r := range records {
+		got = append(got, fmt.Sprintf("%x=%x", r.Key, r.Value))
+	}
+	want := []string{
+		"6d006b61=0031", "6d006b62=01800000000000002032", "6d006b63=", "6d0074800000000000003061=00",
+		"6d0063=8000000000000010", "00=01" + "0000000000000007" + "000000000000002c" + "0000000000000001",
+	}
+	if err != nil || !slices.Equal(got, want) {
+		t.Fatalf("records %q, %v; want %q", got, err, want)
+	}
+	c := newCopy(t, vfs.NewMem())
+	marker, err := c.Load(t.Context(), fetchOnce(data), 7)
+	if value, _ := state.NewTable(c, marker.Usage).Stage("m").Get([]byte("b")); err != nil || string(value) != "2" {
+		t.Errorf("loaded %q, %v", value, err)
+	}
+	if _, err := c.Load(t.Context(), fetchOnce(data), 8); err == nil || !strings.Contains(err.Error(), "ends at") {
+		t.Errorf("a changelog without its last checkpoint: %v", err)
+	}
+}
+
+func FuzzLoad(f *testing.F) {
+	f.Add([]byte("m\x00ka"), []byte("\x01short"))
+	f.Add([]byte("m\x00t"), []byte{0})
+	f.Add([]byte("m\x00c"), []byte("12345678"))
+	f.Add([]byte(markerKey), []byte{markerVersion})
+	store := newCopy(f, vfs.NewMem()).store
+	f.Fuzz(func(t *testing.T, key, value []byte) {
+		var w record.Builder
+		w.Reset(record.BuilderOptions{})
+		w.Append(record.Record{Key: key, Value: value})
+		w.Append(record.Record{Key: []byte(markerKey), Value: Marker{}.encode()})
+		data, err := w.Build(nil)
+		c, copyErr := store.NewCopy()
+		if err != nil || copyErr != nil {
+			t.Fatal(err, copyErr)
+		}
+		if _, err := c.Load(t.Context(), fetchOnce(data), 0); err != nil {
+			if !errcode.Is(err, errcode.CorruptMessage) {
+				t.Fatal(err)
+			}
+			return
+		}
+		s := state.NewTable(c, state.Usage{}).Stage("m")
+		s.First(nil, nil)
+		s.PopTimer()
+	})
+}
+
+func TestFullDiskFailsWritesUntilThereIsRoom(t *testing.T) {
+	var full atomic.Bool
+	c := newCopy(t, errorfs.Wrap(vfs.NewMem(), errorfs.InjectorFunc(func(op errorfs.Op) error {
+		if full.Load() && op.Kind == errorfs.OpFileWrite {
+			return syscall.ENOSPC
+		}
+		return nil
+	})))
+	value := make([]byte, 1<<20)
+	_, _ = rand.NewChaCha8([32]byte{}).Read(value)
+	write := func(n int) error {
+		b := c.NewBatch()
+		b.Set(fmt.Append(nil, n), value)
+		return b.Apply(t.Context())
+	}
+	fill := func() {
+		full.Store(true)
+		var err error
+		for n := 0; err == nil; n++ {
+			err = write(n)
+		}
+		if !errcode.Is(err, errcode.DiskFull) {
+			t.Fatal(err)
+		}
+	}
+	if err := write(-1); err != nil {
+		t.Fatal(err)
+	}
+	fill()
+	full.Store(false)
+	for write(0) != nil {
+		<-time.After(time.Millisecond)
+	}
+	if got, err := c.Get([]byte("-1")); err != nil || !slices.Equal(got, value) {
+		t.Errorf("a value from before the disk was full: %d bytes, %v", len(got), err)
+	}
+	fill() // the store must close in this condition too
+}
