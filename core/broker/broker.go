@@ -62,6 +62,8 @@ type Options struct {
 
 	// CoordinatorStateBytes limits the memory for the state of consumer groups, transactions and queues; 0 for 128 MiB.
 	CoordinatorStateBytes int64
+	// MaxStateBytes bounds the state of one derivation in one source partition; 0 for 4 GiB.
+	MaxStateBytes int64
 
 	Admission    *admission.Controller // memory of requests; nil: one of the default size
 	RecycleBytes int64                 // dropped segment files kept for reuse; 0 for 256 MiB, -1 for none
@@ -130,6 +132,7 @@ type Broker struct {
 	producers *access.Producers
 	quotas    *access.Quotas
 	security  *Security
+	state     *State
 
 	// The services.
 	writer       *produce.Writer
@@ -208,6 +211,7 @@ func Open(ctx context.Context, o Options) (*Broker, error) {
 	b.tasks.Go(b.maintenance.Run)
 	b.tasks.Go(b.compaction.Run)
 	b.tasks.Go(b.settler.Run)
+	b.tasks.Go(func() { b.state.changelogs.Run(b.ctx) })
 	b.tasks.Go(func() { b.repairer.Run(b.ctx) })
 	for _, t := range b.internal {
 		b.tasks.Go(func() { t.Run(b.ctx) })
@@ -278,6 +282,9 @@ func (b *Broker) openStores() (err error) {
 	o := b.opts
 	b.space = disk.Open(o.FS, o.DataDir, b.dir, o.RecycleBytes, b.logger)
 	if b.stable, err = stable.Open(o.FS, b.dir.Stable()); err != nil {
+		return err
+	}
+	if err := openState(b); err != nil {
 		return err
 	}
 	modules, err := store.Open(o.FS, b.dir.Modules())

@@ -74,6 +74,7 @@ func (b *Broker) compose() {
 	b.opener.Ended = b.origins.Ended
 	b.composeMaintenance()
 	b.composeAdmin(shares)
+	b.state.compose()
 	b.composeSecurity()
 	b.composeCoordination()
 	b.composeCluster()
@@ -107,6 +108,7 @@ func (b *Broker) composeReconciler(to produce.Destinations, shares *catalog.Gues
 	})
 	b.manager = derive.NewManager(derive.Options{
 		Topics: to, Loader: b.loader, Budget: shares.Part().Unpack, AtStart: b.meta.Image().Derivations(),
+		State:     b.state.options(),
 		OnSettled: b.settler.Notify, Route: to.Phases.Route, Halt: b.changes.HaltDerivation, Logger: b.logger,
 		Load: b.reconciler.LoadDerivation, Guard: b.reconciler.DerivationGuard,
 	})
@@ -240,5 +242,6 @@ func (b *Broker) answerPeers() {
 	}
 	a.Listen(peers)
 	peers.Handle(remote.ServicePipeline, b.transforms.AnswerPipeline)
+	peers.Handle(remote.ServiceState, b.state.reader.Answer)
 	peers.Handle(remote.ServiceLeaders, b.locator.Answer)
 }

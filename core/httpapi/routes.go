@@ -49,6 +49,7 @@ func routes() []*route {
 		{method: get, pattern: derivation, handle: (*call).getDerivation},
 		{method: patch, pattern: derivation, handle: (*call).alterDerivation},
 		{method: del, pattern: derivation, handle: (*call).deleteDerivation},
+		{method: get, pattern: derivation + "/state", handle: withOptional(readState), query: true},
 
 		{method: get, pattern: "/v1/cluster", handle: (*call).cluster},
 		{method: post, pattern: "/v1/cluster/rebalance", handle: (*call).rebalance},

@@ -68,8 +68,9 @@ var routeRules = map[string][2]string{
 	"GET /v1/views/x": {describers + " consumer"}, "DELETE /v1/views/x": {developers},
 
 	"GET /v1/derivations": {everybody}, "GET /v1/derivations/x": {describers}, "DELETE /v1/derivations/x": {developers},
-	"PUT /v1/derivations/x":   {developers, `{"topic":"raw","output":"x",` + stagesBody + "}"},
-	"PATCH /v1/derivations/x": {developers, `{"paused":true}`},
+	"PUT /v1/derivations/x":       {developers, `{"topic":"raw","output":"x",` + stagesBody + "}"},
+	"GET /v1/derivations/x/state": {describers},
+	"PATCH /v1/derivations/x":     {developers, `{"paused":true}`},
 
 	"GET /v1/groups": {everybody}, "GET /v1/groups/x": {describers + " consumer"}, "DELETE /v1/groups/x": {developers},
 	"POST /v1/groups/x/join": {consumers, `{"topics":["x"]}`}, "POST /v1/groups/x/fetch": {consumers, positionBody},

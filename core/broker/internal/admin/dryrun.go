@@ -2,6 +2,7 @@ package admin
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -41,6 +42,10 @@ func (svc *Modules) DryRun(ctx context.Context, name string, version int, req Dr
 		{Module: name, Version: m.Version, Config: req.Config, OnError: req.OnError, DeadLetterTopic: req.DeadLetterTopic, Limits: req.Limits},
 	})
 	trial, err := svc.Loader.Try(ctx, transform.Spec{Name: "dry-run of " + name, Place: place, Topic: req.Topic, Output: own, Trial: true, Stages: stages})
+	if errors.Is(err, pipeline.ErrStatePlace) && req.Place == "" {
+		req.Place = "derivation"
+		return svc.DryRun(ctx, name, version, req)
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -28,6 +28,7 @@ const (
 	ServiceExpired                     // whether a broker's lease has expired: an expiryQuery as JSON; a byte, or none
 	ServiceLagging                     // the replicas of the asking broker that are not in sync: a lagReport as JSON
 	ServiceBackup                      // one step of a backup session, as JSON
+	ServiceState                       // a derive.StateQuery and a derive.StatePage as JSON
 )
 
 // Forwarder implements controller.Forwarder.

@@ -1,0 +1,34 @@
+package api
+
+// StateQuery selects entries of a derivation's state.
+type StateQuery struct {
+	Stage     string // needed if several stages keep state
+	Partition *int32 // of the source; nil for all
+	Key       []byte // nil: every key that starts with Prefix
+	Prefix    []byte
+	After     []byte // only greater keys; nil for no bound
+	Limit     int    // entries per partition; 0 for 100
+}
+
+// DerivationState is the response to GET /v1/derivations/{derivation}/state.
+type DerivationState struct {
+	Stage      string           `json:"stage"`
+	Partitions []StatePartition `json:"partitions"`
+}
+
+// StatePartition is the selected state of one source partition, as of its last checkpoint.
+type StatePartition struct {
+	Partition  int32        `json:"partition"`
+	NextOffset int64        `json:"next_offset"` // the state includes the source records before it
+	SizeBytes  int64        `json:"size_bytes"`  // of all state of the partition
+	Entries    []StateEntry `json:"entries"`
+	More       bool         `json:"more"` // further entries match
+}
+
+// StateEntry is a key with its value. Each is text if it is valid UTF-8, and base64 otherwise.
+type StateEntry struct {
+	Key         *string `json:"key,omitempty"`
+	KeyBase64   []byte  `json:"key_b64,omitempty"`
+	Value       *string `json:"value,omitempty"`
+	ValueBase64 []byte  `json:"value_b64,omitempty"`
+}

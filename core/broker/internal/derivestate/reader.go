@@ -1,0 +1,156 @@
+package derivestate
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"time"
+	"unicode/utf8"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/broker/internal/catalog"
+	"github.com/wasmill/wasmill/core/broker/internal/remote"
+	"github.com/wasmill/wasmill/core/derive"
+	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/metadata"
+	"github.com/wasmill/wasmill/core/peerapi"
+)
+
+const (
+	defaultLimit, maxLimit = 100, 10_000
+	// After maxResponseBytes, the remaining partitions only report whether they have entries.
+	maxResponseBytes = 4 << 20
+	entryBytes       = 64 // of an entry in a response, besides its key and value
+)
+
+// Reader reads state from the brokers that lead the source partitions.
+type Reader struct {
+	Catalog *catalog.Catalog
+	Leaders *remote.Leaders
+	Manager *derive.Manager
+}
+
+// Read implements broker.State.Read.
+func (r *Reader) Read(ctx context.Context, d *metadata.Derivation, q api.StateQuery) (*api.DerivationState, error) {
+	if q.Limit < 0 || q.Limit > maxLimit || q.Key != nil && len(q.Prefix) > 0 {
+		return nil, errcode.New(errcode.InvalidRequest, "read the state: give a key or a prefix, and a limit of at most %d", maxLimit)
+	}
+	source, _, err := r.Catalog.Source(d.Topic)
+	if err != nil {
+		return nil, err
+	}
+	first, last := int32(0), source.Meta.Partitions-1
+	if q.Partition != nil {
+		first, last = *q.Partition, *q.Partition
+	}
+	query := derive.StateQuery{ID: d.ID, Stage: q.Stage, Limit: cmp.Or(q.Limit, defaultLimit)}
+	query.From, query.To = bounds(q)
+	result, size := &api.DerivationState{}, 0
+	for query.Partition = first; ; query.Partition++ {
+		page, err := r.page(ctx, source, query)
+		if err != nil {
+			return nil, err
+		}
+		p := api.StatePartition{
+			Partition: query.Partition, NextOffset: page.NextOffset, SizeBytes: page.Bytes, More: page.More,
+			Entries: make([]api.StateEntry, len(page.Entries)),
+		}
+		for i, e := range page.Entries {
+			p.Entries[i].Key, p.Entries[i].KeyBase64 = textOrBytes(e.Key)
+			p.Entries[i].Value, p.Entries[i].ValueBase64 = textOrBytes(e.Value)
+			size += entryBytes + len(e.Key) + len(e.Value)
+		}
+		if result.Stage, result.Partitions = page.Stage, append(result.Partitions, p); query.Partition == last {
+			return result, nil
+		}
+		if size >= maxResponseBytes {
+			query.Limit = 0
+		}
+	}
+}
+
+func textOrBytes(b []byte) (*string, []byte) {
+	if utf8.Valid(b) {
+		return new(string(b)), nil
+	}
+	return nil, b
+}
+
+// bounds returns the range of keys that a query selects. An empty to means no upper bound.
+func bounds(q api.StateQuery) (from, to []byte) {
+	from, to = q.Key, append(bytes.Clone(q.Key), 0)
+	if q.Key == nil {
+		from, to = q.Prefix, bytes.Clone(q.Prefix)
+		for len(to) > 0 && to[len(to)-1] == 0xff {
+			to = to[:len(to)-1]
+		}
+		if len(to) > 0 {
+			to[len(to)-1]++
+		}
+	}
+	if q.After != nil && bytes.Compare(q.After, from) >= 0 {
+		from = append(bytes.Clone(q.After), 0)
+	}
+	return from, to
+}
+
+// page waits a while for a partition to have a leader that has loaded the state.
+func (r *Reader) page(ctx context.Context, source *catalog.TopicState, q derive.StateQuery) (*derive.StatePage, error) {
+	until, question := time.Now().Add(r.Leaders.Wait), remote.Question{Repeatable: true}
+	for retries := remote.LeaderBackoff(); ; retries.Wait(ctx.Done()) {
+		at, err := source.Now().Place(q.Partition)
+		if err != nil {
+			return nil, err
+		}
+		var page *derive.StatePage
+		if to := at.Leader().ID; at.Here() || r.Leaders.Peers == nil {
+			page, err = r.Manager.ReadState(ctx, q)
+		} else if page, err = r.ask(ctx, to, q); question.MayRepeat(err) {
+			at.Redirected(to, err)
+		}
+		if !question.MayRepeat(err) {
+			return page, err
+		}
+		if ctx.Err() != nil || time.Now().After(until) {
+			return nil, errcode.New(errcode.NotLeaderOrFollower, "the state of partition %d is unavailable: %w", q.Partition, err)
+		}
+	}
+}
+
+func (r *Reader) ask(ctx context.Context, to raft.ServerID, q derive.StateQuery) (*derive.StatePage, error) {
+	if !r.Leaders.Reachable(to) {
+		return nil, errcode.New(errcode.NotLeaderOrFollower, "it has no reachable leader; retry in a moment")
+	}
+	request, err := json.Marshal(q)
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, r.Leaders.Wait)
+	defer cancel()
+	response, err := r.Leaders.Peers.Call(ctx, to, remote.ServiceState, request)
+	if failure, ok := errors.AsType[*errcode.Error](err); ok {
+		return nil, peerapi.Restored(failure)
+	}
+	if err != nil {
+		return nil, err
+	}
+	page := new(derive.StatePage)
+	return page, json.Unmarshal(response, page)
+}
+
+// Answer handles remote.ServiceState.
+func (r *Reader) Answer(ctx context.Context, _ raft.ServerID, request []byte) ([]byte, error) {
+	var q derive.StateQuery
+	if err := json.Unmarshal(request, &q); err != nil {
+		return nil, errcode.New(errcode.InvalidRequest, "a state query cannot be read: %w", err)
+	}
+	page, err := r.Manager.ReadState(ctx, q)
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(page)
+}
