@@ -28,6 +28,7 @@ records through a pipeline into other topics, each exactly once.`,
 		})
 	condition.registerDelete(remove)
 	cmd.AddCommand(a.deriveCreate(), a.deriveList(), a.deriveGet(), a.derivePause(true), a.derivePause(false), a.deriveReplay(), remove)
+	cmd.AddCommand(deriveState(a))
 	return cmd
 }
 

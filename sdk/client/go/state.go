@@ -1,0 +1,42 @@
+package client
+
+import (
+	"context"
+	"net/url"
+	"strconv"
+
+	"github.com/wasmill/wasmill/core/api"
+)
+
+// The types of ReadState.
+type (
+	StateQuery      = api.StateQuery
+	DerivationState = api.DerivationState
+	StatePartition  = api.StatePartition
+	StateEntry      = api.StateEntry
+)
+
+// ReadState returns entries of a derivation's state, as of its last checkpoints.
+func ReadState(ctx context.Context, c *Client, derivation string, q StateQuery) (*DerivationState, error) {
+	query := url.Values{}
+	for name, value := range map[string][]byte{"key": q.Key, "prefix": q.Prefix, "after": q.After} {
+		if value != nil {
+			query.Set(name, string(value))
+		}
+	}
+	if q.Stage != "" {
+		query.Set("stage", q.Stage)
+	}
+	if q.Partition != nil {
+		query.Set("partition", strconv.Itoa(int(*q.Partition)))
+	}
+	if q.Limit != 0 {
+		query.Set("limit", strconv.Itoa(q.Limit))
+	}
+	out := new(DerivationState)
+	path := "/v1/derivations/" + seg(derivation) + "/state?" + query.Encode()
+	if err := c.doJSON(ctx, get("read the state of derivation "+derivation, path), nil, out); err != nil {
+		return nil, err
+	}
+	return out, nil
+}
