@@ -39,6 +39,8 @@ var all = []Plugin{
 	{"enrich", "adds a field or a header from a table", `{"by":"value.land","table":{"fr":"Europe"},"field":"region"}`},
 	{"sample", "keeps a percentage of the records", `{"percent":10}`},
 	{"dedupe", "drops records with duplicate keys within a batch", `{"keep":"last"}`},
+	{"unique", "drops repeated records across batches (derivations only)", `{"by":"value.id","within":"24h"}`},
+	{"aggregate", "counts and sums per key and window (derivations only)", `{"size":"1m","fields":["amount"]}`},
 	{"convert", "converts between JSON and CSV", `{"to":"csv","columns":["id","user.mail"]}`},
 }
 

@@ -81,6 +81,9 @@ func start(t testing.TB, name, config string) (*conformance.Guest, error) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	if name == "unique" || name == "aggregate" {
+		return conformance.LoadStateful(t, shared, wasm, config)
+	}
 	return conformance.LoadInto(t, shared, wasm, config)
 }
 

@@ -29,6 +29,7 @@ type Guest struct {
 	t         testing.TB
 	pipeline  *pipeline.Pipeline
 	principal string
+	state     *pipeline.State // nil in a write pipeline
 }
 
 // Load makes a module the stage of a pipeline; the error is why the broker or the module
@@ -72,7 +73,11 @@ func (g *Guest) Run(records ...record.Record) *pipeline.Result {
 	}
 	result := &pipeline.Result{}
 	in := pipeline.Input{Topic: Topic, BaseOffset: -1, Records: records, Principal: g.principal}
-	err := g.pipeline.Run(context.Background(), in, result)
+	ctx := context.Background()
+	if g.state != nil {
+		ctx = pipeline.WithState(ctx, g.state)
+	}
+	err := g.pipeline.Run(ctx, in, result)
 	if err != nil {
 		g.t.Fatalf("run the pipeline: %v", err)
 	}

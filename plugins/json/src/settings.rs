@@ -72,6 +72,14 @@ impl<'a> Settings<'a> {
         value.map(|v| v.parse().map_err(|_| self.error(key, format!("must be a whole number from 0 on, and is {v}")))).transpose()
     }
 
+    /// A duration such as "90s" or "7d", in milliseconds.
+    pub fn duration(&mut self, key: &'static str) -> Result<Option<i64>, String> {
+        const UNITS: [(&str, i64); 5] = [("ms", 1), ("s", 1000), ("m", 60_000), ("h", 3_600_000), ("d", 86_400_000)];
+        let Some(text) = self.string(key)? else { return Ok(None) };
+        let ms = UNITS.iter().find_map(|(unit, ms)| Some(i64::from(text.strip_suffix(unit)?.parse::<u32>().ok()?) * ms));
+        ms.map(Some).ok_or_else(|| self.error(key, format!("is {text:?}; use a whole number and ms, s, m, h or d, such as \"90s\"")))
+    }
+
     /// One of several words; the first when there is none.
     pub fn choice<T: Copy>(&mut self, key: &'static str, words: &[(&str, T)]) -> Result<T, String> {
         let Some(word) = self.string(key)? else { return Ok(words[0].1) };

@@ -122,6 +122,11 @@ impl<'a> Record<'a> {
         i64_at(self.descriptor, 32)
     }
 
+    /// Whether this is a timer that has fired: see `state::set_timer`.
+    pub fn is_timer(&self) -> bool {
+        u32_at(self.descriptor, 28) & 1 != 0
+    }
+
     /// The offset, where there is one yet: not on write.
     pub fn offset(&self) -> Option<i64> {
         Some(i64_at(self.descriptor, 40)).filter(|&o| o >= 0)

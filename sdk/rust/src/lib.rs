@@ -41,6 +41,7 @@ pub mod bytes;
 mod host;
 pub mod json;
 mod output;
+pub mod state;
 #[cfg(not(target_arch = "wasm32"))]
 pub mod testing;
 

@@ -28,7 +28,7 @@ use crate::batch::{i64_at, u32_at, Headers};
 use crate::{json, Batch, Level, Output, Place, Transform, HEADERS, KEY, NULL, TIMESTAMP, VALUE};
 use alloc::{borrow::ToOwned, string::String, vec, vec::Vec};
 use core::cell::RefCell;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 type Bytes = Vec<u8>;
 
@@ -117,6 +117,17 @@ pub struct Broker {
     pub principal: String,
     pub logs: Vec<(Level, String)>,
     pub metrics: BTreeMap<String, i64>,
+    pub store: Store,
+}
+
+/// The state of a stage in a test.
+#[derive(Clone, Debug, Default)]
+pub struct Store {
+    /// Stream time; `None` before the first record.
+    pub time: Option<i64>,
+    /// Values, each with the time at which it expires.
+    pub values: BTreeMap<Bytes, (Bytes, Option<i64>)>,
+    pub timers: BTreeSet<(i64, Bytes)>,
 }
 
 std::thread_local! {
@@ -144,16 +155,44 @@ impl<T: Transform> Runner<T> {
 
     /// Takes a batch through the transform.
     pub fn run(&mut self, records: impl AsRef<[Input]>) -> Outcome {
-        let records = records.as_ref();
-        let input = self.encode(records);
+        self.call(records.as_ref(), false)
+    }
+
+    /// Runs a transform that uses `state` as a derivation does: record by record, each followed by the timers that are
+    /// due. Returns what it writes.
+    pub fn run_stateful(&mut self, records: impl AsRef<[Input]>) -> Vec<Written> {
+        self.place = Place::Derivation;
+        let mut written = Vec::new();
+        for (index, r) in records.as_ref().iter().enumerate() {
+            self.step(r.clone(), false, index, &mut written);
+            while let Some(due) = self.broker.store.timers.iter().next().filter(|t| Some(t.0) <= self.broker.store.time).cloned() {
+                self.broker.store.timers.remove(&due);
+                self.step(Input { key: Some(due.1), timestamp: due.0, offset: -1, ..Default::default() }, true, index, &mut written);
+            }
+        }
+        written
+    }
+
+    fn step(&mut self, r: Input, timer: bool, index: usize, written: &mut Vec<Written>) {
+        let before = self.broker.store.clone();
+        self.broker.store.time = before.time.max(Some(r.timestamp));
+        let got = self.call(&[r], timer);
+        if matches!(got.verdicts[0], Verdict::Rejected { .. }) {
+            self.broker.store = before;
+        }
+        written.extend(got.written.into_iter().map(|w| Written { index, ..w }));
+    }
+
+    fn call(&mut self, records: &[Input], timer: bool) -> Outcome {
+        let input = self.encode(records, timer);
         let (transform, output) = (&mut self.transform, &mut self.output);
         self.broker.during(|| crate::run(transform, Batch::new(&input), output));
         self.outcome(records)
     }
 
     /// Writes a batch as a broker does.
-    fn encode(&self, records: &[Input]) -> Bytes {
-        let fields = self.transform.fields();
+    fn encode(&self, records: &[Input], timer: bool) -> Bytes {
+        let fields = self.transform.fields() | if timer { KEY | TIMESTAMP } else { 0 };
         let mut b = vec![0; 48 + 48 * records.len()];
         let (header, topic) = ([48, 48, records.len() as u32, fields, self.partition as u32, self.place as u32], b.len() as u32);
         header.iter().enumerate().for_each(|(i, v)| put(&mut b, 4 * i, *v));
@@ -173,6 +212,7 @@ impl<T: Transform> Runner<T> {
             if fields & TIMESTAMP != 0 {
                 b[at + 32..at + 40].copy_from_slice(&r.timestamp.to_le_bytes());
             }
+            put(&mut b, at + 28, timer.into());
             let offset = if self.place == Place::Write { -1 } else { r.offset };
             b[at + 40..at + 48].copy_from_slice(&offset.to_le_bytes());
         }
@@ -316,5 +356,60 @@ pub(crate) mod host {
                 *byte = (b.seed >> 56) as u8;
             }
         });
+    }
+}
+
+/// The functions of `state`, on the store of `BROKER`.
+pub(crate) mod store {
+    use super::*;
+
+    fn with<R>(f: impl FnOnce(&mut Store, i64) -> R) -> R {
+        BROKER.with(|b| {
+            let store = &mut b.borrow_mut().store;
+            let time = store.time.expect("use Runner::run_stateful: state exists only while a derivation processes a record");
+            store.values.retain(|_, (_, expires)| expires.map_or(true, |at| at > time));
+            f(store, time)
+        })
+    }
+
+    fn give(found: Option<Bytes>, buf: &mut [u8]) -> i32 {
+        let Some(found) = found else { return -1 };
+        if let Some(room) = buf.get_mut(..found.len()) {
+            room.copy_from_slice(&found);
+        }
+        found.len() as i32
+    }
+
+    pub fn get(key: &[u8], buf: &mut [u8]) -> i32 {
+        give(with(|s, _| s.values.get(key).map(|v| v.0.clone())), buf)
+    }
+
+    pub fn put(key: &[u8], value: &[u8], ttl_ms: i64) {
+        assert!(key.len() <= crate::state::MAX_KEY && value.len() <= crate::state::MAX_VALUE && ttl_ms >= 0, "over a limit of the store");
+        with(|s, time| s.values.insert(key.into(), (value.into(), (ttl_ms > 0).then(|| time.saturating_add(ttl_ms)))));
+    }
+
+    pub fn delete(key: &[u8]) {
+        with(|s, _| s.values.remove(key));
+    }
+
+    pub fn range(from: &[u8], to: &[u8], buf: &mut [u8]) -> i32 {
+        let found = with(|s, _| {
+            let (key, value) = s.values.range(from.to_vec()..).next().filter(|(key, _)| to.is_empty() || key[..] < *to)?;
+            Some([&(key.len() as u32).to_le_bytes()[..], key, &value.0].concat())
+        });
+        give(found, buf)
+    }
+
+    pub fn time() -> i64 {
+        with(|_, time| time)
+    }
+
+    pub fn set_timer(key: &[u8], at: i64) {
+        with(|s, _| s.timers.insert((at, key.into())));
+    }
+
+    pub fn delete_timer(key: &[u8], at: i64) {
+        with(|s, _| s.timers.remove(&(at, key.into())));
     }
 }
