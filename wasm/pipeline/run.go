@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/wasmill/wasmill/core/record"
 	"github.com/wasmill/wasmill/wasm/abi"
 	"github.com/wasmill/wasmill/wasm/engine"
 )
@@ -331,66 +330,6 @@ func (r *run) record(i int, group []abi.Action) {
 			r.leave(i, e.Record, false)
 		}
 	}
-}
-
-// check reports why the actions on record i cannot be followed although they keep the rules of the ABI. It returns the
-// record as it is kept, or nil when it is not.
-func (r *run) check(i int, group []abi.Action) (own *record.Record, why error) {
-	for k := range group {
-		a := &group[k]
-		rec, l := a.Record, Leaving{Topic: a.Topic, Partition: a.Partition}
-		if a.Kind == abi.Keep {
-			own, l.Intact = &r.from.records[i], r.isIntact(i)
-			if r.last && r.asks(&l) {
-				own = r.out.arena.Record(own) // as it may be changed
-			}
-			rec = own
-		} else if err := r.encode(i, rec); err != nil {
-			return nil, err
-		}
-		if a.Topic == "" && !r.last {
-			continue
-		}
-		if a.Topic != "" {
-			if err := r.current.routable(a.Topic); err != nil {
-				return nil, err
-			}
-		}
-		if err := r.mayLeave(i, rec, l); err != nil {
-			return nil, err
-		}
-	}
-	return own, nil
-}
-
-// asks reports whether somebody wants to know of a record that leaves the pipeline.
-func (r *run) asks(l *Leaving) bool {
-	return r.in.Leave != nil && !(r.in.MayStay && l.Intact && l.Topic == "")
-}
-
-// mayLeave asks whether rec, which comes of record i, may leave the pipeline as l says. rec may be changed.
-func (r *run) mayLeave(i int, rec *record.Record, l Leaving) error {
-	if r.aborted != nil || !r.asks(&l) {
-		return r.aborted
-	}
-	r.leaving = l
-	r.leaving.Record, r.leaving.Source = rec, r.source(i)
-	return r.noteAbort(r.in.Leave(&r.leaving))
-}
-
-// leave passes a record on to the next stage, or out of the pipeline.
-func (r *run) leave(i int, rec *record.Record, intact bool) {
-	source := r.source(i)
-	if r.out.Verdicts[source].Kind == Rejected {
-		return // nothing of the source will be written
-	}
-	if r.last {
-		r.out.addOwn(rec, source, intact)
-		return
-	}
-	r.to.intact = append(r.to.intact, intact)
-	r.to.records = append(r.to.records, *rec)
-	r.to.sources = append(r.to.sources, int32(source))
 }
 
 func (r *run) source(i int) int {
