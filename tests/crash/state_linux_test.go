@@ -16,7 +16,7 @@ import (
 	"github.com/wasmill/wasmill/wasm/wasmtest"
 )
 
-// The derivation "machine" runs commands (sdk/rust/examples/state.rs) behind a stage that traps on "time", so that
+// The derivation "machine" runs commands (sdk/rust/examples/state.rs) behind a stage that traps on a long "time", so that
 // batches are bisected. stateModel is the same in plain Go.
 type stateModel struct {
 	time    int64
@@ -71,7 +71,7 @@ func stateCommand(rng *rand.Rand, at int64) client.Record {
 		fmt.Sprintf("range k%03d", n+5), fmt.Sprint("set ", at+rng.Int64N(3000)),
 	}
 	if rng.IntN(100) == 0 {
-		commands = []string{"time", "fail", "reject"}
+		commands = []string{"time " + strings.Repeat("t", 30), "fail", "reject"}
 	}
 	return client.Record{
 		Key: fmt.Appendf(nil, "k%03d", n), Value: []byte(commands[rng.IntN(len(commands))]), Timestamp: at - rng.Int64N(50),
@@ -89,7 +89,7 @@ func must[T any](v T, err error) func(testing.TB) T {
 }
 
 func createMachine(t *testing.T, c *client.Client, partitions int32) {
-	must(c.PutModule(t.Context(), "bisected", wasmtest.Commands(0)))(t)
+	must(c.PutModule(t.Context(), "bisected", wasmtest.Commands(30)))(t)
 	must(c.PutModule(t.Context(), "machine", must(os.ReadFile("../../sdk/rust/guests/state.wasm"))(t)))(t)
 	for _, name := range []string{"commands", "results"} {
 		must(c.CreateTopic(t.Context(), client.TopicSpec{Name: name, Partitions: partitions}))(t)
@@ -99,13 +99,12 @@ func createMachine(t *testing.T, c *client.Client, partitions int32) {
 	}))(t)
 }
 
+func commandProducer(t *testing.T, c *client.Client) *client.Producer {
+	return must(client.NewProducer(t.Context(), c, client.ProducerOptions{Topic: "commands"}))(t)
+}
+
 // sendCommands produces until stop is closed, and at least the given number of records.
-func sendCommands(t *testing.T, c *client.Client, seed uint64, least int, stop <-chan struct{}) {
-	p, err := client.NewProducer(t.Context(), c, client.ProducerOptions{Topic: "commands"})
-	if err != nil {
-		t.Error(err)
-		return
-	}
+func sendCommands(t *testing.T, p *client.Producer, seed uint64, least int, stop <-chan struct{}) {
 	rng, start := rand.New(rand.NewPCG(seed, 0)), time.Now().UnixMilli()
 	for n := 0; ; n++ {
 		_ = p.Send(t.Context(), stateCommand(rng, start+int64(n)), nil) // the model reads what was stored
@@ -175,10 +174,10 @@ func TestStateUnderClusterFaults(t *testing.T) {
 		t.Run(fmt.Sprintf("%s=%d", seedVariable, seed), func(t *testing.T) {
 			f := newFleet(t, seed, 3, "")
 			createMachine(t, f.brokers[0].Client(t), 3)
-			c, stop, stopped := f.client(), make(chan struct{}), make(chan struct{})
+			p, stop, stopped := commandProducer(t, f.client()), make(chan struct{}), make(chan struct{})
 			go func() {
 				defer close(stopped)
-				sendCommands(t, c, seed, 1000, stop)
+				sendCommands(t, p, seed, 1000, stop)
 			}()
 			f.kill(f.any())
 			for end := time.Now().Add(time.Duration(setting(t, secondsVariable, 10)) * time.Second); time.Now().Before(end); {
@@ -202,7 +201,7 @@ func killAndCompare(t *testing.T, binary string) []string {
 	close(stop)
 	createMachine(t, b.Client(t), 1)
 	for round := range uint64(4) {
-		sendCommands(t, b.Client(t), round, 5000, stop)
+		sendCommands(t, commandProducer(t, b.Client(t)), round, 5000, stop)
 		if round == 0 {
 			awaitState(t, b.Client(t), 0, 5000)
 		}
@@ -235,7 +234,7 @@ func TestStateQuotaPausesAndResetStartsOver(t *testing.T) {
 	close(stop)
 	c := b.Client(t)
 	createMachine(t, c, 1)
-	sendCommands(t, c, 1, 3000, stop)
+	sendCommands(t, commandProducer(t, c), 1, 3000, stop)
 	await := func(what string, done func() bool) {
 		for until := time.Now().Add(patience); !done(); <-time.After(20 * time.Millisecond) {
 			if time.Now().After(until) {

@@ -107,10 +107,13 @@ func (r *Reader) page(ctx context.Context, source *catalog.TopicState, q derive.
 			return nil, err
 		}
 		var page *derive.StatePage
-		if to := at.Leader().ID; at.Here() || r.Leaders.Peers == nil {
+		if at.Here() || r.Leaders.Peers == nil {
 			page, err = r.Manager.ReadState(ctx, q)
-		} else if page, err = r.ask(ctx, to, q); question.MayRepeat(err) {
-			at.Redirected(to, err)
+		} else {
+			to := at.Leader().ID
+			if page, err = r.ask(ctx, to, q); question.MayRepeat(err) {
+				at.Redirected(to, err)
+			}
 		}
 		if !question.MayRepeat(err) {
 			return page, err

@@ -1,19 +1,29 @@
 package produce
 
-import "github.com/wasmill/wasmill/core/errcode"
+import (
+	"strings"
+
+	"github.com/wasmill/wasmill/core/broker/internal/catalog"
+	"github.com/wasmill/wasmill/core/errcode"
+)
 
 // Changelog finds a partition of the internal topic in which a derivation keeps its state.
 func (d Destinations) Changelog(name string, number int32) (*Destination, error) {
-	t := d.Table().Topics.Get(name)
-	if t == nil {
-		return nil, errcode.New(errcode.UnknownTopicOrPartition, "topic %s does not exist yet; retry", name)
-	}
-	s := t.Now()
-	at, err := s.Place(number)
+	s, err := d.writableOrChangelog(name)
 	if err != nil {
 		return nil, err
 	}
-	return &Destination{
-		Topic: s.Routing(), Number: number, At: at, phases: d.Phases, leaders: d.Leaders, transactions: d.Transactions,
-	}, nil
+	return d.Find(s.Routing(), number)
+}
+
+// writableOrChangelog is for topics that this broker or a peer has chosen. Clients and modules name theirs through
+// Writable, which refuses changelogs.
+func (d Destinations) writableOrChangelog(name string) (*catalog.TopicState, error) {
+	if !strings.HasPrefix(name, catalog.StateTopicPrefix) {
+		return d.Writable(name)
+	}
+	if t := d.Table().Topics.Get(name); t != nil {
+		return t.Now(), nil
+	}
+	return nil, errcode.New(errcode.UnknownTopicOrPartition, "topic %s does not exist yet; retry", name)
 }

@@ -141,7 +141,7 @@ func (d *Destination) target() peerapi.Partition {
 // Find finds a partition to write to, of the topic as it was when t was looked up. Topics of the same name
 // that were made since are others.
 func (d Destinations) Find(t transform.Topic, number int32) (*Destination, error) {
-	s, err := d.Writable(t.Name)
+	s, err := d.writableOrChangelog(t.Name)
 	if err == nil && s.ID != t.ID {
 		err = errcode.New(errcode.UnknownTopicOrPartition, "topic %q was deleted and recreated; retry", t.Name)
 	}
