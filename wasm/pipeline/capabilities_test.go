@@ -22,9 +22,12 @@ func TestEveryImportNeedsItsCapability(t *testing.T) {
 		for _, function := range functions {
 			wasm := wasmtest.With(wasmtest.Parts{Imports: [][4]string{{from, function.Name, function.Params, function.Results}}})
 			need := needs[function.Name]
+			if abi.IsStateful([]string{from + "." + function.Name}) {
+				need = "state"
+			}
 			stage := StageSpec{Module: "m", Version: 1, Hash: f.shelf.put(wasm), Capabilities: append([]string{}, strings.Fields(need)...)}
-			f.compile(t, abi.PlaceWrite, stage)
-			stage.Capabilities = slices.DeleteFunc([]string{"clock", "log", "metrics", "principal", "random"}, func(c string) bool { return c == need })
+			f.compile(t, abi.PlaceDerivation, stage)
+			stage.Capabilities = slices.DeleteFunc([]string{"clock", "log", "metrics", "principal", "random", "state"}, func(c string) bool { return c == need })
 			for _, place := range []abi.Place{abi.PlaceWrite, abi.PlaceView, abi.PlaceDerivation} {
 				if _, err := Compile(t.Context(), f.engine, f.shelf, Spec{Place: place, Stages: []StageSpec{stage}}); (err == nil) != (need == "") {
 					t.Errorf("%s with %q in a %v: %v", function.Name, stage.Capabilities, place, err)

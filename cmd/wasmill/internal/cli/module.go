@@ -253,7 +253,7 @@ and metrics, and any missing topics.`,
 	fl.StringVar(&config, "config", "", "configuration of the module, JSON or @FILE")
 	fl.StringVar(&in.Topic, "topic", "test", "topic name passed to the module")
 	fl.Int32Var(&in.Partition, "partition", 0, "partition passed to the module")
-	fl.StringVar(&in.Place, "place", "", "write, view or derivation (default: write, or derivation for a module that keeps state)")
+	fl.StringVar(&in.Place, "place", "write", "write, view or derivation; a module that keeps state runs as a derivation")
 	fl.StringVar((*string)(&in.OnError), "on-error", "", "policy for records that the module fails on: reject, skip, drop or dead_letter")
 	fl.StringVar(&in.DeadLetterTopic, "dead-letter-topic", "", "topic of --on-error dead_letter")
 	fl.StringVar(&in.Output, "output", "", "output topic of a derivation (default: --topic)")

@@ -42,7 +42,7 @@ func (svc *Modules) DryRun(ctx context.Context, name string, version int, req Dr
 		{Module: name, Version: m.Version, Config: req.Config, OnError: req.OnError, DeadLetterTopic: req.DeadLetterTopic, Limits: req.Limits},
 	})
 	trial, err := svc.Loader.Try(ctx, transform.Spec{Name: "dry-run of " + name, Place: place, Topic: req.Topic, Output: own, Trial: true, Stages: stages})
-	if errors.Is(err, pipeline.ErrStatePlace) && req.Place == "" {
+	if errors.Is(err, pipeline.ErrStatePlace) && place == abi.PlaceWrite { // the default
 		req.Place = "derivation"
 		return svc.DryRun(ctx, name, version, req)
 	}
