@@ -51,7 +51,8 @@ var languages = map[string]language{
 		"main.go", "runs main_test.go natively, and the cases in the module", "Go 1.24 or newer",
 	},
 	"c": {
-		map[string]string{"c/wasmill.h": "wasmill.h", "c/wasmill_json.h": "wasmill_json.h", "c/wasmill_test.h": "wasmill_test.h"},
+		map[string]string{"c/wasmill.h": "wasmill.h", "c/wasmill_json.h": "wasmill_json.h", "c/wasmill_test.h": "wasmill_test.h",
+			"c/wasmill_state.h": "wasmill_state.h"},
 		"transform.c", "runs transform_test.c natively, and the cases in the module", "clang and lld (Debian: `apt install clang lld`)",
 	},
 	"rust": {
@@ -61,6 +62,7 @@ var languages = map[string]language{
 	"ts": {
 		map[string]string{
 			"assemblyscript/wasmill.ts": "assembly/wasmill.ts", "assemblyscript/json.ts": "assembly/json.ts", "assemblyscript/testing.js": "tests/testing.js",
+			"assemblyscript/state.ts": "assembly/state.ts",
 		},
 		"assembly/index.ts", "runs tests/transform.test.js in Node.js, and the cases in the module", "Node.js 20 or newer with npm, which installs the AssemblyScript compiler",
 	},

@@ -104,6 +104,8 @@ export class Record {
   timestamp: i64 = 0;
   /** -1 when there is none yet, as on write. */
   offset: i64 = 0;
+  /** Whether this is a timer that has fired: see state.ts. */
+  isTimer: bool = false;
 
   topic: Bytes = new Bytes();
   partition: i32 = 0;
@@ -160,6 +162,7 @@ export class Record {
     this.headerCount = this.headers.isNull ? 0 : load<u32>(d, 24);
     this.timestamp = load<i64>(d, 32);
     this.offset = load<i64>(d, 40);
+    this.isTimer = (load<u32>(d, 28) & 1) != 0;
   }
 
   /** Used by the SDK alone. */

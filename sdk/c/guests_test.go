@@ -61,6 +61,10 @@ func TestPanic(t *testing.T) {
 	conformance.Panic(t, guest(t, "conformance/panic.wasm"), "assertion failed: wm_is_null(r->value) at conformance/panic.c:7")
 }
 
+func TestState(t *testing.T) {
+	conformance.State(t, "../spec/state-vectors.json", guest(t, "examples/state/state.wasm"), guest(t, "conformance/mirror.wasm"))
+}
+
 func TestPrincipal(t *testing.T) {
 	conformance.Principal(t, guest(t, "examples/principal/principal.wasm"), guest(t, "examples/router/router.wasm"))
 }

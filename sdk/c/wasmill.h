@@ -68,6 +68,7 @@ typedef struct {
     uint32_t headers_count;
     int64_t timestamp; /* ms since 1970; 0 when not asked for */
     int64_t offset;    /* -1 when not known, as on write */
+    bool is_timer;     /* see wasmill_state.h */
 } wm_record;
 
 typedef struct wm_out wm_out;
@@ -496,6 +497,7 @@ static inline uint64_t wm_process(const uint8_t *in, wm_transform transform) {
         r.headers_count = d->headers_count;
         r.timestamp = d->timestamp;
         r.offset = d->offset;
+        r.is_timer = d->flags & 1;
         transform(&r, &out);
         if (out.failed)
             return 1ull << 63 | (uint64_t)wm_address(out.failed) << 32 | wm_strlen(out.failed);

@@ -158,6 +158,10 @@ func TestWebGlobals(t *testing.T) {
 	}
 }
 
+func TestState(t *testing.T) {
+	conformance.State(t, "../spec/state-vectors.json", example(t, "state"), example(t, "mirror"))
+}
+
 func TestPrincipal(t *testing.T) {
 	conformance.Principal(t, example(t, "principal"), example(t, "router"))
 	if got := evaluate(evaluator(t, `{}`), `wasmill.principal()`, "1"); !strings.Contains(got, "literally") {

@@ -19,6 +19,8 @@ declare namespace wasmill {
     /** -1 in a write pipeline. */
     readonly offset: number;
     readonly index: number;
+    /** Whether this is a timer that has fired: see `state.setTimer`. */
+    readonly isTimer: boolean;
     readonly topic: string;
     readonly partition: number;
     readonly place: "write" | "view" | "derivation";
@@ -48,6 +50,23 @@ declare namespace wasmill {
     route(topic: string, partition?: number): void;
     emit(record: Emission): void;
   }
+
+  /** The store and the timers of a derivation's stage. The script must contain the text `wasmill.state`. */
+  const state: {
+    get(key: Data): string | null;
+    getBytes(key: Data): Uint8Array | null;
+    /** Objects are stored as JSON, and null deletes. The value expires after `ttlMs` of stream time, unless that is 0. */
+    put(key: Data, value: Data, ttlMs?: number): void;
+    delete(key: Data): void;
+    /** The entries with `from <= key < to`, in byte order. An empty `to` means no upper bound. */
+    range(from?: Data, to?: Data, limit?: number): [key: string, value: string][];
+    rangeBytes(from?: Data, to?: Data, limit?: number): [key: Uint8Array, value: Uint8Array][];
+    /** Stream time: the greatest timestamp that the stage has processed in this partition. */
+    time(): number;
+    /** Once stream time reaches `at`, `transform` gets a timer with this key and `at` as its timestamp. */
+    setTimer(key: Data, at: number): void;
+    deleteTimer(key: Data, at: number): void;
+  };
 
   function metricAdd(name: string, delta: number): void;
 

@@ -46,6 +46,9 @@ func TestLanguages(t *testing.T) {
 			t.Run("json depth", func(t *testing.T) { conformance.JSONDepth(t, guest(t, "json")) })
 			t.Run("panic", func(t *testing.T) { conformance.Panic(t, guest(t, "panic"), l.panic) })
 			t.Run("principal", func(t *testing.T) { conformance.Principal(t, guest(t, "principal"), guest(t, "router")) })
+			t.Run("state", func(t *testing.T) {
+				conformance.State(t, "../spec/state-vectors.json", guest(t, "state"), guest(t, "mirror"))
+			})
 			conformance.Examples(t, guest)
 		})
 	}

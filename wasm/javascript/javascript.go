@@ -17,7 +17,15 @@ import (
 )
 
 //go:embed core/core.wasm
-var core []byte
+var plainCore []byte
+
+// stateCore also has wasmill.state. Its imports confine a module to derivations, so only scripts that contain
+// stateAccessor get it.
+//
+//go:embed core/core-state.wasm
+var stateCore []byte
+
+const stateAccessor = "wasmill.state"
 
 // MaxBytes is the size of the largest script.
 const MaxBytes = 4 << 20
@@ -34,6 +42,10 @@ func Module(file string, script []byte) ([]byte, error) {
 		return nil, fmt.Errorf("%w: %s has %d bytes, the limit is %d", ErrScript, file, len(script), MaxBytes)
 	case !utf8.Valid(script):
 		return nil, fmt.Errorf("%w: %s is not UTF-8", ErrScript, file)
+	}
+	core, place := plainCore, placePlain
+	if bytes.Contains(script, []byte(stateAccessor)) {
+		core, place = stateCore, placeState
 	}
 	p, err := place()
 	if err != nil {
@@ -117,8 +129,13 @@ type places struct {
 
 const exportScript = "wasmill_script"
 
-// place finds them, once. The error is that of a core that was built wrongly.
-var place = sync.OnceValues(func() (p places, err error) {
+var (
+	placePlain = sync.OnceValues(func() (places, error) { return findPlaces(plainCore) })
+	placeState = sync.OnceValues(func() (places, error) { return findPlaces(stateCore) })
+)
+
+// findPlaces fails for a core that was built wrongly.
+func findPlaces(core []byte) (p places, err error) {
 	r, err := module.Open(core)
 	if err != nil {
 		return p, fmt.Errorf("the JavaScript engine: %w", err)
@@ -159,4 +176,4 @@ var place = sync.OnceValues(func() (p places, err error) {
 		return p, errors.New("the JavaScript engine has no place for a script; build it with wasm/javascript/core/build.sh")
 	}
 	return p, nil
-})
+}

@@ -80,6 +80,10 @@ func TestGuests(t *testing.T) {
 	}
 }
 
+func TestState(t *testing.T) {
+	conformance.State(t, "../../spec/state-vectors.json", guest(t, "state"), guest(t, "principal"))
+}
+
 func TestPrincipal(t *testing.T) { conformance.Principal(t, guest(t, "principal"), guest(t, "router")) }
 
 // TestGuestsTakeManyLargeBatches lets the garbage collector of a Go guest run between and during calls.

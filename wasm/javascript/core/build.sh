@@ -35,12 +35,14 @@ build() { # build SOURCE FLAG...
     "$clang" $flags $headers "$@" -ffile-prefix-map="$work"=. -c "$source" -o "$work/$(basename "$source" .c).o"
 }
 for source in quickjs libregexp libunicode dtoa; do build "$quickjs/$source.c" -w -include numbers.h; done
-for source in core numbers script web; do
-    build $source.c -std=gnu23 -Wall -Wextra -Werror -isystem "$quickjs" -I../../../sdk/c --embed-dir="$work"
-done
+own() { build "$@" -std=gnu23 -Wall -Wextra -Werror -isystem "$quickjs" -I../../../sdk/c --embed-dir="$work"; }
+for source in core numbers script web; do own $source.c; done
 # shellcheck disable=SC2086
 "$clang" --target=wasm32-wasi "$work"/*.o $link -o core.wasm
-chmod 644 core.wasm
+own core.c -DSTATE
+# shellcheck disable=SC2086
+"$clang" --target=wasm32-wasi "$work"/*.o $link -o core-state.wasm
+chmod 644 core.wasm core-state.wasm
 
 section() { # section TITLE FILE
     printf '\n======== %s ========\n\n' "$1"
@@ -61,7 +63,7 @@ section() { # section TITLE FILE
     echo "toolchain $("$clang" --version | head -n 1)"
     echo "quickjs $crate $version"
     echo "npm $corejs $esbuild"
-    for file in build.sh quickjs.sed *.c *.h web.js ../../../sdk/c/wasmill.h core.wasm LICENSES; do
+    for file in build.sh quickjs.sed *.c *.h web.js ../../../sdk/c/wasmill.h ../../../sdk/c/wasmill_state.h core.wasm core-state.wasm LICENSES; do
         echo "sha256 $(sha256sum "$file" | cut -d' ' -f1) $file"
     done
 } >core.lock

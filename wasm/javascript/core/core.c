@@ -156,7 +156,7 @@ static JSValue record_header(JSContext *ctx, JSValueConst this, int argc, JSValu
     return as_bytes && !wm_is_null(value) ? JS_NewUint8ArrayCopy(ctx, value.ptr, value.len) : header_text(value);
 }
 
-enum { INDEX, TIMESTAMP, OFFSET, TOPIC, PARTITION, PLACE };
+enum { INDEX, TIMESTAMP, OFFSET, TOPIC, PARTITION, PLACE, IS_TIMER };
 
 static JSValue get_detail(JSContext *ctx, JSValueConst this, int which) {
     static const char *const places[] = {"write", "view", "derivation"};
@@ -166,6 +166,7 @@ static JSValue get_detail(JSContext *ctx, JSValueConst this, int which) {
     case INDEX: return JS_NewInt64(ctx, current->index);
     case TIMESTAMP: return JS_NewInt64(ctx, current->timestamp);
     case OFFSET: return JS_NewInt64(ctx, current->offset);
+    case IS_TIMER: return JS_NewBool(ctx, current->is_timer);
     case TOPIC: return text(current->batch->topic);
     case PARTITION: return JS_NewInt64(ctx, current->batch->partition);
     default: return JS_NewString(ctx, places[current->batch->place % 3]);
@@ -184,6 +185,7 @@ static const JSCFunctionListEntry record_members[] = {
     JS_CGETSET_MAGIC_DEF("topic", get_detail, NULL, TOPIC),
     JS_CGETSET_MAGIC_DEF("partition", get_detail, NULL, PARTITION),
     JS_CGETSET_MAGIC_DEF("place", get_detail, NULL, PLACE),
+    JS_CGETSET_MAGIC_DEF("isTimer", get_detail, NULL, IS_TIMER),
     JS_CFUNC_DEF("json", 0, record_json),
     JS_CFUNC_MAGIC_DEF("header", 1, record_header, false),
     JS_CFUNC_MAGIC_DEF("headerBytes", 1, record_header, true),
@@ -422,7 +424,22 @@ static const JSCFunctionListEntry console_members[] = {
     JS_CFUNC_MAGIC_DEF("info", 0, say, WM_INFO),   JS_CFUNC_MAGIC_DEF("warn", 0, say, WM_WARN),
     JS_CFUNC_MAGIC_DEF("error", 0, say, WM_ERROR),
 };
+
+#ifdef STATE
+#include "state.h"
+#else
+static JSValue no_state(JSContext *ctx, JSValueConst this) {
+    (void)this;
+    return JS_ThrowTypeError(ctx, "write wasmill.state literally: the broker looks for that text");
+}
+#endif
+
 static const JSCFunctionListEntry wasmill_members[] = {
+#ifdef STATE
+    JS_OBJECT_DEF("state", state_members, sizeof state_members / sizeof state_members[0], JS_PROP_CONFIGURABLE),
+#else
+    JS_CGETSET_DEF("state", no_state, NULL),
+#endif
     JS_CFUNC_DEF("metricAdd", 2, metric_add),
     JS_CFUNC_DEF("principal", 0, principal),
 };
