@@ -48,8 +48,8 @@ func (c *Changelogs) Create(ctx context.Context, d *metadata.Derivation, number 
 	switch {
 	case source == nil || image.DerivationByID(d.ID) == nil:
 		return errcode.New(errcode.UnknownDerivation, "derivation %s was deleted or reset", d.Name)
-	case !c.Topics.Changes.AgreeIfKnown(ctx, metadata.OperationsVersion):
-		return errcode.New(errcode.UnsupportedVersion, "state needs cluster version %d; upgrade all brokers", metadata.OperationsVersion)
+	case !c.Topics.Changes.AgreeIfKnown(ctx, metadata.StateVersion):
+		return errcode.New(errcode.UnsupportedVersion, "state needs cluster version %d; upgrade all brokers", metadata.StateVersion)
 	case log == nil:
 		err = c.Topics.Create(ctx, api.TopicSpec{
 			Name: name, Partitions: source.Partitions, Replication: c.replication(image, source),
