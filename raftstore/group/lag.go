@@ -17,6 +17,8 @@ type Follower struct {
 	Behind time.Duration
 	// Rate is how many bytes of entries a second it has got lately.
 	Rate int64
+	// Measured is false while Behind counts from the start of this leadership, so the follower may lag by more.
+	Measured bool
 }
 
 // reach is how far a follower has come. Raft knows, and tells nobody.
@@ -28,6 +30,7 @@ type reach struct {
 	goal   uint64    // the leader's last entry at goalAt
 	goalAt time.Time // zero at first
 	hadAll time.Time // it has everything that the leader had then
+	proven bool      // hadAll follows from an acknowledgement
 
 	bytes int64 // of entries since then
 	since time.Time
@@ -47,7 +50,7 @@ func (r *reach) note(last, newest uint64, bytes int, now time.Time) {
 	r.last = max(r.last, last)
 	if r.last >= r.goal {
 		if !r.goalAt.IsZero() {
-			r.hadAll = r.goalAt
+			r.hadAll, r.proven = r.goalAt, true
 		}
 		r.goal, r.goalAt = newest, now
 	}
@@ -121,6 +124,7 @@ func (g *Group) Followers() []Follower {
 		r := &p.followerLocked(s.ID).reach
 		all = append(all, Follower{
 			ID: s.ID, Voter: s.Suffrage == raft.Voter, Last: r.last, Behind: r.behind(newest, now), Rate: r.rateNow(now),
+			Measured: r.proven,
 		})
 	}
 	return all

@@ -46,3 +46,15 @@ func TestLag(t *testing.T) {
 		t.Errorf("%d bytes a second of a silent one", rate)
 	}
 }
+
+func TestLagIsUnmeasuredUntilAFollowerReachesAKnownEntry(t *testing.T) {
+	r := newReach()
+	for _, step := range []struct {
+		last   uint64
+		proven bool
+	}{{1, false}, {99, false}, {100, true}} {
+		if r.note(step.last, 100, 0, time.Now()); r.proven != step.proven {
+			t.Errorf("with entry %d of 100: proven = %v", step.last, r.proven)
+		}
+	}
+}

@@ -25,9 +25,6 @@ const (
 	catchUpTimeout = 500 * time.Millisecond
 	// electionPatience is how long a replica without a leader delays readiness although its majority is reachable.
 	electionPatience = 15 * time.Second
-	// A follower that is in sync has caught up if it lags by less than nearTime, or is receiving and lacks at most
-	// nearBytes. Being in sync is not enough: a new leader cannot know for how long a follower has been behind.
-	nearBytes, nearTime = 32 << 20, 250 * time.Millisecond
 )
 
 // catchUp tracks the local replicas until each has caught up once, after a start and after each lapse of the lease. Lag
@@ -41,6 +38,12 @@ type catchUp struct {
 	began   time.Time
 	checked time.Time
 	caught  map[catalog.ReplicaID]bool
+}
+
+// lagQuery is the request of remote.ServiceLagging.
+type lagQuery struct {
+	// Since is how long the caller has been catching up. Its replicas need every entry that is older.
+	Since time.Duration `json:"since_ns"`
 }
 
 // lagReport is the response of remote.ServiceLagging. An api.Broker has the same field.
@@ -106,7 +109,7 @@ func (svc *Service) checkCatchUp() {
 	} else if time.Since(c.checked) < catchUpRest || c.done.Load() == c.term {
 		return
 	}
-	lagging, behind := svc.askLagging(), int64(0)
+	lagging, behind := svc.askLagging(lagQuery{Since: time.Since(c.began)}), int64(0)
 	for t := range svc.Catalog.States {
 		for i := range t.Places {
 			if id := t.ReplicaID(i); c.caught[id] || svc.caughtUp(&t.Places[i], id, lagging, c.began) {
@@ -150,7 +153,8 @@ func (l laggingHere) lists(id catalog.ReplicaID) bool {
 	return false
 }
 
-func (svc *Service) askLagging() laggingHere {
+func (svc *Service) askLagging(q lagQuery) laggingHere {
+	query, _ := json.Marshal(q) // plain fields
 	ctx, cancel := context.WithTimeout(svc.Lifetime, catchUpTimeout)
 	defer cancel()
 	var mu sync.Mutex // guards all
@@ -166,7 +170,7 @@ func (svc *Service) askLagging() laggingHere {
 		}
 		asked.Go(func() {
 			var report lagReport
-			if answer, err := svc.Peers.Call(ctx, id, service); err != nil || json.Unmarshal(answer, &report) != nil {
+			if answer, err := svc.Peers.Call(ctx, id, service, query); err != nil || json.Unmarshal(answer, &report) != nil {
 				return
 			}
 			mu.Lock()
@@ -184,11 +188,15 @@ func (svc *Service) askLagging() laggingHere {
 }
 
 // answerLagging lists the replicas of the asking broker that have not caught up with their leaders here.
-func (svc *Service) answerLagging(_ context.Context, from raft.ServerID, _ []byte) ([]byte, error) {
+func (svc *Service) answerLagging(_ context.Context, from raft.ServerID, query []byte) ([]byte, error) {
+	var q lagQuery
+	if err := json.Unmarshal(query, &q); err != nil {
+		return nil, errcode.New(errcode.InvalidRequest, "malformed lag query from broker %s: %w", from, err)
+	}
 	var report lagReport
 	behind := func(f partition.Follower) bool {
-		near := f.Behind < nearTime || f.Rate > 0 && f.BehindBytes <= nearBytes
-		return f.ID == from && (svc.lagOf(f) != "" || !near)
+		caughtUp := f.Behind == 0 || f.Measured && f.Behind <= q.Since
+		return f.ID == from && (svc.lagOf(f) != "" || !caughtUp)
 	}
 	for t := range svc.Catalog.States {
 		for number, p := range t.Replicas {
