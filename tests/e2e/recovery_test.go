@@ -195,6 +195,10 @@ func TestRecoverLostMajority(t *testing.T) {
 	commitValue(t, c, "paid", "before")
 	must(c.ResetGroup(deadline(t), "billing", client.GroupReset{Topic: "orders", To: "1"}))(t)
 	s.settle()
+	s.brokers[0].Stop(t) // takes a metadata snapshot, so the survivor knows the topics without a quorum
+	s.start(0)
+	s.settle()
+	c = s.client(0)
 	s.brokers[2].Stop(t) // from here on, every commit needs the survivor
 	produce(t, c, "orders", 0, "c")
 	commitValue(t, c, "paid", "with two")

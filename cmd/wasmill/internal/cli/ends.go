@@ -16,7 +16,7 @@ import (
 // leaderPatience is how long a command that reads to the end waits for a partition to get a leader.
 const leaderPatience = 10 * time.Second
 
-const lostLeader = "Start the missing brokers; 'wasmill cluster status' lists them. " +
+const lostLeader = "Start any missing brokers; 'wasmill cluster status' lists them. " +
 	"If they are lost for good, 'wasmill recover --help' explains how to continue with the surviving brokers."
 
 // logEnds are the ends of partitions as their leaders reported them. Without a leader, a replica serves the records

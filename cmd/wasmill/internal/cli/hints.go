@@ -21,6 +21,7 @@ var nextCommands = map[errcode.Code]string{
 	errcode.UnknownQueue:            "See the queues with 'wasmill queue list', or create one with 'wasmill queue set QUEUE'.",
 	errcode.UnknownDerivation:       "See the derivations with 'wasmill derive list', or create one with 'wasmill derive create DERIVATION'.",
 	errcode.TransactionalIDNotFound: "See the transactional ids with 'wasmill transaction list'.",
+	errcode.NotLeaderOrFollower:     "Retry shortly. " + lostLeader,
 	errcode.StorageFailed:           damagedLog,
 	errcode.DiskFull:                "These commands free space on a full disk: 'wasmill topic delete TOPIC', and 'wasmill topic alter TOPIC' with --config retention.bytes=BYTES, which takes effect shortly.",
 	errcode.MessageTooLarge:         "The topic's limit is its max.message.bytes: 'wasmill topic alter TOPIC' with --config max.message.bytes=BYTES raises it.",
