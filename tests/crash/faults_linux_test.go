@@ -118,11 +118,11 @@ func tearLog(dir string) error {
 }
 
 // damage kills a broker and changes a byte of the first record in its replica of the shared topic, which is then rebuilt amid the
-// other faults. That happens once: two damaged replicas of three need an operator.
+// other faults. That happens once: two damaged replicas of three need an operator, and so does a damaged one beside a lost one.
 func (f *fleet) damage(broker int) {
 	f.brokers[broker].Kill(f.t)
 	dirs, err := filepath.Glob(filepath.Join(f.brokers[broker].Data, "partitions", shared+".*", "0"))
-	if len(dirs) > 0 && !f.damaged.Load() {
+	if len(dirs) > 0 && !f.damaged.Load() && !f.diskLost {
 		var damaged bool
 		if damaged, err = damageLog(dirs[0]); damaged {
 			f.damaged.Store(true)

@@ -37,6 +37,7 @@ type fleet struct {
 	disk     *disk       // of the broker at the first address; nil: it is none of its own
 	binary   string      // harness.Options.Binary
 	damaged  atomic.Bool // a replica of the shared topic was
+	diskLost bool        // and its replicas may not have been copied yet
 	faults   []fault
 	done     map[string]int // how often, by fault and change
 }
@@ -243,6 +244,7 @@ func (f *fleet) rest() {
 			return b.State != api.BrokerServing || b.Behind > 0 || b.Failing > 0 || b.Verifying
 		})
 	})
+	f.diskLost = false
 }
 
 // checkTopics finds topics that were acknowledged and are not there, whoever is asked.

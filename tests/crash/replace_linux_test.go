@@ -19,7 +19,7 @@ func (f *fleet) replace(number int, sameID bool) {
 	})
 	lost, gone := f.ids[number], f.brokers[number]
 	gone.Kill(f.t)
-	f.brokers[number] = nil
+	f.brokers[number], f.diskLost = nil, true
 	if err := os.RemoveAll(gone.Data); err != nil {
 		f.t.Fatal(err)
 	}
@@ -40,4 +40,5 @@ func (f *fleet) replace(number int, sameID bool) {
 		return f.tried(err) && slices.ContainsFunc(all, func(b client.Broker) bool { return b.ID == lost && b.Partitions == 0 })
 	})
 	f.removeID(lost)
+	f.diskLost = false
 }
