@@ -37,7 +37,7 @@ type AgreeVersion struct {
 var agreedSince = map[string]map[int]int{
 	"create_topic":          {2: 2, 3: 3, 4: 7, 5: 8},
 	"alter_topic":           {2: 2, 3: 3, 4: 7, 5: 8},
-	"set_pipeline":          {2: 2, 3: 2, 4: 3, 5: 4, 6: 7, 7: 8},
+	"set_pipeline":          {2: 2, 3: 2, 4: 3, 5: 4, 6: 7, 7: 8, 8: 9},
 	"delete_pipeline":       {2: 2},
 	"put_view":              {2: 2, 3: 2, 4: 4, 5: 7, 6: 8},
 	"delete_view":           {2: 2},

@@ -152,10 +152,17 @@ func (c SetPipeline) apply(next *Image, at time.Time) (Result, error) {
 	if err != nil {
 		return Result{}, err
 	}
-	if old != nil && SameStages(old.Stages, stages) && reflect.DeepEqual(old.Candidate, candidate) {
+	all := old != nil && old.AllWrites
+	if c.AllWrites != nil {
+		all = *c.AllWrites
+	}
+	if old != nil && SameStages(old.Stages, stages) && reflect.DeepEqual(old.Candidate, candidate) && old.AllWrites == all {
 		return Result{Pipeline: old}, nil
 	}
-	p := &Pipeline{Topic: c.Topic, Version: next.count(countPipeline, c.Topic), Stages: stages, UpdatedAt: at, Candidate: candidate}
+	p := &Pipeline{
+		Topic: c.Topic, Version: next.count(countPipeline, c.Topic), Stages: stages, UpdatedAt: at, Candidate: candidate,
+		AllWrites: all,
+	}
 	next.pipelines = next.pipelines.With(c.Topic, p)
 	if c.Retire && old != nil {
 		next.retirePipeline(old)
@@ -186,7 +193,7 @@ func (c DeletePipeline) apply(next *Image, _ time.Time) (Result, error) {
 const MaxRetiredPipelines = 8
 
 func (i *Image) retirePipeline(p *Pipeline) {
-	retired := Revision{Version: p.Version, Stages: p.Stages}
+	retired := Revision{Version: p.Version, Stages: p.Stages, AllWrites: p.AllWrites}
 	if p.Candidate.TakesRecords() {
 		retired.Candidate = p.Candidate
 	}

@@ -83,6 +83,8 @@ type SetPipeline struct {
 	Retire bool `json:"retire,omitempty"`
 	// Candidate is tried beside the stages, of which there may be none then; nil for nothing.
 	Candidate *Candidate `json:"candidate,omitempty"`
+	// AllWrites sets Pipeline.AllWrites; nil keeps the value of the current version.
+	AllWrites *bool `json:"all_writes,omitempty"`
 }
 
 // DeletePipeline removes a topic's write pipeline.
@@ -226,7 +228,7 @@ func (c SetPipeline) kind() (string, int) {
 	return "set_pipeline", max(since(2, c.Retire), since(3, limitFuel(c.Stages)), since(4, c.Candidate != nil),
 		since(5, grant(c.Stages) || c.Candidate != nil && grant(c.Candidate.Stages)),
 		since(6, secured(c.Stages) || c.Candidate != nil && secured(c.Candidate.Stages)),
-		since(7, decodes(c.Stages) || c.Candidate != nil && decodes(c.Candidate.Stages)))
+		since(7, decodes(c.Stages) || c.Candidate != nil && decodes(c.Candidate.Stages)), since(8, c.AllWrites != nil))
 }
 func (c DeletePipeline) kind() (string, int) { return "delete_pipeline", since(2, c.Retire) }
 func (c PutView) kind() (string, int) {

@@ -92,6 +92,8 @@ type Pipeline struct {
 	UpdatedAt time.Time `json:"updated_at"`
 	// Candidate is what is tried; nil for nothing.
 	Candidate *Candidate `json:"candidate,omitempty"`
+	// AllWrites applies the pipeline also to routed, derived and dead-lettered records. It needs StateVersion.
+	AllWrites bool `json:"all_writes,omitempty"`
 }
 
 // Candidate are stages that may take the place of a pipeline's. They get a share of the records instead of those, or with
@@ -112,6 +114,7 @@ type Revision struct {
 	Stages  []Stage `json:"stages"`
 	// Candidate is there if it took records.
 	Candidate *Candidate `json:"candidate,omitempty"`
+	AllWrites bool       `json:"all_writes,omitempty"` // as in Pipeline
 }
 
 // View is a read-only topic name: a topic seen through a read pipeline.

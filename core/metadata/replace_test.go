@@ -47,5 +47,5 @@ func TestReplacementGolden(t *testing.T) {
 	if Needs(replacement("2")) != OperationsVersion || Needs(DrainAndShrink{}) != OperationsVersion {
 		t.Error("older brokers would be sent commands that they do not know")
 	}
-	checkLater(t, snapshotNewest, "image-v5.golden", append(joinCommands(3), spreadTopic, replacement("2"))...)
+	checkLater(t, snapshotFifth, "image-v5.golden", append(joinCommands(3), spreadTopic, replacement("2"))...)
 }

@@ -29,7 +29,8 @@ const (
 	snapshotSecond  = 2 // with retired versions, or an agreed version
 	snapshotThird   = 3 // with brokers, a derivation that is or was paused, or a candidate of a pipeline
 	snapshotFourth  = 4 // from agreed version 7
-	snapshotNewest  = 5 // with a broker that has been replaced
+	snapshotFifth   = 5 // with a broker that has been replaced
+	snapshotNewest  = 6 // with a pipeline that applies, or applied, to all writes
 	snapshotHeader  = 24
 )
 
@@ -75,8 +76,11 @@ type body struct {
 
 // version is the oldest format that has all of the body.
 func (b *body) version() uint32 {
-	if slices.ContainsFunc(b.Brokers, func(m *Broker) bool { return m != nil && m.Generation != 0 }) {
+	if b.hasAllWrites() {
 		return snapshotNewest
+	}
+	if slices.ContainsFunc(b.Brokers, func(m *Broker) bool { return m != nil && m.Generation != 0 }) {
+		return snapshotFifth
 	}
 	if b.Access != nil || b.AgreedVersion >= SecurityVersion {
 		return snapshotFourth
@@ -89,6 +93,15 @@ func (b *body) version() uint32 {
 		return snapshotSecond
 	}
 	return snapshotVersion
+}
+
+func (b *body) hasAllWrites() bool {
+	for _, list := range b.RetiredPipelines {
+		if slices.ContainsFunc(list, func(r Revision) bool { return r.AllWrites }) {
+			return true
+		}
+	}
+	return slices.ContainsFunc(b.Pipelines, func(p *Pipeline) bool { return p != nil && p.AllWrites })
 }
 
 // third reports whether there is anything of the third version.

@@ -249,6 +249,7 @@ func TestCommandGolden(t *testing.T) {
 		SetPipeline{Topic: "t", Stages: []Stage{}, Retire: true, Candidate: &Candidate{Stages: []Stage{{Module: "m", Version: 2}}, Percent: 10, Partitions: []int32{1}}})
 	commands = append(commands, accessCommands()...)
 	commands = append(commands, replacement("2"), DrainAndShrink{ID: "1", Topics: []string{"t"}})
+	commands = append(commands, SetPipeline{Topic: "t", Stages: []Stage{{Module: "m", Version: 1}}, AllWrites: ptr(true)})
 	var lines bytes.Buffer
 	seen := map[string]bool{}
 	for _, c := range commands {
