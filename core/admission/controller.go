@@ -61,17 +61,26 @@ type Controller struct {
 type Guests struct {
 	Answers, Unpack *Budget
 	Bodies          *Budget // of what is held of Controller.Bodies already
+	// Inbound is Unpack for records that one pipeline passes to another. It is separate from Controller.Unpack, of which
+	// the request may hold a share.
+	Inbound *Budget
 }
 
 func (c *Controller) guests() Guests {
 	bodies := c.Bodies.rule
 	bodies.full, bodies.limit = "request bodies that wait for modules", bodies.limit/2
-	return Guests{Answers: c.Answers.Sub(c.Answers.Limit() / 2), Unpack: c.Unpack.Sub(c.Unpack.Limit() / 2), Bodies: newBudget(bodies)}
+	inbound := c.Unpack.rule
+	inbound.limit /= 2
+	return Guests{
+		Answers: c.Answers.Sub(c.Answers.Limit() / 2), Unpack: c.Unpack.Sub(c.Unpack.Limit() / 2), Bodies: newBudget(bodies),
+		Inbound: newBudget(inbound),
+	}
 }
 
 // One is the part of one pipeline, or of others that share it. What does not come to an end there leaves room for the rest.
 func (g Guests) One() Guests {
-	return Guests{Answers: g.Answers.Sub(g.Answers.Limit() / 2), Unpack: g.Unpack.Sub(g.Unpack.Limit() / 2), Bodies: g.Bodies.Sub(g.Bodies.Limit() / 2)}
+	half := func(b *Budget) *Budget { return b.Sub(b.Limit() / 2) }
+	return Guests{Answers: half(g.Answers), Unpack: half(g.Unpack), Bodies: half(g.Bodies), Inbound: half(g.Inbound)}
 }
 
 // Shares says how many bytes of a total each budget gets.

@@ -81,6 +81,9 @@ func (s *StageStats) Counts() []*int64 {
 type PipelineSpec struct {
 	Stages    []Stage        `json:"stages"`              // may be none beside a candidate
 	Candidate *CandidateSpec `json:"candidate,omitempty"` // what is tried; none: nothing
+	// AllWrites applies the pipeline also to routed, derived and dead-lettered records. nil keeps the current setting,
+	// which is false for a new pipeline.
+	AllWrites *bool `json:"all_writes,omitempty"`
 }
 
 // CandidateSpec are stages that may take the place of a pipeline's. They get a share of the records instead of those: some
@@ -129,6 +132,11 @@ type Pipeline struct {
 	Error     string          `json:"error,omitempty"` // why it cannot be loaded, and refuses everything
 	Failures  []StageFailures `json:"failures,omitempty"`
 	Stats     []StageStats    `json:"stats,omitempty"`
+	AllWrites bool            `json:"all_writes,omitempty"`
+	// Bypassed counts the records from other topics that were stored without passing this version.
+	Bypassed int64 `json:"bypassed,omitempty"`
+	// Warnings name the ways in which records bypass this pipeline, or those of its destinations.
+	Warnings []string `json:"warnings,omitempty"`
 }
 
 // ViewSpec is the body of PUT /v1/views/{view}.
@@ -188,6 +196,8 @@ type Derivation struct {
 	Progress  []DerivationProgress `json:"progress"`
 	Failures  []StageFailures      `json:"failures,omitempty"`
 	Stats     []StageStats         `json:"stats,omitempty"`
+	// Warnings name the write pipelines that the derivation's records bypass.
+	Warnings []string `json:"warnings,omitempty"`
 }
 
 // DerivationProgress is one source partition's. Partition is -1 for an error of the whole derivation.

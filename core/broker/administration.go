@@ -167,7 +167,8 @@ func (b *Broker) SetPipeline(
 	if spec, err = b.rules.Pipeline(ctx, topicName, spec); err != nil {
 		return nil, false, err
 	}
-	return b.transforms.SetPipeline(ctx, topicName, spec, expected)
+	p, created, err = b.transforms.SetPipeline(ctx, topicName, spec, expected)
+	return access.Warner(b.redact).Pipeline(ctx, p), created, err
 }
 
 // DeletePipeline takes a topic's write pipeline away; expected is as in SetPipeline.
@@ -220,7 +221,7 @@ func (b *Broker) Pipeline(ctx context.Context, topicName string) (*api.Pipeline,
 		return nil, err
 	}
 	p, err := b.transforms.Pipeline(ctx, topicName)
-	return b.redact.Pipeline(ctx, p), err
+	return b.redact.Pipeline(ctx, access.Warner(b.redact).Pipeline(ctx, p)), err
 }
 
 // RollbackPipeline takes the candidate of a topic's write pipeline away. Without one it puts the stages that were replaced or
@@ -233,14 +234,14 @@ func (b *Broker) RollbackPipeline(
 	if err := b.rules.ChangePipeline(ctx, topicName); err != nil {
 		return nil, false, err
 	}
-	stages, current, err := b.transforms.RollbackStages(ctx, topicName, version, expected)
+	spec, current, err := b.transforms.RollbackSpec(ctx, topicName, version, expected)
 	if err != nil {
 		return nil, false, err
 	}
-	if len(stages) == 0 {
+	if len(spec.Stages) == 0 {
 		return nil, false, b.DeletePipeline(ctx, topicName, &current)
 	}
-	return b.SetPipeline(ctx, topicName, api.PipelineSpec{Stages: stages}, &current)
+	return b.SetPipeline(ctx, topicName, spec, &current)
 }
 
 // PromotePipeline puts the candidate of a topic's write pipeline in force, for all records. expected is as in SetPipeline.
@@ -264,7 +265,7 @@ func (b *Broker) PutDerivation(
 		return nil, false, err
 	}
 	d, created, err = b.derivations.PutDerivation(ctx, name, spec, expected)
-	return b.redact.Derivation(ctx, d), created, err
+	return b.redact.Derivation(ctx, access.Warner(b.redact).Derivation(ctx, d)), created, err
 }
 
 // AlterDerivation pauses a derivation or resumes it, or lets it begin anew somewhere: what it has derived stays, and is
@@ -277,7 +278,7 @@ func (b *Broker) AlterDerivation(
 		return nil, err
 	}
 	d, err := b.derivations.AlterDerivation(ctx, name, change, expected)
-	return b.redact.Derivation(ctx, d), err
+	return b.redact.Derivation(ctx, access.Warner(b.redact).Derivation(ctx, d)), err
 }
 
 // Derivations lists the derivations by name with their progress.
@@ -295,7 +296,7 @@ func (b *Broker) Derivation(ctx context.Context, name string) (*api.Derivation, 
 		return nil, err
 	}
 	d, err := b.derivations.Derivation(ctx, name)
-	return b.redact.Derivation(ctx, d), err
+	return b.redact.Derivation(ctx, access.Warner(b.redact).Derivation(ctx, d)), err
 }
 
 // DeleteDerivation stops and forgets a derivation; what it wrote stays. expected is as in SetPipeline.

@@ -263,27 +263,43 @@ func (s *stretch) add(topicName string, number int32, e pipeline.Emitted, source
 	return s.outputs.Add(topicName, number, *e.Record, int(sourceOffset))
 }
 
-// write appends what the stretch became. A failure keeps none of the other partitions from getting theirs, as
+// write appends what the stretch became. A failed append keeps none of the other partitions from getting theirs, as
 // the next attempt leaves out what is there.
 func (s *stretch) write(ctx context.Context, outputs []transform.Output, next int64) (err error) {
-	positions := []partition.Position{partition.OffsetPosition(s.origin, next)}
-	if len(outputs) > 0 {
-		var end func(error)
-		ctx, end = s.Route(ctx)
-		defer func() { end(err) }()
+	if len(outputs) == 0 {
+		return s.failed
 	}
+	ctx, end := s.Route(ctx)
+	defer func() { end(err) }()
+	write := s.Write
+	if write == nil {
+		write = s.appendAll
+	}
+	by := partition.Append{Positions: []partition.Position{partition.OffsetPosition(s.origin, next)}, Fence: s.fence, Guard: s.guard}
+	err = write(ctx, outputs, by, func(o transform.Output, err error) {
+		if err != nil {
+			s.fail(fmt.Errorf("derive into %q: %w", o.Topic.Name, err))
+			return
+		}
+		s.written.note(o.Topic, o.Number, next)
+	})
+	if err != nil {
+		return err
+	}
+	return s.failed
+}
+
+// appendAll is the default of Options.Write.
+func (s *stretch) appendAll(
+	ctx context.Context, outputs []transform.Output, by partition.Append, done func(transform.Output, error),
+) error {
 	for _, o := range outputs {
 		d, err := s.Topics.Destination(o.Topic, o.Number)
 		if err == nil {
-			_, err = d.Append(ctx, partition.Append{
-				Data: transform.Join(o.Batches), Positions: positions, Fence: s.fence, Guard: s.guard,
-			})
+			by.Data = transform.Join(o.Batches)
+			_, err = d.Append(ctx, by)
 		}
-		if err != nil {
-			s.fail(fmt.Errorf("derive into %q: %w", o.Topic.Name, err))
-			continue
-		}
-		s.written.note(o.Topic, o.Number, next)
+		done(o, err)
 	}
-	return s.failed
+	return nil
 }

@@ -32,6 +32,7 @@ const (
 	CallFetchEpochs                   // Fetch, answered with FetchedEpochs; agreed version 6
 	CallValidate                      // Validate, answered with Validated; agreed version 6
 	CallOnBehalf                      // OnBehalf, answered with Charged; agreed version 7
+	CallAppendThrough                 // AppendThrough, answered with Appended; agreed version 9
 )
 
 // version is that of all messages.

@@ -28,6 +28,7 @@ var requests = []struct {
 	{CallAppend, &Append{Partition: orders, Positions: []partition.Position{
 		{Origin: "derivation/7/3", Kind: partition.PositionOffset, Next: 1000, Plan: "p"}, {Origin: "route/1", Kind: partition.PositionSequence, Epoch: -1, Next: 2},
 	}}, "0104c801ac02066f726465727304020e64657269766174696f6e2f372f330200d00f017007726f7574652f310401040000007261772062617463686573"},
+	{CallAppendThrough, &AppendThrough{Append{Partition: orders}, 5}, "0128c801ac02066f726465727304000000057261772062617463686573"},
 	{CallPosition, &Position{Partition: orders, Origin: "route/1"}, "0106c801ac02066f72646572730407726f7574652f317261772062617463686573"},
 	{CallSync, &Sync{orders}, "0108c801ac02066f7264657273047261772062617463686573"},
 	{CallFetch, &Fetch{MinBytes: 1, Wait: time.Second, Partitions: []FetchPartition{{Topic: "seen", Number: 1, Offset: 77, MaxBytes: 1 << 20, Stages: []byte("[]")}}}, "010ac80101047365656e029a0180808001025b5d0280a8d6b9077261772062617463686573"},

@@ -133,6 +133,17 @@ func (m *Append) code(c *coder) {
 	fence(c, &m.Fence)
 }
 
+// AppendThrough is Append for batches that have passed the topic's write pipeline.
+type AppendThrough struct {
+	Append
+	Pipeline uint64 // its version
+}
+
+func (m *AppendThrough) code(c *coder) {
+	m.Append.code(c)
+	c.uint64(&m.Pipeline)
+}
+
 func fence(c *coder, f *partition.Fence) {
 	c.text(&f.Origin)
 	c.uint64(&f.Epoch)

@@ -31,6 +31,14 @@ type Spec struct {
 	AdHoc   bool // it belongs to one fetch
 	// Candidate is tried beside the stages, of which there may be none then; nil for nothing.
 	Candidate *metadata.Candidate
+	AllWrites bool // as in metadata.Pipeline
+}
+
+// Unloaded returns the pipeline of s in a state in which it refuses all records with err.
+func (s Spec) Unloaded(err error) *Pipeline {
+	p := newPipeline(s.Version, nil, err)
+	p.allWrites = s.AllWrites
+	return p
 }
 
 // LoaderOptions say what pipelines are compiled with. All but TrustedKeys are required.
@@ -62,14 +70,14 @@ func NewLoader(o LoaderOptions) *Loader {
 func (l *Loader) Load(ctx context.Context, spec Spec) *Pipeline {
 	key, begin := loadKey{spec.Place, spec.Name, spec.Version}, time.Now()
 	if err := l.backoff.check(key); err != nil {
-		return newPipeline(spec.Version, nil, err)
+		return spec.Unloaded(err)
 	}
 	p, err := l.compile(ctx, spec, l.Logger)
 	if err != nil {
 		l.backoff.note(key, time.Since(begin), err)
 		l.Logger.Error("cannot load a pipeline; it refuses all records until it loads",
 			"pipeline", spec.Name, "version", spec.Version, "error", err)
-		return newPipeline(spec.Version, nil, err)
+		return spec.Unloaded(err)
 	}
 	return p
 }
@@ -116,7 +124,7 @@ func (l *Loader) Check(ctx context.Context, spec Spec) error {
 // all modules together have as much as they may.
 func (l *Loader) compile(ctx context.Context, spec Spec, logger *slog.Logger) (_ *Pipeline, err error) {
 	p := newPipeline(spec.Version, nil, nil)
-	p.loader, p.output = l, cmp.Or(spec.Output, spec.Topic)
+	p.loader, p.output, p.allWrites = l, cmp.Or(spec.Output, spec.Topic), spec.AllWrites
 	if len(spec.Stages) > 0 || spec.Candidate == nil {
 		if p.run, err = l.compileStages(ctx, spec, logger); err != nil {
 			return nil, err

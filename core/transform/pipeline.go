@@ -26,6 +26,9 @@ type Pipeline struct {
 	refs    atomic.Int64       // 1 for its owner, 1 for every request
 	loader  *Loader            // that compiled it; may be nil
 	output  string             // the topic of the records that it does not route
+
+	allWrites bool         // see metadata.Pipeline
+	bypassed  atomic.Int64 // see NoteBypass
 }
 
 // newPipeline is a pipeline that its owner holds. run is nil when err says why there is none.

@@ -53,6 +53,8 @@ type Unit struct {
 	Batches  []Batch
 	Topics   Topics // that records may be routed to
 	Span     bool   // keep an offset for every record of encoded batches, whatever is left of them
+
+	inbound bool // the records come from another pipeline; see Receive
 }
 
 // maxUnitBytes bounds what a unit becomes: what records unpack to is bounded batch by batch, and a request may
@@ -70,7 +72,7 @@ func NewRewriter(budget *record.Budget) *Rewriter { return &Rewriter{budget: bud
 func (w *Rewriter) Rewrite(ctx context.Context, unit Unit) (Rewritten, error) {
 	x := GetTransformer()
 	defer PutTransformer(x)
-	r := rewriting{Unit: unit, outputs: NewOutputs(unit.Topics, unit.routeOptions)}
+	r := rewriting{Unit: unit, source: x, outputs: NewOutputs(unit.Topics, unit.routeOptions)}
 	r.done.memory = rewrittenPool.Get().(*[]byte)
 	r.done.Data = (*r.done.memory)[:0]
 	for i := range unit.Batches {
@@ -101,6 +103,7 @@ func (u Unit) routeOptions(Topic) PartitionerOptions {
 // rewriting is a unit on its way through the pipeline.
 type rewriting struct {
 	Unit
+	source   *Transformer // has the records in the pipeline
 	outputs  *Outputs
 	done     Rewritten
 	asCame   bool // done.Data is the first batch's own bytes
@@ -142,7 +145,15 @@ func (w *Rewriter) rewrite(ctx context.Context, x *Transformer, r *rewriting, b 
 
 // leave refuses what cannot be stored where it is to go: that is the failure of the stage on that record alone.
 func (r *rewriting) leave(l *pipeline.Leaving) error {
+	if r.inbound {
+		if err := leaveInbound(l, &r.source.Records()[l.Source]); err != nil {
+			return err
+		}
+	}
 	if l.Topic != "" {
+		if err := r.Pipeline.CheckRoute(l.Topic); err != nil {
+			return err
+		}
 		return r.outputs.Check(l)
 	}
 	return r.Topic.Fits(l.Record, r.outputs.codec)
@@ -152,8 +163,6 @@ func (r *rewriting) leave(l *pipeline.Leaving) error {
 func (r *rewriting) take(x *Transformer, b *Batch) error {
 	r.verdicts(x, b)
 	for _, e := range x.Result.Routed {
-		// Records that a pipeline routes are not run through the destination's own pipeline: there are no
-		// loops, and a record is transformed once.
 		if err := r.outputs.Add(e.Topic, e.Partition, *e.Record, b.RequestIndex(x.Place(e.Source))); err != nil {
 			return err
 		}

@@ -59,6 +59,7 @@ func (svc *Transforms) pipelineHere(topicName string) (*api.Pipeline, error) {
 	}
 	p, now := shape.Pipeline(m), t.Write.Current()
 	p.Error, p.Failures, p.Stats = loaded(now)
+	p.Bypassed = now.Bypassed()
 	if r := now.Rollout(); r != nil && p.Candidate != nil {
 		shape.ShowCandidate(p.Candidate, r.Status())
 	}
@@ -77,6 +78,7 @@ func (svc *Transforms) AnswerPipeline(_ context.Context, _ raft.ServerID, topicN
 // addPipeline adds what another broker's pipeline did.
 func addPipeline(p, other *api.Pipeline) {
 	p.Error = cmp.Or(p.Error, other.Error)
+	p.Bypassed += other.Bypassed
 	sum := shape.StageReport{Failures: p.Failures, Stats: p.Stats}
 	sum.Add(shape.StageReport{Failures: other.Failures, Stats: other.Stats})
 	p.Failures, p.Stats = sum.Failures, sum.Stats

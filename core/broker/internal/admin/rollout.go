@@ -12,20 +12,24 @@ import (
 	"github.com/wasmill/wasmill/core/metadata"
 )
 
-// RollbackStages returns the stages that a rollback restores, and the pipeline version that it replaces.
-func (svc *Transforms) RollbackStages(
+// RollbackSpec returns the pipeline that a rollback restores, and the version that it replaces. A rollback does not
+// change all_writes; a deleted pipeline returns with the setting that it had last.
+func (svc *Transforms) RollbackSpec(
 	ctx context.Context, topicName string, version int, expected *uint64,
-) ([]api.Stage, uint64, error) {
+) (spec api.PipelineSpec, current uint64, err error) {
 	image, err := svc.newestWithTopic(ctx, topicName)
 	if err != nil {
-		return nil, 0, err
+		return spec, 0, err
 	}
-	current, err := image.ExpectPipeline(topicName, expected) // what was before holds for this version alone
-	if err != nil {
-		return nil, 0, err
+	if current, err = image.ExpectPipeline(topicName, expected); err != nil { // what was before holds for this version alone
+		return spec, 0, err
 	}
 	stages, err := stagesBefore(image, topicName, uint64(version))
-	return shape.Stages(stages), current, err
+	if kept := image.RetiredPipelines(topicName); current == 0 && len(kept) > 0 && kept[len(kept)-1].AllWrites {
+		spec.AllWrites = new(true)
+	}
+	spec.Stages = shape.Stages(stages)
+	return spec, current, err
 }
 
 // stagesBefore are what a rollback returns to.

@@ -32,8 +32,11 @@ func (svc *Transforms) SetPipeline(ctx context.Context, topicName string, spec a
 	if err := svc.checkStages(ctx, catalog.WriteSpec(topicName, 0, stages, candidate)); err != nil {
 		return nil, false, err
 	}
+	if all := spec.AllWrites; all != nil && !*all && svc.Meta.Image().AgreedVersion() < metadata.StateVersion {
+		spec.AllWrites = nil // no pipeline has the option, and older brokers could not read the command
+	}
 	r, err := svc.Changes.Serve(ctx, metadata.SetPipeline{
-		Topic: topicName, Stages: stages, Expected: expected, Retire: true, Candidate: candidate,
+		Topic: topicName, Stages: stages, Expected: expected, Retire: true, Candidate: candidate, AllWrites: spec.AllWrites,
 	}, "")
 	return shape.Pipeline(r.Pipeline), r.Created, err
 }

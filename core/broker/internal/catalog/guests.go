@@ -10,7 +10,7 @@ import (
 // Guests is the memory that requests may hold while the modules of one pipeline work on them. See admission.Guests.
 type Guests struct {
 	Answers, bodies *admission.Budget
-	Unpack          *record.Budget
+	Unpack, Inbound *record.Budget
 }
 
 // GuestShares gives each pipeline its part.
@@ -21,7 +21,9 @@ type GuestShares struct {
 
 func (s *GuestShares) Part() *Guests {
 	one := s.All.One()
-	return &Guests{Answers: one.Answers, bodies: one.Bodies, Unpack: s.Unpack.Part(one.Unpack)}
+	return &Guests{
+		Answers: one.Answers, bodies: one.Bodies, Unpack: s.Unpack.Part(one.Unpack), Inbound: s.Unpack.Part(one.Inbound),
+	}
 }
 
 // Of is the part that belongs to the owner of place, which is made when it is first asked for.

@@ -34,14 +34,29 @@ func (s *Slot) Replace(p *Permit) {
 // Enter starts a request, which must call Leave on the result. It returns nil and no error after it has waited: the
 // caller then looks up the topic again.
 func (s *Slot) Enter(ctx context.Context) (*Permit, error) {
+	p := s.Hold()
+	if !p.Admits() {
+		p.Leave()
+		return nil, p.Wait(ctx)
+	}
+	return p, nil
+}
+
+// Await waits like Enter, but starts no request.
+func (s *Slot) Await(ctx context.Context) error {
+	if p := s.current.Load(); !p.Admits() {
+		return p.Wait(ctx)
+	}
+	return nil
+}
+
+// Hold is Enter without waiting. The permit may have expired, so the request must check it before it writes.
+func (s *Slot) Hold() *Permit {
 	for {
 		p := s.current.Load()
-		if !p.Admits() {
-			return nil, p.Wait(ctx)
-		}
 		p.requests.Add(1)
 		if s.current.Load() == p {
-			return p, nil
+			return p
 		}
 		p.Leave() // Drain may have seen no requests
 	}

@@ -91,6 +91,8 @@ func (a *Server) dispatch(ctx context.Context, r peerRequest) ([]byte, error) {
 		return carryOut(ctx, r, a.produceIn)
 	case peerapi.CallAppend:
 		return carryOut(ctx, r, a.append)
+	case peerapi.CallAppendThrough:
+		return carryOut(ctx, r, a.appendThrough)
 	case peerapi.CallPosition:
 		return carryOut(ctx, r, a.position)
 	case peerapi.CallClaim:
@@ -178,15 +180,19 @@ func (a *Server) led(p peerapi.Partition) (*partition.Partition, error) {
 }
 
 func (a *Server) append(ctx context.Context, m *peerapi.Append, batches []byte) (*peerapi.Appended, error) {
-	p, err := a.led(m.Partition)
+	return a.appendThrough(ctx, &peerapi.AppendThrough{Append: *m}, batches)
+}
+
+func (a *Server) appendThrough(ctx context.Context, m *peerapi.AppendThrough, batches []byte) (*peerapi.Appended, error) {
+	d, err := a.Find(transform.Topic{ID: metadata.TopicID(m.TopicID), Name: m.Topic}, m.Number)
 	if err != nil {
 		return nil, err
 	}
-	write := partition.Append{Data: batches, Positions: m.Positions, Fence: m.Fence}
-	if !write.IsMarker() { // ending a transaction does not depend on the metadata
-		write.Guard = a.Fresh.Lease // without waiting: the sender must check its own permit again
+	if !d.At.Here() {
+		return nil, d.At.Elsewhere()
 	}
-	done, err := a.Transactions.Append(ctx, p, m.Partition, write)
+	d.Through = m.Pipeline
+	done, err := d.AppendHere(ctx, partition.Append{Data: batches, Positions: m.Positions, Fence: m.Fence})
 	return (*peerapi.Appended)(&done), err
 }
 

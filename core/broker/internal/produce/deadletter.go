@@ -43,11 +43,17 @@ func (w *Writer) WriteDeadLetter(ctx context.Context, topic string, letter recor
 	if err != nil {
 		return err
 	}
+	deliveries, err := r.prepareLetter(ctx, outputs)
+	if err != nil {
+		return err
+	}
 	r.Observer.Received(topic, 1, 1, record.SizeAlone(&letter))
-	for _, o := range outputs {
-		if err := appendDurably(ctx, r, o); err != nil {
+	for i, o := range outputs {
+		if err := r.inbound().deliverDurably(ctx, r.sender(partition.Append{}), &deliveries[i]); err != nil {
 			return err
 		}
+		written := ProducedPartition{Partition: o.Number, Count: sentRecords(o.Batches).Count}
+		r.Observer.Produced(o.Topic.Name, &ProduceResult{Topic: o.Topic.Name, Partitions: []ProducedPartition{written}})
 	}
 	return nil
 }
@@ -98,6 +104,9 @@ func transformDeadLetter(
 		if l.Topic == "" {
 			return nil
 		}
+		if err := p.CheckRoute(l.Topic); err != nil {
+			return err
+		}
 		return outputs.Check(l)
 	}
 	var result pipeline.Result
@@ -112,16 +121,19 @@ func transformDeadLetter(
 	return append(result.Routed, result.Own...), nil
 }
 
-// appendDurably also syncs a topic with flush=relaxed, because the queue forgets the record next.
-func appendDurably(ctx context.Context, r *produceRequest, o transform.Output) error {
-	d, err := r.Find(o.Topic, o.Number)
-	if err != nil {
-		return err
+// prepareLetter is prepareRoutes for the outputs of a dead letter. Those for the request's topic have passed its pipeline.
+func (r *produceRequest) prepareLetter(ctx context.Context, outputs []transform.Output) ([]delivery, error) {
+	deliveries := make([]delivery, len(outputs))
+	for i, o := range outputs {
+		if o.Topic.ID == r.topic.ID {
+			made := transform.Rewritten{Data: transform.Join(o.Batches), Written: sentRecords(o.Batches).Count}
+			deliveries[i] = delivery{Output: o, through: r.pipeline.InboundVersion(), made: made}
+			continue
+		}
+		var err error
+		if deliveries[i], err = r.inbound().receive(ctx, r.sender(partition.Append{}), o); err != nil {
+			return nil, err
+		}
 	}
-	if _, err := d.Append(ctx, partition.Append{Data: transform.Join(o.Batches), Guard: r.permit}); err != nil {
-		return err
-	}
-	written := ProducedPartition{Partition: o.Number, Count: sentRecords(o.Batches).Count}
-	r.Observer.Produced(o.Topic.Name, &ProduceResult{Topic: o.Topic.Name, Partitions: []ProducedPartition{written}})
-	return d.Sync(ctx)
+	return deliveries, nil
 }

@@ -18,9 +18,14 @@ import (
 // Destination is a partition that a request or a derivation writes to, whichever broker leads it. It implements
 // derive.Destination.
 type Destination struct {
-	Topic   transform.Topic
-	Number  int32
-	At      *catalog.Place
+	Topic  transform.Topic
+	Number int32
+	At     *catalog.Place
+	// Through is the transform.Pipeline.InboundVersion that appended records have passed. The leader refuses them with
+	// VERSION_CONFLICT if its topic has another.
+	Through uint64
+
+	served  *catalog.Topic
 	phases  request.Phases
 	leaders *remote.Leaders
 
@@ -68,20 +73,56 @@ func (d *Destination) Append(ctx context.Context, a partition.Append) (done part
 	ctx, ph := d.phases.Begin(ctx, request.PhaseAppend, d.Topic.Name, d.Number)
 	defer func() { ph.End(err) }()
 	for !d.At.Here() {
+		m := peerapi.Append{Partition: d.target(), Positions: a.Positions, Fence: a.Fence}
+		q := remote.Question{
+			Call: peerapi.CallAppend, Message: &m, Batches: [][]byte{a.Data}, Repeatable: len(a.Positions) > 0 || a.IsMarker(),
+			Guard: a.Guard,
+		}
+		if d.Through != 0 {
+			q.Call, q.Message = peerapi.CallAppendThrough, &peerapi.AppendThrough{Append: m, Pipeline: d.Through}
+		}
 		var answer peerapi.Appended
-		err := d.ask(ctx, remote.Question{
-			Call: peerapi.CallAppend, Message: &peerapi.Append{Partition: d.target(), Positions: a.Positions, Fence: a.Fence},
-			Batches: [][]byte{a.Data}, Repeatable: len(a.Positions) > 0 || a.IsMarker(), Guard: a.Guard,
-		}, &answer)
-		if !errors.Is(err, remote.ErrHere) {
+		if err := d.ask(ctx, q, &answer); !errors.Is(err, remote.ErrHere) {
 			return partition.Appended(answer), err
 		}
 	}
+	if !a.IsMarker() {
+		if err := d.served.Permits.Await(ctx); err != nil {
+			return partition.Appended{}, err
+		}
+	}
+	return d.AppendHere(ctx, a)
+}
+
+// AppendHere is Append at the leader. It does not wait for the lease, because a remote sender must then check its own
+// permit again.
+func (d *Destination) AppendHere(ctx context.Context, a partition.Append) (partition.Appended, error) {
 	p, err := d.At.ToWrite()
 	if err != nil {
 		return partition.Appended{}, err
 	}
+	if !a.IsMarker() { // ending a transaction does not depend on the metadata
+		permit := d.served.Permits.Hold() // first: the pipeline must not be older than the permit
+		defer permit.Leave()
+		if d.served.Write.Current().InboundVersion() != d.Through {
+			return partition.Appended{}, errcode.New(errcode.VersionConflict,
+				"the pipeline of topic %q changed during the write", d.Topic.Name)
+		}
+		a.Guard = guards{a.Guard, permit}
+	}
 	return d.transactions.Append(ctx, p, d.target(), a)
+}
+
+// guards are the permits of a sender, which may be nil, and of the destination.
+type guards struct{ sender, destination partition.Guard }
+
+func (g guards) Check() error {
+	if g.sender != nil {
+		if err := g.sender.Check(); err != nil {
+			return err
+		}
+	}
+	return g.destination.Check()
 }
 
 // Sync implements derive.Destination.
@@ -152,7 +193,9 @@ func (d Destinations) Find(t transform.Topic, number int32) (*Destination, error
 	if err != nil {
 		return nil, err
 	}
-	return &Destination{Topic: t, Number: number, At: at, phases: d.Phases, leaders: d.Leaders, transactions: d.Transactions}, nil
+	return &Destination{
+		Topic: t, Number: number, At: at, served: s.Topic, phases: d.Phases, leaders: d.Leaders, transactions: d.Transactions,
+	}, nil
 }
 
 // Destinations is the catalog as pipelines and derivations see it.

@@ -4,50 +4,63 @@ import (
 	"context"
 
 	"github.com/wasmill/wasmill/core/broker/internal/request"
+	"github.com/wasmill/wasmill/core/broker/internal/shape"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/partition"
 	"github.com/wasmill/wasmill/core/transform"
 )
 
-// route writes records to other topics and returns where they went; by has what all appends have in common. Of a duplicate
-// they are only listed, with offset -1, as are those that were written before. With positions a failure keeps none of the other
-// destinations from getting theirs, as the repetition will leave out what is there; without, it ends the
-// attempt.
-func (r *produceRequest) route(ctx context.Context, outputs []transform.Output, by partition.Append, duplicate bool) (routed []RoutedRecord, err error) {
+// sender describes the request to the topics that it routes to; by has what all appends have in common.
+func (r *produceRequest) sender(by partition.Append) sender {
+	by.Guard = r.permit
+	return sender{Append: by, transaction: r.transaction, passed: []string{r.topic.Name}}
+}
+
+func (w *Writer) inbound() Inbound { return Inbound{Destinations: w.Destinations, Guests: w.Guests} }
+
+// prepareRoutes runs routed records through the pipelines of their destinations. After an error the batch is refused.
+func (r *produceRequest) prepareRoutes(ctx context.Context, outputs []transform.Output, by partition.Append) ([]delivery, error) {
 	if len(outputs) == 0 {
+		return nil, nil
+	}
+	deliveries, err := r.inbound().prepare(ctx, r.sender(by), outputs)
+	if err != nil {
+		return nil, errcode.From(err).Reword("produce to %q: %w", r.topic.Name, err)
+	}
+	return deliveries, nil
+}
+
+// route writes records to other topics and returns where they went. Those that were written before have the offset -1.
+// With positions a failure keeps none of the other destinations from getting theirs, as the repetition will leave out
+// what is there; without, it ends the attempt.
+func (r *produceRequest) route(ctx context.Context, deliveries []delivery, by partition.Append) (routed []RoutedRecord, err error) {
+	if len(deliveries) == 0 {
 		return nil, nil
 	}
 	ctx, ph := r.Phases.Begin(ctx, request.PhaseRoute, "", request.AnyPartition)
 	defer func() { ph.End(err) }()
 	var failed error // the first
-	for _, o := range outputs {
-		offset := int64(-1)
-		if !duplicate {
-			offset, err = r.routeTo(ctx, o, by)
+	from := r.sender(by)
+	for i := range deliveries {
+		d := &deliveries[i]
+		offset, err := r.inbound().deliver(ctx, from, d)
+		if err != nil && failed == nil {
+			failed = errcode.From(err).Reword("route to %q: %w", d.Topic.Name, err)
 		}
-		switch {
-		case err != nil && len(by.Positions) == 0:
-			return nil, err
-		case err != nil && failed == nil:
-			failed = err
+		if failed != nil && len(by.Positions) == 0 {
+			return nil, failed
 		}
-		routed = appendPlaces(routed, o, offset)
+		if !d.keepsOffsets() {
+			offset = -1
+		}
+		routed = appendPlaces(routed, d.Output, offset)
 	}
 	return routed, failed
 }
 
-// routeTo writes to one partition and returns the first record's offset, -1 if it was there before.
-func (r *produceRequest) routeTo(ctx context.Context, o transform.Output, by partition.Append) (int64, error) {
-	d, err := r.Find(o.Topic, o.Number)
-	var done partition.Appended
-	if err == nil {
-		by.Data, by.Guard = r.enlisted(transform.Join(o.Batches)), r.permit
-		done, err = d.Append(ctx, by)
-	}
-	if err != nil {
-		return -1, errcode.From(err).Reword("route to %q: %w", o.Topic.Name, err)
-	}
-	return done.BaseOffset, nil
+// alreadyWritten returns the deliveries of a duplicate batch.
+func alreadyWritten(outputs []transform.Output) []delivery {
+	return shape.Convert(outputs, func(o transform.Output) delivery { return delivery{Output: o, written: true} })
 }
 
 // appendPlaces lists where the records of an output are, the first of them at offset.

@@ -45,7 +45,9 @@ type sequencedAttempt struct {
 	plan      string // by which it is routed
 	routing   transform.Routing
 	duplicate bool  // the partition has the batch: nothing is written any more
-	refusal   error // see produceRequest.refusal
+	refusal   error // see produceRequest.refusal and prepareRoutes
+
+	deliveries []delivery // of Routed, unless it is a duplicate or refused
 }
 
 func (a *sequencedAttempt) use(plan transform.Plan) { a.plan, a.routing = plan.Encode(), plan.Routing }
@@ -90,7 +92,10 @@ func (u *sequencedUnit) write(ctx context.Context) (ProducedPartition, error) {
 		}
 	}
 	u.rewritten()
-	routed, err := u.route(ctx, a.Routed, partition.Append{Positions: []partition.Position{u.position(a.routing)}, Fence: u.fence}, a.duplicate)
+	if a.duplicate {
+		a.deliveries = alreadyWritten(a.Routed)
+	}
+	routed, err := u.route(ctx, a.deliveries, u.routedBy(a.routing))
 	if err != nil {
 		return done, u.afterRouting(&a.Rewritten, err)
 	}
@@ -124,6 +129,11 @@ func (u *sequencedUnit) position(r transform.Routing) partition.Position {
 	return partition.SequencePosition(routeOrigin{u.key(), r.Run}.String(), u.batches[0].Data)
 }
 
+// routedBy is what the appends of routed records have in common.
+func (u *sequencedUnit) routedBy(r transform.Routing) partition.Append {
+	return partition.Append{Positions: []partition.Position{u.position(r)}, Fence: u.fence}
+}
+
 // attempt runs the batch by the request's version of the pipeline. The plan is the producer's as far as that holds:
 // with topics that the batch is the first to be routed to; or a new one, if the pipeline or a topic is another.
 func (u *sequencedUnit) attempt(ctx context.Context, known partition.Peeked) (sequencedAttempt, error) {
@@ -144,19 +154,24 @@ func (u *sequencedUnit) attempt(ctx context.Context, known partition.Peeked) (se
 		}
 		if !topics.Stale() {
 			a.use(topics.Plan())
-			a.refusal = u.judge(ctx, &a.Rewritten)
+			a.refusal = u.judge(ctx, &a)
 			return a, nil
 		}
 		plan = plan.Anew()
 	}
 }
 
-// judge is refusal, for which it gives the decoded records back.
-func (u *sequencedUnit) judge(ctx context.Context, made *transform.Rewritten) error {
+// judge returns why the batch must be refused, or prepares its deliveries.
+func (u *sequencedUnit) judge(ctx context.Context, a *sequencedAttempt) (err error) {
 	if u.direct != nil {
-		u.rewritten()
+		u.rewritten() // refusal needs the memory
 	}
-	return u.refusal(ctx, made)
+	a.deliveries = nil
+	if err := u.refusal(ctx, &a.Rewritten); err != nil || a.duplicate || len(a.Routed) == 0 {
+		return err
+	}
+	a.deliveries, err = u.prepareRoutes(ctx, a.Routed, u.routedBy(a.routing))
+	return err
 }
 
 func (u *sequencedUnit) rewriteBy(ctx context.Context, through *transform.Pipeline, topics transform.Topics) (transform.Rewritten, error) {
@@ -196,7 +211,7 @@ func (u *sequencedUnit) agree(ctx context.Context, a *sequencedAttempt, known st
 		if a.Rewritten, err = u.repeat(ctx, plan); err != nil {
 			return err
 		}
-		if err := u.judge(ctx, &a.Rewritten); err != nil { // it is too late to refuse, and an earlier run succeeded
+		if err := u.judge(ctx, a); err != nil { // it is too late to refuse, and an earlier run succeeded
 			return errcode.New(errcode.RequestTimedOut, "the batch was routed in part; retry it: %w", err)
 		}
 		return nil
@@ -263,7 +278,9 @@ func (u *sequencedUnit) otherVersion(ctx context.Context, version uint64) (*tran
 		if revision == nil {
 			return nil, u.routingChanged(version, fmt.Errorf("the last %d versions are kept", metadata.MaxRetiredPipelines))
 		}
-		p = u.Loader.Load(ctx, catalog.WriteSpec(u.topic.Name, version, revision.Stages, revision.Candidate))
+		spec := catalog.WriteSpec(u.topic.Name, version, revision.Stages, revision.Candidate)
+		spec.AllWrites = revision.AllWrites
+		p = u.Loader.Load(ctx, spec)
 	}
 	err := p.Err()
 	if err == nil {

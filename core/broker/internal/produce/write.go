@@ -194,7 +194,11 @@ func (r *produceRequest) appendRewritten(ctx context.Context, p *partition.Parti
 	if err := r.refusal(ctx, &all); err != nil {
 		return done, r.refuse(&all, err)
 	}
-	routed, err := r.route(ctx, all.Routed, partition.Append{}, false)
+	deliveries, err := r.prepareRoutes(ctx, all.Routed, partition.Append{})
+	if err != nil {
+		return done, err
+	}
+	routed, err := r.route(ctx, deliveries, partition.Append{})
 	if err != nil {
 		return done, err
 	}

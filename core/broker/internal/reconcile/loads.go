@@ -73,7 +73,7 @@ func (ls *loads) take(spec transform.Spec) *transform.Pipeline {
 	if l.err == nil {
 		return nil
 	}
-	return transform.Unloaded(spec.Version, l.err)
+	return spec.Unloaded(l.err)
 }
 
 func (ls *loads) startLocked(l *load, spec transform.Spec) {

@@ -59,7 +59,11 @@ func DescribeChange(c metadata.Command, r metadata.Result) (message string, what
 		}
 		return "module deleted", []any{"module", versionName(c.Name, c.Version)}
 	case metadata.SetPipeline:
-		return "pipeline set", []any{"topic", c.Topic, "version", r.Pipeline.Version, "stages", stageNames(r.Pipeline.Stages)}
+		attributes := []any{"topic", c.Topic, "version", r.Pipeline.Version, "stages", stageNames(r.Pipeline.Stages)}
+		if c.AllWrites != nil {
+			attributes = append(attributes, "all_writes", *c.AllWrites)
+		}
+		return "pipeline set", attributes
 	case metadata.DeletePipeline:
 		return "pipeline deleted", []any{"topic", c.Topic}
 	case metadata.PutView:

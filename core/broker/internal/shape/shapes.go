@@ -40,7 +40,7 @@ func Pipeline(m *metadata.Pipeline) *api.Pipeline {
 	if m == nil {
 		return nil
 	}
-	p := &api.Pipeline{Topic: m.Topic, Version: m.Version, Stages: Stages(m.Stages), UpdatedAt: m.UpdatedAt}
+	p := &api.Pipeline{Topic: m.Topic, Version: m.Version, Stages: Stages(m.Stages), UpdatedAt: m.UpdatedAt, AllWrites: m.AllWrites}
 	if c := m.Candidate; c != nil {
 		p.Candidate = &api.Candidate{CandidateSpec: api.CandidateSpec{Stages: Stages(c.Stages), Percent: c.Percent, Partitions: c.Partitions}}
 	}
