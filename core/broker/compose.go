@@ -111,6 +111,7 @@ func (b *Broker) composeReconciler(to produce.Destinations, shares *catalog.Gues
 		State:     b.state.options(),
 		OnSettled: b.settler.Notify, Route: to.Phases.Route, Halt: b.changes.HaltDerivation, Logger: b.logger,
 		Load: b.reconciler.LoadDerivation, Guard: b.reconciler.DerivationGuard,
+		Write: produce.Inbound{Destinations: to, Guests: shares}.WriteDerived,
 	})
 	b.reconciler.Derivations = b.manager
 	b.fresh = reconcile.NewFreshness(&reconcile.Freshness{
