@@ -28,6 +28,7 @@ type (
 	Stage              = api.Stage
 	StageLimits        = api.StageLimits
 	Pipeline           = api.Pipeline
+	PipelineSpec       = api.PipelineSpec
 	CandidateSpec      = api.CandidateSpec
 	Candidate          = api.Candidate
 	Comparison         = api.Comparison

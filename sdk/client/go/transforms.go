@@ -96,9 +96,14 @@ func versionQuery(version int) url.Values {
 	return url.Values{"version": {strconv.Itoa(version)}}
 }
 
-// SetPipeline replaces a topic's write pipeline.
+// SetPipeline replaces the stages of a topic's write pipeline. It keeps the pipeline's AllWrites setting.
 func (c *Client) SetPipeline(ctx context.Context, topic string, stages []Stage, conditions ...Condition) (*Pipeline, error) {
 	return c.putPipeline(ctx, topic, api.PipelineSpec{Stages: stages}, conditions...)
+}
+
+// PutPipeline is Client.SetPipeline with all options of a pipeline.
+func PutPipeline(ctx context.Context, c *Client, topic string, spec PipelineSpec, conditions ...Condition) (*Pipeline, error) {
+	return c.putPipeline(ctx, topic, spec, conditions...)
 }
 
 func (c *Client) putPipeline(ctx context.Context, topic string, spec api.PipelineSpec, conditions ...Condition) (*Pipeline, error) {

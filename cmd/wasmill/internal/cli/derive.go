@@ -199,6 +199,7 @@ func (a *app) deriveGet() *cobra.Command {
 }
 
 func (a *app) showDerivation(d *client.Derivation) error {
+	defer printWarnings(a.Err, d.Warnings)
 	return a.output(d, func(w io.Writer) error {
 		fmt.Fprintf(w, "Derivation  %s\nTopic       %s\nOutput      %s\nStart from  %s\nVersion     %d\nState       %s\nUpdated     %s\n\n",
 			d.Name, d.Topic, d.Output, d.StartFrom, d.Version, map[bool]string{true: "paused", false: "running"}[d.Paused], when(d.UpdatedAt))

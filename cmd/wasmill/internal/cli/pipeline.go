@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"strings"
 
 	"github.com/jedib0t/go-pretty/v6/table"
 	"github.com/spf13/cobra"
@@ -19,8 +20,9 @@ func (a *app) pipelineCommand() *cobra.Command {
 		Use:   "pipeline",
 		Short: "Set, test, try, promote, roll back, list, show and delete write pipelines of topics",
 		Long: `Set, try, promote, roll back, list, show and delete write pipelines. A write pipeline is the list of
-modules that process every record before it is written to a topic. Each record is processed by one
-version.`,
+modules that process the records that clients produce to a topic. Each record is processed by one
+version. Records that other pipelines and derivations write to the topic bypass its pipeline, unless
+the pipeline is set with --all-writes.`,
 		Example: `  wasmill pipeline set orders --stage check@3 --stage redact@2,on_error=skip
   wasmill pipeline list
   wasmill pipeline get orders`,
@@ -39,22 +41,32 @@ version.`,
 func (a *app) pipelineSet() *cobra.Command {
 	var f stageFlags
 	var condition conditionFlag
+	var allWrites bool
 	cmd := &cobra.Command{
 		Use:   "set TOPIC",
 		Short: "Replace the write pipeline of a topic",
-		Long:  "Replace the write pipeline of a topic.\n" + stageHelp,
+		Long: `Replace the write pipeline of a topic.
+
+Routed, derived and dead-lettered records from other topics bypass the pipeline, unless it has
+--all-writes. Later changes keep that setting; --all-writes=false removes it.
+` + stageHelp,
 		Example: `  wasmill pipeline set orders --stage check@3
   wasmill pipeline set orders --stage 'redact@2,on_error=dead_letter,dead_letter_topic=bad,config={"fields":["email"]}'
+  wasmill pipeline set customers --stage pii --all-writes
   wasmill pipeline set orders --file pipeline.yaml --if-version 3`,
 		Args:              args(1, 1),
 		ValidArgsFunction: a.arguments(topics),
 		RunE: func(cmd *cobra.Command, given []string) error {
-			in, err := f.read(cmd, a.In)
+			in, err := f.readAll(cmd, a.In)
 			if err != nil {
 				return err
 			}
+			spec := client.PipelineSpec{Stages: in.Stages, AllWrites: in.AllWrites}
+			if cmd.Flags().Changed("all-writes") {
+				spec.AllWrites = &allWrites
+			}
 			return a.withClient(func(c *client.Client) error {
-				p, err := c.SetPipeline(cmd.Context(), given[0], in.Stages, condition.conditions()...)
+				p, err := client.PutPipeline(cmd.Context(), c, given[0], spec, condition.conditions()...)
 				if err != nil {
 					return err
 				}
@@ -63,6 +75,7 @@ func (a *app) pipelineSet() *cobra.Command {
 		},
 	}
 	f.register(cmd, a)
+	cmd.Flags().BoolVar(&allWrites, "all-writes", false, "also apply the pipeline to routed, derived and dead-lettered records")
 	condition.registerPut(cmd)
 	return cmd
 }
@@ -141,8 +154,13 @@ func (a *app) pipelineGet() *cobra.Command {
 }
 
 func (a *app) showPipeline(p *client.Pipeline) error {
+	defer printWarnings(a.Err, p.Warnings)
 	return a.output(p, func(w io.Writer) error {
-		fmt.Fprintf(w, "Topic    %s\nVersion  %d\nUpdated  %s\n\n", p.Topic, p.Version, when(p.UpdatedAt))
+		fmt.Fprintf(w, "Topic    %s\nVersion  %d\nUpdated  %s\n", p.Topic, p.Version, when(p.UpdatedAt))
+		if p.AllWrites {
+			fmt.Fprintln(w, "Applies  to all writes")
+		}
+		fmt.Fprintln(w)
 		if len(p.Stages) == 0 {
 			fmt.Fprintln(w, "Records pass unchanged, except for the candidate's share.")
 		} else if err := a.pipelineTables(w, p.Stages, p.Error, p.Stats, p.Failures); err != nil {
@@ -150,4 +168,11 @@ func (a *app) showPipeline(p *client.Pipeline) error {
 		}
 		return a.candidateTables(w, p.Candidate)
 	})
+}
+
+// printWarnings prints the broker's warnings about a pipeline or derivation, with the flag in place of the API's field.
+func printWarnings(w io.Writer, warnings []string) {
+	for _, text := range warnings {
+		fmt.Fprintln(w, "warning:", escapeControls(strings.ReplaceAll(text, "set all_writes ", "set --all-writes ")))
+	}
 }

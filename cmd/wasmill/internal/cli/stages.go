@@ -51,7 +51,13 @@ func (f *stageFlags) given() bool { return f.file != "" || len(f.stages) > 0 }
 // read takes the stages from the flags or the file, and from the file also the topic and the like of views
 // and derivations.
 func (f *stageFlags) read(cmd *cobra.Command, in io.Reader) (client.DerivationSpec, error) {
-	var p client.DerivationSpec
+	p, err := f.readAll(cmd, in)
+	return p.DerivationSpec, err
+}
+
+// readAll is read with the options that only a write pipeline has.
+func (f *stageFlags) readAll(cmd *cobra.Command, in io.Reader) (stagesFile, error) {
+	var p stagesFile
 	switch {
 	case f.file != "" && len(f.stages) > 0:
 		return p, usage(cmd, "--stage and --file are mutually exclusive")

@@ -18,6 +18,8 @@ import (
 // which is passed over.
 type stagesFile struct {
 	client.DerivationSpec
+	AllWrites *bool `json:"all_writes"` // of a write pipeline
+
 	ID        json.RawMessage `json:"id"`
 	Name      json.RawMessage `json:"name"`
 	Version   json.RawMessage `json:"version"`
@@ -28,20 +30,22 @@ type stagesFile struct {
 	Stats     json.RawMessage `json:"stats"`
 	Candidate json.RawMessage `json:"candidate"`
 	Paused    json.RawMessage `json:"paused"`
+	Bypassed  json.RawMessage `json:"bypassed"`
+	Warnings  json.RawMessage `json:"warnings"`
 }
 
 // parsePipeline reads YAML or JSON: one document, without members that nobody knows.
-func parsePipeline(text []byte) (client.DerivationSpec, error) {
+func parsePipeline(text []byte) (stagesFile, error) {
 	var f stagesFile
 	text = bytes.TrimPrefix(text, byteOrderMark)
 	if !bytes.HasPrefix(bytes.TrimSpace(text), []byte("{")) {
 		var err error
 		if text, err = yamlToJSON(text); err != nil {
-			return f.DerivationSpec, err
+			return f, err
 		}
 	}
 	err := decodeStrictly(text, &f)
-	return f.DerivationSpec, err
+	return f, err
 }
 
 // decodeStrictly reads one JSON document, and refuses members that v does not have.

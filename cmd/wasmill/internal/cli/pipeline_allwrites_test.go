@@ -1,0 +1,32 @@
+package cli
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestAllWritesFlagAndWarnings(t *testing.T) {
+	must(t, "", "module", "push", "--builtin", "pii")
+	must(t, "", "topic", "create", "guarded")
+	must(t, "", "topic", "create", "guarded-source")
+	const warning = `warning: records from derivation "guarded-feed" bypass the pipeline of topic "guarded"; set --all-writes`
+	run := func(warns bool, stdin string, args ...string) string {
+		t.Helper()
+		r := at(t, server, stdin, args...)
+		if r.code != ExitOK || strings.Contains(r.err, warning) != warns {
+			t.Fatalf("%q: exit code %d: %s", args, r.code, r.err)
+		}
+		return r.out
+	}
+	run(false, "", "pipeline", "set", "guarded", "--stage", "pii")
+	run(true, "", "derive", "create", "guarded-feed", "--topic", "guarded-source", "--output", "guarded", "--stage", "pii")
+	t.Cleanup(func() { at(t, server, "", "derive", "delete", "guarded-feed") })
+	without := run(true, "", "pipeline", "get", "guarded", "--json")
+	run(true, without, "pipeline", "set", "guarded", "--file", "-")
+	with := run(false, "", "pipeline", "set", "guarded", "--stage", "pii", "--all-writes", "--json")
+	if shown := run(false, "", "pipeline", "set", "guarded", "--stage", "pii,on_error=drop"); !strings.Contains(shown, "to all writes") {
+		t.Errorf("a change without the flag has removed the setting:\n%s", shown)
+	}
+	run(true, with, "pipeline", "set", "guarded", "--file", "-", "--all-writes=false")
+	run(false, with, "pipeline", "set", "guarded", "--file", "-")
+}
