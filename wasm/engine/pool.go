@@ -237,7 +237,7 @@ func (p *Pool) Process(ctx context.Context, in *abi.Input, use *Usage, arena *ab
 	if err != nil {
 		return dst, err
 	}
-	instance, err := p.acquire(ctx)
+	instance, err := p.acquireFor(ctx, use)
 	if err != nil {
 		return dst, err
 	}
@@ -264,7 +264,7 @@ func (p *Pool) Process(ctx context.Context, in *abi.Input, use *Usage, arena *ab
 		}
 		if err == nil {
 			p.code.probation.pass(instance)
-			p.release(instance)
+			p.releaseFor(use, instance)
 			return dst, nil
 		}
 		p.code.probation.discard(ctx, instance)

@@ -14,6 +14,9 @@ type Usage struct {
 	Took    time.Duration // likewise, without the wait for an instance
 	Endless int64         // of Fuel, what calls used that did not come to an end: see Limits
 	Trial   *Trial        // takes what the module says, in place of its log and its metrics; nil: it is no trial
+
+	keeps bool      // see Pool.Reserve
+	kept  *instance // with its slot
 }
 
 func (u *Usage) add(fuel int64, took time.Duration, err error) {

@@ -71,6 +71,7 @@ func (r *run) statefulCalls() error {
 	r.detail()
 	all, base, st := r.from, r.call.BaseTimestamp, r.state.Table.Stage(r.current.stateName)
 	r.call.State = st
+	defer r.current.pool.Reserve(&r.use)()
 	defer func() { r.from, r.call.State, r.call.Timer, r.call.BaseTimestamp, r.nth = all, nil, false, base, 0 }()
 	one := set{sources: []int32{-1}, intact: []bool{false}}
 	timerBytes := 0
