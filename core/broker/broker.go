@@ -64,6 +64,8 @@ type Options struct {
 	CoordinatorStateBytes int64
 	// MaxStateBytes bounds the state of one derivation in one source partition; 0 for 4 GiB.
 	MaxStateBytes int64
+	// StateMemoryBytes is the memory for the state of all derivations; 0 for 256 MiB.
+	StateMemoryBytes int64
 
 	Admission    *admission.Controller // memory of requests; nil: one of the default size
 	RecycleBytes int64                 // dropped segment files kept for reuse; 0 for 256 MiB, -1 for none
