@@ -15,7 +15,10 @@ import (
 	"github.com/wasmill/wasmill/raftstore/vfs"
 )
 
-const defaultMaxStateBytes = 4 << 30
+const (
+	defaultMaxStateBytes    = 4 << 30
+	defaultStateMemoryBytes = 256 << 20
+)
 
 // State reads the state of derivations.
 type State struct {
@@ -34,7 +37,7 @@ func openState(b *Broker) error {
 	if b.opts.FS == vfs.OS() {
 		dir = path.Join(b.dir.Root(), "state-cache")
 	}
-	store, err := statestore.Open(dir, b.logger)
+	store, err := statestore.Open(dir, cmp.Or(b.opts.StateMemoryBytes, defaultStateMemoryBytes), b.logger)
 	if err == nil {
 		b.state = &State{b: b, store: store}
 	}

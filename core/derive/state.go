@@ -21,12 +21,8 @@ import (
 //
 // A task therefore resumes at the position of the last checkpoint, under the plan that is saved in the source.
 
-const (
-	// checkpointBytes is the memory of changes at which a stretch ends and a checkpoint is written early.
-	checkpointBytes = 8 << 20
-	// Each checkpoint looks for expired values among sweepFactor stored entries per change, and sweepLeast more.
-	sweepFactor, sweepLeast = 2, 100
-)
+// Each checkpoint looks for expired values among sweepFactor stored entries per change, and sweepLeast more.
+const sweepFactor, sweepLeast = 2, 100
 
 // Changelogs finds the partitions that store the state of derivations.
 type Changelogs interface {
@@ -50,10 +46,10 @@ type quotaError struct{ bytes, limit int64 }
 
 func (e *quotaError) Error() string {
 	return fmt.Sprintf("the state would grow to %d bytes, over the limit of %d; raise --max-state-bytes and resume the "+
-		"derivation, or reset it", e.bytes, e.limit)
+		"derivation, or replay it", e.bytes, e.limit)
 }
 
-var errStateLost = errors.New("the changelog has no checkpoint for the saved position: the state is lost; reset the derivation")
+var errStateLost = errors.New("the state is lost: the changelog has no checkpoint; rebuild it with 'wasmill derive replay'")
 
 func (t *task) stateful() bool { return len(t.pipeline.StateNames()) > 0 }
 
@@ -96,7 +92,7 @@ func (t *task) openState(ctx context.Context) (position int64, err error) {
 	local := t.local.Load()
 	if local == nil || local.Position != last.Next {
 		t.local.drop()
-		if local, err = t.loadState(ctx, fetch, last.Next); err != nil {
+		if local, err = t.loadState(ctx, log, fetch, last.Next); err != nil {
 			return 0, fmt.Errorf("load the state: %w", err)
 		}
 		t.local.Store(local)
@@ -105,13 +101,24 @@ func (t *task) openState(ctx context.Context) (position int64, err error) {
 	return last.Next, nil
 }
 
-func (t *task) loadState(ctx context.Context, fetch statestore.Fetch, position int64) (*checkpoint, error) {
+func (t *task) loadState(
+	ctx context.Context, log Destination, fetch statestore.Fetch, position int64,
+) (*checkpoint, error) {
 	began := time.Now()
 	c, err := t.State.Store.NewCopy()
 	if err != nil {
 		return nil, err
 	}
 	marker, err := c.Load(ctx, fetch, position)
+	if err == nil && marker.Position > position {
+		// Either a recovery has moved the position back to the end of a source that lost records, whose effects the
+		// state keeps as the outputs do, or a later leader has written a checkpoint.
+		var now partition.Position
+		if now, _, err = t.look(ctx, log); err == nil && now.Next != position {
+			err = fmt.Errorf("another task wrote the checkpoint of source offset %d", now.Next)
+		}
+		marker.Position = position
+	}
 	if err != nil {
 		c.Drop()
 		return nil, err
@@ -146,7 +153,7 @@ func (t *task) checkpoint(ctx context.Context, next int64) error {
 	if next <= local.Position {
 		return nil
 	}
-	t.table.Sweep(sweepLeast+sweepFactor*t.table.Changed(), t.table.Held()+checkpointBytes)
+	t.table.Sweep(sweepLeast+sweepFactor*t.table.Changed(), t.table.Held()+state.CheckpointBytes)
 	t.table.Commit()
 	if err := t.table.Err(); err != nil {
 		return err
@@ -164,6 +171,10 @@ func (t *task) checkpoint(ctx context.Context, next int64) error {
 	}
 	t.local.Store(&checkpoint{copy: local.copy, Marker: statestore.Marker{Position: next, Usage: t.table.Usage()}})
 	t.table.Checkpointed()
+	if err := local.copy.RefreshFilter(ctx, t.table.Usage().Keys); err != nil {
+		t.dropState()
+		return err
+	}
 	return nil
 }
 
@@ -199,7 +210,7 @@ func (t *task) releaseState() {
 	}
 }
 
-func (t *task) stateFull() bool { return t.table != nil && t.table.Held() >= checkpointBytes }
+func (t *task) stateFull() bool { return t.table != nil && t.table.Full() }
 
 // withState returns the context for the stretch's runs, and a function that keeps or reverts their changes.
 func (s *stretch) withState(ctx context.Context) (_ context.Context, end func(keep bool)) {
@@ -208,6 +219,7 @@ func (s *stretch) withState(ctx context.Context) (_ context.Context, end func(ke
 	}
 	s.state, s.stateBefore = &pipeline.State{Table: s.table, Begin: s.begin, End: s.end}, s.table.Usage().Bytes
 	table := s.table
+	table.SetLimit(int(s.State.Store.Share()))
 	return pipeline.WithState(ctx, s.state), func(keep bool) {
 		if !keep {
 			table.Rollback(0)
@@ -223,7 +235,7 @@ func (s *stretch) checkQuota() error {
 		return nil
 	}
 	for range 2 { // the first pass starts in the middle
-		t.table.Sweep(math.MaxInt, t.table.Held()+2*checkpointBytes)
+		t.table.Sweep(math.MaxInt, t.table.Held()+2*state.CheckpointBytes)
 	}
 	if now := t.table.Usage().Bytes; t.table.Err() == nil && now > max(before, t.State.MaxBytes) {
 		return &quotaError{bytes: now, limit: t.State.MaxBytes}

@@ -23,12 +23,18 @@ type Base interface {
 type Usage struct {
 	Bytes    int64 // of keys and values as stored
 	Expiring int64 // values that have an expiry time
+	Keys     int64 // including timers and stream times
 }
 
-// entryBytes is about the memory that an entry takes besides its key and value.
-const entryBytes = 128
+const (
+	// entryBytes is about the memory that an entry takes besides its key and value.
+	entryBytes = 128
+	// CheckpointBytes is the size of the changed keys and values at which a table is full.
+	CheckpointBytes = 8 << 20
+	defaultLimit    = 32 << 20
+)
 
-// entry is a key that was read or changed since the last checkpoint.
+// entry is a key that was read or changed recently.
 type entry struct {
 	key   string
 	value []byte // nil: absent
@@ -46,8 +52,11 @@ type Table struct {
 	err     error
 	usage   Usage
 	entries map[string]*entry
-	held    int // memory of entries and undo
+	last    *entry // of the last lookup: a write usually follows a read of the same key
+	held    int    // memory of entries and undo
+	limit   int    // of held
 
+	changed int // bytes of the keys and values of dirty
 	dirty   []*entry
 	sorted  *btreemap.BTreeMap[string, *entry] // of dirty[:indexed]; only scans pay for the order
 	indexed int
@@ -60,7 +69,7 @@ type Table struct {
 // NewTable returns a table without changes. A nil base makes a temporary table.
 func NewTable(base Base, usage Usage) *Table {
 	return &Table{
-		base: base, usage: usage, entries: map[string]*entry{}, stages: map[string]*Stage{},
+		base: base, usage: usage, limit: defaultLimit, entries: map[string]*entry{}, stages: map[string]*Stage{},
 		sorted: btreemap.New[string, *entry](16, strings.Compare),
 	}
 }
@@ -71,8 +80,14 @@ func (t *Table) Err() error { return t.err }
 // Usage includes the changes.
 func (t *Table) Usage() Usage { return t.usage }
 
-// Held is about the memory that the next checkpoint frees.
+// Held is about the memory that the table takes.
 func (t *Table) Held() int { return t.held }
+
+// SetLimit sets the memory at which the table is full.
+func (t *Table) SetLimit(bytes int) { t.limit = bytes }
+
+// Full reports that a checkpoint is due. A full table still accepts changes.
+func (t *Table) Full() bool { return t.held >= t.limit || t.changed >= CheckpointBytes }
 
 func (t *Table) fail(err error) {
 	if t.err == nil {
@@ -90,15 +105,19 @@ func (t *Table) read(key []byte) []byte {
 	return value
 }
 
-// maxCached is the memory above which reading keeps no more entries: unlike changes, reads have no limit per call.
-const maxCached = 32 << 20
+func (t *Table) find(key []byte) *entry {
+	if t.last == nil || t.last.key != string(key) {
+		t.last = t.entries[string(key)]
+	}
+	return t.last
+}
 
 func (t *Table) get(key []byte) []byte {
-	if e := t.entries[string(key)]; e != nil {
+	if e := t.find(key); e != nil {
 		return e.value
 	}
 	value := t.read(key)
-	if t.held < maxCached {
+	if t.held < t.limit+CheckpointBytes { // unlike changes, reads have no limit per call
 		t.keep(key, value)
 	}
 	return value
@@ -106,14 +125,14 @@ func (t *Table) get(key []byte) []byte {
 
 func (t *Table) keep(key, value []byte) *entry {
 	e := &entry{key: string(key), value: value}
-	t.entries[e.key] = e
+	t.entries[e.key], t.last = e, e
 	t.held += entryBytes + len(key) + len(value)
 	return e
 }
 
 // set takes ownership of value. A nil value deletes.
 func (t *Table) set(key, value []byte) {
-	e := t.entries[string(key)]
+	e := t.find(key)
 	if e == nil {
 		e = t.keep(key, t.read(key))
 	}
@@ -122,6 +141,7 @@ func (t *Table) set(key, value []byte) {
 	}
 	if !e.dirty {
 		e.dirty, t.dirty = true, append(t.dirty, e)
+		t.changed += len(key) + len(e.value)
 	}
 	t.undo = append(t.undo, change{e, e.value})
 	t.held += len(value)
@@ -131,6 +151,7 @@ func (t *Table) set(key, value []byte) {
 func (t *Table) replace(e *entry, key, value []byte) {
 	t.count(key, e.value, -1)
 	t.count(key, value, 1)
+	t.changed += len(value) - len(e.value)
 	e.value = value
 }
 
@@ -138,6 +159,7 @@ func (t *Table) count(key, value []byte, sign int64) {
 	if value == nil {
 		return
 	}
+	t.usage.Keys += sign
 	t.usage.Bytes += sign * int64(len(key)+len(value))
 	if value[0] != expiring {
 		return
@@ -217,9 +239,18 @@ func (t *Table) Changes() iter.Seq2[string, []byte] {
 // Changed is the number of Changes.
 func (t *Table) Changed() int { return len(t.dirty) }
 
-// Checkpointed frees the changes, which the base must now contain.
+// Checkpointed ends the changes, which the base must now contain. The entries stay in memory unless the table is
+// nearly full.
 func (t *Table) Checkpointed() {
-	t.entries, t.held, t.dirty, t.indexed, t.undo = map[string]*entry{}, 0, nil, 0, nil
+	t.Commit()
+	if t.held >= t.limit/4*3 {
+		t.entries, t.last, t.held = map[string]*entry{}, nil, 0
+	} else {
+		for _, e := range t.dirty {
+			e.dirty = false
+		}
+	}
+	t.dirty, t.changed, t.indexed, t.undo = nil, 0, 0, nil
 	t.sorted.Clear(false)
 }
 

@@ -130,6 +130,7 @@ func checkpoint(t *rapid.T, table *Table, base mapBase) {
 			t.Fatalf("%q=%q is not valid", key, value)
 		}
 	}
+	table.SetLimit(rapid.SampledFrom([]int{1, defaultLimit}).Draw(t, "limit"))
 	table.Checkpointed()
 	counted := NewTable(nil, Usage{})
 	for key, value := range base {
@@ -167,9 +168,9 @@ func TestTableMatchesModel(t *testing.T) {
 
 func TestSweepFreesExpiredValues(t *testing.T) {
 	base := mapBase{"s\x00c": appendTime(nil, 10), "s\x00ka": encodeValue(nil, 10), "s\x00kb": encodeValue(nil, 11)}
-	table := NewTable(base, Usage{Bytes: 37, Expiring: 2})
+	table := NewTable(base, Usage{Bytes: 37, Expiring: 2, Keys: 3})
 	table.Sweep(10, math.MaxInt)
-	if changes := maps.Collect(table.Changes()); len(changes) != 1 || table.Usage() != (Usage{Bytes: 24, Expiring: 1}) {
+	if changes := maps.Collect(table.Changes()); len(changes) != 1 || table.Usage() != (Usage{Bytes: 24, Expiring: 1, Keys: 2}) {
 		t.Errorf("changes %q, usage %+v", changes, table.Usage())
 	}
 }

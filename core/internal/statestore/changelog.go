@@ -16,7 +16,7 @@ import (
 const (
 	markerKey     = "\x00"
 	markerVersion = 1
-	markerBytes   = 1 + 3*8
+	markerBytes   = 1 + 4*8
 	batchBytes    = 256 << 10
 )
 
@@ -28,7 +28,7 @@ type Marker struct {
 
 func (m Marker) encode() []byte {
 	b := []byte{markerVersion}
-	for _, n := range []int64{m.Position, m.Usage.Bytes, m.Usage.Expiring} {
+	for _, n := range []int64{m.Position, m.Usage.Bytes, m.Usage.Expiring, m.Usage.Keys} {
 		b = binary.BigEndian.AppendUint64(b, uint64(n))
 	}
 	return b
@@ -39,7 +39,7 @@ func decodeMarker(b []byte) (Marker, error) {
 		return Marker{}, fmt.Errorf("unknown checkpoint marker %.32x", b)
 	}
 	at := func(i int) int64 { return int64(binary.BigEndian.Uint64(b[1+8*i:])) }
-	return Marker{Position: at(0), Usage: state.Usage{Bytes: at(1), Expiring: at(2)}}, nil
+	return Marker{Position: at(0), Usage: state.Usage{Bytes: at(1), Expiring: at(2), Keys: at(3)}}, nil
 }
 
 // Checkpoint returns the changes of a table as record batches for the changelog, and as a batch for the copy.
@@ -69,16 +69,18 @@ func (c *Copy) Checkpoint(table *state.Table, position int64, now time.Time) (da
 // Fetch reads a changelog partition from an offset. It returns the offset to continue at.
 type Fetch func(ctx context.Context, offset int64) (batches []byte, next int64, err error)
 
-// Load fills an empty copy from a changelog whose last checkpoint is at position.
+// Load fills an empty copy from a whole changelog, which must reach the source offset position. It returns the last
+// marker. A position of -1 means that there is no checkpoint.
 func (c *Copy) Load(ctx context.Context, fetch Fetch, position int64) (Marker, error) {
 	decoder, marker := record.NewDecoder(record.StoredLimits()), Marker{Position: -1}
-	for at := int64(0); marker.Position < position; {
+	at := int64(0)
+	for position >= 0 {
 		batches, next, err := fetch(ctx, at)
 		if err != nil {
 			return marker, err
 		}
 		if next <= at {
-			return marker, fmt.Errorf("the changelog ends at offset %d, before the checkpoint of source offset %d", at, position)
+			break
 		}
 		local := c.NewBatch()
 		if err := local.replay(decoder, batches, &marker); err != nil {
@@ -89,10 +91,10 @@ func (c *Copy) Load(ctx context.Context, fetch Fetch, position int64) (Marker, e
 		}
 		at = next
 	}
-	if marker.Position != position {
-		return marker, fmt.Errorf("another task wrote the checkpoint of source offset %d", marker.Position)
+	if marker.Position < position {
+		return marker, fmt.Errorf("the changelog ends at offset %d, before the checkpoint of source offset %d", at, position)
 	}
-	return marker, nil
+	return marker, c.RefreshFilter(ctx, marker.Usage.Keys)
 }
 
 func (b *Batch) replay(decoder *record.Decoder, batches []byte, marker *Marker) error {

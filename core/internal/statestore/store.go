@@ -11,6 +11,7 @@ import (
 	"log/slog"
 	"os"
 	"sync"
+	"sync/atomic"
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/bloom"
@@ -19,11 +20,9 @@ import (
 	"github.com/wasmill/wasmill/core/errcode"
 )
 
-// The memory of the database is shared by all copies. Pebble counts memtables against the cache.
 const (
-	cacheBytes    = 80 << 20
-	memtableBytes = 16 << 20
-	maxOpenFiles  = 128
+	maxOpenFiles = 128
+	minShare     = 256 << 10
 )
 
 var errClosed = errcode.New(errcode.ShuttingDown, "the state store is closed: the broker is shutting down")
@@ -31,6 +30,8 @@ var errClosed = errcode.New(errcode.ShuttingDown, "the state store is closed: th
 // Store holds the local copies of one broker. It opens its database on first use. Safe for concurrent use.
 type Store struct {
 	dir    string
+	memory int64        // half for Pebble, a quarter for the filters and a quarter for the tables of all copies
+	live   atomic.Int64 // copies that were not dropped
 	disk   *patientFS
 	logger *slog.Logger
 	writer chan struct{} // held during a write
@@ -44,20 +45,23 @@ type Store struct {
 	copies  uint32 // made so far
 }
 
-// Open discards the previous content of dir. With an empty dir the store is in memory.
-func Open(dir string, logger *slog.Logger) (*Store, error) {
+// Open discards the previous content of dir. With an empty dir the store is in memory. memory is the budget in bytes.
+func Open(dir string, memory int64, logger *slog.Logger) (*Store, error) {
 	if dir == "" {
-		return newStore(vfs.NewMem(), "state", logger), nil
+		return newStore(vfs.NewMem(), "state", memory, logger), nil
 	}
 	if err := os.RemoveAll(dir); err != nil {
 		return nil, fmt.Errorf("discard the local copies of derivation state: %w", err)
 	}
-	return newStore(vfs.Default, dir, logger), nil
+	return newStore(vfs.Default, dir, memory, logger), nil
 }
 
-func newStore(fs vfs.FS, dir string, logger *slog.Logger) *Store {
-	return &Store{dir: dir, disk: newPatientFS(fs), logger: logger, writer: make(chan struct{}, 1)}
+func newStore(fs vfs.FS, dir string, memory int64, logger *slog.Logger) *Store {
+	return &Store{dir: dir, memory: memory, disk: newPatientFS(fs), logger: logger, writer: make(chan struct{}, 1)}
 }
+
+// Share is the memory for the state.Table of one copy. Its filter gets as much again.
+func (s *Store) Share() int64 { return max(s.memory/4/max(s.live.Load(), 1), minShare) }
 
 // NewCopy returns an empty copy, which the caller must Drop.
 func (s *Store) NewCopy() (*Copy, error) {
@@ -74,13 +78,18 @@ func (s *Store) NewCopy() (*Copy, error) {
 		}
 	}
 	s.copies++
+	s.live.Add(1)
 	return &Copy{store: s, prefix: binary.BigEndian.AppendUint32(nil, s.copies)}, nil
 }
 
 func (s *Store) openLocked() error {
 	o := &pebble.Options{
-		FS: s.disk, Logger: pebbleLogger{s.logger}, DisableWAL: true, CacheSize: cacheBytes, MemTableSize: memtableBytes,
-		MaxOpenFiles: maxOpenFiles,
+		FS: s.disk, Logger: pebbleLogger{s.logger}, DisableWAL: true, MaxOpenFiles: maxOpenFiles,
+		FormatMajorVersion: pebble.FormatNewest,
+		// Pebble counts its two memtables against the cache.
+		CacheSize: s.memory / 2, MemTableSize: uint64(min(s.memory/8, 64<<20)),
+		// Each compaction of level 0 rewrites the base level, so it is small and they are rare.
+		L0CompactionThreshold: 8, L0StopWritesThreshold: 32, LBaseMaxBytes: 16 << 20,
 		// The default ends the process. The failed read makes its task rebuild the copy.
 		EventListener: &pebble.EventListener{DataCorruption: func(info pebble.DataCorruptionInfo) {
 			s.logger.Error("a local copy of derivation state is damaged", "file", info.Path, "error", info.Details)
@@ -148,6 +157,7 @@ func (s *Store) write(ctx context.Context, do func(*pebble.DB) error) error {
 type Copy struct {
 	store  *Store
 	prefix []byte
+	filter atomic.Pointer[filter] // nil: any key may be present
 }
 
 func (c *Copy) key(key string) []byte {
@@ -156,6 +166,9 @@ func (c *Copy) key(key string) []byte {
 
 // Get returns a value that the caller owns, or nil.
 func (c *Copy) Get(key []byte) (value []byte, err error) {
+	if f := c.filter.Load(); f != nil && !f.mayHave(key) {
+		return nil, nil
+	}
 	err = c.store.use(func(db *pebble.DB) error {
 		found, closer, err := db.Get(c.key(string(key)))
 		if errors.Is(err, pebble.ErrNotFound) {
@@ -184,7 +197,7 @@ func (c *Copy) Scan(from, to string, visit func(key, value []byte) bool) error {
 	})
 }
 
-// Batch collects changes of a copy.
+// Batch collects changes of a copy. A copy has one writer at a time.
 type Batch struct {
 	copy  *Copy
 	batch *pebble.Batch
@@ -197,10 +210,17 @@ func (c *Copy) NewBatch() *Batch { return &Batch{copy: c, batch: new(pebble.Batc
 // Set copies a change. A nil value deletes.
 func (b *Batch) Set(key, value []byte) {
 	b.key = append(append(b.key[:0], b.copy.prefix...), key...)
+	f := b.copy.filter.Load()
 	if value == nil {
 		_ = b.batch.Delete(b.key, nil) // only an indexed batch can fail
-	} else {
-		_ = b.batch.Set(b.key, value, nil)
+		if f != nil {
+			f.deleted++
+		}
+		return
+	}
+	_ = b.batch.Set(b.key, value, nil)
+	if f != nil {
+		f.add(key)
 	}
 }
 
@@ -212,6 +232,7 @@ func (b *Batch) Apply(ctx context.Context) error {
 // Drop deletes the copy in the background. It must not be called concurrently with Store.Close.
 func (c *Copy) Drop() {
 	s := c.store
+	s.live.Add(-1)
 	s.drops.Go(func() {
 		s.writer <- struct{}{}
 		defer func() { <-s.writer }()

@@ -21,7 +21,7 @@ import (
 )
 
 func newCopy(t testing.TB, fs vfs.FS) *Copy {
-	s := newStore(fs, "state", slog.New(slog.DiscardHandler))
+	s := newStore(fs, "state", 64<<20, slog.New(slog.DiscardHandler))
 	t.Cleanup(func() { _ = s.Close() })
 	c, err := s.NewCopy()
 	if err != nil {
@@ -62,7 +62,8 @@ func TestCheckpointFormat(t *testing.T) {
 	}
 	want := []string{
 		"6d006b61=0031", "6d006b62=01800000000000002032", "6d006b63=", "6d0074800000000000003061=00",
-		"6d0063=8000000000000010", "00=01" + "0000000000000007" + "000000000000002c" + "0000000000000001",
+		"6d0063=8000000000000010", "00=01" + "0000000000000007" + "000000000000002c" + "0000000000000001" +
+			"0000000000000004",
 	}
 	if err != nil || !slices.Equal(got, want) {
 		t.Fatalf("records %q, %v; want %q", got, err, want)

@@ -127,6 +127,7 @@ type Config struct {
 	MemoryLimit            Bytes // of the process and its children; 0: none
 	CompileMemoryBytes     Bytes
 	CoordinatorMemoryBytes Bytes
+	StateMemoryBytes       Bytes
 	MaxStateBytes          Bytes
 
 	CompactMemoryBytes Bytes
@@ -165,6 +166,7 @@ func Default() Config {
 
 		CompileMemoryBytes:     6 << 30,
 		CoordinatorMemoryBytes: 128 << 20,
+		StateMemoryBytes:       256 << 20,
 		MaxStateBytes:          4 << 30,
 
 		CompactMemoryBytes: 128 << 20,
@@ -221,6 +223,7 @@ func (c *Config) flags(f *pflag.FlagSet) {
 		"and of --max-connections, and sets Go's memory limit; 0 for none (default: the cgroup limit)")
 	f.Var(&c.CompileMemoryBytes, "compile-memory-bytes", "total memory of the processes that compile modules")
 	f.Var(&c.CoordinatorMemoryBytes, "coordinator-memory-bytes", "memory for the state of groups, queues and transactions")
+	f.Var(&c.StateMemoryBytes, "state-memory-bytes", "memory for caching the state of all derivations")
 	f.Var(&c.MaxStateBytes, "max-state-bytes", "maximum state of a derivation per source partition; a derivation that exceeds it pauses")
 	f.Var(&c.CompactMemoryBytes, "compact-memory-bytes", "memory for the compaction key map, at 16 bytes per key; a log with more changed keys needs several passes")
 	f.Var(&c.CompactRate, "compact-rate", "bytes per second that compaction reads and writes; 0 for no limit")
@@ -295,6 +298,7 @@ func (c Config) validateLimits(fault func(name, format string, args ...any)) {
 		{"wasm-memory-bytes", c.WasmMemoryBytes, 16 << 20, 1 << 50},
 		{"compile-memory-bytes", c.CompileMemoryBytes, 32 << 20, 1 << 50},
 		{"coordinator-memory-bytes", c.CoordinatorMemoryBytes, 1 << 20, 1 << 50},
+		{"state-memory-bytes", c.StateMemoryBytes, 8 << 20, 1 << 50},
 		{"max-state-bytes", c.MaxStateBytes, 1 << 10, 1 << 50},
 		{"wasm-code-bytes", c.WasmCodeBytes, 16 << 20, 1 << 50},
 		{"compact-memory-bytes", c.CompactMemoryBytes, 1 << 20, 1 << 50},

@@ -81,6 +81,7 @@ func TestEveryFaultIsReportedAtOnce(t *testing.T) {
 		"--broker-id", "a b", "--rack", "a/b", "--peer", "x", "--advertise-peer", "x", "--peer-cert", "nowhere", "--join", "y", "--cors-origin", "https://a/b", "--allowed-host", "a:1", "--advertise", "me", "--otlp-endpoint", "ftp://x", "--max-body-bytes", "1",
 		"--max-module-bytes", "1", "--max-fetch-bytes", "1", "--max-in-flight-bytes", "1", "--max-connections", "0", "--move-rate", "1",
 		"--memory-limit", "1", "--compile-memory-bytes", "1", "--coordinator-memory-bytes", "1",
+		"--state-memory-bytes", "1", "--max-state-bytes", "1",
 		"--wasm-instances", "-1", "--wasm-memory-bytes", "1", "--wasm-code-bytes", "1", "--compact-memory-bytes", "1", "--compact-rate", "1", "--pprof", "x", "--maintain-every", "1ms", "--shutdown-timeout", "1ms",
 		"--tls-dir", "x", "--tls-cert", "x", "--tls-client-ca", "x", "--tls-require-client-cert", "--join-ca", "x", "--allow-plaintext=x",
 		"--kafka", "x", "--advertise-kafka", "0.0.0.0:9092", "--kafka-partitions", "0",

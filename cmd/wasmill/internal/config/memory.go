@@ -20,6 +20,7 @@ func (c *Config) fitMemoryLimit(explicit func(flag string) bool) {
 	}
 	lower("compact-memory-bytes", &c.CompactMemoryBytes, limit/32)
 	lower("coordinator-memory-bytes", &c.CoordinatorMemoryBytes, limit/16)
+	lower("state-memory-bytes", &c.StateMemoryBytes, limit/8)
 	lower("wasm-memory-bytes", &c.WasmMemoryBytes, limit/32*5)
 	lower("wasm-code-bytes", &c.WasmCodeBytes, max(limit/16, 16<<20))
 	lower("compile-memory-bytes", &c.CompileMemoryBytes, limit/4)
@@ -44,7 +45,7 @@ func (c Config) outsideHeap() Bytes {
 
 // Budgeted is the total of all memory budgets.
 func (c Config) Budgeted() Bytes {
-	return c.outsideHeap() + c.MaxInFlightBytes + c.CompactMemoryBytes + c.CoordinatorMemoryBytes
+	return c.outsideHeap() + c.MaxInFlightBytes + c.CompactMemoryBytes + c.CoordinatorMemoryBytes + c.StateMemoryBytes
 }
 
 // GoMemoryLimit is the soft limit for Go's runtime, 0 for none. It is at least half of MemoryLimit, so that large

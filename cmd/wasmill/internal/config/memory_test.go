@@ -24,7 +24,9 @@ func TestDerivedBudgetsFitTheLimit(t *testing.T) {
 	for limit := Bytes(20_000_000); limit < 1<<40; limit += limit / 7 {
 		c := loadWithin(t, limit)
 		heap := c.Budgeted() - c.outsideHeap()
-		if limit >= 256<<20 && (c.GoMemoryLimit()+c.outsideHeap() > limit || heap > c.GoMemoryLimit()*3/4) {
+		// Only stateful derivations use their budget, so it may take from the collector's headroom.
+		tight := heap > c.GoMemoryLimit() || heap-c.StateMemoryBytes > c.GoMemoryLimit()*3/4
+		if limit >= 256<<20 && (c.GoMemoryLimit()+c.outsideHeap() > limit || tight) {
 			t.Errorf("limit %s: %+v", limit, c)
 		}
 	}

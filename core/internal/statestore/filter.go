@@ -1,0 +1,69 @@
+package statestore
+
+import (
+	"context"
+	"hash/maphash"
+	"math/bits"
+	"sync/atomic"
+)
+
+// A filter is built with twice the bits that its keys need, and rebuilt when that room is used up.
+const (
+	filterBitsPerKey = 10 // at which about 2 % of the absent keys pass
+	minFilterKeys    = 4096
+)
+
+var filterSeed = maphash.MakeSeed()
+
+// filter is a Bloom filter of all keys of a copy, with one word per key. It answers for an absent key in one memory
+// access, where Pebble searches each memtable and each level.
+type filter struct {
+	words []atomic.Uint64
+	// Only the writer of the copy uses these.
+	capacity int64 // keys, including deleted ones, at which the filter is rebuilt
+	deleted  int64
+}
+
+func newFilter(keys, maxBytes int64) *filter {
+	capacity := max(2*keys, minFilterKeys)
+	words := max(min(capacity*filterBitsPerKey/64, maxBytes/8), 1)
+	return &filter{words: make([]atomic.Uint64, words), capacity: capacity}
+}
+
+func (f *filter) locate(key []byte) (word *atomic.Uint64, mask uint64) {
+	hash := maphash.Bytes(filterSeed, key)
+	index, _ := bits.Mul64(hash, uint64(len(f.words)))
+	for i := range 5 {
+		mask |= 1 << (hash >> (6 * i) & 63)
+	}
+	return &f.words[index], mask
+}
+
+func (f *filter) add(key []byte) {
+	word, mask := f.locate(key)
+	word.Or(mask)
+}
+
+func (f *filter) mayHave(key []byte) bool {
+	word, mask := f.locate(key)
+	return word.Load()&mask == mask
+}
+
+// RefreshFilter speeds up the lookup of absent keys in a copy that has this many keys. It scans the copy each time the
+// number of keys that were added has doubled. It must not be called while a Batch is unapplied.
+func (c *Copy) RefreshFilter(ctx context.Context, keys int64) error {
+	share := c.store.Share()
+	if f := c.filter.Load(); f != nil && keys+f.deleted <= f.capacity && int64(len(f.words))*8 <= 2*share {
+		return nil
+	}
+	c.filter.Store(nil)
+	f := newFilter(keys, share)
+	err := c.Scan("", "\xff", func(key, _ []byte) bool {
+		f.add(key)
+		return ctx.Err() == nil
+	})
+	if err == nil && ctx.Err() == nil { // an interrupted scan leaves the copy slower, but correct
+		c.filter.Store(f)
+	}
+	return err
+}
