@@ -25,7 +25,7 @@ const (
 // load keeps a cluster busy in ways that a torn backup would break:
 //
 //   - It writes 0, 1, 2 ... to the partitions of chain in turn, each after the previous one was acknowledged.
-//   - A derivation copies chain to derived.
+//   - A derivation copies chain to derived, and one with state counts its keys.
 //   - Transactions copy chain to left and right, and commit the group's offsets.
 //   - A queue worker acknowledges the records of chain.
 //   - It writes each offset of table and of short as that record's value. One is compacted, the other has retention.
@@ -54,6 +54,7 @@ func startLoad(t *testing.T, c *client.Client) *load {
 		Topic: "chain", Output: "derived", StartFrom: client.Earliest, Stages: []client.Stage{{Module: "keep"}},
 	}))(t)
 	must(c.PutQueue(t.Context(), "work", client.QueueSpec{Topic: "chain", Start: "earliest", LeaseMS: 1000}))(t)
+	startCounting(t, c)
 
 	l := new(load)
 	l.stop = inBackground(t,
@@ -246,6 +247,7 @@ func (b taken) check(t *testing.T, original, c *client.Client) {
 		}
 	}
 	checkLogs(t, c)
+	checkCounting(t, c, count)
 }
 
 // checkLogs checks table and short, whose values are their offsets.
