@@ -13,8 +13,8 @@ import (
 	"strings"
 )
 
-// leftOut are what a data directory can do without: compiled code, files kept for reuse, the lock.
-var leftOut = []string{"wasm-cache", "recycle", "LOCK"}
+// leftOut are what a data directory can do without: compiled code, copies of state, files kept for reuse, the lock.
+var leftOut = []string{"wasm-cache", "state-cache", "recycle", "LOCK"}
 
 // Pack writes a data directory into an archive.
 func Pack(dir, archive string) (err error) {

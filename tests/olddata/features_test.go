@@ -29,6 +29,9 @@ func checkFeatures(t *testing.T, c *client.Client, version int) {
 		checkTransactions(t, c)
 		checkCompactedTopic(t, c)
 	}
+	if version >= 9 {
+		checkState(t, c)
+	}
 }
 
 func succeed(t *testing.T, err error) {

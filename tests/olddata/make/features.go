@@ -23,8 +23,9 @@ type feature struct {
 var (
 	beforeRestart = []feature{
 		{3, resumedDerivation}, {3, group}, {4, restrictedView}, {5, compactedTopic}, {5, haltedDerivation},
+		{9, statefulDerivation},
 	}
-	beforeKill = []feature{{5, queue}, {5, transactions}}
+	beforeKill = []feature{{9, laterVisits}, {5, queue}, {5, transactions}}
 )
 
 const (
