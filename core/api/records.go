@@ -122,4 +122,6 @@ type FetchedHead struct {
 	LogStartOffset int64  `json:"log_start_offset"`
 	NextOffset     int64  `json:"next_offset"` // scanned to: ask for this one next
 	Length         int    `json:"length"`      // bytes of its batches
+	// Provisional means that no leader was available, so the log may extend beyond HighWatermark.
+	Provisional bool `json:"provisional,omitempty"`
 }

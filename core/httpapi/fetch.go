@@ -20,6 +20,7 @@ const (
 	headerLogStart      = "Wasmill-Log-Start-Offset"
 	headerNextOffset    = "Wasmill-Next-Offset"
 	headerLeader        = "Wasmill-Leader"
+	headerProvisional   = "Wasmill-Provisional"
 )
 
 // fetchRecords reads one partition; the form of the answer follows from Accept.
@@ -148,6 +149,9 @@ func (c *call) setFetchHeaders(fp *broker.FetchedPartition, next int64) {
 	c.setInt(headerLogStart, fp.LogStartOffset)
 	c.setInt(headerNextOffset, next)
 	c.setLeader(fp.Leader)
+	if fp.Provisional {
+		c.http.Response.Header.Set(headerProvisional, "true")
+	}
 }
 
 // setLeader answers where a partition's leader is reached, if another broker leads it.
@@ -189,6 +193,9 @@ func (c *call) answerRecords(fp *broker.FetchedPartition, from int64, q *fetchQu
 
 // appendOffsets appends the bounds of a partition and the offset that its reader asks for next.
 func appendOffsets(dst []byte, fp *broker.FetchedPartition, next int64) []byte {
+	if fp.Provisional {
+		dst = append(dst, `,"provisional":true`...)
+	}
 	dst = append(dst, `,"high_watermark":`...)
 	dst = strconv.AppendInt(dst, fp.HighWatermark, 10)
 	dst = append(dst, `,"log_start_offset":`...)

@@ -13,10 +13,16 @@ import (
 // readPart is one partition of what is read, and how far.
 type readPart struct {
 	broker.FetchPartition
-	highWatermark, logStart int64 // as of the last round
+	bounds broker.FetchedPartition // as of the last round, without records
 
-	end     int64 // the high watermark of the first round: a reading that does not follow ends there
+	end     int64 // the first high watermark from a leader: a reading that does not follow ends there
 	started bool  // there was a first round
+}
+
+func boundsOf(fp *broker.FetchedPartition) broker.FetchedPartition {
+	return broker.FetchedPartition{
+		HighWatermark: fp.HighWatermark, LogStartOffset: fp.LogStartOffset, Provisional: fp.Provisional,
+	}
 }
 
 // rounds reads partitions of a topic round by round, and renders their records. Every partition's records come in
@@ -90,8 +96,8 @@ func (r *rounds) append(ctx context.Context, dst []byte, at int, fp *broker.Fetc
 		}
 		return dst, 0, withBounds(fp).With("partition", part.Partition)
 	}
-	part.highWatermark, part.logStart = fp.HighWatermark, fp.LogStartOffset
-	if !part.started {
+	part.bounds = boundsOf(fp)
+	if !part.started && !fp.Provisional {
 		part.started, part.end = true, fp.HighWatermark
 	}
 	if r.left == 0 {

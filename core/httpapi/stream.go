@@ -83,7 +83,7 @@ func (s *recordStream) begin(resp *broker.FetchResponse, resumed bool) error {
 		if fp.Err != nil && !(resumed && isTrimmed(fp, part.Offset)) {
 			return withBounds(fp).With("partition", fp.Partition)
 		}
-		part.highWatermark, part.logStart = fp.HighWatermark, fp.LogStartOffset
+		part.bounds = boundsOf(fp)
 	}
 	if s.topic != "" {
 		if s.follow {
@@ -94,7 +94,7 @@ func (s *recordStream) begin(resp *broker.FetchResponse, resumed bool) error {
 		return s.call.http.Response.Header.SetTrailer(headerNextOffset)
 	}
 	part := &s.parts[0]
-	s.call.setFetchHeaders(&broker.FetchedPartition{HighWatermark: part.highWatermark, LogStartOffset: part.logStart}, part.Offset)
+	s.call.setFetchHeaders(&part.bounds, part.Offset)
 	return nil
 }
 

@@ -136,7 +136,7 @@ func (c *call) answerTopicJSON(r *rounds, q *fetchQuery, topic string) error {
 		p := &r.parts[i]
 		out.b = append(comma(out.b, i), `{"partition":`...)
 		out.b = strconv.AppendInt(out.b, int64(p.Partition), 10)
-		out.b = appendOffsets(out.b, &broker.FetchedPartition{HighWatermark: p.highWatermark, LogStartOffset: p.logStart}, p.Offset)
+		out.b = appendOffsets(out.b, &p.bounds, p.Offset)
 		out.b = append(out.b, '}')
 	}
 	out.b = append(out.b, `],"next":`...)

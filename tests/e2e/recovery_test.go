@@ -216,7 +216,7 @@ func TestRecoverLostMajority(t *testing.T) {
 
 	s.start(0)
 	var reads sync.WaitGroup
-	for _, read := range []string{"copy orders single", "count orders", "consume orders", "consume orders --tail 1"} {
+	for _, read := range []string{"copy single orders", "count orders", "consume orders", "consume orders --tail 1"} {
 		reads.Go(func() { s.expect(0, "wasmill "+read, true, "no leader confirmed", "wasmill recover") })
 	}
 	reads.Wait()

@@ -250,10 +250,12 @@ func (k *Consumer) take(p *position, f *FetchedPartition, handle func(*ConsumedR
 	}
 }
 
-// learn takes over the bounds of an answer. The first one decides where reading ends.
+// learn takes over the bounds of an answer. The first one from a leader decides where reading ends.
 func (k *Consumer) learn(p *position, f *FetchedPartition) {
-	if p.HighWatermark < 0 && k.o.End != "" {
-		p.end = f.HighWatermark
+	if !p.confirmed && k.o.End != "" {
+		if p.confirmed = !f.Provisional; p.confirmed {
+			p.end = min(p.end, f.HighWatermark)
+		}
 		switch {
 		case k.end.name == Earliest:
 			p.end = f.LogStartOffset

@@ -18,6 +18,8 @@ type position struct {
 	start   string // where to begin, until the first answer has set Next
 	notTill int64  // records before this time, in ms, are passed over until there is one that is not
 	end     int64  // where reading ends, exclusive; known with the first answer
+
+	confirmed bool // end follows from a leader's high watermark
 }
 
 // bound is a place in a log: where to start, or to end.

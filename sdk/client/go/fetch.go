@@ -66,7 +66,7 @@ func (p *FetchedPartition) decode(resp *fasthttp.Response) error {
 		}
 		*dst = n
 	}
-	p.Batches = resp.Body()
+	p.Batches, p.Provisional = resp.Body(), string(resp.Header.Peek("Wasmill-Provisional")) == "true"
 	for _, err := range record.All(p.Batches) { // finds a truncated body
 		if err != nil {
 			return err

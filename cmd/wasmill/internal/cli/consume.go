@@ -131,10 +131,9 @@ func (a *app) consume(cmd *cobra.Command, name string, f consumeFlags) error {
 			const longPoll = 10 * time.Second
 			o.End, o.Wait, o.OnOutOfRange = "", longPoll, a.skipDeleted(name, o)
 		}
-		if r.consumer, err = client.NewConsumer(cmd.Context(), c, o); err != nil {
+		if r.consumer, err = newEndConsumer(cmd.Context(), c, o); err != nil {
 			return err
 		}
-		r.ends = endsFor(cmd.Context(), c, r.consumer, o)
 		err := r.run(cmd.Context())
 		return errors.Join(err, write.close(), out.Flush())
 	})

@@ -18,8 +18,7 @@ var errEnough = errors.New("enough records")
 type readout struct {
 	*app
 	name     string // of the topic or view
-	consumer *client.Consumer
-	ends     logEnds
+	consumer *endConsumer
 	flags    consumeFlags
 	out      *bufio.Writer
 	write    recordWriter // to out
@@ -47,8 +46,6 @@ func (r *readout) read(ctx context.Context) error {
 		err := r.poll(ctx)
 		var partition *client.PartitionError
 		switch {
-		case errors.Is(err, io.EOF) && len(r.failed) == 0:
-			return r.ends.check(r.consumer)
 		case errors.Is(err, errEnough), errors.Is(err, io.EOF):
 			return errors.Join(r.failed...)
 		case errors.As(err, &partition):

@@ -28,15 +28,14 @@ func (a *app) newest(ctx context.Context, c *client.Client, o client.ConsumerOpt
 			states, partitions = append(states, p), append(partitions, p.Partition)
 		}
 	}
-	led := leaderEnds(ctx, c, o.Topic, partitions)
-	unknown := slices.DeleteFunc(partitions, func(p int32) bool { _, known := led.known[p]; return known })
-	if err := led.unknown(unknown); err != nil && !f.follow {
+	led, err := leaderEnds(ctx, c, o.Topic, partitions)
+	if err != nil && !f.follow {
 		return nil, nil, err
 	}
 	ends = map[int32]int64{}
 	for i := range states {
 		p := &states[i]
-		p.HighWatermark = max(p.HighWatermark, led.known[p.Partition])
+		p.HighWatermark = max(p.HighWatermark, led[p.Partition])
 		ends[p.Partition] = p.HighWatermark
 	}
 	last := make([][]client.ConsumedRecord, len(states))
@@ -60,7 +59,7 @@ func newestOf(ctx context.Context, c *client.Client, o client.ConsumerOptions, f
 	for span := int64(f.tail); ; span *= 8 {
 		start := max(p.LogStartOffset, p.HighWatermark-span)
 		o.Offsets = map[int32]int64{p.Partition: start}
-		k, err := client.NewConsumer(ctx, c, o)
+		k, err := newEndConsumer(ctx, c, o)
 		if err != nil {
 			return nil, err
 		}
@@ -78,9 +77,6 @@ func newestOf(ctx context.Context, c *client.Client, o client.ConsumerOptions, f
 		}
 		if !errors.Is(err, io.EOF) {
 			return nil, err
-		}
-		if k.Positions()[0].Next < p.HighWatermark && !f.follow {
-			return nil, logEnds{topic: o.Topic}.unknown(o.Partitions)
 		}
 		if len(found) >= f.tail || start == p.LogStartOffset {
 			return found, nil

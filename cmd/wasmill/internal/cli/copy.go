@@ -85,7 +85,7 @@ func (a *app) copy(cmd *cobra.Command, from, to string, f copyFlags) error {
 	bar := a.startProgress(f.progress || isTerminal(a.Err), -1)
 	defer bar.finish()
 	return withOptions(sourceOptions, func(source *client.Client) error {
-		k, err := client.NewConsumer(cmd.Context(), source, o)
+		k, err := newEndConsumer(cmd.Context(), source, o)
 		if err != nil {
 			return err
 		}
@@ -100,7 +100,6 @@ func (a *app) copy(cmd *cobra.Command, from, to string, f copyFlags) error {
 			}
 			run := copying{flags: &f, from: k, to: p, sum: newSummary(to), bar: bar}
 			run.same = len(k.Positions()) == int(p.Partitions()) && o.Partitions == nil
-			run.ends = endsFor(cmd.Context(), source, k, o)
 			err = run.run(cmd.Context())
 			bar.finish()
 			if run.sum.Records == 0 && err != nil {
@@ -135,8 +134,7 @@ func (f *copyFlags) destination(a *app, source client.Options) (client.Options, 
 // copying is one run of copy.
 type copying struct {
 	flags *copyFlags
-	from  *client.Consumer
-	ends  logEnds // of from
+	from  *endConsumer
 	to    *client.Producer
 	same  bool // both topics have as many partitions
 	sum   *summary
@@ -154,9 +152,7 @@ func (r *copying) run(ctx context.Context) error {
 	for err == nil {
 		_, err = r.from.Poll(ctx, func(rec *client.ConsumedRecord) error { return r.send(ctx, rec) })
 	}
-	if errors.Is(err, io.EOF) {
-		err = r.ends.check(r.from)
-	} else if errors.Is(err, errUndelivered) || r.flags.follow && ctx.Err() != nil {
+	if errors.Is(err, io.EOF) || errors.Is(err, errUndelivered) || r.flags.follow && ctx.Err() != nil {
 		err = nil // what was not delivered is in the summary
 	}
 	const patience = 30 * time.Second

@@ -28,11 +28,11 @@ records, so the count is exact even if a pipeline dropped some.
 			}
 			o.OnRetry = a.retrying
 			return a.withClient(func(c *client.Client) error {
-				k, err := client.NewConsumer(cmd.Context(), c, o)
+				k, err := newEndConsumer(cmd.Context(), c, o)
 				if err != nil {
 					return readHint(err)
 				}
-				n, ends := int64(0), endsFor(cmd.Context(), c, k, o)
+				n := int64(0)
 				for err == nil {
 					_, err = k.Poll(cmd.Context(), func(r *client.ConsumedRecord) error {
 						if s.wants(r) {
@@ -43,9 +43,6 @@ records, so the count is exact even if a pipeline dropped some.
 				}
 				if !errors.Is(err, io.EOF) {
 					return readHint(err)
-				}
-				if err := ends.check(k); err != nil {
-					return err
 				}
 				return a.output(map[string]any{"name": given[0], "records": n}, func(w io.Writer) error {
 					_, err := fmt.Fprintln(w, n)

@@ -1,10 +1,11 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"strconv"
+	"math"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -19,17 +20,9 @@ const leaderPatience = 10 * time.Second
 const lostLeader = "Start any missing brokers; 'wasmill cluster status' lists them. " +
 	"If they are lost for good, 'wasmill recover --help' explains how to continue with the surviving brokers."
 
-// logEnds are the ends of partitions as their leaders reported them. Without a leader, a replica serves the records
-// that it knows to be committed, and a consumer takes the last of those for the end.
-type logEnds struct {
-	topic string
-	until string          // client.ConsumerOptions.End
-	known map[int32]int64 // by partition
-	cause error           // why some are not known
-}
-
-// leaderEnds asks for the ends of partitions. It gives up on all at the first one without a leader.
-func leaderEnds(ctx context.Context, c *client.Client, topic string, partitions []int32) logEnds {
+// leaderEnds asks the leaders for the ends of partitions. It gives up at the first partition without a leader, and
+// returns the ends that it has.
+func leaderEnds(ctx context.Context, c *client.Client, topic string, partitions []int32) (map[int32]int64, error) {
 	offsets, errs := make([]int64, len(partitions)), make([]error, len(partitions))
 	g, ctx := errgroup.WithContext(ctx)
 	g.SetLimit(8)
@@ -42,15 +35,16 @@ func leaderEnds(ctx context.Context, c *client.Client, topic string, partitions 
 			return nil
 		})
 	}
-	ends := logEnds{topic: topic, known: map[int32]int64{}, cause: g.Wait()}
+	ends, cause := map[int32]int64{}, g.Wait()
 	for n, partition := range partitions {
 		if errs[n] == nil {
-			ends.known[partition] = offsets[n]
-		} else if ends.cause == nil {
-			ends.cause = errs[n]
+			ends[partition] = offsets[n]
 		}
 	}
-	return ends
+	if cause != nil {
+		return ends, unconfirmed(topic, cause)
+	}
+	return ends, cmp.Or(errs...)
 }
 
 func leaderEnd(ctx context.Context, c *client.Client, topic string, partition int32) (int64, error) {
@@ -72,51 +66,41 @@ func leaderEnd(ctx context.Context, c *client.Client, topic string, partition in
 	return result.Partitions[0].HighWatermark, nil
 }
 
-// endsFor returns the ends that a consumer must reach. Call it before the first poll.
-func endsFor(ctx context.Context, c *client.Client, k *client.Consumer, o client.ConsumerOptions) logEnds {
-	if o.End == "" || o.End == client.Earliest {
-		return logEnds{}
-	}
-	var partitions []int32
-	for _, p := range k.Positions() {
-		partitions = append(partitions, p.Partition)
-	}
-	ends := leaderEnds(ctx, c, o.Topic, partitions)
-	ends.until = o.End
-	return ends
+func unconfirmed(topic string, cause error) error {
+	return hinted{fmt.Errorf("records of %s may be missing: no leader confirmed the end: %w", topic, cause), lostLeader}
 }
 
-// check returns an error unless a consumer that has finished has read all that it was asked for.
-func (e logEnds) check(k *client.Consumer) error {
-	if e.until == "" {
-		return nil
-	}
-	var short []int32
-	for _, p := range k.Positions() {
-		if end, known := e.known[p.Partition]; (!known || p.Next < end) && !e.reachedUntil(p) {
-			short = append(short, p.Partition)
+// endConsumer is a consumer that, if it reads to an end, gives up on partitions without a leader.
+type endConsumer struct {
+	*client.Consumer
+	topic  string
+	giveUp *time.Timer // cancels the current Poll
+	cause  error       // why giveUp was started
+}
+
+func newEndConsumer(ctx context.Context, c *client.Client, o client.ConsumerOptions) (_ *endConsumer, err error) {
+	k, report := &endConsumer{topic: o.Topic}, o.OnRetry
+	o.OnRetry = func(cause error) {
+		if o.End != "" && client.IsCode(cause, errcode.NotLeaderOrFollower) {
+			k.cause = cause
+			k.giveUp.Reset(leaderPatience)
+		}
+		if report != nil {
+			report(cause)
 		}
 	}
-	return e.unknown(short)
+	k.Consumer, err = client.NewConsumer(ctx, c, o)
+	return k, err
 }
 
-// reachedUntil reports whether a consumer stopped at an offset or a time, which needs no leader.
-func (e logEnds) reachedUntil(p client.Position) bool {
-	if offset, err := strconv.ParseInt(e.until, 10, 64); err == nil {
-		return p.Next >= offset
+// Poll is client.Consumer.Poll.
+func (k *endConsumer) Poll(ctx context.Context, handle func(*client.ConsumedRecord) error) (int, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	k.giveUp = time.AfterFunc(math.MaxInt64, cancel)
+	n, err := k.Consumer.Poll(ctx, handle)
+	if expired := !k.giveUp.Stop(); expired && err != nil {
+		err = unconfirmed(k.topic, k.cause)
 	}
-	return e.until != client.Latest && p.Next < p.HighWatermark
-}
-
-// unknown is the error for partitions whose end was not confirmed; nil for none.
-func (e logEnds) unknown(partitions []int32) error {
-	if len(partitions) == 0 {
-		return nil
-	}
-	cause := e.cause
-	if cause == nil {
-		cause = errors.New("the leader was lost during the read")
-	}
-	return hinted{fmt.Errorf("records of %s may be missing: no leader confirmed the end of %s, such as partition %d: %w",
-		e.topic, plural(int64(len(partitions)), "partition"), partitions[0], cause), lostLeader}
+	return n, err
 }

@@ -37,6 +37,7 @@ type FetchedPartition struct {
 	NextOffset     int64  // scanned to: ask for this one next
 	Leader         string // as in ProducedPartition
 	Err            *errcode.Error
+	Provisional    bool // no leader was available, so the log may extend beyond HighWatermark
 
 	// Set if the request has identify; 0 if unknown.
 	topicID     uint64

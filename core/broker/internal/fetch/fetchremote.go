@@ -78,7 +78,7 @@ func (r *Reader) fetchAnywhere(ctx context.Context, asked FetchRequest) (*FetchR
 			resp, err = r.fetchShares(ctx, req, all)
 		}
 		if err != nil || BatchBytes(resp) > 0 || !resp.misdirected() || ctx.Err() != nil || r.Lifetime.Err() != nil || time.Since(began) > r.Leaders.Wait/readsSooner {
-			return r.fromFollowers(ctx, req, resp), err
+			return r.fromFollowers(ctx, req, resp, asked.Wait > 0), err
 		}
 		resp.Release()
 		retries.Wait(ctx.Done())
@@ -90,7 +90,10 @@ const readsSooner = 5
 
 // fromFollowers answers for partitions without a leader what the replicas here have. They may be behind what a client has
 // read already: that is no offset out of range.
-func (r *Reader) fromFollowers(ctx context.Context, req FetchRequest, resp *FetchResponse) *FetchResponse {
+//
+// A client that does not wait takes an empty response for the end of the log, which only a leader knows. Its request
+// therefore fails once there is nothing left to read.
+func (r *Reader) fromFollowers(ctx context.Context, req FetchRequest, resp *FetchResponse, waits bool) *FetchResponse {
 	if resp == nil || !resp.misdirected() {
 		return resp
 	}
@@ -105,13 +108,28 @@ func (r *Reader) fromFollowers(ctx context.Context, req FetchRequest, resp *Fetc
 	if err != nil {
 		return resp
 	}
+	if !waits && !resp.advances(req) && !found.advances(own) {
+		found.Release()
+		return resp
+	}
 	for i, n := range index {
 		if found.Partitions[i].Err == nil {
 			resp.Partitions[n] = found.Partitions[i]
+			resp.Partitions[n].Provisional = true
 		}
 	}
 	release := resp.Release
 	return &FetchResponse{Partitions: resp.Partitions, Held: resp.Held + found.Held, release: func() { release(); found.Release() }}
+}
+
+// advances reports whether the response to req moves the client on in any partition.
+func (r *FetchResponse) advances(req FetchRequest) bool {
+	for i, p := range r.Partitions {
+		if p.Err == nil && p.NextOffset > req.Partitions[i].Offset {
+			return true
+		}
+	}
+	return false
 }
 
 // misdirected reports whether a broker was asked for a partition that it does not lead.
