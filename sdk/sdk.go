@@ -52,7 +52,7 @@ var languages = map[string]language{
 	},
 	"c": {
 		map[string]string{"c/wasmill.h": "wasmill.h", "c/wasmill_json.h": "wasmill_json.h", "c/wasmill_test.h": "wasmill_test.h",
-			"c/wasmill_state.h": "wasmill_state.h"},
+			"c/wasmill_state.h": "wasmill_state.h", "c/wasmill_state_test.h": "wasmill_state_test.h"},
 		"transform.c", "runs transform_test.c natively, and the cases in the module", "clang and lld (Debian: `apt install clang lld`)",
 	},
 	"rust": {

@@ -40,6 +40,8 @@ class Transform {
   logs = [];
   /** What it has added to its counters, by their names. */
   metrics = {};
+  /** Its state. Keys are strings with one character per byte. */
+  store = { time: -(2n ** 63n), values: new Map(), timers: new Map() };
 
   constructor(config, options) {
     Object.assign(this, { topic: "test", partition: 0, place: "write", now: 0, seed: 1, principal: "", config }, options);
@@ -52,6 +54,82 @@ class Transform {
     const [address, length] = [Number(result >> 32n) & 0x7fffffff, Number(result & 0xffffffffn)];
     if (result < 0n) throw new Error(`the transform failed the call: ${text(this.read(address, length))}`);
     return this.decode(address, records);
+  }
+
+  /**
+   * Runs a transform that uses state as a derivation does: record by record, each followed by the timers that are due,
+   * whose outputs are added to that record's. A call that is rejected or throws is undone.
+   */
+  runStateful(records) {
+    return records.map((record) => {
+      const result = this.statefulCall(record);
+      for (let due; (due = this.popTimer()); ) {
+        const timer = { key: Buffer.from(due.key, "latin1"), timestamp: Number(due.at), offset: -1, isTimer: true };
+        result.outputs.push(...this.statefulCall(timer).outputs);
+      }
+      return result;
+    });
+  }
+
+  statefulCall(record) {
+    const { store, fields, place, now } = this;
+    const at = BigInt(record.timestamp ?? 0);
+    this.store = { time: at > store.time ? at : store.time, values: new Map(store.values), timers: new Map(store.timers) };
+    Object.assign(this, { stateful: true, place: "derivation", now: at, fields: record.isTimer ? fields | 9 : fields });
+    let result;
+    try {
+      [result] = this.run([record]);
+      return result;
+    } finally {
+      Object.assign(this, { stateful: false, place, now, fields });
+      if (!result || result.verdict === "rejected") this.store = store;
+    }
+  }
+
+  /** Removes the first timer, by time and then by key, if it is due. */
+  popTimer() {
+    const { time, timers } = this.store;
+    const [first] = [...timers.values()].sort((a, b) => Number(a.at - b.at) || (a.key < b.key ? -1 : 1));
+    return first && first.at <= time && timers.delete(`${first.at} ${first.key}`) && first;
+  }
+
+  stateImports() {
+    const string = (at, length) => {
+      if (!this.stateful) throw new Error("state exists only while a derivation processes a record; use runStateful");
+      return Buffer.from(this.read(at, length)).toString("latin1");
+    };
+    const keyOf = (at, length) => {
+      if (length > 4096) throw new Error("a state key has more than 4096 bytes");
+      return string(at, length);
+    };
+    const live = (key) => {
+      const value = this.store.values.get(key);
+      return value?.expires !== undefined && value.expires <= this.store.time ? undefined : value?.bytes;
+    };
+    const give = (bytes, to, room) => {
+      if (bytes && bytes.length <= room) this.read(to, bytes.length).set(bytes);
+      return bytes?.length ?? -1;
+    };
+    return {
+      state_get: (key, length, to, room) => give(live(keyOf(key, length)), to, room),
+      state_put: (key, length, value, size, ttl) => {
+        if (size > 1 << 20 || ttl < 0n) throw new Error("a state value has more than 1 MiB, or a negative time to live");
+        const expires = ttl > 0n ? this.store.time + ttl : undefined;
+        this.store.values.set(keyOf(key, length), { bytes: this.read(value, size).slice(), expires });
+      },
+      state_delete: (key, length) => void this.store.values.delete(keyOf(key, length)),
+      state_range: (from, fromLength, end, endLength, to, room) => {
+        const [low, high] = [string(from, fromLength), string(end, endLength)];
+        const key = [...this.store.values.keys()].sort().find((k) => k >= low && (!high || k < high) && live(k));
+        if (key === undefined) return -1;
+        const entry = Buffer.concat([Buffer.alloc(4), Buffer.from(key, "latin1"), live(key)]);
+        entry.writeUInt32LE(key.length);
+        return give(entry, to, room);
+      },
+      state_time: () => this.store.time,
+      timer_set: (key, length, at) => void this.store.timers.set(`${at} ${keyOf(key, length)}`, { at, key: keyOf(key, length) }),
+      timer_delete: (key, length, at) => void this.store.timers.delete(`${at} ${keyOf(key, length)}`),
+    };
   }
 
   start(exports) {
@@ -79,6 +157,7 @@ class Transform {
   /** The functions that a broker gives to a module. */
   imports() {
     return {
+      ...this.stateImports(),
       log: (level, at, length) => void this.logs.push({ level: LEVELS[level], message: text(this.read(at, length)) }),
       config_get: (key, keyLength, to, room) => {
         const value = this.config[text(this.read(key, keyLength))];
@@ -139,6 +218,7 @@ class Transform {
       add(at + 8, this.fields & 2 ? bytesOf(r.value) : null);
       add(at + 16, this.fields & 4 ? encodeHeaders(r.headers ?? []) : null);
       head.setUint32(at + 24, this.fields & 4 ? (r.headers ?? []).length : 0, true);
+      head.setUint32(at + 28, r.isTimer ? 1 : 0, true);
       head.setBigInt64(at + 32, BigInt(this.fields & 8 ? (r.timestamp ?? 0) : 0), true);
       head.setBigInt64(at + 40, BigInt(this.place === "write" ? -1 : (r.offset ?? 0)), true);
     });

@@ -146,6 +146,7 @@ static inline void wmt_check_rules(uint32_t record) {
 /* wmt_run_batch takes records through the transform. They must stay until the next run. */
 static inline void wmt_run_batch(const wm_record *records, uint32_t count) {
     wmt.batch.fields = wm_export_fields();
+    if (count > 0 && records[0].is_timer) wmt.batch.fields |= WM_KEY | WM_TIMESTAMP;
     wmt.batch.record_count = count;
     wmt.records = records;
     free(wmt.list);

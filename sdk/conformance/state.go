@@ -40,10 +40,7 @@ type stateVector struct {
 	Steps [][]any // timestamp, key, value, and the values of the outputs
 }
 
-// State runs the vectors in a file, spec/state-vectors.json, through an SDK's example "state". The module other does not
-// use state, so it must still run in a write pipeline.
-func State(t *testing.T, file string, user, other []byte) {
-	var vectors []stateVector
+func stateVectors(t *testing.T, file string) (vectors []stateVector) {
 	text, err := os.ReadFile(file)
 	if err == nil {
 		err = json.Unmarshal(text, &vectors)
@@ -51,13 +48,19 @@ func State(t *testing.T, file string, user, other []byte) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	return vectors
+}
+
+// State runs the vectors in a file, spec/state-vectors.json, through an SDK's example "state". The module other does not
+// use state, so it must still run in a write pipeline.
+func State(t *testing.T, file string, user, other []byte) {
 	e, err := engine.New(engine.Options{})
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = e.Close(context.Background()) })
 	long := strings.Repeat("v", 5000)
-	vectors = append(vectors, stateVector{"sizes", [][]any{
+	vectors := append(stateVectors(t, file), stateVector{"sizes", [][]any{
 		{1.0, "a", "put " + long}, {1.0, "a", "get", long}, {1.0, "", "range ", "a=" + long}, {1.0, long, "get"},
 	}})
 	for _, v := range vectors {

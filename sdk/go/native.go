@@ -13,6 +13,7 @@ type Host struct {
 	AddMetric func(name string, delta int64)
 	Config    func(key string) (value string, ok bool)
 	Principal func() string
+	State     func() HostState // without a store, the state functions panic
 }
 
 // calling is the host of the instance that is being called: Log, Now and the others are

@@ -32,6 +32,7 @@ type call struct {
 	place     wasmill.Place
 	now       int64
 	fields    wasmill.Fields
+	timer     bool
 }
 
 // encode writes one batch with the fields that the transform asks for.
@@ -74,6 +75,9 @@ func encodeRecord(in []byte, at int, c call, record Record) []byte {
 	}
 	if c.fields&wasmill.FieldTimestamp != 0 {
 		le.PutUint64(in[at+32:], uint64(record.Timestamp))
+	}
+	if c.timer {
+		le.PutUint32(in[at+28:], 1)
 	}
 	offset := record.Offset
 	if c.place == wasmill.PlaceWrite {

@@ -94,11 +94,13 @@ type Runner struct {
 	call     call
 	metrics  map[string]int64
 	logs     []string
+	store    store
+	state    wasmill.HostState // store, during a stateful call
 }
 
 // Start is New for tests of refused configurations: it returns the error of Init.
 func Start(t testing.TB, transform wasmill.Transform, options ...Option) (*Runner, error) {
-	r := &Runner{t: t, config: "{}", call: call{topic: "test"}, metrics: map[string]int64{}}
+	r := &Runner{t: t, config: "{}", call: call{topic: "test"}, metrics: map[string]int64{}, store: newStore()}
 	for _, o := range options {
 		o(r)
 	}
@@ -109,6 +111,7 @@ func Start(t testing.TB, transform wasmill.Transform, options ...Option) (*Runne
 		AddMetric: func(name string, delta int64) { r.metrics[name] += delta },
 		Config:    r.lookup,
 		Principal: r.principal,
+		State:     func() wasmill.HostState { return r.state },
 	})
 	err := r.instance.Init([]byte(r.config))
 	r.started = true
@@ -152,7 +155,9 @@ func (r *Runner) Try(records ...Record) (*Result, error) {
 	t := r.t
 	t.Helper()
 	c := r.call
-	c.fields = r.instance.Fields()
+	if c.fields = r.instance.Fields(); c.timer {
+		c.fields |= wasmill.FieldKey | wasmill.FieldTimestamp
+	}
 	input := encode(c, records)
 	result := r.instance.Process(input, inputAddress)
 	actions, err := decode(decoder{view: r.view(input), call: c, records: records}, result)
