@@ -24,6 +24,9 @@ import (
 // Each checkpoint looks for expired values among sweepFactor stored entries per change, and sweepLeast more.
 const sweepFactor, sweepLeast = 2, 100
 
+// idleAfter is how long a source must be without records before an early checkpoint is written.
+const idleAfter = 50 * time.Millisecond
+
 // Changelogs finds the partitions that store the state of derivations.
 type Changelogs interface {
 	// Exists reports whether a derivation has a changelog.
@@ -193,6 +196,22 @@ func (t *task) appendCheckpoint(ctx context.Context, data []byte, next int64) er
 		return err
 	}
 	return log.Sync(ctx)
+}
+
+// moreArrives waits briefly for records if a checkpoint would be written now. A task that keeps up with a busy source
+// would otherwise write one, with most changes in it, each time it reaches the end.
+func (t *task) moreArrives(ctx context.Context) bool {
+	next := t.next.Load()
+	if t.table == nil || t.table.Changed() == 0 || next <= t.saved {
+		return false
+	}
+	select {
+	case <-t.source.Advanced(next):
+		return true
+	case <-time.After(idleAfter):
+	case <-ctx.Done():
+	}
+	return false
 }
 
 // dropState discards the local copy. Nothing can be saved before the task has resumed.

@@ -125,8 +125,8 @@ func (t *task) run(ctx context.Context) {
 }
 
 // pauseFor waits until ctx ends if err says that a module does not come to an end on the records that are next, or that
-// they exceed the quota of the state. Trying again would cost as much and change nothing, so the derivation is paused until it gets another version or is
-// resumed. Nothing of the records is written, nor lost.
+// they exceed the quota of the state. Trying again would cost as much and change nothing, so the derivation is paused
+// until it gets another version or is resumed. Nothing of the records is written, nor lost.
 func (t *task) pauseFor(ctx context.Context, err error) bool {
 	text := fmt.Sprintf("paused: partition %d: %v", t.number, err)
 	if errors.As(err, new(*pipeline.ExhaustedError)) {
@@ -175,7 +175,7 @@ func (t *task) attempt(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		if !moved || time.Since(t.savedAt) > saveEvery || t.stateFull() {
+		if !moved && !t.moreArrives(ctx) || time.Since(t.savedAt) > saveEvery || t.stateFull() {
 			if err := t.save(ctx, t.plan); err != nil {
 				return err
 			}
@@ -342,7 +342,8 @@ func (t *task) advance(ctx context.Context) (moved bool, err error) {
 	next := t.next.Load()
 	f, err := t.source.FetchDurable((*buf)[:0], next, stretchBytes)
 	if errcode.Is(err, errcode.OffsetOutOfRange) && next < f.LogStart {
-		t.logger.Warn("a derivation fell behind retention and missed records", "from", next, "to", f.LogStart)
+		t.logger.Warn("a derivation fell behind retention and missed records", "from", next, "to", f.LogStart,
+			"state_affected", t.table != nil)
 		t.next.Store(f.LogStart)
 		return true, nil
 	}
