@@ -101,6 +101,11 @@ func (svc *Modules) PutModule(ctx context.Context, name string, wasm []byte) (m 
 
 // checkSupported refuses a module that an older broker of the cluster could not load.
 func (svc *Modules) checkSupported(ctx context.Context, name string, info module.Info) error {
+	if abi.IsStateful(info.Imports) && !svc.Changes.AgreeIfKnown(ctx, metadata.StateVersion) {
+		return errcode.New(errcode.UnsupportedVersion,
+			"module %q keeps state, which needs version %d of the cluster; upgrade all brokers, then retry",
+			name, metadata.StateVersion)
+	}
 	if !slices.Contains(info.Imports, abi.ImportModule+"."+abi.ImportPrincipal) ||
 		svc.Changes.AgreeIfKnown(ctx, peerapi.OnBehalfVersion) {
 		return nil

@@ -35,3 +35,14 @@ func TestPrincipalImportNeedsAllBrokersUpgraded(t *testing.T) {
 	brokertest.WantError(t, err, errcode.UnsupportedVersion)
 	brokertest.Commands(t, b)
 }
+
+func TestStatefulModulesNeedAllBrokersUpgraded(t *testing.T) {
+	b := brokertest.Start(t, broker.Options{})
+	older := metadata.RegisterBroker{ID: "1", Incarnation: "a", Peer: "127.0.0.1:1", HTTP: "http://127.0.0.1:1", Knows: 8}
+	if _, err := b.Parts.Meta.Propose(t.Context(), older); err != nil {
+		t.Fatal(err)
+	}
+	stateful := wasmtest.With(wasmtest.Parts{Imports: [][4]string{{"wasmill_v1", "state_time", "", wasmtest.I64}}})
+	_, _, err := b.PutModule(t.Context(), "stateful", stateful)
+	brokertest.WantError(t, err, errcode.UnsupportedVersion)
+}
