@@ -291,9 +291,10 @@ func TestRestoreOfLoadedCluster(t *testing.T) {
 
 	t.Run("one broker that grows to three", func(t *testing.T) {
 		alone := restoreOne(t, nil, o, location, "--backup", first.ID)
+		internal := func(topic string) bool { return strings.HasPrefix(topic, "__") }
 		eventually(t, func(ctx context.Context) error { // internal topics shrink, and the others are a problem
 			topics := must(alone.Client(t).Cluster(ctx))(t).UnderReplicatedTopics
-			if !slices.Contains(topics, "chain") || slices.Contains(topics, "__consumer_groups") {
+			if !slices.Contains(topics, "chain") || slices.ContainsFunc(topics, internal) {
 				return fmt.Errorf("under-replicated topics: %v", topics)
 			}
 			return nil

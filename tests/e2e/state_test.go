@@ -294,3 +294,26 @@ func TestStateAfterRecovery(t *testing.T) {
 	k.c = s.client(0)
 	count(lostSource, "4")
 }
+
+func TestChangelogShrinksWithItsSource(t *testing.T) {
+	skipSlowRecovery(t)
+	s := startSite(t, "")
+	k := &counter{t: t, c: s.client(0)}
+	pushCounters(t, k.c)
+	topic(t, k.c, "visits", 1)
+	topic(t, k.c, "counts", 1)
+	k.put(countStage)
+	k.visit(0, "a=.", "a=1")
+	for _, name := range []string{"visits", "counts"} {
+		must(k.c.AlterTopic(deadline(t), name, client.TopicChange{Replication: 2}))(t)
+	}
+	replicatest.Await(t, "the changelog has two replicas", func() bool {
+		changelog, err := k.c.Topic(deadline(t), firstChangelog)
+		return err == nil && changelog.Replication == 2
+	})
+	must(k.c.DrainBroker(deadline(t), "3", true))(t)
+	replicatest.Await(t, "broker 3 is empty and removed", func() bool { return k.c.RemoveBroker(deadline(t), "3") == nil })
+	s.brokers[2].Kill(t)
+	k.visit(0, "a=.", "a=2")
+	k.expectState(0, map[string]string{"a": "2"})
+}

@@ -47,7 +47,7 @@ func (c *Changelogs) Create(ctx context.Context, d *metadata.Derivation, number 
 	var err error
 	switch {
 	case source == nil || image.DerivationByID(d.ID) == nil:
-		return errcode.New(errcode.UnknownDerivation, "derivation %s was deleted or reset", d.Name)
+		return errcode.New(errcode.UnknownDerivation, "derivation %s was deleted or replayed", d.Name)
 	case !c.Topics.Changes.AgreeIfKnown(ctx, metadata.StateVersion):
 		return errcode.New(errcode.UnsupportedVersion, "state needs cluster version %d; upgrade all brokers", metadata.StateVersion)
 	case log == nil:
@@ -97,8 +97,8 @@ func (c *Changelogs) Open(id uint64, number int32) (derive.Destination, statesto
 	}, nil
 }
 
-// Run deletes the changelogs of deleted and reset derivations, and adds replicas when a source has more, until ctx ends.
-// Only the leader of the metadata acts.
+// Run deletes the changelogs of deleted and reset derivations, and adjusts the replication factors of the others,
+// until ctx ends. Only the leader of the metadata acts.
 func (c *Changelogs) Run(ctx context.Context) {
 	tick := time.NewTicker(maintainEvery)
 	defer tick.Stop()
@@ -140,7 +140,7 @@ func (c *Changelogs) change(image *metadata.Image, log *metadata.Topic) metadata
 	if d == nil {
 		return metadata.DeleteTopic{Name: log.Name}
 	}
-	if wanted := c.replication(image, image.Topic(d.Topic)); wanted > log.Replication {
+	if wanted := c.replication(image, image.Topic(d.Topic)); wanted > 0 && wanted != log.Replication {
 		return metadata.AlterTopic{Name: log.Name, Replication: wanted}
 	}
 	return nil
