@@ -125,7 +125,7 @@ func (b *Broker) composeMaintenance() {
 	o := b.opts
 	b.compaction = maintenance.NewCompaction(&maintenance.Compaction{
 		Catalog: b.catalog, Changes: b.changes, TableBytes: o.CompactTableBytes, Rate: o.CompactRate,
-		Observer: o.Observer, Logger: b.logger, Lifetime: b.ctx,
+		Observer: o.Observer, Logger: b.logger, Lifetime: b.ctx, Holds: b.state.holdsCompaction,
 	})
 	b.maintenance = &maintenance.Maintenance{
 		Catalog: b.catalog, Rolled: b.opener.Rolled, Every: o.MaintainEvery, Logger: b.logger, Lifetime: b.ctx,

@@ -56,6 +56,10 @@ func (s *State) compose() {
 	s.reader = derivestate.Reader{Catalog: b.catalog, Leaders: b.leaders, Manager: b.manager}
 }
 
+func (s *State) holdsCompaction(topic, origin string) bool {
+	return derivestate.HoldsCompaction(s.b.meta.Image(), topic, origin)
+}
+
 // Read returns entries of a derivation's state as of the last checkpoints. State can hold source records and future
 // output, so it needs read on both topics, besides describe on the derivation.
 func (s *State) Read(ctx context.Context, name string, q api.StateQuery) (*api.DerivationState, error) {

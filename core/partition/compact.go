@@ -3,6 +3,7 @@ package partition
 import (
 	"errors"
 	"fmt"
+	"math"
 	"time"
 
 	"github.com/wasmill/wasmill/raftstore/log"
@@ -16,6 +17,29 @@ type Compaction struct {
 	// MayForgetAborted reports whether all brokers can restore a snapshot that omits the aborted transactions which
 	// compaction has removed. nil means false.
 	MayForgetAborted func() bool
+	// Holds reports whether the records from an origin's position on must stay. nil means false.
+	Holds func(origin string) bool
+}
+
+// heldOutcomes ends a compaction at an offset, as an open transaction does.
+type heldOutcomes struct {
+	outcomes
+	held int64
+}
+
+func (h heldOutcomes) StableOffset() int64 { return min(h.outcomes.StableOffset(), h.held) }
+
+// heldFrom is the lowest position that holds.
+func heldFrom(p *Partition, holds func(origin string) bool) int64 {
+	p.stateMu.RLock()
+	defer p.stateMu.RUnlock()
+	held := int64(math.MaxInt64)
+	for origin, position := range p.state.positions {
+		if holds != nil && holds(origin) {
+			held = min(held, position.Next)
+		}
+	}
+	return held
 }
 
 // errEnding ends the compaction of a partition that is closing.
@@ -48,7 +72,7 @@ func (p *Partition) Compact(o Compaction) (log.Compacted, error) {
 			}
 			return o.Work(bytes)
 		},
-		Replace: p.replica.Trim, Transactions: p.outcomesNow(),
+		Replace: p.replica.Trim, Transactions: heldOutcomes{p.outcomesNow(), heldFrom(p, o.Holds)},
 	})
 	forgetCompacted(p, o.MayForgetAborted)
 	if err != nil && p.life.now() == serving {

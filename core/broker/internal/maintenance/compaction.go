@@ -19,6 +19,7 @@ type Compaction struct {
 	Catalog    *catalog.Catalog
 	due        chan struct{} // has an element when maintenance has run since
 	Changes    *reconcile.Proposer
+	Holds      func(topic, origin string) bool // see partition.Compaction; may be nil
 	TableBytes int64
 	Rate       int64 // bytes per second; 0 for no limit
 	pace       pace
@@ -66,6 +67,7 @@ func (c *Compaction) partition(topic string, p *partition.Partition) {
 	done, err := p.Compact(partition.Compaction{
 		TableBytes: c.TableBytes, Work: func(bytes int) error { return c.pace.wait(c.Lifetime, bytes) },
 		MayForgetAborted: func() bool { return c.Changes.AgreeIfKnown(c.Lifetime, forgetAbortedVersion) },
+		Holds:            func(origin string) bool { return c.Holds != nil && c.Holds(topic, origin) },
 	})
 	if err != nil && c.Lifetime.Err() == nil {
 		c.Logger.Warn("compaction failed; progress is kept and maintenance will retry", "partition", p.Name(), "error", err)

@@ -1,0 +1,15 @@
+package derivestate
+
+import (
+	"github.com/wasmill/wasmill/core/derive"
+	"github.com/wasmill/wasmill/core/metadata"
+)
+
+// HoldsCompaction reports whether compaction of a topic must stop at the position of an origin. After a crash, a
+// stateful derivation repeats the records from there on; without one of them, its state would not match its output.
+// A paused derivation has written its checkpoint, and may stay paused for any time.
+func HoldsCompaction(image *metadata.Image, topic, origin string) bool {
+	id, ok := derive.DerivationOf(origin)
+	d := image.DerivationByID(id)
+	return ok && d != nil && d.Topic == topic && !d.Paused && image.Topic(topicOf(id)) != nil
+}
