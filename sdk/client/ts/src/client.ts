@@ -7,6 +7,7 @@ import { Producer, type ProducerOptions } from "./producer.js";
 import { Queue } from "./queue.js";
 import { encode, type ConsumedRecord, type Value } from "./records.js";
 import { Security } from "./security.js";
+import { statePath, type DerivationState, type StateQuery } from "./state.js";
 import { TransactionalProducer } from "./transaction.js";
 import { baseURLs, noContent, postJSON, Transport } from "./transport.js";
 
@@ -60,6 +61,11 @@ export class Client {
   async topics(): Promise<string[]> {
     const { topics } = await this.transport.call<{ topics: Topic[] }>("/v1/topics", { expect: "topics" });
     return topics.map((t) => t.name);
+  }
+
+  /** Reads a derivation's state as of its last checkpoints. */
+  state(derivation: string, query: StateQuery = {}): Promise<DerivationState> {
+    return this.transport.call(statePath(derivation, query), { expect: "partitions" });
   }
 
   async deleteTopic(name: string): Promise<void> {

@@ -10,3 +10,4 @@ export type { ConsumedRecord, Place, RecordOptions, Value } from "./records.js";
 export type { ACL, Identity, QuotaLimits, Security, Token } from "./security.js";
 export type { TLSOptions } from "./tls.js";
 export { TransactionalProducer, type Transaction } from "./transaction.js";
+export type { DerivationState, StateQuery } from "./state.js";

@@ -7,6 +7,7 @@ import weakref
 from collections.abc import Iterable, Mapping, Sequence
 from types import TracebackType
 from typing import Any
+from urllib.parse import urlencode
 
 from ._consumer import AsyncConsumer
 from ._credentials import CredentialOptions, File, TokenSource
@@ -99,6 +100,24 @@ class AsyncClient:
     async def delete_topic(self, name: str) -> None:
         """Deletes a topic with its records."""
         await self._transport.call("DELETE", f"/v1/topics/{segment(name)}", expect=NO_CONTENT)
+
+    async def state(
+        self,
+        derivation: str,
+        *,
+        key: str | bytes | None = None,
+        prefix: str | bytes | None = None,
+        after: str | bytes | None = None,
+        partition: int | None = None,
+        stage: str | None = None,
+        limit: int | None = None,
+    ) -> dict[str, Any]:
+        """A derivation's state as of its last checkpoints: under "partitions", the "entries" of each one."""
+        query = {"key": key, "prefix": prefix, "after": after, "partition": partition, "stage": stage, "limit": limit}
+        given = urlencode({name: value for name, value in query.items() if value is not None})
+        path = f"/v1/derivations/{segment(derivation)}/state?{given}"
+        state: dict[str, Any] = await self._transport.call("GET", path, expect="partitions")
+        return state
 
     async def produce(self, topic: str, values: Iterable[Value]) -> list[Outcome]:
         """Writes values in one request, and says of each where it is written, or why not."""

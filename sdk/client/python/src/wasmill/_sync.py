@@ -188,6 +188,23 @@ class Client:
         """Deletes a topic with its records."""
         self._loop.run(self._client.delete_topic(name))
 
+    def state(
+        self,
+        derivation: str,
+        *,
+        key: str | bytes | None = None,
+        prefix: str | bytes | None = None,
+        after: str | bytes | None = None,
+        partition: int | None = None,
+        stage: str | None = None,
+        limit: int | None = None,
+    ) -> dict[str, Any]:
+        """A derivation's state as of its last checkpoints: under "partitions", the "entries" of each one."""
+        read = self._client.state(
+            derivation, key=key, prefix=prefix, after=after, partition=partition, stage=stage, limit=limit
+        )
+        return self._loop.run(read)
+
     def produce(self, topic: str, values: Iterable[Value]) -> list[Outcome]:
         """Writes values in one request, and says of each where it is written, or why not."""
         return self._loop.run(self._client.produce(topic, values))

@@ -1,0 +1,40 @@
+/** Selects entries of a derivation's state. */
+export interface StateQuery {
+  /** One key. It excludes `prefix`. */
+  key?: string | Uint8Array;
+  prefix?: string | Uint8Array;
+  /** Only greater keys, to continue a partition that reports `more`. */
+  after?: string | Uint8Array;
+  /** The source partition: all by default. */
+  partition?: number;
+  /** The module's name, if several stages keep state. */
+  stage?: string;
+  /** Entries per partition: 100 by default. */
+  limit?: number;
+}
+
+/** State as of the last checkpoints. Keys and values that are not UTF-8 are in the Base64 members. */
+export interface DerivationState {
+  stage: string;
+  partitions: {
+    partition: number;
+    /** The state includes the source records before this offset. */
+    next_offset: number;
+    size_bytes: number;
+    entries: { key?: string; key_b64?: string; value?: string; value_b64?: string }[];
+    more: boolean;
+  }[];
+}
+
+function percentEncode(value: string | number | Uint8Array): string {
+  if (typeof value !== "object") return encodeURIComponent(value);
+  return Array.from(value, (byte) => `%${byte.toString(16).padStart(2, "0")}`).join("");
+}
+
+export function statePath(derivation: string, query: StateQuery): string {
+  const parameters = (["key", "prefix", "after", "partition", "stage", "limit"] as const).flatMap((name) => {
+    const value = query[name];
+    return value === undefined ? [] : [`${name}=${percentEncode(value)}`];
+  });
+  return `/v1/derivations/${encodeURIComponent(derivation)}/state?${parameters.join("&")}`;
+}
