@@ -31,7 +31,12 @@ func need(program, debian string) (string, error) {
 // installKafka fetches Kafka's jars from Maven Central, once, and returns their folder.
 func installKafka(ctx context.Context, tools string) (string, error) {
 	dir := filepath.Join(tools, "kafka-"+kafkaVersion)
-	return dir, install(dir, func(part string) error {
+	return dir, installJars(ctx, dir, pom)
+}
+
+// installJars fetches the dependencies of a Maven project into dir, once.
+func installJars(ctx context.Context, dir string, pom []byte) error {
+	return install(dir, func(part string) error {
 		maven, err := need("mvn", "maven")
 		if err != nil {
 			return err

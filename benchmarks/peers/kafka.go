@@ -21,6 +21,7 @@ type kafka struct {
 	nodes []*server
 	seeds kgo.Opt
 	admin *kgo.Client
+	tools string
 }
 
 // kafkaHeap and the collector's settings are those of Kafka's own start script.
@@ -51,7 +52,7 @@ func startKafka(ctx context.Context, dir, tools string, brokers int) (peer, erro
 	for n, c := range controllers {
 		voters = append(voters, fmt.Sprintf("%d@%s", n+1, c))
 	}
-	k := &kafka{seeds: kgo.SeedBrokers(addresses...), nodes: make([]*server, brokers)}
+	k := &kafka{seeds: kgo.SeedBrokers(addresses...), nodes: make([]*server, brokers), tools: tools}
 	var all errgroup.Group // a broker listens only when the controllers have a majority
 	for n := range brokers {
 		node := kafkaNode{
@@ -105,6 +106,9 @@ func (n kafkaNode) properties() []byte {
 		"controller.listener.names=CONTROLLER",
 		"log.dirs=" + n.data,
 		"offsets.topic.replication.factor=1",
+		"transaction.state.log.replication.factor=1",
+		"transaction.state.log.min.isr=1",
+		"group.initial.rebalance.delay.ms=0",
 		"auto.create.topics.enable=false",
 	}, "\n"))
 }
@@ -142,6 +146,14 @@ func (k *kafka) leader(ctx context.Context, t topic, partition int) (string, err
 }
 
 func (k *kafka) create(ctx context.Context, t topic) error {
+	if err := k.createEmpty(ctx, t); err != nil {
+		return err
+	}
+	return k.awaitPartitions(ctx, t)
+}
+
+// createEmpty creates a topic without waiting for its partitions.
+func (k *kafka) createEmpty(ctx context.Context, t topic) error {
 	spec := kmsg.NewCreateTopicsRequestTopic()
 	spec.Topic, spec.NumPartitions, spec.ReplicationFactor = t.name, int32(t.partitions), int16(len(k.nodes))
 	config := map[string]string{
@@ -162,10 +174,7 @@ func (k *kafka) create(ctx context.Context, t topic) error {
 	if err != nil {
 		return err
 	}
-	if err := kerr.ErrorForCode(res.Topics[0].ErrorCode); err != nil {
-		return err
-	}
-	return k.awaitPartitions(ctx, t)
+	return kerr.ErrorForCode(res.Topics[0].ErrorCode)
 }
 
 // awaitPartitions writes a record to each partition, as soon as the broker takes it.

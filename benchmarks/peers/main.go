@@ -5,6 +5,7 @@
 //	go run ./benchmarks/peers -only 'batch-1k-*' -peers kafka -rounds 3
 //	go run ./benchmarks/peers -peers listener,kafka        # also Wasmill's Kafka listener
 //	go run ./benchmarks/peers -brokers 3                   # clusters, with three copies of everything
+//	go run ./benchmarks/peers -jobs pipeline,count -each 2s # from producer to consumer, against Kafka Streams
 //
 // What is equal: connections, bytes of a request, partitions (a stream in NATS), durability, and the way in which
 // the load generator speaks to each. All brokers run all the time; those that are not measured are idle.
@@ -19,6 +20,7 @@ import (
 	"os/signal"
 	"path/filepath"
 	"runtime/debug"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -36,6 +38,10 @@ type settings struct {
 	binary  string
 	tools   string
 	dir     string
+	jobs    string
+	flush   string
+	rate    int
+	chart   string
 }
 
 func main() {
@@ -56,10 +62,17 @@ func main() {
 	flag.StringVar(&s.binary, "binary", "", "Wasmill's binary; built from this tree by default")
 	flag.StringVar(&s.tools, "tools", ".tools", "folder for Kafka and NATS, which are fetched when they are not there")
 	flag.StringVar(&s.dir, "dir", "", "folder for data; a temporary one by default")
+	flag.StringVar(&s.jobs, "jobs", "", "comma-separated end-to-end jobs to run instead of the workloads; NATS is left out")
+	flag.StringVar(&s.flush, "flush", "fsync", "flush setting of Wasmill's topics in jobs: fsync, relaxed or fsync,relaxed")
+	flag.IntVar(&s.rate, "rate", 20_000, "records per second while a job's latency is measured; 0 skips that")
+	flag.StringVar(&s.chart, "chart", "", "SVG file for a chart of the first job")
 	flag.Parse()
 	if *list {
 		for _, w := range workloads {
 			fmt.Printf("%-20s %s\n", w.name, w)
+		}
+		for _, j := range jobs {
+			fmt.Printf("%-20s %s\n", "-jobs "+j.name, j.what)
 		}
 		return
 	}
@@ -77,7 +90,11 @@ func compare(ctx context.Context, s settings) (err error) {
 	if s.method.rounds < 1 {
 		return errors.New("-rounds must be at least 1")
 	}
-	chosen, err := selected(s.only)
+	plan := planWorkloads
+	if s.jobs != "" {
+		plan = planJobs
+	}
+	measureAll, err := plan(s)
 	if err != nil {
 		return err
 	}
@@ -102,16 +119,52 @@ func compare(ctx context.Context, s settings) (err error) {
 		return err
 	}
 	fmt.Printf("%s. Rounds of %v. %s\n\n", measure.Machine(), s.each, s.method.legend())
-	t := table{c.peers}
-	t.head()
-	for _, w := range chosen {
-		res, err := c.measure(ctx, w)
-		if err != nil {
-			return fmt.Errorf("%s: %w", w.name, err)
+	return measureAll(ctx, &c)
+}
+
+// planWorkloads checks the settings and returns the function that measures and prints the workloads.
+func planWorkloads(s settings) (func(context.Context, *contest) error, error) {
+	chosen, err := selected(s.only)
+	return func(ctx context.Context, c *contest) error {
+		t := table{c.peers}
+		t.head()
+		for _, w := range chosen {
+			res, err := c.measure(ctx, w)
+			if err != nil {
+				return fmt.Errorf("%s: %w", w.name, err)
+			}
+			t.row(w, res)
 		}
-		t.row(w, res)
+		return nil
+	}, err
+}
+
+// planJobs is planWorkloads for jobs.
+func planJobs(s settings) (func(context.Context, *contest) error, error) {
+	flushes := strings.Split(s.flush, ",")
+	if slices.ContainsFunc(flushes, func(f string) bool { return f != "fsync" && f != "relaxed" }) {
+		return nil, fmt.Errorf("invalid -flush %q; use fsync, relaxed or both", s.flush)
 	}
-	return nil
+	if s.rate < 0 || s.rate > 1e9 {
+		return nil, errors.New("-rate must be between 0 and 1000000000")
+	}
+	chosen, err := selectedJobs(s.jobs)
+	return func(ctx context.Context, c *contest) error {
+		e := newEvents()
+		for i, j := range chosen {
+			res, err := jobContest{c, flushes, s.rate}.measure(ctx, j, e)
+			if err != nil {
+				return fmt.Errorf("%s: %w", j.name, err)
+			}
+			res.print(os.Stdout)
+			if i == 0 && s.chart != "" {
+				if err := os.WriteFile(s.chart, res.chart(), 0o644); err != nil {
+					return err
+				}
+			}
+		}
+		return nil
+	}, err
 }
 
 // start runs Wasmill and the peers that are asked for. Those that run are returned with an error, too.
@@ -122,6 +175,9 @@ func start(ctx context.Context, s settings, dir string) ([]peer, error) {
 	}
 	peers := []peer{w}
 	for name := range strings.FieldsFuncSeq(s.peers, func(r rune) bool { return r == ',' }) {
+		if name == "nats" && s.jobs != "" {
+			continue
+		}
 		run := map[string]func(ctx context.Context, dir, tools string, brokers int) (peer, error){
 			"kafka": startKafka, "nats": startNATS,
 			"listener": func(ctx context.Context, dir, _ string, brokers int) (peer, error) {

@@ -20,20 +20,29 @@ type server struct {
 	exited  chan error
 }
 
-// serve starts a command that is to listen at address and waits until it does. Its output goes to a file beside
-// its data.
-func serve(ctx context.Context, data, address, binary string, args ...string) (*server, error) {
+// spawn starts a command. Its output goes to a file beside its data.
+func spawn(ctx context.Context, data, binary string, args ...string) (*server, error) {
 	log, err := os.Create(data + ".log")
 	if err != nil {
 		return nil, err
 	}
 	defer log.Close()
-	s := &server{cmd: exec.CommandContext(ctx, binary, args...), address: address, data: data, exited: make(chan error, 1)}
+	s := &server{cmd: exec.CommandContext(ctx, binary, args...), data: data, exited: make(chan error, 1)}
 	s.cmd.Stdout, s.cmd.Stderr = log, log
 	if err := s.cmd.Start(); err != nil {
 		return nil, err
 	}
 	go func() { s.exited <- s.cmd.Wait() }()
+	return s, nil
+}
+
+// serve spawns a command and waits until it listens at address.
+func serve(ctx context.Context, data, address, binary string, args ...string) (*server, error) {
+	s, err := spawn(ctx, data, binary, args...)
+	if err != nil {
+		return nil, err
+	}
+	s.address = address
 	for {
 		c, err := net.Dial("tcp", address)
 		if err == nil {
@@ -41,7 +50,7 @@ func serve(ctx context.Context, data, address, binary string, args ...string) (*
 		}
 		select {
 		case err := <-s.exited:
-			return nil, fmt.Errorf("%s ended at its start, see %s: %w", binary, log.Name(), err)
+			return nil, fmt.Errorf("%s ended at its start, see %s: %w", binary, data+".log", err)
 		case <-time.After(50 * time.Millisecond):
 		}
 	}

@@ -59,7 +59,7 @@ func (t table) row(w workload, res result) {
 	var latencies, processor []string
 	for _, of := range samples {
 		latencies = append(latencies, quantile(of, .5)+" / "+quantile(of, .99))
-		processor = append(processor, median(of, func(s sample) float64 { return s.processor }, ""))
+		processor = append(processor, median(of, processorOf, ""))
 	}
 	cells = append(cells, strings.Join(latencies, "; "), strings.Join(processor, "; "), strconv.Itoa(res.rounds))
 	fmt.Println("| " + strings.Join(cells, " | ") + " |")
@@ -81,15 +81,19 @@ func quantile(samples []sample, q float64) string {
 	return median(samples, func(s sample) float64 { return float64(s.percentile(q).Microseconds()) }, "")
 }
 
-// median has three digits that count, at least; it is a dash where nothing was measured.
+// median formats the median of a value, or a dash if nothing was measured.
 func median(samples []sample, value func(sample) float64, unit string) string {
 	if len(samples) == 0 {
 		return "-"
 	}
-	v := measure.MedianInterval(each(samples, value)).Median
+	return strings.TrimSpace(rounded(measure.MedianInterval(each(samples, value)).Median) + " " + unit)
+}
+
+// rounded formats a figure with at least three significant digits.
+func rounded(v float64) string {
 	digits := 0
 	for limit := 100.0; v > 0 && v < limit && digits < 4; limit /= 10 {
 		digits++
 	}
-	return strings.TrimSpace(fmt.Sprintf("%.*f %s", digits, v, unit))
+	return fmt.Sprintf("%.*f", digits, v)
 }

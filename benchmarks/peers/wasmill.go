@@ -183,11 +183,15 @@ func (r *httpReader) do() (int, int, error) {
 }
 
 func (w *wasmill) producer(ctx context.Context, t topic, _ int, done func(error)) (producer, error) {
+	return w.newProducer(ctx, client.ProducerOptions{Topic: t.name}, done)
+}
+
+func (w *wasmill) newProducer(ctx context.Context, o client.ProducerOptions, done func(error)) (*wasmillProducer, error) {
 	c, err := client.New(client.Options{Server: w.URL})
 	if err != nil {
 		return nil, err
 	}
-	p, err := client.NewProducer(ctx, c, client.ProducerOptions{Topic: t.name})
+	p, err := client.NewProducer(ctx, c, o)
 	if err != nil {
 		return nil, err
 	}

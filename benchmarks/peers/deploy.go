@@ -1,0 +1,119 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+
+	"github.com/wasmill/wasmill/plugins"
+	client "github.com/wasmill/wasmill/sdk/client/go"
+)
+
+// jobHost is a peer that runs jobs.
+type jobHost interface {
+	peer
+	// deploy creates the topics and starts the processing. The input topic names the other resources. The caller
+	// closes d even if deploy fails.
+	deploy(ctx context.Context, j job, input topic, d *deployment) error
+	// sender is a producer that partitions by key. It reports failed records to fail.
+	sender(ctx context.Context, j job, topic string, fail func(error)) (sender, error)
+	// follow passes all committed records of a topic to each until ctx ends or each fails.
+	follow(ctx context.Context, topic string, each func(key, value []byte) error) error
+}
+
+// sender may retain keys and values.
+type sender interface {
+	sendKeyed(ctx context.Context, key, value []byte) error
+	close(ctx context.Context) error
+}
+
+// deployment is a job that runs on one peer.
+type deployment struct {
+	outputs []string // topics
+	pids    []int    // brokers and applications
+	undo    []func(context.Context) error
+}
+
+// close removes the resources in the reverse order of their creation.
+func (d *deployment) close(ctx context.Context) (err error) {
+	for _, undo := range slices.Backward(d.undo) {
+		err = errors.Join(err, undo(ctx))
+	}
+	return err
+}
+
+// createTopics creates the input and output topics. With inPlace, the input topic is also the first output.
+func (d *deployment) createTopics(ctx context.Context, j job, input topic, inPlace bool,
+	create, remove func(context.Context, topic) error,
+) error {
+	topics := []topic{input}
+	if inPlace {
+		d.outputs = []string{input.name}
+	}
+	for len(d.outputs) < j.outputs {
+		t := input
+		t.name = fmt.Sprintf("%s-out-%d", input.name, len(d.outputs))
+		topics, d.outputs = append(topics, t), append(d.outputs, t.name)
+	}
+	for _, t := range topics {
+		if err := create(ctx, t); err != nil {
+			return err
+		}
+		d.undo = append(d.undo, func(ctx context.Context) error { return remove(ctx, t) })
+	}
+	return nil
+}
+
+func (w *wasmill) deploy(ctx context.Context, j job, input topic, d *deployment) error {
+	d.pids = w.pids(input)
+	if err := d.createTopics(ctx, j, input, !j.derived, w.create, w.remove); err != nil || j.stages == nil {
+		return err
+	}
+	stages := j.stages(d.outputs)
+	for _, s := range stages {
+		wasm, err := plugins.Module(s.Module)
+		if err != nil {
+			return err
+		}
+		if _, err := w.Client.PutModule(ctx, s.Module, wasm); err != nil {
+			return err
+		}
+	}
+	if !j.derived {
+		if _, err := w.Client.SetPipeline(ctx, input.name, stages); err != nil {
+			return err
+		}
+		d.undo = append(d.undo, func(ctx context.Context) error { return w.Client.DeletePipeline(ctx, input.name) })
+		return nil
+	}
+	spec := client.DerivationSpec{Topic: input.name, Output: d.outputs[0], Stages: stages}
+	if _, err := w.Client.PutDerivation(ctx, input.name, spec); err != nil {
+		return err
+	}
+	d.undo = append(d.undo, func(ctx context.Context) error { return w.Client.DeleteDerivation(ctx, input.name) })
+	return nil
+}
+
+func (l listener) deploy(ctx context.Context, j job, input topic, d *deployment) error {
+	return l.brokers.deploy(ctx, j, input, d)
+}
+
+// deploy never syncs Kafka's topics: jobs compare with Kafka's default durability.
+func (k *kafka) deploy(ctx context.Context, j job, input topic, d *deployment) error {
+	input.sync = false
+	d.pids = k.pids(input)
+	if err := d.createTopics(ctx, j, input, j.streams == "", k.createEmpty, k.remove); err != nil || j.streams == "" {
+		return err
+	}
+	state := filepath.Join(filepath.Dir(k.nodes[0].data), "streams-"+j.name)
+	app, err := startStreams(ctx, k.tools, state,
+		append([]string{j.streams, k.nodes[0].address, state, input.name}, d.outputs...))
+	if err != nil {
+		return err
+	}
+	d.pids = append(d.pids, app.cmd.Process.Pid)
+	d.undo = append(d.undo, func(context.Context) error { return app.stop() })
+	return nil
+}

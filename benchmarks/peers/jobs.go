@@ -1,0 +1,136 @@
+package main
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/wasmill/wasmill/core/record"
+	client "github.com/wasmill/wasmill/sdk/client/go"
+)
+
+// job is a workload that is measured from a producer to a consumer, which checks every record.
+type job struct {
+	name, what string
+	partitions int
+	codec      record.Codec
+	logic
+}
+
+// logic is the processing between the producer and the consumer.
+type logic struct {
+	// streams names the topology in Jobs.java. It is empty if the consumer reads the input topic.
+	streams string
+	// stages are Wasmill's equivalent, given the names of the output topics.
+	stages  func(outputs []string) []client.Stage
+	derived bool // the stages run in a derivation instead of a write pipeline
+	outputs int
+	// output is the index of the topic that receives an event's result, or dropped.
+	output func(s *shape) int
+	// result appends the expected result of event n.
+	result func(dst []byte, n int, s *shape) []byte
+}
+
+const dropped = -1
+
+var jobs = []job{
+	{"pipeline", "filter, redact and route JSON, 4 partitions", 4, record.CodecNone, cleaning},
+	{"count", "exactly-once count per key, 4 partitions", 4, record.CodecNone, counting},
+	{"keyed", "keyed records, 100 partitions", 100, record.CodecNone, relaying},
+	{"keyed-zstd", "keyed records, 100 partitions, compressed by the producer", 100, record.CodecZstd, relaying},
+}
+
+var relaying = logic{
+	outputs: 1,
+	output:  func(*shape) int { return 0 },
+	result:  func(dst []byte, n int, s *shape) []byte { return appendEvent(dst, n, s.plain) },
+}
+
+var cleaning = logic{
+	streams: "pipeline",
+	stages: func(outputs []string) []client.Stage {
+		return []client.Stage{
+			{Module: "filter", Config: json.RawMessage(`{"keep": "value.type != 'heartbeat'"}`)},
+			{Module: "redact", Config: json.RawMessage(`{"mask": ["user.email", "card"]}`)},
+			{Module: "route", Config: fmt.Appendf(nil, `{"routes": [{"when": "value.region == 'eu'", "to": %q}]}`, outputs[1])},
+		}
+	},
+	outputs: 2,
+	output: func(s *shape) int {
+		switch {
+		case s.heartbeat:
+			return dropped
+		case s.eu:
+			return 1
+		}
+		return 0
+	},
+	result: func(dst []byte, n int, s *shape) []byte { return appendEvent(dst, n, s.redacted) },
+}
+
+var counting = logic{
+	streams: "count",
+	stages:  func([]string) []client.Stage { return []client.Stage{{Module: "aggregate"}} },
+	derived: true,
+	outputs: 1,
+	output:  func(*shape) int { return 0 },
+	result: func(dst []byte, n int, _ *shape) []byte {
+		return append(strconv.AppendInt(append(dst, `{"count":`...), int64(n/keyCount+1), 10), '}')
+	},
+}
+
+// selectedJobs returns the jobs of a comma-separated list.
+func selectedJobs(names string) (chosen []job, err error) {
+	for name := range strings.SplitSeq(names, ",") {
+		i := slices.IndexFunc(jobs, func(j job) bool { return j.name == name })
+		if i < 0 {
+			return nil, fmt.Errorf("unknown job %q; see -list", name)
+		}
+		chosen = append(chosen, jobs[i])
+	}
+	return chosen, nil
+}
+
+// checker compares the results of a job with the expected bytes, topic and order per key. Calls for different output
+// topics may be concurrent, because each key belongs to one topic.
+type checker struct {
+	logic
+	events  *events
+	seen    []int    // results so far, per key
+	scratch [][]byte // per output topic
+}
+
+func newChecker(l logic, e *events) *checker {
+	return &checker{logic: l, events: e, seen: make([]int, keyCount), scratch: make([][]byte, l.outputs)}
+}
+
+// check returns the number of the event that a result belongs to.
+func (c *checker) check(output int, key, value []byte) (n int, err error) {
+	k, ok := c.events.keyIndex(key)
+	if !ok {
+		return 0, fmt.Errorf("result with the unknown key %q", key)
+	}
+	s := c.events.shape(k)
+	if want := c.output(s); output != want {
+		return 0, fmt.Errorf("result %s is in output %d, want %d", value, output, want)
+	}
+	n = c.seen[k]*keyCount + k
+	c.seen[k]++
+	c.scratch[output] = c.result(c.scratch[output][:0], n, s)
+	if string(value) != string(c.scratch[output]) {
+		return 0, fmt.Errorf("result for key %s is %s, want %s", key, value, c.scratch[output])
+	}
+	return n, nil
+}
+
+// results is the number of results of count events, starting with event first.
+func (c *checker) results(first, count int) (all int) {
+	for n := first; n < first+count; n++ {
+		if c.output(c.events.shape(n)) != dropped {
+			all++
+		}
+	}
+	return all
+}

@@ -1,0 +1,137 @@
+package main
+
+import (
+	"encoding/json"
+	"encoding/xml"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	client "github.com/wasmill/wasmill/sdk/client/go"
+	"github.com/wasmill/wasmill/tests/launch"
+)
+
+func TestCheckerRefusesWrongResults(t *testing.T) {
+	e := newEvents()
+	eu := slices.IndexFunc(e.shapes, func(s shape) bool { return s.eu && !s.heartbeat })
+	heartbeat := slices.IndexFunc(e.shapes, func(s shape) bool { return s.heartbeat })
+	redacted := func(n int) []byte { return appendEvent(nil, n, e.shape(n).redacted) }
+	if value := redacted(eu); !json.Valid(value) || strings.Contains(string(value), "@") {
+		t.Fatalf("the expected result is %s", value)
+	}
+	next := eu + keyCount
+	for name, c := range map[string]struct {
+		output     int
+		key, value []byte
+		ok         bool
+	}{
+		"correct":      {1, e.key(eu), redacted(next), true},
+		"duplicate":    {1, e.key(eu), redacted(eu), false},
+		"after a loss": {1, e.key(eu), redacted(next + keyCount), false},
+		"not redacted": {1, e.key(eu), appendEvent(nil, next, e.shape(next).plain), false},
+		"not routed":   {0, e.key(eu), redacted(next), false},
+		"not filtered": {0, e.key(heartbeat), redacted(heartbeat), false},
+		"no key":       {1, nil, redacted(next), false},
+		"unknown key":  {1, []byte("user-100000"), redacted(next), false},
+	} {
+		check := newChecker(cleaning, e)
+		if _, err := check.check(1, e.key(eu), redacted(eu)); err != nil {
+			t.Fatal(err)
+		}
+		if n, err := check.check(c.output, c.key, c.value); (err == nil) != c.ok || (c.ok && n != next) {
+			t.Errorf("%s: event %d, error %v", name, n, err)
+		}
+	}
+}
+
+func TestCheckerCounts(t *testing.T) {
+	e := newEvents()
+	check := newChecker(counting, e)
+	for i, value := range []string{`{"count":1}`, `{"count":2}`, `{"count":4}`} {
+		if _, err := check.check(0, e.key(7), []byte(value)); (err == nil) != (i < 2) {
+			t.Errorf("%s: %v", value, err)
+		}
+	}
+}
+
+func TestJobsOnWasmill(t *testing.T) {
+	if testing.Short() {
+		t.Skip("builds and starts a broker")
+	}
+	ctx, dir, e := t.Context(), t.TempDir(), newEvents()
+	binary, err := launch.Build(ctx, dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	p, err := startListener(ctx, dir, binary, 1)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() {
+		if err := p.stop(); err != nil {
+			t.Error(err)
+		}
+	}()
+	run := func(host jobHost, j job, name string) (s sample, err error) {
+		f, err := startFlow(ctx, host, j, topic{name: name, partitions: 2}, e)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if _, err = f.turn(1000, 0); err == nil {
+			s, err = f.pace(100_000, time.Millisecond)
+		}
+		if closed := f.close(ctx); err == nil {
+			err = closed
+		}
+		return s, err
+	}
+	l := p.(listener)
+	for name, host := range map[string]jobHost{"http": l.brokers, "kafka": l} {
+		for _, j := range jobs {
+			s, err := run(host, j, j.name+"-"+name)
+			if want := newChecker(j.logic, e).results(1000, 100); err != nil || len(s.latencies) != want {
+				t.Errorf("%s over %s: %d latencies, want %d; error %v", j.name, name, len(s.latencies), want, err)
+			}
+		}
+	}
+	leaky := job{logic: cleaning}
+	leaky.stages = func(outputs []string) []client.Stage { return slices.Delete(cleaning.stages(outputs), 1, 2) }
+	if _, err := run(l.brokers, leaky, "leaky"); err == nil || !strings.Contains(err.Error(), "[redacted]") {
+		t.Errorf("a pipeline without redaction: %v", err)
+	}
+}
+
+func TestJobReport(t *testing.T) {
+	samples := [][]sample{
+		{{rate: 300, memory: 50, latencies: []time.Duration{time.Millisecond}}},
+		{{rate: 100, memory: 1000, latencies: []time.Duration{8 * time.Millisecond}}},
+	}
+	measured := result{samples: samples, steady: []bool{true, false}, rounds: 1}
+	r := jobResult{
+		job: jobs[0], sides: []side{{product: "A", notes: "a"}, {product: "B & C", notes: "b"}}, kafka: 1,
+		saturated: measured, paced: measured,
+	}
+	var table strings.Builder
+	r.print(&table)
+	for _, row := range []string{"| A, a | 300 k | 3.00 (3.00–3.00) † | 1.00 |", "| B & C, b | 100 k ‡ | - | 8.00 |"} {
+		if !strings.Contains(table.String(), row) {
+			t.Errorf("no row %q in\n%s", row, &table)
+		}
+	}
+	var svg struct {
+		Bars []struct {
+			Width string `xml:"width,attr"`
+		} `xml:"rect"`
+	}
+	if err := xml.Unmarshal(r.chart(), &svg); err != nil {
+		t.Fatal(err)
+	}
+	var widths []string
+	for _, bar := range svg.Bars[1:] { // the first is the background
+		widths = append(widths, bar.Width)
+	}
+	if got := strings.Join(widths, " "); got != "72 24 3 72 1 1 1 1 9 72" {
+		t.Errorf("bar widths: %s", got)
+	}
+}

@@ -1,0 +1,139 @@
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import com.fasterxml.jackson.core.JsonFactory;
+import com.fasterxml.jackson.core.JsonParser;
+import com.fasterxml.jackson.core.JsonToken;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.util.Arrays;
+import java.util.Properties;
+import org.apache.kafka.common.serialization.Serdes;
+import org.apache.kafka.streams.KafkaStreams;
+import org.apache.kafka.streams.StreamsBuilder;
+import org.apache.kafka.streams.Topology;
+import org.apache.kafka.streams.processor.api.ContextualProcessor;
+import org.apache.kafka.streams.processor.api.Record;
+
+/**
+ * The Kafka Streams side of the benchmark jobs.
+ *
+ * <p>Usage: Jobs pipeline|count BROKERS STATE_DIR INPUT OUTPUT...
+ */
+public final class Jobs {
+    public static void main(String[] args) {
+        String job = args[0];
+        String input = args[3];
+        Properties config = new Properties();
+        config.put("application.id", input + "-app");
+        config.put("bootstrap.servers", args[1]);
+        config.put("state.dir", args[2]);
+        config.put("default.key.serde", Serdes.ByteArraySerde.class);
+        config.put("default.value.serde", Serdes.ByteArraySerde.class);
+        config.put("num.stream.threads", Runtime.getRuntime().availableProcessors());
+        // The default of 16 KiB limits throughput.
+        config.put("producer.batch.size", 256 << 10);
+
+        Topology topology;
+        switch (job) {
+            case "pipeline" -> {
+                // The producer's own default. Streams raises it to 100 ms, which would dominate the latency.
+                config.put("producer.linger.ms", 5);
+                topology = new Topology()
+                        .addSource("input", input)
+                        .addProcessor("clean", Clean::new, "input")
+                        .addSink("rest", args[4], "clean")
+                        .addSink("eu", args[5], "clean");
+            }
+            case "count" -> {
+                config.put("processing.guarantee", "exactly_once_v2");
+                // Both products emit one update per record.
+                config.put("statestore.cache.max.bytes", 0);
+                StreamsBuilder builder = new StreamsBuilder();
+                builder.<byte[], byte[]>stream(input).groupByKey().count().toStream()
+                        .mapValues(n -> ("{\"count\":" + n + "}").getBytes(UTF_8))
+                        .to(args[4]);
+                topology = builder.build();
+            }
+            default -> throw new IllegalArgumentException("unknown job " + job + "; use pipeline or count");
+        }
+
+        KafkaStreams streams = new KafkaStreams(topology, config);
+        Runtime.getRuntime().addShutdownHook(new Thread(streams::close));
+        streams.start();
+    }
+
+    /** Filters, redacts and routes in one pass of Jackson's streaming parser, without building objects. */
+    private static final class Clean extends ContextualProcessor<byte[], byte[], byte[], byte[]> {
+        private static final JsonFactory JSON = new JsonFactory();
+        private static final byte[] MASK = "\"[redacted]\"".getBytes(UTF_8);
+
+        /** The start and end offset of each value to mask. */
+        private int[] spans = new int[4];
+        private int used;
+
+        @Override
+        public void process(Record<byte[], byte[]> record) {
+            String sink = "rest";
+            used = 0;
+            try (JsonParser parser = JSON.createParser(record.value())) {
+                parser.nextToken();
+                for (String name; (name = parser.nextFieldName()) != null; ) {
+                    JsonToken token = parser.nextToken();
+                    if (name.equals("type") && parser.getText().equals("heartbeat")) {
+                        return;
+                    } else if (name.equals("region") && parser.getText().equals("eu")) {
+                        sink = "eu";
+                    } else if (name.equals("card")) {
+                        mask(parser);
+                    } else if (name.equals("user") && token == JsonToken.START_OBJECT) {
+                        user(parser);
+                    } else {
+                        parser.skipChildren();
+                    }
+                }
+            } catch (IOException e) {
+                throw new UncheckedIOException(e);
+            }
+            context().forward(record.withValue(masked(record.value())), sink);
+        }
+
+        private void user(JsonParser parser) throws IOException {
+            for (String name; (name = parser.nextFieldName()) != null; ) {
+                parser.nextToken();
+                if (name.equals("email")) {
+                    mask(parser);
+                } else {
+                    parser.skipChildren();
+                }
+            }
+        }
+
+        private void mask(JsonParser parser) throws IOException {
+            if (used == spans.length) {
+                spans = Arrays.copyOf(spans, 2 * used);
+            }
+            spans[used++] = (int) parser.currentTokenLocation().getByteOffset();
+            parser.skipChildren().finishToken();
+            spans[used++] = (int) parser.currentLocation().getByteOffset();
+        }
+
+        private byte[] masked(byte[] value) {
+            int size = value.length;
+            for (int i = 0; i < used; i += 2) {
+                size += MASK.length - (spans[i + 1] - spans[i]);
+            }
+            byte[] out = new byte[size];
+            int from = 0;
+            int to = 0;
+            for (int i = 0; i < used; i += 2) {
+                System.arraycopy(value, from, out, to, spans[i] - from);
+                to += spans[i] - from;
+                System.arraycopy(MASK, 0, out, to, MASK.length);
+                to += MASK.length;
+                from = spans[i + 1];
+            }
+            System.arraycopy(value, from, out, to, value.length - from);
+            return out;
+        }
+    }
+}
