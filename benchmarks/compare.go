@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"path"
+	"slices"
 	"strings"
 	"time"
 
@@ -30,11 +32,11 @@ type turn struct {
 // is not measured is idle. Who is first changes from round to round, as machines drift.
 func compare(ctx context.Context, r *runner, base string) error {
 	fmt.Printf("\nThis broker against %s, %d rounds of %v each. Ratios are this one's to the other's: medians,\n", base, r.rounds, r.each)
-	fmt.Print("lowest and highest in brackets.\n\n")
+	fmt.Print("with their 90% confidence intervals (the range, if there are fewer than five rounds).\n\n")
 	fmt.Println("| workload | requests/s, other | this | ratio | ratio of CPU time per request | ratio of p99 |")
 	fmt.Println("|---|---|---|---|---|---|")
-	for _, c := range contests {
-		if r.only != "" && !strings.Contains(","+r.only+",", ","+c.name+",") {
+	for _, c := range slices.Concat(contests, builtinContests()) {
+		if r.only != "" && !slices.ContainsFunc(strings.Split(r.only, ","), c.matches) {
 			continue
 		}
 		if err := c.duel(ctx, r, base); err != nil {
@@ -42,6 +44,12 @@ func compare(ctx context.Context, r *runner, base string) error {
 		}
 	}
 	return nil
+}
+
+// matches reports whether the workload's name matches a pattern such as plugin-*. A malformed one matches nothing.
+func (c contest) matches(pattern string) bool {
+	ok, err := path.Match(pattern, c.name)
+	return ok && err == nil
 }
 
 // duel runs one workload on both brokers and prints its row.
@@ -96,7 +104,12 @@ func (c contest) turn(ctx context.Context, p *process, each time.Duration) (turn
 
 func (c contest) print(base, this []turn) {
 	rate := func(t turn) float64 { return t.requests }
-	ratio := func(of func(turn) float64) string { return measure.Ratio(each(base, of), each(this, of)) }
+	ratio := func(of func(turn) float64) string {
+		if i, ok := measure.RatioInterval(each(base, of), each(this, of)); ok {
+			return i.String()
+		}
+		return "-"
+	}
 	fmt.Printf("| %s | %.0f | %.0f | %s | %s | %s |\n", c.name, measure.Median(each(base, rate)), measure.Median(each(this, rate)),
 		ratio(rate),
 		ratio(func(t turn) float64 { return t.cpu }),
@@ -108,7 +121,7 @@ func contestNames() []string {
 	for i, c := range contests {
 		all[i] = c.name
 	}
-	return all
+	return append(all, "plugin-*")
 }
 
 func each[T any](turns []T, of func(T) float64) []float64 {

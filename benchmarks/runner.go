@@ -23,7 +23,7 @@ type runner struct {
 // process is a broker that is measured.
 type process struct {
 	*launch.Broker
-	data string
+	binary, data string
 }
 
 // build makes the binary to measure, unless one was named.
@@ -56,7 +56,7 @@ func startProcess(ctx context.Context, binary, data string, args ...string) (*pr
 	if err != nil {
 		return nil, err
 	}
-	return &process{Broker: b, data: data}, nil
+	return &process{Broker: b, binary: binary, data: data}, nil
 }
 
 // stop ends the broker in order and removes its data.

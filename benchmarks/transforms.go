@@ -85,11 +85,7 @@ func transforms(ctx context.Context, r *runner) (err error) {
 		}
 	}
 	for _, size := range []int{1 << 10, 100} {
-		for _, t := range []transformTable{
-			{size, "that no guest changes", logLine, stages},
-			{size, "every second of which is changed", personLine, changing},
-			{size, "all of which are changed", logLine, reshaping},
-		} {
+		for _, t := range transformTables(size) {
 			if err := r.transformsOf(ctx, p, t); err != nil {
 				return err
 			}
@@ -104,6 +100,14 @@ type transformTable struct {
 	kind   string
 	value  func(*rand.Rand, []byte)
 	stages []stage
+}
+
+func transformTables(size int) []transformTable {
+	return []transformTable{
+		{size, "that no guest changes", logLine, stages},
+		{size, "every second of which is changed", personLine, changing},
+		{size, "all of which are changed", logLine, reshaping},
+	}
 }
 
 func (r *runner) transformsOf(ctx context.Context, p *process, t transformTable) error {
