@@ -25,7 +25,7 @@ func (c *contest) prime(ctx context.Context) error {
 		if _, isKafka := p.(*kafka); !isKafka {
 			return nil
 		}
-		_, err := c.method.warmUp(entrant{turn: func() (sample, error) { return c.turn(ctx, w, p, t) }})
+		_, err := c.method.warmUp(entrant{p.name(), func() (sample, error) { return c.turn(ctx, w, p, t) }})
 		return err
 	})
 }

@@ -57,6 +57,7 @@ func main() {
 		"stop adding rounds to a workload after this time; 0 runs exactly -rounds")
 	flag.DurationVar(&s.method.warmLimit, "warm-limit", time.Minute,
 		"maximum time for a peer's rate to become steady on a workload; 0 skips the warm-up")
+	flag.BoolVar(&s.method.verbose, "v", false, "print every warm-up turn and round to standard error")
 	flag.DurationVar(&s.each, "each", time.Second, "length of one measurement")
 	flag.DurationVar(&s.warm, "warm", 300*time.Millisecond, "how long a peer works before each measurement")
 	flag.StringVar(&s.binary, "binary", "", "Wasmill's binary; built from this tree by default")

@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"os"
 	"time"
 
 	"github.com/wasmill/wasmill/benchmarks/measure"
@@ -13,6 +14,7 @@ type method struct {
 	precision float64       // of a settled ratio, as a fraction of its median
 	limit     time.Duration // after which no rounds are added
 	warmLimit time.Duration // for each entrant
+	verbose   bool          // print every turn to standard error
 }
 
 // entrant is one side of a comparison. The zero value does not take part.
@@ -62,7 +64,7 @@ func (m method) run(entrants []entrant, ratios []ratio) (result, error) {
 			if entrants[i].turn == nil {
 				continue
 			}
-			s, err := entrants[i].turn()
+			s, err := m.turn(entrants[i], "round")
 			if err != nil {
 				return r, fmt.Errorf("%s: %w", entrants[i].name, err)
 			}
@@ -72,11 +74,20 @@ func (m method) run(entrants []entrant, ratios []ratio) (result, error) {
 	return r, nil
 }
 
+func (m method) turn(e entrant, phase string) (sample, error) {
+	s, err := e.turn()
+	if m.verbose && err == nil {
+		fmt.Fprintf(os.Stderr, "%4.0fs %s of %s: rate %s, CPU %s µs per record, compiling %.0f%%\n",
+			time.Since(started).Seconds(), phase, e.name, rounded(s.rate), rounded(s.processor), 100*s.compiling)
+	}
+	return s, err
+}
+
 // warmUp discards turns until the entrant is steady. It returns false if the time ran out first.
 func (m method) warmUp(e entrant) (bool, error) {
 	var turns []sample
 	for began := time.Now(); time.Since(began) < m.warmLimit; {
-		s, err := e.turn()
+		s, err := m.turn(e, "warm-up")
 		if err != nil {
 			return false, err
 		}
