@@ -14,6 +14,14 @@ type contest struct {
 	warm   time.Duration // how long a peer works before each measurement
 	each   time.Duration
 	tools  string
+	fill   bool // fill the page cache before each workload
+}
+
+func (c *contest) fillCache(ctx context.Context) error {
+	if !c.fill {
+		return nil
+	}
+	return fillPageCache(ctx, c.tools)
 }
 
 // prime warms up Kafka's request path with many small requests. A JVM compiles code only after thousands of calls,
@@ -32,7 +40,7 @@ func (c *contest) prime(ctx context.Context) error {
 
 // measure runs one workload on every peer that it concerns.
 func (c *contest) measure(ctx context.Context, w workload) (r result, err error) {
-	if err := fillPageCache(ctx, c.tools); err != nil {
+	if err := c.fillCache(ctx); err != nil {
 		return r, err
 	}
 	t := topic{name: w.name, partitions: w.partitions, sync: w.sync}

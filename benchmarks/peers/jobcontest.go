@@ -56,7 +56,7 @@ func (c jobContest) sides(j job) (all []side, kafkaIndex int) {
 }
 
 func (c jobContest) measure(ctx context.Context, j job, e *events) (r jobResult, err error) {
-	if err := fillPageCache(ctx, c.tools); err != nil {
+	if err := c.fillCache(ctx); err != nil {
 		return r, err
 	}
 	r.job, r.rate = j, c.rate

@@ -41,6 +41,7 @@ type settings struct {
 	jobs    string
 	flush   string
 	rate    int
+	fill    bool
 	chart   string
 }
 
@@ -67,6 +68,7 @@ func main() {
 	flag.StringVar(&s.flush, "flush", "fsync", "flush setting of Wasmill's topics in jobs: fsync, relaxed or fsync,relaxed")
 	flag.IntVar(&s.rate, "rate", 20_000, "records per second while a job's latency is measured; 0 skips that")
 	flag.StringVar(&s.chart, "chart", "", "SVG file for a chart of the first job")
+	flag.BoolVar(&s.fill, "fill-cache", true, "fill the page cache before each workload, as on a long-running machine")
 	flag.Parse()
 	if *list {
 		for _, w := range workloads {
@@ -106,7 +108,7 @@ func compare(ctx context.Context, s settings) (err error) {
 	if err != nil {
 		return err
 	}
-	c := contest{method: s.method, warm: s.warm, each: s.each, tools: s.tools}
+	c := contest{method: s.method, warm: s.warm, each: s.each, tools: s.tools, fill: s.fill}
 	defer func() {
 		for _, p := range c.peers {
 			err = errors.Join(err, p.stop())
