@@ -44,10 +44,13 @@ func (d *deployment) close(ctx context.Context) (err error) {
 	return err
 }
 
+// topicAdmin manages the topics of a peer.
+type topicAdmin struct {
+	create, remove func(context.Context, topic) error
+}
+
 // createTopics creates the input and output topics. With inPlace, the input topic is also the first output.
-func (d *deployment) createTopics(ctx context.Context, j job, input topic, inPlace bool,
-	create, remove func(context.Context, topic) error,
-) error {
+func (d *deployment) createTopics(ctx context.Context, a topicAdmin, j job, input topic, inPlace bool) error {
 	topics := []topic{input}
 	if inPlace {
 		d.outputs = []string{input.name}
@@ -58,17 +61,17 @@ func (d *deployment) createTopics(ctx context.Context, j job, input topic, inPla
 		topics, d.outputs = append(topics, t), append(d.outputs, t.name)
 	}
 	for _, t := range topics {
-		if err := create(ctx, t); err != nil {
+		if err := a.create(ctx, t); err != nil {
 			return err
 		}
-		d.undo = append(d.undo, func(ctx context.Context) error { return remove(ctx, t) })
+		d.undo = append(d.undo, func(ctx context.Context) error { return a.remove(ctx, t) })
 	}
 	return nil
 }
 
 func (w *wasmill) deploy(ctx context.Context, j job, input topic, d *deployment) error {
 	d.pids = w.pids(input)
-	if err := d.createTopics(ctx, j, input, !j.derived, w.create, w.remove); err != nil || j.stages == nil {
+	if err := d.createTopics(ctx, topicAdmin{w.create, w.remove}, j, input, !j.derived); err != nil || j.stages == nil {
 		return err
 	}
 	stages := j.stages(d.outputs)
@@ -104,7 +107,8 @@ func (l listener) deploy(ctx context.Context, j job, input topic, d *deployment)
 func (k *kafka) deploy(ctx context.Context, j job, input topic, d *deployment) error {
 	input.sync = false
 	d.pids = k.pids(input)
-	if err := d.createTopics(ctx, j, input, j.streams == "", k.createEmpty, k.remove); err != nil || j.streams == "" {
+	admin := topicAdmin{k.createEmpty, k.remove}
+	if err := d.createTopics(ctx, admin, j, input, j.streams == ""); err != nil || j.streams == "" {
 		return err
 	}
 	state := filepath.Join(filepath.Dir(k.nodes[0].data), "streams-"+j.name)
