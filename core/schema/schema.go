@@ -1,4 +1,4 @@
-// Package schema lets a consumer convert values in the schema registry's wire format to JSON.
+// Package schema lets a client convert between JSON and values in the schema registry's wire format.
 package schema
 
 import "github.com/wasmill/wasmill/core/internal/schema"
@@ -48,4 +48,10 @@ func (s *Schema) AppendJSON(dst, value []byte) ([]byte, error) {
 		return dst, err
 	}
 	return s.compiled.AppendJSON(dst, value)
+}
+
+// AppendValue appends the value for JSON text. id is the schema's id in the registry. A Protobuf value is the first
+// message of the schema.
+func (s *Schema) AppendValue(dst []byte, id int, text []byte) ([]byte, error) {
+	return s.compiled.Create(new(schema.Scratch), dst, id, text)
 }

@@ -44,6 +44,16 @@ func (f *avroFormat) encode(s *Scratch, dst, text, original []byte) (_ []byte, e
 	return w.out, err
 }
 
+func (f *avroFormat) create(s *Scratch, dst, text []byte) ([]byte, error) {
+	if err := s.made.Parse(text); err != nil {
+		return nil, err
+	}
+	s.fields = s.fields[:0]
+	w := avroWriter{Scratch: s, out: dst, steps: 1<<16 + 16*len(text)}
+	err := w.value(f.root, s.made.Root(), jsondoc.Value{})
+	return w.out, err
+}
+
 // bytesOf returns the part of the original that a value came from.
 func (w *avroWriter) bytesOf(old jsondoc.Value) []byte {
 	s := w.spans[old.Index]

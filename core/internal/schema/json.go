@@ -183,3 +183,7 @@ func (f *jsonFormat) appendJSON(dst, payload []byte) ([]byte, error) {
 func (f *jsonFormat) encode(w *Scratch, dst, text, _ []byte) ([]byte, error) {
 	return append(dst, text...), f.check(w, text)
 }
+
+func (f *jsonFormat) create(_ *Scratch, dst, text []byte) ([]byte, error) {
+	return append(dst, text...), nil
+}

@@ -5,6 +5,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
+	"google.golang.org/protobuf/types/dynamicpb"
 
 	"github.com/wasmill/wasmill/core/internal/schema/jsondoc"
 )
@@ -34,6 +35,22 @@ func (f *protoFormat) encode(w *Scratch, dst, text, original []byte) ([]byte, er
 		err = f.check(w, out[len(dst):])
 	}
 	return out, err
+}
+
+func (f *protoFormat) create(w *Scratch, dst, text []byte) ([]byte, error) {
+	first := []byte{0} // the empty path of indexes
+	descriptor, _, err := f.messageOf(first)
+	if err != nil {
+		return nil, err
+	}
+	if err := w.made.Parse(text); err != nil {
+		return nil, err
+	}
+	m := dynamicpb.NewMessage(descriptor)
+	if err := updateMessage(m, w.made.Root(), jsondoc.Value{}); err != nil {
+		return nil, err
+	}
+	return proto.MarshalOptions{Deterministic: true}.MarshalAppend(append(dst, first...), m)
 }
 
 func updateMessage(m protoreflect.Message, v, old jsondoc.Value) error {

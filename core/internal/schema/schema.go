@@ -35,6 +35,8 @@ type format interface {
 	check(w *Scratch, payload []byte) error
 	appendJSON(dst, payload []byte) ([]byte, error)
 	encode(w *Scratch, dst, text, original []byte) ([]byte, error)
+	// create is encode without an original.
+	create(w *Scratch, dst, text []byte) ([]byte, error)
 	// reads lists why data that was written with a schema of the same language cannot be read.
 	reads(writer format) []string
 }
@@ -121,6 +123,18 @@ func (s *Schema) AppendJSON(dst, value []byte) ([]byte, error) {
 // what JSON cannot express, such as union branches and unknown fields.
 func (s *Schema) Encode(w *Scratch, dst, text, original []byte) ([]byte, error) {
 	return s.format.encode(w, append(dst, original[:headerSize]...), text, original[headerSize:])
+}
+
+// Create appends the value for JSON text, with a schema id. A Protobuf value is the first message of the schema.
+func (s *Schema) Create(w *Scratch, dst []byte, id int, text []byte) ([]byte, error) {
+	value, err := s.format.create(w, binary.BigEndian.AppendUint32(append(dst, 0), uint32(id)), text)
+	if err == nil {
+		err = s.Check(w, value[len(dst):])
+	}
+	if err != nil {
+		return dst, err
+	}
+	return value, nil
 }
 
 // jsonLimit bounds the JSON of a payload: a few bytes can stand for any number of nulls or default values.
