@@ -53,6 +53,7 @@ type DryRun struct {
 	DeadLetterTopic string          `json:"dead_letter_topic,omitempty"`
 	Limits          StageLimits     `json:"limits,omitzero"`
 	Output          string          `json:"output,omitempty"` // of a derivation: the topic that it writes to
+	Decode          bool            `json:"decode,omitempty"` // as in Stage
 	Records         []Record        `json:"records"`
 }
 

@@ -148,6 +148,11 @@ func (b *Broker) DryRun(ctx context.Context, name string, version int, req DryRu
 	if err := b.rules.Stages(ctx, []api.Stage{stage}); err != nil {
 		return nil, err
 	}
+	if req.Decode {
+		if err := NewSchemas(b).allowDecoding(ctx, req.Records); err != nil {
+			return nil, err
+		}
+	}
 	ctx, tab := b.quotas.Open(ctx)
 	defer tab.ChargeFuel()
 	result, err := b.modules.DryRun(ctx, name, version, req)

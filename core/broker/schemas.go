@@ -2,13 +2,17 @@ package broker
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"strings"
 
 	"github.com/wasmill/wasmill/core/broker/internal/request"
+	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/internal/auth"
 	"github.com/wasmill/wasmill/core/internal/registry"
+	"github.com/wasmill/wasmill/core/internal/schema"
 	"github.com/wasmill/wasmill/core/metadata"
+	"github.com/wasmill/wasmill/core/record"
 )
 
 // Schemas is the part of the facade for the schema registry. It is safe for concurrent use.
@@ -87,6 +91,30 @@ func (s Schemas) authorize(ctx context.Context, r *registry.Request) error {
 				return err
 			}
 		}
+	}
+	return nil
+}
+
+// allowDecoding requires that the caller may read the schemas of sample records, because decoding reveals them.
+func (s Schemas) allowDecoding(ctx context.Context, records []record.Record) error {
+	if s.b.guard.Mode != AuthOn {
+		return nil
+	}
+	allowed := map[int]bool{}
+	for i := range records {
+		id, err := schema.ID(records[i].Value)
+		if err != nil || id <= 0 || allowed[id] {
+			continue
+		}
+		_, err = s.Serve(ctx, &registry.Request{Op: registry.GetID, ID: id})
+		if errors.As(err, new(*registry.Refusal)) {
+			return errcode.New(errcode.NotFound,
+				"dry-run: record %d has schema id %d, which does not exist or which the caller may not read", i, id)
+		}
+		if err != nil {
+			return err
+		}
+		allowed[id] = true
 	}
 	return nil
 }

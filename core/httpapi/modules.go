@@ -194,7 +194,7 @@ func (c *call) dryRun() error {
 func dryRunRequest(d *recordjson.DryRun, records []broker.InputRecord) broker.DryRunRequest {
 	req := broker.DryRunRequest{
 		Topic: d.Topic, Partition: d.Partition, Place: d.Place, Config: d.Config, OnError: api.OnError(d.OnError),
-		DeadLetterTopic: d.DeadLetterTopic, Output: d.Output,
+		DeadLetterTopic: d.DeadLetterTopic, Output: d.Output, Decode: d.Decode,
 		Records: make([]record.Record, len(records)),
 	}
 	for i := range records {

@@ -118,9 +118,10 @@ type DryRun struct {
 	DeadLetterTopic string
 	Limits          []byte // JSON; nil for none
 	Output          string
+	Decode          bool
 }
 
-// ReadDryRun reads {"topic","partition","place","config","on_error","dead_letter_topic","limits","output","records"}. Otherwise it is like Read.
+// ReadDryRun reads {"topic","partition","place","config","on_error","dead_letter_topic","limits","output","decode","records"}. Otherwise it is like Read.
 func (r *Reader) ReadDryRun(body []byte) (DryRun, error) {
 	r.begin(body)
 	s := &r.scan
@@ -146,6 +147,10 @@ func (r *Reader) ReadDryRun(body []byte) (DryRun, error) {
 			d.Limits, _, err = s.anyValue()
 		case "output":
 			d.Output, err = s.stringOrNull()
+		case "decode":
+			if d.Decode = s.literal("true"); !d.Decode && !s.literal("false") && !s.null() {
+				err = s.unexpected("true or false")
+			}
 		case "config":
 			if !s.null() {
 				var spaced bool
@@ -156,7 +161,7 @@ func (r *Reader) ReadDryRun(body []byte) (DryRun, error) {
 		case "records":
 			err = r.list()
 		default:
-			err = s.errorAt(at, "unknown member %q; the body has topic, partition, place, config, on_error, dead_letter_topic, limits, output and records", clip(name))
+			err = s.errorAt(at, "unknown member %q; the body has topic, partition, place, config, on_error, dead_letter_topic, limits, output, decode and records", clip(name))
 		}
 		return err
 	})

@@ -38,9 +38,10 @@ func (svc *Modules) DryRun(ctx context.Context, name string, version int, req Dr
 	if place == abi.PlaceDerivation && req.Output != "" {
 		own = req.Output
 	}
-	stages := shape.StoredStages([]api.Stage{
-		{Module: name, Version: m.Version, Config: req.Config, OnError: req.OnError, DeadLetterTopic: req.DeadLetterTopic, Limits: req.Limits},
-	})
+	stages := shape.StoredStages([]api.Stage{{
+		Module: name, Version: m.Version, Config: req.Config, OnError: req.OnError, DeadLetterTopic: req.DeadLetterTopic,
+		Limits: req.Limits, Decode: req.Decode,
+	}})
 	trial, err := svc.Loader.Try(ctx, transform.Spec{Name: "dry-run of " + name, Place: place, Topic: req.Topic, Output: own, Trial: true, Stages: stages})
 	if errors.Is(err, pipeline.ErrStatePlace) && place == abi.PlaceWrite { // the default
 		req.Place = "derivation"

@@ -18,6 +18,7 @@ type DryRunRequest struct {
 	DeadLetterTopic string
 	Limits          api.StageLimits
 	Output          string // of a derivation: the topic that it writes to
+	Decode          bool   // as in api.Stage
 	Records         []record.Record
 }
 
