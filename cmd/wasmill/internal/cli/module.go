@@ -231,6 +231,9 @@ and metrics, and any missing topics.`,
 		ValidArgsFunction: a.arguments(modules),
 		RunE: func(cmd *cobra.Command, given []string) error {
 			var err error
+			if in.Decode && isModuleFile(given[0]) {
+				return usage(cmd, "--decode needs the broker's schema registry: push the module, then test it by name")
+			}
 			if config != "" {
 				if in.Config, err = jsonArgument(config); err != nil {
 					return usage(cmd, "--config: %w", err)
@@ -257,6 +260,7 @@ and metrics, and any missing topics.`,
 	fl.StringVar((*string)(&in.OnError), "on-error", "", "policy for records that the module fails on: reject, skip, drop or dead_letter")
 	fl.StringVar(&in.DeadLetterTopic, "dead-letter-topic", "", "topic of --on-error dead_letter")
 	fl.StringVar(&in.Output, "output", "", "output topic of a derivation (default: --topic)")
+	fl.BoolVar(&in.Decode, "decode", false, "give the module Avro, Protobuf and JSON Schema values as JSON")
 	fl.Int64Var(&in.Limits.FuelPerRecord, "fuel", 0, "instruction limit per record (default: as in a stage)")
 	fl.Func("memory", "memory limit per instance, a `size` such as 128MiB (default: as in a stage)", func(text string) (err error) {
 		in.Limits.MemoryBytes, err = parseMemory(text)
@@ -278,7 +282,12 @@ func (a *app) dryRun(ctx context.Context, c *client.Client, m client.Module, in 
 	if err != nil {
 		return err
 	}
-	return a.output(res, func(w io.Writer) error { return a.verdictTable(w, res, alone) })
+	return a.output(res, func(w io.Writer) error {
+		if in.Decode {
+			newSchemaDecoder(ctx, a).readableOutputs(res)
+		}
+		return a.verdictTable(w, res, alone)
+	})
 }
 
 // sampleRecords reads NDJSON into the records of a dry run.

@@ -93,12 +93,9 @@ func (c chain) run(ctx context.Context, cmd *cobra.Command, samples []*sample) e
 
 func (c chain) runStage(ctx context.Context, index int, m client.Module, batch []pending) error {
 	stage := c.stages[index]
-	if stage.Decode {
-		return fmt.Errorf("stage %d has decode=true, which dry runs do not support; try it in a view", index)
-	}
 	in := client.DryRun{
 		Topic: c.topic, Partition: batch[0].source.partition, Config: stage.Config, OnError: stage.OnError,
-		DeadLetterTopic: stage.DeadLetterTopic, Limits: stage.Limits,
+		DeadLetterTopic: stage.DeadLetterTopic, Limits: stage.Limits, Decode: stage.Decode,
 	}
 	for i := range batch {
 		r, err := exactRecord(&batch[i].Record)

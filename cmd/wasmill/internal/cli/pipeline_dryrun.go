@@ -19,11 +19,12 @@ import (
 
 // pipelineDryRun is the command 'pipeline test'.
 type pipelineDryRun struct {
-	app    *app
-	stages stageFlags
-	input  string
-	format string
-	last   int
+	app      *app
+	stages   stageFlags
+	input    string
+	format   string
+	last     int
+	subjects subjectFlags
 }
 
 func pipelineTest(a *app) *cobra.Command {
@@ -33,7 +34,8 @@ func pipelineTest(a *app) *cobra.Command {
 		Short: "Show what a write pipeline would do to sample records",
 		Long: `Run sample records through all stages of a write pipeline and show the differences. Nothing is written.
 The stages are the topic's, unless you specify others. The records are lines of standard input, or the
-topic's newest records. Stage capabilities are not checked.
+topic's newest records. Keys and values that have a registered schema are shown as JSON. Stage
+capabilities are not checked.
 ` + stageHelp,
 		Example: `  echo 'write to ann@example.org' | wasmill pipeline test orders
   wasmill pipeline test orders --last 100 --stage pii --stage check@3
@@ -43,6 +45,7 @@ topic's newest records. Stage capabilities are not checked.
 		RunE:              func(cmd *cobra.Command, given []string) error { return p.run(cmd, given[0]) },
 	}
 	p.stages.register(cmd, a)
+	p.subjects.register(cmd)
 	cmd.Flags().StringVar(&p.input, "input", "-", "file with one record per line, - for standard input")
 	cmd.Flags().StringVar(&p.format, "format", "lines", "input format: lines (values) or ndjson (as for produce)")
 	cmd.Flags().IntVar(&p.last, "last", 0, "use this many of the topic's newest records as the input")
@@ -54,6 +57,8 @@ func (p *pipelineDryRun) run(cmd *cobra.Command, topic string) (err error) {
 	switch flags := cmd.Flags(); {
 	case flags.Changed("last") && (p.last < 1 || flags.Changed("input") || flags.Changed("format")):
 		return usage(cmd, "--last must be positive, and excludes --input and --format")
+	case p.last > 0 && p.subjects != (subjectFlags{}):
+		return usage(cmd, "--last uses the records as they are stored: omit --key-subject and --value-subject")
 	case p.format != "lines" && p.format != "ndjson":
 		return usage(cmd, "--format must be lines or ndjson")
 	case p.last == 0 && p.input == "-" && p.stages.file == "-":
@@ -81,15 +86,18 @@ func (p *pipelineDryRun) run(cmd *cobra.Command, topic string) (err error) {
 			spec.Stages = current.Stages
 		}
 		if p.last > 0 {
-			if samples, err = p.newestSamples(ctx, c, topic); err != nil {
-				return err
-			}
+			samples, err = p.newestSamples(ctx, c, topic)
+		} else {
+			err = p.encodeSamples(ctx, samples)
+		}
+		if err != nil {
+			return err
 		}
 		if err := (chain{c, topic, spec.Stages}).run(ctx, cmd, samples); err != nil {
 			return err
 		}
 		return p.app.output(listOf("records", sampleReports(topic, samples)), func(w io.Writer) error {
-			return showSamples(w, samples)
+			return showSamples(w, samples, newSchemaDecoder(ctx, p.app))
 		})
 	})
 }
@@ -117,6 +125,19 @@ func (p *pipelineDryRun) readSamples() (samples []*sample, err error) {
 		return nil, errors.New("there are no records")
 	}
 	return samples, nil
+}
+
+func (p *pipelineDryRun) encodeSamples(ctx context.Context, samples []*sample) error {
+	encoder, err := p.subjects.encoder(ctx, p.app)
+	if err != nil {
+		return err
+	}
+	for i, s := range samples {
+		if err := encoder.encode(&s.Record); err != nil {
+			return fmt.Errorf("record %d: %w", i+1, err)
+		}
+	}
+	return nil
 }
 
 func (p *pipelineDryRun) newestSamples(ctx context.Context, c *client.Client, topic string) ([]*sample, error) {
@@ -163,7 +184,7 @@ func sampleReports(topic string, samples []*sample) (reports []sampleReport) {
 }
 
 // showSamples prints a diff of every sample that is not simply kept, and a summary.
-func showSamples(w io.Writer, samples []*sample) error {
+func showSamples(w io.Writer, samples []*sample, schemas *schemaDecoder) error {
 	counts := map[string]int{}
 	for i, s := range samples {
 		verdict := s.verdict()
@@ -174,7 +195,8 @@ func showSamples(w io.Writer, samples []*sample) error {
 		for _, note := range s.notes {
 			fmt.Fprintf(w, "  %s\n", escapeControls(note))
 		}
-		show := diffForm(s)
+		form := diffForm(s)
+		show := func(r *record.Record) string { return form(schemas.readable(*r)) }
 		fmt.Fprintf(w, "- %s\n", show(&s.Record))
 		for k := range s.own {
 			fmt.Fprintf(w, "+ %s\n", show(&s.own[k]))

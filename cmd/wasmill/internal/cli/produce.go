@@ -32,6 +32,7 @@ type produceFlags struct {
 	progress     bool
 	maxRecord    int
 	csv          csvFlags
+	subjects     subjectFlags
 }
 
 func (a *app) produceCommand() *cobra.Command {
@@ -56,6 +57,7 @@ topic's write pipeline. If the pipeline rejected any record, the exit code is 6 
 		Example: `  echo hello | wasmill produce greetings
   wasmill produce orders --file orders.ndjson --format ndjson --compression zstd
   wasmill produce orders --file orders.csv --format csv --key-column id --numbers price
+  echo '{"id":7}' | wasmill produce users --value-subject users-value
   tail -F app.log | wasmill produce logs --header host=web-1
   printf 'k1:v1\nk2:v2\n' | wasmill produce pairs --key-separator :
   wasmill produce images --format raw --key logo --file logo.png`,
@@ -81,6 +83,7 @@ topic's write pipeline. If the pipeline rejected any record, the exit code is 6 
 	fl.BoolVar(&f.allowRejects, "allow-rejects", false, "exit with 0 even if records were rejected")
 	fl.BoolVar(&f.progress, "progress", false, "show progress even without a terminal")
 	f.csv.register(cmd)
+	f.subjects.register(cmd)
 	complete(cmd, "format", "lines", "ndjson", "json", "csv", "raw", "batches")
 	complete(cmd, "compression", codecs...)
 	return cmd
@@ -92,6 +95,9 @@ var codecs = []string{"none", "gzip", "snappy", "lz4", "zstd"}
 func (f *produceFlags) check(cmd *cobra.Command) error {
 	if f.format == "batches" && (f.hasKey || f.keySeparator != "" || len(f.headers) > 0) {
 		return usage(cmd, "--format batches sends batches unchanged: omit --key, --key-separator and --header")
+	}
+	if f.format == "batches" && f.subjects != (subjectFlags{}) {
+		return usage(cmd, "--format batches sends batches unchanged: omit --key-subject and --value-subject")
 	}
 	if f.keySeparator != "" && f.format != "lines" {
 		return usage(cmd, "--key-separator requires --format lines")
@@ -138,11 +144,14 @@ func (a *app) produce(cmd *cobra.Command, topic string, f produceFlags) (err err
 	sum := newSummary(topic)
 	return a.withClient(func(c *client.Client) error {
 		p := production{c, sum, bar}
-		var err error
+		encoder, err := f.subjects.encoder(cmd.Context(), a)
+		if err != nil {
+			return err
+		}
 		if f.format == "batches" {
 			err = p.batches(cmd.Context(), read, topic, f.partition)
 		} else {
-			err = p.records(cmd.Context(), source, client.ProducerOptions{
+			err = p.records(cmd.Context(), encodingSource{source, encoder}, client.ProducerOptions{
 				Topic: topic, Codec: codec, BatchBytes: f.batchBytes, Linger: noZero(f.linger), DeliveryTimeout: f.patience, KeepTimestamps: true,
 			})
 		}
