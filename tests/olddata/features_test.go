@@ -31,6 +31,7 @@ func checkFeatures(t *testing.T, c *client.Client, version int) {
 	}
 	if version >= 9 {
 		checkState(t, c)
+		checkAllWrites(t, c)
 	}
 }
 

@@ -23,7 +23,7 @@ type feature struct {
 var (
 	beforeRestart = []feature{
 		{3, resumedDerivation}, {3, group}, {4, restrictedView}, {5, compactedTopic}, {5, haltedDerivation},
-		{9, statefulDerivation},
+		{9, statefulDerivation}, {9, allWrites},
 	}
 	beforeKill = []feature{{9, laterVisits}, {5, queue}, {5, transactions}}
 )
