@@ -75,7 +75,7 @@ type endConsumer struct {
 	*client.Consumer
 	topic  string
 	giveUp *time.Timer // cancels the current Poll
-	cause  error       // why giveUp was started
+	cause  error       // why giveUp was started; nil if it was not
 }
 
 func newEndConsumer(ctx context.Context, c *client.Client, o client.ConsumerOptions) (_ *endConsumer, err error) {
@@ -98,9 +98,11 @@ func (k *endConsumer) Poll(ctx context.Context, handle func(*client.ConsumedReco
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	k.giveUp = time.AfterFunc(math.MaxInt64, cancel)
+	defer k.giveUp.Stop()
 	n, err := k.Consumer.Poll(ctx, handle)
-	if expired := !k.giveUp.Stop(); expired && err != nil {
+	if err != nil && ctx.Err() != nil && k.cause != nil {
 		err = unconfirmed(k.topic, k.cause)
 	}
+	k.cause = nil
 	return n, err
 }
