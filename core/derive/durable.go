@@ -87,11 +87,22 @@ func (t *task) awaitMore(ctx context.Context, next int64) error {
 	if t.source.DurableEnd() > next {
 		return nil
 	}
+	arrived := t.hasRecords(next)
 	if err := t.source.Sync(ctx); err != nil {
 		return fmt.Errorf("make the source durable: %w", err)
 	}
-	if t.source.DurableEnd() <= next {
+	if arrived && t.source.DurableEnd() <= next {
 		return fmt.Errorf("make %s durable: still not durable after a sync", t.source.Name())
 	}
 	return nil
+}
+
+// hasRecords reports whether the source has records from next on. A wait for Advanced can also end without any.
+func (t *task) hasRecords(next int64) bool {
+	select {
+	case <-t.source.Advanced(next):
+		return true
+	default:
+		return false
+	}
 }

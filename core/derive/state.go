@@ -207,7 +207,7 @@ func (t *task) moreArrives(ctx context.Context) bool {
 	}
 	select {
 	case <-t.source.Advanced(next):
-		return true
+		return t.hasRecords(next)
 	case <-time.After(idleAfter):
 	case <-ctx.Done():
 	}
