@@ -317,3 +317,32 @@ func TestChangelogShrinksWithItsSource(t *testing.T) {
 	k.visit(0, "a=.", "a=2")
 	k.expectState(0, map[string]string{"a": "2"})
 }
+
+// Each derivation saves its position in the source, which wakes the others although there is no record.
+func TestDerivationsOfOneSourceEachReachACheckpoint(t *testing.T) {
+	t.Parallel()
+	k := newCounter(t, harness.Options{})
+	topic(t, k.c, "others", 1)
+	other := client.DerivationSpec{Topic: "visits", Output: "others", Stages: []client.Stage{dropXStage}}
+	must(k.c.PutDerivation(deadline(t), "other", other))(t)
+	k.put(countStage)
+	for n := 1; n <= 10; n++ {
+		k.visit(0, "a=.", fmt.Sprint("a=", n))
+		k.expectState(0, map[string]string{"a": fmt.Sprint(n)})
+	}
+	if strings.Contains(k.b.Log(), "not durable") {
+		t.Error("a wake-up without records is reported as a failure")
+	}
+}
+
+func TestWindowsOfDecodedRecords(t *testing.T) {
+	t.Parallel()
+	k := newCounter(t, harness.Options{})
+	id := must(registryOf(t, k.b).CreateSchema(deadline(t), "u", userSchema("")))(t).ID
+	k.put(client.Stage{Module: "aggregate", Decode: true, Config: json.RawMessage(`{"size":"1ms","fields":["id"]}`)})
+	produce(t, k.c, "visits", 0, "a="+avroUser(t, id, 7, "x"), "a="+avroUser(t, id, 8, "y")) // 1 ms apart
+	awaitEnd(t, k.c, "counts", 0, 1)
+	if got := rows(t, k.c, "counts", 0)[0].Value; !strings.Contains(got, `"sum":7,`) {
+		t.Errorf("the first window is %s", got)
+	}
+}
