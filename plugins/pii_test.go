@@ -122,3 +122,9 @@ func FuzzPIILeavesNothing(f *testing.F) {
 		}
 	})
 }
+
+// TestPIIEscapesTheReplacement covers strings without escapes, strings with escapes, and numbers.
+func TestPIIEscapesTheReplacement(t *testing.T) {
+	becomes(t, load(t, "pii", `{"replacement":"\"\\"}`),
+		`["to a@x.org, b@x.org.","\ta@x.org",4111111111111111]`, `["to \"\\, \"\\.","\t\"\\","\"\\"]`)
+}

@@ -30,7 +30,7 @@ impl Context<'_> {
     pub fn label(&self, text: &[u8], at: usize) -> Label {
         let name = if at == 0 { up_to_key(self.json) } else { without_separators(&text[..at]) };
         let (mut rest, mut word) = last_word(name);
-        if [&b"number"[..], b"numbers", b"no", b"nr", b"num"].iter().any(|w| word.eq_ignore_ascii_case(w)) {
+        if matches!(word, [b'n' | b'N', ..]) && means_number(word) {
             (rest, word) = last_word(without_separators(rest));
         }
         match classify(word) {
@@ -39,6 +39,11 @@ impl Context<'_> {
             label => label,
         }
     }
+}
+
+#[inline(never)]
+fn means_number(word: &[u8]) -> bool {
+    [&b"number"[..], b"numbers", b"no", b"nr", b"num"].iter().any(|w| word.eq_ignore_ascii_case(w))
 }
 
 /// Whether one of the lower-case words occurs shortly before an index.

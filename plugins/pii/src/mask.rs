@@ -4,6 +4,7 @@ use crate::binary;
 use crate::cursor::digits_end;
 use crate::detect::{clue, Detector, Kind};
 use json::{leaves, quote, text, Fields, Invalid, MatchCounters};
+use std::borrow::Cow;
 use std::ops::Range;
 use wasmill::bytes::{find, only};
 
@@ -32,6 +33,7 @@ struct Progress {
 pub struct Masker {
     detector: Detector,
     replacements: [String; 4], // by kind
+    escaped: [Vec<u8>; 4],     // the same, for JSON strings
     // Reused for every record.
     found: Vec<(Range<usize>, Kind)>,
     plain: Vec<u8>,
@@ -41,7 +43,12 @@ pub struct Masker {
 impl Masker {
     pub fn new(detector: Detector, replacement: Option<String>) -> Self {
         let replacements = Kind::ALL.map(|kind| replacement.clone().unwrap_or_else(|| format!("[{}]", kind.name())));
-        Masker { detector, replacements, found: Vec::new(), plain: Vec::new(), value: Vec::new() }
+        let escaped = replacements.each_ref().map(|replacement| {
+            let mut quoted = Vec::new();
+            quote(replacement.as_bytes(), &mut quoted);
+            quoted[1..quoted.len() - 1].to_vec()
+        });
+        Masker { detector, replacements, escaped, found: Vec::new(), plain: Vec::new(), value: Vec::new() }
     }
 
     /// The masked value, after `mask` has returned a finding.
@@ -130,27 +137,37 @@ impl Masker {
                 return;
             }
             next = clue(json, at.end);
-            if let Some(kind) = self.leaf(value, progress.done, part.start + at.start..part.start + at.end) {
+            if let Some(kind) = self.leaf(value, &mut progress.done, part.start + at.start..part.start + at.end) {
                 progress.first.get_or_insert(kind);
-                progress.done = part.start + at.end;
             }
         })
     }
 
-    /// Looks at a string or a number. When something is found, all from `done` on to its end is written.
+    /// Looks at a string or a number. When something is found, the value is written past it and `done` advances.
     // Not inlined, as a round of a loop is charged for all that stands in it.
     #[inline(never)]
-    fn leaf(&mut self, value: &[u8], done: usize, leaf: Range<usize>) -> Option<Kind> {
+    fn leaf(&mut self, value: &[u8], done: &mut usize, leaf: Range<usize>) -> Option<Kind> {
         if value[leaf.start] != b'"' && (leaf.len() < 9 || digits_end(value, leaf.start) + ".0".len() < leaf.end) {
             return None; // a short, negative or fractional number
         }
         let plain = text(&value[leaf.clone()]);
         self.detector.find(&plain, &value[..leaf.start], &mut self.found);
         let first = self.found.first()?.1;
-        if value[leaf.start] != b'"' && self.detector.is_long_id(&plain, &value[..leaf.start]) {
-            return None;
+        if value[leaf.start] != b'"' {
+            if self.detector.is_long_id(&plain, &value[..leaf.start]) {
+                return None;
+            }
+        } else if let Cow::Borrowed(_) = plain {
+            // Without escapes, the text around each match is copied from the value, in as few pieces as possible.
+            for (at, kind) in &self.found {
+                self.value.extend_from_slice(&value[*done..leaf.start + 1 + at.start]);
+                self.value.extend_from_slice(&self.escaped[*kind as usize]);
+                *done = leaf.start + 1 + at.end;
+            }
+            return Some(first);
         }
-        self.write(&value[done..leaf.start], &plain);
+        self.write(&value[*done..leaf.start], &plain);
+        *done = leaf.end;
         Some(first)
     }
 
