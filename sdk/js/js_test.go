@@ -55,7 +55,7 @@ func TestErrorsSayWhere(t *testing.T) {
 		{"record.missing.x", "TypeError: cannot read property 'x' of undefined at <anonymous> (my.js:2:"},
 		{"throw new Error('no ' + record.value)", "Error: no text at <anonymous> (my.js:3:"},
 		{"throw 'words'", "words"},
-		{"record.json()", "SyntaxError: unexpected token: 'text' at <anonymous> (my.js:5:"},
+		{"record.json()", "SyntaxError: Unexpected token in JSON at position 0 (line 1 column 1) at <anonymous> (my.js:5:"},
 		{"(function f() { return f() + 1 })()", "RangeError: Maximum call stack size exceeded at f (my.js:6:"},
 		{"const all = []; for (;;) all.push(new Uint8Array(1 << 20))", "out of memory"},
 		{"for (;;);", "units of fuel"},

@@ -24,3 +24,11 @@ s/^#ifdef __wasi__$/#if 0/
 
 # JSON.stringify writes a BigInt as a number.
 s/JS_ThrowTypeError(ctx, "BigInt are forbidden in JSON.stringify");/goto concat_value;/
+
+# JSON.parse gives the position of a bad token instead of its text, because errors reach dead-letter headers.
+/^static JSValue json_parse_value(.*)$/,/^}/ {
+/js_parse_error(s, "unexpected token: /{
+N
+s/js_parse_error(.*/json_parse_error(s, s->token.ptr, "Unexpected token");/
+}
+}
