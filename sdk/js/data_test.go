@@ -3,6 +3,7 @@
 package js_test
 
 import (
+	"context"
 	"fmt"
 	"reflect"
 	"regexp"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/wasmill/wasmill/core/record"
 	"github.com/wasmill/wasmill/sdk/conformance"
+	"github.com/wasmill/wasmill/wasm/engine"
 	"github.com/wasmill/wasmill/wasm/pipeline"
 )
 
@@ -160,6 +162,30 @@ func TestWebGlobals(t *testing.T) {
 
 func TestState(t *testing.T) {
 	conformance.State(t, "../spec/state-vectors.json", example(t, "state"), example(t, "mirror"))
+}
+
+func TestStateRefusesInvalidTimes(t *testing.T) {
+	e, err := engine.New(engine.Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = e.Close(context.Background()) })
+	script := `export function transform(record, out) {
+		try { new Function("state", record.value)(wasmill.state); out.keepValue("accepted"); } catch (e) { out.keepValue(e.name); }
+	}`
+	g, err := conformance.LoadStateful(t, e, module(t, script), `{}`)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for call, want := range map[string]string{
+		`state.setTimer("k", NaN)`: "TypeError", `state.setTimer("k", Infinity)`: "TypeError",
+		`state.put("k", "v", "1h")`: "TypeError", `state.put("k", "v", NaN)`: "TypeError",
+		`state.setTimer("k", 5.5)`: "accepted", `state.put("k", "v", 5)`: "accepted", `state.put("k", "v")`: "accepted",
+	} {
+		if got := g.Run(record.Record{Value: []byte(call)}).Own; len(got) != 1 || string(got[0].Value) != want {
+			t.Errorf("%s gives %v, want %s", call, got, want)
+		}
+	}
 }
 
 func TestPrincipal(t *testing.T) {

@@ -9,11 +9,23 @@ static JSValue state_get(JSContext *ctx, JSValueConst this, int argc, JSValueCon
     return as_bytes && !wm_is_null(value) ? JS_NewUint8ArrayCopy(ctx, value.ptr, value.len) : text(value);
 }
 
+/* milliseconds reads a finite number. NaN, as from an invalid date, would otherwise become 0. */
+static bool milliseconds(JSContext *ctx, JSValueConst value, const char *what, int64_t *ms) {
+    double number;
+    if (!JS_IsNumber(value) || JS_ToFloat64(ctx, &number, value) < 0 || !(number > -0x1p63 && number < 0x1p63)) {
+        JS_ThrowTypeError(ctx, "%s must be a number of milliseconds", what);
+        return false;
+    }
+    *ms = (int64_t)number;
+    return true;
+}
+
 static JSValue state_put(JSContext *ctx, JSValueConst this, int argc, JSValueConst *argv) {
     wm_bytes key, value;
-    int64_t ttl;
+    int64_t ttl = 0;
     (void)this, (void)argc;
-    if (!bytes_of(argv[0], &key) || !bytes_of(argv[1], &value) || JS_ToInt64(ctx, &ttl, argv[2]) < 0) return JS_EXCEPTION;
+    if (!bytes_of(argv[0], &key) || !bytes_of(argv[1], &value)) return JS_EXCEPTION;
+    if (!JS_IsUndefined(argv[2]) && !milliseconds(ctx, argv[2], "a time to live", &ttl)) return JS_EXCEPTION;
     if (JS_IsNull(argv[1]))
         wm_state_delete(key);
     else
@@ -25,10 +37,10 @@ enum { DELETE_KEY, SET_TIMER, DELETE_TIMER };
 
 static JSValue state_change(JSContext *ctx, JSValueConst this, int argc, JSValueConst *argv, int which) {
     wm_bytes key;
-    int64_t at;
+    int64_t at = 0;
     (void)this, (void)argc;
-    if (!bytes_of(argv[0], &key) || JS_ToInt64(ctx, &at, argv[1]) < 0) return JS_EXCEPTION;
-    if (which != DELETE_KEY && !JS_IsNumber(argv[1])) return JS_ThrowTypeError(ctx, "the time of a timer is a number");
+    if (!bytes_of(argv[0], &key)) return JS_EXCEPTION;
+    if (which != DELETE_KEY && !milliseconds(ctx, argv[1], "the time of a timer", &at)) return JS_EXCEPTION;
     if (which == DELETE_KEY) wm_state_delete(key);
     if (which == SET_TIMER) wm_set_timer(key, at);
     if (which == DELETE_TIMER) wm_delete_timer(key, at);
