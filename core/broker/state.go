@@ -67,6 +67,12 @@ func (s *State) Read(ctx context.Context, name string, q api.StateQuery) (*api.D
 		return nil, err
 	}
 	d := s.b.meta.Image().Derivation(name)
+	if d == nil { // this broker may lack recent metadata
+		if err := s.b.fresh.Refresh(ctx); err != nil {
+			return nil, err
+		}
+		d = s.b.meta.Image().Derivation(name)
+	}
 	if d == nil {
 		return nil, remedy.ListDerivations.New(errcode.UnknownDerivation, "there is no derivation %q", name)
 	}

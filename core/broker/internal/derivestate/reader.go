@@ -40,8 +40,8 @@ func (r *Reader) Read(ctx context.Context, d *metadata.Derivation, q api.StateQu
 		return nil, errcode.New(errcode.InvalidRequest, "read the state: give a key or a prefix, and a limit of at most %d", maxLimit)
 	}
 	source, _, err := r.Catalog.Source(d.Topic)
-	if err != nil {
-		return nil, err
+	if err != nil { // the source of a derivation exists
+		return nil, errcode.New(errcode.NotLeaderOrFollower, "this broker has not opened topic %q yet; retry", d.Topic)
 	}
 	first, last := int32(0), source.Meta.Partitions-1
 	if q.Partition != nil {
