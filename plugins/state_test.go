@@ -75,7 +75,7 @@ func TestStatefulPlugins(t *testing.T) {
 
 func TestStatefulPluginsRefuseMistakes(t *testing.T) {
 	for _, tt := range [][3]string{
-		{"unique", `{}`, `give "within"`}, {"unique", `{"within":"1 week"}`, "whole number"},
+		{"unique", `{}`, `"within" must say`}, {"unique", `{"within":"1 week"}`, "whole number"},
 		{"aggregate", `{"grace":"1s"}`, `need "size"`}, {"aggregate", `{"size":"0s"}`, "above zero"},
 		{"aggregate", `{"size":"1d","advance":"1ms"}`, "1000 times"}, {"aggregate", `{"late":"route"}`, "late_topic"},
 	} {

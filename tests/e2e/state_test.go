@@ -335,14 +335,17 @@ func TestDerivationsOfOneSourceEachReachACheckpoint(t *testing.T) {
 	}
 }
 
-func TestWindowsOfDecodedRecords(t *testing.T) {
+func TestAggregatesOfDecodedRecords(t *testing.T) {
 	t.Parallel()
-	k := newCounter(t, harness.Options{})
-	id := must(registryOf(t, k.b).CreateSchema(deadline(t), "u", userSchema("")))(t).ID
-	k.put(client.Stage{Module: "aggregate", Decode: true, Config: json.RawMessage(`{"size":"1ms","fields":["id"]}`)})
-	produce(t, k.c, "visits", 0, "a="+avroUser(t, id, 7, "x"), "a="+avroUser(t, id, 8, "y")) // 1 ms apart
-	awaitEnd(t, k.c, "counts", 0, 1)
-	if got := rows(t, k.c, "counts", 0)[0].Value; !strings.Contains(got, `"sum":7,`) {
-		t.Errorf("the first window is %s", got)
+	for _, config := range []string{`{"size":"1ms","fields":["id"]}`, `{"fields":["id"]}`} {
+		k := newCounter(t, harness.Options{})
+		id := must(registryOf(t, k.b).CreateSchema(deadline(t), "u", userSchema("")))(t).ID
+		k.put(client.Stage{Module: "aggregate", Decode: true, Config: json.RawMessage(config)})
+		produce(t, k.c, "visits", 0, "a="+avroUser(t, id, 7, "x"), "a="+avroUser(t, id, 8, "y")) // 1 ms apart
+		var got []row
+		replicatest.Await(t, "a result", func() bool { got = rows(t, k.c, "counts", 0); return len(got) > 0 })
+		if !strings.Contains(got[0].Value, `"sum":7,`) {
+			t.Errorf("with %s, the first result is %s", config, got[0].Value)
+		}
 	}
 }

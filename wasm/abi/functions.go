@@ -70,6 +70,7 @@ var Exports = []Function{
 	{ExportInit, signature([]ValueType{I32, I32}, I32), false},
 	{ExportFields, signature(nil, I32), false},
 	{ExportOptionalMetrics, signature(nil), false},
+	{ExportPlainOutputs, signature(nil), false},
 	{ExportInitialize, signature(nil), false},
 }
 

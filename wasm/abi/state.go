@@ -13,6 +13,10 @@ const (
 	ImportTimerDelete = "timer_delete"
 )
 
+// ExportPlainOutputs marks a stateful module whose output values are not encoded with the schema of its input. The
+// host never calls it.
+const ExportPlainOutputs = "wasmill_plain_outputs_v1"
+
 // Limits of state. A call that exceeds one traps.
 const (
 	MaxStateKeyBytes   = 4096

@@ -104,7 +104,7 @@ func (r *run) input(a, b int) []record.Record {
 // encode replaces the value of a record that the module made from record i. An unchanged value keeps its bytes.
 func (r *run) encode(i int, made *record.Record) error {
 	d := &r.out.decoding
-	if d.codec == nil || made.Value == nil {
+	if d.codec == nil || made.Value == nil || r.current.plainOutputs {
 		return nil
 	}
 	original := r.from.records[i].Value

@@ -17,6 +17,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -123,6 +124,8 @@ type stage struct {
 	stateful  bool
 	stateName string
 
+	plainOutputs bool // see abi.ExportPlainOutputs
+
 	exhausted atomic.Int64 // records in a row that the module did not come to an end on
 }
 
@@ -183,6 +186,7 @@ func compileStage(ctx context.Context, e *engine.Engine, source ModuleSource, in
 	return &stage{
 		label: s.label(), pool: pool, mask: pool.Mask(), policy: policy, dead: s.DeadLetterTopic, routable: routeCheck(in, s),
 		breaker: breaker{observer: pool.Observer(), module: s.label()}, log: failureLog{noReasons: noLog}, stateful: stateful,
+		plainOutputs: stateful && slices.Contains(m.Info().Exports, abi.ExportPlainOutputs),
 	}, nil
 }
 

@@ -179,4 +179,8 @@ fn emit(group: &[u8], value: &[u8], timestamp: Option<i64>, out: &mut Output) {
     out.emit(&Emission { key, value: Part::Bytes(value), headers: Some(&[]), timestamp, ..Default::default() });
 }
 
+/// Totals do not fit the schema of decoded input, so they stay JSON.
+#[no_mangle]
+extern "C" fn wasmill_plain_outputs_v1() {}
+
 wasmill::transform!(Aggregate);
