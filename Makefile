@@ -174,7 +174,7 @@ compare: ## benchmark against another binary in alternating rounds: make compare
 	@test -x '$(BASE)' || { echo "name the other version's binary: make compare BASE=path/to/wasmill"; exit 2; }
 	$(GO) run ./benchmarks -compare $(abspath $(BASE)) $(BENCHFLAGS)
 
-peers: ## benchmark against Apache Kafka and NATS (options in BENCHFLAGS); needs Java and Maven
+peers: ## benchmark against Apache Kafka and NATS (options in BENCHFLAGS); needs a JDK and Maven
 	$(GO) run ./benchmarks/peers $(BENCHFLAGS)
 
 demo: ## the main job, start to end, on real input
