@@ -9,7 +9,7 @@ func (r *Reader) Read(ctx context.Context, req FetchRequest, sources []source) (
 }
 
 func (r *Reader) FromFollowers(ctx context.Context, req FetchRequest, resp *FetchResponse) *FetchResponse {
-	return r.fromFollowers(ctx, req, resp)
+	return r.fromFollowers(ctx, req, resp, req.Wait > 0)
 }
 
 func (r *Reader) OpenSources(ctx context.Context, req *FetchRequest) []source {

@@ -36,7 +36,9 @@ func TestFollowersAnswerReads(t *testing.T) {
 	if got, err := read(0); err != nil || !slices.Equal(got, []string{"a"}) {
 		t.Errorf("%q, %v", got, err)
 	}
-	_, err := read(2)
+	_, err := read(1)
+	brokertest.WantCode(t, "the end of this replica", err, errcode.NotLeaderOrFollower)
+	_, err = read(2)
 	brokertest.WantCode(t, "what the leader had and this broker has not", err, errcode.NotLeaderOrFollower)
 	c.Lead(t, "orders", 1, 1)
 	_, err = read(0)
