@@ -62,7 +62,7 @@ var languages = map[string]language{
 	"ts": {
 		map[string]string{
 			"assemblyscript/wasmill.ts": "assembly/wasmill.ts", "assemblyscript/json.ts": "assembly/json.ts", "assemblyscript/testing.js": "tests/testing.js",
-			"assemblyscript/state.ts": "assembly/state.ts",
+			"assemblyscript/state.ts": "assembly/state.ts", "assemblyscript/wasmill_v1.ts": "assembly/wasmill_v1.ts",
 		},
 		"assembly/index.ts", "runs tests/transform.test.js in Node.js, and the cases in the module", "Node.js 20 or newer with npm, which installs the AssemblyScript compiler",
 	},

@@ -4,38 +4,24 @@
 // undone if it fails on the record or rejects it.
 
 import { Bytes } from "./wasmill";
-
-@external("wasmill_v1", "state_get")
-declare function importGet(key: usize, keyLen: u32, buf: usize, cap: u32): i32;
-@external("wasmill_v1", "state_put")
-declare function importPut(key: usize, keyLen: u32, value: usize, valueLen: u32, ttl: i64): void;
-@external("wasmill_v1", "state_delete")
-declare function importDelete(key: usize, keyLen: u32): void;
-@external("wasmill_v1", "state_range")
-declare function importRange(from: usize, fromLen: u32, to: usize, toLen: u32, buf: usize, cap: u32): i32;
-@external("wasmill_v1", "state_time")
-declare function importTime(): i64;
-@external("wasmill_v1", "timer_set")
-declare function importSetTimer(key: usize, keyLen: u32, at: i64): void;
-@external("wasmill_v1", "timer_delete")
-declare function importDeleteTimer(key: usize, keyLen: u32, at: i64): void;
+import * as host from "./wasmill_v1";
 
 /** The value of a key, or null if it is missing or has expired. */
 export function stateGet(key: Bytes): Bytes | null {
-  const n = importGet(key.ptr, key.length, 0, 0);
+  const n = host.state_get(key.ptr, key.length, 0, 0);
   if (n < 0) return null;
   const value = new Uint8Array(n);
-  importGet(key.ptr, key.length, value.dataStart, n);
+  host.state_get(key.ptr, key.length, value.dataStart, n);
   return Bytes.from(value);
 }
 
 /** Stores a value that expires when stream time has advanced by ttlMs, or never if that is 0. */
 export function statePut(key: Bytes, value: Bytes, ttlMs: i64 = 0): void {
-  importPut(key.ptr, key.length, value.ptr, value.length, ttlMs);
+  host.state_put(key.ptr, key.length, value.ptr, value.length, ttlMs);
 }
 
 export function stateDelete(key: Bytes): void {
-  importDelete(key.ptr, key.length);
+  host.state_delete(key.ptr, key.length);
 }
 
 /** Iterates over the entries with start <= key < end, in byte order. An empty end means no upper bound. */
@@ -48,10 +34,10 @@ export class StateRange {
   /** Moves to the next entry. Returns false after the last one. */
   next(): bool {
     const start = this.start, end = this.end;
-    const n = importRange(start.ptr, start.length, end.ptr, end.length, 0, 0);
+    const n = host.state_range(start.ptr, start.length, end.ptr, end.length, 0, 0);
     if (n < 0) return false;
     const entry = new Uint8Array(n);
-    importRange(start.ptr, start.length, end.ptr, end.length, entry.dataStart, n);
+    host.state_range(start.ptr, start.length, end.ptr, end.length, entry.dataStart, n);
     const keyLen = load<i32>(entry.dataStart);
     const successor = new Uint8Array(keyLen + 1);
     memory.copy(successor.dataStart, entry.dataStart + 4, keyLen);
@@ -64,7 +50,7 @@ export class StateRange {
 
 /** Stream time: the greatest timestamp that the stage has processed in this partition. */
 export function stateTime(): i64 {
-  return importTime();
+  return host.state_time();
 }
 
 /**
@@ -72,9 +58,9 @@ export function stateTime(): i64 {
  * its timestamp. Setting the same key and time again has no effect.
  */
 export function setTimer(key: Bytes, at: i64): void {
-  importSetTimer(key.ptr, key.length, at);
+  host.timer_set(key.ptr, key.length, at);
 }
 
 export function deleteTimer(key: Bytes, at: i64): void {
-  importDeleteTimer(key.ptr, key.length, at);
+  host.timer_delete(key.ptr, key.length, at);
 }

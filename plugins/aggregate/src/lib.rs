@@ -115,7 +115,10 @@ impl Aggregate {
         if late {
             wasmill::metric_add("late", 1);
             match &self.late {
-                Late::Reject => out.reject(CODE_LATE, &format!("the record is late: its window closed at stream time {}", last + w.size + w.grace)),
+                Late::Reject => out.reject(
+                    CODE_LATE,
+                    &format!("the record is late: its window closed at stream time {}", last + w.size + w.grace),
+                ),
                 Late::Drop => (),
                 Late::Route(topic) => out.route(topic),
             }

@@ -78,7 +78,8 @@ impl Totals {
 }
 
 fn each(object: &[u8], mut visit: impl FnMut(&[u8], &[u8])) {
-    members(object, |m| visit(&object[m.key], &object[m.value])).expect("the state is not from this plugin; reset the derivation");
+    members(object, |m| visit(&object[m.key], &object[m.value]))
+        .expect("the state is not from this plugin; reset the derivation");
 }
 
 impl Stats {
@@ -95,7 +96,9 @@ impl Stats {
     fn write(&self, to: &mut Vec<u8>) {
         let _ = write!(to, r#"{{"count":{}"#, self.count);
         if self.count > 0 {
-            for (name, n) in [("sum", self.sum), ("min", self.min), ("max", self.max), ("avg", self.sum / i128::from(self.count))] {
+            for (name, n) in
+                [("sum", self.sum), ("min", self.min), ("max", self.max), ("avg", self.sum / i128::from(self.count))]
+            {
                 let _ = write!(to, r#","{name}":"#);
                 decimal::write(n, to);
             }

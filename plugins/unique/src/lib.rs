@@ -21,7 +21,8 @@ impl Transform for Unique {
         let within = s.duration("within")?;
         let on_invalid = OnInvalid::new(&mut s)?;
         s.finish()?;
-        let within = within.filter(|&ms| ms > 0).ok_or(r#""within" must say how long a record is remembered, such as "24h""#)?;
+        let within =
+            within.filter(|&ms| ms > 0).ok_or(r#""within" must say how long a record is remembered, such as "24h""#)?;
         Ok(Unique { identity, within, on_invalid, seen: Vec::new() })
     }
 

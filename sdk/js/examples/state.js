@@ -1,4 +1,6 @@
 // Runs the command in each record's value on the store, and emits the result. See "State vectors" in the ABI.
+/* global wasmill */
+
 const state = wasmill.state;
 
 export function transform(record, out) {

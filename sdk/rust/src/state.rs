@@ -86,7 +86,8 @@ mod host {
         fn state_get(key: *const u8, key_len: usize, buf: *mut u8, cap: usize) -> i32;
         fn state_put(key: *const u8, key_len: usize, value: *const u8, value_len: usize, ttl_ms: i64);
         fn state_delete(key: *const u8, key_len: usize);
-        fn state_range(from: *const u8, from_len: usize, to: *const u8, to_len: usize, buf: *mut u8, cap: usize) -> i32;
+        fn state_range(from: *const u8, from_len: usize, to: *const u8, to_len: usize, buf: *mut u8, cap: usize)
+            -> i32;
         fn state_time() -> i64;
         fn timer_set(key: *const u8, key_len: usize, at: i64);
         fn timer_delete(key: *const u8, key_len: usize, at: i64);
