@@ -24,7 +24,7 @@ A --stage is MODULE[@VERSION], then comma-separated settings, with config last:
   memory=SIZE                             memory limit per instance, such as 64MiB
   fuel=N                                  instruction limit per record, such as 1000000000
   batch_fuel=N                            combined limit for the looping records of a batch
-  capabilities=clock+log                  clock, log, metrics, principal, random, state, or none; all by default
+  capabilities=clock+log                  clock, log, metrics, principal, random, state or none; default: all
   routes=audit+eu-*                       other topics that the stage may write to, or none
   decode=true                             give the module Avro, Protobuf and JSON Schema values as JSON
   secret.KEY=NAME                         set the config key KEY to the value of the secret NAME
