@@ -32,12 +32,14 @@ func TestShapesAreWhole(t *testing.T) {
 		{*Module(&metadata.Module{
 			Name: "m", Version: 1, SHA256: "aa", Size: 2, ABI: "v1", Fields: []string{"key"}, CreatedAt: at,
 		}), nil},
-		{*Pipeline(&metadata.Pipeline{Topic: "t", Version: 1, Stages: stages, UpdatedAt: at, Candidate: candidate}), []string{"Error", "Failures", "Stats"}},
+		{*Pipeline(&metadata.Pipeline{
+			Topic: "t", Version: 1, Stages: stages, UpdatedAt: at, Candidate: candidate, AllWrites: true,
+		}), []string{"Error", "Failures", "Stats", "Bypassed", "Warnings"}},
 		{Pipeline(&metadata.Pipeline{Candidate: candidate}).Candidate.CandidateSpec, nil},
 		{*View(&metadata.View{Name: "v", Topic: "t", Version: 1, Stages: stages, UpdatedAt: at}), []string{"Error", "Failures", "Stats"}},
 		{Derivation(&metadata.Derivation{
 			ID: 1, Name: "d", Topic: "t", Output: "o", StartFrom: "latest", Version: 1, Paused: true, Stages: stages, UpdatedAt: at,
-		}), []string{"Progress", "Failures", "Stats"}},
+		}), []string{"Progress", "Failures", "Stats", "Warnings"}},
 		{Stages(stages)[0], nil},
 	} {
 		v := reflect.ValueOf(c.shape)
