@@ -18,7 +18,7 @@ const TransactionsTopic = "__transactions"
 // SchemasTopic is the internal topic of the schema registry.
 const SchemasTopic = "__schema_registry"
 
-// StateTopicPrefix, followed by a derivation's id, names the changelog of that derivation's state.
+// StateTopicPrefix is followed by a derivation's id in the name of the changelog of that derivation's state.
 const StateTopicPrefix = "__derivation_state_"
 
 // KeptIn is what the broker keeps in a topic; empty if that is no internal one.
