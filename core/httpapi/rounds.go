@@ -16,7 +16,7 @@ type readPart struct {
 	bounds broker.FetchedPartition // as of the last round, without records
 
 	end     int64 // the first high watermark from a leader: a reading that does not follow ends there
-	started bool  // there was a first round
+	started bool  // end is known
 }
 
 func boundsOf(fp *broker.FetchedPartition) broker.FetchedPartition {

@@ -38,9 +38,6 @@ func newPipeline(version uint64, run *pipeline.Pipeline, err error) *Pipeline {
 	return p
 }
 
-// Unloaded returns a pipeline that refuses all records with err.
-func Unloaded(version uint64, err error) *Pipeline { return newPipeline(version, nil, err) }
-
 // Acquire holds the pipeline until Release. It returns false when the pipeline was replaced and closed:
 // then whoever owned it has a newer one, or none.
 func (p *Pipeline) Acquire() bool {

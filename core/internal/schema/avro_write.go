@@ -39,9 +39,8 @@ func (f *avroFormat) encode(s *Scratch, dst, text, original []byte) (_ []byte, e
 		return nil, err
 	}
 	s.old.Text = s.text
-	w := avroWriter{Scratch: s, original: original, out: dst, steps: 1<<16 + 16*len(text)}
-	err = w.value(f.root, s.made.Root(), s.old.Root())
-	return w.out, err
+	w := avroWriter{Scratch: s, original: original, out: dst}
+	return w.write(f, text, s.old.Root())
 }
 
 func (f *avroFormat) create(s *Scratch, dst, text []byte) ([]byte, error) {
@@ -49,8 +48,14 @@ func (f *avroFormat) create(s *Scratch, dst, text []byte) ([]byte, error) {
 		return nil, err
 	}
 	s.fields = s.fields[:0]
-	w := avroWriter{Scratch: s, out: dst, steps: 1<<16 + 16*len(text)}
-	err := w.value(f.root, s.made.Root(), jsondoc.Value{})
+	w := avroWriter{Scratch: s, out: dst}
+	return w.write(f, text, jsondoc.Value{})
+}
+
+// write converts text, which must have been parsed into w.made.
+func (w *avroWriter) write(f *avroFormat, text []byte, old jsondoc.Value) ([]byte, error) {
+	w.steps = 1<<16 + 16*len(text)
+	err := w.value(f.root, w.made.Root(), old)
 	return w.out, err
 }
 

@@ -29,7 +29,8 @@ type Transforms struct {
 // SetPipeline implements broker.Broker.SetPipeline.
 func (svc *Transforms) SetPipeline(ctx context.Context, topicName string, spec api.PipelineSpec, expected *uint64) (p *api.Pipeline, created bool, err error) {
 	stages, candidate := shape.StoredStages(spec.Stages), shape.StoredCandidate(spec.Candidate)
-	if err := svc.checkStages(ctx, catalog.WriteSpec(topicName, 0, stages, candidate)); err != nil {
+	proposed := metadata.Revision{Stages: stages, Candidate: candidate}
+	if err := svc.checkStages(ctx, catalog.WriteSpec(topicName, proposed)); err != nil {
 		return nil, false, err
 	}
 	if all := spec.AllWrites; all != nil && !*all && svc.Meta.Image().AgreedVersion() < metadata.StateVersion {

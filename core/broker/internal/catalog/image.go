@@ -48,6 +48,9 @@ func DeletedIn(image *metadata.Image) func(topicID uint64) bool {
 }
 
 // WriteSpec is what a version of a topic's write pipeline is loaded from; 0 is one that is not in the metadata.
-func WriteSpec(topicName string, version uint64, stages []metadata.Stage, candidate *metadata.Candidate) transform.Spec {
-	return transform.Spec{Name: topicName, Version: version, Place: abi.PlaceWrite, Topic: topicName, Stages: stages, Candidate: candidate}
+func WriteSpec(topicName string, r metadata.Revision) transform.Spec {
+	return transform.Spec{
+		Name: topicName, Version: r.Version, Place: abi.PlaceWrite, Topic: topicName, Stages: r.Stages,
+		Candidate: r.Candidate, AllWrites: r.AllWrites,
+	}
 }

@@ -278,9 +278,7 @@ func (u *sequencedUnit) otherVersion(ctx context.Context, version uint64) (*tran
 		if revision == nil {
 			return nil, u.routingChanged(version, fmt.Errorf("the last %d versions are kept", metadata.MaxRetiredPipelines))
 		}
-		spec := catalog.WriteSpec(u.topic.Name, version, revision.Stages, revision.Candidate)
-		spec.AllWrites = revision.AllWrites
-		p = u.Loader.Load(ctx, spec)
+		p = u.Loader.Load(ctx, catalog.WriteSpec(u.topic.Name, *revision))
 	}
 	err := p.Err()
 	if err == nil {

@@ -47,6 +47,6 @@ func (r *Reconciler) LoadDerivation(_ context.Context, spec transform.Spec) *tra
 	if p := r.loads.take(spec); p != nil {
 		return p
 	}
-	return transform.Unloaded(spec.Version,
+	return spec.Unloaded(
 		errcode.New(errcode.ModuleUnavailable, "the pipeline of derivation %s is still loading; retry", spec.Name))
 }

@@ -20,9 +20,9 @@ func (r *Reconciler) pipeline(next *catalog.Table, name string, image *metadata.
 		t.Write.Clear()
 		r.permitWrites(t, image.Version())
 	case !current(t.Write.Current(), m.Version):
-		spec := catalog.WriteSpec(name, m.Version, m.Stages, m.Candidate)
-		spec.AllWrites = m.AllWrites
-		p := r.loads.take(spec)
+		p := r.loads.take(catalog.WriteSpec(name, metadata.Revision{
+			Version: m.Version, Stages: m.Stages, Candidate: m.Candidate, AllWrites: m.AllWrites,
+		}))
 		if p == nil || p.Err() != nil {
 			r.unreconciled.Pipelines = append(r.unreconciled.Pipelines, name)
 		}
