@@ -104,8 +104,8 @@ func (o Options) validate() error {
 // for concurrent use. StoreLogs, DeleteRange, Retain and Reset exclude each other where they must; readers
 // wait for none of them.
 //
-// Lock order: removeMu, syncing, mu, cache.mu, segment.mu, indexFiles. cursor.mu and the recycler's mutex are held
-// for memory accesses only, and nothing is locked under them.
+// Lock order: removeMu, syncing, mu, syncResult, cache.mu, segment.mu, indexFiles. cursor.mu and the recycler's mutex
+// are held for memory accesses only, and nothing is locked under them.
 type Log struct {
 	fs    vfs.FS
 	dir   string
@@ -134,9 +134,10 @@ type Log struct {
 	// indexFiles is held while an index file is replaced: two replacements of one file must not overlap.
 	// Maintenance writes it after sealing, a reader when it had to rebuild it.
 	indexFiles sync.Mutex
-	// syncing is held by Sync, above mu. Of two syncs that overlap Linux reports an error to one alone, and the other would
-	// take the entries for durable.
+	// syncing is held by Sync, above mu, so that callers that arrive during one sync share the next.
 	syncing sync.Mutex
+	// syncResult holds nil, or the error of the sync that failed. syncFile takes the value out during its system call.
+	syncResult chan error
 
 	// removeMu is held by Retain, RetentionOffset, DeleteRange and Reset from beginning to end, and while Compact replaces
 	// segments. It covers which entries leave the log: while it is held, only the holder changes the state's base, start offset and first

@@ -25,7 +25,8 @@ func Open(fsys vfs.FS, dir string, o Options) (*Log, error) {
 	if err := o.validate(); err != nil {
 		return nil, fmt.Errorf("open log %s: %w", dir, err)
 	}
-	l := &Log{fs: fsys, dir: dir, o: o, cache: o.Cache}
+	l := &Log{fs: fsys, dir: dir, o: o, cache: o.Cache, syncResult: make(chan error, 1)}
+	l.syncResult <- nil
 	l.segmentBytes.Store(o.SegmentBytes)
 	l.close = sync.OnceValue(l.shutdown)
 	l.maintenance.prepared = sync.NewCond(&l.mu)

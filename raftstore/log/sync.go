@@ -135,9 +135,16 @@ func (l *Log) syncSealedLocked() error {
 	return l.noteSyncedLocked(s, s.tail.Load())
 }
 
+// syncFile runs one sync at a time, and none after a failure. Linux reports a write error to only one sync, so a roll or
+// an append that syncs beside Sync, or before Sync has stopped the log, would count lost entries as durable.
 func (l *Log) syncFile(f vfs.File) error {
+	err := <-l.syncResult
+	defer func() { l.syncResult <- err }()
+	if err != nil {
+		return err
+	}
 	start := time.Now()
-	err := f.SyncData()
+	err = f.SyncData()
 	if l.o.Observer != nil {
 		l.o.Observer.Synced(time.Since(start))
 	}

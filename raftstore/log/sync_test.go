@@ -20,7 +20,10 @@ type stalling struct {
 	next atomic.Pointer[stall] // for the next SyncData; nil lets it through
 }
 
-type stall struct{ reached, release chan struct{} }
+type stall struct {
+	reached, release chan struct{}
+	err              error // returned instead of syncing
+}
 
 // stallNext makes the next SyncData close reached and wait for release.
 func (f *stalling) stallNext() *stall {
@@ -46,6 +49,9 @@ func (f stallingFile) SyncData() error {
 	if s := f.fs.next.Swap(nil); s != nil {
 		close(s.reached)
 		<-s.release
+		if s.err != nil {
+			return s.err
+		}
 	}
 	return f.File.SyncData()
 }
@@ -87,33 +93,62 @@ func TestSyncMeetsOtherWriters(t *testing.T) {
 			return l.StoreLog(entry(21, 2, 100))
 		},
 	} {
-		mem := vfs.NewMem()
-		fs := &stalling{FS: mem}
-		l := openLog(t, fs, Options{SegmentBytes: 16 << 10, Flush: FlushRelaxed})
-		store(t, l, entry(1, 1, 1000), entry(2, 1, 1000), entry(3, 1, 1000))
-		stopped, synced := fs.stallNext(), make(chan error)
-		go func() { synced <- l.Sync() }()
-		<-stopped.reached
-		if err := change(l); err != nil {
-			t.Fatalf("%s: %v", name, err)
-		}
-		close(stopped.release)
-		if err := <-synced; err != nil {
-			t.Fatalf("%s: %v", name, err)
-		}
-		if left := afterPowerLoss(t, mem); left < l.DurableIndex() {
-			t.Errorf("%s: durable up to %d, but a power loss leaves %d", name, l.DurableIndex(), left)
-		}
-		if err := l.Sync(); err != nil {
-			t.Fatalf("%s: %v", name, err)
-		}
-		if last, _ := l.LastIndex(); afterPowerLoss(t, mem) != last || l.DurableIndex() != last {
-			t.Errorf("%s: a power loss leaves %d of %d entries after another Sync", name, afterPowerLoss(t, mem), last)
-		}
-		if err := l.Close(); err != nil {
+		synctest.Test(t, func(t *testing.T) {
+			mem := vfs.NewMem()
+			fs := &stalling{FS: mem}
+			l := openLog(t, fs, Options{SegmentBytes: 16 << 10, Flush: FlushRelaxed, inline: true})
+			store(t, l, entry(1, 1, 1000), entry(2, 1, 1000), entry(3, 1, 1000))
+			stopped, synced := fs.stallNext(), make(chan error)
+			go func() { synced <- l.Sync() }()
+			<-stopped.reached
+			changed := make(chan error, 1)
+			go func() { changed <- change(l) }()
+			synctest.Wait() // the change is complete, or waits with a sync of its own
+			close(stopped.release)
+			if err := errors.Join(<-changed, <-synced); err != nil {
+				t.Fatalf("%s: %v", name, err)
+			}
+			if left := afterPowerLoss(t, mem); left < l.DurableIndex() {
+				t.Errorf("%s: durable up to %d, but a power loss leaves %d", name, l.DurableIndex(), left)
+			}
+			if err := l.Sync(); err != nil {
+				t.Fatalf("%s: %v", name, err)
+			}
+			if last, _ := l.LastIndex(); afterPowerLoss(t, mem) != last || l.DurableIndex() != last {
+				t.Errorf("%s: a power loss leaves %d of %d entries after another Sync", name, afterPowerLoss(t, mem), last)
+			}
+			if err := l.Close(); err != nil {
+				t.Fatal(err)
+			}
+		})
+	}
+}
+
+// A write error is reported to one sync only. An append must not become durable by a second sync that misses it.
+func TestSyncErrorReachesAConcurrentSync(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		fs := &stalling{FS: vfs.NewMem()}
+		l := openLog(t, fs, Options{SegmentBytes: 16 << 10, inline: true})
+		if _, err := l.StoreUnsynced([]*raft.Log{entry(1, 1, 1000)}); err != nil {
 			t.Fatal(err)
 		}
-	}
+		stopped, results := fs.stallNext(), make(chan error, 2)
+		stopped.err = syscall.EIO
+		go func() { results <- l.Sync() }()
+		<-stopped.reached
+		go func() { results <- l.StoreLog(entry(2, 1, 1000)) }()
+		synctest.Wait()
+		close(stopped.release)
+		for range 2 {
+			if err := <-results; !errors.Is(err, syscall.EIO) {
+				t.Errorf("got %v, want the write error", err)
+			}
+		}
+		if durable := l.DurableIndex(); durable != 0 {
+			t.Errorf("entries up to %d count as durable", durable)
+		}
+		_ = l.Close() // reports the same error
+	})
 }
 
 // TestSyncMeetsAFailedRoll: the log fails when it has sealed the segment that is being synced, and cannot begin the next
