@@ -2,6 +2,7 @@
 import { once } from "node:events";
 import { createRequire } from "node:module";
 import { createInterface } from "node:readline";
+import { setTimeout } from "node:timers/promises";
 
 // Unlike import, require searches NODE_PATH.
 const { Kafka, Partitioners, CompressionTypes } = createRequire(import.meta.url)("kafkajs");
@@ -51,13 +52,34 @@ async function consume(groupId, _protocol, ...topics) {
   const consumer = kafka.consumer({ groupId, maxWaitTimeInMs: 500, sessionTimeout: 10_000 });
   await consumer.connect();
   await consumer.subscribe({ topics, fromBeginning: true });
+  const next = new Map();
   await consumer.run({
     eachMessage: async ({ topic, partition, message }) => {
       console.log(`${topic} ${partition} ${message.offset} ${message.value}`);
+      next.set(`${topic} ${partition}`, { topic, partition, offset: String(Number(message.offset) + 1) });
     },
   });
   await once(process.stdin.resume(), "end");
-  await consumer.disconnect();
+  await commit(consumer, groupId, [...next.values()]);
+  // disconnect never returns if the consumer is replacing its fetchers, which it does when a broker leaves or returns.
+  process.exit();
+}
+
+// commit returns when the group has the offsets. commitOffsets does nothing while the consumer restarts.
+async function commit(consumer, groupId, offsets) {
+  const admin = kafka.admin();
+  await admin.connect();
+  for (; ; await setTimeout(200)) {
+    try {
+      await consumer.commitOffsets(offsets);
+      const stored = await admin.fetchOffsets({ groupId });
+      const storedOffset = ({ topic, partition }) =>
+        stored.find((t) => t.topic === topic)?.partitions.find((p) => p.partition === partition)?.offset;
+      if (offsets.every((want) => Number(storedOffset(want)) >= Number(want.offset))) return;
+    } catch (error) {
+      console.error(error);
+    }
+  }
 }
 
 await { produce, consume }[command](...args);
