@@ -38,6 +38,7 @@ require (
 	github.com/twmb/franz-go/pkg/sr v1.9.0
 	github.com/valyala/fasthttp v1.77.0
 	github.com/xdg-go/scram v1.4.0
+	github.com/zeebo/blake3 v0.3.0
 	go.etcd.io/bbolt v1.5.0
 	go.opentelemetry.io/otel v1.47.0
 	go.opentelemetry.io/otel/exporters/otlp/otlpmetric/otlpmetrichttp v1.47.0

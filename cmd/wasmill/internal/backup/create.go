@@ -110,7 +110,7 @@ func (c *creation) copyCluster(ctx context.Context) (_ *Manifest, err error) {
 		return nil, err
 	}
 	c.start(c.estimate(earlier))
-	if m.Metadata, err = c.write(ctx, c.session.Metadata); err != nil {
+	if m.Metadata, err = c.write(ctx, c.session.Metadata, blobOf); err != nil {
 		return nil, err
 	}
 	if err := c.copyModules(ctx, m, image); err != nil {
@@ -207,8 +207,8 @@ func (c *creation) estimate(earlier [][]Chunk) (bytes int64) {
 }
 
 // write stores a blob unless the store has it.
-func (c *creation) write(ctx context.Context, data []byte) (Blob, error) {
-	b := blobOf(data)
+func (c *creation) write(ctx context.Context, data []byte, describe func([]byte) Blob) (Blob, error) {
+	b := describe(data)
 	if c.stored.has(b) {
 		return b, nil
 	}
@@ -227,7 +227,7 @@ func (c *creation) copyModules(ctx context.Context, m *Manifest, image *metadata
 			if err != nil {
 				return fmt.Errorf("back up module %s: %w", hash, err)
 			}
-			if b, err = c.write(ctx, wasm); err != nil {
+			if b, err = c.write(ctx, wasm, blobOf); err != nil {
 				return err
 			}
 		}
@@ -240,7 +240,7 @@ func (c *creation) copyModules(ctx context.Context, m *Manifest, image *metadata
 func hasModule(image *metadata.Image, b Blob) bool {
 	return slices.ContainsFunc(image.Modules(), func(newest *metadata.Module) bool {
 		return slices.ContainsFunc(image.ModuleVersions(newest.Name), func(m *metadata.Module) bool {
-			return b == Blob{m.SHA256, m.Size}
+			return b == Blob{SHA256: m.SHA256, Size: m.Size}
 		})
 	})
 }
@@ -265,7 +265,7 @@ func (c *creation) copyPartition(ctx context.Context, p *Partition, broker strin
 		q.State = true
 		state, err := c.Source.read(ctx, nil, q)
 		if err == nil {
-			p.State, err = c.write(ctx, state)
+			p.State, err = c.write(ctx, state, blobOf)
 		}
 		return err
 	})
@@ -341,7 +341,7 @@ func (c *partitionCopy) copyRange(ctx context.Context, from, to int64) error {
 		}
 		from = k.To
 		c.writes.Go(func() (err error) {
-			if k.Blob, err = c.write(ctx, data); err == nil {
+			if k.Blob, err = c.write(ctx, data, chunkBlobOf); err == nil {
 				c.add(k)
 				c.buffers.put(data)
 			}

@@ -1,13 +1,10 @@
 package backup
 
 import (
-	"crypto/sha256"
-	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"iter"
-	"regexp"
 	"time"
 
 	"github.com/wasmill/wasmill/core/metadata"
@@ -41,12 +38,6 @@ type Manifest struct {
 	Partitions []Partition `json:"partitions"`
 }
 
-// Blob is an immutable object, named by its checksum.
-type Blob struct {
-	SHA256 string `json:"sha256"`
-	Size   int64  `json:"size"`
-}
-
 // Partition is the backup of one partition.
 type Partition struct {
 	Topic   string `json:"topic"`
@@ -72,13 +63,6 @@ type Chunk struct {
 }
 
 func (p *Partition) String() string { return fmt.Sprintf("%s/%d", p.Topic, p.Number) }
-
-func blobOf(data []byte) Blob {
-	sum := sha256.Sum256(data)
-	return Blob{hex.EncodeToString(sum[:]), int64(len(data))}
-}
-
-func (b Blob) name() string { return chunksDir + "/" + b.SHA256[:1] + "/" + b.SHA256 }
 
 // blobs iterates over everything that the backup needs. A blob can occur several times.
 func (m *Manifest) blobs() iter.Seq[Blob] {
@@ -147,12 +131,10 @@ func decodeManifest(data []byte) (*Manifest, error) {
 	return m, m.check()
 }
 
-var sha256Pattern = regexp.MustCompile(`^[0-9a-f]{64}$`)
-
 func (m *Manifest) check() error {
 	for b := range m.blobs() {
-		if !sha256Pattern.MatchString(b.SHA256) || b.Size < 1 || b.Size > maxObjectBytes {
-			return damaged("the manifest has an invalid chunk %.64q of %d bytes", b.SHA256, b.Size)
+		if !checksumPattern.MatchString(b.checksum()) || b.Size < 1 || b.Size > maxObjectBytes {
+			return damaged("the manifest has an invalid chunk %.64q of %d bytes", b.checksum(), b.Size)
 		}
 	}
 	for _, p := range m.Partitions {

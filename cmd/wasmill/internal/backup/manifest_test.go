@@ -18,7 +18,7 @@ func exampleManifest() *Manifest {
 		TakenAt: time.Date(2026, 3, 1, 2, 0, 0, 0, time.UTC), Metadata: blob("metadata"), Modules: []Blob{blob("module")},
 		Partitions: []Partition{{
 			Topic: "orders", TopicID: 1, Number: 2, StartOffset: 3, CompactedEnd: 10, EndOffset: 30, Term: 4, State: blob("state"),
-			Chunks: []Chunk{{blob("a"), 3, 8, 1, 100}, {blob("b"), 10, 20, 2, 200}, {blob("c"), 20, 30, 4, 300}},
+			Chunks: []Chunk{{blob("a"), 3, 8, 1, 100}, {blob("b"), 10, 20, 2, 200}, {chunkBlobOf([]byte("c")), 20, 30, 4, 300}},
 		}},
 	}
 }
@@ -41,6 +41,8 @@ func TestManifestWithHoleIsRefused(t *testing.T) {
 		"middle chunk": func(p *Partition) { p.Chunks = append(p.Chunks[:1], p.Chunks[2]) },
 		"last chunk":   func(p *Partition) { p.Chunks = p.Chunks[:2] },
 		"path":         func(p *Partition) { p.State.SHA256 = "../../secret" },
+		"both sums":    func(p *Partition) { p.State.BLAKE3 = p.State.SHA256 },
+		"no sum":       func(p *Partition) { p.State.SHA256 = "" },
 		"size":         func(p *Partition) { p.State.Size = 1 << 40 },
 	} {
 		m := exampleManifest()

@@ -88,7 +88,7 @@ func (r *Repository) planPrune(ctx context.Context, o PruneOptions) (result *Pru
 		}
 	}
 	for name, size := range stored {
-		ours := sha256Pattern.MatchString(path.Base(name)) || strings.HasSuffix(name, store.TempSuffix)
+		ours := checksumPattern.MatchString(path.Base(name)) || strings.HasSuffix(name, store.TempSuffix)
 		if ours && !needed[name] {
 			unused, result.FreedBytes = append(unused, name), result.FreedBytes+size
 		}

@@ -178,7 +178,7 @@ func (r *Repository) read(ctx context.Context, dst []byte, b Blob) ([]byte, erro
 		return nil, damaged("%s is missing", b.name())
 	case err != nil:
 		return nil, err
-	case blobOf(data) != b:
+	case !b.matches(data):
 		return nil, damaged("%s fails its checksum", b.name())
 	}
 	return data, r.advance(ctx, len(data))
