@@ -223,7 +223,7 @@ func (l *Log) appendLocked(headers []frameHeader, entries []*raft.Log) (int, err
 		return 0, nil
 	}
 	st.flush()
-	if after := l.padding.after(tail.size, s.capacity); len(after) > 0 {
+	if after := l.padding.after(start, tail.size, s.capacity); len(after) > 0 {
 		st.bufs = append(st.bufs, after)
 	}
 	if _, err := l.file.WritevAt(st.bufs, start); err != nil {
