@@ -9,6 +9,12 @@ BIN     := bin
 TOOLS   := $(CURDIR)/.tools
 VERSION ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo devel)
 
+# Tests compile packages as releases do, so all targets share one set of compiled packages.
+export CGO_ENABLED := 0
+export GOFLAGS     := $(filter-out -trimpath,$(shell $(GO) env GOFLAGS)) -trimpath
+# The race detector needs cgo. The tag keeps Pebble on the Go implementation of zstd that releases use.
+RACE_ENV := CGO_ENABLED=1 GOFLAGS='$(GOFLAGS) -tags=pebblegozstd'
+
 # Tools, pinned. Each lies under its version, so that a new pin is a new file.
 GOLANGCI_VERSION  := v2.15.0
 BENCHSTAT_VERSION := v0.0.0-20260908200009-22c9c6c9d4da
@@ -50,7 +56,7 @@ help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  %-13s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
 build: ## build bin/wasmill
-	CGO_ENABLED=0 $(GO) build -trimpath -ldflags '-s -w -X main.version=$(VERSION)' -o $(BIN)/wasmill ./cmd/wasmill
+	$(GO) build -ldflags '-s -w -X main.version=$(VERSION)' -o $(BIN)/wasmill ./cmd/wasmill
 
 dist: ## build reproducible archives for DIST_PLATFORMS, with license notices and SHA256SUMS, into bin/dist
 	rm -rf $(BIN)/dist
@@ -67,7 +73,7 @@ test-full: ## all Go tests, including the slow ones; some need the tools that .c
 	$(GO) test -timeout 30m $(TESTFLAGS) $(PACKAGES)
 
 test-race: ## test-full with the race detector; needs a C compiler
-	CGO_ENABLED=1 $(GO) test -race -timeout 30m $(TESTFLAGS) $(PACKAGES)
+	$(RACE_ENV) $(GO) test -race -timeout 30m $(TESTFLAGS) $(PACKAGES)
 
 api-check: ## compare the exported Go API with the released versions
 	$(GO) -C tests/compat/goapi test -count=1 .
@@ -105,7 +111,7 @@ s3-test: ## test backups against SeaweedFS; needs micromamba
 	WASMILL_TEST_SEAWEEDFS=$(TOOLS)/seaweedfs/bin/weed $(GO) test -count=1 -run '^TestS3$$' $(TESTFLAGS) ./tests/backup
 
 race: ## every test under the race detector, three times over, in a random order
-	for round in 1 2 3; do CGO_ENABLED=1 $(GO) test -race -count=1 -shuffle=on -timeout 40m ./... || exit; done
+	for round in 1 2 3; do $(RACE_ENV) $(GO) test -race -count=1 -shuffle=on -timeout 40m ./... || exit; done
 
 lint: $(GOLANGCI) ## golangci-lint (built once into .tools, about two minutes)
 	$(GOLANGCI) run ./...
@@ -155,13 +161,13 @@ mutate: $(MUTATE:%=.mutate/%.json) ## mutation testing of the packages in MUTATE
 # A run that is interrupted leaves no file and is repeated as a whole; those of other packages are kept.
 .mutate/%.json: $(GREMLINS)
 	mkdir -p $(@D)
-	GOFLAGS='$(shell $(GO) env GOFLAGS) -count=1 -failfast' nice -n 19 $(GREMLINS) unleash ./$* --workers 1 --timeout-coefficient 5 --invert-loopctrl --output $@.part > $(@:.json=.txt)
+	GOFLAGS='$(GOFLAGS) -count=1 -failfast' nice -n 19 $(GREMLINS) unleash ./$* --workers 1 --timeout-coefficient 5 --invert-loopctrl --output $@.part > $(@:.json=.txt)
 	mv $@.part $@
 
 cross: ## build everything for each of PLATFORMS, unoptimised for speed
 	@set -e; for platform in $(PLATFORMS); do \
 		echo "build for $$platform"; \
-		GOOS=$${platform%/*} GOARCH=$${platform#*/} CGO_ENABLED=0 $(GO) build -gcflags='all=-N -l' ./...; \
+		GOOS=$${platform%/*} GOARCH=$${platform#*/} $(GO) build -gcflags='all=-N -l' ./...; \
 	done
 
 vuln: $(VULN) ## check dependencies against Go's vulnerability database
