@@ -106,6 +106,9 @@ func (d *devCluster) run(ctx context.Context) (err error) {
 	if d.kafka != config.KafkaOff {
 		d.say(d.out, "Kafka bootstrap address: %s\n", strings.Join(kafka, ","))
 	}
+	if served, err := strconv.ParseBool(os.Getenv("WASMILL_CONSOLE")); served || err != nil { // the brokers inherit it
+		d.say(d.out, "web console: http://%s%s\n", d.http, consolePath)
+	}
 	d.say(d.out, "all brokers are ready; stop them with Ctrl-C, or kill one to test failover\n")
 	<-ctx.Done()
 	return nil

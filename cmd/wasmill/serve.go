@@ -24,7 +24,7 @@ func serveCommand(s cli.Streams) *cobra.Command {
 		Use:   "serve",
 		Short: "Run a broker",
 		Long: `Run a broker. No configuration is required: data is stored in ./wasmill-data, the HTTP API listens on
-127.0.0.1:8640, and Kafka clients connect to 127.0.0.1:9092.
+127.0.0.1:8640, and Kafka clients connect to 127.0.0.1:9092. The web console is at /ui/ on the HTTP port.
 
 Every flag is also an environment variable (--log-level is WASMILL_LOG_LEVEL) and a key in the YAML file
 set by --config or WASMILL_CONFIG (log-level: debug). Flags override variables, and variables override
@@ -97,12 +97,18 @@ func listen(address string) (net.Listener, error) {
 	return ln, nil
 }
 
+const consolePath = "/ui/"
+
 // announce prints the line by which people and scripts know that the broker is ready.
 func announce(w io.Writer, ln net.Listener, kafka string, cfg config.Config) error {
 	if kafka != "" {
 		kafka = " kafka=" + kafka // not at either end, where scripts find the URL and the pid
 	}
-	_, err := fmt.Fprintf(w, "wasmill ready on %s://%s data=%s version=%s%s pid=%d\n",
-		cfg.Scheme(), ln.Addr(), cfg.Data, version, kafka, os.Getpid())
+	console := ""
+	if cfg.Console {
+		console = " console=" + cfg.Advertise + consolePath
+	}
+	_, err := fmt.Fprintf(w, "wasmill ready on %s://%s data=%s version=%s%s%s pid=%d\n",
+		cfg.Scheme(), ln.Addr(), cfg.Data, version, kafka, console, os.Getpid())
 	return err
 }

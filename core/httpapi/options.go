@@ -32,6 +32,8 @@ type Options struct {
 	// Hosts are names under which the broker is asked, without a port, besides those that no stranger can
 	// own: see isOwnHost; "*": any.
 	Hosts []string
+	// Console serves the web console at /ui/.
+	Console bool
 	// Now is the clock for records that bring no time of their own; nil: time.Now.
 	Now func() time.Time
 

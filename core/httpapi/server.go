@@ -224,6 +224,9 @@ func (s *Server) admit(ctx *fasthttp.RequestCtx, params *[maxParams][]byte) (rt 
 	if rt != nil || options && len(allow) > 0 {
 		return rt, allow, nil
 	}
+	if rt := consoleRoute(ctx); rt != nil && s.opts.Console {
+		return rt, nil, nil
+	}
 	if slashless := bytes.TrimRight(path, "/"); len(allow) == 0 && len(slashless) < len(path) {
 		if other, methods := s.router.find(ctx.Method(), slashless, params); other != nil || len(methods) > 0 {
 			return nil, nil, errcode.New(errcode.NotFound, "no resource at %q; remove the trailing slash", ctx.Path())

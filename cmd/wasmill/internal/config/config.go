@@ -109,6 +109,7 @@ type Config struct {
 
 	CORSOrigin  string // elements with commas between them: see Origins
 	AllowedHost string // likewise: see Hosts
+	Console     bool
 
 	LogLevel  string
 	LogFormat string
@@ -144,6 +145,7 @@ type Config struct {
 // Default is the configuration of a broker that is given none.
 func Default() Config {
 	return Config{
+		Console:          true,
 		Data:             "./wasmill-data",
 		HTTP:             "127.0.0.1:8640",
 		LogLevel:         "info",
@@ -203,6 +205,7 @@ func (c *Config) flags(f *pflag.FlagSet) {
 	f.StringVar(&c.Rack, "rack", c.Rack, "rack, room or zone of this broker; replicas are spread across racks (default: none)")
 	f.Var((*list)(&c.CORSOrigin), "cors-origin", "origins of web pages that may use this broker, such as https://console.example.com; * for all (default: none)")
 	f.Var((*list)(&c.AllowedHost), "allowed-host", "additional host names that clients use for this broker, for example behind a proxy; IP addresses, names without a dot, private domains and the --advertise host are always allowed; * for any")
+	f.BoolVar(&c.Console, "console", c.Console, "serve the web console at /ui/; disable it with --console=false")
 	f.StringVar(&c.LogLevel, "log-level", c.LogLevel, "debug, info, warn or error")
 	f.StringVar(&c.LogFormat, "log-format", c.LogFormat, "text or json")
 	f.Var(&c.MaxBodyBytes, "max-body-bytes", "maximum size of a request body")

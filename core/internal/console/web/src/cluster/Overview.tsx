@@ -1,0 +1,5 @@
+import { PageHeader } from "../ui";
+
+export default function Overview() {
+  return <PageHeader title="Overview" />;
+}

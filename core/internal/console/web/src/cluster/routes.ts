@@ -1,0 +1,12 @@
+import { Gauge } from "lucide-react";
+import { lazy } from "react";
+import type { PageRoute } from "../app/pages";
+
+export const routes: PageRoute[] = [
+  {
+    path: "/",
+    title: "Overview",
+    nav: { label: "Overview", order: 0, icon: Gauge },
+    page: lazy(() => import("./Overview")),
+  },
+];
