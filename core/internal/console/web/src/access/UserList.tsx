@@ -1,0 +1,156 @@
+import { Plus } from "lucide-react";
+import { useState } from "react";
+import { Link } from "wouter";
+import { path, request, useApi } from "../api";
+import {
+  Button,
+  ConfirmDialog,
+  Empty,
+  Field,
+  FormDialog,
+  formatTime,
+  Loaded,
+  PageHeader,
+  Table,
+  toast,
+  type Column,
+} from "../ui";
+import { DialogButton, useDenied } from "./DialogButton";
+import { EnforcementNotice } from "./EnforcementNotice";
+import { Tokens } from "./Tokens";
+
+interface User {
+  name: string;
+  updated_at: string;
+}
+
+type Users = { users: User[] | null };
+
+/** Creates a user, or changes the password of the given one. */
+function PasswordDialog({ user, onClose }: { user?: string; onClose: () => void }) {
+  const [name, setName] = useState(user ?? "");
+  const [password, setPassword] = useState("");
+  const [repeated, setRepeated] = useState("");
+
+  async function save() {
+    if (password !== repeated) throw new Error("The passwords do not match.");
+    // PUT would replace the password of an existing user.
+    if (!user && (await request<Users>("/v1/users")).users?.some((other) => other.name === name)) {
+      throw new Error(`User ${name} already exists.`);
+    }
+    await request(path`/v1/users/${name}`, { method: "PUT", json: { password } });
+    toast(user ? `Changed the password of ${name}.` : `Created user ${name}.`);
+  }
+
+  return (
+    <FormDialog
+      title={user ? `Change the password of ${user}` : "Create user"}
+      action={user ? "Save" : "Create"}
+      onSubmit={save}
+      onClose={onClose}
+    >
+      {user ? (
+        <p>This also revokes the user's login tokens.</p>
+      ) : (
+        <Field label="Name" hint="A new user has no permissions until an ACL grants them.">
+          <input required value={name} onChange={(e) => setName(e.target.value)} autoComplete="off" />
+        </Field>
+      )}
+      <Field label="New password" hint="At least 8 characters">
+        <input
+          required
+          type="password"
+          value={password}
+          onChange={(e) => setPassword(e.target.value)}
+          autoComplete="new-password"
+        />
+      </Field>
+      <Field label="Repeat password">
+        <input
+          required
+          type="password"
+          value={repeated}
+          onChange={(e) => setRepeated(e.target.value)}
+          autoComplete="new-password"
+        />
+      </Field>
+    </FormDialog>
+  );
+}
+
+export default function UserList() {
+  const query = useApi<Users>("/v1/users");
+  const readOnly = useDenied(["alter", "security"]);
+  const [changing, setChanging] = useState<string>();
+  const [deleting, setDeleting] = useState<string>();
+
+  async function remove(name: string) {
+    await request(path`/v1/users/${name}`, { method: "DELETE" });
+    toast(`Deleted user ${name}.`);
+  }
+
+  const columns: Column<User>[] = [
+    { header: "Name", cell: (u) => u.name, sort: (u) => u.name },
+    { header: "Permissions", cell: (u) => <Link href={path`/acls?q=${`User:${u.name}`}`}>Show ACLs</Link> },
+    { header: "Password changed", cell: (u) => formatTime(u.updated_at), sort: (u) => Date.parse(u.updated_at) },
+    {
+      header: "",
+      numeric: true,
+      width: "240px",
+      cell: ({ name }) => (
+        <>
+          <Button small disabled={readOnly} aria-label={`Change password of ${name}`} onClick={() => setChanging(name)}>
+            Change password
+          </Button>{" "}
+          <Button small disabled={readOnly} aria-label={`Delete user ${name}`} onClick={() => setDeleting(name)}>
+            Delete
+          </Button>
+        </>
+      ),
+    },
+  ];
+
+  return (
+    <>
+      <PageHeader
+        title="Users"
+        actions={
+          <DialogButton
+            variant="primary"
+            needs={["alter", "security"]}
+            dialog={(close) => <PasswordDialog onClose={close} />}
+          >
+            <Plus /> Create user
+          </DialogButton>
+        }
+      />
+      <EnforcementNotice />
+      <Loaded query={query}>
+        {({ users }) => (
+          <Table
+            label="Users"
+            rows={users ?? []}
+            columns={columns}
+            rowKey={(u) => u.name}
+            filter={(u) => u.name}
+            maxHeight="410px"
+            empty={<Empty title="No users">A user logs in with a password. Tokens work without a user.</Empty>}
+          />
+        )}
+      </Loaded>
+      <Tokens />
+      {changing && <PasswordDialog user={changing} onClose={() => setChanging(undefined)} />}
+      {deleting && (
+        <ConfirmDialog
+          title="Delete user"
+          action="Delete"
+          name={deleting}
+          onSubmit={() => remove(deleting)}
+          onClose={() => setDeleting(undefined)}
+        >
+          <p>This also deletes the user's tokens, ACLs and quota.</p>
+        </ConfirmDialog>
+      )}
+    </>
+  );
+}

@@ -1,0 +1,84 @@
+import { useState } from "react";
+import { useLocation } from "wouter";
+import { path, request } from "../api";
+import { TopicInput } from "../topics/TopicInput";
+import { Field, FormDialog, Notice, toast } from "../ui";
+import type { Queue } from "./types";
+
+/** Creates a queue, or edits the given one. */
+export function QueueDialog({ queue, onClose }: { queue?: Queue; onClose: () => void }) {
+  const [, navigate] = useLocation();
+  const [name, setName] = useState(queue?.queue ?? "");
+  const [topic, setTopic] = useState(queue?.topic ?? "");
+  const [start, setStart] = useState("earliest");
+  const [lease, setLease] = useState(String(queue?.lease_ms ?? ""));
+  const [deliveries, setDeliveries] = useState(String(queue?.max_deliveries ?? ""));
+  const [deadLetters, setDeadLetters] = useState(queue?.dead_letter_topic ?? "");
+  const [pending, setPending] = useState(String(queue?.max_pending ?? ""));
+
+  async function save() {
+    if (!queue) {
+      // PUT would replace the settings of an existing queue.
+      const { queues } = await request<{ queues: Queue[] }>("/v1/queues");
+      if (queues.some((other) => other.queue === name)) throw new Error(`Queue ${name} already exists.`);
+    }
+    const json = {
+      topic,
+      start: queue ? undefined : start,
+      lease_ms: Number(lease),
+      max_deliveries: Number(deliveries),
+      dead_letter_topic: deadLetters,
+      max_pending: Number(pending),
+    };
+    await request(path`/v1/queues/${name}`, { method: "PUT", json });
+    toast(`Saved queue ${name}.`);
+    if (!queue) navigate(path`/queues/${name}`);
+  }
+
+  return (
+    <FormDialog
+      title={queue ? `Settings of ${name}` : "Create queue"}
+      action={queue ? "Save" : "Create"}
+      onSubmit={save}
+      onClose={onClose}
+    >
+      {!queue && (
+        <>
+          <Field label="Name">
+            <input required value={name} onChange={(e) => setName(e.target.value)} autoComplete="off" />
+          </Field>
+          <Field label="Source topic or view">
+            <TopicInput required value={topic} onChange={setTopic} />
+          </Field>
+          <Field label="Start at">
+            <select value={start} onChange={(e) => setStart(e.target.value)}>
+              <option value="earliest">Earliest record</option>
+              <option value="latest">Next new record</option>
+            </select>
+          </Field>
+        </>
+      )}
+      <Field label="Lease (ms)" hint="An unacknowledged record is redelivered after this time">
+        <input type="number" min={1} placeholder="30000" value={lease} onChange={(e) => setLease(e.target.value)} />
+      </Field>
+      <Field label="Dead-letter topic">
+        <TopicInput placeholder="None" value={deadLetters} onChange={setDeadLetters} />
+      </Field>
+      <Field label="Maximum deliveries">
+        <input
+          type="number"
+          min={1}
+          placeholder={deadLetters ? "5" : "No limit"}
+          value={deliveries}
+          onChange={(e) => setDeliveries(e.target.value)}
+        />
+      </Field>
+      <Field label="Maximum pending records">
+        <input type="number" min={1} placeholder="10000" value={pending} onChange={(e) => setPending(e.target.value)} />
+      </Field>
+      {deliveries && !deadLetters && (
+        <Notice tone="warning">Without a dead-letter topic, a record is discarded after its last delivery.</Notice>
+      )}
+    </FormDialog>
+  );
+}

@@ -1,0 +1,17 @@
+import { Link } from "wouter";
+import { path } from "../api";
+
+export function TopicLink({ name }: { name: string }) {
+  return (
+    <Link href={path`/topics/${name}`} title={name}>
+      {name}
+    </Link>
+  );
+}
+
+/** The workbench page that edits a transform. topic is the transform's source. */
+export function workbenchHref(kind: "pipeline" | "view" | "derivation", name: string, topic: string): string {
+  return kind === "pipeline"
+    ? path`/workbench?topic=${topic}`
+    : path`/workbench?topic=${topic}&as=${kind}&name=${name}`;
+}
