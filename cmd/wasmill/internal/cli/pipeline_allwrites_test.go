@@ -28,5 +28,9 @@ func TestAllWritesFlagAndWarnings(t *testing.T) {
 		t.Errorf("a change without the flag has removed the setting:\n%s", shown)
 	}
 	run(true, with, "pipeline", "set", "guarded", "--file", "-", "--all-writes=false")
+	if r := at(t, server, with, "pipeline", "try", "guarded", "--file", "-"); r.code != ExitUsage || !strings.Contains(r.err, "all_writes") {
+		t.Errorf("a candidate's all_writes was ignored: exit code %d: %s", r.code, r.err)
+	}
 	run(false, with, "pipeline", "set", "guarded", "--file", "-")
+	run(false, with, "pipeline", "try", "guarded", "--file", "-")
 }

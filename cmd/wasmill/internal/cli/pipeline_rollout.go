@@ -8,6 +8,7 @@ import (
 	"github.com/jedib0t/go-pretty/v6/table"
 	"github.com/spf13/cobra"
 
+	"github.com/wasmill/wasmill/core/errcode"
 	client "github.com/wasmill/wasmill/sdk/client/go"
 )
 
@@ -35,14 +36,18 @@ With either flag, the candidate is a canary: it replaces the pipeline for its sh
 		Args:              args(1, 1),
 		ValidArgsFunction: a.arguments(topics),
 		RunE: func(cmd *cobra.Command, given []string) error {
+			var allWrites *bool
 			if f.given() {
-				in, err := f.read(cmd, a.In)
+				in, err := f.readAll(cmd, a.In)
 				if err != nil {
 					return err
 				}
-				candidate.Stages = in.Stages
+				candidate.Stages, allWrites = in.Stages, in.AllWrites
 			}
 			return a.withClient(func(c *client.Client) error {
+				if err := checkAllWritesUnchanged(cmd, c, given[0], allWrites); err != nil {
+					return err
+				}
 				p, err := c.TryPipeline(cmd.Context(), given[0], candidate)
 				if err != nil {
 					return err
@@ -55,6 +60,22 @@ With either flag, the candidate is a canary: it replaces the pipeline for its sh
 	cmd.Flags().IntVar(&candidate.Percent, "percent", 0, "percentage of records that the candidate processes, selected by key")
 	cmd.Flags().Int32SliceVarP(&candidate.Partitions, "partitions", "p", nil, "partitions that the candidate processes, comma-separated")
 	return cmd
+}
+
+// checkAllWritesUnchanged refuses a candidate's file that would change all_writes, which a candidate cannot do.
+func checkAllWritesUnchanged(cmd *cobra.Command, c *client.Client, topic string, wanted *bool) error {
+	if wanted == nil {
+		return nil
+	}
+	current, err := c.Pipeline(cmd.Context(), topic)
+	if err != nil && !client.IsCode(err, errcode.NotFound) {
+		return err
+	}
+	if *wanted == (err == nil && current.AllWrites) {
+		return nil
+	}
+	return usage(cmd, "the file sets all_writes to %t, but a candidate uses the setting of the active pipeline; "+
+		"remove it from the file, or change it first with 'wasmill pipeline set --all-writes=%[1]t'", *wanted)
 }
 
 func (a *app) pipelinePromote() *cobra.Command {
