@@ -55,6 +55,22 @@ type DryRun struct {
 	Output          string          `json:"output,omitempty"` // of a derivation: the topic that it writes to
 	Decode          bool            `json:"decode,omitempty"` // as in Stage
 	Records         []Record        `json:"records"`
+	Text            bool            `json:"text,omitempty"` // as in FetchRequest
+	// Script (JavaScript source) or Plugin (the name of a built-in plugin) runs instead of a stored version.
+	Script string `json:"script,omitempty"`
+	Plugin string `json:"plugin,omitempty"`
+}
+
+// Plugin describes a built-in plugin.
+type Plugin struct {
+	Name    string          `json:"name"`
+	Summary string          `json:"summary"`
+	Example json.RawMessage `json:"example"` // a configuration
+}
+
+// PluginList is the response to GET /v1/plugins.
+type PluginList struct {
+	Plugins []Plugin `json:"plugins"`
 }
 
 // DryRunResult is what would have happened, and what it took.

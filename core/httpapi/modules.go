@@ -172,6 +172,9 @@ func (c *call) dryRun() error {
 		return err
 	}
 	req := dryRunRequest(&d, in.records)
+	if req.Draft, err = draftOf(name, version, &d, c.s.opts.MaxModuleBytes); err != nil {
+		return err
+	}
 	if d.Limits != nil {
 		if err = recordjson.Decode(d.Limits, &req.Limits); err != nil {
 			return errcode.New(errcode.InvalidJSON, "in the value of limits: %s", errcode.From(err).Detail)
@@ -182,7 +185,7 @@ func (c *call) dryRun() error {
 		return err
 	}
 	out := c.buffer(0)
-	out.b = appendDryRun(out.b, res)
+	out.b = appendDryRun(out.b, res, d.Text)
 	if err := c.hold(len(out.b)); err != nil {
 		return err
 	}
@@ -205,7 +208,7 @@ func dryRunRequest(d *recordjson.DryRun, records []broker.InputRecord) broker.Dr
 }
 
 // appendDryRun appends the verdicts; the records in them look as they do in a fetch.
-func appendDryRun(dst []byte, res *broker.DryRunResult) []byte {
+func appendDryRun(dst []byte, res *broker.DryRunResult, text bool) []byte {
 	dst = append(dst, `{"module":`...)
 	dst = recordjson.AppendString(dst, res.Module)
 	dst = append(dst, `,"elapsed_ns":`...)
@@ -215,7 +218,7 @@ func appendDryRun(dst []byte, res *broker.DryRunResult) []byte {
 	dst = append(dst, `,"verdicts":[`...)
 	for i := range res.Verdicts {
 		dst = comma(dst, i)
-		dst = appendVerdict(dst, &res.Verdicts[i])
+		dst = appendVerdict(dst, &res.Verdicts[i], text)
 	}
 	dst = append(dst, ']')
 	if len(res.Logs) > 0 {
@@ -240,7 +243,11 @@ func appendMember(dst []byte, name string, value any) []byte {
 	return append(dst, text...)
 }
 
-func appendVerdict(dst []byte, v *broker.DryRunVerdict) []byte {
+func appendVerdict(dst []byte, v *broker.DryRunVerdict, text bool) []byte {
+	appendContents := recordjson.AppendContents
+	if text {
+		appendContents = recordjson.AppendTextContents
+	}
 	dst = append(dst, `{"index":`...)
 	dst = strconv.AppendInt(dst, int64(v.Index), 10)
 	dst = append(dst, `,"verdict":`...)
@@ -272,7 +279,7 @@ func appendVerdict(dst []byte, v *broker.DryRunVerdict) []byte {
 			dst = append(dst, `,"partition":`...)
 			dst = strconv.AppendInt(dst, int64(o.Partition), 10)
 			dst = append(dst, ',')
-			dst = recordjson.AppendContents(dst, &o.Record)
+			dst = appendContents(dst, &o.Record)
 			dst = append(dst, '}')
 		}
 		dst = append(dst, ']')

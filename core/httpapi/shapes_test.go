@@ -46,7 +46,7 @@ func TestHandWrittenAnswersFitTheShapes(t *testing.T) {
 		{"produced", appendProduced(nil, produced), &api.ProduceResult{}},
 		{"nothing produced", appendProduced(nil, &broker.ProduceResult{}), &api.ProduceResult{}},
 		{"fetched", append(appendPartitionHead(nil, fetched), `,"length":0}`...), &api.FetchedHead{}},
-		{"dry run", appendDryRun(nil, dryRun), &api.DryRunResult{}},
+		{"dry run", appendDryRun(nil, dryRun, false), &api.DryRunResult{}},
 	} {
 		dec := json.NewDecoder(bytes.NewReader(c.text))
 		dec.DisallowUnknownFields()

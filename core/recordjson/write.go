@@ -32,6 +32,9 @@ func AppendRecord(dst []byte, partition int32, offset int64, r *record.Record, t
 // AppendContents appends the members timestamp, key, value and, if there are any, headers.
 func AppendContents(dst []byte, r *record.Record) []byte { return appendContents(dst, r, false) }
 
+// AppendTextContents is AppendContents with keys and values as exact strings, also if they are JSON.
+func AppendTextContents(dst []byte, r *record.Record) []byte { return appendContents(dst, r, true) }
+
 func appendContents(dst []byte, r *record.Record, text bool) []byte {
 	appendBytes := appendBytes
 	if text {

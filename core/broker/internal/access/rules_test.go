@@ -13,6 +13,7 @@ import (
 	"github.com/wasmill/wasmill/core/dispatch"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/record/recordtest"
+	"github.com/wasmill/wasmill/wasm/wasmtest"
 )
 
 // Facade methods that do not refuse a caller without permissions. Every other method must.
@@ -176,6 +177,9 @@ func indirect(s *secured) map[string]struct {
 		"ad hoc": {module, func(ctx context.Context) error { return s.fetch(ctx, "raw", keyed...) }},
 		"dry run": {module[1:], func(ctx context.Context) error {
 			return second(s.DryRun(ctx, "commands", 0, broker.DryRunRequest{Config: keyed[0].Config, Records: recordtest.Values("a")}))
+		}},
+		"draft": {[]string{"alter module mine", "read module mine", "read secret key"}, func(ctx context.Context) error {
+			return second(s.DryRun(ctx, "mine", 0, broker.DryRunRequest{Draft: wasmtest.Probe(), Config: keyed[0].Config}))
 		}},
 		"join": {[]string{"read group g", "read topic raw"}, func(ctx context.Context) error {
 			return second(s.JoinGroup(ctx, "g", api.GroupJoin{Topics: []string{"raw"}}, broker.OffsetSpec{}))

@@ -26,10 +26,19 @@ var dryRunPlaces = map[string]abi.Place{
 
 // DryRun implements broker.Broker.DryRun.
 func (svc *Modules) DryRun(ctx context.Context, name string, version int, req DryRunRequest) (*DryRunResult, error) {
+	if req.Draft != nil {
+		return svc.dryRunDraft(ctx, name, req)
+	}
 	m, err := svc.Module(ctx, name, version)
 	if err != nil {
 		return nil, err
 	}
+	return svc.dryRun(ctx, svc.Loader, name, m.Version, req)
+}
+
+func (svc *Modules) dryRun(
+	ctx context.Context, loader *transform.Loader, name string, version int, req DryRunRequest,
+) (*DryRunResult, error) {
 	place, known := dryRunPlaces[req.Place]
 	if !known {
 		return nil, errcode.New(errcode.InvalidRequest, "dry-run: place must be write, view or derivation, not %q", req.Place)
@@ -39,13 +48,13 @@ func (svc *Modules) DryRun(ctx context.Context, name string, version int, req Dr
 		own = req.Output
 	}
 	stages := shape.StoredStages([]api.Stage{{
-		Module: name, Version: m.Version, Config: req.Config, OnError: req.OnError, DeadLetterTopic: req.DeadLetterTopic,
+		Module: name, Version: version, Config: req.Config, OnError: req.OnError, DeadLetterTopic: req.DeadLetterTopic,
 		Limits: req.Limits, Decode: req.Decode,
 	}})
-	trial, err := svc.Loader.Try(ctx, transform.Spec{Name: "dry-run of " + name, Place: place, Topic: req.Topic, Output: own, Trial: true, Stages: stages})
+	trial, err := loader.Try(ctx, transform.Spec{Name: "dry-run of " + name, Place: place, Topic: req.Topic, Output: own, Trial: true, Stages: stages})
 	if errors.Is(err, pipeline.ErrStatePlace) && place == abi.PlaceWrite { // the default
 		req.Place = "derivation"
-		return svc.DryRun(ctx, name, version, req)
+		return svc.dryRun(ctx, loader, name, version, req)
 	}
 	if err != nil {
 		return nil, err

@@ -20,6 +20,8 @@ type DryRunRequest struct {
 	Output          string // of a derivation: the topic that it writes to
 	Decode          bool   // as in api.Stage
 	Records         []record.Record
+	// Draft is WebAssembly that runs instead of a stored version. It needs the permission and signature of an upload.
+	Draft []byte
 }
 
 // DryRunResult is what would have happened.

@@ -46,6 +46,8 @@ type Modules struct {
 	Uploads    *catalog.Guests // memory for modules that are compiled
 	Logger     *slog.Logger
 	Lifetime   context.Context // of the broker
+
+	drafts recentDrafts
 }
 
 // PutModule implements broker.Broker.PutModule.

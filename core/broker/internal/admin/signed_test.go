@@ -37,6 +37,8 @@ func TestUnsignedModulesKeepRunningButGetNoNewUse(t *testing.T) {
 	brokertest.WantCode(t, "derivation", err, errcode.InvalidPipeline)
 	_, err = s.DryRun(ctx, "probe", 0, broker.DryRunRequest{Topic: "in", Records: recordtest.Values("a")})
 	brokertest.WantCode(t, "dry run", err, errcode.InvalidPipeline)
+	_, err = s.DryRun(ctx, "probe", 0, broker.DryRunRequest{Draft: wasmtest.Probe()})
+	brokertest.WantCode(t, "draft", err, errcode.InvalidModule)
 	req := brokertest.FetchOf("in", 0, 0)
 	req.Partitions[0].Stages = unsigned
 	resp, err := s.Fetch(ctx, req)

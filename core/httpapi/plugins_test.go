@@ -1,0 +1,57 @@
+package httpapi
+
+import (
+	"bytes"
+	"encoding/json"
+	"strings"
+	"testing"
+
+	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/plugins"
+)
+
+func TestPluginsCanBeListedAndDownloaded(t *testing.T) {
+	ts := serve(t, Options{})
+	var list api.PluginList
+	if err := json.Unmarshal(ts.want(200, ts.get("/v1/plugins")).body, &list); err != nil {
+		t.Fatal(err)
+	}
+	if len(list.Plugins) != len(plugins.All()) || string(list.Plugins[0].Example) != plugins.All()[0].Example {
+		t.Errorf("plugins: %s", list.Plugins)
+	}
+	wasm, err := plugins.Module("redact")
+	if err != nil || !bytes.Equal(ts.want(200, ts.get("/v1/plugins/redact")).body, wasm) {
+		t.Errorf("the download differs from the plugin: %v", err)
+	}
+	ts.wantCode(errcode.NotFound, ts.get("/v1/plugins/..%2Fredact"))
+}
+
+func TestDraftsRunWithoutBeingStored(t *testing.T) {
+	ts := serveReal(t)
+	run := func(query, members string) answer {
+		return ts.post("/v1/modules/mine/dry-run"+query, mediaJSON, `{`+members+`,"records":[{"value":{"card":"1"}}]}`)
+	}
+	for members, want := range map[string]string{
+		`"plugin":"redact","config":{"mask":["card"]}`:                     `"[redacted]"`,
+		`"plugin":"redact","config":{"mask":["card"]},"text":true`:         `\"[redacted]\"`,
+		`"script":"export const transform = (r, out) => out.keepValue(7)"`: `"value":7`,
+	} {
+		got := string(ts.want(200, run("", members)).body)
+		if !strings.Contains(got, want) || !strings.Contains(got, `"module":"mine@draft"`) {
+			t.Errorf("%s: %s", members, got)
+		}
+	}
+	if got := ts.wantCode(errcode.InvalidModule, run("", `"script":"\nlet = ("`)); !strings.Contains(got["detail"].(string), "mine.js:2") {
+		t.Errorf("the syntax error has no location: %v", got)
+	}
+	ts.wantCode(errcode.InvalidModule, run("", `"script":""`))
+	ts.wantCode(errcode.InvalidModule, run("", `"plugin":"nope"`))
+	ts.wantCode(errcode.InvalidPipeline, run("", `"plugin":"redact","config":{"nope":1}`))
+	ts.wantCode(errcode.InvalidRequest, run("", `"plugin":"redact","script":"1"`))
+	ts.wantCode(errcode.InvalidRequest, run("?version=1", `"plugin":"redact"`))
+	ts.wantCode(errcode.UnknownModule, run("", `"plugin":null,"script":null`))
+	if got := string(ts.want(200, ts.get("/v1/modules")).body); !strings.Contains(got, `"modules":[]`) {
+		t.Errorf("a draft was stored: %s", got)
+	}
+}

@@ -1,0 +1,94 @@
+package recordjson
+
+// DryRun is what the body of a dry run says besides its records.
+type DryRun struct {
+	Topic           string
+	Partition       int32
+	Place           string // "write" when the body names none
+	Config          []byte // compact JSON; nil for none
+	OnError         string
+	DeadLetterTopic string
+	Limits          []byte // JSON; nil for none
+	Output          string
+	Decode          bool
+	Text            bool
+	Script, Plugin  *string // a draft of the module; nil for none
+}
+
+// ReadDryRun reads {"topic","partition","place","config","on_error","dead_letter_topic","limits","output","decode",
+// "text","script","plugin","records"}. Otherwise it is like Read.
+func (r *Reader) ReadDryRun(body []byte) (DryRun, error) {
+	r.begin(body)
+	s := &r.scan
+	d := DryRun{}
+	seen := map[string]bool{}
+	err := s.object("an object", func(name []byte, at int) (err error) {
+		if seen[string(name)] {
+			return s.repeated(name, at)
+		}
+		seen[string(name)] = true
+		switch string(name) {
+		case "topic":
+			d.Topic, err = s.stringOrNull()
+		case "partition":
+			d.Partition, err = r.partitionNumber()
+		case "place":
+			d.Place, err = s.stringOrNull()
+		case "on_error":
+			d.OnError, err = s.stringOrNull()
+		case "dead_letter_topic":
+			d.DeadLetterTopic, err = s.stringOrNull()
+		case "limits":
+			d.Limits, _, err = s.anyValue()
+		case "output":
+			d.Output, err = s.stringOrNull()
+		case "script":
+			d.Script, err = optionalString(s)
+		case "plugin":
+			d.Plugin, err = optionalString(s)
+		case "decode":
+			d.Decode, err = optionalBool(s)
+		case "text":
+			d.Text, err = optionalBool(s)
+		case "config":
+			if !s.null() {
+				var spaced bool
+				if d.Config, spaced, err = s.anyValue(); spaced {
+					d.Config = appendCompact(nil, d.Config)
+				}
+			}
+		case "records":
+			err = r.list()
+		default:
+			err = s.errorAt(at, "unknown member %q; the body has topic, partition, place, config, on_error, dead_letter_topic, limits, output, decode, text, script, plugin and records", clip(name))
+		}
+		return err
+	})
+	if err == nil {
+		err = s.end()
+	}
+	if d.Place == "" {
+		d.Place = "write"
+	}
+	return d, coded(err)
+}
+
+// optionalBool reads a boolean, or null as false.
+func optionalBool(s *scanner) (bool, error) {
+	if s.literal("true") {
+		return true, nil
+	}
+	if !s.literal("false") && !s.null() {
+		return false, s.unexpected("true or false")
+	}
+	return false, nil
+}
+
+// optionalString reads a string, or null as nil.
+func optionalString(s *scanner) (*string, error) {
+	if s.null() {
+		return nil, nil
+	}
+	text, err := s.stringOrNull()
+	return &text, err
+}

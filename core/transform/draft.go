@@ -1,0 +1,24 @@
+package transform
+
+import (
+	"encoding/hex"
+	"time"
+
+	"github.com/wasmill/wasmill/core/metadata"
+	"github.com/wasmill/wasmill/wasm/engine"
+)
+
+// WithDraft returns a loader for which a compiled module is the newest version of name. The metadata does not change.
+// The caller checks the module's signature, and must not release the module until its pipelines are compiled.
+func (l *Loader) WithDraft(name string, draft *engine.Module, size int) (*Loader, error) {
+	info := draft.Info()
+	image, _, err := metadata.Apply(l.Image(), metadata.Entry{At: time.Now(), Command: metadata.AddModule{
+		Name: name, SHA256: hex.EncodeToString(info.SHA256[:]), Size: int64(size), ABI: info.ABI, Fields: info.Fields.Names(),
+	}})
+	if err != nil {
+		return nil, err
+	}
+	o := l.LoaderOptions
+	o.Image, o.TrustedKeys = func() *metadata.Image { return image }, nil
+	return &Loader{LoaderOptions: o, comparisons: l.comparisons, schemas: l.schemas}, nil
+}
