@@ -1,0 +1,346 @@
+import { execFile } from "node:child_process";
+import { mkdirSync } from "node:fs";
+import { dirname } from "node:path";
+import { promisify } from "node:util";
+import type { Page } from "@playwright/test";
+import { fits, forms } from "../src/workbench/forms";
+import { checkAccessibility, expect, logIn, screenshot, test, type Broker } from "./fixtures";
+
+const button = (page: Page, name: string | RegExp) => page.getByRole("button", { name, exact: true });
+const stage = (page: Page, n: number) => page.getByRole("region", { name: `Stage ${n}`, exact: true });
+const results = (page: Page) => page.getByRole("group", { name: "Results" });
+const record = (page: Page, label: string) => page.getByRole("article", { name: `Record ${label}`, exact: true });
+const deployed = (page: Page) => page.getByRole("region", { name: "Deployed pipeline" });
+
+async function addPlugin(page: Page, name: string) {
+  await button(page, "Built-in").click();
+  await page
+    .getByRole("dialog")
+    .getByRole("button", { name: new RegExp(`^${name} `) })
+    .click();
+}
+
+async function replaceText(page: Page, editor: string, text: string) {
+  await page.getByRole("textbox", { name: editor }).press("ControlOrMeta+a");
+  await page.keyboard.insertText(text);
+}
+
+const writeScript = (page: Page, script: string) => replaceText(page, "JavaScript source", script);
+
+/** Submits the open dialog and returns the command that it showed. */
+async function confirm(page: Page): Promise<string> {
+  const dialog = page.getByRole("dialog");
+  const submit = dialog.locator("button[type=submit]");
+  await expect(submit).toBeEnabled();
+  const command = await dialog.getByRole("group", { name: "Equivalent command" }).textContent();
+  await submit.click();
+  await expect(dialog).toBeHidden();
+  return command ?? "";
+}
+
+async function runInShell(broker: Broker, command: string) {
+  const cwd = test.info().outputPath("shell");
+  mkdirSync(cwd, { recursive: true });
+  const PATH = `${dirname(process.env["WASMILL"] ?? "")}:${process.env["PATH"]}`;
+  await promisify(execFile)("sh", ["-c", command], { cwd, env: { PATH, HOME: cwd, WASMILL_SERVER: broker.url } });
+}
+
+async function seed(broker: Broker, values: string[], topic = "orders") {
+  await broker.api("POST", "/v1/topics", { name: topic, partitions: 1 });
+  if (values.length > 0)
+    await broker.api("POST", `/v1/topics/${topic}/records`, { records: values.map((value) => ({ value })) });
+}
+
+/** The stored objects as text, which keeps long numbers, without times and counters. */
+async function configuration(broker: Broker): Promise<string[]> {
+  const paths = ["modules", "views", "derivations", "topics/orders/pipeline"];
+  const texts = await Promise.all(paths.map(async (path) => (await fetch(`${broker.url}/v1/${path}`)).text()));
+  const volatile = /,"(\w+_at|request_id)":"[^"]*"|,"(stats|progress)":\[[^\]]*\]|,"comparison":\{[^}]*\}/g;
+  // The CLI's JSON encoder escapes angle brackets.
+  return texts.map((text) => text.replace(volatile, "").replaceAll("\\u003c", "<").replaceAll("\\u003e", ">"));
+}
+
+const priorityScript = `export function transform(record, out) {
+  const order = record.json();
+  if (order.total < 10)
+    return out.reject(1, "below the minimum total");
+  if (order.total > 300) order.priority = "high";
+  out.keepValue(order);
+}`;
+
+test("an empty broker leads from sample data to an active transform", async ({ page, broker }) => {
+  await page.setViewportSize({ width: 1400, height: 850 });
+  await page.goto(broker.ui("/workbench"));
+  await page.getByRole("link", { name: "Start with sample data" }).click();
+  await button(page, "Create sample data").click();
+  await expect(page.getByText("sample-orders has 60 records.")).toBeVisible();
+  await checkAccessibility(page);
+  await screenshot(page, "welcome");
+  await button(page, "Open the workbench").click();
+  await expect(button(page, "20 changed")).toBeVisible();
+  await expect(record(page, "0:59").locator("ins")).toHaveText([/"email": "\[email\]"/, /"card": "\[card\]"/]);
+  await button(page, "JavaScript").click();
+  await writeScript(page, priorityScript);
+  await expect(record(page, "0:41").locator("ins").last()).toHaveText(/"priority": "high"/);
+  await expect(record(page, "0:42")).toContainText("rejected");
+  await page.getByRole("heading", { name: "Workbench" }).click();
+  await screenshot(page, "workbench");
+  await button(page, "Activate").click();
+  await confirm(page);
+  await broker.cli(["produce", "sample-orders"], '{"email":"ann@example.com"}\n');
+  await button(page, "Reload samples").click();
+  await expect(record(page, "0:60")).toContainText('"email": "[email]"');
+  await expect(record(page, "0:60")).toContainText("kept");
+});
+
+test("a chain is previewed as it is edited, and drafts store nothing", async ({ page, broker }) => {
+  const markup = "<img src=x onerror=alert(1)>";
+  await seed(broker, [
+    '{"id":9007199254740993,"card":"1"}',
+    `{"id":2,"note":"${markup}"}`,
+    "not JSON",
+    '{"id":4}',
+    "x".repeat(100_000),
+  ]);
+  await broker.api("POST", "/v1/topics/orders/records", { records: [{ value_b64: "/wA=" }] });
+  await page.goto(broker.ui("/workbench"));
+  await page.getByRole("link", { name: "orders" }).click();
+  await expect(button(page, "5 kept")).toBeVisible();
+  await expect(page.getByText("Records over 64 KiB are not previewed: 1 skipped.")).toBeVisible();
+  await expect(record(page, "0:5")).toContainText("ff 00");
+
+  await addPlugin(page, "redact");
+  await stage(page, 1).getByLabel("Replacement").fill("hidden");
+  await expect(record(page, "0:0").locator("ins")).toHaveText(/"card": "hidden"/);
+  await expect(record(page, "0:0")).toContainText(/9007199254740993.*9007199254740993/);
+  await expect(record(page, "0:0")).toContainText(/[\d,]+ fuel/);
+  await expect(record(page, "0:2")).toContainText(/rejected.*Stage 1: .*\(code 1\)/);
+  await stage(page, 1).getByRole("tab", { name: "JSON" }).click();
+  await replaceText(page, "Configuration JSON", '{"mask":');
+  await expect(stage(page, 1).getByRole("alert")).toContainText("not valid JSON");
+  await expect(button(page, "Activate")).toBeDisabled();
+  await replaceText(page, "Configuration JSON", '{"mask":["card"],"on_invalid":"drop"}');
+  await expect(button(page, "2 dropped")).toBeVisible();
+
+  await button(page, "JavaScript").click();
+  await writeScript(page, "// line 1\nlet 1;");
+  await expect(stage(page, 2).getByRole("alert")).toContainText(/^SyntaxError.*orders-script.js:2/);
+  await expect(page.locator(".cm-lintRange-error").first()).toBeVisible();
+  await expect(page.getByText("The results below are from an earlier draft.")).toBeVisible();
+  await button(page, "Activate").click();
+  await expect(page.getByRole("dialog").getByRole("alert")).toContainText("SyntaxError");
+  await expect(page.getByRole("dialog").getByRole("button", { name: "Activate" })).toBeDisabled();
+  await page.keyboard.press("Escape");
+  await writeScript(
+    page,
+    `export function transform(record, out) {
+      const { id, card, note } = record.json();
+      if (id === 4) throw new Error("no fours");
+      if (note) { console.log(note); return out.route("missing"); }
+      out.keepValue({ id, seen: card });
+    }`,
+  );
+  await expect(record(page, "0:0").locator("ins")).toHaveText(/"seen": "\[redacted\]"/);
+  await expect(record(page, "0:1")).toContainText(/failed.*Topic missing does not exist/);
+  await expect(record(page, "0:3")).toContainText(/failed.*Stage 2: .*no fours/);
+  await expect(page.getByRole("group", { name: "Logs" })).toContainText(markup);
+  await expect(page.locator("main img")).toHaveCount(0);
+  await checkAccessibility(page);
+  await screenshot(page, "workbench-errors");
+
+  await page.reload();
+  await button(page, "2 failed").click();
+  await expect(page.getByRole("article")).toHaveCount(2);
+  await stage(page, 2).getByRole("button", { name: "Move up" }).click();
+  await expect(button(page, "4 failed")).toBeVisible();
+  expect(await broker.api("GET", "/v1/modules")).toEqual({ modules: [] });
+});
+
+test("a slow response never replaces a newer draft's result", async ({ page, broker }) => {
+  await seed(broker, []);
+  await page.goto(broker.ui("/workbench?topic=orders"));
+  await button(page, "Enter custom values").click();
+  await page.getByLabel("Sample values").fill('{"card":"1"}');
+  await addPlugin(page, "redact");
+  await expect(results(page)).toContainText("[redacted]");
+
+  // Each response waits until the test releases it.
+  const held: (() => Promise<void>)[] = [];
+  await page.route("**/dry-run", async (route) => {
+    const response = await route.fetch();
+    held.push(() => route.fulfill({ response }));
+  });
+  await page.getByLabel("Replacement").fill("older");
+  await expect.poll(() => held.length).toBe(1);
+  await page.getByLabel("Replacement").fill("newer");
+  await held[0]?.();
+  await expect.poll(() => held.length).toBe(2);
+  await expect(results(page)).toHaveAttribute("aria-busy", "true");
+  await expect(results(page)).toContainText("[redacted]");
+  await held[1]?.();
+  await expect(results(page)).toContainText("newer");
+  await expect(results(page)).toHaveAttribute("aria-busy", "false");
+});
+
+test("each action has the same effect as the command that it shows", async ({ page, broker, startBroker }) => {
+  const twin = await startBroker();
+  await Promise.all([broker, twin].map((b) => seed(b, ['{"card":"1"}'])));
+  async function act(name: string, fill?: () => Promise<unknown>) {
+    const before = await configuration(broker);
+    await button(page, name).click();
+    await fill?.();
+    await runInShell(twin, await confirm(page));
+    const after = await configuration(broker);
+    expect(after).not.toEqual(before);
+    expect(await configuration(twin)).toEqual(after);
+  }
+  await page.goto(broker.ui("/workbench?topic=orders"));
+  await addPlugin(page, "redact");
+  await page.getByLabel("Replacement").fill(`it's "$HOME" \`id\` \\ <é>, !`);
+  await act("Shadow");
+  await broker.cli(["produce", "orders"], '{"card":"2"}\n');
+  await expect(deployed(page)).toContainText(/Shadow.*redact@1.*1 compared, 1 different/);
+  await act("Canary", () => page.getByLabel("Percent of keys").fill("25"));
+  await expect(deployed(page)).toContainText("Canary 25%");
+  await screenshot(page, "workbench-canary");
+  await act("Promote");
+  await expect(deployed(page)).toContainText(/Active\s*redact@1/);
+
+  await button(page, "JavaScript").click();
+  const script = "/*\nEOF\n*/\nexport const transform = (r, out) => out.keepValue(`${r.value} it's $HOME \\\\`);";
+  await writeScript(page, script);
+  await act("Activate", async () => {
+    await page.getByLabel("Also process records").check();
+    await checkAccessibility(page);
+    await screenshot(page, "workbench-activate");
+  });
+  await button(page, "Discard draft").click();
+  await button(page, "Edit JavaScript source").click();
+  await expect(page.locator(".cm-line")).toHaveText([...script.split("\n"), ""]);
+  await act("Roll back");
+  await expect(deployed(page)).not.toContainText("orders-script");
+  await act("Delete pipeline", () => page.getByLabel("Type orders to confirm").fill("orders"));
+
+  await button(page, "View").click();
+  await act("Save as view", () => page.getByLabel("View name").fill("-public"));
+  await button(page, "Derivation").click();
+  await act("Save as derivation");
+  for (const topic of ["-public", "orders-derived"]) {
+    await expect
+      .poll(async () => JSON.stringify(await broker.api("GET", `/v1/topics/${topic}/records`)))
+      .toContain("it's $HOME");
+  }
+
+  await Promise.all([broker, twin].map((b) => b.cli(["derive", "pause", "orders-derived"])));
+  for (const target of ["as=view&name=-public", "as=derivation&name=orders-derived"]) {
+    await page.goto(broker.ui(`/workbench?topic=orders&${target}`));
+    await page.getByLabel("Replacement").fill("edited");
+    await act("Save changes");
+  }
+  expect(await broker.api("GET", "/v1/derivations/orders-derived")).toMatchObject({
+    paused: true,
+    output: "orders-derived",
+    stages: [{ config: { replacement: "edited" } }, { module: "orders-script" }],
+  });
+});
+
+test("an edit keeps every other field, and does not overwrite a concurrent change", async ({ page, broker }) => {
+  await seed(broker, ['{"card":"1"}']);
+  await seed(broker, [], "bad");
+  await broker.cli(["module", "push", "--builtin", "redact"]);
+  await broker.cli(["module", "push", "--builtin", "enrich"]);
+  await broker.cli(["secret", "set", "hmac"], "0123456789abcdef0123");
+  const options = "on_error=dead_letter,dead_letter_topic=bad,memory=32MiB,fuel=5000000,batch_fuel=9000000,decode=true";
+  const set = [
+    ...["pipeline", "set", "orders", "--all-writes", "--stage"],
+    `redact,${options},capabilities=log+metrics,routes=none,config={"mask":["card"],"replacement":"old","hash":["a"],"key":{"$secret":"hmac"}}`,
+    "--stage",
+    'enrich,on_error=skip,routes=eu-*,config={"table":{"2":12345678901234567890,"1":1.0},"field":"f"}',
+  ];
+  await broker.cli(set);
+  const original = await configuration(broker);
+  const edited = (version: number) =>
+    original.map((text) =>
+      text.replace('"old"', '"new"').replace('"orders","version":1', `"orders","version":${version}`),
+    );
+
+  await page.goto(broker.ui("/workbench?topic=orders"));
+  await page.getByLabel("Replacement").fill("new");
+  await stage(page, 1).getByRole("tab", { name: "Options" }).click();
+  await expect(page.getByLabel("Dead-letter topic", { exact: true })).toHaveValue("bad");
+  await checkAccessibility(page);
+  await screenshot(page, "workbench-options");
+  await button(page, "Shadow").click();
+  await confirm(page);
+  await button(page, "Promote").click();
+  await confirm(page);
+  expect(await configuration(broker)).toEqual(edited(3));
+
+  await button(page, "Activate").click();
+  await broker.cli(set);
+  await page.getByRole("dialog").getByRole("button", { name: "Activate" }).click();
+  await expect(page.getByRole("dialog").getByRole("alert")).toContainText("VERSION_CONFLICT");
+  await button(page, "Cancel").click();
+  await button(page, "Keep my draft").click();
+  await button(page, "Activate").click();
+  await confirm(page);
+  expect(await configuration(broker)).toEqual(edited(5));
+
+  await broker.cli(set);
+  await button(page, "Keep my draft").click();
+  await runInShell(broker, (await page.getByRole("group", { name: "Command line" }).textContent()) ?? "");
+  expect(await configuration(broker)).toEqual(edited(7));
+});
+
+test("permissions apply to drafts, and a draft survives a broker restart", async ({ page, secureBroker: broker }) => {
+  await seed(broker, ['{"card":"1"}']);
+  await broker.api("POST", "/v1/acls", { acls: [{ principal: "User:ann", role: "consumer", name: "*" }] });
+  const { token } = await broker.api<{ token: string }>("POST", "/v1/tokens", { principal: "User:ann" });
+  await logIn(page, broker, "/workbench?topic=orders", token);
+  await expect(page.getByText("Cannot read the write pipeline")).toBeVisible();
+  await addPlugin(page, "redact");
+  await expect(stage(page, 1).getByRole("alert")).toContainText(/User:ann.*module/);
+  await expect(button(page, "Activate")).toBeDisabled();
+
+  await broker.kill();
+  await page.getByLabel("Replacement").fill("hidden");
+  await expect(stage(page, 1).getByRole("alert")).toContainText("The broker did not respond.");
+  await broker.start();
+  await broker.api("POST", "/v1/acls", { acls: [{ principal: "User:ann", role: "developer", name: "*" }] });
+  await button(page, "Reload samples").click();
+  await expect(record(page, "0:0").locator("ins")).toHaveText(/"card": "hidden"/);
+  await button(page, "Activate").click();
+  await confirm(page);
+  await expect(deployed(page)).toContainText("redact@1");
+});
+
+test("every built-in plugin has a form that accepts its example", async ({ page, broker }) => {
+  const { plugins } = await broker.api<{ plugins: { name: string; example: object }[] }>("GET", "/v1/plugins");
+  expect(plugins.length).toBeGreaterThan(0);
+  for (const { name, example } of plugins) {
+    const fields = forms.get(name) ?? [];
+    for (const [key, value] of Object.entries(example)) {
+      expect(
+        fields.some((field) => field.name === key && fits(field, JSON.stringify(value))),
+        `${name}.${key}`,
+      ).toBe(true);
+    }
+  }
+  await seed(broker, ['{"user":{"mail":"a"},"total":5}']);
+  await seed(broker, [], "large");
+  await broker.cli(["module", "push", "--builtin", "route"]);
+  await page.goto(broker.ui("/workbench?topic=orders"));
+  await button(page, "Built-in").click();
+  await expect(page.getByRole("dialog")).toContainText("aggregate");
+  await screenshot(page, "workbench-plugins");
+  await page.keyboard.press("Escape");
+  await addPlugin(page, "rename");
+  await page.getByLabel("New name 1").fill("address");
+  await button(page, "Stored module").click();
+  await button(page, /^route version 1/).click();
+  await stage(page, 2).getByRole("button", { name: "Add row" }).click();
+  await page.getByLabel("Condition 1").fill("value.total > 1");
+  await page.getByLabel("Topic 1").fill("large");
+  await expect(record(page, "0:0")).toContainText(/routed.*To topic large.*"address": "a"/);
+  await screenshot(page, "workbench-forms");
+});

@@ -1,0 +1,176 @@
+import { useState, type ReactNode } from "react";
+import { path, useApi } from "../api";
+import { Checkbox, CodeBlock, ConfirmDialog, Field, FormDialog, Notice } from "../ui";
+import type { Action } from "./action";
+import { commandOf } from "./command";
+import { nameError, type Pipeline, type Stage } from "./model";
+import type { Topic } from "./samples";
+
+const texts = {
+  shadow: [
+    "Start shadow",
+    "The stages run on copies of new records, and their results are compared with the active pipeline. Stored records do not change.",
+  ],
+  canary: ["Start canary", "The stages replace the active pipeline for a share of the keys. Their output is stored."],
+  activate: ["Activate", "The stages become the write pipeline for all new records. Stored records do not change."],
+  view: ["Save view", "Consumers read the view like a topic. The stages run on each fetch, and nothing is stored."],
+  derive: [
+    "Save derivation",
+    "The broker continuously runs the topic's records through the stages into another topic.",
+  ],
+  promote: ["Promote", "The candidate becomes the write pipeline for all new records."],
+  rollback: ["Roll back", "The previous stages become active again, as a new version."],
+  delete: ["Delete pipeline", "New records will be stored as they are produced, without any transform."],
+} as const;
+
+/** A requested action, with the state that the user saw when requesting it. */
+export interface Intent {
+  kind: keyof typeof texts;
+  topic: Topic;
+  stages: Stage[];
+  /** The pipeline, view or derivation that the action changes; null if the action creates it. */
+  pipeline: Pipeline | null;
+}
+
+function defaults({ topic, pipeline, kind }: Intent) {
+  const name = pipeline?.name ?? `${topic.name}-${kind === "view" ? "view" : "derived"}`;
+  const percent = String(pipeline?.candidate?.percent ?? 10);
+  return {
+    name,
+    output: pipeline?.output ?? name,
+    outputExists: pipeline?.output !== undefined,
+    startFrom: pipeline?.start_from ?? "earliest",
+    percent,
+    allWrites: pipeline?.all_writes ?? false,
+  };
+}
+
+export function actionOf(intent: Intent, settings = defaults(intent)): Action {
+  const { kind, stages, pipeline } = intent;
+  const version = pipeline?.version ?? 0;
+  const { name, output, startFrom, allWrites } = settings;
+  const topic = intent.topic.name;
+  switch (kind) {
+    case "shadow":
+    case "canary": {
+      const percent = kind === "canary" ? Number(settings.percent) : undefined;
+      return { kind: "try", topic, stages, version, active: pipeline?.stages ?? [], percent };
+    }
+    case "activate":
+      return {
+        kind,
+        topic,
+        stages,
+        version,
+        allWrites: allWrites === (pipeline?.all_writes ?? false) ? undefined : allWrites,
+      };
+    case "view":
+      return { kind, topic, stages, version, name };
+    case "derive":
+      return {
+        kind,
+        topic,
+        stages,
+        version,
+        name,
+        output,
+        startFrom,
+        createOutput: settings.outputExists ? 0 : intent.topic.partitions,
+      };
+    default:
+      return { kind, topic, version };
+  }
+}
+
+interface Props {
+  intent: Intent;
+  /** Why the stages cannot be deployed yet. */
+  obstacle?: ReactNode;
+  onSubmit: (action: Action) => Promise<unknown>;
+  onClose: () => void;
+}
+
+export function ActionDialog({ intent, obstacle, onSubmit, onClose }: Props) {
+  const { kind, topic, pipeline } = intent;
+  const [settings, setSettings] = useState(() => defaults(intent));
+  const set = (change: Partial<typeof settings>) => setSettings({ ...settings, ...change });
+  const named = kind === "view" || kind === "derive";
+  const errors = {
+    name: named ? nameError(settings.name) : undefined,
+    output: kind === "derive" ? nameError(settings.output) : undefined,
+    percent:
+      kind === "canary" && !/^([1-9]\d?|100)$/.test(settings.percent)
+        ? "Enter a whole number from 1 to 100."
+        : undefined,
+  };
+  const invalid = Object.values(errors).some(Boolean);
+  const output = useApi<Topic | null>(path`/v1/topics/${settings.output}`, {
+    optional: true,
+    enabled: kind === "derive" && !errors.output,
+  });
+  const action = actionOf(intent, { ...settings, outputExists: output.data !== null });
+  const deploys = "stages" in action;
+  const text = (name: keyof typeof errors, label: string, hint?: string) => (
+    <Field label={label} error={errors[name]} hint={hint}>
+      <input value={settings[name]} spellCheck={false} onChange={(e) => set({ [name]: e.target.value })} />
+    </Field>
+  );
+  const [label, description] = texts[kind];
+  const content = (
+    <>
+      <p>
+        {kind === "rollback" && pipeline?.candidate
+          ? "The candidate is removed. The active stages do not change."
+          : description}
+      </p>
+      {kind === "canary" && text("percent", "Percent of keys")}
+      {named && !pipeline && text("name", kind === "view" ? "View name" : "Derivation name")}
+      {kind === "derive" && !pipeline && (
+        <div className="columns">
+          {text(
+            "output",
+            "Output topic",
+            output.data === null ? "This topic does not exist and will be created." : undefined,
+          )}
+          <Field label="Start from">
+            <select value={settings.startFrom} onChange={(e) => set({ startFrom: e.target.value })}>
+              <option value="earliest">The earliest record</option>
+              <option value="latest">New records only</option>
+            </select>
+          </Field>
+        </div>
+      )}
+      {kind === "activate" && (
+        <Checkbox
+          label="Also process records that are routed, derived or dead-lettered to this topic (all writes)"
+          checked={settings.allWrites}
+          onChange={(e) => set({ allWrites: e.target.checked })}
+        />
+      )}
+      {deploys && !named && pipeline?.candidate && <Notice tone="warning">This replaces the current candidate.</Notice>}
+      {deploys && obstacle}
+      {!invalid && (
+        <div className="field">
+          <h3>Equivalent command</h3>
+          <CodeBlock label="Equivalent command">{commandOf(action)}</CodeBlock>
+        </div>
+      )}
+    </>
+  );
+  const disabled = invalid || (deploys && Boolean(obstacle)) || output.isLoading;
+  const form = {
+    title: `${label}: ${pipeline?.name ?? topic.name}`,
+    action: label,
+    wide: deploys,
+    disabled,
+    onClose,
+    onSubmit: () => onSubmit(action),
+  };
+  return kind === "delete" ? (
+    <ConfirmDialog name={topic.name} {...form}>
+      {content}
+    </ConfirmDialog>
+  ) : (
+    <FormDialog {...form}>{content}</FormDialog>
+  );
+}

@@ -1,0 +1,121 @@
+import { ArrowDown, ArrowUp, Trash2 } from "lucide-react";
+import { lazy, Suspense, useState } from "react";
+import { useAction } from "../api";
+import { Badge, Button, ErrorNotice, formatCompact, Loading, Notice, Tabs } from "../ui";
+import { ConfigForm, isObjectText } from "./ConfigForm";
+import { derivationOnly, forms } from "./forms";
+import { pretty } from "./jsontext";
+import { reference, type Place, type Stage } from "./model";
+import { OptionsForm } from "./OptionsForm";
+import type { StageReport } from "./preview";
+import { errorLine, fetchScript } from "./script";
+
+const Editor = lazy(() => import("./Editor"));
+
+interface Props {
+  stage: Stage;
+  number: number;
+  place: Place;
+  report?: StageReport;
+  /** Why the stage cannot run. */
+  error?: string;
+  /** The message of a record that the stage failed on or rejected. */
+  failure?: string;
+  onChange: (stage: Stage) => void;
+  onMoveUp?: () => void;
+  onMoveDown?: () => void;
+  onRemove: () => void;
+}
+
+const kinds = { plugin: "Built-in", script: "JavaScript", module: "Stored" };
+
+export function StageCard({
+  stage,
+  number,
+  place,
+  report,
+  error,
+  failure,
+  onChange,
+  onMoveUp,
+  onMoveDown,
+  onRemove,
+}: Props) {
+  const { source, config } = stage;
+  const plugin = source.kind === "plugin" ? source.plugin : source.kind === "module" ? stage.module : "";
+  const fields = forms.get(plugin);
+  const tabs = [
+    ...(source.kind === "script" ? [{ id: "code", label: "Code" }] : fields ? [{ id: "form", label: "Form" }] : []),
+    { id: "json", label: fields ? "JSON" : "Config" },
+    { id: "options", label: "Options" },
+  ];
+  const [tab, setTab] = useState(fields || source.kind === "script" ? tabs[0]?.id : "json");
+  const openScript = useAction(
+    (version: number) => fetchScript(stage.module, version),
+    (script) => {
+      onChange({ ...stage, source: { kind: "script", script } });
+      setTab("code");
+    },
+  );
+  const message = error ?? failure;
+  return (
+    <section className={error ? "wb-stage wb-invalid" : "wb-stage"} aria-label={`Stage ${number}`}>
+      <header>
+        <span className="wb-number">{number}</span>
+        <h2 className="truncate">{reference(stage)}</h2>
+        <Badge>{kinds[source.kind]}</Badge>
+        <span className="grow" />
+        <span className="wb-counts muted small">
+          {report && `${report.input} in, ${report.output} out, ${formatCompact(report.fuel)} fuel`}
+        </span>
+        <Button small variant="ghost" aria-label="Move up" disabled={!onMoveUp} onClick={onMoveUp}>
+          <ArrowUp />
+        </Button>
+        <Button small variant="ghost" aria-label="Move down" disabled={!onMoveDown} onClick={onMoveDown}>
+          <ArrowDown />
+        </Button>
+        <Button small variant="ghost" aria-label="Remove stage" onClick={onRemove}>
+          <Trash2 />
+        </Button>
+      </header>
+      <Tabs label={`Stage ${number} editor`} tabs={tabs} value={tab ?? ""} onChange={setTab}>
+        <Suspense fallback={<Loading label="Loading the editor…" />}>
+          {tab === "form" && fields && (
+            <ConfigForm fields={fields} initial={config} onChange={(text) => onChange({ ...stage, config: text })} />
+          )}
+          {tab === "code" && source.kind === "script" && (
+            <Editor
+              label="JavaScript source"
+              language="javascript"
+              initial={source.script}
+              onChange={(script) => onChange({ ...stage, source: { kind: "script", script } })}
+              errorLine={errorLine(stage.module, message ?? "")}
+              errorText={message}
+            />
+          )}
+          {tab === "json" && (
+            <Editor
+              label="Configuration JSON"
+              language="json"
+              initial={isObjectText(config) ? pretty(config) : config}
+              onChange={(text) => onChange({ ...stage, config: text })}
+            />
+          )}
+          {tab === "options" && <OptionsForm stage={stage} onChange={onChange} />}
+        </Suspense>
+        {source.kind === "module" && !fields && (
+          <div>
+            <Button small busy={openScript.isPending} onClick={() => openScript.mutate(source.version)}>
+              Edit JavaScript source
+            </Button>
+          </div>
+        )}
+        <ErrorNotice error={openScript.error} />
+        {derivationOnly.includes(plugin) && place !== "derivation" && (
+          <Notice tone="warning">This plugin keeps state, so it can be deployed only in a derivation.</Notice>
+        )}
+        {error && <Notice tone="danger">{error}</Notice>}
+      </Tabs>
+    </section>
+  );
+}

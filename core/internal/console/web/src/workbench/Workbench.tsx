@@ -1,0 +1,219 @@
+import { useQuery } from "@tanstack/react-query";
+import { useMemo, useState } from "react";
+import { Link } from "wouter";
+import { errorMessage, path, queryClient } from "../api";
+import { Badge, Button, CodeBlock, Empty, ErrorState, Loading, Notice, toast, useSearchParam } from "../ui";
+import { fetchPipeline, perform, urlOf, type Action } from "./action";
+import { ActionDialog, actionOf, type Intent } from "./ActionDialog";
+import { commandOf } from "./command";
+import { checkStages, forPlace, type Pipeline, type Place, type Stage } from "./model";
+import { PreviewPane } from "./PreviewPane";
+import { Rollout } from "./Rollout";
+import type { Topic } from "./samples";
+import { StageList } from "./StageList";
+import { useDraft } from "./useDraft";
+import { usePreview } from "./usePreview";
+import { useSamples } from "./useSamples";
+
+/** The ways to deploy in each place. The last one is the main action. */
+const places: Record<Place, { label: string; actions: [Intent["kind"], string][] }> = {
+  write: {
+    label: "Write pipeline",
+    actions: [
+      ["shadow", "Shadow"],
+      ["canary", "Canary"],
+      ["activate", "Activate"],
+    ],
+  },
+  view: { label: "View", actions: [["view", "Save as view"]] },
+  derivation: { label: "Derivation", actions: [["derive", "Save as derivation"]] },
+};
+
+const results = {
+  activate: "The pipeline is active.",
+  try: "The candidate is running.",
+  promote: "The candidate was promoted.",
+  rollback: "The pipeline was rolled back.",
+  delete: "The pipeline was deleted.",
+  view: "The view was saved.",
+  derive: "The derivation was saved.",
+};
+
+const noStages: Stage[] = [];
+
+/** Edits the topic's write pipeline or, if the address has a name, that view or derivation. */
+export function Workbench({ topic }: { topic: Topic }) {
+  const [as] = useSearchParam("as");
+  const [name] = useSearchParam("name");
+  const place: Place = as === "view" || as === "derivation" ? as : "write";
+  const named = place !== "write" && name !== "";
+  const url = named ? urlOf(place, name) : urlOf("write", topic.name);
+  const query = useQuery({
+    queryKey: ["workbench", url],
+    queryFn: ({ signal }) => fetchPipeline(url, signal),
+    refetchInterval: 2000,
+    gcTime: 0, // an edit must not start from a cached version
+  });
+  if (!query.isFetched) return <Loading />;
+  if (named && query.data?.topic !== topic.name) {
+    return query.error ? (
+      <ErrorState error={query.error} />
+    ) : (
+      <Empty title={`Topic ${topic.name} has no ${place} named ${name}`} />
+    );
+  }
+  return (
+    <>
+      {query.error && (
+        <Notice tone="warning">
+          Cannot read the {named ? place : "write pipeline"}: {errorMessage(query.error)}
+        </Notice>
+      )}
+      <Bench key={url} url={url} topic={topic} place={place} pipeline={query.data} />
+    </>
+  );
+}
+
+interface BenchProps {
+  topic: Topic;
+  place: Place;
+  /** The address of `pipeline`. */
+  url: string;
+  /** The source of the stages: null if it does not exist, and undefined if it cannot be read. */
+  pipeline: Pipeline | null | undefined;
+}
+
+function Bench({ topic, place, url, pipeline }: BenchProps) {
+  const [, setPlace] = useSearchParam("as", "write");
+  const [draft, setDraft] = useDraft(url);
+  /** False if the stages are to be saved as a new view or derivation. */
+  const replaces = place === "write" || pipeline?.name !== undefined;
+  const [discards, setDiscards] = useState(0);
+  const [retries, setRetries] = useState(0);
+  const [intent, setIntent] = useState<Intent>();
+  const [created, setCreated] = useState<Pipeline | null>(null);
+  const deployedVersion = pipeline?.version ?? 0;
+  const stages = draft?.stages ?? pipeline?.candidate?.stages ?? pipeline?.stages ?? noStages;
+  const version = draft?.version ?? deployedVersion;
+  const conflict = replaces && version !== deployedVersion;
+
+  const { samples, controls, placeholder } = useSamples(
+    topic.name,
+    !pipeline?.name && Boolean(pipeline?.stages.length),
+  );
+  const input = useMemo(
+    () => ({ topic: topic.name, place, stages: forPlace(stages, place), samples, retries }),
+    [topic.name, place, stages, samples, retries],
+  );
+  const state = usePreview(input);
+
+  const intentOf = (kind: Intent["kind"]): Intent => ({
+    kind,
+    topic,
+    stages: input.stages,
+    pipeline: (replaces && pipeline) || null,
+  });
+  function discard() {
+    setDraft(null);
+    setDiscards(discards + 1);
+  }
+  async function submit(action: Action) {
+    const result = await perform(action);
+    if (!replaces) return setCreated(result);
+    const queryKey = ["workbench", url];
+    await queryClient.cancelQueries({ queryKey });
+    queryClient.setQueryData(queryKey, result);
+    setDraft((old) => (old?.version === action.version ? { ...old, version: result?.version ?? 0 } : old));
+    toast(results[action.kind]);
+  }
+
+  const { actions } = places[place];
+  const main = actions.at(-1)?.[0] ?? "activate";
+  const complete = stages.length > 0 && !checkStages(stages);
+  const deployable = complete && !conflict && (place !== "write" || pipeline !== undefined);
+  const obstacle = state.pending ? (
+    <Notice>Checking the stages…</Notice>
+  ) : (
+    state.error?.invalid && (
+      <Notice tone="danger">
+        Stage {state.error.stage + 1}: {state.error.message}
+      </Notice>
+    )
+  );
+  return (
+    <>
+      <div className="row">
+        {pipeline?.name ? (
+          <h2>
+            {places[place].label} {pipeline.name} <Badge>version {pipeline.version}</Badge>
+          </h2>
+        ) : (
+          <div className="wb-places" role="group" aria-label="Run as">
+            {Object.entries(places).map(([name, { label }]) => (
+              <Button key={name} aria-pressed={name === place} onClick={() => setPlace(name)}>
+                {label}
+              </Button>
+            ))}
+          </div>
+        )}
+        <span className="grow" />
+        {draft && (
+          <Button variant="ghost" onClick={discard}>
+            Discard draft
+          </Button>
+        )}
+        {actions.map(([kind, label]) => (
+          <Button
+            key={kind}
+            variant={kind === main ? "primary" : "default"}
+            disabled={!deployable}
+            onClick={() => setIntent(intentOf(kind))}
+          >
+            {pipeline?.name ? "Save changes" : label}
+          </Button>
+        ))}
+      </div>
+      {pipeline && place === "write" && <Rollout pipeline={pipeline} onAction={(kind) => setIntent(intentOf(kind))} />}
+      {conflict && (
+        <Notice tone="warning">
+          The deployed version has changed since you began this draft. Discard the draft to load the new stages, or{" "}
+          <Button small onClick={() => setDraft({ stages, version: deployedVersion })}>
+            Keep my draft
+          </Button>
+        </Notice>
+      )}
+      {created && (
+        <Notice tone="success">
+          Created {created.output ? "derivation" : "view"} {created.name}.{" "}
+          <Link href={path`/topics/${created.output ?? created.name ?? ""}/records`}>Browse its records</Link>
+        </Notice>
+      )}
+      <div className="wb-columns">
+        <div className="wb-stages">
+          {/* The editors keep their own text, so they are remounted when the stages are replaced. */}
+          <StageList
+            key={`${discards} ${version}`}
+            topic={topic.name}
+            place={place}
+            stages={stages}
+            state={state}
+            onChange={(changed) => setDraft({ stages: changed, version })}
+          />
+          {complete && (
+            <details className="wb-command" open>
+              <summary>Command line</summary>
+              <CodeBlock label="Command line">{commandOf(actionOf(intentOf(main)))}</CodeBlock>
+            </details>
+          )}
+        </div>
+        <section className="wb-preview" aria-label="Preview">
+          {controls}
+          <PreviewPane state={state} placeholder={placeholder} onRetry={() => setRetries(retries + 1)} />
+        </section>
+      </div>
+      {intent && (
+        <ActionDialog intent={intent} obstacle={obstacle} onSubmit={submit} onClose={() => setIntent(undefined)} />
+      )}
+    </>
+  );
+}

@@ -1,0 +1,84 @@
+import type { Action } from "./action";
+import { compact } from "./jsontext";
+import { reference, scriptText, type Stage } from "./model";
+
+/** Quotes a word for a POSIX shell. */
+export function quote(word: string): string {
+  return /^[\w@%+:,./-][\w@%+=:,./-]*$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`;
+}
+
+/** The shell commands that have the same effect as an action. Each runs only if the previous one succeeded. */
+export function commandOf(action: Action): string {
+  const stages = "stages" in action ? action.stages : [];
+  const steps = [
+    ...new Set(stages.flatMap(uploadSteps)),
+    ...actionSteps(
+      action,
+      stages.map((s) => ["--stage", stageArgument(s)]),
+    ),
+  ];
+  // A here-document begins on the line after its command, so the operator goes on the first line.
+  const chained = (step: string) => (step.startsWith("cat ") ? step.replace("\n", " &&\n") : `${step} &&`);
+  return steps.map((step, i) => (i < steps.length - 1 ? chained(step) : step)).join("\n");
+}
+
+function actionSteps(action: Action, stages: string[][]): string[] {
+  const { topic } = action;
+  const condition = ["--if-version", String(action.version)];
+  switch (action.kind) {
+    case "activate": {
+      const allWrites = action.allWrites === undefined ? [] : [`--all-writes=${action.allWrites}`];
+      return [wasmill("pipeline set", [topic], [...condition, ...allWrites], stages)];
+    }
+    case "try":
+      return [wasmill("pipeline try", [topic], action.percent ? ["--percent", String(action.percent)] : [], stages)];
+    case "view":
+      return [wasmill("view create", [action.name], ["--topic", topic, ...condition], stages)];
+    case "derive": {
+      const flags = ["--topic", topic, "--output", action.output, "--start-from", action.startFrom, ...condition];
+      const create = action.createOutput
+        ? [wasmill("topic create", [action.output], ["--partitions", String(action.createOutput)])]
+        : [];
+      return [...create, wasmill("derive create", [action.name], flags, stages)];
+    }
+    default:
+      return [wasmill(`pipeline ${action.kind}`, [topic], condition)];
+  }
+}
+
+/** One command, with each of `lines` on a continuation line. */
+function wasmill(command: string, names: string[], flags: string[] = [], lines: string[][] = []): string {
+  const dashed = names.some((name) => name.startsWith("-"));
+  const all = dashed ? [flags, ...lines, ["--", ...names]] : [[...names, ...flags], ...lines];
+  return `wasmill ${command} ` + all.map((words) => words.map(quote).join(" ")).join(" \\\n  ");
+}
+
+function uploadSteps({ module, source }: Stage): string[] {
+  if (source.kind === "module") return [];
+  if (source.kind === "plugin") {
+    return [wasmill("module push", module === source.plugin ? [] : [module], ["--builtin", source.plugin])];
+  }
+  const [file, script] = [`${module}.js`, scriptText(source.script)];
+  let end = "EOF";
+  while (script.includes(end)) end += "_";
+  return [`cat > ${quote(file)} <<'${end}'\n${script}${end}`, wasmill("module push", [module, file])];
+}
+
+function stageArgument(stage: Stage): string {
+  const { on_error, dead_letter_topic, limits, capabilities, routes, decode } = stage.options;
+  const list = (items: string[] | undefined) => items && (items.join("+") || "none");
+  const settings = {
+    on_error,
+    dead_letter_topic,
+    memory: limits?.memory_bytes,
+    fuel: limits?.fuel_per_record,
+    batch_fuel: limits?.fuel_per_batch,
+    capabilities: list(capabilities),
+    // "routes=none" would mean an empty list rather than the topic named "none".
+    routes: routes?.join() === "none" ? "none+none" : list(routes),
+    decode,
+    config: compact(stage.config), // must be last
+  };
+  const given = Object.entries(settings).filter(([, value]) => value);
+  return [reference(stage), ...given.map(([key, value]) => `${key}=${String(value)}`)].join(",");
+}

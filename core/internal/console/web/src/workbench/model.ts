@@ -1,0 +1,171 @@
+import { stringifyJSON } from "../api";
+import { compact, elements, member, syntaxError, withMember } from "./jsontext";
+
+export type Place = "write" | "view" | "derivation";
+
+/** The fields of a stage other than its module and configuration. Fields that are not listed here are preserved. */
+export interface StageOptions {
+  on_error?: string;
+  dead_letter_topic?: string;
+  limits?: Limits;
+  capabilities?: string[];
+  routes?: string[];
+  decode?: boolean;
+}
+
+export interface Limits {
+  memory_bytes?: number;
+  fuel_per_record?: number;
+  fuel_per_batch?: number;
+}
+
+/** Where a stage's code comes from. Plugins and scripts are uploaded only when the draft is deployed. */
+export type Source =
+  { kind: "plugin"; plugin: string } | { kind: "script"; script: string } | { kind: "module"; version: number };
+
+export interface Stage {
+  id: string;
+  module: string;
+  source: Source;
+  /** JSON text, possibly invalid while it is edited. Empty for none. */
+  config: string;
+  options: StageOptions;
+}
+
+export interface Plugin {
+  name: string;
+  summary: string;
+  example: object;
+}
+
+export interface StageStats {
+  records: number;
+  failed: number;
+}
+
+export interface Comparison {
+  compared: number;
+  differing: number;
+  skipped: number;
+  problem?: string;
+  samples?: { key?: string; active: string; candidate: string; message?: string; differs: string[] }[];
+}
+
+export interface Candidate {
+  stages: Stage[];
+  percent?: number;
+  partitions?: number[];
+  stats?: StageStats[];
+  failures?: Failure[];
+  comparison?: Comparison;
+}
+
+export interface Failure {
+  module: string;
+  records: number;
+  last_error: string;
+}
+
+/** A write pipeline, view or derivation. */
+export interface Pipeline {
+  topic: string;
+  /** Of a view or derivation. */
+  name?: string;
+  /** Of a derivation. */
+  output?: string;
+  start_from?: string;
+  version: number;
+  stages: Stage[];
+  candidate?: Candidate;
+  all_writes?: boolean;
+  error?: string;
+  warnings?: string[];
+  failures?: Failure[];
+}
+
+/** Parses a pipeline and keeps the text of each configuration. */
+export function parsePipeline(text: string): Pipeline {
+  const parsed = JSON.parse(text) as Pipeline;
+  parsed.stages = parseStages(text);
+  if (parsed.candidate) parsed.candidate.stages = parseStages(member(text, "candidate") ?? "{}");
+  return parsed;
+}
+
+function parseStages(owner: string): Stage[] {
+  return elements(member(owner, "stages") ?? "[]").map((text, i) => {
+    const fields = JSON.parse(withMember(text, "config", undefined)) as StageOptions & {
+      module: string;
+      version: number;
+    };
+    const { module, version, ...options } = fields;
+    return {
+      id: `${i}-${module}`,
+      module,
+      source: { kind: "module", version },
+      config: member(text, "config") ?? "",
+      options,
+    };
+  });
+}
+
+/** The JSON of an object with a stage's configuration added. */
+export function withConfig(fields: object, stage: Stage): string {
+  const json = stringifyJSON(fields);
+  return stage.config.trim() === "" ? json : `${json.slice(0, -1)},"config":${compact(stage.config)}}`;
+}
+
+/** The JSON of stages whose modules are stored. */
+export function stagesJSON(stages: readonly Stage[]): string {
+  const one = (s: Stage) => withConfig({ ...s.options, module: reference(s) }, s);
+  return `[${stages.map(one).join(",")}]`;
+}
+
+/** NAME@VERSION for a stored module, otherwise NAME. */
+export function reference({ module, source }: Stage): string {
+  return source.kind === "module" ? `${module}@${source.version}` : module;
+}
+
+/** A script ends with a newline, like the file that the equivalent command writes. Both then upload the same bytes. */
+export function scriptText(script: string): string {
+  return script.endsWith("\n") ? script : script + "\n";
+}
+
+/** Only a write pipeline has the policy "reject". Elsewhere the default, "drop", also omits the record. */
+export function forPlace(stages: readonly Stage[], place: Place): Stage[] {
+  const adapt = (s: Stage) => place !== "write" && s.options.on_error === "reject";
+  return stages.map((s) => (adapt(s) ? { ...s, options: { ...s.options, on_error: undefined } } : s));
+}
+
+export const maxStages = 16;
+
+export function nameError(name: string): string | undefined {
+  if (/^[\w.-]{1,249}$/.test(name) && !/^\.\.?$/.test(name)) return undefined;
+  return "A name has 1 to 249 letters, digits, dots, dashes and underscores.";
+}
+
+export interface StageError {
+  stage: number;
+  message: string;
+}
+
+/** Finds the first error that needs no request to the broker. */
+export function checkStages(stages: readonly Stage[]): StageError | undefined {
+  for (const [stage, s] of stages.entries()) {
+    const syntax = s.config.trim() === "" ? undefined : syntaxError(s.config);
+    const uploads = stages
+      .slice(0, stage)
+      .filter((other) => other.module === s.module && other.source.kind !== "module");
+    const clash =
+      s.source.kind !== "module" && uploads.some((other) => JSON.stringify(other.source) !== JSON.stringify(s.source));
+    const message =
+      nameError(s.module) ??
+      (syntax && `The configuration is not valid JSON: ${syntax}`) ??
+      (clash ? `Another stage uploads different code as ${s.module}. Rename one of them.` : undefined);
+    if (message) return { stage, message };
+  }
+  return undefined;
+}
+
+export function newStage(module: string, source: Source, config = ""): Stage {
+  return { id: crypto.getRandomValues(new Uint32Array(2)).join("-"), module, source, config, options: {} };
+}

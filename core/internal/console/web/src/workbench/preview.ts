@@ -1,0 +1,206 @@
+import { errorMessage, path, request, stringifyJSON, WasmillError, type Int } from "../api";
+import { checkStages, scriptText, withConfig, type Place, type Stage, type StageError } from "./model";
+import { contentsOf, type Contents, type Sample } from "./samples";
+
+export const verdicts = ["kept", "changed", "routed", "dropped", "rejected", "failed"] as const;
+export type Verdict = (typeof verdicts)[number];
+
+/** What the stages make of one sample. */
+export interface Outcome {
+  sample: Sample;
+  /** The records that remain in the topic. */
+  own: Contents[];
+  routed: { topic: string; record: Contents }[];
+  rejected: boolean;
+  failed: boolean;
+  notes: StageError[];
+  fuel: number;
+}
+
+export interface StageReport {
+  module: string;
+  input: number;
+  output: number;
+  fuel: number;
+  logs: { level: string; line: string }[];
+  logsOmitted: number;
+}
+
+export interface Preview {
+  outcomes: Outcome[];
+  stages: StageReport[];
+}
+
+export interface PreviewInput {
+  topic: string;
+  place: Place;
+  stages: Stage[];
+  samples: Sample[];
+}
+
+export class PreviewError extends Error implements StageError {
+  constructor(
+    readonly stage: number,
+    message: string,
+    /** The stage itself is invalid, so the broker would also refuse to deploy it. */
+    readonly invalid: boolean,
+  ) {
+    super(message);
+  }
+}
+
+interface DryRunVerdict {
+  verdict: string;
+  failed?: boolean;
+  fuel?: Int;
+  code?: number;
+  message?: string;
+  outputs?: (Contents & { topic: string; partition: number })[];
+}
+
+interface DryRunResult {
+  verdicts: DryRunVerdict[];
+  logs?: StageReport["logs"];
+  logs_omitted?: number;
+  missing_topics?: string[];
+}
+
+const maxRecords = 2000;
+
+export function sameRecord(a: Contents, b: Contents): boolean {
+  return stringifyJSON(contentsOf(a)) === stringifyJSON(contentsOf(b));
+}
+
+export function verdictOf({ sample, own, routed, rejected, failed }: Outcome): Verdict {
+  if (failed) return "failed";
+  if (rejected) return "rejected";
+  if (own.some((record) => own.length > 1 || !sameRecord(record, sample.record))) return "changed";
+  if (routed.length > 0) return "routed";
+  return own.length > 0 ? "kept" : "dropped";
+}
+
+/**
+ * Runs the stages as a series of dry runs, like `wasmill pipeline test`: each stage gets the records that the previous
+ * one left in the topic. The signal takes effect between requests.
+ */
+export async function runPreview(input: PreviewInput, signal: AbortSignal): Promise<Preview> {
+  const invalid = checkStages(input.stages);
+  if (invalid) throw new PreviewError(invalid.stage, invalid.message, true);
+  const outcomes = input.samples.map((sample): Outcome => ({
+    sample,
+    own: [sample.record],
+    routed: [],
+    rejected: false,
+    failed: false,
+    notes: [],
+    fuel: 0,
+  }));
+  const remaining = () => outcomes.reduce((sum, o) => sum + o.own.length, 0);
+  const reports: StageReport[] = [];
+  for (const [index, stage] of input.stages.entries()) {
+    const report: StageReport = {
+      module: stage.module,
+      input: remaining(),
+      output: 0,
+      fuel: 0,
+      logs: [],
+      logsOmitted: 0,
+    };
+    if (report.input > maxRecords) {
+      throw new PreviewError(
+        index,
+        `This stage would get ${report.input} records; a preview allows ${maxRecords}. Use fewer samples.`,
+        false,
+      );
+    }
+    for (const [partition, batch] of takeBatches(outcomes)) {
+      signal.throwIfAborted();
+      const records = batch.map(({ record }) => record);
+      const result = await dryRun(input, stage, partition, records).catch((error: unknown) => {
+        const refused = error instanceof WasmillError && /^INVALID_(MODULE|PIPELINE)$/.test(error.code);
+        throw new PreviewError(index, withoutContext(errorMessage(error)), refused);
+      });
+      for (const [i, { outcome }] of batch.entries()) {
+        const verdict = result.verdicts[i];
+        if (!verdict) throw new PreviewError(index, "The broker returned too few verdicts.", false);
+        report.fuel += Number(verdict.fuel ?? 0);
+        apply(outcome, verdict, { topic: input.topic, index, stage, missing: result.missing_topics ?? [] });
+      }
+      report.logs.push(...(result.logs ?? []));
+      report.logsOmitted += result.logs_omitted ?? 0;
+    }
+    reports.push({ ...report, output: remaining() });
+  }
+  return { outcomes, stages: reports };
+}
+
+/** Removes the names of the dry run and its only stage from the start of an error. */
+function withoutContext(message: string): string {
+  return message.replace(
+    /^((pipeline )?dry-run of \S+: |stage 0( \(\S+\))?: |module "[^"]*": |invalid module: module: start: )+/,
+    "",
+  );
+}
+
+/** Takes the records out of the outcomes, by partition. Without records, one empty batch still checks the stage. */
+function takeBatches(outcomes: Outcome[]): Map<number, { outcome: Outcome; record: Contents }[]> {
+  const batches = new Map<number, { outcome: Outcome; record: Contents }[]>();
+  for (const outcome of outcomes) {
+    const { partition } = outcome.sample;
+    const taken = outcome.own.splice(0).map((record) => ({ outcome, record }));
+    if (taken.length > 0) batches.set(partition, [...(batches.get(partition) ?? []), ...taken]);
+  }
+  return batches.size > 0 ? batches : batches.set(0, []);
+}
+
+function dryRun(
+  { topic, place }: PreviewInput,
+  stage: Stage,
+  partition: number,
+  records: Contents[],
+): Promise<DryRunResult> {
+  const { source } = stage;
+  const { on_error, dead_letter_topic, limits, decode } = stage.options;
+  const draft = {
+    script: source.kind === "script" ? scriptText(source.script) : undefined,
+    plugin: source.kind === "plugin" ? source.plugin : undefined,
+  };
+  return request(path`/v1/modules/${stage.module}/dry-run`, {
+    query: { version: source.kind === "module" ? source.version : undefined },
+    headers: { "Content-Type": "application/json" },
+    body: withConfig(
+      { topic, partition, place, on_error, dead_letter_topic, limits, decode, text: true, ...draft, records },
+      stage,
+    ),
+  });
+}
+
+function apply(
+  outcome: Outcome,
+  v: DryRunVerdict,
+  at: { topic: string; index: number; stage: Stage; missing: string[] },
+): void {
+  if (outcome.rejected) return;
+  const note = (message: string) => outcome.notes.push({ stage: at.index, message });
+  const fail = (message: string) => {
+    outcome.failed = true;
+    note(message);
+  };
+  outcome.fuel += Number(v.fuel ?? 0);
+  if (v.failed) fail(v.message ?? "The module failed.");
+  else if (v.message || v.verdict === "rejected") note(`${v.message ?? "Rejected"} (code ${v.code ?? 0})`);
+  if (v.verdict === "rejected") Object.assign(outcome, { rejected: true, own: [], routed: [] });
+  const { routes, dead_letter_topic } = at.stage.options;
+  for (const output of v.outputs ?? []) {
+    const { topic } = output;
+    if (topic === at.topic && output.partition < 0) {
+      outcome.own.push(contentsOf(output));
+      continue;
+    }
+    const matches = (route: string) => (route.endsWith("*") ? topic.startsWith(route.slice(0, -1)) : topic === route);
+    const allowed = !routes || topic === at.topic || topic === dead_letter_topic || routes.some(matches);
+    if (!allowed) fail(`Topic ${topic} is not in the stage's allowed routes.`);
+    else if (at.missing.includes(topic)) fail(`Topic ${topic} does not exist. Create it before you deploy.`);
+    outcome.routed.push({ topic, record: contentsOf(output) });
+  }
+}

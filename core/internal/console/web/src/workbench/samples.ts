@@ -1,0 +1,104 @@
+import { path, request, type Int } from "../api";
+
+/** A record as the API returns it with `text`: keys and values are exact strings, or Base64 if they are not UTF-8. */
+export interface Contents extends KeyValue {
+  timestamp: string | Int | null;
+  headers?: KeyValue[];
+}
+
+interface KeyValue {
+  key?: string | null;
+  key_b64?: string;
+  value?: string | null;
+  value_b64?: string;
+}
+
+export interface Sample {
+  label: string;
+  partition: number;
+  record: Contents;
+}
+
+export interface Samples {
+  samples: Sample[];
+  /** What the samples leave out. */
+  omissions: string[];
+}
+
+export interface Topic {
+  name: string;
+  partitions: number;
+  records: Int;
+  view_of?: string;
+  pipeline_version?: number;
+  partition_state?: Partition[];
+}
+
+interface Partition {
+  partition: number;
+  log_start_offset: Int;
+  high_watermark: Int;
+}
+
+type Fetched = Contents & { partition: number; offset: Int };
+
+const maxPartitions = 8;
+const maxRecordSize = 64 << 10;
+
+/** Copies the fields that a transform sees. */
+export function contentsOf({ timestamp, key, key_b64, value, value_b64, headers }: Contents): Contents {
+  return { timestamp, key, key_b64, value, value_b64, headers };
+}
+
+function sizeOf(record: Contents): number {
+  const parts = [record, ...(record.headers ?? [])].flatMap((p) => [p.key, p.key_b64, p.value, p.value_b64]);
+  return parts.reduce((sum, part) => sum + (part?.length ?? 0), 0);
+}
+
+/** Reads about `count` of a topic's newest records. Those of a partition are in offset order, as a stage would get them. */
+export async function loadSamples(topic: string, count: number): Promise<Samples> {
+  const state = (await request<Topic>(path`/v1/topics/${topic}`)).partition_state ?? [];
+  const filled = state.filter((p) => p.high_watermark > p.log_start_offset);
+  const chosen = filled.slice(0, maxPartitions);
+  const each = Math.max(1, Math.floor(count / chosen.length));
+  const fetched = (await Promise.all(chosen.map((p) => newest(topic, p, each)))).flat();
+  const usable = fetched.filter((r) => sizeOf(r) <= maxRecordSize);
+  const omissions = [];
+  if (chosen.length < filled.length)
+    omissions.push(`The samples come from ${chosen.length} of ${filled.length} partitions.`);
+  if (usable.length < fetched.length)
+    omissions.push(`Records over 64 KiB are not previewed: ${fetched.length - usable.length} skipped.`);
+  const sample = (r: Fetched) => ({
+    label: `${r.partition}:${r.offset}`,
+    partition: r.partition,
+    record: contentsOf(r),
+  });
+  return { samples: usable.map(sample), omissions };
+}
+
+/** Offsets have gaps after filtering, compaction and transactions, so the range grows until it has records. */
+async function newest(topic: string, p: Partition, count: number): Promise<Fetched[]> {
+  for (let range = BigInt(count); ; range *= 16n) {
+    const back = BigInt(p.high_watermark) - range;
+    const atStart = back <= p.log_start_offset;
+    const { records } = await request<{ records: Fetched[] }>(
+      path`/v1/topics/${topic}/partitions/${p.partition}/records`,
+      {
+        query: { offset: atStart ? "earliest" : back, limit: count, text: true, max_bytes: 4 << 20 },
+      },
+    );
+    if (records.length > 0 || atStart) return records;
+  }
+}
+
+const maxTypedSamples = 100;
+
+/** Makes one sample of each line. */
+export function typedSamples(text: string, timestamp: string): Samples {
+  const lines = text
+    .split("\n")
+    .map((value, i) => ({ label: `line ${i + 1}`, partition: 0, record: { timestamp, key: null, value } }));
+  const samples = lines.filter(({ record }) => record.value.trim() !== "");
+  const omissions = samples.length > maxTypedSamples ? [`Only the first ${maxTypedSamples} lines are previewed.`] : [];
+  return { samples: samples.slice(0, maxTypedSamples), omissions };
+}

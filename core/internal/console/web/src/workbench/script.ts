@@ -1,0 +1,50 @@
+import { path, send } from "../api";
+
+export const starterScript = `export function transform(record, out) {
+  const value = record.json();
+  if (value === null) return out.keep(); // a tombstone
+  value.processed = true;
+  out.keepValue(value);
+}
+`;
+
+/** The line that an error message names in a module's script. */
+export function errorLine(module: string, message: string): number | undefined {
+  const after = message.split(`${module}.js:`)[1];
+  return Number.parseInt(after ?? "") || undefined;
+}
+
+const dataSection = 11;
+
+/**
+ * Downloads a module and returns the script that it was uploaded from. wasm/javascript stores the file name, a zero
+ * byte and the script at the end of the data section.
+ */
+export async function fetchScript(module: string, version: number): Promise<string> {
+  const response = await send(path`/v1/modules/${module}`, {
+    query: { version },
+    headers: { Accept: "application/wasm" },
+  });
+  const data = section(new Uint8Array(await response.arrayBuffer()), dataSection);
+  const end = data.lastIndexOf(0);
+  const decode = (bytes: Uint8Array) => new TextDecoder().decode(bytes);
+  const script = decode(data.subarray(end + 1));
+  if (end < 3 || decode(data.subarray(end - 3, end)) !== ".js" || !script.includes("transform")) {
+    throw new Error(`${module}@${version} was not uploaded as JavaScript, so its source is not available.`);
+  }
+  return script;
+}
+
+function section(wasm: Uint8Array, wanted: number): Uint8Array {
+  for (let at = 8; at < wasm.length;) {
+    const id = wasm[at++];
+    let size = 0;
+    for (let scale = 1, byte = 0x80; byte & 0x80; scale *= 0x80) {
+      byte = wasm[at++] ?? 0;
+      size += (byte & 0x7f) * scale;
+    }
+    if (id === wanted) return wasm.subarray(at, at + size);
+    at += size;
+  }
+  return new Uint8Array();
+}
