@@ -9,7 +9,7 @@ export default defineConfig({
   forbidOnly: true,
   reporter: "list",
   use: {
-    launchOptions: { executablePath: process.env["CHROMIUM"] ?? "/usr/bin/chromium" },
+    launchOptions: { executablePath: process.env["CHROMIUM"] ?? "/usr/bin/chromium-headless-shell" },
     viewport: { width: 1440, height: 900 },
     actionTimeout: 45_000,
     locale: "en-US",

@@ -11,7 +11,7 @@ function parseNumber(digits: string): Int {
 /** Like JSON.parse, but integers beyond 2^53 become bigints. */
 export function parseJSON<T = unknown>(text: string): T {
   // The native parser is several times faster, and exact if no number has 16 digits.
-  if (!/\d{16}/.test(text)) return JSON.parse(text) as T;
+  if (!/(^|[:[,])\s*-?\d{16}/.test(text)) return JSON.parse(text) as T;
   return parse(text, null, { parseNumber, onDuplicateKey: ({ newValue }) => newValue }) as T;
 }
 

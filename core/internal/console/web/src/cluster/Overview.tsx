@@ -1,5 +1,101 @@
-import { PageHeader } from "../ui";
+import { useEffect } from "react";
+import { useLocation } from "wouter";
+import { hasStatus, useApi, useMetrics, type Metrics } from "../api";
+import { formatBytes, formatDuration, formatRate, LinkButton, Loaded, Notice, PageHeader } from "../ui";
+import { BrokerTable } from "./BrokerTable";
+import { ClusterSummary } from "./ClusterSummary";
+import { problems } from "./health";
+import { Plot, type Chart } from "./Plot";
+import { useReadings } from "./readings";
+import type { Cluster } from "./types";
+
+const latency = (title: string, phase: "produce" | "pipeline"): Chart => ({
+  title,
+  format: formatDuration,
+  series: [
+    { label: "Median", measure: `${phase}Median`, color: "accent" },
+    { label: "p99", measure: `${phase}P99`, color: "warning" },
+  ],
+});
+
+const charts: Chart[] = [
+  {
+    title: "Records",
+    format: formatRate,
+    series: [
+      { label: "Produced", measure: "producedRecords", color: "accent" },
+      { label: "Fetched", measure: "fetchedRecords", color: "success" },
+      { label: "Diverted", measure: "divertedRecords", color: "warning" },
+    ],
+  },
+  {
+    title: "Throughput",
+    format: (bytes) => (bytes === undefined ? formatBytes(bytes) : `${formatBytes(bytes)}/s`),
+    series: [
+      { label: "Produced", measure: "producedBytes", color: "accent" },
+      { label: "Fetched", measure: "fetchedBytes", color: "success" },
+    ],
+  },
+  latency("Produce latency", "produce"),
+  latency("Write pipeline latency", "pipeline"),
+];
+
+function Plots({ metrics }: { metrics: Metrics }) {
+  const readings = useReadings(metrics);
+  return (
+    <div className="plots">
+      {charts.map((chart) => (
+        <Plot key={chart.title} chart={chart} readings={readings} />
+      ))}
+    </div>
+  );
+}
+
+function Activity() {
+  return (
+    <>
+      <div className="row spread">
+        <h2>Activity</h2>
+        <span className="muted small">Broker at {location.host} only, sampled while this page is open</span>
+      </div>
+      <Loaded query={useMetrics()}>{(metrics) => <Plots metrics={metrics} />}</Loaded>
+    </>
+  );
+}
+
+let firstVisit = true;
+
+/** Opens the welcome page if the first visit finds a healthy cluster without topics. */
+function useWelcome(cluster: Cluster | undefined): void {
+  const [, navigate] = useLocation();
+  useEffect(() => {
+    if (!cluster || !firstVisit) return;
+    firstVisit = false;
+    if (cluster.topics === 0 && problems(cluster).length === 0) navigate("/welcome", { replace: true });
+  }, [cluster, navigate]);
+}
 
 export default function Overview() {
-  return <PageHeader title="Overview" />;
+  const query = useApi<Cluster>("/v1/cluster");
+  useWelcome(query.data);
+  return (
+    <>
+      <PageHeader
+        title="Overview"
+        actions={query.data?.topics === 0 && <LinkButton variant="primary" href="/welcome">Get started</LinkButton>}
+      />
+      {hasStatus(query.error, 403) && (
+        <Notice>The overview needs the describe permission on the cluster. Other pages show the resources that you may access.</Notice>
+      )}
+      <Loaded query={query}>
+        {(cluster) => (
+          <>
+            <ClusterSummary cluster={cluster} />
+            <Activity />
+            <BrokerTable brokers={cluster.brokers} />
+          </>
+        )}
+      </Loaded>
+    </>
+  );
 }

@@ -1,0 +1,36 @@
+import { plural, type Tone } from "../ui";
+import type { Broker, Cluster } from "./types";
+
+export interface Status {
+  label: string;
+  tone: Tone;
+}
+
+/** The most severe condition of a broker. */
+export function brokerStatus(broker: Broker): Status {
+  if (broker.state !== "serving") return { label: "Unreachable", tone: "danger" };
+  if (broker.fenced) return { label: "Fenced", tone: "danger" };
+  if (broker.disk_problem) return { label: `Disk ${broker.disk_problem}`, tone: "danger" };
+  if (broker.failing_partitions > 0) return { label: `${broker.failing_partitions} failing`, tone: "danger" };
+  if (broker.catching_up_replicas) return { label: "Catching up", tone: "warning" };
+  if (broker.draining) return { label: "Draining", tone: "accent" };
+  return { label: "Serving", tone: "success" };
+}
+
+export function underReplicated(cluster: Cluster): number {
+  return cluster.brokers.reduce((sum, broker) => sum + broker.under_replicated, 0);
+}
+
+/** Everything that needs an operator's attention. Empty for a healthy cluster. */
+export function problems(cluster: Cluster): string[] {
+  const found = [];
+  if (!cluster.metadata_leader) found.push("The metadata has no leader.");
+  for (const broker of cluster.brokers) {
+    const { label, tone } = brokerStatus(broker);
+    if (tone === "danger") found.push(`Broker ${broker.id}: ${label.toLowerCase()}.`);
+  }
+  const [leaderless, behind] = [cluster.leaderless_partitions, underReplicated(cluster)];
+  if (leaderless > 0) found.push(`${plural(leaderless, "partition")} without a leader.`);
+  if (behind > 0) found.push(`${plural(behind, "under-replicated partition")}.`);
+  return found;
+}
