@@ -4,7 +4,7 @@ import { request, useApi } from "../api";
 import { Badge, Button, ConfirmDialog, Empty, Loaded, PageHeader, Table, toast, type Column } from "../ui";
 import { CreateACL } from "./CreateACL";
 import { DialogButton, useDenied } from "./DialogButton";
-import { EnforcementNotice } from "./EnforcementNotice";
+import { LogModeNotice, RequiresAuthentication } from "./AuthenticationMode";
 
 interface ACL {
   principal: string;
@@ -20,7 +20,7 @@ const resourceName = (acl: ACL) => (acl.pattern === "prefixed" ? `${acl.name}*` 
 const describe = (acl: ACL) =>
   `${acl.principal} ${acl.permission} ${acl.operation} on ${acl.resource_type} ${resourceName(acl)}`;
 
-export default function ACLList() {
+function ACLs() {
   const query = useApi<{ acls: ACL[] }>("/v1/acls");
   const readOnly = useDenied(["alter", "security"]);
   const [deleting, setDeleting] = useState<ACL>();
@@ -76,7 +76,7 @@ export default function ACLList() {
           </DialogButton>
         }
       />
-      <EnforcementNotice />
+      <LogModeNotice />
       <Loaded query={query}>
         {({ acls }) => (
           <Table
@@ -102,5 +102,13 @@ export default function ACLList() {
         </ConfirmDialog>
       )}
     </>
+  );
+}
+
+export default function ACLList() {
+  return (
+    <RequiresAuthentication title="ACLs">
+      <ACLs />
+    </RequiresAuthentication>
   );
 }

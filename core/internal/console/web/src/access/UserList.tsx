@@ -16,7 +16,7 @@ import {
   type Column,
 } from "../ui";
 import { DialogButton, useDenied } from "./DialogButton";
-import { EnforcementNotice } from "./EnforcementNotice";
+import { LogModeNotice, RequiresAuthentication } from "./AuthenticationMode";
 import { Tokens } from "./Tokens";
 
 interface User {
@@ -78,7 +78,7 @@ function PasswordDialog({ user, onClose }: { user?: string; onClose: () => void 
   );
 }
 
-export default function UserList() {
+function UsersAndTokens() {
   const query = useApi<Users>("/v1/users");
   const readOnly = useDenied(["alter", "security"]);
   const [changing, setChanging] = useState<string>();
@@ -124,7 +124,7 @@ export default function UserList() {
           </DialogButton>
         }
       />
-      <EnforcementNotice />
+      <LogModeNotice />
       <Loaded query={query}>
         {({ users }) => (
           <Table
@@ -152,5 +152,13 @@ export default function UserList() {
         </ConfirmDialog>
       )}
     </>
+  );
+}
+
+export default function UserList() {
+  return (
+    <RequiresAuthentication title="Users">
+      <UsersAndTokens />
+    </RequiresAuthentication>
   );
 }

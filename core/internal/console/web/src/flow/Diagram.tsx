@@ -14,14 +14,18 @@ const edgeKinds: Record<EdgeKind, { legend: string; verb: string }> = {
 
 /** Text is hard to read below this scale, so a wider graph scrolls. */
 const minFit = 0.7;
+/** Moves a label onto the horizontal part of its edge. */
+const labelShift = 12;
 
-/** Left and right follow edges. Up and down move to the nearest node in that direction. */
+/** Left and right follow edges, preferably to the main output. Up and down move to the nearest node in that direction. */
 function neighbor(graph: Graph, layout: Layout, id: string, key: string): string | undefined {
   const here = layout.nodes.get(id) ?? { x: 0, y: 0 };
   const rise = (other: string) => (layout.nodes.get(other)?.y ?? 0) - here.y;
   const distance = (other: string) => Math.abs(rise(other)) + 4 * Math.abs((layout.nodes.get(other)?.x ?? 0) - here.x);
+  const outgoing = graph.edges.filter((edge) => edge.from === id);
+  const main = outgoing.filter((edge) => edge.kind === "records");
   const candidates: Record<string, string[]> = {
-    ArrowRight: graph.edges.filter((edge) => edge.from === id).map((edge) => edge.to),
+    ArrowRight: (main.length > 0 ? main : outgoing).map((edge) => edge.to),
     ArrowLeft: graph.edges.filter((edge) => edge.to === id).map((edge) => edge.from),
     ArrowDown: [...layout.nodes.keys()].filter((other) => rise(other) > 0),
     ArrowUp: [...layout.nodes.keys()].filter((other) => rise(other) < 0),
@@ -69,6 +73,8 @@ function Edges({
           <path d="M0,0 L8,4 L0,8 Z" fill="currentColor" />
         </marker>
       ))}
+      {layout.frames.length > 1 &&
+        layout.frames.map((frame, n) => <rect key={n} className="flow-frame" rx={14} {...frame} />)}
       {edges.map((edge) => {
         const { path, label } = layout.edges.get(edge.id) ?? {};
         const rate = rateOf(edge);
@@ -76,7 +82,7 @@ function Edges({
           <g key={edge.id} className={`flow-edge flow-edge-${edge.kind} ${rate ? "flow-active" : ""}`}>
             <path d={path} markerEnd={`url(#flow-arrow-${edge.kind})`} />
             {Boolean(rate) && (
-              <text x={label?.x} y={label?.y} dy={-6}>
+              <text x={(label?.x ?? 0) + labelShift} y={label?.y} dy={-6}>
                 {formatRate(rate)}
               </text>
             )}

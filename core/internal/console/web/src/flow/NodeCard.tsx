@@ -20,7 +20,7 @@ const kinds = {
 export const nodeLabel = ({ kind, name }: FlowNode) => `${kinds[kind].label} ${name}`;
 
 export function nodeHref({ kind, name, source = name, deadLetters }: FlowNode): string {
-  if (kind === "topic") return deadLetters ? path`/topics/${name}/dead-letters` : path`/topics/${name}`;
+  if (kind === "topic") return deadLetters ? path`/topics/${name}/dead-letters?in=${name}` : path`/topics/${name}`;
   return kind === "group" || kind === "queue" ? path`/${kind}s/${name}` : workbenchHref(kind, name, source);
 }
 

@@ -108,7 +108,7 @@ class Builder {
     const partitions = group.partitions ?? [];
     const committed = partitions.filter((p) => p.offset >= 0);
     const id = this.add("group", group.group, {
-      detail: `${plural(group.member_count, "member")}, ${group.state}`,
+      detail: group.state === "rebalancing" ? group.state : plural(group.member_count, "member"),
       lag: BigInt(group.lag),
       counter: group.partitions && sum(committed, (p) => p.offset),
       // A first commit adds the partition's whole offset to the counter.

@@ -5,9 +5,9 @@ import { components } from "./select";
 
 export const nodeWidth = 184;
 export const nodeHeight = 84;
-const gap = 28;
+const gap = 40;
 /** Separate flows share a row up to this width, or the width of the widest flow. */
-const rowWidth = 1080;
+const rowWidth = 1120;
 
 export interface Point {
   x: number;
@@ -17,6 +17,8 @@ export interface Point {
 export interface Layout {
   width: number;
   height: number;
+  /** The outline of each connected flow. */
+  frames: (Point & { width: number; height: number })[];
   /** The top left corner by node id. */
   nodes: Map<string, Point>;
   /** An SVG path and the center of the label by edge id. */
@@ -27,7 +29,7 @@ export interface Layout {
 export function layOut(graph: Graph): Layout {
   const flows = components(graph).map((flow) => ({ flow, placed: place(flow) }));
   const limit = Math.max(rowWidth, ...flows.map(({ placed }) => (placed.graph().width ?? 0) + 2 * gap));
-  const layout: Layout = { width: 0, height: 0, nodes: new Map(), edges: new Map() };
+  const layout: Layout = { width: 0, height: 0, frames: [], nodes: new Map(), edges: new Map() };
   let origin = { x: gap, y: gap };
   for (const { flow, placed } of flows) {
     const { width = 0, height = 0 } = placed.graph();
@@ -45,6 +47,8 @@ export function layOut(graph: Graph): Layout {
       const points = [{ x: start.x + side, y: start.y }, ...bends, { x: end.x - side, y: end.y }];
       layout.edges.set(id, { path: curve(points), label: at(edge) });
     }
+    const margin = gap / 3;
+    layout.frames.push({ ...at({ x: -margin, y: -margin }), width: width + 2 * margin, height: height + 2 * margin });
     layout.width = Math.max(layout.width, origin.x + width + gap);
     layout.height = Math.max(layout.height, origin.y + height + gap);
     origin = { x: origin.x + width + gap, y: origin.y };
@@ -60,10 +64,10 @@ function place(flow: Graph) {
     Box,
     Box & { points?: Point[]; labelpos?: "c"; weight?: number }
   >({ multigraph: true });
-  placed.setGraph({ rankdir: "LR", nodesep: 20, edgesep: 16, ranksep: 24 });
+  placed.setGraph({ rankdir: "LR", nodesep: 20, edgesep: 16, ranksep: 36 });
   for (const { id } of flow.nodes) placed.setNode(id, { width: nodeWidth, height: nodeHeight });
   for (const { id, from, to, kind } of flow.edges) {
-    placed.setEdge(from, to, { width: 44, height: 18, labelpos: "c", weight: kind === "records" ? 4 : 1 }, id);
+    placed.setEdge(from, to, { width: 56, height: 18, labelpos: "c", weight: kind === "records" ? 4 : 1 }, id);
   }
   dagre.layout(placed as Parameters<typeof dagre.layout>[0]);
   return placed;

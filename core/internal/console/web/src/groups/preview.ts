@@ -33,7 +33,7 @@ export async function previewReset(reset: Reset, signal: AbortSignal): Promise<T
   const targets: Target[] = [];
   for (const state of topic.partition_state ?? []) {
     if (reset.partitions?.includes(state.partition) === false) continue;
-    if (!isReadable(state)) throw new Error(`Partition ${state.partition} is ${state.state}.`);
+    if (!isReadable(state)) throw new Error(`Partition ${state.partition} is unavailable.`);
     const [start, end] = [BigInt(state.log_start_offset), BigInt(state.high_watermark)];
     const wanted = BigInt(await resolve(reset, state, signal));
     const offset = wanted < end ? wanted : end;

@@ -42,7 +42,9 @@ function Actions({ queue }: { queue: Queue }) {
   return (
     <>
       {queue.dead_letter_topic && (
-        <LinkButton href={path`/topics/${queue.dead_letter_topic}/dead-letters`}>Dead letters</LinkButton>
+        <LinkButton href={path`/topics/${queue.topic}/dead-letters?in=${queue.dead_letter_topic}`}>
+          Dead letters
+        </LinkButton>
       )}
       <DialogButton needs={["alter", "queue", name]} dialog={(close) => <QueueDialog queue={queue} onClose={close} />}>
         <Settings /> Edit settings

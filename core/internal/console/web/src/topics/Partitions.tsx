@@ -6,14 +6,15 @@ interface Row extends PartitionState {
   inSync: string[];
 }
 
-/** The offsets and size of a partition that is not served are unknown. */
-export const isReadable = ({ state }: PartitionState) => ["serving", "remote", "failed"].includes(state);
+/** Whether the offsets and size are known. A partition is reported as remote only if its leader did not respond. */
+export const isReadable = ({ state }: PartitionState) => state === "serving" || state === "failed";
 
 function Health({ state, error, replicas, inSync }: Row) {
-  if (error || (state !== "serving" && state !== "remote")) {
+  if (error || state !== "serving") {
     return (
       <span title={error}>
-        <Badge tone="danger">{state}</Badge> <span className="muted">{error}</span>
+        <Badge tone="danger">{state === "remote" ? "Leader unreachable" : state}</Badge>{" "}
+        <span className="muted">{error}</span>
       </span>
     );
   }

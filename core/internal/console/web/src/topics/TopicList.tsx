@@ -31,7 +31,7 @@ function retention({ effective_config: config }: Topic): string {
 const columns: Column<Topic>[] = [
   { header: "Name", cell: (t) => <TopicLink name={t.name} />, sort: (t) => t.name },
   {
-    header: "Status",
+    header: "Attributes",
     width: "200px",
     sort: (t) => (t.failing_partitions ?? 0) * 2 + (t.pipeline_version ? 1 : 0),
     cell: (t) => (

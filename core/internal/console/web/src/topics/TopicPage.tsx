@@ -30,11 +30,12 @@ import type { Topic } from "./types";
 import "./topics.css";
 
 function SettingValue({ setting: { key, value } }: { setting: Setting }) {
+  const units = readable(key, value);
   if (!value) return <span className="muted">Not set</span>;
   if (key.endsWith(".subject")) return <Link href={path`/schemas/${value}`}>{value}</Link>;
   return (
     <>
-      <span className="mono">{value}</span> <span className="muted">{readable(key, value)}</span>
+      <span className="mono">{value}</span> {units && <span className="muted">({units})</span>}
     </>
   );
 }
@@ -75,8 +76,7 @@ function Actions({ topic }: { topic: Topic }) {
         dialog={(close) => (
           <ConfirmDialog title="Delete topic" action="Delete" name={name} onSubmit={remove} onClose={close}>
             <p>
-              This permanently deletes the topic{topic.pipeline_version ? ", its pipeline" : ""} and its{" "}
-              {plural(topic.records, "record")}.
+              This permanently deletes the topic{topic.pipeline_version ? ", its pipeline" : ""} and all its records.
             </p>
           </ConfirmDialog>
         )}
@@ -89,7 +89,7 @@ function Actions({ topic }: { topic: Topic }) {
 
 function Details({ topic, managed }: { topic: Topic; managed: boolean }) {
   const missing = topic.partition_state?.filter((p) => !isReadable(p)).length ?? 0;
-  const hint = missing > 0 && `Excludes ${plural(missing, "unavailable partition")}`;
+  const hint = missing > 0 && `Incomplete: ${plural(missing, "partition")} unavailable`;
   return (
     <>
       {topic.view_of && (
