@@ -24,7 +24,7 @@ test("the overview loads in under 300 kB, plots traffic and survives a broker ki
   expect(firstLoad).toBeGreaterThan(50_000);
   expect(firstLoad).toBeLessThan(300_000);
 
-  const records = Array.from({ length: 200 }, (_, id) => ({ value: `order ${id} from ann@example.org` }));
+  const records = Array.from({ length: 200 }, (_, id) => ({ value: `order ${id} from customer-${id}@example.com` }));
   const value = (chart: string, name: string) => page.getByRole("region", { name: chart }).getByRole("group", { name });
   const expectTraffic = () =>
     expect(async () => {
@@ -38,6 +38,7 @@ test("the overview loads in under 300 kB, plots traffic and survives a broker ki
   await broker.kill();
   await expect(page.getByText("Disconnected from the broker")).toBeVisible();
   await expect(page.getByText("Showing data from").first()).toBeVisible();
+  await expect(page.getByRole("group", { name: "Health" })).toContainText("Unknown");
   await screenshot(page, "disconnected");
   await broker.start();
   await expect(page.getByText("Disconnected from the broker")).toBeHidden();
@@ -69,10 +70,10 @@ test("an empty broker opens the welcome page; links, keyboard and themes work", 
 
 test("a password login has the user's permissions, and logout revokes it", async ({ page, secureBroker: broker }) => {
   const password = "a long pässphrase";
-  await broker.cli(["user", "create", "alice"], `${password}\n`);
+  await broker.cli(["user", "create", "analyst"], `${password}\n`);
   await page.goto(broker.ui("/brokers"));
-  await page.getByLabel("User name").fill("alice");
-  await page.getByLabel("Password", { exact: true }).and(page.locator("input")).fill("wrong");
+  await page.getByLabel("User name").fill("analyst");
+  await page.locator("input[type=password]").fill("wrong");
   await page.keyboard.press("Enter");
   await expect(page.getByRole("alert")).toContainText("AUTHENTICATION");
   await checkAccessibility(page);
@@ -83,7 +84,7 @@ test("a password login has the user's permissions, and logout revokes it", async
   await expect(page.getByText("Permission denied")).toBeVisible();
   await expect(page).toHaveURL(broker.ui("/brokers"));
   await screenshot(page, "forbidden");
-  await broker.cli(["acl", "grant", "alice", "--role", "monitor"]);
+  await broker.cli(["acl", "grant", "analyst", "--role", "monitor"]);
   await expect(page.getByRole("table", { name: "Brokers" })).toContainText("Serving");
 
   // The browser attaches no credentials by itself, so a forged request would be anonymous.
@@ -91,14 +92,16 @@ test("a password login has the user's permissions, and logout revokes it", async
   expect(await page.context().cookies()).toEqual([]);
   expect(await page.evaluate(() => JSON.stringify([sessionStorage, localStorage]))).not.toContain(password);
 
-  expect(await broker.cli(["token", "list"])).toContain("User:alice");
+  expect(await broker.cli(["token", "list"])).toContain("User:analyst");
   await page.getByRole("button", { name: "Log out" }).click();
   await expect(heading(page, "Log in")).toBeVisible();
-  expect(await broker.cli(["token", "list"])).not.toContain("User:alice");
+  expect(await broker.cli(["token", "list"])).not.toContain("User:analyst");
 });
 
 test("revoking a token returns its user to the login form", async ({ page, secureBroker: broker }) => {
-  const { id, token } = await broker.api<{ id: string; token: string }>("POST", "/v1/tokens", { principal: "User:bob" });
+  const { id, token } = await broker.api<{ id: string; token: string }>("POST", "/v1/tokens", {
+    principal: "User:billing",
+  });
   await logIn(page, broker, "/", token);
   await expect(page.getByText("needs the describe permission")).toBeVisible();
   await broker.api("DELETE", `/v1/tokens/${id}`);

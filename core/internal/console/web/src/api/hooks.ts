@@ -47,7 +47,8 @@ export function useApi<T>(url: string, options: QueryOptions = {}): UseQueryResu
         throw error;
       }
     },
-    refetchInterval: refresh,
+    // Polling with rejected credentials would use up the broker's limit on failed logins.
+    refetchInterval: ({ state }) => !hasStatus(state.error, 401) && refresh,
     enabled,
   });
 }

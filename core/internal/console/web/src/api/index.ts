@@ -2,5 +2,5 @@ export { WasmillError } from "@wasmill/client";
 export { queryClient, useAction, useApi, useIdentity, type Identity, type QueryOptions } from "./hooks";
 export { parseJSON, stringifyJSON, type Int } from "./json";
 export { sumMetric, useMetrics, type Metrics, type Sample } from "./metrics";
-export { client, errorMessage, hasStatus, isUnreachable, path, request, requestText, send } from "./request";
+export { errorMessage, hasStatus, isUnreachable, path, request, requestText, send } from "./request";
 export type { RequestOptions } from "./request";

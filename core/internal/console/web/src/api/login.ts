@@ -1,5 +1,10 @@
-import { hasStatus, path, request } from "./request";
+import { Client, type CredentialOptions, type Security } from "@wasmill/client";
+import { hasStatus } from "./request";
 import { session, setSession, type Session } from "./session";
+
+function security(credentials: CredentialOptions): Security {
+  return new Client(location.origin, { ...credentials, retryFor: 0 }).security();
+}
 
 /** Reloads the page, so that no data of the previous principal stays in memory. */
 function switchSession(next: Session | null): void {
@@ -8,27 +13,21 @@ function switchSession(next: Session | null): void {
 }
 
 export async function logInWithToken(token: string): Promise<void> {
-  if (!/^[!-~]+$/.test(token)) throw new Error("A token is one word of printable ASCII characters.");
-  await request("/v1/auth/whoami", { headers: { Authorization: `Bearer ${token}` } });
+  await security({ token }).whoami();
   switchSession({ token });
 }
 
-/** Exchanges the password for a login token. The password is not stored. */
-export async function logInWithPassword(user: string, password: string): Promise<void> {
-  if (!isSecureContext) throw new Error("A password requires HTTPS or a loopback address.");
-  const credentials = btoa(String.fromCharCode(...new TextEncoder().encode(`${user}:${password}`)));
-  const { id, token } = await request<{ id: string; token: string }>("/v1/tokens", {
-    json: { description: "web console" },
-    headers: { Authorization: `Basic ${credentials}` },
-  });
+/** Exchanges the password for a login token. The password is not stored, and is sent only over HTTPS or loopback. */
+export async function logInWithPassword(username: string, password: string): Promise<void> {
+  const { id, token } = await security({ username, password }).createToken({ description: "web console" });
   switchSession({ token, loginID: id });
 }
 
 /** Revokes the login token, if there is one, and forgets the credentials even if that fails. */
 export async function logOut(): Promise<void> {
-  const id = session()?.loginID;
+  const current = session();
   try {
-    if (id) await request(path`/v1/tokens/${id}`, { method: "DELETE", signal: AbortSignal.timeout(10_000) });
+    if (current?.loginID) await security({ token: current.token }).revokeToken(current.loginID);
   } catch (error) {
     if (!hasStatus(error, 401)) alert("The login token could not be revoked. It stays valid until it expires.");
   }

@@ -1,4 +1,4 @@
-import { Client, WasmillError, type ClientOptions } from "@wasmill/client";
+import { WasmillError } from "@wasmill/client";
 import { parseJSON, stringifyJSON, type Int } from "./json";
 import { session } from "./session";
 
@@ -83,11 +83,6 @@ export async function requestText(url: string, options: RequestOptions = {}): Pr
 export async function request<T = void>(url: string, options: RequestOptions = {}): Promise<T> {
   const text = await requestText(url, { ...options, headers: { Accept: "application/json", ...options.headers } });
   return (text === "" ? undefined : parseJSON(text)) as T;
-}
-
-/** The TypeScript client, with the credentials of the session. */
-export function client(options: ClientOptions = {}): Client {
-  return new Client(location.origin, { token: session()?.token, retryFor: 10_000, ...options });
 }
 
 export function hasStatus(error: unknown, status: number): boolean {

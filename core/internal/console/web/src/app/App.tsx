@@ -25,7 +25,12 @@ function Pages() {
 }
 
 function ConnectionBanner() {
-  useEffect(() => () => void queryClient.invalidateQueries(), []); // refreshes the page after reconnecting
+  // Refreshing marks the page's data as outdated when the connection is lost, and updates it after reconnecting.
+  useEffect(() => {
+    const refresh = () => void queryClient.invalidateQueries();
+    refresh();
+    return refresh;
+  }, []);
   return (
     <div className="connection-banner">
       <Notice tone="danger">Disconnected from the broker. Reconnecting…</Notice>

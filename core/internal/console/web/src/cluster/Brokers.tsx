@@ -1,14 +1,31 @@
 import { useState } from "react";
 import { Link } from "wouter";
 import { path, request, useAction, useApi } from "../api";
-import { Badge, Button, ConfirmDialog, ErrorNotice, formatBytes, FormDialog, Loaded, PageHeader, plural, Table, toast, type Column } from "../ui";
+import {
+  Badge,
+  Button,
+  ConfirmDialog,
+  ErrorNotice,
+  formatBytes,
+  FormDialog,
+  Loaded,
+  PageHeader,
+  plural,
+  Table,
+  toast,
+  type Column,
+} from "../ui";
 import { BrokerTable } from "./BrokerTable";
 import { ClusterSummary } from "./ClusterSummary";
 import type { Broker, Cluster, LaggingReplica, Move } from "./types";
 
 function transferColumns<Row extends Move | LaggingReplica>(...middle: Column<Row>[]): Column<Row>[] {
   return [
-    { header: "Topic", cell: (row) => <Link href={path`/topics/${row.topic}`}>{row.topic}</Link>, sort: (row) => row.topic },
+    {
+      header: "Topic",
+      cell: (row) => <Link href={path`/topics/${row.topic}`}>{row.topic}</Link>,
+      sort: (row) => row.topic,
+    },
     { header: "Partition", cell: (row) => row.partition, numeric: true, width: "100px" },
     ...middle,
     { header: "Behind", cell: (row) => formatBytes(row.behind_bytes), sort: (row) => row.behind_bytes, numeric: true },
@@ -37,13 +54,23 @@ function Replicas({ cluster }: { cluster: Cluster }) {
             <h2>Lagging replicas</h2>
             <p className="muted">Each broker reports only the first few.</p>
           </div>
-          <Table label="Lagging replicas" rows={lagging} columns={laggingColumns} rowKey={(r) => `${r.topic}/${r.partition}/${r.broker}`} />
+          <Table
+            label="Lagging replicas"
+            rows={lagging}
+            columns={laggingColumns}
+            rowKey={(r) => `${r.topic}/${r.partition}/${r.broker}`}
+          />
         </>
       )}
       {moves.length > 0 && (
         <>
           <h2>Moves in progress</h2>
-          <Table label="Moves" rows={moves} columns={moveColumns} rowKey={(move) => `${move.topic}/${move.partition}`} />
+          <Table
+            label="Moves"
+            rows={moves}
+            columns={moveColumns}
+            rowKey={(move) => `${move.topic}/${move.partition}`}
+          />
         </>
       )}
     </>
@@ -86,7 +113,7 @@ export default function Brokers() {
       <Loaded query={query}>
         {(cluster) => (
           <>
-            <ClusterSummary cluster={cluster} />
+            <ClusterSummary cluster={cluster} outdated={query.isError} />
             <BrokerTable brokers={cluster.brokers} action={several ? action : undefined} />
             <Replicas cluster={cluster} />
           </>
@@ -104,7 +131,12 @@ export default function Brokers() {
         </ConfirmDialog>
       )}
       {rebalancing && (
-        <FormDialog title="Rebalance the cluster" action="Rebalance" onSubmit={rebalance} onClose={() => setRebalancing(false)}>
+        <FormDialog
+          title="Rebalance the cluster"
+          action="Rebalance"
+          onSubmit={rebalance}
+          onClose={() => setRebalancing(false)}
+        >
           <p>Replicas move until they are spread evenly over the brokers. Topics stay available.</p>
         </FormDialog>
       )}

@@ -2,7 +2,7 @@ import { formatInt, Notice, plural, Stat, Stats } from "../ui";
 import { problems, underReplicated } from "./health";
 import type { Cluster } from "./types";
 
-export function ClusterSummary({ cluster }: { cluster: Cluster }) {
+export function ClusterSummary({ cluster, outdated }: { cluster: Cluster; outdated: boolean }) {
   const found = problems(cluster);
   const serving = cluster.brokers.filter((broker) => broker.state === "serving").length;
   const behind = underReplicated(cluster);
@@ -12,8 +12,8 @@ export function ClusterSummary({ cluster }: { cluster: Cluster }) {
       <Stats>
         <Stat
           label="Health"
-          value={found.length > 0 ? "Degraded" : "Healthy"}
-          tone={found.length > 0 ? "warning" : "success"}
+          value={outdated ? "Unknown" : found.length > 0 ? "Degraded" : "Healthy"}
+          tone={outdated || found.length > 0 ? "warning" : "success"}
           hint={`${formatInt(cluster.leaderless_partitions)} leaderless, ${formatInt(behind)} under-replicated`}
         />
         <Stat

@@ -30,6 +30,7 @@ const charts: Chart[] = [
   },
   {
     title: "Throughput",
+    steps: Array.from({ length: 50 }, (_, power) => 2 ** power),
     format: (bytes) => (bytes === undefined ? formatBytes(bytes) : `${formatBytes(bytes)}/s`),
     series: [
       { label: "Produced", measure: "producedBytes", color: "accent" },
@@ -82,15 +83,23 @@ export default function Overview() {
     <>
       <PageHeader
         title="Overview"
-        actions={query.data?.topics === 0 && <LinkButton variant="primary" href="/welcome">Get started</LinkButton>}
+        actions={
+          query.data?.topics === 0 && (
+            <LinkButton variant="primary" href="/welcome">
+              Get started
+            </LinkButton>
+          )
+        }
       />
       {hasStatus(query.error, 403) && (
-        <Notice>The overview needs the describe permission on the cluster. Other pages show the resources that you may access.</Notice>
+        <Notice>
+          The overview needs the describe permission on the cluster. Other pages show the resources that you may access.
+        </Notice>
       )}
       <Loaded query={query}>
         {(cluster) => (
           <>
-            <ClusterSummary cluster={cluster} />
+            <ClusterSummary cluster={cluster} outdated={query.isError} />
             <Activity />
             <BrokerTable brokers={cluster.brokers} />
           </>

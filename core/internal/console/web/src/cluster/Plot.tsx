@@ -10,13 +10,15 @@ export interface Chart {
   /** Each color is a tone of the theme. */
   series: { label: string; measure: Measure; color: "accent" | "success" | "warning" }[];
   format: (value: number | undefined) => string;
+  /** The possible distances between grid lines, if not decimal. */
+  steps?: number[];
 }
 
 const height = 160;
 const shortestSpan = 60; // seconds
 const clock = (seconds: number) => new Date(seconds * 1000).toLocaleTimeString("en-GB");
 
-function optionsOf({ series, format }: Chart, width: number, onHover: (index?: number) => void): uPlot.Options {
+function optionsOf({ series, format, steps }: Chart, width: number, onHover: (index?: number) => void): uPlot.Options {
   const style = getComputedStyle(document.documentElement);
   const variable = (name: string) => style.getPropertyValue(`--${name}`);
   const axis = { stroke: variable("muted"), font: `11px ${variable("sans")}`, ticks: { show: false } };
@@ -28,18 +30,29 @@ function optionsOf({ series, format }: Chart, width: number, onHover: (index?: n
     cursor: { y: false, drag: { x: false } },
     hooks: { setCursor: [(plot) => onHover(plot.cursor.idx ?? undefined)] },
     scales: {
-      x: { range: (plot) => {
-        const times = plot.data[0];
-        const end = times[times.length - 1] ?? Date.now() / 1000;
-        return [Math.min(times[0] ?? end, end - shortestSpan), end];
-      } },
+      x: {
+        range: (plot) => {
+          const times = plot.data[0];
+          const end = times[times.length - 1] ?? Date.now() / 1000;
+          return [Math.min(times[0] ?? end, end - shortestSpan), end];
+        },
+      },
       y: { range: (_plot, _min, max) => [0, max > 0 ? max * 1.15 : 1] },
     },
     axes: [
       { ...axis, size: 26, space: 90, grid: { show: false }, values: (_, ticks) => ticks.map(clock) },
-      { ...axis, size: 72, grid: { stroke: variable("border"), width: 1 }, values: (_, ticks) => ticks.map((tick) => format(tick)) },
+      {
+        ...axis,
+        size: 72,
+        ...(steps && { incrs: steps }),
+        grid: { stroke: variable("border"), width: 1 },
+        values: (_, ticks) => ticks.map((tick) => format(tick)),
+      },
     ],
-    series: [{}, ...series.map(({ color }) => ({ stroke: variable(color), width: 2, points: { size: 4, fill: variable(color) } }))],
+    series: [
+      {},
+      ...series.map(({ color }) => ({ stroke: variable(color), width: 2, points: { size: 4, fill: variable(color) } })),
+    ],
   };
 }
 
@@ -52,7 +65,11 @@ export function Plot({ chart, readings }: { chart: Chart; readings: Reading[] })
 
   useEffect(() => {
     const element = container.current!;
-    const created = new uPlot(optionsOf(chart, element.clientWidth, setHovered), [[], ...chart.series.map(() => [])], element);
+    const created = new uPlot(
+      optionsOf(chart, element.clientWidth, setHovered),
+      [[], ...chart.series.map(() => [])],
+      element,
+    );
     const resizing = new ResizeObserver(() => created.setSize({ width: element.clientWidth, height }));
     resizing.observe(element);
     setPlot(created);
