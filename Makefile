@@ -49,7 +49,7 @@ PLATFORMS ?= $(filter-out $(shell $(GO) env GOOS)/$(shell $(GO) env GOARCH), \
 DIST_PLATFORMS ?= linux/amd64 linux/arm64 darwin/amd64 darwin/arm64 windows/amd64
 
 .PHONY: help build dist deploy-test plugins test test-full test-race api-check sdk-test client-test install-test docs-test interop-test \
-	kafka-test s3-test race lint lint-other fmt fmt-check tidy-check vet fuzz crash kill faults mutate cross vuln bench compare peers \
+	console console-test kafka-test s3-test race lint lint-other fmt fmt-check tidy-check vet fuzz crash kill faults mutate cross vuln bench compare peers \
 	demo cluster-demo check ci ci-full ci-race ci-crash ci-fuzz tools clean
 
 help: ## list the targets
@@ -65,6 +65,9 @@ dist: ## build reproducible archives for DIST_PLATFORMS, with license notices an
 plugins: ## build the Go example plugins into bin/plugins, then rebuild the built-in plugins; installs Rust's target
 	$(GO) run ./plugins/build -o $(BIN)/plugins
 	plugins/build.sh
+
+console: ## rebuild the web console's bundle and its lock; needs Node.js
+	core/internal/console/build.sh
 
 test: fmt-check vet api-check ## formatting, vet, API compatibility and the short tests of every package
 	$(GO) test -short -timeout 14m $(TESTFLAGS) $(PACKAGES)
@@ -86,6 +89,9 @@ sdk-test: ## rebuild and test the guest SDKs and plugins; installs clang, Rust a
 client-test: build ## test the Python and TypeScript clients; needs Python and Node.js
 	WASMILL=$(CURDIR)/$(BIN)/wasmill sdk/client/python/test.sh
 	WASMILL=$(CURDIR)/$(BIN)/wasmill sdk/client/ts/test.sh
+
+console-test: build ## lint the web console and test it in a browser; needs Node.js and Chromium
+	WASMILL=$(CURDIR)/$(BIN)/wasmill core/internal/console/build.sh test
 
 install-test: ## install and use the broker and the clients outside the checkout; needs Python and Node.js
 	tests/install/run.sh

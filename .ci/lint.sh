@@ -37,7 +37,8 @@ lint_js() {
     mkdir -p .tools
     cp -R .ci/eslint .tools
     npm install --prefix .tools/eslint --no-audit --no-fund --loglevel=error
-    files '*.js' '*.mjs' '*.ts' |
+    # make console-test lints the web console, with rules for React.
+    files '*.js' '*.mjs' '*.ts' ':!core/internal/console' |
         xargs -r .tools/eslint/node_modules/.bin/eslint --config .tools/eslint/config.mjs --max-warnings 0 || status=1
 }
 

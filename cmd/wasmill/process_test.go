@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"syscall"
 	"testing"
@@ -61,6 +62,7 @@ func run(t *testing.T, args ...string) (code int, out, errs string) {
 type process struct {
 	cmd  *exec.Cmd
 	url  string
+	line string // the ready line
 	errs bytes.Buffer
 }
 
@@ -79,7 +81,7 @@ func serve(t *testing.T, data string, args ...string) *process {
 	if err != nil || !strings.HasPrefix(line, "wasmill ready on http://") || !strings.Contains(line, " data="+data+" ") {
 		t.Fatalf("first line %q, %v", line, err)
 	}
-	b.url = strings.Fields(line)[3]
+	b.url, b.line = strings.Fields(line)[3], line
 	return b
 }
 
@@ -105,6 +107,21 @@ func TestServeStopsInOrder(t *testing.T) {
 		}
 		if code := b.stop(t, s); code != 0 || !strings.Contains(b.errs.String(), "shutting down") {
 			t.Errorf("%v: exit %d\n%s", s, code, b.errs.String())
+		}
+	}
+}
+
+func TestServePrintsConsoleURL(t *testing.T) {
+	for _, enabled := range []bool{true, false} {
+		b := serve(t, t.TempDir(), "--console="+strconv.FormatBool(enabled))
+		resp, err := http.Get(b.url + "/ui/")
+		b.stop(t, syscall.SIGTERM)
+		if err != nil {
+			t.Fatal(err)
+		}
+		resp.Body.Close()
+		if strings.Contains(b.line, " console="+b.url+"/ui/ ") != enabled || (resp.StatusCode == http.StatusOK) != enabled {
+			t.Errorf("--console=%v: status %d, ready line %q", enabled, resp.StatusCode, b.line)
 		}
 	}
 }

@@ -73,6 +73,9 @@ func conforms(r *http.Request, sent []byte, resp *http.Response) error {
 	if r.Method == http.MethodHead || r.Method == http.MethodOptions && resp.StatusCode == http.StatusNoContent {
 		return nil // GET without its body; what is to be said of an address, not of a call
 	}
+	if strings.HasPrefix(r.URL.Path, "/ui/") && resp.StatusCode == http.StatusOK {
+		return nil // the console's files are not part of the API
+	}
 	route, params, err := doc.router.FindRoute(r)
 	if err != nil {
 		if !slices.Contains([]int{http.StatusNotFound, http.StatusMethodNotAllowed, http.StatusForbidden}, resp.StatusCode) {

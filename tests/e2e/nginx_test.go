@@ -106,6 +106,9 @@ func TestNginxRecipe(t *testing.T) {
 	const idle, bulk = "/v1/topics/idle/records", "/v1/topics/bulk/records"
 	lines, events := p.open(t, "GET", idle+"?follow", nil), p.open(t, "GET", idle, nil, "Accept", typeSSE)
 
+	expectLine(t, p.open(t, "GET", "/ui/topics/idle", nil), `src="/ui/assets/`)
+	expectLine(t, p.open(t, "GET", "/v1/topics", nil, "Origin", "https://broker.example.com"), `"idle"`) // as the console does
+
 	line := []byte(`{"value":"` + strings.Repeat("x", 1000) + `"}` + "\n")
 	expectLine(t, p.open(t, "POST", bulk, bytes.Repeat(line, 20_000), "Content-Type", typeNDJSON), `"count":20000`)
 	expectLine(t, p.open(t, "GET", bulk, nil, "Accept", typeNDJSON), `"offset":19999`)

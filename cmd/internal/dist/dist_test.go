@@ -86,6 +86,7 @@ func checkNotices(t *testing.T, dir string) {
 	}
 	want := map[string][]string{
 		"go":                   {info.GoVersion, "The Go Authors", "Mozilla Public License", "--- NOTICE"},
+		"console":              {"## react-dom", "Meta Platforms", "## @codemirror/view", "## uplot"},
 		"plugins":              {"Rust standard library, rustc", "\ndlmalloc-", "The Rust Project Developers"},
 		"wasm-javascript-core": {"Fabrice Bellard", "wasi-libc", "Denis Pushkarev", "LLVM Exceptions", "Unicode"},
 	}

@@ -17,6 +17,9 @@ import (
 // wasmNotices is the file in which the build script of a committed WebAssembly module lists its third-party code.
 const wasmNotices = "LICENSES"
 
+// consoleNotices is the embedded file in which the bundler lists the third-party code of the web console.
+const consoleNotices = "dist/licenses.md"
+
 // goPackage is an entry in the output of go list.
 type goPackage struct {
 	Dir        string
@@ -48,7 +51,7 @@ func (p platform) notices(pkg string) ([]entry, error) {
 	for _, linked := range packages {
 		name, c := "Go runtime and standard library "+goVersion, component{root: goRoot, source: "https://go.dev/dl/"}
 		if m := linked.Module; m != nil && m.Main {
-			if err := addWasmNotices(files, linked); err != nil {
+			if err := addEmbeddedNotices(files, linked); err != nil {
 				return nil, err
 			}
 			continue
@@ -119,8 +122,14 @@ func goNotices(components map[string]component) ([]byte, error) {
 	return append([]byte("Third-party Go code in Wasmill\n\n"), doc.Bytes()...), nil
 }
 
-// addWasmNotices adds the notices of the modules that a package embeds, named after the directory of their lock.
-func addWasmNotices(files map[string][]byte, pkg goPackage) error {
+// addEmbeddedNotices adds the notices of the web console or the modules that a package embeds. Those of modules are
+// named after the directory of their lock.
+func addEmbeddedNotices(files map[string][]byte, pkg goPackage) (err error) {
+	if slices.Contains(pkg.EmbedFiles, consoleNotices) {
+		if files["console"], err = os.ReadFile(filepath.Join(pkg.Dir, consoleNotices)); err != nil {
+			return err
+		}
+	}
 	for _, name := range pkg.EmbedFiles {
 		if filepath.Ext(name) != ".wasm" {
 			continue

@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"reflect"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -91,8 +92,8 @@ func TestEveryFaultIsReportedAtOnce(t *testing.T) {
 		t.Fatal("no error")
 	}
 	for _, name := range keys() {
-		if name == "recycle-bytes" || name == "oidc-groups-claim" || name == "kafka-auto-create" { // every value that the flag takes is fine
-			continue
+		if slices.Contains([]string{"recycle-bytes", "oidc-groups-claim", "kafka-auto-create", "console"}, name) {
+			continue // every value that the flag takes is fine
 		}
 		if name == "tls-require-client-cert" { // valid here; TestSecurityFaults covers it
 			continue
@@ -206,7 +207,7 @@ func TestEveryFieldHasItsFlag(t *testing.T) {
 		c.flags(f)
 		values := []string{"98765s", "98765"}
 		if f.Lookup(name).Value.Type() == "bool" {
-			values = []string{"true", "true"}
+			values = slices.Repeat([]string{strconv.FormatBool(f.Lookup(name).DefValue != "true")}, 2)
 		}
 		if err := errors.Join(f.Set(name, values[0]), f.Set(name, values[1])); err != nil && c == Default() {
 			t.Errorf("--%s takes nothing: %v", name, err)

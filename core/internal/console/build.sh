@@ -1,0 +1,40 @@
+#!/bin/sh
+# Builds and tests the web console. Needs Node.js 20.19 or later.
+#
+#     build.sh          rebuilds dist and console.lock
+#     build.sh test     checks types, lint, formatting and that dist is reproducible, then runs the browser tests;
+#                       WASMILL names the broker's binary and CHROMIUM the browser's
+set -eu
+cd "$(dirname "$0")/web"
+
+if ! cmp -s package-lock.json node_modules/.installed; then
+    npm ci --ignore-scripts --loglevel=error
+    cp package-lock.json node_modules/.installed
+fi
+PATH=$PWD/node_modules/.bin:$PATH
+
+case ${1:-build} in
+build)
+    vite build --logLevel warn
+    go test .. -run '^TestBundleMatchesSources$' -update
+    ;;
+test)
+    rebuilt=$(mktemp -d)
+    trap 'rm -rf "$rebuilt"' EXIT
+    status=0
+    tsc || status=1
+    eslint --max-warnings 0 . || status=1
+    prettier --check --log-level warn . || status=1
+    vite build --logLevel warn --outDir "$rebuilt"
+    if ! diff -rq ../dist "$rebuilt"; then
+        echo "dist differs from a new build; run make console" >&2
+        status=1
+    fi
+    playwright test || status=1
+    exit "$status"
+    ;;
+*)
+    echo "usage: build.sh [test]" >&2
+    exit 2
+    ;;
+esac
