@@ -92,7 +92,7 @@ var layers = map[string][]string{
 	"core/coordinator":           with(leaves, "core/consumergroup", "core/statelog"),
 	"core/reassign":              {"core/errcode", "core/metadata", "core/placement", "core/replica"},
 	"core/broker":                belowBroker,
-	"core/httpapi":               with(leaves, "core/admission", "core/api", "core/recordjson", "core/broker", "core/dispatch", "core/queue", "wasm/javascript"),
+	"core/httpapi":               with(leaves, "core/admission", "core/api", "core/recordjson", "core/broker", "core/dispatch", "core/queue", "plugins", "wasm/javascript"),
 	"core/telemetry":             with(leaves, "core/admission", "core/api", "raftstore", "wasm", "core/datadir", "core/immutable", "core/metadata", "core/controller", "core/partition", "core/transform", "core/derive", "core/broker", "core/httpapi"),
 
 	// The Kafka adapter calls only the facade.
@@ -123,6 +123,9 @@ var layers = map[string][]string{
 	"core/broker/internal/authn":    brokerPart("request"),
 	"core/broker/internal/accounts": brokerPart("shape", "request", "reconcile", "authn"),
 	"core/broker/internal/access":   brokerPart("shape", "request", "catalog", "produce", "fetch", "authn"),
+	"core/broker/internal/deadletter": brokerPart(
+		"request", "produce", "fetch",
+	),
 	"core/broker/internal/derivestate": brokerPart(
 		"catalog", "remote", "fetch", "admin",
 	),

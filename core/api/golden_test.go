@@ -20,7 +20,7 @@ var update = flag.Bool("update", false, "write the golden files anew")
 func shapes() []any {
 	return []any{
 		&TopicSpec{}, &TopicChange{}, &DerivationChange{}, &Topic{}, &TopicList{},
-		&Module{}, &ModuleList{}, &ModuleVersions{}, &DryRun{}, &DryRunResult{},
+		&Module{}, &ModuleList{}, &ModuleVersions{}, &DryRun{}, &DryRunResult{}, &PluginList{},
 		&Stage{}, &PipelineSpec{}, &Pipeline{}, &ViewSpec{}, &View{}, &ViewList{},
 		&DerivationSpec{}, &Derivation{}, &DerivationList{},
 		&Cluster{}, &BrokerList{}, &MoveList{}, &BrokerSpec{}, &Joined{}, &BrokerChange{}, &ProducerID{}, &Status{},
@@ -28,6 +28,7 @@ func shapes() []any {
 		&TransactionInit{}, &TransactionRef{}, &TransactionCommit{}, &TransactionList{},
 		&GroupJoin{}, &GroupPosition{}, &GroupFetch{}, &GroupList{}, &GroupReset{}, &GroupOffsets{},
 		&QueueSpec{}, &QueueList{}, &QueueReceive{}, &QueueSettle{},
+		&DeadLetterPage{}, &Replay{}, &ReplayResult{}, &DecodeRequest{}, &DecodeResult{},
 		&Identity{}, &AccessQuery{}, &AccessDecision{}, &UserSpec{}, &UserList{}, &TokenSpec{}, &TokenList{}, &ACLList{},
 		&RoleList{}, &SecretSpec{}, &SecretList{}, &QuotaList{},
 	}

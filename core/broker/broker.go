@@ -32,6 +32,7 @@ import (
 	"github.com/wasmill/wasmill/core/controller"
 	"github.com/wasmill/wasmill/core/datadir"
 	"github.com/wasmill/wasmill/core/derive"
+	"github.com/wasmill/wasmill/core/internal/serde"
 	"github.com/wasmill/wasmill/core/reassign"
 	"github.com/wasmill/wasmill/core/transform"
 	"github.com/wasmill/wasmill/raftstore/stable"
@@ -179,6 +180,7 @@ type Broker struct {
 	healer      *cluster.Healer
 	rejoiner    *cluster.Rejoiner
 	schemas     *coordination.Schemas
+	schemaCache *serde.Cache
 	internal    map[string]coordination.InternalTopic // by name
 
 	ctx    context.Context // ends when the broker closes

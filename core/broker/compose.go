@@ -206,7 +206,8 @@ func (b *Broker) composeCoordination() {
 	b.consumers, b.queues = coordination.NewGroups(h), coordination.NewQueues(h)
 	b.transactions.Connect(h, b.consumers)
 	b.schemas = coordination.NewSchemas(h)
-	b.loader.UseSchemas(&serde.Cache{Ask: b.schemas.Ask})
+	b.schemaCache = &serde.Cache{Ask: b.schemas.Ask}
+	b.loader.UseSchemas(b.schemaCache)
 }
 
 func (b *Broker) composeCluster() {

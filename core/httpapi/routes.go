@@ -13,12 +13,13 @@ func routes() []*route {
 		derivation = "/v1/derivations/{derivation}"
 		broker     = "/v1/brokers/{broker}"
 	)
-	return slices.Concat(groupRoutes(), queueRoutes(), transactionRoutes(), securityRoutes(), registryRoutes(), backupRoutes(), []*route{
+	return slices.Concat(groupRoutes(), queueRoutes(), transactionRoutes(), securityRoutes(), registryRoutes(), backupRoutes(), deadLetterRoutes(), []*route{
 		{method: post, pattern: topic + "/records", handle: (*call).produce, produces: true, query: true},
 		{method: get, pattern: topic + "/records", handle: (*call).topicRecords, waits: true},
 		{method: get, pattern: topic + "/partitions/{partition}/records", handle: (*call).fetchRecords, waits: true},
 		{method: del, pattern: topic + "/partitions/{partition}/records", handle: (*call).deleteRecords, query: true},
 		{method: post, pattern: "/v1/fetch", handle: (*call).fetchMany, waits: true},
+		{method: post, pattern: "/v1/decode", handle: withOptional(decodeValues), waits: true},
 		{method: post, pattern: "/v1/producers", handle: (*call).newProducer},
 
 		{method: post, pattern: "/v1/topics", handle: (*call).createTopic},
@@ -34,6 +35,8 @@ func routes() []*route {
 		{method: get, pattern: module + "/versions", handle: (*call).moduleVersions},
 		{method: get, pattern: module + "/logs", handle: (*call).moduleLogs, waits: true},
 		{method: post, pattern: module + "/dry-run", handle: (*call).dryRun, query: true, runsModule: true},
+		{method: get, pattern: "/v1/plugins", handle: listPlugins},
+		{method: get, pattern: "/v1/plugins/{plugin}", handle: getPlugin},
 
 		{method: put, pattern: topic + "/pipeline", handle: (*call).putPipeline},
 		{method: get, pattern: topic + "/pipeline", handle: (*call).getPipeline},

@@ -56,9 +56,15 @@ var routeRules = map[string][2]string{
 	"DELETE /v1/topics/x/partitions/0/records": {developers, "?before=0"}, "POST /v1/producers": {producers},
 	"POST /v1/fetch": {consumers, `{"partitions":[{"topic":"raw","partition":0,"offset":0}],"wait_ms":0}`},
 
+	"GET /v1/topics/x/partitions/0/dead-letters":         {consumers, "?offset=0"},
+	"POST /v1/topics/x/partitions/0/dead-letters/replay": {developers, `{"id":"x","destination":"raw","end_offset":1}`},
+
+	"POST /v1/decode": {everybody, `{"values_b64":["AAAAAAEC"]}`},
+
 	"GET /v1/modules": {everybody}, "PUT /v1/modules/x": {developers, "\x00asm\x01\x00\x00\x00"},
 	"GET /v1/modules/x": {describers}, "DELETE /v1/modules/x": {developers}, "GET /v1/modules/x/versions": {describers},
 	"GET /v1/modules/x/logs": {developers}, "POST /v1/modules/x/dry-run": {developers, `{"records":[{"value":1}]}`},
+	"GET /v1/plugins": {everybody}, "GET /v1/plugins/x": {everybody},
 
 	"PUT /v1/topics/x/pipeline": {developers, "{" + stagesBody + "}"}, "GET /v1/topics/x/pipeline": {describers},
 	"DELETE /v1/topics/x/pipeline": {developers}, "POST /v1/topics/x/pipeline/rollback": {developers},

@@ -147,7 +147,7 @@ redact, filter and route records before they are written and when they are read.
 		a.transactionCommand(), a.countCommand(), a.copyCommand(), a.moduleCommand(), a.pipelineCommand(),
 		a.viewCommand(), a.deriveCommand(), a.pluginCommand(), a.logCommand(), a.benchCommand(), a.versionCommand())
 	root.AddCommand(securityCommands(a)...)
-	root.AddCommand(backupCommand(a), restoreCommand(a), schemaCommands{a}.root())
+	root.AddCommand(backupCommand(a), restoreCommand(a), deadLetterCommand(a), schemaCommands{a}.root())
 	return root
 }
 

@@ -1,0 +1,97 @@
+package cli
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/wasmill/wasmill/core/broker"
+)
+
+// deadLetterShell has the topic orders, whose pipeline sent three records to the two partitions of dead.
+func deadLetterShell(t *testing.T) shell {
+	admin := adminShell(t, startSecured(t, broker.AuthOn))
+	admin.ok("", "topic create orders")
+	admin.ok("", "topic create dead -p 2")
+	script := filepath.Join(t.TempDir(), "closed.js")
+	noError(t, os.WriteFile(script, []byte(`export function transform(r, out) { out.reject(7, "closed\x1b") }`), 0o600))
+	admin.ok("", "module push", script)
+	admin.ok("", "pipeline set orders --stage closed,on_error=dead_letter,dead_letter_topic=dead")
+	for _, key := range []string{"a", "d", "d"} {
+		admin.ok("v-"+key+"\n", "produce orders --key", key)
+	}
+	return admin
+}
+
+func TestDeadLetterCommands(t *testing.T) {
+	t.Parallel()
+	admin := deadLetterShell(t)
+	golden(t, "dead-letter.txt", admin.ok("", "dead-letter list dead"))
+	admin.expect(ExitOK, "There are more", "", "dead-letter list dead -n 2")
+	for _, bad := range []string{"5", "0:3-1", "0:-1", "0:9223372036854775807", ""} {
+		admin.expect(ExitUsage, "--range", "", "dead-letter replay dead --to orders --range", bad)
+	}
+	admin.expect(ExitUsage, "--to", "", "dead-letter replay dead")
+	admin.expect(ExitNotFound, "none", "", "dead-letter list none")
+	admin.expect(ExitFailure, "set --source", "", "dead-letter replay dead --to orders --source other")
+	admin.expect(ExitRejected, "3 dead_lettered", "", "dead-letter replay dead --to orders")
+	admin.expect(ExitOK, "6", "", "count dead")
+
+	admin.ok("", "pipeline delete orders")
+	support := admin.as("support")
+	const replay = "dead-letter replay dead --to orders --range 0:0,1:0-1"
+	admin.ok("", "acl grant support --operation write --topic orders")
+	support.expect(ExitRefused, "TOPIC_AUTHORIZATION_FAILED", "", "dead-letter list dead --range 0:0")
+	support.expect(ExitRefused, "TOPIC_AUTHORIZATION_FAILED", "", replay)
+	admin.ok("", "acl revoke support --all")
+	admin.ok("", "acl grant support --operation read --topic dead")
+	support.expect(ExitOK, "v-a", "", "dead-letter list dead")
+	support.expect(ExitRefused, "TOPIC_AUTHORIZATION_FAILED", "", replay)
+	admin.ok("", "acl grant support --operation write --topic orders")
+	support.expect(ExitOK, "3 stored", "", replay)
+	if got := admin.ok("", "consume orders"); got != "v-a\nv-d\nv-d\n" {
+		t.Errorf("orders has %q", got)
+	}
+}
+
+func TestReplayResumesAfterALostResponse(t *testing.T) {
+	must(t, "", "topic", "create", "resumed")
+	must(t, "", "topic", "create", "resumed-dead", "-p", "2")
+	for p := range 2 {
+		must(t, fmt.Sprintln(p), "produce", "resumed-dead", "--partition", fmt.Sprint(p),
+			"--header", "wasmill.queue=q", "--header", "wasmill.topic=resumed")
+	}
+	target, err := url.Parse(server)
+	noError(t, err)
+	proxy := httputil.NewSingleHostReverseProxy(target)
+	losing := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if strings.Contains(r.URL.Path, "/partitions/1/") {
+			proxy.ServeHTTP(httptest.NewRecorder(), r)
+			http.Error(w, "response lost", http.StatusNotImplemented)
+			return
+		}
+		proxy.ServeHTTP(w, r)
+	}))
+	defer losing.Close()
+
+	command := []string{"dead-letter", "replay", "resumed-dead", "--to", "resumed"}
+	stopped := at(t, losing.URL, "", append(command, "--json")...)
+	var report replayReport
+	noError(t, json.Unmarshal([]byte(stopped.out), &report))
+	if stopped.code != ExitPartial || report.Counts["stored"] != 1 || report.Remaining != "1:0-0" {
+		t.Fatalf("stopped replay: %+v", stopped)
+	}
+	if out := must(t, "", append(command, "--id", report.ID, "--range", report.Remaining)...); out != "1 duplicate\n" {
+		t.Errorf("resumed replay: %q", out)
+	}
+	if got := must(t, "", "consume", "resumed"); got != "0\n1\n" {
+		t.Errorf("the destination has %q", got)
+	}
+}
