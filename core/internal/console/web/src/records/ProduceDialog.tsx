@@ -1,0 +1,197 @@
+import { Plus, X } from "lucide-react";
+import { useRef, useState } from "react";
+import { Link } from "wouter";
+import { path, request, stringifyJSON, useAction, useApi, WasmillError, type Int } from "../api";
+import type { Pipeline } from "../topics/types";
+import { Button, Checkbox, Dialog, ErrorNotice, Field, Notice } from "../ui";
+import { isJSON } from "./json";
+import { parseHex, toBase64, type KeyValue } from "./payload";
+import { randomID } from "./randomID";
+
+interface Produced {
+  partitions: { partition: number; base_offset: Int; count: number }[];
+  dropped?: number[];
+  rejected?: { code: number; message: string; module?: string }[];
+  routed?: { topic: string; partition: number; offset: Int }[];
+}
+
+const encodings = { text: "Text", json: "JSON", hex: "Hex" };
+
+interface Input {
+  text: string;
+  encoding: string;
+}
+
+/** Returns a message if the text is not valid in its encoding. JSON is sent as typed, which keeps its numbers exact. */
+function encode(field: "key" | "value", { text, encoding }: Input): KeyValue | string {
+  if (encoding === "json" && !isJSON(text)) return "Enter valid JSON, or select Text.";
+  if (encoding !== "hex") return { [field]: text };
+  const bytes = parseHex(text);
+  return bytes ? { [`${field}_b64`]: toBase64(bytes) } : "Enter pairs of hexadecimal digits.";
+}
+
+async function produce(topic: string, body: string, key: string): Promise<Produced> {
+  const headers = { "Content-Type": "application/json", "Idempotency-Key": key };
+  try {
+    return await request<Produced>(path`/v1/topics/${topic}/records`, { body, headers });
+  } catch (error) {
+    if (!(error instanceof WasmillError && error.fields["rejected"])) throw error;
+    return { partitions: [], rejected: error.fields["rejected"] as Produced["rejected"] };
+  }
+}
+
+function Verdict({ topic, result }: { topic: string; result: Produced }) {
+  const pipeline = useApi<Pipeline | null>(path`/v1/topics/${topic}/pipeline`, { optional: true, refresh: false }).data;
+  const stages = [...(pipeline?.stages ?? []), ...(pipeline?.candidate?.stages ?? [])];
+  return (
+    <>
+      {result.partitions
+        .filter(({ count }) => count > 0)
+        .map(({ partition, base_offset, count }) => (
+          <Notice key={partition} tone="success">
+            Stored {count > 1 && `as ${count} records `}in partition {partition} at offset {String(base_offset)}.
+          </Notice>
+        ))}
+      {result.dropped && <Notice tone="warning">Dropped by the pipeline.</Notice>}
+      {result.rejected?.map(({ module, code, message }, i) => (
+        <Notice key={i} tone="danger">
+          Rejected by {module ?? "the broker"} (code {code}): {message}
+        </Notice>
+      ))}
+      {result.routed?.map((to, i) => {
+        const dead = stages.some((stage) => stage.dead_letter_topic === to.topic);
+        const record = to.offset < 0 ? "" : `?record=${to.partition}:${to.offset}`;
+        return (
+          <Notice key={i} tone={dead ? "warning" : "accent"}>
+            {dead ? "Dead-lettered" : "Routed"} to{" "}
+            <Link href={path`/topics/${to.topic}/${dead ? "dead-letters" : "records"}` + record}>{to.topic}</Link>.
+          </Notice>
+        );
+      })}
+    </>
+  );
+}
+
+function EncodingField({ label, input, set }: { label: string; input: Input; set: (input: Input) => void }) {
+  return (
+    <Field label={label}>
+      <select value={input.encoding} onChange={(event) => set({ ...input, encoding: event.target.value })}>
+        {Object.entries(encodings).map(([value, name]) => (
+          <option key={value} value={value}>
+            {name}
+          </option>
+        ))}
+      </select>
+    </Field>
+  );
+}
+
+type Header = Record<"key" | "value", string>;
+
+function HeaderFields({ headers, set }: { headers: Header[]; set: (headers: Header[]) => void }) {
+  return (
+    <>
+      {headers.map((header, i) => (
+        <div key={i} className="row">
+          {(["key", "value"] as const).map((field) => (
+            <input
+              key={field}
+              className="grow mono"
+              aria-label={`Header ${i + 1} ${field === "key" ? "name" : "value"}`}
+              placeholder={field === "key" ? "Name" : "Value"}
+              required={field === "key"}
+              value={header[field]}
+              onChange={(event) => set(headers.with(i, { ...header, [field]: event.target.value }))}
+            />
+          ))}
+          <Button variant="ghost" aria-label={`Remove header ${i + 1}`} onClick={() => set(headers.toSpliced(i, 1))}>
+            <X />
+          </Button>
+        </div>
+      ))}
+      <div>
+        <Button small onClick={() => set([...headers, { key: "", value: "" }])}>
+          <Plus /> Add header
+        </Button>
+      </div>
+    </>
+  );
+}
+
+export function ProduceDialog(props: { topic: string; partitions: number; onClose: () => void }) {
+  const { topic, partitions, onClose } = props;
+  const [key, setKey] = useState<Input>({ text: "", encoding: "text" });
+  const [value, setValue] = useState<Input>({ text: "", encoding: "text" });
+  const [tombstone, setTombstone] = useState(false);
+  const [headers, setHeaders] = useState<Header[]>([]);
+  const [partition, setPartition] = useState("");
+  const encodedKey = key.text === "" ? {} : encode("key", key);
+  const encodedValue = tombstone ? {} : encode("value", value);
+  const valid = typeof encodedKey !== "string" && typeof encodedValue !== "string";
+
+  // A retry after a lost response has the same idempotency key, so it cannot write the record twice.
+  const unanswered = useRef({ body: "", key: "" });
+  const submit = useAction(async (body: string) => {
+    if (unanswered.current.body !== body) unanswered.current = { body, key: randomID() };
+    const result = await produce(topic, body, unanswered.current.key);
+    unanswered.current = { body: "", key: "" };
+    return result;
+  });
+
+  return (
+    <Dialog title={`Produce to ${topic}`} onClose={onClose} wide>
+      <form
+        className="stack"
+        onSubmit={(event) => {
+          event.preventDefault();
+          if (!valid || submit.isPending) return;
+          const record = { ...encodedKey, ...encodedValue, headers, partition: partition ? +partition : undefined };
+          submit.mutate(stringifyJSON({ records: [record] }));
+        }}
+      >
+        <div className="records-form">
+          <Field label="Key" error={typeof encodedKey === "string" && encodedKey}>
+            <input
+              className="mono"
+              placeholder="null"
+              value={key.text}
+              onChange={(event) => setKey({ ...key, text: event.target.value })}
+            />
+          </Field>
+          <EncodingField label="Key format" input={key} set={setKey} />
+          <Field label="Value" error={typeof encodedValue === "string" && encodedValue}>
+            <textarea
+              className="mono"
+              rows={8}
+              spellCheck={false}
+              disabled={tombstone}
+              value={value.text}
+              onChange={(event) => setValue({ ...value, text: event.target.value })}
+            />
+          </Field>
+          <div className="stack">
+            <EncodingField label="Value format" input={value} set={setValue} />
+            <Field label="Partition">
+              <select value={partition} onChange={(event) => setPartition(event.target.value)}>
+                <option value="">By key</option>
+                {Array.from({ length: partitions }, (_, number) => (
+                  <option key={number}>{number}</option>
+                ))}
+              </select>
+            </Field>
+            <Checkbox label="Tombstone" checked={tombstone} onChange={(event) => setTombstone(event.target.checked)} />
+          </div>
+        </div>
+        <HeaderFields headers={headers} set={setHeaders} />
+        <ErrorNotice error={submit.error} />
+        {submit.data && <Verdict topic={topic} result={submit.data} />}
+        <div className="row end">
+          <Button onClick={onClose}>Done</Button>
+          <Button type="submit" variant="primary" disabled={!valid} busy={submit.isPending}>
+            Produce
+          </Button>
+        </div>
+      </form>
+    </Dialog>
+  );
+}

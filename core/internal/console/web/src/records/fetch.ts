@@ -1,0 +1,113 @@
+// Reads records and dead letters, and decodes their schemas.
+import { errorMessage, parseJSON, path, request, requestText, type Int } from "../api";
+import { fromText, payloadOf, schemaID, toBase64, type KeyValue, type Payload } from "./payload";
+
+export interface Cause {
+  kind: "pipeline" | "derivation" | "queue";
+  topic: string;
+  partition: number;
+  offset: Int;
+  code?: number;
+  message?: string;
+  stage?: number;
+  module?: string;
+  queue?: string;
+  deliveries?: number;
+}
+
+export interface FetchedRecord extends KeyValue {
+  partition: number;
+  offset: Int;
+  timestamp: string | Int | null;
+  headers?: KeyValue[];
+  cause?: Cause;
+  /** Set by decodeSchemas. */
+  decoded?: Partial<Record<"key" | "value", Decoded>>;
+}
+
+interface Decoded {
+  json?: string;
+  error?: string;
+}
+
+export interface Source {
+  topic: string;
+  /** Reads the topic as dead letters, with their causes. */
+  deadLetters?: boolean;
+}
+
+interface PageQuery {
+  partition: number;
+  /** An offset or a time in RFC 3339 form. */
+  offset: Int | string;
+  limit: number;
+  signal: AbortSignal;
+}
+
+const fetchBytes = 256 << 10;
+const requestTimeout = 30_000;
+
+export function withTimeout(signal: AbortSignal): AbortSignal {
+  return AbortSignal.any([signal, AbortSignal.timeout(requestTimeout)]);
+}
+
+export async function fetchPage({ topic, deadLetters }: Source, { partition, offset, limit, signal }: PageQuery) {
+  const url = path`/v1/topics/${topic}/partitions/${partition}/${deadLetters ? "dead-letters" : "records"}`;
+  const query = deadLetters ? { offset, limit } : { offset, limit, text: true, max_bytes: fetchBytes };
+  const text = await requestText(url, { query, signal: withTimeout(signal), headers: { Accept: "application/json" } });
+  // Record contents are strings here, in which quotes are escaped. Digits in them do not need the slower exact parser.
+  const parse = /[a-z]":-?\d{16}/.test(text) ? parseJSON : JSON.parse;
+  const page = parse(text) as { records?: FetchedRecord[]; dead_letters?: FetchedRecord[]; next_offset: Int };
+  return { records: page.records ?? page.dead_letters ?? [], next: BigInt(page.next_offset) };
+}
+
+// These keep a request of POST /v1/decode below its limits.
+const maxDecodeValues = 100;
+const maxDecodeBytes = 512 << 10;
+
+/** Sets `decoded` for the keys and values that are in the schema registry's wire format. */
+export async function decodeSchemas(records: FetchedRecord[], signal: AbortSignal): Promise<void> {
+  let batch: { base64: string; result: Decoded }[] = [];
+  let bytes = 0;
+  async function flush() {
+    if (batch.length === 0) return;
+    const json = { values_b64: batch.map(({ base64 }) => base64) };
+    try {
+      const { values } = await request<{ values: Decoded[] }>("/v1/decode", { json, signal: withTimeout(signal) });
+      batch.forEach(({ result }, i) => Object.assign(result, values[i]));
+    } catch (error) {
+      signal.throwIfAborted();
+      for (const { result } of batch) result.error = errorMessage(error); // the bytes can still be shown
+    }
+    [batch, bytes] = [[], 0];
+  }
+  for (const record of records) {
+    for (const field of ["key", "value"] as const) {
+      if (!record[field]?.startsWith("\0") && !record[`${field}_b64`]?.startsWith("A")) continue;
+      const payload = payloadOf(record, field, maxDecodeBytes);
+      if (!payload || schemaID(payload) === undefined) continue;
+      const result: Decoded = {};
+      record.decoded = { ...record.decoded, [field]: result };
+      if (payload.size > maxDecodeBytes) {
+        result.error = "The console decodes up to 512 KiB. Use wasmill consume --decode.";
+        continue;
+      }
+      if (batch.length === maxDecodeValues || bytes + payload.size > maxDecodeBytes) await flush();
+      batch.push({ base64: toBase64(payload.head), result });
+      bytes += payload.size;
+    }
+  }
+  await flush();
+}
+
+/** The first bytes of a record's key or value, and of its decoded form. */
+export function fieldOf(record: FetchedRecord, field: "key" | "value", maxBytes: number): Payload | null {
+  const payload = payloadOf(record, field, maxBytes);
+  const { json, error } = record.decoded?.[field] ?? {};
+  return payload && { ...payload, decoded: json ? fromText(json, maxBytes) : undefined, decodeError: error };
+}
+
+/** Returns undefined for a record without a timestamp. */
+export function timestampOf({ timestamp }: FetchedRecord): string | Int | undefined {
+  return timestamp === null || timestamp === -1 ? undefined : timestamp;
+}

@@ -1,0 +1,209 @@
+// Reads the partitions of a topic into a bounded list of rows: live from the end, or in pages from a position.
+import { path, request, WasmillError } from "../api";
+import type { PartitionState, Topic } from "../topics/types";
+import { decodeSchemas, fetchPage, withTimeout, type FetchedRecord, type Source } from "./fetch";
+import { matcher, rowOf, type Row } from "./row";
+
+export const maxRows = 1000;
+const pageRows = 100;
+/** The offsets that a live tail reads per round, and a search per request. A tail skips any more. */
+const roundOffsets = 1000;
+const roundInterval = 500;
+const concurrentFetches = 4;
+
+export interface Selection extends Source {
+  partition?: number;
+  /** "live", "earliest", an offset, or a time in RFC 3339 form. */
+  start: string | bigint;
+  filter: string;
+  /** Selects only the dead letters of this topic. */
+  origin?: string;
+}
+
+export interface Progress {
+  /** Newest first in a live tail, otherwise oldest first. */
+  rows: Row[];
+  /** "more": a page is complete. "end": every partition is read to its end. */
+  state: "starting" | "reading" | "more" | "end" | "failed";
+  read: number;
+  matched: number;
+  /** The offsets that a live tail did not read. */
+  skipped: bigint;
+  /** Records per second, while a live tail is skipping. */
+  samplingRate?: number;
+  /** Values with a schema id that the filter could search only as bytes. */
+  undecoded: number;
+  /** Records were deleted before they were read. */
+  deleted: boolean;
+  error?: unknown;
+}
+
+export const initialProgress: Progress = {
+  rows: [],
+  state: "starting",
+  read: 0,
+  matched: 0,
+  skipped: 0n,
+  undecoded: 0,
+  deleted: false,
+};
+
+interface Cursor {
+  partition: number;
+  /** A time until the first fetch resolves it. */
+  next: bigint | string;
+  end: bigint;
+}
+
+const backlogOf = ({ next, end }: Cursor) => (typeof next === "string" ? 1n : end > next ? end - next : 0n);
+const timeOf = ({ timestamp }: Row) => (typeof timestamp === "string" ? Date.parse(timestamp) : Number(timestamp ?? 0));
+
+/** A failed partition still serves reads. The offsets of a partition with another error are unknown. */
+export function checkReadable({ partition, state, error }: PartitionState): WasmillError | undefined {
+  if (!error || state === "failed") return undefined;
+  return new WasmillError("PARTITION_UNAVAILABLE", `Partition ${partition} is ${state}: ${error}`, 503, true);
+}
+
+export class Reader {
+  private progress = initialProgress;
+  private readonly cursors = new Map<number, Cursor>();
+  private readonly matches: (record: FetchedRecord) => boolean;
+  private readonly live: boolean;
+  private topicID: Topic["id"] | undefined;
+  private lastRound = 0;
+  private wanted = pageRows;
+
+  constructor(
+    private readonly selection: Selection,
+    private readonly publish: (progress: Progress) => void,
+  ) {
+    const { start, filter, deadLetters, origin } = selection;
+    const hasText = matcher(filter);
+    this.live = start === "live";
+    this.matches = (r) => (!deadLetters || (!!r.cause && (!origin || r.cause.topic === origin))) && hasText(r);
+  }
+
+  /** Reads until the signal aborts, a page is complete or an error is permanent. A later call continues. */
+  async run(signal: AbortSignal): Promise<void> {
+    if (this.progress.state === "more" || this.progress.state === "end") return;
+    while (!signal.aborted) {
+      const began = performance.now();
+      let error: unknown;
+      await this.round(signal).catch((cause: unknown) => (error = cause));
+      if (signal.aborted) return;
+      const state = this.stateAfter(error);
+      this.progress = { ...this.progress, state, error };
+      this.publish(this.progress);
+      if (state !== "starting" && state !== "reading") return;
+      if (error || this.live) {
+        // A slow round is followed by an equally long pause, which keeps the page responsive.
+        const pause = Math.min(Math.max(roundInterval, performance.now() - began), 4 * roundInterval);
+        await new Promise((resolve) => setTimeout(resolve, pause));
+      }
+    }
+  }
+
+  /** Lets the next run read another page, or retry after an error. */
+  extend(): void {
+    this.wanted = this.progress.matched + pageRows;
+    this.progress = { ...this.progress, state: "reading", error: undefined };
+    this.publish(this.progress);
+  }
+
+  private stateAfter(error: unknown): Progress["state"] {
+    if (error) return error instanceof WasmillError && error.retriable ? this.progress.state : "failed";
+    if (this.live) return "reading";
+    if ([...this.cursors.values()].every((cursor) => backlogOf(cursor) === 0n)) return "end";
+    return this.progress.matched >= this.wanted ? "more" : "reading";
+  }
+
+  /** Reads each partition once. A partition that fails does not hold up the others. */
+  private async round(signal: AbortSignal): Promise<void> {
+    const topic = await request<Topic>(path`/v1/topics/${this.selection.topic}`, { signal: withTimeout(signal) });
+    signal.throwIfAborted();
+    const errors: unknown[] = this.updateCursors(topic);
+    const behind = [...this.cursors.values()].filter((cursor) => backlogOf(cursor) > 0n);
+    if (this.live) this.skipBacklog(behind);
+    const share = this.live ? Infinity : Math.max(1, Math.ceil((this.wanted - this.progress.matched) / behind.length));
+    const rows: Row[] = [];
+    const work = async () => {
+      for (let cursor; !signal.aborted && (cursor = behind.pop());) {
+        await this.readPartition(cursor, share, rows, signal).catch((error: unknown) => errors.push(error));
+      }
+    };
+    await Promise.all(Array.from({ length: concurrentFetches }, work));
+    this.add(rows); // also after an abort, because the cursors have advanced
+    if (errors.length > 0) throw errors[0];
+  }
+
+  private updateCursors(topic: Topic): WasmillError[] {
+    const { partition, start, filter } = this.selection;
+    const states = (topic.partition_state ?? []).filter((p) => partition === undefined || p.partition === partition);
+    if (states.length === 0) throw new Error(`${topic.name} has no partition ${partition}.`);
+    if (this.topicID !== undefined && this.topicID !== topic.id) {
+      this.cursors.clear(); // the topic was deleted and created again
+      this.progress = initialProgress;
+    }
+    this.topicID = topic.id;
+    const recent = BigInt(Math.ceil((filter ? roundOffsets / 2 : pageRows) / states.length));
+    for (const state of states.filter((state) => !checkReadable(state))) {
+      const [first, end] = [BigInt(state.log_start_offset), BigInt(state.high_watermark)];
+      const newest = end - recent > first ? end - recent : first;
+      const next = this.live ? newest : start === "earliest" ? first : start;
+      const cursor = this.cursors.get(state.partition) ?? { partition: state.partition, next, end };
+      if (typeof cursor.next === "bigint" && cursor.next < first) {
+        cursor.next = first;
+        this.progress = { ...this.progress, deleted: true };
+      }
+      this.cursors.set(state.partition, Object.assign(cursor, { end }));
+    }
+    return states.flatMap((state) => checkReadable(state) ?? []);
+  }
+
+  private skipBacklog(behind: Cursor[]): void {
+    const total = behind.reduce((sum, cursor) => sum + backlogOf(cursor), 0n);
+    const [now, sampling] = [performance.now(), total > roundOffsets && this.lastRound > 0];
+    let { skipped } = this.progress;
+    const share = BigInt(Math.ceil(roundOffsets / Math.max(behind.length, 1)));
+    for (const cursor of sampling ? behind.filter((cursor) => backlogOf(cursor) > share) : []) {
+      skipped += backlogOf(cursor) - share;
+      cursor.next = cursor.end - share;
+    }
+    const samplingRate = skipped > this.progress.skipped ? (1000 * Number(total)) / (now - this.lastRound) : undefined;
+    this.progress = { ...this.progress, skipped, samplingRate };
+    this.lastRound = now;
+  }
+
+  /** Appends up to `share` matching records to rows. */
+  private async readPartition(cursor: Cursor, share: number, rows: Row[], signal: AbortSignal): Promise<void> {
+    const { filter, deadLetters } = this.selection;
+    const limit = filter || deadLetters ? roundOffsets : Math.min(share, roundOffsets);
+    const page = await fetchPage(this.selection, { partition: cursor.partition, offset: cursor.next, limit, signal });
+    await decodeSchemas(page.records, signal);
+    signal.throwIfAborted();
+    if (page.next === cursor.next) cursor.end = page.next; // an open transaction holds back the rest
+    cursor.next = page.next;
+    let { read, undecoded } = this.progress;
+    let taken = 0;
+    for (const record of page.records) {
+      if (taken === share) {
+        cursor.next = BigInt(record.offset);
+        break;
+      }
+      read++;
+      if (record.decoded?.value?.error) undecoded++;
+      if (!this.matches(record)) continue;
+      taken++;
+      rows.push(rowOf(record));
+    }
+    this.progress = { ...this.progress, read, undecoded };
+  }
+
+  private add(added: Row[]): void {
+    if (added.length === 0) return;
+    if (this.cursors.size > 1) added.sort((a, b) => timeOf(a) - timeOf(b) || a.partition - b.partition);
+    const { rows, matched } = this.progress;
+    const kept = this.live ? [...added.reverse(), ...rows].slice(0, maxRows) : [...rows, ...added].slice(-maxRows);
+    this.progress = { ...this.progress, rows: kept, matched: matched + added.length };
+  }
+}

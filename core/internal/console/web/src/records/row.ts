@@ -1,0 +1,53 @@
+// A record as a table row. Its size is bounded, whatever the size of the record.
+import type { Int } from "../api";
+import { fieldOf, timestampOf, type Cause, type FetchedRecord } from "./fetch";
+import { fromText, toText, type KeyValue, type Payload } from "./payload";
+
+const previewBytes = 256;
+
+export interface Row {
+  /** The partition and offset, as in the URL. */
+  id: string;
+  partition: number;
+  offset: bigint;
+  timestamp: string | Int | undefined;
+  key: Payload | null;
+  value: Payload | null;
+  headers: number;
+  cause?: Cause;
+}
+
+// A substring would keep the whole string in memory.
+const shorten = (text = "") => toText(fromText(text, previewBytes));
+
+export function rowOf(record: FetchedRecord): Row {
+  const { partition, offset, cause } = record;
+  return {
+    id: `${partition}:${offset}`,
+    partition,
+    offset: BigInt(offset),
+    timestamp: timestampOf(record),
+    key: fieldOf(record, "key", previewBytes),
+    value: fieldOf(record, "value", previewBytes),
+    headers: record.headers?.length ?? 0,
+    cause: cause && {
+      ...cause,
+      topic: shorten(cause.topic),
+      message: shorten(cause.message),
+      module: shorten(cause.module),
+      queue: shorten(cause.queue),
+    },
+  };
+}
+
+/** Searches the whole key, value, decoded JSON, headers and cause, ignoring case. Binary data is not searched. */
+export function matcher(filter: string): (record: FetchedRecord) => boolean {
+  const pattern = new RegExp(filter.replace(/[\\^$.*+?()[\]{}|]/g, "\\$&"), "i");
+  const has = (text?: string | null) => text != null && pattern.test(text);
+  const pairHas = ({ key, value }: KeyValue) => has(key) || has(value);
+  return ({ decoded, cause, headers = [], ...record }) =>
+    filter === "" ||
+    pairHas(record) ||
+    headers.some(pairHas) ||
+    [decoded?.key?.json, decoded?.value?.json, cause?.message, cause?.module, cause?.queue, cause?.topic].some(has);
+}
