@@ -87,7 +87,7 @@ test("an empty broker leads from sample data to an active transform", async ({ p
   await screenshot(page, "workbench");
   await button(page, "Activate").click();
   await confirm(page);
-  await broker.cli(["produce", "sample-orders"], '{"email":"ann@example.com"}\n');
+  await broker.cli(["produce", "sample-orders"], '{"email":"customer@example.com"}\n');
   await button(page, "Reload samples").click();
   await expect(record(page, "0:60")).toContainText('"email": "[email]"');
   await expect(record(page, "0:60")).toContainText("kept");
@@ -245,8 +245,11 @@ test("each action has the same effect as the command that it shows", async ({ pa
 });
 
 test("an edit keeps every other field, and does not overwrite a concurrent change", async ({ page, broker }) => {
-  await seed(broker, ['{"card":"1"}']);
+  const schema = JSON.stringify({ type: "record", name: "Order", fields: [{ name: "card", type: "string" }] });
+  await broker.api("POST", "/subjects/orders-value/versions", { schema });
+  await seed(broker, []);
   await seed(broker, [], "bad");
+  await broker.cli(["produce", "orders", "--value-subject", "orders-value"], '{"card":"1"}\n');
   await broker.cli(["module", "push", "--builtin", "redact"]);
   await broker.cli(["module", "push", "--builtin", "enrich"]);
   await broker.cli(["secret", "set", "hmac"], "0123456789abcdef0123");
@@ -266,6 +269,7 @@ test("an edit keeps every other field, and does not overwrite a concurrent chang
 
   await page.goto(broker.ui("/workbench?topic=orders"));
   await page.getByLabel("Replacement").fill("new");
+  await expect(record(page, "0:0").locator("ins")).toHaveText(/"card": "new"/); // an Avro value
   await stage(page, 1).getByRole("tab", { name: "Options" }).click();
   await expect(page.getByLabel("Dead-letter topic", { exact: true })).toHaveValue("bad");
   await checkAccessibility(page);
@@ -294,19 +298,19 @@ test("an edit keeps every other field, and does not overwrite a concurrent chang
 
 test("permissions apply to drafts, and a draft survives a broker restart", async ({ page, secureBroker: broker }) => {
   await seed(broker, ['{"card":"1"}']);
-  await broker.api("POST", "/v1/acls", { acls: [{ principal: "User:ann", role: "consumer", name: "*" }] });
-  const { token } = await broker.api<{ token: string }>("POST", "/v1/tokens", { principal: "User:ann" });
+  await broker.api("POST", "/v1/acls", { acls: [{ principal: "User:analyst", role: "consumer", name: "*" }] });
+  const { token } = await broker.api<{ token: string }>("POST", "/v1/tokens", { principal: "User:analyst" });
   await logIn(page, broker, "/workbench?topic=orders", token);
   await expect(page.getByText("Cannot read the write pipeline")).toBeVisible();
   await addPlugin(page, "redact");
-  await expect(stage(page, 1).getByRole("alert")).toContainText(/User:ann.*module/);
+  await expect(stage(page, 1).getByRole("alert")).toContainText(/User:analyst.*module/);
   await expect(button(page, "Activate")).toBeDisabled();
 
   await broker.kill();
   await page.getByLabel("Replacement").fill("hidden");
   await expect(stage(page, 1).getByRole("alert")).toContainText("The broker did not respond.");
   await broker.start();
-  await broker.api("POST", "/v1/acls", { acls: [{ principal: "User:ann", role: "developer", name: "*" }] });
+  await broker.api("POST", "/v1/acls", { acls: [{ principal: "User:analyst", role: "developer", name: "*" }] });
   await button(page, "Reload samples").click();
   await expect(record(page, "0:0").locator("ins")).toHaveText(/"card": "hidden"/);
   await button(page, "Activate").click();

@@ -112,7 +112,7 @@ export default function WelcomePage() {
                 Once the transform is active, it masks new records before they are stored. Add more orders, or produce
                 your own:
               </p>
-              <CodeBlock label="Produce command">{`echo '{"email":"ann@example.com"}' | wasmill produce ${topic}`}</CodeBlock>
+              <CodeBlock label="Produce command">{`echo '{"email":"customer@example.com"}' | wasmill produce ${topic}`}</CodeBlock>
               {query.data && (
                 <div>
                   <LinkButton href={path`/topics/${topic}/records`}>Browse the records</LinkButton>

@@ -1,4 +1,3 @@
-const customers = ["ann.lee", "bruno.diaz", "chloe.martin", "dev.patel", "emma.berg", "farid.khan", "grace.obi"];
 const countries = ["US", "DE", "FR", "IN", "SE"];
 const products = [
   ["keyboard", 79],
@@ -14,7 +13,7 @@ export function sampleOrders(count: number) {
     const pick = <T>(list: readonly T[]) => list[i % list.length] as T;
     const [item, price] = pick(products);
     const quantity = 1 + (i % 3);
-    const email = `${pick(customers)}@example.com`;
+    const email = `customer-${1001 + i}@example.com`;
     return {
       key: `order-${1001 + i}`,
       value: { email, card: pick(testCards), country: pick(countries), item, quantity, total: price * quantity },

@@ -13,7 +13,7 @@ const policies = [
   ["reject", "Reject the record"],
   ["drop", "Drop the record"],
   ["skip", "Pass it on unchanged"],
-  ["dead_letter", "Send it to a dead-letter topic"],
+  ["dead_letter", "Dead-letter it"],
 ];
 
 export function OptionsForm({ stage, onChange }: Props) {

@@ -36,6 +36,9 @@ export const OutcomeCard = memo(function OutcomeCard({ outcome }: { outcome: Out
         <span className="mono grow truncate" title="Key">
           {(key ?? key_b64) !== undefined && bytesText(key, key_b64).slice(0, 200)}
         </span>
+        {sample.record.decoded !== undefined && (
+          <Badge title="The value is shown as JSON, decoded with its schema">decoded</Badge>
+        )}
         {fuel > 0 && <span className="muted small">{formatInt(fuel)} fuel</span>}
       </header>
       {notes.slice(0, maxOutputs).map(({ stage, message }, i) => (

@@ -8,6 +8,7 @@ const maxLineLength = 400;
 /** The lines that show a record. Keys and headers appear only on request, when a stage has changed them. */
 export function linesOf(record: Contents, metadata: boolean): string[] {
   const head = metadata ? metadataLines(record) : [];
+  if (record.decoded !== undefined) return [...head, ...pretty(record.decoded).split("\n")];
   const { value } = record;
   const text =
     typeof value === "string" && syntaxError(value) === undefined ? pretty(value) : bytesText(value, record.value_b64);

@@ -1,4 +1,5 @@
 import { errorMessage, path, request, stringifyJSON, WasmillError, type Int } from "../api";
+import { withDecodedValues } from "./decode";
 import { checkStages, scriptText, withConfig, type Place, type Stage, type StageError } from "./model";
 import { contentsOf, type Contents, type Sample } from "./samples";
 
@@ -131,7 +132,7 @@ export async function runPreview(input: PreviewInput, signal: AbortSignal): Prom
     }
     reports.push({ ...report, output: remaining() });
   }
-  return { outcomes, stages: reports };
+  return { outcomes: await withDecodedValues(outcomes), stages: reports };
 }
 
 /** Removes the names of the dry run and its only stage from the start of an error. */

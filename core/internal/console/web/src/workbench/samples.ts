@@ -4,6 +4,8 @@ import { path, request, type Int } from "../api";
 export interface Contents extends KeyValue {
   timestamp: string | Int | null;
   headers?: KeyValue[];
+  /** The value as JSON, if it has a registered schema. Only for display. */
+  decoded?: string;
 }
 
 interface KeyValue {
