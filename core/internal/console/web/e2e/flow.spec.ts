@@ -85,9 +85,10 @@ test("a graph that exceeds the limits says so", async ({ page, broker }) => {
   await expect(nodes(page)).toHaveCount(2);
 });
 
-test("benchmark: 5,000 topics", async ({ page, broker }) => {
+test("benchmark: 5,000 topics", async ({ page, startBroker }) => {
   test.skip(process.env["WASMILL_CONSOLE_BENCH"] !== "1", "set WASMILL_CONSOLE_BENCH=1");
   test.setTimeout(900_000);
+  const broker = await startBroker({ args: ["--max-connections", "256"] }); // leaves open files for the partitions
   await createTopics(broker, 5000, 200);
   await createShop(broker);
   let requests = 0;
