@@ -70,7 +70,9 @@ func TestEveryBundledLibraryHasALicense(t *testing.T) {
 		t.Fatal("licenses.md lists no libraries")
 	}
 	for _, library := range libraries {
-		if name, text, _ := strings.Cut(library, "\n"); !strings.Contains(strings.ToLower(text), "copyright") {
+		name, text, _ := strings.Cut(library, "\n")
+		publicDomain := strings.HasSuffix(name, "(Unlicense)")
+		if !publicDomain && !strings.Contains(strings.ToLower(text), "copyright") {
 			t.Errorf("%s has no license text", name)
 		}
 	}

@@ -37,7 +37,6 @@ test("the overview loads in under 300 kB, plots traffic and survives a broker ki
 
   await broker.kill();
   await expect(page.getByText("Disconnected from the broker")).toBeVisible();
-  await expect(page.getByText("Showing data from").first()).toBeVisible();
   await expect(page.getByRole("group", { name: "Health" })).toContainText("Unknown");
   await screenshot(page, "disconnected");
   await broker.start();
@@ -103,6 +102,8 @@ test("revoking a token returns its user to the login form", async ({ page, secur
     principal: "User:billing",
   });
   await logIn(page, broker, "/", token);
+  await expect(page).toHaveURL(broker.ui("/topics"));
+  await page.getByRole("link", { name: "Overview" }).click();
   await expect(page.getByText("needs the describe permission")).toBeVisible();
   await broker.api("DELETE", `/v1/tokens/${id}`);
   await expect(page.getByText("Your session has expired or was revoked")).toBeVisible();

@@ -33,7 +33,7 @@ function ConnectionBanner() {
   }, []);
   return (
     <div className="connection-banner">
-      <Notice tone="danger">Disconnected from the broker. Reconnecting…</Notice>
+      <Notice tone="danger">Disconnected from the broker. This page may be outdated. Reconnecting…</Notice>
     </div>
   );
 }

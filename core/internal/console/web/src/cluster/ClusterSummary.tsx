@@ -21,7 +21,11 @@ export function ClusterSummary({ cluster, outdated }: { cluster: Cluster; outdat
           value={`${serving} of ${cluster.brokers.length}`}
           hint={`Metadata leader: ${cluster.metadata_leader || "none"}`}
         />
-        <Stat label="Topics" value={formatInt(cluster.topics)} hint={plural(cluster.partitions, "partition")} />
+        <Stat
+          label="Topics"
+          value={formatInt(cluster.topics)}
+          hint={`${plural(cluster.partitions, "partition")}; includes internal topics`}
+        />
         <Stat label="Modules" value={formatInt(cluster.modules)} hint={plural(cluster.views, "view")} />
       </Stats>
     </>

@@ -66,19 +66,21 @@ function Activity() {
 
 let firstVisit = true;
 
-/** Opens the welcome page if the first visit finds a healthy cluster without topics. */
-function useWelcome(cluster: Cluster | undefined): void {
+/** On the first visit, opens the welcome page if a healthy cluster has no topics, or the topics if it is forbidden. */
+function useLandingPage(cluster: Cluster | undefined, forbidden: boolean): void {
   const [, navigate] = useLocation();
   useEffect(() => {
-    if (!cluster || !firstVisit) return;
+    if (!firstVisit || !(cluster || forbidden)) return;
     firstVisit = false;
-    if (cluster.topics === 0 && problems(cluster).length === 0) navigate("/welcome", { replace: true });
-  }, [cluster, navigate]);
+    if (!cluster) navigate("/topics", { replace: true });
+    else if (cluster.topics === 0 && problems(cluster).length === 0) navigate("/welcome", { replace: true });
+  }, [cluster, forbidden, navigate]);
 }
 
 export default function Overview() {
   const query = useApi<Cluster>("/v1/cluster");
-  useWelcome(query.data);
+  const forbidden = hasStatus(query.error, 403);
+  useLandingPage(query.data, forbidden);
   return (
     <>
       <PageHeader
@@ -91,7 +93,7 @@ export default function Overview() {
           )
         }
       />
-      {hasStatus(query.error, 403) && (
+      {forbidden && (
         <Notice>
           The overview needs the describe permission on the cluster. Other pages show the resources that you may access.
         </Notice>

@@ -56,7 +56,7 @@ export function ErrorNotice({ error }: { error: unknown }) {
   if (!error) return null;
   return (
     <Notice tone="danger">
-      {errorMessage(error)} {error instanceof WasmillError && <code>{error.code}</code>}
+      {errorMessage(error)} {error instanceof WasmillError && <code>({error.code})</code>}
     </Notice>
   );
 }
@@ -70,9 +70,11 @@ export function Loaded<T>({ query, children }: { query: UseQueryResult<T>; child
   return (
     <>
       {error && (
-        <Notice tone="warning">
-          Showing data from {formatTime(query.dataUpdatedAt)}. {errorMessage(error)}
-        </Notice>
+        <div className="outdated-notice">
+          <Notice tone="warning">
+            Showing data from {formatTime(query.dataUpdatedAt)}. {errorMessage(error)}
+          </Notice>
+        </div>
       )}
       {children(data)}
     </>

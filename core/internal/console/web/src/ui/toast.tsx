@@ -18,7 +18,7 @@ function subscribe(listener: () => void): () => void {
 /** Briefly reports the result of an action. */
 export function toast(text: string, tone: "success" | "danger" = "success"): void {
   const id = ++lastID;
-  show([...toasts.slice(-2), { id, text, tone }]);
+  show([...toasts.filter((other) => other.text !== text).slice(-2), { id, text, tone }]);
   setTimeout(() => show(toasts.filter((other) => other.id !== id)), visibleFor);
 }
 
