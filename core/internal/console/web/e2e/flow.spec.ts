@@ -61,7 +61,7 @@ test("the graph shows rates, failures and lag, and is navigable", async ({ page,
   await screenshot(page, "flow-focus");
 
   await broker.kill();
-  await expect(page.getByText("Showing data from")).toBeVisible();
+  await expect(page.getByText("Disconnected from the broker")).toBeVisible();
   await broker.start();
   await broker.api("PATCH", "/v1/derivations/clean", { paused: true });
   await expect(node(page, "Derivation clean")).toContainText("Paused");

@@ -290,10 +290,14 @@ test("an admin manages users, tokens and ACLs", async ({ page, secureBroker: bro
 
 test("a user with few permissions sees only what is allowed", async ({ page, secureBroker: broker }) => {
   await createShop(broker);
-  const token = await tokenWith(broker, "User:reader", [{ operation: "read", resource_type: "topic", name: "orders" }]);
+  const token = await tokenWith(broker, "User:reader", [
+    { operation: "read", resource_type: "topic", name: "orders" },
+    { operation: "read", resource_type: "view", name: "orders-masked" },
+  ]);
   const denied = page.getByText("Permission denied");
   await logIn(page, broker, "/topics?internal=1", token);
   await expect(rows(page, "Topics")).toHaveText([/^ordersPipeline/]);
+  await expect(rows(page, "Views")).toContainText([/orders-masked.*Stages hidden/]);
   await button(page, "Create topic").click();
   await fill(page, { Name: "mine" });
   await press(page, "Create");
@@ -307,7 +311,7 @@ test("a user with few permissions sees only what is allowed", async ({ page, sec
   await expect(button(page, "Edit settings")).toBeDisabled();
   await open(page, "Show flow");
   await expect(page.getByText("You lack permission to describe some pipelines")).toBeVisible();
-  await expect(page.locator("[data-node]")).toHaveCount(2);
+  await expect(page.locator("[data-node]")).toHaveCount(3);
 
   for (const [link, text] of [
     ["Groups", "No consumer groups"],

@@ -106,6 +106,11 @@ function Flow({ snapshot: { graph, sample, gaps }, focus }: { snapshot: Snapshot
           The graph connects the topics, transforms and consumers that you may describe.
         </Empty>
       )}
+      {nodes.length > 0 && (
+        <p className="muted small">
+          The rates of topics and groups count offsets, including gaps left by filtered records.
+        </p>
+      )}
       <Failures nodes={nodes} rates={sample.rates} />
     </>
   );

@@ -9,11 +9,11 @@ import { nodeHeight, nodeWidth, type Point } from "./layout";
 import { failureKey } from "./rates";
 
 const kinds = {
-  topic: { label: "Topic", Icon: Layers, rate: "Records stored per second" },
+  topic: { label: "Topic", Icon: Layers, rate: "Offsets added per second, including gaps left by filtered records" },
   pipeline: { label: "Pipeline", Icon: Funnel, rate: "Records received per second" },
   view: { label: "View", Icon: Eye, rate: "Records read per second" },
   derivation: { label: "Derivation", Icon: GitBranch, rate: "Records read per second" },
-  group: { label: "Group", Icon: Boxes, rate: "Records committed per second" },
+  group: { label: "Group", Icon: Boxes, rate: "Offsets committed per second" },
   queue: { label: "Queue", Icon: ListTodo, rate: undefined },
 };
 

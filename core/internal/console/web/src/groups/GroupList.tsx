@@ -32,7 +32,7 @@ export default function GroupList() {
     <>
       <PageHeader
         title="Consumer groups"
-        description="Lag is the number of records after a group's committed offsets."
+        description="Lag is the distance from the committed offset to the high watermark, including offset gaps."
       />
       <Loaded query={query}>
         {({ groups }) => (

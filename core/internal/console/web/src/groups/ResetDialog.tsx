@@ -21,9 +21,9 @@ function Preview({ targets, current }: { targets: Target[]; current: GroupPartit
     if (before === undefined) return "First commit";
     if (offset === before) return "No change";
     return offset < before ? (
-      <Badge tone="accent">Rewinds {formatInt(before - offset)}</Badge>
+      <Badge tone="accent">Rewinds {plural(before - offset, "offset")}</Badge>
     ) : (
-      <Badge tone="warning">Skips {formatInt(offset - before)}</Badge>
+      <Badge tone="warning">Skips {plural(offset - before, "offset")}</Badge>
     );
   }
   return (

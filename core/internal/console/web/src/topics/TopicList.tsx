@@ -20,6 +20,7 @@ import { isInternal, useBrokerTopics } from "./internal";
 import { TopicLink } from "./links";
 import { readable } from "./settings";
 import type { Topic } from "./types";
+import { ViewList } from "./ViewList";
 import "./topics.css";
 
 function retention({ effective_config: config }: Topic): string {
@@ -67,6 +68,7 @@ export default function TopicList() {
     <>
       <PageHeader
         title="Topics"
+        description="Record counts are upper bounds: they include the offsets of filtered and compacted records."
         actions={
           <DialogButton variant="primary" dialog={(close) => <CreateTopic onClose={close} />}>
             <Plus /> Create topic
@@ -90,13 +92,17 @@ export default function TopicList() {
               />
             }
             empty={
-              <Empty title="No topics" action={<LinkButton href="/welcome">Start with sample data</LinkButton>}>
+              <Empty
+                title="No topics"
+                action={!restricted && <LinkButton href="/welcome">Start with sample data</LinkButton>}
+              >
                 {restricted ? "Only topics that you may describe are listed." : "Create a topic to store records."}
               </Empty>
             }
           />
         )}
       </Loaded>
+      {query.data && <ViewList />}
     </>
   );
 }

@@ -99,7 +99,7 @@ function Details({ topic, managed }: { topic: Topic; managed: boolean }) {
         </Notice>
       )}
       <Stats>
-        <Stat label="Records" value={formatInt(topic.records)} hint={hint} />
+        <Stat label="Records" value={formatInt(topic.records)} hint={hint || "At most; includes offset gaps"} />
         <Stat label="Size" value={formatBytes(topic.size_bytes)} hint={hint} />
         <Stat label="Partitions" value={formatInt(topic.partitions)} />
         <Stat label="Replication factor" value={topic.replication} />

@@ -1,0 +1,30 @@
+import { Link } from "wouter";
+import { path, useApi } from "../api";
+import { ErrorNotice, Table, type Column } from "../ui";
+import { summarize } from "./summary";
+import type { View } from "./types";
+
+const columns: Column<View>[] = [
+  { header: "Name", cell: (v) => <Link href={path`/topics/${v.name}/records`}>{v.name}</Link>, sort: (v) => v.name },
+  { header: "Source topic", cell: (v) => v.topic, sort: (v) => v.topic },
+  { header: "Stages", cell: (v) => <span className="mono">{summarize(v).modules}</span> },
+];
+
+/** Lists views, because a user may be allowed to read a view but not its topic. */
+export function ViewList() {
+  const { data, error } = useApi<{ views: View[] }>("/v1/views");
+  if (!data?.views.length) return <ErrorNotice error={error} />;
+  return (
+    <>
+      <h2>Views</h2>
+      <Table
+        label="Views"
+        rows={data.views}
+        columns={columns}
+        rowKey={(v) => v.name}
+        filter={(v) => v.name}
+        filterParam="view"
+      />
+    </>
+  );
+}
