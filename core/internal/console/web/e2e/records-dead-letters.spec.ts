@@ -16,7 +16,8 @@ test("lists dead letters with their causes and replays them", async ({ page, bro
   await createTopic(broker, "orders");
   await createTopic(broker, "orders-dead", 2);
   await setPipeline(broker, "out.reject(3, `unknown currency ${r.json().currency}`)");
-  const currencies = { ann: "NOK", bob: "JPY", dee: "<i>XXX</i>", d: "KES" }; // only d hashes to partition 1
+  // Only the last key hashes to partition 1.
+  const currencies = { order10: "NOK", order11: "JPY", order12: "<i>XXX</i>", order15: "KES" };
   for (const [key, currency] of Object.entries(currencies)) {
     await produce(broker, "orders", [{ key, value: { currency, total: 42.5 }, headers: { source: "web" } }]);
   }
@@ -26,19 +27,23 @@ test("lists dead letters with their causes and replays them", async ({ page, bro
   await checkAccessibility(page);
   await screenshot(page, "dead-letters");
 
-  await setPipeline(broker, "if (r.key === 'dee') out.reject(3, 'still unknown'); else out.keep()");
+  await setPipeline(broker, "if (r.key === 'order12') out.reject(3, 'still unknown'); else out.keep()");
   await page.getByRole("button", { name: "Replay all" }).click();
   const dialog = page.getByRole("dialog", { name: /^Replay/ });
   await expect(dialog.getByLabel("Destination")).toHaveValue("orders");
+  await expect(dialog.getByText("up to 4 dead letters")).toBeVisible();
   // The broker executes the first request for the second partition, but its response is lost.
   const lose = { times: 1 };
   await page.route("**/partitions/1/dead-letters/replay", (route) => route.fetch().then(() => route.abort()), lose);
   await dialog.getByRole("button", { name: "Replay" }).click();
   await expect(dialog.getByText("The replay is incomplete.")).toBeVisible();
+  await expect(dialog.getByRole("group", { name: "Command" })).toHaveText(
+    /^wasmill dead-letter replay orders-dead --source orders --to orders --id \S+ --range 1:0-0$/,
+  );
   await dialog.getByRole("button", { name: "Resume" }).click();
   await expect(dialog.getByText("The replay is complete.")).toBeVisible();
   await expect(dialog.locator(".stat")).toHaveText(["Stored2", "Dead-lettered again1", "Already replayed1"]);
-  expect(await keysOf(broker, "orders")).toEqual(["ann", "bob", "d"]);
+  expect(await keysOf(broker, "orders")).toEqual(["order10", "order11", "order15"]);
   await expect(letters).toHaveCount(5);
   await dialog.getByRole("button", { name: "Done" }).click();
 

@@ -180,7 +180,7 @@ test("produces records and shows the pipeline's verdict", async ({ page, secureB
   await dialog.getByLabel("Header 1 name").fill("source");
   await dialog.getByLabel("Header 1 value").fill("console");
   for (const [name, verdict] of [
-    ["ann", "Stored in partition 1 at offset 0."],
+    ["good", "Stored in partition 1 at offset 0."],
     ["noise", "Dropped by the pipeline."],
     ["far", "Routed to export."],
     ["bad", "Rejected by check@1 (code 4): <b>no customer</b>"],
@@ -199,7 +199,7 @@ test("produces records and shows the pipeline's verdict", async ({ page, secureB
   const headers = [{ key: "source", value: "console" }];
   expect(await broker.api("GET", "/v1/topics/orders/partitions/1/records?text")).toMatchObject({
     records: [
-      { key: "ann", value: '{"id": 9007199254740993}', headers },
+      { key: "good", value: '{"id": 9007199254740993}', headers },
       { key_b64: "/wA=", value: null, headers },
     ],
   });

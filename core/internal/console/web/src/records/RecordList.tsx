@@ -42,7 +42,14 @@ function StateBadge({ progress, live, paused }: { progress: Progress; live: bool
   return live ? <Badge tone="success">Live</Badge> : <Badge tone="accent">Reading</Badge>;
 }
 
-function emptyText({ start, filter, deadLetters }: Selection, { read }: Progress): string {
+function emptyText(selection: Selection, progress: Progress): string {
+  const { topic, deadLetters, origin } = selection;
+  const text = describeSearch(selection, progress);
+  if (!deadLetters || origin) return text;
+  return `Only ${topic} itself was searched. For dead letters that came from it, open the dead-letter topic. ${text}`;
+}
+
+function describeSearch({ start, filter, deadLetters }: Selection, { read }: Progress): string {
   if (start === "live" && (filter || (deadLetters && read > 0))) {
     return "A live tail searches only recent and new records. Start from the beginning to search all of them.";
   }

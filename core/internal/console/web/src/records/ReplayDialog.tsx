@@ -1,7 +1,8 @@
+import { useQuery } from "@tanstack/react-query";
 import { useEffect, useRef, useState } from "react";
 import { useAction, WasmillError } from "../api";
 import { TopicInput } from "../topics/TopicInput";
-import { Button, Dialog, ErrorNotice, Field, formatInt, Notice, Stat, Stats, Table } from "../ui";
+import { Button, CodeBlock, Dialog, ErrorNotice, Field, formatInt, Notice, plural, Stat, Stats, Table } from "../ui";
 import { currentRanges, maxFailures, outcomes, Replay, type Outcome, type Report } from "./replay";
 import type { Row } from "./row";
 
@@ -53,6 +54,20 @@ function ReplayReport({ report: { counts, failures }, done }: { report: Report; 
   );
 }
 
+/** The offsets to replay. They are read once, so the replay covers what the dialog announced. */
+function useRanges(topic: string, { rows: [row], single, partition }: ReplayTarget) {
+  return useQuery({
+    queryKey: ["replay", topic, single && row?.id, partition],
+    queryFn: async () =>
+      single && row
+        ? [{ partition: row.partition, start: row.offset, end: row.offset + 1n }]
+        : currentRanges(topic, partition),
+    staleTime: "static",
+    gcTime: 0,
+    structuralSharing: false,
+  });
+}
+
 export function ReplayDialog({ topic, target, onClose }: { topic: string; target: ReplayTarget; onClose: () => void }) {
   const [first] = target.rows;
   const sources = [...new Set(target.rows.map((row) => row.cause?.topic || "*"))];
@@ -62,18 +77,16 @@ export function ReplayDialog({ topic, target, onClose }: { topic: string; target
   const causes = target.rows.flatMap(({ cause }) => (cause && (source === "*" || cause.topic === source) ? cause : []));
   const [report, setReport] = useState<Report>();
   const [started, setStarted] = useState(false);
+  const [command, setCommand] = useState("");
+  const { data: ranges, error: rangesError } = useRanges(topic, target);
+  const total = ranges?.reduce((sum, { start, end }) => sum + end - start, 0n);
   const replay = useRef<Replay>(undefined);
   const stop = useRef<AbortController>(undefined);
   useEffect(() => () => stop.current?.abort(), []);
 
   const run = useAction(async () => {
     const { signal } = (stop.current = new AbortController());
-    const one = target.single && first && [{ partition: first.partition, start: first.offset, end: first.offset + 1n }];
-    replay.current ??= new Replay(
-      topic,
-      { source, destination },
-      one || (await currentRanges(topic, target.partition)),
-    );
+    replay.current ??= new Replay(topic, { source, destination }, structuredClone(ranges ?? []));
     setStarted(true);
     try {
       await replay.current.run(setReport, signal);
@@ -82,7 +95,8 @@ export function ReplayDialog({ topic, target, onClose }: { topic: string; target
         replay.current = undefined; // nothing was written, so the form can be corrected
         setStarted(false);
       }
-      throw signal.aborted ? new Error("The replay was stopped. The last request may have been executed.") : error;
+      setCommand(replay.current?.command() ?? "");
+      throw signal.aborted ? new Error("The replay was stopped.") : error;
     }
   });
 
@@ -96,6 +110,9 @@ export function ReplayDialog({ topic, target, onClose }: { topic: string; target
           : `Every dead letter in ${scope} with this source passes the destination's current pipeline. The filter and start position do not apply.`}{" "}
         Dead letters stay in {topic}, so a second replay writes them again.
       </p>
+      {!target.single && !started && total !== undefined && (
+        <Notice>This replays up to {plural(total, "dead letter")}.</Notice>
+      )}
       <div className="columns">
         <Field label="Source">
           <select disabled={locked} value={source} onChange={(event) => setSource(event.target.value)}>
@@ -121,9 +138,15 @@ export function ReplayDialog({ topic, target, onClose }: { topic: string; target
         </Notice>
       )}
       {report && <ReplayReport report={report} done={run.isSuccess} />}
-      <ErrorNotice error={run.error} />
+      <ErrorNotice error={run.error ?? rangesError} />
       {run.isError && started && (
-        <Notice tone="warning">The replay is incomplete. Resume it here to avoid duplicates.</Notice>
+        <>
+          <Notice tone="warning">
+            The replay is incomplete. The last request may have written records that are not counted. To avoid
+            duplicates, resume here, or run this command as the same user.
+          </Notice>
+          <CodeBlock label="Command">{command}</CodeBlock>
+        </>
       )}
       <div className="row end">
         {run.isPending ? (
@@ -132,7 +155,12 @@ export function ReplayDialog({ topic, target, onClose }: { topic: string; target
           <Button onClick={onClose}>{run.isSuccess ? "Done" : "Cancel"}</Button>
         )}
         {!run.isSuccess && (
-          <Button variant="primary" disabled={destination === ""} busy={run.isPending} onClick={() => run.mutate()}>
+          <Button
+            variant="primary"
+            disabled={destination === "" || !ranges}
+            busy={run.isPending}
+            onClick={() => run.mutate()}
+          >
             {started && run.isError ? "Resume" : "Replay"}
           </Button>
         )}

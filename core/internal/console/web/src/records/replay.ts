@@ -82,6 +82,14 @@ export class Replay {
     publish(this.report);
   }
 
+  /** The command that resumes this replay without duplicates, if the same principal runs it. */
+  command(): string {
+    const quote = (word: string) => (/^[\w.-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`);
+    const left = this.ranges.filter((r) => r.start < r.end).map((r) => `${r.partition}:${r.start}-${r.end - 1n}`);
+    const route = `--source ${quote(this.route.source)} --to ${quote(this.route.destination)}`;
+    return `wasmill dead-letter replay ${quote(this.topic)} ${route} --id ${this.id} --range ${left.join(",")}`;
+  }
+
   private count(partition: number, results: Result[]): Report {
     const counts = { ...this.report.counts };
     for (const { outcome } of results) counts[outcome] = (counts[outcome] ?? 0) + 1;
