@@ -114,7 +114,7 @@ func deadLetterList(a *app) *cobra.Command {
 				if err != nil {
 					return err
 				}
-				return a.output(list, func(w io.Writer) error { return showDeadLetters(a, w, list) })
+				return a.output(list, func(w io.Writer) error { return showDeadLetters(a, w, names[0], list) })
 			})
 		},
 	}
@@ -151,9 +151,9 @@ func readDeadLetters(
 	return list, nil
 }
 
-func showDeadLetters(a *app, w io.Writer, list deadLetterListing) error {
+func showDeadLetters(a *app, w io.Writer, topic string, list deadLetterListing) error {
 	if len(list.DeadLetters) == 0 {
-		a.say("No dead letters.")
+		a.say("No dead letters in %s. If it is a source topic, name its dead-letter topic instead.", topic)
 		return nil
 	}
 	t := a.newTable(table.Row{"position", "source", "failed in", "cause", "key", "value"})

@@ -88,6 +88,8 @@ func (r *replay) runAndReport(ctx context.Context, a *app, c *client.Client) err
 	}
 	counts, total := r.report.Counts, len(r.report.Results)
 	switch failed := counts[api.ReplayRejected] + counts[api.ReplayDeadLettered]; {
+	case total == 0 && (ExitCode(failure) == ExitRefused || ExitCode(failure) == ExitNotFound):
+		return failure
 	case failure != nil && total == 0: // a request may still have been executed
 		return fmt.Errorf("%w; to retry without duplicates, add %s", failure, r.resumeFlags())
 	case failure != nil:

@@ -39,6 +39,10 @@ func TestDeadLetterCommands(t *testing.T) {
 		admin.expect(ExitUsage, "--range", "", "dead-letter replay dead --to orders --range", bad)
 	}
 	admin.expect(ExitUsage, "--to", "", "dead-letter replay dead")
+	admin.expect(ExitOK, "name its dead-letter topic", "", "dead-letter list orders")
+	if r := admin.run("", "dead-letter replay dead --to dead"); r.code != ExitRefused || strings.Contains(r.err, "retry") {
+		t.Errorf("replay to the same topic: %+v", r)
+	}
 	admin.expect(ExitNotFound, "none", "", "dead-letter list none")
 	admin.expect(ExitFailure, "set --source", "", "dead-letter replay dead --to orders --source other")
 	admin.expect(ExitRejected, "3 dead_lettered", "", "dead-letter replay dead --to orders")
