@@ -98,7 +98,7 @@ test("a chain is previewed as it is edited, and drafts store nothing", async ({ 
   await seed(broker, [
     '{"id":9007199254740993,"card":"1"}',
     `{"id":2,"note":"${markup}"}`,
-    "not JSON",
+    "\ufeffnot JSON",
     '{"id":4}',
     "x".repeat(100_000),
   ]);
@@ -108,6 +108,7 @@ test("a chain is previewed as it is edited, and drafts store nothing", async ({ 
   await expect(button(page, "5 kept")).toBeVisible();
   await expect(page.getByText("Records over 64 KiB are not previewed: 1 skipped.")).toBeVisible();
   await expect(record(page, "0:5")).toContainText("ff 00");
+  await expect(record(page, "0:2")).toContainText("\\ufeffnot JSON");
 
   await addPlugin(page, "redact");
   await stage(page, 1).getByLabel("Replacement").fill("hidden");
@@ -290,9 +291,14 @@ test("an edit keeps every other field, and does not overwrite a concurrent chang
   await confirm(page);
   expect(await configuration(broker)).toEqual(edited(5));
 
+  const runShown = async () =>
+    runInShell(broker, (await page.getByRole("group", { name: "Command line" }).textContent()) ?? "");
   await broker.cli(set);
+  await expect(button(page, "Keep my draft")).toBeVisible();
+  await expect(runShown()).rejects.toThrow();
+  expect((await configuration(broker)).join()).toContain('"old"');
   await button(page, "Keep my draft").click();
-  await runInShell(broker, (await page.getByRole("group", { name: "Command line" }).textContent()) ?? "");
+  await runShown();
   expect(await configuration(broker)).toEqual(edited(7));
 });
 

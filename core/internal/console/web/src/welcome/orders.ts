@@ -13,7 +13,7 @@ export function sampleOrders(count: number) {
     const pick = <T>(list: readonly T[]) => list[i % list.length] as T;
     const [item, price] = pick(products);
     const quantity = 1 + (i % 3);
-    const email = `customer-${1001 + i}@example.com`;
+    const email = `user-${1001 + i}@example.com`;
     return {
       key: `order-${1001 + i}`,
       value: { email, card: pick(testCards), country: pick(countries), item, quantity, total: price * quantity },

@@ -4,7 +4,7 @@ import { javascript, javascriptLanguage } from "@codemirror/lang-javascript";
 import { json } from "@codemirror/lang-json";
 import { bracketMatching, indentOnInput, syntaxHighlighting } from "@codemirror/language";
 import { setDiagnostics } from "@codemirror/lint";
-import { EditorView, keymap, lineNumbers } from "@codemirror/view";
+import { EditorView, keymap, lineNumbers, placeholder } from "@codemirror/view";
 import { classHighlighter } from "@lezer/highlight";
 import { useEffect, useRef } from "react";
 import { cspNonce } from "../ui";
@@ -43,7 +43,7 @@ const replaceSelection = EditorView.domEventHandlers({
 });
 
 const languages = {
-  json: json(),
+  json: [json(), placeholder("No configuration")],
   javascript: [javascript(), javascriptLanguage.data.of({ autocomplete: completeMember })],
 };
 

@@ -1,6 +1,6 @@
 import { memo, useState } from "react";
 import { Badge, formatInt, plural, type Tone } from "../ui";
-import { bytesText, compare, linesOf, metadataLines, type Line } from "./difference";
+import { bytesText, compare, escapeInvisible, linesOf, metadataLines, type Line } from "./difference";
 import { verdictOf, type Outcome, type Verdict } from "./preview";
 import type { Contents } from "./samples";
 
@@ -34,7 +34,7 @@ export const OutcomeCard = memo(function OutcomeCard({ outcome }: { outcome: Out
           {sample.label}
         </span>
         <span className="mono grow truncate" title="Key">
-          {(key ?? key_b64) !== undefined && bytesText(key, key_b64).slice(0, 200)}
+          {(key ?? key_b64) !== undefined && escapeInvisible(bytesText(key, key_b64).slice(0, 200))}
         </span>
         {sample.record.decoded !== undefined && (
           <Badge title="The value is shown as JSON, decoded with its schema">decoded</Badge>

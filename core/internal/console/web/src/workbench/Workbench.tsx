@@ -202,7 +202,9 @@ function Bench({ topic, place, url, pipeline }: BenchProps) {
           {complete && (
             <details className="wb-command" open>
               <summary>Command line</summary>
-              <CodeBlock label="Command line">{commandOf(actionOf(intentOf(main)))}</CodeBlock>
+              <CodeBlock label="Command line">
+                {commandOf({ ...actionOf(intentOf(main)), version: replaces ? version : 0 })}
+              </CodeBlock>
             </details>
           )}
         </div>

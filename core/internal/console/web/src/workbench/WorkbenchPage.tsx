@@ -25,13 +25,15 @@ export default function WorkbenchPage() {
   if (name === "") {
     const empty = (
       <Empty
-        title="No topics yet"
+        title="No topics"
         action={
           <LinkButton variant="primary" href="/welcome">
             Start with sample data
           </LinkButton>
         }
-      />
+      >
+        Only topics that you may describe are listed.
+      </Empty>
     );
     return (
       <>

@@ -7,12 +7,20 @@ const maxLineLength = 400;
 
 /** The lines that show a record. Keys and headers appear only on request, when a stage has changed them. */
 export function linesOf(record: Contents, metadata: boolean): string[] {
-  const head = metadata ? metadataLines(record) : [];
-  if (record.decoded !== undefined) return [...head, ...pretty(record.decoded).split("\n")];
-  const { value } = record;
-  const text =
-    typeof value === "string" && syntaxError(value) === undefined ? pretty(value) : bytesText(value, record.value_b64);
-  return [...head, ...text.split("\n")];
+  return [...(metadata ? metadataLines(record) : []), ...valueText(record).split("\n")].map(escapeInvisible);
+}
+
+function valueText({ value, value_b64, decoded }: Contents): string {
+  if (decoded !== undefined) return pretty(decoded);
+  if (value_b64 !== undefined) return bytesText(value, value_b64);
+  if (typeof value !== "string") return "(tombstone)";
+  return syntaxError(value) === undefined ? pretty(value) : value || "(empty)";
+}
+
+/** Escapes control and format characters, such as a byte order mark or a change of direction. */
+export function escapeInvisible(text: string): string {
+  const unit = (c: string) => `\\u${c.charCodeAt(0).toString(16).padStart(4, "0")}`;
+  return text.replace(/(?![\t\n])[\p{Cc}\p{Cf}]/gu, (c) => c.split("").map(unit).join(""));
 }
 
 export function metadataLines(record: Contents): string[] {
