@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"encoding/base64"
 	"errors"
 	"fmt"
 	"net/http"
@@ -191,6 +192,13 @@ func TestSchemasFollowTopicACLsOnEveryBroker(t *testing.T) {
 		r := as(app, n)
 		must(r.SchemaByID(ctx, own.ID))(t)
 		refusedWith(t, 40403)(r.SchemaByID(ctx, hidden.ID))
+		for token, readable := range map[string]bool{admin.Token: true, app.Token: false} {
+			value := base64.StdEncoding.EncodeToString([]byte(avroUser(t, hidden.ID, 1, "a@x.org")))
+			got := c.read(c.send(c.brokers[n], token, "POST /v1/decode", `{"values_b64":["`+value+`"]}`))
+			if got.Status != 200 || strings.Contains(string(got.Body), "mail") != readable {
+				t.Errorf("broker %d, readable %v: decoding responds %d: %s", n+1, readable, got.Status, got.Body)
+			}
+		}
 		refusedWith(t, 40301)(r.SchemaByVersion(ctx, "hidden-value", 1))
 		refusedWith(t, 40301)(r.DeleteSubject(ctx, "own-value", sr.SoftDelete))
 		refusedWith(t, 40301)(r.CreateSchema(ctx, "own-key", sr.Schema{
