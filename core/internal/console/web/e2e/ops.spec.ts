@@ -84,6 +84,10 @@ test("a topic shows the replica of a killed broker as out of sync", async ({ pag
   await page.goto(first.ui("/topics/unreplicated"));
   await expect(page.getByRole("group", { name: "Records" })).toContainText("Incomplete: 1 partition unavailable");
   await expect(rows(page, "Partitions").filter({ hasText: "out of sync" })).toContainText(["–––"]);
+  for (const list of ["/topics", "/groups"]) {
+    await page.goto(first.ui(list));
+    await expect(page.getByText("Counts and lag may be too low: 1 unreachable broker")).toBeVisible();
+  }
 });
 
 test("a group's reset matches its preview", async ({ page, broker }) => {

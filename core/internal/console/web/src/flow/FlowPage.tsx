@@ -2,6 +2,7 @@ import { keepPreviousData, useQuery } from "@tanstack/react-query";
 import { useMemo, useState } from "react";
 import { Link, useLocation } from "wouter";
 import { path, queryClient } from "../api";
+import { IncompleteNotice } from "../cluster/IncompleteNotice";
 import { NameInput } from "../topics/TopicInput";
 import {
   Button,
@@ -130,6 +131,7 @@ export default function FlowPage() {
         }
         actions={<FocusForm key={focus} focus={focus} nodes={query.data?.graph.nodes ?? []} />}
       />
+      <IncompleteNotice />
       <Loaded query={query}>{(snapshot) => <Flow snapshot={snapshot} focus={focus} />}</Loaded>
     </>
   );

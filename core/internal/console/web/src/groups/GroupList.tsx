@@ -1,5 +1,6 @@
 import { Link } from "wouter";
 import { path, useApi } from "../api";
+import { IncompleteNotice } from "../cluster/IncompleteNotice";
 import { Empty, formatInt, formatTime, Loaded, PageHeader, Table, type Column } from "../ui";
 import { GroupState } from "./GroupState";
 import type { Group } from "./types";
@@ -34,6 +35,7 @@ export default function GroupList() {
         title="Consumer groups"
         description="Lag is the distance from the committed offset to the high watermark, including offset gaps."
       />
+      <IncompleteNotice />
       <Loaded query={query}>
         {({ groups }) => (
           <Table

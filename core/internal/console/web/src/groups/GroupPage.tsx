@@ -2,6 +2,7 @@ import { History, Trash2 } from "lucide-react";
 import { useLocation } from "wouter";
 import { DialogButton } from "../access/DialogButton";
 import { path, request, useApi } from "../api";
+import { IncompleteNotice } from "../cluster/IncompleteNotice";
 import { TopicLink } from "../topics/links";
 import {
   ConfirmDialog,
@@ -85,6 +86,7 @@ export default function GroupPage() {
         badges={query.data && <GroupState state={query.data.state} />}
         actions={query.data && <Actions group={query.data} />}
       />
+      <IncompleteNotice />
       <Loaded query={query}>
         {(group) => (
           <>

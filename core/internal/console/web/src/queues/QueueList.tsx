@@ -2,6 +2,7 @@ import { Plus } from "lucide-react";
 import { Link } from "wouter";
 import { DialogButton } from "../access/DialogButton";
 import { path, useApi } from "../api";
+import { IncompleteNotice } from "../cluster/IncompleteNotice";
 import { TopicLink } from "../topics/links";
 import { Empty, Loaded, PageHeader, Table, type Column } from "../ui";
 import { backlogColumns } from "./backlog";
@@ -28,6 +29,7 @@ export default function QueueList() {
           </DialogButton>
         }
       />
+      <IncompleteNotice />
       <Loaded query={query}>
         {({ queues }) => (
           <Table

@@ -2,6 +2,7 @@ import { Settings, Trash2 } from "lucide-react";
 import { useLocation } from "wouter";
 import { DialogButton } from "../access/DialogButton";
 import { path, request, useApi } from "../api";
+import { IncompleteNotice } from "../cluster/IncompleteNotice";
 import { TopicLink } from "../topics/links";
 import {
   Card,
@@ -76,6 +77,7 @@ export default function QueuePage() {
         crumbs={[{ label: "Queues", href: "/queues" }]}
         actions={query.data && <Actions queue={query.data} />}
       />
+      <IncompleteNotice />
       <Loaded query={query}>
         {(queue) => (
           <>

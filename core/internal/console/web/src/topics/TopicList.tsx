@@ -1,6 +1,7 @@
 import { Plus } from "lucide-react";
 import { DialogButton } from "../access/DialogButton";
 import { useApi, useIdentity } from "../api";
+import { IncompleteNotice } from "../cluster/IncompleteNotice";
 import {
   Badge,
   Checkbox,
@@ -76,6 +77,7 @@ export default function TopicList() {
         }
       />
       {internal && <ErrorNotice error={brokerTopics.error} />}
+      <IncompleteNotice />
       <Loaded query={query}>
         {({ topics }) => (
           <Table
