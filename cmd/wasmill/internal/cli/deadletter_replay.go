@@ -24,8 +24,8 @@ func deadLetterReplay(a *app) *cobra.Command {
 		Use:   "replay TOPIC --to DESTINATION",
 		Short: "Produce dead letters to a topic again",
 		Long: `Produce dead letters to a topic again, through its current pipeline and without their diagnostic headers.
-Only dead letters that exist at the start are replayed. They stay in TOPIC, so a second replay writes them again
-unless it has the same --id. A replay that stops early prints the flags that resume it.
+Only dead letters that exist at the start are replayed. They stay in TOPIC, so a second replay writes them
+again unless it has the same --id. A replay that stops early prints the flags that resume it.
 
 Records of derivations and queues are still in their source topic. Replaying them there adds a copy that every
 consumer reads. The exit code is 6 if any record is rejected or dead-lettered again.`,
