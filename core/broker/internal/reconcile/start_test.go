@@ -44,10 +44,10 @@ func TestStartWithoutOnePartition(t *testing.T) {
 		"full disk":               {func(op vfs.Op) bool { return op.Kind == vfs.OpAllocate || op.Kind == vfs.OpWrite }, syscall.ENOSPC},
 	} {
 		t.Run(name, func(t *testing.T) {
-			dir, met := brokertest.TwoTopics(t), false
+			dir, met := brokertest.TwoTopics(t), new(atomic.Bool) // the broker retries in the background
 			fsys := vfs.NewFaulty(vfs.OS(), func(op vfs.Op) error {
 				if strings.Contains(op.Name, "/a.1/0") && fault.hits(op) {
-					met = true
+					met.Store(true)
 					return fault.err
 				}
 				return nil
@@ -55,7 +55,7 @@ func TestStartWithoutOnePartition(t *testing.T) {
 			b := brokertest.Start(t, broker.Options{DataDir: dir, FS: fsys, MaintainEvery: 10 * time.Millisecond})
 			brokertest.Put(t, b, "b", 0, "second")
 			brokertest.Await(t, b, "b", 0, "first", "second")
-			if !met {
+			if !met.Load() {
 				t.Fatal("the fault was not met")
 			}
 			wantUnavailable(t, b, fault.err)
