@@ -31,6 +31,7 @@ TESTFLAGS ?=
 
 # A number of inputs, or a time such as 1m.
 FUZZTIME ?= 50000x
+FUZZ_PACKAGES ?= $(sort $(patsubst %/,%,$(dir $(shell git grep -l '^func Fuzz' -- '*_test.go'))))
 CRASH    ?= Crash|Kill|Pause|Torn|Garbled|Fault|Power|DiskFull|Damage|Corrupt
 ROUNDS   ?= 30
 SECONDS  ?= 60
@@ -50,7 +51,7 @@ DIST_PLATFORMS ?= linux/amd64 linux/arm64 darwin/amd64 darwin/arm64 windows/amd6
 
 .PHONY: help build dist deploy-test plugins test test-full test-race api-check sdk-test client-test install-test docs-test interop-test \
 	console console-test kafka-test s3-test race lint lint-other fmt fmt-check tidy-check vet fuzz crash kill faults mutate cross vuln bench compare peers \
-	demo cluster-demo check ci ci-full ci-race ci-crash ci-fuzz tools clean
+	demo cluster-demo check ci ci-test ci-race ci-crash ci-fuzz ci-cross tools clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  %-13s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -142,8 +143,8 @@ tidy-check: # go.mod and go.sum name what is needed, and nothing else
 vet: # go vet
 	$(GO) vet ./...
 
-fuzz: ## run every fuzz target on FUZZTIME (50000x) new inputs each
-	@set -e; for package in $$(git grep -l '^func Fuzz' -- '*_test.go' | xargs -n1 dirname | sort -u); do \
+fuzz: ## run each fuzz target of FUZZ_PACKAGES (all) on FUZZTIME (50000x) new inputs
+	@set -e; for package in $(FUZZ_PACKAGES); do \
 		for target in $$(git grep -h '^func Fuzz' -- $$package/*_test.go | sed 's/^func \(Fuzz[A-Za-z0-9_]*\).*/\1/'); do \
 			echo "$$package $$target"; \
 			$(GO) test -run '^$$' -fuzz "^$$target\$$" -fuzztime $(FUZZTIME) ./$$package; \
@@ -200,27 +201,28 @@ check: lint test build ## lint, the short tests and the binary
 ci: ## everything that must pass before a change is merged; installs missing tools from Debian packages
 	.ci/run
 
-# CI runs each slow test once. The race run has all of them, except for these tests and packages.
-# CI_UNRACED mostly compiles WebAssembly or runs other programs, where the race detector only costs time.
-CI_LOOPS    := ^Test(Kill|Pause)Loop
-CI_MEMORY   := ^TestMemoryLimit
-CI_UNRACED  := ./plugins/... ./sdk ./sdk/go/examples ./sdk/js ./sdk/redpanda ./tests/compat ./tests/olddata \
-	./cmd/internal/dist
-CI_SEPARATE := ./tests/docs ./tests/deploy
-CI_RACED     = $(filter-out $(shell $(GO) list -e $(CI_UNRACED) $(CI_SEPARATE)),$(shell $(GO) list -e ./...))
+# CI runs every test once. It repeats the short tests of concurrent code with the race detector, which slows them
+# about fourfold. `make test-race fuzz cross` runs the complete sets before a release.
+CI_LOOPS := ^Test(Kill|Pause)Loop
 
-ci-full:
-	$(MAKE) test-full PACKAGES='$(CI_UNRACED)'
-	$(MAKE) test-full PACKAGES=./tests/e2e TESTFLAGS="-run '$(CI_MEMORY)'"
+ci-test:
+	@$(MAKE) --silent test PACKAGES="$$($(GO) list ./... | grep -v '/tests/deploy$$' | xargs)" \
+		TESTFLAGS="-short=false -timeout 40m -skip '$(CI_LOOPS)|^TestNginx'"
 
 ci-race:
-	@$(MAKE) --silent test-race PACKAGES='$(CI_RACED)' TESTFLAGS="-skip '$(CI_LOOPS)|$(CI_MEMORY)|^TestNginx'"
+	$(MAKE) test-race TESTFLAGS=-short PACKAGES='./core/... ./raftstore/... ./wasm/pipeline ./sdk/client/go'
+	$(MAKE) test-race TESTFLAGS='-short -run Cluster' PACKAGES=./tests/e2e
 
 ci-crash:
 	$(MAKE) crash CRASH='$(CI_LOOPS)' CRASH_PACKAGES=./tests/crash ROUNDS=15
 
+# The tests run the committed inputs of every fuzz target. CI generates new inputs for the log's formats only.
 ci-fuzz:
-	$(MAKE) fuzz FUZZTIME=3000x
+	$(MAKE) fuzz FUZZTIME=3000x FUZZ_PACKAGES='core/record raftstore/log'
+
+# These two cover every operating system and architecture.
+ci-cross:
+	$(MAKE) cross PLATFORMS='darwin/arm64 windows/amd64'
 
 tools: $(GOLANGCI) $(BENCHSTAT) $(VULN) $(GREMLINS) ## build the pinned tools into .tools
 

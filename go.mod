@@ -3,7 +3,10 @@ module github.com/wasmill/wasmill
 go 1.26.0
 
 // Some npm packages contain Go files.
-ignore node_modules
+ignore (
+	./bin
+	node_modules
+)
 
 require (
 	github.com/KimMachineGun/automemlimit v1.0.2

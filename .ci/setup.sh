@@ -1,6 +1,5 @@
 #!/bin/sh
 # Installs the missing tools that CI needs from Debian packages. Go must already be installed.
-# The targets that build WebAssembly install their own compilers; see sdk/toolchains.sh.
 set -eu
 cd "$(dirname "$0")/.."
 # shellcheck source=sdk/toolchains.sh
@@ -22,4 +21,7 @@ if ! { cargo clippy --version && rustfmt --version; } >/dev/null 2>&1; then
     fi
 fi
 [ $# -eq 0 ] || debian "$@"
+# Tests use the WebAssembly compilers that they find, so these are installed before any test starts.
+toolchain_js
+toolchain_rust
 [ "$(node -p 'parseInt(process.versions.node)')" -ge 20 ] || fail "Node.js is too old; install version 20.19 or later"
