@@ -2,7 +2,7 @@ module github.com/wasmill/wasmill
 
 go 1.26.0
 
-// Some npm packages contain Go files.
+// Other toolchains write to bin while Go lists packages, and some npm packages contain Go files.
 ignore (
 	./bin
 	node_modules
