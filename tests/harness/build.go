@@ -41,7 +41,7 @@ func compile(root, bin string, flags ...string) error {
 	if err := readSources(root); err != nil {
 		return fmt.Errorf("build wasmill: %w", err)
 	}
-	args := append([]string{"build", "-o", bin}, flags...)
+	args := append([]string{"build", "-ldflags=-w", "-o", bin}, flags...) // without DWARF, linking takes half the time
 	if Raced {
 		args = append(args, "-race")
 	}

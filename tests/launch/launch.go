@@ -21,7 +21,7 @@ import (
 // inside the repository.
 func Build(ctx context.Context, dir string) (string, error) {
 	binary := filepath.Join(dir, "wasmill")
-	cmd := exec.CommandContext(ctx, "go", "build", "-o", binary, "github.com/wasmill/wasmill/cmd/wasmill")
+	cmd := exec.CommandContext(ctx, "go", "build", "-ldflags=-w", "-o", binary, "github.com/wasmill/wasmill/cmd/wasmill")
 	cmd.Stderr = os.Stderr
 	if err := cmd.Run(); err != nil {
 		return "", fmt.Errorf("build the broker: %w", err)
