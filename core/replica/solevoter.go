@@ -13,8 +13,12 @@ import (
 	"github.com/wasmill/wasmill/raftstore/group"
 )
 
-// soleVoter orders the entries of a group whose only server this is: what its log has is committed. It has no
-// goroutines. Those who wait for their entries do the work, one at a time: who finds nobody at it takes everything
+// overlapBytes is the size from which entries are synced while the next ones are written. Smaller ones take so little
+// time to write that a single write for all is cheaper.
+const overlapBytes = 256 << 10
+
+// soleVoter orders the entries of a group whose only server this is: what its log has durably is committed. It has no
+// lasting goroutines. Those who wait for their entries do the work, one at a time: who finds nobody at it takes everything
 // that was proposed, stores it by one call, hands it to the state machine, wakes the others with their outcomes, and
 // leaves what was proposed meanwhile to one of those who wait for that. Nobody works for others a second time.
 //
@@ -39,6 +43,7 @@ type soleVoter struct {
 	mu         sync.Mutex
 	queue      queue // what was proposed and not taken yet
 	committing bool
+	proposed   chan struct{} // gets an element when the queue grows; holds one
 
 	// What follows belongs to who commits.
 	term    uint64 // of the entries that are stored from now on; 0 before the first
@@ -57,6 +62,7 @@ type entry struct {
 	answer any
 	err    error
 	done   bool
+	ahead  bool          // written during the previous sync, and not synced; such entries come first in the queue
 	wake   chan struct{} // of who waits; gets one element when the entry is done, or is to be committed by who waits
 }
 
@@ -83,6 +89,7 @@ func (q *queue) join(other queue) {
 func newSoleVoter(r *Replica, h *group.History, t group.Transport) *soleVoter {
 	v := &soleVoter{r: r, fsm: r.fsm, self: t.EncodePeer(r.options.ID, t.LocalAddr()), last: r.fsm.index}
 	v.servers, v.configured = h.Configuration()
+	v.proposed = make(chan struct{}, 1)
 	if term, err := group.CurrentTerm(r.stores.Stable); err == nil { // else the first entry fails too
 		r.soleTerm.Store(term + 1)
 	}
@@ -100,6 +107,10 @@ func (v *soleVoter) add(e *entry) *entry {
 	v.mu.Lock()
 	v.queue.add(e)
 	v.mu.Unlock()
+	select {
+	case v.proposed <- struct{}{}:
+	default:
+	}
 	return e
 }
 
@@ -122,11 +133,13 @@ func (e *entry) Error() error {
 	}
 	v.committing = true
 	v.mu.Unlock()
-	v.commit(e)
+	for !e.done { // set only by who commits
+		v.commit(e)
+	}
 	return e.err
 }
 
-// commit does everything that is in the queue. The caller has set committing, or was woken to do this.
+// commit does what take returns. The caller has set committing, or was woken to do this, and continues until own is done.
 func (v *soleVoter) commit(own *entry) {
 	taken := v.take()
 	v.carryOut(&taken)
@@ -134,11 +147,13 @@ func (v *soleVoter) commit(own *entry) {
 	for e := taken.first; e != nil; e = e.next {
 		e.done = true
 	}
-	next := v.queue.first
-	for next != nil && next.wake == nil { // its owner is about to wait, and will find nobody at it
-		next = next.next
+	var next *entry
+	if own.done {
+		for next = v.queue.first; next != nil && next.wake == nil; { // its owner is about to wait, and will find nobody at it
+			next = next.next
+		}
+		v.committing = next != nil
 	}
-	v.committing = next != nil
 	v.mu.Unlock()
 	if next != nil {
 		next.wake <- struct{}{}
@@ -150,11 +165,18 @@ func (v *soleVoter) commit(own *entry) {
 	}
 }
 
+// take removes the entries that were written ahead from the queue, or all entries if there are none.
 func (v *soleVoter) take() queue {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	taken := v.queue
 	v.queue = queue{}
+	for e := taken.first; e != nil && e.ahead; e = e.next {
+		if e.next != nil && !e.next.ahead {
+			v.queue = queue{e.next, taken.last}
+			taken.last, e.next = e, nil
+		}
+	}
 	return taken
 }
 
@@ -188,14 +210,19 @@ func endProcess() {
 // store stores entries as Raft does, and returns them. The first of a term has a no-op before it.
 func (v *soleVoter) store(first *entry) ([]*raft.Log, error) {
 	v.logs = v.logs[:0]
+	log, overlap := v.r.stores.Log.(group.DeferringLog)
+	size := 0
 	for e := first; e != nil; e = e.next {
-		if e.do == nil {
-			v.logs = append(v.logs, &e.log)
+		if overlap = overlap && e.do == nil; e.do == nil {
+			v.logs, size = append(v.logs, &e.log), size+len(e.log.Data)
 		}
 	}
 	commands := v.logs
 	if len(commands) == 0 {
 		return nil, nil
+	}
+	if overlap = overlap && size >= overlapBytes; first.ahead {
+		return commands, v.sync(log, overlap)
 	}
 	if !v.begun {
 		if err := v.beginTerm(); err != nil {
@@ -204,15 +231,73 @@ func (v *soleVoter) store(first *entry) ([]*raft.Log, error) {
 		v.logs = slices.Insert(v.logs, 0, &raft.Log{Type: raft.LogNoop})
 		commands = v.logs[1:]
 	}
-	now := time.Now()
-	for i, l := range v.logs {
-		l.Index, l.Term, l.AppendedAt = v.last+1+uint64(i), v.term, now
+	v.number(v.logs)
+	var owed bool
+	var err error
+	if overlap {
+		owed, err = log.StoreUnsynced(v.logs)
+	} else {
+		err = v.r.stores.Log.StoreLogs(v.logs)
 	}
-	if err := v.r.stores.Log.StoreLogs(v.logs); err != nil {
+	if err != nil {
 		return nil, err
 	}
-	v.last, v.begun = v.last+uint64(len(v.logs)), true
-	return commands, nil
+	if v.last, v.begun = v.last+uint64(len(v.logs)), true; owed {
+		err = v.sync(log, true)
+	}
+	return commands, err
+}
+
+func (v *soleVoter) number(logs []*raft.Log) {
+	now := time.Now()
+	for i, l := range logs {
+		l.Index, l.Term, l.AppendedAt = v.last+1+uint64(i), v.term, now
+	}
+}
+
+// sync makes the stored entries durable. With overlap, those that are proposed meanwhile are written.
+func (v *soleVoter) sync(log group.DeferringLog, overlap bool) error {
+	var writing sync.WaitGroup
+	synced := make(chan struct{})
+	if overlap {
+		writing.Go(func() { v.writeAhead(log, synced) })
+	}
+	err := log.Sync()
+	close(synced)
+	writing.Wait()
+	if err != nil {
+		v.r.Fail(err) // otherwise the next leadership would apply what the log has
+	}
+	return err
+}
+
+// writeAhead writes the queue's entries without a sync until stop is closed. It passes no entry with do. It ends at
+// an error, which the regular commit of those entries then handles.
+func (v *soleVoter) writeAhead(log group.DeferringLog, stop <-chan struct{}) {
+	for {
+		var entries []*entry
+		var logs []*raft.Log
+		v.mu.Lock()
+		for e := v.queue.first; e != nil && e.do == nil; e = e.next {
+			if !e.ahead {
+				entries, logs = append(entries, e), append(logs, &e.log)
+			}
+		}
+		v.mu.Unlock()
+		v.number(logs)
+		if _, err := log.StoreUnsynced(logs); err != nil {
+			return
+		}
+		v.last += uint64(len(logs))
+		for _, e := range entries {
+			e.ahead = true
+		}
+		select {
+		case <-v.proposed:
+		case <-stop:
+			return
+		}
+	}
 }
 
 // beginTerm makes a term durable, unless there is one without an entry.
@@ -231,6 +316,10 @@ func (v *soleVoter) beginTerm() (err error) {
 func (v *soleVoter) refuse(taken *queue, err error) {
 	v.r.leadAnew(v)
 	late := v.take()
+	if late.first != nil && late.first.ahead { // they may be on the disk, like taken
+		taken.join(late)
+		late = v.take()
+	}
 	for e := taken.first; e != nil; e = e.next {
 		e.err = err
 	}
