@@ -22,6 +22,9 @@ type staging struct {
 	copied  int          // bytes of arena that bufs has already
 	bufs    [][]byte     // of one write: pieces of the arena, and payloads
 	pending *segmentTail // of the active segment, with frames that readers do not see yet; nil if none
+
+	start     int64 // position of the write
+	frameBufs int   // how many of bufs hold frames; padding may follow
 }
 
 func (s *staging) reset() {
@@ -73,7 +76,7 @@ func (l *Log) store(entries []*raft.Log, deferSync bool) (owed bool, err error) 
 	}
 	l.mu.Lock()
 	owed = l.o.Flush == FlushFsync
-	sealed, err := l.storeLocked(entries, owed && !deferSync)
+	sealed, err := l.storeLocked(entries, owed, deferSync)
 	l.staging.reset()
 	l.timeSyncLocked()
 	due := l.maintenanceDueLocked()
@@ -94,7 +97,7 @@ func (l *Log) store(entries []*raft.Log, deferSync bool) (owed bool, err error) 
 // Readers see an entry when publishLocked stores the tail that includes it: after the sync, if there is one,
 // so that nothing is read that a power loss may take back. A failed write or sync leaves it open which bytes
 // are on disk: the log fails, and readers never see those entries.
-func (l *Log) storeLocked(entries []*raft.Log, sync bool) (sealed *segment, err error) {
+func (l *Log) storeLocked(entries []*raft.Log, owed, deferSync bool) (sealed *segment, err error) {
 	if err := l.usableLocked(); err != nil {
 		return nil, err
 	}
@@ -124,8 +127,13 @@ func (l *Log) storeLocked(entries []*raft.Log, sync bool) (sealed *segment, err 
 			return sealed, l.fail(err)
 		}
 	}
-	if sync {
-		if err := l.syncLocked(); err != nil {
+	if owed {
+		l.journaled.addLocked()
+	}
+	if owed && !deferSync {
+		if tail := l.writtenLocked(); l.journaled.await(l.journaled.covering(l.active, tail)) {
+			l.durable = tail.size
+		} else if err := l.syncLocked(); err != nil {
 			return sealed, l.fail(err)
 		}
 	}
@@ -223,7 +231,8 @@ func (l *Log) appendLocked(headers []frameHeader, entries []*raft.Log) (int, err
 		return 0, nil
 	}
 	st.flush()
-	if after := l.padding.after(start, tail.size, s.capacity); len(after) > 0 {
+	st.start, st.frameBufs = start, len(st.bufs)
+	if after := l.padding.after(start, tail.size, s.capacity, l.journaled.end != 0); len(after) > 0 {
 		st.bufs = append(st.bufs, after)
 	}
 	if _, err := l.file.WritevAt(st.bufs, start); err != nil {

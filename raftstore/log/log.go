@@ -47,7 +47,7 @@ const (
 type Observer interface {
 	// Appended is called after one StoreLogs with the number of its entries and the size of their frames.
 	Appended(entries int, bytes int64)
-	// Synced is called after each sync of a segment with its duration.
+	// Synced is called after each sync of a segment, or wait for the journal, with its duration.
 	Synced(time.Duration)
 }
 
@@ -58,6 +58,7 @@ type Options struct {
 	SegmentBytes int64
 	Flush        FlushMode
 	Recycler     *Recycler // nil: dropped files are removed
+	Journal      *Journal  // nil: the log always syncs its own files
 	// Cache keeps sealed segments open; nil: the log has one of its own.
 	Cache    *SegmentCache
 	Logger   *slog.Logger // nil: no logs
@@ -104,7 +105,7 @@ func (o Options) validate() error {
 // for concurrent use. StoreLogs, DeleteRange, Retain and Reset exclude each other where they must; readers
 // wait for none of them.
 //
-// Lock order: removeMu, syncing, mu, syncResult, cache.mu, segment.mu, indexFiles. cursor.mu and the recycler's mutex
+// Lock order: removeMu, syncing, mu, the journal or syncResult, cache.mu, segment.mu, indexFiles. cursor.mu and the recycler's mutex
 // are held for memory accesses only, and nothing is locked under them.
 type Log struct {
 	fs    vfs.FS
@@ -161,6 +162,7 @@ type Log struct {
 	transfer    transfer
 	maintenance maintenance
 	staging     staging
+	journaled   journaled
 }
 
 // logState is what readers see at one moment. Immutable.
@@ -347,8 +349,12 @@ func (l *Log) shutdown() error {
 	if l.Failed() == nil { // else it was reported when it happened
 		err = l.Sync()
 	}
+	if l.Failed() == nil {
+		err = l.journaled.sync()
+	}
 	l.mu.Lock()
 	l.closed = true
+	l.journaled.closeLocked()
 	l.readersClosed.Store(true)
 	if l.maintenance.late != nil {
 		l.maintenance.late.Stop() // if it runs already, it finds the log closed

@@ -30,7 +30,12 @@ func Open(fsys vfs.FS, dir string, o Options) (*Log, error) {
 	l.segmentBytes.Store(o.SegmentBytes)
 	l.close = sync.OnceValue(l.shutdown)
 	l.maintenance.prepared = sync.NewCond(&l.mu)
-	if err := vfs.OpenDirSynced(fsys, dir); err != nil {
+	l.journaled.log = l
+	err := vfs.OpenDirSynced(fsys, dir)
+	if err == nil && o.Journal != nil {
+		l.journaled.dir, err = o.Journal.admit(dir)
+	}
+	if err != nil {
 		return nil, fmt.Errorf("open log %s: %w", dir, err)
 	}
 	set, err := readSegmentSet(fsys, dir)

@@ -61,7 +61,7 @@ func TestOnlySmallWritesArePaddedBeyondTheirBlock(t *testing.T) {
 	const end = 4<<20 + 96
 	for size, want := range map[int64]int{64 << 10: maxPadding - 96, 1 << 20: blockSize - 96} {
 		p := paddingFrom(end - size)
-		if n := len(p.after(end-size, end, 16<<20)); n != want {
+		if n := len(p.after(end-size, end, 16<<20, false)); n != want {
 			t.Errorf("%d zeros follow a write of %d bytes, want %d", n, size, want)
 		}
 	}
@@ -73,8 +73,8 @@ func TestPaddingStaysInItsSegment(t *testing.T) {
 		for _, capacity := range []int64{9000, 16 << 10, 100_000, 400_000} {
 			for end := int64(segmentHeaderSize) + 8; end <= capacity; end += 1000 {
 				p := padding{whole: segmentHeaderSize, recycled: recycled}
-				n := int64(len(p.after(end-8, end, capacity)))
-				if end+n > capacity || n > maxPadding || p.whole != end+n || len(p.after(end-8, end, capacity)) > 0 {
+				n := int64(len(p.after(end-8, end, capacity, false)))
+				if end+n > capacity || n > maxPadding || p.whole != end+n || len(p.after(end-8, end, capacity, false)) > 0 {
 					t.Fatalf("%d zeros after %d of %d, then %d", n, end, capacity, p.whole)
 				}
 			}

@@ -52,6 +52,7 @@ func (p *preparedSegment) activate(base logBase, prevSize, prevMaxTimestamp int6
 		file: p.file, refs: 1,
 	}
 	s.tail.Store(s.emptyTail())
+	s.private.Store(true)
 	return s
 }
 

@@ -20,7 +20,7 @@ func (l *Log) rollLocked() error {
 	st := *l.state.Load()
 	if s := l.active; s != nil {
 		sync := l.syncLocked
-		if l.o.Flush == FlushRelaxed {
+		if l.o.Flush == FlushRelaxed && l.journaled.end == 0 {
 			sync = l.syncSealedLocked
 		}
 		if err := sync(); err != nil {

@@ -33,6 +33,9 @@ type segment struct {
 	// tail is the part that readers may see. It only grows, until it is sealed.
 	tail atomic.Pointer[segmentTail]
 
+	// private means that no socket can refer to the file's pages: this process created the segment and made no Spans.
+	private atomic.Bool
+
 	// firstAppended is when the segment's first record was appended, in ns since 1970, and lastAppended the same of its
 	// last record, once it is sealed; 0 until it was read.
 	firstAppended, lastAppended atomic.Int64

@@ -40,11 +40,18 @@ func (l *Log) Sync() error {
 		if err != nil {
 			return err
 		}
+		commit := l.journaled.covering(s, tail)
 		l.mu.Unlock()
-		err = l.syncFile(file)
+		direct := !l.journaled.await(commit)
+		if direct {
+			err = l.syncFile(file)
+		}
 		s.release()
 		l.mu.Lock()
 		if err == nil && l.Failed() == nil {
+			if direct {
+				l.journaled.noteSynced(s, tail)
+			}
 			err = l.noteSyncedLocked(s, tail)
 		}
 		if err != nil {
@@ -102,19 +109,19 @@ func (s *segment) settle(f vfs.File) error {
 	return err
 }
 
-// syncLocked makes everything durable that was written.
+// syncLocked makes everything that was written durable in the segments themselves.
 func (l *Log) syncLocked() error {
 	if err := l.syncSealedLocked(); err != nil {
 		return err
 	}
 	tail := l.writtenLocked()
-	if l.durable >= tail.size {
+	if l.durable >= tail.size && l.journaled.end == 0 {
 		return nil
 	}
 	if err := l.syncFile(l.file); err != nil {
 		return fmt.Errorf("sync %s: %w", l.active.name, err)
 	}
-	l.durable = tail.size
+	l.durable, l.journaled.end = tail.size, 0
 	return nil
 }
 
@@ -142,6 +149,10 @@ func (l *Log) syncFile(f vfs.File) error {
 	defer func() { l.syncResult <- err }()
 	if err != nil {
 		return err
+	}
+	if j := l.o.Journal; j != nil {
+		j.syncs.Add(1)
+		defer j.syncs.Add(-1)
 	}
 	start := time.Now()
 	err = f.SyncData()

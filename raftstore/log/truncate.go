@@ -234,7 +234,7 @@ func (l *Log) resetLocked(end logBase, received []*segment) error {
 	}
 	if l.active != nil {
 		l.active.release()
-		l.active, l.file, l.durable = nil, nil, 0
+		l.active, l.file, l.durable, l.journaled.end = nil, nil, 0, 0
 	}
 	l.forgetUnsyncedLocked()
 	for _, s := range old.segments {
@@ -280,7 +280,7 @@ func (l *Log) discard(s *segment, name string) {
 	s.drop(func(f vfs.File) {
 		closeFile(f)
 		_ = l.fs.Remove(index)
-		if r := l.o.Recycler; r == nil || !r.put(name) {
+		if r := l.o.Recycler; r == nil || !s.reusable(name) || !r.put(name) {
 			if err := l.fs.Remove(name); err != nil {
 				l.o.Logger.Warn("dropped log segment not removed; the next startup removes it", "file", name, "error", err)
 			}

@@ -1,0 +1,14 @@
+//go:build !linux
+
+package vfs
+
+import (
+	"errors"
+	"os"
+)
+
+// Share fails, because this system cannot tell when sockets have released a file's pages.
+func Share(FS, string) (*os.File, error) { return nil, errors.ErrUnsupported }
+
+// Evict reports that a file may be overwritten, because Share opens none.
+func Evict(FS, string) bool { return true }
