@@ -136,6 +136,13 @@ func (r recoverer) run(ctx context.Context, request recovery.Request, report io.
 		return err
 	}
 	defer func() { err = errors.Join(err, dir.Close()) }()
+	journal, err := datadir.OpenJournal(dir, 0, r.security.logger)
+	if err != nil {
+		return err
+	}
+	if err := journal.Close(); err != nil { // fails unless every log is complete
+		return err
+	}
 	identity, err := dir.Identity()
 	if err != nil {
 		return err

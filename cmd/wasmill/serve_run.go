@@ -223,7 +223,8 @@ func brokerOptions(cfg config.Config, logger *slog.Logger, tel *telemetry.Teleme
 		CompactTableBytes: int64(cfg.CompactMemoryBytes), CompactRate: int64(cfg.CompactRate),
 		ReplaceAfter: cfg.ReplaceAfter, MinReplication: int16(cfg.MinReplication),
 		CoordinatorStateBytes: int64(cfg.CoordinatorMemoryBytes), MaxStateBytes: int64(cfg.MaxStateBytes),
-		StateMemoryBytes: int64(cfg.StateMemoryBytes),
+		StateMemoryBytes: int64(cfg.StateMemoryBytes), JournalBytes: int64(cfg.JournalBytes),
+		ScrubInterval: cfg.ScrubInterval, ScrubRate: int64(cfg.ScrubRate),
 		Engine: engine.Options{
 			Compile: compile.Within(int64(cfg.CompileMemoryBytes)), MaxInstances: cfg.WasmInstances,
 			TotalMemoryBytes: int64(cfg.WasmMemoryBytes), TotalCodeBytes: int64(cfg.WasmCodeBytes),

@@ -35,6 +35,7 @@ import (
 	"github.com/wasmill/wasmill/core/internal/serde"
 	"github.com/wasmill/wasmill/core/reassign"
 	"github.com/wasmill/wasmill/core/transform"
+	"github.com/wasmill/wasmill/raftstore/log"
 	"github.com/wasmill/wasmill/raftstore/stable"
 	"github.com/wasmill/wasmill/raftstore/vfs"
 	"github.com/wasmill/wasmill/wasm/engine"
@@ -71,6 +72,13 @@ type Options struct {
 	Admission    *admission.Controller // memory of requests; nil: one of the default size
 	RecycleBytes int64                 // dropped segment files kept for reuse; 0 for 256 MiB, -1 for none
 	MoveRate     int64                 // bytes a second that new replicas get from this broker; 0 for no limit
+
+	// JournalBytes is the size of the file in which partitions share their syncs; 0 for none.
+	JournalBytes int64
+	// ScrubInterval is how often each local replica is verified in the background; 0 for never.
+	ScrubInterval time.Duration
+	// ScrubRate is the bytes per second that this verification reads; 0 for no limit.
+	ScrubRate int64
 
 	// ReplaceAfter is how long a broker must be down before its replicas are re-created elsewhere; 0 for never.
 	ReplaceAfter time.Duration
@@ -155,6 +163,7 @@ type Broker struct {
 	// The parts that the services share.
 	dir        *datadir.Dir
 	space      *disk.Space
+	journal    *log.Journal
 	stable     *stable.Store
 	files      *admin.ModuleFiles
 	engine     *engine.Engine
@@ -213,10 +222,13 @@ func Open(ctx context.Context, o Options) (*Broker, error) {
 	b.tasks.Go(b.reconciler.Run)
 	b.tasks.Go(b.reconciler.WatchMetadata)
 	b.tasks.Go(b.maintenance.Run)
+	b.tasks.Go(func() { b.journal.Run(b.ctx) })
 	b.tasks.Go(b.compaction.Run)
 	b.tasks.Go(b.settler.Run)
 	b.tasks.Go(func() { b.state.changelogs.Run(b.ctx) })
 	b.tasks.Go(func() { b.repairer.Run(b.ctx) })
+	scrubber := maintenance.Scrubber{Broker: o.BrokerID, Catalog: b.catalog, Interval: o.ScrubInterval, Rate: o.ScrubRate}
+	b.tasks.Go(func() { scrubber.Run(b.ctx) })
 	for _, t := range b.internal {
 		b.tasks.Go(func() { t.Run(b.ctx) })
 	}
@@ -285,6 +297,9 @@ func (b *Broker) firstPass(ctx context.Context) error {
 func (b *Broker) openStores() (err error) {
 	o := b.opts
 	b.space = disk.Open(o.FS, o.DataDir, b.dir, o.RecycleBytes, b.logger)
+	if b.journal, err = datadir.OpenJournal(b.dir, o.JournalBytes, b.logger); err != nil {
+		return err
+	}
 	if b.stable, err = stable.Open(o.FS, b.dir.Stable()); err != nil {
 		return err
 	}

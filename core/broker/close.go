@@ -21,6 +21,9 @@ func (b *Broker) shutdown(ctx context.Context) error {
 	}
 	b.catalog.HandOver(ctx)
 	errs := []error{b.catalog.Close()}
+	if b.journal != nil {
+		errs = append(errs, b.journal.Close())
+	}
 	if b.state != nil {
 		errs = append(errs, b.state.store.Close())
 	}

@@ -99,7 +99,7 @@ func (b *Broker) composeReconciler(to produce.Destinations, shares *catalog.Gues
 	b.opener = reconcile.NewOpener(&reconcile.Opener{
 		ID: b.id, FS: o.FS, Dir: b.dir, Stable: b.stable, Recycler: b.space.Recycler, Transport: b.member.Transport,
 		Segments: log.NewSegmentCache(reconcile.CachedSegments(o.MaxFiles)), Appends: o.Admission.Appends,
-		CatchUp: maintenance.Throttle(o.MoveRate), Observer: o.Observer, Logger: b.logger,
+		Journal: b.journal, CatchUp: maintenance.Throttle(o.MoveRate), Observer: o.Observer, Logger: b.logger,
 		AllReadVersion5: func() bool { return b.meta.Image().AgreedVersion() >= metadata.SecurityVersion },
 	})
 	b.reconciler = reconcile.NewReconciler(reconcile.Reconciler{

@@ -86,7 +86,7 @@ func TestSecondOpenIsRefused(t *testing.T) {
 func TestFormatFile(t *testing.T) {
 	for text, want := range map[string]error{
 		`{"format":1,"created_by":"v0"}`: nil,
-		`{"format":2,"created_by":"v9"}`: ErrNewer,
+		`{"format":3,"created_by":"v9"}`: ErrNewer,
 		`{"format":1,"broker_id":"1"}`:   nil,
 		`{"format":1,"broker_id":"2"}`:   ErrOtherBroker,
 		`{"format":`:                     ErrUnusable,

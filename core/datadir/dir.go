@@ -18,6 +18,9 @@ import (
 // format is the version of the data directory's layout; a newer one is never touched.
 const format = 1
 
+// journalFormat replaces format while a journal may exist. A version that ignored the journal would lose records.
+const journalFormat = 2
+
 // Errors of a data directory that cannot be opened.
 var (
 	// ErrInUse is returned when another broker has the directory open.
@@ -60,8 +63,10 @@ type Dir struct {
 	Layout
 	fs     vfs.FS
 	broker string
-	info   formatInfo // as it was found or written last; not safe for concurrent use
 	close  func() error
+
+	mu   sync.Mutex // covers info and the format file after Open
+	info formatInfo // as it was found or written last
 }
 
 // Identify returns whose the data directory at root is. It makes the directory when it is missing. The errors are
@@ -143,8 +148,8 @@ func (d *Dir) checkFormat(version string) error {
 	if d.info.Format == unfinishedFormat {
 		return fmt.Errorf("%w: %s", ErrUnfinished, d.root)
 	}
-	if d.info.Format > format {
-		return fmt.Errorf("%w: %s has format %d, this broker supports %d", ErrNewer, d.root, d.info.Format, format)
+	if d.info.Format > journalFormat {
+		return fmt.Errorf("%w: %s has format %d, this broker supports %d", ErrNewer, d.root, d.info.Format, journalFormat)
 	}
 	if id := d.info.BrokerID; id != "" && d.broker != "" && id != d.broker {
 		return d.otherBroker(id)
@@ -171,6 +176,8 @@ func (d *Dir) writeFormat(info formatInfo) error {
 // Identity returns whose the directory is. One that was made by a version which did not tell directories apart is
 // given its text now; with an error it has none yet.
 func (d *Dir) Identity() (id Identity, err error) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
 	if d.info.Directory == "" {
 		info := d.info
 		info.Directory = rand.Text()
@@ -183,6 +190,8 @@ func (d *Dir) Identity() (id Identity, err error) {
 
 // RecordCluster records to which cluster the data belongs, if that is not recorded yet.
 func (d *Dir) RecordCluster(id string) error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
 	if d.info.ClusterID != "" {
 		return nil
 	}
@@ -193,6 +202,8 @@ func (d *Dir) RecordCluster(id string) error {
 
 // Succeed makes the directory a member of the cluster that a recovery has made of its own.
 func (d *Dir) Succeed(cluster string) error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
 	info := d.info
 	info.ClusterID, info.Joined = cluster, true
 	return d.writeFormat(info)
@@ -202,6 +213,8 @@ func (d *Dir) Succeed(cluster string) error {
 // metadata group that lies in it: ErrOtherBroker if this broker is none of them. After another error nothing is
 // recorded, and the next start can do that.
 func (d *Dir) RecordBroker(members []string) error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
 	if d.info.BrokerID != "" {
 		return nil
 	}

@@ -11,6 +11,7 @@
 //	DATA/modules/                uploaded modules
 //	DATA/wasm-cache/             compiled code
 //	DATA/recycle/                dropped segment files, kept for reuse
+//	DATA/journal                 recent small appends of all partitions; removed by a clean shutdown
 //	DATA/ballast                 space that is given up when the disk is full
 //	DATA/partitions/NAME.ID/N/   partition N of the topic with that id
 package datadir
@@ -89,6 +90,9 @@ func (l Layout) CompileCache() string { return path.Join(l.root, "wasm-cache") }
 
 // Recycle is the directory of segment files that are kept for reuse.
 func (l Layout) Recycle() string { return path.Join(l.root, "recycle") }
+
+// Journal is the file in which partitions share their syncs.
+func (l Layout) Journal() string { return path.Join(l.root, "journal") }
 
 // Ballast is the file that takes space to give it up when the disk is full.
 func (l Layout) Ballast() string { return path.Join(l.root, "ballast") }

@@ -49,6 +49,7 @@ type Options struct {
 	Stable    raft.StableStore
 	Transport func(group string) group.Transport // makes the transport of a group
 	Recycler  *log.Recycler                      // may be nil
+	Journal   *log.Journal                       // may be nil
 	Segments  *log.SegmentCache                  // keeps segments of several partitions open; nil: this one has its own
 	Config    Config
 	Logger    *slog.Logger
@@ -215,7 +216,7 @@ func (p *Partition) onChange(onLeadership func(leads bool)) func(replica.State) 
 func (p *Partition) openStores(o Options) (err error) {
 	p.log, err = log.Open(o.FS, o.Dir, log.Options{
 		SegmentBytes: o.Config.SegmentBytes, Flush: o.Config.Flush, Recycler: o.Recycler, Cache: o.Segments,
-		Logger: p.logger, Observer: o.Observer, OnFailed: p.replica.Fail, OnRoll: p.onRoll,
+		Journal: o.Journal, Logger: p.logger, Observer: o.Observer, OnFailed: p.replica.Fail, OnRoll: p.onRoll,
 	})
 	if err != nil {
 		return err

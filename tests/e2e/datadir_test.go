@@ -102,7 +102,7 @@ func TestDataOfANewerFormat(t *testing.T) {
 		t.Fatal(err)
 	}
 	for text, says := range map[string]string{
-		`{"format":2,"created_by":"v9.9.9"}`: "newer version of",
+		`{"format":3,"created_by":"v9.9.9"}`: "newer version of",
 		`{"format":`:                         "wasmill.json",
 		``:                                   "wasmill.json",
 	} {

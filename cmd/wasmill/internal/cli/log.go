@@ -39,6 +39,8 @@ Specify a log by its directory, or as TOPIC/PARTITION under the --data directory
 type logFlags struct {
 	data string
 	live bool
+
+	files map[string]vfs.FS // by journal; see replayed
 }
 
 func (f *logFlags) register(cmd *cobra.Command) {
@@ -68,6 +70,32 @@ func (f *logFlags) open(dir string) (io.Closer, error) {
 		return nil, err
 	}
 	return lock, nil
+}
+
+// replayed returns the file system that shows dir with the records that only the journal has after a power loss.
+func (f *logFlags) replayed(dir string) (vfs.FS, error) {
+	absolute, err := filepath.Abs(dir)
+	if err != nil {
+		return nil, err
+	}
+	data, ok := datadir.Find(vfs.OS(), filepath.ToSlash(absolute))
+	if !ok || f.live {
+		return vfs.OS(), nil
+	}
+	// The journal's path must have the same form as dir.
+	root, err := filepath.Rel(absolute, filepath.FromSlash(data.Root()))
+	if err != nil {
+		return nil, err
+	}
+	name := datadir.At(filepath.ToSlash(filepath.Join(dir, root))).Journal()
+	if f.files[name] == nil {
+		fsys, err := log.WithJournal(vfs.OS(), name)
+		if err != nil {
+			return nil, err
+		}
+		f.files = map[string]vfs.FS{name: fsys}
+	}
+	return f.files[name], nil
 }
 
 // find is the directory of the log that is named.
@@ -181,7 +209,11 @@ func (a *app) verifyLogs(dirs []string, f *logFlags) (err error) {
 		if err != nil {
 			return err
 		}
-		r, err := log.Verify(vfs.OS(), filepath.ToSlash(dir))
+		var r log.Report
+		fsys, err := f.replayed(dir)
+		if err == nil {
+			r, err = log.Verify(fsys, filepath.ToSlash(dir))
+		}
 		if err = errors.Join(err, lock.Close()); err != nil {
 			return err
 		}
@@ -258,9 +290,13 @@ func (a *app) logDump() *cobra.Command {
 			if n, err := strconv.ParseInt(filepath.Base(dir), 10, 32); err == nil {
 				d.number = int32(n)
 			}
+			fsys, err := f.replayed(dir)
+			if err != nil {
+				return err
+			}
 			d.w = bufio.NewWriter(a.Out)
 			d.json = a.json
-			err = log.Dump(vfs.OS(), filepath.ToSlash(dir), d.frame)
+			err = log.Dump(fsys, filepath.ToSlash(dir), d.frame)
 			if errors.Is(err, errEnough) {
 				err = nil
 			}

@@ -120,7 +120,10 @@ type Config struct {
 	MaxInFlightBytes Bytes
 	MaxConnections   int
 	RecycleBytes     Bytes
+	JournalBytes     Bytes
 	MoveRate         Bytes // a second
+	ScrubRate        Bytes // per second
+	ScrubInterval    time.Duration
 	WasmInstances    int
 	WasmMemoryBytes  Bytes
 	WasmCodeBytes    Bytes
@@ -157,7 +160,10 @@ func Default() Config {
 		MaxConnections:   16384,
 		KafkaPartitions:  1,
 		RecycleBytes:     256 << 20,
+		JournalBytes:     32 << 20,
 		MoveRate:         64 << 20,
+		ScrubRate:        16 << 20,
+		ScrubInterval:    7 * 24 * time.Hour,
 		WasmMemoryBytes:  1 << 30,
 		WasmCodeBytes:    1 << 30,
 
@@ -214,6 +220,10 @@ func (c *Config) flags(f *pflag.FlagSet) {
 	f.Var(&c.MaxInFlightBytes, "max-in-flight-bytes", "total memory for requests: half for bodies and their parsed records, a quarter for responses, and an eighth each for decompressed batches and pending writes; excess requests are told to retry later")
 	f.Var((*count)(&c.MaxConnections), "max-connections", "number of concurrent HTTP and Kafka connections")
 	f.Var(&c.RecycleBytes, "recycle-bytes", "deleted segment files kept for reuse; 0 for none")
+	f.Var(&c.JournalBytes, "journal-bytes", "size of the file in which partitions share disk syncs; 0 for none")
+	f.DurationVar(&c.ScrubInterval, "scrub-interval", c.ScrubInterval,
+		"how often the checksums of each replica are verified in the background; 0s for never")
+	f.Var(&c.ScrubRate, "scrub-rate", "bytes per second that background verification reads")
 	f.DurationVar(&c.ReplaceAfter, "replace-after", c.ReplaceAfter,
 		"time after which the replicas and metadata vote of a broker that is down are re-created on other brokers; 0s for never")
 	f.Var((*count)(&c.MinReplication), "min-replication",
@@ -298,6 +308,8 @@ func (c Config) validateLimits(fault func(name, format string, args ...any)) {
 		{"max-in-flight-bytes", c.MaxInFlightBytes, 1 << 20, 1 << 50},
 		{"recycle-bytes", c.RecycleBytes, 0, 1 << 50},
 		{"move-rate", c.MoveRate, 64 << 10, 1 << 50},
+		{"scrub-rate", c.ScrubRate, 64 << 10, 1 << 50},
+		{"journal-bytes", c.JournalBytes, 0, 1 << 30},
 		{"wasm-memory-bytes", c.WasmMemoryBytes, 16 << 20, 1 << 50},
 		{"compile-memory-bytes", c.CompileMemoryBytes, 32 << 20, 1 << 50},
 		{"coordinator-memory-bytes", c.CoordinatorMemoryBytes, 1 << 20, 1 << 50},
@@ -313,6 +325,12 @@ func (c Config) validateLimits(fault func(name, format string, args ...any)) {
 	}
 	if c.CompactRate > 0 && c.CompactRate < 1<<20 { // a partition that closes waits for the step at hand
 		fault("compact-rate", "%s is less than %s; 0 sets no limit", c.CompactRate, Bytes(1<<20))
+	}
+	if c.JournalBytes > 0 && c.JournalBytes < 1<<20 {
+		fault("journal-bytes", "%s is less than %s; 0 disables the journal", c.JournalBytes, Bytes(1<<20))
+	}
+	if c.ScrubInterval != 0 && c.ScrubInterval < time.Second {
+		fault("scrub-interval", "%v is less than 1s; 0s disables background verification", c.ScrubInterval)
 	}
 	largest := max(c.MaxBodyBytes, c.MaxModuleBytes)
 	if buffer := bufferFor(largest); c.MaxInFlightBytes < 2*buffer {

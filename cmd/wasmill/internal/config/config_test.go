@@ -81,6 +81,7 @@ func TestEveryFaultIsReportedAtOnce(t *testing.T) {
 	_, err := load(t, "", "--http", "nowhere", "--log-level", "loud", "--log-format", "xml", "--data", " ",
 		"--broker-id", "a b", "--rack", "a/b", "--peer", "x", "--advertise-peer", "x", "--peer-cert", "nowhere", "--join", "y", "--cors-origin", "https://a/b", "--allowed-host", "a:1", "--advertise", "me", "--otlp-endpoint", "ftp://x", "--max-body-bytes", "1",
 		"--max-module-bytes", "1", "--max-fetch-bytes", "1", "--max-in-flight-bytes", "1", "--max-connections", "0", "--move-rate", "1",
+		"--journal-bytes", "1", "--scrub-interval", "1ms", "--scrub-rate", "1",
 		"--memory-limit", "1", "--compile-memory-bytes", "1", "--coordinator-memory-bytes", "1",
 		"--state-memory-bytes", "1", "--max-state-bytes", "1",
 		"--wasm-instances", "-1", "--wasm-memory-bytes", "1", "--wasm-code-bytes", "1", "--compact-memory-bytes", "1", "--compact-rate", "1", "--pprof", "x", "--maintain-every", "1ms", "--shutdown-timeout", "1ms",

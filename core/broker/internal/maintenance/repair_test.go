@@ -118,3 +118,17 @@ func TestFailingRepairBacksOff(t *testing.T) {
 		t.Errorf("the third attempt came after %v, and %d count as rebuilt", pause, all[2].Rebuilt)
 	}
 }
+
+func TestScrubRepairsWithoutARequest(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow; make test-full runs it")
+	}
+	t.Parallel()
+	c := brokertest.NewTrio(t)
+	brokertest.CloseBroker(t, c.Brokers[2])
+	c.Options[2].ScrubInterval = 100 * time.Millisecond
+	c.Reopen(2)
+	c.AwaitRecords(2)
+	c.Rot(2, brokertest.Early)
+	c.AwaitRecords(2)
+}

@@ -36,6 +36,7 @@ type Opener struct {
 	Dir       *datadir.Dir
 	Stable    *stable.Store
 	Recycler  *log.Recycler // may be nil
+	Journal   *log.Journal  // may be nil
 	Segments  *log.SegmentCache
 	Logger    *slog.Logger
 	Observer  Observer
@@ -127,7 +128,7 @@ func (o *Opener) openReady(ctx context.Context, s *catalog.TopicState, number in
 		Name: s.Places[number].Name, Group: group, FS: o.FS, Dir: o.Dir.Partition(s.DirTopic(), number), ID: o.ID,
 		Founders: founders, Join: join,
 		Stable: o.Stable.Group(group), Transport: o.Transport, Recycler: o.Recycler, Segments: o.Segments,
-		Config: partitionConfig(s.Config), Logger: o.Logger,
+		Journal: o.Journal, Config: partitionConfig(s.Config), Logger: o.Logger,
 		Observer: o.Observer.Log(s.Name, number), OnRoll: o.onRoll, Ended: o.Ended, Appends: o.Appends, OnLeadership: o.OnLeader, Timing: patient, CatchUp: o.CatchUp,
 		AllReadVersion5: o.AllReadVersion5,
 	})
