@@ -48,15 +48,19 @@ func encode(values [][]byte) ([]byte, error) {
 }
 
 // after is the offset behind the whole record batches in b, and how many bytes those are: Kafka may cut the last one.
-func after(b []byte, offset int64) (next int64, whole int) {
+// It verifies their checksums, as the clients of both brokers do.
+func after(b []byte, offset int64) (next int64, whole int, err error) {
 	next = offset
 	for rest := b; len(rest) > 0; {
 		batch, more, err := record.Split(rest)
 		if err != nil {
 			break
 		}
+		if err := batch.CheckHeader(record.Limits{MaxBatchBytes: fetchBytes, MaxRecords: fetchBytes}); err != nil {
+			return 0, 0, err
+		}
 		next, rest = batch.NextOffset(), more
 		whole += batch.Size()
 	}
-	return next, whole
+	return next, whole, nil
 }

@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"encoding/binary"
+	"errors"
 	"io"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -118,11 +119,11 @@ func (r *kafkaReader) do() (int, int, error) {
 		return 0, 0, err
 	}
 	p := &r.res.Topics[0].Partitions[0]
-	next, bytes := after(p.RecordBatches, *offset)
+	next, bytes, err := after(p.RecordBatches, *offset)
 	records := int(next - *offset)
 	*offset = next
 	if records == 0 {
 		*offset = 0
 	}
-	return records, bytes, kerr.ErrorForCode(p.ErrorCode)
+	return records, bytes, errors.Join(err, kerr.ErrorForCode(p.ErrorCode))
 }

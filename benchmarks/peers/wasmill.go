@@ -153,7 +153,7 @@ func (w *wasmill) reader(ctx context.Context, t topic, partition int) (exchange,
 	return &httpReader{
 		wire: c,
 		path: fmt.Sprintf("GET /v1/topics/%s/partitions/%d/records?max_bytes=%d&offset=", t.name, partition, fetchBytes),
-		rest: fmt.Sprintf(" HTTP/1.1\r\nHost: %s\r\nAccept: %s\r\n\r\n", address, batchesType),
+		rest: fmt.Sprintf(" HTTP/1.1\r\nHost: %s\r\nAccept: %s\r\nWasmill-Verify: crc32c\r\n\r\n", address, batchesType),
 	}, nil
 }
 
@@ -173,13 +173,13 @@ func (r *httpReader) do() (int, int, error) {
 	if err := r.read(&r.answer); err != nil {
 		return 0, 0, err
 	}
-	next, bytes := after(r.answer.Body(), r.offset)
+	next, bytes, err := after(r.answer.Body(), r.offset)
 	records := int(next - r.offset)
 	r.offset = next
 	if records == 0 {
 		r.offset = 0
 	}
-	return records, bytes, nil
+	return records, bytes, err
 }
 
 func (w *wasmill) producer(ctx context.Context, t topic, _ int, done func(error)) (producer, error) {

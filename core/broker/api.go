@@ -10,6 +10,7 @@ import (
 	"github.com/wasmill/wasmill/core/broker/internal/produce"
 	"github.com/wasmill/wasmill/core/broker/internal/remote"
 	"github.com/wasmill/wasmill/core/broker/internal/request"
+	"github.com/wasmill/wasmill/raftstore/log"
 )
 
 // Caller identifies the client that sent a request.
@@ -71,6 +72,13 @@ type FetchResponse = fetch.FetchResponse
 func NewFetchResponse(partitions []FetchedPartition, release func()) *FetchResponse {
 	return fetch.NewFetchResponse(partitions, release)
 }
+
+// WithSpans returns req with the permission to leave batches unverified in their files. A partition of the response then
+// has either Batches or SpansOf.
+func WithSpans(req FetchRequest) FetchRequest { return fetch.WithSpans(req) }
+
+// SpansOf returns the batches that were left in their file, or nil. They are valid until FetchResponse.Release.
+func SpansOf(p *FetchedPartition) *log.Spans { return fetch.SpansOf(p) }
 
 // OffsetSpec names a place in a partition: exactly one of the constants, or a time.
 type OffsetSpec = fetch.OffsetSpec

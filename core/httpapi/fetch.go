@@ -52,7 +52,11 @@ func (c *call) fetchRecords() error {
 		return c.stream(c.newRounds([]readPart{{FetchPartition: part}}, &q, form), &q, form, "")
 	}
 	c.one[0] = part
-	fp, err := c.fetchOne(broker.FetchRequest{Partitions: c.one[:], MinBytes: q.minBytes, Wait: q.wait})
+	req := broker.FetchRequest{Partitions: c.one[:], MinBytes: q.minBytes, Wait: q.wait}
+	if form == mediaBatches {
+		req = c.allowSpans(req)
+	}
+	fp, err := c.fetchOne(req)
 	if err != nil {
 		return err
 	}
@@ -61,7 +65,11 @@ func (c *call) fetchRecords() error {
 			return errcode.New(errcode.InvalidRequest, "limit and text apply to individual records; %s returns whole batches", mediaBatches)
 		}
 		c.setFetchHeaders(fp, fp.NextOffset)
-		c.answerRaw(fasthttp.StatusOK, mediaBatches, fp.Batches)
+		if broker.SpansOf(fp) != nil {
+			c.answerParts(mediaBatches, nil, batchBytes(fp))
+		} else {
+			c.answerRaw(fasthttp.StatusOK, mediaBatches, fp.Batches)
+		}
 		return nil
 	}
 	return c.answerRecords(fp, at, &q, form)

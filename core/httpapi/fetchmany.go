@@ -16,6 +16,7 @@ import (
 	"github.com/wasmill/wasmill/core/broker"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/recordjson"
+	"github.com/wasmill/wasmill/raftstore/log"
 )
 
 // manyForms is what fetchMany can answer in.
@@ -49,6 +50,9 @@ func (c *call) fetchMany() error {
 	req, err := c.fetchRequest(&in)
 	if err != nil {
 		return err
+	}
+	if form == mediaFetch {
+		req = c.allowSpans(req)
 	}
 	if err := c.fetchAll(req); err != nil {
 		return err
@@ -125,10 +129,7 @@ func (c *call) answerFrames(more []byte) error {
 		fp := &parts[i]
 		out.b = comma(out.b, i)
 		out.b = appendPartitionHead(out.b, fp)
-		length := len(fp.Batches)
-		if fp.Err != nil {
-			length = 0
-		}
+		length := batchBytes(fp)
 		total += length
 		out.b = append(out.b, `,"length":`...)
 		out.b = strconv.AppendInt(out.b, int64(length), 10)
@@ -136,13 +137,28 @@ func (c *call) answerFrames(more []byte) error {
 	}
 	out.b = append(append(append(out.b, ']'), more...), '}')
 	binary.LittleEndian.PutUint32(out.b, uint32(len(out.b)-4))
-	total += len(out.b)
+	c.answerParts(mediaFetch, out.b, total+len(out.b))
+	return nil
+}
+
+// batchBytes returns the size of the batches that a response has for a partition.
+func batchBytes(fp *broker.FetchedPartition) int {
+	if fp.Err != nil {
+		return 0
+	}
+	if spans := broker.SpansOf(fp); spans != nil {
+		return int(spans.Bytes)
+	}
+	return len(fp.Batches)
+}
+
+// answerParts responds with head and the batches of all fetched partitions, which together have total bytes.
+func (c *call) answerParts(contentType string, head []byte, total int) {
 	c.http.SetStatusCode(fasthttp.StatusOK)
-	c.http.Response.Header.SetContentType(mediaFetch)
-	c.http.Response.SetBodyStream(&frames{head: out.b, parts: parts, to: c.http.Conn()}, total)
+	c.http.Response.Header.SetContentType(contentType)
+	c.http.Response.SetBodyStream(&frames{head: head, parts: c.fetch.Partitions, to: c.http.Conn()}, total)
 	c.info.BytesOut = int64(total)
 	c.extendWriteDeadline(total)
-	return nil
 }
 
 // appendPartitionHead begins the JSON object of a partition and leaves it open.
@@ -162,9 +178,10 @@ func appendPartitionHead(dst []byte, fp *broker.FetchedPartition) []byte {
 	return appendOffsets(dst, fp, fp.NextOffset)
 }
 
-// frames is the body of a binary answer. The batches go from the broker's buffers to the connection.
+// frames is the body of a binary answer. The batches go from the broker's buffers or files to the connection.
 type frames struct {
-	head  []byte // what comes next
+	head  []byte     // what comes next
+	spans *log.Spans // what follows head; may be nil
 	parts []broker.FetchedPartition
 	to    net.Conn
 }
@@ -189,6 +206,12 @@ func (f *frames) WriteTo(w io.Writer) (total int64, err error) {
 				return total, err
 			}
 		}
+		if f.spans != nil {
+			n, err := f.spans.WriteTo(w)
+			if total += n; err != nil {
+				return total, err
+			}
+		}
 		if !f.advance() {
 			return total, nil
 		}
@@ -201,6 +224,13 @@ func (f *frames) Read(p []byte) (int, error) {
 		if !f.advance() {
 			return 0, io.EOF
 		}
+		if f.spans != nil {
+			var copied bytes.Buffer
+			if _, err := f.spans.WriteTo(&copied); err != nil {
+				return 0, err
+			}
+			f.head = copied.Bytes()
+		}
 	}
 	n := copy(p, f.head)
 	f.head = f.head[n:]
@@ -212,8 +242,8 @@ func (f *frames) advance() bool {
 	if len(f.parts) == 0 {
 		return false
 	}
-	if f.head = f.parts[0].Batches; f.parts[0].Err != nil {
-		f.head = nil
+	if f.head, f.spans = f.parts[0].Batches, broker.SpansOf(&f.parts[0]); f.parts[0].Err != nil {
+		f.head, f.spans = nil, nil
 	}
 	f.parts = f.parts[1:]
 	return true

@@ -103,12 +103,16 @@ func (t *Telemetry) Fetched(r *broker.FetchResponse) {
 			t.failed(operationFetch, p.Err.Code)
 			continue
 		}
-		if len(p.Batches) == 0 {
+		bytes := int64(len(p.Batches))
+		batches, records := tally(p.Batches)
+		if spans := broker.SpansOf(p); spans != nil {
+			bytes, batches, records = spans.Bytes, spans.Batches, spans.Records
+		}
+		if bytes == 0 {
 			continue
 		}
-		batches, records := tally(p.Batches)
 		c := t.topics.of(p.Topic)
-		c.fetchedBytes.Add(int64(len(p.Batches)))
+		c.fetchedBytes.Add(bytes)
 		c.fetchedBatches.Add(batches)
 		c.fetchedRecords.Add(records)
 	}

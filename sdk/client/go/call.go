@@ -41,6 +41,9 @@ type call struct {
 	required    string        // a field that the JSON response must have
 	// decode reads a 2xx response. If it fails, the attempt has failed. nil accepts any response.
 	decode func(*fasthttp.Response) error
+	// verify checks the batches that decode found, so that the broker need not. Only the first attempt uses it: the
+	// broker verifies the response to a retry, and so finds any damage on its disk.
+	verify func() error
 }
 
 // hungAfter is how long a response must be overdue for an abandoned call to count against its server. Otherwise a caller
@@ -54,6 +57,12 @@ func (c *Client) do(ctx context.Context, r call, resp *fasthttp.Response) error 
 		err := c.attempt(ctx, r, resp)
 		if err == nil {
 			return nil
+		}
+		r.verify = nil
+		if errors.Is(err, errUnverified) { // not counted as a retry
+			resp.Reset()
+			attempt--
+			continue
 		}
 		err = fmt.Errorf("%s: %w", r.op, err)
 		retry := mayRepeat(err, r.repeatable) || r.repeatable && errors.As(err, new(invalidResponse))
@@ -113,7 +122,10 @@ func (r *call) send(ctx context.Context, c *Client, auth *authorization, resp *f
 	to.tlsRefused.Store(false)
 	auth.redact(resp)
 	c.servers.answered(to, r.of, resp)
-	return c.servers.observe(to, r.check(resp))
+	if err = c.servers.observe(to, r.check(resp)); err == nil && r.verify != nil {
+		err = r.verify()
+	}
+	return err
 }
 
 // fill writes the request line and header straight, past fasthttp's URI, which would normalise
@@ -133,6 +145,9 @@ func (r *call) fill(req *fasthttp.Request, to *server, userAgent string, auth *a
 	}
 	if r.accept != "" {
 		h.Set(fasthttp.HeaderAccept, r.accept)
+	}
+	if r.verify != nil {
+		h.Set("Wasmill-Verify", "crc32c")
 	}
 	for _, kv := range r.header {
 		h.Set(kv[0], kv[1])

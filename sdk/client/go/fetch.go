@@ -4,7 +4,9 @@ import (
 	"context"
 	"encoding/binary"
 	"encoding/json"
+	"errors"
 	"fmt"
+	"math"
 	"net/url"
 	"strconv"
 	"time"
@@ -44,7 +46,7 @@ func (c *Client) FetchPartition(ctx context.Context, f PartitionFetch) (*FetchRe
 	r := get("fetch "+f.Topic+"/"+p, "/v1/topics/"+seg(f.Topic)+"/partitions/"+p+"/records")
 	r.query, r.wait, r.accept, r.of = f.query(), f.Wait, typeBatches, partitionKey{f.Topic, f.Partition}
 	out := FetchedPartition{FetchedHead: api.FetchedHead{Topic: f.Topic, Partition: f.Partition}}
-	r.decode = out.decode
+	r.decode, r.verify = out.decode, out.verify
 	resp := fasthttp.AcquireResponse()
 	if err := c.do(ctx, r, resp); err != nil {
 		fasthttp.ReleaseResponse(resp)
@@ -70,6 +72,17 @@ func (p *FetchedPartition) decode(resp *fasthttp.Response) error {
 	for _, err := range record.All(p.Batches) { // finds a truncated body
 		if err != nil {
 			return err
+		}
+	}
+	return nil
+}
+
+var errUnverified = errors.New("a fetched batch fails verification")
+
+func (p *FetchedPartition) verify() error {
+	for b, err := range record.All(p.Batches) {
+		if err != nil || b.CheckHeader(record.Limits{MaxBatchBytes: math.MaxInt32, MaxRecords: math.MaxInt32}) != nil {
+			return errUnverified
 		}
 	}
 	return nil
@@ -145,6 +158,12 @@ func (c *Client) Fetch(ctx context.Context, f FetchRequest) (*FetchResult, error
 	var parts []FetchedPartition
 	r.decode = func(resp *fasthttp.Response) (err error) {
 		parts, err = parseFetch(resp.Body(), f.Partitions)
+		return err
+	}
+	r.verify = func() (err error) {
+		for i := 0; i < len(parts) && err == nil; i++ {
+			err = parts[i].verify()
+		}
 		return err
 	}
 	if err := c.do(ctx, r, resp); err != nil {

@@ -5,6 +5,7 @@ import (
 
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/raftstore/log"
 )
 
 // FetchPartition asks for records of one partition of a topic or a view.
@@ -24,6 +25,7 @@ type FetchRequest struct {
 
 	followers bool // replicas here may answer that do not lead
 	identify  bool // report the topic id and leader epoch of each partition; needs agreed version 6
+	spans     bool // see WithSpans
 }
 
 // FetchedPartition is one partition's part of an answer. Batches belong to the response until
@@ -42,6 +44,8 @@ type FetchedPartition struct {
 	// Set if the request has identify; 0 if unknown.
 	topicID     uint64
 	leaderEpoch int32
+
+	spans *log.Spans // in place of Batches; only if the request has spans
 }
 
 // FetchResponse answers a FetchRequest in the request's order.

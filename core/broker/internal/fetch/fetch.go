@@ -15,6 +15,7 @@ import (
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/partition"
 	"github.com/wasmill/wasmill/core/transform"
+	"github.com/wasmill/wasmill/raftstore/log"
 )
 
 const (
@@ -124,15 +125,16 @@ func (r *Reader) read(ctx context.Context, req FetchRequest, sources []source) (
 	memory := newAnswerMemory(answers, len(req.Partitions))
 	resp = &memory.response
 	for i, fp := range req.Partitions {
-		buf := memory.buffer()
 		out := &resp.Partitions[i]
 		*out = FetchedPartition{Topic: fp.Topic, Partition: fp.Partition, NextOffset: fp.Offset}
 		limit := min(fetchLimit(fp.MaxBytes), int(share)-bytes)
-		r.readPartition(ctx, &sources[i], limit, buf, out)
+		if !req.spans || !memory.findSpans(&sources[i], limit, out) {
+			r.readPartition(ctx, &sources[i], limit, memory.buffer(), out)
+		}
 		if req.identify {
 			r.identify(&sources[i], out)
 		}
-		bytes += len(out.Batches)
+		bytes += out.size()
 		final = final || out.Err != nil
 	}
 	resp.Held, held = settle(answers, share, int64(bytes)), 0
@@ -144,6 +146,7 @@ type answerMemory struct {
 	response FetchResponse
 	budget   *admission.Budget
 	buffers  []*[]byte
+	spans    []*log.Spans
 	one      [1]*[]byte // for the usual answer, of one partition
 }
 
@@ -161,7 +164,24 @@ func (m *answerMemory) buffer() *[]byte {
 	return buf
 }
 
+// findSpans fills in a partition's part without reading its batches, and reports whether that was possible.
+func (m *answerMemory) findSpans(s *source, limit int, out *FetchedPartition) bool {
+	if s.err != nil || s.through != nil {
+		return false
+	}
+	spans, bounds := partition.FetchSpans(s.replica, s.at, limit)
+	if spans == nil {
+		return false
+	}
+	m.spans = append(m.spans, spans)
+	out.spans, out.HighWatermark, out.LogStartOffset, out.NextOffset = spans, bounds.HighWatermark, bounds.LogStart, spans.Next
+	return true
+}
+
 func (m *answerMemory) release() {
+	for _, spans := range m.spans {
+		spans.Close()
+	}
 	for _, buf := range m.buffers {
 		keepBuffer(buf)
 	}

@@ -5,6 +5,7 @@ import (
 
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/peerapi"
+	"github.com/wasmill/wasmill/raftstore/log"
 )
 
 // These are functions, because methods and fields of the fetch types are public API through package broker.
@@ -12,16 +13,32 @@ import (
 // BatchBytes returns the size of all batches in the response.
 func BatchBytes(r *FetchResponse) (n int) {
 	for i := range r.Partitions {
-		n += len(r.Partitions[i].Batches)
+		n += r.Partitions[i].size()
 	}
 	return n
 }
+
+func (p *FetchedPartition) size() int {
+	if p.spans != nil {
+		return int(p.spans.Bytes)
+	}
+	return len(p.Batches)
+}
+
+// WithSpans implements broker.WithSpans.
+func WithSpans(req FetchRequest) FetchRequest {
+	req.spans = true
+	return req
+}
+
+// SpansOf implements broker.SpansOf.
+func SpansOf(p *FetchedPartition) *log.Spans { return p.spans }
 
 // HasEnough reports whether the answer has minBytes, or all that one read of a partition gives: no wait adds to that. It may be
 // little, as markers, aborted records and what a view leaves out count towards MaxBytes.
 func HasEnough(r *FetchResponse, minBytes int) bool {
 	return BatchBytes(r) >= max(minBytes, 1) ||
-		slices.ContainsFunc(r.Partitions, func(p FetchedPartition) bool { return len(p.Batches) > 0 && p.NextOffset < p.HighWatermark })
+		slices.ContainsFunc(r.Partitions, func(p FetchedPartition) bool { return p.size() > 0 && p.NextOffset < p.HighWatermark })
 }
 
 // HasError reports whether there is no use in waiting for records.

@@ -1,0 +1,50 @@
+package httpapi
+
+import (
+	"io"
+	"net"
+	"os"
+
+	"github.com/wasmill/wasmill/core/broker"
+)
+
+// A client sends this header and value if it verifies the checksum of every batch.
+const (
+	headerVerify = "Wasmill-Verify"
+	verifyCRC32C = "crc32c"
+)
+
+// allowSpans lets a fetch of whole batches leave them in their files, if the client verifies them and the kernel can
+// send them. TLS needs a copy in any case.
+func (c *call) allowSpans(req broker.FetchRequest) broker.FetchRequest {
+	if to, ok := c.http.Conn().(*conn); ok && string(c.http.Request.Header.Peek(headerVerify)) == verifyCRC32C {
+		if _, plain := to.Conn.(*net.TCPConn); plain {
+			return broker.WithSpans(req)
+		}
+	}
+	return req
+}
+
+// ReadFrom implements io.ReaderFrom, through which fasthttp passes a part of a file to sendfile.
+func (c *conn) ReadFrom(r io.Reader) (total int64, err error) {
+	socket, plain := c.Conn.(*net.TCPConn)
+	if !plain || !isFilePart(r) {
+		return io.Copy(struct{ io.Writer }{c}, r)
+	}
+	if err := c.separate(); err != nil {
+		return 0, err
+	}
+	for {
+		n, err := socket.ReadFrom(r)
+		if total += n; err == nil || !c.writes.tooEarly(err, c.Conn.SetWriteDeadline) {
+			return total, err
+		}
+	}
+}
+
+func isFilePart(r io.Reader) (is bool) {
+	if part, ok := r.(*io.LimitedReader); ok {
+		_, is = part.R.(*os.File)
+	}
+	return is
+}
