@@ -232,7 +232,7 @@ func (l *Log) appendLocked(headers []frameHeader, entries []*raft.Log) (int, err
 	}
 	st.flush()
 	st.start, st.frameBufs = start, len(st.bufs)
-	if after := l.padding.after(start, tail.size, s.capacity, l.journaled.end != 0); len(after) > 0 {
+	if after := l.padding.after(start, tail.size, s.capacity, l.o.Journal.isCrowded()); len(after) > 0 {
 		st.bufs = append(st.bufs, after)
 	}
 	if _, err := l.file.WritevAt(st.bufs, start); err != nil {

@@ -168,7 +168,11 @@ func (j *Journal) add(s journal.Source, p journal.Place, data [][]byte, size int
 	return nil
 }
 
+// isCrowded reports whether several logs compete for the disk. j may be nil.
 func (j *Journal) isCrowded() bool {
+	if j == nil {
+		return false
+	}
 	now := time.Since(j.opened)
 	if j.syncs.Load() >= crowdedSyncs {
 		j.crowdedUntil.Store(int64(now + crowdedFor))

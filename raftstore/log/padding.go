@@ -19,8 +19,8 @@ var zeros [maxPadding]byte
 //   - Of a file that was not written before, further: up to the next power of two, or multiple of maxPadding. The page
 //     cache then takes few large pieces in place of many small ones, and a sync has to note for the first of several
 //     writes alone that these blocks hold data now. A write of more than half of maxPadding gets no such zeros: the
-//     next write is likely to pass them, and its sync would write the same blocks again. Neither does a journaled write,
-//     because a checkpoint syncs many of them at once.
+//     next write is likely to pass them, and its sync would write the same blocks again. Neither does a write while
+//     several logs compete for the disk's bandwidth.
 //
 // So the zeros are no more than the frames that follow, or have come before: an idle log writes next to nothing. The
 // zero value is for a file of which nothing is known.
@@ -33,12 +33,12 @@ type padding struct {
 func paddingFrom(end int64) padding { return padding{whole: roundUp(end, blockSize)} }
 
 // after returns the zeros that follow a write from start to end of a segment, and notes that they are written.
-func (p *padding) after(start, end, capacity int64, journaled bool) []byte {
+func (p *padding) after(start, end, capacity int64, crowded bool) []byte {
 	if end <= p.whole {
 		return nil
 	}
 	step := int64(blockSize)
-	if !p.recycled && !journaled && end-start <= maxPadding/2 {
+	if !p.recycled && !crowded && end-start <= maxPadding/2 {
 		step = min(maxPadding, int64(1)<<bits.Len64(uint64(end-1)))
 	}
 	p.whole = max(end, min(roundUp(end, step), capacity))
