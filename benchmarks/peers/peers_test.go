@@ -27,11 +27,15 @@ func TestAfterACutBatch(t *testing.T) {
 	batch := recordtest.Batch(t, "a", "b", "c")
 	batch.SetBaseOffset(7)
 	two := append(append([]byte{}, batch...), batch[:len(batch)-1]...)
-	if next, whole := after(two, 7); next != 10 || whole != len(batch) {
+	if next, whole, err := after(two, 7); err != nil || next != 10 || whole != len(batch) {
 		t.Errorf("after a whole batch and a cut one: offset %d, %d bytes; want 10 and %d", next, whole, len(batch))
 	}
-	if next, whole := after(batch[:20], 7); next != 7 || whole != 0 {
+	if next, whole, err := after(batch[:20], 7); err != nil || next != 7 || whole != 0 {
 		t.Errorf("after a cut batch: offset %d, %d bytes; want 7 and 0", next, whole)
+	}
+	batch[len(batch)-1]++
+	if _, _, err := after(batch, 7); err == nil {
+		t.Error("a damaged batch is accepted")
 	}
 }
 
