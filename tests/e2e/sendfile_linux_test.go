@@ -65,4 +65,7 @@ func TestUnverifiedFetch(t *testing.T) {
 	if get() || get("Wasmill-Verify", "crc32c") {
 		t.Error("the broker sent damage that it knows")
 	}
+	if r := harness.Run(t, nil, "status", "--server", b.URL); r.Code != 1 || !strings.Contains(r.Stdout, "1 replica damaged") {
+		t.Errorf("status: %+v", r)
+	}
 }

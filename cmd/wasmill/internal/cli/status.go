@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"time"
 
@@ -81,6 +82,10 @@ func examine(ctx context.Context, c *client.Client) (*health, error) {
 	if err := h.examineTopics(ctx, c); err != nil {
 		return nil, err
 	}
+	// A partition with damage in old records is still serving, so its topic does not report it.
+	if len(cluster.Brokers) == 1 && !slices.ContainsFunc(h.Problems, func(p problem) bool { return p.What == "partition" }) {
+		h.examineReplicas(cluster.Brokers[0])
+	}
 	derivations, err := c.Derivations(ctx)
 	for _, d := range derivations {
 		h.Derivations++
@@ -107,8 +112,8 @@ func (h *health) examineBrokers(c *client.Cluster) {
 		} else if b.State == api.BrokerUnreachable {
 			h.add("broker", b.ID, "it cannot be reached at "+b.HTTP)
 		}
-		if b.Failing > 0 && len(c.Brokers) > 1 { // topics show the state of leaders alone
-			h.add("broker", b.ID, plural(int64(b.Failing), "replica")+" damaged or stopped: see the broker's log")
+		if len(c.Brokers) > 1 { // topics show the state of leaders alone
+			h.examineReplicas(b)
 		}
 		h.examineCondition(b)
 		if b.HTTP == h.Server || len(c.Brokers) == 1 {
@@ -139,6 +144,12 @@ func (h *health) examineBrokers(c *client.Cluster) {
 }
 
 const maxListedTopics = 10
+
+func (h *health) examineReplicas(b client.Broker) {
+	if b.Failing > 0 {
+		h.add("broker", b.ID, plural(int64(b.Failing), "replica")+" damaged or stopped: see the broker's log")
+	}
+}
 
 // examineCondition looks at the disk and the metadata of a broker.
 func (h *health) examineCondition(b client.Broker) {
