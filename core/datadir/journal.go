@@ -3,6 +3,7 @@ package datadir
 import (
 	"errors"
 	"fmt"
+	"io/fs"
 	"log/slog"
 
 	"github.com/wasmill/wasmill/raftstore/log"
@@ -11,10 +12,14 @@ import (
 // OpenJournal replays the journal that a crash has left. It must precede any use of the partitions' logs. size is that
 // of a new journal; 0 creates none.
 func OpenJournal(d *Dir, size int64, logger *slog.Logger) (*log.Journal, error) {
+	if _, err := d.fs.Stat(d.Journal()); errors.Is(err, fs.ErrNotExist) && d.info.Format == journalFormat {
+		logger.Warn("the journal is missing; if it was removed or not copied, acknowledged records may be lost",
+			"file", d.Journal())
+	}
 	j, err := log.OpenJournal(d.fs, d.Journal(), log.JournalOptions{Bytes: size, Guard: d.guardJournal, Logger: logger})
 	if errors.Is(err, log.ErrJournalDamaged) {
-		return nil, fmt.Errorf("%w; in a cluster, replace this broker's disk; otherwise remove the file, "+
-			"which can lose the records of the last seconds before the crash", err)
+		return nil, fmt.Errorf("%w; in a cluster, replace this broker's disk; otherwise move the file away "+
+			"and run 'wasmill log verify': after a power loss, partitions may lack records or need a restore", err)
 	}
 	return j, err
 }

@@ -92,6 +92,9 @@ func OpenJournal(fsys vfs.FS, name string, o JournalOptions) (*Journal, error) {
 			j.behind[dir], j.inherited = true, true
 		}
 	}
+	if len(records) > 0 {
+		o.Logger.Info("replayed the journal", "appends", len(records), "failed_logs", len(j.behind))
+	}
 	if !j.inherited {
 		if err := j.remove(); err != nil { // a second replay is harmless
 			o.Logger.Warn("cannot remove the journal; it is disabled until the next startup", "error", err)

@@ -27,10 +27,11 @@ func bySegment(root string, records []journal.Record) map[string][]journal.Recor
 }
 
 // current returns the records that belong to the named segment as it is now. Those of a segment that was dropped,
-// replaced or cut do not: the log synced the segment or discarded its entries before that.
+// replaced or cut do not: the log synced the segment or discarded its entries before that. A segment with a damaged
+// header has none either. Open refuses it, and they would damage an older copy that is restored in its place.
 func current(fsys vfs.FS, name string, records []journal.Record) ([]journal.Record, error) {
 	s, err := readSegment(fsys, name)
-	if errors.Is(err, fs.ErrNotExist) {
+	if _, damaged := errors.AsType[*CorruptionError](err); damaged || errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
 	if err != nil {
@@ -89,8 +90,7 @@ func (r replayedFS) OpenReadOnly(name string) (vfs.File, error) {
 	records := r.records[path.Clean(name)]
 	if len(records) > 0 {
 		var err error
-		var damage *CorruptionError // the caller finds it too
-		if records, err = current(r.FS, name, records); err != nil && !errors.As(err, &damage) {
+		if records, err = current(r.FS, name, records); err != nil {
 			return nil, err
 		}
 	}

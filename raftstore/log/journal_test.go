@@ -110,6 +110,29 @@ func TestUnwritableLogKeepsTheJournal(t *testing.T) {
 	}
 }
 
+func TestDamagedHeaderDoesNotKeepTheJournal(t *testing.T) {
+	t.Parallel()
+	disk := vfs.NewMem()
+	_, logs := journaledLogs(t, disk, nil)
+	after := disk.CrashClone(nil)
+	f, err := after.Open(logs[0].active.name)
+	if err == nil {
+		_, err = f.WriteAt([]byte("rot"), 0)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	j := openJournal(t, after, JournalOptions{})
+	if _, err := after.Stat(journalName); !errors.Is(err, fs.ErrNotExist) {
+		t.Errorf("the journal is left: %v", err)
+	}
+	var damage *CorruptionError
+	if _, err := Open(after, journalDirs[0], Options{Journal: j}); !errors.As(err, &damage) {
+		t.Errorf("a log without its records: %v", err)
+	}
+	wantEnd(t, after, j, journalDirs[1], 3)
+}
+
 func TestJournalIgnoresResetAndReplacedLogs(t *testing.T) {
 	t.Parallel()
 	disk := vfs.NewMem()

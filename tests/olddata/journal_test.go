@@ -137,9 +137,15 @@ func openJournaled(t *testing.T, data string) {
 	if r := harness.Run(t, nil, "log", "verify", "--data", data); r.Code != 0 {
 		t.Errorf("log verify: %+v", r)
 	}
-	r := harness.Run(t, nil, "log", "dump", "busy/0", "--records", "--data", data)
-	if !strings.Contains(r.Stdout, numbered(0, acknowledged[0]-1)) {
-		t.Errorf("log dump lacks the last record: %+v", r)
+	link := filepath.Join(t.TempDir(), "link")
+	if err := os.Symlink(filepath.Join(data, "partitions", "busy.1", "0"), link); err != nil {
+		t.Fatal(err)
+	}
+	for _, name := range []string{"busy/0", link} {
+		r := harness.Run(t, nil, "log", "dump", name, "--records", "--data", data)
+		if !strings.Contains(r.Stdout, numbered(0, acknowledged[0]-1)) {
+			t.Errorf("log dump %s lacks the last record: %+v", name, r)
+		}
 	}
 
 	b := harness.Start(t, harness.Options{Data: data})

@@ -40,7 +40,8 @@ type logFlags struct {
 	data string
 	live bool
 
-	files map[string]vfs.FS // by journal; see replayed
+	journal string // the last one that replayed has read
+	files   vfs.FS // with its records
 }
 
 func (f *logFlags) register(cmd *cobra.Command) {
@@ -72,30 +73,28 @@ func (f *logFlags) open(dir string) (io.Closer, error) {
 	return lock, nil
 }
 
-// replayed returns the file system that shows dir with the records that only the journal has after a power loss.
-func (f *logFlags) replayed(dir string) (vfs.FS, error) {
-	absolute, err := filepath.Abs(dir)
+// replayed returns the file system and path at which dir includes the records that only the journal has after a power
+// loss. A running broker's segments are complete without it.
+func (f *logFlags) replayed(dir string) (vfs.FS, string, error) {
+	resolved, err := filepath.Abs(dir)
+	if err == nil {
+		resolved, err = filepath.EvalSymlinks(resolved)
+	}
 	if err != nil {
-		return nil, err
+		return nil, "", err
 	}
-	data, ok := datadir.Find(vfs.OS(), filepath.ToSlash(absolute))
-	if !ok || f.live {
-		return vfs.OS(), nil
+	resolved = filepath.ToSlash(resolved)
+	data, ok := datadir.Find(vfs.OS(), resolved)
+	if _, err := os.Stat(data.Journal()); !ok || f.live || errors.Is(err, os.ErrNotExist) {
+		return vfs.OS(), filepath.ToSlash(dir), nil
 	}
-	// The journal's path must have the same form as dir.
-	root, err := filepath.Rel(absolute, filepath.FromSlash(data.Root()))
-	if err != nil {
-		return nil, err
-	}
-	name := datadir.At(filepath.ToSlash(filepath.Join(dir, root))).Journal()
-	if f.files[name] == nil {
-		fsys, err := log.WithJournal(vfs.OS(), name)
-		if err != nil {
-			return nil, err
+	if f.journal != data.Journal() {
+		if f.files, err = log.WithJournal(vfs.OS(), data.Journal()); err != nil {
+			return nil, "", hinted{error: err, hint: "To read the logs without the journal, add --live."}
 		}
-		f.files = map[string]vfs.FS{name: fsys}
+		f.journal = data.Journal()
 	}
-	return f.files[name], nil
+	return f.files, resolved, nil
 }
 
 // find is the directory of the log that is named.
@@ -210,9 +209,9 @@ func (a *app) verifyLogs(dirs []string, f *logFlags) (err error) {
 			return err
 		}
 		var r log.Report
-		fsys, err := f.replayed(dir)
+		fsys, at, err := f.replayed(dir)
 		if err == nil {
-			r, err = log.Verify(fsys, filepath.ToSlash(dir))
+			r, err = log.Verify(fsys, at)
 		}
 		if err = errors.Join(err, lock.Close()); err != nil {
 			return err
@@ -290,13 +289,13 @@ func (a *app) logDump() *cobra.Command {
 			if n, err := strconv.ParseInt(filepath.Base(dir), 10, 32); err == nil {
 				d.number = int32(n)
 			}
-			fsys, err := f.replayed(dir)
+			fsys, at, err := f.replayed(dir)
 			if err != nil {
 				return err
 			}
 			d.w = bufio.NewWriter(a.Out)
 			d.json = a.json
-			err = log.Dump(fsys, filepath.ToSlash(dir), d.frame)
+			err = log.Dump(fsys, at, d.frame)
 			if errors.Is(err, errEnough) {
 				err = nil
 			}

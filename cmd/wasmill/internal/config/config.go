@@ -223,7 +223,7 @@ func (c *Config) flags(f *pflag.FlagSet) {
 	f.Var(&c.JournalBytes, "journal-bytes", "size of the file in which partitions share disk syncs; 0 for none")
 	f.DurationVar(&c.ScrubInterval, "scrub-interval", c.ScrubInterval,
 		"how often the checksums of each replica are verified in the background; 0s for never")
-	f.Var(&c.ScrubRate, "scrub-rate", "bytes per second that background verification reads")
+	f.Var(&c.ScrubRate, "scrub-rate", "bytes per second that background verification reads; 0 for no limit")
 	f.DurationVar(&c.ReplaceAfter, "replace-after", c.ReplaceAfter,
 		"time after which the replicas and metadata vote of a broker that is down are re-created on other brokers; 0s for never")
 	f.Var((*count)(&c.MinReplication), "min-replication",
@@ -308,7 +308,7 @@ func (c Config) validateLimits(fault func(name, format string, args ...any)) {
 		{"max-in-flight-bytes", c.MaxInFlightBytes, 1 << 20, 1 << 50},
 		{"recycle-bytes", c.RecycleBytes, 0, 1 << 50},
 		{"move-rate", c.MoveRate, 64 << 10, 1 << 50},
-		{"scrub-rate", c.ScrubRate, 64 << 10, 1 << 50},
+		{"scrub-rate", c.ScrubRate, 0, 1 << 50},
 		{"journal-bytes", c.JournalBytes, 0, 1 << 30},
 		{"wasm-memory-bytes", c.WasmMemoryBytes, 16 << 20, 1 << 50},
 		{"compile-memory-bytes", c.CompileMemoryBytes, 32 << 20, 1 << 50},
@@ -328,6 +328,9 @@ func (c Config) validateLimits(fault func(name, format string, args ...any)) {
 	}
 	if c.JournalBytes > 0 && c.JournalBytes < 1<<20 {
 		fault("journal-bytes", "%s is less than %s; 0 disables the journal", c.JournalBytes, Bytes(1<<20))
+	}
+	if c.ScrubRate > 0 && c.ScrubRate < 64<<10 {
+		fault("scrub-rate", "%s is less than %s; 0 sets no limit", c.ScrubRate, Bytes(64<<10))
 	}
 	if c.ScrubInterval != 0 && c.ScrubInterval < time.Second {
 		fault("scrub-interval", "%v is less than 1s; 0s disables background verification", c.ScrubInterval)
