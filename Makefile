@@ -201,16 +201,20 @@ check: lint test build ## lint, the short tests and the binary
 ci: ## everything that must pass before a change is merged; installs missing tools from Debian packages
 	.ci/run
 
-# CI runs every test once. It repeats the short tests of concurrent code with the race detector, which slows them
-# about fourfold. `make test-race fuzz cross` runs the complete sets before a release.
+# CI runs every test once. The race detector slows tests about fourfold, so CI uses it only for the short tests of
+# CI_RACED and for whole brokers in a cluster. `make test-race fuzz cross` runs the complete sets before a release.
 CI_LOOPS := ^Test(Kill|Pause)Loop
+CI_RACED := ./raftstore/group ./raftstore/peer ./raftstore/transport ./core/replica ./core/partition ./core/derive \
+	./core/broker/internal/produce ./core/broker/internal/fetch ./core/broker/internal/coordination ./core/kafkaapi \
+	./sdk/client/go
 
 ci-test:
 	@$(MAKE) --silent test PACKAGES="$$($(GO) list ./... | grep -v '/tests/deploy$$' | xargs)" \
 		TESTFLAGS="-short=false -timeout 40m -skip '$(CI_LOOPS)|^TestNginx'"
 
 ci-race:
-	$(MAKE) test-race TESTFLAGS=-short PACKAGES='./core/... ./raftstore/... ./wasm/pipeline ./sdk/client/go'
+	$(MAKE) test-race TESTFLAGS=-short PACKAGES='$(CI_RACED)'
+	$(MAKE) test-race TESTFLAGS="-short -run 'Concurrent|Reader|Sync'" PACKAGES=./raftstore/log
 	$(MAKE) test-race TESTFLAGS='-short -run Cluster' PACKAGES=./tests/e2e
 
 ci-crash:
