@@ -51,7 +51,7 @@ DIST_PLATFORMS ?= linux/amd64 linux/arm64 darwin/amd64 darwin/arm64 windows/amd6
 
 .PHONY: help build dist deploy-test plugins test test-full test-race api-check sdk-test client-test install-test docs-test interop-test \
 	console console-test kafka-test s3-test race lint lint-other fmt fmt-check tidy-check vet fuzz crash kill faults mutate cross vuln bench compare peers \
-	demo cluster-demo check ci ci-test ci-race ci-crash ci-fuzz ci-cross tools clean
+	demo cluster-demo check ci ci-test ci-race ci-crash ci-fuzz ci-sdk ci-cross tools clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  %-13s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -202,7 +202,7 @@ ci: ## everything that must pass before a change is merged; installs missing too
 	.ci/run
 
 # CI runs every test once. The race detector slows tests about fourfold, so CI uses it only for the short tests of
-# CI_RACED and for whole brokers in a cluster. `make test-race fuzz cross` runs the complete sets before a release.
+# CI_RACED and for whole brokers in a cluster. Before a release, run `make test-race fuzz sdk-test cross`.
 CI_LOOPS := ^Test(Kill|Pause)Loop
 CI_RACED := ./raftstore/group ./raftstore/peer ./raftstore/transport ./core/replica ./core/partition ./core/derive \
 	./core/broker/internal/produce ./core/broker/internal/fetch ./core/broker/internal/coordination ./core/kafkaapi \
@@ -223,6 +223,10 @@ ci-crash:
 # The tests run the committed inputs of every fuzz target. CI generates new inputs for the log's formats only.
 ci-fuzz:
 	$(MAKE) fuzz FUZZTIME=3000x FUZZ_PACKAGES='core/record raftstore/log'
+
+# The plugins are tested as committed; their lock ties them to their sources.
+ci-sdk:
+	sdk/test-langs.sh
 
 # These two cover every operating system and architecture.
 ci-cross:
