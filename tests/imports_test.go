@@ -48,11 +48,11 @@ var layers = map[string][]string{
 	"core/internal/statestore": {"core/errcode", "core/record", "wasm/state"},
 	"core/schema":              nil,
 	"core/witness":             {"raftstore/vfs"},
-	"core/datadir":             {"raftstore/vfs"},
+	"core/datadir":             {"raftstore/vfs", "raftstore/log"},
 
 	// The stores do not know each other; the group sees them through Raft's interfaces alone.
 	"raftstore":           nil,
-	"raftstore/log":       leaves,
+	"raftstore/log":       with(leaves, "raftstore/internal/journal"),
 	"raftstore/internal":  {"raftstore/vfs"},
 	"raftstore/boltlog":   {"raftstore/vfs", "raftstore/internal"},
 	"raftstore/stable":    {"raftstore/vfs", "raftstore/internal"},

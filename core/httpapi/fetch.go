@@ -54,7 +54,7 @@ func (c *call) fetchRecords() error {
 	c.one[0] = part
 	req := broker.FetchRequest{Partitions: c.one[:], MinBytes: q.minBytes, Wait: q.wait}
 	if form == mediaBatches {
-		req = c.allowSpans(req)
+		req = allowSpans(c.http, req)
 	}
 	fp, err := c.fetchOne(req)
 	if err != nil {
@@ -66,7 +66,7 @@ func (c *call) fetchRecords() error {
 		}
 		c.setFetchHeaders(fp, fp.NextOffset)
 		if broker.SpansOf(fp) != nil {
-			c.answerParts(mediaBatches, nil, batchBytes(fp))
+			(&frames{parts: c.fetch.Partitions}).answer(c, mediaBatches, batchBytes(fp))
 		} else {
 			c.answerRaw(fasthttp.StatusOK, mediaBatches, fp.Batches)
 		}

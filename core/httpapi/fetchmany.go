@@ -16,7 +16,6 @@ import (
 	"github.com/wasmill/wasmill/core/broker"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/recordjson"
-	"github.com/wasmill/wasmill/raftstore/log"
 )
 
 // manyForms is what fetchMany can answer in.
@@ -52,7 +51,7 @@ func (c *call) fetchMany() error {
 		return err
 	}
 	if form == mediaFetch {
-		req = c.allowSpans(req)
+		req = allowSpans(c.http, req)
 	}
 	if err := c.fetchAll(req); err != nil {
 		return err
@@ -137,7 +136,7 @@ func (c *call) answerFrames(more []byte) error {
 	}
 	out.b = append(append(append(out.b, ']'), more...), '}')
 	binary.LittleEndian.PutUint32(out.b, uint32(len(out.b)-4))
-	c.answerParts(mediaFetch, out.b, total+len(out.b))
+	(&frames{head: out.b, parts: parts}).answer(c, mediaFetch, total+len(out.b))
 	return nil
 }
 
@@ -150,15 +149,6 @@ func batchBytes(fp *broker.FetchedPartition) int {
 		return int(spans.Bytes)
 	}
 	return len(fp.Batches)
-}
-
-// answerParts responds with head and the batches of all fetched partitions, which together have total bytes.
-func (c *call) answerParts(contentType string, head []byte, total int) {
-	c.http.SetStatusCode(fasthttp.StatusOK)
-	c.http.Response.Header.SetContentType(contentType)
-	c.http.Response.SetBodyStream(&frames{head: head, parts: c.fetch.Partitions, to: c.http.Conn()}, total)
-	c.info.BytesOut = int64(total)
-	c.extendWriteDeadline(total)
 }
 
 // appendPartitionHead begins the JSON object of a partition and leaves it open.
@@ -180,13 +170,23 @@ func appendPartitionHead(dst []byte, fp *broker.FetchedPartition) []byte {
 
 // frames is the body of a binary answer. The batches go from the broker's buffers or files to the connection.
 type frames struct {
-	head  []byte     // what comes next
-	spans *log.Spans // what follows head; may be nil
+	head  []byte      // what comes next
+	spans io.WriterTo // what follows head; may be nil
 	parts []broker.FetchedPartition
 	to    net.Conn
 }
 
 var _ fasthttp.BodyWriterTo = (*frames)(nil)
+
+// answer makes the frames, which have total bytes, the response to a call.
+func (f *frames) answer(c *call, contentType string, total int) {
+	f.to = c.http.Conn()
+	c.http.SetStatusCode(fasthttp.StatusOK)
+	c.http.Response.Header.SetContentType(contentType)
+	c.http.Response.SetBodyStream(f, total)
+	c.info.BytesOut = int64(total)
+	c.extendWriteDeadline(total)
+}
 
 // SupportsBodyWriteTo makes fasthttp call WriteTo instead of Read.
 func (*frames) SupportsBodyWriteTo() bool { return true }
@@ -242,8 +242,10 @@ func (f *frames) advance() bool {
 	if len(f.parts) == 0 {
 		return false
 	}
-	if f.head, f.spans = f.parts[0].Batches, broker.SpansOf(&f.parts[0]); f.parts[0].Err != nil {
-		f.head, f.spans = nil, nil
+	if f.head, f.spans = f.parts[0].Batches, nil; f.parts[0].Err != nil {
+		f.head = nil
+	} else if spans := broker.SpansOf(&f.parts[0]); spans != nil {
+		f.spans = spans
 	}
 	f.parts = f.parts[1:]
 	return true

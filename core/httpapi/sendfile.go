@@ -5,6 +5,8 @@ import (
 	"net"
 	"os"
 
+	"github.com/valyala/fasthttp"
+
 	"github.com/wasmill/wasmill/core/broker"
 )
 
@@ -16,8 +18,8 @@ const (
 
 // allowSpans lets a fetch of whole batches leave them in their files, if the client verifies them and the kernel can
 // send them. TLS needs a copy in any case.
-func (c *call) allowSpans(req broker.FetchRequest) broker.FetchRequest {
-	if to, ok := c.http.Conn().(*conn); ok && string(c.http.Request.Header.Peek(headerVerify)) == verifyCRC32C {
+func allowSpans(http *fasthttp.RequestCtx, req broker.FetchRequest) broker.FetchRequest {
+	if to, ok := http.Conn().(*conn); ok && string(http.Request.Header.Peek(headerVerify)) == verifyCRC32C {
 		if _, plain := to.Conn.(*net.TCPConn); plain {
 			return broker.WithSpans(req)
 		}
