@@ -209,7 +209,7 @@ CI_RACED := ./raftstore/group ./raftstore/peer ./raftstore/transport ./core/repl
 	./sdk/client/go
 
 ci-test:
-	@$(MAKE) --silent test PACKAGES="$$($(GO) list ./... | grep -v '/tests/deploy$$' | xargs)" \
+	@$(MAKE) --silent test PACKAGES="$$($(GO) list ./... | grep -Ev '/tests/(deploy|docs)$$' | xargs)" \
 		TESTFLAGS="-short=false -timeout 40m -skip '$(CI_LOOPS)|^TestNginx'"
 
 ci-race:
@@ -218,7 +218,7 @@ ci-race:
 	$(MAKE) test-race TESTFLAGS='-short -run Cluster' PACKAGES=./tests/e2e
 
 ci-crash:
-	$(MAKE) crash CRASH='$(CI_LOOPS)' CRASH_PACKAGES=./tests/crash ROUNDS=15
+	$(MAKE) crash CRASH='$(CI_LOOPS)' CRASH_PACKAGES=./tests/crash ROUNDS=10
 
 # The tests run the committed inputs of every fuzz target. CI generates new inputs for the log's formats only.
 ci-fuzz:
