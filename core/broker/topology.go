@@ -179,6 +179,12 @@ func (t *Topology) find(ctx context.Context, names []string) ([]TopicLayout, []*
 
 func (t *Topology) resolve(ctx context.Context, name string) (TopicLayout, *catalog.TopicState) {
 	s, v, err := t.b.catalog.Source(name)
+	// A view whose modules are still loading exists too. Clients that are told otherwise stop consuming it.
+	if m := t.b.meta.Image().View(name); err != nil && m != nil {
+		if source := t.b.catalog.Table().Topics.Get(m.Topic); source != nil {
+			s, v, err = source.Now(), &catalog.View{Meta: m, Source: source}, nil
+		}
+	}
 	if refused := t.b.guard.AllowSource(ctx, auth.Describe, name); refused != nil {
 		err = refused
 	} else if invalid := metadata.CheckName(errcode.InvalidTopic, "topic", name); invalid != nil {

@@ -168,6 +168,9 @@ func TestSlowModuleDelaysNoOtherChange(t *testing.T) {
 	if len(confirmed) > 0 {
 		t.Fatalf("a change is confirmed before it is loaded: %v", <-confirmed)
 	}
+	if view := broker.NewTopology(b.Broker).Lookup(t.Context(), "seen")[0]; view.Err != nil || len(view.Partitions) != 1 {
+		t.Errorf("a view that is loading is described as %+v", view)
+	}
 	if !testing.Short() {
 		gone, cancel := context.WithCancel(t.Context())
 		cancel()
