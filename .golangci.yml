@@ -2,7 +2,7 @@
 version: "2"
 
 run:
-  timeout: 10m
+  timeout: 0 # CI runs the linter at the lowest priority
   tests: true
 
 linters:
