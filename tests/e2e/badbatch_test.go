@@ -106,7 +106,7 @@ func TestOversizedRecordsAndBatches(t *testing.T) {
 // Many bombs at once are refused without the memory that they ask for.
 func TestDecompressionBomb(t *testing.T) {
 	t.Parallel()
-	b := harness.Start(t, harness.Options{})
+	b := harness.Start(t, harness.Options{Env: []string{"GOMEMLIMIT=150MiB"}}) // garbage must not count on a busy host
 	w := newWitness(t, b)
 	topic(t, b.Client(t), "orders", 1)
 	const unpacked, atOnce = 200 << 20, 6
