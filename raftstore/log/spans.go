@@ -40,8 +40,8 @@ type Spans struct {
 
 type span struct{ pos, size int64 }
 
-// FindSpans selects batches as Read does, within one segment. It returns nil whenever Read must be used instead: for
-// small batches, transactions, compacted segments, damage and errors. The caller closes the result.
+// FindSpans selects batches as Read does. It returns nil whenever Read must be used instead: for small batches, several
+// segments, transactions, compacted segments, damage and errors. The caller closes the result.
 func FindSpans(l *Log, offset, limit int64, maxBytes int) *Spans {
 	st := l.state.Load()
 	limit = min(limit, st.tail().nextOffset)
@@ -152,6 +152,9 @@ func (f *spanFinder) find(at scanStart) error {
 		if err != nil {
 			return err
 		}
+	}
+	if !f.done && at.offset < f.limit { // the response continues in the next segment
+		return errNoSpans
 	}
 	return nil
 }

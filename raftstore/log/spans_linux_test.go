@@ -61,8 +61,7 @@ func TestSpansMatchRead(t *testing.T) {
 			continue
 		}
 		found++
-		st := l.state.Load()
-		limit = min(limit, st.segments[st.segmentOfOffset(offset)].tail.Load().nextOffset)
+		limit = min(limit, l.EndOffset())
 		var want []byte
 		counted := Spans{Next: offset}
 		for counted.Next < limit { // Read may return less than fits
@@ -80,7 +79,7 @@ func TestSpansMatchRead(t *testing.T) {
 			t.Fatalf("offset %d, limit %d, %d bytes: %+v, expected %d bytes, %+v", offset, limit, maxBytes, s, len(want), counted)
 		}
 	}
-	if found < 200 || openSpans.Load() != 0 {
+	if found < 100 || openSpans.Load() != 0 {
 		t.Fatalf("%d reads used spans, and %d are open", found, openSpans.Load())
 	}
 }

@@ -52,7 +52,7 @@ func TestUnverifiedFetch(t *testing.T) {
 	}
 	get := func(headers ...string) bool {
 		headers = append(headers, "Accept", "application/vnd.wasmill.batches")
-		a := call(t, b, "GET", "/v1/topics/large/partitions/0/records?offset=30", nil, headers...)
+		a := call(t, b, "GET", "/v1/topics/large/partitions/0/records?offset=30&max_bytes=150000", nil, headers...)
 		return bytes.Contains(a.Body, []byte("rotten"))
 	}
 	if !get("Wasmill-Verify", "crc32c") {
