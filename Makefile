@@ -202,7 +202,7 @@ ci: ## everything that must pass before a change is merged; installs missing too
 	.ci/run
 
 # CI runs every test once. The race detector slows tests about fourfold, so CI uses it only for the short tests of
-# CI_RACED and for whole brokers in a cluster. Before a release, run `make test-race fuzz sdk-test cross`.
+# CI_RACED and for whole brokers in a cluster. CONTRIBUTING.md lists the checks for a release.
 CI_LOOPS := ^Test(Kill|Pause)Loop
 CI_RACED := ./raftstore/group ./raftstore/peer ./raftstore/transport ./core/replica ./core/partition ./core/derive \
 	./core/broker/internal/produce ./core/broker/internal/fetch ./core/broker/internal/coordination ./core/kafkaapi \
