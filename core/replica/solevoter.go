@@ -210,18 +210,21 @@ func endProcess() {
 // store stores entries as Raft does, and returns them. The first of a term has a no-op before it.
 func (v *soleVoter) store(first *entry) ([]*raft.Log, error) {
 	v.logs = v.logs[:0]
-	log, overlap := v.r.stores.Log.(group.DeferringLog)
-	size := 0
+	size, onlyCommands := 0, true
 	for e := first; e != nil; e = e.next {
-		if overlap = overlap && e.do == nil; e.do == nil {
+		if e.do == nil {
 			v.logs, size = append(v.logs, &e.log), size+len(e.log.Data)
+		} else {
+			onlyCommands = false
 		}
 	}
 	commands := v.logs
 	if len(commands) == 0 {
 		return nil, nil
 	}
-	if overlap = overlap && size >= overlapBytes; first.ahead {
+	log, canDefer := v.r.stores.Log.(group.DeferringLog)
+	overlap := canDefer && onlyCommands && size >= overlapBytes
+	if first.ahead {
 		return commands, v.sync(log, overlap)
 	}
 	if !v.begun {
@@ -242,7 +245,8 @@ func (v *soleVoter) store(first *entry) ([]*raft.Log, error) {
 	if err != nil {
 		return nil, err
 	}
-	if v.last, v.begun = v.last+uint64(len(v.logs)), true; owed {
+	v.last, v.begun = v.last+uint64(len(v.logs)), true
+	if owed {
 		err = v.sync(log, true)
 	}
 	return commands, err

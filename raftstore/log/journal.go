@@ -86,7 +86,7 @@ func OpenJournal(fsys vfs.FS, name string, o JournalOptions) (*Journal, error) {
 	if err != nil {
 		return nil, fmt.Errorf("open journal: %w", err)
 	}
-	for dir, records := range groupBy(records, func(r journal.Record) string { return r.Dir }) {
+	for dir, records := range byLog(records) {
 		if err := replay(fsys, path.Dir(name), records); err != nil {
 			o.Logger.Error("cannot replay the journal for a log, which stays unavailable", "dir", dir, "error", err)
 			j.behind[dir], j.inherited = true, true
@@ -217,7 +217,7 @@ func (j *Journal) catchUpLocked(dir string) (err error) {
 		records, err = journal.Read(j.fs, j.name)
 	}
 	if err == nil {
-		err = replay(j.fs, path.Dir(j.name), groupBy(records, func(r journal.Record) string { return r.Dir })[dir])
+		err = replay(j.fs, path.Dir(j.name), byLog(records)[dir])
 	}
 	if err != nil {
 		return fmt.Errorf("replay the journal for %s: %w", dir, err)

@@ -20,6 +20,10 @@ func groupBy(records []journal.Record, key func(journal.Record) string) map[stri
 	return groups
 }
 
+func byLog(records []journal.Record) map[string][]journal.Record {
+	return groupBy(records, func(r journal.Record) string { return r.Dir })
+}
+
 func bySegment(root string, records []journal.Record) map[string][]journal.Record {
 	return groupBy(records, func(r journal.Record) string {
 		return sequenceName(path.Join(root, r.Dir), r.Sequence, segmentSuffix)
