@@ -103,7 +103,7 @@ func (x kafkaTransfers) options(ctx context.Context, id string) []kgo.Opt {
 	options := []kgo.Opt{
 		kgo.WithContext(ctx), kgo.SeedBrokers(x.seeds...), kgo.TransactionalID(id), kgo.TransactionTimeout(3 * time.Second),
 		kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerLinger(0), kgo.MetadataMinAge(100 * time.Millisecond),
-		kgo.RetryBackoffFn(func(int) time.Duration { return 100 * time.Millisecond }),
+		kgo.RetryBackoffFn(func(int) time.Duration { return 100 * time.Millisecond }), kgo.AlwaysRetryEOF(),
 	}
 	if strings.Contains(id, generations[0]) {
 		options = append(options, kgo.MaxVersions(kversion.V3_5_0()))

@@ -44,6 +44,7 @@ func TestCompose(t *testing.T) {
 
 	w := startWorkload(t, c)
 	w.produceWithKafka(kafka)
+	w.awaitProgress()
 	containers["wasmill-1"].Stop(t)
 	w.awaitProgress()
 	w.finish()

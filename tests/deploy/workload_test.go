@@ -130,8 +130,10 @@ func (w *workload) produce(partition int32) {
 	})
 }
 
+// produceWithKafka adds a Kafka producer. The published port of a stopping container accepts connections and closes
+// them, which franz-go by default takes for a wrong TLS setting.
 func (w *workload) produceWithKafka(brokers []string) {
-	p := must(kgo.NewClient(kgo.SeedBrokers(brokers...), kgo.DefaultProduceTopic("orders")))(w.t)
+	p := must(kgo.NewClient(kgo.SeedBrokers(brokers...), kgo.DefaultProduceTopic("orders"), kgo.AlwaysRetryEOF()))(w.t)
 	w.t.Cleanup(p.Close)
 	w.write("kafka", func(ctx context.Context, id string) error {
 		return p.ProduceSync(ctx, kgo.KeyStringRecord(id, order(id))).FirstErr()

@@ -31,7 +31,7 @@ type endpoint struct {
 func connect(t *testing.T, servers ...string) endpoint {
 	t.Helper()
 	// Later versions of the offset requests identify topics by id.
-	client, err := kgo.NewClient(kgo.SeedBrokers(servers...), kgo.MaxVersions(kversion.V4_0_0()))
+	client, err := kgo.NewClient(kgo.SeedBrokers(servers...), kgo.MaxVersions(kversion.V4_0_0()), kgo.AlwaysRetryEOF())
 	check(t, err)
 	t.Cleanup(client.Close)
 	return endpoint{strings.Join(servers, ","), client}

@@ -58,7 +58,7 @@ func (e endpoint) read(ctx context.Context, topic string) ([]*kgo.Record, error)
 	}
 	consumer, err := kgo.NewClient(kgo.SeedBrokers(strings.Split(e.servers, ",")...), kgo.ConsumeTopics(topic),
 		kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords(), kgo.FetchMaxWait(200*time.Millisecond),
-		kgo.MetadataMinAge(200*time.Millisecond))
+		kgo.MetadataMinAge(200*time.Millisecond), kgo.AlwaysRetryEOF())
 	if err != nil {
 		return nil, err
 	}

@@ -20,7 +20,7 @@ func (c *Cluster) Client(options ...kgo.Opt) *kgo.Client {
 	}
 	client, err := kgo.NewClient(append([]kgo.Opt{
 		kgo.SeedBrokers(seeds...), kgo.MetadataMinAge(50 * time.Millisecond), kgo.FetchMaxWait(250 * time.Millisecond),
-		kgo.RetryBackoffFn(func(int) time.Duration { return 50 * time.Millisecond }),
+		kgo.RetryBackoffFn(func(int) time.Duration { return 50 * time.Millisecond }), kgo.AlwaysRetryEOF(),
 	}, options...)...)
 	Must(c.t, err)
 	c.t.Cleanup(client.Close)
