@@ -51,3 +51,31 @@ func BenchmarkPlugins(b *testing.B) {
 		}
 	}
 }
+
+// BenchmarkEvents takes nested events of about 300 bytes through plugins. The events have one shape, or all differ in
+// a key.
+func BenchmarkEvents(b *testing.B) {
+	const event = `{"id":%d,"type":"purchase","at":1767225600000,"user":{"name":"Ann Berg","email":"ann.berg@example.org"},` +
+		`"card":"4000123412341234","region":"eu","total":129.95,"items":[{"sku":"A-10001","qty":2},` +
+		`{"sku":"B-20002","qty":1}],"session%d":"9f86d081884c7d65","agent":"shop-android/7.1.9"}`
+	for _, c := range []struct{ name, config string }{
+		{"filter", `{"keep":"value.type != 'heartbeat'"}`},
+		{"redact", `{"mask":["user.email","card"]}`},
+		{"route", `{"routes":[{"when":"value.region == 'eu'","to":"x"}]}`},
+		{"validate", `{"schema":{"required":["id","user"],"properties":{"total":{"minimum":0},"items":{"items":{"required":["sku"]}}}}}`},
+	} {
+		for _, shapes := range []int{1, 1000} {
+			b.Run(fmt.Sprintf("%s/%dshapes", c.name, shapes), func(b *testing.B) {
+				records := make([]record.Record, 1000)
+				for i := range records {
+					records[i].Value = fmt.Appendf(nil, event, i, i%shapes)
+				}
+				g := load(b, c.name, c.config)
+				for b.Loop() {
+					g.Run(records...)
+				}
+				b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N*len(records)), "ns/record")
+			})
+		}
+	}
+}

@@ -72,7 +72,7 @@ func load(t testing.TB, name, config string) *conformance.Guest {
 	return g
 }
 
-func start(t testing.TB, name, config string) (*conformance.Guest, error) {
+func moduleOf(t testing.TB, name string) []byte {
 	t.Helper()
 	wasm, err := plugins.Module(name)
 	if dir := os.Getenv("PLUGINS"); dir != "" { // those that build.sh has just made
@@ -81,6 +81,12 @@ func start(t testing.TB, name, config string) (*conformance.Guest, error) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	return wasm
+}
+
+func start(t testing.TB, name, config string) (*conformance.Guest, error) {
+	t.Helper()
+	wasm := moduleOf(t, name)
 	if name == "unique" || name == "aggregate" {
 		return conformance.LoadStateful(t, shared, wasm, config)
 	}

@@ -42,6 +42,8 @@ func TestEnrich(t *testing.T) {
 		`{"land":1}`, `{"land":1,"region":[1]}`,
 		`{"land":"us"}`, "kept", `{}`, "kept", `[{"land":"fr"}]`, "kept", `{"land":"fr"`, "rejected 1: the value is not valid JSON at byte 12")
 	becomes(t, load(t, "enrich", `{"by":"value.land","table":{"fr":1},"otherwise":0,"field":"eu"}`), `{}`, `{"eu":0}`, ` { } `, ` {"eu":0 } `)
+	becomes(t, load(t, "enrich", `{"by":"value.a.b","table":{"x":1},"field":"a"}`),
+		`{"a":[{"b":"x"},2]}`, `{"a":1}`, `{"a":0,"a":{"b":"x"}}`, `{"a":0,"a":1}`, `[{"a":{"b":"x"}}]`, "kept")
 
 	old := []record.RecordHeader{{Key: []byte("region"), Value: []byte("old")}, {Key: []byte("x"), Value: []byte("1")}}
 	got := load(t, "enrich", `{"table":{"k":"new"},"header":"region"}`).Run(record.Record{Key: []byte("k"), Value: []byte("v"), Headers: old})

@@ -1,6 +1,9 @@
 //! Adds to JSON values, or to headers, what a table says about one of their fields.
 
-use json::{kind, members, quote, text, Identity, Kind, OnInvalid, Settings};
+mod member;
+
+use json::{text, Identity, Invalid, OnInvalid, Settings};
+use member::Member;
 use std::collections::HashMap;
 use wasmill::{Emission, Output, Record, Transform};
 
@@ -10,11 +13,10 @@ struct Enrich {
     otherwise: Option<Vec<u8>>,
     target: Target,
     on_invalid: OnInvalid,
-    value: Vec<u8>, // the new one; reused
 }
 
 enum Target {
-    Field(Vec<u8>),
+    Field(Box<Member>),
     Header(Vec<u8>),
 }
 
@@ -27,15 +29,16 @@ impl Transform for Enrich {
         let (field, header) = (s.string("field")?, s.string("header")?);
         let on_invalid = OnInvalid::new(&mut s)?;
         s.finish()?;
+        let lookup = if let Identity::Field(_, field) = &identity { Some(field.clone()) } else { None };
         let target = match (field, header) {
-            (Some(field), None) => Target::Field(field.into_bytes()),
+            (Some(field), None) => Target::Field(Member::new(field, lookup).into()),
             (None, Some(header)) => Target::Header(header.into_bytes()),
             _ => return Err(r#"give either "field" or "header": the name of what is added"#.into()),
         };
         if table.is_empty() {
             return Err(r#"there is no "table", such as {"fr": "Europe", "jp": "Asia"}"#.into());
         }
-        Ok(Enrich { identity, table, otherwise, target, on_invalid, value: Vec::new() })
+        Ok(Enrich { identity, table, otherwise, target, on_invalid })
     }
 
     fn fields(&self) -> u32 {
@@ -44,61 +47,44 @@ impl Transform for Enrich {
     }
 
     fn record(&mut self, r: &Record, out: &mut Output) {
-        let part = match self.identity.of(r) {
-            Err(why) => return self.on_invalid.settle(why, out),
-            Ok(part) => part.unwrap_or_default(),
-        };
-        let Some(new) = self.table.get(&part[..]).or(self.otherwise.as_ref()) else { return out.keep() };
-        match &self.target {
-            Target::Header(name) => {
-                let mut headers: Vec<_> = r.headers().filter(|(key, _)| key != name).collect();
-                let new = text(new);
-                headers.push((name, Some(&new)));
-                out.emit(&Emission { headers: Some(&headers), ..Default::default() });
-            }
-            Target::Field(name) => {
-                let Some(value) = r.value() else { return out.keep() };
-                self.value.clear();
-                match with_member(value, name, new, &mut self.value) {
-                    Err(why) => self.on_invalid.settle(why, out),
-                    Ok(false) => out.keep(),
-                    Ok(true) => out.keep_value(&self.value),
-                }
-            }
+        if let Err(why) = self.enrich(r, out) {
+            self.on_invalid.settle(why, out);
         }
     }
 }
 
-/// Writes an object with a member more, in the place of one of that name if there is one. Other values cannot have members:
-/// false.
-fn with_member(object: &[u8], name: &[u8], new: &[u8], to: &mut Vec<u8>) -> Result<bool, json::Invalid> {
-    let start = object.iter().take_while(|c| c.is_ascii_whitespace()).count();
-    if start == object.len() || kind(&object[start..]) != Kind::Object {
-        return json::leaves(object, |_| ()).map(|()| false);
-    }
-    let (mut old, mut last) = (None, None);
-    members(object, |m| {
-        last = Some(m.value.end);
-        if text(&object[m.key.clone()])[..] == *name {
-            old = Some(m.value);
+impl Enrich {
+    fn enrich(&mut self, r: &Record, out: &mut Output) -> Result<(), Invalid> {
+        let look_up = |part: &[u8]| self.table.get(part).or(self.otherwise.as_ref());
+        match (&mut self.target, &mut self.identity, r.value()) {
+            (Target::Field(_), _, None) => out.keep(),
+            (Target::Field(member), Identity::Field(..), Some(value)) => {
+                let places = member.find(value)?;
+                match look_up(&places.lookup.map(|at| text(&value[at])).unwrap_or_default()) {
+                    Some(new) => member.set(value, places.member, new, out),
+                    None => out.keep(),
+                }
+            }
+            (Target::Field(member), identity, Some(value)) => match look_up(&identity.of(r)?.unwrap_or_default()) {
+                Some(new) => {
+                    let old = member.find(value)?.member;
+                    member.set(value, old, new, out);
+                }
+                None => out.keep(),
+            },
+            (Target::Header(name), identity, _) => match look_up(&identity.of(r)?.unwrap_or_default()) {
+                Some(new) => set_header(r, name, &text(new), out),
+                None => out.keep(),
+            },
         }
-    })?;
-    if let Some(old) = old {
-        to.extend_from_slice(&object[..old.start]);
-        to.extend_from_slice(new);
-        to.extend_from_slice(&object[old.end..]);
-        return Ok(true);
+        Ok(())
     }
-    let end = last.unwrap_or(start + 1);
-    to.extend_from_slice(&object[..end]);
-    if last.is_some() {
-        to.push(b',');
-    }
-    quote(name, to);
-    to.push(b':');
-    to.extend_from_slice(new);
-    to.extend_from_slice(&object[end..]);
-    Ok(true)
+}
+
+fn set_header(r: &Record, name: &[u8], value: &[u8], out: &mut Output) {
+    let mut headers: Vec<_> = r.headers().filter(|(key, _)| *key != name).collect();
+    headers.push((name, Some(value)));
+    out.emit(&Emission { headers: Some(&headers), ..Default::default() });
 }
 
 wasmill::transform!(Enrich);

@@ -22,11 +22,13 @@ impl Facts<'_> {
     /// Most conditions are one test of a field or of the key. Those take no call, which costs a guest more than such a test.
     #[inline(always)]
     pub fn hold(&self, e: &Expr) -> bool {
-        match e {
+        let (e, negated) = if let Expr::Not(inner) = e { (&**inner, true) } else { (e, false) };
+        let holds = match e {
             Expr::Test(Subject::Field(path), test) => self.field_passes(*path, test),
             Expr::Test(Subject::Key, test) => part_passes(self.record.key(), test),
             _ => self.evaluate(e),
-        }
+        };
+        holds != negated
     }
 
     #[inline(never)]
@@ -103,10 +105,12 @@ fn with_text(seen: Seen, passes: impl Fn(&[u8]) -> bool) -> bool {
 #[inline(always)]
 fn equal(seen: Seen, literal: &Literal) -> bool {
     match (literal, seen) {
-        (Literal::String(s), Seen::Json(v)) => {
-            // Escapes make a string longer: one as long as the text is the same, or another.
-            v[0] == b'"' && (v.len() == s.len() + 2 && bytes::equal(&v[1..v.len() - 1], s) || v.len() > s.len() + 2 && text(v)[..] == s[..])
-        }
+        (Literal::String(s), Seen::Json(v)) => match v.len().cmp(&(s.len() + 2)) {
+            Ordering::Less => false,
+            Ordering::Equal => v[0] == b'"' && bytes::equal(&v[1..v.len() - 1], s),
+            // Only escapes can make up for the difference, and the first character usually decides without decoding.
+            Ordering::Greater => (v[1] == b'\\' || s.first() == Some(&v[1])) && v[0] == b'"' && text(v)[..] == s[..],
+        },
         (Literal::String(s), Seen::Text(t)) => bytes::equal(t, s),
         (Literal::Number(_), _) => compare(seen, literal) == Some(Ordering::Equal),
         (Literal::Bool(b), Seen::Json(v) | Seen::Text(v)) => bytes::equal(v, if *b { b"true" } else { b"false" }),

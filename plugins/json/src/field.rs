@@ -3,6 +3,7 @@
 use wasmill::json::Path;
 
 /// A path from a configuration. `value.a` and `a[]` can also be literal keys, so a path has up to two readings.
+#[derive(Clone)]
 pub struct Field {
     pub text: String,
     /// The preferred reading, in which only dots and backslashes are special.

@@ -10,7 +10,7 @@ use wasmill::Record;
 pub enum Identity {
     Key,
     Value,
-    Field(Fields),
+    Field(Fields, Field),
 }
 
 impl Identity {
@@ -21,8 +21,8 @@ impl Identity {
             ("key", _) => Ok(Self::Key),
             ("value", _) => Ok(Self::Value),
             (_, Some(_)) => {
-                let field = Field::with_literal(&by, by.strip_prefix("value."));
-                Ok(Self::Field(Fields::new(&[field.map_err(|e| settings.error("by", e))?])))
+                let field = Field::with_literal(&by, by.strip_prefix("value.")).map_err(|e| settings.error("by", e))?;
+                Ok(Self::Field(Fields::new(std::slice::from_ref(&field)), field))
             }
             _ => Err(settings.error("by", format!("is {by:?}; it can be \"key\", \"value\" or a field such as \"value.user.id\""))),
         }
@@ -51,7 +51,7 @@ impl Identity {
         match self {
             Self::Key => Ok(r.key().map(Cow::Borrowed)),
             Self::Value => Ok(r.value().map(Cow::Borrowed)),
-            Self::Field(paths) => {
+            Self::Field(paths, _) => {
                 let Some(value) = r.value() else { return Ok(None) };
                 Ok(paths.find(value)?.last().map(|f| &value[f.start..f.end]).filter(|v| accept(v)).map(text))
             }

@@ -1,6 +1,6 @@
 //! Makes new JSON objects of some fields of a value, or of all of them without their nesting.
 
-use json::{elements, kind, members, quote, text, Field, Fields, Kind, OnInvalid, Settings};
+use json::{elements, kind, members, quote, text, Field, Fields, Found, Kind, OnInvalid, Settings};
 use wasmill::{Output, Record, Transform};
 
 /// Objects that are nested deeper stay as they are.
@@ -12,11 +12,11 @@ const CODE_ARRAY: u16 = 2;
 struct Project {
     shape: Shape,
     on_invalid: OnInvalid,
-    value: Vec<u8>, // the new one; reused
+    value: Vec<u8>, // the flattened one; reused
 }
 
 enum Shape {
-    /// The names of the new members, quoted, and the fields that they have the values of.
+    /// The names of the new members, quoted and followed by a colon, and the fields that they have the values of.
     Fields(Vec<Vec<u8>>, Fields),
     /// What stands between the keys of nested objects.
     Flat(String),
@@ -35,6 +35,7 @@ impl Transform for Project {
             paths.push(Field::new(&String::from_utf8_lossy(&text(field))).map_err(|e| s.error("fields", format!("has a mistake: {e}")))?);
             let mut quoted = Vec::new();
             quote(name.as_bytes(), &mut quoted);
+            quoted.push(b':');
             names.push(quoted);
         }
         let flat = s.string("flatten")?;
@@ -50,30 +51,42 @@ impl Transform for Project {
 
     fn record(&mut self, r: &Record, out: &mut Output) {
         let Some(value) = r.value() else { return out.keep() };
-        self.value.clear();
-        self.value.push(b'{');
         let done = match &mut self.shape {
             Shape::Fields(..) if value.first() != Some(&b'{') && has_several_elements(value) => {
                 let message = "the value is an array with several elements; send one object per record";
                 return self.on_invalid.refuse(CODE_ARRAY, message, out);
             }
-            Shape::Fields(names, paths) => paths.find(value).map(|found| {
-                for (path, name) in names.iter().enumerate() {
-                    if let Some(f) = found.iter().find(|f| f.path == path) {
-                        member(name, &value[f.start..f.end], &mut self.value);
-                    }
-                }
-            }),
-            Shape::Flat(separator) => flatten(value, b"", separator.as_bytes(), MAX_DEPTH, &mut self.value),
-        };
-        match done {
-            Err(why) => self.on_invalid.settle(why, out),
-            Ok(()) => {
-                self.value.push(b'}');
-                out.keep_value(&self.value);
+            Shape::Fields(names, paths) => paths.find(value).map(|found| keep_fields(value, names, found, out)),
+            Shape::Flat(separator) => {
+                self.value.clear();
+                self.value.push(b'{');
+                flatten(value, b"", separator.as_bytes(), MAX_DEPTH, &mut self.value).map(|()| {
+                    self.value.push(b'}');
+                    out.keep_value(&self.value);
+                })
             }
+        };
+        if let Err(why) = done {
+            self.on_invalid.settle(why, out);
         }
     }
+}
+
+/// Replaces the value with an object of the fields that were found.
+#[inline(always)]
+fn keep_fields(value: &[u8], names: &[Vec<u8>], found: &[Found], out: &mut Output) {
+    let mut new = out.new_value();
+    new.append(b"{");
+    for (path, name) in names.iter().enumerate() {
+        if let Some(f) = found.iter().find(|f| f.path == path) {
+            new.append(name);
+            new.append(&value[f.start..f.end]);
+            new.append(b",");
+        }
+    }
+    new.truncate((new.bytes().len() - 1).max(1)); // the last comma
+    new.append(b"}");
+    new.keep();
 }
 
 #[inline(never)]

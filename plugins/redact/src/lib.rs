@@ -3,7 +3,7 @@
 use hmac::{Hmac, KeyInit, Mac};
 use json::{quote, text, Field, Fields, Found, MatchCounters, OnInvalid, Settings};
 use sha2::Sha256;
-use wasmill::{Output, Record, Transform};
+use wasmill::{NewValue, Output, Record, Transform};
 
 /// Shorter keys can be found by trying them out.
 const MIN_KEY: usize = 16;
@@ -20,7 +20,6 @@ struct Redact {
     counters: MatchCounters,
     rules: Rules,
     on_invalid: OnInvalid,
-    value: Vec<u8>, // the new one; reused
 }
 
 struct Rules {
@@ -29,6 +28,7 @@ struct Rules {
     quoted: Vec<u8>, // the replacement as JSON
     keep_last: usize,
     hash: Hmac<Sha256>,
+    computed: Vec<u8>, // the last partial mask or hash, as JSON; reused
 }
 
 impl Transform for Redact {
@@ -60,9 +60,9 @@ impl Transform for Redact {
         let hash = Hmac::new_from_slice(key.as_bytes()).map_err(|e| e.to_string())?;
         let mut quoted = Vec::new();
         quote(replacement.as_bytes(), &mut quoted);
-        let rules = Rules { actions, replacement, quoted, keep_last, hash };
+        let rules = Rules { actions, replacement, quoted, keep_last, hash, computed: Vec::new() };
         let counters = MatchCounters::new(&paths);
-        Ok(Redact { paths: Fields::new(&paths), counters, rules, on_invalid, value: Vec::new() })
+        Ok(Redact { paths: Fields::new(&paths), counters, rules, on_invalid })
     }
 
     fn record(&mut self, r: &Record, out: &mut Output) {
@@ -79,69 +79,72 @@ impl Redact {
             Ok([]) => out.keep(),
             Ok(found) => {
                 found.iter().for_each(|f| self.counters.add(f.path));
-                self.value.clear();
-                self.rules.apply(value, found, &mut self.value);
-                out.keep_value(&self.value);
+                let mut new = out.new_value();
+                self.rules.apply(value, found, &mut new);
+                new.keep();
             }
         }
     }
 }
 
 impl Rules {
-    fn apply(&self, value: &[u8], found: &[Found], to: &mut Vec<u8>) {
+    #[inline(always)]
+    fn apply(&mut self, value: &[u8], found: &[Found], to: &mut NewValue) {
         let mut done = 0; // how much of the value has been dealt with
         for f in found.iter() {
             if f.key < done {
                 continue; // it is in a field that is gone
             }
             let action = self.actions[f.path];
-            to.extend_from_slice(&value[done..if action == Action::Remove { f.key } else { f.start }]);
+            to.append(&value[done..if action == Action::Remove { f.key } else { f.start }]);
             done = f.end;
             match action {
                 Action::Remove => done = remove(value, f.end, to),
-                Action::Mask if self.keep_last == 0 => to.extend_from_slice(&self.quoted),
-                Action::Mask => self.mask(&value[f.start..f.end], to),
-                Action::Hash => self.hash(&value[f.start..f.end], to),
+                Action::Mask if self.keep_last == 0 => to.append(&self.quoted),
+                Action::Mask => to.append(self.mask(&value[f.start..f.end])),
+                Action::Hash => to.append(self.hash(&value[f.start..f.end])),
             }
         }
-        to.extend_from_slice(&value[done..]);
+        to.append(&value[done..]);
     }
 
-    /// Writes the replacement, and behind it the last characters of the old value where they are at most half of it.
+    /// Returns the replacement, and behind it the last characters of the old value where they are at most half of it.
     // Not inlined, as a round of a loop is charged for all that stands in it.
     #[inline(never)]
-    fn mask(&self, old: &[u8], to: &mut Vec<u8>) {
+    fn mask(&mut self, old: &[u8]) -> &[u8] {
         let old = text(old);
         let old: Vec<char> = String::from_utf8_lossy(&old).chars().collect();
         let kept = if old.len() / 2 >= self.keep_last { &old[old.len() - self.keep_last..] } else { &[] };
         let new = self.replacement.chars().chain(kept.iter().copied()).collect::<String>();
-        quote(new.as_bytes(), to);
+        self.computed.clear();
+        quote(new.as_bytes(), &mut self.computed);
+        &self.computed
     }
 
     #[inline(never)]
-    fn hash(&self, old: &[u8], to: &mut Vec<u8>) {
+    fn hash(&mut self, old: &[u8]) -> &[u8] {
         let mut hash = self.hash.clone();
         hash.update(&text(old));
-        to.push(b'"');
+        self.computed.clear();
+        self.computed.push(b'"');
         for byte in hash.finalize().into_bytes() {
-            to.extend([byte >> 4, byte & 15].map(|digit| b"0123456789abcdef"[digit as usize]));
+            self.computed.extend([byte >> 4, byte & 15].map(|digit| b"0123456789abcdef"[digit as usize]));
         }
-        to.push(b'"');
+        self.computed.push(b'"');
+        &self.computed
     }
 }
 
 /// Leaves out a member that ends at `end` and is not written yet, with one of the commas beside it. Returns where what
 /// follows begins.
-fn remove(value: &[u8], end: usize, to: &mut Vec<u8>) -> usize {
-    let space = |i: usize| i + value[i..].iter().take_while(|c| c.is_ascii_whitespace()).count();
-    let next = space(end);
-    if value[next] == b',' {
-        return space(next + 1);
+#[inline(always)]
+fn remove(value: &[u8], end: usize, to: &mut NewValue) -> usize {
+    if let [b',', rest @ ..] = value[end..].trim_ascii_start() {
+        return value.len() - rest.trim_ascii_start().len();
     }
     // It was the last one: the comma before it goes, if there is one.
-    let written = to.len() - to.iter().rev().take_while(|c| c.is_ascii_whitespace()).count();
-    if to[written - 1] == b',' {
-        to.truncate(written - 1);
+    if let [before @ .., b','] = to.bytes().trim_ascii_end() {
+        to.truncate(before.len());
     }
     end
 }

@@ -1,9 +1,13 @@
 //! Rejects records whose value does not fit a JSON Schema, and says where it does not.
 
+mod check;
 mod multiple;
+mod rules;
+mod token;
 
 use boon::{Compiler, Draft, ErrorKind, SchemaIndex, Schemas, ValidationError};
 use json::{Settings, CODE_NOT_JSON};
+use rules::Rules;
 use serde_json::Value;
 use wasmill::{Output, Record, Transform};
 
@@ -19,6 +23,8 @@ const NAME: &str = "urn:wasmill:schema";
 struct Validate {
     schemas: Schemas,
     schema: SchemaIndex,
+    /// Accepts most valid values faster than boon does.
+    rules: Option<Rules>,
 }
 
 impl Transform for Validate {
@@ -37,13 +43,26 @@ impl Transform for Validate {
         }
         multiple::install(&mut schema, &mut compiler).map_err(|e| format!("\"schema\": {e}"))?;
         let mut schemas = Schemas::new();
-        compiler.add_resource(NAME, schema).map_err(|e| format!("\"schema\": {e}"))?;
-        let schema = compiler.compile(NAME, &mut schemas).map_err(|e| format!("\"schema\": {e:#}"))?;
-        Ok(Validate { schemas, schema })
+        compiler.add_resource(NAME, schema.clone()).map_err(|e| format!("\"schema\": {e}"))?;
+        let root = compiler.compile(NAME, &mut schemas).map_err(|e| format!("\"schema\": {e:#}"))?;
+        let mut subschema = |fragment: &str| compiler.compile(&format!("{NAME}#{fragment}"), &mut schemas).ok();
+        let rules = Rules::new(&schema, formats, &mut subschema);
+        Ok(Validate { schemas, schema: root, rules })
     }
 
     fn record(&mut self, r: &Record, out: &mut Output) {
-        let Some(text) = r.value() else { return out.keep() };
+        match (r.value(), &self.rules) {
+            (None, _) => out.keep(),
+            (Some(text), Some(rules)) if check::is_valid(text, rules, &self.schemas) => out.keep(),
+            (Some(text), _) => self.decide(text, out),
+        }
+    }
+}
+
+impl Validate {
+    /// Decodes the value and validates it with boon.
+    #[inline(never)]
+    fn decide(&self, text: &[u8], out: &mut Output) {
         let value: Value = match serde_json::from_slice(text) {
             Ok(value) => value,
             Err(why) => return out.reject(CODE_NOT_JSON, &format!("the value is not valid JSON: {why}")),

@@ -7,6 +7,8 @@
 //! assert_eq!(find(b"call 911", 0, [(b'0', b'9'), only(b'@')]), 5);
 //! ```
 
+use crate::block::Block;
+
 /// A set of bytes, as ranges that include both ends.
 pub type Class<const N: usize> = [(u8, u8); N];
 
@@ -22,7 +24,7 @@ pub fn find<const N: usize>(text: &[u8], from: usize, class: Class<N>) -> usize 
     while i < text.len() {
         let start = i.min(text.len().wrapping_sub(64)); // near the end, the last 64 bytes
         let Some(block) = chunk(text, start) else { break };
-        match block::matches64(block, class) >> (i - start) {
+        match Block::matches_four(block, class) >> (i - start) {
             0 => i += 64,
             bits => return i + bits.trailing_zeros() as usize,
         }
@@ -42,8 +44,8 @@ pub fn find<const N: usize>(text: &[u8], from: usize, class: Class<N>) -> usize 
 pub(crate) fn matches<const N: usize>(text: &[u8], i: usize, class: Class<N>) -> u32 {
     let from = i.min(text.len().wrapping_sub(16)); // near the end, the last sixteen bytes
     match chunk(text, from) {
-        Some(block) => block::matches16(block, class) >> (i - from),
-        None => (block::matches16(&padded(text), class) & ((1 << text.len()) - 1)) >> i,
+        Some(block) => Block::load(block).matches(class) >> (i - from),
+        None => (Block::load(&padded(text)).matches(class) & ((1 << text.len()) - 1)) >> i,
     }
 }
 
@@ -110,56 +112,6 @@ pub fn contains(text: &[u8], part: &[u8]) -> bool {
         }
     }
     false
-}
-
-/// `matches` for blocks of a fixed size.
-#[cfg(target_feature = "simd128")]
-mod block {
-    use super::Class;
-    use core::arch::wasm32::*;
-
-    #[inline(always)]
-    fn lanes<const N: usize>(v: v128, class: Class<N>) -> v128 {
-        let within = |(low, high): (u8, u8)| u8x16_le(u8x16_sub(v, u8x16_splat(low)), u8x16_splat(high - low));
-        class.iter().fold(u8x16_splat(0), |any, &range| v128_or(any, within(range)))
-    }
-
-    #[inline(always)]
-    pub fn matches16<const N: usize>(block: &[u8; 16], class: Class<N>) -> u32 {
-        let v = unsafe { v128_load(block.as_ptr().cast()) }; // sixteen bytes are there
-        u8x16_bitmask(lanes(v, class)).into()
-    }
-
-    #[inline(always)]
-    pub fn matches64<const N: usize>(block: &[u8; 64], class: Class<N>) -> u64 {
-        #[repr(C, packed)]
-        struct Unaligned(v128);
-        // Volatile loads keep their order. The highest address is first, so that its bounds check covers the other three.
-        let quarter = |n: usize| lanes(unsafe { block.as_ptr().cast::<Unaligned>().add(n).read_volatile() }.0, class); // n < 4
-        let (d, c, b, a) = (quarter(3), quarter(2), quarter(1), quarter(0));
-        if u8x16_bitmask(v128_or(v128_or(d, c), v128_or(b, a))) == 0 {
-            return 0;
-        }
-        let bits = |v| u64::from(u8x16_bitmask(v));
-        bits(a) | bits(b) << 16 | bits(c) << 32 | bits(d) << 48
-    }
-}
-
-#[cfg(not(target_feature = "simd128"))]
-mod block {
-    use super::Class;
-
-    fn matches(block: &[u8], class: &[(u8, u8)]) -> u64 {
-        block.iter().rev().fold(0, |bits, c| bits << 1 | u64::from(class.iter().any(|(low, high)| (low..=high).contains(&c))))
-    }
-
-    pub fn matches16<const N: usize>(block: &[u8; 16], class: Class<N>) -> u32 {
-        matches(block, &class) as u32
-    }
-
-    pub fn matches64<const N: usize>(block: &[u8; 64], class: Class<N>) -> u64 {
-        matches(block, &class)
-    }
 }
 
 #[cfg(test)]

@@ -36,7 +36,9 @@ extern crate alloc;
 #[cfg(any(feature = "std", not(target_arch = "wasm32")))]
 extern crate std;
 
+mod arena;
 mod batch;
+mod block;
 pub mod bytes;
 mod host;
 pub mod json;
@@ -47,7 +49,7 @@ pub mod testing;
 
 pub use batch::{Batch, Headers, Place, Record};
 pub use host::{config, log, metric_add, now, principal, random, Level};
-pub use output::{Emission, Output, Part};
+pub use output::{Emission, NewValue, Output, Part};
 
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;

@@ -1,8 +1,8 @@
 //! What a transform decides about records.
 
+use crate::arena::{Arena, Draft};
 use crate::NULL;
 use alloc::vec::Vec;
-use core::mem;
 
 const ACTION_SIZE: usize = 64;
 const OUTPUT_HEADER: usize = 16;
@@ -13,6 +13,10 @@ const ROUTE: u32 = 2;
 const EMIT: u32 = 3;
 const REJECT: u32 = 4;
 const FLAGS: usize = 1;
+
+const INHERIT_KEY: u32 = 4;
+const INHERIT_VALUE: u32 = 8;
+const INHERIT_HEADERS: u32 = 16;
 
 /// A part of an emitted record.
 #[derive(Clone, Copy)]
@@ -59,7 +63,7 @@ pub struct Output {
 
 impl Output {
     pub(crate) const fn new() -> Self {
-        Output { list: Vec::new(), arena: Arena { current: Vec::new(), full: Vec::new(), spare: Vec::new() }, record: 0 }
+        Output { list: Vec::new(), arena: Arena::new(), record: 0 }
     }
 
     pub(crate) fn start(&mut self) {
@@ -89,6 +93,13 @@ impl Output {
     #[inline(always)]
     pub fn keep_value(&mut self, value: &[u8]) {
         self.emit(&Emission { value: Part::Bytes(value), ..Default::default() });
+    }
+
+    /// Starts a value that is written in pieces, directly to the output. This saves the copy that `keep_value` makes.
+    #[inline(always)]
+    pub fn new_value(&mut self) -> NewValue<'_> {
+        let action = self.action(EMIT).with(FLAGS, INHERIT_KEY | INHERIT_HEADERS);
+        NewValue { draft: self.arena.draft(), list: &mut self.list, action }
     }
 
     /// Refuses the record with a code of the module's own and a message, which the producer
@@ -121,11 +132,11 @@ impl Output {
         if let Some(timestamp) = e.timestamp {
             action = action.with(FLAGS, 2).with(48, timestamp as u32).with(52, (timestamp >> 32) as u32);
         }
-        action = self.place(e.key).map_or(action.with(FLAGS, 4), |key| action.with_bytes(20, key));
-        action = self.place(e.value).map_or(action.with(FLAGS, 8), |value| action.with_bytes(28, value));
+        action = self.place(e.key).map_or(action.with(FLAGS, INHERIT_KEY), |key| action.with_bytes(20, key));
+        action = self.place(e.value).map_or(action.with(FLAGS, INHERIT_VALUE), |value| action.with_bytes(28, value));
         self.list.push(match e.headers {
             Some(list) => action.with_bytes(36, self.arena.headers(list)).with(44, list.len() as u32),
-            None => action.with(FLAGS, 16),
+            None => action.with(FLAGS, INHERIT_HEADERS),
         });
     }
 
@@ -145,11 +156,9 @@ impl Output {
         self.list[1..].iter().map(|a| a.0.map(u64::to_le_bytes).concat())
     }
 
-    /// The bytes at an address that an action names: natively it is the lower half of a pointer into the arena.
     #[cfg(not(target_arch = "wasm32"))]
     pub(crate) fn bytes_at(&self, address: u32, len: u32) -> &[u8] {
-        let within = |c: &Vec<u8>| Some(address.wrapping_sub(c.as_ptr() as usize as u32) as usize).filter(|at| at + len as usize <= c.len());
-        self.arena.full.iter().chain([&self.arena.current]).find_map(|c| within(c).map(|at| &c[at..at + len as usize])).unwrap_or(&[])
+        self.arena.bytes_at(address, len)
     }
 
     pub(crate) fn finish(&mut self) -> u64 {
@@ -157,6 +166,39 @@ impl Output {
         let count = self.list.len() - 1;
         self.list[0] = Action([0; 8]).with(HEADER, OUTPUT_HEADER as u32).with(HEADER + 4, ACTION_SIZE as u32).with(HEADER + 8, count as u32);
         ((self.list.as_ptr() as usize + HEADER) as u64) << 32 | (OUTPUT_HEADER + count * ACTION_SIZE) as u64
+    }
+}
+
+/// A replacement for the value of the current record. It has no effect unless `keep` is called.
+#[must_use]
+pub struct NewValue<'a> {
+    draft: Draft<'a>,
+    list: &'a mut Vec<Action>,
+    action: Action,
+}
+
+impl NewValue<'_> {
+    #[inline(always)]
+    pub fn append(&mut self, bytes: &[u8]) {
+        self.draft.append(bytes);
+    }
+
+    /// The bytes written so far.
+    #[inline(always)]
+    pub fn bytes(&self) -> &[u8] {
+        self.draft.bytes()
+    }
+
+    /// Discards all but the first `len` bytes.
+    #[inline(always)]
+    pub fn truncate(&mut self, len: usize) {
+        self.draft.truncate(len);
+    }
+
+    /// Passes the record on with this value.
+    #[inline(always)]
+    pub fn keep(self) {
+        self.list.push(self.action.with_bytes(28, self.draft.finish()));
     }
 }
 
@@ -181,69 +223,5 @@ impl Action {
     #[inline(always)]
     fn with_partition(self, partition: i32) -> Self {
         self.with(FLAGS, 1).with(16, partition as u32)
-    }
-}
-
-/// Bytes that stay where they are until the next batch, in chunks that are reused.
-struct Arena {
-    current: Vec<u8>,
-    full: Vec<Vec<u8>>,
-    spare: Vec<Vec<u8>>,
-}
-
-impl Arena {
-    const CHUNK: usize = 64 << 10;
-    const RETAINED: usize = 4 << 20;
-
-    fn reset(&mut self) {
-        self.spare.push(mem::take(&mut self.current));
-        self.spare.append(&mut self.full);
-        let mut total = 0;
-        self.spare.retain_mut(|c| {
-            c.clear();
-            total += c.capacity();
-            c.capacity() > 0 && total <= Self::RETAINED
-        });
-    }
-
-    /// A chunk with room for n more bytes.
-    #[inline(always)]
-    fn room(&mut self, n: usize) -> &mut Vec<u8> {
-        if self.current.capacity() - self.current.len() < n {
-            self.next_chunk(n);
-        }
-        &mut self.current
-    }
-
-    #[cold]
-    #[inline(never)]
-    fn next_chunk(&mut self, n: usize) {
-        let next = self.spare.pop().filter(|c| c.capacity() >= n).unwrap_or_else(|| Vec::with_capacity(n.max(Self::CHUNK)));
-        self.full.push(mem::replace(&mut self.current, next));
-    }
-
-    /// Returns the address and the length of the copy.
-    #[inline(always)]
-    fn copy(&mut self, b: &[u8]) -> (u32, u32) {
-        if b.is_empty() {
-            return (0, 0);
-        }
-        let chunk = self.room(b.len());
-        let address = chunk.as_ptr_range().end;
-        chunk.extend_from_slice(b);
-        (address as usize as u32, b.len() as u32)
-    }
-
-    fn headers(&mut self, list: &[(&[u8], Option<&[u8]>)]) -> (u32, u32) {
-        let size = list.iter().map(|(k, v)| 8 + k.len() + v.map_or(0, |v| v.len())).sum();
-        let chunk = self.room(size);
-        let start = chunk.len();
-        for (key, value) in list {
-            let lengths = u64::from(value.map_or(NULL, |v| v.len() as u32)) << 32 | key.len() as u64;
-            chunk.extend_from_slice(&lengths.to_le_bytes());
-            chunk.extend_from_slice(key);
-            chunk.extend_from_slice(value.unwrap_or(&[]));
-        }
-        (chunk[start..].as_ptr() as usize as u32, size as u32)
     }
 }

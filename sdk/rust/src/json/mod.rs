@@ -17,9 +17,11 @@
 //! What is JSON is what RFC 8259 says, nested at most 10,000 levels deep; the whole text is checked. Strings are bytes: that
 //! they are UTF-8 is not checked, and they are compared and copied as they stand.
 
+mod cache;
 mod number;
 mod paths;
 mod scan;
+mod shapes;
 mod text;
 
 pub use crate::bytes::contains;

@@ -1,9 +1,10 @@
 //! Finds the values of many fields in one pass over a text.
 
+use super::cache::Cache;
 use super::scan::{at, bad, between_strings, checked, closing, colon, end, is_bad, space, string, string_member, value, Invalid, MAX_DEPTH};
 use super::text::unquote;
 use crate::bytes::equal;
-use alloc::{format, string::String, vec, vec::Vec};
+use alloc::{boxed::Box, format, string::String, vec, vec::Vec};
 use core::fmt;
 
 /// The keys that lead through nested objects to a field. Arrays on the way are passed through: `items.price` is the price of
@@ -47,7 +48,7 @@ pub struct Found {
     pub end: usize,
 }
 
-/// Fields to search for. It owns the buffers of its searches.
+/// Fields to search for. It owns the buffers of its searches, and is faster for texts with the shape of an earlier one.
 #[derive(Default)]
 pub struct Paths {
     nodes: Vec<Node>,
@@ -56,6 +57,7 @@ pub struct Paths {
     scratch: Vec<u8>,
     search: u64,
     only_fields: bool, // no path is empty
+    caches: Box<[Cache; 2]>, // of find_all and find
 }
 
 /// What can follow after some keys.
@@ -214,6 +216,24 @@ impl Paths {
     #[inline(always)]
     fn run(&mut self, b: &[u8], last: bool) -> usize {
         self.found.clear();
+        if self.caches[usize::from(last)].search(b, &mut self.found) {
+            return b.len();
+        }
+        self.miss(b, last)
+    }
+
+    /// Searches a text of an unknown shape.
+    #[inline(never)]
+    fn miss(&mut self, b: &[u8], last: bool) -> usize {
+        let end = self.parse(b, last);
+        if !is_bad(end) {
+            self.caches[usize::from(last)].missed(b, &self.found);
+        }
+        end
+    }
+
+    #[inline(always)]
+    fn parse(&mut self, b: &[u8], last: bool) -> usize {
         self.search += 1;
         if !self.only_fields || b.first_chunk() != Some(b"{\"") {
             let i = space(b, 0);

@@ -3,6 +3,7 @@
 //! Positions are plain numbers, and one with the highest bit set says where a text stops being JSON: a guest returns a number
 //! much faster than a `Result`.
 
+use crate::block::Block;
 use crate::bytes::{chunk, find, matches, only, starts_with, Class};
 use alloc::vec::Vec;
 use core::fmt;
@@ -105,7 +106,7 @@ fn spaces(b: &[u8], mut i: usize) -> usize {
 }
 
 /// The bytes that end a string or are not allowed to stand in one as they are.
-const SPECIAL: Class<3> = [(0, 0x1f), only(b'"'), only(b'\\')];
+pub(crate) const SPECIAL: Class<3> = [(0, 0x1f), only(b'"'), only(b'\\')];
 
 /// Where the first special byte from i on lies; the length of the text if there is none.
 #[inline(always)]
@@ -128,6 +129,12 @@ fn closing_far(b: &[u8], i: usize) -> usize {
 #[inline(always)]
 pub(crate) fn string(b: &[u8], i: usize) -> usize {
     rest_of_string(b, closing(b, i + 1))
+}
+
+/// `string` for one that is known to be long or to have escapes.
+#[inline(never)]
+pub(crate) fn long_string(b: &[u8], i: usize) -> usize {
+    rest_of_string(b, find(b, i + 1, SPECIAL))
 }
 
 /// Skips what is left of a string from its first special byte on.
@@ -187,8 +194,26 @@ fn digits(b: &[u8], i: usize) -> usize {
     }
 }
 
+/// The length of a number without sign or exponent that a comma or a closing bracket follows within the block.
+#[inline(always)]
+pub(crate) fn short_number(block: Block) -> Option<usize> {
+    let ends = block.matches([only(b','), only(b'}'), only(b']')]);
+    let end = ends & ends.wrapping_neg();
+    let digits = block.matches([(b'0', b'9')]);
+    let others = !digits & end.wrapping_sub(1);
+    let mut faults = end & 1 | block.matches([only(b'0')]) & digits >> 1 & 1;
+    if others != 0 {
+        // One point is allowed, between digits.
+        faults |= others & (!block.matches([only(b'.')]) | (others - 1) | 1 | end >> 1);
+    }
+    (faults == 0).then_some(ends.trailing_zeros() as usize)
+}
+
 fn number(b: &[u8], mut i: usize) -> usize {
-    // Most numbers are a few digits: where the first byte lies that is none is computed for eight at once.
+    if let Some(length) = chunk(b, i).and_then(|block| short_number(Block::load(block))) {
+        return i + length;
+    }
+    // Near the end of the text no block is left. The first byte that is not a digit is then sought among eight at once.
     let w = word(b, i);
     let others = (w ^ 0x3030_3030_3030_3030).wrapping_add(0x7676_7676_7676_7676) | w;
     let count = (others & 0x8080_8080_8080_8080).trailing_zeros() as usize / 8;
@@ -212,7 +237,8 @@ fn number(b: &[u8], mut i: usize) -> usize {
     i
 }
 
-fn scalar(b: &[u8], i: usize) -> usize {
+#[inline(never)]
+pub(crate) fn scalar(b: &[u8], i: usize) -> usize {
     let word: &[u8] = match at(b, i) {
         b't' => b"true",
         b'f' => b"false",
@@ -279,7 +305,19 @@ fn container(b: &[u8], mut i: usize, around: usize, visit: &mut impl FnMut(Range
             }
             visit(i..end);
             i = end;
-            if key {
+            if key && between_strings(b, i, b':') {
+                // A member with a string value takes one iteration instead of two.
+                let end = string(b, i + 1);
+                if is_bad(end) {
+                    return end;
+                }
+                visit(i + 1..end);
+                i = end;
+                if between_strings(b, i, b',') {
+                    i += 1;
+                    continue;
+                }
+            } else if key {
                 i = space(b, i);
                 if at(b, i) != b':' {
                     return bad(i);

@@ -1,0 +1,104 @@
+//! Sixteen bytes that are examined together: with SIMD instructions in a guest, one by one elsewhere.
+//!
+//! Results are bit masks with the first byte's bit lowest.
+
+use crate::bytes::Class;
+pub(crate) use imp::Block;
+
+#[cfg(target_feature = "simd128")]
+mod imp {
+    use super::Class;
+    use core::arch::wasm32::*;
+
+    #[derive(Clone, Copy)]
+    pub struct Block(v128);
+
+    #[repr(C, packed)]
+    struct Unaligned(v128);
+
+    impl Block {
+        #[inline(always)]
+        pub fn load(bytes: &[u8; 16]) -> Self {
+            Block(unsafe { v128_load(bytes.as_ptr().cast()) }) // sixteen bytes are there
+        }
+
+        /// Loads the block with an index. Volatile loads keep their order, so if the highest address is loaded first,
+        /// its bounds check in the broker covers the other blocks.
+        #[inline(always)]
+        pub(super) fn load_in_order(bytes: &[u8], index: usize) -> Self {
+            Block(unsafe { bytes[16 * index..][..16].as_ptr().cast::<Unaligned>().read_volatile() }.0)
+        }
+
+        #[inline(always)]
+        fn lanes<const N: usize>(self, class: Class<N>) -> v128 {
+            let within = |(low, high)| u8x16_le(u8x16_sub(self.0, u8x16_splat(low)), u8x16_splat(high - low));
+            class.iter().fold(u8x16_splat(0), |any, &range| v128_or(any, within(range)))
+        }
+
+        #[inline(always)]
+        pub fn matches<const N: usize>(self, class: Class<N>) -> u32 {
+            u8x16_bitmask(self.lanes(class)).into()
+        }
+
+        #[inline(always)]
+        pub fn equal(self, other: Self) -> u32 {
+            u8x16_bitmask(u8x16_eq(self.0, other.0)).into()
+        }
+
+        #[inline(always)]
+        pub fn matches_four<const N: usize>(bytes: &[u8; 64], class: Class<N>) -> u64 {
+            let quarter = |index| Self::load_in_order(bytes, index).lanes(class);
+            let (d, c, b, a) = (quarter(3), quarter(2), quarter(1), quarter(0));
+            if u8x16_bitmask(v128_or(v128_or(d, c), v128_or(b, a))) == 0 {
+                return 0;
+            }
+            let bits = |v| u64::from(u8x16_bitmask(v));
+            bits(a) | bits(b) << 16 | bits(c) << 32 | bits(d) << 48
+        }
+    }
+}
+
+#[cfg(not(target_feature = "simd128"))]
+mod imp {
+    use super::Class;
+
+    #[derive(Clone, Copy)]
+    pub struct Block([u8; 16]);
+
+    fn matches(bytes: &[u8], class: &[(u8, u8)]) -> u64 {
+        let within = |c: &u8| class.iter().any(|(low, high)| (low..=high).contains(&c));
+        bytes.iter().rev().fold(0, |bits, c| bits << 1 | u64::from(within(c)))
+    }
+
+    impl Block {
+        pub fn load(bytes: &[u8; 16]) -> Self {
+            Block(*bytes)
+        }
+
+        pub(super) fn load_in_order(bytes: &[u8], index: usize) -> Self {
+            Block(core::array::from_fn(|i| bytes[16 * index + i]))
+        }
+
+        pub fn matches<const N: usize>(self, class: Class<N>) -> u32 {
+            matches(&self.0, &class) as u32
+        }
+
+        pub fn equal(self, other: Self) -> u32 {
+            self.0.iter().zip(other.0).rev().fold(0, |bits, (&a, b)| bits << 1 | u32::from(a == b))
+        }
+
+        pub fn matches_four<const N: usize>(bytes: &[u8; 64], class: Class<N>) -> u64 {
+            matches(bytes, &class)
+        }
+    }
+}
+
+impl Block {
+    /// Loads the first 48 bytes.
+    #[inline(always)]
+    pub fn load_three(bytes: &[u8]) -> [Self; 3] {
+        let block = |index| Self::load_in_order(bytes, index);
+        let (c, b, a) = (block(2), block(1), block(0));
+        [a, b, c]
+    }
+}
