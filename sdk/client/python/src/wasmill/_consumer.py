@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import AsyncIterator, Iterator
-from typing import Any
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
+from typing import Any, TypeVar
 
-from ._reader import TopicReader
-from ._records import Record, decode
+from ._reader import Page, TopicReader, next_position
+from ._records import Record
 from ._transport import Transport
+
+T = TypeVar("T")
 
 
 class AsyncConsumer:
@@ -38,31 +40,43 @@ class AsyncConsumer:
 
     async def poll(self) -> list[Record]:
         """The next records; none if none has come in time, and without `follow` none at the end."""
-        answer = await self.fetch()
-        return list(self.give(answer)) if answer else []
+        page = await self._next_page()
+        return list(self._give(page)) if page else []
 
     async def __aiter__(self) -> AsyncIterator[Record]:
-        while (answer := await self.fetch()) is not None:
-            for record in self.give(answer):
+        while page := await self._next_page():
+            for record in self._give(page):
                 yield record
 
     async def fetch(self) -> dict[str, Any] | None:
-        """The answer to one request; None at the end."""
+        """The JSON response to one request; None at the end."""
+        answer = await self._read(self._reader.read_json)
+        return None if self._ended(answer["partitions"]) else answer
+
+    def give(self, answer: dict[str, Any]) -> Iterator[Record]:
+        """The records of a response from `fetch`. The position moves with them."""
+        return self._give(Page.of(self._topic, answer))
+
+    async def _next_page(self) -> Page | None:
+        page = await self._read(self._reader.read)
+        return None if self._ended(page.partitions) else page
+
+    async def _read(self, read: Callable[[str], Awaitable[T]]) -> T:
         while True:
             if await self._reader.topic_was_recreated():
                 self.seek("earliest")
-            offsets, position = self._next, self.position
-            answer = await self._reader.read(position)
+            offsets = self._next
+            result = await read(self.position)
             if self._next is offsets:  # no seek during the request
-                ended = not self._follow and not answer["records"] and answer["next"] == position
-                return None if ended else answer
+                return result
 
-    def give(self, answer: dict[str, Any]) -> Iterator[Record]:
-        """The records of an answer. The position moves with them."""
-        ends = {p["partition"]: p["next_offset"] for p in answer["partitions"]}
-        self._next = offsets = ends | {r["partition"]: r["offset"] for r in reversed(answer["records"])}
-        for r in answer["records"]:
-            record = decode(self._topic, r)
+    def _ended(self, partitions: list[dict[str, Any]]) -> bool:
+        return not self._follow and next_position(partitions) == self.position
+
+    def _give(self, page: Page) -> Iterator[Record]:
+        ends = {p["partition"]: p["next_offset"] for p in page.partitions}
+        self._next = offsets = ends | {r.partition: r.offset for r in reversed(page.records)}
+        for record in page.records:
             offsets[record.partition] = record.offset + 1
             yield record
             if self._next is not offsets:  # replaced by a seek

@@ -3,12 +3,16 @@
 from __future__ import annotations
 
 import functools
+import json
 import re
 import time
-from typing import Any
+from collections.abc import Mapping
+from typing import Any, NamedTuple
 
+from ._batches import decode_fetch
 from ._errors import WasmillError, log
-from ._transport import Transport, segment
+from ._records import Record, decode
+from ._transport import BINARY_FETCH, Transport, segment
 
 METADATA_MAX_AGE = 2.0  # seconds
 MAX_URL_PARTITIONS = 100  # a position of more partitions may exceed the limit of a proxy on URLs or headers
@@ -19,8 +23,27 @@ SHARED_WAIT = 0.1  # seconds that each of several requests waits for records
 _POSITION = re.compile(r"\d+:-?\d+(,\d+:-?\d+)*")
 
 
+class Page(NamedTuple):
+    """The result of a fetch."""
+
+    partitions: list[dict[str, Any]]
+    records: list[Record]
+
+    @classmethod
+    def of(cls, topic: str, response: dict[str, Any]) -> Page:
+        return cls(response["partitions"], [decode(topic, r) for r in response["records"]])
+
+
+def next_position(partitions: list[dict[str, Any]]) -> str:
+    return ",".join(f"{p['partition']}:{p['next_offset']}" for p in partitions)
+
+
 class TopicReader:
-    """Makes the requests of a consumer."""
+    """Makes the requests of a consumer.
+
+    A backlog is fetched as record batches, whose checksums the client verifies. All other requests use JSON, for which
+    the broker resolves positions, verifies and decompresses.
+    """
 
     def __init__(self, transport: Transport, topic: str, wait: float, max_bytes: int):
         self._transport = transport
@@ -31,6 +54,8 @@ class TopicReader:
         self._id: int | None = None
         self._partitions = 0
         self._refresh_at = 0.0
+        self._last: list[dict[str, Any]] = []  # the partitions of the previous page
+        self._json_only = False  # from an unusable binary response to the next refresh
 
     async def topic_was_recreated(self) -> bool:
         """Refreshes stale metadata, and reports whether the name now belongs to another topic."""
@@ -40,11 +65,54 @@ class TopicReader:
         recreated = self._id not in (None, topic["id"])
         self._id, self._partitions = topic["id"], topic["partitions"]
         self._refresh_at = time.monotonic() + METADATA_MAX_AGE
+        self._json_only = False
         if recreated:
             log.warning("topic %s was deleted and recreated; reading it from the beginning", self._topic)
         return recreated
 
-    async def read(self, position: str) -> dict[str, Any]:
+    async def read(self, position: str) -> Page:
+        """The next records."""
+        page = None
+        if self._has_backlog(position):
+            page = await self._transport.retrying(self._read_batches)
+            self._json_only = page is None
+        page = page or Page.of(self._topic, await self.read_json(position))
+        self._last = page.partitions
+        return page
+
+    def _has_backlog(self, position: str) -> bool:
+        """Whether the position follows the previous page, which covered all partitions and left records behind."""
+        return (
+            not self._json_only
+            and self._partitions <= len(self._last) <= MAX_FETCH_PARTITIONS
+            and any(p["next_offset"] < p["high_watermark"] for p in self._last)
+            and position == next_position(self._last)
+        )
+
+    async def _read_batches(self) -> Page | None:
+        """The page after the previous one, or None if the request must be repeated as JSON."""
+        offsets = {p["partition"]: p["next_offset"] for p in self._last}
+        try:
+            body, _ = await self._transport.once(
+                "POST",
+                "/v1/fetch",
+                data=json.dumps({"partitions": self._wanted(offsets)}).encode(),
+                content_type="application/json",
+                headers={"Accept": BINARY_FETCH, "Wasmill-Verify": "crc32c"},
+                expect=BINARY_FETCH,
+            )
+        except WasmillError as e:
+            if e._refused_early:
+                raise
+            return None
+        decoded = decode_fetch(body, self._topic, offsets)
+        return Page(*decoded) if decoded and next_position(decoded[0]) != next_position(self._last) else None
+
+    def _wanted(self, offsets: Mapping[int, int | str]) -> list[dict[str, Any]]:
+        size = max(self._max_bytes // len(offsets), min(self._max_bytes, MIN_PARTITION_BYTES))
+        return [{"topic": self._topic, "partition": p, "offset": o, "max_bytes": size} for p, o in offsets.items()]
+
+    async def read_json(self, position: str) -> dict[str, Any]:
         """The next records, in the format of GET /v1/topics/{topic}/records."""
         if max(self._partitions, position.count(",") + 1) > MAX_URL_PARTITIONS:
             return await self._read_partitions(position)
@@ -61,8 +129,7 @@ class TopicReader:
         pairs = [pair.split(":") for pair in position.split(",")] if _POSITION.fullmatch(position) else []
         offsets = dict.fromkeys(range(self._partitions), "earliest" if pairs else position)
         offsets |= {int(partition): offset for partition, offset in pairs if offset != "-1"}
-        size = max(self._max_bytes // len(offsets), min(self._max_bytes, MIN_PARTITION_BYTES))
-        wanted = [{"topic": self._topic, "partition": p, "offset": o, "max_bytes": size} for p, o in offsets.items()]
+        wanted = self._wanted(offsets)
         wait = self._wait if len(wanted) <= MAX_FETCH_PARTITIONS else min(self._wait, SHARED_WAIT)
         partitions: list[dict[str, Any]] = []
         for i in range(0, len(wanted), MAX_FETCH_PARTITIONS):
@@ -72,7 +139,7 @@ class TopicReader:
             "topic": self._topic,
             "records": [record for p in partitions for record in p["records"]],
             "partitions": partitions,
-            "next": ",".join(f"{p['partition']}:{p['next_offset']}" for p in partitions),
+            "next": next_position(partitions),
         }
 
     async def _fetch(self, wanted: list[dict[str, Any]], wait: float) -> list[dict[str, Any]]:

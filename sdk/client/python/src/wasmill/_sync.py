@@ -361,8 +361,8 @@ class Consumer:
         return self._loop.run(self._consumer.poll())
 
     def __iter__(self) -> Iterator[Record]:
-        while (answer := self._loop.run(self._consumer.fetch())) is not None:
-            yield from self._consumer.give(answer)
+        while page := self._loop.run(self._consumer._next_page()):
+            yield from self._consumer._give(page)
 
 
 class Group:

@@ -24,6 +24,7 @@ FIRST_PAUSE, LAST_PAUSE = 0.05, 2.0  # seconds between two attempts, at most
 HUNG_AFTER = 0.5  # seconds that a response must be overdue for a cancelled call to count against its server
 MAX_REDIRECTS = 10
 NO_CONTENT = "204"  # as `expect`: the call has no response body
+BINARY_FETCH = "application/vnd.wasmill.fetch"  # as `expect`: the body has this media type and is returned as bytes
 _CERTIFICATE_ALERT = re.compile(r"ALERT_(\w*CERTIFICATE|UNKNOWN_CA)")
 
 
@@ -76,7 +77,9 @@ def _origin(url: str) -> tuple[str, str]:
 
 
 def _parse(status: int, headers: Mapping[str, str], raw: bytes, expect: str, auth: Authorization | None) -> Any:
-    """The JSON of a broker's successful response. Raises WasmillError for anything else."""
+    """The body of a broker's successful response. Raises WasmillError for anything else."""
+    if status == 200 and expect == BINARY_FETCH == headers.get("Content-Type"):
+        return raw
     if auth and status >= 300:
         raw = auth.redact(raw)
     try:
@@ -186,7 +189,7 @@ class Transport:
 
         The broker may take `wait` seconds longer than the timeout.
 
-        `expect` is a field that the response must have, or NO_CONTENT. It tells a result from the page of a proxy.
+        `expect` is a field that the response must have, NO_CONTENT or BINARY_FETCH. It tells a result from a proxy's page.
         """
         sent = {**(headers or {}), **({"Content-Type": content_type} if content_type else {})}
         request = _Request(method, path, query, data, sent, wait, expect)
