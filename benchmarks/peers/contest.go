@@ -14,7 +14,8 @@ type contest struct {
 	warm   time.Duration // how long a peer works before each measurement
 	each   time.Duration
 	tools  string
-	fill   bool // fill the page cache before each workload
+	fill   bool    // fill the page cache before each workload
+	driver *driver // if set, it generates the load
 }
 
 func (c *contest) fillCache(ctx context.Context) error {
@@ -76,12 +77,18 @@ func (c *contest) forEach(w workload, do func(p peer) error) error {
 // turn measures one peer once. What is written goes into a topic that is new and removed at once, so that nobody
 // pays for what another one wrote.
 func (c *contest) turn(ctx context.Context, w workload, p peer, t topic) (sample, error) {
-	if w.reads() {
+	work := func() (sample, error) {
+		if c.driver != nil {
+			return c.driver.turn(w, p, t, c.each.Seconds())
+		}
 		return w.turn(ctx, p, t, c.warm, c.each)
+	}
+	if w.reads() {
+		return work()
 	}
 	if err := p.create(ctx, t); err != nil {
 		return sample{}, err
 	}
-	s, err := w.turn(ctx, p, t, c.warm, c.each)
+	s, err := work()
 	return s, errors.Join(err, p.remove(ctx, t), settle(ctx))
 }

@@ -6,6 +6,7 @@
 //	go run ./benchmarks/peers -peers listener,kafka        # also Wasmill's Kafka listener
 //	go run ./benchmarks/peers -brokers 3                   # clusters, with three copies of everything
 //	go run ./benchmarks/peers -jobs pipeline,count -each 2s # from producer to consumer, against Kafka Streams
+//	go run ./benchmarks/peers -clients python,typescript   # against kafka-python and KafkaJS
 //
 // What is equal: connections, bytes of a request, partitions (a stream in NATS), durability, and the way in which
 // the load generator speaks to each. All brokers run all the time; those that are not measured are idle.
@@ -39,6 +40,7 @@ type settings struct {
 	tools   string
 	dir     string
 	jobs    string
+	clients string
 	flush   string
 	rate    int
 	fill    bool
@@ -65,6 +67,8 @@ func main() {
 	flag.StringVar(&s.tools, "tools", ".tools", "folder for Kafka and NATS, which are fetched when they are not there")
 	flag.StringVar(&s.dir, "dir", "", "folder for data; a temporary one by default")
 	flag.StringVar(&s.jobs, "jobs", "", "comma-separated end-to-end jobs to run instead of the workloads; NATS is left out")
+	flag.StringVar(&s.clients, "clients", "",
+		"clients to compare with Kafka's instead of the workloads: python, typescript or python,typescript")
 	flag.StringVar(&s.flush, "flush", "fsync", "flush setting of Wasmill's topics in jobs: fsync, relaxed or fsync,relaxed")
 	flag.IntVar(&s.rate, "rate", 20_000, "records per second while a job's latency is measured; 0 skips that")
 	flag.StringVar(&s.chart, "chart", "", "SVG file for a chart of the first job")
@@ -96,6 +100,9 @@ func compare(ctx context.Context, s settings) (err error) {
 	plan := planWorkloads
 	if s.jobs != "" {
 		plan = planJobs
+	}
+	if s.clients != "" {
+		plan, s.peers = planClients, "kafka"
 	}
 	measureAll, err := plan(s)
 	if err != nil {

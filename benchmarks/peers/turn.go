@@ -55,11 +55,11 @@ type sample struct {
 	processor float64 // microseconds of the brokers' processor time a record
 	compiling float64 // share of one CPU that just-in-time compilers used
 	latencies []time.Duration
+	clients   float64 // microseconds of the load generator's CPU time per record; only for jobs and drivers
 
 	// Only jobs measure these.
-	clients float64 // microseconds of the load generator's CPU time per record
-	memory  float64 // peak resident MB of the servers
-	disk    float64 // bytes written to storage per record
+	memory float64 // peak resident MB of the servers
+	disk   float64 // bytes written to storage per record
 }
 
 func (s sample) percentile(p float64) time.Duration {

@@ -1,0 +1,152 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+)
+
+// The Kafka clients that the Python and TypeScript clients are measured against. crc32c is kafka-python's optional
+// checksum extension.
+const (
+	kafkaPythonVersion = "3.0.13"
+	crc32cVersion      = "2.9.post0"
+	kafkaJSVersion     = "2.2.4"
+)
+
+// languages install both clients of a language and return the command of its driver. Paths are relative to the root
+// of the repository.
+var languages = map[string]func(ctx context.Context, tools string) (*exec.Cmd, error){
+	"python": pythonDriver, "typescript": nodeDriver,
+}
+
+func pythonDriver(ctx context.Context, tools string) (*exec.Cmd, error) {
+	venv := filepath.Join(tools, "peers-python")
+	python := filepath.Join(venv, "bin", "python")
+	if err := run(exec.CommandContext(ctx, "python3", "-m", "venv", venv)); err != nil {
+		return nil, err
+	}
+	return exec.CommandContext(ctx, python, "benchmarks/peers/clients/driver.py"),
+		run(exec.CommandContext(ctx, python, "-m", "pip", "install", "--editable", "sdk/client/python",
+			"kafka-python=="+kafkaPythonVersion, "crc32c=="+crc32cVersion))
+}
+
+func nodeDriver(ctx context.Context, tools string) (*exec.Cmd, error) {
+	dir := filepath.Join(tools, "kafkajs-"+kafkaJSVersion)
+	driver := exec.CommandContext(ctx, "node", "benchmarks/peers/clients/driver.mjs")
+	driver.Env = append(os.Environ(), "NODE_PATH="+filepath.Join(dir, "node_modules"))
+	return driver, errors.Join(
+		install(dir, func(part string) error {
+			return run(exec.CommandContext(ctx, "npm", "install", "--prefix", part, "kafkajs@"+kafkaJSVersion))
+		}),
+		run(exec.CommandContext(ctx, "npm", "--prefix", "sdk/client/ts", "run", "prepare")))
+}
+
+// driver is a process that runs the clients of one language. It stays alive between turns, so that its code stays
+// compiled. For each turn it reads a line of JSON, and prints the records, the seconds and its CPU seconds.
+type driver struct {
+	turns   io.Writer
+	reports io.Reader
+}
+
+// planClients is planWorkloads for the clients of other languages.
+func planClients(s settings) (func(context.Context, *contest) error, error) {
+	chosen := strings.Split(s.clients, ",")
+	for _, language := range chosen {
+		if languages[language] == nil {
+			return nil, fmt.Errorf("invalid -clients %q; use python, typescript or both", s.clients)
+		}
+	}
+	rows, err := selected(cmp.Or(s.only, "client-100b-1,client-1k-1,consume-*"))
+	if err != nil {
+		return nil, err
+	}
+	for _, w := range rows {
+		if (w.kind != buffered && w.kind != consume) || w.connections != 1 {
+			return nil, fmt.Errorf("-clients cannot run %s; select client or consume workloads with one connection", w.name)
+		}
+	}
+	return func(ctx context.Context, c *contest) error {
+		fmt.Println("| client | work | Wasmill, k/s | Kafka, k/s | ratio | client CPU per record, us | rounds |")
+		fmt.Println("|---|---|---|---|---|---|---|")
+		for _, language := range chosen {
+			if err := c.measureClients(ctx, language, rows); err != nil {
+				return fmt.Errorf("%s: %w", language, err)
+			}
+		}
+		return nil
+	}, nil
+}
+
+func (c *contest) measureClients(ctx context.Context, language string, rows []workload) (err error) {
+	cmd, err := languages[language](ctx, c.tools)
+	if err != nil {
+		return err
+	}
+	cmd.Stderr = os.Stderr
+	turns, inErr := cmd.StdinPipe()
+	reports, outErr := cmd.StdoutPipe()
+	if err := errors.Join(inErr, outErr, cmd.Start()); err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, turns.Close(), cmd.Wait()) }()
+	c.driver = &driver{turns, reports}
+	for _, w := range rows {
+		work := w.name
+		w.name = language + "-" + work // of the topic; Kafka may still be deleting the previous language's
+		res, err := c.measure(ctx, w)
+		if err != nil {
+			return fmt.Errorf("%s: %w", work, err)
+		}
+		rate := func(i int) string { return median(res.samples[i], rateOf, "") + res.coldMark(i) }
+		cpu := func(i int) string { return median(res.samples[i], func(s sample) float64 { return s.clients }, "") }
+		fmt.Printf("| %s | `%s` | %s | %s | %s | %s; %s | %d |\n",
+			language, work, rate(0), rate(1), res.ratioCell(ratio{0, 1}), cpu(0), cpu(1), res.rounds)
+	}
+	return nil
+}
+
+// turn measures the client of a peer once.
+func (d *driver) turn(w workload, p peer, t topic, seconds float64) (sample, error) {
+	turn := map[string]any{"operation": "produce", "topic": t.name, "value": jsonText(w.recordBytes), "seconds": seconds}
+	if w.reads() {
+		turn["operation"] = "consume"
+	}
+	switch p := p.(type) {
+	case *wasmill:
+		turn["product"], turn["server"] = "wasmill", p.URL
+	case *kafka:
+		turn["product"], turn["server"] = "kafka", p.nodes[0].address
+	}
+	before := usageOf(p.pids(t))
+	if err := json.NewEncoder(d.turns).Encode(turn); err != nil {
+		return sample{}, err
+	}
+	var records, elapsed, cpu float64
+	if _, err := fmt.Fscanln(d.reports, &records, &elapsed, &cpu); err != nil {
+		return sample{}, fmt.Errorf("read the driver's report: %w", err)
+	}
+	used := usageOf(p.pids(t)).since(before)
+	return sample{
+		rate: records / elapsed / 1e3, clients: cpu / records * 1e6,
+		processor: float64(used.processor.Microseconds()) / records, compiling: used.compiler.Seconds() / used.elapsed.Seconds(),
+	}, nil
+}
+
+// jsonText returns a JSON object of the given size. Wasmill's clients must escape its quotation marks.
+func jsonText(size int) string {
+	const fieldBytes = 30
+	text, letters := "{", newNoise(0)
+	for n := 0; len(text)+2*fieldBytes < size; n++ {
+		text += fmt.Sprintf(`"field%02d":"%s",`, n, letters.value(n, 17))
+	}
+	text += `"rest":"`
+	return text + string(letters.value(0, size-len(text)-2)) + `"}`
+}
