@@ -1,5 +1,6 @@
-import { TopicReader } from "./reader.js";
-import { ConsumedRecord } from "./records.js";
+import type { Page } from "./batches.js";
+import { nextPosition, TopicReader } from "./reader.js";
+import type { ConsumedRecord } from "./records.js";
 import type { Transport } from "./transport.js";
 
 /** Where and how a consumer reads. */
@@ -24,7 +25,7 @@ export class Consumer implements AsyncIterable<ConsumedRecord> {
 
   constructor(
     transport: Transport,
-    private readonly topic: string,
+    topic: string,
     private readonly options: ConsumerOptions,
   ) {
     this.start = options.start ?? "earliest";
@@ -41,6 +42,15 @@ export class Consumer implements AsyncIterable<ConsumedRecord> {
   seek(start: string): void {
     this.start = start;
     this.next = new Map();
+  }
+
+  /** The records of one fetch; the position moves past all of them. Empty at the end, or with `follow` after `wait`. */
+  async poll(): Promise<ConsumedRecord[]> {
+    for (let page; (page = await this.nextPage(this.options.signal)); ) {
+      this.advance(page);
+      if (page.records.length > 0 || this.options.follow) return page.records;
+    }
+    return [];
   }
 
   [Symbol.asyncIterator](): AsyncGenerator<ConsumedRecord, void, void> {
@@ -66,22 +76,31 @@ export class Consumer implements AsyncIterable<ConsumedRecord> {
   }
 
   private async *records(signal?: AbortSignal): AsyncGenerator<ConsumedRecord, void, void> {
+    for (let page; (page = await this.nextPage(signal)); ) {
+      const offsets = this.next;
+      this.advance(page);
+      for (const r of page.records.toReversed()) offsets.set(r.partition, r.offset);
+      for (const r of page.records) {
+        signal?.throwIfAborted();
+        offsets.set(r.partition, r.offset + 1);
+        yield r;
+        if (this.next !== offsets) break;
+      }
+      if (this.next === offsets) this.advance(page);
+    }
+  }
+
+  /** The result of one request, or undefined at the end. */
+  private async nextPage(signal?: AbortSignal): Promise<Page | undefined> {
     for (;;) {
       if (await this.reader.topicWasRecreated(signal)) this.seek("earliest");
       const [offsets, before] = [this.next, this.position]; // a seek replaces this.next
-      const { records, partitions, next } = await this.reader.read(before, signal);
-      if (this.next !== offsets) continue;
-      for (const p of partitions) offsets.set(p.partition, p.next_offset);
-      for (const r of records.toReversed()) offsets.set(r.partition, r.offset);
-      for (const r of records) {
-        signal?.throwIfAborted();
-        const record = new ConsumedRecord(this.topic, r);
-        offsets.set(r.partition, r.offset + 1);
-        yield record;
-        if (this.next !== offsets) break;
-      }
-      for (const p of partitions) offsets.set(p.partition, p.next_offset);
-      if (!this.options.follow && records.length === 0 && next === before) return;
+      const page = await this.reader.read(before, signal);
+      if (this.next === offsets) return this.options.follow || nextPosition(page.partitions) !== before ? page : undefined;
     }
+  }
+
+  private advance({ partitions }: Page): void {
+    for (const p of partitions) this.next.set(p.partition, p.next_offset);
   }
 }

@@ -1,5 +1,5 @@
 import { errorOf, WasmillError, type Problem } from "./errors.js";
-import { ConsumedRecord, type Fetched } from "./records.js";
+import { ConsumedRecord, decode, type Fetched } from "./records.js";
 import { firstPause, lastPause, noContent, postJSON, randomID, sleep, type Transport } from "./transport.js";
 
 const aliveEvery = 10_000; // milliseconds; a member that is silent for 45 s loses its partitions
@@ -64,7 +64,7 @@ export class GroupFetch {
         return;
       }
       const { record, at } = next.value;
-      yield new ConsumedRecord(at.topic, record);
+      yield new ConsumedRecord(at.topic, decode(record));
       at.offset = record.offset + 1;
     } while (performance.now() < due && !signal?.aborted);
   }

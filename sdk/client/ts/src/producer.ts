@@ -1,6 +1,6 @@
 import { PartlyFailed } from "./errors.js";
 import { produceBatch, type Outcome } from "./produce.js";
-import { encode, type Place, type RecordOptions, type Value } from "./records.js";
+import { encodeBuffered, type Place, type RecordOptions, type Value } from "./records.js";
 import type { Transport } from "./transport.js";
 
 const maxRecords = 10_000; // of a request
@@ -52,7 +52,7 @@ export class Producer {
    * Throws a TypeError for data that JSON would lose, such as NaN, undefined or a Map.
    */
   send(value: Value, options?: RecordOptions): Promise<Place | null> {
-    const line = encode(value, options);
+    const line = encodeBuffered(value, options);
     const written = new Promise<Place | null>((resolve, reject) => {
       const settle = (outcome: Outcome) => {
         if (!(outcome instanceof Error)) return resolve(outcome);

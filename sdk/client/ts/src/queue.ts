@@ -1,5 +1,5 @@
 import { WasmillError } from "./errors.js";
-import { ConsumedRecord, type Fetched } from "./records.js";
+import { ConsumedRecord, decode, type Fetched } from "./records.js";
 import { type Call, noContent, type Transport } from "./transport.js";
 
 /** The settings of a work queue. */
@@ -50,7 +50,7 @@ export class Delivery extends ConsumedRecord {
   readonly lease: number;
 
   constructor(topic: string, r: Received, lease = 0) {
-    super(topic, r);
+    super(topic, decode(r));
     this.deliveries = r.deliveries;
     this.receipt = r.receipt;
     this.lease = lease;

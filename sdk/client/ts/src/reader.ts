@@ -1,6 +1,7 @@
-import { errorOf, type Problem } from "./errors.js";
-import type { Fetched } from "./records.js";
-import { postJSON, type Transport } from "./transport.js";
+import { decodeFetch, type Page, type Progress } from "./batches.js";
+import { errorOf, refusedEarly, WasmillError, type Problem } from "./errors.js";
+import { ConsumedRecord, decode, type Fetched } from "./records.js";
+import { binaryFetch, postJSON, type Transport } from "./transport.js";
 
 const metadataMaxAge = 2000; // milliseconds
 const maxURLPartitions = 100; // a position of more partitions may exceed the limit of a proxy on URLs or headers
@@ -11,23 +12,29 @@ const sharedWait = 100; // milliseconds that each of several requests waits for 
 /** The response of GET /v1/topics/{topic}/records. */
 interface TopicRecords {
   records: Fetched[];
-  partitions: { partition: number; next_offset: number }[];
-  next: string;
+  partitions: Progress[];
 }
 
-interface Partition {
-  partition: number;
-  next_offset: number;
+interface Partition extends Progress {
   records: Fetched[];
   error?: Problem;
 }
 
-/** Makes the requests of a consumer. */
+export function nextPosition(partitions: readonly Progress[]): string {
+  return partitions.map((p) => `${p.partition}:${p.next_offset}`).join(",");
+}
+
+/**
+ * Makes the requests of a consumer. A backlog is fetched as record batches, which are faster to decode. All other requests
+ * use JSON, for which the broker resolves positions and decompresses.
+ */
 export class TopicReader {
   private readonly path: string;
   private id: number | undefined;
   private partitions = 0;
   private refreshAt = 0;
+  private last: readonly Progress[] = []; // of the previous page
+  private jsonOnly = false; // from an unusable binary response to the next refresh
 
   constructor(
     private readonly transport: Transport,
@@ -49,10 +56,52 @@ export class TopicReader {
     this.id = topic.id;
     this.partitions = topic.partitions;
     this.refreshAt = performance.now() + metadataMaxAge;
+    this.jsonOnly = false;
     return recreated;
   }
 
-  read(position: string, signal?: AbortSignal): Promise<TopicRecords> {
+  async read(position: string, signal?: AbortSignal): Promise<Page> {
+    let page: Page | undefined;
+    if (this.hasBacklog(position)) {
+      page = await this.transport.retrying(() => this.readBatches(signal), signal);
+      this.jsonOnly = !page;
+    }
+    if (!page) {
+      const { partitions, records } = await this.readJSON(position, signal);
+      page = { partitions, records: records.map((r) => new ConsumedRecord(this.topic, decode(r))) };
+    }
+    this.last = page.partitions;
+    return page;
+  }
+
+  /** Whether the position follows the previous page, which covered all partitions and left records behind. */
+  private hasBacklog(position: string): boolean {
+    const { last } = this;
+    if (this.jsonOnly || last.length < this.partitions || last.length > maxFetchPartitions) return false;
+    return last.some((p) => p.next_offset < p.high_watermark) && position === nextPosition(last);
+  }
+
+  /** The page after the previous one, or undefined if the request must be repeated as JSON. */
+  private async readBatches(signal?: AbortSignal): Promise<Page | undefined> {
+    const offsets = new Map(this.last.map((p) => [p.partition, p.next_offset]));
+    const call = postJSON({ partitions: this.wanted(offsets) }, binaryFetch);
+    const headers = { ...call.headers, Accept: binaryFetch };
+    try {
+      const { body } = await this.transport.once<ArrayBuffer>("/v1/fetch", { ...call, headers, signal });
+      const page = decodeFetch(body, this.topic, offsets);
+      return page && nextPosition(page.partitions) !== nextPosition(this.last) ? page : undefined;
+    } catch (e) {
+      if (!(e instanceof WasmillError) || refusedEarly(e)) throw e;
+      return undefined;
+    }
+  }
+
+  private wanted(offsets: ReadonlyMap<number, number | string | undefined>): object[] {
+    const size = Math.max(Math.floor(this.maxBytes / offsets.size), Math.min(this.maxBytes, minPartitionBytes));
+    return [...offsets].map(([partition, offset]) => ({ topic: this.topic, partition, offset, max_bytes: size }));
+  }
+
+  private readJSON(position: string, signal?: AbortSignal): Promise<TopicRecords> {
     if (Math.max(this.partitions, position.split(",").length) > maxURLPartitions) {
       return this.readPartitions(position, signal);
     }
@@ -66,13 +115,11 @@ export class TopicReader {
     const offsets = new Map<number, string | undefined>();
     for (let p = 0; p < this.partitions; p++) offsets.set(p, pairs.length > 0 ? "earliest" : position);
     for (const [partition, offset] of pairs) if (offset !== "-1") offsets.set(Number(partition), offset);
-    const size = Math.max(Math.floor(this.maxBytes / offsets.size), Math.min(this.maxBytes, minPartitionBytes));
-    const wanted = [...offsets].map(([partition, offset]) => ({ topic: this.topic, partition, offset, max_bytes: size }));
+    const wanted = this.wanted(offsets);
     const wait = wanted.length <= maxFetchPartitions ? this.wait : Math.min(this.wait, sharedWait);
     const partitions: Partition[] = [];
     while (wanted.length > 0) partitions.push(...(await this.fetch(wanted.splice(0, maxFetchPartitions), wait, signal)));
-    const next = partitions.map((p) => `${p.partition}:${p.next_offset}`).join(",");
-    return { records: partitions.flatMap((p) => p.records), partitions, next };
+    return { records: partitions.flatMap((p) => p.records), partitions };
   }
 
   private fetch(partitions: object[], wait: number, signal?: AbortSignal): Promise<Partition[]> {

@@ -26,6 +26,15 @@ export interface Fetched extends Place {
   headers?: { key?: string; key_b64?: string; value?: string | null; value_b64?: string }[];
 }
 
+export type Header = readonly [string, Uint8Array | null];
+
+const encoder = new TextEncoder();
+const decoder = new TextDecoder();
+const exactDecoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
+
+/** The fields of a record, from either response format. */
+interface Decoded extends Place, Pick<Fetched, "timestamp">, Pick<ConsumedRecord, "key" | "value" | "headers"> {}
+
 /** One record as it was read. Keys, values and headers are its bytes, null where there are none. */
 export class ConsumedRecord implements Place {
   readonly partition: number;
@@ -34,21 +43,21 @@ export class ConsumedRecord implements Place {
   readonly key: Uint8Array | null;
   readonly value: Uint8Array | null;
   /** In a name that is not UTF-8, bytes from 0x80 become U+DC80 to U+DCFF. Sending that name restores its bytes. */
-  readonly headers: readonly (readonly [string, Uint8Array | null])[];
+  readonly headers: readonly Header[];
 
-  constructor(readonly topic: string, r: Fetched) {
+  constructor(readonly topic: string, r: Decoded) {
     this.partition = r.partition;
     this.offset = r.offset;
     const timestamp = new Date(r.timestamp ?? NaN);
     this.timestamp = Number.isNaN(timestamp.getTime()) ? null : timestamp;
-    this.key = bytes(r.key, r.key_b64);
-    this.value = bytes(r.value, r.value_b64);
-    this.headers = (r.headers ?? []).map((h) => [h.key ?? escapeName(h.key_b64 ?? ""), bytes(h.value, h.value_b64)]);
+    this.key = r.key;
+    this.value = r.value;
+    this.headers = r.headers;
   }
 
   /** The value as text. */
   text(): string {
-    return this.value === null ? "" : new TextDecoder().decode(this.value);
+    return this.value === null ? "" : decoder.decode(this.value);
   }
 
   /** The value, which is JSON. */
@@ -57,15 +66,32 @@ export class ConsumedRecord implements Place {
   }
 }
 
+/** Decodes a record of a JSON response. */
+export function decode(r: Fetched): Decoded {
+  return {
+    partition: r.partition,
+    offset: r.offset,
+    timestamp: r.timestamp,
+    key: bytes(r.key, r.key_b64),
+    value: bytes(r.value, r.value_b64),
+    headers: (r.headers ?? []).map((h) => [h.key ?? headerName(bytes(null, h.key_b64)), bytes(h.value, h.value_b64)]),
+  };
+}
+
 function bytes(text: string | null | undefined, base64: string | undefined): Uint8Array | null {
   if (base64 !== undefined) return Uint8Array.from(atob(base64), (c) => c.charCodeAt(0));
-  return text === null || text === undefined ? null : new TextEncoder().encode(text);
+  return text === null || text === undefined ? null : encoder.encode(text);
 }
 
 const loneSurrogate = /\p{Surrogate}/u;
 
-function escapeName(base64: string): string {
-  return atob(base64).replace(/[\x80-\xff]/g, (c) => String.fromCharCode(0xdc00 + c.charCodeAt(0)));
+export function headerName(name: Uint8Array | null): string {
+  if (!name) return "";
+  try {
+    return exactDecoder.decode(name);
+  } catch {
+    return Array.from(name, (b) => String.fromCharCode(b < 0x80 ? b : 0xdc00 + b)).join("");
+  }
 }
 
 function unescapeName(name: string): Value {
@@ -89,6 +115,23 @@ export function encode(value: Value, { key, headers, timestamp, partition }: Rec
   const text = JSON.stringify(line); // first, because it detects cycles
   checkJSON("record", line);
   return text + "\n";
+}
+
+/** Only Node.js has it. */
+const { Buffer } = globalThis as {
+  Buffer?: { from(buffer: ArrayBufferLike, offset: number, length: number): { toString(encoding: "base64"): string } };
+};
+const maxBase64Bytes = 64 << 10; // a larger value could exceed the body limit of a proxy only because of base64
+
+/**
+ * encode for a producer, which chooses the size of its requests. A value of bytes is sent as base64, which is longer but
+ * faster than decoding and escaping it.
+ */
+export function encodeBuffered(value: Value, options?: RecordOptions): string {
+  if (!Buffer || !(value instanceof Uint8Array) || value.length > maxBase64Bytes) return encode(value, options);
+  const base64 = Buffer.from(value.buffer, value.byteOffset, value.length).toString("base64");
+  const rest = options ? encode(null, options).slice('{"value":null'.length) : "}\n";
+  return `{"value_b64":"${base64}"${rest}`;
 }
 
 /** Refuses what JSON.stringify turns into null or {}. Properties that are undefined or methods count as absent. */
@@ -121,7 +164,7 @@ function member(name: string, value: unknown): Record<string, unknown> {
   if (!ArrayBuffer.isView(view)) return { [name]: value };
   const raw = new Uint8Array(view.buffer, view.byteOffset, view.byteLength);
   try {
-    return { [name]: new TextDecoder("utf-8", { fatal: true, ignoreBOM: true }).decode(raw) };
+    return { [name]: exactDecoder.decode(raw) };
   } catch {
     return { [name + "_b64"]: btoa(Array.from(raw, (b) => String.fromCharCode(b)).join("")) };
   }

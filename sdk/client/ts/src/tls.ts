@@ -1,5 +1,6 @@
-// The fetch of Node.js has no TLS options, so requests that need them use node:https. The module is loaded on demand
-// and its types are declared here, because this package also runs in browsers and has no dependencies.
+// The fetch of Node.js has no TLS options and is slow for large responses, so some requests use node:https or node:http.
+// The modules are loaded on demand and their types are declared here, because this package also runs in browsers and has
+// no dependencies.
 
 /** Paths of PEM files. They are read at the first request. */
 export interface TLSOptions {
@@ -19,24 +20,32 @@ export interface Outgoing {
   signal: AbortSignal;
 }
 
-/** Sends a request without following redirects. */
-export type Send = (url: string, request: Outgoing) => Promise<Response>;
+/** The part of a fetch response that the transport uses. */
+export type Reply = Pick<Response, "ok" | "status" | "headers" | "body" | "text" | "arrayBuffer">;
 
-interface Incoming extends AsyncIterable<Uint8Array<ArrayBuffer>> {
+/** Sends a request without following redirects. */
+export type Send = (url: string, request: Outgoing) => Promise<Reply>;
+
+interface Incoming {
   statusCode: number;
   headers: Record<string, string>;
+  on(event: "data", listener: (chunk: Uint8Array) => void): Incoming;
+  on(event: "end" | "error", listener: (error?: Error) => void): Incoming;
+}
+
+interface HTTP {
+  Agent: new (options: object) => object;
+  request(url: string, options: object, respond: (response: Incoming) => void): {
+    on(event: "error", listener: (error: Error) => void): void;
+    end(body?: string): void;
+  };
 }
 
 interface NodeModules {
   "fs/promises": { readFile(path: string): Promise<Uint8Array> };
   tls: { createSecureContext(options: object): object };
-  https: {
-    Agent: new (options: object) => object;
-    request(url: string, options: object, respond: (response: Incoming) => void): {
-      on(event: "error", listener: (error: Error) => void): void;
-      end(body?: string): void;
-    };
-  };
+  http: HTTP;
+  https: HTTP;
 }
 
 const maxIdle = 4000; // milliseconds; the client must close an idle connection before the server does
@@ -54,21 +63,47 @@ export async function sendWithTLS({ caFile, certFile, keyFile = certFile }: TLSO
   const [ca, cert, key] = await Promise.all([caFile, certFile, keyFile].map((path) => path && fs.readFile(path)));
   const secureContext = tls.createSecureContext({ ca, cert, key });
   const agent = new https.Agent({ secureContext, keepAlive: true, timeout: maxIdle });
-  return async (url, request) => {
-    if (!url.startsWith("https:")) return sendByFetch(url, request);
-    const { body, ...options } = request;
-    try {
-      const response = await new Promise<Incoming>((resolve, reject) => {
-        const sending = https.request(url, { ...options, agent }, resolve);
-        sending.on("error", reject);
-        sending.end(body ?? undefined);
-      });
-      const chunks = [];
-      for await (const chunk of response) chunks.push(chunk);
-      const { statusCode: status, headers } = response;
-      return new Response(chunks.length > 0 ? new Blob(chunks) : null, { status, headers });
-    } catch (cause) {
-      throw new TypeError("request failed", { cause }); // as fetch does
-    }
+  return (url, request) => (url.startsWith("https:") ? sendByNode(https, url, request, agent) : sendByFetch(url, request));
+}
+
+/**
+ * A Send that uses node:http for http addresses, and `otherwise` for the rest. It always uses `otherwise` outside Node.js,
+ * and if the application has given fetch another kind of dispatcher, such as a proxy.
+ */
+export function sendDirectly(otherwise: Send): Send {
+  const dispatcher = Reflect.get(globalThis, Symbol.for("undici.globalDispatcher.1")) as object | undefined;
+  if (dispatcher?.constructor.name !== "Agent") return otherwise;
+  return async (url, request) =>
+    url.startsWith("http:") ? sendByNode(await load("http"), url, request) : otherwise(url, request);
+}
+
+function sendByNode(http: HTTP, url: string, { body, ...options }: Outgoing, agent?: object): Promise<Reply> {
+  return new Promise((resolve, reject) => {
+    const fail = (cause: unknown) => reject(new TypeError("request failed", { cause })); // as fetch does
+    const sending = http.request(url, { ...options, agent }, (response) => {
+      const chunks: Uint8Array[] = [];
+      response.on("data", (chunk) => chunks.push(chunk)).on("error", fail);
+      response.on("end", () => resolve(reply(response, chunks)));
+    });
+    sending.on("error", fail);
+    sending.end(body ?? undefined);
+  });
+}
+
+/** Unlike a Response, it copies the body only once. */
+async function reply({ statusCode: status, headers }: Incoming, chunks: readonly Uint8Array[]): Promise<Reply> {
+  const bytes = new Uint8Array(chunks.reduce((size, chunk) => size + chunk.length, 0));
+  let at = 0;
+  for (const chunk of chunks) {
+    bytes.set(chunk, at);
+    at += chunk.length;
+  }
+  return {
+    ok: status >= 200 && status < 300,
+    status,
+    headers: new Headers(headers),
+    body: null,
+    text: async () => new TextDecoder().decode(bytes),
+    arrayBuffer: async () => bytes.buffer,
   };
 }

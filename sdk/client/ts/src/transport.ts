@@ -1,6 +1,6 @@
 import { type Authorization, type CredentialOptions, Credentials } from "./credentials.js";
 import { errorOf, refusedEarly, WasmillError, type Problem } from "./errors.js";
-import { type Outgoing, type Send, sendByFetch, sendWithTLS, type TLSOptions } from "./tls.js";
+import { type Outgoing, type Reply, type Send, sendByFetch, sendDirectly, sendWithTLS, type TLSOptions } from "./tls.js";
 import { Watchdog } from "./watchdog.js";
 
 export const firstPause = 50; // milliseconds between two attempts, at most
@@ -13,6 +13,9 @@ const certificateErrors = /CERT|UNABLE_TO_VERIFY_LEAF_SIGNATURE|UNKNOWN_CA/;
 /** As `expect`: the call has no response body. */
 export const noContent = "204";
 
+/** As `expect`: the body has this media type and is returned as an ArrayBuffer. */
+export const binaryFetch = "application/vnd.wasmill.fetch";
+
 /** What a call sends. */
 export interface Call {
   method?: string;
@@ -22,7 +25,7 @@ export interface Call {
   /** How long the broker may take in addition to the timeout, in milliseconds. */
   wait?: number;
   signal?: AbortSignal | undefined;
-  /** A field that the response must have, or noContent. It tells a result from the page of a proxy. */
+  /** A field that the response must have, noContent or binaryFetch. It tells a result from the page of a proxy. */
   expect?: string;
   /** false: the call is retried only if the broker did not execute it. */
   repeatable?: boolean;
@@ -112,7 +115,7 @@ export class Transport {
     const others = [signal, watch?.signal].filter((s) => s !== undefined);
     let responded = false;
     try {
-      const response = await this.follow(send, url, {
+      const response = await this.follow(expect === binaryFetch ? sendDirectly(send) : send, url, {
         method,
         body: body ?? null,
         headers: { ...headers, ...(auth && { Authorization: auth.value() }) },
@@ -120,7 +123,9 @@ export class Transport {
       });
       this.tlsRefused.delete(server);
       responded = true;
-      return { body: parse(response, await response.text(), expect, auth) as T, headers: response.headers };
+      const binary = response.status === 200 && expect === binaryFetch && response.headers.get("Content-Type") === expect;
+      const result = binary ? await response.arrayBuffer() : parse(response, await response.text(), expect, auth);
+      return { body: result as T, headers: response.headers };
     } catch (e) {
       if (e instanceof WasmillError) {
         if (e.retriable && (e.status >= 500 || e.status < 300)) this.leave(server);
@@ -155,7 +160,7 @@ export class Transport {
    * Follows a redirect unless it would turn a write into a GET, lead from https to http, or take credentials to an
    * origin that is not configured. Browsers hide the status and the target, so no redirect is followed there.
    */
-  private async follow(send: Send, url: string, request: Outgoing, redirects = maxRedirects): Promise<Response> {
+  private async follow(send: Send, url: string, request: Outgoing, redirects = maxRedirects): Promise<Reply> {
     const response = await send(url, request);
     const location = response.headers.get("Location");
     const keepsMethod = (request.method === "GET" ? [301, 302, 303, 307, 308] : [307, 308]).includes(response.status);
@@ -174,7 +179,7 @@ export class Transport {
 }
 
 /** The JSON of a broker's successful response. Throws a WasmillError for anything else. */
-function parse({ ok, status, headers }: Response, text: string, expect?: string, auth?: Authorization): unknown {
+function parse({ ok, status, headers }: Reply, text: string, expect?: string, auth?: Authorization): unknown {
   if (auth && !ok) text = auth.redact(text);
   if (status === 204 && (!expect || expect === noContent)) return undefined;
   const body = parseObject(text);

@@ -6,14 +6,14 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
 
-const binary = process.env["WASMILL"] ?? "wasmill";
+export const binary = process.env["WASMILL"] ?? "wasmill";
 
 /** A broker process that can be killed and started again on its data. WASMILL names the binary. */
 export class Broker {
   private process!: ChildProcess;
 
   private constructor(
-    private readonly data: string,
+    readonly data: string,
     readonly address: string,
   ) {}
 

@@ -42,6 +42,18 @@ test("data that JSON would lose is refused", async (t) => {
   assert.deepEqual(await texts(client.consume("t")), ['{"a":1}', '["1970-01-01T00:00:00.000Z"]', "{}", "abc", "bc"]);
 });
 
+test("a producer sends exactly the bytes of a view", async (t) => {
+  const client = await connect(t);
+  const producer = client.producer("t");
+  const bytes = Uint8Array.from({ length: 100_000 }, (_, n) => n);
+  const values = [bytes.subarray(0, 0), bytes.subarray(30, 300), bytes.subarray(1)];
+  for (const value of values) for (const options of [undefined, { key: value }]) void producer.send(value, options);
+  await producer.flush();
+  const read = [];
+  for await (const r of client.consume("t")) read.push([r.key, r.value]);
+  assert.deepEqual(read, values.flatMap((value) => [[null, value], [value, value]]));
+});
+
 test("concurrent flushes all throw", async (t) => {
   const producer = (await connect(t)).producer("none", { linger: 3_600_000, batchSize: 30 });
   for (const n of [1, 2, 3]) void producer.send(n);
