@@ -53,6 +53,7 @@ func (b *Broker) compose() {
 	}
 	b.loader = transform.NewLoader(transform.LoaderOptions{
 		Engine: b.engine, Modules: b.files, Image: meta.Image, Logger: b.logger, TrustedKeys: o.ModuleKeys,
+		ViewCacheBytes: o.Admission.Answers.Limit() / 4,
 	})
 	b.transactions = new(coordination.Transactions) // completed by composeCoordination
 	to := produce.Destinations{

@@ -41,7 +41,7 @@ func (s Spec) Unloaded(err error) *Pipeline {
 	return p
 }
 
-// LoaderOptions say what pipelines are compiled with. All but TrustedKeys are required.
+// LoaderOptions say what pipelines are compiled with. Engine, Modules, Image and Logger are required.
 type LoaderOptions struct {
 	Engine  *engine.Engine
 	Modules pipeline.ModuleSource
@@ -49,6 +49,8 @@ type LoaderOptions struct {
 	Logger  *slog.Logger
 	// TrustedKeys, if there are any, must have signed the modules of new pipelines.
 	TrustedKeys []ed25519.PublicKey
+	// ViewCacheBytes limits the results that readers of a view share. With 0, every read runs the pipeline.
+	ViewCacheBytes int64
 }
 
 // Loader compiles pipelines. Safe for concurrent use.
@@ -57,12 +59,13 @@ type Loader struct {
 	comparisons *rollout.Allowance
 	backoff     loadBackoff
 	schemas     *serde.Cache
+	views       *viewCache
 	verified    sync.Map // module hash → result of signature.Verify
 }
 
 // NewLoader makes a loader. There is one for a broker, as candidates that are compared share what they may take.
 func NewLoader(o LoaderOptions) *Loader {
-	return &Loader{LoaderOptions: o, comparisons: rollout.NewAllowance()}
+	return &Loader{LoaderOptions: o, comparisons: rollout.NewAllowance(), views: newViewCache(o.ViewCacheBytes)}
 }
 
 // Load compiles a pipeline of the metadata. It always returns one; that it cannot be run is its Err, and is
@@ -78,6 +81,9 @@ func (l *Loader) Load(ctx context.Context, spec Spec) *Pipeline {
 		l.Logger.Error("cannot load a pipeline; it refuses all records until it loads",
 			"pipeline", spec.Name, "version", spec.Version, "error", err)
 		return spec.Unloaded(err)
+	}
+	if spec.Place == abi.PlaceView {
+		p.views = l.views
 	}
 	return p
 }

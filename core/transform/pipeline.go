@@ -29,6 +29,9 @@ type Pipeline struct {
 
 	allWrites bool         // see metadata.Pipeline
 	bypassed  atomic.Int64 // see NoteBypass
+
+	views       *viewCache // nil unless this is a stored view
+	sharedUntil time.Time  // results are cached until then; guarded by views.mu
 }
 
 // newPipeline is a pipeline that its owner holds. run is nil when err says why there is none.

@@ -38,12 +38,8 @@ func (r Read) Through(ctx context.Context, budget *record.Budget, dst, batches [
 		if r.Limit <= 0 {
 			break
 		}
-		if err := x.Decode(ctx, budget, batch); err != nil {
-			return v.bytes(), next, codedError(err, "read %s: %w", r.Source, err).InStorage()
-		}
 		had := len(v.bytes())
-		next, err = r.through(ctx, x, &v, next)
-		x.Release()
+		next, err = r.batch(ctx, budget, x, &v, batch, next)
 		if err != nil || next < batch.NextOffset() {
 			return v.bytes(), next, err
 		}
@@ -52,12 +48,47 @@ func (r Read) Through(ctx context.Context, budget *record.Budget, dst, batches [
 	return v.bytes(), next, nil
 }
 
+// batch adds the output for one batch, from the cache if another reader has computed it.
+func (r Read) batch(ctx context.Context, budget *record.Budget, x *Transformer, v *viewed, b record.Batch, from int64) (int64, error) {
+	var own *viewEntry
+	var result *viewResult
+	if from < b.NextOffset() {
+		if result, own = r.Pipeline.views.find(ctx, r.Pipeline, r.Partition, b); result != nil {
+			v.addResult(b, result)
+			return b.NextOffset(), nil
+		}
+	}
+	defer func() { r.Pipeline.views.finish(own, result) }()
+	if err := x.Decode(ctx, budget, b); err != nil {
+		return from, codedError(err, "read %s: %w", r.Source, err).InStorage()
+	}
+	defer x.Release()
+	had := len(v.bytes())
+	v.repeatable = false
+	next, err := r.through(ctx, x, v, from)
+	if own != nil && err == nil && v.repeatable {
+		if result = (&viewResult{unchanged: x.Untouched()}); !result.unchanged {
+			result.batches = v.bytes()[had:]
+		}
+	}
+	return next, err
+}
+
+// repeatable reports whether the last Run gave the output of the whole batch for every reader. The parts of a large
+// batch depend on the reader's offset and limit, and a failure can be temporary.
+func (x *Transformer) repeatable() bool {
+	failed := func(v pipeline.Verdict) bool { return v.Failed }
+	return x.start == 0 && x.end == len(x.decoded.Records) && !slices.ContainsFunc(x.Result.Verdicts, failed)
+}
+
 // viewed is what a read has made of its batches so far. They are not copied until the pipeline changes one.
 type viewed struct {
 	source    []byte
 	unchanged int // bytes at the start of source that are the result, while built is empty
 	built     []byte
 	copying   bool // a batch was changed or left out
+
+	repeatable bool // of the latest batch; see Transformer.repeatable
 }
 
 func (v *viewed) bytes() []byte {
@@ -69,16 +100,36 @@ func (v *viewed) bytes() []byte {
 
 // add adds what is left of the batch at hand, for which Begin was given built.
 func (v *viewed) add(x *Transformer) error {
-	if !v.copying && len(v.built) == 0 && x.Untouched() {
-		v.unchanged += len(x.decoded.Batch())
+	if x.Untouched() {
+		v.addUnchanged(x.decoded.Batch())
 		return nil
 	}
 	built, err := x.End()
-	if err != nil {
-		return err
+	if err == nil {
+		v.setBuilt(built)
 	}
+	return err
+}
+
+func (v *viewed) addResult(b record.Batch, r *viewResult) {
+	if r.unchanged {
+		v.addUnchanged(b)
+	} else {
+		v.setBuilt(append(v.built, r.batches...))
+	}
+}
+
+func (v *viewed) addUnchanged(b record.Batch) {
+	if !v.copying && len(v.built) == 0 {
+		v.unchanged += len(b)
+	} else {
+		v.setBuilt(append(v.built, b...))
+	}
+}
+
+// setBuilt replaces built, and puts the unchanged batches before it.
+func (v *viewed) setBuilt(built []byte) {
 	v.built, v.unchanged, v.copying = slices.Insert(built, 0, v.source[:v.unchanged]...), 0, true
-	return nil
 }
 
 // through takes the batch at hand through the pipeline, from an offset on and part by part, until there are Limit bytes.
@@ -95,6 +146,7 @@ func (r Read) through(ctx context.Context, x *Transformer, v *viewed, from int64
 		if err := x.Run(ctx, r.Pipeline, in); err != nil {
 			return from, codedError(err, "read %s through %q: %w", r.Source, r.Name, err).InStorage()
 		}
+		v.repeatable = x.repeatable()
 		if behind() <= from { // Run has shortened the part
 			x.Skip()
 		} else if err := x.Keep(); err != nil {
