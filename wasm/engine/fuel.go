@@ -59,7 +59,7 @@ type tank struct {
 	limit  OutOfFuelError
 	left   api.MutableGlobal // nil until the instance has started
 
-	began  time.Time // the call
+	longAt time.Time // when the call becomes a long one
 	given  int64     // what the module has used, and what the global has
 	host   int64     // what host functions have used
 	paid   int64     // of host, when the contexts were looked at last
@@ -76,7 +76,7 @@ type tank struct {
 
 // fill begins a call that may use up to limit and ends with ctx.
 func (t *tank) fill(ctx context.Context, limit OutOfFuelError, now time.Time) {
-	t.ctx, t.limit, t.began, t.given, t.host, t.paid = ctx, limit, now, 0, 0, 0
+	t.ctx, t.limit, t.longAt, t.given, t.host, t.paid = ctx, limit, now.Add(longCallTime), 0, 0, 0
 	t.resumed = now
 	t.give(limit.Limit, now)
 	t.left.Set(uint64(t.given))
@@ -125,10 +125,10 @@ func (t *tank) goOn(used int64) {
 	case used >= t.limit.Limit:
 		limit := t.limit
 		panic(&limit)
-	case t.probation || used > longCallFuel || time.Since(t.began) > longCallTime || t.stack.of.stackBytes() > longCallBytes:
+	case t.probation || used > longCallFuel || time.Since(t.longAt) > 0 || t.stack.of.stackBytes() > longCallBytes:
 		t.takeTurn()
 		t.giveWay()
-	case time.Since(t.resumed) < stretch: // most slices take a fraction of that, and each yield wakes a thread
+	case time.Since(t.resumed) < yieldEvery:
 		return
 	}
 	runtime.Gosched()

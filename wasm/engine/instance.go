@@ -197,6 +197,7 @@ func (in *instance) allocate(size int) (uint32, []byte, error) {
 // run gives one batch to the module and appends its checked actions to dst. The tank must have been filled.
 func (in *instance) run(batch *abi.Input, size int, limits abi.Limits, arena *abi.Arena, dst []abi.Action) ([]abi.Action, error) {
 	in.used = true
+	in.call.tank.allowFor(size)
 	in.call.begin(batch)
 	defer in.call.end()
 	if in.call.command != nil {

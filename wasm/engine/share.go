@@ -23,6 +23,12 @@ const (
 	longCallTime  = 3 * time.Millisecond
 	longCallBytes = 1 << 20 // of the host's memory, for a stack or the tables of an instance: they take milliseconds to make
 	turnTime      = 10 * time.Millisecond
+
+	// A large input adds to longCallTime, so that the same records count as long in one call or in several.
+	inputTimePerByte = 20 * time.Nanosecond
+	maxInputTime     = 10 * time.Millisecond
+	// yieldEvery is how often a short call lets other goroutines run. Each yield wakes a thread if a CPU is idle.
+	yieldEvery = 500 * time.Microsecond
 )
 
 // pace is how much fuel the instances of a module get at a time. A unit takes a third of a nanosecond in most code, and a
@@ -49,6 +55,11 @@ func (p *pace) learn(fuel int64, took time.Duration) {
 
 // turns has room for the long calls that may run at a time.
 func newTurns() queue { return make(queue, max(runtime.GOMAXPROCS(0)-1, 1)) }
+
+// allowFor delays the moment at which a call with size bytes of input becomes a long one.
+func (t *tank) allowFor(size int) {
+	t.longAt = t.longAt.Add(min(time.Duration(size)*inputTimePerByte, maxInputTime))
+}
 
 // takeTurn waits until a long call may go on, with a panic when it need not any more. Who waits longest is next.
 func (t *tank) takeTurn() {
