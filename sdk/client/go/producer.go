@@ -24,7 +24,7 @@ type ProducerOptions struct {
 	MaxBatchBytes    int           // and grows to this one while the one before is pending; default 512 KiB
 	Linger           time.Duration // how long an idle partition waits for more records; default 5 ms, negative for none
 	MaxBufferedBytes int64         // Send blocks while this much is not yet reported; default 64 MiB
-	MaxInFlight      int           // requests at a time, up to 5 of them of one partition; default 8
+	MaxInFlight      int           // requests at a time, up to 5 of them of one partition; default one per partition, 8 to 32
 	DeliveryTimeout  time.Duration // a batch fails that is not written so long after its first record came; default 2 min
 	NotIdempotent    bool          // no producer id: attempts that may have taken effect are not repeated
 	KeepTimestamps   bool          // a Timestamp of 0 is the beginning of 1970, not the time of Send; for records that are copied
@@ -128,6 +128,9 @@ func NewProducer(ctx context.Context, c *Client, o ProducerOptions) (*Producer, 
 	const mostPartitions = 1 << 20
 	if t.Partitions < 1 || t.Partitions > mostPartitions {
 		return nil, fmt.Errorf("open producer: %w: topic %s has %d partitions", ErrBadAnswer, o.Topic, t.Partitions)
+	}
+	if o.MaxInFlight <= 0 {
+		o.MaxInFlight = min(max(int(t.Partitions), 8), 32)
 	}
 	o = o.withDefaults()
 	if limit, err := strconv.Atoi(t.Effective["max.message.bytes"]); err == nil && limit > 0 {

@@ -13,31 +13,36 @@ import (
 // The caller holds sending.
 func (q *queue) send() (wait time.Duration, ended bool) {
 	for {
-		b, wait, ended := q.take(time.Now())
+		ready, wait, ended := q.due(time.Now())
 		switch {
-		case b == nil:
+		case !ready:
 			return wait, ended
 		case q.p.o.NotIdempotent || !q.id.known:
-			q.deliver([]*openBatch{b}) // one request at a time: what follows depends on what becomes of it
-		case !q.sendAhead(b):
-			q.putBack(b)
+			q.deliver([]*openBatch{q.take()}) // one request at a time: what follows depends on what becomes of it
+		case !q.acquireAndSend():
 			return never, false // receive sends it
 		}
 	}
 }
 
-// sendAhead sends a batch without waiting for the answer. It reports false when the producer has enough requests in
-// flight, some of them this partition's: who asks may be who is to read their answers, and must not wait for them.
-func (q *queue) sendAhead(b *openBatch) bool {
+// acquireAndSend sends the batch that is due. The batch keeps growing while it waits for a slot. The result is false if
+// the batch must wait for a response to this partition.
+func (q *queue) acquireAndSend() bool {
 	if !q.p.slots.TryAcquire(1) {
 		if inFlight, _ := q.counts(); inFlight > 0 {
 			return false
 		}
 		if err := q.p.slots.Acquire(q.p.ctx, 1); err != nil {
-			q.fail(b, context.Cause(q.p.ctx))
+			q.fail(q.take(), context.Cause(q.p.ctx))
 			return true
 		}
 	}
+	return q.sendAhead(q.take())
+}
+
+// sendAhead sends a batch without waiting for the response. It takes over the caller's slot. The result is that of
+// acquireAndSend.
+func (q *queue) sendAhead(b *openBatch) bool {
 	b.builder.SetProducer(q.id.next())
 	if err := q.encode(b); err != nil {
 		q.p.slots.Release(1)
@@ -53,6 +58,7 @@ func (q *queue) sendAhead(b *openBatch) bool {
 		return true
 	case c == nil:
 		q.p.slots.Release(1)
+		q.putBack(b)
 		return false
 	}
 	b.sequence = q.id.sequence
@@ -164,15 +170,25 @@ func (q *queue) sendMore() {
 	if inFlight, sealed := q.counts(); inFlight > 0 && sealed > 0 {
 		wait = 0
 	} else if inFlight == 0 {
-		var b *openBatch
-		if b, wait, _ = q.take(time.Now()); b != nil {
-			q.sendAhead(b) // true, as nothing is in flight
-		}
+		wait = q.sendIfFree()
 	}
 	q.sending.Unlock()
 	if wait < never {
 		q.signal()
 	}
+}
+
+// sendIfFree sends one batch if it is due and a slot is free. It returns how long to wait for the next one.
+func (q *queue) sendIfFree() time.Duration {
+	ready, wait, _ := q.due(time.Now())
+	if ready && q.p.slots.TryAcquire(1) {
+		q.sendAhead(q.take())
+		ready, wait, _ = q.due(time.Now())
+	}
+	if ready {
+		return 0
+	}
+	return wait
 }
 
 // repeat delivers what is in flight after its connection failed, or after the first of it was refused: the sequences of

@@ -201,30 +201,35 @@ func (q *queue) run() {
 	}
 }
 
-// take removes the batch to send next. It also returns how long to wait for the one after it.
+// due reports whether a batch is ready to be sent. Otherwise it returns how long to wait for one, and whether the
+// queue has ended. A batch stays due while the caller holds sending.
 //
 // A batch is sent ahead of answers when it is full. One that is not grows until the partition has none in flight: the
 // larger a batch is, the less its records cost.
-func (q *queue) take(now time.Time) (b *openBatch, wait time.Duration, ended bool) {
+func (q *queue) due(now time.Time) (ready bool, wait time.Duration, ended bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	wait = never
-	if q.open != nil && len(q.sealed) == 0 && len(q.inFlight) == 0 {
-		wait = q.p.o.Linger - now.Sub(q.open.first)
-		if wait <= 0 || q.hurried || q.closed || q.open.builder.Bytes() >= q.p.o.BatchBytes {
-			q.sealLocked()
-			q.hurried = false
-		}
-	}
-	if len(q.sealed) == 0 || len(q.inFlight) == maxInFlight {
-		return nil, wait, q.closed && q.open == nil && len(q.sealed) == 0 && q.conn == nil
-	}
-	b = q.sealed[0]
-	q.sealed = append(q.sealed[:0], q.sealed[1:]...)
 	if len(q.sealed) > 0 {
-		return b, 0, false
+		return len(q.inFlight) < maxInFlight, never, false
 	}
-	return b, never, false
+	if q.open == nil || len(q.inFlight) > 0 {
+		return false, never, q.closed && q.open == nil && q.conn == nil
+	}
+	wait = q.p.o.Linger - now.Sub(q.open.first)
+	return wait <= 0 || q.hurried || q.closed || q.open.builder.Bytes() >= q.p.o.BatchBytes, wait, false
+}
+
+// take removes the batch that is due.
+func (q *queue) take() *openBatch {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if len(q.sealed) == 0 {
+		q.sealLocked()
+		q.hurried = false
+	}
+	b := q.sealed[0]
+	q.sealed = append(q.sealed[:0], q.sealed[1:]...)
+	return b
 }
 
 // putBack is for a batch that cannot be sent now after all.
