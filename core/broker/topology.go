@@ -87,7 +87,7 @@ func (t *Topology) Names(ctx context.Context) ([]string, error) {
 			names = append(names, name)
 		}
 	}
-	for name := range table.Views.All() {
+	for name := range table.AllViews(t.b.meta.Image()) {
 		if t.b.guard.Permits(ctx, auth.Describe, auth.View.Named(name)) {
 			names = append(names, name)
 		}
@@ -178,12 +178,10 @@ func (t *Topology) find(ctx context.Context, names []string) ([]TopicLayout, []*
 }
 
 func (t *Topology) resolve(ctx context.Context, name string) (TopicLayout, *catalog.TopicState) {
+	loading := t.b.catalog.Table().LoadingView(t.b.meta.Image(), name) // first, as it may be published meanwhile
 	s, v, err := t.b.catalog.Source(name)
-	// A view whose modules are still loading exists too. Clients that are told otherwise stop consuming it.
-	if m := t.b.meta.Image().View(name); err != nil && m != nil {
-		if source := t.b.catalog.Table().Topics.Get(m.Topic); source != nil {
-			s, v, err = source.Now(), &catalog.View{Meta: m, Source: source}, nil
-		}
+	if err != nil && loading != nil {
+		s, v, err = loading.Source.Now(), loading, nil
 	}
 	if refused := t.b.guard.AllowSource(ctx, auth.Describe, name); refused != nil {
 		err = refused

@@ -24,6 +24,7 @@ type UUIDs struct {
 }
 
 type viewIndex struct {
+	image *metadata.Image
 	table *Table
 	names map[UUID]string
 }
@@ -51,7 +52,7 @@ func topicUUID(cluster string, topic metadata.TopicID) (id UUID) {
 // could have it.
 func (u *UUIDs) Name(image *metadata.Image, table *Table, id UUID) (name string, mayBeNew bool) {
 	if id[0]&viewBit != 0 {
-		return u.viewNames(image.ClusterID(), table)[id], true
+		return u.viewNames(image, table)[id], true
 	}
 	number := metadata.TopicID(binary.BigEndian.Uint64(id[8:]))
 	if id != topicUUID(image.ClusterID(), number) {
@@ -67,14 +68,14 @@ func (u *UUIDs) Name(image *metadata.Image, table *Table, id UUID) (name string,
 	return m.Name, false
 }
 
-func (u *UUIDs) viewNames(cluster string, table *Table) map[UUID]string {
-	if known := u.views.Load(); known != nil && known.table == table {
+func (u *UUIDs) viewNames(image *metadata.Image, table *Table) map[UUID]string {
+	if known := u.views.Load(); known != nil && known.image == image && known.table == table {
 		return known.names
 	}
 	names := map[UUID]string{}
-	for name, v := range table.Views.All() {
-		names[UUIDOf(cluster, v.Source, v)] = name
+	for name, v := range table.AllViews(image) {
+		names[UUIDOf(image.ClusterID(), v.Source, v)] = name
 	}
-	u.views.Store(&viewIndex{table, names})
+	u.views.Store(&viewIndex{image, table, names})
 	return names
 }

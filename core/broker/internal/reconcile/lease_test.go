@@ -168,9 +168,7 @@ func TestSlowModuleDelaysNoOtherChange(t *testing.T) {
 	if len(confirmed) > 0 {
 		t.Fatalf("a change is confirmed before it is loaded: %v", <-confirmed)
 	}
-	if view := broker.NewTopology(b.Broker).Lookup(t.Context(), "seen")[0]; view.Err != nil || len(view.Partitions) != 1 {
-		t.Errorf("a view that is loading is described as %+v", view)
-	}
+	expectListed(t, broker.NewTopology(b.Broker), "seen")
 	if !testing.Short() {
 		gone, cancel := context.WithCancel(t.Context())
 		cancel()
@@ -229,4 +227,18 @@ func TestFencedBrokerDerivesNothing(t *testing.T) {
 	})
 	brokertest.OpenMember(t, brokertest.ListenAgain(t, options))
 	brokertest.Await(t, b, "copy", 0, "keep")
+}
+
+func expectListed(t *testing.T, topology *broker.Topology, name string) {
+	t.Helper()
+	view := topology.Lookup(t.Context(), name)[0]
+	if view.Err != nil || len(view.Partitions) != 1 {
+		t.Errorf("%s is described as %+v", name, view)
+	}
+	if names, err := topology.Names(t.Context()); !slices.Contains(names, name) {
+		t.Errorf("%s is not among %q: %v", name, names, err)
+	}
+	if got, err := topology.NameOf(t.Context(), view.ID); got != name {
+		t.Errorf("the id of %s gives %q: %v", name, got, err)
+	}
 }
