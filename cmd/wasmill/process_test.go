@@ -305,6 +305,14 @@ func TestLogsOfAStoppedBroker(t *testing.T) {
 	if code, _, errs := run(t, "log", "verify", "--data", data); code != 1 || !strings.Contains(errs, "--live") {
 		t.Errorf("while the broker runs: exit %d: %s", code, errs)
 	}
+	logs, _ := filepath.Glob(filepath.Join(data, "partitions", "t.*", "0"))
+	link := filepath.Join(t.TempDir(), "link")
+	if err := os.Symlink(logs[0], link); err != nil {
+		t.Fatal(err)
+	}
+	if code, _, errs := run(t, "log", "verify", link); code != 1 || !strings.Contains(errs, "--live") {
+		t.Errorf("through a symbolic link: exit %d: %s", code, errs)
+	}
 	if code, _, errs := run(t, "log", "verify", "--data", data, "--live"); code != 0 {
 		t.Errorf("--live: exit %d: %s", code, errs)
 	}

@@ -53,11 +53,11 @@ func (f *logFlags) register(cmd *cobra.Command) {
 // long as the result is not closed.
 func (f *logFlags) open(dir string) (io.Closer, error) {
 	none := io.NopCloser(nil)
-	absolute, err := filepath.Abs(dir)
+	resolved, err := resolvePath(dir)
 	if err != nil {
 		return nil, err
 	}
-	data, ok := datadir.Find(vfs.OS(), filepath.ToSlash(absolute))
+	data, ok := datadir.Find(vfs.OS(), resolved)
 	if !ok || f.live {
 		return none, nil
 	}
@@ -76,14 +76,10 @@ func (f *logFlags) open(dir string) (io.Closer, error) {
 // replayed returns the file system and path at which dir includes the records that only the journal has after a power
 // loss. A running broker's segments are complete without it.
 func (f *logFlags) replayed(dir string) (vfs.FS, string, error) {
-	resolved, err := filepath.Abs(dir)
-	if err == nil {
-		resolved, err = filepath.EvalSymlinks(resolved)
-	}
+	resolved, err := resolvePath(dir)
 	if err != nil {
 		return nil, "", err
 	}
-	resolved = filepath.ToSlash(resolved)
 	data, ok := datadir.Find(vfs.OS(), resolved)
 	if _, err := os.Stat(data.Journal()); !ok || f.live || errors.Is(err, os.ErrNotExist) {
 		return vfs.OS(), filepath.ToSlash(dir), nil
@@ -95,6 +91,15 @@ func (f *logFlags) replayed(dir string) (vfs.FS, string, error) {
 		f.journal = data.Journal()
 	}
 	return f.files, resolved, nil
+}
+
+// resolvePath returns an absolute path with slashes and, if it exists, without symbolic links.
+func resolvePath(name string) (string, error) {
+	absolute, err := filepath.Abs(name)
+	if resolved, missing := filepath.EvalSymlinks(absolute); missing == nil {
+		absolute = resolved
+	}
+	return filepath.ToSlash(absolute), err
 }
 
 // find is the directory of the log that is named.
