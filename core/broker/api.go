@@ -75,7 +75,10 @@ func NewFetchResponse(partitions []FetchedPartition, release func()) *FetchRespo
 
 // WithSpans returns req with the permission to leave batches unverified in their files. A partition of the response then
 // has either Batches or SpansOf.
-func WithSpans(req FetchRequest) FetchRequest { return fetch.WithSpans(req) }
+func WithSpans(req FetchRequest) FetchRequest { return fetch.WithSpans(req, true) }
+
+// GroupWithSpans is WithSpans for the fetch of a group member.
+func GroupWithSpans(f GroupFetch) GroupFetch { return coordination.WithSpans(f) }
 
 // SpansOf returns the batches that were left in their file, or nil. They are valid until FetchResponse.Release.
 func SpansOf(p *FetchedPartition) *log.Spans { return fetch.SpansOf(p) }

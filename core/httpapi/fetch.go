@@ -53,8 +53,8 @@ func (c *call) fetchRecords() error {
 	}
 	c.one[0] = part
 	req := broker.FetchRequest{Partitions: c.one[:], MinBytes: q.minBytes, Wait: q.wait}
-	if form == mediaBatches {
-		req = allowSpans(c.http, req)
+	if form == mediaBatches && takesSpans(c.http) {
+		req = broker.WithSpans(req)
 	}
 	fp, err := c.fetchOne(req)
 	if err != nil {

@@ -50,8 +50,8 @@ func (c *call) fetchMany() error {
 	if err != nil {
 		return err
 	}
-	if form == mediaFetch {
-		req = allowSpans(c.http, req)
+	if form == mediaFetch && takesSpans(c.http) {
+		req = broker.WithSpans(req)
 	}
 	if err := c.fetchAll(req); err != nil {
 		return err

@@ -66,6 +66,9 @@ func (c *call) fetchGroup() error {
 	if err != nil {
 		return err
 	}
+	if form == mediaFetch && takesSpans(c.http) {
+		f = broker.GroupWithSpans(f)
+	}
 	got, err := c.s.broker.FetchGroup(c.ctx, f)
 	if err != nil {
 		return err

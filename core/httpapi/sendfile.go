@@ -6,8 +6,6 @@ import (
 	"os"
 
 	"github.com/valyala/fasthttp"
-
-	"github.com/wasmill/wasmill/core/broker"
 )
 
 // A client sends this header and value if it verifies the checksum of every batch.
@@ -16,15 +14,13 @@ const (
 	verifyCRC32C = "crc32c"
 )
 
-// allowSpans lets a fetch of whole batches leave them in their files, if the client verifies them and the kernel can
-// send them. TLS needs a copy in any case.
-func allowSpans(http *fasthttp.RequestCtx, req broker.FetchRequest) broker.FetchRequest {
+// takesSpans reports whether a fetch of whole batches may leave them in their files: the client verifies them and the
+// kernel can send them. TLS needs a copy in any case.
+func takesSpans(http *fasthttp.RequestCtx) (plain bool) {
 	if to, ok := http.Conn().(*conn); ok && string(http.Request.Header.Peek(headerVerify)) == verifyCRC32C {
-		if _, plain := to.Conn.(*net.TCPConn); plain {
-			return broker.WithSpans(req)
-		}
+		_, plain = to.Conn.(*net.TCPConn)
 	}
-	return req
+	return plain
 }
 
 // ReadFrom implements io.ReaderFrom, through which fasthttp passes a part of a file to sendfile.

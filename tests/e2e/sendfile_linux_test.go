@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -18,6 +19,28 @@ import (
 // them.
 func TestUnverifiedFetch(t *testing.T) {
 	t.Parallel()
+	for name, read := range map[string]func(*testing.T, *client.Client) error{
+		"partition": func(t *testing.T, c *client.Client) error {
+			_, err := c.FetchPartition(deadline(t), client.PartitionFetch{Topic: "large", Offset: "30"})
+			return err
+		},
+		"group": func(t *testing.T, c *client.Client) error {
+			options := client.GroupOptions{Group: "g", Topics: []string{"large"}}
+			g := must(client.JoinGroup(deadline(t), c, options))(t)
+			defer g.Close(deadline(t))
+			return g.Run(deadline(t), func(r *client.ConsumedRecord) error {
+				if bytes.HasPrefix(r.Value, []byte("rotten")) {
+					return errors.New("received a damaged record")
+				}
+				return nil
+			})
+		},
+	} {
+		t.Run(name, func(t *testing.T) { testUnverifiedFetch(t, read) })
+	}
+}
+
+func testUnverifiedFetch(t *testing.T, readDamage func(*testing.T, *client.Client) error) {
 	b := harness.Start(t, harness.Options{})
 	c := b.ClientWith(t, client.Options{Retries: -1})
 	topic(t, c, "large", 2)
@@ -58,8 +81,7 @@ func TestUnverifiedFetch(t *testing.T) {
 	if !get("Wasmill-Verify", "crc32c") {
 		t.Error("the broker verified batches for a client that does so itself")
 	}
-	_, err := c.FetchPartition(deadline(t), client.PartitionFetch{Topic: "large", Offset: "30"})
-	if !client.IsCode(err, errcode.CorruptMessage) {
+	if err := readDamage(t, c); !client.IsCode(err, errcode.CorruptMessage) {
 		t.Errorf("the Go client: %v", err)
 	}
 	if get() || get("Wasmill-Verify", "crc32c") {

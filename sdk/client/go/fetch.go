@@ -88,6 +88,13 @@ func (p *FetchedPartition) verify() error {
 	return nil
 }
 
+func verifyAll(parts []FetchedPartition) (err error) {
+	for i := 0; i < len(parts) && err == nil; i++ {
+		err = parts[i].verify()
+	}
+	return err
+}
+
 func (f PartitionFetch) query() url.Values {
 	q := url.Values{}
 	set := func(name string, n int64) {
@@ -160,12 +167,7 @@ func (c *Client) Fetch(ctx context.Context, f FetchRequest) (*FetchResult, error
 		parts, err = parseFetch(resp.Body(), f.Partitions)
 		return err
 	}
-	r.verify = func() (err error) {
-		for i := 0; i < len(parts) && err == nil; i++ {
-			err = parts[i].verify()
-		}
-		return err
-	}
+	r.verify = func() error { return verifyAll(parts) }
 	if err := c.do(ctx, r, resp); err != nil {
 		fasthttp.ReleaseResponse(resp)
 		return nil, err

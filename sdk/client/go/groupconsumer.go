@@ -253,6 +253,7 @@ func (g *GroupConsumer) fetch(ctx context.Context, resp *fasthttp.Response) (*fe
 		}
 		return err
 	}
+	r.verify = func() error { return verifyAll(got.Partitions) }
 	err = g.c.do(ctx, r, resp)
 	if !g.static && IsCode(err, errcode.IllegalGeneration) {
 		// No other process has this id: an attempt to join was delayed and has replaced its own retry.

@@ -96,5 +96,6 @@ func (svc *Groups) validatePosition(ctx context.Context, out *GroupFetched, i in
 // withhold replaces the records of a partition by an error.
 func (out *GroupFetched) withhold(i int, err *errcode.Error) {
 	p := &out.Partitions[i]
-	p.Batches, p.NextOffset, p.Err = nil, out.Asked[i].Offset, err
+	fetch.Discard(p, out.Asked[i].Offset)
+	p.Err = err
 }

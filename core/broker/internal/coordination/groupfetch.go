@@ -22,6 +22,19 @@ type GroupFetch struct {
 	MaxTotal int // of all; a partition gives one batch at least
 	MinBytes int
 	Wait     time.Duration
+
+	spans bool
+}
+
+// WithSpans implements broker.GroupWithSpans.
+func WithSpans(f GroupFetch) GroupFetch {
+	f.spans = true
+	return f
+}
+
+// request returns req with the options of the member's fetch.
+func (f *GroupFetch) request(req fetch.FetchRequest, identify bool) fetch.FetchRequest {
+	return fetch.WithSpans(fetch.WithEpochs(req, identify), f.spans)
 }
 
 // GroupFetched is the answer. Asked has the offsets that its partitions were asked for.
@@ -107,7 +120,7 @@ func (f *GroupFetch) assigned(is *coordinator.Answer) *GroupFetched {
 
 // fetchAssigned reads what there is, or waits for it. If final is false, the member may be to read something else by now.
 func (svc *Groups) fetchAssigned(ctx context.Context, f *GroupFetch, out *GroupFetched, left time.Duration) (final bool, err error) {
-	if out.FetchResponse, err = svc.fetchBehindRemoved(ctx, out.Asked, fetch.WithEpochs(fetch.FetchRequest{}, out.identify)); err != nil {
+	if out.FetchResponse, err = svc.fetchBehindRemoved(ctx, out.Asked, f.request(fetch.FetchRequest{}, out.identify)); err != nil {
 		return false, err
 	}
 	out.passOverDeleted()
@@ -149,10 +162,10 @@ func (out *GroupFetched) passOverDeleted() bool {
 func (out *GroupFetched) giveBack() {
 	for i := range out.Partitions {
 		p := &out.Partitions[i]
-		if len(p.Batches) == 0 {
+		if fetch.Size(p) == 0 {
 			out.Asked[i].Offset = p.NextOffset
 		}
-		p.Batches, p.NextOffset = nil, out.Asked[i].Offset
+		fetch.Discard(p, out.Asked[i].Offset)
 	}
 	out.Release()
 }
@@ -175,7 +188,7 @@ func (svc *Groups) fetchWhileSame(ctx context.Context, f *GroupFetch, out *Group
 		over.Wait()
 		return ends(), nil
 	}
-	req := fetch.WithEpochs(fetch.FetchRequest{MinBytes: f.MinBytes, Wait: left}, out.identify)
+	req := f.request(fetch.FetchRequest{MinBytes: f.MinBytes, Wait: left}, out.identify)
 	resp, err := svc.fetchBehindRemoved(wait, out.Asked, req)
 	ended := wait.Err() != nil
 	cancel()

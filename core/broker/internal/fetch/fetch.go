@@ -134,7 +134,7 @@ func (r *Reader) read(ctx context.Context, req FetchRequest, sources []source) (
 		if req.identify {
 			r.identify(&sources[i], out)
 		}
-		bytes += out.size()
+		bytes += Size(out)
 		final = final || out.Err != nil
 	}
 	resp.Held, held = settle(answers, share, int64(bytes)), 0

@@ -13,21 +13,25 @@ import (
 // BatchBytes returns the size of all batches in the response.
 func BatchBytes(r *FetchResponse) (n int) {
 	for i := range r.Partitions {
-		n += r.Partitions[i].size()
+		n += Size(&r.Partitions[i])
 	}
 	return n
 }
 
-func (p *FetchedPartition) size() int {
+// Size returns the size of a partition's batches, in memory or in their file.
+func Size(p *FetchedPartition) int {
 	if p.spans != nil {
 		return int(p.spans.Bytes)
 	}
 	return len(p.Batches)
 }
 
-// WithSpans implements broker.WithSpans.
-func WithSpans(req FetchRequest) FetchRequest {
-	req.spans = true
+// Discard removes a partition's batches from the response, so that the next fetch starts at offset.
+func Discard(p *FetchedPartition, offset int64) { p.Batches, p.spans, p.NextOffset = nil, nil, offset }
+
+// WithSpans returns req with or without the permission of broker.WithSpans.
+func WithSpans(req FetchRequest, allowed bool) FetchRequest {
+	req.spans = allowed
 	return req
 }
 
@@ -38,7 +42,7 @@ func SpansOf(p *FetchedPartition) *log.Spans { return p.spans }
 // little, as markers, aborted records and what a view leaves out count towards MaxBytes.
 func HasEnough(r *FetchResponse, minBytes int) bool {
 	return BatchBytes(r) >= max(minBytes, 1) ||
-		slices.ContainsFunc(r.Partitions, func(p FetchedPartition) bool { return p.size() > 0 && p.NextOffset < p.HighWatermark })
+		slices.ContainsFunc(r.Partitions, func(p FetchedPartition) bool { return Size(&p) > 0 && p.NextOffset < p.HighWatermark })
 }
 
 // HasError reports whether there is no use in waiting for records.
