@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"runtime"
+	"sync/atomic"
 
 	"github.com/wasmill/wasmill/core/admission"
 	"github.com/wasmill/wasmill/core/errcode"
@@ -24,6 +26,8 @@ const (
 	maxShared = 256 << 10
 	// sharedPending lets one shared proposal be written while the next takes requests.
 	sharedPending = 1
+	// crowdedFor is the number of shared proposals that expect further requests after one was joined.
+	crowdedFor = 4
 )
 
 // Append is one request to write record batches.
@@ -116,6 +120,9 @@ type pendingAppend struct {
 type appender struct {
 	budget *admission.Budget // bytes outstanding, of those that all partitions may have
 	slots  chan struct{}     // shared proposals outstanding
+	// crowded is positive while small requests arrive together. A relaxed write ends before the next request can join
+	// it, so a shared proposal then lets the runnable goroutines go first.
+	crowded atomic.Int32
 }
 
 func newAppender(appends *admission.Budget) appender {
@@ -242,7 +249,8 @@ func (p *Partition) placeLocked(leadership replica.Leadership, pending *pendingA
 	switch {
 	case small && p.open != nil:
 		p.joinLocked(pending, data)
-	case small && p.replica.Pending() > 0:
+		p.appender.crowded.Store(crowdedFor)
+	case small && (p.replica.Pending() > 0 || p.appender.crowded.Load() > 0):
 		p.open = newProposal(leadership, nil, nil)
 		p.joinLocked(pending, data)
 		pending.opened, pending.joined = true, false
@@ -284,6 +292,10 @@ func (p *Partition) proposeLocked(pr *proposal) {
 func (p *Partition) runShared(pr *proposal) {
 	p.appender.slots <- struct{}{}
 	defer func() { <-p.appender.slots }()
+	if p.appender.crowded.Load() > 0 {
+		p.appender.crowded.Add(-1)
+		runtime.Gosched()
+	}
 	p.mu.Lock()
 	if p.open == pr {
 		p.proposeOpenLocked()
