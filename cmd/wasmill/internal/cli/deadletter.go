@@ -89,6 +89,8 @@ func selectRanges(cmd *cobra.Command, c *client.Client, topic string, given []st
 type deadLetterListing struct {
 	DeadLetters []client.DeadLetter `json:"dead_letters"`
 	More        bool                `json:"more"` // --limit ended the list
+	// Unread has the ends of ranges that are beyond the readable end of their partition.
+	Unread []string `json:"unread,omitempty"`
 }
 
 func deadLetterList(a *app) *cobra.Command {
@@ -143,6 +145,7 @@ func readDeadLetters(
 				list.DeadLetters = append(list.DeadLetters, letter)
 			}
 			if page.NextOffset == r.start {
+				list.Unread = append(list.Unread, r.String())
 				break
 			}
 			r.start = page.NextOffset
@@ -152,6 +155,9 @@ func readDeadLetters(
 }
 
 func showDeadLetters(a *app, w io.Writer, topic string, list deadLetterListing) error {
+	if len(list.Unread) > 0 {
+		a.say("These offsets are not readable yet: %s.", strings.Join(list.Unread, ","))
+	}
 	if len(list.DeadLetters) == 0 {
 		a.say("No dead letters in %s. If it is a source topic, name its dead-letter topic instead.", topic)
 		return nil

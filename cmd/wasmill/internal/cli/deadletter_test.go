@@ -35,6 +35,7 @@ func TestDeadLetterCommands(t *testing.T) {
 	admin := deadLetterShell(t)
 	golden(t, "dead-letter.txt", admin.ok("", "dead-letter list dead"))
 	admin.expect(ExitOK, "There are more", "", "dead-letter list dead -n 2")
+	admin.expect(ExitOK, "not readable yet: 0:1-9.", "", "dead-letter list dead --range 0:0-9")
 	for _, bad := range []string{"5", "0:3-1", "0:-1", "0:9223372036854775807", ""} {
 		admin.expect(ExitUsage, "--range", "", "dead-letter replay dead --to orders --range", bad)
 	}
