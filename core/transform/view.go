@@ -29,49 +29,47 @@ const maxViewBatch = 16 << 20
 func (r Read) Through(ctx context.Context, budget *record.Budget, dst, batches []byte, from int64) (out []byte, next int64, err error) {
 	x := GetTransformer()
 	defer PutTransformer(x)
-	v := viewed{source: batches, built: dst}
-	next = from
+	v := viewed{source: batches, built: dst, next: from}
 	for batch, err := range record.All(batches) {
 		if err != nil {
-			return v.bytes(), next, fmt.Errorf("read %s: %w", r.Source, err)
+			return v.bytes(), v.next, fmt.Errorf("read %s: %w", r.Source, err)
 		}
 		if r.Limit <= 0 {
 			break
 		}
 		had := len(v.bytes())
-		next, err = r.batch(ctx, budget, x, &v, batch, next)
-		if err != nil || next < batch.NextOffset() {
-			return v.bytes(), next, err
+		if err := r.batch(ctx, budget, x, &v, batch); err != nil || v.next < batch.NextOffset() {
+			return v.bytes(), v.next, err
 		}
 		r.Limit -= len(v.bytes()) - had
 	}
-	return v.bytes(), next, nil
+	return v.bytes(), v.next, nil
 }
 
 // batch adds the output for one batch, from the cache if another reader has computed it.
-func (r Read) batch(ctx context.Context, budget *record.Budget, x *Transformer, v *viewed, b record.Batch, from int64) (int64, error) {
+func (r Read) batch(ctx context.Context, budget *record.Budget, x *Transformer, v *viewed, b record.Batch) (err error) {
 	var own *viewEntry
 	var result *viewResult
-	if from < b.NextOffset() {
+	if v.next < b.NextOffset() {
 		if result, own = r.Pipeline.views.find(ctx, r.Pipeline, r.Partition, b); result != nil {
 			v.addResult(b, result)
-			return b.NextOffset(), nil
+			return nil
 		}
 	}
 	defer func() { r.Pipeline.views.finish(own, result) }()
 	if err := x.Decode(ctx, budget, b); err != nil {
-		return from, codedError(err, "read %s: %w", r.Source, err).InStorage()
+		return codedError(err, "read %s: %w", r.Source, err).InStorage()
 	}
 	defer x.Release()
 	had := len(v.bytes())
 	v.repeatable = false
-	next, err := r.through(ctx, x, v, from)
+	v.next, err = r.through(ctx, x, v, v.next)
 	if own != nil && err == nil && v.repeatable {
 		if result = (&viewResult{unchanged: x.Untouched()}); !result.unchanged {
 			result.batches = v.bytes()[had:]
 		}
 	}
-	return next, err
+	return err
 }
 
 // repeatable reports whether the last Run gave the output of the whole batch for every reader. The parts of a large
@@ -88,7 +86,8 @@ type viewed struct {
 	built     []byte
 	copying   bool // a batch was changed or left out
 
-	repeatable bool // of the latest batch; see Transformer.repeatable
+	next       int64 // the offset after the last record that was run
+	repeatable bool  // of the latest batch; see Transformer.repeatable
 }
 
 func (v *viewed) bytes() []byte {
@@ -112,6 +111,7 @@ func (v *viewed) add(x *Transformer) error {
 }
 
 func (v *viewed) addResult(b record.Batch, r *viewResult) {
+	v.next = b.NextOffset()
 	if r.unchanged {
 		v.addUnchanged(b)
 	} else {
