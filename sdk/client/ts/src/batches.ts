@@ -30,6 +30,19 @@ export function decodeFetch(body: ArrayBuffer, topic: string, offsets: ReadonlyM
   }
 }
 
+/** Returns the record with its own buffers in place of views of a response. */
+export function detach(r: ConsumedRecord): ConsumedRecord {
+  const own = (bytes: Uint8Array | null) => (bytes?.byteOffset ? bytes.slice() : bytes);
+  return new ConsumedRecord(r.topic, {
+    partition: r.partition,
+    offset: r.offset,
+    timestamp: r.timestamp?.getTime() ?? null,
+    key: own(r.key),
+    value: own(r.value),
+    headers: r.headers.map(([name, value]) => [name, own(value)]),
+  });
+}
+
 class Decoder {
   private readonly view: DataView;
   private readonly records: ConsumedRecord[] = [];

@@ -1,4 +1,4 @@
-import type { Page } from "./batches.js";
+import { detach, type Page } from "./batches.js";
 import { nextPosition, TopicReader } from "./reader.js";
 import type { ConsumedRecord } from "./records.js";
 import type { Transport } from "./transport.js";
@@ -44,7 +44,10 @@ export class Consumer implements AsyncIterable<ConsumedRecord> {
     this.next = new Map();
   }
 
-  /** The records of one fetch; the position moves past all of them. Empty at the end, or with `follow` after `wait`. */
+  /**
+   * The records of one fetch; the position moves past all of them. Empty at the end, or with `follow` after `wait`.
+   * Keys and values can be views of the whole response.
+   */
   async poll(): Promise<ConsumedRecord[]> {
     for (let page; (page = await this.nextPage(this.options.signal)); ) {
       this.advance(page);
@@ -83,7 +86,7 @@ export class Consumer implements AsyncIterable<ConsumedRecord> {
       for (const r of page.records) {
         signal?.throwIfAborted();
         offsets.set(r.partition, r.offset + 1);
-        yield r;
+        yield detach(r);
         if (this.next !== offsets) break;
       }
       if (this.next === offsets) this.advance(page);

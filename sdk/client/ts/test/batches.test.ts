@@ -5,7 +5,7 @@ import { open, readdir, readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { test } from "node:test";
 
-import { Client, type ConsumedRecord } from "@wasmill/client";
+import { Client, type ConsumedRecord, type Consumer } from "@wasmill/client";
 
 import { binary, Broker } from "./broker.js";
 
@@ -14,7 +14,13 @@ async function collect(records: AsyncIterable<ConsumedRecord>, all: ConsumedReco
   return all;
 }
 
-/** Only a value from a binary response is a view of a larger buffer. */
+async function pollAll(consumer: Consumer): Promise<ConsumedRecord[]> {
+  const all: ConsumedRecord[] = [];
+  for (let records; (records = await consumer.poll()).length > 0; ) all.push(...records);
+  return all;
+}
+
+/** Only a polled value from a binary response is a view of a larger buffer. */
 function fromBatch({ value }: ConsumedRecord): boolean {
   return value !== null && value.byteOffset > 0;
 }
@@ -36,9 +42,14 @@ for (const timestamps of ["CreateTime", "LogAppendTime"]) {
     }
     const asJSON = await client.consume("t").poll();
     assert.deepEqual([asJSON.length, asJSON.filter(fromBatch).length], [27, 0]);
-    const asBatches = await collect(client.consume("t", { maxBytes: 1 }));
+    const asBatches = await pollAll(client.consume("t", { maxBytes: 1 }));
     assert.ok(asBatches.filter(fromBatch).length >= 15); // the values after the first batch of each partition
     assert.deepEqual(asBatches.toSorted((a, b) => a.partition - b.partition), asJSON);
+    const iterated = await collect(client.consume("t", { maxBytes: 1 }));
+    assert.deepEqual(iterated, asBatches);
+    for (const bytes of iterated.flatMap((r) => [r.key, r.value, ...r.headers.map(([, value]) => value)])) {
+      assert.equal(bytes?.buffer.byteLength, bytes?.length);
+    }
   });
 }
 
@@ -61,7 +72,7 @@ test("compressed batches are read as JSON", async (t) => {
   for (const input of values) {
     execFileSync(binary, ["produce", "t", "--server", address, "--compression", "zstd"], { input, stdio: "pipe" });
   }
-  const read = await collect(client.consume("t", { maxBytes: 1 }));
+  const read = await pollAll(client.consume("t", { maxBytes: 1 }));
   assert.deepEqual([read.map((r) => r.text()), read.some(fromBatch)], [values, false]);
 });
 
