@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/wasmill/wasmill/core/record"
 	"github.com/wasmill/wasmill/wasm/abi"
@@ -17,6 +18,8 @@ type Read struct {
 	Partition int32
 	Source    string // the topic's partition, for errors
 	Limit     int    // bytes after which no further batch is run
+	// Until is the time after which no further batch is run; zero for none. The first batch is always run.
+	Until time.Time
 }
 
 // maxViewBatch bounds the batches that a view makes. Larger ones than a topic can have are given in parts.
@@ -34,7 +37,7 @@ func (r Read) Through(ctx context.Context, budget *record.Budget, dst, batches [
 		if err != nil {
 			return v.bytes(), v.next, fmt.Errorf("read %s: %w", r.Source, err)
 		}
-		if r.Limit <= 0 {
+		if r.Limit <= 0 || v.next > from && r.Expired() {
 			break
 		}
 		had := len(v.bytes())
@@ -45,6 +48,9 @@ func (r Read) Through(ctx context.Context, budget *record.Budget, dst, batches [
 	}
 	return v.bytes(), v.next, nil
 }
+
+// Expired reports whether Until has passed.
+func (r Read) Expired() bool { return !r.Until.IsZero() && time.Now().After(r.Until) }
 
 // batch adds the output for one batch, from the cache if another reader has computed it.
 func (r Read) batch(ctx context.Context, budget *record.Budget, x *Transformer, v *viewed, b record.Batch) (err error) {

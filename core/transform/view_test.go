@@ -2,7 +2,9 @@ package transform
 
 import (
 	"bytes"
+	"slices"
 	"testing"
+	"time"
 
 	"github.com/wasmill/wasmill/core/admission"
 	"github.com/wasmill/wasmill/core/record"
@@ -37,5 +39,14 @@ func TestReadCopiesOnlyIfABatchChanges(t *testing.T) {
 		if n == 0 && &got[0] != &batches[0] {
 			t.Error("unchanged batches were copied")
 		}
+	}
+}
+
+func TestExpiredReadRunsOneBatch(t *testing.T) {
+	read := Read{Pipeline: loadCommands(t, abi.PlaceView), Name: "seen", Limit: 1 << 20, Until: time.Unix(1, 0)}
+	first, second := recordtest.Batch(t, "k1"), recordtest.Batch(t, "k2")
+	second.SetBaseOffset(1)
+	if got, next := readView(t, read, slices.Concat(first, second), 0); !bytes.Equal(got, first) || next != 1 {
+		t.Errorf("%q to %d", got, next)
 	}
 }

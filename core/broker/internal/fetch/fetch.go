@@ -24,6 +24,8 @@ const (
 	// maxScanBytes bounds what one fetch reads through a pipeline that lets little pass; the answer says
 	// how far it came.
 	maxScanBytes = 8 << 20
+	// maxScanTime bounds it for a slow pipeline. Otherwise the client would time out and repeat the same work.
+	maxScanTime = 5 * time.Second
 	// maxKeptBuffer is the largest buffer that is kept for the next answer.
 	maxKeptBuffer = 8 << 20
 )
@@ -124,10 +126,14 @@ func (r *Reader) read(ctx context.Context, req FetchRequest, sources []source) (
 	defer func() { answers.Release(held) }() // if reading ends in a panic, which the server catches
 	memory := newAnswerMemory(answers, len(req.Partitions))
 	resp = &memory.response
+	began := time.Now()
 	for i, fp := range req.Partitions {
 		out := &resp.Partitions[i]
 		*out = FetchedPartition{Topic: fp.Topic, Partition: fp.Partition, NextOffset: fp.Offset}
 		limit := min(fetchLimit(fp.MaxBytes), int(share)-bytes)
+		if sources[i].through != nil && bytes > 0 && time.Since(began) > maxScanTime {
+			limit = 0
+		}
 		if !req.spans || !memory.findSpans(&sources[i], limit, out) {
 			r.readPartition(ctx, &sources[i], limit, memory.buffer(), out)
 		}
@@ -268,8 +274,9 @@ func (r *Reader) readThrough(ctx context.Context, s *source, dst []byte, limit i
 	raw := buffers.Get().(*[]byte)
 	defer keepBuffer(raw)
 	read := transform.Read{Pipeline: s.through, Name: s.name, Partition: s.number, Source: s.replica.Name(), Limit: limit}
+	read.Until = time.Now().Add(maxScanTime)
 	out := partition.Fetched{Batches: dst, Next: s.at}
-	for scanned := 0; scanned < maxScanBytes; {
+	for scanned := 0; scanned == 0 || scanned < maxScanBytes && !read.Expired(); {
 		f, err := s.replica.Fetch((*raw)[:0], out.Next, min(limit, maxScanBytes))
 		out.Bounds = f.Bounds
 		if err != nil {
