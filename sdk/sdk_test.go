@@ -51,6 +51,9 @@ func TestEveryProjectIsComplete(t *testing.T) {
 	}
 }
 
+// templateAction matches the start of a template's action, but not an escaped brace in a Rust format string.
+var templateAction = regexp.MustCompile(`\{\{[^"{]`)
+
 // noneLeft looks for marks of the template language, and for files that only this
 // repository can use.
 func noneLeft(t *testing.T, dir string) {
@@ -60,7 +63,7 @@ func noneLeft(t *testing.T, dir string) {
 			return err
 		}
 		text, err := os.ReadFile(file)
-		if strings.Contains(string(text), "{{") || strings.HasSuffix(file, ".tmpl") {
+		if templateAction.Match(text) || strings.HasSuffix(file, ".tmpl") {
 			t.Errorf("%s is not filled in", file)
 		}
 		if strings.Contains(file, "wasmill-sdk") && strings.HasSuffix(file, "_test.go") {
