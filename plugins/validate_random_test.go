@@ -40,10 +40,10 @@ type generator struct {
 func oneOf[T any](g generator, from ...T) T { return from[g.IntN(len(from))] }
 
 func (g generator) subschema(depth int) any {
-	switch n := g.IntN(16); {
-	case n == 0:
+	switch g.IntN(16) {
+	case 0:
 		return g.IntN(3) > 0
-	case n == 1:
+	case 1:
 		return schema{"$ref": "#/$defs/" + oneOf(g, "a", "b")}
 	}
 	s := schema{}
