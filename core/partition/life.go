@@ -52,7 +52,7 @@ type life struct {
 	// mu covers two critical sections: a change of the state, and a look at the state together with
 	// work.Add. Nothing is waited for under it, and no other lock is taken.
 	mu   sync.Mutex
-	work sync.WaitGroup // appends and shared proposals under way; counted in while serving
+	work sync.WaitGroup // appends, shared proposals and maintenance in progress; counted in while serving
 
 	readers sync.RWMutex // held for reading while the log is read
 }
@@ -81,6 +81,16 @@ func (l *life) enter() (s lifeState, entered bool) {
 	}
 	l.work.Add(1)
 	return s, true
+}
+
+// whileServing runs f as work that Close waits for, or skips it unless the partition serves. Whatever changes the log's
+// files needs this: after Close, the directory can be removed or belong to another log.
+func (l *life) whileServing(f func() error) error {
+	if _, entered := l.enter(); !entered {
+		return nil
+	}
+	defer l.work.Done()
+	return f()
 }
 
 // beginRead admits a reader, to be ended with readers.RUnlock, unless the partition is closing. It must not

@@ -47,8 +47,11 @@ func (p *Partition) Maintain(now time.Time) error {
 		given.MaxAge = min(given.MaxAge, crowdedCompactWithin)
 	}
 	given.MaxAge = config.sealAfter(given.MaxAge)
-	rolled := p.log.RollExpired(given)                             // what cannot be sealed now stays until the next time, and keeps nothing else
-	err := p.trim(min(p.log.RetentionOffset(retention), observed)) // the clock has not observed later records
+	var rolled error // a segment that cannot be sealed now does not keep the earlier ones
+	err := p.life.whileServing(func() error {
+		rolled = p.log.RollExpired(given)
+		return p.trim(min(p.log.RetentionOffset(retention), observed)) // the clock has not observed later records
+	})
 	if err == nil {
 		// On a full disk, dropping what the older snapshots do not need makes room for the new one, and
 		// must not wait for it.
@@ -167,9 +170,11 @@ func (p *Partition) dropSegments() error {
 		return nil
 	}
 	var trimmed log.Trimmed
-	err := p.replica.Trim(func(limit uint64) (err error) {
-		trimmed, err = p.log.Retain(log.Retention{BeforeOffset: p.logStart.Load()}, min(index, limit))
-		return err
+	err := p.life.whileServing(func() error {
+		return p.replica.Trim(func(limit uint64) (err error) {
+			trimmed, err = p.log.Retain(log.Retention{BeforeOffset: p.logStart.Load()}, min(index, limit))
+			return err
+		})
 	})
 	if err != nil {
 		return fmt.Errorf("retention of %s: %w", p.name, err)

@@ -30,6 +30,10 @@ type Follower struct {
 
 // Followers are the other replicas; none if this broker does not lead the partition.
 func (p *Partition) Followers() []Follower {
+	if !p.life.beginRead() { // BytesAfter can rebuild an index file
+		return nil
+	}
+	defer p.life.readers.RUnlock()
 	var all []Follower
 	for _, f := range p.replica.Followers() {
 		behind, err := p.log.BytesAfter(f.Last)

@@ -1,9 +1,13 @@
 package partition
 
 import (
+	"errors"
 	"fmt"
+	"path"
+	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/replica"
@@ -51,4 +55,49 @@ func TestCloseWaitsForAppends(t *testing.T) {
 			t.Errorf("%d of %d records are there", got, appends)
 		}
 	})
+}
+
+// pausedRename pauses the renames to a file name until resume is closed.
+type pausedRename struct {
+	vfs.FS
+	name           string
+	paused, resume chan struct{}
+}
+
+func (f pausedRename) Rename(from, to string) error {
+	if path.Base(to) == f.name {
+		select {
+		case f.paused <- struct{}{}:
+		case <-f.resume:
+		}
+		<-f.resume
+	}
+	return f.FS.Rename(from, to)
+}
+
+// TestEndWaitsForRetention: retention must not write to a directory that is being removed, or that another log uses.
+func TestEndWaitsForRetention(t *testing.T) {
+	ends := map[string]func(*Partition) error{"Close": (*Partition).Close, "Delete": (*Partition).Delete, "Leave": (*Partition).Leave}
+	for name, end := range ends {
+		synctest.Test(t, func(t *testing.T) {
+			fsys := pausedRename{vfs.NewMem(), "log.start", make(chan struct{}), make(chan struct{})}
+			p := newRig(t, fsys).open()
+			appendValues(t, p, nil, "a", strings.Repeat("x", 32<<10))
+			if _, err := p.DeleteRecords(t.Context(), 2); err != nil {
+				t.Fatal(err)
+			}
+			maintained, ended := make(chan error, 1), make(chan error, 1)
+			go func() { maintained <- p.Maintain(time.Now()) }()
+			<-fsys.paused
+			go func() { ended <- end(p) }()
+			synctest.Wait()
+			if len(ended) > 0 {
+				t.Errorf("%s returned during retention", name)
+			}
+			close(fsys.resume)
+			if err := errors.Join(<-maintained, <-ended, p.log.Failed()); err != nil {
+				t.Errorf("%s: %v", name, err)
+			}
+		})
+	}
 }

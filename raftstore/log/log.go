@@ -341,7 +341,7 @@ func (l *Log) fail(cause error) error {
 	return err
 }
 
-// Close syncs the log and closes its files. Readers must have returned. It is idempotent.
+// Close syncs the log and closes its files. Readers and retention calls must have returned. It is idempotent.
 func (l *Log) Close() error { return l.close() }
 
 func (l *Log) shutdown() error {
