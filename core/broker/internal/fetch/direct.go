@@ -55,12 +55,8 @@ type DirectFetched struct {
 	Release    func() // ends the use of the batches
 }
 
-const (
-	// minScanTime is how long a fetch with a shorter wait may scan before it leaves the other partitions for later.
-	minScanTime = 500 * time.Millisecond
-	// maxWatched is below the limit of reflect.Select. Further partitions are read when the wait ends.
-	maxWatched = 60_000
-)
+// maxWatched is below the limit of reflect.Select. Further partitions are read when the wait ends.
+const maxWatched = 60_000
 
 // directRead is one pass over the partitions of a DirectFetch.
 type directRead struct {
@@ -72,7 +68,7 @@ type directRead struct {
 	slices  []Slice
 	resp    *FetchResponse
 	bytes   int
-	moved   bool // some partition has advanced
+	pass    pass
 	final   bool // waiting would add nothing
 }
 
@@ -91,7 +87,7 @@ func FetchDirect(
 			return DirectFetched{}, err
 		}
 		over := waiting.Err() != nil || r.Lifetime.Err() != nil
-		if over || d.final || req.MinBytes <= 0 || d.moved && max(d.bytes, 1) >= req.MinBytes {
+		if over || d.final || req.MinBytes <= 0 || d.pass.advanced && max(d.bytes, 1) >= req.MinBytes {
 			r.Observer.Fetched(d.resp)
 			return DirectFetched{Partitions: d.slices, Release: d.resp.Release}, nil
 		}
@@ -119,17 +115,18 @@ func (d *directRead) read(ctx context.Context) error {
 			d.resp.Release()
 		}
 	}()
-	until := time.Now().Add(max(d.req.Wait, minScanTime))
+	d.pass = newPass(min(max(d.req.Wait, minScanTime), maxScanTime))
 	for i, p := range d.req.Partitions {
 		room := min(max(d.req.MaxBytes, 1), int(share)) - d.bytes
-		if d.moved && time.Now().After(until) {
-			room = 0
+		if d.pass.expired() {
+			room, d.final = 0, true
 		}
+		d.sources[i].until = d.pass.until
 		d.readOne(ctx, i, room, memory)
 		s := &d.slices[i]
 		d.resp.Partitions[i] = FetchedPartition{Topic: p.Topic, Batches: s.Batches, Err: errcode.From(s.Err)}
 		d.bytes += len(s.Batches)
-		d.moved = d.moved || s.Next > p.Offset
+		d.pass.advanced = d.pass.advanced || s.Next > p.Offset
 		d.final = d.final || s.Err != nil
 	}
 	d.resp.Held, complete = settle(answers, share, int64(d.bytes)), true

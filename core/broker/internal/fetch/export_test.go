@@ -1,11 +1,14 @@
 package fetch
 
-import "context"
+import (
+	"context"
+	"time"
+)
 
 func (s *source) DropReplica() { s.replica = nil }
 
-func (r *Reader) Read(ctx context.Context, req FetchRequest, sources []source) (resp *FetchResponse, bytes int, final bool, err error) {
-	return r.read(ctx, req, sources)
+func (r *Reader) Read(ctx context.Context, req FetchRequest, sources []source, limit time.Duration) (*FetchResponse, int, bool, error) {
+	return r.read(ctx, req, sources, newPass(limit))
 }
 
 func (r *Reader) FromFollowers(ctx context.Context, req FetchRequest, resp *FetchResponse) *FetchResponse {

@@ -24,8 +24,6 @@ const (
 	// maxScanBytes bounds what one fetch reads through a pipeline that lets little pass; the answer says
 	// how far it came.
 	maxScanBytes = 8 << 20
-	// maxScanTime bounds it for a slow pipeline. Otherwise the client would time out and repeat the same work.
-	maxScanTime = 5 * time.Second
 	// maxKeptBuffer is the largest buffer that is kept for the next answer.
 	maxKeptBuffer = 8 << 20
 )
@@ -86,13 +84,14 @@ func (r *Reader) fetch(ctx context.Context, req FetchRequest) (*FetchResponse, e
 	sources := r.openSources(ctx, &req)
 	defer closeSources(sources)
 	var deadline <-chan time.Time
+	began := time.Now()
 	if req.Wait > 0 {
 		timer := time.NewTimer(req.Wait)
 		defer timer.Stop()
 		deadline = timer.C
 	}
 	for {
-		resp, bytes, final, err := r.read(ctx, req, sources)
+		resp, bytes, final, err := r.read(ctx, req, sources, newPass(maxScanTime))
 		if err != nil {
 			return nil, err
 		}
@@ -100,7 +99,7 @@ func (r *Reader) fetch(ctx context.Context, req FetchRequest) (*FetchResponse, e
 			resp.Release()
 			continue
 		}
-		if final || HasEnough(resp, req.MinBytes) || req.Wait <= 0 || r.Lifetime.Err() != nil {
+		if final || HasEnough(resp, req.MinBytes) || time.Since(began) >= req.Wait || r.Lifetime.Err() != nil {
 			return resp, nil
 		}
 		resp.Release() // the bounds stay, the memory is given back while waiting
@@ -114,7 +113,9 @@ func (r *Reader) fetch(ctx context.Context, req FetchRequest) (*FetchResponse, e
 }
 
 // read reads what is there now. final says that waiting for more is no use.
-func (r *Reader) read(ctx context.Context, req FetchRequest, sources []source) (resp *FetchResponse, bytes int, final bool, err error) {
+func (r *Reader) read(
+	ctx context.Context, req FetchRequest, sources []source, pass pass,
+) (resp *FetchResponse, bytes int, final bool, err error) {
 	ctx, ph := r.Phases.Begin(ctx, request.PhaseRead, "", request.AnyPartition)
 	defer func() { ph.End(err) }()
 	answers := r.memoryFor(sources)
@@ -126,14 +127,15 @@ func (r *Reader) read(ctx context.Context, req FetchRequest, sources []source) (
 	defer func() { answers.Release(held) }() // if reading ends in a panic, which the server catches
 	memory := newAnswerMemory(answers, len(req.Partitions))
 	resp = &memory.response
-	began := time.Now()
 	for i, fp := range req.Partitions {
 		out := &resp.Partitions[i]
 		*out = FetchedPartition{Topic: fp.Topic, Partition: fp.Partition, NextOffset: fp.Offset}
 		limit := min(fetchLimit(fp.MaxBytes), int(share)-bytes)
-		if sources[i].through != nil && bytes > 0 && time.Since(began) > maxScanTime {
-			limit = 0
+		if sources[i].through != nil && pass.expired() {
+			limit, final = 0, true
 		}
+		from := sources[i].at
+		sources[i].until = pass.until
 		if !req.spans || !memory.findSpans(&sources[i], limit, out) {
 			r.readPartition(ctx, &sources[i], limit, memory.buffer(), out)
 		}
@@ -141,6 +143,7 @@ func (r *Reader) read(ctx context.Context, req FetchRequest, sources []source) (
 			r.identify(&sources[i], out)
 		}
 		bytes += Size(out)
+		pass.advanced = pass.advanced || out.NextOffset > from
 		final = final || out.Err != nil
 	}
 	resp.Held, held = settle(answers, share, int64(bytes)), 0
@@ -274,7 +277,7 @@ func (r *Reader) readThrough(ctx context.Context, s *source, dst []byte, limit i
 	raw := buffers.Get().(*[]byte)
 	defer keepBuffer(raw)
 	read := transform.Read{Pipeline: s.through, Name: s.name, Partition: s.number, Source: s.replica.Name(), Limit: limit}
-	read.Until = time.Now().Add(maxScanTime)
+	read.Until = s.until
 	out := partition.Fetched{Batches: dst, Next: s.at}
 	for scanned := 0; scanned == 0 || scanned < maxScanBytes && !read.Expired(); {
 		f, err := s.replica.Fetch((*raw)[:0], out.Next, min(limit, maxScanBytes))

@@ -32,7 +32,7 @@ func TestPanicWhileReading(t *testing.T) {
 				t.Error("a source without a partition is read")
 			}
 		}()
-		resp, _, _, err := b.Parts.Reader.Read(t.Context(), req, sources)
+		resp, _, _, err := b.Parts.Reader.Read(t.Context(), req, sources, 0)
 		t.Errorf("%+v, %v", resp, err)
 	}()
 	for _, u := range memory.Usage() {

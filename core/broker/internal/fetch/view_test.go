@@ -5,10 +5,12 @@ import (
 	"fmt"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker"
 	"github.com/wasmill/wasmill/core/broker/internal/brokertest"
+	"github.com/wasmill/wasmill/core/broker/internal/fetch"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/record/recordtest"
 	"github.com/wasmill/wasmill/wasm/wasmtest"
@@ -145,4 +147,33 @@ func TestAdHocPipeline(t *testing.T) {
 	brokertest.WantError(t, fetch("orders", bad).Err, errcode.InvalidPipeline)
 	many := slices.Repeat([]api.Stage{stage}, api.MaxStages+1)
 	brokertest.WantError(t, fetch("orders", many...).Err, errcode.InvalidPipeline)
+}
+
+// TestScanTimeCoversAllPartitions: after the limit a fetch runs one batch, even if the view drops all of it.
+func TestScanTimeCoversAllPartitions(t *testing.T) {
+	b := brokertest.OpenDir(t, t.TempDir())
+	brokertest.MakeTopic(t, b, "orders", 3)
+	for _, partition := range []int32{1, 1, 2} {
+		brokertest.Produce(t, b, "orders", partition, "drop")
+	}
+	if _, _, err := b.PutView(t.Context(), "seen", api.ViewSpec{Topic: "orders", Stages: []api.Stage{brokertest.Commands(t, b)}}, nil); err != nil {
+		t.Fatal(err)
+	}
+	for limit, want := range map[time.Duration][]int64{-time.Second: {0, 1, 0}, time.Hour: {0, 2, 1}} {
+		req := broker.FetchRequest{Partitions: []broker.FetchPartition{{Topic: "seen"}, {Topic: "seen", Partition: 1}, {Topic: "seen", Partition: 2}}}
+		sources := b.Parts.Reader.OpenSources(t.Context(), &req)
+		resp, _, final, err := b.Parts.Reader.Read(t.Context(), req, sources, limit)
+		if err != nil {
+			t.Fatal(err)
+		}
+		var next []int64
+		for _, p := range resp.Partitions {
+			next = append(next, p.NextOffset)
+		}
+		if !slices.Equal(next, want) || final != (limit < 0) {
+			t.Errorf("limit %v: scanned to %v, final %v; want %v", limit, next, final, want)
+		}
+		resp.Release()
+		fetch.CloseSources(sources)
+	}
 }

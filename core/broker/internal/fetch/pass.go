@@ -1,0 +1,22 @@
+package fetch
+
+import "time"
+
+const (
+	// maxScanTime bounds a pass through slow pipelines. Otherwise the client would time out and repeat the same work.
+	maxScanTime = 5 * time.Second
+	// minScanTime is the bound for a direct fetch with a shorter wait.
+	minScanTime = 500 * time.Millisecond
+)
+
+// pass is the time limit of one read of all partitions of a fetch. No pass starts after the wait has ended, so a fetch
+// takes at most its wait, one pass and the batch that was running at the limit.
+type pass struct {
+	until    time.Time
+	advanced bool // in some partition, even if a pipeline has dropped all those records
+}
+
+func newPass(limit time.Duration) pass { return pass{until: time.Now().Add(limit)} }
+
+// expired reports whether the remaining partitions are left to the next fetch. Every fetch advances in at least one.
+func (p pass) expired() bool { return p.advanced && time.Now().After(p.until) }
