@@ -68,7 +68,7 @@ func BenchmarkProduceBatches(b *testing.B) {
 // BenchmarkProducer is one record of 1 KiB, from Send to its report.
 func BenchmarkProducer(b *testing.B) {
 	c := sink(b, produced)
-	p := &Producer{c: c, o: ProducerOptions{Topic: "t", NotIdempotent: true, Linger: time.Millisecond}.withDefaults()}
+	p := &Producer{c: c, o: ProducerOptions{Topic: "t", NotIdempotent: true, Linger: time.Millisecond}.withDefaults(1)}
 	p.open(4)
 	value := make([]byte, 1024)
 	b.SetBytes(int64(len(value)))

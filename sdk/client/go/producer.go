@@ -30,12 +30,12 @@ type ProducerOptions struct {
 	KeepTimestamps   bool          // a Timestamp of 0 is the beginning of 1970, not the time of Send; for records that are copied
 }
 
-func (o ProducerOptions) withDefaults() ProducerOptions {
+func (o ProducerOptions) withDefaults(partitions int) ProducerOptions {
 	o.BatchBytes = cmp.Or(max(o.BatchBytes, 0), 64<<10)
 	o.MaxBatchBytes = max(cmp.Or(max(o.MaxBatchBytes, 0), 512<<10), o.BatchBytes)
 	o.Linger = cmp.Or(o.Linger, 5*time.Millisecond)
 	o.MaxBufferedBytes = cmp.Or(max(o.MaxBufferedBytes, 0), 64<<20)
-	o.MaxInFlight = cmp.Or(max(o.MaxInFlight, 0), 8)
+	o.MaxInFlight = cmp.Or(max(o.MaxInFlight, 0), min(max(partitions, 8), 32))
 	o.DeliveryTimeout = cmp.Or(max(o.DeliveryTimeout, 0), 2*time.Minute)
 	return o
 }
@@ -129,10 +129,7 @@ func NewProducer(ctx context.Context, c *Client, o ProducerOptions) (*Producer, 
 	if t.Partitions < 1 || t.Partitions > mostPartitions {
 		return nil, fmt.Errorf("open producer: %w: topic %s has %d partitions", ErrBadAnswer, o.Topic, t.Partitions)
 	}
-	if o.MaxInFlight <= 0 {
-		o.MaxInFlight = min(max(int(t.Partitions), 8), 32)
-	}
-	o = o.withDefaults()
+	o = o.withDefaults(int(t.Partitions))
 	if limit, err := strconv.Atoi(t.Effective["max.message.bytes"]); err == nil && limit > 0 {
 		o.MaxBatchBytes = min(o.MaxBatchBytes, limit)
 		o.BatchBytes = min(o.BatchBytes, limit)
