@@ -3,6 +3,7 @@
 //! The check proves validity only. It also fails for some valid values, such as an object whose repeated key first has
 //! an invalid value, so boon decides whenever it fails.
 
+use crate::exact::INEXACT;
 use crate::rules::{Property, Rule, Rules, ARRAY, BOOLEAN, FRACTION, INTEGER, NULL, OBJECT, STRING};
 use crate::token::{self, next, FAILED};
 use boon::Schemas;
@@ -136,8 +137,9 @@ fn word(text: &[u8], start: usize) -> (usize, u8) {
     (if starts_with(&text[start..], word) { start + word.len() } else { FAILED }, kind)
 }
 
+/// A large number that has the float of a bound can lie on either side of it.
 fn is_between(number: &[u8], least: f64, most: f64) -> bool {
-    token::float(number).is_some_and(|n| least <= n && n <= most)
+    token::float(number).is_some_and(|n| least < n && n < most || least <= n && n <= most && n.abs() < INEXACT)
 }
 
 fn has_length(quoted: &[u8], shortest: usize, longest: usize) -> bool {

@@ -1,7 +1,8 @@
 //! Rejects records whose value does not fit a JSON Schema, and says where it does not.
 
 mod check;
-mod multiple;
+mod decimal;
+mod exact;
 mod rules;
 mod token;
 
@@ -32,18 +33,20 @@ impl Transform for Validate {
 
     fn new(config: &str) -> Result<Self, String> {
         let mut s = Settings::new(config)?;
-        let schema = s.raw("schema").ok_or(r#"there is no "schema", such as {"type": "object", "required": ["id"]}"#)?;
+        let schema =
+            s.raw("schema").ok_or(r#"there is no "schema", such as {"type": "object", "required": ["id"]}"#)?;
         let formats = s.bool("formats")?.unwrap_or(false);
         s.finish()?;
-        let mut schema: Value = serde_json::from_slice(schema).map_err(|e| format!("\"schema\" {e}"))?;
+        let schema: Value = serde_json::from_slice(schema).map_err(|e| format!("\"schema\" {e}"))?;
         let mut compiler = Compiler::new();
         compiler.set_default_draft(Draft::V2020_12);
         if formats {
             compiler.enable_format_assertions();
         }
-        multiple::install(&mut schema, &mut compiler).map_err(|e| format!("\"schema\": {e}"))?;
+        let mut rewritten = schema.clone();
+        exact::install(&mut rewritten, &mut compiler).map_err(|e| format!("\"schema\": {e}"))?;
         let mut schemas = Schemas::new();
-        compiler.add_resource(NAME, schema.clone()).map_err(|e| format!("\"schema\": {e}"))?;
+        compiler.add_resource(NAME, rewritten).map_err(|e| format!("\"schema\": {e}"))?;
         let root = compiler.compile(NAME, &mut schemas).map_err(|e| format!("\"schema\": {e:#}"))?;
         let mut subschema = |fragment: &str| compiler.compile(&format!("{NAME}#{fragment}"), &mut schemas).ok();
         let rules = Rules::new(&schema, formats, &mut subschema);
@@ -86,7 +89,7 @@ fn name_mistakes(error: &ValidationError, to: &mut Vec<String>) {
     if error.causes.is_empty() {
         let place = error.instance_location.to_string();
         let reason = match &error.kind {
-            ErrorKind::Format { want, err, .. } if want.starts_with(multiple::FORMAT_PREFIX) => err.to_string(),
+            ErrorKind::Format { want, err, .. } if want.starts_with(exact::FORMAT_PREFIX) => err.to_string(),
             // The library's messages for these quote the value, and messages reach dead-letter headers.
             ErrorKind::Format { want, .. } => format!("is not valid {want}"),
             ErrorKind::Pattern { want, .. } => format!("does not match pattern '{want}'"),
