@@ -272,6 +272,8 @@ func (p *Partition) refusal(op string, s lifeState) *errcode.Error {
 	switch {
 	case s >= deleting:
 		return errcode.New(errcode.UnknownTopicOrPartition, "%s: the topic has been deleted", op)
+	case s >= closing && p.leaving.Load():
+		return errcode.New(errcode.NotLeaderOrFollower, "%s: this broker's replica is being removed; retry", op)
 	case s >= closing:
 		return errcode.New(errcode.ShuttingDown, "%s: the broker is shutting down; retry in a moment", op)
 	}

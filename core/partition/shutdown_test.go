@@ -101,3 +101,15 @@ func TestEndWaitsForRetention(t *testing.T) {
 		})
 	}
 }
+
+// TestWithdrawnReplicaRefersToTheOthers: the broker keeps running, and repeats such requests at the leader.
+func TestWithdrawnReplicaRefersToTheOthers(t *testing.T) {
+	p := newRig(t, vfs.NewMem()).open()
+	if err := p.Withdraw(); err != nil {
+		t.Fatal(err)
+	}
+	_, err := p.Fetch(nil, 0, 1)
+	wantCode(t, err, errcode.NotLeaderOrFollower)
+	_, err = p.Append(t.Context(), Append{Data: batchOf(t, 0, nil, "a")})
+	wantCode(t, err, errcode.NotLeaderOrFollower)
+}
