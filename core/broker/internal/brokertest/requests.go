@@ -177,7 +177,7 @@ func Await(t testing.TB, b *Broker, topicName string, number int32, want ...stri
 	}
 	defer resp.Release()
 	if got := recordtest.ValuesOf(t, resp.Partitions[0].Batches); !slices.Equal(got, want) {
-		t.Fatalf("%s/%d has %q, want %q", topicName, number, got, want)
+		t.Fatalf("%s/%d has %q, want %q: %+v", topicName, number, got, want, resp.Partitions[0])
 	}
 }
 

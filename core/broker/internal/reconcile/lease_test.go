@@ -202,8 +202,12 @@ func TestFencedBrokerDerivesNothing(t *testing.T) {
 	voter, options := brokertest.MemberAt(t, nil)
 	b := brokertest.StartMember(t, voter)
 	replicatest.Await(t, "both are ready", func() bool { return b.Ready() == nil && voter.ClusterFigures().Unreachable == 0 })
-	for _, name := range []string{"orders", "copy"} {
-		c := metadata.CreateTopic{Name: name, Partitions: 1, Replication: 1, Replicas: [][]string{{string(b.Parts.ID)}}}
+	for _, name := range []string{"other", "orders", "copy"} {
+		host := b
+		if name == "other" { // the balancer would move a partition to an empty broker
+			host = voter
+		}
+		c := metadata.CreateTopic{Name: name, Partitions: 1, Replication: 1, Replicas: [][]string{{string(host.Parts.ID)}}}
 		if _, err := b.Parts.Changes.Serve(t.Context(), c, name); err != nil {
 			t.Fatal(err)
 		}
