@@ -82,3 +82,20 @@ func TestManyLargeBoundsCompile(t *testing.T) {
 			`{"f599":9223372036854775808}`, "rejected 2: /f599: must be <="+maxInt)
 	}
 }
+
+func TestNumbersAreRoundedCorrectly(t *testing.T) {
+	becomes(t, load(t, "validate", `{"schema":{"minimum":9007199254740991.0}}`),
+		"9007199254740991", "kept", "9007199254740990", "rejected 2: the value: must be >=9007199254740991.0")
+	becomes(t, load(t, "validate", `{"schema":{"multipleOf":1e-23}}`), "1", "kept")
+	becomes(t, load(t, "validate", `{"schema":{"multipleOf":9999999999999999999}}`), "9999999999999999999", "kept",
+		"10000000000000000000", "rejected 2: the value: is not multipleOf 9999999999999999999")
+}
+
+func TestExactKeywordsHideNoInvalidSchema(t *testing.T) {
+	const invalid = "not valid against metaschema"
+	refusals(t, "validate", map[string]string{
+		`{"schema":{"maximum":` + maxInt + `,"exclusiveMaximum":true}}`:                                      invalid,
+		`{"schema":{"$schema":"http://json-schema.org/draft-04/schema#","exclusiveMinimum":` + maxInt + `}}`: invalid,
+		`{"schema":{` + draft7 + `"multipleOf":3,"format":"ipv4","allOf":[]}}`:                               invalid,
+	})
+}

@@ -23,7 +23,7 @@ impl Decimal {
         Decimal { digits, exponent }
     }
 
-    /// Whether the number is a multiple of this one, which has at most 18 digits.
+    /// Whether the number is a multiple of this one.
     pub fn divides(&self, number: &Number) -> bool {
         self.divides_short(number) || Decimal::new(number).is_multiple_of(self)
     }
@@ -37,10 +37,10 @@ impl Decimal {
         units < 1e15 && units / scale == number && (units as u64).is_multiple_of(self.digits)
     }
 
-    /// The divisor has at most 18 digits, so ten times a remainder cannot overflow.
     fn is_multiple_of(&self, divisor: &Decimal) -> bool {
         let shifts = divisor.exponent..self.exponent;
-        let remainder = shifts.fold(self.digits % divisor.digits, |r, _| r * 10 % divisor.digits);
+        let modulus = u128::from(divisor.digits);
+        let remainder = shifts.fold(u128::from(self.digits % divisor.digits), |r, _| r * 10 % modulus);
         self.digits == 0 || self.exponent >= divisor.exponent && remainder == 0
     }
 }

@@ -125,7 +125,7 @@ fn inexact_constraints(keywords: &Map<String, Value>) -> impl Iterator<Item = Co
     .filter_map(|(keyword, relation)| {
         let operand = keywords.get(keyword)?.as_number()?;
         let inexact = match (relation, float(operand)) {
-            (Relation::MultipleOf, divisor) => 0.0 < divisor && divisor < 1e18,
+            (Relation::MultipleOf, divisor) => divisor > 0.0,
             (_, bound) => (INEXACT..=u64::MAX as f64).contains(&bound.abs()),
         };
         inexact.then(|| Constraint { keyword, relation, decimal: Decimal::new(operand), operand: operand.clone() })
@@ -140,16 +140,13 @@ fn replace(keywords: &mut Map<String, Value>, group: Group, link: Link, groups: 
     if index == groups.len() && same_kind == MAX_PER_KIND || !attach(keywords, link, index) {
         return;
     }
-    for constraint in &group {
-        keywords.remove(constraint.keyword);
-        let flag = match constraint.keyword {
-            "minimum" => "exclusiveMinimum",
-            "maximum" => "exclusiveMaximum",
-            _ => continue,
+    // A bound becomes vacuous instead of disappearing, so that the metaschema still checks its keyword.
+    for Constraint { keyword, relation, .. } in &group {
+        match relation {
+            Relation::MultipleOf => keywords.remove(*keyword),
+            Relation::AtLeast | Relation::Above => keywords.insert((*keyword).into(), f64::MIN.into()),
+            Relation::AtMost | Relation::Below => keywords.insert((*keyword).into(), f64::MAX.into()),
         };
-        if keywords.get(flag).is_some_and(Value::is_boolean) {
-            keywords.remove(flag); // invalid without its bound
-        }
     }
     if index == groups.len() {
         groups.push(group);
@@ -163,6 +160,7 @@ fn attach(keywords: &mut Map<String, Value>, link: Link, index: usize) -> bool {
     let keyword = match link {
         Link::Format if keywords.get("format").is_none_or(unchecked) => "format",
         Link::Ref if !keywords.contains_key("$ref") => "$ref",
+        _ if keywords.get("allOf") == Some(&json!([])) => return false,
         _ => {
             let all_of = keywords.entry("allOf").or_insert(json!([])).as_array_mut();
             return all_of.map(|all_of| all_of.push(json!({"$ref": name}))).is_some();

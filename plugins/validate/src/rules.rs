@@ -220,7 +220,7 @@ fn types(name: &Value) -> Option<u8> {
     })
 }
 
-/// The usual JSON text of a value. Containers have no usual text, and that of a float may be parsed to another float.
+/// The usual JSON text of a value. Containers and floats have no usual text.
 fn choice(value: &Value) -> Option<Vec<u8>> {
     (!value.is_array() && !value.is_object() && !value.is_f64()).then(|| value.to_string().into())
 }

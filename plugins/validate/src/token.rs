@@ -94,7 +94,7 @@ fn unusual_number(text: &[u8], start: usize) -> usize {
     float(&text[start..start + length]).map_or(FAILED, |_| start + length)
 }
 
-/// The float that boon sees for a number. serde_json does not always choose the nearest one.
+/// The float that boon sees for a number.
 #[inline(never)]
 pub fn float(number: &[u8]) -> Option<f64> {
     serde_json::from_slice(number).ok()
