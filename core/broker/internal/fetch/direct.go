@@ -115,13 +115,13 @@ func (d *directRead) read(ctx context.Context) error {
 			d.resp.Release()
 		}
 	}()
-	d.pass = newPass(min(max(d.req.Wait, minScanTime), maxScanTime))
+	d.pass = newPass(min(max(d.req.Wait, minScanTime), maxScanTime), d.sources)
 	for i, p := range d.req.Partitions {
 		room := min(max(d.req.MaxBytes, 1), int(share)) - d.bytes
 		if d.pass.expired() {
 			room, d.final = 0, true
 		}
-		d.sources[i].until = d.pass.until
+		d.pass.allot(&d.sources[i])
 		d.readOne(ctx, i, room, memory)
 		s := &d.slices[i]
 		d.resp.Partitions[i] = FetchedPartition{Topic: p.Topic, Batches: s.Batches, Err: errcode.From(s.Err)}

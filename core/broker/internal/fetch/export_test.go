@@ -7,8 +7,10 @@ import (
 
 func (s *source) DropReplica() { s.replica = nil }
 
+func (s *source) Until() time.Time { return s.until }
+
 func (r *Reader) Read(ctx context.Context, req FetchRequest, sources []source, limit time.Duration) (*FetchResponse, int, bool, error) {
-	return r.read(ctx, req, sources, newPass(limit))
+	return r.read(ctx, req, sources, newPass(limit, sources))
 }
 
 func (r *Reader) FromFollowers(ctx context.Context, req FetchRequest, resp *FetchResponse) *FetchResponse {

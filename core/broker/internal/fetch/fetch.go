@@ -91,7 +91,7 @@ func (r *Reader) fetch(ctx context.Context, req FetchRequest) (*FetchResponse, e
 		deadline = timer.C
 	}
 	for {
-		resp, bytes, final, err := r.read(ctx, req, sources, newPass(maxScanTime))
+		resp, bytes, final, err := r.read(ctx, req, sources, newPass(maxScanTime, sources))
 		if err != nil {
 			return nil, err
 		}
@@ -135,7 +135,7 @@ func (r *Reader) read(
 			limit, final = 0, true
 		}
 		from := sources[i].at
-		sources[i].until = pass.until
+		pass.allot(&sources[i])
 		if !req.spans || !memory.findSpans(&sources[i], limit, out) {
 			r.readPartition(ctx, &sources[i], limit, memory.buffer(), out)
 		}

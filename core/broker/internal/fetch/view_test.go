@@ -173,6 +173,9 @@ func TestScanTimeCoversAllPartitions(t *testing.T) {
 		if !slices.Equal(next, want) || final != (limit < 0) {
 			t.Errorf("limit %v: scanned to %v, final %v; want %v", limit, next, final, want)
 		}
+		if left := sources[2].Until().Sub(sources[1].Until()); limit > 0 && (left < limit/3 || left > limit/2) {
+			t.Errorf("the first of two partitions with records leaves %v of %v to the second", left, limit)
+		}
 		resp.Release()
 		fetch.CloseSources(sources)
 	}
