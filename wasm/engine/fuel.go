@@ -70,14 +70,14 @@ type tank struct {
 	probation bool          // every call counts as a long one
 	inTurn    bool          // the call is a long one, and it is its turn
 	turn      time.Time     // since when
-	yielded   time.Duration // of the turn, to other threads
+	yielded   time.Duration // to other threads: in this turn, and beyond their share of earlier ones
 	resumed   time.Time     // when the call began, or last let other goroutines run
 }
 
 // fill begins a call that may use up to limit and ends with ctx.
 func (t *tank) fill(ctx context.Context, limit OutOfFuelError, now time.Time) {
 	t.ctx, t.limit, t.longAt, t.given, t.host, t.paid = ctx, limit, now.Add(longCallTime), 0, 0, 0
-	t.resumed = now
+	t.resumed, t.yielded = now, 0
 	t.give(limit.Limit, now)
 	t.left.Set(uint64(t.given))
 }

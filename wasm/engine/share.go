@@ -67,18 +67,19 @@ func (t *tank) takeTurn() {
 		if time.Since(t.turn) < turnTime {
 			return
 		}
+		t.yielded = max(t.yielded-time.Since(t.turn)/2, 0) // on a busy machine one yield outlasts a turn
 		t.leaveTurn()
 	}
 	select {
 	case t.engine.turns <- struct{}{}:
-		t.inTurn, t.turn, t.yielded = true, time.Now(), 0
+		t.inTurn, t.turn = true, time.Now()
 	case <-t.ctx.Done():
 	case <-t.engine.lifetime.Done():
 	}
 	t.checkContexts()
 }
 
-// giveWay lets other threads run before a long call goes on, for half of its turn at most: on a busy machine it must
+// giveWay lets other threads run before a long call goes on, for half of its turns at most: on a busy machine it must
 // still come to an end.
 func (t *tank) giveWay() {
 	if now := time.Now(); t.yielded <= now.Sub(t.turn)/2 {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/wasmill/wasmill/wasm/meter"
@@ -78,4 +79,19 @@ func TestPace(t *testing.T) {
 	if p.learn(meter.Slice, time.Hour); p.next() != leastSlice {
 		t.Errorf("slices of %d units, want %d", p.next(), leastSlice)
 	}
+}
+
+// TestLongYieldCountsInLaterTurns: otherwise a call on a busy machine would run one slice of fuel per yield.
+func TestLongYieldCountsInLaterTurns(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		k := &tank{engine: &Engine{turns: newTurns(), lifetime: t.Context()}, ctx: t.Context()}
+		k.takeTurn()
+		k.yielded = 4 * turnTime
+		for _, turn := range []struct{ lasts, owed time.Duration }{{4, 2}, {2, 1}, {10, 0}} {
+			time.Sleep(turn.lasts * turnTime) // the clock is simulated
+			if k.takeTurn(); k.yielded != turn.owed*turnTime {
+				t.Errorf("after a turn of %v, %v of yields count; want %v", turn.lasts*turnTime, k.yielded, turn.owed*turnTime)
+			}
+		}
+	})
 }
