@@ -262,14 +262,14 @@ func TestConcurrentUploads(t *testing.T) {
 // A stage without a version gets the one that was checked, also when another one is pushed during the check.
 func TestPushDuringPipelineCheck(t *testing.T) {
 	t.Parallel()
-	c := harness.Start(t, harness.Options{}).Client(t)
+	c := harness.Start(t, harness.Options{}).ClientWith(t, client.Options{Timeout: patience}) // a retry would get version 2
 	topic(t, c, "in", 1)
 	refusing := wasmtest.With(wasmtest.Parts{Init: func(c *wasmtest.Code) { c.I32(1) }})
 	must(c.PutModule(deadline(t), "compiled", refusing))(t)
 	must(c.PutModule(deadline(t), "m", wasmtest.With(wasmtest.Parts{
 		Imports: [][4]string{{"wasmill_v1", "log", i32 + i32 + i32, ""}},
 		Init: func(c *wasmtest.Code) { // it logs a line and takes its time
-			c.I32(1).I32(0).I32(1).Call(0).I32(150_000_000).Set(0).Loop().Get(0).I32(1).Sub().Tee(0).BrIf(0).End().I32(0)
+			c.I32(1).I32(0).I32(1).Call(0).I32(50_000_000).Set(0).Loop().Get(0).I32(1).Sub().Tee(0).BrIf(0).End().I32(0)
 		},
 	})))(t)
 	var set sync.WaitGroup
