@@ -120,7 +120,14 @@ func TestAllAddressesChange(t *testing.T) {
 	for _, b := range brokers {
 		b.WaitReady(t)
 	}
-	must(brokers[2].Client(t).ProduceValue(ctx, "orders", client.Value{Value: []byte("x")}))(t)
+	writer := brokers[2].Client(t)
+	replicatest.Await(t, "the cluster accepts a write", func() bool {
+		_, err := writer.ProduceValue(ctx, "orders", client.Value{Value: []byte("x")})
+		if ctx.Err() != nil {
+			t.Fatalf("the brokers have not found each other: %v", err)
+		}
+		return err == nil
+	})
 	tick := time.NewTicker(50 * time.Millisecond)
 	defer tick.Stop()
 	follower := brokers[1].Client(t) // its metadata may lag

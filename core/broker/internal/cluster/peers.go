@@ -54,6 +54,9 @@ func (svc *Service) JoinPeers() {
 	})
 	svc.Tasks.Go(svc.followBrokers)
 	svc.Tasks.Go(func() { svc.announce(svc.Lifetime) })
+	addresses := addressExchange{svc.Member}
+	svc.Member.Node.Handle(remote.ServiceAddresses, addresses.receive)
+	svc.Tasks.Go(func() { addresses.run(svc.Lifetime) })
 	svc.Member.Node.Handle(remote.ServiceReaches, svc.Succession.answerReaches)
 	svc.Member.Node.Handle(remote.ServiceLed, svc.Succession.answerLed)
 	svc.Member.Node.Handle(remote.ServiceRemoved, svc.Member.answerRemoved)

@@ -29,6 +29,7 @@ const (
 	ServiceLagging                     // the replicas of the asking broker that are not in sync: a lagReport as JSON
 	ServiceBackup                      // one step of a backup session, as JSON
 	ServiceState                       // a derive.StateQuery and a derive.StatePage as JSON
+	ServiceAddresses                   // peer addresses that the metadata does not have yet: a list of relocations as JSON, no response
 )
 
 // Forwarder implements controller.Forwarder.
