@@ -204,7 +204,7 @@ func (u *sequencedUnit) agree(ctx context.Context, a *sequencedAttempt, known st
 	if err != nil {
 		return errcode.From(err).Reword("produce to %q: the pipeline was replaced, and the broker cannot determine "+
 			"whether it routed part of the batch: %w; retry when the partition is available or its topic is "+
-			"deleted, or continue with a new producer id", u.topic.Name, err)
+			"deleted, or continue with a new producer id or epoch", u.topic.Name, err)
 	}
 	if begun {
 		a.use(plan)
@@ -228,6 +228,9 @@ func (u *sequencedUnit) agree(ctx context.Context, a *sequencedAttempt, known st
 // route by the plan that led the partition before, and do not know that they do no longer, is refused from now on.
 func (u *sequencedUnit) begun(ctx context.Context, plan transform.Plan) (bool, error) {
 	want := u.position(plan.Routing)
+	if want.Epoch > plan.Routing.Epoch { // like a new producer id: the plan has routed nothing of this epoch
+		return false, nil
+	}
 	for topic := range u.All {
 		partitions, _ := plan.Partitions(topic.ID)
 		for number := range partitions {

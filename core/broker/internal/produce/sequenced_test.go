@@ -41,6 +41,7 @@ type routingProducer struct {
 	onPhase  atomic.Pointer[func(name string)]
 	b        *brokertest.Broker
 	version  int
+	epoch    int16
 	sequence int32
 	values   int             // that were acknowledged, all of them
 	gone     map[string]bool // that were in a topic when it was deleted
@@ -136,7 +137,7 @@ func (p *routingProducer) batch() []byte {
 		}
 		records = append(records, r)
 	}
-	return recordtest.Build(p.t, recordtest.Sequence(77, 0, p.sequence), records...)
+	return recordtest.Build(p.t, recordtest.Sequence(77, p.epoch, p.sequence), records...)
 }
 
 func (p *routingProducer) produce() error {

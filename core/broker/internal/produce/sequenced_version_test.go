@@ -152,3 +152,23 @@ func TestTopicMadeBetweenAttempts(t *testing.T) {
 	}
 	p.check("in", "dead", wasmtest.CommandTopic)
 }
+
+// TestNewEpochLeavesAnUnavailablePlan: a producer that has given up a batch continues with its next epoch, although a
+// destination of the replaced pipeline is unavailable.
+func TestNewEpochLeavesAnUnavailablePlan(t *testing.T) {
+	p := newRoutingProducer(t, 1)
+	defer p.close()
+	if err := p.produce(); err != nil {
+		t.Fatal(err)
+	}
+	if err := p.b.DeletePipeline(t.Context(), "in", nil); err != nil {
+		t.Fatal(err)
+	}
+	back := brokertest.Move(t, p.b, wasmtest.CommandTopic, 1, catalog.Place{Others: catalog.NewOthers(catalog.Remote{ID: "2"})})
+	defer back()
+	brokertest.WantCode(t, "the same epoch", p.produce(), errcode.NotLeaderOrFollower)
+	p.epoch, p.sequence = 1, 0
+	if err := p.produce(); err != nil {
+		t.Errorf("the next epoch: %v", err)
+	}
+}
