@@ -5,6 +5,7 @@ package clients
 import (
 	"context"
 	"errors"
+	"net/http"
 	"net/http/httptest"
 	"testing"
 	"time"
@@ -72,4 +73,36 @@ func TestGoCancelledCallLeavesAHungAddress(t *testing.T) {
 		_, err := c.Topic(ctx, "t")
 		return err == nil
 	})
+}
+
+// A proxy delivers an attempt of a failed batch after the producer has continued.
+func TestGoDelayedAttemptIsNotWrittenAfterLaterRecords(t *testing.T) {
+	e := goEnv(t)
+	e.topic("ordered", 1)
+	c, err := client.New(client.Options{Server: e.proxy.URL})
+	e.must(nil, err)
+	defer c.Close()
+	p, err := client.NewProducer(e.ctx, c, client.ProducerOptions{Topic: "ordered", Linger: -1})
+	e.must(nil, err)
+	send := func(value string) error {
+		_, err := p.SendSync(e.ctx, client.Record{Value: []byte(value)})
+		return err
+	}
+	e.must(nil, send("first"))
+
+	delayed := make(chan *exchange, 1)
+	e.proxy.inject(on("/records", func(x *exchange) *response {
+		if len(delayed) > 0 {
+			return page(http.StatusForbidden, "text/html", "<h1>Forbidden</h1>")(x)
+		}
+		delayed <- &exchange{x.Clone(e.ctx), x.body, x.broker, x.upstream}
+		return badGateway(x)
+	}))
+	e.equal("the second record fails", send("second") != nil, true)
+	e.proxy.inject(forward)
+	e.must(nil, send("third"))
+	e.must(nil, p.Close(e.ctx))
+
+	e.equal("status of the delayed attempt", forward(<-delayed).status, http.StatusConflict)
+	e.equal("stored", values(e.stored("ordered")), []string{"first", "third"})
 }

@@ -57,6 +57,7 @@ type fakeBroker struct {
 }
 
 type fakeProducer struct {
+	epoch  int16
 	next   int32
 	recent []fakeBatch
 }
@@ -210,9 +211,11 @@ func (f *fakeBroker) append(topic string, partition int, b record.Batch) (Produc
 	if b.ProducerID() >= 0 && !f.forgetful {
 		key := fmt.Sprintf("%s/%d", name, b.ProducerID())
 		p := f.producers[key]
-		if p == nil {
-			p = &fakeProducer{}
-			f.producers[key] = p
+		if p != nil && b.ProducerEpoch() < p.epoch {
+			return own, errcode.New(errcode.InvalidProducerEpoch, "epoch %d after %d", b.ProducerEpoch(), p.epoch)
+		}
+		if p == nil || b.ProducerEpoch() > p.epoch {
+			p = &fakeProducer{epoch: b.ProducerEpoch()}
 		}
 		for _, r := range p.recent {
 			if r.first == b.BaseSequence() {
@@ -223,6 +226,7 @@ func (f *fakeBroker) append(topic string, partition int, b record.Batch) (Produc
 		if b.BaseSequence() != p.next {
 			return own, errcode.New(errcode.OutOfOrderSequence, "%d where %d comes next", b.BaseSequence(), p.next)
 		}
+		f.producers[key] = p
 		p.next = record.AddSequence(b.BaseSequence(), b.Count())
 		p.recent = append(p.recent, fakeBatch{b.BaseSequence(), own.BaseOffset})
 		p.recent = p.recent[max(0, len(p.recent)-5):]

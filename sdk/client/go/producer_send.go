@@ -4,13 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/record"
 )
 
-// identity is what makes a partition's batches recognisable. An id whose sequence may have a gap is
-// thrown away: a new one starts at 0 and cannot collide with anything.
+// identity lets the broker recognize a partition's retried batches.
 type identity struct {
 	ProducerID
 	known    bool
@@ -80,13 +80,13 @@ func (q *queue) deliverOne(b *openBatch) (res *ProduceResult, untouched bool, er
 			q.id = identity{renewed: true}
 			continue
 		case !mayRepeat(err, !p.o.NotIdempotent) || ctx.Err() != nil:
-			q.id = identity{renewed: true}
+			q.id.restart()
 			return nil, !b.unsure && (refusedUntouched(err) || oneRecordsFault(err)), err
 		}
 		b.unsure = b.unsure || !refusedUntouched(err)
 		p.totals.retries.Add(1)
 		if sleep(ctx, p.c.backoff(attempt, err)) != nil {
-			q.id = identity{renewed: true}
+			q.id.restart()
 			return nil, !b.unsure, err
 		}
 	}
@@ -160,6 +160,16 @@ func (q *queue) identify(ctx context.Context) (err error) {
 // next names the batch that comes next.
 func (id *identity) next() record.Producer {
 	return record.Producer{ID: id.ID, Epoch: id.Epoch, BaseSequence: id.sequence}
+}
+
+// restart begins a new sequence after a failed batch, which may have left a gap. A higher epoch, unlike a new id, makes
+// the broker refuse a delayed attempt of that batch, which would otherwise be written after later records.
+func (id *identity) restart() {
+	if !id.known || id.Epoch == math.MaxInt16 {
+		*id = identity{renewed: true}
+		return
+	}
+	id.Epoch, id.sequence = id.Epoch+1, 0
 }
 
 // advance counts the records of a batch that was sent.

@@ -85,8 +85,10 @@ func storm(t *testing.T, f *fakeBroker, c *Client, n, refused int, o ProducerOpt
 		defer mu.Unlock()
 		return rng.IntN(100) < percent
 	}
-	f.before = func(w http.ResponseWriter, _ int) bool {
+	f.before = func(w http.ResponseWriter, request int) bool {
 		switch {
+		case refused > 0 && request == 1: // at least one batch fails, whatever the seed
+			problem(w, errcode.New(errcode.StorageFailed, "broken disk"))
 		case chance(10):
 			hangUp(w)
 		case chance(10):
