@@ -19,6 +19,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wasmill/wasmill/raftstore/peer/peertest"
 	client "github.com/wasmill/wasmill/sdk/client/go"
 	"github.com/wasmill/wasmill/tests/harness"
 	"github.com/wasmill/wasmill/wasm/wasmtest"
@@ -44,7 +45,7 @@ type env struct {
 
 func newEnv(t *testing.T, driver string, security *harness.Security) *env {
 	e := &env{T: t, driver: driver, idle: make(chan *driverProcess, 8), security: security}
-	e.broker = harness.Start(t, harness.Options{Security: security})
+	e.broker = harness.Start(t, harness.Options{HTTP: peertest.FreeAddress(t), Security: security})
 	ctx, cancel := context.WithTimeout(t.Context(), scenarioTimeout)
 	t.Cleanup(cancel)
 	e.ctx, e.admin = ctx, e.broker.Client(t)

@@ -1,7 +1,6 @@
 package e2e
 
 import (
-	"fmt"
 	"net"
 	"os"
 	"strings"
@@ -10,27 +9,10 @@ import (
 
 	"github.com/wasmill/wasmill/core/replica/replicatest"
 	"github.com/wasmill/wasmill/core/witness/witnesstest"
+	"github.com/wasmill/wasmill/raftstore/peer/peertest"
 	client "github.com/wasmill/wasmill/sdk/client/go"
 	"github.com/wasmill/wasmill/tests/harness"
 )
-
-// freeAddress is one at which nobody listens, nor at the next port, where other brokers reach one that listens here.
-func freeAddress(t *testing.T) string {
-	t.Helper()
-	for {
-		ln, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			t.Fatal(err)
-		}
-		port := ln.Addr().(*net.TCPAddr).Port
-		next, err := net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", port+1))
-		ln.Close()
-		if err == nil {
-			next.Close()
-			return ln.Addr().String()
-		}
-	}
-}
 
 // awaitLog waits until a broker that cannot start yet has logged a text.
 func awaitLog(t *testing.T, b *harness.Broker, text string) {
@@ -55,7 +37,7 @@ func TestStaticList(t *testing.T) {
 		t.Skip("slow; make test-full runs it")
 	}
 	t.Parallel()
-	addresses := []string{freeAddress(t), freeAddress(t)}
+	addresses := []string{peertest.FreeAddress(t), peertest.FreeAddress(t)}
 	list := strings.Join(addresses, ",")
 	launch := func(i int, list string) *harness.Broker {
 		return harness.Launch(t, harness.Options{HTTP: addresses[i], Args: []string{"--peer", "127.0.0.1:0", "--join", list}})
@@ -89,7 +71,7 @@ func TestUnreachableNewcomerSaysSo(t *testing.T) {
 // there is somebody to join.
 func TestBrokerOutwaitsItsCluster(t *testing.T) {
 	t.Parallel()
-	seed := freeAddress(t)
+	seed := peertest.FreeAddress(t)
 	b := harness.Launch(t, harness.Options{Args: []string{"--peer", "127.0.0.1:0", "--join", seed}})
 	ctx := deadline(t)
 	awaitLog(t, b, "cannot join the cluster yet")
@@ -104,7 +86,7 @@ func TestBrokerOutwaitsItsCluster(t *testing.T) {
 // first: as containers do.
 func TestAllAddressesChange(t *testing.T) {
 	t.Parallel()
-	seed := freeAddress(t)
+	seed := peertest.FreeAddress(t)
 	first := harness.Start(t, harness.Options{HTTP: seed, Args: []string{"--peer", "127.0.0.1:0"}})
 	args := []string{"--peer", "127.0.0.1:0", "--join", seed}
 	brokers := []*harness.Broker{first, harness.Start(t, harness.Options{Args: args}), harness.Start(t, harness.Options{Args: args})}
@@ -146,7 +128,7 @@ func TestAllAddressesChange(t *testing.T) {
 // reach it.
 func TestMemberMustBeReachable(t *testing.T) {
 	t.Parallel()
-	first := harness.Start(t, harness.Options{HTTP: freeAddress(t)})
+	first := harness.Start(t, harness.Options{HTTP: peertest.FreeAddress(t)})
 	second := harness.Start(t, harness.Options{Args: []string{"--peer", "127.0.0.1:0", "--join", first.URL}})
 	brokers := must(second.Client(t).Brokers(deadline(t)))(t)
 	first.Kill(t)

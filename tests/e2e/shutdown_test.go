@@ -13,6 +13,7 @@ import (
 
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/record"
+	"github.com/wasmill/wasmill/raftstore/peer/peertest"
 	client "github.com/wasmill/wasmill/sdk/client/go"
 	"github.com/wasmill/wasmill/tests/harness"
 )
@@ -143,7 +144,7 @@ func TestSecondSignalEndsAtOnce(t *testing.T) {
 // once and in order.
 func TestSDKProducerRidesOutARestart(t *testing.T) {
 	t.Parallel()
-	b := harness.Start(t, harness.Options{})
+	b := harness.Start(t, harness.Options{HTTP: peertest.FreeAddress(t)})
 	topic(t, b.Client(t), "orders", 2)
 	ctx := deadline(t)
 	p := must(client.NewProducer(ctx, b.ClientWith(t, client.Options{Retries: 50, MaxBackoff: 100 * time.Millisecond}), client.ProducerOptions{Topic: "orders"}))(t)
@@ -172,7 +173,7 @@ func TestSDKProducerRidesOutARestart(t *testing.T) {
 	})
 	<-half
 	b.Kill(t)
-	again := harness.Start(t, harness.Options{Data: b.Data, HTTP: strings.TrimPrefix(b.URL, "http://")})
+	again := b.Restart(t)
 	sender.Wait()
 	if err := errors.Join(p.Flush(ctx), p.Close(context.WithoutCancel(ctx))); err != nil {
 		t.Fatal(err)

@@ -21,6 +21,7 @@ import (
 	"github.com/wasmill/wasmill/core/partition"
 	"github.com/wasmill/wasmill/raftstore/group"
 	"github.com/wasmill/wasmill/raftstore/log"
+	"github.com/wasmill/wasmill/raftstore/peer/peertest"
 	"github.com/wasmill/wasmill/raftstore/snapshot"
 	"github.com/wasmill/wasmill/raftstore/stable"
 	"github.com/wasmill/wasmill/raftstore/vfs"
@@ -46,7 +47,7 @@ type machine struct {
 }
 
 func newMachine(t *testing.T, id string) *machine {
-	ln := must(net.Listen("tcp", "127.0.0.1:0"))
+	ln := must(net.Listen("tcp", peertest.FreeAddress(t)))
 	t.Cleanup(func() { ln.Close() })
 	return &machine{id, t.TempDir(), broker.PeerOptions{Listener: ln, Address: ln.Addr().String()}}
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/replica/replicatest"
+	"github.com/wasmill/wasmill/raftstore/peer/peertest"
 	"github.com/wasmill/wasmill/raftstore/vfs"
 )
 
@@ -28,7 +29,7 @@ func StartMember(t *testing.T, of *Broker) *Broker {
 // MemberAt is StartMember, with the options to open the broker again.
 func MemberAt(t *testing.T, of *Broker, changes ...func(*broker.Options)) (*Broker, broker.Options) {
 	t.Helper()
-	ln, err := net.Listen("tcp", "127.0.0.1:0")
+	ln, err := net.Listen("tcp", peertest.FreeAddress(t))
 	if err != nil {
 		t.Fatal(err)
 	}
