@@ -11,6 +11,7 @@ import (
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker"
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
+	"github.com/wasmill/wasmill/core/broker/internal/remote"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/record"
@@ -47,20 +48,39 @@ func Batch(t testing.TB, values ...string) []byte {
 }
 
 // Read returns the values of a partition from an offset on, and where to go on.
-func Read(t testing.TB, b *Broker, topic string, partition int32, offset int64) ([]string, int64) {
+func Read(t testing.TB, b *Broker, topic string, partition int32, offset int64) (values []string, next int64) {
 	t.Helper()
-	resp, err := b.Fetch(t.Context(), broker.FetchRequest{Partitions: []broker.FetchPartition{
-		{Topic: topic, Partition: partition, Offset: offset},
-	}})
-	if err != nil {
-		t.Fatal(err)
+	afterElection(t, func() error {
+		resp, err := b.Fetch(t.Context(), FetchOf(topic, partition, offset))
+		if err != nil {
+			return err
+		}
+		defer resp.Release()
+		p := resp.Partitions[0]
+		if p.Err != nil {
+			return p.Err
+		}
+		values, next = recordtest.ValuesOf(t, p.Batches), p.NextOffset
+		return nil
+	})
+	return values, next
+}
+
+// afterElection requires a request to succeed. It retries only a request that has waited in vain for a leader, because
+// an election can take longer than that wait on a busy machine. An immediate refusal fails the test.
+func afterElection(t testing.TB, request func() error) {
+	t.Helper()
+	const attempts = 12
+	for attempt := 1; ; attempt++ {
+		began := time.Now()
+		err := request()
+		if err == nil {
+			return
+		}
+		if !errcode.Is(err, errcode.NotLeaderOrFollower) || time.Since(began) < remote.LeaderWait/2 || attempt == attempts {
+			t.Fatal(err)
+		}
 	}
-	defer resp.Release()
-	p := resp.Partitions[0]
-	if p.Err != nil {
-		t.Fatal(p.Err)
-	}
-	return recordtest.ValuesOf(t, p.Batches), p.NextOffset
 }
 
 func WantError(t testing.TB, err error, code errcode.Code) {
@@ -244,12 +264,12 @@ func Commands(t testing.TB, b *Broker) api.Stage {
 	return Push(t, b, "commands", wasmtest.Commands(0))
 }
 
-func Produce(t testing.TB, b *Broker, topic string, partition int32, values ...string) *broker.ProduceResult {
+func Produce(t testing.TB, b *Broker, topic string, partition int32, values ...string) (result *broker.ProduceResult) {
 	t.Helper()
-	result, err := b.ProduceBatches(t.Context(), topic, partition, Batch(t, values...))
-	if err != nil {
-		t.Fatal(err)
-	}
+	afterElection(t, func() (err error) {
+		result, err = b.ProduceBatches(t.Context(), topic, partition, Batch(t, values...))
+		return err
+	})
 	return result
 }
 
