@@ -14,7 +14,6 @@ import (
 	"github.com/wasmill/wasmill/core/record"
 	"github.com/wasmill/wasmill/core/replica"
 	"github.com/wasmill/wasmill/core/replica/replicatest"
-	"github.com/wasmill/wasmill/raftstore/group"
 	"github.com/wasmill/wasmill/raftstore/vfs"
 )
 
@@ -109,7 +108,7 @@ func (rs *replicas) deposeA() (a, b *Partition) {
 	t := rs.t
 	t.Helper()
 	// Large entries take their time on a slow machine, and a gives up only when its lease has ended.
-	rs.timing = group.Timing{Heartbeat: time.Second, Election: time.Second, Lease: time.Second, Commit: 10 * time.Millisecond}
+	rs.timing = replicatest.Timing
 	for _, id := range []raft.ServerID{"a", "b", "c"} {
 		rs.found(id)
 	}

@@ -50,7 +50,7 @@ type schedule struct {
 
 func newSchedule(t *testing.T, seed int64, flush log.FlushMode, configure ...func(*member)) *schedule {
 	s := &schedule{
-		members: &members{t: t, network: replicatest.New("a"), segment: segmentBytes, timing: replicatest.Timing},
+		members: &members{t: t, network: replicatest.New("a"), segment: segmentBytes, timing: replicatest.Quick},
 		rng:     rand.New(rand.NewSource(seed)), seed: seed, flush: flush, disks: map[*member]*vfs.Mem{},
 		written: make(chan struct{}), running: make([]*Replica, 5), acknowledged: map[string]bool{},
 		target: []raft.ServerID{"a"}, changed: make(chan error, 1),

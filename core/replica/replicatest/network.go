@@ -16,8 +16,11 @@ import (
 	"github.com/wasmill/wasmill/raftstore/group"
 )
 
-// Timing lets a lost leader be replaced in a fraction of a second.
-var Timing = group.Timing{
+// Timing replaces a lost leader within a few seconds, and keeps a leader through the pauses of a busy machine.
+var Timing = group.Timing{Heartbeat: time.Second, Election: time.Second, Lease: time.Second, Commit: 10 * time.Millisecond}
+
+// Quick replaces a leader in a fraction of a second. It is for tests that tolerate an election at any time.
+var Quick = group.Timing{
 	Heartbeat: 200 * time.Millisecond, Election: 200 * time.Millisecond,
 	Lease: 100 * time.Millisecond, Commit: 10 * time.Millisecond,
 }
