@@ -100,9 +100,10 @@ func storm(t *testing.T, f *fakeBroker, c *Client, n, refused int, o ProducerOpt
 		}
 		return true
 	}
+	var lost atomic.Bool
 	f.after = func(w http.ResponseWriter, _ int) bool {
 		switch {
-		case chance(15):
+		case !lost.Swap(true), chance(15): // at least one response is lost, whatever the seed
 			hangUp(w)
 		case chance(10):
 			problem(w, errcode.New(errcode.RequestTimedOut, "who knows"))
