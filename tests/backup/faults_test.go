@@ -42,9 +42,7 @@ func freeze(t *testing.T, args ...string) frozen {
 	if line, _ := f.stderr.ReadString('\n'); !strings.HasSuffix(line, "/s\n") {
 		t.Fatalf("no progress: %s", line)
 	}
-	if err := cmd.Process.Signal(syscall.SIGSTOP); err != nil {
-		t.Fatal(err)
-	}
+	harness.Freeze(t, cmd.Process)
 	return f
 }
 

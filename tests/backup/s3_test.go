@@ -130,7 +130,7 @@ func TestS3(t *testing.T) {
 	refused(t, append(slices.Clip(env), "AWS_SECRET_ACCESS_KEY=wrong"), exitFailure, "check the S3 credentials",
 		"backup", "create", location)
 
-	_ = s.process.Signal(syscall.SIGSTOP) // otherwise the next command succeeds
+	harness.Freeze(t, s.process)
 	refused(t, env, exitBusy, "did not respond in time", "backup", "create", location, "--store-timeout", "500ms")
 	_ = s.process.Signal(syscall.SIGCONT)
 

@@ -3,7 +3,6 @@
 package clients
 
 import (
-	"context"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -44,11 +43,6 @@ func TestClientsLeaveAFrozenBroker(t *testing.T) {
 		stopped := harness.Start(e, harness.Options{})
 		stopped.Pause(e)
 		defer stopped.Resume(e)
-		e.await("the broker to stop responding", func() bool {
-			ctx, cancel := context.WithTimeout(e.ctx, time.Second)
-			defer cancel()
-			return stopped.Client(e).Healthy(ctx) != nil
-		})
 		consume := job{Op: "consume", Server: stopped.URL + "," + e.broker.URL, TimeoutMS: noTimeout}
 		e.equal("consumed", values(e.read(consume, 0)), numbers(3))
 	})

@@ -141,8 +141,8 @@ func (b *Broker) Kill(tb testing.TB) {
 	b.Wait(tb)
 }
 
-// Pause stops the process in its tracks; Resume lets it go on.
-func (b *Broker) Pause(tb testing.TB) { tb.Helper(); b.Signal(tb, syscall.SIGSTOP) }
+// Pause stops the process until Resume.
+func (b *Broker) Pause(tb testing.TB) { tb.Helper(); Freeze(tb, b.cmd.Process) }
 
 // Resume lets a paused process go on.
 func (b *Broker) Resume(tb testing.TB) { tb.Helper(); b.Signal(tb, syscall.SIGCONT) }
