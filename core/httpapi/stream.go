@@ -77,7 +77,7 @@ func (c *call) stream(r rounds, q *fetchQuery, form, topic string) error {
 // begin looks at the first round for errors, and for the headers of the answer. A client that resumes learns by an event
 // of records that are gone.
 func (s *recordStream) begin(resp *broker.FetchResponse, resumed bool) error {
-	s.turn = 0
+	s.turn-- // the first round is read again
 	for i := range resp.Partitions {
 		fp, part := &resp.Partitions[i], &s.parts[s.asked[i]]
 		if fp.Err != nil && !(resumed && isTrimmed(fp, part.Offset)) {

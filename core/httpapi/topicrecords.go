@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"math/rand/v2"
 	"strconv"
 
 	"github.com/valyala/fasthttp"
@@ -76,10 +77,23 @@ func (c *call) topicRecords() error {
 		return err
 	}
 	r := c.newRounds(parts, &q, form)
+	if len(q.from) > 0 {
+		r.turn = firstTurn(parts)
+	}
 	if form == mediaJSON {
 		return c.answerTopicJSON(&r, &q, topic)
 	}
 	return c.stream(r, &q, form, topic)
+}
+
+// firstTurn selects the partition with which a continued read starts. It varies with the position, so that a backlog in
+// one partition does not fill every page. A repeated request selects the same partition.
+func firstTurn(parts []readPart) int {
+	var sum uint64
+	for i := range parts {
+		sum += uint64(parts[i].Offset)
+	}
+	return rand.New(rand.NewPCG(sum, 0)).IntN(len(parts))
 }
 
 // topicParts are all partitions of a topic, each from where the query says. A partition that a position does not name

@@ -68,6 +68,27 @@ func TestReadTopic(t *testing.T) {
 	ts.wantCode(errcode.InvalidRequest, ts.get("/v1/topics/t/partitions/0/records?limit=2", "Accept", mediaBatches))
 }
 
+// Pages that a limit fills reach every partition, although the first has a backlog throughout.
+func TestLimitedPagesStarveNoPartition(t *testing.T) {
+	const pages = 20
+	ts := serve(t, Options{})
+	ts.spread(2 * pages)
+	for _, form := range []string{mediaJSON, mediaNDJSON} {
+		offset := "earliest"
+		for range pages {
+			a := ts.want(http.StatusOK, ts.get("/v1/topics/t/records?limit=2&offset="+offset, "Accept", form))
+			offset = a.Header.Get(headerNextOffset) + a.Trailer.Get(headerNextOffset)
+		}
+		var first, second int
+		if _, err := fmt.Sscanf(offset, "0:%d,1:%d", &first, &second); err != nil {
+			t.Fatalf("%s: position %q: %v", form, offset, err)
+		}
+		if first+second != 2*pages || min(first, second) < pages/2 {
+			t.Errorf("%s: the position after %d pages of 2 records is %s", form, pages, offset)
+		}
+	}
+}
+
 // A follower of a topic sees a record when it comes though other partitions are quiet, and partitions that are added.
 func TestFollowTopic(t *testing.T) {
 	ts := serve(t, Options{KeepAlive: time.Hour})
