@@ -299,7 +299,9 @@ func TestOnLeadership(t *testing.T) {
 	r.close(p)
 	mu.Lock()
 	defer mu.Unlock()
-	if fmt.Sprint(heard) != "[true false]" || p.Leads() {
+	got := fmt.Sprint(heard)
+	ledBeforeRaft := raftEverywhere && got == "[true false true false]"
+	if got != "[true false]" && !ledBeforeRaft || p.Leads() {
 		t.Errorf("heard %v, leads %v", heard, p.Leads())
 	}
 }
