@@ -16,11 +16,11 @@ func FreeAddress(t testing.TB) string {
 	t.Helper()
 	for range portPairs {
 		port := firstPort + 2*rand.IntN(portPairs)
-		reservation, err := net.ListenPacket("udp", loopback(port))
+		reservation, err := new(net.ListenConfig).ListenPacket(t.Context(), "udp", loopback(port))
 		if err != nil {
 			continue
 		}
-		if canListen(port) && canListen(port+1) {
+		if canListen(t, port) && canListen(t, port+1) {
 			t.Cleanup(func() { _ = reservation.Close() })
 			return loopback(port)
 		}
@@ -32,7 +32,7 @@ func FreeAddress(t testing.TB) string {
 
 func loopback(port int) string { return net.JoinHostPort("127.0.0.1", strconv.Itoa(port)) }
 
-func canListen(port int) bool {
-	ln, err := net.Listen("tcp", loopback(port))
+func canListen(t testing.TB, port int) bool {
+	ln, err := new(net.ListenConfig).Listen(t.Context(), "tcp", loopback(port))
 	return err == nil && ln.Close() == nil
 }
