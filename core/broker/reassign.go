@@ -61,7 +61,10 @@ func (a TopicAdmin) Reassign(ctx context.Context, topic string, moves []Reassign
 			}
 		}
 	}
-	return errs, nil
+	if !slices.Contains(errs, nil) {
+		return errs, nil
+	}
+	return errs, a.b.cluster.Changes.AwaitServed(ctx) // a move that is not listed yet would look complete
 }
 
 // move starts a move. After a change of the replication factor it first lets the balancer choose brokers, because a

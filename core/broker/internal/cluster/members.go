@@ -132,5 +132,5 @@ func (svc *Service) Rebalance(ctx context.Context) ([]api.Move, error) {
 			moves = append(moves, api.Move{Topic: t.Name, Partition: m.Partition, From: image.Assignment(t, m.Partition).Wanted(), To: m.Target})
 		}
 	}
-	return moves, nil
+	return moves, svc.Changes.AwaitServed(ctx)
 }

@@ -39,7 +39,14 @@ func (p *Proposer) Serve(ctx context.Context, c metadata.Command, topicName stri
 	if err != nil {
 		return result, err
 	}
-	failed, err := p.applyEverywhere(ctx, change{Version: p.Meta.Image().Version(), Pass: true, Subject: subjectOf(c)})
+	return result, p.awaitServed(ctx, subjectOf(c), topicName)
+}
+
+// AwaitServed follows calls of Propose. It returns when this broker and the reachable ones serve their changes.
+func (p *Proposer) AwaitServed(ctx context.Context) error { return p.awaitServed(ctx, Subject{}, "") }
+
+func (p *Proposer) awaitServed(ctx context.Context, subject Subject, topicName string) error {
+	failed, err := p.applyEverywhere(ctx, change{Version: p.Meta.Image().Version(), Pass: true, Subject: subject})
 	if err == nil {
 		err = failed[topicName]
 	}
@@ -49,7 +56,7 @@ func (p *Proposer) Serve(ctx context.Context, c metadata.Command, topicName stri
 	case err != nil && ctx.Err() != nil:
 		err = errcode.New(errcode.RequestTimedOut, "the change is committed and takes effect shortly: %w", err)
 	}
-	return result, disk.StorageError(err)
+	return disk.StorageError(err)
 }
 
 func (p *Proposer) applyEverywhere(ctx context.Context, c change) (Failures, error) {

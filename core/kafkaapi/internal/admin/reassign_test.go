@@ -84,3 +84,28 @@ func TestReassignmentsOutlastTheBalancer(t *testing.T) {
 		}
 	}
 }
+
+// A tool that finds no reassignment in progress takes it for complete, so the next request must see the target.
+func TestReassignmentIsVisibleAtOnce(t *testing.T) {
+	if testing.Short() {
+		t.Skip("moves replicas")
+	}
+	t.Parallel()
+	c := kafkatest.Start(t, kafkatest.Options{Brokers: 3})
+	conn := c.Nodes[0].Dial()
+	c.CreateTopic("other", 3) // so that no broker is empty
+	topic := newTopic("orders")
+	topic.ReplicaAssignment = []kmsg.CreateTopicsRequestTopicReplicaAssignment{{Replicas: []int32{1}}}
+	expectCode(t, "create", create(conn, topic, false).ErrorCode, nil)
+	for i := range int32(30) {
+		target := 1 + (i+1)%3
+		q := &kmsg.AlterPartitionAssignmentsRequest{Topics: []kmsg.AlterPartitionAssignmentsRequestTopic{{
+			Topic: "orders", Partitions: []kmsg.AlterPartitionAssignmentsRequestTopicPartition{{Replicas: []int32{target}}},
+		}}}
+		moved := kafkatest.Ask[*kmsg.AlterPartitionAssignmentsResponse](conn, q).Topics[0].Partitions[0]
+		expectCode(t, "reassign", moved.ErrorCode, nil)
+		if got := metadata(conn, "orders").Topics[0].Partitions[0].Replicas; got[0] != target {
+			t.Fatalf("after move %d to broker %d, the replicas are %v", i, target, got)
+		}
+	}
+}
