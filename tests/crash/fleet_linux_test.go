@@ -240,7 +240,8 @@ func (f *fleet) rest() {
 	f.until("nothing moves, and no replica lacks", func() bool {
 		var err error
 		c, err = f.client().Cluster(f.deadline())
-		return f.tried(err) && len(c.Moves) == 0 && !slices.ContainsFunc(c.Brokers, func(b client.Broker) bool {
+		// Only leaders report missing copies.
+		return f.tried(err) && len(c.Moves)+c.Leaderless == 0 && !slices.ContainsFunc(c.Brokers, func(b client.Broker) bool {
 			return b.State != api.BrokerServing || b.Behind > 0 || b.Failing > 0 || b.Verifying
 		})
 	})
