@@ -55,7 +55,7 @@ type Broker struct {
 	Lagging []LaggingReplica `json:"lagging_replicas,omitempty"`
 	// UnderReplicatedTopics are the topics of the partitions that Behind counts. Sorted.
 	UnderReplicatedTopics []string `json:"under_replicated_topics,omitempty"`
-	// CatchingUp counts its replicas that have not caught up since it started or was fenced.
+	// CatchingUp counts its replicas that have not caught up since it started or was fenced, or since they were reset.
 	CatchingUp int `json:"catching_up_replicas,omitempty"`
 	// Fenced means that it has no metadata lease, and refuses writes and reads through views.
 	Fenced          bool   `json:"fenced,omitempty"`

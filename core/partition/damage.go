@@ -50,6 +50,9 @@ func (p *Partition) Sound() bool {
 	return p.life.now() == serving && p.Damage() == nil && p.replica.MayVote()
 }
 
+// AwaitsLog reports whether a running replica cannot vote yet, because it is still copying records that it has lost.
+func AwaitsLog(p *Partition) bool { return p.life.now() == serving && !p.replica.MayVote() }
+
 // verifyBytes is how much Verify reads at a time.
 const verifyBytes = 1 << 20
 

@@ -40,9 +40,15 @@ func TestPartitionMoves(t *testing.T) {
 		}
 		r.join = true
 		a = rs.start(r)
+		if !AwaitsLog(a) {
+			t.Error("an empty replica counts as caught up")
+		}
 		rs.move("b", "a")
 		w.write(b, 5)
 		rs.expectEqual(b, a)
+		if AwaitsLog(a) || AwaitsLog(b) {
+			t.Error("a complete replica counts as catching up")
+		}
 		if len(a.Members()) != 2 || a.Leader() != "b" {
 			t.Errorf("led by %q, members %v", a.Leader(), a.Members())
 		}

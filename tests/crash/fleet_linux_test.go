@@ -242,7 +242,7 @@ func (f *fleet) rest() {
 		c, err = f.client().Cluster(f.deadline())
 		// Only leaders report missing copies.
 		return f.tried(err) && len(c.Moves)+c.Leaderless == 0 && !slices.ContainsFunc(c.Brokers, func(b client.Broker) bool {
-			return b.State != api.BrokerServing || b.Behind > 0 || b.Failing > 0 || b.Verifying
+			return b.State != api.BrokerServing || b.Behind+b.Failing+b.CatchingUp > 0 || b.Verifying
 		})
 	})
 	f.diskLost = false

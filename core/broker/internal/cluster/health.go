@@ -12,12 +12,13 @@ import (
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
 	"github.com/wasmill/wasmill/core/broker/internal/disk"
 	"github.com/wasmill/wasmill/core/metadata"
+	"github.com/wasmill/wasmill/core/partition"
 )
 
 // addHealth adds the condition of this broker's disk and metadata.
 func (svc *Service) addHealth(info *api.Broker) {
 	held := svc.Fresh.Lease
-	info.Fenced, info.CatchingUp = held.Check() != nil, int(svc.catchUp.behind.Load())
+	info.Fenced, info.CatchingUp = held.Check() != nil, max(int(svc.catchUp.behind.Load()), svc.awaitingLog())
 	info.MetadataVersion, info.MetadataLagMS = svc.Meta.Image().Version(), held.Age().Milliseconds()
 	switch problem := svc.Directory.DiskProblem(svc.ID); problem {
 	case api.DiskFull, api.DiskFailing, api.DiskStalled:
@@ -29,6 +30,20 @@ func (svc *Service) addHealth(info *api.Broker) {
 			info.DiskProblem = api.DiskFull
 		}
 	}
+}
+
+// awaitingLog counts the local replicas that majorities depend on and that cannot vote yet. Leaders report them too, but
+// a partition may have no leader.
+func (svc *Service) awaitingLog() (n int) {
+	for t := range svc.Catalog.States {
+		for number, p := range t.Replicas {
+			at := &t.Places[number]
+			if at.Others != nil && slices.Contains(at.Assignment.Replicas, string(svc.ID)) && partition.AwaitsLog(p) {
+				n++
+			}
+		}
+	}
+	return n
 }
 
 // underReplicated returns the sorted names of the topics with too few copies. Leaders report most of them. A partition
