@@ -20,7 +20,7 @@ func (i *instruments) makeCluster(show func(into *gauge, name, unit, help string
 	show(&i.underReplicatedTopics, "wasmill.cluster.under_replicated_topics", "",
 		"Topics with an under-replicated partition that this broker leads.")
 	show(&i.catchingUp, "wasmill.cluster.catching_up_replicas", "",
-		"Replicas on this broker that have not caught up since it started or was fenced.")
+		"Replicas on this broker that have not caught up since it started or was fenced, or since they were reset.")
 	show(&i.ready, "wasmill.ready", "", "1 while the broker passes its readiness check.")
 	show(&i.fenced, "wasmill.metadata.fenced", "", "1 while the broker has no metadata lease and refuses writes.")
 	show(&i.metadataVersion, "wasmill.metadata.applied_version", "", "Version of this broker's metadata.")
