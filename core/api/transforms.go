@@ -15,6 +15,7 @@ const (
 	OnErrorSkip       OnError = "skip"        // pass the record on unchanged
 	OnErrorDrop       OnError = "drop"        // leave the record out
 	OnErrorDeadLetter OnError = "dead_letter" // send it to DeadLetterTopic with headers that say why
+	OnErrorPause      OnError = "pause"       // stop before the record, also if the module rejects it (derivations only)
 )
 
 // StageLimits bound one stage. Zero means the broker's default.
@@ -137,6 +138,7 @@ type Pipeline struct {
 	Bypassed int64 `json:"bypassed,omitempty"`
 	// Warnings name the ways in which records bypass this pipeline, or those of its destinations.
 	Warnings []string `json:"warnings,omitempty"`
+	Account  *Account `json:"account,omitempty"`
 }
 
 // ViewSpec is the body of PUT /v1/views/{view}.
@@ -155,6 +157,7 @@ type View struct {
 	Error     string          `json:"error,omitempty"` // as a pipeline's
 	Failures  []StageFailures `json:"failures,omitempty"`
 	Stats     []StageStats    `json:"stats,omitempty"`
+	Account   *Account        `json:"account,omitempty"`
 }
 
 // ViewList answers GET /v1/views.
@@ -198,6 +201,7 @@ type Derivation struct {
 	Stats     []StageStats         `json:"stats,omitempty"`
 	// Warnings name the write pipelines that the derivation's records bypass.
 	Warnings []string `json:"warnings,omitempty"`
+	Account  *Account `json:"account,omitempty"`
 }
 
 // DerivationProgress is one source partition's. Partition is -1 for an error of the whole derivation.

@@ -16,7 +16,7 @@ const (
 	// KnownVersion is the newest that this broker knows. Version 4 also stands for internal topics, and
 	// entries of partitions, that earlier ones would take for something else. Version 6 adds leader epochs to the
 	// state of consumers, and partition snapshots without the aborted transactions that compaction has removed.
-	KnownVersion = StateVersion
+	KnownVersion = WatermarkVersion
 	// SecurityVersion adds users, tokens, ACLs, quotas, secrets, stage routes and owners of producer ids. It also covers
 	// re-keying derivations, and the groups, transactions and topic settings of Kafka clients.
 	SecurityVersion = 7
@@ -24,6 +24,8 @@ const (
 	OperationsVersion = 8
 	// StateVersion adds derivations with state, and write pipelines that apply to records from other topics.
 	StateVersion = 9
+	// WatermarkVersion adds watermarks, idle timeouts, stage ids, on_error=pause and the accounts of derivations.
+	WatermarkVersion = 10
 )
 
 // AgreeVersion says that every broker, from now on, knows the commands of a version. The agreed version never
@@ -41,7 +43,7 @@ var agreedSince = map[string]map[int]int{
 	"delete_pipeline":       {2: 2},
 	"put_view":              {2: 2, 3: 2, 4: 4, 5: 7, 6: 8},
 	"delete_view":           {2: 2},
-	"put_derivation":        {2: 2, 3: 2, 4: 2, 5: 3, 6: 4, 7: 7, 8: 8},
+	"put_derivation":        {2: 2, 3: 2, 4: 2, 5: 3, 6: 4, 7: 7, 8: 8, 9: 10},
 	"alter_derivation":      {1: 3},
 	"halt_derivation":       {1: 5},
 	"delete_derivation":     {2: 2},

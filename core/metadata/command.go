@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/wasm/abi"
 )
 
 // MaxCommandBytes bounds one encoded command.
@@ -256,9 +257,14 @@ func (c AllocateProducerIDs) kind() (string, int) {
 
 func (c PutDerivation) kind() (string, int) {
 	return "put_derivation", max(since(2, c.Expected != nil), since(3, c.Retire), since(4, limitFuel(c.Stages)), since(5, c.Begin != ""),
-		since(6, grant(c.Stages)), since(7, secured(c.Stages)), since(8, decodes(c.Stages)))
+		since(6, grant(c.Stages)), since(7, secured(c.Stages)), since(8, decodes(c.Stages)), since(9, pauses(c.Stages)))
 }
 func (AlterDerivation) kind() (string, int) { return "alter_derivation", 1 }
+
+// pauses reports whether a stage has on_error=pause.
+func pauses(stages []Stage) bool {
+	return slices.ContainsFunc(stages, func(s Stage) bool { return s.OnError == abi.OnErrorPause })
+}
 
 // limitFuel reports whether stages say how much fuel they may use.
 func limitFuel(stages []Stage) bool {

@@ -149,4 +149,7 @@ type Derivation struct {
 	// Resumed counts how often it was resumed, also while it was not paused: tasks that rest because of a module begin
 	// again each time.
 	Resumed int64 `json:"resumed,omitempty"`
+	// IdleTimeoutMS is how long the source may be quiet before stream time advances without records. 0 means that the
+	// derivation predates the setting, and -1 disables the timeout. It needs WatermarkVersion.
+	IdleTimeoutMS int64 `json:"idle_timeout_ms,omitempty"`
 }

@@ -37,6 +37,7 @@ const (
 	OnErrorSkip       OnError = "skip"        // the record passes the stage unchanged
 	OnErrorDrop       OnError = "drop"        // the record is left out
 	OnErrorDeadLetter OnError = "dead_letter" // the record goes to the dead-letter topic; so do records that the module rejects
+	OnErrorPause      OnError = "pause"       // the derivation stops before the record, also if the module rejects it
 )
 
 // policies are the on_error values that are possible in a place; the first is the default. A read and a
@@ -45,7 +46,7 @@ const (
 var policies = [...][]OnError{
 	PlaceWrite:      {OnErrorReject, OnErrorSkip, OnErrorDrop, OnErrorDeadLetter},
 	PlaceView:       {OnErrorDrop, OnErrorSkip},
-	PlaceDerivation: {OnErrorDrop, OnErrorSkip, OnErrorDeadLetter},
+	PlaceDerivation: {OnErrorDrop, OnErrorSkip, OnErrorDeadLetter, OnErrorPause},
 }
 
 // Policy checks a stage's on_error and dead-letter topic for a place, and fills in the default for an

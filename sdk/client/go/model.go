@@ -39,6 +39,8 @@ type (
 	DerivationProgress = api.DerivationProgress
 	StageFailures      = api.StageFailures
 	StageStats         = api.StageStats
+	Account            = api.Account
+	RecordOutcome      = api.RecordOutcome
 
 	GroupPosition  = api.GroupPosition
 	GroupOffset    = api.GroupOffset
@@ -68,4 +70,5 @@ const (
 	OnErrorSkip       = api.OnErrorSkip
 	OnErrorDrop       = api.OnErrorDrop
 	OnErrorDeadLetter = api.OnErrorDeadLetter
+	OnErrorPause      = api.OnErrorPause
 )
