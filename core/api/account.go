@@ -17,11 +17,14 @@ type Account struct {
 	DeadLettered RecordOutcome `json:"dead_lettered"` // written to a dead-letter topic
 	Missed       RecordOutcome `json:"missed"`        // offsets that retention deleted before the derivation read them
 
-	// Discarded counts the rejected, failed and missed records that no producer was told of. It is not a further outcome.
+	// Discarded counts the rejected, failed and missed records that no producer was told of, and the outputs of timers
+	// that were lost in the same way. It is not a further outcome.
 	Discarded RecordOutcome `json:"discarded"`
 	// Problem describes the discarded records. It is set for 24 hours after the last one, unless the pipeline, view or
-	// derivation has been changed since.
+	// derivation has since got a new version, or the derivation was resumed.
 	Problem string `json:"problem,omitempty"`
+	// Partial means that the counts are too low, because a broker or a partition did not report its part.
+	Partial bool `json:"partial,omitempty"`
 }
 
 // RecordOutcome counts the records with one outcome. The other fields describe the last such record; they are empty for
