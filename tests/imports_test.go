@@ -127,6 +127,9 @@ var layers = map[string][]string{
 	"core/broker/internal/admin": brokerPart(
 		"shape", "request", "catalog", "remote", "disk", "reconcile", "produce",
 	),
+	"core/broker/internal/preflight": brokerPart(
+		"catalog", "fetch", "admin",
+	),
 	"core/broker/internal/position": brokerPart("request", "catalog", "remote", "reconcile", "fetch"),
 	"core/broker/internal/coordination": brokerPart(
 		"shape", "request", "catalog", "remote", "reconcile", "produce", "fetch", "position", "admin",

@@ -10,13 +10,14 @@ type DryRun struct {
 	DeadLetterTopic string
 	Limits          []byte // JSON; nil for none
 	Output          string
+	Position        string
 	Decode          bool
 	Text            bool
 	Script, Plugin  *string // a draft of the module; nil for none
 }
 
 // ReadDryRun reads {"topic","partition","place","config","on_error","dead_letter_topic","limits","output","decode",
-// "text","script","plugin","records"}. Otherwise it is like Read.
+// "position","text","script","plugin","records"}. Otherwise it is like Read.
 func (r *Reader) ReadDryRun(body []byte) (DryRun, error) {
 	r.begin(body)
 	s := &r.scan
@@ -42,6 +43,8 @@ func (r *Reader) ReadDryRun(body []byte) (DryRun, error) {
 			d.Limits, _, err = s.anyValue()
 		case "output":
 			d.Output, err = s.stringOrNull()
+		case "position":
+			d.Position, err = s.stringOrNull()
 		case "script":
 			d.Script, err = optionalString(s)
 		case "plugin":
@@ -60,7 +63,7 @@ func (r *Reader) ReadDryRun(body []byte) (DryRun, error) {
 		case "records":
 			err = r.list()
 		default:
-			err = s.errorAt(at, "unknown member %q; the body has topic, partition, place, config, on_error, dead_letter_topic, limits, output, decode, text, script, plugin and records", clip(name))
+			err = s.errorAt(at, "unknown member %q; the body has topic, partition, place, config, on_error, dead_letter_topic, limits, output, decode, position, text, script, plugin and records", clip(name))
 		}
 		return err
 	})

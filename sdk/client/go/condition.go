@@ -1,25 +1,40 @@
 package client
 
-import "strconv"
+import (
+	"net/url"
+	"strconv"
+)
 
 // Condition says what must hold for a PUT or DELETE of a pipeline, a view or a derivation to be carried
 // out; otherwise the call fails with CodeVersionConflict.
 type Condition struct {
 	header, value string
+	strict        bool
 }
 
 // IfVersion demands that the version in force is this one, as the last Get or Put returned it.
 func IfVersion(version uint64) Condition {
-	return Condition{"If-Match", `"` + strconv.FormatUint(version, 10) + `"`}
+	return Condition{header: "If-Match", value: `"` + strconv.FormatUint(version, 10) + `"`}
 }
 
 // IfAbsent demands that there is nothing of the name yet.
-func IfAbsent() Condition { return Condition{"If-None-Match", "*"} }
+func IfAbsent() Condition { return Condition{header: "If-None-Match", value: "*"} }
+
+// Strict demands that the broker's check of the stages against schemas and recent records has no findings. Otherwise
+// the call fails with CodeInvalidPipeline and changes nothing. Deletions and rollbacks do not accept it.
+func Strict() Condition { return Condition{strict: true} }
 
 // under puts conditions on the call. It is not repeated then: the repetition would meet the version that
 // the first attempt made.
 func (r call) under(conditions []Condition) call {
 	for _, c := range conditions {
+		if c.strict {
+			if r.query == nil {
+				r.query = url.Values{}
+			}
+			r.query.Set("strict", "true")
+			continue
+		}
 		r.header = append(r.header, [2]string{c.header, c.value})
 		r.repeatable = false
 	}

@@ -42,9 +42,9 @@ func (c *Client) PromotePipeline(ctx context.Context, topic string, conditions .
 // has no pipeline any more.
 func (c *Client) RollbackPipeline(ctx context.Context, topic string, version int, conditions ...Condition) (*Pipeline, error) {
 	var out *Pipeline
-	r := post("roll back pipeline of "+topic, "/v1/topics/"+seg(topic)+"/pipeline/rollback").under(conditions)
+	r := post("roll back pipeline of "+topic, "/v1/topics/"+seg(topic)+"/pipeline/rollback")
 	r.query = versionQuery(version)
-	if err := c.doJSON(ctx, r, nil, &out); err != nil {
+	if err := c.doJSON(ctx, r.under(conditions), nil, &out); err != nil {
 		return nil, err
 	}
 	return out, nil

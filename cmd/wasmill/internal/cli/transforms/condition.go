@@ -8,14 +8,25 @@ import (
 	client "github.com/wasmill/wasmill/sdk/client/go"
 )
 
-// conditionFlag is --if-version.
+// conditionFlag is --if-version, and --strict where stages are set.
 type conditionFlag struct {
 	version uint64
 	flag    *pflag.Flag // whether it was given: 0 is a version too
+	strict  bool
 }
 
-// registerPut adds the flag to a command that makes or replaces something.
+// registerPut adds both flags to a command that sets stages.
 func (f *conditionFlag) registerPut(cmd *cobra.Command) {
+	f.registerVersion(cmd)
+	registerStrict(cmd, &f.strict)
+}
+
+func registerStrict(cmd *cobra.Command, strict *bool) {
+	cmd.Flags().BoolVar(strict, "strict", false, "change nothing if the check against schemas and recent records has findings")
+}
+
+// registerVersion adds only --if-version.
+func (f *conditionFlag) registerVersion(cmd *cobra.Command) {
 	f.register(cmd, "apply only if the current version matches (0: must not exist)")
 }
 
@@ -43,12 +54,15 @@ func (f *conditionFlag) register(cmd *cobra.Command, help string) {
 }
 
 // conditions are those of the call.
-func (f *conditionFlag) conditions() []client.Condition {
+func (f *conditionFlag) conditions() (all []client.Condition) {
+	if f.strict {
+		all = append(all, client.Strict())
+	}
 	switch {
 	case !f.flag.Changed:
-		return nil
+		return all
 	case f.version == 0:
-		return []client.Condition{client.IfAbsent()}
+		return append(all, client.IfAbsent())
 	}
-	return []client.Condition{client.IfVersion(f.version)}
+	return append(all, client.IfVersion(f.version))
 }

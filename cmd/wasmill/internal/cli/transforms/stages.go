@@ -84,7 +84,6 @@ func (f *stageFlags) readAll(cmd *cobra.Command, in io.Reader) (stagesFile, erro
 	if len(p.Stages) == 0 {
 		return p, exit.Usagef(cmd, "specify at least one --stage, or a --file with stages")
 	}
-	warnAboutPaths(cmd.ErrOrStderr(), p.Stages)
 	warnAboutInlineSecrets(cmd.ErrOrStderr(), p.Stages)
 	return p, nil
 }
