@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"slices"
 
 	"github.com/wasmill/wasmill/core/record"
 	"github.com/wasmill/wasmill/wasm/abi"
@@ -40,19 +39,6 @@ type stateKey struct{}
 // trials can run stateful stages, each on an empty table.
 func WithState(ctx context.Context, s *State) context.Context {
 	return context.WithValue(ctx, stateKey{}, s)
-}
-
-// StateNames returns the names under which the stateful stages keep their state, in order: the module's name, followed
-// by #2, #3 and so on if it is repeated. A new version of a pipeline thus finds the state of the old one.
-func (p *Pipeline) StateNames() []string { return slices.Clone(p.stateNames) }
-
-func (p *Pipeline) nameState(module string) string {
-	name := module
-	for n := 2; slices.Contains(p.stateNames, name); n++ {
-		name = fmt.Sprintf("%s#%d", module, n)
-	}
-	p.stateNames = append(p.stateNames, name)
-	return name
 }
 
 func (r *run) openState() error {
