@@ -202,6 +202,8 @@ type Derivation struct {
 	// Warnings name the write pipelines that the derivation's records bypass.
 	Warnings []string `json:"warnings,omitempty"`
 	Account  *Account `json:"account,omitempty"`
+	// PauseReason is why the derivation has paused itself. It is empty if the derivation runs, or a user paused it.
+	PauseReason string `json:"pause_reason,omitempty"`
 }
 
 // DerivationProgress is one source partition's. Partition is -1 for an error of the whole derivation.

@@ -71,6 +71,7 @@ func (r Redactor) Derivation(ctx context.Context, d *api.Derivation) *api.Deriva
 	if d != nil {
 		s := r.sight(ctx, auth.Derivation.Named(d.Name), d.Topic)
 		s.apply(&d.Stages, d.Failures)
+		hide(&d.PauseReason, s.records)
 		for n := range d.Progress {
 			hide(&d.Progress[n].Error, s.records)
 		}

@@ -90,7 +90,7 @@ func View(m *metadata.View) *api.View {
 func Derivation(m *metadata.Derivation) api.Derivation {
 	return api.Derivation{
 		ID: m.ID, Name: m.Name, Topic: m.Topic, Output: m.Output, StartFrom: m.StartFrom, Version: m.Version, Paused: m.Paused,
-		Stages: Stages(m.Stages), UpdatedAt: m.UpdatedAt,
+		Stages: Stages(m.Stages), UpdatedAt: m.UpdatedAt, PauseReason: m.Halted,
 	}
 }
 
