@@ -12,6 +12,7 @@ import (
 
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/internal/schema/serde"
+	"github.com/wasmill/wasmill/core/internal/transforms/resume"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/rollout"
 	"github.com/wasmill/wasmill/wasm/abi"
@@ -198,6 +199,7 @@ func (l *Loader) compileStages(ctx context.Context, spec Spec, logger *slog.Logg
 				MemoryBytes: s.Limits.MemoryBytes, FuelPerRecord: s.Limits.FuelPerRecord, FuelPerBatch: s.Limits.FuelPerBatch,
 			},
 		}
+		stages[i].LetterHeaders = resume.Headers(spec.Place, spec.Name, spec.Stages[:i])
 		if s.Decode {
 			stages[i].NewCodec = l.newCodec
 		}

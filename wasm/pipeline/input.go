@@ -1,6 +1,8 @@
 package pipeline
 
 import (
+	"slices"
+
 	"github.com/wasmill/wasmill/core/record"
 	"github.com/wasmill/wasmill/wasm/abi"
 	"github.com/wasmill/wasmill/wasm/engine"
@@ -27,6 +29,13 @@ type Input struct {
 	MaySplit bool
 	// Trial takes what the modules do in place of their logs, metrics and totals; nil: it is no trial.
 	Trial *engine.Trial
+	// From is the index of the first stage to run, for records that have passed the earlier ones. That stage must exist.
+	From int
+}
+
+// keepsState reports whether a run that starts at a stage needs state.
+func (p *Pipeline) keepsState(from int) bool {
+	return len(p.stateNames) > 0 && slices.ContainsFunc(p.stages[from:], func(s *stage) bool { return s.stateful })
 }
 
 // Leaving is a record that is about to leave a pipeline. It is valid during the call.

@@ -22,6 +22,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/wasmill/wasmill/core/record"
 	"github.com/wasmill/wasmill/wasm/abi"
 	"github.com/wasmill/wasmill/wasm/engine"
 )
@@ -48,6 +49,8 @@ type StageSpec struct {
 	MayRoute func(topic string) bool
 	// NewCodec, if set, provides the Codec that converts values for the module during one run.
 	NewCodec func(context.Context) Codec
+	// LetterHeaders follow the diagnostic headers of the stage's dead letters.
+	LetterHeaders []record.RecordHeader
 }
 
 func (s StageSpec) label() string { return fmt.Sprintf("%s@%d", s.Module, s.Version) }
@@ -124,6 +127,8 @@ type stage struct {
 	stateful  bool
 	stateName string
 
+	letterHeaders []record.RecordHeader
+
 	plainOutputs bool // see abi.ExportPlainOutputs
 
 	exhausted atomic.Int64 // records in a row that the module did not come to an end on
@@ -144,7 +149,7 @@ func Compile(ctx context.Context, e *engine.Engine, source ModuleSource, spec Sp
 			p.Close()
 			return nil, fmt.Errorf("pipeline %s: stage %d (%s): %w", spec.Name, i, s.label(), err)
 		}
-		st.index, st.newCodec = i, s.NewCodec
+		st.index, st.newCodec, st.letterHeaders = i, s.NewCodec, s.LetterHeaders
 		if st.stateful {
 			st.stateName = p.nameState(s.Module)
 		}

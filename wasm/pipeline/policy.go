@@ -1,6 +1,7 @@
 package pipeline
 
 import (
+	"bytes"
 	"slices"
 	"strconv"
 
@@ -16,8 +17,9 @@ const (
 	HeaderModule    = "wasmill.module"        // name@version
 	HeaderTopic     = "wasmill.topic"         // where the record came from
 	HeaderPartition = "wasmill.partition"
-	HeaderOffset    = "wasmill.offset" // of its source; -1 on write, where none was given yet
-	HeaderIndex     = "wasmill.index"  // only without an offset: the position of its source in the batch for its partition, from 0
+	HeaderOffset    = "wasmill.offset"  // of its source; -1 on write, where none was given yet
+	HeaderIndex     = "wasmill.index"   // only without an offset: the position of its source in the batch for its partition, from 0
+	HeaderRekeyed   = "wasmill.rekeyed" // only in a derivation, if an earlier stage changed the key
 )
 
 // reject handles a REJECT of record i by the module.
@@ -116,6 +118,10 @@ func (r *run) deadLetter(i int, code uint16, message string) bool {
 	})
 	if offset < 0 {
 		letter.Headers = append(letter.Headers, header(HeaderIndex, strconv.Itoa(int(r.in.Records[source].OffsetDelta))))
+	}
+	letter.Headers = append(letter.Headers, s.letterHeaders...)
+	if r.pipeline.place == abi.PlaceDerivation && !bytes.Equal(letter.Key, r.in.Records[source].Key) {
+		letter.Headers = append(letter.Headers, header(HeaderRekeyed, "true"))
 	}
 	if err := r.mayLeave(i, letter, Leaving{Topic: s.dead, Partition: abi.ByKey, DeadLetter: true}); err != nil {
 		r.refuseRecord(i, code, message+" (and the dead-letter topic: "+err.Error()+")")

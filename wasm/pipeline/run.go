@@ -42,7 +42,7 @@ func (p *Pipeline) Run(ctx context.Context, in Input, out *Result) error {
 		BaseTimestamp: in.Records[0].Timestamp, BaseOffset: in.BaseOffset, Principal: in.Principal,
 	}
 	mark := 0
-	if len(p.stateNames) > 0 {
+	if p.keepsState(in.From) {
 		if err := r.openState(); err != nil {
 			return err
 		}
@@ -50,6 +50,9 @@ func (p *Pipeline) Run(ctx context.Context, in Input, out *Result) error {
 	}
 	r.from = set{records: in.Records}
 	for i, s := range p.stages {
+		if i < in.From {
+			continue
+		}
 		r.to = &out.sets[i%2]
 		r.to.reset()
 		r.last = i == len(p.stages)-1

@@ -7,6 +7,7 @@ import (
 	"strconv"
 
 	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/internal/transforms/resume"
 	"github.com/wasmill/wasmill/core/record"
 	"github.com/wasmill/wasmill/wasm/pipeline"
 )
@@ -23,6 +24,7 @@ var diagnostics = map[string][]string{
 	pipeline.HeaderCode: {
 		pipeline.HeaderCode, pipeline.HeaderMessage, pipeline.HeaderStage, pipeline.HeaderModule,
 		pipeline.HeaderTopic, pipeline.HeaderPartition, pipeline.HeaderOffset, pipeline.HeaderIndex,
+		pipeline.HeaderRekeyed, resume.HeaderPassed, resume.HeaderDerivation,
 	},
 	headerQueue: {headerQueue, headerDeliveries, pipeline.HeaderTopic, pipeline.HeaderPartition, pipeline.HeaderOffset},
 }

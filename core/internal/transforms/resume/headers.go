@@ -1,0 +1,42 @@
+// Package resume records in a dead letter which stages it has passed, and finds the stage at which its replay starts.
+package resume
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"strings"
+
+	"github.com/wasmill/wasmill/core/metadata"
+	"github.com/wasmill/wasmill/core/record"
+	"github.com/wasmill/wasmill/wasm/abi"
+)
+
+const (
+	// HeaderPassed lists the stages before the one that failed, as comma-separated MODULE:DIGEST. A dead letter of
+	// the first stage lacks it.
+	HeaderPassed = "wasmill.passed"
+	// HeaderDerivation names the derivation that wrote the dead letter.
+	HeaderDerivation = "wasmill.derivation"
+)
+
+// Headers returns the headers for the dead letters of a stage that follows the given stages. name is the derivation's.
+func Headers(place abi.Place, name string, passed []metadata.Stage) (headers []record.RecordHeader) {
+	if place == abi.PlaceDerivation {
+		headers = append(headers, record.RecordHeader{Key: []byte(HeaderDerivation), Value: []byte(name)})
+	}
+	if len(passed) == 0 {
+		return headers
+	}
+	prints := make([]string, len(passed))
+	for i, s := range passed {
+		prints[i] = fingerprint(s)
+	}
+	return append(headers, record.RecordHeader{Key: []byte(HeaderPassed), Value: []byte(strings.Join(prints, ","))})
+}
+
+// fingerprint identifies the effect of a stage on the records that it passes on. It covers the names of secrets, not
+// their values.
+func fingerprint(s metadata.Stage) string {
+	sum := sha256.Sum256(fmt.Appendf(nil, "%d %t %t %s", s.Version, s.Decode, s.OnError == abi.OnErrorSkip, s.Config))
+	return fmt.Sprintf("%s:%x", s.Module, sum[:8])
+}
