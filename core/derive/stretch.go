@@ -195,15 +195,18 @@ func (s *stretch) take(x *transform.Transformer, base, behind int64) (next int64
 	if next, err = s.useTopics(x.Result.Routed, offsetOf, behind); err != nil {
 		return 0, err
 	}
-	for _, e := range x.Result.Own {
-		if err := s.add(s.output.Name, s.outputPartition(e), e, offsetOf(e.Source), next); err != nil {
-			return 0, err
+	// In source order, because a stage may also route to the output.
+	for own, routed := x.Result.Own, x.Result.Routed; len(own)+len(routed) > 0 && err == nil; {
+		if len(routed) == 0 || len(own) > 0 && own[0].Source <= routed[0].Source {
+			err = s.add(s.output.Name, s.outputPartition(own[0]), own[0], offsetOf(own[0].Source), next)
+			own = own[1:]
+		} else {
+			err = s.add(routed[0].Topic, routed[0].Partition, routed[0], offsetOf(routed[0].Source), next)
+			routed = routed[1:]
 		}
 	}
-	for _, e := range x.Result.Routed {
-		if err := s.add(e.Topic, e.Partition, e, offsetOf(e.Source), next); err != nil {
-			return 0, err
-		}
+	if err != nil {
+		return 0, err
 	}
 	return next, nil
 }

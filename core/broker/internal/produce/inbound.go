@@ -201,6 +201,7 @@ func (in Inbound) store(ctx context.Context, from sender, d *delivery) (int64, e
 		return -1, err
 	}
 	d.made.Release()
+	d.written = done.Duplicate
 	if d.bypasses != nil && !done.Duplicate {
 		d.bypasses.NoteBypass(sentRecords(d.Batches).Count)
 	}
