@@ -53,6 +53,7 @@ var layers = map[string][]string{
 	"core/internal/schema/registry":       with(leaves, "core/statelog"),
 	"core/internal/schema/serde":          with(leaves, "wasm/pipeline"),
 	"core/internal/transforms/statestore": {"core/errcode", "core/record", "wasm/state"},
+	"core/internal/transforms/streamtime": {"core/record", "wasm/state"},
 	"core/schema":                         nil,
 	"core/witness":                        {"raftstore/vfs"},
 	"core/datadir":                        {"raftstore/vfs", "raftstore/log"},

@@ -212,6 +212,10 @@ type DerivationProgress struct {
 	NextOffset int64  `json:"next_offset"` // the source offset that comes next
 	Lag        int64  `json:"lag"`         // records behind the source's high watermark
 	Error      string `json:"error,omitempty"`
+	// StreamTimeMS is the lowest stream time of the stateful stages, in ms since 1970; 0 if there is none yet.
+	StreamTimeMS int64 `json:"stream_time_ms,omitempty"`
+	// WaitingFor says what keeps stream time from reaching the next timer, and so a window from closing.
+	WaitingFor string `json:"waiting_for,omitempty"`
 }
 
 // DerivationList answers GET /v1/derivations.

@@ -67,6 +67,9 @@ func (c AlterDerivation) apply(next *Image, at time.Time) (Result, error) {
 			return Result{}, err
 		}
 		next.derivedByID = next.derivedByID.Without(old.ID)
+		if d.FirstID == 0 && next.AgreedVersion() >= WatermarkVersion {
+			d.FirstID = old.ID
+		}
 		d.ID, d.Version, d.StartFrom, d.Retired = next.nextDerived, next.count(countDerivation, c.Name), c.StartFrom, nil
 		d.SourcePartitions = next.topics.Get(d.Topic).Partitions
 		next.nextDerived++

@@ -149,6 +149,8 @@ type Derivation struct {
 	// Resumed counts how often it was resumed, also while it was not paused: tasks that rest because of a module begin
 	// again each time.
 	Resumed int64 `json:"resumed,omitempty"`
+	// FirstID is the id that it had before its first replay under WatermarkVersion; 0 if there was none.
+	FirstID uint64 `json:"first_id,omitempty"`
 	// IdleTimeoutMS is how long the source may be quiet before stream time advances without records. 0 means that the
 	// derivation predates the setting, and -1 disables the timeout. It needs WatermarkVersion.
 	IdleTimeoutMS int64 `json:"idle_timeout_ms,omitempty"`

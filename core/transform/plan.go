@@ -31,7 +31,9 @@ type Plan struct {
 	Version uint64 // of the pipeline
 	Sources int32  // partitions of the topic that the records come from; 0 where nothing depends on it
 	// Rekey sends a derived record whose key has changed to the partition of its new key.
-	Rekey   bool
+	Rekey bool
+	// Held says that only ticks advance the stream time of a derivation, because other derivations write to its source.
+	Held    bool
 	Routing Routing
 	topics  []planTopic
 }
@@ -118,6 +120,9 @@ const planVersion = 1
 // planVersionRekey has the same layout and sets Rekey. It needs the agreed version RekeyVersion.
 const planVersionRekey = 2
 
+// planHeld is added to either version and sets Held. It needs the agreed version metadata.WatermarkVersion.
+const planHeld = 0x40
+
 // RekeyVersion is the agreed version that Plan.Rekey needs.
 const RekeyVersion = 7
 
@@ -129,6 +134,9 @@ func (p Plan) Encode() string {
 	b := binary.AppendUvarint([]byte{planVersion}, p.Version)
 	if p.Rekey {
 		b[0] = planVersionRekey
+	}
+	if p.Held {
+		b[0] |= planHeld
 	}
 	b = binary.AppendUvarint(b, uint64(p.Sources))
 	b = binary.AppendUvarint(b, p.Routing.Run)
@@ -173,12 +181,13 @@ func decodePlanHead(encoded string) (p Plan, rest planReader, err error) {
 	if encoded == "" {
 		return p, rest, nil
 	}
-	if encoded[0] != planVersion && encoded[0] != planVersionRekey {
+	version := encoded[0] &^ planHeld
+	if version != planVersion && version != planVersionRekey {
 		return p, rest, fmt.Errorf("%w: version %d, this broker supports %d", ErrPlan, encoded[0], planVersionRekey)
 	}
 	r := planReader{b: encoded[1:]}
 	p = Plan{Version: r.number(math.MaxUint64), Sources: int32(r.number(math.MaxInt32))}
-	p.Rekey = encoded[0] == planVersionRekey
+	p.Rekey, p.Held = version == planVersionRekey, version != encoded[0]
 	p.Routing = Routing{
 		Run: r.number(math.MaxUint64), Epoch: int16(uint16(r.number(math.MaxUint16))), Since: int32(uint32(r.number(math.MaxUint32))),
 	}

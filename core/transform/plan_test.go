@@ -33,6 +33,10 @@ func TestPlanGolden(t *testing.T) {
 	if got, err := DecodePlan(plan.Encode()); err != nil || !got.Rekey || plan.Encode()[0] != 2 {
 		t.Errorf("%x is read as %+v, %v", plan.Encode(), got, err)
 	}
+	plan.Held = true
+	if got, err := DecodePlan(plan.Encode()); err != nil || !reflect.DeepEqual(got, plan) || plan.Encode()[0] != 0x42 {
+		t.Errorf("%x is read as %+v, %v", plan.Encode(), got, err)
+	}
 	if _, err := DecodeRouting("\x03"); !errors.Is(err, ErrPlan) {
 		t.Errorf("the routing of a later version's plan: %v", err)
 	}

@@ -272,7 +272,7 @@ func (c *compactor) collectBatch(b record.Batch, from int64) error {
 
 // hides reports whether no reader is given a batch.
 func (c *compactor) hides(b record.Batch) bool {
-	return b.IsTransactional() && c.Transactions != nil && c.Transactions.Hides(b)
+	return (b.IsTransactional() || b.IsControl()) && c.Transactions != nil && c.Transactions.Hides(b)
 }
 
 // decode reads the records of a batch. It reports false for one that stays as it is: it belongs to a transaction that may

@@ -48,7 +48,7 @@ func (p *Pipeline) Run(ctx context.Context, in Input, out *Result) error {
 		}
 		mark = r.state.Table.Mark()
 	}
-	r.from = set{records: in.Records}
+	r.from = r.firstSet()
 	for i, s := range p.stages {
 		if i < in.From {
 			continue

@@ -52,6 +52,9 @@ func (r *run) openState() error {
 	return nil
 }
 
+// firstSet returns the records that the first stage sees.
+func (r *run) firstSet() set { return set{records: r.in.Records} }
+
 // statefulCalls takes each record of r.from through the stage, followed by the timers that are due.
 func (r *run) statefulCalls() error {
 	r.detail()
