@@ -74,6 +74,12 @@ func (a *Env) PrintError(err error) {
 			return
 		}
 	}
+	var warnings []string
+	if refusal, ok := errors.AsType[*client.Error](err); ok && refusal.Field("warnings", &warnings) {
+		for _, text := range warnings {
+			fmt.Fprintln(a.Err, "warning:", display.EscapeControls(text))
+		}
+	}
 	fmt.Fprintf(a.Err, "wasmill: %s\n", display.EscapeControls(strings.TrimSpace(err.Error())))
 	if h := exit.Hint(err); h != "" {
 		fmt.Fprintln(a.Err, h)
