@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/base64"
 	"math"
-	"time"
 	"unsafe"
 
 	"github.com/wasmill/wasmill/core/errcode"
@@ -315,9 +314,9 @@ func (r *Reader) timestamp() (int64, error) {
 		if err != nil {
 			return 0, err
 		}
-		t, err := time.Parse(time.RFC3339Nano, string(text))
-		if err != nil {
-			return 0, r.scan.errorAt(at, "timestamp %q is not of the form 2006-01-02T15:04:05.000Z", clip(text))
+		t, ok := ParseTime(string(text))
+		if !ok {
+			return 0, r.scan.errorAt(at, "timestamp %q is not of the form 2006-01-02T15:04:05.000Z; it needs a date, a time and a zone", clip(text))
 		}
 		return t.UnixMilli(), nil
 	}
