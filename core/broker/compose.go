@@ -157,7 +157,8 @@ func (a *assembly) composeAdmin(shares *catalog.GuestShares) {
 	}
 	a.transforms = &admin.Transforms{
 		Peers: a.member.Peers, Meta: a.meta, Catalog: a.catalog, Fresh: a.fresh, Changes: a.changes,
-		Loader: a.loader,
+		Loader:   a.loader,
+		Accounts: &admin.Accounts{Peers: a.member.Peers, Meta: a.meta, Catalog: a.catalog, Fresh: a.fresh, Manager: a.manager},
 	}
 	a.derivations = &admin.Derivations{
 		Leaders: a.leaders, Meta: a.meta, Fresh: a.fresh, Changes: a.changes, Transforms: a.transforms,
@@ -260,6 +261,7 @@ func (a *assembly) answerPeers() {
 	}
 	server.Listen(peers)
 	peers.Handle(remote.ServicePipeline, a.transforms.AnswerPipeline)
+	peers.Handle(remote.ServiceAccounts, a.transforms.Accounts.Answer)
 	peers.Handle(remote.ServiceState, a.state.reader.Answer)
 	peers.Handle(remote.ServiceLeaders, a.locator.Answer)
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/internal/transforms/account"
 	"github.com/wasmill/wasmill/core/rollout"
 )
 
@@ -20,6 +21,11 @@ func (f *figures) EachPartition(visit func(topic string, state api.PartitionStat
 // EachComparison calls visit for every write pipeline whose candidate is compared, for metrics; likewise.
 func (f *figures) EachComparison(visit func(topic string, found rollout.Comparison)) {
 	f.of.topics.EachComparison(visit)
+}
+
+// Accounts returns what this broker has counted for each pipeline, view and derivation, for metrics.
+func (f *figures) Accounts() []account.Entry {
+	return f.of.transforms.Accounts.Entries()
 }
 
 // Knows reports whether there is a topic or a view of a name, for metrics.

@@ -281,4 +281,7 @@ func TestRetentionOvertakes(t *testing.T) {
 		t.Fatal("not complete")
 	}
 	wantValues(t, "derived", c.at("derived", 0).await(t, 1), "k3")
+	if a := accountAt(t, m, 4); a.Missed.Records != 2 || a.Stored.Records != 1 || a.Discarded.Records != 2 || a.Problem == "" {
+		t.Errorf("the account is %+v; want 2 missed offsets as a problem", a)
+	}
 }

@@ -38,6 +38,7 @@ type derivation struct {
 	wait       sync.WaitGroup  // for the tasks
 
 	locals map[int32]*localState // by source partition
+	books  map[int32]*book       // likewise
 }
 
 // NewManager makes a manager that runs nothing yet.
@@ -98,7 +99,7 @@ func pipelineSpec(d *metadata.Derivation, version uint64, stages []metadata.Stag
 // not run. The new one has no tasks yet, but remembers which partitions old has seen. The pipeline is compiled while old
 // still runs; old is stopped even if that fails.
 func (m *Manager) replace(ctx context.Context, old *derivation, spec Spec) *derivation {
-	d := &derivation{meta: spec.Derivation, partitions: -1, locals: map[int32]*localState{}}
+	d := &derivation{meta: spec.Derivation, partitions: -1, locals: map[int32]*localState{}, books: map[int32]*book{}}
 	if old != nil && old.meta.Version == spec.Version && old.pipeline.Err() == nil && old.pipeline.Acquire() {
 		d.pipeline = old.pipeline
 	} else {
@@ -106,7 +107,7 @@ func (m *Manager) replace(ctx context.Context, old *derivation, spec Spec) *deri
 	}
 	d.ctx, d.cancel = context.WithCancel(ctx)
 	if old != nil {
-		d.partitions, d.sources, d.allHere, d.locals = old.partitions, old.sources, old.allHere, old.locals
+		d.partitions, d.sources, d.allHere, d.locals, d.books = old.partitions, old.sources, old.allHere, old.locals, old.books
 		old.stop()
 	}
 	m.set(spec.ID, d)
@@ -177,6 +178,7 @@ func (m *Manager) newTask(d *derivation, at SourceAt, saved *versions) *task {
 		Options: &m.options, meta: d.meta, pipeline: d.pipeline, number: at.Number, source: at.Source,
 		origin: originOf(d.meta.ID, at.Number), versions: saved, begun: make(chan struct{}), ended: make(chan struct{}),
 		logger: m.options.Logger.With("derivation", d.meta.Name, "partition", at.Number), local: d.localOf(at.Number),
+		book: d.bookOf(at.Number),
 	}
 	if m.options.Guard != nil {
 		t.guard = m.options.Guard(d.meta)

@@ -86,6 +86,9 @@ func (t *task) openState(ctx context.Context) (position int64, err error) {
 	if err == nil && found {
 		err = log.Sync(ctx) // its writer may have ended before that
 	}
+	if err == nil && found {
+		_, err = t.book.restore(last.Plan)
+	}
 	if err != nil {
 		return 0, fmt.Errorf("find the last checkpoint of the state: %w", err)
 	}
@@ -186,9 +189,9 @@ func (t *task) appendCheckpoint(ctx context.Context, data []byte, next int64) er
 	if err != nil {
 		return err
 	}
-	done, err := log.Append(ctx, partition.Append{
-		Data: data, Positions: []partition.Position{partition.OffsetPosition(t.origin, next)}, Fence: t.fence, Guard: t.guard,
-	})
+	position := partition.OffsetPosition(t.origin, next)
+	position.Plan = t.book.prefix(t.Loader.Image())
+	done, err := log.Append(ctx, partition.Append{Data: data, Positions: []partition.Position{position}, Fence: t.fence, Guard: t.guard})
 	if err == nil && done.Duplicate {
 		err = errors.New("an earlier attempt wrote a checkpoint; loading it")
 	}

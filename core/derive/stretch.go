@@ -5,8 +5,10 @@ import (
 	"context"
 	"fmt"
 	"math"
+	"sort"
 
 	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/internal/transforms/account"
 	"github.com/wasmill/wasmill/core/partition"
 	"github.com/wasmill/wasmill/core/record"
 	"github.com/wasmill/wasmill/core/transform"
@@ -26,6 +28,8 @@ type stretch struct {
 	source  []record.Record // what is in the pipeline
 	follows map[string]bool // by topic that a module routed to: whether a derivation reads it
 	failed  error           // the first failure to read an output partition's position
+	tally   account.Tally   // of the records that it has taken
+	paused  *pausedError    // the record before which it ends; nil for none
 
 	state       *pipeline.State // nil if the derivation keeps none
 	stateBefore int64           // its size at begin
@@ -64,7 +68,10 @@ func (t *task) derive(ctx context.Context, f partition.Fetched) (next int64, err
 	}
 	ctx, endState := s.withState(ctx)
 	defer func() { endState(err == nil) }()
-	if next, err = s.run(ctx, f); err == nil {
+	if next, err = s.run(ctx, f); err == nil && s.paused != nil && s.paused.offset == s.begin {
+		return 0, s.paused
+	}
+	if err == nil {
 		err = s.checkQuota()
 	}
 	if err != nil {
@@ -85,7 +92,11 @@ func (t *task) derive(ctx context.Context, f partition.Fetched) (next int64, err
 	}
 	// A stretch that is begun is finished: another version of the derivation might send what is missing to
 	// partitions that have theirs already, and take it for written.
-	return next, s.write(context.WithoutCancel(ctx), outputs, next)
+	if err := s.write(context.WithoutCancel(ctx), outputs, next); err != nil {
+		return 0, err
+	}
+	t.count(s.tally)
+	return next, nil
 }
 
 // run takes batches through the pipeline until all are done, or the stretch has become large. It returns the
@@ -192,9 +203,13 @@ func (s *stretch) transform(ctx context.Context, x *transform.Transformer, batch
 // take adds the results of the part at hand, which ends before the source offset behind, of a batch that begins at base.
 func (s *stretch) take(x *transform.Transformer, base, behind int64) (next int64, err error) {
 	offsetOf := func(source int) int64 { return base + int64(s.source[source].OffsetDelta) }
-	if next, err = s.useTopics(x.Result.Routed, offsetOf, behind); err != nil {
+	if next, err = s.useTopics(x.Result.Routed, offsetOf, s.pauseBefore(x.Result.Faults, offsetOf, behind)); err != nil {
 		return 0, err
 	}
+	indexOf := func(offset int64) int {
+		return sort.Search(len(s.source), func(source int) bool { return offsetOf(source) >= offset })
+	}
+	s.tally.AddResult(&x.Result, indexOf(s.begin), indexOf(next))
 	// In source order, because a stage may also route to the output.
 	for own, routed := x.Result.Own, x.Result.Routed; len(own)+len(routed) > 0 && err == nil; {
 		if len(routed) == 0 || len(own) > 0 && own[0].Source <= routed[0].Source {
@@ -209,6 +224,20 @@ func (s *stretch) take(x *transform.Transformer, base, behind int64) (next int64
 		return 0, err
 	}
 	return next, nil
+}
+
+// pauseBefore returns the source offset of the first record at which a stage with on_error=pause stops, or else behind.
+func (s *stretch) pauseBefore(faults []pipeline.Fault, offsetOf func(source int) int64, behind int64) int64 {
+	for i := range faults {
+		f := &faults[i]
+		if at := offsetOf(f.Source); f.Paused && at >= s.begin && at < behind {
+			behind = at
+			s.paused = &pausedError{
+				offset: at, stage: account.StageName(f), rejects: f.Outcome == pipeline.OutcomeRejected, message: account.Clip(f.Message),
+			}
+		}
+	}
+	return behind
 }
 
 // useTopics takes the topics that records are routed to into the plan. It returns the source offset of the first record

@@ -11,6 +11,7 @@ import (
 
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/internal/backoff"
+	"github.com/wasmill/wasmill/core/internal/transforms/account"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/partition"
 	"github.com/wasmill/wasmill/core/record"
@@ -56,6 +57,7 @@ type task struct {
 	cancel   context.CancelFunc     // ends the task
 	ended    chan struct{}          // closed when it has
 	local    *localState
+	book     *book
 
 	// Of the task's goroutine alone:
 	fence    partition.Fence // under which it writes to outputs
@@ -115,6 +117,7 @@ func (t *task) run(ctx context.Context) {
 		if errcode.Is(err, errcode.NotLeaderOrFollower) || errcode.Is(err, errcode.FencedLeaderEpoch) {
 			level = slog.LevelDebug // the broker that leads a partition derives from it
 			t.versions.forget()
+			t.book.known.Store(false)
 		}
 		t.logger.Log(ctx, level, "derivation failed; retrying", "error", err, "pause", retry.Delay())
 		retry.Wait(ctx.Done())
@@ -124,12 +127,15 @@ func (t *task) run(ctx context.Context) {
 	}
 }
 
-// pauseFor waits until ctx ends if err says that a module does not come to an end on the records that are next, or that
-// they exceed the quota of the state. Trying again would cost as much and change nothing, so the derivation is paused
-// until it gets another version or is resumed. Nothing of the records is written, nor lost.
+// pauseFor pauses the derivation and waits until ctx ends if a retry of the next records would change nothing: a stage
+// with on_error=pause stops at one, a module does not finish them, or they exceed the quota of the state. The records
+// are neither written nor lost. A new version or a resume ends the pause.
 func (t *task) pauseFor(ctx context.Context, err error) bool {
 	text := fmt.Sprintf("paused: partition %d: %v", t.number, err)
-	if errors.As(err, new(*pipeline.ExhaustedError)) {
+	if paused := (*pausedError)(nil); errors.As(err, &paused) {
+		text += ": " + paused.message + "; correct the stage or its destination and resume the derivation, " +
+			"or pass the record with on_error=dead_letter"
+	} else if errors.As(err, new(*pipeline.ExhaustedError)) {
 		text += "; give the derivation another module or configuration, or resume it to try again"
 	} else if !errors.As(err, new(*quotaError)) {
 		return false
@@ -166,6 +172,7 @@ func (t *task) attempt(ctx context.Context) error {
 	if err := t.resume(ctx); err != nil {
 		return err
 	}
+	t.book.known.Store(true)
 	t.noteBegun()
 	if t.meta.Paused {
 		return t.rest(ctx)
@@ -209,6 +216,10 @@ func (t *task) rest(ctx context.Context) error {
 func (t *task) savedPosition(ctx context.Context) (saved partition.Position, found bool, err error) {
 	if t.fence, err = t.source.Fence(); err == nil {
 		saved, found, err = t.source.Position(ctx, t.origin)
+	}
+	if err == nil {
+		t.resumed = false // next is ahead of the account until the task has resumed
+		saved.Plan, err = t.book.restore(saved.Plan)
 	}
 	if err != nil {
 		return saved, false, fmt.Errorf("read the saved position: %w", err)
@@ -280,6 +291,9 @@ func (t *task) resume(ctx context.Context) error {
 // led it meanwhile may have gone on from there, with another version: then this task begins where that one ended.
 func (t *task) own(ctx context.Context) error {
 	saved, _, err := t.source.Position(ctx, t.origin)
+	if err == nil {
+		_, saved.Plan, err = splitAccount(saved.Plan)
+	}
 	if err != nil {
 		return fmt.Errorf("read the saved position: %w", err)
 	}
@@ -304,11 +318,12 @@ func (t *task) save(ctx context.Context, plan transform.Plan) error {
 	}
 	t.versions.maybe(plan.Version)
 	position := partition.OffsetPosition(t.origin, next)
-	position.Plan = encoded
+	position.Plan = t.book.prefix(t.Loader.Image()) + encoded
 	if _, err := t.source.Append(ctx, partition.Append{Positions: []partition.Position{position}}); err != nil {
 		return fmt.Errorf("save the position: %w", err)
 	}
 	t.saved, t.savedAt = next, time.Now()
+	t.book.noteSaved()
 	if encoded == t.planned {
 		return nil
 	}
@@ -344,6 +359,9 @@ func (t *task) advance(ctx context.Context) (moved bool, err error) {
 	if errcode.Is(err, errcode.OffsetOutOfRange) && next < f.LogStart {
 		t.logger.Warn("a derivation fell behind retention and missed records", "from", next, "to", f.LogStart,
 			"state_affected", t.table != nil)
+		var missed account.Tally
+		missed.AddMissed(next, f.LogStart)
+		t.count(missed)
 		t.next.Store(f.LogStart)
 		return true, nil
 	}
@@ -364,6 +382,12 @@ func (t *task) advance(ctx context.Context) (moved bool, err error) {
 	t.next.Store(next)
 	t.failed.Store(nil)
 	return true, nil
+}
+
+// count adds records that the task has finished with to the stored account and to the broker's metrics.
+func (t *task) count(finished account.Tally) {
+	t.book.add(finished, t.meta)
+	t.pipeline.Count(finished)
 }
 
 // before is what was fetched of the records before a source offset.

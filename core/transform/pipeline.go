@@ -10,6 +10,7 @@ import (
 
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/internal/security/auth"
+	"github.com/wasmill/wasmill/core/internal/transforms/account"
 	"github.com/wasmill/wasmill/core/rollout"
 	"github.com/wasmill/wasmill/wasm/abi"
 	"github.com/wasmill/wasmill/wasm/pipeline"
@@ -29,6 +30,7 @@ type Pipeline struct {
 
 	allWrites bool         // see metadata.Pipeline
 	bypassed  atomic.Int64 // see NoteBypass
+	ledger    account.Ledger
 
 	views       *viewCache // nil unless this is a stored view
 	sharedUntil time.Time  // results are cached until then; guarded by views.mu
@@ -121,6 +123,21 @@ func (p *Pipeline) Stats() []pipeline.Stats {
 		return nil
 	}
 	return p.run.Stats()
+}
+
+// Count adds records whose outcomes are final to the pipeline's account.
+func (p *Pipeline) Count(t account.Tally) {
+	if p != nil {
+		p.ledger.Add(t)
+	}
+}
+
+// Tally returns what was counted since this broker loaded the pipeline.
+func (p *Pipeline) Tally() account.Tally {
+	if p == nil {
+		return account.Tally{}
+	}
+	return p.ledger.Tally()
 }
 
 // Version is the metadata's version of the pipeline; 0 for none.

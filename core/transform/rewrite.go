@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/internal/transforms/account"
 	"github.com/wasmill/wasmill/core/record"
 	"github.com/wasmill/wasmill/wasm/abi"
 	"github.com/wasmill/wasmill/wasm/pipeline"
@@ -29,7 +30,16 @@ type Rewritten struct {
 	Rejected []Rejected
 
 	memory *[]byte // of Data, unless that is the unit's own; nil when it was given back
+
+	tally     account.Tally
+	countedBy *Pipeline
 }
+
+// CountWritten adds the outcomes of the unit's records to the account of its pipeline.
+func (r *Rewritten) CountWritten() { r.countedBy.Count(r.tally) }
+
+// CountRefused replaces CountWritten if the unit is refused because of its rejected records.
+func (r *Rewritten) CountRefused() { r.countedBy.Count(r.tally.Refused()) }
 
 // rewrittenPool has memory for what pipelines make of batches: as much again as what is written, for every request.
 var rewrittenPool = sync.Pool{New: func() any { return new([]byte) }}
@@ -73,7 +83,7 @@ func (w *Rewriter) Rewrite(ctx context.Context, unit Unit) (Rewritten, error) {
 	x := GetTransformer()
 	defer PutTransformer(x)
 	r := rewriting{Unit: unit, source: x, outputs: NewOutputs(unit.Topics, unit.routeOptions)}
-	r.done.memory = rewrittenPool.Get().(*[]byte)
+	r.done.memory, r.done.countedBy = rewrittenPool.Get().(*[]byte), unit.Pipeline
 	r.done.Data = (*r.done.memory)[:0]
 	for i := range unit.Batches {
 		if err := w.rewrite(ctx, x, &r, &unit.Batches[i]); err != nil {
@@ -162,6 +172,7 @@ func (r *rewriting) leave(l *pipeline.Leaving) error {
 // take takes over what became of the part at hand.
 func (r *rewriting) take(x *Transformer, b *Batch) error {
 	r.verdicts(x, b)
+	r.done.tally.AddResult(&x.Result, 0, len(x.Records()))
 	for _, e := range x.Result.Routed {
 		if err := r.outputs.Add(e.Topic, e.Partition, *e.Record, b.RequestIndex(x.Place(e.Source))); err != nil {
 			return err

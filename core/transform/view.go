@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/wasmill/wasmill/core/internal/transforms/account"
 	"github.com/wasmill/wasmill/core/record"
 	"github.com/wasmill/wasmill/wasm/abi"
 	"github.com/wasmill/wasmill/wasm/pipeline"
@@ -153,6 +154,7 @@ func (r Read) through(ctx context.Context, x *Transformer, v *viewed, from int64
 			return from, codedError(err, "read %s through %q: %w", r.Source, r.Name, err).InStorage()
 		}
 		v.repeatable = x.repeatable()
+		r.count(x, from)
 		if behind() <= from { // Run has shortened the part
 			x.Skip()
 		} else if err := x.Keep(); err != nil {
@@ -163,6 +165,21 @@ func (r Read) through(ctx context.Context, x *Transformer, v *viewed, from int64
 		return from, fmt.Errorf("read %s: %w", r.Source, err)
 	}
 	return behind(), nil
+}
+
+// count adds the records of the last run, from an offset on, to the account of the view.
+func (r Read) count(x *Transformer, from int64) {
+	var t account.Tally
+	records, base := x.Records(), x.decoded.Batch().BaseOffset()
+	first := 0
+	for first < len(records) && base+int64(records[first].OffsetDelta) < from {
+		first++
+	}
+	if !x.Result.OnlyFiltered() {
+		r.Pipeline.run.FailExtras(&x.Result, "a view returns only the first of the records that a stage makes from one; split in a derivation")
+	}
+	t.AddResult(&x.Result, first, len(records))
+	r.Pipeline.Count(t)
 }
 
 // RefuseRoute is the Leave of views: they show records and write none.

@@ -79,6 +79,23 @@ type failureLog struct {
 	reason  string
 	logged  int64 // records, when they were logged last
 	next    time.Time
+
+	rejections    int64 // discarded since they were logged last
+	nextRejection time.Time
+}
+
+// noteRejection logs rejected records that no producer is told of. The reason is left out because it can quote a record.
+func (l *failureLog) noteRejection(now time.Time) {
+	l.mu.Lock()
+	l.rejections++
+	records, due := l.rejections, !now.Before(l.nextRejection)
+	if due {
+		l.rejections, l.nextRejection = 0, now.Add(logFailuresEvery)
+	}
+	l.mu.Unlock()
+	if due {
+		l.logger.Warn("a module is rejecting records, which are discarded; the account shows the last reason", "records", records)
+	}
 }
 
 func (l *failureLog) note(now time.Time, reason string) {

@@ -58,7 +58,11 @@ func (r *run) leave(i int, rec *record.Record, intact bool) {
 	}
 	if r.last {
 		r.out.addOwn(rec, source, intact)
+		r.raise(i, OutcomeStored)
 		return
+	}
+	if r.state != nil {
+		r.to.timed = append(r.to.timed, r.isTimed(i))
 	}
 	r.to.intact = append(r.to.intact, intact)
 	r.to.records = append(r.to.records, *rec)

@@ -22,17 +22,23 @@ const (
 	HeaderRekeyed   = "wasmill.rekeyed" // only in a derivation, if an earlier stage changed the key
 )
 
+// cause is why a stage does not pass a record on.
+type cause struct {
+	outcome Outcome // OutcomeRejected or OutcomeFailed
+	code    uint16
+	message string
+}
+
 // reject handles a REJECT of record i by the module.
 func (r *run) reject(i int, code uint16, message string) {
-	if r.current.policy == abi.OnErrorDeadLetter {
-		r.outcome.In++
-		if !r.deadLetter(i, code, message) {
-			r.current.log.note(r.pipeline.now(), r.out.Verdicts[r.source(i)].Message)
-		}
-		return
-	}
 	r.outcome.In++
-	r.refuseRecord(i, code, message)
+	c := cause{OutcomeRejected, code, message}
+	switch {
+	case r.current.policy != abi.OnErrorDeadLetter:
+		r.refuseRecord(i, c)
+	case !r.deadLetter(i, c):
+		r.current.log.note(r.pipeline.now(), r.out.Verdicts[r.source(i)].Message)
+	}
 }
 
 // fail applies the stage's on_error to record i.
@@ -44,20 +50,19 @@ func (r *run) fail(i int, code uint16, message string) {
 	r.outcome.In++
 	r.outcome.Failed++
 	r.current.log.note(r.pipeline.now(), message)
-	policy := r.current.policy
+	c, policy := cause{OutcomeFailed, code, message}, r.current.policy
 	if policy == abi.OnErrorSkip && r.call.Timer {
 		policy = abi.OnErrorDrop // there is no record to pass on
 	}
 	switch policy {
 	case abi.OnErrorSkip:
-		r.skip(i, code, message)
+		r.skip(i, c)
 	case abi.OnErrorDrop:
-		r.note(i, code, message)
-		r.discard(i)
+		r.discard(i, c)
 	case abi.OnErrorDeadLetter:
-		r.deadLetter(i, code, message)
+		r.deadLetter(i, c)
 	default:
-		r.refuseRecord(i, code, message)
+		r.refuseRecord(i, c)
 	}
 	if v := &r.out.Verdicts[r.source(i)]; v.Stage == r.current.index {
 		v.Failed = true
@@ -65,44 +70,56 @@ func (r *run) fail(i int, code uint16, message string) {
 }
 
 // skip lets record i pass as the stage got it. What an earlier stage made of it may not be allowed to leave.
-func (r *run) skip(i int, code uint16, message string) {
+func (r *run) skip(i int, c cause) {
 	rec := r.out.arena.Record(&r.from.records[i])
 	if r.last {
 		if err := r.mayLeave(i, rec, Leaving{Partition: abi.ByKey, Intact: r.isIntact(i)}); err != nil {
-			r.refuseRecord(i, code, message+" (and as it was before the stage: "+err.Error()+")")
+			c.message += " (and as it was before the stage: " + err.Error() + ")"
+			r.refuseRecord(i, c)
 			return
 		}
 	}
 	r.outcome.Kept++
-	r.note(i, code, message)
+	r.note(i, c.code, c.message)
 	r.leave(i, rec, r.isIntact(i))
 }
 
 // refuseRecord rejects record i's source. Outside of a write pipeline, where no producer waits, it is dropped.
-func (r *run) refuseRecord(i int, code uint16, message string) {
-	r.note(i, code, message)
+func (r *run) refuseRecord(i int, c cause) {
 	if r.pipeline.place != abi.PlaceWrite {
-		r.discard(i)
+		r.discard(i, c)
 		return
 	}
 	r.outcome.Rejected++
+	r.fault(i, Fault{Outcome: c.outcome, Message: c.message})
 	v := &r.out.Verdicts[r.source(i)]
 	if v.Kind == Rejected {
 		return // the first rejection is the one that is reported
 	}
 	r.out.refused = true
-	*v = Verdict{Kind: Rejected, Code: code, Message: message, Stage: r.current.index}
+	*v = Verdict{Kind: Rejected, Code: c.code, Message: c.message, Stage: r.current.index}
 }
 
-// discard drops record i because of an error.
-func (r *run) discard(i int) {
-	r.outcome.Dropped++
+// discard drops record i because of an error. Under on_error=pause, the caller of Run keeps it for a later run.
+func (r *run) discard(i int, c cause) {
+	paused := r.current.policy == abi.OnErrorPause
+	r.note(i, c.code, c.message)
+	r.fault(i, Fault{Outcome: c.outcome, Message: c.message, Discarded: !paused, Paused: paused})
 	r.out.Verdicts[r.source(i)].Discarded = true
+	switch {
+	case c.outcome == OutcomeRejected:
+		r.outcome.Rejected++
+		if !paused {
+			r.current.log.noteRejection(r.pipeline.now())
+		}
+	case !paused:
+		r.outcome.Dropped++
+	}
 }
 
 // deadLetter routes record i as the stage got it: earlier stages may have removed what must not be seen. It returns false
 // when the topic cannot take the record, which is refused then.
-func (r *run) deadLetter(i int, code uint16, message string) bool {
+func (r *run) deadLetter(i int, c cause) bool {
 	s := r.current
 	source := r.source(i)
 	offset := int64(-1)
@@ -111,7 +128,7 @@ func (r *run) deadLetter(i int, code uint16, message string) bool {
 	}
 	letter := r.out.arena.Record(&r.from.records[i])
 	letter.Headers = slices.Concat(letter.Headers, []record.RecordHeader{
-		header(HeaderCode, strconv.Itoa(int(code))), header(HeaderMessage, message),
+		header(HeaderCode, strconv.Itoa(int(c.code))), header(HeaderMessage, c.message),
 		header(HeaderStage, strconv.Itoa(s.index)), header(HeaderModule, s.label),
 		header(HeaderTopic, r.in.Topic), header(HeaderPartition, strconv.Itoa(int(r.in.Partition))),
 		header(HeaderOffset, strconv.FormatInt(offset, 10)),
@@ -124,12 +141,14 @@ func (r *run) deadLetter(i int, code uint16, message string) bool {
 		letter.Headers = append(letter.Headers, header(HeaderRekeyed, "true"))
 	}
 	if err := r.mayLeave(i, letter, Leaving{Topic: s.dead, Partition: abi.ByKey, DeadLetter: true}); err != nil {
-		r.refuseRecord(i, code, message+" (and the dead-letter topic: "+err.Error()+")")
+		c.message += " (and the dead-letter topic: " + err.Error() + ")"
+		r.refuseRecord(i, c)
 		return false
 	}
 	r.outcome.Routed++
 	r.outcome.DeadLettered++
-	r.note(i, code, message)
+	r.note(i, c.code, c.message)
+	r.fault(i, Fault{Outcome: OutcomeDeadLettered, Message: c.message})
 	r.out.Routed = append(r.out.Routed, Emitted{Record: letter, Source: source, Topic: s.dead, Partition: abi.ByKey})
 	return true
 }

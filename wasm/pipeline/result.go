@@ -56,6 +56,9 @@ type Result struct {
 	Verdicts []Verdict // one per input record
 	Own      []Emitted // records of this topic; their sources never decrease
 	Routed   []Emitted // records of other topics
+	Faults   []Fault   // in the order in which they occurred
+
+	outcomes []Outcome // beside Verdicts
 
 	records int  // of the input
 	left    int  // records of this topic
@@ -77,11 +80,12 @@ type set struct {
 	records []record.Record
 	sources []int32
 	intact  []bool // the record is its source, unchanged
+	timed   []bool // the record comes of a timer; empty in a run without state
 }
 
 func (s *set) reset() {
 	clear(s.records)
-	s.records, s.sources, s.intact = s.records[:0], s.sources[:0], s.intact[:0]
+	s.records, s.sources, s.intact, s.timed = s.records[:0], s.sources[:0], s.intact[:0], s.timed[:0]
 }
 
 // Unchanged reports that the topic gets exactly the input's records. Copies may have been routed besides.
@@ -100,6 +104,8 @@ func (r *Result) reset(records int, brief bool) {
 	clear(r.Own)
 	clear(r.Routed)
 	clear(r.actions)
+	clear(r.Faults)
+	r.Faults = r.Faults[:0]
 	r.Kept, r.Verdicts, r.Own, r.Routed, r.actions = r.Kept[:0], r.Verdicts[:0], r.Own[:0], r.Routed[:0], r.actions[:0]
 	r.records, r.left, r.brief, r.seen, r.changed, r.refused = records, 0, brief, 0, false, false
 	r.arena.Reset()
@@ -116,6 +122,8 @@ func (r *Result) undecided() {
 	for i := range r.Verdicts {
 		r.Verdicts[i] = Verdict{Kind: Dropped, Stage: -1}
 	}
+	r.outcomes = slices.Grow(r.outcomes[:0], r.records)[:r.records]
+	clear(r.outcomes)
 }
 
 // addOwn adds a record to Own. It is filled in where it stays, which is faster than to copy it there.

@@ -273,6 +273,7 @@ func (r *run) pass(a, b int) {
 	}
 	for i := a; i < b; i++ {
 		r.out.addOwn(&r.from.records[i], i, true)
+		r.out.outcomes[i] = OutcomeStored
 	}
 }
 
@@ -323,6 +324,7 @@ func (r *run) record(i int, group []abi.Action) {
 		case e.Kind == abi.Keep:
 		case e.Topic != "":
 			r.outcome.Routed++
+			r.raise(i, OutcomeStored)
 			r.out.Routed = append(r.out.Routed, Emitted{Record: e.Record, Source: r.source(i), Topic: e.Topic, Partition: e.Partition})
 		default:
 			if !hasOffset {

@@ -77,7 +77,7 @@ func (r *Result) spellOut(records []record.Record) {
 	}
 	for _, s := range r.Kept {
 		for i := s.First; i < s.End; i++ {
-			r.Verdicts[i] = Verdict{Kind: Kept, Stage: -1}
+			r.Verdicts[i], r.outcomes[i] = Verdict{Kind: Kept, Stage: -1}, OutcomeStored
 			r.Own = append(r.Own, Emitted{Record: &records[i], Source: i, Intact: true, Partition: abi.ByKey})
 		}
 	}
@@ -90,7 +90,11 @@ func (r *Result) join(h *half, first int) {
 		if v.Stage >= 0 {
 			v.Stage += first
 		}
-		r.Verdicts[h.index[i]] = v
+		r.Verdicts[h.index[i]], r.outcomes[h.index[i]] = v, h.result.outcomes[i]
+	}
+	for _, f := range h.result.Faults {
+		f.Source = h.index[f.Source]
+		r.Faults = append(r.Faults, f)
 	}
 	for i := range h.result.Own {
 		h.result.Own[i].Source = h.index[h.result.Own[i].Source]

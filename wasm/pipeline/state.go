@@ -62,7 +62,7 @@ func (r *run) statefulCalls() error {
 	r.call.State = st
 	defer r.current.pool.Reserve(&r.use)()
 	defer func() { r.from, r.call.State, r.call.Timer, r.call.BaseTimestamp, r.nth = all, nil, false, base, 0 }()
-	one := set{sources: []int32{-1}, intact: []bool{false}}
+	one := set{sources: []int32{-1}, intact: []bool{false}, timed: []bool{false}}
 	timerBytes := 0
 	for i := range all.records {
 		source := int32(i)
@@ -76,6 +76,7 @@ func (r *run) statefulCalls() error {
 			r.nth, timerBytes = 0, 0
 		}
 		one.records, one.sources[0], one.intact[0] = all.records[i:i+1], source, all.intact == nil || all.intact[i]
+		one.timed[0] = len(all.timed) > 0 && all.timed[i]
 		r.from, r.call.Timer = one, false
 		if _, err := r.statefulCall(st); err != nil {
 			return err
@@ -117,6 +118,9 @@ func (r *run) statefulCall(st *state.Stage) (size int, err error) {
 	if r.outcome.Failed > failed || len(r.out.actions) > 0 && r.out.actions[0].Kind == abi.Reject {
 		st.Abort()
 		return 0, nil
+	}
+	if len(r.out.actions) == 0 && st.Written() > 0 {
+		r.raise(0, OutcomeAbsorbed)
 	}
 	r.stateBytes += st.Written()
 	size = stateWeight * st.Written()

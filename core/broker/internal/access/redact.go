@@ -6,6 +6,7 @@ import (
 
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/internal/security/auth"
+	"github.com/wasmill/wasmill/core/internal/transforms/account"
 )
 
 // Redactor removes the parts of descriptions that the caller may not see. Stages need describe_configs. Text that a
@@ -38,6 +39,20 @@ func (s sight) apply(stages *[]api.Stage, failures []api.StageFailures) {
 	}
 }
 
+// account hides the reasons of an account, which may be nil.
+func (s sight) account(a *api.Account) {
+	if a == nil {
+		return
+	}
+	if !s.stages && a.Problem != "" {
+		a.Problem = "records were discarded"
+	}
+	for _, o := range account.Outcomes(a) {
+		hide(&o.LastStage, s.stages)
+		hide(&o.LastReason, s.records)
+	}
+}
+
 // Pipeline redacts p, which may be nil.
 func (r Redactor) Pipeline(ctx context.Context, p *api.Pipeline) *api.Pipeline {
 	if p == nil {
@@ -45,6 +60,7 @@ func (r Redactor) Pipeline(ctx context.Context, p *api.Pipeline) *api.Pipeline {
 	}
 	s := r.sight(ctx, auth.Pipeline.Named(p.Topic), p.Topic)
 	s.apply(&p.Stages, p.Failures)
+	s.account(p.Account)
 	hide(&p.Error, s.stages)
 	if c := p.Candidate; c != nil {
 		s.apply(&c.Stages, c.Failures)
@@ -61,6 +77,7 @@ func (r Redactor) View(ctx context.Context, v *api.View) *api.View {
 	if v != nil {
 		s := r.sight(ctx, auth.View.Named(v.Name), v.Topic)
 		s.apply(&v.Stages, v.Failures)
+		s.account(v.Account)
 		hide(&v.Error, s.stages)
 	}
 	return v
@@ -72,6 +89,7 @@ func (r Redactor) Derivation(ctx context.Context, d *api.Derivation) *api.Deriva
 		s := r.sight(ctx, auth.Derivation.Named(d.Name), d.Topic)
 		s.apply(&d.Stages, d.Failures)
 		hide(&d.PauseReason, s.records)
+		s.account(d.Account)
 		for n := range d.Progress {
 			hide(&d.Progress[n].Error, s.records)
 		}

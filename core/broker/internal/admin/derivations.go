@@ -151,7 +151,7 @@ func (svc *Derivations) Derivations(ctx context.Context) ([]api.Derivation, erro
 	for _, m := range svc.Meta.Image().Derivations() {
 		infos = append(infos, svc.describeDerivation(ctx, m))
 	}
-	return infos, nil
+	return svc.Transforms.Accounts.fillDerivations(ctx, infos), nil
 }
 
 // Derivation implements broker.Broker.Derivation.
@@ -160,8 +160,7 @@ func (svc *Derivations) Derivation(ctx context.Context, name string) (*api.Deriv
 	if m == nil {
 		return nil, remedy.ListDerivations.New(errcode.UnknownDerivation, "there is no derivation %q", name)
 	}
-	info := svc.describeDerivation(ctx, m)
-	return &info, nil
+	return &svc.Transforms.Accounts.fillDerivations(ctx, []api.Derivation{svc.describeDerivation(ctx, m)})[0], nil
 }
 
 // DeleteDerivation implements broker.Broker.DeleteDerivation.

@@ -14,6 +14,7 @@ import (
 	"github.com/wasmill/wasmill/core/broker/internal/shape"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/internal/remedy"
+	"github.com/wasmill/wasmill/core/internal/transforms/account"
 )
 
 // A write pipeline runs where the partitions of its topic are led. Each broker counts what its stages did there, and what came
@@ -33,12 +34,12 @@ func (svc *Transforms) Pipeline(ctx context.Context, topicName string) (*api.Pip
 		wait.Go(func() {
 			var other api.Pipeline
 			answer, err := svc.Peers.Call(ctx, id, remote.ServicePipeline, []byte(topicName))
-			if err != nil || json.Unmarshal(answer, &other) != nil {
-				return // it counts when it answers again
-			}
+			failed := err != nil || json.Unmarshal(answer, &other) != nil
 			mu.Lock()
 			defer mu.Unlock()
-			if other.Version == p.Version {
+			if failed {
+				p.Account.Partial = true // it counts when it answers again
+			} else if other.Version == p.Version {
 				addPipeline(p, &other)
 			}
 		})
@@ -59,7 +60,7 @@ func (svc *Transforms) pipelineHere(topicName string) (*api.Pipeline, error) {
 	}
 	p, now := shape.Pipeline(m), t.Write.Current()
 	p.Error, p.Failures, p.Stats = loaded(now)
-	p.Bypassed = now.Bypassed()
+	p.Bypassed, p.Account = now.Bypassed(), account.Sum([]account.Part{partOf(now)})
 	if r := now.Rollout(); r != nil && p.Candidate != nil {
 		shape.ShowCandidate(p.Candidate, r.Status())
 	}
@@ -79,6 +80,7 @@ func (svc *Transforms) AnswerPipeline(_ context.Context, _ raft.ServerID, topicN
 func addPipeline(p, other *api.Pipeline) {
 	p.Error = cmp.Or(p.Error, other.Error)
 	p.Bypassed += other.Bypassed
+	p.Account = account.Sum([]account.Part{account.PartOf(p.Account), account.PartOf(other.Account)})
 	sum := shape.StageReport{Failures: p.Failures, Stats: p.Stats}
 	sum.Add(shape.StageReport{Failures: other.Failures, Stats: other.Stats})
 	p.Failures, p.Stats = sum.Failures, sum.Stats

@@ -24,6 +24,8 @@ type Transforms struct {
 	Fresh   *reconcile.Freshness
 	Changes *reconcile.Proposer
 	Loader  *transform.Loader
+
+	Accounts *Accounts
 }
 
 // SetPipeline implements broker.Broker.SetPipeline.
@@ -106,14 +108,14 @@ func (svc *Transforms) PutView(ctx context.Context, name string, spec api.ViewSp
 }
 
 // Views implements broker.Broker.Views.
-func (svc *Transforms) Views(context.Context) ([]api.View, error) {
-	return shape.List(svc.Meta.Image().Views(), svc.describeView), nil
+func (svc *Transforms) Views(ctx context.Context) ([]api.View, error) {
+	return svc.Accounts.fillViews(ctx, shape.List(svc.Meta.Image().Views(), svc.describeView)), nil
 }
 
 // View implements broker.Broker.View.
-func (svc *Transforms) View(_ context.Context, name string) (*api.View, error) {
+func (svc *Transforms) View(ctx context.Context, name string) (*api.View, error) {
 	if v := svc.Meta.Image().View(name); v != nil {
-		return svc.describeView(v), nil
+		return &svc.Accounts.fillViews(ctx, []api.View{*svc.describeView(v)})[0], nil
 	}
 	return nil, remedy.ListViews.New(errcode.UnknownView, "there is no view %q", name)
 }

@@ -94,6 +94,7 @@ func (r *produceRequest) afterRouting(made *transform.Rewritten, err error) erro
 // refuse reports the rejected records of a refused batch.
 func (r *produceRequest) refuse(made *transform.Rewritten, refusal error) error {
 	r.out.verdicts(&transform.Rewritten{Rejected: made.Rejected}, nil)
+	made.CountRefused()
 	return refusal
 }
 

@@ -129,6 +129,7 @@ func (in Inbound) run(
 	if err != nil || len(made.Rejected) == 0 {
 		return made, err
 	}
+	made.CountRefused()
 	first, which := made.Rejected[0], "record"
 	if from.derives {
 		which = "the record at source offset"
@@ -186,6 +187,7 @@ func (in Inbound) store(ctx context.Context, from sender, d *delivery) (int64, e
 	} else if d.made.Written > 0 {
 		a.Data = d.made.Data
 	} else if len(a.Positions) == 0 {
+		d.made.CountWritten()
 		return -1, nil
 	}
 	if from.transaction != nil {
@@ -202,6 +204,9 @@ func (in Inbound) store(ctx context.Context, from sender, d *delivery) (int64, e
 	}
 	d.made.Release()
 	d.written = done.Duplicate
+	if !done.Duplicate {
+		d.made.CountWritten()
+	}
 	if d.bypasses != nil && !done.Duplicate {
 		d.bypasses.NoteBypass(sentRecords(d.Batches).Count)
 	}

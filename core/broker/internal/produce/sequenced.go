@@ -104,6 +104,9 @@ func (u *sequencedUnit) write(ctx context.Context) (ProducedPartition, error) {
 		return done, u.afterRouting(&a.Rewritten, err)
 	}
 	u.out.verdicts(&a.Rewritten, routed)
+	if !own.Duplicate {
+		a.CountWritten()
+	}
 	done.BaseOffset, done.Count, done.Duplicate = own.BaseOffset, a.Written, own.Duplicate
 	return done, nil
 }

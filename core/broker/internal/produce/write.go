@@ -203,11 +203,14 @@ func (r *produceRequest) appendRewritten(ctx context.Context, p *partition.Parti
 		return done, err
 	}
 	r.out.verdicts(&all, routed)
-	if len(all.Data) == 0 {
-		return done, nil
+	if len(all.Data) > 0 {
+		var own partition.Appended
+		own, err = r.append(ctx, p, number, partition.Append{Data: all.Data})
+		done.BaseOffset, done.Count = own.BaseOffset, all.Written
 	}
-	own, err := r.append(ctx, p, number, partition.Append{Data: all.Data})
-	done.BaseOffset, done.Count = own.BaseOffset, all.Written
+	if err == nil {
+		all.CountWritten()
+	}
 	return done, err
 }
 

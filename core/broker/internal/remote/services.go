@@ -30,6 +30,7 @@ const (
 	ServiceBackup                      // one step of a backup session, as JSON
 	ServiceState                       // a derive.StateQuery and a derive.StatePage as JSON
 	ServiceAddresses                   // peer addresses that the metadata does not have yet: a list of relocations as JSON, no response
+	ServiceAccounts                    // the accounts of views and derivations: an accountQuery and an accountReport as JSON
 )
 
 // Forwarder implements controller.Forwarder.

@@ -1,0 +1,159 @@
+package admin
+
+import (
+	"context"
+	"encoding/json"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/broker/internal/catalog"
+	"github.com/wasmill/wasmill/core/broker/internal/reconcile"
+	"github.com/wasmill/wasmill/core/broker/internal/remote"
+	"github.com/wasmill/wasmill/core/controller"
+	"github.com/wasmill/wasmill/core/derive"
+	"github.com/wasmill/wasmill/core/internal/transforms/account"
+	"github.com/wasmill/wasmill/core/transform"
+)
+
+// Accounts sums the accounts of views and derivations over all brokers.
+type Accounts struct {
+	Peers   remote.Peers
+	Meta    *controller.Controller
+	Catalog *catalog.Catalog
+	Fresh   *reconcile.Freshness
+	Manager *derive.Manager
+}
+
+// accountQuery asks a broker for its parts of accounts.
+type accountQuery struct {
+	Views       map[string]uint64 `json:"views,omitempty"` // the version of each
+	Derivations []uint64          `json:"derivations,omitempty"`
+}
+
+// accountReport answers an accountQuery.
+type accountReport struct {
+	Views       map[string]account.Part           `json:"views"`
+	Derivations map[uint64]map[int32]account.Part `json:"derivations"` // by id and source partition
+}
+
+// Answer answers another broker's accountQuery.
+func (a *Accounts) Answer(_ context.Context, _ raft.ServerID, query []byte) ([]byte, error) {
+	var q accountQuery
+	if err := json.Unmarshal(query, &q); err != nil {
+		return nil, err
+	}
+	return json.Marshal(a.local(q))
+}
+
+func (a *Accounts) local(q accountQuery) accountReport {
+	r := accountReport{Views: map[string]account.Part{}, Derivations: map[uint64]map[int32]account.Part{}}
+	for name, version := range q.Views {
+		if v := a.Catalog.Table().Views.Get(name); v != nil && v.Read.Version() == version {
+			r.Views[name] = partOf(v.Read)
+		}
+	}
+	for _, id := range q.Derivations {
+		r.Derivations[id] = a.Manager.Accounts(id)
+	}
+	return r
+}
+
+// partOf returns this broker's part of the account of a write pipeline or view.
+func partOf(p *transform.Pipeline) account.Part { return p.Tally().Part(true, time.Now()) }
+
+// ask returns the reports of all brokers that answer, and whether some did not.
+func (a *Accounts) ask(ctx context.Context, q accountQuery) (reports []accountReport, partial bool) {
+	reports = []accountReport{a.local(q)}
+	query, err := json.Marshal(q)
+	if a.Peers == nil || err != nil || len(q.Views)+len(q.Derivations) == 0 {
+		return reports, err != nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, progressWait)
+	defer cancel()
+	var mu sync.Mutex // guards the results
+	var wait sync.WaitGroup
+	for _, id := range a.Fresh.Others() {
+		wait.Go(func() {
+			var r accountReport
+			answer, err := a.Peers.Call(ctx, id, remote.ServiceAccounts, query)
+			failed := err != nil || json.Unmarshal(answer, &r) != nil
+			mu.Lock()
+			defer mu.Unlock()
+			reports, partial = append(reports, r), partial || failed
+		})
+	}
+	wait.Wait()
+	return reports, partial
+}
+
+// fillViews sets the account of each view.
+func (a *Accounts) fillViews(ctx context.Context, views []api.View) []api.View {
+	q := accountQuery{Views: map[string]uint64{}}
+	for i := range views {
+		q.Views[views[i].Name] = views[i].Version
+	}
+	reports, partial := a.ask(ctx, q)
+	for i := range views {
+		var parts []account.Part
+		for _, r := range reports {
+			parts = append(parts, r.Views[views[i].Name])
+		}
+		views[i].Account = account.Sum(parts)
+		views[i].Account.Partial = partial
+	}
+	return views
+}
+
+// fillDerivations sets the account of each derivation. Call it after reading their progress: an account then includes
+// every record before the reported offsets.
+func (a *Accounts) fillDerivations(ctx context.Context, derivations []api.Derivation) []api.Derivation {
+	var q accountQuery
+	for i := range derivations {
+		q.Derivations = append(q.Derivations, derivations[i].ID)
+	}
+	reports, _ := a.ask(ctx, q) // a broker that leads no source partition is not needed
+	for i := range derivations {
+		d, parts := &derivations[i], map[int32]account.Part{}
+		for _, r := range reports {
+			for number, part := range r.Derivations[d.ID] {
+				if part.Account.Records >= parts[number].Account.Records { // a deposed leader is behind its successor
+					parts[number] = part
+				}
+			}
+		}
+		source := a.Meta.Image().Topic(d.Topic)
+		d.Account = account.Sum(slices.Collect(maps.Values(parts)))
+		d.Account.Partial = source == nil || len(parts) < int(source.Partitions)
+	}
+	return derivations
+}
+
+// Entries returns what this broker has counted for each pipeline, view and derivation.
+func (a *Accounts) Entries() []account.Entry {
+	var entries []account.Entry
+	table, image := a.Catalog.Table(), a.Meta.Image()
+	add := func(kind, name string, p *transform.Pipeline) {
+		part := partOf(p)
+		entries = append(entries, account.Entry{Kind: kind, Name: name, Counts: part.Account, Problem: part.Problem})
+	}
+	for _, p := range image.Pipelines() {
+		if t := table.Topics.Get(p.Topic); t != nil {
+			add("pipeline", p.Topic, t.Write.Current())
+		}
+	}
+	for name, v := range table.Views.All() {
+		add("view", name, v.Read)
+	}
+	for _, d := range image.Derivations() {
+		entries = append(entries, account.Entry{
+			Kind: "derivation", Name: d.Name, Counts: a.Manager.Pipeline(d.ID).Tally().Account(), Halted: d.Halted != "",
+			Problem: account.Sum(slices.Collect(maps.Values(a.Manager.Accounts(d.ID)))).Problem != "",
+		})
+	}
+	return entries
+}

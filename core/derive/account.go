@@ -1,0 +1,143 @@
+package derive
+
+import (
+	"encoding/binary"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/wasmill/wasmill/core/internal/transforms/account"
+	"github.com/wasmill/wasmill/core/metadata"
+)
+
+// A task stores its account in front of the plan of its saved position, and in the position of each checkpoint. It
+// resumes with the account of the position at which it resumes, so that records that are derived again count once.
+
+// accountMark begins a stored account. No plan begins with it.
+const accountMark = 0x80
+
+// balance is the account of one source partition as of one offset.
+type balance struct {
+	tally account.Tally
+	// The derivation's Version and Resumed when it last discarded a record. A change of either ends the problem.
+	version, resumed uint64
+}
+
+// book keeps the account of one source partition, across the tasks that derive from it on this broker.
+type book struct {
+	known atomic.Bool // a task has resumed since this broker last ceased to lead the partition
+
+	mu      sync.Mutex // guards the fields below
+	current balance
+	saved   balance // at the last save; used while the cluster's format version cannot store accounts
+}
+
+// add counts records that the task has finished with.
+func (b *book) add(t account.Tally, d *metadata.Derivation) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.current.tally.Add(t)
+	if t.Discarded() > 0 {
+		b.current.version, b.current.resumed = d.Version, uint64(d.Resumed)
+	}
+}
+
+// prefix returns the stored form of the account, or "" if the cluster cannot read it.
+func (b *book) prefix(image *metadata.Image) string {
+	if image.AgreedVersion() < metadata.WatermarkVersion {
+		return ""
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	stored := binary.AppendUvarint([]byte{accountMark}, b.current.version)
+	return string(b.current.tally.Append(binary.AppendUvarint(stored, b.current.resumed)))
+}
+
+// noteSaved records that the position of the current account is durable.
+func (b *book) noteSaved() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.saved = b.current
+}
+
+// restore returns to the account that is stored with a position, or else to the last saved one. It returns the plan.
+func (b *book) restore(stored string) (plan string, err error) {
+	found, plan, err := splitAccount(stored)
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if found != nil {
+		b.saved = *found
+	}
+	b.current = b.saved
+	return plan, err
+}
+
+func (b *book) part(d *metadata.Derivation, now time.Time) account.Part {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.current.tally.Part(b.current.version == d.Version && b.current.resumed == uint64(d.Resumed), now)
+}
+
+// splitAccount separates the account, which is nil if there is none, from the plan.
+func splitAccount(stored string) (_ *balance, plan string, err error) {
+	if stored == "" || stored[0] != accountMark {
+		return nil, stored, nil
+	}
+	var found balance
+	rest := []byte(stored[1:])
+	for _, field := range []*uint64{&found.version, &found.resumed} {
+		var size int
+		if *field, size = binary.Uvarint(rest); size <= 0 {
+			return nil, "", account.ErrFormat
+		}
+		rest = rest[size:]
+	}
+	if found.tally, rest, err = account.Decode(rest); err != nil {
+		return nil, "", err
+	}
+	return &found, string(rest), nil
+}
+
+// Accounts returns the accounts of the source partitions of a derivation that this broker leads, by partition. A
+// partition is absent until its task has read the stored account.
+func (m *Manager) Accounts(id uint64) map[int32]account.Part {
+	m.mu.Lock()
+	var tasks []*task
+	if d := m.running[id]; d != nil {
+		tasks = d.tasks
+	}
+	m.mu.Unlock()
+	parts, now := map[int32]account.Part{}, time.Now()
+	for _, t := range tasks {
+		if t.source.Leads() && t.book.known.Load() {
+			parts[t.number] = t.book.part(t.meta, now)
+		}
+	}
+	return parts
+}
+
+// bookOf returns the book of a source partition.
+func (d *derivation) bookOf(number int32) *book {
+	if d.books[number] == nil {
+		d.books[number] = new(book)
+	}
+	return d.books[number]
+}
+
+// pausedError means that a stage with on_error=pause has stopped at a record. Its text omits the module's message, which
+// can quote the record and is therefore not logged.
+type pausedError struct {
+	offset  int64
+	stage   string
+	rejects bool
+	message string
+}
+
+func (e *pausedError) Error() string {
+	verb := "failed on"
+	if e.rejects {
+		verb = "rejected"
+	}
+	return fmt.Sprintf("%s %s the record at offset %d", e.stage, verb, e.offset)
+}

@@ -1,0 +1,57 @@
+package account
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/wasmill/wasmill/core/api"
+)
+
+// problemAge is how long a discarded record is reported as a problem.
+const problemAge = 24 * time.Hour
+
+// Part is what one broker or one source partition contributes to an account.
+type Part struct {
+	Account api.Account `json:"account"`
+	// Problem means that the part has discarded a record recently, and that no change has followed.
+	Problem bool `json:"problem,omitempty"`
+}
+
+// Part returns the tally as a part. current says that no change has followed its last discarded record.
+func (t Tally) Part(current bool, now time.Time) Part {
+	return Part{Account: t.Account(), Problem: current && t.Discarded() > 0 && now.Sub(t.event(discarded).at) < problemAge}
+}
+
+// PartOf returns an account as a part of a larger one. A broker that keeps no accounts reports nil.
+func PartOf(a *api.Account) Part {
+	if a == nil {
+		return Part{Account: api.Account{Partial: true}}
+	}
+	return Part{Account: *a, Problem: a.Problem != ""}
+}
+
+// Sum adds parts up. The problem names no reason, because a reason can quote a record and needs a further permission.
+func Sum(parts []Part) *api.Account {
+	sum, problem := new(api.Account), false
+	for _, part := range parts {
+		more := Outcomes(&part.Account)
+		for n, o := range Outcomes(sum) {
+			records := o.Records + more[n].Records
+			if more[n].LastAt.After(o.LastAt) {
+				*o = *more[n]
+			}
+			o.Records = records
+		}
+		sum.Records += part.Account.Records
+		sum.Partial, problem = sum.Partial || part.Account.Partial, problem || part.Problem
+	}
+	if d := sum.Discarded; problem {
+		if sum.Problem = fmt.Sprintf("%d records were discarded", d.Records); d.Records == 1 {
+			sum.Problem = "1 record was discarded"
+		}
+		if d.LastStage != "" {
+			sum.Problem += ", most recently by " + d.LastStage
+		}
+	}
+	return sum
+}

@@ -1,0 +1,66 @@
+package pipeline
+
+// Outcome is the one result that an input record is counted under. If the parts of a split record have different
+// outcomes, the record has the greatest.
+type Outcome uint8
+
+// The outcomes of an input record.
+const (
+	OutcomeFiltered     Outcome = iota // dropped on purpose
+	OutcomeAbsorbed                    // changed a stage's state and produced no output
+	OutcomeStored                      // left the pipeline, for its own topic or another
+	OutcomeDeadLettered                // left for a stage's dead-letter topic
+	OutcomeRejected                    // rejected by a module
+	OutcomeFailed                      // a module failed on it, or its output cannot be stored
+)
+
+// Fault is a rejection or a failure that kept a record, or a part of it, from its destination.
+type Fault struct {
+	Source  int // index of the input record
+	Stage   int
+	Module  string  // name@version
+	Outcome Outcome // OutcomeDeadLettered, OutcomeRejected or OutcomeFailed
+	Message string
+	// Discarded means that the stage dropped the record. Otherwise it became a dead letter or its producer is refused.
+	Discarded bool
+	// Paused means that the stage has on_error=pause. The caller must not use the results from Source on.
+	Paused bool
+	// Timer means that the fault concerns a timer that followed Source, and not Source itself.
+	Timer bool
+}
+
+// Outcome returns the outcome of input record i. The result must not be brief.
+func (r *Result) Outcome(i int) Outcome { return r.outcomes[i] }
+
+func (r *Result) raise(source int, o Outcome) { r.outcomes[source] = max(r.outcomes[source], o) }
+
+// isTimed reports whether record i of r.from is a timer or comes of one.
+func (r *run) isTimed(i int) bool { return r.call.Timer || len(r.from.timed) > 0 && r.from.timed[i] }
+
+// raise raises the outcome of record i's source. What timers produce belongs to no input record.
+func (r *run) raise(i int, o Outcome) {
+	if !r.isTimed(i) {
+		r.out.raise(r.source(i), o)
+	}
+}
+
+// fault completes f for record i and the current stage, and adds it to the result.
+func (r *run) fault(i int, f Fault) {
+	f.Source, f.Stage, f.Module, f.Timer = r.source(i), r.current.index, r.current.label, r.isTimed(i)
+	r.out.Faults = append(r.out.Faults, f)
+	r.raise(i, f.Outcome)
+}
+
+// FailExtras counts each input record that p has turned into several as failed and discarded, for a caller that can
+// deliver only the first.
+func (p *Pipeline) FailExtras(r *Result, message string) {
+	for i := range r.Own {
+		if e := &r.Own[i]; e.Extra && !r.Own[i-1].Extra {
+			stage := max(r.Verdicts[e.Source].Stage, 0)
+			r.Faults = append(r.Faults, Fault{
+				Source: e.Source, Stage: stage, Module: p.StageName(stage), Outcome: OutcomeFailed, Message: message, Discarded: true,
+			})
+			r.raise(e.Source, OutcomeFailed)
+		}
+	}
+}
