@@ -19,7 +19,10 @@ import (
 // UseSchemas connects the loader's pipelines to the schema registry. Call it before the first pipeline is loaded.
 func (l *Loader) UseSchemas(schemas *serde.Cache) { l.schemas = schemas }
 
-func (l *Loader) newCodec(ctx context.Context) pipeline.Codec { return l.schemas.Begin(ctx) }
+// codecOf returns the source of codecs for a stage that decodes the records of a topic.
+func (l *Loader) codecOf(_ string, _ pipeline.StageSpec) func(context.Context) pipeline.Codec {
+	return func(ctx context.Context) pipeline.Codec { return l.schemas.Begin(ctx) }
+}
 
 // requirement returns the schemas that a topic requires.
 func requirement(image *metadata.Image, topic string) serde.Requirement {
