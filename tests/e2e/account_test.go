@@ -43,7 +43,7 @@ func (k *counter) amounts(second int64, amounts ...string) {
 	var records []client.JSONRecord
 	for n, amount := range amounts {
 		r, at := client.NewJSONRecord([]byte("k"), []byte(`{"amount":`+amount+`}`)), 1_700_000_040_000+1000*(second+int64(n))
-		r.Timestamp = &at
+		r.Timestamp = fmt.Append(nil, at)
 		records = append(records, r)
 	}
 	must(k.c.ProduceRecords(deadline(k.t), "visits", records))(k.t)

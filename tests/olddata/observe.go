@@ -63,13 +63,17 @@ func Observe(ctx context.Context, c *client.Client) (State, error) {
 // forgetFigures leaves out what stages did: that is counted anew at each start.
 func (s *State) forgetFigures() {
 	for i := range s.Pipelines {
-		s.Pipelines[i].Stats = nil
+		s.Pipelines[i].Stats, s.Pipelines[i].Account = nil, nil
 	}
 	for i := range s.Views {
-		s.Views[i].Stats = nil
+		s.Views[i].Stats, s.Views[i].Account = nil, nil
 	}
 	for i := range s.Derivations {
-		s.Derivations[i].Stats = nil
+		d := &s.Derivations[i]
+		d.Stats, d.Account, d.PauseReason = nil, nil, "" // older releases report the reason only as the progress's error
+		for p := range d.Progress {
+			d.Progress[p].StreamTimeMS, d.Progress[p].WaitingFor = 0, ""
+		}
 	}
 }
 
