@@ -55,6 +55,9 @@ func (t *Tally) AddResult(r *pipeline.Result, from, to int) {
 	}
 }
 
+// AddTimers counts the discarded outputs of a run that fired timers without an input record.
+func (t *Tally) AddTimers(r *pipeline.Result) { t.addFaults(r, 0, 1) }
+
 func (t *Tally) addFaults(r *pipeline.Result, from, to int) {
 	var last [counters]*pipeline.Fault
 	counted := make([]bool, to-from) // a split record is discarded once
