@@ -71,6 +71,7 @@ var Exports = []Function{
 	{ExportFields, signature(nil, I32), false},
 	{ExportOptionalMetrics, signature(nil), false},
 	{ExportPlainOutputs, signature(nil), false},
+	{ExportDecodedKeys, signature(nil), false},
 	{ExportInitialize, signature(nil), false},
 }
 
@@ -101,3 +102,7 @@ var HostFunctions = []Function{
 	{Name: ImportTimerSet, Signature: signature([]ValueType{I32, I32, I64})},
 	{Name: ImportTimerDelete, Signature: signature([]ValueType{I32, I32, I64})},
 }
+
+// ExportDecodedKeys marks a module that gets keys with a schema as JSON in a stage that decodes values. The function is
+// never called.
+const ExportDecodedKeys = "wasmill_decoded_keys_v1"
