@@ -201,7 +201,7 @@ func (l *Loader) compileStages(ctx context.Context, spec Spec, logger *slog.Logg
 		}
 		stages[i].LetterHeaders = resume.Headers(spec.Place, spec.Name, spec.Stages[:i])
 		if s.Decode {
-			stages[i].NewCodec = l.codecOf(spec.Topic, stages[i])
+			stages[i].NewCodec = l.codecOf(spec, stages[i])
 		}
 	}
 	built := pipeline.Spec{

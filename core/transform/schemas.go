@@ -20,7 +20,7 @@ import (
 func (l *Loader) UseSchemas(schemas *serde.Cache) { l.schemas = schemas }
 
 // codecOf returns the source of codecs for a stage that decodes the records of a topic.
-func (l *Loader) codecOf(_ string, _ pipeline.StageSpec) func(context.Context) pipeline.Codec {
+func (l *Loader) codecOf(_ Spec, _ pipeline.StageSpec) func(context.Context) pipeline.Codec {
 	return func(ctx context.Context) pipeline.Codec { return l.schemas.Begin(ctx) }
 }
 

@@ -130,6 +130,7 @@ type stage struct {
 	letterHeaders []record.RecordHeader
 
 	plainOutputs bool // see abi.ExportPlainOutputs
+	decodedKeys  bool // see abi.ExportDecodedKeys
 
 	exhausted atomic.Int64 // records in a row that the module did not come to an end on
 }
@@ -192,6 +193,7 @@ func compileStage(ctx context.Context, e *engine.Engine, source ModuleSource, in
 		label: s.label(), pool: pool, mask: pool.Mask(), policy: policy, dead: s.DeadLetterTopic, routable: routeCheck(in, s),
 		breaker: breaker{observer: pool.Observer(), module: s.label()}, log: failureLog{noReasons: noLog}, stateful: stateful,
 		plainOutputs: stateful && slices.Contains(m.Info().Exports, abi.ExportPlainOutputs),
+		decodedKeys:  slices.Contains(m.Info().Exports, abi.ExportDecodedKeys),
 	}, nil
 }
 
