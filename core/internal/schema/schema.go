@@ -39,6 +39,8 @@ type format interface {
 	create(w *Scratch, dst, text []byte) ([]byte, error)
 	// reads lists why data that was written with a schema of the same language cannot be read.
 	reads(writer format) []string
+	// roots returns the objects that a value, or its elements, can be.
+	roots() []object
 }
 
 // Schema is a compiled schema. It is safe for concurrent use.

@@ -1,0 +1,99 @@
+// Package builtin recognizes the built-in plugins under any module name, and reads the field paths in their
+// configurations.
+package builtin
+
+import (
+	"crypto/sha256"
+	_ "embed"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/wasmill/wasmill/core/internal/schema"
+	"github.com/wasmill/wasmill/plugins"
+)
+
+//go:embed released.txt
+var released string
+
+var names = sync.OnceValue(func() map[string]string {
+	byHash := map[string]string{}
+	for line := range strings.Lines(released) {
+		if fields := strings.Fields(line); len(fields) == 2 {
+			byHash[fields[0]] = fields[1]
+		}
+	}
+	for _, name := range plugins.Names() {
+		if module, err := plugins.Module(name); err == nil {
+			byHash[fmt.Sprintf("%x", sha256.Sum256(module))] = name
+		}
+	}
+	return byHash
+})
+
+// Name returns the built-in plugin, of this or an earlier release, whose module has a SHA-256. It returns "" for any
+// other module.
+func Name(hash string) string { return names()[hash] }
+
+// Field is a path in a configuration.
+type Field struct {
+	Setting string
+	schema.Path
+}
+
+// pathSettings lists the settings that name fields of the input value.
+var pathSettings = map[string][]string{
+	"redact": {"remove", "mask", "hash"}, "pii": {"fields"}, "project": {"fields"}, "rename": {"fields"},
+	"cast": {"fields"}, "split": {"field"}, "rekey": {"fields"}, "enrich": {"by"}, "sample": {"by"}, "dedupe": {"by"},
+	"unique": {"by"}, "aggregate": {"by", "fields"}, "convert": {"columns"},
+}
+
+// Fields returns the fields of the value that a plugin reads with a configuration, except those in conditions and
+// expressions. It skips invalid settings, which the plugin refuses.
+func Fields(name string, config []byte) (all []Field) {
+	var settings map[string]any
+	if json.Unmarshal(config, &settings) != nil || name == "convert" && settings["to"] != "csv" {
+		return nil
+	}
+	for _, setting := range pathSettings[name] {
+		for _, text := range texts(settings[setting], name == "project") {
+			if setting == "by" && (text == "key" || text == "value") {
+				continue
+			}
+			path, err := schema.ParsePath(text)
+			if err != nil {
+				continue
+			}
+			if setting == "by" && len(path.Readings) == 2 && path.Readings[0][0] == "value" { // the root is mandatory
+				path.Readings[0] = path.Readings[0][1:]
+				path.Readings = slices.CompactFunc(path.Readings, slices.Equal)
+			}
+			all = append(all, Field{setting, path})
+		}
+	}
+	return all
+}
+
+// texts returns a string, the strings of a list, or the keys or values of an object.
+func texts(setting any, values bool) (all []string) {
+	switch v := setting.(type) {
+	case string:
+		return []string{v}
+	case []any:
+		for _, element := range v {
+			all = append(all, texts(element, false)...)
+		}
+	case map[string]any:
+		for _, key := range slices.Sorted(maps.Keys(v)) {
+			if values {
+				all = append(all, texts(v[key], false)...)
+			} else {
+				all = append(all, key)
+			}
+		}
+	}
+	return all
+}

@@ -1,0 +1,45 @@
+package builtin
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"testing"
+
+	"github.com/wasmill/wasmill/plugins"
+)
+
+func TestModulesAreRecognizedByContent(t *testing.T) {
+	module, err := plugins.Module("pii")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for hash, want := range map[string]string{
+		fmt.Sprintf("%x", sha256.Sum256(module)):                           "pii",
+		fmt.Sprintf("%x", sha256.Sum256(module[1:])):                       "",
+		"85cb45028496f5e9cca17c43e8052da625b8f366863f7178c944db24640a4bcf": "redact", // an earlier release
+	} {
+		if got := Name(hash); got != want {
+			t.Errorf("Name(%s) = %q, want %q", hash, got, want)
+		}
+	}
+}
+
+func TestFields(t *testing.T) {
+	for _, c := range []struct{ name, config, want string }{
+		{"redact", `{"mask":["a.b"],"remove":["c"],"key":"k"}`, "remove[[c]] mask[[a b]] "},
+		{"project", `{"fields":{"out":"in"}}`, "fields[[in]] "},
+		{"rename", `{"fields":{"in":"out"}}`, "fields[[in]] "},
+		{"aggregate", `{"by":"value.a","fields":["n"]}`, "by[[a]] fields[[n]] "},
+		{"dedupe", `{"by":"key"}`, ""},
+		{"convert", `{"to":"json","columns":["a"]}`, ""},
+		{"", `{"mask":["a"]}`, ""},
+	} {
+		got := ""
+		for _, f := range Fields(c.name, []byte(c.config)) {
+			got += fmt.Sprint(f.Setting, f.Readings, " ")
+		}
+		if got != c.want {
+			t.Errorf("%s %s: got %q, want %q", c.name, c.config, got, c.want)
+		}
+	}
+}
