@@ -47,18 +47,24 @@ type problem struct {
 	What  string `json:"what"` // broker, partition, derivation ...
 	Name  string `json:"name"`
 	Error string `json:"error"`
+	// Remedy is separate from Error where Error ends with text that a module wrote.
+	Remedy string `json:"remedy,omitempty"`
 }
 
 func (a commands) statusCommand() *cobra.Command {
-	return &cobra.Command{
-		Use:     "status",
-		Short:   "Show the health of brokers, partitions and derivations",
-		Long:    `Show the health of brokers, partitions and derivations. The exit code is 1 if there are problems.`,
-		Example: "  wasmill status\n  wasmill status --json | jq '.problems[]'",
+	var skipTransforms bool
+	cmd := &cobra.Command{
+		Use:   "status",
+		Short: "Show the health of brokers, partitions and transforms",
+		Long: `Show the health of brokers, partitions and transforms. The exit code is 1 if there are problems.
+
+A pipeline, view or derivation that discards records is a problem for 24 hours, or until it is changed.
+A derivation that has paused itself is a problem until it is resumed or changed.`,
+		Example: "  wasmill status\n  wasmill status --skip-transforms\n  wasmill status --json | jq '.problems[]'",
 		Args:    cmdline.Args(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return a.WithClient(func(c *client.Client) error {
-				h, err := examine(cmd.Context(), c)
+				h, err := examine(cmd.Context(), c, skipTransforms)
 				if err != nil {
 					return err
 				}
@@ -69,10 +75,12 @@ func (a commands) statusCommand() *cobra.Command {
 			})
 		},
 	}
+	cmd.Flags().BoolVar(&skipTransforms, "skip-transforms", false, "ignore problems of pipelines, views and derivations, for example in a rolling restart")
+	return cmd
 }
 
 // examine asks for everything that can be unwell.
-func examine(ctx context.Context, c *client.Client) (*Health, error) {
+func examine(ctx context.Context, c *client.Client, skipTransforms bool) (*Health, error) {
 	cluster, err := c.Cluster(ctx)
 	if err != nil {
 		return nil, err
@@ -94,15 +102,12 @@ func examine(ctx context.Context, c *client.Client) (*Health, error) {
 		h.Derivations++
 		for _, p := range d.Progress {
 			h.Lag += p.Lag
-			if p.Error != "" {
-				h.add("derivation", fmt.Sprintf("%s, partition %d", d.Name, p.Partition), p.Error)
-			}
 		}
 	}
-	if err != nil {
-		return nil, err
+	if err != nil || skipTransforms {
+		return h, err
 	}
-	return h, h.examineStages(ctx, c, derivations)
+	return h, h.examineTransforms(ctx, c, derivations)
 }
 
 // examineBrokers looks for brokers that are gone, and for what the cluster lacks without them.
@@ -191,7 +196,7 @@ func (h *Health) showBrokers(w io.Writer) {
 }
 
 func (h *Health) add(what, name, err string) {
-	h.Problems = append(h.Problems, problem{what, name, err})
+	h.Problems = append(h.Problems, problem{What: what, Name: name, Error: err})
 }
 
 func (h *Health) examineTopics(ctx context.Context, c *client.Client) error {
@@ -235,7 +240,10 @@ func (a commands) showHealth(w io.Writer, h *Health) error {
 	fmt.Fprintln(w)
 	t := display.NewTable(table.Row{"problem with", "name", "error"})
 	for _, p := range h.Problems {
-		t.AppendRow(table.Row{p.What, p.Name, p.Error})
+		t.AppendRow(table.Row{p.What, p.Name, display.Plain(p.Error)})
+		if p.Remedy != "" {
+			t.AppendRow(table.Row{"", "", p.Remedy})
+		}
 	}
 	return display.Render(w, t)
 }

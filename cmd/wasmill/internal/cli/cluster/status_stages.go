@@ -2,34 +2,66 @@ package cluster
 
 import (
 	"context"
+	"fmt"
 
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/transforms"
 	client "github.com/wasmill/wasmill/sdk/client/go"
 )
 
-// examineStages looks for pipelines that cannot be loaded, and for stages that fail on everything.
-func (h *Health) examineStages(ctx context.Context, c *client.Client, derivations []client.Derivation) error {
-	note := func(what, name, problem string, failures []client.StageFailures) {
-		if problem == "" {
-			problem = transforms.FailingStage(failures)
-		}
-		if problem != "" {
-			h.add(what, name, problem)
-		}
-	}
+// Remedies for discarded records. The argument is the name of the derivation, the view or the pipeline's topic.
+var discardRemedies = map[string]string{
+	"derivation": "See 'wasmill derive get %s'. Fix the stage and replay the records; on_error=pause or dead_letter prevents such losses.",
+	"view":       "See 'wasmill view get %s'. The topic still has the records; fix the stage and read them again.",
+	"pipeline":   "See 'wasmill pipeline get %s'. Fix the stage; on_error=reject or dead_letter prevents such losses.",
+}
+
+// examineTransforms looks for derivations, views and pipelines that cannot run, fail on everything or discard records.
+func (h *Health) examineTransforms(ctx context.Context, c *client.Client, derivations []client.Derivation) error {
 	for _, d := range derivations {
-		note("derivation", d.Name, "", d.Failures)
+		h.examineDerivation(d)
 	}
 	views, err := c.Views(ctx)
 	if err != nil {
 		return err
 	}
 	for _, v := range views {
-		note("view", v.Name, v.Error, v.Failures)
+		h.examineStages("view", v.Name, v.Error, v.Failures)
+		h.examineAccount("view", v.Name, v.Account)
 	}
 	all, err := transforms.Pipelines(ctx, c)
 	for _, p := range all {
-		note("pipeline", p.Topic, p.Error, p.Failures)
+		h.examineStages("pipeline", p.Topic, p.Error, p.Failures)
+		h.examineAccount("pipeline", p.Topic, p.Account)
 	}
 	return err
+}
+
+func (h *Health) examineDerivation(d client.Derivation) {
+	if d.PauseReason != "" {
+		h.Problems = append(h.Problems, problem{
+			What: "derivation", Name: d.Name, Error: d.PauseReason,
+			Remedy: "The derivation has paused itself. Change its stages, or fix the cause and run 'wasmill derive resume " + d.Name + "'.",
+		})
+	}
+	for _, p := range d.Progress {
+		if p.Error != "" && p.Error != d.PauseReason { // every partition repeats the reason of the pause
+			h.add("derivation", fmt.Sprintf("%s, partition %d", d.Name, p.Partition), p.Error)
+		}
+	}
+	h.examineStages("derivation", d.Name, "", d.Failures)
+	h.examineAccount("derivation", d.Name, d.Account)
+}
+
+func (h *Health) examineStages(what, name, loadError string, failures []client.StageFailures) {
+	if loadError != "" {
+		h.add(what, name, loadError)
+	} else if failing := transforms.FailingStage(failures); failing != "" {
+		h.add(what, name, failing)
+	}
+}
+
+func (h *Health) examineAccount(what, name string, a *client.Account) {
+	if a != nil && a.Problem != "" {
+		h.Problems = append(h.Problems, problem{What: what, Name: name, Error: a.Problem, Remedy: fmt.Sprintf(discardRemedies[what], name)})
+	}
 }

@@ -29,3 +29,27 @@ func TestStatusOfAClusterThatLacksBrokers(t *testing.T) {
 		t.Errorf("the broker that was asked began at %v", h.StartedAt)
 	}
 }
+
+func TestStatusOfDerivations(t *testing.T) {
+	const reason = "paused: partition 1: a\nProblems     none"
+	h := &Health{}
+	h.examineDerivation(api.Derivation{Name: "manual", Paused: true, Progress: []api.DerivationProgress{{Lag: 5}}})
+	h.examineDerivation(api.Derivation{Name: "old-loss", Account: &api.Account{Discarded: api.RecordOutcome{Records: 3}}})
+	h.examineDerivation(api.Derivation{Name: "lossy", Account: &api.Account{Problem: "3 records were discarded"}})
+	h.examineDerivation(api.Derivation{
+		Name: "halted", Paused: true, PauseReason: reason,
+		Progress: []api.DerivationProgress{{Partition: 0, Error: reason}, {Partition: 1, Error: reason}},
+	})
+	if len(h.Problems) != 2 || h.Problems[0].Name != "lossy" || h.Problems[1].Name != "halted" {
+		t.Fatalf("got %+v, want one problem each for lossy and halted", h.Problems)
+	}
+	var out strings.Builder
+	if err := (commands{}).showHealth(&out, h); err != nil {
+		t.Fatal(err)
+	}
+	for _, want := range []string{"3 records were discarded", "wasmill derive get lossy", `a\nProblems`, "wasmill derive resume halted"} {
+		if !strings.Contains(out.String(), want) {
+			t.Errorf("no %q in\n%s", want, &out)
+		}
+	}
+}

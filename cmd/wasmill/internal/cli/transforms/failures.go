@@ -23,11 +23,14 @@ func (a commands) pipelineTables(w io.Writer, stages []client.Stage, problem str
 		return err
 	}
 	fmt.Fprintln(w)
-	t := display.NewTable(table.Row{"failing stage", "module", "records", "breaker", "last", "error"}, 1, 3)
 	for _, f := range failures {
-		t.AppendRow(table.Row{f.Stage, f.Module, display.Count(f.Records), map[bool]string{true: "open", false: "closed"}[f.BreakerOpen], display.When(f.LastAt), f.LastError})
+		breaker := ""
+		if f.BreakerOpen {
+			breaker = ", and its circuit breaker is open"
+		}
+		fmt.Fprintf(w, "Stage %d (%s) last failed at %s%s: %s\n", f.Stage, f.Module, display.When(f.LastAt), breaker, display.Plain(f.LastError))
 	}
-	return display.Render(w, t)
+	return nil
 }
 
 // statTable shows what stages did, if there were records.
