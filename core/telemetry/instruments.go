@@ -15,7 +15,8 @@ const (
 	maxTopics       = 10_000
 	maxPartitions   = 20_000
 	maxModules      = 1_000
-	maxGuestMetrics = 64 // names of one module
+	maxTransforms   = 1_000 // pipelines, views and derivations together
+	maxGuestMetrics = 64    // names of one module
 	maxPhases       = 32
 	maxRequests     = 2_000
 	maxFailures     = 500
@@ -52,6 +53,9 @@ type instruments struct {
 	derivationLag, derivationFailing, derivationPaused gauge
 	groupMembers, groupLag, queueBacklog               gauge
 	comparedRecords                                    counter
+
+	transformRecords, transformDiscarded  counter
+	transformDiscarding, derivationHalted gauge
 
 	moduleCalls, moduleInput, moduleRecords, moduleFuel counter
 	moduleInstances, moduleMemory, moduleMetrics        gauge
@@ -104,8 +108,9 @@ func (i *instruments) make(m metric.Meter, collect metric.Callback) error {
 	i.makeCluster(show)
 	i.makeSecurity(count, show)
 	i.makeTransactions(count, show)
+	i.makeAccounts(count, show)
 	show(&i.derivationLag, "wasmill.derivation.lag", "", "Records of a source partition that a derivation has yet to read.")
-	show(&i.derivationPaused, "wasmill.derivation.paused", "", "1 when a derivation is paused by its owner.")
+	show(&i.derivationPaused, "wasmill.derivation.paused", "", "1 when a derivation is paused by an operator or the broker.")
 	show(&i.derivationFailing, "wasmill.derivation.failing", "", "1 while the derivation is failing and retrying on this source partition.")
 
 	show(&i.groupMembers, "wasmill.group.members", "", "Members of a consumer group, as reported by its coordinator.")
@@ -167,6 +172,7 @@ func (t *Telemetry) collect(_ context.Context, o metric.Observer) error {
 	t.collectSecurity(o)
 	t.collectTransactions(o)
 	t.collectDerivations(o)
+	t.collectAccounts(o)
 	t.collectGroups(o)
 	t.collectQueues(o)
 	t.collectComparisons(o)

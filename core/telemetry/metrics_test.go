@@ -60,6 +60,7 @@ func observe(t testing.TB, tel *Telemetry) {
 			{Name: "broken", Progress: []api.DerivationProgress{{Partition: -1, Error: "no module"}}},
 		}
 	})
+	tel.RegisterAccounts(sampleAccounts)
 	tel.RegisterQueues(func() []api.Queue {
 		return []api.Queue{{Name: "mailer", Backlog: api.QueueBacklog{Available: 4, Leased: 3, Delayed: 2, Dead: 1}}}
 	})

@@ -38,6 +38,7 @@ import (
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker"
 	"github.com/wasmill/wasmill/core/httpapi"
+	"github.com/wasmill/wasmill/core/internal/transforms/account"
 )
 
 // scope names the instruments and the tracer.
@@ -101,6 +102,7 @@ type Telemetry struct {
 	cluster        atomic.Pointer[func() broker.ClusterFigures]
 	transactions   atomic.Pointer[func() broker.TransactionFigures]
 	derivationsNow atomic.Pointer[func() []api.Derivation]
+	accountsNow    atomic.Pointer[func() []account.Entry]
 	groupsNow      atomic.Pointer[func() []api.Group]
 	queuesNow      atomic.Pointer[func() []api.Queue]
 	security       atomic.Pointer[func() broker.SecurityFigures]

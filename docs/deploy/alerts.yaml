@@ -105,12 +105,28 @@ groups:
           summary: A transaction on {{ $labels.instance }} blocks consumers
           description: Run 'wasmill transaction list --open'.
       - alert: WasmillDerivationFailing
-        expr: max without (instance, pod, node, partition) (wasmill_derivation_failing) == 1
+        expr: >-
+          max without (instance, pod, node, partition) (wasmill_derivation_failing) == 1
+          unless max without (instance, pod, node) (wasmill_derivation_halted) == 1
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: Derivation {{ $labels.derivation }} is failing
           description: Run 'wasmill derive get'.
+      # These two rules use gauges, because increase() misses records that are discarded before a series' first scrape.
+      # The range keeps them firing while a broker restarts.
+      - alert: WasmillRecordsDiscarded
+        expr: max without (instance, pod, node) (max_over_time(wasmill_transform_discarding[5m])) == 1
+        labels: {severity: critical}
+        annotations:
+          summary: The {{ $labels.kind }} {{ $labels.name }} has discarded records
+          description: Run 'wasmill status' for the last reason and the remedy.
+      - alert: WasmillDerivationHalted
+        expr: max without (instance, pod, node) (max_over_time(wasmill_derivation_halted[5m])) == 1
+        labels: {severity: warning}
+        annotations:
+          summary: Derivation {{ $labels.derivation }} has paused itself
+          description: Run 'wasmill status' for the reason. Resume the derivation before retention deletes its unread records.
       - alert: WasmillCircuitBreakerOpen
         expr: wasmill_module_breakers_open > 0
         for: 5m

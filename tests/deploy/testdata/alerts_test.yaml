@@ -233,6 +233,8 @@ tests:
         values: 1x400
       - series: wasmill_derivation_failing{job="wasmill", instance="ok", derivation="ok", partition="0"}
         values: 0x400
+      - series: wasmill_derivation_halted{job="wasmill", instance="b1", derivation="d"}
+        values: 0x400
     alert_rule_test:
       - {alertname: WasmillDerivationFailing, eval_time: 4m}
       - alertname: WasmillDerivationFailing
@@ -258,3 +260,57 @@ tests:
             exp_annotations:
               summary: Module m@1 fails on every record on b1
               description: Run 'wasmill module logs'. Fix the module or roll back its pipeline.
+  - name: WasmillRecordsDiscarded fires for a record that was discarded before the first scrape
+    interval: 1m
+    input_series:
+      - series: wasmill_transform_discarding{job="wasmill", instance="b1", kind="pipeline", name="orders"}
+        values: _x10 1x10 0x400
+      - series: wasmill_transform_discarding{job="wasmill", instance="b2", kind="pipeline", name="orders"}
+        values: 0x400
+      - series: wasmill_transform_discarding{job="wasmill", instance="ok", kind="view", name="ok"}
+        values: 0x400
+    alert_rule_test:
+      - {alertname: WasmillRecordsDiscarded, eval_time: 9m}
+      - alertname: WasmillRecordsDiscarded
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: {job: wasmill, kind: pipeline, name: orders, severity: critical}
+            exp_annotations:
+              summary: The pipeline orders has discarded records
+              description: Run 'wasmill status' for the last reason and the remedy.
+      - {alertname: WasmillRecordsDiscarded, eval_time: 27m}
+  - name: WasmillRecordsDiscarded fires during and after a restart
+    interval: 1m
+    input_series:
+      - series: wasmill_transform_discarding{job="wasmill", instance="b1", kind="derivation", name="d"}
+        values: 1x10 stale _ 0 1x400
+    alert_rule_test:
+      - alertname: WasmillRecordsDiscarded
+        eval_time: 12m
+        exp_alerts: &discarded
+          - exp_labels: {job: wasmill, kind: derivation, name: d, severity: critical}
+            exp_annotations:
+              summary: The derivation d has discarded records
+              description: Run 'wasmill status' for the last reason and the remedy.
+      - {alertname: WasmillRecordsDiscarded, eval_time: 13m, exp_alerts: *discarded}
+      - {alertname: WasmillRecordsDiscarded, eval_time: 60m, exp_alerts: *discarded}
+  - name: WasmillDerivationHalted fires in place of WasmillDerivationFailing
+    interval: 1m
+    input_series:
+      - series: wasmill_derivation_halted{job="wasmill", instance="b1", derivation="d"}
+        values: 0 1x20 0x400
+      - series: wasmill_derivation_failing{job="wasmill", instance="b1", derivation="d", partition="0"}
+        values: 0 1x20 0x400
+      - series: wasmill_derivation_halted{job="wasmill", instance="ok", derivation="ok"}
+        values: 0x400
+    alert_rule_test:
+      - {alertname: WasmillDerivationHalted, eval_time: 0m}
+      - alertname: WasmillDerivationHalted
+        eval_time: 1m
+        exp_alerts:
+          - exp_labels: {job: wasmill, derivation: d, severity: warning}
+            exp_annotations:
+              summary: Derivation d has paused itself
+              description: Run 'wasmill status' for the reason. Resume the derivation before retention deletes its unread records.
+      - {alertname: WasmillDerivationFailing, eval_time: 15m}
+      - {alertname: WasmillDerivationHalted, eval_time: 28m}
