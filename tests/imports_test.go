@@ -51,6 +51,7 @@ var layers = map[string][]string{
 	"core/internal/transforms/hopcount":   {"core/record"},
 	"core/internal/transforms/resume":     {"core/metadata", "core/record", "wasm/abi"},
 	"core/internal/security/auth":         {"core/api", "core/errcode", "wasm/abi"},
+	"core/internal/schema/builtin":        {"plugins"},
 	"core/internal/schema/registry":       with(leaves, "core/statelog"),
 	"core/internal/schema/serde":          with(leaves, "wasm/pipeline"),
 	"core/internal/transforms/statestore": {"core/errcode", "core/record", "wasm/state"},
