@@ -102,9 +102,12 @@ func (a commands) pipelineList() *cobra.Command {
 						a.Say("No pipelines yet. Set one with 'wasmill pipeline set TOPIC --stage MODULE'.")
 						return nil
 					}
-					t := display.NewTable(table.Row{"topic", "version", "stages", "candidate", "updated"}, 2)
+					t := display.NewTable(table.Row{"topic", "version", "stages", "candidate", "updated", "records"}, 2)
 					for _, p := range all {
-						t.AppendRow(table.Row{p.Topic, p.Version, display.OrDash(stageNames(p.Stages)), display.OrDash(candidateName(p.Candidate)), display.When(p.UpdatedAt)})
+						t.AppendRow(table.Row{
+							p.Topic, p.Version, display.OrDash(stageNames(p.Stages)), display.OrDash(candidateName(p.Candidate)),
+							display.When(p.UpdatedAt), accountSummary(p.Account),
+						})
 					}
 					return display.Render(w, t)
 				})
@@ -168,6 +171,9 @@ func (a commands) showPipeline(p *client.Pipeline) error {
 		if len(p.Stages) == 0 {
 			fmt.Fprintln(w, "Records pass unchanged, except for the candidate's share.")
 		} else if err := a.pipelineTables(w, p.Stages, p.Error, p.Stats, p.Failures); err != nil {
+			return err
+		}
+		if err := accountTable(w, p.Account); err != nil {
 			return err
 		}
 		return a.candidateTables(w, p.Candidate)

@@ -92,9 +92,9 @@ func (a commands) viewList() *cobra.Command {
 						a.Say("No views yet. Create one with 'wasmill view create NAME --topic TOPIC --stage MODULE'.")
 						return nil
 					}
-					t := display.NewTable(table.Row{"view", "topic", "version", "stages", "updated"}, 3)
+					t := display.NewTable(table.Row{"view", "topic", "version", "stages", "updated", "records"}, 3)
 					for _, v := range views {
-						t.AppendRow(table.Row{v.Name, v.Topic, v.Version, stageNames(v.Stages), display.When(v.UpdatedAt)})
+						t.AppendRow(table.Row{v.Name, v.Topic, v.Version, stageNames(v.Stages), display.When(v.UpdatedAt), accountSummary(v.Account)})
 					}
 					return display.Render(w, t)
 				})
@@ -125,6 +125,9 @@ func (a commands) viewGet() *cobra.Command {
 func (a commands) showView(v *client.View) error {
 	return a.Output(v, func(w io.Writer) error {
 		fmt.Fprintf(w, "View     %s\nTopic    %s\nVersion  %d\nUpdated  %s\n\n", v.Name, v.Topic, v.Version, display.When(v.UpdatedAt))
-		return a.pipelineTables(w, v.Stages, v.Error, v.Stats, v.Failures)
+		if err := a.pipelineTables(w, v.Stages, v.Error, v.Stats, v.Failures); err != nil {
+			return err
+		}
+		return accountTable(w, v.Account)
 	})
 }
