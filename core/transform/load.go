@@ -61,6 +61,7 @@ type Loader struct {
 	backoff     loadBackoff
 	schemas     *serde.Cache
 	views       *viewCache
+	builtins    sync.Map // module hash → result of Builtin
 	verified    sync.Map // module hash → result of signature.Verify
 }
 
@@ -201,7 +202,9 @@ func (l *Loader) compileStages(ctx context.Context, spec Spec, logger *slog.Logg
 		}
 		stages[i].LetterHeaders = resume.Headers(spec.Place, spec.Name, spec.Stages[:i])
 		if s.Decode {
-			stages[i].NewCodec = l.codecOf(spec, stages[i])
+			if stages[i].NewCodec, err = l.codecOf(ctx, spec, stages[i]); err != nil {
+				return nil, errcode.New(errcode.ModuleUnavailable, "%s: stage %d: %w", spec.Name, i, err)
+			}
 		}
 	}
 	built := pipeline.Spec{

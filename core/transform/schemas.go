@@ -20,8 +20,8 @@ import (
 func (l *Loader) UseSchemas(schemas *serde.Cache) { l.schemas = schemas }
 
 // codecOf returns the source of codecs for a stage that decodes the records of a topic.
-func (l *Loader) codecOf(_ Spec, _ pipeline.StageSpec) func(context.Context) pipeline.Codec {
-	return func(ctx context.Context) pipeline.Codec { return l.schemas.Begin(ctx) }
+func (l *Loader) codecOf(_ context.Context, _ Spec, _ pipeline.StageSpec) (func(context.Context) pipeline.Codec, error) {
+	return func(ctx context.Context) pipeline.Codec { return l.schemas.Begin(ctx) }, nil
 }
 
 // requirement returns the schemas that a topic requires.

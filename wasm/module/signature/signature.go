@@ -79,6 +79,12 @@ func Verify(wasm []byte, trusted []ed25519.PublicKey) error {
 	return failure
 }
 
+// Unsigned returns the part of a module that precedes its signatures.
+func Unsigned(wasm []byte) ([]byte, error) {
+	body, _, err := split(wasm)
+	return body, err
+}
+
 func message(body []byte) []byte {
 	sum := sha256.Sum256(body)
 	return append([]byte(domain), sum[:]...)
