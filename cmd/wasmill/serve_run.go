@@ -181,6 +181,7 @@ func watch(tel *telemetry.Telemetry, memory *admission.Controller, b *broker.Bro
 		return stats
 	})
 	tel.RegisterNames(b.Knows)
+	tel.RegisterAccounts(b.Accounts)
 	tel.RegisterDerivations(func() []api.Derivation {
 		list, err := b.AllDerivations(context.Background())
 		if err != nil {
