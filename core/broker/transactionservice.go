@@ -32,7 +32,13 @@ type TransactionalProducer struct {
 	Transaction record.Transaction
 	// KeepsEpoch says that the producer runs several transactions in one epoch and adds their participants itself.
 	KeepsEpoch bool
+	// Connection keeps a delayed End of such a producer from ending its next transaction. Pass the same one for all
+	// requests of a client connection. If it is nil, End ends whichever transaction is open.
+	Connection *ConnectionSerials
 }
+
+// ConnectionSerials is the state of a client connection for TransactionalProducer. The zero value is ready for use.
+type ConnectionSerials = coordination.ConnectionSerials
 
 func (s *TransactionService) allowWrite(ctx context.Context, id string) error {
 	return s.b.guard.Allow(ctx, auth.Write, auth.TransactionalID.Named(id))
@@ -108,7 +114,7 @@ func (s *TransactionService) ask(
 	if len(participants) > 0 {
 		r.Participants = &participants
 	}
-	return s.coordinators.Ask(ctx, r)
+	return s.coordinators.AskOver(ctx, p.Connection, r)
 }
 
 // CommitOffsets commits offsets together with the producer's transaction. A producer that keeps its epoch calls
@@ -140,7 +146,11 @@ func (s *TransactionService) End(ctx context.Context, p TransactionalProducer, c
 		}
 		s.b.transactions.FailTransaction(ctx, p.Transaction)
 	}
-	next, err := s.coordinators.End(ctx, p.ID, p.Transaction, commit, p.KeepsEpoch)
+	r := &txn.Request{Do: txn.Abort, ID: p.ID, Transaction: p.Transaction, KeepsEpoch: p.KeepsEpoch}
+	if commit {
+		r.Do = txn.Commit
+	}
+	next, err := s.coordinators.End(ctx, p.Connection, r)
 	if err == nil && refused {
 		s.b.producers.ClearRefusal(ctx, p.Transaction)
 	}

@@ -2,6 +2,7 @@ package txn
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"time"
 
@@ -13,8 +14,8 @@ import (
 // registration, marker and pending offset carries it. An abort that the producer did not ask for always raises the
 // epoch, so that the rest of that transaction cannot be committed as the next one.
 //
-// The client's own requests carry no serial. A request that the network delays past the end of its transaction can be
-// taken for one of the next, as in Kafka.
+// The client's own requests carry no serial. The broker that receives an end adds the serial that the client's connection
+// knows, so that a delayed end cannot decide the next transaction.
 
 // MaxKafkaParticipants is MaxParticipants for an id of InitKafka. It exceeds the partitions of the largest topic.
 const MaxKafkaParticipants = 12_000
@@ -112,6 +113,23 @@ func (s *State) doom(now time.Time) {
 		s.become(Ongoing, now)
 		s.Failed = true
 	}
+}
+
+// otherSerialError is the serial of the open transaction, if a request names another.
+type otherSerialError int64
+
+func (e otherSerialError) Error() string {
+	return fmt.Sprintf("the open transaction has the serial %d", int64(e))
+}
+
+// decideRequested is decideInEpoch that applies the request's CheckSerial.
+func (s *State) decideRequested(r *Request, commit bool, now time.Time) error {
+	other := r.CheckSerial && s.Status == Ongoing && r.Serial != s.Serial
+	err := s.decideInEpoch(r.Transaction, commit, now)
+	if err == nil && other {
+		return otherSerialError(s.Serial)
+	}
+	return err
 }
 
 // decideInEpoch is decide for a producer that keeps its epoch. While no transaction is open, the request can only

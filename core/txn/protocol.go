@@ -138,7 +138,7 @@ func (c *Coordinator) stage(ctx context.Context, r *Request) error {
 func (c *Coordinator) end(ctx context.Context, r *Request, commit bool) (record.Transaction, error) {
 	s, err := c.change(r.ID, func(s *State) error {
 		if r.KeepsEpoch {
-			return s.decideInEpoch(r.Transaction, commit, now())
+			return s.decideRequested(r, commit, now())
 		}
 		return s.decide(r.Transaction, commit, now())
 	})

@@ -3,6 +3,7 @@ package txn
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 	"time"
 
@@ -48,6 +49,8 @@ type Request struct {
 	// KeepsEpoch says that the producer does not follow KIP-890. With Commit and Abort it needs agreed version 7.
 	KeepsEpoch bool `json:"keeps_epoch,omitempty"`
 	Sequenced  bool `json:"sequenced,omitempty"` // the producer sent the write to this partition; it was not routed
+	// CheckSerial lets Commit and Abort with KeepsEpoch end only the transaction with Serial; see Answer.OtherSerial.
+	CheckSerial bool `json:"check_serial,omitempty"`
 }
 
 func (r *Request) participants() []Participant {
@@ -64,6 +67,8 @@ type Answer struct {
 	Awaited bool               `json:"awaited,omitempty"` // a marker is still to be sent to the participant
 	States  map[string]State   `json:"states,omitempty"`
 	Serial  int64              `json:"serial,omitempty"`
+	// OtherSerial means that a request with CheckSerial had no effect, because the open transaction has Serial.
+	OtherSerial bool `json:"other_serial,omitempty"`
 }
 
 // Serve carries out a request. Its errors are *errcode.Error; NOT_LEADER_OR_FOLLOWER says that another broker coordinates.
@@ -127,6 +132,9 @@ func (c *Coordinator) serve(ctx context.Context, r *Request) (a Answer, err erro
 		}
 	default:
 		err = errcode.New(errcode.UnsupportedVersion, "this broker version does not support the transaction operation %q", r.Do)
+	}
+	if other, ok := errors.AsType[otherSerialError](err); ok {
+		return Answer{Serial: int64(other), OtherSerial: true}, nil
 	}
 	return a, err
 }

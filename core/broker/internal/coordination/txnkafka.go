@@ -34,6 +34,28 @@ func (k KafkaTransactions) Ask(ctx context.Context, r *txn.Request) (*txn.Answer
 	return k.coordinate(ctx, r)
 }
 
+// AskOver is Ask for a request that has arrived on a connection, which may be nil.
+func (k KafkaTransactions) AskOver(ctx context.Context, connection *ConnectionSerials, r *txn.Request) (*txn.Answer, error) {
+	if connection == nil || !r.KeepsEpoch {
+		return k.Ask(ctx, r)
+	}
+	if r.Do == txn.Commit || r.Do == txn.Abort {
+		r.Serial, r.CheckSerial = connection.get(r.Transaction), true
+	}
+	answer, err := k.Ask(ctx, r)
+	if err != nil {
+		return nil, err
+	}
+	if r.Do == txn.Enroll || answer.OtherSerial {
+		connection.set(r.Transaction, answer.Serial)
+	}
+	if answer.OtherSerial { // clients retry this error on the same connection
+		return nil, errcode.New(errcode.ConcurrentTransactions,
+			"the open transaction of producer %v was begun on another connection; retry the request to end it", r.Transaction)
+	}
+	return answer, nil
+}
+
 // Init implements broker.TransactionService.Init.
 func (k KafkaTransactions) Init(
 	ctx context.Context, id string, timeout time.Duration, previous *record.Transaction,
@@ -69,20 +91,14 @@ func (k KafkaTransactions) Participant(
 	return found, err
 }
 
-// End implements broker.TransactionService.End.
-func (k KafkaTransactions) End(
-	ctx context.Context, id string, t record.Transaction, commit, keepsEpoch bool,
-) (record.Transaction, error) {
-	r := &txn.Request{Do: txn.Abort, ID: id, Transaction: t, KeepsEpoch: keepsEpoch}
-	if commit {
-		r.Do = txn.Commit
-	}
-	if k.failed.has(t) { // also before an abort, or the failure would count for the next transaction of the epoch
+// End implements broker.TransactionService.End. r is a commit or an abort.
+func (k KafkaTransactions) End(ctx context.Context, connection *ConnectionSerials, r *txn.Request) (record.Transaction, error) {
+	if t := r.Transaction; k.failed.has(t) { // also before an abort, or the failure would count for the next transaction of the epoch
 		if err := k.reportFailure(ctx, t); err != nil {
 			return record.Transaction{}, err
 		}
 	}
-	answer, err := k.Ask(ctx, r)
+	answer, err := k.AskOver(ctx, connection, r)
 	if err != nil {
 		return record.Transaction{}, err
 	}

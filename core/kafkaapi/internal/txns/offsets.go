@@ -12,9 +12,9 @@ import (
 )
 
 func (h *handlers) addOffsets(
-	ctx context.Context, _ *wire.Request, q *kmsg.AddOffsetsToTxnRequest,
+	ctx context.Context, r *wire.Request, q *kmsg.AddOffsetsToTxnRequest,
 ) (kmsg.Response, error) {
-	p, err := sender(q.TransactionalID, q.ProducerID, q.ProducerEpoch, true)
+	p, err := sender(r, q.TransactionalID, q.ProducerID, q.ProducerEpoch, true)
 	if err == nil {
 		err = h.service.AddGroup(ctx, p, q.Group)
 	}
@@ -36,7 +36,7 @@ func (h *handlers) commitOffsets(
 		}
 	}
 	var errs []error
-	p, err := sender(q.TransactionalID, q.ProducerID, q.ProducerEpoch, r.Version < kip890Version)
+	p, err := sender(r, q.TransactionalID, q.ProducerID, q.ProducerEpoch, r.Version < kip890Version)
 	if err == nil {
 		errs, err = h.service.CommitOffsets(ctx, p, commit)
 	}

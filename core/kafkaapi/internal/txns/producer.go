@@ -15,9 +15,10 @@ import (
 )
 
 // sender checks the producer id and epoch of a request, which must survive forwarding to the coordinator.
-func sender(id string, producerID int64, epoch int16, keepsEpoch bool) (broker.TransactionalProducer, error) {
+func sender(r *wire.Request, id string, producerID int64, epoch int16, keepsEpoch bool) (broker.TransactionalProducer, error) {
 	p := broker.TransactionalProducer{
 		ID: id, Transaction: record.Transaction{ProducerID: producerID, Epoch: epoch}, KeepsEpoch: keepsEpoch,
+		Connection: wire.State[broker.ConnectionSerials](r.Session),
 	}
 	switch {
 	case producerID < 0:
@@ -29,10 +30,10 @@ func sender(id string, producerID int64, epoch int16, keepsEpoch bool) (broker.T
 }
 
 func (h *handlers) initProducerID(
-	ctx context.Context, _ *wire.Request, q *kmsg.InitProducerIDRequest,
+	ctx context.Context, r *wire.Request, q *kmsg.InitProducerIDRequest,
 ) (kmsg.Response, error) {
 	resp := kmsg.NewPtrInitProducerIDResponse()
-	t, err := h.init(ctx, q)
+	t, err := h.init(ctx, r, q)
 	resp.ProducerID, resp.ProducerEpoch = t.ProducerID, t.Epoch
 	if q.TransactionalID == nil && errcode.Is(err, errcode.TopicAuthorizationFailed) {
 		err = kerr.ClusterAuthorizationFailed // the only denial that clients expect here
@@ -46,7 +47,7 @@ func (h *handlers) initProducerID(
 	return resp, nil
 }
 
-func (h *handlers) init(ctx context.Context, q *kmsg.InitProducerIDRequest) (t record.Transaction, err error) {
+func (h *handlers) init(ctx context.Context, r *wire.Request, q *kmsg.InitProducerIDRequest) (t record.Transaction, err error) {
 	if q.TransactionalID == nil {
 		t.ProducerID, err = h.broker.AllocateProducerID(ctx)
 		return t, err
@@ -56,7 +57,7 @@ func (h *handlers) init(ctx context.Context, q *kmsg.InitProducerIDRequest) (t r
 		return t, kerr.InvalidRequest
 	}
 	if q.ProducerID >= 0 {
-		p, err := sender(*q.TransactionalID, q.ProducerID, q.ProducerEpoch, false)
+		p, err := sender(r, *q.TransactionalID, q.ProducerID, q.ProducerEpoch, false)
 		if err != nil {
 			return t, err
 		}
@@ -66,7 +67,7 @@ func (h *handlers) init(ctx context.Context, q *kmsg.InitProducerIDRequest) (t r
 }
 
 func (h *handlers) addPartitions(
-	ctx context.Context, _ *wire.Request, q *kmsg.AddPartitionsToTxnRequest,
+	ctx context.Context, r *wire.Request, q *kmsg.AddPartitionsToTxnRequest,
 ) (kmsg.Response, error) {
 	var partitions []api.TransactionPartition
 	for _, t := range q.Topics {
@@ -75,7 +76,7 @@ func (h *handlers) addPartitions(
 		}
 	}
 	var refused []error
-	p, err := sender(q.TransactionalID, q.ProducerID, q.ProducerEpoch, true)
+	p, err := sender(r, q.TransactionalID, q.ProducerID, q.ProducerEpoch, true)
 	if err == nil {
 		refused, err = h.service.AddPartitions(ctx, p, partitions)
 	}
@@ -99,7 +100,7 @@ func (h *handlers) addPartitions(
 
 func (h *handlers) end(ctx context.Context, r *wire.Request, q *kmsg.EndTxnRequest) (kmsg.Response, error) {
 	var next record.Transaction
-	p, err := sender(q.TransactionalID, q.ProducerID, q.ProducerEpoch, r.Version < kip890Version)
+	p, err := sender(r, q.TransactionalID, q.ProducerID, q.ProducerEpoch, r.Version < kip890Version)
 	if err == nil {
 		next, err = h.service.End(ctx, p, q.Commit)
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/wasmill/wasmill/core/kafkaapi/internal/kafkatest"
 	"github.com/wasmill/wasmill/core/record"
 	"github.com/wasmill/wasmill/core/record/recordtest"
+	"github.com/wasmill/wasmill/core/replica/replicatest"
 )
 
 func wantCode(t *testing.T, got int16, want error) {
@@ -120,6 +121,35 @@ func TestLateWriteJoinsNoTransaction(t *testing.T) {
 	wantCode(t, p.end(3, true), kerr.InvalidTxnState)
 	wantCode(t, p.end(4, true), kerr.TransactionAbortable)
 	wantCode(t, p.end(3, false), nil)
+}
+
+// A producer has given up an EndTxn and repeated it on another connection. The first one arrives during the next
+// transaction, at the coordinator or at a broker that forwards it.
+func TestLateEndTxnEndsNoTransaction(t *testing.T) {
+	t.Parallel()
+	c := kafkatest.Start(t, kafkatest.Options{Brokers: 2})
+	c.CreateTopic("orders", 2)
+	p := &producer{t: t, conn: c.Nodes[0].Dial()}
+	replicatest.Await(t, "a coordinator", func() bool { return p.init(func(*kmsg.InitProducerIDRequest) {}) == 0 })
+	service := broker.NewTransactionService(c.Nodes[0].Broker)
+	for _, node := range c.Nodes {
+		for _, commit := range []bool{true, false} {
+			abandoned, unused := *p, *p
+			abandoned.conn, unused.conn = node.Dial(), node.Dial()
+			wantCode(t, abandoned.add(0)[0].ErrorCode, nil)
+			if code := p.end(3, commit); code != 0 { // its connection has not seen this transaction
+				wantCode(t, code, kerr.ConcurrentTransactions)
+				wantCode(t, p.end(3, commit), nil)
+			}
+			wantCode(t, p.add(1)[0].ErrorCode, nil)
+			wantCode(t, abandoned.end(3, commit), kerr.ConcurrentTransactions)
+			wantCode(t, unused.end(3, commit), kerr.ConcurrentTransactions)
+			if s, err := service.Describe(c.Admin(), transactionalID); err != nil || s.State != "ongoing" {
+				t.Fatalf("after the late request, the transaction is %+v, %v", s, err)
+			}
+			wantCode(t, p.end(3, !commit), nil)
+		}
+	}
 }
 
 func TestOffsetsOfTransactionsInOneEpoch(t *testing.T) {
