@@ -38,6 +38,9 @@ type Stage struct {
 	Routes []string `json:"routes,omitzero"`
 	// Decode gives the module Avro, Protobuf and JSON Schema values as JSON, and encodes its output with their schemas.
 	Decode bool `json:"decode,omitempty"`
+	// ID identifies a stage of a derivation across versions, so that it keeps its state. The broker assigns one to a
+	// stateful stage that has none.
+	ID string `json:"id,omitempty"`
 }
 
 // MaxStages is the most stages that a pipeline, a view, a derivation or a fetch may have.
@@ -158,6 +161,8 @@ type View struct {
 	Failures  []StageFailures `json:"failures,omitempty"`
 	Stats     []StageStats    `json:"stats,omitempty"`
 	Account   *Account        `json:"account,omitempty"`
+	// Warnings describe where the stages do not fit the topic's schema or records.
+	Warnings []string `json:"warnings,omitempty"`
 }
 
 // ViewList answers GET /v1/views.
@@ -171,12 +176,18 @@ const (
 	StartLatest   = "latest"
 )
 
+// IdleTimeoutOff is the IdleTimeoutMS of a derivation whose stream time advances only with records.
+const IdleTimeoutOff = -1
+
 // DerivationSpec is the body of PUT /v1/derivations/{derivation}.
 type DerivationSpec struct {
 	Topic     string  `json:"topic"`                // source
 	Output    string  `json:"output"`               // where records go that no stage routes elsewhere
 	StartFrom string  `json:"start_from,omitempty"` // StartEarliest (default), StartLatest, an offset, or a time as in RFC 3339
 	Stages    []Stage `json:"stages"`
+	// IdleTimeoutMS is how long the source may be quiet before stream time advances without records, or IdleTimeoutOff.
+	// With 0, an existing derivation keeps its value, and a new one gets 30 seconds.
+	IdleTimeoutMS int64 `json:"idle_timeout_ms,omitempty"`
 }
 
 // DerivationChange is the body of PATCH /v1/derivations/{derivation}. What is left out stays.
@@ -204,6 +215,8 @@ type Derivation struct {
 	Account  *Account `json:"account,omitempty"`
 	// PauseReason is why the derivation has paused itself. It is empty if the derivation runs, or a user paused it.
 	PauseReason string `json:"pause_reason,omitempty"`
+	// IdleTimeoutMS is as in DerivationSpec. It is 0 for a derivation that predates the setting.
+	IdleTimeoutMS int64 `json:"idle_timeout_ms,omitempty"`
 }
 
 // DerivationProgress is one source partition's. Partition is -1 for an error of the whole derivation.

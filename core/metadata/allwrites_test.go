@@ -12,7 +12,7 @@ func TestAllWritesFormat(t *testing.T) {
 			t.Errorf("all_writes=%v needs version %d", all, needs)
 		}
 	}
-	checkLater(t, snapshotNewest, "image-v6.golden", setAllWrites("redact", ptr(true)), setAllWrites("redact@1", nil))
+	checkLater(t, snapshotSixth, "image-v6.golden", setAllWrites("redact", ptr(true)), setAllWrites("redact@1", nil))
 }
 
 func TestAllWritesStaysUntilItIsRemoved(t *testing.T) {

@@ -38,6 +38,22 @@ func ParseStart(text string) (Start, error) {
 		"start_from must be earliest, latest, an offset or a time such as 2006-01-02T15:04:05Z, not %q", clip(text))
 }
 
+const maxIdleTimeoutMS = 365 * 24 * 60 * 60 * 1000
+
+// idleTimeout returns the idle timeout of the version that replaces old, which is nil for a new derivation.
+func (c PutDerivation) idleTimeout(old *Derivation) (int64, error) {
+	switch ms := c.IdleTimeoutMS; {
+	case ms < -1 || ms > maxIdleTimeoutMS:
+		return 0, errcode.New(errcode.InvalidRequest,
+			"idle_timeout_ms must be from 1 to %d (365 days), or -1 to disable the timeout, not %d", int64(maxIdleTimeoutMS), ms)
+	case ms != 0:
+		return ms, nil
+	case old != nil:
+		return old.IdleTimeoutMS, nil
+	}
+	return c.DefaultIdleTimeoutMS, nil
+}
+
 // apply changes whether a derivation runs, and where it begins. One that begins anew gets another id: so no partition
 // remembers how far it was, as after a deletion.
 func (c AlterDerivation) apply(next *Image, at time.Time) (Result, error) {

@@ -26,6 +26,9 @@ func (i *Image) ResolveStages(place abi.Place, topic string, stages []Stage) ([]
 	out := make([]Stage, len(stages))
 	for n, s := range stages {
 		resolved, err := i.resolveStage(place, topic, s)
+		if err == nil {
+			err = checkStageID(place, s.ID, out[:n])
+		}
 		if err != nil {
 			e := errcode.From(err)
 			told := errcode.Error{Code: e.Code, Detail: "stage " + strconv.Itoa(n) + ": " + e.Detail, Fields: e.Fields, Cause: e.Cause}
@@ -74,7 +77,7 @@ func (i *Image) resolveStage(place abi.Place, topic string, s Stage) (Stage, err
 	if err != nil {
 		return Stage{}, err
 	}
-	s.Module, s.Version = m.Name, m.Version
+	s.Module, s.Version, s.StateName = m.Name, m.Version, ""
 	if s.Config, err = canonicalConfig(s.Config); err != nil {
 		return Stage{}, err
 	}

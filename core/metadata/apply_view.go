@@ -77,12 +77,19 @@ func (c PutDerivation) apply(next *Image, at time.Time) (Result, error) {
 	if err != nil {
 		return Result{}, err
 	}
+	current, err := c.identify(old, stages)
+	if err != nil {
+		return Result{}, err
+	}
 	d := &Derivation{Name: c.Name, Topic: c.Topic, Output: c.Output, StartFrom: start, Stages: stages, UpdatedAt: at}
+	if d.IdleTimeoutMS, err = c.idleTimeout(old); err != nil {
+		return Result{}, err
+	}
 	if err := next.checkLoop(d); err != nil {
 		return Result{}, err
 	}
 	if old != nil {
-		if SameStages(old.Stages, stages) {
+		if SameStages(current, stages) && old.IdleTimeoutMS == d.IdleTimeoutMS {
 			return Result{Derivation: old}, nil
 		}
 		d.ID, d.SourcePartitions, d.Paused = old.ID, old.SourcePartitions, old.Paused && old.Halted == ""

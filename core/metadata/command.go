@@ -125,6 +125,13 @@ type PutDerivation struct {
 	// Begin is an offset or a time where the derivation begins, in place of StartFrom: a log may have commands with one
 	// there, which were refused, and must stay so.
 	Begin string `json:"begin,omitempty"`
+	// IdleTimeoutMS sets Derivation.IdleTimeoutMS. With 0, an existing derivation keeps its value, and a new one gets
+	// DefaultIdleTimeoutMS.
+	IdleTimeoutMS        int64 `json:"idle_timeout_ms,omitempty"`
+	DefaultIdleTimeoutMS int64 `json:"default_idle_timeout_ms,omitempty"`
+	// Stateful lists the modules that keep state, as name@version: those of Stages, and the versions of them that the
+	// derivation uses now. Their stages get ids and state names.
+	Stateful []string `json:"stateful,omitempty"`
 }
 
 // AlterDerivation pauses a derivation, resumes it, or lets it begin anew.
@@ -257,13 +264,14 @@ func (c AllocateProducerIDs) kind() (string, int) {
 
 func (c PutDerivation) kind() (string, int) {
 	return "put_derivation", max(since(2, c.Expected != nil), since(3, c.Retire), since(4, limitFuel(c.Stages)), since(5, c.Begin != ""),
-		since(6, grant(c.Stages)), since(7, secured(c.Stages)), since(8, decodes(c.Stages)), since(9, pauses(c.Stages)))
+		since(6, grant(c.Stages)), since(7, secured(c.Stages)), since(8, decodes(c.Stages)),
+		since(9, c.IdleTimeoutMS != 0 || c.DefaultIdleTimeoutMS != 0 || len(c.Stateful) > 0 || pausesOrIdentifies(c.Stages)))
 }
 func (AlterDerivation) kind() (string, int) { return "alter_derivation", 1 }
 
-// pauses reports whether a stage has on_error=pause.
-func pauses(stages []Stage) bool {
-	return slices.ContainsFunc(stages, func(s Stage) bool { return s.OnError == abi.OnErrorPause })
+// pausesOrIdentifies reports whether a stage has on_error=pause or an id.
+func pausesOrIdentifies(stages []Stage) bool {
+	return slices.ContainsFunc(stages, func(s Stage) bool { return s.OnError == abi.OnErrorPause || s.ID != "" })
 }
 
 // limitFuel reports whether stages say how much fuel they may use.

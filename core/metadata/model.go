@@ -82,6 +82,11 @@ type Stage struct {
 	Secrets []string `json:"secrets,omitempty"`
 	// Decode gives the module values as JSON, and encodes its output with the schema of the input.
 	Decode bool `json:"decode,omitempty"`
+	// ID identifies a stage across the versions of a derivation. PutDerivation assigns one to each stateful stage.
+	ID string `json:"id,omitempty"`
+	// StateName is the name under which a stateful stage stores its state. PutDerivation assigns it and never reuses it
+	// for another stage. It is empty in versions that predate stage ids, which name state by position.
+	StateName string `json:"state_name,omitempty"`
 }
 
 // Pipeline is a topic's write pipeline. Version counts each change of this topic's pipeline.

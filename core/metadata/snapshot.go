@@ -30,7 +30,8 @@ const (
 	snapshotThird   = 3 // with brokers, a derivation that is or was paused, or a candidate of a pipeline
 	snapshotFourth  = 4 // from agreed version 7
 	snapshotFifth   = 5 // with a broker that has been replaced
-	snapshotNewest  = 6 // with a pipeline that applies, or applied, to all writes
+	snapshotSixth   = 6 // with a pipeline that applies, or applied, to all writes
+	snapshotNewest  = 7 // with a derivation that has an idle timeout, a first id, stage ids or on_error=pause
 	snapshotHeader  = 24
 )
 
@@ -76,8 +77,11 @@ type body struct {
 
 // version is the oldest format that has all of the body.
 func (b *body) version() uint32 {
-	if b.hasAllWrites() {
+	if slices.ContainsFunc(b.Derivations, needsWatermarkVersion) {
 		return snapshotNewest
+	}
+	if b.hasAllWrites() {
+		return snapshotSixth
 	}
 	if slices.ContainsFunc(b.Brokers, func(m *Broker) bool { return m != nil && m.Generation != 0 }) {
 		return snapshotFifth
@@ -93,6 +97,11 @@ func (b *body) version() uint32 {
 		return snapshotSecond
 	}
 	return snapshotVersion
+}
+
+func needsWatermarkVersion(d *Derivation) bool {
+	return d != nil && (d.IdleTimeoutMS != 0 || d.FirstID != 0 || pausesOrIdentifies(d.Stages) ||
+		slices.ContainsFunc(d.Retired, func(r Revision) bool { return pausesOrIdentifies(r.Stages) }))
 }
 
 func (b *body) hasAllWrites() bool {

@@ -250,6 +250,10 @@ func TestCommandGolden(t *testing.T) {
 	commands = append(commands, accessCommands()...)
 	commands = append(commands, replacement("2"), DrainAndShrink{ID: "1", Topics: []string{"t"}})
 	commands = append(commands, SetPipeline{Topic: "t", Stages: []Stage{{Module: "m", Version: 1}}, AllWrites: ptr(true)})
+	commands = append(commands, PutDerivation{
+		Name: "d", Topic: "t", Output: "u", Stages: []Stage{{Module: "m", Version: 1, OnError: "pause", ID: "a"}},
+		IdleTimeoutMS: -1, DefaultIdleTimeoutMS: 30000, Stateful: []string{"m@1"},
+	})
 	var lines bytes.Buffer
 	seen := map[string]bool{}
 	for _, c := range commands {

@@ -127,6 +127,15 @@ func (l *Loader) Check(ctx context.Context, spec Spec) error {
 	return err
 }
 
+// KeepsState reports whether a module is stateful.
+func (l *Loader) KeepsState(ctx context.Context, m *metadata.Module) (bool, error) {
+	stateful, err := pipeline.KeepsState(metered(ctx), l.Engine, l.Modules, m.SHA256)
+	if err != nil {
+		return false, fmt.Errorf("module %s@%d: %w", m.Name, m.Version, runError(err))
+	}
+	return stateful, nil
+}
+
 // compile builds a pipeline with its candidate; logger is told of records on which stages fail. Its errors are UNKNOWN_MODULE,
 // INVALID_PIPELINE, MODULE_UNAVAILABLE, REQUEST_TIMED_OUT when ctx ended before, and OVERLOADED when
 // all modules together have as much as they may.
@@ -195,7 +204,7 @@ func (l *Loader) compileStages(ctx context.Context, spec Spec, logger *slog.Logg
 		}
 		stages[i] = pipeline.StageSpec{
 			Module: s.Module, Version: m.Version, Hash: m.SHA256, Config: config, Secrets: secrets, MayRoute: s.MayRoute,
-			OnError: s.OnError, DeadLetterTopic: s.DeadLetterTopic, Capabilities: s.Capabilities,
+			OnError: s.OnError, DeadLetterTopic: s.DeadLetterTopic, Capabilities: s.Capabilities, StateName: s.StateName,
 			Limits: engine.Limits{
 				MemoryBytes: s.Limits.MemoryBytes, FuelPerRecord: s.Limits.FuelPerRecord, FuelPerBatch: s.Limits.FuelPerBatch,
 			},

@@ -11,6 +11,7 @@
 package pipeline
 
 import (
+	"cmp"
 	"context"
 	"encoding/hex"
 	"encoding/json"
@@ -44,6 +45,9 @@ type StageSpec struct {
 	Limits          engine.Limits // zero values: the engine's defaults
 	Capabilities    []string      // see abi.CheckGrants
 	Secrets         []string      // values in Config that are masked in all messages
+	// StateName is the name under which a stateful stage stores its state. The default is the module's name, followed by
+	// #2, #3 and so on if it is repeated.
+	StateName string
 
 	// MayRoute reports whether the module may write to another topic. nil allows all.
 	MayRoute func(topic string) bool
@@ -152,7 +156,7 @@ func Compile(ctx context.Context, e *engine.Engine, source ModuleSource, spec Sp
 		}
 		st.index, st.newCodec, st.letterHeaders = i, s.NewCodec, s.LetterHeaders
 		if st.stateful {
-			st.stateName = p.nameState(s.Module)
+			st.stateName = p.nameState(cmp.Or(s.StateName, s.Module))
 		}
 		st.log.logger = spec.Logger.With("pipeline", spec.Name, "place", spec.Place, "stage", i, "module", st.label, "on_error", st.policy)
 		p.stages = append(p.stages, st)
@@ -195,6 +199,16 @@ func compileStage(ctx context.Context, e *engine.Engine, source ModuleSource, in
 		plainOutputs: stateful && slices.Contains(m.Info().Exports, abi.ExportPlainOutputs),
 		decodedKeys:  slices.Contains(m.Info().Exports, abi.ExportDecodedKeys),
 	}, nil
+}
+
+// KeepsState reports whether the module with this hash is stateful.
+func KeepsState(ctx context.Context, e *engine.Engine, source ModuleSource, hash string) (bool, error) {
+	m, err := load(ctx, e, source, hash)
+	if err != nil {
+		return false, err
+	}
+	defer m.Release()
+	return abi.IsStateful(m.Info().Imports), nil
 }
 
 // load returns a module that the caller releases. Its bytes are read only if it is not compiled yet.

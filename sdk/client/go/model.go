@@ -72,3 +72,6 @@ const (
 	OnErrorDeadLetter = api.OnErrorDeadLetter
 	OnErrorPause      = api.OnErrorPause
 )
+
+// IdleTimeoutOff disables the idle timeout in DerivationSpec.IdleTimeoutMS.
+const IdleTimeoutOff = api.IdleTimeoutOff

@@ -30,6 +30,8 @@ type Derivations struct {
 	Lifetime       context.Context // of the broker
 }
 
+const defaultIdleTimeout = 30 * time.Second
+
 // PutDerivation implements broker.Broker.PutDerivation.
 func (svc *Derivations) PutDerivation(ctx context.Context, name string, spec api.DerivationSpec, expected *uint64) (d *api.Derivation, created bool, err error) {
 	if err := catalog.RefuseInternal(spec.Output); err != nil {
@@ -40,10 +42,17 @@ func (svc *Derivations) PutDerivation(ctx context.Context, name string, spec api
 	if err := svc.Transforms.checkStages(ctx, trial); err != nil {
 		return nil, false, err
 	}
-	svc.Changes.AgreeIfKnown(ctx, transform.RekeyVersion) // until then, new keys stay in their source's partition
 	command := metadata.PutDerivation{
 		Name: name, Topic: spec.Topic, Output: spec.Output, StartFrom: spec.StartFrom, Stages: stages,
-		Expected: expected, Retire: true,
+		Expected: expected, Retire: true, IdleTimeoutMS: spec.IdleTimeoutMS,
+	}
+	if svc.Changes.AgreeIfKnown(ctx, metadata.WatermarkVersion) {
+		command.DefaultIdleTimeoutMS = defaultIdleTimeout.Milliseconds()
+		if command.Stateful, err = svc.statefulModules(ctx, command); err != nil {
+			return nil, false, err
+		}
+	} else {
+		svc.Changes.AgreeIfKnown(ctx, transform.RekeyVersion) // until then, new keys stay in their source's partition
 	}
 	if start := spec.StartFrom; start != "" && start != metadata.StartEarliest && start != metadata.StartLatest {
 		command.StartFrom, command.Begin = "", start

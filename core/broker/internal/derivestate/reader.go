@@ -65,7 +65,11 @@ func (r *Reader) Read(ctx context.Context, d *metadata.Derivation, q api.StateQu
 	if q.Partition != nil {
 		first, last = *q.Partition, *q.Partition
 	}
-	query := derive.StateQuery{ID: d.ID, Stage: q.Stage, Limit: cmp.Or(q.Limit, defaultLimit)}
+	stage, err := findStage(d, q.Stage)
+	if err != nil {
+		return nil, err
+	}
+	query := derive.StateQuery{ID: d.ID, Stage: stage.StateName, Limit: cmp.Or(q.Limit, defaultLimit)}
 	query.From, query.To = bounds(q)
 	result, size := &api.DerivationState{}, 0
 	for query.Partition = first; ; query.Partition++ {
@@ -82,13 +86,38 @@ func (r *Reader) Read(ctx context.Context, d *metadata.Derivation, q api.StateQu
 			p.Entries[i].Value, p.Entries[i].ValueBase64 = textOrBytes(e.Value)
 			size += entryBytes + len(e.Key) + len(e.Value)
 		}
-		if result.Stage, result.Partitions = page.Stage, append(result.Partitions, p); query.Partition == last {
+		if result.Stage, result.Partitions = cmp.Or(stage.ID, page.Stage), append(result.Partitions, p); query.Partition == last {
 			return result, nil
 		}
 		if size >= maxResponseBytes {
 			query.Limit = 0
 		}
 	}
+}
+
+// findStage returns the stateful stage with an id. A module's name, or no name, is enough if it selects one stage. If the
+// derivation predates stage ids, only its tasks know the stateful stages, and the result has just the StateName.
+func findStage(d *metadata.Derivation, wanted string) (metadata.Stage, error) {
+	var ids []string
+	var selected []metadata.Stage
+	for _, s := range d.Stages {
+		switch {
+		case s.StateName == "":
+			continue
+		case s.ID == wanted:
+			return s, nil
+		case wanted == "" || wanted == s.Module:
+			selected = append(selected, s)
+		}
+		ids = append(ids, s.ID)
+	}
+	switch {
+	case len(ids) == 0:
+		return metadata.Stage{StateName: wanted}, nil
+	case len(selected) != 1:
+		return metadata.Stage{}, errcode.New(errcode.InvalidRequest, "stage must be one of %q, which keep state", ids)
+	}
+	return selected[0], nil
 }
 
 func textOrBytes(b []byte) (*string, []byte) {

@@ -90,7 +90,7 @@ func View(m *metadata.View) *api.View {
 func Derivation(m *metadata.Derivation) api.Derivation {
 	return api.Derivation{
 		ID: m.ID, Name: m.Name, Topic: m.Topic, Output: m.Output, StartFrom: m.StartFrom, Version: m.Version, Paused: m.Paused,
-		Stages: Stages(m.Stages), UpdatedAt: m.UpdatedAt, PauseReason: m.Halted,
+		Stages: Stages(m.Stages), UpdatedAt: m.UpdatedAt, PauseReason: m.Halted, IdleTimeoutMS: m.IdleTimeoutMS,
 	}
 }
 
@@ -117,7 +117,7 @@ func Stages(stages []metadata.Stage) []api.Stage {
 		return api.Stage{
 			Module: s.Module, Version: s.Version, Config: s.Config, OnError: api.OnError(s.OnError),
 			DeadLetterTopic: s.DeadLetterTopic, Limits: api.StageLimits(s.Limits), Capabilities: s.Capabilities,
-			Routes: s.Routes, Decode: s.Decode,
+			Routes: s.Routes, Decode: s.Decode, ID: s.ID,
 		}
 	})
 }
@@ -128,7 +128,7 @@ func StoredStages(stages []api.Stage) []metadata.Stage {
 		return metadata.Stage{
 			Module: s.Module, Version: s.Version, Config: s.Config, OnError: abi.OnError(s.OnError),
 			DeadLetterTopic: s.DeadLetterTopic, Limits: metadata.StageLimits(s.Limits), Capabilities: s.Capabilities,
-			Routes: s.Routes, Decode: s.Decode, Secrets: metadata.SecretRefs(s.Config),
+			Routes: s.Routes, Decode: s.Decode, ID: s.ID, Secrets: metadata.SecretRefs(s.Config),
 		}
 	})
 }

@@ -19,7 +19,7 @@ func TestShapesAreWhole(t *testing.T) {
 	stages := []metadata.Stage{{
 		Module: "m", Version: 2, Config: json.RawMessage(`{}`), OnError: abi.OnErrorDeadLetter,
 		DeadLetterTopic: "dead", Limits: metadata.StageLimits{MemoryBytes: 1 << 20}, Capabilities: []string{"log"},
-		Routes: []string{"eu-*"}, Decode: true,
+		Routes: []string{"eu-*"}, Decode: true, ID: "first",
 	}}
 	candidate := &metadata.Candidate{Stages: stages, Percent: 10, Partitions: []int32{1}}
 	for _, c := range []struct {
@@ -34,12 +34,13 @@ func TestShapesAreWhole(t *testing.T) {
 		}), nil},
 		{*Pipeline(&metadata.Pipeline{
 			Topic: "t", Version: 1, Stages: stages, UpdatedAt: at, Candidate: candidate, AllWrites: true,
-		}), []string{"Error", "Failures", "Stats", "Bypassed", "Warnings"}},
+		}), []string{"Error", "Failures", "Stats", "Bypassed", "Warnings", "Account"}},
 		{Pipeline(&metadata.Pipeline{Candidate: candidate}).Candidate.CandidateSpec, nil},
-		{*View(&metadata.View{Name: "v", Topic: "t", Version: 1, Stages: stages, UpdatedAt: at}), []string{"Error", "Failures", "Stats"}},
+		{*View(&metadata.View{Name: "v", Topic: "t", Version: 1, Stages: stages, UpdatedAt: at}), []string{"Error", "Failures", "Stats", "Warnings", "Account"}},
 		{Derivation(&metadata.Derivation{
 			ID: 1, Name: "d", Topic: "t", Output: "o", StartFrom: "latest", Version: 1, Paused: true, Stages: stages, UpdatedAt: at,
-		}), []string{"Progress", "Failures", "Stats", "Warnings"}},
+			IdleTimeoutMS: 1, Halted: "it loops",
+		}), []string{"Progress", "Failures", "Stats", "Warnings", "Account"}},
 		{Stages(stages)[0], nil},
 	} {
 		v := reflect.ValueOf(c.shape)

@@ -1,0 +1,171 @@
+package metadata
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"reflect"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/wasm/abi"
+)
+
+// A stateful stage has an id, which users see and may choose, and a state name, under which its state is stored. The two
+// are separate so that an id can be reused without reviving the state of a removed stage.
+
+// idSuffix numbers the default ids of a repeated module.
+var idSuffix = regexp.MustCompile(`#[0-9]{1,4}$`)
+
+func checkStageID(place abi.Place, id string, earlier []Stage) error {
+	switch fault := abi.NameFault(idSuffix.ReplaceAllString(id, "")); {
+	case id == "":
+		return nil
+	case place != abi.PlaceDerivation:
+		return errcode.New(errcode.InvalidPipeline, "only the stages of a derivation have ids; remove the id %q", clip(id))
+	case fault != "":
+		return errcode.New(errcode.InvalidPipeline, "the id %q is invalid: %s", clip(id), fault)
+	case hasStageID(earlier, id):
+		return errcode.New(errcode.InvalidPipeline, "an earlier stage has the id %q; give each stage its own", id)
+	}
+	return nil
+}
+
+func hasStageID(stages []Stage, id string) bool {
+	return slices.ContainsFunc(stages, func(s Stage) bool { return s.ID == id })
+}
+
+// defaultStageID returns the first of module, module#2, module#3 and so on that no stage has.
+func defaultStageID(module string, taken []Stage) string {
+	id := module
+	for n := 2; hasStageID(taken, id); n++ {
+		id = fmt.Sprintf("%s#%d", module, n)
+	}
+	return id
+}
+
+// identify sets the ID and StateName of the stateful ones among the resolved stages. It returns the stages of old, which
+// is nil for a new derivation, in the same form: those that predate ids get the names that their state already has.
+func (c PutDerivation) identify(old *Derivation, stages []Stage) (current []Stage, err error) {
+	stateful := func(s Stage) bool { return slices.Contains(c.Stateful, ModuleRef(s.Module, s.Version)) }
+	var m stageMatch
+	if old != nil {
+		current = slices.Clone(old.Stages)
+	}
+	for n := range current {
+		s := &current[n]
+		if s.ID == "" && stateful(*s) {
+			s.ID = defaultStageID(s.Module, current)
+			s.StateName = s.ID
+		}
+		if s.StateName != "" {
+			m.current = append(m.current, s)
+		}
+	}
+	for n := range stages {
+		if stateful(stages[n]) {
+			m.proposed = append(m.proposed, &stages[n])
+		}
+	}
+	if err := m.inherit(); err != nil {
+		return nil, err
+	}
+	for _, s := range m.proposed {
+		if s.ID == "" {
+			s.ID = defaultStageID(s.Module, slices.Concat(current, stages))
+		}
+		if s.StateName = s.ID; old != nil {
+			s.StateName = fmt.Sprintf("%s@%d", s.ID, old.Version) // each version is replaced only once
+		}
+	}
+	// A stateless stage may have been given the id that a stateful one has now inherited.
+	for n, s := range stages {
+		if err := checkStageID(abi.PlaceDerivation, s.ID, stages[:n]); err != nil {
+			return nil, errcode.From(err).Reword("stage %d: %w", n, err).With("stage", n)
+		}
+	}
+	return current, nil
+}
+
+// stageMatch holds the stateful stages of two versions of a derivation that are not paired yet.
+type stageMatch struct{ current, proposed []*Stage }
+
+// inherit passes the state of current stages on to their successors. The stages that remain in proposed are new.
+func (m *stageMatch) inherit() error {
+	m.pair(func(current, proposed *Stage) bool { return proposed.ID == current.ID })
+	m.pair(func(current, proposed *Stage) bool {
+		return proposed.ID == "" && sameJSON(current.Config, proposed.Config)
+	})
+	m.pair(func(current, proposed *Stage) bool { // the user names a stage that had a default id
+		return proposed.ID != "" && idSuffix.ReplaceAllString(current.ID, "") == current.Module && sameJSON(current.Config, proposed.Config)
+	})
+	for _, s := range slices.Clone(m.proposed) {
+		current, proposed := m.candidates(s, func(_, proposed *Stage) bool { return proposed.ID == "" })
+		switch {
+		case len(current) == 1 && len(proposed) == 1:
+			m.hand(current[0], s)
+		case len(current) > 0:
+			return ambiguousState(s.Module, current)
+		}
+	}
+	return nil
+}
+
+// pair applies one rule. Stages that the rule cannot tell apart are paired in order, if both versions have equally many.
+func (m *stageMatch) pair(fits func(current, proposed *Stage) bool) {
+	for _, s := range slices.Clone(m.proposed) {
+		if current, proposed := m.candidates(s, fits); len(current) > 0 && len(current) == len(proposed) {
+			m.hand(current[0], s)
+		}
+	}
+}
+
+// candidates returns the current stages of its module that s fits, and the proposed stages that compete for them,
+// including s.
+func (m *stageMatch) candidates(s *Stage, fits func(current, proposed *Stage) bool) (current, proposed []*Stage) {
+	for _, c := range m.current {
+		if c.Module == s.Module && fits(c, s) {
+			current = append(current, c)
+		}
+	}
+	for _, p := range m.proposed {
+		if len(current) > 0 && p.Module == s.Module && fits(current[0], p) {
+			proposed = append(proposed, p)
+		}
+	}
+	return current, proposed
+}
+
+// hand gives the state of a current stage to its successor.
+func (m *stageMatch) hand(from, to *Stage) {
+	if to.StateName = from.StateName; to.ID == "" {
+		to.ID = from.ID
+	}
+	m.current = slices.DeleteFunc(m.current, func(s *Stage) bool { return s == from })
+	m.proposed = slices.DeleteFunc(m.proposed, func(s *Stage) bool { return s == to })
+}
+
+func ambiguousState(module string, current []*Stage) error {
+	ids := make([]string, len(current))
+	for n, s := range current {
+		ids[n] = s.ID
+	}
+	return errcode.New(errcode.InvalidPipeline,
+		"it is ambiguous which stage of module %s keeps which state; give each stage that continues its current id (in order: %s), "+
+			"and each added stage a new id", module, strings.Join(ids, ", "))
+}
+
+// sameJSON reports whether two configurations are equal, whatever the order of their members.
+func sameJSON(a, b json.RawMessage) bool {
+	var values [2]any
+	for n, text := range []json.RawMessage{a, b} {
+		decoder := json.NewDecoder(bytes.NewReader(text))
+		decoder.UseNumber()
+		if decoder.Decode(&values[n]) != nil {
+			return bytes.Equal(a, b)
+		}
+	}
+	return reflect.DeepEqual(values[0], values[1])
+}
