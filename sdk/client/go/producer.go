@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"slices"
 	"strconv"
 	"sync"
@@ -146,6 +147,8 @@ func (p *Producer) open(partitions int32) {
 	p.ctx, p.cancel = context.WithCancel(context.Background())
 	p.queues.Store(new([]*queue))
 	p.grow(partitions)
+	// A random first partition spreads the records of short-lived producers.
+	p.keyless.Store(rand.Int64N(int64(partitions)) * int64(p.o.BatchBytes))
 }
 
 // grow makes queues until there are as many as the topic has partitions.
@@ -178,7 +181,7 @@ func (p *Producer) look(ctx context.Context, every time.Duration) {
 func (p *Producer) Partitions() int32 { return int32(len(*p.queues.Load())) }
 
 // Send puts a record into the partition that its key chooses as Kafka's clients do; records without
-// a key go to one partition after the other, about BatchBytes of them at a time. See SendTo.
+// a key go to one partition after the other, about BatchBytes of them at a time, from a random one. See SendTo.
 func (p *Producer) Send(ctx context.Context, r Record, done func(Report)) error {
 	n := p.Partitions()
 	if r.Key != nil {

@@ -37,6 +37,14 @@ def test_topic_options(client: wasmill.Client) -> None:
     assert (topic["partitions"], topic["config"]) == (3, {"flush": "relaxed"})
 
 
+def test_short_lived_producers_spread_keyless_records(client: wasmill.Client) -> None:
+    client.create_topic("wide", partitions=6)
+    for _ in range(20):
+        with client.producer("wide") as producer:
+            producer.send(1)
+    assert sum(p["high_watermark"] > 0 for p in client.topic("wide")["partition_state"]) >= 3
+
+
 def test_exceptions(client: wasmill.Client) -> None:
     with pytest.raises(wasmill.PartlyFailed, match="1 records are not written") as partly, client.producer("none") as p:
         p.send(1)

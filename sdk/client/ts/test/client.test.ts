@@ -25,6 +25,14 @@ test("topic options", async (t) => {
   assert.equal((await client.topic("wide")).partitions, 3);
 });
 
+test("short-lived producers spread keyless records", async (t) => {
+  const client = await connect(t);
+  await client.createTopic("wide", { partitions: 6 });
+  const used = new Set<number | undefined>();
+  for (let i = 0; i < 20; i++) used.add((await client.producer("wide").send(1))?.partition);
+  assert.ok(used.size >= 3);
+});
+
 test("data that JSON would lose is refused", async (t) => {
   const client = await connect(t);
   const producer = client.producer("t");

@@ -7,11 +7,12 @@ import (
 	"strings"
 	"time"
 
+	"github.com/wasmill/wasmill/core/recordjson"
 	client "github.com/wasmill/wasmill/sdk/client/go"
 )
 
-// timeForms are how a time may be written besides RFC 3339, all in UTC: tables print the first one.
-var timeForms = []string{"2006-01-02 15:04:05Z07:00", "2006-01-02T15:04:05", "2006-01-02 15:04:05", "2006-01-02T15:04", "2006-01-02 15:04", time.DateOnly}
+// timeForms are the forms of a time without a zone. They mean UTC.
+var timeForms = []string{"2006-01-02T15:04:05", "2006-01-02 15:04:05", "2006-01-02T15:04", "2006-01-02 15:04", time.DateOnly}
 
 // ParsePlace turns what people write into what the client knows.
 func ParsePlace(text string, now time.Time) (string, error) {
@@ -22,11 +23,14 @@ func ParsePlace(text string, now time.Time) (string, error) {
 		return text, nil
 	}
 	if strings.HasPrefix(text, "-") {
-		if ago, err := parseDuration(text[1:]); err == nil {
+		if ago, err := ParseDuration(text[1:]); err == nil {
 			return now.Add(-ago).UTC().Format(time.RFC3339Nano), nil
 		}
 	}
-	for _, form := range append(timeForms, time.RFC3339Nano) {
+	if t, ok := recordjson.ParseTime(text); ok {
+		return t.UTC().Format(time.RFC3339Nano), nil
+	}
+	for _, form := range timeForms {
 		if t, err := time.Parse(form, text); err == nil {
 			return t.UTC().Format(time.RFC3339Nano), nil
 		}
@@ -34,8 +38,8 @@ func ParsePlace(text string, now time.Time) (string, error) {
 	return "", fmt.Errorf("%q is not a valid position; use earliest, latest, an offset, a time such as 2026-01-31T08:00:00Z, or a relative time such as -1h", text)
 }
 
-// parseDuration reads Go's durations, and days.
-func parseDuration(text string) (time.Duration, error) {
+// ParseDuration reads Go's durations, and days.
+func ParseDuration(text string) (time.Duration, error) {
 	if days, ok := strings.CutSuffix(text, "d"); ok {
 		n, err := strconv.ParseFloat(days, 64)
 		if err == nil && (n < 0 || n > 100_000) {

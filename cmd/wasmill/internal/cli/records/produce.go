@@ -80,7 +80,7 @@ topic's write pipeline. If the pipeline rejected any record, the exit code is 6 
 	fl.StringVar(&f.keySeparator, "key-separator", "", "separator between the key and the value in each line")
 	fl.StringArrayVarP(&f.headers, "header", "H", nil, "NAME=VALUE header of every record, repeatable")
 	fl.StringVar(&f.compression, "compression", "none", "none, gzip, snappy, lz4 or zstd")
-	fl.Int32VarP(&f.partition, "partition", "p", -1, "partition to write to; -1: by key, or without a key one batch per partition in turn, from 0")
+	fl.Int32VarP(&f.partition, "partition", "p", -1, "partition to write to; -1: by key, or without a key one batch per partition in turn, from a random one")
 	fl.IntVar(&f.batchBytes, "batch-bytes", 64<<10, "size at which a batch is sent")
 	fl.DurationVar(&f.linger, "linger", 5*time.Millisecond, "how long a batch waits for more records")
 	fl.DurationVar(&f.patience, "delivery-timeout", 2*time.Minute, "how long to try to deliver a record")

@@ -19,25 +19,17 @@ type ndjsonSource struct {
 }
 
 func (s *ndjsonSource) next() (recordtext.Input, error) {
-	for {
-		line, err := s.lines.next()
-		if err != nil {
-			return recordtext.Input{}, err
-		}
-		if s.lines.n == 1 {
-			line = bytes.TrimPrefix(line, recordtext.ByteOrderMark)
-		}
-		if len(bytes.TrimSpace(line)) == 0 {
-			continue
-		}
-		in, err := s.records.Read(line, s.lines.n)
-		if err != nil {
-			return recordtext.Input{}, err
-		}
-		in.Place = recordtext.Place{Index: s.n, Line: s.lines.n}
-		s.n++
-		return s.defaults.fill(in), nil
+	line, err := s.lines.nextFilled(nil)
+	if err != nil {
+		return recordtext.Input{}, err
 	}
+	in, err := s.records.Read(line, s.lines.n)
+	if err != nil {
+		return recordtext.Input{}, err
+	}
+	in.Place = recordtext.Place{Index: s.n, Line: s.lines.n}
+	s.n++
+	return s.defaults.fill(in), nil
 }
 
 // jsonSource reads any number of JSON documents: arrays of records, objects with a member "records", as a

@@ -44,7 +44,8 @@ func newSource(r io.Reader, f produceFlags, headers []record.RecordHeader) (sour
 	}
 	switch f.format {
 	case "lines":
-		return &lineSource{lines: newLines(r, f.maxRecord), separator: []byte(f.keySeparator), defaults: d}, nil
+		structured := f.keySeparator != "" || f.subjects != (schemas.SubjectFlags{})
+		return &lineSource{lines: newLines(r, f.maxRecord), separator: []byte(f.keySeparator), structured: structured, defaults: d}, nil
 	case "ndjson":
 		return &ndjsonSource{lines: newLines(r, f.maxRecord), records: recordtext.NewReader(), defaults: d}, nil
 	case "json":
@@ -87,18 +88,42 @@ func (l *lines) next() ([]byte, error) {
 	return l.s.Bytes(), nil
 }
 
-type lineSource struct {
-	lines     *lines
-	separator []byte
-	defaults  defaults
+// nextFilled is next for input that is parsed. It skips a byte order mark, and blank lines that lack the separator.
+func (l *lines) nextFilled(separator []byte) ([]byte, error) {
+	for {
+		line, err := l.next()
+		if l.n == 1 {
+			if bytes.HasPrefix(line, []byte("\xff\xfe")) || bytes.HasPrefix(line, []byte("\xfe\xff")) {
+				return nil, errors.New("the input is UTF-16; save it as UTF-8")
+			}
+			line = bytes.TrimPrefix(line, recordtext.ByteOrderMark)
+		}
+		if err != nil || len(bytes.TrimSpace(line)) > 0 || len(separator) > 0 && bytes.Contains(line, separator) {
+			return line, err
+		}
+	}
 }
 
-func (s *lineSource) next() (recordtext.Input, error) {
-	line, err := s.lines.next()
-	if err != nil {
-		return recordtext.Input{}, err
+type lineSource struct {
+	lines      *lines
+	separator  []byte
+	structured bool // lines are split or encoded, not stored as they are
+	n          int
+	defaults   defaults
+}
+
+func (s *lineSource) next() (in recordtext.Input, err error) {
+	var line []byte
+	if s.structured {
+		line, err = s.lines.nextFilled(s.separator)
+	} else {
+		line, err = s.lines.next()
 	}
-	in := recordtext.Input{Partition: -1, Place: recordtext.Place{Index: s.lines.n - 1, Line: s.lines.n}, Record: record.Record{Value: line, Timestamp: recordtext.Now()}}
+	if err != nil {
+		return in, err
+	}
+	in = recordtext.Input{Partition: -1, Place: recordtext.Place{Index: s.n, Line: s.lines.n}, Record: record.Record{Value: line, Timestamp: recordtext.Now()}}
+	s.n++
 	if len(s.separator) > 0 {
 		key, value, ok := bytes.Cut(line, s.separator)
 		if !ok {
