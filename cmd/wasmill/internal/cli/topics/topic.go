@@ -55,7 +55,9 @@ func (a commands) topicCreate() *cobra.Command {
 			return a.WithClient(func(c *client.Client) error {
 				t, err := c.CreateTopic(cmd.Context(), spec)
 				if ifAbsent && client.IsCode(err, errcode.TopicAlreadyExists) {
-					t, err = c.Topic(cmd.Context(), spec.Name)
+					if t, err = c.Topic(cmd.Context(), spec.Name); err == nil {
+						a.reportExisting(t, spec)
+					}
 				}
 				if err != nil {
 					return err
@@ -74,7 +76,7 @@ func (a commands) topicCreate() *cobra.Command {
 	completion.Flag(cmd, "cleanup", cobra.FixedCompletions([]string{"delete", "compact", "compact,delete"}, cobra.ShellCompDirectiveNoFileComp))
 	f.StringArrayVarP(&config, "config", "c", nil, "KEY=VALUE, repeatable")
 	completion.Flag(cmd, "config", a.Names(completion.TopicConfigPairs))
-	f.BoolVar(&ifAbsent, "if-absent", false, "succeed if the topic already exists")
+	f.BoolVar(&ifAbsent, "if-absent", false, "succeed if the topic already exists, and warn about the given settings that differ")
 	return cmd
 }
 

@@ -1,9 +1,11 @@
 package transforms
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
+	"slices"
 	"time"
 
 	"github.com/jedib0t/go-pretty/v6/table"
@@ -33,61 +35,6 @@ records through a pipeline into other topics, each exactly once.`,
 	condition.registerDelete(remove)
 	cmd.AddCommand(a.deriveCreate(), a.deriveList(), a.deriveGet(), a.derivePause(true), a.derivePause(false), a.deriveReplay(), remove)
 	cmd.AddCommand(a.deriveState())
-	return cmd
-}
-
-func (a commands) deriveCreate() *cobra.Command {
-	var f stageFlags
-	var condition conditionFlag
-	var spec client.DerivationSpec
-	cmd := &cobra.Command{
-		Use:     "create DERIVATION",
-		Aliases: []string{"set"},
-		Short:   "Create or replace a derivation",
-		Long:    "Create or replace a derivation.\n" + stageHelp,
-		Example: `  wasmill derive create totals --topic orders --output order-totals --stage total@1
-  wasmill derive create alerts --topic logs --output alerts --start-from latest --file alerts.yaml`,
-		Args:              cmdline.Args(1, 1),
-		ValidArgsFunction: a.Arguments(completion.Derivations),
-		RunE: func(cmd *cobra.Command, given []string) error {
-			in, err := f.read(cmd, a.In)
-			if err != nil {
-				return err
-			}
-			for _, v := range []struct {
-				flag *string
-				file string
-			}{{&spec.Topic, in.Topic}, {&spec.Output, in.Output}, {&spec.StartFrom, in.StartFrom}} {
-				if *v.flag == "" {
-					*v.flag = v.file
-				}
-			}
-			if spec.Topic == "" || spec.Output == "" {
-				return exit.Usagef(cmd, "specify the topics with --topic and --output")
-			}
-			if spec.StartFrom != "" {
-				if spec.StartFrom, err = cmdline.ParsePlace(spec.StartFrom, time.Now()); err != nil {
-					return exit.Usagef(cmd, "--start-from: %w", err)
-				}
-			}
-			spec.Stages = in.Stages
-			return a.WithClient(func(c *client.Client) error {
-				d, err := c.PutDerivation(cmd.Context(), given[0], spec, condition.conditions()...)
-				if err != nil {
-					return err
-				}
-				return a.showDerivation(d)
-			})
-		},
-	}
-	f.register(cmd, a.Env)
-	condition.registerPut(cmd)
-	cmd.Flags().StringVarP(&spec.Topic, "topic", "t", "", "source topic")
-	cmd.Flags().StringVarP(&spec.Output, "output", "o", "", "output topic for records that no stage routes elsewhere")
-	cmd.Flags().StringVar(&spec.StartFrom, "start-from", "", "earliest (default), latest, an offset, a time, or a relative time (-1h); fixed at creation: a different value later is an error")
-	completion.Flag(cmd, "topic", a.Names(completion.Topics))
-	completion.Flag(cmd, "output", a.Names(completion.Topics))
-	completion.Values(cmd, "start-from", client.Earliest, client.Latest)
 	return cmd
 }
 
@@ -205,34 +152,67 @@ func (a commands) deriveGet() *cobra.Command {
 func (a commands) showDerivation(d *client.Derivation) error {
 	defer printWarnings(a.Err, d.Warnings)
 	return a.Output(d, func(w io.Writer) error {
-		fmt.Fprintf(w, "Derivation  %s\nTopic       %s\nOutput      %s\nStart from  %s\nVersion     %d\nState       %s\nUpdated     %s\n\n",
-			d.Name, d.Topic, d.Output, d.StartFrom, d.Version, map[bool]string{true: "paused", false: "running"}[d.Paused], display.When(d.UpdatedAt))
+		fmt.Fprintf(w, "Derivation    %s\nTopic         %s\nOutput        %s\nStart from    %s\n", d.Name, d.Topic, d.Output, d.StartFrom)
+		switch {
+		case d.IdleTimeoutMS > 0:
+			fmt.Fprintf(w, "Idle timeout  %s\n", time.Duration(d.IdleTimeoutMS)*time.Millisecond)
+		case d.IdleTimeoutMS == client.IdleTimeoutOff:
+			fmt.Fprintln(w, "Idle timeout  off")
+		}
+		fmt.Fprintf(w, "Version       %d\nState         %s\nUpdated       %s\n\n", d.Version, cmp.Or(pauseState(d), "running"), display.When(d.UpdatedAt))
 		if err := a.pipelineTables(w, d.Stages, "", d.Stats, d.Failures); err != nil {
 			return err
 		}
-		if len(d.Progress) == 0 {
-			return nil
-		}
-		fmt.Fprintln(w)
-		t := display.NewTable(table.Row{"partition", "next offset", "lag", "state"}, 1, 2, 3)
-		for _, p := range d.Progress {
-			t.AppendRow(table.Row{p.Partition, p.NextOffset, display.Count(p.Lag), display.OrOK(p.Error)})
-		}
-		return display.Render(w, t)
+		return progressTable(w, d.Progress)
 	})
+}
+
+func progressTable(w io.Writer, progress []client.DerivationProgress) error {
+	if len(progress) == 0 {
+		return nil
+	}
+	fmt.Fprintln(w)
+	timed := slices.ContainsFunc(progress, func(p client.DerivationProgress) bool { return p.StreamTimeMS != 0 || p.WaitingFor != "" })
+	header := table.Row{"partition", "next offset", "lag", "state"}
+	if timed {
+		header = append(header, "stream time", "waiting for")
+	}
+	t := display.NewTable(header, 1, 2, 3)
+	for _, p := range progress {
+		row := table.Row{p.Partition, p.NextOffset, display.Count(p.Lag), display.OrOK(p.Error)}
+		if timed {
+			streamTime := "-"
+			if p.StreamTimeMS != 0 {
+				streamTime = display.When(time.UnixMilli(p.StreamTimeMS))
+			}
+			row = append(row, streamTime, display.OrDash(p.WaitingFor))
+		}
+		t.AppendRow(row)
+	}
+	return display.Render(w, t)
+}
+
+// pauseState is empty for a derivation that is not paused.
+func pauseState(d *client.Derivation) string {
+	switch {
+	case !d.Paused:
+		return ""
+	case d.PauseReason == "":
+		return "paused"
+	}
+	return "paused: " + display.Plain(d.PauseReason)
 }
 
 // derivationState sums the partitions up.
 func derivationState(d client.Derivation) (lag int64, state string) {
-	state = display.OrOK(FailingStage(d.Failures))
-	if d.Paused {
-		state = "paused"
-	}
 	for _, p := range d.Progress {
-		lag += p.Lag
-		if p.Error != "" {
-			state = p.Error
-		}
+		lag, state = lag+p.Lag, cmp.Or(p.Error, state)
 	}
-	return lag, state
+	if d.PauseReason != "" {
+		return lag, pauseState(&d)
+	}
+	if state = cmp.Or(state, pauseState(&d), FailingStage(d.Failures)); state == "" && d.Account != nil {
+		state = display.Plain(d.Account.Problem)
+	}
+	return lag, display.OrOK(state)
 }

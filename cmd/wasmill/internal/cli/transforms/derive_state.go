@@ -50,7 +50,7 @@ func (a commands) deriveState() *cobra.Command {
 	fl.StringVar(&prefix, "prefix", "", "show only keys that start with this text")
 	fl.StringVar(&after, "after", "", "show only keys greater than this one")
 	fl.Int32Var(&partition, "partition", 0, "source partition (default: all)")
-	fl.StringVar(&q.Stage, "stage", "", "module name of the stage, if several keep state")
+	fl.StringVar(&q.Stage, "stage", "", "id of the stage, if several keep state")
 	fl.IntVar(&q.Limit, "limit", 100, "maximum entries per partition")
 	return cmd
 }

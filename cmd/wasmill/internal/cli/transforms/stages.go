@@ -23,7 +23,9 @@ import (
 const stageHelp = `
 A --stage is MODULE[@VERSION], then comma-separated settings, with config last:
   on_error=reject|skip|drop|dead_letter   policy for a record that the stage fails on
+  on_error=pause                          in a derivation: stop before a failed or rejected record
   dead_letter_topic=TOPIC                 where on_error=dead_letter sends it
+  id=NAME                                 in a derivation: the name under which the stage keeps its state
   memory=SIZE                             memory limit per instance, such as 64MiB
   fuel=N                                  instruction limit per record, such as 1000000000
   batch_fuel=N                            combined limit for the looping records of a batch
@@ -128,6 +130,8 @@ func setStage(s *client.Stage, key, value string) (err error) {
 		s.OnError = client.OnError(value)
 	case "dead_letter_topic":
 		s.DeadLetterTopic = value
+	case "id":
+		s.ID = value
 	case "memory":
 		s.Limits.MemoryBytes, err = cmdline.ParseMemory(value)
 	case "fuel":
@@ -143,7 +147,7 @@ func setStage(s *client.Stage, key, value string) (err error) {
 	case "config":
 		s.Config, err = cmdline.JSONArgument(value)
 	default:
-		err = fmt.Errorf("unknown setting %q: one of on_error, dead_letter_topic, memory, fuel, batch_fuel, "+
+		err = fmt.Errorf("unknown setting %q: one of on_error, dead_letter_topic, id, memory, fuel, batch_fuel, "+
 			"capabilities, routes, decode, secret.KEY, config", key)
 	}
 	return err
@@ -169,7 +173,11 @@ func (a commands) stageTable(w io.Writer, stages []client.Stage) error {
 		if len(s.Config) > 0 {
 			config = display.Clip(string(s.Config))
 		}
-		t.AppendRow(table.Row{i, moduleName(s), onError, display.OrDash(stageLimits(s)), config})
+		module := moduleName(s)
+		if s.ID != "" {
+			module += ",id=" + s.ID
+		}
+		t.AppendRow(table.Row{i, module, onError, display.OrDash(stageLimits(s)), config})
 	}
 	return display.Render(w, t)
 }

@@ -34,6 +34,9 @@ type stagesFile struct {
 	Paused    json.RawMessage `json:"paused"`
 	Bypassed  json.RawMessage `json:"bypassed"`
 	Warnings  json.RawMessage `json:"warnings"`
+	Account   json.RawMessage `json:"account"`
+
+	PauseReason json.RawMessage `json:"pause_reason"`
 }
 
 // parsePipeline reads YAML or JSON: one document, without members that nobody knows.

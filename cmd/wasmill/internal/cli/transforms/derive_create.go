@@ -1,0 +1,105 @@
+package transforms
+
+import (
+	"cmp"
+	"context"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/cmdline"
+	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/completion"
+	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/exit"
+	"github.com/wasmill/wasmill/core/errcode"
+	client "github.com/wasmill/wasmill/sdk/client/go"
+)
+
+// derivationFlags are the flags of 'derive create'.
+type derivationFlags struct {
+	stageFlags
+	topic, output, startFrom, idleTimeout string
+}
+
+func (a commands) deriveCreate() *cobra.Command {
+	var f derivationFlags
+	var condition conditionFlag
+	cmd := &cobra.Command{
+		Use:     "create DERIVATION",
+		Aliases: []string{"set"},
+		Short:   "Create or replace a derivation",
+		Long:    "Create or replace a derivation. An existing derivation keeps its position.\n" + stageHelp,
+		Example: `  wasmill derive create totals --topic orders --output order-totals --stage total@1
+  wasmill derive create alerts --topic logs --output alerts --start-from latest --file alerts.yaml`,
+		Args:              cmdline.Args(1, 1),
+		ValidArgsFunction: a.Arguments(completion.Derivations),
+		RunE: func(cmd *cobra.Command, given []string) error {
+			spec, relative, err := f.spec(cmd, a)
+			if err != nil {
+				return err
+			}
+			return a.WithClient(func(c *client.Client) error {
+				d, ignored, err := putDerivation(cmd.Context(), c, given[0], spec, condition.conditions())
+				if err != nil {
+					return err
+				}
+				if ignored && !relative { // a relative time differs on every run
+					a.Warn("derivation %s started from %s and keeps its position; to restart it, run 'wasmill derive replay %[1]s --from %[3]s'",
+						d.Name, d.StartFrom, spec.StartFrom)
+				}
+				return a.showDerivation(d)
+			})
+		},
+	}
+	f.register(cmd, a.Env)
+	condition.registerPut(cmd)
+	fl := cmd.Flags()
+	fl.StringVarP(&f.topic, "topic", "t", "", "source topic")
+	fl.StringVarP(&f.output, "output", "o", "", "output topic for records that no stage routes elsewhere")
+	fl.StringVar(&f.startFrom, "start-from", "", "earliest (default), latest, an offset, a time, or a relative time (-1h); applies only at creation")
+	fl.StringVar(&f.idleTimeout, "idle-timeout", "", "time without records after which stream time advances, or off (default: unchanged; 30s at creation)")
+	completion.Flag(cmd, "topic", a.Names(completion.Topics))
+	completion.Flag(cmd, "output", a.Names(completion.Topics))
+	completion.Values(cmd, "start-from", client.Earliest, client.Latest)
+	completion.Values(cmd, "idle-timeout", "off")
+	return cmd
+}
+
+// spec combines the flags with the file, which they override. It also reports whether the start is a relative time.
+func (f *derivationFlags) spec(cmd *cobra.Command, a commands) (spec client.DerivationSpec, relative bool, err error) {
+	if spec, err = f.read(cmd, a.In); err != nil {
+		return spec, false, err
+	}
+	spec.Topic, spec.Output = cmp.Or(f.topic, spec.Topic), cmp.Or(f.output, spec.Output)
+	if spec.Topic == "" || spec.Output == "" {
+		return spec, false, exit.Usagef(cmd, "specify the topics with --topic and --output")
+	}
+	start := cmp.Or(f.startFrom, spec.StartFrom)
+	if start != "" {
+		if spec.StartFrom, err = cmdline.ParsePlace(start, time.Now()); err != nil {
+			return spec, false, exit.Usagef(cmd, "--start-from: %w", err)
+		}
+	}
+	switch timeout, err := cmdline.ParseDuration(f.idleTimeout); {
+	case f.idleTimeout == "off":
+		spec.IdleTimeoutMS = client.IdleTimeoutOff
+	case err == nil && timeout >= time.Millisecond:
+		spec.IdleTimeoutMS = timeout.Milliseconds()
+	case f.idleTimeout != "":
+		return spec, false, exit.Usagef(cmd, "--idle-timeout %q is invalid; use off or a duration of at least 1ms, such as 30s", f.idleTimeout)
+	}
+	return spec, strings.HasPrefix(start, "-"), nil
+}
+
+// putDerivation applies spec.StartFrom only to a new derivation. It reports whether an existing one has another start.
+func putDerivation(
+	ctx context.Context, c *client.Client, name string, spec client.DerivationSpec, conditions []client.Condition,
+) (d *client.Derivation, startIgnored bool, err error) {
+	d, err = c.PutDerivation(ctx, name, spec, conditions...)
+	if spec.StartFrom == "" || !client.IsCode(err, errcode.AlreadyExists) {
+		return d, false, err
+	}
+	spec.StartFrom = ""
+	d, err = c.PutDerivation(ctx, name, spec, conditions...)
+	return d, true, err
+}
