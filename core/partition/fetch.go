@@ -42,16 +42,17 @@ type reader struct {
 // both bounds; SHUTTING_DOWN, or UNKNOWN_TOPIC_OR_PARTITION when it was deleted, once it is closing. Safe
 // for concurrent use; never blocks on writers.
 func (r *reader) Fetch(dst []byte, offset int64, maxBytes int) (Fetched, error) {
-	return r.fetch(dst, offset, maxBytes, math.MaxInt64)
+	return r.fetch(dst, offset, maxBytes, math.MaxInt64, false)
 }
 
-// FetchDurable is Fetch of the records below DurableEnd: between that and the high watermark it appends nothing.
+// FetchDurable is Fetch of the records below DurableEnd: between that and the high watermark it appends nothing. It
+// includes the control batches that belong to no transaction: the ticks of derivations.
 func (r *reader) FetchDurable(dst []byte, offset int64, maxBytes int) (Fetched, error) {
-	return r.fetch(dst, offset, maxBytes, r.durable.DurableEnd())
+	return r.fetch(dst, offset, maxBytes, r.durable.DurableEnd(), true)
 }
 
 // fetch reads below the high watermark that it returns, and below end, where an entry ends.
-func (r *reader) fetch(dst []byte, offset int64, maxBytes int, end int64) (Fetched, error) {
+func (r *reader) fetch(dst []byte, offset int64, maxBytes int, end int64, ticks bool) (Fetched, error) {
 	b := r.marks.Bounds()
 	end = min(end, b.HighWatermark)
 	f := Fetched{Batches: dst, Bounds: b, Next: offset}
@@ -63,7 +64,7 @@ func (r *reader) fetch(dst []byte, offset int64, maxBytes int, end int64) (Fetch
 		return f, r.outOfRange(offset, b)
 	}
 	for reads := 0; reads < maxEmptyReads && f.Next < end && len(f.Batches) == len(dst); reads++ {
-		if err := r.readOn(&f, end, maxBytes); err != nil {
+		if err := r.readOn(&f, end, maxBytes, ticks); err != nil {
 			return f, err
 		}
 	}
@@ -91,14 +92,14 @@ func (r *reader) fetchUncommitted(dst []byte, offset int64, maxBytes int) (Fetch
 const maxEmptyReads = 8
 
 // readOn adds to f what is committed of one read of the log.
-func (r *reader) readOn(f *Fetched, end int64, maxBytes int) error {
+func (r *reader) readOn(f *Fetched, end int64, maxBytes int, ticks bool) error {
 	offset, had := f.Next, len(f.Batches)
 	before := compactedEnd(r.log)
-	transactional, err := r.readLog(f, end, maxBytes)
-	if err != nil || !transactional {
+	mayHide, err := r.readLog(f, end, maxBytes)
+	if err != nil || !mayHide {
 		return err
 	}
-	err = r.keepCommitted(f, had, offset)
+	err = r.keepCommitted(f, had, offset, ticks)
 	// Compaction may have replaced the segment after the read, and dropped its aborted transactions from the state
 	// before keepCommitted. The caller then reads again.
 	if now := compactedEnd(r.log); now != before && offset < now {
@@ -107,8 +108,8 @@ func (r *reader) readOn(f *Fetched, end int64, maxBytes int) error {
 	return err
 }
 
-// readLog adds to f all batches of one read of the log, and reports whether any belongs to a transaction.
-func (r *reader) readLog(f *Fetched, end int64, maxBytes int) (transactional bool, err error) {
+// readLog adds to f all batches of one read of the log, and reports whether any is transactional or a control batch.
+func (r *reader) readLog(f *Fetched, end int64, maxBytes int) (mayHide bool, err error) {
 	offset, had := f.Next, len(f.Batches)
 	out, err := r.log.Read(f.Batches, offset, end, maxBytes)
 	if errors.Is(err, log.ErrOffsetOutOfRange) { // retention overtook us
@@ -123,10 +124,10 @@ func (r *reader) readLog(f *Fetched, end int64, maxBytes int) (transactional boo
 		if batch, rest, err = record.Split(rest); err != nil {
 			return false, r.readError(offset, err)
 		}
-		next, transactional = batch.NextOffset(), transactional || batch.IsTransactional()
+		next, mayHide = batch.NextOffset(), mayHide || batch.IsTransactional() || batch.IsControl()
 	}
 	f.Batches, f.Next = out, next
-	return transactional, nil
+	return mayHide, nil
 }
 
 func (r *reader) outOfRange(offset int64, b Bounds) error {

@@ -25,10 +25,11 @@ type machine struct {
 	marks         *watermarks
 	readsVersion5 func() bool // see Options.AllReadVersion5
 
-	// stateMu covers state and aging: for writing while a batch of entries is applied, for reading during a look-up.
-	stateMu sync.RWMutex
-	state   *state
-	aging   retentionClock
+	// stateMu covers state, aging and produced: for writing while a batch of entries is applied, for reading during a look-up.
+	stateMu  sync.RWMutex
+	state    *state
+	aging    retentionClock
+	produced produced
 }
 
 // Apply advances the high watermark over committed entries. An entry that cannot be read is impossible
@@ -47,6 +48,7 @@ func (m *machine) Apply(entries []replica.Entry) (applied int, err error) {
 		m.aging.observe(m.state.lastMs)
 		applied++
 	}
+	m.produced.observe(entries[:applied])
 	stable := m.state.stableBefore(next)
 	m.stateMu.Unlock()
 	m.marks.publish(next, stable, start)

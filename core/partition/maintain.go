@@ -148,7 +148,7 @@ func (m *maintainer) forgetEnded() error {
 }
 
 func (m *maintainer) forgetOrigins(ended []string) error {
-	meta := entryMeta{trimTo: -1, ended: ended}
+	meta := entryMeta{positions: m.machine.fedPositions(ended), trimTo: -1, ended: ended}
 	size := len(meta.encode())
 	if err := m.log.Reserve(size); err != nil {
 		return m.replica.Error(m.ops.maintain, err)

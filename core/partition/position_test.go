@@ -220,9 +220,10 @@ func TestEndedOriginsAreForgotten(t *testing.T) {
 	}
 	maintain()
 	check(p, all...)
+	fed := OffsetPosition(fedOrigin, 0)
 	ended["derivation/2/0"], ended["route/1/0/9"] = true, true
 	maintain()
-	check(p, all[0])
+	check(p, all[0], fed)
 	last, err := p.log.LastIndex()
 	if err != nil {
 		t.Fatal(err)
@@ -234,14 +235,14 @@ func TestEndedOriginsAreForgotten(t *testing.T) {
 	r.close(p)
 	p = r.open()
 	defer r.close(p)
-	check(p, all[0])
+	check(p, all[0], fed)
 	// An origin that has ended may begin again, as one that was slow to end does: it is forgotten again.
 	if _, err := p.Append(t.Context(), Append{Positions: []Position{all[1]}}); err != nil {
 		t.Fatal(err)
 	}
-	check(p, all[:2]...)
+	check(p, all[0], all[1], fed)
 	maintain()
-	check(p, all[0])
+	check(p, all[0], fed)
 	// However many they are.
 	var many []Position
 	for n := range maxEnded + 1 {
@@ -252,7 +253,7 @@ func TestEndedOriginsAreForgotten(t *testing.T) {
 		t.Fatal(err)
 	}
 	maintain()
-	check(p, all[0])
+	check(p, all[0], fed)
 }
 
 // TestFollowerForgetsNothingOfItsOwn: what its owner knows there may be older than what the leader's knows.

@@ -33,7 +33,7 @@ func (a *Append) Transactional() bool {
 }
 
 // IsMarker reports whether Data ends a transaction. Appending that again writes nothing.
-func (a *Append) IsMarker() bool { return len(a.Data) > 0 && record.Batch(a.Data).IsControl() }
+func (a *Append) IsMarker() bool { return a.Transactional() && record.Batch(a.Data).IsControl() }
 
 // appendTransactional returns when the batches are durable, whatever the flush mode is: a power loss must not take a part of a
 // committed transaction, nor a marker that the coordinator will not send again.
@@ -129,8 +129,9 @@ func (m *machine) outcomesNow() outcomes {
 	return o
 }
 
-// keepCommitted takes markers and aborted records out of what was read at an offset into f.Batches[from:].
-func (r *reader) keepCommitted(f *Fetched, from int, offset int64) error {
+// keepCommitted takes markers and aborted records out of what was read at an offset into f.Batches[from:]. It also
+// removes the other control batches, which are ticks of derivations, unless ticks is set.
+func (r *reader) keepCommitted(f *Fetched, from int, offset int64, ticks bool) error {
 	r.machine.stateMu.RLock()
 	defer r.machine.stateMu.RUnlock()
 	o, read := r.machine.state.outcomes(), f.Batches[from:]
@@ -147,7 +148,7 @@ func (r *reader) keepCommitted(f *Fetched, from int, offset int64) error {
 			f.Next = max(offset, b.BaseOffset())
 			break
 		}
-		if !b.IsTransactional() || !o.Hides(b) {
+		if b.IsTransactional() && !o.Hides(b) || !b.IsTransactional() && (ticks || !b.IsControl()) {
 			f.Batches = append(f.Batches, b...)
 		}
 	}

@@ -287,14 +287,14 @@ func TestTransactionOfUnknownOutcome(t *testing.T) {
 	succeeds(t, appendIn(t, p, in, "k=aborted"))
 	read, err := p.log.Read(nil, 0, 1, 1<<20)
 	f := Fetched{Batches: read, Next: 1}
-	succeeds(t, err, p.keepCommitted(&f, 0, 0))
+	succeeds(t, err, p.keepCommitted(&f, 0, 0, false))
 	if len(f.Batches) > 0 || f.Next != 0 {
 		t.Errorf("%d undecided bytes are read, up to offset %d", len(f.Batches), f.Next)
 	}
 	succeeds(t, mark(t, p, in, false))
 	_, err = p.DeleteRecords(t.Context(), 2)
 	succeeds(t, err)
-	wantCode(t, p.keepCommitted(&Fetched{Batches: read}, 0, 0), errcode.OffsetOutOfRange)
+	wantCode(t, p.keepCommitted(&Fetched{Batches: read}, 0, 0, false), errcode.OffsetOutOfRange)
 	if !p.machine.outcomesNow().Hides(read) {
 		t.Error("compaction takes it for committed")
 	}

@@ -59,7 +59,7 @@ const (
 	AttrLogAppendTime Attributes = 1 << 3
 	// AttrTransactional marks a batch that belongs to a transaction.
 	AttrTransactional Attributes = 1 << 4
-	// AttrControl marks a batch of transaction markers, which producers never send.
+	// AttrControl marks a transaction marker or the tick of a derivation, which producers never send.
 	AttrControl Attributes = 1 << 5
 	// AttrDeleteHorizon says that BaseTimestamp is the time from which tombstones may be removed.
 	AttrDeleteHorizon Attributes = 1 << 6
@@ -105,7 +105,7 @@ func (b Batch) Attributes() Attributes {
 // Codec is the compression of the records.
 func (b Batch) Codec() Codec { return Codec(b[offAttributes+1] & byte(attrCodecMask)) }
 
-// IsControl says whether the batch holds transaction markers instead of records.
+// IsControl says whether the batch holds a transaction marker or a tick instead of records.
 func (b Batch) IsControl() bool { return b.Attributes()&AttrControl != 0 }
 
 // IsTransactional says whether the batch belongs to a transaction.
