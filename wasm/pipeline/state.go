@@ -31,6 +31,11 @@ type State struct {
 	Table *state.Table
 	// Stateful stages drop the records whose source offset is not in [Begin, End): those belong to other runs.
 	Begin, End int64
+	// Held says that records do not advance stream time; only ticks do.
+	Held bool
+	// Tick, unless nil, makes the run advance stream time. Its input is then one placeholder, which no stage sees. The
+	// outputs of timers have the placeholder as their source.
+	Tick *state.Tick
 }
 
 type stateKey struct{}
@@ -53,7 +58,18 @@ func (r *run) openState() error {
 }
 
 // firstSet returns the records that the first stage sees.
-func (r *run) firstSet() set { return set{records: r.in.Records} }
+func (r *run) firstSet() set {
+	if r.state != nil && r.state.Tick != nil {
+		return set{}
+	}
+	return set{records: r.in.Records}
+}
+
+// inRange reports whether an input record belongs to this run.
+func (r *run) inRange(source int32) bool {
+	at := r.in.BaseOffset + int64(r.in.Records[source].OffsetDelta)
+	return r.state.Begin <= at && at < r.state.End
+}
 
 // statefulCalls takes each record of r.from through the stage, followed by the timers that are due.
 func (r *run) statefulCalls() error {
@@ -63,13 +79,16 @@ func (r *run) statefulCalls() error {
 	defer r.current.pool.Reserve(&r.use)()
 	defer func() { r.from, r.call.State, r.call.Timer, r.call.BaseTimestamp, r.nth = all, nil, false, base, 0 }()
 	one := set{sources: []int32{-1}, intact: []bool{false}, timed: []bool{false}}
-	timerBytes := 0
+	timerBytes, tick, idleTo := 0, r.state.Tick, int64(math.MinInt64)
+	if tick != nil {
+		idleTo = st.Target(*tick) // before the outputs of earlier stages' timers, which include the elapsed time already
+	}
 	for i := range all.records {
 		source := int32(i)
 		if all.sources != nil {
 			source = all.sources[i]
 		}
-		if at := r.in.BaseOffset + int64(r.in.Records[source].OffsetDelta); at < r.state.Begin || at >= r.state.End {
+		if !r.inRange(source) {
 			continue
 		}
 		if source != one.sources[0] {
@@ -81,29 +100,51 @@ func (r *run) statefulCalls() error {
 		if _, err := r.statefulCall(st); err != nil {
 			return err
 		}
-		for timerBytes < maxTimerBytes {
-			key, at, due := st.PopTimer()
-			if !due {
-				break
-			}
-			r.from.records = []record.Record{{Key: key, Timestamp: at, OffsetDelta: noOffset}}
-			r.from.intact[0], r.call.Timer = false, true
-			size, err := r.statefulCall(st)
-			if err != nil {
-				return err
-			}
-			timerBytes += size + timerItemBytes + len(key)
+		if err := r.fireTimers(st, &timerBytes); err != nil {
+			return err
+		}
+	}
+	if tick != nil && r.inRange(0) {
+		rest := *tick
+		rest.Elapsed = 0
+		st.Advance(max(idleTo, st.Target(rest)))
+		r.from, one.sources[0] = one, 0
+		if err := r.fireTimers(st, &timerBytes); err != nil {
+			return err
 		}
 	}
 	st.Flush()
 	return r.state.Table.Err()
 }
 
+// fireTimers calls the stage for the timers that are due, until produced reaches maxTimerBytes. r.from must have room
+// for one record.
+func (r *run) fireTimers(st *state.Stage, produced *int) error {
+	for *produced < maxTimerBytes {
+		key, at, due := st.PopTimer()
+		if !due {
+			break
+		}
+		r.from.records = []record.Record{{Key: key, Timestamp: at, OffsetDelta: noOffset}}
+		r.from.intact[0], r.call.Timer = false, true
+		size, err := r.statefulCall(st)
+		if err != nil {
+			return err
+		}
+		*produced += size + timerItemBytes + len(key)
+	}
+	return nil
+}
+
 // statefulCall processes the only record of r.from, and returns the size of what it has produced.
 func (r *run) statefulCall(st *state.Stage) (size int, err error) {
 	failed := r.outcome.Failed
 	r.call.BaseTimestamp = r.from.records[0].Timestamp
-	st.Begin(r.call.BaseTimestamp)
+	if at := r.call.BaseTimestamp; r.state.Held && !r.call.Timer {
+		st.BeginHeld(at, r.state.Tick != nil || at != r.in.Records[r.source(0)].Timestamp)
+	} else {
+		st.Begin(at)
+	}
 	if codec := r.out.decoding.codec; codec != nil && !r.call.Timer {
 		err = r.decodedCalls()
 	} else {

@@ -8,7 +8,7 @@ import (
 
 // A stored key is the stage's name, a zero byte, a kind, and the rest. See docs/formats/state.md.
 const (
-	kindClock = 'c' // no rest; the value is the stream time
+	kindClock = 'c' // no rest; the value is an encoded clock
 	kindValue = 'k' // the module's key; the value has a header
 	kindTimer = 't' // the time and the module's key; the value is one zero byte
 )
@@ -20,8 +20,9 @@ const (
 )
 
 const (
-	timeBytes = 8
-	never     = math.MaxInt64
+	timeBytes      = 8
+	heldClockBytes = 2*timeBytes + 1
+	never          = math.MaxInt64
 )
 
 func prefixOf(stage string, kind byte) string { return stage + "\x00" + string(kind) }
@@ -58,7 +59,7 @@ func split(key []byte) (stage []byte, kind byte, rest []byte) {
 func Valid(key, value []byte) bool {
 	switch _, kind, rest := split(key); kind {
 	case kindClock:
-		return value == nil || len(value) == timeBytes
+		return value == nil || len(value) == timeBytes || len(value) == heldClockBytes
 	case kindTimer:
 		return len(rest) >= timeBytes && (value == nil || len(value) == 1)
 	case kindValue:

@@ -1,6 +1,6 @@
 package state
 
-import "math"
+import "bytes"
 
 // Stage is the part of a table that belongs to one stage. It implements abi.State.
 type Stage struct {
@@ -9,15 +9,11 @@ type Stage struct {
 	clockKey       []byte
 	key            []byte // scratch
 	clock
-	begun   clock // at Begin
-	mark    int
-	written int
-}
-
-type clock struct {
-	time      int64  // stream time
-	timerFrom string // no timer has a smaller stored key
-	timerAt   int64  // no timer is due earlier
+	recordTime int64 // of the current call, if it began with BeginHeld
+	readTime   bool  // the current call has read stream time
+	begun      clock // at Begin
+	mark       int
+	written    int
 }
 
 // Stage opens the state of the stage with this name, which must not contain a zero byte.
@@ -27,11 +23,11 @@ func (t *Table) Stage(name string) *Stage {
 	}
 	s := &Stage{
 		table: t, values: prefixOf(name, kindValue), timers: prefixOf(name, kindTimer),
-		clockKey: []byte(prefixOf(name, kindClock)),
+		clockKey: []byte(prefixOf(name, kindClock)), recordTime: unknown,
 	}
-	s.clock = clock{time: math.MinInt64, timerFrom: s.timers, timerAt: math.MinInt64}
+	s.clock = clock{time: unknown, seen: unknown, timerFrom: s.timers, timerAt: unknown}
 	if stored := t.get(s.clockKey); stored != nil {
-		s.time = timeOf(stored)
+		s.decode(stored)
 	}
 	t.stages[name] = s
 	return s
@@ -40,13 +36,13 @@ func (t *Table) Stage(name string) *Stage {
 // Begin starts a call for a record or a timer, and advances stream time to its timestamp.
 func (s *Stage) Begin(timestamp int64) {
 	s.begun, s.mark, s.written = s.clock, s.table.Mark(), 0
-	s.time = max(s.time, timestamp)
+	s.time, s.recordTime, s.readTime = max(s.time, timestamp), unknown, false
 }
 
 // Undo reverts the changes of the call. Stream time stays, so that the call can be repeated.
 func (s *Stage) Undo() {
 	s.table.revert(s.mark)
-	s.timerFrom, s.timerAt, s.written = s.begun.timerFrom, s.begun.timerAt, 0
+	s.timerFrom, s.timerAt, s.written, s.readTime = s.begun.timerFrom, s.begun.timerAt, 0, false
 }
 
 // Abort reverts the call, including its effect on stream time.
@@ -60,13 +56,17 @@ func (s *Stage) Written() int { return s.written }
 
 // Flush writes stream time to the table. It must follow the last call of a run.
 func (s *Stage) Flush() {
-	if stored := s.table.get(s.clockKey); stored == nil || timeOf(stored) != s.time {
-		s.table.set(s.clockKey, appendTime(nil, s.time))
+	s.recordTime = unknown
+	if now := s.encode(); !bytes.Equal(s.table.get(s.clockKey), now) {
+		s.table.set(s.clockKey, now)
 	}
 }
 
-// Time is the greatest timestamp so far.
-func (s *Stage) Time() int64 { return s.time }
+// Time is the stream time. For the rest of the call, values expire relative to it: see BeginHeld.
+func (s *Stage) Time() int64 {
+	s.readTime = true
+	return s.time
+}
 
 func (s *Stage) valueKey(key []byte) []byte {
 	s.key = append(append(s.key[:0], s.values...), key...)
@@ -85,7 +85,7 @@ func (s *Stage) set(key, value []byte) {
 
 func (s *Stage) live(stored []byte) bool {
 	_, expires := decodeValue(stored)
-	return expires == never || expires > s.time
+	return expires == never || expires > s.now()
 }
 
 // Get returns a value unless it has expired.
@@ -100,8 +100,8 @@ func (s *Stage) Get(key []byte) (value []byte, found bool) {
 
 // Put stores a value that expires after ttl milliseconds of stream time, or never if ttl is 0.
 func (s *Stage) Put(key, value []byte, ttl int64) {
-	expires := s.time + ttl
-	if expires <= s.time { // no ttl, or an overflow
+	expires := s.now() + ttl
+	if expires <= s.now() { // no ttl, or an overflow
 		expires = never
 	}
 	s.set(s.valueKey(key), encodeValue(value, expires))
@@ -146,20 +146,22 @@ func (s *Stage) DeleteTimer(key []byte, at int64) { s.set(s.timerKey(key, at), n
 
 // PopTimer removes the first timer, by time and then by key, if stream time has reached it.
 func (s *Stage) PopTimer() (key []byte, at int64, due bool) {
-	if s.timerAt > s.time {
+	if s.timerAt > s.time || !s.findTimer() || s.timerAt > s.time {
 		return nil, 0, false
 	}
+	stored := []byte(s.timerFrom)
+	s.table.set(stored, nil)
+	return stored[len(s.timers)+timeBytes:], s.timerAt, true
+}
+
+// findTimer moves timerFrom and timerAt to the first timer, and reports whether there is one.
+func (s *Stage) findTimer() bool {
 	end := behind(s.timers)
 	first, value := s.table.first(s.timerFrom, end, func([]byte) bool { return true })
 	if value == nil {
 		s.timerFrom, s.timerAt = end, never
-		return nil, 0, false
+		return false
 	}
-	stored := []byte(first)
-	s.timerFrom, s.timerAt = first, timeOf(stored[len(s.timers):])
-	if s.timerAt > s.time {
-		return nil, 0, false
-	}
-	s.table.set(stored, nil)
-	return stored[len(s.timers)+timeBytes:], s.timerAt, true
+	s.timerFrom, s.timerAt = first, timeOf([]byte(first[len(s.timers):]))
+	return true
 }
