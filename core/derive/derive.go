@@ -119,4 +119,7 @@ type Progress struct {
 	Led bool
 	// The partition may be in the middle of a stretch by any version from First to Last.
 	First, Last uint64
+	// StreamTime and WaitingFor are as in api.DerivationProgress. Manager.AddStreamTimes sets them.
+	StreamTime int64
+	WaitingFor string
 }

@@ -77,10 +77,13 @@ func (t *task) syncOutput(ctx context.Context, r reach, number int32) error {
 
 // awaitMore waits for records behind the source offset next, and makes them durable: nothing is derived before,
 // as an output would keep what a power loss takes from the source, and take the records that come in its place for
-// what it has. A sync is made only when there is something new, so that an idle source costs none.
+// what it has. A sync is made only when there is something new, so that an idle source costs none. It also
+// returns when stream time may have to advance.
 func (t *task) awaitMore(ctx context.Context, next int64) error {
 	select {
 	case <-t.source.Advanced(next):
+	case <-t.alarm():
+		return nil
 	case <-ctx.Done():
 		return ctx.Err()
 	}

@@ -143,6 +143,7 @@ func (p *fakePartition) Append(ctx context.Context, a partition.Append) (partiti
 		}
 		p.positions[at.Origin] = at
 	}
+	done := partition.Appended{BaseOffset: p.next}
 	for b, err := range record.All(slices.Clone(a.Data)) {
 		if err != nil {
 			return partition.Appended{}, err
@@ -153,7 +154,19 @@ func (p *fakePartition) Append(ctx context.Context, a partition.Append) (partiti
 	}
 	close(p.advanced)
 	p.advanced = make(chan struct{})
-	return partition.Appended{}, nil
+	return done, nil
+}
+
+func (p *fakePartition) Inflow() partition.Inflow {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	in := partition.Inflow{End: p.next}
+	for origin, at := range p.positions {
+		if at.Plan == "" {
+			in.Fed, in.Origins = true, append(in.Origins, origin)
+		}
+	}
+	return in
 }
 
 func (p *fakePartition) Leads() bool {

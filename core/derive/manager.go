@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/wasmill/wasmill/core/internal/transforms/streamtime"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/transform"
 	"github.com/wasmill/wasmill/wasm/abi"
@@ -36,6 +37,7 @@ type derivation struct {
 	cancel     func()          // ends the tasks
 	ctx        context.Context // of the tasks
 	wait       sync.WaitGroup  // for the tasks
+	tracker    *streamtime.Tracker
 
 	locals map[int32]*localState // by source partition
 	books  map[int32]*book       // likewise
@@ -106,6 +108,7 @@ func (m *Manager) replace(ctx context.Context, old *derivation, spec Spec) *deri
 		d.pipeline = m.options.Load(ctx, pipelineSpec(spec.Derivation, spec.Version, spec.Stages))
 	}
 	d.ctx, d.cancel = context.WithCancel(ctx)
+	d.tracker = m.newTracker(spec.Derivation)
 	if old != nil {
 		d.partitions, d.sources, d.allHere, d.locals, d.books = old.partitions, old.sources, old.allHere, old.locals, old.books
 		old.stop()
@@ -180,6 +183,7 @@ func (m *Manager) newTask(d *derivation, at SourceAt, saved *versions) *task {
 		logger: m.options.Logger.With("derivation", d.meta.Name, "partition", at.Number), local: d.localOf(at.Number),
 		book: d.bookOf(at.Number),
 	}
+	t.ticker = ticker{tracker: d.tracker, advanced: time.Now()}
 	if m.options.Guard != nil {
 		t.guard = m.options.Guard(d.meta)
 	}

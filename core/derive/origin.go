@@ -2,6 +2,7 @@ package derive
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -11,6 +12,21 @@ const originPrefix = "derivation/"
 // originOf is the name under which the task of a derivation on a partition of its source keeps its positions.
 func originOf(id uint64, partition int32) string {
 	return fmt.Sprintf("%s%d/%d", originPrefix, id, partition)
+}
+
+// laneOriginOf is the name under which that task saves its streamtime.Lane in the source.
+func laneOriginOf(id uint64, partition int32) string {
+	return fmt.Sprintf("%s%d/time/%d", originPrefix, id, partition)
+}
+
+// derivationsOf returns the distinct derivations of origins.
+func derivationsOf(origins []string) (ids []uint64) {
+	for _, origin := range origins {
+		if id, ok := DerivationOf(origin); ok && !slices.Contains(ids, id) {
+			ids = append(ids, id)
+		}
+	}
+	return ids
 }
 
 // DerivationOf is the id of the derivation whose position is kept under an origin; false if it is another's.

@@ -36,6 +36,7 @@ func (t *task) current() (transform.Plan, error) {
 	// A version that is already running keeps its partitioning, so that no key moves in the middle of the stream.
 	plan.Rekey = t.plan.Rekey ||
 		t.plan.Version != t.meta.Version && t.Loader.Image().AgreedVersion() >= transform.RekeyVersion
+	plan.Held = t.plan.Held || t.mustHold()
 	for _, target := range t.targets {
 		if now, err := t.Topics.Topic(target.Name); err == nil && now.ID == target.ID && !plan.Full() {
 			plan = plan.With(now)

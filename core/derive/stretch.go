@@ -30,6 +30,7 @@ type stretch struct {
 	failed  error           // the first failure to read an output partition's position
 	tally   account.Tally   // of the records that it has taken
 	paused  *pausedError    // the record before which it ends; nil for none
+	reaches laneState       // the task's lane after it
 
 	state       *pipeline.State // nil if the derivation keeps none
 	stateBefore int64           // its size at begin
@@ -42,7 +43,7 @@ func (t *task) newStretch(ctx context.Context) (*stretch, error) {
 		return nil, err
 	}
 	s := &stretch{
-		task: t, begin: t.next.Load(), end: math.MaxInt64, through: through, follows: map[string]bool{},
+		task: t, begin: t.next.Load(), end: math.MaxInt64, through: through, follows: map[string]bool{}, reaches: t.lane,
 		topics: transform.NewPlanned(t.Topics, through, t.plan, t.finishing()),
 	}
 	if t.finishing() {
@@ -96,6 +97,7 @@ func (t *task) derive(ctx context.Context, f partition.Fetched) (next int64, err
 		return 0, err
 	}
 	t.count(s.tally)
+	t.lane = s.reaches
 	return next, nil
 }
 
@@ -105,7 +107,9 @@ func (s *stretch) run(ctx context.Context, f partition.Fetched) (next int64, err
 	x := transform.GetTransformer()
 	defer transform.PutTransformer(x)
 	for batch, err := range record.All(f.Batches) {
-		if err == nil {
+		if err == nil && batch.IsControl() {
+			next, err = s.applyTick(ctx, x, batch)
+		} else if err == nil {
 			next, err = s.transform(ctx, x, batch)
 		}
 		if err != nil {
@@ -209,7 +213,13 @@ func (s *stretch) take(x *transform.Transformer, base, behind int64) (next int64
 	indexOf := func(offset int64) int {
 		return sort.Search(len(s.source), func(source int) bool { return offsetOf(source) >= offset })
 	}
-	s.tally.AddResult(&x.Result, indexOf(s.begin), indexOf(next))
+	first, end := indexOf(s.begin), indexOf(next)
+	if !s.ticks() {
+		s.tally.AddResult(&x.Result, first, end)
+	} else if first < end {
+		s.tally.AddTimers(&x.Result)
+	}
+	s.observe(&x.Result, first, end)
 	// In source order, because a stage may also route to the output.
 	for own, routed := x.Result.Own, x.Result.Routed; len(own)+len(routed) > 0 && err == nil; {
 		if len(routed) == 0 || len(own) > 0 && own[0].Source <= routed[0].Source {
@@ -334,4 +344,18 @@ func (s *stretch) appendAll(
 		done(o, err)
 	}
 	return nil
+}
+
+// before is what was fetched of the records before a source offset.
+func before(f partition.Fetched, offset int64) partition.Fetched {
+	kept, end := 0, offset
+	for batch, err := range record.All(f.Batches) {
+		if err != nil || batch.BaseOffset() >= offset {
+			break // what cannot be read is found when it is derived
+		}
+		kept += len(batch)
+		end = max(end, batch.NextOffset())
+	}
+	f.Batches, f.Next = f.Batches[:kept], min(f.Next, end)
+	return f
 }

@@ -14,7 +14,6 @@ import (
 	"github.com/wasmill/wasmill/core/internal/transforms/account"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/partition"
-	"github.com/wasmill/wasmill/core/record"
 	"github.com/wasmill/wasmill/core/transform"
 	"github.com/wasmill/wasmill/wasm/pipeline"
 	"github.com/wasmill/wasmill/wasm/state"
@@ -56,6 +55,7 @@ type task struct {
 	begun    chan struct{}          // closed by the task when there is a saved position: begin is not needed any more
 	cancel   context.CancelFunc     // ends the task
 	ended    chan struct{}          // closed when it has
+	bulletin bulletin
 	local    *localState
 	book     *book
 
@@ -72,6 +72,8 @@ type task struct {
 	targets  []transform.Topic   // the plan's topics, as it has them, without those that are deleted
 	replaced *transform.Pipeline // the version of the plan when it is another than the task's; nil until it is needed
 	table    *state.Table        // the state as of next; nil if the derivation keeps none
+	lane     laneState           // as of next
+	ticker   ticker
 }
 
 // settle decides where to begin without a saved position, unless that is at a time: see savedPosition.
@@ -173,15 +175,20 @@ func (t *task) attempt(ctx context.Context) error {
 		return err
 	}
 	t.book.known.Store(true)
+	t.publish()
 	t.noteBegun()
 	if t.meta.Paused {
 		return t.rest(ctx)
 	}
 	for ctx.Err() == nil {
 		moved, err := t.advance(ctx)
+		if err == nil {
+			err = t.tick(ctx)
+		}
 		if err != nil {
 			return err
 		}
+		t.publish()
 		if !moved && !t.moreArrives(ctx) || time.Since(t.savedAt) > saveEvery || t.stateFull() {
 			if err := t.save(ctx, t.plan); err != nil {
 				return err
@@ -220,6 +227,9 @@ func (t *task) savedPosition(ctx context.Context) (saved partition.Position, fou
 	if err == nil {
 		t.resumed = false // next is ahead of the account until the task has resumed
 		saved.Plan, err = t.book.restore(saved.Plan)
+	}
+	if err == nil {
+		err = t.resumeLane(ctx)
 	}
 	if err != nil {
 		return saved, false, fmt.Errorf("read the saved position: %w", err)
@@ -319,7 +329,7 @@ func (t *task) save(ctx context.Context, plan transform.Plan) error {
 	t.versions.maybe(plan.Version)
 	position := partition.OffsetPosition(t.origin, next)
 	position.Plan = t.book.prefix(t.Loader.Image()) + encoded
-	if _, err := t.source.Append(ctx, partition.Append{Positions: []partition.Position{position}}); err != nil {
+	if _, err := t.source.Append(ctx, partition.Append{Positions: t.withLane(position)}); err != nil {
 		return fmt.Errorf("save the position: %w", err)
 	}
 	t.saved, t.savedAt = next, time.Now()
@@ -370,6 +380,11 @@ func (t *task) advance(ctx context.Context) (moved bool, err error) {
 	}
 	if t.finishing() {
 		f = before(f, t.until)
+	} else if t.mustHold() { // the first derived records have arrived since the refresh
+		return true, nil
+	}
+	if f.Next == next || f.Next >= f.HighWatermark {
+		t.lane.caughtUp = time.Now()
 	}
 	if len(f.Batches) == 0 { // there is nothing more, or what was there has been compacted away
 		t.next.Store(f.Next)
@@ -388,18 +403,4 @@ func (t *task) advance(ctx context.Context) (moved bool, err error) {
 func (t *task) count(finished account.Tally) {
 	t.book.add(finished, t.meta)
 	t.pipeline.Count(finished)
-}
-
-// before is what was fetched of the records before a source offset.
-func before(f partition.Fetched, offset int64) partition.Fetched {
-	kept, end := 0, offset
-	for batch, err := range record.All(f.Batches) {
-		if err != nil || batch.BaseOffset() >= offset {
-			break // what cannot be read is found when it is derived
-		}
-		kept += len(batch)
-		end = max(end, batch.NextOffset())
-	}
-	f.Batches, f.Next = f.Batches[:kept], min(f.Next, end)
-	return f
 }

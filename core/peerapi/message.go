@@ -33,6 +33,7 @@ const (
 	CallValidate                      // Validate, answered with Validated; agreed version 6
 	CallOnBehalf                      // OnBehalf, answered with Charged; agreed version 7
 	CallAppendThrough                 // AppendThrough, answered with Appended; agreed version 9
+	CallReport                        // Report, answered with Reported; agreed version 10
 )
 
 // version is that of all messages.

@@ -12,6 +12,7 @@ import (
 
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/internal/transforms/streamtime"
 	"github.com/wasmill/wasmill/core/partition"
 	"github.com/wasmill/wasmill/core/record"
 )
@@ -39,6 +40,7 @@ var requests = []struct {
 	{CallDescribe, &Describe{orders}, "0114c801ac02066f7264657273047261772062617463686573"},
 	{CallServe, &Serve{Version: 300}, "0116c801ac027261772062617463686573"},
 	{CallDerivation, &Derivation{ID: 3, Begun: true}, "0118c80103017261772062617463686573"},
+	{CallReport, &Report{ID: 3}, "012ac801037261772062617463686573"},
 	{CallMeasure, &Measure{}, "011ac8017261772062617463686573"},
 	{CallProduceIn, &ProduceIn{Produce{Partition: orders}, record.Transaction{ProducerID: 7, Epoch: 3}}, "0120c801ac02066f72646572730400000e067261772062617463686573"},
 	{CallValidate, &Validate{Topic: "seen", Number: 1, LeaderEpoch: 2, Offset: 3}, "0124c801047365656e0204067261772062617463686573"},
@@ -70,6 +72,11 @@ var answers = []struct {
 		Stats:    []api.StageStats{{Stage: 1, Module: "m@1", Records: 1, Kept: 2, Emitted: 3, Routed: 4, DeadLettered: 5, Dropped: 6, Rejected: 7, Failed: 8, Fuel: 9, ElapsedNS: 10}},
 	}, "01000102036d40310401d00f01650102036d4031020406080a0c0e1012141e000000"},
 	{&Measured{Partitions: []MeasuredPartition{{TopicID: 300, Number: 1, Records: 2, Bytes: 3}}}, "0101ac0202040607000000"},
+	{&Reported{Partitions: []streamtime.Report{{
+		Partition: 1, Next: 2, Lane: streamtime.Lane{Source: 3, Output: 4, Shifted: true},
+		Inflow: streamtime.Inflow{End: 5, Fed: true, Feeders: []uint64{6}, Produced: 7, ProducedAgo: 8},
+		Quiet:  9, Buffering: true, Stalled: "s", StreamTime: 10, WaitingFor: "w",
+	}}}, "010102040608010a0101060e101201017314017714000000"},
 	{&Coordinated{Answer: []byte("{}")}, "01027b7d04000000"},
 	{&Validated{LogEpoch{300, 2}, 3}, "01ac02040605000000"},
 	{&FetchedEpochs{Epochs: []LogEpoch{{300, 2}}}, "010001ac020406000000"},

@@ -111,6 +111,8 @@ func (a *Server) dispatch(ctx context.Context, r peerRequest) ([]byte, error) {
 		return carryOut(ctx, r, a.describe)
 	case peerapi.CallDerivation:
 		return carryOut(ctx, r, a.derivation)
+	case peerapi.CallReport:
+		return carryOut(ctx, r, a.report)
 	case peerapi.CallMeasure:
 		return carryOut(ctx, r, a.measure)
 	case peerapi.CallCoordinate:
@@ -249,6 +251,10 @@ func (a *Server) derivation(ctx context.Context, m *peerapi.Derivation, _ []byte
 	p := a.Derivations.Pipeline(m.ID) // last: what failed before the offsets above is in it
 	answer.Failures, answer.Stats = shape.Failures(p.Failures()), shape.Stats(p.Stats())
 	return answer, err
+}
+
+func (a *Server) report(_ context.Context, m *peerapi.Report, _ []byte) (*peerapi.Reported, error) {
+	return &peerapi.Reported{Partitions: a.Derivations.Reports(m.ID)}, nil
 }
 
 func (a *Server) measure(context.Context, *peerapi.Measure, []byte) (*peerapi.Measured, error) {

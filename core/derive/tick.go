@@ -1,0 +1,162 @@
+package derive
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/wasmill/wasmill/core/internal/transforms/streamtime"
+	"github.com/wasmill/wasmill/core/metadata"
+	"github.com/wasmill/wasmill/core/partition"
+	"github.com/wasmill/wasmill/core/record"
+	"github.com/wasmill/wasmill/core/transform"
+	"github.com/wasmill/wasmill/wasm/state"
+)
+
+const (
+	// watchEvery is how often a task with pending timers checks whether a tick would make one due.
+	watchEvery = 200 * time.Millisecond
+	// tickEvery is how often held stream time advances if no timer is due, so that expired values can be removed.
+	tickEvery = 10 * time.Second
+)
+
+// ticker is what a task remembers between its ticks.
+type ticker struct {
+	tracker *streamtime.Tracker // shared by the derivation's tasks
+
+	image    *metadata.Image // from which declared was computed
+	declared []uint64
+
+	unread     int64     // the source offset after the last tick
+	checked    time.Time // when the watermark was last requested
+	advanced   time.Time // when the last tick was written, or the task was created
+	applied    time.Time // up to when ticks have applied the idle time
+	wake       time.Time // when the next check is due; zero if only a record can change its result
+	waitingFor string
+}
+
+// stages returns the state of the stateful stages.
+func (t *task) stages() (stages []*state.Stage) {
+	if t.table != nil {
+		for _, name := range t.pipeline.StateNames() {
+			stages = append(stages, t.table.Stage(name))
+		}
+	}
+	return stages
+}
+
+// writers is inflow with the derivations that are configured to write to the source but have not done so yet.
+func (t *task) writers() streamtime.Inflow {
+	if image := t.Loader.Image(); image != t.ticker.image {
+		t.ticker.image, t.ticker.declared = image, declaredFeeders(image, t.meta.Topic)
+	}
+	in := t.inflow()
+	in.Fed, in.Feeders = in.Fed || len(t.ticker.declared) > 0, slices.Concat(in.Feeders, t.ticker.declared)
+	return in
+}
+
+// mustHold reports whether records must stop advancing stream time. That changes their results, so it takes a new plan.
+func (t *task) mustHold() bool {
+	return !t.plan.Held && t.stateful() && hasWatermarks(t.Loader.Image()) && t.writers().Fed
+}
+
+// alarm fires when tick must be called again although no record has arrived.
+func (t *task) alarm() <-chan time.Time {
+	if t.ticker.wake.IsZero() {
+		return nil
+	}
+	return time.After(time.Until(t.ticker.wake))
+}
+
+// tick appends a tick to the source if that advances stream time usefully.
+func (t *task) tick(ctx context.Context) error {
+	k, stages := &t.ticker, t.stages()
+	k.wake = time.Time{}
+	if len(stages) == 0 || !hasWatermarks(t.Loader.Image()) || !t.plan.Held && t.meta.IdleTimeoutMS <= 0 {
+		k.waitingFor = "a later record"
+		return nil
+	}
+	timers := slices.ContainsFunc(stages, func(s *state.Stage) bool { return s.NextTimer() != math.MaxInt64 })
+	if err := t.table.Err(); err != nil || !timers && !t.plan.Held || t.next.Load() < k.unread {
+		return err
+	}
+	if k.wake = k.checked.Add(watchEvery); !timers {
+		k.wake = k.checked.Add(tickEvery)
+	}
+	if time.Now().Before(k.wake) {
+		return nil
+	}
+	tick, now := t.nextTick(ctx), time.Now()
+	k.checked, k.wake = now, now.Add(watchEvery)
+	if idleAt := t.lane.lastRecord.Add(idleTimeout(t.meta)); !t.plan.Held && idleAt.After(k.wake) {
+		k.wake = idleAt
+	}
+	if !slices.ContainsFunc(stages, func(s *state.Stage) bool { return s.NextTimer() <= min(s.Target(tick.Tick), math.MaxInt64-1) }) {
+		tick.Elapsed = 0
+		if now.Sub(k.advanced) < tickEvery || !slices.ContainsFunc(stages, func(s *state.Stage) bool { return s.Target(tick.Tick) > s.Time() }) {
+			return nil
+		}
+	}
+	return t.appendTick(ctx, tick, now)
+}
+
+// nextTick returns the tick that holds at the end of the source.
+func (t *task) nextTick(ctx context.Context) streamtime.Tick {
+	k, in := &t.ticker, t.writers()
+	w, asOf := k.tracker.Watermark(ctx, in)
+	tick := streamtime.Tick{Derivation: cmp.Or(t.meta.FirstID, t.meta.ID), Offset: in.End}
+	tick.Watermark, tick.Stalled = w.Time, w.Stalled
+	tick.Idle = k.tracker.Idle(w) && t.next.Load() >= in.End && !asOf.Before(t.lane.lastRecord)
+	idleFor := min(w.Quiet, time.Since(t.lane.lastRecord)) - idleTimeout(t.meta)
+	switch {
+	case tick.Idle && t.meta.IdleTimeoutMS > 0 && idleFor > 0:
+		tick.Elapsed = min(idleFor, time.Since(k.applied)).Milliseconds()
+		k.waitingFor = "the wall clock, because the source is idle"
+	case t.plan.Held && !k.tracker.Idle(w):
+		k.waitingFor = w.Holder
+	case t.meta.IdleTimeoutMS > 0:
+		k.waitingFor = "a later record, or the idle timeout"
+	default:
+		k.waitingFor = "a later record"
+	}
+	return tick
+}
+
+func (t *task) appendTick(ctx context.Context, tick streamtime.Tick, now time.Time) error {
+	batch, err := tick.Batch(now.UnixMilli())
+	var done partition.Appended
+	if err == nil {
+		done, err = t.source.Append(ctx, partition.Append{Data: batch, Guard: t.guard})
+	}
+	if err != nil {
+		return fmt.Errorf("advance stream time: %w", err)
+	}
+	k := &t.ticker
+	k.unread, k.advanced = done.BaseOffset+1, now
+	if tick.Elapsed > 0 && done.BaseOffset == tick.Offset {
+		k.applied = now
+	}
+	return nil
+}
+
+// ticks reports whether the batch at hand is a tick.
+func (s *stretch) ticks() bool { return s.state != nil && s.state.Tick != nil }
+
+// applyTick is transform for a tick. Ticks of other derivations have no effect.
+func (s *stretch) applyTick(ctx context.Context, x *transform.Transformer, batch record.Batch) (next int64, err error) {
+	if s.state != nil && len(s.through.StateNames()) > 0 {
+		tick, err := streamtime.ParseTick(batch)
+		if err != nil {
+			return 0, err
+		}
+		if tick.Derivation == cmp.Or(s.meta.FirstID, s.meta.ID) {
+			s.state.Tick = &tick.Tick
+			defer func() { s.state.Tick = nil }()
+			return s.transform(ctx, x, batch)
+		}
+	}
+	return min(batch.NextOffset(), s.end), nil
+}

@@ -1,0 +1,112 @@
+package derive
+
+import (
+	"context"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/wasmill/wasmill/core/internal/transforms/streamtime"
+	"github.com/wasmill/wasmill/core/metadata"
+)
+
+// legacyIdleTimeout is when an upstream partition becomes idle for a derivation that predates the setting.
+const legacyIdleTimeout = 30 * time.Second
+
+// remoteReporter is implemented by Topics whose partitions may be led by other brokers.
+type remoteReporter interface {
+	RemoteReports(ctx context.Context, source string, id uint64) []streamtime.Report
+}
+
+// graph implements streamtime.Graph.
+type graph struct{ *Manager }
+
+func (m *Manager) newTracker(d *metadata.Derivation) *streamtime.Tracker {
+	return streamtime.NewTracker(graph{m}, d.ID, idleTimeout(d))
+}
+
+func idleTimeout(d *metadata.Derivation) time.Duration {
+	switch {
+	case d.IdleTimeoutMS < 0:
+		return streamtime.Forever
+	case d.IdleTimeoutMS == 0:
+		return legacyIdleTimeout
+	}
+	return time.Duration(d.IdleTimeoutMS) * time.Millisecond
+}
+
+func (g graph) Upstream(id uint64) (streamtime.Upstream, bool) {
+	image := g.options.Loader.Image()
+	if !image.KnewDerivation(id) { // its records arrived before its metadata
+		return streamtime.Upstream{ID: id, Name: strconv.FormatUint(id, 10), Partitions: 1}, true
+	}
+	d := image.DerivationByID(id)
+	if d == nil || image.Topic(d.Topic) == nil {
+		return streamtime.Upstream{}, false
+	}
+	return streamtime.Upstream{
+		ID: id, Name: d.Name, Topic: d.Topic, Partitions: image.Topic(d.Topic).Partitions,
+		Feeders: declaredFeeders(image, d.Topic), Advances: d.IdleTimeoutMS > 0,
+	}, true
+}
+
+func (g graph) Reports(ctx context.Context, of streamtime.Upstream) map[int32]streamtime.Report {
+	all := g.Manager.Reports(of.ID)
+	if others, ok := g.options.Topics.(remoteReporter); ok && len(all) < int(of.Partitions) {
+		all = append(all, others.RemoteReports(ctx, of.Topic, of.ID)...)
+	}
+	reports := make(map[int32]streamtime.Report, len(all))
+	for _, r := range all {
+		if other, twice := reports[r.Partition]; !twice || r.Inflow.End > other.Inflow.End { // a deposed leader has less
+			reports[r.Partition] = r
+		}
+	}
+	return reports
+}
+
+// declaredFeeders returns the derivations whose settings name a topic as a destination. metadata.FeedsInto also
+// guesses from configurations; a wrong guess would hold stream time.
+func declaredFeeders(image *metadata.Image, topic string) (ids []uint64) {
+	names := func(s metadata.Stage) bool { return s.DeadLetterTopic == topic || slices.Contains(s.Routes, topic) }
+	for _, d := range image.Derivations() {
+		if d.Output == topic || slices.ContainsFunc(d.Stages, names) {
+			ids = append(ids, d.ID)
+		}
+	}
+	return ids
+}
+
+// Reports returns the event time that a derivation has reached in the source partitions that this broker leads. A
+// partition is absent until its task has resumed.
+func (m *Manager) Reports(id uint64) (reports []streamtime.Report) {
+	m.mu.Lock()
+	var tasks []*task
+	if d := m.running[id]; d != nil {
+		tasks = d.tasks
+	}
+	m.mu.Unlock()
+	for _, t := range tasks {
+		if r, ok := t.report(); ok {
+			reports = append(reports, r)
+		}
+	}
+	return reports
+}
+
+// AddStreamTimes sets StreamTime and WaitingFor in the progress of a derivation, as the leader of each partition
+// reports them.
+func (m *Manager) AddStreamTimes(ctx context.Context, id uint64, progress []Progress) {
+	of, exists := graph{m}.Upstream(id)
+	if !exists || len(m.Pipeline(id).StateNames()) == 0 || !hasWatermarks(m.options.Loader.Image()) {
+		return
+	}
+	reports := graph{m}.Reports(ctx, of)
+	for i := range progress {
+		r := reports[progress[i].Partition]
+		progress[i].StreamTime, progress[i].WaitingFor = r.StreamTime, r.WaitingFor
+	}
+}
+
+func hasWatermarks(image *metadata.Image) bool {
+	return image.AgreedVersion() >= metadata.WatermarkVersion
+}

@@ -1,0 +1,228 @@
+package streamtime
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+)
+
+const (
+	// reuseFor is how long the tasks of a derivation share one answer of an upstream derivation.
+	reuseFor = 100 * time.Millisecond
+	// forgetAfter is how long a tracker remembers a derivation that it is not asked about.
+	forgetAfter = time.Minute
+)
+
+// Watermark describes the records that some inputs have yet to write.
+type Watermark struct {
+	// Time is a lower bound for their timestamps, if each original source partition is in time order. Idle inputs do not
+	// count. If all are idle, it is the greatest time that any of them has reached.
+	Time    int64
+	Quiet   time.Duration // for how long all inputs have been caught up and without records
+	Stalled bool          // an input is behind, paused, failing or unreachable
+	Holder  string        // the input that determines Time
+}
+
+// noInput is neutral in Tracker.merge.
+var noInput = Watermark{Time: Unknown, Quiet: Forever}
+
+// Upstream is a derivation that writes to a topic.
+type Upstream struct {
+	ID         uint64
+	Name       string
+	Topic      string   // its source
+	Partitions int32    // of the source
+	Feeders    []uint64 // derivations that are configured to write to the source
+	Advances   bool     // its timers fire on a quiet source
+}
+
+// Graph finds derivations and their progress.
+type Graph interface {
+	// Upstream returns false for a derivation that was deleted.
+	Upstream(id uint64) (Upstream, bool)
+	// Reports returns the current reports by source partition. It omits partitions whose leader does not answer.
+	Reports(ctx context.Context, of Upstream) map[int32]Report
+}
+
+// Tracker computes watermarks for the source partitions of one derivation. Safe for concurrent use.
+type Tracker struct {
+	graph   Graph
+	self    uint64
+	timeout time.Duration
+
+	mu        sync.Mutex // guards upstreams; held while reports are requested, so that tasks share them
+	upstreams map[uint64]*tracked
+}
+
+// tracked is what a tracker remembers of an upstream derivation.
+type tracked struct {
+	watermark    Watermark
+	began, ended time.Time // of the last request
+	visiting     bool      // routes can form cycles
+	barriers     map[int32]*barrier
+}
+
+// NewTracker returns a tracker for the derivation with the id self. Inputs are idle once they are quiet for timeout.
+func NewTracker(graph Graph, self uint64, timeout time.Duration) *Tracker {
+	return &Tracker{graph: graph, self: self, timeout: timeout, upstreams: map[uint64]*tracked{}}
+}
+
+// Idle reports whether all inputs of a watermark are idle.
+func (t *Tracker) Idle(w Watermark) bool { return w.Quiet >= t.timeout }
+
+// Watermark returns the watermark of a source partition. Every record that it covers is in the partition when the call
+// returns. The reports that it is based on are not older than asOf.
+func (t *Tracker) Watermark(ctx context.Context, in Inflow) (w Watermark, asOf time.Time) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	asOf = time.Now()
+	maps.DeleteFunc(t.upstreams, func(_ uint64, u *tracked) bool { return asOf.Sub(u.ended) > forgetAfter })
+	w = t.merge(t.feedersLocked(ctx, in.Feeders), producers(in, "the source"))
+	for _, id := range in.Feeders {
+		if u := t.upstreams[id]; u != nil && u.began.Before(asOf) {
+			asOf = u.began
+		}
+	}
+	return w, asOf
+}
+
+func producers(in Inflow, topic string) Watermark {
+	return Watermark{Time: in.Produced, Quiet: in.ProducedAgo, Holder: "producers of " + topic}
+}
+
+func (t *Tracker) merge(a, b Watermark) Watermark {
+	w := a
+	if idleA, idleB := t.Idle(a), t.Idle(b); idleA && (!idleB || b.Time > a.Time) || !idleB && b.Time < a.Time {
+		w = b
+	}
+	w.Quiet, w.Stalled = min(a.Quiet, b.Quiet), a.Stalled || b.Stalled
+	return w
+}
+
+func (t *Tracker) feedersLocked(ctx context.Context, ids []uint64) Watermark {
+	w := noInput
+	for _, id := range ids {
+		w = t.merge(w, t.derivationLocked(ctx, id))
+	}
+	return w
+}
+
+// derivationLocked returns the watermark of the outputs of a derivation.
+func (t *Tracker) derivationLocked(ctx context.Context, id uint64) Watermark {
+	upstream, exists := t.graph.Upstream(id)
+	if !exists || id == t.self {
+		delete(t.upstreams, id)
+		return noInput
+	}
+	u := t.upstreams[id]
+	if u == nil {
+		u = &tracked{barriers: map[int32]*barrier{}}
+		t.upstreams[id] = u
+	}
+	if u.visiting {
+		return noInput
+	}
+	if time.Since(u.ended) >= reuseFor {
+		u.visiting, u.began = true, time.Now()
+		u.watermark = t.sampleLocked(ctx, upstream, u)
+		u.visiting, u.ended = false, time.Now()
+	}
+	return u.watermark
+}
+
+func (t *Tracker) sampleLocked(ctx context.Context, of Upstream, u *tracked) Watermark {
+	reports, feeders := t.graph.Reports(ctx, of), slices.Clone(of.Feeders)
+	for _, r := range reports {
+		feeders = append(feeders, r.Inflow.Feeders...)
+	}
+	slices.Sort(feeders)
+	feeders = slices.Compact(feeders)
+	fed := t.feedersLocked(ctx, feeders)
+	if len(feeders) > 0 {
+		reports = t.graph.Reports(ctx, of) // again: each Inflow.End must include the records that fed covers
+	}
+	w := noInput
+	for number := range of.Partitions {
+		r, known := reports[number]
+		unsampled := slices.ContainsFunc(r.Inflow.Feeders, func(id uint64) bool { return !slices.Contains(feeders, id) })
+		lane := Watermark{Time: Unknown, Stalled: true, Holder: laneName(of, number, "not reporting")}
+		switch {
+		case !known || unsampled:
+		case len(feeders) > 0 || r.Inflow.Fed:
+			if u.barriers[number] == nil {
+				u.barriers[number] = &barrier{passed: Unknown}
+			}
+			lane = t.fedLane(of, r, fed, u.barriers[number])
+		default:
+			lane = ownLane(of, r)
+		}
+		w = t.merge(w, lane)
+	}
+	return w
+}
+
+func laneName(of Upstream, number int32, status string) string {
+	if status != "" {
+		status = " (" + status + ")"
+	}
+	return fmt.Sprintf("derivation %s, partition %d%s", of.Name, number, status)
+}
+
+// ownLane returns the watermark of a partition whose source is in time order.
+func ownLane(of Upstream, r Report) Watermark {
+	w := Watermark{Time: r.Lane.Output, Stalled: r.Stalled != "", Holder: laneName(of, r.Partition, r.Stalled)}
+	if !r.Lane.Shifted && !r.Buffering {
+		w.Time = max(w.Time, r.Lane.Source)
+	}
+	if r.Next >= r.Inflow.End && !w.Stalled && (!r.Buffering || !of.Advances) {
+		w.Quiet = r.Quiet
+	}
+	return w
+}
+
+// fedLane returns the watermark of a partition whose source is written by derivations with the watermark fed.
+func (t *Tracker) fedLane(of Upstream, r Report, fed Watermark, b *barrier) Watermark {
+	own := ownLane(of, r)
+	in := t.merge(t.merge(fed, producers(r.Inflow, "topic "+of.Topic)), Watermark{Time: own.Time, Quiet: Forever})
+	w := own
+	w.Quiet, w.Stalled = min(own.Quiet, in.Quiet), own.Stalled || in.Stalled
+	if !own.Stalled && !t.Idle(in) {
+		w.Holder = in.Holder
+	}
+	if r.Lane.Shifted || r.Buffering { // the input's time may not compare with the outputs' timestamps
+		if in.Stalled {
+			w.Time = b.passed
+			return w
+		}
+		if w.Quiet = own.Quiet; own.Time < in.Time {
+			in.Time, w.Holder = own.Time, own.Holder
+		}
+	}
+	w.Time = b.pass(in.Time, r.Next, r.Inflow.End)
+	return w
+}
+
+// barrier carries the watermark of a source partition over to the outputs of the task that reads it.
+type barrier struct {
+	passed  int64 // holds for the outputs
+	waiting bool
+	pending int64 // will hold for them once the task has reached end
+	end     int64
+}
+
+// pass takes a watermark that holds for the source from the offset end on, and the task's position. It returns the
+// latest watermark that the task has passed.
+func (b *barrier) pass(watermark, next, end int64) int64 {
+	if b.waiting && next >= b.end {
+		b.passed, b.waiting = b.pending, false
+	}
+	if next >= end {
+		b.passed, b.waiting = watermark, false
+	} else if !b.waiting {
+		b.pending, b.end, b.waiting = watermark, end, true
+	}
+	return b.passed
+}

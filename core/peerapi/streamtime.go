@@ -1,0 +1,34 @@
+package peerapi
+
+import "github.com/wasmill/wasmill/core/internal/transforms/streamtime"
+
+// Report asks for the event time that a derivation has reached in the source partitions that the broker leads.
+type Report struct{ ID uint64 }
+
+func (m *Report) code(c *coder) { c.uint64(&m.ID) }
+
+// Names implements Request.
+func (m *Report) Names(func(name string) bool) {}
+
+// Reported answers Report.
+type Reported struct{ Partitions []streamtime.Report }
+
+func (m *Reported) code(c *coder) {
+	list(c, &m.Partitions, func(c *coder, r *streamtime.Report) {
+		integer(c, &r.Partition)
+		c.int64(&r.Next)
+		c.int64(&r.Lane.Source)
+		c.int64(&r.Lane.Output)
+		c.bool(&r.Lane.Shifted)
+		c.int64(&r.Inflow.End)
+		c.bool(&r.Inflow.Fed)
+		list(c, &r.Inflow.Feeders, (*coder).uint64)
+		c.int64(&r.Inflow.Produced)
+		integer(c, &r.Inflow.ProducedAgo)
+		integer(c, &r.Quiet)
+		c.bool(&r.Buffering)
+		c.text(&r.Stalled)
+		c.int64(&r.StreamTime)
+		c.text(&r.WaitingFor)
+	})
+}
