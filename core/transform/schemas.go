@@ -3,16 +3,19 @@ package transform
 import (
 	"cmp"
 	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"strings"
 	"sync"
 
 	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/internal/schema/builtin"
 	"github.com/wasmill/wasmill/core/internal/schema/serde"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/record"
 	"github.com/wasmill/wasmill/wasm/abi"
+	"github.com/wasmill/wasmill/wasm/module/signature"
 	"github.com/wasmill/wasmill/wasm/pipeline"
 )
 
@@ -20,8 +23,38 @@ import (
 func (l *Loader) UseSchemas(schemas *serde.Cache) { l.schemas = schemas }
 
 // codecOf returns the source of codecs for a stage that decodes the records of a topic.
-func (l *Loader) codecOf(_ context.Context, _ Spec, _ pipeline.StageSpec) (func(context.Context) pipeline.Codec, error) {
-	return func(ctx context.Context) pipeline.Codec { return l.schemas.Begin(ctx) }, nil
+func (l *Loader) codecOf(ctx context.Context, spec Spec, s pipeline.StageSpec) (func(context.Context) pipeline.Codec, error) {
+	name, err := l.Builtin(ctx, s.Hash)
+	if err != nil {
+		return nil, err
+	}
+	codecs := l.schemas.Codecs(serde.Stage{
+		Redacted: builtin.Redacted(name, s.Config), KeyHash: builtin.HashesKeys(name, s.Config), Waits: spec.Place == abi.PlaceDerivation,
+	})
+	topic, usual := spec.Topic, spec.Topic+"-value"
+	return func(ctx context.Context) pipeline.Codec {
+		return codecs(ctx, cmp.Or(requirement(l.Image(), topic).Value, usual))
+	}, nil
+}
+
+// Builtin returns the built-in plugin that the module with a SHA-256 is, with or without signatures, or "".
+func (l *Loader) Builtin(ctx context.Context, hash string) (string, error) {
+	if name := builtin.Name(hash); name != "" {
+		return name, nil
+	}
+	if name, known := l.builtins.Load(hash); known {
+		return name.(string), nil
+	}
+	wasm, err := l.Modules.Get(ctx, hash)
+	if err != nil {
+		return "", err
+	}
+	name := ""
+	if body, err := signature.Unsigned(wasm); err == nil && len(body) < len(wasm) {
+		name = builtin.Name(fmt.Sprintf("%x", sha256.Sum256(body)))
+	}
+	l.builtins.Store(hash, name)
+	return name, nil
 }
 
 // requirement returns the schemas that a topic requires.

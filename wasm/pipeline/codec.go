@@ -19,6 +19,16 @@ type Codec interface {
 	Close()
 }
 
+// keyCodec is a Codec that also converts keys.
+type keyCodec interface {
+	// NeedsKeys reports whether keys are decoded although the module does not ask for it.
+	NeedsKeys() bool
+	// DecodeKey is Decode for a key. It appends nothing for a key that the module gets as it is.
+	DecodeKey(dst, key []byte) (_ []byte, decoded bool, err error)
+	// EncodeKey is Encode for a key that was decoded.
+	EncodeKey(made, original []byte) ([]byte, error)
+}
+
 // AbortError ends the run instead of failing one record, if a Codec or Input.Leave returns it.
 type AbortError struct{ Err error }
 
@@ -30,6 +40,7 @@ type decoding struct {
 	codec   Codec           // nil for any other stage
 	first   int             // index in run.from of records[0]
 	records []record.Record // the input of the current call, with decoded values
+	keyed   []bool          // for each record, whether its key is decoded; empty unless the codec converts keys
 	values  []byte
 }
 
@@ -74,6 +85,8 @@ func (r *run) decodedCalls() error {
 func (r *run) decodeFrom(a int) error {
 	d := &r.out.decoding
 	d.first, d.records, d.values = a, d.records[:0], d.values[:0]
+	keys := r.keyCodec()
+	d.keyed = d.keyed[:0]
 	size := 0
 	for _, rec := range r.from.records[a:] {
 		start := len(d.values)
@@ -84,11 +97,36 @@ func (r *run) decodeFrom(a int) error {
 			}
 			d.values, rec.Value = values, values[start:len(values):len(values)]
 		}
+		if keys != nil {
+			if err := d.decodeKey(keys, &rec); err != nil {
+				return err
+			}
+		}
 		size += abi.DescriptorSize + abi.RecordSize(&rec, r.current.mask|abi.FieldValue)
 		if len(d.records) > 0 && size > maxCallBytes {
 			break
 		}
 		d.records = append(d.records, rec)
+	}
+	return nil
+}
+
+// keyCodec returns nil if the current stage gets keys as they are.
+func (r *run) keyCodec() keyCodec {
+	if keys, ok := r.out.decoding.codec.(keyCodec); ok && (r.current.decodedKeys || keys.NeedsKeys()) {
+		return keys
+	}
+	return nil
+}
+
+func (d *decoding) decodeKey(keys keyCodec, rec *record.Record) error {
+	start := len(d.values)
+	values, decoded, err := keys.DecodeKey(d.values, rec.Key)
+	if err != nil {
+		return err
+	}
+	if d.keyed = append(d.keyed, decoded); decoded {
+		d.values, rec.Key = values, values[start:len(values):len(values)]
 	}
 	return nil
 }
@@ -101,11 +139,40 @@ func (r *run) input(a, b int) []record.Record {
 	return r.from.records[a:b]
 }
 
-// encode replaces the value of a record that the module made from record i. An unchanged value keeps its bytes.
+// encodeKey replaces the key of a record that the module made from record i. An unchanged key keeps its bytes.
+func (r *run) encodeKey(i int, made *record.Record) error {
+	d := &r.out.decoding
+	keys := r.keyCodec()
+	if keys == nil || !d.keyed[i-d.first] || made.Key == nil {
+		return nil
+	}
+	original := r.from.records[i].Key
+	if bytes.Equal(made.Key, d.records[i-d.first].Key) {
+		made.Key = original
+		return nil
+	}
+	if r.current.plainOutputs {
+		return nil
+	}
+	key, err := keys.EncodeKey(made.Key, original)
+	if err != nil {
+		return r.noteAbort(fmt.Errorf("output key: %w", err))
+	}
+	made.Key = r.out.arena.Copy(key)
+	return nil
+}
+
+// encode replaces the key and value of a record that the module made from record i. An unchanged value keeps its bytes.
 // Of a stage with plain outputs, that applies only to an input that it routes.
 func (r *run) encode(i int, made *record.Record, routed bool) error {
 	d := &r.out.decoding
-	if d.codec == nil || made.Value == nil || r.current.plainOutputs && !routed {
+	if d.codec == nil {
+		return nil
+	}
+	if err := r.encodeKey(i, made); err != nil {
+		return err
+	}
+	if made.Value == nil || r.current.plainOutputs && !routed {
 		return nil
 	}
 	original := r.from.records[i].Value

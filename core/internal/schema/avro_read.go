@@ -1,6 +1,7 @@
 package schema
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"math"
@@ -27,6 +28,7 @@ type avroReader struct {
 	limit int // of len(out)
 	err   error
 	index *Scratch // if set, gets a node and the span in the payload for each value
+	view  *view    // of the current value
 }
 
 func (f *avroFormat) check(w *Scratch, payload []byte) (err error) {
@@ -40,7 +42,19 @@ func (f *avroFormat) appendJSON(dst, payload []byte) ([]byte, error) {
 
 func (f *avroFormat) read(dst, payload []byte, index *Scratch) ([]byte, error) {
 	r := avroReader{in: payload, out: dst, limit: len(dst) + jsonLimit(payload), index: index}
-	if r.value(f.root, jsondoc.Span{}, 0); r.at < len(payload) {
+	return r.all(f.root)
+}
+
+func (f *avroFormat) appendRenamed(dst, payload []byte, renames *Renames) ([]byte, error) {
+	if len(renames.incomplete) > 0 {
+		return dst, ErrNeedsHistory
+	}
+	r := avroReader{in: payload, out: dst, limit: len(dst) + jsonLimit(payload), view: renames.root}
+	return r.all(f.root)
+}
+
+func (r *avroReader) all(root *avroType) ([]byte, error) {
+	if r.value(root, jsondoc.Span{}, 0); r.at < len(r.in) {
 		r.fail(errTrailing)
 	}
 	return r.out, r.err
@@ -158,12 +172,13 @@ func (r *avroReader) scalar(t *avroType) {
 	}
 }
 
-func (r *avroReader) text() {
+func (r *avroReader) text() []byte {
 	s := r.take(r.long())
 	if !utf8.Valid(s) {
 		r.fail(errUTF8)
 	}
 	r.out = jsondoc.AppendString(r.out, s)
+	return s
 }
 
 func (r *avroReader) bytes(t *avroType, b []byte) {
@@ -179,19 +194,26 @@ func (r *avroReader) bytes(t *avroType, b []byte) {
 
 func (r *avroReader) record(t *avroType, depth int) {
 	r.out = append(r.out, '{')
+	outer := r.view
 	for i := range t.fields {
 		f := &t.fields[i]
 		if i > 0 {
 			r.out = append(r.out, ',')
 		}
 		key := span(len(r.out), len(r.out)+len(f.key))
-		r.out = append(append(r.out, f.key...), ':')
+		name := f.key
+		if r.view = outer.member(t, f.name); r.view != nil {
+			if name = cmp.Or(r.view.key, name); r.view.err != nil {
+				r.fail(r.view.err)
+			}
+		}
+		r.out = append(append(r.out, name...), ':')
 		if r.value(f.typ, key, depth); r.err != nil {
 			r.err = inField(f.name, r.err)
 			return
 		}
 	}
-	r.out = append(r.out, '}')
+	r.out, r.view = append(r.out, '}'), outer
 }
 
 func (r *avroReader) collection(t *avroType, depth int) {
@@ -200,7 +222,7 @@ func (r *avroReader) collection(t *avroType, depth int) {
 		brackets = "{}"
 	}
 	r.out = append(r.out, brackets[0])
-	start := len(r.out)
+	start, outer := len(r.out), r.view
 	for count := r.long(); count != 0 && r.err == nil; count = r.long() {
 		if count < 0 {
 			count = -count
@@ -215,11 +237,13 @@ func (r *avroReader) collection(t *avroType, depth int) {
 			}
 			var key jsondoc.Span
 			if from := len(r.out); t.kind == avroMap {
-				r.text()
+				if name := r.text(); outer != nil {
+					r.view = outer.member(t, string(name))
+				}
 				key, r.out = span(from, len(r.out)), append(r.out, ':')
 			}
 			r.value(t.items, key, depth)
 		}
 	}
-	r.out = append(r.out, brackets[1])
+	r.out, r.view = append(r.out, brackets[1]), outer
 }

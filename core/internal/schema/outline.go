@@ -80,7 +80,7 @@ func (o protoObject) members() (all []member) {
 	fields := o.message.Fields()
 	if o.message.IsMapEntry() {
 		value := o.member("", fields.ByNumber(2))
-		value.anyKey = true
+		value.anyKey, value.field = true, nil
 		return []member{value}
 	}
 	for i := range fields.Len() {

@@ -163,7 +163,7 @@ func (s *Schema) HasPath(p Path) (ok bool, nearest []string) {
 	return false, nearest
 }
 
-// descend returns how many of the keys exist, and the objects in which the next one is missing.
+// descend returns how many of the keys exist, and the objects that they lead to.
 func descend(level []object, keys []string) (int, []object) {
 	for depth, key := range keys {
 		var next []object
@@ -186,7 +186,7 @@ func descend(level []object, keys []string) (int, []object) {
 		}
 		level = next
 	}
-	return len(keys), nil
+	return len(keys), level
 }
 
 // editDistance is the Levenshtein distance between the first bytes of two names.

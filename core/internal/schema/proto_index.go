@@ -142,6 +142,9 @@ var errMessageIndex = errors.New("its message index names no message of the sche
 var ErrUnclearIndex = errors.New("its message index fits several nested messages, because the schema was stored " +
 	"without its descriptor; register the schema again from the producer")
 
+var errEitherIndex = errors.New("its message index fits several nested messages, because serializers count map fields " +
+	"differently; declare nested messages before map fields in the .proto file, and register it")
+
 // messagesOf reads the path of indexes that selects a message type, and appends the types that it can stand for to dst.
 // It returns the rest of the payload.
 func (f *protoFormat) messagesOf(dst []protoreflect.MessageDescriptor, payload []byte) (_ []protoreflect.MessageDescriptor, rest []byte, err error) {

@@ -2,6 +2,7 @@ package schema
 
 import (
 	"cmp"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -51,8 +52,17 @@ func (l protoLayout) print(file protoreflect.FileDescriptor) (string, error) {
 	p.enums([]int32{fileEnumTag}, d.GetEnumType())
 	d.SourceCodeInfo = &descriptorpb.SourceCodeInfo{Location: p.locations}
 	defer func() { d.SourceCodeInfo = nil }()
-	return (&protoprint.Printer{Compact: true, ForceFullyQualifiedNames: true}).PrintProtoToString(wrapped)
+	text, err := (&protoprint.Printer{Compact: true, ForceFullyQualifiedNames: true}).PrintProtoToString(wrapped)
+	return goFloats.ReplaceAllStringFunc(text, func(token string) string {
+		if at := strings.LastIndex(token, "= "); token[0] == 'f' || token[0] == 'd' {
+			return token[:at] + strings.ToLower(strings.Replace(token[at:], "+", "", 1))
+		}
+		return token
+	}), err
 }
+
+// goFloats matches comments, strings, and defaults of infinity or NaN, which the printer spells as Go does.
+var goFloats = regexp.MustCompile(commentsAndStrings + `|\b(?:float|double) \w+ = \d+ \[[^\n]*?\bdefault = (?:[+-]Inf|NaN)\b`)
 
 // protoPlacer gives each element that it places the next line.
 type protoPlacer struct {

@@ -25,6 +25,11 @@ const (
 
 // parse returns the message of a payload, and the bytes that precede it.
 func (f *protoFormat) parse(payload []byte) (m *dynamicpb.Message, indexes []byte, err error) {
+	return f.parseWith(payload, false)
+}
+
+// parseWith is parse. With strict, it never guesses which kind of serializer numbered the messages.
+func (f *protoFormat) parseWith(payload []byte, strict bool) (m *dynamicpb.Message, indexes []byte, err error) {
 	var one [1]protoreflect.MessageDescriptor
 	candidates, body, err := f.messagesOf(one[:0], payload)
 	if err != nil {
@@ -33,7 +38,7 @@ func (f *protoFormat) parse(payload []byte) (m *dynamicpb.Message, indexes []byt
 	if len(candidates) == 1 {
 		m, err = f.unmarshal(candidates[0], body)
 	} else {
-		m, err = f.choose(candidates, body)
+		m, err = f.choose(candidates, body, strict)
 	}
 	return m, payload[:len(payload)-len(body)], err
 }
@@ -48,7 +53,7 @@ func (f *protoFormat) unmarshal(descriptor protoreflect.MessageDescriptor, body 
 
 // choose returns the message of the type that body fits best. The order of the candidates breaks a tie, unless the
 // producer's order is unknown: a wrong guess would hide fields from a redaction.
-func (f *protoFormat) choose(candidates []protoreflect.MessageDescriptor, body []byte) (*dynamicpb.Message, error) {
+func (f *protoFormat) choose(candidates []protoreflect.MessageDescriptor, body []byte, strict bool) (*dynamicpb.Message, error) {
 	var best *dynamicpb.Message
 	var bestText []byte
 	var failure error
@@ -74,6 +79,8 @@ func (f *protoFormat) choose(candidates []protoreflect.MessageDescriptor, body [
 		return nil, failure
 	case tied && f.indexing == unknownOrder:
 		return nil, ErrUnclearIndex
+	case tied && f.indexing == eitherWay && strict:
+		return nil, errEitherIndex
 	}
 	return best, nil
 }
@@ -135,12 +142,26 @@ func (f *protoFormat) appendJSON(dst, payload []byte) ([]byte, error) {
 	return p.out, err
 }
 
+func (f *protoFormat) appendRenamed(dst, payload []byte, renames *Renames) ([]byte, error) {
+	m, _, err := f.parseWith(payload, true)
+	if err != nil {
+		return dst, err
+	}
+	if renames.incomplete[protoObject{m.Descriptor(), f.extensions}] {
+		return dst, ErrNeedsHistory
+	}
+	p := protoPrinter{extensions: f.extensions, out: dst, limit: len(dst) + jsonLimit(payload), view: renames.root}
+	err = p.message(m)
+	return p.out, err
+}
+
 // protoPrinter writes JSON. Unlike protojson, it writes 64-bit integers as numbers, so that conditions can compare
 // them, treats well-known types as ordinary messages, and is deterministic.
 type protoPrinter struct {
 	extensions *protoExtensions
 	out        []byte
 	limit      int
+	view       *view // of the current value
 }
 
 // separate writes a comma unless a bracket has just been opened.
@@ -176,7 +197,15 @@ func (p *protoPrinter) message(m protoreflect.Message) error {
 
 func (p *protoPrinter) field(name string, fd protoreflect.FieldDescriptor, v protoreflect.Value) error {
 	p.separate()
-	p.out = append(jsondoc.AppendString(p.out, name), ':')
+	outer := p.view
+	switch p.view = p.member(outer, fd.ContainingMessage(), name); {
+	case p.view != nil && p.view.err != nil:
+		return p.view.err
+	case p.view != nil && p.view.key != "":
+		p.out = append(append(p.out, p.view.key...), ':')
+	default:
+		p.out = append(jsondoc.AppendString(p.out, name), ':')
+	}
 	write := p.single
 	if fd.IsMap() {
 		write = p.entries
@@ -186,7 +215,15 @@ func (p *protoPrinter) field(name string, fd protoreflect.FieldDescriptor, v pro
 	if err := write(fd, v); err != nil {
 		return inField(name, err)
 	}
+	p.view = outer
 	return nil
+}
+
+func (p *protoPrinter) member(v *view, of protoreflect.MessageDescriptor, name string) *view {
+	if v == nil {
+		return nil
+	}
+	return v.members[memberKey{of.FullName(), name}]
 }
 
 func (p *protoPrinter) list(fd protoreflect.FieldDescriptor, v protoreflect.Value) error {
@@ -208,7 +245,9 @@ func (p *protoPrinter) entries(fd protoreflect.FieldDescriptor, v protoreflect.V
 	}
 	slices.SortFunc(keys, func(a, b protoreflect.MapKey) int { return cmp.Compare(a.String(), b.String()) })
 	p.out = append(p.out, '{')
+	outer := p.view
 	for _, key := range keys {
+		p.view = p.member(outer, fd.Message(), key.String())
 		if !utf8.ValidString(key.String()) {
 			return errUTF8
 		}

@@ -227,3 +227,27 @@ func TestUnknownFieldsFollowTheirElement(t *testing.T) {
 		}
 	}
 }
+
+func TestInfiniteDefaultsSurvivePrinting(t *testing.T) {
+	text := compiled(t, Protobuf, `syntax = "proto2"; enum E { NaN = 0; } message M { optional double a = 1 [default = inf];
+		optional float b = 2 [deprecated = true, default = -inf]; optional double c = 3 [default = nan];
+		optional E e = 4 [default = NaN]; optional string s = 5 [default = "float f = 1 [default = NaN]"]; }`)
+	s := compiled(t, Protobuf, text.Serialized)
+	for _, printed := range []string{s.Text, s.Normalized} {
+		if compiled(t, Protobuf, printed).Fingerprint != text.Fingerprint {
+			t.Errorf("another schema is printed:\n%s", printed)
+		}
+	}
+}
+
+func TestARedactionDoesNotGuessTheNumbering(t *testing.T) {
+	mail, _ := ParsePath("mail")
+	renames := compiled(t, Protobuf, eventsProto(tags, signup, login)).Renames([]Path{mail}, []History{})
+	if text, err := renames.AppendJSON(nil, framed(nested(1))); !errors.Is(err, errEitherIndex) {
+		t.Errorf("got %s, %v", text, err)
+	}
+	renames = compiled(t, Protobuf, eventsProto(signup, login, tags)).Renames([]Path{mail}, []History{})
+	if text, err := renames.AppendJSON(nil, framed(nested(1))); string(text) != asLogin {
+		t.Errorf("got %s, %v", text, err)
+	}
+}

@@ -69,13 +69,16 @@ type Schema struct {
 type Scratch struct {
 	made, old jsondoc.Doc
 	text      []byte
+	restored  []byte // see Renames.Encode
 	spans     []jsondoc.Span
 	choices   []int32 // for each span, 1 + the branch if it is a union with twins
 	fields    []jsondoc.Value
 }
 
 // Size is roughly the memory that w holds.
-func (w *Scratch) Size() int { return cap(w.text) + 32*(cap(w.made.Nodes)+cap(w.old.Nodes)) }
+func (w *Scratch) Size() int {
+	return cap(w.text) + cap(w.restored) + 32*(cap(w.made.Nodes)+cap(w.old.Nodes))
+}
 
 // Compile parses and validates a schema.
 func Compile(source Source) (*Schema, error) {

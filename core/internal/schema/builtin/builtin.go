@@ -97,3 +97,19 @@ func texts(setting any, values bool) (all []string) {
 	}
 	return all
 }
+
+// Redacted returns the paths whose fields a plugin hides with a configuration.
+func Redacted(name string, config []byte) (paths []schema.Path) {
+	if name == "redact" || name == "pii" {
+		for _, f := range Fields(name, config) {
+			paths = append(paths, f.Path)
+		}
+	}
+	return paths
+}
+
+// HashesKeys reports whether a plugin searches keys with a configuration, and replaces those that match with a hash.
+func HashesKeys(name string, config []byte) bool {
+	var settings map[string]any
+	return name == "pii" && json.Unmarshal(config, &settings) == nil && settings["keys"] == true
+}

@@ -125,7 +125,7 @@ func (q *query) finish(err error) (*Answer, error) {
 		return nil, err
 	}
 	if q.s != nil {
-		q.answer.LastID = q.s.lastID
+		q.answer.LastID, q.answer.Revision = q.s.lastID, q.s.revision
 	}
 	return &q.answer, nil
 }

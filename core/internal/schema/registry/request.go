@@ -80,6 +80,8 @@ type Answer struct {
 	Setting     string         `json:"setting,omitempty"`
 	Reasons     []string       `json:"reasons,omitempty"` // why a tested schema is incompatible
 	LastID      int            `json:"last_id,omitempty"` // no higher id exists
+	// Revision changes with the content of the registry. It is zero if that is unknown.
+	Revision uint64 `json:"revision,omitempty"`
 	// Repairable is set if the registered descriptor can repair a stored schema. It lists the subjects that have it.
 	Repairable []string `json:"repairable,omitempty"`
 }

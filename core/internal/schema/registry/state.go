@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
+	"math/rand/v2"
 	"slices"
 	"strconv"
 	"strings"
@@ -58,10 +59,11 @@ type state struct {
 	subjects map[string][]Version // ascending, without definitions; never empty
 	settings map[string]string    // levels and modes, by their keys
 	lastID   int
+	revision uint64 // random, so that the states of different leaders differ too
 }
 
 func newState() *state {
-	return &state{schemas: map[int]storedSchema{}, subjects: map[string][]Version{}, settings: map[string]string{}}
+	return &state{map[int]storedSchema{}, map[string][]Version{}, map[string]string{}, 0, rand.Uint64()}
 }
 
 func put(key string, value any) statelog.Record {
@@ -82,7 +84,7 @@ func (s *state) with(records []statelog.Record) (*state, error) {
 	if len(records) == 0 {
 		return s, nil
 	}
-	next := &state{maps.Clone(s.schemas), maps.Clone(s.subjects), maps.Clone(s.settings), s.lastID}
+	next := &state{maps.Clone(s.schemas), maps.Clone(s.subjects), maps.Clone(s.settings), s.lastID, rand.Uint64()}
 	for _, r := range records {
 		if err := next.restore(r); err != nil {
 			return nil, err

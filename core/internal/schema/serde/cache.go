@@ -40,6 +40,7 @@ type entry struct {
 	*schema.Schema
 	fingerprint string
 	subjects    map[string]bool // that have it in a version that is not deleted
+	renames     *renamesCache
 	bytes       int
 	checked     atomic.Pointer[time.Time]
 }
@@ -110,7 +111,7 @@ func (c *Cache) fetch(ctx context.Context, id int) (_ *entry, lastID int, err er
 		e.bytes += len(v.Subject)
 	}
 	if old := c.cached(id); old != nil && old.fingerprint == e.fingerprint {
-		e.Schema = old.Schema
+		e.Schema, e.renames = old.Schema, old.renames
 	} else {
 		compiled, err, _ := c.compiling.Do(fmt.Sprint(id, e.fingerprint), func() (any, error) {
 			return schema.CompileStored(*answer.Source)
@@ -118,7 +119,7 @@ func (c *Cache) fetch(ctx context.Context, id int) (_ *entry, lastID int, err er
 		if err != nil {
 			return nil, 0, fmt.Errorf("compile: %w", err)
 		}
-		e.Schema = compiled.(*schema.Schema)
+		e.Schema, e.renames = compiled.(*schema.Schema), new(renamesCache)
 	}
 	c.store(id, e)
 	return e, answer.LastID, nil

@@ -23,6 +23,8 @@ type Session struct {
 	lastID  int
 	scratch schema.Scratch
 	encoded []byte
+	stage   stageCodec
+	renames map[int]*schema.Renames // of stage, by schema id
 }
 
 type found struct {
@@ -30,7 +32,9 @@ type found struct {
 	current bool // the registry said so during this session
 }
 
-var sessions = sync.Pool{New: func() any { return &Session{known: map[int]found{}} }}
+var sessions = sync.Pool{New: func() any {
+	return &Session{known: map[int]found{}, renames: map[int]*schema.Renames{}}
+}}
 
 // Begin starts a session, which must be closed. A nil Cache has no registry.
 func (c *Cache) Begin(ctx context.Context) *Session {
@@ -43,7 +47,9 @@ func (c *Cache) Begin(ctx context.Context) *Session {
 func (s *Session) Close() {
 	const maxPooledBytes = 1 << 20
 	clear(s.known)
-	if s.ctx, s.cache = nil, nil; s.scratch.Size()+cap(s.encoded) <= maxPooledBytes {
+	clear(s.renames)
+	s.ctx, s.cache, s.stage = nil, nil, stageCodec{}
+	if s.scratch.Size()+cap(s.encoded) <= maxPooledBytes {
 		sessions.Put(s)
 	}
 }
@@ -63,8 +69,7 @@ func (s *Session) schemaOf(value []byte, subject string) (*schema.Schema, int, e
 	if !f.current && (f.entry == nil || subject != "" && !f.subjects[subject]) { // never refuse by cached knowledge
 		if f.entry, s.lastID, err = s.fetch(id); err != nil {
 			s.lastID = math.MaxInt32
-			return nil, id, &pipeline.AbortError{Err: errcode.New(errcode.Overloaded,
-				"cannot get schema %d from the schema registry: %v; retry", id, err).With("retry_after_ms", 1000)}
+			return nil, id, unavailable(fmt.Sprint("schema ", id), err)
 		}
 		s.known[id] = found{f.entry, true}
 	}
@@ -84,6 +89,19 @@ func (s *Session) fetch(id int) (*entry, int, error) {
 	return s.cache.fetch(s.ctx, id)
 }
 
+func unavailable(what string, err error) error {
+	return &pipeline.AbortError{Err: errcode.New(errcode.Overloaded,
+		"cannot get %s from the schema registry: %v; retry", what, err).With("retry_after_ms", 1000)}
+}
+
+// undecodable explains why a key or value could not be converted to JSON.
+func undecodable(part string, id int, err error) error {
+	if errors.Is(err, schema.ErrUnclearIndex) { // failing the record would let on_error discard it before the repair
+		return &pipeline.AbortError{Err: errcode.New(errcode.InvalidRecord, "cannot decode a %s of schema %d: %w", part, id, err)}
+	}
+	return fmt.Errorf("cannot decode the %s: %w", part, mismatch(id, err))
+}
+
 func mismatch(id int, err error) error {
 	if err == nil {
 		return nil
@@ -94,15 +112,11 @@ func mismatch(id int, err error) error {
 // Decode appends a value as JSON.
 func (s *Session) Decode(dst, value []byte) ([]byte, error) {
 	compiled, id, err := s.schemaOf(value, "")
-	if err == nil {
-		dst, err = compiled.AppendJSON(dst, value)
-		if errors.Is(err, schema.ErrUnclearIndex) { // failing the record would let on_error discard it before the repair
-			return nil, &pipeline.AbortError{Err: errcode.New(errcode.InvalidRecord, "cannot decode a value of schema %d: %w", id, err)}
-		}
-		err = mismatch(id, err)
-	}
 	if err != nil {
 		return nil, fmt.Errorf("cannot decode the value: %w", err)
+	}
+	if dst, err = compiled.AppendJSON(dst, value); err != nil {
+		return nil, undecodable("value", id, err)
 	}
 	return dst, nil
 }

@@ -1,0 +1,150 @@
+package serde
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+
+	"github.com/wasmill/wasmill/core/internal/schema"
+	"github.com/wasmill/wasmill/core/internal/schema/registry"
+)
+
+// maxRenamesPerSchema bounds the redactions for which a cached schema keeps its renames.
+const maxRenamesPerSchema = 64
+
+// renamesKey identifies a redaction. The subject is empty for renames that depend on no history.
+type renamesKey struct{ paths, subject string }
+
+// cachedRenames are valid for one revision of the registry, and for any other with the same versions.
+type cachedRenames struct {
+	*schema.Renames
+	revision uint64
+	ids      [][]int // of the versions of each subject
+}
+
+// renamesCache belongs to one compiled schema. It is safe for concurrent use.
+type renamesCache struct {
+	mu      sync.Mutex
+	entries map[renamesKey]cachedRenames
+}
+
+func (c *renamesCache) get(key renamesKey) cachedRenames {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.entries[key]
+}
+
+func (c *renamesCache) put(key renamesKey, r cachedRenames) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	delete(c.entries, key)
+	for other := range c.entries { // in random order
+		if len(c.entries) < maxRenamesPerSchema {
+			break
+		}
+		delete(c.entries, other)
+	}
+	if c.entries == nil {
+		c.entries = map[renamesKey]cachedRenames{}
+	}
+	c.entries[key] = r
+}
+
+// renamesOf returns the session's renames for a value. Until consultHistory replaces them, they use only its schema.
+func (c *stageCodec) renamesOf(value []byte) (*schema.Renames, int, error) {
+	if id, err := schema.ID(value); err == nil && c.renames[id] != nil {
+		return c.renames[id], id, nil
+	}
+	compiled, id, err := c.schemaOf(value, "")
+	if err != nil {
+		return nil, id, err
+	}
+	cache, key := c.known[id].renames, renamesKey{paths: c.key.paths}
+	cached := cache.get(key)
+	if cached.Renames == nil {
+		cached.Renames = compiled.Renames(c.Redacted, nil)
+		cache.put(key, cached)
+	}
+	c.renames[id] = cached.Renames
+	return cached.Renames, id, nil
+}
+
+// consultHistory returns renames that reflect every registration before the call. It asks the registry once, unless
+// that has changed.
+func (c *stageCodec) consultHistory(id int) (*schema.Renames, error) {
+	e := c.known[id].entry
+	cached := e.renames.get(c.key)
+	own, revision, err := c.versionsOf(c.key.subject)
+	if err == nil && (cached.Renames == nil || revision == 0 || revision != cached.revision) {
+		var ids [][]int
+		ids, err = c.relatedVersions(id, own)
+		if err == nil && (cached.Renames == nil || !slices.EqualFunc(ids, cached.ids, slices.Equal)) {
+			cached.Renames, err = c.findRenames(e.Schema, id, ids)
+		}
+		if cached.revision, cached.ids = revision, ids; err == nil {
+			e.renames.put(c.key, cached)
+		}
+	}
+	if err != nil {
+		return nil, unavailable(fmt.Sprintf("the other versions of schema %d", id), err)
+	}
+	c.renames[id] = cached.Renames
+	return cached.Renames, nil
+}
+
+// versionsOf returns the schema ids of a subject, including soft-deleted versions.
+func (s *Session) versionsOf(subject string) (ids []int, revision uint64, err error) {
+	answer, err := s.cache.Ask(s.ctx, &registry.Request{Op: registry.ListVersions, Subject: subject, Deleted: true})
+	if err != nil {
+		return nil, 0, err
+	}
+	for _, v := range answer.Versions { // none if the subject does not exist
+		ids = append(ids, v.ID)
+	}
+	return ids, answer.Revision, nil
+}
+
+// relatedVersions returns the versions of the topic's subject. If id is not among them, as after a route or with another
+// subject name strategy, it adds those of each subject that has it.
+func (s *Session) relatedVersions(id int, own []int) ([][]int, error) {
+	all := [][]int{own}
+	if slices.Contains(own, id) {
+		return all, nil
+	}
+	e, _, err := s.fetch(id)
+	if e == nil {
+		return all, err
+	}
+	for _, subject := range slices.Sorted(maps.Keys(e.subjects)) {
+		ids, _, err := s.versionsOf(subject)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, ids)
+	}
+	return all, nil
+}
+
+func (c *stageCodec) findRenames(compiled *schema.Schema, id int, subjects [][]int) (_ *schema.Renames, err error) {
+	histories := make([]schema.History, len(subjects))
+	for i, ids := range subjects {
+		side := &histories[i].Before
+		for _, other := range ids {
+			if other == id {
+				side = &histories[i].After
+				continue
+			}
+			e := c.cache.get(c.ctx, other)
+			if e == nil {
+				if e, _, err = c.fetch(other); err != nil {
+					return nil, err
+				}
+			}
+			if e != nil {
+				*side = append(*side, e.Schema)
+			}
+		}
+	}
+	return compiled.Renames(c.Redacted, histories), nil
+}

@@ -1,0 +1,116 @@
+package e2e
+
+import (
+	"crypto/ed25519"
+	"encoding/binary"
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/sr"
+
+	"github.com/wasmill/wasmill/plugins"
+	"github.com/wasmill/wasmill/tests/harness"
+	"github.com/wasmill/wasmill/wasm/abi"
+	"github.com/wasmill/wasmill/wasm/module/signature"
+	"github.com/wasmill/wasmill/wasm/wasmtest"
+)
+
+func TestRedactionFollowsARename(t *testing.T) {
+	t.Parallel()
+	b := harness.Start(t, harness.Options{})
+	c := b.Client(t)
+	cliOutput(t, b, "module", "push", "--builtin", "redact")
+	signed := must(signature.Sign(must(plugins.Module("pii"))(t), ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize))))(t)
+	cliOutput(t, b, "module", "push", "scrub", inputFile(t, string(signed)))
+	for name, renamed := range map[string]string{"avro": `"email","aliases":["mail"]`, "proto": "email"} {
+		s := userSchemas[name]
+		typedTopic(t, b, name, s)
+		topic(t, c, name+"-out", 1)
+		topic(t, c, name+"-in", 1)
+		cliOutput(t, b, "pipeline", "set", name+"-in", "--stage", maskMail)
+		cliOutput(t, b, "view", "create", name+"-view", "--topic", name, "--stage", `scrub,decode=true,config={"fields":["email"]}`)
+		cliOutput(t, b, "derive", "create", name, "--topic", name, "--output", name+"-out", "--stage", maskMail)
+		for _, field := range []string{"mail", "email"} {
+			for _, to := range []string{name, name + "-in"} {
+				cliOutput(t, b, "produce", to, "--value-subject", name+"-value", "--file", inputFile(t, `{"id":1,"`+field+`":"a@x.org"}`))
+			}
+			next := s
+			next.Schema = strings.Replace(s.Schema, map[string]string{"avro": `"mail"`, "proto": "mail"}[name], renamed, 1)
+			must(registryOf(t, b).CreateSchema(deadline(t), name+"-value", next))(t)
+		}
+		awaitEnd(t, c, name+"-out", 0, 2)
+		for suffix, mask := range map[string]string{"-in": "[redacted]", "-out": "[redacted]", "-view": "[email]"} {
+			wantText(t, cliOutput(t, b, "consume", name+suffix), fmt.Sprintf(`{"id":1,"mail":%q}`+"\n"+`{"id":1,"email":%[1]q}`, mask))
+		}
+	}
+}
+
+func TestADoubtfulRenameFailsUntilItIsExplained(t *testing.T) {
+	t.Parallel()
+	b := harness.Start(t, harness.Options{})
+	c := b.Client(t)
+	register := func(messages string) {
+		must(registryOf(t, b).CreateSchema(deadline(t), "events", sr.Schema{Type: sr.TypeProtobuf, Schema: `syntax="proto3";` + messages}))(t)
+	}
+	const signup, order = "message Signup{string mail=1;}", "message Order{string sku=1;}"
+	cliOutput(t, b, "module", "push", "--builtin", "redact")
+	cliOutput(t, b, "schema", "compatibility", "events", "NONE")
+	register(signup)
+	register(order)
+	for _, name := range []string{"in", "raw", "out"} {
+		topic(t, c, name, 1)
+	}
+	cliOutput(t, b, "pipeline", "set", "in", "--stage", maskMail)
+	cliOutput(t, b, "derive", "create", "d", "--topic", "raw", "--output", "out", "--stage", maskMail)
+	input := []string{"--value-subject", "events", "--file", inputFile(t, `{"sku":"A-17"}`)}
+	wantText(t, cliFailure(t, b, append([]string{"produce", "in"}, input...)...), `field "sku" may be "mail"`)
+	cliOutput(t, b, append([]string{"produce", "raw"}, input...)...)
+	b.WaitLog(t, "declares both Signup and Order")
+	register(signup + order)
+	awaitEnd(t, c, "out", 0, 1)
+	wantText(t, cliOutput(t, b, "consume", "out"), `{"sku":"A-17"}`)
+}
+
+// keyWriter is a module that asks for decoded keys and replaces each with the same text. It handles one record per call.
+func keyWriter(key string) []byte {
+	const emit, inheritValueAndHeaders, keyAt, answerAt = 3, 8 + 16, 256, 512
+	action := wasmtest.Action(emit, inheritValueAndHeaders, 0)
+	binary.LittleEndian.PutUint32(action[20:], keyAt)
+	binary.LittleEndian.PutUint32(action[24:], uint32(len(key)))
+	answer := wasmtest.Answer(action)
+	m := wasmtest.New().Data(keyAt, key).Data(answerAt, string(answer))
+	m.Func("wasmill_alloc", wasmtest.I32, wasmtest.I32, 0, func(c *wasmtest.Code) { c.I32(2048) })
+	m.Func("wasmill_process_v1", wasmtest.I32+wasmtest.I32, wasmtest.I64, 0, func(c *wasmtest.Code) { c.I64(answerAt<<32 | int64(len(answer))) })
+	m.Func(abi.ExportDecodedKeys, "", "", 0, func(*wasmtest.Code) {})
+	return m.Bytes()
+}
+
+func TestStagesDecodeKeysOnlyIfTheyAskForThem(t *testing.T) {
+	t.Parallel()
+	b := harness.Start(t, harness.Options{})
+	c := b.Client(t)
+	typedTopic(t, b, "users", userSchema(""))
+	cliOutput(t, b, "module", "push", "--builtin", "pii")
+	cliOutput(t, b, "module", "push", "--builtin", "filter")
+	cliOutput(t, b, "module", "push", "writer", inputFile(t, string(keyWriter(`{"id":2,"mail":"new"}`))))
+	value := inputFile(t, `{"id":1,"mail":"none"}`)
+	keysAfter := func(name, stage string, mails ...string) string {
+		cliOutput(t, b, "topic", "create", name, "--partitions", "1", "--config", "key.schema.subject=users-value")
+		cliOutput(t, b, "pipeline", "set", name, "--stage", stage)
+		for _, mail := range mails {
+			cliOutput(t, b, "produce", name, "--file", value, "--value-subject", "users-value",
+				"--key", `{"id":1,"mail":"`+mail+`"}`, "--key-subject", "users-value")
+		}
+		return cliOutput(t, b, "consume", name, "--format", "%k;")
+	}
+	keys := strings.Split(keysAfter("hashed", `pii,decode=true,config={"keys":true,"secret":"0123456789abcdef"}`, "a@x.org", "b@x.org", "none"), ";")
+	if len(keys) < 3 || keys[0] == keys[1] || strings.Contains(keys[0]+keys[1], "@") || !strings.HasPrefix(keys[0], `{"id":0,"mail":"`) {
+		t.Errorf("pii left the keys %q", keys)
+	}
+	if got := string(rows(t, c, "hashed", 0)[2].Key); got != avroUser(t, 1, 1, "none") {
+		t.Errorf("a key without personal data became %q", got)
+	}
+	wantText(t, keysAfter("written", "writer,decode=true", "old"), `{"id":2,"mail":"new"}`)
+	wantText(t, keysAfter("raw", `filter,decode=true,config={"keep":"not key contains 'mail'"}`, "old"), `{"id":1,"mail":"old"}`)
+}
