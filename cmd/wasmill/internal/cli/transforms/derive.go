@@ -118,10 +118,10 @@ func (a commands) deriveList() *cobra.Command {
 						a.Say("No derivations yet. Create one with 'wasmill derive create NAME --topic TOPIC --output TOPIC --stage MODULE'.")
 						return nil
 					}
-					t := display.NewTable(table.Row{"derivation", "topic", "output", "stages", "lag", "state"}, 5)
+					t := display.NewTable(table.Row{"derivation", "topic", "output", "stages", "lag", "records", "state"}, 5)
 					for _, d := range ds {
 						lag, state := derivationState(d)
-						t.AppendRow(table.Row{d.Name, d.Topic, d.Output, stageNames(d.Stages), display.Count(lag), state})
+						t.AppendRow(table.Row{d.Name, d.Topic, d.Output, stageNames(d.Stages), display.Count(lag), accountSummary(d.Account), state})
 					}
 					return display.Render(w, t)
 				})
@@ -161,6 +161,9 @@ func (a commands) showDerivation(d *client.Derivation) error {
 		}
 		fmt.Fprintf(w, "Version       %d\nState         %s\nUpdated       %s\n\n", d.Version, cmp.Or(pauseState(d), "running"), display.When(d.UpdatedAt))
 		if err := a.pipelineTables(w, d.Stages, "", d.Stats, d.Failures); err != nil {
+			return err
+		}
+		if err := accountTable(w, d.Account); err != nil {
 			return err
 		}
 		return progressTable(w, d.Progress)
