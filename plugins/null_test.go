@@ -137,3 +137,12 @@ func TestSampledViewDoesNotDependOnTheFetch(t *testing.T) {
 		t.Errorf("the samples are %v and %v", first, second)
 	}
 }
+
+func TestDedupeKeepsRecreatedRecords(t *testing.T) {
+	row, moved := record.Record{Key: deletion.Key, Value: []byte(`{"id":1}`)}, record.Record{Key: []byte("eu-2"), Value: []byte(`{"id":1}`)}
+	for _, by := range []string{"value", "value.id"} {
+		config := `{"keep":"first","by":"` + by + `"}`
+		expectFates(t, "dedupe", config, "kept; dropped; kept; kept; dropped", row, row, deletion, row, row)
+		expectFates(t, "dedupe", config, "kept; kept; kept; kept; dropped", row, deletion, moved, row, moved)
+	}
+}

@@ -94,3 +94,21 @@ func TestMatchesAreCountedPerPath(t *testing.T) {
 		metrics.mu.Unlock()
 	}
 }
+
+func TestSeveralMatchesAreRejected(t *testing.T) {
+	const one, two = `{"a":[{"b":1},{}]}`, `{"a":[{"b":1},{"b":2}]}`
+	for _, tt := range []struct{ name, config, ofOne string }{
+		{"sample", `{"by":"value.a.b","percent":100}`, "kept"},
+		{"dedupe", `{"by":"value.a.b"}`, "kept"},
+		{"dedupe", `{"by":"value.a.b","keep":"first"}`, "kept"},
+		{"enrich", `{"by":"value.a.b","table":{"2":0},"field":"c"}`, "kept"},
+		{"enrich", `{"by":"value.a.b","table":{"2":0},"header":"c"}`, "kept"},
+		{"project", `{"fields":{"c":"c","b":"value.a.b"}}`, `{"b":1}`},
+		{"convert", `{"to":"csv","columns":["c","value.a.b"]}`, `,1`},
+	} {
+		becomes(t, load(t, tt.name, tt.config),
+			one, tt.ofOne, two, "rejected 2: value.a.b matches several fields; split the array first")
+	}
+	becomes(t, load(t, "project", `{"fields":{"b":"a.b"},"first_match":true}`), two, `{"b":1}`)
+	becomes(t, load(t, "convert", `{"to":"csv","columns":["a.b"],"first_match":true}`), two, `1`)
+}

@@ -82,7 +82,10 @@ func TestPIIDoesNotCorruptBinaryValues(t *testing.T) {
 			t.Errorf("%s: %q", name, got)
 		}
 	}
-	becomes(t, g, "\x08\x07\x12\x02a1", "kept", "\x00::1\x00", "kept", "Gr\xfc\xdfe ann@x.org", "Gr\xfc\xdfe [email]")
+	becomes(t, g, "Gr\xfc\xdfe ann@x.org", "Gr\xfc\xdfe [email]")
+	becomes(t, load(t, "pii", `{"on_binary":"search"}`), "\x08\x07\x12\x02a1", "kept", "\x01::1\x00", "kept",
+		"\x12\x104111111111111111H\x01", "rejected 3: the value is binary and has a card number that cannot be masked; "+
+			"send JSON or UTF-8 text, or use a registered schema and decode=true")
 	becomes(t, load(t, "pii", `{"on_binary":"drop"}`), "\x01ann@x.org", "dropped")
 	becomes(t, load(t, "pii", `{"on_binary":"mask"}`), "\x01ann@x.org", "\x01[email]")
 }

@@ -3,15 +3,10 @@
 package plugins_test
 
 import (
-	"fmt"
-	"slices"
 	"strings"
 	"testing"
-
-	"github.com/wasmill/wasmill/core/record"
 )
 
-// In each step, "TIME KEY VALUE" is a batch of one record. The results follow, each after " > ".
 func TestStatefulPlugins(t *testing.T) {
 	long := strings.Repeat("x", 5000)
 	for _, tt := range []struct {
@@ -47,29 +42,9 @@ func TestStatefulPlugins(t *testing.T) {
 			`1 a x > a {"start":0,"end":10,"count":1}`, `10 a x > a {"start":10,"end":20,"count":1}`, "1 a x",
 		}},
 	} {
-		g := load(t, tt.name, tt.config)
-		for _, step := range tt.steps {
-			want, r := strings.Split(step, " > "), record.Record{}
-			if _, err := fmt.Sscan(want[0], &r.Timestamp, &r.Key, &r.Value); err != nil {
-				t.Fatal(err)
-			}
-			if string(r.Value) == "null" {
-				r.Value = nil
-			}
-			result, got := g.Run(r), want[:1:1]
-			for _, e := range result.Own {
-				got = append(got, fmt.Sprintf("%s %s", e.Key, e.Value))
-			}
-			for _, e := range result.Routed {
-				got = append(got, "to "+e.Topic)
-			}
-			if v := result.Verdicts[0]; v.Discarded {
-				got = append(got, fmt.Sprint("rejected ", v.Code))
-			}
-			if !slices.Equal(got, want) {
-				t.Errorf("%s %s: got %.200q, want %.200q", tt.name, tt.config, got, want)
-			}
-		}
+		p := newPartition(t, tt.name)
+		p.configure(tt.config)
+		p.play(tt.steps...)
 	}
 }
 

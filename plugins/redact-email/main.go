@@ -7,8 +7,9 @@
 // With fields, only the strings in those fields of a JSON value are looked at, however deep
 // they lie in them; without, every string, keys of objects included. A value that is not
 // JSON is treated as plain text as a whole, also when there are fields: what cannot be
-// understood must not leak. Keys and headers of records are left alone. A binary value with
-// an address is rejected, because replacing bytes would corrupt it.
+// understood must not leak. Keys and headers of records are left alone. A binary value is
+// rejected: a search can miss an address in it, and replacing bytes would corrupt it. If two
+// keys of objects would become equal, the second gets the suffix #2, and so on.
 package main
 
 import (
@@ -32,7 +33,8 @@ type redactor struct {
 	clean []byte
 	value []byte
 
-	binary bool // the value that redact last changed is not text
+	binary bool      // the value that redact last changed is not text
+	names  *keyNames // of the current value; nil until one of its keys is changed
 }
 
 func (x *redactor) init(config []byte) error {
@@ -69,10 +71,14 @@ func (x *redactor) initFields(array []byte) error {
 
 func (x *redactor) record(r *wasmill.Record, out *wasmill.Output) {
 	value := r.Value()
+	if !looksLikeJSON(value) && isBinary(value) {
+		out.Reject(codeBinary, binaryReason)
+		return
+	}
 	if mayHoldAddress(value) {
 		if clean, changed := x.redact(value); changed {
 			if x.binary {
-				out.Reject(codeBinary, "the value is binary and has an e-mail address that cannot be masked")
+				out.Reject(codeBinary, binaryReason)
 				return
 			}
 			r.SetValue(clean)
@@ -103,11 +109,11 @@ func hint(value []byte, i int) int {
 
 // redact returns value without addresses, in a buffer that is valid until the next call.
 func (x *redactor) redact(value []byte) (clean []byte, changed bool) {
-	x.binary = false
+	x.binary, x.names = false, nil
 	strings, err := x.strings(value)
 	if err != nil {
 		x.value, changed = appendRedacted(x.value[:0], value, x.replacement)
-		x.binary = changed && isBinary(value)
+		x.binary = changed && mayBeBinary(value)
 		return x.value, changed
 	}
 	x.value = x.value[:0]
@@ -128,6 +134,12 @@ func (x *redactor) redact(value []byte) (clean []byte, changed bool) {
 		x.clean, found = appendRedacted(x.clean[:0], x.plain, x.replacement)
 		if !found {
 			continue
+		}
+		if isKey(value, at) {
+			if x.names == nil {
+				x.names = newKeyNames(value, strings)
+			}
+			x.clean = append(x.clean[:0], x.names.distinct(string(x.plain), string(x.clean))...)
 		}
 		x.value = append(x.value, value[from:at.Start]...)
 		x.value = jsonscan.AppendQuoted(x.value, x.clean)

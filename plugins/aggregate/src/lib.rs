@@ -1,15 +1,21 @@
 //! Counts records and sums their fields, per group and event-time window.
 
+mod closed;
 mod decimal;
+mod groups;
+mod stamp;
 mod totals;
 
+use groups::Siblings;
 use json::{kind, Field, Fields, Identity, Kind, OnInvalid, Settings};
+use stamp::Stamp;
 use std::io::Write;
 use totals::Totals;
 use wasmill::{state, Emission, Output, Part, Record, Transform};
 
 const CODE_UNUSABLE: u16 = 2;
 const CODE_LATE: u16 = 3;
+const CODE_REGROUPED: u16 = 4;
 /// Windows that one record can be in.
 const MAX_OVERLAP: i64 = 1000;
 /// Leaves room for the window in the state's key.
@@ -28,10 +34,22 @@ enum Late {
     Route(String),
 }
 
+/// What an attempt to add a record to a window came to.
+#[derive(Clone, Copy, PartialEq)]
+enum Update {
+    Added,
+    /// The window closed under a shorter grace period.
+    Closed,
+    /// The window holds unreported totals of a group that has the same name under another "by".
+    Regrouped,
+}
+
 struct Aggregate {
     identity: Identity,
     paths: Vec<Field>,
     fields: Fields,
+    siblings: Option<Siblings>,
+    stamp: Stamp,
     windows: Option<Windows>,
     updates: bool,
     late: Late,
@@ -69,8 +87,27 @@ impl Transform for Aggregate {
         let on_invalid = s.choice("on_invalid", &[("reject", OnInvalid::Reject), ("drop", OnInvalid::Drop)])?;
         s.finish()?;
         let (fields, totals) = (Fields::new(&paths), Totals::new(paths.iter().map(|p| p.text.as_str())));
+        let siblings = match &identity {
+            Identity::Field(_, by) if !paths.is_empty() => Some(Siblings::new(by, &paths)),
+            _ => None,
+        };
+        let stamp = Stamp::new(&identity.name(), windows.is_some() && updates, windows.is_none() && paths.is_empty());
         let (numbers, key, value) = Default::default();
-        Ok(Aggregate { identity, paths, fields, windows, updates, late, on_invalid, totals, numbers, key, value })
+        Ok(Aggregate {
+            identity,
+            paths,
+            fields,
+            siblings,
+            stamp,
+            windows,
+            updates,
+            late,
+            on_invalid,
+            totals,
+            numbers,
+            key,
+            value,
+        })
     }
 
     fn fields(&self) -> u32 {
@@ -90,7 +127,7 @@ impl Transform for Aggregate {
 
 impl Aggregate {
     fn add(&mut self, r: &Record, value: &[u8], out: &mut Output) -> Result<(), (u16, String)> {
-        let group = self.identity.non_null(r).map_err(not_json)?.unwrap_or_default();
+        let group = self.identity.non_null(r).map_err(|why| self.identity.explain(why))?.unwrap_or_default();
         if group.len() > MAX_GROUP {
             return Err((CODE_UNUSABLE, format!("the group is longer than {MAX_GROUP} bytes")));
         }
@@ -107,23 +144,34 @@ impl Aggregate {
         let starts = (0..=(last + w.size - 1 - at) / w.advance).rev().map(|i| last - i * w.advance);
         let mut late = true;
         for end in starts.map(|start| start + w.size).filter(|end| end + w.grace > now) {
-            late = false;
-            if self.update(&group, Some((end - w.size, end)), out) {
-                state::set_timer(&self.key, end + w.grace);
+            match self.update(&group, Some((w, end, now)), out) {
+                Update::Added => late = false,
+                Update::Closed => (),
+                Update::Regrouped => {
+                    let why = r#"the window has totals for this group from another "by"; restore it, or replay the derivation"#;
+                    out.reject(CODE_REGROUPED, why); // only a rejection undoes the changes to other windows
+                    return Ok(());
+                }
             }
         }
         if late {
-            wasmill::metric_add("late", 1);
-            match &self.late {
-                Late::Reject => out.reject(
-                    CODE_LATE,
-                    &format!("the record is late: its window closed at stream time {}", last + w.size + w.grace),
-                ),
-                Late::Drop => (),
-                Late::Route(topic) => out.route(topic),
-            }
+            self.refuse_late(last + w.size, now, out);
         }
         Ok(())
+    }
+
+    #[inline(never)]
+    fn refuse_late(&self, end: i64, now: i64, out: &mut Output) {
+        wasmill::metric_add("late", 1);
+        match &self.late {
+            Late::Reject => {
+                let remedy = r#"raise "grace" or set "late""#;
+                let why = format!("the record is late: its window ended at {end} and is closed at stream time {now}");
+                out.reject(CODE_LATE, &format!("{why}; {remedy}"));
+            }
+            Late::Drop => (),
+            Late::Route(topic) => out.route(topic),
+        }
     }
 
     fn read_numbers(&mut self, value: &[u8]) -> Result<(), (u16, String)> {
@@ -131,7 +179,12 @@ impl Aggregate {
         if self.paths.is_empty() {
             return Ok(());
         }
-        for found in self.fields.find(value).map_err(not_json)? {
+        let all = self.fields.find(value).map_err(|why| self.identity.explain(why.into()))?;
+        if self.siblings.as_mut().is_some_and(|siblings| siblings.has_stray(value, all)) {
+            let why = "a number is in another array element than the group; split the array first";
+            return Err((CODE_UNUSABLE, why.into()));
+        }
+        for found in all {
             let text = &value[found.start..found.end];
             let number = match kind(text) {
                 Kind::Null => continue,
@@ -144,37 +197,59 @@ impl Aggregate {
         Ok(())
     }
 
-    /// Adds the record to one window, whose key it leaves in `self.key`. Returns whether the window is new.
-    fn update(&mut self, group: &[u8], window: Option<(i64, i64)>, out: &mut Output) -> bool {
+    /// Adds the record to the group's totals. `window` is the settings, the window's end and stream time.
+    fn update(&mut self, group: &[u8], window: Option<(Windows, i64, i64)>, out: &mut Output) -> Update {
+        let bounds = window.map(|(w, end, _)| (end - w.size, end));
         self.key.clear();
         self.key.extend_from_slice(group);
-        if let Some((start, end)) = window {
+        if let Some((start, end)) = bounds {
             let _ = write!(self.key, "@{start}/{end}"); // a Vec takes every write
         }
-        let found = state::get_into(&self.key, &mut self.value);
+        let mut found = state::get_into(&self.key, &mut self.value);
+        if found {
+            let origin = self.stamp.remove(&mut self.value);
+            if let Some((_, end, _)) = window {
+                if !origin.stamped {
+                    closed::through(Some(end)); // the stamp is about to hide that the state is from release 0.3.0
+                } else if origin.other_by && !origin.emitted {
+                    if !self.updates {
+                        return Update::Regrouped;
+                    }
+                    emit(group, &self.value, None, out);
+                }
+            }
+            found = !origin.other_by;
+        } else if let Some((w, end, now)) = window {
+            if end <= now && end <= closed::through(None) {
+                return Update::Closed;
+            }
+            state::set_timer(&self.key, end + w.grace);
+        }
         self.totals.read(found.then_some(&self.value));
         // A failure also undoes what the record has added to other windows.
         self.totals.add(&self.numbers).expect("a sum is above 1.7e20");
-        self.totals.write(window, &mut self.value);
-        state::put(&self.key, &self.value);
+        self.totals.write(bounds, &mut self.value);
         if self.updates {
             emit(group, &self.value, None, out);
         }
-        !found
+        self.stamp.add(&mut self.value);
+        state::put(&self.key, &self.value);
+        Update::Added
     }
 
+    /// Handles a window's timer. The settings may have changed since it was set.
+    #[inline(never)]
     fn close(&mut self, key: &[u8], out: &mut Output) {
-        if !self.updates && state::get_into(key, &mut self.value) {
-            let at = key.iter().rposition(|&c| c == b'@').unwrap_or(0);
-            let end = String::from_utf8_lossy(&key[at..]).rsplit('/').next().and_then(|end| end.parse::<i64>().ok());
-            emit(&key[..at], &self.value, end.map(|end| (end - 1).max(0)), out);
+        let Some((group, end)) = closed::split_key(key) else { return };
+        if let Some(due) = self.windows.map(|w| end + w.grace).filter(|&due| due > state::time()) {
+            return state::set_timer(key, due);
+        }
+        if state::get_into(key, &mut self.value) && !(self.stamp.remove(&mut self.value).emitted && self.updates) {
+            emit(group, &self.value, Some((end - 1).max(0)), out);
         }
         state::delete(key);
+        closed::advance(end, &mut self.value);
     }
-}
-
-fn not_json(why: json::Invalid) -> (u16, String) {
-    (json::CODE_NOT_JSON, format!("the value is {why}"))
 }
 
 fn emit(group: &[u8], value: &[u8], timestamp: Option<i64>, out: &mut Output) {

@@ -10,6 +10,8 @@ struct Stats {
     sum: i128,
     min: i128,
     max: i128,
+    /// The field was added to the configuration after the first record was counted.
+    partial: bool,
 }
 
 pub struct Totals {
@@ -37,7 +39,7 @@ impl Totals {
     /// Reads what `write` wrote, possibly for other fields.
     pub fn read(&mut self, stored: Option<&[u8]>) {
         self.count = 0;
-        self.stats.fill(Stats::default());
+        self.stats.fill(Stats { partial: stored.is_some(), ..Stats::default() });
         let Some(stored) = stored else { return };
         each(stored, |name, value| match name {
             br#""count""# => self.count = whole(value),
@@ -84,11 +86,13 @@ fn each(object: &[u8], mut visit: impl FnMut(&[u8], &[u8])) {
 
 impl Stats {
     fn read(&mut self, stored: &[u8]) {
+        self.partial = false;
         each(stored, |name, value| match name {
             br#""count""# => self.count = whole(value),
             br#""sum""# => self.sum = decimal::parse(value).unwrap_or(0),
             br#""min""# => self.min = decimal::parse(value).unwrap_or(0),
             br#""max""# => self.max = decimal::parse(value).unwrap_or(0),
+            br#""partial""# => self.partial = true,
             _ => (),
         });
     }
@@ -102,6 +106,9 @@ impl Stats {
                 let _ = write!(to, r#","{name}":"#);
                 decimal::write(n, to);
             }
+        }
+        if self.partial {
+            to.extend_from_slice(br#","partial":true"#);
         }
         to.push(b'}');
     }

@@ -60,6 +60,7 @@ impl Transform for Convert {
             Direction::ToCsv(converter) => match converter.convert(value, &mut self.value) {
                 Ok(()) => out.keep_value(&self.value),
                 Err(Error::Invalid(why)) => self.on_invalid.settle(why, out),
+                Err(Error::Several(why)) => self.on_invalid.refuse(json::CODE_SEVERAL, &why, out),
                 Err(Error::NotAnObject) => {
                     self.on_invalid.refuse(CODE_NOT_A_TABLE, "each row must be a JSON object", out)
                 }

@@ -1,11 +1,13 @@
 //! Writes JSON objects as CSV rows (RFC 4180).
 
-use json::{elements, is_number, kind, leaves, text, Fields, Invalid, Kind, Settings};
+use json::{elements, is_number, kind, leaves, repeated, several_reason, text, Field, Fields, Invalid, Kind, Settings};
 use wasmill::bytes::{find, only};
 
 pub enum Error {
     Invalid(Invalid),
     NotAnObject,
+    /// A column has several matches; the reason names it.
+    Several(String),
 }
 
 impl From<Invalid> for Error {
@@ -16,7 +18,9 @@ impl From<Invalid> for Error {
 
 pub struct ToCsv {
     fields: Fields,
-    columns: usize,
+    columns: Vec<Field>,
+    /// Whether a path with several matches yields the first.
+    first_match: bool,
     separator: u8,
     /// By default, only cells that compute something are escaped.
     escape_formulas: Option<bool>,
@@ -26,7 +30,8 @@ impl ToCsv {
     pub fn new(s: &mut Settings, separator: u8) -> Result<Self, String> {
         let columns = s.paths("columns")?;
         let escape_formulas = s.bool("escape_formulas")?;
-        Ok(ToCsv { fields: Fields::new(&columns), columns: columns.len(), separator, escape_formulas })
+        let first_match = s.bool("first_match")?.unwrap_or(false);
+        Ok(ToCsv { fields: Fields::new(&columns), columns, first_match, separator, escape_formulas })
     }
 
     /// Converts a sequence of objects and arrays of objects.
@@ -68,7 +73,10 @@ impl ToCsv {
             return Err(Error::NotAnObject);
         }
         let found = self.fields.find(object)?;
-        for column in 0..self.columns {
+        if let Some(column) = repeated(found).filter(|_| !self.first_match) {
+            return Err(Error::Several(several_reason(&self.columns[column])));
+        }
+        for column in 0..self.columns.len() {
             match found.iter().find(|f| f.path == column).map(|f| &object[f.start..f.end]) {
                 Some(value) if kind(value) != Kind::Null => {
                     let cell = text(value);
@@ -77,7 +85,7 @@ impl ToCsv {
                 }
                 _ => (),
             }
-            to.push(if column + 1 < self.columns { self.separator } else { b'\n' });
+            to.push(if column + 1 < self.columns.len() { self.separator } else { b'\n' });
         }
         Ok(())
     }

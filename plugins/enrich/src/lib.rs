@@ -2,7 +2,7 @@
 
 mod member;
 
-use json::{text, Identity, Invalid, OnInvalid, Settings};
+use json::{text, Identity, OnInvalid, Settings, Unusable};
 use member::Member;
 use std::collections::HashMap;
 use wasmill::{Emission, Output, Record, Transform};
@@ -48,13 +48,13 @@ impl Transform for Enrich {
 
     fn record(&mut self, r: &Record, out: &mut Output) {
         if let Err(why) = self.enrich(r, out) {
-            self.on_invalid.settle(why, out);
+            self.identity.refuse(why, self.on_invalid, out);
         }
     }
 }
 
 impl Enrich {
-    fn enrich(&mut self, r: &Record, out: &mut Output) -> Result<(), Invalid> {
+    fn enrich(&mut self, r: &Record, out: &mut Output) -> Result<(), Unusable> {
         let look_up = |part: &[u8]| self.table.get(part).or(self.otherwise.as_ref());
         match (&mut self.target, &mut self.identity, r.value()) {
             (Target::Field(_), _, None) => out.keep(),

@@ -1,6 +1,6 @@
 //! Sets a member of JSON objects.
 
-use json::{quote, Field, Fields, Found, Invalid, Path};
+use json::{quote, Field, Fields, Found, Path, Unusable};
 use std::ops::Range;
 use wasmill::Output;
 
@@ -31,14 +31,14 @@ impl Member {
     }
 
     #[inline(always)]
-    pub fn find(&mut self, value: &[u8]) -> Result<Places, Invalid> {
+    pub fn find(&mut self, value: &[u8]) -> Result<Places, Unusable> {
         let mut places = Places::default();
         for &Found { path, start, end, .. } in self.fields.find(value)? {
             if path == MEMBER {
                 // If the lookup leads into an array in the member, the elements are found after the array itself.
                 places.member.get_or_insert(start..end);
-            } else {
-                places.lookup = Some(start..end);
+            } else if places.lookup.replace(start..end).is_some() {
+                return Err(Unusable::Several);
             }
         }
         Ok(places)

@@ -3,6 +3,28 @@
 use crate::Field;
 use wasmill::json::{Found, Invalid, Path, Paths};
 
+/// The code of rejections for a path with several matches where one value is needed, the same in all plugins.
+pub const CODE_SEVERAL: u16 = 2;
+
+#[cold]
+pub fn several_reason(field: &Field) -> String {
+    format!("{} matches several fields; split the array first", field.text)
+}
+
+/// The index of the first field that has several matches.
+#[inline(always)]
+pub fn repeated(found: &[Found]) -> Option<usize> {
+    let bits = found.iter().fold(0u64, |bits, f| bits | 1 << (f.path % 64));
+    (bits.count_ones() as usize != found.len()).then(|| first_repeated(found))?
+}
+
+#[cold]
+#[inline(never)]
+fn first_repeated(found: &[Found]) -> Option<usize> {
+    let mut seen = vec![false; found.iter().map(|f| f.path + 1).max()?];
+    found.iter().map(|f| f.path).find(|&path| std::mem::replace(&mut seen[path], true))
+}
+
 /// Fields that are found in one pass. `Found::path` is the index of the field.
 pub struct Fields {
     /// The preferred readings, then the alternatives, then the member "value" if an alternative has that root.

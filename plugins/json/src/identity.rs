@@ -1,16 +1,30 @@
 //! What makes records the same to a plugin that counts or compares them.
 
 use crate::field::strip_root;
-use crate::{Field, Fields, Settings};
+use crate::{several_reason, Field, Fields, OnInvalid, Settings, CODE_NOT_JSON, CODE_SEVERAL};
 use std::borrow::Cow;
 use wasmill::json::{kind, text, Invalid, Kind};
-use wasmill::Record;
+use wasmill::{Output, Record};
 
 /// A part of a record: its key, its whole value, or a field of it.
 pub enum Identity {
     Key,
     Value,
     Field(Fields, Field),
+}
+
+/// Why a record has no single identity.
+#[derive(Clone, Copy)]
+pub enum Unusable {
+    NotJson(Invalid),
+    /// The path leads through an array and has several matches.
+    Several,
+}
+
+impl From<Invalid> for Unusable {
+    fn from(why: Invalid) -> Self {
+        Self::NotJson(why)
+    }
 }
 
 impl Identity {
@@ -28,6 +42,33 @@ impl Identity {
         }
     }
 
+    /// The "by" setting, with one spelling for each field.
+    pub fn name(&self) -> String {
+        match self {
+            Self::Key => "key".into(),
+            Self::Value => "value".into(),
+            Self::Field(_, field) => format!("value.{}", field.alternative.as_ref().unwrap_or(&field.path)),
+        }
+    }
+
+    /// The code and the reason for a rejection.
+    #[cold]
+    pub fn explain(&self, why: Unusable) -> (u16, String) {
+        match (why, self) {
+            (Unusable::NotJson(why), _) => (CODE_NOT_JSON, format!("the value is {why}")),
+            (Unusable::Several, Self::Field(_, field)) => (CODE_SEVERAL, several_reason(field)),
+            (Unusable::Several, _) => unreachable!("only a field can have several matches"),
+        }
+    }
+
+    /// Applies a policy to a record that has no single identity.
+    #[cold]
+    #[inline(never)]
+    pub fn refuse(&self, why: Unusable, policy: OnInvalid, out: &mut Output) {
+        let (code, reason) = if policy == OnInvalid::Reject { self.explain(why) } else { Default::default() };
+        policy.refuse(code, &reason, out);
+    }
+
     /// The parts of a record that it is in.
     pub fn fields(&self) -> u32 {
         match self {
@@ -37,23 +78,27 @@ impl Identity {
     }
 
     /// The text of the part; `None` when the record has none.
-    pub fn of<'a>(&mut self, r: &Record<'a>) -> Result<Option<Cow<'a, [u8]>>, Invalid> {
+    pub fn of<'a>(&mut self, r: &Record<'a>) -> Result<Option<Cow<'a, [u8]>>, Unusable> {
         self.part(r, |_| true)
     }
 
     /// Like `of`, but a JSON null counts as missing: it does not identify a record.
-    pub fn non_null<'a>(&mut self, r: &Record<'a>) -> Result<Option<Cow<'a, [u8]>>, Invalid> {
+    pub fn non_null<'a>(&mut self, r: &Record<'a>) -> Result<Option<Cow<'a, [u8]>>, Unusable> {
         self.part(r, |field| kind(field) != Kind::Null)
     }
 
     #[inline(always)]
-    fn part<'a>(&mut self, r: &Record<'a>, accept: fn(&[u8]) -> bool) -> Result<Option<Cow<'a, [u8]>>, Invalid> {
+    fn part<'a>(&mut self, r: &Record<'a>, accept: fn(&[u8]) -> bool) -> Result<Option<Cow<'a, [u8]>>, Unusable> {
         match self {
             Self::Key => Ok(r.key().map(Cow::Borrowed)),
             Self::Value => Ok(r.value().map(Cow::Borrowed)),
             Self::Field(paths, _) => {
                 let Some(value) = r.value() else { return Ok(None) };
-                Ok(paths.find(value)?.last().map(|f| &value[f.start..f.end]).filter(|v| accept(v)).map(text))
+                match paths.find(value)? {
+                    [] => Ok(None),
+                    [f] => Ok(Some(&value[f.start..f.end]).filter(|v| accept(v)).map(text)),
+                    _ => Err(Unusable::Several),
+                }
             }
         }
     }

@@ -1,5 +1,6 @@
 //! What the plugins for JSON have in common: how they read their configuration, and name parts of records.
 
+mod binary;
 mod counters;
 mod field;
 mod fields;
@@ -7,10 +8,11 @@ mod identity;
 mod invalid;
 mod settings;
 
+pub use binary::{binary_reason, is_binary, is_framed};
 pub use counters::MatchCounters;
 pub use field::Field;
-pub use fields::Fields;
-pub use identity::Identity;
+pub use fields::{repeated, several_reason, Fields, CODE_SEVERAL};
+pub use identity::{Identity, Unusable};
 pub use invalid::{OnInvalid, CODE as CODE_NOT_JSON};
 pub use settings::Settings;
 pub use wasmill::json::*;

@@ -2,28 +2,13 @@
 //! or tag byte that looks like a letter, or invalidate a checksum.
 
 use crate::cursor::byte;
-use wasmill::bytes::find;
 
-/// Whether a value is neither UTF-8 nor Latin-1 text.
-pub fn is_binary(value: &[u8]) -> bool {
-    // Short Protobuf messages and Avro strings can consist of printable bytes only.
+/// Whether a value may be binary. Short Protobuf messages and Avro strings can consist of printable bytes only.
+pub fn may_be_binary(value: &[u8]) -> bool {
     let first = byte(value, 0);
     let framed = first == b'\n' && protobuf_fields(value).is_some()
         || first < b'0' && usize::from(first) + 2 == 2 * value.len() && !value[1..].iter().any(|c| b" \")".contains(c));
-    let latin1 = || first.is_ascii() && find(value, 0, [(0x80, 0xbf)]) == value.len();
-    framed || has_control_bytes(value) || !latin1() && std::str::from_utf8(value).is_err()
-}
-
-/// Tabs, line ends and terminal escape sequences count as text.
-fn has_control_bytes(value: &[u8]) -> bool {
-    let mut at = 0;
-    loop {
-        at = find(value, at, [(0, 8), (0x0b, 0x0c), (0x0e, 0x1f)]);
-        if !value[at..].starts_with(b"\x1b[") {
-            return at < value.len();
-        }
-        at += 2;
-    }
+    framed || json::is_binary(value)
 }
 
 /// Searches each string of a Protobuf message separately, because a tag that looks like a letter or digit would hide

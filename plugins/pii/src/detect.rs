@@ -3,7 +3,7 @@
 use crate::cursor::{before, byte, digits_end};
 use crate::decode::Decoded;
 use crate::label::{Context, Label};
-use crate::{card, email, ip, phone};
+use crate::{card, email, ip, phone, position};
 use std::ops::Range;
 use wasmill::bytes::{find, only};
 
@@ -85,6 +85,11 @@ impl Detector {
     pub fn is_long_id(&self, number: &[u8], json: &[u8]) -> bool {
         let context = Context { json, trust_labels: self.trust_labels };
         self.trust_labels && !json.is_empty() && digits_end(number, 0) > 16 && context.label(number, 0) != Label::Card
+    }
+
+    /// Whether a string or number in JSON is the log position of a change event.
+    pub fn is_position(&self, text: &[u8], json: &[u8]) -> bool {
+        position::is_position(text, json, self.trust_labels)
     }
 
     #[inline(always)]

@@ -64,7 +64,7 @@ pub fn words_before(text: &[u8], at: usize) -> impl Iterator<Item = Vec<u8>> + '
 }
 
 /// Cuts JSON at the end of the current member's key, skipping earlier numbers of an array.
-fn up_to_key(json: &[u8]) -> &[u8] {
+pub fn up_to_key(json: &[u8]) -> &[u8] {
     const REACH: usize = 512;
     let distance = json.iter().rev().take(REACH).position(|&c| c == b':' || c > b'[');
     match distance.map(|n| &json[..json.len() - n]) {

@@ -9,12 +9,14 @@ mod email;
 mod ip;
 mod label;
 mod mask;
+mod names;
 mod phone;
+mod position;
 mod version;
 
 use detect::{Detector, Kind};
 use hmac::{Hmac, KeyInit, Mac};
-use json::{Fields, MatchCounters, Settings};
+use json::{binary_reason, is_binary, is_framed, Fields, MatchCounters, Settings};
 use mask::{Finding, Masker, Scope};
 use sha2::Sha256;
 use wasmill::{Emission, Output, Part, Record, Transform};
@@ -22,8 +24,11 @@ use wasmill::{Emission, Output, Part, Record, Transform};
 /// The code of rejections for records with personal data.
 const CODE_FOUND: u16 = 2;
 
-/// The code of rejections for personal data in binary content, which cannot be masked.
+/// The code of rejections for binary content, which can be neither searched reliably nor masked.
 const CODE_BINARY: u16 = 3;
+
+/// Headers up to this length may be numbers or UUIDs that only look like Confluent's wire format.
+const MAX_SCALAR_HEADER: usize = 16;
 
 /// A shorter secret can be found by brute force.
 const MIN_SECRET_BYTES: usize = 16;
@@ -33,6 +38,8 @@ enum Action {
     Mask,
     Reject,
     Drop,
+    /// For binary data: search it as text, and reject it if something is found.
+    Search,
 }
 
 struct Pii {
@@ -55,7 +62,7 @@ impl Transform for Pii {
         let kinds = kinds(&mut s)?;
         let fields = s.paths("fields")?;
         let on_found = s.choice("on_found", &[mask, reject, drop])?;
-        let on_binary = s.choice("on_binary", &[reject, drop, mask])?;
+        let on_binary = s.choice("on_binary", &[reject, drop, ("search", Action::Search), mask])?;
         let replacement = s.string("replacement")?;
         let trust_labels = s.bool("trust_labels")?.unwrap_or(fields.is_empty());
         let (keys, headers) = (s.bool("keys")?.unwrap_or(false), s.bool("headers")?.unwrap_or(false));
@@ -105,9 +112,11 @@ impl Pii {
     /// Returns the masked value, or `None` if it is unchanged.
     #[inline(always)]
     fn value(&mut self, r: &Record, out: &mut Output) -> Result<Option<&[u8]>, Refused> {
-        let Some(finding) = self.masker.mask(r.value().unwrap_or_default(), self.fields.as_mut()) else {
-            return Ok(None);
-        };
+        let value = r.value().unwrap_or_default();
+        if !matches!(value, [b'{' | b'[', .., b'}' | b']' | b'\n']) {
+            self.screen(value, "the value", out)?;
+        }
+        let Some(finding) = self.masker.mask(value, self.fields.as_mut()) else { return Ok(None) };
         if finding.binary || self.on_found != Action::Mask {
             self.admit(finding, "the value", out)?;
         }
@@ -117,6 +126,7 @@ impl Pii {
     /// Returns the hashed key, or `None` if it is unchanged.
     fn key(&mut self, r: &Record, out: &mut Output) -> Result<Option<Vec<u8>>, Refused> {
         let (Some(hash), Some(key)) = (&self.key_hash, r.key()) else { return Ok(None) };
+        self.screen(key, "the key", out)?;
         let Some(finding) = self.masker.mask(key, None) else { return Ok(None) };
         self.admit(finding, "the key", out)?;
         let digest = hash.clone().chain_update(key).finalize().into_bytes();
@@ -129,7 +139,12 @@ impl Pii {
         let mut headers: Vec<_> = r.headers().filter(|_| self.headers).collect();
         let mut masked = Vec::new();
         for (index, (_, value)) in headers.iter().enumerate() {
-            if let Some(finding) = self.masker.mask(value.unwrap_or_default(), None) {
+            let value = value.unwrap_or_default();
+            if value.len() > MAX_SCALAR_HEADER && is_framed(value) {
+                out.reject(CODE_BINARY, "a header is binary, in Confluent's wire format, and cannot be inspected");
+                return Err(Refused);
+            }
+            if let Some(finding) = self.masker.mask(value, None) {
                 self.admit(finding, "a header", out)?;
                 masked.push((index, self.masker.output().to_vec()));
             }
@@ -145,6 +160,17 @@ impl Pii {
         Ok(())
     }
 
+    /// Refuses binary data before it is searched. Data with a schema id is never searched as text.
+    #[inline(never)]
+    fn screen(&self, data: &[u8], part: &str, out: &mut Output) -> Result<(), Refused> {
+        match if is_framed(data) { Action::Reject } else { self.on_binary } {
+            Action::Reject if is_binary(data) => out.reject(CODE_BINARY, &binary_reason(part, data)),
+            Action::Drop if is_binary(data) => (),
+            _ => return Ok(()),
+        }
+        Err(Refused)
+    }
+
     /// Applies `on_found` and `on_binary`. Succeeds if the masked part may be stored.
     #[inline(never)]
     fn admit(&self, finding: Finding, part: &str, out: &mut Output) -> Result<(), Refused> {
@@ -152,8 +178,8 @@ impl Pii {
         match (self.on_found, if finding.binary { self.on_binary } else { Action::Mask }) {
             (Action::Mask, Action::Mask) => return Ok(()),
             (Action::Reject, _) => out.reject(CODE_FOUND, &format!("{part} has {kind}")),
-            (Action::Mask, Action::Reject) => {
-                let remedy = r#"send JSON or UTF-8 text, or set "on_binary""#;
+            (Action::Mask, Action::Reject | Action::Search) => {
+                let remedy = "send JSON or UTF-8 text, or use a registered schema and decode=true";
                 out.reject(CODE_BINARY, &format!("{part} is binary and has {kind} that cannot be masked; {remedy}"));
             }
             _ => (),

@@ -3,6 +3,7 @@
 use crate::binary;
 use crate::cursor::digits_end;
 use crate::detect::{clue, Detector, Kind};
+use crate::names::{is_key, Names};
 use json::{leaves, quote, text, Fields, Invalid, MatchCounters};
 use std::borrow::Cow;
 use std::ops::Range;
@@ -38,6 +39,9 @@ pub struct Masker {
     found: Vec<(Range<usize>, Kind)>,
     plain: Vec<u8>,
     value: Vec<u8>,
+    /// The part of the value that is being searched, and its masked keys, if any.
+    part: Range<usize>,
+    names: Option<Box<Names>>,
 }
 
 impl Masker {
@@ -48,7 +52,8 @@ impl Masker {
             quote(replacement.as_bytes(), &mut quoted);
             quoted[1..quoted.len() - 1].to_vec()
         });
-        Masker { detector, replacements, escaped, found: Vec::new(), plain: Vec::new(), value: Vec::new() }
+        let (found, plain, value, part, names) = Default::default();
+        Masker { detector, replacements, escaped, found, plain, value, part, names }
     }
 
     /// The masked value, after `mask` has returned a finding.
@@ -106,7 +111,7 @@ impl Masker {
         self.value.clear();
         self.detector.find(value, &[], &mut self.found);
         replace(value, &self.found, &self.replacements, &mut self.value);
-        if self.found.is_empty() && value[0] >= b' ' || !binary::is_binary(value) {
+        if self.found.is_empty() && value[0] >= b' ' || !binary::may_be_binary(value) {
             return self.found.first().map(|f| Finding { kind: f.1, binary: false });
         }
         // Random bytes often contain a match as short as "::1".
@@ -132,6 +137,7 @@ impl Masker {
             return Ok(()); // a field within a field
         }
         let json = &value[part.clone()];
+        (self.part, self.names) = (part.clone(), None);
         leaves(json, |at| {
             if at.end <= next {
                 return;
@@ -153,11 +159,16 @@ impl Masker {
         let plain = text(&value[leaf.clone()]);
         self.detector.find(&plain, &value[..leaf.start], &mut self.found);
         let first = self.found.first()?.1;
+        // A field that the configuration names is searched whatever its name.
+        if first != Kind::Email && leaf != self.part && self.detector.is_position(&plain, &value[..leaf.start]) {
+            return None;
+        }
+        let key = is_key(value, leaf.end);
         if value[leaf.start] != b'"' {
             if self.detector.is_long_id(&plain, &value[..leaf.start]) {
                 return None;
             }
-        } else if let Cow::Borrowed(_) = plain {
+        } else if let (Cow::Borrowed(_), false) = (&plain, key) {
             // Without escapes, the text around each match is copied from the value, in as few pieces as possible.
             for (at, kind) in &self.found {
                 self.value.extend_from_slice(&value[*done..leaf.start + 1 + at.start]);
@@ -166,17 +177,20 @@ impl Masker {
             }
             return Some(first);
         }
-        self.write(&value[*done..leaf.start], &plain);
+        self.write(value, *done..leaf.start, &plain, key);
         *done = leaf.end;
         Some(first)
     }
 
     /// Writes what precedes a leaf, and then its text without what was found.
     #[inline(never)]
-    fn write(&mut self, before: &[u8], plain: &[u8]) {
+    fn write(&mut self, value: &[u8], before: Range<usize>, plain: &[u8], key: bool) {
         self.plain.clear();
         replace(plain, &self.found, &self.replacements, &mut self.plain);
-        self.value.extend_from_slice(before);
+        if key {
+            self.names.get_or_insert_default().distinguish(&value[self.part.clone()], plain, &mut self.plain);
+        }
+        self.value.extend_from_slice(&value[before]);
         quote(&self.plain, &mut self.value);
     }
 }

@@ -1,6 +1,7 @@
 //! Makes new JSON objects of some fields of a value, or of all of them without their nesting.
 
-use json::{elements, kind, members, quote, text, Field, Fields, Found, Kind, OnInvalid, Settings};
+use json::{elements, kind, members, quote, repeated, several_reason, text, CODE_SEVERAL};
+use json::{Field, Fields, Found, Kind, OnInvalid, Settings};
 use wasmill::{Output, Record, Transform};
 
 /// Objects that are nested deeper stay as they are.
@@ -11,6 +12,9 @@ const CODE_ARRAY: u16 = 2;
 
 struct Project {
     shape: Shape,
+    paths: Vec<Field>,
+    /// Whether a path with several matches yields the first.
+    first_match: bool,
     on_invalid: OnInvalid,
     value: Vec<u8>, // the flattened one; reused
 }
@@ -39,6 +43,7 @@ impl Transform for Project {
             names.push(quoted);
         }
         let flat = s.string("flatten")?;
+        let first_match = s.bool("first_match")?.unwrap_or(false);
         let on_invalid = OnInvalid::new(&mut s)?;
         s.finish()?;
         let shape = match (flat, names.is_empty()) {
@@ -46,7 +51,7 @@ impl Transform for Project {
             (None, false) => Shape::Fields(names, Fields::new(&paths)),
             _ => return Err(r#"give either "fields", such as {"mail": "user.mail"}, or "flatten", such as ".""#.into()),
         };
-        Ok(Project { shape, on_invalid, value: Vec::new() })
+        Ok(Project { shape, paths, first_match, on_invalid, value: Vec::new() })
     }
 
     fn record(&mut self, r: &Record, out: &mut Output) {
@@ -56,7 +61,12 @@ impl Transform for Project {
                 let message = "the value is an array with several elements; send one object per record";
                 return self.on_invalid.refuse(CODE_ARRAY, message, out);
             }
-            Shape::Fields(names, paths) => paths.find(value).map(|found| keep_fields(value, names, found, out)),
+            Shape::Fields(names, paths) => paths.find(value).map(|found| match repeated(found) {
+                Some(path) if !self.first_match => {
+                    self.on_invalid.refuse(CODE_SEVERAL, &several_reason(&self.paths[path]), out)
+                }
+                _ => keep_fields(value, names, found, out),
+            }),
             Shape::Flat(separator) => {
                 self.value.clear();
                 self.value.push(b'{');

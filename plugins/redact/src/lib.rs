@@ -1,7 +1,8 @@
 //! Removes, masks or hashes fields of JSON values. All other bytes of a value stay as they are.
 
 use hmac::{Hmac, KeyInit, Mac};
-use json::{quote, text, Field, Fields, Found, MatchCounters, OnInvalid, Settings};
+use json::{binary_reason, is_binary, is_framed, quote, text, CODE_NOT_JSON};
+use json::{Field, Fields, Found, Invalid, MatchCounters, OnInvalid, Settings};
 use sha2::Sha256;
 use wasmill::{NewValue, Output, Record, Transform};
 
@@ -75,7 +76,7 @@ impl Redact {
     fn redact(&mut self, r: &Record, out: &mut Output) {
         let Some(value) = r.value() else { return out.keep() };
         match self.paths.find_all(value) {
-            Err(why) => self.on_invalid.settle(why, out),
+            Err(why) => refuse(value, why, self.on_invalid, out),
             Ok([]) => out.keep(),
             Ok(found) => {
                 found.iter().for_each(|f| self.counters.add(f.path));
@@ -85,6 +86,16 @@ impl Redact {
             }
         }
     }
+}
+
+/// Binary data is never kept, as it may hold the fields. Nor is data with a schema id dropped: the stage lacks decode=true.
+#[cold]
+#[inline(never)]
+fn refuse(value: &[u8], why: Invalid, policy: OnInvalid, out: &mut Output) {
+    if is_framed(value) || policy != OnInvalid::Drop && is_binary(value) {
+        return out.reject(CODE_NOT_JSON, &binary_reason("the value", value));
+    }
+    policy.settle(why, out);
 }
 
 impl Rules {
