@@ -22,6 +22,8 @@ type DeadLetterCause struct {
 	Stage   int    `json:"stage,omitempty"`  // index, from 0
 	Module  string `json:"module,omitempty"` // name@version
 
+	Derivation string `json:"derivation,omitempty"` // absent from the dead letters of release 0.3.0
+
 	Queue      string `json:"queue,omitempty"`
 	Deliveries int    `json:"deliveries,omitempty"`
 }
@@ -43,6 +45,8 @@ type DeadLetter struct {
 	Cause     *DeadLetterCause `json:"cause,omitempty"` // nil if the record has no diagnostic headers
 	KeyValue
 	Headers []KeyValue `json:"headers,omitempty"` // without the diagnostic headers
+	// ReplayedTo lists the topics that the dead letter has been replayed to.
+	ReplayedTo []string `json:"replayed_to,omitempty"`
 }
 
 // DeadLetterPage is the response to GET /v1/topics/{topic}/partitions/{partition}/dead-letters.
@@ -57,12 +61,17 @@ const AnySource = "*"
 
 // Replay is the body of POST /v1/topics/{topic}/partitions/{partition}/dead-letters/replay.
 type Replay struct {
-	// ID identifies the replay. Requests with the same ID write each dead letter at most once.
+	// ID identifies the replay. With Again, requests with the same ID write each dead letter at most once.
 	ID          string `json:"id"`
 	Destination string `json:"destination"`
 	Source      string `json:"source,omitempty"` // selects dead letters by their source topic; default: Destination
 	Offset      int64  `json:"offset"`
 	EndOffset   int64  `json:"end_offset"` // exclusive; at most the high watermark
+	// FromStage overrides the stage at which the dead letters resume, in the destination's pipeline or in the
+	// derivation whose output it is. It counts from 0; the number of stages runs none.
+	FromStage *int `json:"from_stage,omitempty"`
+	// Again also replays the dead letters that have been replayed to the destination before.
+	Again bool `json:"again,omitempty"`
 }
 
 // ReplayOutcome is the result of replaying one dead letter.
@@ -73,9 +82,9 @@ const (
 	ReplayStored       ReplayOutcome = "stored"        // in the destination
 	ReplayRouted       ReplayOutcome = "routed"        // only in other topics
 	ReplayDropped      ReplayOutcome = "dropped"       // by the destination's pipeline
-	ReplayRejected     ReplayOutcome = "rejected"      // by the destination's pipeline, schema or size limit
+	ReplayRejected     ReplayOutcome = "rejected"      // by a stage, schema or size limit, or because it cannot resume
 	ReplayDeadLettered ReplayOutcome = "dead_lettered" // again, as a new dead letter
-	ReplayDuplicate    ReplayOutcome = "duplicate"     // an earlier request with this ID replayed it
+	ReplayDuplicate    ReplayOutcome = "duplicate"     // an earlier request replayed it to the destination
 	ReplaySkipped      ReplayOutcome = "skipped"       // not a dead letter, or one from another source
 )
 
@@ -92,6 +101,8 @@ type ReplayedLetter struct {
 	Outcome ReplayOutcome  `json:"outcome"`
 	Message string         `json:"message,omitempty"` // why it was rejected or skipped
 	Written []ReplayedCopy `json:"written,omitempty"`
+	// FromStage is the stage at which the dead letter resumed.
+	FromStage int `json:"from_stage,omitempty"`
 }
 
 // ReplayedCopy is a record that a replay wrote.

@@ -6,7 +6,9 @@ import (
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker/internal/access"
 	"github.com/wasmill/wasmill/core/broker/internal/deadletter"
+	"github.com/wasmill/wasmill/core/broker/internal/produce"
 	"github.com/wasmill/wasmill/core/internal/security/auth"
+	"github.com/wasmill/wasmill/core/metadata"
 )
 
 // DeadLetters lists and replays one partition of a dead-letter topic.
@@ -18,7 +20,7 @@ type DeadLetters struct {
 // DeadLettersOf returns the dead letters of a partition for one request. reserve accounts for the request's memory.
 func DeadLettersOf(b *Broker, topic string, partition int32, reserve func(bytes int) error) DeadLetters {
 	return DeadLetters{guard: b.guard, partition: deadletter.Partition{
-		Broker: b, Image: b.meta.Image, Unpack: b.writer.Unpack, Reserve: reserve, Topic: topic, Number: partition,
+		Broker: b, Caller: replayer{b}, Writer: b.writer, Reserve: reserve, Topic: topic, Number: partition,
 	}}
 }
 
@@ -30,8 +32,8 @@ func (d DeadLetters) List(ctx context.Context, offset int64, limit int) (*api.De
 	return d.partition.List(ctx, offset, limit)
 }
 
-// Replay produces dead letters to a topic, through its pipeline. It needs read on the dead-letter topic and write on
-// the destination.
+// Replay resumes dead letters at the stages that failed. It needs read on the dead-letter topic and write on the
+// destination. A dead letter skips stages, or enters a derivation, only if the caller may change those stages.
 func (d DeadLetters) Replay(ctx context.Context, r api.Replay) (*api.ReplayResult, error) {
 	if err := d.guard.AllowSource(ctx, auth.Read, d.partition.Topic); err != nil {
 		return nil, err
@@ -40,4 +42,27 @@ func (d DeadLetters) Replay(ctx context.Context, r api.Replay) (*api.ReplayResul
 		return nil, err
 	}
 	return d.partition.Replay(ctx, r)
+}
+
+// replayer implements deadletter.Caller.
+type replayer struct{ broker *Broker }
+
+func (r replayer) MayChangePipeline(ctx context.Context, topic string) error {
+	return access.Transforms{Guard: r.broker.guard}.ChangePipeline(ctx, topic)
+}
+
+func (r replayer) MayChangeDerivation(ctx context.Context, d *metadata.Derivation) error {
+	if err := r.broker.guard.Allow(ctx, auth.Alter, auth.Derivation.Named(d.Name)); err != nil {
+		return err
+	}
+	return r.broker.guard.Allow(ctx, auth.Write, auth.Topic.Named(d.Output))
+}
+
+func (r replayer) Write(ctx context.Context, l produce.Letter) (api.ReplayedLetter, error) {
+	ctx, tab, err := r.broker.admitWrite(ctx, access.Write{Topic: l.Topic, Records: []InputRecord{{Record: l.Record}}})
+	if err != nil {
+		return api.ReplayedLetter{}, err
+	}
+	defer tab.ChargeFuel()
+	return r.broker.writer.Replay(ctx, l)
 }

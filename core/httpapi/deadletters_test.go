@@ -135,13 +135,14 @@ func TestReplayOutcomes(t *testing.T) {
 	}
 	s.wantOutcomes(s.replay("b", 5, 7, `,"source":"*"`), "stored skipped")
 	s.put("/v1/topics/orders/pipeline", `"stages":[{"module":"judge"}]`)
-	if r := s.wantOutcomes(s.replay("c", 1, 2, ""), "rejected"); r.Results[0].Message != "still bad" {
+	if r := s.wantOutcomes(s.replay("c", 7, 8, ""), "rejected"); r.Results[0].Message != "still bad" {
 		t.Errorf("rejection: %+v", r)
 	}
 
 	s.wantCode(errcode.OffsetOutOfRange, s.replay("d", 0, 9, ""))
 	for _, refused := range []answer{
-		s.replay("", 0, 1, ""), s.replay("d", 1, 1, ""), s.replay("d", -1, 1, ""), s.get(deadLetters + "?follow"),
+		s.replay("", 0, 1, ""), s.replay("d", 1, 1, ""), s.replay("d", -1, 1, ""),
+		s.replay("d", 0, 1, `,"from_stage":-1`), s.get(deadLetters + "?follow"),
 		s.post(deadLetters+"/replay", mediaJSON, `{"id":"d","destination":"dead","end_offset":1}`),
 		s.post(deadLetters+"/replay", mediaJSON, `{"id":"d","end_offset":1}`),
 	} {
@@ -152,17 +153,17 @@ func TestReplayOutcomes(t *testing.T) {
 func TestReplayReportsWhereItStopped(t *testing.T) {
 	t.Parallel()
 	s := serveDeadLetters(t)
-	letter := func(value string) string {
-		return `{"value":"` + value + `","headers":{"wasmill.queue":"q","wasmill.topic":"orders","wasmill.partition":"0"}}`
-	}
-	s.produce("dead", letter("a")+","+letter("b"))
-	const keyOfSecond = "replay/r/dead/0/1"
-	s.want(200, s.post("/v1/topics/orders/records?partition=0", "text/plain", "x", headerIdempotencyKey, keyOfSecond))
-	result := decodeAnswer[api.ReplayResult](s.testServer, 207, s.replay("r", 0, 2, ""))
-	if len(result.Results) != 1 || result.NextOffset != 1 || result.Error.Code != errcode.IdempotencyKeyReused {
+	s.put("/v1/topics/orders/pipeline", stagesWithDeadLetters("closed"))
+	s.produce("orders", `{"partition":0,"key":"ok"},{"partition":0,"key":"ok"},{"partition":0,"key":"bad","value":"v"}`)
+	// A dead-letter topic that cannot take the new letter stops the replay.
+	s.want(201, s.post("/v1/topics", mediaJSON, `{"name":"strict","config":{"value.schema.subject":"none"}}`))
+	s.put("/v1/topics/orders/pipeline", `"stages":[{"module":"judge","on_error":"dead_letter","dead_letter_topic":"strict"}]`)
+	result := decodeAnswer[api.ReplayResult](s.testServer, 207, s.replay("r", 0, 3, ""))
+	if len(result.Results) != 2 || result.NextOffset != 2 || result.Error.Code != errcode.InvalidPipeline {
 		t.Errorf("result %+v", result)
 	}
-	s.wantCode(errcode.IdempotencyKeyReused, s.replay("r", 1, 2, ""))
+	s.wantCode(errcode.InvalidPipeline, s.replay("r", 2, 3, ""))
+	s.wantOutcomes(s.replay("another", 0, 2, ""), "duplicate duplicate")
 }
 
 func TestDeadLettersOfDerivationsAndQueues(t *testing.T) {

@@ -29,6 +29,11 @@ func (s Share) has(r *record.Record) bool {
 	return xxhash.Sum64(by)%100 < uint64(s.Percent)
 }
 
+// Takes reports whether the candidate gets a record of a partition.
+func (s Share) Takes(partition int32, r *record.Record) bool {
+	return s.has(r) || slices.Contains(s.Partitions, partition)
+}
+
 // Rollout is a version of a pipeline with its candidate. Run may be called from many goroutines.
 type Rollout struct {
 	active *pipeline.Pipeline // nil leaves all records as they are
@@ -103,7 +108,7 @@ func (r *Rollout) Run(ctx context.Context, in pipeline.Input, out *pipeline.Resu
 			return err
 		}
 	}
-	if r.comparison != nil {
+	if r.comparison != nil && in.From == 0 { // a candidate cannot start in the middle of other stages
 		r.comparison.offer(in, out)
 	}
 	return nil

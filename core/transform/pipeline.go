@@ -5,6 +5,7 @@ package transform
 
 import (
 	"context"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -160,17 +161,24 @@ func (p *Pipeline) deadLetterTopics() (topics []string) {
 }
 
 // Run takes records through the stages. Its error is never a module's or a record's fault, and has a code that says
-// so: the same request may succeed later.
+// so: the same request may succeed later. Routed records are in the order of their sources.
 func (p *Pipeline) Run(ctx context.Context, in pipeline.Input, out *pipeline.Result) error {
 	if in.Place == abi.PlaceWrite {
 		in.Principal = auth.PrincipalOf(ctx)
 	}
 	ctx = metered(ctx)
 	defer p.guard(ctx, &in).close()
+	var err error
 	if p.rollout != nil {
-		return runError(p.rollout.Run(ctx, in, out))
+		err = p.rollout.Run(ctx, in, out)
+	} else {
+		err = p.run.Run(ctx, in, out)
 	}
-	return runError(p.run.Run(ctx, in, out))
+	// Each stage routes from all records before the next stage runs, which would make the order depend on the batching.
+	if err == nil && !slices.IsSortedFunc(out.Routed, bySource) {
+		slices.SortStableFunc(out.Routed, bySource)
+	}
+	return runError(err)
 }
 
 // StageName is name@version of stage i, or empty when there is none.

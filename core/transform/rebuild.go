@@ -8,15 +8,15 @@ import (
 	"github.com/wasmill/wasmill/wasm/pipeline"
 )
 
-// rebuild makes batches of what a pipeline left of the batch at hand for its own topic. Together they span the offsets of
-// that batch, and its producer's sequences, so that records which only changed keep their offsets; records beyond the first
-// of their source follow in batches of their own. A draft has no offsets that anybody counts on: what is left of it gets
+// rebuild makes batches of what a pipeline left of the batch at hand for its own topic, in the order of their sources.
+// Together they span the offsets of that batch, and its producer's sequences. A record keeps the offset of its source
+// unless added records displace it; see place. A draft has no offsets that anybody counts on: what is left of it gets
 // consecutive ones. One batch becomes several where it would be over a limit, which is measured as it is stored.
 type rebuild struct {
 	RebuildOptions
 	had     int    // length of out when the batch was begun
 	out     []byte // what is built so far
-	extras  []byte // what follows
+	extras  []byte // batches without a producer, of the records beyond the offsets of the batch
 	taken   int    // records of the batch that out stands for
 	next    int32  // the first offset delta that out does not span yet
 	builder record.Builder
@@ -40,35 +40,89 @@ func (x *Transformer) Begin(dst []byte, o RebuildOptions) {
 
 // Keep takes over what the pipeline left of the part at hand. A part that it left as it was is taken over with the next
 // one that it did not, or with the end.
-func (x *Transformer) Keep() error {
-	if x.Result.Unchanged() {
+func (x *Transformer) Keep() error { return x.keep(nil) }
+
+// keep is Keep with further records for the batch, which are sorted by source and precede the others of their source.
+func (x *Transformer) keep(inserted []pipeline.Emitted) error {
+	draft := x.decoded.Batch() == nil
+	inPlace := len(inserted) == 0 && (draft || x.rebuild.next <= x.delta(x.start))
+	if inPlace && x.Result.Unchanged() {
 		return nil
 	}
 	if err := x.keepAsItWas(x.start); err != nil {
 		return err
 	}
 	x.rebuild.taken = x.end
-	if x.Result.OnlyFiltered() {
+	if inPlace && x.Result.OnlyFiltered() {
 		left := x.asTheyWere(x.Result.Kept, x.start, x.Result.Left())
 		return x.build(left, x.spanned(left))
 	}
-	left := records{own: x.Result.Own, first: x.start, n: x.Result.Left(), anew: x.decoded.Batch() == nil}
-	if left.anew {
-		return x.build(left, x.spanned(left))
+	own, extras := x.emitted(inserted), []pipeline.Emitted(nil)
+	if !draft {
+		own, extras = x.place(own)
 	}
-	var extras []pipeline.Emitted
-	left.own, extras = divide(left.own)
-	left.n = len(left.own)
-	if err := x.build(left, x.spanned(left)); err != nil || x.rebuild.FirstOnly {
+	left := records{own: own, first: x.start, n: len(own), anew: draft}
+	if err := x.build(left, x.spanned(left)); err != nil {
 		return err
 	}
 	return x.build(records{own: extras, n: len(extras), anew: true}, 0)
 }
 
+// emitted lists the records that the part at hand became, in the order in which they are stored.
+func (x *Transformer) emitted(inserted []pipeline.Emitted) []pipeline.Emitted {
+	own := x.Result.Own
+	if x.Result.Brief() {
+		own = make([]pipeline.Emitted, 0, x.Result.Left())
+		for _, s := range x.Result.Kept {
+			for i := s.First; i < s.End; i++ {
+				own = append(own, pipeline.Emitted{Record: &x.Records()[i], Source: i, Intact: true})
+			}
+		}
+	}
+	if len(inserted) > 0 {
+		own = slices.Concat(inserted, own)
+		slices.SortStableFunc(own, bySource)
+	}
+	if extra := func(e pipeline.Emitted) bool { return e.Extra }; x.rebuild.FirstOnly && slices.ContainsFunc(own, extra) {
+		own = slices.DeleteFunc(slices.Clone(own), extra)
+	}
+	return own
+}
+
+func bySource(a, b pipeline.Emitted) int { return a.Source - b.Source }
+
+// place gives each record the first free offset at or after that of its source. The batches of an idempotent producer
+// must span exactly as many offsets as it sent sequences, so the records beyond the batch's last offset are returned
+// as extras.
+func (x *Transformer) place(all []pipeline.Emitted) (own, extras []pipeline.Emitted) {
+	next, last := x.rebuild.next, x.decoded.LastOffsetDelta()
+	var moved []record.Record // copies, because the input must not change
+	for i := range all {
+		e := &all[i]
+		delta := max(next, x.delta(x.start+e.Source))
+		if delta > last {
+			return all[:i], all[i:]
+		}
+		if next = delta + 1; delta == e.OffsetDelta {
+			continue
+		}
+		if moved == nil {
+			moved = make([]record.Record, 0, min(len(all)-i, int(last-delta)+1))
+		}
+		moved = append(moved, *e.Record)
+		e.Record, e.Intact = &moved[len(moved)-1], false
+		e.OffsetDelta = delta
+	}
+	return all, nil
+}
+
 // spanned is the offset delta behind those that a batch of records is to span, if they are the last of the parts so far.
 func (x *Transformer) spanned(l records) int32 {
-	if x.rebuild.Span || l.n == 0 {
+	switch {
+	case l.n == 0:
 		return x.delta(x.end)
+	case x.rebuild.Span:
+		return max(x.delta(x.end), x.lastDelta(l)+1)
 	}
 	return x.lastDelta(l) + 1
 }
@@ -89,26 +143,6 @@ func (x *Transformer) delta(i int) int32 {
 		return x.decoded.Records[i].OffsetDelta
 	}
 	return x.decoded.LastOffsetDelta() + 1
-}
-
-// divide takes the records apart that have an offset of the source from those that have none.
-func divide(all []pipeline.Emitted) (own, extras []pipeline.Emitted) {
-	n := 0
-	for n < len(all) && !all[n].Extra {
-		n++
-	}
-	if n == len(all) {
-		return all, nil
-	}
-	own = append(own, all[:n]...)
-	for i := n; i < len(all); i++ {
-		if all[i].Extra {
-			extras = append(extras, all[i])
-		} else {
-			own = append(own, all[i])
-		}
-	}
-	return own, extras
 }
 
 // Untouched reports that the pipeline left the whole batch as it was.

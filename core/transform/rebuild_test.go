@@ -32,7 +32,7 @@ func rewriteInto(t testing.TB, p *Pipeline, maxMessageBytes int, topics Topics, 
 func TestGrownBatchIsDivided(t *testing.T) {
 	p := loadCommands(t, abi.PlaceWrite)
 	const most = 100 << 10
-	values := strings.Split("dGGGkGdGGFGd", "")
+	values := strings.Split("dGGGkGdGGdGF", "")
 	for _, codec := range []record.Codec{record.CodecNone, record.CodecLZ4} {
 		o := recordtest.Sequence(7, 1, 5)
 		o.Codec = codec

@@ -25,6 +25,7 @@ type Rejected struct {
 type Rewritten struct {
 	Data     []byte // batches for the unit's own partition; empty when nothing is left for it
 	Written  int    // how many records Data has
+	Added    bool   // Data has a record that does not replace one of the unit, so offsets do not follow from positions
 	Routed   []Output
 	Dropped  []int
 	Rejected []Rejected
@@ -173,16 +174,42 @@ func (r *rewriting) leave(l *pipeline.Leaving) error {
 func (r *rewriting) take(x *Transformer, b *Batch) error {
 	r.verdicts(x, b)
 	r.done.tally.AddResult(&x.Result, 0, len(x.Records()))
+	var inserted []pipeline.Emitted
 	for _, e := range x.Result.Routed {
-		if err := r.outputs.Add(e.Topic, e.Partition, *e.Record, b.RequestIndex(x.Place(e.Source))); err != nil {
+		overtakes, err := r.overtakes(x, e)
+		if overtakes {
+			inserted = append(inserted, e)
+		} else if err == nil {
+			err = r.outputs.Add(e.Topic, e.Partition, *e.Record, b.RequestIndex(x.Place(e.Source)))
+		}
+		if err != nil {
 			return err
 		}
 	}
-	r.done.Written += x.Result.Left()
-	if err := x.Keep(); err != nil {
+	r.done.Written += x.Result.Left() + len(inserted)
+	r.done.Added = r.done.Added || len(inserted) > 0 ||
+		!x.Result.OnlyFiltered() && slices.ContainsFunc(x.Result.Own, func(e pipeline.Emitted) bool { return e.Extra })
+	if err := x.keep(inserted); err != nil {
 		return fmt.Errorf("produce to %q: %w", r.Topic.Name, err)
 	}
 	return nil
+}
+
+// overtakes reports whether a record is routed to the unit's own partition after an earlier record has stayed there.
+// Routed records are written first, so such a record must be stored with the unit's own to keep its place.
+func (r *rewriting) overtakes(x *Transformer, e pipeline.Emitted) (bool, error) {
+	own := x.Result.Own
+	if e.Topic != r.Topic.Name || r.done.Written == 0 && (len(own) == 0 || own[0].Source >= e.Source) {
+		return false, nil
+	}
+	if e.Partition != AnyPartition {
+		return e.Partition == r.Number, nil
+	}
+	t, err := r.outputs.Topic(e.Topic) // a retry must use the partition count of its plan
+	if err != nil {
+		return false, err
+	}
+	return t.Partitions == 1 || e.Key != nil && record.PartitionForKey(e.Key, t.Partitions) == r.Number, nil
 }
 
 // verdicts notes the records that are not simply written.

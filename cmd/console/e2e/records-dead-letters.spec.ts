@@ -46,6 +46,7 @@ test("lists dead letters with their causes and replays them", async ({ page, bro
   expect(await keysOf(broker, "orders")).toEqual(["order10", "order11", "order15"]);
   await expect(letters).toHaveCount(5);
   await dialog.getByRole("button", { name: "Done" }).click();
+  await expect(letters.filter({ hasText: "Replayed" })).toHaveCount(4);
 
   await letters.filter({ hasText: "still unknown" }).getByRole("button").click();
   await expect(page.getByText("pipeline check@2, stage 0, code 3")).toBeVisible();
@@ -56,6 +57,11 @@ test("lists dead letters with their causes and replays them", async ({ page, bro
   await expect(rows(page, "Failures")).toHaveText([/Dead-lettered againNow in orders-dead/]);
   await checkAccessibility(page);
   await screenshot(page, "dead-letters-replay");
+
+  await broker.api("DELETE", "/v1/topics/orders/pipeline");
+  await page.goto(broker.ui("/topics/orders/dead-letters"));
+  await expect(letters).toHaveCount(6);
+  await expect(letters.filter({ hasText: "Replayed" })).toHaveCount(5);
 });
 
 test("replays only with the user's own permissions", async ({ page, secureBroker: broker }) => {

@@ -1,13 +1,15 @@
+import { useQuery } from "@tanstack/react-query";
 import { RotateCcw } from "lucide-react";
 import { useState } from "react";
 import { path, useApi } from "../api";
 import type { Derivation, Pipeline, Topic } from "../topics/types";
 import { Button, Field, Loading, TopicHeader, useParam, useSearchParam } from "../ui";
+import { findFormerDeadLetterTopics } from "./former";
 import { RecordBrowser } from "./RecordBrowser";
 import { ReplayDialog, type ReplayTarget } from "./ReplayDialog";
 
 /** The topics that receive a topic's dead letters, as far as the user may see them. Undefined while loading. */
-function useDeadLetterTopics(topic: string): string[] | undefined {
+function useConfiguredTopics(topic: string): string[] | undefined {
   const once = { refresh: false } as const;
   const pipeline = useApi<Pipeline | null>(path`/v1/topics/${topic}/pipeline`, { ...once, optional: true });
   const derivations = useApi<{ derivations: Derivation[] }>("/v1/derivations", once);
@@ -22,16 +24,38 @@ function useDeadLetterTopics(topic: string): string[] | undefined {
   return [...new Set(writers.flatMap((writer) => writer.dead_letter_topic || []))];
 }
 
+/** The configured dead-letter topics or, if there are none, the former ones. Undefined while loading. */
+function useDeadLetterTopics(topic: string, all: Topic[] | undefined): string[] | undefined {
+  const configured = useConfiguredTopics(topic);
+  const former = useQuery({
+    queryKey: ["former dead-letter topics", topic],
+    queryFn: ({ signal }) => findFormerDeadLetterTopics(topic, all ?? [], signal),
+    enabled: configured?.length === 0 && all !== undefined,
+    staleTime: "static",
+    gcTime: 0,
+  });
+  const [shown, setShown] = useState(false); // a later change of the stages must not close the list
+  const topics = configured?.length === 0 ? former.data : configured;
+  if (topics && !shown) setShown(true);
+  return topics ?? (shown ? [] : undefined);
+}
+
 /** Lists the dead letters that came from a topic, or those that are stored in it. */
-function DeadLetters({ topic, destinations }: { topic: string; destinations: string[] }) {
+function DeadLetters({ topic, destinations, all }: { topic: string; destinations: string[]; all: Topic[] }) {
   const [initial] = useState(destinations[0] ?? topic); // stays selected if the pipeline changes
   const [stored, setStored] = useSearchParam("in", initial);
   const partitions = useApi<Topic>(path`/v1/topics/${stored}`).data?.partitions ?? 0;
   const [target, setTarget] = useState<ReplayTarget>();
-  const choices = [...new Set([...destinations, stored, topic])];
+  const [replays, setReplays] = useState(0); // the list is read again to show new marks
+  const choices = [...new Set([...destinations, stored, topic, ...all.map(({ name }) => name)])];
+  function close() {
+    setTarget(undefined);
+    setReplays(replays + 1);
+  }
   return (
     <>
       <RecordBrowser
+        key={replays}
         source={{ topic: stored, deadLetters: true }}
         origin={stored === topic ? undefined : topic}
         partitions={partitions}
@@ -56,18 +80,20 @@ function DeadLetters({ topic, destinations }: { topic: string; destinations: str
           </Field>
         )}
       </RecordBrowser>
-      {target && <ReplayDialog topic={stored} target={target} onClose={() => setTarget(undefined)} />}
+      {target && <ReplayDialog topic={stored} target={target} onClose={close} />}
     </>
   );
 }
 
 export default function DeadLettersPage() {
   const topic = useParam("topic");
-  const destinations = useDeadLetterTopics(topic);
+  const listed = useApi<{ topics: Topic[] }>("/v1/topics", { refresh: false });
+  const all = listed.isFetched ? (listed.data?.topics ?? []).filter(({ name }) => !name.startsWith("__")) : undefined;
+  const destinations = useDeadLetterTopics(topic, all);
   return (
     <>
       <TopicHeader topic={topic} />
-      {destinations ? <DeadLetters topic={topic} destinations={destinations} /> : <Loading />}
+      {destinations ? <DeadLetters topic={topic} destinations={destinations} all={all ?? []} /> : <Loading />}
     </>
   );
 }

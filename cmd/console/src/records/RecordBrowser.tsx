@@ -1,6 +1,6 @@
 import type { ReactNode } from "react";
 import { stringifyJSON } from "../api";
-import { Field, formatBytes, formatTime, Notice, useSearchParam, type Column } from "../ui";
+import { Badge, Field, formatBytes, formatTime, Notice, useSearchParam, type Column } from "../ui";
 import { causeText, originText } from "./cause";
 import type { Source } from "./fetch";
 import { formats, type Format } from "./payload";
@@ -37,6 +37,16 @@ function columnsOf(deadLetters: boolean, format: Format, open: (id: string) => v
   const cause: Column<Row>[] = [
     { header: "Failed in", width: "14%", cell: ({ cause }) => cause && originText(cause) },
     { header: "Cause", cell: ({ cause }) => cause && <span className="text-danger">{causeText(cause)}</span> },
+    {
+      header: "Status",
+      width: "104px",
+      cell: ({ replayedTo }) =>
+        replayedTo.length > 0 && (
+          <Badge tone="success" title={`Replayed to ${replayedTo.join(", ")}`}>
+            Replayed
+          </Badge>
+        ),
+    },
   ];
   const sizes: Column<Row>[] = [
     { header: "Headers", width: "88px", numeric: true, cell: (row) => row.headers || "" },

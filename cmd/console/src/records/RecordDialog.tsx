@@ -39,13 +39,14 @@ async function loadDetails(source: Source, id: string, signal: AbortSignal) {
   };
 }
 
-function causeItems(cause: Cause): [string, ReactNode][] {
+function causeItems(cause: Cause, replayedTo: string[]): [string, ReactNode][] {
   const position = cause.offset < 0 ? "never stored" : `offset ${cause.offset}`;
   const stage = cause.kind === "queue" ? "" : `, stage ${cause.stage ?? 0}, code ${cause.code ?? 0}`;
   return [
     ["Cause", causeText(cause)],
-    ["Failed in", originText(cause) + stage],
+    ["Failed in", originText(cause) + stage + (cause.derivation ? `, of ${cause.derivation}` : "")],
     ["Source", cause.topic ? `${cause.topic}, partition ${cause.partition}, ${position}` : "unknown"],
+    ["Replayed to", replayedTo.join(", ") || "no topic"],
   ];
 }
 
@@ -117,7 +118,7 @@ export function RecordDialog({ source, id, format: initialFormat, actions, onClo
               items={[
                 ["Position", `${source.topic}, partition ${row.partition}, offset ${row.offset}`],
                 ["Timestamp", formatTime(timestamp, true)],
-                ...(row.cause ? causeItems({ ...row.cause, message }) : []),
+                ...(row.cause ? causeItems({ ...row.cause, message }, row.replayedTo) : []),
               ]}
             />
             <Tabs label="Format" tabs={tabs} value={format} onChange={setFormat}>

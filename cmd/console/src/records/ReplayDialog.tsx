@@ -2,7 +2,8 @@ import { useQuery } from "@tanstack/react-query";
 import { useEffect, useRef, useState } from "react";
 import { useAction, WasmillError } from "../api";
 import { TopicInput } from "../topics/TopicInput";
-import { Button, CodeBlock, Dialog, ErrorNotice, Field, formatInt, Notice, plural, Stat, Stats, Table } from "../ui";
+import { Button, Checkbox, CodeBlock, Dialog, ErrorNotice, Field, Notice, Stat, Stats, Table } from "../ui";
+import { formatInt, plural } from "../ui";
 import { currentRanges, maxFailures, outcomes, Replay, type Outcome, type Report } from "./replay";
 import type { Row } from "./row";
 
@@ -24,7 +25,7 @@ function ReplayReport({ report: { counts, failures }, done }: { report: Report; 
         <Notice tone={failed > 0 || none || counts.duplicate ? "warning" : "success"}>
           The replay is complete. {none && "No dead letter has this source."}
           {failed > 0 && `${formatInt(failed)} failed again.`}
-          {counts.duplicate && ` The response with the outcome of ${formatInt(counts.duplicate)} was lost.`}
+          {counts.duplicate && ` An earlier request had replayed ${formatInt(counts.duplicate)}.`}
           {failed > maxFailures && ` The first ${maxFailures} are listed.`}
         </Notice>
       )}
@@ -45,7 +46,11 @@ function ReplayReport({ report: { counts, failures }, done }: { report: Report; 
             {
               header: "Detail",
               cell: ({ message, written = [] }) =>
-                message ?? written.map((to) => `Now in ${to.topic} at ${to.partition}:${to.offset}`).join(", "),
+                message ? (
+                  <span title={message}>{message}</span>
+                ) : (
+                  written.map((to) => `Now in ${to.topic} at ${to.partition}:${to.offset}`).join(", ")
+                ),
             },
           ]}
         />
@@ -75,6 +80,9 @@ export function ReplayDialog({ topic, target, onClose }: { topic: string; target
   const [typed, setTyped] = useState<string>();
   const destination = typed ?? (source === "*" ? "" : source);
   const causes = target.rows.flatMap(({ cause }) => (cause && (source === "*" || cause.topic === source) ? cause : []));
+  const [fromStage, setFromStage] = useState("");
+  const validStage = /^\d{0,2}$/.test(fromStage);
+  const [again, setAgain] = useState(false);
   const [report, setReport] = useState<Report>();
   const [started, setStarted] = useState(false);
   const [command, setCommand] = useState("");
@@ -86,7 +94,8 @@ export function ReplayDialog({ topic, target, onClose }: { topic: string; target
 
   const run = useAction(async () => {
     const { signal } = (stop.current = new AbortController());
-    replay.current ??= new Replay(topic, { source, destination }, structuredClone(ranges ?? []));
+    const route = { source, destination, ...(fromStage && { from_stage: Number(fromStage) }), ...(again && { again }) };
+    replay.current ??= new Replay(topic, route, structuredClone(ranges ?? []));
     setStarted(true);
     try {
       await replay.current.run(setReport, signal);
@@ -106,9 +115,9 @@ export function ReplayDialog({ topic, target, onClose }: { topic: string; target
     <Dialog title={target.single ? `Replay dead letter ${first?.id}` : "Replay dead letters"} onClose={onClose} wide>
       <p className="muted">
         {target.single
-          ? "The record passes the destination's current pipeline."
-          : `Every dead letter in ${scope} with this source passes the destination's current pipeline. The filter and start position do not apply.`}{" "}
-        Dead letters stay in {topic}, so a second replay writes them again.
+          ? "The record resumes at the stage that failed."
+          : `Every dead letter in ${scope} with this source resumes at the stage that failed. The filter and start position do not apply.`}{" "}
+        Dead letters stay in {topic} and are marked as replayed.
       </p>
       {!target.single && !started && total !== undefined && (
         <Notice>This replays up to {plural(total, "dead letter")}.</Notice>
@@ -126,15 +135,34 @@ export function ReplayDialog({ topic, target, onClose }: { topic: string; target
         <Field label="Destination">
           <TopicInput disabled={locked} value={destination} onChange={setTyped} />
         </Field>
+        <Field
+          label="From stage"
+          hint="Only if a dead letter cannot resume. Counts from 0."
+          error={validStage ? undefined : "Enter the number of a stage."}
+        >
+          <input
+            inputMode="numeric"
+            placeholder="Automatic"
+            disabled={locked}
+            value={fromStage}
+            onChange={(event) => setFromStage(event.target.value.trim())}
+          />
+        </Field>
       </div>
-      {!started && causes.some((cause) => cause.kind !== "pipeline" && cause.topic === destination) && (
+      <Checkbox
+        label="Write dead letters that were replayed before a second time"
+        disabled={locked}
+        checked={again}
+        onChange={(event) => setAgain(event.target.checked)}
+      />
+      {!started && causes.some((cause) => cause.kind !== "pipeline" && !cause.stage && cause.topic === destination) && (
         <Notice tone="warning">
           The records of derivations and queues are still in {destination}. Every consumer will read a second copy.
         </Notice>
       )}
-      {!started && causes.some((cause) => cause.stage) && (
+      {!started && fromStage !== "" && (
         <Notice tone="warning">
-          Earlier stages processed the records before the failure. If the destination has them, they run again.
+          The records skip every stage before this one, including redactions. Later stages run even if they ran before.
         </Notice>
       )}
       {report && <ReplayReport report={report} done={run.isSuccess} />}
@@ -143,7 +171,7 @@ export function ReplayDialog({ topic, target, onClose }: { topic: string; target
         <>
           <Notice tone="warning">
             The replay is incomplete. The last request may have written records that are not counted. To avoid
-            duplicates, resume here, or run this command as the same user.
+            duplicates, resume here, or run this command.
           </Notice>
           <CodeBlock label="Command">{command}</CodeBlock>
         </>
@@ -157,7 +185,7 @@ export function ReplayDialog({ topic, target, onClose }: { topic: string; target
         {!run.isSuccess && (
           <Button
             variant="primary"
-            disabled={destination === "" || !ranges}
+            disabled={destination === "" || !ranges || !validStage}
             busy={run.isPending}
             onClick={() => run.mutate()}
           >

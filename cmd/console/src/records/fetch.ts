@@ -11,6 +11,7 @@ export interface Cause {
   message?: string;
   stage?: number;
   module?: string;
+  derivation?: string;
   queue?: string;
   deliveries?: number;
 }
@@ -21,6 +22,7 @@ export interface FetchedRecord extends KeyValue {
   timestamp: string | Int | null;
   headers?: KeyValue[];
   cause?: Cause;
+  replayed_to?: string[];
   /** Set by decodeSchemas. */
   decoded?: Partial<Record<"key" | "value", Decoded>>;
 }

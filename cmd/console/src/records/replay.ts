@@ -58,7 +58,7 @@ export class Replay {
 
   constructor(
     private readonly topic: string,
-    private readonly route: { source: string; destination: string },
+    private readonly route: { source: string; destination: string; from_stage?: number; again?: boolean },
     private readonly ranges: Range[],
   ) {}
 
@@ -82,12 +82,14 @@ export class Replay {
     publish(this.report);
   }
 
-  /** The command that resumes this replay without duplicates, if the same principal runs it. */
+  /** The command that resumes this replay without duplicates. */
   command(): string {
     const quote = (word: string) => (/^[\w.-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`);
     const left = this.ranges.filter((r) => r.start < r.end).map((r) => `${r.partition}:${r.start}-${r.end - 1n}`);
     const route = `--source ${quote(this.route.source)} --to ${quote(this.route.destination)}`;
-    return `wasmill dead-letter replay ${quote(this.topic)} ${route} --id ${this.id} --range ${left.join(",")}`;
+    const { from_stage, again } = this.route;
+    const options = (from_stage === undefined ? "" : ` --from-stage ${from_stage}`) + (again ? " --again" : "");
+    return `wasmill dead-letter replay ${quote(this.topic)} ${route}${options} --id ${this.id} --range ${left.join(",")}`;
   }
 
   private count(partition: number, results: Result[]): Report {

@@ -15,6 +15,8 @@ export interface Row {
   value: Payload | null;
   headers: number;
   cause?: Cause;
+  /** The topics that a dead letter has been replayed to. */
+  replayedTo: string[];
 }
 
 // A substring would keep the whole string in memory.
@@ -30,11 +32,13 @@ export function rowOf(record: FetchedRecord): Row {
     key: fieldOf(record, "key", previewBytes),
     value: fieldOf(record, "value", previewBytes),
     headers: record.headers?.length ?? 0,
+    replayedTo: record.replayed_to ?? [],
     cause: cause && {
       ...cause,
       topic: shorten(cause.topic),
       message: shorten(cause.message),
       module: shorten(cause.module),
+      derivation: shorten(cause.derivation),
       queue: shorten(cause.queue),
     },
   };

@@ -53,7 +53,7 @@ func TestDeadLetterCommands(t *testing.T) {
 
 	admin.ok("", "pipeline delete orders")
 	support := admin.as("support")
-	const replay = "dead-letter replay dead --to orders --range 0:0,1:0-1"
+	const replay = "dead-letter replay dead --to orders --range 0:1,1:2-3" // the letters that failed again
 	admin.ok("", "acl grant support --operation write --topic orders")
 	support.expect(exit.Refused, "TOPIC_AUTHORIZATION_FAILED", "", "dead-letter list dead --range 0:0")
 	support.expect(exit.Refused, "TOPIC_AUTHORIZATION_FAILED", "", replay)
@@ -63,8 +63,49 @@ func TestDeadLetterCommands(t *testing.T) {
 	support.expect(exit.Refused, "TOPIC_AUTHORIZATION_FAILED", "", replay)
 	admin.ok("", "acl grant support --operation write --topic orders")
 	support.expect(exit.OK, "3 stored", "", replay)
-	if got := admin.ok("", "consume orders"); got != "v-a\nv-d\nv-d\n" {
+	support.expect(exit.OK, "6 duplicate", "", "dead-letter replay dead --to orders")
+	support.expect(exit.OK, "1 stored", "", "dead-letter replay dead --to orders --range 0:0 --again")
+	if got := admin.ok("", "consume orders"); got != "v-a\nv-d\nv-d\nv-a\n" {
 		t.Errorf("orders has %q", got)
+	}
+	if got := admin.ok("", "dead-letter list dead"); strings.Count(got, "orders") != 2*6 {
+		t.Errorf("each dead letter must show its source and its replay:\n%s", got)
+	}
+}
+
+func TestReplayKeepsPseudonyms(t *testing.T) {
+	t.Parallel()
+	admin := adminShell(t, startSecured(t, broker.AuthOn))
+	admin.ok("", "topic create payments")
+	admin.ok("", "topic create dead")
+	admin.ok("", "module push --builtin redact")
+	admin.ok("", "module push --builtin validate")
+	set := func(hash, required string) {
+		admin.ok("", "pipeline set payments",
+			"--stage", `redact,config={"hash":[`+hash+`],"key":"0123456789abcdef"}`,
+			"--stage", `validate,on_error=dead_letter,dead_letter_topic=dead,config={"schema":{"required":["`+required+`"]}}`)
+	}
+	set(`"user"`, "currency")
+	admin.ok("{\"user\":\"ann\"}\n{\"user\":\"ann\"}\n", "produce payments")
+	set(`"user"`, "user")
+	admin.ok("{\"user\":\"ann\"}\n", "produce payments")
+
+	// Anyone who may write the dead-letter topic can forge a letter, so write permission must not skip the redaction.
+	const replay = "dead-letter replay dead --to payments --range"
+	support := admin.as("support")
+	admin.ok("", "acl grant support --operation read --topic dead")
+	admin.ok("", "acl grant support --operation write --topic payments")
+	support.expect(exit.Rejected, "lacks the permission alter", "", replay, "0:0")
+	support.expect(exit.Rejected, "lacks the permission alter", "", replay, "0:0", "--from-stage", "2")
+	admin.expect(exit.OK, "1 stored", "", replay, "0:0")
+
+	set(`"user","card"`, "user")
+	admin.expect(exit.Rejected, "--from-stage", "", replay, "0:1")
+	admin.expect(exit.Usage, "--from-stage", "", replay, "0:1", "--from-stage=-1")
+	admin.expect(exit.OK, "1 stored", "", replay, "0:1", "--from-stage", "1")
+	got := strings.Fields(admin.ok("", "consume payments"))
+	if len(got) != 3 || got[1] != got[0] || got[2] != got[0] || strings.Contains(got[0], `"ann"`) {
+		t.Errorf("want one pseudonym three times: %q", got)
 	}
 }
 

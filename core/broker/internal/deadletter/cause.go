@@ -29,15 +29,15 @@ var diagnostics = map[string][]string{
 	headerQueue: {headerQueue, headerDeliveries, pipeline.HeaderTopic, pipeline.HeaderPartition, pipeline.HeaderOffset},
 }
 
-// splitCause separates the last group of diagnostic headers from the record's own. Earlier groups belong to the record,
-// which was then already a dead letter. The cause is nil if there is no group.
-func splitCause(headers []record.RecordHeader) (*api.DeadLetterCause, []record.RecordHeader) {
+// splitDiagnostics separates the last group of diagnostic headers from the record's own. Earlier groups belong to the
+// record, which was then already a dead letter. The values are nil if there is no group.
+func splitDiagnostics(headers []record.RecordHeader) (values map[string]string, own []record.RecordHeader) {
 	for i, h := range slices.Backward(headers) {
 		names := diagnostics[string(h.Key)]
 		if names == nil {
 			continue
 		}
-		own, values := slices.Clone(headers[:i]), map[string]string{}
+		own, values = slices.Clone(headers[:i]), map[string]string{}
 		for _, h := range headers[i:] {
 			if _, seen := values[string(h.Key)]; !seen && slices.Contains(names, string(h.Key)) {
 				values[string(h.Key)] = string(h.Value)
@@ -45,12 +45,15 @@ func splitCause(headers []record.RecordHeader) (*api.DeadLetterCause, []record.R
 				own = append(own, h)
 			}
 		}
-		return parseCause(values), own
+		return values, own
 	}
 	return nil, headers
 }
 
 func parseCause(values map[string]string) *api.DeadLetterCause {
+	if values == nil {
+		return nil
+	}
 	number := func(name string, bits int, missing int64) int64 {
 		if n, err := strconv.ParseInt(values[name], 10, bits); err == nil {
 			return n
@@ -62,7 +65,8 @@ func parseCause(values map[string]string) *api.DeadLetterCause {
 		Partition: int32(number(pipeline.HeaderPartition, 32, -1)), Offset: number(pipeline.HeaderOffset, 64, -1),
 		Code: int(number(pipeline.HeaderCode, 32, 0)), Message: values[pipeline.HeaderMessage],
 		Stage: int(number(pipeline.HeaderStage, 32, 0)), Module: values[pipeline.HeaderModule],
-		Queue: values[headerQueue], Deliveries: int(number(headerDeliveries, 32, 0)),
+		Derivation: values[resume.HeaderDerivation],
+		Queue:      values[headerQueue], Deliveries: int(number(headerDeliveries, 32, 0)),
 	}
 	if _, ok := values[headerQueue]; ok {
 		cause.Kind = api.DeadLetterOfQueue

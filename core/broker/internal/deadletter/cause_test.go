@@ -38,7 +38,8 @@ func TestSplitCause(t *testing.T) {
 			&api.DeadLetterCause{Kind: "pipeline", Partition: -1, Offset: -1, Message: "no"},
 		},
 	} {
-		cause, own := splitCause(headers(c.headers))
+		values, own := splitDiagnostics(headers(c.headers))
+		cause := parseCause(values)
 		if !reflect.DeepEqual(cause, c.want) || !reflect.DeepEqual(own, headers(c.own)) {
 			t.Errorf("%s: cause %+v, own headers %s", c.name, cause, own)
 		}

@@ -10,8 +10,10 @@ import (
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker/internal/fetch"
 	"github.com/wasmill/wasmill/core/broker/internal/produce"
+	"github.com/wasmill/wasmill/core/internal/transforms/resume"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/record"
+	"github.com/wasmill/wasmill/wasm/pipeline"
 )
 
 const (
@@ -26,14 +28,21 @@ const (
 type Broker interface {
 	Topic(ctx context.Context, name string) (*api.Topic, error)
 	Fetch(ctx context.Context, req fetch.FetchRequest) (*fetch.FetchResponse, error)
-	ProduceOnce(ctx context.Context, topic, key string, recs []produce.InputRecord) (*produce.ProduceResult, error)
+}
+
+// Caller acts with the permissions and quotas of the request's principal.
+type Caller interface {
+	// MayChangePipeline and MayChangeDerivation return the denial, if any.
+	MayChangePipeline(ctx context.Context, topic string) error
+	MayChangeDerivation(ctx context.Context, d *metadata.Derivation) error
+	Write(ctx context.Context, l produce.Letter) (api.ReplayedLetter, error)
 }
 
 // Partition is one partition of a dead-letter topic, for the duration of a request.
 type Partition struct {
 	Broker  Broker
-	Image   func() *metadata.Image
-	Unpack  *record.Budget
+	Caller  Caller
+	Writer  *produce.Writer
 	Reserve func(bytes int) error // accounts for memory until the request ends
 
 	Topic  string
@@ -43,8 +52,10 @@ type Partition struct {
 // letter is a stored record without its diagnostic headers. It owns its bytes.
 type letter struct {
 	record.Record
-	offset int64
-	cause  *api.DeadLetterCause
+	offset  int64
+	cause   *api.DeadLetterCause
+	passed  string // see resume.HeaderPassed
+	rekeyed bool
 }
 
 type page struct {
@@ -53,19 +64,28 @@ type page struct {
 	next, highWatermark int64
 }
 
-// List returns up to limit records from an offset, with their causes.
+// List returns up to limit records from an offset, with their causes and replays.
 func (p Partition) List(ctx context.Context, offset int64, limit int) (*api.DeadLetterPage, error) {
 	read, err := p.read(ctx, offset, min(limit, maxPageRecords))
 	if err != nil {
 		return nil, err
 	}
 	out := &api.DeadLetterPage{DeadLetters: []api.DeadLetter{}, NextOffset: read.next, HighWatermark: read.highWatermark}
+	marks, err := p.marks()
+	if err != nil {
+		return nil, err
+	}
 	for _, l := range read.letters {
 		listed := api.DeadLetter{
 			Partition: p.Number, Offset: l.offset, Timestamp: l.Timestamp, Cause: l.cause, KeyValue: keyValue(l.Key, l.Value),
 		}
 		for _, h := range l.Headers {
 			listed.Headers = append(listed.Headers, keyValue(h.Key, h.Value))
+		}
+		if l.cause != nil {
+			if listed.ReplayedTo, err = marks.destinations(ctx, l.offset); err != nil {
+				return nil, err
+			}
 		}
 		out.DeadLetters = append(out.DeadLetters, listed)
 	}
@@ -106,7 +126,7 @@ func (p Partition) read(ctx context.Context, offset int64, limit int) (*page, er
 			continue
 		}
 		if err == nil {
-			err = unpacker.Decode(ctx, p.Unpack, batch)
+			err = unpacker.Decode(ctx, p.Writer.Unpack, batch)
 		}
 		if err != nil {
 			return nil, fmt.Errorf("read dead letters of %s/%d: %w", p.Topic, p.Number, err)
@@ -135,11 +155,11 @@ func (p *page) add(offset int64, r *record.Record, reserve func(int) error) erro
 	}
 	l := letter{offset: offset}
 	l.Timestamp, l.Key, l.Value = r.Timestamp, bytes.Clone(r.Key), bytes.Clone(r.Value)
-	cause, own := splitCause(r.Headers)
+	values, own := splitDiagnostics(r.Headers)
 	for _, h := range own {
 		l.Headers = append(l.Headers, record.RecordHeader{Key: bytes.Clone(h.Key), Value: bytes.Clone(h.Value)})
 	}
-	l.cause = cause
+	l.cause, l.passed, l.rekeyed = parseCause(values), values[resume.HeaderPassed], values[pipeline.HeaderRekeyed] != ""
 	p.letters, p.bytes = append(p.letters, l), p.bytes+size
 	return nil
 }

@@ -1,7 +1,6 @@
 package deadletter
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"regexp"
@@ -9,10 +8,9 @@ import (
 	"time"
 
 	"github.com/wasmill/wasmill/core/api"
-	"github.com/wasmill/wasmill/core/broker/internal/produce"
-	"github.com/wasmill/wasmill/core/broker/internal/request"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/metadata"
+	"github.com/wasmill/wasmill/core/transform"
 )
 
 // replayFor is how long a request starts new writes, so that it responds before a client times out.
@@ -20,26 +18,61 @@ const replayFor = 2 * time.Second
 
 var validID = regexp.MustCompile(`^[\w.-]{1,64}$`)
 
-// Replay produces the first page of a range of dead letters to a topic.
+// replay is one request.
+type replay struct {
+	Partition
+	api.Replay
+	marks   *marks
+	loaded  map[uint64]*transform.Pipeline // by derivation id
+	allowed map[string]error               // results of permission checks, so that a denial is audited once
+}
+
+// Replay writes the first page of a range of dead letters, and marks them. The writes are sequential to preserve order.
 //
-// Each dead letter is a produce request with its own idempotency key. Its outcome is therefore unambiguous, and a
-// resumed replay writes nothing twice, wherever its pages begin. The writes are sequential to preserve order.
-func (p Partition) Replay(ctx context.Context, r api.Replay) (*api.ReplayResult, error) {
-	if err := p.validate(r); err != nil {
+// The marks follow the writes. Each write has an idempotency key that stands for the dead letter and its destination,
+// which prevents duplicates from concurrent replays, and after a crash between the two steps.
+func (p Partition) Replay(ctx context.Context, request api.Replay) (*api.ReplayResult, error) {
+	if err := p.validate(request); err != nil {
 		return nil, err
 	}
-	destination, err := p.Broker.Topic(ctx, r.Destination)
+	if _, err := p.Broker.Topic(ctx, request.Destination); err != nil { // also refreshes the metadata
+		return nil, err
+	}
+	marks, err := p.marks()
 	if err != nil {
 		return nil, err
 	}
-	read, err := p.read(ctx, r.Offset, int(min(r.EndOffset-r.Offset, maxPageRecords)))
+	read, err := p.read(ctx, request.Offset, int(min(request.EndOffset-request.Offset, maxPageRecords)))
 	if err != nil {
 		return nil, err
 	}
-	if r.EndOffset > read.highWatermark { // the range could otherwise include the replay's own dead letters
+	if request.EndOffset > read.highWatermark { // the range could otherwise include the replay's own dead letters
 		return nil, errcode.New(errcode.OffsetOutOfRange, "end_offset %d is beyond the high watermark %d of %s/%d",
-			r.EndOffset, read.highWatermark, p.Topic, p.Number).With("high_watermark", read.highWatermark)
+			request.EndOffset, read.highWatermark, p.Topic, p.Number).With("high_watermark", read.highWatermark)
 	}
+	r := replay{
+		Partition: p, Replay: request, marks: marks, loaded: map[uint64]*transform.Pipeline{}, allowed: map[string]error{},
+	}
+	defer r.close()
+	result, err := r.page(ctx, read)
+	if err != nil {
+		return nil, err
+	}
+	if err := marks.save(context.WithoutCancel(ctx)); err != nil {
+		return nil, errcode.From(err).Reword(
+			"the dead letters of %s/%d were replayed but not marked; repeat the request: %w", p.Topic, p.Number, err)
+	}
+	return result, nil
+}
+
+func (r *replay) close() {
+	for _, p := range r.loaded {
+		p.Release()
+	}
+}
+
+// page fails only if it has replayed nothing.
+func (r *replay) page(ctx context.Context, read *page) (*api.ReplayResult, error) {
 	result := &api.ReplayResult{Results: []api.ReplayedLetter{}, NextOffset: min(read.next, r.EndOffset)}
 	began := time.Now()
 	for i, l := range read.letters {
@@ -47,7 +80,10 @@ func (p Partition) Replay(ctx context.Context, r api.Replay) (*api.ReplayResult,
 			result.NextOffset = min(l.offset, r.EndOffset)
 			break
 		}
-		replayed, err := p.replayOne(ctx, r, l, destination.Partitions)
+		replayed, err := r.one(ctx, l)
+		if errcode.Is(err, errcode.InvalidRecord) || errcode.Is(err, errcode.MessageTooLarge) {
+			replayed, err = api.ReplayedLetter{Outcome: api.ReplayRejected, Message: errcode.From(err).Detail}, nil
+		}
 		if err != nil && i == 0 {
 			return nil, err
 		}
@@ -74,64 +110,67 @@ func (p Partition) validate(r api.Replay) error {
 	case r.Offset < 0 || r.EndOffset <= r.Offset:
 		return errcode.New(errcode.InvalidRequest,
 			"offset %d and end_offset %d are not a range; end_offset is required and exclusive", r.Offset, r.EndOffset)
+	case r.FromStage != nil && *r.FromStage < 0:
+		return errcode.New(errcode.InvalidRequest, "from_stage must not be negative")
 	}
 	return nil
 }
 
-// replayOne returns an error only if the replay must stop. A refusal of the record itself is an outcome.
-func (p Partition) replayOne(ctx context.Context, r api.Replay, l letter, partitions int32) (api.ReplayedLetter, error) {
+// one replays a dead letter. INVALID_RECORD and MESSAGE_TOO_LARGE refuse only that letter.
+func (r *replay) one(ctx context.Context, l letter) (api.ReplayedLetter, error) {
 	if l.cause == nil {
 		return api.ReplayedLetter{Outcome: api.ReplaySkipped, Message: "not a dead letter"}, nil
 	}
-	if source := cmp.Or(r.Source, r.Destination); source != api.AnySource && source != l.cause.Topic {
+	image := r.Writer.Image()
+	origins := derivationsOf(image, l, r.Topic)
+	if !r.selects(l, origins) {
 		return api.ReplayedLetter{Outcome: api.ReplaySkipped, Message: fmt.Sprintf("its source is %.255q", l.cause.Topic)}, nil
 	}
-	in := produce.InputRecord{Record: l.Record, Partition: request.AnyPartition}
-	in.Timestamp = time.Now().UnixMilli() // the destination may refuse or expire an old one
-	if l.cause.Topic == r.Destination && l.cause.Partition >= 0 && l.cause.Partition < partitions {
-		in.Partition = l.cause.Partition // the producer may have its own partitioner
-	}
-	key := fmt.Sprintf("replay/%s/%s/%d/%d", r.ID, p.Topic, p.Number, l.offset)
-	produced, err := p.Broker.ProduceOnce(ctx, r.Destination, key, []produce.InputRecord{in})
-	switch {
-	case errcode.Is(err, errcode.InvalidRecord), errcode.Is(err, errcode.MessageTooLarge):
-		return api.ReplayedLetter{Outcome: api.ReplayRejected, Message: errcode.From(err).Detail}, nil
-	case err != nil:
+	to, err := r.route(image, l, origins)
+	if err != nil {
 		return api.ReplayedLetter{}, err
 	}
-	return outcome(produced, p.Image()), nil
+	if done, err := r.replayed(ctx, l, to, origins); done || err != nil {
+		return api.ReplayedLetter{Outcome: api.ReplayDuplicate}, err
+	}
+	write, err := r.plan(ctx, image, l, to)
+	if err != nil {
+		return api.ReplayedLetter{}, err
+	}
+	write.Key = fmt.Sprintf("%d/%d/%d/%d", r.marks.topic.ID, r.Number, l.offset, to.topic.ID)
+	if r.Again {
+		write.Key += "/" + r.ID
+	}
+	replayed, err := r.Caller.Write(ctx, write)
+	if err == nil {
+		r.marks.add(l.offset, to.topic.ID)
+		replayed.FromStage = write.From
+	}
+	return replayed, err
 }
 
-// outcome classifies the result of producing one record. If a pipeline splits the record, a failure of any part decides.
-func outcome(produced *produce.ProduceResult, image *metadata.Image) api.ReplayedLetter {
-	own := produced.Partitions[0]
-	if own.Duplicate { // the verdicts are those of the current pipeline, and may not describe the original write
-		return api.ReplayedLetter{Outcome: api.ReplayDuplicate}
+// selects reports whether the request covers a dead letter. Without a source, it covers those from the destination
+// and from the derivations that write to the destination.
+func (r *replay) selects(l letter, origins []*metadata.Derivation) bool {
+	if r.Source != "" {
+		return r.Source == api.AnySource || r.Source == l.cause.Topic
 	}
-	out := api.ReplayedLetter{Outcome: api.ReplayDropped}
-	if own.Count > 0 {
-		out.Written = []api.ReplayedCopy{{Topic: produced.Topic, Partition: own.Partition, Offset: own.BaseOffset}}
-	}
-	dead := false
-	for _, r := range produced.Routed {
-		out.Written = append(out.Written, api.ReplayedCopy{Topic: r.Topic, Partition: r.Partition, Offset: r.Offset})
-		dead = dead || isDeadLetterTopic(image.Pipeline(produced.Topic), r.Topic)
-	}
-	switch {
-	case len(produced.Rejected) > 0:
-		out.Outcome, out.Message = api.ReplayRejected, produced.Rejected[0].Message
-	case dead:
-		out.Outcome = api.ReplayDeadLettered
-	case own.Count > 0:
-		out.Outcome = api.ReplayStored
-	case len(produced.Routed) > 0:
-		out.Outcome = api.ReplayRouted
-	}
-	return out
+	return l.cause.Topic == r.Destination ||
+		slices.ContainsFunc(origins, func(d *metadata.Derivation) bool { return d.Output == r.Destination })
 }
 
-func isDeadLetterTopic(p *metadata.Pipeline, topic string) bool {
-	uses := func(s metadata.Stage) bool { return s.DeadLetterTopic == topic }
-	return p != nil && (slices.ContainsFunc(p.Stages, uses) ||
-		p.Candidate.TakesRecords() && slices.ContainsFunc(p.Candidate.Stages, uses))
+// replayed reports whether a dead letter must be left out because an earlier replay took it to the same place. A
+// derivation's source and output are one place, because records flow from one to the other.
+func (r *replay) replayed(ctx context.Context, l letter, to route, origins []*metadata.Derivation) (bool, error) {
+	if r.Again {
+		return false, nil
+	}
+	done, err := r.marks.destinations(ctx, l.offset)
+	same := []string{to.topic.Name}
+	for _, d := range origins {
+		if to.topic.Name == d.Topic || to.topic.Name == d.Output {
+			same = append(same, d.Topic, d.Output)
+		}
+	}
+	return slices.ContainsFunc(done, func(topic string) bool { return slices.Contains(same, topic) }), err
 }

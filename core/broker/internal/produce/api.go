@@ -23,7 +23,7 @@ type ProduceResult struct {
 
 // ProducedPartition is the outcome in one partition. Offsets of kept records are BaseOffset plus
 // their place among the records that were sent to this partition, dropped ones included; with Consecutive, among those
-// that were written.
+// that were written. Records that a pipeline adds displace later ones; Sent is empty then.
 type ProducedPartition struct {
 	Partition  int32
 	BaseOffset int64 // -1: nothing was written here
@@ -34,6 +34,17 @@ type ProducedPartition struct {
 	Leader     string // where the HTTP API of the broker is reached that leads the partition; "" when it is this one
 	// Consecutive is set for records that came one by one through a pipeline: none that was left out has an offset.
 	Consecutive bool
+
+	added bool // see transform.Rewritten.Added
+}
+
+// from returns p with the records that were sent. It omits them if the pipeline added records, because their positions
+// then say nothing about their offsets.
+func (p ProducedPartition) from(sent SentRecords) ProducedPartition {
+	if !p.added {
+		p.Sent = sent
+	}
+	return p
 }
 
 // SentRecords are the request's records that were sent to a partition, in the order of their offsets: number Index[i],

@@ -22,7 +22,7 @@ type Direct struct {
 
 // DirectResult is the outcome of a Direct write.
 type DirectResult struct {
-	BaseOffset int64            // record i has this offset plus i, unless the pipeline removed it; -1 if unknown
+	BaseOffset int64            // record i has this offset plus i, or a later one after added records; -1 if unknown
 	LogStart   int64            // -1 after an error
 	Rejected   []RejectedRecord // by index; the error is then INVALID_RECORD, and nothing was written or routed
 }

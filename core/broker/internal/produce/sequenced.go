@@ -107,7 +107,7 @@ func (u *sequencedUnit) write(ctx context.Context) (ProducedPartition, error) {
 	if !own.Duplicate {
 		a.CountWritten()
 	}
-	done.BaseOffset, done.Count, done.Duplicate = own.BaseOffset, a.Written, own.Duplicate
+	done.BaseOffset, done.Count, done.Duplicate, done.added = own.BaseOffset, a.Written, own.Duplicate, a.Added
 	return done, nil
 }
 

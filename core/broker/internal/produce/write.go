@@ -133,8 +133,7 @@ func (r *produceRequest) appendPlain(ctx context.Context, p *partition.Partition
 		done += len(unit)
 		if errors.Is(err, partition.ErrOtherPlan) { // it was routed by a pipeline that there was
 			produced, err := r.appendSequenced(ctx, p, w.Number, unit, false)
-			produced.Sent = sent
-			r.out.add(produced, err)
+			r.out.add(produced.from(sent), err)
 			continue
 		}
 		r.out.add(ProducedPartition{
@@ -158,8 +157,7 @@ func (r *produceRequest) appendTransformed(ctx context.Context, p *partition.Par
 		}
 		sent := sentRecords(batches) // before they are given back
 		produced, err := write(ctx, p, w.Number, batches, i == len(units)-1)
-		produced.Sent = sent
-		r.out.add(produced, err)
+		r.out.add(produced.from(sent), err)
 	}
 	return nil, nil
 }
@@ -210,6 +208,7 @@ func (r *produceRequest) appendRewritten(ctx context.Context, p *partition.Parti
 	}
 	if err == nil {
 		all.CountWritten()
+		done.added = all.Added
 	}
 	return done, err
 }

@@ -1,6 +1,7 @@
 package deadletters
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -103,7 +104,7 @@ func (a commands) deadLetterList() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:               "list TOPIC",
 		Short:             "List dead letters with their causes",
-		Long:              "List dead letters with their causes. With --json, the output has whole keys, values and headers.",
+		Long:              "List dead letters with their causes and replays. With --json, the output has whole keys, values and headers.",
 		Example:           "  wasmill dead-letter list orders-dead\n  wasmill dead-letter list orders-dead --range 0:12 --json",
 		Args:              cmdline.Args(1, 1),
 		ValidArgsFunction: a.Arguments(completion.Topics),
@@ -166,12 +167,12 @@ func (a commands) showDeadLetters(w io.Writer, topic string, list deadLetterList
 		a.Say("No dead letters in %s. If it is a source topic, name its dead-letter topic instead.", topic)
 		return nil
 	}
-	t := display.NewTable(table.Row{"position", "source", "failed in", "cause", "key", "value"})
+	t := display.NewTable(table.Row{"position", "source", "failed in", "cause", "replayed to", "key", "value"})
 	for _, l := range list.DeadLetters {
 		source, origin, cause := describeCause(l.Cause)
 		t.AppendRow(table.Row{
 			fmt.Sprintf("%d:%d", l.Partition, l.Offset), cell(source, 255), cell(origin, 80), cell(cause, 80),
-			bytesCell(l.Key, l.KeyBase64), bytesCell(l.Value, l.ValueBase64),
+			cmp.Or(strings.Join(l.ReplayedTo, ","), "-"), bytesCell(l.Key, l.KeyBase64), bytesCell(l.Value, l.ValueBase64),
 		})
 	}
 	if list.More {
@@ -187,7 +188,7 @@ func describeCause(c *client.DeadLetterCause) (source, origin, cause string) {
 	case c.Kind == api.DeadLetterOfQueue:
 		return c.Topic, "queue " + c.Queue, fmt.Sprintf("not acknowledged (deliveries: %d)", c.Deliveries)
 	}
-	return c.Topic, fmt.Sprintf("%s stage %d (%s)", c.Kind, c.Stage, c.Module), c.Message
+	return c.Topic, fmt.Sprintf("%s %s stage %d (%s)", c.Kind, c.Derivation, c.Stage, c.Module), c.Message
 }
 
 // cell shortens untrusted text and keeps it on one line.

@@ -25,15 +25,19 @@ import (
 func (a commands) deadLetterReplay() *cobra.Command {
 	var request client.Replay
 	var given []string
+	var fromStage int
 	cmd := &cobra.Command{
 		Use:   "replay TOPIC --to DESTINATION",
-		Short: "Produce dead letters to a topic again",
-		Long: `Produce dead letters to a topic again, through its current pipeline and without their diagnostic headers.
-Only dead letters that exist at the start are replayed. They stay in TOPIC, so a second replay writes them
-again unless it has the same --id. A replay that stops early prints the flags that resume it.
+		Short: "Resume dead letters at the stage that failed",
+		Long: `Resume dead letters at the stage that failed, in the destination's current pipeline or in the derivation that
+wrote them. A dead letter is rejected if the stages before that one have changed; choose the stage with --from-stage.
 
-Records of derivations and queues are still in their source topic. Replaying them there adds a copy that every
-consumer reads. The exit code is 6 if any record is rejected or dead-lettered again.`,
+Only dead letters that exist at the start are replayed. They stay in TOPIC and are marked as replayed, so a second
+replay to the same destination leaves them out unless --again is set. A replay that stops early prints the flags that
+resume it.
+
+Records of queues, and of a derivation's first stage, are still in their source topic. Replaying them there adds a
+copy that every consumer reads. The exit code is 6 if any record is rejected or dead-lettered again.`,
 		Example: `  wasmill dead-letter replay orders-dead --to orders
   wasmill dead-letter replay mails-failed --source mails --to mails-retry --range 0:12-40`,
 		Args:              cmdline.Args(1, 1),
@@ -41,6 +45,11 @@ consumer reads. The exit code is 6 if any record is rejected or dead-lettered ag
 		RunE: func(cmd *cobra.Command, names []string) error {
 			if request.Destination == "" {
 				return exit.Usagef(cmd, "--to is required; \"wasmill dead-letter list\" shows the source topics")
+			}
+			if cmd.Flags().Changed("from-stage") {
+				if request.FromStage = &fromStage; fromStage < 0 {
+					return exit.Usagef(cmd, "--from-stage must not be negative")
+				}
 			}
 			request.ID = cmp.Or(request.ID, rand.Text())
 			return a.WithClient(func(c *client.Client) error {
@@ -57,6 +66,8 @@ consumer reads. The exit code is 6 if any record is rejected or dead-lettered ag
 	fl.StringVar(&request.Destination, "to", "", "destination topic")
 	fl.StringVar(&request.Source, "source", "", "replay the dead letters of this source topic, or * for all (default: the destination)")
 	fl.StringVar(&request.ID, "id", "", "id of a replay to resume (default: a new one)")
+	fl.IntVar(&fromStage, "from-stage", 0, "first stage to run, counted from 0 (default: the stage that failed)")
+	fl.BoolVar(&request.Again, "again", false, "also replay dead letters that were replayed to the destination before")
 	fl.StringSliceVar(&given, "range", nil, rangeHelp)
 	return cmd
 }
@@ -92,6 +103,9 @@ func (r *replay) runAndReport(ctx context.Context, a *env.Env, c *client.Client)
 		return err
 	}
 	counts, total := r.report.Counts, len(r.report.Results)
+	if counts[api.ReplayDuplicate] > 0 && !r.request.Again {
+		a.Say("Duplicates were replayed before and not written now. Use --again to write them a second time.")
+	}
 	switch failed := counts[api.ReplayRejected] + counts[api.ReplayDeadLettered]; {
 	case total == 0 && (exit.Code(failure) == exit.Refused || exit.Code(failure) == exit.NotFound):
 		return failure
@@ -153,7 +167,7 @@ func (r ReplayReport) show(a *env.Env, w io.Writer) error {
 		for _, to := range l.Written {
 			detail += fmt.Sprintf(" %s %d:%d", to.Topic, to.Partition, to.Offset)
 		}
-		t.AppendRow(table.Row{fmt.Sprintf("%d:%d", l.Partition, l.Offset), l.Outcome, cell(detail, 120)})
+		t.AppendRow(table.Row{fmt.Sprintf("%d:%d", l.Partition, l.Offset), l.Outcome, cell(detail, 320)})
 	}
 	if t.Length() > 0 {
 		if err := display.Render(w, t); err != nil {

@@ -1,0 +1,234 @@
+package deadletter
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/broker/internal/produce"
+	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/internal/transforms/resume"
+	"github.com/wasmill/wasmill/core/metadata"
+	"github.com/wasmill/wasmill/core/record"
+	"github.com/wasmill/wasmill/core/rollout"
+	"github.com/wasmill/wasmill/core/transform"
+	"github.com/wasmill/wasmill/wasm/abi"
+)
+
+const chooseStage = "choose the first stage to run with from_stage (--from-stage)"
+
+// redactions are the built-in plugins that reject what they cannot redact.
+var redactions = []string{"redact", "pii"}
+
+// refuse returns the error for a dead letter that cannot be replayed as requested.
+func refuse(format string, args ...any) error {
+	return errcode.New(errcode.InvalidRecord, format, args...)
+}
+
+// route is where a dead letter resumes: in a derivation that writes to the topic, or else in the topic's pipeline.
+type route struct {
+	topic      *metadata.Topic
+	derivation *metadata.Derivation
+}
+
+func (l letter) failure() resume.Letter {
+	return resume.Letter{Stage: l.cause.Stage, Module: l.cause.Module, Passed: l.passed}
+}
+
+// derivationsOf returns the derivations that may have written a dead letter to a topic: the one that the letter names,
+// or else those that have the same source and dead-letter topic.
+func derivationsOf(image *metadata.Image, l letter, deadLetterTopic string) []*metadata.Derivation {
+	if l.cause.Kind != api.DeadLetterOfDerivation {
+		return nil
+	}
+	if d := image.Derivation(l.cause.Derivation); d != nil && d.Topic == l.cause.Topic {
+		return []*metadata.Derivation{d}
+	}
+	writes := func(s metadata.Stage) bool { return s.DeadLetterTopic == deadLetterTopic }
+	return slices.DeleteFunc(image.Derivations(), func(d *metadata.Derivation) bool {
+		return d.Topic != l.cause.Topic || l.cause.Derivation != "" || !slices.ContainsFunc(d.Stages, writes)
+	})
+}
+
+// route decides whether a dead letter resumes in its derivation. It does so if the destination is the derivation's
+// output, or is its source and a copy there would repeat stages.
+func (r *replay) route(image *metadata.Image, l letter, origins []*metadata.Derivation) (to route, _ error) {
+	name := r.Destination
+	repeats := name == l.cause.Topic && r.FromStage == nil && (l.cause.Stage != 0 || image.Pipeline(name) != nil)
+	for _, d := range origins {
+		if d.Output != r.Destination && !repeats {
+			continue
+		}
+		if to.derivation != nil {
+			return to, refuse("the dead letter does not name its derivation, and several derivations of %q match; "+
+				"replay it to the source with from_stage (--from-stage), or use wasmill derive replay", d.Topic)
+		}
+		to.derivation, name = d, d.Output
+	}
+	if _, err := r.Writer.Writable(name); err != nil {
+		return to, err
+	}
+	if to.topic = image.Topic(name); to.topic == nil {
+		return to, errcode.New(errcode.UnknownTopicOrPartition, "topic %q does not exist", name)
+	}
+	return to, nil
+}
+
+// plan returns the write that resumes a dead letter, after checking that the caller may skip the earlier stages.
+func (r *replay) plan(ctx context.Context, image *metadata.Image, l letter, to route) (produce.Letter, error) {
+	write := produce.Letter{Record: l.Record, Topic: to.topic.Name, Partition: r.partitionOf(image, l, to)}
+	write.Record.Timestamp = time.Now().UnixMilli() // the destination may refuse or expire an old one
+	var err error
+	if to.derivation != nil {
+		err = r.planDerivation(ctx, l, to.derivation, &write)
+	} else {
+		err = r.planPipeline(ctx, image, l, &write)
+	}
+	return write, err
+}
+
+// partitionOf chooses the partition that the record would have reached without the failure, if that is known. The
+// choice is the same in every replay, as the idempotency key requires.
+func (r *replay) partitionOf(image *metadata.Image, l letter, to route) int32 {
+	partitions, came := to.topic.Partitions, l.cause.Partition
+	keeps := to.topic.Name == l.cause.Topic // the producer may have its own partitioner
+	if source := image.Topic(l.cause.Topic); to.derivation != nil && source != nil {
+		keeps = source.Partitions == partitions && !l.rekeyed
+	}
+	switch {
+	case keeps && came >= 0 && came < partitions:
+		return came
+	case l.Key != nil:
+		return record.PartitionForKey(l.Key, partitions)
+	case to.derivation != nil && came >= 0:
+		return came % partitions
+	}
+	return r.Number % partitions
+}
+
+func (r *replay) planDerivation(ctx context.Context, l letter, d *metadata.Derivation, write *produce.Letter) (err error) {
+	err = r.permit("resume a dead letter in derivation "+d.Name, func() error { return r.Caller.MayChangeDerivation(ctx, d) })
+	if err != nil {
+		return err
+	}
+	if write.From, err = r.firstStage(l, d.Stages, true); err != nil {
+		return refuse("derivation %q: %w; replay it to %q and %s", d.Name, err, d.Output, chooseStage)
+	}
+	p := r.loaded[d.ID]
+	if p.Version() != d.Version {
+		p.Release()
+		p = r.Writer.Loader.Load(ctx, transform.Spec{
+			Name: d.Name, Version: d.Version, Place: abi.PlaceDerivation, Topic: d.Topic, Output: d.Output, Stages: d.Stages,
+		})
+		r.loaded[d.ID] = p
+	}
+	write.Stages = len(d.Stages)
+	write.Derived = &produce.Derived{
+		Pipeline: p, Topic: d.Topic, Partition: l.cause.Partition, Offset: l.cause.Offset, Rekeyed: l.rekeyed,
+	}
+	return nil
+}
+
+func (r *replay) planPipeline(ctx context.Context, image *metadata.Image, l letter, write *produce.Letter) (err error) {
+	p, own := image.Pipeline(write.Topic), write.Topic == l.cause.Topic
+	stages := stagesFor(p, write.Partition, l)
+	if p != nil {
+		write.Version, write.Stages = p.Version, len(stages)
+	}
+	if write.From, err = r.firstStage(l, stages, own); err != nil {
+		return refuse("the pipeline of %q: %w; %s", write.Topic, err, chooseStage)
+	}
+	switch {
+	case r.FromStage == nil && own:
+		err = checkCopy(image, l, stages)
+	case r.FromStage == nil:
+		err = r.checkDiversion(image, l, stages[write.From:])
+	case write.From > 0 && p.Candidate.TakesRecords():
+		err = refuse("from_stage is ambiguous while a canary of %q takes records; promote it or roll it back", write.Topic)
+	}
+	if err != nil || write.From == 0 {
+		return err
+	}
+	return r.permit("skip stages of the pipeline of "+write.Topic, func() error {
+		return r.Caller.MayChangePipeline(ctx, write.Topic)
+	})
+}
+
+// stagesFor returns the stages of a pipeline, or of its canary, that a record of a partition passes.
+func stagesFor(p *metadata.Pipeline, partition int32, l letter) []metadata.Stage {
+	if p == nil {
+		return nil
+	}
+	if c := p.Candidate; c != nil && (rollout.Share{Percent: c.Percent, Partitions: c.Partitions}).Takes(partition, &l.Record) {
+		return c.Stages
+	}
+	return p.Stages
+}
+
+func (r *replay) firstStage(l letter, stages []metadata.Stage, own bool) (int, error) {
+	switch {
+	case r.FromStage == nil:
+		return resume.Find(l.failure(), stages, own)
+	case *r.FromStage > len(stages):
+		return 0, fmt.Errorf("from_stage must be at most %d, the number of stages", len(stages))
+	}
+	return *r.FromStage, nil
+}
+
+// checkCopy refuses to copy a record of a derivation or queue to its source if stages might process it a second time.
+func checkCopy(image *metadata.Image, l letter, stages []metadata.Stage) error {
+	source := l.cause.Topic
+	switch {
+	case l.cause.Kind == api.DeadLetterOfPipeline:
+		return nil
+	case len(stages) > 0:
+		return refuse("the record was already stored in %q and may have passed its pipeline; %s: 0 runs all stages, %d none",
+			source, chooseStage, len(stages))
+	case l.cause.Stage != 0 && image.Derived(func(topic string) bool { return topic == source }):
+		return refuse("the dead letter has passed stages of a derivation that cannot be found, and the derivations of %q "+
+			"may repeat them; set from_stage (--from-stage) to 0 to copy it to that topic anyway", source)
+	}
+	return nil
+}
+
+// checkDiversion refuses to replay a dead letter to another topic if it would then miss stages of its source, any of
+// which may be a redaction. ahead are the stages that it runs instead.
+func (r *replay) checkDiversion(image *metadata.Image, l letter, ahead []metadata.Stage) error {
+	var sources [][]metadata.Stage
+	if l.cause.Kind == api.DeadLetterOfPipeline {
+		sources = append(sources, stagesFor(image.Pipeline(l.cause.Topic), l.cause.Partition, l))
+	}
+	for _, d := range derivationsOf(image, l, r.Topic) {
+		sources = append(sources, d.Stages)
+	}
+	for _, stages := range sources {
+		next, err := resume.Find(l.failure(), stages, true)
+		missed := stages[next:]
+		// A stage that rejected the record has given its verdict, which the replay overrules.
+		if len(missed) > 0 && l.cause.Code != 0 && l.failure().FailedIn(missed[0]) && !slices.Contains(redactions, missed[0].Module) {
+			missed = missed[1:]
+		}
+		if err != nil || !resume.Covers(ahead, missed) {
+			return refuse("in %q the record may miss stages that apply to %q, such as a redaction; replay it to its "+
+				"source, or accept that and %s", r.Destination, l.cause.Topic, chooseStage)
+		}
+	}
+	return nil
+}
+
+// permit turns the denial of an action into the refusal of a dead letter. Any producer to the dead-letter topic can
+// write the headers, so they are no proof that a record has passed a stage.
+func (r *replay) permit(action string, check func() error) error {
+	err, checked := r.allowed[action]
+	if !checked {
+		err = check()
+		r.allowed[action] = err
+	}
+	if denial := (*errcode.Error)(nil); errors.As(err, &denial) && !denial.Retriable() {
+		return refuse("only a principal that may change the stages may %s: %s", action, denial.Detail)
+	}
+	return err
+}
