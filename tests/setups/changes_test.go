@@ -1,0 +1,255 @@
+package setups
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	client "github.com/wasmill/wasmill/sdk/client/go"
+)
+
+// change is what happens in a round besides its records. Each function may be nil.
+type change struct {
+	text   string
+	before func(*run) // before the first batch, while all derivations are idle
+	during func(*run) // while records flow; the last batch follows it
+	after  func(*run) // after the last batch
+}
+
+// changes plan a change, or return nil if theirs does not fit the set-up.
+var changes = table[func(*generator) *change]{
+	"upgrade":                  planUpgrade,
+	"replay dead letters":      planReplay,
+	"pause on error":           planPauseOnError,
+	"build a backlog":          planBacklog,
+	"add a field":              planAddField,
+	"rename the secret field":  planRename,
+	"add partitions":           planAddPartitions,
+	"compact":                  planCompaction,
+	"re-create the source":     planRecreateSource,
+	"re-create a route target": planRecreateTarget,
+	"kill a broker": func(g *generator) *change {
+		number := g.IntN(3)
+		return &change{during: func(r *run) { r.cluster.kill(number) }}
+	},
+}
+
+func isDerivation(n *node) bool { return n.place == inDerivation }
+
+func isReplayable(n *node) bool { return n.replayable }
+
+func planUpgrade(g *generator) *change {
+	n := oneOf(g, g.nodes)
+	g.kinds["upgrade a "+n.place.name] = true
+	stages := n.draw()
+	return &change{text: n.name + describe(stages), during: func(r *run) { r.put(n, stages) }}
+}
+
+// planReplay changes the validation, and then replays the dead letters of earlier rounds.
+func planReplay(g *generator) *change {
+	n := oneOf(g, those(g.nodes, isReplayable))
+	if n == nil || len(g.rounds) == 0 {
+		return nil
+	}
+	g.kinds["replay in a "+n.place.name] = true
+	stages := n.draw()
+	return &change{text: "of " + n.name + " after an upgrade" + describe(stages), during: func(r *run) {
+		r.put(n, stages)
+		r.replay(n)
+	}}
+}
+
+func (r *run) replay(n *node) {
+	letters := slices.Concat(n.letters.log...)[n.done:]
+	n.done += len(letters)
+	id, from := fmt.Sprint(r.name, "-", r.now()), r.now()
+	for len(letters) > 0 && r.ctx.Err() == nil {
+		r.until("replay the dead letters", func() error {
+			request := client.Replay{ID: id, Destination: n.output.name, Offset: letters[0].offset, EndOffset: letters[len(letters)-1].offset + 1}
+			res, err := client.ReplayDeadLetters(r.ctx, r.client, n.letters.name, 0, request)
+			if r.heard(res); err != nil {
+				return err
+			}
+			for _, result := range res.Results {
+				if len(letters) == 0 || result.Offset != letters[0].offset {
+					return permanent{fmt.Errorf("there is no dead letter for the result %+v", result)}
+				}
+				l := letters[0]
+				in := input{message: l.message, partition: l.origin, replayed: true, from: from, until: never}
+				in.firstStage, _ = strconv.Atoi(l.Stage)
+				in.Stage, in.Time = "", replayTime
+				in.receipt = map[string]receipt{"rejected": refused, "duplicate": repeated}[string(result.Outcome)]
+				n.replayed, letters = append(n.replayed, in), letters[1:]
+			}
+			if res.Error != nil {
+				return res.Error
+			}
+			return nil
+		})
+	}
+}
+
+// planPauseOnError inserts a stage that stops a derivation, and removes it after the derivation has stopped.
+func planPauseOnError(g *generator) *change {
+	n := oneOf(g, those(g.nodes, func(n *node) bool { return isDerivation(n) && !n.replayable }))
+	if n == nil {
+		return nil
+	}
+	repaired := n.draw()
+	stages := slices.Insert(slices.Clone(repaired), g.IntN(len(repaired)), rejectIn(g.span(), client.OnErrorPause))
+	return &change{text: "in " + n.name + describe(stages), during: func(r *run) { r.put(n, stages) }, after: func(r *run) {
+		for _, upstream := range those(r.nodes[:slices.Index(r.nodes, n)+1], isDerivation) {
+			r.await(upstream)
+		}
+		r.put(n, repaired)
+	}}
+}
+
+func planBacklog(g *generator) *change {
+	n := oneOf(g, those(g.nodes, isDerivation))
+	if n == nil {
+		return nil
+	}
+	pause := func(paused bool) func(*run) {
+		return func(r *run) {
+			r.until("pause or resume "+n.name, func() error {
+				_, err := r.client.AlterDerivation(r.ctx, n.name, client.DerivationChange{Paused: &paused})
+				return err
+			})
+		}
+	}
+	return &change{text: "for " + n.name, before: pause(true), after: pause(false)}
+}
+
+// planAddField and planRename add a schema, which the producer registers at its first use.
+func planAddField(g *generator) *change {
+	s := g.schemas[len(g.schemas)-1]
+	if g.format.schema == nil || s.note {
+		return nil
+	}
+	s.note = true
+	g.schemas = append(g.schemas, s)
+	return &change{}
+}
+
+func planRename(g *generator) *change {
+	if g.format.schema == nil {
+		return nil
+	}
+	s := g.schemas[len(g.schemas)-1]
+	s.alias, s.card = s.card, fmt.Sprint("pan", len(g.schemas))
+	g.schemas = append(g.schemas, s)
+	for _, name := range formats.names() {
+		if g.kinds[name] && g.kinds["mask"] {
+			g.kinds["rename a masked field in "+name] = true
+		}
+	}
+	return &change{text: "to " + s.card}
+}
+
+func planAddPartitions(g *generator) *change {
+	t := oneOf(g, g.readable)
+	g.partitions[t] += 1 + g.Int32N(2)
+	partitions := g.partitions[t]
+	return &change{text: fmt.Sprintf("to %s: %d", t.name, partitions), during: func(r *run) {
+		r.until("add partitions", func() error {
+			_, err := r.client.AlterTopic(r.ctx, t.name, client.TopicChange{Partitions: partitions})
+			return err
+		})
+		t.partitions, t.grown = partitions, true
+	}}
+}
+
+const day = "86400000"
+
+// planCompaction compacts the records of earlier rounds. Compaction is off at other times, because the model needs to
+// read every record that a derivation reads.
+func planCompaction(g *generator) *change {
+	t := oneOf(g, those(g.topics, (*topic).compacted))
+	if t == nil || len(g.rounds) == 0 {
+		return nil
+	}
+	return &change{text: t.name, before: func(r *run) {
+		r.configure(t, map[string]string{"segment.ms": "1", "min.compaction.lag.ms": "0"})
+		r.until("compact "+t.name, func() error {
+			for p, left := range r.read(t) {
+				if len(left) == len(t.log[p]) && slices.ContainsFunc(left, t.superseded) {
+					return fmt.Errorf("partition %d has all its records", p)
+				}
+			}
+			return nil
+		})
+		r.configure(t, map[string]string{"segment.ms": day, "min.compaction.lag.ms": day})
+	}}
+}
+
+// configure uses the Kafka protocol, because HTTP cannot set segment.ms.
+func (r *run) configure(t *topic, config map[string]string) {
+	resource := kmsg.IncrementalAlterConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: t.name}
+	for name, value := range config {
+		resource.Configs = append(resource.Configs, kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: name, Value: &value})
+	}
+	r.until("configure "+t.name, func() error {
+		c, err := kgo.NewClient(r.kafkaOptions()...)
+		if err != nil {
+			return err
+		}
+		defer c.Close()
+		request := kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{resource}}
+		res, err := request.RequestWith(r.ctx, c)
+		if err != nil {
+			return err
+		}
+		return kerr.ErrorForCode(res.Resources[0].ErrorCode)
+	})
+}
+
+// planRecreateSource also re-creates the nodes of the source, which prevent its deletion. Their outputs stay.
+func planRecreateSource(g *generator) *change {
+	if len(g.rounds) == 0 {
+		return nil
+	}
+	return &change{before: func(r *run) {
+		nodes := those(r.nodes, func(n *node) bool { return n.source == r.source })
+		for _, n := range nodes {
+			r.until("delete "+n.name, func() error { return ignore(n.place.remove(r, n), n.place.unknown) })
+		}
+		r.deleteTopic(r.source)
+		r.createTopic(r.source)
+		for _, n := range nodes {
+			r.create(n)
+		}
+	}}
+}
+
+// planRecreateTarget replaces a topic while a stage routes to it. The stage fails while the topic is missing.
+func planRecreateTarget(g *generator) *change {
+	n := oneOf(g, those(g.nodes, func(n *node) bool { return n.routed != nil }))
+	if n == nil {
+		return nil
+	}
+	stages := n.draw()
+	if !slices.ContainsFunc(stages, func(s *stage) bool { return strings.Contains(s.config, n.routed.name) }) {
+		return nil
+	}
+	return &change{text: n.routed.name + describe(stages), before: func(r *run) { r.put(n, stages) }, during: func(r *run) {
+		for _, v := range n.versions {
+			v.cut = n.routed
+		}
+		r.replace(n, &version{stages: n.stages, missing: n.routed}, func() { r.deleteTopic(n.routed) })
+		r.replace(n, &version{stages: n.stages}, func() { r.createTopic(n.routed) })
+	}}
+}
+
+// ignore hides the error that a retry gets if the first attempt took effect.
+func ignore(err error, code client.Code) error {
+	if client.IsCode(err, code) {
+		return nil
+	}
+	return err
+}

@@ -1,0 +1,128 @@
+package setups
+
+import (
+	"bytes"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"syscall"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/sr"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/wasmill/wasmill/plugins"
+	"github.com/wasmill/wasmill/raftstore/peer/peertest"
+	client "github.com/wasmill/wasmill/sdk/client/go"
+	"github.com/wasmill/wasmill/tests/harness"
+)
+
+// cluster is the brokers that several set-ups share. Each set-up also suffers the kills of the others.
+type cluster struct {
+	t        *testing.T
+	kafka    []string
+	client   *client.Client
+	registry *sr.Client
+
+	mu      sync.Mutex // held from a kill to the end of the restart
+	brokers []*harness.Broker
+	killed  []*harness.Broker
+}
+
+// startCluster starts brokers that keep their addresses across restarts. For binary, see harness.Options.
+func startCluster(t *testing.T, size int, binary string) *cluster {
+	c := &cluster{t: t}
+	var urls []string
+	for i := range size {
+		c.kafka = append(c.kafka, peertest.FreeAddress(t))
+		o := harness.Options{Binary: binary, HTTP: peertest.FreeAddress(t), Args: []string{
+			"--kafka", c.kafka[i], "--maintain-every", "200ms", "--log-level", "debug",
+		}}
+		if i > 0 {
+			o.Args = append(o.Args, "--join", urls[0])
+		}
+		c.brokers = append(c.brokers, harness.Start(t, o))
+		urls = append(urls, c.brokers[i].URL)
+	}
+	c.client = c.brokers[0].ClientWith(t, client.Options{Others: urls[1:], Timeout: patience, MaxBackoff: 4 * retryEvery})
+	var err error
+	if c.registry, err = sr.NewClient(sr.URLs(urls...)); err != nil {
+		t.Fatal(err)
+	}
+	var uploads errgroup.Group
+	for _, name := range modules {
+		uploads.Go(func() error {
+			wasm, err := plugins.Module(name)
+			if err == nil {
+				_, err = c.client.PutModule(t.Context(), name, wasm)
+			}
+			return err
+		})
+	}
+	if err := uploads.Wait(); err != nil {
+		t.Fatal(err)
+	}
+	return c
+}
+
+// kill ends a broker with SIGKILL and starts it again.
+func (c *cluster) kill(number int) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	number %= len(c.brokers)
+	b := c.brokers[number]
+	b.Kill(c.t)
+	c.brokers[number], c.killed = b.Restart(c.t), append(c.killed, b)
+}
+
+// starts waits until all brokers run, and returns the number of restarts.
+func (c *cluster) starts() int {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return len(c.killed)
+}
+
+// stop ends the brokers and searches what they leave behind. No log may have a secret, and no file one that the write
+// pipeline redacts. Any other secret that is stored must be found, which proves that the search works.
+func (c *cluster) stop(runs []*run) {
+	for _, b := range c.brokers {
+		b.Signal(c.t, syscall.SIGTERM) // all at once, so that none waits for a successor
+	}
+	found := map[*run]string{}
+	for _, b := range c.brokers {
+		b.Wait(c.t)
+		err := filepath.WalkDir(b.Data, func(path string, entry fs.DirEntry, err error) error {
+			if err != nil || !entry.Type().IsRegular() {
+				return err
+			}
+			content, err := os.ReadFile(path)
+			for _, r := range runs {
+				if bytes.Contains(content, []byte(r.secret)) {
+					found[r] = path
+				}
+			}
+			return err
+		})
+		if err != nil {
+			c.t.Fatal(err)
+		}
+	}
+	for _, r := range runs {
+		switch path := found[r]; {
+		case r.source.redacted && path != "":
+			r.reporter("the data directory")(checkSecret, "the secret is in %s", path)
+		case !r.source.redacted && path == "" && len(slices.Concat(r.source.log...)) > 0:
+			r.reporter("the data directory")(checkSecret, "the search misses the secret of a topic without a redaction")
+		}
+		for _, b := range slices.Concat(c.killed, c.brokers) {
+			for line := range strings.Lines(b.Log()) {
+				if strings.Contains(line, r.secret) {
+					r.reporter("the log")(checkSecret, "%s", line)
+				}
+			}
+		}
+	}
+}
