@@ -50,7 +50,7 @@ test("topics are listed, created, changed and deleted", async ({ page, broker })
   await open(page, "orders");
   await expect(stat(page, "Records")).toHaveText("80");
   await expect(rows(page, "Transforms")).toContainText([
-    /Pipeline.*redact → route.*orders-invalid.*10010/,
+    /Pipeline.*redact → route.*orders-invalid.*90 stored, 10 dead-lettered.*refunds/,
     "orders-masked",
     "orders-clean",
   ]);

@@ -2,8 +2,16 @@ import { formatInt, Notice, plural, Stat, Stats } from "../ui";
 import { problems, underReplicated } from "./health";
 import type { Cluster } from "./types";
 
-export function ClusterSummary({ cluster, outdated }: { cluster: Cluster; outdated: boolean }) {
+interface Props {
+  cluster: Cluster;
+  outdated: boolean;
+  /** The health of the transforms, on a page that checks them. */
+  transforms?: "Healthy" | "Degraded" | "Checking" | "Unknown";
+}
+
+export function ClusterSummary({ cluster, outdated, transforms = "Healthy" }: Props) {
   const found = problems(cluster);
+  const health = outdated ? "Unknown" : found.length > 0 ? "Degraded" : transforms;
   const serving = cluster.brokers.filter((broker) => broker.state === "serving").length;
   const behind = underReplicated(cluster);
   return (
@@ -12,8 +20,8 @@ export function ClusterSummary({ cluster, outdated }: { cluster: Cluster; outdat
       <Stats>
         <Stat
           label="Health"
-          value={outdated ? "Unknown" : found.length > 0 ? "Degraded" : "Healthy"}
-          tone={outdated || found.length > 0 ? "warning" : "success"}
+          value={health}
+          tone={health === "Healthy" ? "success" : health === "Checking" ? undefined : "warning"}
           hint={`${formatInt(cluster.leaderless_partitions)} leaderless, ${formatInt(behind)} under-replicated`}
         />
         <Stat

@@ -1,13 +1,15 @@
 import { useEffect } from "react";
 import { useLocation } from "wouter";
-import { hasStatus, useApi, useMetrics, type Metrics } from "../api";
-import { formatBytes, formatDuration, formatRate, LinkButton, Loaded, Notice, PageHeader } from "../ui";
+import { errorMessage, hasStatus, useApi, useMetrics, type Metrics } from "../api";
+import { ProblemNotices } from "../topics/ProblemNotices";
+import { formatBytes, formatDuration, formatRate, LinkButton, Loaded, Notice, PageHeader, plural } from "../ui";
 import { BrokerTable } from "./BrokerTable";
 import { ClusterSummary } from "./ClusterSummary";
 import { problems } from "./health";
 import { Plot, type Chart } from "./Plot";
 import { useReadings } from "./readings";
 import type { Cluster } from "./types";
+import { useTroubledTransforms } from "./useTroubledTransforms";
 
 const latency = (title: string, phase: "produce" | "pipeline"): Chart => ({
   title,
@@ -64,6 +66,31 @@ function Activity() {
   );
 }
 
+const maxListedTransforms = 20;
+
+/** The cluster's summary, and the problems of its pipelines, views and derivations. */
+function Health({ cluster, outdated }: { cluster: Cluster; outdated: boolean }) {
+  const { data, error } = useTroubledTransforms();
+  const troubled = data?.transforms ?? [];
+  const gaps = error ? [`Transforms could not be checked: ${errorMessage(error)}`] : (data?.gaps ?? []);
+  const health = troubled.length > 0 ? "Degraded" : gaps.length > 0 ? "Unknown" : data ? "Healthy" : "Checking";
+  const more = troubled.length - maxListedTransforms;
+  return (
+    <>
+      <ClusterSummary cluster={cluster} outdated={outdated} transforms={health} />
+      {troubled.slice(0, maxListedTransforms).map((t) => (
+        <ProblemNotices key={`${t.kind}/${t.name}`} {...t} />
+      ))}
+      {more > 0 && (
+        <Notice tone="danger">
+          {plural(more, "more transform")} with problems. Run <code>wasmill status</code> to list all.
+        </Notice>
+      )}
+      {gaps.length > 0 && !outdated && <Notice tone="neutral">{gaps.join(" ")}</Notice>}
+    </>
+  );
+}
+
 let firstVisit = true;
 
 /** On the first visit, opens the welcome page if a healthy cluster has no topics, or the topics if it is forbidden. */
@@ -101,7 +128,7 @@ export default function Overview() {
       <Loaded query={query}>
         {(cluster) => (
           <>
-            <ClusterSummary cluster={cluster} outdated={query.isError} />
+            <Health cluster={cluster} outdated={query.isError} />
             <Activity />
             <BrokerTable brokers={cluster.brokers} />
           </>

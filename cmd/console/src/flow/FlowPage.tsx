@@ -3,6 +3,8 @@ import { useMemo, useState } from "react";
 import { Link, useLocation } from "wouter";
 import { path, queryClient } from "../api";
 import { IncompleteNotice } from "../cluster/IncompleteNotice";
+import { AccountSummary } from "../topics/Account";
+import { ResumeButton } from "../topics/ProblemNotices";
 import { NameInput } from "../topics/TopicInput";
 import {
   Button,
@@ -16,6 +18,7 @@ import {
   plural,
   Table,
   useSearchParam,
+  type Column,
 } from "../ui";
 import { Diagram } from "./Diagram";
 import type { FlowNode } from "./graph";
@@ -61,10 +64,16 @@ function FocusForm({ focus, nodes }: { focus: string; nodes: FlowNode[] }) {
   );
 }
 
+const sourceColumn: Column<FlowNode> = {
+  header: "Source",
+  cell: (node) => <Link href={nodeHref(node)}>{nodeLabel(node)}</Link>,
+  width: "25%",
+};
+
 function Failures({ nodes, rates }: { nodes: FlowNode[]; rates: Map<string, number> }) {
   const rows = nodes.filter((node) => node.problem ?? node.failed);
   if (rows.length === 0) return null;
-  const message = (node: FlowNode) => [node.problem, node.lastError].filter(Boolean).join(": ");
+  const message = (node: FlowNode) => node.problem?.message ?? node.lastError;
   return (
     <>
       <h2>Failures</h2>
@@ -73,10 +82,37 @@ function Failures({ nodes, rates }: { nodes: FlowNode[]; rates: Map<string, numb
         rows={rows}
         rowKey={(node) => node.id}
         columns={[
-          { header: "Source", cell: (node) => <Link href={nodeHref(node)}>{nodeLabel(node)}</Link>, width: "25%" },
-          { header: "Last error", cell: (node) => <span title={message(node)}>{message(node)}</span> },
+          sourceColumn,
+          {
+            header: "Last error",
+            cell: (node) => (
+              <div className="row">
+                <span className="grow account-reason">{message(node)}</span>
+                {node.problem?.state === "Paused" && <ResumeButton name={node.name} />}
+              </div>
+            ),
+          },
           { header: "Failed records", cell: (node) => formatInt(node.failed), numeric: true, width: "140px" },
           { header: "Rate", cell: (node) => formatRate(rates.get(failureKey(node.id))), numeric: true, width: "100px" },
+        ]}
+      />
+    </>
+  );
+}
+
+function Accounts({ nodes }: { nodes: FlowNode[] }) {
+  const rows = nodes.filter((node) => node.account);
+  if (rows.length === 0) return null;
+  return (
+    <>
+      <h2>Records by outcome</h2>
+      <Table
+        label="Records by outcome"
+        rows={rows}
+        rowKey={(node) => node.id}
+        columns={[
+          sourceColumn,
+          { header: "Records", cell: (node) => <AccountSummary name={node.name} account={node.account} /> },
         ]}
       />
     </>
@@ -113,6 +149,7 @@ function Flow({ snapshot: { graph, sample, gaps }, focus }: { snapshot: Snapshot
         </p>
       )}
       <Failures nodes={nodes} rates={sample.rates} />
+      <Accounts nodes={nodes} />
     </>
   );
 }

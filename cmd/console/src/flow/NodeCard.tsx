@@ -29,8 +29,8 @@ function Health({ node, failing }: { node: FlowNode; failing: boolean }) {
   return (
     <>
       {problem && (
-        <Badge tone="danger" title={problem}>
-          Failing
+        <Badge tone="danger" title={problem.message}>
+          {problem.state}
         </Badge>
       )}
       {paused && !problem && <Badge tone="warning">Paused</Badge>}

@@ -1,9 +1,10 @@
 // Converts API responses to the nodes and edges of the flow graph.
 import type { Group } from "../groups/types";
 import type { Queue } from "../queues/types";
+import type { Problem } from "../topics/problems";
 import { sum } from "../topics/sum";
 import { activeChains, summarize } from "../topics/summary";
-import type { Chain, Derivation, Pipeline, Stage, Topic, View } from "../topics/types";
+import type { Account, Chain, Derivation, Pipeline, Stage, Topic, View } from "../topics/types";
 import { formatInt, plural } from "../ui/format";
 
 export type NodeKind = "topic" | "pipeline" | "view" | "derivation" | "group" | "queue";
@@ -24,7 +25,8 @@ export interface FlowNode {
   /** Lag, or the backlog of a queue. */
   lag?: bigint;
   /** A condition that needs attention now. */
-  problem?: string;
+  problem?: Problem;
+  account?: Account;
   paused?: boolean;
   /** The most recent error of a stage. */
   lastError?: string;
@@ -76,12 +78,12 @@ class Builder {
   readonly edges = new Map<string, FlowEdge>();
 
   topic(topic: Topic) {
-    const failing = topic.failing_partitions ?? 0;
+    const partitions = topic.failing_partitions ?? 0;
     this.add("topic", topic.name, {
       detail: plural(topic.partitions, "partition"),
       counter: BigInt(topic.records),
       epoch: String(topic.id),
-      problem: failing > 0 ? plural(failing, "failing partition") : undefined,
+      problem: partitions > 0 ? failing(plural(partitions, "failing partition")) : undefined,
     });
     if (topic.pipeline_version) {
       // The topic list reveals the pipeline, even if its details are not loaded.
@@ -122,7 +124,7 @@ class Builder {
     const id = this.add("queue", queue.queue, {
       detail: `${formatInt(backlog.leased)} leased`,
       lag: BigInt(backlog.total),
-      problem: backlog.dead > 0 ? `${plural(backlog.dead, "dead record")} not yet dead-lettered` : undefined,
+      problem: backlog.dead > 0 ? failing(`${plural(backlog.dead, "dead record")} not yet dead-lettered`) : undefined,
     });
     this.connect(this.source(queue.topic), id, "read");
     if (queue.dead_letter_topic) this.connect(id, nodeID("topic", queue.dead_letter_topic), "dead-letter");
@@ -168,6 +170,8 @@ class Builder {
     this.edges.set(id, edge);
   }
 }
+
+const failing = (message: string): Problem => ({ state: "Failing", message });
 
 function describe(transform: Pipeline | View | Derivation) {
   const { modules, received, ...health } = summarize(transform);

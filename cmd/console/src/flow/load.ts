@@ -1,7 +1,8 @@
 // Loads the flow graph with a bounded number of requests.
-import { errorMessage, hasStatus, path, request, WasmillError } from "../api";
+import { Loader, path, request } from "../api";
 import type { Group } from "../groups/types";
-import type { Pipeline } from "../topics/types";
+import type { Queue } from "../queues/types";
+import type { Derivation, Pipeline, View } from "../topics/types";
 import { plural } from "../ui";
 import { buildGraph, type Graph, type Resources } from "./graph";
 import { sample, type Sample } from "./rates";
@@ -9,54 +10,16 @@ import { select } from "./select";
 
 /** The API has no list of pipelines, and its group list omits topics, so each of them takes a request. */
 const maxDetails = 60;
-/** Leaves some of the browser's six connections to other requests. */
-const parallelism = 4;
 
 export interface Snapshot {
   graph: Graph;
   sample: Sample;
   /** The ways in which the graph is incomplete. */
   gaps: string[];
-  /** URLs that were denied. They are not requested again, because the broker logs every denial. */
+  /** URLs that were denied. */
   forbidden: Set<string>;
   /** The time that loading took, in milliseconds. */
   elapsed: number;
-}
-
-class Loader {
-  readonly gaps = new Set<string>();
-
-  constructor(
-    private readonly signal: AbortSignal,
-    readonly forbidden: Set<string>,
-  ) {}
-
-  /** Records a failure as a gap, so that the rest of the graph is still drawn. */
-  async get<T>(url: string, what: string): Promise<T | undefined> {
-    try {
-      if (!this.forbidden.has(url)) return await request<T>(url, { signal: this.signal });
-    } catch (error) {
-      if (!(error instanceof WasmillError) || error.status === 0 || error.status === 401) throw error;
-      if (hasStatus(error, 403)) this.forbidden.add(url);
-      else if (!hasStatus(error, 404)) this.gaps.add(`Some ${what} could not be loaded: ${errorMessage(error)}`);
-    }
-    if (this.forbidden.has(url)) this.gaps.add(`You lack permission to describe some ${what}.`);
-    return undefined;
-  }
-
-  async list<Key extends keyof Resources>(key: Key): Promise<Resources[Key]> {
-    return (await this.get<Pick<Resources, Key>>(`/v1/${key}`, key))?.[key] ?? [];
-  }
-
-  async getAll<T>(urls: string[], what: string): Promise<T[]> {
-    const results: (T | undefined)[] = [];
-    const pending = urls.entries();
-    const work = async () => {
-      for (const [n, url] of pending) results[n] = await this.get<T>(url, what);
-    };
-    await Promise.all(Array.from({ length: parallelism }, work));
-    return results.filter((result) => result !== undefined);
-  }
 }
 
 /** Adds partitions to the groups with the most lag. */
@@ -105,10 +68,10 @@ export async function loadFlow(focus: string, previous: Snapshot | undefined, si
   const loader = new Loader(signal, new Set(previous?.forbidden));
   const [{ topics }, views, derivations, groups, queues] = await Promise.all([
     request<Pick<Resources, "topics">>("/v1/topics", { signal }),
-    loader.list("views"),
-    loader.list("derivations"),
-    loader.list("groups"),
-    loader.list("queues"),
+    loader.list<View>("views"),
+    loader.list<Derivation>("derivations"),
+    loader.list<Group>("groups"),
+    loader.list<Queue>("queues"),
   ]);
   const resources: Resources = {
     topics,

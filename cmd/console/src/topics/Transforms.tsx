@@ -15,24 +15,20 @@ import {
   Table,
   toast,
 } from "../ui";
+import { AccountSummary } from "./Account";
 import { TopicLink, workbenchHref } from "./links";
+import { kindLabels, ProblemNotices, type NamedTransform } from "./ProblemNotices";
 import { summarize, type Summary } from "./summary";
 import type { Derivation, Pipeline, Topic, View } from "./types";
 
-const kinds = {
-  pipeline: { label: "Pipeline", effect: "New records will be stored without being transformed." },
-  view: { label: "View", effect: "Consumers of the view will fail. The topic keeps its records." },
-  derivation: {
-    label: "Derivation",
-    effect: "Its progress and state are deleted. The output topic keeps its records.",
-  },
+const deletionEffects = {
+  pipeline: "New records will be stored without being transformed.",
+  view: "Consumers of the view will fail. The topic keeps its records.",
+  derivation: "Its progress and state are deleted. The output topic keeps its records.",
 };
 
-interface Row extends Summary {
-  kind: keyof typeof kinds;
-  name: string;
+interface Row extends Summary, NamedTransform {
   url: string;
-  transform: Pipeline | View | Derivation;
 }
 
 function row(kind: Row["kind"], name: string, transform: Row["transform"]): Row {
@@ -43,7 +39,7 @@ function row(kind: Row["kind"], name: string, transform: Row["transform"]): Row 
 const isPaused = ({ transform }: Row) => "paused" in transform && transform.paused === true;
 
 function Status(props: Row) {
-  if (props.problem) return <Badge tone="danger">Failing</Badge>;
+  if (props.problem) return <Badge tone="danger">{props.problem.state}</Badge>;
   return isPaused(props) ? <Badge tone="warning">Paused</Badge> : <Badge tone="success">Active</Badge>;
 }
 
@@ -95,14 +91,9 @@ export function Transforms({ topic: { name, pipeline_version } }: { topic: Topic
     <>
       {forbidden && <Notice tone="neutral">This topic has a pipeline. You lack permission to describe it.</Notice>}
       <ErrorNotice error={error ?? toggle.error} />
-      {rows.map(
-        (r) =>
-          r.problem && (
-            <Notice key={r.url} tone="danger">
-              {kinds[r.kind].label} {r.name}: {r.problem}
-            </Notice>
-          ),
-      )}
+      {rows.map((r) => (
+        <ProblemNotices key={r.url} kind={r.kind} name={r.name} transform={r.transform} />
+      ))}
       {[...new Set(rows.flatMap((r) => r.transform.warnings ?? []))].map((warning) => (
         <Notice key={warning} tone="warning">
           {warning}
@@ -122,7 +113,7 @@ export function Transforms({ topic: { name, pipeline_version } }: { topic: Topic
             </Empty>
           }
           columns={[
-            { header: "Type", cell: (r) => kinds[r.kind].label, width: "100px" },
+            { header: "Type", cell: (r) => kindLabels[r.kind], width: "100px" },
             {
               header: "Name",
               cell: (r) => (
@@ -139,18 +130,18 @@ export function Transforms({ topic: { name, pipeline_version } }: { topic: Topic
                 </span>
               ),
             },
-            { header: "Output", cell: (r) => <Destination {...r} />, width: "22%" },
-            { header: "Status", cell: (r) => <Status {...r} />, width: "90px" },
-            { header: "Records", cell: (r) => formatInt(r.received), numeric: true, width: "120px" },
+            { header: "Output", cell: (r) => <Destination {...r} />, width: "18%" },
+            { header: "Status", cell: (r) => <Status {...r} />, width: "105px" },
+            { header: "Records", cell: (r) => <AccountSummary name={r.name} account={r.account} />, width: "22%" },
             {
-              header: "Failed",
+              header: "Errors",
               cell: (r) => (
                 <span className={r.failed ? "text-danger" : undefined} title={r.lastError}>
                   {formatInt(r.failed)}
                 </span>
               ),
               numeric: true,
-              width: "90px",
+              width: "75px",
             },
             { header: "Lag", cell: (r) => formatInt(r.lag), numeric: true, width: "90px" },
             {
@@ -193,7 +184,7 @@ export function Transforms({ topic: { name, pipeline_version } }: { topic: Topic
           onSubmit={() => remove(deleting)}
           onClose={() => setDeleting(undefined)}
         >
-          <p>{kinds[deleting.kind].effect}</p>
+          <p>{deletionEffects[deleting.kind]}</p>
         </ConfirmDialog>
       )}
     </>

@@ -1,6 +1,7 @@
 import { Link } from "wouter";
 import { path, useApi } from "../api";
 import { ErrorNotice, Table, type Column } from "../ui";
+import { AccountSummary } from "./Account";
 import { summarize } from "./summary";
 import type { View } from "./types";
 
@@ -8,6 +9,7 @@ const columns: Column<View>[] = [
   { header: "Name", cell: (v) => <Link href={path`/topics/${v.name}/records`}>{v.name}</Link>, sort: (v) => v.name },
   { header: "Source topic", cell: (v) => v.topic, sort: (v) => v.topic },
   { header: "Stages", cell: (v) => <span className="mono">{summarize(v).modules}</span> },
+  { header: "Records", cell: (v) => <AccountSummary name={v.name} account={v.account} />, width: "35%" },
 ];
 
 /** Lists views, because a user may be allowed to read a view but not its topic. */

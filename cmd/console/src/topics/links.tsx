@@ -1,5 +1,6 @@
 import { Link } from "wouter";
 import { path } from "../api";
+import type { TransformKind } from "./types";
 
 export function TopicLink({ name }: { name: string }) {
   return (
@@ -10,7 +11,7 @@ export function TopicLink({ name }: { name: string }) {
 }
 
 /** The workbench page that edits a transform. topic is the transform's source. */
-export function workbenchHref(kind: "pipeline" | "view" | "derivation", name: string, topic: string): string {
+export function workbenchHref(kind: TransformKind, name: string, topic: string): string {
   return kind === "pipeline"
     ? path`/workbench?topic=${topic}`
     : path`/workbench?topic=${topic}&as=${kind}&name=${name}`;

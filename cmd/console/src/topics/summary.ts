@@ -1,6 +1,7 @@
 // Summarizes a pipeline, view or derivation for the topic page and the flow graph.
+import { problemsOf, type Problem } from "./problems";
 import { sum } from "./sum";
-import type { Chain, Derivation, Pipeline, View } from "./types";
+import type { Account, Chain, Derivation, Pipeline, View } from "./types";
 
 export interface Summary {
   /** The modules of the stages, in order. */
@@ -10,8 +11,9 @@ export interface Summary {
   /** Records that a stage failed on. */
   failed: bigint;
   lag?: bigint;
-  /** A condition that needs attention now. */
-  problem?: string;
+  /** The most urgent problem. */
+  problem?: Problem;
+  account?: Account;
   lastError?: string;
 }
 
@@ -24,7 +26,6 @@ export function activeChains(transform: Pipeline | View | Derivation): Chain[] {
 export function summarize(transform: Pipeline | View | Derivation): Summary {
   const chains = activeChains(transform);
   const failures = chains.flatMap((chain) => chain.failures ?? []);
-  const open = failures.find((failure) => failure.breaker_open);
   const progress = "progress" in transform ? (transform.progress ?? []) : undefined;
   const rollout = "candidate" in transform && (chains.length > 1 ? "canary" : "shadow");
   const modules = transform.stages.map((stage) => stage.module).join(" → ");
@@ -33,10 +34,8 @@ export function summarize(transform: Pipeline | View | Derivation): Summary {
     received: sum(chains, (chain) => chain.stats?.[0]?.records ?? 0),
     failed: sum(failures, (failure) => failure.records),
     lag: progress && sum(progress, (partition) => partition.lag),
-    problem:
-      transform.error ??
-      progress?.find((partition) => partition.error)?.error ??
-      (open && `Circuit breaker of ${open.module} is open`),
+    problem: problemsOf(transform)[0],
+    account: transform.account,
     lastError: failures[0]?.last_error,
   };
 }

@@ -43,7 +43,33 @@ export interface Chain {
   failures?: { module: string; records: Int; breaker_open: boolean; last_error: string }[];
 }
 
+export interface RecordOutcome {
+  records: Int;
+  last_at?: string;
+  last_stage?: string;
+  last_reason?: string;
+}
+
+/** Gives each input record of a transform one outcome. */
+export interface Account {
+  records: Int;
+  stored: RecordOutcome;
+  filtered: RecordOutcome;
+  absorbed: RecordOutcome;
+  rejected: RecordOutcome;
+  failed: RecordOutcome;
+  dead_lettered: RecordOutcome;
+  missed: RecordOutcome;
+  /** The rejected, failed and missed records that no producer was told of. */
+  discarded: RecordOutcome;
+  problem?: string;
+  partial?: boolean;
+}
+
+export type TransformKind = "pipeline" | "view" | "derivation";
+
 interface Transform extends Chain {
+  account?: Account;
   topic: string;
   version: Int;
   error?: string;
@@ -63,5 +89,7 @@ export interface Derivation extends Transform {
   name: string;
   output: string;
   paused?: boolean;
+  /** Set if the derivation has paused itself. */
+  pause_reason?: string;
   progress: { partition: number; lag: Int; error?: string }[] | null;
 }

@@ -1,0 +1,18 @@
+import { useApi } from "../api";
+import { AccountSummary } from "./Account";
+import { ProblemNotices } from "./ProblemNotices";
+import type { Derivation, Pipeline, View } from "./types";
+
+/** The problems and the account of the pipeline, view or derivation at url. The caller reports if it cannot be read. */
+export function TransformHealth({ url }: { url: string }) {
+  const { data: transform } = useApi<Pipeline | View | Derivation | null>(url, { optional: true });
+  if (!transform) return null;
+  const kind = "output" in transform ? "derivation" : "name" in transform ? "view" : "pipeline";
+  const name = "name" in transform ? transform.name : transform.topic;
+  return (
+    <>
+      <ProblemNotices kind={kind} name={name} transform={transform} />
+      {transform.account && <AccountSummary name={name} account={transform.account} />}
+    </>
+  );
+}
