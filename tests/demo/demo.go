@@ -24,7 +24,7 @@ const (
 )
 
 // modules are the ready-made plugins that are used.
-var modules = []string{"pii", "route", "filter"}
+var modules = []string{"pii", "route", "filter", "validate"}
 
 // demo is the state that the steps share.
 type demo struct {
@@ -101,7 +101,7 @@ func (d *demo) end() error {
 
 func (d *demo) configure(ctx context.Context) error {
 	c := d.broker.Client
-	for name, n := range map[string]int32{topic: partitions, routed: 1} {
+	for name, n := range map[string]int32{topic: partitions, routed: 1, catalog: 1, deadLetters: 1} {
 		if _, err := c.CreateTopic(ctx, client.TopicSpec{Name: name, Partitions: n}); err != nil {
 			return err
 		}
@@ -129,8 +129,11 @@ func (d *demo) configure(ctx context.Context) error {
 	_, err = c.PutView(ctx, view, topic, []client.Stage{
 		{Module: modules[2], Config: config(`{"keep": "value.size <= %d"}`, smallBytes)},
 	})
+	if err != nil {
+		return err
+	}
 	fmt.Printf("   view %s: packages of at most %d bytes\n", view, smallBytes)
-	return err
+	return d.deriveCatalog(ctx)
 }
 
 func config(format string, args ...any) json.RawMessage { return fmt.Appendf(nil, format, args...) }

@@ -1,7 +1,8 @@
 // Command demo shows the main job of Wasmill on real input: 5,000 packages of the Debian index go into
 // a broker that redacts e-mail addresses and routes one section to a topic of its own before anything
 // is written, are read through a filter and followed live, and survive a broker that is killed in the
-// middle. It builds what it needs, takes a free port and leaves nothing behind.
+// middle. It ends with the account of all records. It builds what it needs, takes a free port and
+// leaves nothing behind.
 package main
 
 import (
@@ -51,6 +52,7 @@ func run(ctx context.Context, several bool) (err error) {
 	after := []step{
 		{"prove that nothing acknowledged is gone and nothing is there twice", d.verify},
 		{"prove that no e-mail address was written, and read the filtered view", d.inspect},
+		{"account for every record", d.account},
 	}
 	survived := "SIGKILL"
 	if several {
@@ -63,7 +65,7 @@ func run(ctx context.Context, several bool) (err error) {
 	defer func() { err = errors.Join(err, end()) }()
 	steps := append([]step{
 		{"build the broker", d.build}, start,
-		{"create topics, push modules, set the write pipeline and a view", d.configure},
+		{"create topics, push modules, set the write pipeline, a view and two derivations", d.configure},
 		{"produce, follow live, and kill the leader in the middle", d.produce},
 	}, after...)
 	for i, s := range steps {
