@@ -64,6 +64,7 @@ test("a derivation that paused itself shows the reason and can be resumed", asyn
   for (const [path, place] of [
     ["/flow", rows(page, "Failures")],
     ["/topics/orders", page.getByRole("alert")],
+    ["/workbench?topic=orders&as=derivation&name=checker", page.getByRole("alert")],
     ["/", page.getByRole("alert")],
   ] as const) {
     await page.goto(broker.ui(path));

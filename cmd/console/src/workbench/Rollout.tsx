@@ -1,4 +1,4 @@
-import { Badge, Button, formatInt, Notice, plural } from "../ui";
+import { Badge, Button, formatInt, plural } from "../ui";
 import { reference, type Candidate, type Pipeline, type Stage } from "./model";
 
 export type RolloutKind = "promote" | "rollback" | "delete";
@@ -53,7 +53,6 @@ export function Rollout({ pipeline, onAction }: { pipeline: Pipeline; onAction: 
           ))}
         </details>
       )}
-      {pipeline.error && <Notice tone="danger">The pipeline refuses all records: {pipeline.error}</Notice>}
       {[candidate?.comparison?.problem, ...(pipeline.warnings ?? [])].map(
         (text, i) =>
           text && (

@@ -2,6 +2,7 @@ import { useQuery } from "@tanstack/react-query";
 import { useMemo, useState } from "react";
 import { Link } from "wouter";
 import { errorMessage, path, queryClient } from "../api";
+import { TransformHealth } from "../topics/TransformHealth";
 import { Badge, Button, CodeBlock, Empty, ErrorState, Loading, Notice, toast, useSearchParam } from "../ui";
 import { fetchPipeline, perform, urlOf, type Action } from "./action";
 import { ActionDialog, actionOf, type Intent } from "./ActionDialog";
@@ -174,6 +175,7 @@ function Bench({ topic, place, url, pipeline }: BenchProps) {
         ))}
       </div>
       {pipeline && place === "write" && <Rollout pipeline={pipeline} onAction={(kind) => setIntent(intentOf(kind))} />}
+      {pipeline && replaces && <TransformHealth url={url} />}
       {conflict && (
         <Notice tone="warning">
           The deployed version has changed since you began this draft. Discard the draft to load the new stages, or{" "}
