@@ -59,6 +59,9 @@ type DryRun struct {
 	// Script (JavaScript source) or Plugin (the name of a built-in plugin) runs instead of a stored version.
 	Script string `json:"script,omitempty"`
 	Plugin string `json:"plugin,omitempty"`
+	// Position is the stage's place in a chain of dry runs: "only" (default), "first", "middle" or "last". The input of
+	// the first stage is compared with the topic's schema, and the output of the last with its destination.
+	Position string `json:"position,omitempty"`
 }
 
 // Plugin describes a built-in plugin.
@@ -83,6 +86,8 @@ type DryRunResult struct {
 	LogsOmitted   int              `json:"logs_omitted,omitempty"`   // lines after those
 	Metrics       map[string]int64 `json:"metrics,omitempty"`        // what it added to its own
 	MissingTopics []string         `json:"missing_topics,omitempty"` // outputs name them: the stage would fail on those records
+	// Warnings are the findings that setting the stage would report, apart from those that Verdicts and MissingTopics show.
+	Warnings []string `json:"warnings,omitempty"`
 }
 
 // DryRunLine is a line that the module logged, or wrote to standard output or standard error.

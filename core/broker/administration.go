@@ -160,7 +160,7 @@ func (b *Broker) DryRun(ctx context.Context, name string, version int, req DryRu
 	}
 	ctx, tab := b.quotas.Open(ctx)
 	defer tab.ChargeFuel()
-	result, err := b.modules.DryRun(ctx, name, version, req)
+	result, err := b.modules.DryRun(ctx, name, version, req, b.checker.Inspect)
 	if err == nil {
 		result.MissingTopics = b.redact.Topics(ctx, result.MissingTopics)
 	}
@@ -170,15 +170,21 @@ func (b *Broker) DryRun(ctx context.Context, name string, version int, req DryRu
 // SetPipeline makes stages a topic's write pipeline. They are compiled, with their configuration,
 // before the change is made: a pipeline that is refused leaves the old one in force. Requests that
 // are under way finish with the version that they began with. expected is the version that it must
-// have, 0 for none yet; nil takes any. created is whether there was none.
+// have, 0 for none yet; nil takes any. created is whether there was none. The result's warnings begin with the
+// findings of a check against schemas and recent records; see Strict.
 func (b *Broker) SetPipeline(
 	ctx context.Context, topicName string, spec api.PipelineSpec, expected *uint64,
 ) (p *api.Pipeline, created bool, err error) {
 	if spec, err = b.rules.Pipeline(ctx, topicName, spec); err != nil {
 		return nil, false, err
 	}
-	p, created, err = b.transforms.SetPipeline(ctx, topicName, spec, expected)
-	return access.Warner(b.redact).Pipeline(ctx, p), created, err
+	ctx, tab := b.quotas.Open(ctx)
+	defer tab.ChargeFuel()
+	ctx, report := b.checker.Open(ctx)
+	if p, created, err = b.transforms.SetPipeline(ctx, topicName, spec, expected); p != nil {
+		p.Warnings = report.Before(access.Warner(b.redact).Pipeline(ctx, p).Warnings)
+	}
+	return p, created, err
 }
 
 // DeletePipeline takes a topic's write pipeline away; expected is as in SetPipeline.
@@ -196,7 +202,13 @@ func (b *Broker) PutView(
 	if err := b.rules.View(ctx, name, spec); err != nil {
 		return nil, false, err
 	}
-	return b.transforms.PutView(ctx, name, spec, expected)
+	ctx, tab := b.quotas.Open(ctx)
+	defer tab.ChargeFuel()
+	ctx, report := b.checker.Open(ctx)
+	if v, created, err = b.transforms.PutView(ctx, name, spec, expected); v != nil {
+		v.Warnings = report.Before(v.Warnings)
+	}
+	return v, created, err
 }
 
 // Views lists the views by name.
@@ -235,7 +247,7 @@ func (b *Broker) Pipeline(ctx context.Context, topicName string) (*api.Pipeline,
 }
 
 // RollbackPipeline takes the candidate of a topic's write pipeline away. Without one it puts the stages that were replaced or
-// deleted last in force again, as a new version; with a version, those of that one. They are checked as in SetPipeline, so
+// deleted last in force again, as a new version; with a version, those of that one. They are compiled as in SetPipeline, so
 // nothing changes when one of their modules was deleted. p is nil when there were no stages: then the topic has no pipeline
 // any more. expected and created are as in SetPipeline.
 func (b *Broker) RollbackPipeline(
@@ -251,7 +263,11 @@ func (b *Broker) RollbackPipeline(
 	if len(spec.Stages) == 0 {
 		return nil, false, b.DeletePipeline(ctx, topicName, &current)
 	}
-	return b.SetPipeline(ctx, topicName, spec, &current)
+	if spec, err = b.rules.Pipeline(ctx, topicName, spec); err != nil {
+		return nil, false, err
+	}
+	p, created, err = b.transforms.SetPipeline(ctx, topicName, spec, &current) // a rollback does not wait for sample records
+	return access.Warner(b.redact).Pipeline(ctx, p), created, err
 }
 
 // PromotePipeline puts the candidate of a topic's write pipeline in force, for all records. expected is as in SetPipeline.
@@ -274,8 +290,13 @@ func (b *Broker) PutDerivation(
 	if spec, err = b.rules.Derivation(ctx, name, spec); err != nil {
 		return nil, false, err
 	}
-	d, created, err = b.derivations.PutDerivation(ctx, name, spec, expected)
-	return b.redact.Derivation(ctx, access.Warner(b.redact).Derivation(ctx, d)), created, err
+	ctx, tab := b.quotas.Open(ctx)
+	defer tab.ChargeFuel()
+	ctx, report := b.checker.Open(ctx)
+	if d, created, err = b.derivations.PutDerivation(ctx, name, spec, expected); d != nil {
+		d.Warnings = report.Before(access.Warner(b.redact).Derivation(ctx, d).Warnings)
+	}
+	return b.redact.Derivation(ctx, d), created, err
 }
 
 // AlterDerivation pauses a derivation or resumes it, or lets it begin anew somewhere: what it has derived stays, and is

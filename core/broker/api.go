@@ -7,6 +7,7 @@ import (
 	"github.com/wasmill/wasmill/core/broker/internal/cluster"
 	"github.com/wasmill/wasmill/core/broker/internal/coordination"
 	"github.com/wasmill/wasmill/core/broker/internal/fetch"
+	"github.com/wasmill/wasmill/core/broker/internal/preflight"
 	"github.com/wasmill/wasmill/core/broker/internal/produce"
 	"github.com/wasmill/wasmill/core/broker/internal/remote"
 	"github.com/wasmill/wasmill/core/broker/internal/request"
@@ -25,6 +26,10 @@ func CalledBy(ctx context.Context, c Caller) context.Context {
 func CallerOf(ctx context.Context) (Caller, bool) {
 	return request.CallerOf(ctx)
 }
+
+// Strict returns a context in which SetPipeline, PromotePipeline, PutView and PutDerivation change nothing if their
+// check has findings. The error is INVALID_PIPELINE, with the findings in its field "warnings".
+func Strict(ctx context.Context) context.Context { return preflight.Strict(ctx) }
 
 // AnyPartition leaves the choice of the partition to the broker.
 const AnyPartition = request.AnyPartition

@@ -21,6 +21,7 @@ import (
 	"github.com/wasmill/wasmill/core/broker/internal/cluster"
 	"github.com/wasmill/wasmill/core/broker/internal/coordination"
 	"github.com/wasmill/wasmill/core/broker/internal/fetch"
+	"github.com/wasmill/wasmill/core/broker/internal/preflight"
 	"github.com/wasmill/wasmill/core/broker/internal/produce"
 	"github.com/wasmill/wasmill/core/controller"
 	"github.com/wasmill/wasmill/core/datadir"
@@ -143,6 +144,7 @@ type services struct {
 	modules      *admin.Modules
 	transforms   *admin.Transforms
 	derivations  *admin.Derivations
+	checker      *preflight.Checker
 	consumers    *coordination.Groups
 	queues       *coordination.Queues
 	transactions *coordination.Transactions

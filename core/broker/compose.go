@@ -18,6 +18,7 @@ import (
 	"github.com/wasmill/wasmill/core/broker/internal/maintenance"
 	"github.com/wasmill/wasmill/core/broker/internal/peerserver"
 	"github.com/wasmill/wasmill/core/broker/internal/position"
+	"github.com/wasmill/wasmill/core/broker/internal/preflight"
 	"github.com/wasmill/wasmill/core/broker/internal/produce"
 	"github.com/wasmill/wasmill/core/broker/internal/reconcile"
 	"github.com/wasmill/wasmill/core/broker/internal/remote"
@@ -81,6 +82,7 @@ func (a *assembly) compose() {
 	a.composeSecurity()
 	a.composeState()
 	a.composeCoordination()
+	a.composeChecker(shares)
 	a.composeCluster()
 	a.composeHealing()
 }
@@ -223,6 +225,13 @@ func (a *assembly) composeCoordination() {
 	a.schemas = coordination.NewSchemas(h)
 	a.schemaCache = &serde.Cache{Ask: a.schemas.Ask}
 	a.loader.UseSchemas(a.schemaCache)
+}
+
+func (a *assembly) composeChecker(shares *catalog.GuestShares) {
+	a.checker = &preflight.Checker{
+		Modules: a.modules, Reader: a.reader, Image: a.meta.Image, Registry: a.schemas.Ask, Memory: shares.Part(),
+		Caller: access.Visibility{Guard: a.guard}, Limits: preflight.DefaultLimits,
+	}
 }
 
 func (a *assembly) composeCluster() {

@@ -4,14 +4,13 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"strings"
 
+	"github.com/wasmill/wasmill/core/broker/internal/access"
 	"github.com/wasmill/wasmill/core/broker/internal/request"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/internal/schema"
 	"github.com/wasmill/wasmill/core/internal/schema/registry"
 	"github.com/wasmill/wasmill/core/internal/security/auth"
-	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/record"
 )
 
@@ -26,15 +25,6 @@ var subjectOperations = map[registry.Op]auth.Operation{
 	registry.Register: auth.Write, registry.DeleteVersion: auth.Delete, registry.DeleteSubject: auth.Delete,
 	registry.SetLevel: auth.AlterConfigs, registry.DeleteLevel: auth.AlterConfigs,
 	registry.SetMode: auth.AlterConfigs, registry.DeleteMode: auth.AlterConfigs,
-}
-
-// topicOf returns the topic whose ACLs govern a subject.
-func topicOf(subject string) auth.Resource {
-	name, cut := strings.CutSuffix(subject, "-value")
-	if !cut {
-		name = strings.TrimSuffix(subject, "-key")
-	}
-	return auth.Topic.Named(name)
 }
 
 // Serve carries out a request. An error is a *registry.Refusal or an *errcode.Error.
@@ -77,7 +67,7 @@ func (s Schemas) repair(ctx context.Context, r *registry.Request, answer *regist
 		return answer
 	}
 	id := answer.Versions[0].ID
-	if slices.ContainsFunc(answer.Repairable, func(subject string) bool { return !s.b.guard.Permits(ctx, auth.Write, topicOf(subject)) }) {
+	if slices.ContainsFunc(answer.Repairable, func(subject string) bool { return !s.b.guard.Permits(ctx, auth.Write, access.TopicOf(subject)) }) {
 		s.b.logger.Warn("a Protobuf schema lacks its descriptor; register it as a principal that may write to all of its subjects",
 			"id", id, "subjects", answer.Repairable)
 		return answer
@@ -103,7 +93,7 @@ func (s Schemas) authorize(ctx context.Context, r *registry.Request) error {
 	case r.Subject == "", r.Op == registry.Register && r.ID > 0: // ids are global
 		return s.b.guard.Allow(ctx, auth.Alter, auth.TheCluster)
 	case r.Op.Changes():
-		if err := s.b.guard.Allow(ctx, subjectOperations[r.Op], topicOf(r.Subject)); err != nil {
+		if err := s.b.guard.Allow(ctx, subjectOperations[r.Op], access.TopicOf(r.Subject)); err != nil {
 			return err
 		}
 		subjects = nil
@@ -113,7 +103,7 @@ func (s Schemas) authorize(ctx context.Context, r *registry.Request) error {
 	}
 	for _, subject := range subjects {
 		if !s.visible(ctx, subject) || !s.b.guard.Off() && s.b.guard.Mode != AuthOn { // log mode reports denials
-			if err := s.b.guard.Allow(ctx, auth.Describe, topicOf(subject)); err != nil {
+			if err := s.b.guard.Allow(ctx, auth.Describe, access.TopicOf(subject)); err != nil {
 				return err
 			}
 		}
@@ -145,11 +135,6 @@ func (s Schemas) allowDecoding(ctx context.Context, records []record.Record) err
 	return nil
 }
 
-// visible reports whether the caller may describe the subject's topic, or read a view of it.
 func (s Schemas) visible(ctx context.Context, subject string) bool {
-	topic := topicOf(subject)
-	return s.b.guard.Permits(ctx, auth.Describe, topic) ||
-		slices.ContainsFunc(s.b.meta.Image().Views(), func(v *metadata.View) bool {
-			return v.Topic == topic.Name && s.b.guard.Permits(ctx, auth.Read, auth.View.Named(v.Name))
-		})
+	return access.Visibility{Guard: s.b.guard}.SeesSubject(ctx, subject)
 }

@@ -163,17 +163,17 @@ func transformRoutes(b Broker) []*wire.Route {
 	const pipeline, view, derivation = topicPath + "/pipeline", "/v1/views/{view}", "/v1/derivations/{derivation}"
 	h := admin.Transforms{Broker: b}
 	return []*wire.Route{
-		{Method: put, Pattern: pipeline, Handle: h.PutPipeline},
+		{Method: put, Pattern: pipeline, Handle: h.PutPipeline, Query: true},
 		{Method: get, Pattern: pipeline, Handle: h.GetPipeline},
 		{Method: del, Pattern: pipeline, Handle: h.DeletePipeline},
 		{Method: post, Pattern: pipeline + "/rollback", Handle: h.RollbackPipeline, Query: true},
-		{Method: post, Pattern: pipeline + "/promote", Handle: h.PromotePipeline},
+		{Method: post, Pattern: pipeline + "/promote", Handle: h.PromotePipeline, Query: true},
 		{Method: get, Pattern: "/v1/views", Handle: h.ListViews},
-		{Method: put, Pattern: view, Handle: h.PutView},
+		{Method: put, Pattern: view, Handle: h.PutView, Query: true},
 		{Method: get, Pattern: view, Handle: h.GetView},
 		{Method: del, Pattern: view, Handle: h.DeleteView},
 		{Method: get, Pattern: "/v1/derivations", Handle: h.ListDerivations},
-		{Method: put, Pattern: derivation, Handle: h.PutDerivation},
+		{Method: put, Pattern: derivation, Handle: h.PutDerivation, Query: true},
 		{Method: get, Pattern: derivation, Handle: h.GetDerivation},
 		{Method: patch, Pattern: derivation, Handle: h.AlterDerivation},
 		{Method: del, Pattern: derivation, Handle: h.DeleteDerivation},

@@ -52,7 +52,8 @@ func TestHandWrittenAnswersFitTheShapes(t *testing.T) {
 	fetched := broker.FetchedPartition{Topic: "orders", Partition: 1, HighWatermark: 4, LogStartOffset: 2, NextOffset: 3}
 	dryRun := &broker.DryRunResult{
 		Module: "m@1", Elapsed: 5, Fuel: 6, Logs: []api.DryRunLine{{Level: "info", Line: `"said"`}}, LogsOmitted: 7,
-		Metrics: map[string]int64{"seen": 8}, MissingTopics: []string{"none"}, Verdicts: []broker.DryRunVerdict{
+		Metrics: map[string]int64{"seen": 8}, MissingTopics: []string{"none"}, Warnings: []string{"odd"},
+		Verdicts: []broker.DryRunVerdict{
 			{Index: 0, Verdict: "rejected", Failed: true, Code: 42, Message: "no key"},
 			{Index: 1, Verdict: "kept", Fuel: 9, Elapsed: 10, Outputs: []broker.DryRunOutput{{
 				Topic: "orders", Partition: -1, Record: record.Record{

@@ -22,3 +22,10 @@ func (l *Loader) WithDraft(name string, draft *engine.Module, size int) (*Loader
 	o.Image, o.TrustedKeys = func() *metadata.Image { return image }, nil
 	return &Loader{LoaderOptions: o, comparisons: l.comparisons, schemas: l.schemas}, nil
 }
+
+// Detach makes a trial ignore the schemas that its own topic requires, because a later stage gets its output. Call it
+// before the first run.
+func (p *Pipeline) Detach() { p.output = "" }
+
+// StageTraits is pipeline.Pipeline.StageTraits for a trial.
+func (p *Pipeline) StageTraits(i int) (readsValue, plainOutputs bool) { return p.run.StageTraits(i) }

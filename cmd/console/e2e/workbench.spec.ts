@@ -354,3 +354,57 @@ test("every built-in plugin has a form that accepts its example", async ({ page,
   await expect(record(page, "0:0")).toContainText(/routed.*To topic large.*"address": "a"/);
   await screenshot(page, "workbench-forms");
 });
+
+test("a derivation is previewed with its output topic, and a new one pauses on errors", async ({ page, broker }) => {
+  const schema = JSON.stringify({ type: "record", name: "Invoice", fields: [{ name: "card", type: "string" }] });
+  await broker.api("POST", "/subjects/invoices-value/versions", { schema });
+  await broker.api("POST", "/v1/topics", { name: "invoices", config: { "value.schema.subject": "invoices-value" } });
+  await seed(broker, ['{"card":"1"}', "not JSON"]);
+  await page.goto(broker.ui("/workbench?topic=orders&as=derivation"));
+  await addPlugin(page, "redact");
+  await expect(button(page, "1 changed")).toBeVisible();
+  await expect(button(page, "1 rejected")).toBeVisible();
+  await stage(page, 1).getByRole("tab", { name: "Options" }).click();
+  await expect(page.getByLabel("On error")).toHaveValue("pause");
+
+  await addPlugin(page, "pii");
+  await page.getByLabel("Write to topic").fill("invoices");
+  await expect(record(page, "0:0")).toContainText(/failed.*Stage 2: .*requires a schema/);
+  await expect(stage(page, 2)).toContainText('Topic "invoices" requires a schema');
+  await button(page, "Save as derivation").click();
+  await expect(page.getByRole("list", { name: "The preview has warnings" })).toContainText("stage 2 (pii)");
+  await checkAccessibility(page);
+  expect(await confirm(page)).toContain("on_error=pause");
+  await expect(page.getByRole("list", { name: "Saved with warnings" })).toContainText(
+    /stage 2 \(pii@1\): topic "invoices"/,
+  );
+  expect(await broker.api("GET", "/v1/derivations/orders-derived")).toMatchObject({
+    output: "invoices",
+    stages: [{ on_error: "pause" }, { on_error: "pause" }],
+  });
+
+  await page.goto(broker.ui("/workbench?topic=orders&as=derivation&name=orders-derived"));
+  await expect(button(page, "1 failed")).toBeVisible();
+});
+
+test("an edit of a derivation keeps its stage ids, policies and idle timeout", async ({ page, broker }) => {
+  await seed(broker, ['{"card":"1"}']);
+  await seed(broker, [], "out");
+  await broker.cli(["module", "push", "--builtin", "unique"]);
+  await broker.cli(["module", "push", "--builtin", "redact"]);
+  await broker.cli([
+    ...["derive", "create", "d", "--topic", "orders", "--output", "out", "--idle-timeout", "5m"],
+    ...["--stage", 'unique,id=once,config={"within":"1h"}', "--stage", 'redact,config={"mask":["card"]}'],
+  ]);
+  await page.goto(broker.ui("/workbench?topic=orders&as=derivation&name=d"));
+  await page.getByLabel("Replacement").fill("edited");
+  await button(page, "Save changes").click();
+  expect(await confirm(page)).toContain("id=once");
+  expect(await broker.api("GET", "/v1/derivations/d")).toMatchObject({
+    idle_timeout_ms: 300_000,
+    stages: [
+      { id: "once", on_error: "drop" },
+      { on_error: "drop", config: { replacement: "edited" } },
+    ],
+  });
+});

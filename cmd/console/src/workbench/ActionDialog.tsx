@@ -5,6 +5,7 @@ import type { Action } from "./action";
 import { commandOf } from "./command";
 import { nameError, type Pipeline, type Stage } from "./model";
 import type { Topic } from "./samples";
+import { Warnings } from "./Warnings";
 
 const texts = {
   shadow: [
@@ -28,16 +29,18 @@ export interface Intent {
   kind: keyof typeof texts;
   topic: Topic;
   stages: Stage[];
+  /** The output topic of a derivation. */
+  output: string;
   /** The pipeline, view or derivation that the action changes; null if the action creates it. */
   pipeline: Pipeline | null;
 }
 
-function defaults({ topic, pipeline, kind }: Intent) {
+function defaults({ topic, pipeline, kind, output }: Intent) {
   const name = pipeline?.name ?? `${topic.name}-${kind === "view" ? "view" : "derived"}`;
   const percent = String(pipeline?.candidate?.percent ?? 10);
   return {
     name,
-    output: pipeline?.output ?? name,
+    output,
     outputExists: pipeline?.output !== undefined,
     startFrom: pipeline?.start_from ?? "earliest",
     percent,
@@ -86,14 +89,20 @@ interface Props {
   intent: Intent;
   /** Why the stages cannot be deployed yet. */
   obstacle?: ReactNode;
+  /** The findings of the preview. They do not prevent the action. */
+  warnings: string[];
+  onOutputChange: (output: string) => void;
   onSubmit: (action: Action) => Promise<unknown>;
   onClose: () => void;
 }
 
-export function ActionDialog({ intent, obstacle, onSubmit, onClose }: Props) {
+export function ActionDialog({ intent, obstacle, warnings, onOutputChange, onSubmit, onClose }: Props) {
   const { kind, topic, pipeline } = intent;
   const [settings, setSettings] = useState(() => defaults(intent));
-  const set = (change: Partial<typeof settings>) => setSettings({ ...settings, ...change });
+  const set = (change: Partial<typeof settings>) => {
+    setSettings({ ...settings, ...change });
+    if (change.output !== undefined) onOutputChange(change.output);
+  };
   const named = kind === "view" || kind === "derive";
   const errors = {
     name: named ? nameError(settings.name) : undefined,
@@ -148,7 +157,7 @@ export function ActionDialog({ intent, obstacle, onSubmit, onClose }: Props) {
         />
       )}
       {deploys && !named && pipeline?.candidate && <Notice tone="warning">This replaces the current candidate.</Notice>}
-      {deploys && obstacle}
+      {deploys && (obstacle || <Warnings title="The preview has warnings" warnings={warnings} />)}
       {!invalid && (
         <div className="field">
           <h3>Equivalent command</h3>

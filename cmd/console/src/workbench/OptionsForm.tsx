@@ -1,7 +1,7 @@
 import { path, useApi } from "../api";
 import { Checkbox, Field } from "../ui";
 import { splitList } from "./ConfigForm";
-import type { Limits, Stage, StageOptions } from "./model";
+import { allowsPolicy, type Limits, type Place, type Stage, type StageOptions } from "./model";
 
 interface Props {
   stage: Stage;
@@ -14,9 +14,10 @@ const policies = [
   ["drop", "Drop the record"],
   ["skip", "Pass it on unchanged"],
   ["dead_letter", "Dead-letter it"],
+  ["pause", "Pause the derivation"],
 ];
 
-export function OptionsForm({ stage, onChange }: Props) {
+export function OptionsForm({ stage, place, onChange }: Props & { place: Place }) {
   const { options } = stage;
   const set = (change: StageOptions) => onChange({ ...stage, options: { ...options, ...change } });
   const limit = (name: keyof Limits, label: string) => (
@@ -65,11 +66,13 @@ export function OptionsForm({ stage, onChange }: Props) {
       )}
       <Field label="On error">
         <select value={options.on_error ?? ""} onChange={(e) => setPolicy(e.target.value)}>
-          {policies.map(([value, label]) => (
-            <option key={value} value={value}>
-              {label}
-            </option>
-          ))}
+          {policies
+            .filter(([value]) => allowsPolicy(place, value))
+            .map(([value, label]) => (
+              <option key={value} value={value}>
+                {label}
+              </option>
+            ))}
         </select>
       </Field>
       {options.on_error === "dead_letter" && (

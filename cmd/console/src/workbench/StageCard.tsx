@@ -27,6 +27,8 @@ interface Props {
   onRemove: () => void;
 }
 
+const sentence = (text: string) => `${text.charAt(0).toUpperCase()}${text.slice(1)}.`;
+
 const kinds = { plugin: "Built-in", script: "JavaScript", module: "Stored" };
 
 export function StageCard({
@@ -101,7 +103,7 @@ export function StageCard({
               onChange={(text) => onChange({ ...stage, config: text })}
             />
           )}
-          {tab === "options" && <OptionsForm stage={stage} onChange={onChange} />}
+          {tab === "options" && <OptionsForm stage={stage} place={place} onChange={onChange} />}
         </Suspense>
         {source.kind === "module" && !fields && (
           <div>
@@ -114,6 +116,11 @@ export function StageCard({
         {derivationOnly.includes(plugin) && place !== "derivation" && (
           <Notice tone="warning">This plugin keeps state, so it can be deployed only in a derivation.</Notice>
         )}
+        {report?.warnings.map((text) => (
+          <Notice key={text} tone="warning">
+            {sentence(text)}
+          </Notice>
+        ))}
         {error && <Notice tone="danger">{error}</Notice>}
       </Tabs>
     </section>

@@ -3,7 +3,7 @@ import { useMemo, useState } from "react";
 import { Link } from "wouter";
 import { errorMessage, path, queryClient } from "../api";
 import { TransformHealth } from "../topics/TransformHealth";
-import { Badge, Button, CodeBlock, Empty, ErrorState, Loading, Notice, toast, useSearchParam } from "../ui";
+import { Badge, Button, CodeBlock, Empty, ErrorState, Field, Loading, Notice, toast, useSearchParam } from "../ui";
 import { fetchPipeline, perform, urlOf, type Action } from "./action";
 import { ActionDialog, actionOf, type Intent } from "./ActionDialog";
 import { commandOf } from "./command";
@@ -15,6 +15,7 @@ import { StageList } from "./StageList";
 import { useDraft } from "./useDraft";
 import { usePreview } from "./usePreview";
 import { useSamples } from "./useSamples";
+import { Warnings } from "./Warnings";
 
 /** The ways to deploy in each place. The last one is the main action. */
 const places: Record<Place, { label: string; actions: [Intent["kind"], string][] }> = {
@@ -86,6 +87,7 @@ interface BenchProps {
 
 function Bench({ topic, place, url, pipeline }: BenchProps) {
   const [, setPlace] = useSearchParam("as", "write");
+  const [newOutput, setNewOutput] = useSearchParam("output", `${topic.name}-derived`);
   const [draft, setDraft] = useDraft(url);
   /** False if the stages are to be saved as a new view or derivation. */
   const replaces = place === "write" || pipeline?.name !== undefined;
@@ -93,6 +95,9 @@ function Bench({ topic, place, url, pipeline }: BenchProps) {
   const [retries, setRetries] = useState(0);
   const [intent, setIntent] = useState<Intent>();
   const [created, setCreated] = useState<Pipeline | null>(null);
+  const [savedWarnings, setSavedWarnings] = useState<string[]>([]);
+  const newDerivation = place === "derivation" && !replaces;
+  const output = place === "derivation" ? (pipeline?.output ?? newOutput) : undefined;
   const deployedVersion = pipeline?.version ?? 0;
   const stages = draft?.stages ?? pipeline?.candidate?.stages ?? pipeline?.stages ?? noStages;
   const version = draft?.version ?? deployedVersion;
@@ -102,16 +107,17 @@ function Bench({ topic, place, url, pipeline }: BenchProps) {
     topic.name,
     !pipeline?.name && Boolean(pipeline?.stages.length),
   );
-  const input = useMemo(
-    () => ({ topic: topic.name, place, stages: forPlace(stages, place), samples, retries }),
-    [topic.name, place, stages, samples, retries],
-  );
+  const input = useMemo(() => {
+    const adapted = forPlace(stages, place, newDerivation ? "pause" : undefined);
+    return { topic: topic.name, place, output, stages: adapted, samples, retries };
+  }, [topic.name, place, output, newDerivation, stages, samples, retries]);
   const state = usePreview(input);
 
   const intentOf = (kind: Intent["kind"]): Intent => ({
     kind,
     topic,
     stages: input.stages,
+    output: output ?? "",
     pipeline: (replaces && pipeline) || null,
   });
   function discard() {
@@ -120,10 +126,14 @@ function Bench({ topic, place, url, pipeline }: BenchProps) {
   }
   async function submit(action: Action) {
     const result = await perform(action);
+    // The API counts stages from 0, and the workbench from 1.
+    const renumber = (text: string) =>
+      text.replace(/^(candidate )?stage (\d+)/, (_, of: string = "", n: string) => `${of}stage ${Number(n) + 1}`);
+    setSavedWarnings((result?.warnings ?? []).map(renumber));
     if (!replaces) return setCreated(result);
     const queryKey = ["workbench", url];
     await queryClient.cancelQueries({ queryKey });
-    queryClient.setQueryData(queryKey, result);
+    queryClient.setQueryData(queryKey, result && { ...result, warnings: [] });
     setDraft((old) => (old?.version === action.version ? { ...old, version: result?.version ?? 0 } : old));
     toast(results[action.kind]);
   }
@@ -132,6 +142,9 @@ function Bench({ topic, place, url, pipeline }: BenchProps) {
   const main = actions.at(-1)?.[0] ?? "activate";
   const complete = stages.length > 0 && !checkStages(stages);
   const deployable = complete && !conflict && (place !== "write" || pipeline !== undefined);
+  const warnings = (state.error ? [] : (state.preview?.stages ?? [])).flatMap((report, i) =>
+    report.warnings.map((text) => `stage ${i + 1} (${report.module}): ${text}`),
+  );
   const obstacle = state.pending ? (
     <Notice>Checking the stages…</Notice>
   ) : (
@@ -190,14 +203,26 @@ function Bench({ topic, place, url, pipeline }: BenchProps) {
           <Link href={path`/topics/${created.output ?? created.name ?? ""}/records`}>Browse its records</Link>
         </Notice>
       )}
+      <Warnings
+        title="Saved with warnings"
+        warnings={savedWarnings.filter((text) => place !== "write" || !pipeline?.warnings?.includes(text))}
+      />
       <div className="wb-columns">
         <div className="wb-stages">
+          {newDerivation && (
+            <Field
+              label="Write to topic"
+              hint="By default, a new derivation pauses at a record that a stage fails on or rejects."
+            >
+              <input value={newOutput} spellCheck={false} onChange={(e) => setNewOutput(e.target.value)} />
+            </Field>
+          )}
           {/* The editors keep their own text, so they are remounted when the stages are replaced. */}
           <StageList
             key={`${discards} ${version}`}
             topic={topic.name}
             place={place}
-            stages={stages}
+            stages={input.stages}
             state={state}
             onChange={(changed) => setDraft({ stages: changed, version })}
           />
@@ -216,7 +241,14 @@ function Bench({ topic, place, url, pipeline }: BenchProps) {
         </section>
       </div>
       {intent && (
-        <ActionDialog intent={intent} obstacle={obstacle} onSubmit={submit} onClose={() => setIntent(undefined)} />
+        <ActionDialog
+          intent={intent}
+          obstacle={obstacle}
+          warnings={warnings}
+          onOutputChange={setNewOutput}
+          onSubmit={submit}
+          onClose={() => setIntent(undefined)}
+        />
       )}
     </>
   );

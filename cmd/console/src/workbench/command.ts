@@ -65,9 +65,10 @@ function uploadSteps({ module, source }: Stage): string[] {
 }
 
 function stageArgument(stage: Stage): string {
-  const { on_error, dead_letter_topic, limits, capabilities, routes, decode } = stage.options;
+  const { id, on_error, dead_letter_topic, limits, capabilities, routes, decode } = stage.options;
   const list = (items: string[] | undefined) => items && (items.join("+") || "none");
   const settings = {
+    id,
     on_error,
     dead_letter_topic,
     memory: limits?.memory_bytes,

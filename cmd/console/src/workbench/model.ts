@@ -5,6 +5,8 @@ export type Place = "write" | "view" | "derivation";
 
 /** The fields of a stage other than its module and configuration. Fields that are not listed here are preserved. */
 export interface StageOptions {
+  /** Identifies the state of a derivation's stage across versions. */
+  id?: string;
   on_error?: string;
   dead_letter_topic?: string;
   limits?: Limits;
@@ -130,10 +132,17 @@ export function scriptText(script: string): string {
   return script.endsWith("\n") ? script : script + "\n";
 }
 
-/** Only a write pipeline has the policy "reject". Elsewhere the default, "drop", also omits the record. */
-export function forPlace(stages: readonly Stage[], place: Place): Stage[] {
-  const adapt = (s: Stage) => place !== "write" && s.options.on_error === "reject";
-  return stages.map((s) => (adapt(s) ? { ...s, options: { ...s.options, on_error: undefined } } : s));
+/** Whether a place has an on_error policy. Only a producer can be told of a rejection, and only a derivation can wait. */
+export function allowsPolicy(place: Place, policy: string | undefined): boolean {
+  return !((policy === "reject" && place !== "write") || (policy === "pause" && place !== "derivation"));
+}
+
+/** Replaces the policies that are unset, or that the place lacks, with `proposed` or else the broker's default. */
+export function forPlace(stages: readonly Stage[], place: Place, proposed?: string): Stage[] {
+  return stages.map((s) => {
+    const on_error = (allowsPolicy(place, s.options.on_error) ? s.options.on_error : undefined) ?? proposed;
+    return on_error === s.options.on_error ? s : { ...s, options: { ...s.options, on_error } };
+  });
 }
 
 export const maxStages = 16;

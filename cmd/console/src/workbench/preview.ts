@@ -13,6 +13,8 @@ export interface Outcome {
   own: Contents[];
   routed: { topic: string; record: Contents }[];
   rejected: boolean;
+  /** A stage of a view or derivation rejected the sample or a part of it. */
+  discarded: boolean;
   failed: boolean;
   notes: StageError[];
   fuel: number;
@@ -25,6 +27,8 @@ export interface StageReport {
   fuel: number;
   logs: { level: string; line: string }[];
   logsOmitted: number;
+  /** The broker's findings about the stage. */
+  warnings: string[];
 }
 
 export interface Preview {
@@ -35,6 +39,8 @@ export interface Preview {
 export interface PreviewInput {
   topic: string;
   place: Place;
+  /** The output topic of a derivation. */
+  output?: string;
   stages: Stage[];
   samples: Sample[];
 }
@@ -64,6 +70,7 @@ interface DryRunResult {
   logs?: StageReport["logs"];
   logs_omitted?: number;
   missing_topics?: string[];
+  warnings?: string[];
 }
 
 const maxRecords = 2000;
@@ -72,9 +79,9 @@ export function sameRecord(a: Contents, b: Contents): boolean {
   return stringifyJSON(contentsOf(a)) === stringifyJSON(contentsOf(b));
 }
 
-export function verdictOf({ sample, own, routed, rejected, failed }: Outcome): Verdict {
+export function verdictOf({ sample, own, routed, rejected, discarded, failed }: Outcome): Verdict {
   if (failed) return "failed";
-  if (rejected) return "rejected";
+  if (rejected || discarded) return "rejected";
   if (own.some((record) => own.length > 1 || !sameRecord(record, sample.record))) return "changed";
   if (routed.length > 0) return "routed";
   return own.length > 0 ? "kept" : "dropped";
@@ -92,6 +99,7 @@ export async function runPreview(input: PreviewInput, signal: AbortSignal): Prom
     own: [sample.record],
     routed: [],
     rejected: false,
+    discarded: false,
     failed: false,
     notes: [],
     fuel: 0,
@@ -106,6 +114,7 @@ export async function runPreview(input: PreviewInput, signal: AbortSignal): Prom
       fuel: 0,
       logs: [],
       logsOmitted: 0,
+      warnings: [],
     };
     if (report.input > maxRecords) {
       throw new PreviewError(
@@ -125,8 +134,14 @@ export async function runPreview(input: PreviewInput, signal: AbortSignal): Prom
         const verdict = result.verdicts[i];
         if (!verdict) throw new PreviewError(index, "The broker returned too few verdicts.", false);
         report.fuel += Number(verdict.fuel ?? 0);
-        apply(outcome, verdict, { topic: input.topic, index, stage, missing: result.missing_topics ?? [] });
+        apply(outcome, verdict, {
+          topic: input.output ?? input.topic,
+          index,
+          stage,
+          missing: result.missing_topics ?? [],
+        });
       }
+      report.warnings = [...new Set([...report.warnings, ...(result.warnings ?? [])])];
       report.logs.push(...(result.logs ?? []));
       report.logsOmitted += result.logs_omitted ?? 0;
     }
@@ -155,13 +170,16 @@ function takeBatches(outcomes: Outcome[]): Map<number, { outcome: Outcome; recor
 }
 
 function dryRun(
-  { topic, place }: PreviewInput,
+  { topic, place, output, stages }: PreviewInput,
   stage: Stage,
   partition: number,
   records: Contents[],
 ): Promise<DryRunResult> {
   const { source } = stage;
   const { on_error, dead_letter_topic, limits, decode } = stage.options;
+  const [first, last] = [stage === stages[0], stage === stages.at(-1)];
+  const position = first ? (last ? "only" : "first") : last ? "last" : "middle";
+  const settings = { on_error, dead_letter_topic, limits, decode };
   const draft = {
     script: source.kind === "script" ? scriptText(source.script) : undefined,
     plugin: source.kind === "plugin" ? source.plugin : undefined,
@@ -169,10 +187,7 @@ function dryRun(
   return request(path`/v1/modules/${stage.module}/dry-run`, {
     query: { version: source.kind === "module" ? source.version : undefined },
     headers: { "Content-Type": "application/json" },
-    body: withConfig(
-      { topic, partition, place, on_error, dead_letter_topic, limits, decode, text: true, ...draft, records },
-      stage,
-    ),
+    body: withConfig({ topic, partition, place, output, position, ...settings, text: true, ...draft, records }, stage),
   });
 }
 
@@ -190,6 +205,7 @@ function apply(
   outcome.fuel += Number(v.fuel ?? 0);
   if (v.failed) fail(v.message ?? "The module failed.");
   else if (v.message || v.verdict === "rejected") note(`${v.message ?? "Rejected"} (code ${v.code ?? 0})`);
+  if (v.verdict === "dropped" && v.message && !v.failed) outcome.discarded = true;
   if (v.verdict === "rejected") Object.assign(outcome, { rejected: true, own: [], routed: [] });
   const { routes, dead_letter_topic } = at.stage.options;
   for (const output of v.outputs ?? []) {

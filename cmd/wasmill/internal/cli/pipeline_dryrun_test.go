@@ -59,3 +59,67 @@ record 5: dropped
 		t.Errorf("the topic has %q", got)
 	}
 }
+
+func TestPipelineTestFailsOnRequest(t *testing.T) {
+	dir := t.TempDir()
+	write := func(name, text string) string {
+		file := filepath.Join(dir, name)
+		if err := os.WriteFile(file, []byte(text), 0o644); err != nil {
+			t.Fatal(err)
+		}
+		return file
+	}
+	must(t, "", "module", "push", write("judged.wasm", string(wasmtest.Commands(0))))
+	must(t, "", "topic", "create", "judged", "--partitions", "1")
+	for i, c := range []struct {
+		input, flags, expected string
+		code                   int
+		want                   string
+	}{
+		{"r\n", "", "", exit.OK, "1 rejected"},
+		{"keep\ndrop\n", "--strict", "", exit.OK, "1 dropped"},
+		{"r\nbad\nx\nkeep\n", "--strict", "", exit.Failure, "3 failed or rejected records"},
+		{"{\"a\":1.0,\"b\":[]}\ndrop\nedit!\n", "", "\ufeff{\"b\": [], \"a\": 1}\r\nedit\r\n\r\n", exit.OK, "1 changed"},
+		{"k\n", "", "\xff\xfek\x00\r\x00\n\x00", exit.OK, "1 kept"},
+		{"[9007199254740993]\n", "", "[9007199254740992]", exit.Failure, "line 1: record 1 becomes judged: [9007199254740993], not [9007199254740992]"},
+		{"k1\ndrop\nk3\nk4\n", "", "k1\nk2\nk3\nk4\n", exit.Failure, "line 2: no record becomes \"k2\"\nwasmill: the test failed: 1 difference"},
+		{"k1\nk2\n", "", "k2\n", exit.Failure, `record 1 becomes judged: "k1", which is not expected`},
+		{`{"key":"a","value":"x"}`, "--format=ndjson", `{"topic":"other","key":"a"}`, exit.OK, "1 routed"},
+		{`{"key":"a","value":"x"}`, "--format=ndjson", `{"value":"x"}`, exit.Failure, "becomes other"},
+		{`{"value":"k"}`, "--format=ndjson", `{"vaule":"k"}`, exit.Usage, "line 1"},
+	} {
+		args := append([]string{"pipeline", "test", "judged", "--stage", "judged"}, strings.Fields(c.flags)...)
+		if c.expected != "" {
+			args = append(args, "--expect", write("expected", c.expected))
+		}
+		if r := at(t, server, c.input, args...); r.code != c.code || !strings.Contains(r.out+r.err, c.want) {
+			t.Errorf("case %d: %+v", i, r)
+		}
+	}
+}
+
+func TestFindingsArePrintedAndStrictRefuses(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "checked.wasm")
+	if err := os.WriteFile(file, wasmtest.Commands(0), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	must(t, "", "module", "push", file)
+	must(t, "", "topic", "create", "checked", "--partitions", "1")
+	must(t, "", "topic", "create", "checked-out", "--partitions", "1")
+	must(t, "bad\n", "produce", "checked")
+	for _, command := range []string{
+		"pipeline try checked", "view create checked-view -t checked", "derive create checked -t checked -o checked-out", "pipeline set checked",
+	} {
+		for _, c := range []struct {
+			flag string
+			code int
+		}{{"--strict", exit.Refused}, {"--strict=false", exit.OK}} {
+			r := at(t, server, "", append(strings.Fields(command), "--stage", "checked", c.flag)...)
+			if r.code != c.code || !strings.Contains(r.err, "warning: ") || !strings.Contains(r.err, "fails on 1 of 1") {
+				t.Errorf("%s %s: %+v", command, c.flag, r)
+			}
+		}
+	}
+	must(t, "", "derive", "delete", "checked")
+	must(t, "", "view", "delete", "checked-view")
+}

@@ -117,7 +117,7 @@ func (r Redactor) Topics(ctx context.Context, names []string) []string {
 
 // Lines removes the log lines about topics that the caller may not read. Only the superuser sees lines without a topic.
 func (r Redactor) Lines(ctx context.Context, lines []api.ModuleLogLine) []api.ModuleLogLine {
-	superuser := !r.enforces() || auth.PrincipalOf(ctx) == auth.Admin
+	superuser := Visibility(r).SeesAll(ctx)
 	return slices.DeleteFunc(lines, func(l api.ModuleLogLine) bool {
 		return !superuser && (l.Topic == "" || !r.Permits(ctx, auth.Read, auth.Topic.Named(l.Topic)))
 	})

@@ -24,92 +24,87 @@ var dryRunPlaces = map[string]abi.Place{
 	"": abi.PlaceWrite, "write": abi.PlaceWrite, "view": abi.PlaceView, "derivation": abi.PlaceDerivation,
 }
 
+// dryRunPositions maps DryRunRequest.Position to TrialSpec.First and Last.
+var dryRunPositions = map[string]struct{ first, last bool }{
+	"": {true, true}, "only": {true, true}, "first": {true, false}, "middle": {false, false}, "last": {false, true},
+}
+
+// Inspector returns the warnings of a dry run.
+type Inspector func(context.Context, *Trial, *TrialRun) []string
+
 // DryRun implements broker.Broker.DryRun.
-func (svc *Modules) DryRun(ctx context.Context, name string, version int, req DryRunRequest) (*DryRunResult, error) {
+func (svc *Modules) DryRun(ctx context.Context, name string, version int, req DryRunRequest, inspect Inspector) (*DryRunResult, error) {
 	if req.Draft != nil {
-		return svc.dryRunDraft(ctx, name, req)
+		return svc.dryRunDraft(ctx, name, req, inspect)
 	}
 	m, err := svc.Module(ctx, name, version)
 	if err != nil {
 		return nil, err
 	}
-	return svc.dryRun(ctx, svc.Loader, name, m.Version, req)
+	return svc.dryRun(ctx, svc.Loader, api.Stage{Module: name, Version: m.Version}, req, inspect)
+}
+
+// trialSpec completes a stage that has only its module.
+func trialSpec(stage api.Stage, req *DryRunRequest) (TrialSpec, error) {
+	place, known := dryRunPlaces[req.Place]
+	if !known {
+		return TrialSpec{}, errcode.New(errcode.InvalidRequest, "dry-run: place must be write, view or derivation, not %q", req.Place)
+	}
+	position, known := dryRunPositions[req.Position]
+	if !known {
+		return TrialSpec{}, errcode.New(errcode.InvalidRequest, "dry-run: position must be only, first, middle or last, not %.64q", req.Position)
+	}
+	stage.Config, stage.OnError, stage.DeadLetterTopic = req.Config, req.OnError, req.DeadLetterTopic
+	stage.Limits, stage.Decode = req.Limits, req.Decode
+	spec := TrialSpec{
+		Name: "dry-run of " + stage.Module, Place: place, Topic: req.Topic, Output: req.Topic,
+		Stage: shape.StoredStages([]api.Stage{stage})[0], First: position.first, Last: position.last,
+	}
+	if place == abi.PlaceDerivation && req.Output != "" {
+		spec.Output = req.Output
+	}
+	return spec, nil
 }
 
 func (svc *Modules) dryRun(
-	ctx context.Context, loader *transform.Loader, name string, version int, req DryRunRequest,
+	ctx context.Context, loader *transform.Loader, stage api.Stage, req DryRunRequest, inspect Inspector,
 ) (*DryRunResult, error) {
-	place, known := dryRunPlaces[req.Place]
-	if !known {
-		return nil, errcode.New(errcode.InvalidRequest, "dry-run: place must be write, view or derivation, not %q", req.Place)
+	spec, err := trialSpec(stage, &req)
+	if err != nil {
+		return nil, err
 	}
-	own := req.Topic
-	if place == abi.PlaceDerivation && req.Output != "" {
-		own = req.Output
-	}
-	stages := shape.StoredStages([]api.Stage{{
-		Module: name, Version: version, Config: req.Config, OnError: req.OnError, DeadLetterTopic: req.DeadLetterTopic,
-		Limits: req.Limits, Decode: req.Decode,
-	}})
-	trial, err := loader.Try(ctx, transform.Spec{Name: "dry-run of " + name, Place: place, Topic: req.Topic, Output: own, Trial: true, Stages: stages})
-	if errors.Is(err, pipeline.ErrStatePlace) && place == abi.PlaceWrite { // the default
+	trial, err := svc.openTrial(ctx, loader, spec)
+	if errors.Is(err, pipeline.ErrStatePlace) && spec.Place == abi.PlaceWrite { // the default
 		req.Place = "derivation"
-		return svc.dryRun(ctx, loader, name, version, req)
+		return svc.dryRun(ctx, loader, stage, req, inspect)
 	}
 	if err != nil {
 		return nil, err
 	}
-	defer trial.Release()
+	defer trial.Close()
 
-	in := pipeline.Input{
-		Topic: req.Topic, Partition: req.Partition, Place: place, BaseOffset: -1, Records: req.Records, Trial: &engine.Trial{},
-		Leave: svc.leaveTrial(own, place), // without MayStay, as every verdict is wanted
-	}
-	var result pipeline.Result
+	run := &TrialRun{Partition: req.Partition, Records: req.Records}
 	started := time.Now()
-	if err = trial.Run(ctx, in, &result); err != nil {
-		return nil, fmt.Errorf("dry-run of %s: %w", name, err)
+	if err = trial.Run(ctx, run); err != nil {
+		return nil, fmt.Errorf("%s: %w", spec.Name, err)
 	}
 	done := &DryRunResult{
-		Module: trial.StageName(0), Elapsed: time.Since(started), Verdicts: dryRunVerdicts(&result, own, place),
-		Fuel: in.Trial.Outcome.Fuel, Metrics: in.Trial.Metrics, LogsOmitted: in.Trial.Omitted,
-		Logs: shape.Convert(in.Trial.Lines, func(l engine.LogLine) api.DryRunLine {
+		Module: trial.Module, Elapsed: time.Since(started), Verdicts: dryRunVerdicts(&run.Result, spec.Output, spec.Place),
+		Fuel: run.Notes.Outcome.Fuel, Metrics: run.Notes.Metrics, LogsOmitted: run.Notes.Omitted,
+		Logs: shape.Convert(run.Notes.Lines, func(l engine.LogLine) api.DryRunLine {
 			return api.DryRunLine{Level: strings.ToLower(l.Level.String()), Line: l.Text}
 		}),
-		MissingTopics: svc.missingTopics(result.Routed),
+		MissingTopics: svc.missingTopics(run.Result.Routed),
 	}
-	return done, measureAlone(ctx, trial, in, done.Verdicts)
-}
-
-// leaveTrial refuses what could not be stored in use: the module fails on those records here too. own is the topic of records that
-// no action sends elsewhere. A topic that there is not takes everything.
-func (svc *Modules) leaveTrial(own string, place abi.Place) func(*pipeline.Leaving) error {
-	if place == abi.PlaceView {
-		return transform.RefuseRoute
-	}
-	outputs := transform.NewOutputs(svc.Writer.Destinations, nil)
-	to, missing := outputs.Topic(own)
-	return func(l *pipeline.Leaving) error {
-		switch {
-		case l.Topic != "" && !svc.isMissing(l.Topic):
-			return outputs.Check(l)
-		case l.Topic == "" && missing == nil && (place == abi.PlaceDerivation || !l.Intact):
-			return to.Fits(l.Record, record.CodecNone)
-		}
-		return nil
-	}
-}
-
-func (svc *Modules) isMissing(topicName string) bool {
-	_, err := svc.Catalog.Writable(topicName)
-	return errcode.Is(err, errcode.UnknownTopicOrPartition)
+	done.Warnings = inspect(ctx, trial, run)
+	return done, measureAlone(ctx, trial, run, done.Verdicts)
 }
 
 // missingTopics are those of routed records that there are not.
 func (svc *Modules) missingTopics(routed []pipeline.Emitted) []string {
 	var missing []string
 	for _, e := range routed {
-		if svc.isMissing(e.Topic) && !slices.Contains(missing, e.Topic) {
+		if svc.IsMissing(e.Topic) && !slices.Contains(missing, e.Topic) {
 			missing = append(missing, e.Topic)
 		}
 	}
@@ -118,18 +113,17 @@ func (svc *Modules) missingTopics(routed []pipeline.Emitted) []string {
 
 // measureAlone runs each record in a call of its own, and notes what that takes: a call with many tells only the sum. Those
 // that the module fails on are left out, as each may take all the fuel that there is.
-func measureAlone(ctx context.Context, trial *transform.Pipeline, in pipeline.Input, verdicts []DryRunVerdict) error {
-	records := in.Records
-	var result pipeline.Result
+func measureAlone(ctx context.Context, trial *Trial, run *TrialRun, verdicts []DryRunVerdict) error {
+	records := run.Records
 	for i := range verdicts {
 		if verdicts[i].Failed {
 			continue
 		}
-		in.Records, in.Trial = records[i:i+1], &engine.Trial{}
-		if err := trial.Run(ctx, in, &result); err != nil {
+		run.Records = records[i : i+1]
+		if err := trial.Run(ctx, run); err != nil {
 			return fmt.Errorf("dry-run of record %d: %w", i, err)
 		}
-		verdicts[i].Fuel, verdicts[i].Elapsed = in.Trial.Outcome.Fuel, in.Trial.Outcome.Took
+		verdicts[i].Fuel, verdicts[i].Elapsed = run.Notes.Outcome.Fuel, run.Notes.Outcome.Took
 	}
 	return nil
 }
@@ -144,17 +138,17 @@ func dryRunVerdicts(result *pipeline.Result, topicName string, place abi.Place) 
 			continue // a view shows one record for each of its topic
 		}
 		v := &verdicts[e.Source]
-		v.Outputs = append(v.Outputs, DryRunOutput{Topic: topicName, Partition: request.AnyPartition, Record: cloneRecord(*e.Record)})
+		v.Outputs = append(v.Outputs, DryRunOutput{Topic: topicName, Partition: request.AnyPartition, Record: CloneRecord(*e.Record)})
 	}
 	for _, e := range result.Routed {
 		v := &verdicts[e.Source]
-		v.Outputs = append(v.Outputs, DryRunOutput{Topic: e.Topic, Partition: e.Partition, Record: cloneRecord(*e.Record)})
+		v.Outputs = append(v.Outputs, DryRunOutput{Topic: e.Topic, Partition: e.Partition, Record: CloneRecord(*e.Record)})
 	}
 	return verdicts
 }
 
-// cloneRecord copies a record out of a pipeline's scratch memory.
-func cloneRecord(r record.Record) record.Record {
+// CloneRecord copies a record out of scratch memory.
+func CloneRecord(r record.Record) record.Record {
 	r.Key, r.Value = slices.Clone(r.Key), slices.Clone(r.Value)
 	r.Headers = slices.Clone(r.Headers)
 	for i, h := range r.Headers {

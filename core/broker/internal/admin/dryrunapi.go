@@ -19,6 +19,7 @@ type DryRunRequest struct {
 	Limits          api.StageLimits
 	Output          string // of a derivation: the topic that it writes to
 	Decode          bool   // as in api.Stage
+	Position        string // as in api.DryRun
 	Records         []record.Record
 	// Draft is WebAssembly that runs instead of a stored version. It needs the permission and signature of an upload.
 	Draft []byte
@@ -34,6 +35,7 @@ type DryRunResult struct {
 	LogsOmitted   int // lines after those
 	Metrics       map[string]int64
 	MissingTopics []string // outputs name them: the stage would fail on those records
+	Warnings      []string // as in api.DryRunResult
 }
 
 // DryRunVerdict is what became of one record. Outputs are the records that it would become.

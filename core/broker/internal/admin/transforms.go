@@ -55,7 +55,10 @@ func (svc *Transforms) checkStages(ctx context.Context, spec transform.Spec) err
 	if spec.Candidate != nil {
 		pinVersions(image, spec.Candidate.Stages)
 	}
-	return svc.Loader.Check(ctx, spec)
+	if err := svc.Loader.Check(ctx, spec); err != nil {
+		return err
+	}
+	return review(ctx, spec)
 }
 
 // newestWithTopic returns the newest metadata of the cluster, in which the topic must exist. A broker that has just started may

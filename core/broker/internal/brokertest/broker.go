@@ -14,6 +14,7 @@ import (
 	"github.com/wasmill/wasmill/core/broker/internal/coordination"
 	"github.com/wasmill/wasmill/core/broker/internal/fetch"
 	"github.com/wasmill/wasmill/core/broker/internal/maintenance"
+	"github.com/wasmill/wasmill/core/broker/internal/preflight"
 	"github.com/wasmill/wasmill/core/broker/internal/produce"
 	"github.com/wasmill/wasmill/core/broker/internal/reconcile"
 	"github.com/wasmill/wasmill/core/broker/internal/remote"
@@ -32,6 +33,7 @@ type Broker struct {
 type Parts struct {
 	Catalog      *catalog.Catalog
 	Changes      *reconcile.Proposer
+	Checker      *preflight.Checker
 	Consumers    *coordination.Groups
 	Derivations  *admin.Derivations
 	Fresh        *reconcile.Freshness

@@ -217,7 +217,7 @@ func (h Modules) DryRun(c *wire.Call) error {
 func dryRunRequest(d *recordjson.DryRun, input []broker.InputRecord) broker.DryRunRequest {
 	req := broker.DryRunRequest{
 		Topic: d.Topic, Partition: d.Partition, Place: d.Place, Config: d.Config, OnError: api.OnError(d.OnError),
-		DeadLetterTopic: d.DeadLetterTopic, Output: d.Output, Decode: d.Decode,
+		DeadLetterTopic: d.DeadLetterTopic, Output: d.Output, Decode: d.Decode, Position: d.Position,
 		Records: make([]record.Record, len(input)),
 	}
 	for i := range input {
@@ -252,6 +252,9 @@ func appendDryRun(dst []byte, res *broker.DryRunResult, text bool) []byte {
 	}
 	if len(res.MissingTopics) > 0 {
 		dst = appendMember(dst, "missing_topics", res.MissingTopics)
+	}
+	if len(res.Warnings) > 0 {
+		dst = appendMember(dst, "warnings", res.Warnings)
 	}
 	return append(dst, '}')
 }

@@ -6,6 +6,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/broker"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/httpapi/internal/wire"
 )
@@ -31,17 +32,38 @@ type TransformBroker interface {
 // Transforms handles the requests for pipelines, views and derivations.
 type Transforms struct{ Broker TransformBroker }
 
+var strictParameters = []string{"strict"}
+
+// conditions reads the expected version and the parameter strict of a request that sets stages.
+func conditions(c *wire.Call) (ctx context.Context, expected *uint64, err error) {
+	ctx, args := c.Ctx, c.HTTP.QueryArgs()
+	if err := wire.CheckParameters(args, strictParameters); err != nil {
+		return nil, nil, err
+	}
+	for name, value := range args.All() {
+		strict, err := wire.ParseFlag(name, value)
+		if err != nil {
+			return nil, nil, err
+		}
+		if strict {
+			ctx = broker.Strict(ctx)
+		}
+	}
+	expected, err = c.Expected()
+	return ctx, expected, err
+}
+
 func (h Transforms) PutPipeline(c *wire.Call) error {
 	topic := c.Param(0)
 	var spec api.PipelineSpec
 	if err := c.Body.Decode(c.Ctx, &spec); err != nil {
 		return err
 	}
-	expected, err := c.Expected()
+	ctx, expected, err := conditions(c)
 	if err != nil {
 		return err
 	}
-	p, created, err := h.Broker.SetPipeline(c.Ctx, topic, spec, expected)
+	p, created, err := h.Broker.SetPipeline(ctx, topic, spec, expected)
 	if err != nil {
 		return err
 	}
@@ -87,11 +109,11 @@ func (h Transforms) RollbackPipeline(c *wire.Call) error {
 }
 
 func (h Transforms) PromotePipeline(c *wire.Call) error {
-	expected, err := c.Expected()
+	ctx, expected, err := conditions(c)
 	if err != nil {
 		return err
 	}
-	p, err := h.Broker.PromotePipeline(c.Ctx, c.Param(0), expected)
+	p, err := h.Broker.PromotePipeline(ctx, c.Param(0), expected)
 	if err != nil {
 		return err
 	}
@@ -104,11 +126,11 @@ func (h Transforms) PutView(c *wire.Call) error {
 	if err := c.Body.Decode(c.Ctx, &spec); err != nil {
 		return err
 	}
-	expected, err := c.Expected()
+	ctx, expected, err := conditions(c)
 	if err != nil {
 		return err
 	}
-	v, created, err := h.Broker.PutView(c.Ctx, name, spec, expected)
+	v, created, err := h.Broker.PutView(ctx, name, spec, expected)
 	if err != nil {
 		return err
 	}
@@ -148,11 +170,11 @@ func (h Transforms) PutDerivation(c *wire.Call) error {
 	if err := c.Body.Decode(c.Ctx, &spec); err != nil {
 		return err
 	}
-	expected, err := c.Expected()
+	ctx, expected, err := conditions(c)
 	if err != nil {
 		return err
 	}
-	d, created, err := h.Broker.PutDerivation(c.Ctx, name, spec, expected)
+	d, created, err := h.Broker.PutDerivation(ctx, name, spec, expected)
 	if err != nil {
 		return err
 	}

@@ -20,6 +20,7 @@ import (
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/display"
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/env"
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/exit"
+	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/expected"
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/recordtext"
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/schemas"
 	"github.com/wasmill/wasmill/plugins"
@@ -215,7 +216,7 @@ broker.
 
 The input is the same as for 'produce --format ndjson': one JSON object per line with key, value, headers
 and timestamp. The output shows each record's result, its fuel and time when run alone, the module's logs
-and metrics, and any missing topics.`,
+and metrics, any missing topics, and the warnings that setting the stage would cause.`,
 		Example: `  echo '{"key": "k", "value": {"email": "a@b.c"}}' | wasmill module test redact --config '{"mask":["email"]}'
   wasmill module test redact.js --file samples.ndjson
   wasmill module test filter@1 --file samples.ndjson --config '{"keep":"value.status == 200"}' --json`,
@@ -249,7 +250,7 @@ and metrics, and any missing topics.`,
 	fl.StringVar(&in.Topic, "topic", "test", "topic name passed to the module")
 	fl.Int32Var(&in.Partition, "partition", 0, "partition passed to the module")
 	fl.StringVar(&in.Place, "place", "write", "write, view or derivation; a module that keeps state runs as a derivation")
-	fl.StringVar((*string)(&in.OnError), "on-error", "", "policy for records that the module fails on: reject, skip, drop or dead_letter")
+	fl.StringVar((*string)(&in.OnError), "on-error", "", "policy for records that the module fails on: reject, skip, drop, dead_letter or pause")
 	fl.StringVar(&in.DeadLetterTopic, "dead-letter-topic", "", "topic of --on-error dead_letter")
 	fl.StringVar(&in.Output, "output", "", "output topic of a derivation (default: --topic)")
 	fl.BoolVar(&in.Decode, "decode", false, "give the module Avro, Protobuf and JSON Schema values as JSON")
@@ -259,7 +260,7 @@ and metrics, and any missing topics.`,
 		return err
 	})
 	completion.Values(cmd, "place", "write", "view", "derivation")
-	completion.Values(cmd, "on-error", "reject", "skip", "drop", "dead_letter")
+	completion.Values(cmd, "on-error", "reject", "skip", "drop", "dead_letter", "pause")
 	return cmd
 }
 
@@ -274,6 +275,9 @@ func (a commands) dryRun(ctx context.Context, c *client.Client, m client.Module,
 	if err != nil {
 		return err
 	}
+	for _, text := range res.Warnings {
+		fmt.Fprintln(a.Err, "warning:", display.EscapeControls(text))
+	}
 	return a.Output(res, func(w io.Writer) error {
 		if in.Decode {
 			schemas.NewDecoder(ctx, a.Env).ReadableOutputs(res)
@@ -286,16 +290,13 @@ func (a commands) dryRun(ctx context.Context, c *client.Client, m client.Module,
 func sampleRecords(text []byte) ([]client.JSONRecord, error) {
 	var out []client.JSONRecord
 	records := recordtext.NewReader()
-	for i, line := range bytes.Split(bytes.TrimPrefix(text, recordtext.ByteOrderMark), []byte{'\n'}) {
-		if line = bytes.TrimSpace(line); len(line) == 0 {
-			continue
-		}
-		if _, err := records.Read(bytes.Clone(line), i+1); err != nil {
+	for number, line := range recordtext.Lines(text) {
+		if _, err := records.Read(bytes.Clone(line), number); err != nil {
 			return nil, err
 		}
 		var r client.JSONRecord
 		if err := json.Unmarshal(line, &r); err != nil {
-			return nil, fmt.Errorf("line %d: %w", i+1, err)
+			return nil, fmt.Errorf("line %d: %w", number, err)
 		}
 		out = append(out, r)
 	}
@@ -318,7 +319,7 @@ func (a commands) verdictTable(w io.Writer, res *client.DryRunResult, alone bool
 			what = append(what, fmt.Sprintf("%s (code %d)", v.Message, v.Code))
 		}
 		for _, o := range v.Outputs {
-			what = append(what, fmt.Sprintf("%s: %s", o.Topic, shown(o)))
+			what = append(what, fmt.Sprintf("%s: %s", o.Topic, expected.Shown(o.Record)))
 		}
 		t.AppendRow(table.Row{v.Index, verdict, fuel, took, strings.Join(what, "\n")})
 	}
@@ -355,23 +356,4 @@ func showNotes(w io.Writer, res *client.DryRunResult) {
 	for _, name := range slices.Sorted(maps.Keys(res.Metrics)) {
 		fmt.Fprintf(w, "metric %s  %+d\n", name, res.Metrics[name])
 	}
-}
-
-// shown is an output record in one line.
-func shown(o client.DryRunOutput) string {
-	const most = 200
-	text := "(null)"
-	switch {
-	case len(o.Value) > 0:
-		text = string(o.Value)
-	case o.ValueB64 != nil:
-		text = fmt.Sprintf("%s of binary", display.Size(int64(len(o.ValueB64))))
-	}
-	if len(o.Key) > 0 && string(o.Key) != "null" {
-		text = string(o.Key) + " = " + text
-	}
-	if len(text) > most {
-		text = text[:most] + "..."
-	}
-	return text
 }

@@ -1,14 +1,11 @@
 package modules
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"os"
-	"reflect"
 	"strconv"
 	"strings"
 
@@ -16,7 +13,7 @@ import (
 
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/cmdline"
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/display"
-	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/recordtext"
+	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/expected"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/sdk"
 	client "github.com/wasmill/wasmill/sdk/client/go"
@@ -38,15 +35,9 @@ type pluginCase struct {
 // caseRecord is a record and what becomes of it. What is not given is not looked at.
 type caseRecord struct {
 	client.JSONRecord
-	Becomes string       `json:"becomes"` // the verdict
-	Message string       `json:"message"` // a part of it
-	Outputs []caseOutput `json:"outputs"`
-}
-
-// caseOutput is a record that is to be written.
-type caseOutput struct {
-	client.JSONRecord
-	Topic string `json:"topic"`
+	Becomes string            `json:"becomes"` // the verdict
+	Message string            `json:"message"` // a part of it
+	Outputs []expected.Record `json:"outputs"`
 }
 
 func (a commands) pluginTest() *cobra.Command {
@@ -150,31 +141,9 @@ func (r *caseRecord) compare(got *client.DryRunVerdict) string {
 		return fmt.Sprintf("becomes %s, not %d", display.Plural(int64(len(got.Outputs)), "record"), len(r.Outputs))
 	}
 	for i, want := range r.Outputs {
-		if fault := want.compare(got.Outputs[i]); fault != "" {
+		if fault := want.Compare(got.Outputs[i]); fault != "" {
 			return fault
 		}
-	}
-	return ""
-}
-
-// compare says how a record differs from this one, in the parts that this one has; empty when it does not.
-func (o *caseOutput) compare(got client.DryRunOutput) string {
-	want, wantErr := recordtext.Parse(o.JSONRecord)
-	have, haveErr := recordtext.Parse(got.Record)
-	sameKey := sameJSON(o.Key, got.Key) && (o.KeyB64 == nil || bytes.Equal(want.Key, have.Key))
-	sameValue := sameJSON(o.Value, got.Value) && (o.ValueB64 == nil || bytes.Equal(want.Value, have.Value))
-	switch err := errors.Join(wantErr, haveErr); {
-	case err != nil:
-		return "has an output that cannot be read: " + err.Error()
-	case o.Topic != "" && o.Topic != got.Topic || !sameKey || !sameValue:
-		wanted := strings.TrimPrefix(o.Topic+": "+shown(client.DryRunOutput{Record: o.JSONRecord}), ": ")
-		return fmt.Sprintf("becomes %s: %s, not %s", got.Topic, shown(got), wanted)
-	case o.Headers != nil && len(want.Headers)+len(have.Headers) > 0 && !reflect.DeepEqual(want.Headers, have.Headers):
-		return fmt.Sprintf("gets the headers %q, not %q", have.Headers, want.Headers)
-	case o.Timestamp != nil && want.Timestamp != have.Timestamp:
-		return fmt.Sprintf("gets the timestamp %d, not %d", have.Timestamp, want.Timestamp)
-	case o.Partition != nil && *o.Partition != got.Partition:
-		return fmt.Sprintf("goes to partition %d, not %d", got.Partition, *o.Partition)
 	}
 	return ""
 }
@@ -184,13 +153,4 @@ func verdictText(verdict, message string) string {
 		message = strconv.Quote(message)
 	}
 	return strings.TrimSpace(verdict + " " + message)
-}
-
-// sameJSON reports whether two JSON texts mean the same; want may be missing.
-func sameJSON(want, got json.RawMessage) bool {
-	if want == nil {
-		return true
-	}
-	var a, b any
-	return json.Unmarshal(want, &a) == nil && json.Unmarshal(got, &b) == nil && reflect.DeepEqual(a, b)
 }

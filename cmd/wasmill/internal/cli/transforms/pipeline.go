@@ -42,6 +42,12 @@ the pipeline is set with --all-writes.`,
 	return cmd
 }
 
+// checkHelp is the part of help that describes the broker's check of new stages.
+const checkHelp = `
+The broker compares the stages with the topics' schemas and tries them on recent records. Its findings
+are printed as warnings. With --strict, any finding makes the command fail and change nothing.
+`
+
 func (a commands) pipelineSet() *cobra.Command {
 	var f stageFlags
 	var condition conditionFlag
@@ -53,10 +59,10 @@ func (a commands) pipelineSet() *cobra.Command {
 
 Routed, derived and dead-lettered records from other topics bypass the pipeline, unless it has
 --all-writes. Later changes keep that setting; --all-writes=false removes it.
-` + stageHelp,
+` + checkHelp + stageHelp,
 		Example: `  wasmill pipeline set orders --stage check@3
   wasmill pipeline set orders --stage 'redact@2,on_error=dead_letter,dead_letter_topic=bad,config={"mask":["email"]}'
-  wasmill pipeline set customers --stage pii --all-writes
+  wasmill pipeline set customers --stage pii --all-writes --strict
   wasmill pipeline set orders --file pipeline.yaml --if-version 3`,
 		Args:              cmdline.Args(1, 1),
 		ValidArgsFunction: a.Arguments(completion.Topics),

@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/spf13/cobra"
@@ -27,12 +28,14 @@ type sample struct {
 	own       []record.Record // what the stages so far have left in the topic
 	routed    []routedSample
 	rejected  bool
+	faulty    bool     // a stage failed on it or rejected it, whatever on_error made of that
 	notes     []string // rejections and failures
 }
 
 type routedSample struct {
 	record.Record
-	topic string
+	topic     string
+	partition int32 // -1: by key
 }
 
 // verdict names the outcome as a dry run would.
@@ -55,6 +58,8 @@ type chain struct {
 	client *client.Client
 	topic  string
 	stages []client.Stage
+
+	warnings []string
 }
 
 // pending is a record on its way to a stage.
@@ -63,7 +68,7 @@ type pending struct {
 	source *sample
 }
 
-func (c chain) run(ctx context.Context, cmd *cobra.Command, samples []*sample) error {
+func (c *chain) run(ctx context.Context, cmd *cobra.Command, samples []*sample) error {
 	for _, s := range samples {
 		s.own = []record.Record{s.Record}
 	}
@@ -82,8 +87,8 @@ func (c chain) run(ctx context.Context, cmd *cobra.Command, samples []*sample) e
 		if len(byPartition) == 0 { // the stage must still accept its configuration
 			byPartition[0] = []pending{{source: new(sample)}}
 		}
-		for _, records := range byPartition {
-			for batch := range slices.Chunk(records, chainBatch) {
+		for _, partition := range slices.Sorted(maps.Keys(byPartition)) {
+			for batch := range slices.Chunk(byPartition[partition], chainBatch) {
 				if err := c.runStage(ctx, i, client.Module{Name: name, Version: version}, batch); err != nil {
 					return fmt.Errorf("stage %d: %w", i, err)
 				}
@@ -93,11 +98,11 @@ func (c chain) run(ctx context.Context, cmd *cobra.Command, samples []*sample) e
 	return nil
 }
 
-func (c chain) runStage(ctx context.Context, index int, m client.Module, batch []pending) error {
+func (c *chain) runStage(ctx context.Context, index int, m client.Module, batch []pending) error {
 	stage := c.stages[index]
 	in := client.DryRun{
 		Topic: c.topic, Partition: batch[0].source.partition, Config: stage.Config, OnError: stage.OnError,
-		DeadLetterTopic: stage.DeadLetterTopic, Limits: stage.Limits, Decode: stage.Decode,
+		DeadLetterTopic: stage.DeadLetterTopic, Limits: stage.Limits, Decode: stage.Decode, Position: c.position(index),
 	}
 	for i := range batch {
 		r, err := exactRecord(&batch[i].Record)
@@ -113,6 +118,11 @@ func (c chain) runStage(ctx context.Context, index int, m client.Module, batch [
 	if len(res.Verdicts) != len(batch) {
 		return fmt.Errorf("the broker returned %d verdicts for %d records", len(res.Verdicts), len(batch))
 	}
+	for _, text := range res.Warnings {
+		if text = fmt.Sprintf("stage %d (%s): %s", index, res.Module, text); !slices.Contains(c.warnings, text) {
+			c.warnings = append(c.warnings, text)
+		}
+	}
 	for i, v := range res.Verdicts {
 		if err := c.apply(index, res, v, batch[i].source); err != nil {
 			return err
@@ -121,23 +131,38 @@ func (c chain) runStage(ctx context.Context, index int, m client.Module, batch [
 	return nil
 }
 
+// position returns client.DryRun.Position for a stage.
+func (c *chain) position(index int) string {
+	switch {
+	case len(c.stages) == 1:
+		return ""
+	case index == 0:
+		return "first"
+	case index == len(c.stages)-1:
+		return "last"
+	}
+	return "middle"
+}
+
 // apply adds a verdict to the sample that its record comes from. A rejection discards all outputs of the sample.
-func (c chain) apply(index int, res *client.DryRunResult, v client.DryRunVerdict, s *sample) error {
+func (c *chain) apply(index int, res *client.DryRunResult, v client.DryRunVerdict, s *sample) error {
 	if s.rejected {
 		return nil
 	}
+	stage := c.stages[index]
+	isDeadLetter := func(o client.DryRunOutput) bool { return o.Topic == stage.DeadLetterTopic }
 	note := func(text string) {
+		s.faulty = true
 		s.notes = append(s.notes, fmt.Sprintf("stage %d (%s): %s", index, res.Module, text))
 	}
 	if v.Failed {
 		note("failed: " + v.Message)
-	} else if v.Message != "" || v.Verdict == "rejected" {
+	} else if v.Message != "" || v.Verdict == "rejected" || slices.ContainsFunc(v.Outputs, isDeadLetter) {
 		note(fmt.Sprintf("%s (code %d)", v.Message, v.Code))
 	}
 	if v.Verdict == "rejected" {
 		s.rejected, s.own, s.routed = true, nil, nil
 	}
-	stage := c.stages[index]
 	allowed := metadata.Stage{Routes: stage.Routes}
 	for _, o := range v.Outputs {
 		parsed, err := recordtext.Parse(o.Record)
@@ -152,7 +177,7 @@ func (c chain) apply(index int, res *client.DryRunResult, v client.DryRunVerdict
 		case slices.Contains(res.MissingTopics, o.Topic):
 			note(fmt.Sprintf("would fail: topic %s does not exist", o.Topic))
 		}
-		s.routed = append(s.routed, routedSample{parsed.Record, o.Topic})
+		s.routed = append(s.routed, routedSample{parsed.Record, o.Topic, o.Partition})
 	}
 	return nil
 }

@@ -1,7 +1,7 @@
 package transforms
 
 import (
-	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -18,6 +18,7 @@ import (
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/display"
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/env"
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/exit"
+	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/expected"
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/recordtext"
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/schemas"
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/topicread"
@@ -33,6 +34,16 @@ type pipelineDryRun struct {
 	format   string
 	last     int
 	subjects schemas.SubjectFlags
+	strict   bool
+	expect   string
+	want     []expected.Line // the content of that file
+}
+
+// testReport is the output of --json.
+type testReport struct {
+	Records     []sampleReport `json:"records"`
+	Warnings    []string       `json:"warnings,omitempty"`
+	Differences []string       `json:"differences,omitempty"`
 }
 
 func (a commands) pipelineTest() *cobra.Command {
@@ -44,9 +55,18 @@ func (a commands) pipelineTest() *cobra.Command {
 The stages are the topic's, unless you specify others. The records are lines of standard input, or the
 topic's newest records. Keys and values that have a registered schema are shown as JSON. Stage
 capabilities are not checked.
+
+With --strict, the exit code is 1 if a stage fails on or rejects a record, or if there is a warning.
+
+With --expect, it is 1 unless the output matches a file, in order. The file has the --format of the input.
+With lines, it lists the values that stay in the topic. With ndjson, it lists all records, routed ones with
+their "topic"; only the members that a line has are compared. White space, member order and the spelling
+of numbers in JSON do not matter.
 ` + stageHelp,
 		Example: `  echo 'write to ann@example.org' | wasmill pipeline test orders
   wasmill pipeline test orders --last 100 --stage pii --stage check@3
+  echo 'write to [email]' > expected.txt
+  echo 'write to ann@example.org' | wasmill pipeline test orders --stage pii --strict --expect expected.txt
   wasmill pipeline test orders --file pipeline.yaml --input samples.ndjson --format ndjson --json`,
 		Args:              cmdline.Args(1, 1),
 		ValidArgsFunction: a.Arguments(completion.Topics),
@@ -55,15 +75,17 @@ capabilities are not checked.
 	p.stages.register(cmd, a.Env)
 	p.subjects.Register(cmd)
 	cmd.Flags().StringVar(&p.input, "input", "-", "file with one record per line, - for standard input")
-	cmd.Flags().StringVar(&p.format, "format", "lines", "input format: lines (values) or ndjson (as for produce)")
+	cmd.Flags().StringVar(&p.format, "format", "lines", "format of --input and --expect: lines (values) or ndjson (as for produce)")
 	cmd.Flags().IntVar(&p.last, "last", 0, "use this many of the topic's newest records as the input")
+	cmd.Flags().BoolVar(&p.strict, "strict", false, "fail if a stage fails on or rejects a record, or if there is a warning")
+	cmd.Flags().StringVar(&p.expect, "expect", "", "file with the expected output; fail if the output differs")
 	completion.Values(cmd, "format", "lines", "ndjson")
 	return cmd
 }
 
-func (p *pipelineDryRun) run(cmd *cobra.Command, topic string) (err error) {
+func (p *pipelineDryRun) checkFlags(cmd *cobra.Command) error {
 	switch flags := cmd.Flags(); {
-	case flags.Changed("last") && (p.last < 1 || flags.Changed("input") || flags.Changed("format")):
+	case flags.Changed("last") && (p.last < 1 || flags.Changed("input") || flags.Changed("format") && p.expect == ""):
 		return exit.Usagef(cmd, "--last must be positive, and excludes --input and --format")
 	case p.last > 0 && p.subjects != (schemas.SubjectFlags{}):
 		return exit.Usagef(cmd, "--last uses the records as they are stored: omit --key-subject and --value-subject")
@@ -71,6 +93,24 @@ func (p *pipelineDryRun) run(cmd *cobra.Command, topic string) (err error) {
 		return exit.Usagef(cmd, "--format must be lines or ndjson")
 	case p.last == 0 && p.input == "-" && p.stages.file == "-":
 		return exit.Usagef(cmd, "only one of --file and --input can be standard input")
+	case flags.Changed("expect") && (p.expect == "" || p.expect == "-"):
+		return exit.Usagef(cmd, "--expect must name a file")
+	}
+	return nil
+}
+
+func (p *pipelineDryRun) run(cmd *cobra.Command, topic string) (err error) {
+	if err := p.checkFlags(cmd); err != nil {
+		return err
+	}
+	if p.expect != "" {
+		text, err := cmdline.ReadFile(p.expect, nil)
+		if err == nil {
+			p.want, err = expected.Parse(text, p.format == "ndjson")
+		}
+		if err != nil {
+			return exit.Usagef(cmd, "--expect %s: %w", p.expect, err)
+		}
 	}
 	var spec client.DerivationSpec
 	if p.stages.given() {
@@ -101,13 +141,26 @@ func (p *pipelineDryRun) run(cmd *cobra.Command, topic string) (err error) {
 		if err != nil {
 			return err
 		}
-		if err := (chain{c, topic, spec.Stages}).run(ctx, cmd, samples); err != nil {
+		stages := &chain{client: c, topic: topic, stages: spec.Stages}
+		if err := stages.run(ctx, cmd, samples); err != nil {
 			return err
 		}
-		return p.app.Output(display.ListOf("records", sampleReports(topic, samples)), func(w io.Writer) error {
-			return showSamples(w, samples, schemas.NewDecoder(ctx, p.app))
-		})
+		return p.report(ctx, stages, samples)
 	})
+}
+
+func (p *pipelineDryRun) report(ctx context.Context, stages *chain, samples []*sample) (err error) {
+	decoder := schemas.NewDecoder(ctx, p.app)
+	report := &testReport{Records: sampleReports(stages.topic, samples), Warnings: stages.warnings}
+	if report.Differences, err = p.compare(stages.topic, samples, decoder); err != nil {
+		return err
+	}
+	defer printWarnings(p.app.Err, report.Warnings)
+	err = p.app.Output(report, func(w io.Writer) error {
+		defer showDifferences(w, p.expect, report.Differences)
+		return showSamples(w, samples, decoder)
+	})
+	return cmp.Or(err, p.failure(samples, report))
 }
 
 func (p *pipelineDryRun) readSamples() (samples []*sample, err error) {
@@ -116,13 +169,10 @@ func (p *pipelineDryRun) readSamples() (samples []*sample, err error) {
 		return nil, err
 	}
 	reader := recordtext.NewReader()
-	for i, line := range bytes.Split(bytes.TrimPrefix(text, recordtext.ByteOrderMark), []byte{'\n'}) {
-		if line = bytes.TrimSuffix(line, []byte("\r")); len(bytes.TrimSpace(line)) == 0 {
-			continue
-		}
+	for number, line := range recordtext.Lines(text) {
 		in := recordtext.Input{Record: record.Record{Value: line, Timestamp: recordtext.Now()}}
 		if p.format == "ndjson" {
-			if in, err = reader.Read(line, i+1); err != nil {
+			if in, err = reader.Read(line, number); err != nil {
 				return nil, err
 			}
 		}
@@ -180,10 +230,7 @@ type sampleOutput struct {
 func sampleReports(topic string, samples []*sample) (reports []sampleReport) {
 	for _, s := range samples {
 		report := sampleReport{Verdict: s.verdict(), Notes: s.notes, Input: recordObject(&s.Record)}
-		for i := range s.own {
-			report.Outputs = append(report.Outputs, sampleOutput{topic, recordObject(&s.own[i])})
-		}
-		for _, r := range s.routed {
+		for _, r := range s.outputs(topic) {
 			report.Outputs = append(report.Outputs, sampleOutput{r.topic, recordObject(&r.Record)})
 		}
 		reports = append(reports, report)

@@ -19,6 +19,7 @@ import (
 func (a commands) pipelineTry() *cobra.Command {
 	var f stageFlags
 	var candidate client.CandidateSpec
+	var strict bool
 	cmd := &cobra.Command{
 		Use:   "try TOPIC",
 		Short: "Test a candidate write pipeline as a shadow or a canary",
@@ -33,7 +34,7 @@ With either flag, the candidate is a canary: it replaces the pipeline for its sh
 
 'wasmill pipeline promote' activates the candidate, and 'wasmill pipeline rollback' removes it. Without
 --stage and --file, the command changes the share of the existing candidate.
-` + stageHelp,
+` + checkHelp + stageHelp,
 		Example: `  wasmill pipeline try orders --stage check@3
   wasmill pipeline try orders --percent 10
   wasmill pipeline promote orders`,
@@ -49,10 +50,14 @@ With either flag, the candidate is a canary: it replaces the pipeline for its sh
 				candidate.Stages, allWrites = in.Stages, in.AllWrites
 			}
 			return a.WithClient(func(c *client.Client) error {
-				if err := checkAllWritesUnchanged(cmd, c, given[0], allWrites); err != nil {
+				spec, conditions, err := besideActive(cmd, c, given[0], candidate, allWrites)
+				if err != nil {
 					return err
 				}
-				p, err := c.TryPipeline(cmd.Context(), given[0], candidate)
+				if strict {
+					conditions = append(conditions, client.Strict())
+				}
+				p, err := client.PutPipeline(cmd.Context(), c, given[0], spec, conditions...)
 				if err != nil {
 					return err
 				}
@@ -61,25 +66,35 @@ With either flag, the candidate is a canary: it replaces the pipeline for its sh
 		},
 	}
 	f.register(cmd, a.Env)
+	registerStrict(cmd, &strict)
 	cmd.Flags().IntVar(&candidate.Percent, "percent", 0, "percentage of records that the candidate processes, selected by key")
 	cmd.Flags().Int32SliceVarP(&candidate.Partitions, "partitions", "p", nil, "partitions that the candidate processes, comma-separated")
 	return cmd
 }
 
-// checkAllWritesUnchanged refuses a candidate's file that would change all_writes, which a candidate cannot do.
-func checkAllWritesUnchanged(cmd *cobra.Command, c *client.Client, topic string, wanted *bool) error {
-	if wanted == nil {
-		return nil
-	}
+// besideActive returns the topic's pipeline with another candidate, and the condition that it has not changed since. It
+// refuses a candidate's file that would change all_writes, which a candidate cannot do.
+func besideActive(
+	cmd *cobra.Command, c *client.Client, topic string, candidate client.CandidateSpec, allWrites *bool,
+) (client.PipelineSpec, []client.Condition, error) {
+	condition := client.IfAbsent()
 	current, err := c.Pipeline(cmd.Context(), topic)
-	if err != nil && !client.IsCode(err, errcode.NotFound) {
-		return err
+	switch {
+	case err == nil:
+		condition = client.IfVersion(current.Version)
+	case client.IsCode(err, errcode.NotFound):
+		current = new(client.Pipeline)
+	default:
+		return client.PipelineSpec{}, nil, err
 	}
-	if *wanted == (err == nil && current.AllWrites) {
-		return nil
+	if allWrites != nil && *allWrites != current.AllWrites {
+		return client.PipelineSpec{}, nil, exit.Usagef(cmd, "the file sets all_writes to %t, but a candidate uses the setting of the active pipeline; "+
+			"remove it from the file, or change it first with 'wasmill pipeline set --all-writes=%[1]t'", *allWrites)
 	}
-	return exit.Usagef(cmd, "the file sets all_writes to %t, but a candidate uses the setting of the active pipeline; "+
-		"remove it from the file, or change it first with 'wasmill pipeline set --all-writes=%[1]t'", *wanted)
+	if len(candidate.Stages) == 0 && current.Candidate != nil {
+		candidate.Stages = current.Candidate.Stages
+	}
+	return client.PipelineSpec{Stages: current.Stages, Candidate: &candidate}, []client.Condition{condition}, nil
 }
 
 func (a commands) pipelinePromote() *cobra.Command {
@@ -135,7 +150,7 @@ their modules are not. If a required module was deleted, the pipeline stays unch
 			})
 		},
 	}
-	condition.registerPut(cmd)
+	condition.registerVersion(cmd)
 	cmd.Flags().Int32Var(&to, "to", 0, "pipeline version to restore (default: the previous version)")
 	return cmd
 }

@@ -42,7 +42,7 @@ func (a commands) viewCreate() *cobra.Command {
 		Use:     "create VIEW",
 		Aliases: []string{"set"},
 		Short:   "Create or replace a view",
-		Long:    "Create or replace a view.\n" + stageHelp,
+		Long:    "Create or replace a view.\n" + checkHelp + stageHelp,
 		Example: `  wasmill view create orders-public --topic orders --stage pii
   wasmill view create big-orders --topic orders --stage 'filter,config={"keep":"value.total >= 1000"}'`,
 		Args:              cmdline.Args(1, 1),
@@ -123,6 +123,7 @@ func (a commands) viewGet() *cobra.Command {
 }
 
 func (a commands) showView(v *client.View) error {
+	defer printWarnings(a.Err, v.Warnings)
 	return a.Output(v, func(w io.Writer) error {
 		fmt.Fprintf(w, "View     %s\nTopic    %s\nVersion  %d\nUpdated  %s\n\n", v.Name, v.Topic, v.Version, display.When(v.UpdatedAt))
 		if err := a.pipelineTables(w, v.Stages, v.Error, v.Stats, v.Failures); err != nil {

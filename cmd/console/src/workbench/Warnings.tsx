@@ -1,0 +1,16 @@
+import { Notice } from "../ui";
+
+/** The broker's findings about stages, or nothing if there are none. */
+export function Warnings({ title, warnings }: { title: string; warnings: string[] }) {
+  if (warnings.length === 0) return null;
+  return (
+    <Notice tone="warning">
+      {title}:
+      <ul aria-label={title}>
+        {warnings.map((text) => (
+          <li key={text}>{text}</li>
+        ))}
+      </ul>
+    </Notice>
+  );
+}

@@ -1,0 +1,115 @@
+package admin
+
+import (
+	"context"
+	"slices"
+
+	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/metadata"
+	"github.com/wasmill/wasmill/core/record"
+	"github.com/wasmill/wasmill/core/transform"
+	"github.com/wasmill/wasmill/wasm/abi"
+	"github.com/wasmill/wasmill/wasm/engine"
+	"github.com/wasmill/wasmill/wasm/pipeline"
+)
+
+// TrialSpec is one stage and its surroundings.
+type TrialSpec struct {
+	Name   string // for errors
+	Place  abi.Place
+	Topic  string // the source
+	Output string // the topic or view of the records that the stage does not route
+	Stage  metadata.Stage
+	// First means that the input comes from Topic, and Last that the output goes to Output.
+	First, Last bool
+}
+
+// Trial runs one stage without any effect on topics, state, logs or counters. It is not safe for concurrent use.
+type Trial struct {
+	TrialSpec
+	Module                   string // name@version
+	SHA256                   string // of the module
+	ReadsValue, PlainOutputs bool   // see pipeline.Pipeline.StageTraits
+
+	svc      *Modules
+	pipeline *transform.Pipeline
+}
+
+// TrialRun is the input and the result of one run.
+type TrialRun struct {
+	Partition int32
+	Records   []record.Record
+	Codec     record.Codec // with which outputs would be stored
+
+	Result    pipeline.Result
+	Notes     engine.Trial
+	Oversized []string // the topics that refused a record because of its size
+}
+
+// OpenTrial compiles a stage whose module is stored. The caller closes the trial.
+func (svc *Modules) OpenTrial(ctx context.Context, spec TrialSpec) (*Trial, error) {
+	return svc.openTrial(ctx, svc.Loader, spec)
+}
+
+func (svc *Modules) openTrial(ctx context.Context, loader *transform.Loader, spec TrialSpec) (*Trial, error) {
+	p, err := loader.Try(ctx, transform.Spec{
+		Name: spec.Name, Place: spec.Place, Topic: spec.Topic, Output: spec.Output, Trial: true, Stages: []metadata.Stage{spec.Stage},
+	})
+	if err != nil {
+		return nil, err
+	}
+	if !spec.Last {
+		p.Detach()
+	}
+	t := &Trial{TrialSpec: spec, Module: p.StageName(0), svc: svc, pipeline: p}
+	if name, version, err := metadata.ParseModuleRef(t.Module); err == nil {
+		if m := loader.Image().Module(name, version); m != nil { // it can have been deleted since
+			t.SHA256 = m.SHA256
+		}
+	}
+	t.ReadsValue, t.PlainOutputs = p.StageTraits(0)
+	return t, nil
+}
+
+// Close frees the stage's instances.
+func (t *Trial) Close() { t.pipeline.Release() }
+
+// Run takes run.Records through the stage, and replaces the results in run. A stateful stage starts with empty state.
+func (t *Trial) Run(ctx context.Context, run *TrialRun) error {
+	run.Notes, run.Oversized = engine.Trial{}, nil
+	in := pipeline.Input{
+		Topic: t.Topic, Partition: run.Partition, Place: t.Place, BaseOffset: -1, Records: run.Records, Trial: &run.Notes,
+		Leave: t.leave(run), // without MayStay, as every verdict is wanted
+	}
+	if t.Place == abi.PlaceView {
+		in.Topic, in.Leave = t.Output, transform.RefuseRoute
+	}
+	return t.pipeline.Run(ctx, in, &run.Result)
+}
+
+// leave refuses the records that could not be stored, so that the stage fails on them as it would in use. A missing
+// topic accepts everything.
+func (t *Trial) leave(run *TrialRun) func(*pipeline.Leaving) error {
+	outputs := transform.NewOutputs(t.svc.Writer.Destinations, nil)
+	outputs.SetCodec(run.Codec)
+	own, missing := outputs.Topic(t.Output)
+	return func(l *pipeline.Leaving) (err error) {
+		topic, produced := l.Topic, t.Place == abi.PlaceWrite && t.First && l.Intact
+		switch {
+		case topic != "" && !t.svc.IsMissing(topic):
+			err = outputs.Check(l)
+		case topic == "" && missing == nil && t.Last && !produced:
+			topic, err = t.Output, own.Fits(l.Record, run.Codec)
+		}
+		if errcode.Is(err, errcode.MessageTooLarge) && !slices.Contains(run.Oversized, topic) {
+			run.Oversized = append(run.Oversized, topic)
+		}
+		return err
+	}
+}
+
+// IsMissing reports whether neither a topic nor a view has the name.
+func (svc *Modules) IsMissing(topicName string) bool {
+	_, err := svc.Catalog.Writable(topicName)
+	return errcode.Is(err, errcode.UnknownTopicOrPartition)
+}

@@ -1,0 +1,149 @@
+// Package preflight checks the stages of a pipeline, view or derivation before they are set. It compares them with the
+// schemas and settings of their topics, and dry-runs them on recent records. It changes nothing, and its findings
+// are neither stored nor logged, because they can quote records.
+package preflight
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/wasmill/wasmill/core/broker/internal/admin"
+	"github.com/wasmill/wasmill/core/broker/internal/catalog"
+	"github.com/wasmill/wasmill/core/broker/internal/fetch"
+	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/internal/schema/registry"
+	"github.com/wasmill/wasmill/core/metadata"
+	"github.com/wasmill/wasmill/core/transform"
+)
+
+// maxFindings bounds the findings of one stage.
+const maxFindings = 16
+
+// Limits bound the duration of a check.
+type Limits struct {
+	Sample   time.Duration // to read the sample
+	Check    time.Duration // for everything after that
+	Registry time.Duration // for one request to the schema registry
+}
+
+// DefaultLimits are the limits of a broker.
+var DefaultLimits = Limits{Sample: 2 * time.Second, Check: 3 * time.Second, Registry: time.Second}
+
+// Caller tells what the caller of a context may see.
+type Caller interface {
+	SeesAll(ctx context.Context) bool
+	SeesRecords(ctx context.Context, topic string) bool
+	SeesTopic(ctx context.Context, topic string) bool
+	SeesSubject(ctx context.Context, subject string) bool
+}
+
+// Checker checks stages. It is safe for concurrent use.
+type Checker struct {
+	Modules  *admin.Modules
+	Reader   *fetch.Reader
+	Image    func() *metadata.Image
+	Registry func(context.Context, *registry.Request) (*registry.Answer, error)
+	Memory   *catalog.Guests // for samples
+	Caller   Caller
+	Limits   Limits
+}
+
+type strictKey struct{}
+
+// Strict returns a context in which a check with findings refuses the change.
+func Strict(ctx context.Context) context.Context { return context.WithValue(ctx, strictKey{}, true) }
+
+// Report receives the findings of one request.
+type Report struct{ findings []string }
+
+// Before returns the findings, followed by other warnings.
+func (r *Report) Before(warnings []string) []string { return slices.Concat(r.findings, warnings) }
+
+// Open returns a context in which stages are checked before they are set, and the report of that check.
+func (c *Checker) Open(ctx context.Context) (context.Context, *Report) {
+	report := new(Report)
+	return admin.WithReviewer(ctx, func(ctx context.Context, spec transform.Spec) error {
+		report.findings = c.check(ctx, spec)
+		if len(report.findings) == 0 || ctx.Value(strictKey{}) == nil {
+			return nil
+		}
+		// Traces record an error's detail, but not its fields.
+		return errcode.New(errcode.InvalidPipeline,
+			"the check of the stages has warnings, so nothing was changed; resolve them, or retry without strict").
+			With("warnings", report.findings)
+	}), report
+}
+
+// Inspect implements admin.Inspector.
+func (c *Checker) Inspect(ctx context.Context, trial *admin.Trial, run *admin.TrialRun) []string {
+	ctx, cancel := context.WithTimeout(ctx, c.Limits.Check)
+	defer cancel()
+	k := c.begin(trial.Topic)
+	var declared format
+	if trial.First {
+		declared = k.declaredFormat(ctx, run.Records)
+	}
+	s := k.newStage(trial, k.formatOf(ctx, run.Records, declared))
+	s.examineInput(ctx)
+	s.observe(run)
+	s.examineOutput(ctx)
+	return slices.Concat(s.findings, k.gaps)
+}
+
+// check is the state of one request.
+type check struct {
+	*Checker
+	topic   string // the source
+	schemas schemas
+	gaps    findings // what could not be checked
+}
+
+func (c *Checker) begin(topic string) *check {
+	k := &check{Checker: c, topic: topic}
+	k.schemas = schemas{check: k, byID: map[int]*registered{}, bySubject: map[string]*subject{}}
+	return k
+}
+
+func (c *Checker) check(ctx context.Context, spec transform.Spec) (found []string) {
+	k := c.begin(spec.Topic)
+	sample, release := k.readSample(ctx, spec.Place)
+	defer release()
+	ctx, cancel := context.WithTimeout(ctx, c.Limits.Check)
+	defer cancel()
+	if spec.Candidate == nil || !k.isActive(spec) { // findings about the active stages must not block their replacement
+		found = k.checkStages(ctx, spec, sample, "stage")
+	}
+	if spec.Candidate != nil {
+		spec.Stages = spec.Candidate.Stages
+		found = append(found, k.checkStages(ctx, spec, sample, "candidate stage")...)
+	}
+	return append(found, k.gaps...)
+}
+
+// isActive reports whether the stages of spec are those of the topic's write pipeline.
+func (k *check) isActive(spec transform.Spec) bool {
+	image := k.Image()
+	stages, err := image.ResolveStages(spec.Place, spec.Topic, spec.Stages)
+	active := image.Pipeline(spec.Topic)
+	return err == nil && active != nil && metadata.SameStages(active.Stages, stages)
+}
+
+// config returns the settings of a topic, if it exists and the caller may describe it.
+func (k *check) config(ctx context.Context, topic string) (_ metadata.TopicConfig, ok bool) {
+	t, err := k.Reader.Writable(topic)
+	if err != nil || !k.Caller.SeesTopic(ctx, topic) {
+		return metadata.TopicConfig{}, false
+	}
+	return t.Config, true
+}
+
+// findings is a bounded list without duplicates.
+type findings []string
+
+func (f *findings) add(format string, args ...any) {
+	if text := fmt.Sprintf(format, args...); len(*f) < maxFindings && !slices.Contains(*f, text) {
+		*f = append(*f, text)
+	}
+}

@@ -1,0 +1,95 @@
+package preflight
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/wasmill/wasmill/core/broker/internal/admin"
+	"github.com/wasmill/wasmill/core/internal/schema/builtin"
+	"github.com/wasmill/wasmill/wasm/abi"
+)
+
+// stage is the check of one stage.
+type stage struct {
+	*admin.Trial
+	check      *check
+	builtin    string // the name of the built-in plugin; empty for any other module
+	input      format
+	afterSplit bool // its input has several records with the key of one source record
+
+	// What the runs have shown.
+	records      int
+	splits       bool // a record became several
+	destinations []*destination
+	oversized    []string
+	faults       []fault
+
+	findings findings
+}
+
+func (k *check) newStage(trial *admin.Trial, input format) *stage {
+	return &stage{Trial: trial, check: k, builtin: builtin.Name(trial.SHA256), input: input}
+}
+
+// examineInput compares the stage's settings with the values that it gets.
+func (s *stage) examineInput(ctx context.Context) {
+	s.checkDecoding()
+	s.checkPaths(ctx)
+}
+
+// examineOutput compares the stage's settings, and what its runs have shown, with its destinations.
+func (s *stage) examineOutput(ctx context.Context) {
+	if s.Place == abi.PlaceView {
+		s.checkView()
+	} else {
+		s.checkDestinations(ctx)
+	}
+}
+
+// parsesValues reports whether the stage looks into values. A condition on a header gets values only to recognize
+// tombstones.
+func (s *stage) parsesValues() bool {
+	if conditions := conditionsOf(s.builtin, s.Stage.Config); conditions != nil {
+		return slices.ContainsFunc(conditions, func(c string) bool { return len(valueOperands(s.builtin, c)) > 0 })
+	}
+	return s.ReadsValue
+}
+
+func (s *stage) checkDecoding() {
+	switch {
+	case !s.Stage.Decode && s.input.framed && s.parsesValues():
+		s.findings.add("the values have a registered schema, but the stage does not decode them and gets binary data; set decode=true")
+	case s.Stage.Decode && s.input.plain && !s.input.assumed && !s.input.framed:
+		s.findings.add("the stage has decode=true, but the values have no registered schema; remove decode=true, " +
+			"or produce with a schema registry serializer")
+	}
+}
+
+// output is the expected format of the values that the stage leaves in the topic.
+func (s *stage) output() format {
+	switch {
+	case s.PlainOutputs:
+		return format{plain: true}
+	case s.Stage.Decode || s.builtin != "" || !s.ReadsValue:
+		return s.input
+	case s.input.plain && !s.input.framed:
+		return format{plain: true, assumed: true}
+	}
+	return format{} // the module may convert the values itself
+}
+
+// sharesKeys reports whether a built-in split has given several outputs the same key.
+func (s *stage) sharesKeys() bool {
+	return s.builtin == "split" || s.afterSplit && s.builtin != "" && s.builtin != "rekey" && !s.PlainOutputs
+}
+
+func (s *stage) checkView() {
+	if s.builtin == "split" || s.splits {
+		s.findings.add("the stage splits records, but a view returns only the first part of each; use a derivation")
+	}
+	if routes := s.configuredRoutes(); len(routes) > 0 {
+		s.findings.add("the stage routes to %s, but a view cannot route; use a write pipeline or a derivation",
+			clip(strings.Join(routes, ", ")))
+	}
+}
