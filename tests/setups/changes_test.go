@@ -3,7 +3,6 @@ package setups
 import (
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -64,36 +63,6 @@ func planReplay(g *generator) *change {
 	}}
 }
 
-func (r *run) replay(n *node) {
-	letters := slices.Concat(n.letters.log...)[n.done:]
-	n.done += len(letters)
-	id, from := fmt.Sprint(r.name, "-", r.now()), r.now()
-	for len(letters) > 0 && r.ctx.Err() == nil {
-		r.until("replay the dead letters", func() error {
-			request := client.Replay{ID: id, Destination: n.output.name, Offset: letters[0].offset, EndOffset: letters[len(letters)-1].offset + 1}
-			res, err := client.ReplayDeadLetters(r.ctx, r.client, n.letters.name, 0, request)
-			if r.heard(res); err != nil {
-				return err
-			}
-			for _, result := range res.Results {
-				if len(letters) == 0 || result.Offset != letters[0].offset {
-					return permanent{fmt.Errorf("there is no dead letter for the result %+v", result)}
-				}
-				l := letters[0]
-				in := input{message: l.message, partition: l.origin, replayed: true, from: from, until: never}
-				in.firstStage, _ = strconv.Atoi(l.Stage)
-				in.Stage, in.Time = "", replayTime
-				in.receipt = map[string]receipt{"rejected": refused, "duplicate": repeated}[string(result.Outcome)]
-				n.replayed, letters = append(n.replayed, in), letters[1:]
-			}
-			if res.Error != nil {
-				return res.Error
-			}
-			return nil
-		})
-	}
-}
-
 // planPauseOnError inserts a stage that stops a derivation, and removes it after the derivation has stopped.
 func planPauseOnError(g *generator) *change {
 	n := oneOf(g, those(g.nodes, func(n *node) bool { return isDerivation(n) && !n.replayable }))
@@ -117,9 +86,11 @@ func planBacklog(g *generator) *change {
 	}
 	pause := func(paused bool) func(*run) {
 		return func(r *run) {
-			r.until("pause or resume "+n.name, func() error {
-				_, err := r.client.AlterDerivation(r.ctx, n.name, client.DerivationChange{Paused: &paused})
-				return err
+			r.replace(n, &version{stages: n.stages}, func() { // like a new version, resuming ends a problem
+				r.until("pause or resume "+n.name, func() error {
+					_, err := r.client.AlterDerivation(r.ctx, n.name, client.DerivationChange{Paused: &paused})
+					return err
+				})
 			})
 		}
 	}

@@ -20,6 +20,9 @@ func (r *run) check() {
 		case inDerivation:
 			r.checkDerivation(n)
 		}
+		if n.letters != nil {
+			r.checkListing(n)
+		}
 	}
 }
 
@@ -70,7 +73,7 @@ func (r *run) watchPipeline() (check func()) {
 		after := r.account(n, 0)
 		disturbed := len(r.cluster.brokers) > 1 || r.cluster.starts() != starts || len(n.versions) > 1 || r.retried ||
 			slices.ContainsFunc(slices.Concat(r.sent...), func(in input) bool { return in.receipt >= repeated })
-		if before != nil && after != nil && !disturbed {
+		if !disturbed {
 			r.compareAccount(n, before, after)
 		}
 	}
@@ -104,15 +107,24 @@ func (r *run) checkDerivation(n *node) {
 	if n.compare(inputs, r.reporter(n.name)); n.tally.records != want {
 		return // the model cannot say what became of some inputs
 	}
-	if a := r.account(n, want); a != nil {
-		r.compareAccount(n, &client.Account{}, a)
-		if a.Discarded.Records != a.Rejected.Records+a.Failed.Records {
-			r.reporter(n.name)(checkAccount, "the discarded records are not the rejected and failed ones: %s", asJSON(a))
-		}
-	}
+	a := r.account(n, want)
+	r.compareAccount(n, &client.Account{}, a)
+	r.checkDiscards(n, a)
 	if n.output.results {
 		r.checkWindows(n)
 	}
+}
+
+// checkDiscards checks that a derivation reports the records that it has discarded since its last change as a problem.
+func (r *run) checkDiscards(n *node, a *client.Account) {
+	report := r.reporter(n.name)
+	switch discarded := a.Discarded.Records; {
+	case discarded != a.Rejected.Records+a.Failed.Records:
+		report(checkAccount, "the discarded records are not the rejected and failed ones: %s", asJSON(a))
+	case discarded == 0 && a.Problem != "", discarded > n.discarded && len(n.versions) == 1 && a.Problem == "":
+		report(checkAccount, "the problem does not match the %d discarded records of this round: %s", discarded-n.discarded, asJSON(a))
+	}
+	n.discarded = a.Discarded.Records
 }
 
 // derived returns a record as the input of a derivation, which cannot have processed it before it was produced.
@@ -139,7 +151,7 @@ func (r *run) await(n *node) {
 				continue
 			}
 			next, stopped := r.derived(pending[0]), s.PauseReason != "" || s.Progress[i].Error != ""
-			if stopped && n.try(n.versions[len(n.versions)-1], &next, none).outcome == paused {
+			if stopped && n.try(n.versions[len(n.versions)-1], &next).outcome == paused {
 				return nil
 			}
 			err = fmt.Errorf("offset %d of partition %d is pending: %s", pending[0].offset, p, asJSON(s))
@@ -155,19 +167,22 @@ func counts(a *client.Account) [paused]client.RecordOutcome {
 }
 
 // account waits until the account of a node has a number of records, and checks that it is consistent.
-func (r *run) account(n *node, records int64) (a *client.Account) {
+func (r *run) account(n *node, records int64) *client.Account {
+	a := new(client.Account)
 	r.until("read the account of "+n.name, func() error {
 		s, err := r.status(n)
-		if a = s.Account; a != nil && (a.Records < records || a.Partial) {
-			return fmt.Errorf("want %d records in %s", records, asJSON(a))
+		switch {
+		case err != nil:
+			return err
+		case s.Account == nil:
+			return permanent{errors.New("the response has no account")}
+		case s.Account.Records < records || s.Account.Partial:
+			return fmt.Errorf("want %d records in %s", records, asJSON(s.Account))
 		}
-		return err
+		a = s.Account
+		return nil
 	})
 	report := r.reporter(n.name)
-	if a == nil {
-		report(checkAccount, "the %s has no account", n.place.name)
-		return nil
-	}
 	var sum int64
 	for o, count := range counts(a) {
 		if sum += count.Records; outcome(o) >= deadLettered && count.Records > 0 && count.LastReason == "" {

@@ -32,15 +32,13 @@ type cluster struct {
 	killed  []*harness.Broker
 }
 
-// startCluster starts brokers that keep their addresses across restarts. For binary, see harness.Options.
-func startCluster(t *testing.T, size int, binary string) *cluster {
+// startCluster starts brokers that keep their addresses across restarts. It sets the options HTTP and Args.
+func startCluster(t *testing.T, size int, o harness.Options) *cluster {
 	c := &cluster{t: t}
 	var urls []string
 	for i := range size {
 		c.kafka = append(c.kafka, peertest.FreeAddress(t))
-		o := harness.Options{Binary: binary, HTTP: peertest.FreeAddress(t), Args: []string{
-			"--kafka", c.kafka[i], "--maintain-every", "200ms", "--log-level", "debug",
-		}}
+		o.HTTP, o.Args = peertest.FreeAddress(t), []string{"--kafka", c.kafka[i], "--maintain-every", "200ms", "--log-level", "debug"}
 		if i > 0 {
 			o.Args = append(o.Args, "--join", urls[0])
 		}

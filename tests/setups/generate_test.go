@@ -48,11 +48,13 @@ type node struct {
 	draw            func() []*stage // generates a version
 	replayable      bool            // its versions differ only in the span that the validation rejects
 
-	versions []*version // those that the inputs of this round may have met
-	state    map[string]bool
-	tally    tally
-	replayed []input // the dead letters that this round has replayed
-	done     int     // the number of dead letters that later replays skip
+	versions  []*version // those that the inputs of this round may have met
+	state     map[string]bool
+	tally     tally
+	replayed  []input // the dead letters that this round has replayed
+	done      int     // the number of dead letters that later replays skip
+	marked    []int64 // the offsets of the dead letters that were replayed to the output
+	discarded int64   // the count in its account after the previous round
 }
 
 func (n *node) destinations() []*topic {
@@ -212,7 +214,8 @@ var branches = table[func(*generator, *topic) bool]{
 		}
 		n := g.node(inDerivation, source, g.topic(g.nextName(), 1))
 		s := piiStage(g, n)
-		s.undecoded, s.mayRefuse, n.output.redacted = true, func(message) bool { return true }, true
+		s.undecoded, n.output.redacted = true, true
+		s.apply = func(*trial, message) ([]message, outcome) { return nil, rejected }
 		n.start(func() []*stage { return []*stage{s} })
 		return true
 	},
@@ -259,8 +262,8 @@ func (g *generator) mixed(n *node, last ...*stage) {
 
 // replayable gives a node versions that differ only in their last stage, so that its dead letters can resume.
 func (g *generator) replayable(n *node) {
-	before := slices.Concat(g.redaction(n), g.someStages(n, 1), []*stage{hashStage(g, n)})
 	n.replayable = true
+	before := slices.Concat(g.redaction(n), g.someStages(n, 1), []*stage{hashStage(g, n)})
 	n.start(func() []*stage { return append(slices.Clone(before), rejectIn(g.span(), g.deadLetters(n))) })
 }
 

@@ -90,7 +90,6 @@ type trial struct {
 	node    *node
 	version *version
 	input   *input
-	doubt   outcome // of the records that a stage may refuse
 	stage   int
 
 	outputs    []output
@@ -125,9 +124,6 @@ func (t *trial) run(index int, m message) {
 	}
 	s := t.version.stages[index]
 	next, problem := s.apply(t, m)
-	if t.doubt != none && s.mayRefuse != nil && s.mayRefuse(m) {
-		next, problem = nil, t.doubt
-	}
 	switch {
 	case problem == none:
 	case s.onError == "pause":
@@ -146,8 +142,8 @@ func (t *trial) run(index int, m message) {
 	}
 }
 
-func (n *node) try(v *version, in *input, doubt outcome) *trial {
-	t := &trial{node: n, version: v, input: in, doubt: doubt, outcome: filtered}
+func (n *node) try(v *version, in *input) *trial {
+	t := &trial{node: n, version: v, input: in, outcome: filtered}
 	if t.run(in.firstStage, in.message); t.refused {
 		t.outputs = nil
 	}
@@ -157,10 +153,8 @@ func (n *node) try(v *version, in *input, doubt outcome) *trial {
 // trials lists every way in which the versions that were active at the time may process an input.
 func (n *node) trials(in *input) (all []*trial) {
 	for _, v := range n.versions {
-		for _, doubt := range []outcome{none, rejected, failed} {
-			if v.from < in.until && in.from < v.until {
-				all = append(all, n.try(v, in, doubt))
-			}
+		if v.from < in.until && in.from < v.until {
+			all = append(all, n.try(v, in))
 		}
 	}
 	if in.optional {
@@ -184,9 +178,6 @@ func (a *tally) add(trials []*trial) {
 	possible := map[outcome]bool{}
 	for _, t := range trials {
 		possible[t.outcome] = true
-		if t.outcome == absorbed {
-			possible[stored] = true // the record may close a window
-		}
 	}
 	a.records++
 	for o := range possible {

@@ -65,7 +65,7 @@ func (r *run) status(n *node) (s status, err error) {
 
 // create adds a node that has no state and an empty account.
 func (r *run) create(n *node) {
-	n.versions, n.state, n.tally = nil, map[string]bool{}, tally{}
+	n.versions, n.state, n.tally, n.discarded = nil, map[string]bool{}, tally{}, 0
 	if n.letters != nil {
 		n.done = len(slices.Concat(n.letters.log...)) // the dead letters so far are those of a deleted node
 	}
@@ -114,4 +114,9 @@ func (r *run) deleteTopic(t *topic) {
 		return ignore(r.client.DeleteTopic(r.ctx, t.name), client.CodeUnknownTopicOrPartition)
 	})
 	t.log = nil
+	for _, n := range r.nodes {
+		if n.output == t {
+			n.marked = nil
+		}
+	}
 }

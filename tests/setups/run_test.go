@@ -47,6 +47,8 @@ type finding struct {
 	check, subject, text string
 }
 
+func (f finding) String() string { return f.check + ": " + f.subject + ": " + f.text }
+
 // The checks that report findings.
 const (
 	checkRequests = "requests"
@@ -54,6 +56,7 @@ const (
 	checkOrder    = "order"
 	checkWindows  = "windows"
 	checkAccount  = "account"
+	checkLetters  = "dead letters"
 	checkSecret   = "secret"
 )
 

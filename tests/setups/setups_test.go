@@ -27,7 +27,7 @@ func TestMain(m *testing.M) {
 	os.Exit(harness.Main(m, os.Stderr))
 }
 
-// The variables of TestRandomSetups.
+// The variables of TestRandomSetups, which runs only if one of the first two is set.
 const (
 	seedVariable    = "WASMILL_SETUPS_SEED"    // the first seed; default: random
 	secondsVariable = "WASMILL_SETUPS_SECONDS" // for how long further set-ups are started; default: 0
@@ -91,8 +91,8 @@ func runSetups(c *cluster, parallel int, next func() (seed uint64, ok bool)) (ru
 }
 
 // runSeeds runs set-ups at the same time on one broker.
-func runSeeds(t *testing.T, binary string, seeds []uint64) []*run {
-	return runSetups(startCluster(t, 1, binary), len(seeds), func() (seed uint64, ok bool) {
+func runSeeds(t *testing.T, o harness.Options, seeds []uint64) []*run {
+	return runSetups(startCluster(t, 1, o), len(seeds), func() (seed uint64, ok bool) {
 		if ok = len(seeds) > 0; ok {
 			seed, seeds = seeds[0], seeds[1:]
 		}
@@ -105,7 +105,7 @@ func reportFindings(t *testing.T, runs []*run) {
 	for _, r := range runs {
 		var text strings.Builder
 		for _, f := range r.findings {
-			fmt.Fprintf(&text, "%s: %s: %s\n", f.check, f.subject, f.text)
+			fmt.Fprintln(&text, f)
 		}
 		if len(r.findings) > 0 {
 			t.Errorf("%s=%d %s=%d\n%s\n%s", seedVariable, r.seed, brokersVariable, len(r.cluster.brokers), r.description, &text)
@@ -129,7 +129,7 @@ func TestEveryKind(t *testing.T) {
 		}
 	}
 	t.Logf("seeds %v", seeds)
-	reportFindings(t, runSeeds(t, "", seeds))
+	reportFindings(t, runSeeds(t, harness.Options{}, seeds))
 }
 
 func TestSeedReproducesTheSetup(t *testing.T) {
@@ -150,8 +150,8 @@ func TestSeedReproducesTheSetup(t *testing.T) {
 // TestRandomSetups runs consecutive seeds until the time is over or one fails. It replaces the cluster regularly, so that
 // the files are searched and the number of partitions stays small.
 func TestRandomSetups(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow; make test-full runs it")
+	if os.Getenv(seedVariable)+os.Getenv(secondsVariable) == "" {
+		t.Skipf("set %s or %s, or run make faults", seedVariable, secondsVariable)
 	}
 	t.Parallel()
 	const parallel, perCluster = 4, 12
@@ -162,7 +162,7 @@ func TestRandomSetups(t *testing.T) {
 	for more() && !t.Failed() {
 		t.Run(fmt.Sprintf("%s=%d", seedVariable, seed), func(t *testing.T) {
 			last := seed + perCluster
-			reportFindings(t, runSetups(startCluster(t, int(setting(t, brokersVariable, 3)), ""), parallel, func() (uint64, bool) {
+			reportFindings(t, runSetups(startCluster(t, int(setting(t, brokersVariable, 3)), harness.Options{}), parallel, func() (uint64, bool) {
 				if seed == last || !more() {
 					return 0, false
 				}

@@ -17,8 +17,6 @@ type stage struct {
 
 	// apply returns the records for the next stage, and rejected or failed if on_error applies.
 	apply func(*trial, message) ([]message, outcome)
-	// mayRefuse selects the records that the broker may reject or fail instead. It is nil if there are none.
-	mayRefuse func(message) bool
 }
 
 // modules are the built-in plugins that the stages use.
@@ -30,7 +28,7 @@ type drawStage func(*generator, *node) *stage
 // stageKinds can appear in any order, and come and go with the versions of a node.
 var stageKinds = table[drawStage]{
 	"filter": filterStage, "hash": hashStage, "validate": validateStage, "split": splitStage, "route": routeStage,
-	"route to a missing topic": misrouteStage,
+	"route to a missing topic": misrouteStage, "unique ids": uniqueIDStage,
 }
 
 // redactions remove the secret. A node that has one keeps it as the first stage of all its versions.
@@ -133,13 +131,9 @@ func routeTo(g *generator, n *node, to *topic) *stage {
 	}}
 }
 
-// maskStage names the field as the first schema does. After a rename, it must mask the field or refuse the record.
-func maskStage(g *generator, _ *node) *stage {
-	return &stage{
-		module: "redact", config: `{"mask":["card","parts.card"]}`,
-		apply:     replaceCards(func(string) string { return "[redacted]" }),
-		mayRefuse: func(m message) bool { return g.schemas[m.Schema].card != "card" },
-	}
+// maskStage names the field as the first schema does, and must follow its renames.
+func maskStage(*generator, *node) *stage {
+	return &stage{module: "redact", config: `{"mask":["card","parts.card"]}`, apply: replaceCards(func(string) string { return "[redacted]" })}
 }
 
 func piiStage(g *generator, _ *node) *stage {
@@ -159,6 +153,17 @@ func replaceCards(replace func(string) string) func(*trial, message) ([]message,
 		}
 		return keep(m)
 	}
+}
+
+// uniqueIDStage keeps every record, unless its state is ahead of the derivation's position. It comes and goes before
+// uniqueStage, which must keep its own state. A dead letter cannot resume before a stage with state.
+func uniqueIDStage(_ *generator, n *node) *stage {
+	if n.place != inDerivation || n.replayable {
+		return nil
+	}
+	return &stage{module: "unique", config: `{"by":"value.id","within":"36500d"}`, apply: func(_ *trial, m message) ([]message, outcome) {
+		return keep(m)
+	}}
 }
 
 // uniqueStage must be the last stage, so that the output shows what it has remembered.
