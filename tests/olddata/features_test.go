@@ -42,6 +42,11 @@ func checkFeatures(t *testing.T, c *client.Client, version int) {
 		checkState(t, c)
 		checkAllWrites(t, c)
 	}
+	if version >= 10 {
+		checkWatermarks(t, c)
+		checkPausedAtRecord(t, c)
+		checkReplayMarks(t, c)
+	}
 }
 
 func succeed(t *testing.T, err error) {

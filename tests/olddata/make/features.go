@@ -24,6 +24,7 @@ var (
 	beforeRestart = []feature{
 		{3, resumedDerivation}, {3, group}, {4, restrictedView}, {5, compactedTopic}, {5, haltedDerivation},
 		{9, statefulDerivation}, {9, allWrites},
+		{10, stageIDs}, {10, watermarks}, {10, pausedAtRecord}, {10, replayMarks},
 	}
 	beforeKill = []feature{{9, laterVisits}, {5, queue}, {5, transactions}}
 )
