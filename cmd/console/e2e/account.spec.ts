@@ -79,4 +79,11 @@ test("a derivation that paused itself shows the reason and can be resumed", asyn
   await button(page, "Resume derivation checker").click();
   await expect.poll(() => broker.cli(["consume", "checked"])).toContain('{"total":3}');
   await expect(button(page, "Resume derivation checker")).toBeHidden();
+
+  // The purge has deleted two records that the derivation had not read.
+  await expect(page.getByRole("alert")).toContainText(/2 records were discarded.*Raise the source's retention/s);
+  await page.goto(broker.ui("/topics/orders"));
+  await button(page, "Pause checker").click();
+  await button(page, "Resume checker").click();
+  await expect(rows(page, "Transforms")).toContainText([/Active.*2 stored, 2 missed/s]);
 });

@@ -62,6 +62,7 @@ test("lists dead letters with their causes and replays them", async ({ page, bro
   await page.goto(broker.ui("/topics/orders/dead-letters"));
   await expect(letters).toHaveCount(6);
   await expect(letters.filter({ hasText: "Replayed" })).toHaveCount(5);
+  await screenshot(page, "dead-letters-replayed");
 });
 
 test("replays only with the user's own permissions", async ({ page, secureBroker: broker }) => {

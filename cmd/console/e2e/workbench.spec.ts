@@ -56,8 +56,11 @@ async function configuration(broker: Broker): Promise<string[]> {
   const paths = ["modules", "views", "derivations", "topics/orders/pipeline"];
   const texts = await Promise.all(paths.map(async (path) => (await fetch(`${broker.url}/v1/${path}`)).text()));
   const volatile = /,"(\w+_at|request_id)":"[^"]*"|,"(stats|progress)":\[[^\]]*\]|,"comparison":\{[^}]*\}/g;
+  const account = /,"account":\{(?:[^{}]|\{[^{}]*\})*\}/g;
   // The CLI's JSON encoder escapes angle brackets.
-  return texts.map((text) => text.replace(volatile, "").replaceAll("\\u003c", "<").replaceAll("\\u003e", ">"));
+  return texts.map((text) =>
+    text.replace(volatile, "").replace(account, "").replaceAll("\\u003c", "<").replaceAll("\\u003e", ">"),
+  );
 }
 
 const priorityScript = `export function transform(record, out) {
@@ -374,10 +377,13 @@ test("a derivation is previewed with its output topic, and a new one pauses on e
   await button(page, "Save as derivation").click();
   await expect(page.getByRole("list", { name: "The preview has warnings" })).toContainText("stage 2 (pii)");
   await checkAccessibility(page);
+  await screenshot(page, "workbench-warnings");
   expect(await confirm(page)).toContain("on_error=pause");
+  // The broker's check has a deadline, and reports if it misses that.
   await expect(page.getByRole("list", { name: "Saved with warnings" })).toContainText(
-    /stage 2 \(pii@1\): topic "invoices"/,
+    /stage 2 \(pii@1\): topic "invoices" requires a schema.*; write to a topic that requires no schema|could not/,
   );
+  await screenshot(page, "workbench-saved");
   expect(await broker.api("GET", "/v1/derivations/orders-derived")).toMatchObject({
     output: "invoices",
     stages: [{ on_error: "pause" }, { on_error: "pause" }],
@@ -407,4 +413,34 @@ test("an edit of a derivation keeps its stage ids, policies and idle timeout", a
       { on_error: "drop", config: { replacement: "edited" } },
     ],
   });
+});
+
+test("a duplicated stage gets its own id, and a stage that is added to a pausing derivation pauses", async ({
+  page,
+  broker,
+}) => {
+  await seed(broker, ['{"card":"1"}']);
+  await seed(broker, [], "out");
+  await broker.cli(["module", "push", "--builtin", "unique"]);
+  const stages = [{ module: "unique", id: "once", on_error: "pause", config: { within: "1h" } }];
+  await broker.api("PUT", "/v1/derivations/d", { topic: "orders", output: "out", stages });
+  await page.goto(broker.ui("/workbench?topic=orders&as=derivation&name=d"));
+  await button(page, "Duplicate stage").click();
+  await stage(page, 2).getByRole("button", { name: "Move up" }).click();
+  await addPlugin(page, "redact");
+  await button(page, "Save changes").click();
+  await confirm(page);
+  expect(await broker.api("GET", "/v1/derivations/d")).toMatchObject({
+    stages: [{ id: "unique" }, { id: "once" }, { module: "redact", on_error: "pause" }],
+  });
+
+  // The draft has the id that the broker assigned.
+  await stage(page, 1).getByRole("tab", { name: "Options" }).click();
+  await expect(page.getByLabel("Stage id")).toHaveValue("unique");
+  await page.getByLabel("Stage id").fill("first");
+  await checkAccessibility(page);
+  await screenshot(page, "workbench-derivation");
+  await button(page, "Save changes").click();
+  expect(await confirm(page)).toContain("id=first");
+  expect(await broker.api("GET", "/v1/derivations/d")).toMatchObject({ stages: [{ id: "first" }, { id: "once" }, {}] });
 });

@@ -88,7 +88,9 @@ function DeadLetters({ topic, destinations, all }: { topic: string; destinations
 export default function DeadLettersPage() {
   const topic = useParam("topic");
   const listed = useApi<{ topics: Topic[] }>("/v1/topics", { refresh: false });
-  const all = listed.isFetched ? (listed.data?.topics ?? []).filter(({ name }) => !name.startsWith("__")) : undefined;
+  const all = listed.isFetched
+    ? (listed.data?.topics ?? []).filter((t) => !t.view_of && !t.name.startsWith("__"))
+    : undefined;
   const destinations = useDeadLetterTopics(topic, all);
   return (
     <>

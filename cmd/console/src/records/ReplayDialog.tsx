@@ -110,6 +110,8 @@ export function ReplayDialog({ topic, target, onClose }: { topic: string; target
   });
 
   const scope = target.partition === undefined ? topic : `partition ${target.partition} of ${topic}`;
+  // Without a chosen stage, a dead letter of a derivation's later stage resumes in that derivation.
+  const copies = causes.some((c) => c.kind !== "pipeline" && c.topic === destination && (!c.stage || fromStage !== ""));
   const locked = started || run.isPending;
   return (
     <Dialog title={target.single ? `Replay dead letter ${first?.id}` : "Replay dead letters"} onClose={onClose} wide>
@@ -155,7 +157,7 @@ export function ReplayDialog({ topic, target, onClose }: { topic: string; target
         checked={again}
         onChange={(event) => setAgain(event.target.checked)}
       />
-      {!started && causes.some((cause) => cause.kind !== "pipeline" && !cause.stage && cause.topic === destination) && (
+      {!started && copies && (
         <Notice tone="warning">
           The records of derivations and queues are still in {destination}. Every consumer will read a second copy.
         </Notice>

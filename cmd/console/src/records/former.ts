@@ -25,7 +25,7 @@ async function hasLettersOf(source: string, topic: string, signal: AbortSignal):
 export async function findFormerDeadLetterTopics(source: string, all: Topic[], signal: AbortSignal): Promise<string[]> {
   const score = (name: string) => 2 * Number(usualName.test(name)) + Number(name.includes(source));
   const names = all
-    .filter(({ name, records, view_of }) => name !== source && !view_of && records > 0)
+    .filter(({ name, records }) => name !== source && records > 0)
     .map(({ name }) => name)
     .sort((a, b) => score(b) - score(a))
     .slice(0, maxTopics);

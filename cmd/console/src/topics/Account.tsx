@@ -36,7 +36,7 @@ function Details({ account }: { account: Account }) {
         columns={[
           { header: "Outcome", cell: (row) => row.label, width: "130px" },
           { header: "Records", cell: (row) => formatInt(row.records), numeric: true, width: "130px" },
-          { header: "Last", cell: (row: RecordOutcome) => row.last_at && formatTime(row.last_at), width: "170px" },
+          { header: "Last", cell: (row: RecordOutcome) => row.last_at && formatTime(row.last_at), width: "190px" },
           { header: "Last reason", cell: (row) => <span className="account-reason">{reasonOf(row)}</span> },
         ]}
       />
@@ -59,7 +59,7 @@ export function AccountSummary({ name, account }: { name: string; account: Accou
   const text = account.partial ? `${counts} (incomplete)` : counts;
   const reason = lastReason(account);
   return (
-    <div className="account">
+    <div className="account-summary">
       <button
         type="button"
         className="account-counts truncate"

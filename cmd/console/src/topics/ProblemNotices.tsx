@@ -39,7 +39,7 @@ export function ProblemNotices({ kind, name, transform }: NamedTransform) {
             {kindLabels[kind]} {name}
           </Link>
           : {problem.message}
-          <div className="small">{remedyOf(kind, problem)}</div>
+          <div className="small">{remedyOf(kind, problem, transform.account)}</div>
         </div>
         {problem.state === "Paused" && <ResumeButton name={name} />}
       </div>

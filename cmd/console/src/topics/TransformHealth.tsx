@@ -12,7 +12,12 @@ export function TransformHealth({ url }: { url: string }) {
   return (
     <>
       <ProblemNotices kind={kind} name={name} transform={transform} />
-      {transform.account && <AccountSummary name={name} account={transform.account} />}
+      {transform.account && (
+        <div className="account-line">
+          <span className="muted">Records</span>
+          <AccountSummary name={name} account={transform.account} />
+        </div>
+      )}
     </>
   );
 }

@@ -1,9 +1,16 @@
 // The problems of pipelines, views and derivations, by the rules of "wasmill status".
-import type { Derivation, Pipeline, TransformKind, View } from "./types";
+import type { Account, Derivation, Pipeline, TransformKind, View } from "./types";
 
 export interface Problem {
   state: "Paused" | "Failing" | "Discarding";
   message: string;
+}
+
+/** The problem of an account, with the reason of the last discarded record. */
+function discardsOf(account: Account | undefined): string | undefined {
+  if (!account?.problem) return undefined;
+  const reason = account.discarded.last_reason ?? "";
+  return account.problem.includes(reason) ? account.problem : `${account.problem}: ${reason}`;
 }
 
 /** The problems of a transform, the most urgent first. */
@@ -16,7 +23,7 @@ export function problemsOf(transform: Pipeline | View | Derivation): Problem[] {
     ["Paused", pause],
     ["Failing", transform.error ?? (open && `${open.module} fails on all records: ${open.last_error}`)],
     ...[...errors].map((error): ["Failing", string | undefined] => ["Failing", error]),
-    ["Discarding", transform.account?.problem],
+    ["Discarding", discardsOf(transform.account)],
   ];
   return found.flatMap(([state, message]) => (message ? [{ state, message }] : []));
 }
@@ -24,10 +31,22 @@ export function problemsOf(transform: Pipeline | View | Derivation): Problem[] {
 const discardRemedies: Record<TransformKind, string> = {
   pipeline: "Fix the stage. The on_error policies reject and dead_letter prevent such losses.",
   view: "The topic still has the records. Fix the stage and read them again.",
-  derivation: "Fix the stage and replay the records. The on_error policies pause and dead_letter prevent such losses.",
+  derivation:
+    "Fix the stage and replay the records. The on_error policies pause and dead_letter prevent such losses. " +
+    "To accept the loss, pause and resume the derivation.",
 };
 
-export function remedyOf(kind: TransformKind, { state }: Problem): string | undefined {
+const missedRemedy =
+  "The records were deleted before the derivation read them. Raise the source's retention, and watch the lag. " +
+  "To accept the loss, pause and resume the derivation.";
+
+/** Whether the last discarded records were missed, rather than lost by a stage. */
+function lastMissed({ missed, discarded }: Account): boolean {
+  return missed.last_at !== undefined && missed.last_at === discarded.last_at;
+}
+
+export function remedyOf(kind: TransformKind, { state }: Problem, account?: Account): string | undefined {
   if (state === "Paused") return "The derivation has paused itself. Change its stages, or fix the cause and resume it.";
-  return state === "Discarding" ? discardRemedies[kind] : undefined;
+  if (state !== "Discarding") return undefined;
+  return account && lastMissed(account) ? missedRemedy : discardRemedies[kind];
 }

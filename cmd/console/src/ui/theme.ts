@@ -6,14 +6,18 @@ const storageKey = "wasmill.theme";
 const systemDark = matchMedia("(prefers-color-scheme: dark)");
 const listeners = new Set<() => void>();
 
-function currentTheme(): Theme {
+function preferredTheme(): Theme {
   const chosen = localStorage.getItem(storageKey);
   if (chosen === "light" || chosen === "dark") return chosen;
   return systemDark.matches ? "dark" : "light";
 }
 
+// Rendering must not read systemDark.matches: in Chromium, that can suppress a pending change event.
+let theme: Theme;
+
 function applyTheme(): void {
-  document.documentElement.dataset["theme"] = currentTheme();
+  theme = preferredTheme();
+  document.documentElement.dataset["theme"] = theme;
   listeners.forEach((notify) => notify());
 }
 
@@ -29,7 +33,7 @@ export function setTheme(theme: Theme): void {
 }
 
 export function useTheme(): Theme {
-  return useSyncExternalStore(subscribe, currentTheme);
+  return useSyncExternalStore(subscribe, () => theme);
 }
 
 /** The nonce that a style element needs under the content security policy. */

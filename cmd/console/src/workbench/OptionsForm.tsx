@@ -17,7 +17,7 @@ const policies = [
   ["pause", "Pause the derivation"],
 ];
 
-export function OptionsForm({ stage, place, onChange }: Props & { place: Place }) {
+export function OptionsForm({ stage, place, proposed, onChange }: Props & { place: Place; proposed?: string }) {
   const { options } = stage;
   const set = (change: StageOptions) => onChange({ ...stage, options: { ...options, ...change } });
   const limit = (name: keyof Limits, label: string) => (
@@ -67,7 +67,7 @@ export function OptionsForm({ stage, place, onChange }: Props & { place: Place }
       <Field label="On error">
         <select value={options.on_error ?? ""} onChange={(e) => setPolicy(e.target.value)}>
           {policies
-            .filter(([value]) => allowsPolicy(place, value))
+            .filter(([value]) => (value ? allowsPolicy(place, value) : !proposed))
             .map(([value, label]) => (
               <option key={value} value={value}>
                 {label}
@@ -80,6 +80,16 @@ export function OptionsForm({ stage, place, onChange }: Props & { place: Place }
           <input
             value={options.dead_letter_topic ?? ""}
             onChange={(e) => set({ dead_letter_topic: e.target.value || undefined })}
+          />
+        </Field>
+      )}
+      {place === "derivation" && (
+        <Field label="Stage id" hint="A stage keeps its state under this id">
+          <input
+            placeholder="Automatic"
+            spellCheck={false}
+            value={options.id ?? ""}
+            onChange={(e) => set({ id: e.target.value.trim() || undefined })}
           />
         </Field>
       )}

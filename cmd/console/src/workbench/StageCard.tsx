@@ -1,4 +1,4 @@
-import { ArrowDown, ArrowUp, Trash2 } from "lucide-react";
+import { ArrowDown, ArrowUp, Copy, Trash2 } from "lucide-react";
 import { lazy, Suspense, useState } from "react";
 import { useAction } from "../api";
 import { Badge, Button, ErrorNotice, formatCompact, Loading, Notice, Tabs } from "../ui";
@@ -16,6 +16,7 @@ interface Props {
   stage: Stage;
   number: number;
   place: Place;
+  proposed?: string;
   report?: StageReport;
   /** Why the stage cannot run. */
   error?: string;
@@ -24,6 +25,7 @@ interface Props {
   onChange: (stage: Stage) => void;
   onMoveUp?: () => void;
   onMoveDown?: () => void;
+  onDuplicate?: () => void;
   onRemove: () => void;
 }
 
@@ -35,12 +37,14 @@ export function StageCard({
   stage,
   number,
   place,
+  proposed,
   report,
   error,
   failure,
   onChange,
   onMoveUp,
   onMoveDown,
+  onDuplicate,
   onRemove,
 }: Props) {
   const { source, config } = stage;
@@ -76,6 +80,9 @@ export function StageCard({
         <Button small variant="ghost" aria-label="Move down" disabled={!onMoveDown} onClick={onMoveDown}>
           <ArrowDown />
         </Button>
+        <Button small variant="ghost" aria-label="Duplicate stage" disabled={!onDuplicate} onClick={onDuplicate}>
+          <Copy />
+        </Button>
         <Button small variant="ghost" aria-label="Remove stage" onClick={onRemove}>
           <Trash2 />
         </Button>
@@ -103,7 +110,7 @@ export function StageCard({
               onChange={(text) => onChange({ ...stage, config: text })}
             />
           )}
-          {tab === "options" && <OptionsForm stage={stage} place={place} onChange={onChange} />}
+          {tab === "options" && <OptionsForm stage={stage} place={place} proposed={proposed} onChange={onChange} />}
         </Suspense>
         {source.kind === "module" && !fields && (
           <div>

@@ -2,7 +2,7 @@ import { Blocks, Braces, Package } from "lucide-react";
 import { useState } from "react";
 import { useApi } from "../api";
 import { Button, Dialog, Empty, formatBytes, Loaded } from "../ui";
-import { maxStages, newStage, type Place, type Plugin, type Stage } from "./model";
+import { duplicate, maxStages, newStage, type Place, type Plugin, type Stage } from "./model";
 import { starterScript } from "./script";
 import { StageCard } from "./StageCard";
 import type { PreviewState } from "./usePreview";
@@ -10,12 +10,14 @@ import type { PreviewState } from "./usePreview";
 interface Props {
   topic: string;
   place: Place;
+  /** The on_error policy of the stages that set none, if it is not the broker's default. */
+  proposed?: string;
   stages: Stage[];
   state: PreviewState;
   onChange: (stages: Stage[]) => void;
 }
 
-export function StageList({ topic, place, stages, state, onChange }: Props) {
+export function StageList({ topic, place, proposed, stages, state, onChange }: Props) {
   const [choosing, setChoosing] = useState<"plugin" | "module">();
   function add(stage: Stage) {
     onChange([...stages, stage]);
@@ -41,12 +43,14 @@ export function StageList({ topic, place, stages, state, onChange }: Props) {
             stage={stage}
             number={i + 1}
             place={place}
+            proposed={proposed}
             report={report?.module === stage.module ? report : undefined}
             error={state.error?.stage === i ? state.error.message : undefined}
             failure={notes.find((note) => note.stage === i && note.message.includes(".js:"))?.message}
             onChange={(changed) => onChange(stages.with(i, changed))}
             onMoveUp={i > 0 ? moveTo(i - 1) : undefined}
             onMoveDown={i < stages.length - 1 ? moveTo(i + 1) : undefined}
+            onDuplicate={full ? undefined : () => onChange(stages.toSpliced(i + 1, 0, duplicate(stage)))}
             onRemove={() => onChange(stages.toSpliced(i, 1))}
           />
         );

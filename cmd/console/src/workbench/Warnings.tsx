@@ -6,7 +6,7 @@ export function Warnings({ title, warnings }: { title: string; warnings: string[
   return (
     <Notice tone="warning">
       {title}:
-      <ul aria-label={title}>
+      <ul className="wb-warnings" aria-label={title} tabIndex={0}>
         {warnings.map((text) => (
           <li key={text}>{text}</li>
         ))}

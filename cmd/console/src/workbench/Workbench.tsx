@@ -7,7 +7,7 @@ import { Badge, Button, CodeBlock, Empty, ErrorState, Field, Loading, Notice, to
 import { fetchPipeline, perform, urlOf, type Action } from "./action";
 import { ActionDialog, actionOf, type Intent } from "./ActionDialog";
 import { commandOf } from "./command";
-import { checkStages, forPlace, type Pipeline, type Place, type Stage } from "./model";
+import { checkStages, forPlace, withAssignedIDs, type Pipeline, type Place, type Stage } from "./model";
 import { PreviewPane } from "./PreviewPane";
 import { Rollout } from "./Rollout";
 import type { Topic } from "./samples";
@@ -42,6 +42,10 @@ const results = {
 };
 
 const noStages: Stage[] = [];
+
+/** The API's warnings count stages from 0, and the workbench from 1. */
+const renumber = (warning: string) =>
+  warning.replace(/(?<=^(?:could not check )?(?:candidate )?stage )\d+/, (n) => String(Number(n) + 1));
 
 /** Edits the topic's write pipeline or, if the address has a name, that view or derivation. */
 export function Workbench({ topic }: { topic: Topic }) {
@@ -100,6 +104,9 @@ function Bench({ topic, place, url, pipeline }: BenchProps) {
   const output = place === "derivation" ? (pipeline?.output ?? newOutput) : undefined;
   const deployedVersion = pipeline?.version ?? 0;
   const stages = draft?.stages ?? pipeline?.candidate?.stages ?? pipeline?.stages ?? noStages;
+  // A stage that is added to a derivation that pauses must not discard records either.
+  const pauses = place === "derivation" && (!replaces || pipeline?.stages.some((s) => s.options.on_error === "pause"));
+  const proposed = pauses ? "pause" : undefined;
   const version = draft?.version ?? deployedVersion;
   const conflict = replaces && version !== deployedVersion;
 
@@ -108,9 +115,9 @@ function Bench({ topic, place, url, pipeline }: BenchProps) {
     !pipeline?.name && Boolean(pipeline?.stages.length),
   );
   const input = useMemo(() => {
-    const adapted = forPlace(stages, place, newDerivation ? "pause" : undefined);
+    const adapted = forPlace(stages, place, proposed);
     return { topic: topic.name, place, output, stages: adapted, samples, retries };
-  }, [topic.name, place, output, newDerivation, stages, samples, retries]);
+  }, [topic.name, place, output, proposed, stages, samples, retries]);
   const state = usePreview(input);
 
   const intentOf = (kind: Intent["kind"]): Intent => ({
@@ -126,15 +133,17 @@ function Bench({ topic, place, url, pipeline }: BenchProps) {
   }
   async function submit(action: Action) {
     const result = await perform(action);
-    // The API counts stages from 0, and the workbench from 1.
-    const renumber = (text: string) =>
-      text.replace(/^(candidate )?stage (\d+)/, (_, of: string = "", n: string) => `${of}stage ${Number(n) + 1}`);
     setSavedWarnings((result?.warnings ?? []).map(renumber));
     if (!replaces) return setCreated(result);
     const queryKey = ["workbench", url];
     await queryClient.cancelQueries({ queryKey });
     queryClient.setQueryData(queryKey, result && { ...result, warnings: [] });
-    setDraft((old) => (old?.version === action.version ? { ...old, version: result?.version ?? 0 } : old));
+    const sent = action.kind === "derive" ? action.stages : [];
+    setDraft((old) =>
+      old?.version === action.version
+        ? { stages: withAssignedIDs(old.stages, sent, result?.stages ?? []), version: result?.version ?? 0 }
+        : old,
+    );
     toast(results[action.kind]);
   }
 
@@ -222,6 +231,7 @@ function Bench({ topic, place, url, pipeline }: BenchProps) {
             key={`${discards} ${version}`}
             topic={topic.name}
             place={place}
+            proposed={proposed}
             stages={input.stages}
             state={state}
             onChange={(changed) => setDraft({ stages: changed, version })}

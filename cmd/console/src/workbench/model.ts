@@ -137,11 +137,20 @@ export function allowsPolicy(place: Place, policy: string | undefined): boolean 
   return !((policy === "reject" && place !== "write") || (policy === "pause" && place !== "derivation"));
 }
 
-/** Replaces the policies that are unset, or that the place lacks, with `proposed` or else the broker's default. */
+/** Replaces the policies that are unset, or that the place lacks, with `proposed`. Only a derivation keeps stage ids. */
 export function forPlace(stages: readonly Stage[], place: Place, proposed?: string): Stage[] {
   return stages.map((s) => {
     const on_error = (allowsPolicy(place, s.options.on_error) ? s.options.on_error : undefined) ?? proposed;
-    return on_error === s.options.on_error ? s : { ...s, options: { ...s.options, on_error } };
+    const id = place === "derivation" ? s.options.id : undefined;
+    return { ...s, options: { ...s.options, on_error, id } };
+  });
+}
+
+/** Gives stages the ids that the broker assigned when `sent` was stored as `stored`, so later edits keep their state. */
+export function withAssignedIDs(stages: readonly Stage[], sent: readonly Stage[], stored: readonly Stage[]): Stage[] {
+  return stages.map((s) => {
+    const id = s.options.id ?? stored[sent.findIndex((other) => other.id === s.id)]?.options.id;
+    return { ...s, options: { ...s.options, id } };
   });
 }
 
@@ -177,4 +186,9 @@ export function checkStages(stages: readonly Stage[]): StageError | undefined {
 
 export function newStage(module: string, source: Source, config = ""): Stage {
   return { id: crypto.getRandomValues(new Uint32Array(2)).join("-"), module, source, config, options: {} };
+}
+
+/** A copy of a stage. It has no id, because the state stays with the original. */
+export function duplicate({ module, source, config, options }: Stage): Stage {
+  return { ...newStage(module, source, config), options: { ...options, id: undefined } };
 }
