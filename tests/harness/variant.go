@@ -3,6 +3,8 @@
 package harness
 
 import (
+	"cmp"
+	"encoding/json"
 	"fmt"
 	"os"
 	"os/exec"
@@ -23,9 +25,15 @@ type Change struct {
 func Variant(tb testing.TB, c Change) (bin string) {
 	tb.Helper()
 	if c.Module == "" {
-		return buildVariant(tb, "-overlay", "overlay.json", c.overlay)
+		return CombinedVariant(tb, c)
 	}
 	return buildVariant(tb, "-modfile", "go.mod", c.apply)
+}
+
+// CombinedVariant is Variant with several changes to Wasmill itself, which are made in order.
+func CombinedVariant(tb testing.TB, changes ...Change) (bin string) {
+	tb.Helper()
+	return buildVariant(tb, "-overlay", "overlay.json", func(root, dir string) error { return overlayChanges(root, dir, changes) })
 }
 
 // buildVariant builds the binary with a flag of go build that names a file, which prepare writes into dir.
@@ -77,13 +85,22 @@ func (c Change) apply(root, dir string) error {
 	return os.WriteFile(filepath.Join(dir, "go.mod"), requirements, 0o600)
 }
 
-// overlay writes an overlay.json in which a changed copy takes the place of the file.
-func (c Change) overlay(root, dir string) error {
-	file, changed := filepath.Join(root, c.File), filepath.Join(dir, "changed.go")
-	if err := replaceOnce(file, changed, c.Old, c.New); err != nil {
+// overlayChanges writes an overlay.json in which changed copies take the place of the files.
+func overlayChanges(root, dir string, changes []Change) error {
+	files := map[string]string{}
+	for i, c := range changes {
+		file := filepath.Join(root, c.File)
+		from := cmp.Or(files[file], file)
+		files[file] = filepath.Join(dir, fmt.Sprintf("changed%d.go", i))
+		if err := replaceOnce(from, files[file], c.Old, c.New); err != nil {
+			return err
+		}
+	}
+	text, err := json.Marshal(map[string]any{"Replace": files})
+	if err != nil {
 		return err
 	}
-	return os.WriteFile(filepath.Join(dir, "overlay.json"), fmt.Appendf(nil, `{"Replace":{%q:%q}}`, file, changed), 0o600)
+	return os.WriteFile(filepath.Join(dir, "overlay.json"), text, 0o600)
 }
 
 // replaceOnce copies a file with a replacement for a text that occurs once in it.

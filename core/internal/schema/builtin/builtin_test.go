@@ -3,6 +3,7 @@ package builtin
 import (
 	"crypto/sha256"
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/wasmill/wasmill/plugins"
@@ -20,6 +21,19 @@ func TestModulesAreRecognizedByContent(t *testing.T) {
 	} {
 		if got := Name(hash); got != want {
 			t.Errorf("Name(%s) = %q, want %q", hash, got, want)
+		}
+	}
+}
+
+// A stored module that a later release does not recognize would stop following renamed fields.
+func TestLaterReleasesRecognizeTheCurrentPlugins(t *testing.T) {
+	for _, name := range plugins.Names() {
+		module, err := plugins.Module(name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if line := fmt.Sprintf("%x %s", sha256.Sum256(module), name); !strings.Contains(released, line) {
+			t.Errorf("append to released.txt: %s", line)
 		}
 	}
 }

@@ -61,7 +61,12 @@ func (h *Health) examineStages(what, name, loadError string, failures []client.S
 }
 
 func (h *Health) examineAccount(what, name string, a *client.Account) {
-	if a != nil && a.Problem != "" {
-		h.Problems = append(h.Problems, problem{What: what, Name: name, Error: a.Problem, Remedy: fmt.Sprintf(discardRemedies[what], name)})
+	if a == nil || a.Problem == "" {
+		return
 	}
+	text := a.Problem
+	if reason := a.Discarded.LastReason; reason != "" {
+		text += ": " + reason
+	}
+	h.Problems = append(h.Problems, problem{What: what, Name: name, Error: text, Remedy: fmt.Sprintf(discardRemedies[what], name)})
 }
