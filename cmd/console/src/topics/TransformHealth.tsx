@@ -14,7 +14,7 @@ export function TransformHealth({ url }: { url: string }) {
       <ProblemNotices kind={kind} name={name} transform={transform} />
       {transform.account && (
         <div className="account-line">
-          <span className="muted">Records</span>
+          <span className="muted">Outcomes</span>
           <AccountSummary name={name} account={transform.account} />
         </div>
       )}
