@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"slices"
 	"strconv"
 	"time"
@@ -124,8 +125,18 @@ func (r *run) kafkaOptions(more ...kgo.Opt) []kgo.Opt {
 		kgo.SeedBrokers(r.cluster.kafka...), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ManualFlushing(),
 		kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.MetadataMinAge(retryEvery), kgo.AlwaysRetryEOF(),
 		kgo.RetryBackoffFn(func(int) time.Duration { return retryEvery }), kgo.RequestRetries(1<<30), kgo.RetryTimeout(patience),
-		kgo.UnknownTopicRetries(-1), kgo.RequestTimeoutOverhead(time.Minute),
+		kgo.UnknownTopicRetries(-1), kgo.RequestTimeoutOverhead(time.Minute), kgo.Dialer(dial),
 	)
+}
+
+// dial reports a refused connection as a closed one, which the Kafka client retries. It would otherwise give up on a
+// commit while the coordinator restarts, and leave its outcome unknown.
+func dial(ctx context.Context, network, address string) (net.Conn, error) {
+	conn, err := new(net.Dialer).DialContext(ctx, network, address)
+	if err != nil && ctx.Err() == nil {
+		return nil, fmt.Errorf("%s: %w", err.Error(), net.ErrClosed)
+	}
+	return conn, err
 }
 
 // produceKafka sends one batch to each partition. A pipeline that rejects a record refuses its whole batch.
@@ -217,7 +228,7 @@ func (r *run) ends(name string, partitions int32) (ends []int64, err error) {
 func consumeHTTP(r *run, name string, ends []int64) (all []*kgo.Record, err error) {
 	for p, end := range ends {
 		for next := int64(0); next < end; {
-			fetch := client.PartitionFetch{Topic: name, Partition: int32(p), Offset: strconv.FormatInt(next, 10), Wait: time.Second}
+			fetch := client.PartitionFetch{Topic: name, Partition: int32(p), Offset: strconv.FormatInt(next, 10), Wait: retryEvery}
 			res, err := r.client.FetchPartition(r.ctx, fetch)
 			if err != nil {
 				return nil, err

@@ -119,6 +119,7 @@ func newRun(c *cluster, s *setup) *run {
 	return r
 }
 
+// execute ends after the first round with a finding, because later rounds would report its consequences.
 func (r *run) execute() {
 	timeout := time.AfterFunc(patience, r.stop)
 	defer timeout.Stop()
@@ -129,7 +130,7 @@ func (r *run) execute() {
 	for _, n := range r.nodes {
 		r.create(n)
 	}
-	for i := 0; i < len(r.rounds) && r.ctx.Err() == nil; i++ {
+	for i := 0; i < len(r.rounds) && r.ctx.Err() == nil && len(r.findings) == 0; i++ {
 		timeout.Reset(patience)
 		r.round = i
 		r.play(r.rounds[i])

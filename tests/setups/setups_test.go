@@ -141,7 +141,7 @@ func TestSeedReproducesTheSetup(t *testing.T) {
 		return s.String() + text
 	}
 	for seed := range uint64(20) {
-		if content(generate(seed)) != content(generate(seed)) {
+		if first, second := generate(seed), generate(seed); content(first) != content(second) {
 			t.Errorf("seed %d gives different set-ups", seed)
 		}
 	}

@@ -1,0 +1,87 @@
+package setups
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/wasmill/wasmill/tests/harness"
+)
+
+// revertVariable names the fix that the broken broker reverts.
+const revertVariable = "TEST_REVERTED_FIX"
+
+// reversion restores a fault of an earlier release. In its change, REVERTED is a condition that holds if revertVariable
+// selects it.
+type reversion struct {
+	change harness.Change
+	seed   uint64 // a set-up that shows the fault, whatever the timing
+	check  string // the check that must report it
+}
+
+// reversions need new seeds after a change to the generator. Choose set-ups that have the kinds in the comments.
+var reversions = table[reversion]{
+	// A backlog for the rekey stage of "windows", whose source has several partitions. Late records count as rejected.
+	"watermarks": {seed: 132, check: checkAccount, change: harness.Change{
+		File: "core/derive/tick.go", Old: "return !t.plan.Held && t.stateful()", New: "return !REVERTED && !t.plan.Held && t.stateful()",
+	}},
+	// A split in a pipeline, and a Kafka producer.
+	"order of added records": {seed: 382, check: checkOrder, change: harness.Change{
+		File: "core/transform/rebuild.go", Old: "own, extras = x.place(own)",
+		New: `if REVERTED {
+			extras = slices.DeleteFunc(slices.Clone(own), func(e pipeline.Emitted) bool { return !e.Extra })
+			own = slices.DeleteFunc(slices.Clone(own), func(e pipeline.Emitted) bool { return e.Extra })
+		} else {
+			own, extras = x.place(own)
+		}`,
+	}},
+	// A rename of a masked field.
+	"redaction follows renames": {seed: 35, check: checkSecret, change: harness.Change{
+		File: "core/transform/schemas.go", Old: "codecs := l.schemas.Codecs(", New: `if REVERTED { name = "" }; codecs := l.schemas.Codecs(`,
+	}},
+	// A replay of dead letters.
+	"dead letters resume at their stage": {seed: 23, check: checkRecords, change: harness.Change{
+		File: "core/broker/internal/deadletter/plan.go", Old: "return resume.Find(", New: "if REVERTED { return 0, nil }; return resume.Find(",
+	}},
+	// An upgrade that adds or removes "unique ids" before "unique".
+	"state follows its stage": {seed: 542, check: checkRecords, change: harness.Change{
+		File: "core/transform/load.go", Old: "StateName: s.StateName,", New: "StateName: map[bool]string{false: s.StateName}[REVERTED],",
+	}},
+}
+
+// brokenBinary builds one broker with all reversions, because each build is slow.
+func brokenBinary(t *testing.T) string {
+	var changes []harness.Change
+	for _, name := range reversions.names() {
+		c := reversions[name].change
+		c.New = strings.ReplaceAll(c.New, "REVERTED", fmt.Sprintf("(environment.Getenv(%q) == %q)", revertVariable, name))
+		changes = append(changes, c, harness.Change{File: c.File, Old: "import (", New: `import (environment "os";`})
+	}
+	return harness.CombinedVariant(t, changes...)
+}
+
+func TestSetupsFindRevertedFixes(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow; make test-full runs it")
+	}
+	t.Parallel()
+	binary := brokenBinary(t)
+	var seeds []uint64
+	for _, name := range reversions.names() {
+		fix := reversions[name]
+		seeds = append(seeds, fix.seed)
+		t.Run(name, func(t *testing.T) {
+			r := runSeeds(t, harness.Options{Binary: binary, Env: []string{revertVariable + "=" + name}}, []uint64{fix.seed})[0]
+			i := slices.IndexFunc(r.findings, func(f finding) bool { return f.check == fix.check })
+			if i < 0 {
+				t.Fatalf("seed %d: got %v, want a finding of the check %q\n%s", fix.seed, r.findings, fix.check, r.description)
+			}
+			t.Logf("seed %d: %v", fix.seed, r.findings[i])
+		})
+	}
+	t.Run("nothing reverted", func(t *testing.T) {
+		slices.Sort(seeds)
+		reportFindings(t, runSeeds(t, harness.Options{Binary: binary}, slices.Compact(seeds)))
+	})
+}
