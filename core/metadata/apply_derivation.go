@@ -87,7 +87,7 @@ func (c AlterDerivation) apply(next *Image, at time.Time) (Result, error) {
 			d.FirstID = old.ID
 		}
 		d.ID, d.Version, d.StartFrom, d.Retired = next.nextDerived, next.count(countDerivation, c.Name), c.StartFrom, nil
-		d.SourcePartitions = next.topics.Get(d.Topic).Partitions
+		d.SourcePartitions, d.Removed = next.topics.Get(d.Topic).Partitions, nil
 		next.nextDerived++
 	}
 	next.putDerivation(&d)

@@ -77,11 +77,11 @@ func (c PutDerivation) apply(next *Image, at time.Time) (Result, error) {
 	if err != nil {
 		return Result{}, err
 	}
-	current, err := c.identify(old, stages)
+	d := &Derivation{Name: c.Name, Topic: c.Topic, Output: c.Output, StartFrom: start, Stages: stages, UpdatedAt: at}
+	current, err := c.identify(old, d)
 	if err != nil {
 		return Result{}, err
 	}
-	d := &Derivation{Name: c.Name, Topic: c.Topic, Output: c.Output, StartFrom: start, Stages: stages, UpdatedAt: at}
 	if d.IdleTimeoutMS, err = c.idleTimeout(old); err != nil {
 		return Result{}, err
 	}

@@ -129,7 +129,7 @@ type PutDerivation struct {
 	// DefaultIdleTimeoutMS.
 	IdleTimeoutMS        int64 `json:"idle_timeout_ms,omitempty"`
 	DefaultIdleTimeoutMS int64 `json:"default_idle_timeout_ms,omitempty"`
-	// Stateful lists the modules that keep state, as name@version: those of Stages, and the versions of them that the
+	// Stateful lists the modules that keep state, as name@version: those of Stages, and those that the
 	// derivation uses now. Their stages get ids and state names.
 	Stateful []string `json:"stateful,omitempty"`
 }

@@ -159,4 +159,6 @@ type Derivation struct {
 	// IdleTimeoutMS is how long the source may be quiet before stream time advances without records. 0 means that the
 	// derivation predates the setting, and -1 disables the timeout. It needs WatermarkVersion.
 	IdleTimeoutMS int64 `json:"idle_timeout_ms,omitempty"`
+	// Removed lists the stateful stages that were removed since the last replay, oldest first. It needs WatermarkVersion.
+	Removed []RemovedStage `json:"removed,omitempty"`
 }

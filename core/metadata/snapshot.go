@@ -100,7 +100,7 @@ func (b *body) version() uint32 {
 }
 
 func needsWatermarkVersion(d *Derivation) bool {
-	return d != nil && (d.IdleTimeoutMS != 0 || d.FirstID != 0 || pausesOrIdentifies(d.Stages) ||
+	return d != nil && (d.IdleTimeoutMS != 0 || d.FirstID != 0 || len(d.Removed) > 0 || pausesOrIdentifies(d.Stages) ||
 		slices.ContainsFunc(d.Retired, func(r Revision) bool { return pausesOrIdentifies(r.Stages) }))
 }
 

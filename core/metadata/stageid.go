@@ -2,9 +2,9 @@ package metadata
 
 import (
 	"bytes"
+	"crypto/sha256"
 	"encoding/json"
 	"fmt"
-	"reflect"
 	"regexp"
 	"slices"
 	"strings"
@@ -14,7 +14,18 @@ import (
 )
 
 // A stateful stage has an id, which users see and may choose, and a state name, under which its state is stored. The two
-// are separate so that an id can be reused without reviving the state of a removed stage.
+// are separate so that an id can be reused without reviving the state of a different, removed stage.
+
+// maxRemovedStages bounds Derivation.Removed.
+const maxRemovedStages = 32
+
+// RemovedStage is a stateful stage of an earlier version. It gets its state back if it is added again unchanged.
+type RemovedStage struct {
+	Module       string `json:"module"`
+	ID           string `json:"id"`
+	ConfigSHA256 string `json:"config_sha256"`
+	StateName    string `json:"state_name"`
+}
 
 // idSuffix numbers the default ids of a repeated module.
 var idSuffix = regexp.MustCompile(`#[0-9]{1,4}$`)
@@ -46,13 +57,14 @@ func defaultStageID(module string, taken []Stage) string {
 	return id
 }
 
-// identify sets the ID and StateName of the stateful ones among the resolved stages. It returns the stages of old, which
-// is nil for a new derivation, in the same form: those that predate ids get the names that their state already has.
-func (c PutDerivation) identify(old *Derivation, stages []Stage) (current []Stage, err error) {
+// identify sets the ID and StateName of the stateful stages of d, and its removed stages. It returns the stages of old,
+// which is nil for a new derivation, in the same form: those that predate ids get the names that their state already has.
+func (c PutDerivation) identify(old, d *Derivation) (current []Stage, err error) {
 	stateful := func(s Stage) bool { return slices.Contains(c.Stateful, ModuleRef(s.Module, s.Version)) }
+	stages := d.Stages
 	var m stageMatch
 	if old != nil {
-		current = slices.Clone(old.Stages)
+		current, m.removed = slices.Clone(old.Stages), slices.Clone(old.Removed)
 	}
 	for n := range current {
 		s := &current[n]
@@ -72,13 +84,21 @@ func (c PutDerivation) identify(old *Derivation, stages []Stage) (current []Stag
 	if err := m.inherit(); err != nil {
 		return nil, err
 	}
-	for _, s := range m.proposed {
+	for _, s := range slices.Concat(m.returned, m.proposed) {
 		if s.ID == "" {
 			s.ID = defaultStageID(s.Module, slices.Concat(current, stages))
 		}
+	}
+	for _, s := range m.proposed {
 		if s.StateName = s.ID; old != nil {
 			s.StateName = fmt.Sprintf("%s@%d", s.ID, old.Version) // each version is replaced only once
 		}
+	}
+	for _, s := range m.current {
+		m.removed = append(m.removed, RemovedStage{s.Module, s.ID, configDigest(s.Config), s.StateName})
+	}
+	if len(m.removed) > 0 {
+		d.Removed = m.removed[max(0, len(m.removed)-maxRemovedStages):]
 	}
 	// A stateless stage may have been given the id that a stateful one has now inherited.
 	for n, s := range stages {
@@ -90,7 +110,11 @@ func (c PutDerivation) identify(old *Derivation, stages []Stage) (current []Stag
 }
 
 // stageMatch holds the stateful stages of two versions of a derivation that are not paired yet.
-type stageMatch struct{ current, proposed []*Stage }
+type stageMatch struct {
+	current, proposed []*Stage
+	removed           []RemovedStage
+	returned          []*Stage // proposed stages that have taken the state of a removed one
+}
 
 // inherit passes the state of current stages on to their successors. The stages that remain in proposed are new.
 func (m *stageMatch) inherit() error {
@@ -101,6 +125,7 @@ func (m *stageMatch) inherit() error {
 	m.pair(func(current, proposed *Stage) bool { // the user names a stage that had a default id
 		return proposed.ID != "" && idSuffix.ReplaceAllString(current.ID, "") == current.Module && sameJSON(current.Config, proposed.Config)
 	})
+	m.proposed = slices.DeleteFunc(m.proposed, m.restore)
 	for _, s := range slices.Clone(m.proposed) {
 		current, proposed := m.candidates(s, func(_, proposed *Stage) bool { return proposed.ID == "" })
 		switch {
@@ -111,6 +136,18 @@ func (m *stageMatch) inherit() error {
 		}
 	}
 	return nil
+}
+
+// restore gives s the state that it had when it was last removed, if it was.
+func (m *stageMatch) restore(s *Stage) bool {
+	digest := configDigest(s.Config)
+	for n, r := range slices.Backward(m.removed) {
+		if r.Module == s.Module && r.ConfigSHA256 == digest && (s.ID == "" || s.ID == r.ID) {
+			s.StateName, m.returned, m.removed = r.StateName, append(m.returned, s), slices.Delete(m.removed, n, n+1)
+			return true
+		}
+	}
+	return false
 }
 
 // pair applies one rule. Stages that the rule cannot tell apart are paired in order, if both versions have equally many.
@@ -158,14 +195,15 @@ func ambiguousState(module string, current []*Stage) error {
 }
 
 // sameJSON reports whether two configurations are equal, whatever the order of their members.
-func sameJSON(a, b json.RawMessage) bool {
-	var values [2]any
-	for n, text := range []json.RawMessage{a, b} {
-		decoder := json.NewDecoder(bytes.NewReader(text))
-		decoder.UseNumber()
-		if decoder.Decode(&values[n]) != nil {
-			return bytes.Equal(a, b)
-		}
+func sameJSON(a, b json.RawMessage) bool { return configDigest(a) == configDigest(b) }
+
+// configDigest returns the SHA-256 of a configuration without whitespace and with sorted members.
+func configDigest(config json.RawMessage) string {
+	var value any
+	decoder := json.NewDecoder(bytes.NewReader(config))
+	decoder.UseNumber()
+	if decoder.Decode(&value) == nil {
+		config, _ = json.Marshal(value) // a decoded value can be encoded
 	}
-	return reflect.DeepEqual(values[0], values[1])
+	return fmt.Sprintf("%x", sha256.Sum256(config))
 }

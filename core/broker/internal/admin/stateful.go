@@ -30,11 +30,11 @@ func (svc *Derivations) statefulModules(ctx context.Context, c metadata.PutDeriv
 		current = d.Stages
 	}
 	for _, s := range current {
-		if s.ID != "" || !slices.Contains(names, s.Module) {
+		if s.ID != "" {
 			continue
 		}
-		// A version that cannot be loaded must remain replaceable. It counts as stateful, like its successor.
-		if stateful, err := loader.KeepsState(ctx, image.Module(s.Module, s.Version)); stateful || err != nil {
+		// A version that cannot be loaded must remain replaceable. It counts as stateful if its successor is.
+		if stateful, err := loader.KeepsState(ctx, image.Module(s.Module, s.Version)); stateful || err != nil && slices.Contains(names, s.Module) {
 			refs = append(refs, metadata.ModuleRef(s.Module, s.Version))
 		}
 	}
