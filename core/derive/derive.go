@@ -90,8 +90,8 @@ type Options struct {
 	Halt func(context.Context, metadata.HaltDerivation) error
 	// Route begins the phase in which records are written to other topics, and returns how to end it.
 	Route func(ctx context.Context) (context.Context, func(error))
-	// Write appends outputs as by says, through the write pipelines of their topics, and calls done for each. After an
-	// error it has appended none. Without it, outputs are appended as they are.
+	// Write appends outputs as by says, through the write pipelines of their topics, and calls done for each. It stops
+	// at a deleted topic. After an error it has appended none. Without it, outputs are appended as they are.
 	Write func(ctx context.Context, outputs []transform.Output, by partition.Append, done func(transform.Output, error)) error
 }
 

@@ -94,14 +94,20 @@ func (t *task) claim(ctx context.Context, d Destination) (partition.Position, bo
 
 // positionIn is the task's position in a partition of an output; zero when it has none there.
 func (t *task) positionIn(ctx context.Context, topic transform.Topic, number int32, ask ask) (partition.Position, error) {
-	d, err := t.Topics.Destination(topic, number)
-	var at partition.Position
-	if err == nil {
-		at, _, err = ask(ctx, d)
-	}
+	at, err := t.askPosition(ctx, topic, number, ask)
 	if errcode.Is(err, errcode.UnknownTopicOrPartition) {
 		return partition.Position{}, nil
 	}
+	return at, err
+}
+
+// askPosition is positionIn, but fails for a deleted topic.
+func (t *task) askPosition(ctx context.Context, topic transform.Topic, number int32, ask ask) (partition.Position, error) {
+	d, err := t.Topics.Destination(topic, number)
+	if err != nil {
+		return partition.Position{}, err
+	}
+	at, _, err := ask(ctx, d)
 	return at, err
 }
 

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"testing"
 
+	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/record/recordtest"
 	"github.com/wasmill/wasmill/wasm/abi"
@@ -52,4 +53,23 @@ func TestTopicRemadeInTheMiddle(t *testing.T) {
 		wantValues(t, "derived", c.at("derived", 0).values(t), "k0")
 		m.Close()
 	}
+}
+
+// TestTopicDeletedBeforeItsAppend: a route's topic is deleted after the stage has run. Its records become dead letters
+// and nothing else, although the stretch has another dead letter.
+func TestTopicDeletedBeforeItsAppend(t *testing.T) {
+	c := newCluster(map[string]int{"source": 1, "derived": 1, routed: 3, "dead": 1})
+	m, _ := manage(t, c)
+	for _, p := range c.topics[routed] {
+		c.lose(p.name, errcode.New(errcode.UnknownTopicOrPartition, "the topic was deleted"))
+	}
+	c.at("source", 0).produce(t, recordtest.Values("k0", "r1", "x2", "c3")...)
+	stage := commands
+	stage.OnError, stage.DeadLetterTopic = abi.OnErrorDeadLetter, "dead"
+	m.Reconcile(t.Context(), []Spec{c.spec(1, metadata.StartEarliest, stage)})
+	failed(t, m)
+	c.remove(routed)
+	awaitRest(t, m)
+	wantValues(t, "dead", c.at("dead", 0).values(t), "r1", "x2", "c3")
+	wantValues(t, "derived", c.at("derived", 0).values(t), "k0")
 }

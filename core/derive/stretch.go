@@ -82,6 +82,7 @@ func (t *task) derive(ctx context.Context, f partition.Fetched) (next int64, err
 	if err != nil {
 		return 0, err
 	}
+	s.topics.SortRoutesFirst(outputs, s.output.Name)
 	plan := s.topics.Plan() // it may have got new topics
 	if s.state != nil && plan.Encode() != t.planned {
 		// The plan is saved with the position before the stretch, and so is the state. The stretch is then repeated.
@@ -150,7 +151,10 @@ func (s *stretch) skip(ctx context.Context, to transform.Topic) func(number int3
 // reached is the source offset up to which a partition of an output has everything. One that has less than was written
 // there must not get what follows: that would hide what it has lost.
 func (s *stretch) reached(ctx context.Context, to transform.Topic, number int32) (int64, error) {
-	p, err := s.positionIn(ctx, to, number, s.look)
+	p, err := s.askPosition(ctx, to, number, s.look)
+	if errcode.Is(err, errcode.UnknownTopicOrPartition) {
+		return 0, nil // the append fails, and ends the attempt
+	}
 	if err == nil && p.Next < s.written[partitionOf(to, number)].next {
 		err = errBehind
 	}
@@ -306,7 +310,7 @@ func (s *stretch) add(topicName string, number int32, e pipeline.Emitted, source
 }
 
 // write appends what the stretch became. A failed append keeps none of the other partitions from getting theirs, as
-// the next attempt leaves out what is there.
+// the next attempt leaves out what is there. A deleted topic does; see transform.Planned.SortRoutesFirst.
 func (s *stretch) write(ctx context.Context, outputs []transform.Output, next int64) (err error) {
 	if len(outputs) == 0 {
 		return s.failed
@@ -341,7 +345,9 @@ func (s *stretch) appendAll(
 			by.Data = transform.Join(o.Batches)
 			_, err = d.Append(ctx, by)
 		}
-		done(o, err)
+		if done(o, err); errcode.Is(err, errcode.UnknownTopicOrPartition) {
+			break
+		}
 	}
 	return nil
 }

@@ -302,6 +302,19 @@ func (p *Planned) lookUp(name string) (Topic, error) {
 	return f.Topic, nil
 }
 
+// SortRoutesFirst moves the outputs for dead-letter topics and for the topic own to the end. If a route's topic is
+// deleted, the retry sends its records there, and they would be skipped in a partition that already has the position.
+// The writer must therefore also stop at a deleted topic.
+func (p *Planned) SortRoutesFirst(outputs []Output, own string) {
+	rank := func(o Output) int {
+		if o.Topic.Name == own || slices.Contains(p.dead, o.Topic.Name) {
+			return 1
+		}
+		return 0
+	}
+	slices.SortStableFunc(outputs, func(a, b Output) int { return rank(a) - rank(b) })
+}
+
 // Stale reports whether a topic that the attempt used has other partitions now than in its plan.
 func (p *Planned) Stale() bool { return p.stale }
 

@@ -62,7 +62,9 @@ func (in Inbound) WriteDerived(
 	deliveries, err := in.prepare(ctx, from, outputs)
 	for i := range deliveries {
 		_, err := in.deliver(ctx, from, &deliveries[i])
-		done(outputs[i], err)
+		if done(outputs[i], err); errcode.Is(err, errcode.UnknownTopicOrPartition) {
+			break
+		}
 	}
 	return err
 }

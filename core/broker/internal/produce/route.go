@@ -32,7 +32,7 @@ func (r *produceRequest) prepareRoutes(ctx context.Context, outputs []transform.
 
 // route writes records to other topics and returns where they went. Those that were written before have the offset -1.
 // With positions a failure keeps none of the other destinations from getting theirs, as the repetition will leave out
-// what is there; without, it ends the attempt.
+// what is there; without, it ends the attempt. So does a deleted topic; see transform.Planned.SortRoutesFirst.
 func (r *produceRequest) route(ctx context.Context, deliveries []delivery, by partition.Append) (routed []RoutedRecord, err error) {
 	if len(deliveries) == 0 {
 		return nil, nil
@@ -47,7 +47,7 @@ func (r *produceRequest) route(ctx context.Context, deliveries []delivery, by pa
 		if err != nil && failed == nil {
 			failed = errcode.From(err).Reword("route to %q: %w", d.Topic.Name, err)
 		}
-		if failed != nil && len(by.Positions) == 0 {
+		if failed != nil && len(by.Positions) == 0 || errcode.Is(err, errcode.UnknownTopicOrPartition) {
 			return nil, failed
 		}
 		if !d.keepsOffsets() {

@@ -96,6 +96,9 @@ func (u *sequencedUnit) write(ctx context.Context) (ProducedPartition, error) {
 		a.deliveries = alreadyWritten(a.Routed)
 	}
 	routed, err := u.route(ctx, a.deliveries, u.routedBy(a.routing))
+	if u.transaction == nil && errcode.Is(err, errcode.UnknownTopicOrPartition) { // the retry applies on_error
+		return done, errcode.New(errcode.RequestTimedOut, "a destination was deleted while the batch was routed; retry it: %w", err)
+	}
 	if err != nil {
 		return done, u.afterRouting(&a.Rewritten, err)
 	}
@@ -177,10 +180,12 @@ func (u *sequencedUnit) judge(ctx context.Context, a *sequencedAttempt) (err err
 	return err
 }
 
-func (u *sequencedUnit) rewriteBy(ctx context.Context, through *transform.Pipeline, topics transform.Topics) (transform.Rewritten, error) {
-	return u.rewrite(ctx, transform.Unit{
+func (u *sequencedUnit) rewriteBy(ctx context.Context, through *transform.Pipeline, topics *transform.Planned) (transform.Rewritten, error) {
+	made, err := u.rewrite(ctx, transform.Unit{
 		Pipeline: through, Topic: u.topic.Routing(), Number: u.number, Batches: u.batches, Topics: topics,
 	})
+	topics.SortRoutesFirst(made.Routed, u.topic.Name)
+	return made, err
 }
 
 // agree brings an attempt that was made with the producer's plan known together with the plan that is in force,
