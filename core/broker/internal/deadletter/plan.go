@@ -204,6 +204,10 @@ func (r *replay) checkDiversion(image *metadata.Image, l letter, ahead []metadat
 	for _, d := range derivationsOf(image, l, r.Topic) {
 		sources = append(sources, d.Stages)
 	}
+	if l.cause.Kind != api.DeadLetterOfQueue && (len(sources) == 0 || image.Topic(l.cause.Topic) == nil) {
+		return refuse("the derivation or topic that wrote the dead letter no longer exists, so the record may miss its "+
+			"stages, such as a redaction; inspect it, then %s", chooseStage)
+	}
 	for _, stages := range sources {
 		next, err := resume.Find(l.failure(), stages, true)
 		missed := stages[next:]

@@ -177,6 +177,8 @@ func TestReplayToAnotherTopic(t *testing.T) {
 	s.set("in", "0 2")
 	s.replay(1, toIn, api.ReplayStored, "")
 	s.marked("[[out] [in out]]")
+	s.must(s.b.DeleteTopic(t.Context(), "in"))
+	s.replay(1, api.Replay{Destination: "out", Source: "in", Again: true}, api.ReplayRejected, "no longer exists")
 }
 
 func TestResumeInADerivation(t *testing.T) {
@@ -198,7 +200,8 @@ func TestResumeInADerivation(t *testing.T) {
 	s.has("in", value, value, value)
 
 	s.must(s.b.DeleteDerivation(t.Context(), "d", nil))
-	s.replay(2, toOut, api.ReplayStored, "")
+	s.replay(2, toOut, api.ReplayRejected, "no longer exists")
+	s.replay(2, api.Replay{Destination: "out", Source: "in", FromStage: new(0)}, api.ReplayStored, "")
 	s.marked("[[out] [out] [out] [out] [out]]")
 }
 
