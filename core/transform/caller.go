@@ -20,7 +20,7 @@ func metered(ctx context.Context) context.Context {
 
 // attribute decides who shares a pipeline's instances, log lines and metrics.
 func attribute(ctx context.Context, image *metadata.Image, spec Spec, built *pipeline.Spec) {
-	if stored := spec.Version != 0; stored || !spec.Trial { // a dry run can claim any topic
+	if stored := spec.Version != 0; stored || !spec.Trial || spec.Authorized { // a dry run can claim any topic
 		built.LogTopic = spec.Topic
 	}
 	topic := image.Topic(spec.Topic)

@@ -29,7 +29,9 @@ type Spec struct {
 	Output  string // where those go that no action sends elsewhere; empty: to Topic
 	Stages  []metadata.Stage
 	Trial   bool // a dry run or a shadow: it shares no instances with pipelines in use
-	AdHoc   bool // it belongs to one fetch
+	// Authorized means that the caller of a Trial may set stages on Topic, so log lines can name that topic.
+	Authorized bool
+	AdHoc      bool // it belongs to one fetch
 	// Candidate is tried beside the stages, of which there may be none then; nil for nothing.
 	Candidate *metadata.Candidate
 	AllWrites bool // as in metadata.Pipeline

@@ -1,6 +1,7 @@
 package olddata
 
 import (
+	"strings"
 	"testing"
 
 	client "github.com/wasmill/wasmill/sdk/client/go"
@@ -23,4 +24,9 @@ func checkWatermarks(t *testing.T, c *client.Client) {
 		succeed(t, ctx.Err())
 	}
 	expectValues(t, c, "shop-totals", `{"start":0,"end":10000,"count":2}`, `{"start":10000,"end":20000,"count":4}`)
+	for p := (client.DerivationProgress{}); p.StreamTimeMS < 20000 || !strings.Contains(p.WaitingFor, "by-shop"); {
+		d, err := c.Derivation(ctx, "totals")
+		succeed(t, err)
+		p = d.Progress[0]
+	}
 }

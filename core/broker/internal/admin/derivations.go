@@ -185,9 +185,13 @@ func (svc *Derivations) describeDerivation(ctx context.Context, m *metadata.Deri
 	if err != nil {
 		info.Progress = append(info.Progress, api.DerivationProgress{Partition: -1, Error: err.Error()})
 	}
+	ctx, cancel := context.WithTimeout(ctx, progressWait)
+	defer cancel()
+	svc.Manager.AddStreamTimes(ctx, m.ID, d.progress)
 	for _, p := range d.progress {
 		info.Progress = append(info.Progress, api.DerivationProgress{
 			Partition: p.Partition, NextOffset: p.NextOffset, Lag: p.Lag, Error: p.Err,
+			StreamTimeMS: p.StreamTime, WaitingFor: p.WaitingFor,
 		})
 	}
 	info.Failures, info.Stats = d.stages.Failures, d.stages.Stats

@@ -73,7 +73,7 @@ func (svc *Modules) dryRun(
 	if err != nil {
 		return nil, err
 	}
-	trial, err := svc.openTrial(ctx, loader, spec)
+	trial, err := svc.openTrial(ctx, loader, spec, false)
 	if errors.Is(err, pipeline.ErrStatePlace) && spec.Place == abi.PlaceWrite { // the default
 		req.Place = "derivation"
 		return svc.dryRun(ctx, loader, stage, req, inspect)

@@ -2,6 +2,7 @@ package admin
 
 import (
 	"context"
+	"math"
 	"slices"
 
 	"github.com/wasmill/wasmill/core/errcode"
@@ -11,6 +12,7 @@ import (
 	"github.com/wasmill/wasmill/wasm/abi"
 	"github.com/wasmill/wasmill/wasm/engine"
 	"github.com/wasmill/wasmill/wasm/pipeline"
+	"github.com/wasmill/wasmill/wasm/state"
 )
 
 // TrialSpec is one stage and its surroundings.
@@ -22,6 +24,7 @@ type TrialSpec struct {
 	Stage  metadata.Stage
 	// First means that the input comes from Topic, and Last that the output goes to Output.
 	First, Last bool
+	Held        bool // records do not advance stream time, as in a source that derivations write to
 }
 
 // Trial runs one stage without any effect on topics, state, logs or counters. It is not safe for concurrent use.
@@ -46,14 +49,15 @@ type TrialRun struct {
 	Oversized []string // the topics that refused a record because of its size
 }
 
-// OpenTrial compiles a stage whose module is stored. The caller closes the trial.
+// OpenTrial compiles a stage whose module is stored, for a caller that may set it. The caller closes the trial.
 func (svc *Modules) OpenTrial(ctx context.Context, spec TrialSpec) (*Trial, error) {
-	return svc.openTrial(ctx, svc.Loader, spec)
+	return svc.openTrial(ctx, svc.Loader, spec, true)
 }
 
-func (svc *Modules) openTrial(ctx context.Context, loader *transform.Loader, spec TrialSpec) (*Trial, error) {
+func (svc *Modules) openTrial(ctx context.Context, loader *transform.Loader, spec TrialSpec, authorized bool) (*Trial, error) {
 	p, err := loader.Try(ctx, transform.Spec{
 		Name: spec.Name, Place: spec.Place, Topic: spec.Topic, Output: spec.Output, Trial: true, Stages: []metadata.Stage{spec.Stage},
+		Authorized: authorized,
 	})
 	if err != nil {
 		return nil, err
@@ -83,6 +87,11 @@ func (t *Trial) Run(ctx context.Context, run *TrialRun) error {
 	}
 	if t.Place == abi.PlaceView {
 		in.Topic, in.Leave = t.Output, transform.RefuseRoute
+	}
+	if t.Held {
+		ctx = pipeline.WithState(ctx, &pipeline.State{
+			Table: state.NewTable(nil, state.Usage{}), Begin: math.MinInt64, End: math.MaxInt64, Held: true,
+		})
 	}
 	return t.pipeline.Run(ctx, in, &run.Result)
 }

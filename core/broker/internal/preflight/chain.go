@@ -94,10 +94,13 @@ func (k *check) processed(ctx context.Context, spec transform.Spec, sample []bat
 // before the one that could not run.
 func (k *check) runChain(ctx context.Context, spec transform.Spec, input []batch) (stages []*stage, err error) {
 	expected, split := k.declaredFormat(ctx, recordsOf(input)), false
+	// Only a derivation that is running knows the watermark, without which the sample's records would seem late.
+	held := spec.Place == abi.PlaceDerivation &&
+		slices.ContainsFunc(metadata.FeedsInto(k.Image(), spec.Topic), func(f metadata.Feed) bool { return f.Derivation })
 	for i, configured := range spec.Stages {
 		trial, err := k.Modules.OpenTrial(ctx, admin.TrialSpec{
 			Name: spec.Name, Place: spec.Place, Topic: spec.Topic, Output: cmp.Or(spec.Output, spec.Topic), Stage: configured,
-			First: i == 0, Last: i == len(spec.Stages)-1,
+			First: i == 0, Last: i == len(spec.Stages)-1, Held: held,
 		})
 		if err != nil {
 			return stages, err

@@ -16,6 +16,7 @@ import (
 	"github.com/wasmill/wasmill/core/broker/internal/brokertest"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/internal/schema/registry"
+	"github.com/wasmill/wasmill/core/record"
 	"github.com/wasmill/wasmill/core/record/recordtest"
 	"github.com/wasmill/wasmill/raftstore/peer"
 )
@@ -244,4 +245,22 @@ func TestLoopingStageEndsWithTheTimeLimit(t *testing.T) {
 	f.produce("in", slices.Repeat([]string{"Loop"}, 100)...)
 	f.Parts.Checker.Limits.Check = 50 * time.Millisecond
 	f.want(f.view("in", commands), "^could not .*did not finish within 50ms")
+}
+
+func TestRecordsOfADerivedSourceAreNotLate(t *testing.T) {
+	t.Parallel()
+	f := start(t)
+	for _, name := range []string{"first", "in", "out"} {
+		f.topic(name)
+	}
+	for _, age := range []time.Duration{0, time.Hour} {
+		r := record.Record{Value: []byte("{}"), Timestamp: time.Now().Add(-age).UnixMilli()}
+		_, err := f.ProduceRecords(f.ctx, "in", []broker.InputRecord{{Record: r}})
+		f.check(err)
+	}
+	windows := f.plugin("aggregate")(`{"size":"1m"}`, false)
+	f.want(f.derivation("in", "out", windows), "rejects 1 of 2 .* is late")
+	_, _, err := f.PutDerivation(f.ctx, "feeder", api.DerivationSpec{Topic: "first", Output: "in", Stages: []api.Stage{commands}}, nil)
+	f.check(err)
+	f.want(f.derivation("in", "out", windows))
 }
