@@ -58,7 +58,7 @@ PLATFORMS ?= $(filter-out $(shell $(GO) env GOOS)/$(shell $(GO) env GOARCH), \
 DIST_PLATFORMS ?= linux/amd64 linux/arm64 darwin/amd64 darwin/arm64 windows/amd64
 
 .PHONY: help build dist deploy-test plugins test test-full test-race api-check sdk-test client-test install-test docs-test interop-test \
-	console console-test kafka-test s3-test race lint lint-other fmt fmt-check tidy-check vet fuzz crash kill faults mutate cross vuln bench compare peers \
+	console console-test kafka-test s3-test race lint lint-other fmt fmt-check tidy-check vet fuzz crash kill faults setups mutate cross vuln bench compare peers \
 	demo cluster-demo check ci ci-full ci-test ci-race ci-kafka ci-slow ci-crash ci-fuzz ci-sdk ci-cross \
 	test-binary lint-types tools clean
 
@@ -179,9 +179,12 @@ crash: ## the crash and fault tests, uncached, with ROUNDS (30) kills per loop
 kill: ## the kill loops only: ROUNDS kills under load per loop, with statistics
 	WASMILL_CRASH_ROUNDS=$(ROUNDS) $(GO) test -count=1 -timeout 4h -v -run 'Kill' ./tests/crash
 
-faults: ## inject broker, network, clock and disk faults for SECONDS (60) into each of ROUNDS (30) clusters
+faults: setups ## setups, then broker, network, clock and disk faults for SECONDS (60) in each of ROUNDS (30) clusters
 	WASMILL_CLUSTER_MACHINES=1 WASMILL_CLUSTER_ROUNDS=$(ROUNDS) WASMILL_CLUSTER_SECONDS=$(SECONDS) \
 		$(GO) test -count=1 -timeout 4h -v -run ClusterFaults ./tests/crash
+
+setups: ## compare random transform set-ups with a model, for ROUNDS (30) times SECONDS (60)
+	WASMILL_SETUPS_SECONDS=$$(($(ROUNDS) * $(SECONDS))) $(GO) test -count=1 -timeout 4h -v -run '^TestRandomSetups$$' ./tests/setups
 
 mutate: $(MUTATE:%=.mutate/%.json) ## mutation testing of the packages in MUTATE
 
@@ -229,7 +232,7 @@ ci-full: ## the merge check, then outside toolchains and programs, kill loops, b
 # The merge check skips these tests. ci-crash runs the kill loops, ci-slow the tests that build further brokers
 # (broken variants and release archives), and interop-test the tests with nginx.
 CI_LOOPS  := ^Test(Kill|Pause)Loop
-CI_BUILDS := ^Test(AcknowledgementBeforeQuorum|Archive|BackupWithoutHoldIsTorn|HalfCommitIsCaught|LateMarkerIsCaught|LostStateIsFound|RecoverySafetyChecks)$$
+CI_BUILDS := ^Test(AcknowledgementBeforeQuorum|Archive|BackupWithoutHoldIsTorn|HalfCommitIsCaught|LateMarkerIsCaught|LostStateIsFound|RecoverySafetyChecks|SetupsFindRevertedFixes)$$
 
 # The race detector slows tests about fourfold, so CI uses it only for the short tests of CI_RACED and for whole
 # brokers in a cluster. CONTRIBUTING.md lists the checks for a release.

@@ -37,7 +37,8 @@ func TestKnownShapesChangeNoResult(t *testing.T) {
 		guest := load(t, name, config)
 		for i, got := range fates(guest.Run(valueRecords(values)...)) {
 			want := strings.TrimSuffix(fates(guest.Run(valueRecords(padded[i : i+1])...))[0], padding)
-			if got != want || (got != "dropped") != json.Valid([]byte(values[i])) {
+			refused := got == "dropped" || strings.HasPrefix(got, "rejected 1: the value is binary")
+			if got != want || refused == json.Valid([]byte(values[i])) {
 				t.Fatalf("%s: %q becomes %q, want %q", name, values[i], got, want)
 			}
 		}

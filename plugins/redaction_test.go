@@ -77,7 +77,7 @@ func TestPIIKeepsLogPositions(t *testing.T) {
 	const flat = `{"pos":"CARD","__scn":"N","__source_pos":N,"__sequence":"[\"N\",\"N\"]"}`
 	becomes(t, load(t, "pii", `{}`), expand(flat), masked(flat),
 		expand(`{"scn":1,"N":2}`), `{"scn":1,"[card]":2}`,
-		expand(`{"status":"END","id":"571:N"}`), "kept",
+		`{"status":"END","id":"571:`+n+`"}`, "kept",
 		`{"source":{"scn":"4111-1111-1111-1111","lsn":"10.0.0.1"}}`, `{"source":{"scn":"[card]","lsn":"[ip]"}}`)
 	becomes(t, load(t, "pii", `{"fields":["source.scn"]}`), expand(`{"source":{"scn":"N"}}`), `{"source":{"scn":"[card]"}}`)
 	becomes(t, load(t, "pii", `{"trust_labels":false}`), expand(`{"scn":"N"}`), `{"scn":"[card]"}`)

@@ -17,8 +17,10 @@ import (
 func TestProject(t *testing.T) {
 	becomes(t, load(t, "project", `{"fields":{"mail":"user.mail","n":"n","a \"b\"":"x\\.y","price":"items.price"}}`),
 		`{"n":1.0,"user":{"mail":"a@b.c","x":1},"x.y":[1, 2]}`, `{"mail":"a@b.c","n":1.0,"a \"b\"":[1, 2]}`,
-		`{"n":1,"n":2,"items":[{"price":3},{"price":4}]}`, `{"n":2,"price":3}`,
+		`{"items":[{"price":3},{"price":4}]}`, `rejected 2: items.price matches several fields; split the array first`,
 		`{}`, `{}`, `[1]`, `{}`, `{"n":`, `rejected 1: the value is not valid JSON at byte 5`)
+	becomes(t, load(t, "project", `{"fields":{"n":"n","price":"items.price"},"first_match":true}`),
+		`{"n":1,"n":2,"items":[{"price":3},{"price":4}]}`, `{"n":2,"price":3}`)
 	becomes(t, load(t, "project", `{"flatten":"_"}`),
 		`{"a":{"b":1,"c":{"d":"x"}},"e":[{"f":1}],"g":{}, "h" : null }`, `{"a_b":1,"a_c_d":"x","e":[{"f":1}],"h":null}`,
 		`{"\u0061":{"\"":1}}`, `{"a_\"":1}`,

@@ -12,7 +12,7 @@ import (
 )
 
 // ruleFields are the fields through which facade types authorize.
-var ruleFields = []string{"guard", "rules", "readers", "producers"}
+var ruleFields = []string{"guard", "rules", "readers", "producers", "admitWrite"}
 
 // needNoRule take a context but are no client's request, or establish who the caller is.
 var needNoRule = []string{

@@ -26,6 +26,9 @@ func (i *instruments) makeAccounts(count func(into *counter, name, unit, help st
 	count(&i.transformRecords, "wasmill.transform.records", "{record}", "Input records of a pipeline, view or derivation, by outcome.")
 	count(&i.transformDiscarded, "wasmill.transform.discarded.records", "{record}", "Rejected, failed and missed records that no producer was told of.")
 	show(&i.transformDiscarding, "wasmill.transform.discarding", "", "1 for 24 hours after a record was discarded, unless the transform has been changed since.")
+	show(&i.derivationLag, "wasmill.derivation.lag", "", "Records of a source partition that a derivation has yet to read.")
+	show(&i.derivationPaused, "wasmill.derivation.paused", "", "1 when a derivation is paused by an operator or the broker.")
+	show(&i.derivationFailing, "wasmill.derivation.failing", "", "1 while the derivation is failing and retrying on this source partition.")
 	show(&i.derivationHalted, "wasmill.derivation.halted", "", "1 while a derivation has paused itself.")
 }
 

@@ -109,9 +109,6 @@ func (i *instruments) make(m metric.Meter, collect metric.Callback) error {
 	i.makeSecurity(count, show)
 	i.makeTransactions(count, show)
 	i.makeAccounts(count, show)
-	show(&i.derivationLag, "wasmill.derivation.lag", "", "Records of a source partition that a derivation has yet to read.")
-	show(&i.derivationPaused, "wasmill.derivation.paused", "", "1 when a derivation is paused by an operator or the broker.")
-	show(&i.derivationFailing, "wasmill.derivation.failing", "", "1 while the derivation is failing and retrying on this source partition.")
 
 	show(&i.groupMembers, "wasmill.group.members", "", "Members of a consumer group, as reported by its coordinator.")
 	show(&i.groupLag, "wasmill.group.lag", "", "Records of a partition that a consumer group has not committed yet.")

@@ -164,11 +164,12 @@ func (f *fleet) remove() {
 	f.done["removed"]++
 }
 
-// removeID removes a broker that has no replicas. An attempt that timed out may have succeeded.
+// removeID removes a broker that has no replicas. An attempt that timed out may have succeeded. While another
+// broker is unavailable, a new topic can get replicas on this one, which the cluster then moves.
 func (f *fleet) removeID(id string) {
 	f.until("the broker is removed", func() bool {
 		err := f.client().RemoveBroker(f.deadline(), id)
-		return client.IsCode(err, errcode.BrokerIDNotRegistered) || f.tried(err)
+		return client.IsCode(err, errcode.BrokerIDNotRegistered) || !client.IsCode(err, errcode.BrokerInUse) && f.tried(err)
 	})
 }
 

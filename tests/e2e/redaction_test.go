@@ -55,7 +55,7 @@ func TestADoubtfulRenameFailsUntilItIsExplained(t *testing.T) {
 	}
 	const signup, order = "message Signup{string mail=1;}", "message Order{string sku=1;}"
 	cliOutput(t, b, "module", "push", "--builtin", "redact")
-	cliOutput(t, b, "schema", "compatibility", "events", "NONE")
+	cliOutput(t, b, "schema", "compatibility", "events", "--set", "NONE")
 	register(signup)
 	register(order)
 	for _, name := range []string{"in", "raw", "out"} {

@@ -20,7 +20,7 @@ import (
 var (
 	// forTheProcess are not requests. Listeners do not expose them.
 	forTheProcess = []string{
-		"AllDerivations", "Close", "ClusterFigures", "CoordinatedGroups", "CoordinatedQueues", "EachComparison",
+		"Accounts", "AllDerivations", "Close", "ClusterFigures", "CoordinatedGroups", "CoordinatedQueues", "EachComparison",
 		"EachPartition", "InterruptModules", "Knows", "Ready", "Removed", "Security", "Stale", "TransactionFigures",
 		"Admit(Security)", "Authenticate(Security)", "Connect(Security)", "Figures(Security)", "Mode(Security)",
 		"Valid(Security)",

@@ -29,15 +29,17 @@ func (a commands) deadLetterReplay() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "replay TOPIC --to DESTINATION",
 		Short: "Resume dead letters at the stage that failed",
-		Long: `Resume dead letters at the stage that failed, in the destination's current pipeline or in the derivation that
-wrote them. A dead letter is rejected if the stages before that one have changed; choose the stage with --from-stage.
+		Long: `Resume dead letters at the stage that failed, in the destination's current pipeline or in the derivation
+that wrote them. A dead letter is rejected if the stages before that one have changed; choose the stage
+with --from-stage.
 
-Only dead letters that exist at the start are replayed. They stay in TOPIC and are marked as replayed, so a second
-replay to the same destination leaves them out unless --again is set. A replay that stops early prints the flags that
-resume it.
+Only dead letters that exist at the start are replayed. They stay in TOPIC and are marked as replayed, so
+a second replay to the same destination leaves them out unless --again is set. A replay that stops early
+prints the flags that resume it.
 
-Records of queues, and of a derivation's first stage, are still in their source topic. Replaying them there adds a
-copy that every consumer reads. The exit code is 6 if any record is rejected or dead-lettered again.`,
+Records of queues, and of a derivation's first stage, are still in their source topic. Replaying them
+there adds a copy that every consumer reads. The exit code is 6 if any record is rejected or dead-lettered
+again.`,
 		Example: `  wasmill dead-letter replay orders-dead --to orders
   wasmill dead-letter replay mails-failed --source mails --to mails-retry --range 0:12-40`,
 		Args:              cmdline.Args(1, 1),

@@ -57,7 +57,7 @@ func accountTable(w io.Writer, a *client.Account) error {
 	t.AppendRow(table.Row{"total", display.Count(a.Records)})
 	fmt.Fprintln(w)
 	if a.Partial {
-		fmt.Fprintln(w, "These counts are incomplete: a broker or partition did not respond.")
+		fmt.Fprintln(w, "These counts are incomplete: a broker or partition has not reported its part.")
 	}
 	if err := display.Render(w, t); err != nil || a.Discarded.Records == 0 {
 		return err

@@ -22,7 +22,7 @@ func TestAccountOutput(t *testing.T) {
 		"no records":   {&client.Account{}, "-", ""},
 		"a broker did not respond": {
 			&client.Account{Records: 1, Stored: count(1), Partial: true}, "1 stored, incomplete", `
-These counts are incomplete: a broker or partition did not respond.
+These counts are incomplete: a broker or partition has not reported its part.
 OUTCOME  RECORDS
 stored         1
 total          1

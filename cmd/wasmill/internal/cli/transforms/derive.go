@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/jedib0t/go-pretty/v6/table"
@@ -203,7 +204,7 @@ func pauseState(d *client.Derivation) string {
 	case d.PauseReason == "":
 		return "paused"
 	}
-	return "paused: " + display.Plain(d.PauseReason)
+	return "paused: " + display.Plain(strings.TrimPrefix(d.PauseReason, "paused: "))
 }
 
 // derivationState sums the partitions up.

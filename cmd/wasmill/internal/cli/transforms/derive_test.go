@@ -12,7 +12,7 @@ func TestDerivationState(t *testing.T) {
 		"ok":                       {Account: &client.Account{}},
 		"3 records were discarded": {Account: lossy},
 		"paused":                   {Paused: true, Account: lossy},
-		"paused: bad record":       {Paused: true, PauseReason: "bad record", Progress: []client.DerivationProgress{{Error: "halted"}}},
+		"paused: bad record":       {Paused: true, PauseReason: "paused: bad record", Progress: []client.DerivationProgress{{Error: "halted"}}},
 		"no leader":                {Account: lossy, Progress: []client.DerivationProgress{{Error: "no leader"}, {}}},
 	} {
 		if _, got := derivationState(d); got != want {
