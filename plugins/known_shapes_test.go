@@ -32,7 +32,7 @@ func TestKnownShapesChangeNoResult(t *testing.T) {
 	}
 	for name, config := range map[string]string{
 		"redact":  `{"mask":["user.email"],"remove":["card"],"on_invalid":"drop"}`,
-		"project": `{"fields":{"user":"user","mail":"user.email","card":"card"},"on_invalid":"drop"}`,
+		"project": `{"fields":{"user":"user","mail":"user.email","card":"card"},"first_match":true,"on_invalid":"drop"}`,
 	} {
 		guest := load(t, name, config)
 		for i, got := range fates(guest.Run(valueRecords(values)...)) {
