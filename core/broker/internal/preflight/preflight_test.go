@@ -213,8 +213,8 @@ func TestHiddenSchemasAreNotRevealed(t *testing.T) {
 	admin.check(err)
 	ann := fixture{b, t, login(created.Token)}
 
-	stage := admin.plugin("redact")(`{"mask":["salery"]}`, true)
-	admin.want(admin.view("in", stage), `no field "salery".*salary`)
+	stage := admin.plugin("redact")(`{"mask":["salaty"]}`, true)
+	admin.want(admin.view("in", stage), `no field "salaty".*salary`)
 	ann.want(ann.view("in", stage), "^could not try the stages on all records: a schema does not exist, or the caller may not read it$")
 	ann.want(ann.view("in", commands), missingDecode)
 	v, err := b.View(ann.ctx, "in-view")

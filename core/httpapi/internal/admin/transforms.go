@@ -40,14 +40,16 @@ func conditions(c *wire.Call) (ctx context.Context, expected *uint64, err error)
 	if err := wire.CheckParameters(args, strictParameters); err != nil {
 		return nil, nil, err
 	}
+	strict := false
 	for name, value := range args.All() {
-		strict, err := wire.ParseFlag(name, value)
+		set, err := wire.ParseFlag(name, value)
 		if err != nil {
 			return nil, nil, err
 		}
-		if strict {
-			ctx = broker.Strict(ctx)
-		}
+		strict = strict || set
+	}
+	if strict {
+		ctx = broker.Strict(ctx)
 	}
 	expected, err = c.Expected()
 	return ctx, expected, err
