@@ -14,6 +14,8 @@ type query struct {
 	s      *state
 	ctx    context.Context
 	answer Answer
+	// recoveries is the result of Registry.Recoveries, for a change.
+	recoveries int
 }
 
 var reads = map[Op]func(*query) error{
