@@ -42,6 +42,8 @@ type Host struct {
 	Logger      *slog.Logger
 	Tasks       *sync.WaitGroup // the broker waits for them when it closes
 	Lifetime    context.Context // of the broker
+
+	EnforcesAccess bool // the facade refuses requests that no ACL allows
 }
 
 // Recoveries implements txn.RecoveryCounter.
