@@ -103,7 +103,9 @@ func (p *Partitions) Locate(ctx context.Context, q OffsetQuery) (Located, error)
 	if err := p.b.guard.AllowSource(ctx, auth.Describe, q.Topic); err != nil {
 		return fetch.NotLocated(), err
 	}
-	at, err := fetch.Locate(ctx, p.b.reader, q)
+	ctx, tab := p.b.quotas.Open(ctx) // a lookup by time runs a view's pipeline
+	defer tab.ChargeFuel()
+	at, err := fetch.Locate(ctx, p.b.reader, p.b.writer.Unpack, q)
 	if err := p.b.guard.AllowSource(ctx, auth.Describe, q.Topic); err != nil { // the name may be new here
 		return fetch.NotLocated(), err
 	}
