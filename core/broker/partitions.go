@@ -76,8 +76,7 @@ func (p *Partitions) Fetch(ctx context.Context, req DirectFetch) (DirectFetched,
 	ctx, tab := p.b.quotas.Open(ctx)
 	defer tab.ChargeFuel()
 	req.MaxBytes = tab.FetchLimit(req.MaxBytes, 1)
-	allow := func(name string) error { return p.b.guard.AllowSource(ctx, auth.Read, name) }
-	fetched, err := fetch.FetchDirect(ctx, p.b.reader, p.b.writer.Unpack, allow, req)
+	fetched, err := p.b.readers.FetchDirect(ctx, p.b.reader, p.b.writer.Unpack, req)
 	bytes := 0
 	for i := range fetched.Partitions {
 		bytes += len(fetched.Partitions[i].Batches)
