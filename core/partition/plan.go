@@ -42,7 +42,7 @@ func (pl Planner) Peek(b record.Batch) (Peeked, error) {
 	if b.ProducerID() < 0 {
 		return Peeked{}, nil
 	}
-	w := pl.Partition.appender
+	w := &pl.Partition.appender
 	known, err := w.peek(pl.pending(b))
 	return known, w.confirmGap(err)
 }
