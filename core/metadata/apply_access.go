@@ -20,9 +20,6 @@ type PutUser struct {
 	Credentials []Credential `json:"credentials"`
 	// Revision, unless 0, is the revision that the user must have.
 	Revision uint64 `json:"revision,omitempty"`
-	// Extended lets Name have the characters that only CheckUserName accepts. A log can hold earlier commands with such
-	// names, which were refused and must stay so.
-	Extended bool `json:"extended,omitempty"`
 }
 
 // DeleteUser deletes a user and the tokens, ACLs and quota of its principal.
@@ -75,7 +72,7 @@ type DeleteQuota struct {
 	Principal string `json:"principal"`
 }
 
-func (c PutUser) kind() (string, int)      { return "put_user", since(2, c.Extended) }
+func (PutUser) kind() (string, int)        { return "put_user", 1 }
 func (DeleteUser) kind() (string, int)     { return "delete_user", 1 }
 func (AddToken) kind() (string, int)       { return "add_token", 1 }
 func (SeedAdminToken) kind() (string, int) { return "seed_admin_token", 1 }
@@ -108,11 +105,7 @@ func (a *Access) revoke(match func(*Token) bool) {
 
 func (c PutUser) apply(next *Image, at time.Time) (Result, error) {
 	a := changeAccess(next)
-	err := CheckName(errcode.InvalidRequest, "user", c.Name)
-	if c.Extended {
-		_, err = CheckUserName(c.Name)
-	}
-	if err != nil {
+	if err := CheckName(errcode.InvalidRequest, "user", c.Name); err != nil {
 		return Result{}, err
 	}
 	if c.Revision != 0 {

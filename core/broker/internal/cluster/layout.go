@@ -103,13 +103,10 @@ func (t *Topology) Lookup(ctx context.Context, allow Allow, names ...string) []T
 }
 
 // Describe implements broker.Topology.Describe.
-func (t *Topology) Describe(ctx context.Context, allow Allow, names []string) (*Layout, error) {
+func (t *Topology) Describe(ctx context.Context, allow Allow, names []string) *Layout {
 	topics, states := t.find(ctx, allow, names)
 	known := slices.DeleteFunc(slices.Clone(states), func(s *catalog.TopicState) bool { return s == nil })
-	nodes, partitions, err := t.Locator.Locate(ctx, known)
-	if err != nil {
-		return nil, err
-	}
+	nodes, partitions := t.Locator.Locate(ctx, known)
 	for i, s := range states {
 		if s != nil {
 			topics[i].Partitions = partitions[s.ID]
@@ -120,7 +117,7 @@ func (t *Topology) Describe(ctx context.Context, allow Allow, names []string) (*
 	if slices.ContainsFunc(nodes, func(n Node) bool { return n.ID == leader }) {
 		l.Controller = leader
 	}
-	return l, nil
+	return l
 }
 
 // find authorizes and resolves names. It gets the newest metadata, once, before it calls a name unknown.

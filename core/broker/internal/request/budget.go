@@ -1,7 +1,6 @@
 package request
 
 import (
-	"cmp"
 	"sync"
 	"time"
 
@@ -10,10 +9,9 @@ import (
 
 var logRate = quota.Rate{PerSecond: 20, Burst: 1000}
 
-// LogBudget limits the log lines that callers can cause. The zero value is ready and safe for concurrent use.
+// LogBudget limits log lines that callers without credentials can cause. The zero value is ready and safe for
+// concurrent use.
 type LogBudget struct {
-	Rate quota.Rate // zero for logRate
-
 	mu         sync.Mutex
 	bucket     quota.Bucket // guarded by mu
 	suppressed int          // guarded by mu
@@ -23,12 +21,12 @@ type LogBudget struct {
 func (b *LogBudget) Take() (suppressed int, ok bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	now, rate := time.Now(), cmp.Or(b.Rate, logRate)
-	if b.bucket.Wait(now, rate) > 0 {
+	now := time.Now()
+	if b.bucket.Wait(now, logRate) > 0 {
 		b.suppressed++
 		return 0, false
 	}
-	b.bucket.Charge(now, rate, 1)
+	b.bucket.Charge(now, logRate, 1)
 	suppressed, b.suppressed = b.suppressed, 0
 	return suppressed, true
 }

@@ -29,8 +29,7 @@ func newTable(apis []API) table {
 	return t
 }
 
-func (t table) versions(_ context.Context, r *Request, _ *kmsg.ApiVersionsRequest) (kmsg.Response, error) {
-	r.Session.negotiated.Store(true)
+func (t table) versions(context.Context, *Request, *kmsg.ApiVersionsRequest) (kmsg.Response, error) {
 	resp := kmsg.NewPtrApiVersionsResponse()
 	for _, key := range slices.Sorted(maps.Keys(t)) {
 		a := t[key]
