@@ -40,6 +40,8 @@ type ModuleLogLine struct {
 	Topic      string    `json:"topic,omitempty"` // whose records the module was processing
 	Line       string    `json:"line"`
 	Suppressed int       `json:"suppressed,omitempty"` // lines before this one that were over the limit of the rate
+	// WritePipeline says that the module ran in the topic's write pipeline, on records that were not stored yet.
+	WritePipeline bool `json:"write_pipeline,omitempty"`
 }
 
 // DryRun runs a module on given records and changes nothing: the body of POST

@@ -26,6 +26,9 @@ type Queue struct {
 	MaxPending      int64            `json:"max_pending"`
 	Backlog         QueueBacklog     `json:"backlog"`
 	Partitions      []QueuePartition `json:"partitions,omitempty"`
+	// Problem is set if another topic or view has taken the name of the source or of the dead-letter topic. The queue
+	// does not use it until the queue is set again.
+	Problem string `json:"problem,omitempty"`
 }
 
 // QueueBacklog counts the records that are not finished.

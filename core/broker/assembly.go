@@ -186,6 +186,7 @@ func (a *assembly) start(ctx context.Context) {
 		a.tasks.Go(func() { t.Run(a.ctx) })
 	}
 	a.tasks.Go(func() { a.transactions.Watch(a.ctx) })
+	a.tasks.Go(func() { a.consumers.WatchGaps(a.ctx) })
 	a.tasks.Go(func() { a.healer.Run(a.ctx) })
 	a.tasks.Go(func() { a.rejoiner.Run(a.ctx) })
 	a.answerPeers()

@@ -217,7 +217,7 @@ func (a *assembly) composeCoordination() {
 		IDs:    a.producers.Allocator(access.TransactionsOwner),
 		Writer: a.writer, Reader: a.reader, Topics: a.topics, Internal: a.internal,
 		Answers: a.opts.Admission.Answers, StateBudget: statebudget.New(a.opts.CoordinatorStateBytes),
-		Logger: a.logger, Tasks: &a.tasks, Lifetime: a.ctx,
+		Logger: a.logger, Tasks: &a.tasks, Lifetime: a.ctx, EnforcesAccess: a.opts.Auth.Mode == AuthOn,
 	}
 	h.Positions = &position.Validator{Reader: a.reader, Changes: a.changes, Image: a.meta.Image}
 	a.consumers, a.queues = coordination.NewGroups(h), coordination.NewQueues(h)

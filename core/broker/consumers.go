@@ -134,14 +134,16 @@ func (b *Broker) Settle(ctx context.Context, name string, action queue.Action, s
 	return b.queues.Settle(ctx, name, action, s)
 }
 
-// PutQueue makes a work queue that begins at start, or replaces the settings of the one that is there.
+// PutQueue makes a work queue that begins at start, or replaces the settings of the one that is there. It binds the
+// queue to the topics and views that have the names in spec now.
 func (b *Broker) PutQueue(
 	ctx context.Context, name string, spec api.QueueSpec, start OffsetSpec,
 ) (q *api.Queue, created bool, err error) {
-	if err := b.readers.Queue(ctx, name, spec); err != nil {
+	allow := func() error { return b.readers.Queue(ctx, name, spec) }
+	if err := allow(); err != nil {
 		return nil, false, err
 	}
-	return b.queues.PutQueue(ctx, name, spec, start)
+	return b.queues.PutQueue(ctx, name, spec, start, allow)
 }
 
 // DeleteQueue deletes a work queue. Its topic keeps the records.

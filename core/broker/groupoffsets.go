@@ -26,7 +26,11 @@ func (g *GroupService) commit(ctx context.Context, c OffsetCommit, transaction s
 		return nil, err
 	}
 	partitions := shape.Convert(c.Offsets, func(o GroupOffset) GroupPartition { return o.Partition })
-	return g.groups.Commit(ctx, c, transaction, g.allowRead(ctx, partitions))
+	errs, err = g.groups.Commit(ctx, c, transaction, g.allowRead(ctx, partitions))
+	if err == nil && c.By.Outside() {
+		g.resets.Log(ctx, c.Group, c.Offsets, errs)
+	}
+	return errs, err
 }
 
 // allowRead returns, for each partition, nil or why the caller may not read it.

@@ -35,11 +35,15 @@ type (
 type GroupService struct {
 	b      *Broker
 	groups kafkagroups.Service
+	resets *access.Resets
 }
 
 // NewGroupService returns the group service of a broker.
 func NewGroupService(b *Broker) *GroupService {
-	return &GroupService{b, kafkagroups.Service{Groups: b.consumers, Transactions: b.transactions, Locator: b.locator}}
+	return &GroupService{
+		b, kafkagroups.Service{Groups: b.consumers, Transactions: b.transactions, Locator: b.locator},
+		&access.Resets{Logger: b.logger},
+	}
 }
 
 // Coordinator is the broker to which the requests for a group or a transactional id are best sent.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/wasmill/wasmill/core/broker/internal/access"
 	"github.com/wasmill/wasmill/core/broker/internal/request"
+	"github.com/wasmill/wasmill/core/broker/internal/shape"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/internal/schema"
 	"github.com/wasmill/wasmill/core/internal/schema/registry"
@@ -53,11 +54,50 @@ func (s Schemas) Serve(ctx context.Context, r *registry.Request) (*registry.Answ
 	if answer.Source != nil {
 		answer.Source.Definition = registry.Served(answer.Source)
 	}
-	answer.Versions = slices.DeleteFunc(answer.Versions, func(v registry.Version) bool { return !s.visible(ctx, v.Subject) })
-	if r.Op == registry.GetID && len(answer.Versions) == 0 { // as if it did not exist
-		return nil, registry.Refuse(registry.SchemaNotFound, "Schema %d not found.", r.ID)
+	if err := s.restrict(ctx, r, answer); err != nil {
+		return nil, err
 	}
 	return answer, nil
+}
+
+// returnsOneVersion reports whether a request is answered with one version of its subject.
+func returnsOneVersion(op registry.Op) bool {
+	return op == registry.GetVersion || op == registry.Lookup
+}
+
+// restrict removes the versions that the caller may not see from an answer, or refuses the request.
+func (s Schemas) restrict(ctx context.Context, r *registry.Request, answer *registry.Answer) error {
+	if returnsOneVersion(r.Op) {
+		return s.allowVersion(ctx, r.Subject, answer.Versions[0].Version)
+	}
+	if r.Op == registry.GetID && s.b.guard.Mode == AuthLog && len(answer.Versions) > 0 { // only reports
+		return s.b.guard.AllowSubject(ctx, answer.Versions[0].Subject, subjectsOf(answer.Versions)...)
+	}
+	answer.Versions = slices.DeleteFunc(answer.Versions, func(v registry.Version) bool {
+		return !access.Visibility{Guard: s.b.guard}.SeesSubject(ctx, v.Subject)
+	})
+	if r.Op == registry.GetID && len(answer.Versions) == 0 { // as if it did not exist
+		return registry.Refuse(registry.SchemaNotFound, "Schema %d not found.", r.ID)
+	}
+	return nil
+}
+
+// allowVersion requires that the caller may see a subject, or a schema that references this version of it and cannot be
+// used without it. Version 0 stands for any.
+func (s Schemas) allowVersion(ctx context.Context, subject string, version int) error {
+	if s.b.guard.Off() || (access.Visibility{Guard: s.b.guard}).HasSubject(ctx, subject) {
+		return nil
+	}
+	dependents, err := s.b.schemas.Ask(ctx,
+		&registry.Request{Op: registry.ReferencedBy, Subject: subject, Version: version, Transitive: true})
+	if err != nil {
+		return err
+	}
+	return s.b.guard.AllowSubject(ctx, subject, subjectsOf(dependents.Versions)...)
+}
+
+func subjectsOf(versions []registry.Version) []string {
+	return slices.Compact(shape.Convert(versions, func(v registry.Version) string { return v.Subject }))
 }
 
 // repair repeats a registration that can restore the descriptor of a stored schema, if the caller may write to every
@@ -83,8 +123,7 @@ func (s Schemas) repair(ctx context.Context, r *registry.Request, answer *regist
 	return repaired
 }
 
-func (s Schemas) authorize(ctx context.Context, r *registry.Request) error {
-	subjects := []string{r.Subject}
+func (s Schemas) authorize(ctx context.Context, r *registry.Request) (err error) {
 	switch {
 	case r.Op == registry.ListSubjects, r.Op == registry.ListSchemas, r.Op == registry.GetID:
 		return nil // the response is filtered
@@ -93,27 +132,25 @@ func (s Schemas) authorize(ctx context.Context, r *registry.Request) error {
 	case r.Subject == "", r.Op == registry.Register && r.ID > 0: // ids are global
 		return s.b.guard.Allow(ctx, auth.Alter, auth.TheCluster)
 	case r.Op.Changes():
-		if err := s.b.guard.Allow(ctx, subjectOperations[r.Op], access.TopicOf(r.Subject)); err != nil {
-			return err
-		}
-		subjects = nil
+		err = s.b.guard.Allow(ctx, subjectOperations[r.Op], access.TopicOf(r.Subject))
+	case returnsOneVersion(r.Op):
+		err = s.allowVersion(ctx, r.Subject, 0) // restrict checks the version that is found
+	default:
+		err = s.b.guard.AllowSubject(ctx, r.Subject)
 	}
-	for _, reference := range r.References {
-		subjects = append(subjects, reference.Subject)
-	}
-	for _, subject := range subjects {
-		if !s.visible(ctx, subject) || !s.b.guard.Off() && s.b.guard.Mode != AuthOn { // log mode reports denials
-			if err := s.b.guard.Allow(ctx, auth.Describe, access.TopicOf(subject)); err != nil {
-				return err
-			}
+	for n := 0; err == nil && n < len(r.References); n++ {
+		if to := r.References[n]; to.Version > 0 {
+			err = s.allowVersion(ctx, to.Subject, to.Version)
+		} else {
+			err = s.b.guard.AllowSubject(ctx, to.Subject)
 		}
 	}
-	return nil
+	return err
 }
 
 // allowDecoding requires that the caller may read the schemas of sample records, because decoding reveals them.
 func (s Schemas) allowDecoding(ctx context.Context, records []record.Record) error {
-	if s.b.guard.Mode != AuthOn {
+	if s.b.guard.Off() {
 		return nil
 	}
 	allowed := map[int]bool{}
@@ -123,6 +160,9 @@ func (s Schemas) allowDecoding(ctx context.Context, records []record.Record) err
 			continue
 		}
 		_, err = s.Serve(ctx, &registry.Request{Op: registry.GetID, ID: id})
+		if s.b.guard.Mode == AuthLog {
+			err = nil // a denial has been reported
+		}
 		if errors.As(err, new(*registry.Refusal)) {
 			return errcode.New(errcode.NotFound,
 				"dry-run: record %d has schema id %d, which does not exist or which the caller may not read", i, id)
@@ -133,8 +173,4 @@ func (s Schemas) allowDecoding(ctx context.Context, records []record.Record) err
 		allowed[id] = true
 	}
 	return nil
-}
-
-func (s Schemas) visible(ctx context.Context, subject string) bool {
-	return access.Visibility{Guard: s.b.guard}.SeesSubject(ctx, subject)
 }

@@ -59,6 +59,12 @@ func (s *Security) Authenticate(ctx context.Context, c Credentials) (*Identity, 
 	return id, err
 }
 
+// ReportAnonymous audits a request that only the log mode serves, because it has no valid credentials. A listener calls
+// it with one of a fixed set of request kinds.
+func (s *Security) ReportAnonymous(ctx context.Context, kind string) {
+	s.guard.ReportAnonymous(ctx, kind)
+}
+
 // Valid reports whether an identity has neither expired nor been revoked. A listener may reuse it for the same
 // credentials while that holds, for up to 30 seconds.
 func (s *Security) Valid(id *Identity) bool { return authn.Valid(id, s.guard.Image()) == nil }
@@ -225,6 +231,15 @@ func (s *Security) ACLs(ctx context.Context, principal string) ([]api.ACL, error
 		return nil, err
 	}
 	return slices.DeleteFunc(shape.ACLs(s.state().ACLs()), func(a api.ACL) bool { return a.Principal != principal }), nil
+}
+
+// ViewNames lists the names of all views, sorted, to a caller that may list the ACLs: they determine what a grant on
+// views covers.
+func (s *Security) ViewNames(ctx context.Context) ([]string, error) {
+	if err := s.guard.AllowSecurity(ctx, auth.Describe); err != nil {
+		return nil, err
+	}
+	return shape.Convert(s.guard.Image().Views(), func(v *metadata.View) string { return v.Name }), nil
 }
 
 // AddACLs adds all of the ACLs or none, and returns them with their roles expanded.

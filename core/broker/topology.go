@@ -18,6 +18,9 @@ type PartitionLayout = cluster.PartitionLayout
 // NoNode stands for a leader that is unknown or has no Kafka listener.
 const NoNode = cluster.NoNode
 
+// ErrIsolated marks the error of a broker that is cut off from the majority of its cluster.
+var ErrIsolated = cluster.ErrIsolated
+
 // NodeID is the number of a broker: its id if that is a number, else a hash of it.
 func NodeID(brokerID string) int32 { return cluster.NodeID(brokerID) }
 
@@ -111,12 +114,13 @@ func (t *Topology) allowDescribe(ctx context.Context) cluster.Allow {
 	return func(name string) error { return t.b.guard.AllowSource(ctx, auth.Describe, name) }
 }
 
-// Describe asks the brokers what they lead. The topics are in the order of names, of which there may be none.
+// Describe asks the brokers what they lead. The topics are in the order of names, of which there may be none. A
+// broker that is cut off from the majority returns ErrIsolated.
 func (t *Topology) Describe(ctx context.Context, names ...string) (*Layout, error) {
 	if err := t.b.guard.Authenticated(ctx); err != nil {
 		return nil, err
 	}
-	return t.b.topology.Describe(ctx, t.allowDescribe(ctx), names), nil
+	return t.b.topology.Describe(ctx, t.allowDescribe(ctx), names)
 }
 
 // AwaitPreferred describes the topics before and after it has waited, at most for the timeout, until none of the wanted

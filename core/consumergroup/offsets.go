@@ -20,6 +20,7 @@ type Detail struct {
 	// LogEpoch is the greatest leader epoch that a record before the offset can have, or 0 if that is unknown. The
 	// coordinator sets it.
 	LogEpoch int32 `json:"log_epoch,omitempty"`
+	Gap      Gap   `json:"gap,omitzero"` // set by SetGap and kept by Store
 }
 
 // EpochAfter returns LogEpoch, given the first leader epoch after the cluster's last recovery. If LogEpoch is unknown and
@@ -89,7 +90,7 @@ func (g *Group) Store(transaction string, offsets []Offset, topics Topics, now t
 	for _, o := range offsets {
 		if t := topics.Topic(o.Topic); o.Number >= 0 && o.Number < t.Partitions {
 			g.track(o.Topic, t)
-			o.Detail.CommittedMS = now.UnixMilli()
+			o.Detail.CommittedMS, o.Detail.Gap = now.UnixMilli(), g.gapAt(o)
 			taken[o.Partition], unknownEpochs[o.Partition] = o, 0
 		}
 	}

@@ -76,7 +76,8 @@ func viewOf(name string, g *consumergroup.Group) View {
 		v.Owes = v.Owes || m.Owes()
 	}
 	for p, offset := range g.Committed().All() {
-		v.Offsets = append(v.Offsets, Offset{Partition: p, Offset: offset})
+		detail := consumergroup.Detail{Gap: g.Details().Get(p).Gap}
+		v.Offsets = append(v.Offsets, Offset{Partition: p, Offset: offset, Detail: detail})
 	}
 	slices.SortFunc(v.Offsets, func(a, b Offset) int { return a.Compare(b.Partition) })
 	return v

@@ -6,7 +6,7 @@ import (
 )
 
 const (
-	detailBytes = 112
+	detailBytes = 136
 	tableBytes  = 4 << 10 // of an immutable map that is in use
 	// guaranteedBytes is the size of the Kafka members that an existing group accepts even if the budget is exhausted.
 	guaranteedBytes = 12 << 10

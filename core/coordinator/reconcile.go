@@ -116,6 +116,7 @@ func (b *Beat) apply(g *consumergroup.Group) (changed, released bool, err error)
 		return false, false, classicgroup.FencedEpoch
 	}
 	if s := b.spec(m.Spec); !reflect.DeepEqual(s, m.Spec) {
+		shareMatches(g, m.Spec, s)
 		g.Resubscribe(b.Member, s)
 		changed = true
 	}
@@ -124,6 +125,29 @@ func (b *Beat) apply(g *consumergroup.Group) (changed, released bool, err error)
 	}
 	released = b.Owned != nil && g.Release(b.Member, b.Epoch, b.Owned)
 	return changed || released, released, nil
+}
+
+// shareMatches subscribes all members with an unchanged pattern to the topics that one of them has newly matched, so
+// that one rebalance divides them. A member that may not describe such a topic drops it with its next heartbeat.
+func shareMatches(g *consumergroup.Group, before, after consumergroup.Spec) {
+	pattern := after.Kafka.Pattern
+	if pattern == "" || pattern != before.Kafka.Pattern {
+		return
+	}
+	gained := slices.DeleteFunc(slices.Clone(after.Topics), func(name string) bool {
+		_, had := slices.BinarySearch(before.Topics, name)
+		_, named := slices.BinarySearch(after.Kafka.Names, name)
+		return had || named
+	})
+	if len(gained) == 0 {
+		return
+	}
+	for id, m := range g.Members().All() {
+		if s := m.Spec; s.Kafka != nil && s.Kafka.Pattern == pattern {
+			s.Topics = sortedSet(slices.Concat(s.Topics, gained))
+			g.Resubscribe(id, s)
+		}
+	}
 }
 
 func (b *Beat) join(g *consumergroup.Group) error {

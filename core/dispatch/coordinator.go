@@ -56,6 +56,7 @@ type Coordinator struct {
 	lifetime context.Context // of the broker
 	log      *statelog.Log[*change]
 	topics   Topics
+	bindings Bindings
 	memory   *admission.Budget    // for records, from their read until their leases or dead letters are written
 	state    *statebudget.Account // for queues; nil for no limit
 
@@ -66,7 +67,7 @@ type Coordinator struct {
 
 // New makes a coordinator of the queues in a partition. It reads them when it is first asked. Waits end with lifetime.
 func New(lifetime context.Context, p statelog.Partition, topics Topics, memory *admission.Budget) *Coordinator {
-	c := &Coordinator{lifetime: lifetime, topics: topics, memory: memory, lines: map[string]*line{}}
+	c := &Coordinator{lifetime: lifetime, topics: topics, bindings: bindingsOf(topics), memory: memory, lines: map[string]*line{}}
 	c.log = statelog.New("work queues", p, statelog.Machine[*change]{Load: c.load, CarryOut: c.carryOut, Count: c.countRecords, Records: c.records})
 	return c
 }
@@ -114,7 +115,7 @@ func (c *Coordinator) carryOut(changes []*change, write func([]statelog.Record) 
 		q, begun := next[ch.name]
 		if before := c.written(ch.name); !begun && before != nil {
 			q = before.Clone()
-			q.Follow(c.topics.Source(q.Topic))
+			q.Follow(c.source(q))
 		}
 		if q, ch.err = ch.apply(q); ch.err == nil {
 			next[ch.name] = q
@@ -168,7 +169,7 @@ func (c *Coordinator) current(name string) (*queue.Queue, error) {
 		if err := c.log.Load(); err != nil {
 			return nil, err
 		}
-		if q := c.written(name); q != nil && !q.Outdated(c.topics.Source(q.Topic)) {
+		if q := c.written(name); q != nil && !q.Outdated(c.source(q)) {
 			return q, nil
 		}
 		if err := c.update(name, func(*queue.Queue, int64) {}); err != nil {

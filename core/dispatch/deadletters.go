@@ -33,7 +33,7 @@ func (c *Coordinator) Maintain() error {
 		}
 		return err
 	}
-	failures := []error{c.trim()}
+	failures := []error{c.bindDeadLetters(), c.trim()}
 	for name := range c.all() {
 		var err error
 		for more, began := true, time.Now(); more && err == nil && time.Since(began) < lettersFor; {
@@ -58,14 +58,14 @@ func (c *Coordinator) archiveDead(ctx context.Context, name string) (more bool, 
 		return false, err
 	}
 	var letters []selected
-	var topic string
-	if err := c.update(name, func(q *queue.Queue, now int64) { letters, topic = s.markDead(name, q, now), q.DeadLetterTopic }); err != nil {
+	var config queue.Config
+	if err := c.update(name, func(q *queue.Queue, now int64) { letters, config = s.markDead(name, q, now), q.Config }); err != nil {
 		return false, err
 	}
 	failures := make([]error, len(letters))
 	var writing sync.WaitGroup
-	for i := 0; i < len(letters) && topic != ""; i++ {
-		writing.Go(func() { failures[i] = c.writeLetter(ctx, topic, letters[i]) })
+	for i := 0; i < len(letters) && config.DeadLetterTopic != ""; i++ {
+		writing.Go(func() { failures[i] = c.writeLetter(ctx, config, letters[i]) })
 	}
 	writing.Wait()
 	err = c.update(name, func(q *queue.Queue, _ int64) {
@@ -79,11 +79,11 @@ func (c *Coordinator) archiveDead(ctx context.Context, name string) (more bool, 
 }
 
 // writeLetter writes a dead letter, unless its record is in a cycle. After an error the record stays pending.
-func (c *Coordinator) writeLetter(ctx context.Context, topic string, letter selected) error {
+func (c *Coordinator) writeLetter(ctx context.Context, config queue.Config, letter selected) error {
 	err := errCycle
 	if hops := hopcount.DeadLetters.Get(&letter.record); hops < hopcount.Max {
 		hopcount.DeadLetters.Set(&letter.record, hops+1)
-		err = c.topics.Write(ctx, topic, letter.record)
+		err = c.bindings.WriteBound(ctx, config, letter.record)
 	}
 	if err != nil {
 		return fmt.Errorf("partition %d, offset %d stays in the backlog: %w", letter.Partition, letter.Offset, err)

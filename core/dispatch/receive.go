@@ -87,6 +87,9 @@ func (c *Coordinator) selectFor(ctx context.Context, name string, waiters []*wai
 	if s.queue, err = c.current(name); err != nil {
 		return s, err
 	}
+	if _, err := c.bindings.BoundSource(s.queue); err != nil {
+		return s, err
+	}
 	s.now = time.Now().UnixMilli()
 	for _, w := range waiters {
 		s.limit += w.MaxRecords

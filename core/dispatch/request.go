@@ -15,7 +15,7 @@ type Do string
 
 // What can be asked for.
 const (
-	Put      Do = "put" // Config, and Source and Start for a new queue; answered with Created and Queues, of one
+	Put      Do = "put" // Config and Source, and Start for a new queue; answered with Created and Queues, of one
 	Delete   Do = "delete"
 	Describe Do = "describe" // answered with Queues, of one
 	List     Do = "list"     // answered with all Queues of the partition
@@ -81,6 +81,8 @@ type View struct {
 	Name string `json:"name"`
 	queue.Config
 	Progress []queue.Progress `json:"progress"` // by partition
+	// Detached is why the queue does not read the topic or view that has its source's name; see Bindings.
+	Detached string `json:"detached,omitempty"`
 }
 
 // Serve carries out a request. Its errors are *errcode.Error; NOT_LEADER_OR_FOLLOWER says that another broker coordinates the queue.
@@ -92,7 +94,7 @@ func (c *Coordinator) Serve(ctx context.Context, r *Request) (*Answer, error) {
 		return &Answer{}, c.delete(r.Queue)
 	case Describe:
 		answer := &Answer{}
-		return answer, c.update(r.Queue, func(q *queue.Queue, _ int64) { answer.add(r.Queue, q) })
+		return answer, c.update(r.Queue, func(q *queue.Queue, _ int64) { answer.Queues = []View{c.view(r.Queue, q)} })
 	case List:
 		return c.list()
 	case Receive:
@@ -104,8 +106,12 @@ func (c *Coordinator) Serve(ctx context.Context, r *Request) (*Answer, error) {
 	return nil, errcode.New(errcode.UnsupportedVersion, "this broker version does not support the queue operation %q", r.Do)
 }
 
-func (a *Answer) add(name string, q *queue.Queue) {
-	a.Queues = append(a.Queues, View{name, q.Config, q.Progress(time.Now().UnixMilli())})
+func (c *Coordinator) view(name string, q *queue.Queue) View {
+	v := View{Name: name, Config: q.Config, Progress: q.Progress(time.Now().UnixMilli())}
+	if _, err := c.bindings.BoundSource(q); err != nil {
+		v.Detached = errcode.From(err).Detail
+	}
+	return v
 }
 
 func (c *Coordinator) put(r *Request) (*Answer, error) {
@@ -125,8 +131,9 @@ func (c *Coordinator) put(r *Request) (*Answer, error) {
 		case q.Topic != r.Config.Topic:
 			return nil, errcode.New(errcode.AlreadyExists, "queue %q reads %q, which cannot be changed; delete it first, or choose another name", r.Queue, q.Topic)
 		}
+		q.Follow(r.Source) // the request was authorized for this source
 		q.Configure(r.Config, time.Now().UnixMilli())
-		answer.add(r.Queue, q)
+		answer.Queues = []View{c.view(r.Queue, q)}
 		return q, nil
 	})
 }
@@ -146,7 +153,7 @@ func (c *Coordinator) list() (*Answer, error) {
 	}
 	answer := &Answer{}
 	for name, q := range c.all() {
-		answer.add(name, q)
+		answer.Queues = append(answer.Queues, c.view(name, q))
 	}
 	return answer, c.log.Confirm()
 }

@@ -25,6 +25,7 @@ const (
 	// StateVersion adds derivations with state, and write pipelines that apply to records from other topics.
 	StateVersion = 9
 	// WatermarkVersion adds watermarks, idle timeouts, stage ids, on_error=pause and the accounts of derivations.
+	// It also covers the identities of views and of the dead-letter topics of queues, and extended user names.
 	WatermarkVersion = 10
 )
 
@@ -41,7 +42,7 @@ var agreedSince = map[string]map[int]int{
 	"alter_topic":           {2: 2, 3: 3, 4: 7, 5: 8},
 	"set_pipeline":          {2: 2, 3: 2, 4: 3, 5: 4, 6: 7, 7: 8, 8: 9},
 	"delete_pipeline":       {2: 2},
-	"put_view":              {2: 2, 3: 2, 4: 4, 5: 7, 6: 8},
+	"put_view":              {2: 2, 3: 2, 4: 4, 5: 7, 6: 8, 7: 10},
 	"delete_view":           {2: 2},
 	"put_derivation":        {2: 2, 3: 2, 4: 2, 5: 3, 6: 4, 7: 7, 8: 8, 9: 10},
 	"alter_derivation":      {1: 3},
@@ -56,7 +57,7 @@ var agreedSince = map[string]map[int]int{
 	"remove_broker":         {1: 3},
 	"move_replicas":         {1: 3},
 	"complete_move":         {1: 3},
-	"put_user":              {1: 7},
+	"put_user":              {1: 7, 2: 10},
 	"delete_user":           {1: 7},
 	"add_token":             {1: 7},
 	"seed_admin_token":      {1: 7},

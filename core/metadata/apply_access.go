@@ -20,6 +20,9 @@ type PutUser struct {
 	Credentials []Credential `json:"credentials"`
 	// Revision, unless 0, is the revision that the user must have.
 	Revision uint64 `json:"revision,omitempty"`
+	// Extended lets Name have the characters that only CheckUserName accepts. A log can hold earlier commands with such
+	// names, which were refused and must stay so.
+	Extended bool `json:"extended,omitempty"`
 }
 
 // DeleteUser deletes a user and the tokens, ACLs and quota of its principal.
@@ -72,7 +75,7 @@ type DeleteQuota struct {
 	Principal string `json:"principal"`
 }
 
-func (PutUser) kind() (string, int)        { return "put_user", 1 }
+func (c PutUser) kind() (string, int)      { return "put_user", since(2, c.Extended) }
 func (DeleteUser) kind() (string, int)     { return "delete_user", 1 }
 func (AddToken) kind() (string, int)       { return "add_token", 1 }
 func (SeedAdminToken) kind() (string, int) { return "seed_admin_token", 1 }
@@ -105,7 +108,11 @@ func (a *Access) revoke(match func(*Token) bool) {
 
 func (c PutUser) apply(next *Image, at time.Time) (Result, error) {
 	a := changeAccess(next)
-	if err := CheckName(errcode.InvalidRequest, "user", c.Name); err != nil {
+	err := CheckName(errcode.InvalidRequest, "user", c.Name)
+	if c.Extended {
+		_, err = CheckUserName(c.Name)
+	}
+	if err != nil {
 		return Result{}, err
 	}
 	if c.Revision != 0 {

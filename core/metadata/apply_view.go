@@ -9,6 +9,9 @@ import (
 	"github.com/wasmill/wasmill/wasm/abi"
 )
 
+// NameWasUsed reports whether a view with the command's name was ever created; see ReusesName.
+func (c PutView) NameWasUsed(i *Image) bool { return i.counters.Get(counterKey(countView, c.Name)) > 0 }
+
 func (c PutView) apply(next *Image, at time.Time) (Result, error) {
 	old := next.views.Get(c.Name)
 	if err := expectVersion("view "+c.Name, c.Expected, viewVersion(old)); err != nil {
@@ -30,6 +33,11 @@ func (c PutView) apply(next *Image, at time.Time) (Result, error) {
 		return Result{View: old}, nil
 	}
 	v := &View{Name: c.Name, Topic: c.Topic, Version: next.count(countView, c.Name), Stages: stages, UpdatedAt: at}
+	if old != nil {
+		v.FirstVersion = old.FirstVersion
+	} else if c.ReusesName {
+		v.FirstVersion = v.Version
+	}
 	next.views = next.views.With(c.Name, v)
 	next.names = next.names.With(collisionKey(c.Name), c.Name)
 	return Result{Changed: true, Created: old == nil, View: v}, nil

@@ -101,6 +101,8 @@ type PutView struct {
 	Topic    string  `json:"topic"`
 	Stages   []Stage `json:"stages"`
 	Expected *uint64 `json:"expected,omitempty"` // as in SetPipeline
+	// ReusesName sets View.FirstVersion if the command creates the view.
+	ReusesName bool `json:"reuses_name,omitempty"`
 }
 
 // DeleteView removes a view.
@@ -241,7 +243,7 @@ func (c SetPipeline) kind() (string, int) {
 func (c DeletePipeline) kind() (string, int) { return "delete_pipeline", since(2, c.Retire) }
 func (c PutView) kind() (string, int) {
 	return "put_view", max(since(2, c.Expected != nil), since(3, limitFuel(c.Stages)), since(4, grant(c.Stages)),
-		since(5, secured(c.Stages)), since(6, decodes(c.Stages)))
+		since(5, secured(c.Stages)), since(6, decodes(c.Stages)), since(7, c.ReusesName))
 }
 func (c DeleteView) kind() (string, int) { return "delete_view", since(2, c.Expected != nil) }
 func (c DeleteDerivation) kind() (string, int) {

@@ -129,6 +129,9 @@ type View struct {
 	Version   uint64    `json:"version"`
 	Stages    []Stage   `json:"stages"`
 	UpdatedAt time.Time `json:"updated_at"`
+	// FirstVersion is the version at which a view with a reused name was created; lower versions belong to deleted
+	// views. It is 0 for the first view of a name, and for views that were created before WatermarkVersion.
+	FirstVersion uint64 `json:"first_version,omitempty"`
 }
 
 // Derivation continuously runs a topic's records through a pipeline into other topics.

@@ -17,6 +17,17 @@ func CheckName(code errcode.Code, what, name string) error {
 	return nil
 }
 
+// CheckUserName is CheckName for a user, whose name may also have the '@' and '+' of an email address. extended reports
+// whether it does; see PutUser.Extended.
+func CheckUserName(name string) (extended bool, err error) {
+	plain := strings.NewReplacer("@", "_", "+", "_").Replace(name)
+	if abi.NameFault(plain) != "" {
+		return false, errcode.New(errcode.InvalidRequest,
+			"user name %q is invalid: use 1 to %d of the characters a-z, A-Z, 0-9, '.', '_', '-', '@' and '+'", clip(name), abi.MaxNameBytes)
+	}
+	return plain != name, nil
+}
+
 // clip shortens a name for an error's text.
 func clip(s string) string {
 	const most = 64

@@ -2,6 +2,7 @@ package metadata
 
 import (
 	"maps"
+	"strconv"
 
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/immutable"
@@ -55,15 +56,18 @@ func (r Restoration) topic(next *Image, t Topic) (*Topic, error) {
 	if r.MaxReplication > 0 {
 		t.Replication = min(t.Replication, r.MaxReplication)
 	}
+	if len(r.Brokers) > 0 {
+		t.Replication = int16(min(int(t.Replication), len(r.Brokers)))
+	}
 	if r.KeepRecords && t.Config[keyCleanupPolicy] != string(CleanupCompact) {
-		config := map[string]string{}
-		maps.Copy(config, t.Config)
-		config[keyRetentionMs], config[keyRetentionBytes], t.Config = "-1", "-1", config
+		t.Config = withSetting(withSetting(t.Config, keyRetentionMs, "-1"), keyRetentionBytes, "-1")
+	}
+	if c, err := ParseExtendedConfig(t.Config); err == nil && c.MinInSync > majority(t.Replication) {
+		t.Config = withSetting(t.Config, keyMinInSync, strconv.Itoa(majority(t.Replication)))
 	}
 	if len(r.Brokers) == 0 {
 		return &t, nil
 	}
-	t.Replication = int16(min(int(t.Replication), len(r.Brokers)))
 	for _, replicas := range r.Place(next, &t) {
 		t.Assignments = append(t.Assignments, Assignment{Replicas: replicas})
 	}
@@ -71,6 +75,14 @@ func (r Restoration) topic(next *Image, t Topic) (*Topic, error) {
 		return nil, errcode.New(errcode.InvalidReplicaAssignment, "topic %s cannot be placed on the brokers", t.Name)
 	}
 	return &t, next.adoptAssignments(&t)
+}
+
+// withSetting returns a copy of a configuration with one setting changed.
+func withSetting(config map[string]string, key, value string) map[string]string {
+	changed := map[string]string{}
+	maps.Copy(changed, config)
+	changed[key] = value
+	return changed
 }
 
 // producerIDGap is the least distance between the producer ids of a restored cluster and those in its backup. The

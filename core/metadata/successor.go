@@ -39,3 +39,20 @@ func Successor(image *Image, clusterID string, brokers []*Broker, topics []*Topi
 	}
 	return next, nil
 }
+
+// recoveriesCounter is a key of Image.counters. Every release preserves counters that it does not know.
+var recoveriesCounter = counterKey("cluster", "recoveries")
+
+// Lineage counts the times that a cluster has continued from survivors or file copies. Each time, an internal topic may
+// have lost changes that other partitions still reflect, so its coordinator must skip the ids that it may have issued.
+type Lineage struct{ Image *Image }
+
+// Recoveries is the count.
+func (l Lineage) Recoveries() int { return int(l.Image.counters.Get(recoveriesCounter)) }
+
+// Recovered returns an image with one more recovery.
+func (l Lineage) Recovered() *Image {
+	next := *l.Image
+	next.counters = next.counters.With(recoveriesCounter, uint64(l.Recoveries())+1)
+	return &next
+}

@@ -122,6 +122,10 @@ func (ps *producers) admitLocked(l replica.Leadership, a *pendingAppend) (Peeked
 		verdict, expected = checkAfter(known, pending, a.seq)
 	} else if a.resume && ps.machine.state.mayResume(a.seq) {
 		verdict = admit
+	} else if a.resume && verdict == refuseGap && (known == nil || known.n == 0) {
+		if verdict = refuseUnknown; a.retried {
+			verdict = admit
+		}
 	}
 	return peeked, ps.sequenceError(verdict, a.seq, expected)
 }
@@ -179,6 +183,9 @@ func (ps *producers) sequenceError(v sequenceVerdict, s sequenced, expected int3
 		e = errcode.New(errcode.OutOfOrderSequence,
 			"%s: producer %d sent sequence %d, expected %d: send the missing batches first, or start at 0 with a new producer id",
 			ps.ops.append, s.id, s.first, expected)
+	case refuseUnknown:
+		e = errcode.New(errcode.OutOfOrderSequence,
+			"%s: producer %d sent sequence %d: %w", ps.ops.append, s.id, s.first, ErrUnknownProducer)
 	case refuseOverlap:
 		e = errcode.New(errcode.OverlappingSequence,
 			"%s: producer %d sent sequences %d to %d, of which only some are written or pending; the batch was not "+

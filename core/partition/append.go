@@ -56,6 +56,9 @@ type Append struct {
 	Serial     int64 // of the transaction, as the coordinator gave it when it registered the partition
 	// Resume accepts any first sequence from a producer that the partition may have forgotten, as Kafka does.
 	Resume bool
+	// Retried, with Resume, says that the producer has no earlier batch outstanding. Any first sequence is then accepted
+	// from a producer that has no batch in the partition; without it, the error is ErrUnknownProducer.
+	Retried bool
 	// Guard, unless nil, is checked immediately before the batches get their place in the log.
 	Guard Guard
 }
@@ -65,6 +68,10 @@ type Guard interface {
 	// Check returns why nothing may be written now. It must not block or call the partition.
 	Check() error
 }
+
+// ErrUnknownProducer marks an OUT_OF_ORDER_SEQUENCE error that Append.Retried would avoid. Either the batch has
+// overtaken its producer's first batch, or the producer wrote to an earlier topic of the same name.
+var ErrUnknownProducer = errors.New("the partition has no batch of this producer")
 
 // ErrOtherPlan is returned by Append when the batch's producer has another plan than the one that it was
 // routed by.
@@ -116,6 +123,7 @@ type pendingAppend struct {
 	plan      string // by which the batch was routed; for FixPlan the one to be fixed
 	fence     Fence
 	resume    bool // see Append.Resume
+	retried   bool // see Append.Retried
 }
 
 // appender is the write half of a partition: it orders requests, proposes their entries and waits for the outcome.
@@ -165,7 +173,7 @@ func (w *appender) append(ctx context.Context, a Append) (Appended, error) {
 	}
 	pending := &pendingAppend{
 		positions: a.Positions, ext: entryMeta{positions: a.Positions, trimTo: -1}.encode(), seq: sequenced{id: -1}, plan: a.Plan, fence: a.Fence,
-		resume: a.Resume,
+		resume: a.Resume, retried: a.Retried,
 	}
 	leave, err := w.enterAppend(ctx, len(a.Data), len(pending.ext))
 	if err != nil {

@@ -26,22 +26,24 @@ type Peeked struct {
 // Batches of other producers are never refused.
 func (p *Partition) Peek(b record.Batch) (Peeked, error) { return Planner{Partition: p}.Peek(b) }
 
-// Planner is Peek and FixPlan for batches that are appended with a choice of Append.Resume.
+// Planner is Peek and FixPlan for batches that are appended with a choice of Append.Resume and Append.Retried.
 type Planner struct {
 	Partition *Partition
 	Resume    bool
+	Retried   bool
+}
+
+func (pl Planner) pending(b record.Batch) *pendingAppend {
+	return &pendingAppend{seq: sequenceOf(b), resume: pl.Resume, retried: pl.Retried}
 }
 
 // Peek is Partition.Peek.
 func (pl Planner) Peek(b record.Batch) (Peeked, error) {
-	return pl.Partition.appender.peekBatch(b, pl.Resume)
-}
-
-func (w *appender) peekBatch(b record.Batch, resume bool) (Peeked, error) {
 	if b.ProducerID() < 0 {
 		return Peeked{}, nil
 	}
-	known, err := w.peek(&pendingAppend{seq: sequenceOf(b), resume: resume})
+	w := &pl.Partition.appender
+	known, err := w.peek(pl.pending(b))
 	return known, w.confirmGap(err)
 }
 
@@ -68,15 +70,14 @@ func (p *Partition) FixPlan(ctx context.Context, b record.Batch, plan string) (A
 
 // FixPlan is Partition.FixPlan.
 func (pl Planner) FixPlan(ctx context.Context, b record.Batch, plan string) (Appended, error) {
-	return pl.Partition.appender.fixPlan(ctx, b, plan, pl.Resume)
+	return pl.Partition.appender.fixPlan(ctx, pl.pending(b), plan)
 }
 
-func (w *appender) fixPlan(ctx context.Context, b record.Batch, plan string, resume bool) (Appended, error) {
+func (w *appender) fixPlan(ctx context.Context, a *pendingAppend, plan string) (Appended, error) {
 	if len(plan) > MaxPlanBytes {
 		return Appended{}, errcode.New(errcode.InvalidRequest, "%s: the plan of producer %d has %d bytes, over the limit of %d",
-			w.ops.append, b.ProducerID(), len(plan), MaxPlanBytes)
+			w.ops.append, a.seq.id, len(plan), MaxPlanBytes)
 	}
-	a := &pendingAppend{seq: sequenceOf(b), resume: resume}
 	ext := entryMeta{trimTo: -1, producer: &producerPlan{id: a.seq.id, epoch: a.seq.epoch, plan: plan}}.encode()
 	leave, err := w.enterAppend(ctx, 0, len(ext))
 	if err != nil {

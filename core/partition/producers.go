@@ -63,6 +63,7 @@ const (
 	refuseStale                    // an older epoch: another producer took over
 	refuseGap                      // sequences are missing before this batch, or it is older than what is remembered
 	refuseOverlap                  // a part of it is written, and a part is not, or is not remembered
+	refuseUnknown                  // a refuseGap that a retry can overcome: see ErrUnknownProducer
 )
 
 func nextSequence(s int32) int32 { return record.AddSequence(s, 1) }

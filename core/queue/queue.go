@@ -13,6 +13,8 @@ type Config struct {
 	MaxDeliveries   int32  `json:"max_deliveries,omitempty"`    // 0: no limit
 	DeadLetterTopic string `json:"dead_letter_topic,omitempty"` // "": dead records are discarded
 	MaxPending      int64  `json:"max_pending"`
+	// DeadLetterID is the id of the topic that DeadLetterTopic named when it was set; 0 if it was not recorded.
+	DeadLetterID uint64 `json:"dead_letter_id,omitempty"`
 }
 
 // Source is the topic that Config.Topic names in one version of the metadata.

@@ -29,6 +29,7 @@ type Rewritten struct {
 	Routed   []Output
 	Dropped  []int
 	Rejected []Rejected
+	Keyless  []int // with Unit.NeedKeys, the records that became one without a key in Data, by ascending index
 
 	memory *[]byte // of Data, unless that is the unit's own; nil when it was given back
 
@@ -64,6 +65,7 @@ type Unit struct {
 	Batches  []Batch
 	Topics   Topics // that records may be routed to
 	Span     bool   // keep an offset for every record of encoded batches, whatever is left of them
+	NeedKeys bool   // fill Rewritten.Keyless
 
 	inbound bool // the records come from another pipeline; see Receive
 }
@@ -189,10 +191,22 @@ func (r *rewriting) take(x *Transformer, b *Batch) error {
 	r.done.Written += x.Result.Left() + len(inserted)
 	r.done.Added = r.done.Added || len(inserted) > 0 ||
 		!x.Result.OnlyFiltered() && slices.ContainsFunc(x.Result.Own, func(e pipeline.Emitted) bool { return e.Extra })
+	if r.NeedKeys {
+		r.noteKeyless(x, b, inserted)
+	}
 	if err := x.keep(inserted); err != nil {
 		return fmt.Errorf("produce to %q: %w", r.Topic.Name, err)
 	}
 	return nil
+}
+
+func (r *rewriting) noteKeyless(x *Transformer, b *Batch, inserted []pipeline.Emitted) {
+	for _, e := range x.emitted(inserted) {
+		index, n := b.RequestIndex(x.Place(e.Source)), len(r.done.Keyless)
+		if e.Key == nil && (n == 0 || r.done.Keyless[n-1] != index) {
+			r.done.Keyless = append(r.done.Keyless, index)
+		}
+	}
 }
 
 // overtakes reports whether a record is routed to the unit's own partition after an earlier record has stayed there.

@@ -79,8 +79,7 @@ func (s *State) checkOpenable(t record.Transaction, keepsEpoch bool) error {
 	case s.takes(t):
 		return nil
 	case !slices.Contains(s.producerIDs(), t.ProducerID):
-		return errcode.New(errcode.InvalidProducerIDMapping,
-			"producer %d does not have this transactional id; initialize the id again", t.ProducerID)
+		return otherProducer(t)
 	case s.Fenced || s.Current != t && !s.completed(t):
 		return fenced(t)
 	case s.KeepsEpoch || s.Status == PrepareCommit:

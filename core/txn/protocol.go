@@ -16,6 +16,20 @@ const markParallelism = 32
 
 func now() time.Time { return time.Now().UTC() }
 
+// RecoveryCounter is a Cluster that can be recovered from a stale copy of the coordinator's state. Partitions may then
+// have seen later epochs than the coordinator, so the first init after a recovery issues a new producer id.
+type RecoveryCounter interface {
+	// Recoveries is the number of recoveries so far.
+	Recoveries() int
+}
+
+func (c *Coordinator) recoveries() int {
+	if counter, ok := c.cluster.(RecoveryCounter); ok {
+		return counter.Recoveries()
+	}
+	return 0
+}
+
 // init gives a transactional id to a new producer, when the transaction that the one before has left is complete.
 func (c *Coordinator) init(ctx context.Context, r *Request) (record.Transaction, error) {
 	for id := r.ID; ; {
@@ -24,11 +38,15 @@ func (c *Coordinator) init(ctx context.Context, r *Request) (record.Transaction,
 			return record.Transaction{}, errcode.New(errcode.Overloaded,
 				"transactional id %q: its coordinator is at the limit of %d ids until some expire; reuse each producer's id across restarts", id, maxIDs)
 		}
-		next, err := c.successor(ctx, id, &seen)
+		before, recoveries := seen, c.recoveries()
+		if seen.Recoveries < recoveries {
+			before = State{}
+		}
+		next, err := c.successor(ctx, id, &before)
 		if err != nil {
 			return next, err
 		}
-		fresh := State{Status: Empty, Current: next, Timeout: r.Timeout, Kafka: r.Do == InitKafka}
+		fresh := State{Status: Empty, Current: next, Timeout: r.Timeout, Kafka: r.Do == InitKafka, Recoveries: recoveries}
 		s, err := c.change(id, func(s *State) (err error) {
 			fresh.Since = now()
 			switch {

@@ -45,6 +45,8 @@ type State struct {
 	Since   time.Time          `json:"since"` // when Current was opened; else since when none is open
 
 	Participants []Participant `json:"participants,omitempty"`
+	// Recoveries is the cluster's count of recoveries at the last init: see RecoveryCounter.
+	Recoveries int `json:"recoveries,omitempty"`
 
 	// Kafka is set if the id was initialized with InitKafka. The other fields are used only then.
 	Kafka      bool  `json:"kafka,omitempty"`
@@ -130,6 +132,8 @@ func (s *State) decide(t record.Transaction, commit bool, now time.Time) error {
 		s.become(PrepareCommit, now)
 	case s.takes(t):
 		s.become(PrepareAbort, now)
+	case s.Kafka && !slices.Contains(s.producerIDs(), t.ProducerID):
+		return otherProducer(t)
 	case s.Fenced || s.Current != t && !s.completed(t):
 		return fenced(t)
 	case committed && !commit:
@@ -139,6 +143,11 @@ func (s *State) decide(t record.Transaction, commit bool, now time.Time) error {
 			"transaction %v was aborted, on request, for a failed write or after its timeout of %v; abort it to get the next one, and retry the work", t, s.Timeout)
 	}
 	return nil
+}
+
+func otherProducer(t record.Transaction) error {
+	return errcode.New(errcode.InvalidProducerIDMapping,
+		"producer %d does not have this transactional id; initialize the id again", t.ProducerID)
 }
 
 func fenced(t record.Transaction) error {
@@ -164,7 +173,10 @@ func (s *State) complete(next record.Transaction, now time.Time) {
 	if s.KeepsEpoch {
 		serial = s.Serial + 1
 	}
-	*s = State{Status: status, Current: next, Ended: s.Current, Timeout: s.Timeout, Since: now, Kafka: s.Kafka, Serial: serial}
+	*s = State{
+		Status: status, Current: next, Ended: s.Current, Timeout: s.Timeout, Since: now, Kafka: s.Kafka, Serial: serial,
+		Recoveries: s.Recoveries,
+	}
 }
 
 // timedOut reports whether the transaction is to be aborted. One that seems to begin far in the future is too: else a clock that

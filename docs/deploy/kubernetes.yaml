@@ -113,6 +113,7 @@ spec:
             - --advertise=http://$(POD).$(DOMAIN):8640
             - --advertise-peer=$(POD).$(DOMAIN):8641
             - --advertise-kafka=$(POD).$(DOMAIN):9092
+            - --allowed-host=wasmill.$(NAMESPACE),wasmill-brokers.$(NAMESPACE),$(POD).wasmill-brokers,$(POD).wasmill-brokers.$(NAMESPACE)
             - --join=wasmill-0.$(DOMAIN):8640,wasmill-1.$(DOMAIN):8640,wasmill-2.$(DOMAIN):8640
             - --cluster-size=3
             - --min-replication=3

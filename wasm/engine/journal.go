@@ -23,6 +23,7 @@ type LogLine struct {
 	Level      slog.Level
 	Module     string // label of the pool: name@version
 	Topic      string // whose records the instance processes; empty if unknown
+	Write      bool   // the instance belongs to the topic's write pipeline
 	Text       string
 	Suppressed int // lines before this one that were over the limit of the rate, and are lost
 }

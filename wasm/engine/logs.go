@@ -19,6 +19,7 @@ const (
 type guestLog struct {
 	label    string
 	topic    string
+	write    bool
 	logger   *slog.Logger
 	journals *journals
 	now      func() time.Time
@@ -59,7 +60,7 @@ func (g *guestLog) note(level slog.Level, line []byte) (l LogLine, ok bool) {
 		return l, false
 	}
 	l = LogLine{
-		Time: now, Level: level, Module: g.label, Topic: g.topic,
+		Time: now, Level: level, Module: g.label, Topic: g.topic, Write: g.write,
 		Text: strings.ToValidUTF8(string(line), "\uFFFD"), Suppressed: suppressed,
 	}
 	g.journals.add(l)

@@ -40,8 +40,9 @@ type PoolOptions struct {
 	Private bool
 	// Scope names the users that may share the pool.
 	Scope string
-	// LogTopic is the Topic of the module's log lines.
+	// LogTopic and LogWrite are Topic and Write of the module's log lines.
 	LogTopic string
+	LogWrite bool
 	// Secrets are values in Config that must not appear in errors, logs or metric names.
 	Secrets []string
 }
@@ -53,6 +54,7 @@ type poolKey struct {
 	noLog, trial    bool
 	noMetrics       bool
 	scope, logTopic string
+	logWrite        bool
 	secrets         string
 	private         uint64 // unique for a private pool; otherwise 0
 }
@@ -104,7 +106,7 @@ func (m *Module) Pool(ctx context.Context, opts PoolOptions) (*Pool, error) {
 	key := poolKey{
 		label: opts.Label, config: string(raw), limits: limits,
 		noLog: opts.NoLog, noMetrics: opts.NoMetrics, trial: opts.Trial,
-		scope: opts.Scope, logTopic: opts.LogTopic, secrets: fmt.Sprintf("%q", opts.Secrets),
+		scope: opts.Scope, logTopic: opts.LogTopic, logWrite: opts.LogWrite, secrets: fmt.Sprintf("%q", opts.Secrets),
 	}
 	if opts.Private {
 		key.private = c.engine.privatePools.Add(1)
@@ -121,7 +123,7 @@ func (m *Module) Pool(ctx context.Context, opts PoolOptions) (*Pool, error) {
 	}
 	sandbox := newSandbox(c.engine, c.engine.opts.Observer, opts.Label, raw, limits.MemoryBytes)
 	sandbox.config, sandbox.log.off, sandbox.noMetrics = values, opts.NoLog, opts.NoMetrics
-	sandbox.log.topic, sandbox.secrets = opts.LogTopic, newSecrets(opts.Secrets)
+	sandbox.log.topic, sandbox.log.write, sandbox.secrets = opts.LogTopic, opts.LogWrite, newSecrets(opts.Secrets)
 	if c.info.ABI == redpanda.Name {
 		if err := sandbox.adopt(redpanda.Topics{Input: key.topic, Output: key.output}); err != nil {
 			return nil, err

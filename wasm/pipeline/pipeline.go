@@ -189,6 +189,7 @@ func compileStage(ctx context.Context, e *engine.Engine, source ModuleSource, in
 		Label: s.label(), Config: s.Config, Limits: s.Limits, Topic: in.Topic, Output: in.Output, NoLog: noLog, Trial: in.Trial,
 		NoMetrics: in.NoMetrics || !abi.GrantsMetrics(s.Capabilities),
 		Private:   in.Scope == "", Scope: in.Scope, LogTopic: in.LogTopic, Secrets: s.Secrets,
+		LogWrite: in.Place == abi.PlaceWrite,
 	})
 	if err != nil {
 		return nil, err

@@ -17,9 +17,23 @@ func (b *bounded[K, V]) get(key K) (V, bool) {
 	return v, ok
 }
 
+// ensure returns the value of a key, which it creates if there is none.
+func (b *bounded[K, V]) ensure(key K, create func() V) V {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if _, ok := b.entries[key]; !ok {
+		b.putLocked(key, create())
+	}
+	return b.entries[key]
+}
+
 func (b *bounded[K, V]) put(key K, v V) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
+	b.putLocked(key, v)
+}
+
+func (b *bounded[K, V]) putLocked(key K, v V) {
 	if b.entries == nil {
 		b.entries = map[K]V{}
 	}

@@ -34,6 +34,9 @@ type Guard struct {
 	compiling sync.Mutex
 	compiled  atomic.Pointer[compiledACLs]
 	logged    minutely // in log mode, where the requests keep succeeding at their full rate
+	anonymous minutely // likewise
+
+	denialLines bounded[string, *request.LogBudget] // by principal
 }
 
 type compiledACLs struct {
@@ -159,15 +162,18 @@ func (g *Guard) require(
 		return err
 	}
 	g.Denials.Add(1)
-	if enforce || g.logged.first(ctx, op, r) {
-		request.LogRefusal(ctx, g.Logger, "access denied",
-			"operation", op, "resource_type", r.Type, "resource", clip(r.Name), "enforced", enforce)
+	var more []any
+	var hint string
+	if err == nil && id.Former != "" && allowed(&auth.Identity{Principal: id.Former}) {
+		more = []any{"inexact_principal", id.Former}
+		hint = "; it is granted to " + id.Former + ", which is not the exact subject of the certificate"
 	}
+	g.logDenial(ctx, op, r, enforce, more...)
 	if err != nil && enforce {
 		return err
 	}
 	if enforce {
-		return errcode.New(denialCode(r.Type), "%s lacks the permission %s on %v", id.Principal, op, r).
+		return errcode.New(denialCode(r.Type), "%s lacks the permission %s on %v%s", id.Principal, op, r, hint).
 			With("principal", id.Principal).With("operation", string(op)).
 			With("resource_type", string(r.Type)).With("resource", clip(r.Name))
 	}

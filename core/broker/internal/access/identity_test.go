@@ -141,6 +141,17 @@ func TestRevocationEndsWaitingRequests(t *testing.T) {
 		func(ctx context.Context) error {
 			return second(s.FetchGroup(ctx, broker.GroupFetch{Group: "g", At: *at, MinBytes: 1, Wait: time.Hour}))
 		},
+		func(ctx context.Context) error {
+			got, err := broker.NewPartitions(s.Broker.Broker).Fetch(ctx, broker.DirectFetch{
+				Partitions: []broker.DirectPartition{{Target: broker.Target{Topic: "masked", LeaderEpoch: -1}}},
+				MinBytes:   1, Wait: time.Hour,
+			})
+			if err != nil {
+				return err
+			}
+			defer got.Release()
+			return got.Partitions[0].Err
+		},
 	}
 	grants := []string{"read view masked", "read queue q", "read module commands", "read group g", "read topic raw"}
 	byToken, byACL := s.as("a", grants...), s.as("b", grants...)

@@ -5,7 +5,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/wasmill/wasmill/core/broker/internal/request"
 	"github.com/wasmill/wasmill/core/internal/security/auth"
 )
 
@@ -30,16 +29,18 @@ type logKey struct {
 
 // first reports whether a denial is to be logged.
 func (m *minutely) first(ctx context.Context, op auth.Operation, resource auth.Resource) bool {
-	key := logKey{auth.Anonymous, op, resource.Type.Named(clip(resource.Name))}
-	if id := request.IdentityOf(ctx); id != nil {
-		key.principal = id.Principal
-	}
+	return m.firstIf(ctx, op, resource, func() bool { return true })
+}
+
+// firstIf is first with a further condition. A denial that admit refuses is not remembered.
+func (m *minutely) firstIf(ctx context.Context, op auth.Operation, resource auth.Resource, admit func() bool) bool {
+	key := logKey{principalOf(ctx), op, resource.Type.Named(clip(resource.Name))}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.seen == nil || time.Since(m.since) > minutelyWindow {
 		m.seen, m.since = map[logKey]bool{}, time.Now()
 	}
-	if m.seen[key] || len(m.seen) >= minutelyEntries {
+	if m.seen[key] || len(m.seen) >= minutelyEntries || !admit() {
 		return false
 	}
 	m.seen[key] = true

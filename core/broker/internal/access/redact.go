@@ -10,7 +10,8 @@ import (
 )
 
 // Redactor removes the parts of descriptions that the caller may not see. Stages need describe_configs. Text that a
-// module wrote can quote records, so it also needs read on the module's input topic.
+// module wrote can quote records, so it also needs read on the module's input topic. A write pipeline sees records
+// before it redacts or drops them, so what it quotes also needs alter on the pipeline.
 type Redactor struct{ *Guard }
 
 // hidden replaces a message. The fact that there is a problem stays visible.
@@ -59,6 +60,7 @@ func (r Redactor) Pipeline(ctx context.Context, p *api.Pipeline) *api.Pipeline {
 		return nil
 	}
 	s := r.sight(ctx, auth.Pipeline.Named(p.Topic), p.Topic)
+	s.records = s.records && r.seesInput(ctx, p.Topic)
 	s.apply(&p.Stages, p.Failures)
 	s.account(p.Account)
 	hide(&p.Error, s.stages)
@@ -70,6 +72,12 @@ func (r Redactor) Pipeline(ctx context.Context, p *api.Pipeline) *api.Pipeline {
 		}
 	}
 	return p
+}
+
+// seesInput reports whether a reader of a topic may see its records as producers sent them. A caller that can change
+// the pipeline could also have them stored that way.
+func (r Redactor) seesInput(ctx context.Context, topic string) bool {
+	return r.Permits(ctx, auth.Alter, auth.Pipeline.Named(topic))
 }
 
 // View redacts v, which may be nil.
@@ -115,10 +123,11 @@ func (r Redactor) Topics(ctx context.Context, names []string) []string {
 	return slices.DeleteFunc(names, func(name string) bool { return !r.Permits(ctx, auth.Describe, auth.Topic.Named(name)) })
 }
 
-// Lines removes the log lines about topics that the caller may not read. Only the superuser sees lines without a topic.
+// Lines removes the log lines about records that the caller may not see. Only the superuser sees lines without a topic.
 func (r Redactor) Lines(ctx context.Context, lines []api.ModuleLogLine) []api.ModuleLogLine {
 	superuser := Visibility(r).SeesAll(ctx)
 	return slices.DeleteFunc(lines, func(l api.ModuleLogLine) bool {
-		return !superuser && (l.Topic == "" || !r.Permits(ctx, auth.Read, auth.Topic.Named(l.Topic)))
+		return !superuser && (l.Topic == "" || !r.Permits(ctx, auth.Read, auth.Topic.Named(l.Topic)) ||
+			l.WritePipeline && !r.seesInput(ctx, l.Topic))
 	})
 }

@@ -32,7 +32,7 @@ func TestDescriptionsHideStagesAndRecords(t *testing.T) {
 		configs, records bool
 	}{
 		"monitor": {describe, false, false}, "reviewer": {configs, true, false},
-		"owner": {append(configs, "read topic raw"), true, true},
+		"owner": {append(configs, "read topic raw", "alter pipeline raw"), true, true},
 	} {
 		ctx := s.as(user, c.grants...)
 		for _, v := range []any{
@@ -48,13 +48,39 @@ func TestDescriptionsHideStagesAndRecords(t *testing.T) {
 	}
 }
 
+func TestReaderOfATopicDoesNotSeeTheInputOfItsPipeline(t *testing.T) {
+	s := start(t, broker.AuthOn)
+	s.check(third(s.PutModule(s.admin, "identity", wasmtest.Identity())))
+	s.check(third(s.SetPipeline(s.admin, "raw", api.PipelineSpec{
+		Stages:    []api.Stage{{Module: "commands", OnError: api.OnErrorDrop}},
+		Candidate: &api.CandidateSpec{Stages: []api.Stage{{Module: "identity"}}},
+	}, nil)))
+	s.produce(s.admin, "raw", "t")
+	for len(ok(s.Pipeline(s.admin, "raw"))(t).Candidate.Comparison.Samples) == 0 {
+		s.produce(s.admin, "raw", "b") // the shadow skips records while it is loading
+	}
+	reader := s.as("reader", "read topic *", "describe_configs pipeline raw", "read module commands")
+	text := string(ok(json.Marshal(ok(s.Pipeline(reader, "raw"))(t)))(t))
+	if strings.Contains(text, wasmtest.FailureMessage) || strings.Contains(text, `"key":"key"`) {
+		t.Errorf("the reader sees %s", text)
+	}
+	if lines := ok(s.ModuleLogs(reader, "commands", 0, 0))(t); len(lines) != 0 {
+		t.Errorf("the reader sees %+v", lines)
+	}
+	s.produce(s.admin, "out", "t")
+	s.check(s.fetch(s.admin, "out", commands...))
+	if lines := ok(s.ModuleLogs(reader, "commands", 0, 0))(t); len(lines) == 0 {
+		t.Error("the reader does not see the lines about stored records")
+	}
+}
+
 func TestModuleLogsAndDryRunsShowOnlyPermittedTopics(t *testing.T) {
 	s := start(t, broker.AuthOn)
 	for _, topic := range []string{"raw", "out"} {
 		s.check(third(s.SetPipeline(s.admin, topic, api.PipelineSpec{Stages: commands}, nil)))
 		s.produce(s.admin, topic, "t")
 	}
-	developer := s.as("developer", "read module commands", "read topic out")
+	developer := s.as("developer", "read module commands", "read topic out", "alter pipeline *")
 	all, lines := ok(s.ModuleLogs(s.admin, "commands", 0, 0))(t), ok(s.ModuleLogs(developer, "commands", 0, 0))(t)
 	if len(lines) == 0 || len(lines) == len(all) {
 		t.Errorf("%d of %d lines are visible", len(lines), len(all))

@@ -23,7 +23,7 @@ var (
 		"Accounts", "AllDerivations", "Close", "ClusterFigures", "CoordinatedGroups", "CoordinatedQueues", "EachComparison",
 		"EachPartition", "InterruptModules", "Knows", "Ready", "Removed", "Security", "Stale", "TransactionFigures",
 		"Admit(Security)", "Authenticate(Security)", "Connect(Security)", "Figures(Security)", "Mode(Security)",
-		"Valid(Security)",
+		"ReportAnonymous(Security)", "Valid(Security)",
 	}
 	// filtered return an empty list to a caller without permissions.
 	filtered = []string{

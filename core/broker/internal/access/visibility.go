@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/wasmill/wasmill/core/broker/internal/request"
 	"github.com/wasmill/wasmill/core/internal/security/auth"
 	"github.com/wasmill/wasmill/core/metadata"
 )
@@ -38,8 +39,29 @@ func (v Visibility) SeesTopic(ctx context.Context, topic string) bool {
 
 // SeesSubject reports whether the caller may describe the subject's topic, or read a view of it.
 func (v Visibility) SeesSubject(ctx context.Context, subject string) bool {
-	topic := TopicOf(subject).Name
-	return v.SeesTopic(ctx, topic) || slices.ContainsFunc(v.Image().Views(), func(view *metadata.View) bool {
-		return view.Topic == topic && v.Permits(ctx, auth.Read, auth.View.Named(view.Name))
+	return !v.enforces() || v.HasSubject(ctx, subject)
+}
+
+// HasSubject is SeesSubject by the ACLs alone, also in log mode.
+func (v Visibility) HasSubject(ctx context.Context, subject string) bool {
+	id := request.IdentityOf(ctx)
+	return id != nil && v.allowsSubject(id, subject)
+}
+
+func (g *Guard) allowsSubject(id *auth.Identity, subject string) bool {
+	topic := TopicOf(subject)
+	return g.allows(id, auth.Describe, topic) || slices.ContainsFunc(g.Image().Views(), func(view *metadata.View) bool {
+		return view.Topic == topic.Name && g.allows(id, auth.Read, auth.View.Named(view.Name))
+	})
+}
+
+// AllowSubject requires that the caller may see a subject of the schema registry, or one of the alternatives.
+func (g *Guard) AllowSubject(ctx context.Context, subject string, alternatives ...string) error {
+	if g.Off() {
+		return nil
+	}
+	return g.require(ctx, auth.Describe, TopicOf(subject), g.enforces(), func(id *auth.Identity) bool {
+		return g.allowsSubject(id, subject) ||
+			slices.ContainsFunc(alternatives, func(other string) bool { return g.allowsSubject(id, other) })
 	})
 }

@@ -41,7 +41,8 @@ func (s *Service) Apply(ctx context.Context, c metadata.Command) error {
 
 // PutUser sets a password. revision, unless 0, is the revision that the user must have.
 func (s *Service) PutUser(ctx context.Context, name, password string, revision uint64) (*api.User, bool, error) {
-	if err := metadata.CheckName(errcode.InvalidRequest, "user", name); err != nil {
+	extended, err := metadata.CheckUserName(name)
+	if err != nil {
 		return nil, false, err
 	}
 	if err := auth.CheckPrincipal(auth.UserPrefix + name); err != nil {
@@ -51,7 +52,7 @@ func (s *Service) PutUser(ctx context.Context, name, password string, revision u
 	if err != nil {
 		return nil, false, err
 	}
-	r, err := s.Changes.Spread(ctx, metadata.PutUser{Name: name, Credentials: credentials, Revision: revision})
+	r, err := s.Changes.Spread(ctx, metadata.PutUser{Name: name, Credentials: credentials, Revision: revision, Extended: extended})
 	if err != nil {
 		return nil, false, err
 	}

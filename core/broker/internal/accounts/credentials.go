@@ -46,6 +46,7 @@ func (s *Service) without(ctx context.Context, name, mechanism string) (c metada
 		return c, false, err
 	}
 	c.Name = name
+	c.Extended, _ = metadata.CheckUserName(name) // the command refuses an invalid name
 	if u := s.Changes.Meta.Image().Access().User(name); u != nil {
 		c.Credentials = slices.DeleteFunc(slices.Clone(u.Credentials), func(x metadata.Credential) bool {
 			return x.Mechanism == mechanism

@@ -106,7 +106,13 @@ func (svc *Transforms) PutView(ctx context.Context, name string, spec api.ViewSp
 	if err := svc.checkStages(ctx, transform.Spec{Name: spec.Topic, Place: abi.PlaceView, Topic: spec.Topic, Output: name, Stages: stages}); err != nil {
 		return nil, false, err
 	}
-	r, err := svc.Changes.Serve(ctx, metadata.PutView{Name: name, Topic: spec.Topic, Stages: stages, Expected: expected}, "")
+	c := metadata.PutView{Name: name, Topic: spec.Topic, Stages: stages, Expected: expected}
+	if image := svc.Meta.Image(); c.NameWasUsed(image) {
+		// Once the version is agreed, the flag also covers a deletion that precedes the command.
+		c.ReusesName = image.AgreedVersion() >= metadata.WatermarkVersion ||
+			image.View(name) == nil && svc.Changes.AgreeIfKnown(ctx, metadata.WatermarkVersion)
+	}
+	r, err := svc.Changes.Serve(ctx, c, "")
 	return shape.View(r.View), r.Created, err
 }
 

@@ -38,6 +38,7 @@ type Authenticator struct {
 	passwords passwords
 	verified  recent[*auth.Identity] // tokens of the identity provider
 	refused   recent[bool]           // tokens
+	reported  recent[bool]           // principals whose former name has ACLs or a quota
 	attempts  attempts
 	lines     request.LogBudget
 }
@@ -84,7 +85,7 @@ func (a *Authenticator) identify(ctx context.Context, c Credentials) (*auth.Iden
 		id, err := a.passwords.verify(a.Image().Access(), c, &a.attempts, hostOf(ctx))
 		return id, a.unlessStale(err)
 	case c.Certificate != nil:
-		return byCertificate(c.Certificate)
+		return a.byCertificate(ctx, c.Certificate)
 	}
 	return nil, failed("the request has no credentials; send a token, a password or a client certificate")
 }
@@ -143,15 +144,6 @@ func (a *Authenticator) byProvider(ctx context.Context, token, hash string) (*au
 		id.Groups = append(id.Groups, auth.GroupPrefix+group)
 	}
 	a.verified.put(hash, id)
-	return id, nil
-}
-
-// byCertificate uses the subject in the form of RFC 2253. Its "=" keeps it apart from user names.
-func byCertificate(c *x509.Certificate) (*auth.Identity, error) {
-	id := &auth.Identity{Principal: auth.UserPrefix + c.Subject.String(), Method: auth.MethodCertificate, Expires: c.NotAfter}
-	if auth.CheckPrincipal(id.Principal) != nil {
-		return nil, failed("the client certificate's subject is not usable as a principal")
-	}
 	return id, nil
 }
 

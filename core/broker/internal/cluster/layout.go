@@ -103,10 +103,13 @@ func (t *Topology) Lookup(ctx context.Context, allow Allow, names ...string) []T
 }
 
 // Describe implements broker.Topology.Describe.
-func (t *Topology) Describe(ctx context.Context, allow Allow, names []string) *Layout {
+func (t *Topology) Describe(ctx context.Context, allow Allow, names []string) (*Layout, error) {
 	topics, states := t.find(ctx, allow, names)
 	known := slices.DeleteFunc(slices.Clone(states), func(s *catalog.TopicState) bool { return s == nil })
-	nodes, partitions := t.Locator.Locate(ctx, known)
+	nodes, partitions, err := t.Locator.Locate(ctx, known)
+	if err != nil {
+		return nil, err
+	}
 	for i, s := range states {
 		if s != nil {
 			topics[i].Partitions = partitions[s.ID]
@@ -117,7 +120,7 @@ func (t *Topology) Describe(ctx context.Context, allow Allow, names []string) *L
 	if slices.ContainsFunc(nodes, func(n Node) bool { return n.ID == leader }) {
 		l.Controller = leader
 	}
-	return l
+	return l, nil
 }
 
 // find authorizes and resolves names. It gets the newest metadata, once, before it calls a name unknown.

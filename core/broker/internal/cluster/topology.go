@@ -4,10 +4,12 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"net"
 	"slices"
 	"strconv"
 	"sync"
+	"time"
 
 	"github.com/cespare/xxhash/v2"
 	"github.com/hashicorp/raft"
@@ -22,6 +24,17 @@ import (
 
 // NoNode stands for a leader that is unknown or has no Kafka listener.
 const NoNode int32 = -1
+
+const (
+	// maxRelays bounds the brokers that are asked for the report of an unreachable one.
+	maxRelays = 3
+	// firstReportTimeout is longer than statusTimeout, because a broker cannot be listed until its address is known.
+	firstReportTimeout = 5 * time.Second
+)
+
+// ErrIsolated marks the error of a broker that is cut off from the majority. Its description would omit the brokers that
+// still accept writes, and clients would forget them.
+var ErrIsolated = errors.New("this broker cannot reach a majority of the metadata voters")
 
 // NodeID is the number by which Kafka clients know a broker: its id if that is a number, else a hash of it. It is below
 // 2^30, because the Java client uses MaxInt32 minus the number for its connection to a coordinator.
@@ -73,24 +86,36 @@ type leadership struct {
 type (
 	leaderQuery struct {
 		Topics []metadata.TopicID `json:"topics,omitempty"`
+		Of     raft.ServerID      `json:"of,omitempty"` // another broker, whose report is to be relayed
 	}
 	leaderReport struct {
 		Kafka string       `json:"kafka,omitempty"`
 		Leads []leadership `json:"leads,omitempty"`
+		// Of repeats the query's Of if the report was relayed. Older versions ignore that field and report for themselves.
+		Of raft.ServerID `json:"of,omitempty"`
+
+		present bool // the broker is known to be running
 	}
 )
 
 // Answer handles remote.ServiceLeaders.
-func (l *Locator) Answer(_ context.Context, _ raft.ServerID, question []byte) ([]byte, error) {
+func (l *Locator) Answer(ctx context.Context, _ raft.ServerID, question []byte) ([]byte, error) {
 	var q leaderQuery
 	if err := json.Unmarshal(question, &q); err != nil {
 		return nil, errcode.New(errcode.InvalidRequest, "a list of topics from another broker: %w", err)
 	}
-	return json.Marshal(l.report(q))
+	if q.Of == "" {
+		return json.Marshal(l.report(q))
+	}
+	r := l.ask(ctx, q.Of, leaderQuery{Topics: q.Topics})
+	if r.present {
+		r.Of = q.Of
+	}
+	return json.Marshal(r)
 }
 
 func (l *Locator) report(q leaderQuery) leaderReport {
-	svc, r := l.Cluster, leaderReport{Kafka: l.Address}
+	svc, r := l.Cluster, leaderReport{Kafka: l.Address, present: true}
 	image, table := svc.Meta.Image(), svc.Catalog.Table()
 	for _, id := range q.Topics {
 		m := image.TopicByID(id)
@@ -126,21 +151,85 @@ func (l *Locator) ask(ctx context.Context, id raft.ServerID, q leaderQuery) (r l
 	if id == svc.ID {
 		return l.report(q)
 	}
-	question, err := json.Marshal(q)
-	if err != nil || svc.Peers == nil || !svc.Directory.Reachable(id) {
+	if svc.Peers == nil || !svc.Directory.Reachable(id) {
 		return r
 	}
+	last, known := l.addresses.Load(id)
+	timeout := firstReportTimeout
+	if known {
+		timeout = statusTimeout
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	r, err := l.call(ctx, id, q)
+	switch {
+	case err == nil:
+		l.addresses.Store(id, r.Kafka)
+		r.present = true
+	case ctx.Err() != nil && known:
+		r.Kafka, r.present = last.(string)
+	case ctx.Err() == nil: // a broker that has reported before does not lack the service
+		r.present = !known && svc.Directory.Reachable(id)
+	}
+	return r
+}
+
+func (l *Locator) call(ctx context.Context, id raft.ServerID, q leaderQuery) (leaderReport, error) {
+	var r leaderReport
+	question, _ := json.Marshal(q) // plain fields
+	answer, err := l.Cluster.Peers.Call(ctx, id, remote.ServiceLeaders, question)
+	if err == nil {
+		err = json.Unmarshal(answer, &r)
+	}
+	if err != nil {
+		return leaderReport{}, err
+	}
+	return r, nil
+}
+
+// askThrough gets the report of an unreachable broker from the first of the relays that can reach it, because clients may
+// be able to reach it too.
+func (l *Locator) askThrough(ctx context.Context, relays []raft.ServerID, id raft.ServerID, q leaderQuery) leaderReport {
 	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
 	defer cancel()
-	answer, err := svc.Peers.Call(ctx, id, remote.ServiceLeaders, question)
-	if err == nil && json.Unmarshal(answer, &r) == nil {
-		l.addresses.Store(id, r.Kafka)
-		return r
+	q.Of = id
+	for _, relay := range relays {
+		if r, err := l.call(ctx, relay, q); err == nil && r.Of == id {
+			r.present = true
+			return r
+		}
 	}
-	if last, ok := l.addresses.Load(id); ok && ctx.Err() != nil {
-		r.Kafka, _ = last.(string)
+	return leaderReport{}
+}
+
+// askAll returns the report of each broker.
+func (l *Locator) askAll(ctx context.Context, brokers []raft.ServerID, q leaderQuery) []leaderReport {
+	svc := l.Cluster
+	relays := slices.DeleteFunc(svc.Directory.Others(), func(id raft.ServerID) bool { return !svc.Directory.Reachable(id) })
+	reports := make([]leaderReport, len(brokers))
+	var asked sync.WaitGroup
+	for i, id := range brokers {
+		asked.Go(func() {
+			if id == svc.ID || svc.Peers == nil || slices.Contains(relays, id) {
+				reports[i] = l.ask(ctx, id, q)
+			} else {
+				reports[i] = l.askThrough(ctx, relays[:min(len(relays), maxRelays)], id, q)
+			}
+		})
 	}
-	return leaderReport{Kafka: r.Kafka}
+	asked.Wait()
+	return reports
+}
+
+// hasMajority reports whether the brokers that are present include a majority of the metadata voters.
+func (l *Locator) hasMajority(brokers []raft.ServerID, reports []leaderReport) bool {
+	voters, present := l.Cluster.Meta.Voters(), 0
+	for i, r := range reports {
+		if r.present && slices.Contains(voters, string(brokers[i])) {
+			present++
+		}
+	}
+	return len(brokers) == 1 || 2*present > len(voters)
 }
 
 func (l *Locator) node(id raft.ServerID, address string) (Node, bool) {
@@ -160,10 +249,11 @@ func (l *Locator) Node(ctx context.Context, id raft.ServerID) (Node, bool) {
 	return l.node(id, l.ask(ctx, id, leaderQuery{}).Kafka)
 }
 
-// Locate returns the reachable brokers with a Kafka listener by id, and the partitions of topics.
+// Locate returns the reachable brokers with a Kafka listener by id, and the partitions of topics. The only error is
+// ErrIsolated, with the code NOT_LEADER_OR_FOLLOWER.
 func (l *Locator) Locate(
 	ctx context.Context, topics []*catalog.TopicState,
-) ([]Node, map[metadata.TopicID][]PartitionLayout) {
+) ([]Node, map[metadata.TopicID][]PartitionLayout, error) {
 	var q leaderQuery
 	layouts := make(map[metadata.TopicID][]PartitionLayout, len(topics))
 	for _, t := range topics {
@@ -172,12 +262,10 @@ func (l *Locator) Locate(
 		}
 	}
 	brokers := append(l.Cluster.Directory.Others(), l.Cluster.ID)
-	reports := make([]leaderReport, len(brokers))
-	var asked sync.WaitGroup
-	for i, id := range brokers {
-		asked.Go(func() { reports[i] = l.ask(ctx, id, q) })
+	reports := l.askAll(ctx, brokers, q)
+	if !l.hasMajority(brokers, reports) {
+		return nil, nil, errcode.New(errcode.NotLeaderOrFollower, "%w; use another broker", ErrIsolated)
 	}
-	asked.Wait()
 	var nodes []Node
 	for i, r := range reports {
 		n, listens := l.node(brokers[i], r.Kafka)
@@ -192,7 +280,7 @@ func (l *Locator) Locate(
 		}
 	}
 	slices.SortFunc(nodes, func(a, b Node) int { return cmp.Compare(a.ID, b.ID) })
-	return nodes, layouts
+	return nodes, layouts, nil
 }
 
 // assigned returns the partitions of a topic without their leaders.

@@ -32,7 +32,7 @@ func (svc *Groups) Groups(ctx context.Context) ([]api.Group, error) {
 			return nil, err
 		}
 		for i := range answer.Groups {
-			g := groupShape(ctx, &answer.Groups[i], ends)
+			g := groupShape(ctx, svc.Meta.Image(), &answer.Groups[i], ends)
 			g.Partitions = nil
 			groups = append(groups, g)
 		}
@@ -51,7 +51,7 @@ func (svc *Groups) CoordinatedGroups(ctx context.Context) []api.Group {
 			continue // another broker shows them now
 		}
 		for i := range answer.Groups {
-			groups = append(groups, groupShape(ctx, &answer.Groups[i], ends))
+			groups = append(groups, groupShape(ctx, svc.Meta.Image(), &answer.Groups[i], ends))
 		}
 	}
 	return groups
@@ -63,7 +63,7 @@ func (svc *Groups) Group(ctx context.Context, name string) (*api.Group, error) {
 	if err != nil {
 		return nil, err
 	}
-	g := groupShape(ctx, v, svc.logEnds())
+	g := groupShape(ctx, svc.Meta.Image(), v, svc.logEnds())
 	return &g, nil
 }
 
@@ -111,7 +111,10 @@ type GroupPlace struct {
 	Offset int64
 }
 
-func groupShape(ctx context.Context, v *coordinator.View, ends func(ctx context.Context, topic string) []api.PartitionState) api.Group {
+func groupShape(
+	ctx context.Context, image *metadata.Image, v *coordinator.View,
+	ends func(ctx context.Context, topic string) []api.PartitionState,
+) api.Group {
 	g := api.Group{
 		Name: v.Name, State: api.GroupStable, Generation: v.Generation, Assignor: string(v.Assignor), MemberCount: v.Count, EmptySince: v.EmptySince,
 	}
@@ -134,6 +137,9 @@ func groupShape(ctx context.Context, v *coordinator.View, ends func(ctx context.
 	committed := map[consumergroup.Partition]int64{}
 	for _, o := range v.Offsets {
 		committed[o.Partition] = o.Offset
+		if gap := o.Detail.Gap; gap.End != 0 && gap.View == viewVersion(image, o.Topic) {
+			committed[o.Partition] = gap.End
+		}
 	}
 	for topic, known := range v.Topics {
 		states := ends(ctx, topic)

@@ -21,6 +21,7 @@ import (
 	"github.com/wasmill/wasmill/core/controller"
 	"github.com/wasmill/wasmill/core/coordinator"
 	"github.com/wasmill/wasmill/core/internal/coordination/statebudget"
+	"github.com/wasmill/wasmill/core/metadata"
 )
 
 // Host holds the parts of the broker that groups, queues and transactions share.
@@ -41,7 +42,12 @@ type Host struct {
 	Logger      *slog.Logger
 	Tasks       *sync.WaitGroup // the broker waits for them when it closes
 	Lifetime    context.Context // of the broker
+
+	EnforcesAccess bool // the facade refuses requests that no ACL allows
 }
+
+// Recoveries implements txn.RecoveryCounter.
+func (h *Host) Recoveries() int { return metadata.Lineage{Image: h.Meta.Image()}.Recoveries() }
 
 // logEnds returns what finds the states of a topic's partitions, asking for each topic once. Of one that is not there, there
 // are none.

@@ -107,11 +107,11 @@ func TestUnstoredDeadLetterIsAnError(t *testing.T) {
 	w.createTopic("table", "cleanup.policy", "compact")
 	w.must(third(b.SetPipeline(ctx, "filtered", api.PipelineSpec{Stages: brokertest.PushCommands(t, b)}, nil)))
 	write := b.Parts.Writer.WriteDeadLetter
-	brokertest.WantCode(t, "dropped", write(ctx, "filtered", largestRecord('d', 0)), errcode.InvalidRecord)
-	brokertest.WantCode(t, "rejected", write(ctx, "filtered", largestRecord('r', 0)), errcode.InvalidRecord)
-	brokertest.WantCode(t, "too many headers", write(ctx, "filtered", largestRecord('k', 1025)), errcode.MessageTooLarge)
-	brokertest.WantCode(t, "compacted", write(ctx, "table", largestRecord('k', 0)), errcode.InvalidRequest)
-	brokertest.WantCode(t, "deleted", write(ctx, "missing", largestRecord('k', 0)), errcode.UnknownTopicOrPartition)
+	brokertest.WantCode(t, "dropped", write(ctx, "filtered", 0, largestRecord('d', 0)), errcode.InvalidRecord)
+	brokertest.WantCode(t, "rejected", write(ctx, "filtered", 0, largestRecord('r', 0)), errcode.InvalidRecord)
+	brokertest.WantCode(t, "too many headers", write(ctx, "filtered", 0, largestRecord('k', 1025)), errcode.MessageTooLarge)
+	brokertest.WantCode(t, "compacted", write(ctx, "table", 0, largestRecord('k', 0)), errcode.InvalidRequest)
+	brokertest.WantCode(t, "deleted", write(ctx, "missing", 0, largestRecord('k', 0)), errcode.UnknownTopicOrPartition)
 	_, _, err := b.PutQueue(ctx, "q", api.QueueSpec{Topic: "filtered", DeadLetterTopic: "table"}, broker.OffsetSpec{})
 	brokertest.WantCode(t, "a queue with a compacted dead-letter topic", err, errcode.InvalidRequest)
 }
@@ -132,7 +132,7 @@ func TestModulesCannotResetTheHopCount(t *testing.T) {
 	letter := recordtest.Values("job")[0]
 	letter.Headers = []record.RecordHeader{{Key: []byte("removed")}}
 	hopcount.DeadLetters.Set(&letter, 7)
-	w.must(b.Parts.Writer.WriteDeadLetter(ctx, "failed", letter))
+	w.must(b.Parts.Writer.WriteDeadLetter(ctx, "failed", 0, letter))
 	got := newWorker(t, b, "q", api.QueueSpec{Topic: "view"}).next()
 	if len(got.Headers) != 1 || hopcount.DeadLetters.Get(&got) != 7 {
 		t.Errorf("the headers are %s, want only a hop count of 7", got.Headers)

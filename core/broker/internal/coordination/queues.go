@@ -123,13 +123,19 @@ func (svc *Queues) Settle(ctx context.Context, name string, action queue.Action,
 		name, len(answer.Invalid), len(receipts)).With("receipts", shape.Convert(answer.Invalid, queue.Receipt.String))
 }
 
-// PutQueue implements broker.Broker.PutQueue.
-func (svc *Queues) PutQueue(ctx context.Context, name string, spec api.QueueSpec, start fetch.OffsetSpec) (q *api.Queue, created bool, err error) {
+// PutQueue implements broker.Broker.PutQueue. It calls allow after it has resolved the names in spec, so that the
+// permissions cover the topics and views that the queue is bound to.
+func (svc *Queues) PutQueue(
+	ctx context.Context, name string, spec api.QueueSpec, start fetch.OffsetSpec, allow func() error,
+) (q *api.Queue, created bool, err error) {
 	r := &dispatch.Request{Do: dispatch.Put, Queue: name}
 	if r.Config, err = queueConfig(name, spec); err != nil {
 		return nil, false, err
 	}
-	if r.Source, err = svc.queueSource(ctx, spec); err != nil {
+	if err := svc.bind(ctx, r); err != nil {
+		return nil, false, err
+	}
+	if err := allow(); err != nil {
 		return nil, false, err
 	}
 	offsets, logs, err := svc.offsetsAt(ctx, spec.Topic, nil, start, start.At != fetch.OffsetEarliest)
@@ -164,26 +170,31 @@ func queueConfig(name string, spec api.QueueSpec) (queue.Config, error) {
 		checkRange("max_deliveries", int64(spec.MaxDeliveries), 1, maxDeliveries), checkRange("max_pending", spec.MaxPending, 1, maxPending))
 }
 
-// queueSource finds the topic of a queue, and checks that its dead-letter topic is another one that can be written to.
-func (svc *Queues) queueSource(ctx context.Context, spec api.QueueSpec) (queue.Source, error) {
-	if _, err := svc.Topics.Topic(ctx, spec.Topic); err != nil {
-		return queue.Source{}, err
+// bind resolves the source and the dead-letter topic of a request. The dead-letter topic must be another topic, and
+// writable.
+func (svc *Queues) bind(ctx context.Context, r *dispatch.Request) error {
+	if _, err := svc.Topics.Topic(ctx, r.Config.Topic); err != nil {
+		return err
 	}
-	source := queueTopics{svc.Host}.Source(spec.Topic)
-	if spec.DeadLetterTopic == "" {
-		return source, nil
+	r.Source = queueSourceIn(svc.Meta.Image(), r.Config.Topic)
+	name := r.Config.DeadLetterTopic
+	if name == "" {
+		return nil
 	}
-	t, err := svc.Catalog.Writable(spec.DeadLetterTopic)
-	if svc.Fresh.MayKnow(ctx, &err, spec.DeadLetterTopic) {
-		t, err = svc.Catalog.Writable(spec.DeadLetterTopic)
+	t, err := svc.Catalog.Writable(name)
+	if svc.Fresh.MayKnow(ctx, &err, name) {
+		t, err = svc.Catalog.Writable(name)
 	}
-	if err == nil && uint64(t.ID) == source.ID {
-		err = errcode.New(errcode.InvalidRequest, "the queue reads %q, and would deliver its own dead letters; choose another dead-letter topic", t.Name)
+	if err != nil {
+		return err
 	}
-	if err == nil {
-		err = produce.RefuseCompacted(t)
+	if uint64(t.ID) == r.Source.ID {
+		return errcode.New(errcode.InvalidRequest, "the queue reads %q, and would deliver its own dead letters; choose another dead-letter topic", t.Name)
 	}
-	return source, err
+	if svc.recordsDeadLetterIDs(ctx) {
+		r.Config.DeadLetterID = uint64(t.ID)
+	}
+	return produce.RefuseCompacted(t)
 }
 
 // DeleteQueue implements broker.Broker.DeleteQueue.
@@ -240,7 +251,11 @@ func (svc *Queues) queueShapes(ctx context.Context, views []dispatch.View) []api
 	ends := svc.logEnds()
 	return shape.Convert(views, func(v dispatch.View) api.Queue {
 		q := api.Queue{Name: v.Name, Topic: v.Topic, LeaseMS: v.LeaseMS, MaxDeliveries: v.MaxDeliveries, DeadLetterTopic: v.DeadLetterTopic, MaxPending: v.MaxPending}
-		states := ends(ctx, v.Topic)
+		q.Problem = svc.queueProblem(&v)
+		var states []api.PartitionState
+		if v.Detached == "" { // otherwise they describe another topic
+			states = ends(ctx, v.Topic)
+		}
 		for number, p := range v.Progress {
 			at := api.QueuePartition{Partition: int32(number), NextOffset: p.Next}
 			if number < len(states) {

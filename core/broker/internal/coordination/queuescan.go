@@ -57,7 +57,7 @@ func (s *queueScanner) open(ctx context.Context, r *fetch.Reader) (bool, error) 
 		}
 		topic, v, err = r.Source(s.queue.Topic)
 	}
-	if served := err == nil && uint64(topic.ID) == s.queue.Source.ID; !served {
+	if served := err == nil && isSourceOf(s.queue, topic, v); !served {
 		return false, nil
 	}
 	if v != nil {

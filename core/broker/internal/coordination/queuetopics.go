@@ -12,6 +12,7 @@ import (
 	"github.com/wasmill/wasmill/core/broker/internal/request"
 	"github.com/wasmill/wasmill/core/broker/internal/shape"
 	"github.com/wasmill/wasmill/core/dispatch"
+	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/queue"
 	"github.com/wasmill/wasmill/core/record"
 )
@@ -25,8 +26,9 @@ type queueTopics struct{ *Host }
 var _ dispatch.Retention = queueTopics{}
 
 // Source implements dispatch.Topics.
-func (t queueTopics) Source(name string) queue.Source {
-	image := t.Meta.Image()
+func (t queueTopics) Source(name string) queue.Source { return queueSourceIn(t.Meta.Image(), name) }
+
+func queueSourceIn(image *metadata.Image, name string) queue.Source {
 	source := queue.Source{AsOf: image.Version()}
 	if topic := sourceIn(image, name); topic != nil {
 		source.ID, source.Partitions = uint64(topic.ID), topic.Partitions
@@ -40,10 +42,15 @@ func (t queueTopics) Source(name string) queue.Source {
 // served returns the topic that the queue's offsets belong to, or nil if the queue's topic or view now resolves to
 // another one. The catalog lags behind the metadata.
 func (t queueTopics) served(q *queue.Queue) *catalog.TopicState {
-	if s, _, err := t.Catalog.Source(q.Topic); err == nil && uint64(s.ID) == q.Source.ID {
+	if s, v, err := t.Catalog.Source(q.Topic); err == nil && isSourceOf(q, s, v) {
 		return s
 	}
 	return nil
+}
+
+// isSourceOf reports whether a topic and its view, which may be nil, are the ones that a queue reads.
+func isSourceOf(q *queue.Queue, topic *catalog.TopicState, v *catalog.View) bool {
+	return uint64(topic.ID) == q.Source.ID && (v == nil || !createdSince(v.Meta, q))
 }
 
 func fetchOfRanges(topic string, ranges []queue.Range, maxBytes int) []fetch.FetchPartition {
@@ -166,5 +173,5 @@ func (t queueTopics) Await(ctx context.Context, topic string, ranges []queue.Ran
 
 // Write implements dispatch.Topics.
 func (t queueTopics) Write(ctx context.Context, topic string, letter record.Record) error {
-	return t.Writer.WriteDeadLetter(ctx, topic, letter)
+	return t.Writer.WriteDeadLetter(ctx, topic, 0, letter)
 }

@@ -22,7 +22,11 @@ type Schemas struct {
 func NewSchemas(h *Host) *Schemas {
 	svc := new(Schemas)
 	svc.topic = catalog.SchemasTopic
-	svc.start = func(p *partition.Partition, _ *slog.Logger) *registry.Registry { return registry.New(p) }
+	svc.start = func(p *partition.Partition, _ *slog.Logger) *registry.Registry {
+		r := registry.New(p)
+		r.Recoveries = h.Recoveries
+		return r
+	}
 	svc.question = func(r *registry.Request) remote.Question {
 		return remote.Question{Repeatable: r.Op == registry.Register || !r.Op.Changes()}
 	}

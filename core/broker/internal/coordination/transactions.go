@@ -36,6 +36,8 @@ type Transactions struct {
 	failed failedTransactions
 }
 
+var _ txn.RecoveryCounter = (*Transactions)(nil)
+
 // Connect completes the zero value and registers it with h. It is not a constructor, because the writer of h needs x.
 func (x *Transactions) Connect(h *Host, g *Groups) {
 	x.groups = g

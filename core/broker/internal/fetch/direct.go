@@ -87,10 +87,13 @@ func FetchDirect(
 func (d *directRead) prepare(ctx context.Context) limits {
 	var share, scan int64
 	for i, p := range d.req.Partitions {
-		c := &d.cursors[i]
+		c, last, replica := &d.cursors[i], d.slices[i], d.cursors[i].replica()
 		*c = d.reader.openCursor(ctx, FetchPartition{Topic: p.Topic, Partition: p.Partition, Offset: p.Offset}, false)
 		c.local.Uncommitted = d.req.Uncommitted && c.through == nil
 		d.slices[i] = Slice{LogStart: -1, Stable: -1, End: -1, Next: p.Offset, LeaderEpoch: -1}
+		if last.Gap && len(last.Batches) == 0 && c.replica() == replica { // continue after the gap of the previous pass
+			c.at, d.slices[i].Next, d.slices[i].Gap, d.slices[i].GapEpoch = last.Next, last.Next, true, last.GapEpoch
+		}
 		if refused := d.allow(p.Topic); refused != nil { // after the lookup, so that it covers what was found
 			c.err = refused
 		} else if c.replica() != nil {
@@ -98,7 +101,7 @@ func (d *directRead) prepare(ctx context.Context) limits {
 			d.slices[i].LeaderEpoch, fenced = p.check(c.replica())
 			c.err = cmp.Or(fenced, c.err)
 		}
-		if c.err == nil && p.Offset != c.source().End() {
+		if c.err == nil && c.at != c.source().End() {
 			share += int64(max(p.MaxBytes, 1))
 			if c.through != nil {
 				scan = max(scan, int64(min(p.MaxBytes, maxScanBytes)))

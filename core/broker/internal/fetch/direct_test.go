@@ -123,3 +123,31 @@ func TestDirectFetchWakesForAnyPartitionOfAView(t *testing.T) {
 	got.Release()
 	wantNothingHeld(t, memory)
 }
+
+func TestDirectFetchKeepsAGapAcrossPasses(t *testing.T) {
+	b := brokertest.OpenDir(t, t.TempDir())
+	brokertest.MakeTopic(t, b, "orders", 1)
+	spec := api.ViewSpec{Topic: "orders", Stages: []api.Stage{brokertest.Commands(t, b)}}
+	if _, _, err := b.PutView(t.Context(), "seen", spec, nil); err != nil {
+		t.Fatal(err)
+	}
+	brokertest.Produce(t, b, "orders", 0, "drop", "drop")
+	passes := 0
+	allow := func(string) error {
+		if passes++; passes == 2 { // a second scan from offset 0 would fail
+			_, err := b.DeleteRecords(t.Context(), "orders", 0, 2)
+			return err
+		}
+		return nil
+	}
+	req := directOf("seen", 1, 0)
+	req.MinBytes, req.Wait = 2, 200*time.Millisecond
+	got, err := fetch.FetchDirect(t.Context(), b.Parts.Reader, b.Parts.Writer.Unpack, allow, req)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer got.Release()
+	if s := got.Partitions[0]; s.Err != nil || s.Next != 2 || !s.Gap || s.GapEpoch != s.LeaderEpoch {
+		t.Errorf("got %+v", s)
+	}
+}

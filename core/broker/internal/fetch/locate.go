@@ -3,9 +3,11 @@ package fetch
 import (
 	"context"
 	"math"
+	"time"
 
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
 	"github.com/wasmill/wasmill/core/partition"
+	"github.com/wasmill/wasmill/core/record"
 )
 
 // Landmark is a kind of offset that can be looked up.
@@ -38,8 +40,8 @@ type Located struct {
 // NotLocated has no offset.
 func NotLocated() Located { return Located{-1, -1, -1, -1} }
 
-// Locate implements broker.Partitions.Locate.
-func Locate(ctx context.Context, r *Reader, q OffsetQuery) (Located, error) {
+// Locate implements broker.Partitions.Locate. unpack is the budget for decoding batches.
+func Locate(ctx context.Context, r *Reader, unpack *record.Budget, q OffsetQuery) (Located, error) {
 	at := NotLocated()
 	p, view, err := q.replica(ctx, r)
 	if err != nil {
@@ -54,7 +56,15 @@ func Locate(ctx context.Context, r *Reader, q OffsetQuery) (Located, error) {
 		}
 	}
 	log := partition.Reader{Partition: p, Uncommitted: q.Uncommitted && view == nil}
-	found, err := q.find(ctx, log)
+	var found partition.Found
+	switch search := (viewSearch{q.Target, r, unpack, log, time.Now().Add(maxSearchTime)}); {
+	case view != nil && q.Landmark == LandmarkTime:
+		found, err = search.first(ctx, q.Value)
+	case view != nil && q.Landmark == LandmarkNewest:
+		found, err = search.newest(ctx)
+	default:
+		found, err = q.find(ctx, log)
+	}
 	if err != nil || found.Offset < 0 {
 		return at, err
 	}

@@ -90,13 +90,17 @@ func (s *Service) Load(ctx context.Context, group string, by classicgroup.Caller
 	return Stored{answer.Offsets, answer.Unstable}, nil
 }
 
-// Select returns the offsets of some partitions, lowered where their records were lost. It reuses the memory of stored.
+// Select returns the offsets of some partitions, lowered where their records were lost and raised past their gaps. It
+// reuses the memory of stored.
 func (s *Service) Select(
 	ctx context.Context, stored Stored, wanted func(consumergroup.Partition) bool,
 ) (*CommittedOffsets, error) {
 	out := &CommittedOffsets{Unstable: map[consumergroup.Partition]bool{}}
 	out.Offsets = slices.DeleteFunc(stored.offsets, func(o consumergroup.Offset) bool { return !wanted(o.Partition) })
 	if err := s.rewind(ctx, out.Offsets); err != nil {
+		return nil, err
+	}
+	if err := s.skipGaps(ctx, out.Offsets); err != nil {
 		return nil, err
 	}
 	for _, p := range stored.unstable {

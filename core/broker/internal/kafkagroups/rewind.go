@@ -54,7 +54,7 @@ func (s *Service) rewind(ctx context.Context, offsets []consumergroup.Offset) er
 		recovered := max(o.Detail.Recovery, positions[i].LeaderEpoch) < recovery
 		switch {
 		case valid.Err == nil && valid.Offset < o.Offset:
-			o.Offset, o.Detail.LeaderEpoch = valid.Offset, -1
+			o.Offset, o.Detail.LeaderEpoch, o.Detail.Gap = valid.Offset, -1, consumergroup.Gap{}
 		case valid.Err != nil && (recovered || !s.Groups.Positions.Durable(o.Topic)):
 			return errcode.New(errcode.CoordinatorNotAvailable,
 				"cannot validate the offset in %s/%d, which may have lost records; retry: %w", o.Topic, o.Number, valid.Err)

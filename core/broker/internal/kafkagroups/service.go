@@ -45,7 +45,7 @@ func (s *Service) Coordinators(
 	var leaders []Coordinator
 	t, numbers, err := locate(ctx, names)
 	if err == nil {
-		leaders = s.leaders(ctx, t, numbers, own)
+		leaders, err = s.leaders(ctx, t, numbers, own)
 	}
 	for i := range found {
 		if found[i].Err == nil && err != nil {
@@ -58,14 +58,17 @@ func (s *Service) Coordinators(
 }
 
 // leaders waits briefly for elections. This broker stands in for a leader that clients cannot reach, and forwards.
-func (s *Service) leaders(ctx context.Context, t *catalog.TopicState, numbers []int32, own OwnNode) []Coordinator {
+func (s *Service) leaders(ctx context.Context, t *catalog.TopicState, numbers []int32, own OwnNode) ([]Coordinator, error) {
 	found := make([]Coordinator, len(numbers))
 	var self Coordinator
 	self.Node, self.Err = own(ctx)
 	wait, cancel := context.WithTimeout(ctx, request.LookupWait)
 	defer cancel()
 	for retries := remote.LeaderBackoff(); ; retries.Wait(wait.Done()) {
-		nodes, layouts := s.Locator.Locate(ctx, []*catalog.TopicState{t.Now()})
+		nodes, layouts, err := s.Locator.Locate(ctx, []*catalog.TopicState{t.Now()})
+		if err != nil {
+			return nil, err
+		}
 		complete := true
 		for i, number := range numbers {
 			at := slices.IndexFunc(nodes, func(n cluster.Node) bool { return n.ID == layouts[t.ID][number].Leader })
@@ -76,7 +79,7 @@ func (s *Service) leaders(ctx context.Context, t *catalog.TopicState, numbers []
 			}
 		}
 		if complete || wait.Err() != nil {
-			return found
+			return found, nil
 		}
 	}
 }

@@ -23,16 +23,25 @@ func RefuseCompacted(t *catalog.TopicState) error {
 		"dead-letter topic %q is compacted and would keep only one letter per key; use cleanup.policy=delete", t.Name)
 }
 
-// WriteDeadLetter writes a dead letter of a queue.
+// ReplacedDeadLetterTopic is the error for a topic that has taken the name of a queue's dead-letter topic.
+func ReplacedDeadLetterTopic(name string) *errcode.Error {
+	return errcode.New(errcode.AuthorizationFailed,
+		"%q is no longer the dead-letter topic that the queue was set with; set the queue again to write to it", name)
+}
+
+// WriteDeadLetter writes a dead letter of a queue. Unless id is 0, the topic must have that id.
 //
 // The letter is exempt from max.message.bytes, because the broker has already
 // accepted its record. The topic's pipeline therefore runs here, and its output is appended like routed records.
-func (w *Writer) WriteDeadLetter(ctx context.Context, topic string, letter record.Record) error {
+func (w *Writer) WriteDeadLetter(ctx context.Context, topic string, id metadata.TopicID, letter record.Record) error {
 	r, err := w.openProduce(ctx, topic)
 	if err != nil {
 		return err
 	}
 	defer r.close()
+	if id != 0 && r.topic.ID != id {
+		return ReplacedDeadLetterTopic(topic)
+	}
 	if err := RefuseCompacted(r.topic); err != nil && letter.Key != nil {
 		return err
 	}

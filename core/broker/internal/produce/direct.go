@@ -2,10 +2,13 @@ package produce
 
 import (
 	"context"
+	"errors"
+	"slices"
 
 	"github.com/wasmill/wasmill/core/broker/internal/request"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/metadata"
+	"github.com/wasmill/wasmill/core/partition"
 	"github.com/wasmill/wasmill/core/record"
 	"github.com/wasmill/wasmill/core/transform"
 )
@@ -18,6 +21,8 @@ type Direct struct {
 	// Submitted, unless nil, is called when the batch has its place in the log, before it is committed. A batch that is
 	// appended after that follows it. It is not called for a batch that is refused or a duplicate.
 	Submitted func()
+	// Retried says that the client sends the batch again after a retriable error, and so has no earlier one outstanding.
+	Retried bool
 }
 
 // DirectResult is the outcome of a Direct write.
@@ -57,6 +62,9 @@ func (w *Writer) ProduceDirect(ctx context.Context, d Direct) (DirectResult, err
 	}
 	parts := append(r.few.parts[:0], transform.Part{Number: d.Partition, Batches: batches})
 	result, err := r.produce(ctx, parts, size{batches: 1, records: batches[0].Count(), bytes: len(d.Batch)})
+	if errors.Is(err, partition.ErrUnknownProducer) {
+		return failed, errcode.New(errcode.Overloaded, "%w; the batch is accepted when it is retried", err)
+	}
 	if err != nil {
 		failed.Rejected = r.out.result.Rejected
 		return failed, err
@@ -64,15 +72,13 @@ func (w *Writer) ProduceDirect(ctx context.Context, d Direct) (DirectResult, err
 	return DirectResult{BaseOffset: result.Partitions[0].BaseOffset, LogStart: at.Replica.Bounds().LogStart}, nil
 }
 
-// refusal returns why a direct write must not store or route what its pipeline made. The request's decoded records must
-// have been released.
-func (r *produceRequest) refusal(ctx context.Context, made *transform.Rewritten) error {
-	if r.direct == nil {
+// refusal returns why a direct write must not store or route what its pipeline made.
+func (r *produceRequest) refusal(made *transform.Rewritten) error {
+	if r.direct == nil || len(made.Rejected)+len(made.Keyless) == 0 {
 		return nil
 	}
 	if len(made.Rejected) == 0 {
-		_, err := r.checkKeys(ctx, made.Data) // the indexes are not those of the request
-		return err
+		return r.keylessError()
 	}
 	first := made.Rejected[0]
 	return errcode.New(errcode.InvalidRecord,
@@ -93,17 +99,32 @@ func (r *produceRequest) afterRouting(made *transform.Rewritten, err error) erro
 
 // refuse reports the rejected records of a refused batch.
 func (r *produceRequest) refuse(made *transform.Rewritten, refusal error) error {
-	r.out.verdicts(&transform.Rewritten{Rejected: made.Rejected}, nil)
+	rejected := slices.Clone(made.Rejected)
+	for _, index := range made.Keyless[:min(len(made.Keyless), maxKeyless)] {
+		rejected = append(rejected, transform.Rejected{Index: index, Message: keylessProblem})
+	}
+	slices.SortFunc(rejected, func(a, b transform.Rejected) int { return a.Index - b.Index })
+	r.out.verdicts(&transform.Rewritten{Rejected: rejected}, nil)
 	made.CountRefused()
 	return refusal
 }
 
+func (r *produceRequest) compacted() bool {
+	policy := r.topic.Config.Cleanup
+	return policy == metadata.CleanupCompact || policy == metadata.CleanupBoth
+}
+
+const keylessProblem = "a record has no key, but the topic is compacted; give every record a key"
+
+func (r *produceRequest) keylessError() error {
+	return errcode.New(errcode.InvalidRecord, "produce to %q: %s", r.topic.Name, keylessProblem)
+}
+
 // checkKeys refuses records without a key in a compacted topic, and lists those of the first such batch.
 func (r *produceRequest) checkKeys(ctx context.Context, batches []byte) (keyless []RejectedRecord, _ error) {
-	if policy := r.topic.Config.Cleanup; policy != metadata.CleanupCompact && policy != metadata.CleanupBoth {
+	if !r.compacted() {
 		return nil, nil
 	}
-	const problem = "a record has no key, but the topic is compacted; give every record a key"
 	u := request.Unpackers.Get().(*record.Unpacker)
 	defer request.Unpackers.Put(u)
 	for batch, err := range record.All(batches) {
@@ -115,16 +136,16 @@ func (r *produceRequest) checkKeys(ctx context.Context, batches []byte) (keyless
 		}
 		for i := range u.Records {
 			if u.Records[i].Key == nil && len(keyless) < maxKeyless {
-				keyless = append(keyless, RejectedRecord{Index: i, Message: problem})
+				keyless = append(keyless, RejectedRecord{Index: i, Message: keylessProblem})
 			}
 		}
 		u.Release()
 		if keyless != nil {
-			return keyless, errcode.New(errcode.InvalidRecord, "produce to %q: %s", r.topic.Name, problem)
+			return keyless, r.keylessError()
 		}
 	}
 	return nil, nil
 }
 
-// maxKeyless bounds the records that checkKeys lists.
+// maxKeyless bounds the records without a key that a refusal lists.
 const maxKeyless = 1000

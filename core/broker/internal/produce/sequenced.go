@@ -115,7 +115,7 @@ func (u *sequencedUnit) write(ctx context.Context) (ProducedPartition, error) {
 }
 
 func (u *sequencedUnit) planner() partition.Planner {
-	return partition.Planner{Partition: u.partition, Resume: u.direct != nil}
+	return partition.Planner{Partition: u.partition, Resume: u.direct != nil, Retried: u.direct != nil && u.direct.Retried}
 }
 
 func (u *sequencedUnit) key() RoutingKey {
@@ -169,11 +169,8 @@ func (u *sequencedUnit) attempt(ctx context.Context, known partition.Peeked) (se
 
 // judge returns why the batch must be refused, or prepares its deliveries.
 func (u *sequencedUnit) judge(ctx context.Context, a *sequencedAttempt) (err error) {
-	if u.direct != nil {
-		u.rewritten() // refusal needs the memory
-	}
 	a.deliveries = nil
-	if err := u.refusal(ctx, &a.Rewritten); err != nil || a.duplicate || len(a.Routed) == 0 {
+	if err := u.refusal(&a.Rewritten); err != nil || a.duplicate || len(a.Routed) == 0 {
 		return err
 	}
 	a.deliveries, err = u.prepareRoutes(ctx, a.Routed, u.routedBy(a.routing))

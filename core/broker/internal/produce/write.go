@@ -189,7 +189,7 @@ func (r *produceRequest) appendRewritten(ctx context.Context, p *partition.Parti
 	if last {
 		r.partRewritten()
 	}
-	if err := r.refusal(ctx, &all); err != nil {
+	if err := r.refusal(&all); err != nil {
 		return done, r.refuse(&all, err)
 	}
 	deliveries, err := r.prepareRoutes(ctx, all.Routed, partition.Append{})
@@ -217,6 +217,7 @@ func (r *produceRequest) appendRewritten(ctx context.Context, p *partition.Parti
 func (r *produceRequest) rewrite(ctx context.Context, unit transform.Unit) (done transform.Rewritten, err error) {
 	ctx, ph := r.Phases.Begin(ctx, request.PhasePipeline, r.topic.Name, unit.Number)
 	defer func() { ph.End(err) }()
+	unit.NeedKeys = r.direct != nil && r.compacted()
 	return transform.NewRewriter(r.budget).Rewrite(ctx, unit)
 }
 
@@ -234,7 +235,7 @@ func (r *produceRequest) append(ctx context.Context, p *partition.Partition, num
 	defer func() { ph.End(err) }()
 	a.Guard = r.permit
 	if r.direct != nil {
-		a.Submitted, a.Resume = r.direct.Submitted, true
+		a.Submitted, a.Resume, a.Retried = r.direct.Submitted, true, r.direct.Retried
 	}
 	if r.transaction == nil {
 		return p.Append(ctx, a)

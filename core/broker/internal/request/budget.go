@@ -1,6 +1,7 @@
 package request
 
 import (
+	"cmp"
 	"sync"
 	"time"
 
@@ -9,9 +10,10 @@ import (
 
 var logRate = quota.Rate{PerSecond: 20, Burst: 1000}
 
-// LogBudget limits log lines that callers without credentials can cause. The zero value is ready and safe for
-// concurrent use.
+// LogBudget limits the log lines that callers can cause. The zero value is ready and safe for concurrent use.
 type LogBudget struct {
+	Rate quota.Rate // zero for logRate
+
 	mu         sync.Mutex
 	bucket     quota.Bucket // guarded by mu
 	suppressed int          // guarded by mu
@@ -21,12 +23,12 @@ type LogBudget struct {
 func (b *LogBudget) Take() (suppressed int, ok bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	now := time.Now()
-	if b.bucket.Wait(now, logRate) > 0 {
+	now, rate := time.Now(), cmp.Or(b.Rate, logRate)
+	if b.bucket.Wait(now, rate) > 0 {
 		b.suppressed++
 		return 0, false
 	}
-	b.bucket.Charge(now, logRate, 1)
+	b.bucket.Charge(now, rate, 1)
 	suppressed, b.suppressed = b.suppressed, 0
 	return suppressed, true
 }

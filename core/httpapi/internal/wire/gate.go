@@ -63,8 +63,12 @@ func (g *gate) identify(c *conn, http *fasthttp.RequestCtx, requestID []byte) (b
 func (g *gate) admit(c *Call) error {
 	to := c.HTTP.Conn().(*conn)
 	caller, err := g.identify(to, c.HTTP, c.info.ID)
-	if c.Ctx = broker.CalledBy(to.client.parent(c.Route), caller); err != nil || caller.Identity == nil {
+	if c.Ctx = broker.CalledBy(to.client.parent(c.Route), caller); err != nil {
 		return err
+	}
+	if caller.Identity == nil {
+		g.security.ReportAnonymous(c.Ctx, c.Route.Method+" "+c.Route.Pattern)
+		return nil
 	}
 	if s := &to.client.session; s.counted != caller.Identity.Principal {
 		release, err := g.security.Connect(c.Ctx)

@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -17,8 +18,11 @@ import (
 	"github.com/wasmill/wasmill/core/broker"
 	"github.com/wasmill/wasmill/core/datadir"
 	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/internal/schema/registry"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/partition"
+	"github.com/wasmill/wasmill/core/record"
+	"github.com/wasmill/wasmill/core/replica/replicatest"
 	"github.com/wasmill/wasmill/raftstore/group"
 	"github.com/wasmill/wasmill/raftstore/log"
 	"github.com/wasmill/wasmill/raftstore/peer/peertest"
@@ -90,9 +94,12 @@ func (m *machine) recover(ctx context.Context, fsys vfs.FS, request Request, oth
 }
 
 // stoppedPair returns two stopped brokers with a replica each of the topic orders.
-func stoppedPair(t *testing.T) (first, second *machine) {
+func stoppedPair(t *testing.T, beforeJoin ...func(*broker.Broker)) (first, second *machine) {
 	first, second = newMachine(t, "1"), newMachine(t, "2")
 	a := first.open(t)
+	for _, use := range beforeJoin {
+		use(a)
+	}
 	joined := must(a.Admit(t.Context(), api.BrokerSpec{
 		Directory: must(datadir.Identify(vfs.OS(), second.dir, "test")).Directory,
 		HTTP:      "http://" + second.peer.Address, Peer: second.peer.Address, Knows: metadata.KnownVersion,
@@ -146,6 +153,45 @@ func TestKilledRecoveryIsRepeatable(t *testing.T) {
 			t.Errorf("after a kill at change %d: %+v", n, c)
 		}
 		check(errors.Join(b.Close(t.Context()), os.RemoveAll(m.dir)))
+	}
+}
+
+// The survivor cannot know which schema ids and transaction epochs the lost brokers have issued.
+func TestRecoveryReusesNoSchemaIDOrEpoch(t *testing.T) {
+	t.Parallel()
+	var schemas []int
+	var producers []record.Transaction
+	issue := func(b *broker.Broker) {
+		subject := strconv.Itoa(len(schemas))
+		request := &registry.Request{Op: registry.Register, Subject: subject}
+		request.Text = `{"type":"fixed","name":"f","size":1` + subject + `}`
+		replicatest.Await(t, "the schema is registered", func() bool {
+			answer, err := broker.NewSchemas(b).Serve(t.Context(), request)
+			if err == nil {
+				schemas = append(schemas, answer.Versions[0].ID)
+			}
+			return err == nil
+		})
+		replicatest.Await(t, "the transactional id is initialized", func() bool {
+			next, err := b.InitTransactions(t.Context(), "app", api.TransactionInit{})
+			if err == nil {
+				producers = append(producers, next)
+			}
+			return err == nil
+		})
+	}
+	m, _ := stoppedPair(t, issue)
+	m = m.copy(t)
+	check(m.recover(t.Context(), vfs.OS(), Request{Lost: []string{"2"}}))
+	b := m.open(t)
+	issue(b)
+	issue(b)
+	check(b.Close(t.Context()))
+	if !slices.Equal(schemas, []int{1, 100_002, 100_003}) {
+		t.Errorf("the schema ids are %v", schemas)
+	}
+	if producers[1].ProducerID == producers[0].ProducerID || producers[2].ProducerID != producers[1].ProducerID {
+		t.Errorf("the producers are %v, want one new id after the recovery", producers)
 	}
 }
 

@@ -17,6 +17,9 @@ const (
 	maxSubjectVersions = 1000
 )
 
+// recoveryIDGap is how many ids are skipped after a recovery. It exceeds the schemas that the registry can hold.
+const recoveryIDGap = 100_000
+
 // changes return the records that carry out a request.
 var changes = map[Op]func(*query) ([]statelog.Record, error){
 	Register:      (*query).register,
@@ -101,11 +104,20 @@ func (q *query) register() ([]statelog.Record, error) {
 	records, size := []statelog.Record{v.record()}, 0
 	if !exists {
 		stored, size = s.stored, s.stored.size()
-		records = append(records, put(schemaKey(v.ID), stored), put(kindLastID, max(v.ID, q.s.lastID)))
+		recoveries := q.s.recoveries
+		if v.ID >= q.nextID() {
+			recoveries = max(recoveries, q.recoveries)
+		}
+		records = append(records, put(schemaKey(v.ID), stored), lastIDRecord(max(v.ID, q.s.lastID), recoveries))
 	}
 	v.Definition = stored.served()
 	q.answer.Versions = []Version{v}
 	return records, q.s.admit(len(records), size)
+}
+
+// nextID skips the ids that a recovery may have lost, because surviving records can still carry them.
+func (q *query) nextID() int {
+	return q.s.lastID + 1 + max(0, q.recoveries-q.s.recoveries)*recoveryIDGap
 }
 
 // number gives a new version its number and id. Only an import may choose them.
@@ -131,7 +143,7 @@ func (q *query) number(s *submission) (_ Version, err error) {
 			v.Version = q.Version
 		}
 	case v.ID == 0:
-		v.ID = q.s.lastID + 1
+		v.ID = q.nextID()
 	}
 	likeness := schema.Same
 	if _, taken := q.s.schemas[v.ID]; taken {

@@ -14,6 +14,8 @@ type query struct {
 	s      *state
 	ctx    context.Context
 	answer Answer
+	// recoveries is the result of Registry.Recoveries, for a change.
+	recoveries int
 }
 
 var reads = map[Op]func(*query) error{
@@ -90,6 +92,10 @@ func (q *query) getVersion() error {
 }
 
 func (q *query) referencedBy() error {
+	if q.Transitive {
+		q.answer.Versions = q.s.dependents(q.Subject, q.Version)
+		return nil
+	}
 	v, err := q.s.version(q.Subject, q.Version, true)
 	q.answer.Versions = q.s.referrers(v, false)
 	return err

@@ -23,6 +23,9 @@ const (
 
 // Registry serves requests while this broker leads its partition. It is safe for concurrent use.
 type Registry struct {
+	// Recoveries, unless nil, returns metadata.Lineage.Recoveries. Set it before the first request.
+	Recoveries func() int
+
 	log       *statelog.Log[*change]
 	state     atomic.Pointer[state]
 	compiling chan struct{} // bounds the memory of reads that compile schemas
@@ -57,7 +60,9 @@ func (r *Registry) load(replay statelog.Replay) error {
 // carryOut writes each change by itself, because changes are rare and can be large.
 func (r *Registry) carryOut(waiting []*change, write func([]statelog.Record) error) error {
 	for _, c := range waiting {
-		c.s = r.state.Load()
+		if c.s = r.state.Load(); r.Recoveries != nil {
+			c.recoveries = r.Recoveries()
+		}
 		records, err := changes[c.Op](&c.query)
 		if c.err = err; err != nil {
 			continue

@@ -89,3 +89,19 @@ func FuzzRestore(f *testing.F) {
 		}
 	})
 }
+
+func TestIDsSkipWhatARecoveryMayHaveLost(t *testing.T) {
+	log := new(statelogtest.Log)
+	for i, step := range []struct{ recoveries, wantID int }{{0, 1}, {1, 100_002}, {1, 100_003}, {3, 300_004}, {3, 300_005}} {
+		r := New(log.Elect())
+		r.Recoveries = func() int { return step.recoveries }
+		text := fmt.Sprintf(`{"type":"fixed","name":"f","size":%d}`, i+1)
+		if id := serve(t, r, register(fmt.Sprint(i), text)).Versions[0].ID; id != step.wantID {
+			t.Errorf("after %d recoveries the id is %d, want %d", step.recoveries, id, step.wantID)
+		}
+		shortened, err := newState().with(r.state.Load().records())
+		if err != nil || shortened.recoveries != step.recoveries || shortened.lastID != step.wantID {
+			t.Errorf("the shortened log gives %+v, %v", shortened, err)
+		}
+	}
+}

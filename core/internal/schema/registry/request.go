@@ -58,6 +58,8 @@ type Request struct {
 	Force      bool `json:"force,omitempty"`
 	Inherit    bool `json:"inherit,omitempty"`    // a subject without a setting has the global one
 	Serialized bool `json:"serialized,omitempty"` // return Protobuf schemas as base64 descriptors
+	// Transitive makes ReferencedBy include indirect and soft-deleted referrers. Version may then be 0, for any.
+	Transitive bool `json:"transitive,omitempty"`
 
 	Repair []string `json:"repair,omitempty"` // Answer.Repairable, if the caller may write to all of these subjects
 }

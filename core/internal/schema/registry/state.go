@@ -21,7 +21,7 @@ const (
 	kindVersion = "version" // by number, a slash and the subject
 	kindLevel   = "level"   // by subject
 	kindMode    = "mode"    // by subject
-	kindLastID  = "last_id"
+	kindLastID  = "last_id" // optionally with the recoveries that it covers, which earlier releases ignore
 )
 
 type storedSchema struct {
@@ -60,10 +60,12 @@ type state struct {
 	settings map[string]string    // levels and modes, by their keys
 	lastID   int
 	revision uint64 // random, so that the states of different leaders differ too
+	// recoveries is how many recoveries of the cluster lastID has skipped ids for.
+	recoveries int
 }
 
 func newState() *state {
-	return &state{map[int]storedSchema{}, map[string][]Version{}, map[string]string{}, 0, rand.Uint64()}
+	return &state{map[int]storedSchema{}, map[string][]Version{}, map[string]string{}, 0, rand.Uint64(), 0}
 }
 
 func put(key string, value any) statelog.Record {
@@ -72,6 +74,13 @@ func put(key string, value any) statelog.Record {
 }
 
 func remove(key string) statelog.Record { return statelog.Record{Key: []byte(key)} }
+
+func lastIDRecord(id, recoveries int) statelog.Record {
+	if recoveries == 0 {
+		return put(kindLastID, id)
+	}
+	return put(kindLastID+"/"+strconv.Itoa(recoveries), id)
+}
 
 func schemaKey(id int) string { return kindSchema + "/" + strconv.Itoa(id) }
 
@@ -84,7 +93,7 @@ func (s *state) with(records []statelog.Record) (*state, error) {
 	if len(records) == 0 {
 		return s, nil
 	}
-	next := &state{maps.Clone(s.schemas), maps.Clone(s.subjects), maps.Clone(s.settings), s.lastID, rand.Uint64()}
+	next := &state{maps.Clone(s.schemas), maps.Clone(s.subjects), maps.Clone(s.settings), s.lastID, rand.Uint64(), s.recoveries}
 	for _, r := range records {
 		if err := next.restore(r); err != nil {
 			return nil, err
@@ -96,6 +105,9 @@ func (s *state) with(records []statelog.Record) (*state, error) {
 func (s *state) restore(r statelog.Record) error {
 	switch kind, name, _ := strings.Cut(string(r.Key), "/"); kind {
 	case kindLastID:
+		if n, err := strconv.Atoi(name); err == nil {
+			s.recoveries = n
+		}
 		return json.Unmarshal(r.Value, &s.lastID)
 	case kindLevel, kindMode:
 		return restoreEntry(s.settings, string(r.Key), r.Value)
@@ -151,7 +163,7 @@ func (s *state) count() int {
 }
 
 func (s *state) records() []statelog.Record {
-	all := []statelog.Record{put(kindLastID, s.lastID)}
+	all := []statelog.Record{lastIDRecord(s.lastID, s.recoveries)}
 	for id, stored := range s.schemas {
 		all = append(all, put(schemaKey(id), stored))
 	}

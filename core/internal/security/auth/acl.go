@@ -63,6 +63,9 @@ func ParseQuery(q api.AccessQuery) (Operation, Resource, error) {
 
 // nameFault is abi.NameFault, except for the types that Kafka clients can give any name.
 func nameFault(t Type, name string) string {
+	if t == Topic { // it also names a subject of the schema registry, which can be the path of an imported file
+		return abi.NameFault(strings.ReplaceAll(name, "/", "_"))
+	}
 	if t != Group && t != TransactionalID || name == "" {
 		return abi.NameFault(name)
 	}

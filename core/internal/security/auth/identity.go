@@ -36,6 +36,9 @@ type Identity struct {
 
 	TokenHash    string // with MethodToken
 	UserRevision uint64 // with MethodPassword
+	// Former is the principal that earlier releases derived from the certificate, if it differs. Several subjects can
+	// share it, so its denials apply and its grants do not.
+	Former string
 }
 
 // Claims are what a verified token of an identity provider says.

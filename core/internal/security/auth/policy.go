@@ -20,8 +20,11 @@ const (
 
 // Policy is an immutable index of ACLs. The cost of a decision does not depend on the number of ACLs.
 type Policy struct {
-	rules map[ruleKey]*rules
+	rules   index
+	denials index // the part of rules that denies
 }
+
+type index map[ruleKey]*rules
 
 type ruleKey struct {
 	principal string
@@ -37,7 +40,7 @@ type rules struct {
 
 // NewPolicy indexes complete ACLs, as Expand returns them.
 func NewPolicy(acls []api.ACL) *Policy {
-	p := &Policy{rules: map[ruleKey]*rules{}}
+	p := &Policy{rules: index{}, denials: index{}}
 	for _, acl := range acls {
 		t, granted, verdict := Type(acl.ResourceType), Operation(acl.Operation), Denied
 		if acl.Permission == Allow {
@@ -45,18 +48,21 @@ func NewPolicy(acls []api.ACL) *Policy {
 		}
 		for _, op := range operations[t] {
 			if granted == op || granted == All || verdict == Allowed && granted.implies(op) {
-				p.add(ruleKey{acl.Principal, t, op}, acl, verdict)
+				p.rules.add(ruleKey{acl.Principal, t, op}, acl, verdict)
+				if verdict == Denied {
+					p.denials.add(ruleKey{acl.Principal, t, op}, acl, verdict)
+				}
 			}
 		}
 	}
 	return p
 }
 
-func (p *Policy) add(key ruleKey, acl api.ACL, verdict Verdict) {
-	r := p.rules[key]
+func (i index) add(key ruleKey, acl api.ACL, verdict Verdict) {
+	r := i[key]
 	if r == nil {
 		r = &rules{literals: map[string]Verdict{}, prefixes: map[string]Verdict{}}
-		p.rules[key] = r
+		i[key] = r
 	}
 	name := strings.TrimSuffix(acl.Name, Wildcard)
 	if acl.Pattern == Literal && name != "" {
@@ -69,7 +75,8 @@ func (p *Policy) add(key ruleKey, acl api.ACL, verdict Verdict) {
 	}
 }
 
-// matching yields the rules of the identity's principal, of its groups and of everyone.
+// matching yields the rules of the identity's principal, of its groups and of everyone, and the denials of its former
+// principal.
 func (p *Policy) matching(id *Identity, op Operation, t Type) iter.Seq[*rules] {
 	return func(yield func(*rules) bool) {
 		visit := func(principal string) bool {
@@ -79,6 +86,11 @@ func (p *Policy) matching(id *Identity, op Operation, t Type) iter.Seq[*rules] {
 		more := visit(id.Principal) && visit(Everyone)
 		for n := 0; more && n < len(id.Groups); n++ {
 			more = visit(id.Groups[n])
+		}
+		if more && id.Former != "" {
+			if r := p.denials[ruleKey{id.Former, t, op}]; r != nil {
+				yield(r)
+			}
 		}
 	}
 }

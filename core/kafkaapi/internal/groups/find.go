@@ -2,6 +2,7 @@ package groups
 
 import (
 	"context"
+	"errors"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -35,6 +36,9 @@ func (h *handlers) findCoordinator(
 	}
 	out := kmsg.NewPtrFindCoordinatorResponse()
 	for i, c := range found {
+		if errors.Is(c.Err, broker.ErrIsolated) {
+			return nil, c.Err // only a closed connection makes clients ask another broker
+		}
 		one := kmsg.FindCoordinatorResponseCoordinator{Key: keys[i], NodeID: c.ID, Host: c.Host, Port: c.Port}
 		if c.Err != nil {
 			one.NodeID, one.Host, one.Port, one.ErrorCode, one.ErrorMessage = -1, "", -1, Code(c.Err), message(c.Err)

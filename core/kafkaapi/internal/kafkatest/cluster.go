@@ -20,6 +20,7 @@ import (
 	"github.com/wasmill/wasmill/core/kafkaapi"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/replica/replicatest"
+	"github.com/wasmill/wasmill/raftstore/peer/peertest"
 	"github.com/wasmill/wasmill/raftstore/vfs"
 )
 
@@ -29,6 +30,7 @@ type Options struct {
 	Auth    broker.AuthMode
 	Kafka   kafkaapi.Options
 	Change  func(*broker.Options) // may be nil
+	Network *peertest.Network     // carries the connections between brokers; may be nil
 }
 
 // Cluster is some brokers in this process. The test's cleanup stops them. With KAFKATEST_LOG set, they log.
@@ -77,6 +79,9 @@ func (c *Cluster) add(o Options) {
 	if o.Brokers > 1 {
 		ln := listen(t, "127.0.0.1:0")
 		n.Options.Peer = broker.PeerOptions{Listener: ln, Address: ln.Addr().String()}
+		if o.Network != nil {
+			n.Options.Peer.Address = o.Network.Listen(t, "", ln.Addr().String())
+		}
 	}
 	if o.Change != nil {
 		o.Change(&n.Options)
@@ -121,7 +126,7 @@ func (n *Node) open(ln net.Listener) {
 func (n *Node) Restart() {
 	n.Stop()
 	if n.Options.Peer.Listener != nil {
-		n.Options.Peer.Listener = listen(n.t, n.Options.Peer.Address)
+		n.Options.Peer.Listener = listen(n.t, n.Options.Peer.Listener.Addr().String())
 	}
 	n.open(listen(n.t, n.Address))
 }

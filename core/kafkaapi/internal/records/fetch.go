@@ -10,26 +10,14 @@ import (
 	"github.com/wasmill/wasmill/core/broker"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/kafkaapi/internal/wire"
-	"github.com/wasmill/wasmill/core/record"
 )
 
 const (
-	minFetchMarkers      = 5 // clients of version 4 may hand markers to the application
 	minFetchStorageError = 6
 	minFetchTopicIDs     = 13
 
 	maxWait = 5 * time.Minute
 )
-
-// scanned is how far the scan came for each partition of the connection's last fetch, if it found no record. It is for
-// clients that cannot be told. Requests use it one at a time.
-type scanned map[position]int64
-
-type position struct {
-	partitionKey
-	offset    int64
-	isolation int8
-}
 
 // fetching is a fetch request and its response.
 type fetching struct {
@@ -40,17 +28,19 @@ type fetching struct {
 	names []string                            // by topic; "" for an unknown id
 	asked []position                          // by partition of req
 	outs  []*kmsg.FetchResponseTopicPartition // likewise
+	style gapStyle
+	gaps  gapEnds // for the next request
 }
 
 func (h *handlers) fetch(ctx context.Context, r *wire.Request, q *kmsg.FetchRequest) (kmsg.Response, error) {
-	f := fetching{handlers: h, q: q, resp: kmsg.NewPtrFetchResponse()}
+	f := fetching{handlers: h, q: q, resp: kmsg.NewPtrFetchResponse(), style: gapStyleOf(r.Session, q)}
 	if q.SessionID != 0 && q.SessionEpoch > 0 { // session id 0 in every response declines sessions
 		f.resp.ErrorCode = kerr.FetchSessionIDNotFound.Code
 		return f.resp, nil
 	}
-	skipped := wire.State[scanned](r.Session)
-	f.prepare(ctx, *skipped)
-	*skipped = nil
+	gaps := wire.State[gapEnds](r.Session)
+	f.prepare(ctx, *gaps)
+	*gaps = nil
 	until := time.Now().Add(f.req.Wait)
 	fetched, err := h.partitions.Fetch(ctx, f.req)
 	if err != nil {
@@ -63,23 +53,21 @@ func (h *handlers) fetch(ctx context.Context, r *wire.Request, q *kmsg.FetchRequ
 	r.Defer(fetched.Release)
 	for i, s := range fetched.Partitions {
 		f.fill(i, s)
-		if q.Version < minFetchMarkers && len(s.Batches) == 0 && s.Next > f.asked[i].offset {
-			if *skipped == nil {
-				*skipped = scanned{}
-			}
-			(*skipped)[f.asked[i]] = s.Next
-		}
 	}
+	*gaps = f.gaps
 	f.recheckIDs(ctx)
 	return fetchResponse{f.resp}, nil
 }
 
 // prepare lays out the response and translates the request.
-func (f *fetching) prepare(ctx context.Context, skipped scanned) {
+func (f *fetching) prepare(ctx context.Context, gaps gapEnds) {
 	q := f.q
 	f.req = broker.DirectFetch{
 		MinBytes: int(q.MinBytes), MaxBytes: min(int(q.MaxBytes), f.MaxFetchBytes),
 		Wait: min(time.Duration(q.MaxWaitMillis)*time.Millisecond, maxWait), Uncommitted: uncommitted(q.IsolationLevel),
+	}
+	if f.style == forKafkaGo && q.MinBytes == 1 { // a gap counts as one byte, and would end the wait like a timeout
+		f.req.MinBytes++
 	}
 	f.resp.Topics, f.names = make([]kmsg.FetchResponseTopic, len(q.Topics)), make([]string, len(q.Topics))
 	for i, t := range q.Topics {
@@ -92,7 +80,7 @@ func (f *fetching) prepare(ctx context.Context, skipped scanned) {
 				continue
 			}
 			at := position{partitionKey{name, p.Partition}, p.FetchOffset, q.IsolationLevel}
-			offset, ok := skipped[at]
+			offset, ok := gaps[at]
 			if !ok {
 				offset = p.FetchOffset
 			}
@@ -152,16 +140,5 @@ func (f *fetching) fill(i int, s broker.Slice) {
 	if len(s.Batches) > 0 {
 		out.RecordBatches = s.Batches
 	}
-	if s.Gap && f.q.Version >= minFetchMarkers {
-		out.RecordBatches = append(out.RecordBatches, gapMarker(s.Next-1, s.GapEpoch)...)
-	}
-}
-
-// gapMarker is a commit marker without a producer. It is the only thing that moves every client past offsets without
-// records.
-func gapMarker(offset int64, leaderEpoch int32) record.Batch {
-	b := record.Transaction{ProducerID: -1, Epoch: -2}.Marker(true, time.Now().UnixMilli()) // raises the epoch to -1
-	b.SetBaseOffset(offset)
-	b.SetLeaderEpoch(leaderEpoch)
-	return b
+	f.closeGap(i, s)
 }

@@ -73,19 +73,7 @@ func TestAViewIsATopicWithGaps(t *testing.T) {
 	f.expect(fetchRequest("seen", 0), "0:k0 1994:#")
 	f.expect(fetchRequest("seen", 1), "1994:#")
 	f.expect(fetchRequest("seen", 1995), "")
-
-	// Version 4 gets no marker. The connection remembers the scan, so the next fetch can wait.
-	old := fetchRequest("seen", 1)
-	old.Version = 4
-	f.expect(old, "")
-	old.MaxWaitMillis = 300_000
-	f.conn.Send(old)
-	kafkatest.Ask[*kmsg.ProduceResponse](f.node.Dial(), produceRequest("orders", 0, batch("d", "k1")))
-	resp, err := f.conn.Receive(old)
-	must(t, err)
-	if got := show(t, resp.(*kmsg.FetchResponse).Topics[0].Partitions[0]); got != "1996:k1" {
-		t.Errorf("version 4 fetched %q", got)
-	}
+	f.write(batch("d", "k1"), 1995)
 	client := f.Client(kgo.ConsumeTopics("seen"), kgo.FetchMaxPartitionBytes(1), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
 	if got := consume(t, client, "k1"); !slices.Equal(got, []string{"k0", "k1"}) {
 		t.Errorf("consumed %q", got)

@@ -41,23 +41,25 @@ var produceCodes = wire.Codes{
 
 // write is one partition of a request.
 type write struct {
-	topic string
-	in    *kmsg.ProduceRequestTopicPartition
-	out   *kmsg.ProduceResponseTopicPartition
-	turn  *turn
+	topic   string
+	in      *kmsg.ProduceRequestTopicPartition
+	out     *kmsg.ProduceResponseTopicPartition
+	turn    *turn
+	retries *retries
 }
 
 // produce gives each partition its turn, in arrival order.
 func (h *handlers) produce(r *wire.Request, q *kmsg.ProduceRequest) wire.Finish {
 	resp := kmsg.NewPtrProduceResponse()
 	resp.Topics = make([]kmsg.ProduceResponseTopic, len(q.Topics))
-	order := wire.State[order](r.Session)
+	order, retries := wire.State[order](r.Session), wire.State[retries](r.Session)
 	var writes []write
 	for i, t := range q.Topics {
 		out := make([]kmsg.ProduceResponseTopicPartition, len(t.Partitions))
 		resp.Topics[i] = kmsg.ProduceResponseTopic{Topic: t.Topic, Partitions: out}
 		for j := range t.Partitions {
-			writes = append(writes, write{t.Topic, &t.Partitions[j], &out[j], order.next(t.Topic, t.Partitions[j].Partition)})
+			in := &t.Partitions[j]
+			writes = append(writes, write{t.Topic, in, &out[j], order.next(t.Topic, in.Partition), retries})
 		}
 	}
 	return func(ctx context.Context) (kmsg.Response, error) {
@@ -77,14 +79,15 @@ func (h *handlers) produce(r *wire.Request, q *kmsg.ProduceRequest) wire.Finish 
 }
 
 func (h *handlers) write(ctx context.Context, q *kmsg.ProduceRequest, w write) {
+	defer w.turn.end()
 	pass := sync.OnceFunc(w.turn.pass)
 	defer pass()
 	w.turn.wait()
+	a := attemptOf(w.turn.key, w.in.Records)
+	defer func() { w.retries.note(a, w.out.ErrorCode) }()
 	done, err := broker.DirectAppended{BaseOffset: -1, LogStart: -1}, checkProduce(q, w.in.Records)
 	if err == nil {
-		done, err = h.partitions.Append(ctx, broker.DirectAppend{
-			Topic: w.topic, Partition: w.in.Partition, Batch: w.in.Records, Submitted: pass,
-		})
+		done, err = h.append(ctx, w, a, pass)
 	}
 	w.out.Default()
 	w.out.Partition, w.out.BaseOffset, w.out.LogStartOffset = w.in.Partition, done.BaseOffset, done.LogStart
@@ -107,6 +110,26 @@ func (h *handlers) write(ctx context.Context, q *kmsg.ProduceRequest, w write) {
 				"module", done.Rejected[0].Module)
 		})
 	}
+}
+
+// append writes a batch, unless it follows one that the client must send again.
+func (h *handlers) append(ctx context.Context, w write, a attempt, submitted func()) (broker.DirectAppended, error) {
+	inherited, retried := w.retries.check(a)
+	if inherited == 0 {
+		done, err := h.partitions.Append(ctx, broker.DirectAppend{
+			Topic: w.topic, Partition: w.in.Partition, Batch: w.in.Records, Submitted: submitted, Retried: retried,
+		})
+		if err == nil || !a.sequenced {
+			return done, err
+		}
+		w.turn.waitForOutcome() // the previous batch can fail after it was submitted
+		inherited, _ = w.retries.check(a)
+		if inherited == 0 || !errcode.Is(err, errcode.OutOfOrderSequence) {
+			return done, err
+		}
+	}
+	return broker.DirectAppended{BaseOffset: -1, LogStart: -1},
+		fmt.Errorf("the producer's previous batch failed; retry both: %w", kerr.ErrorForCode(inherited))
 }
 
 func checkProduce(q *kmsg.ProduceRequest, batch record.Batch) error {

@@ -29,31 +29,51 @@ func mayAlter(ctx context.Context, security *broker.Security) error {
 	return err
 }
 
-// find returns the bindings that match a filter, and the ACLs of each.
-func (a acls) find(ctx context.Context, f filter) (found []binding, parts map[binding][]api.ACL, err error) {
+// match is a binding with the ACLs that exist of it.
+type match struct {
+	binding
+	parts  []api.ACL
+	listed bool // see binding.isHeld
+}
+
+// find returns the bindings of which some ACL matches a filter.
+func (a acls) find(ctx context.Context, f filter) ([]match, error) {
 	all, err := a.security.ACLs(ctx, "")
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
-	parts = map[binding][]api.ACL{}
+	views, err := a.security.ViewNames(ctx)
+	if err != nil {
+		return nil, err
+	}
+	var found []match
+	index := map[binding]int{}
 	for _, acl := range all {
-		if b, ok := bindingOf(acl); ok && f.matches(b) {
-			if parts[b] = append(parts[b], acl); len(parts[b]) == 1 {
-				found = append(found, b)
-			}
+		b, ok := bindingOf(acl)
+		if !ok || !f.matches(b) {
+			continue
 		}
+		if _, known := index[b]; !known {
+			index[b], found = len(found), append(found, match{binding: b})
+		}
+		m := &found[index[b]]
+		m.parts = append(m.parts, acl)
+		m.listed = b.isHeld(m.parts, views)
 	}
-	return found, parts, f.check()
+	return found, f.check()
 }
 
 func (a acls) describe(ctx context.Context, _ *wire.Request, q *kmsg.DescribeACLsRequest) (kmsg.Response, error) {
-	found, _, err := a.find(ctx, filter{
+	found, err := a.find(ctx, filter{
 		ResourceType: q.ResourceType, ResourceName: q.ResourceName, ResourcePatternType: q.ResourcePatternType,
 		Principal: q.Principal, Host: q.Host, Operation: q.Operation, PermissionType: q.PermissionType,
 	})
 	resp := &kmsg.DescribeACLsResponse{ErrorCode: codes.Of(err), ErrorMessage: wire.Message(err)}
 	index := map[binding]int{}
 	for _, b := range found {
+		if !b.listed {
+			continue
+		}
 		resource := binding{resource: b.resource, name: b.name, pattern: b.pattern}
 		if _, listed := index[resource]; !listed {
 			index[resource] = len(resp.Resources)
@@ -101,8 +121,10 @@ func (a acls) delete(ctx context.Context, _ *wire.Request, q *kmsg.DeleteACLsReq
 	return resp, nil
 }
 
-func (a acls) deleteMatching(ctx context.Context, f filter) (deleted []binding, err error) {
-	found, parts, err := a.find(ctx, f)
+// deleteMatching also deletes the grants that are not listed, so that a revocation leaves no access behind. It returns
+// only the listed ones.
+func (a acls) deleteMatching(ctx context.Context, f filter) (deleted []match, err error) {
+	found, err := a.find(ctx, f)
 	if err == nil {
 		err = mayAlter(ctx, a.security)
 	}
@@ -112,12 +134,12 @@ func (a acls) deleteMatching(ctx context.Context, f filter) (deleted []binding, 
 	for chunk := range slices.Chunk(found, bindingsPerChange) {
 		var unwanted []api.ACL
 		for _, b := range chunk {
-			unwanted = append(unwanted, parts[b]...)
+			unwanted = append(unwanted, b.parts...)
 		}
 		if _, err := a.security.DeleteACLs(ctx, unwanted); err != nil && !errcode.Is(err, errcode.NotFound) {
 			return deleted, err
 		}
-		deleted = append(deleted, chunk...)
+		deleted = append(deleted, slices.DeleteFunc(chunk, func(m match) bool { return !m.listed })...)
 	}
 	return deleted, nil
 }

@@ -77,6 +77,41 @@ func TestACLsRoundTrip(t *testing.T) {
 	}
 }
 
+func TestListedACLsGrantNothingMoreWhenTheyAreCreated(t *testing.T) {
+	f := start(t, kafkatest.Options{})
+	f.CreateTopic("orders", 1)
+	_, _, err := f.Nodes[0].PutModule(f.Admin(), "pass", wasmtest.Identity())
+	kafkatest.Must(t, err)
+	_, _, err = f.Nodes[0].PutView(f.Admin(), "clean", api.ViewSpec{Topic: "orders", Stages: []api.Stage{{Module: "pass"}}}, nil)
+	kafkatest.Must(t, err)
+	admin := f.connect("admin")
+	everything := kmsg.DeleteACLsRequestFilter{ResourceType: 1, ResourcePatternType: 1, Operation: 1, PermissionType: 1}
+	for text, want := range map[string]int{
+		"allow read literal view *": 0, "allow read literal view clean": 0, "allow all prefixed view x": 0,
+		"allow read literal topic *": 0, "allow read prefixed topic cl": 0,
+		"allow alter literal cluster *": 0, "allow describe literal security *": 0,
+		"allow read literal topic,view *": 1, "allow alter literal cluster,security *": 1,
+		"allow read literal topic orders": 1, "allow read prefixed topic a": 1, "allow write literal topic *": 1,
+		"allow cluster_action literal cluster *": 1, "deny read literal view clean": 1, "deny read literal topic *": 1,
+	} {
+		w := strings.Fields(text)
+		var acls []api.ACL
+		for kind := range strings.SplitSeq(w[3], ",") {
+			acls = append(acls, api.ACL{
+				Principal: "User:alice", Permission: w[0], Operation: w[1], Pattern: w[2], ResourceType: kind, Name: w[4],
+			})
+		}
+		_, err := f.security.AddACLs(f.Admin(), acls)
+		kafkatest.Must(t, err)
+		listed := kafkatest.Ask[*kmsg.DescribeACLsResponse](admin, allACLs()).Resources
+		q := &kmsg.DeleteACLsRequest{Version: 3, Filters: []kmsg.DeleteACLsRequestFilter{everything}}
+		deleted := kafkatest.Ask[*kmsg.DeleteACLsResponse](admin, q).Results[0].MatchingACLs
+		if left, err := f.security.ACLs(f.Admin(), ""); len(listed) != want || len(deleted) != want || len(left) != 0 || err != nil {
+			t.Errorf("%s: listed %+v, deleted %+v, left %+v, %v", text, listed, deleted, left, err)
+		}
+	}
+}
+
 func TestAnAnalystReadsAViewButNotItsTopic(t *testing.T) {
 	f := start(t, kafkatest.Options{})
 	f.CreateTopic("orders", 1)

@@ -1,6 +1,7 @@
 package security
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -97,6 +98,25 @@ func bindingOf(acl api.ACL) (b binding, ok bool) {
 		b.name = clusterName
 	}
 	return b, ok
+}
+
+// isHeld reports whether the ACLs that exist of a binding amount to it: creating the binding would allow nothing more.
+// A grant on topics need not have its grant on views if none of the views, which are sorted, matches.
+func (b binding) isHeld(parts []api.ACL, views []string) bool {
+	whole, err := b.acls()
+	if b.permission == kmsg.ACLPermissionTypeDeny || err == nil && len(parts) == len(whole) {
+		return true
+	}
+	return parts[0].ResourceType == string(auth.Topic) && !b.matchesAny(views)
+}
+
+// matchesAny reports whether the binding applies to one of the names, which are sorted.
+func (b binding) matchesAny(names []string) bool {
+	at, found := slices.BinarySearch(names, b.name)
+	if b.pattern == kmsg.ACLResourcePatternTypePrefixed {
+		return at < len(names) && strings.HasPrefix(names[at], b.name)
+	}
+	return found || b.name == auth.Wildcard && len(names) > 0
 }
 
 func keyOf[K, V comparable](m map[K]V, value V) (key K) {

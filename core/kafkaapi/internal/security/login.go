@@ -51,6 +51,7 @@ func (l logins) gate(ctx context.Context, s *wire.Session, key kmsg.Key) error {
 	err := l.verify(ctx, s, wire.State[login](s))
 	if err != nil && mode == broker.AuthLog && !errcode.Is(err, errcode.ThrottlingQuotaExceeded) {
 		s.SetIdentity(nil)
+		l.security.ReportAnonymous(ctx, key.Name())
 		return nil
 	}
 	return err

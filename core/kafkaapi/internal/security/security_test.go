@@ -235,3 +235,27 @@ func TestCredentialsSetOverKafka(t *testing.T) {
 	f.Nodes[0].Restart()
 	expect("second", false, false, false)
 }
+
+func TestUserNameCanBeAnEmailAddress(t *testing.T) {
+	f := start(t, kafkatest.Options{})
+	const overHTTP, overKafka = "ann+kafka@example.org", "bob@example.org"
+	_, _, err := f.security.PutUser(f.Admin(), overHTTP, api.UserSpec{Password: password})
+	kafkatest.Must(t, err)
+	salt := []byte("a salt of the test")
+	hash, err := pbkdf2.Key(sha512.New, password, salt, 4096, sha512.Size)
+	kafkatest.Must(t, err)
+	q := &kmsg.AlterUserSCRAMCredentialsRequest{Upsertions: []kmsg.AlterUserSCRAMCredentialsRequestUpsertion{
+		{Name: overKafka, Mechanism: 2, Iterations: 4096, Salt: salt, SaltedPassword: hash},
+	}}
+	expectCode(t, "upsertion", kafkatest.Ask[*kmsg.AlterUserSCRAMCredentialsResponse](f.connect("admin"), q).Results[0].ErrorCode, nil)
+	for _, name := range []string{overHTTP, overKafka} {
+		_, err := login(f.Nodes[0].Dial(), scram.Auth{User: name, Pass: password}.AsSha512Mechanism())
+		kafkatest.Must(t, err)
+		kafkatest.Must(t, f.security.DeleteUser(f.Admin(), name))
+	}
+	for _, name := range []string{"CN=ann", "oidc:ann", "a@b/c"} { // the first two are principals of other credentials
+		if _, _, err := f.security.PutUser(f.Admin(), name, api.UserSpec{Password: password}); err == nil {
+			t.Errorf("user %q was created", name)
+		}
+	}
+}

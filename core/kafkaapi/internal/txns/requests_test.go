@@ -188,6 +188,9 @@ func TestInitAndFencingByVersion(t *testing.T) {
 	wantCode(t, old.end(2, true), kerr.ProducerFenced)
 	wantCode(t, old.add(0)[0].ErrorCode, kerr.ProducerFenced)
 	wantCode(t, old.commitOffset(0), kerr.InvalidProducerEpoch)
+	old.ProducerID += 12345
+	wantCode(t, old.end(1, true), kerr.InvalidProducerIDMapping)
+	wantCode(t, old.end(5, false), kerr.InvalidProducerIDMapping)
 	old.ProducerID = -5
 	wantCode(t, old.end(5, true), kerr.InvalidProducerIDMapping)
 

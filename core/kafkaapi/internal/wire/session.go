@@ -15,7 +15,8 @@ type Session struct {
 	Local, Remote net.Addr
 	TLS           *tls.ConnectionState // nil for plaintext
 
-	identity atomic.Pointer[broker.Identity]
+	identity   atomic.Pointer[broker.Identity]
+	negotiated atomic.Bool
 
 	mu      sync.Mutex // guards the fields below
 	states  map[any]any
@@ -28,6 +29,9 @@ func (s *Session) Identity() *broker.Identity { return s.identity.Load() }
 
 // SetIdentity sets the caller of later requests.
 func (s *Session) SetIdentity(id *broker.Identity) { s.identity.Store(id) }
+
+// Negotiated reports whether the client has sent ApiVersions on this connection.
+func (s *Session) Negotiated() bool { return s.negotiated.Load() }
 
 // OnClose runs f after the connection's last handler has returned.
 func (s *Session) OnClose(f func()) {

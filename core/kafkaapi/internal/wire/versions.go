@@ -29,7 +29,8 @@ func newTable(apis []API) table {
 	return t
 }
 
-func (t table) versions(context.Context, *Request, *kmsg.ApiVersionsRequest) (kmsg.Response, error) {
+func (t table) versions(_ context.Context, r *Request, _ *kmsg.ApiVersionsRequest) (kmsg.Response, error) {
+	r.Session.negotiated.Store(true)
 	resp := kmsg.NewPtrApiVersionsResponse()
 	for _, key := range slices.Sorted(maps.Keys(t)) {
 		a := t[key]

@@ -36,9 +36,8 @@ OffsetForLeaderEpoch:
   - "fetch/end of later epoch: * *.{EndOffset: -1 | 6,LeaderEpoch: -1 | set}"
 Aborted records:
   - "transactions/aborted: * *.AbortedTransactions[0]: present | -"
-  - "transactions/aborted: * *.RecordBatches: [0:a@* 1:marker] | [{,1:marker}]"
+  - "transactions/aborted: * *.RecordBatches: [0:a@* 1:marker] | [1:marker]"
 Gaps:
-  - "transactions/committed: Fetch v4 *.RecordBatches: [0:a@* 1:b@* 2:c@* 3:marker] | [0:a@* 1:b@* 2:c@*]"
   - "transactions/aborted uncommitted: Fetch v4 *.RecordBatches: [0:a@* 1:marker] | [0:a@*]"
 EndTxn:
   - "transactions/commit nothing: EndTxn v5 {ErrorCode: INVALID_TXN_STATE | NONE,Producer*: -1 | *}"

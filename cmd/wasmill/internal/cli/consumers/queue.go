@@ -133,6 +133,9 @@ func (a commands) showQueue(q *client.Queue, err error) error {
 		fmt.Fprintf(w, "Queue         %s\nTopic         %s\nLease         %s\nDeliveries    %s\nDead letters  %s\nPending       at most %s\nBacklog       %s\n\n",
 			q.Name, q.Topic, time.Duration(q.LeaseMS)*time.Millisecond, limit, cmp.Or(q.DeadLetterTopic, "(discarded)"), display.Count(q.MaxPending),
 			display.Plural(q.Backlog.Total, "record"))
+		if q.Problem != "" {
+			fmt.Fprintf(w, "Problem: %s\n\n", display.EscapeControls(q.Problem))
+		}
 		t := display.NewTable(table.Row{"partition", "next", "end", "available", "leased", "delayed", "dead"}, 1, 2, 3, 4, 5, 6, 7)
 		for _, p := range q.Partitions {
 			t.AppendRow(backlogRow(p.Backlog, p.Partition, p.NextOffset, p.HighWatermark))
