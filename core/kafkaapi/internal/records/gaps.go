@@ -94,7 +94,10 @@ func gapMarker(offset int64, leaderEpoch int32) record.Batch {
 func extendLastBatch(batches []byte, lastOffset int64) {
 	const checksumAt, attributesAt, lastOffsetDeltaAt = 17, 21, 23 // see docs/formats/record-batch.md
 	var last record.Batch
-	for b := range record.All(batches) {
+	for b, err := range record.All(batches) {
+		if err != nil {
+			return
+		}
 		last = b
 	}
 	binary.BigEndian.PutUint32(last[lastOffsetDeltaAt:], uint32(min(lastOffset-last.BaseOffset(), math.MaxInt32)))
