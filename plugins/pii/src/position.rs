@@ -8,16 +8,34 @@ use json::contains;
 ///
 /// In a change event's metadata, the position is recognised by its name and form. Elsewhere, as in a flattened event,
 /// the name must be unambiguous and labels must be trusted.
-#[inline(never)]
+#[inline(always)]
 pub fn is_position(text: &[u8], json: &[u8], trust_labels: bool) -> bool {
+    match json {
+        [.., a, b, b'"', b':'] | [.., a, b, b'"', b':', b' '] if !may_end_name(*a, *b) => false,
+        _ => has_position_name(text, json, trust_labels),
+    }
+}
+
+/// Whether a name that `role` knows can end with these two bytes. It rules most names out without a comparison of words.
+#[inline(always)]
+fn may_end_name(a: u8, b: u8) -> bool {
+    matches!(
+        (a | 0x20, b | 0x20),
+        (b'i', b'd' | b'n' | b't')
+            | (b'c', b'e' | b'n')
+            | (b'o', b's' | b'n' | b'c')
+            | (b'd' | b'm' | b'u' | b'n', b's')
+            | (b'e', b't' | b'r')
+            | (b's', b'n')
+    )
+}
+
+#[inline(never)]
+fn has_position_name(text: &[u8], json: &[u8], trust_labels: bool) -> bool {
     if !json.trim_ascii_end().ends_with(b":") {
         return false; // a key or an array element
     }
     let (before, name) = last_string(up_to_key(json));
-    // Most names are ruled out here, without a comparison of words.
-    if !matches!(name.last().map(|c| c | 0x20), Some(b'd' | b'e' | b'n' | b's' | b't' | b'c' | b'r')) {
-        return false;
-    }
     let made_of = |signs: &[u8]| text.iter().all(|c| c.is_ascii_hexdigit() || signs.contains(c));
     let anywhere = || trust_labels || in_source(before);
     match role(name) {
