@@ -92,6 +92,15 @@ func (p *patientFS) Create(name string, category vfs.DiskWriteCategory) (file vf
 	return patientFile{File: file, fs: p}, nil
 }
 
+// OpenDir returns a directory that is never synced. Pebble panics if such a sync fails.
+func (p *patientFS) OpenDir(name string) (vfs.File, error) {
+	dir, err := p.FS.OpenDir(name)
+	if err != nil {
+		return nil, err
+	}
+	return patientFile{File: dir, fs: p}, nil
+}
+
 func (p *patientFS) Unwrap() vfs.FS { return p.FS }
 
 type patientFile struct {

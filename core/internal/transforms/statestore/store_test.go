@@ -2,6 +2,7 @@ package statestore
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"math/rand/v2"
@@ -143,4 +144,21 @@ func TestFullDiskFailsWritesUntilThereIsRoom(t *testing.T) {
 		t.Errorf("a value from before the disk was full: %d bytes, %v", len(got), err)
 	}
 	fill() // the store must close in this condition too
+}
+
+func TestFailedSyncsAreHarmless(t *testing.T) {
+	c := newCopy(t, errorfs.Wrap(vfs.NewMem(), errorfs.InjectorFunc(func(op errorfs.Op) error {
+		if op.Kind == errorfs.OpFileSync || op.Kind == errorfs.OpFileSyncData {
+			return syscall.EIO
+		}
+		return nil
+	})))
+	b := c.NewBatch()
+	b.Set([]byte("key"), []byte("value"))
+	if err := errors.Join(b.Apply(t.Context()), c.store.db.Flush()); err != nil {
+		t.Fatal(err)
+	}
+	if got, err := c.Get([]byte("key")); err != nil || string(got) != "value" {
+		t.Errorf("got %q, %v", got, err)
+	}
 }
