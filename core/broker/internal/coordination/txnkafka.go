@@ -39,8 +39,13 @@ func (k KafkaTransactions) AskOver(ctx context.Context, connection *ConnectionSe
 	if connection == nil || !r.KeepsEpoch {
 		return k.Ask(ctx, r)
 	}
-	if r.Do == txn.Commit || r.Do == txn.Abort {
-		r.Serial, r.CheckSerial = connection.get(r.Transaction), true
+	ends := r.Do == txn.Commit || r.Do == txn.Abort
+	if ends {
+		serial, known := connection.get(r.Transaction)
+		if !known && connection.EndsOnce.Load() {
+			serial = k.localSerial(ctx, r.ID)
+		}
+		r.Serial, r.CheckSerial = serial, true
 	}
 	answer, err := k.Ask(ctx, r)
 	if err != nil {
@@ -48,12 +53,35 @@ func (k KafkaTransactions) AskOver(ctx context.Context, connection *ConnectionSe
 	}
 	if r.Do == txn.Enroll || answer.OtherSerial {
 		connection.set(r.Transaction, answer.Serial)
+	} else if ends {
+		connection.forget(r.Transaction)
 	}
 	if answer.OtherSerial { // clients retry this error on the same connection
 		return nil, errcode.New(errcode.ConcurrentTransactions,
 			"the open transaction of producer %v was begun on another connection; retry the request to end it", r.Transaction)
 	}
 	return answer, nil
+}
+
+// localSerial returns the serial of the current transaction if this broker is its confirmed coordinator, and 0 otherwise.
+func (k KafkaTransactions) localSerial(ctx context.Context, id string) int64 {
+	t, err := k.find(ctx)
+	if err != nil {
+		return 0
+	}
+	at, err := t.Now().Place(partitionOf(id))
+	if err != nil || !at.Here() {
+		return 0
+	}
+	p, err := at.ToWrite()
+	if err != nil {
+		return 0
+	}
+	answer, err := k.of(p).Serve(ctx, &txn.Request{Do: txn.Describe, ID: id})
+	if err != nil {
+		return 0
+	}
+	return answer.States[id].Serial
 }
 
 // Init implements broker.TransactionService.Init.

@@ -2,6 +2,7 @@ package coordination
 
 import (
 	"sync"
+	"sync/atomic"
 
 	"github.com/wasmill/wasmill/core/record"
 )
@@ -18,14 +19,25 @@ const maxConnectionSerials = 64
 //
 // The zero value is ready for use. It is safe for concurrent use.
 type ConnectionSerials struct {
+	// EndsOnce marks a client that may never retry an EndTxn, such as KafkaJS. If the connection knows no serial, it takes
+	// the current one from the coordinator on the same broker. A broker that is no longer the coordinator cannot provide it.
+	EndsOnce atomic.Bool
+
 	mu      sync.Mutex // guards serials
 	serials map[record.Transaction]int64
 }
 
-func (c *ConnectionSerials) get(t record.Transaction) int64 {
+func (c *ConnectionSerials) get(t record.Transaction) (serial int64, known bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.serials[t]
+	serial, known = c.serials[t]
+	return serial, known
+}
+
+func (c *ConnectionSerials) forget(t record.Transaction) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	delete(c.serials, t)
 }
 
 func (c *ConnectionSerials) set(t record.Transaction, serial int64) {

@@ -102,6 +102,7 @@ func (h *handlers) end(ctx context.Context, r *wire.Request, q *kmsg.EndTxnReque
 	var next record.Transaction
 	p, err := sender(r, q.TransactionalID, q.ProducerID, q.ProducerEpoch, r.Version < kip890Version)
 	if err == nil {
+		p.Connection.EndsOnce.Store(!r.Session.NamesSoftware()) // KafkaJS does not; clients that do all retry
 		next, err = h.service.End(ctx, p, q.Commit)
 	}
 	resp := kmsg.NewPtrEndTxnResponse()

@@ -2,6 +2,7 @@ package txns_test
 
 import (
 	"context"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -129,13 +130,21 @@ func TestLateEndTxnEndsNoTransaction(t *testing.T) {
 	t.Parallel()
 	c := kafkatest.Start(t, kafkatest.Options{Brokers: 2})
 	c.CreateTopic("orders", 2)
-	p := &producer{t: t, conn: c.Nodes[0].Dial()}
+	dial := func(node *kafkatest.Node) *kafkatest.Conn {
+		conn := node.Dial()
+		q := &kmsg.ApiVersionsRequest{Version: 3, ClientSoftwareName: "test", ClientSoftwareVersion: "1"}
+		conn.Send(q)
+		_, err := conn.Receive(q)
+		must(t, err)
+		return conn
+	}
+	p := &producer{t: t, conn: dial(c.Nodes[0])}
 	replicatest.Await(t, "a coordinator", func() bool { return p.init(func(*kmsg.InitProducerIDRequest) {}) == 0 })
 	service := broker.NewTransactionService(c.Nodes[0].Broker)
 	for _, node := range c.Nodes {
 		for _, commit := range []bool{true, false} {
 			abandoned, unused := *p, *p
-			abandoned.conn, unused.conn = node.Dial(), node.Dial()
+			abandoned.conn, unused.conn = node.Dial(), dial(node)
 			wantCode(t, abandoned.add(0)[0].ErrorCode, nil)
 			if code := p.end(3, commit); code != 0 { // its connection has not seen this transaction
 				wantCode(t, code, kerr.ConcurrentTransactions)
@@ -149,6 +158,28 @@ func TestLateEndTxnEndsNoTransaction(t *testing.T) {
 			}
 			wantCode(t, p.end(3, !commit), nil)
 		}
+	}
+}
+
+// KafkaJS names no software and never retries an EndTxn. After a reconnection, only the coordinator accepts its request.
+func TestEndTxnAfterAReconnection(t *testing.T) {
+	t.Parallel()
+	c := kafkatest.Start(t, kafkatest.Options{Brokers: 2})
+	c.CreateTopic("orders", 2)
+	p := &producer{t: t, conn: c.Nodes[0].Dial()}
+	replicatest.Await(t, "a coordinator", func() bool { return p.init(func(*kmsg.InitProducerIDRequest) {}) == 0 })
+	wantCode(t, p.add(0)[0].ErrorCode, nil)
+	wantCode(t, p.end(1, true), nil)
+	var codes []int16
+	for _, node := range c.Nodes {
+		wantCode(t, p.add(0)[0].ErrorCode, nil)
+		reconnected := *p
+		reconnected.conn = node.Dial()
+		codes = append(codes, reconnected.end(1, true))
+		wantCode(t, p.end(1, true), nil)
+	}
+	if slices.Sort(codes); !slices.Equal(codes, []int16{0, kerr.ConcurrentTransactions.Code}) {
+		t.Errorf("got the error codes %v, want a success at the coordinator and a refusal at the other broker", codes)
 	}
 }
 

@@ -15,14 +15,18 @@ type Session struct {
 	Local, Remote net.Addr
 	TLS           *tls.ConnectionState // nil for plaintext
 
-	identity   atomic.Pointer[broker.Identity]
-	negotiated atomic.Bool
+	identity      atomic.Pointer[broker.Identity]
+	negotiated    atomic.Bool
+	namesSoftware atomic.Bool
 
 	mu      sync.Mutex // guards the fields below
 	states  map[any]any
 	closers []func()
 	raw     RawHandler
 }
+
+// NamesSoftware reports whether the client has named its software in an ApiVersions request (KIP-511).
+func (s *Session) NamesSoftware() bool { return s.namesSoftware.Load() }
 
 // Identity returns the authenticated caller, or nil.
 func (s *Session) Identity() *broker.Identity { return s.identity.Load() }

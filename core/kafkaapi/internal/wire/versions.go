@@ -29,8 +29,9 @@ func newTable(apis []API) table {
 	return t
 }
 
-func (t table) versions(_ context.Context, r *Request, _ *kmsg.ApiVersionsRequest) (kmsg.Response, error) {
+func (t table) versions(_ context.Context, r *Request, q *kmsg.ApiVersionsRequest) (kmsg.Response, error) {
 	r.Session.negotiated.Store(true)
+	r.Session.namesSoftware.Store(q.ClientSoftwareName != "")
 	resp := kmsg.NewPtrApiVersionsResponse()
 	for _, key := range slices.Sorted(maps.Keys(t)) {
 		a := t[key]
