@@ -25,6 +25,7 @@ type barrier struct {
 	state      classicgroup.State
 	generation int32
 	since      time.Time
+	delayed    time.Time // the end of the delay of a first rebalance
 }
 
 func (b *barrier) holds(h classicgroup.Head) bool {
@@ -33,14 +34,28 @@ func (b *barrier) holds(h classicgroup.Head) bool {
 
 func (b *barrier) follow(h classicgroup.Head) {
 	if !b.holds(h) {
-		*b = barrier{h.State, h.Generation, time.Now()}
+		*b = barrier{state: h.State, generation: h.Generation, since: time.Now()}
 	}
 }
 
 // overdueLocked reports whether a classic group has waited at a barrier for too long.
 func (e *entry) overdueLocked(now time.Time) bool {
 	waits := e.barrier.state == classicgroup.Preparing || e.barrier.state == classicgroup.Completing
-	return waits && now.Sub(e.barrier.since) > e.group.Classic.RebalanceTimeout()
+	delayed := e.barrier.delayed
+	if delayed.IsZero() { // the join that sets it has not returned yet, or another coordinator has served it
+		delayed = e.barrier.since.Add(time.Second)
+	}
+	return waits && now.Sub(e.barrier.since) > e.group.Classic.RebalanceTimeout() ||
+		now.After(delayed) && e.group.Classic.Gathering()
+}
+
+// delay extends the wait of a gathering group for further members.
+func (k kafka) delay(group string, d time.Duration) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if e := k.groups[group]; e != nil {
+		e.barrier.delayed = time.Now().Add(d)
+	}
 }
 
 // issuedIDs are the member ids that clients have been given and have not joined with. They are not written: a client
@@ -109,6 +124,9 @@ func (k kafka) classicJoin(ctx context.Context, r *Request) (*Answer, error) {
 	})
 	if err != nil {
 		return nil, err
+	}
+	if isNew && j.Delay > 0 {
+		k.delay(r.Group, j.Delay)
 	}
 	answer := &Answer{}
 	err = k.wait(ctx, r, j.Member, func(g *classicgroup.Group) (done bool, err error) {

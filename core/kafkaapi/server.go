@@ -33,6 +33,8 @@ type Options struct {
 	MaxFetchBytes int  // of a fetch response, unless its first batch is larger; 0 for 16 MiB
 	// DefaultPartitions is the size of a topic that is created without one; 0 for 1.
 	DefaultPartitions int32
+	// RebalanceDelay is how long a classic group that had no members waits for further ones after each new member.
+	RebalanceDelay time.Duration
 	// StallTimeout is the time for a TLS handshake and for each 256 KiB of a request or response; 0 for 30 s.
 	StallTimeout time.Duration
 	// TakeConnection counts a connection until release is called, or refuses it. Nil means no limit.
@@ -51,6 +53,7 @@ func New(b *broker.Broker, o Options) *Server {
 		Broker: b, Logger: cmp.Or(o.Logger, slog.New(slog.DiscardHandler)),
 		Admission: cmp.Or(o.Admission, admission.Default()), AutoCreate: o.AutoCreate,
 		MaxFetchBytes: cmp.Or(o.MaxFetchBytes, 16<<20), DefaultPartitions: cmp.Or(o.DefaultPartitions, 1),
+		RebalanceDelay: o.RebalanceDelay,
 	}
 	apis := slices.Concat(records.APIs(env), admin.APIs(env), security.APIs(env), groups.APIs(env), txns.APIs(env))
 	return &Server{wire.NewServer(wire.Options{

@@ -85,6 +85,7 @@ type Config struct {
 	Kafka, AdvertiseKafka string // see KafkaAddress and AdvertisedKafka
 	KafkaAutoCreate       bool
 	KafkaPartitions       int
+	KafkaRebalanceDelay   time.Duration
 
 	Peer          string // "" for the port after that of HTTP: see PeerAddress
 	AdvertisePeer string // "" for the address that is listened on: see AdvertisedPeer

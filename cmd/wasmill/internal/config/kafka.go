@@ -4,6 +4,7 @@ import (
 	"net"
 	"net/url"
 	"strconv"
+	"time"
 
 	"github.com/spf13/pflag"
 
@@ -26,6 +27,8 @@ func (c *Config) kafkaFlags(f *pflag.FlagSet) {
 		"create missing topics when Kafka clients request them")
 	f.Var((*count)(&c.KafkaPartitions), "kafka-partitions",
 		"partitions of a topic that a Kafka client creates without a count, like Kafka's num.partitions")
+	f.DurationVar(&c.KafkaRebalanceDelay, "kafka-rebalance-delay", c.KafkaRebalanceDelay,
+		"time that an empty classic group waits for further members, like Kafka's group.initial.rebalance.delay.ms")
 }
 
 // KafkaAddress is the address of the Kafka listener, "" for none. If it is optional, the broker starts without it when it
@@ -62,6 +65,9 @@ func (c Config) validateKafka(fault func(name, format string, args ...any)) {
 	}
 	if c.KafkaPartitions < 1 || c.KafkaPartitions > metadata.MaxPartitions {
 		fault("kafka-partitions", "must be from 1 to %d", metadata.MaxPartitions)
+	}
+	if c.KafkaRebalanceDelay < 0 || c.KafkaRebalanceDelay > 5*time.Minute {
+		fault("kafka-rebalance-delay", "%v is not between 0s and 5m", c.KafkaRebalanceDelay)
 	}
 	if c.AdvertiseKafka == "" {
 		return

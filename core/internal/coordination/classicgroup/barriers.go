@@ -3,6 +3,7 @@ package classicgroup
 import (
 	"cmp"
 	"slices"
+	"time"
 )
 
 // Join is a request to enter the group or its next generation.
@@ -10,6 +11,8 @@ type Join struct {
 	Spec
 	Member       string `json:"member,omitempty"`
 	ProtocolType string `json:"protocol_type"`
+	// Delay is how long a group that had no members waits for further ones after this member; see Gathering.
+	Delay time.Duration `json:"delay,omitempty"`
 }
 
 // Joined is the response to a Join.
@@ -65,11 +68,15 @@ func (g *Group) Add(j *Join) (replaced string, err error) {
 			return "", GroupFull
 		}
 		g.ProtocolType = j.ProtocolType
+		if j.Delay > 0 && g.Members.Len() == 0 {
+			g.Members, g.State = g.Members.With(j.Member, &Member{Spec: j.Spec, Joining: true}), Preparing
+			return "", nil
+		}
 		g.enter(j.Member, &Member{Spec: j.Spec})
 		return "", nil
 	}
 	old := g.Members.Get(former)
-	m := &Member{Spec: j.Spec, Assignment: old.Assignment}
+	m := &Member{Spec: j.Spec, Assignment: old.Assignment, Joining: old.Joining}
 	g.Members = g.Members.Without(former).With(j.Member, m)
 	if g.Leader == former {
 		g.Leader = j.Member
@@ -103,10 +110,17 @@ func (g *Group) Rejoin(j *Join) error {
 
 // enter puts a member, which is not shared yet, at the join barrier.
 func (g *Group) enter(id string, m *Member) {
+	gathering := g.Gathering()
 	m.Joining = true
 	g.Members, g.State = g.Members.With(id, m), Preparing
-	g.completeIfJoined()
+	if !gathering {
+		g.completeIfJoined()
+	}
 }
+
+// Gathering reports whether the first rebalance is being delayed: all members have joined, and only TimeOut or a
+// departure starts the generation.
+func (g *Group) Gathering() bool { return g.State == Preparing && g.allJoined() }
 
 // Joined returns the response to a member's Join, or nil while it has to wait.
 func (g *Group) Joined(by Caller) (*Joined, error) {

@@ -194,13 +194,19 @@ func (g *Group) TimeOut() (removed []string) {
 	return removed
 }
 
-func (g *Group) completeIfJoined() {
+func (g *Group) allJoined() bool {
 	for _, m := range g.Members.All() {
 		if !m.Joining {
-			return
+			return false
 		}
 	}
-	g.complete()
+	return true
+}
+
+func (g *Group) completeIfJoined() {
+	if g.allJoined() {
+		g.complete()
+	}
 }
 
 // complete starts the next generation, unless no member could lead it.

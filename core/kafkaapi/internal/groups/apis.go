@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net"
 	"strings"
+	"time"
 
 	"github.com/wasmill/wasmill/core/broker"
 	"github.com/wasmill/wasmill/core/internal/coordination/classicgroup"
@@ -15,11 +16,13 @@ type handlers struct {
 	broker   *broker.Broker
 	groups   *broker.GroupService
 	topology *broker.Topology
+
+	rebalanceDelay time.Duration
 }
 
 // APIs returns the requests that this package handles.
 func APIs(env *wire.Env) []wire.API {
-	h := &handlers{env.Broker, broker.NewGroupService(env.Broker), broker.NewTopology(env.Broker)}
+	h := &handlers{env.Broker, broker.NewGroupService(env.Broker), broker.NewTopology(env.Broker), env.RebalanceDelay}
 	return []wire.API{
 		wire.Handle(0, 6, h.findCoordinator),
 		wire.Handle(2, 9, h.commitOffsets),

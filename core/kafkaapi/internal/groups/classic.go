@@ -19,6 +19,7 @@ func (h *handlers) join(ctx context.Context, r *wire.Request, q *kmsg.JoinGroupR
 		Client:         clientOf(r, q.InstanceID),
 		SessionTimeout: millis(q.SessionTimeoutMillis), RebalanceTimeout: millis(q.RebalanceTimeoutMillis),
 	}}
+	j.Delay = h.rebalanceDelay
 	if j.RebalanceTimeout <= 0 { // as in version 0
 		j.RebalanceTimeout = j.SessionTimeout
 	}

@@ -19,8 +19,9 @@ type Env struct {
 	Admission  *admission.Controller
 	AutoCreate bool // Metadata may create missing topics
 
-	MaxFetchBytes     int   // of a fetch response, unless its first batch is larger
-	DefaultPartitions int32 // of a topic that is created without a count
+	MaxFetchBytes     int           // of a fetch response, unless its first batch is larger
+	DefaultPartitions int32         // of a topic that is created without a count
+	RebalanceDelay    time.Duration // of the first rebalance of a classic group
 }
 
 // API is one kind of request. A connection runs its requests one at a time, in order, except those made by Pipeline.
