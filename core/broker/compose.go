@@ -137,7 +137,7 @@ func (a *assembly) composeMaintenance() {
 	})
 	a.maintenance = &maintenance.Maintenance{
 		Catalog: a.catalog, Rolled: a.opener.Rolled, Every: o.MaintainEvery, Logger: a.logger, Lifetime: a.ctx,
-		Space: a.space, Fresh: a.fresh, Done: a.compaction.Notify,
+		Space: a.space, Journal: a.journal, Fresh: a.fresh, Done: a.compaction.Notify,
 	}
 	a.repairer = maintenance.NewRepairer(&maintenance.Repairer{
 		Catalog: a.catalog, Reconciler: a.reconciler, Peers: a.member.Peers, Pace: maintenance.Throttle(o.MoveRate),

@@ -62,6 +62,8 @@ func Open(o Options) (*Controller, error) {
 	}
 	c.tasks.Go(c.runSnapshots)
 	c.tasks.Go(c.runMembers)
+	eraser := secretEraser{machine: c.machine, log: c.log.Log, snapshots: c.snapshots, propose: c.Propose, logger: o.Logger}
+	c.tasks.Go(func() { eraser.run(c.life) })
 	return c, nil
 }
 

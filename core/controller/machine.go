@@ -18,7 +18,9 @@ type machine struct {
 	every       uint64                         // entries between snapshots
 	image       atomic.Pointer[metadata.Image] // never nil
 	snapshotted atomic.Uint64                  // index of the newest snapshot, as far as is known
+	applied     atomic.Uint64                  // index of the last command that was applied since the start
 	due         chan struct{}                  // has an element when a snapshot is due
+	secrets     chan struct{}                  // has an element when the files may hold an obsolete secret
 
 	// mu covers changed. An image is stored and the channel closed in one critical section: a caller that
 	// takes the channel first and loads the image then cannot miss a later image.
@@ -27,7 +29,7 @@ type machine struct {
 }
 
 func newMachine(every uint64) *machine {
-	m := &machine{every: every, due: make(chan struct{}, 1), changed: make(chan struct{})}
+	m := &machine{every: every, due: make(chan struct{}, 1), secrets: make(chan struct{}, 1), changed: make(chan struct{})}
 	m.image.Store(metadata.NewImage())
 	return m
 }
@@ -47,7 +49,7 @@ func (m *machine) Apply(entries []replica.Entry) (int, error) {
 	image, applied := before, 0
 	// A broker finds the others by its snapshot when it starts: what the log has after that is not known to be committed
 	// before there is a leader.
-	registered := false
+	registered, secrets := false, false
 	var stop error
 	for n := range entries {
 		command, err := metadata.DecodeEntry(entries[n].Data)
@@ -61,28 +63,38 @@ func (m *machine) Apply(entries []replica.Entry) (int, error) {
 		if _, ok := command.Command.(metadata.RegisterBroker); ok && a.result.Changed {
 			registered = true
 		}
+		switch command.Command.(type) {
+		case metadata.PutSecret, metadata.DeleteSecret:
+			secrets = true
+		}
 		applied++
 	}
 	if image != before {
 		m.publish(image)
 	}
+	if applied > 0 {
+		m.applied.Store(entries[applied-1].Index)
+	}
+	if secrets {
+		notify(m.secrets)
+	}
 	if applied > 0 && entries[applied-1].Index >= m.snapshotted.Load()+m.every || registered {
-		select {
-		case m.due <- struct{}{}:
-		default: // one is due already
-		}
+		notify(m.due)
 	}
 	return applied, stop
 }
 
 // remind makes a snapshot due after a while.
 func (m *machine) remind(after time.Duration) {
-	time.AfterFunc(after, func() {
-		select {
-		case m.due <- struct{}{}:
-		default: // one is due already
-		}
-	})
+	time.AfterFunc(after, func() { notify(m.due) })
+}
+
+// notify gives a channel an element, unless it has one.
+func notify(c chan<- struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
 }
 
 func (m *machine) publish(image *metadata.Image) {
@@ -123,19 +135,24 @@ func (m *machine) Pass([]replica.Entry) error { return nil }
 
 // Restore replaces the image by a snapshot's.
 func (m *machine) Restore(r io.Reader, _ int64) error {
-	data, err := io.ReadAll(io.LimitReader(r, metadata.MaxImageBytes+1))
-	if err != nil {
-		return fmt.Errorf("read metadata snapshot: %w", err)
-	}
-	if len(data) > metadata.MaxImageBytes {
-		return fmt.Errorf("read metadata snapshot: %w: it is over %d bytes", metadata.ErrSnapshotCorrupt, metadata.MaxImageBytes)
-	}
-	image, err := metadata.DecodeImage(data)
+	image, err := readImage(r)
 	if err != nil {
 		return err
 	}
 	m.publish(image)
+	notify(m.secrets)
 	return nil
+}
+
+func readImage(r io.Reader) (*metadata.Image, error) {
+	data, err := io.ReadAll(io.LimitReader(r, metadata.MaxImageBytes+1))
+	if err != nil {
+		return nil, fmt.Errorf("read metadata snapshot: %w", err)
+	}
+	if len(data) > metadata.MaxImageBytes {
+		return nil, fmt.Errorf("read metadata snapshot: %w: it is over %d bytes", metadata.ErrSnapshotCorrupt, metadata.MaxImageBytes)
+	}
+	return metadata.DecodeImage(data)
 }
 
 // imageSnapshot is a captured image.

@@ -17,6 +17,9 @@ type Compaction struct {
 	// MayForgetAborted reports whether all brokers can restore a snapshot that omits the aborted transactions which
 	// compaction has removed. nil means false.
 	MayForgetAborted func() bool
+	// MayErase reports whether all brokers can read compacted segments, which the erasure of purged records writes for any
+	// topic. nil means false.
+	MayErase func() bool
 	// Holds reports whether the records from an origin's position on must stay. nil means false.
 	Holds func(origin string) bool
 }
@@ -45,9 +48,9 @@ func (m *machine) heldFrom(holds func(origin string) bool) int64 {
 // errEnding ends the compaction of a partition that is closing.
 var errEnding = errors.New("the partition is closing")
 
-// Compact removes superseded records if the topic asks for it and it is worth the work. It goes by what Maintain has done
-// before: by its snapshots and its time. Each replica compacts its own log. Not safe for concurrent use with itself; Maintain
-// may run meanwhile.
+// Compact removes superseded records if the topic asks for it and it is worth the work, and purged records that Erase has
+// found. It goes by what Maintain has done before: by its snapshots and its time. Each replica compacts its own log. Not safe
+// for concurrent use with itself; Maintain may run meanwhile.
 func (m *maintainer) Compact(o Compaction) (log.Compacted, error) {
 	c := m.config.Load()
 	index, _, ok := m.snaps.Oldest()
@@ -56,14 +59,15 @@ func (m *maintainer) Compact(o Compaction) (log.Compacted, error) {
 		return log.Compacted{}, nil
 	}
 	defer m.life.work.Done()
-	if !c.Compact || !ok || aged == 0 {
+	erase := m.purged.overdue() && o.MayErase != nil && o.MayErase()
+	if !c.Compact && !erase || !ok || aged == 0 {
 		return log.Compacted{}, nil
 	}
 	dirtyRatio := c.DirtyRatio
 	if m.machine.abortedCount() >= crowdedAborted {
 		dirtyRatio = 0
 	}
-	done, err := m.log.Compact(log.Compaction{
+	options := log.Compaction{
 		SafeIndex: index, DirtyRatio: dirtyRatio, MinAge: c.CompactAfter, TombstoneAge: c.TombstoneAge,
 		MaxAge: c.CompactWithin, Now: time.UnixMilli(aged), TableBytes: o.TableBytes,
 		Work: func(bytes int) error {
@@ -73,8 +77,18 @@ func (m *maintainer) Compact(o Compaction) (log.Compacted, error) {
 			return o.Work(bytes)
 		},
 		Replace: m.replica.Trim, Transactions: heldOutcomes{m.machine.outcomesNow(), m.machine.heldFrom(o.Holds)},
-	})
-	m.machine.forgetCompacted(o.MayForgetAborted)
+	}
+	var done log.Compacted
+	var err error
+	if c.Compact {
+		done, err = m.log.Compact(options)
+		m.machine.forgetCompacted(o.MayForgetAborted)
+	} else {
+		options.MinAge = 0
+	}
+	if erase && err == nil && done.Read == 0 {
+		done, err = m.log.ErasePurged(options)
+	}
 	if err != nil && m.life.now() == serving {
 		return done, fmt.Errorf("compact %s: %w", m.name, err)
 	}

@@ -39,6 +39,7 @@ type maintainer struct {
 
 	rolled atomic.Bool  // a segment was sealed since the last Maintain
 	aged   atomic.Int64 // the retention clock's time at the last Maintain, ms since 1970; 0 before that
+	purged purgedSegment
 }
 
 func (m *maintainer) onRoll(uint64) {
@@ -113,6 +114,9 @@ func (c *Config) retention(now time.Time) log.Retention {
 func (m *maintainer) trim(to int64) error {
 	start := m.marks.logStart.Load()
 	given := start
+	if first, found := m.log.Purged(); found && m.purged.overdue() {
+		given = max(given, first.EndOffset)
+	}
 	if m.config.Load().Compact {
 		given = m.log.EndOffset()
 	}

@@ -31,6 +31,8 @@ type Log struct {
 	close    func() error // once
 	sealed   uint64       // from this index on all entries have checksums
 
+	reading sync.RWMutex // shared during a read; below change
+
 	change sync.Mutex // held during a commit; covers failed
 	failed error      // of the first commit that failed
 }
@@ -96,6 +98,8 @@ func (l *Log) FirstIndex() (uint64, error) { return l.readIndex(l.store.FirstInd
 func (l *Log) LastIndex() (uint64, error) { return l.readIndex(l.store.LastIndex) }
 
 func (l *Log) readIndex(read func() (uint64, error)) (index uint64, err error) {
+	l.reading.RLock()
+	defer l.reading.RUnlock()
 	err = boltfile.Call(l.name, func() (err error) {
 		index, err = read()
 		return err
@@ -105,6 +109,8 @@ func (l *Log) readIndex(read func() (uint64, error)) (index uint64, err error) {
 
 // GetLog implements raft.LogStore. It returns raft.ErrLogNotFound itself, not wrapped.
 func (l *Log) GetLog(index uint64, entry *raft.Log) error {
+	l.reading.RLock()
+	defer l.reading.RUnlock()
 	err := boltfile.Call(l.name, func() error { return l.store.GetLog(index, entry) })
 	if err == nil {
 		err = l.unseal(index, entry)
@@ -185,6 +191,21 @@ func (l *Log) unseal(index uint64, entry *raft.Log) error {
 func (l *Log) DeleteRange(first, last uint64) error {
 	return l.changeStore(func() error { return l.store.DeleteRange(first, last) },
 		func() bool { return l.GetLog(last, new(raft.Log)) == nil })
+}
+
+// EraseDeleted overwrites what the file still holds of deleted entries. Changes and reads wait meanwhile.
+func (l *Log) EraseDeleted() error {
+	l.change.Lock()
+	defer l.change.Unlock()
+	if l.failed != nil {
+		return l.failed
+	}
+	l.reading.Lock()
+	defer l.reading.Unlock()
+	if err := boltfile.EraseFreePages(l.fsys, l.name); err != nil {
+		return fmt.Errorf("erase deleted entries of %s: %w", l.name, err)
+	}
+	return nil
 }
 
 // Close closes the file. It is idempotent.

@@ -63,10 +63,7 @@ var errOvertaken = errors.New("the segments have changed")
 //
 // It must not run twice at a time, and have returned before Close.
 func (l *Log) Compact(o Compaction) (Compacted, error) {
-	c := compactor{
-		Compaction: o, list: &l.segmentList, reader: &l.reader, files: &l.files, transfer: &l.transfer,
-		segmentBytes: l.allocator.segmentBytes.Load, install: l.replace, installed: l.maintenance.start,
-	}
+	c := l.newCompactor(o)
 	for more := true; more; {
 		var err error
 		if more, err = c.pass(); errors.Is(err, errOvertaken) || errors.Is(err, errSegmentDropped) {
@@ -78,7 +75,14 @@ func (l *Log) Compact(o Compaction) (Compacted, error) {
 	return c.done, nil
 }
 
-// compactor is one call of Compact.
+func (l *Log) newCompactor(o Compaction) *compactor {
+	return &compactor{
+		Compaction: o, list: &l.segmentList, reader: &l.reader, files: &l.files, transfer: &l.transfer,
+		segmentBytes: l.allocator.segmentBytes.Load, install: l.replace, installed: l.maintenance.start,
+	}
+}
+
+// compactor is one call of Compact or ErasePurged.
 type compactor struct {
 	Compaction
 	list         *segmentList
@@ -99,6 +103,8 @@ type compactor struct {
 	start int64 // the log start offset
 	// unread means that a batch before may have a key that it does not show: no tombstone behind it may go.
 	unread bool
+	// onlyPurged keeps superseded records, tombstones and control batches from start on.
+	onlyPurged bool
 }
 
 // pass goes over the log once. It reports whether there are keys left that did not fit into the table.

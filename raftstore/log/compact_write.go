@@ -40,11 +40,15 @@ func (c *compactor) begin(group []*segment) (*compactedWriter, error) {
 	}}
 	if first.compacted {
 		w.compaction.firstSequence = first.compaction.firstSequence
+		if c.onlyPurged {
+			w.compaction.tombstone = first.compaction.tombstone
+		}
 	}
 	w.segment = &segment{
 		fs: d.fs, name: last.name, segmentIdentity: id, segmentActivation: first.segmentActivation, seed: frameSeed(id.salt), compaction: w.compaction,
 	}
 	w.segment.unsynced = false
+	w.segment.freeBelow.Store(c.start)
 	size := int64(0)
 	for _, s := range group {
 		size += s.tail.Load().size
@@ -98,6 +102,14 @@ func (w *compactedWriter) leave(data []byte, cleanSince uint32) (tombstone bool,
 	for b, err := range record.All(data) {
 		if err != nil {
 			return false, err
+		}
+		if c.onlyPurged || b.LastOffset() < c.start {
+			var removed int
+			if w.left, removed, err = c.appendUnpurged(w.left, b); err != nil {
+				return false, err
+			}
+			w.removed += int64(removed)
+			continue
 		}
 		if c.hides(b) {
 			w.removed += int64(b.Count())

@@ -63,6 +63,7 @@ type Journal struct {
 	syncs   atomic.Int32                   // in progress, of all logs
 	crowded atomic.Int64                   // appends that found no file
 	due     chan struct{}                  // has an element when Run has work
+	erase   atomic.Bool                    // Erase was called since the last erasure
 	// inherited means that the file of an earlier process could not be replayed completely. It is not written then.
 	inherited bool
 
@@ -132,6 +133,14 @@ func (j *Journal) Run(ctx context.Context) {
 	}
 }
 
+// Erase has Run overwrite the journal's copies of earlier appends. It does not wait.
+func (j *Journal) Erase() {
+	if j.writer.Load() != nil {
+		j.erase.Store(true)
+		j.wake()
+	}
+}
+
 func (j *Journal) wake() {
 	select {
 	case j.due <- struct{}{}:
@@ -141,6 +150,9 @@ func (j *Journal) wake() {
 
 func (j *Journal) maintain(all bool) error {
 	if w := j.writer.Load(); w != nil {
+		if j.erase.Swap(false) {
+			return errors.Join(w.Erase(), w.Failure())
+		}
 		return errors.Join(w.Checkpoint(all), w.Failure())
 	}
 	if j.o.Bytes == 0 || j.inherited || j.crowded.Load() < createAfter && !j.o.eager {

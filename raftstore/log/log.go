@@ -117,6 +117,7 @@ type Log struct {
 	syncer
 	maintenance maintenance
 	appender
+	eraser
 
 	// removeMu is held by Retain, RetentionOffset, DeleteRange and Reset from beginning to end, and while Compact replaces
 	// segments. It covers which entries leave the log: while it is held, only the holder changes the state's base, start offset and first
@@ -151,6 +152,7 @@ func newLog(fsys vfs.FS, dir string, o Options) *Log {
 		head: h, list: list, allocator: &l.allocator, syncer: &l.syncer, maintenance: &l.maintenance,
 		cache: o.Cache, journal: o.Journal, observer: o.Observer, onRoll: o.OnRoll,
 	}
+	l.eraser = eraser{removeMu: &l.removeMu, head: h, list: list, files: files, allocator: &l.allocator}
 	l.close = sync.OnceValue(l.shutdown)
 	return l
 }

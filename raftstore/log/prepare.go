@@ -15,7 +15,8 @@ type preparedSegment struct {
 	name     string
 	id       segmentIdentity
 	capacity int64
-	recycled bool // its blocks were written in an earlier use
+	recycled bool     // its blocks were written in an earlier use
+	leftover leftover // guarded by head.mu
 }
 
 // activate describes the segment as the continuation of base, the end of the segment before it. The log
@@ -28,7 +29,7 @@ func (p *preparedSegment) activate(base logBase, prevSize, prevMaxTimestamp int6
 			prevSequence: base.sequence, prevSize: prevSize, prevMaxTimestamp: prevMaxTimestamp,
 			capacity: p.capacity,
 		},
-		file: p.file, refs: 1,
+		file: p.file, refs: 1, leftover: p.leftover,
 	}
 	s.tail.Store(s.emptyTail())
 	s.private.Store(true)
@@ -40,7 +41,7 @@ func (p *preparedSegment) activate(base logBase, prevSize, prevMaxTimestamp int6
 func (d *directory) prepare(sequence uint64, capacity int64) (*preparedSegment, error) {
 	temp := sequenceName(d.dir, sequence, prepareSuffix)
 	p := &preparedSegment{
-		fs: d.fs, name: sequenceName(d.dir, sequence, segmentSuffix), capacity: capacity,
+		fs: d.fs, name: sequenceName(d.dir, sequence, segmentSuffix), capacity: capacity, leftover: noLeftover,
 		id: segmentIdentity{salt: d.newSalt(), sequence: sequence},
 	}
 	err := d.obtain(p, temp)
@@ -70,7 +71,7 @@ func (d *directory) obtain(p *preparedSegment, temp string) error {
 			return err
 		}
 		if f != nil {
-			p.file, p.capacity, p.recycled = f, size, true
+			p.file, p.capacity, p.recycled, p.leftover = f, size, true, newLeftover
 			return nil
 		}
 	}

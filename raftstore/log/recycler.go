@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"io/fs"
 	"path"
 	"slices"
 	"sync"
@@ -34,6 +35,7 @@ type Recycler struct {
 type recycledFile struct {
 	name string
 	size int64
+	aged bool // it was here at the last call of Expire
 }
 
 const freeSuffix = ".free"
@@ -69,7 +71,7 @@ func OpenRecycler(fsys vfs.FS, dir string, maxBytes int64) (*Recycler, error) {
 			continue
 		}
 		r.bytes += info.Size()
-		r.free = append(r.free, recycledFile{name, info.Size()})
+		r.free = append(r.free, recycledFile{name: name, size: info.Size()})
 	}
 	return r, nil
 }
@@ -89,7 +91,7 @@ func (r *Recycler) put(name string) bool {
 	}
 	r.bytes += info.Size()
 	r.last++
-	f := recycledFile{sequenceName(r.dir, r.last, freeSuffix), info.Size()}
+	f := recycledFile{name: sequenceName(r.dir, r.last, freeSuffix), size: info.Size()}
 	r.mu.Unlock()
 
 	for _, small := range evicted {
@@ -150,6 +152,32 @@ func (r *Recycler) Release(n int64) int64 {
 		_ = r.fs.SyncDir(r.dir) // some file systems free the space of a removed file only then
 	}
 	return size
+}
+
+// Expire removes the files that have not been reused since its previous call, because they still hold deleted records.
+// After an error, the next call retries.
+func (r *Recycler) Expire() (err error) {
+	r.mu.Lock()
+	var kept, expired []recycledFile
+	for _, f := range r.free {
+		if f.aged {
+			expired, r.bytes = append(expired, f), r.bytes-f.size
+		} else {
+			f.aged = true
+			kept = append(kept, f)
+		}
+	}
+	r.free = kept
+	r.mu.Unlock()
+	for _, f := range expired {
+		if failure := r.fs.Remove(f.name); failure != nil && !errors.Is(failure, fs.ErrNotExist) {
+			err = failure
+			r.mu.Lock()
+			r.free, r.bytes = append(r.free, f), r.bytes+f.size
+			r.mu.Unlock()
+		}
+	}
+	return err
 }
 
 // relieved runs an operation that needs at most n bytes of space, again when there was none and a recycler had some to

@@ -109,7 +109,7 @@ func (p Retention) passed(appendedAt, newest int64) bool {
 	return appendedAtTime(appendedAt).Before(p.oldest())
 }
 
-// RollExpired seals the active segment when its first record is too old for the retention, or all of them lie before
+// RollExpired seals the active segment when its first record is too old for the retention, or lies before
 // BeforeOffset. Retain drops sealed segments only: a partition that gets few records, or none any more, would keep them
 // for ever. So a record stays for twice MaxAge at most, and nothing stays of a quiet partition, or of one whose records
 // were deleted. The new segment is as large as what it replaces was full.
@@ -143,7 +143,7 @@ func (p Retention) activeExpired(rd *reader, s *segment) (bool, error) {
 	switch {
 	case tail.nextOffset == s.baseOffset:
 		return false, nil
-	case tail.nextOffset <= p.BeforeOffset:
+	case s.baseOffset < p.BeforeOffset:
 		return true, nil
 	case p.MaxAge <= 0:
 		return false, nil

@@ -36,6 +36,10 @@ type segment struct {
 	// private means that no socket can refer to the file's pages: this process created the segment and made no Spans.
 	private atomic.Bool
 
+	leftover leftover // guarded by Log.removeMu
+	// freeBelow is an offset below which the segment is known to hold no record, if that is above its base offset.
+	freeBelow atomic.Int64
+
 	// firstAppended is when the segment's first record was appended, in ns since 1970, and lastAppended the same of its
 	// last record, once it is sealed; 0 until it was read.
 	firstAppended, lastAppended atomic.Int64

@@ -12,6 +12,10 @@ const maxIovecs = 1024
 
 func fallocate(fd int, size int64) error { return unix.Fallocate(fd, 0, 0, size) }
 
+func (f *osFile) zeroRange(from, to int64) error {
+	return f.control("fallocate", func(fd int) error { return unix.Fallocate(fd, unix.FALLOC_FL_ZERO_RANGE, from, to-from) })
+}
+
 func (f *osFile) DataEnd() (end int64, err error) {
 	err = f.control("seek", func(fd int) error { // nothing else uses the file's own position
 		for {

@@ -6,6 +6,8 @@ import "errors"
 
 func fallocate(int, int64) error { return errors.ErrUnsupported }
 
+func (*osFile) zeroRange(int64, int64) error { return errors.ErrUnsupported }
+
 func (f *osFile) DataEnd() (int64, error) { return f.Size() }
 
 func (f *osFile) SyncData() error { return f.Sync() }

@@ -30,6 +30,7 @@ type site struct {
 	security  *harness.Security
 	addresses []string
 	brokers   []*harness.Broker
+	env       []string // further variables of the brokers
 }
 
 func newSite(t *testing.T, binary string, security *harness.Security) *site {
@@ -51,7 +52,7 @@ func startSite(t *testing.T, binary string) *site {
 
 func (s *site) launch(i int, data string) *harness.Broker {
 	s.brokers[i] = harness.Launch(s.t, harness.Options{
-		Binary: s.binary, Security: s.security, Data: data, HTTP: s.addresses[i],
+		Binary: s.binary, Security: s.security, Data: data, HTTP: s.addresses[i], Env: s.env,
 		Args: []string{
 			"--join", strings.Join(s.addresses, ","), "--cluster-size", "3", "--broker-id", fmt.Sprint(i + 1),
 		},

@@ -62,16 +62,21 @@ func (c *checker) damage(format string, args ...any) error {
 // verify checks the whole file of size bytes. An error that is not a Damage is that of a read.
 func verify(file io.ReaderAt, name string, size int64) (layout, error) {
 	c := &checker{file: file, name: name, seen: map[uint64]bool{}}
-	if err := c.readMetas(size); err != nil {
-		return c.layout, err
-	}
-	if c.pages < 2 || c.pages > uint64(size/c.pageSize) {
-		return c.layout, c.damage("it has %d bytes, and should have %d pages of %d", size, c.pages, c.pageSize)
-	}
-	if err := c.walk(c.root); err != nil {
+	if err := c.walkUsed(size); err != nil {
 		return c.layout, err
 	}
 	return c.layout, c.checkFreelist()
+}
+
+// walkUsed checks the meta pages and all pages with data.
+func (c *checker) walkUsed(size int64) error {
+	if err := c.readMetas(size); err != nil {
+		return err
+	}
+	if c.pages < 2 || c.pages > uint64(size/c.pageSize) {
+		return c.damage("it has %d bytes, and should have %d pages of %d", size, c.pages, c.pageSize)
+	}
+	return c.walk(c.root)
 }
 
 // readMetas takes the newer of the two meta pages, and wants both to be valid. bbolt itself would take the

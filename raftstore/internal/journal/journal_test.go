@@ -156,3 +156,25 @@ func FuzzRecords(f *testing.F) {
 		}
 	})
 }
+
+func TestEraseOverwritesBlocks(t *testing.T) {
+	disk, s := vfs.NewMem(), new(source)
+	w := create(t, disk)
+	holdsRecords := func() bool {
+		content, err := vfs.ReadFile(disk.CrashClone(nil), name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return bytes.Contains(content, sample(100).Data)
+	}
+	commit(t, w, s, sample(5000))
+	if err := w.Checkpoint(true); err != nil || !holdsRecords() {
+		t.Fatalf("control: the record is gone after a checkpoint: %v", err)
+	}
+	commit(t, w, s, sample(100))
+	if err := w.Erase(); err != nil || holdsRecords() || s.flushes != 2 {
+		t.Fatalf("records remain, or %d flushes are not 2: %v", s.flushes, err)
+	}
+	commit(t, w, s, sample(3))
+	wantRecords(t, disk, sample(3))
+}

@@ -53,6 +53,7 @@ type Writer struct {
 type half struct {
 	start, end int64
 	next       int64 // position of the next block
+	written    int64 // end of the blocks that were written since the last erasure
 	salt       uint64
 	sources    map[Source]struct{}
 	last       *Commit
@@ -100,7 +101,7 @@ func (w *Writer) initialize() error {
 		}
 	}
 	for i := range w.halves {
-		if err := w.empty(&w.halves[i]); err != nil {
+		if err := w.empty(&w.halves[i], false); err != nil {
 			return err
 		}
 	}
@@ -186,6 +187,7 @@ func (w *Writer) write(c *Commit) error {
 	if h.next += int64(wholePages(len(c.block))); h.end-h.next < (h.end-h.start)/16 {
 		w.sealLocked(h)
 	}
+	h.written = max(h.written, h.next)
 	w.mu.Unlock()
 	block := finishBlock(c.block, salt)
 	if err == nil {
@@ -207,20 +209,35 @@ func (w *Writer) writeSynced(b []byte, pos int64) error {
 // Checkpoint flushes the sources of the halves that are full and empties those halves. With all, it then does the same
 // for a partly filled half. A half keeps its records while one of its sources fails.
 func (w *Writer) Checkpoint(all bool) error {
-	err := errors.Join(w.checkpoint(&w.halves[0], false), w.checkpoint(&w.halves[1], false))
+	err := errors.Join(w.checkpoint(&w.halves[0], ifFull), w.checkpoint(&w.halves[1], ifFull))
 	w.mu.Lock()
 	active := &w.halves[w.active]
 	all = all && !active.sealed
 	w.mu.Unlock()
 	if all {
-		err = errors.Join(err, w.checkpoint(active, true))
+		err = errors.Join(err, w.checkpoint(active, ifUsed))
 	}
 	return err
 }
 
-func (w *Writer) checkpoint(h *half, seal bool) error {
+// Erase is a checkpoint of both halves that also overwrites their blocks, which may hold records that were deleted since.
+// It must not run concurrently with Checkpoint.
+func (w *Writer) Erase() error {
+	return errors.Join(w.checkpoint(&w.halves[0], erasing), w.checkpoint(&w.halves[1], erasing))
+}
+
+// checkpointKind says which halves a checkpoint empties.
+type checkpointKind int
+
+const (
+	ifFull  checkpointKind = iota
+	ifUsed                 // also a partly filled half
+	erasing                // also a half with invalid blocks, which are overwritten
+)
+
+func (w *Writer) checkpoint(h *half, kind checkpointKind) error {
 	w.mu.Lock()
-	h.sealed = h.sealed || seal && h.last != nil
+	h.sealed = h.sealed || kind != ifFull && h.last != nil || kind == erasing && h.written > 0
 	sealed, last := h.sealed, h.last
 	w.mu.Unlock()
 	if !sealed {
@@ -237,23 +254,44 @@ func (w *Writer) checkpoint(h *half, seal bool) error {
 	if err := flushes.Wait(); err != nil {
 		return err
 	}
-	return w.empty(h)
+	return w.empty(h, kind == erasing)
 }
 
-// empty gives a half a new salt, which invalidates its blocks.
-func (w *Writer) empty(h *half) error {
+// empty gives a sealed half a new salt, which invalidates its blocks. With erase, it then overwrites them.
+func (w *Writer) empty(h *half, erase bool) error {
 	var random [8]byte
 	_, _ = rand.Read(random[:]) // never fails
 	salt := le.Uint64(random[:])
-	w.turn <- struct{}{}
-	defer func() { <-w.turn }()
-	if err := w.writeSynced(halfHeader(salt, h.end-h.start), h.start); err != nil {
+	if err := w.writeInTurn(halfHeader(salt, h.end-h.start), h.start); err != nil {
 		return err
+	}
+	if erase {
+		if err := w.overwrite(h); err != nil {
+			return err
+		}
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	h.next, h.salt, h.sources, h.last, h.sealed = h.start+pageSize, salt, map[Source]struct{}{}, nil, false
 	return nil
+}
+
+// overwrite fills the invalid blocks of a sealed half with zeros. Commits to the other half continue between the pieces.
+func (w *Writer) overwrite(h *half) error {
+	zeros := make([]byte, fillPiece)
+	for pos := h.start + pageSize; pos < h.written; pos += fillPiece {
+		if err := w.writeInTurn(zeros[:min(fillPiece, h.written-pos)], pos); err != nil {
+			return err
+		}
+	}
+	h.written = 0
+	return nil
+}
+
+func (w *Writer) writeInTurn(b []byte, pos int64) error {
+	w.turn <- struct{}{}
+	defer func() { <-w.turn }()
+	return w.writeSynced(b, pos)
 }
 
 // Failure returns the error after which the writer accepts no records, or nil.

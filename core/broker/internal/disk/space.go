@@ -49,6 +49,8 @@ func Open(fsys vfs.FS, path string, dir *datadir.Dir, recycleBytes int64, logger
 		if s.Recycler, err = log.OpenRecycler(fsys, dir.Recycle(), recycleBytes); err != nil {
 			logger.Warn("segment file recycling is disabled until the next startup", "error", err)
 		}
+	} else if err := fsys.RemoveAll(dir.Recycle()); err != nil {
+		logger.Warn("deleted segments of an earlier run remain on disk", "error", err)
 	}
 	s.Make(startRoom, 0)
 	s.Renew()

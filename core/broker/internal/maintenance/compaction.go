@@ -14,6 +14,9 @@ import (
 // forgetAbortedVersion is the cluster version from which compaction drops aborted transactions from the state.
 const forgetAbortedVersion = 6
 
+// compactedVersion is the cluster version from which logs may have compacted segments.
+const compactedVersion = 3
+
 // Compaction compacts partitions, one at a time, apart from maintenance, which must not wait for it.
 type Compaction struct {
 	Catalog    *catalog.Catalog
@@ -67,6 +70,7 @@ func (c *Compaction) partition(topic string, p *partition.Partition) {
 	done, err := p.Compact(partition.Compaction{
 		TableBytes: c.TableBytes, Work: func(bytes int) error { return c.pace.wait(c.Lifetime, bytes) },
 		MayForgetAborted: func() bool { return c.Changes.AgreeIfKnown(c.Lifetime, forgetAbortedVersion) },
+		MayErase:         func() bool { return c.Changes.AgreeIfKnown(c.Lifetime, compactedVersion) },
 		Holds:            func(origin string) bool { return c.Holds != nil && c.Holds(topic, origin) },
 	})
 	if err != nil && c.Lifetime.Err() == nil {

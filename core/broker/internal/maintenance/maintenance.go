@@ -8,6 +8,7 @@ import (
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
 	"github.com/wasmill/wasmill/core/broker/internal/disk"
 	"github.com/wasmill/wasmill/core/broker/internal/reconcile"
+	"github.com/wasmill/wasmill/raftstore/log"
 )
 
 // Maintenance is what partitions need now and then.
@@ -15,6 +16,7 @@ type Maintenance struct {
 	Catalog  *catalog.Catalog
 	Rolled   <-chan struct{} // has an element when some partition sealed a segment
 	Space    *disk.Space
+	Journal  *log.Journal // may be nil
 	Fresh    *reconcile.Freshness
 	Every    time.Duration
 	Logger   *slog.Logger
@@ -37,6 +39,9 @@ func (m *Maintenance) Run() {
 		case <-m.Rolled:
 		}
 		m.Partitions(all)
+		if all {
+			m.erase()
+		}
 		m.Done()
 	}
 }
@@ -57,6 +62,26 @@ func (m *Maintenance) Partitions(all bool) {
 			if err := p.Maintain(time.Now()); err != nil && m.Lifetime.Err() == nil {
 				m.Logger.Warn("maintenance failed; retrying", "partition", p.Name(), "error", err)
 			}
+		}
+	}
+}
+
+// erase removes the copies of deleted records that files still hold.
+func (m *Maintenance) erase() {
+	warn := func(err error) {
+		if err != nil && m.Lifetime.Err() == nil {
+			m.Logger.Warn("deleted records remain on disk; retrying", "error", err)
+		}
+	}
+	if m.Journal != nil {
+		m.Journal.Erase()
+	}
+	if m.Space.Recycler != nil {
+		warn(m.Space.Recycler.Expire())
+	}
+	for s := range m.Catalog.States {
+		for _, p := range s.Replicas {
+			warn(p.Erase())
 		}
 	}
 }
