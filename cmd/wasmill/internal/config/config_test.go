@@ -86,7 +86,7 @@ func TestEveryFaultIsReportedAtOnce(t *testing.T) {
 		"--state-memory-bytes", "1", "--max-state-bytes", "1",
 		"--wasm-instances", "-1", "--wasm-memory-bytes", "1", "--wasm-code-bytes", "1", "--compact-memory-bytes", "1", "--compact-rate", "1", "--pprof", "x", "--maintain-every", "1ms", "--shutdown-timeout", "1ms",
 		"--tls-dir", "x", "--tls-cert", "x", "--tls-client-ca", "x", "--tls-require-client-cert", "--join-ca", "x", "--allow-plaintext=x",
-		"--kafka", "x", "--advertise-kafka", "0.0.0.0:9092", "--kafka-partitions", "0",
+		"--kafka", "x", "--advertise-kafka", "0.0.0.0:9092", "--kafka-partitions", "0", "--kafka-rebalance-delay", "-1s",
 		"--cluster-size", "-1", "--min-replication", "101", "--replace-after", "1ms",
 		"--auth=x", "--admin-token-file", "x", "--module-keys", "x", "--oidc-issuer", "x", "--oidc-ca", "x", "--oidc-subject-claim", "")
 	if err == nil {
@@ -207,8 +207,11 @@ func TestEveryFieldHasItsFlag(t *testing.T) {
 		f := pflag.NewFlagSet("", pflag.ContinueOnError)
 		c.flags(f)
 		values := []string{"98765s", "98765"}
-		if f.Lookup(name).Value.Type() == "bool" {
+		switch f.Lookup(name).Value.Type() {
+		case "bool":
 			values = slices.Repeat([]string{strconv.FormatBool(f.Lookup(name).DefValue != "true")}, 2)
+		case "duration": // an invalid value sets it to 0, which can be the default
+			values[1] = values[0]
 		}
 		if err := errors.Join(f.Set(name, values[0]), f.Set(name, values[1])); err != nil && c == Default() {
 			t.Errorf("--%s takes nothing: %v", name, err)
