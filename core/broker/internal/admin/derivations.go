@@ -165,7 +165,10 @@ func (svc *Derivations) Derivations(ctx context.Context) ([]api.Derivation, erro
 
 // Derivation implements broker.Broker.Derivation.
 func (svc *Derivations) Derivation(ctx context.Context, name string) (*api.Derivation, error) {
-	m := svc.Meta.Image().Derivation(name)
+	m, err := lookUp(ctx, svc.Fresh, func(i *metadata.Image) *metadata.Derivation { return i.Derivation(name) })
+	if err != nil {
+		return nil, err
+	}
 	if m == nil {
 		return nil, remedy.ListDerivations.New(errcode.UnknownDerivation, "there is no derivation %q", name)
 	}

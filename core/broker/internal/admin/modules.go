@@ -123,8 +123,12 @@ func (svc *Modules) Modules(context.Context) ([]api.Module, error) {
 }
 
 // Module implements broker.Broker.Module.
-func (svc *Modules) Module(_ context.Context, name string, version int) (*api.Module, error) {
-	if m := svc.Meta.Image().Module(name, version); m != nil {
+func (svc *Modules) Module(ctx context.Context, name string, version int) (*api.Module, error) {
+	m, err := lookUp(ctx, svc.Changes.Fresh, func(i *metadata.Image) *metadata.Module { return i.Module(name, version) })
+	if err != nil {
+		return nil, err
+	}
+	if m != nil {
 		return shape.Module(m), nil
 	}
 	if version == 0 {

@@ -123,7 +123,11 @@ func (svc *Transforms) Views(ctx context.Context) ([]api.View, error) {
 
 // View implements broker.Broker.View.
 func (svc *Transforms) View(ctx context.Context, name string) (*api.View, error) {
-	if v := svc.Meta.Image().View(name); v != nil {
+	v, err := lookUp(ctx, svc.Fresh, func(i *metadata.Image) *metadata.View { return i.View(name) })
+	if err != nil {
+		return nil, err
+	}
+	if v != nil {
 		return &svc.Accounts.fillViews(ctx, []api.View{*svc.describeView(v)})[0], nil
 	}
 	return nil, remedy.ListViews.New(errcode.UnknownView, "there is no view %q", name)
