@@ -83,3 +83,24 @@ func (m Member) ConsumerHeartbeat(ctx context.Context, k *kgo.Client) (Member, e
 	m.Generation = resp.MemberEpoch
 	return m, nil
 }
+
+// GapView hides the records at offsets 0 to 2, and the group GapGroup has committed offset 1 there.
+const (
+	GapView  = "ledger-view"
+	GapGroup = "auditors"
+)
+
+// GapOffset returns the offset at which GapGroup resumes.
+func GapOffset(ctx context.Context, k *kgo.Client) (int64, error) {
+	resp, err := (&kmsg.OffsetFetchRequest{
+		Group: GapGroup, Topics: []kmsg.OffsetFetchRequestTopic{{Topic: GapView, Partitions: []int32{0}}},
+	}).RequestWith(ctx, k)
+	if err == nil {
+		err = kerr.ErrorForCode(resp.ErrorCode)
+	}
+	if err != nil {
+		return 0, err
+	}
+	p := resp.Topics[0].Partitions[0]
+	return p.Offset, kerr.ErrorForCode(p.ErrorCode)
+}

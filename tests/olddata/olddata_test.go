@@ -163,11 +163,14 @@ func openOld(t *testing.T, name string) {
 	b.Stop(t)
 	b = b.Restart(t)
 	expectSame(t, "after an orderly stop", now, observe(t, b.Client(t)))
+	if want.Version >= 10 {
+		checkGap(t, b)
+	}
 	if b.Stop(t); want.Version >= 8 {
 		checkSchemas(t, data)
 	}
 	if want.Version >= 7 {
-		checkSecured(t, data)
+		checkSecured(t, data, want.Version)
 	}
 }
 

@@ -12,8 +12,11 @@ import (
 )
 
 // checkSecured checks what make/secured.go stored. It omits the group offsets, which expire.
-func checkSecured(t *testing.T, data string) {
+func checkSecured(t *testing.T, data string, version int) {
 	b := harness.Start(t, harness.Options{Data: data, Args: []string{"--auth"}})
+	if version >= 10 {
+		checkIdentities(t, b)
+	}
 	quotas, err := client.NewSecurity(b.ClientWith(t, client.Options{Token: AdminToken})).Quotas(deadline(t))
 	if succeed(t, err); len(quotas) != 2 || quotas[0].Connections != 100 {
 		t.Errorf("quotas: %+v", quotas)

@@ -21,6 +21,7 @@ import (
 	"os/signal"
 	"path/filepath"
 	"reflect"
+	"slices"
 
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/tests/launch"
@@ -68,7 +69,10 @@ func attempt(ctx context.Context, binary, out string, version int) (behind bool,
 	var flags []string
 	w := workload{
 		version: version,
-		start:   func() (*launch.Broker, error) { return start(ctx, binary, dir, flags...) },
+		dir:     dir,
+		start: func(more ...string) (*launch.Broker, error) {
+			return start(ctx, binary, dir, slices.Concat(flags, more)...)
+		},
 		filters: []olddata.Filter{{Derivation: "copy", Source: "plain", Output: "derived", From: []int64{0, 0}}},
 	}
 	if version >= securedSince {

@@ -27,7 +27,8 @@ const clientsSince = 9
 // workload fills a data directory.
 type workload struct {
 	version   int // agreed version, which selects the features to use
-	start     func() (*launch.Broker, error)
+	dir       string
+	start     func(flags ...string) (*launch.Broker, error)
 	filters   []olddata.Filter
 	producers []olddata.Producer
 	subjects  []olddata.Subject
@@ -54,8 +55,19 @@ func (w *workload) run(ctx context.Context) error {
 	if err == nil && w.version >= clientsSince {
 		w.subjects, err = storeSubjects(ctx, b)
 	}
+	if err == nil && w.version >= identitiesSince {
+		err = storeGap(ctx, b, w.dir)
+	}
 	if err := errors.Join(err, b.Stop()); err != nil {
 		return err
+	}
+	if w.version >= identitiesSince {
+		if b, err = w.start("--auth=on"); err != nil {
+			return err
+		}
+		if err := errors.Join(storeIdentities(ctx, b), b.Stop()); err != nil {
+			return err
+		}
 	}
 	if b, err = w.start(); err != nil {
 		return err

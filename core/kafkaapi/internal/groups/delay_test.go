@@ -6,14 +6,15 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/wasmill/wasmill/core/kafkaapi"
 	"github.com/wasmill/wasmill/core/kafkaapi/internal/kafkatest"
 )
 
 func TestFirstRebalanceIsDelayed(t *testing.T) {
 	t.Parallel()
 	const delay = 3 * time.Second
-	cluster := kafkatest.Start(t, kafkatest.Options{Kafka: kafkaapi.Options{RebalanceDelay: delay}})
+	var o kafkatest.Options
+	o.Kafka.RebalanceDelay = delay
+	cluster := kafkatest.Start(t, o)
 	q := &kmsg.JoinGroupRequest{
 		Version: 3, Group: group, SessionTimeoutMillis: 600_000, RebalanceTimeoutMillis: 600_000, ProtocolType: "test",
 		Protocols: []kmsg.JoinGroupRequestProtocol{{Name: "test"}},
