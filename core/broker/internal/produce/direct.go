@@ -65,11 +65,22 @@ func (w *Writer) ProduceDirect(ctx context.Context, d Direct) (DirectResult, err
 	if errors.Is(err, partition.ErrUnknownProducer) {
 		return failed, errcode.New(errcode.Overloaded, "%w; the batch is accepted when it is retried", err)
 	}
+	if errcode.Is(err, errcode.OutOfOrderSequence) && !d.Retried && mayHaveRouted(at.Replica, d.Batch) {
+		return failed, errcode.New(errcode.Overloaded, "an earlier batch may have been routed in part; retry in order: %w", err)
+	}
 	if err != nil {
 		failed.Rejected = r.out.result.Rejected
 		return failed, err
 	}
 	return DirectResult{BaseOffset: result.Partitions[0].BaseOffset, LogStart: at.Replica.Bounds().LogStart}, nil
+}
+
+// mayHaveRouted reports whether a batch that is missing before b may have been routed, perhaps by a former leader.
+// After a change of leader, librdkafka can send b before it has queued the missing batch again. It would answer
+// OUT_OF_ORDER_SEQUENCE by sending both in a new epoch, and destinations would then store the routed records twice.
+func mayHaveRouted(p *partition.Partition, b record.Batch) bool {
+	plan, err := p.Plan(b.ProducerID())
+	return plan != "" || err != nil
 }
 
 // refusal returns why a direct write must not store or route what its pipeline made.

@@ -55,7 +55,11 @@ func TestBatchesBehindAFailedOneAreRetriable(t *testing.T) {
 	f.pipelined(kerr.RequestTimedOut, routed(), sequenced(id, 4, "k4"), sequenced(id, 5, "k5"))
 	f.pipelined(kerr.RequestTimedOut, sequenced(id, 6, "k6")) // sent before the client has read the responses
 	// A client that abandons the failed batch learns of the gap.
+	f.pipelined(kerr.NotEnoughReplicas, sequenced(id, 4, "k4"))
 	f.pipelined(kerr.OutOfOrderSequenceNumber, sequenced(id, 4, "k4"))
+	// A batch overtakes the failed one on another connection, as after a change of leader.
+	f.conn = f.node.Dial()
+	f.pipelined(kerr.NotEnoughReplicas, sequenced(id, 4, "k4"), sequenced(id, 5, "k5"))
 	full.Store(false)
 	f.pipelined(nil, routed(), sequenced(id, 4, "k4"), sequenced(id, 5, "k5"))
 	f.expect(fetchRequest("other", 0), "0:x0 1:x2")
@@ -83,6 +87,9 @@ func TestAnUnknownProducerStartsAnywhereOnlyOnARetry(t *testing.T) {
 			f.pipelined(kerr.NotEnoughReplicas, sequenced(id, 2, "k2", "x3"), sequenced(id, 4, "k4"))
 			for range 2 {
 				f.pipelined(nil, sequenced(id, 2, "k2", "x3"), sequenced(id, 4, "k4"))
+			}
+			if piped {
+				f.pipelined(kerr.NotEnoughReplicas, sequenced(id, 9, "k9"))
 			}
 			f.pipelined(kerr.OutOfOrderSequenceNumber, sequenced(id, 9, "k9"))
 			if piped {
