@@ -17,16 +17,16 @@ type CommittedOffsets = kafkagroups.CommittedOffsets
 // Commit stores offsets, even if they are lower than before, and creates the group if necessary. Unless err refuses
 // the whole request, errs has the result for each offset.
 func (g *GroupService) Commit(ctx context.Context, c OffsetCommit) (errs []error, err error) {
-	return g.commit(ctx, c, "")
+	return g.commit(ctx, c, kafkagroups.Staging{})
 }
 
 // commit is Commit. With a transaction, the offsets wait for its end.
-func (g *GroupService) commit(ctx context.Context, c OffsetCommit, transaction string) (errs []error, err error) {
+func (g *GroupService) commit(ctx context.Context, c OffsetCommit, stage kafkagroups.Staging) (errs []error, err error) {
 	if err := g.b.readers.Group(ctx, c.Group); err != nil {
 		return nil, err
 	}
 	partitions := shape.Convert(c.Offsets, func(o GroupOffset) GroupPartition { return o.Partition })
-	errs, err = g.groups.Commit(ctx, c, transaction, g.allowRead(ctx, partitions))
+	errs, err = g.groups.Commit(ctx, c, stage, g.allowRead(ctx, partitions))
 	if err == nil && c.By.Outside() {
 		g.resets.Log(ctx, c.Group, c.Offsets, errs)
 	}

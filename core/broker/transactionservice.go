@@ -8,6 +8,7 @@ import (
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker/internal/access"
 	"github.com/wasmill/wasmill/core/broker/internal/coordination"
+	"github.com/wasmill/wasmill/core/broker/internal/kafkagroups"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/internal/security/auth"
 	"github.com/wasmill/wasmill/core/record"
@@ -32,8 +33,8 @@ type TransactionalProducer struct {
 	Transaction record.Transaction
 	// KeepsEpoch says that the producer runs several transactions in one epoch and adds their participants itself.
 	KeepsEpoch bool
-	// Connection keeps a delayed End of such a producer from ending its next transaction. Pass the same one for all
-	// requests of a client connection. If it is nil, End ends whichever transaction is open.
+	// Connection keeps a delayed End or CommitOffsets of such a producer out of its next transaction. Pass the same one
+	// for all requests of a client connection. If it is nil, they apply to whichever transaction is open.
 	Connection *ConnectionSerials
 }
 
@@ -130,7 +131,15 @@ func (s *TransactionService) CommitOffsets(
 	if err != nil {
 		return nil, err
 	}
-	return NewGroupService(s.b).commit(ctx, c, record.Numbered{Transaction: p.Transaction, Serial: answer.Serial}.String())
+	if err := ctx.Err(); err != nil { // the caller may have begun the transaction that the answer names after it gave up
+		return nil, err
+	}
+	t := record.Numbered{Transaction: p.Transaction, Serial: answer.Serial}
+	stage := kafkagroups.Staging{Transaction: t.String()}
+	if p.KeepsEpoch && p.Connection != nil {
+		stage.LocalOnly = !coordination.LearnSerial(p.Connection, t)
+	}
+	return NewGroupService(s.b).commit(ctx, c, stage)
 }
 
 // End commits or aborts the producer's transaction. It returns the next one when every participant has the outcome.

@@ -36,6 +36,36 @@ func (c *coordinators[C, Q, A]) Locate(ctx context.Context, names []string) (*ca
 // ServeKafka has one of the operations for Kafka clients carried out by the group's coordinator. With a
 // classicgroup.Refusal as the error, it returns the answer too.
 func (svc *Groups) ServeKafka(ctx context.Context, r *coordinator.Request) (*coordinator.Answer, error) {
+	return svc.serveKafka(ctx, r, svc.ask)
+}
+
+// ServeKafkaLocally is ServeKafka that does not forward. It fails with NOT_LEADER_OR_FOLLOWER unless this broker is the
+// coordinator.
+func (svc *Groups) ServeKafkaLocally(ctx context.Context, r *coordinator.Request) (*coordinator.Answer, error) {
+	return svc.serveKafka(ctx, r, svc.askLocally)
+}
+
+func (svc *Groups) askLocally(
+	ctx context.Context, t *catalog.TopicState, number int32, r *coordinator.Request,
+) (*coordinator.Answer, error) {
+	at, err := t.Now().Place(number)
+	if err != nil {
+		return nil, err
+	}
+	if !at.Here() {
+		return nil, at.Elsewhere()
+	}
+	p, err := at.ToWrite()
+	if err != nil {
+		return nil, err
+	}
+	return svc.of(p).Serve(ctx, r)
+}
+
+// groupAsker sends a request to the coordinator of a partition of the internal topic.
+type groupAsker func(context.Context, *catalog.TopicState, int32, *coordinator.Request) (*coordinator.Answer, error)
+
+func (svc *Groups) serveKafka(ctx context.Context, r *coordinator.Request, ask groupAsker) (*coordinator.Answer, error) {
 	if err := CheckGroupID(r.Group); err != nil {
 		return nil, err
 	}
@@ -47,7 +77,7 @@ func (svc *Groups) ServeKafka(ctx context.Context, r *coordinator.Request) (*coo
 	if err != nil {
 		return nil, err
 	}
-	answer, err := svc.ask(ctx, t, partitionOf(r.Group), r)
+	answer, err := ask(ctx, t, partitionOf(r.Group), r)
 	if err == nil && answer.Refusal != 0 {
 		err = answer.Refusal
 	}

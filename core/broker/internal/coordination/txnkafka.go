@@ -40,14 +40,14 @@ func (k KafkaTransactions) AskOver(ctx context.Context, connection *ConnectionSe
 		return k.Ask(ctx, r)
 	}
 	if r.Do == txn.Commit || r.Do == txn.Abort {
-		r.Serial, r.CheckSerial = connection.get(r.Transaction), true
+		r.Serial, r.CheckSerial = connection.ends.get(r.Transaction), true
 	}
 	answer, err := k.Ask(ctx, r)
 	if err != nil {
 		return nil, err
 	}
 	if r.Do == txn.Enroll || answer.OtherSerial {
-		connection.set(r.Transaction, answer.Serial)
+		connection.ends.set(r.Transaction, answer.Serial)
 	}
 	if answer.OtherSerial { // clients retry this error on the same connection
 		return nil, errcode.New(errcode.ConcurrentTransactions,

@@ -16,23 +16,40 @@ const maxConnectionSerials = 64
 // therefore carries the serial that its connection knows, and the coordinator accepts only the current one. A refusal
 // teaches the connection that serial: a live producer then retries, whereas an abandoned connection sends nothing more.
 //
+// Transactional offsets do not name their transaction either. As in Kafka, the group's coordinator accepts them. Another
+// broker forwards them only if the connection knows the current serial, and otherwise responds with NOT_COORDINATOR.
+//
 // The zero value is ready for use. It is safe for concurrent use.
 type ConnectionSerials struct {
-	mu      sync.Mutex // guards serials
-	serials map[record.Transaction]int64
+	ends serials
+	// offsets is separate, so that delayed offsets do not admit a delayed end that follows them.
+	offsets serials
 }
 
-func (c *ConnectionSerials) get(t record.Transaction) int64 {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.serials[t]
+// LearnSerial records that offsets on a connection have met a transaction, and reports whether the connection knew it.
+func LearnSerial(c *ConnectionSerials, t record.Numbered) (known bool) {
+	known = c.offsets.get(t.Transaction) == t.Serial || c.ends.get(t.Transaction) == t.Serial
+	c.offsets.set(t.Transaction, t.Serial)
+	return known
 }
 
-func (c *ConnectionSerials) set(t record.Transaction, serial int64) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if _, known := c.serials[t]; !known && (c.serials == nil || len(c.serials) >= maxConnectionSerials) {
-		c.serials = map[record.Transaction]int64{} // a forgotten serial costs one retry
+// serials maps producers to serials.
+type serials struct {
+	mu sync.Mutex // guards of
+	of map[record.Transaction]int64
+}
+
+func (s *serials) get(t record.Transaction) int64 {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.of[t]
+}
+
+func (s *serials) set(t record.Transaction, serial int64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if _, known := s.of[t]; !known && (s.of == nil || len(s.of) >= maxConnectionSerials) {
+		s.of = map[record.Transaction]int64{} // a forgotten serial costs one retry
 	}
-	c.serials[t] = serial
+	s.of[t] = serial
 }

@@ -18,14 +18,22 @@ type OffsetCommit struct {
 	Offsets []consumergroup.Offset
 }
 
+// Staging makes a commit part of a transaction. The zero value commits at once.
+type Staging struct {
+	Transaction string
+	// LocalOnly refuses the commit unless this broker coordinates the group. It is set for a request that may have been
+	// sent in an earlier transaction, and have waited here while the producer continued at another coordinator.
+	LocalOnly bool
+}
+
 // Commit implements broker.GroupService.Commit. With a transaction, the offsets wait for its end. errs has an element
 // for each offset, which is not nil if the caller was denied; Commit fills in the others and returns it.
-func (s *Service) Commit(ctx context.Context, c OffsetCommit, transaction string, errs []error) ([]error, error) {
+func (s *Service) Commit(ctx context.Context, c OffsetCommit, stage Staging, errs []error) ([]error, error) {
 	err := s.checkPartitions(ctx, c.Offsets, errs)
 	if err != nil {
 		return nil, err
 	}
-	r := &coordinator.Request{Do: coordinator.StoreOffsets, Group: c.Group, By: c.By, Transaction: transaction}
+	r := &coordinator.Request{Do: coordinator.StoreOffsets, Group: c.Group, By: c.By, Transaction: stage.Transaction}
 	for i, o := range c.Offsets {
 		if errs[i] == nil && len(o.Detail.Metadata) > consumergroup.MaxMetadataBytes {
 			errs[i] = classicgroup.MetadataTooLarge
@@ -36,7 +44,11 @@ func (s *Service) Commit(ctx context.Context, c OffsetCommit, transaction string
 	}
 	if len(r.Offsets) > 0 {
 		s.describeLogs(ctx, r)
-		_, err = s.Groups.ServeKafka(ctx, r)
+		serve := s.Groups.ServeKafka
+		if stage.LocalOnly {
+			serve = s.Groups.ServeKafkaLocally
+		}
+		_, err = serve(ctx, r)
 	}
 	for i := range errs {
 		if errs[i] == nil {

@@ -23,7 +23,7 @@ func APIs(env *wire.Env) []wire.API {
 		wire.Handle(0, 5, h.initProducerID),
 		wire.Handle(0, 3, h.addPartitions), // later versions are for brokers only
 		wire.Handle(0, 4, h.addOffsets),
-		wire.Handle(0, kip890Version, h.commitOffsets),
+		wire.Handle(0, kip890Version, h.commitOffsets).Waiting(), // an abandoned request could join the next transaction
 		end,
 		wire.Handle(0, 0, h.describe),
 		wire.Handle(0, 1, h.list),

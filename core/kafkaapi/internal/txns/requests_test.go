@@ -152,6 +152,66 @@ func TestLateEndTxnEndsNoTransaction(t *testing.T) {
 	}
 }
 
+// A producer has given up a TxnOffsetCommit and aborted. The request reaches a broker that does not coordinate the group,
+// during the next transaction.
+func TestLateOffsetsJoinNoTransaction(t *testing.T) {
+	t.Parallel()
+	c := kafkatest.Start(t, kafkatest.Options{Brokers: 2})
+	c.CreateTopic("orders", 2)
+	p := &producer{t: t, conn: c.Nodes[0].Dial()}
+	replicatest.Await(t, "a coordinator", func() bool { return p.init(func(*kmsg.InitProducerIDRequest) {}) == 0 })
+	wantCode(t, p.addGroup(), nil)
+	replicatest.Await(t, "a group coordinator", func() bool { return p.commitOffset(1) == 0 })
+	wantCode(t, p.end(3, true), nil)
+	refusals := 0
+	for _, node := range c.Nodes {
+		other := *p
+		other.conn = node.Dial()
+		wantCode(t, p.addGroup(), nil)
+		wantCode(t, p.commitOffset(1), nil)
+		code := other.commitOffset(9)
+		if code == 0 { // this is the coordinator
+			wantCode(t, p.end(3, false), nil)
+			continue
+		}
+		refusals++
+		wantCode(t, code, kerr.NotCoordinator)
+		wantCode(t, other.commitOffset(9), nil) // a client that still waits can use a broker that stands in
+		wantCode(t, p.end(3, false), nil)
+
+		wantCode(t, p.addGroup(), nil)
+		wantCode(t, p.commitOffset(2), nil)
+		wantCode(t, other.commitOffset(9), kerr.NotCoordinator)
+		wantCode(t, p.end(3, true), nil)
+		p.wantOffset(2, nil)
+	}
+	if refusals == 0 {
+		t.Error("both brokers have accepted offsets for a transaction that their connection does not know")
+	}
+}
+
+func TestAbandonedOffsetsJoinNoTransaction(t *testing.T) {
+	t.Parallel()
+	c := kafkatest.Start(t, kafkatest.Options{})
+	c.CreateTopic("orders", 2)
+	p := &producer{t: t, conn: c.Nodes[0].Dial()}
+	wantCode(t, p.init(func(*kmsg.InitProducerIDRequest) {}), nil)
+	wantCode(t, p.addGroup(), nil)
+	wantCode(t, p.commitOffset(1), nil)
+	ctx, abandon := context.WithCancel(c.Admin())
+	abandon()
+	_, err := broker.NewTransactionService(c.Nodes[0].Broker).CommitOffsets(ctx,
+		broker.TransactionalProducer{ID: transactionalID, Transaction: p.Transaction, KeepsEpoch: true},
+		broker.OffsetCommit{Group: "g", By: broker.GroupMember{Generation: -1}, Offsets: []broker.GroupOffset{
+			{Partition: broker.GroupPartition{Topic: "orders"}, Offset: 9},
+		}})
+	if err == nil {
+		t.Error("the abandoned request has succeeded")
+	}
+	wantCode(t, p.end(3, true), nil)
+	p.wantOffset(1, nil)
+}
+
 func TestOffsetsOfTransactionsInOneEpoch(t *testing.T) {
 	p := newProducer(t)
 	for offset, commit := range []bool{true, false, true} {
