@@ -36,6 +36,7 @@ GOTEST     = $(GO) test -vet=off -p $(TESTJOBS) -parallel $(TESTJOBS)
 # Tests that start broker processes share this binary.
 TEST_BINARY := $(CURDIR)/$(BIN)/test/wasmill
 WITH_BINARY := TEST_BROKER_BINARY=$(TEST_BINARY)
+WITH_KAFKA  := $(WITH_BINARY) WASMILL_TEST_KAFKA_TOOLS=$(TOOLS)/kafka-test
 
 # A number of inputs, or a time such as 1m.
 FUZZTIME ?= 50000x
@@ -58,9 +59,9 @@ PLATFORMS ?= $(filter-out $(shell $(GO) env GOOS)/$(shell $(GO) env GOARCH), \
 DIST_PLATFORMS ?= linux/amd64 linux/arm64 darwin/amd64 darwin/arm64 windows/amd64
 
 .PHONY: help build dist deploy-test plugins test test-full test-race api-check sdk-test client-test install-test docs-test interop-test \
-	console console-test kafka-test s3-test race lint lint-other fmt fmt-check tidy-check vet fuzz crash kill faults setups mutate cross vuln bench compare peers \
-	demo cluster-demo check ci ci-full ci-test ci-race ci-kafka ci-slow ci-crash ci-fuzz ci-sdk ci-cross \
-	test-binary lint-types tools clean
+	console console-test kafka-test s3-test race lint lint-other fmt fmt-check tidy-check vet fuzz crash kill faults kafka-faults setups mutate cross vuln \
+	bench compare peers demo cluster-demo check ci ci-full ci-test ci-race ci-kafka ci-kafka-faults ci-slow ci-crash ci-fuzz \
+	ci-sdk ci-cross test-binary librdkafka lint-types tools clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  %-13s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -90,6 +91,9 @@ test-full: test-binary ## all Go tests, including the slow ones; some need the t
 test-binary:
 	$(GO) build -ldflags=-w -o $(TEST_BINARY).linked ./cmd/wasmill
 	@cmp -s $(TEST_BINARY).linked $(TEST_BINARY) || { rm -f $(TEST_BINARY) && cp $(TEST_BINARY).linked $(TEST_BINARY); }
+
+librdkafka:
+	tests/kafka/install.sh $(TOOLS)/kafka-test confluent-kafka
 
 test-race: ## test-full with the race detector; needs a C compiler
 	$(RACE_ENV) $(GO) test -vet=off -race -timeout 30m $(TESTFLAGS) $(PACKAGES)
@@ -123,7 +127,7 @@ interop-test: test-binary ## test with nginx and with the Java client of Apache 
 
 kafka-test: test-binary ## test with Kafka clients and programs; needs Linux, a JDK, Maven, Python and Node.js
 	tests/kafka/install.sh $(TOOLS)/kafka-test
-	$(WITH_BINARY) WASMILL_TEST_KAFKA_TOOLS=$(TOOLS)/kafka-test $(GO) test -count=1 -timeout 30m $(TESTFLAGS) ./tests/kafka
+	$(WITH_KAFKA) $(GO) test -count=1 -timeout 30m $(TESTFLAGS) ./tests/kafka
 
 deploy-test: test-binary ## test docs/deploy and a rolling upgrade; needs Linux, Python, and Prometheus or apt-get
 	tests/deploy/install.sh $(TOOLS)/deploy-test
@@ -179,9 +183,13 @@ crash: ## the crash and fault tests, uncached, with ROUNDS (30) kills per loop
 kill: ## the kill loops only: ROUNDS kills under load per loop, with statistics
 	WASMILL_CRASH_ROUNDS=$(ROUNDS) $(GO) test -count=1 -timeout 4h -v -run 'Kill' ./tests/crash
 
-faults: setups ## setups, then broker, network, clock and disk faults for SECONDS (60) in each of ROUNDS (30) clusters
+faults: setups kafka-faults ## setups and kafka-faults, then broker, network, clock and disk faults for SECONDS (60) in each of ROUNDS (30) clusters
 	WASMILL_CLUSTER_MACHINES=1 WASMILL_CLUSTER_ROUNDS=$(ROUNDS) WASMILL_CLUSTER_SECONDS=$(SECONDS) \
 		$(GO) test -count=1 -timeout 4h -v -run ClusterFaults ./tests/crash
+
+kafka-faults: test-binary librdkafka ## Kafka clients under faults for SECONDS (60) in each of ROUNDS (30) clusters; needs Python
+	$(WITH_KAFKA) WASMILL_CLUSTER_ROUNDS=$(ROUNDS) WASMILL_CLUSTER_SECONDS=$(SECONDS) \
+		$(GO) test -count=1 -timeout 4h -v -run '^TestKafkaTransactionFaults$$' ./tests/crash
 
 setups: ## compare random transform set-ups with a model, for ROUNDS (30) times SECONDS (60)
 	WASMILL_SETUPS_SECONDS=$$(($(ROUNDS) * $(SECONDS))) $(GO) test -count=1 -timeout 4h -v -run '^TestRandomSetups$$' ./tests/setups
@@ -251,10 +259,12 @@ ci-race:
 	$(MAKE) test-race TESTFLAGS='-short -count=1 -run Cluster' PACKAGES=./tests/e2e
 
 # librdkafka, with both group protocols and transactions, on three brokers that are killed in turn.
-ci-kafka: test-binary
-	tests/kafka/install.sh $(TOOLS)/kafka-test confluent-kafka
-	$(WITH_BINARY) WASMILL_TEST_KAFKA_TOOLS=$(TOOLS)/kafka-test WASMILL_TEST_KAFKA_CLIENTS=confluent-kafka \
-		$(GOTEST) -count=1 -run '^TestClients$$' ./tests/kafka
+ci-kafka: test-binary librdkafka
+	$(WITH_KAFKA) WASMILL_TEST_KAFKA_CLIENTS=confluent-kafka $(GOTEST) -count=1 -run '^TestClients$$' ./tests/kafka
+
+# One short round of kafka-faults, and its broken variant.
+ci-kafka-faults: test-binary librdkafka
+	$(WITH_KAFKA) $(GOTEST) -count=1 -timeout 30m -run '^Test(KafkaTransactionFaults|LateEndIsCaught)$$' ./tests/crash
 
 ci-slow: test-binary
 	$(WITH_BINARY) $(GO) test -vet=off -count=1 -timeout 30m -run '$(CI_BUILDS)' ./cmd/internal/dist ./tests/...

@@ -2,228 +2,227 @@ package crash
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kversion"
+	"github.com/hashicorp/raft"
 
+	"github.com/wasmill/wasmill/raftstore/peer/peertest"
+	client "github.com/wasmill/wasmill/sdk/client/go"
 	"github.com/wasmill/wasmill/tests/harness"
 )
-
-// generations are the two transaction protocols. Producers of the first keep their epoch.
-var generations = []string{"kip98", "kip890"}
 
 // kafkaAddress is where the broker with an HTTP address serves Kafka clients.
 func kafkaAddress(url string) string {
 	return strings.TrimSuffix(strings.TrimPrefix(url, "http://"), "8640") + "8642"
 }
 
-// TestKafkaTransactionFaults is TestTransactionFaults with Kafka clients of both generations.
+// TestKafkaTransactionFaults runs idempotent and transactional Kafka producers through a routing pipeline, and groups
+// that copy its output in transactions, while brokers, their network, a disk and the clients fail. It always uses
+// franz-go, with both transaction protocols. make kafka-faults adds librdkafka.
 func TestKafkaTransactionFaults(t *testing.T) {
 	if testing.Short() {
 		t.Skip("slow; make test-full runs it")
 	}
 	t.Parallel()
-	seed := setting(t, seedVariable, rand.Uint64())
-	t.Logf("seed: %s=%d", seedVariable, seed)
-	f := newFleet(t, seed, 3, "")
-	x := kafkaTransfers{transfers: newTransfers(t, f.urls[:3]...)}
-	for _, url := range f.urls[:3] {
-		x.seeds = append(x.seeds, kafkaAddress(url))
+	first := setting(t, seedVariable, rand.Uint64())
+	for round := range setting(t, clusterRoundsVariable, 1) {
+		t.Run(fmt.Sprintf("%s=%d", seedVariable, first+round), func(t *testing.T) {
+			r := newKafkaRound(t, first+round, "")
+			for _, fault := range r.run(time.Duration(setting(t, secondsVariable, 10)) * time.Second) {
+				t.Error(fault)
+			}
+		})
 	}
-	var writers, members []func()
-	for _, g := range generations {
-		writers = append(writers, x.run("writer-"+g+"-0", x.write), x.run("writer-"+g+"-1", x.write))
-		members = append(members, x.run("copier-"+g, x.copy))
+}
+
+// kafkaRound is a cluster of three brokers with Kafka clients.
+type kafkaRound struct {
+	*kafkaLoad
+	fleet     *fleet
+	libraries []kafkaLibrary
+	groups    []string
+	lateness  time.Duration // how long a resumed broker has to act on a delayed EndTxn
+}
+
+func newKafkaRound(t *testing.T, seed uint64, binary string) *kafkaRound {
+	f := newFleet(t, seed, 3, binary)
+	servers := []string{kafkaAddress(f.urls[0]), kafkaAddress(f.urls[1]), kafkaAddress(f.urls[2])}
+	r := &kafkaRound{
+		kafkaLoad: newKafkaLoad(f.world, servers...), fleet: f, lateness: 3 * time.Second,
+		libraries: []kafkaLibrary{franz{servers, true}, franz{servers, false}},
 	}
-	end := time.Now().Add(time.Duration(setting(t, secondsVariable, 10)) * time.Second)
-	for ; time.Now().Before(end); f.wait(time.Second) {
-		for _, g := range generations { // each fault is to meet transactions
-			before := x.committedBy(g)
-			f.until(g+" producers commit", func() bool { return x.committedBy(g) > before+5 })
+	f.faults = slices.Concat(f.faults, []fault{
+		{"paused beyond the request timeout", 2, outlastPause}, {"cut off beyond the request timeout", 2, outlastCut},
+	})
+	if kafkaTools != "" {
+		l := librdkafka{servers, []string{"classic", "classic", "consumer"}[seed%3]}
+		r.libraries = append(r.libraries, l)
+		f.faults = append(f.faults, fault{"EndTxn delayed", 1, func(*fleet, int) { r.delayEnd(l) }})
+	}
+	for _, l := range r.libraries {
+		if slices.Contains(r.groups, l.group()) {
+			continue
 		}
+		r.groups = append(r.groups, l.group())
+		spec := client.TopicSpec{Name: l.group(), Partitions: partitions, Config: map[string]string{"segment.bytes": "65536"}}
+		if _, err := r.admin.CreateTopic(r.deadline(), spec); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for i, kind := range f.faults {
+		f.faults[i].happen = func(f *fleet, broker int) {
+			r.note("fault: %s, broker %s", kind.name, f.ids[broker])
+			kind.happen(f, broker)
+		}
+	}
+	return r
+}
+
+// outlastPause pauses a broker until its clients have repeated their requests elsewhere.
+func outlastPause(f *fleet, broker int) {
+	f.brokers[broker].Pause(f.t)
+	<-time.After(requestTimeout + f.some(requestTimeout))
+	f.brokers[broker].Resume(f.t)
+}
+
+// outlastCut does the same to a broker that its clients can reach, but its peers cannot.
+func outlastCut(f *fleet, broker int) {
+	f.heal()
+	f.network.Isolate(raft.ServerID(f.ids[broker]), peertest.Fault{HoldCalls: true, HoldAnswers: true})
+	<-time.After(requestTimeout + f.some(requestTimeout))
+	f.heal()
+}
+
+// run injects faults for a duration, lets the clients finish, and returns what the checker finds.
+func (r *kafkaRound) run(duration time.Duration) []string {
+	f := r.fleet
+	var streams, writers, members []*kafkaTask
+	for _, l := range r.libraries {
+		w := r.newWriter(l)
+		writers = append(writers, r.start(&kafkaTask{name: w.id, work: w.write}))
+		streams = append(streams, r.start(&kafkaTask{name: "idempotent " + l.String(), work: r.newWriter(l).stream}))
+		members = append(members, r.startMember(l, 0))
+	}
+	last := r.libraries[len(r.libraries)-1]
+	members = append(members, r.startMember(last, 1))
+	if kafkaTools != "" { // chance alone does not delay an EndTxn in every round
+		r.awaitCommits()
+		r.delayEnd(last)
+	}
+	mortal := slices.Concat(writers, members)
+	for end := time.Now().Add(duration); time.Now().Before(end); f.wait(time.Second) {
+		r.awaitCommits()
 		if f.fail(); f.rng.IntN(2) == 0 {
-			f.done["members died"]++
-			i := f.rng.IntN(len(members))
-			members[i]()
-			members[i] = x.run("copier-"+generations[i], x.copy)
+			f.done["clients killed"]++
+			k := mortal[f.rng.IntN(len(mortal))]
+			r.note("fault: %s is killed", k.name)
+			k.kill()
+			r.start(k)
 		}
-	}
-	for _, kill := range writers {
-		kill()
 	}
 	f.heal()
-	f.until("the writers' transactions are over", func() bool { return x.settled("writer") })
-	in := x.read(booked)
-	f.until("everything is copied", func() bool { return total(x.read(copied)) >= total(in) })
-	for _, kill := range members {
-		kill()
+	r.stopping.Store(true)
+	for _, k := range slices.Concat(streams, writers) {
+		f.until(k.name+" succeeds after the faults", k.done)
 	}
-	f.until("all transactions are over", func() bool { return x.settled("") })
-	t.Logf("%v, transfers: %v, committed in a kept epoch: %d", f.done, x.tally(), x.committedBy(generations[0]))
-	faults := transferFaults(x.told, x.read(booked), x.read(copied))
-	for _, fault := range faults[:min(len(faults), 20)] {
-		t.Error(fault)
-	}
+	return r.check(members)
 }
 
-func total(counts map[string]int) (n int) {
-	for _, count := range counts {
-		n += count
-	}
-	return n
+func (r *kafkaRound) startMember(l kafkaLibrary, number int) *kafkaTask {
+	id := fmt.Sprintf("copier-%v-%d", l, number)
+	return r.start(&kafkaTask{name: id, work: func(ctx context.Context) error { return l.copy(ctx, id) }})
 }
 
-// kafkaTransfers makes and copies transfers with Kafka clients.
-type kafkaTransfers struct {
-	*transfers
-	seeds []string
+// awaitCommits lets the next fault meet running transactions.
+func (r *kafkaRound) awaitCommits() {
+	before := r.log.outcomes()[toldCommitted]
+	r.fleet.until("producers commit", func() bool { return r.log.outcomes()[toldCommitted] > before+10 })
 }
 
-func (x kafkaTransfers) committedBy(generation string) (n int) {
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	for name, outcome := range x.told {
-		if outcome == toldCommitted && strings.Contains(name, generation) {
-			n++
-		}
+// check lets the groups catch up and stops their members. The writers must have ended.
+func (r *kafkaRound) check(members []*kafkaTask) []string {
+	f := r.fleet
+	f.until("the writers' transactions have ended", func() bool { return settled(r.t, r.admin, "writer") })
+	sources := r.readCommitted(In, Other)
+	for _, group := range r.groups {
+		f.until(group+" has caught up", func() bool { return r.hasCopied(group, sources) })
 	}
-	return n
+	for _, k := range members {
+		k.kill()
+		f.until(k.name+" is fenced", func() bool { return r.fence(r.deadline(), k.name) == nil })
+	}
+	var copies []State
+	for _, group := range r.groups {
+		copies = append(copies, r.readCommitted(group))
+	}
+	sent, acknowledged := r.log.Size()
+	r.t.Logf("%v; %v; transactions: %v; %d records sent, %d acknowledged", r.libraries, f.done, r.log.outcomes(), sent, acknowledged)
+	return r.log.faults(sources, copies...)
 }
 
-// options are those of a client in the generation that its id names. The end of ctx silences it.
-func (x kafkaTransfers) options(ctx context.Context, id string) []kgo.Opt {
-	options := []kgo.Opt{
-		kgo.WithContext(ctx), kgo.SeedBrokers(x.seeds...), kgo.TransactionalID(id), kgo.TransactionTimeout(3 * time.Second),
-		kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerLinger(0), kgo.MetadataMinAge(100 * time.Millisecond),
-		kgo.RetryBackoffFn(func(int) time.Duration { return 100 * time.Millisecond }), kgo.AlwaysRetryEOF(),
-	}
-	if strings.Contains(id, generations[0]) {
-		options = append(options, kgo.MaxVersions(kversion.V3_5_0()))
-	}
-	return options
-}
-
-// run repeats work, each time as a new client, until kill is called.
-func (x kafkaTransfers) run(id string, work func(context.Context, string) error) (kill func()) {
-	ctx, cancel := context.WithCancel(x.t.Context())
-	var ended sync.WaitGroup
-	ended.Go(func() {
-		for ctx.Err() == nil {
-			if err := work(ctx, id); errors.Is(err, kerr.OutOfOrderSequenceNumber) || errors.Is(err, kerr.UnknownServerError) {
-				x.t.Errorf("%s: %v", id, err) // no fault explains these
+// delayEnd pauses a coordinator just before a commit. The producer repeats the commit at the next coordinator, and
+// writes another transaction. The paused broker then resumes with the first EndTxn, and the producer aborts.
+func (r *kafkaRound) delayEnd(l kafkaLibrary) {
+	f, w, ctx := r.fleet, r.newWriter(l), r.deadline()
+	var paused *harness.Broker
+	p, err := l.open(ctx, w.id, time.Minute)
+	if err == nil {
+		defer p.close()
+		err = w.transact(p, func() bool {
+			if id, err := r.coordinator(ctx, w.id); err == nil {
+				r.note("fault: broker %d is paused before the commit of %s", id, w.id)
+				paused = f.brokers[slices.Index(f.ids, fmt.Sprint(id))]
+				paused.Pause(r.t)
 			}
-		}
-	})
-	kill = sync.OnceFunc(func() {
-		cancel()
-		ended.Wait()
-	})
-	x.t.Cleanup(kill)
-	return kill
-}
-
-// write makes transfers until one fails. It calls some off, and in the middle of some it becomes a zombie.
-func (x kafkaTransfers) write(ctx context.Context, id string) error {
-	c, err := kgo.NewClient(x.options(ctx, id)...)
-	if err != nil {
-		return err
-	}
-	defer c.Close()
-	for err = c.Ping(ctx); err == nil; {
-		zombie := false
-		err = x.book(ctx, c, fmt.Sprintf("%s/%x", id, rand.Uint64()), func() kgo.TransactionEndTry {
-			n := rand.IntN(30)
-			zombie = n == 29 && x.fence(ctx, id) == nil
-			return n >= 6
+			return true
 		})
-		if zombie && err == nil {
-			x.t.Errorf("%s has committed after it was fenced", id)
-		}
 	}
-	return err
+	if err == nil && paused != nil {
+		err = w.transact(p, func() bool {
+			f.done["EndTxn arrived late"]++
+			paused.Resume(r.t)
+			<-time.After(r.lateness)
+			return false
+		})
+	}
+	if paused != nil {
+		paused.Resume(r.t)
+	}
+	r.note("%s after the delayed EndTxn: %v", w.id, err)
+	f.until(w.id+" is fenced", func() bool { return r.fence(r.deadline(), w.id) == nil })
 }
 
-func (x kafkaTransfers) fence(ctx context.Context, id string) error {
-	c, err := kgo.NewClient(x.options(ctx, id)...)
-	if err != nil {
-		return err
-	}
-	defer c.Close()
-	_, _, err = c.ProducerID(ctx)
-	return err
+// endsAnyTransaction lets an EndTxn apply to a later transaction of the same epoch.
+var endsAnyTransaction = harness.Change{
+	File: "core/txn/kafka.go",
+	Old:  "other := r.CheckSerial && s.Status == Ongoing && r.Serial != s.Serial", New: "other := false",
 }
 
-// produceUntilDone is ProduceSync that returns when ctx ends. ProduceSync can wait forever for a request that was
-// queued when the context of the client was canceled.
-func produceUntilDone(ctx context.Context, c *kgo.Client, records ...*kgo.Record) error {
-	result := make(chan error, 1)
-	go func() { result <- c.ProduceSync(ctx, records...).FirstErr() }()
-	select {
-	case err := <-result:
-		return err
-	case <-ctx.Done():
-		return ctx.Err()
+// TestLateEndIsCaught shows that a round of make kafka-faults fails if a delayed EndTxn commits the next transaction.
+func TestLateEndIsCaught(t *testing.T) {
+	if kafkaTools == "" {
+		t.Skip("needs librdkafka: run make ci-kafka-faults")
 	}
-}
-
-// book makes a transfer. decide is called when all legs but the last are written.
-func (x kafkaTransfers) book(ctx context.Context, c *kgo.Client, name string, decide func() kgo.TransactionEndTry) error {
-	outcome, end := toldAborted, kgo.TryAbort
-	defer func() {
-		x.mu.Lock()
-		defer x.mu.Unlock()
-		x.told[name] = outcome
-	}()
-	err := c.BeginTransaction()
-	for leg := int32(0); leg < legs && err == nil; leg++ {
-		if leg == legs-1 {
-			end = decide()
+	t.Parallel()
+	binary, caught := harness.Variant(t, endsAnyTransaction), false
+	// A slow broker can act on the request after the abort, so each attempt waits longer.
+	for lateness := 3 * time.Second; !caught && !t.Failed(); lateness *= 2 {
+		if lateness > time.Minute {
+			t.Fatal("no round has found an aborted record")
 		}
-		err = produceUntilDone(ctx, c, &kgo.Record{Topic: booked, Partition: leg, Value: []byte(name)})
+		t.Run(lateness.String(), func(t *testing.T) {
+			r := newKafkaRound(t, 0, binary)
+			r.lateness = lateness
+			faults := strings.Join(r.run(0), "\n")
+			t.Log(faults)
+			caught = strings.Contains(faults, "aborted but visible")
+		})
 	}
-	if err != nil {
-		return err
-	}
-	err = c.EndTransaction(ctx, end)
-	switch {
-	case end == kgo.TryAbort || errors.Is(err, kerr.TransactionAbortable):
-	case err == nil:
-		outcome = toldCommitted
-	default:
-		outcome = toldNothing
-	}
-	return err
-}
-
-func (x kafkaTransfers) copy(ctx context.Context, id string) error {
-	s, err := kgo.NewGroupTransactSession(append(x.options(ctx, id),
-		kgo.ConsumerGroup(copiers), kgo.ConsumeTopics(booked), kgo.FetchIsolationLevel(kgo.ReadCommitted()),
-		kgo.SessionTimeout(6*time.Second), kgo.HeartbeatInterval(500*time.Millisecond), kgo.FetchMaxWait(500*time.Millisecond))...)
-	if err != nil {
-		return err
-	}
-	defer s.Close()
-	for err = s.Client().Ping(ctx); err == nil && ctx.Err() == nil; {
-		var copies []*kgo.Record
-		for r := range s.PollRecords(ctx, 50).RecordsAll() {
-			copies = append(copies, &kgo.Record{Topic: copied, Partition: rand.Int32N(legs), Value: r.Value})
-		}
-		if err = s.Begin(); err == nil {
-			err = produceUntilDone(ctx, s.Client(), copies...)
-		}
-		if err == nil {
-			_, err = s.End(ctx, rand.IntN(10) > 0)
-		}
-	}
-	return err
 }
 
 // repeatsMarkers has the previous commit marker arrive again after a transaction's first write, with a serial.
@@ -252,19 +251,19 @@ func TestLateMarkerIsCaught(t *testing.T) {
 		harness.Variant(t, repeatsMarkers("a.Serial - 1")): true, harness.Variant(t, repeatsMarkers("a.Serial")): false,
 	} {
 		b := harness.Start(t, harness.Options{Binary: binary})
-		x := kafkaTransfers{transfers: newTransfers(t, b.URL), seeds: []string{b.Kafka}}
-		c, err := kgo.NewClient(append(x.options(t.Context(), generations[0]), kgo.TransactionTimeout(time.Minute))...)
+		x := newKafkaLoad(newWorldOn(t, 1, b), b.Kafka)
+		w := x.newWriter(franz{x.servers, true})
+		p, err := w.library.open(x.deadline(), w.id, patience)
 		if err != nil {
 			t.Fatal(err)
 		}
-		t.Cleanup(c.Close)
-		for i, end := range []kgo.TransactionEndTry{kgo.TryCommit, kgo.TryAbort} {
-			if err := x.book(t.Context(), c, fmt.Sprint(i), func() kgo.TransactionEndTry { return end }); err != nil {
+		t.Cleanup(p.close)
+		for _, commit := range []bool{true, false} {
+			if err := w.transact(p, func() bool { return commit }); err != nil {
 				t.Fatal(err)
 			}
 		}
-		in := x.read(booked)
-		if faults := transferFaults(x.told, in, in); (faults == nil) != sound {
+		if faults := x.log.faults(x.readCommitted(In, Other)); (faults == nil) != sound {
 			t.Errorf("sound: %t, faults: %q", sound, faults)
 		}
 	}

@@ -47,12 +47,12 @@ func TestTransactionFaults(t *testing.T) {
 		kill()
 	}
 	f.heal()
-	f.until("the writers' transactions are over", func() bool { return x.settled("writer") })
+	f.until("the writers' transactions are over", func() bool { return settled(t, x.admin, "writer") })
 	f.until("everything is copied", x.caughtUp)
 	for _, kill := range members {
 		kill()
 	}
-	f.until("all transactions are over", func() bool { return x.settled("") })
+	f.until("all transactions are over", func() bool { return settled(t, x.admin, "") })
 	t.Logf("%v, transfers: %v", f.done, x.tally())
 	faults := transferFaults(x.told, x.read(booked), x.read(copied))
 	for _, fault := range faults[:min(len(faults), 20)] {
@@ -128,8 +128,8 @@ func (x *transfers) copy(ctx context.Context, c *client.Client, p *client.Transa
 }
 
 // settled reports whether no transaction is open whose id has a prefix.
-func (x *transfers) settled(prefix string) bool {
-	all, err := x.admin.Transactions(x.t.Context())
+func settled(t *testing.T, admin *client.Client, prefix string) bool {
+	all, err := admin.Transactions(t.Context())
 	return err == nil && !slices.ContainsFunc(all, func(s client.TransactionState) bool { return strings.HasPrefix(s.ID, prefix) && !s.OpenSince.IsZero() })
 }
 

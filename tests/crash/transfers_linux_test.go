@@ -23,13 +23,6 @@ const (
 	legs           = 3                  // records of a transfer: one in each partition
 )
 
-// What a producer was told of a transfer.
-const (
-	toldNothing   = "unknown"
-	toldCommitted = "committed"
-	toldAborted   = "aborted"
-)
-
 var errCalledOff = errors.New("the transfer is called off")
 
 // transfers are transactions that write their name to every partition of a topic, which a group copies in transactions of its own.
