@@ -165,6 +165,7 @@ tidy-check: # go.mod and go.sum name what is needed, and nothing else
 	$(GO) -C tests/compat/goapi mod tidy -diff
 	$(GO) -C tests/oidcprovider mod tidy -diff
 	$(GO) -C tests/kafka/testdata/sarama mod tidy -diff
+	$(GO) -C tests/kafka/testdata/kafkago mod tidy -diff
 
 vet: # go vet
 	$(GO) vet ./...

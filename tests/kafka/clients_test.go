@@ -15,21 +15,24 @@ import (
 	"github.com/wasmill/wasmill/tests/harness"
 )
 
-// library is a client library and its driver. A driver has two commands:
+// library is a client library and its driver. A driver has these commands:
 //
 //	produce SERVERS TOPIC TRANSACTIONAL_ID
 //	consume SERVERS GROUP PROTOCOL TOPIC...
+//	load SERVERS TOPIC
 //
 // The producer sends each input line "KEY VALUE". It runs the lines begin, commit, abort and flush, and prints them
 // when they are done. The consumer prints "TOPIC PARTITION OFFSET VALUE" for each committed record. At the end of its
-// input, it commits its offsets and exits. Both exit with an error on any failure that the library reports.
+// input, it commits its offsets and exits. Both exit with an error on any failure that the library reports. The
+// optional load prints the values of partition 0 until the client's position is the end offset.
 type library struct {
 	name        string
 	driver      []string // nil for kcat, which needs none
 	protocols   []string // one consumer group for each
 	transacts   bool
+	loads       bool // the driver has the command load
 	atLeastOnce bool // it has no idempotent producer, so a retry may write a record twice
-	// It drops a transaction request if its coordinator is unreachable, so its transactions must avoid the kills.
+	// It does not look for another transaction coordinator if its own is unreachable, so its transactions avoid the kills.
 	needsCoordinator bool
 }
 
@@ -45,9 +48,21 @@ func libraries() []library {
 			name: "kafka-python-3", driver: python("python", "pure.py"), protocols: classic, transacts: true,
 			needsCoordinator: true,
 		},
-		{name: "kafka-python-2", driver: python("python-old", "pure.py"), protocols: classic, atLeastOnce: true},
+		{
+			name: "kafka-python-2", driver: python("python-old", "pure.py"), protocols: classic, atLeastOnce: true,
+			loads: true,
+		},
+		{name: "aiokafka", driver: python("python", "aio.py"), protocols: classic, transacts: true, loads: true},
+		{
+			name: "aiokafka-old", driver: python("python-old", "aio.py"), protocols: classic, transacts: true, loads: true,
+			needsCoordinator: true,
+		},
 		{name: "kafkajs", driver: []string{"node", "testdata/kafkajs/driver.mjs"}, protocols: classic, transacts: true},
 		{name: "sarama", driver: []string{filepath.Join(installed, "sarama")}, protocols: classic, transacts: true},
+		{
+			name: "kafka-go", driver: []string{filepath.Join(installed, "kafkago")}, protocols: classic, atLeastOnce: true,
+			loads: true,
+		},
 		{name: "kcat", protocols: classic},
 	}
 	if chosen := os.Getenv("WASMILL_TEST_KAFKA_CLIENTS"); chosen != "" {
@@ -59,6 +74,7 @@ func libraries() []library {
 
 const (
 	batch     = 1000 // records per step, of which the view shows one
+	dropped   = 20   // further records per step, which the pipeline drops
 	txnBatch  = 30
 	cardInput = "4000123412341234"
 )
@@ -115,6 +131,9 @@ func (s *session) produce(t *testing.T) {
 		if rare {
 			s.want[s.name+"-rare"] = append(s.want[s.name+"-rare"], value)
 		}
+	}
+	for i := range dropped {
+		lines = append(lines, fmt.Sprintf(`d%d {"n":0}`, i))
 	}
 	s.producer.write(t, lines...)
 }
@@ -250,11 +269,16 @@ func (s *session) verify(t *testing.T, c *cluster, p *program, group string) {
 		offsets, err = c.committed(t.Context(), group)
 		return err
 	})
+	var sparse []position
 	for at, want := range next {
 		if offsets[at] < want {
 			t.Errorf("%s committed %d for %v, want at least %d", p.name, offsets[at], at, want)
 		}
+		if at.topic != s.name+"-txn" {
+			sparse = append(sparse, at)
+		}
 	}
+	c.awaitNoLag(t, group, sparse)
 }
 
 // TestClients runs all libraries at once against three brokers. It kills each broker in turn, with records in flight
@@ -267,7 +291,8 @@ func TestClients(t *testing.T) {
 	var sessions []*session
 	for _, l := range libraries() {
 		c.createTopics(t, l.name, l.name+"-txn")
-		c.wasmill(t, "pipeline", "set", l.name, "--stage", `redact,config={"mask":["card"]}`)
+		c.wasmill(t, "pipeline", "set", l.name, "--stage", `filter,config={"keep":"value.n > 0"}`,
+			"--stage", `redact,config={"mask":["card"]}`)
 		c.wasmill(t, "view", "create", l.name+"-rare", "--topic", l.name, "--stage",
 			`filter,config={"keep":"value.rare == true"}`)
 		sessions = append(sessions, &session{library: l})

@@ -49,14 +49,14 @@ func loopbackHost() string {
 	return fmt.Sprintf("127.%d.%d.%d", 1+rand.IntN(250), rand.IntN(250), 1+rand.IntN(250))
 }
 
-func startCluster(t *testing.T, size int, security *harness.Security) *cluster {
+func startCluster(t *testing.T, size int, security *harness.Security, flags ...string) *cluster {
 	t.Helper()
 	c := &cluster{}
 	var servers, urls []string
 	for i := range size {
 		host := loopbackHost()
 		servers = append(servers, host+":19092")
-		args := []string{"--kafka", servers[i], "--broker-id", strconv.Itoa(i + 1)}
+		args := append([]string{"--kafka", servers[i], "--broker-id", strconv.Itoa(i + 1)}, flags...)
 		if i > 0 {
 			args = append(args, "--join", urls[0])
 		}

@@ -50,3 +50,4 @@ install python-old wheels python/requirements-old.txt
 install kafkajs packages kafkajs/package.json
 javac -proc:none -cp "$tools/java/*" -d "$tools/classes" java/*.java
 go -C sarama build -o "$tools/sarama" .
+go -C kafkago build -o "$tools/kafkago" .

@@ -1,10 +1,11 @@
 """Drives kafka-python 2.0 and 3.0. clients_test.go describes the commands."""
 
+import json
 import logging
 import sys
 import threading
 
-from kafka import KafkaConsumer, KafkaProducer
+from kafka import KafkaConsumer, KafkaProducer, TopicPartition
 
 
 def produce(servers: str, topic: str, transactional_id: str) -> None:
@@ -44,5 +45,17 @@ def consume(servers: str, group: str, _protocol: str, *topics: str) -> None:
     consumer.close()
 
 
+def load(servers: str, topic: str) -> None:
+    partition = TopicPartition(topic, 0)
+    config = {"client_id": "driver", "auto_offset_reset": "earliest", "value_deserializer": json.loads}
+    consumer = KafkaConsumer(bootstrap_servers=servers, **config)
+    consumer.assign([partition])
+    end = consumer.end_offsets([partition])[partition]
+    while consumer.position(partition) < end:
+        for record in consumer.poll(200).get(partition, []):
+            print(json.dumps(record.value, separators=(",", ":")))
+    consumer.close()
+
+
 logging.basicConfig(level=logging.WARNING)
-{"produce": produce, "consume": consume}[sys.argv[1]](*sys.argv[2:])
+{"produce": produce, "consume": consume, "load": load}[sys.argv[1]](*sys.argv[2:])
