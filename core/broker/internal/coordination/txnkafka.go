@@ -41,7 +41,7 @@ func (k KafkaTransactions) AskOver(ctx context.Context, connection *ConnectionSe
 	}
 	ends := r.Do == txn.Commit || r.Do == txn.Abort
 	if ends {
-		serial, known := connection.get(r.Transaction)
+		serial, known := connection.ends.find(r.Transaction)
 		if !known && connection.EndsOnce.Load() {
 			serial = k.localSerial(ctx, r.ID)
 		}
@@ -52,9 +52,9 @@ func (k KafkaTransactions) AskOver(ctx context.Context, connection *ConnectionSe
 		return nil, err
 	}
 	if r.Do == txn.Enroll || answer.OtherSerial {
-		connection.set(r.Transaction, answer.Serial)
+		connection.ends.set(r.Transaction, answer.Serial)
 	} else if ends {
-		connection.forget(r.Transaction)
+		connection.ends.forget(r.Transaction)
 	}
 	if answer.OtherSerial { // clients retry this error on the same connection
 		return nil, errcode.New(errcode.ConcurrentTransactions,
