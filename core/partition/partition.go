@@ -35,6 +35,9 @@ import (
 // one.
 const retainedSnapshots = 2
 
+// markAfter is log.Options.MarkAfter. The mark is written within twice this time after the last append.
+const markAfter = 250 * time.Millisecond
+
 // Options open a partition.
 type Options struct {
 	Name      string          // topic/partition, for people
@@ -219,6 +222,7 @@ func (p *Partition) openStores(o Options) (err error) {
 	p.log, err = log.Open(o.FS, o.Dir, log.Options{
 		SegmentBytes: o.Config.SegmentBytes, Flush: o.Config.Flush, Recycler: o.Recycler, Cache: o.Segments,
 		Journal: o.Journal, Logger: p.logger, Observer: o.Observer, OnFailed: p.replica.Fail, OnRoll: p.maintainer.onRoll,
+		MarkAfter: markAfter,
 	})
 	if err != nil {
 		return err

@@ -65,6 +65,9 @@ type Options struct {
 	// OnRoll is called by StoreLogs, without locks, after a segment was sealed; lastIndex is its last
 	// raft index. It must not block.
 	OnRoll func(lastIndex uint64)
+	// MarkAfter is how long appends must pause before the log records that its last entries are durable. From then on,
+	// Open reports damage to them instead of cutting them as a torn tail. 0 records nothing.
+	MarkAfter time.Duration
 
 	// syncBehind is how many bytes may lack a sync under FlushRelaxed; 0 is defaultSyncBehind.
 	syncBehind int64
@@ -143,6 +146,7 @@ func newLog(fsys vfs.FS, dir string, o Options) *Log {
 	l.syncer = syncer{
 		head: h, list: list, flusher: newFlusher(o.Journal, o.Observer), flush: o.Flush,
 		journaled: journaled{head: h, flusher: &l.syncer.flusher, journal: o.Journal},
+		marker:    marker{head: h, durable: &l.syncer.durable, after: o.MarkAfter},
 	}
 	l.maintenance = maintenance{
 		head: h, files: files, allocator: &l.allocator, syncer: &l.syncer, syncBehind: o.syncBehind, inline: o.inline,
@@ -173,6 +177,7 @@ func (l *Log) shutdown() error {
 		err = l.syncer.journaled.sync()
 	}
 	l.head.mu.Lock()
+	l.syncer.marker.flushLocked()
 	l.head.closed = true
 	l.syncer.journaled.closeLocked()
 	l.reader.readersClosed.Store(true)

@@ -44,8 +44,10 @@ func Open(fsys vfs.FS, dir string, o Options) (*Log, error) {
 	return l, nil
 }
 
-// resume continues a recovered state, which is durable. No other goroutine has the log yet.
+// resume continues a recovered state, which is durable.
 func (l *Log) resume(st *logState, sequence uint64) {
+	l.head.mu.Lock() // for the marker's timer
+	defer l.head.mu.Unlock()
 	l.allocator.sequence = sequence
 	tail := st.tail()
 	if n := len(st.segments); n > 0 && !st.segments[n-1].compacted {

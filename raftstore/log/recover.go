@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"log/slog"
 	"slices"
 
 	"github.com/wasmill/wasmill/raftstore/vfs"
@@ -20,7 +21,7 @@ func (set *segmentSet) recoverState(d *directory) (*logState, error) {
 			return nil, err
 		}
 		if last := set.segments[n-1]; !last.compacted {
-			if err := last.openTail(set.torn); err != nil {
+			if err := last.openTail(set.torn, d.logger); err != nil {
 				return nil, err
 			}
 		}
@@ -40,7 +41,7 @@ func (set *segmentSet) recoverState(d *directory) (*logState, error) {
 }
 
 // openTail opens the last segment for appending. torn means that it was sealed once, with another end.
-func (s *segment) openTail(torn bool) error {
+func (s *segment) openTail(torn bool, logger *slog.Logger) error {
 	f, err := s.fs.Open(s.name)
 	if err != nil {
 		return fmt.Errorf("open segment: %w", err)
@@ -57,6 +58,10 @@ func (s *segment) openTail(torn bool) error {
 	if err != nil {
 		_ = f.Close()
 		return err
+	}
+	if rest.frames || rest.garbled || torn {
+		logger.Warn("removed a torn write from the end of the log; if no crash interrupted a write, the disk has damaged it",
+			"file", s.name, "position", tail.size, "end_offset", tail.nextOffset)
 	}
 	s.file, s.refs = f, 1
 	s.tail.Store(tail)
@@ -108,14 +113,14 @@ func (s *segment) recoverTail(f io.ReaderAt) (*segmentTail, trailing, error) {
 			return nil, trailing{}, fmt.Errorf("read %s: %w", s.name, err)
 		}
 		rest, err := s.checkTail(scan, why)
-		rest.durable = durable
+		rest.durable, rest.garbled = durable, errors.Is(why, errFrameHeader)
 		return tail, rest, err
 	}
 }
 
 // checkTail decides whether a scan that stopped within the last segment met a torn tail or damage. A frame
-// further on that was written when the place was durable already proves damage. No such frame means that the
-// place was never known to be durable: nothing there was acknowledged under FlushFsync.
+// further on that was written when the place was durable already proves damage, and so does a durableMark beyond
+// the place. Without either, the place is not known to have been durable.
 func (s *segment) checkTail(scan *frameScan, why error) (trailing, error) {
 	rest, err := scan.search()
 	if err != nil {
@@ -124,7 +129,11 @@ func (s *segment) checkTail(scan *frameScan, why error) (trailing, error) {
 	if rest.provenAt != 0 {
 		return rest, corrupt(s.name, scan.pos, "%v; the frame at byte %d was written after this position was durable", why, rest.provenAt)
 	}
-	return rest, nil
+	marked, err := s.markedDurable(scan.window.file)
+	if marked > scan.pos {
+		err = corrupt(s.name, scan.pos, "%v; the log ends at offset %d, but it was durable up to byte %d", why, scan.nextOffset, marked)
+	}
+	return rest, err
 }
 
 // writeCut durably voids every frame at or after pos. The frames before it must be durable already.
@@ -176,6 +185,13 @@ func (s *segment) checkUnused() error {
 		return fmt.Errorf("open segment: %w", err)
 	}
 	defer f.Close()
+	marked, err := s.markedDurable(f)
+	if marked > 0 {
+		err = corrupt(s.name, activationPos, "the log ends before this segment, but the segment was durable up to byte %d", marked)
+	}
+	if err != nil {
+		return err
+	}
 	written, err := s.wasWritten(f)
 	if err != nil || !written {
 		return err

@@ -174,6 +174,8 @@ type trailing struct {
 	// frames means that there are valid frames of this segment's salt and generation. They were never
 	// acknowledged as durable, or damage separates them from the log.
 	frames bool
+	// garbled means that the scan stopped at a frame header with a wrong checksum.
+	garbled bool
 	// provenAt is the position of a frame that was written when the place at which the scan stopped was
 	// durable already; 0 if there is none.
 	provenAt int64

@@ -7,10 +7,10 @@ import (
 	"hash/crc32"
 )
 
-// The first segmentHeaderSize bytes of a segment hold four records, each in a 512-byte sector of its own, so
+// The first segmentHeaderSize bytes of a segment hold five records, each in a 512-byte sector of its own, so
 // that writing one cannot tear another: the identity, written before the file gets its name; the activation,
-// written before the segment's first frames; and two places for cuts, used in turn. A compacted segment, which is never
-// written to, has a compaction record in place of cuts, and a version of its own.
+// written before the segment's first frames; two places for cuts, used in turn; and the durableMark. A compacted
+// segment, which is never written to, has a compaction record in place of cuts, and a version of its own.
 const (
 	segmentHeaderSize = 4096
 	segmentVersion    = 1

@@ -27,6 +27,7 @@ type syncer struct {
 	unsynced    *segment // sealed before the active one, and not durable to its end yet; see rollLocked
 	unsyncedLen int64    // of unsynced, how many bytes lack a sync
 	journaled   journaled
+	marker      marker
 }
 
 // DurableIndex returns the last raft index that a sync covered. Under FlushFsync it is the last one of StoreLogs.
@@ -42,6 +43,7 @@ func (sy *syncer) DurableOffset() int64 { return sy.durableOffset.Load() }
 func (sy *syncer) noteDurableLocked(index uint64, offset int64) {
 	sy.durableIndex.Store(index)
 	sy.durableOffset.Store(offset)
+	sy.marker.scheduleLocked()
 }
 
 // SetFlush changes the flush mode. A change to FlushFsync makes everything durable first.

@@ -17,8 +17,7 @@ type Report struct {
 	Bytes                     int64 // of good frames
 	FirstIndex, LastIndex     uint64
 	StartOffset, EndOffset    int64
-	// TornTail is where a crash interrupted the last write, if one did. Open cuts the log there; nothing
-	// acknowledged is lost.
+	// TornTail is where a crash interrupted the last write, if one did. Open cuts the log there.
 	TornTail *Fault
 	Faults   []Fault
 	// MoreFaults counts those beyond maxFaults.
@@ -40,7 +39,7 @@ const (
 	adviceRestore = "restore this replica from another one or a backup; entries from here on cannot be trusted"
 	adviceIndex   = "delete the file; it is rebuilt from the segment when needed"
 	adviceBatch   = "the frame is intact: the batch was damaged before it was stored; consumers will refuse it"
-	adviceTail    = "no action needed: the write was never acknowledged, and the next startup removes it"
+	adviceTail    = "no action needed: a crash interrupted this write, and the next startup removes it"
 )
 
 // Verify checks the segments' headers and that they continue each other, every frame, the checksum and offsets

@@ -174,7 +174,10 @@ func numbered(t *testing.T, c *client.Client, name string, n int) []string {
 	return all
 }
 
-// A damaged last frame is what a torn write looks like: it is cut off, what is before it stays, and
+// markSector is where a segment's header records how far the segment is durable.
+const markSector, sectorBytes = 2560, 512
+
+// A damaged last frame that is not known to be durable is a torn write: it is cut off, what is before it stays, and
 // writing goes on there.
 func TestGarbledTail(t *testing.T) {
 	t.Parallel()
@@ -189,6 +192,11 @@ func TestGarbledTail(t *testing.T) {
 				b.Stop(t)
 			}
 			file, _ := flip(t, b.Data, "orders", all[19])
+			segment := must(os.ReadFile(file))(t)
+			clear(segment[markSector:][:sectorBytes]) // as after a power loss
+			if err := os.WriteFile(file, segment, 0o600); err != nil {
+				t.Fatal(err)
+			}
 			again := harness.Start(t, harness.Options{Data: b.Data})
 			if end == "stop" {
 				// After an orderly stop a snapshot says that the frame was committed: then this is
