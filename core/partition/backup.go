@@ -119,9 +119,12 @@ func (c *Capture) Export(dst []byte, r log.ExportRange) ([]byte, error) {
 	}
 	defer p.life.readers.RUnlock()
 	dst, err := c.pinned.Export(dst, r)
-	if err != nil {
+	if p.reader.noteDamage(err) {
 		return dst, errcode.New(errcode.StorageFailed,
-			"back up %s: %w; repair the replica, then run the backup again", p.name, err)
+			"back up %s: %w; if the partition has other replicas, one of them takes over: run the backup again", p.name, err)
+	}
+	if err != nil {
+		return dst, errcode.New(errcode.StorageFailed, "back up %s: %w; check the disk, then run the backup again", p.name, err)
 	}
 	return dst, nil
 }

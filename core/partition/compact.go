@@ -76,6 +76,7 @@ func (m *maintainer) Compact(o Compaction) (log.Compacted, error) {
 	})
 	m.machine.forgetCompacted(o.MayForgetAborted)
 	if err != nil && m.life.now() == serving {
+		m.reader.noteDamage(err)
 		return done, fmt.Errorf("compact %s: %w", m.name, err)
 	}
 	return done, nil

@@ -45,6 +45,16 @@ func (r *reader) Damage() error {
 	return nil
 }
 
+// noteDamage reports whether an error of the log is damage, and remembers it for Damage, which starts the repair. Every
+// read of an open log must pass its errors here, except Raft's, which stop the replica.
+func (r *reader) noteDamage(err error) bool {
+	damage, ok := errors.AsType[*log.CorruptionError](err)
+	if ok && r.damage.Swap(damage) == nil {
+		r.logger.Error("found damage in the log", "error", damage)
+	}
+	return ok
+}
+
 // Sound reports whether other replicas may rely on this one: it runs, no damage is known, and it is not being rebuilt.
 func (p *Partition) Sound() bool {
 	return p.life.now() == serving && p.reader.Damage() == nil && p.replica.MayVote()

@@ -39,9 +39,8 @@ func (r *reader) validateOffset(epoch int32, offset int64) (int64, error) {
 	low, high := r.marks.logStart.Load(), valid
 	for at := high - 1; low < high; at = low + (high-low)/2 {
 		data, err := r.log.Read(nil, at, valid, 1)
-		var damage *log.CorruptionError
 		switch batch := record.Batch(data); {
-		case errors.Is(err, log.ErrOffsetOutOfRange), errors.As(err, &damage): // the record cannot be delivered anyway
+		case errors.Is(err, log.ErrOffsetOutOfRange), r.noteDamage(err): // the record cannot be delivered anyway
 			low = at + 1
 		case err != nil:
 			return 0, r.readError(at, err)
@@ -67,9 +66,8 @@ func (r *reader) epochAt(offset int64) (int32, error) {
 		return current, nil
 	}
 	data, err := r.log.Read(nil, offset, end, 1)
-	var damage *log.CorruptionError
 	switch {
-	case errors.Is(err, log.ErrOffsetOutOfRange), errors.As(err, &damage): // a fetch will report it
+	case errors.Is(err, log.ErrOffsetOutOfRange), r.noteDamage(err): // a fetch will report it
 		return current, nil
 	case err != nil:
 		return 0, r.readError(offset, err)

@@ -139,9 +139,7 @@ func (r *reader) outOfRange(offset int64, b Bounds) error {
 
 func (r *reader) readError(offset int64, err error) error {
 	r.logger.Error("read failed", "partition", r.name, "offset", offset, "error", err)
-	var damage *log.CorruptionError
-	if errors.As(err, &damage) {
-		r.damage.Store(damage)
+	if r.noteDamage(err) {
 		return errcode.New(errcode.CorruptMessage,
 			"fetch %s at offset %d: the log on disk is damaged (%w); retry if the partition has other replicas, "+
 				"which take over; otherwise verify the partition's log and restore the file from a backup",

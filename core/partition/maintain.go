@@ -34,6 +34,7 @@ type maintainer struct {
 	marks    *watermarks
 	machine  *machine
 	appender *appender
+	reader   *reader
 	onRolled func()                   // see Options.OnRoll
 	ended    func(origin string) bool // see Options.Ended
 
@@ -86,7 +87,9 @@ func (m *maintainer) Maintain(now time.Time) error {
 	if m.life.now() >= closing {
 		return nil // it was closed meanwhile, which explains any error
 	}
-	return errors.Join(rolled, err)
+	err = errors.Join(rolled, err)
+	m.reader.noteDamage(err)
+	return err
 }
 
 // sealAfter lowers the age at which the active segment is sealed to the configured limits. 0 means never.

@@ -194,7 +194,7 @@ func (p *Partition) connect(o Options) {
 	}
 	p.maintainer = maintainer{
 		name: p.name, ops: &p.ops, config: &p.config, logger: p.logger, life: &p.life, replica: p.replica, log: p.log,
-		snaps: p.snaps, members: members, marks: marks, machine: &p.machine, appender: &p.appender,
+		snaps: p.snaps, members: members, marks: marks, machine: &p.machine, appender: &p.appender, reader: &p.reader,
 		onRolled: o.OnRoll, ended: o.Ended,
 	}
 }
@@ -223,6 +223,7 @@ func (p *Partition) openStores(o Options) (err error) {
 		SegmentBytes: o.Config.SegmentBytes, Flush: o.Config.Flush, Recycler: o.Recycler, Cache: o.Segments,
 		Journal: o.Journal, Logger: p.logger, Observer: o.Observer, OnFailed: p.replica.Fail, OnRoll: p.maintainer.onRoll,
 		MarkAfter: markAfter,
+		OnDamage:  func(err error) { p.reader.noteDamage(err) },
 	})
 	if err != nil {
 		return err

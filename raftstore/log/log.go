@@ -65,6 +65,8 @@ type Options struct {
 	// OnRoll is called by StoreLogs, without locks, after a segment was sealed; lastIndex is its last
 	// raft index. It must not block.
 	OnRoll func(lastIndex uint64)
+	// OnDamage is called when a compacted segment that is read through OpenCompacted is damaged. It must not block.
+	OnDamage func(error)
 	// MarkAfter is how long appends must pause before the log records that its last entries are durable. From then on,
 	// Open reports damage to them instead of cutting them as a torn tail. 0 records nothing.
 	MarkAfter time.Duration
@@ -139,6 +141,7 @@ func newLog(fsys vfs.FS, dir string, o Options) *Log {
 			o.OnFailed(err)
 		}
 	}
+	l.transfer.onDamage = o.OnDamage
 	l.inbox = inbox{files: files, headMu: &h.mu}
 	l.reader = reader{list: list, files: files}
 	l.allocator = allocator{head: h, files: files, prepared: sync.NewCond(&h.mu)}

@@ -15,6 +15,8 @@ import (
 // A replica that fails again and again must not keep this log from being compacted. So once the base was kept, it moves before
 // it is kept again.
 type transfer struct {
+	onDamage func(error) // may be nil
+
 	mu      sync.Mutex // covers the fields below; nothing is locked under it
 	running bool
 	until   time.Time // when it is kept no longer, after the transfer
@@ -74,12 +76,37 @@ func (t *transfer) open(st *logState) (data io.ReadCloser, size int64, err error
 			return nil, 0, errors.Join(fmt.Errorf("open compacted segments: %w", err), files.Close())
 		}
 		files.segments = append(files.segments, s)
-		readers = append(readers, io.NewSectionReader(f, 0, s.compaction.size))
+		readers = append(readers, segmentCheck{s, f, t.onDamage}, io.NewSectionReader(f, 0, s.compaction.size))
 		size += s.compaction.size
 	}
 	files.data = io.MultiReader(readers...)
 	files.keeps = size > 0 && t.begin()
 	return files, size, nil
+}
+
+// segmentCheck is an empty reader that verifies a compacted segment before it is sent. The receiver would refuse a
+// damaged one too, but only the sender can have it repaired.
+type segmentCheck struct {
+	segment  *segment
+	file     io.ReaderAt
+	onDamage func(error)
+}
+
+// Read implements io.Reader.
+func (c segmentCheck) Read([]byte) (int, error) {
+	scan := c.segment.scan(c.file, c.segment.compaction.size)
+	var h frameHeader
+	var err error
+	for err == nil {
+		err = scan.next(&h)
+	}
+	if err = c.segment.dumpEnd(scan, err); err == nil {
+		return 0, io.EOF
+	}
+	if _, damaged := errors.AsType[*CorruptionError](err); damaged && c.onDamage != nil {
+		c.onDamage(err)
+	}
+	return 0, err
 }
 
 // compactedFiles reads segments one after the other, and holds references to them.
