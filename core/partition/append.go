@@ -59,6 +59,9 @@ type Append struct {
 	// Retried, with Resume, says that the producer has no earlier batch outstanding. Any first sequence is then accepted
 	// from a producer that has no batch in the partition; without it, the error is ErrUnknownProducer.
 	Retried bool
+	// Essential marks a small write that retention may be waiting for, such as the decision of a transaction. It may use
+	// the room that the log keeps for a full disk. The number of such writes must be bounded.
+	Essential bool
 	// Guard, unless nil, is checked immediately before the batches get their place in the log.
 	Guard Guard
 }
@@ -175,7 +178,7 @@ func (w *appender) append(ctx context.Context, a Append) (Appended, error) {
 		positions: a.Positions, ext: entryMeta{positions: a.Positions, trimTo: -1}.encode(), seq: sequenced{id: -1}, plan: a.Plan, fence: a.Fence,
 		resume: a.Resume, retried: a.Retried,
 	}
-	leave, err := w.enterAppend(ctx, len(a.Data), len(pending.ext))
+	leave, err := w.enterAppend(ctx, &a, len(pending.ext))
 	if err != nil {
 		return Appended{}, err
 	}
@@ -200,17 +203,17 @@ func (w *appender) append(ctx context.Context, a Append) (Appended, error) {
 }
 
 // enterAppend waits for a turn to propose an entry, and reserves room for it. leave gives both back.
-func (w *appender) enterAppend(ctx context.Context, data, extensions int) (leave func(), err error) {
+func (w *appender) enterAppend(ctx context.Context, a *Append, extensions int) (leave func(), err error) {
 	if s, entered := w.life.enter(); !entered {
 		return nil, w.members.refusal(w.ops.append, s)
 	}
-	weight := w.budget.Clip(int64(max(data, minWeight)))
+	weight := w.budget.Clip(int64(max(len(a.Data), minWeight)))
 	if err := w.budget.Acquire(ctx, weight); err != nil {
 		w.life.work.Done()
 		return nil, fmt.Errorf("%s: %w", w.ops.append, err)
 	}
-	size := data + extensions
-	if err := w.log.Reserve(size); err != nil {
+	size, err := w.reserve(a, extensions)
+	if err != nil {
 		w.budget.Release(weight)
 		w.life.work.Done()
 		return nil, w.replica.Error(w.ops.append, err)

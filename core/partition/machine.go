@@ -49,6 +49,7 @@ func (m *machine) Apply(entries []replica.Entry) (applied int, err error) {
 		applied++
 	}
 	m.produced.observe(entries[:applied])
+	m.keepMarkerRoomLocked()
 	stable := m.state.stableBefore(next)
 	m.stateMu.Unlock()
 	m.marks.publish(next, stable, start)
@@ -100,6 +101,7 @@ func (m *machine) Restore(r io.Reader, committed int64) error {
 	}
 	m.stateMu.Lock()
 	m.state = s
+	m.keepMarkerRoomLocked()
 	m.aging.observe(s.undoubted())
 	m.stateMu.Unlock()
 	next := s.next

@@ -79,7 +79,7 @@ func (w *appender) fixPlan(ctx context.Context, a *pendingAppend, plan string) (
 			w.ops.append, a.seq.id, len(plan), MaxPlanBytes)
 	}
 	ext := entryMeta{trimTo: -1, producer: &producerPlan{id: a.seq.id, epoch: a.seq.epoch, plan: plan}}.encode()
-	leave, err := w.enterAppend(ctx, 0, len(ext))
+	leave, err := w.enterAppend(ctx, &Append{}, len(ext))
 	if err != nil {
 		return Appended{}, err
 	}

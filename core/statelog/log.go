@@ -44,6 +44,8 @@ type Machine[C any] struct {
 	// Count is how many records the state takes, and Records are these.
 	Count   func() int
 	Records func() []Record
+	// Essential reports whether changes that were just made are written as partition.Append.Essential. It may be nil.
+	Essential func(changes []C) bool
 }
 
 // Log keeps the state of a Machine. Safe for concurrent use. Errors are *errcode.Error: NOT_LEADER_OR_FOLLOWER says that
@@ -102,7 +104,9 @@ func (l *Log[C]) carryOut(r *round[C]) {
 		return
 	}
 	if r.err = l.load(); r.err == nil {
-		r.err = l.machine.CarryOut(r.changes, l.write)
+		r.err = l.machine.CarryOut(r.changes, func(records []Record) error {
+			return l.write(records, l.machine.Essential != nil && l.machine.Essential(r.changes))
+		})
 	}
 	close(r.done)
 }

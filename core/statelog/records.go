@@ -60,7 +60,7 @@ func (l *Log[C]) unreadable(offset int64, err error) error {
 }
 
 // write appends records, as one entry, under the leadership under which the state was read. The caller has the turn.
-func (l *Log[C]) write(records []Record) error {
+func (l *Log[C]) write(records []Record, essential bool) error {
 	if len(records) == 0 {
 		return nil
 	}
@@ -68,7 +68,7 @@ func (l *Log[C]) write(records []Record) error {
 	if err != nil {
 		return errcode.New(errcode.Unknown, "write %d records of %s: %w", len(records), l.what, err)
 	}
-	_, err = l.partition.Append(context.Background(), partition.Append{Data: data, Leadership: l.leadership})
+	_, err = l.partition.Append(context.Background(), partition.Append{Data: data, Leadership: l.leadership, Essential: essential})
 	return err
 }
 
@@ -104,7 +104,7 @@ func (l *Log[C]) Shorten() error {
 		return nil
 	}
 	for some := range slices.Chunk(l.machine.Records(), recordsAnew) {
-		if err := l.write(some); err != nil {
+		if err := l.write(some, false); err != nil {
 			return err
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"maps"
 	"reflect"
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -68,7 +69,9 @@ func (t table) set(id string, s State) {
 // New makes a coordinator. It reads its partition when it is first asked.
 func New(p statelog.Partition, cluster Cluster, counts *Counts, logger *slog.Logger) *Coordinator {
 	c := &Coordinator{cluster: cluster, counts: counts, logger: logger, maintained: map[string]bool{}}
-	c.log = statelog.New("transactions", p, statelog.Machine[*change]{Load: c.load, CarryOut: c.carryOut, Count: c.count, Records: c.records})
+	c.log = statelog.New("transactions", p, statelog.Machine[*change]{
+		Load: c.load, CarryOut: c.carryOut, Count: c.count, Records: c.records, Essential: onlyDecisions,
+	})
 	return c
 }
 
@@ -79,6 +82,12 @@ type change struct {
 
 	after State
 	err   error
+}
+
+// onlyDecisions reports whether all changes decide a transaction. A decision must be written on a full disk too, because
+// retention cannot pass an open transaction.
+func onlyDecisions(changes []*change) bool {
+	return !slices.ContainsFunc(changes, func(ch *change) bool { return ch.err == nil && !ch.after.decided() })
 }
 
 // change makes a change, and returns the state that follows when that is written.

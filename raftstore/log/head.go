@@ -12,6 +12,7 @@ import (
 // head is the writable end of a log: the active segment and the write lock.
 type head struct {
 	failure
+	kept atomic.Int64 // see allocator.KeepRoom
 
 	// mu covers the fields below and the right to write to the active segment. StoreLogs holds it during its write and
 	// sync, so that entries reach the disk in order. State of other types that must change together with the active

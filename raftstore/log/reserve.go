@@ -1,6 +1,9 @@
 package log
 
-import "fmt"
+import (
+	"errors"
+	"fmt"
+)
 
 // spareBytes are kept free beyond all reservations, for entries that are stored without one: no-ops and
 // configurations, which raft must be able to store on a full disk, and new log start offsets, which free
@@ -58,7 +61,34 @@ func (a *allocator) Reserve(n int) error {
 // Release ends a reservation of n bytes. It must come after the StoreLogs of its entry has returned.
 func (a *allocator) Release(n int) { a.reserved.Add(-frameSize(int64(n))) }
 
-func (a *allocator) spare() int64 { return min(spareBytes, a.segmentBytes.Load()/8) }
+// ReserveEssential is Reserve for a small entry that retention may be waiting for. On a full disk it uses the room of
+// KeepRoom and half of the spare, and after that a segment which is too small for Reserve to use.
+func (a *allocator) ReserveEssential(n int) error {
+	if err := a.Reserve(n); !errors.Is(err, ErrDiskFull) {
+		return err
+	}
+	a.head.mu.Lock()
+	defer a.head.mu.Unlock()
+	defer a.noteRoomLocked()
+	err := a.head.usableLocked()
+	need := a.reserved.Add(frameSize(int64(n))) + a.raftSpare()/2
+	for a.noteRoomLocked(); err == nil && need > a.room.Load(); a.noteRoomLocked() {
+		err = a.growNextLocked(roundUp(need+segmentHeaderSize, blockSize))
+	}
+	if err != nil {
+		a.Release(n)
+		return fmt.Errorf("reserve %d bytes: %w", n, err)
+	}
+	return nil
+}
+
+// KeepRoom makes Reserve leave so many more bytes for the frames of essential entries. It replaces the previous call.
+func (a *allocator) KeepRoom(bytes int64) { a.head.kept.Store(bytes) }
+
+// spare is the room that Reserve leaves.
+func (a *allocator) spare() int64 { return a.raftSpare() + a.head.kept.Load() }
+
+func (a *allocator) raftSpare() int64 { return min(spareBytes, a.segmentBytes.Load()/8) }
 
 // noteRoomLocked stores the size of the frames that fit into one of two segments, the active or the next
 // one: so many can be stored with at most one roll, wherever their boundaries lie. It must be called after
