@@ -17,7 +17,7 @@ func (a *assembly) composeHealing() {
 	a.elector.Reachable = a.healer.Reaches
 	a.rejoiner = &cluster.Rejoiner{Member: a.member, Catalog: a.catalog, Stable: a.stable}
 	a.opener.FS, a.opener.Rejoin = health.Watch(), a.rejoiner.Rejoin
-	a.cluster.Balancer.Conditions = a.healer.Conditions
+	a.cluster.Space, a.cluster.Balancer.Conditions = a.space, a.healer.Conditions
 	least := admin.MinReplication(a.opts.MinReplication)
 	a.topics.MinReplication, a.cluster.MinReplication = least, least
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker/internal/admin"
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
+	"github.com/wasmill/wasmill/core/broker/internal/disk"
 	"github.com/wasmill/wasmill/core/broker/internal/maintenance"
 	"github.com/wasmill/wasmill/core/broker/internal/reconcile"
 	"github.com/wasmill/wasmill/core/broker/internal/remote"
@@ -40,6 +41,7 @@ type Service struct {
 	Changes    *reconcile.Proposer
 	Modules    *admin.Modules
 	Repairer   *maintenance.Repairer
+	Space      *disk.Space
 	Succession *Succession
 	Mover      *reassign.Mover
 	Elector    *reassign.Elector

@@ -24,11 +24,11 @@ func (svc *Service) addHealth(info *api.Broker) {
 	case api.DiskFull, api.DiskFailing, api.DiskStalled:
 		info.DiskProblem = problem
 	}
+	if svc.Space.Need(disk.ChangeRoom) != nil && info.DiskProblem == "" { // recycled files give way
+		info.DiskProblem = api.DiskFull
+	}
 	if free, err := svc.Member.FS.FreeBytes(svc.Member.Dir.Root()); err == nil {
 		info.DiskFreeBytes = new(int64(min(free, math.MaxInt64)))
-		if free < disk.ChangeRoom && info.DiskProblem == "" {
-			info.DiskProblem = api.DiskFull
-		}
 	}
 }
 

@@ -24,6 +24,8 @@ const (
 	MaintainRoom = 256 << 10
 	// ChangesKept is what maintenance leaves of the ballast, for changes of the metadata.
 	ChangesKept = 512 << 10
+	// recycleAbove is the free space that recycled files must leave. It is enough to renew the largest ballast.
+	recycleAbove = 32 << 20
 )
 
 // Space is the disk of the data directory, and what the broker keeps on it for later. Before it says that the disk
@@ -105,8 +107,9 @@ func (s *Space) giveUp(bytes, keep int64) int64 {
 	return freed
 }
 
-// Renew keeps space for the next time when the disk is full, if there is enough now.
+// Renew keeps space for the next time when the disk is full, if there is enough now. Recycled files give way first.
 func (s *Space) Renew() {
+	_ = s.Need(recycleAbove) // a disk with less is not full
 	free, known := s.free()
 	if !known || s.Ballast == nil {
 		return
