@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -149,8 +150,10 @@ func (a commands) logVerify() *cobra.Command {
 		Use:   "verify [DIR | TOPIC/PARTITION]...",
 		Short: "Verify the integrity of partition logs",
 		Long: `Verify the integrity of partition logs: the segment chain, every frame checksum and every record batch.
-Without arguments, all logs under --data are verified. A torn tail is an unacknowledged write left by a
-crash, and the next startup removes it. Any other fault results in exit code 1.`,
+Each replica is then opened as the broker would open it, with its snapshots and its stored term, except
+with --live. Without arguments, all logs under --data are verified. A torn tail is a write that a crash
+interrupted, and the next startup removes it. A damaged snapshot that the broker does not need is a
+warning. Any other fault results in exit code 1.`,
 		Example: "  wasmill log verify --data /var/lib/wasmill\n  wasmill log verify orders/0 --json",
 		Args:    cmdline.Args(0, -1),
 		RunE: func(cmd *cobra.Command, names []string) error {
@@ -199,6 +202,7 @@ type verified struct {
 	TornTail    *logFault  `json:"torn_tail,omitempty"`
 	Faults      []logFault `json:"faults"`
 	MoreFaults  int        `json:"more_faults,omitempty"`
+	Warnings    []logFault `json:"warnings,omitempty"`
 }
 
 type logFault struct {
@@ -211,21 +215,19 @@ type logFault struct {
 func (a commands) verifyLogs(dirs []string, f *logFlags) (err error) {
 	reports := []verified{}
 	faults := 0
+	var replicas dryRun
+	defer func() { err = errors.Join(err, replicas.Close()) }()
 	for _, dir := range dirs {
 		lock, err := f.open(dir)
 		if err != nil {
 			return err
 		}
-		var r log.Report
-		fsys, at, err := f.replayed(dir)
-		if err == nil {
-			r, err = log.Verify(fsys, at)
-		}
+		v, err := f.verify(dir, &replicas)
 		if err = errors.Join(err, lock.Close()); err != nil {
 			return err
 		}
-		reports = append(reports, reportOf(dir, r))
-		faults += len(r.Faults) + r.MoreFaults
+		reports = append(reports, v)
+		faults += len(v.Faults) + v.MoreFaults
 	}
 	err = a.Output(display.ListOf("logs", reports), func(w io.Writer) error {
 		for _, v := range reports {
@@ -238,6 +240,19 @@ func (a commands) verifyLogs(dirs []string, f *logFlags) (err error) {
 		err = exit.Hinted(fmt.Errorf("%w: %s", ErrDamaged, display.Plural(int64(faults), "fault")), "Follow the advice for each fault before you start the broker on this directory.")
 	}
 	return err
+}
+
+func (f *logFlags) verify(dir string, replicas *dryRun) (verified, error) {
+	fsys, at, err := f.replayed(dir)
+	if err != nil {
+		return verified{}, err
+	}
+	r, err := log.Verify(fsys, at)
+	v := reportOf(dir, r)
+	if err == nil && len(v.Faults) == 0 && !f.live {
+		err = replicas.check(fsys, at, &v)
+	}
+	return v, err
 }
 
 func reportOf(dir string, r log.Report) verified {
@@ -266,7 +281,7 @@ func writeVerified(w io.Writer, v verified) {
 	if t := v.TornTail; t != nil {
 		fmt.Fprintf(w, "  torn tail in %s at byte %d: %s\n    %s\n", t.File, t.Pos, t.Problem, t.Advice)
 	}
-	for _, f := range v.Faults {
+	for _, f := range slices.Concat(v.Faults, v.Warnings) {
 		fmt.Fprintf(w, "  %s at byte %d: %s\n    %s\n", f.File, f.Pos, f.Problem, f.Advice)
 	}
 	if v.MoreFaults > 0 {
