@@ -137,10 +137,11 @@ func (a *assembly) firstPass(ctx context.Context) error {
 func (a *assembly) openStores() (err error) {
 	o := a.opts
 	a.space = disk.Open(o.FS, o.DataDir, a.dir, o.RecycleBytes, a.logger)
-	if a.journal, err = datadir.OpenJournal(a.dir, o.JournalBytes, a.logger); err != nil {
+	if a.stable, err = stable.Open(o.FS, a.dir.Stable()); err != nil {
 		return err
 	}
-	if a.stable, err = stable.Open(o.FS, a.dir.Stable()); err != nil {
+	journal := reconcile.JournalOpener{ID: a.id, FS: o.FS, Dir: a.dir, Stable: a.stable, Logger: a.logger}
+	if a.journal, err = journal.Open(o.JournalBytes); err != nil {
 		return err
 	}
 	if err := a.openState(); err != nil {

@@ -18,10 +18,18 @@ func OpenJournal(d *Dir, size int64, logger *slog.Logger) (*log.Journal, error) 
 	}
 	j, err := log.OpenJournal(d.fs, d.Journal(), log.JournalOptions{Bytes: size, Guard: d.guardJournal, Logger: logger})
 	if errors.Is(err, log.ErrJournalDamaged) {
-		return nil, fmt.Errorf("%w; in a cluster, replace this broker's disk; otherwise move the file away "+
-			"and run 'wasmill log verify': after a power loss, partitions may lack records or need a restore", err)
+		return nil, fmt.Errorf("%w; move the file away and run 'wasmill log verify': after a power loss, "+
+			"partitions without another replica may lack records or need a restore", err)
 	}
 	return j, err
+}
+
+// DiscardJournal durably removes a journal that cannot be replayed.
+func DiscardJournal(d *Dir) error {
+	if err := errors.Join(d.fs.Remove(d.Journal()), d.fs.SyncDir(d.Root())); err != nil {
+		return fmt.Errorf("discard the journal: %w", err)
+	}
+	return d.guardJournal(false)
 }
 
 func (d *Dir) guardJournal(exists bool) error {
