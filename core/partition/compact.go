@@ -90,6 +90,7 @@ func (m *maintainer) Compact(o Compaction) (log.Compacted, error) {
 		done, err = m.log.ErasePurged(options)
 	}
 	if err != nil && m.life.now() == serving {
+		m.reader.noteDamage(err)
 		return done, fmt.Errorf("compact %s: %w", m.name, err)
 	}
 	return done, nil

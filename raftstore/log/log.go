@@ -65,6 +65,11 @@ type Options struct {
 	// OnRoll is called by StoreLogs, without locks, after a segment was sealed; lastIndex is its last
 	// raft index. It must not block.
 	OnRoll func(lastIndex uint64)
+	// OnDamage is called when a compacted segment that is read through OpenCompacted is damaged. It must not block.
+	OnDamage func(error)
+	// MarkAfter is how long appends must pause before the log records that its last entries are durable. From then on,
+	// Open reports damage to them instead of cutting them as a torn tail. 0 records nothing.
+	MarkAfter time.Duration
 
 	// syncBehind is how many bytes may lack a sync under FlushRelaxed; 0 is defaultSyncBehind.
 	syncBehind int64
@@ -137,6 +142,7 @@ func newLog(fsys vfs.FS, dir string, o Options) *Log {
 			o.OnFailed(err)
 		}
 	}
+	l.transfer.onDamage = o.OnDamage
 	l.inbox = inbox{files: files, headMu: &h.mu}
 	l.reader = reader{list: list, files: files}
 	l.allocator = allocator{head: h, files: files, prepared: sync.NewCond(&h.mu)}
@@ -144,6 +150,7 @@ func newLog(fsys vfs.FS, dir string, o Options) *Log {
 	l.syncer = syncer{
 		head: h, list: list, flusher: newFlusher(o.Journal, o.Observer), flush: o.Flush,
 		journaled: journaled{head: h, flusher: &l.syncer.flusher, journal: o.Journal},
+		marker:    marker{head: h, durable: &l.syncer.durable, after: o.MarkAfter},
 	}
 	l.maintenance = maintenance{
 		head: h, files: files, allocator: &l.allocator, syncer: &l.syncer, syncBehind: o.syncBehind, inline: o.inline,
@@ -175,6 +182,7 @@ func (l *Log) shutdown() error {
 		err = l.syncer.journaled.sync()
 	}
 	l.head.mu.Lock()
+	l.syncer.marker.flushLocked()
 	l.head.closed = true
 	l.syncer.journaled.closeLocked()
 	l.reader.readersClosed.Store(true)
