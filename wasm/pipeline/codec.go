@@ -158,8 +158,8 @@ func (r *run) encodeKey(i int, made *record.Record) error {
 	if err != nil {
 		return r.noteAbort(fmt.Errorf("output key: %w", err))
 	}
-	made.Key = r.out.arena.Copy(key)
-	return nil
+	made.Key, err = r.keepEncoded(key)
+	return err
 }
 
 // encode replaces the key and value of a record that the module made from record i. An unchanged value keeps its bytes.
@@ -168,6 +168,9 @@ func (r *run) encode(i int, made *record.Record, routed bool) error {
 	d := &r.out.decoding
 	if d.codec == nil {
 		return nil
+	}
+	if r.aborted != nil {
+		return r.aborted
 	}
 	if err := r.encodeKey(i, made); err != nil {
 		return err
@@ -187,6 +190,17 @@ func (r *run) encode(i int, made *record.Record, routed bool) error {
 	if err != nil {
 		return r.noteAbort(fmt.Errorf("output: %w", err))
 	}
-	made.Value = r.out.arena.Copy(value)
-	return nil
+	made.Value, err = r.keepEncoded(value)
+	return err
+}
+
+// keepEncoded copies a result of the codec and counts it at once. Default values can make the results of one call far
+// larger than the output of the module.
+func (r *run) keepEncoded(data []byte) ([]byte, error) {
+	data = r.out.arena.Copy(data)
+	if err := r.hold(); err != nil {
+		r.aborted = err
+		return nil, err
+	}
+	return data, nil
 }

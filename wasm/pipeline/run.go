@@ -75,7 +75,7 @@ type run struct {
 	in       Input
 	out      *Result
 	call     abi.Input
-	aborted  error // an *AbortError that ends the run
+	aborted  error // ends the run: an *AbortError, or a lack of memory
 
 	current *stage
 	last    bool         // current is the last stage: what it leaves goes to out.Own
