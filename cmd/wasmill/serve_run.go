@@ -194,7 +194,7 @@ func watch(tel *telemetry.Telemetry, memory *admission.Controller, b *broker.Bro
 	tel.RegisterTransactions(b.TransactionFigures)
 	tel.RegisterGroups(func() []api.Group { return b.CoordinatedGroups(context.Background()) })
 	tel.RegisterQueues(func() []api.Queue { return b.CoordinatedQueues(context.Background()) })
-	tel.RegisterMemory(memory.Usage)
+	tel.RegisterMemory(func() []admission.Usage { return append(memory.Usage(), memory.Schemas.Usage()...) })
 }
 
 // moduleWait is how long a shutdown lets calls of modules go on. One that loops would hold it up until its fuel is used up.

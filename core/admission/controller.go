@@ -54,6 +54,8 @@ type Controller struct {
 
 	// Guests bounds what requests hold while modules work on them.
 	Guests Guests
+	// Schemas bounds schema work.
+	Schemas Schemas
 }
 
 // Guests are parts of the budgets for requests that modules work on. Nobody knows how long that takes: the other half of each
@@ -119,7 +121,7 @@ func New(total int64) (*Controller, error) {
 			full: "records that wait for the disk", advice: "slow down and try again",
 		}),
 	}
-	c.Guests = c.guests()
+	c.Guests, c.Schemas = c.guests(), newSchemas(total)
 	return c, nil
 }
 
@@ -134,14 +136,16 @@ func Default() *Controller {
 
 // Usage is one budget's state.
 type Usage struct {
-	Budget       string // its name: answers, bodies, unpack or appends
+	Budget       string // its name: answers, bodies, unpack, appends or one of Schemas
 	InUse, Limit int64  // bytes
 }
 
 // Usage is the state of every budget, in the order in which requests take from them.
-func (c *Controller) Usage() []Usage {
+func (c *Controller) Usage() []Usage { return usageOf(c.Answers, c.Bodies, c.Unpack, c.Appends) }
+
+func usageOf(budgets ...*Budget) []Usage {
 	var all []Usage
-	for _, b := range []*Budget{c.Answers, c.Bodies, c.Unpack, c.Appends} {
+	for _, b := range budgets {
 		all = append(all, Usage{Budget: b.rule.name, InUse: b.InUse(), Limit: b.Limit()})
 	}
 	return all

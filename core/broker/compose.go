@@ -222,15 +222,15 @@ func (a *assembly) composeCoordination() {
 	h.Positions = &position.Validator{Reader: a.reader, Changes: a.changes, Image: a.meta.Image}
 	a.consumers, a.queues = coordination.NewGroups(h), coordination.NewQueues(h)
 	a.transactions.Connect(h, a.consumers)
-	a.schemas = coordination.NewSchemas(h)
-	a.schemaCache = &serde.Cache{Ask: a.schemas.Ask}
+	a.schemas = coordination.NewSchemas(h, &a.opts.Admission.Schemas)
+	a.schemaCache = &serde.Cache{Ask: a.schemas.Ask, Memory: &a.opts.Admission.Schemas}
 	a.loader.UseSchemas(a.schemaCache)
 }
 
 func (a *assembly) composeChecker(shares *catalog.GuestShares) {
 	a.checker = &preflight.Checker{
 		Modules: a.modules, Reader: a.reader, Image: a.meta.Image, Registry: a.schemas.Ask, Memory: shares.Part(),
-		Caller: access.Visibility{Guard: a.guard}, Limits: preflight.DefaultLimits,
+		Caller: access.Visibility{Guard: a.guard}, Limits: preflight.DefaultLimits, Schemas: &a.opts.Admission.Schemas,
 	}
 }
 

@@ -28,9 +28,14 @@ func (l *Loader) codecOf(ctx context.Context, spec Spec, s pipeline.StageSpec) (
 	if err != nil {
 		return nil, err
 	}
-	codecs := l.schemas.Codecs(serde.Stage{
+	stage := serde.Stage{
 		Redacted: builtin.Redacted(name, s.Config), KeyHash: builtin.HashesKeys(name, s.Config), Waits: spec.Place == abi.PlaceDerivation,
-	})
+	}
+	if spec.Place == abi.PlaceDerivation {
+		stateful, err := pipeline.KeepsState(metered(ctx), l.Engine, l.Modules, s.Hash)
+		stage.Stateful = stateful || err != nil // pipeline.Compile reports a module that cannot be loaded
+	}
+	codecs := l.schemas.Codecs(stage)
 	topic, usual := spec.Topic, spec.Topic+"-value"
 	return func(ctx context.Context) pipeline.Codec {
 		return codecs(ctx, cmp.Or(requirement(l.Image(), topic).Value, usual))
@@ -102,7 +107,7 @@ func (l *Loader) CheckSchemas(ctx context.Context, budget *record.Budget, topic 
 }
 
 func schemaRefusal(topic string, index int, err error) error {
-	if abort := (*pipeline.AbortError)(nil); errors.As(err, &abort) {
+	if abort := (*pipeline.AbortError)(nil); errors.As(err, &abort) && !errcode.Is(err, errcode.InvalidRecord) {
 		return abort.Err
 	}
 	return errcode.New(errcode.InvalidRecord,

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/avro"
 
 	"github.com/wasmill/wasmill/core/internal/schema/jsondoc"
+	"github.com/wasmill/wasmill/core/internal/schema/workmem"
 )
 
 type avroKind uint8
@@ -68,9 +69,12 @@ type avroField struct {
 
 type avroFormat struct{ root *avroType }
 
-func compileAvro(source Source) (*Schema, error) {
-	s, err := jsonForms(source.Text)
+func compileAvro(m *workmem.Meter, source Source) (*Schema, error) {
+	s, err := jsonForms(m, source.Text)
 	if err != nil {
+		return nil, err
+	}
+	if s.bytes, err = chargeAvro(m, source); err != nil {
 		return nil, err
 	}
 	parsed, err := parseAvro(source)
@@ -89,7 +93,7 @@ func compileAvro(source Source) (*Schema, error) {
 		}
 	}
 	markAmbiguous(b.all)
-	b.checkDefaults(source.Size())
+	s.bytes += b.checkDefaults(m, source.Size())
 	s.format, s.identity = f, b.identity
 	return s, nil
 }
@@ -195,20 +199,24 @@ func (b *avroBuilder) field(f *avro.SchemaField, namespace string) avroField {
 	return field
 }
 
-// checkDefaults adopts the unchecked defaults that are valid. A reader could not use the others.
-func (b *avroBuilder) checkDefaults(sourceBytes int) {
-	w := avroWriter{Scratch: new(Scratch), mode: defaulting, steps: 1<<16 + 16*sourceBytes}
+// checkDefaults adopts the unchecked defaults that are valid. A reader could not use the others. The result
+// is the memory that they retain.
+func (b *avroBuilder) checkDefaults(m *workmem.Meter, sourceBytes int) (kept int) {
+	w := avroWriter{Scratch: &Scratch{Meter: m}, output: unlimited(m, nil), mode: defaulting, steps: 1<<16 + 16*sourceBytes}
 	for _, d := range b.unchecked {
 		f := &d.record.fields[d.field]
 		if w.out = w.out[:0]; w.made.Parse([]byte(d.text)) != nil || w.value(f.typ, w.made.Root(), jsondoc.Value{}) != nil {
 			continue
 		}
 		f.hasDefault = true
-		text, err := (&avroFormat{f.typ}).read(nil, w.out, nil)
-		if doc := new(jsondoc.Doc); err == nil && !f.fallback.Exists() && doc.Parse(text) == nil {
-			f.fallback = doc.Root()
+		used := m.Used()
+		text, err := (&avroFormat{f.typ}).read(m, nil, w.out, nil)
+		m.Rewind(used)
+		if doc := new(jsondoc.Doc); err == nil && !f.fallback.Exists() && m.Charge(cap(text)) == nil && index(m, doc, text) == nil {
+			f.fallback, kept = doc.Root(), kept+m.Used()-used
 		}
 	}
+	return kept
 }
 
 func (b *avroBuilder) lookup(name string) *avroType {

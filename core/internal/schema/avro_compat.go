@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/wasmill/wasmill/core/internal/schema/workmem"
 )
 
 // avroPromotions lists the other types that can read a type.
@@ -15,20 +17,27 @@ var avroPromotions = map[avroKind][]avroKind{
 
 // avroComparison follows the specification's rules of schema resolution. It holds the pairs of reader and writer that
 // it has seen. The library's check is not used, because it gives nullable fields an implicit default.
-type avroComparison map[[2]*avroType]bool
+type avroComparison struct {
+	seen   map[[2]*avroType]bool
+	memory *workmem.Meter
+}
 
-func (f *avroFormat) reads(writer format) []string {
-	if err := (avroComparison{}).compare(f.root, writer.(*avroFormat).root); err != nil {
+func (f *avroFormat) reads(m *workmem.Meter, writer format) []string {
+	if err := (avroComparison{map[[2]*avroType]bool{}, m}).compare(f.root, writer.(*avroFormat).root); err != nil {
 		return []string{err.Error()}
 	}
 	return nil
 }
 
 func (c avroComparison) compare(r, w *avroType) error {
-	if c[[2]*avroType{r, w}] {
+	if c.seen[[2]*avroType{r, w}] {
 		return nil
 	}
-	c[[2]*avroType{r, w}] = true
+	c.seen[[2]*avroType{r, w}] = true
+	defer c.memory.Refund(frameBytes)
+	if err := c.memory.Charge(pairBytes + frameBytes); err != nil {
+		return err
+	}
 	switch {
 	case w.kind == avroUnion:
 		for _, branch := range w.branches {

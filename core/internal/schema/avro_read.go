@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/avro"
 
 	"github.com/wasmill/wasmill/core/internal/schema/jsondoc"
+	"github.com/wasmill/wasmill/core/internal/schema/workmem"
 )
 
 var (
@@ -22,34 +23,34 @@ var (
 
 // avroReader converts a payload to JSON. It stops at the first error, and returns zero values from then on.
 type avroReader struct {
+	output
 	in    []byte
 	at    int
 	out   []byte
-	limit int // of len(out)
 	err   error
 	index *Scratch // if set, gets a node and the span in the payload for each value
 	view  *view    // of the current value
 }
 
 func (f *avroFormat) check(w *Scratch, payload []byte) (err error) {
-	w.text, err = f.read(w.text[:0], payload, nil)
+	w.text, err = f.read(w.Meter, w.text[:0], payload, nil)
 	return err
 }
 
-func (f *avroFormat) appendJSON(dst, payload []byte) ([]byte, error) {
-	return f.read(dst, payload, nil)
+func (f *avroFormat) appendJSON(m *workmem.Meter, dst, payload []byte) ([]byte, error) {
+	return f.read(m, dst, payload, nil)
 }
 
-func (f *avroFormat) read(dst, payload []byte, index *Scratch) ([]byte, error) {
-	r := avroReader{in: payload, out: dst, limit: len(dst) + jsonLimit(payload), index: index}
+func (f *avroFormat) read(m *workmem.Meter, dst, payload []byte, index *Scratch) ([]byte, error) {
+	r := avroReader{in: payload, out: dst, output: outputFor(m, dst, payload), index: index}
 	return r.all(f.root)
 }
 
-func (f *avroFormat) appendRenamed(dst, payload []byte, renames *Renames) ([]byte, error) {
+func (f *avroFormat) appendRenamed(m *workmem.Meter, dst, payload []byte, renames *Renames) ([]byte, error) {
 	if len(renames.incomplete) > 0 {
 		return dst, ErrNeedsHistory
 	}
-	r := avroReader{in: payload, out: dst, limit: len(dst) + jsonLimit(payload), view: renames.root}
+	r := avroReader{in: payload, out: dst, output: outputFor(m, dst, payload), view: renames.root}
 	return r.all(f.root)
 }
 
@@ -60,8 +61,9 @@ func (r *avroReader) all(root *avroType) ([]byte, error) {
 	return r.out, r.err
 }
 
+// fail ignores nil.
 func (r *avroReader) fail(err error) {
-	if r.err == nil {
+	if err != nil && r.err == nil {
 		r.err, r.at = err, len(r.in)
 	}
 }
@@ -100,6 +102,8 @@ func (r *avroReader) choose(n int) (int, bool) {
 func (r *avroReader) value(t *avroType, key jsondoc.Span, depth int) {
 	node, text, payload := 0, len(r.out), r.at
 	if r.index != nil {
+		const indexBytes = growth * (jsondoc.NodeBytes + 12)
+		r.fail(r.meter.Charge(indexBytes))
 		node = len(r.index.spans)
 		r.index.spans, r.index.old.Nodes = append(r.index.spans, jsondoc.Span{}), append(r.index.old.Nodes, jsondoc.Node{})
 		r.index.choices = append(r.index.choices, 0)
@@ -124,9 +128,7 @@ func (r *avroReader) value(t *avroType, key jsondoc.Span, depth int) {
 	default:
 		r.collection(t, depth+1)
 	}
-	if len(r.out) > r.limit {
-		r.fail(errExpands)
-	}
+	r.fail(r.admit(len(r.out)))
 	if r.index != nil {
 		r.index.spans[node] = span(payload, r.at)
 		r.index.old.Nodes[node] = jsondoc.Node{Span: span(text, len(r.out)), Key: key, End: int32(len(r.index.spans))}
@@ -177,14 +179,18 @@ func (r *avroReader) text() []byte {
 	if !utf8.Valid(s) {
 		r.fail(errUTF8)
 	}
-	r.out = jsondoc.AppendString(r.out, s)
+	if r.fail(admitString(&r.output, len(r.out), s)); r.err == nil {
+		r.out = jsondoc.AppendString(r.out, s)
+	}
 	return s
 }
 
 func (r *avroReader) bytes(t *avroType, b []byte) {
 	switch {
 	case t.precision == 0:
-		r.out = jsondoc.AppendBytes(r.out, b)
+		if r.fail(r.admit(len(r.out) + len(b)/3*4)); r.err == nil {
+			r.out = jsondoc.AppendBytes(r.out, b)
+		}
 	case len(b) > maxDecimalDigits/2:
 		r.fail(errRange)
 	default:

@@ -35,6 +35,7 @@ const (
 // avroWriter converts JSON to a payload. Values whose JSON is unchanged are copied from the original.
 type avroWriter struct {
 	*Scratch
+	output
 	mode     writeMode
 	original []byte
 	out      []byte
@@ -42,24 +43,31 @@ type avroWriter struct {
 }
 
 func (f *avroFormat) encode(s *Scratch, dst, text, original []byte) (_ []byte, err error) {
-	if err := s.made.Parse(text); err != nil {
+	if err := index(s.Meter, &s.made, text); err != nil {
 		return nil, err
 	}
 	s.spans, s.choices, s.old.Nodes, s.fields = s.spans[:0], s.choices[:0], s.old.Nodes[:0], s.fields[:0]
-	if s.text, err = f.read(s.text[:0], original, s); err != nil {
+	if s.text, err = f.read(s.Meter, s.text[:0], original, s); err != nil {
 		return nil, err
 	}
 	s.old.Text = s.text
-	w := avroWriter{Scratch: s, original: original, out: dst}
+	perValue := pairingBytes
+	if f.root.ambiguous {
+		perValue += tracingBytes
+	}
+	if err := s.Meter.Charge(perValue*max(len(s.made.Nodes), len(s.old.Nodes)) + len(text)); err != nil {
+		return nil, err
+	}
+	w := avroWriter{Scratch: s, output: unlimited(s.Meter, dst), original: original, out: dst}
 	return w.write(f, text, s.old.Root())
 }
 
 func (f *avroFormat) create(s *Scratch, dst, text []byte) ([]byte, error) {
-	if err := s.made.Parse(text); err != nil {
+	if err := index(s.Meter, &s.made, text); err != nil {
 		return nil, err
 	}
 	s.fields = s.fields[:0]
-	w := avroWriter{Scratch: s, mode: creating, out: dst}
+	w := avroWriter{Scratch: s, output: unlimited(s.Meter, dst), mode: creating, out: dst}
 	return w.write(f, text, jsondoc.Value{})
 }
 
@@ -77,6 +85,10 @@ func (w *avroWriter) bytesOf(old jsondoc.Value) []byte {
 }
 
 func (w *avroWriter) value(t *avroType, v, old jsondoc.Value) error {
+	if err := w.admit(len(w.out)); err != nil { // default values can make the payload much larger than its JSON
+		w.steps = -1
+		return err
+	}
 	switch {
 	case v.Same(old):
 		w.out = append(w.out, w.bytesOf(old)...)

@@ -11,10 +11,13 @@ import (
 // EncodeDigest appends a value of the same type as original, in which every string is digest and every number is zero.
 // Nothing that could be personal data remains, and different digests give different values.
 func (s *Schema) EncodeDigest(w *Scratch, dst, digest, original []byte) ([]byte, error) {
-	text, err := s.AppendJSON(nil, original)
+	text, err := s.AppendJSONWithin(w.Meter, nil, original)
 	var doc jsondoc.Doc
 	if err == nil {
-		err = doc.Parse(text)
+		err = index(w.Meter, &doc, text)
+	}
+	if err == nil {
+		err = w.Meter.Charge(growth * (len(text) + len(doc.Nodes)*len(digest)))
 	}
 	if err != nil {
 		return dst, err
@@ -27,7 +30,7 @@ func (s *Schema) EncodeDigest(w *Scratch, dst, digest, original []byte) ([]byte,
 		return dst, errors.New("it has no string that can hold the hash")
 	}
 	if f, ok := s.format.(*protoFormat); ok {
-		if m, _, err := f.parse(original[headerSize:]); err != nil || hasUnknown(m) {
+		if m, _, err := f.parse(w.Meter, original[headerSize:]); err != nil || hasUnknown(m) {
 			return dst, errors.New("it has fields that its schema does not declare")
 		}
 	}

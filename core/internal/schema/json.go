@@ -1,7 +1,7 @@
 package schema
 
 import (
-	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -12,6 +12,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/santhosh-tekuri/jsonschema/v6"
+
+	"github.com/wasmill/wasmill/core/internal/schema/workmem"
 )
 
 // rootURL names the schema itself. Nothing is ever loaded from an address.
@@ -20,106 +22,125 @@ const rootURL = "schema:///wasmill-schema.json"
 type jsonFormat struct {
 	source     Source
 	root       *jsonschema.Schema // to look at, not to validate with
-	validators sync.Pool          // of *validator
+	patterns   patternSet
+	bytes      int       // that root retains, without patterns
+	validators sync.Pool // of *validator
 }
 
-// validator is a compiled schema that counts the work of one validation, which can be exponential.
-type validator struct {
-	root  *jsonschema.Schema
-	all   []*jsonschema.Schema
-	steps int // left
-}
-
-func compileJSON(source Source) (*Schema, error) {
-	s, err := jsonForms(source.Text)
+func compileJSON(m *workmem.Meter, source Source) (*Schema, error) {
+	s, err := jsonForms(m, source.Text)
 	if err != nil {
 		return nil, err
 	}
-	v, err := newValidator(source)
+	f := &jsonFormat{source: source, patterns: patternSet{byText: map[string]*pattern{}}}
+	graph, err := f.compile(m)
 	if err != nil && s.Text[0] == '{' {
 		return nil, unusable{err}
 	} else if err != nil {
 		return nil, err
 	}
 	acyclic := map[*jsonschema.Schema]bool{}
-	for _, sub := range v.all {
+	for _, sub := range graph.all {
 		if !isAcyclic(sub, acyclic) {
 			return nil, unusable{fmt.Errorf("%.255s refers to itself without descending into the value; remove the cycle",
 				shortLocation(sub.Location))}
 		}
 	}
-	f := &jsonFormat{source: source, root: v.root}
-	f.validators.Put(v)
-	s.format, s.identity = f, []byte(s.Normalized)
+	f.root, f.bytes, f.patterns.sealed = graph.root, graph.bytes, true
+	s.format, s.identity, s.bytes = f, []byte(s.Normalized), f.bytes+f.patterns.kept
 	return s, nil
 }
 
-// importLoader resolves $ref and $schema to references only.
-type importLoader []Import
-
-func (l importLoader) Load(url string) (any, error) {
-	var best *Import
-	for i := range l {
-		name := strings.TrimPrefix(l[i].Name, "./")
-		if (url == name || strings.HasSuffix(url, "/"+name)) && (best == nil || len(l[i].Name) >= len(best.Name)) {
-			best = &l[i]
-		}
-	}
-	if best == nil {
-		return nil, errors.New("it is not a reference of the schema; register it and list it in references")
-	}
-	return jsonschema.UnmarshalJSON(strings.NewReader(best.Text))
+// jsonGraph is the result of one compilation.
+type jsonGraph struct {
+	root  subschema
+	all   []subschema // that have keywords, except those that are only a $ref of draft 7 or earlier
+	bytes int         // that it retains, without patterns
 }
 
-func newValidator(source Source) (*validator, error) {
+// compile makes a new graph on each call. All graphs share f.patterns.
+func (f *jsonFormat) compile(m *workmem.Meter) (*jsonGraph, error) {
 	const maxSubschemas = 10_000 // with references, of which one can be loaded under many addresses
-	v, c := new(validator), jsonschema.NewCompiler()
+	g, c, loader := new(jsonGraph), jsonschema.NewCompiler(), &importLoader{imports: f.source.Imports, memory: m}
 	c.DefaultDraft(jsonschema.Draft7)
-	c.UseLoader(importLoader(source.Imports))
+	c.UseLoader(loader)
+	c.UseRegexpEngine(func(text string) (jsonschema.Regexp, error) { return f.patterns.add(m, text) })
 	c.AssertVocabs()
 	c.RegisterVocabulary(&jsonschema.Vocabulary{ // it has no keywords, but is shown every subschema
 		URL: "schema:///subschemas",
 		Compile: func(ctx *jsonschema.CompilerContext, _ map[string]any) (jsonschema.SchemaExt, error) {
-			if v.all = append(v.all, ctx.Enqueue(nil)); len(v.all) > maxSubschemas {
+			if g.all = append(g.all, ctx.Enqueue(nil)); len(g.all) > maxSubschemas {
 				return nil, fmt.Errorf("it has more than %d subschemas; simplify it", maxSubschemas)
 			}
 			return nil, nil
 		},
 	})
-	doc, err := jsonschema.UnmarshalJSON(strings.NewReader(source.Text))
+	doc, err := loader.parse(rootURL, f.source.Text)
 	if err == nil {
 		err = c.AddResource(rootURL, doc)
 	}
 	if err == nil {
-		v.root, err = c.Compile(rootURL)
+		g.root, err = c.Compile(rootURL)
+	}
+	if err != nil {
+		return nil, abridged(err)
+	}
+	g.bytes = loader.kept
+	return g, nil
+}
+
+// abridged shortens the list of a schema's violations of its metaschema, which can have one for each value.
+func abridged(err error) error {
+	left := 32
+	var prune func(e *jsonschema.ValidationError)
+	prune = func(e *jsonschema.ValidationError) {
+		for i, cause := range e.Causes {
+			if left--; left < 0 {
+				e.Causes = e.Causes[:i]
+				return
+			}
+			prune(cause)
+		}
+	}
+	if invalid, ok := errors.AsType[*jsonschema.SchemaValidationError](err); ok {
+		if violations, ok := errors.AsType[*jsonschema.ValidationError](invalid.Err); ok {
+			prune(violations)
+		}
+	}
+	return fmt.Errorf("%.4000s", err.Error()) // a stored schema keeps its flaw, and the error has parts of the document
+}
+
+// importLoader resolves $ref and $schema to references only.
+type importLoader struct {
+	imports []Import
+	memory  *workmem.Meter
+	kept    int // see documentCost
+}
+
+func (l *importLoader) Load(url string) (any, error) {
+	var best *Import
+	for i, candidate := range l.imports {
+		name := strings.TrimPrefix(candidate.Name, "./")
+		if (url == name || strings.HasSuffix(url, "/"+name)) && (best == nil || len(candidate.Name) >= len(best.Name)) {
+			best = &l.imports[i]
+		}
+	}
+	if best == nil {
+		return nil, errors.New("it is not a reference of the schema; register it and list it in references")
+	}
+	return l.parse(url, best.Text)
+}
+
+func (l *importLoader) parse(url, text string) (any, error) {
+	cost, err := costOfDocument(l.memory, url, text)
+	if err == nil {
+		err = l.memory.Charge(cost.kept + cost.transient)
 	}
 	if err != nil {
 		return nil, err
 	}
-	for _, s := range v.all {
-		v.meter(s)
-	}
-	return v, nil
-}
-
-// meter charges each use of a subschema. The format check is the library's only hook that precedes the applicators.
-func (v *validator) meter(s *jsonschema.Schema) {
-	cost, own := 1+len(s.AllOf)+len(s.AnyOf)+len(s.OneOf), jsonschema.Format{Validate: func(any) error { return nil }}
-	if s.Format != nil {
-		own = *s.Format
-	}
-	s.Format = &jsonschema.Format{Name: own.Name, Validate: func(value any) error {
-		switch children := value.(type) {
-		case []any:
-			v.steps -= len(children)
-		case map[string]any:
-			v.steps -= len(children)
-		}
-		if v.steps -= cost; v.steps < 0 {
-			panic(errAmbiguous) // validate recovers; an error would only fail one branch
-		}
-		return own.Validate(value)
-	}}
+	l.kept += cost.kept
+	return jsonschema.UnmarshalJSON(strings.NewReader(text))
 }
 
 // isAcyclic reports whether no chain of subschemas that apply to the same value returns to its start.
@@ -128,62 +149,60 @@ func isAcyclic(s *jsonschema.Schema, known map[*jsonschema.Schema]bool) bool {
 		return acyclic || !seen
 	}
 	known[s] = false
-	inPlace := slices.Concat(s.AllOf, s.AnyOf, s.OneOf, slices.Collect(maps.Values(s.DependentSchemas)),
-		[]*jsonschema.Schema{s.Ref, s.RecursiveRef, s.Not, s.If, s.Then, s.Else})
-	known[s] = !slices.ContainsFunc(inPlace, func(sub *jsonschema.Schema) bool { return !isAcyclic(sub, known) })
+	known[s] = !slices.ContainsFunc(inPlace(s), func(sub *jsonschema.Schema) bool { return !isAcyclic(sub, known) })
 	return known[s]
+}
+
+// inPlace returns subschemas that s applies to its own value. Some may be nil.
+func inPlace(s subschema) []subschema {
+	return slices.Concat(s.AllOf, s.AnyOf, s.OneOf, slices.Collect(maps.Values(s.DependentSchemas)),
+		[]subschema{s.Ref, s.RecursiveRef, s.Not, s.If, s.Then, s.Else})
 }
 
 func shortLocation(url string) string { return strings.TrimPrefix(url, rootURL) }
 
 func (f *jsonFormat) check(w *Scratch, payload []byte) error {
-	if err := w.made.Parse(payload); err != nil {
+	if err := index(w.Meter, &w.made, payload); err != nil {
 		return err
 	}
-	value, err := jsonschema.UnmarshalJSON(bytes.NewReader(payload))
-	if err != nil || !utf8.Valid(payload) {
+	if !json.Valid(payload) || !utf8.Valid(payload) {
 		return errNotJSON
+	}
+	// A validator counts as memory of the validation that uses it. The garbage collector takes idle ones from the pool.
+	if err := w.Meter.Charge(treeCost(w.made.Root()) + validatorFactor*f.bytes + f.patterns.largest); err != nil {
+		return err
 	}
 	v, ok := f.validators.Get().(*validator)
 	if !ok {
-		if v, err = newValidator(f.source); err != nil {
+		used := w.Meter.Used()
+		w.Meter.Refund(f.bytes) // compile charges it again
+		graph, err := f.compile(w.Meter)
+		if w.Meter.Rewind(used); err != nil {
 			return err
 		}
+		v = newValidator(graph)
 	}
 	defer f.validators.Put(v)
-	v.steps = min(2_000_000, 20_000+200*len(w.made.Nodes))
-	return v.validate(value)
-}
-
-func (v *validator) validate(value any) (err error) {
-	defer func() {
-		if recover() != nil {
-			err = errAmbiguous
-		}
-	}()
-	var invalid *jsonschema.ValidationError
-	if err = v.root.Validate(value); !errors.As(err, &invalid) {
-		return err
-	}
-	for len(invalid.Causes) > 0 {
-		invalid = invalid.Causes[0]
-	}
-	// The library's message would quote the value.
-	keyword := append([]string{shortLocation(invalid.SchemaURL)}, invalid.ErrorKind.KeywordPath()...)
-	return fmt.Errorf("it violates %.255s of the schema", strings.Join(keyword, "/"))
+	return v.validate(w.Meter, w.made.Root().Tree(), len(w.made.Nodes))
 }
 
 var errNotJSON = errors.New("it is not valid JSON")
 
-func (f *jsonFormat) appendJSON(dst, payload []byte) ([]byte, error) {
+func (f *jsonFormat) appendJSON(m *workmem.Meter, dst, payload []byte) ([]byte, error) {
 	if !json.Valid(payload) || !utf8.Valid(payload) {
 		return dst, errNotJSON
+	}
+	if err := m.Charge(len(payload)); err != nil {
+		return dst, err
 	}
 	return append(dst, payload...), nil
 }
 
 func (f *jsonFormat) encode(w *Scratch, dst, text, _ []byte) ([]byte, error) {
-	return append(dst, text...), f.check(w, text)
+	if err := cmp.Or(w.Meter.Charge(len(text)), f.check(w, text)); err != nil {
+		return dst, err
+	}
+	return append(dst, text...), nil
 }
 
 func (f *jsonFormat) create(_ *Scratch, dst, text []byte) ([]byte, error) {

@@ -8,6 +8,8 @@ import (
 	"slices"
 
 	"github.com/santhosh-tekuri/jsonschema/v6"
+
+	"github.com/wasmill/wasmill/core/internal/schema/workmem"
 )
 
 type subschema = *jsonschema.Schema
@@ -19,6 +21,7 @@ type jsonComparison struct {
 	results map[[2]subschema]string // empty: compatible, or being compared
 	order   [][2]subschema          // keys of results
 	steps   int                     // left
+	memory  *workmem.Meter
 }
 
 var (
@@ -26,9 +29,11 @@ var (
 	nothing  = &jsonschema.Schema{Bool: new(false)}
 )
 
-func (f *jsonFormat) reads(writer format) []string {
-	c := jsonComparison{results: map[[2]subschema]string{}, steps: 1_000_000}
-	reason := c.compare(f.root, writer.(*jsonFormat).root)
+func (f *jsonFormat) reads(m *workmem.Meter, writer format) []string {
+	c := jsonComparison{results: map[[2]subschema]string{}, steps: 1_000_000, memory: m}
+	other := writer.(*jsonFormat)
+	c.charge(max(f.patterns.largest, other.patterns.largest))
+	reason := c.compare(f.root, other.root)
 	if c.steps < 0 {
 		reason = "the schemas are too complex to compare"
 	}
@@ -36,6 +41,16 @@ func (f *jsonFormat) reads(writer format) []string {
 		return []string{reason}
 	}
 	return nil
+}
+
+// pairBytes is the memory of one pair in a comparison.
+const pairBytes = 96
+
+// charge ends the comparison if there is no memory.
+func (c *jsonComparison) charge(bytes int) {
+	if c.memory.Charge(bytes) != nil {
+		c.steps = -1
+	}
 }
 
 func isNothing(s subschema) bool { return s.Bool != nil && !*s.Bool }
@@ -55,11 +70,15 @@ func (c *jsonComparison) compare(r, w subschema) string {
 	}
 	c.results[pair], c.order = "", append(c.order, pair)
 	mark := len(c.order)
+	frame := frameBytes + growth*16*(len(r.Properties)+len(w.Properties)+len(w.PatternProperties))
+	c.charge(pairBytes + frame)
 	reason := c.split(r, w)
-	if reason != "" { // later results may have assumed that this pair is compatible
+	c.memory.Refund(frame)
+	if c.charge(len(reason)); reason != "" { // later results may have assumed that this pair is compatible
 		for _, later := range c.order[mark:] {
 			if c.results[later] == "" {
 				delete(c.results, later)
+				c.memory.Refund(pairBytes)
 			}
 		}
 		c.results[pair], c.order = reason, c.order[:mark]

@@ -3,6 +3,8 @@ package schema
 import (
 	"fmt"
 	"strings"
+
+	"github.com/wasmill/wasmill/core/internal/schema/workmem"
 )
 
 // unusable wraps the error of a schema that is well-formed, so that another registry may hold it, but that this
@@ -17,13 +19,13 @@ type opaqueFormat struct {
 	err      error
 }
 
-func opaque(source Source, flaw error) (*Schema, error) {
+func opaque(m *workmem.Meter, source Source, flaw error) (*Schema, error) {
 	s := &Schema{Text: source.Text, Normalized: source.Text, Serialized: source.Text}
 	if source.Language() == Protobuf {
 		s.identity = []byte(protoWords(source.Text))
 	} else {
 		var err error
-		if s, err = jsonForms(source.Text); err != nil {
+		if s, err = jsonForms(m, source.Text); err != nil {
 			return nil, err
 		}
 		s.identity = []byte(s.Normalized)
@@ -44,13 +46,13 @@ func (s *Schema) Unusable() error {
 
 func (f *opaqueFormat) check(*Scratch, []byte) error { return f.err }
 
-func (f *opaqueFormat) appendJSON(dst, payload []byte) ([]byte, error) {
+func (f *opaqueFormat) appendJSON(m *workmem.Meter, dst, payload []byte) ([]byte, error) {
 	if f.language == JSON {
-		return new(jsonFormat).appendJSON(dst, payload)
+		return new(jsonFormat).appendJSON(m, dst, payload)
 	}
 	return dst, f.err
 }
 
 func (f *opaqueFormat) encode(_ *Scratch, _, _, _ []byte) ([]byte, error) { return nil, f.err }
 func (f *opaqueFormat) create(_ *Scratch, _, _ []byte) ([]byte, error)    { return nil, f.err }
-func (f *opaqueFormat) reads(format) []string                             { return []string{f.err.Error()} }
+func (f *opaqueFormat) reads(*workmem.Meter, format) []string             { return []string{f.err.Error()} }

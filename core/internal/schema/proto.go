@@ -11,6 +11,8 @@ import (
 	"google.golang.org/protobuf/reflect/protodesc"
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/types/descriptorpb"
+
+	"github.com/wasmill/wasmill/core/internal/schema/workmem"
 )
 
 // rootFile names the schema itself among the files that it imports.
@@ -27,10 +29,14 @@ type protoFormat struct {
 }
 
 // compileProto accepts the text of a .proto file, or its descriptor in base64, which librdkafka's clients send.
-func compileProto(source Source) (*Schema, error) {
+func compileProto(m *workmem.Meter, source Source) (*Schema, error) {
 	registered := source.Text
 	if source.Registered != "" {
 		registered = source.Registered
+	}
+	kept, err := chargeProto(m, registered, source.Imports)
+	if err != nil {
+		return nil, err
 	}
 	linked, err := linkProto(registered, source.Imports)
 	if err != nil {
@@ -44,6 +50,7 @@ func compileProto(source Source) (*Schema, error) {
 	f := &protoFormat{file: linked.file, extensions: extensionsOf(linked.file), unordered: registered == unordered}
 	f.indexing, f.mixed = indexingOf(registered, linked, f.unordered), isMixed(linked.file.Messages())
 	s := &Schema{Text: source.Text, Registered: source.Registered, Flaw: linked.flaw, format: f, identity: []byte(unordered)}
+	s.bytes = kept
 	if err := f.describe(s, linked); err != nil {
 		return nil, err
 	}

@@ -4,6 +4,8 @@ import (
 	"fmt"
 
 	"google.golang.org/protobuf/reflect/protoreflect"
+
+	"github.com/wasmill/wasmill/core/internal/schema/workmem"
 )
 
 // maxReasons bounds a list of incompatibilities.
@@ -23,7 +25,8 @@ type protoComparison struct {
 	seen map[protoreflect.FullName]bool
 }
 
-func (f *protoFormat) reads(writer format) []string {
+// reads charges nothing, because it takes less memory than the compilation of the writer.
+func (f *protoFormat) reads(_ *workmem.Meter, writer format) []string {
 	old, c := writer.(*protoFormat).file, protoComparison{seen: map[protoreflect.FullName]bool{}}
 	if f.file.Package() != old.Package() {
 		return []string{fmt.Sprintf("package %.255q cannot read package %.255q", f.file.Package(), old.Package())}

@@ -15,6 +15,7 @@ import (
 	"google.golang.org/protobuf/types/dynamicpb"
 
 	"github.com/wasmill/wasmill/core/internal/schema/jsondoc"
+	"github.com/wasmill/wasmill/core/internal/schema/workmem"
 )
 
 const (
@@ -24,28 +25,33 @@ const (
 )
 
 // parse returns the message of a payload, and the bytes that precede it.
-func (f *protoFormat) parse(payload []byte) (m *dynamicpb.Message, indexes []byte, err error) {
-	return f.parseWith(payload, false)
+func (f *protoFormat) parse(memory *workmem.Meter, payload []byte) (m *dynamicpb.Message, indexes []byte, err error) {
+	return f.parseWith(memory, payload, false)
 }
 
 // parseWith is parse. With strict, it never guesses which kind of serializer numbered the messages.
-func (f *protoFormat) parseWith(payload []byte, strict bool) (m *dynamicpb.Message, indexes []byte, err error) {
+func (f *protoFormat) parseWith(
+	memory *workmem.Meter, payload []byte, strict bool,
+) (m *dynamicpb.Message, indexes []byte, err error) {
 	var one [1]protoreflect.MessageDescriptor
 	candidates, body, err := f.messagesOf(one[:0], payload)
 	if err != nil {
 		return nil, nil, err
 	}
 	if len(candidates) == 1 {
-		m, err = f.unmarshal(candidates[0], body)
+		m, err = f.unmarshal(memory, candidates[0], body)
 	} else {
-		m, err = f.choose(candidates, body, strict)
+		m, err = f.choose(memory, candidates, body, strict)
 	}
 	return m, payload[:len(payload)-len(body)], err
 }
 
-func (f *protoFormat) unmarshal(descriptor protoreflect.MessageDescriptor, body []byte) (*dynamicpb.Message, error) {
+func (f *protoFormat) unmarshal(memory *workmem.Meter, descriptor protoreflect.MessageDescriptor, body []byte) (*dynamicpb.Message, error) {
 	if len(body) > maxProtoFields && f.countFields(descriptor, body, 0) > maxProtoFields {
 		return nil, fmt.Errorf("it has more than %d fields", maxProtoFields)
+	}
+	if err := memory.Charge(f.messageCost(descriptor, body)); err != nil {
+		return nil, err
 	}
 	m := dynamicpb.NewMessage(descriptor)
 	return m, proto.UnmarshalOptions{RecursionLimit: maxProtoDepth, Resolver: &f.extensions.types}.Unmarshal(body, m)
@@ -53,14 +59,16 @@ func (f *protoFormat) unmarshal(descriptor protoreflect.MessageDescriptor, body 
 
 // choose returns the message of the type that body fits best. The order of the candidates breaks a tie, unless the
 // producer's order is unknown: a wrong guess would hide fields from a redaction.
-func (f *protoFormat) choose(candidates []protoreflect.MessageDescriptor, body []byte, strict bool) (*dynamicpb.Message, error) {
+func (f *protoFormat) choose(
+	memory *workmem.Meter, candidates []protoreflect.MessageDescriptor, body []byte, strict bool,
+) (*dynamicpb.Message, error) {
 	var best *dynamicpb.Message
 	var bestText []byte
 	var failure error
 	exact, tied := false, false
 	for _, descriptor := range candidates {
-		m, err := f.unmarshal(descriptor, body)
-		p := protoPrinter{extensions: f.extensions, limit: jsonLimit(body)}
+		m, err := f.unmarshal(memory, descriptor, body)
+		p := protoPrinter{extensions: f.extensions, output: outputFor(memory, nil, body)}
 		if err == nil {
 			err = p.message(m)
 		}
@@ -125,32 +133,32 @@ func (f *protoFormat) countFields(message protoreflect.MessageDescriptor, b []by
 	return count
 }
 
-func (f *protoFormat) check(_ *Scratch, payload []byte) error {
-	if _, _, err := f.parse(payload); !errors.Is(err, ErrUnclearIndex) { // a value that fits several types is valid
+func (f *protoFormat) check(w *Scratch, payload []byte) error {
+	if _, _, err := f.parse(w.Meter, payload); !errors.Is(err, ErrUnclearIndex) { // a value that fits several types is valid
 		return err
 	}
 	return nil
 }
 
-func (f *protoFormat) appendJSON(dst, payload []byte) ([]byte, error) {
-	m, _, err := f.parse(payload)
+func (f *protoFormat) appendJSON(memory *workmem.Meter, dst, payload []byte) ([]byte, error) {
+	m, _, err := f.parse(memory, payload)
 	if err != nil {
 		return dst, err
 	}
-	p := protoPrinter{extensions: f.extensions, out: dst, limit: len(dst) + jsonLimit(payload)}
+	p := protoPrinter{extensions: f.extensions, out: dst, output: outputFor(memory, dst, payload)}
 	err = p.message(m)
 	return p.out, err
 }
 
-func (f *protoFormat) appendRenamed(dst, payload []byte, renames *Renames) ([]byte, error) {
-	m, _, err := f.parseWith(payload, true)
+func (f *protoFormat) appendRenamed(memory *workmem.Meter, dst, payload []byte, renames *Renames) ([]byte, error) {
+	m, _, err := f.parseWith(memory, payload, true)
 	if err != nil {
 		return dst, err
 	}
 	if renames.incomplete[protoObject{m.Descriptor(), f.extensions}] {
 		return dst, ErrNeedsHistory
 	}
-	p := protoPrinter{extensions: f.extensions, out: dst, limit: len(dst) + jsonLimit(payload), view: renames.root}
+	p := protoPrinter{extensions: f.extensions, out: dst, output: outputFor(memory, dst, payload), view: renames.root}
 	err = p.message(m)
 	return p.out, err
 }
@@ -158,9 +166,9 @@ func (f *protoFormat) appendRenamed(dst, payload []byte, renames *Renames) ([]by
 // protoPrinter writes JSON. Unlike protojson, it writes 64-bit integers as numbers, so that conditions can compare
 // them, treats well-known types as ordinary messages, and is deterministic.
 type protoPrinter struct {
+	output
 	extensions *protoExtensions
 	out        []byte
-	limit      int
 	view       *view // of the current value
 }
 
@@ -251,6 +259,9 @@ func (p *protoPrinter) entries(fd protoreflect.FieldDescriptor, v protoreflect.V
 		if !utf8.ValidString(key.String()) {
 			return errUTF8
 		}
+		if err := admitString(&p.output, len(p.out), key.String()); err != nil {
+			return err
+		}
 		p.separate()
 		p.out = append(jsondoc.AppendString(p.out, key.String()), ':')
 		if err := p.single(fd.MapValue(), v.Map().Get(key)); err != nil {
@@ -276,12 +287,16 @@ func (p *protoPrinter) single(fd protoreflect.FieldDescriptor, v protoreflect.Va
 	case float64:
 		p.out = jsondoc.AppendFloat(p.out, x, 64)
 	case []byte:
-		p.out = jsondoc.AppendBytes(p.out, x)
+		if err = p.admit(len(p.out) + len(x)/3*4); err == nil {
+			p.out = jsondoc.AppendBytes(p.out, x)
+		}
 	case string:
 		if !utf8.ValidString(x) {
 			return errUTF8
 		}
-		p.out = jsondoc.AppendString(p.out, x)
+		if err = admitString(&p.output, len(p.out), x); err == nil {
+			p.out = jsondoc.AppendString(p.out, x)
+		}
 	case protoreflect.EnumNumber:
 		if known := fd.Enum().Values().ByNumber(x); known != nil {
 			p.out = jsondoc.AppendString(p.out, string(known.Name()))
@@ -289,8 +304,8 @@ func (p *protoPrinter) single(fd protoreflect.FieldDescriptor, v protoreflect.Va
 			p.out = strconv.AppendInt(p.out, int64(x), 10)
 		}
 	}
-	if err == nil && len(p.out) > p.limit {
-		return errExpands
+	if err != nil {
+		return err
 	}
-	return err
+	return p.admit(len(p.out))
 }

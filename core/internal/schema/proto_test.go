@@ -243,11 +243,11 @@ func TestInfiniteDefaultsSurvivePrinting(t *testing.T) {
 func TestARedactionDoesNotGuessTheNumbering(t *testing.T) {
 	mail, _ := ParsePath("mail")
 	renames := compiled(t, Protobuf, eventsProto(tags, signup, login)).Renames([]Path{mail}, []History{})
-	if text, err := renames.AppendJSON(nil, framed(nested(1))); !errors.Is(err, errEitherIndex) {
+	if text, err := renames.AppendJSON(nil, nil, framed(nested(1))); !errors.Is(err, errEitherIndex) {
 		t.Errorf("got %s, %v", text, err)
 	}
 	renames = compiled(t, Protobuf, eventsProto(signup, login, tags)).Renames([]Path{mail}, []History{})
-	if text, err := renames.AppendJSON(nil, framed(nested(1))); string(text) != asLogin {
+	if text, err := renames.AppendJSON(nil, nil, framed(nested(1))); string(text) != asLogin {
 		t.Errorf("got %s, %v", text, err)
 	}
 }

@@ -1,6 +1,7 @@
 package schema
 
 import (
+	"bytes"
 	"errors"
 	"iter"
 	"slices"
@@ -10,26 +11,30 @@ import (
 	"google.golang.org/protobuf/types/dynamicpb"
 
 	"github.com/wasmill/wasmill/core/internal/schema/jsondoc"
+	"github.com/wasmill/wasmill/core/internal/schema/workmem"
 )
 
 // encode applies the differences between two JSON forms to the original message, which keeps its unknown fields.
 func (f *protoFormat) encode(w *Scratch, dst, text, original []byte) ([]byte, error) {
-	if err := w.made.Parse(text); err != nil {
+	if err := index(w.Meter, &w.made, text); err != nil {
 		return nil, err
 	}
-	m, indexes, err := f.parse(original)
+	m, indexes, err := f.parse(w.Meter, original)
 	if err != nil {
 		return nil, err
 	}
-	p := protoPrinter{extensions: f.extensions, out: w.text[:0], limit: jsonLimit(original)}
+	p := protoPrinter{extensions: f.extensions, out: w.text[:0], output: outputFor(w.Meter, nil, original)}
 	if err := p.message(m); err != nil {
 		return nil, err
 	}
 	w.text = p.out
-	if err := w.old.Parse(w.text); err != nil {
+	if err := index(w.Meter, &w.old, w.text); err != nil {
 		return nil, err
 	}
-	if err := (protoEditor{f.extensions}).updateMessage(m, w.made.Root(), w.old.Root()); err != nil {
+	if err := w.Meter.Charge(pairingBytes*max(len(w.made.Nodes), len(w.old.Nodes)) + 2*(len(text)+len(original))); err != nil {
+		return nil, err
+	}
+	if err := (protoEditor{f.extensions, w.Meter}).updateMessage(m, w.made.Root(), w.old.Root()); err != nil {
 		return nil, err
 	}
 	out, err := proto.MarshalOptions{Deterministic: true}.MarshalAppend(append(dst, indexes...), m)
@@ -45,18 +50,21 @@ func (f *protoFormat) create(w *Scratch, dst, text []byte) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := w.made.Parse(text); err != nil {
+	if err := index(w.Meter, &w.made, text); err != nil {
 		return nil, err
 	}
 	m := dynamicpb.NewMessage(found[0])
-	if err := (protoEditor{f.extensions}).updateMessage(m, w.made.Root(), jsondoc.Value{}); err != nil {
+	if err := (protoEditor{f.extensions, w.Meter}).updateMessage(m, w.made.Root(), jsondoc.Value{}); err != nil {
 		return nil, err
 	}
 	return proto.MarshalOptions{Deterministic: true}.MarshalAppend(append(dst, first...), m)
 }
 
 // protoEditor changes messages to match their JSON.
-type protoEditor struct{ extensions *protoExtensions }
+type protoEditor struct {
+	extensions *protoExtensions
+	memory     *workmem.Meter
+}
 
 func (e protoEditor) updateMessage(m protoreflect.Message, v, old jsondoc.Value) error {
 	if !v.Is('{') {
@@ -113,6 +121,13 @@ func (e protoEditor) updateField(m protoreflect.Message, fd protoreflect.FieldDe
 func (e protoEditor) fillList(fd protoreflect.FieldDescriptor, list, was protoreflect.List, v, old jsondoc.Value) error {
 	if !v.Is('[') {
 		return typeError("list")
+	}
+	if fd.Message() != nil && old.Exists() {
+		tracing := tracingBytes * max(v.Count(), old.Count())
+		defer e.memory.Refund(tracing)
+		if err := e.memory.Charge(tracing); err != nil {
+			return err
+		}
 	}
 	for element, origin := range elementPairs(fd, was, v, old) {
 		var previous protoreflect.Value
@@ -186,7 +201,18 @@ func (e protoEditor) protoValue(
 	if v.Same(old) {
 		return previous, nil
 	}
+	if err := e.memory.Charge(protoElementBytes); err != nil {
+		return empty, err
+	}
 	if fd.Message() != nil {
+		copied := 0 // each level copies the levels below it
+		if old.Exists() {
+			copied = old.Count()*protoFieldBytes + bytes.Count(old.Raw(), []byte{'{'})*protoMessageBytes + len(old.Raw())
+		}
+		defer e.memory.Refund(copied)
+		if err := e.memory.Charge(protoMessageBytes + copied); err != nil {
+			return empty, err
+		}
 		if old.Exists() {
 			proto.Merge(empty.Message().Interface(), previous.Message().Interface())
 		}

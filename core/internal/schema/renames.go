@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/wasmill/wasmill/core/internal/schema/jsondoc"
+	"github.com/wasmill/wasmill/core/internal/schema/workmem"
 )
 
 // History is the versions of a subject around the schema of a value, in ascending order.
@@ -61,7 +62,7 @@ func (e *RenameError) Error() string { return e.reason }
 
 // renamingFormat is a format whose fields have an identity beyond their names.
 type renamingFormat interface {
-	appendRenamed(dst, payload []byte, renames *Renames) ([]byte, error)
+	appendRenamed(m *workmem.Meter, dst, payload []byte, renames *Renames) ([]byte, error)
 }
 
 // Renames finds the fields of s that paths stand for. With nil histories, it uses only the aliases of s.
@@ -284,21 +285,24 @@ func (r *Renames) claim(m match) bool {
 	return true
 }
 
-// AppendJSON is Schema.AppendJSON with the names that the paths use.
-func (r *Renames) AppendJSON(dst, value []byte) ([]byte, error) {
+// AppendJSON is Schema.AppendJSONWithin with the names that the paths use.
+func (r *Renames) AppendJSON(m *workmem.Meter, dst, value []byte) ([]byte, error) {
 	if r.err != nil {
 		return dst, r.err
 	}
 	if f, ok := r.schema.format.(renamingFormat); ok {
-		return f.appendRenamed(dst, value[headerSize:], r)
+		return f.appendRenamed(m, dst, value[headerSize:], r)
 	}
-	return r.schema.AppendJSON(dst, value)
+	return r.schema.AppendJSONWithin(m, dst, value)
 }
 
 // Encode is Schema.Encode for text that was made from the result of AppendJSON.
 func (r *Renames) Encode(w *Scratch, dst, text, original []byte) ([]byte, error) {
 	if r.marked == nil {
 		return r.schema.Encode(w, dst, text, original)
+	}
+	if err := w.Meter.Charge(growth * len(text)); err != nil {
+		return dst, err
 	}
 	w.restored = w.restored[:0]
 	for at := bytes.IndexByte(text, '\t'); at >= 0; at = bytes.IndexByte(text, '\t') {

@@ -40,7 +40,7 @@ func (c renameCase) check(t *testing.T, language Type, prefix string) {
 		t.Fatalf("%s: %v", c.name, err)
 	}
 	renames := writer.Renames(paths, []History{h})
-	text, err := renames.AppendJSON(nil, value)
+	text, err := renames.AppendJSON(nil, nil, value)
 	if err != nil {
 		if c.want == "" || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s: %v", c.name, err)

@@ -14,6 +14,7 @@ import (
 	"strings"
 
 	"github.com/wasmill/wasmill/core/internal/schema/jsondoc"
+	"github.com/wasmill/wasmill/core/internal/schema/workmem"
 )
 
 // headerSize is the size of a zero byte and a big-endian schema id, which precede the payload of a value.
@@ -33,12 +34,12 @@ func ID(value []byte) (int, error) {
 // format is the part of a schema that depends on its language. Payloads have no header.
 type format interface {
 	check(w *Scratch, payload []byte) error
-	appendJSON(dst, payload []byte) ([]byte, error)
+	appendJSON(m *workmem.Meter, dst, payload []byte) ([]byte, error)
 	encode(w *Scratch, dst, text, original []byte) ([]byte, error)
 	// create is encode without an original.
 	create(w *Scratch, dst, text []byte) ([]byte, error)
 	// reads lists why data that was written with a schema of the same language cannot be read.
-	reads(writer format) []string
+	reads(m *workmem.Meter, writer format) []string
 	// roots returns the objects that a value, or its elements, can be.
 	roots() []object
 }
@@ -63,10 +64,14 @@ type Schema struct {
 	language Type
 	format   format
 	identity []byte // hashed into Fingerprint
+	bytes    int
 }
 
 // Scratch is reusable memory for conversions. It is not safe for concurrent use.
 type Scratch struct {
+	// Meter is charged for the conversions. It may be nil.
+	Meter *workmem.Meter
+
 	made, old jsondoc.Doc
 	text      []byte
 	restored  []byte // see Renames.Encode
@@ -77,7 +82,7 @@ type Scratch struct {
 
 // Size is roughly the memory that w holds.
 func (w *Scratch) Size() int {
-	return cap(w.text) + cap(w.restored) + 32*(cap(w.made.Nodes)+cap(w.old.Nodes))
+	return cap(w.text) + cap(w.restored) + jsondoc.NodeBytes*(cap(w.made.Nodes)+cap(w.old.Nodes)) + 12*cap(w.spans) + 16*cap(w.fields)
 }
 
 // Compile parses and validates a schema.
@@ -90,24 +95,41 @@ func Compile(source Source) (*Schema, error) {
 }
 
 // CompileStored is Compile for a schema that a registry already holds. It accepts any that is well-formed.
-func CompileStored(source Source) (s *Schema, err error) {
+func CompileStored(source Source) (*Schema, error) { return CompileWithin(nil, source) }
+
+// CompileWithin is CompileStored that charges m. The Size of the result remains charged.
+func CompileWithin(m *workmem.Meter, source Source) (*Schema, error) {
+	const baseBytes, formsBytes = 4 << 10, 8
+	used := m.Used()
+	if err := m.Charge(formsBytes * source.Size()); err != nil {
+		return nil, err
+	}
+	s, err := compile(m, source)
+	if m.Rewind(used); err != nil {
+		return nil, err
+	}
+	s.bytes += baseBytes + source.Size() + len(s.Text) + len(s.Normalized) + len(s.Serialized)
+	return s, m.Charge(s.bytes)
+}
+
+func compile(m *workmem.Meter, source Source) (s *Schema, err error) {
 	defer func() {
 		if p := recover(); p != nil { // three parsers see untrusted text
 			s, err = nil, fmt.Errorf("it cannot be parsed: %v", p)
 		}
 	}()
-	compile := map[Type]func(Source) (*Schema, error){Avro: compileAvro, Protobuf: compileProto, JSON: compileJSON}
+	compilers := map[Type]func(*workmem.Meter, Source) (*Schema, error){Avro: compileAvro, Protobuf: compileProto, JSON: compileJSON}
 	switch {
-	case compile[source.Language()] == nil:
+	case compilers[source.Language()] == nil:
 		return nil, fmt.Errorf("unknown schema type %.32q; use AVRO, PROTOBUF or JSON", source.Type)
 	case strings.TrimSpace(source.Text) == "":
 		return nil, errors.New("it is empty; send the text of the schema")
 	case len(source.Text) > MaxTextBytes:
 		return nil, errTextTooLarge
 	}
-	s, err = compile[source.Language()](source)
+	s, err = compilers[source.Language()](m, source)
 	if u, ok := errors.AsType[unusable](err); ok {
-		s, err = opaque(source, u.error)
+		s, err = opaque(m, source, u.error)
 	}
 	if err != nil {
 		return nil, err
@@ -140,15 +162,22 @@ var errTextTooLarge = fmt.Errorf("it is larger than %d bytes; split it with refe
 // Language returns the language of the schema.
 func (s *Schema) Language() Type { return s.language }
 
+// Size estimates the memory that the schema retains.
+func (s *Schema) Size() int { return s.bytes }
+
 // Reads lists the reasons why s cannot read all data that was written with another schema.
-func (s *Schema) Reads(writer *Schema) []string {
+func (s *Schema) Reads(writer *Schema) []string { return s.ReadsWithin(nil, writer) }
+
+// ReadsWithin is Reads that charges m.
+func (s *Schema) ReadsWithin(m *workmem.Meter, writer *Schema) []string {
+	defer m.Rewind(m.Used())
 	if s.language != writer.language {
 		return []string{fmt.Sprintf("a %s schema cannot read %s data", s.language, writer.language)}
 	}
 	if f, ok := writer.format.(*opaqueFormat); ok {
-		return f.reads(s.format)
+		return f.reads(m, s.format)
 	}
-	return s.format.reads(writer.format)
+	return s.format.reads(m, writer.format)
 }
 
 // Check returns why a value is not an instance of the schema. The value must have an ID.
@@ -156,7 +185,12 @@ func (s *Schema) Check(w *Scratch, value []byte) error { return s.format.check(w
 
 // AppendJSON appends a value as JSON. The value must have an ID.
 func (s *Schema) AppendJSON(dst, value []byte) ([]byte, error) {
-	return s.format.appendJSON(dst, value[headerSize:])
+	return s.AppendJSONWithin(nil, dst, value)
+}
+
+// AppendJSONWithin is AppendJSON that charges m.
+func (s *Schema) AppendJSONWithin(m *workmem.Meter, dst, value []byte) ([]byte, error) {
+	return s.format.appendJSON(m, dst, value[headerSize:])
 }
 
 // Encode appends the value for text, which is the JSON of original after a change. The parts that did not change keep
@@ -183,10 +217,11 @@ func jsonLimit(payload []byte) int { return min(16<<20, 64<<10+256*len(payload))
 var errExpands = errors.New("its JSON form is too large")
 
 // jsonForms returns a schema that is written in JSON without white space, and also with sorted attributes.
-func jsonForms(text string) (*Schema, error) {
+func jsonForms(m *workmem.Meter, text string) (*Schema, error) {
 	const maxObjects = 10_000 // the time to compile is not linear
 	var doc jsondoc.Doc
-	if err := doc.Parse([]byte(text)); err != nil {
+	defer m.Rewind(m.Used())
+	if err := index(m, &doc, []byte(text)); err != nil {
 		return nil, err
 	}
 	objects := 0
@@ -197,6 +232,9 @@ func jsonForms(text string) (*Schema, error) {
 	}
 	if objects > maxObjects {
 		return nil, fmt.Errorf("it has more than %d definitions and fields; simplify it", maxObjects)
+	}
+	if err := m.Charge(2 * treeCost(doc.Root())); err != nil { // the encoder sorts copies of the members
+		return nil, err
 	}
 	var compact, sorted bytes.Buffer
 	var tree any
@@ -224,7 +262,7 @@ func (e *fieldError) Unwrap() error { return e.err }
 func inField(name string, err error) error {
 	var inner *fieldError
 	if errors.As(err, &inner) {
-		return &fieldError{name + "." + inner.path, inner.err}
+		return &fieldError{fmt.Sprintf("%.255s", name+"."+inner.path), inner.err}
 	}
 	return &fieldError{name, err}
 }

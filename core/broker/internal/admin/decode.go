@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/internal/schema"
 	"github.com/wasmill/wasmill/core/internal/schema/serde"
 	"github.com/wasmill/wasmill/wasm/pipeline"
@@ -43,7 +44,7 @@ func Decode(
 		}
 		text, err := session.Decode(nil, value)
 		abort, aborted := errors.AsType[*pipeline.AbortError](err)
-		if aborted && !errors.Is(err, schema.ErrUnclearIndex) { // the registry is unavailable
+		if aborted && !errcode.Is(err, errcode.InvalidRecord) { // the registry is unavailable, or the budgets are full
 			return nil, abort.Err
 		}
 		if err != nil {

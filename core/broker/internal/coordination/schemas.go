@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 
+	"github.com/wasmill/wasmill/core/admission"
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
 	"github.com/wasmill/wasmill/core/broker/internal/remote"
@@ -16,15 +17,16 @@ import (
 // Schemas sends requests to the schema registry, whichever broker leads it.
 type Schemas struct {
 	coordinators[*registry.Registry, registry.Request, registry.Answer]
+	memory *admission.Schemas
 }
 
 // NewSchemas creates the registry's coordinator and registers it with h.
-func NewSchemas(h *Host) *Schemas {
-	svc := new(Schemas)
+func NewSchemas(h *Host, memory *admission.Schemas) *Schemas {
+	svc := &Schemas{memory: memory}
 	svc.topic = catalog.SchemasTopic
 	svc.start = func(p *partition.Partition, _ *slog.Logger) *registry.Registry {
 		r := registry.New(p)
-		r.Recoveries = h.Recoveries
+		r.Recoveries, r.Memory = h.Recoveries, memory
 		return r
 	}
 	svc.question = func(r *registry.Request) remote.Question {
@@ -44,7 +46,7 @@ func (svc *Schemas) Ask(ctx context.Context, r *registry.Request) (*registry.Ans
 		t, err = svc.find(ctx)
 	}
 	if errcode.Is(err, errcode.UnknownTopicOrPartition) && svc.Meta.Image().Topic(svc.topic) == nil {
-		answer, failed := registry.ServeEmpty(ctx, r)
+		answer, failed := registry.ServeEmpty(ctx, svc.memory, r)
 		if failed != nil || answer.Refusal != nil || !r.Op.Changes() {
 			return answer, failed
 		}

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/wasmill/wasmill/core/admission"
 	"github.com/wasmill/wasmill/core/broker/internal/admin"
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
 	"github.com/wasmill/wasmill/core/broker/internal/fetch"
@@ -45,7 +46,8 @@ type Checker struct {
 	Reader   *fetch.Reader
 	Image    func() *metadata.Image
 	Registry func(context.Context, *registry.Request) (*registry.Answer, error)
-	Memory   *catalog.Guests // for samples
+	Memory   *catalog.Guests    // for samples
+	Schemas  *admission.Schemas // for compiling schemas
 	Caller   Caller
 	Limits   Limits
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/wasmill/wasmill/core/internal/schema"
 	"github.com/wasmill/wasmill/core/internal/schema/registry"
+	"github.com/wasmill/wasmill/core/internal/schema/workmem"
 	"github.com/wasmill/wasmill/core/record"
 )
 
@@ -97,8 +98,11 @@ func (s *schemas) compile(ctx context.Context, id int) *schema.Schema {
 	if answer == nil || answer.Source == nil {
 		return nil
 	}
-	compiled, err := schema.CompileStored(*answer.Source)
-	if err != nil {
+	var compiled *schema.Schema // nil after an error
+	m := workmem.Meter{Budgets: s.Schemas, Slow: true}
+	if err := m.Run(ctx, func() { compiled, _ = schema.CompileWithin(&m, *answer.Source) }); err != nil {
+		s.failed = true
+		s.gaps.add("could not compare the stages with schema %d: %v", id, err)
 		return nil
 	}
 	return compiled

@@ -29,6 +29,21 @@ func AppendString[T string | []byte](dst []byte, s T) []byte {
 	return append(append(dst, s[from:]...), '"')
 }
 
+// StringSize is the number of bytes that AppendString appends.
+func StringSize[T string | []byte](s T) int {
+	size := len(s) + len(`""`)
+	for i := range len(s) {
+		switch c := s[i]; {
+		case c >= ' ' && c != '"' && c != '\\':
+		case c >= ' ' || c == '\b' || c == '\t' || c == '\n' || c == '\f' || c == '\r':
+			size++
+		default:
+			size += len(`\u0000`) - 1
+		}
+	}
+	return size
+}
+
 // AppendBytes appends a string in base64.
 func AppendBytes(dst, b []byte) []byte {
 	return append(base64.StdEncoding.AppendEncode(append(dst, '"'), b), '"')

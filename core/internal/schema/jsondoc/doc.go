@@ -24,6 +24,14 @@ type Node struct {
 	End int32 // index of the first node that is not a descendant
 }
 
+// NodeBytes is the size of a Node.
+const NodeBytes = 20
+
+// MaxValues bounds the number of values in a text.
+func MaxValues(text []byte) int {
+	return 1 + bytes.Count(text, []byte{','}) + bytes.Count(text, []byte{'['}) + bytes.Count(text, []byte{'{'})
+}
+
 // Doc is an indexed text. It can be reused.
 type Doc struct {
 	Text  []byte

@@ -9,6 +9,7 @@ import (
 	"math/big"
 	"slices"
 	"strconv"
+	"strings"
 	"unicode/utf8"
 )
 
@@ -30,6 +31,11 @@ func (v Value) Raw() []byte {
 // Is reports whether the text begins with c, such as '{', '[' or the 'n' of null.
 func (v Value) Is(c byte) bool { return v.doc != nil && v.doc.Text[v.doc.Nodes[v.Index].From] == c }
 
+// IsNumber reports whether v is a number.
+func (v Value) IsNumber() bool {
+	return v.Is('-') || v.Exists() && v.Raw()[0] >= '0' && v.Raw()[0] <= '9'
+}
+
 // Same reports whether old exists and has the same text.
 func (v Value) Same(old Value) bool { return old.Exists() && bytes.Equal(v.Raw(), old.Raw()) }
 
@@ -49,6 +55,14 @@ func (v Value) Len() (n int) {
 		n++
 	}
 	return n
+}
+
+// Count is the number of values in v, including itself.
+func (v Value) Count() int {
+	if v.doc == nil {
+		return 0
+	}
+	return int(v.doc.Nodes[v.Index].End - v.Index)
 }
 
 // RawKey returns the name of a member as it is written, with its quotes.
@@ -119,6 +133,43 @@ func (v Value) Float(bits int) (float64, bool) {
 	}
 	f, err := strconv.ParseFloat(string(v.Raw()), bits)
 	return f, err == nil
+}
+
+// Tree returns what a json.Decoder with UseNumber makes of v, which must be valid JSON in UTF-8.
+func (v Value) Tree() any { return v.tree(string(v.doc.Text)) }
+
+// tree takes numbers and plain strings from a copy of the document's text.
+func (v Value) tree(text string) any {
+	span := v.doc.Nodes[v.Index].Span
+	switch text[span.From] {
+	case '{':
+		members := make(map[string]any, v.Len())
+		for child := range v.Children {
+			members[v.doc.content(text, v.doc.Nodes[child.Index].Key)] = child.tree(text)
+		}
+		return members
+	case '[':
+		elements := make([]any, 0, v.Len())
+		for child := range v.Children {
+			elements = append(elements, child.tree(text))
+		}
+		return elements
+	case '"':
+		return v.doc.content(text, span)
+	case 't', 'f':
+		return v.Is('t')
+	case 'n':
+		return nil
+	}
+	return json.Number(text[span.From:span.To])
+}
+
+func (d *Doc) content(text string, quoted Span) string {
+	if plain := text[quoted.From+1 : quoted.To-1]; !strings.Contains(plain, `\`) {
+		return plain
+	}
+	unescaped, _ := unquote(d.Text[quoted.From:quoted.To])
+	return string(unescaped)
 }
 
 // Origin is the child of an earlier version that a child corresponds to.

@@ -28,7 +28,7 @@ func (q *query) submitted() (*submission, error) {
 		}
 		d.References[i].Version = v.Version
 	}
-	compiled, err := q.s.compile(storedSchema{Definition: d})
+	compiled, err := q.compile(storedSchema{Definition: d})
 	if err != nil {
 		return nil, err
 	}
@@ -41,7 +41,7 @@ func (q *query) submitted() (*submission, error) {
 	}
 	if s.stored.Shape = compiled.Shape; q.Normalize && !schema.IsDescriptor(compiled.Registered) {
 		s.stored.Registered = ""
-		s.Schema, err = q.s.compile(s.stored) // its message indexes can differ
+		s.Schema, err = q.compile(s.stored) // its message indexes can differ
 	}
 	return s, err
 }
@@ -67,7 +67,8 @@ func (q *query) likeness(s *submission, id int) (_ schema.Likeness, restores boo
 	if err := q.ctx.Err(); err != nil {
 		return schema.Different, false, timedOut(err)
 	}
-	compiled, err := q.s.compile(stored)
+	defer q.meter.Rewind(q.meter.Used())
+	compiled, err := q.compile(stored)
 	switch {
 	case err != nil:
 		return schema.Different, false, err

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/wasmill/wasmill/core/internal/schema"
+	"github.com/wasmill/wasmill/core/internal/schema/workmem"
 )
 
 // query is a request that is evaluated against one state.
@@ -13,6 +14,7 @@ type query struct {
 	*Request
 	s      *state
 	ctx    context.Context
+	meter  workmem.Meter
 	answer Answer
 	// recoveries is the result of Registry.Recoveries, for a change.
 	recoveries int
@@ -70,7 +72,7 @@ func (q *query) definition(id int) (schema.Definition, error) {
 	if !q.Serialized || d.Type != schema.Protobuf {
 		return d, nil
 	}
-	compiled, err := q.s.compile(q.s.schemas[id])
+	compiled, err := q.compile(q.s.schemas[id])
 	if err == nil {
 		d.Text = compiled.Serialized
 	}
@@ -163,16 +165,18 @@ func (q *query) incompatibilities(compiled *schema.Schema, versions []Version) (
 	if level == "NONE" {
 		return nil, nil
 	}
+	used := q.meter.Used()
 	for _, v := range slices.Backward(versions) {
-		old, err := q.s.compile(q.s.schemas[v.ID])
+		q.meter.Rewind(used) // the previous version is garbage
+		old, err := q.compile(q.s.schemas[v.ID])
 		if err != nil {
 			return nil, err
 		}
 		if level != "FORWARD" {
-			reasons = explain(reasons, "the new schema cannot read version %d: %s", v, compiled.Reads(old))
+			reasons = explain(reasons, "the new schema cannot read version %d: %s", v, compiled.ReadsWithin(&q.meter, old))
 		}
 		if level != "BACKWARD" {
-			reasons = explain(reasons, "version %d cannot read the new schema: %s", v, old.Reads(compiled))
+			reasons = explain(reasons, "version %d cannot read the new schema: %s", v, old.ReadsWithin(&q.meter, compiled))
 		}
 		if len(reasons) > 0 || !transitive {
 			break

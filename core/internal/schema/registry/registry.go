@@ -10,6 +10,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"github.com/wasmill/wasmill/core/admission"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/internal/schema"
 	"github.com/wasmill/wasmill/core/statelog"
@@ -25,10 +26,12 @@ const (
 type Registry struct {
 	// Recoveries, unless nil, returns metadata.Lineage.Recoveries. Set it before the first request.
 	Recoveries func() int
+	// Memory bounds compilations and compatibility checks. Nil means no limit. Set it before the first request.
+	Memory *admission.Schemas
 
 	log       *statelog.Log[*change]
 	state     atomic.Pointer[state]
-	compiling chan struct{} // bounds the memory of reads that compile schemas
+	compiling chan struct{} // bounds the reads that compile schemas
 }
 
 type change struct {
@@ -63,7 +66,7 @@ func (r *Registry) carryOut(waiting []*change, write func([]statelog.Record) err
 		if c.s = r.state.Load(); r.Recoveries != nil {
 			c.recoveries = r.Recoveries()
 		}
-		records, err := changes[c.Op](&c.query)
+		records, err := c.evaluate(r.Memory)
 		if c.err = err; err != nil {
 			continue
 		}
@@ -107,17 +110,16 @@ func (r *Registry) Serve(ctx context.Context, request *Request) (*Answer, error)
 		r.compiling <- struct{}{}
 		defer func() { <-r.compiling }()
 	}
-	return c.finish(reads[request.Op](&c.query))
+	_, err := c.evaluate(r.Memory)
+	return c.finish(err)
 }
 
 // ServeEmpty answers a request from a registry that has never been written to. It stores nothing.
-func ServeEmpty(ctx context.Context, request *Request) (*Answer, error) {
+func ServeEmpty(ctx context.Context, memory *admission.Schemas, request *Request) (*Answer, error) {
 	q := &query{Request: request, s: newState(), ctx: ctx}
 	err := request.Check()
-	if err == nil && request.Op.Changes() {
-		_, err = changes[request.Op](q)
-	} else if err == nil {
-		err = reads[request.Op](q)
+	if err == nil {
+		_, err = q.evaluate(memory)
 	}
 	return q.finish(err)
 }

@@ -228,14 +228,3 @@ func (s *state) source(stored storedSchema) (schema.Source, error) {
 	source.Registered = stored.Registered
 	return source, err
 }
-
-func (s *state) compile(stored storedSchema) (compiled *schema.Schema, err error) {
-	source, err := s.source(stored)
-	if err == nil {
-		compiled, err = schema.CompileStored(source)
-	}
-	if err != nil {
-		return nil, Refuse(InvalidSchema, "Invalid schema: %v", err)
-	}
-	return compiled, nil
-}

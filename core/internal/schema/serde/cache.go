@@ -2,16 +2,21 @@
 package serde
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"math"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/singleflight"
 
+	"github.com/wasmill/wasmill/core/admission"
+	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/internal/schema"
 	"github.com/wasmill/wasmill/core/internal/schema/registry"
+	"github.com/wasmill/wasmill/core/internal/schema/workmem"
 )
 
 const (
@@ -19,64 +24,136 @@ const (
 	maxAge = 5 * time.Second
 	// refreshWait is how long one request waits for the registry before it uses what is cached.
 	refreshWait = time.Second
-	// maxCachedBytes bounds the source text of the cached schemas.
-	maxCachedBytes = 16 << 20
-	minEntryBytes  = 2 << 10
 )
 
 // Cache holds compiled schemas by id. It is safe for concurrent use.
 type Cache struct {
 	// Ask sends a request to the registry. It must be set before the first use.
 	Ask func(context.Context, *registry.Request) (*registry.Answer, error)
+	// Memory bounds the cache and its sessions. Nil means no limit.
+	Memory *admission.Schemas
 
 	compiling singleflight.Group
 
-	mu      sync.Mutex // guards entries and bytes
+	mu      sync.Mutex // guards the fields below
 	entries map[int]*entry
-	bytes   int
+	bytes   int // of entries
+	live    int // of the schemas that have users
 }
 
 type entry struct {
-	*schema.Schema
+	*compilation
 	fingerprint string
 	subjects    map[string]bool // that have it in a version that is not deleted
-	renames     *renamesCache
 	bytes       int
 	checked     atomic.Pointer[time.Time]
 }
 
-// cached returns nil for an id that is not in the cache.
+// compilation is shared by the successive entries of one schema.
+type compilation struct {
+	*schema.Schema
+	renames renamesCache
+	users   int // the cache and sessions; guarded by Cache.mu
+}
+
+// limit bounds the cached schemas, and separately those that sessions still use after their eviction.
+func (c *Cache) limit() int {
+	if c.Memory == nil {
+		return math.MaxInt
+	}
+	return int(min(c.Memory.CacheBytes, math.MaxInt))
+}
+
+// cached returns nil for an id that is not in the cache. The caller must release any other result.
 func (c *Cache) cached(id int) *entry {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.entries[id]
+	e := c.entries[id]
+	if e != nil {
+		c.retainLocked(e)
+	}
+	return e
 }
 
-// store replaces an entry, or removes it if e is nil.
-func (c *Cache) store(id int, e *entry) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if old := c.entries[id]; old != nil {
-		c.bytes -= old.bytes
-		delete(c.entries, id)
+func (c *Cache) retainLocked(e *entry) {
+	if e.users++; e.users == 1 {
+		c.live += e.Size()
 	}
+}
+
+func (c *Cache) releaseLocked(e *entry) {
+	if e.users--; e.users == 0 {
+		c.live -= e.Size()
+	}
+}
+
+// release ends a use of an entry, which may be nil.
+func (c *Cache) release(e *entry) {
 	if e == nil {
 		return
 	}
-	for other, evicted := range c.entries { // in random order
-		if c.bytes+e.bytes <= maxCachedBytes {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.releaseLocked(e)
+}
+
+// store replaces an entry, or removes it if e is nil. The caller must release e.
+func (c *Cache) store(id int, e *entry) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.evictLocked(id)
+	if e == nil {
+		return
+	}
+	for other := range c.entries { // in random order
+		if c.bytes+e.bytes <= c.limit() {
 			break
 		}
-		c.bytes -= evicted.bytes
-		delete(c.entries, other)
+		c.evictLocked(other)
 	}
 	if c.entries == nil {
 		c.entries = map[int]*entry{}
 	}
 	c.entries[id], c.bytes = e, c.bytes+e.bytes
+	c.retainLocked(e) // for the cache
+	c.retainLocked(e) // for the caller
 }
 
-// get returns a cached schema, or nil. One caller at a time refreshes an old one.
+func (c *Cache) evictLocked(id int) {
+	if e := c.entries[id]; e != nil {
+		c.bytes -= e.bytes
+		delete(c.entries, id)
+		c.releaseLocked(e)
+	}
+}
+
+// admit refuses another compilation while sessions use too many schemas that have been evicted.
+func (c *Cache) admit() error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.live-c.bytes <= c.limit() {
+		return nil
+	}
+	return errcode.New(errcode.Overloaded, "the schemas in use exceed the cache of %d bytes; retry, or raise the broker's "+
+		"--memory-limit or --max-in-flight-bytes", c.limit()).With("retry_after_ms", 1000)
+}
+
+func (c *Cache) compile(ctx context.Context, source *schema.Source) (*compilation, error) {
+	var compiled *schema.Schema
+	var err error
+	m := workmem.Meter{Budgets: c.Memory}
+	lack := m.Run(ctx, func() {
+		if err = c.admit(); err == nil {
+			compiled, err = schema.CompileWithin(&m, *source)
+		}
+	})
+	if err := cmp.Or(lack, err); err != nil {
+		return nil, err
+	}
+	return &compilation{Schema: compiled}, nil
+}
+
+// get returns a cached schema, or nil. The caller must release it. One caller at a time refreshes an old one.
 func (c *Cache) get(ctx context.Context, id int) *entry {
 	e := c.cached(id)
 	if e == nil {
@@ -86,13 +163,15 @@ func (c *Cache) get(ctx context.Context, id int) *entry {
 		ctx, cancel := context.WithTimeout(ctx, refreshWait)
 		defer cancel()
 		if fresh, _, err := c.fetch(ctx, id); err == nil {
+			c.release(e)
 			return fresh
 		}
 	}
 	return e
 }
 
-// fetch asks the registry for a schema, which is nil if it does not exist. No id is higher than lastID.
+// fetch asks the registry for a schema, which is nil if it does not exist. The caller must release it. No id is
+// higher than lastID.
 func (c *Cache) fetch(ctx context.Context, id int) (_ *entry, lastID int, err error) {
 	answer, err := c.Ask(ctx, &registry.Request{Op: registry.GetID, ID: id})
 	switch {
@@ -104,23 +183,26 @@ func (c *Cache) fetch(ctx context.Context, id int) (_ *entry, lastID int, err er
 	case answer.Refusal != nil:
 		return nil, 0, answer.Refusal
 	}
-	e := &entry{fingerprint: answer.Fingerprint, subjects: map[string]bool{}, bytes: minEntryBytes + answer.Source.Size()}
+	e := &entry{fingerprint: answer.Fingerprint, subjects: map[string]bool{}}
 	e.checked.Store(new(time.Now()))
 	for _, v := range answer.Versions {
 		e.subjects[v.Subject] = e.subjects[v.Subject] || !v.Deleted
-		e.bytes += len(v.Subject)
+		e.bytes += 64 + len(v.Subject)
 	}
-	if old := c.cached(id); old != nil && old.fingerprint == e.fingerprint {
-		e.Schema, e.renames = old.Schema, old.renames
+	old := c.cached(id)
+	defer c.release(old)
+	if old != nil && old.fingerprint == e.fingerprint {
+		e.compilation = old.compilation
 	} else {
 		compiled, err, _ := c.compiling.Do(fmt.Sprint(id, e.fingerprint), func() (any, error) {
-			return schema.CompileStored(*answer.Source)
+			return c.compile(ctx, answer.Source)
 		})
 		if err != nil {
 			return nil, 0, fmt.Errorf("compile: %w", err)
 		}
-		e.Schema, e.renames = compiled.(*schema.Schema), new(renamesCache)
+		e.compilation = compiled.(*compilation)
 	}
+	e.bytes += e.Size()
 	c.store(id, e)
 	return e, answer.LastID, nil
 }

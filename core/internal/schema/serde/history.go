@@ -60,10 +60,12 @@ func (c *stageCodec) renamesOf(value []byte) (*schema.Renames, int, error) {
 	if err != nil {
 		return nil, id, err
 	}
-	cache, key := c.known[id].renames, renamesKey{paths: c.key.paths}
+	cache, key := &c.known[id].renames, renamesKey{paths: c.key.paths}
 	cached := cache.get(key)
 	if cached.Renames == nil {
-		cached.Renames = compiled.Renames(c.Redacted, nil)
+		if cached.Renames, err = c.search(compiled, nil, compiled.Size()); err != nil {
+			return nil, id, lackOfMemory(err)
+		}
 		cache.put(key, cached)
 	}
 	c.renames[id] = cached.Renames
@@ -116,6 +118,7 @@ func (s *Session) relatedVersions(id int, own []int) ([][]int, error) {
 	if e == nil {
 		return all, err
 	}
+	defer s.cache.release(e)
 	for _, subject := range slices.Sorted(maps.Keys(e.subjects)) {
 		ids, _, err := s.versionsOf(subject)
 		if err != nil {
@@ -127,7 +130,13 @@ func (s *Session) relatedVersions(id int, own []int) ([][]int, error) {
 }
 
 func (c *stageCodec) findRenames(compiled *schema.Schema, id int, subjects [][]int) (_ *schema.Renames, err error) {
-	histories := make([]schema.History, len(subjects))
+	histories, bytes := make([]schema.History, len(subjects)), compiled.Size()
+	var versions []*entry
+	defer func() {
+		for _, e := range versions {
+			c.cache.release(e)
+		}
+	}()
 	for i, ids := range subjects {
 		side := &histories[i].Before
 		for _, other := range ids {
@@ -142,9 +151,19 @@ func (c *stageCodec) findRenames(compiled *schema.Schema, id int, subjects [][]i
 				}
 			}
 			if e != nil {
-				*side = append(*side, e.Schema)
+				*side, versions, bytes = append(*side, e.Schema), append(versions, e), bytes+e.Size()
 			}
 		}
 	}
-	return compiled.Renames(c.Redacted, histories), nil
+	return c.search(compiled, histories, bytes)
+}
+
+// search finds renames in schemas of a total size. It lists their fields, which take a part of that size again.
+func (c *stageCodec) search(compiled *schema.Schema, histories []schema.History, bytes int) (renames *schema.Renames, err error) {
+	err = c.meter.Run(c.ctx, func() {
+		if c.meter.Charge(bytes/4) == nil {
+			renames = compiled.Renames(c.Redacted, histories)
+		}
+	})
+	return renames, err
 }

@@ -9,14 +9,18 @@ import (
 
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/internal/schema"
+	"github.com/wasmill/wasmill/core/internal/schema/workmem"
 	"github.com/wasmill/wasmill/core/record"
 	"github.com/wasmill/wasmill/wasm/pipeline"
 )
 
-// Session works on the records of one request or run, and asks the registry at most once for each id. It implements
+// Session works on the records of one request or run, and asks the registry once for each id that fits. It implements
 // pipeline.Codec. An error is the fault of a record, unless it is a *pipeline.AbortError: then the registry is
-// unavailable. It is not safe for concurrent use.
+// unavailable, or the broker lacks memory. It is not safe for concurrent use.
 type Session struct {
+	meter   workmem.Meter
+	decoded decodedMemory
+	pinned  int // memory of the schemas in known
 	ctx     context.Context
 	cache   *Cache
 	known   map[int]found
@@ -40,17 +44,39 @@ var sessions = sync.Pool{New: func() any {
 func (c *Cache) Begin(ctx context.Context) *Session {
 	s := sessions.Get().(*Session)
 	s.ctx, s.cache, s.lastID = ctx, c, math.MaxInt32
+	if c != nil {
+		s.meter.Budgets = c.Memory
+	}
 	return s
 }
 
 // Close ends the session.
 func (s *Session) Close() {
-	const maxPooledBytes = 1 << 20
-	clear(s.known)
 	clear(s.renames)
-	s.ctx, s.cache, s.stage = nil, nil, stageCodec{}
-	if s.scratch.Size()+cap(s.encoded) <= maxPooledBytes {
-		sessions.Put(s)
+	s.forget()
+	s.decoded.release()
+	*s = Session{known: s.known, renames: s.renames, scratch: s.scratch, encoded: s.encoded}
+	sessions.Put(s)
+}
+
+// remember takes over the caller's use of an entry.
+func (s *Session) remember(id int, f found) {
+	if old := s.known[id].entry; old != nil {
+		s.pinned -= old.Size()
+		s.cache.release(old)
+	}
+	if s.known[id] = f; f.entry != nil {
+		s.pinned += f.Size()
+	}
+}
+
+// forget releases the session's schemas, except those with renames, which must not change between Decode and Encode.
+func (s *Session) forget() {
+	for id := range s.known {
+		if s.renames[id] == nil {
+			s.remember(id, found{})
+			delete(s.known, id)
+		}
 	}
 }
 
@@ -62,16 +88,19 @@ func (s *Session) schemaOf(value []byte, subject string) (*schema.Schema, int, e
 	}
 	f, seen := s.known[id]
 	if !seen && s.cache != nil {
+		if s.pinned > s.cache.limit()/4 {
+			s.forget()
+		}
 		f = found{entry: s.cache.get(s.ctx, id)}
 		f.current = f.entry == nil && (id <= 0 || id > s.lastID)
-		s.known[id] = f
+		s.remember(id, f)
 	}
 	if !f.current && (f.entry == nil || subject != "" && !f.subjects[subject]) { // never refuse by cached knowledge
 		if f.entry, s.lastID, err = s.fetch(id); err != nil {
 			s.lastID = math.MaxInt32
 			return nil, id, unavailable(fmt.Sprint("schema ", id), err)
 		}
-		s.known[id] = found{f.entry, true}
+		s.remember(id, found{f.entry, true})
 	}
 	switch {
 	case f.entry == nil:
@@ -90,6 +119,9 @@ func (s *Session) fetch(id int) (*entry, int, error) {
 }
 
 func unavailable(what string, err error) error {
+	if errors.Is(err, workmem.ErrTooLarge) {
+		return lackOfMemory(fmt.Errorf("cannot load %s: %w", what, err))
+	}
 	return &pipeline.AbortError{Err: errcode.New(errcode.Overloaded,
 		"cannot get %s from the schema registry: %v; retry", what, err).With("retry_after_ms", 1000)}
 }
@@ -103,8 +135,8 @@ func undecodable(part string, id int, err error) error {
 }
 
 func mismatch(id int, err error) error {
-	if err == nil {
-		return nil
+	if err == nil || aborts(err) {
+		return err
 	}
 	return fmt.Errorf("it does not match schema %d: %w", id, err)
 }
@@ -115,10 +147,14 @@ func (s *Session) Decode(dst, value []byte) ([]byte, error) {
 	if err != nil {
 		return nil, fmt.Errorf("cannot decode the value: %w", err)
 	}
-	if dst, err = compiled.AppendJSON(dst, value); err != nil {
+	if dst, err = s.appendJSON(compiled, dst, value); err != nil {
 		return nil, undecodable("value", id, err)
 	}
 	return dst, nil
+}
+
+func (s *Session) appendJSON(compiled *schema.Schema, dst, value []byte) ([]byte, error) {
+	return s.decode(func() ([]byte, error) { return compiled.AppendJSONWithin(&s.meter, dst, value) })
 }
 
 // Encode converts JSON that was made from original, with the schema of original.
@@ -130,8 +166,8 @@ func (s *Session) Encode(made, original []byte) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	s.encoded, err = compiled.Encode(&s.scratch, s.encoded[:0], made, original)
-	return s.encoded, mismatch(id, err)
+	value, err := s.encode(func(dst []byte) ([]byte, error) { return compiled.Encode(&s.scratch, dst, made, original) })
+	return value, mismatch(id, err)
 }
 
 // Requirement names the subjects whose schemas the records of a topic must have. An empty name requires nothing.
@@ -156,5 +192,8 @@ func (s *Session) check(data []byte, subject string) error {
 	if err != nil {
 		return err
 	}
-	return mismatch(id, compiled.Check(&s.scratch, data))
+	if lack := s.metered(func() { err = compiled.Check(&s.scratch, data) }); lack != nil {
+		return lack
+	}
+	return mismatch(id, err)
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/wasmill/wasmill/core/admission"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/internal/schema"
 	"github.com/wasmill/wasmill/wasm/pipeline"
@@ -20,6 +21,9 @@ type Stage struct {
 	// Waits ends the run at a field that may have been renamed, instead of failing the record. A derivation needs that,
 	// because the registry can change between two attempts, which must agree on whether a record failed.
 	Waits bool
+	// Stateful is set if a run keeps its module instance between records. It cannot wait long for memory, because the
+	// runs that hold the memory may be waiting for that instance.
+	Stateful bool
 }
 
 // Codecs returns the source of the stage's codecs. Its argument is the subject of the values in the stage's topic.
@@ -28,8 +32,13 @@ func (c *Cache) Codecs(stage Stage) func(ctx context.Context, subject string) pi
 	for _, p := range stage.Redacted {
 		fmt.Fprintf(&paths, "%q", p.Text)
 	}
+	var decoded *admission.Budget
+	if c != nil && c.Memory != nil { // a slow stage leaves room for the others
+		decoded = c.Memory.Decoded.Sub(c.Memory.Decoded.Limit() / 2)
+	}
 	return func(ctx context.Context, subject string) pipeline.Codec {
 		s := c.Begin(ctx)
+		s.decoded = decodedMemory{budget: decoded, stateful: stage.Stateful}
 		s.stage = stageCodec{Session: s, Stage: &stage, key: renamesKey{paths.String(), subject}}
 		return &s.stage
 	}
@@ -50,12 +59,13 @@ func (c *stageCodec) Decode(dst, value []byte) ([]byte, error) {
 	if err != nil {
 		return nil, fmt.Errorf("cannot decode the value: %w", err)
 	}
-	text, err := renames.AppendJSON(dst, value)
+	convert := func() ([]byte, error) { return renames.AppendJSON(&c.meter, dst, value) }
+	text, err := c.decode(convert)
 	if errors.Is(err, schema.ErrNeedsHistory) {
 		if renames, err = c.consultHistory(id); err != nil {
 			return nil, err
 		}
-		text, err = renames.AppendJSON(dst, value)
+		text, err = c.decode(convert)
 	}
 	if err == nil {
 		return text, nil
@@ -78,8 +88,8 @@ func (c *stageCodec) Encode(made, original []byte) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	c.encoded, err = renames.Encode(&c.scratch, c.encoded[:0], made, original)
-	return c.encoded, mismatch(id, err)
+	value, err := c.encode(func(dst []byte) ([]byte, error) { return renames.Encode(&c.scratch, dst, made, original) })
+	return value, mismatch(id, err)
 }
 
 func (c *stageCodec) NeedsKeys() bool { return c.KeyHash }
@@ -88,28 +98,28 @@ func (c *stageCodec) NeedsKeys() bool { return c.KeyHash }
 func (c *stageCodec) DecodeKey(dst, key []byte) (_ []byte, decoded bool, err error) {
 	compiled, id, err := c.schemaOf(key, "")
 	switch {
-	case errors.As(err, new(*pipeline.AbortError)):
+	case aborts(err):
 		return nil, false, err
 	case err != nil: // a big-endian number also begins with a zero byte
 		return dst, false, nil
 	}
-	if dst, err = compiled.AppendJSON(dst, key); err != nil {
+	if dst, err = c.appendJSON(compiled, dst, key); err != nil {
 		return nil, false, undecodable("key", id, err)
 	}
 	return dst, true, nil
 }
 
 func (c *stageCodec) EncodeKey(made, original []byte) ([]byte, error) {
+	if !c.KeyHash {
+		return c.Session.Encode(made, original)
+	}
 	compiled, id, err := c.schemaOf(original, "")
 	if err != nil {
 		return nil, err
 	}
-	if !c.KeyHash {
-		c.encoded, err = compiled.Encode(&c.scratch, c.encoded[:0], made, original)
-		return c.encoded, mismatch(id, err)
-	}
-	if c.encoded, err = compiled.EncodeDigest(&c.scratch, c.encoded[:0], made, original); err != nil {
+	key, err := c.encode(func(dst []byte) ([]byte, error) { return compiled.EncodeDigest(&c.scratch, dst, made, original) })
+	if err != nil && !aborts(err) {
 		return nil, fmt.Errorf("it has personal data, and schema %d cannot hold its hash: %w; use a key with a plain string", id, err)
 	}
-	return c.encoded, nil
+	return key, err
 }
