@@ -58,6 +58,11 @@ func TestSchemaWorkStaysWithinTheMemoryLimit(t *testing.T) {
 		for _, to := range []string{name, name + "-masked"} {
 			requests = append(requests, heavyRequest{to, "POST", "/v1/topics/" + to + "/records?partition=0", typeBatches, body})
 		}
+		topic(t, b.Client(t), name+"-derived", 1)
+		cliOutput(t, b, "derive", "create", name, "--topic", name, "--output", name+"-derived", "-s", maskMail)
+		cliOutput(t, b, "view", "create", name+"-view", "--topic", name, "-s", maskMail)
+		path := "/v1/topics/" + name + "-view/partitions/0/records?offset=0&max_bytes=1"
+		requests = append(requests, heavyRequest{name + "-view", "GET", path, typeBatches, nil})
 		overKafka = append(overKafka, kgo.Record{Topic: name, Value: []byte(value)})
 	}
 	var properties []string
@@ -88,6 +93,9 @@ func TestSchemaWorkStaysWithinTheMemoryLimit(t *testing.T) {
 		}
 	}
 	clients.Wait()
+	for name := range heavyValues {
+		awaitEnd(t, b.Client(t), name+"-derived", 0, 1)
+	}
 	_, peak := b.Memory(t)
 	if t.Logf("peak RSS %d MiB", peak>>20); peak > limit-compiler {
 		t.Error("want room left for the compiler")
