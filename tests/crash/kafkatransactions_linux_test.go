@@ -258,8 +258,19 @@ func TestLateMarkerIsCaught(t *testing.T) {
 			t.Fatal(err)
 		}
 		t.Cleanup(p.close)
-		for _, commit := range []bool{true, false} {
-			if err := w.transact(p, func() bool { return commit }); err != nil {
+		// One record each: the broken broker accepts no further write in a transaction that its marker has ended.
+		for i, outcome := range []string{toldCommitted, toldAborted} {
+			values := []Value{{Fate: 'k', Number: i}}
+			x.log.Try(values)
+			x.log.end(transaction{w.id, values, outcome})
+			err := p.begin()
+			if err == nil {
+				_, err = p.send(values)
+			}
+			if err == nil {
+				err = p.end(outcome == toldCommitted)
+			}
+			if err != nil {
 				t.Fatal(err)
 			}
 		}
