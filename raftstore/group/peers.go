@@ -26,6 +26,7 @@ type peers struct {
 	stall    *stall
 	pace     pace
 	raft     atomic.Pointer[raft.Raft]
+	mayStand func() bool // false while the server could not vote for itself
 	sender   raft.RPCHeader
 	limit    func(context.Context, int) error // Options.CatchUp
 	ctx      context.Context                  // ends with Close
@@ -66,6 +67,7 @@ func newPeers(o Options, failures *guard) *peers {
 		stall: newStall(o.Timing.Heartbeat), followers: map[raft.ServerID]*follower{}, started: make(chan struct{}),
 		sender: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(o.ID), Addr: self},
 	}
+	p.mayStand = func() bool { return MayVote(o.Stable, o.Log, o.Snapshots) }
 	p.pace.base = o.Timing.Election
 	p.ctx, p.cancel = context.WithCancel(context.Background())
 	if t, ok := o.Transport.(acknowledging); ok {

@@ -55,7 +55,7 @@ func (g *Group) Campaign() error {
 	votes := slices.ContainsFunc(g.raft.GetConfiguration().Configuration().Servers, func(s raft.Server) bool {
 		return s.ID == raft.ServerID(g.peers.sender.ID) && s.Suffrage == raft.Voter
 	})
-	if state == raft.Leader || !votes {
+	if state == raft.Leader || !votes || !g.peers.mayStand() {
 		return nil
 	}
 	if g.peers.stall.lasts() {

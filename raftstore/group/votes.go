@@ -39,6 +39,9 @@ func (p *peers) RequestPreVote(id raft.ServerID, to raft.ServerAddress, args *ra
 	if p.stall.lasts() { // a server whose deferred sync hangs has the longest log, and would be elected again
 		return errStalled
 	}
+	if !p.mayStand() { // its election would fail, but would use up the others' votes and restart their timers
+		return errWithheld
+	}
 	err := p.Transport.RequestPreVote(id, to, args, answer)
 	r := p.raft.Load()
 	if r == nil {
