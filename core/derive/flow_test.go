@@ -228,6 +228,12 @@ func (c changelogs) Create(_ context.Context, d *metadata.Derivation, number int
 }
 
 func (c changelogs) Open(id uint64, number int32) (Destination, statestore.Fetch, error) {
+	c.mu.Lock()
+	created := len(c.topics[changelogOf(id)])
+	c.mu.Unlock()
+	if int(number) >= created { // only the tasks of lower partitions have started
+		return nil, nil, fmt.Errorf("%s has no partition %d", changelogOf(id), number)
+	}
 	p := c.at(changelogOf(id), int(number))
 	return p, func(_ context.Context, offset int64) ([]byte, int64, error) {
 		f, err := p.FetchDurable(nil, offset, stretchBytes)
