@@ -38,7 +38,7 @@ var reversions = table[reversion]{
 	}},
 	// A rename of a masked field.
 	"redaction follows renames": {seed: 35, check: checkSecret, change: harness.Change{
-		File: "core/transform/schemas.go", Old: "codecs := l.schemas.Codecs(", New: `if REVERTED { name = "" }; codecs := l.schemas.Codecs(`,
+		File: "core/transform/schemas.go", Old: "stage := serde.Stage{", New: `if REVERTED { name = "" }; stage := serde.Stage{`,
 	}},
 	// A replay of dead letters.
 	"dead letters resume at their stage": {seed: 23, check: checkRecords, change: harness.Change{
