@@ -237,6 +237,9 @@ func consumeHTTP(r *run, name string, ends []int64) (all []*kgo.Record, err erro
 			if err != nil {
 				return nil, permanent{err}
 			}
+			if got := res.Partitions[0]; got.NextOffset == next { // the caller retries, and reports this after a hang
+				return nil, fmt.Errorf("partition %d stays at offset %d of %d; its high watermark is %d", p, next, end, got.HighWatermark)
+			}
 			all, next = append(all, records...), res.Partitions[0].NextOffset
 		}
 	}
