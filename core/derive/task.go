@@ -144,6 +144,10 @@ func (t *task) pauseFor(ctx context.Context, err error) bool {
 	}
 	t.failed.Store(&text)
 	t.logger.Error("derivation paused", "error", err, "next_offset", t.next.Load())
+	// After a crash, a paused derivation must show the position and the account at which it stopped.
+	if err := t.end(ctx); err != nil && ctx.Err() == nil {
+		t.logger.Warn("cannot save the position of a derivation before its pause", "error", err)
+	}
 	halt := metadata.HaltDerivation{Name: t.meta.Name, Version: t.meta.Version, Resumed: t.meta.Resumed, Reason: text}
 	if err := t.Halt(ctx, halt); err != nil && ctx.Err() == nil {
 		t.logger.Warn("cannot save the pause of a derivation; it applies to this partition until the broker restarts", "error", err)
