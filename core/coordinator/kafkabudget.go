@@ -8,6 +8,8 @@ import (
 const (
 	detailBytes = 136
 	tableBytes  = 4 << 10 // of an immutable map that is in use
+	// sparseDetailBytes is sparseEntryBytes for the larger entries of the details.
+	sparseDetailBytes = 448
 	// guaranteedBytes is the size of the Kafka members that an existing group accepts even if the budget is exhausted.
 	guaranteedBytes = 12 << 10
 )
@@ -36,7 +38,7 @@ func pendingSize(g *consumergroup.Group) (size int64) {
 // detailsSize excludes metadata.
 func detailsSize(g *consumergroup.Group) int64 {
 	n := int64(g.Details().Len())
-	return min(n, 1)*tableBytes + n*detailBytes + min(n, sparseEntries)*sparseEntryBytes
+	return min(n, 1)*tableBytes + n*detailBytes + min(n, sparseEntries)*sparseDetailBytes
 }
 
 func classicSize(g *consumergroup.Group) int64 {
