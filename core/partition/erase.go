@@ -4,8 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"sync/atomic"
-
-	"github.com/wasmill/wasmill/raftstore/log"
 )
 
 // purgedRounds is how many calls of Erase must find purged records in the same segment before it is rewritten. The delay
@@ -20,13 +18,19 @@ type purgedSegment struct {
 
 func (p *purgedSegment) overdue() bool { return p.rounds.Load() >= purgedRounds }
 
+// heldSegments tracks how long a follower's older snapshot has held the same segments.
+type heldSegments struct {
+	index  uint64
+	rounds int
+}
+
 // Erase removes deleted records from files that the log keeps. It is called once per maintenance interval, and not
 // concurrently with itself or Maintain. Compact rewrites a segment that Erase has found overdue.
 func (m *maintainer) Erase() error {
 	if m.life.now() != serving {
 		return nil
 	}
-	err := m.life.whileServing(func() error { return errors.Join(m.log.EraseLeftovers(), m.agePurged()) })
+	err := m.life.whileServing(func() error { return errors.Join(m.log.EraseLeftovers(), m.agePurged(), m.ageHeld()) })
 	if err != nil && m.life.now() == serving {
 		return fmt.Errorf("erase deleted records of %s: %w", m.name, err)
 	}
@@ -43,16 +47,28 @@ func (m *maintainer) agePurged() error {
 		m.purged.rounds.Add(1)
 	}
 	if m.purged.overdue() && !m.members.Leads() {
-		return m.discardSnapshotBefore(first)
+		return m.discardSnapshotBefore(first.LastIndex)
 	}
 	return nil
 }
 
-// discardSnapshotBefore discards an older snapshot that alone keeps a segment. A follower of a quiet partition cannot write
-// the entry that a further snapshot needs.
-func (m *maintainer) discardSnapshotBefore(segment log.Purged) error {
+// ageHeld releases the segments of a compacted topic on a follower that missed the leader's entries for further snapshots.
+func (m *maintainer) ageHeld() error {
+	index := m.heldIndex()
+	if index != m.held.index {
+		m.held = heldSegments{index: index}
+	}
+	if m.held.rounds++; index == 0 || m.held.rounds < purgedRounds || m.members.Leads() {
+		return nil
+	}
+	return m.discardSnapshotBefore(index)
+}
+
+// discardSnapshotBefore discards an older snapshot that alone keeps the segment that ends at an index. A follower of a
+// quiet partition cannot write the entry that a further snapshot needs.
+func (m *maintainer) discardSnapshotBefore(index uint64) error {
 	all, err := m.snaps.List()
-	if err != nil || len(all) < 2 || all[0].Index < segment.LastIndex || all[len(all)-1].Index >= segment.LastIndex {
+	if err != nil || len(all) < 2 || all[0].Index < index || all[len(all)-1].Index >= index {
 		return err
 	}
 	return m.snaps.Discard(all[len(all)-1].ID)

@@ -41,6 +41,7 @@ type maintainer struct {
 	rolled atomic.Bool  // a segment was sealed since the last Maintain
 	aged   atomic.Int64 // the retention clock's time at the last Maintain, ms since 1970; 0 before that
 	purged purgedSegment
+	held   heldSegments
 }
 
 func (m *maintainer) onRoll(uint64) {
@@ -83,7 +84,7 @@ func (m *maintainer) Maintain(now time.Time) error {
 	if err == nil {
 		// On a full disk, dropping what the older snapshots do not need makes room for the new one, and
 		// must not wait for it.
-		err = errors.Join(m.dropSegments(), m.forgetEnded(), m.replica.Snapshot(), m.dropSegments())
+		err = errors.Join(m.dropSegments(), m.forgetEnded(), m.snapshot(), m.dropSegments())
 	}
 	if m.life.now() >= closing {
 		return nil // it was closed meanwhile, which explains any error
@@ -116,27 +117,42 @@ func (c *Config) retention(now time.Time) log.Retention {
 // entry, and are not compacted. So one is written that changes nothing.
 func (m *maintainer) trim(to int64) error {
 	start := m.marks.logStart.Load()
-	given := start
-	if first, found := m.log.Purged(); found && m.purged.overdue() {
-		given = max(given, first.EndOffset)
-	}
-	if m.config.Load().Compact {
-		given = m.log.EndOffset()
-	}
-	if to <= start && !m.heldByOldSnapshot(given) || !m.members.Leads() {
+	if to <= start && !m.needsEntry() || !m.members.Leads() {
 		return nil
 	}
 	return m.appender.write(entryMeta{trimTo: max(to, start)})
 }
 
-// heldByOldSnapshot reports whether sealed files with records before an offset stay as they are for the older snapshot alone,
-// and no entry is there for another one.
-func (m *maintainer) heldByOldSnapshot(offset int64) bool {
-	given := m.log.LastIndexBefore(offset)
-	oldest, _, _ := m.snaps.Oldest()
-	newest, _, ok := m.snaps.Newest()
+// heldIndex returns the last index of the sealed segments that could be dropped or rewritten if the older snapshot did not
+// need them, or 0 if it holds none.
+func (m *maintainer) heldIndex() uint64 {
+	offset := m.marks.logStart.Load()
+	if first, found := m.log.Purged(); found && m.purged.overdue() {
+		offset = max(offset, first.EndOffset)
+	}
+	if m.config.Load().Compact {
+		offset = m.log.EndOffset()
+	}
+	index := m.log.LastIndexBefore(offset)
+	if oldest, _, ok := m.snaps.Oldest(); !ok || oldest >= index {
+		return 0
+	}
+	return index
+}
+
+// needsEntry reports whether the older snapshot holds segments, and the log has no entry for a further snapshot.
+func (m *maintainer) needsEntry() bool {
+	newest, _, _ := m.snaps.Newest()
 	last, err := m.log.LastIndex()
-	return ok && err == nil && oldest < given && newest >= last
+	return err == nil && newest >= last && m.heldIndex() > 0
+}
+
+// snapshot takes a snapshot of a changed state. Elections alone cause one only where that helps to release segments.
+func (m *maintainer) snapshot() error {
+	if m.heldIndex() > 0 {
+		return m.replica.SnapshotElections()
+	}
+	return m.replica.Snapshot()
 }
 
 // forgetEnded proposes to forget the positions of origins that have ended, as deleted derivations and forgotten

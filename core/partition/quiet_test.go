@@ -1,11 +1,18 @@
 package partition
 
 import (
+	"errors"
 	"path"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
+	"github.com/hashicorp/raft"
+
+	"github.com/wasmill/wasmill/core/record"
+	"github.com/wasmill/wasmill/core/record/recordtest"
+	"github.com/wasmill/wasmill/core/replica/replicatest"
 	"github.com/wasmill/wasmill/raftstore/vfs"
 )
 
@@ -58,5 +65,59 @@ func TestQuietPartitionExpires(t *testing.T) {
 	}
 	if got := strings.Join(values(t, p, 3), " "); got != "new" {
 		t.Errorf("the log holds %q", got)
+	}
+}
+
+// Elections add entries that change no state. They must not keep a quiet partition from releasing its segments, on the
+// leader or on a follower that has run no maintenance meanwhile.
+func TestElectionsDoNotHoldSegments(t *testing.T) {
+	for name, compact := range map[string]bool{"purge": false, "compaction": true} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, func(t *testing.T) {
+				rs := startReplicas(t, replicatest.Patient, func(c *Config) {
+					c.Compact, c.DirtyRatio, c.CompactAfter, c.SegmentAge = compact, 0, 0, time.Second
+				})
+				maintain := func(p *Partition) {
+					err := errors.Join(p.Maintain(time.Now()), p.Erase())
+					_, failure := p.Compact(Compaction{TableBytes: 1 << 20, Work: func(int) error { return nil }})
+					if err := errors.Join(err, failure); err != nil {
+						t.Fatal(err)
+					}
+					synctest.Wait()
+				}
+				a := rs.lead("a")
+				maintainAll := func() {
+					for _, p := range rs.all {
+						rs.caughtUp(p, a)
+						maintain(p)
+					}
+				}
+				for _, value := range []string{strings.Repeat("x", 32<<10), "newer"} {
+					batch := recordtest.Build(t, record.BuilderOptions{}, recordtest.Pairs("key="+value)...)
+					if _, err := a.Append(t.Context(), Append{Data: batch}); err != nil {
+						t.Fatal(err)
+					}
+					maintainAll()
+				}
+				if !compact {
+					if _, err := a.DeleteRecords(t.Context(), 2); err != nil {
+						t.Fatal(err)
+					}
+				}
+				maintainAll()
+				b := rs.lead("b")
+				for _, id := range []raft.ServerID{"b", "a", "c"} {
+					p := rs.all[id]
+					rs.caughtUp(p, b)
+					for range 2 * purgedRounds {
+						<-time.After(time.Second) // simulated
+						maintain(p)
+					}
+					if size := p.SizeBytes(); size > 32<<10 {
+						t.Errorf("replica %s still has %d bytes", id, size)
+					}
+				}
+			})
+		})
 	}
 }

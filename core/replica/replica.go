@@ -336,7 +336,7 @@ func (r *Replica) lastSnapshot(o orderer) {
 	if r.discard.Load() || r.Failure() != nil {
 		return
 	}
-	if err := r.takeSnapshot(o); err != nil {
+	if err := r.takeSnapshot(o, 0); err != nil {
 		r.logger.Warn("no snapshot was taken at shutdown; the next startup replays more of the log", "error", err)
 	}
 }
@@ -372,13 +372,25 @@ func (r *Replica) IsAlone() bool { return r.raft.Load() == nil }
 
 // Snapshot makes the state durable if an entry was applied since the last snapshot. Followers take
 // snapshots too.
-func (r *Replica) Snapshot() error {
+func (r *Replica) Snapshot() error { return r.snapshotThrough(0) }
+
+// SnapshotElections is Snapshot that also counts the entries of elections. They change no state, but the log keeps a segment
+// until the snapshots cover its last entry.
+func (r *Replica) SnapshotElections() error {
+	var applied uint64
+	if g := r.raft.Load(); g != nil {
+		applied = g.AppliedIndex()
+	}
+	return r.snapshotThrough(applied)
+}
+
+func (r *Replica) snapshotThrough(index uint64) error {
 	o, err := r.begin("snapshot " + r.options.Name)
 	if err != nil {
 		return err
 	}
 	defer r.work.Done()
-	return r.takeSnapshot(o)
+	return r.takeSnapshot(o, index)
 }
 
 // begin adds to work, unless the replica has failed or is closed. The orderer does not end before that is done.
@@ -392,9 +404,10 @@ func (r *Replica) begin(op string) (orderer, error) {
 	return r.orderer, nil
 }
 
-func (r *Replica) takeSnapshot(o orderer) error {
+// takeSnapshot does nothing if the newest snapshot covers the state and the entry through.
+func (r *Replica) takeSnapshot(o orderer, through uint64) error {
 	// Raft's own AppliedIndex is too low for a moment after an entry was answered.
-	if index, _, ok := r.stores.Snapshots.Newest(); ok && index >= r.applied.Load() {
+	if index, _, ok := r.stores.Snapshots.Newest(); ok && index >= max(r.applied.Load(), through) {
 		return nil
 	}
 	if err := o.snapshot(); err != nil {
