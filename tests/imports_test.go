@@ -154,7 +154,7 @@ var layers = map[string][]string{
 		"request", "produce", "fetch",
 	),
 	"core/broker/internal/derivestate": brokerPart(
-		"catalog", "remote", "fetch", "admin",
+		"catalog", "reconcile", "remote", "fetch", "admin",
 	),
 	"core/broker/internal/peerserver": brokerPart(
 		"shape", "catalog", "remote", "reconcile", "produce", "fetch", "coordination",

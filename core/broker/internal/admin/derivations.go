@@ -165,7 +165,7 @@ func (svc *Derivations) Derivations(ctx context.Context) ([]api.Derivation, erro
 
 // Derivation implements broker.Broker.Derivation.
 func (svc *Derivations) Derivation(ctx context.Context, name string) (*api.Derivation, error) {
-	m, err := lookUp(ctx, svc.Fresh, func(i *metadata.Image) *metadata.Derivation { return i.Derivation(name) })
+	m, err := reconcile.LookUp(ctx, svc.Fresh, func(i *metadata.Image) *metadata.Derivation { return i.Derivation(name) })
 	if err != nil {
 		return nil, err
 	}

@@ -124,7 +124,7 @@ func (svc *Modules) Modules(context.Context) ([]api.Module, error) {
 
 // Module implements broker.Broker.Module.
 func (svc *Modules) Module(ctx context.Context, name string, version int) (*api.Module, error) {
-	m, err := lookUp(ctx, svc.Changes.Fresh, func(i *metadata.Image) *metadata.Module { return i.Module(name, version) })
+	m, err := reconcile.LookUp(ctx, svc.Changes.Fresh, func(i *metadata.Image) *metadata.Module { return i.Module(name, version) })
 	if err != nil {
 		return nil, err
 	}

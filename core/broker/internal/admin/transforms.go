@@ -123,7 +123,7 @@ func (svc *Transforms) Views(ctx context.Context) ([]api.View, error) {
 
 // View implements broker.Broker.View.
 func (svc *Transforms) View(ctx context.Context, name string) (*api.View, error) {
-	v, err := lookUp(ctx, svc.Fresh, func(i *metadata.Image) *metadata.View { return i.View(name) })
+	v, err := reconcile.LookUp(ctx, svc.Fresh, func(i *metadata.Image) *metadata.View { return i.View(name) })
 	if err != nil {
 		return nil, err
 	}

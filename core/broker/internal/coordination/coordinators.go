@@ -170,6 +170,22 @@ func (c *coordinators[C, Q, A]) ask(ctx context.Context, t *catalog.TopicState, 
 	}
 }
 
+// askLocally is ask that does not forward. It fails with NOT_LEADER_OR_FOLLOWER unless this broker leads the partition.
+func (c *coordinators[C, Q, A]) askLocally(ctx context.Context, t *catalog.TopicState, number int32, r *Q) (*A, error) {
+	at, err := t.Now().Place(number)
+	if err != nil {
+		return nil, err
+	}
+	if !at.Here() {
+		return nil, at.Elsewhere()
+	}
+	p, err := at.ToWrite()
+	if err != nil {
+		return nil, err
+	}
+	return c.of(p).Serve(ctx, r)
+}
+
 func (c *coordinators[C, Q, A]) askAt(ctx context.Context, target peerapi.Partition, at *catalog.Place, r *Q) (*A, error) {
 	if at.Here() {
 		p, err := at.ToWrite()

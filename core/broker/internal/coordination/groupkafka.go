@@ -45,23 +45,6 @@ func (svc *Groups) ServeKafkaLocally(ctx context.Context, r *coordinator.Request
 	return svc.serveKafka(ctx, r, svc.askLocally)
 }
 
-func (svc *Groups) askLocally(
-	ctx context.Context, t *catalog.TopicState, number int32, r *coordinator.Request,
-) (*coordinator.Answer, error) {
-	at, err := t.Now().Place(number)
-	if err != nil {
-		return nil, err
-	}
-	if !at.Here() {
-		return nil, at.Elsewhere()
-	}
-	p, err := at.ToWrite()
-	if err != nil {
-		return nil, err
-	}
-	return svc.of(p).Serve(ctx, r)
-}
-
 // groupAsker sends a request to the coordinator of a partition of the internal topic.
 type groupAsker func(context.Context, *catalog.TopicState, int32, *coordinator.Request) (*coordinator.Answer, error)
 

@@ -69,15 +69,7 @@ func (k KafkaTransactions) localSerial(ctx context.Context, id string) int64 {
 	if err != nil {
 		return 0
 	}
-	at, err := t.Now().Place(partitionOf(id))
-	if err != nil || !at.Here() {
-		return 0
-	}
-	p, err := at.ToWrite()
-	if err != nil {
-		return 0
-	}
-	answer, err := k.of(p).Serve(ctx, &txn.Request{Do: txn.Describe, ID: id})
+	answer, err := k.askLocally(ctx, t, partitionOf(id), &txn.Request{Do: txn.Describe, ID: id})
 	if err != nil {
 		return 0
 	}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
+	"github.com/wasmill/wasmill/core/broker/internal/reconcile"
 	"github.com/wasmill/wasmill/core/broker/internal/remote"
 	"github.com/wasmill/wasmill/core/derive"
 	"github.com/wasmill/wasmill/core/errcode"
@@ -33,18 +34,14 @@ type Reader struct {
 	Catalog *catalog.Catalog
 	Leaders *remote.Leaders
 	Manager *derive.Manager
-	Image   func() *metadata.Image
-	Refresh func(context.Context) error // gets the newest metadata
+	Fresh   *reconcile.Freshness
 }
 
 // Derivation finds a derivation by name.
 func (r *Reader) Derivation(ctx context.Context, name string) (*metadata.Derivation, error) {
-	d := r.Image().Derivation(name)
-	if d == nil { // this broker may lack recent metadata
-		if err := r.Refresh(ctx); err != nil {
-			return nil, err
-		}
-		d = r.Image().Derivation(name)
+	d, err := reconcile.LookUp(ctx, r.Fresh, func(i *metadata.Image) *metadata.Derivation { return i.Derivation(name) })
+	if err != nil {
+		return nil, err
 	}
 	if d == nil {
 		return nil, remedy.ListDerivations.New(errcode.UnknownDerivation, "there is no derivation %q", name)

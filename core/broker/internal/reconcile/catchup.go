@@ -190,6 +190,18 @@ func (f *Freshness) Refresh(ctx context.Context) error {
 	return nil
 }
 
+// LookUp finds a resource in the metadata, or returns nil. A broker that has just started or lags may not know a recent
+// resource, so a miss counts only in the newest metadata.
+func LookUp[T any](ctx context.Context, f *Freshness, find func(*metadata.Image) *T) (*T, error) {
+	if found := find(f.Meta.Image()); found != nil {
+		return found, nil
+	}
+	if err := f.Refresh(ctx); err != nil {
+		return nil, err
+	}
+	return find(f.Meta.Image()), nil
+}
+
 // spread begins to wait until the other brokers serve what this one's metadata says now. done returns when they do, and
 // whether all of them do: one that cannot be reached, or takes long, is not waited for.
 func (f *Freshness) spread(ctx context.Context) (done func() (all bool)) {
