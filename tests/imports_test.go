@@ -113,7 +113,7 @@ var layers = map[string][]string{
 		"core/api", "raftstore", "wasm/store", "core/broker", "core/controller", "core/datadir", "core/derive",
 		"core/metadata", "core/partition", "core/placement", "core/witness", "core/internal/objectstore",
 	),
-	"core/offline": {"core/datadir", "raftstore/vfs", "core/internal/objectstore", "core/internal/offline"},
+	"core/offline": {"core/datadir", "core/metadata", "raftstore/vfs", "core/internal/objectstore", "core/internal/offline"},
 
 	// The Kafka adapter calls only the facade.
 	"core/kafkaapi":                 with(leaves, "core/admission", "core/api", "core/broker"),

@@ -55,7 +55,7 @@ func TestLogVerifyAgreesWithTheBroker(t *testing.T) {
 		t.Fatal(err)
 	}
 	b := serve(t, intact)
-	for _, args := range [][]string{{"topic", "create", "t"}, {"produce", "t", "-f", input}} {
+	for _, args := range [][]string{{"topic", "create", "t"}, {"topic", "create", "gone"}, {"topic", "delete", "gone"}, {"produce", "t", "-f", input}} {
 		if code, _, errs := run(t, append(args, "--server", b.url)...); code != 0 {
 			t.Fatalf("%v: exit %d: %s", args, code, errs)
 		}
@@ -76,8 +76,13 @@ func TestLogVerifyAgreesWithTheBroker(t *testing.T) {
 				return errors.Join(eachFile(data, "*.seg", tearLastRecord), eachFile(data, "snapshots", os.RemoveAll))
 			}, 0, "torn tail",
 		},
-		"no segment":       {func(data string) error { return eachFile(data, "*.seg", os.Remove) }, 1, "a snapshot proves"},
-		"no files":         {func(data string) error { return eachFile(data, "*", os.RemoveAll) }, 1, "are gone"},
+		"no segment":   {func(data string) error { return eachFile(data, "*.seg", os.Remove) }, 1, "a snapshot proves"},
+		"no files":     {func(data string) error { return eachFile(data, "*", os.RemoveAll) }, 1, "are gone"},
+		"no directory": {func(data string) error { return eachFile(data, "", os.RemoveAll) }, 1, "are gone"},
+		"no metadata":  {func(data string) error { return os.RemoveAll(filepath.Join(data, "metadata")) }, 1, "are missing"},
+		"damaged metadata": {
+			func(data string) error { return shorten(filepath.Join(data, "metadata", "log.db")) }, 1, "the broker does not start",
+		},
 		"damaged snapshot": {func(data string) error { return eachFile(data, "snapshots/*", shorten) }, 0, "snapshot is corrupt"},
 		"no stable store":  {func(data string) error { return os.Remove(filepath.Join(data, "stable.db")) }, 1, "term and vote are lost"},
 		"damaged stable store": {

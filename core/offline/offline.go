@@ -12,6 +12,7 @@ import (
 	"github.com/wasmill/wasmill/core/internal/objectstore"
 	"github.com/wasmill/wasmill/core/internal/offline/backup"
 	"github.com/wasmill/wasmill/core/internal/offline/recovery"
+	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/raftstore/vfs"
 )
 
@@ -79,6 +80,14 @@ var (
 
 // RecoveryPending reports whether a broker must call Recover before it opens a directory.
 func RecoveryPending(fsys vfs.FS, dir datadir.Layout) bool { return recovery.Pending(fsys, dir) }
+
+// ErrNoMetadata is an error of ReadMetadata.
+var ErrNoMetadata = recovery.ErrNoMetadata
+
+// ReadMetadata returns the metadata in a copy of a data directory.
+func ReadMetadata(fsys vfs.FS, dir datadir.Layout) (*metadata.Image, error) {
+	return recovery.ReadMetadata(fsys, dir)
+}
 
 // Recover runs one broker's part of a recovery.
 func Recover(ctx context.Context, o RecoveryOptions) error { return recovery.Run(ctx, o) }

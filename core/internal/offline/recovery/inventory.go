@@ -104,6 +104,22 @@ func takeInventory(o Options, identity datadir.Identity) (*inventory, error) {
 	return inv, err
 }
 
+// ReadMetadata returns the metadata of a data directory, with every entry of its log, committed or not. It writes to the
+// metadata's files, so dir must be a copy.
+func ReadMetadata(fsys vfs.FS, dir datadir.Layout) (*metadata.Image, error) {
+	var inv inventory
+	if err := inv.readMetadata(fsys, metadataLog(dir), metadataSnapshots(dir)); err != nil {
+		return nil, err
+	}
+	if inv.Metadata.Index == 0 {
+		return nil, ErrNoMetadata
+	}
+	return inv.image, nil
+}
+
+// ErrNoMetadata means that a data directory has neither a log entry nor a snapshot of the metadata.
+var ErrNoMetadata = errors.New("the metadata log and snapshots are missing")
+
 func metadataLog(dir datadir.Layout) string       { return path.Join(dir.Metadata(), "log.db") }
 func metadataSnapshots(dir datadir.Layout) string { return path.Join(dir.Metadata(), "snapshots") }
 

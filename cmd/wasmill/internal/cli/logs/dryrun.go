@@ -36,7 +36,7 @@ const (
 type dryRun struct {
 	root   string            // the data directory that the fields below describe
 	groups map[string]string // Raft group by partition directory
-	temp   string            // holds a copy of the stable store, because opening one writes to it
+	temp   string            // holds copies of the stable store and the metadata, because opening them writes to them
 	votes  *stable.Store     // nil if it is damaged
 }
 
@@ -48,9 +48,7 @@ func (d *dryRun) check(fsys vfs.FS, dir string, v *verified) error {
 	}
 	votes, err := d.votesOf(dir)
 	if damage, ok := errors.AsType[damageError](err); ok && damage.Damaged() {
-		name := datadir.At(d.root).Stable()
-		problem := strings.ReplaceAll(damage.Error(), d.copyName(), name)
-		v.Faults = append(v.Faults, logFault{File: name, Problem: problem, Advice: adviceVotes})
+		v.Faults = append(v.Faults, d.faultOfBroker(datadir.At(d.root).Stable(), damage).Faults...)
 		return nil
 	}
 	if err != nil {
@@ -159,7 +157,7 @@ func (d *dryRun) load(data datadir.Layout) (err error) {
 
 func (d *dryRun) copyName() string { return path.Join(filepath.ToSlash(d.temp), "stable.db") }
 
-// Close removes the copy of the stable store.
+// Close removes the copies.
 func (d *dryRun) Close() (err error) {
 	if d.votes != nil {
 		err = d.votes.Close()

@@ -151,9 +151,10 @@ func (a commands) logVerify() *cobra.Command {
 		Short: "Verify the integrity of partition logs",
 		Long: `Verify the integrity of partition logs: the segment chain, every frame checksum and every record batch.
 Each replica is then opened as the broker would open it, with its snapshots and its stored term, except
-with --live. Without arguments, all logs under --data are verified. A torn tail is a write that a crash
-interrupted, and the next startup removes it. A damaged snapshot that the broker does not need is a
-warning. Any other fault results in exit code 1.`,
+with --live. Without arguments, all logs under --data are verified; except with --live, the metadata is
+read too, and missing replicas are reported. A torn tail is a write that a crash interrupted, and the next
+startup removes it. A damaged snapshot that the broker does not need is a warning. Any other fault results
+in exit code 1.`,
 		Example: "  wasmill log verify --data /var/lib/wasmill\n  wasmill log verify orders/0 --json",
 		Args:    cmdline.Args(0, -1),
 		RunE: func(cmd *cobra.Command, names []string) error {
@@ -161,7 +162,7 @@ warning. Any other fault results in exit code 1.`,
 			if err != nil {
 				return err
 			}
-			return a.verifyLogs(dirs, &f)
+			return a.verifyLogs(dirs, &f, len(names) == 0 && !f.live)
 		},
 	}
 	f.register(cmd)
@@ -212,9 +213,9 @@ type logFault struct {
 	Advice  string `json:"advice"`
 }
 
-func (a commands) verifyLogs(dirs []string, f *logFlags) (err error) {
+// verifyLogs verifies some logs, and with inventory also that the data directory lacks none.
+func (a commands) verifyLogs(dirs []string, f *logFlags, inventory bool) (err error) {
 	reports := []verified{}
-	faults := 0
 	var replicas dryRun
 	defer func() { err = errors.Join(err, replicas.Close()) }()
 	for _, dir := range dirs {
@@ -227,6 +228,16 @@ func (a commands) verifyLogs(dirs []string, f *logFlags) (err error) {
 			return err
 		}
 		reports = append(reports, v)
+	}
+	if inventory {
+		found, err := f.verifyInventory(&replicas)
+		if err != nil {
+			return err
+		}
+		reports = append(reports, found...)
+	}
+	faults := 0
+	for _, v := range reports {
 		faults += len(v.Faults) + v.MoreFaults
 	}
 	err = a.Output(display.ListOf("logs", reports), func(w io.Writer) error {
@@ -240,6 +251,23 @@ func (a commands) verifyLogs(dirs []string, f *logFlags) (err error) {
 		err = exit.Hinted(fmt.Errorf("%w: %s", ErrDamaged, display.Plural(int64(faults), "fault")), "Follow the advice for each fault before you start the broker on this directory.")
 	}
 	return err
+}
+
+func (f *logFlags) verifyInventory(replicas *dryRun) ([]verified, error) {
+	resolved, err := resolvePath(f.data)
+	if err != nil {
+		return nil, err
+	}
+	data, ok := datadir.Find(vfs.OS(), resolved)
+	if !ok { // only the partitions were copied
+		return nil, nil
+	}
+	lock, err := f.open(f.data)
+	if err != nil {
+		return nil, err
+	}
+	reports, err := replicas.checkInventory(data)
+	return reports, errors.Join(err, lock.Close())
 }
 
 func (f *logFlags) verify(dir string, replicas *dryRun) (verified, error) {
