@@ -26,6 +26,7 @@ var metadataCodes = wire.Codes{
 	errcode.ShuttingDown:              kerr.LeaderNotAvailable,
 	errcode.Overloaded:                kerr.LeaderNotAvailable,
 	errcode.AuthenticationUnavailable: kerr.LeaderNotAvailable,
+	errcode.AuthenticationFailed:      kerr.LeaderNotAvailable, // expired during the request; the retry reconnects
 }
 
 // codeByID is codes.Of for a topic that the client named by its id.

@@ -35,8 +35,12 @@ var produceCodes = wire.Codes{
 	errcode.InvalidPipeline:           kerr.NotEnoughReplicas,
 	errcode.FencedLeaderEpoch:         kerr.NotLeaderForPartition,
 	errcode.ProducerFenced:            kerr.InvalidProducerEpoch,
-	errcode.AuthorizationFailed:       kerr.UnknownProducerID, // another principal's
 	errcode.InvalidRequest:            kerr.InvalidRecord,
+
+	// After UNKNOWN_PRODUCER_ID, clients keep the id and retry each record until its delivery timeout.
+	errcode.UnknownProducerID: kerr.InvalidProducerIDMapping,
+	// After OUT_OF_ORDER_SEQUENCE_NUMBER, the Java client resends the batch in a new epoch and duplicates the routed part.
+	errcode.RoutingChanged: kerr.UnknownServerError,
 }
 
 // write is one partition of a request.

@@ -112,6 +112,7 @@ func TestRefusedWrites(t *testing.T) {
 		"corrupt":        {with(corrupt, 12, 1), kerr.CorruptMessage},
 		"too large":      {with(batch(strings.Repeat("x", 3<<20)), 12, 1), kerr.MessageTooLarge},
 		"sequence gap":   {with(sequenced(id, 5, "x"), 12, -1), kerr.OutOfOrderSequenceNumber},
+		"foreign id":     {with(sequenced(id+1_000_000, 0, "x"), 12, -1), kerr.InvalidProducerIDMapping},
 		"acks=2":         {with(batch("x"), 12, 2), kerr.InvalidRequiredAcks},
 		"version 2":      {with(batch("x"), 2, 1), kerr.UnsupportedVersion},
 		"early zstd":     {with(batchOf(record.BuilderOptions{Codec: record.CodecZstd}, strings.Repeat("x", 999)), 6, 1), kerr.UnsupportedCompressionType},

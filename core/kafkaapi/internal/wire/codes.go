@@ -25,7 +25,6 @@ var defaultCodes = Codes{
 	errcode.AlreadyExists:             kerr.TopicAlreadyExists,
 	errcode.DecompressionTooLarge:     kerr.MessageTooLarge,
 	errcode.OverlappingSequence:       kerr.OutOfOrderSequenceNumber,
-	errcode.RoutingChanged:            kerr.OutOfOrderSequenceNumber,
 	errcode.TopicInUse:                kerr.PolicyViolation,
 	errcode.AuthorizationFailed:       kerr.ClusterAuthorizationFailed,
 	errcode.AuthenticationDisabled:    kerr.SecurityDisabled,
@@ -43,6 +42,7 @@ var CoordinatorCodes = Codes{
 	errcode.DiskFull:                  kerr.CoordinatorNotAvailable,
 	errcode.TooManyOpenFiles:          kerr.CoordinatorNotAvailable,
 	errcode.AuthenticationUnavailable: kerr.CoordinatorNotAvailable,
+	errcode.AuthenticationFailed:      kerr.CoordinatorNotAvailable, // expired during the request; the retry reconnects
 }
 
 // Of returns Kafka's code for an error, or 0 for nil. A *kerr.Error in the chain takes precedence.
@@ -59,7 +59,7 @@ func (c Codes) Of(err error) int16 {
 	case defaultCodes[e.Code] != nil:
 		return defaultCodes[e.Code].Code
 	case e.Code == errcode.CorruptMessage && e.Retriable():
-		return kerr.KafkaStorageError.Code // stored data, not the request
+		return c.Of(&errcode.Error{Code: errcode.StorageFailed}) // stored data, not the request
 	case e.Code < firstOwnCode:
 		return int16(e.Code)
 	case e.Retriable():

@@ -27,7 +27,7 @@ Invalid batches:
   - "produce/append time: * *.{ErrorCode: NONE | INVALID_RECORD,BaseOffset: * | -1}"
 Producer ids:
   - "idempotence/starts late: * *.{ErrorCode: NONE | OUT_OF_ORDER_SEQUENCE_NUMBER,BaseOffset: 0 | -1}"
-  - "idempotence/foreign id: * *.{ErrorCode: NONE | UNKNOWN_PRODUCER_ID,BaseOffset: 4 | -1}"
+  - "idempotence/foreign id: * *.{ErrorCode: NONE | INVALID_PRODUCER_ID_MAPPING,BaseOffset: 4 | -1}"
 Duplicate batches:
   - "idempotence/duplicate: * *.LogAppendTime: set | -1"
 Fetch:

@@ -1,0 +1,3 @@
+package records
+
+var ProduceCode, ReadCode = produceCode, readCode
