@@ -41,14 +41,20 @@ func (h *handlers) findCoordinator(
 		}
 		one := kmsg.FindCoordinatorResponseCoordinator{Key: keys[i], NodeID: c.ID, Host: c.Host, Port: c.Port}
 		if c.Err != nil {
-			one.NodeID, one.Host, one.Port, one.ErrorCode, one.ErrorMessage = -1, "", -1, Code(c.Err), message(c.Err)
-			if errcode.From(c.Err).Retriable() {
-				one.ErrorCode = kerr.CoordinatorNotAvailable.Code
-			}
+			one.NodeID, one.Host, one.Port, one.ErrorCode, one.ErrorMessage = -1, "", -1, findCode(c.Err), message(c.Err)
 		}
 		out.Coordinators = append(out.Coordinators, one)
 		out.NodeID, out.Host, out.Port = one.NodeID, one.Host, one.Port
 		out.ErrorCode, out.ErrorMessage = one.ErrorCode, one.ErrorMessage
 	}
 	return out, nil
+}
+
+// findCode reports every temporary error as COORDINATOR_NOT_AVAILABLE. Any other code stops aiokafka's producer.
+func findCode(err error) int16 {
+	code := Code(err)
+	if kerr.IsRetriable(kerr.ErrorForCode(code)) {
+		return kerr.CoordinatorNotAvailable.Code
+	}
+	return code
 }

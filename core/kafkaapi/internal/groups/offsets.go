@@ -2,12 +2,14 @@ package groups
 
 import (
 	"context"
+	"fmt"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/wasmill/wasmill/core/broker"
+	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/kafkaapi/internal/wire"
 )
 
@@ -50,10 +52,17 @@ func (h *handlers) fetchOffsets(
 	out := kmsg.NewPtrOffsetFetchResponse()
 	if r.Version >= 8 {
 		seen := map[string]bool{} // a repeated group would multiply the response
-		for _, g := range q.Groups {
-			if !seen[g.Group] {
-				seen[g.Group], out.Groups = true, append(out.Groups, h.groupOffsets(ctx, g, q.RequireStable))
+		for _, asked := range q.Groups {
+			if seen[asked.Group] {
+				continue
 			}
+			g, err := h.groupOffsets(ctx, asked, q.RequireStable)
+			if len(q.Groups) > 1 { // not a consumer
+				g.ErrorCode = Code(err)
+			} else if g.ErrorCode, err = offsetFetchCode(err); err != nil {
+				return nil, err
+			}
+			seen[asked.Group], out.Groups = true, append(out.Groups, g)
 		}
 		return out, nil
 	}
@@ -64,10 +73,15 @@ func (h *handlers) fetchOffsets(
 	for _, t := range q.Topics {
 		asked.Topics = append(asked.Topics, kmsg.OffsetFetchRequestGroupTopic{Topic: t.Topic, Partitions: t.Partitions})
 	}
-	g := h.groupOffsets(ctx, asked, q.RequireStable)
-	if out.ErrorCode = g.ErrorCode; g.ErrorCode != 0 && r.Version < 2 { // which has no error code of its own
+	g, err := h.groupOffsets(ctx, asked, q.RequireStable)
+	if out.ErrorCode, err = offsetFetchCode(err); err != nil {
+		return nil, err
+	}
+	// Version 1 has no error code of its own. aiokafka ignores it in later versions, and resets the omitted partitions.
+	refused := out.ErrorCode == kerr.GroupAuthorizationFailed.Code || out.ErrorCode == kerr.InvalidGroupID.Code
+	if out.ErrorCode != 0 && (r.Version < 2 || !refused) {
 		g.Topics = offsetTopics(
-			asked.Topics, func(p broker.GroupPartition) offsetResult { return noOffset(p, g.ErrorCode) },
+			asked.Topics, func(p broker.GroupPartition) offsetResult { return noOffset(p, out.ErrorCode) },
 		)
 	}
 	for _, t := range g.Topics {
@@ -80,6 +94,22 @@ func (h *handlers) fetchOffsets(
 	return out, nil
 }
 
+// offsetFetchCode returns the code of a consumer's OffsetFetch, or an error if the connection must close.
+//
+// After NOT_COORDINATOR or COORDINATOR_NOT_AVAILABLE, librdkafka does not ask again and never reads the partitions. All
+// clients retry COORDINATOR_LOAD_IN_PROGRESS, but at the same broker. If that broker may be cut off, only a closed
+// connection makes them find the coordinator and retry.
+func offsetFetchCode(err error) (int16, error) {
+	code := Code(err)
+	switch {
+	case code == kerr.NotCoordinator.Code, errcode.Is(err, errcode.AuthenticationUnavailable):
+		return 0, fmt.Errorf("cannot fetch committed offsets through this broker now: %w", err)
+	case code == kerr.CoordinatorNotAvailable.Code:
+		return kerr.CoordinatorLoadInProgress.Code, nil
+	}
+	return code, nil
+}
+
 type offsetResult = kmsg.OffsetFetchResponseGroupTopicPartition
 
 func noOffset(p broker.GroupPartition, code int16) offsetResult {
@@ -88,7 +118,7 @@ func noOffset(p broker.GroupPartition, code int16) offsetResult {
 
 func (h *handlers) groupOffsets(
 	ctx context.Context, q kmsg.OffsetFetchRequestGroup, requireStable bool,
-) kmsg.OffsetFetchResponseGroup {
+) (kmsg.OffsetFetchResponseGroup, error) {
 	var names []string
 	if q.Topics != nil {
 		names = []string{}
@@ -103,7 +133,12 @@ func (h *handlers) groupOffsets(
 	got, err := h.groups.OffsetsWhere(ctx, q.Group, Member(optional(q.MemberID), nil, q.MemberEpoch), names,
 		func(p broker.GroupPartition) bool { return names == nil || asked[p] })
 	if err != nil {
-		return kmsg.OffsetFetchResponseGroup{Group: q.Group, ErrorCode: Code(err)}
+		return kmsg.OffsetFetchResponseGroup{Group: q.Group}, err
+	}
+	for _, refusal := range got.Refused {
+		if !errcode.Is(refusal, errcode.TopicAuthorizationFailed) { // clients retry only the group's error
+			return kmsg.OffsetFetchResponseGroup{Group: q.Group}, refusal
+		}
 	}
 	if q.Topics == nil {
 		for _, o := range got.Offsets {
@@ -127,7 +162,7 @@ func (h *handlers) groupOffsets(
 			Partition: p.Number, Offset: o.Offset, LeaderEpoch: o.Detail.LeaderEpoch, Metadata: &o.Detail.Metadata,
 		}
 	})
-	return kmsg.OffsetFetchResponseGroup{Group: q.Group, Topics: topics}
+	return kmsg.OffsetFetchResponseGroup{Group: q.Group, Topics: topics}, nil
 }
 
 // offsetTopics answers each partition once, because four bytes of a request can yield 4 KiB of metadata.

@@ -1,0 +1,3 @@
+package groups
+
+var FindCode, OffsetFetchCode = findCode, offsetFetchCode
