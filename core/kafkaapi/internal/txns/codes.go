@@ -6,6 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/kafkaapi/internal/wire"
 )
 
@@ -40,6 +41,20 @@ func coordinatorCode(q kmsg.Request, err error) int16 {
 	if code != kerr.NotCoordinator.Code && code != kerr.ConcurrentTransactions.Code &&
 		kerr.IsRetriable(kerr.ErrorForCode(code)) {
 		return kerr.CoordinatorNotAvailable.Code
+	}
+	return code
+}
+
+// initCode is coordinatorCode for InitProducerId, whose sender may have no transactional id and so no coordinator.
+func initCode(q *kmsg.InitProducerIDRequest, err error) int16 {
+	code := coordinatorCode(q, err)
+	switch {
+	case q.TransactionalID != nil:
+		return code
+	case errcode.Is(err, errcode.TopicAuthorizationFailed):
+		return kerr.ClusterAuthorizationFailed.Code // the only denial that clients expect here
+	case kerr.IsRetriable(kerr.ErrorForCode(code)):
+		return kerr.CoordinatorLoadInProgress.Code // otherwise the Java client logs a NullPointerException
 	}
 	return code
 }

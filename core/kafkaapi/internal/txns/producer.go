@@ -9,7 +9,6 @@ import (
 
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker"
-	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/kafkaapi/internal/wire"
 	"github.com/wasmill/wasmill/core/record"
 )
@@ -35,14 +34,8 @@ func (h *handlers) initProducerID(
 	resp := kmsg.NewPtrInitProducerIDResponse()
 	t, err := h.init(ctx, r, q)
 	resp.ProducerID, resp.ProducerEpoch = t.ProducerID, t.Epoch
-	if q.TransactionalID == nil && errcode.Is(err, errcode.TopicAuthorizationFailed) {
-		err = kerr.ClusterAuthorizationFailed // the only denial that clients expect here
-	}
 	if err != nil {
-		resp.ErrorCode, resp.ProducerID, resp.ProducerEpoch = coordinatorCode(q, err), -1, -1
-	}
-	if q.TransactionalID == nil && resp.ErrorCode == kerr.NotCoordinator.Code {
-		resp.ErrorCode = kerr.CoordinatorLoadInProgress.Code // the producer has no coordinator to look for
+		resp.ErrorCode, resp.ProducerID, resp.ProducerEpoch = initCode(q, err), -1, -1
 	}
 	return resp, nil
 }

@@ -1,0 +1,3 @@
+package txns
+
+var CoordinatorCode, InitCode = coordinatorCode, initCode
