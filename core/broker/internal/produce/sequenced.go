@@ -212,14 +212,7 @@ func (u *sequencedUnit) agree(ctx context.Context, a *sequencedAttempt, known st
 			"deleted, or continue with a new producer id or epoch", u.topic.Name, err)
 	}
 	if begun {
-		a.use(plan)
-		if a.Rewritten, err = u.repeat(ctx, plan); err != nil {
-			return err
-		}
-		if err := u.judge(ctx, a); err != nil { // it is too late to refuse, and an earlier run succeeded
-			return errcode.New(errcode.RequestTimedOut, "the batch was routed in part; retry it: %w", err)
-		}
-		return nil
+		return u.finish(ctx, a, plan)
 	}
 	if a.refusal != nil {
 		return u.refuse(&a.Rewritten, a.refusal)
@@ -227,6 +220,77 @@ func (u *sequencedUnit) agree(ctx context.Context, a *sequencedAttempt, known st
 	fixed, err := u.planner().FixPlan(ctx, batch, a.plan)
 	a.duplicate = fixed.Duplicate
 	return err
+}
+
+// finish makes an attempt repeat the one that routed part of the batch.
+func (u *sequencedUnit) finish(ctx context.Context, a *sequencedAttempt, plan transform.Plan) error {
+	through := u.pipeline
+	if plan.Version != through.Version() {
+		var err error
+		if through, err = u.otherVersion(ctx, plan.Version); err != nil {
+			return err
+		}
+		defer through.Release()
+	}
+	var err error
+	if a.Rewritten, err = u.rewriteBy(ctx, through, transform.NewPlanned(u.Destinations, through, plan, true)); err != nil {
+		return err
+	}
+	if a.use(plan); u.refusal(&a.Rewritten) != nil {
+		if err := u.adoptTopics(ctx, a, through, plan); err != nil {
+			return err
+		}
+	}
+	if err := u.judge(ctx, a); err != nil { // it is too late to refuse, and an earlier run succeeded
+		return errcode.New(errcode.RequestTimedOut,
+			"the batch was routed in part; retry it, after creating any destination that was deleted: %w", err)
+	}
+	return nil
+}
+
+// adoptTopics extends the plan of an attempt that would be refused by the topics that were created since. The first attempt
+// was not refused, so its rejected records are those of a destination that was deleted. If a topic has that name again, it
+// gets them. The attempt stays as it is if a new topic would take records that another destination may have already.
+func (u *sequencedUnit) adoptTopics(ctx context.Context, a *sequencedAttempt, through *transform.Pipeline, plan transform.Plan) error {
+	topics := transform.NewPlanned(u.Destinations, through, plan, false)
+	extended, err := u.rewriteBy(ctx, through, topics)
+	if err != nil {
+		return err
+	}
+	if u.refusal(&extended) != nil || !keepsRoutes(extended.Routed, a.Routed) {
+		extended.Release()
+		return nil
+	}
+	a.Release()
+	a.Rewritten = extended
+	a.use(topics.Plan())
+	fixed, err := u.planner().FixPlan(ctx, u.batches[0].Data, a.plan)
+	a.duplicate = fixed.Duplicate
+	return err
+}
+
+// keepsRoutes reports whether every record of the earlier outputs goes to the same partition in the later ones.
+func keepsRoutes(later, earlier []transform.Output) bool {
+	type route struct {
+		topic metadata.TopicID
+		RoutedRecord
+	}
+	routes := func(outputs []transform.Output) map[route]bool {
+		all := map[route]bool{}
+		for _, o := range outputs {
+			for _, place := range appendPlaces(nil, o, -1) {
+				all[route{o.Topic.ID, place}] = true
+			}
+		}
+		return all
+	}
+	kept := routes(later)
+	for r := range routes(earlier) {
+		if !kept[r] {
+			return false
+		}
+	}
+	return true
 }
 
 // begun reports whether a destination of a plan has the batch. A topic that was deleted meanwhile has nothing. What brokers
@@ -254,19 +318,6 @@ func (u *sequencedUnit) begun(ctx context.Context, plan transform.Plan) (bool, e
 		}
 	}
 	return false, nil
-}
-
-// repeat runs the batch by a plan by which it was routed in part.
-func (u *sequencedUnit) repeat(ctx context.Context, plan transform.Plan) (transform.Rewritten, error) {
-	through := u.pipeline
-	if plan.Version != through.Version() {
-		var err error
-		if through, err = u.otherVersion(ctx, plan.Version); err != nil {
-			return transform.Rewritten{}, err
-		}
-		defer through.Release()
-	}
-	return u.rewriteBy(ctx, through, transform.NewPlanned(u.Destinations, through, plan, true))
 }
 
 // otherVersion finds a version of the topic's pipeline that is not the request's: a newer one, which another copy of

@@ -137,6 +137,54 @@ func TestRoutedTopicIsRemade(t *testing.T) {
 	}
 }
 
+// A Kafka batch that was routed in part cannot be refused. It waits for a deleted destination, and is finished once a
+// topic has that name again.
+func TestDirectBatchReachesARemadeTopic(t *testing.T) {
+	b := brokertest.Start(t, broker.Options{})
+	brokertest.GiveOutIDs(t, b)
+	if _, _, err := b.PutModule(t.Context(), "router", wasmtest.RouteByValue()); err != nil {
+		t.Fatal(err)
+	}
+	for _, name := range []string{"in", "sound", "remade"} {
+		brokertest.MakeTopic(t, b, name, 1)
+	}
+	set := func(config string) {
+		stage := api.Stage{Module: "router", Config: []byte(config)}
+		if _, _, err := b.SetPipeline(t.Context(), "in", api.PipelineSpec{Stages: []api.Stage{stage}}, nil); err != nil {
+			t.Fatal(err)
+		}
+	}
+	produce := func() error {
+		batch := recordtest.Build(t, recordtest.Sequence(77, 0, 0), recordtest.Values("xsound", "own", "xremade")...)
+		_, err := broker.NewPartitions(b.Broker).Append(t.Context(), broker.DirectAppend{Topic: "in", Batch: batch})
+		return err
+	}
+	unreachable := catalog.Place{Others: catalog.NewOthers(catalog.Remote{ID: "2"})}
+	set(`{"version":1}`)
+	back := brokertest.Move(t, b, "remade", 0, unreachable)
+	brokertest.WantCode(t, "the first attempt", produce(), errcode.RequestTimedOut)
+	back()
+	if err := b.DeleteTopic(t.Context(), "remade"); err != nil {
+		t.Fatal(err)
+	}
+	brokertest.WantCode(t, "without the topic", produce(), errcode.RequestTimedOut)
+	brokertest.MakeTopic(t, b, "remade", 1)
+	back = brokertest.Move(t, b, "remade", 0, unreachable)
+	brokertest.WantCode(t, "while the new topic is unreachable", produce(), errcode.RequestTimedOut)
+	back()
+	set(`{"version":2}`)
+	for range 2 {
+		if err := produce(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for name, want := range map[string][]string{"in": {"own"}, "sound": {"xsound"}, "remade": {"xremade"}} {
+		if got, err := brokertest.FetchOne(t, b, name, 0); err != nil || !slices.Equal(got, want) {
+			t.Errorf("%s has %q, %v; want %q", name, got, err, want)
+		}
+	}
+}
+
 // TestTopicMadeBetweenAttempts: records go where the first attempt sent them, although the topic that their module names
 // exists by now.
 func TestTopicMadeBetweenAttempts(t *testing.T) {
