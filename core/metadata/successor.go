@@ -43,8 +43,9 @@ func Successor(image *Image, clusterID string, brokers []*Broker, topics []*Topi
 // recoveriesCounter is a key of Image.counters. Every release preserves counters that it does not know.
 var recoveriesCounter = counterKey("cluster", "recoveries")
 
-// Lineage counts the times that a cluster has continued from survivors or file copies. Each time, an internal topic may
-// have lost changes that other partitions still reflect, so its coordinator must skip the ids that it may have issued.
+// Lineage counts the times that a cluster has continued from survivors, file copies or a backup. Each time, an internal
+// topic may have lost changes that other partitions or clients still reflect, so its coordinator must skip the ids
+// that it may have issued.
 type Lineage struct{ Image *Image }
 
 // Recoveries is the count.

@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -9,6 +10,10 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/sr"
+
+	"github.com/wasmill/wasmill/raftstore/peer/peertest"
 	client "github.com/wasmill/wasmill/sdk/client/go"
 	"github.com/wasmill/wasmill/tests/harness"
 	"github.com/wasmill/wasmill/wasm/wasmtest"
@@ -83,5 +88,53 @@ func TestBackupAndRestore(t *testing.T) {
 		if got := values(rows(t, c, name, 0)); !slices.Equal(got, []string{"keep 1", "keep 2", "keep 3"}) {
 			t.Errorf("%s has %q", name, got)
 		}
+	}
+}
+
+// Clients and records outlive the original, so a copy must not issue the ids that the original issued after it was taken.
+func TestCopiesSkipIssuedIDs(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct{ save, restore []string }{
+		"file copy": {documented(t, "backup"), documented(t, "restore")},
+		"backup": {
+			[]string{"wasmill backup create /backup --server SERVER"},
+			[]string{
+				"systemctl stop wasmill", "rm -r /var/lib/wasmill", "wasmill restore /backup --data /var/lib/wasmill",
+				"systemctl start wasmill",
+			},
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			kafka := peertest.FreeAddress(t)
+			b := harness.Start(t, harness.Options{Args: []string{"--kafka", kafka}})
+			issue := func(record string) (schema int, producer string) {
+				text := sr.Schema{Schema: `{"type":"record","name":"` + record + `","fields":[]}`}
+				schema = must(must(sr.NewClient(sr.URLs(b.URL)))(t).CreateSchema(deadline(t), record, text))(t).ID
+				k := must(kgo.NewClient(kgo.SeedBrokers(kafka), kgo.TransactionalID("billing")))(t)
+				defer k.Close()
+				id, epoch, err := k.ProducerID(deadline(t))
+				if err != nil {
+					t.Fatal(err)
+				}
+				return schema, fmt.Sprint(id, "/", epoch)
+			}
+			first, _ := issue("First")
+			backup := t.TempDir()
+			for n := range c.save {
+				c.save[n] = strings.ReplaceAll(c.save[n], "SERVER", b.URL)
+			}
+			b = obey(t, b, c.save, backup)
+			lostSchema, lostProducer := issue("Payment")
+			b = obey(t, b, c.restore, backup)
+			if schema, producer := issue("Refund"); schema <= lostSchema || producer == lostProducer {
+				t.Errorf("the copy issues schema %d and producer %s, the original %d and %s", schema, producer, lostSchema, lostProducer)
+			}
+			b.Stop(t)
+			b = b.Restart(t)
+			if again, _ := issue("First"); again != first {
+				t.Errorf("schema %d has the id %d in the copy", first, again)
+			}
+		})
 	}
 }

@@ -38,7 +38,8 @@ type inventory struct {
 	Restored          bool   // the directory is marked as a copy
 	contents
 
-	image *metadata.Image // decoded
+	image   *metadata.Image    // decoded
+	members raft.Configuration // of the metadata
 }
 
 // contents are the data that a plan relies on.
@@ -189,7 +190,7 @@ func (inv *inventory) readSnapshot(fsys vfs.FS, dir string) error {
 	if err := errors.Join(err, r.Close()); err != nil {
 		return err
 	}
-	inv.Metadata, inv.Voters = logEnd{meta.Term, meta.Index}, votersOf(meta.Configuration)
+	inv.Metadata, inv.members, inv.Voters = logEnd{meta.Term, meta.Index}, meta.Configuration, votersOf(meta.Configuration)
 	inv.image, err = metadata.DecodeImage(data)
 	return err
 }
@@ -198,7 +199,7 @@ func (inv *inventory) replay(entry *raft.Log) error {
 	inv.Metadata = logEnd{entry.Term, entry.Index}
 	if entry.Type == raft.LogConfiguration {
 		c, err := group.DecodeConfiguration(entry.Data)
-		inv.Voters = votersOf(c)
+		inv.members, inv.Voters = c, votersOf(c)
 		return err
 	}
 	if entry.Type != raft.LogCommand {

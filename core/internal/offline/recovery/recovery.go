@@ -85,6 +85,9 @@ func Run(ctx context.Context, o Options) error {
 		return err
 	}
 	if len(s.own.image.Brokers()) == 0 && !identity.Joined {
+		if s.own.Restored && !o.DryRun && len(o.Lost) == 0 {
+			return continueAlone(o.FS, o.Dir.Layout, s.own)
+		}
 		return ErrStandalone
 	}
 	if s.isRepetition() {

@@ -1,0 +1,33 @@
+package recovery
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/wasmill/wasmill/core/datadir"
+	"github.com/wasmill/wasmill/core/internal/offline/genesis"
+	"github.com/wasmill/wasmill/core/metadata"
+	"github.com/wasmill/wasmill/raftstore/vfs"
+)
+
+// continueAlone makes the copy of a single broker skip the ids that its original may have issued since. A snapshot at
+// the end of the metadata log has the new counters. If a crash repeats this, more ids are skipped.
+func continueAlone(fsys vfs.FS, dir datadir.Layout, own *inventory) error {
+	if own.Metadata.Index > 0 {
+		next, err := metadata.Successor(own.image, own.image.ClusterID(), nil, own.image.Topics())
+		if err != nil {
+			return err
+		}
+		encoded, err := metadata.Lineage{Image: next}.Recovered().Encode()
+		if err != nil {
+			return err
+		}
+		at := raft.SnapshotMeta{Index: own.Metadata.Index, Term: own.Metadata.Term, Configuration: own.members}
+		if err := genesis.WriteSnapshot(fsys, metadataSnapshots(dir), at, encoded); err != nil {
+			return fmt.Errorf("continue from the copy in %s: %w", dir.Root(), err)
+		}
+	}
+	return errors.Join(fsys.RemoveAll(dir.Epochs()), fsys.RemoveAll(dir.Restored()), fsys.SyncDir(dir.Root()))
+}
