@@ -37,6 +37,9 @@ func TestMetadataOnAFullDisk(t *testing.T) {
 	brokertest.MakeTopic(t, b, fmt.Sprint("unwanted", 0), 1)
 	brokertest.MakeTopic(t, b, fmt.Sprint("unwanted", 100<<10), 1)
 	stage := brokertest.Commands(t, b)
+	if _, _, err := b.Security().PutSecret(t.Context(), "leaked", api.SecretSpec{Value: "0123456789abcdef"}); err != nil {
+		t.Fatal(err)
+	}
 	before, err := b.Cluster(t.Context())
 	if err != nil {
 		t.Fatal(err)
@@ -76,6 +79,9 @@ func TestMetadataOnAFullDisk(t *testing.T) {
 	_, err = b.Pipeline(t.Context(), "orders")
 	brokertest.WantError(t, err, errcode.NotFound)
 	brokertest.Produce(t, b, "orders", 0, "a")
+	if err := b.Security().DeleteSecret(t.Context(), "leaked"); err != nil {
+		t.Errorf("deleting a secret: %v", err)
+	}
 	for _, free := range []uint64{100 << 10, 0} { // without a free block the ballast gives way
 		disk.free.Store(free)
 		if err := b.DeleteTopic(t.Context(), fmt.Sprint("unwanted", free)); err != nil {

@@ -108,6 +108,7 @@ func (p *Proposer) room(c metadata.Command) error {
 			return p.Space.NeedToFree(disk.RemoveRoom) // it may lower what retention keeps
 		}
 	case metadata.DeleteTopic, metadata.DeletePipeline, metadata.DeleteView, metadata.DeleteDerivation, metadata.DeleteModule,
+		metadata.DeleteSecret, metadata.DeleteQuota, metadata.AlterDerivation, metadata.HaltDerivation,
 		metadata.SettleDerivation, metadata.RevokeToken, metadata.DeleteUser, metadata.DeleteACLs, metadata.SeedAdminToken,
 		metadata.AddACLs, metadata.PutUser, metadata.SetQuota: // locking a principal out must work on a full disk
 		return p.Space.NeedToFree(disk.RemoveRoom)
