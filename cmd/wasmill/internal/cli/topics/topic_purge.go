@@ -32,6 +32,7 @@ func (a commands) topicPurge() *cobra.Command {
 		Short: "Delete a topic's oldest records, or all its records",
 		Long: `Delete a topic's oldest records, or all its records. Offsets are not reset. This cannot be undone. The
 records leave the brokers' disks within 12 maintenance intervals, which is 6 minutes by default.
+On a compacted topic, they can stay until min.compaction.lag.ms has passed.
 
 --before is latest for all records, an offset, a time (2026-01-31T08:00:00Z), or a relative time (-7d).`,
 		Example:           "  wasmill topic purge orders --before -7d\n  wasmill topic purge orders --partition 0 --before 1200\n  wasmill topic purge orders --before latest",
