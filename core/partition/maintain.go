@@ -84,7 +84,7 @@ func (m *maintainer) Maintain(now time.Time) error {
 	if err == nil {
 		// On a full disk, dropping what the older snapshots do not need makes room for the new one, and
 		// must not wait for it.
-		err = errors.Join(m.dropSegments(), m.forgetEnded(), m.snapshot(), m.dropSegments())
+		err = errors.Join(m.dropSegments(), m.forgetEnded(), m.replica.Snapshot(), m.dropSegments())
 	}
 	if m.life.now() >= closing {
 		return nil // it was closed meanwhile, which explains any error
@@ -145,14 +145,6 @@ func (m *maintainer) needsEntry() bool {
 	newest, _, _ := m.snaps.Newest()
 	last, err := m.log.LastIndex()
 	return err == nil && newest >= last && m.heldIndex() > 0
-}
-
-// snapshot takes a snapshot of a changed state. Elections alone cause one only where that helps to release segments.
-func (m *maintainer) snapshot() error {
-	if m.heldIndex() > 0 {
-		return m.replica.SnapshotElections()
-	}
-	return m.replica.Snapshot()
 }
 
 // forgetEnded proposes to forget the positions of origins that have ended, as deleted derivations and forgotten

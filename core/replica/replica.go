@@ -371,26 +371,19 @@ func (r *Replica) Sync(op string) error {
 func (r *Replica) IsAlone() bool { return r.raft.Load() == nil }
 
 // Snapshot makes the state durable if an entry was applied since the last snapshot. Followers take
-// snapshots too.
-func (r *Replica) Snapshot() error { return r.snapshotThrough(0) }
-
-// SnapshotElections is Snapshot that also counts the entries of elections. They change no state, but the log keeps a segment
-// until the snapshots cover its last entry.
-func (r *Replica) SnapshotElections() error {
-	var applied uint64
-	if g := r.raft.Load(); g != nil {
-		applied = g.AppliedIndex()
-	}
-	return r.snapshotThrough(applied)
-}
-
-func (r *Replica) snapshotThrough(index uint64) error {
+// snapshots too. The entries of elections count: they change no state, but the log keeps a segment until the
+// snapshots cover its last entry.
+func (r *Replica) Snapshot() error {
 	o, err := r.begin("snapshot " + r.options.Name)
 	if err != nil {
 		return err
 	}
 	defer r.work.Done()
-	return r.takeSnapshot(o, index)
+	var applied uint64
+	if running := r.raft.Load(); running != nil {
+		applied = running.AppliedIndex()
+	}
+	return r.takeSnapshot(o, applied)
 }
 
 // begin adds to work, unless the replica has failed or is closed. The orderer does not end before that is done.
