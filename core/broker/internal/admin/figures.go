@@ -22,6 +22,14 @@ import (
 
 // Pipeline implements broker.Broker.Pipeline.
 func (svc *Transforms) Pipeline(ctx context.Context, topicName string) (*api.Pipeline, error) {
+	if _, err := svc.Fresh.Writable(ctx, topicName); err != nil {
+		return nil, err
+	}
+	if svc.Meta.Image().Pipeline(topicName) == nil { // it may have been set while this broker was stopped
+		if err := svc.Fresh.AwaitCurrent(ctx); err != nil {
+			return nil, err
+		}
+	}
 	p, err := svc.pipelineHere(topicName)
 	if err != nil || svc.Peers == nil {
 		return p, err

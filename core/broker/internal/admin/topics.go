@@ -141,7 +141,7 @@ func (svc *Topics) DeleteTopic(ctx context.Context, name string) error {
 
 // DeleteRecords implements broker.Broker.DeleteRecords.
 func (svc *Topics) DeleteRecords(ctx context.Context, name string, number int32, before int64) (int64, error) {
-	t, err := svc.Catalog.Writable(name)
+	t, err := svc.Fresh.Writable(ctx, name)
 	if err != nil {
 		return 0, err
 	}

@@ -67,10 +67,7 @@ func (svc *Transforms) newestWithTopic(ctx context.Context, topicName string) (*
 	if err := svc.Fresh.Refresh(ctx); err != nil {
 		return nil, err
 	}
-	_, err := svc.Catalog.Writable(topicName)
-	if svc.Fresh.MayKnow(ctx, &err, topicName) {
-		_, err = svc.Catalog.Writable(topicName)
-	}
+	_, err := svc.Fresh.Writable(ctx, topicName)
 	return svc.Meta.Image(), err
 }
 

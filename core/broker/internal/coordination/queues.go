@@ -181,10 +181,7 @@ func (svc *Queues) bind(ctx context.Context, r *dispatch.Request) error {
 	if name == "" {
 		return nil
 	}
-	t, err := svc.Catalog.Writable(name)
-	if svc.Fresh.MayKnow(ctx, &err, name) {
-		t, err = svc.Catalog.Writable(name)
-	}
+	t, err := svc.Fresh.Writable(ctx, name)
 	if err != nil {
 		return err
 	}

@@ -171,6 +171,15 @@ func (f *Freshness) MayKnow(ctx context.Context, err *error, name string) bool {
 	return unsure == nil
 }
 
+// Writable is Catalog.Writable, for which a miss counts only in the newest metadata.
+func (f *Freshness) Writable(ctx context.Context, name string) (*catalog.TopicState, error) {
+	t, err := f.Catalog.Writable(name)
+	if f.MayKnow(ctx, &err, name) {
+		return f.Catalog.Writable(name)
+	}
+	return t, err
+}
+
 // Refresh gets the newest metadata. The error is NOT_LEADER_OR_FOLLOWER if that cannot be had.
 func (f *Freshness) Refresh(ctx context.Context) error {
 	if f.Leaders.Peers == nil {
