@@ -101,6 +101,9 @@ func (d *Destination) AppendHere(ctx context.Context, a partition.Append) (parti
 	if err != nil {
 		return partition.Appended{}, err
 	}
+	if err := d.admitLeader(ctx, p, a); err != nil {
+		return partition.Appended{}, err
+	}
 	if !a.IsMarker() { // ending a transaction does not depend on the metadata
 		permit := d.served.Permits.Hold() // first: the pipeline must not be older than the permit
 		defer permit.Leave()
@@ -111,6 +114,19 @@ func (d *Destination) AppendHere(ctx context.Context, a partition.Append) (parti
 		a.Guard = guards{a.Guard, permit}
 	}
 	return d.transactions.Append(ctx, p, d.target(), a)
+}
+
+// admitLeader makes a partition refuse the earlier leaders of a source before it takes the first routed records of a new
+// one. A position alone does not stop their late writes, because it is forgotten when its run has ended.
+func (d *Destination) admitLeader(ctx context.Context, p *partition.Partition, a partition.Append) error {
+	if len(a.Positions) == 0 || a.Positions[0].Kind != partition.PositionSequence || a.Fence.Origin == "" || d.leaders.Alone() {
+		return nil
+	}
+	known, _, err := p.Position(ctx, a.Fence.Origin)
+	if err == nil && known.Next < int64(a.Fence.Epoch) {
+		_, _, err = p.Claim(ctx, a.Fence, a.Positions[0].Origin)
+	}
+	return err
 }
 
 // guards are the permits of a sender, which may be nil, and of the destination.

@@ -8,6 +8,8 @@ import (
 	"github.com/wasmill/wasmill/core/broker/internal/produce"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/partition"
+	"github.com/wasmill/wasmill/core/record"
+	"github.com/wasmill/wasmill/core/record/recordtest"
 	"github.com/wasmill/wasmill/wasm/wasmtest"
 )
 
@@ -94,5 +96,29 @@ func TestReplacedPlanIsClaimed(t *testing.T) {
 	}
 	if !p.b.Parts.Origins.Ended(f.Origin) {
 		t.Error("the fence of a deleted topic has not ended")
+	}
+}
+
+// A destination that has records of a source's leader refuses a late write of an earlier one, even if it knows no position
+// for that write, as after the end of a run.
+func TestLateWriteOfAReplacedLeaderIsRefused(t *testing.T) {
+	p := newRoutingProducer(t, 1)
+	defer p.close()
+	p.b.Parts.Leaders.Alone = func() bool { return false }
+	d, f := p.destinations()[0], p.fence()
+	route := func(origin string, epoch uint64) error {
+		_, err := d.Append(t.Context(), partition.Append{
+			Data:      recordtest.Build(t, record.BuilderOptions{}, recordtest.Values("routed")...),
+			Positions: []partition.Position{partition.SequencePosition(origin, p.batch())},
+			Fence:     partition.Fence{Origin: f.Origin, Epoch: epoch},
+		})
+		return err
+	}
+	if err := route("current run", f.Epoch+1); err != nil {
+		t.Fatal(err)
+	}
+	brokertest.WantCode(t, "a late write", route("forgotten run", f.Epoch), errcode.FencedLeaderEpoch)
+	if got := p.valuesIn(d.Topic.Name, d.Number); len(got) != 1 {
+		t.Errorf("the destination has %q", got)
 	}
 }
