@@ -143,8 +143,27 @@ func (t transport) AppendEntries(id raft.ServerID, to raft.ServerAddress, reques
 		*response = raft.AppendEntriesResponse{RPCHeader: request.RPCHeader, Term: request.Term, LastLog: request.Entries[n-1].Index, Success: true}
 		return nil
 	}
-	own := *request // the receiver may still read it when this call has given up, and the caller writes the next one to it
-	return t.InmemTransport.AppendEntries(id, to, &own, response)
+	return t.InmemTransport.AppendEntries(id, to, copyOf(request), response)
+}
+
+// copyOf gives the receiver its own request, as a network does. The sender reuses its request after a timeout, and each
+// log patches the batches that it stores.
+func copyOf(request *raft.AppendEntriesRequest) *raft.AppendEntriesRequest {
+	own := *request
+	own.Entries = slices.Clone(request.Entries)
+	for i, entry := range own.Entries {
+		own.Entries[i] = new(*entry)
+		own.Entries[i].Data = slices.Clone(entry.Data)
+	}
+	return &own
+}
+
+// copyingPipeline sends copies of its requests.
+type copyingPipeline struct{ raft.AppendPipeline }
+
+// AppendEntries implements raft.AppendPipeline.
+func (p copyingPipeline) AppendEntries(request *raft.AppendEntriesRequest, response *raft.AppendEntriesResponse) (raft.AppendFuture, error) {
+	return p.AppendPipeline.AppendEntries(copyOf(request), response)
 }
 
 // AppendEntriesPipeline implements raft.Transport.
@@ -152,7 +171,11 @@ func (t transport) AppendEntriesPipeline(id raft.ServerID, to raft.ServerAddress
 	if t.network.presumes.Load() {
 		return nil, raft.ErrPipelineReplicationNotSupported
 	}
-	return t.InmemTransport.AppendEntriesPipeline(id, to)
+	pipeline, err := t.InmemTransport.AppendEntriesPipeline(id, to)
+	if err != nil {
+		return nil, err
+	}
+	return copyingPipeline{pipeline}, nil
 }
 
 // Elect makes a member stand for election until it leads. It wins if it has all that was committed, and
