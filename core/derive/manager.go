@@ -113,16 +113,14 @@ func (m *Manager) replace(ctx context.Context, old *derivation, spec Spec) *deri
 		d.partitions, d.sources, d.allHere, d.locals, d.books = old.partitions, old.sources, old.allHere, old.locals, old.books
 		old.stop()
 	}
+	d.sources = m.extendVersions(d.sources, spec) // Settled must consider every partition, even if no task starts
 	m.set(spec.ID, d)
 	return d
 }
 
 // follow starts tasks for the partitions of the source that have none, and ends those whose replica is not here any more.
 func (m *Manager) follow(d *derivation, spec Spec) {
-	tasks, sources := d.remaining(spec.Sources), slices.Clone(d.sources)
-	for len(sources) < int(spec.Partitions) {
-		sources = append(sources, m.versionsAtStart(spec.ID))
-	}
+	tasks, sources := d.remaining(spec.Sources), m.extendVersions(d.sources, spec)
 	var absent []SourceAt
 	for _, at := range spec.Sources {
 		if slices.ContainsFunc(tasks, func(t *task) bool { return t.number == at.Number }) {

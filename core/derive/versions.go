@@ -25,6 +25,15 @@ func (m *Manager) versionsAtStart(id uint64) *versions {
 	return v
 }
 
+// extendVersions returns a copy of known that has an element for each partition of the source.
+func (m *Manager) extendVersions(known []*versions, spec Spec) []*versions {
+	all := slices.Clone(known)
+	for len(all) < int(spec.Partitions) {
+		all = append(all, m.versionsAtStart(spec.ID))
+	}
+	return all
+}
+
 // maybe notes that a plan of a version is about to be saved.
 func (v *versions) maybe(version uint64) { v.last.Store(max(v.last.Load(), version)) }
 
@@ -51,7 +60,7 @@ func (m *Manager) Settled(told map[uint64][]Progress) (settled []metadata.Settle
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for id, d := range m.running {
-		if !d.allHere && told == nil {
+		if len(d.sources) == 0 || !d.allHere && told == nil {
 			continue
 		}
 		done := metadata.SettleDerivation{ID: id, Version: d.meta.Version}
@@ -68,12 +77,13 @@ func (m *Manager) Settled(told map[uint64][]Progress) (settled []metadata.Settle
 }
 
 // needs reports whether a partition of the source may be in the middle of a version. If there are other brokers, only told
-// says that of each.
+// says that of each. Their reports give no upper bound: a new leader may not have read its plan, and a leader with outdated
+// metadata may still begin a version that is already replaced here.
 func (d *derivation) needs(version uint64, others bool, told []Progress) bool {
 	for number, v := range d.sources {
 		n := slices.IndexFunc(told, func(p Progress) bool { return int(p.Partition) == number })
 		switch {
-		case n >= 0 && told[n].First <= version && version <= told[n].Last:
+		case n >= 0 && told[n].First <= version:
 			return true
 		case n < 0 && (others || v.has(version)):
 			return true

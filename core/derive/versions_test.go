@@ -72,3 +72,41 @@ func TestSourceThatIsNotAllHere(t *testing.T) {
 		m.Reconcile(t.Context(), nil)
 	}
 }
+
+// TestVersionsThatOtherBrokersNeed has version 3 of a derivation at a broker without replicas of the source.
+func TestVersionsThatOtherBrokersNeed(t *testing.T) {
+	plan := func(partition int32, version uint64) Progress {
+		return Progress{Partition: partition, Led: true, First: version, Last: version}
+	}
+	missing := metadata.Stage{Module: "missing", Version: 1}
+	for name, tt := range map[string]struct {
+		partitions int32
+		stage      metadata.Stage
+		told       []Progress
+		want       []metadata.SettleDerivation
+	}{
+		"all plans are current": {2, second, []Progress{plan(0, 3), plan(1, 3)}, []metadata.SettleDerivation{{ID: 7, Version: 3}}},
+		"one plan is older": {
+			2, second, []Progress{plan(0, 3), plan(1, 2)}, []metadata.SettleDerivation{{ID: 7, Version: 3, Keep: []uint64{2}}},
+		},
+		"a new leader has not read its plan": {2, second, []Progress{plan(0, 3), plan(1, 0)}, nil},
+		"a leader may still begin version 2": {2, second, []Progress{plan(0, 3), plan(1, 1)}, nil},
+		"a partition has no leader":          {2, second, []Progress{plan(0, 3)}, nil},
+		"the source is not served here":      {0, second, []Progress{plan(0, 1), plan(1, 1)}, nil},
+		"the module cannot be loaded here":   {2, missing, []Progress{plan(0, 1), plan(1, 1)}, nil},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := newCluster(map[string]int{"source": 2, "derived": 1})
+			m, _ := manage(t, c)
+			s := c.spec(3, metadata.StartEarliest, tt.stage)
+			s.Retired = []metadata.Revision{{Version: 1}, {Version: 2}}
+			s.Partitions, s.Sources = tt.partitions, nil
+			if loaded := m.Reconcile(t.Context(), []Spec{s}); loaded == (tt.stage.Module == missing.Module) {
+				t.Fatalf("the pipeline was loaded: %v", loaded)
+			}
+			if got := m.Settled(map[uint64][]Progress{7: tt.told}); !reflect.DeepEqual(got, tt.want) {
+				t.Errorf("settled is %v, want %v", got, tt.want)
+			}
+		})
+	}
+}
