@@ -25,7 +25,8 @@ const (
 	// StateVersion adds derivations with state, and write pipelines that apply to records from other topics.
 	StateVersion = 9
 	// WatermarkVersion adds watermarks, idle timeouts, stage ids, on_error=pause and the accounts of derivations.
-	// It also covers the identities of views and of the dead-letter topics of queues, and extended user names.
+	// It also covers the identities of views and of the dead-letter topics of queues, extended user names, and
+	// Assignment.Founding.
 	WatermarkVersion = 10
 )
 

@@ -20,9 +20,14 @@ func replaceBroker(next *Image, id string) error {
 				only = append(only, t.Name)
 				break
 			}
-			if a.Moved == 0 && slices.Contains(a.Replicas, id) {
-				t.Assignments[p].Moved, changed = 1, true
+			if a.Founders(id) == nil {
+				continue
 			}
+			if f := next.keptFounding(a); f != nil {
+				a.Founding = &Founding{Brokers: f.Brokers, Replaced: append(slices.Clone(f.Replaced), id)}
+			}
+			a.Moved = max(a.Moved, 1)
+			t.Assignments[p], changed = a, true
 		}
 		if changed {
 			next.putTopic(&t)

@@ -33,6 +33,8 @@ type Assignment struct {
 	Target []string `json:"target,omitempty"`
 	// Moved counts how often Replicas has changed. While it is 0, they are those that found the partition's group.
 	Moved int32 `json:"moved,omitempty"`
+	// Founding is set if Moved was raised before any move had completed. It needs WatermarkVersion.
+	Founding *Founding `json:"founding,omitempty"`
 }
 
 // Topic is a named, partitioned log.

@@ -31,7 +31,7 @@ const (
 	snapshotFourth  = 4 // from agreed version 7
 	snapshotFifth   = 5 // with a broker that has been replaced
 	snapshotSixth   = 6 // with a pipeline that applies, or applied, to all writes
-	snapshotNewest  = 7 // with a derivation that has an idle timeout, a first id, stage ids or on_error=pause, or a view with a first version
+	snapshotNewest  = 7 // with a field of a derivation, view or assignment that needs WatermarkVersion
 	snapshotHeader  = 24
 )
 
@@ -78,7 +78,8 @@ type body struct {
 // version is the oldest format that has all of the body.
 func (b *body) version() uint32 {
 	recreated := func(v *View) bool { return v != nil && v.FirstVersion != 0 }
-	if slices.ContainsFunc(b.Derivations, needsWatermarkVersion) || slices.ContainsFunc(b.Views, recreated) {
+	if slices.ContainsFunc(b.Derivations, needsWatermarkVersion) || slices.ContainsFunc(b.Views, recreated) ||
+		slices.ContainsFunc(b.Topics, hasFounding) {
 		return snapshotNewest
 	}
 	if b.hasAllWrites() {

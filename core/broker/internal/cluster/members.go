@@ -52,6 +52,9 @@ func (svc *Service) admit(ctx context.Context, spec api.BrokerSpec) (id string, 
 	if command.Replaces, err = svc.predecessor(ctx, spec); err != nil {
 		return "", err
 	}
+	if command.Replaces != "" && spec.Knows >= metadata.WatermarkVersion {
+		svc.Changes.AgreeIfKnown(ctx, metadata.WatermarkVersion) // for metadata.Founding
+	}
 	for {
 		if spec.ID == "" {
 			command.ID = nextID(svc.Meta.Image(), spec.Directory)

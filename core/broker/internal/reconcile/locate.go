@@ -143,11 +143,8 @@ func origin(a metadata.Assignment, self raft.ServerID) (founders []raft.ServerID
 	if len(a.Replicas) == 0 {
 		return nil, false // this broker is alone
 	}
-	if a.Moved > 0 || !slices.Contains(a.Replicas, string(self)) {
-		return nil, true
-	}
-	for _, id := range a.Replicas {
+	for _, id := range a.Founders(string(self)) {
 		founders = append(founders, raft.ServerID(id))
 	}
-	return founders, false
+	return founders, founders == nil
 }
