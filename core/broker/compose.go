@@ -74,7 +74,7 @@ func (a *assembly) compose() {
 		Loader: a.loader, Answers: o.Admission.Answers, Guests: shares, OwnPipelines: shares.Part(), Lifetime: a.ctx,
 	}
 	a.origins = &produce.Origins{
-		Meta: a.meta, Catalog: a.catalog, Fresh: a.fresh, Writer: a.writer, Manager: a.manager, Lifetime: a.ctx,
+		Meta: a.meta, Fresh: a.fresh, Writer: a.writer, Manager: a.manager, Lifetime: a.ctx,
 	}
 	a.opener.Ended = a.origins.Ended
 	a.composeMaintenance()

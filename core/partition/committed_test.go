@@ -101,3 +101,19 @@ func (rs *replicas) write(id raft.ServerID, from, to int) {
 		}
 	}
 }
+
+// A leader that is cut off does not know the plans of its successor, even while its lease lasts.
+func TestCutOffLeaderReportsNoPlan(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		rs := startReplicas(t, replicatest.Timing, nil)
+		rs.write("a", 0, 2)
+		a := rs.all["a"]
+		if _, err := a.Plan(7); err != nil {
+			t.Fatal(err)
+		}
+		rs.network.Cut("a")
+		if plan, err := a.Plan(7); !errcode.Is(err, errcode.NotLeaderOrFollower) {
+			t.Errorf("the plan is %q, %v", plan, err)
+		}
+	})
+}

@@ -142,9 +142,13 @@ func (ps *producers) lastOfLocked(l replica.Leadership, id int64) *proposal {
 }
 
 // Plan is the plan of an idempotent producer; empty for none, and for a producer that is not known, or no longer. The
-// errors are Position's.
+// errors are Position's. A majority confirms the leadership, because destinations forget the positions of a run that the
+// plan does not name, and a deposed leader does not know the runs of its successor.
 func (p *Partition) Plan(producerID int64) (string, error) {
 	if _, err := p.membership.lead(p.ops.position); err != nil {
+		return "", err
+	}
+	if err := p.replica.Confirm(p.ops.position); err != nil {
 		return "", err
 	}
 	return p.machine.planOf(producerID), nil

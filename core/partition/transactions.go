@@ -108,6 +108,15 @@ func (p *Partition) OpenTransactions() (all []record.Transaction) {
 	return all
 }
 
+// EndedInEpoch reports whether a transaction with the producer id and epoch of t has already ended here. The epoch then
+// does not fence late writes.
+func (p *Partition) EndedInEpoch(t record.Transaction) bool {
+	p.machine.stateMu.RLock()
+	defer p.machine.stateMu.RUnlock()
+	unended := p.machine.state.firstUnended(t.ProducerID)
+	return unended.Transaction == t && unended.Serial > 0
+}
+
 // Unended is OpenTransactions with serials. A marker for one of them ends no transaction that begins later.
 func Unended(p *Partition) (all []record.Numbered) { return p.machine.unended() }
 

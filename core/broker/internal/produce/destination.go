@@ -25,11 +25,8 @@ type Destination struct {
 	// VERSION_CONFLICT if its topic has another.
 	Through uint64
 
-	served  *catalog.Topic
-	phases  request.Phases
-	leaders *remote.Leaders
-
-	transactions Transactions
+	served *catalog.Topic
+	all    Destinations
 }
 
 // Position implements derive.Destination.
@@ -50,7 +47,7 @@ func (d *Destination) Position(ctx context.Context, origin string) (partition.Po
 
 // Claim implements derive.Destination.
 func (d *Destination) Claim(ctx context.Context, f partition.Fence, origin string) (partition.Position, bool, error) {
-	if d.leaders.Alone() {
+	if d.all.Leaders.Alone() {
 		f = partition.Fence{} // no other broker can have led the source since the last claim: there is nobody to refuse
 	}
 	for !d.At.Here() {
@@ -70,7 +67,7 @@ func (d *Destination) Claim(ctx context.Context, f partition.Fence, origin strin
 
 // Append implements derive.Destination: it writes and waits for the acknowledgement.
 func (d *Destination) Append(ctx context.Context, a partition.Append) (done partition.Appended, err error) {
-	ctx, ph := d.phases.Begin(ctx, request.PhaseAppend, d.Topic.Name, d.Number)
+	ctx, ph := d.all.Phases.Begin(ctx, request.PhaseAppend, d.Topic.Name, d.Number)
 	defer func() { ph.End(err) }()
 	for !d.At.Here() {
 		m := peerapi.Append{Partition: d.target(), Positions: a.Positions, Fence: a.Fence}
@@ -101,7 +98,7 @@ func (d *Destination) AppendHere(ctx context.Context, a partition.Append) (parti
 	if err != nil {
 		return partition.Appended{}, err
 	}
-	if err := d.admitLeader(ctx, p, a); err != nil {
+	if err := (runs{d.all}).admit(ctx, p, a); err != nil {
 		return partition.Appended{}, err
 	}
 	if !a.IsMarker() { // ending a transaction does not depend on the metadata
@@ -113,20 +110,7 @@ func (d *Destination) AppendHere(ctx context.Context, a partition.Append) (parti
 		}
 		a.Guard = guards{a.Guard, permit}
 	}
-	return d.transactions.Append(ctx, p, d.target(), a)
-}
-
-// admitLeader makes a partition refuse the earlier leaders of a source before it takes the first routed records of a new
-// one. A position alone does not stop their late writes, because it is forgotten when its run has ended.
-func (d *Destination) admitLeader(ctx context.Context, p *partition.Partition, a partition.Append) error {
-	if len(a.Positions) == 0 || a.Positions[0].Kind != partition.PositionSequence || a.Fence.Origin == "" || d.leaders.Alone() {
-		return nil
-	}
-	known, _, err := p.Position(ctx, a.Fence.Origin)
-	if err == nil && known.Next < int64(a.Fence.Epoch) {
-		_, _, err = p.Claim(ctx, a.Fence, a.Positions[0].Origin)
-	}
-	return err
+	return d.all.Transactions.Append(ctx, p, d.target(), a)
 }
 
 // guards are the permits of a sender, which may be nil, and of the destination.
@@ -172,12 +156,18 @@ func (d *Destination) DeleteRecords(ctx context.Context, before int64) (int64, e
 	return p.DeleteRecords(ctx, before)
 }
 
-// plan is that of an idempotent producer. A leader that is not known is not looked for.
-func (d *Destination) plan(ctx context.Context, producerID int64) (string, error) {
-	if !d.At.Here() && d.leaders.Peers != nil {
+// plan returns the plan of an idempotent producer. Only with search does it wait for a leader that is not known.
+func (d *Destination) plan(ctx context.Context, producerID int64, search bool) (string, error) {
+	for !d.At.Here() && d.all.Leaders.Peers != nil {
 		var answer peerapi.PlanIs
-		_, err := d.leaders.Call(ctx, d.At.Leader().ID, remote.Question{Call: peerapi.CallPlan, Message: &peerapi.Plan{Partition: d.target(), ProducerID: producerID}}, &answer)
-		return answer.Plan, err
+		q := remote.Question{Call: peerapi.CallPlan, Message: &peerapi.Plan{Partition: d.target(), ProducerID: producerID}, Repeatable: true}
+		if !search {
+			_, err := d.all.Leaders.Call(ctx, d.At.Leader().ID, q, &answer)
+			return answer.Plan, err
+		}
+		if err := d.ask(ctx, q, &answer); !errors.Is(err, remote.ErrHere) {
+			return answer.Plan, err
+		}
 	}
 	p, err := d.At.ToWrite()
 	if err != nil {
@@ -187,7 +177,7 @@ func (d *Destination) plan(ctx context.Context, producerID int64) (string, error
 }
 
 func (d *Destination) ask(ctx context.Context, q remote.Question, answer peerapi.Message) error {
-	_, err := d.leaders.Ask(ctx, d.At, q, answer)
+	_, err := d.all.Leaders.Ask(ctx, d.At, q, answer)
 	return err
 }
 
@@ -209,9 +199,7 @@ func (d Destinations) Find(t transform.Topic, number int32) (*Destination, error
 	if err != nil {
 		return nil, err
 	}
-	return &Destination{
-		Topic: t, Number: number, At: at, served: s.Topic, phases: d.Phases, leaders: d.Leaders, transactions: d.Transactions,
-	}, nil
+	return &Destination{Topic: t, Number: number, At: at, served: s.Topic, all: d}, nil
 }
 
 // Destinations is the catalog as pipelines and derivations see it.

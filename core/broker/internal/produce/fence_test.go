@@ -1,6 +1,7 @@
 package produce_test
 
 import (
+	"fmt"
 	"testing"
 
 	"github.com/wasmill/wasmill/core/broker/internal/brokertest"
@@ -10,6 +11,7 @@ import (
 	"github.com/wasmill/wasmill/core/partition"
 	"github.com/wasmill/wasmill/core/record"
 	"github.com/wasmill/wasmill/core/record/recordtest"
+	"github.com/wasmill/wasmill/core/transform"
 	"github.com/wasmill/wasmill/wasm/wasmtest"
 )
 
@@ -118,6 +120,44 @@ func TestLateWriteOfAReplacedLeaderIsRefused(t *testing.T) {
 		t.Fatal(err)
 	}
 	brokertest.WantCode(t, "a late write", route("forgotten run", f.Epoch), errcode.FencedLeaderEpoch)
+	if got := p.valuesIn(d.Topic.Name, d.Number); len(got) != 1 {
+		t.Errorf("the destination has %q", got)
+	}
+}
+
+// A producer that keeps its epoch has begun another transaction. The destination accepts the first write of the current
+// run, and refuses a late write of a run that it has forgotten, although both come from the same leader.
+func TestLateWriteOfAnEndedRunIsRefused(t *testing.T) {
+	p := newRoutingProducer(t, 1)
+	defer p.close()
+	p.b.Parts.Leaders.Alone = func() bool { return false }
+	source := p.b.Parts.Catalog.Table().Topics.Get("in").Now()
+	d, txn := p.destinations()[0], record.Batch(p.batch()).Transaction()
+	plan := transform.Plan{}.For(p.batch(), 1).With(d.Topic)
+	if _, err := source.Places[0].Replica.FixPlan(t.Context(), p.batch(), plan.Encode()); err != nil {
+		t.Fatal(err)
+	}
+	commit := func(serial int64) {
+		marker := record.Marker{Of: record.Numbered{Transaction: txn, Serial: serial}, Commit: true, KeepsEpoch: true}
+		if _, err := d.Append(t.Context(), partition.Append{Data: marker.Batch(1)}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	route := func(run uint64) error {
+		origin := fmt.Sprintf("route/%d/0/%d/%x", source.ID, txn.ProducerID, run)
+		_, err := d.Append(t.Context(), partition.Append{
+			Data:      txn.Enlist(recordtest.Build(t, record.BuilderOptions{}, recordtest.Values("routed")...)),
+			Positions: []partition.Position{partition.SequencePosition(origin, p.batch())},
+			Fence:     p.fence(), Registered: true, Serial: 1,
+		})
+		return err
+	}
+	commit(0)
+	if err := route(plan.Routing.Run); err != nil {
+		t.Fatal(err)
+	}
+	brokertest.WantCode(t, "a late write", route(plan.Routing.Run^2), errcode.ConcurrentTransactions)
+	commit(1)
 	if got := p.valuesIn(d.Topic.Name, d.Number); len(got) != 1 {
 		t.Errorf("the destination has %q", got)
 	}

@@ -9,13 +9,11 @@ import (
 	"github.com/wasmill/wasmill/core/datadir"
 	"github.com/wasmill/wasmill/core/derive"
 	"github.com/wasmill/wasmill/core/partition"
-	"github.com/wasmill/wasmill/core/transform"
 )
 
 // Origins decides when partitions may forget the positions of derivations and routing producers.
 type Origins struct {
 	Meta     *controller.Controller
-	Catalog  *catalog.Catalog
 	Fresh    *reconcile.Freshness
 	Writer   *Writer
 	Manager  *derive.Manager
@@ -32,7 +30,11 @@ func (svc *Origins) Ended(origin string) bool {
 		return ok && catalog.DeletedIn(svc.Meta.Image())(topic)
 	}
 	o, ok := parseRouteOrigin(origin)
-	return ok && svc.routingEnded(o)
+	if !ok {
+		return false
+	}
+	ended, err := runs{svc.Writer.Destinations}.ended(svc.Lifetime, o, false)
+	return ended && err == nil // a partition that cannot be asked may remember the run
 }
 
 // derivationEnded reports that a derivation was deleted and that no broker runs it any more. A task that finds its positions
@@ -44,28 +46,4 @@ func (svc *Origins) Ended(origin string) bool {
 func (svc *Origins) derivationEnded(id uint64) bool {
 	image := svc.Fresh.Everywhere.Load()
 	return image != nil && image.KnewDerivation(id) && image.DerivationByID(id) == nil && !svc.Manager.Runs(id)
-}
-
-// routingEnded reports that no batch of a run comes any more: the partition that it came to has forgotten the producer,
-// or remembers another run, or is deleted. A partition that cannot be asked may remember it.
-func (svc *Origins) routingEnded(o routeOrigin) bool {
-	image := svc.Meta.Image()
-	m := image.TopicByID(o.Topic)
-	if m == nil {
-		return image.Knew(o.Topic)
-	}
-	t := svc.Catalog.Table().Topics.Get(m.Name)
-	if t == nil || t.ID != o.Topic {
-		return false
-	}
-	d, err := svc.Writer.Find(t.Now().Routing(), o.Number)
-	if err != nil {
-		return false
-	}
-	plan, err := d.plan(svc.Lifetime, o.ProducerID)
-	if err != nil {
-		return false
-	}
-	routing, err := transform.DecodeRouting(plan)
-	return err == nil && (routing.Run != o.Run || o.Run == 0)
 }
