@@ -160,7 +160,7 @@ func (c MoveReplicas) apply(next *Image, _ time.Time) (Result, error) {
 	if a.Target != nil {
 		// The group may have members of the target before already, and acknowledged records may be only there: those
 		// brokers keep their replicas until the group has moved on.
-		a.Founding = next.keptFounding(a)
+		a.Founding = a.keptFounding(next.AgreedVersion())
 		a.Replicas = have
 		a.Moved++
 	}

@@ -23,7 +23,7 @@ func replaceBroker(next *Image, id string) error {
 			if a.Founders(id) == nil {
 				continue
 			}
-			if f := next.keptFounding(a); f != nil {
+			if f := a.keptFounding(next.AgreedVersion()); f != nil {
 				a.Founding = &Founding{Brokers: f.Brokers, Replaced: append(slices.Clone(f.Replaced), id)}
 			}
 			a.Moved = max(a.Moved, 1)

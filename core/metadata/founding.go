@@ -27,8 +27,8 @@ func (a Assignment) founding() *Founding {
 }
 
 // keptFounding returns the value of a.Founding for a change that raises a.Moved without completing a move.
-func (i *Image) keptFounding(a Assignment) *Founding {
-	if i.AgreedVersion() < WatermarkVersion {
+func (a Assignment) keptFounding(agreed int) *Founding {
+	if agreed < WatermarkVersion {
 		return nil
 	}
 	return a.founding()
