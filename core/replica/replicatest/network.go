@@ -228,7 +228,8 @@ func (t transport) Campaign() error {
 // campaign sends TimeoutNow from a transport that exists for this purpose. It does not wait for the answer.
 func campaign(own *raft.InmemTransport) {
 	self := own.LocalAddr()
-	_, other := raft.NewInmemTransport("campaign-" + self)
+	// The request stays queued after the timeout. A stopped member never answers, and the goroutine must not outlive the test.
+	_, other := raft.NewInmemTransportWithTimeout("campaign-"+self, 10*time.Millisecond)
 	other.Connect(self, own)
 	go func() {
 		var response raft.TimeoutNowResponse
