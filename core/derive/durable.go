@@ -109,3 +109,18 @@ func (t *task) hasRecords(next int64) bool {
 		return false
 	}
 }
+
+// saveFinished saves the position before a stretch that has failed. The next attempt would otherwise repeat the earlier
+// stretches, and apply on_error to the records that they stored in a topic that has since been deleted.
+func (t *task) saveFinished(ctx context.Context) {
+	if t.next.Load() <= t.saved {
+		return
+	}
+	err := t.own(ctx)
+	if err == nil {
+		err = t.save(ctx, t.plan)
+	}
+	if err != nil {
+		t.logger.Debug("cannot save the position before a failed range of records", "error", err)
+	}
+}

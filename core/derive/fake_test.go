@@ -44,6 +44,7 @@ type fakePartition struct {
 	largest   int           // bytes of an append
 	syncError error         // of Sync
 	fail      error         // of Position and Append
+	noRoom    error         // of Append alone
 	noAnswer  error         // of Position alone
 	hold      chan struct{} // what Fetch waits for; nil for nothing
 	held      chan struct{} // gets an element when Fetch waits
@@ -126,6 +127,9 @@ func (p *fakePartition) Append(ctx context.Context, a partition.Append) (partiti
 	}
 	if p.fail != nil {
 		return partition.Appended{}, p.fail
+	}
+	if p.noRoom != nil {
+		return partition.Appended{}, p.noRoom
 	}
 	if len(a.Data) > 0 && a.Fence.Epoch < p.fenced {
 		return partition.Appended{}, errcode.New(errcode.FencedLeaderEpoch, "another leader is known")

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"math"
+	"slices"
 	"sort"
 
 	"github.com/wasmill/wasmill/core/errcode"
@@ -22,15 +23,16 @@ type stretch struct {
 	through *transform.Pipeline // of the plan's version
 	topics  *transform.Planned
 	outputs *transform.Outputs
-	output  transform.Topic // where records go that no action routes elsewhere
-	begin   int64           // source offset
-	end     int64           // source offset that it does not go beyond
-	source  []record.Record // what is in the pipeline
-	follows map[string]bool // by topic that a module routed to: whether a derivation reads it
-	failed  error           // the first failure to read an output partition's position
-	tally   account.Tally   // of the records that it has taken
-	paused  *pausedError    // the record before which it ends; nil for none
-	reaches laneState       // the task's lane after it
+	output  transform.Topic   // where records go that no action routes elsewhere
+	begin   int64             // source offset
+	end     int64             // source offset that it does not go beyond
+	source  []record.Record   // what is in the pipeline
+	follows map[string]bool   // by topic that a module routed to: whether a derivation reads it
+	failed  error             // the first failure to read an output partition's position
+	barrier transform.Barrier // of the failures to read a position
+	tally   account.Tally     // of the records that it has taken
+	paused  *pausedError      // the record before which it ends; nil for none
+	reaches laneState         // the task's lane after it
 
 	state       *pipeline.State // nil if the derivation keeps none
 	stateBefore int64           // its size at begin
@@ -95,6 +97,8 @@ func (t *task) derive(ctx context.Context, f partition.Fetched) (next int64, err
 	// A stretch that is begun is finished: another version of the derivation might send what is missing to
 	// partitions that have theirs already, and take it for written.
 	if err := s.write(context.WithoutCancel(ctx), outputs, next); err != nil {
+		endState(false)
+		t.saveFinished(ctx)
 		return 0, err
 	}
 	t.count(s.tally)
@@ -130,7 +134,7 @@ func (s *stretch) large() bool {
 
 // skip leaves out the records that a partition of an output has already. Nobody but this task moves the
 // position, so it is read once for a stretch. A partition whose position cannot be read gets nothing, and the
-// stretch fails in the end; the others get theirs.
+// stretch fails in the end.
 func (s *stretch) skip(ctx context.Context, to transform.Topic) func(number int32, index int) (bool, error) {
 	reached := map[int32]int64{}
 	const unreachable = int64(1<<63 - 1)
@@ -140,6 +144,7 @@ func (s *stretch) skip(ctx context.Context, to transform.Topic) func(number int3
 			var err error
 			if next, err = s.reached(ctx, to, number); err != nil {
 				s.fail(fmt.Errorf("derive into %q: %w", to.Name, err))
+				s.barrier.Note(transform.Output{Fallback: s.topics.IsFallback(to.Name, s.output.Name)}, err)
 				next = unreachable
 			}
 			reached[number] = next
@@ -309,10 +314,10 @@ func (s *stretch) add(topicName string, number int32, e pipeline.Emitted, source
 	return s.outputs.Add(topicName, number, *e.Record, int(sourceOffset))
 }
 
-// write appends what the stretch became. A failed append keeps none of the other partitions from getting theirs, as
-// the next attempt leaves out what is there. A deleted topic does; see transform.Planned.SortRoutesFirst.
+// write appends what the stretch became. After a failed append it continues as far as transform.Barrier allows,
+// because the next attempt omits the records that a partition already has.
 func (s *stretch) write(ctx context.Context, outputs []transform.Output, next int64) (err error) {
-	if len(outputs) == 0 {
+	if outputs = slices.DeleteFunc(outputs, s.barrier.Holds); len(outputs) == 0 {
 		return s.failed
 	}
 	ctx, end := s.Route(ctx)
@@ -339,15 +344,18 @@ func (s *stretch) write(ctx context.Context, outputs []transform.Output, next in
 func (s *stretch) appendAll(
 	ctx context.Context, outputs []transform.Output, by partition.Append, done func(transform.Output, error),
 ) error {
+	var barrier transform.Barrier
 	for _, o := range outputs {
+		if barrier.Holds(o) {
+			break
+		}
 		d, err := s.Topics.Destination(o.Topic, o.Number)
 		if err == nil {
 			by.Data = transform.Join(o.Batches)
 			_, err = d.Append(ctx, by)
 		}
-		if done(o, err); errcode.Is(err, errcode.UnknownTopicOrPartition) {
-			break
-		}
+		done(o, err)
+		barrier.Note(o, err)
 	}
 	return nil
 }

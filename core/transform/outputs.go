@@ -11,6 +11,8 @@ import (
 type Output struct {
 	Topic Topic
 	Part
+	// Fallback marks a topic to which on_error can send the records of a failed route; see Planned.SortRoutesFirst.
+	Fallback bool
 }
 
 // Outputs sorts the records that leave a pipeline for other topics. A topic is looked up at its first

@@ -302,12 +302,18 @@ func (p *Planned) lookUp(name string) (Topic, error) {
 	return f.Topic, nil
 }
 
-// SortRoutesFirst moves the outputs for dead-letter topics and for the topic own to the end. If a route's topic is
-// deleted, the retry sends its records there, and they would be skipped in a partition that already has the position.
-// The writer must therefore also stop at a deleted topic.
+// IsFallback reports whether a topic is a dead-letter topic or the topic own.
+func (p *Planned) IsFallback(name, own string) bool {
+	return name == own || slices.Contains(p.dead, name)
+}
+
+// SortRoutesFirst marks the fallback outputs and moves them to the end. The writer must observe a Barrier.
 func (p *Planned) SortRoutesFirst(outputs []Output, own string) {
+	for i := range outputs {
+		outputs[i].Fallback = p.IsFallback(outputs[i].Topic.Name, own)
+	}
 	rank := func(o Output) int {
-		if o.Topic.Name == own || slices.Contains(p.dead, o.Topic.Name) {
+		if o.Fallback {
 			return 1
 		}
 		return 0

@@ -60,11 +60,11 @@ func (in Inbound) WriteDerived(
 ) error {
 	from := sender{Append: by, derives: true}
 	deliveries, err := in.prepare(ctx, from, outputs)
-	for i := range deliveries {
+	var barrier transform.Barrier
+	for i := 0; i < len(deliveries) && !barrier.Holds(outputs[i]); i++ {
 		_, err := in.deliver(ctx, from, &deliveries[i])
-		if done(outputs[i], err); errcode.Is(err, errcode.UnknownTopicOrPartition) {
-			break
-		}
+		done(outputs[i], err)
+		barrier.Note(outputs[i], err)
 	}
 	return err
 }

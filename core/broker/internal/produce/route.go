@@ -31,8 +31,7 @@ func (r *produceRequest) prepareRoutes(ctx context.Context, outputs []transform.
 }
 
 // route writes records to other topics and returns where they went. Those that were written before have the offset -1.
-// With positions a failure keeps none of the other destinations from getting theirs, as the repetition will leave out
-// what is there; without, it ends the attempt. So does a deleted topic; see transform.Planned.SortRoutesFirst.
+// Without positions, a failure ends the attempt. With positions, it continues as far as transform.Barrier allows.
 func (r *produceRequest) route(ctx context.Context, deliveries []delivery, by partition.Append) (routed []RoutedRecord, err error) {
 	if len(deliveries) == 0 {
 		return nil, nil
@@ -41,13 +40,15 @@ func (r *produceRequest) route(ctx context.Context, deliveries []delivery, by pa
 	defer func() { ph.End(err) }()
 	var failed error // the first
 	from := r.sender(by)
-	for i := range deliveries {
+	var barrier transform.Barrier
+	for i := 0; i < len(deliveries) && !barrier.Holds(deliveries[i].Output); i++ {
 		d := &deliveries[i]
 		offset, err := r.inbound().deliver(ctx, from, d)
+		barrier.Note(d.Output, err)
 		if err != nil && failed == nil {
 			failed = errcode.From(err).Reword("route to %q: %w", d.Topic.Name, err)
 		}
-		if failed != nil && len(by.Positions) == 0 || errcode.Is(err, errcode.UnknownTopicOrPartition) {
+		if failed != nil && len(by.Positions) == 0 {
 			return nil, failed
 		}
 		if !d.keepsOffsets() {

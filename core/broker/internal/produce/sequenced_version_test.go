@@ -103,6 +103,12 @@ func TestVersionCannotBeLoadedNow(t *testing.T) {
 // TestRoutedTopicIsRemade: a topic that a batch is routed to is deleted, and made again, between two attempts, of which
 // the first got as far as another topic. Its record goes to the dead-letter topic, although that got nothing before.
 func TestRoutedTopicIsRemade(t *testing.T) {
+	t.Run("alone", func(t *testing.T) { testRoutedTopicIsRemade(t) })
+	t.Run("with another dead letter", func(t *testing.T) { testRoutedTopicIsRemade(t, "xmissing") })
+}
+
+func testRoutedTopicIsRemade(t *testing.T, letters ...string) {
+	letters = append(letters, "xremade")
 	b := brokertest.Start(t, broker.Options{})
 	brokertest.GiveOutIDs(t, b)
 	if _, _, err := b.PutModule(t.Context(), "router", wasmtest.RouteByValue()); err != nil {
@@ -116,7 +122,7 @@ func TestRoutedTopicIsRemade(t *testing.T) {
 		t.Fatal(err)
 	}
 	produce := func() error {
-		batch := recordtest.Build(t, recordtest.Sequence(77, 0, 0), recordtest.Values("xsound", "xremade")...)
+		batch := recordtest.Build(t, recordtest.Sequence(77, 0, 0), recordtest.Values(append([]string{"xsound"}, letters...)...)...)
 		_, err := b.ProduceBatches(t.Context(), "in", 0, batch)
 		return err
 	}
@@ -130,7 +136,7 @@ func TestRoutedTopicIsRemade(t *testing.T) {
 	if err := produce(); err != nil {
 		t.Fatal(err)
 	}
-	for name, want := range map[string][]string{"sound": {"xsound"}, "remade": nil, "dead": {"xremade"}} {
+	for name, want := range map[string][]string{"sound": {"xsound"}, "remade": nil, "dead": letters} {
 		if got, err := brokertest.FetchOne(t, b, name, 0); err != nil || !slices.Equal(got, want) {
 			t.Errorf("%s has %q, %v; want %q", name, got, err, want)
 		}
