@@ -16,6 +16,7 @@ var capabilities = map[string][]string{
 	"principal": {ImportModule + "." + ImportPrincipal},
 	"random":    {ImportModule + "." + ImportRandom, WASIModule + ".random_get"},
 	"state":     stateImports,
+	"tables":    {tableImport},
 }
 
 // GrantsLog reports whether a module with these capabilities may write to logs. A nil list grants all.

@@ -101,6 +101,7 @@ var HostFunctions = []Function{
 	{Name: ImportStateTime, Signature: signature(nil, I64)},
 	{Name: ImportTimerSet, Signature: signature([]ValueType{I32, I32, I64})},
 	{Name: ImportTimerDelete, Signature: signature([]ValueType{I32, I32, I64})},
+	{Name: ImportTableGet, Signature: signature([]ValueType{I32, I32, I32, I32, I32, I32}, I32)},
 }
 
 // ExportDecodedKeys marks a module that gets keys with a schema as JSON in a stage that decodes values. The function is

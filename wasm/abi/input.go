@@ -18,8 +18,9 @@ type Input struct {
 	Records       []record.Record // read only; an OffsetDelta of -1 has no offset
 	Principal     string          // of the producer; empty if there is none
 	Salt          Salt
-	State         State // of a stateful stage; else nil
-	Timer         bool  // the only record is a timer, whose key and timestamp are copied whatever the mask says
+	State         State  // of a stateful stage; else nil
+	Tables        Tables // of a stage that reads lookup tables; else nil
+	Timer         bool   // the only record is a timer, whose key and timestamp are copied whatever the mask says
 }
 
 // Salt distinguishes calls with equal topic, partition, base timestamp and first offset, so that they get different

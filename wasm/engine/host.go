@@ -31,6 +31,8 @@ var hostFunctions = map[string]hostFunction{
 	abi.ImportStateTime:   hostStateTime,
 	abi.ImportTimerSet:    hostTimerSet,
 	abi.ImportTimerDelete: hostTimerDelete,
+
+	abi.ImportTableGet: hostTableGet,
 }
 
 // linkHost offers the host functions to a runtime. They are plain stack functions: the reflective kind

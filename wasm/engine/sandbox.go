@@ -110,6 +110,7 @@ type call struct {
 	stderr   string    // the first words on standard error since the call began, or the last line that was logged as an error: why it traps
 	elapsed  int64     // monotonic clock, ns
 	changed  int       // bytes of state that the call has changed
+	lookup   lastLookup
 }
 
 const maxStderr = 256 // bytes of call.stderr
@@ -182,7 +183,7 @@ func (c *call) begin(in *abi.Input) {
 	c.in, c.seeded, c.starting, c.stderr, c.changed = in, false, false, "", 0
 }
 
-func (c *call) end() { c.in = nil }
+func (c *call) end() { c.in, c.lookup.unread, c.lookup.key = nil, nil, nil }
 
 // fill writes random bytes. During a batch they depend only on the module and the call, so that a retry repeats them.
 // Otherwise they are cryptographic: instances must not seed their generators and hash tables alike.
