@@ -64,6 +64,10 @@ type DryRun struct {
 	// Position is the stage's place in a chain of dry runs: "only" (default), "first", "middle" or "last". The input of
 	// the first stage is compared with the topic's schema, and the output of the last with its destination.
 	Position string `json:"position,omitempty"`
+	// Encode, SchemaID and Tables are as in Stage.
+	Encode   string   `json:"encode,omitempty"`
+	SchemaID int      `json:"schema_id,omitempty"`
+	Tables   []string `json:"tables,omitempty"`
 }
 
 // Plugin describes a built-in plugin.

@@ -38,6 +38,15 @@ type Stage struct {
 	Routes []string `json:"routes,omitzero"`
 	// Decode gives the module Avro, Protobuf and JSON Schema values as JSON, and encodes its output with their schemas.
 	Decode bool `json:"decode,omitempty"`
+	// Encode changes the format of the values that the stage writes: "json" for plain JSON, "subject:NAME" for a schema
+	// of that subject, or "destination" for the subject that the topic or the derivation's output requires. It implies
+	// Decode, but values without a schema reach the module as they are.
+	Encode string `json:"encode,omitempty"`
+	// SchemaID is the schema with which Encode writes. 0 in a request stands for the subject's latest version.
+	SchemaID int `json:"schema_id,omitempty"`
+	// Tables are the compacted topics that the module may read by key. The default is the topic that the "table" member
+	// of Config names.
+	Tables []string `json:"tables,omitempty"`
 	// ID identifies a stage of a derivation across versions, so that it keeps its state. The broker assigns one to a
 	// stateful stage that has none.
 	ID string `json:"id,omitempty"`

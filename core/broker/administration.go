@@ -144,7 +144,7 @@ func (b *Broker) DeleteModule(ctx context.Context, name string, version int) err
 // DryRun runs a module on given records and returns every verdict. Nothing is written, nor is it seen in the module's log
 // and metrics. Routes are shown whether or not their topics exist, except in a view, which has none.
 func (b *Broker) DryRun(ctx context.Context, name string, version int, req DryRunRequest) (*DryRunResult, error) {
-	stage := api.Stage{Module: name, Config: req.Config, DeadLetterTopic: req.DeadLetterTopic}
+	stage := api.Stage{Module: name, Config: req.Config, DeadLetterTopic: req.DeadLetterTopic, Encode: req.Encode, Tables: req.Tables}
 	if err := b.rules.Stages(ctx, []api.Stage{stage}); err != nil {
 		return nil, err
 	}
@@ -153,7 +153,7 @@ func (b *Broker) DryRun(ctx context.Context, name string, version int, req DryRu
 			return nil, err
 		}
 	}
-	if req.Decode {
+	if req.Decode || req.Encode != "" {
 		if err := NewSchemas(b).allowDecoding(ctx, req.Records); err != nil {
 			return nil, err
 		}

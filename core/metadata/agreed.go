@@ -16,7 +16,7 @@ const (
 	// KnownVersion is the newest that this broker knows. Version 4 also stands for internal topics, and
 	// entries of partitions, that earlier ones would take for something else. Version 6 adds leader epochs to the
 	// state of consumers, and partition snapshots without the aborted transactions that compaction has removed.
-	KnownVersion = WatermarkVersion
+	KnownVersion = TableVersion
 	// SecurityVersion adds users, tokens, ACLs, quotas, secrets, stage routes and owners of producer ids. It also covers
 	// re-keying derivations, and the groups, transactions and topic settings of Kafka clients.
 	SecurityVersion = 7
@@ -28,6 +28,8 @@ const (
 	// It also covers the identities of views and of the dead-letter topics of queues, extended user names, and
 	// Assignment.Founding.
 	WatermarkVersion = 10
+	// TableVersion adds stages that read lookup tables or change the format of values.
+	TableVersion = 11
 )
 
 // AgreeVersion says that every broker, from now on, knows the commands of a version. The agreed version never
@@ -41,11 +43,11 @@ type AgreeVersion struct {
 var agreedSince = map[string]map[int]int{
 	"create_topic":          {2: 2, 3: 3, 4: 7, 5: 8},
 	"alter_topic":           {2: 2, 3: 3, 4: 7, 5: 8},
-	"set_pipeline":          {2: 2, 3: 2, 4: 3, 5: 4, 6: 7, 7: 8, 8: 9},
+	"set_pipeline":          {2: 2, 3: 2, 4: 3, 5: 4, 6: 7, 7: 8, 8: 9, 9: 11},
 	"delete_pipeline":       {2: 2},
-	"put_view":              {2: 2, 3: 2, 4: 4, 5: 7, 6: 8, 7: 10},
+	"put_view":              {2: 2, 3: 2, 4: 4, 5: 7, 6: 8, 7: 10, 8: 11},
 	"delete_view":           {2: 2},
-	"put_derivation":        {2: 2, 3: 2, 4: 2, 5: 3, 6: 4, 7: 7, 8: 8, 9: 10},
+	"put_derivation":        {2: 2, 3: 2, 4: 2, 5: 3, 6: 4, 7: 7, 8: 8, 9: 10, 10: 11},
 	"alter_derivation":      {1: 3},
 	"halt_derivation":       {1: 5},
 	"delete_derivation":     {2: 2},

@@ -97,6 +97,10 @@ func (i *Image) resolveStage(place abi.Place, topic string, s Stage) (Stage, err
 	if s.Routes, err = resolveRoutes(s.Routes); err != nil {
 		return Stage{}, err
 	}
+	if err := checkEncoding(place, &s); err != nil {
+		return Stage{}, err
+	}
+	s.Tables = slices.Compact(slices.Sorted(slices.Values(s.Tables)))
 	s.Secrets = append([]string(nil), s.Secrets...)
 	if _, _, err := i.Access().ExpandSecrets(s); err != nil {
 		return Stage{}, err

@@ -238,12 +238,13 @@ func (c SetPipeline) kind() (string, int) {
 	return "set_pipeline", max(since(2, c.Retire), since(3, limitFuel(c.Stages)), since(4, c.Candidate != nil),
 		since(5, grant(c.Stages) || c.Candidate != nil && grant(c.Candidate.Stages)),
 		since(6, secured(c.Stages) || c.Candidate != nil && secured(c.Candidate.Stages)),
-		since(7, decodes(c.Stages) || c.Candidate != nil && decodes(c.Candidate.Stages)), since(8, c.AllWrites != nil))
+		since(7, decodes(c.Stages) || c.Candidate != nil && decodes(c.Candidate.Stages)), since(8, c.AllWrites != nil),
+		since(9, needsTableVersion(c.Stages) || c.Candidate != nil && needsTableVersion(c.Candidate.Stages)))
 }
 func (c DeletePipeline) kind() (string, int) { return "delete_pipeline", since(2, c.Retire) }
 func (c PutView) kind() (string, int) {
 	return "put_view", max(since(2, c.Expected != nil), since(3, limitFuel(c.Stages)), since(4, grant(c.Stages)),
-		since(5, secured(c.Stages)), since(6, decodes(c.Stages)), since(7, c.ReusesName))
+		since(5, secured(c.Stages)), since(6, decodes(c.Stages)), since(7, c.ReusesName), since(8, needsTableVersion(c.Stages)))
 }
 func (c DeleteView) kind() (string, int) { return "delete_view", since(2, c.Expected != nil) }
 func (c DeleteDerivation) kind() (string, int) {
@@ -267,7 +268,8 @@ func (c AllocateProducerIDs) kind() (string, int) {
 func (c PutDerivation) kind() (string, int) {
 	return "put_derivation", max(since(2, c.Expected != nil), since(3, c.Retire), since(4, limitFuel(c.Stages)), since(5, c.Begin != ""),
 		since(6, grant(c.Stages)), since(7, secured(c.Stages)), since(8, decodes(c.Stages)),
-		since(9, c.IdleTimeoutMS != 0 || c.DefaultIdleTimeoutMS != 0 || len(c.Stateful) > 0 || pausesOrIdentifies(c.Stages)))
+		since(9, c.IdleTimeoutMS != 0 || c.DefaultIdleTimeoutMS != 0 || len(c.Stateful) > 0 || pausesOrIdentifies(c.Stages)),
+		since(10, needsTableVersion(c.Stages)))
 }
 func (AlterDerivation) kind() (string, int) { return "alter_derivation", 1 }
 

@@ -63,5 +63,5 @@ func TestFounders(t *testing.T) {
 }
 
 func TestFoundingGolden(t *testing.T) {
-	checkLater(t, snapshotNewest, "image-v7-founding.golden", append(foundingCommands(WatermarkVersion), upgraded(replacement("3")))...)
+	checkLater(t, snapshotSeventh, "image-v7-founding.golden", append(foundingCommands(WatermarkVersion), upgraded(replacement("3")))...)
 }

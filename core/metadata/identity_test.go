@@ -27,5 +27,5 @@ func TestRecreatedViewKeepsItsFirstVersion(t *testing.T) {
 	if v.FirstVersion != old.Version+1 || v.Version != old.Version+2 || Needs(again) != WatermarkVersion {
 		t.Errorf("the view is %+v, and needs version %d", v, Needs(again))
 	}
-	checkLater(t, snapshotNewest, "image-v7-view.golden", commands...)
+	checkLater(t, snapshotSeventh, "image-v7-view.golden", commands...)
 }

@@ -84,6 +84,12 @@ type Stage struct {
 	Secrets []string `json:"secrets,omitempty"`
 	// Decode gives the module values as JSON, and encodes its output with the schema of the input.
 	Decode bool `json:"decode,omitempty"`
+	// Encode is "json", "destination" or "subject:NAME": the format of the stage's output. It implies Decode.
+	Encode string `json:"encode,omitempty"`
+	// SchemaID is the schema of the output, if Encode stands for a subject.
+	SchemaID int `json:"schema_id,omitempty"`
+	// Tables are the compacted topics that the module may read by key.
+	Tables []string `json:"tables,omitempty"`
 	// ID identifies a stage across the versions of a derivation. PutDerivation assigns one to each stateful stage.
 	ID string `json:"id,omitempty"`
 	// StateName is the name under which a stateful stage stores its state. PutDerivation assigns it and never reuses it

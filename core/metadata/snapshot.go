@@ -31,7 +31,8 @@ const (
 	snapshotFourth  = 4 // from agreed version 7
 	snapshotFifth   = 5 // with a broker that has been replaced
 	snapshotSixth   = 6 // with a pipeline that applies, or applied, to all writes
-	snapshotNewest  = 7 // with a field of a derivation, view or assignment that needs WatermarkVersion
+	snapshotSeventh = 7 // with a field of a derivation, view or assignment that needs WatermarkVersion
+	snapshotNewest  = 8 // from TableVersion
 	snapshotHeader  = 24
 )
 
@@ -77,10 +78,13 @@ type body struct {
 
 // version is the oldest format that has all of the body.
 func (b *body) version() uint32 {
+	if b.AgreedVersion >= TableVersion {
+		return snapshotNewest
+	}
 	recreated := func(v *View) bool { return v != nil && v.FirstVersion != 0 }
 	if slices.ContainsFunc(b.Derivations, needsWatermarkVersion) || slices.ContainsFunc(b.Views, recreated) ||
 		slices.ContainsFunc(b.Topics, hasFounding) {
-		return snapshotNewest
+		return snapshotSeventh
 	}
 	if b.hasAllWrites() {
 		return snapshotSixth

@@ -254,6 +254,7 @@ func TestCommandGolden(t *testing.T) {
 		Name: "d", Topic: "t", Output: "u", Stages: []Stage{{Module: "m", Version: 1, OnError: "pause", ID: "a"}},
 		IdleTimeoutMS: -1, DefaultIdleTimeoutMS: 30000, Stateful: []string{"m@1"},
 	})
+	commands = append(commands, encodingCommands()...)
 	var lines bytes.Buffer
 	seen := map[string]bool{}
 	for _, c := range commands {

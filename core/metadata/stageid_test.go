@@ -146,13 +146,13 @@ func TestWatermarkVersionFormat(t *testing.T) {
 	idle.IdleTimeoutMS, paused.Stages[0].OnError = -1, abi.OnErrorPause
 	for _, c := range []PutDerivation{idle, paused, putStages("R"), putStages("old spare::a")} {
 		replaced := build(t, append(worldCommands(), c, putStages("old spare:1"))...)
-		if needs, version := Needs(c), encode(t, replaced)[8]; needs != WatermarkVersion || version != snapshotNewest {
+		if needs, version := Needs(c), encode(t, replaced)[8]; needs != WatermarkVersion || version != snapshotSeventh {
 			t.Errorf("%+v needs format version %d and image version %d", c, needs, version)
 		}
 	}
 	replayed := build(t, append(worldCommands(), AgreeVersion{Version: WatermarkVersion}, AlterDerivation{Name: "copy", StartFrom: "0"})...)
-	if version := encode(t, replayed)[8]; version != snapshotNewest {
+	if version := encode(t, replayed)[8]; version != snapshotSeventh {
 		t.Errorf("a first id has image version %d", version)
 	}
-	checkLater(t, snapshotNewest, "image-v7.golden", idle, putStages("R:1:a"), paused)
+	checkLater(t, snapshotSeventh, "image-v7.golden", idle, putStages("R:1:a"), paused)
 }

@@ -1,5 +1,7 @@
 package recordjson
 
+import "encoding/json"
+
 // DryRun is what the body of a dry run says besides its records.
 type DryRun struct {
 	Topic           string
@@ -12,12 +14,15 @@ type DryRun struct {
 	Output          string
 	Position        string
 	Decode          bool
+	Encode          string
+	SchemaID        int
+	Tables          []string
 	Text            bool
 	Script, Plugin  *string // a draft of the module; nil for none
 }
 
 // ReadDryRun reads {"topic","partition","place","config","on_error","dead_letter_topic","limits","output","decode",
-// "position","text","script","plugin","records"}. Otherwise it is like Read.
+// "encode","schema_id","tables","position","text","script","plugin","records"}. Otherwise it is like Read.
 func (r *Reader) ReadDryRun(body []byte) (DryRun, error) {
 	r.begin(body)
 	s := &r.scan
@@ -51,6 +56,12 @@ func (r *Reader) ReadDryRun(body []byte) (DryRun, error) {
 			d.Plugin, err = optionalString(s)
 		case "decode":
 			d.Decode, err = optionalBool(s)
+		case "encode":
+			d.Encode, err = s.stringOrNull()
+		case "schema_id":
+			err = unmarshalValue(s, &d.SchemaID, at, "schema_id must be an integer")
+		case "tables":
+			err = unmarshalValue(s, &d.Tables, at, "tables must be a list of topic names")
 		case "text":
 			d.Text, err = optionalBool(s)
 		case "config":
@@ -63,7 +74,7 @@ func (r *Reader) ReadDryRun(body []byte) (DryRun, error) {
 		case "records":
 			err = r.list()
 		default:
-			err = s.errorAt(at, "unknown member %q; the body has topic, partition, place, config, on_error, dead_letter_topic, limits, output, decode, position, text, script, plugin and records", clip(name))
+			err = s.errorAt(at, "unknown member %q; the body has topic, partition, place, config, on_error, dead_letter_topic, limits, output, decode, encode, schema_id, tables, position, text, script, plugin and records", clip(name))
 		}
 		return err
 	})
@@ -74,6 +85,15 @@ func (r *Reader) ReadDryRun(body []byte) (DryRun, error) {
 		d.Place = "write"
 	}
 	return d, coded(err)
+}
+
+// unmarshalValue reads the value of the member at an offset. mismatch is the error for a value of another type.
+func unmarshalValue(s *scanner, into any, at int, mismatch string) error {
+	text, _, err := s.anyValue()
+	if err == nil && json.Unmarshal(text, into) != nil {
+		return s.errorAt(at, "%s", mismatch)
+	}
+	return err
 }
 
 // optionalBool reads a boolean, or null as false.

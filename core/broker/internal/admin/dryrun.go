@@ -55,7 +55,8 @@ func trialSpec(stage api.Stage, req *DryRunRequest) (TrialSpec, error) {
 		return TrialSpec{}, errcode.New(errcode.InvalidRequest, "dry-run: position must be only, first, middle or last, not %.64q", req.Position)
 	}
 	stage.Config, stage.OnError, stage.DeadLetterTopic = req.Config, req.OnError, req.DeadLetterTopic
-	stage.Limits, stage.Decode = req.Limits, req.Decode
+	stage.Limits, stage.Decode, stage.Tables = req.Limits, req.Decode, req.Tables
+	stage.Encode, stage.SchemaID = req.Encode, req.SchemaID
 	spec := TrialSpec{
 		Name: "dry-run of " + stage.Module, Place: place, Topic: req.Topic, Output: req.Topic,
 		Stage: shape.StoredStages([]api.Stage{stage})[0], First: position.first, Last: position.last,

@@ -23,6 +23,10 @@ type DryRunRequest struct {
 	Records         []record.Record
 	// Draft is WebAssembly that runs instead of a stored version. It needs the permission and signature of an upload.
 	Draft []byte
+	// Encode, SchemaID and Tables are as in api.Stage.
+	Encode   string
+	SchemaID int
+	Tables   []string
 }
 
 // DryRunResult is what would have happened.

@@ -117,7 +117,7 @@ func Stages(stages []metadata.Stage) []api.Stage {
 		return api.Stage{
 			Module: s.Module, Version: s.Version, Config: s.Config, OnError: api.OnError(s.OnError),
 			DeadLetterTopic: s.DeadLetterTopic, Limits: api.StageLimits(s.Limits), Capabilities: s.Capabilities,
-			Routes: s.Routes, Decode: s.Decode, ID: s.ID,
+			Routes: s.Routes, Decode: s.Decode, Encode: s.Encode, SchemaID: s.SchemaID, Tables: s.Tables, ID: s.ID,
 		}
 	})
 }
@@ -128,7 +128,8 @@ func StoredStages(stages []api.Stage) []metadata.Stage {
 		return metadata.Stage{
 			Module: s.Module, Version: s.Version, Config: s.Config, OnError: abi.OnError(s.OnError),
 			DeadLetterTopic: s.DeadLetterTopic, Limits: metadata.StageLimits(s.Limits), Capabilities: s.Capabilities,
-			Routes: s.Routes, Decode: s.Decode, ID: s.ID, Secrets: metadata.SecretRefs(s.Config),
+			Routes: s.Routes, Decode: s.Decode, Encode: s.Encode, SchemaID: s.SchemaID, Tables: s.Tables, ID: s.ID,
+			Secrets: metadata.SecretRefs(s.Config),
 		}
 	})
 }

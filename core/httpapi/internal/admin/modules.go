@@ -218,7 +218,7 @@ func dryRunRequest(d *recordjson.DryRun, input []broker.InputRecord) broker.DryR
 	req := broker.DryRunRequest{
 		Topic: d.Topic, Partition: d.Partition, Place: d.Place, Config: d.Config, OnError: api.OnError(d.OnError),
 		DeadLetterTopic: d.DeadLetterTopic, Output: d.Output, Decode: d.Decode, Position: d.Position,
-		Records: make([]record.Record, len(input)),
+		Encode: d.Encode, SchemaID: d.SchemaID, Tables: d.Tables, Records: make([]record.Record, len(input)),
 	}
 	for i := range input {
 		req.Records[i] = input[i].Record

@@ -37,6 +37,10 @@ func Headers(place abi.Place, name string, passed []metadata.Stage) (headers []r
 // fingerprint identifies the effect of a stage on the records that it passes on. It covers the names of secrets, not
 // their values.
 func fingerprint(s metadata.Stage) string {
-	sum := sha256.Sum256(fmt.Appendf(nil, "%d %t %t %s", s.Version, s.Decode, s.OnError == abi.OnErrorSkip, s.Config))
+	settings := fmt.Appendf(nil, "%d %t %t %s", s.Version, s.Decode, s.OnError == abi.OnErrorSkip, s.Config)
+	if s.Encode != "" { // without the schema id, so that a letter still resumes after its schema has evolved
+		settings = fmt.Appendf(settings, " %q", s.Encode)
+	}
+	sum := sha256.Sum256(settings)
 	return fmt.Sprintf("%s:%x", s.Module, sum[:8])
 }

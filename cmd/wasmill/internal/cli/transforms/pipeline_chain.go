@@ -103,6 +103,7 @@ func (c *chain) runStage(ctx context.Context, index int, m client.Module, batch 
 	in := client.DryRun{
 		Topic: c.topic, Partition: batch[0].source.partition, Config: stage.Config, OnError: stage.OnError,
 		DeadLetterTopic: stage.DeadLetterTopic, Limits: stage.Limits, Decode: stage.Decode, Position: c.position(index),
+		Encode: stage.Encode, SchemaID: stage.SchemaID, Tables: stage.Tables,
 	}
 	for i := range batch {
 		r, err := exactRecord(&batch[i].Record)

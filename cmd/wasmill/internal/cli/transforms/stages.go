@@ -29,9 +29,12 @@ A --stage is MODULE[@VERSION], then comma-separated settings, with config last:
   memory=SIZE                             memory limit per instance, such as 64MiB
   fuel=N                                  instruction limit per record, such as 1000000000
   batch_fuel=N                            combined limit for the looping records of a batch
-  capabilities=clock+log                  clock, log, metrics, principal, random, state or none; default: all
+  capabilities=clock+log                  clock, log, metrics, principal, random, state, tables or none; default: all
   routes=audit+eu-*                       other topics that the stage may write to, or none
   decode=true                             give the module Avro, Protobuf and JSON Schema values as JSON
+  encode=json|destination|subject:NAME    decode, and write plain JSON or the schema of a subject
+  schema_id=N                             the schema for encode; default: the subject's latest
+  tables=customers+prices                 compacted topics that the stage may read; default: the config's table
   secret.KEY=NAME                         set the config key KEY to the value of the secret NAME
   config=JSON or config=@FILE             module configuration
 
@@ -144,11 +147,17 @@ func setStage(s *client.Stage, key, value string) (err error) {
 		s.Routes = parseList(value)
 	case "decode":
 		s.Decode, err = strconv.ParseBool(value)
+	case "encode":
+		s.Encode = value
+	case "schema_id":
+		s.SchemaID, err = strconv.Atoi(value)
+	case "tables":
+		s.Tables = strings.Split(value, "+")
 	case "config":
 		s.Config, err = cmdline.JSONArgument(value)
 	default:
 		err = fmt.Errorf("unknown setting %q: one of on_error, dead_letter_topic, id, memory, fuel, batch_fuel, "+
-			"capabilities, routes, decode, secret.KEY, config", key)
+			"capabilities, routes, decode, encode, schema_id, tables, secret.KEY, config", key)
 	}
 	return err
 }
@@ -202,6 +211,15 @@ func stageLimits(s client.Stage) string {
 	}
 	if s.Decode {
 		set = append(set, "decode=true")
+	}
+	if s.Encode != "" {
+		set = append(set, "encode="+s.Encode)
+	}
+	if s.SchemaID != 0 {
+		set = append(set, fmt.Sprint("schema_id=", s.SchemaID))
+	}
+	if len(s.Tables) > 0 {
+		set = append(set, "tables="+strings.Join(s.Tables, "+"))
 	}
 	return strings.Join(set, ",")
 }
