@@ -148,6 +148,9 @@ func (b *Broker) DryRun(ctx context.Context, name string, version int, req DryRu
 	if err := b.rules.Stages(ctx, []api.Stage{stage}); err != nil {
 		return nil, err
 	}
+	if err := b.rules.Destination(ctx, req.Encode, req.Destination()); err != nil {
+		return nil, err
+	}
 	if req.Draft != nil {
 		if err := b.guard.Allow(ctx, auth.Alter, auth.Module.Named(name)); err != nil {
 			return nil, err

@@ -40,7 +40,7 @@ type Spec struct {
 // Unloaded returns the pipeline of s in a state in which it refuses all records with err.
 func (s Spec) Unloaded(err error) *Pipeline {
 	p := newPipeline(s.Version, nil, err)
-	p.allWrites = s.AllWrites
+	p.allWrites, p.encodesInput = s.AllWrites, s.encodesInput()
 	return p
 }
 
@@ -96,11 +96,15 @@ func (l *Loader) Load(ctx context.Context, spec Spec) *Pipeline {
 // result.
 func (l *Loader) Try(ctx context.Context, spec Spec) (*Pipeline, error) {
 	image := l.Image()
+	spec.Stages, spec.Candidate = slices.Clone(spec.Stages), nil
+	if err := l.PinSchemas(ctx, spec); err != nil {
+		return nil, err
+	}
 	resolved, err := image.ResolveStages(spec.Place, spec.Topic, spec.Stages)
 	if err != nil {
 		return nil, err
 	}
-	spec.Stages, spec.Candidate = resolved, nil
+	spec.Stages = resolved
 	for i, s := range resolved {
 		if err := metadata.CheckSecretRefs(s.Config); err != nil {
 			return nil, errcode.From(err).Reword("stage %d: %w", i, err).With("stage", i)
@@ -144,6 +148,7 @@ func (l *Loader) KeepsState(ctx context.Context, m *metadata.Module) (bool, erro
 func (l *Loader) compile(ctx context.Context, spec Spec, logger *slog.Logger) (_ *Pipeline, err error) {
 	p := newPipeline(spec.Version, nil, nil)
 	p.loader, p.output, p.allWrites = l, cmp.Or(spec.Output, spec.Topic), spec.AllWrites
+	p.encodesInput = spec.encodesInput()
 	if len(spec.Stages) > 0 || spec.Candidate == nil {
 		if p.run, err = l.compileStages(ctx, spec, logger); err != nil {
 			return nil, err
@@ -212,8 +217,8 @@ func (l *Loader) compileStages(ctx context.Context, spec Spec, logger *slog.Logg
 			},
 		}
 		stages[i].LetterHeaders = resume.Headers(spec.Place, spec.Name, spec.Stages[:i])
-		if s.Decode {
-			if stages[i].NewCodec, err = l.codecOf(ctx, spec, stages[i]); err != nil {
+		if s.Decodes() {
+			if stages[i].NewCodec, err = l.codecOf(ctx, spec, i, stages[i]); err != nil {
 				return nil, errcode.New(errcode.ModuleUnavailable, "%s: stage %d: %w", spec.Name, i, err)
 			}
 		}

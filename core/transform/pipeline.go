@@ -29,6 +29,8 @@ type Pipeline struct {
 	loader  *Loader            // that compiled it; may be nil
 	output  string             // the topic of the records that it does not route
 
+	encodesInput bool // see Spec.encodesInput
+
 	allWrites bool         // see metadata.Pipeline
 	bypassed  atomic.Int64 // see NoteBypass
 	ledger    account.Ledger

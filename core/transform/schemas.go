@@ -22,14 +22,23 @@ import (
 // UseSchemas connects the loader's pipelines to the schema registry. Call it before the first pipeline is loaded.
 func (l *Loader) UseSchemas(schemas *serde.Cache) { l.schemas = schemas }
 
-// codecOf returns the source of codecs for a stage that decodes the records of a topic.
-func (l *Loader) codecOf(ctx context.Context, spec Spec, s pipeline.StageSpec) (func(context.Context) pipeline.Codec, error) {
+// codecOf returns the source of codecs for the stage of spec at an index, which decodes records.
+func (l *Loader) codecOf(ctx context.Context, spec Spec, index int, s pipeline.StageSpec) (func(context.Context) pipeline.Codec, error) {
 	name, err := l.Builtin(ctx, s.Hash)
 	if err != nil {
 		return nil, err
 	}
 	stage := serde.Stage{
 		Redacted: builtin.Redacted(name, s.Config), KeyHash: builtin.HashesKeys(name, s.Config), Waits: spec.Place == abi.PlaceDerivation,
+	}
+	configured := &spec.Stages[index]
+	if stage.Target = (serde.Target{JSON: configured.EncodesJSON(), SchemaID: configured.SchemaID}); stage.Target.JSON {
+		// Later redactions get no schema, so this stage follows renamed fields for them.
+		later, err := l.redactedPaths(ctx, spec.Stages[index+1:])
+		if err != nil {
+			return nil, err
+		}
+		stage.Redacted, stage.KeepsPathNames = append(stage.Redacted, later...), len(later) > 0
 	}
 	if spec.Place == abi.PlaceDerivation {
 		stateful, err := pipeline.KeepsState(metered(ctx), l.Engine, l.Modules, s.Hash)
@@ -77,7 +86,16 @@ func requirement(image *metadata.Image, topic string) serde.Requirement {
 // CheckSchemas refuses the records of a request if one of them lacks a schema that the topic requires. The caller must
 // hold no share of the budget, unless all batches are decoded.
 func (l *Loader) CheckSchemas(ctx context.Context, budget *record.Budget, topic string, parts []Part) error {
+	return l.CheckInput(ctx, budget, nil, topic, parts)
+}
+
+// CheckInput is CheckSchemas for records that will pass p, the topic's write pipeline. If p encodes values, it checks
+// them itself.
+func (l *Loader) CheckInput(ctx context.Context, budget *record.Budget, p *Pipeline, topic string, parts []Part) error {
 	required := requirement(l.Image(), topic)
+	if p != nil && p.encodesInput {
+		required.Value = ""
+	}
 	if required == (serde.Requirement{}) {
 		return nil
 	}
@@ -137,6 +155,7 @@ func (p *Pipeline) guard(ctx context.Context, in *pipeline.Input) *schemaGate {
 	if p.loader == nil || in.Leave == nil || in.Place == abi.PlaceView {
 		return nil
 	}
+	in.MayStay = in.MayStay && !p.encodesInput // an unchanged value has not been checked either
 	g := schemaGates.Get().(*schemaGate)
 	g.ctx, g.pipeline, g.image, g.next, in.Leave = ctx, p, p.loader.Image(), in.Leave, g.leave
 	return g

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/wasmill/wasmill/core/record"
 	"github.com/wasmill/wasmill/wasm/abi"
@@ -29,6 +30,10 @@ type keyCodec interface {
 	EncodeKey(made, original []byte) ([]byte, error)
 }
 
+// convertingCodec is a Codec whose output has another format than its input. It also encodes the values that the module
+// keeps, and those of timers, for which original is nil.
+type convertingCodec interface{ Converts() }
+
 // AbortError ends the run instead of failing one record, if a Codec or Input.Leave returns it.
 type AbortError struct{ Err error }
 
@@ -42,6 +47,14 @@ type decoding struct {
 	records []record.Record // the input of the current call, with decoded values
 	keyed   []bool          // for each record, whether its key is decoded; empty unless the codec converts keys
 	values  []byte
+
+	converts bool         // codec is a convertingCodec
+	actions  []abi.Action // see convertKept
+}
+
+func (d *decoding) open(codec Codec) {
+	_, d.converts = codec.(convertingCodec)
+	d.codec = codec
 }
 
 // noteAbort remembers err if it ends the run, and returns it.
@@ -55,7 +68,8 @@ func (r *run) noteAbort(err error) error {
 func (d *decoding) close() {
 	d.codec.Close()
 	clear(d.records[:cap(d.records)])
-	if d.codec = nil; cap(d.values) > 4*maxCallBytes {
+	clear(d.actions[:cap(d.actions)])
+	if d.codec, d.converts = nil, false; cap(d.values) > 4*maxCallBytes {
 		d.values = nil
 	}
 }
@@ -133,17 +147,30 @@ func (d *decoding) decodeKey(keys keyCodec, rec *record.Record) error {
 
 // input returns records [a, b) of r.from as the module gets them.
 func (r *run) input(a, b int) []record.Record {
-	if d := &r.out.decoding; d.codec != nil {
+	if d := &r.out.decoding; d.codec != nil && !r.call.Timer {
 		return d.records[a-d.first : b-d.first]
 	}
 	return r.from.records[a:b]
+}
+
+// convertKept returns the actions on record i of a converting stage. Keeping a value means emitting its decoded form,
+// which comes first because it takes the input's offset.
+func (r *run) convertKept(i int, group []abi.Action) []abi.Action {
+	d := &r.out.decoding
+	at := slices.IndexFunc(group, func(a abi.Action) bool { return a.Kind == abi.Keep })
+	if at < 0 || r.from.records[i].Value == nil {
+		return group
+	}
+	emit := abi.Action{Kind: abi.Emit, Partition: abi.ByKey, Record: r.out.arena.Record(&d.records[i-d.first])}
+	d.actions = append(append(append(d.actions[:0], emit), group[:at]...), group[at+1:]...)
+	return d.actions
 }
 
 // encodeKey replaces the key of a record that the module made from record i. An unchanged key keeps its bytes.
 func (r *run) encodeKey(i int, made *record.Record) error {
 	d := &r.out.decoding
 	keys := r.keyCodec()
-	if keys == nil || !d.keyed[i-d.first] || made.Key == nil {
+	if keys == nil || r.call.Timer || !d.keyed[i-d.first] || made.Key == nil {
 		return nil
 	}
 	original := r.from.records[i].Key
@@ -162,8 +189,7 @@ func (r *run) encodeKey(i int, made *record.Record) error {
 	return err
 }
 
-// encode replaces the key and value of a record that the module made from record i. An unchanged value keeps its bytes.
-// Of a stage with plain outputs, that applies only to an input that it routes.
+// encode replaces the key and value of a record that the module made from record i.
 func (r *run) encode(i int, made *record.Record, routed bool) error {
 	d := &r.out.decoding
 	if d.codec == nil {
@@ -175,16 +201,20 @@ func (r *run) encode(i int, made *record.Record, routed bool) error {
 	if err := r.encodeKey(i, made); err != nil {
 		return err
 	}
-	if made.Value == nil || r.current.plainOutputs && !routed {
+	if made.Value == nil {
 		return nil
 	}
-	original := r.from.records[i].Value
-	if original != nil && bytes.Equal(made.Value, d.records[i-d.first].Value) {
+	original, plain := r.from.records[i].Value, r.current.plainOutputs
+	// A stage with plain outputs routes an input that it cannot process, which does not have the format of its results.
+	keepsBytes := plain && routed || !plain && !d.converts
+	if keepsBytes && original != nil && bytes.Equal(made.Value, d.records[i-d.first].Value) {
 		made.Value = original
 		return nil
 	}
-	if r.current.plainOutputs {
-		return nil
+	if plain || r.call.Timer { // the value is unrelated to the schema of an input
+		if original = nil; !d.converts {
+			return nil
+		}
 	}
 	value, err := d.codec.Encode(made.Value, original)
 	if err != nil {

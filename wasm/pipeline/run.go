@@ -112,7 +112,7 @@ func (r *run) stage(s *stage) error {
 // calls makes calls of a bounded size.
 func (r *run) calls() error {
 	if r.current.newCodec != nil {
-		r.out.decoding.codec = r.current.newCodec(r.ctx)
+		r.out.decoding.open(r.current.newCodec(r.ctx))
 		defer r.out.decoding.close()
 	}
 	if r.current.stateful {
@@ -253,7 +253,7 @@ func (r *run) noteDropped(a, b int) {
 
 // keep passes records [a, b) of r.from on as they are.
 func (r *run) keep(a, b int) {
-	if r.from.sources != nil || !r.last || r.in.Leave != nil && !r.in.MayStay {
+	if r.from.sources != nil || !r.last || r.in.Leave != nil && !r.in.MayStay || r.out.decoding.converts {
 		for i := a; i < b; i++ {
 			r.record(i, kept)
 		}
@@ -303,6 +303,9 @@ func (r *run) record(i int, group []abi.Action) {
 	if group[0].Kind == abi.Reject {
 		r.reject(i, group[0].Code, r.current.pool.MaskSecrets(group[0].Message))
 		return
+	}
+	if r.out.decoding.converts {
+		group = r.convertKept(i, group)
 	}
 	own, why := r.check(i, group)
 	if why != nil {

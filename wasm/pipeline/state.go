@@ -145,12 +145,10 @@ func (r *run) statefulCall(st *state.Stage) (size int, err error) {
 	} else {
 		st.Begin(at)
 	}
-	if codec := r.out.decoding.codec; codec != nil && !r.call.Timer {
+	if r.out.decoding.codec != nil && !r.call.Timer {
 		err = r.decodedCalls()
 	} else {
-		r.out.decoding.codec = nil // a timer has no value whose schema could encode its outputs
 		err = r.process(0, 1, false)
-		r.out.decoding.codec = codec
 	}
 	if err = cmp.Or(r.state.Table.Err(), err, r.aborted); err != nil {
 		return 0, err

@@ -65,6 +65,7 @@ type avroField struct {
 	key        string // in quotes
 	typ        *avroType
 	fallback   jsondoc.Value // replaces a removed field; zero if it is required
+	initial    jsondoc.Value // the default of a nullable field, unless that is null
 }
 
 type avroFormat struct{ root *avroType }
@@ -186,17 +187,23 @@ func (b *avroBuilder) field(f *avro.SchemaField, namespace string) avroField {
 	if text, ok := f.Props[asidePrefix+"aliases"].(string); ok && json.Unmarshal([]byte(text), &field.aliases) != nil {
 		field.aliases = nil
 	}
-	fallback := f.Default
-	nullable := slices.ContainsFunc(field.typ.branches, func(t *avroType) bool { return t.kind == avroNull })
-	if nullable {
-		fallback = nil
-	}
-	if text, err := json.Marshal(fallback); err == nil && (nullable || f.HasDefault) {
-		if doc := new(jsondoc.Doc); doc.Parse(text) == nil {
-			field.fallback = doc.Root()
-		}
+	switch nullable := slices.ContainsFunc(field.typ.branches, func(t *avroType) bool { return t.kind == avroNull }); {
+	case nullable && f.Default != nil:
+		field.fallback, field.initial = defaultJSON(nil), defaultJSON(f.Default)
+	case nullable || f.HasDefault:
+		field.fallback = defaultJSON(f.Default)
 	}
 	return field
+}
+
+// defaultJSON returns the zero value for a default that has no JSON form.
+func defaultJSON(value any) jsondoc.Value {
+	if text, err := json.Marshal(value); err == nil {
+		if doc := new(jsondoc.Doc); doc.Parse(text) == nil {
+			return doc.Root()
+		}
+	}
+	return jsondoc.Value{}
 }
 
 // checkDefaults adopts the unchecked defaults that are valid. A reader could not use the others. The result

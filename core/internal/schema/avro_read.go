@@ -102,11 +102,11 @@ func (r *avroReader) choose(n int) (int, bool) {
 func (r *avroReader) value(t *avroType, key jsondoc.Span, depth int) {
 	node, text, payload := 0, len(r.out), r.at
 	if r.index != nil {
-		const indexBytes = growth * (jsondoc.NodeBytes + 12)
+		const indexBytes = growth * (jsondoc.NodeBytes + 20)
 		r.fail(r.meter.Charge(indexBytes))
 		node = len(r.index.spans)
 		r.index.spans, r.index.old.Nodes = append(r.index.spans, jsondoc.Span{}), append(r.index.old.Nodes, jsondoc.Node{})
-		r.index.choices = append(r.index.choices, 0)
+		r.index.choices, r.index.types = append(r.index.choices, 0), append(r.index.types, nil)
 	}
 	if t.kind == avroUnion {
 		i, ok := r.choose(len(t.branches))
@@ -130,7 +130,7 @@ func (r *avroReader) value(t *avroType, key jsondoc.Span, depth int) {
 	}
 	r.fail(r.admit(len(r.out)))
 	if r.index != nil {
-		r.index.spans[node] = span(payload, r.at)
+		r.index.spans[node], r.index.types[node] = span(payload, r.at), t
 		r.index.old.Nodes[node] = jsondoc.Node{Span: span(text, len(r.out)), Key: key, End: int32(len(r.index.spans))}
 	}
 }

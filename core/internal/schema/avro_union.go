@@ -99,7 +99,7 @@ func (w *avroWriter) newBranch(t *avroType, v jsondoc.Value, skip int, misfit er
 			return err
 		case err != nil:
 			continue
-		case w.mode != editing || !t.twins || !v.Is('{'):
+		case w.mode != editing && w.mode != converting || !t.twins || !v.Is('{'):
 			return nil
 		}
 		if fitting = append(fitting, slices.Clone(w.out[start:])); branch.kind == avroRecord && len(branch.fields) == v.Len() {

@@ -29,6 +29,7 @@ type writeMode uint8
 const (
 	editing    writeMode = iota // a stage has changed an original
 	creating                    // there is no original
+	converting                  // a stage has made it from plain JSON, or from an original of another schema
 	defaulting                  // a default in a schema, in which each character of a string stands for a byte
 )
 
@@ -46,20 +47,26 @@ func (f *avroFormat) encode(s *Scratch, dst, text, original []byte) (_ []byte, e
 	if err := index(s.Meter, &s.made, text); err != nil {
 		return nil, err
 	}
-	s.spans, s.choices, s.old.Nodes, s.fields = s.spans[:0], s.choices[:0], s.old.Nodes[:0], s.fields[:0]
-	if s.text, err = f.read(s.Meter, s.text[:0], original, s); err != nil {
+	if err := f.indexOriginal(s, text, original, f.root.ambiguous); err != nil {
 		return nil, err
+	}
+	defer clear(s.types) // they would keep an evicted schema alive
+	w := avroWriter{Scratch: s, output: unlimited(s.Meter, dst), original: original, out: dst}
+	return w.write(f, text, s.old.Root())
+}
+
+// indexOriginal reads a payload into s.old, and charges the memory for comparing it with text, which is in s.made.
+func (f *avroFormat) indexOriginal(s *Scratch, text, original []byte, traced bool) (err error) {
+	s.spans, s.choices, s.types, s.old.Nodes, s.fields = s.spans[:0], s.choices[:0], s.types[:0], s.old.Nodes[:0], s.fields[:0]
+	if s.text, err = f.read(s.Meter, s.text[:0], original, s); err != nil {
+		return err
 	}
 	s.old.Text = s.text
 	perValue := pairingBytes
-	if f.root.ambiguous {
+	if traced {
 		perValue += tracingBytes
 	}
-	if err := s.Meter.Charge(perValue*max(len(s.made.Nodes), len(s.old.Nodes)) + len(text)); err != nil {
-		return nil, err
-	}
-	w := avroWriter{Scratch: s, output: unlimited(s.Meter, dst), original: original, out: dst}
-	return w.write(f, text, s.old.Root())
+	return s.Meter.Charge(perValue*max(len(s.made.Nodes), len(s.old.Nodes)) + len(text))
 }
 
 func (f *avroFormat) create(s *Scratch, dst, text []byte) ([]byte, error) {
@@ -90,6 +97,12 @@ func (w *avroWriter) value(t *avroType, v, old jsondoc.Value) error {
 		return err
 	}
 	switch {
+	case w.mode == converting && t.kind == avroUnion:
+		return w.convertedUnion(t, v, old)
+	case w.mode == converting:
+		if old.Exists() && w.types[old.Index].kind != t.kind {
+			old = jsondoc.Value{}
+		}
 	case v.Same(old):
 		w.out = append(w.out, w.bytesOf(old)...)
 		return nil
@@ -232,9 +245,16 @@ func (w *avroWriter) record(t *avroType, v, old jsondoc.Value) error {
 	if err := t.assign(w.fields[base:base+n], v); err != nil {
 		return err
 	}
-	i := base + n
+	i := 0
 	for member := range old.Children {
-		w.fields[i] = member
+		known := true
+		if w.mode == converting {
+			name, _ := member.Key()
+			i, known = t.positions[string(name)]
+		}
+		if known {
+			w.fields[base+n+i] = member
+		}
 		i++
 	}
 	for i := range t.fields {
@@ -243,6 +263,9 @@ func (w *avroWriter) record(t *avroType, v, old jsondoc.Value) error {
 		if !made.Exists() {
 			if made, was = f.fallback, (jsondoc.Value{}); !made.Exists() {
 				return inField(f.name, errRequired)
+			}
+			if w.mode == converting && f.initial.Exists() {
+				made = f.initial
 			}
 			w.mode = creating
 		}

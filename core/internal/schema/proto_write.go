@@ -2,6 +2,7 @@ package schema
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"iter"
 	"slices"
@@ -50,14 +51,19 @@ func (f *protoFormat) create(w *Scratch, dst, text []byte) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := index(w.Meter, &w.made, text); err != nil {
+	return f.createMessage(w, append(dst, first...), text, found[0])
+}
+
+// createMessage appends a message without its indexes.
+func (f *protoFormat) createMessage(w *Scratch, dst, text []byte, message protoreflect.MessageDescriptor) ([]byte, error) {
+	if err := cmp.Or(index(w.Meter, &w.made, text), w.Meter.Charge(2*len(text))); err != nil {
 		return nil, err
 	}
-	m := dynamicpb.NewMessage(found[0])
+	m := dynamicpb.NewMessage(message)
 	if err := (protoEditor{f.extensions, w.Meter}).updateMessage(m, w.made.Root(), jsondoc.Value{}); err != nil {
 		return nil, err
 	}
-	return proto.MarshalOptions{Deterministic: true}.MarshalAppend(append(dst, first...), m)
+	return proto.MarshalOptions{Deterministic: true}.MarshalAppend(dst, m)
 }
 
 // protoEditor changes messages to match their JSON.

@@ -298,22 +298,32 @@ func (r *Renames) AppendJSON(m *workmem.Meter, dst, value []byte) ([]byte, error
 
 // Encode is Schema.Encode for text that was made from the result of AppendJSON.
 func (r *Renames) Encode(w *Scratch, dst, text, original []byte) ([]byte, error) {
-	if r.marked == nil {
-		return r.schema.Encode(w, dst, text, original)
+	text, err := r.Restore(w, text)
+	if err != nil {
+		return dst, err
+	}
+	return r.schema.Encode(w, dst, text, original)
+}
+
+// Restore returns text that was made from the result of AppendJSON with the real names of its fields. The result is
+// text itself, or valid until the next use of w. r may be nil.
+func (r *Renames) Restore(w *Scratch, text []byte) ([]byte, error) {
+	if r == nil || r.marked == nil {
+		return text, nil
 	}
 	if err := w.Meter.Charge(growth * len(text)); err != nil {
-		return dst, err
+		return nil, err
 	}
 	w.restored = w.restored[:0]
 	for at := bytes.IndexByte(text, '\t'); at >= 0; at = bytes.IndexByte(text, '\t') {
 		rest := bytes.TrimLeft(text[at:], "\t")
 		index := len(text) - at - len(rest) - 1
 		if index >= len(r.marked) || !bytes.HasSuffix(text[:at], []byte(r.marked[index].shown)) {
-			return dst, errors.New("the stage changed the name of a renamed field")
+			return nil, errors.New("the stage changed the name of a renamed field")
 		}
 		key := r.marked[index]
 		w.restored, text = append(append(w.restored, text[:at-len(key.shown)]...), key.real...), rest
 	}
 	w.restored = append(w.restored, text...)
-	return r.schema.Encode(w, dst, w.restored, original)
+	return w.restored, nil
 }

@@ -76,13 +76,14 @@ type Scratch struct {
 	text      []byte
 	restored  []byte // see Renames.Encode
 	spans     []jsondoc.Span
-	choices   []int32 // for each span, 1 + the branch if it is a union with twins
+	choices   []int32     // for each span, 1 + the branch if it is a union with twins
+	types     []*avroType // for each span, its type or union branch
 	fields    []jsondoc.Value
 }
 
 // Size is roughly the memory that w holds.
 func (w *Scratch) Size() int {
-	return cap(w.text) + cap(w.restored) + jsondoc.NodeBytes*(cap(w.made.Nodes)+cap(w.old.Nodes)) + 12*cap(w.spans) + 16*cap(w.fields)
+	return cap(w.text) + cap(w.restored) + jsondoc.NodeBytes*(cap(w.made.Nodes)+cap(w.old.Nodes)) + 20*cap(w.spans) + 16*cap(w.fields)
 }
 
 // Compile parses and validates a schema.
@@ -162,6 +163,12 @@ var errTextTooLarge = fmt.Errorf("it is larger than %d bytes; split it with refe
 // Language returns the language of the schema.
 func (s *Schema) Language() Type { return s.language }
 
+// Usable reports whether values can be encoded with the schema.
+func (s *Schema) Usable() bool {
+	_, opaque := s.format.(*opaqueFormat)
+	return !opaque
+}
+
 // Size estimates the memory that the schema retains.
 func (s *Schema) Size() int { return s.bytes }
 
@@ -201,7 +208,16 @@ func (s *Schema) Encode(w *Scratch, dst, text, original []byte) ([]byte, error) 
 
 // Create appends the value for JSON text, with a schema id. A Protobuf value is the first message of the schema.
 func (s *Schema) Create(w *Scratch, dst []byte, id int, text []byte) ([]byte, error) {
-	value, err := s.format.create(w, binary.BigEndian.AppendUint32(append(dst, 0), uint32(id)), text)
+	value, err := s.format.create(w, appendHeader(dst, id), text)
+	return s.checked(w, dst, value, err)
+}
+
+func appendHeader(dst []byte, id int) []byte {
+	return binary.BigEndian.AppendUint32(append(dst, 0), uint32(id))
+}
+
+// checked returns value, which was appended to dst, if it is an instance of the schema and err is nil.
+func (s *Schema) checked(w *Scratch, dst, value []byte, err error) ([]byte, error) {
 	if err == nil {
 		err = s.Check(w, value[len(dst):])
 	}

@@ -265,6 +265,13 @@ func FuzzConversion(f *testing.F) {
 					t.Fatalf("%s does not decode: %v", made, err)
 				}
 			}
+			for _, to := range schemas {
+				if converted, err := to.Convert(new(Scratch), nil, 7, made, Original{s, value}); err == nil {
+					if _, err := to.AppendJSON(nil, converted); err != nil {
+						t.Fatalf("%s does not decode after its conversion: %v", made, err)
+					}
+				}
+			}
 		}
 	})
 }

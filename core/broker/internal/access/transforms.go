@@ -10,6 +10,7 @@ import (
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/internal/security/auth"
 	"github.com/wasmill/wasmill/core/metadata"
+	"github.com/wasmill/wasmill/wasm/abi"
 )
 
 // Transforms authorizes pipelines, views and derivations. They run without a caller, so everything that they can read
@@ -97,6 +98,11 @@ func (t Transforms) Stages(ctx context.Context, stages []api.Stage) error {
 				return err
 			}
 		}
+		if subject := metadata.NamedSubject(s.Encode); subject != "" {
+			if err := t.AllowSubject(ctx, subject); err != nil {
+				return err
+			}
+		}
 		if s.DeadLetterTopic == "" {
 			continue
 		}
@@ -105,6 +111,21 @@ func (t Transforms) Stages(ctx context.Context, stages []api.Stage) error {
 		}
 	}
 	return nil
+}
+
+// Destination authorizes a dry run with encode=destination, whose errors reveal the schema that the topic requires.
+func (t Transforms) Destination(ctx context.Context, encode, topic string) error {
+	if encode != metadata.EncodeDestination {
+		return nil
+	}
+	if err := t.Allow(ctx, auth.Describe, auth.Topic.Named(topic)); err != nil {
+		return err
+	}
+	subject, err := t.Image().EncodingSubject(abi.PlaceWrite, topic, &metadata.Stage{Encode: encode})
+	if err != nil {
+		return err
+	}
+	return t.AllowSubject(ctx, subject)
 }
 
 // routingStages is Stages for stages that can route. Those without routes get the topics that the caller may write.

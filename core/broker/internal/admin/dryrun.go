@@ -12,6 +12,7 @@ import (
 	"github.com/wasmill/wasmill/core/broker/internal/request"
 	"github.com/wasmill/wasmill/core/broker/internal/shape"
 	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/record"
 	"github.com/wasmill/wasmill/core/transform"
 	"github.com/wasmill/wasmill/wasm/abi"
@@ -58,11 +59,8 @@ func trialSpec(stage api.Stage, req *DryRunRequest) (TrialSpec, error) {
 	stage.Limits, stage.Decode, stage.Tables = req.Limits, req.Decode, req.Tables
 	stage.Encode, stage.SchemaID = req.Encode, req.SchemaID
 	spec := TrialSpec{
-		Name: "dry-run of " + stage.Module, Place: place, Topic: req.Topic, Output: req.Topic,
+		Name: "dry-run of " + stage.Module, Place: place, Topic: req.Topic, Output: req.Destination(),
 		Stage: shape.StoredStages([]api.Stage{stage})[0], First: position.first, Last: position.last,
-	}
-	if place == abi.PlaceDerivation && req.Output != "" {
-		spec.Output = req.Output
 	}
 	return spec, nil
 }
@@ -75,7 +73,8 @@ func (svc *Modules) dryRun(
 		return nil, err
 	}
 	trial, err := svc.openTrial(ctx, loader, spec, false)
-	if errors.Is(err, pipeline.ErrStatePlace) && spec.Place == abi.PlaceWrite { // the default
+	// A write pipeline is the default place. With encode=destination, only its destination has been authorized.
+	if errors.Is(err, pipeline.ErrStatePlace) && spec.Place == abi.PlaceWrite && req.Encode != metadata.EncodeDestination {
 		req.Place = "derivation"
 		return svc.dryRun(ctx, loader, stage, req, inspect)
 	}

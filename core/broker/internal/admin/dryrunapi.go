@@ -29,6 +29,14 @@ type DryRunRequest struct {
 	Tables   []string
 }
 
+// Destination returns the topic of the records that the stage does not route.
+func (r *DryRunRequest) Destination() string {
+	if r.Place == "derivation" && r.Output != "" {
+		return r.Output
+	}
+	return r.Topic
+}
+
 // DryRunResult is what would have happened.
 type DryRunResult struct {
 	Module        string // name@version

@@ -55,6 +55,9 @@ func (svc *Transforms) checkStages(ctx context.Context, spec transform.Spec) err
 	if spec.Candidate != nil {
 		pinVersions(image, spec.Candidate.Stages)
 	}
+	if err := svc.Loader.PinSchemas(ctx, spec); err != nil {
+		return err
+	}
 	if err := svc.Loader.Check(ctx, spec); err != nil {
 		return err
 	}

@@ -55,7 +55,7 @@ func clip(text string) string { return fmt.Sprintf("%.300s", strings.ToValidUTF8
 
 // decodable removes the records whose schemas a decoding stage would reveal to a caller that may not read them.
 func (k *check) decodable(ctx context.Context, stages []metadata.Stage, sample []batch) (kept []batch) {
-	if k.Caller.SeesAll(ctx) || !slices.ContainsFunc(stages, func(s metadata.Stage) bool { return s.Decode }) {
+	if k.Caller.SeesAll(ctx) || !slices.ContainsFunc(stages, func(s metadata.Stage) bool { return s.Decodes() }) {
 		return sample
 	}
 	for i := range sample {

@@ -87,12 +87,16 @@ func (s *stage) checkDestinations(ctx context.Context) {
 			continue
 		}
 		s.checkExists(ctx, topic)
-		s.checkSchemas(ctx, s.destination(topic), s.input)
+		routed := s.input
+		if s.Stage.Encode != "" && !s.PlainOutputs {
+			routed = s.output()
+		}
+		s.checkSchemas(ctx, s.destination(topic), routed)
 	}
 	if s.Last {
 		own := s.destination(s.Output)
 		own.sharedKey = own.sharedKey || s.sharesKeys()
-		if s.Place == abi.PlaceDerivation && s.Output != s.Topic {
+		if s.Place == abi.PlaceDerivation && s.Output != s.Topic || s.Stage.Encode != "" {
 			s.checkSchemas(ctx, own, s.output())
 		}
 	}
@@ -129,14 +133,14 @@ func (s *stage) checkSchemas(ctx context.Context, d *destination, out format) {
 	accepts := func(id int) bool { return slices.Contains(s.check.schemas.id(ctx, id).subjects, subject) }
 	switch {
 	case out.plain && !out.framed:
-		s.findings.add("topic %q requires a schema of subject %q, but the stage's output has none, and a stage cannot add one; "+
-			"write to a topic that requires no schema, or produce the source's records with that schema and set decode=true", d.topic, subject)
+		s.findings.add("topic %q requires a schema of subject %q, but the stage's output has none; "+
+			"set encode=subject:%[2]s, or write to a topic that requires no schema", d.topic, subject)
 	case len(out.current) == 0:
 	case !s.check.Caller.SeesSubject(ctx, subject):
 		s.check.gaps.add("could not compare the output with the schema of topic %q: the caller may not read it", d.topic)
 	case !slices.ContainsFunc(out.current, accepts) && !s.check.schemas.failed:
-		s.findings.add("topic %q requires a schema of subject %q, but the output keeps schema %d of its input; "+
-			"register that schema under the subject, or write to another topic", d.topic, subject, out.current[0])
+		s.findings.add("topic %q requires a schema of subject %q, but the output has schema %d; "+
+			"set encode=subject:%[2]s, or register that schema under the subject", d.topic, subject, out.current[0])
 	}
 }
 

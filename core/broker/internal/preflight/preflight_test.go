@@ -52,7 +52,7 @@ func TestStagesAreComparedWithSchemas(t *testing.T) {
 	f.register("other-value", "id")
 	f.topic("other", "value.schema.subject=other-value")
 	f.topic("empty")
-	const plain, unregistered = `"other" requires a schema .* output has none`, "keeps schema 1 .*register that schema"
+	const plain, unregistered = `"other" requires a schema .* output has none`, "has schema 1;.*register that schema"
 	f.want(f.derivation("empty", "other", redact(mask, false)), plain)
 	f.want(f.derivation("implied", "other", commands, redact(mask, false)), "^stage 1 .*"+plain, "^stage 1 .*fails on 1 of 1.*on_error=pause")
 	f.want(f.derivation("copied", "other", redact(mask, true)), unregistered, "fails on 1 of 1")

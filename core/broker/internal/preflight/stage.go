@@ -58,6 +58,7 @@ func (s *stage) parsesValues() bool {
 
 func (s *stage) checkDecoding() {
 	switch {
+	case s.Stage.Encode != "": // it takes values with and without a schema
 	case !s.Stage.Decode && s.input.framed && s.parsesValues():
 		s.findings.add("the values have a registered schema, but the stage does not decode them and gets binary data; set decode=true")
 	case s.Stage.Decode && s.input.plain && !s.input.assumed && !s.input.framed:
@@ -69,7 +70,11 @@ func (s *stage) checkDecoding() {
 // output is the expected format of the values that the stage leaves in the topic.
 func (s *stage) output() format {
 	switch {
-	case s.PlainOutputs:
+	case s.Stage.SchemaID != 0:
+		return format{framed: true, current: []int{s.Stage.SchemaID}}
+	case s.Stage.Encode != "" && !s.Stage.EncodesJSON(): // a dry run without a schema id
+		return format{framed: true}
+	case s.PlainOutputs || s.Stage.EncodesJSON():
 		return format{plain: true}
 	case s.Stage.Decode || s.builtin != "" || !s.ReadsValue:
 		return s.input

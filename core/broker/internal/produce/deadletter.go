@@ -47,7 +47,7 @@ func (w *Writer) WriteDeadLetter(ctx context.Context, topic string, id metadata.
 	}
 	outputs, err := deadLetterOutputs(ctx, r, &letter)
 	if err == nil {
-		err = r.checkLetterSchemas(ctx, outputs)
+		err = r.checkLetterSchemas(ctx, nil, outputs)
 	}
 	if err != nil {
 		return err

@@ -136,7 +136,10 @@ func (r *resumption) arrive(ctx context.Context) ([]transform.Output, error) {
 	if err != nil {
 		return nil, err
 	}
-	return outputs, r.checkLetterSchemas(ctx, outputs)
+	if r.From == r.Stages {
+		return outputs, r.checkLetterSchemas(ctx, nil, outputs)
+	}
+	return outputs, r.checkLetterSchemas(ctx, r.pipeline, outputs)
 }
 
 func (r *resumption) run(ctx context.Context) (*pipeline.Result, error) {

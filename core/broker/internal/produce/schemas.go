@@ -14,13 +14,13 @@ func (r *produceRequest) checkSchemas(ctx context.Context, parts []transform.Par
 	if r.pipeline == nil && r.unpacked != nil {
 		r.unpacked.Release() // the parts were split off as copies, and need the budget to be unpacked
 	}
-	return r.Loader.CheckSchemas(ctx, r.budget, r.topic.Name, parts)
+	return r.Loader.CheckInput(ctx, r.budget, r.pipeline, r.topic.Name, parts)
 }
 
-// checkLetterSchemas is checkSchemas for the dead letter of a queue.
-func (r *produceRequest) checkLetterSchemas(ctx context.Context, outputs []transform.Output) error {
+// checkLetterSchemas is checkSchemas for a dead letter. through is the pipeline that it will pass; nil for none.
+func (r *produceRequest) checkLetterSchemas(ctx context.Context, through *transform.Pipeline, outputs []transform.Output) error {
 	for _, o := range outputs {
-		if err := r.Loader.CheckSchemas(ctx, r.budget, o.Topic.Name, []transform.Part{o.Part}); err != nil {
+		if err := r.Loader.CheckInput(ctx, r.budget, through, o.Topic.Name, []transform.Part{o.Part}); err != nil {
 			return err
 		}
 	}

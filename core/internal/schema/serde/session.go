@@ -86,6 +86,11 @@ func (s *Session) schemaOf(value []byte, subject string) (*schema.Schema, int, e
 	if err != nil {
 		return nil, 0, err
 	}
+	compiled, err := s.schemaWithID(id, subject)
+	return compiled, id, err
+}
+
+func (s *Session) schemaWithID(id int, subject string) (_ *schema.Schema, err error) {
 	f, seen := s.known[id]
 	if !seen && s.cache != nil {
 		if s.pinned > s.cache.limit()/4 {
@@ -98,17 +103,17 @@ func (s *Session) schemaOf(value []byte, subject string) (*schema.Schema, int, e
 	if !f.current && (f.entry == nil || subject != "" && !f.subjects[subject]) { // never refuse by cached knowledge
 		if f.entry, s.lastID, err = s.fetch(id); err != nil {
 			s.lastID = math.MaxInt32
-			return nil, id, unavailable(fmt.Sprint("schema ", id), err)
+			return nil, unavailable(fmt.Sprint("schema ", id), err)
 		}
 		s.remember(id, found{f.entry, true})
 	}
 	switch {
 	case f.entry == nil:
-		return nil, id, fmt.Errorf("schema id %d is unknown; register the schema with this cluster", id)
+		return nil, fmt.Errorf("schema id %d is unknown; register the schema with this cluster", id)
 	case subject != "" && !f.subjects[subject]:
-		return nil, id, fmt.Errorf("schema %d is not a version of subject %q; register it there", id, subject)
+		return nil, fmt.Errorf("schema %d is not a version of subject %q; register it there", id, subject)
 	}
-	return f.Schema, id, nil
+	return f.Schema, nil
 }
 
 func (s *Session) fetch(id int) (*entry, int, error) {

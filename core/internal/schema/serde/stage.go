@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/wasmill/wasmill/core/admission"
@@ -16,6 +17,11 @@ import (
 type Stage struct {
 	// Redacted are the paths of a built-in redaction, which follow renamed fields.
 	Redacted []schema.Path
+	// KeepsPathNames leaves a renamed field under its name in Redacted. It is set if the JSON goes on to a redaction
+	// that cannot see its schema.
+	KeepsPathNames bool
+	// Target is the format of the output.
+	Target Target
 	// KeyHash is set if the module searches keys, and replaces those with personal data by a hash.
 	KeyHash bool
 	// Waits ends the run at a field that may have been renamed, instead of failing the record. A derivation needs that,
@@ -40,6 +46,9 @@ func (c *Cache) Codecs(stage Stage) func(ctx context.Context, subject string) pi
 		s := c.Begin(ctx)
 		s.decoded = decodedMemory{budget: decoded, stateful: stage.Stateful}
 		s.stage = stageCodec{Session: s, Stage: &stage, key: renamesKey{paths.String(), subject}}
+		if stage.Target != (Target{}) {
+			return convertingCodec{&s.stage}
+		}
 		return &s.stage
 	}
 }
@@ -66,6 +75,9 @@ func (c *stageCodec) Decode(dst, value []byte) ([]byte, error) {
 			return nil, err
 		}
 		text, err = c.decode(convert)
+	}
+	if err == nil && c.KeepsPathNames { // tabs mark renamed fields; any other tab in JSON is white space
+		return text[:len(dst)+len(slices.DeleteFunc(text[len(dst):], func(b byte) bool { return b == '\t' }))], nil
 	}
 	if err == nil {
 		return text, nil

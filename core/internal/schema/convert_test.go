@@ -1,0 +1,89 @@
+package schema
+
+import (
+	"bytes"
+	"slices"
+	"strings"
+	"testing"
+)
+
+func avroRecordOf(fields string) string {
+	return `{"type":"record","name":"R","fields":[` + fields + `]}`
+}
+
+func TestConversionKeepsUnionBranches(t *testing.T) {
+	from := compiled(t, Avro, paymentAvro)
+	wider := compiled(t, Avro, strings.Replace(paymentAvro, `"fields":[`, `"fields":[{"name":"added","type":"int","default":1},`, 1))
+	value := payment("a@x.org", "x", "A")
+	text, _ := from.AppendJSON(nil, value)
+	got, err := wider.Convert(new(Scratch), nil, 7, text, Original{from, value})
+	// Apart from the new field, only the payload of the NaN differs.
+	want := slices.Concat(header, []byte{2}, bytes.Replace(value[headerSize:], []byte{0x23, 0x01}, []byte{0x01, 0x00}, 1))
+	if err != nil || !bytes.Equal(got, want) {
+		t.Errorf("got %q, %v\nwant %q", got, err, want)
+	}
+}
+
+func TestConversionFindsRecordBranchesByName(t *testing.T) {
+	const created = `{"type":"record","name":"Created","fields":[{"name":"id","type":"int"}]}`
+	deleted := strings.Replace(created, "Created", "Deleted", 1)
+	events := func(branches ...string) string {
+		return avroRecordOf(`{"name":"events","type":{"type":"array","items":[` + strings.Join(branches, ",") + `]}}`)
+	}
+	from, to := compiled(t, Avro, events(created, deleted)), compiled(t, Avro, events(`"null"`, deleted, created))
+	value := append(slices.Clone(header), 4, 0, 2, 2, 4, 0) // Created 1, Deleted 2
+	for text, want := range map[string][]byte{
+		`{"events":[{"id":1},{"id":2}]}`: {4, 4, 2, 2, 4, 0},
+		`{"events":[{"id":2}]}`:          {2, 2, 4, 0},
+	} {
+		if got, err := to.Convert(new(Scratch), nil, 7, []byte(text), Original{from, value}); err != nil || !bytes.Equal(got[headerSize:], want) {
+			t.Errorf("%s: %v, %v", text, got, err)
+		}
+	}
+	_, err := to.Convert(new(Scratch), nil, 7, []byte(`{"events":[{"id":1}]}`), Original{})
+	if err == nil || !strings.Contains(err.Error(), "field events: it fits several branches") {
+		t.Errorf("without an original: %v", err)
+	}
+}
+
+func TestConversionOfPlainJSON(t *testing.T) {
+	s := compiled(t, Avro, avroRecordOf(`{"name":"id","type":"long"},{"name":"tier","type":["string","null"],"default":"basic"},
+		{"name":"customer","type":["null",{"type":"record","name":"C","fields":[{"name":"age","type":"int"}]}]}`))
+	for text, want := range map[string]string{
+		`{"id":9007199254740993}`:               `{"id":9007199254740993,"tier":"basic","customer":null}`,
+		`{"tier":null,"id":1}`:                  `{"id":1,"tier":null,"customer":null}`,
+		`{"id":1,"customer":{"age":3}}`:         `{"id":1,"tier":"basic","customer":{"age":3}}`,
+		`{"id":1,"customer":{"age":"secret"}}`:  "field customer.age: it is not a valid int",
+		`{"id":1,"customer":{"age":3,"vip":1}}`: "field customer: the schema has no field",
+		`{"id":1,"other":2}`:                    "the schema has no field",
+		`{}`:                                    "field id: it is required",
+	} {
+		value, err := s.Convert(new(Scratch), nil, 7, []byte(text), Original{})
+		var got []byte
+		if err == nil {
+			got, err = s.AppendJSON(nil, value)
+		}
+		if err != nil {
+			got = []byte(err.Error())
+		}
+		if !strings.HasPrefix(string(got), want) || bytes.Contains(got, []byte("secret")) {
+			t.Errorf("%s: got %s, want %s", text, got, want)
+		}
+	}
+}
+
+func TestConversionKeepsTheProtobufMessage(t *testing.T) {
+	const a, b = `message A { int32 id = 1; }`, `message B { int32 id = 1; message C { int32 id = 1; } }`
+	from := compiled(t, Protobuf, `syntax = "proto3"; package v1; `+a+b)
+	to := compiled(t, Protobuf, `syntax = "proto3"; package v2; message First { int32 id = 1; } `+b)
+	for name, indexes := range map[string][2][]byte{
+		"another message": {{0}, {0}},
+		"top level":       {{2, 2}, {2, 2}},
+		"nested":          {{4, 2, 0}, {4, 2, 0}},
+	} {
+		got, err := to.Convert(new(Scratch), nil, 7, []byte(`{"id":5}`), Original{from, slices.Concat(header, indexes[0], []byte{8, 1})})
+		if want := slices.Concat(header, indexes[1], []byte{8, 5}); err != nil || !bytes.Equal(got, want) {
+			t.Errorf("%s: %v, %v", name, got, err)
+		}
+	}
+}

@@ -1,0 +1,64 @@
+package transform
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/internal/schema"
+	"github.com/wasmill/wasmill/core/internal/schema/builtin"
+	"github.com/wasmill/wasmill/core/metadata"
+)
+
+// PinSchemas sets the SchemaID of each stage that encodes with a subject, in place, or checks the one that it has.
+// Repeated runs of a pipeline version must have the same output, so a stage does not follow its subject.
+func (l *Loader) PinSchemas(ctx context.Context, spec Spec) error {
+	for i := range spec.Stages {
+		s := &spec.Stages[i]
+		subject, err := l.Image().EncodingSubject(spec.Place, cmp.Or(spec.Output, spec.Topic), s)
+		if err == nil && subject != "" {
+			s.SchemaID, err = l.schemas.Pin(ctx, subject, s.SchemaID)
+		}
+		if err != nil {
+			return errcode.From(err).Reword("stage %d: %w", i, err).With("stage", i)
+		}
+	}
+	if spec.Candidate == nil {
+		return nil
+	}
+	spec.Stages, spec.Candidate = spec.Candidate.Stages, nil
+	if err := l.PinSchemas(ctx, spec); err != nil {
+		return errcode.From(err).Reword("candidate: %w", err)
+	}
+	return nil
+}
+
+// encodesInput reports whether a write pipeline can give values the schema that its topic requires. Their check then
+// follows the pipeline. Beside a candidate without active stages, some records would pass no stage and so no check.
+func (s Spec) encodesInput() bool {
+	encodes := func(stage metadata.Stage) bool { return stage.Encode != "" && !stage.EncodesJSON() }
+	return slices.ContainsFunc(s.Stages, encodes) ||
+		len(s.Stages) > 0 && s.Candidate.TakesRecords() && slices.ContainsFunc(s.Candidate.Stages, encodes)
+}
+
+// redactedPaths returns the paths of the built-in redactions among stages.
+func (l *Loader) redactedPaths(ctx context.Context, stages []metadata.Stage) (paths []schema.Path, err error) {
+	image := l.Image()
+	for _, s := range stages {
+		m := image.Module(s.Module, s.Version)
+		if m == nil {
+			continue // the compilation of that stage reports it
+		}
+		name, err := l.Builtin(ctx, m.SHA256)
+		if err != nil {
+			return nil, err
+		}
+		config, _, err := image.Access().ExpandSecrets(s)
+		if err != nil {
+			return nil, err
+		}
+		paths = append(paths, builtin.Redacted(name, config)...)
+	}
+	return paths, nil
+}
