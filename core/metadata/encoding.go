@@ -29,9 +29,9 @@ func NamedSubject(encode string) string {
 	return ""
 }
 
-// EncodingSubject returns the subject with which a stage encodes its output, or "" for none. output is the topic of the
+// OutputSubject returns the subject with which the stage encodes its output, or "" for none. output is the topic of the
 // records that the stage does not route.
-func (i *Image) EncodingSubject(place abi.Place, output string, s *Stage) (string, error) {
+func (s *Stage) OutputSubject(i *Image, place abi.Place, output string) (string, error) {
 	if err := checkEncode(place, s.Encode); err != nil || s.Encode != EncodeDestination {
 		return NamedSubject(s.Encode), err
 	}

@@ -16,7 +16,7 @@ import (
 func (l *Loader) PinSchemas(ctx context.Context, spec Spec) error {
 	for i := range spec.Stages {
 		s := &spec.Stages[i]
-		subject, err := l.Image().EncodingSubject(spec.Place, cmp.Or(spec.Output, spec.Topic), s)
+		subject, err := s.OutputSubject(l.Image(), spec.Place, cmp.Or(spec.Output, spec.Topic))
 		if err == nil && subject != "" {
 			s.SchemaID, err = l.schemas.Pin(ctx, subject, s.SchemaID)
 		}

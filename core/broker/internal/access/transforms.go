@@ -121,7 +121,8 @@ func (t Transforms) Destination(ctx context.Context, encode, topic string) error
 	if err := t.Allow(ctx, auth.Describe, auth.Topic.Named(topic)); err != nil {
 		return err
 	}
-	subject, err := t.Image().EncodingSubject(abi.PlaceWrite, topic, &metadata.Stage{Encode: encode})
+	stage := metadata.Stage{Encode: encode}
+	subject, err := stage.OutputSubject(t.Image(), abi.PlaceWrite, topic)
 	if err != nil {
 		return err
 	}

@@ -19,7 +19,7 @@ func TestShapesAreWhole(t *testing.T) {
 	stages := []metadata.Stage{{
 		Module: "m", Version: 2, Config: json.RawMessage(`{}`), OnError: abi.OnErrorDeadLetter,
 		DeadLetterTopic: "dead", Limits: metadata.StageLimits{MemoryBytes: 1 << 20}, Capabilities: []string{"log"},
-		Routes: []string{"eu-*"}, Decode: true, ID: "first",
+		Routes: []string{"eu-*"}, Decode: true, Encode: "destination", SchemaID: 1, Tables: []string{"t"}, ID: "first",
 	}}
 	candidate := &metadata.Candidate{Stages: stages, Percent: 10, Partitions: []int32{1}}
 	for _, c := range []struct {
