@@ -37,7 +37,7 @@ func routes(o Options, b Broker) []*wire.Route {
 	return slices.Concat(
 		recordRoutes(o, b, renderer), transactionRoutes(b), deadLetterRoutes(full), groupRoutes(b, renderer), queueRoutes(b),
 		topicRoutes(b), moduleRoutes(o, b), transformRoutes(b), stateRoutes(full), clusterRoutes(o, b), backupRoutes(full),
-		securityRoutes(b), schemaRoutes(full),
+		securityRoutes(b), schemaRoutes(full), rollbackRoutes(full),
 	)
 }
 
@@ -248,7 +248,12 @@ func securityRoutes(b Broker) []*wire.Route {
 	}))
 }
 
-// schemaRoutes is Confluent's Schema Registry API, and the request that decodes values.
+func rollbackRoutes(b *broker.Broker) []*wire.Route {
+	h := admin.Rollbacks{Broker: broker.NewTopicAdmin(b)}
+	return onlyIf(b != nil, []*wire.Route{{Method: get, Pattern: topicPath + "/pipeline/rollback", Handle: h.Target, Query: true}})
+}
+
+// schemaRoutes is Confluent's Schema Registry API, and the requests that decode and encode values.
 func schemaRoutes(b *broker.Broker) []*wire.Route {
 	const (
 		subject = "/subjects/{subject}"
@@ -256,7 +261,10 @@ func schemaRoutes(b *broker.Broker) []*wire.Route {
 		id      = "/schemas/ids/{id}"
 	)
 	h := schemas.Registry{Broker: broker.NewSchemas(b)}
-	all := []*wire.Route{{Method: post, Pattern: "/v1/decode", Handle: h.DecodeValues, Waits: true}}
+	all := []*wire.Route{
+		{Method: post, Pattern: "/v1/decode", Handle: h.DecodeValues, Waits: true},
+		{Method: post, Pattern: "/v1/encode", Handle: h.EncodeValue, Waits: true},
+	}
 	on := func(method, pattern string, op registry.Op, view schemas.View) {
 		all = append(all, &wire.Route{
 			Method: method, Pattern: pattern, Handle: h.Handler(op, view), Query: true, WriteError: schemas.WriteError,

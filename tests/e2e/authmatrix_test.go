@@ -60,6 +60,7 @@ var routeRules = map[string][2]string{
 	"POST /v1/topics/x/partitions/0/dead-letters/replay": {developers, `{"id":"x","destination":"raw","end_offset":1}`},
 
 	"POST /v1/decode": {everybody, `{"values_b64":["AAAAAAEC"]}`},
+	"POST /v1/encode": {withRoles, `{"subject":"x","json":"1"}`},
 
 	"GET /v1/modules": {everybody}, "PUT /v1/modules/x": {developers, "\x00asm\x01\x00\x00\x00"},
 	"GET /v1/modules/x": {describers}, "DELETE /v1/modules/x": {developers}, "GET /v1/modules/x/versions": {describers},
@@ -68,7 +69,7 @@ var routeRules = map[string][2]string{
 
 	"PUT /v1/topics/x/pipeline": {developers, "{" + stagesBody + "}"}, "GET /v1/topics/x/pipeline": {describers},
 	"DELETE /v1/topics/x/pipeline": {developers}, "POST /v1/topics/x/pipeline/rollback": {developers},
-	"POST /v1/topics/x/pipeline/promote": {developers},
+	"POST /v1/topics/x/pipeline/promote": {developers}, "GET /v1/topics/x/pipeline/rollback": {developers},
 
 	"GET /v1/views": {everybody}, "PUT /v1/views/x": {developers, `{"topic":"raw",` + stagesBody + "}"},
 	"GET /v1/views/x": {describers + " consumer"}, "DELETE /v1/views/x": {developers},

@@ -24,16 +24,39 @@ func (svc *Transforms) RollbackSpec(
 	if current, err = image.ExpectPipeline(topicName, expected); err != nil { // what was before holds for this version alone
 		return spec, 0, err
 	}
-	stages, err := stagesBefore(image, topicName, uint64(version))
+	target, err := revisionBefore(image, topicName, uint64(version))
 	if kept := image.RetiredPipelines(topicName); current == 0 && len(kept) > 0 && kept[len(kept)-1].AllWrites {
 		spec.AllWrites = new(true)
 	}
-	spec.Stages = shape.Stages(stages)
+	spec.Stages = shape.Stages(target.Stages)
 	return spec, current, err
 }
 
-// stagesBefore are what a rollback returns to.
-func stagesBefore(image *metadata.Image, topicName string, version uint64) ([]metadata.Stage, error) {
+// RollbackTarget implements broker.TopicAdmin.RollbackTarget.
+func (svc *Transforms) RollbackTarget(ctx context.Context, topicName string, version int) (*api.RollbackTarget, error) {
+	image, err := svc.newestWithTopic(ctx, topicName)
+	if err != nil {
+		return nil, err
+	}
+	revision, err := revisionBefore(image, topicName, uint64(version))
+	if err != nil {
+		return nil, err
+	}
+	target := &api.RollbackTarget{Version: revision.Version, Stages: shape.Stages(revision.Stages)}
+	if now := image.Pipeline(topicName); now != nil {
+		target.CurrentVersion = now.Version
+	}
+	for _, s := range revision.Stages {
+		ref := metadata.ModuleRef(s.Module, s.Version)
+		if image.Module(s.Module, s.Version) == nil && !slices.Contains(target.MissingModules, ref) {
+			target.MissingModules = append(target.MissingModules, ref)
+		}
+	}
+	return target, nil
+}
+
+// revisionBefore returns the version and the stages that a rollback returns to.
+func revisionBefore(image *metadata.Image, topicName string, version uint64) (metadata.Revision, error) {
 	kept := image.RetiredPipelines(topicName)
 	at := len(kept) - 1
 	if version != 0 {
@@ -43,7 +66,7 @@ func stagesBefore(image *metadata.Image, topicName string, version uint64) ([]me
 		if now := image.Pipeline(topicName); now != nil {
 			stages = now.Stages
 			if now.Candidate != nil {
-				return stages, nil
+				return metadata.Revision{Version: now.Version, Stages: stages}, nil
 			}
 		}
 		for at >= 0 && metadata.SameStages(kept[at].Stages, stages) {
@@ -51,9 +74,10 @@ func stagesBefore(image *metadata.Image, topicName string, version uint64) ([]me
 		}
 	}
 	if at < 0 {
-		return nil, errcode.New(errcode.NotFound, "the pipeline of topic %s cannot be rolled back: %s", topicName, missingRevision(kept, version))
+		return metadata.Revision{}, errcode.New(errcode.NotFound,
+			"the pipeline of topic %s cannot be rolled back: %s", topicName, missingRevision(kept, version))
 	}
-	return kept[at].Stages, nil
+	return kept[at], nil
 }
 
 // missingRevision says why there is no such version among those that are kept; 0 is the last one.

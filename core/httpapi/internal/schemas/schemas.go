@@ -18,10 +18,11 @@ import (
 	"github.com/wasmill/wasmill/core/internal/schema/registry"
 )
 
-// Broker is the part of a broker that stores schemas and decodes values with them.
+// Broker is the part of a broker that stores schemas and converts values with them.
 type Broker interface {
 	Serve(ctx context.Context, r *registry.Request) (*registry.Answer, error)
 	Decode(ctx context.Context, values [][]byte, reserve func(bytes int) error) ([]api.DecodedValue, error)
+	Encode(ctx context.Context, req api.EncodeRequest, reserve func(bytes int) error) (*api.EncodeResult, error)
 }
 
 // Registry handles the requests of this package.
