@@ -21,7 +21,7 @@ import (
 // storingAccounts lets a manager that runs nothing yet use the newest format version.
 func storingAccounts(t *testing.T, m *Manager) *Manager {
 	t.Helper()
-	agree := metadata.Entry{At: time.UnixMilli(1), Command: metadata.AgreeVersion{Version: metadata.WatermarkVersion}}
+	agree := metadata.Entry{At: time.UnixMilli(1), Command: metadata.AgreeVersion{Version: metadata.KnownVersion}}
 	image, _, err := metadata.Apply(m.options.Loader.Image(), agree)
 	if err != nil {
 		t.Fatal(err)

@@ -87,7 +87,7 @@ func (b *builtins) newFlow(t *testing.T, topics map[string]int) *flow {
 		f.manager.Close()
 		f.check(states.Close())
 	})
-	f.apply(metadata.AgreeVersion{Version: metadata.WatermarkVersion})
+	f.apply(metadata.AgreeVersion{Version: metadata.KnownVersion})
 	f.apply(b.added...)
 	for name, partitions := range topics {
 		f.apply(metadata.CreateTopic{Name: name, Partitions: int32(partitions)})

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/partition"
 	"github.com/wasmill/wasmill/core/transform"
 )
@@ -21,6 +22,9 @@ import (
 // The bound between the two is task.until. A plan that lacks a topic which a record is routed to gets it with the
 // position before the stretch, before that is written. While an output cannot be asked for its position the bound is
 // not known: the task goes on by the saved plan, which is right on both sides, and changes nothing in it.
+//
+// A route's topic may be deleted before a repetition. Up to the greatest position of a fallback output, all routes were
+// written, and the repetition treats the topic as it was. See transform.Planned.Repeats.
 
 // current is the plan as of now: the derivation's version, and what there is of the plan's topics.
 func (t *task) current() (transform.Plan, error) {
@@ -28,7 +32,8 @@ func (t *task) current() (transform.Plan, error) {
 	if err != nil {
 		return transform.Plan{}, err
 	}
-	topics := transform.NewPlanned(t.Topics, t.pipeline, transform.Plan{Version: t.meta.Version, Sources: source.Partitions}, false)
+	named := t.Loader.Image().AgreedVersion() >= metadata.TableVersion
+	topics := transform.NewPlanned(t.Topics, t.pipeline, transform.Plan{Version: t.meta.Version, Sources: source.Partitions, Named: named}, false)
 	if _, err := topics.Topic(t.meta.Output); err != nil {
 		return transform.Plan{}, err
 	}
@@ -66,7 +71,7 @@ func (t *task) follow(plan transform.Plan, saved string) {
 // lies behind the saved position is noted, to be made durable. A topic that was deleted meanwhile has nothing. The outputs
 // are claimed: a leader of the source that was replaced, and does not know yet, adds nothing to that part.
 func (t *task) findUntil(ctx context.Context) {
-	t.until, t.unknown = max(t.next.Load(), t.saved), nil
+	t.until, t.unknown, t.found = max(t.next.Load(), t.saved), nil, nil
 	for _, target := range t.targets {
 		for number := range target.Partitions {
 			at, err := t.positionIn(ctx, target, number, t.claim)
@@ -75,10 +80,29 @@ func (t *task) findUntil(ctx context.Context) {
 				t.unknown = fmt.Errorf("cannot determine whether %s/%d already has some of the next records: %w", target.Name, number, err)
 			case err == nil && at.Next > t.saved:
 				t.written.note(target, number, at.Next)
-				t.until = max(t.until, at.Next)
+				t.until, t.found = max(t.until, at.Next), append(t.found, reach{topic: target, next: at.Next})
 			}
 		}
 	}
+}
+
+// repeat prepares a stretch of which a part may be written. It ends the stretch where the routes cease to be complete.
+func (s *stretch) repeat() {
+	var holders []metadata.TopicID
+	complete := s.saved
+	for _, r := range s.found {
+		if r.next > s.begin {
+			holders = append(holders, r.topic.ID)
+		}
+		if s.topics.IsFallback(r.topic.Name, s.meta.Output) {
+			complete = max(complete, r.next)
+		}
+	}
+	s.end = s.until // what follows is written nowhere yet, and may go by another plan
+	if complete > s.begin {
+		s.end = complete
+	}
+	s.topics.Repeats(holders, complete > s.begin)
 }
 
 // ask gets the task's position from a partition: look or claim.

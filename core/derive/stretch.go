@@ -10,6 +10,7 @@ import (
 
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/internal/transforms/account"
+	"github.com/wasmill/wasmill/core/internal/transforms/barrier"
 	"github.com/wasmill/wasmill/core/partition"
 	"github.com/wasmill/wasmill/core/record"
 	"github.com/wasmill/wasmill/core/transform"
@@ -23,16 +24,16 @@ type stretch struct {
 	through *transform.Pipeline // of the plan's version
 	topics  *transform.Planned
 	outputs *transform.Outputs
-	output  transform.Topic   // where records go that no action routes elsewhere
-	begin   int64             // source offset
-	end     int64             // source offset that it does not go beyond
-	source  []record.Record   // what is in the pipeline
-	follows map[string]bool   // by topic that a module routed to: whether a derivation reads it
-	failed  error             // the first failure to read an output partition's position
-	barrier transform.Barrier // of the failures to read a position
-	tally   account.Tally     // of the records that it has taken
-	paused  *pausedError      // the record before which it ends; nil for none
-	reaches laneState         // the task's lane after it
+	output  transform.Topic // where records go that no action routes elsewhere
+	begin   int64           // source offset
+	end     int64           // source offset that it does not go beyond
+	source  []record.Record // what is in the pipeline
+	follows map[string]bool // by topic that a module routed to: whether a derivation reads it
+	failed  error           // the first failure to read an output partition's position
+	barrier barrier.Barrier // of the failures to read a position
+	tally   account.Tally   // of the records that it has taken
+	paused  *pausedError    // the record before which it ends; nil for none
+	reaches laneState       // the task's lane after it
 
 	state       *pipeline.State // nil if the derivation keeps none
 	stateBefore int64           // its size at begin
@@ -49,7 +50,7 @@ func (t *task) newStretch(ctx context.Context) (*stretch, error) {
 		topics: transform.NewPlanned(t.Topics, through, t.plan, t.finishing()),
 	}
 	if t.finishing() {
-		s.end = t.until // what follows is written nowhere yet, and may go by another plan
+		s.repeat()
 	}
 	s.outputs = transform.NewOutputs(s.topics, func(to transform.Topic) transform.PartitionerOptions {
 		return transform.PartitionerOptions{Sticky: true, Origin: int64(t.number), Skip: s.skip(ctx, to)}
@@ -85,6 +86,7 @@ func (t *task) derive(ctx context.Context, f partition.Fetched) (next int64, err
 		return 0, err
 	}
 	s.topics.SortRoutesFirst(outputs, s.output.Name)
+	outputs = s.withMark(ctx, slices.DeleteFunc(outputs, func(o transform.Output) bool { return o.Deleted }), next)
 	plan := s.topics.Plan() // it may have got new topics
 	if s.state != nil && plan.Encode() != t.planned {
 		// The plan is saved with the position before the stretch, and so is the state. The stretch is then repeated.
@@ -120,7 +122,7 @@ func (s *stretch) run(ctx context.Context, f partition.Fetched) (next int64, err
 		if err != nil {
 			return 0, err
 		}
-		if next < batch.NextOffset() || s.large() {
+		if next < batch.NextOffset() || next == s.end || s.large() {
 			return next, nil
 		}
 	}
@@ -144,7 +146,7 @@ func (s *stretch) skip(ctx context.Context, to transform.Topic) func(number int3
 			var err error
 			if next, err = s.reached(ctx, to, number); err != nil {
 				s.fail(fmt.Errorf("derive into %q: %w", to.Name, err))
-				s.barrier.Note(transform.Output{Fallback: s.topics.IsFallback(to.Name, s.output.Name)}, err)
+				s.barrier.Note(s.topics.IsFallback(to.Name, s.output.Name), err)
 				next = unreachable
 			}
 			reached[number] = next
@@ -193,6 +195,7 @@ func (s *stretch) transform(ctx context.Context, x *transform.Transformer, batch
 			if s.state != nil {
 				mark = s.table.Mark()
 			}
+			s.outputs.BeginRun()
 			if err := x.Run(ctx, s.through, in); err != nil {
 				return 0, err
 			}
@@ -200,6 +203,7 @@ func (s *stretch) transform(ctx context.Context, x *transform.Transformer, batch
 			if err == nil && next < behind() && s.state != nil { // the state must not include the records from next on
 				s.table.Rollback(mark)
 				s.state.End = next
+				s.outputs.BeginRun()
 				return next, x.Run(ctx, s.through, in)
 			}
 			if err != nil || next < behind() {
@@ -312,52 +316,6 @@ func (s *stretch) add(topicName string, number int32, e pipeline.Emitted, source
 		return nil
 	}
 	return s.outputs.Add(topicName, number, *e.Record, int(sourceOffset))
-}
-
-// write appends what the stretch became. After a failed append it continues as far as transform.Barrier allows,
-// because the next attempt omits the records that a partition already has.
-func (s *stretch) write(ctx context.Context, outputs []transform.Output, next int64) (err error) {
-	if outputs = slices.DeleteFunc(outputs, s.barrier.Holds); len(outputs) == 0 {
-		return s.failed
-	}
-	ctx, end := s.Route(ctx)
-	defer func() { end(err) }()
-	write := s.Write
-	if write == nil {
-		write = s.appendAll
-	}
-	by := partition.Append{Positions: []partition.Position{partition.OffsetPosition(s.origin, next)}, Fence: s.fence, Guard: s.guard}
-	err = write(ctx, outputs, by, func(o transform.Output, err error) {
-		if err != nil {
-			s.fail(fmt.Errorf("derive into %q: %w", o.Topic.Name, err))
-			return
-		}
-		s.written.note(o.Topic, o.Number, next)
-	})
-	if err != nil {
-		return err
-	}
-	return s.failed
-}
-
-// appendAll is the default of Options.Write.
-func (s *stretch) appendAll(
-	ctx context.Context, outputs []transform.Output, by partition.Append, done func(transform.Output, error),
-) error {
-	var barrier transform.Barrier
-	for _, o := range outputs {
-		if barrier.Holds(o) {
-			break
-		}
-		d, err := s.Topics.Destination(o.Topic, o.Number)
-		if err == nil {
-			by.Data = transform.Join(o.Batches)
-			_, err = d.Append(ctx, by)
-		}
-		done(o, err)
-		barrier.Note(o, err)
-	}
-	return nil
 }
 
 // before is what was fetched of the records before a source offset.

@@ -66,6 +66,7 @@ type task struct {
 	savedAt  time.Time
 	written  written             // since the saved position
 	until    int64               // source offset up to which a part may be written already; see plan.go
+	found    []reach             // the positions from which until was computed
 	unknown  error               // why until may be too small; nil when it is not
 	plan     transform.Plan      // the one in force up to until
 	planned  string              // the plan that is saved with the position

@@ -13,7 +13,20 @@ type Output struct {
 	Part
 	// Fallback marks a topic to which on_error can send the records of a failed route; see Planned.SortRoutesFirst.
 	Fallback bool
+	// Deleted marks a topic that was deleted after an earlier attempt had stored the records. Nothing is to be written.
+	Deleted bool
 }
+
+// Data returns the batches as one slice, or nil if there are none.
+func (o Output) Data() []byte {
+	if len(o.Batches) == 0 {
+		return nil
+	}
+	return Join(o.Batches)
+}
+
+// IsFallback implements barrier.Output.
+func (o Output) IsFallback() bool { return o.Fallback }
 
 // Outputs sorts the records that leave a pipeline for other topics. A topic is looked up at its first
 // record, and that state of it is used for all of them. Not for concurrent use.
@@ -22,6 +35,8 @@ type Outputs struct {
 	options func(Topic) PartitionerOptions
 	codec   record.Codec
 	sorted  []*Partitioner // in the order of their first records
+
+	rerouted map[int]bool // by Leaving.Source of the current run: on_error has applied because a topic was deleted
 }
 
 // NewOutputs makes an empty collection. options says how a topic's records are collected; nil for the zero
@@ -50,10 +65,14 @@ func (o *Outputs) Codec() record.Codec { return o.codec }
 // not exist, or one that cannot store it. That is the failure of the stage. It takes no room in a plan.
 func (o *Outputs) Check(l *pipeline.Leaving) error {
 	find := o.Topic
-	if planned, ok := o.topics.(*Planned); ok {
+	planned, ok := o.topics.(*Planned)
+	if ok {
 		find = planned.lookUp
 	}
 	t, err := find(l.Topic)
+	if ok && planned.closed {
+		err = o.checkRerouted(planned, l, err)
+	}
 	if err == nil && l.Partition != AnyPartition {
 		err = t.Check(l.Partition)
 	}
@@ -67,6 +86,23 @@ func (o *Outputs) Check(l *pipeline.Leaving) error {
 	}
 	return nil
 }
+
+// checkRerouted refuses a route that the destination could omit; see Planned.Repeats. missing is the error of the lookup.
+func (o *Outputs) checkRerouted(planned *Planned, l *pipeline.Leaving, missing error) error {
+	if missing != nil && planned.hasStatus(l.Topic, topicDeleted) {
+		if o.rerouted == nil {
+			o.rerouted = map[int]bool{}
+		}
+		o.rerouted[l.Source] = true
+	} else if missing == nil && o.rerouted[l.Source] && planned.hasStatus(l.Topic, topicBegun) {
+		return fmt.Errorf("an earlier stage's destination was deleted during the write, and topic %q already has other "+
+			"records of that write", l.Topic)
+	}
+	return missing
+}
+
+// BeginRun must precede each run of a pipeline that calls Check.
+func (o *Outputs) BeginRun() { clear(o.rerouted) }
 
 // Add puts a record, number index of the request or the source, into its destination's batch. The record is
 // copied.

@@ -9,7 +9,8 @@ import (
 	"math/rand/v2"
 	"slices"
 
-	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/cespare/xxhash/v2"
+
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/record"
 )
@@ -33,7 +34,10 @@ type Plan struct {
 	// Rekey sends a derived record whose key has changed to the partition of its new key.
 	Rekey bool
 	// Held says that only ticks advance the stream time of a derivation, because other derivations write to its source.
-	Held    bool
+	Held bool
+	// Named keeps enough of each topic to repeat an attempt after the topic's deletion; see Planned.Repeats. It must be
+	// set before topics are added, and needs the agreed version metadata.TableVersion.
+	Named   bool
 	Routing Routing
 	topics  []planTopic
 }
@@ -59,10 +63,10 @@ func (r Routing) next(b record.Batch) Routing {
 }
 
 // For is the plan that a batch of an idempotent producer begins with, if p is the producer's and the pipeline's
-// version is as given. Topics are taken over with the version.
+// version is as given. Topics are taken over with the version, unless one of them was deleted.
 func (p Plan) For(b record.Batch, version uint64) Plan {
-	next := Plan{Version: version, Routing: p.Routing.next(b)}
-	if next.Routing == p.Routing && version == p.Version {
+	next := Plan{Version: version, Named: p.Named, Routing: p.Routing.next(b)}
+	if next.Routing == p.Routing && version == p.Version && !slices.ContainsFunc(p.topics, planTopic.isDeleted) {
 		next.topics = p.topics
 	}
 	return next
@@ -77,10 +81,47 @@ func (p Plan) Anew() Plan {
 // Full reports whether the plan takes no more topics.
 func (p Plan) Full() bool { return len(p.topics) >= maxPlanTopics }
 
+// Len is the number of the plan's topics.
+func (p Plan) Len() int { return len(p.topics) }
+
 // planTopic is the state of a topic that a plan has fixed.
 type planTopic struct {
 	id         metadata.TopicID
 	partitions int32
+
+	// Only in a named plan:
+	name            uint64 // hash
+	maxMessageBytes int32
+	status          topicStatus
+}
+
+// topicStatus is stored. It differs from zero only while a partly written range of records is finished without a
+// deleted topic.
+type topicStatus uint8
+
+const (
+	topicDeleted topicStatus = 1 // on_error applies to its records
+	topicBegun   topicStatus = 2 // it had records of the range when the deletion was noticed
+)
+
+func (t planTopic) isDeleted() bool { return t.status == topicDeleted }
+
+// entry returns what the plan keeps of a topic.
+func (p Plan) entry(t Topic) planTopic {
+	e := planTopic{id: t.ID, partitions: t.Partitions}
+	if p.Named {
+		e.name, e.maxMessageBytes = xxhash.Sum64String(t.Name), int32(t.MaxMessageBytes)
+	}
+	return e
+}
+
+// named returns the index of the topic that had a name when it entered the plan, or -1.
+func (p Plan) named(name string) int {
+	if !p.Named {
+		return -1
+	}
+	hash := xxhash.Sum64String(name)
+	return slices.IndexFunc(p.topics, func(t planTopic) bool { return t.name == hash })
 }
 
 // search finds a topic in a list that is sorted by id.
@@ -108,7 +149,7 @@ func (p Plan) Partitions(id metadata.TopicID) (int32, bool) {
 
 // With is the plan with a topic as it is now, unless it has it.
 func (p Plan) With(t Topic) Plan {
-	p.topics = with(p.topics, planTopic{t.ID, t.Partitions})
+	p.topics = with(p.topics, p.entry(t))
 	return p
 }
 
@@ -122,6 +163,14 @@ const planVersionRekey = 2
 
 // planHeld is added to either version and sets Held. It needs the agreed version metadata.WatermarkVersion.
 const planHeld = 0x40
+
+// planNamed is added likewise and sets Named. Each topic is then followed by its max.message.bytes and its status as
+// varints, and by the hash of its name in 8 bytes.
+const planNamed = 0x20
+
+// maxNamedBytes leaves room for a derivation's account. A larger plan, which takes thousands of topics, is stored
+// without names.
+const maxNamedBytes = 40 << 10
 
 // RekeyVersion is the agreed version that Plan.Rekey needs.
 const RekeyVersion = 7
@@ -138,6 +187,9 @@ func (p Plan) Encode() string {
 	if p.Held {
 		b[0] |= planHeld
 	}
+	if p.Named {
+		b[0] |= planNamed
+	}
 	b = binary.AppendUvarint(b, uint64(p.Sources))
 	b = binary.AppendUvarint(b, p.Routing.Run)
 	b = binary.AppendUvarint(b, uint64(uint16(p.Routing.Epoch)))
@@ -146,7 +198,15 @@ func (p Plan) Encode() string {
 	for _, t := range p.topics {
 		b = binary.AppendUvarint(b, uint64(t.id-before))
 		b = binary.AppendUvarint(b, uint64(t.partitions))
+		if p.Named {
+			b = binary.AppendUvarint(b, uint64(t.maxMessageBytes))
+			b = binary.BigEndian.AppendUint64(append(b, byte(t.status)), t.name)
+		}
 		before = t.id
+	}
+	if p.Named && len(b) > maxNamedBytes {
+		p.Named = false
+		return p.Encode()
 	}
 	return string(b)
 }
@@ -161,6 +221,9 @@ func DecodePlan(encoded string) (Plan, error) {
 	for len(r.b) > 0 && !r.bad {
 		above := r.number(math.MaxUint64 - uint64(id))
 		t := planTopic{id: id + metadata.TopicID(above), partitions: int32(r.number(math.MaxInt32))}
+		if p.Named {
+			t.maxMessageBytes, t.status, t.name = int32(r.number(math.MaxInt32)), topicStatus(r.number(uint64(topicBegun))), r.hash()
+		}
 		r.bad = r.bad || above == 0 || t.partitions == 0
 		p.topics, id = append(p.topics, t), t.id
 	}
@@ -181,13 +244,13 @@ func decodePlanHead(encoded string) (p Plan, rest planReader, err error) {
 	if encoded == "" {
 		return p, rest, nil
 	}
-	version := encoded[0] &^ planHeld
+	version := encoded[0] &^ (planHeld | planNamed)
 	if version != planVersion && version != planVersionRekey {
 		return p, rest, fmt.Errorf("%w: version %d, this broker supports %d", ErrPlan, encoded[0], planVersionRekey)
 	}
 	r := planReader{b: encoded[1:]}
 	p = Plan{Version: r.number(math.MaxUint64), Sources: int32(r.number(math.MaxInt32))}
-	p.Rekey, p.Held = version == planVersionRekey, version != encoded[0]
+	p.Rekey, p.Held, p.Named = version == planVersionRekey, encoded[0]&planHeld != 0, encoded[0]&planNamed != 0
 	p.Routing = Routing{
 		Run: r.number(math.MaxUint64), Epoch: int16(uint16(r.number(math.MaxUint16))), Since: int32(uint32(r.number(math.MaxUint32))),
 	}
@@ -213,126 +276,12 @@ func (r *planReader) number(most uint64) uint64 {
 	return v
 }
 
-// Planned finds the topics of one attempt as its plan has them. Unless it is closed, it takes other topics into
-// the plan, as they are at their first look-up. The pipeline's dead-letter topics are used with the first other one:
-// a record whose topic is deleted before the attempt is repeated needs them then. Not for concurrent use.
-type Planned struct {
-	topics Topics
-	dead   []string // dead-letter topics
-	plan   Plan
-	closed bool
-	found  map[string]*foundTopic
-	used   []planTopic
-	stale  bool
-}
-
-// foundTopic is a topic that an attempt has looked up; it is used when records are sent to it.
-type foundTopic struct {
-	Topic
-	used bool
-}
-
-// NewPlanned begins an attempt through a pipeline. A closed one repeats an attempt of which something may be written:
-// what it would send to topics that are not in the plan finds no topic, as they did not exist then.
-func NewPlanned(topics Topics, through *Pipeline, plan Plan, closed bool) *Planned {
-	return &Planned{topics: topics, dead: through.deadLetterTopics(), plan: plan, closed: closed, found: map[string]*foundTopic{}}
-}
-
-// look finds a topic without using it.
-func (p *Planned) look(name string) (*foundTopic, error) {
-	if f := p.found[name]; f != nil {
-		return f, nil
-	}
-	t, err := p.topics.Topic(name)
-	if err != nil {
-		return nil, err
-	}
-	partitions, ok := p.plan.Partitions(t.ID)
-	switch {
-	case ok:
-		p.stale = p.stale || t.Partitions != partitions
-		t.Partitions = partitions
-	case p.closed:
-		return nil, errcode.New(errcode.UnknownTopicOrPartition,
-			"topic %q did not exist when the records were first sent on their way; they are sent the same way again", name)
-	}
-	f := &foundTopic{Topic: t}
-	p.found[name] = f
-	return f, nil
-}
-
-// Fits reports whether a topic that was found can be used.
-func (p *Planned) Fits(name string) bool {
-	f := p.found[name]
-	return f == nil || f.used || len(p.used) < maxPlanTopics
-}
-
-// Topic implements Topics. The error is also INVALID_REQUEST, for a topic that does not fit into the plan.
-func (p *Planned) Topic(name string) (Topic, error) {
-	if len(p.used) == 0 {
-		for _, dead := range p.dead {
-			_, _ = p.use(dead) // nothing can be sent to one that is deleted, or was not there
-		}
-	}
-	return p.use(name)
-}
-
-func (p *Planned) use(name string) (Topic, error) {
-	f, err := p.look(name)
-	if err != nil {
-		return Topic{}, err
-	}
-	if !p.Fits(name) {
-		return Topic{}, errcode.New(errcode.InvalidRequest,
-			"the records of one batch can be sent to %d topics, %q is one more; send smaller batches", maxPlanTopics, name)
-	}
-	if !f.used {
-		f.used = true
-		p.used = with(p.used, planTopic{f.ID, f.Partitions})
-	}
-	return f.Topic, nil
-}
-
-// lookUp is Topic for those who only ask: it takes no room in the plan.
-func (p *Planned) lookUp(name string) (Topic, error) {
-	f, err := p.look(name)
-	if err != nil {
-		return Topic{}, err
-	}
-	return f.Topic, nil
-}
-
-// IsFallback reports whether a topic is a dead-letter topic or the topic own.
-func (p *Planned) IsFallback(name, own string) bool {
-	return name == own || slices.Contains(p.dead, name)
-}
-
-// SortRoutesFirst marks the fallback outputs and moves them to the end. The writer must observe a Barrier.
-func (p *Planned) SortRoutesFirst(outputs []Output, own string) {
-	for i := range outputs {
-		outputs[i].Fallback = p.IsFallback(outputs[i].Topic.Name, own)
-	}
-	rank := func(o Output) int {
-		if o.Fallback {
-			return 1
-		}
+func (r *planReader) hash() uint64 {
+	if len(r.b) < 8 {
+		r.bad = true
 		return 0
 	}
-	slices.SortStableFunc(outputs, func(a, b Output) int { return rank(a) - rank(b) })
-}
-
-// Stale reports whether a topic that the attempt used has other partitions now than in its plan.
-func (p *Planned) Stale() bool { return p.stale }
-
-// Plan is the plan that the attempt went by: the one that it began with, and the topics that it took into it. When
-// these are too many together, it has only the topics that the attempt used.
-func (p *Planned) Plan() Plan {
-	plan := p.plan
-	for _, t := range p.used {
-		plan.topics = with(plan.topics, t)
-	}
-	if len(plan.topics) > maxPlanTopics {
-		plan.topics = p.used
-	}
-	return plan
+	v := binary.BigEndian.Uint64([]byte(r.b[:8]))
+	r.b = r.b[8:]
+	return v
 }

@@ -45,8 +45,20 @@ func TestPlanGolden(t *testing.T) {
 	}
 }
 
+func TestNamedPlanGolden(t *testing.T) {
+	plan := Plan{Version: 3, Sources: 4, Named: true}.With(Topic{ID: 9, Name: "a", Partitions: 2, MaxMessageBytes: 200})
+	plan.topics[0].status = topicDeleted
+	const golden = "21" + "03" + "04" + "000000" + "09" + "02" + "c801" + "01" + "d24ec4f1a98c6e5b"
+	if got := hex.EncodeToString([]byte(plan.Encode())); got != golden {
+		t.Errorf("bytes changed:\n got %s\nwant %s", got, golden)
+	}
+	if got, err := DecodePlan(plan.Encode()); err != nil || !reflect.DeepEqual(got, plan) {
+		t.Errorf("read as %+v, %v; want %+v", got, err, plan)
+	}
+}
+
 func TestPlanFitsItsBound(t *testing.T) {
-	plan := Plan{Version: math.MaxUint64, Sources: math.MaxInt32, Routing: Routing{Run: math.MaxUint64, Epoch: -1, Since: -1}}
+	plan := Plan{Named: true, Version: math.MaxUint64, Sources: math.MaxInt32, Routing: Routing{Run: math.MaxUint64, Epoch: -1, Since: -1}}
 	for n := range uint64(maxPlanTopics) {
 		plan = plan.With(Topic{ID: metadata.TopicID(n * (math.MaxUint64 / maxPlanTopics)), Partitions: metadata.MaxPartitions})
 	}
@@ -58,6 +70,7 @@ func TestPlanFitsItsBound(t *testing.T) {
 func FuzzDecodePlan(f *testing.F) {
 	f.Add(Plan{Version: 300, Sources: 4}.With(Topic{ID: 9, Partitions: 200}).With(Topic{ID: 7, Partitions: 1}).Encode())
 	f.Add("\x01\x00\x00\x00\x00\x00\xff\xff\xff\xff\xff\xff\xff\xff\xff\x01\x01\x01\x01")
+	f.Add(Plan{Named: true}.With(Topic{ID: 9, Name: "a", Partitions: 2}).Encode())
 	f.Add("\x02")
 	f.Fuzz(func(t *testing.T, encoded string) {
 		plan, err := DecodePlan(encoded)

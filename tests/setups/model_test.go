@@ -157,29 +157,8 @@ func (n *node) trials(in *input) (all []*trial) {
 			all = append(all, n.try(v, in))
 		}
 	}
-	if n.place == inDerivation {
-		all = append(all, repetitions(all)...)
-	}
 	if in.optional {
 		all = append(all, &trial{outcome: filtered})
-	}
-	return all
-}
-
-// repetitions lists the results of a record that was completely written, and that a new leader processes again after its
-// route's topic was deleted. The first outputs remain, the second outcome counts, and a dead letter may be added.
-func repetitions(trials []*trial) (all []*trial) {
-	for i := 1; i < len(trials); i++ {
-		first, second := trials[i-1], trials[i]
-		if second.version.missing == nil || len(first.outputs) == 0 || first.outcome == second.outcome {
-			continue
-		}
-		counted, lettered := *second, *second
-		counted.outputs = first.outputs
-		lettered.outputs = slices.Concat(first.outputs, those(second.outputs, func(o output) bool {
-			return !slices.ContainsFunc(first.outputs, func(written output) bool { return written.String() == o.String() })
-		}))
-		all = append(all, &counted, &lettered)
 	}
 	return all
 }

@@ -16,7 +16,10 @@ func TestForwardingWaitsForTheAgreedVersion(t *testing.T) {
 	c := brokertest.StartCluster(t, 2)
 	c.MakeTopic(t, "t", 1)
 	for _, b := range c.Brokers {
-		brokertest.SetPipeline(t, b, "t", brokertest.Commands(t, b))
+		set := metadata.SetPipeline{Topic: "t", Stages: []metadata.Stage{{Module: brokertest.Commands(t, b).Module}}}
+		if _, err := b.Parts.Changes.Serve(t.Context(), set, ""); err != nil { // Broker.SetPipeline would raise the version
+			t.Fatal(err)
+		}
 	}
 	meter := new(auth.FuelMeter)
 	ctx := auth.WithMeter(auth.WithPrincipal(t.Context(), "User:alice"), meter)

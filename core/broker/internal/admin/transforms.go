@@ -35,6 +35,7 @@ func (svc *Transforms) SetPipeline(ctx context.Context, topicName string, spec a
 	if err := svc.checkStages(ctx, catalog.WriteSpec(topicName, proposed)); err != nil {
 		return nil, false, err
 	}
+	svc.Changes.AgreeIfKnown(ctx, metadata.TableVersion) // for transform.Plan.Named
 	if all := spec.AllWrites; all != nil && !*all && svc.Meta.Image().AgreedVersion() < metadata.StateVersion {
 		spec.AllWrites = nil // no pipeline has the option, and older brokers could not read the command
 	}

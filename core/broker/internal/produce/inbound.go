@@ -9,6 +9,7 @@ import (
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
 	"github.com/wasmill/wasmill/core/broker/internal/remote"
 	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/internal/transforms/barrier"
 	"github.com/wasmill/wasmill/core/partition"
 	"github.com/wasmill/wasmill/core/record"
 	"github.com/wasmill/wasmill/core/transform"
@@ -60,12 +61,11 @@ func (in Inbound) WriteDerived(
 ) error {
 	from := sender{Append: by, derives: true}
 	deliveries, err := in.prepare(ctx, from, outputs)
-	var barrier transform.Barrier
-	for i := 0; i < len(deliveries) && !barrier.Holds(outputs[i]); i++ {
+	_ = barrier.Write(deliveries, func(i int) error { // done gets the errors
 		_, err := in.deliver(ctx, from, &deliveries[i])
 		done(outputs[i], err)
-		barrier.Note(outputs[i], err)
-	}
+		return err
+	})
 	return err
 }
 
@@ -82,10 +82,10 @@ func (in Inbound) prepare(ctx context.Context, from sender, outputs []transform.
 }
 
 func (in Inbound) receive(ctx context.Context, from sender, o transform.Output) (d delivery, err error) {
-	d.Output = o
+	d.Output, d.written = o, o.Deleted
 	t := in.Table().Topics.Get(o.Topic.Name)
-	if t == nil || t.ID != o.Topic.ID {
-		return d, nil // its append fails
+	if d.written || t == nil || t.ID != o.Topic.ID {
+		return d, nil // if it is not written, its append fails
 	}
 	p := t.Write.Acquire()
 	defer p.Release()
@@ -185,7 +185,7 @@ func (in Inbound) store(ctx context.Context, from sender, d *delivery) (int64, e
 	}
 	a := from.Append
 	if d.through == 0 {
-		a.Data = transform.Join(d.Batches)
+		a.Data = d.Data()
 	} else if d.made.Written > 0 {
 		a.Data = d.made.Data
 	} else if len(a.Positions) == 0 {
@@ -209,7 +209,7 @@ func (in Inbound) store(ctx context.Context, from sender, d *delivery) (int64, e
 	if !done.Duplicate {
 		d.made.CountWritten()
 	}
-	if d.bypasses != nil && !done.Duplicate {
+	if d.bypasses != nil && !done.Duplicate && len(d.Batches) > 0 {
 		d.bypasses.NoteBypass(sentRecords(d.Batches).Count)
 	}
 	return done.BaseOffset, nil

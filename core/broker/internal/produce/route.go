@@ -6,6 +6,7 @@ import (
 	"github.com/wasmill/wasmill/core/broker/internal/request"
 	"github.com/wasmill/wasmill/core/broker/internal/shape"
 	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/internal/transforms/barrier"
 	"github.com/wasmill/wasmill/core/partition"
 	"github.com/wasmill/wasmill/core/transform"
 )
@@ -31,32 +32,31 @@ func (r *produceRequest) prepareRoutes(ctx context.Context, outputs []transform.
 }
 
 // route writes records to other topics and returns where they went. Those that were written before have the offset -1.
-// Without positions, a failure ends the attempt. With positions, it continues as far as transform.Barrier allows.
+// Without positions, a failure ends the attempt. With positions, it continues as far as the barrier allows.
 func (r *produceRequest) route(ctx context.Context, deliveries []delivery, by partition.Append) (routed []RoutedRecord, err error) {
 	if len(deliveries) == 0 {
 		return nil, nil
 	}
 	ctx, ph := r.Phases.Begin(ctx, request.PhaseRoute, "", request.AnyPartition)
 	defer func() { ph.End(err) }()
-	var failed error // the first
-	from := r.sender(by)
-	var barrier transform.Barrier
-	for i := 0; i < len(deliveries) && !barrier.Holds(deliveries[i].Output); i++ {
+	from, ended := r.sender(by), false
+	err = barrier.Write(deliveries, func(i int) error {
+		if ended {
+			return nil
+		}
 		d := &deliveries[i]
 		offset, err := r.inbound().deliver(ctx, from, d)
-		barrier.Note(d.Output, err)
-		if err != nil && failed == nil {
-			failed = errcode.From(err).Reword("route to %q: %w", d.Topic.Name, err)
-		}
-		if failed != nil && len(by.Positions) == 0 {
-			return nil, failed
+		if err != nil {
+			ended = len(by.Positions) == 0
+			return errcode.From(err).Reword("route to %q: %w", d.Topic.Name, err)
 		}
 		if !d.keepsOffsets() {
 			offset = -1
 		}
 		routed = appendPlaces(routed, d.Output, offset)
-	}
-	return routed, failed
+		return nil
+	})
+	return routed, err
 }
 
 // alreadyWritten returns the deliveries of a duplicate batch.

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
+	"github.com/wasmill/wasmill/core/broker/internal/shape"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/partition"
@@ -153,6 +154,10 @@ func (u *sequencedUnit) attempt(ctx context.Context, known partition.Peeked) (se
 		return a, fmt.Errorf("produce to %q: %w", u.topic.Name, err)
 	}
 	plan = plan.For(u.batches[0].Data, u.pipeline.Version())
+	if !plan.Named && u.Image().AgreedVersion() >= metadata.TableVersion {
+		plan = plan.Anew()
+		plan.Named = true
+	}
 	for {
 		topics := transform.NewPlanned(u.Destinations, u.pipeline, plan, false)
 		if a.Rewritten, err = u.rewriteBy(ctx, u.pipeline, topics); err != nil {
@@ -205,14 +210,14 @@ func (u *sequencedUnit) agree(ctx context.Context, a *sequencedAttempt, known st
 	if err != nil {
 		return fmt.Errorf("produce to %q: %w", u.topic.Name, err)
 	}
-	begun, err := u.begun(ctx, plan)
+	holders, err := u.holders(ctx, plan)
 	if err != nil {
 		return errcode.From(err).Reword("produce to %q: the pipeline was replaced, and the broker cannot determine "+
 			"whether it routed part of the batch: %w; retry when the partition is available or its topic is "+
 			"deleted, or continue with a new producer id or epoch", u.topic.Name, err)
 	}
-	if begun {
-		return u.finish(ctx, a, plan)
+	if len(holders) > 0 {
+		return u.finish(ctx, a, plan, holders)
 	}
 	if a.refusal != nil {
 		return u.refuse(&a.Rewritten, a.refusal)
@@ -223,7 +228,7 @@ func (u *sequencedUnit) agree(ctx context.Context, a *sequencedAttempt, known st
 }
 
 // finish makes an attempt repeat the one that routed part of the batch.
-func (u *sequencedUnit) finish(ctx context.Context, a *sequencedAttempt, plan transform.Plan) error {
+func (u *sequencedUnit) finish(ctx context.Context, a *sequencedAttempt, plan transform.Plan, holders []transform.Topic) error {
 	through := u.pipeline
 	if plan.Version != through.Version() {
 		var err error
@@ -232,12 +237,21 @@ func (u *sequencedUnit) finish(ctx context.Context, a *sequencedAttempt, plan tr
 		}
 		defer through.Release()
 	}
+	topics := transform.NewPlanned(u.Destinations, through, plan, true)
+	topics.Repeats(shape.Convert(holders, func(t transform.Topic) metadata.TopicID { return t.ID }),
+		slices.ContainsFunc(holders, func(t transform.Topic) bool { return topics.IsFallback(t.Name, u.topic.Name) }))
 	var err error
-	if a.Rewritten, err = u.rewriteBy(ctx, through, transform.NewPlanned(u.Destinations, through, plan, true)); err != nil {
+	if a.Rewritten, err = u.rewriteBy(ctx, through, topics); err != nil {
 		return err
 	}
-	if a.use(plan); u.refusal(&a.Rewritten) != nil {
+	if a.use(topics.Plan()); u.refusal(&a.Rewritten) != nil {
 		if err := u.adoptTopics(ctx, a, through, plan); err != nil {
+			return err
+		}
+	}
+	if a.plan != plan.Encode() {
+		fixed, err := u.planner().FixPlan(ctx, u.batches[0].Data, a.plan)
+		if a.duplicate = fixed.Duplicate; err != nil {
 			return err
 		}
 	}
@@ -264,9 +278,7 @@ func (u *sequencedUnit) adoptTopics(ctx context.Context, a *sequencedAttempt, th
 	a.Release()
 	a.Rewritten = extended
 	a.use(topics.Plan())
-	fixed, err := u.planner().FixPlan(ctx, u.batches[0].Data, a.plan)
-	a.duplicate = fixed.Duplicate
-	return err
+	return nil
 }
 
 // keepsRoutes reports whether every record of the earlier outputs goes to the same partition in the later ones.
@@ -293,28 +305,48 @@ func keepsRoutes(later, earlier []transform.Output) bool {
 	return true
 }
 
-// begun reports whether a destination of a plan has the batch. A topic that was deleted meanwhile has nothing. What brokers
-// route by the plan that led the partition before, and do not know that they do no longer, is refused from now on.
-func (u *sequencedUnit) begun(ctx context.Context, plan transform.Plan) (bool, error) {
+// holders returns the topics of a plan that have some of the batch: all of them if a topic of the plan was deleted, and
+// otherwise the first. If there is none, what earlier leaders of the partition route by the plan is refused from now on.
+func (u *sequencedUnit) holders(ctx context.Context, plan transform.Plan) (holders []transform.Topic, err error) {
 	want := u.position(plan.Routing)
 	if want.Epoch > plan.Routing.Epoch { // like a new producer id: the plan has routed nothing of this epoch
-		return false, nil
+		return nil, nil
 	}
+	var existing []transform.Topic
 	for topic := range u.All {
-		partitions, _ := plan.Partitions(topic.ID)
-		for number := range partitions {
-			d, err := u.Find(topic, number)
-			var at partition.Position
-			if err == nil {
-				at, _, err = d.Claim(ctx, u.fence, want.Origin)
+		var planned bool
+		if topic.Partitions, planned = plan.Partitions(topic.ID); planned {
+			existing = append(existing, topic)
+		}
+	}
+	for _, topic := range existing {
+		has, err := u.holds(ctx, topic, want)
+		if err != nil {
+			return nil, err
+		}
+		if has {
+			if holders = append(holders, topic); len(existing) == plan.Len() {
+				break
 			}
-			switch {
-			case errcode.Is(err, errcode.UnknownTopicOrPartition):
-			case err != nil:
-				return false, err
-			case at.Origin != "" && want.Reached(at):
-				return true, nil
-			}
+		}
+	}
+	return holders, nil
+}
+
+// holds reports whether a partition of a topic has reached a position. A deleted topic has nothing.
+func (u *sequencedUnit) holds(ctx context.Context, topic transform.Topic, want partition.Position) (bool, error) {
+	for number := range topic.Partitions {
+		d, err := u.Find(topic, number)
+		var at partition.Position
+		if err == nil {
+			at, _, err = d.Claim(ctx, u.fence, want.Origin)
+		}
+		switch {
+		case errcode.Is(err, errcode.UnknownTopicOrPartition):
+		case err != nil:
+			return false, err
+		case at.Origin != "" && want.Reached(at):
+			return true, nil
 		}
 	}
 	return false, nil

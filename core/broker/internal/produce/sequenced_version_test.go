@@ -226,3 +226,60 @@ func TestNewEpochLeavesAnUnavailablePlan(t *testing.T) {
 		t.Errorf("the next epoch: %v", err)
 	}
 }
+
+// TestRetryAfterDeletion: a retry applies on_error to the records of a deleted topic only if it may not have stored them,
+// and never routes them to a topic that would omit them.
+func TestRetryAfterDeletion(t *testing.T) {
+	const other = wasmtest.CommandTopic
+	for name, test := range map[string]struct {
+		onError     string
+		unavailable string // in the first attempt
+		values      []string
+		want        map[string][]string
+	}{
+		"stored before": {api.OnErrorDeadLetter, "late", []string{"xgone", "xnever", "r"}, map[string][]string{"dead": {"xnever"}, "late": {"r"}}},
+		"not stored":    {api.OnErrorSkip, "gone", []string{"x" + other, "xgone"}, map[string][]string{other: {"x" + other}, "late": {"xgone"}}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			b := brokertest.Start(t, broker.Options{})
+			brokertest.GiveOutIDs(t, b)
+			for name, wasm := range map[string][]byte{"router": wasmtest.RouteByValue(), "commands": wasmtest.Commands(0)} {
+				if _, _, err := b.PutModule(t.Context(), name, wasm); err != nil {
+					t.Fatal(err)
+				}
+			}
+			for _, name := range []string{"in", "gone", other, "dead", "late"} {
+				brokertest.MakeTopic(t, b, name, 1)
+			}
+			stages := []api.Stage{{Module: "router", OnError: test.onError}, {Module: "commands", OnError: api.OnErrorDeadLetter, DeadLetterTopic: "late"}}
+			if test.onError == api.OnErrorDeadLetter {
+				stages[0].DeadLetterTopic = "dead"
+			}
+			if _, _, err := b.SetPipeline(t.Context(), "in", api.PipelineSpec{Stages: stages}, nil); err != nil {
+				t.Fatal(err)
+			}
+			batch := func() []byte {
+				return recordtest.Build(t, recordtest.Sequence(77, 0, 0), recordtest.Values(test.values...)...)
+			}
+			back := brokertest.Move(t, b, test.unavailable, 0, catalog.Place{Others: catalog.NewOthers(catalog.Remote{ID: "2"})})
+			_, err := b.ProduceBatches(t.Context(), "in", 0, batch())
+			brokertest.WantCode(t, "the first attempt", err, errcode.NotLeaderOrFollower)
+			back()
+			if err := b.DeleteTopic(t.Context(), "gone"); err != nil {
+				t.Fatal(err)
+			}
+			retry, err := b.ProduceBatches(t.Context(), "in", 0, batch())
+			if err != nil {
+				t.Fatal(err)
+			}
+			if test.unavailable != "gone" && !slices.ContainsFunc(retry.Routed, func(r broker.RoutedRecord) bool { return r.Topic == "gone" }) {
+				t.Errorf("the response does not list the route that was written: %+v", retry)
+			}
+			for _, name := range []string{"in", other, "dead", "late"} {
+				if got, err := brokertest.FetchOne(t, b, name, 0); err != nil || !slices.Equal(got, test.want[name]) {
+					t.Errorf("%s has %q, %v; want %q", name, got, err, test.want[name])
+				}
+			}
+		})
+	}
+}
