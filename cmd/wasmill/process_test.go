@@ -25,7 +25,8 @@ import (
 const asProgram = "WASMILL_TEST_AS_PROGRAM"
 
 func TestMain(m *testing.M) {
-	if os.Getenv(asProgram) != "" || len(os.Args) > 1 && os.Args[1] == compile.Command { // a broker starts the latter
+	// The program starts temporary brokers and compilers without the variable.
+	if os.Getenv(asProgram) != "" || len(os.Args) > 1 && (os.Args[1] == "serve" || os.Args[1] == compile.Command) {
 		main()
 		return
 	}
@@ -33,7 +34,7 @@ func TestMain(m *testing.M) {
 }
 
 // program is a command line, run as a process.
-func program(t *testing.T, args ...string) *exec.Cmd {
+func program(t testing.TB, args ...string) *exec.Cmd {
 	t.Helper()
 	exe, err := os.Executable()
 	if err != nil {
@@ -67,7 +68,7 @@ type process struct {
 	errs bytes.Buffer
 }
 
-func serve(t *testing.T, data string, args ...string) *process {
+func serve(t testing.TB, data string, args ...string) *process {
 	t.Helper()
 	b := &process{cmd: program(t, append([]string{"serve", "--data", data, "--http", "127.0.0.1:0"}, args...)...)}
 	b.cmd.Stderr = &b.errs

@@ -103,9 +103,13 @@ func TestTokenFileIsReadAgain(t *testing.T) {
 	}
 }
 
-func TestTemporaryBrokerIgnoresSecurityVariables(t *testing.T) {
-	environ := []string{"WASMILL_AUTH=on", "WASMILL_TLS_DIR=d", "WASMILL_ADMIN_TOKEN=t", "WASMILL_LOG_LEVEL=debug"}
-	if got := withoutSecurity(environ); !slices.Equal(got, []string{"WASMILL_LOG_LEVEL=debug"}) {
+func TestTemporaryBrokerInheritsOnlyResourceLimits(t *testing.T) {
+	kept := []string{"HOME=/h", "WASMILL_MEMORY_LIMIT=1GiB", "WASMILL_MAX_MODULE_BYTES=64MiB"}
+	environ := append([]string{
+		"WASMILL_AUTH=on", "WASMILL_TLS_DIR=d", "WASMILL_ADMIN_TOKEN=t", "WASMILL_JOIN=j", "WASMILL_CONFIG=c", "WASMILL_PEER=p",
+		"WASMILL_MIN_REPLICATION=3", "OTEL_EXPORTER_OTLP_ENDPOINT=e",
+	}, kept...)
+	if got := standalone(environ); !slices.Equal(got, kept) {
 		t.Error(got)
 	}
 }

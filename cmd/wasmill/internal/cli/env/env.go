@@ -40,7 +40,9 @@ func (a *Env) AddFlags(f *pflag.FlagSet) {
 }
 
 // UseTemporary directs all later calls to a temporary broker, ignoring flags, variables and contexts.
-func (a *Env) UseTemporary(b *BrokerProcess) { a.Connection = Connection{Server: b.url, local: true} }
+func (a *Env) UseTemporary(b *BrokerProcess) {
+	a.Connection = Connection{Server: b.url, TokenFile: b.tokenFile, local: true}
+}
 
 // ClientOptions returns the options for the chosen cluster and credentials.
 func (a *Env) ClientOptions() (client.Options, error) {

@@ -8,12 +8,15 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"syscall"
 	"time"
 
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/exit"
+	"github.com/wasmill/wasmill/core/api"
 )
 
 // BrokerProcess is a broker that a command runs for itself, as a process of its own so that what is
@@ -22,11 +25,27 @@ type BrokerProcess struct {
 	cmd *exec.Cmd
 	dir string
 	url string
+
+	tokenFile string // of the superuser; empty without authentication
 }
 
 // StartBroker runs this program's serve in a fresh directory below parent and waits until it is ready. The broker's log goes
 // to log.
 func StartBroker(ctx context.Context, parent string, log io.Writer) (*BrokerProcess, error) {
+	return startBroker(ctx, parent, log, api.AuthOff)
+}
+
+// StartSecuredBroker is StartBroker with authentication, which ACLs and quotas need. Env.UseTemporary connects to it as the
+// superuser.
+func StartSecuredBroker(ctx context.Context, log io.Writer) (*BrokerProcess, error) {
+	b, err := startBroker(ctx, "", log, api.AuthOn)
+	if err == nil {
+		b.tokenFile = filepath.Join(b.dir, "admin.token")
+	}
+	return b, err
+}
+
+func startBroker(ctx context.Context, parent string, log io.Writer, auth string) (*BrokerProcess, error) {
 	exe, err := os.Executable()
 	if err != nil {
 		return nil, fmt.Errorf("start a broker: %w", err)
@@ -35,8 +54,9 @@ func StartBroker(ctx context.Context, parent string, log io.Writer) (*BrokerProc
 	if err != nil {
 		return nil, exit.Hinted(fmt.Errorf("start a broker: %w", err), "Specify a writable directory with --data or TMPDIR.")
 	}
-	b := &BrokerProcess{dir: dir, cmd: exec.CommandContext(ctx, exe, "serve", "--data", dir, "--http", "127.0.0.1:0", "--log-level", "warn")}
-	b.cmd.Env = withoutSecurity(b.cmd.Environ())
+	b := &BrokerProcess{dir: dir, cmd: exec.CommandContext(ctx, exe,
+		"serve", "--data", dir, "--http", "127.0.0.1:0", "--kafka", "off", "--auth="+auth, "--log-level", "warn")}
+	b.cmd.Env = standalone(b.cmd.Environ())
 	b.cmd.Stderr = log
 	b.cmd.Cancel = func() error { return b.cmd.Process.Signal(syscall.SIGTERM) }
 	b.cmd.WaitDelay = 10 * time.Second
@@ -57,12 +77,15 @@ func StartBroker(ctx context.Context, parent string, log io.Writer) (*BrokerProc
 	return b, nil
 }
 
-// withoutSecurity removes the variables that would make a broker require TLS or credentials.
-func withoutSecurity(environ []string) []string {
-	return slices.DeleteFunc(WithoutCredentials(environ), func(pair string) bool {
-		return slices.ContainsFunc([]string{"WASMILL_AUTH", "WASMILL_TLS_", "WASMILL_OIDC_"}, func(prefix string) bool {
-			return strings.HasPrefix(pair, prefix)
-		})
+// resourceLimit matches the variables that size a broker.
+var resourceLimit = regexp.MustCompile(`^WASMILL_([A-Z_]+_(BYTES|RATE)|MEMORY_LIMIT|MAX_CONNECTIONS|WASM_INSTANCES)=`)
+
+// standalone removes the broker settings from an environment, except resource limits. The others could make a temporary
+// broker join a real cluster, open more ports, require credentials or report to the user's telemetry.
+func standalone(environ []string) []string {
+	return slices.DeleteFunc(environ, func(pair string) bool {
+		return strings.HasPrefix(pair, "WASMILL_") && !resourceLimit.MatchString(pair) ||
+			strings.HasPrefix(pair, "OTEL_") || strings.HasPrefix(pair, "NOTIFY_SOCKET=")
 	})
 }
 
