@@ -57,27 +57,48 @@ func (r *Record) parse(text []byte) error {
 	return err
 }
 
-// lookahead is how many missing or unexpected records in a row Differences recognizes as such.
+// lookahead is how many missing or unexpected records in a row Mismatches recognizes as such.
 const lookahead = 16
 
-// Differences compares outputs with the lines of a file, in order. A missing or unexpected record does not make the
+// Mismatch is a line without an output, an output without a line, or a pair that differs.
+type Mismatch struct {
+	Want *Line
+	Got  *Output
+}
+
+// Mismatches compares outputs with the lines of a file, in order. A missing or unexpected record does not make the
 // records after it differ.
-func Differences(want []Line, got []Output) (found []string) {
+func Mismatches(want []Line, got []Output) (found []Mismatch) {
 	for len(want) > 0 || len(got) > 0 {
 		missing, unexpected := realign(want, got)
-		for _, line := range want[:missing] {
-			found = append(found, fmt.Sprintf("line %d: no record becomes %s", line.Number, &line.Record))
+		for i := range missing {
+			found = append(found, Mismatch{Want: &want[i]})
 		}
-		for _, o := range got[:unexpected] {
-			found = append(found, fmt.Sprintf("record %d becomes %s: %s, which is not expected", o.Input, o.Topic, Shown(o.Record)))
+		for i := range unexpected {
+			found = append(found, Mismatch{Got: &got[i]})
 		}
 		if want, got = want[missing:], got[unexpected:]; missing+unexpected > 0 {
 			continue
 		}
-		if difference := want[0].Compare(got[0].DryRunOutput); difference != "" {
-			found = append(found, fmt.Sprintf("line %d: record %d %s", want[0].Number, got[0].Input, difference))
+		if want[0].Compare(got[0].DryRunOutput) != "" {
+			found = append(found, Mismatch{&want[0], &got[0]})
 		}
 		want, got = want[1:], got[1:]
+	}
+	return found
+}
+
+// Differences describes the Mismatches.
+func Differences(want []Line, got []Output) (found []string) {
+	for _, m := range Mismatches(want, got) {
+		switch {
+		case m.Got == nil:
+			found = append(found, fmt.Sprintf("line %d: no record becomes %s", m.Want.Number, &m.Want.Record))
+		case m.Want == nil:
+			found = append(found, fmt.Sprintf("record %d becomes %s: %s, which is not expected", m.Got.Input, m.Got.Topic, Shown(m.Got.Record)))
+		default:
+			found = append(found, fmt.Sprintf("line %d: record %d %s", m.Want.Number, m.Got.Input, m.Want.Compare(m.Got.DryRunOutput)))
+		}
 	}
 	return found
 }

@@ -38,14 +38,14 @@ func (s schemaCommands) root() *cobra.Command {
 }
 
 func (s schemaCommands) run(
-	f func(context.Context, *registryClient, []string) error,
+	f func(context.Context, *Registry, []string) error,
 ) func(*cobra.Command, []string) error {
 	return func(cmd *cobra.Command, given []string) error {
-		r, err := newRegistryClient(s.a)
+		r, err := NewRegistry(s.a)
 		if err != nil {
 			return err
 		}
-		defer r.close()
+		defer r.Close()
 		return f(cmd.Context(), r, given)
 	}
 }
@@ -108,13 +108,13 @@ func (s schemaCommands) register() *cobra.Command {
 		Use: "register SUBJECT FILE", Short: "Add a schema to a subject", Args: cmdline.Args(2, 2),
 		Long:    "Add a schema as the next version of a subject, unless the subject already has it. FILE may be -.",
 		Example: "  wasmill schema register orders-value order.proto --reference money.proto=money:1",
-		RunE: s.run(func(ctx context.Context, r *registryClient, given []string) error {
+		RunE: s.run(func(ctx context.Context, r *Registry, given []string) error {
 			d, err := file.read(given[1], s.a.In)
 			if err != nil {
 				return err
 			}
 			var v schemaVersion
-			if err := r.do(ctx, http.MethodPost, subjectPath(given[0])+"/versions", d, &v); err != nil {
+			if err := r.Do(ctx, http.MethodPost, SubjectPath(given[0])+"/versions", d, &v); err != nil {
 				return err
 			}
 			return s.print(v, fmt.Sprintf("Version %d of %s has schema id %d.", v.Version, v.Subject, v.ID))
@@ -128,7 +128,7 @@ func (s schemaCommands) check() *cobra.Command {
 		Use: "check SUBJECT FILE", Short: "Check that a schema is compatible with a subject", Args: cmdline.Args(2, 2),
 		Long:    "Check a schema without registering it. The command fails if the schema is incompatible.",
 		Example: "  wasmill schema check orders-value order.avsc",
-		RunE: s.run(func(ctx context.Context, r *registryClient, given []string) error {
+		RunE: s.run(func(ctx context.Context, r *Registry, given []string) error {
 			d, err := file.read(given[1], s.a.In)
 			if err != nil {
 				return err
@@ -137,7 +137,7 @@ func (s schemaCommands) check() *cobra.Command {
 				Compatible bool     `json:"is_compatible"`
 				Messages   []string `json:"messages"`
 			}
-			if err := r.do(ctx, http.MethodPost, "/compatibility"+subjectPath(given[0])+"/versions", d, &result); err != nil {
+			if err := r.Do(ctx, http.MethodPost, "/compatibility"+SubjectPath(given[0])+"/versions", d, &result); err != nil {
 				return err
 			}
 			if !result.Compatible {
@@ -152,12 +152,12 @@ func (s schemaCommands) list() *cobra.Command {
 	return &cobra.Command{
 		Use: "list [SUBJECT]", Short: "List subjects, or the versions of one", Args: cmdline.Args(0, 1),
 		Long: "List subjects, or the version numbers of one subject.", Example: "  wasmill schema list",
-		RunE: s.run(func(ctx context.Context, r *registryClient, given []string) error {
+		RunE: s.run(func(ctx context.Context, r *Registry, given []string) error {
 			path, items, lines := "/subjects", []any{}, []string{}
 			if len(given) > 0 {
-				path = subjectPath(given[0]) + "/versions"
+				path = SubjectPath(given[0]) + "/versions"
 			}
-			if err := r.do(ctx, http.MethodGet, path, nil, &items); err != nil {
+			if err := r.Do(ctx, http.MethodGet, path, nil, &items); err != nil {
 				return err
 			}
 			for _, item := range items {
@@ -172,10 +172,10 @@ func (s schemaCommands) get() *cobra.Command {
 	return &cobra.Command{
 		Use: "get SUBJECT [VERSION]", Short: "Print a schema", Args: cmdline.Args(1, 2),
 		Long: "Print a version of a subject; by default, the latest.", Example: "  wasmill schema get orders-value 2",
-		RunE: s.run(func(ctx context.Context, r *registryClient, given []string) error {
+		RunE: s.run(func(ctx context.Context, r *Registry, given []string) error {
 			var v schemaVersion
-			path := subjectPath(given[0]) + "/versions/" + url.PathEscape(append(given, "latest")[1])
-			if err := r.do(ctx, http.MethodGet, path, nil, &v); err != nil {
+			path := SubjectPath(given[0]) + "/versions/" + url.PathEscape(append(given, "latest")[1])
+			if err := r.Do(ctx, http.MethodGet, path, nil, &v); err != nil {
 				return err
 			}
 			text := strings.NewReplacer("\r", "", "\t", "  ").Replace(strings.TrimSpace(v.Text))
@@ -191,13 +191,13 @@ func (s schemaCommands) delete() *cobra.Command {
 		Long: `Delete a subject or one version. Stored records can still be decoded. A second deletion with --permanent
 removes the schema, after which they cannot.`,
 		Example: "  wasmill schema delete orders-value 1",
-		RunE: s.run(func(ctx context.Context, r *registryClient, given []string) error {
-			path := subjectPath(given[0])
+		RunE: s.run(func(ctx context.Context, r *Registry, given []string) error {
+			path := SubjectPath(given[0])
 			if len(given) > 1 {
 				path += "/versions/" + url.PathEscape(given[1])
 			}
 			var deleted any
-			if err := r.do(ctx, http.MethodDelete, fmt.Sprint(path, "?permanent=", permanent), nil, &deleted); err != nil {
+			if err := r.Do(ctx, http.MethodDelete, fmt.Sprint(path, "?permanent=", permanent), nil, &deleted); err != nil {
 				return err
 			}
 			return s.print(deleted, fmt.Sprintf("Deleted from %s: %v.", given[0], deleted))
@@ -213,7 +213,7 @@ func (s schemaCommands) setting(name, resource, values, example string) *cobra.C
 		Use: name + " [SUBJECT]", Short: "Show or set the " + name + " of a subject or the registry", Args: cmdline.Args(0, 1),
 		Long:    "Show or set the " + name + ": " + values + ".\nWithout a subject, the command applies to the default.",
 		Example: "  wasmill schema " + name + " orders-value --set " + example,
-		RunE: s.run(func(ctx context.Context, r *registryClient, given []string) error {
+		RunE: s.run(func(ctx context.Context, r *Registry, given []string) error {
 			method, path, body := http.MethodGet, "/"+resource, any(nil)
 			if len(given) > 0 {
 				path += "/" + url.PathEscape(given[0])
@@ -222,7 +222,7 @@ func (s schemaCommands) setting(name, resource, values, example string) *cobra.C
 				method, body = http.MethodPut, map[string]string{name: value}
 			}
 			var result map[string]string
-			if err := r.do(ctx, method, path+"?defaultToGlobal=true", body, &result); err != nil {
+			if err := r.Do(ctx, method, path+"?defaultToGlobal=true", body, &result); err != nil {
 				return err
 			}
 			now := cmp.Or(result[name], result["compatibilityLevel"])

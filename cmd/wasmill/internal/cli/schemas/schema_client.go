@@ -15,18 +15,19 @@ import (
 	"github.com/wasmill/wasmill/core/schema"
 )
 
-// registryClient calls the schema registry of the chosen cluster.
-type registryClient struct {
+// Registry calls the schema registry of the chosen cluster.
+type Registry struct {
 	client *sr.Client
 	http   *http.Client
 }
 
-func newRegistryClient(a *env.Env) (*registryClient, error) {
+// NewRegistry returns a client for the cluster that a has chosen.
+func NewRegistry(a *env.Env) (*Registry, error) {
 	o, err := a.ClientOptions()
 	if err != nil {
 		return nil, err
 	}
-	r := &registryClient{http: &http.Client{Timeout: o.Timeout, Transport: &http.Transport{TLSClientConfig: o.TLS}}}
+	r := &Registry{http: &http.Client{Timeout: o.Timeout, Transport: &http.Transport{TLSClientConfig: o.TLS}}}
 	prepare := func(req *http.Request) (err error) {
 		req.URL.RawQuery, _ = req.Context().Value(registryQuery{}).(string)
 		token := o.Token
@@ -43,34 +44,37 @@ func newRegistryClient(a *env.Env) (*registryClient, error) {
 	return r, err
 }
 
-func (r *registryClient) close() { r.http.CloseIdleConnections() }
+// Close releases the connections.
+func (r *Registry) Close() { r.http.CloseIdleConnections() }
 
 // registryQuery is the context key of a query, which sr.Client.Do would escape as a part of the path.
 type registryQuery struct{}
 
-// do sends a request. in may be nil.
-func (r *registryClient) do(ctx context.Context, method, path string, in, out any) error {
+// Do sends a request. in may be nil.
+func (r *Registry) Do(ctx context.Context, method, path string, in, out any) error {
 	path, query, _ := strings.Cut(path, "?")
 	err := r.client.Do(context.WithValue(ctx, registryQuery{}, query), method, path, in, out)
 	if refusal := (*sr.ResponseError)(nil); errors.As(err, &refusal) && refusal.StatusCode == http.StatusNotFound {
-		return fmt.Errorf("%w: %w", errNotInRegistry, err)
+		return fmt.Errorf("%w: %w", ErrNotInRegistry, err)
 	}
 	return err
 }
 
-var errNotInRegistry = errors.New("schema registry")
+// ErrNotInRegistry wraps a response with status 404.
+var ErrNotInRegistry = errors.New("schema registry")
 
-func subjectPath(subject string) string { return "/subjects/" + url.PathEscape(subject) }
+// SubjectPath is the URL path of a subject.
+func SubjectPath(subject string) string { return "/subjects/" + url.PathEscape(subject) }
 
 // compile gets the schema with an id, and those that it references.
-func (r *registryClient) compile(ctx context.Context, id int) (*schema.Schema, error) {
+func (r *Registry) compile(ctx context.Context, id int) (*schema.Schema, error) {
 	var d schema.Definition
-	if err := r.do(ctx, http.MethodGet, "/schemas/ids/"+strconv.Itoa(id), nil, &d); err != nil {
+	if err := r.Do(ctx, http.MethodGet, "/schemas/ids/"+strconv.Itoa(id), nil, &d); err != nil {
 		return nil, err
 	}
 	return schema.Compile(d, func(to schema.Reference) (d schema.Definition, err error) {
-		path := fmt.Sprintf("%s/versions/%d?deleted=true", subjectPath(to.Subject), to.Version)
-		err = r.do(ctx, http.MethodGet, path, nil, &d)
+		path := fmt.Sprintf("%s/versions/%d?deleted=true", SubjectPath(to.Subject), to.Version)
+		err = r.Do(ctx, http.MethodGet, path, nil, &d)
 		return d, err
 	})
 }

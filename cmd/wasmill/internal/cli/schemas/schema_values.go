@@ -42,7 +42,7 @@ func (d *Decoder) Decode(data []byte) ([]byte, error) {
 	}
 	s, known := d.schemas[id]
 	if !known && d.misses >= maxMisses && !d.Strict {
-		return data, errNotInRegistry
+		return data, ErrNotInRegistry
 	}
 	if !known {
 		if s.Schema, s.err = d.fetch(id); s.err != nil {
@@ -61,13 +61,13 @@ func (d *Decoder) Decode(data []byte) ([]byte, error) {
 }
 
 func (d *Decoder) fetch(id int) (*schema.Schema, error) {
-	registry, err := newRegistryClient(d.app)
+	registry, err := NewRegistry(d.app)
 	if err != nil {
 		return nil, err
 	}
-	defer registry.close()
+	defer registry.Close()
 	s, err := registry.compile(d.ctx, id)
-	if err != nil && !errors.Is(err, errNotInRegistry) && !d.Strict && d.ctx.Err() == nil {
+	if err != nil && !errors.Is(err, ErrNotInRegistry) && !d.Strict && d.ctx.Err() == nil {
 		d.app.Warn("cannot get schema %d, so its records are printed undecoded: %v", id, err)
 	}
 	return s, err
@@ -107,16 +107,16 @@ func newSchemaEncoder(ctx context.Context, a *env.Env, subject string) (*schemaE
 	if subject == "" {
 		return nil, nil
 	}
-	registry, err := newRegistryClient(a)
+	registry, err := NewRegistry(a)
 	if err != nil {
 		return nil, err
 	}
-	defer registry.close()
+	defer registry.Close()
 	var latest struct {
 		ID int `json:"id"`
 	}
 	e := new(schemaEncoder)
-	if err = registry.do(ctx, http.MethodGet, subjectPath(subject)+"/versions/latest", nil, &latest); err == nil {
+	if err = registry.Do(ctx, http.MethodGet, SubjectPath(subject)+"/versions/latest", nil, &latest); err == nil {
 		e.id = latest.ID
 		e.Schema, err = registry.compile(ctx, e.id)
 	}
@@ -149,9 +149,14 @@ func (f *SubjectFlags) Register(cmd *cobra.Command) {
 // Encoder applies SubjectFlags.
 type Encoder struct{ key, value *schemaEncoder }
 
-func (f SubjectFlags) Encoder(ctx context.Context, a *env.Env) (e Encoder, err error) {
-	if e.key, err = newSchemaEncoder(ctx, a, f.key); err == nil {
-		e.value, err = newSchemaEncoder(ctx, a, f.value)
+func (f SubjectFlags) Encoder(ctx context.Context, a *env.Env) (Encoder, error) {
+	return NewEncoder(ctx, a, f.key, f.value)
+}
+
+// NewEncoder encodes with the latest schemas of two subjects. An empty subject leaves its part unchanged.
+func NewEncoder(ctx context.Context, a *env.Env, keySubject, valueSubject string) (e Encoder, err error) {
+	if e.key, err = newSchemaEncoder(ctx, a, keySubject); err == nil {
+		e.value, err = newSchemaEncoder(ctx, a, valueSubject)
 	}
 	return e, err
 }

@@ -1,0 +1,16 @@
+package transforms
+
+import (
+	"encoding/json"
+
+	"go.yaml.in/yaml/v3"
+)
+
+// ScalarJSON converts a YAML scalar to JSON by the rules of --file.
+func ScalarJSON(n *yaml.Node) (json.RawMessage, error) {
+	var v yamlValue
+	if err := n.Decode(&v); err != nil {
+		return nil, err
+	}
+	return json.Marshal(v)
+}
