@@ -16,6 +16,11 @@ examples 'topic purge' 'topic delete'
 wasmill topic create orders --partitions 4
 topics bad customers greetings users logs pairs images orders-backup replay order-totals alerts
 
+# Manifests
+# shellcheck disable=SC2016 # wasmill substitutes the variable
+echo 'topics: [{name: declared, partitions: "${partitions:-4}"}]' >setup.yaml
+examples test apply diff export
+
 # Schemas
 echo '{"type":"record","name":"Order","fields":[{"name":"id","type":"long"}]}' >order.avsc
 echo 'syntax = "proto3"; message Money { int64 cents = 1; }' >money.proto

@@ -14,6 +14,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/apply"
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/backup"
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/bench"
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/cluster"
@@ -33,6 +34,7 @@ import (
 
 // groups return the top-level commands.
 var groups = []func(*env.Env) []*cobra.Command{
+	apply.Commands,
 	backup.Commands,
 	bench.Commands,
 	cluster.Commands,

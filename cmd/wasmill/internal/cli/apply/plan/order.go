@@ -1,0 +1,163 @@
+package plan
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/apply/manifest"
+	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/apply/resource"
+	"github.com/wasmill/wasmill/core/api"
+)
+
+func kindRank(kind string) int {
+	return slices.IndexFunc(resource.Kinds, func(k *resource.Kind) bool { return k.Name == kind })
+}
+
+// graph sorts nodes so that each follows those that it needs.
+type graph struct {
+	find    func(resource.Need) *Node                 // nil for a resource that is left out
+	onCycle func(path []*Node, closing resource.Need) // may be nil
+
+	derivations []*Node
+	visited     map[*Node]bool
+	path        []*Node
+	sorted      []*Node
+}
+
+func (g *graph) sort(roots []*Node) []*Node {
+	g.visited = map[*Node]bool{}
+	g.derivations = slices.DeleteFunc(slices.Clone(roots), func(n *Node) bool { return n.Kind != resource.KindDerivation })
+	for _, n := range roots {
+		g.visit(n)
+	}
+	slices.SortStableFunc(g.sorted, func(a, b *Node) int { return cmp.Compare(kindRank(a.Kind), kindRank(b.Kind)) })
+	return g.sorted
+}
+
+func (g *graph) visit(n *Node) {
+	if g.visited[n] {
+		return
+	}
+	g.visited[n], g.path = true, append(g.path, n)
+	for _, need := range n.Resource.Needs() {
+		next := g.find(need)
+		if at := slices.Index(g.path, next); at >= 0 && !need.Optional && g.onCycle != nil {
+			g.onCycle(g.path[at:], need)
+		} else if next != nil {
+			g.visit(next)
+		}
+	}
+	if d, ok := n.Resource.(*resource.Derivation); ok { // it follows those that fill its source and tables
+		for _, upstream := range g.derivations {
+			if d.Reads(upstream.Resource.(*resource.Derivation).Output) {
+				g.visit(upstream)
+			}
+		}
+	}
+	g.path, g.sorted = g.path[:len(g.path)-1], append(g.sorted, n)
+}
+
+// sortDeclared also reports cycles.
+func (p *Plan) sortDeclared() []*Node {
+	g := graph{find: func(need resource.Need) *Node { return p.nodes[need.Ref] }}
+	g.onCycle = func(path []*Node, closing resource.Need) {
+		var names []string
+		for _, n := range path {
+			names, n.Broken = append(names, n.Name), true
+		}
+		p.Problems.Add(path[len(path)-1].Entry.At(closing.Path), "references form a cycle: %s -> %s; remove one of them",
+			strings.Join(names, " -> "), names[0])
+	}
+	return g.sort(p.order)
+}
+
+// Closure returns resources and all that they need, each after its needs. Undeclared ones have their live form. A
+// pipeline that is only an optional need is included if withPipelines is set.
+func (p *Plan) Closure(ctx context.Context, roots []resource.Ref, withPipelines bool) (_ []*Node, failure error) {
+	find := func(need resource.Need) *Node {
+		if need.Optional && need.Kind == resource.KindPipeline && !withPipelines && !slices.Contains(roots, need.Ref) {
+			return nil
+		}
+		ref, r, err := p.Resolve(ctx, need)
+		if _, hidden := r.(resource.Unreadable); r == nil || hidden {
+			failure = cmp.Or(failure, err)
+			return nil
+		}
+		if p.nodes[ref] == nil {
+			p.nodes[ref] = &Node{Ref: ref, Resource: r}
+		}
+		return p.nodes[ref]
+	}
+	var nodes []*Node
+	for _, ref := range roots {
+		if n := find(resource.Need{Ref: ref}); n != nil {
+			nodes = append(nodes, n)
+		}
+	}
+	sorted := (&graph{find: find}).sort(nodes)
+	return sorted, failure
+}
+
+// prune adds the deletions, each before those of the resources that it needs.
+func (p *Plan) prune(ctx context.Context) error {
+	var roots []*Node
+	doomed := map[resource.Ref]*Node{}
+	for _, kind := range resource.Kinds {
+		if !kind.Declarable() {
+			continue
+		}
+		live, err := p.Cluster.Live(ctx, kind.Name)
+		if _, _, refused := resource.Refusal(err); refused && p.Cluster.Enforces(kind.ACLType) {
+			p.Notes = append(p.Notes, "the caller may not list "+kind.Section.Name+", so they are not pruned")
+		} else if err != nil {
+			return err
+		}
+		for _, name := range slices.Sorted(maps.Keys(live)) {
+			ref := resource.Ref{Kind: kind.Name, Name: name}
+			if _, hidden := live[name].(resource.Unreadable); hidden && p.Declared[ref] == nil {
+				p.Conflicts.Add(manifest.Position{}, "the caller may not read %s, which --prune would delete; grant describe_configs on it", ref)
+			} else if p.Declared[ref] == nil {
+				doomed[ref] = &Node{Ref: ref, Resource: live[name]}
+				roots = append(roots, doomed[ref])
+			}
+		}
+	}
+	g := graph{find: func(need resource.Need) *Node { return doomed[need.Ref] }}
+	for _, n := range slices.Backward(g.sort(roots)) {
+		kind := resource.KindOf(n.Ref)
+		change := &Change{Action: Delete, Ref: n.Ref, node: n, permissions: []api.AccessQuery{kind.Deletion(n.Name)}}
+		if kind.Loss != "" {
+			change.Losses = []string{kind.Loss}
+		}
+		if topic := doomed[resource.Ref{Kind: resource.KindTopic, Name: n.Name}]; topic != nil && n.Kind == resource.KindPipeline {
+			change.closes = topic.Resource.(*resource.Topic)
+			change.permissions = append(change.permissions, api.AccessQuery{Operation: "alter_configs", ResourceType: "topic", Name: n.Name})
+		}
+		p.Changes = append(p.Changes, change)
+	}
+	return nil
+}
+
+// sortChanges moves the changes of ACLs, so that no moment of an apply permits more than its start or its end. Denials
+// are added before topics change, and removed last. The caller keeps its grants until the end.
+func (p *Plan) sortChanges() {
+	const beforeTopics, resources, deletions, last = 1, 2, 3, 4
+	phase := func(c *Change) int {
+		acl, isACL := c.node.Resource.(*resource.ACL)
+		switch {
+		case c.Action == Delete && isACL && (acl.Denies() || p.Cluster.Enforces("security") && p.Cluster.Binds(acl)):
+			return last
+		case c.Action == Delete:
+			return deletions
+		case isACL && acl.Denies():
+			return beforeTopics
+		case kindRank(c.Kind) < kindRank(resource.KindTopic):
+			return 0
+		}
+		return resources
+	}
+	slices.SortStableFunc(p.Changes, func(a, b *Change) int { return cmp.Compare(phase(a), phase(b)) })
+}

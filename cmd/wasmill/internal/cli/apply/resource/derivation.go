@@ -1,0 +1,247 @@
+package resource
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"reflect"
+	"slices"
+	"strings"
+
+	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/metadata"
+	"github.com/wasmill/wasmill/wasm/abi"
+)
+
+const defaultIdleTimeoutMS = 30_000
+
+// Derivation is a derivation. Put never restarts an existing one.
+type Derivation struct {
+	Name          string `json:"name" manifest:"required"`
+	Topic         string `json:"topic" manifest:"required" doc:"The source. It cannot be changed."`
+	Output        string `json:"output" manifest:"required" doc:"The output topic. It cannot be changed."`
+	StartFrom     string `json:"start_from,omitempty" doc:"earliest (default), latest, an offset or an RFC 3339 time. Applies only at creation."`
+	IdleTimeoutMS int64  `json:"idle_timeout_ms,omitempty" doc:"Default: 30000. -1 disables the timeout."`
+	Paused        bool   `json:"paused,omitempty"`
+	Stages        Stages `json:"stages" manifest:"required"`
+
+	version uint64
+	halted  string // why a live derivation has paused itself
+	// onlyPause means that the definition equals the live one.
+	onlyPause bool
+}
+
+func listDerivations(ctx context.Context, c *Cluster) (list []Resource, err error) {
+	modules, err := c.Live(ctx, KindModule)
+	if err != nil {
+		return nil, err
+	}
+	derivations, err := c.Derivations(ctx)
+	for _, d := range derivations {
+		if len(d.Stages) == 0 {
+			list = append(list, Unreadable{name: d.Name})
+			continue
+		}
+		list = append(list, &Derivation{
+			Name: d.Name, Topic: d.Topic, Output: d.Output, StartFrom: d.StartFrom, Stages: liveStages(modules, d.Stages),
+			IdleTimeoutMS: cmp.Or(d.IdleTimeoutMS, defaultIdleTimeoutMS), Paused: d.Paused && d.PauseReason == "",
+			version: d.Version, halted: d.PauseReason,
+		})
+	}
+	return list, err
+}
+
+// Key implements Resource.
+func (d *Derivation) Key() string { return d.Name }
+
+func (d *Derivation) stages() Stages { return d.Stages }
+
+// Load implements Resource.
+func (d *Derivation) Load(r *Report) {
+	r.checkName("name", KindDerivation, d.Name)
+	d.StartFrom, d.IdleTimeoutMS = cmp.Or(d.StartFrom, api.StartEarliest), cmp.Or(d.IdleTimeoutMS, defaultIdleTimeoutMS)
+	if _, err := metadata.ParseStart(d.StartFrom); err != nil {
+		r.Problem("start_from", "%s", errcode.From(err).Detail)
+	}
+	d.Stages.load(r, abi.PlaceDerivation)
+}
+
+// Needs implements Resource.
+func (d *Derivation) Needs() []Need {
+	return slices.Concat(d.Stages.needs(), topicNeeds(d.Topic, "topic", false), topicNeeds(d.Output, "output", false))
+}
+
+// Restricts implements Predecessor: the broker must be able to tell which stage inherits which state.
+func (d *Derivation) Restricts() bool {
+	return slices.ContainsFunc(d.Stages, func(s Stage) bool { return s.ID != "" })
+}
+
+// Reads reports whether a topic is the source or a table of the derivation.
+func (d *Derivation) Reads(topic string) bool {
+	return d.Topic == topic || slices.ContainsFunc(d.Stages, func(s Stage) bool { return slices.Contains(s.Tables, topic) })
+}
+
+// Plan implements Resource.
+func (d *Derivation) Plan(ctx context.Context, p *Planning) error {
+	p.require("alter", "derivation", d.Name)
+	p.require("read", "topic", d.Topic)
+	p.require("write", "topic", d.Output)
+	live, exists := p.Live.(*Derivation)
+	if exists {
+		if err := d.compare(ctx, p, live); err != nil {
+			return err
+		}
+	} else if err := d.Stages.plan(ctx, p, nil, d.Output); err != nil {
+		return err
+	}
+	if !p.Changes() {
+		return nil
+	}
+	all, err := p.All(ctx, KindDerivation)
+	var others []*Derivation
+	for _, name := range slices.Sorted(maps.Keys(all)) {
+		other, readable := all[name].(*Derivation)
+		if !readable {
+			continue
+		}
+		others = append(others, other)
+		if !exists && p.Declared[Ref{KindDerivation, name}] == nil && other.Topic == d.Topic && other.Output == d.Output {
+			p.notef("it starts from %s and does not continue derivation %s, which has the same source and output", d.StartFrom, name)
+		}
+	}
+	if cycle := d.cycle(others, d.Topic, map[*Derivation]bool{}); cycle != nil {
+		p.Problem("output", "derivations form a cycle: %s -> %s; write to another topic", d.Topic, strings.Join(cycle, " -> "))
+	}
+	return err
+}
+
+// cycle returns the topics through which the records of d reach source, or nil.
+func (d *Derivation) cycle(all []*Derivation, source string, visited map[*Derivation]bool) []string {
+	visited[d] = true
+	destinations := []string{d.Output}
+	for _, s := range d.Stages {
+		destinations = append(destinations, s.DeadLetterTopic)
+	}
+	if slices.Contains(destinations, source) {
+		return []string{source}
+	}
+	for _, next := range all {
+		if !visited[next] && slices.Contains(destinations, next.Topic) {
+			if rest := next.cycle(all, source, visited); rest != nil {
+				return append([]string{next.Topic}, rest...)
+			}
+		}
+	}
+	return nil
+}
+
+func (d *Derivation) compare(ctx context.Context, p *Planning, live *Derivation) error {
+	for _, key := range []struct{ name, live, declared string }{{"topic", live.Topic, d.Topic}, {"output", live.Output, d.Output}} {
+		if p.compare(key.name, key.live, key.declared); key.live != key.declared {
+			p.conflict(key.name, "the %s of derivation %s is %s and cannot be changed, because its position is stored there; "+
+				"give the derivation a new name, which starts it again", key.name, d.Name, key.live)
+		}
+	}
+	p.compare("idle_timeout_ms", live.IdleTimeoutMS, d.IdleTimeoutMS)
+	if err := d.Stages.plan(ctx, p, live.Stages, d.Output); err != nil {
+		return err
+	}
+	d.onlyPause = len(p.Differences) == 0
+	p.compare("paused", live.Paused, d.Paused)
+	if d.StartFrom != live.StartFrom {
+		p.notef("it started from %s and keeps its position; start_from applies only at creation", live.StartFrom)
+	}
+	if live.halted != "" && !p.Changes() {
+		p.notef("it has paused itself: %s; fix the cause, or run 'wasmill derive resume %s'", live.halted, d.Name)
+	}
+	for _, old := range live.Stages.withoutSuccessors(d.Stages) {
+		p.Losses = append(p.Losses, "the state of its stage "+old.ID)
+	}
+	return nil
+}
+
+// withoutSuccessors returns the live stages with an id whose state no declared stage can inherit.
+func (stages Stages) withoutSuccessors(declared Stages) Stages {
+	left := slices.DeleteFunc(slices.Clone(stages), func(s Stage) bool { return s.ID == "" })
+	declared = slices.Clone(declared)
+	for _, inherits := range []func(old, next Stage) bool{
+		func(old, next Stage) bool { return next.ID == old.ID },
+		func(old, next Stage) bool { // the user can name a stage that has a default id
+			defaultID := strings.Split(old.ID, "#")[0] == old.Module
+			return (next.ID == "" || defaultID) && reflect.DeepEqual(generic(old.Config), generic(next.Config))
+		},
+		func(_, next Stage) bool { return next.ID == "" },
+	} {
+		left = slices.DeleteFunc(left, func(old Stage) bool {
+			at := slices.IndexFunc(declared, func(next Stage) bool { return next.Module == old.Module && inherits(old, next) })
+			if at >= 0 {
+				declared = slices.Delete(declared, at, at+1)
+			}
+			return at >= 0
+		})
+	}
+	return left
+}
+
+// Put implements Resource.
+func (d *Derivation) Put(ctx context.Context, c *Cluster, live Resource) error {
+	old := cmp.Or[Resource](live, &Derivation{IdleTimeoutMS: defaultIdleTimeoutMS}).(*Derivation)
+	setPaused := func(paused bool) error {
+		if c.Temporary || d.Paused != paused || old.Paused == paused {
+			return nil
+		}
+		_, err := c.AlterDerivation(ctx, d.Name, api.DerivationChange{Paused: &paused})
+		return err
+	}
+	if live == nil { // the API cannot create a paused derivation
+		if err := d.define(ctx, c, old); err != nil {
+			return err
+		}
+		return setPaused(true)
+	}
+	if err := setPaused(true); err != nil {
+		return err
+	}
+	if !d.onlyPause {
+		if err := d.define(ctx, c, old); err != nil {
+			return err
+		}
+	}
+	return setPaused(false)
+}
+
+func (d *Derivation) define(ctx context.Context, c *Cluster, old *Derivation) (err error) {
+	spec := api.DerivationSpec{Topic: d.Topic, Output: d.Output}
+	if spec.Stages, err = d.Stages.resolve(ctx, c); err != nil {
+		return err
+	}
+	if old.version == 0 && !c.Temporary {
+		spec.StartFrom = d.StartFrom
+	}
+	if d.IdleTimeoutMS != old.IdleTimeoutMS {
+		spec.IdleTimeoutMS = d.IdleTimeoutMS
+	}
+	// The condition also prevents a derivation that was just deleted from being created again.
+	stored, err := c.PutDerivation(ctx, d.Name, spec, c.ifVersion(old.version)...)
+	if err == nil {
+		c.warnAll(stored.Warnings)
+	}
+	return err
+}
+
+// Delete implements Resource.
+func (d *Derivation) Delete(ctx context.Context, c *Cluster) error {
+	return c.DeleteDerivation(ctx, d.Name, c.ifVersion(d.version)...)
+}
+
+// Export implements Exporter.
+func (d *Derivation) Export(ctx context.Context, e *Exporting) (bool, error) {
+	if d.StartFrom == api.StartEarliest {
+		d.StartFrom = ""
+	}
+	if d.IdleTimeoutMS == defaultIdleTimeoutMS {
+		d.IdleTimeoutMS = 0
+	}
+	return true, d.Stages.export(ctx, e, abi.PlaceDerivation, d.Output)
+}

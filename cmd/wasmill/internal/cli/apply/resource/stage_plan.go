@@ -1,0 +1,121 @@
+package resource
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/metadata"
+)
+
+// plan resolves the references of declared stages, and compares them with the live ones if p.Live exists. output is the
+// topic that the stages write to; it is "" for a view.
+func (stages Stages) plan(ctx context.Context, p *Planning, live Stages, output string) error {
+	for i := range stages {
+		if err := stages[i].link(ctx, p, i, output); err != nil {
+			return err
+		}
+	}
+	if len(p.Problems) > 0 || p.Live == nil {
+		return nil
+	}
+	if len(live) != len(stages) {
+		p.compare("stages", live.modules(), stages.modules())
+		return nil
+	}
+	for i, s := range stages {
+		if err := s.compare(ctx, p, fmt.Sprintf("stages.%d", i), live[i]); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (stages Stages) modules() []string {
+	names := []string{}
+	for _, s := range stages {
+		names = append(names, s.Module)
+	}
+	return names
+}
+
+func (s *Stage) link(ctx context.Context, p *Planning, index int, output string) error {
+	ref := Ref{KindModule, s.Module}
+	m, err := p.Find(ctx, ref)
+	if err != nil {
+		return err
+	}
+	if s.code = m.(*Module).version(s.Version); s.code == nil {
+		p.Problem(stagePath(index, "module"), "%s", noSuchVersion(ref, s.Version, p.Declared[ref] != nil))
+	}
+	for _, table := range s.Tables {
+		if t, err := p.Find(ctx, Ref{KindTopic, table}); err != nil {
+			return err
+		} else if !t.(*Topic).compacts() {
+			p.Problem(s.tablePath(index), "topic %s cannot be a table; set its cleanup.policy to compact", table)
+		}
+	}
+	s.requirePermissions(p)
+	subject, err := s.findSubject(ctx, p.Setup, output)
+	if subject != nil {
+		ref = Ref{KindSchema, subject.Name}
+		if s.schema = subject.version(s.SchemaVersion); s.schema == nil {
+			p.Problem(stagePath(index, "schema_version"), "%s", noSuchVersion(ref, s.SchemaVersion, p.Declared[ref] != nil))
+		}
+	} else if s.SchemaVersion != 0 {
+		p.Problem(stagePath(index, "schema_version"), "the stage encodes with no subject; set encode, or remove schema_version")
+	}
+	return err
+}
+
+func (s *Stage) requirePermissions(p *Planning) {
+	p.require("read", "module", s.Module)
+	for _, name := range metadata.SecretRefs(s.Config) {
+		p.require("read", "secret", name)
+	}
+	for _, table := range s.Tables {
+		p.require("read", "topic", table)
+	}
+	for _, topic := range append(slices.Clone(s.Routes), s.DeadLetterTopic) {
+		if topic != "" && !strings.HasSuffix(topic, "*") {
+			p.require("write", "topic", topic)
+		}
+	}
+}
+
+// compare ignores what the broker adds to a stage.
+func (s Stage) compare(ctx context.Context, p *Planning, path string, live Stage) error {
+	if s.Routes == nil && live.Routes != nil {
+		// A stage without routes gets the topics that its author may write, unless those are all.
+		if all, err := p.Cluster.Covers(ctx, "write", "topic"); err != nil {
+			return err
+		} else if !all {
+			s.Routes = live.Routes
+		}
+	}
+	if s.ID == "" {
+		s.ID = live.ID
+	}
+	type content struct {
+		api.Stage
+		Code   string `json:"code"`
+		Schema any    `json:"schema_id,omitempty"`
+	}
+	from, to := content{live.Stage, live.code.String(), nil}, content{s.Stage, s.code.String(), nil}
+	if from.Version, to.Version = 0, 0; live.SchemaID != 0 {
+		from.Schema = live.SchemaID
+	}
+	if s.schema != nil {
+		at, err := s.schema.locate(ctx, p.Cluster)
+		if to.Schema = at.ID; errors.Is(err, errUnregistered) {
+			to.Schema = "new"
+		} else if err != nil {
+			return err
+		}
+	}
+	p.compare(path, from, to)
+	return nil
+}

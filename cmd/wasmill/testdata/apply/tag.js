@@ -1,0 +1,3 @@
+export function transform(record, out) {
+  if (`${record.topic}` !== "") out.keep();
+}
