@@ -15,8 +15,8 @@ var leaves = []string{"core/errcode", "core/record", "raftstore/vfs"}
 
 // sharedInCore may be imported by every layer. The compiler restricts these packages to core.
 var sharedInCore = []string{
-	"core/internal/backoff", "core/internal/console", "core/internal/coordination", "core/internal/remedy",
-	"core/internal/schema", "core/internal/security", "core/internal/transforms",
+	"core/internal/backoff", "core/internal/console", "core/internal/coordination", "core/internal/lookup",
+	"core/internal/remedy", "core/internal/schema", "core/internal/security", "core/internal/transforms",
 }
 
 // belowBroker is what core/broker and its internal packages may import.
@@ -51,6 +51,7 @@ var layers = map[string][]string{
 	"core/internal/transforms/barrier":    {"core/errcode"},
 	"core/internal/transforms/hopcount":   {"core/record"},
 	"core/internal/transforms/resume":     {"core/metadata", "core/record", "wasm/abi"},
+	"core/internal/lookup":                with(leaves, "core/api", "core/metadata", "wasm/pipeline"),
 	"core/internal/security/auth":         {"core/api", "core/errcode", "wasm/abi"},
 	"core/internal/schema/builtin":        {"plugins"},
 	"core/internal/schema/registry":       with(leaves, "core/admission", "core/statelog"),
@@ -131,6 +132,7 @@ var layers = map[string][]string{
 	"core/broker/internal/maintenance": brokerPart("request", "catalog", "remote", "disk", "reconcile"),
 	"core/broker/internal/produce":     brokerPart("shape", "request", "catalog", "remote", "reconcile"),
 	"core/broker/internal/fetch":       brokerPart("shape", "request", "catalog", "remote", "reconcile"),
+	"core/broker/internal/tables":      brokerPart("remote", "reconcile", "fetch", "position"),
 	"core/broker/internal/admin": brokerPart(
 		"shape", "request", "catalog", "remote", "disk", "reconcile", "produce",
 	),

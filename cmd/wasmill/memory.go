@@ -34,7 +34,8 @@ func applyMemoryLimit(cfg config.Config, logger *slog.Logger) {
 	logger.Info("memory budgets", "limit", cfg.MemoryLimit, "go_limit", config.Bytes(debug.SetMemoryLimit(-1)),
 		"requests", cfg.MaxInFlightBytes, "wasm_memory", cfg.WasmMemoryBytes, "wasm_code", cfg.WasmCodeBytes,
 		"compiler", cfg.CompileMemoryBytes, "compaction", cfg.CompactMemoryBytes,
-		"coordinators", cfg.CoordinatorMemoryBytes, "state", cfg.StateMemoryBytes, "connections", cfg.MaxConnections)
+		"coordinators", cfg.CoordinatorMemoryBytes, "state", cfg.StateMemoryBytes, "tables", cfg.TableCacheBytes,
+		"connections", cfg.MaxConnections)
 	if cfg.Budgeted() > cfg.MemoryLimit {
 		logger.Warn("the memory budgets exceed the memory limit; the broker may be killed under load",
 			"budgets", cfg.Budgeted(), "limit", cfg.MemoryLimit)

@@ -182,6 +182,7 @@ func watch(tel *telemetry.Telemetry, memory *admission.Controller, b *broker.Bro
 	})
 	tel.RegisterNames(b.Knows)
 	tel.RegisterAccounts(b.Accounts)
+	tel.RegisterTables(b.TableCopies)
 	tel.RegisterDerivations(func() []api.Derivation {
 		list, err := b.AllDerivations(context.Background())
 		if err != nil {
@@ -224,6 +225,7 @@ func brokerOptions(cfg config.Config, logger *slog.Logger, tel *telemetry.Teleme
 		CompactTableBytes: int64(cfg.CompactMemoryBytes), CompactRate: int64(cfg.CompactRate),
 		ReplaceAfter: cfg.ReplaceAfter, MinReplication: int16(cfg.MinReplication),
 		CoordinatorStateBytes: int64(cfg.CoordinatorMemoryBytes), MaxStateBytes: int64(cfg.MaxStateBytes),
+		MaxTableBytes: int64(cfg.MaxTableBytes), TableCacheBytes: int64(cfg.TableCacheBytes),
 		StateMemoryBytes: int64(cfg.StateMemoryBytes), JournalBytes: int64(cfg.JournalBytes),
 		ScrubInterval: cfg.ScrubInterval, ScrubRate: int64(cfg.ScrubRate),
 		Engine: engine.Options{

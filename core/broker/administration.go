@@ -163,6 +163,11 @@ func (b *Broker) DryRun(ctx context.Context, name string, version int, req DryRu
 	}
 	ctx, tab := b.quotas.Open(ctx)
 	defer tab.ChargeFuel()
+	var err error
+	stage.Version = version
+	if req.Tables, err = b.stageTables.of(ctx, stage, req.Draft); err != nil {
+		return nil, err
+	}
 	result, err := b.modules.DryRun(ctx, name, version, req, b.checker.Inspect)
 	if err == nil {
 		result.MissingTopics = b.redact.Topics(ctx, result.MissingTopics)
@@ -183,6 +188,9 @@ func (b *Broker) SetPipeline(
 	}
 	ctx, tab := b.quotas.Open(ctx)
 	defer tab.ChargeFuel()
+	if spec, err = b.stageTables.completePipeline(ctx, spec); err != nil {
+		return nil, false, err
+	}
 	ctx, report := b.checker.Open(ctx)
 	if p, created, err = b.transforms.SetPipeline(ctx, topicName, spec, expected); p != nil {
 		p.Warnings = report.Before(access.Warner(b.redact).Pipeline(ctx, p).Warnings)
@@ -207,6 +215,9 @@ func (b *Broker) PutView(
 	}
 	ctx, tab := b.quotas.Open(ctx)
 	defer tab.ChargeFuel()
+	if spec.Stages, err = b.stageTables.complete(ctx, spec.Stages); err != nil {
+		return nil, false, err
+	}
 	ctx, report := b.checker.Open(ctx)
 	if v, created, err = b.transforms.PutView(ctx, name, spec, expected); v != nil {
 		v.Warnings = report.Before(v.Warnings)
@@ -295,6 +306,9 @@ func (b *Broker) PutDerivation(
 	}
 	ctx, tab := b.quotas.Open(ctx)
 	defer tab.ChargeFuel()
+	if spec.Stages, err = b.stageTables.complete(ctx, spec.Stages); err != nil {
+		return nil, false, err
+	}
 	ctx, report := b.checker.Open(ctx)
 	if d, created, err = b.derivations.PutDerivation(ctx, name, spec, expected); d != nil {
 		d.Warnings = report.Before(access.Warner(b.redact).Derivation(ctx, d).Warnings)

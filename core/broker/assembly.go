@@ -24,6 +24,7 @@ import (
 	"github.com/wasmill/wasmill/core/broker/internal/remote"
 	"github.com/wasmill/wasmill/core/datadir"
 	"github.com/wasmill/wasmill/core/derive"
+	"github.com/wasmill/wasmill/core/internal/lookup"
 	"github.com/wasmill/wasmill/core/internal/transforms/statestore"
 	"github.com/wasmill/wasmill/core/reassign"
 	"github.com/wasmill/wasmill/core/transform"
@@ -35,6 +36,7 @@ import (
 )
 
 const (
+	defaultMaxTableBytes    = 4 << 30
 	defaultMaxStateBytes    = 4 << 30
 	defaultStateMemoryBytes = 256 << 20
 )
@@ -66,6 +68,7 @@ type assembly struct {
 	reconciler  *reconcile.Reconciler
 	manager     *derive.Manager
 	changelogs  derivestate.Changelogs
+	lookups     *lookup.Manager
 	settler     *admin.Settler
 	maintenance *maintenance.Maintenance
 	compaction  *maintenance.Compaction
@@ -180,6 +183,7 @@ func (a *assembly) start(ctx context.Context) {
 	a.tasks.Go(a.compaction.Run)
 	a.tasks.Go(a.settler.Run)
 	a.tasks.Go(func() { a.changelogs.Run(a.ctx) })
+	a.tasks.Go(func() { a.lookups.Run(a.ctx) })
 	a.tasks.Go(func() { a.repairer.Run(a.ctx) })
 	scrubber := maintenance.Scrubber{Broker: o.BrokerID, Catalog: a.catalog, Interval: o.ScrubInterval, Rate: o.ScrubRate}
 	a.tasks.Go(func() { scrubber.Run(a.ctx) })

@@ -23,6 +23,7 @@ import (
 	"github.com/wasmill/wasmill/core/broker/internal/fetch"
 	"github.com/wasmill/wasmill/core/broker/internal/preflight"
 	"github.com/wasmill/wasmill/core/broker/internal/produce"
+	"github.com/wasmill/wasmill/core/broker/internal/tables"
 	"github.com/wasmill/wasmill/core/controller"
 	"github.com/wasmill/wasmill/core/datadir"
 	"github.com/wasmill/wasmill/core/internal/schema/serde"
@@ -56,6 +57,10 @@ type Options struct {
 	MaxStateBytes int64
 	// StateMemoryBytes is the memory for the state of all derivations; 0 for 256 MiB.
 	StateMemoryBytes int64
+	// MaxTableBytes bounds the keys and values of one lookup table; 0 for 4 GiB.
+	MaxTableBytes int64
+	// TableCacheBytes is the memory, outside Go's heap, for the rows of all lookup tables. Below 32 MiB there is no cache.
+	TableCacheBytes int64
 
 	Admission    *admission.Controller // memory of requests; nil: one of the default size
 	RecycleBytes int64                 // dropped segment files kept for reuse; 0 for 256 MiB, -1 for none
@@ -128,14 +133,15 @@ type services struct {
 	logger *slog.Logger
 
 	// The rules.
-	guard     *access.Guard
-	rules     access.Transforms
-	readers   access.Readers
-	redact    access.Redactor
-	producers *access.Producers
-	quotas    *access.Quotas
-	security  *Security
-	state     *State
+	guard       *access.Guard
+	rules       access.Transforms
+	readers     access.Readers
+	redact      access.Redactor
+	producers   *access.Producers
+	quotas      *access.Quotas
+	security    *Security
+	state       *State
+	stageTables stageTables
 
 	// The services.
 	writer       *produce.Writer
@@ -144,6 +150,7 @@ type services struct {
 	modules      *admin.Modules
 	transforms   *admin.Transforms
 	derivations  *admin.Derivations
+	tables       *tables.Reporter
 	checker      *preflight.Checker
 	consumers    *coordination.Groups
 	queues       *coordination.Queues

@@ -17,6 +17,9 @@ func (a *assembly) shutdown(ctx context.Context) error {
 	if a.manager != nil {
 		a.manager.Close()
 	}
+	if a.lookups != nil {
+		a.lookups.Close()
+	}
 	a.catalog.HandOver(ctx)
 	errs := []error{a.catalog.Close()}
 	if a.journal != nil {

@@ -23,9 +23,11 @@ import (
 	"github.com/wasmill/wasmill/core/broker/internal/reconcile"
 	"github.com/wasmill/wasmill/core/broker/internal/remote"
 	"github.com/wasmill/wasmill/core/broker/internal/request"
+	"github.com/wasmill/wasmill/core/broker/internal/tables"
 	"github.com/wasmill/wasmill/core/controller"
 	"github.com/wasmill/wasmill/core/derive"
 	"github.com/wasmill/wasmill/core/internal/coordination/statebudget"
+	"github.com/wasmill/wasmill/core/internal/lookup"
 	"github.com/wasmill/wasmill/core/internal/schema/serde"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/reassign"
@@ -82,6 +84,7 @@ func (a *assembly) compose() {
 	a.composeSecurity()
 	a.composeState()
 	a.composeCoordination()
+	a.composeTables(shares)
 	a.composeChecker(shares)
 	a.composeCluster()
 	a.composeHealing()
@@ -227,6 +230,19 @@ func (a *assembly) composeCoordination() {
 	a.loader.UseSchemas(a.schemaCache)
 }
 
+func (a *assembly) composeTables(shares *catalog.GuestShares) {
+	positions := &position.Validator{Reader: a.reader, Changes: a.changes, Image: a.meta.Image}
+	a.lookups = lookup.NewManager(lookup.Options{
+		Log: tables.Log{Positions: positions}, Image: a.meta.Image, Store: a.stateStore, Schemas: a.schemaCache,
+		Unpack: shares.Unpack, Logger: a.logger,
+		MaxBytes: cmp.Or(a.opts.MaxTableBytes, defaultMaxTableBytes), CacheBytes: a.opts.TableCacheBytes,
+	})
+	a.loader.UseTables(a.lookups)
+	a.compaction.TombstoneAge = a.lookups.TombstoneAge
+	a.stageTables = stageTables{guard: a.guard, loader: a.loader}
+	a.tables = &tables.Reporter{ID: a.id, Peers: a.member.Peers, Fresh: a.fresh, Copies: a.lookups}
+}
+
 func (a *assembly) composeChecker(shares *catalog.GuestShares) {
 	a.checker = &preflight.Checker{
 		Modules: a.modules, Reader: a.reader, Image: a.meta.Image, Registry: a.schemas.Ask, Memory: shares.Part(),
@@ -272,5 +288,6 @@ func (a *assembly) answerPeers() {
 	peers.Handle(remote.ServicePipeline, a.transforms.AnswerPipeline)
 	peers.Handle(remote.ServiceAccounts, a.transforms.Accounts.Answer)
 	peers.Handle(remote.ServiceState, a.state.reader.Answer)
+	peers.Handle(remote.ServiceTables, a.tables.Answer)
 	peers.Handle(remote.ServiceLeaders, a.locator.Answer)
 }

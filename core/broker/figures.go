@@ -28,6 +28,11 @@ func (f *figures) Accounts() []account.Entry {
 	return f.of.transforms.Accounts.Entries()
 }
 
+// TableCopies returns this broker's copies of lookup tables by name, for metrics.
+func (f *figures) TableCopies() map[string]api.TableCopy {
+	return f.of.tables.Local()
+}
+
 // Knows reports whether there is a topic or a view of a name, for metrics.
 func (f *figures) Knows(name string) bool {
 	return f.of.topics.Knows(name)

@@ -89,7 +89,10 @@ func (b *Broker) ProduceRecordsIn(
 // partition has more than one read takes, fails or is deleted, or Wait is over; a request that waits holds no buffer. The answer's
 // buffers belong to the caller until Release. The call's own error is for requests that name nothing or
 // when the broker is out of memory for answers; what fails in one partition is that partition's error.
-func (b *Broker) Fetch(ctx context.Context, req FetchRequest) (*FetchResponse, error) {
+func (b *Broker) Fetch(ctx context.Context, req FetchRequest) (_ *FetchResponse, err error) {
+	if req.Partitions, err = b.stageTables.completeFetch(ctx, req.Partitions); err != nil {
+		return nil, err
+	}
 	if b.guard.Off() {
 		return b.reader.Fetch(ctx, req)
 	}

@@ -99,6 +99,7 @@ const (
 	AuthenticationUnavailable Code = 1034
 	SecretInUse               Code = 1035
 	AuthenticationDisabled    Code = 1036
+	TableUnavailable          Code = 1037
 )
 
 // Info is what the table says about a code.
@@ -209,6 +210,8 @@ var table = []Info{
 		"A pipeline, view or derivation references the secret, so it cannot be changed or deleted."},
 	{AuthenticationDisabled, "AUTHENTICATION_DISABLED", false, http.StatusConflict,
 		"Users, tokens, ACLs and quotas cannot be managed through a broker that runs without authentication."},
+	{TableUnavailable, "TABLE_UNAVAILABLE", true, http.StatusServiceUnavailable,
+		"A stage reads a lookup table that is loading, stale or over its quota on this broker. No record was dropped."},
 }
 
 // Info is the code's row of the table. A code that the table lacks, as one sent by a newer broker,

@@ -37,7 +37,7 @@ func routes(o Options, b Broker) []*wire.Route {
 	return slices.Concat(
 		recordRoutes(o, b, renderer), transactionRoutes(b), deadLetterRoutes(full), groupRoutes(b, renderer), queueRoutes(b),
 		topicRoutes(b), moduleRoutes(o, b), transformRoutes(b), stateRoutes(full), clusterRoutes(o, b), backupRoutes(full),
-		securityRoutes(b), schemaRoutes(full), rollbackRoutes(full),
+		securityRoutes(b), schemaRoutes(full), rollbackRoutes(full), tableRoutes(full),
 	)
 }
 
@@ -178,6 +178,14 @@ func transformRoutes(b Broker) []*wire.Route {
 		{Method: patch, Pattern: derivation, Handle: h.AlterDerivation},
 		{Method: del, Pattern: derivation, Handle: h.DeleteDerivation},
 	}
+}
+
+func tableRoutes(b *broker.Broker) []*wire.Route {
+	h := admin.Tables{Broker: broker.Tables{Broker: b}}
+	return onlyIf(b != nil, []*wire.Route{
+		{Method: get, Pattern: "/v1/tables", Handle: h.List},
+		{Method: get, Pattern: "/v1/tables/{topic}", Handle: h.Describe},
+	})
 }
 
 func stateRoutes(b *broker.Broker) []*wire.Route {

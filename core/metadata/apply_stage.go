@@ -29,6 +29,9 @@ func (i *Image) ResolveStages(place abi.Place, topic string, stages []Stage) ([]
 		if err == nil {
 			err = checkStageID(place, s.ID, out[:n])
 		}
+		if err == nil {
+			err = Tables{i}.checkStage(place, resolved, out[:n])
+		}
 		if err != nil {
 			e := errcode.From(err)
 			told := errcode.Error{Code: e.Code, Detail: "stage " + strconv.Itoa(n) + ": " + e.Detail, Fields: e.Fields, Cause: e.Cause}

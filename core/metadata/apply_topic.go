@@ -78,6 +78,11 @@ func (c AlterTopic) apply(next *Image, _ time.Time) (Result, error) {
 	if err := checkConfig(t.Config, given(c.Config), c.Extended, t.Replication); err != nil {
 		return Result{}, err
 	}
+	if old.compacted() {
+		if err := (Tables{next}).checkChange(&t); err != nil {
+			return Result{}, err
+		}
+	}
 	if t.Partitions == old.Partitions && t.Replication == old.Replication && maps.Equal(t.Config, old.Config) {
 		return Result{Topic: old}, nil
 	}

@@ -205,7 +205,7 @@ func (u user) label() string {
 
 // usesTopic reports whether it names a topic.
 func (u user) usesTopic(topic string) bool {
-	return slices.Contains(u.topics[:], topic) ||
+	return slices.Contains(u.topics[:], topic) || u.readsTable(topic) ||
 		slices.ContainsFunc(u.stages, func(s Stage) bool { return s.DeadLetterTopic == topic })
 }
 

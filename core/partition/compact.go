@@ -22,6 +22,8 @@ type Compaction struct {
 	MayErase func() bool
 	// Holds reports whether the records from an origin's position on must stay. nil means false.
 	Holds func(origin string) bool
+	// MinTombstoneAge keeps tombstones for longer than the partition's configuration does.
+	MinTombstoneAge time.Duration
 }
 
 // heldOutcomes ends a compaction at an offset, as an open transaction does.
@@ -68,7 +70,7 @@ func (m *maintainer) Compact(o Compaction) (log.Compacted, error) {
 		dirtyRatio = 0
 	}
 	options := log.Compaction{
-		SafeIndex: index, DirtyRatio: dirtyRatio, MinAge: c.CompactAfter, TombstoneAge: c.TombstoneAge,
+		SafeIndex: index, DirtyRatio: dirtyRatio, MinAge: c.CompactAfter, TombstoneAge: max(c.TombstoneAge, o.MinTombstoneAge),
 		MaxAge: c.CompactWithin, Now: time.UnixMilli(aged), TableBytes: o.TableBytes,
 		Work: func(bytes int) error {
 			if m.life.now() != serving {

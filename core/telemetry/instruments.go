@@ -57,6 +57,9 @@ type instruments struct {
 	transformRecords, transformDiscarded  counter
 	transformDiscarding, derivationHalted gauge
 
+	tableKeys, tableSize, tableLag, tableReady gauge
+	tableLookups                               counter
+
 	moduleCalls, moduleInput, moduleRecords, moduleFuel counter
 	moduleInstances, moduleMemory, moduleMetrics        gauge
 	moduleBreakers                                      gauge
@@ -109,6 +112,7 @@ func (i *instruments) make(m metric.Meter, collect metric.Callback) error {
 	i.makeSecurity(count, show)
 	i.makeTransactions(count, show)
 	i.makeAccounts(count, show)
+	i.makeTables(count, show)
 
 	show(&i.groupMembers, "wasmill.group.members", "", "Members of a consumer group, as reported by its coordinator.")
 	show(&i.groupLag, "wasmill.group.lag", "", "Records of a partition that a consumer group has not committed yet.")
@@ -170,6 +174,7 @@ func (t *Telemetry) collect(_ context.Context, o metric.Observer) error {
 	t.collectTransactions(o)
 	t.collectDerivations(o)
 	t.collectAccounts(o)
+	t.collectTables(o)
 	t.collectGroups(o)
 	t.collectQueues(o)
 	t.collectComparisons(o)

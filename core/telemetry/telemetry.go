@@ -102,6 +102,7 @@ type Telemetry struct {
 	cluster        atomic.Pointer[func() broker.ClusterFigures]
 	transactions   atomic.Pointer[func() broker.TransactionFigures]
 	derivationsNow atomic.Pointer[func() []api.Derivation]
+	tablesNow      atomic.Pointer[func() map[string]api.TableCopy]
 	accountsNow    atomic.Pointer[func() []account.Entry]
 	groupsNow      atomic.Pointer[func() []api.Group]
 	queuesNow      atomic.Pointer[func() []api.Queue]

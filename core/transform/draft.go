@@ -20,7 +20,7 @@ func (l *Loader) WithDraft(name string, draft *engine.Module, size int) (*Loader
 	}
 	o := l.LoaderOptions
 	o.Image, o.TrustedKeys = func() *metadata.Image { return image }, nil
-	return &Loader{LoaderOptions: o, comparisons: l.comparisons, schemas: l.schemas}, nil
+	return &Loader{LoaderOptions: o, comparisons: l.comparisons, schemas: l.schemas, tables: l.tables}, nil
 }
 
 // Detach makes a trial ignore the schemas that its own topic requires, because a later stage gets its output. Call it

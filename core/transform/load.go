@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/internal/lookup"
 	"github.com/wasmill/wasmill/core/internal/schema/serde"
 	"github.com/wasmill/wasmill/core/internal/transforms/resume"
 	"github.com/wasmill/wasmill/core/metadata"
@@ -62,6 +63,7 @@ type Loader struct {
 	comparisons *rollout.Allowance
 	backoff     loadBackoff
 	schemas     *serde.Cache
+	tables      *lookup.Manager
 	views       *viewCache
 	builtins    sync.Map // module hash → result of Builtin
 	verified    sync.Map // module hash → result of signature.Verify
@@ -113,6 +115,9 @@ func (l *Loader) Try(ctx context.Context, spec Spec) (*Pipeline, error) {
 	if err := l.checkSigned(ctx, image, spec); err != nil {
 		return nil, err
 	}
+	if err := l.checkTableRoutes(ctx, image, spec); err != nil {
+		return nil, err
+	}
 	return l.compile(ctx, spec, nil)
 }
 
@@ -150,7 +155,7 @@ func (l *Loader) compile(ctx context.Context, spec Spec, logger *slog.Logger) (_
 	p.loader, p.output, p.allWrites = l, cmp.Or(spec.Output, spec.Topic), spec.AllWrites
 	p.encodesInput = spec.encodesInput()
 	if len(spec.Stages) > 0 || spec.Candidate == nil {
-		if p.run, err = l.compileStages(ctx, spec, logger); err != nil {
+		if p.run, p.tables, err = l.compileStages(ctx, spec, logger); err != nil {
 			return nil, err
 		}
 	}
@@ -167,14 +172,14 @@ func (l *Loader) compile(ctx context.Context, spec Spec, logger *slog.Logger) (_
 func (l *Loader) try(ctx context.Context, spec Spec, active *pipeline.Pipeline, logger *slog.Logger) (*rollout.Rollout, error) {
 	if !spec.Candidate.TakesRecords() {
 		return rollout.Compare(active, l.comparisons, func(ctx context.Context) (*pipeline.Pipeline, error) {
-			candidate, err := l.compileStages(ctx, spec.candidate(), logger)
+			candidate, _, err := l.compileStages(ctx, spec.candidate(), logger)
 			if err != nil && ctx.Err() == nil {
 				l.Logger.Warn("cannot load a candidate; comparison is suspended until it loads", "pipeline", spec.Name, "version", spec.Version, "error", err)
 			}
 			return candidate, err
 		}), nil
 	}
-	candidate, err := l.compileStages(ctx, spec.candidate(), logger)
+	candidate, _, err := l.compileStages(ctx, spec.candidate(), logger)
 	if err != nil {
 		return nil, err
 	}
@@ -197,17 +202,19 @@ func (s Spec) candidate() Spec {
 	return s
 }
 
-func (l *Loader) compileStages(ctx context.Context, spec Spec, logger *slog.Logger) (*pipeline.Pipeline, error) {
+func (l *Loader) compileStages(
+	ctx context.Context, spec Spec, logger *slog.Logger,
+) (*pipeline.Pipeline, []*lookup.Binding, error) {
 	stages := make([]pipeline.StageSpec, len(spec.Stages))
 	image := l.Image()
 	for i, s := range spec.Stages {
 		m := image.Module(s.Module, s.Version)
 		if m == nil {
-			return nil, errcode.New(errcode.UnknownModule, "%s: stage %d names module %s@%d, which does not exist", spec.Name, i, s.Module, s.Version)
+			return nil, nil, errcode.New(errcode.UnknownModule, "%s: stage %d names module %s@%d, which does not exist", spec.Name, i, s.Module, s.Version)
 		}
 		config, secrets, err := image.Access().ExpandSecrets(s)
 		if err != nil {
-			return nil, errcode.From(err).Reword("%s: stage %d: %w", spec.Name, i, err)
+			return nil, nil, errcode.From(err).Reword("%s: stage %d: %w", spec.Name, i, err)
 		}
 		stages[i] = pipeline.StageSpec{
 			Module: s.Module, Version: m.Version, Hash: m.SHA256, Config: config, Secrets: secrets, MayRoute: s.MayRoute,
@@ -219,9 +226,13 @@ func (l *Loader) compileStages(ctx context.Context, spec Spec, logger *slog.Logg
 		stages[i].LetterHeaders = resume.Headers(spec.Place, spec.Name, spec.Stages[:i])
 		if s.Decodes() {
 			if stages[i].NewCodec, err = l.codecOf(ctx, spec, i, stages[i]); err != nil {
-				return nil, errcode.New(errcode.ModuleUnavailable, "%s: stage %d: %w", spec.Name, i, err)
+				return nil, nil, errcode.New(errcode.ModuleUnavailable, "%s: stage %d: %w", spec.Name, i, err)
 			}
 		}
+	}
+	tables, err := l.bindTables(ctx, image, spec, stages)
+	if err != nil {
+		return nil, nil, err
 	}
 	built := pipeline.Spec{
 		Name: spec.Name, Version: spec.Version, Place: spec.Place, Topic: spec.Topic, Output: spec.Output, Stages: stages, Logger: logger,
@@ -231,9 +242,9 @@ func (l *Loader) compileStages(ctx context.Context, spec Spec, logger *slog.Logg
 	run, err := pipeline.Compile(metered(ctx), l.Engine, l.Modules, built)
 	switch {
 	case err != nil && (ctx.Err() != nil || isBrokerFault(err)):
-		return nil, fmt.Errorf("%s: %w", spec.Name, runError(err))
+		return nil, nil, fmt.Errorf("%s: %w", spec.Name, runError(err))
 	case err != nil:
-		return nil, errcode.New(errcode.InvalidPipeline, "%s: %w", spec.Name, err)
+		return nil, nil, errcode.New(errcode.InvalidPipeline, "%s: %w", spec.Name, err)
 	}
-	return run, nil
+	return run, tables, nil
 }

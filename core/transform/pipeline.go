@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/internal/lookup"
 	"github.com/wasmill/wasmill/core/internal/security/auth"
 	"github.com/wasmill/wasmill/core/internal/transforms/account"
 	"github.com/wasmill/wasmill/core/rollout"
@@ -28,6 +29,8 @@ type Pipeline struct {
 	refs    atomic.Int64       // 1 for its owner, 1 for every request
 	loader  *Loader            // that compiled it; may be nil
 	output  string             // the topic of the records that it does not route
+
+	tables []*lookup.Binding // of the stages of run
 
 	encodesInput bool // see Spec.encodesInput
 

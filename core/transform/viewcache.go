@@ -34,6 +34,7 @@ type viewCache struct {
 type viewKey struct {
 	pipeline  *Pipeline
 	partition int32
+	tables    uint64 // see Pipeline.tableVersion
 	header    [record.HeaderSize]byte
 }
 
@@ -66,7 +67,11 @@ func (c *viewCache) find(ctx context.Context, p *Pipeline, partition int32, b re
 	if c == nil {
 		return nil, nil
 	}
-	key, now := viewKey{p, partition, [record.HeaderSize]byte(b)}, time.Now()
+	tables, ready := p.tableVersion()
+	if !ready { // the run waits for the table, or fails
+		return nil, nil
+	}
+	key, now := viewKey{p, partition, tables, [record.HeaderSize]byte(b)}, time.Now()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	e := c.entries[key]

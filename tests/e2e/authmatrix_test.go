@@ -79,6 +79,8 @@ var routeRules = map[string][2]string{
 	"GET /v1/derivations/x/state": {describers},
 	"PATCH /v1/derivations/x":     {developers, `{"paused":true}`},
 
+	"GET /v1/tables": {everybody}, "GET /v1/tables/x": {withRoles},
+
 	"GET /v1/groups": {everybody}, "GET /v1/groups/x": {describers + " consumer"}, "DELETE /v1/groups/x": {developers},
 	"POST /v1/groups/x/join": {consumers, `{"topics":["x"]}`}, "POST /v1/groups/x/fetch": {consumers, positionBody},
 	"POST /v1/groups/x/commit": {consumers, positionBody}, "POST /v1/groups/x/leave": {consumers, positionBody},

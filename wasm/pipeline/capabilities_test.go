@@ -15,7 +15,7 @@ import (
 func TestEveryImportNeedsItsCapability(t *testing.T) {
 	needs := map[string]string{
 		"now": "clock", "clock_time_get": "clock", "log": "log", "fd_write": "log", "metric_add": "metrics", "random": "random", "random_get": "random",
-		"principal": "principal",
+		"principal": "principal", "table_get": "tables",
 	}
 	f := newFixture(t, nil)
 	for from, functions := range map[string][]abi.Function{abi.ImportModule: abi.HostFunctions, abi.WASIModule: abi.WASIFunctions} {
@@ -27,7 +27,7 @@ func TestEveryImportNeedsItsCapability(t *testing.T) {
 			}
 			stage := StageSpec{Module: "m", Version: 1, Hash: f.shelf.put(wasm), Capabilities: append([]string{}, strings.Fields(need)...)}
 			f.compile(t, abi.PlaceDerivation, stage)
-			stage.Capabilities = slices.DeleteFunc([]string{"clock", "log", "metrics", "principal", "random", "state"}, func(c string) bool { return c == need })
+			stage.Capabilities = slices.DeleteFunc([]string{"clock", "log", "metrics", "principal", "random", "state", "tables"}, func(c string) bool { return c == need })
 			for _, place := range []abi.Place{abi.PlaceWrite, abi.PlaceView, abi.PlaceDerivation} {
 				if _, err := Compile(t.Context(), f.engine, f.shelf, Spec{Place: place, Stages: []StageSpec{stage}}); (err == nil) != (need == "") {
 					t.Errorf("%s with %q in a %v: %v", function.Name, stage.Capabilities, place, err)

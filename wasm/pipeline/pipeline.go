@@ -26,6 +26,7 @@ import (
 	"github.com/wasmill/wasmill/core/record"
 	"github.com/wasmill/wasmill/wasm/abi"
 	"github.com/wasmill/wasmill/wasm/engine"
+	"github.com/wasmill/wasmill/wasm/module"
 )
 
 // ErrClosed means that the pipeline was closed; run the version that replaced it.
@@ -53,6 +54,9 @@ type StageSpec struct {
 	MayRoute func(topic string) bool
 	// NewCodec, if set, provides the Codec that converts values for the module during one run.
 	NewCodec func(context.Context) Codec
+	// OpenTables, if set, provides the stage's Tables for one run. It may wait; its error ends the run.
+	OpenTables func(context.Context) (TableReader, error)
+	Tables     []string
 	// LetterHeaders follow the diagnostic headers of the stage's dead letters.
 	LetterHeaders []record.RecordHeader
 }
@@ -131,6 +135,9 @@ type stage struct {
 	stateful  bool
 	stateName string
 
+	tables     []string
+	openTables func(context.Context) (TableReader, error) // nil without tables
+
 	letterHeaders []record.RecordHeader
 
 	plainOutputs bool // see abi.ExportPlainOutputs
@@ -155,11 +162,15 @@ func Compile(ctx context.Context, e *engine.Engine, source ModuleSource, spec Sp
 			return nil, fmt.Errorf("pipeline %s: stage %d (%s): %w", spec.Name, i, s.label(), err)
 		}
 		st.index, st.newCodec, st.letterHeaders = i, s.NewCodec, s.LetterHeaders
+		st.tables, st.openTables = s.Tables, s.OpenTables
 		if st.stateful {
 			st.stateName = p.nameState(cmp.Or(s.StateName, s.Module))
 		}
 		st.log.logger = spec.Logger.With("pipeline", spec.Name, "place", spec.Place, "stage", i, "module", st.label, "on_error", st.policy)
 		p.stages = append(p.stages, st)
+	}
+	if spec.Place == abi.PlaceWrite {
+		p.restrictRoutes(spec.Topic)
 	}
 	return p, nil
 }
@@ -204,12 +215,18 @@ func compileStage(ctx context.Context, e *engine.Engine, source ModuleSource, in
 
 // KeepsState reports whether the module with this hash is stateful.
 func KeepsState(ctx context.Context, e *engine.Engine, source ModuleSource, hash string) (bool, error) {
+	info, err := ModuleInfo(ctx, e, source, hash)
+	return abi.IsStateful(info.Imports), err
+}
+
+// ModuleInfo describes the module with this hash.
+func ModuleInfo(ctx context.Context, e *engine.Engine, source ModuleSource, hash string) (module.Info, error) {
 	m, err := load(ctx, e, source, hash)
 	if err != nil {
-		return false, err
+		return module.Info{}, err
 	}
 	defer m.Release()
-	return abi.IsStateful(m.Info().Imports), nil
+	return m.Info(), nil
 }
 
 // load returns a module that the caller releases. Its bytes are read only if it is not compiled yet.

@@ -87,6 +87,8 @@ type run struct {
 	leaving Leaving // what Leave is asked about: its address is on the heap already
 	held    int64   // bytes of what the run made that count as memory of modules
 
+	tables stageTables // of current
+
 	state      *State // nil unless a stage is stateful
 	stateBytes int    // changed by the run
 	nth        int    // in a stateful stage: calls so far for the same source record
@@ -96,7 +98,13 @@ type run struct {
 func (r *run) stage(s *stage) error {
 	r.current, r.failed = s, 0
 	r.outcome, r.use = engine.Outcome{}, engine.Usage{Trial: r.in.Trial}
-	if err := r.calls(); err != nil || r.aborted != nil {
+	var err error
+	if s.openTables != nil {
+		err = r.callsWithTables()
+	} else {
+		err = r.calls()
+	}
+	if err != nil || r.aborted != nil {
 		return cmp.Or(err, r.aborted)
 	}
 	r.outcome.Fuel, r.outcome.Took = r.use.Fuel, r.use.Took
@@ -156,7 +164,11 @@ func (r *run) process(a, b int, searching bool) error {
 	if b-a > 1 && r.failed >= breakerThreshold {
 		return r.halves(a, b)
 	}
+	if b-a > 1 && r.perRecord() {
+		return r.singly(a, b)
+	}
 	r.selectRecords(a, b)
+	r.announceCall(a, b)
 	if r.pipeline.place == abi.PlaceDerivation {
 		r.use.Endless = 0 // records may be run again, in other batches: what becomes of one must not depend on the others
 	}

@@ -179,7 +179,8 @@ func mayRepeat(err error, repeatable bool) bool {
 
 // refusedEarly reports whether a broker returns the error before it executes the request.
 func refusedEarly(e *Error) bool {
-	return e.Code == errcode.Overloaded || e.Status == fasthttp.StatusUnauthorized || notAdmitted(e)
+	return e.Code == errcode.Overloaded || e.Code == errcode.TableUnavailable ||
+		e.Status == fasthttp.StatusUnauthorized || notAdmitted(e)
 }
 
 // notAdmitted reports whether a broker refused the request temporarily, because of the caller.

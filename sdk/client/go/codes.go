@@ -94,4 +94,5 @@ const (
 	CodeAuthenticationUnavailable          = errcode.AuthenticationUnavailable
 	CodeSecretInUse                        = errcode.SecretInUse
 	CodeAuthenticationDisabled             = errcode.AuthenticationDisabled
+	CodeTableUnavailable                   = errcode.TableUnavailable
 )

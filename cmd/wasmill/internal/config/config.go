@@ -134,6 +134,8 @@ type Config struct {
 	CoordinatorMemoryBytes Bytes
 	StateMemoryBytes       Bytes
 	MaxStateBytes          Bytes
+	TableCacheBytes        Bytes
+	MaxTableBytes          Bytes
 
 	CompactMemoryBytes Bytes
 	CompactRate        Bytes // a second; 0: no limit
@@ -177,6 +179,8 @@ func Default() Config {
 		CoordinatorMemoryBytes: 128 << 20,
 		StateMemoryBytes:       256 << 20,
 		MaxStateBytes:          4 << 30,
+		TableCacheBytes:        128 << 20,
+		MaxTableBytes:          4 << 30,
 
 		CompactMemoryBytes: 128 << 20,
 		CompactRate:        64 << 20,
@@ -237,8 +241,10 @@ func (c *Config) flags(f *pflag.FlagSet) {
 		"and of --max-connections, and sets Go's memory limit; 0 for none (default: the cgroup limit)")
 	f.Var(&c.CompileMemoryBytes, "compile-memory-bytes", "total memory of the processes that compile modules")
 	f.Var(&c.CoordinatorMemoryBytes, "coordinator-memory-bytes", "memory for the state of groups, queues and transactions")
-	f.Var(&c.StateMemoryBytes, "state-memory-bytes", "memory for caching the state of all derivations")
+	f.Var(&c.StateMemoryBytes, "state-memory-bytes", "memory for caching the state of derivations and the files of lookup tables")
 	f.Var(&c.MaxStateBytes, "max-state-bytes", "maximum state of a derivation per source partition; a derivation that exceeds it pauses")
+	f.Var(&c.TableCacheBytes, "table-cache-bytes", "memory for caching the rows of all lookup tables; below 32MiB there is no cache")
+	f.Var(&c.MaxTableBytes, "max-table-bytes", "maximum keys and values of one lookup table; the stages of a larger table stop")
 	f.Var(&c.CompactMemoryBytes, "compact-memory-bytes", "memory for the compaction key map, at 16 bytes per key; a log with more changed keys needs several passes")
 	f.Var(&c.CompactRate, "compact-rate", "bytes per second that compaction reads and writes; 0 for no limit")
 	f.DurationVar(&c.MaintainEvery, "maintain-every", c.MaintainEvery, "interval between retention checks")
@@ -316,6 +322,8 @@ func (c Config) validateLimits(fault func(name, format string, args ...any)) {
 		{"coordinator-memory-bytes", c.CoordinatorMemoryBytes, 1 << 20, 1 << 50},
 		{"state-memory-bytes", c.StateMemoryBytes, 8 << 20, 1 << 50},
 		{"max-state-bytes", c.MaxStateBytes, 1 << 10, 1 << 50},
+		{"table-cache-bytes", c.TableCacheBytes, 0, 1 << 40},
+		{"max-table-bytes", c.MaxTableBytes, 1 << 10, 1 << 50},
 		{"wasm-code-bytes", c.WasmCodeBytes, 16 << 20, 1 << 50},
 		{"compact-memory-bytes", c.CompactMemoryBytes, 1 << 20, 1 << 50},
 		{"compact-rate", c.CompactRate, 0, 1 << 50},

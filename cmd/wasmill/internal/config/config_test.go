@@ -83,7 +83,7 @@ func TestEveryFaultIsReportedAtOnce(t *testing.T) {
 		"--max-module-bytes", "1", "--max-fetch-bytes", "1", "--max-in-flight-bytes", "1", "--max-connections", "0", "--move-rate", "1",
 		"--journal-bytes", "1", "--scrub-interval", "1ms", "--scrub-rate", "1",
 		"--memory-limit", "1", "--compile-memory-bytes", "1", "--coordinator-memory-bytes", "1",
-		"--state-memory-bytes", "1", "--max-state-bytes", "1",
+		"--state-memory-bytes", "1", "--max-state-bytes", "1", "--max-table-bytes", "1", "--table-cache-bytes", "2000GiB",
 		"--wasm-instances", "-1", "--wasm-memory-bytes", "1", "--wasm-code-bytes", "1", "--compact-memory-bytes", "1", "--compact-rate", "1", "--pprof", "x", "--maintain-every", "1ms", "--shutdown-timeout", "1ms",
 		"--tls-dir", "x", "--tls-cert", "x", "--tls-client-ca", "x", "--tls-require-client-cert", "--join-ca", "x", "--allow-plaintext=x",
 		"--kafka", "x", "--advertise-kafka", "0.0.0.0:9092", "--kafka-partitions", "0", "--kafka-rebalance-delay", "-1s",

@@ -21,6 +21,7 @@ func (c *Config) fitMemoryLimit(explicit func(flag string) bool) {
 	lower("compact-memory-bytes", &c.CompactMemoryBytes, limit/32)
 	lower("coordinator-memory-bytes", &c.CoordinatorMemoryBytes, limit/16)
 	lower("state-memory-bytes", &c.StateMemoryBytes, limit/8)
+	lower("table-cache-bytes", &c.TableCacheBytes, limit/32&^(32<<20-1)) // a smaller cache is none
 	lower("wasm-memory-bytes", &c.WasmMemoryBytes, limit/32*5)
 	lower("wasm-code-bytes", &c.WasmCodeBytes, max(limit/16, 16<<20))
 	lower("compile-memory-bytes", &c.CompileMemoryBytes, limit/4)
@@ -40,7 +41,7 @@ func (c *Config) fitMemoryLimit(explicit func(flag string) bool) {
 
 // outsideHeap is the total of the budgets that Go's garbage collector does not see.
 func (c Config) outsideHeap() Bytes {
-	return c.WasmMemoryBytes + c.WasmCodeBytes + c.CompileMemoryBytes
+	return c.WasmMemoryBytes + c.WasmCodeBytes + c.CompileMemoryBytes + c.TableCacheBytes
 }
 
 // Budgeted is the total of all memory budgets.

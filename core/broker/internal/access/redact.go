@@ -10,8 +10,8 @@ import (
 )
 
 // Redactor removes the parts of descriptions that the caller may not see. Stages need describe_configs. Text that a
-// module wrote can quote records, so it also needs read on the module's input topic. A write pipeline sees records
-// before it redacts or drops them, so what it quotes also needs alter on the pipeline.
+// module wrote can quote records, so it also needs read on the module's input topic and tables. A write pipeline
+// sees records before it redacts or drops them, so what it quotes also needs alter on the pipeline.
 type Redactor struct{ *Guard }
 
 // hidden replaces a message. The fact that there is a problem stays visible.
@@ -26,9 +26,12 @@ func hide(message *string, visible bool) {
 // sight is what a caller may see of one transform.
 type sight struct{ stages, records bool }
 
-func (r Redactor) sight(ctx context.Context, of auth.Resource, topic string) sight {
-	stages := r.Permits(ctx, auth.DescribeConfigs, of)
-	return sight{stages, stages && r.Permits(ctx, auth.Read, auth.Topic.Named(topic))}
+func (r Redactor) sight(ctx context.Context, of auth.Resource, topic string, stages []api.Stage) sight {
+	unread := func(name string) bool { return !r.Permits(ctx, auth.Read, auth.Topic.Named(name)) }
+	s := sight{stages: r.Permits(ctx, auth.DescribeConfigs, of)}
+	s.records = s.stages && !unread(topic) &&
+		!slices.ContainsFunc(stages, func(stage api.Stage) bool { return slices.ContainsFunc(stage.Tables, unread) })
+	return s
 }
 
 func (s sight) apply(stages *[]api.Stage, failures []api.StageFailures) {
@@ -59,7 +62,11 @@ func (r Redactor) Pipeline(ctx context.Context, p *api.Pipeline) *api.Pipeline {
 	if p == nil {
 		return nil
 	}
-	s := r.sight(ctx, auth.Pipeline.Named(p.Topic), p.Topic)
+	stages := p.Stages
+	if p.Candidate != nil {
+		stages = slices.Concat(stages, p.Candidate.Stages)
+	}
+	s := r.sight(ctx, auth.Pipeline.Named(p.Topic), p.Topic, stages)
 	s.records = s.records && r.seesInput(ctx, p.Topic)
 	s.apply(&p.Stages, p.Failures)
 	s.account(p.Account)
@@ -83,7 +90,7 @@ func (r Redactor) seesInput(ctx context.Context, topic string) bool {
 // View redacts v, which may be nil.
 func (r Redactor) View(ctx context.Context, v *api.View) *api.View {
 	if v != nil {
-		s := r.sight(ctx, auth.View.Named(v.Name), v.Topic)
+		s := r.sight(ctx, auth.View.Named(v.Name), v.Topic, v.Stages)
 		s.apply(&v.Stages, v.Failures)
 		s.account(v.Account)
 		hide(&v.Error, s.stages)
@@ -94,7 +101,7 @@ func (r Redactor) View(ctx context.Context, v *api.View) *api.View {
 // Derivation redacts d, which may be nil.
 func (r Redactor) Derivation(ctx context.Context, d *api.Derivation) *api.Derivation {
 	if d != nil {
-		s := r.sight(ctx, auth.Derivation.Named(d.Name), d.Topic)
+		s := r.sight(ctx, auth.Derivation.Named(d.Name), d.Topic, d.Stages)
 		s.apply(&d.Stages, d.Failures)
 		hide(&d.PauseReason, s.records)
 		s.account(d.Account)
@@ -103,6 +110,20 @@ func (r Redactor) Derivation(ctx context.Context, d *api.Derivation) *api.Deriva
 		}
 	}
 	return d
+}
+
+// Table removes the users of a table that the caller may not describe.
+func (r Redactor) Table(ctx context.Context, t *api.Table) {
+	t.UsedBy = slices.DeleteFunc(t.UsedBy, func(u api.TableUser) bool {
+		resource := auth.Pipeline.Named(u.Name)
+		switch u.Kind {
+		case "view":
+			resource = auth.View.Named(u.Name)
+		case "derivation":
+			resource = auth.Derivation.Named(u.Name)
+		}
+		return !r.Permits(ctx, auth.Describe, resource)
+	})
 }
 
 // Group removes the topics and views that the caller may not describe from g, which may be nil.

@@ -71,6 +71,11 @@ func (t Transforms) AlterDerivation(ctx context.Context, name string, change api
 		return err
 	}
 	if d := t.Image().Derivation(name); d != nil && change.StartFrom != "" {
+		for _, s := range d.Stages {
+			if err := t.Tables(ctx, s.Tables); err != nil {
+				return err
+			}
+		}
 		return t.copy(ctx, d.Topic, d.Output)
 	}
 	return nil
@@ -83,7 +88,7 @@ func (t Transforms) copy(ctx context.Context, from, to string) error {
 	return t.Allow(ctx, auth.Write, auth.Topic.Named(to))
 }
 
-// Stages authorizes the modules, secrets and dead-letter topics of stages.
+// Stages authorizes the modules, secrets, tables and dead-letter topics of stages.
 func (t Transforms) Stages(ctx context.Context, stages []api.Stage) error {
 	if t.Off() {
 		return nil
@@ -103,10 +108,23 @@ func (t Transforms) Stages(ctx context.Context, stages []api.Stage) error {
 				return err
 			}
 		}
+		if err := t.Tables(ctx, s.Tables); err != nil {
+			return err
+		}
 		if s.DeadLetterTopic == "" {
 			continue
 		}
 		if err := t.Allow(ctx, auth.Write, auth.Topic.Named(s.DeadLetterTopic)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Tables authorizes the lookup tables of a stage.
+func (t Transforms) Tables(ctx context.Context, names []string) error {
+	for _, name := range names {
+		if err := t.Allow(ctx, auth.Read, auth.Topic.Named(name)); err != nil {
 			return err
 		}
 	}

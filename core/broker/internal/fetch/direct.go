@@ -150,8 +150,9 @@ func (d *directRead) readPartition(ctx context.Context, i, room int, counted *Fe
 			d.pass.final = d.pass.final || f.Next < f.HighWatermark
 		}
 	}
-	// A view whose modules are busy or not there yet has no records for now.
-	busy := errcode.Is(c.err, errcode.Overloaded) || errcode.Is(c.err, errcode.ModuleUnavailable)
+	// A view whose modules are busy, or whose modules or tables are not there yet, has no records for now.
+	busy := errcode.Is(c.err, errcode.Overloaded) || errcode.Is(c.err, errcode.ModuleUnavailable) ||
+		errcode.Is(c.err, errcode.TableUnavailable)
 	if c.err != nil && (c.replica() == nil || !busy) {
 		out.Err = c.err
 	} else {

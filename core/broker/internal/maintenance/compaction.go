@@ -19,16 +19,18 @@ const compactedVersion = 3
 
 // Compaction compacts partitions, one at a time, apart from maintenance, which must not wait for it.
 type Compaction struct {
-	Catalog    *catalog.Catalog
-	due        chan struct{} // has an element when maintenance has run since
-	Changes    *reconcile.Proposer
-	Holds      func(topic, origin string) bool // see partition.Compaction; may be nil
-	TableBytes int64
-	Rate       int64 // bytes per second; 0 for no limit
-	pace       pace
-	Observer   Observer
-	Logger     *slog.Logger
-	Lifetime   context.Context // of the broker
+	Catalog *catalog.Catalog
+	due     chan struct{} // has an element when maintenance has run since
+	Changes *reconcile.Proposer
+	Holds   func(topic, origin string) bool // see partition.Compaction; may be nil
+	// TombstoneAge is partition.Compaction.MinTombstoneAge for a topic.
+	TombstoneAge func(topic string) time.Duration
+	TableBytes   int64
+	Rate         int64 // bytes per second; 0 for no limit
+	pace         pace
+	Observer     Observer
+	Logger       *slog.Logger
+	Lifetime     context.Context // of the broker
 }
 
 // NewCompaction completes c, whose dependencies must be set.
@@ -72,6 +74,7 @@ func (c *Compaction) partition(topic string, p *partition.Partition) {
 		MayForgetAborted: func() bool { return c.Changes.AgreeIfKnown(c.Lifetime, forgetAbortedVersion) },
 		MayErase:         func() bool { return c.Changes.AgreeIfKnown(c.Lifetime, compactedVersion) },
 		Holds:            func(origin string) bool { return c.Holds != nil && c.Holds(topic, origin) },
+		MinTombstoneAge:  c.TombstoneAge(topic),
 	})
 	if err != nil && c.Lifetime.Err() == nil {
 		c.Logger.Warn("compaction failed; progress is kept and maintenance will retry", "partition", p.Name(), "error", err)

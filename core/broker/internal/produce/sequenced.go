@@ -369,6 +369,9 @@ func (u *sequencedUnit) otherVersion(ctx context.Context, version uint64) (*tran
 		if revision == nil {
 			return nil, u.routingChanged(version, fmt.Errorf("the last %d versions are kept", metadata.MaxRetiredPipelines))
 		}
+		if err := (metadata.Tables{Image: image}).CheckRevision(*revision); err != nil {
+			return nil, u.routingChanged(version, err)
+		}
 		p = u.Loader.Load(ctx, catalog.WriteSpec(u.topic.Name, *revision))
 	}
 	err := p.Err()

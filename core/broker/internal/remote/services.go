@@ -31,6 +31,7 @@ const (
 	ServiceState                       // a derive.StateQuery and a derive.StatePage as JSON
 	ServiceAddresses                   // peer addresses that the metadata does not have yet: a list of relocations as JSON, no response
 	ServiceAccounts                    // the accounts of views and derivations: an accountQuery and an accountReport as JSON
+	ServiceTables                      // the copies of lookup tables: no payload, and an api.TableCopy for each name as JSON
 )
 
 // Forwarder implements controller.Forwarder.

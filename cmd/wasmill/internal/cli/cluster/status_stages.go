@@ -5,6 +5,8 @@ import (
 	"fmt"
 
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/transforms"
+	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/errcode"
 	client "github.com/wasmill/wasmill/sdk/client/go"
 )
 
@@ -28,10 +30,29 @@ func (h *Health) examineTransforms(ctx context.Context, c *client.Client, deriva
 		h.examineStages("view", v.Name, v.Error, v.Failures)
 		h.examineAccount("view", v.Name, v.Account)
 	}
+	if err := h.examineTables(ctx, c); err != nil {
+		return err
+	}
 	all, err := transforms.Pipelines(ctx, c)
 	for _, p := range all {
 		h.examineStages("pipeline", p.Topic, p.Error, p.Failures)
 		h.examineAccount("pipeline", p.Topic, p.Account)
+	}
+	return err
+}
+
+// examineTables looks for copies of lookup tables that stages cannot read. Loading is no problem unless it fails.
+func (h *Health) examineTables(ctx context.Context, c *client.Client) error {
+	tables, err := client.Tables{Client: c}.List(ctx)
+	if client.IsCode(err, errcode.NotFound) { // the broker predates tables
+		return nil
+	}
+	for _, t := range tables {
+		for _, held := range t.Copies {
+			if held.Error != "" && held.State != api.TableUnknown { // an unreachable broker is reported already
+				h.add("table", t.Name+", broker "+held.Broker, held.Error)
+			}
+		}
 	}
 	return err
 }

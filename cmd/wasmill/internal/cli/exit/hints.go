@@ -34,6 +34,7 @@ var NextCommands = map[errcode.Code]string{
 	errcode.ModuleInUse:             "Find the references to it with 'wasmill pipeline list', 'wasmill view list' and 'wasmill derive list'.",
 	errcode.InvalidPipeline:         "Test the module with 'wasmill module test MODULE', with the same --config and --on-error.",
 	errcode.Overloaded:              "Retry shortly. 'wasmill status' shows modules that keep failing. If request memory is exhausted, raise --max-in-flight-bytes of 'wasmill serve'.",
+	errcode.TableUnavailable:        "See the state of the table with 'wasmill table list', then retry.",
 	errcode.VersionConflict:         "Review the current version with the 'get' subcommand, then retry with that version in --if-version.",
 }
 

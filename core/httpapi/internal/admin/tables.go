@@ -1,0 +1,35 @@
+package admin
+
+import (
+	"context"
+
+	"github.com/valyala/fasthttp"
+
+	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/httpapi/internal/wire"
+)
+
+// TableReader is the part of a broker that describes lookup tables.
+type TableReader interface {
+	List(ctx context.Context) ([]api.Table, error)
+	Describe(ctx context.Context, name string) (*api.Table, error)
+}
+
+// Tables handles the requests for lookup tables.
+type Tables struct{ Broker TableReader }
+
+func (h Tables) List(c *wire.Call) error {
+	tables, err := h.Broker.List(c.Ctx)
+	if err != nil {
+		return err
+	}
+	return c.Response.JSON(fasthttp.StatusOK, api.TableList{Tables: tables})
+}
+
+func (h Tables) Describe(c *wire.Call) error {
+	table, err := h.Broker.Describe(c.Ctx, c.Param(0))
+	if err != nil {
+		return err
+	}
+	return c.Response.JSON(fasthttp.StatusOK, table)
+}

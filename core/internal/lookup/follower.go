@@ -1,0 +1,291 @@
+package lookup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/wasmill/wasmill/core/metadata"
+	"github.com/wasmill/wasmill/core/record"
+)
+
+const (
+	// pollWait is the longest wait of a fetch. Records end it at once; purges and added partitions do not.
+	pollWait = 250 * time.Millisecond
+	// roundTimeout ends a round that waits for a broker or the schema registry.
+	roundTimeout = 10 * time.Second
+	// flushBytes bounds the pending changes of a copy.
+	flushBytes = 1 << 20
+	// sweepEvery is the interval between the sweeps that remove expired tombstones from a copy.
+	sweepEvery = 10 * time.Minute
+
+	retryAfter      = 100 * time.Millisecond // a round that failed
+	reloadAfter     = 2 * time.Second        // a copy that failed
+	reloadOverQuota = time.Minute
+)
+
+// errReload marks a copy that is intact but may differ from the log. It is rebuilt at once.
+var errReload = errors.New("it is being loaded again")
+
+// follower is the only writer of one copy.
+type follower struct {
+	*table
+	rows       *rows
+	partitions []position
+	began      time.Time
+	currentAt  time.Time
+	version    uint64
+	unpacker   record.Unpacker
+
+	sweptAt   time.Time
+	purged    bool   // a log start offset has moved since the last sweep began
+	sweepFrom string // the next stored key of the running sweep; empty if there is none
+}
+
+// position is the progress in one partition.
+type position struct {
+	start, next, end int64
+	epoch            int32     // of the leader that the last records came from; 0 if unknown
+	currentAt        time.Time // as in status
+	// goal was the end at goalAt. A copy that never reaches the end of a busy partition still reaches its goals.
+	goal   int64
+	goalAt time.Time
+}
+
+// run builds copies and keeps them current, until ctx ends.
+func (t *table) run(ctx context.Context) {
+	for {
+		err := t.follow(ctx)
+		if ctx.Err() != nil {
+			t.publish(&status{err: errStopped})
+			return
+		}
+		t.Logger.Warn("the copy of a lookup table is unusable; rebuilding it", "table", t.name, "error", err)
+		switch {
+		case errors.Is(err, errReload):
+		case errors.As(err, new(overQuota)):
+			t.publish(&status{err: err})
+			pause(ctx, reloadOverQuota)
+		default:
+			t.publish(&status{err: err})
+			pause(ctx, reloadAfter)
+		}
+	}
+}
+
+var errStopped = errors.New("this broker has released its copy")
+
+func pause(ctx context.Context, d time.Duration) {
+	timer := time.NewTimer(d)
+	defer timer.Stop()
+	select {
+	case <-timer.C:
+	case <-ctx.Done():
+	}
+}
+
+// follow maintains one copy, and returns why it has dropped it.
+func (t *table) follow(ctx context.Context) (err error) {
+	f := &follower{table: t, began: time.Now(), sweptAt: time.Now(), version: t.versions.Add(1)}
+	if f.rows, err = t.newRows(ctx); err != nil {
+		return err
+	}
+	defer func() {
+		t.publish(&status{began: time.Now()})
+		f.rows.drop(err)
+	}()
+	for ctx.Err() == nil {
+		writes, version := f.rows.writes.Load(), f.version
+		failure := f.round(ctx)
+		if err := f.rows.fault.Load(); err != nil {
+			return *err
+		}
+		if f.rows.writes.Load() != writes {
+			f.version = t.versions.Add(1)
+		}
+		f.report(failure)
+		if failure != nil && f.version == version {
+			pause(ctx, retryAfter)
+		}
+	}
+	return errStopped
+}
+
+// round reads each partition once. It returns a failure after which the copy can continue, and records any other as the
+// fault of the rows.
+func (f *follower) round(lifetime context.Context) (failure error) {
+	topic := f.topic()
+	if topic == nil {
+		return errDeleted
+	}
+	offsets := make([]int64, topic.Partitions)
+	for number := range offsets {
+		if number == len(f.partitions) { // a new partition had no records when the copy was last current
+			f.partitions = append(f.partitions, position{currentAt: f.currentAt})
+		}
+		offsets[number] = f.partitions[number].next
+	}
+	ctx, cancel := context.WithTimeout(lifetime, roundTimeout)
+	defer cancel()
+	keys, asked, wait := keyDecoder{schemas: f.Schemas}, time.Now(), pollWait
+	defer keys.close()
+	if f.currentAt.IsZero() || f.sweepFrom != "" {
+		wait = 0
+	}
+	failure = f.Log.Fetch(ctx, topic, offsets, wait, func(number int32, got *Fetched) error {
+		return f.take(ctx, number, got, asked, &keys)
+	})
+	if f.rows.fault.Load() != nil {
+		return failure
+	}
+	if err := f.settle(lifetime, topic); err != nil {
+		f.rows.fail(err)
+	}
+	return failure
+}
+
+// take applies the response for one partition to a fetch that began at asked.
+func (f *follower) take(ctx context.Context, number int32, got *Fetched, asked time.Time, keys *keyDecoder) error {
+	p := &f.partitions[number]
+	if err := f.checkLeader(ctx, number, got); err != nil {
+		return err
+	}
+	if got.LogStart > p.start {
+		f.purged, f.version = f.purged || p.next > 0, f.versions.Add(1)
+		p.start, p.next = got.LogStart, max(p.next, got.LogStart)
+	}
+	p.epoch, p.end = got.LeaderEpoch, got.End
+	for batch, err := range record.All(got.Batches) {
+		if err == nil {
+			err = f.apply(ctx, number, batch, keys)
+		}
+		if err != nil {
+			return fmt.Errorf("partition %d, offset %d: %w", number, p.next, err)
+		}
+	}
+	switch p.next = max(p.next, got.Next); {
+	case p.next >= p.end:
+		p.currentAt, p.goalAt = asked, time.Time{}
+	case p.goalAt.IsZero():
+		p.goal, p.goalAt = p.end, asked
+	case p.next >= p.goal:
+		p.currentAt, p.goal, p.goalAt = p.goalAt, p.end, asked
+	}
+	return nil
+}
+
+// checkLeader makes sure that the partition still has the records that the copy has read.
+func (f *follower) checkLeader(ctx context.Context, number int32, got *Fetched) (err error) {
+	p := &f.partitions[number]
+	if p.next == 0 || got.LeaderEpoch == p.epoch && !got.PastEnd {
+		return nil
+	}
+	// Replicas compact independently. This one may have removed the tombstone of a row that the other one still had.
+	differs := p.currentAt.IsZero()
+	if !differs {
+		if differs, err = f.Log.Truncated(ctx, f.name, number, p.epoch, p.next); err != nil {
+			return err
+		}
+	}
+	if differs {
+		err = fmt.Errorf("%w, because the log of partition %d has changed", errReload, number)
+		f.rows.fail(err)
+	}
+	return err
+}
+
+// apply adds the records of a batch that the copy does not have yet.
+func (f *follower) apply(ctx context.Context, number int32, batch record.Batch, keys *keyDecoder) error {
+	if batch.IsControl() {
+		return nil
+	}
+	if err := f.unpacker.Decode(ctx, f.Unpack, batch); err != nil {
+		return err
+	}
+	defer f.unpacker.Release()
+	p := &f.partitions[number]
+	for i := range f.unpacker.Records {
+		r := &f.unpacker.Records[i]
+		v := version{partition: number, offset: batch.BaseOffset() + int64(r.OffsetDelta), timestamp: r.Timestamp, value: r.Value}
+		if v.offset < p.next || r.Key == nil {
+			continue
+		}
+		key, err := keys.text(ctx, r.Key)
+		if err != nil {
+			return err
+		}
+		if v.encoded = r.Key; key == nil {
+			key, v.encoded = r.Key, nil
+		}
+		if err = f.rows.put(key, &v); err == nil && f.rows.size >= flushBytes {
+			err = f.rows.flush(context.WithoutCancel(ctx)) // a slow write must not cost the whole copy
+		}
+		if err != nil {
+			f.rows.fail(err)
+			return err
+		}
+		p.next = v.offset + 1
+	}
+	return nil
+}
+
+// settle ends a round. After an error the copy must be dropped.
+func (f *follower) settle(ctx context.Context, topic *metadata.Topic) error {
+	if err := f.rows.flush(ctx); err != nil {
+		return err
+	}
+	// A copy that is slightly too large keeps following, so that deleting rows makes it usable again at once.
+	if f.rows.usage.bytes > f.MaxBytes+max(f.MaxBytes/4, 16<<20) {
+		return overQuota{f.MaxBytes}
+	}
+	config, err := metadata.ParseTopicConfig(topic.Config)
+	if err != nil {
+		return err
+	}
+	retention, complete := max(config.TombstoneRetention, minTombstoneAge), f.currentAt
+	if complete.IsZero() {
+		complete = f.began
+	}
+	if time.Since(complete) > retention {
+		return fmt.Errorf("this broker's copy was behind for over %v and may have missed tombstones; "+
+			"if this recurs, raise the topic's delete.retention.ms", retention)
+	}
+	f.currentAt = slices.MinFunc(f.partitions, func(a, b position) int { return a.currentAt.Compare(b.currentAt) }).currentAt
+	return f.sweep(ctx, retention)
+}
+
+// sweep frees the space of purged rows and expired tombstones, a part per round. Lookups do not depend on it.
+func (f *follower) sweep(ctx context.Context, retention time.Duration) (err error) {
+	if f.sweepFrom == "" {
+		tombstones := f.rows.usage.entries > f.rows.usage.rows && time.Since(f.sweptAt) > sweepEvery
+		if f.currentAt.IsZero() || !f.purged && !tombstones {
+			return nil
+		}
+		f.purged, f.sweptAt = false, time.Now()
+	}
+	if f.sweepFrom, err = f.rows.sweep(f.sweepFrom, f.starts(), f.currentAt.Add(-retention).UnixMilli()); err != nil {
+		return err
+	}
+	return f.rows.flush(ctx)
+}
+
+func (f *follower) starts() logStarts {
+	starts := make(logStarts, len(f.partitions))
+	for number := range f.partitions {
+		starts[number] = f.partitions[number].start
+	}
+	return starts
+}
+
+func (f *follower) report(failure error) {
+	s := &status{
+		rows: f.rows, usage: f.rows.usage, version: f.version, starts: f.starts(), began: f.began, currentAt: f.currentAt,
+		err: failure,
+	}
+	for _, p := range f.partitions {
+		s.offsets, s.lag = append(s.offsets, p.next), s.lag+max(p.end-p.next, 0)
+	}
+	f.publish(s)
+}

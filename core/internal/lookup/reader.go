@@ -1,0 +1,191 @@
+package lookup
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/wasmill/wasmill/core/metadata"
+	"github.com/wasmill/wasmill/wasm/pipeline"
+)
+
+// maxKeptBytes is the largest buffer that a reader keeps for the next run.
+const maxKeptBytes = 64 << 10
+
+// Codecs returns the codec that converts the rows of a table to JSON during one run.
+type Codecs func(ctx context.Context, table string) pipeline.Codec
+
+// Binding gives one compiled stage access to its tables. The stage never reads a copy that lacks a record which was
+// committed before the binding was made. It is safe for concurrent use.
+type Binding struct {
+	manager *Manager
+	topics  []*metadata.Topic
+	codecs  Codecs
+	counted bool
+	synced  atomic.Bool
+}
+
+// Bind resolves table names. Only counted lookups appear as hits and misses.
+func (m *Manager) Bind(image *metadata.Image, names []string, codecs Codecs, counted bool) (*Binding, error) {
+	b := &Binding{manager: m, codecs: codecs, counted: counted}
+	for _, name := range names {
+		topic, err := metadata.Tables{Image: image}.Topic(name)
+		if err != nil {
+			return nil, err
+		}
+		b.topics = append(b.topics, topic)
+	}
+	return b, nil
+}
+
+// Sync waits for a bounded time until the copies have the records that are committed now. Its errors are retriable.
+func (b *Binding) Sync(ctx context.Context) error {
+	for _, topic := range b.topics {
+		t, err := b.manager.use(topic.Name, topic.ID)
+		if err != nil {
+			return err
+		}
+		if err := t.sync(ctx); err != nil {
+			return err
+		}
+	}
+	b.synced.Store(true)
+	return nil
+}
+
+// Version returns a number that grows when a row may have changed. ready is false if Open would wait or fail.
+func (b *Binding) Version() (sum uint64, ready bool) {
+	for _, topic := range b.topics {
+		t, err := b.manager.use(topic.Name, topic.ID)
+		if err != nil {
+			return 0, false
+		}
+		s := t.status.Load()
+		if _, why, _ := t.state(s, time.Now()); why != nil {
+			return 0, false
+		}
+		sum += s.version
+	}
+	return sum, true
+}
+
+// Open implements pipeline.StageSpec.OpenTables.
+func (b *Binding) Open(ctx context.Context) (pipeline.TableReader, error) {
+	if !b.synced.Load() {
+		if err := b.Sync(ctx); err != nil {
+			return nil, err
+		}
+	}
+	r := readers.Get().(*reader)
+	r.ctx, r.binding, r.keys.schemas = ctx, b, b.manager.Schemas
+	for _, topic := range b.topics {
+		t, err := b.manager.use(topic.Name, topic.ID)
+		var s *status
+		if err == nil {
+			s, err = t.await(ctx, nil)
+		}
+		if err != nil {
+			r.Close()
+			return nil, err
+		}
+		r.tables = append(r.tables, openTable{table: t, status: s})
+	}
+	return r, nil
+}
+
+// reader serves the lookups of one stage in one run.
+type reader struct {
+	ctx              context.Context
+	tables           []openTable
+	binding          *Binding
+	keys             keyDecoder
+	key, entry, text []byte
+}
+
+type openTable struct {
+	table        *table
+	status       *status
+	codec        pipeline.Codec // nil until a row needs it
+	hits, misses int64
+}
+
+var readers = sync.Pool{New: func() any { return new(reader) }}
+
+// Get implements pipeline.TableReader.
+func (r *reader) Get(name string, key []byte) (value []byte, found bool, err error) {
+	for i := range r.tables {
+		if t := &r.tables[i]; t.table.name == name {
+			return r.get(t, key)
+		}
+	}
+	return nil, false, fmt.Errorf("the stage has no table %.64q", name)
+}
+
+func (r *reader) get(t *openTable, key []byte) (value []byte, found bool, err error) {
+	if value, err = r.row(t, key); value == nil && err == nil {
+		value, err = r.rowByText(t, key)
+	}
+	if err != nil {
+		return nil, false, err
+	}
+	if value == nil {
+		t.misses++
+		return nil, false, nil
+	}
+	if t.hits++; !framed(value) {
+		return value, true, nil
+	}
+	if t.codec == nil {
+		t.codec = r.binding.codecs(r.ctx, t.table.name)
+	}
+	switch value, err = t.codec.Decode(r.text[:0], value); {
+	case aborts(err):
+		return nil, false, err
+	case err != nil:
+		return nil, false, fmt.Errorf("a row of table %q: %w", t.table.name, err)
+	}
+	r.text = value
+	return value, true, nil
+}
+
+// rowByText looks a key up in the form in which keys with a schema are stored.
+func (r *reader) rowByText(t *openTable, key []byte) ([]byte, error) {
+	if len(key) > 0 && (key[0] == '{' || key[0] == '[') && t.status.rows.schemaKeys.Load() {
+		return r.row(t, keyText(key))
+	}
+	text, err := r.keys.text(r.ctx, key)
+	if text == nil {
+		return nil, err
+	}
+	return r.row(t, text)
+}
+
+func (r *reader) row(t *openTable, key []byte) ([]byte, error) {
+	r.key = t.status.rows.storedKey(r.key[:0], key)
+	e, err := t.status.rows.get(r.key, &r.entry)
+	if err != nil {
+		return nil, &pipeline.AbortError{Err: unavailable(t.table.name, err)}
+	}
+	return e.row(t.status.starts), nil
+}
+
+// Close implements pipeline.TableReader.
+func (r *reader) Close() {
+	for _, t := range r.tables {
+		if r.binding.counted {
+			t.table.hits.Add(t.hits)
+			t.table.misses.Add(t.misses)
+		}
+		if t.codec != nil {
+			t.codec.Close()
+		}
+	}
+	r.keys.close()
+	clear(r.tables)
+	r.ctx, r.tables, r.binding, r.keys.schemas = nil, r.tables[:0], nil, nil
+	if max(cap(r.key), cap(r.entry), cap(r.text), cap(r.keys.json)) <= maxKeptBytes {
+		readers.Put(r)
+	}
+}

@@ -1,0 +1,192 @@
+package transform
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/internal/lookup"
+	"github.com/wasmill/wasmill/core/internal/schema"
+	"github.com/wasmill/wasmill/core/internal/schema/serde"
+	"github.com/wasmill/wasmill/core/metadata"
+	"github.com/wasmill/wasmill/wasm/abi"
+	"github.com/wasmill/wasmill/wasm/module"
+	"github.com/wasmill/wasmill/wasm/pipeline"
+	"github.com/wasmill/wasmill/wasm/validate"
+)
+
+// UseTables connects the loader's pipelines to the copies of lookup tables. Call it before the first pipeline is loaded.
+func (l *Loader) UseTables(tables *lookup.Manager) { l.tables = tables }
+
+// bindTables gives the stages of spec their tables.
+func (l *Loader) bindTables(
+	ctx context.Context, image *metadata.Image, spec Spec, stages []pipeline.StageSpec,
+) (all []*lookup.Binding, _ error) {
+	for i, s := range spec.Stages {
+		if len(s.Tables) == 0 {
+			continue
+		}
+		if l.tables == nil {
+			return nil, errcode.New(errcode.InvalidPipeline, "%s: stage %d reads tables, which need a broker", spec.Name, i)
+		}
+		codecs, err := l.rowCodecs(ctx, spec, i, stages[i])
+		if err != nil {
+			return nil, errcode.New(errcode.ModuleUnavailable, "%s: stage %d: %w", spec.Name, i, err)
+		}
+		binding, err := l.tables.Bind(image, s.Tables, codecs, !spec.Trial)
+		if err != nil {
+			return nil, errcode.From(err).Reword("%s: stage %d: %w", spec.Name, i, err)
+		}
+		stages[i].Tables, stages[i].OpenTables, all = s.Tables, binding.Open, append(all, binding)
+	}
+	return all, nil
+}
+
+// rowCodecs returns the codecs for the rows that the stage at an index reads. Later redactions get no schema of a row, so
+// the codecs follow renamed fields for them.
+func (l *Loader) rowCodecs(ctx context.Context, spec Spec, index int, s pipeline.StageSpec) (lookup.Codecs, error) {
+	later, err := l.redactedPaths(ctx, spec.Stages[index+1:])
+	if err != nil {
+		return nil, err
+	}
+	name, err := l.Builtin(ctx, s.Hash)
+	if err != nil {
+		return nil, err
+	}
+	var config struct{ Into string }
+	if name == "lookup" {
+		_ = json.Unmarshal(s.Config, &config) // the module reports a wrong configuration
+	}
+	paths := rowPaths(later, config.Into)
+	codecs := l.schemas.Codecs(serde.Stage{
+		Redacted: paths, KeepsPathNames: len(paths) > 0, Waits: spec.Place == abi.PlaceDerivation,
+		Stateful: true, // a lookup holds its module instance
+	})
+	return func(ctx context.Context, table string) pipeline.Codec {
+		return codecs(ctx, cmp.Or(requirement(l.Image(), table).Value, table+"-value"))
+	}, nil
+}
+
+// rowPaths returns the fields of a row that paths into a stage's output can name. into is the top-level member that gets
+// the row, or "" if the row can be anywhere.
+func rowPaths(paths []schema.Path, into string) (within []schema.Path) {
+	member, _ := schema.ParsePath(into) // without readings if into is empty or invalid
+	isMember := func(key string) bool {
+		return slices.ContainsFunc(member.Readings, func(keys []string) bool { return slices.Equal(keys, []string{key}) })
+	}
+	for _, p := range paths {
+		for _, keys := range p.Readings {
+			for from := range keys {
+				if into == "" || from > 0 && isMember(keys[from-1]) {
+					// The text only names the path in errors, and must differ between paths.
+					text := fmt.Sprintf("%s (%s in the row)", p.Text, strings.Join(keys[from:], "."))
+					within = append(within, schema.Path{Text: text, Readings: [][]string{keys[from:]}})
+				}
+			}
+		}
+	}
+	return within
+}
+
+// checkTableRoutes refuses the built-in router where a write pipeline would refuse each of its routes. The routes of
+// other modules are known only when they run.
+func (l *Loader) checkTableRoutes(ctx context.Context, image *metadata.Image, spec Spec) error {
+	first := slices.IndexFunc(spec.Stages, func(s metadata.Stage) bool { return len(s.Tables) > 0 })
+	if first < 0 || spec.Place != abi.PlaceWrite {
+		return nil
+	}
+	for i := first; i < len(spec.Stages); i++ {
+		name, err := l.Builtin(ctx, image.Module(spec.Stages[i].Module, spec.Stages[i].Version).SHA256)
+		if err != nil {
+			return errcode.New(errcode.ModuleUnavailable, "stage %d: %w", i, err)
+		}
+		if name == "route" {
+			return errcode.New(errcode.InvalidPipeline, "stage %d: a write pipeline cannot route after stage %d, which reads "+
+				"a table, because a retry could route differently; route first, or use a derivation", i, first).With("stage", i)
+		}
+	}
+	return nil
+}
+
+// ReadsTables reports whether a stage has lookup tables. It ignores a candidate.
+func (p *Pipeline) ReadsTables() bool { return p != nil && len(p.tables) > 0 }
+
+// SyncTables waits for a bounded time until the pipeline's tables have the records that are committed now. Its errors
+// are retriable.
+func (p *Pipeline) SyncTables(ctx context.Context) error {
+	if p == nil {
+		return nil
+	}
+	for _, b := range p.tables {
+		if err := b.Sync(ctx); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// tableVersion grows when a row of the pipeline's tables may have changed. ready is false if a table cannot be read now.
+func (p *Pipeline) tableVersion() (sum uint64, ready bool) {
+	for _, b := range p.tables {
+		version, ready := b.Version()
+		if !ready {
+			return 0, false
+		}
+		sum += version
+	}
+	return sum, true
+}
+
+// ConfiguredTable returns the top-level string "table" of a stage's configuration, or "".
+func ConfiguredTable(config json.RawMessage) (name string) {
+	var members map[string]json.RawMessage
+	if len(config) == 0 || json.Unmarshal(config, &members) != nil || json.Unmarshal(members["table"], &name) != nil {
+		return ""
+	}
+	return name
+}
+
+// StageTables returns the tables of a stage: its own list, or else the table that its configuration names, if the module
+// reads tables. draft, unless nil, replaces the stored module. A module that is unknown or invalid is left to Try.
+func (l *Loader) StageTables(ctx context.Context, s metadata.Stage, draft []byte) ([]string, error) {
+	name := ConfiguredTable(s.Config)
+	if name == "" || slices.Contains(s.Tables, name) || s.Capabilities != nil && !slices.Contains(s.Capabilities, "tables") {
+		return s.Tables, nil
+	}
+	info, err := l.moduleInfo(ctx, s, draft)
+	if err != nil || !abi.ReadsTables(info.Imports) {
+		return s.Tables, err
+	}
+	// A language runtime imports the function for every module, whose "table" may mean something else.
+	_, err = metadata.Tables{Image: l.Image()}.Topic(name)
+	if err != nil && !abi.ReadsTables(abi.RequiredImports(info.Imports, info.Exports)) {
+		return s.Tables, nil
+	}
+	if len(s.Tables) > 0 {
+		return nil, errcode.New(errcode.InvalidPipeline, "its config names table %.64q, but its tables are %.64q; "+
+			"add the table to them, or omit tables", name, s.Tables[:min(len(s.Tables), 16)])
+	}
+	return []string{name}, nil
+}
+
+// moduleInfo returns the zero value for a module that is unknown or invalid.
+func (l *Loader) moduleInfo(ctx context.Context, s metadata.Stage, draft []byte) (info module.Info, _ error) {
+	if draft != nil {
+		_, info, _ = validate.Check(draft, validate.StoredLimits())
+		return info, nil
+	}
+	name, version, _ := metadata.ParseModuleRef(s.Module)
+	m := l.Image().Module(name, max(version, s.Version))
+	if m == nil {
+		return info, nil
+	}
+	info, err := pipeline.ModuleInfo(metered(ctx), l.Engine, l.Modules, m.SHA256)
+	if err != nil {
+		return info, fmt.Errorf("module %s@%d: %w", m.Name, m.Version, runError(err))
+	}
+	return info, nil
+}

@@ -1,0 +1,144 @@
+package pipeline
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/wasmill/wasmill/wasm/abi"
+)
+
+// TableReader reads the lookup tables of one stage during one run. An error of Get is a failure of the stage on the
+// record, unless it is an *AbortError.
+type TableReader interface {
+	abi.Tables
+	Close()
+}
+
+// TableHook lets the caller of a run observe or replace the lookups of its stages.
+type TableHook struct {
+	// Wrap is called once per run for each stage that has tables, which then reads the result. live is valid until the
+	// stage ends. Errors have the meaning that they have for a TableReader.
+	Wrap func(stage int, live abi.Tables) abi.Tables
+	// Call, if set, precedes each module call of such a stage, with the source offsets of its first and last record.
+	Call func(stage int, first, last int64)
+	// PerRecord gives such stages one record per call.
+	PerRecord bool
+}
+
+type tableHookKey struct{}
+
+// WithTables returns a context for runs whose lookups pass through h.
+func WithTables(ctx context.Context, h *TableHook) context.Context {
+	return context.WithValue(ctx, tableHookKey{}, h)
+}
+
+// stageTables is the tables of the current stage as the engine gets them.
+type stageTables struct {
+	names  []string
+	source abi.Tables
+	hook   *TableHook // may be nil
+}
+
+func (t *stageTables) Get(table string, key []byte) (value []byte, found bool, err error) {
+	if !slices.Contains(t.names, table) {
+		return nil, false, fmt.Errorf("%w: the stage may not read table %.64q; add it to the stage's tables", abi.ErrLookup, table)
+	}
+	value, found, err = t.source.Get(table, key)
+	if err != nil && !errors.As(err, new(*AbortError)) && !errors.Is(err, abi.ErrLookup) {
+		err = fmt.Errorf("%w: %w", abi.ErrLookup, err)
+	}
+	return value, found, err
+}
+
+// callsWithTables is calls for a stage that has tables.
+func (r *run) callsWithTables() error {
+	s := r.current
+	if len(r.from.records) == 0 && !s.stateful {
+		return nil
+	}
+	live, err := s.openTables(r.ctx)
+	if err != nil {
+		return &AbortError{Err: err}
+	}
+	defer live.Close()
+	r.tables = stageTables{names: s.tables, source: live}
+	if r.tables.hook, _ = r.ctx.Value(tableHookKey{}).(*TableHook); r.tables.hook != nil && r.tables.hook.Wrap != nil {
+		r.tables.source = r.tables.hook.Wrap(s.index, live)
+	}
+	r.call.Tables = &r.tables
+	defer func() { r.call.Tables, r.tables = nil, stageTables{} }()
+	if r.pipeline.place == abi.PlaceWrite {
+		r.refuseRouted()
+	}
+	return r.calls()
+}
+
+// perRecord reports whether each record of the current stage needs a call of its own.
+func (r *run) perRecord() bool { return r.tables.hook != nil && r.tables.hook.PerRecord }
+
+// singly gives each of records [a, b) a call of its own.
+func (r *run) singly(a, b int) error {
+	for i := a; i < b; i++ {
+		if err := r.process(i, i+1, false); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// announceCall tells the hook that a call for records [a, b) of r.from follows.
+func (r *run) announceCall(a, b int) {
+	if h := r.tables.hook; h != nil && h.Call != nil {
+		offset := func(i int) int64 { return r.in.BaseOffset + int64(r.in.Records[r.source(i)].OffsetDelta) }
+		h.Call(r.current.index, offset(a), offset(b-1))
+	}
+}
+
+// A producer's retry runs a write pipeline again, possibly after a table has changed, and must route exactly what the
+// first attempt routed. Routes must therefore not depend on a table:
+//
+//   - No stage routes at or after one that has tables.
+//   - A record whose copy was routed must not reach such a stage, because a rejection would withdraw the copy.
+//   - No stage routes to the pipeline's own topic, because the place of such a record depends on the records that stay.
+//
+// What stays in the topic is one append, which a retry repeats as a whole or not at all.
+
+// restrictRoutes applies the first and the last rule to a write pipeline of a topic.
+func (p *Pipeline) restrictRoutes(topic string) {
+	first := slices.IndexFunc(p.stages, func(s *stage) bool { return s.openTables != nil })
+	if first < 0 {
+		return
+	}
+	for _, s := range p.stages {
+		routable := s.routable
+		s.routable = func(to string) error {
+			switch {
+			case s.index >= first:
+				return fmt.Errorf("route: stage %d reads a table, so a retry could route differently; "+
+					"route in an earlier stage, or use a derivation", first)
+			case to == topic:
+				return errors.New("route: a write pipeline that reads a table cannot route to its own topic; use a derivation")
+			}
+			return routable(to)
+		}
+	}
+}
+
+// refuseRouted applies the second rule.
+func (r *run) refuseRouted() {
+	if len(r.out.Routed) == 0 {
+		return
+	}
+	routed := make([]bool, len(r.in.Records))
+	for _, e := range r.out.Routed {
+		routed[e.Source] = true
+	}
+	for i := range r.from.records {
+		if source := r.source(i); routed[source] && r.out.Verdicts[source].Kind != Rejected {
+			r.refuseRecord(i, cause{outcome: OutcomeFailed, message: "an earlier stage routed a copy of the record and " +
+				"this stage reads a table, so a retry could route differently; use a derivation"})
+		}
+	}
+}
