@@ -120,6 +120,8 @@ func TestApplyThenExportRebuildsTheSetup(t *testing.T) {
 	}
 
 	rebuilt := newSession(t, "on")
+	empty, _ := rebuilt.export()
+	rebuilt.want(0, "", "diff --prune -f "+empty)
 	rebuilt.want(0, pepper, "secret set pepper")
 	rebuilt.want(0, "", "apply --no-trial -f "+dir)
 	if _, again := rebuilt.export(); !maps.Equal(files, again) {
@@ -128,7 +130,8 @@ func TestApplyThenExportRebuildsTheSetup(t *testing.T) {
 	rebuilt.want(0, "", "view get tagged --json", `"z": "${literal}"`, `"01": "007"`, "12345678901234567890123")
 
 	s.want(2, "", "apply --no-trial -f testdata/apply", "this schema is version 1 of common/money, but the latest is version 2")
-	s.want(0, "topics: [{name: failed}]", "apply --prune --allow-data-loss -f -")
+	s.want(0, "topics: [{name: failed}]", "apply --prune --allow-data-loss -f -",
+		"delete acl allow", "delete view", "delete topic", "delete schema orders-value", "delete schema common/money", "delete acl deny")
 	s.want(0, "topics: [{name: failed}]", "diff --prune -f -")
 }
 
@@ -233,6 +236,11 @@ func TestApplyDestroysDataOnlyWithConfirmation(t *testing.T) {
 	s.want(0, strings.Replace(guarded, "output: out", "output: out, start_from: latest", 1), line, "keeps its position")
 	s.want(2, strings.Replace(guarded, "topic: in, output: out", "topic: out, output: in", 1), line, "cannot be changed")
 	s.want(0, "", "derive get copy --json", id)
+
+	inline := func(key string) string { return strings.Replace(guarded, "mask: [name]", "hash: [name], key: "+key, 1) }
+	if output := s.want(0, inline(pepper), line, "plain text") + s.want(1, inline(pepper+"2"), "diff -f -"); strings.Contains(output, pepper) {
+		t.Errorf("a secret was printed:\n%s", output)
+	}
 
 	defaults := strings.Replace(guarded, ", config: {retention.ms: -1}", "", 1)
 	s.want(2, defaults, line, "update topic in: deletes its records older than 168h", "--allow-data-loss")

@@ -21,6 +21,8 @@ import (
 const (
 	// documentedAddress is replaced by the address of the test's broker.
 	documentedAddress = "127.0.0.1:8640"
+	// documentedKafkaAddress is replaced by that broker's Kafka address.
+	documentedKafkaAddress = "127.0.0.1:9092"
 	// cliReference is generated from help text, whose examples need the fixtures of TestHelpExamples.
 	cliReference = "docs/cli.md"
 	// separator encloses the output of each command that has a "# prints:" comment.
@@ -102,6 +104,7 @@ func (s *script) run(t *testing.T) error {
 	defer cancel()
 	const strict = `set -euo pipefail; trap 'echo "line $LINENO failed: $BASH_COMMAND" >&2' ERR; `
 	source := strings.ReplaceAll(s.source, documentedAddress, strings.TrimPrefix(broker.URL, "http://"))
+	source = strings.ReplaceAll(source, documentedKafkaAddress, broker.Kafka)
 	if host, _, ok := strings.Cut(s.server, ":"); ok {
 		source = strings.ReplaceAll(source, s.server, host+":${ready##*:}")
 	}
@@ -132,7 +135,7 @@ func (s *script) run(t *testing.T) error {
 func skipIfShort(t *testing.T) {
 	t.Helper()
 	if testing.Short() {
-		t.Skip("starts brokers and needs bash, curl, jq and openssl")
+		t.Skip("starts brokers and needs bash, curl, jq, kcat and openssl")
 	}
 }
 

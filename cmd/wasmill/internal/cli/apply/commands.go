@@ -70,7 +70,7 @@ func (f *inputFlags) read(cmd *cobra.Command, stdin io.Reader) (*input, error) {
 	switch {
 	case m.Incomplete:
 		return nil, invalid(in.problems)
-	case len(in.entries) == 0 && len(in.problems) == 0: // with --prune, a wrong path would delete everything
+	case m.Empty && len(in.problems) == 0: // with --prune, a wrong path would delete everything
 		return nil, exit.UsageError(fmt.Errorf("%s declares no resources", strings.Join(f.paths, ", ")),
 			"In a directory, manifests must end in .yaml or .yml.")
 	}

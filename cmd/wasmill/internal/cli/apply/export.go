@@ -78,6 +78,9 @@ func (a commands) export(ctx context.Context, c *resource.Cluster, dir string, p
 		return exit.Hinted(fmt.Errorf("%s may not read:\n  %s", c.Caller.Principal, strings.Join(e.Omissions, "\n  ")),
 			"Nothing was written. Export as an administrator, or add --partial.")
 	}
+	if len(e.Files) == 0 {
+		e.AddFile("", "topics", ".yaml", []byte("topics: []\n"))
+	}
 	if err := writeFiles(dir, e.Files); err != nil {
 		return err
 	}

@@ -75,6 +75,9 @@ func (p *parser) syntaxError(file string, text []byte, err error) {
 		at.Line = 1 + bytes.Count(text[:found[1]], []byte("\n"))
 		message += `; inside { } and [ ], write a variable in quotes: "${NAME}"`
 	}
+	if strings.Contains(message, "cannot start any token") {
+		message += "; indent with spaces instead of tabs, and quote values that start with a symbol"
+	}
 	if strings.Contains(message, "UTF-8") {
 		message += "; save the file as UTF-8"
 	}

@@ -82,11 +82,13 @@ type Manifest struct {
 	Problems Problems
 	// Incomplete means that entries may be missing because of Problems, so references cannot be checked.
 	Incomplete bool
+	// Empty means that no section has a value, not even an empty list.
+	Empty bool
 }
 
 // Read reads and decodes all files. It continues after a problem.
 func Read(o Options, sections []Section) *Manifest {
-	m := new(Manifest)
+	m := &Manifest{Empty: true}
 	p := &parser{problems: &m.Problems}
 	vars := newVariables(p, o)
 	documents := p.readAll(o)
@@ -129,11 +131,13 @@ func (m *Manifest) decode(d *decoder, root *yaml.Node, sections []Section) {
 			m.Incomplete = true
 		case isNull(value):
 		case sections[at].Single:
+			m.Empty = false
 			m.add(d, sections[at], value)
 		case value.Kind != yaml.SequenceNode:
 			d.wrongType(value, key.Value, "a list")
 			m.Incomplete = true
 		default:
+			m.Empty = false
 			for _, item := range value.Content {
 				m.add(d, sections[at], item)
 			}

@@ -49,7 +49,7 @@ func newVariables(p *parser, o Options) *variables {
 
 func (v *variables) read(file string, n *yaml.Node) map[string]variable {
 	if n.Kind != yaml.MappingNode && !isNull(n) {
-		v.fail(Position{file, n.Line}, "variables must be a mapping; write NAME: VALUE")
+		v.fail(Position{file, n.Line}, "variables must be a mapping, not %+.64q; write NAME: VALUE", n.Value)
 	}
 	found := map[string]variable{}
 	for key, value := range members(n) {

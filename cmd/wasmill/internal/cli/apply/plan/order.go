@@ -50,6 +50,13 @@ func (g *graph) visit(n *Node) {
 			g.visit(next)
 		}
 	}
+	if old, ok := n.Live.(resource.Predecessor); ok && old.Restricts() { // n.Live is set only after planning
+		for _, need := range n.Live.Needs() {
+			if next := g.find(need); next != nil {
+				g.visit(next)
+			}
+		}
+	}
 	if d, ok := n.Resource.(*resource.Derivation); ok { // it follows those that fill its source and tables
 		for _, upstream := range g.derivations {
 			if d.Reads(upstream.Resource.(*resource.Derivation).Output) {
@@ -141,15 +148,23 @@ func (p *Plan) prune(ctx context.Context) error {
 	return nil
 }
 
-// sortChanges moves the changes of ACLs, so that no moment of an apply permits more than its start or its end. Denials
-// are added before topics change, and removed last. The caller keeps its grants until the end.
+// sortChanges moves the changes of ACLs, so that access is narrowed before topics change and widened afterwards. A grant
+// that a new one may replace stays until that exists, and the caller keeps its grants until the end.
 func (p *Plan) sortChanges() {
 	const beforeTopics, resources, deletions, last = 1, 2, 3, 4
+	granted := map[string]bool{} // resource types with new grants
+	for _, c := range p.Changes {
+		if acl, ok := c.node.Resource.(*resource.ACL); ok && c.Action == Create && !acl.Denies() {
+			granted[acl.ResourceType] = true
+		}
+	}
 	phase := func(c *Change) int {
 		acl, isACL := c.node.Resource.(*resource.ACL)
 		switch {
 		case c.Action == Delete && isACL && (acl.Denies() || p.Cluster.Enforces("security") && p.Cluster.Binds(acl)):
 			return last
+		case c.Action == Delete && isACL && !granted[acl.ResourceType]:
+			return beforeTopics
 		case c.Action == Delete:
 			return deletions
 		case isACL && acl.Denies():

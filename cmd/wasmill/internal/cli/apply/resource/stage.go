@@ -234,6 +234,9 @@ func (stages Stages) export(ctx context.Context, e *Exporting, place abi.Place, 
 				s.SchemaVersion = position
 			}
 		}
+		if s.inlineSecret() != "" {
+			e.Notes = append(e.Notes, "the files contain a secret: "+s.inlineSecretWarning())
+		}
 		if policy, _ := place.Policy("", ""); s.OnError == string(policy) {
 			s.OnError = ""
 		}

@@ -2,11 +2,13 @@ package resource
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
+	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/transforms"
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/metadata"
 )
@@ -58,7 +60,9 @@ func (s *Stage) link(ctx context.Context, p *Planning, index int, output string)
 			p.Problem(s.tablePath(index), "topic %s cannot be a table; set its cleanup.policy to compact", table)
 		}
 	}
-	s.requirePermissions(p)
+	if s.requirePermissions(p); s.inlineSecret() != "" {
+		p.notef("%s", s.inlineSecretWarning())
+	}
 	subject, err := s.findSubject(ctx, p.Setup, output)
 	if subject != nil {
 		ref = Ref{KindSchema, subject.Name}
@@ -116,6 +120,37 @@ func (s Stage) compare(ctx context.Context, p *Planning, path string, live Stage
 			return err
 		}
 	}
+	from.Config, to.Config = live.displayConfig(), s.displayConfig()
 	p.compare(path, from, to)
+	if before, after := live.inlineSecret(), s.inlineSecret(); before != after && before != "" && after != "" {
+		p.Differences = append(p.Differences, fmt.Sprintf("%s.config.%s: (hidden) -> (hidden)", path, transforms.SecretKey(s.Module)))
+	}
 	return nil
+}
+
+// inlineSecret returns the secret of a built-in plugin, if the configuration has its value instead of a reference.
+func (s *Stage) inlineSecret() string {
+	key := transforms.SecretKey(s.Module)
+	if key == "" {
+		return ""
+	}
+	config, _ := generic(s.Config).(map[string]any)
+	value, _ := config[key].(string)
+	return value
+}
+
+func (s *Stage) inlineSecretWarning() string {
+	return fmt.Sprintf("the %q of a %s stage is in plain text; store it with 'wasmill secret set NAME' and write {$secret: NAME}",
+		transforms.SecretKey(s.Module), s.Module)
+}
+
+// displayConfig returns the configuration without an inline secret.
+func (s *Stage) displayConfig() json.RawMessage {
+	if s.inlineSecret() == "" {
+		return s.Config
+	}
+	config := generic(s.Config).(map[string]any)
+	config[transforms.SecretKey(s.Module)] = "(hidden)"
+	text, _ := json.Marshal(config) // it comes from generic
+	return text
 }

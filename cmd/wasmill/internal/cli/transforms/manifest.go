@@ -14,3 +14,6 @@ func ScalarJSON(n *yaml.Node) (json.RawMessage, error) {
 	}
 	return json.Marshal(v)
 }
+
+// SecretKey returns the configuration key in which a built-in plugin takes a secret, or "".
+func SecretKey(module string) string { return secretKeys[module] }
