@@ -29,6 +29,8 @@ func BenchmarkPlugins(b *testing.B) {
 		{"cast", "nothing", `{"fields":{"level":"string"}}`},
 		{"rekey", "one", `{"fields":["from"]}`},
 		{"enrich", "field", `{"by":"value.level","table":{"error":3},"field":"severity"}`},
+		{"lookup", "join", `{"table":"t","key":"value.level","into":"severity"}`},
+		{"lookup", "list", `{"table":"t","key":"value.level","missing":"drop"}`},
 		{"sample", "half", `{"percent":50}`},
 		{"dedupe", "value", `{"by":"value.message"}`},
 		{"convert", "csv", `{"to":"csv","columns":["level","from","message"]}`},
@@ -42,6 +44,7 @@ func BenchmarkPlugins(b *testing.B) {
 					records[i].Key, records[i].Value = []byte("key-1"), value
 				}
 				g := load(b, c.name, c.config)
+				g.SetTable("t", map[string]string{"error": `{"rank":3,"page":true,"team":"operations"}`})
 				b.SetBytes(int64(len(records) * size))
 				for b.Loop() {
 					g.Run(records...)

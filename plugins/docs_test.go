@@ -30,7 +30,9 @@ func TestDocumentedExamples(t *testing.T) {
 			}
 			for _, block := range blocks {
 				config, rest, _ := strings.Cut(block, "\n```\n")
-				becomes(t, load(t, name, config), documentedPairs(rest)...)
+				g := load(t, name, config)
+				g.SetTable("customers", map[string]string{"42": `{"name":"Ann","address":{"city":"Paris"}}`})
+				becomes(t, g, documentedPairs(rest)...)
 			}
 		})
 	}

@@ -36,12 +36,15 @@ var all = []Plugin{
 	{"cast", "converts fields to strings, numbers or booleans", `{"fields":{"id":"string","price":"number"}}`},
 	{"split", "makes one record of each array element or line", `{"field":"lines"}`},
 	{"rekey", "sets the key from fields of the value", `{"fields":["user.id"]}`},
-	{"enrich", "adds a field or a header from a table", `{"by":"value.land","table":{"fr":"Europe"},"field":"region"}`},
+	{"lookup", "joins or filters records by a compacted topic", `{"table":"customers","key":"value.customer_id","into":"customer"}`},
+	{"enrich", "adds a field or a header from a fixed table", `{"by":"value.land","table":{"fr":"Europe"},"field":"region"}`},
 	{"sample", "keeps a percentage of the records", `{"percent":10}`},
 	{"dedupe", "drops records with duplicate keys within a batch", `{"keep":"last"}`},
 	{"unique", "drops repeated records across batches (derivations only)", `{"by":"value.id","within":"24h"}`},
 	{"aggregate", "counts and sums per key and window (derivations only)", `{"size":"1m","fields":["amount"]}`},
 	{"convert", "converts between JSON and CSV", `{"to":"csv","columns":["id","user.mail"]}`},
+	{"unwrap", "takes rows out of Debezium and Kafka Connect envelopes", `{"deletes":"tombstone"}`},
+	{"pass", "changes nothing, for a stage that only converts schemas", `{}`},
 }
 
 // All lists the plugins.

@@ -52,7 +52,8 @@ var languages = map[string]language{
 	},
 	"c": {
 		map[string]string{"c/wasmill.h": "wasmill.h", "c/wasmill_json.h": "wasmill_json.h", "c/wasmill_test.h": "wasmill_test.h",
-			"c/wasmill_state.h": "wasmill_state.h", "c/wasmill_state_test.h": "wasmill_state_test.h"},
+			"c/wasmill_state.h": "wasmill_state.h", "c/wasmill_state_test.h": "wasmill_state_test.h",
+			"c/wasmill_table.h": "wasmill_table.h", "c/wasmill_table_test.h": "wasmill_table_test.h"},
 		"transform.c", "runs transform_test.c natively, and the cases in the module", "clang and lld (Debian: `apt install clang lld`)",
 	},
 	"rust": {
@@ -62,7 +63,8 @@ var languages = map[string]language{
 	"ts": {
 		map[string]string{
 			"assemblyscript/wasmill.ts": "assembly/wasmill.ts", "assemblyscript/json.ts": "assembly/json.ts", "assemblyscript/testing.js": "tests/testing.js",
-			"assemblyscript/state.ts": "assembly/state.ts", "assemblyscript/wasmill_v1.ts": "assembly/wasmill_v1.ts",
+			"assemblyscript/state.ts": "assembly/state.ts", "assemblyscript/table.ts": "assembly/table.ts",
+			"assemblyscript/wasmill_v1.ts": "assembly/wasmill_v1.ts",
 		},
 		"assembly/index.ts", "runs tests/transform.test.js in Node.js, and the cases in the module", "Node.js 20 or newer with npm, which installs the AssemblyScript compiler",
 	},

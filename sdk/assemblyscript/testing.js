@@ -24,8 +24,9 @@ const bytesOf = (part) => (typeof part === "string" ? utf8.encode(part) : part);
 
 /**
  * Starts a module with a configuration. What the broker offers besides is in options: topic ("test"), partition (0), place
- * ("write", "view" or "derivation"), now (0, in milliseconds since 1970), seed (1, of the random numbers) and principal
- * ("", the producer; only write pipelines can read it).
+ * ("write", "view" or "derivation"), now (0, in milliseconds since 1970), seed (1, of the random numbers), principal
+ * ("", the producer; only write pipelines can read it) and tables (lookup tables, such as { users: { ann: "Paris" } }; a row
+ * that is neither a string nor bytes is passed as JSON).
  */
 export async function load(file, config = {}, options = {}) {
   const transform = new Transform(config, options);
@@ -44,7 +45,7 @@ class Transform {
   store = { time: -(2n ** 63n), values: new Map(), timers: new Map() };
 
   constructor(config, options) {
-    Object.assign(this, { topic: "test", partition: 0, place: "write", now: 0, seed: 1, principal: "", config }, options);
+    Object.assign(this, { topic: "test", partition: 0, place: "write", now: 0, seed: 1, principal: "", tables: {}, config }, options);
   }
 
   /** Takes records { key, value, headers, timestamp, offset } through the transform: what became of each, in their order. */
@@ -172,6 +173,16 @@ class Transform {
       },
       principal: (to, room) => {
         const bytes = utf8.encode(this.started && this.place === "write" ? this.principal : "");
+        if (bytes.length <= room) this.read(to, bytes.length).set(bytes);
+        return bytes.length;
+      },
+      table_get: (table, tableLength, keyAt, keyLength, to, room) => {
+        if (!this.started) throw new Error("tables are available only while a record or a timer is processed");
+        const [name, key] = [text(this.read(table, tableLength)), text(this.read(keyAt, keyLength))];
+        if (!Object.hasOwn(this.tables, name)) throw new Error(`there is no table "${name}"; use the option tables`);
+        const row = Object.hasOwn(this.tables[name], key) ? this.tables[name][key] : null;
+        if (row == null) return -1;
+        const bytes = bytesOf(typeof row === "string" || row instanceof Uint8Array ? row : JSON.stringify(row));
         if (bytes.length <= room) this.read(to, bytes.length).set(bytes);
         return bytes.length;
       },

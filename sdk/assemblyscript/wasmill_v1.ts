@@ -1,4 +1,4 @@
-// The broker's state functions. The compiler takes the name of this file for the module that they are imported from.
+// The broker's state and table functions. The compiler takes this file's name for the module that they are imported from.
 
 export declare function state_get(key: usize, keyLen: u32, buf: usize, cap: u32): i32;
 export declare function state_put(key: usize, keyLen: u32, value: usize, valueLen: u32, ttl: i64): void;
@@ -7,3 +7,4 @@ export declare function state_range(from: usize, fromLen: u32, to: usize, toLen:
 export declare function state_time(): i64;
 export declare function timer_set(key: usize, keyLen: u32, at: i64): void;
 export declare function timer_delete(key: usize, keyLen: u32, at: i64): void;
+export declare function table_get(table: usize, tableLen: u32, key: usize, keyLen: u32, buf: usize, cap: u32): i32;

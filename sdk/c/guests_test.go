@@ -65,6 +65,10 @@ func TestState(t *testing.T) {
 	conformance.State(t, "../spec/state-vectors.json", guest(t, "examples/state/state.wasm"), guest(t, "conformance/mirror.wasm"))
 }
 
+func TestTable(t *testing.T) {
+	conformance.Table(t, guest(t, "examples/table/table.wasm"), guest(t, "examples/state/state.wasm"))
+}
+
 func TestPrincipal(t *testing.T) {
 	conformance.Principal(t, guest(t, "examples/principal/principal.wasm"), guest(t, "examples/router/router.wasm"))
 }

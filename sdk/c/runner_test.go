@@ -26,15 +26,7 @@ int main(int count, char **steps) {
 }`
 
 func TestStateInTheNativeRunner(t *testing.T) {
-	if _, err := exec.LookPath("cc"); err != nil {
-		t.Skip("needs a C compiler")
-	}
-	program := filepath.Join(t.TempDir(), "driver")
-	cc := exec.CommandContext(t.Context(), "cc", "-I.", "-o", program, "examples/state/state.c", "-xc", "-")
-	cc.Stdin = strings.NewReader(stateDriver)
-	if out, err := cc.CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, out)
-	}
+	program := nativeProgram(t, "state", stateDriver)
 	conformance.StateRunner(t, "../spec/state-vectors.json", false, func(steps []string) []string {
 		out, err := exec.CommandContext(t.Context(), program, steps...).Output()
 		if err != nil {
@@ -42,4 +34,44 @@ func TestStateInTheNativeRunner(t *testing.T) {
 		}
 		return strings.Split(strings.TrimSuffix(string(out), "\n"), "\n")
 	})
+}
+
+const tableDriver = `
+#include "wasmill_table_test.h"
+
+static char large[5000];
+
+int main(void) {
+    for (uint32_t i = 0; i < sizeof large - 1; i++) large[i] = 'x';
+    wmt_set_row("users", "ann", "Paris");
+    wmt_set_row("users", "bob", large);
+    wmt_set_row("other", "eve", "Rome");
+    wmt_check(wmt_start("{\"table\":\"users\"}"));
+    wmt_check(wmt_run("ann", "v") == WMT_CHANGED && wm_equal(wmt_output(0).value, wm_str("Paris")));
+    wmt_check(wmt_run("bob", "v") == WMT_CHANGED && wm_equal(wmt_output(0).value, wm_str(large)));
+    wmt_check(wmt_run("eve", "v") == WMT_DROPPED);
+    wmt_set_row("users", "ann", NULL);
+    wmt_check(wmt_run("ann", "v") == WMT_DROPPED);
+    return wmt_failures();
+}`
+
+func TestTablesInTheNativeRunner(t *testing.T) {
+	if out, err := exec.CommandContext(t.Context(), nativeProgram(t, "table", tableDriver)).CombinedOutput(); err != nil {
+		t.Errorf("%v\n%s", err, out)
+	}
+}
+
+// nativeProgram compiles an example with the source of a test.
+func nativeProgram(t *testing.T, example, driver string) string {
+	t.Helper()
+	if _, err := exec.LookPath("cc"); err != nil {
+		t.Skip("needs a C compiler")
+	}
+	program := filepath.Join(t.TempDir(), "driver")
+	cc := exec.CommandContext(t.Context(), "cc", "-I.", "-o", program, filepath.Join("examples", example, example+".c"), "-xc", "-")
+	cc.Stdin = strings.NewReader(driver)
+	if out, err := cc.CombinedOutput(); err != nil {
+		t.Fatalf("%v\n%s", err, out)
+	}
+	return program
 }

@@ -8,7 +8,6 @@ import (
 	"github.com/wasmill/wasmill/core/record"
 	"github.com/wasmill/wasmill/wasm/abi"
 	"github.com/wasmill/wasmill/wasm/pipeline"
-	"github.com/wasmill/wasmill/wasm/validate"
 )
 
 // Principal tests an SDK's accessor. The module user replaces each key with the principal and rejects anonymous
@@ -35,9 +34,5 @@ func Principal(t *testing.T, user, other []byte) {
 }
 
 func importsPrincipal(t *testing.T, wasm []byte) bool {
-	_, info, err := validate.Check(wasm, validate.DefaultLimits())
-	if err != nil {
-		t.Fatal(err)
-	}
-	return slices.Contains(info.Imports, abi.ImportModule+"."+abi.ImportPrincipal)
+	return slices.Contains(importsOf(t, wasm), abi.ImportModule+"."+abi.ImportPrincipal)
 }

@@ -30,6 +30,7 @@ type Guest struct {
 	pipeline  *pipeline.Pipeline
 	principal string
 	state     *pipeline.State // nil in a write pipeline
+	tables    *tables
 }
 
 // Load makes a module the stage of a pipeline; the error is why the broker or the module
@@ -51,18 +52,25 @@ func Load(t testing.TB, wasm []byte, config string) (*Guest, error) {
 // LoadInto is Load with an engine that outlives the test: it compiles a module once for all of them.
 func LoadInto(t testing.TB, e *engine.Engine, wasm []byte, config string) (*Guest, error) {
 	t.Helper()
+	return loadAt(t, e, abi.PlaceWrite, wasm, config)
+}
+
+func loadAt(t testing.TB, e *engine.Engine, place abi.Place, wasm []byte, config string) (*Guest, error) {
 	sum := sha256.Sum256(wasm)
-	p, err := pipeline.Compile(context.Background(), e, source(wasm), pipeline.Spec{
-		Name:   Topic,
-		Topic:  Topic,
-		Place:  abi.PlaceWrite,
-		Stages: []pipeline.StageSpec{{Module: "guest", Version: 1, Hash: hex.EncodeToString(sum[:]), Config: json.RawMessage(config)}},
-	})
-	if err != nil {
+	stage := pipeline.StageSpec{Module: "guest", Version: 1, Hash: hex.EncodeToString(sum[:]), Config: json.RawMessage(config)}
+	g := &Guest{t: t, tables: &tables{rows: map[string]map[string]string{}}}
+	var settings struct{ Table string }
+	if json.Unmarshal(stage.Config, &settings) == nil && settings.Table != "" {
+		stage.Tables = []string{settings.Table}
+		stage.OpenTables = func(context.Context) (pipeline.TableReader, error) { return g.tables, nil }
+	}
+	spec := pipeline.Spec{Name: Topic, Topic: Topic, Place: place, Stages: []pipeline.StageSpec{stage}}
+	var err error
+	if g.pipeline, err = pipeline.Compile(context.Background(), e, source(wasm), spec); err != nil {
 		return nil, err
 	}
-	t.Cleanup(p.Close)
-	return &Guest{t: t, pipeline: p}, nil
+	t.Cleanup(g.pipeline.Close)
+	return g, nil
 }
 
 // Run takes records through the guest.

@@ -2,8 +2,6 @@ package conformance
 
 import (
 	"context"
-	"crypto/sha256"
-	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"math"
@@ -22,17 +20,12 @@ import (
 // LoadStateful makes a module the stage of a derivation. Its runs share a temporary store.
 func LoadStateful(t testing.TB, e *engine.Engine, wasm []byte, config string) (*Guest, error) {
 	t.Helper()
-	sum := sha256.Sum256(wasm)
-	p, err := pipeline.Compile(context.Background(), e, source(wasm), pipeline.Spec{
-		Name: Topic, Topic: Topic, Place: abi.PlaceDerivation,
-		Stages: []pipeline.StageSpec{{Module: "guest", Version: 1, Hash: hex.EncodeToString(sum[:]), Config: json.RawMessage(config)}},
-	})
+	g, err := loadAt(t, e, abi.PlaceDerivation, wasm, config)
 	if err != nil {
 		return nil, err
 	}
-	t.Cleanup(p.Close)
-	s := &pipeline.State{Table: state.NewTable(nil, state.Usage{}), Begin: math.MinInt64, End: math.MaxInt64}
-	return &Guest{t: t, pipeline: p, state: s}, nil
+	g.state = &pipeline.State{Table: state.NewTable(nil, state.Usage{}), Begin: math.MinInt64, End: math.MaxInt64}
+	return g, nil
 }
 
 type stateVector struct {

@@ -14,6 +14,7 @@ type Host struct {
 	Config    func(key string) (value string, ok bool)
 	Principal func() string
 	State     func() HostState // without a store, the state functions panic
+	Table     func(table string, key []byte) (row []byte, found bool)
 }
 
 // calling is the host of the instance that is being called: Log, Now and the others are
@@ -118,4 +119,16 @@ func hostPrincipal(buf []byte) int {
 		copy(buf, principal)
 	}
 	return len(principal)
+}
+
+func hostTableGet(table string, key, buf []byte) int32 {
+	if calling.host.Table == nil {
+		return -1
+	}
+	row, found := calling.host.Table(table, key)
+	if !found {
+		return -1
+	}
+	copy(buf, row)
+	return int32(len(row))
 }

@@ -195,6 +195,31 @@ func TestPrincipal(t *testing.T) {
 	}
 }
 
+func TestTable(t *testing.T) {
+	conformance.Table(t, example(t, "table"), example(t, "state"))
+	if got := evaluate(evaluator(t, `{}`), `wasmill.table.get("users", "k")`, "1"); !strings.Contains(got, "literally") {
+		t.Errorf("a call that is not in the script's text: %s", got)
+	}
+}
+
+func TestTableKeys(t *testing.T) {
+	g, err := conformance.Load(t, module(t, `export function transform(record, out) {
+		out.keepValue([wasmill.table.get("users", record.json().id)]);
+	}`), `{"table":"users"}`)
+	if err != nil {
+		t.Fatal(err)
+	}
+	g.SetTable("users", map[string]string{"1234567890123456789": "é", `{"a":1}`: "object", "": "empty", "null": "wrong"})
+	for value, want := range map[string]string{
+		`{"id":1234567890123456789}`: `["é"]`, `{"id":{"a": 1}}`: `["object"]`, `{"id":""}`: `["empty"]`,
+		`{"id":null}`: `[null]`, `{}`: `[null]`,
+	} {
+		if got := g.Run(record.Record{Value: []byte(value)}); len(got.Own) != 1 || string(got.Own[0].Value) != want {
+			t.Errorf("%s: got %+v, want %s", value, got.Verdicts, want)
+		}
+	}
+}
+
 // BenchmarkRewrite parses, changes and writes a typical event, in batches of 100.
 func BenchmarkRewrite(b *testing.B) {
 	g, err := conformance.Load(b, module(b, `export function transform(record, out) {

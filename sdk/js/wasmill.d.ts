@@ -68,6 +68,15 @@ declare namespace wasmill {
     deleteTimer(key: Data, at: number): void;
   };
 
+  /**
+   * The lookup tables of the stage. The script must contain the text `wasmill.table`. The result is null if the row is
+   * missing or deleted, or if the key is null or undefined. A row with a registered schema is returned as JSON text.
+   */
+  const table: {
+    get(table: string, key: Data | undefined): string | null;
+    getBytes(table: string, key: Data | undefined): Uint8Array | null;
+  };
+
   function metricAdd(name: string, delta: number): void;
 
   /** Returns the authenticated producer. Returns null without authentication and outside write pipelines. */

@@ -49,6 +49,7 @@ func TestLanguages(t *testing.T) {
 			t.Run("state", func(t *testing.T) {
 				conformance.State(t, "../spec/state-vectors.json", guest(t, "state"), guest(t, "mirror"))
 			})
+			t.Run("table", func(t *testing.T) { conformance.Table(t, guest(t, "table"), guest(t, "state")) })
 			conformance.Examples(t, guest)
 		})
 	}

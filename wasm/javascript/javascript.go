@@ -54,8 +54,10 @@ func Module(file string, script []byte) ([]byte, error) {
 	text := append(append([]byte(file), 0), script...)
 	b := append(make([]byte, 0, len(core)+len(text)+64), core[:p.imports]...)
 	imports := core[p.importsBody:p.importsEnd]
-	if !bytes.Contains(script, []byte(principalAccessor)) {
-		imports = bytes.Replace(imports, principalImport, unusedImport, 1)
+	for _, i := range optionalImports {
+		if !bytes.Contains(script, []byte(i.accessor)) {
+			imports = bytes.Replace(imports, i.name, i.unused, 1)
+		}
 	}
 	b = append(section(b, module.SectionImport, imports), core[p.importsEnd:p.code]...)
 	b = section(b, module.SectionDataCount, module.AppendU32(nil, p.segments+1))
@@ -75,14 +77,15 @@ func Module(file string, script []byte) ([]byte, error) {
 	return append(b, core[p.dataEnd:]...), nil
 }
 
-// Only scripts that contain principalAccessor import the principal: older brokers and stages without that capability
-// refuse the import. Other scripts get an import of the same type in its place, which core.c never calls.
-const principalAccessor = "wasmill.principal"
-
-var (
-	principalImport = importName("wasmill_v1", "principal")
-	unusedImport    = importName("wasi_snapshot_preview1", "args_sizes_get")
-)
+// optionalImports are kept only for scripts that contain their accessor: older brokers and stages without the capability
+// refuse them. Other scripts get an unused import of the same type in their place, which core.c never calls.
+var optionalImports = []struct {
+	accessor     string
+	name, unused []byte
+}{
+	{"wasmill.principal", importName("wasmill_v1", "principal"), importName("wasi_snapshot_preview1", "args_sizes_get")},
+	{"wasmill.table", importName("wasmill_v1", "table_get"), importName("wasi_snapshot_preview1", "path_readlink")},
+}
 
 func importName(from, name string) []byte {
 	b := append(module.AppendU32(nil, uint32(len(from))), from...)

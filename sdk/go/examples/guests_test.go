@@ -84,7 +84,11 @@ func TestState(t *testing.T) {
 	conformance.State(t, "../../spec/state-vectors.json", guest(t, "state"), guest(t, "principal"))
 }
 
-func TestPrincipal(t *testing.T) { conformance.Principal(t, guest(t, "principal"), guest(t, "router")) }
+func TestPrincipalAndTable(t *testing.T) {
+	principal, table := guest(t, "principal"), guest(t, "table")
+	conformance.Principal(t, principal, table)
+	conformance.Table(t, table, principal)
+}
 
 // TestGuestsTakeManyLargeBatches lets the garbage collector of a Go guest run between and during calls.
 func TestGuestsTakeManyLargeBatches(t *testing.T) {

@@ -96,11 +96,13 @@ type Runner struct {
 	logs     []string
 	store    store
 	state    wasmill.HostState // store, during a stateful call
+	tables   map[string]map[string]string
 }
 
 // Start is New for tests of refused configurations: it returns the error of Init.
 func Start(t testing.TB, transform wasmill.Transform, options ...Option) (*Runner, error) {
 	r := &Runner{t: t, config: "{}", call: call{topic: "test"}, metrics: map[string]int64{}, store: newStore()}
+	r.tables = map[string]map[string]string{}
 	for _, o := range options {
 		o(r)
 	}
@@ -112,6 +114,7 @@ func Start(t testing.TB, transform wasmill.Transform, options ...Option) (*Runne
 		Config:    r.lookup,
 		Principal: r.principal,
 		State:     func() wasmill.HostState { return r.state },
+		Table:     r.row,
 	})
 	err := r.instance.Init([]byte(r.config))
 	r.started = true

@@ -44,6 +44,7 @@ mod host;
 pub mod json;
 mod output;
 pub mod state;
+pub mod table;
 #[cfg(not(target_arch = "wasm32"))]
 pub mod testing;
 

@@ -118,6 +118,8 @@ pub struct Broker {
     pub logs: Vec<(Level, String)>,
     pub metrics: BTreeMap<String, i64>,
     pub store: Store,
+    /// The rows of each lookup table, by key.
+    pub tables: BTreeMap<String, BTreeMap<Bytes, Bytes>>,
 }
 
 /// The state of a stage in a test.
@@ -136,6 +138,12 @@ std::thread_local! {
 }
 
 impl Broker {
+    /// Creates or replaces a lookup table with rows, each a key and a value.
+    pub fn set_table(&mut self, name: &str, rows: impl IntoIterator<Item = (impl AsRef<[u8]>, impl AsRef<[u8]>)>) {
+        let rows = rows.into_iter().map(|(key, value)| (key.as_ref().to_owned(), value.as_ref().to_owned()));
+        self.tables.insert(name.into(), rows.collect());
+    }
+
     /// Lets the functions of `host` reach this broker while f runs.
     fn during<R>(&mut self, f: impl FnOnce() -> R) -> R {
         BROKER.with(|b| core::mem::swap(&mut *b.borrow_mut(), self));
@@ -411,5 +419,22 @@ pub(crate) mod store {
 
     pub fn delete_timer(key: &[u8], at: i64) {
         with(|s, _| s.timers.remove(&(at, key.into())));
+    }
+}
+
+/// The function of `table`, on the tables of `BROKER`.
+pub(crate) mod tables {
+    use super::*;
+
+    pub fn get(table: &str, key: &[u8], row: &mut Bytes) -> Option<usize> {
+        BROKER.with(|b| {
+            let broker = b.borrow();
+            let rows = broker.tables.get(table).unwrap_or_else(|| panic!("there is no table {table:?}; use Broker::set_table"));
+            let found = rows.get(key)?;
+            if found.len() <= row.capacity() {
+                row.extend_from_slice(found);
+            }
+            Some(found.len())
+        })
     }
 }

@@ -63,7 +63,8 @@ section() { # section TITLE FILE
     echo "toolchain $("$clang" --version | head -n 1)"
     echo "quickjs $crate $version"
     echo "npm $corejs $esbuild"
-    for file in build.sh quickjs.sed *.c *.h web.js ../../../sdk/c/wasmill.h ../../../sdk/c/wasmill_state.h core.wasm core-state.wasm LICENSES; do
+    for file in build.sh quickjs.sed *.c *.h web.js ../../../sdk/c/wasmill.h ../../../sdk/c/wasmill_state.h \
+        ../../../sdk/c/wasmill_table.h core.wasm core-state.wasm LICENSES; do
         echo "sha256 $(sha256sum "$file" | cut -d' ' -f1) $file"
     done
 } >core.lock

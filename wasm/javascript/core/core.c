@@ -425,6 +425,8 @@ static const JSCFunctionListEntry console_members[] = {
     JS_CFUNC_MAGIC_DEF("error", 0, say, WM_ERROR),
 };
 
+#include "table.h"
+
 #ifdef STATE
 #include "state.h"
 #else
@@ -440,6 +442,7 @@ static const JSCFunctionListEntry wasmill_members[] = {
 #else
     JS_CGETSET_DEF("state", no_state, NULL),
 #endif
+    JS_OBJECT_DEF("table", table_members, sizeof table_members / sizeof table_members[0], JS_PROP_CONFIGURABLE),
     JS_CFUNC_DEF("metricAdd", 2, metric_add),
     JS_CFUNC_DEF("principal", 0, principal),
 };

@@ -48,7 +48,7 @@ type Field struct {
 var pathSettings = map[string][]string{
 	"redact": {"remove", "mask", "hash"}, "pii": {"fields"}, "project": {"fields"}, "rename": {"fields"},
 	"cast": {"fields"}, "split": {"field"}, "rekey": {"fields"}, "enrich": {"by"}, "sample": {"by"}, "dedupe": {"by"},
-	"unique": {"by"}, "aggregate": {"by", "fields"}, "convert": {"columns"},
+	"unique": {"by"}, "aggregate": {"by", "fields"}, "convert": {"columns"}, "lookup": {"key"},
 }
 
 // Fields returns the fields of the value that a plugin reads with a configuration, except those in conditions and
@@ -59,15 +59,16 @@ func Fields(name string, config []byte) (all []Field) {
 		return nil
 	}
 	for _, setting := range pathSettings[name] {
-		for _, text := range texts(settings[setting], name == "project") {
-			if setting == "by" && (text == "key" || text == "value") {
+		rooted := setting == "by" || name == "lookup" // it can also name the key, the whole value or a header
+		for _, text := range texts(settings[setting], name == "project" || name == "lookup") {
+			if rooted && namesRecordPart(text) {
 				continue
 			}
 			path, err := schema.ParsePath(text)
 			if err != nil {
 				continue
 			}
-			if setting == "by" && len(path.Readings) == 2 && path.Readings[0][0] == "value" { // the root is mandatory
+			if rooted && len(path.Readings) == 2 && path.Readings[0][0] == "value" { // the root is mandatory
 				path.Readings[0] = path.Readings[0][1:]
 				path.Readings = slices.CompactFunc(path.Readings, slices.Equal)
 			}
@@ -75,6 +76,17 @@ func Fields(name string, config []byte) (all []Field) {
 		}
 	}
 	return all
+}
+
+func namesRecordPart(text string) bool {
+	return text == "key" || text == "value" || strings.HasPrefix(text, "headers.") || strings.HasPrefix(text, "headers[")
+}
+
+// IgnoresValues reports whether a lookup, with a configuration, gets values only to recognize tombstones.
+func IgnoresValues(name string, config []byte) bool {
+	var settings map[string]any
+	return name == "lookup" && json.Unmarshal(config, &settings) == nil && len(Fields(name, config)) == 0 &&
+		settings["key"] != "value" && settings["into"] == nil && settings["fields"] == nil
 }
 
 // texts returns a string, the strings of a list, or the keys or values of an object.

@@ -46,6 +46,9 @@ func TestFields(t *testing.T) {
 		{"aggregate", `{"by":"value.a","fields":["n"]}`, "by[[a]] fields[[n]] "},
 		{"dedupe", `{"by":"key"}`, ""},
 		{"convert", `{"to":"json","columns":["a"]}`, ""},
+		{"lookup", `{"table":"t","key":"value.a.b","into":"c","fields":["d"]}`, "key[[a b]] "},
+		{"lookup", `{"table":"t","key":{"id":"value.a","tenant":"value.b"}}`, "key[[a]] key[[b]] "},
+		{"lookup", `{"table":"t","key":"headers.a"}`, ""},
 		{"", `{"mask":["a"]}`, ""},
 	} {
 		got := ""
@@ -55,5 +58,19 @@ func TestFields(t *testing.T) {
 		if got != c.want {
 			t.Errorf("%s %s: got %q, want %q", c.name, c.config, got, c.want)
 		}
+	}
+}
+
+func TestLookupIgnoresValuesOnlyAsAListOfKeysOrHeaders(t *testing.T) {
+	for config, want := range map[string]bool{
+		`{"missing":"drop"}`: true, `{"key":"headers['a']"}`: true,
+		`{"key":"value"}`: false, `{"key":"value.a"}`: false, `{"into":"a"}`: false, `{"fields":["a"]}`: false,
+	} {
+		if got := IgnoresValues("lookup", []byte(config)); got != want {
+			t.Errorf("%s: got %t", config, got)
+		}
+	}
+	if paths := Redacted("lookup", []byte(`{"key":"value.a"}`)); len(paths) > 0 {
+		t.Errorf("lookup hides %v", paths)
 	}
 }

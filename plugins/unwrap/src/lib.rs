@@ -1,0 +1,129 @@
+//! Takes the row out of a Debezium change event, or the payload out of the JSON envelope of Kafka Connect.
+
+use json::{binary_reason, is_framed, kind, members, text, Invalid, Kind, OnInvalid, Settings, CODE_NOT_JSON};
+use wasmill::{Emission, Output, Part, Record, Transform};
+
+/// The rejection code for a JSON object that yields no record.
+const CODE_NO_ROW: u16 = 2;
+
+struct Unwrap {
+    debezium: bool,
+    keep_deletes: bool,
+    keys: bool,
+    on_invalid: OnInvalid,
+}
+
+/// The members of an object that the envelopes use.
+#[derive(Default)]
+struct Envelope<'a> {
+    members: usize,
+    has_schema: bool,
+    payload: Option<&'a [u8]>,
+    op: Option<&'a [u8]>,
+    after: Option<&'a [u8]>,
+}
+
+enum Fault {
+    NotAnObject(Invalid),
+    NoRow(&'static str),
+}
+
+impl<'a> Envelope<'a> {
+    fn read(object: &'a [u8]) -> Result<Self, Fault> {
+        let mut e = Envelope::default();
+        members(object, |m| {
+            e.members += 1;
+            match &*text(&object[m.key]) {
+                b"schema" => e.has_schema = true,
+                b"payload" => e.payload = Some(&object[m.value]),
+                b"op" => e.op = Some(&object[m.value]),
+                b"after" => e.after = Some(&object[m.value]),
+                _ => (),
+            }
+        })
+        .map_err(Fault::NotAnObject)?;
+        Ok(e)
+    }
+
+    /// The payload, if the object has exactly the two members that Connect's JsonConverter writes.
+    fn connect_payload(&self) -> Option<&'a [u8]> {
+        self.payload.filter(|_| self.has_schema && self.members == 2)
+    }
+
+    /// The row after a change; `None` for a delete.
+    fn row(&self, has_key: bool, keep_deletes: bool) -> Result<Option<&'a [u8]>, Fault> {
+        match (self.op.map(text).as_deref(), self.after.filter(|row| kind(row) == Kind::Object)) {
+            (Some(b"c" | b"r" | b"u"), Some(row)) => Ok(Some(row)),
+            (Some(b"c" | b"r" | b"u"), None) => Err(Fault::NoRow(r#"the event's "after" is not an object"#)),
+            (Some(b"d"), _) if has_key || !keep_deletes => Ok(None),
+            (Some(b"d"), _) => Err(Fault::NoRow(r#"the delete has no key for a tombstone; set "deletes" to "drop""#)),
+            (Some(b"t"), _) => Err(Fault::NoRow("the event truncates the table, which no record can express")),
+            _ => Err(Fault::NoRow(r#"the value is not a Debezium change event: its "op" is not c, r, u or d"#)),
+        }
+    }
+}
+
+fn non_null(value: &[u8]) -> Option<&[u8]> {
+    Some(value).filter(|value| kind(value) != Kind::Null)
+}
+
+impl Transform for Unwrap {
+    const FIELDS: u32 = wasmill::KEY | wasmill::VALUE;
+
+    fn new(config: &str) -> Result<Self, String> {
+        let mut s = Settings::new(config)?;
+        let unwrap = Unwrap {
+            debezium: s.choice("envelope", &[("debezium", true), ("connect", false)])?,
+            keep_deletes: s.choice("deletes", &[("tombstone", true), ("drop", false)])?,
+            keys: s.bool("keys")?.unwrap_or(false),
+            on_invalid: OnInvalid::new(&mut s)?,
+        };
+        s.finish()?;
+        Ok(unwrap)
+    }
+
+    fn record(&mut self, r: &Record, out: &mut Output) {
+        let new = match r.value() {
+            None => Ok(None),
+            // Whatever on_invalid says: the stage lacks decode=true, so every record would be dropped or stay wrapped.
+            Some(value) if is_framed(value) => return out.reject(CODE_NOT_JSON, &binary_reason("the value", value)),
+            Some(value) => self.content(value, r.key().is_some()),
+        };
+        match new {
+            Err(Fault::NotAnObject(Invalid(at))) => self.on_invalid.refuse(
+                CODE_NOT_JSON,
+                &format!("the value is not a valid JSON object at byte {at}"),
+                out,
+            ),
+            Err(Fault::NoRow(why)) => self.on_invalid.refuse(CODE_NO_ROW, why, out),
+            Ok(None) if !self.keep_deletes => (),
+            Ok(value) => match self.key(r) {
+                Part::Inherit if r.value().is_none() => out.keep(),
+                key => out.emit(&Emission { key, value: value.into(), ..Default::default() }),
+            },
+        }
+    }
+}
+
+impl Unwrap {
+    /// The new value; `None` for a delete.
+    fn content<'a>(&self, value: &'a [u8], has_key: bool) -> Result<Option<&'a [u8]>, Fault> {
+        let outer = Envelope::read(value)?;
+        let event = match outer.connect_payload().map(non_null) {
+            Some(Some(payload)) if self.debezium && kind(payload) == Kind::Object => Envelope::read(payload)?,
+            Some(Some(_)) if self.debezium => Envelope::default(),
+            Some(payload) => return Ok(payload),
+            None if self.debezium => outer,
+            None => return Err(Fault::NoRow(r#"the value is not an object of "schema" and "payload""#)),
+        };
+        event.row(has_key, self.keep_deletes)
+    }
+
+    /// The new key. A key without Connect's envelope is unchanged.
+    fn key<'a>(&self, r: &Record<'a>) -> Part<'a> {
+        let payload = r.key().filter(|_| self.keys).and_then(|key| Envelope::read(key).ok()?.connect_payload());
+        payload.map_or(Part::Inherit, |payload| non_null(payload).into())
+    }
+}
+
+wasmill::transform!(Unwrap);
