@@ -283,6 +283,28 @@ pipelines: [{topic: ci-a, stages: [{module: ci-redact, config: {mask: [a]}}]}]`
 	ci.want(0, "", "export --partial "+dir, "not exported: topics")
 }
 
+func TestApplyKnowsTheTablesOfStages(t *testing.T) {
+	t.Parallel()
+	s := newSession(t, "off")
+	const line = "apply --no-trial --allow-data-loss -f -"
+	const topics = "topics: [{name: in}, {name: rows, config: {cleanup.policy: compact}}]"
+	const stages = `modules:
+  - {builtin: lookup}
+  - {name: own, script: "export function transform(record, out) { out.keep(); }"}
+views:
+  - {name: joined, topic: in, stages: [{module: lookup, config: {table: rows, into: row}}]}
+  - {name: unrelated, topic: in, stages: [{module: own, config: {table: not a topic}}]}
+`
+	s.want(2, stages+"topics: [{name: in}]", line, ":5: stage 0 needs topic rows")
+	s.want(2, stages+"topics: [{name: in}, {name: rows}]", line, ":5: topic rows cannot be a table")
+	s.want(0, stages+topics, line)
+	s.want(0, stages+topics, "diff -f -")
+	s.want(2, stages+"topics: [{name: in}]", line+" --prune", "--prune would delete it")
+	s.want(2, "topics: [{name: rows}]", line, "must stay compacted")
+	dir, _ := s.export()
+	s.want(0, "", "diff --prune -f "+dir)
+}
+
 func TestManifestTestsNeedNoCluster(t *testing.T) {
 	// A temporary broker that inherited these would not start, or would join a cluster.
 	t.Setenv("WASMILL_CONFIG", filepath.Join(t.TempDir(), "absent.yaml"))

@@ -4,13 +4,10 @@ package plan
 import (
 	"context"
 	"fmt"
-	"maps"
-	"slices"
 
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/apply/manifest"
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/apply/resource"
 	"github.com/wasmill/wasmill/core/api"
-	"github.com/wasmill/wasmill/plugins"
 )
 
 // Action is what a change does.
@@ -183,26 +180,6 @@ func (p *Plan) checkNeeds(ctx context.Context, n *Node) error {
 		n.Broken = n.Broken || r == nil || p.nodes[ref] != nil && p.nodes[ref].Broken
 	}
 	return nil
-}
-
-// Missing describes a resource that a reference does not find, and the remedy.
-func (p *Plan) Missing(ctx context.Context, ref resource.Ref) string {
-	all, _ := p.All(ctx, ref.Kind) // only the hint depends on it
-	where := "which is not declared"
-	if !p.Cluster.Temporary {
-		where += " and not in the cluster"
-	}
-	switch similar := manifest.Suggest(ref.Name, slices.Sorted(maps.Keys(all))); {
-	case ref.Kind == resource.KindSecret:
-		return fmt.Sprintf("%s, which does not exist; create it with 'wasmill secret set %s'", ref, ref.Name)
-	case all[ref.Name] != nil:
-		return fmt.Sprintf("%s, which is not declared, so --prune would delete it; declare it", ref)
-	case ref.Kind == resource.KindModule && slices.Contains(plugins.Names(), ref.Name):
-		return fmt.Sprintf("%s, %s; add '- builtin: %s' to modules", ref, where, ref.Name)
-	case similar != "":
-		return fmt.Sprintf("%s, %s%s", ref, where, similar)
-	}
-	return fmt.Sprintf("%s, %s; add it to %s", ref, where, resource.KindOf(ref).Section.Name)
 }
 
 // Execute carries out the changes in order, and calls done after each. It stops at the first failure.

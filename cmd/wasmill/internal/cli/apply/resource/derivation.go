@@ -79,7 +79,9 @@ func (d *Derivation) Restricts() bool {
 
 // Reads reports whether a topic is the source or a table of the derivation.
 func (d *Derivation) Reads(topic string) bool {
-	return d.Topic == topic || slices.ContainsFunc(d.Stages, func(s Stage) bool { return slices.Contains(s.Tables, topic) })
+	return d.Topic == topic || slices.ContainsFunc(d.Stages, func(s Stage) bool {
+		return slices.Contains(s.Tables, topic) || slices.Contains(configuredTables(s.Config), topic)
+	})
 }
 
 // Plan implements Resource.

@@ -12,6 +12,7 @@ import (
 
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/apply/manifest"
 	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/plugins"
 )
 
 // Setup is the resources of a cluster as they will be after an apply.
@@ -60,6 +61,26 @@ func (s *Setup) All(ctx context.Context, kind string) (map[string]Resource, erro
 		}
 	}
 	return all, nil
+}
+
+// Missing describes a resource that a reference does not find, and the remedy.
+func (s *Setup) Missing(ctx context.Context, ref Ref) string {
+	all, _ := s.All(ctx, ref.Kind) // only the hint depends on it
+	where := "which is not declared"
+	if !s.Cluster.Temporary {
+		where += " and not in the cluster"
+	}
+	switch similar := manifest.Suggest(ref.Name, slices.Sorted(maps.Keys(all))); {
+	case ref.Kind == KindSecret:
+		return fmt.Sprintf("%s, which does not exist; create it with 'wasmill secret set %s'", ref, ref.Name)
+	case all[ref.Name] != nil:
+		return fmt.Sprintf("%s, which is not declared, so --prune would delete it; declare it", ref)
+	case ref.Kind == KindModule && slices.Contains(plugins.Names(), ref.Name):
+		return fmt.Sprintf("%s, %s; add '- builtin: %s' to modules", ref, where, ref.Name)
+	case similar != "":
+		return fmt.Sprintf("%s, %s%s", ref, where, similar)
+	}
+	return fmt.Sprintf("%s, %s; add it to %s", ref, where, KindOf(ref).Section.Name)
 }
 
 // collisionKey is equal for two topic or view names that cannot coexist.

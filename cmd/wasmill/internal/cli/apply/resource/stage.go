@@ -61,14 +61,11 @@ func (stages Stages) load(r *Report, place abi.Place) {
 		if s.SchemaID != 0 {
 			r.Problem(stagePath(i, "schema_id"), "schema ids differ between clusters; remove schema_id, or use schema_version")
 		}
-		if len(s.Tables) == 0 {
-			s.Tables = configuredTables(s.Config)
-		}
 		s.Capabilities, s.Routes, s.Tables = sortedSet(s.Capabilities), sortedSet(s.Routes), sortedSet(s.Tables)
 	}
 }
 
-// configuredTables returns the default of Stage.Tables.
+// configuredTables returns the default of Stage.Tables for a module that reads tables. Other modules ignore the key.
 func configuredTables(config json.RawMessage) []string {
 	object, _ := generic(config).(map[string]any)
 	if table, _ := object["table"].(string); table != "" {

@@ -7,10 +7,12 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/transforms"
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/metadata"
+	"github.com/wasmill/wasmill/plugins"
 )
 
 // plan resolves the references of declared stages, and compares them with the live ones if p.Live exists. output is the
@@ -53,12 +55,8 @@ func (s *Stage) link(ctx context.Context, p *Planning, index int, output string)
 	if s.code = m.(*Module).version(s.Version); s.code == nil {
 		p.Problem(stagePath(index, "module"), "%s", noSuchVersion(ref, s.Version, p.Declared[ref] != nil))
 	}
-	for _, table := range s.Tables {
-		if t, err := p.Find(ctx, Ref{KindTopic, table}); err != nil {
-			return err
-		} else if !t.(*Topic).compacts() {
-			p.Problem(s.tablePath(index), "topic %s cannot be a table; set its cleanup.policy to compact", table)
-		}
+	if err := s.linkTables(ctx, p, index); err != nil {
+		return err
 	}
 	if s.requirePermissions(p); s.inlineSecret() != "" {
 		p.notef("%s", s.inlineSecretWarning())
@@ -73,6 +71,36 @@ func (s *Stage) link(ctx context.Context, p *Planning, index int, output string)
 		p.Problem(stagePath(index, "schema_version"), "the stage encodes with no subject; set encode, or remove schema_version")
 	}
 	return err
+}
+
+// lookupHash identifies the built-in plugin that always reads the table of its configuration.
+var lookupHash = sync.OnceValue(func() string {
+	wasm, _ := plugins.Module("lookup")
+	return hashOf(wasm)
+})
+
+// linkTables fills in the default table if the module is known to read it. For other modules, the broker decides.
+func (s *Stage) linkTables(ctx context.Context, p *Planning, index int) error {
+	if configured := configuredTables(s.Config); len(s.Tables) == 0 && s.code != nil &&
+		(s.Capabilities == nil || slices.Contains(s.Capabilities, "tables")) {
+		reads := func(live Stage) bool {
+			return live.code.sha256 == s.code.sha256 && slices.Equal(live.Tables, configured)
+		}
+		if live, exists := p.Live.(staged); s.code.sha256 == lookupHash() || exists && slices.ContainsFunc(live.stages(), reads) {
+			s.Tables = configured
+		}
+	}
+	for _, table := range s.Tables {
+		switch t, err := p.Find(ctx, Ref{KindTopic, table}); {
+		case err != nil:
+			return err
+		case t == nil:
+			p.Problem(s.tablePath(index), "stage %d needs %s", index, p.Missing(ctx, Ref{KindTopic, table}))
+		case !t.(*Topic).compacts():
+			p.Problem(s.tablePath(index), "topic %s cannot be a table; set its cleanup.policy to compact", table)
+		}
+	}
+	return nil
 }
 
 func (s *Stage) requirePermissions(p *Planning) {

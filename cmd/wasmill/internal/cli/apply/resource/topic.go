@@ -6,11 +6,13 @@ import (
 	"fmt"
 	"maps"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/metadata"
+	client "github.com/wasmill/wasmill/sdk/client/go"
 )
 
 // Topic settings.
@@ -134,7 +136,14 @@ func (t *Topic) Plan(ctx context.Context, p *Planning) error {
 		p.require("alter_configs", "topic", t.Name)
 		p.Losses = losses(live.settings(), t.settings())
 	}
-	return nil
+	if !live.compacts() || t.compacts() {
+		return nil
+	}
+	tables, err := client.Tables{Client: p.Cluster.Client}.List(ctx)
+	if slices.ContainsFunc(tables, func(table client.Table) bool { return table.Name == t.Name }) {
+		p.conflict("config/cleanup.policy", "topic %s is a table and must stay compacted; remove the stages that read it first", t.Name)
+	}
+	return err
 }
 
 func (t *Topic) planReplication(ctx context.Context, p *Planning, current int16) error {
