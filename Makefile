@@ -116,7 +116,7 @@ console-test: test-binary ## check the web console's bundle and test it in a bro
 install-test: ## install and use the broker and the clients outside the checkout; needs Python and Node.js
 	tests/install/run.sh
 
-docs-test: test-binary ## run the examples of the manual and of --help; needs bash, curl, jq and openssl
+docs-test: test-binary ## run the examples of the manual and of --help; needs bash, curl, jq, kcat and openssl
 	$(WITH_BINARY) $(GO) test -count=1 ./tests/docs
 
 interop-test: test-binary ## test with nginx and with the Java client of Apache Kafka; needs nginx, a JDK and Maven

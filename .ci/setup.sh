@@ -9,7 +9,7 @@ PATH=$PATH:/usr/sbin
 command -v go >/dev/null || fail "go is not on the PATH; install the version that go.mod names"
 set --
 for tool in make:make git:git gcc:build-essential curl:curl jq:jq openssl:openssl shellcheck:shellcheck \
-    nginx:nginx npm:npm javac:default-jdk-headless mvn:maven chromium-headless-shell:chromium-headless-shell; do
+    kcat:kcat nginx:nginx npm:npm javac:default-jdk-headless mvn:maven chromium-headless-shell:chromium-headless-shell; do
     command -v "${tool%:*}" >/dev/null || set -- "$@" "${tool#*:}"
 done
 python3 -c 'import ensurepip' 2>/dev/null || set -- "$@" python3-venv

@@ -42,10 +42,10 @@ func (s Spec) encodesInput() bool {
 		len(s.Stages) > 0 && s.Candidate.TakesRecords() && slices.ContainsFunc(s.Candidate.Stages, encodes)
 }
 
-// redactedPaths returns the paths of the built-in redactions among stages.
+// redactedPaths returns the paths in the input of stages on which their built-in redactions depend.
 func (l *Loader) redactedPaths(ctx context.Context, stages []metadata.Stage) (paths []schema.Path, err error) {
 	image := l.Image()
-	for _, s := range stages {
+	for _, s := range slices.Backward(stages) {
 		m := image.Module(s.Module, s.Version)
 		if m == nil {
 			continue // the compilation of that stage reports it
@@ -58,7 +58,7 @@ func (l *Loader) redactedPaths(ctx context.Context, stages []metadata.Stage) (pa
 		if err != nil {
 			return nil, err
 		}
-		paths = append(paths, builtin.Redacted(name, config)...)
+		paths = builtin.Upstream(name, config, paths)
 	}
 	return paths, nil
 }

@@ -38,7 +38,7 @@ func (l *Loader) codecOf(ctx context.Context, spec Spec, index int, s pipeline.S
 		if err != nil {
 			return nil, err
 		}
-		stage.Redacted, stage.KeepsPathNames = append(stage.Redacted, later...), len(later) > 0
+		stage.Redacted, stage.KeepsPathNames = builtin.Upstream(name, s.Config, later), len(later) > 0
 	}
 	if spec.Place == abi.PlaceDerivation {
 		stateful, err := pipeline.KeepsState(metered(ctx), l.Engine, l.Modules, s.Hash)

@@ -111,16 +111,27 @@ func TestDerivationAddsAFieldAndEncodesAggregates(t *testing.T) {
 
 func TestRedactionFollowsRenamesThroughAConversion(t *testing.T) {
 	t.Parallel()
-	b, c := startWithPlugins(t, "filter", "redact")
+	b, c := startWithPlugins(t, "filter", "redact", "rename", "unwrap")
 	typedTopic(t, b, "users", userSchema(""))
 	const mask = `config={"mask":["mail"]}`
 	cliOutput(t, b, "view", "create", "later", "--topic", "users", "-s", "filter,encode=json"+keepUsers, "-s", "redact,"+mask)
 	cliOutput(t, b, "view", "create", "same", "--topic", "users", "-s", "redact,encode=json,"+mask)
+	cliOutput(t, b, "view", "create", "moved", "--topic", "users", "-s", `rename,encode=json,config={"fields":{"mail":"to"}}`,
+		"-s", `redact,config={"mask":["to"]}`)
 	renamed := sr.Schema{Schema: `{"type":"record","name":"User","fields":[{"name":"id","type":"long"},
 		{"name":"email","type":"string","aliases":["mail"]}]}`}
 	produce(t, c, "users", 0, avroUser(t, must(registryOf(t, b).CreateSchema(deadline(t), "users-value", renamed))(t).ID, 1, "a@x.org"))
 	wantStored(t, c, "later", `{"id":1,"mail":"[redacted]"}`)
 	wantStored(t, c, "same", `{"id":1,"email":"[redacted]"}`)
+	wantStored(t, c, "moved", `{"id":1,"to":"[redacted]"}`)
+
+	typedTopic(t, b, "changes", sr.Schema{Schema: `{"type":"record","name":"Envelope","fields":[{"name":"op","type":"string"},
+		{"name":"before","type":["null",` + renamed.Schema + `]},{"name":"after","type":["null","User"]}]}`})
+	cliOutput(t, b, "view", "create", "rows", "--topic", "changes", "-s", "unwrap,encode=json", "-s", "redact,"+mask)
+	cliOutput(t, b, "view", "create", "typed", "--topic", "changes", "-s", "unwrap,encode=subject:users-value")
+	cliOutput(t, b, "produce", "changes", "--value-subject", "changes-value", "-f", inputFile(t, `{"op":"c","after":{"id":2,"email":"b@x.org"}}`))
+	wantStored(t, c, "rows", `{"id":2,"mail":"[redacted]"}`)
+	wantStored(t, c, "typed", avroUser(t, must(c.View(deadline(t), "typed"))(t).Stages[0].SchemaID, 2, "b@x.org"))
 }
 
 func TestEncodingNeedsItsSchema(t *testing.T) {

@@ -168,7 +168,10 @@ func (s *stage) reportRuns(ctx context.Context) {
 
 // consequence says what would become of the records that the stage fails on or rejects, and what to do.
 func (s *stage) consequence(failed bool) string {
-	const fix = "; correct the stage"
+	fix := "; correct the stage"
+	if failed && s.Stage.Decode && s.Stage.Encode == "" && slices.Contains([]string{"lookup", "enrich", "rename", "project"}, s.builtin) {
+		fix = "; set encode if the output needs another schema, or correct the stage"
+	}
 	switch policy := s.Stage.OnError; {
 	case policy == abi.OnErrorDeadLetter:
 		return fmt.Sprintf("such records go to topic %q%s unless that is intended", s.Stage.DeadLetterTopic, fix)

@@ -53,12 +53,14 @@ func (s *stage) parsesValues() bool {
 	if conditions := conditionsOf(s.builtin, s.Stage.Config); conditions != nil {
 		return slices.ContainsFunc(conditions, func(c string) bool { return len(valueOperands(s.builtin, c)) > 0 })
 	}
-	return s.ReadsValue
+	return s.ReadsValue && !builtin.IgnoresValues(s.builtin, s.Stage.Config)
 }
 
 func (s *stage) checkDecoding() {
 	switch {
 	case s.Stage.Encode != "": // it takes values with and without a schema
+	case s.input.framed && s.builtin == "unwrap":
+		s.findings.add("the stage replaces a value by a part of it, which does not fit its schema; set encode=json or encode=subject:NAME")
 	case !s.Stage.Decode && s.input.framed && s.parsesValues():
 		s.findings.add("the values have a registered schema, but the stage does not decode them and gets binary data; set decode=true")
 	case s.Stage.Decode && s.input.plain && !s.input.assumed && !s.input.framed:

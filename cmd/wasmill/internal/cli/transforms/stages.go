@@ -29,12 +29,12 @@ A --stage is MODULE[@VERSION], then comma-separated settings, with config last:
   memory=SIZE                             memory limit per instance, such as 64MiB
   fuel=N                                  instruction limit per record, such as 1000000000
   batch_fuel=N                            combined limit for the looping records of a batch
-  capabilities=clock+log                  clock, log, metrics, principal, random, state, tables or none; default: all
+  capabilities=clock+log                  of clock, log, metrics, principal, random, state, tables; or none
   routes=audit+eu-*                       other topics that the stage may write to, or none
   decode=true                             give the module Avro, Protobuf and JSON Schema values as JSON
   encode=json|destination|subject:NAME    decode, and write plain JSON or the schema of a subject
   schema_id=N                             the schema for encode; default: the subject's latest
-  tables=customers+prices                 compacted topics that the stage may read; default: the config's table
+  tables=customers+prices                 lookup tables of the stage; default: the table in config
   secret.KEY=NAME                         set the config key KEY to the value of the secret NAME
   config=JSON or config=@FILE             module configuration
 
