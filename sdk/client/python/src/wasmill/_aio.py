@@ -101,6 +101,16 @@ class AsyncClient:
         """Deletes a topic with its records."""
         await self._transport.call("DELETE", f"/v1/topics/{segment(name)}", expect=NO_CONTENT)
 
+    async def table(self, name: str) -> dict[str, Any]:
+        """A lookup table's state, size, lag, hits and misses. Raises NOT_FOUND if no stage uses the topic as a table."""
+        info: dict[str, Any] = await self._transport.call("GET", f"/v1/tables/{segment(name)}", expect="name")
+        return info
+
+    async def tables(self) -> list[dict[str, Any]]:
+        """Describes the topics that stages use as lookup tables."""
+        response = await self._transport.call("GET", "/v1/tables", expect="tables")
+        return list(response["tables"])
+
     async def state(
         self,
         derivation: str,

@@ -188,6 +188,14 @@ class Client:
         """Deletes a topic with its records."""
         self._loop.run(self._client.delete_topic(name))
 
+    def table(self, name: str) -> dict[str, Any]:
+        """A lookup table's state, size, lag, hits and misses. Raises NOT_FOUND if no stage uses the topic as a table."""
+        return self._loop.run(self._client.table(name))
+
+    def tables(self) -> list[dict[str, Any]]:
+        """Describes the topics that stages use as lookup tables."""
+        return self._loop.run(self._client.tables())
+
     def state(
         self,
         derivation: str,
