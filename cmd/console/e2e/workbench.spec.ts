@@ -1,67 +1,19 @@
-import { execFile } from "node:child_process";
-import { mkdirSync } from "node:fs";
-import { dirname } from "node:path";
-import { promisify } from "node:util";
-import type { Page } from "@playwright/test";
 import { fits, forms } from "../src/workbench/forms";
-import { checkAccessibility, expect, logIn, screenshot, test, type Broker } from "./fixtures";
-
-const button = (page: Page, name: string | RegExp) => page.getByRole("button", { name, exact: true });
-const stage = (page: Page, n: number) => page.getByRole("region", { name: `Stage ${n}`, exact: true });
-const results = (page: Page) => page.getByRole("group", { name: "Results" });
-const record = (page: Page, label: string) => page.getByRole("article", { name: `Record ${label}`, exact: true });
-const deployed = (page: Page) => page.getByRole("region", { name: "Deployed pipeline" });
-
-async function addPlugin(page: Page, name: string) {
-  await button(page, "Built-in").click();
-  await page
-    .getByRole("dialog")
-    .getByRole("button", { name: new RegExp(`^${name} `) })
-    .click();
-}
-
-async function replaceText(page: Page, editor: string, text: string) {
-  await page.getByRole("textbox", { name: editor }).press("ControlOrMeta+a");
-  await page.keyboard.insertText(text);
-}
-
-const writeScript = (page: Page, script: string) => replaceText(page, "JavaScript source", script);
-
-/** Submits the open dialog and returns the command that it showed. */
-async function confirm(page: Page): Promise<string> {
-  const dialog = page.getByRole("dialog");
-  const submit = dialog.locator("button[type=submit]");
-  await expect(submit).toBeEnabled();
-  const command = await dialog.getByRole("group", { name: "Equivalent command" }).textContent();
-  await submit.click();
-  await expect(dialog).toBeHidden();
-  return command ?? "";
-}
-
-async function runInShell(broker: Broker, command: string) {
-  const cwd = test.info().outputPath("shell");
-  mkdirSync(cwd, { recursive: true });
-  const PATH = `${dirname(process.env["WASMILL"] ?? "")}:${process.env["PATH"]}`;
-  await promisify(execFile)("sh", ["-c", command], { cwd, env: { PATH, HOME: cwd, WASMILL_SERVER: broker.url } });
-}
-
-async function seed(broker: Broker, values: string[], topic = "orders") {
-  await broker.api("POST", "/v1/topics", { name: topic, partitions: 1 });
-  if (values.length > 0)
-    await broker.api("POST", `/v1/topics/${topic}/records`, { records: values.map((value) => ({ value })) });
-}
-
-/** The stored objects as text, which keeps long numbers, without times and counters. */
-async function configuration(broker: Broker): Promise<string[]> {
-  const paths = ["modules", "views", "derivations", "topics/orders/pipeline"];
-  const texts = await Promise.all(paths.map(async (path) => (await fetch(`${broker.url}/v1/${path}`)).text()));
-  const volatile = /,"(\w+_at|request_id)":"[^"]*"|,"(stats|progress)":\[[^\]]*\]|,"comparison":\{[^}]*\}/g;
-  const account = /,"account":\{(?:[^{}]|\{[^{}]*\})*\}/g;
-  // The CLI's JSON encoder escapes angle brackets.
-  return texts.map((text) =>
-    text.replace(volatile, "").replace(account, "").replaceAll("\\u003c", "<").replaceAll("\\u003e", ">"),
-  );
-}
+import { checkAccessibility, expect, logIn, screenshot, test } from "./fixtures";
+import { button } from "./ops";
+import {
+  addPlugin,
+  configuration,
+  confirm,
+  deployed,
+  record,
+  replaceText,
+  results,
+  runInShell,
+  seed,
+  stage,
+  writeScript,
+} from "./workbench";
 
 const priorityScript = `export function transform(record, out) {
   const order = record.json();
@@ -381,7 +333,7 @@ test("a derivation is previewed with its output topic, and a new one pauses on e
   expect(await confirm(page)).toContain("on_error=pause");
   // The broker's check has a deadline, and reports if it misses that.
   await expect(page.getByRole("list", { name: "Saved with warnings" })).toContainText(
-    /stage 2 \(pii@1\): topic "invoices" requires a schema.*; write to a topic that requires no schema|could not/,
+    /stage 2 \(pii@1\): topic "invoices" requires a schema.*write to a topic that requires no schema|could not/,
   );
   await screenshot(page, "workbench-saved");
   expect(await broker.api("GET", "/v1/derivations/orders-derived")).toMatchObject({

@@ -8,6 +8,7 @@ import { NodeCard, nodeLabel } from "./NodeCard";
 const edgeKinds: Record<EdgeKind, { legend: string; verb: string }> = {
   records: { legend: "Writes", verb: "Writes to" },
   read: { legend: "Reads", verb: "Read by" },
+  lookup: { legend: "Lookups", verb: "Looked up by" },
   route: { legend: "Possible route", verb: "May route to" },
   "dead-letter": { legend: "Dead letters", verb: "Sends dead letters to" },
 };

@@ -3,6 +3,7 @@ import { useMemo, useState } from "react";
 import { Link, useLocation } from "wouter";
 import { path, queryClient } from "../api";
 import { IncompleteNotice } from "../cluster/IncompleteNotice";
+import { TableList } from "../tables/TableList";
 import { AccountSummary } from "../topics/Account";
 import { ResumeButton } from "../topics/ProblemNotices";
 import { NameInput } from "../topics/TopicInput";
@@ -100,6 +101,17 @@ function Failures({ nodes, rates }: { nodes: FlowNode[]; rates: Map<string, numb
   );
 }
 
+function Tables({ nodes }: { nodes: FlowNode[] }) {
+  const tables = nodes.flatMap((node) => node.table ?? []);
+  if (tables.length === 0) return null;
+  return (
+    <>
+      <h2>Lookup tables</h2>
+      <TableList tables={tables} />
+    </>
+  );
+}
+
 function Accounts({ nodes }: { nodes: FlowNode[] }) {
   const rows = nodes.filter((node) => node.account);
   if (rows.length === 0) return null;
@@ -149,6 +161,7 @@ function Flow({ snapshot: { graph, sample, gaps }, focus }: { snapshot: Snapshot
         </p>
       )}
       <Failures nodes={nodes} rates={sample.rates} />
+      <Tables nodes={nodes} />
       <Accounts nodes={nodes} />
     </>
   );

@@ -1,7 +1,8 @@
-import { Boxes, Crosshair, Eye, Funnel, GitBranch, Layers, ListTodo, MailWarning } from "lucide-react";
+import { Boxes, Crosshair, Eye, Funnel, GitBranch, Layers, ListTodo, MailWarning, Table2 } from "lucide-react";
 import type { ReactNode } from "react";
 import { Link } from "wouter";
 import { path } from "../api";
+import { TableState } from "../tables/TableState";
 import { workbenchHref } from "../topics/links";
 import { Badge, formatCompact, formatInt, formatRate } from "../ui";
 import type { FlowNode } from "./graph";
@@ -25,7 +26,7 @@ export function nodeHref({ kind, name, source = name, deadLetters }: FlowNode): 
 }
 
 function Health({ node, failing }: { node: FlowNode; failing: boolean }) {
-  const { problem, paused, failed, lag, lastError } = node;
+  const { problem, paused, failed, lag, lastError, table } = node;
   return (
     <>
       {problem && (
@@ -33,6 +34,7 @@ function Health({ node, failing }: { node: FlowNode; failing: boolean }) {
           {problem.state}
         </Badge>
       )}
+      {table && table.state !== "ready" && !problem && <TableState table={table} />}
       {paused && !problem && <Badge tone="warning">Paused</Badge>}
       {Boolean(failed) && !problem && !paused && (
         <Badge tone={failing ? "danger" : "warning"} title={lastError}>
@@ -66,7 +68,7 @@ export function NodeCard({ node, at, rates, focused, children }: Props) {
       aria-label={nodeLabel(node)}
       aria-current={focused || undefined}
       data-node={node.id}
-      className={`flow-node flow-${node.deadLetters ? "dead-letter" : node.kind} ${failing ? "flow-failing" : ""}`}
+      className={`flow-node flow-${node.deadLetters ? "dead-letter" : node.table ? "table" : node.kind} ${failing ? "flow-failing" : ""}`}
       style={{ left: at?.x, top: at?.y, width: nodeWidth, height: nodeHeight }}
     >
       <div className="flow-line">
@@ -89,6 +91,10 @@ export function NodeCard({ node, at, rates, focused, children }: Props) {
           {node.deadLetters ? (
             <>
               <MailWarning /> Dead letters
+            </>
+          ) : node.table ? (
+            <>
+              <Table2 /> Table
             </>
           ) : (
             <>

@@ -1,6 +1,7 @@
 // Converts API responses to the nodes and edges of the flow graph.
 import type { Group } from "../groups/types";
 import type { Queue } from "../queues/types";
+import type { LookupTable } from "../tables/types";
 import type { Problem } from "../topics/problems";
 import { sum } from "../topics/sum";
 import { activeChains, summarize } from "../topics/summary";
@@ -8,7 +9,7 @@ import type { Account, Chain, Derivation, Pipeline, Stage, Topic, View } from ".
 import { formatInt, plural } from "../ui/format";
 
 export type NodeKind = "topic" | "pipeline" | "view" | "derivation" | "group" | "queue";
-export type EdgeKind = "records" | "route" | "dead-letter" | "read";
+export type EdgeKind = "records" | "route" | "dead-letter" | "read" | "lookup";
 
 export interface FlowNode {
   id: string;
@@ -34,6 +35,8 @@ export interface FlowNode {
   source?: string;
   /** The topic receives dead letters. */
   deadLetters?: boolean;
+  /** Stages read the topic by key. */
+  table?: LookupTable;
 }
 
 export interface FlowEdge {
@@ -57,6 +60,7 @@ export interface Resources {
   derivations: Derivation[];
   groups: Group[];
   queues: Queue[];
+  tables: LookupTable[];
 }
 
 export const nodeID = (kind: NodeKind, name: string) => `${kind}:${name}`;
@@ -70,6 +74,7 @@ export function buildGraph(resources: Resources): Graph {
   for (const derivation of resources.derivations) builder.derivation(derivation);
   for (const group of resources.groups) builder.group(group);
   for (const queue of resources.queues) builder.queue(queue);
+  for (const table of resources.tables) builder.table(table);
   return { nodes: [...builder.nodes.values()], edges: [...builder.edges.values()] };
 }
 
@@ -130,6 +135,17 @@ class Builder {
     if (queue.dead_letter_topic) this.connect(id, nodeID("topic", queue.dead_letter_topic), "dead-letter");
   }
 
+  table(table: LookupTable) {
+    const node = this.nodes.get(nodeID("topic", table.name));
+    if (!node) return;
+    node.table = table;
+    node.detail = plural(table.keys, "key");
+    node.lag = BigInt(table.lag);
+    if (table.state === "failed" || table.state === "over_quota")
+      node.problem ??= failing(table.error ?? "The table is unavailable.");
+    for (const { kind, name } of table.used_by ?? []) this.connect(node.id, nodeID(kind, name), "lookup");
+  }
+
   private outputs(id: string, chains: Chain[], output: string) {
     this.connect(id, nodeID("topic", output), "records");
     for (const { stages, stats } of chains) {
@@ -180,12 +196,13 @@ function describe(transform: Pipeline | View | Derivation) {
 
 /**
  * The names that a stage may route to, by the rule of the broker's bypass warnings: its routes and the strings of its
- * configuration. A destination that a module computes is unknown.
+ * configuration, except its tables. A destination that a module computes is unknown.
  */
-function routeCandidates({ routes, config }: Stage): string[] {
+function routeCandidates({ routes, config, tables }: Stage): string[] {
   const allowed = (name: string) =>
     !routes || routes.some((route) => (route.endsWith("*") ? name.startsWith(route.slice(0, -1)) : name === route));
-  return [...new Set([...(routes ?? []), ...strings(config)])].filter(allowed);
+  const named = strings(config).filter((name) => !tables?.includes(name));
+  return [...new Set([...(routes ?? []), ...named])].filter(allowed);
 }
 
 function strings(value: unknown): string[] {

@@ -2,6 +2,7 @@
 import { Loader, path, request } from "../api";
 import type { Group } from "../groups/types";
 import type { Queue } from "../queues/types";
+import type { LookupTable } from "../tables/types";
 import type { Derivation, Pipeline, View } from "../topics/types";
 import { plural } from "../ui";
 import { buildGraph, type Graph, type Resources } from "./graph";
@@ -66,18 +67,20 @@ async function addPipelines(loader: Loader, resources: Resources, focus: string)
 export async function loadFlow(focus: string, previous: Snapshot | undefined, signal: AbortSignal): Promise<Snapshot> {
   const start = performance.now();
   const loader = new Loader(signal, new Set(previous?.forbidden));
-  const [{ topics }, views, derivations, groups, queues] = await Promise.all([
+  const [{ topics }, views, derivations, groups, queues, tables] = await Promise.all([
     request<Pick<Resources, "topics">>("/v1/topics", { signal }),
     loader.list<View>("views"),
     loader.list<Derivation>("derivations"),
     loader.list<Group>("groups"),
     loader.list<Queue>("queues"),
+    loader.list<LookupTable>("tables"),
   ]);
   const resources: Resources = {
     topics,
     views,
     derivations,
     queues,
+    tables,
     groups: await describeGroups(loader, groups),
     pipelines: [],
   };

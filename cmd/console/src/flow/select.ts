@@ -42,6 +42,12 @@ function lineage(graph: Graph, id: string): string[] {
   const pipeline = id.replace(/^topic:/, "pipeline:");
   const found = [...reach(id, downstream), ...reach(id, neighbors(graph, "upstream"))];
   if (downstream.has(pipeline)) found.push(...reach(pipeline, downstream));
+  // A downstream transform also depends on its tables.
+  const distances = new Map(found);
+  for (const { from, to, kind } of graph.edges) {
+    const distance = distances.get(to);
+    if (kind === "lookup" && distance !== undefined) found.push([from, distance + 1]);
+  }
   return [...new Set(found.sort((a, b) => a[1] - b[1]).map(([other]) => other))];
 }
 

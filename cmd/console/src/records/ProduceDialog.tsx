@@ -2,10 +2,10 @@ import { Plus, X } from "lucide-react";
 import { useRef, useState } from "react";
 import { Link } from "wouter";
 import { path, request, stringifyJSON, useAction, useApi, WasmillError, type Int } from "../api";
-import type { Pipeline } from "../topics/types";
+import { SubjectInput } from "../schemas/SubjectInput";
+import type { Pipeline, Topic } from "../topics/types";
 import { Button, Checkbox, Dialog, ErrorNotice, Field, Notice } from "../ui";
-import { isJSON } from "./json";
-import { parseHex, toBase64, type KeyValue } from "./payload";
+import { encode, encodings, initialInput, inputError, type Input } from "./input";
 import { randomID } from "./randomID";
 
 interface Produced {
@@ -13,21 +13,6 @@ interface Produced {
   dropped?: number[];
   rejected?: { code: number; message: string; module?: string }[];
   routed?: { topic: string; partition: number; offset: Int }[];
-}
-
-const encodings = { text: "Text", json: "JSON", hex: "Hex" };
-
-interface Input {
-  text: string;
-  encoding: string;
-}
-
-/** Returns a message if the text is not valid in its encoding. JSON is sent as typed, which keeps its numbers exact. */
-function encode(field: "key" | "value", { text, encoding }: Input): KeyValue | string {
-  if (encoding === "json" && !isJSON(text)) return "Enter valid JSON, or select Text.";
-  if (encoding !== "hex") return { [field]: text };
-  const bytes = parseHex(text);
-  return bytes ? { [`${field}_b64`]: toBase64(bytes) } : "Enter pairs of hexadecimal digits.";
 }
 
 async function produce(topic: string, body: string, key: string): Promise<Produced> {
@@ -118,23 +103,42 @@ function HeaderFields({ headers, set }: { headers: Header[]; set: (headers: Head
   );
 }
 
-export function ProduceDialog(props: { topic: string; partitions: number; onClose: () => void }) {
-  const { topic, partitions, onClose } = props;
-  const [key, setKey] = useState<Input>({ text: "", encoding: "text" });
-  const [value, setValue] = useState<Input>({ text: "", encoding: "text" });
+function SubjectField({ label, input, set }: { label: string; input: Input; set: (input: Input) => void }) {
+  if (input.encoding !== "schema") return null;
+  return (
+    <Field label={label} hint="The JSON is encoded with the latest version of this subject.">
+      <SubjectInput required value={input.subject} onChange={(subject) => set({ ...input, subject })} />
+    </Field>
+  );
+}
+
+export function ProduceDialog(props: { topic: Topic; onClose: () => void }) {
+  const { name: topic, partitions, effective_config: config } = props.topic;
+  const { onClose } = props;
+  const [key, setKey] = useState(() => initialInput("key", topic, config));
+  const [value, setValue] = useState(() => initialInput("value", topic, config));
   const [tombstone, setTombstone] = useState(false);
   const [headers, setHeaders] = useState<Header[]>([]);
   const [partition, setPartition] = useState("");
-  const encodedKey = key.text === "" ? {} : encode("key", key);
-  const encodedValue = tombstone ? {} : encode("value", value);
-  const valid = typeof encodedKey !== "string" && typeof encodedValue !== "string";
+  const keyError = key.text === "" ? undefined : inputError(key);
+  const valueError = tombstone ? undefined : inputError(value);
+  const valid = !keyError && !valueError;
 
-  // A retry after a lost response has the same idempotency key, so it cannot write the record twice.
-  const unanswered = useRef({ body: "", key: "" });
-  const submit = useAction(async (body: string) => {
-    if (unanswered.current.body !== body) unanswered.current = { body, key: randomID() };
-    const result = await produce(topic, body, unanswered.current.key);
-    unanswered.current = { body: "", key: "" };
+  async function encodeBody(): Promise<string> {
+    const encodedKey = key.text === "" ? {} : await encode("key", key);
+    const encodedValue = tombstone ? {} : await encode("value", value);
+    const record = { ...encodedKey, ...encodedValue, headers, partition: partition ? +partition : undefined };
+    return stringifyJSON({ records: [record] });
+  }
+
+  // A retry after a lost response has the same body and idempotency key, even if the subject has a new version by then.
+  // It therefore cannot write the record twice.
+  const unanswered = useRef<{ form: string; body: string; key: string }>(undefined);
+  const submit = useAction(async () => {
+    const form = JSON.stringify([key, value, tombstone, headers, partition]);
+    if (unanswered.current?.form !== form) unanswered.current = { form, body: await encodeBody(), key: randomID() };
+    const result = await produce(topic, unanswered.current.body, unanswered.current.key);
+    unanswered.current = undefined;
     return result;
   });
 
@@ -144,13 +148,11 @@ export function ProduceDialog(props: { topic: string; partitions: number; onClos
         className="stack"
         onSubmit={(event) => {
           event.preventDefault();
-          if (!valid || submit.isPending) return;
-          const record = { ...encodedKey, ...encodedValue, headers, partition: partition ? +partition : undefined };
-          submit.mutate(stringifyJSON({ records: [record] }));
+          if (valid && !submit.isPending) submit.mutate();
         }}
       >
         <div className="records-form">
-          <Field label="Key" error={typeof encodedKey === "string" && encodedKey}>
+          <Field label="Key" error={keyError}>
             <input
               className="mono"
               placeholder="null"
@@ -159,7 +161,7 @@ export function ProduceDialog(props: { topic: string; partitions: number; onClos
             />
           </Field>
           <EncodingField label="Key format" input={key} set={setKey} />
-          <Field label="Value" error={typeof encodedValue === "string" && encodedValue}>
+          <Field label="Value" error={valueError}>
             <textarea
               className="mono"
               rows={8}
@@ -182,6 +184,8 @@ export function ProduceDialog(props: { topic: string; partitions: number; onClos
             <Checkbox label="Tombstone" checked={tombstone} onChange={(event) => setTombstone(event.target.checked)} />
           </div>
         </div>
+        <SubjectField label="Key subject" input={key} set={setKey} />
+        <SubjectField label="Value subject" input={value} set={setValue} />
         <HeaderFields headers={headers} set={setHeaders} />
         <ErrorNotice error={submit.error} />
         {submit.data && <Verdict topic={topic} result={submit.data} />}

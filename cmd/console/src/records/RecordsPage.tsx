@@ -26,7 +26,7 @@ export default function RecordsPage() {
         }
       />
       <RecordBrowser source={{ topic: name }} partitions={partitions} />
-      {producing && <ProduceDialog topic={name} partitions={partitions} onClose={() => setProducing(false)} />}
+      {producing && topic && <ProduceDialog topic={topic} onClose={() => setProducing(false)} />}
     </>
   );
 }

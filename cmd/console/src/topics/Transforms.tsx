@@ -1,4 +1,4 @@
-import { Pause, Play, Trash2 } from "lucide-react";
+import { Database, Pause, Play, Trash2 } from "lucide-react";
 import { useState } from "react";
 import { Link } from "wouter";
 import { hasStatus, path, request, useAction, useApi } from "../api";
@@ -16,7 +16,7 @@ import {
   toast,
 } from "../ui";
 import { AccountSummary } from "./Account";
-import { TopicLink, workbenchHref } from "./links";
+import { stateHref, TopicLink, workbenchHref } from "./links";
 import { kindLabels, ProblemNotices, type NamedTransform } from "./ProblemNotices";
 import { summarize, type Summary } from "./summary";
 import type { Derivation, Pipeline, Topic, View } from "./types";
@@ -147,9 +147,15 @@ export function Transforms({ topic: { name, pipeline_version } }: { topic: Topic
             {
               header: "",
               numeric: true,
-              width: "96px",
+              width: "132px",
               cell: (r) => (
                 <>
+                  {r.kind === "derivation" && (
+                    <LinkButton small variant="ghost" href={stateHref(r.name)}>
+                      <Database />
+                      <span className="visually-hidden">State of {r.name}</span>
+                    </LinkButton>
+                  )}
                   {r.kind === "derivation" && (
                     <Button
                       small

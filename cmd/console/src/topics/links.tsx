@@ -10,6 +10,8 @@ export function TopicLink({ name }: { name: string }) {
   );
 }
 
+export const stateHref = (derivation: string) => path`/derivations/${derivation}/state`;
+
 /** The workbench page that edits a transform. topic is the transform's source. */
 export function workbenchHref(kind: TransformKind, name: string, topic: string): string {
   return kind === "pipeline"

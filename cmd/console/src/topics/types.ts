@@ -29,11 +29,14 @@ export interface PartitionState {
 }
 
 export interface Stage {
+  /** Set on every stage that keeps state, except in derivations that predate stage ids. */
+  id?: string;
   module: string;
   version?: number;
   config?: unknown;
   dead_letter_topic?: string;
   routes?: string[];
+  tables?: string[];
 }
 
 /** Stages with their statistics. The stages are empty for a user without describe_configs. */

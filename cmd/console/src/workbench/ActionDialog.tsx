@@ -4,6 +4,7 @@ import { Checkbox, CodeBlock, ConfirmDialog, Field, FormDialog, Notice } from ".
 import type { Action } from "./action";
 import { commandOf } from "./command";
 import { nameError, type Pipeline, type Stage } from "./model";
+import { rollbackObstacle, RollbackTarget, useRollbackTarget } from "./RollbackTarget";
 import type { Topic } from "./samples";
 import { Warnings } from "./Warnings";
 
@@ -20,7 +21,7 @@ const texts = {
     "The broker continuously runs the topic's records through the stages into another topic.",
   ],
   promote: ["Promote", "The candidate becomes the write pipeline for all new records."],
-  rollback: ["Roll back", "The previous stages become active again, as a new version."],
+  rollback: ["Roll back", "A rollback applies to new records. Stored records do not change."],
   delete: ["Delete pipeline", "New records will be stored as they are produced, without any transform."],
 } as const;
 
@@ -35,7 +36,7 @@ export interface Intent {
   pipeline: Pipeline | null;
 }
 
-function defaults({ topic, pipeline, kind, output }: Intent) {
+export function defaults({ topic, pipeline, kind, output }: Intent) {
   const name = pipeline?.name ?? `${topic.name}-${kind === "view" ? "view" : "derived"}`;
   const percent = String(pipeline?.candidate?.percent ?? 10);
   return {
@@ -119,6 +120,8 @@ export function ActionDialog({ intent, obstacle, warnings, onOutputChange, onSub
   });
   const action = actionOf(intent, { ...settings, outputExists: output.data !== null });
   const deploys = "stages" in action;
+  const rollsBack = kind === "rollback";
+  const target = useRollbackTarget(topic.name, rollsBack);
   const text = (name: keyof typeof errors, label: string, hint?: string) => (
     <Field label={label} error={errors[name]} hint={hint}>
       <input value={settings[name]} spellCheck={false} onChange={(e) => set({ [name]: e.target.value })} />
@@ -127,11 +130,8 @@ export function ActionDialog({ intent, obstacle, warnings, onOutputChange, onSub
   const [label, description] = texts[kind];
   const content = (
     <>
-      <p>
-        {kind === "rollback" && pipeline?.candidate
-          ? "The candidate is removed. The active stages do not change."
-          : description}
-      </p>
+      <p>{description}</p>
+      {rollsBack && <RollbackTarget query={target} version={action.version} />}
       {kind === "canary" && text("percent", "Percent of keys")}
       {named && !pipeline && text("name", kind === "view" ? "View name" : "Derivation name")}
       {kind === "derive" && !pipeline && (
@@ -166,11 +166,12 @@ export function ActionDialog({ intent, obstacle, warnings, onOutputChange, onSub
       )}
     </>
   );
-  const disabled = invalid || (deploys && Boolean(obstacle)) || output.isLoading;
+  const blocked = deploys ? obstacle : rollsBack && rollbackObstacle(target, action.version);
+  const disabled = invalid || Boolean(blocked) || output.isLoading || target.isLoading;
   const form = {
     title: `${label}: ${pipeline?.name ?? topic.name}`,
     action: label,
-    wide: deploys,
+    wide: deploys || rollsBack,
     disabled,
     onClose,
     onSubmit: () => onSubmit(action),

@@ -1,5 +1,6 @@
 import { Plus, X } from "lucide-react";
 import { useState } from "react";
+import { TableInput } from "../tables/TableInput";
 import { Button, Checkbox, Field, Notice } from "../ui";
 import { fits, type FormField } from "./forms";
 import { members, objectOf, pretty, syntaxError } from "./jsontext";
@@ -78,6 +79,16 @@ function Input({ field, initial, onChange }: InputProps) {
   switch (field.type) {
     case "text":
       return text(String(value ?? ""), JSON.stringify);
+    case "table":
+      return (
+        <Field label={field.label}>
+          <TableInput
+            placeholder={field.hint}
+            initial={String(value ?? "")}
+            onChange={(name) => onChange(name ? JSON.stringify(name) : undefined)}
+          />
+        </Field>
+      );
     case "number":
       return text(initial ?? "", (digits) => digits.trim() || "null");
     case "list":

@@ -12,14 +12,15 @@ import { cspNonce } from "../ui";
 const members = new Map([
   ["record", "json() key value keyBytes valueBytes headers header(name) timestamp offset index topic partition place"],
   ["out", "keep() keepValue(value) reject(code,message) route(topic,partition) emit(record)"],
-  ["wasmill", "metricAdd(name,delta) principal() state"],
+  ["wasmill", "metricAdd(name,delta) principal() state table"],
+  ["wasmill.table", "get(table,key) getBytes(table,key)"],
   ["console", "log(…) debug(…) warn(…) error(…)"],
 ]);
 
 /** Completes the API of sdk/js. */
 function completeMember(context: CompletionContext) {
-  const typed = context.matchBefore(/\w+\.\w*/);
-  const [object = ""] = typed?.text.split(".") ?? [];
+  const typed = context.matchBefore(/(wasmill\.)?\w+\.\w*/);
+  const object = typed?.text.replace(/\.\w*$/, "") ?? "";
   const names = members.get(object);
   if (!typed || !names) return null;
   const options = names.split(" ").map((member) => {

@@ -1,6 +1,7 @@
 import { path, useApi } from "../api";
 import { Checkbox, Field } from "../ui";
 import { splitList } from "./ConfigForm";
+import { EncodeFields } from "./EncodeFields";
 import { allowsPolicy, type Limits, type Place, type Stage, type StageOptions } from "./model";
 
 interface Props {
@@ -98,10 +99,23 @@ export function OptionsForm({ stage, place, proposed, onChange }: Props & { plac
       {limit("memory_bytes", "Memory in bytes")}
       {list("routes", "Allowed routes", "Such as audit, eu-*; or none")}
       {list("capabilities", "Capabilities", "Checked only when you deploy")}
+      <Field label="Lookup tables" hint="Compacted topics that the stage may read">
+        <input
+          placeholder="The config's table"
+          spellCheck={false}
+          defaultValue={options.tables?.join(", ")}
+          onChange={({ target }) => {
+            const names = splitList(target.value);
+            set({ tables: names.length > 0 ? names : undefined });
+          }}
+        />
+      </Field>
+      <EncodeFields options={options} place={place} onChange={set} />
       <div className="wb-wide">
         <Checkbox
           label="Decode Avro, Protobuf and JSON Schema values"
-          checked={options.decode ?? false}
+          checked={Boolean(options.decode || options.encode)}
+          disabled={Boolean(options.encode)}
           onChange={(e) => set({ decode: e.target.checked || undefined })}
         />
       </div>

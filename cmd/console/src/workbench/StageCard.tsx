@@ -9,6 +9,7 @@ import { reference, type Place, type Stage } from "./model";
 import { OptionsForm } from "./OptionsForm";
 import type { StageReport } from "./preview";
 import { errorLine, fetchScript } from "./script";
+import { StageTables } from "./StageTables";
 
 const Editor = lazy(() => import("./Editor"));
 
@@ -119,6 +120,7 @@ export function StageCard({
             </Button>
           </div>
         )}
+        <StageTables stage={stage} />
         <ErrorNotice error={openScript.error} />
         {derivationOnly.includes(plugin) && place !== "derivation" && (
           <Notice tone="warning">This plugin keeps state, so it can be deployed only in a derivation.</Notice>

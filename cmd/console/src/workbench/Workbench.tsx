@@ -1,13 +1,22 @@
 import { useQuery } from "@tanstack/react-query";
-import { useMemo, useState } from "react";
+import { lazy, Suspense, useMemo, useState } from "react";
 import { Link } from "wouter";
 import { errorMessage, path, queryClient } from "../api";
+import { stateHref } from "../topics/links";
 import { TransformHealth } from "../topics/TransformHealth";
 import { Badge, Button, CodeBlock, Empty, ErrorState, Field, Loading, Notice, toast, useSearchParam } from "../ui";
 import { fetchPipeline, perform, urlOf, type Action } from "./action";
 import { ActionDialog, actionOf, type Intent } from "./ActionDialog";
 import { commandOf } from "./command";
-import { checkStages, forPlace, withAssignedIDs, type Pipeline, type Place, type Stage } from "./model";
+import {
+  checkStages,
+  forNewDestination,
+  forPlace,
+  withAssignedIDs,
+  type Pipeline,
+  type Place,
+  type Stage,
+} from "./model";
 import { PreviewPane } from "./PreviewPane";
 import { Rollout } from "./Rollout";
 import type { Topic } from "./samples";
@@ -16,6 +25,8 @@ import { useDraft } from "./useDraft";
 import { usePreview } from "./usePreview";
 import { useSamples } from "./useSamples";
 import { Warnings } from "./Warnings";
+
+const ManifestDialog = lazy(() => import("./ManifestDialog"));
 
 /** The ways to deploy in each place. The last one is the main action. */
 const places: Record<Place, { label: string; actions: [Intent["kind"], string][] }> = {
@@ -98,6 +109,7 @@ function Bench({ topic, place, url, pipeline }: BenchProps) {
   const [discards, setDiscards] = useState(0);
   const [retries, setRetries] = useState(0);
   const [intent, setIntent] = useState<Intent>();
+  const [copying, setCopying] = useState<Intent>();
   const [created, setCreated] = useState<Pipeline | null>(null);
   const [savedWarnings, setSavedWarnings] = useState<string[]>([]);
   const newDerivation = place === "derivation" && !replaces;
@@ -115,9 +127,9 @@ function Bench({ topic, place, url, pipeline }: BenchProps) {
     !pipeline?.name && Boolean(pipeline?.stages.length),
   );
   const input = useMemo(() => {
-    const adapted = forPlace(stages, place, proposed);
+    const adapted = forPlace(newDerivation ? forNewDestination(stages) : stages, place, proposed);
     return { topic: topic.name, place, output, stages: adapted, samples, retries };
-  }, [topic.name, place, output, proposed, stages, samples, retries]);
+  }, [topic.name, place, output, newDerivation, proposed, stages, samples, retries]);
   const state = usePreview(input);
 
   const intentOf = (kind: Intent["kind"]): Intent => ({
@@ -138,10 +150,11 @@ function Bench({ topic, place, url, pipeline }: BenchProps) {
     const queryKey = ["workbench", url];
     await queryClient.cancelQueries({ queryKey });
     queryClient.setQueryData(queryKey, result && { ...result, warnings: [] });
-    const sent = action.kind === "derive" ? action.stages : [];
+    const sent = "stages" in action ? action.stages : [];
+    const stored = (action.kind === "try" ? result?.candidate : result)?.stages ?? [];
     setDraft((old) =>
       old?.version === action.version
-        ? { stages: withAssignedIDs(old.stages, sent, result?.stages ?? []), version: result?.version ?? 0 }
+        ? { stages: withAssignedIDs(old.stages, sent, stored), version: result?.version ?? 0 }
         : old,
     );
     toast(results[action.kind]);
@@ -180,11 +193,15 @@ function Bench({ topic, place, url, pipeline }: BenchProps) {
           </div>
         )}
         <span className="grow" />
+        {place === "derivation" && pipeline?.name && <Link href={stateHref(pipeline.name)}>Browse state</Link>}
         {draft && (
           <Button variant="ghost" onClick={discard}>
             Discard draft
           </Button>
         )}
+        <Button variant="ghost" disabled={!complete} onClick={() => setCopying(intentOf(main))}>
+          Copy as YAML
+        </Button>
         {actions.map(([kind, label]) => (
           <Button
             key={kind}
@@ -250,6 +267,7 @@ function Bench({ topic, place, url, pipeline }: BenchProps) {
           <PreviewPane state={state} placeholder={placeholder} onRetry={() => setRetries(retries + 1)} />
         </section>
       </div>
+      <Suspense>{copying && <ManifestDialog intent={copying} onClose={() => setCopying(undefined)} />}</Suspense>
       {intent && (
         <ActionDialog
           intent={intent}

@@ -64,8 +64,10 @@ function uploadSteps({ module, source }: Stage): string[] {
   return [`cat > ${quote(file)} <<'${end}'\n${script}${end}`, wasmill("module push", [module, file])];
 }
 
-function stageArgument(stage: Stage): string {
-  const { id, on_error, dead_letter_topic, limits, capabilities, routes, decode } = stage.options;
+/** A stage as the value of the flag --stage. */
+export function stageArgument(stage: Stage): string {
+  const { id, on_error, dead_letter_topic, limits, capabilities, routes, decode, encode, schema_id, tables } =
+    stage.options;
   const list = (items: string[] | undefined) => items && (items.join("+") || "none");
   const settings = {
     id,
@@ -78,6 +80,9 @@ function stageArgument(stage: Stage): string {
     // "routes=none" would mean an empty list rather than the topic named "none".
     routes: routes?.join() === "none" ? "none+none" : list(routes),
     decode,
+    encode,
+    schema_id,
+    tables: tables?.join("+"),
     config: compact(stage.config), // must be last
   };
   const given = Object.entries(settings).filter(([, value]) => value);

@@ -1,7 +1,7 @@
 // The settings of the built-in plugins that have a form field. docs/ready-made.md describes all of them.
 
 export type FormField = { name: string; label: string; hint?: string } & (
-  | { type: "text" | "list" | "number" | "flag" | "json" }
+  | { type: "text" | "table" | "list" | "number" | "flag" | "json" }
   | { type: "choice" | "set"; choices: string[] }
   /** Rows of two strings: the members of an object or, with `keys`, an array of objects. */
   | { type: "pairs"; columns: [string, string]; keys?: [string, string] }
@@ -67,6 +67,19 @@ export const forms = new Map<string, FormField[]>(
       flag("lines", "Split text at line ends"),
     ],
     rekey: [list("fields", "Key fields", "tenant, user.id"), text("separator", "Separator", ":"), onMissing],
+    lookup: [
+      { type: "table", name: "table", label: "Table", hint: "A compacted topic" },
+      text("key", "Look up by", "key, or value.customer_id"),
+      text("into", "Output field", "The top level"),
+      list("fields", "Fields of the row", "The whole row"),
+      choice("missing", "If there is no row", "keep", "drop", "reject"),
+      choice("found", "If there is a row", "keep", "drop", "reject"),
+    ],
+    unwrap: [
+      choice("envelope", "Envelope", "debezium", "connect"),
+      choice("deletes", "On a delete", "tombstone", "drop"),
+      flag("keys", "Also unwrap keys"),
+    ],
     enrich: [
       by("Look up by"),
       { type: "json", name: "table", label: "Lookup table" },
@@ -103,6 +116,7 @@ export function fits(field: FormField, json: string): boolean {
   const value: unknown = JSON.parse(json);
   switch (field.type) {
     case "text":
+    case "table":
       return isString(value) && !/[\r\n]/.test(value);
     case "number":
       return typeof value === "number";

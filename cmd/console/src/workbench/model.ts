@@ -13,6 +13,12 @@ export interface StageOptions {
   capabilities?: string[];
   routes?: string[];
   decode?: boolean;
+  /** "json", "destination" or "subject:NAME". */
+  encode?: string;
+  /** The schema that the broker chose for `encode`. Without it, the stage gets the subject's latest schema. */
+  schema_id?: number;
+  /** The default is the table that the configuration names. */
+  tables?: string[];
 }
 
 export interface Limits {
@@ -76,6 +82,9 @@ export interface Pipeline {
   /** Of a derivation. */
   output?: string;
   start_from?: string;
+  idle_timeout_ms?: number;
+  paused?: boolean;
+  pause_reason?: string;
   version: number;
   stages: Stage[];
   candidate?: Candidate;
@@ -93,21 +102,35 @@ export function parsePipeline(text: string): Pipeline {
   return parsed;
 }
 
-function parseStages(owner: string): Stage[] {
+/** Parses the stages of a JSON object. */
+export function parseStages(owner: string): Stage[] {
   return elements(member(owner, "stages") ?? "[]").map((text, i) => {
     const fields = JSON.parse(withMember(text, "config", undefined)) as StageOptions & {
       module: string;
       version: number;
     };
     const { module, version, ...options } = fields;
+    const config = member(text, "config") ?? "";
+    // The broker has filled in the default. It must follow the configuration when that is edited.
+    if (options.tables?.length === 1 && options.tables[0] === configuredTable(config)) delete options.tables;
     return {
       id: `${i}-${module}`,
       module,
       source: { kind: "module", version },
-      config: member(text, "config") ?? "",
+      config,
       options,
     };
   });
+}
+
+function configuredTable(config: string): string | undefined {
+  const table = syntaxError(config) ? undefined : (JSON.parse(config) as { table?: unknown } | null)?.table;
+  return typeof table === "string" ? table : undefined;
+}
+
+/** The tables that a stage may read. */
+export function tablesOf({ options, config }: Stage): string[] {
+  return options.tables ?? [configuredTable(config) ?? []].flat();
 }
 
 /** The JSON of an object with a stage's configuration added. */
@@ -146,11 +169,23 @@ export function forPlace(stages: readonly Stage[], place: Place, proposed?: stri
   });
 }
 
-/** Gives stages the ids that the broker assigned when `sent` was stored as `stored`, so later edits keep their state. */
+/** Prepares stages for another destination: those that encode for it must not keep the schema of the previous one. */
+export function forNewDestination(stages: readonly Stage[]): Stage[] {
+  return stages.map((s) =>
+    s.options.encode === "destination" ? { ...s, options: { ...s.options, schema_id: undefined } } : s,
+  );
+}
+
+/**
+ * Gives stages the ids and schemas that the broker assigned when `sent` was stored as `stored`, so that later edits keep
+ * their state and their output format.
+ */
 export function withAssignedIDs(stages: readonly Stage[], sent: readonly Stage[], stored: readonly Stage[]): Stage[] {
   return stages.map((s) => {
-    const id = s.options.id ?? stored[sent.findIndex((other) => other.id === s.id)]?.options.id;
-    return { ...s, options: { ...s.options, id } };
+    const assigned = stored[sent.findIndex((other) => other.id === s.id)]?.options;
+    const id = s.options.id ?? assigned?.id;
+    const schema_id = assigned && assigned.encode === s.options.encode ? assigned.schema_id : s.options.schema_id;
+    return { ...s, options: { ...s.options, id, schema_id } };
   });
 }
 

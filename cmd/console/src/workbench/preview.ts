@@ -176,10 +176,10 @@ function dryRun(
   records: Contents[],
 ): Promise<DryRunResult> {
   const { source } = stage;
-  const { on_error, dead_letter_topic, limits, decode } = stage.options;
+  const { on_error, dead_letter_topic, limits, decode, encode, schema_id, tables } = stage.options;
   const [first, last] = [stage === stages[0], stage === stages.at(-1)];
   const position = first ? (last ? "only" : "first") : last ? "last" : "middle";
-  const settings = { on_error, dead_letter_topic, limits, decode };
+  const settings = { on_error, dead_letter_topic, limits, decode, encode, schema_id, tables };
   const draft = {
     script: source.kind === "script" ? scriptText(source.script) : undefined,
     plugin: source.kind === "plugin" ? source.plugin : undefined,

@@ -8,6 +8,7 @@ import { Queue } from "./queue.js";
 import { encode, type ConsumedRecord, type Value } from "./records.js";
 import { Security } from "./security.js";
 import { statePath, type DerivationState, type StateQuery } from "./state.js";
+import type { Table } from "./tables.js";
 import { TransactionalProducer } from "./transaction.js";
 import { baseURLs, noContent, postJSON, Transport } from "./transport.js";
 
@@ -66,6 +67,16 @@ export class Client {
   /** Reads a derivation's state as of its last checkpoints. */
   state(derivation: string, query: StateQuery = {}): Promise<DerivationState> {
     return this.transport.call(statePath(derivation, query), { expect: "partitions" });
+  }
+
+  /** Describes a lookup table. It fails with NOT_FOUND if no stage uses the topic as a table. */
+  table(name: string): Promise<Table> {
+    return this.transport.call(`/v1/tables/${encodeURIComponent(name)}`, { expect: "name" });
+  }
+
+  /** Describes the topics that stages use as lookup tables. */
+  async tables(): Promise<Table[]> {
+    return (await this.transport.call<{ tables: Table[] }>("/v1/tables", { expect: "tables" })).tables;
   }
 
   async deleteTopic(name: string): Promise<void> {

@@ -8,6 +8,7 @@ export { Producer, type ProducerOptions } from "./producer.js";
 export type { Delivery, Queue, QueueInfo, QueueOptions, ReceiveOptions } from "./queue.js";
 export type { ConsumedRecord, Place, RecordOptions, Value } from "./records.js";
 export type { ACL, Identity, QuotaLimits, Security, Token } from "./security.js";
+export type { Table, TableCopy, TableState } from "./tables.js";
 export type { TLSOptions } from "./tls.js";
 export { TransactionalProducer, type Transaction } from "./transaction.js";
 export type { DerivationState, StateQuery } from "./state.js";

@@ -1,0 +1,25 @@
+import { TopicLink } from "../topics/links";
+import { formatBytes, formatInt, Table, type Column } from "../ui";
+import { TableState } from "./TableState";
+import type { LookupTable } from "./types";
+
+const columns: Column<LookupTable>[] = [
+  { header: "Table", cell: (t) => <TopicLink name={t.name} />, width: "25%" },
+  {
+    header: "State",
+    cell: (t) => (
+      <span title={t.error}>
+        <TableState table={t} /> {t.error}
+      </span>
+    ),
+  },
+  { header: "Keys", cell: (t) => formatInt(t.keys), numeric: true, width: "120px" },
+  { header: "Size", cell: (t) => formatBytes(t.bytes), numeric: true, width: "100px" },
+  { header: "Lag", cell: (t) => formatInt(t.lag), numeric: true, width: "110px" },
+  { header: "Hits", cell: (t) => formatInt(t.hits), numeric: true, width: "130px" },
+  { header: "Misses", cell: (t) => formatInt(t.misses), numeric: true, width: "130px" },
+];
+
+export function TableList({ tables }: { tables: LookupTable[] }) {
+  return <Table label="Lookup tables" rows={tables} rowKey={(t) => t.name} columns={columns} />;
+}

@@ -1,1 +1,0 @@
-import{p as t,j as n,c as o}from"./index-BIuNfYsW.js";function p({name:r}){return n.jsx(o,{href:t`/topics/${r}`,title:r,children:r})}function s(r,i,e){return r==="pipeline"?t`/workbench?topic=${e}`:t`/workbench?topic=${e}&as=${r}&name=${i}`}export{p as T,s as w};
