@@ -48,6 +48,7 @@ var layers = map[string][]string{
 	"core/recordjson":                     {"core/errcode", "core/record"},
 	"core/internal":                       {"core/errcode"},
 	"core/internal/transforms/account":    {"core/api", "wasm/pipeline"},
+	"core/internal/transforms/answers":    {"core/record", "wasm/abi", "wasm/pipeline"},
 	"core/internal/transforms/barrier":    {"core/errcode"},
 	"core/internal/transforms/hopcount":   {"core/record"},
 	"core/internal/transforms/resume":     {"core/metadata", "core/record", "wasm/abi"},

@@ -119,7 +119,8 @@ func (a *assembly) composeReconciler(to produce.Destinations, shares *catalog.Gu
 		State: &derive.StateOptions{
 			Changelogs: &a.changelogs, Store: a.stateStore, MaxBytes: cmp.Or(o.MaxStateBytes, defaultMaxStateBytes),
 		},
-		OnSettled: a.settler.Notify, Route: to.Phases.Route, Halt: a.changes.HaltDerivation, Logger: a.logger,
+		AnswerLogs: derivestate.AnswerLogs{Changelogs: &a.changelogs},
+		OnSettled:  a.settler.Notify, Route: to.Phases.Route, Halt: a.changes.HaltDerivation, Logger: a.logger,
 		Load: a.reconciler.LoadDerivation, Guard: a.reconciler.DerivationGuard,
 		Write: produce.Inbound{Destinations: to, Guests: shares}.WriteDerived,
 	})

@@ -69,7 +69,7 @@ type Topics interface {
 	Destination(t transform.Topic, number int32) (Destination, error)
 }
 
-// Options make a Manager. All are required but AtStart, Load, Guard and State.
+// Options make a Manager. All are required but AtStart, Load, Guard, State and AnswerLogs.
 type Options struct {
 	Topics Topics
 	Loader *transform.Loader
@@ -84,6 +84,8 @@ type Options struct {
 	Guard func(*metadata.Derivation) partition.Guard
 	// State lets derivations have stateful stages.
 	State *StateOptions
+	// AnswerLogs lets derivations read lookup tables.
+	AnswerLogs AnswerLogs
 	// OnSettled is called when Settled may have something new. It must not block.
 	OnSettled func()
 	// Halt proposes the pause of a derivation, so that it outlasts restarts and leaders.

@@ -19,6 +19,7 @@ import (
 	"github.com/wasmill/wasmill/core/transform"
 	"github.com/wasmill/wasmill/plugins"
 	"github.com/wasmill/wasmill/wasm/engine"
+	"github.com/wasmill/wasmill/wasm/wasmtest"
 )
 
 const (
@@ -45,11 +46,14 @@ func loadBuiltins(t *testing.T) *builtins {
 		}
 	})
 	b := &builtins{engine: e, modules: &store{wasm: map[string][]byte{}}}
-	for _, name := range []string{"aggregate", "filter", "rekey", "route", "unique"} {
+	for _, name := range []string{"aggregate", "filter", "lookup", "rekey", "route", "unique"} {
 		wasm, err := plugins.Module(name)
 		if err != nil {
 			t.Fatal(err)
 		}
+		b.added = append(b.added, metadata.AddModule{Name: name, SHA256: b.modules.add(wasm), Size: 1, ABI: "wasmill-v1"})
+	}
+	for name, wasm := range map[string][]byte{rowAsValue.Module: wasmtest.Lookup("table"), routeByRow.Module: wasmtest.RouteByTable("table")} {
 		b.added = append(b.added, metadata.AddModule{Name: name, SHA256: b.modules.add(wasm), Size: 1, ABI: "wasmill-v1"})
 	}
 	return b

@@ -19,6 +19,10 @@ func laneOriginOf(id uint64, partition int32) string {
 	return fmt.Sprintf("%s%d/time/%d", originPrefix, id, partition)
 }
 
+// answerLogOriginOf is the name under which a task counts the entries of its answer log. It has no partition number, because
+// a recovery would take the count for a source offset.
+func answerLogOriginOf(id uint64) string { return fmt.Sprintf("%s%d/answers", originPrefix, id) }
+
 // derivationsOf returns the distinct derivations of origins.
 func derivationsOf(origins []string) (ids []uint64) {
 	for _, origin := range origins {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/internal/transforms/account"
+	"github.com/wasmill/wasmill/core/internal/transforms/answers"
 	"github.com/wasmill/wasmill/core/internal/transforms/barrier"
 	"github.com/wasmill/wasmill/core/partition"
 	"github.com/wasmill/wasmill/core/record"
@@ -24,16 +25,17 @@ type stretch struct {
 	through *transform.Pipeline // of the plan's version
 	topics  *transform.Planned
 	outputs *transform.Outputs
-	output  transform.Topic // where records go that no action routes elsewhere
-	begin   int64           // source offset
-	end     int64           // source offset that it does not go beyond
-	source  []record.Record // what is in the pipeline
-	follows map[string]bool // by topic that a module routed to: whether a derivation reads it
-	failed  error           // the first failure to read an output partition's position
-	barrier barrier.Barrier // of the failures to read a position
-	tally   account.Tally   // of the records that it has taken
-	paused  *pausedError    // the record before which it ends; nil for none
-	reaches laneState       // the task's lane after it
+	output  transform.Topic  // where records go that no action routes elsewhere
+	begin   int64            // source offset
+	end     int64            // source offset that it does not go beyond
+	source  []record.Record  // what is in the pipeline
+	follows map[string]bool  // by topic that a module routed to: whether a derivation reads it
+	failed  error            // the first failure to read an output partition's position
+	barrier barrier.Barrier  // of the failures to read a position
+	tally   account.Tally    // of the records that it has taken
+	paused  *pausedError     // the record before which it ends; nil for none
+	reaches laneState        // the task's lane after it
+	answers answers.Recorder // of lookup tables
 
 	state       *pipeline.State // nil if the derivation keeps none
 	stateBefore int64           // its size at begin
@@ -70,6 +72,9 @@ func (t *task) derive(ctx context.Context, f partition.Fetched) (next int64, err
 	if err != nil {
 		return 0, err
 	}
+	if ctx, err = s.withTables(ctx); err != nil {
+		return 0, err
+	}
 	ctx, endState := s.withState(ctx)
 	defer func() { endState(err == nil) }()
 	if next, err = s.run(ctx, f); err == nil && s.paused != nil && s.paused.offset == s.begin {
@@ -95,6 +100,9 @@ func (t *task) derive(ctx context.Context, f partition.Fetched) (next int64, err
 	}
 	if err := t.change(ctx, plan); err != nil {
 		return 0, err
+	}
+	if err := s.storeAnswers(ctx, next); err != nil {
+		return 0, fmt.Errorf("store the answers of lookup tables: %w", err)
 	}
 	// A stretch that is begun is finished: another version of the derivation might send what is missing to
 	// partitions that have theirs already, and take it for written.
@@ -131,7 +139,7 @@ func (s *stretch) run(ctx context.Context, f partition.Fetched) (next int64, err
 
 // large reports that the stretch must end.
 func (s *stretch) large() bool {
-	return s.outputs.Bytes() > maxStretchOutput || s.state != nil && s.table.Mark() > 0 && s.stateFull()
+	return s.outputs.Bytes() > maxStretchOutput || s.answers.Full() || s.state != nil && s.table.Mark() > 0 && s.stateFull()
 }
 
 // skip leaves out the records that a partition of an output has already. Nobody but this task moves the
@@ -195,16 +203,16 @@ func (s *stretch) transform(ctx context.Context, x *transform.Transformer, batch
 			if s.state != nil {
 				mark = s.table.Mark()
 			}
-			s.outputs.BeginRun()
-			if err := x.Run(ctx, s.through, in); err != nil {
+			if err := s.runPart(ctx, x, in); err != nil {
 				return 0, err
 			}
-			next, err = s.take(x, batch.BaseOffset(), behind())
+			if next, err = s.take(x, batch.BaseOffset(), behind()); next > s.begin {
+				s.answers.Keep()
+			}
 			if err == nil && next < behind() && s.state != nil { // the state must not include the records from next on
 				s.table.Rollback(mark)
 				s.state.End = next
-				s.outputs.BeginRun()
-				return next, x.Run(ctx, s.through, in)
+				return next, s.runPart(ctx, x, in)
 			}
 			if err != nil || next < behind() {
 				return next, err
@@ -215,6 +223,13 @@ func (s *stretch) transform(ctx context.Context, x *transform.Transformer, batch
 		}
 	}
 	return behind(), nil
+}
+
+// runPart runs the part at hand, which may become shorter.
+func (s *stretch) runPart(ctx context.Context, x *transform.Transformer, in transform.Input) error {
+	s.outputs.BeginRun()
+	s.answers.BeginRun(func() int { return len(x.Records()) })
+	return x.Run(ctx, s.through, in)
 }
 
 // take adds the results of the part at hand, which ends before the source offset behind, of a batch that begins at base.

@@ -12,6 +12,7 @@ import (
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/internal/backoff"
 	"github.com/wasmill/wasmill/core/internal/transforms/account"
+	"github.com/wasmill/wasmill/core/internal/transforms/answers"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/partition"
 	"github.com/wasmill/wasmill/core/transform"
@@ -60,21 +61,23 @@ type task struct {
 	book     *book
 
 	// Of the task's goroutine alone:
-	fence    partition.Fence // under which it writes to outputs
-	resumed  bool            // the saved position has been read, or made: only then are next and saved the task's own
-	saved    int64           // the saved position; -1 for none
-	savedAt  time.Time
-	written  written             // since the saved position
-	until    int64               // source offset up to which a part may be written already; see plan.go
-	found    []reach             // the positions from which until was computed
-	unknown  error               // why until may be too small; nil when it is not
-	plan     transform.Plan      // the one in force up to until
-	planned  string              // the plan that is saved with the position
-	targets  []transform.Topic   // the plan's topics, as it has them, without those that are deleted
-	replaced *transform.Pipeline // the version of the plan when it is another than the task's; nil until it is needed
-	table    *state.Table        // the state as of next; nil if the derivation keeps none
-	lane     laneState           // as of next
-	ticker   ticker
+	fence     partition.Fence // under which it writes to outputs
+	resumed   bool            // the saved position has been read, or made: only then are next and saved the task's own
+	saved     int64           // the saved position; -1 for none
+	savedAt   time.Time
+	written   written             // since the saved position
+	until     int64               // source offset up to which a part may be written already; see plan.go
+	found     []reach             // the positions from which until was computed
+	unknown   error               // why until may be too small; nil when it is not
+	plan      transform.Plan      // the one in force up to until
+	planned   string              // the plan that is saved with the position
+	targets   []transform.Topic   // the plan's topics, as it has them, without those that are deleted
+	replaced  *transform.Pipeline // the version of the plan when it is another than the task's; nil until it is needed
+	table     *state.Table        // the state as of next; nil if the derivation keeps none
+	lane      laneState           // as of next
+	ticker    ticker
+	answerLog answerLog
+	refused   bool // Options.Write has appended nothing of the last stretch
 }
 
 // settle decides where to begin without a saved position, unless that is at a time: see savedPosition.
@@ -131,7 +134,7 @@ func (t *task) run(ctx context.Context) {
 }
 
 // pauseFor pauses the derivation and waits until ctx ends if a retry of the next records would change nothing: a stage
-// with on_error=pause stops at one, a module does not finish them, or they exceed the quota of the state. The records
+// with on_error=pause stops at one, a module does not finish them, or they exceed a limit of state or rows. The records
 // are neither written nor lost. A new version or a resume ends the pause.
 func (t *task) pauseFor(ctx context.Context, err error) bool {
 	text := fmt.Sprintf("paused: partition %d: %v", t.number, err)
@@ -140,6 +143,8 @@ func (t *task) pauseFor(ctx context.Context, err error) bool {
 			"or pass the record with on_error=dead_letter"
 	} else if errors.As(err, new(*pipeline.ExhaustedError)) {
 		text += "; give the derivation another module or configuration, or resume it to try again"
+	} else if errors.Is(err, answers.ErrTooLarge) {
+		text += "; make the rows smaller and resume the derivation, or give it a module that looks up fewer"
 	} else if !errors.As(err, new(*quotaError)) {
 		return false
 	}
@@ -168,7 +173,15 @@ func (t *task) end(ctx context.Context) error {
 		}
 		return err
 	}
-	return t.save(ctx, t.plan)
+	return t.saveAndTrim(ctx)
+}
+
+// saveAndTrim saves the position under the active plan, and deletes the answers before it.
+func (t *task) saveAndTrim(ctx context.Context) error {
+	if err := t.save(ctx, t.plan); err != nil {
+		return err
+	}
+	return t.dropAnswers(ctx)
 }
 
 // attempt derives until something fails or ctx ends.
@@ -182,6 +195,9 @@ func (t *task) attempt(ctx context.Context) error {
 	t.book.known.Store(true)
 	t.publish()
 	t.noteBegun()
+	if err := t.openAnswerLog(ctx); err != nil {
+		return fmt.Errorf("load the stored answers of lookup tables: %w", err)
+	}
 	if t.meta.Paused {
 		return t.rest(ctx)
 	}
@@ -194,8 +210,8 @@ func (t *task) attempt(ctx context.Context) error {
 			return err
 		}
 		t.publish()
-		if !moved && !t.moreArrives(ctx) || time.Since(t.savedAt) > saveEvery || t.stateFull() {
-			if err := t.save(ctx, t.plan); err != nil {
+		if !moved && !t.moreArrives(ctx) || time.Since(t.savedAt) > saveEvery || t.stateFull() || t.answerLog.bytes > maxAnswerLogBytes {
+			if err := t.saveAndTrim(ctx); err != nil {
 				return err
 			}
 		}

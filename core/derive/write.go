@@ -26,6 +26,7 @@ func (s *stretch) withMark(ctx context.Context, outputs []transform.Output, next
 // write appends what the stretch became. After a failed append it continues as far as the barrier allows,
 // because the next attempt omits the records that a partition already has.
 func (s *stretch) write(ctx context.Context, outputs []transform.Output, next int64) (err error) {
+	s.refused = false
 	outputs = slices.DeleteFunc(outputs, func(o transform.Output) bool { return s.barrier.Holds(o.Fallback) })
 	if len(outputs) == 0 {
 		return s.failed
@@ -44,7 +45,7 @@ func (s *stretch) write(ctx context.Context, outputs []transform.Output, next in
 		}
 		s.written.note(o.Topic, o.Number, next)
 	})
-	if err != nil {
+	if s.refused = err != nil; s.refused {
 		return err
 	}
 	return s.failed

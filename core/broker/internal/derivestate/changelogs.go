@@ -1,4 +1,5 @@
-// Package derivestate manages the changelog topics of stateful derivations, and reads their state at any broker.
+// Package derivestate manages the changelog topics of stateful derivations and the answer logs of those that read lookup
+// tables. It also reads state at any broker.
 package derivestate
 
 import (
@@ -39,7 +40,12 @@ func (c *Changelogs) Exists(id uint64) bool { return c.Topics.Meta.Image().Topic
 
 // Create implements derive.Changelogs. The tasks of all partitions call it at about the same time.
 func (c *Changelogs) Create(ctx context.Context, d *metadata.Derivation, number int32) error {
-	name, image := topicOf(d.ID), c.Topics.Meta.Image()
+	config := map[string]string{"cleanup.policy": "compact", "delete.retention.ms": "3600000", "segment.bytes": "16777216"}
+	return c.create(ctx, topicOf(d.ID), config, d, number)
+}
+
+func (c *Changelogs) create(ctx context.Context, name string, config map[string]string, d *metadata.Derivation, number int32) error {
+	image := c.Topics.Meta.Image()
 	if _, err := c.Topics.Writer.Changelog(name, number); err == nil {
 		return nil
 	}
@@ -52,8 +58,7 @@ func (c *Changelogs) Create(ctx context.Context, d *metadata.Derivation, number 
 		return errcode.New(errcode.UnsupportedVersion, "state needs format version %d; upgrade all brokers", metadata.StateVersion)
 	case log == nil:
 		err = c.Topics.Create(ctx, api.TopicSpec{
-			Name: name, Partitions: source.Partitions, Replication: c.replication(image, source),
-			Config: map[string]string{"cleanup.policy": "compact", "delete.retention.ms": "3600000", "segment.bytes": "16777216"},
+			Name: name, Partitions: source.Partitions, Replication: c.replication(image, source), Config: config,
 		})
 	case log.Partitions <= number:
 		replicas := placement.Places(image, c.Topics.Directory.Unavailable(), log, source.Partitions-log.Partitions, log.Replication)
@@ -73,7 +78,10 @@ func (c *Changelogs) replication(image *metadata.Image, source *metadata.Topic) 
 
 // Open implements derive.Changelogs.
 func (c *Changelogs) Open(id uint64, number int32) (derive.Destination, statestore.Fetch, error) {
-	name := topicOf(id)
+	return c.open(topicOf(id), number)
+}
+
+func (c *Changelogs) open(name string, number int32) (derive.AnswerLog, statestore.Fetch, error) {
 	d, err := c.Topics.Writer.Changelog(name, number)
 	if err != nil {
 		return nil, nil, err
@@ -88,7 +96,7 @@ func (c *Changelogs) Open(id uint64, number int32) (derive.Destination, statesto
 		defer resp.Release()
 		p := resp.Partitions[0]
 		switch {
-		case offset == 0 && p.LogStartOffset > 0: // compaction has removed the first segments
+		case offset == 0 && p.LogStartOffset > 0: // the first records were compacted or deleted
 			return nil, p.LogStartOffset, nil
 		case p.Err != nil:
 			return nil, 0, p.Err
@@ -97,7 +105,7 @@ func (c *Changelogs) Open(id uint64, number int32) (derive.Destination, statesto
 	}, nil
 }
 
-// Run deletes the changelogs of deleted and reset derivations, and adjusts the replication factors of the others,
+// Run deletes the changelogs and answer logs of deleted and reset derivations, and adjusts the replication factors of the others,
 // until ctx ends. Only the leader of the metadata acts.
 func (c *Changelogs) Run(ctx context.Context) {
 	tick := time.NewTicker(maintainEvery)
@@ -132,7 +140,7 @@ func (c *Changelogs) maintain(ctx context.Context, image *metadata.Image) (compl
 // change returns the command that a topic needs, or nil.
 func (c *Changelogs) change(image *metadata.Image, log *metadata.Topic) metadata.Command {
 	number, isChangelog := strings.CutPrefix(log.Name, catalog.StateTopicPrefix)
-	id, err := strconv.ParseUint(number, 10, 64)
+	id, err := strconv.ParseUint(strings.TrimSuffix(number, answerLogSuffix), 10, 64)
 	if !isChangelog || err != nil || !image.KnewDerivation(id) {
 		return nil
 	}
