@@ -86,7 +86,7 @@ func planBacklog(g *generator) *change {
 	}
 	pause := func(paused bool) func(*run) {
 		return func(r *run) {
-			r.replace(n, &version{stages: n.stages}, func() { // like a new version, resuming ends a problem
+			r.replace(n, n.sameVersion(nil), func() { // like a new version, resuming ends a problem
 				r.until("pause or resume "+n.name, func() error {
 					_, err := r.client.AlterDerivation(r.ctx, n.name, client.DerivationChange{Paused: &paused})
 					return err
@@ -109,16 +109,14 @@ func planAddField(g *generator) *change {
 }
 
 func planRename(g *generator) *change {
-	if g.format.schema == nil {
-		return nil
+	if g.format.schema == nil || g.encoded != nil {
+		return nil // the renamed field would not fit the encoding
 	}
 	s := g.schemas[len(g.schemas)-1]
 	s.alias, s.card = s.card, fmt.Sprint("pan", len(g.schemas))
 	g.schemas = append(g.schemas, s)
-	for _, name := range formats.names() {
-		if g.kinds[name] && g.kinds["mask"] {
-			g.kinds["rename a masked field in "+name] = true
-		}
+	if g.kinds["mask"] {
+		g.kinds["rename a masked field in "+g.formatName()] = true
 	}
 	return &change{text: "to " + s.card}
 }
@@ -212,8 +210,8 @@ func planRecreateTarget(g *generator) *change {
 		for _, v := range n.versions {
 			v.cut = n.routed
 		}
-		r.replace(n, &version{stages: n.stages, missing: n.routed}, func() { r.deleteTopic(n.routed) })
-		r.replace(n, &version{stages: n.stages}, func() { r.createTopic(n.routed) })
+		r.replace(n, n.sameVersion(n.routed), func() { r.deleteTopic(n.routed) })
+		r.replace(n, n.sameVersion(nil), func() { r.createTopic(n.routed) })
 	}}
 }
 

@@ -151,7 +151,7 @@ func (r *run) await(n *node) {
 				continue
 			}
 			next, stopped := r.derived(pending[0]), s.PauseReason != "" || s.Progress[i].Error != ""
-			if stopped && n.try(n.versions[len(n.versions)-1], &next).outcome == paused {
+			if stopped && slices.ContainsFunc(n.try(n.versions[len(n.versions)-1], &next), func(t *trial) bool { return t.outcome == paused }) {
 				return nil
 			}
 			err = fmt.Errorf("offset %d of partition %d is pending: %s", pending[0].offset, p, asJSON(s))

@@ -54,8 +54,10 @@ func httpRecord(k *kgo.Record) client.Record {
 	return client.Record{Key: k.Key, Value: k.Value, Timestamp: k.Timestamp.UnixMilli()}
 }
 
-func openHTTP(r *run) (sender, error) {
-	p, err := client.NewProducer(r.ctx, r.client, client.ProducerOptions{Topic: r.source.name, Linger: patience, DeliveryTimeout: patience})
+func openHTTP(r *run) (sender, error) { return httpSender(r, r.source.name) }
+
+func httpSender(r *run, topic string) (sender, error) {
+	p, err := client.NewProducer(r.ctx, r.client, client.ProducerOptions{Topic: topic, Linger: patience, DeliveryTimeout: patience})
 	return sender{close: func() { _ = p.Close(r.ctx) }, send: func(records []*kgo.Record, _ bool) ([]receipt, error) {
 		receipts, errs := make([]receipt, len(records)), make([]error, len(records))
 		for i, k := range records {
@@ -82,9 +84,11 @@ func openHTTP(r *run) (sender, error) {
 	}}, err
 }
 
-func openHTTPTransactions(r *run) (sender, error) {
+func openHTTPTransactions(r *run) (sender, error) { return httpTransactionSender(r, r.name) }
+
+func httpTransactionSender(r *run, id string) (sender, error) {
 	errAbort := errors.New("the test aborts the transaction")
-	p, err := client.NewTransactionalProducer(r.ctx, r.client, client.TransactionOptions{ID: r.name, Timeout: patience})
+	p, err := client.NewTransactionalProducer(r.ctx, r.client, client.TransactionOptions{ID: id, Timeout: patience})
 	return sender{close: func() {}, send: func(records []*kgo.Record, abort bool) ([]receipt, error) {
 		err := p.Transact(r.ctx, func(tx *client.Transaction) error {
 			for _, k := range records {
@@ -106,7 +110,7 @@ func openHTTPTransactions(r *run) (sender, error) {
 		r.heard(err.Error())
 		// Transact does not wait for an abort that fails, and an open transaction would block the consumers.
 		r.until("abort the transaction", func() (err error) {
-			p, err = client.NewTransactionalProducer(r.ctx, r.client, client.TransactionOptions{ID: r.name, Timeout: patience})
+			p, err = client.NewTransactionalProducer(r.ctx, r.client, client.TransactionOptions{ID: id, Timeout: patience})
 			return err
 		})
 		switch {

@@ -72,7 +72,7 @@ func avroSchema(s schema) sr.Schema {
 	return sr.Schema{Type: sr.TypeAvro, Schema: fmt.Sprintf(`{"type":"record","name":%[1]q,"fields":[
 		{"name":"id","type":"string"},{"name":"user","type":"string"},{"name":"shop","type":"string"},
 		{"name":%[2]q,"type":"string"%[3]s},{"name":"order","type":"string"},{"name":"n","type":"long"},
-		{"name":"parts","type":{"type":"array","items":%[1]q}}%[4]s]}`, s.name, s.card, aliases, note)}
+		{"name":"parts","type":{"type":"array","items":%[1]q},"default":[]}%[4]s]}`, s.name, s.card, aliases, note)}
 }
 
 func encodeAvro(s schema, e event) (data []byte) {

@@ -18,7 +18,9 @@ type setup struct {
 	secret  string
 	source  *topic // the topic that producers write to
 	topics  []*topic
-	nodes   []*node // each after the node that writes its source
+	table   *lookupTable // may be nil
+	encoded *topic       // the output that has an encoding; may be nil
+	nodes   []*node      // each after the node that writes its source
 	rounds  []*round
 	kinds   map[string]bool // the table entries that it uses
 }
@@ -28,8 +30,9 @@ type topic struct {
 	name       string
 	partitions int32
 	config     map[string]string
-	redacted   bool // it lies behind a redaction
-	results    bool // it holds the results of windows, not events
+	redacted   bool      // it lies behind a redaction
+	results    bool      // it holds the results of windows, not events
+	encoding   *encoding // nil if it has the format of the set-up
 
 	log   [][]record // all records that were read, by partition
 	fresh []record   // those of this round
@@ -72,6 +75,7 @@ type round struct {
 type batch struct {
 	records []record
 	abort   bool
+	rows    []rowWrite // are written at the same time
 }
 
 // table lists the kinds of something by name.
@@ -127,6 +131,7 @@ const (
 	lastEventTime   = 1_600_000_000_000
 )
 
+// generate adds a lookup table to every fourth set-up, and a change of the format to every fifth.
 func generate(seed uint64) *setup {
 	s := &setup{seed: seed, name: fmt.Sprint("s", seed), kinds: map[string]bool{}}
 	g := &generator{Rand: rand.New(rand.NewPCG(seed, 0)), setup: s, partitions: map[*topic]int32{}, clock: firstEventTime}
@@ -136,11 +141,17 @@ func generate(seed uint64) *setup {
 	if s.format.schema != nil && g.IntN(2) == 0 {
 		s.source.config["value.schema.subject"] = s.subject()
 	}
+	if seed%4 == 1 {
+		g.addTable()
+	}
 	_, addPipeline := pick(g, pipelines)
 	addPipeline(g)
 	for range 2 + g.IntN(2) {
 		source := oneOf(g, g.readable)
 		pickFitting(g, branches, func(add func(*generator, *topic) bool) bool { return add(g, source) })
+	}
+	if seed%5 == 4 {
+		g.addEncoder()
 	}
 	for range roundsPerSetup {
 		g.addRound()
@@ -153,6 +164,10 @@ func generate(seed uint64) *setup {
 
 func (s *setup) hasWindows() bool {
 	return slices.ContainsFunc(s.topics, func(t *topic) bool { return t.results })
+}
+
+func (s *setup) formatName() string {
+	return those(formats.names(), func(name string) bool { return s.kinds[name] })[0]
 }
 
 func (s *setup) subject() string { return s.name + "-value" }
@@ -196,8 +211,8 @@ var branches = table[func(*generator, *topic) bool]{
 		return true
 	},
 	"windows": func(g *generator, source *topic) bool {
-		if slices.ContainsFunc(g.nodes, isReplayable) {
-			return false // a replayed record has the current time, which would close all windows
+		if slices.ContainsFunc(g.nodes, isReplayable) || g.table != nil {
+			return false // a replayed record has the current time, which would close all windows; a lookup hides the closing events
 		}
 		rekey := g.derivation(source)
 		g.mixed(rekey, rekeyStage())
@@ -257,7 +272,7 @@ func (n *node) start(draw func() []*stage) { n.draw, n.stages = draw, draw() }
 // mixed gives a node versions with random stages, between an optional redaction and the given last stages.
 func (g *generator) mixed(n *node, last ...*stage) {
 	first := g.redaction(n)
-	n.start(func() []*stage { return slices.Concat(first, g.someStages(n, 1+g.IntN(3)), last) })
+	n.start(func() []*stage { return slices.Concat(first, g.withLookup(n, g.someStages(n, 1+g.IntN(3))), last) })
 }
 
 // replayable gives a node versions that differ only in their last stage, so that its dead letters can resume.
@@ -314,6 +329,9 @@ func (g *generator) addRound() {
 		if b.abort {
 			g.kinds["aborted "+r.producer] = true
 		}
+		if g.table != nil {
+			b.rows = g.rowWrites()
+		}
 		for range 1 + g.IntN(16) {
 			key := g.Int32N(keys)
 			g.clock += g.Int64N(60_000)
@@ -364,11 +382,7 @@ func (g *generator) event(id string, version int, n int64) event {
 // String describes the set-up. Call it before the run, which changes the partition counts.
 func (s *setup) String() string {
 	var text strings.Builder
-	for _, name := range formats.names() {
-		if s.kinds[name] {
-			fmt.Fprintf(&text, "format %s, secret %s\n", name, s.secret)
-		}
-	}
+	fmt.Fprintf(&text, "format %s, secret %s\n", s.formatName(), s.secret)
 	for _, t := range s.topics {
 		fmt.Fprintf(&text, "topic %s, %d partitions, %v\n", t.name, t.partitions, t.config)
 	}
@@ -383,7 +397,7 @@ func (s *setup) String() string {
 
 func describe(stages []*stage) (text string) {
 	for _, s := range stages {
-		text += strings.TrimRight(fmt.Sprintf("\n\t%s %s %s", s.module, s.config, s.onError), " ")
+		text += strings.TrimRight(fmt.Sprintf("\n\t%s %s %s%s", s.module, s.config, s.onError, s.encode), " ")
 	}
 	return text
 }

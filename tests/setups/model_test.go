@@ -51,6 +51,7 @@ const never tick = math.MaxInt64
 type version struct {
 	stages       []*stage
 	from, until  tick
+	loaded       tick   // its lookups see the rows that were written before
 	missing, cut *topic // a destination that does not exist; one that is deleted before the test reads it
 }
 
@@ -91,11 +92,25 @@ type trial struct {
 	version *version
 	input   *input
 	stage   int
+	choices []choice // of its lookups
+	chosen  int      // so far
 
 	outputs    []output
 	remembered []string
 	outcome    outcome
 	refused    bool // the producer is told, and nothing is written
+}
+
+// choice is one of several versions of a row.
+type choice struct{ index, of int }
+
+// choose returns an index below n.
+func (t *trial) choose(n int) int {
+	if t.chosen == len(t.choices) {
+		t.choices = append(t.choices, choice{of: n})
+	}
+	t.chosen++
+	return t.choices[t.chosen-1].index
 }
 
 func (t *trial) note(o outcome) { t.outcome = max(t.outcome, o) }
@@ -142,19 +157,28 @@ func (t *trial) run(index int, m message) {
 	}
 }
 
-func (n *node) try(v *version, in *input) *trial {
-	t := &trial{node: n, version: v, input: in, outcome: filtered}
-	if t.run(in.firstStage, in.message); t.refused {
-		t.outputs = nil
+// try lists a trial for each combination of choices.
+func (n *node) try(v *version, in *input) (all []*trial) {
+	for choices := []choice(nil); ; choices[len(choices)-1].index++ {
+		t := &trial{node: n, version: v, input: in, outcome: filtered, choices: choices}
+		if t.run(in.firstStage, in.message); t.refused {
+			t.outputs = nil
+		}
+		all, choices = append(all, t), t.choices
+		for len(choices) > 0 && choices[len(choices)-1].index+1 == choices[len(choices)-1].of {
+			choices = choices[:len(choices)-1]
+		}
+		if len(choices) == 0 {
+			return all
+		}
 	}
-	return t
 }
 
 // trials lists every way in which the versions that were active at the time may process an input.
 func (n *node) trials(in *input) (all []*trial) {
 	for _, v := range n.versions {
 		if v.from < in.until && in.from < v.until {
-			all = append(all, n.try(v, in))
+			all = append(all, n.try(v, in)...)
 		}
 	}
 	if in.optional {

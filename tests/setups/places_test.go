@@ -77,19 +77,29 @@ func (r *run) put(n *node, stages []*stage) {
 	var specs []client.Stage
 	for _, s := range stages {
 		spec := client.Stage{Module: s.module, Config: []byte(s.config), OnError: s.onError, Decode: r.format.schema != nil && !s.undecoded}
+		spec.Encode = s.encode
 		if s.onError == client.OnErrorDeadLetter {
 			spec.DeadLetterTopic = n.letters.name
 		}
 		specs = append(specs, spec)
 	}
+	next := &version{stages: stages, loaded: r.now()}
+	if len(n.versions) > 0 && describe(stages) == describe(n.stages) { // the broker keeps its pipeline
+		next.loaded = n.versions[len(n.versions)-1].loaded
+	}
 	n.stages = stages
-	r.replace(n, &version{stages: stages}, func() {
+	r.replace(n, next, func() {
 		r.until("set "+n.name, func() error {
 			res, err := n.place.put(r, n, specs)
 			r.heard(res)
 			return err
 		})
 	})
+}
+
+// sameVersion returns the behavior of the current stages while a topic, which may be nil, is missing.
+func (n *node) sameVersion(missing *topic) *version {
+	return &version{stages: n.stages, missing: missing, loaded: n.versions[len(n.versions)-1].loaded}
 }
 
 // replace makes a request that changes the behavior of a node. Both versions are allowed while the request runs.

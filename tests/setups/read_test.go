@@ -75,6 +75,10 @@ func (r *run) parse(t *topic, k *kgo.Record) (parsed record, err error) {
 		err = json.Unmarshal(value, &result)
 		parsed.window = window{parsed.Key, result.Start, result.Count, result.Fields.N.Sum}
 		return parsed, err
+	case t.encoding != nil:
+		parsed.Schema = encodedSchema
+		parsed.Event, err = t.encoding.parse(value)
+		return parsed, err
 	case r.format.schema == nil:
 	case len(value) < 5 || value[0] != 0:
 		return parsed, errMalformed

@@ -2,7 +2,6 @@ package setups
 
 import (
 	"context"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"slices"
@@ -124,6 +123,8 @@ func (r *run) execute() {
 	timeout := time.AfterFunc(patience, r.stop)
 	defer timeout.Stop()
 	r.schemaID(0)
+	r.registerEncoding()
+	r.createTable()
 	for _, t := range r.topics {
 		r.createTopic(t)
 	}
@@ -166,7 +167,10 @@ func (r *run) play(round *round) {
 		if i == len(round.batches)-1 {
 			change.Wait()
 		}
+		var rows sync.WaitGroup
+		rows.Go(func() { r.writeRows(b.rows) })
 		r.send(s, b)
+		rows.Wait()
 	}
 	call(round.after)
 	r.check()
@@ -184,7 +188,7 @@ func (r *run) send(s sender, b batch) {
 	for _, m := range b.records {
 		var frame []byte
 		if r.format.schema != nil {
-			frame = binary.BigEndian.AppendUint32([]byte{0}, uint32(r.schemaID(m.Schema)))
+			frame = frameOf(r.schemaID(m.Schema))
 		}
 		records = append(records, &kgo.Record{
 			Topic: r.source.name, Partition: m.partition, Timestamp: time.UnixMilli(m.Time),
@@ -214,15 +218,18 @@ func (r *run) schemaID(version int) int {
 		return 0
 	}
 	for len(r.schemaIDs) <= version {
-		var id int
-		r.until("register a schema", func() (err error) {
-			id, err = r.cluster.registry.RegisterSchema(r.ctx, r.subject(), r.format.schema(r.schemas[len(r.schemaIDs)]), -1, -1)
-			if refusal, ok := errors.AsType[*sr.ResponseError](err); ok && refusal.StatusCode < 500 {
-				return permanent{err}
-			}
-			return err
-		})
-		r.schemaIDs = append(r.schemaIDs, id)
+		r.schemaIDs = append(r.schemaIDs, r.register(r.subject(), r.format.schema(r.schemas[len(r.schemaIDs)])))
 	}
 	return r.schemaIDs[version]
+}
+
+func (r *run) register(subject string, s sr.Schema) (id int) {
+	r.until("register a schema", func() (err error) {
+		id, err = r.cluster.registry.RegisterSchema(r.ctx, subject, s, -1, -1)
+		if refusal, ok := errors.AsType[*sr.ResponseError](err); ok && refusal.StatusCode < 500 {
+			return permanent{err}
+		}
+		return err
+	})
+	return id
 }

@@ -5,7 +5,7 @@
 // and account with the model. A seed reproduces the set-up, its records and its changes, but not their timing.
 //
 // To test something new, add an entry to a table: formats, stageKinds, redactions, pipelines, branches, changes,
-// producers or consumers.
+// encoders, producers or consumers.
 package setups
 
 import (
@@ -118,10 +118,12 @@ func TestEveryKind(t *testing.T) {
 	seeds, covered := coveringSeeds()
 	for _, kind := range slices.Concat(
 		formats.names(), stageKinds.names(), redactions.names(), pipelines.names(), branches.names(), changes.names(),
-		producers.names(), consumers.names(),
+		producers.names(), consumers.names(), encoders.names(),
 		[]string{
 			"chain of derivations", "split in a pipeline", "replay in a pipeline", "replay in a derivation",
 			"aborted HTTP transaction", "aborted Kafka transaction", "rename a masked field in Avro", "rename a masked field in Protobuf",
+			"lookup in a pipeline", "lookup in a view", "lookup in a derivation", "deleted row", "aborted row",
+			"rows in JSON", "rows in Avro", "rows in Protobuf", "encode as Avro", "encode as Protobuf",
 		},
 	) {
 		if !covered[kind] {
@@ -136,7 +138,10 @@ func TestSeedReproducesTheSetup(t *testing.T) {
 	t.Parallel()
 	content := func(s *setup) (text string) {
 		for _, r := range s.rounds {
-			text += fmt.Sprint(r.changeAt, r.batches)
+			text += fmt.Sprint(r.changeAt)
+			for _, b := range r.batches {
+				text += fmt.Sprint(b.records, b.abort, len(b.rows))
+			}
 		}
 		return s.String() + text
 	}

@@ -13,6 +13,7 @@ import (
 // stage is a stage as the broker gets it, together with its model.
 type stage struct {
 	module, config, onError string
+	encode                  string
 	undecoded               bool // the module gets framed values as they are
 
 	// apply returns the records for the next stage, and rejected or failed if on_error applies.
@@ -20,7 +21,7 @@ type stage struct {
 }
 
 // modules are the built-in plugins that the stages use.
-var modules = []string{"validate", "route", "filter", "pii", "aggregate", "redact", "rekey", "split", "unique"}
+var modules = []string{"validate", "route", "filter", "pii", "aggregate", "redact", "rekey", "split", "unique", "lookup"}
 
 // drawStage returns a random stage for a node, or nil if its kind does not fit there.
 type drawStage func(*generator, *node) *stage
