@@ -29,6 +29,8 @@ type settings struct {
 	binary string
 	attack string
 	rows   regexp.Regexp
+
+	tableRows int
 }
 
 func main() {
@@ -44,6 +46,7 @@ func main() {
 	flag.StringVar(&s.binary, "binary", "", "binary to measure; built from this tree by default")
 	flag.StringVar(&s.attack, "attack", "", "part of the name of the attacks that hostile makes; all by default")
 	flag.TextVar(&s.rows, "rows", regexp.MustCompile(""), "regular expression for the rows that transforms measures, matched against \"TABLE: ROW\", such as \"100 B.*pii\"; all by default")
+	flag.IntVar(&s.tableRows, "table-rows", 10_000_000, "keys of the table in table-memory")
 	flag.Parse()
 	// The load shares two cores with the broker: it must not spend them on its own garbage.
 	debug.SetGCPercent(800)

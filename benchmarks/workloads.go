@@ -37,6 +37,8 @@ func init() {
 		{"tail", "1 KiB records one by one, fsync, to a consumer that waits", tail},
 		{"transforms", "pipelines of one guest in C, Rust and Go, on write and on fetch, against none", transforms},
 		{"rollouts", "produce through a pipeline that is replaced, or has a candidate, against one that stays as it is", rollouts},
+		{"table-memory", "a broker that holds a lookup table, while every key is looked up", tableMemory},
+		{"table-freshness", "the time until a lookup sees a new row, on two brokers", tableFreshness},
 		{"hostile", "an unrelated topic while modules do their worst", hostile},
 		{"restart", "SIGKILL with 10 GB of log", restart},
 		{"memory", "16 partitions under full load for ten minutes", memory},

@@ -71,7 +71,11 @@ func (d *deployment) createTopics(ctx context.Context, a topicAdmin, j job, inpu
 
 func (w *wasmill) deploy(ctx context.Context, j job, input topic, d *deployment) error {
 	d.pids = w.pids(input)
-	if err := d.createTopics(ctx, topicAdmin{w.create, w.remove}, j, input, !j.derived); err != nil || j.stages == nil {
+	admin := topicAdmin{w.create, w.remove}
+	if err := d.createTopics(ctx, admin, j, input, !j.derived); err != nil || j.stages == nil {
+		return err
+	}
+	if err := d.createTable(ctx, w, admin, j, input); err != nil {
 		return err
 	}
 	stages := j.stages(d.outputs)
@@ -109,6 +113,9 @@ func (k *kafka) deploy(ctx context.Context, j job, input topic, d *deployment) e
 	d.pids = k.pids(input)
 	admin := topicAdmin{k.createEmpty, k.remove}
 	if err := d.createTopics(ctx, admin, j, input, j.streams == ""); err != nil || j.streams == "" {
+		return err
+	}
+	if err := d.createTable(ctx, k, admin, j, input); err != nil {
 		return err
 	}
 	state := filepath.Join(filepath.Dir(k.nodes[0].data), "streams-"+j.name)

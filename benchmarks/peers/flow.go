@@ -155,7 +155,7 @@ func (f *flow) send(b *burst) error {
 			chunk = make([]byte, 0, chunkBytes)
 		}
 		n := b.first + i
-		value := appendEvent(chunk, n, e.shape(n).plain)
+		value := f.checker.appendInput(chunk, n, e.shape(n))
 		chunk = value[len(value):]
 		if err := f.sender.sendKeyed(f.ctx, e.key(n), value); err != nil {
 			return err

@@ -31,6 +31,8 @@ type logic struct {
 	output func(s *shape) int
 	// result appends the expected result of event n.
 	result func(dst []byte, n int, s *shape) []byte
+	// tableRows is the size of the table that events are joined with, or 0.
+	tableRows int
 }
 
 const dropped = -1
@@ -38,6 +40,9 @@ const dropped = -1
 var jobs = []job{
 	{"pipeline", "filter, redact and route JSON, 4 partitions", 4, record.CodecNone, cleaning},
 	{"count", "exactly-once count per key, 4 partitions", 4, record.CodecNone, counting},
+	{"lookup", "left join with a table, 4 partitions", 4, record.CodecNone, joining("lookup", false)},
+	{"lookup-memory", "lookup, with the table of Streams in memory", 4, record.CodecNone, joining("lookup-memory", false)},
+	{"lookup-derived", "exactly-once left join with a table, 4 partitions", 4, record.CodecNone, joining("lookup-once", true)},
 	{"keyed", "keyed records, 100 partitions", 100, record.CodecNone, relaying},
 	{"keyed-zstd", "keyed records, 100 partitions, compressed by the producer", 100, record.CodecZstd, relaying},
 }

@@ -55,6 +55,25 @@ func TestCheckerCounts(t *testing.T) {
 	}
 }
 
+func TestJoinVisitsEveryRowAndSomeMissingKeys(t *testing.T) {
+	const rows, ids = 1000, 1050
+	e, l := newEvents(), joining("lookup", false).withTableRows(rows)
+	customers := map[int]string{}
+	for n := range ids {
+		var result struct {
+			CustomerID int `json:"customer_id"`
+			Customer   struct{ Name string }
+		}
+		if err := json.Unmarshal(l.result(nil, n, e.shape(n)), &result); err != nil {
+			t.Fatal(err)
+		}
+		customers[result.CustomerID] = result.Customer.Name
+	}
+	if len(customers) != ids || customers[rows-1] != "Customer 999" || customers[rows] != "" {
+		t.Errorf("%d customers; the last with a row is %q, the next %q", len(customers), customers[rows-1], customers[rows])
+	}
+}
+
 func TestJobsOnWasmill(t *testing.T) {
 	if testing.Short() {
 		t.Skip("builds and starts a broker")
@@ -89,6 +108,9 @@ func TestJobsOnWasmill(t *testing.T) {
 	l := p.(listener)
 	for name, host := range map[string]jobHost{"http": l.brokers, "kafka": l} {
 		for _, j := range jobs {
+			if j.tableRows > 0 {
+				j.logic = j.withTableRows(500)
+			}
 			s, err := run(host, j, j.name+"-"+name)
 			if want := newChecker(j.logic, e).results(1000, 100); err != nil || len(s.latencies) != want {
 				t.Errorf("%s over %s: %d latencies, want %d; error %v", j.name, name, len(s.latencies), want, err)

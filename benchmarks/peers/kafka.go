@@ -163,6 +163,9 @@ func (k *kafka) createEmpty(ctx context.Context, t topic) error {
 	if t.sync {
 		config["flush.messages"] = "1"
 	}
+	if t.compact {
+		config["cleanup.policy"] = "compact"
+	}
 	for name, value := range config {
 		c := kmsg.NewCreateTopicsRequestTopicConfig()
 		c.Name, c.Value = name, &value

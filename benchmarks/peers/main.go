@@ -45,6 +45,8 @@ type settings struct {
 	rate    int
 	fill    bool
 	chart   string
+
+	tableRows int
 }
 
 func main() {
@@ -71,6 +73,7 @@ func main() {
 		"clients to compare with Kafka's instead of the workloads: python, typescript or python,typescript")
 	flag.StringVar(&s.flush, "flush", "fsync", "flush setting of Wasmill's topics in jobs: fsync, relaxed or fsync,relaxed")
 	flag.IntVar(&s.rate, "rate", 20_000, "records per second while a job's latency is measured; 0 skips that")
+	flag.IntVar(&s.tableRows, "table-rows", defaultTableRows, "keys of the table in the lookup jobs")
 	flag.StringVar(&s.chart, "chart", "", "SVG file for a chart of the first job")
 	flag.BoolVar(&s.fill, "fill-cache", true, "fill the page cache before each workload, as on a long-running machine")
 	flag.Parse()
@@ -158,10 +161,16 @@ func planJobs(s settings) (func(context.Context, *contest) error, error) {
 	if s.rate < 0 || s.rate > 1e9 {
 		return nil, errors.New("-rate must be between 0 and 1000000000")
 	}
+	if s.tableRows < 1 {
+		return nil, errors.New("-table-rows must be at least 1")
+	}
 	chosen, err := selectedJobs(s.jobs)
 	return func(ctx context.Context, c *contest) error {
 		e := newEvents()
 		for i, j := range chosen {
+			if j.tableRows > 0 {
+				j.logic, j.what = j.withTableRows(s.tableRows), fmt.Sprintf("%s, %d keys", j.what, s.tableRows)
+			}
 			res, err := jobContest{c, flushes, s.rate}.measure(ctx, j, e)
 			if err != nil {
 				return fmt.Errorf("%s: %w", j.name, err)

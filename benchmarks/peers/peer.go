@@ -11,6 +11,7 @@ type topic struct {
 	name       string
 	partitions int
 	sync       bool // an acknowledged record is on disk; otherwise the operating system has it
+	compact    bool
 }
 
 // peer is a broker that runs beside the others.

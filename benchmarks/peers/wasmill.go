@@ -86,8 +86,12 @@ func (w *wasmill) create(ctx context.Context, t topic) error {
 	if t.sync {
 		flush = "fsync"
 	}
+	config := map[string]string{"flush": flush}
+	if t.compact {
+		config["cleanup.policy"] = "compact"
+	}
 	_, err := w.Client.CreateTopic(ctx, client.TopicSpec{
-		Name: t.name, Partitions: int32(t.partitions), Replication: int16(len(w.all)), Config: map[string]string{"flush": flush},
+		Name: t.name, Partitions: int32(t.partitions), Replication: int16(len(w.all)), Config: config,
 	})
 	return err
 }

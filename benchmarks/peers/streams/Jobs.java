@@ -11,13 +11,16 @@ import org.apache.kafka.common.serialization.Serdes;
 import org.apache.kafka.streams.KafkaStreams;
 import org.apache.kafka.streams.StreamsBuilder;
 import org.apache.kafka.streams.Topology;
+import org.apache.kafka.streams.kstream.GlobalKTable;
+import org.apache.kafka.streams.kstream.Materialized;
 import org.apache.kafka.streams.processor.api.ContextualProcessor;
 import org.apache.kafka.streams.processor.api.Record;
+import org.apache.kafka.streams.state.Stores;
 
 /**
  * The Kafka Streams side of the benchmark jobs.
  *
- * <p>Usage: Jobs pipeline|count BROKERS STATE_DIR INPUT OUTPUT...
+ * <p>Usage: Jobs pipeline|count|lookup|lookup-memory|lookup-once BROKERS STATE_DIR INPUT OUTPUT...
  */
 public final class Jobs {
     public static void main(String[] args) {
@@ -54,12 +57,60 @@ public final class Jobs {
                         .to(args[4]);
                 topology = builder.build();
             }
-            default -> throw new IllegalArgumentException("unknown job " + job + "; use pipeline or count");
+            case "lookup", "lookup-memory", "lookup-once" -> {
+                config.put("producer.linger.ms", 5);
+                if (job.equals("lookup-once")) {
+                    config.put("processing.guarantee", "exactly_once_v2");
+                }
+                StreamsBuilder builder = new StreamsBuilder();
+                GlobalKTable<byte[], byte[]> customers = builder.globalTable(args[4] + "-table",
+                        Materialized.<byte[], byte[]>as(job.equals("lookup-memory")
+                                ? Stores.inMemoryKeyValueStore("customers")
+                                : Stores.persistentTimestampedKeyValueStore("customers")));
+                builder.<byte[], byte[]>stream(input)
+                        .leftJoin(customers, (key, event) -> Join.customerId(event), Join::withCustomer)
+                        .to(args[4]);
+                topology = builder.build();
+            }
+            default -> throw new IllegalArgumentException("unknown job " + job);
         }
 
         KafkaStreams streams = new KafkaStreams(topology, config);
         Runtime.getRuntime().addShutdownHook(new Thread(streams::close));
         streams.start();
+    }
+
+    /** Parses an event only as far as the customer's id, and adds the row without parsing it. */
+    private static final class Join {
+        private static final JsonFactory JSON = new JsonFactory();
+        private static final byte[] NAME = ",\"customer\":".getBytes(UTF_8);
+
+        static byte[] customerId(byte[] event) {
+            try (JsonParser parser = JSON.createParser(event)) {
+                parser.nextToken();
+                for (String name; (name = parser.nextFieldName()) != null; parser.skipChildren()) {
+                    parser.nextToken();
+                    if (name.equals("customer_id")) {
+                        return parser.getText().getBytes(UTF_8);
+                    }
+                }
+                return null;
+            } catch (IOException e) {
+                throw new UncheckedIOException(e);
+            }
+        }
+
+        static byte[] withCustomer(byte[] event, byte[] row) {
+            if (row == null) {
+                return event;
+            }
+            int brace = event.length - 1;
+            byte[] out = Arrays.copyOf(event, event.length + NAME.length + row.length);
+            System.arraycopy(NAME, 0, out, brace, NAME.length);
+            System.arraycopy(row, 0, out, brace + NAME.length, row.length);
+            out[out.length - 1] = '}';
+            return out;
+        }
     }
 
     /** Filters, redacts and routes in one pass of Jackson's streaming parser, without building objects. */
