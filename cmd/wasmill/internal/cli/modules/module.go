@@ -208,6 +208,7 @@ func (a commands) moduleDelete() *cobra.Command {
 func (a commands) moduleTest() *cobra.Command {
 	var in client.DryRun
 	var file, config string
+	var tableFlags []string
 	cmd := &cobra.Command{
 		Use:   "test {NAME[@VERSION] | FILE}",
 		Short: "Run a module on sample records without writing them",
@@ -227,6 +228,13 @@ and metrics, any missing topics, and the warnings that setting the stage would c
 			if in.Decode && isModuleFile(given[0]) {
 				return exit.Usagef(cmd, "--decode needs the broker's schema registry: push the module, then test it by name")
 			}
+			if in.Encode != "" && isModuleFile(given[0]) {
+				return exit.Usagef(cmd, "--encode needs the broker's schema registry: push the module, then test it by name")
+			}
+			var tables sampleTables
+			if in.Tables, tables, err = parseTableFlags(tableFlags, isModuleFile(given[0])); err != nil {
+				return exit.Usagef(cmd, "--table: %w", err)
+			}
 			if config != "" {
 				if in.Config, err = cmdline.JSONArgument(config); err != nil {
 					return exit.Usagef(cmd, "--config: %w", err)
@@ -240,13 +248,24 @@ and metrics, any missing topics, and the warnings that setting the stage would c
 				return exit.Usagef(cmd, "%s: %w", file, err)
 			}
 			return a.withModule(cmd, given[0], func(c *client.Client, name string, version int) error {
-				return a.dryRun(cmd.Context(), c, client.Module{Name: name, Version: version}, in, isModuleFile(given[0]))
+				return tables.with(cmd.Context(), c, func() error {
+					return a.dryRun(cmd.Context(), c, client.Module{Name: name, Version: version}, in, isModuleFile(given[0]))
+				})
 			})
 		},
 	}
 	fl := cmd.Flags()
 	fl.StringVarP(&file, "file", "f", "-", "file with the records, - for standard input")
 	fl.StringVar(&config, "config", "", "configuration of the module, JSON or @FILE")
+	fl.StringArrayVar(&tableFlags, "table", nil,
+		"lookup table that the module may read: `NAME` in the broker, or NAME=FILE with NDJSON records for a module file (repeatable)")
+	dryRunFlags(cmd, &in)
+	return cmd
+}
+
+// dryRunFlags adds the flags that describe the stage of a dry run.
+func dryRunFlags(cmd *cobra.Command, in *client.DryRun) {
+	fl := cmd.Flags()
 	fl.StringVar(&in.Topic, "topic", "test", "topic name passed to the module")
 	fl.Int32Var(&in.Partition, "partition", 0, "partition passed to the module")
 	fl.StringVar(&in.Place, "place", "write", "write, view or derivation; a module that keeps state runs as a derivation")
@@ -254,6 +273,7 @@ and metrics, any missing topics, and the warnings that setting the stage would c
 	fl.StringVar(&in.DeadLetterTopic, "dead-letter-topic", "", "topic of --on-error dead_letter")
 	fl.StringVar(&in.Output, "output", "", "output topic of a derivation (default: --topic)")
 	fl.BoolVar(&in.Decode, "decode", false, "give the module Avro, Protobuf and JSON Schema values as JSON")
+	fl.StringVar(&in.Encode, "encode", "", "format of the output values: json, subject:NAME or destination")
 	fl.Int64Var(&in.Limits.FuelPerRecord, "fuel", 0, "instruction limit per record (default: as in a stage)")
 	fl.Func("memory", "memory limit per instance, a `size` such as 128MiB (default: as in a stage)", func(text string) (err error) {
 		in.Limits.MemoryBytes, err = cmdline.ParseMemory(text)
@@ -261,7 +281,6 @@ and metrics, any missing topics, and the warnings that setting the stage would c
 	})
 	completion.Values(cmd, "place", "write", "view", "derivation")
 	completion.Values(cmd, "on-error", "reject", "skip", "drop", "dead_letter", "pause")
-	return cmd
 }
 
 // dryRun runs a module on records and shows the result; alone says that the broker is there for this alone, and has no topics.
@@ -279,7 +298,7 @@ func (a commands) dryRun(ctx context.Context, c *client.Client, m client.Module,
 		fmt.Fprintln(a.Err, "warning:", display.EscapeControls(text))
 	}
 	return a.Output(res, func(w io.Writer) error {
-		if in.Decode {
+		if in.Decode || in.Encode != "" {
 			schemas.NewDecoder(ctx, a.Env).ReadableOutputs(res)
 		}
 		return a.verdictTable(w, res, alone)
@@ -288,6 +307,14 @@ func (a commands) dryRun(ctx context.Context, c *client.Client, m client.Module,
 
 // sampleRecords reads NDJSON into the records of a dry run.
 func sampleRecords(text []byte) ([]client.JSONRecord, error) {
+	records, err := parseRecords(text)
+	if err == nil && len(records) == 0 {
+		err = fmt.Errorf("there are no records to test the module on")
+	}
+	return records, err
+}
+
+func parseRecords(text []byte) ([]client.JSONRecord, error) {
 	var out []client.JSONRecord
 	records := recordtext.NewReader()
 	for number, line := range recordtext.Lines(text) {
@@ -299,9 +326,6 @@ func sampleRecords(text []byte) ([]client.JSONRecord, error) {
 			return nil, fmt.Errorf("line %d: %w", number, err)
 		}
 		out = append(out, r)
-	}
-	if len(out) == 0 {
-		return nil, fmt.Errorf("there are no records to test the module on")
 	}
 	return out, nil
 }

@@ -30,6 +30,8 @@ type pluginCase struct {
 	Limits  client.StageLimits `json:"limits"`
 	Refused string             `json:"refused"` // a part of the error
 	Records []caseRecord       `json:"records"`
+	// Tables are the lookup tables that the module may read: the rows of each, by key.
+	Tables map[string]map[string]json.RawMessage `json:"tables"`
 }
 
 // caseRecord is a record and what becomes of it. What is not given is not looked at.
@@ -110,7 +112,13 @@ func (t *pluginCase) run(ctx context.Context, c *client.Client, m client.Module)
 	for _, r := range t.Records {
 		in.Records = append(in.Records, r.JSONRecord)
 	}
-	got, err := c.DryRunModule(ctx, m.Name, m.Version, in)
+	var tables sampleTables
+	var got *client.DryRunResult
+	in.Tables, tables = caseTables(t.Tables)
+	err = tables.with(ctx, c, func() (err error) {
+		got, err = c.DryRunModule(ctx, m.Name, m.Version, in)
+		return err
+	})
 	switch {
 	case client.IsCode(err, errcode.InvalidPipeline) && t.Refused != "" && strings.Contains(err.Error(), t.Refused):
 		return nil, nil
