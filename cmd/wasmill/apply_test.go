@@ -269,6 +269,8 @@ func TestApplyAndExportRespectPermissions(t *testing.T) {
 	ci := session{t, admin.server, created.Token}
 
 	ci.want(2, "topics: [{name: ci-a}, {name: foreign}]", line, "User:ci needs create on topic foreign")
+	ci.want(2, "queues: [{name: ci-q, topic: hidden}]", line, "hidden from the caller")
+	ci.want(2, "topics: [{name: ci-a, partitions: 0}]", line, "partitions must be from 1")
 	ci.want(2, "topics: [{name: ci-a}]", line+" --prune", "would lock the caller out")
 	ci.want(2, `acls: [{principal: "User:*", permission: deny, operation: all, resource_type: security}]`, line, "would deny the caller")
 	admin.want(3, "", "topic describe ci-a")

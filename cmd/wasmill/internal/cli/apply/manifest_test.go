@@ -124,7 +124,7 @@ func TestBadTextNamesItsLine(t *testing.T) {
 		bomb += fmt.Sprintf("x-%d: &a%[1]d [*a%d, *a%[2]d, *a%[2]d]\n", i, i-1)
 	}
 	for text, want := range map[string]string{
-		"topics: []\n---\ntopic: []":                 `:3: unknown key "topic"; did you mean "topics"?`,
+		"topics: []\n---\n\ufefftopic: []":           `:3: unknown key "topic"; did you mean "topics"?`,
 		"topics:\n- name: a\n  name: b":              `:3: the key "name" is already on line 2`,
 		"topics:\n  name: a":                         ":2: topics must be a list, not a mapping",
 		"topics:\n- partitions: 1":                   `:2: the key "name" is missing`,

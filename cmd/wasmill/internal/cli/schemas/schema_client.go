@@ -54,7 +54,14 @@ type registryQuery struct{}
 func (r *Registry) Do(ctx context.Context, method, path string, in, out any) error {
 	path, query, _ := strings.Cut(path, "?")
 	err := r.client.Do(context.WithValue(ctx, registryQuery{}, query), method, path, in, out)
-	if refusal := (*sr.ResponseError)(nil); errors.As(err, &refusal) && refusal.StatusCode == http.StatusNotFound {
+	refusal, refused := errors.AsType[*sr.ResponseError](err)
+	if refused && refusal.Message == "" { // the response is not the registry's
+		refusal.Message = fmt.Sprintf("%s %s did not reach the schema registry (HTTP status %d)", method, path, refusal.StatusCode)
+		if strings.Contains(path, "%2F") {
+			refusal.Message += "; a proxy must not decode %2F in paths"
+		}
+	}
+	if refused && refusal.StatusCode == http.StatusNotFound {
 		return fmt.Errorf("%w: %w", ErrNotInRegistry, err)
 	}
 	return err

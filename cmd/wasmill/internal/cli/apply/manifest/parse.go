@@ -39,6 +39,7 @@ func (p *parser) parse(file string, text []byte, readErr error) (documents []doc
 		p.fail(Position{File: file}, "cannot read the file: %v", readErr)
 		return nil
 	}
+	text = bytes.ReplaceAll(text, []byte("\n\ufeff"), []byte("\n")) // in concatenated files
 	d := yaml.NewDecoder(bytes.NewReader(text))
 	for !p.exhausted {
 		var doc yaml.Node

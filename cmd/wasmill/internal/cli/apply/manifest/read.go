@@ -58,6 +58,12 @@ func (e *Entry) At(path string) Position {
 	return Position{e.file, line}
 }
 
+// Has reports whether the entry gives a key a value.
+func (e *Entry) Has(key string) bool {
+	_, value := member(e.node, key)
+	return value != nil && !isNull(value)
+}
+
 // Path resolves the name of a file that the entry names. A relative name starts at the manifest's directory.
 func (e *Entry) Path(name string) string {
 	if name = filepath.FromSlash(strings.ReplaceAll(name, `\`, "/")); filepath.IsAbs(name) {

@@ -70,6 +70,9 @@ func (s *Setup) Missing(ctx context.Context, ref Ref) string {
 	if !s.Cluster.Temporary {
 		where += " and not in the cluster"
 	}
+	if s.Cluster.Enforces(KindOf(ref).ACLType) && all[ref.Name] == nil {
+		return fmt.Sprintf("%s, which is not declared, and is absent or hidden from the caller; create it, or grant describe on it", ref)
+	}
 	switch similar := manifest.Suggest(ref.Name, slices.Sorted(maps.Keys(all))); {
 	case ref.Kind == KindSecret:
 		return fmt.Sprintf("%s, which does not exist; create it with 'wasmill secret set %s'", ref, ref.Name)

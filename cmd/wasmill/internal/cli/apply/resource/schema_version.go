@@ -18,7 +18,7 @@ import (
 
 // Schema is one version of a subject.
 type Schema struct {
-	Type       string          `json:"type,omitempty" enum:"avro protobuf json" doc:"Default: by the file's extension, or avro."`
+	Type       string          `json:"type,omitempty" enum:"avro protobuf json AVRO PROTOBUF JSON" doc:"Default: by the file's extension, or avro."`
 	File       string          `json:"file,omitempty" doc:"A file with the schema, relative to this manifest."`
 	Inline     json.RawMessage `json:"schema,omitempty" manifest:"literal" doc:"The schema as text, or as YAML for Avro and JSON Schema."`
 	References []Reference     `json:"references,omitempty"`
@@ -45,7 +45,7 @@ type registration struct {
 var schemaExtensions = map[string]string{"avro": ".avsc", "protobuf": ".proto", "json": ".json"}
 
 func (s *Schema) load(r *Report, path string) {
-	if !r.exactlyOne(path, "schema and file", s.Inline != nil, s.File != "") {
+	if s.Type = strings.ToLower(s.Type); !r.exactlyOne(path, "schema and file", s.Inline != nil, s.File != "") {
 		return
 	}
 	if s.File == "" {

@@ -55,10 +55,10 @@ func (t *Topic) Key() string { return t.Name }
 // Load implements Resource.
 func (t *Topic) Load(r *Report) {
 	r.checkName("name", KindTopic, t.Name)
-	if t.Partitions < 0 || t.Partitions > metadata.MaxPartitions {
+	if r.Entry.Has("partitions") && t.Partitions < 1 || t.Partitions > metadata.MaxPartitions {
 		r.Problem("partitions", "partitions must be from 1 to %d, not %d", metadata.MaxPartitions, t.Partitions)
 	}
-	if t.Replication < 0 {
+	if r.Entry.Has("replication") && t.Replication < 1 {
 		r.Problem("replication", "replication must be at least 1, not %d", t.Replication)
 	}
 	// A parse stops at the faults of one group of settings, so it is repeated without them.
