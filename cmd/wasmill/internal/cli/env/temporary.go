@@ -57,7 +57,7 @@ func startBroker(ctx context.Context, parent string, log io.Writer, auth string)
 	b := &BrokerProcess{dir: dir, cmd: exec.CommandContext(ctx, exe,
 		"serve", "--data", dir, "--http", "127.0.0.1:0", "--kafka", "off", "--auth="+auth, "--log-level", "warn")}
 	b.cmd.Env = standalone(b.cmd.Environ())
-	b.cmd.Stderr = log
+	b.cmd.Stderr, b.cmd.SysProcAttr = log, endWithParent()
 	b.cmd.Cancel = func() error { return b.cmd.Process.Signal(syscall.SIGTERM) }
 	b.cmd.WaitDelay = 10 * time.Second
 	out, err := b.cmd.StdoutPipe()
