@@ -197,9 +197,11 @@ var inTests = map[string][]string{
 	"plugins":         {"sdk", "wasm", "core/record"},
 	"wasm/javascript": {"wasm/validate"},
 	"raftstore/group": {"raftstore"},
-	"sdk/client/go":   {"core/httpapi", "core/broker"},           // the examples' server
-	"core/transform":  {"core/admission"},                        // the memory that the broker gives it
-	"core/derive":     {"core/admission", "core/api", "plugins"}, // windows are tested with the real plugins
+	"sdk/client/go":   {"core/httpapi", "core/broker"}, // the examples' server
+	"core/transform":  {"core/admission"},              // the memory that the broker gives it
+
+	"core/internal/lookup": {"core/admission"},                        // likewise
+	"core/derive":          {"core/admission", "core/api", "plugins"}, // windows are tested with the real plugins
 
 	"core/broker/internal":         append(reachable(layers, "core/broker"), "plugins"), // they start a real broker
 	"core/internal/offline/backup": {"core/httpapi", "sdk/client/go"},

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"os"
 	"path"
 	"sync"
 	"time"
@@ -54,6 +55,7 @@ type assembly struct {
 	journal    *log.Journal
 	stable     *stable.Store
 	stateStore *statestore.Store
+	tableStore *statestore.Store
 	files      *admin.ModuleFiles
 	loader     *transform.Loader
 	catalog    *catalog.Catalog
@@ -160,15 +162,20 @@ func (a *assembly) openStores() (err error) {
 	return err
 }
 
-// openState prepares the local store. Pebble cannot use a vfs.FS, so a simulated one gets a store in memory.
-func (a *assembly) openState() error {
-	dir := ""
+// openState prepares the local stores. Pebble cannot use a vfs.FS, so a simulated one gets stores in memory. Tables have
+// a smaller store of their own, because their cache of rows is outside it.
+func (a *assembly) openState() (err error) {
+	var derivations, tables string
 	if a.opts.FS == vfs.OS() {
-		dir = path.Join(a.dir.Root(), "state-cache")
+		dir := path.Join(a.dir.Root(), "state-cache")
+		if err := os.RemoveAll(dir); err != nil {
+			return fmt.Errorf("discard the local copies of state and tables: %w", err)
+		}
+		derivations, tables = path.Join(dir, "derivations"), path.Join(dir, "tables")
 	}
-	store, err := statestore.Open(dir, cmp.Or(a.opts.StateMemoryBytes, defaultStateMemoryBytes), a.logger)
-	if err == nil {
-		a.stateStore = store
+	memory := cmp.Or(a.opts.StateMemoryBytes, defaultStateMemoryBytes)
+	if a.stateStore, err = statestore.Open(derivations, memory, a.logger); err == nil {
+		a.tableStore, err = statestore.Open(tables, memory/2, a.logger)
 	}
 	return err
 }

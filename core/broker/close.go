@@ -28,6 +28,9 @@ func (a *assembly) shutdown(ctx context.Context) error {
 	if a.stateStore != nil {
 		errs = append(errs, a.stateStore.Close())
 	}
+	if a.tableStore != nil {
+		errs = append(errs, a.tableStore.Close())
+	}
 	if a.meta != nil {
 		errs = append(errs, a.meta.Close())
 	}

@@ -234,7 +234,7 @@ func (a *assembly) composeCoordination() {
 func (a *assembly) composeTables(shares *catalog.GuestShares) {
 	positions := &position.Validator{Reader: a.reader, Changes: a.changes, Image: a.meta.Image}
 	a.lookups = lookup.NewManager(lookup.Options{
-		Log: tables.Log{Positions: positions}, Image: a.meta.Image, Store: a.stateStore, Schemas: a.schemaCache,
+		Log: tables.Log{Positions: positions}, Image: a.meta.Image, Store: a.tableStore, Schemas: a.schemaCache,
 		Unpack: shares.Unpack, Logger: a.logger,
 		MaxBytes: cmp.Or(a.opts.MaxTableBytes, defaultMaxTableBytes), CacheBytes: a.opts.TableCacheBytes,
 	})

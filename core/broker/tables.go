@@ -43,6 +43,7 @@ func (t Tables) Describe(ctx context.Context, name string) (*api.Table, error) {
 type stageTables struct {
 	guard  *access.Guard
 	loader *transform.Loader
+	local  bool // use this broker's metadata even if it is behind, as a fetch does
 }
 
 // of returns the tables of a stage that has been authorized, and authorizes one that only its configuration names.
@@ -51,8 +52,10 @@ func (t stageTables) of(ctx context.Context, s api.Stage, draft []byte) ([]strin
 	if name := transform.ConfiguredTable(s.Config); name == "" || slices.Contains(s.Tables, name) {
 		return s.Tables, nil
 	}
-	if err := t.guard.Refresh(ctx); err != nil { // the module or the topic may be new
-		return nil, err
+	if !t.local {
+		if err := t.guard.Refresh(ctx); err != nil { // the module or the topic may be new
+			return nil, err
+		}
 	}
 	names, err := t.loader.StageTables(ctx, shape.StoredStages([]api.Stage{s})[0], draft)
 	if err != nil {
@@ -92,7 +95,7 @@ func (t stageTables) completeFetch(ctx context.Context, partitions []FetchPartit
 	if err := (access.Readers{Guard: t.guard}).Partitions(ctx, partitions); err != nil {
 		return nil, err
 	}
-	partitions = slices.Clone(partitions)
+	partitions, t.local = slices.Clone(partitions), true
 	for n := range partitions {
 		if partitions[n].Stages, err = t.complete(ctx, partitions[n].Stages); err != nil {
 			return nil, err

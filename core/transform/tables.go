@@ -161,11 +161,6 @@ func (l *Loader) StageTables(ctx context.Context, s metadata.Stage, draft []byte
 	if err != nil || !abi.ReadsTables(info.Imports) {
 		return s.Tables, err
 	}
-	// A language runtime imports the function for every module, whose "table" may mean something else.
-	_, err = metadata.Tables{Image: l.Image()}.Topic(name)
-	if err != nil && !abi.ReadsTables(abi.RequiredImports(info.Imports, info.Exports)) {
-		return s.Tables, nil
-	}
 	if len(s.Tables) > 0 {
 		return nil, errcode.New(errcode.InvalidPipeline, "its config names table %.64q, but its tables are %.64q; "+
 			"add the table to them, or omit tables", name, s.Tables[:min(len(s.Tables), 16)])

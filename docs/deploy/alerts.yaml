@@ -127,6 +127,13 @@ groups:
         annotations:
           summary: Derivation {{ $labels.derivation }} has paused itself
           description: Run 'wasmill status' for the reason. Resume the derivation before retention deletes its unread records.
+      - alert: WasmillTableUnavailable
+        expr: wasmill_table_ready == 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: Stages cannot read table {{ $labels.table }} on {{ $labels.instance }}
+          description: Run 'wasmill table get'.
       - alert: WasmillCircuitBreakerOpen
         expr: wasmill_module_breakers_open > 0
         for: 5m

@@ -164,11 +164,7 @@ func (r *run) process(a, b int, searching bool) error {
 	if b-a > 1 && r.failed >= breakerThreshold {
 		return r.halves(a, b)
 	}
-	if b-a > 1 && r.perRecord() {
-		return r.singly(a, b)
-	}
 	r.selectRecords(a, b)
-	r.announceCall(a, b)
 	if r.pipeline.place == abi.PlaceDerivation {
 		r.use.Endless = 0 // records may be run again, in other batches: what becomes of one must not depend on the others
 	}

@@ -21,10 +21,6 @@ type TableHook struct {
 	// Wrap is called once per run for each stage that has tables, which then reads the result. live is valid until the
 	// stage ends. Errors have the meaning that they have for a TableReader.
 	Wrap func(stage int, live abi.Tables) abi.Tables
-	// Call, if set, precedes each module call of such a stage, with the source offsets of its first and last record.
-	Call func(stage int, first, last int64)
-	// PerRecord gives such stages one record per call.
-	PerRecord bool
 }
 
 type tableHookKey struct{}
@@ -38,7 +34,6 @@ func WithTables(ctx context.Context, h *TableHook) context.Context {
 type stageTables struct {
 	names  []string
 	source abi.Tables
-	hook   *TableHook // may be nil
 }
 
 func (t *stageTables) Get(table string, key []byte) (value []byte, found bool, err error) {
@@ -64,8 +59,8 @@ func (r *run) callsWithTables() error {
 	}
 	defer live.Close()
 	r.tables = stageTables{names: s.tables, source: live}
-	if r.tables.hook, _ = r.ctx.Value(tableHookKey{}).(*TableHook); r.tables.hook != nil && r.tables.hook.Wrap != nil {
-		r.tables.source = r.tables.hook.Wrap(s.index, live)
+	if hook, _ := r.ctx.Value(tableHookKey{}).(*TableHook); hook != nil {
+		r.tables.source = hook.Wrap(s.index, live)
 	}
 	r.call.Tables = &r.tables
 	defer func() { r.call.Tables, r.tables = nil, stageTables{} }()
@@ -73,27 +68,6 @@ func (r *run) callsWithTables() error {
 		r.refuseRouted()
 	}
 	return r.calls()
-}
-
-// perRecord reports whether each record of the current stage needs a call of its own.
-func (r *run) perRecord() bool { return r.tables.hook != nil && r.tables.hook.PerRecord }
-
-// singly gives each of records [a, b) a call of its own.
-func (r *run) singly(a, b int) error {
-	for i := a; i < b; i++ {
-		if err := r.process(i, i+1, false); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// announceCall tells the hook that a call for records [a, b) of r.from follows.
-func (r *run) announceCall(a, b int) {
-	if h := r.tables.hook; h != nil && h.Call != nil {
-		offset := func(i int) int64 { return r.in.BaseOffset + int64(r.in.Records[r.source(i)].OffsetDelta) }
-		h.Call(r.current.index, offset(a), offset(b-1))
-	}
 }
 
 // A producer's retry runs a write pipeline again, possibly after a table has changed, and must route exactly what the

@@ -1,6 +1,7 @@
 package lookup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -46,25 +47,33 @@ type follower struct {
 
 // position is the progress in one partition.
 type position struct {
-	start, next, end int64
-	epoch            int32     // of the leader that the last records came from; 0 if unknown
-	currentAt        time.Time // as in status
-	// goal was the end at goalAt. A copy that never reaches the end of a busy partition still reaches its goals.
-	goal   int64
-	goalAt time.Time
+	next, end int64
+	epoch     int32 // of the leader that the last records came from; 0 if unknown
+	// reached is the newest bounds whose end the copy has read, and goal the next ones. A copy that never reaches the end
+	// of a busy partition still reaches its goals.
+	reached, goal bounds
+}
+
+// bounds are the offsets of a partition at a time. The start applies only once the copy has reached the end, because
+// compaction also advances it, past rows whose successors the copy may not have yet.
+type bounds struct {
+	start, end int64
+	at         time.Time
 }
 
 // run builds copies and keeps them current, until ctx ends.
 func (t *table) run(ctx context.Context) {
+	var last error
 	for {
-		err := t.follow(ctx)
+		err := t.follow(ctx, last)
 		if ctx.Err() != nil {
 			t.publish(&status{err: errStopped})
 			return
 		}
 		t.Logger.Warn("the copy of a lookup table is unusable; rebuilding it", "table", t.name, "error", err)
-		switch {
+		switch last = err; {
 		case errors.Is(err, errReload):
+			last = nil
 		case errors.As(err, new(overQuota)):
 			t.publish(&status{err: err})
 			pause(ctx, reloadOverQuota)
@@ -86,8 +95,9 @@ func pause(ctx context.Context, d time.Duration) {
 	}
 }
 
-// follow maintains one copy, and returns why it has dropped it.
-func (t *table) follow(ctx context.Context) (err error) {
+// follow maintains one copy, and returns why it has dropped it. It reports the failure of the last copy until the new
+// one is loaded.
+func (t *table) follow(ctx context.Context, last error) (err error) {
 	f := &follower{table: t, began: time.Now(), sweptAt: time.Now(), version: t.versions.Add(1)}
 	if f.rows, err = t.newRows(ctx); err != nil {
 		return err
@@ -105,7 +115,10 @@ func (t *table) follow(ctx context.Context) (err error) {
 		if f.rows.writes.Load() != writes {
 			f.version = t.versions.Add(1)
 		}
-		f.report(failure)
+		if !f.currentAt.IsZero() {
+			last = nil
+		}
+		f.report(cmp.Or(failure, last))
 		if failure != nil && f.version == version {
 			pause(ctx, retryAfter)
 		}
@@ -123,7 +136,7 @@ func (f *follower) round(lifetime context.Context) (failure error) {
 	offsets := make([]int64, topic.Partitions)
 	for number := range offsets {
 		if number == len(f.partitions) { // a new partition had no records when the copy was last current
-			f.partitions = append(f.partitions, position{currentAt: f.currentAt})
+			f.partitions = append(f.partitions, position{reached: bounds{at: f.currentAt}})
 		}
 		offsets[number] = f.partitions[number].next
 	}
@@ -152,11 +165,7 @@ func (f *follower) take(ctx context.Context, number int32, got *Fetched, asked t
 	if err := f.checkLeader(ctx, number, got); err != nil {
 		return err
 	}
-	if got.LogStart > p.start {
-		f.purged, f.version = f.purged || p.next > 0, f.versions.Add(1)
-		p.start, p.next = got.LogStart, max(p.next, got.LogStart)
-	}
-	p.epoch, p.end = got.LeaderEpoch, got.End
+	p.next, p.end, p.epoch = max(p.next, got.LogStart), got.End, got.LeaderEpoch
 	for batch, err := range record.All(got.Batches) {
 		if err == nil {
 			err = f.apply(ctx, number, batch, keys)
@@ -165,13 +174,18 @@ func (f *follower) take(ctx context.Context, number int32, got *Fetched, asked t
 			return fmt.Errorf("partition %d, offset %d: %w", number, p.next, err)
 		}
 	}
-	switch p.next = max(p.next, got.Next); {
-	case p.next >= p.end:
-		p.currentAt, p.goalAt = asked, time.Time{}
-	case p.goalAt.IsZero():
-		p.goal, p.goalAt = p.end, asked
-	case p.next >= p.goal:
-		p.currentAt, p.goal, p.goalAt = p.goalAt, p.end, asked
+	p.next = max(p.next, got.Next)
+	start := p.reached.start
+	switch now := (bounds{start: max(start, got.LogStart), end: got.End, at: asked}); {
+	case p.next >= now.end:
+		p.reached, p.goal = now, bounds{}
+	case p.goal.at.IsZero():
+		p.goal = now
+	case p.next >= p.goal.end:
+		p.reached, p.goal = p.goal, now
+	}
+	if p.reached.start != start {
+		f.purged, f.version = true, f.versions.Add(1)
 	}
 	return nil
 }
@@ -183,7 +197,7 @@ func (f *follower) checkLeader(ctx context.Context, number int32, got *Fetched) 
 		return nil
 	}
 	// Replicas compact independently. This one may have removed the tombstone of a row that the other one still had.
-	differs := p.currentAt.IsZero()
+	differs := p.reached.at.IsZero()
 	if !differs {
 		if differs, err = f.Log.Truncated(ctx, f.name, number, p.epoch, p.next); err != nil {
 			return err
@@ -192,6 +206,8 @@ func (f *follower) checkLeader(ctx context.Context, number int32, got *Fetched) 
 	if differs {
 		err = fmt.Errorf("%w, because the log of partition %d has changed", errReload, number)
 		f.rows.fail(err)
+	} else if got.PastEnd {
+		err = fmt.Errorf("a former leader has answered for partition %d", number)
 	}
 	return err
 }
@@ -240,7 +256,7 @@ func (f *follower) settle(ctx context.Context, topic *metadata.Topic) error {
 	if f.rows.usage.bytes > f.MaxBytes+max(f.MaxBytes/4, 16<<20) {
 		return overQuota{f.MaxBytes}
 	}
-	config, err := metadata.ParseTopicConfig(topic.Config)
+	config, err := metadata.ParseExtendedConfig(topic.Config)
 	if err != nil {
 		return err
 	}
@@ -252,7 +268,7 @@ func (f *follower) settle(ctx context.Context, topic *metadata.Topic) error {
 		return fmt.Errorf("this broker's copy was behind for over %v and may have missed tombstones; "+
 			"if this recurs, raise the topic's delete.retention.ms", retention)
 	}
-	f.currentAt = slices.MinFunc(f.partitions, func(a, b position) int { return a.currentAt.Compare(b.currentAt) }).currentAt
+	f.currentAt = slices.MinFunc(f.partitions, func(a, b position) int { return a.reached.at.Compare(b.reached.at) }).reached.at
 	return f.sweep(ctx, retention)
 }
 
@@ -274,7 +290,7 @@ func (f *follower) sweep(ctx context.Context, retention time.Duration) (err erro
 func (f *follower) starts() logStarts {
 	starts := make(logStarts, len(f.partitions))
 	for number := range f.partitions {
-		starts[number] = f.partitions[number].start
+		starts[number] = f.partitions[number].reached.start
 	}
 	return starts
 }

@@ -37,8 +37,8 @@ type Log interface {
 	// Fetch reads committed records of each partition from its offset, and waits for at most wait if there are none.
 	// It visits every partition that a leader has answered for, and returns the first error of any partition.
 	Fetch(ctx context.Context, topic *metadata.Topic, offsets []int64, wait time.Duration, visit func(int32, *Fetched) error) error
-	// End returns the last stable offset at a confirmed leader.
-	End(ctx context.Context, topic string, partition int32) (int64, error)
+	// End returns the last stable offset at a confirmed leader, or with open the end of its open transactions.
+	End(ctx context.Context, topic string, partition int32, open bool) (int64, error)
 	// Truncated reports whether the log has lost records before an offset that was reached in a leader epoch.
 	Truncated(ctx context.Context, topic string, partition, epoch int32, offset int64) (bool, error)
 }

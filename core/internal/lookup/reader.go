@@ -41,13 +41,18 @@ func (m *Manager) Bind(image *metadata.Image, names []string, codecs Codecs, cou
 }
 
 // Sync waits for a bounded time until the copies have the records that are committed now. Its errors are retriable.
-func (b *Binding) Sync(ctx context.Context) error {
+//
+// It also waits for open transactions. They hide later rows, and one that has committed elsewhere can still be open in
+// the table.
+func (b *Binding) Sync(ctx context.Context) error { return b.sync(ctx, true) }
+
+func (b *Binding) sync(ctx context.Context, open bool) error {
 	for _, topic := range b.topics {
 		t, err := b.manager.use(topic.Name, topic.ID)
 		if err != nil {
 			return err
 		}
-		if err := t.sync(ctx); err != nil {
+		if err := t.sync(ctx, open); err != nil {
 			return err
 		}
 	}
@@ -74,7 +79,7 @@ func (b *Binding) Version() (sum uint64, ready bool) {
 // Open implements pipeline.StageSpec.OpenTables.
 func (b *Binding) Open(ctx context.Context) (pipeline.TableReader, error) {
 	if !b.synced.Load() {
-		if err := b.Sync(ctx); err != nil {
+		if err := b.sync(ctx, false); err != nil { // an open transaction may be that of the run's producer
 			return nil, err
 		}
 	}

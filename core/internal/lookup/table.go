@@ -68,7 +68,7 @@ func (e overQuota) Error() string {
 // state classifies a status. Unless the copy is ready, it also returns why, and until when waiting is worthwhile.
 func (t *table) state(s *status, now time.Time) (_ api.TableState, why error, patience time.Time) {
 	switch {
-	case s.rows == nil && errors.As(s.err, new(overQuota)):
+	case errors.As(s.err, new(overQuota)):
 		return api.TableOverQuota, s.err, now
 	case s.rows == nil && s.err != nil:
 		return api.TableFailed, s.err, now
@@ -91,7 +91,7 @@ func withCause(text string, cause error) error {
 }
 
 // unavailable keeps only the text of why, whose code would be taken for that of the request's own topic.
-func unavailable(name string, why error) error {
+func unavailable(name string, why error) *errcode.Error {
 	return errcode.New(errcode.TableUnavailable, "table %q is unavailable: %s", name, why.Error()).
 		With("table", name).With("retry_after_ms", 1000)
 }
@@ -101,7 +101,7 @@ func (t *table) await(ctx context.Context, ends []int64) (*status, error) {
 	began := time.Now()
 	for now := began; ; now = time.Now() {
 		s := t.status.Load()
-		_, why, patience := t.state(s, now)
+		state, why, patience := t.state(s, now)
 		if why == nil && s.reaches(ends) {
 			return s, nil
 		}
@@ -109,7 +109,8 @@ func (t *table) await(ctx context.Context, ends []int64) (*status, error) {
 			patience = limit
 		}
 		if !now.Before(patience) || ctx.Err() != nil {
-			return nil, unavailable(t.name, cmp.Or(why, withCause("this broker's copy is catching up", s.err)))
+			why = cmp.Or(why, withCause("this broker's copy is catching up, or waits for an open transaction", s.err))
+			return nil, unavailable(t.name, why).With("state", string(state))
 		}
 		timer := time.NewTimer(patience.Sub(now))
 		select {
@@ -130,8 +131,9 @@ func (s *status) reaches(ends []int64) bool {
 	return true
 }
 
-// sync waits until the copy has the records that are committed now.
-func (t *table) sync(ctx context.Context) error {
+// sync waits until the copy has the records that are committed now. With open, it also waits for the transactions
+// that are open now.
+func (t *table) sync(ctx context.Context, open bool) error {
 	ctx, cancel := context.WithTimeout(ctx, maxWait)
 	defer cancel()
 	if _, err := t.await(ctx, nil); err != nil {
@@ -146,7 +148,7 @@ func (t *table) sync(ctx context.Context) error {
 	all.SetLimit(syncParallelism)
 	for number := range topic.Partitions {
 		all.Go(func() (err error) {
-			ends[number], err = t.Log.End(ctx, t.name, number)
+			ends[number], err = t.Log.End(ctx, t.name, number, open)
 			return err
 		})
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/errcode"
 )
 
@@ -171,10 +172,16 @@ func mayRepeat(err error, repeatable bool) bool {
 		return repeatable && invalid.outage
 	}
 	var e *Error
-	if !errors.As(err, &e) || !e.Retriable {
+	if !errors.As(err, &e) || !e.Retriable || tableOverQuota(e) {
 		return false
 	}
 	return repeatable || refusedEarly(e)
+}
+
+// tableOverQuota reports whether a stage waits for an operator. Retries would only hide that from the application.
+func tableOverQuota(e *Error) bool {
+	var state api.TableState
+	return e.Code == errcode.TableUnavailable && e.Field("state", &state) && state == api.TableOverQuota
 }
 
 // refusedEarly reports whether a broker returns the error before it executes the request.

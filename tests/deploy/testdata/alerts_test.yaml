@@ -244,6 +244,22 @@ tests:
             exp_annotations:
               summary: Derivation d is failing
               description: Run 'wasmill derive get'.
+  - name: WasmillTableUnavailable
+    interval: 1m
+    input_series:
+      - series: wasmill_table_ready{job="wasmill", instance="b1", table="t"}
+        values: 0x400
+      - series: wasmill_table_ready{job="wasmill", instance="ok", table="t"}
+        values: 1x400
+    alert_rule_test:
+      - {alertname: WasmillTableUnavailable, eval_time: 4m}
+      - alertname: WasmillTableUnavailable
+        eval_time: 7m
+        exp_alerts:
+          - exp_labels: {job: wasmill, instance: b1, table: t, severity: critical}
+            exp_annotations:
+              summary: Stages cannot read table t on b1
+              description: Run 'wasmill table get'.
   - name: WasmillCircuitBreakerOpen
     interval: 1m
     input_series:

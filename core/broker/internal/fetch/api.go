@@ -86,4 +86,6 @@ const (
 
 	// OffsetConfirmedEnd is the high watermark of a leader that a majority has just confirmed: no other broker has more.
 	OffsetConfirmedEnd
+	// OffsetConfirmedLogEnd is OffsetConfirmedEnd including open transactions. It needs metadata.TableVersion.
+	OffsetConfirmedLogEnd
 )

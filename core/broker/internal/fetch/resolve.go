@@ -7,6 +7,7 @@ import (
 
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
 	"github.com/wasmill/wasmill/core/broker/internal/remote"
+	"github.com/wasmill/wasmill/core/partition"
 	"github.com/wasmill/wasmill/core/peerapi"
 )
 
@@ -49,11 +50,11 @@ func ResolveHere(ctx context.Context, at *catalog.Place, spec OffsetSpec) (int64
 		return p.Bounds().LogStart, nil
 	case OffsetLatest:
 		return p.Bounds().HighWatermark, nil
-	case OffsetConfirmedEnd:
+	case OffsetConfirmedEnd, OffsetConfirmedLogEnd:
 		if err := p.Confirm(); err != nil {
 			return 0, err
 		}
-		return p.Bounds().HighWatermark, nil
+		return partition.Reader{Partition: p, Uncommitted: spec.At == OffsetConfirmedLogEnd}.End(), nil
 	default:
 		return p.OffsetForTime(ctx, spec.Time)
 	}

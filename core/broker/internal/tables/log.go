@@ -66,8 +66,12 @@ func fetched(topic *metadata.Topic, p *fetch.FetchedPartition, offset int64) (lo
 }
 
 // End implements lookup.Log.
-func (l Log) End(ctx context.Context, topic string, partition int32) (int64, error) {
-	return l.Positions.Reader.ResolveOffset(ctx, topic, partition, fetch.OffsetSpec{At: fetch.OffsetConfirmedEnd})
+func (l Log) End(ctx context.Context, topic string, partition int32, open bool) (int64, error) {
+	spec := fetch.OffsetSpec{At: fetch.OffsetConfirmedEnd}
+	if open {
+		spec.At = fetch.OffsetConfirmedLogEnd
+	}
+	return l.Positions.Reader.ResolveOffset(ctx, topic, partition, spec)
 }
 
 // Truncated implements lookup.Log.

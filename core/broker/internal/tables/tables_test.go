@@ -1,10 +1,12 @@
 package tables_test
 
 import (
+	"context"
 	"encoding/json"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker"
@@ -185,6 +187,24 @@ func TestOnlyCommittedRowsCount(t *testing.T) {
 	_, err = s.CommitTransaction(t.Context(), "writer", txn, "", nil)
 	s.must(err)
 	s.await(missing, "2")
+}
+
+func TestASyncWaitsForRowsBehindAnOpenTransaction(t *testing.T) {
+	s := start(t, broker.Options{}, 1)
+	s.view()
+	view := s.Parts.Catalog.Table().Views.Get("joined").Read
+	s.must(view.SyncTables(t.Context()))
+	txn, err := s.InitTransactions(t.Context(), "writer", api.TransactionInit{})
+	s.must(err)
+	_, err = s.ProduceRecordsIn(t.Context(), txn, "rows", records(0, 1, "open", "1"))
+	s.must(err)
+	s.put("committed", "2")
+	brief, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
+	defer cancel()
+	wantError(t, view.SyncTables(brief), errcode.TableUnavailable, "rows")
+	_, err = s.AbortTransaction(t.Context(), "writer", txn)
+	s.must(err)
+	s.must(view.SyncTables(t.Context()))
 }
 
 func TestAddedPartitionsPurgeAndRestart(t *testing.T) {
