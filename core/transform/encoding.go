@@ -21,7 +21,8 @@ func (l *Loader) PinSchemas(ctx context.Context, spec Spec) error {
 			s.SchemaID, err = l.schemas.Pin(ctx, subject, s.SchemaID)
 		}
 		if err != nil {
-			return errcode.From(err).Reword("stage %d: %w", i, err).With("stage", i)
+			refusal := errcode.From(err)
+			return refusal.Reword("stage %d: %s", i, refusal.Detail).With("stage", i)
 		}
 	}
 	if spec.Candidate == nil {
@@ -29,7 +30,7 @@ func (l *Loader) PinSchemas(ctx context.Context, spec Spec) error {
 	}
 	spec.Stages, spec.Candidate = spec.Candidate.Stages, nil
 	if err := l.PinSchemas(ctx, spec); err != nil {
-		return errcode.From(err).Reword("candidate: %w", err)
+		return errcode.From(err).Reword("candidate: %s", errcode.From(err).Detail)
 	}
 	return nil
 }

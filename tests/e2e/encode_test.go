@@ -49,6 +49,9 @@ func TestJSONIsEncodedOnWriteAndDecodedInAView(t *testing.T) {
 		wantText(t, cliFailure(t, b, "produce", name, "-f", inputFile(t, `{"id":1.5}`)), "id")
 		wantText(t, cliOutput(t, b, "pipeline", "test", name, "--input", inputFile(t, `{"id":1.5}`)), "does not match schema")
 
+		cliOutput(t, b, "pipeline", "set", name, "--strict", "-s", "filter"+keepUsers, "-s", "filter,encode=destination"+keepUsers)
+		cliOutput(t, b, "pipeline", "test", name, "--strict", "--input", inputFile(t, user))
+
 		cliOutput(t, b, "view", "create", name+"-plain", "--topic", name, "--strict", "-s", "filter,encode=json"+keepUsers)
 		wantStored(t, c, name+"-plain", user, user)
 	}

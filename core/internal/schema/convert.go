@@ -70,6 +70,9 @@ func (w *avroWriter) convertedUnion(t *avroType, v, old jsondoc.Value) error {
 			tried = 1 - null
 		}
 	}
+	if tried < 0 && t.twins { // an earlier floating-point branch could round an integer
+		tried = slices.IndexFunc(t.branches, func(b *avroType) bool { return b.holdsInteger(v) })
+	}
 	if start := len(w.out); tried >= 0 {
 		w.out = binary.AppendVarint(w.out, int64(tried))
 		misfit = w.value(t.branches[tried], v, old)
@@ -83,6 +86,16 @@ func (w *avroWriter) convertedUnion(t *avroType, v, old jsondoc.Value) error {
 		return errSeveralBranches
 	}
 	return err
+}
+
+// holdsInteger reports whether t is an integer type that is large enough for v.
+func (t *avroType) holdsInteger(v jsondoc.Value) (ok bool) {
+	if t.kind == avroInt {
+		_, ok = v.Int(32)
+	} else if t.kind == avroLong {
+		_, ok = v.Int(64)
+	}
+	return ok
 }
 
 func (f *protoFormat) convert(w *Scratch, dst, text []byte, from format, payload []byte) ([]byte, error) {

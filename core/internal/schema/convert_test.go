@@ -72,6 +72,28 @@ func TestConversionOfPlainJSON(t *testing.T) {
 	}
 }
 
+func TestConversionDoesNotRoundIntegers(t *testing.T) {
+	s := compiled(t, Avro, `["null","double","long"]`)
+	for _, text := range []string{"9007199254740993", "0.5"} {
+		value, err := s.Convert(new(Scratch), nil, 7, []byte(text), Original{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got, _ := s.AppendJSON(nil, value); string(got) != text {
+			t.Errorf("%s became %s", text, got)
+		}
+	}
+}
+
+func TestConversionToAJSONSchemaNamesTheField(t *testing.T) {
+	s := compiled(t, JSON, `{"properties":{"id":{"type":"integer"}},"required":["id"],"additionalProperties":false}`)
+	for text, want := range map[string]string{`{}`: `field "id"`, `{"id":1,"z":1,"y":1}`: `field "y"`, `{"id":""}`: "properties/id/type"} {
+		if _, err := s.Convert(new(Scratch), nil, 7, []byte(text), Original{}); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: got %v, want %s", text, err, want)
+		}
+	}
+}
+
 func TestConversionKeepsTheProtobufMessage(t *testing.T) {
 	const a, b = `message A { int32 id = 1; }`, `message B { int32 id = 1; message C { int32 id = 1; } }`
 	from := compiled(t, Protobuf, `syntax = "proto3"; package v1; `+a+b)

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/santhosh-tekuri/jsonschema/v6"
+	"github.com/santhosh-tekuri/jsonschema/v6/kind"
 
 	"github.com/wasmill/wasmill/core/internal/schema/jsondoc"
 	"github.com/wasmill/wasmill/core/internal/schema/workmem"
@@ -110,6 +111,7 @@ type guard struct {
 type violation struct {
 	jsonschema.ErrorKind // nil, because the library's message would quote the value
 	keyword              string
+	field                string // that is missing or not allowed, in the latest violation
 }
 
 // positionBytes is the memory with which the library tracks one element or member of a value.
@@ -166,12 +168,12 @@ func (v *validator) charge(bytes int) {
 
 func (g *guard) reduce(e *jsonschema.ValidationError) *jsonschema.ValidationError {
 	keyword := ""
-	switch kind := e.ErrorKind.(type) {
+	switch failed := e.ErrorKind.(type) {
 	case violation: // of another guard
 		return e
 	case nil: // under "if" or "not"
 	default:
-		keyword = strings.Join(kind.KeywordPath(), "/")
+		keyword = strings.Join(failed.KeywordPath(), "/")
 	}
 	if g.violations[keyword] == nil {
 		if g.violations == nil {
@@ -179,7 +181,21 @@ func (g *guard) reduce(e *jsonschema.ValidationError) *jsonschema.ValidationErro
 		}
 		g.violations[keyword] = &jsonschema.ValidationError{SchemaURL: g.keywords.Location, ErrorKind: violation{keyword: keyword}}
 	}
+	if field, named := g.fieldOf(e.ErrorKind); named {
+		g.violations[keyword].ErrorKind = violation{keyword: keyword, field: fmt.Sprintf("%.64q", field)}
+	}
 	return g.violations[keyword]
+}
+
+// fieldOf returns the field that an object lacks or may not have. It omits keys that patterns describe, which are data.
+func (g *guard) fieldOf(failed jsonschema.ErrorKind) (_ string, named bool) {
+	switch failed := failed.(type) {
+	case *kind.Required:
+		return slices.Min(failed.Missing), true
+	case *kind.AdditionalProperties:
+		return slices.Min(failed.Properties), len(g.keywords.PatternProperties) == 0
+	}
+	return "", false
 }
 
 func firstCause(err error) *jsonschema.ValidationError {
@@ -203,8 +219,12 @@ func (v *validator) validate(m *workmem.Meter, document any, values int) (err er
 	}
 	invalid := firstCause(err)
 	where := shortLocation(invalid.SchemaURL)
-	if kind, _ := invalid.ErrorKind.(violation); kind.keyword != "" {
-		where += "/" + kind.keyword
+	failed, _ := invalid.ErrorKind.(violation)
+	if failed.keyword != "" {
+		where += "/" + failed.keyword
+	}
+	if failed.field != "" {
+		return fmt.Errorf("it violates %.255s of the schema at field %s", where, failed.field)
 	}
 	return fmt.Errorf("it violates %.255s of the schema", where)
 }

@@ -3,10 +3,12 @@ package schema
 import (
 	"fmt"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/santhosh-tekuri/jsonschema/v6"
+	"github.com/santhosh-tekuri/jsonschema/v6/kind"
 
 	"github.com/wasmill/wasmill/core/internal/schema/workmem"
 )
@@ -45,6 +47,14 @@ func TestGuardsDoNotChangeResults(t *testing.T) {
 				cause := firstCause(err)
 				where := append([]string{shortLocation(cause.SchemaURL)}, cause.ErrorKind.KeywordPath()...)
 				want = fmt.Errorf("it violates %s of the schema", strings.Join(where, "/"))
+				switch failed := cause.ErrorKind.(type) {
+				case *kind.Required:
+					want = fmt.Errorf("%w at field %q", want, slices.Min(failed.Missing))
+				case *kind.AdditionalProperties:
+					if !strings.Contains(text, "patternProperties") {
+						want = fmt.Errorf("%w at field %q", want, slices.Min(failed.Properties))
+					}
+				}
 			}
 			got := s.Check(w, framed(document))
 			severalMembers := document == `{"a":1,"b":1}` // the library visits them in random order

@@ -26,6 +26,12 @@ type fault struct {
 // checkStages returns the findings about spec.Stages, each of which begins with the noun and the stage's number.
 func (k *check) checkStages(ctx context.Context, spec transform.Spec, sample []batch, noun string) (found []string) {
 	sample = k.decodable(ctx, spec.Stages, sample)
+	if convertsInput(spec.Place, spec.Stages) { // the stored values are its output
+		sample = slices.Clone(sample)
+		for i := range sample {
+			sample[i] = sample[i].without(func(r *record.Record) bool { return schemaID(r.Value) != 0 })
+		}
+	}
 	stages, err := k.runChain(ctx, spec, sample)
 	if err != nil {
 		k.gaps.add("could not check %s %d or any later one: %s", noun, len(stages), k.explain(err))
@@ -42,6 +48,12 @@ func (k *check) checkStages(ctx context.Context, spec transform.Spec, sample []b
 		}
 	}
 	return found
+}
+
+// convertsInput reports whether stages are a write pipeline that takes values without a schema and gives them one.
+func convertsInput(place abi.Place, stages []metadata.Stage) bool {
+	first := slices.IndexFunc(stages, func(s metadata.Stage) bool { return s.Decodes() })
+	return place == abi.PlaceWrite && first > 0 && stages[first].SchemaID != 0
 }
 
 func (k *check) explain(err error) string {
@@ -93,7 +105,10 @@ func (k *check) processed(ctx context.Context, spec transform.Spec, sample []bat
 // runChain dry-runs each stage on what the previous one has left in the topic. After an error, it returns the stages
 // before the one that could not run.
 func (k *check) runChain(ctx context.Context, spec transform.Spec, input []batch) (stages []*stage, err error) {
-	expected, split := k.declaredFormat(ctx, recordsOf(input)), false
+	expected, split := format{}, false
+	if !convertsInput(spec.Place, spec.Stages) {
+		expected = k.declaredFormat(ctx, recordsOf(input))
+	}
 	// Only a derivation that is running knows the watermark, without which the sample's records would seem late.
 	held := spec.Place == abi.PlaceDerivation &&
 		slices.ContainsFunc(metadata.FeedsInto(k.Image(), spec.Topic), func(f metadata.Feed) bool { return f.Derivation })

@@ -84,7 +84,7 @@ func (c *Checker) Inspect(ctx context.Context, trial *admin.Trial, run *admin.Tr
 	defer cancel()
 	k := c.begin(trial.Topic)
 	var declared format
-	if trial.First {
+	if active := c.Image().Pipeline(trial.Topic); trial.First && (active == nil || !convertsInput(trial.Place, active.Stages)) {
 		declared = k.declaredFormat(ctx, run.Records)
 	}
 	s := k.newStage(trial, k.formatOf(ctx, run.Records, declared))
