@@ -55,7 +55,7 @@ func TestJSONIsEncodedOnWriteAndDecodedInAView(t *testing.T) {
 		cliOutput(t, b, "view", "create", name+"-plain", "--topic", name, "--strict", "-s", "filter,encode=json"+keepUsers)
 		wantStored(t, c, name+"-plain", user, user)
 	}
-	wantStored(t, c, "avro", slices.Repeat([]string{avroUser(t, must(c.Pipeline(deadline(t), "avro"))(t).Stages[0].SchemaID, 1, "a@x.org")}, 2)...)
+	wantStored(t, c, "avro", slices.Repeat([]string{avroUser(t, must(c.Pipeline(deadline(t), "avro"))(t).Stages[1].SchemaID, 1, "a@x.org")}, 2)...)
 }
 
 // The check of a required schema moves behind a pipeline that encodes. No record may escape it there.

@@ -242,7 +242,7 @@ func (w *avroWriter) record(t *avroType, v, old jsondoc.Value) error {
 	w.fields = slices.Grow(w.fields, 2*n)[:base+2*n]
 	defer func() { w.fields = w.fields[:base] }()
 	clear(w.fields[base:])
-	if err := t.assign(w.fields[base:base+n], v); err != nil {
+	if err := t.assign(w.fields[base:base+n], v, w.mode == converting); err != nil {
 		return err
 	}
 	i := 0
@@ -250,7 +250,7 @@ func (w *avroWriter) record(t *avroType, v, old jsondoc.Value) error {
 		known := true
 		if w.mode == converting {
 			name, _ := member.Key()
-			i, known = t.positions[string(name)]
+			i, known = t.fieldNamed(name, true)
 		}
 		if known {
 			w.fields[base+n+i] = member
@@ -277,14 +277,23 @@ func (w *avroWriter) record(t *avroType, v, old jsondoc.Value) error {
 	return nil
 }
 
+// fieldNamed returns the position of a field. A name takes precedence over an alias.
+func (t *avroType) fieldNamed(name []byte, byAlias bool) (position int, known bool) {
+	if position, known = t.positions[string(name)]; known || !byAlias {
+		return position, known
+	}
+	position = slices.IndexFunc(t.fields, func(f avroField) bool { return slices.Contains(f.aliases, string(name)) })
+	return position, position >= 0
+}
+
 // assign puts the members of an object at the positions of their fields.
-func (t *avroType) assign(fields []jsondoc.Value, object jsondoc.Value) error {
+func (t *avroType) assign(fields []jsondoc.Value, object jsondoc.Value, byAlias bool) error {
 	i := 0
 	for member := range object.Children {
 		if i >= len(fields) || !bytes.Equal(member.RawKey(), []byte(t.fields[i].key)) {
 			name, _ := member.Key()
 			var known bool
-			if i, known = t.positions[string(name)]; !known {
+			if i, known = t.fieldNamed(name, byAlias); !known {
 				return unknownField(member.RawKey())
 			}
 		}

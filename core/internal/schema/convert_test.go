@@ -47,7 +47,7 @@ func TestConversionFindsRecordBranchesByName(t *testing.T) {
 }
 
 func TestConversionOfPlainJSON(t *testing.T) {
-	s := compiled(t, Avro, avroRecordOf(`{"name":"id","type":"long"},{"name":"tier","type":["string","null"],"default":"basic"},
+	s := compiled(t, Avro, avroRecordOf(`{"name":"id","type":"long","aliases":["number"]},{"name":"tier","type":["string","null"],"default":"basic"},
 		{"name":"customer","type":["null",{"type":"record","name":"C","fields":[{"name":"age","type":"int"}]}]}`))
 	for text, want := range map[string]string{
 		`{"id":9007199254740993}`:               `{"id":9007199254740993,"tier":"basic","customer":null}`,
@@ -55,6 +55,8 @@ func TestConversionOfPlainJSON(t *testing.T) {
 		`{"id":1,"customer":{"age":3}}`:         `{"id":1,"tier":"basic","customer":{"age":3}}`,
 		`{"id":1,"customer":{"age":"secret"}}`:  "field customer.age: it is not a valid int",
 		`{"id":1,"customer":{"age":3,"vip":1}}`: "field customer: the schema has no field",
+		`{"number":1}`:                          `{"id":1,"tier":"basic","customer":null}`,
+		`{"number":1,"id":2}`:                   "field id: it occurs more than once",
 		`{"id":1,"other":2}`:                    "the schema has no field",
 		`{}`:                                    "field id: it is required",
 	} {
