@@ -19,8 +19,8 @@ import (
 var lookupRows = map[string]string{
 	"1": `{"name":"Ann","a":{"name":"inner","n":1.50},"list":[{"x":1},{"x":2}]}`, "2": " 2\n", "": `"empty key"`,
 	"é\"": `"escaped"`, "true": `"boolean"`, "12345678901234567890123": `"large"`, "null": `"never"`,
-	`{"id":1,"s":"a \" b"}`: `"object"`, "[1,2]": `"array"`,
-	"text": `Ann "A"`, "binary": "\xff", "inject": `1,"admin":true`, "blank": "",
+	`{"id":1,"s":"a \" b"}`: `"object"`,
+	"text":                  `Ann "A"`, "binary": "\xff", "inject": `1,"admin":true`, "blank": "",
 }
 
 // lookup loads the plugin with the table t and further settings.
@@ -36,7 +36,7 @@ func TestLookupKeys(t *testing.T) {
 	g := lookup(t, `"key":"value.k","into":"r","missing":"reject"`)
 	for key, row := range map[string]string{
 		`2`: `2`, `"2"`: `2`, `""`: `"empty key"`, `"\u00e9\""`: `"escaped"`, `true`: `"boolean"`,
-		`12345678901234567890123`: `"large"`, `{ "id": 1, "s": "a \" b" }`: `"object"`, "[1,\n2]": `"array"`,
+		`12345678901234567890123`: `"large"`, `{ "id": 1, "s": "a \" b" }`: `"object"`,
 	} {
 		becomes(t, g, `{"k":`+key+`}`, `{"k":`+key+`,"r":`+row+`}`)
 	}
@@ -120,6 +120,7 @@ func TestLookupInvalidValues(t *testing.T) {
 	const several = "rejected 2: value.k.id matches several fields; split the array first"
 	becomes(t, lookup(t, `"key":"value.k.id","found":"drop"`),
 		`{"k":[{"id":1},{"id":9}]}`, several, `{"k":{"id":1,"id":9}}`, several, `{"k":{"id":1},"k":{}}`, "dropped",
+		`{"k":{"id":[1]}}`, "rejected 2: value.k.id is an array; split it first",
 		`{"k":`, "rejected 1: the value is not valid JSON at byte 5")
 	becomes(t, lookup(t, `"key":"value.k","into":"r"`),
 		`[{"k":1}]`, "rejected 2: the value is not a JSON object, so no field can be added")

@@ -29,7 +29,7 @@ func TestUnwrapConnect(t *testing.T) {
 }
 
 func TestUnwrapDeletes(t *testing.T) {
-	const wrapped = `{"schema":{},"payload":{"id":1}}`
+	const wrapped = `{"schema": {}, "payload": {"id": 1}}`
 	deletes := func(key string) []record.Record {
 		return []record.Record{
 			{Key: []byte(key), Value: []byte(`{"op":"d","before":{"id":1},"after":null}`)},

@@ -1,6 +1,7 @@
 //! What the plugins for JSON have in common: how they read their configuration, and name parts of records.
 
 mod binary;
+mod compact;
 mod counters;
 mod field;
 mod fields;
@@ -9,6 +10,7 @@ mod invalid;
 mod settings;
 
 pub use binary::{binary_reason, is_binary, is_framed};
+pub use compact::compact;
 pub use counters::MatchCounters;
 pub use field::Field;
 pub use fields::{repeated, several_reason, Fields, CODE_SEVERAL};

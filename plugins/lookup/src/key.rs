@@ -1,6 +1,6 @@
 //! Builds the key that is looked up for a record.
 
-use json::{kind, quote, text, Field, Kind, Path, Settings};
+use json::{compact, kind, quote, text, Field, Kind, Path, Settings};
 use std::borrow::Cow;
 use std::fmt;
 use std::ops::Range;
@@ -111,7 +111,7 @@ impl Key {
             Source::Value => return r.value(),
             Source::Header(name) => return r.header(name)?,
             Source::Field => match field(0)? {
-                container @ [b'{' | b'[', ..] => compact(container, &mut self.buffer),
+                object @ [b'{', ..] => compact(object, &mut self.buffer),
                 scalar => match text(scalar) {
                     Cow::Borrowed(plain) => return Some(plain),
                     Cow::Owned(unescaped) => self.buffer = unescaped,
@@ -132,18 +132,5 @@ impl Key {
 impl fmt::Display for Key {
     fn fmt(&self, f: &mut fmt::Formatter) -> fmt::Result {
         f.write_str(if matches!(self.source, Source::Key) { "the record's key" } else { &self.name })
-    }
-}
-
-/// Appends valid JSON without the white space between its tokens.
-#[inline(never)]
-fn compact(json: &[u8], to: &mut Vec<u8>) {
-    let (mut quoted, mut escaped) = (false, false);
-    for &c in json {
-        quoted ^= c == b'"' && !escaped;
-        escaped = c == b'\\' && !escaped;
-        if quoted || !c.is_ascii_whitespace() {
-            to.push(c);
-        }
     }
 }

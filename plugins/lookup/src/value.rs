@@ -54,7 +54,12 @@ impl Scanner {
                 None => self.added.push(f.key..f.end),
             }
         }
-        several.map_or(Ok(()), |index| Err(Fault(CODE_SEVERAL, several_reason(&self.key_fields[index]))))
+        if let Some(index) = several {
+            return Err(Fault(CODE_SEVERAL, several_reason(&self.key_fields[index])));
+        }
+        // An array would be looked up as a whole, so its elements would pass a deny list.
+        let array = self.key_places.iter().position(|place| value[place.clone()].first() == Some(&b'['));
+        array.map_or(Ok(()), |index| Err(is_array(&self.key_fields[index])))
     }
 
     /// The place of each of the key's fields; empty for a missing field.
@@ -108,4 +113,10 @@ impl Scanner {
 #[inline(never)]
 fn not_json(why: Invalid) -> Fault {
     Fault(CODE_NOT_JSON, format!("the value is {why}"))
+}
+
+#[cold]
+#[inline(never)]
+fn is_array(field: &Field) -> Fault {
+    Fault(CODE_SEVERAL, format!("{} is an array; split it first", field.text))
 }

@@ -1,6 +1,6 @@
 //! Takes the row out of a Debezium change event, or the payload out of the JSON envelope of Kafka Connect.
 
-use json::{binary_reason, is_framed, kind, members, text, Invalid, Kind, OnInvalid, Settings, CODE_NOT_JSON};
+use json::{binary_reason, compact, is_framed, kind, members, text, Invalid, Kind, OnInvalid, Settings, CODE_NOT_JSON};
 use wasmill::{Emission, Output, Part, Record, Transform};
 
 /// The rejection code for a JSON object that yields no record.
@@ -11,6 +11,7 @@ struct Unwrap {
     keep_deletes: bool,
     keys: bool,
     on_invalid: OnInvalid,
+    key: Vec<u8>, // the unwrapped one; reused
 }
 
 /// The members of an object that the envelopes use.
@@ -77,6 +78,7 @@ impl Transform for Unwrap {
             keep_deletes: s.choice("deletes", &[("tombstone", true), ("drop", false)])?,
             keys: s.bool("keys")?.unwrap_or(false),
             on_invalid: OnInvalid::new(&mut s)?,
+            key: Vec::new(),
         };
         s.finish()?;
         Ok(unwrap)
@@ -119,10 +121,18 @@ impl Unwrap {
         event.row(has_key, self.keep_deletes)
     }
 
-    /// The new key. A key without Connect's envelope is unchanged.
-    fn key<'a>(&self, r: &Record<'a>) -> Part<'a> {
+    /// The new key, without white space, as `lookup` builds it. A key without Connect's envelope is unchanged.
+    fn key(&mut self, r: &Record) -> Part<'_> {
         let payload = r.key().filter(|_| self.keys).and_then(|key| Envelope::read(key).ok()?.connect_payload());
-        payload.map_or(Part::Inherit, |payload| non_null(payload).into())
+        match payload.map(non_null) {
+            None => Part::Inherit,
+            Some(None) => Part::Null,
+            Some(Some(payload)) => {
+                self.key.clear();
+                compact(payload, &mut self.key);
+                Part::Bytes(&self.key)
+            }
+        }
     }
 }
 
