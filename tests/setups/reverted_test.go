@@ -12,12 +12,23 @@ import (
 // revertVariable names the fix that the broken broker reverts.
 const revertVariable = "TEST_REVERTED_FIX"
 
-// reversion restores a fault of an earlier release. In its change, REVERTED is a condition that holds if revertVariable
+// rareSaves makes a derivation save its position only when it must, if its variable is set. A kill then repeats many
+// records, whatever the timing.
+const rareSavesVariable = "TEST_RARE_SAVES"
+
+var rareSaves = harness.Change{
+	File: "core/derive/task.go", Old: "if !moved && !t.moreArrives(ctx) || time.Since(t.savedAt) > saveEvery ||",
+	New: `if environment.Getenv("` + rareSavesVariable + `") == "" && (!moved && !t.moreArrives(ctx) || time.Since(t.savedAt) > saveEvery) ||`,
+}
+
+// reversion restores a fault of an earlier release, or removes a safeguard. In its change, REVERTED is a condition that holds if revertVariable
 // selects it.
 type reversion struct {
 	change harness.Change
 	seed   uint64 // a set-up that shows the fault, whatever the timing
 	check  string // the check that must report it
+
+	rareSaves bool
 }
 
 // reversions need new seeds after a change to the generator. Choose set-ups that have the kinds in the comments.
@@ -40,6 +51,10 @@ var reversions = table[reversion]{
 	"redaction follows renames": {seed: 35, check: checkSecret, change: harness.Change{
 		File: "core/transform/schemas.go", Old: "stage := serde.Stage{", New: `if REVERTED { name = "" }; stage := serde.Stage{`,
 	}},
+	// A lookup in a derivation, and a kill.
+	"stored answers of lookups": {seed: 14081, check: checkAccount, rareSaves: true, change: harness.Change{
+		File: "core/derive/answerlog.go", Old: "earlier != nil &&", New: "!REVERTED && earlier != nil &&",
+	}},
 	// A replay of dead letters.
 	"dead letters resume at their stage": {seed: 23, check: checkRecords, change: harness.Change{
 		File: "core/broker/internal/deadletter/plan.go", Old: "return resume.Find(", New: "if REVERTED { return 0, nil }; return resume.Find(",
@@ -52,13 +67,17 @@ var reversions = table[reversion]{
 
 // brokenBinary builds one broker with all reversions, because each build is slow.
 func brokenBinary(t *testing.T) string {
-	var changes []harness.Change
+	changes := []harness.Change{rareSaves, importEnvironment(rareSaves.File)}
 	for _, name := range reversions.names() {
 		c := reversions[name].change
 		c.New = strings.ReplaceAll(c.New, "REVERTED", fmt.Sprintf("(environment.Getenv(%q) == %q)", revertVariable, name))
-		changes = append(changes, c, harness.Change{File: c.File, Old: "import (", New: `import (environment "os";`})
+		changes = append(changes, c, importEnvironment(c.File))
 	}
 	return harness.CombinedVariant(t, changes...)
+}
+
+func importEnvironment(file string) harness.Change {
+	return harness.Change{File: file, Old: "import (", New: `import (environment "os";`}
 }
 
 func TestSetupsFindRevertedFixes(t *testing.T) {
@@ -72,7 +91,13 @@ func TestSetupsFindRevertedFixes(t *testing.T) {
 		fix := reversions[name]
 		seeds = append(seeds, fix.seed)
 		t.Run(name, func(t *testing.T) {
-			r := runSeeds(t, harness.Options{Binary: binary, Env: []string{revertVariable + "=" + name}}, []uint64{fix.seed})[0]
+			o := harness.Options{Binary: binary}
+			if fix.rareSaves {
+				o.Env = []string{rareSavesVariable + "=1"}
+				reportFindings(t, runSeeds(t, o, []uint64{fix.seed}))
+			}
+			o.Env = append(o.Env, revertVariable+"="+name)
+			r := runSeeds(t, o, []uint64{fix.seed})[0]
 			i := slices.IndexFunc(r.findings, func(f finding) bool { return f.check == fix.check })
 			if i < 0 {
 				t.Fatalf("seed %d: got %v, want a finding of the check %q\n%s", fix.seed, r.findings, fix.check, r.description)
