@@ -2,7 +2,6 @@ package derive
 
 import (
 	"encoding/binary"
-	"fmt"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -123,21 +122,4 @@ func (d *derivation) bookOf(number int32) *book {
 		d.books[number] = new(book)
 	}
 	return d.books[number]
-}
-
-// pausedError means that a stage with on_error=pause has stopped at a record. Its text omits the module's message, which
-// can quote the record and is therefore not logged.
-type pausedError struct {
-	offset  int64
-	stage   string
-	rejects bool
-	message string
-}
-
-func (e *pausedError) Error() string {
-	verb := "failed on"
-	if e.rejects {
-		verb = "rejected"
-	}
-	return fmt.Sprintf("%s %s the record at offset %d", e.stage, verb, e.offset)
 }

@@ -42,6 +42,11 @@ type AnswerLog interface {
 
 // answerLog is what a task knows of its AnswerLog.
 type answerLog struct {
+	logs   AnswerLogs
+	meta   *metadata.Derivation
+	number int32
+	source Source
+
 	entries []answers.Entry // oldest first; only those that were loaded have their answers
 	end     int64           // offset
 	count   int64           // of all entries ever; its position, which refuses the late append of an earlier attempt
@@ -56,23 +61,23 @@ func readsTables(d *metadata.Derivation) bool {
 	return reads(d.Stages) || slices.ContainsFunc(d.Retired, func(r metadata.Revision) bool { return reads(r.Stages) })
 }
 
-// openAnswerLog fences earlier leaders at the answer log and loads its entries.
-func (t *task) openAnswerLog(ctx context.Context) error {
-	t.answerLog = answerLog{}
-	switch reads := readsTables(t.meta); {
-	case t.AnswerLogs == nil && reads:
+// open fences earlier leaders at the answer log and loads its entries.
+func (l *answerLog) open(ctx context.Context, fence partition.Fence) error {
+	l.entries, l.bytes = nil, 0
+	switch reads := readsTables(l.meta); {
+	case l.logs == nil && reads:
 		return errors.New("derive.Options.AnswerLogs is not set")
-	case t.AnswerLogs == nil || !reads && !t.AnswerLogs.Exists(t.meta.ID):
+	case l.logs == nil || !reads && !l.logs.Exists(l.meta.ID):
 		return nil
 	}
-	if err := t.AnswerLogs.Create(ctx, t.meta, t.number); err != nil {
+	if err := l.logs.Create(ctx, l.meta, l.number); err != nil {
 		return err
 	}
-	log, fetch, err := t.AnswerLogs.Open(t.meta.ID, t.number)
+	log, fetch, err := l.logs.Open(l.meta.ID, l.number)
 	if err != nil {
 		return err
 	}
-	last, _, err := log.Claim(ctx, t.fence, answerLogOriginOf(t.meta.ID))
+	last, _, err := log.Claim(ctx, fence, answerLogOriginOf(l.meta.ID))
 	if err != nil {
 		return err
 	}
@@ -84,17 +89,17 @@ func (t *task) openAnswerLog(ctx context.Context) error {
 		return err
 	}
 	for i := range entries { // a recovery may have shortened the source
-		entries[i].End = min(entries[i].End, t.source.Bounds().HighWatermark)
+		entries[i].End = min(entries[i].End, l.source.Bounds().HighWatermark)
 	}
-	t.answerLog = answerLog{entries: entries, end: end, count: last.Next}
+	l.entries, l.end, l.count = entries, end, last.Next
 	return nil
 }
 
 // find returns the answers that a version has had for the source offset begin, or nil, and the offset up to which they
 // apply. Where entries overlap, the newest applies.
-func (j *answerLog) find(version uint64, begin, end int64) (*answers.Set, int64) {
-	for i := range slices.Backward(j.entries) {
-		switch e := &j.entries[i]; {
+func (l *answerLog) find(version uint64, begin, end int64) (*answers.Set, int64) {
+	for i := range slices.Backward(l.entries) {
+		switch e := &l.entries[i]; {
 		case e.Version != version || e.End <= begin:
 		case e.Begin > begin:
 			end = min(end, e.Begin)
@@ -124,46 +129,57 @@ func (s *stretch) storeAnswers(ctx context.Context, next int64) error {
 	if !s.answers.New {
 		return nil
 	}
-	j := &s.answerLog
 	entry := answers.Entry{Version: s.plan.Version, Begin: s.begin, End: next, Answers: s.answers.Kept}
+	return s.answerLog.append(ctx, entry, partition.Append{Fence: s.fence, Guard: s.guard})
+}
+
+// append makes an entry durable, under the fence and guard of by.
+func (l *answerLog) append(ctx context.Context, entry answers.Entry, by partition.Append) error {
 	data, records, err := entry.Batches(time.Now())
 	if err != nil {
 		return err
 	}
-	log, _, err := s.AnswerLogs.Open(s.meta.ID, s.number)
+	log, _, err := l.logs.Open(l.meta.ID, l.number)
 	if err != nil {
 		return err
 	}
-	position := partition.OffsetPosition(answerLogOriginOf(s.meta.ID), j.count+1)
-	done, err := log.Append(ctx, partition.Append{Data: data, Positions: []partition.Position{position}, Fence: s.fence, Guard: s.guard})
+	by.Data, by.Positions = data, []partition.Position{partition.OffsetPosition(answerLogOriginOf(l.meta.ID), l.count+1)}
+	done, err := log.Append(ctx, by)
 	if err != nil {
 		return err
 	}
 	if done.Duplicate {
 		return errors.New("an earlier attempt stored answers; loading them")
 	}
-	j.end, j.count, j.bytes = done.BaseOffset+records, j.count+1, j.bytes+entry.Answers.Bytes()
+	l.end, l.count, l.bytes = done.BaseOffset+records, l.count+1, l.bytes+entry.Answers.Bytes()
 	entry.Offset, entry.Answers = done.BaseOffset, answers.Set{} // a retry loads them
-	j.entries = append(j.entries, entry)
+	l.entries = append(l.entries, entry)
 	return log.Sync(ctx)
 }
 
-// dropAnswers deletes the entries that no retry can need. It must follow a save.
-func (t *task) dropAnswers(ctx context.Context) error {
-	j, before := &t.answerLog, t.answerLog.end
-	j.bytes = 0
-	needed := slices.IndexFunc(j.entries, func(e answers.Entry) bool { return e.End > min(t.saved, t.next.Load()) })
+// saveAndTrim saves the position under the active plan, and deletes the answers before it.
+func (t *task) saveAndTrim(ctx context.Context) error {
+	if err := t.save(ctx, t.plan); err != nil {
+		return err
+	}
+	return t.answerLog.trim(ctx, min(t.saved, t.next.Load()))
+}
+
+// trim deletes the entries that end at or before a saved position.
+func (l *answerLog) trim(ctx context.Context, saved int64) error {
+	l.bytes = 0
+	needed, before := slices.IndexFunc(l.entries, func(e answers.Entry) bool { return e.End > saved }), l.end
 	if needed >= 0 {
-		before = j.entries[needed].Offset
+		before = l.entries[needed].Offset
 	} else {
-		needed = len(j.entries)
+		needed = len(l.entries)
 	}
 	if needed == 0 {
 		return nil
 	}
-	log, _, err := t.AnswerLogs.Open(t.meta.ID, t.number)
+	log, _, err := l.logs.Open(l.meta.ID, l.number)
 	if err == nil {
-		err = t.source.Sync(ctx) // a power loss must not take the saved position and leave the deletion
+		err = l.source.Sync(ctx) // a power loss must not take the saved position and leave the deletion
 	}
 	if err == nil {
 		_, err = log.DeleteRecords(ctx, before)
@@ -171,6 +187,6 @@ func (t *task) dropAnswers(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("delete the stored answers of lookup tables: %w", err)
 	}
-	j.entries = slices.Delete(j.entries, 0, needed)
+	l.entries = slices.Delete(l.entries, 0, needed)
 	return nil
 }

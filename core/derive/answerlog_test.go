@@ -69,7 +69,7 @@ func (f *tableFlow) Fetch(
 	return errors.Join(err, visit(0, &lookup.Fetched{Batches: got.Batches, Next: got.Next, End: got.HighWatermark}))
 }
 
-func (f *tableFlow) End(context.Context, string, int32) (int64, error) {
+func (f *tableFlow) End(context.Context, string, int32, bool) (int64, error) {
 	if f.unreachable.Load() {
 		return 0, errors.New("no leader")
 	}

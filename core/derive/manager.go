@@ -181,6 +181,7 @@ func (m *Manager) newTask(d *derivation, at SourceAt, saved *versions) *task {
 		logger: m.options.Logger.With("derivation", d.meta.Name, "partition", at.Number), local: d.localOf(at.Number),
 		book: d.bookOf(at.Number),
 	}
+	t.answerLog = answerLog{logs: m.options.AnswerLogs, meta: d.meta, number: at.Number, source: at.Source}
 	t.ticker = ticker{tracker: d.tracker, advanced: time.Now()}
 	if m.options.Guard != nil {
 		t.guard = m.options.Guard(d.meta)

@@ -2,7 +2,6 @@ package derive
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
 	"sync"
@@ -12,11 +11,9 @@ import (
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/internal/backoff"
 	"github.com/wasmill/wasmill/core/internal/transforms/account"
-	"github.com/wasmill/wasmill/core/internal/transforms/answers"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/partition"
 	"github.com/wasmill/wasmill/core/transform"
-	"github.com/wasmill/wasmill/wasm/pipeline"
 	"github.com/wasmill/wasmill/wasm/state"
 )
 
@@ -133,35 +130,6 @@ func (t *task) run(ctx context.Context) {
 	}
 }
 
-// pauseFor pauses the derivation and waits until ctx ends if a retry of the next records would change nothing: a stage
-// with on_error=pause stops at one, a module does not finish them, or they exceed a limit of state or rows. The records
-// are neither written nor lost. A new version or a resume ends the pause.
-func (t *task) pauseFor(ctx context.Context, err error) bool {
-	text := fmt.Sprintf("paused: partition %d: %v", t.number, err)
-	if paused := (*pausedError)(nil); errors.As(err, &paused) {
-		text += ": " + paused.message + "; correct the stage or its destination and resume the derivation, " +
-			"or pass the record with on_error=dead_letter"
-	} else if errors.As(err, new(*pipeline.ExhaustedError)) {
-		text += "; give the derivation another module or configuration, or resume it to try again"
-	} else if errors.Is(err, answers.ErrTooLarge) {
-		text += "; make the rows smaller and resume the derivation, or give it a module that looks up fewer"
-	} else if !errors.As(err, new(*quotaError)) {
-		return false
-	}
-	t.failed.Store(&text)
-	t.logger.Error("derivation paused", "error", err, "next_offset", t.next.Load())
-	// After a crash, a paused derivation must show the position and the account at which it stopped.
-	if err := t.end(ctx); err != nil && ctx.Err() == nil {
-		t.logger.Warn("cannot save the position of a derivation before its pause", "error", err)
-	}
-	halt := metadata.HaltDerivation{Name: t.meta.Name, Version: t.meta.Version, Resumed: t.meta.Resumed, Reason: text}
-	if err := t.Halt(ctx, halt); err != nil && ctx.Err() == nil {
-		t.logger.Warn("cannot save the pause of a derivation; it applies to this partition until the broker restarts", "error", err)
-	}
-	<-ctx.Done()
-	return true
-}
-
 // end saves the position. A task that ends before its first attempt has come so far knows only where it would
 // begin without a saved position: that may not replace one that there is, and must be saved if there is none,
 // as the next task would decide anew what "latest" is.
@@ -176,14 +144,6 @@ func (t *task) end(ctx context.Context) error {
 	return t.saveAndTrim(ctx)
 }
 
-// saveAndTrim saves the position under the active plan, and deletes the answers before it.
-func (t *task) saveAndTrim(ctx context.Context) error {
-	if err := t.save(ctx, t.plan); err != nil {
-		return err
-	}
-	return t.dropAnswers(ctx)
-}
-
 // attempt derives until something fails or ctx ends.
 func (t *task) attempt(ctx context.Context) error {
 	if err := t.createChangelog(ctx); err != nil {
@@ -195,7 +155,7 @@ func (t *task) attempt(ctx context.Context) error {
 	t.book.known.Store(true)
 	t.publish()
 	t.noteBegun()
-	if err := t.openAnswerLog(ctx); err != nil {
+	if err := t.answerLog.open(ctx, t.fence); err != nil {
 		return fmt.Errorf("load the stored answers of lookup tables: %w", err)
 	}
 	if t.meta.Paused {

@@ -105,8 +105,8 @@ func (c *Changelogs) open(name string, number int32) (derive.AnswerLog, statesto
 	}, nil
 }
 
-// Run deletes the changelogs and answer logs of deleted and reset derivations, and adjusts the replication factors of the others,
-// until ctx ends. Only the leader of the metadata acts.
+// Run deletes the changelogs and answer logs of deleted and reset derivations, and adjusts the replication factors of
+// the others, until ctx ends. Only the leader of the metadata acts.
 func (c *Changelogs) Run(ctx context.Context) {
 	tick := time.NewTicker(maintainEvery)
 	defer tick.Stop()

@@ -1,0 +1,57 @@
+package derive
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/wasmill/wasmill/core/internal/transforms/answers"
+	"github.com/wasmill/wasmill/core/metadata"
+	"github.com/wasmill/wasmill/wasm/pipeline"
+)
+
+// pausedError means that a stage with on_error=pause has stopped at a record. Its text omits the module's message, which
+// can quote the record and is therefore not logged.
+type pausedError struct {
+	offset  int64
+	stage   string
+	rejects bool
+	message string
+}
+
+func (e *pausedError) Error() string {
+	verb := "failed on"
+	if e.rejects {
+		verb = "rejected"
+	}
+	return fmt.Sprintf("%s %s the record at offset %d", e.stage, verb, e.offset)
+}
+
+// pauseFor pauses the derivation and waits until ctx ends if a retry of the next records would change nothing: a stage
+// with on_error=pause stops at one, a module does not finish them, or they exceed a limit of state or rows. The records
+// are neither written nor lost. A new version or a resume ends the pause.
+func (t *task) pauseFor(ctx context.Context, err error) bool {
+	text := fmt.Sprintf("paused: partition %d: %v", t.number, err)
+	if paused := (*pausedError)(nil); errors.As(err, &paused) {
+		text += ": " + paused.message + "; correct the stage or its destination and resume the derivation, " +
+			"or pass the record with on_error=dead_letter"
+	} else if errors.As(err, new(*pipeline.ExhaustedError)) {
+		text += "; give the derivation another module or configuration, or resume it to try again"
+	} else if errors.Is(err, answers.ErrTooLarge) {
+		text += "; make the rows smaller and resume the derivation, or give it a module that looks up fewer"
+	} else if !errors.As(err, new(*quotaError)) {
+		return false
+	}
+	t.failed.Store(&text)
+	t.logger.Error("derivation paused", "error", err, "next_offset", t.next.Load())
+	// After a crash, a paused derivation must show the position and the account at which it stopped.
+	if err := t.end(ctx); err != nil && ctx.Err() == nil {
+		t.logger.Warn("cannot save the position of a derivation before its pause", "error", err)
+	}
+	halt := metadata.HaltDerivation{Name: t.meta.Name, Version: t.meta.Version, Resumed: t.meta.Resumed, Reason: text}
+	if err := t.Halt(ctx, halt); err != nil && ctx.Err() == nil {
+		t.logger.Warn("cannot save the pause of a derivation; it applies to this partition until the broker restarts", "error", err)
+	}
+	<-ctx.Done()
+	return true
+}
