@@ -71,6 +71,28 @@ func TestTablesWithSchemas(t *testing.T) {
 	wantStored(t, c, "joined", want...)
 }
 
+// Java's LongSerializer writes such keys. They begin like a key with schema 1, in which the rest is an unknown field.
+func TestBinaryKeysAreNotTakenForKeysWithASchema(t *testing.T) {
+	t.Parallel()
+	b, c := startWithPlugins(t, "lookup")
+	unrelated := sr.Schema{Type: sr.TypeProtobuf, Schema: `syntax = "proto3"; message K { int64 id = 1; }`}
+	must(registryOf(t, b).CreateSchema(deadline(t), "unrelated", unrelated))(t)
+	cliOutput(t, b, "topic", "create", "users", "--cleanup", "compact")
+	topic(t, c, "orders", 1)
+	k := kafkaClient(t, b)
+	for n := range uint64(3) {
+		key := binary.BigEndian.AppendUint64(nil, 0x01001001+n)
+		if n < 2 {
+			putRow(t, k, key, fmt.Append(nil, n))
+		}
+		if err := k.ProduceSync(deadline(t), &kgo.Record{Topic: "orders", Key: key, Value: []byte(`{}`)}).FirstErr(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	cliOutput(t, b, "view", "create", "joined", "--topic", "orders", "-s", `lookup,config={"table":"users","into":"row"}`)
+	wantStored(t, c, "joined", `{"row":0}`, `{"row":1}`, `{}`)
+}
+
 func TestATableOverItsQuotaOnBothProtocols(t *testing.T) {
 	t.Parallel()
 	b := harness.Start(t, harness.Options{Args: []string{"--max-table-bytes", "1KiB"}})

@@ -228,7 +228,7 @@ func (f *follower) apply(ctx context.Context, number int32, batch record.Batch, 
 		if v.offset < p.next || r.Key == nil {
 			continue
 		}
-		key, err := keys.text(ctx, r.Key)
+		key, err := keys.text(ctx, f.table, r.Key)
 		if err != nil {
 			return err
 		}

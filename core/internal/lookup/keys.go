@@ -2,12 +2,15 @@ package lookup
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
+	"strings"
 
 	"github.com/wasmill/wasmill/core/internal/schema"
 	"github.com/wasmill/wasmill/core/internal/schema/serde"
+	"github.com/wasmill/wasmill/core/record"
 	"github.com/wasmill/wasmill/wasm/pipeline"
 )
 
@@ -33,7 +36,7 @@ func framed(data []byte) bool {
 
 // text returns the text under which a key with a schema is stored, or nil for any other key. The result is valid until
 // the next call. An error is a *pipeline.AbortError.
-func (d *keyDecoder) text(ctx context.Context, key []byte) ([]byte, error) {
+func (d *keyDecoder) text(ctx context.Context, t *table, key []byte) ([]byte, error) {
 	if !framed(key) {
 		return nil, nil
 	}
@@ -41,14 +44,30 @@ func (d *keyDecoder) text(ctx context.Context, key []byte) ([]byte, error) {
 		d.session = d.schemas.Begin(ctx)
 	}
 	text, err := d.session.Decode(d.json[:0], key)
+	if err == nil {
+		d.json, err = text, d.confirm(t, key, text)
+	}
 	switch {
 	case aborts(err):
 		return nil, err
 	case err != nil: // a big-endian number also begins with a zero byte
 		return nil, nil
 	}
-	d.json = text
 	return keyText(text), nil
+}
+
+// confirm returns an error if a key may only look as if it had a schema. Protobuf ignores unknown fields, so different
+// numbers can decode to the same text. The key must be the exact encoding of its text, or belong to the table's subject.
+func (d *keyDecoder) confirm(t *table, key, text []byte) error {
+	id, _ := schema.ID(key) // it has been decoded
+	if again, err := d.session.Create(id, text); aborts(err) || err == nil && bytes.Equal(again, key) {
+		return err
+	}
+	subject := t.name + "-key"
+	if topic := t.topic(); topic != nil {
+		subject = cmp.Or(strings.TrimSpace(topic.Config["key.schema.subject"]), subject)
+	}
+	return d.session.Check(&record.Record{Key: key}, serde.Requirement{Key: subject})
 }
 
 func aborts(err error) bool {

@@ -160,7 +160,7 @@ func (r *reader) rowByText(t *openTable, key []byte) ([]byte, error) {
 	if len(key) > 0 && (key[0] == '{' || key[0] == '[') && t.status.rows.schemaKeys.Load() {
 		return r.row(t, keyText(key))
 	}
-	text, err := r.keys.text(r.ctx, key)
+	text, err := r.keys.text(r.ctx, t.table, key)
 	if text == nil {
 		return nil, err
 	}

@@ -12,8 +12,9 @@ import (
 )
 
 const (
-	// minCachedBytes pads small entries in the cache, which bounds the memory of its index.
-	minCachedBytes = 64
+	// Small entries are padded in the cache, which bounds the memory of its index. A table that is larger than the cache
+	// gains less from it, and gets fewer entries.
+	minCachedBytes, minOversizedBytes = 64, 256
 	// cachedOverhead is about what the cache stores for a row besides its key and value.
 	cachedOverhead = 24
 	// maxCachedBytes is below the largest entry that the cache takes. Larger entries are always read from the store.
@@ -35,6 +36,7 @@ type rows struct {
 	cache rowCache
 
 	schemaKeys atomic.Bool           // a key with a schema was stored
+	oversized  atomic.Bool           // the table has been larger than the cache
 	fault      atomic.Pointer[error] // why the copy is unusable
 
 	// filling orders a reader's addition to the cache with the writer's changes. Otherwise the reader could replace a
@@ -80,11 +82,15 @@ func (r *rows) get(key []byte, buffer *[]byte) (entry, error) {
 }
 
 func (r *rows) remember(key []byte, e entry) {
-	switch missing := minCachedBytes - len(key) - len(e); {
+	least := minCachedBytes
+	if r.oversized.Load() {
+		least = minOversizedBytes
+	}
+	switch missing := least - len(key) - len(e); {
 	case len(e) == 0 || len(key)+len(e) > maxCachedBytes:
 		r.cache.entries.Del(key)
 	case missing > 0:
-		var padded [minCachedBytes]byte
+		var padded [minOversizedBytes]byte
 		r.cache.entries.Set(key, padded[:copy(padded[:], e)+missing])
 	default:
 		r.cache.entries.Set(key, e)
@@ -151,6 +157,9 @@ func (r *rows) updateCache() {
 		return
 	}
 	fits := max(r.usage.bytes+r.usage.entries*cachedOverhead, r.usage.entries*minCachedBytes) <= r.cache.bytes
+	if !fits && !r.oversized.Swap(true) {
+		r.cache.entries.Reset() // frees the index; readers add the rows of other tables again
+	}
 	for key, e := range r.pending {
 		if !fits {
 			e = nil

@@ -95,6 +95,8 @@ func (s *Store) openLocked() error {
 			s.logger.Error("a local copy of derivation state is damaged", "file", info.Path, "error", info.Details)
 		}},
 	}
+	// With the default of 2 MiB, a large copy has more files than may be open, and most reads have to open one.
+	o.TargetFileSizes[0], o.TargetFileSizes[1], o.TargetFileSizes[2] = 8<<20, 8<<20, 16<<20
 	o.Levels[0].FilterPolicy = bloom.FilterPolicy(10)
 	if err := errors.Join(s.disk.RemoveAll(s.dir), s.disk.MkdirAll(s.dir, 0o700)); err != nil {
 		return err
