@@ -47,6 +47,9 @@ func checkFeatures(t *testing.T, c *client.Client, version int) {
 		checkPausedAtRecord(t, c)
 		checkReplayMarks(t, c)
 	}
+	if version >= 11 {
+		checkLookupTables(t, c)
+	}
 }
 
 func succeed(t *testing.T, err error) {
