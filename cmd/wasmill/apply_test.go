@@ -53,7 +53,8 @@ func (s session) want(code int, stdin, line string, texts ...string) string {
 	if got != code {
 		s.Fatalf("%s: exit code %d, want %d:\n%s", line, got, code, output)
 	}
-	rest, found := output, false
+	rest := output
+	var found bool
 	for _, text := range texts {
 		if _, rest, found = strings.Cut(rest, text); !found {
 			s.Fatalf("%s: %q is missing or out of order:\n%s", line, text, output)

@@ -204,7 +204,7 @@ func (s Spec) candidate() Spec {
 
 func (l *Loader) compileStages(
 	ctx context.Context, spec Spec, logger *slog.Logger,
-) (*pipeline.Pipeline, []*lookup.Binding, error) {
+) (*pipeline.Pipeline, *bindings, error) {
 	stages := make([]pipeline.StageSpec, len(spec.Stages))
 	image := l.Image()
 	for i, s := range spec.Stages {

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/wasmill/wasmill/core/errcode"
-	"github.com/wasmill/wasmill/core/internal/lookup"
 	"github.com/wasmill/wasmill/core/internal/security/auth"
 	"github.com/wasmill/wasmill/core/internal/transforms/account"
 	"github.com/wasmill/wasmill/core/rollout"
@@ -30,7 +29,7 @@ type Pipeline struct {
 	loader  *Loader            // that compiled it; may be nil
 	output  string             // the topic of the records that it does not route
 
-	tables []*lookup.Binding // of the stages of run
+	tables *bindings // of the stages of run
 
 	encodesInput bool // see Spec.encodesInput
 

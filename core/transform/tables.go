@@ -22,10 +22,14 @@ import (
 // UseTables connects the loader's pipelines to the copies of lookup tables. Call it before the first pipeline is loaded.
 func (l *Loader) UseTables(tables *lookup.Manager) { l.tables = tables }
 
-// bindTables gives the stages of spec their tables.
+// bindings are the tables of a pipeline's stages. Pipeline holds them by pointer, because it must stay comparable.
+type bindings struct{ stages []*lookup.Binding }
+
+// bindTables gives the stages of spec their tables. It returns nil if they have none.
 func (l *Loader) bindTables(
 	ctx context.Context, image *metadata.Image, spec Spec, stages []pipeline.StageSpec,
-) (all []*lookup.Binding, _ error) {
+) (*bindings, error) {
+	var all []*lookup.Binding
 	for i, s := range spec.Stages {
 		if len(s.Tables) == 0 {
 			continue
@@ -43,7 +47,10 @@ func (l *Loader) bindTables(
 		}
 		stages[i].Tables, stages[i].OpenTables, all = s.Tables, binding.Open, append(all, binding)
 	}
-	return all, nil
+	if all == nil {
+		return nil, nil
+	}
+	return &bindings{all}, nil
 }
 
 // rowCodecs returns the codecs for the rows that the stage at an index reads. Later redactions get no schema of a row, so
@@ -113,15 +120,15 @@ func (l *Loader) checkTableRoutes(ctx context.Context, image *metadata.Image, sp
 }
 
 // ReadsTables reports whether a stage has lookup tables. It ignores a candidate.
-func (p *Pipeline) ReadsTables() bool { return p != nil && len(p.tables) > 0 }
+func (p *Pipeline) ReadsTables() bool { return p != nil && p.tables != nil }
 
 // SyncTables waits for a bounded time until the pipeline's tables have the records that are committed now. Its errors
 // are retriable.
 func (p *Pipeline) SyncTables(ctx context.Context) error {
-	if p == nil {
+	if !p.ReadsTables() {
 		return nil
 	}
-	for _, b := range p.tables {
+	for _, b := range p.tables.stages {
 		if err := b.Sync(ctx); err != nil {
 			return err
 		}
@@ -131,7 +138,10 @@ func (p *Pipeline) SyncTables(ctx context.Context) error {
 
 // tableVersion grows when a row of the pipeline's tables may have changed. ready is false if a table cannot be read now.
 func (p *Pipeline) tableVersion() (sum uint64, ready bool) {
-	for _, b := range p.tables {
+	if !p.ReadsTables() {
+		return 0, true
+	}
+	for _, b := range p.tables.stages {
 		version, ready := b.Version()
 		if !ready {
 			return 0, false

@@ -68,7 +68,7 @@ func (b *Binding) Version() (sum uint64, ready bool) {
 			return 0, false
 		}
 		s := t.status.Load()
-		if _, why, _ := t.state(s, time.Now()); why != nil {
+		if _, _, why := t.state(s, time.Now()); why != nil {
 			return 0, false
 		}
 		sum += s.version

@@ -65,22 +65,22 @@ func (e overQuota) Error() string {
 	return fmt.Sprintf("its keys and values exceed the limit of %d bytes; raise the broker's --max-table-bytes, or delete rows", e.limit)
 }
 
-// state classifies a status. Unless the copy is ready, it also returns why, and until when waiting is worthwhile.
-func (t *table) state(s *status, now time.Time) (_ api.TableState, why error, patience time.Time) {
+// state classifies a status. Unless the copy is ready, it also returns until when waiting is worthwhile, and why.
+func (t *table) state(s *status, now time.Time) (_ api.TableState, patience time.Time, why error) {
 	switch {
 	case errors.As(s.err, new(overQuota)):
-		return api.TableOverQuota, s.err, now
+		return api.TableOverQuota, now, s.err
 	case s.rows == nil && s.err != nil:
-		return api.TableFailed, s.err, now
+		return api.TableFailed, now, s.err
 	case s.currentAt.IsZero():
-		return api.TableLoading, withCause(fmt.Sprintf("it is loading, with %d offsets to go", s.lag), s.err), s.began.Add(maxWait)
+		return api.TableLoading, s.began.Add(maxWait), withCause(fmt.Sprintf("it is loading, with %d offsets to go", s.lag), s.err)
 	case s.usage.bytes > t.MaxBytes:
-		return api.TableOverQuota, overQuota{t.MaxBytes}, now
+		return api.TableOverQuota, now, overQuota{t.MaxBytes}
 	case now.Sub(s.currentAt) > maxAge:
 		text := fmt.Sprintf("this broker's copy was last current %v ago", now.Sub(s.currentAt).Round(time.Second))
-		return api.TableStale, withCause(text, s.err), s.currentAt.Add(maxAge + maxWait)
+		return api.TableStale, s.currentAt.Add(maxAge + maxWait), withCause(text, s.err)
 	}
-	return api.TableReady, nil, now
+	return api.TableReady, now, nil
 }
 
 func withCause(text string, cause error) error {
@@ -101,7 +101,7 @@ func (t *table) await(ctx context.Context, ends []int64) (*status, error) {
 	began := time.Now()
 	for now := began; ; now = time.Now() {
 		s := t.status.Load()
-		state, why, patience := t.state(s, now)
+		state, patience, why := t.state(s, now)
 		if why == nil && s.reaches(ends) {
 			return s, nil
 		}
@@ -171,7 +171,7 @@ func (t *table) topic() *metadata.Topic {
 
 func (t *table) describe() api.TableCopy {
 	s := t.status.Load()
-	state, why, _ := t.state(s, time.Now())
+	state, _, why := t.state(s, time.Now())
 	c := api.TableCopy{
 		State: state, Keys: s.usage.rows, Bytes: s.usage.bytes, MaxBytes: t.MaxBytes, Lag: s.lag,
 		Hits: t.hits.Load(), Misses: t.misses.Load(), Conflicts: s.usage.conflicts,

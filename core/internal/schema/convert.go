@@ -90,10 +90,12 @@ func (w *avroWriter) convertedUnion(t *avroType, v, old jsondoc.Value) error {
 
 // holdsInteger reports whether t is an integer type that is large enough for v.
 func (t *avroType) holdsInteger(v jsondoc.Value) (ok bool) {
-	if t.kind == avroInt {
+	switch t.kind {
+	case avroInt:
 		_, ok = v.Int(32)
-	} else if t.kind == avroLong {
+	case avroLong:
 		_, ok = v.Int(64)
+	default:
 	}
 	return ok
 }
