@@ -79,10 +79,11 @@ topics orders-dead
 wasmill pipeline set orders --stage 'redact@2,on_error=dead_letter,dead_letter_topic=orders-dead,config={"mask":["email"]}'
 seq 20 | sed 's/^/not JSON /' | wasmill produce orders
 examples 'pipeline delete' dead-letter 'dead-letter list' 'dead-letter replay'
-wasmill topic alter customers --cleanup compact
+wasmill topic alter customers --config cleanup.policy=compact
 wasmill view create joined --topic orders --stage 'redact@2,tables=customers,config={"mask":["email"]}'
 examples table 'table list' 'table get'
 wasmill view delete joined
+wasmill topic alter customers --config cleanup.policy=delete
 examples view 'view create' 'view get' 'view delete'
 echo 1 | wasmill produce orders --key alice
 examples derive 'derive create'
