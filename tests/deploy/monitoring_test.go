@@ -125,6 +125,10 @@ func exercise(t *testing.T, b *harness.Broker, address string) {
 	w.produceWithKafka([]string{b.Kafka})
 	w.awaitProgress()
 	check(t, c.run(deadline(t), "", "queue", "set", "jobs", "--topic", "orders"))
+	check(t, c.run(deadline(t), "", "topic", "create", "customers", "--cleanup", "compact"))
+	check(t, c.run(deadline(t), "", "module", "push", "--builtin", "lookup"))
+	check(t, c.run(deadline(t), "", "view", "create", "known", "--topic", "orders",
+		"--stage", `lookup,config={"table":"customers","missing":"drop"}`))
 	if _, err := w.client.Topic(deadline(t), "missing"); !client.IsCode(err, client.CodeUnknownTopicOrPartition) {
 		t.Fatalf("got error %v for a missing topic", err)
 	}
