@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/wasmill/wasmill/core/internal/transforms/statestore"
+	"github.com/wasmill/wasmill/core/internal/transforms/streamtime"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/partition"
 	"github.com/wasmill/wasmill/wasm/pipeline"
@@ -87,7 +88,7 @@ func (t *task) openState(ctx context.Context) (position int64, err error) {
 		err = log.Sync(ctx) // its writer may have ended before that
 	}
 	if err == nil && found {
-		_, err = t.book.restore(last.Plan)
+		err = t.restoreCheckpoint(last.Plan)
 	}
 	if err != nil {
 		return 0, fmt.Errorf("find the last checkpoint of the state: %w", err)
@@ -105,6 +106,15 @@ func (t *task) openState(ctx context.Context) (position int64, err error) {
 	}
 	t.table = state.NewTable(local.copy, local.Usage)
 	return last.Next, nil
+}
+
+// restoreCheckpoint returns to the account and the lane that are stored with a checkpoint's position.
+func (t *task) restoreCheckpoint(stored string) error {
+	lane, err := t.book.restore(stored)
+	if err == nil && lane != "" {
+		t.lane.Lane, err = streamtime.DecodeLane(lane)
+	}
+	return err
 }
 
 func (t *task) loadState(
@@ -190,7 +200,9 @@ func (t *task) appendCheckpoint(ctx context.Context, data []byte, next int64) er
 		return err
 	}
 	position := partition.OffsetPosition(t.origin, next)
-	position.Plan = t.book.prefix(t.Loader.Image())
+	if position.Plan = t.book.prefix(t.Loader.Image()); position.Plan != "" {
+		position.Plan += t.lane.Encode() // a crash can keep the source from getting it, and the records are not read again
+	}
 	done, err := log.Append(ctx, partition.Append{Data: data, Positions: []partition.Position{position}, Fence: t.fence, Guard: t.guard})
 	if err == nil && done.Duplicate {
 		err = errors.New("an earlier attempt wrote a checkpoint; loading it")

@@ -29,6 +29,7 @@ func TestStreamTime(t *testing.T) {
 		"expiry":                         testExpiry,
 		"windows of windows":             testWindowsOfWindows,
 		"watermark survives the restart": testWatermarkSurvivesRestart,
+		"kill after a checkpoint":        testKillAfterCheckpoint,
 	}
 	for seed := range uint64(4) {
 		tests[fmt.Sprint("kills, seed ", seed)] = func(t *testing.T, b *builtins) { testKills(t, b, seed) }
@@ -38,6 +39,25 @@ func TestStreamTime(t *testing.T) {
 			t.Parallel()
 			test(t, b)
 		})
+	}
+}
+
+// testKillAfterCheckpoint kills a stateful upstream derivation at each append for a record that closes a window. After
+// the checkpoint it does not read the record again, so the checkpoint must have the record's time.
+func testKillAfterCheckpoint(t *testing.T, b *builtins) {
+	f := b.newFlow(t, map[string]int{"orders": 1, "firsts": 1, "totals": 1})
+	f.derive("orders", "firsts", off, builtin("unique", `{"by":"value.shop","within":"36500d"}`))
+	f.derive("firsts", "totals", off, builtin("aggregate", `{"by":"value.shop","size":"1m"}`))
+	var closed []string
+	f.order("orders", 0, "s0", 0)
+	for appends := range int64(5) {
+		f.awaitCaughtUp("firsts", "totals")
+		f.restart() // it saves the positions
+		f.alive.Store(1 + appends)
+		f.order("orders", 0, fmt.Sprint("s", appends+1), (appends+1)*minute)
+		closed = append(closed, fmt.Sprintf("s%d@%d=1", appends, appends*minute))
+		f.expectWindows("totals", closed...)
+		f.alive.Store(0)
 	}
 }
 
