@@ -87,8 +87,12 @@ func (t *task) openState(ctx context.Context) (position int64, err error) {
 	if err == nil && found {
 		err = log.Sync(ctx) // its writer may have ended before that
 	}
+	lane := ""
 	if err == nil && found {
-		err = t.restoreCheckpoint(last.Plan)
+		lane, err = t.book.restore(last.Plan)
+	}
+	if err == nil && lane != "" {
+		t.lane.Lane, err = streamtime.DecodeLane(lane)
 	}
 	if err != nil {
 		return 0, fmt.Errorf("find the last checkpoint of the state: %w", err)
@@ -106,15 +110,6 @@ func (t *task) openState(ctx context.Context) (position int64, err error) {
 	}
 	t.table = state.NewTable(local.copy, local.Usage)
 	return last.Next, nil
-}
-
-// restoreCheckpoint returns to the account and the lane that are stored with a checkpoint's position.
-func (t *task) restoreCheckpoint(stored string) error {
-	lane, err := t.book.restore(stored)
-	if err == nil && lane != "" {
-		t.lane.Lane, err = streamtime.DecodeLane(lane)
-	}
-	return err
 }
 
 func (t *task) loadState(
