@@ -30,6 +30,7 @@ func shapes() []any {
 		&QueueSpec{}, &QueueList{}, &QueueReceive{}, &QueueSettle{},
 		&DeadLetterPage{}, &Replay{}, &ReplayResult{}, &DecodeRequest{}, &DecodeResult{},
 		&EncodeRequest{}, &EncodeResult{}, &RollbackTarget{}, &TableList{},
+		&ConnectorList{}, &ConnectorChange{}, &KafkaConnection{},
 		&Identity{}, &AccessQuery{}, &AccessDecision{}, &UserSpec{}, &UserList{}, &TokenSpec{}, &TokenList{}, &ACLList{},
 		&RoleList{}, &SecretSpec{}, &SecretList{}, &QuotaList{},
 	}

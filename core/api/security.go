@@ -85,8 +85,8 @@ type ACL struct {
 	// Role replaces Operation in a request. It expands to the role's operations on ResourceType, or on all of the
 	// role's resource types if ResourceType is empty.
 	Role string `json:"role,omitempty"`
-	// ResourceType is topic, view, group, queue, transactional_id, module, pipeline, derivation, secret, cluster or
-	// security.
+	// ResourceType is topic, view, group, queue, transactional_id, module, pipeline, derivation, link, sink, source,
+	// secret, cluster or security.
 	ResourceType string `json:"resource_type,omitempty"`
 	// Name is a resource name, a prefix, or "*" for all. It can be omitted for cluster and security, and for the roles
 	// admin, operator and monitor.

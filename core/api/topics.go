@@ -34,6 +34,7 @@ type Topic struct {
 	State           []PartitionState  `json:"partition_state,omitempty"`
 	PipelineVersion uint64            `json:"pipeline_version,omitempty"` // of the write pipeline, or of a view's; 0: none
 	ViewOf          string            `json:"view_of,omitempty"`          // the topic behind the name, when it is a view's
+	Link            string            `json:"link,omitempty"`             // that fills the topic, which is then read-only
 
 	Replicas []PartitionReplicas `json:"partition_replicas,omitempty"` // in the order of State
 }

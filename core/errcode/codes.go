@@ -100,6 +100,12 @@ const (
 	SecretInUse               Code = 1035
 	AuthenticationDisabled    Code = 1036
 	TableUnavailable          Code = 1037
+	OutboundNotAllowed        Code = 1038
+	ConnectorStopped          Code = 1039
+	InvalidSignature          Code = 1040
+	TopicReadOnly             Code = 1041
+	RemoteFailed              Code = 1042
+	LinkLagging               Code = 1043
 )
 
 // Info is what the table says about a code.
@@ -192,7 +198,7 @@ var table = []Info{
 	{NotFound, "NOT_FOUND", false, http.StatusNotFound, "No resource exists at this path."},
 	{DecompressionTooLarge, "DECOMPRESSION_TOO_LARGE", false, http.StatusRequestEntityTooLarge, "The decompressed records would exceed the broker's size limit."},
 	{VersionConflict, "VERSION_CONFLICT", false, http.StatusPreconditionFailed, "The resource has changed since the version in the request. Read it again."},
-	{TopicInUse, "TOPIC_IN_USE", false, http.StatusConflict, "Views, derivations or pipelines use the topic. The response lists them."},
+	{TopicInUse, "TOPIC_IN_USE", false, http.StatusConflict, "Views, derivations, pipelines, sinks or sources use the topic or view. The response lists them."},
 	{OverlappingSequence, "OVERLAPPING_SEQUENCE", false, http.StatusConflict, "An idempotent producer's batch mixes written sequence numbers with others that may be unwritten. The batch was not written."},
 	{DerivationBusy, "DERIVATION_BUSY", true, http.StatusServiceUnavailable, "The derivation is still finishing work from earlier versions. It accepts a new version when that work is complete."},
 	{RoutingChanged, "ROUTING_CHANGED", false, http.StatusConflict, "A retried batch was partly routed by a pipeline, or to a topic, that no longer exists. The remaining records cannot be routed as in the first attempt."},
@@ -207,11 +213,23 @@ var table = []Info{
 	{AuthenticationUnavailable, "AUTHENTICATION_UNAVAILABLE", true, http.StatusServiceUnavailable,
 		"The broker cannot verify credentials: the identity provider or the metadata quorum is unreachable."},
 	{SecretInUse, "SECRET_IN_USE", false, http.StatusConflict,
-		"A pipeline, view or derivation references the secret, so it cannot be changed or deleted."},
+		"A pipeline, view or derivation references the secret, so it cannot be changed or deleted. The secret of a link, sink or source can be changed."},
 	{AuthenticationDisabled, "AUTHENTICATION_DISABLED", false, http.StatusConflict,
 		"Users, tokens, ACLs and quotas cannot be managed through a broker that runs without authentication."},
 	{TableUnavailable, "TABLE_UNAVAILABLE", true, http.StatusServiceUnavailable,
 		"A stage reads a lookup table that is loading, stale or over its quota on this broker. No record was dropped."},
+	{OutboundNotAllowed, "OUTBOUND_NOT_ALLOWED", false, http.StatusForbidden,
+		"The broker may not connect to the address of a link or sink. The operator lists addresses with --allow-outbound."},
+	{ConnectorStopped, "CONNECTOR_STOPPED", true, http.StatusServiceUnavailable,
+		"The link, sink or source is paused or halted, or its creator lacks a permission."},
+	{InvalidSignature, "INVALID_SIGNATURE", false, http.StatusUnauthorized,
+		"The signature or token of a webhook is missing, wrong or too old."},
+	{TopicReadOnly, "TOPIC_READ_ONLY", false, http.StatusConflict,
+		"A link fills the topic. It accepts other writes after it has been promoted."},
+	{RemoteFailed, "REMOTE_FAILED", false, http.StatusBadGateway,
+		"The remote system of a link or sink is unreachable or refused the request."},
+	{LinkLagging, "LINK_LAGGING", false, http.StatusConflict,
+		"The link has not copied everything from its source, so its topics were not promoted."},
 }
 
 // Info is the code's row of the table. A code that the table lacks, as one sent by a newer broker,

@@ -16,7 +16,7 @@ const (
 	// KnownVersion is the newest that this broker knows. Version 4 also stands for internal topics, and
 	// entries of partitions, that earlier ones would take for something else. Version 6 adds leader epochs to the
 	// state of consumers, and partition snapshots without the aborted transactions that compaction has removed.
-	KnownVersion = TableVersion
+	KnownVersion = ConnectorVersion
 	// SecurityVersion adds users, tokens, ACLs, quotas, secrets, stage routes and owners of producer ids. It also covers
 	// re-keying derivations, and the groups, transactions and topic settings of Kafka clients.
 	SecurityVersion = 7
@@ -30,6 +30,8 @@ const (
 	WatermarkVersion = 10
 	// TableVersion adds stages that read lookup tables or change the format of values.
 	TableVersion = 11
+	// ConnectorVersion adds links, sinks and sources, and their ACLs.
+	ConnectorVersion = 12
 )
 
 // AgreeVersion says that every broker, from now on, knows the commands of a version. The agreed version never
@@ -41,8 +43,8 @@ type AgreeVersion struct {
 // agreedSince is the agreed version that commands need, by their version, where it is not FirstVersion. A
 // command that is new, or of a new version, gets a line, and the first such one after a release a new KnownVersion.
 var agreedSince = map[string]map[int]int{
-	"create_topic":          {2: 2, 3: 3, 4: 7, 5: 8},
-	"alter_topic":           {2: 2, 3: 3, 4: 7, 5: 8},
+	"create_topic":          {2: 2, 3: 3, 4: 7, 5: 8, 6: 12},
+	"alter_topic":           {2: 2, 3: 3, 4: 7, 5: 8, 6: 12},
 	"set_pipeline":          {2: 2, 3: 2, 4: 3, 5: 4, 6: 7, 7: 8, 8: 9, 9: 11},
 	"delete_pipeline":       {2: 2},
 	"put_view":              {2: 2, 3: 2, 4: 4, 5: 7, 6: 8, 7: 10, 8: 11},
@@ -65,12 +67,18 @@ var agreedSince = map[string]map[int]int{
 	"add_token":             {1: 7},
 	"seed_admin_token":      {1: 7},
 	"revoke_token":          {1: 7},
-	"add_acls":              {1: 7},
+	"add_acls":              {1: 7, 2: 12},
 	"delete_acls":           {1: 7},
 	"set_quota":             {1: 7},
 	"delete_quota":          {1: 7},
 	"put_secret":            {1: 7},
 	"delete_secret":         {1: 7},
+	"put_connector":         {1: 12},
+	"alter_connector":       {1: 12},
+	"halt_connector":        {1: 12},
+	"delete_connector":      {1: 12},
+	"stop_linked_topics":    {1: 12},
+	"promote_topics":        {1: 12},
 }
 
 // Needs is the version that brokers must have agreed on before a command is proposed.

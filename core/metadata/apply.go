@@ -19,9 +19,10 @@ type Result struct {
 	View       *View
 	Derivation *Derivation
 	Broker     *Broker
-	Token      *Token    `json:",omitempty"`
-	ACLs       *[]ACL    `json:",omitempty"` // that were deleted; a pointer keeps Result comparable
-	At         time.Time `json:",omitzero"`  // when a user or secret was last changed
+	Connector  *Connector `json:",omitempty"`
+	Token      *Token     `json:",omitempty"`
+	ACLs       *[]ACL     `json:",omitempty"` // that were deleted; a pointer keeps Result comparable
+	At         time.Time  `json:",omitzero"`  // when a user or secret was last changed
 
 	FirstProducerID int64 // AllocateProducerIDs: the block begins here
 	ProducerIDs     int32 // and is this long

@@ -25,7 +25,7 @@ type PutUser struct {
 	Extended bool `json:"extended,omitempty"`
 }
 
-// DeleteUser deletes a user and the tokens, ACLs and quota of its principal.
+// DeleteUser deletes a user and the tokens, ACLs and quota of its principal, and halts its connectors.
 type DeleteUser struct {
 	Name string `json:"name"`
 }
@@ -80,10 +80,13 @@ func (DeleteUser) kind() (string, int)     { return "delete_user", 1 }
 func (AddToken) kind() (string, int)       { return "add_token", 1 }
 func (SeedAdminToken) kind() (string, int) { return "seed_admin_token", 1 }
 func (RevokeToken) kind() (string, int)    { return "revoke_token", 1 }
-func (AddACLs) kind() (string, int)        { return "add_acls", 1 }
 func (DeleteACLs) kind() (string, int)     { return "delete_acls", 1 }
 func (SetQuota) kind() (string, int)       { return "set_quota", 1 }
 func (DeleteQuota) kind() (string, int)    { return "delete_quota", 1 }
+
+func (c AddACLs) kind() (string, int) {
+	return "add_acls", since(2, slices.ContainsFunc(c.ACLs, ACL.NamesConnectors))
+}
 
 // userPrefix turns a user name into a principal.
 const userPrefix = "User:"
@@ -126,7 +129,7 @@ func (c PutUser) apply(next *Image, at time.Time) (Result, error) {
 	return Result{Changed: true, Created: created, At: at}, nil
 }
 
-func (c DeleteUser) apply(next *Image, _ time.Time) (Result, error) {
+func (c DeleteUser) apply(next *Image, at time.Time) (Result, error) {
 	a, principal := changeAccess(next), userPrefix+c.Name
 	if a.User(c.Name) == nil {
 		return Result{}, errcode.New(errcode.NotFound, "user %q does not exist", clip(c.Name))
@@ -134,6 +137,7 @@ func (c DeleteUser) apply(next *Image, _ time.Time) (Result, error) {
 	a.users, a.quotas = a.users.Without(c.Name), a.quotas.Without(principal)
 	a.revoke(func(t *Token) bool { return t.Kind != SeedToken && t.Principal == principal })
 	a.acls = slices.DeleteFunc(slices.Clone(a.acls), func(acl ACL) bool { return acl.Principal == principal })
+	Connectors{next}.orphan(principal, at)
 	return Result{Changed: true}, nil
 }
 

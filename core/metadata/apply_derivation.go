@@ -41,11 +41,14 @@ func ParseStart(text string) (Start, error) {
 const maxIdleTimeoutMS = 365 * 24 * 60 * 60 * 1000
 
 // idleTimeout returns the idle timeout of the version that replaces old, which is nil for a new derivation.
-func (c PutDerivation) idleTimeout(old *Derivation) (int64, error) {
+func (c PutDerivation) idleTimeout(source *Topic, old *Derivation) (int64, error) {
 	switch ms := c.IdleTimeoutMS; {
 	case ms < -1 || ms > maxIdleTimeoutMS:
 		return 0, errcode.New(errcode.InvalidRequest,
 			"idle_timeout_ms must be from 1 to %d (365 days), or -1 to disable the timeout, not %d", int64(maxIdleTimeoutMS), ms)
+	case ms > 0 && source.Link != nil && (old == nil || ms != old.IdleTimeoutMS):
+		return 0, errcode.New(errcode.InvalidRequest,
+			"topic %s is linked, and an idle timeout needs to write to the source; omit it, or derive into a local topic first", source.Name)
 	case ms != 0:
 		return ms, nil
 	case old != nil:

@@ -124,8 +124,7 @@ func (i *Image) resolvePolicy(place abi.Place, topic string, s Stage) (abi.OnErr
 	case s.DeadLetterTopic == topic:
 		return "", errcode.New(errcode.InvalidPipeline, "the dead-letter topic cannot be %s itself: failed records would pass through the same stage again", topic)
 	}
-	_, err = i.mustTopic(s.DeadLetterTopic)
-	return policy, err
+	return policy, writable(i.mustTopic(s.DeadLetterTopic))
 }
 
 // canonicalConfig is a stage's configuration without insignificant space, so that the same configuration
@@ -151,7 +150,7 @@ func canonicalConfig(config json.RawMessage) (json.RawMessage, error) {
 }
 
 func (c SetPipeline) apply(next *Image, at time.Time) (Result, error) {
-	if _, err := next.mustTopic(c.Topic); err != nil {
+	if err := writable(next.mustTopic(c.Topic)); err != nil {
 		return Result{}, err
 	}
 	old := next.pipelines.Get(c.Topic)

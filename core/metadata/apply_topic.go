@@ -28,6 +28,10 @@ func (c CreateTopic) apply(next *Image, at time.Time) (Result, error) {
 	if err != nil {
 		return Result{}, err
 	}
+	link, err := c.link(next)
+	if err != nil {
+		return Result{}, err
+	}
 	t := &Topic{
 		ID:          next.nextTopic,
 		Name:        c.Name,
@@ -36,6 +40,7 @@ func (c CreateTopic) apply(next *Image, at time.Time) (Result, error) {
 		Config:      cloneConfig(c.Config),
 		CreatedAt:   at,
 		Assignments: assignments,
+		Link:        link,
 	}
 	next.nextTopic++
 	next.putTopic(t)
@@ -74,6 +79,9 @@ func (c AlterTopic) apply(next *Image, _ time.Time) (Result, error) {
 		} else {
 			t.Config[key] = *value
 		}
+	}
+	if err := c.checkLinked(old, &t); err != nil {
+		return Result{}, err
 	}
 	if err := checkConfig(t.Config, given(c.Config), c.Extended, t.Replication); err != nil {
 		return Result{}, err
@@ -127,6 +135,14 @@ func (i *Image) mustTopic(name string) (*Topic, error) {
 		return nil, errcode.New(errcode.ViewReadOnly, "%s is a view of topic %s: specify the topic", name, v.Topic)
 	}
 	return nil, errcode.New(errcode.UnknownTopicOrPartition, "there is no topic %q: create it first", clip(name))
+}
+
+// writable takes the results of mustTopic. It returns the error, or TOPIC_READ_ONLY for a topic that a link fills.
+func writable(t *Topic, err error) error {
+	if err != nil {
+		return err
+	}
+	return RefuseLinked(t)
 }
 
 // checkNewName refuses a topic or view name that is illegal or taken. Topics and views share one name

@@ -51,6 +51,10 @@ func (c DeleteView) apply(next *Image, _ time.Time) (Result, error) {
 	if v == nil {
 		return Result{}, errcode.New(errcode.UnknownView, "there is no view %q", clip(c.Name))
 	}
+	if users := (Connectors{next}).using(c.Name); len(users) > 0 {
+		return Result{}, errcode.New(errcode.TopicInUse, "view %s is used by %s: delete or change those first", c.Name, listed(users)).
+			With("used_by", users)
+	}
 	next.views = next.views.Without(c.Name)
 	next.names = next.names.Without(collisionKey(c.Name))
 	return Result{Changed: true, View: v}, nil
@@ -68,10 +72,12 @@ func (c PutDerivation) apply(next *Image, at time.Time) (Result, error) {
 	if err := CheckName(errcode.InvalidRequest, "derivation", c.Name); err != nil {
 		return Result{}, err
 	}
-	for _, topic := range []string{c.Topic, c.Output} {
-		if _, err := next.mustTopic(topic); err != nil {
-			return Result{}, err
-		}
+	source, err := next.mustTopic(c.Topic)
+	if err == nil {
+		err = writable(next.mustTopic(c.Output))
+	}
+	if err != nil {
+		return Result{}, err
 	}
 	old := next.derivations.Get(c.Name)
 	if err := expectVersion("derivation "+c.Name, c.Expected, derivationVersion(old)); err != nil {
@@ -90,7 +96,7 @@ func (c PutDerivation) apply(next *Image, at time.Time) (Result, error) {
 	if err != nil {
 		return Result{}, err
 	}
-	if d.IdleTimeoutMS, err = c.idleTimeout(old); err != nil {
+	if d.IdleTimeoutMS, err = c.idleTimeout(source, old); err != nil {
 		return Result{}, err
 	}
 	if err := next.checkLoop(d); err != nil {

@@ -37,6 +37,8 @@ type CreateTopic struct {
 	Replicas [][]string `json:"replicas,omitempty"`
 	// Extended lets Config have what only ParseExtendedConfig accepts.
 	Extended bool `json:"extended,omitempty"`
+	// Link creates the read-only copy of another cluster's topic.
+	Link *TopicLink `json:"link,omitempty"`
 }
 
 // AlterTopic changes a topic. Partitions may only grow (0: unchanged); a null value in Config resets the
@@ -51,6 +53,8 @@ type AlterTopic struct {
 	// Replicas are the brokers of the partitions that are added, as in CreateTopic.
 	Replicas [][]string `json:"replicas,omitempty"`
 	Extended bool       `json:"extended,omitempty"` // as in CreateTopic
+	// Linked is the id of the topic if its link makes the change.
+	Linked TopicID `json:"linked,omitempty"`
 }
 
 // DeleteTopic removes a topic and its write pipeline. It is refused while anything else names it.
@@ -225,11 +229,11 @@ func Kind(c Command) string {
 
 func (c CreateTopic) kind() (string, int) {
 	return "create_topic", max(since(2, setsSecond(c.Config)), since(3, len(c.Replicas) > 0 || setsThird(c.Config)),
-		since(4, c.Extended), since(5, c.Extended && (setsSubject(c.Config) || setsAppendTime(c.Config))))
+		since(4, c.Extended), since(5, c.Extended && (setsSubject(c.Config) || setsAppendTime(c.Config))), since(6, c.Link != nil))
 }
 func (c AlterTopic) kind() (string, int) {
 	return "alter_topic", max(since(2, setsSecond(c.Config)), since(3, len(c.Replicas) > 0 || c.Replication != 0 || setsThird(c.Config)),
-		since(4, c.Extended), since(5, c.Extended && (setsSubject(c.Config) || setsAppendTime(given(c.Config)))))
+		since(4, c.Extended), since(5, c.Extended && (setsSubject(c.Config) || setsAppendTime(given(c.Config)))), since(6, c.Linked != 0))
 }
 func (DeleteTopic) kind() (string, int)  { return "delete_topic", 1 }
 func (AddModule) kind() (string, int)    { return "add_module", 1 }

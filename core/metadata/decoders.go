@@ -36,6 +36,12 @@ var decoders = map[string]func([]byte) (Command, error){
 	"delete_quota":          decodeAs[DeleteQuota],
 	"put_secret":            decodeAs[PutSecret],
 	"delete_secret":         decodeAs[DeleteSecret],
+	"put_connector":         decodeAs[PutConnector],
+	"alter_connector":       decodeAs[AlterConnector],
+	"halt_connector":        decodeAs[HaltConnector],
+	"delete_connector":      decodeAs[DeleteConnector],
+	"stop_linked_topics":    decodeAs[StopLinkedTopics],
+	"promote_topics":        decodeAs[PromoteTopics],
 }
 
 // newest is the newest version of a kind of command.

@@ -23,7 +23,7 @@ func TestEncodingFormat(t *testing.T) {
 			t.Errorf("%+v needs version %d", c, Needs(c))
 		}
 	}
-	checkLater(t, snapshotNewest, "image-v8.golden", append([]Command{AgreeVersion{Version: TableVersion}}, encodingCommands()...)...)
+	checkLater(t, snapshotEighth, "image-v8.golden", append([]Command{AgreeVersion{Version: TableVersion}}, encodingCommands()...)...)
 }
 
 func TestInvalidEncodingsAreRefused(t *testing.T) {

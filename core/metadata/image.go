@@ -30,7 +30,12 @@ type Image struct {
 	views       immutable.Map[string, *View]
 	derivations immutable.Map[string, *Derivation]
 	derivedByID immutable.Map[uint64, *Derivation]
-	// counters remember the last version of every module, pipeline, view and derivation name, also of
+
+	connectors     immutable.Map[string, *Connector] // by counterKey
+	connectorsByID immutable.Map[uint64, *Connector]
+	lastConnector  uint64 // the highest id that was issued
+
+	// counters remember the last version of every module, pipeline, view, derivation and connector name, also of
 	// removed ones, so that a name and a version are never used again. Keys: see counterKey.
 	counters immutable.Map[string, uint64]
 	access   *Access // a pointer keeps Image comparable; see changeAccess
@@ -255,9 +260,9 @@ func (i *Image) moduleUsers(name string, version int) []string {
 
 // topicUsers names what depends on a topic. Its own pipeline does not count, as it is removed with it.
 func (i *Image) topicUsers(topic string) []string {
-	return labelsOf(i.users(func(u user) bool {
+	return append(labelsOf(i.users(func(u user) bool {
 		return u.usesTopic(topic) && !((u.kind == pipelineUser || u.kind == candidateUser) && u.name == topic)
-	}))
+	})), Connectors{i}.using(topic)...)
 }
 
 // The kinds of things whose versions are counted.

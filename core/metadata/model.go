@@ -48,6 +48,10 @@ type Topic struct {
 	// Assignments are where the partitions are, by number. Nil: all of them at the cluster's first broker alone; see
 	// Image.Assignment.
 	Assignments []Assignment `json:"assignments,omitempty"`
+	// Link is set while a link fills the topic, and PromotedFrom is the id of the link that did. Both need
+	// ConnectorVersion.
+	Link         *TopicLink `json:"link,omitempty"`
+	PromotedFrom uint64     `json:"promoted_from,omitempty"`
 }
 
 // Module is one version of an uploaded WebAssembly module. The bytes lie outside the metadata, under

@@ -20,7 +20,7 @@ type PutSecret struct {
 	Value string `json:"value"`
 }
 
-// DeleteSecret deletes a secret that no stage references.
+// DeleteSecret deletes a secret that no stage or connector references.
 type DeleteSecret struct {
 	Name string `json:"name"`
 }
@@ -53,6 +53,11 @@ func (c DeleteSecret) apply(next *Image, _ time.Time) (Result, error) {
 	}
 	if err := checkSecretUnused(next, c.Name); err != nil {
 		return Result{}, err
+	}
+	uses := func(connector *Connector) bool { return slices.Contains(connector.Secrets, c.Name) }
+	if users := (Connectors{next}).labels(uses); len(users) > 0 {
+		return Result{}, errcode.New(errcode.SecretInUse, "secret %s is used by %s: delete or change those first", c.Name, listed(users)).
+			With("used_by", users)
 	}
 	changed := changeAccess(next)
 	changed.secrets = changed.secrets.Without(c.Name)

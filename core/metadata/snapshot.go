@@ -32,7 +32,8 @@ const (
 	snapshotFifth   = 5 // with a broker that has been replaced
 	snapshotSixth   = 6 // with a pipeline that applies, or applied, to all writes
 	snapshotSeventh = 7 // with a field of a derivation, view or assignment that needs WatermarkVersion
-	snapshotNewest  = 8 // from TableVersion
+	snapshotEighth  = 8 // from TableVersion
+	snapshotNewest  = 9 // from ConnectorVersion
 	snapshotHeader  = 24
 )
 
@@ -74,12 +75,19 @@ type body struct {
 
 	// Member of version 4, as are the routes and secrets of stages.
 	Access *accessBody `json:"access,omitempty"`
+
+	// Members of version 9.
+	Connectors      []*Connector `json:"connectors,omitempty"`
+	LastConnectorID uint64       `json:"last_connector_id,omitempty"`
 }
 
 // version is the oldest format that has all of the body.
 func (b *body) version() uint32 {
-	if b.AgreedVersion >= TableVersion {
+	if b.AgreedVersion >= ConnectorVersion {
 		return snapshotNewest
+	}
+	if b.AgreedVersion >= TableVersion {
+		return snapshotEighth
 	}
 	recreated := func(v *View) bool { return v != nil && v.FirstVersion != 0 }
 	if slices.ContainsFunc(b.Derivations, needsWatermarkVersion) || slices.ContainsFunc(b.Views, recreated) ||
@@ -154,6 +162,8 @@ func (i *Image) Encode() ([]byte, error) {
 		Brokers:          i.Brokers(),
 		FirstBroker:      i.firstBroker,
 		Access:           i.Access().body(),
+		Connectors:       Connectors{i}.List(),
+		LastConnectorID:  i.lastConnector,
 	}
 	for _, versions := range sorted(i.modules) {
 		b.Modules = append(b.Modules, versions...)
@@ -216,7 +226,7 @@ func (b *body) image() (*Image, error) {
 	i.producerIDs = producerIDs{old: b.OldProducerIDs, first: b.FirstProducerID, next: b.NextProducerID}
 	i.counters = immutable.Of(b.Counters)
 	return i, errors.Join(b.fillBrokers(i), b.fillTopics(i), b.fillModules(i), b.fillPipelines(i), b.fillDerivations(i),
-		b.Access.fill(changeAccess(i)), i.compactConfigs())
+		b.fillConnectors(i), b.Access.fill(changeAccess(i)), i.compactConfigs())
 }
 
 func (b *body) fillBrokers(i *Image) error {

@@ -255,6 +255,7 @@ func TestCommandGolden(t *testing.T) {
 		IdleTimeoutMS: -1, DefaultIdleTimeoutMS: 30000, Stateful: []string{"m@1"},
 	})
 	commands = append(commands, encodingCommands()...)
+	commands = append(commands, connectorCommands()...)
 	var lines bytes.Buffer
 	seen := map[string]bool{}
 	for _, c := range commands {

@@ -24,6 +24,9 @@ func Successor(image *Image, clusterID string, brokers []*Broker, topics []*Topi
 	b.ClusterID, b.Brokers, b.Topics = clusterID, brokers, topics
 	b.NextTopicID += successorIDGap
 	b.NextDerivationID += successorIDGap
+	if b.AgreedVersion >= ConnectorVersion {
+		b.LastConnectorID += successorIDGap
+	}
 	if b.NextProducerID > 0 {
 		b.NextProducerID += successorProducerGap
 	}
@@ -51,9 +54,10 @@ type Lineage struct{ Image *Image }
 // Recoveries is the count.
 func (l Lineage) Recoveries() int { return int(l.Image.counters.Get(recoveriesCounter)) }
 
-// Recovered returns an image with one more recovery.
+// Recovered returns an image with one more recovery. Its connectors are halted, because the request that paused or
+// changed one may be among the lost changes, and the original of a copy may still run.
 func (l Lineage) Recovered() *Image {
-	next := *l.Image
+	next := *Connectors(l).halted("the cluster was recovered and may have lost recent changes; check its definition, then resume it")
 	next.counters = next.counters.With(recoveriesCounter, uint64(l.Recoveries())+1)
 	return &next
 }

@@ -95,4 +95,10 @@ const (
 	CodeSecretInUse                        = errcode.SecretInUse
 	CodeAuthenticationDisabled             = errcode.AuthenticationDisabled
 	CodeTableUnavailable                   = errcode.TableUnavailable
+	CodeOutboundNotAllowed                 = errcode.OutboundNotAllowed
+	CodeConnectorStopped                   = errcode.ConnectorStopped
+	CodeInvalidSignature                   = errcode.InvalidSignature
+	CodeTopicReadOnly                      = errcode.TopicReadOnly
+	CodeRemoteFailed                       = errcode.RemoteFailed
+	CodeLinkLagging                        = errcode.LinkLagging
 )

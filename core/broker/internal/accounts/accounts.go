@@ -4,6 +4,7 @@ package accounts
 import (
 	"cmp"
 	"context"
+	"slices"
 	"strings"
 	"time"
 	"unicode"
@@ -116,7 +117,17 @@ func (s *Service) AddACLs(ctx context.Context, acls []api.ACL) ([]api.ACL, error
 	if err := checkSources(s.Changes.Meta.Image(), expanded); err != nil {
 		return nil, err
 	}
+	// During a rolling upgrade, a role grants what it did in the older release.
+	ofConnectors := func(acl api.ACL) bool { return metadata.ACL{ResourceType: acl.ResourceType}.NamesConnectors() }
+	if slices.ContainsFunc(expanded, ofConnectors) && !slices.ContainsFunc(acls, ofConnectors) && !s.allKnow(metadata.ConnectorVersion) {
+		expanded = slices.DeleteFunc(expanded, ofConnectors)
+	}
 	return expanded, s.Apply(ctx, metadata.AddACLs{ACLs: shape.StoredACLs(expanded)})
+}
+
+// allKnow reports whether every broker supports a format version.
+func (s *Service) allKnow(version int) bool {
+	return !slices.ContainsFunc(s.Changes.Meta.Image().Brokers(), func(b *metadata.Broker) bool { return b.Knows < version })
 }
 
 // checkSources refuses an ACL that takes an existing view for a topic, or the reverse, and so would have no effect.

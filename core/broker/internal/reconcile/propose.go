@@ -110,6 +110,7 @@ func (p *Proposer) room(c metadata.Command) error {
 	case metadata.DeleteTopic, metadata.DeletePipeline, metadata.DeleteView, metadata.DeleteDerivation, metadata.DeleteModule,
 		metadata.DeleteSecret, metadata.DeleteQuota, metadata.AlterDerivation, metadata.HaltDerivation,
 		metadata.SettleDerivation, metadata.RevokeToken, metadata.DeleteUser, metadata.DeleteACLs, metadata.SeedAdminToken,
+		metadata.AlterConnector, metadata.HaltConnector, metadata.DeleteConnector, metadata.StopLinkedTopics, metadata.PromoteTopics,
 		metadata.AddACLs, metadata.PutUser, metadata.SetQuota: // locking a principal out must work on a full disk
 		return p.Space.NeedToFree(disk.RemoveRoom)
 	}

@@ -78,6 +78,8 @@ func DescribeChange(c metadata.Command, r metadata.Result) (message string, what
 		return "derivation changed", []any{"derivation", c.Name, "paused", r.Derivation.Paused, "start_from", r.Derivation.StartFrom, "begins_anew", c.StartFrom != ""}
 	case metadata.DeleteDerivation:
 		return "derivation deleted", []any{"derivation", c.Name}
+	case metadata.PromoteTopics:
+		return "linked topics promoted", []any{"link_id", c.Link, "topic_ids", c.Topics}
 	case metadata.DrainBroker:
 		return "broker changed", []any{"broker", c.ID, "draining", c.Draining}
 	case metadata.DrainAndShrink:
@@ -85,7 +87,24 @@ func DescribeChange(c metadata.Command, r metadata.Result) (message string, what
 	case metadata.RemoveBroker:
 		return "broker removed", []any{"broker", c.ID}
 	}
+	if r.Connector != nil {
+		return describeConnectorChange(c, r.Connector)
+	}
 	return describeAccessChange(c, r)
+}
+
+// describeConnectorChange includes the definition, which says where records go and contains no credentials.
+func describeConnectorChange(c metadata.Command, changed *metadata.Connector) (message string, what []any) {
+	what = []any{changed.Kind, changed.Name}
+	switch c.(type) {
+	case metadata.PutConnector:
+		return changed.Kind + " set", append(what, "version", changed.Version, "spec", string(changed.Spec))
+	case metadata.AlterConnector:
+		return changed.Kind + " changed", append(what, "paused", changed.Paused)
+	case metadata.DeleteConnector:
+		return changed.Kind + " deleted", what
+	}
+	return "", nil
 }
 
 // describeAccessChange omits credentials, hashes and the values of secrets.

@@ -36,6 +36,9 @@ const (
 	Module          Type = "module"
 	Pipeline        Type = "pipeline" // named after its topic
 	Derivation      Type = "derivation"
+	Link            Type = "link"
+	Sink            Type = "sink"
+	Source          Type = "source"
 	Secret          Type = "secret"
 	Cluster         Type = "cluster"
 	Security        Type = "security" // users, tokens, ACLs and quotas
@@ -51,6 +54,9 @@ var operations = map[Type][]Operation{
 	Module:          {Read, Alter, Delete, Describe},
 	Pipeline:        {Alter, Delete, Describe, DescribeConfigs},
 	Derivation:      {Alter, Delete, Describe, DescribeConfigs},
+	Link:            {Alter, Delete, Describe, DescribeConfigs},
+	Sink:            {Alter, Delete, Describe, DescribeConfigs},
+	Source:          {Alter, Delete, Describe, DescribeConfigs},
 	Secret:          {Read, Alter, Delete, Describe},
 	Cluster:         {Alter, ClusterAction, Describe},
 	Security:        {Alter, Describe},

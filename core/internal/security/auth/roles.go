@@ -18,7 +18,7 @@ func each(op Operation, types ...Type) map[Type][]Operation {
 }
 
 var roles = func() []role {
-	named := []Type{Topic, View, Group, Queue, TransactionalID, Module, Pipeline, Derivation, Secret}
+	named := []Type{Topic, View, Group, Queue, TransactionalID, Module, Pipeline, Derivation, Link, Sink, Source, Secret}
 	operator := each(Describe, named...)
 	operator[Cluster], operator[Topic] = []Operation{Alter}, []Operation{Create, Alter, AlterConfigs}
 	return []role{

@@ -1,0 +1,116 @@
+package api
+
+import (
+	"encoding/json"
+	"time"
+)
+
+// ConnectorKind is a way in which a cluster exchanges records with another system. It is also the resource type in
+// ACLs.
+type ConnectorKind string
+
+// The kinds of connectors.
+const (
+	KindLink   ConnectorKind = "link"
+	KindSink   ConnectorKind = "sink"
+	KindSource ConnectorKind = "source"
+)
+
+// ConnectorState is the condition of a connector.
+type ConnectorState string
+
+// The states of a connector.
+const (
+	ConnectorRunning ConnectorState = "running"
+	ConnectorPaused  ConnectorState = "paused"  // by a user
+	ConnectorFailing ConnectorState = "failing" // it retries, and recovers when the cause is gone
+	ConnectorHalted  ConnectorState = "halted"  // the cluster has paused it, and a user must resume it
+)
+
+// ConnectorInfo is the part of a description that links, sinks and sources share.
+type ConnectorInfo struct {
+	Kind    ConnectorKind  `json:"kind"`
+	Name    string         `json:"name"`
+	ID      uint64         `json:"id"` // never reused
+	Version uint64         `json:"version"`
+	State   ConnectorState `json:"state"`
+	// LastError is the reason of the states failing and halted. In other states, it is a past error or empty.
+	LastError   string    `json:"last_error,omitempty"`
+	LastErrorAt time.Time `json:"last_error_at,omitzero"`
+	// Warnings need attention although the connector runs, such as records that were deleted before it read them.
+	Warnings []string `json:"warnings,omitempty"`
+	// Creator is the principal that stored the current version. The connector runs with its permissions.
+	Creator string   `json:"creator"`
+	Reads   []string `json:"reads,omitempty"`   // topics and views
+	Writes  []string `json:"writes,omitempty"`  // topics
+	Secrets []string `json:"secrets,omitempty"` // names
+	// Unreachable lists the brokers that did not report, and whose work the description lacks.
+	Unreachable []string  `json:"unreachable_brokers,omitempty"`
+	CreatedAt   time.Time `json:"created_at"`
+	UpdatedAt   time.Time `json:"updated_at"`
+}
+
+// Connector describes a link, sink or source.
+type Connector[Spec, Status any] struct {
+	ConnectorInfo
+	Spec   *Spec   `json:"spec,omitempty"` // nil without the permission describe_configs
+	Status *Status `json:"status,omitempty"`
+}
+
+// AnyConnector describes a connector of any kind.
+type AnyConnector = Connector[json.RawMessage, json.RawMessage]
+
+// ConnectorList is the response to GET /v1/connectors.
+type ConnectorList struct {
+	Connectors []AnyConnector `json:"connectors"`
+}
+
+// ConnectorChange is the body of PATCH /v1/links/{link}, /v1/sinks/{sink} and /v1/sources/{source}.
+type ConnectorChange struct {
+	Paused *bool `json:"paused"` // false also resumes a halted connector
+}
+
+// KafkaConnection says how to reach a Kafka or Wasmill cluster. It names secrets and contains no credentials.
+type KafkaConnection struct {
+	Brokers []string   `json:"brokers" manifest:"required" doc:"Bootstrap addresses, as HOST:PORT."`
+	TLS     *ClientTLS `json:"tls,omitempty" doc:"Enables TLS. An empty object trusts the system's authorities."`
+	SASL    *KafkaSASL `json:"sasl,omitempty"`
+}
+
+// ClientTLS configures TLS for an outbound connection.
+type ClientTLS struct {
+	CA          string `json:"ca,omitempty" doc:"PEM certificates to trust instead of the system's authorities."`
+	Certificate string `json:"certificate,omitempty" doc:"PEM certificate chain for mutual TLS."`
+	KeySecret   string `json:"key_secret,omitempty" doc:"The secret with the PEM private key of the certificate."`
+	ServerName  string `json:"server_name,omitempty" doc:"The name to verify. Default: the host that is dialed."`
+}
+
+// The values of KafkaSASL.Mechanism.
+const (
+	SASLPlain       = "PLAIN"
+	SASLScramSHA256 = "SCRAM-SHA-256"
+	SASLScramSHA512 = "SCRAM-SHA-512"
+)
+
+// KafkaSASL are the credentials for a Kafka cluster.
+type KafkaSASL struct {
+	Mechanism      string `json:"mechanism" manifest:"required" doc:"PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512."`
+	User           string `json:"user" manifest:"required"`
+	PasswordSecret string `json:"password_secret" manifest:"required" doc:"The secret with the password."`
+}
+
+// Secrets returns the names of the secrets that t references. t may be nil.
+func (t *ClientTLS) Secrets() []string {
+	if t == nil || t.KeySecret == "" {
+		return nil
+	}
+	return []string{t.KeySecret}
+}
+
+// Secrets returns the names of the secrets that c references.
+func (c KafkaConnection) Secrets() []string {
+	if c.SASL == nil {
+		return c.TLS.Secrets()
+	}
+	return append(c.TLS.Secrets(), c.SASL.PasswordSecret)
+}

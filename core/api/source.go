@@ -1,0 +1,69 @@
+package api
+
+import "time"
+
+// SourceScheme is the way in which a sender proves that it knows a source's secret.
+type SourceScheme string
+
+// The schemes of webhook sources.
+const (
+	SchemeStandard SourceScheme = "standard" // Standard Webhooks
+	SchemeGitHub   SourceScheme = "github"
+	SchemeStripe   SourceScheme = "stripe"
+	SchemeToken    SourceScheme = "token" // the request carries the secret itself
+)
+
+// WebhookPath is followed by a source's name in the URL that receives its webhooks.
+const WebhookPath = "/v1/webhooks/"
+
+// Source describes a webhook source.
+type Source = Connector[SourceSpec, SourceStatus]
+
+// SourceSpec defines a webhook source: a URL that stores each request body as one record.
+type SourceSpec struct {
+	Topic   string       `json:"topic" manifest:"required" doc:"Topic that stores the webhooks."`
+	Scheme  SourceScheme `json:"scheme,omitempty" doc:"How requests are verified: standard (default), github, stripe or token."`
+	Secrets []string     `json:"secrets" manifest:"required" doc:"Name of the secret, or of two during a rotation."`
+
+	TokenHeader string   `json:"token_header,omitempty" doc:"Header with the token, in place of Authorization and the token parameter."`
+	Headers     []string `json:"headers,omitempty" doc:"Further request headers to store with each record."`
+
+	KeyHeader string `json:"key_header,omitempty" doc:"Header whose value becomes the record key."`
+	KeyField  string `json:"key_field,omitempty" doc:"Dotted path of the JSON field that becomes the record key."`
+	IDHeader  string `json:"id_header,omitempty" doc:"Header that identifies a redelivery. The default depends on the scheme."`
+	IDField   string `json:"id_field,omitempty" doc:"Dotted path of the JSON field that identifies a redelivery."`
+
+	MaxBodyBytes int `json:"max_body_bytes,omitempty" doc:"Largest request body. The default is 1 MiB."`
+}
+
+// SourceStatus counts a source's requests. The counts are the sum of all brokers, each since its start.
+type SourceStatus struct {
+	Path       string `json:"path"` // of the source's URL, on any broker
+	Stored     int64  `json:"stored"`
+	Duplicates int64  `json:"duplicates"`
+	Filtered   int64  `json:"filtered"` // dropped by the write pipeline
+	Rejected   int64  `json:"rejected"` // verified, but refused by the pipeline, a schema or a limit of the topic
+	Failed     int64  `json:"failed"`   // verified, but not stored for a reason that a retry can overcome
+	// Unverified requests had no valid signature or token, or their body was too large or incomplete.
+	Unverified int64 `json:"unverified"`
+
+	LastDelivery time.Time `json:"last_delivery,omitzero"` // of the last request that succeeded
+	// LastRefusal is why the last rejected or unverified request was refused.
+	LastRefusal   string    `json:"last_refusal,omitempty"`
+	LastRefusalAt time.Time `json:"last_refusal_at,omitzero"`
+}
+
+// WebhookResult says what became of a webhook that succeeded.
+type WebhookResult string
+
+// The results of a webhook.
+const (
+	WebhookStored    WebhookResult = "stored" // in the topic, or in one to which the write pipeline routed it
+	WebhookDuplicate WebhookResult = "duplicate"
+	WebhookFiltered  WebhookResult = "filtered"
+)
+
+// WebhookReceipt is the response to a webhook.
+type WebhookReceipt struct {
+	Result WebhookResult `json:"result"`
+}

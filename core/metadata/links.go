@@ -1,0 +1,148 @@
+package metadata
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/wasmill/wasmill/core/errcode"
+)
+
+// TopicLink marks a topic as the read-only copy of a topic in another cluster. It needs ConnectorVersion.
+type TopicLink struct {
+	ID   uint64 `json:"id"` // of the connector
+	Name string `json:"name"`
+	// Source identifies the original: its cluster id and topic id.
+	Source string `json:"source"`
+	// KeepsRecords means that retention is set locally, and that the source's deletions are not followed.
+	KeepsRecords bool `json:"keeps_records,omitempty"`
+	// Stopped is why nothing is copied any more.
+	Stopped string `json:"stopped,omitempty"`
+}
+
+// followedKeys are the settings that decide which records a topic accepts and keeps, apart from its retention.
+var followedKeys = []string{
+	keyCleanupPolicy, keyTombstoneMs, keyDirtyRatio, keyCompactionLag, keyMaxCompactionLag, keyMaxMessageBytes,
+	keyTimestampType, keyTimestampBefore, keyTimestampAfter, keyKeySubject, keyValueSubject,
+}
+
+// Follows reports whether a setting of the topic comes from the source.
+func (l *TopicLink) Follows(key string) bool {
+	if key == keyRetentionMs || key == keyRetentionBytes {
+		return !l.KeepsRecords
+	}
+	return slices.Contains(followedKeys, key)
+}
+
+// RefuseLinked returns TOPIC_READ_ONLY if a link fills the topic. t may be nil.
+func RefuseLinked(t *Topic) error {
+	if t == nil || t.Link == nil {
+		return nil
+	}
+	return errcode.New(errcode.TopicReadOnly,
+		"topic %s is read-only because link %s fills it; write to the source, or promote the topic", t.Name, t.Link.Name)
+}
+
+// LinkedTopics returns the topics that a link fills, sorted by name.
+func (cs Connectors) LinkedTopics(link uint64) []*Topic {
+	var linked []*Topic
+	for _, t := range cs.Image.Topics() {
+		if t.Link != nil && t.Link.ID == link {
+			linked = append(linked, t)
+		}
+	}
+	return linked
+}
+
+// link returns the mark of the topic that the command creates; nil for an ordinary topic.
+func (c CreateTopic) link(next *Image) (*TopicLink, error) {
+	if c.Link == nil {
+		return nil, nil
+	}
+	if owner := (Connectors{next}).ByID(c.Link.ID); owner == nil || owner.Name != c.Link.Name || owner.Paused {
+		return nil, errcode.New(errcode.ConnectorStopped, "link %s was paused or deleted", clip(c.Link.Name))
+	}
+	return new(*c.Link), nil
+}
+
+// checkLinked lets only the link change what a linked topic has from its source. t is old with the command applied.
+func (c AlterTopic) checkLinked(old, t *Topic) error {
+	if c.Linked != 0 {
+		if old.ID != c.Linked || old.Link == nil {
+			return errcode.New(errcode.VersionConflict, "topic %s was promoted or deleted", c.Name)
+		}
+		return nil
+	}
+	if old.Link == nil {
+		return nil
+	}
+	if t.Partitions != old.Partitions {
+		return errcode.New(errcode.TopicReadOnly,
+			"the partitions of topic %s follow the source of link %s; add partitions there", c.Name, old.Link.Name)
+	}
+	for _, key := range slices.Sorted(maps.Keys(c.Config)) {
+		if old.Link.Follows(key) && t.Config[key] != old.Config[key] {
+			return errcode.New(errcode.TopicReadOnly,
+				"%s of topic %s follows the source of link %s; change it there", key, c.Name, old.Link.Name)
+		}
+	}
+	return nil
+}
+
+// refuseFilling refuses to delete a link that has topics, because that would leave them neither current nor writable.
+func (cs Connectors) refuseFilling(c *Connector) error {
+	var names []string
+	for _, t := range cs.LinkedTopics(c.ID) {
+		names = append(names, t.Name)
+	}
+	if len(names) == 0 {
+		return nil
+	}
+	return errcode.New(errcode.TopicInUse,
+		"link %s fills the topics %s; promote them to keep their records, or pause the link and delete them",
+		c.Name, listed(names)).With("topics", names)
+}
+
+// StopLinkedTopics ends the copying of topics for good. It skips those that are deleted, promoted or stopped.
+type StopLinkedTopics struct {
+	Topics []TopicID `json:"topics"`
+	Reason string    `json:"reason"`
+}
+
+func (StopLinkedTopics) kind() (string, int) { return "stop_linked_topics", 1 }
+
+func (c StopLinkedTopics) apply(next *Image, _ time.Time) (r Result, _ error) {
+	if c.Reason == "" {
+		return r, errcode.New(errcode.InvalidRequest, "stopping a linked topic needs a reason")
+	}
+	for _, id := range c.Topics {
+		if old := next.TopicByID(id); old != nil && old.Link != nil && old.Link.Stopped == "" {
+			t, link := *old, *old.Link
+			t.Link, link.Stopped, r.Changed = &link, c.Reason, true
+			next.putTopic(&t)
+		}
+	}
+	return r, nil
+}
+
+// PromoteTopics makes linked topics writable, all or none.
+type PromoteTopics struct {
+	Link   uint64    `json:"link"`
+	Topics []TopicID `json:"topics"`
+}
+
+func (PromoteTopics) kind() (string, int) { return "promote_topics", 1 }
+
+func (c PromoteTopics) apply(next *Image, _ time.Time) (r Result, _ error) {
+	for _, id := range c.Topics {
+		old := next.TopicByID(id)
+		if old == nil || old.Link == nil || old.Link.ID != c.Link {
+			return Result{}, errcode.New(errcode.VersionConflict,
+				"a topic was promoted or deleted during the promotion; nothing was promoted, retry")
+		}
+		t := *old
+		t.Link, t.PromotedFrom, r.Changed = nil, c.Link, true
+		next.putTopic(&t)
+	}
+	return r, nil
+}
