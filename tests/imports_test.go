@@ -16,7 +16,7 @@ var leaves = []string{"core/errcode", "core/record", "raftstore/vfs"}
 // sharedInCore may be imported by every layer. The compiler restricts these packages to core.
 var sharedInCore = []string{
 	"core/internal/backoff", "core/internal/console", "core/internal/coordination", "core/internal/lookup",
-	"core/internal/remedy", "core/internal/schema", "core/internal/security", "core/internal/transforms",
+	"core/internal/outbound", "core/internal/remedy", "core/internal/schema", "core/internal/security", "core/internal/transforms",
 }
 
 // belowBroker is what core/broker and its internal packages may import.
@@ -53,6 +53,7 @@ var layers = map[string][]string{
 	"core/internal/transforms/hopcount":   {"core/record"},
 	"core/internal/transforms/resume":     {"core/metadata", "core/record", "wasm/abi"},
 	"core/internal/lookup":                with(leaves, "core/api", "core/metadata", "wasm/pipeline"),
+	"core/internal/outbound":              {"core/api", "core/errcode"},
 	"core/internal/security/auth":         {"core/api", "core/errcode", "wasm/abi"},
 	"core/internal/schema/builtin":        {"plugins"},
 	"core/internal/schema/registry":       with(leaves, "core/admission", "core/statelog"),
@@ -150,10 +151,11 @@ var layers = map[string][]string{
 	"core/broker/internal/kafkagroups": brokerPart(
 		"request", "catalog", "remote", "position", "coordination", "cluster",
 	),
-	"core/broker/internal/backup":   brokerPart("catalog", "remote"),
-	"core/broker/internal/authn":    brokerPart("request"),
-	"core/broker/internal/accounts": brokerPart("shape", "request", "reconcile", "authn"),
-	"core/broker/internal/access":   brokerPart("shape", "request", "catalog", "produce", "fetch", "authn"),
+	"core/broker/internal/backup":     brokerPart("catalog", "remote"),
+	"core/broker/internal/authn":      brokerPart("request"),
+	"core/broker/internal/accounts":   brokerPart("shape", "request", "reconcile", "authn"),
+	"core/broker/internal/access":     brokerPart("shape", "request", "catalog", "produce", "fetch", "authn"),
+	"core/broker/internal/connectors": brokerPart("request", "catalog", "remote", "reconcile", "access"),
 	"core/broker/internal/deadletter": brokerPart(
 		"request", "produce", "fetch",
 	),

@@ -1,0 +1,89 @@
+package outbound
+
+import (
+	"context"
+	"crypto/tls"
+	"fmt"
+	"net"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/sasl"
+	"github.com/twmb/franz-go/pkg/sasl/scram"
+
+	saslplain "github.com/twmb/franz-go/pkg/sasl/plain"
+
+	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/errcode"
+)
+
+const maxSeeds = 64
+
+var mechanisms = map[string]func(user, password string) sasl.Mechanism{
+	api.SASLPlain: func(user, password string) sasl.Mechanism {
+		return saslplain.Auth{User: user, Pass: password}.AsMechanism()
+	},
+	api.SASLScramSHA256: func(user, password string) sasl.Mechanism {
+		return scram.Auth{User: user, Pass: password}.AsSha256Mechanism()
+	},
+	api.SASLScramSHA512: func(user, password string) sasl.Mechanism {
+		return scram.Auth{User: user, Pass: password}.AsSha512Mechanism()
+	},
+}
+
+// CheckKafka validates the connection settings of a definition.
+func CheckKafka(c api.KafkaConnection) error {
+	if len(c.Brokers) == 0 || len(c.Brokers) > maxSeeds {
+		return invalid("brokers must list 1 to %d addresses, as HOST:PORT", maxSeeds)
+	}
+	for n, address := range c.Brokers {
+		if _, _, err := splitAddress(address); err != nil {
+			return errcode.From(err).Reword("broker %d: %s", n+1, errcode.From(err).Detail)
+		}
+	}
+	switch s := c.SASL; {
+	case s != nil && mechanisms[s.Mechanism] == nil:
+		return invalid("sasl.mechanism must be %s, %s or %s", api.SASLPlain, api.SASLScramSHA256, api.SASLScramSHA512)
+	case s != nil && (s.User == "" || s.PasswordSecret == ""):
+		return invalid("sasl needs user and password_secret")
+	}
+	return CheckTLS(c.TLS)
+}
+
+// KafkaOptions configure a franz-go client. The allow list also applies to the brokers that the cluster advertises.
+func (d *Dialer) KafkaOptions(c api.KafkaConnection, s Secrets) ([]kgo.Opt, error) {
+	if err := CheckKafka(c); err != nil {
+		return nil, err
+	}
+	config, err := TLSConfig(c.TLS, s)
+	if err != nil {
+		return nil, err
+	}
+	options := []kgo.Opt{
+		kgo.SeedBrokers(c.Brokers...),
+		kgo.Dialer(func(ctx context.Context, _, address string) (net.Conn, error) { return d.dialTLS(ctx, address, config) }),
+	}
+	if c.SASL != nil {
+		options = append(options, kgo.SASL(mechanisms[c.SASL.Mechanism](c.SASL.User, s[c.SASL.PasswordSecret])))
+	}
+	return options, nil
+}
+
+// dialTLS is DialContext followed by a handshake, unless config is nil.
+func (d *Dialer) dialTLS(ctx context.Context, address string, config *tls.Config) (net.Conn, error) {
+	conn, err := d.DialContext(ctx, "tcp", address)
+	if err != nil || config == nil {
+		return conn, err
+	}
+	if config.ServerName == "" {
+		config = config.Clone()
+		config.ServerName, _, _ = net.SplitHostPort(address) // DialContext has parsed it
+	}
+	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
+	defer cancel()
+	secured := tls.Client(conn, config)
+	if err := secured.HandshakeContext(ctx); err != nil {
+		_ = conn.Close() // the handshake's error says more
+		return nil, fmt.Errorf("TLS handshake with %s: %w", address, err)
+	}
+	return secured, nil
+}
