@@ -183,6 +183,7 @@ func watch(tel *telemetry.Telemetry, memory *admission.Controller, b *broker.Bro
 	tel.RegisterNames(b.Knows)
 	tel.RegisterAccounts(b.Accounts)
 	tel.RegisterTables(b.TableCopies)
+	tel.RegisterConnectors(broker.Connectors{Broker: b}.Local)
 	tel.RegisterDerivations(func() []api.Derivation {
 		list, err := b.AllDerivations(context.Background())
 		if err != nil {
@@ -227,7 +228,7 @@ func brokerOptions(cfg config.Config, logger *slog.Logger, tel *telemetry.Teleme
 		CoordinatorStateBytes: int64(cfg.CoordinatorMemoryBytes), MaxStateBytes: int64(cfg.MaxStateBytes),
 		MaxTableBytes: int64(cfg.MaxTableBytes), TableCacheBytes: int64(cfg.TableCacheBytes),
 		StateMemoryBytes: int64(cfg.StateMemoryBytes), JournalBytes: int64(cfg.JournalBytes),
-		ScrubInterval: cfg.ScrubInterval, ScrubRate: int64(cfg.ScrubRate),
+		ScrubInterval: cfg.ScrubInterval, ScrubRate: int64(cfg.ScrubRate), AllowOutbound: cfg.Outbound(),
 		Engine: engine.Options{
 			Compile: compile.Within(int64(cfg.CompileMemoryBytes)), MaxInstances: cfg.WasmInstances,
 			TotalMemoryBytes: int64(cfg.WasmMemoryBytes), TotalCodeBytes: int64(cfg.WasmCodeBytes),

@@ -26,6 +26,7 @@ import (
 	"github.com/wasmill/wasmill/core/datadir"
 	"github.com/wasmill/wasmill/core/derive"
 	"github.com/wasmill/wasmill/core/internal/lookup"
+	"github.com/wasmill/wasmill/core/internal/outbound"
 	"github.com/wasmill/wasmill/core/internal/transforms/statestore"
 	"github.com/wasmill/wasmill/core/reassign"
 	"github.com/wasmill/wasmill/core/transform"
@@ -65,6 +66,7 @@ type assembly struct {
 	fresh      *reconcile.Freshness
 	changes    *reconcile.Proposer
 	succession *cluster.Succession
+	outbound   *outbound.Dialer
 
 	// Background work.
 	reconciler  *reconcile.Reconciler
@@ -97,6 +99,9 @@ func newAssembly(o Options) *assembly {
 
 func (a *assembly) open(ctx context.Context) (err error) {
 	o := a.opts
+	if a.outbound, err = outbound.NewDialer(o.AllowOutbound); err != nil {
+		return fmt.Errorf("open broker: the outbound allow list: %w", err)
+	}
 	if a.dir, err = datadir.Open(o.FS, o.DataDir, o.Version, o.BrokerID); err != nil {
 		return err
 	}
@@ -191,6 +196,7 @@ func (a *assembly) start(ctx context.Context) {
 	a.tasks.Go(a.settler.Run)
 	a.tasks.Go(func() { a.changelogs.Run(a.ctx) })
 	a.tasks.Go(func() { a.lookups.Run(a.ctx) })
+	a.tasks.Go(func() { a.connectors.Run(a.ctx) })
 	a.tasks.Go(func() { a.repairer.Run(a.ctx) })
 	scrubber := maintenance.Scrubber{Broker: o.BrokerID, Catalog: a.catalog, Interval: o.ScrubInterval, Rate: o.ScrubRate}
 	a.tasks.Go(func() { scrubber.Run(a.ctx) })

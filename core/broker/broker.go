@@ -19,6 +19,7 @@ import (
 	"github.com/wasmill/wasmill/core/broker/internal/admin"
 	"github.com/wasmill/wasmill/core/broker/internal/backup"
 	"github.com/wasmill/wasmill/core/broker/internal/cluster"
+	"github.com/wasmill/wasmill/core/broker/internal/connectors"
 	"github.com/wasmill/wasmill/core/broker/internal/coordination"
 	"github.com/wasmill/wasmill/core/broker/internal/fetch"
 	"github.com/wasmill/wasmill/core/broker/internal/preflight"
@@ -50,6 +51,9 @@ type Options struct {
 	Auth AuthOptions
 	// ModuleKeys are the keys of which one must have signed each uploaded module. Without any, no signature is needed.
 	ModuleKeys []ed25519.PublicKey
+	// AllowOutbound lists what links and sinks may connect to: host names, *.DOMAIN, IP addresses and CIDR ranges, each
+	// with an optional :PORT. Without any, they connect to nothing.
+	AllowOutbound []string
 
 	// CoordinatorStateBytes limits the memory for the state of consumer groups, transactions and queues; 0 for 128 MiB.
 	CoordinatorStateBytes int64
@@ -151,6 +155,7 @@ type services struct {
 	transforms   *admin.Transforms
 	derivations  *admin.Derivations
 	tables       *tables.Reporter
+	connectors   *connectors.Service
 	checker      *preflight.Checker
 	consumers    *coordination.Groups
 	queues       *coordination.Queues

@@ -88,6 +88,7 @@ func (a *assembly) compose() {
 	a.composeChecker(shares)
 	a.composeCluster()
 	a.composeHealing()
+	a.composeConnectors()
 }
 
 // composeReconciler creates the parts that change the metadata and apply it to this broker.
@@ -290,5 +291,6 @@ func (a *assembly) answerPeers() {
 	peers.Handle(remote.ServiceAccounts, a.transforms.Accounts.Answer)
 	peers.Handle(remote.ServiceState, a.state.reader.Answer)
 	peers.Handle(remote.ServiceTables, a.tables.Answer)
+	peers.Handle(remote.ServiceConnectors, a.connectors.Answer)
 	peers.Handle(remote.ServiceLeaders, a.locator.Answer)
 }

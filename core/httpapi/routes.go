@@ -6,6 +6,7 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker"
 	"github.com/wasmill/wasmill/core/httpapi/internal/admin"
 	"github.com/wasmill/wasmill/core/httpapi/internal/consumers"
@@ -37,7 +38,7 @@ func routes(o Options, b Broker) []*wire.Route {
 	return slices.Concat(
 		recordRoutes(o, b, renderer), transactionRoutes(b), deadLetterRoutes(full), groupRoutes(b, renderer), queueRoutes(b),
 		topicRoutes(b), moduleRoutes(o, b), transformRoutes(b), stateRoutes(full), clusterRoutes(o, b), backupRoutes(full),
-		securityRoutes(b), schemaRoutes(full), rollbackRoutes(full), tableRoutes(full),
+		securityRoutes(b), schemaRoutes(full), rollbackRoutes(full), tableRoutes(full), connectorRoutes(full),
 	)
 }
 
@@ -186,6 +187,23 @@ func tableRoutes(b *broker.Broker) []*wire.Route {
 		{Method: get, Pattern: "/v1/tables", Handle: h.List},
 		{Method: get, Pattern: "/v1/tables/{topic}", Handle: h.Describe},
 	})
+}
+
+func connectorRoutes(b *broker.Broker) []*wire.Route {
+	connectors := broker.Connectors{Broker: b}
+	all := []*wire.Route{{Method: get, Pattern: "/v1/connectors", Handle: admin.Connectors{Broker: connectors}.List}}
+	for _, kind := range []api.ConnectorKind{api.KindLink, api.KindSink, api.KindSource} {
+		h, list := admin.Connectors{Broker: connectors, Kind: kind}, "/v1/"+string(kind)+"s"
+		one := list + "/{" + string(kind) + "}"
+		all = append(all, []*wire.Route{
+			{Method: get, Pattern: list, Handle: h.List},
+			{Method: put, Pattern: one, Handle: h.Put, Query: true},
+			{Method: get, Pattern: one, Handle: h.Get},
+			{Method: patch, Pattern: one, Handle: h.Alter},
+			{Method: del, Pattern: one, Handle: h.Delete},
+		}...)
+	}
+	return onlyIf(b != nil, all)
 }
 
 func stateRoutes(b *broker.Broker) []*wire.Route {

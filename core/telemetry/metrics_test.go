@@ -64,6 +64,9 @@ func observe(t testing.TB, tel *Telemetry) {
 	tel.RegisterTables(func() map[string]api.TableCopy {
 		return map[string]api.TableCopy{"customers": {State: api.TableReady, Keys: 2, Bytes: 90, Lag: 3, Hits: 7, Misses: 4}}
 	})
+	tel.RegisterConnectors(func() []api.ConnectorInfo {
+		return []api.ConnectorInfo{{Kind: api.KindSink, Name: "billing", State: api.ConnectorFailing}}
+	})
 	tel.RegisterQueues(func() []api.Queue {
 		return []api.Queue{{Name: "mailer", Backlog: api.QueueBacklog{Available: 4, Leased: 3, Delayed: 2, Dead: 1}}}
 	})

@@ -103,6 +103,7 @@ type Telemetry struct {
 	transactions   atomic.Pointer[func() broker.TransactionFigures]
 	derivationsNow atomic.Pointer[func() []api.Derivation]
 	tablesNow      atomic.Pointer[func() map[string]api.TableCopy]
+	connectorsNow  atomic.Pointer[func() []api.ConnectorInfo]
 	accountsNow    atomic.Pointer[func() []account.Entry]
 	groupsNow      atomic.Pointer[func() []api.Group]
 	queuesNow      atomic.Pointer[func() []api.Queue]

@@ -134,6 +134,13 @@ groups:
         annotations:
           summary: Stages cannot read table {{ $labels.table }} on {{ $labels.instance }}
           description: Run 'wasmill table get'.
+      - alert: WasmillConnectorStopped
+        expr: max without (instance, pod, node, state) (wasmill_connector_state{state=~"failing|halted"}) == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The {{ $labels.kind }} {{ $labels.name }} is failing or halted
+          description: Run 'wasmill status' for the reason.
       - alert: WasmillCircuitBreakerOpen
         expr: wasmill_module_breakers_open > 0
         for: 5m

@@ -81,6 +81,17 @@ var routeRules = map[string][2]string{
 
 	"GET /v1/tables": {everybody}, "GET /v1/tables/x": {withRoles},
 
+	"GET /v1/connectors": {everybody},
+
+	"GET /v1/links": {everybody}, "GET /v1/links/x": {describers}, "DELETE /v1/links/x": {developers},
+	"PUT /v1/links/x": {developers, `{}`}, "PATCH /v1/links/x": {developers, `{"paused":true}`},
+
+	"GET /v1/sinks": {everybody}, "GET /v1/sinks/x": {describers}, "DELETE /v1/sinks/x": {developers},
+	"PUT /v1/sinks/x": {developers, `{}`}, "PATCH /v1/sinks/x": {developers, `{"paused":true}`},
+
+	"GET /v1/sources": {everybody}, "GET /v1/sources/x": {describers}, "DELETE /v1/sources/x": {developers},
+	"PUT /v1/sources/x": {developers, `{}`}, "PATCH /v1/sources/x": {developers, `{"paused":true}`},
+
 	"GET /v1/groups": {everybody}, "GET /v1/groups/x": {describers + " consumer"}, "DELETE /v1/groups/x": {developers},
 	"POST /v1/groups/x/join": {consumers, `{"topics":["x"]}`}, "POST /v1/groups/x/fetch": {consumers, positionBody},
 	"POST /v1/groups/x/commit": {consumers, positionBody}, "POST /v1/groups/x/leave": {consumers, positionBody},

@@ -5,7 +5,7 @@ import (
 	"strconv"
 )
 
-// Condition says what must hold for a PUT or DELETE of a pipeline, a view or a derivation to be carried
+// Condition says what must hold for a PUT or DELETE of a pipeline, view, derivation or connector to be carried
 // out; otherwise the call fails with CodeVersionConflict.
 type Condition struct {
 	header, value string

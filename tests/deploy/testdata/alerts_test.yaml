@@ -260,6 +260,24 @@ tests:
             exp_annotations:
               summary: Stages cannot read table t on b1
               description: Run 'wasmill table get'.
+  - name: WasmillConnectorStopped
+    interval: 1m
+    input_series:
+      - series: wasmill_connector_state{job="wasmill", instance="b1", kind="sink", name="s", state="failing"}
+        values: 1x400
+      - series: wasmill_connector_state{job="wasmill", instance="b2", kind="sink", name="s", state="running"}
+        values: 1x400
+      - series: wasmill_connector_state{job="wasmill", instance="b1", kind="link", name="ok", state="paused"}
+        values: 1x400
+    alert_rule_test:
+      - {alertname: WasmillConnectorStopped, eval_time: 4m}
+      - alertname: WasmillConnectorStopped
+        eval_time: 7m
+        exp_alerts:
+          - exp_labels: {job: wasmill, kind: sink, name: s, severity: warning}
+            exp_annotations:
+              summary: The sink s is failing or halted
+              description: Run 'wasmill status' for the reason.
   - name: WasmillCircuitBreakerOpen
     interval: 1m
     input_series:

@@ -108,9 +108,10 @@ type Config struct {
 
 	OIDCIssuer, OIDCAudience, OIDCSubjectClaim, OIDCGroupsClaim, OIDCCA string
 
-	CORSOrigin  string // elements with commas between them: see Origins
-	AllowedHost string // likewise: see Hosts
-	Console     bool
+	CORSOrigin    string // elements with commas between them: see Origins
+	AllowedHost   string // likewise: see Hosts
+	AllowOutbound string // likewise: see Outbound
+	Console       bool
 
 	LogLevel  string
 	LogFormat string
@@ -215,6 +216,7 @@ func (c *Config) flags(f *pflag.FlagSet) {
 	c.kafkaFlags(f)
 	f.StringVar(&c.Rack, "rack", c.Rack, "rack, room or zone of this broker; replicas are spread across racks (default: none)")
 	f.Var((*list)(&c.CORSOrigin), "cors-origin", "origins of web pages that may use this broker, such as https://console.example.com; * for all (default: none)")
+	f.Var((*list)(&c.AllowOutbound), "allow-outbound", "hosts, *.DOMAIN patterns, IP addresses and CIDR ranges that links and sinks may connect to, each with an optional :PORT (default: none)")
 	f.Var((*list)(&c.AllowedHost), "allowed-host", "additional host names that clients use for this broker, for example behind a proxy; IP addresses, names without a dot, private domains and the --advertise host are always allowed; * for any")
 	f.BoolVar(&c.Console, "console", c.Console, "serve the web console at /ui/; disable it with --console=false")
 	f.StringVar(&c.LogLevel, "log-level", c.LogLevel, "debug, info, warn or error")

@@ -6,6 +6,8 @@ import (
 	"net/url"
 	"os"
 	"strings"
+
+	"github.com/wasmill/wasmill/core/broker"
 )
 
 // list is text with commas between its elements. As a flag it may be given several times.
@@ -54,6 +56,9 @@ func (c Config) Hosts() []string {
 	return hosts
 }
 
+// Outbound returns the entries of the allow list for links and sinks.
+func (c Config) Outbound() []string { return elements(c.AllowOutbound) }
+
 // checkOrigin demands an origin as browsers send it.
 func checkOrigin(s string) error {
 	if s == "*" || s == "null" {
@@ -71,6 +76,9 @@ func (c Config) validateSenders(fault func(name, format string, args ...any)) {
 		if err := checkOrigin(origin); err != nil {
 			fault("cors-origin", "%v; use scheme, host and port as the browser shows them, such as https://console.example.com, or * for every page", err)
 		}
+	}
+	if err := broker.CheckAllowOutbound(c.Outbound()); err != nil {
+		fault("allow-outbound", "%v", err)
 	}
 	for _, host := range elements(c.AllowedHost) {
 		if strings.ContainsAny(host, "/: ") {

@@ -11,6 +11,7 @@ import (
 	"github.com/wasmill/wasmill/core/broker"
 	"github.com/wasmill/wasmill/core/broker/internal/admin"
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
+	"github.com/wasmill/wasmill/core/broker/internal/connectors"
 	"github.com/wasmill/wasmill/core/broker/internal/coordination"
 	"github.com/wasmill/wasmill/core/broker/internal/fetch"
 	"github.com/wasmill/wasmill/core/broker/internal/maintenance"
@@ -34,6 +35,7 @@ type Parts struct {
 	Catalog      *catalog.Catalog
 	Changes      *reconcile.Proposer
 	Checker      *preflight.Checker
+	Connectors   *connectors.Service
 	Consumers    *coordination.Groups
 	Derivations  *admin.Derivations
 	Fresh        *reconcile.Freshness

@@ -59,7 +59,8 @@ func (a commands) statusCommand() *cobra.Command {
 		Long: `Show the health of brokers, partitions and transforms. The exit code is 1 if there are problems.
 
 A pipeline, view or derivation that discards records is a problem for 24 hours, or until it is changed.
-A derivation that has paused itself is a problem until it is resumed or changed.`,
+A derivation that has paused itself is a problem until it is resumed or changed.
+A link, sink or source is a problem while it is failing or halted, or has a warning.`,
 		Example: "  wasmill status\n  wasmill status --skip-transforms\n  wasmill status --json | jq '.problems[]'",
 		Args:    cmdline.Args(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -75,7 +76,7 @@ A derivation that has paused itself is a problem until it is resumed or changed.
 			})
 		},
 	}
-	cmd.Flags().BoolVar(&skipTransforms, "skip-transforms", false, "ignore problems of pipelines, views and derivations, for example in a rolling restart")
+	cmd.Flags().BoolVar(&skipTransforms, "skip-transforms", false, "ignore problems of pipelines, views, derivations, links, sinks and sources, for example in a rolling restart")
 	return cmd
 }
 
@@ -107,7 +108,10 @@ func examine(ctx context.Context, c *client.Client, skipTransforms bool) (*Healt
 	if err != nil || skipTransforms {
 		return h, err
 	}
-	return h, h.examineTransforms(ctx, c, derivations)
+	if err := h.examineTransforms(ctx, c, derivations); err != nil {
+		return h, err
+	}
+	return h, h.examineConnectors(ctx, c)
 }
 
 // examineBrokers looks for brokers that are gone, and for what the cluster lacks without them.

@@ -26,7 +26,8 @@ describe_configs, alter_configs and cluster_action.`
 // The resource types, as flags.
 var (
 	namedResources = []string{
-		"topic", "view", "group", "queue", "transactional-id", "module", "pipeline", "derivation", "secret",
+		"topic", "view", "group", "queue", "transactional-id", "module", "pipeline", "derivation", "link", "sink", "source",
+		"secret",
 	}
 	singleResources = []string{"cluster", "security"}
 )

@@ -1,0 +1,180 @@
+package connectors
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/wasmill/wasmill/core/broker/internal/access"
+	"github.com/wasmill/wasmill/core/broker/internal/request"
+	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/internal/outbound"
+	"github.com/wasmill/wasmill/core/internal/security/auth"
+	"github.com/wasmill/wasmill/core/internal/security/quota"
+	"github.com/wasmill/wasmill/core/metadata"
+)
+
+// maxErrorBytes bounds a stored error, whose text a remote system may have chosen.
+const maxErrorBytes = 1024
+
+var errorLogRate = quota.Rate{PerSecond: 1, Burst: 20}
+
+// Instance is one state of a connector on this broker, with the values that its secrets had. It is safe for concurrent
+// use.
+type Instance struct {
+	Connector *metadata.Connector
+	Secrets   outbound.Secrets
+	Outbound  *outbound.Dialer
+	Logger    *slog.Logger // names the connector
+
+	service *Service
+	checked atomic.Pointer[metadata.Image] // the last image for which Check succeeded
+	lines   request.LogBudget
+
+	mu       sync.Mutex // guards the fields below
+	failures map[string]failure
+	last     failure // also of earlier instances
+}
+
+// failure is an error as descriptions show it.
+type failure struct {
+	Text string    `json:"text"`
+	At   time.Time `json:"at"`
+}
+
+func (s *Service) newInstance(image *metadata.Image, c *metadata.Connector) *Instance {
+	in := &Instance{
+		Connector: c, Secrets: outbound.Secrets{}, Outbound: s.Outbound, Logger: s.Logger.With(c.Kind, c.Name),
+		service: s, failures: map[string]failure{}, lines: request.LogBudget{Rate: errorLogRate},
+	}
+	for _, name := range c.Secrets {
+		in.Secrets[name] = image.Access().Secret(name).Value // a referenced secret cannot be deleted
+	}
+	return in
+}
+
+// isIn reports whether an image has the connector and its secrets in the state of the instance.
+func (in *Instance) isIn(image *metadata.Image) bool {
+	was := in.Connector
+	now := metadata.Connectors{Image: image}.ByID(was.ID)
+	if now == nil || now.Version != was.Version || now.Resumed != was.Resumed || now.Paused != was.Paused ||
+		now.Halted != was.Halted || now.Creator.Deleted != was.Creator.Deleted {
+		return false
+	}
+	for name, value := range in.Secrets {
+		if image.Access().Secret(name).Value != value {
+			return false
+		}
+	}
+	return true
+}
+
+// Check returns nil if the connector may send or store records now. It must precede each batch, so that none begins
+// after a pause, a change or a revocation has returned. The error is CONNECTOR_STOPPED, or that of a fenced broker.
+func (in *Instance) Check(ctx context.Context) error {
+	s, c := in.service, in.Connector
+	if err := s.Fresh.Lease.Await(ctx); err != nil {
+		return err
+	}
+	image := s.Meta.Image()
+	switch {
+	case image == in.checked.Load():
+		return nil
+	case c.Paused:
+		return errcode.New(errcode.ConnectorStopped, "%s is paused; retry after it has been resumed", c)
+	case !in.isIn(image):
+		return errcode.New(errcode.ConnectorStopped, "%s was changed, paused or deleted; retry", c)
+	}
+	err := s.Rules.CheckCreator(c)
+	if err == nil {
+		in.checked.Store(image)
+	}
+	return err
+}
+
+// Allow requires a permission of the creator, for a resource that the definition does not name.
+func (in *Instance) Allow(op auth.Operation, r auth.Resource) error {
+	return in.service.Rules.AllowCreator(in.Connector, op, r)
+}
+
+// AsCreator makes the creator the caller of ctx, for ACLs, quotas and write pipelines.
+func (in *Instance) AsCreator(ctx context.Context) context.Context {
+	caller, _ := request.CallerOf(ctx)
+	caller.Identity = nil
+	if !in.service.Rules.Off() {
+		caller.Identity = access.IdentityOf(in.Connector)
+	}
+	return request.CalledBy(ctx, caller)
+}
+
+// SetError records the error of one part of the work, such as a partition, or clears it with nil. The connector is
+// failing while any part has an error. The part "" is the connector as a whole.
+func (in *Instance) SetError(part string, err error) {
+	var text string
+	if err != nil {
+		if errors.Is(err, context.Canceled) || !in.isIn(in.service.Meta.Image()) {
+			return // the result of being stopped
+		}
+		if text = in.describe(err); part != "" {
+			text = part + ": " + text
+		}
+	}
+	if !in.record(part, text) {
+		return
+	}
+	if suppressed, ok := in.lines.Take(); ok && err != nil {
+		in.Logger.Warn(in.Connector.Kind+" is failing; retrying", "error", text, "suppressed", suppressed)
+	} else if ok {
+		in.Logger.Info(in.Connector.Kind+" has recovered", "part", part)
+	}
+}
+
+// record stores the error of a part, or "" for none, and reports whether it has changed.
+func (in *Instance) record(part, text string) bool {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	changed := in.failures[part].Text != text
+	if text == "" {
+		delete(in.failures, part)
+	} else {
+		in.last = failure{text, time.Now().UTC().Truncate(time.Millisecond)}
+		in.failures[part] = in.last
+	}
+	return changed
+}
+
+// describe returns the text of an error without credentials.
+func (in *Instance) describe(err error) string {
+	text := errcode.From(in.Secrets.ScrubError(err)).Detail
+	return strings.ToValidUTF8(text[:min(len(text), maxErrorBytes)], "")
+}
+
+// clearParts forgets the errors of a run that has ended, except that of the whole.
+func (in *Instance) clearParts() {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	for part := range in.failures {
+		if part != "" {
+			delete(in.failures, part)
+		}
+	}
+}
+
+// health returns the newest error that lasts, or else the last one.
+func (in *Instance) health() (newest failure, failing bool) {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	if len(in.failures) == 0 {
+		return in.last, false
+	}
+	for _, f := range in.failures {
+		if f.At.After(newest.At) {
+			newest = f
+		}
+	}
+	return newest, true
+}

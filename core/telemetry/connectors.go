@@ -1,0 +1,23 @@
+package telemetry
+
+import (
+	"go.opentelemetry.io/otel/attribute"
+	"go.opentelemetry.io/otel/metric"
+
+	"github.com/wasmill/wasmill/core/api"
+)
+
+// RegisterConnectors sets the function that returns the state of links, sinks and sources on this broker. It is called
+// whenever metrics are read, until Shutdown has returned.
+func (t *Telemetry) RegisterConnectors(list func() []api.ConnectorInfo) { t.connectorsNow.Store(&list) }
+
+func (t *Telemetry) collectConnectors(o metric.Observer) {
+	list := t.connectorsNow.Load()
+	if list == nil {
+		return
+	}
+	for _, c := range (*list)() { // the metadata limits their number
+		o.ObserveInt64(t.instruments.connectorState, 1,
+			labels(attribute.String("kind", string(c.Kind)), attribute.String("name", c.Name), attribute.String("state", string(c.State))))
+	}
+}
