@@ -138,7 +138,7 @@ func (s *Security) Roles(ctx context.Context) ([]api.Role, error) {
 	if err := s.guard.Authenticated(ctx); err != nil {
 		return nil, err
 	}
-	return auth.Roles(), nil
+	return s.accounts.Roles(), nil
 }
 
 func (s *Security) state() *metadata.Access { return s.guard.Image().Access() }

@@ -79,7 +79,7 @@ func TestConfigFileFromVariable(t *testing.T) {
 
 func TestEveryFaultIsReportedAtOnce(t *testing.T) {
 	_, err := load(t, "", "--http", "nowhere", "--log-level", "loud", "--log-format", "xml", "--data", " ",
-		"--broker-id", "a b", "--rack", "a/b", "--peer", "x", "--advertise-peer", "x", "--peer-cert", "nowhere", "--join", "y", "--cors-origin", "https://a/b", "--allowed-host", "a:1", "--advertise", "me", "--otlp-endpoint", "ftp://x", "--max-body-bytes", "1",
+		"--broker-id", "a b", "--rack", "a/b", "--peer", "x", "--advertise-peer", "x", "--peer-cert", "nowhere", "--join", "y", "--cors-origin", "https://a/b", "--allowed-host", "a:1", "--allow-outbound", "10.0.0.0/33", "--advertise", "me", "--otlp-endpoint", "ftp://x", "--max-body-bytes", "1",
 		"--max-module-bytes", "1", "--max-fetch-bytes", "1", "--max-in-flight-bytes", "1", "--max-connections", "0", "--move-rate", "1",
 		"--journal-bytes", "1", "--scrub-interval", "1ms", "--scrub-rate", "1",
 		"--memory-limit", "1", "--compile-memory-bytes", "1", "--coordinator-memory-bytes", "1",

@@ -4,6 +4,7 @@ package accounts
 import (
 	"cmp"
 	"context"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -117,17 +118,27 @@ func (s *Service) AddACLs(ctx context.Context, acls []api.ACL) ([]api.ACL, error
 	if err := checkSources(s.Changes.Meta.Image(), expanded); err != nil {
 		return nil, err
 	}
-	// During a rolling upgrade, a role grants what it did in the older release.
-	ofConnectors := func(acl api.ACL) bool { return metadata.ACL{ResourceType: acl.ResourceType}.NamesConnectors() }
-	if slices.ContainsFunc(expanded, ofConnectors) && !slices.ContainsFunc(acls, ofConnectors) && !s.allKnow(metadata.ConnectorVersion) {
-		expanded = slices.DeleteFunc(expanded, ofConnectors)
+	unsupported := func(acl api.ACL) bool { return s.unsupported(acl.ResourceType) }
+	if !slices.ContainsFunc(acls, unsupported) { // otherwise the command is refused with the reason
+		expanded = slices.DeleteFunc(expanded, unsupported)
 	}
 	return expanded, s.Apply(ctx, metadata.AddACLs{ACLs: shape.StoredACLs(expanded)})
 }
 
-// allKnow reports whether every broker supports a format version.
-func (s *Service) allKnow(version int) bool {
-	return !slices.ContainsFunc(s.Changes.Meta.Image().Brokers(), func(b *metadata.Broker) bool { return b.Knows < version })
+// Roles describes what each role grants now.
+func (s *Service) Roles() []api.Role {
+	roles := auth.Roles()
+	for _, r := range roles {
+		maps.DeleteFunc(r.Operations, func(resourceType string, _ []string) bool { return s.unsupported(resourceType) })
+	}
+	return roles
+}
+
+// unsupported reports whether some broker predates a resource type. During a rolling upgrade, roles omit that type, so
+// that they can still be granted.
+func (s *Service) unsupported(resourceType string) bool {
+	return metadata.ACL{ResourceType: resourceType}.NamesConnectors() &&
+		slices.ContainsFunc(s.Changes.Meta.Image().Brokers(), func(b *metadata.Broker) bool { return b.Knows < metadata.ConnectorVersion })
 }
 
 // checkSources refuses an ACL that takes an existing view for a topic, or the reverse, and so would have no effect.

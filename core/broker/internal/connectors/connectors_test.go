@@ -211,7 +211,11 @@ func TestRolesDuringARollingUpgrade(t *testing.T) {
 	self := metadata.RegisterBroker{ID: "1", Incarnation: "i", Peer: "127.0.0.1:1", HTTP: "127.0.0.1:2", Knows: metadata.TableVersion}
 	grant := func() bool {
 		granted := must(w.Security().AddACLs(w.admin, []api.ACL{{Principal: "User:ann", Role: "monitor"}}))(t)
-		return slices.ContainsFunc(granted, func(acl api.ACL) bool { return acl.ResourceType == "sink" })
+		includes := slices.ContainsFunc(granted, func(acl api.ACL) bool { return acl.ResourceType == "sink" })
+		if listed := must(w.Security().Roles(w.admin))(t)[0]; (listed.Operations["sink"] != nil) != includes {
+			t.Errorf("the grant includes sinks: %t, but the role is %+v", includes, listed)
+		}
+		return includes
 	}
 	must(w.Parts.Meta.Propose(t.Context(), self))(t)
 	if grant() {

@@ -180,3 +180,17 @@ func TestTheFacadeRefusesACallerWithoutPermissions(t *testing.T) {
 		}
 	}
 }
+
+func TestACLsOfConnectorsAreNotListed(t *testing.T) {
+	f := start(t, kafkatest.Options{})
+	var acls []api.ACL
+	for _, kind := range []string{"link", "sink", "source", "group"} {
+		acls = append(acls, api.ACL{Principal: "User:alice", Role: "developer", ResourceType: kind, Name: "x"})
+	}
+	_, err := f.security.AddACLs(f.Admin(), acls)
+	kafkatest.Must(t, err)
+	resp := kafkatest.Ask[*kmsg.DescribeACLsResponse](f.connect("admin"), allACLs())
+	if resp.ErrorCode != 0 || len(resp.Resources) != 1 || resp.Resources[0].ResourceType != kmsg.ACLResourceTypeGroup {
+		t.Errorf("listed %+v", resp)
+	}
+}
