@@ -32,10 +32,10 @@ func (a commands) applyCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "apply -f PATH",
 		Short: "Make the cluster match YAML manifests",
-		Long: `Create and update the topics, schemas, modules, pipelines, views, derivations, queues, ACLs and quotas
-that YAML manifests declare. The changes and the tests of the manifests first run on a temporary broker;
-after any problem, nothing is changed. A second run changes nothing, and an interrupted run can be
-repeated.
+		Long: `Create and update the topics, schemas, modules, pipelines, views, derivations, queues, links, sinks,
+sources, ACLs and quotas that YAML manifests declare. The changes and the tests of the manifests first run
+on a temporary broker; after any problem, nothing is changed. A second run changes nothing, and an
+interrupted run can be repeated.
 
 Other resources are deleted only with --prune. A change that destroys records, positions or state also
 needs a confirmation on the terminal, or --allow-data-loss.`,

@@ -113,6 +113,8 @@ func (e *export) add(ctx context.Context, kind *resource.Kind) error {
 	// A list has only the resources that the caller may describe, and does not tell whether there are others.
 	if complete, err := e.Cluster.Covers(ctx, "describe", kind.ACLType); err != nil {
 		return err
+	} else if !complete && kind.Connector() { // roles that an earlier release granted lack these types
+		e.Notes = append(e.Notes, kind.Section.Name+" without the caller's describe permission are not exported, if there are any")
 	} else if !complete && !kind.Single && kind.ACLType != "security" {
 		e.Omissions = append(e.Omissions, kind.Section.Name+" without its describe permission, if there are any")
 	}

@@ -80,6 +80,9 @@ func (d *decoder) value(n *yaml.Node, v reflect.Value, f field) {
 	switch kind := v.Kind(); {
 	case v.Type() == jsonType:
 		v.SetBytes(d.appendJSON(nil, n, f))
+	case kind == reflect.Pointer:
+		v.Set(reflect.New(v.Type().Elem()))
+		d.value(n, v.Elem(), f)
 	case kind == reflect.Struct && n.Kind == yaml.MappingNode:
 		d.structure(n, v)
 	case kind == reflect.Map && n.Kind == yaml.MappingNode:

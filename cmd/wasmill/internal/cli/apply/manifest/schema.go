@@ -66,6 +66,8 @@ func describe(t reflect.Type, definitions object) object {
 	switch kind := t.Kind(); {
 	case t == jsonType:
 		return object{}
+	case kind == reflect.Pointer:
+		return describe(t.Elem(), definitions)
 	case kind == reflect.Slice:
 		return object{"type": "array", "items": describe(t.Elem(), definitions)}
 	case kind == reflect.Map:

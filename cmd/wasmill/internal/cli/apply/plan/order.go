@@ -116,6 +116,10 @@ func (p *Plan) prune(ctx context.Context) error {
 		if !kind.Declarable() {
 			continue
 		}
+		if kind.Name == resource.KindSchema && p.ImportsSchemas() {
+			p.Notes = append(p.Notes, "a link imports schemas, so subjects are not pruned")
+			continue
+		}
 		live, err := p.Cluster.Live(ctx, kind.Name)
 		if _, _, refused := resource.Refusal(err); refused && p.Cluster.Enforces(kind.ACLType) {
 			p.Notes = append(p.Notes, "the caller may not list "+kind.Section.Name+", so they are not pruned")
@@ -124,7 +128,12 @@ func (p *Plan) prune(ctx context.Context) error {
 		}
 		for _, name := range slices.Sorted(maps.Keys(live)) {
 			ref := resource.Ref{Kind: kind.Name, Name: name}
-			if _, hidden := live[name].(resource.Unreadable); hidden && p.Declared[ref] == nil {
+			if link := (resource.Ref{Kind: resource.KindLink, Name: resource.LinkOf(live[name])}); link.Name != "" {
+				if p.Declared[link] == nil {
+					p.Conflicts.Add(manifest.Position{}, "--prune would delete %s, which fills %s; declare the link, or promote or delete the topic",
+						link, ref)
+				}
+			} else if _, hidden := live[name].(resource.Unreadable); hidden && p.Declared[ref] == nil {
 				p.Conflicts.Add(manifest.Position{}, "the caller may not read %s, which --prune would delete; grant describe_configs on it", ref)
 			} else if p.Declared[ref] == nil {
 				doomed[ref] = &Node{Ref: ref, Resource: live[name]}

@@ -40,6 +40,9 @@ const (
 	KindView       = "view"
 	KindQueue      = "queue"
 	KindDerivation = "derivation"
+	KindLink       = "link"
+	KindSink       = "sink"
+	KindSource     = "source"
 	KindQuota      = "quota"
 	KindACL        = "acl"
 )
@@ -56,11 +59,16 @@ var Kinds = []*Kind{
 	{Name: KindTopic, Section: section[Topic]("topics", "Topics."), ACLType: "topic", list: listTopics, Offline: true,
 		Loss: "all its records"},
 	{Name: KindPipeline, Section: section[Pipeline]("pipelines", "Write pipelines."), ACLType: "pipeline", list: listPipelines},
+	{Name: KindLink, Section: section[Link]("links", "Links to other clusters."), ACLType: "link", list: listConnectors[Link], Offline: true},
 	{Name: KindView, Section: section[View]("views", "Views."), ACLType: "view", list: listViews},
 	{Name: KindQueue, Section: section[Queue]("queues", "Work queues."), ACLType: "queue", list: listQueues,
 		Loss: "its position and pending deliveries"},
 	{Name: KindDerivation, Section: section[Derivation]("derivations", "Derivations."), ACLType: "derivation",
 		list: listDerivations, Loss: "its position and state"},
+	{Name: KindSink, Section: section[Sink]("sinks", "Sinks."), ACLType: "sink", list: listConnectors[Sink], Offline: true,
+		Loss: "its position"},
+	{Name: KindSource, Section: section[Source]("sources", "Webhook sources."), ACLType: "source", list: listConnectors[Source],
+		Offline: true},
 	{Name: KindQuota, Section: section[Quota]("quotas", "Quotas of users."), ACLType: "security", list: listQuotas},
 	{Name: KindACL, Section: section[ACL]("acls", "Access rules."), ACLType: "security", list: listACLs},
 }
@@ -71,6 +79,11 @@ func section[T any](name, doc string) manifest.Section {
 
 // Declarable reports whether manifests can declare resources of the kind.
 func (k *Kind) Declarable() bool { return k.Type != nil }
+
+// Connector reports whether the kind is a link, sink or source.
+func (k *Kind) Connector() bool {
+	return k.Name == KindLink || k.Name == KindSink || k.Name == KindSource
+}
 
 // Deletion returns the permission that deleting a resource needs.
 func (k *Kind) Deletion(name string) api.AccessQuery {

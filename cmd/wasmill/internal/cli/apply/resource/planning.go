@@ -2,6 +2,7 @@ package resource
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -21,7 +22,8 @@ type Setup struct {
 	Declared map[Ref]Resource
 	Prune    bool // live resources that are not declared will be deleted
 
-	sources map[string][]Ref // topics and views, by collisionKey
+	sources  map[string][]Ref // topics and views, by collisionKey
+	promised map[Ref]*Topic   // stand-ins for the topics that links will create
 }
 
 // Find returns the declared form of a resource, or else its live form if that remains. It returns nil for neither.
@@ -29,23 +31,37 @@ func (s *Setup) Find(ctx context.Context, ref Ref) (Resource, error) {
 	if r := s.Declared[ref]; r != nil {
 		return r, nil
 	}
+	if t := s.promised[ref]; t != nil {
+		return t, nil
+	}
 	if ref.Kind == KindSecret && s.Cluster.Temporary {
 		return &secret{name: ref.Name}, nil
 	}
-	if s.Prune && KindOf(ref).Declarable() {
+	pruned := s.Prune && KindOf(ref).Declarable() && (ref.Kind != KindSchema || !s.ImportsSchemas())
+	if pruned && ref.Kind != KindTopic {
 		return nil, nil
 	}
 	live, err := s.Cluster.Live(ctx, ref.Kind)
+	if pruned && LinkOf(live[ref.Name]) == "" {
+		return nil, err
+	}
 	return live[ref.Name], err
 }
 
 // Resolve finds the resource that a need names. The result is nil if there is none.
 func (s *Setup) Resolve(ctx context.Context, n Need) (Ref, Resource, error) {
 	r, err := s.Find(ctx, n.Ref)
-	if r != nil || err != nil || n.OrKind == "" {
+	if r != nil || err != nil {
 		return n.Ref, r, err
 	}
-	return s.Resolve(ctx, Need{Ref: Ref{n.OrKind, n.Name}})
+	other := Ref{cmp.Or(n.OrKind, n.Kind), n.Name}
+	if r, err = s.Find(ctx, other); r != nil || err != nil || n.Kind != KindTopic || n.Optional {
+		return other, r, err
+	}
+	if live, err := s.Cluster.Live(ctx, KindTopic); err != nil || live[n.Name] != nil || !s.promise(n.Name) {
+		return other, nil, err
+	}
+	return n.Ref, s.promised[n.Ref], nil
 }
 
 // All returns the declared resources of a kind and the other live ones, including those that will be deleted last.

@@ -91,11 +91,13 @@ func (s *Stage) linkTables(ctx context.Context, p *Planning, index int) error {
 		}
 	}
 	for _, table := range s.Tables {
-		switch t, err := p.Find(ctx, Ref{KindTopic, table}); {
+		switch ref, t, err := p.Resolve(ctx, Need{Ref: Ref{KindTopic, table}}); {
 		case err != nil:
 			return err
 		case t == nil:
 			p.Problem(s.tablePath(index), "stage %d needs %s", index, p.Missing(ctx, Ref{KindTopic, table}))
+		case p.promised[ref] != nil: // only the link's source knows whether it is compacted
+			p.promised[ref].Config = map[string]string{"cleanup.policy": "compact"}
 		case !t.(*Topic).compacts():
 			p.Problem(s.tablePath(index), "topic %s cannot be a table; set its cleanup.policy to compact", table)
 		}

@@ -36,6 +36,7 @@ type Topic struct {
 	Config      map[string]string `json:"config,omitempty" doc:"Topic settings. Omitted settings have their defaults."`
 
 	hasPipeline bool      // of a live topic
+	link        string    // that fills a live topic
 	awaited     *Pipeline // Put leaves the topic closed, and this pipeline opens it
 }
 
@@ -44,6 +45,7 @@ func listTopics(ctx context.Context, c *Cluster) (list []Resource, err error) {
 	for _, t := range topics {
 		list = append(list, &Topic{
 			Name: t.Name, Partitions: t.Partitions, Replication: t.Replication, Config: t.Config, hasPipeline: t.PipelineVersion != 0,
+			link: t.Link,
 		})
 	}
 	return list, err
@@ -109,6 +111,10 @@ func (t *Topic) extended() bool {
 
 // Plan implements Resource.
 func (t *Topic) Plan(ctx context.Context, p *Planning) error {
+	if link := LinkOf(p.Live); link != "" {
+		p.conflict("", "link %s fills topic %s and decides its settings; remove the entry until the topic is promoted", link, t.Name)
+		return nil
+	}
 	live, _ := p.Live.(*Topic)
 	if live == nil || !live.hasPipeline && live.Config[KeySubject] == closedSubject {
 		t.awaited, _ = p.Declared[Ref{KindPipeline, t.Name}].(*Pipeline)
@@ -288,5 +294,5 @@ func (t *Topic) Export(ctx context.Context, e *Exporting) (bool, error) {
 	if t.Config[KeySubject] == closedSubject {
 		return false, fmt.Errorf("topic %s is closed because an apply was interrupted; repeat that apply first", t.Name)
 	}
-	return true, err
+	return t.link == "", err
 }

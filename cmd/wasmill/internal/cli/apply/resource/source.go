@@ -1,0 +1,22 @@
+package resource
+
+import "github.com/wasmill/wasmill/core/api"
+
+// Source receives webhooks.
+type Source struct {
+	connector
+	api.SourceSpec
+}
+
+func (s *Source) bind() *connector {
+	s.kind, s.spec, s.needs = KindSource, &s.SourceSpec, s.Needs
+	return &s.connector
+}
+
+// Load implements Resource.
+func (s *Source) Load(r *Report) { s.bind().load(r) }
+
+// Needs implements Resource.
+func (s *Source) Needs() []Need {
+	return append(outputNeeds(s.Topic, "topic"), secretNeeds("secrets", s.Secrets...)...)
+}
