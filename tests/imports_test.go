@@ -17,6 +17,7 @@ var leaves = []string{"core/errcode", "core/record", "raftstore/vfs"}
 var sharedInCore = []string{
 	"core/internal/backoff", "core/internal/console", "core/internal/coordination", "core/internal/lookup",
 	"core/internal/outbound", "core/internal/remedy", "core/internal/schema", "core/internal/security", "core/internal/transforms",
+	"core/internal/webhook",
 }
 
 // belowBroker is what core/broker and its internal packages may import.
@@ -54,6 +55,7 @@ var layers = map[string][]string{
 	"core/internal/transforms/resume":     {"core/metadata", "core/record", "wasm/abi"},
 	"core/internal/lookup":                with(leaves, "core/api", "core/metadata", "wasm/pipeline"),
 	"core/internal/outbound":              {"core/api", "core/errcode"},
+	"core/internal/webhook":               {"core/api", "core/errcode", "core/record"},
 	"core/internal/security/auth":         {"core/api", "core/errcode", "wasm/abi"},
 	"core/internal/schema/builtin":        {"plugins"},
 	"core/internal/schema/registry":       with(leaves, "core/admission", "core/statelog"),
@@ -156,6 +158,7 @@ var layers = map[string][]string{
 	"core/broker/internal/accounts":   brokerPart("shape", "request", "reconcile", "authn"),
 	"core/broker/internal/access":     brokerPart("shape", "request", "catalog", "produce", "fetch", "authn"),
 	"core/broker/internal/connectors": brokerPart("request", "catalog", "remote", "reconcile", "access"),
+	"core/broker/internal/sources":    brokerPart("produce", "connectors"),
 	"core/broker/internal/deadletter": brokerPart(
 		"request", "produce", "fetch",
 	),

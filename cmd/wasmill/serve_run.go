@@ -184,6 +184,7 @@ func watch(tel *telemetry.Telemetry, memory *admission.Controller, b *broker.Bro
 	tel.RegisterAccounts(b.Accounts)
 	tel.RegisterTables(b.TableCopies)
 	tel.RegisterConnectors(broker.Connectors{Broker: b}.Local)
+	telemetry.Sources{Telemetry: tel}.Register(broker.Sources{Broker: b}.Counts)
 	tel.RegisterDerivations(func() []api.Derivation {
 		list, err := b.AllDerivations(context.Background())
 		if err != nil {

@@ -24,6 +24,7 @@ import (
 	"github.com/wasmill/wasmill/core/broker/internal/fetch"
 	"github.com/wasmill/wasmill/core/broker/internal/preflight"
 	"github.com/wasmill/wasmill/core/broker/internal/produce"
+	"github.com/wasmill/wasmill/core/broker/internal/sources"
 	"github.com/wasmill/wasmill/core/broker/internal/tables"
 	"github.com/wasmill/wasmill/core/controller"
 	"github.com/wasmill/wasmill/core/datadir"
@@ -156,6 +157,7 @@ type services struct {
 	derivations  *admin.Derivations
 	tables       *tables.Reporter
 	connectors   *connectors.Service
+	sourceCounts *sources.Counts
 	checker      *preflight.Checker
 	consumers    *coordination.Groups
 	queues       *coordination.Queues

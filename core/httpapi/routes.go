@@ -13,6 +13,7 @@ import (
 	"github.com/wasmill/wasmill/core/httpapi/internal/records"
 	"github.com/wasmill/wasmill/core/httpapi/internal/schemas"
 	"github.com/wasmill/wasmill/core/httpapi/internal/security"
+	"github.com/wasmill/wasmill/core/httpapi/internal/webhook"
 	"github.com/wasmill/wasmill/core/httpapi/internal/wire"
 	"github.com/wasmill/wasmill/core/internal/schema/registry"
 	"github.com/wasmill/wasmill/core/queue"
@@ -39,6 +40,7 @@ func routes(o Options, b Broker) []*wire.Route {
 		recordRoutes(o, b, renderer), transactionRoutes(b), deadLetterRoutes(full), groupRoutes(b, renderer), queueRoutes(b),
 		topicRoutes(b), moduleRoutes(o, b), transformRoutes(b), stateRoutes(full), clusterRoutes(o, b), backupRoutes(full),
 		securityRoutes(b), schemaRoutes(full), rollbackRoutes(full), tableRoutes(full), connectorRoutes(full),
+		webhookRoutes(o, full),
 	)
 }
 
@@ -204,6 +206,13 @@ func connectorRoutes(b *broker.Broker) []*wire.Route {
 		}...)
 	}
 	return onlyIf(b != nil, all)
+}
+
+func webhookRoutes(o Options, b *broker.Broker) []*wire.Route {
+	h := webhook.Receiver{Sources: broker.Sources{Broker: b}, Now: o.Now}
+	return onlyIf(b != nil, []*wire.Route{
+		{Method: post, Pattern: api.WebhookPath + "{source}", Handle: h.Receive, Public: true, Signed: true, Query: true},
+	})
 }
 
 func stateRoutes(b *broker.Broker) []*wire.Route {

@@ -11,6 +11,11 @@ import (
 // whenever metrics are read, until Shutdown has returned.
 func (t *Telemetry) RegisterConnectors(list func() []api.ConnectorInfo) { t.connectorsNow.Store(&list) }
 
+func (i *instruments) makeConnectors(count func(into *counter, name, unit, help string), show func(into *gauge, name, unit, help string)) {
+	show(&i.connectorState, "wasmill.connector.state", "", "1 for the state that a link, sink or source has on this broker.")
+	i.sources.make(count)
+}
+
 func (t *Telemetry) collectConnectors(o metric.Observer) {
 	list := t.connectorsNow.Load()
 	if list == nil {

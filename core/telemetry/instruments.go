@@ -60,6 +60,7 @@ type instruments struct {
 	tableKeys, tableSize, tableLag, tableReady gauge
 	connectorState                             gauge
 	tableLookups                               counter
+	sources                                    sourceInstruments
 
 	moduleCalls, moduleInput, moduleRecords, moduleFuel counter
 	moduleInstances, moduleMemory, moduleMetrics        gauge
@@ -114,7 +115,7 @@ func (i *instruments) make(m metric.Meter, collect metric.Callback) error {
 	i.makeTransactions(count, show)
 	i.makeAccounts(count, show)
 	i.makeTables(count, show)
-	show(&i.connectorState, "wasmill.connector.state", "", "1 for the state that a link, sink or source has on this broker.")
+	i.makeConnectors(count, show)
 
 	show(&i.groupMembers, "wasmill.group.members", "", "Members of a consumer group, as reported by its coordinator.")
 	show(&i.groupLag, "wasmill.group.lag", "", "Records of a partition that a consumer group has not committed yet.")
@@ -178,6 +179,7 @@ func (t *Telemetry) collect(_ context.Context, o metric.Observer) error {
 	t.collectAccounts(o)
 	t.collectTables(o)
 	t.collectConnectors(o)
+	t.instruments.sources.collect(o)
 	t.collectGroups(o)
 	t.collectQueues(o)
 	t.collectComparisons(o)

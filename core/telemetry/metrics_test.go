@@ -64,9 +64,7 @@ func observe(t testing.TB, tel *Telemetry) {
 	tel.RegisterTables(func() map[string]api.TableCopy {
 		return map[string]api.TableCopy{"customers": {State: api.TableReady, Keys: 2, Bytes: 90, Lag: 3, Hits: 7, Misses: 4}}
 	})
-	tel.RegisterConnectors(func() []api.ConnectorInfo {
-		return []api.ConnectorInfo{{Kind: api.KindSink, Name: "billing", State: api.ConnectorFailing}}
-	})
+	observeConnectors(tel)
 	tel.RegisterQueues(func() []api.Queue {
 		return []api.Queue{{Name: "mailer", Backlog: api.QueueBacklog{Available: 4, Leased: 3, Delayed: 2, Dead: 1}}}
 	})
@@ -274,5 +272,14 @@ func TestConcurrentUse(t *testing.T) {
 		"wasmill_log_appended_bytes_total{topic=t}":                      10 * n,
 		"wasmill_phase_duration_seconds_count{phase=sync}":               n,
 		"wasmill_http_active_requests{}":                                 0,
+	})
+}
+
+func observeConnectors(tel *Telemetry) {
+	tel.RegisterConnectors(func() []api.ConnectorInfo {
+		return []api.ConnectorInfo{{Kind: api.KindSink, Name: "billing", State: api.ConnectorFailing}}
+	})
+	Sources{tel}.Register(func() map[string]api.SourceStatus {
+		return map[string]api.SourceStatus{"github": {Stored: 6, Duplicates: 5, Filtered: 4, Rejected: 3, Failed: 2, Unverified: 1}}
 	})
 }

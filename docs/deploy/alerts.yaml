@@ -141,6 +141,15 @@ groups:
         annotations:
           summary: The {{ $labels.kind }} {{ $labels.name }} is failing or halted
           description: Run 'wasmill status' for the reason.
+      - alert: WasmillSourceRefusing
+        expr: >-
+          sum without (instance, pod, node, outcome) (increase(wasmill_source_requests_total{outcome=~"unverified|rejected|failed"}[30m])) > 0
+          unless sum without (instance, pod, node, outcome) (increase(wasmill_source_requests_total{outcome=~"stored|duplicate|filtered"}[30m])) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: Source {{ $labels.source }} has refused all of its recent webhooks
+          description: Run 'wasmill source get' for the last refusal.
       - alert: WasmillCircuitBreakerOpen
         expr: wasmill_module_breakers_open > 0
         for: 5m

@@ -129,6 +129,7 @@ func exercise(t *testing.T, b *harness.Broker, address string) {
 	check(t, c.run(deadline(t), "", "module", "push", "--builtin", "lookup"))
 	check(t, c.run(deadline(t), "", "view", "create", "known", "--topic", "orders",
 		"--stage", `lookup,config={"table":"customers","missing":"drop"}`))
+	check(t, c.run(deadline(t), "", "source", "create", "shop", "--topic", "orders"))
 	if _, err := w.client.Topic(deadline(t), "missing"); !client.IsCode(err, client.CodeUnknownTopicOrPartition) {
 		t.Fatalf("got error %v for a missing topic", err)
 	}

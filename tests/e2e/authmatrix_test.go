@@ -91,6 +91,7 @@ var routeRules = map[string][2]string{
 
 	"GET /v1/sources": {everybody}, "GET /v1/sources/x": {describers}, "DELETE /v1/sources/x": {developers},
 	"PUT /v1/sources/x": {developers, `{}`}, "PATCH /v1/sources/x": {developers, `{"paused":true}`},
+	"POST /v1/webhooks/x": {public},
 
 	"GET /v1/groups": {everybody}, "GET /v1/groups/x": {describers + " consumer"}, "DELETE /v1/groups/x": {developers},
 	"POST /v1/groups/x/join": {consumers, `{"topics":["x"]}`}, "POST /v1/groups/x/fetch": {consumers, positionBody},

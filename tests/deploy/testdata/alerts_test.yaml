@@ -278,6 +278,26 @@ tests:
             exp_annotations:
               summary: The sink s is failing or halted
               description: Run 'wasmill status' for the reason.
+  - name: WasmillSourceRefusing
+    interval: 1m
+    input_series:
+      - series: wasmill_source_requests_total{job="wasmill", instance="b1", source="s", outcome="unverified"}
+        values: 0+1x400
+      - series: wasmill_source_requests_total{job="wasmill", instance="b1", source="s", outcome="stored"}
+        values: 7x400
+      - series: wasmill_source_requests_total{job="wasmill", instance="b1", source="ok", outcome="unverified"}
+        values: 0+1x400
+      - series: wasmill_source_requests_total{job="wasmill", instance="b2", source="ok", outcome="stored"}
+        values: 0+1x400
+    alert_rule_test:
+      - {alertname: WasmillSourceRefusing, eval_time: 14m}
+      - alertname: WasmillSourceRefusing
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {job: wasmill, source: s, severity: warning}
+            exp_annotations:
+              summary: Source s has refused all of its recent webhooks
+              description: Run 'wasmill source get' for the last refusal.
   - name: WasmillCircuitBreakerOpen
     interval: 1m
     input_series:

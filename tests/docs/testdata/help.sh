@@ -84,6 +84,9 @@ wasmill view create joined --topic orders --stage 'redact@2,tables=customers,con
 examples table 'table list' 'table get'
 wasmill view delete joined
 wasmill topic alter customers --config cleanup.policy=delete
+topics github-events
+examples source 'source create' 'source list' 'source get' 'source pause' 'source resume' 'source delete'
+wasmill secret delete github-secret
 examples view 'view create' 'view get' 'view delete'
 echo 1 | wasmill produce orders --key alice
 examples derive 'derive create'

@@ -28,6 +28,7 @@ import (
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/records"
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/schemas"
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/security"
+	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/sources"
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/tables"
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/topics"
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/transforms"
@@ -47,6 +48,7 @@ var groups = []func(*env.Env) []*cobra.Command{
 	schemas.Commands,
 	security.Commands,
 	tables.Commands,
+	sources.Commands,
 	topics.Commands,
 	transforms.Commands,
 }

@@ -20,6 +20,9 @@ import (
 // use up the budget.
 const firstChunk = 256 << 10
 
+// firstUnverifiedChunk is firstChunk for a body that must be read before its sender can be verified.
+const firstUnverifiedChunk = 4 << 10
+
 // Body reads the body of a request, and accounts for the memory that is derived from it.
 type Body struct {
 	Memory admission.Reservation // derived from the body; released when the call closes
@@ -27,13 +30,14 @@ type Body struct {
 	http   *fasthttp.RequestCtx
 	limits *Limits
 	budget *admission.Budget // for bodies
+	first  int               // bytes set aside before any have come
 
 	upload      upload
 	refusedHead []byte // the start of a body that was refused while it was read
 }
 
 func (b *Body) init(http *fasthttp.RequestCtx, o *Options) {
-	b.http, b.limits, b.budget = http, &o.Limits, o.Admission.Bodies
+	b.http, b.limits, b.budget, b.first = http, &o.Limits, o.Admission.Bodies, firstChunk
 }
 
 // Payload is a request's body in memory, held against the budget. The caller closes it once.
@@ -79,8 +83,8 @@ func (b *Body) Read(ctx context.Context, limit int) (Payload, error) {
 		return Payload{}, p.from.Refusal(nil)
 	}
 	first := length
-	if length < 0 || length > firstChunk {
-		first = min(firstChunk, limit)
+	if length < 0 || length > b.first {
+		first = min(b.first, limit)
 	}
 	if err := p.grow(ctx, first); err != nil {
 		return Payload{}, err

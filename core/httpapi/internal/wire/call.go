@@ -56,6 +56,9 @@ func (s *Server) newCall(ctx *fasthttp.RequestCtx) *Call {
 // start is called when the route is known. It refuses a request with invalid credentials or over its quota.
 func (c *Call) start(rt *Route) (refusal error) {
 	c.Route = rt
+	if rt.Signed {
+		c.Body.budget, c.Body.first = c.s.unverified, firstUnverifiedChunk
+	}
 	if c.s.gate == nil || rt.Public {
 		c.Ctx = c.HTTP.Conn().(*conn).client.contextFor(rt, c.HTTP, c.info.ID)
 	} else {

@@ -26,6 +26,7 @@ type Route struct {
 	Produces   bool // writes records
 	Always     bool // answered during shutdown too
 	Public     bool // needs no credentials
+	Signed     bool // with Public: the handler verifies a credential in the request, so any host and origin may send it
 	RunsModule bool // uses fuel, without producing or fetching
 	Query      bool // has parameters in its query, which the handler reads
 

@@ -32,6 +32,7 @@ type Server struct {
 
 	limiter    *connLimiter
 	streamText *admission.Budget // the part of the budget for responses that slow streams can hold
+	unverified *admission.Budget // the part of the budget for bodies that senders without credentials can hold
 
 	// base ends when a shutdown ran out of patience, polls when one begins.
 	base      context.Context
@@ -57,6 +58,7 @@ func NewServer(o Options) *Server {
 	s.ids.init()
 	s.limiter = newConnLimiter(o, &s.ids)
 	s.streamText = o.Admission.Answers.Sub(o.Admission.Answers.Limit() / 3)
+	s.unverified = o.Admission.Bodies.Sub(o.Admission.Bodies.Limit() / 4)
 	s.base, s.stopBase = context.WithCancel(context.Background())
 	s.polls, s.stopPolls = context.WithCancel(s.base)
 	s.watch = sync.OnceFunc(func() { s.detached.Go(s.watchClients) })
@@ -210,11 +212,14 @@ func (s *Server) handle(ctx *fasthttp.RequestCtx) {
 // admit finds the route of a request that may be answered. Without one or an error it is OPTIONS, and allow has
 // the methods of its address.
 func (s *Server) admit(ctx *fasthttp.RequestCtx, params *Params) (rt *Route, allow []string, err error) {
+	path, options := ctx.URI().PathOriginal(), string(ctx.Method()) == fasthttp.MethodOptions
+	rt, allow = s.opts.Router.Find(ctx.Method(), path, params)
+	if rt != nil && rt.Signed {
+		return rt, nil, nil
+	}
 	if err := s.checkSender(ctx); err != nil {
 		return nil, nil, err
 	}
-	path, options := ctx.URI().PathOriginal(), string(ctx.Method()) == fasthttp.MethodOptions
-	rt, allow = s.opts.Router.Find(ctx.Method(), path, params)
 	if options && string(ctx.RequestURI()) == "*" { // the server as a whole
 		allow = []string{"DELETE", "GET", "HEAD", "OPTIONS", "PATCH", "POST", "PUT"}
 	}

@@ -21,7 +21,7 @@ func (c *Call) failBatchTransaction(refusal *errcode.Error) {
 		return
 	}
 	if query := c.HTTP.QueryArgs(); query.Has(ParameterTransaction) || string(query.Peek("producer")) == "none" ||
-		c.s.checkSender(c.HTTP) != nil {
+		!c.s.mayAbort(c.HTTP) {
 		return
 	}
 	caller, ok := c.s.refusalContext(c.HTTP.Conn().(*conn), c.HTTP)

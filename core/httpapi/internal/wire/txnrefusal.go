@@ -7,6 +7,7 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker"
 	"github.com/wasmill/wasmill/core/record"
 )
@@ -36,7 +37,7 @@ func (s *Server) failTransaction(c *conn, ctx *fasthttp.RequestCtx) {
 		return
 	}
 	name := ctx.QueryArgs().Peek(ParameterTransaction)
-	if name == nil || s.checkSender(ctx) != nil {
+	if name == nil || !s.mayAbort(ctx) {
 		return
 	}
 	if t, err := record.ParseTransaction(string(name)); err == nil {
@@ -44,6 +45,12 @@ func (s *Server) failTransaction(c *conn, ctx *fasthttp.RequestCtx) {
 			failer.FailTransaction(caller, t)
 		}
 	}
+}
+
+// mayAbort reports whether the refusal of a request may abort a transaction. A proxy may expose the webhook URLs to
+// anyone.
+func (s *Server) mayAbort(ctx *fasthttp.RequestCtx) bool {
+	return s.checkSender(ctx) == nil && !bytes.HasPrefix(ctx.Path(), []byte(api.WebhookPath))
 }
 
 // maxRequestHead is the number of bytes that requestHead keeps.

@@ -1,0 +1,75 @@
+// Package sources is the connector kind that receives webhooks. A source has no background work: any broker verifies
+// a request and stores it through the produce path.
+package sources
+
+import (
+	"context"
+	"time"
+
+	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/broker/internal/connectors"
+	"github.com/wasmill/wasmill/core/internal/webhook"
+	"github.com/wasmill/wasmill/core/metadata"
+)
+
+// Kind implements connectors.Kind. A broker's report has the form of the status.
+type Kind struct{ Counts *Counts }
+
+// Prepare implements connectors.Kind. Every setting can be changed.
+func (Kind) Prepare(spec api.SourceSpec, _ *api.SourceSpec) (api.SourceSpec, connectors.References, error) {
+	spec, err := webhook.Prepare(spec)
+	return spec, connectors.References{Writes: []string{spec.Topic}, Secrets: spec.Secrets}, err
+}
+
+// Verify refuses secrets that the scheme cannot use.
+func (Kind) Verify(_ context.Context, in *connectors.Instance, spec api.SourceSpec) error {
+	_, err := webhook.NewEndpoint(spec, in.Secrets)
+	return err
+}
+
+// failureLifetime is how long a failed write keeps a source failing if no other webhook reaches the broker.
+const failureLifetime = 5 * time.Minute
+
+// Run reports a secret that was rotated to an unusable value, and clears old failures.
+func (k Kind) Run(ctx context.Context, in *connectors.Instance, spec api.SourceSpec) error {
+	if err := k.Verify(ctx, in, spec); err != nil {
+		return err
+	}
+	tick := time.NewTicker(failureLifetime / 10)
+	defer tick.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-tick.C:
+			if time.Since(k.Counts.get(in.Connector.ID).failedAt) > failureLifetime {
+				in.SetError(writePart, nil)
+			}
+		}
+	}
+}
+
+// Report implements connectors.Kind.
+func (k Kind) Report(c *metadata.Connector) api.SourceStatus { return k.Counts.get(c.ID).SourceStatus }
+
+// Merge implements connectors.Kind.
+func (Kind) Merge(
+	_ context.Context, c *metadata.Connector, _ api.SourceSpec, reports map[string]api.SourceStatus, sight connectors.Sight,
+) api.SourceStatus {
+	sum := api.SourceStatus{Path: api.WebhookPath + c.Name}
+	for _, r := range reports {
+		sum.Stored += r.Stored
+		sum.Duplicates += r.Duplicates
+		sum.Filtered += r.Filtered
+		sum.Rejected += r.Rejected
+		sum.Failed += r.Failed
+		sum.Unverified += r.Unverified
+		if r.LastDelivery.After(sum.LastDelivery) {
+			sum.LastDelivery = r.LastDelivery
+		}
+		if r.LastRefusalAt.After(sum.LastRefusalAt) {
+			sum.LastRefusal, sum.LastRefusalAt = sight.Text(r.LastRefusal), r.LastRefusalAt
+		}
+	}
+	return sum
+}

@@ -1,0 +1,46 @@
+package broker
+
+import (
+	"context"
+
+	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/broker/internal/access"
+	"github.com/wasmill/wasmill/core/broker/internal/connectors"
+	"github.com/wasmill/wasmill/core/broker/internal/sources"
+	"github.com/wasmill/wasmill/core/internal/webhook"
+	"github.com/wasmill/wasmill/core/record"
+)
+
+// Sources receives the webhooks of a broker's sources. Connectors administers them.
+type Sources struct{ Broker *Broker }
+
+func (a *assembly) composeSources() {
+	a.sourceCounts = &sources.Counts{Image: a.guard.Image}
+	connectors.Register(a.connectors, api.KindSource, sources.Kind{Counts: a.sourceCounts})
+}
+
+// Receive verifies a webhook and stores it with the permissions and quotas of the source's creator. The request's
+// signature is its only credential: the caller of ctx is ignored.
+func (s Sources) Receive(ctx context.Context, source string, r webhook.Request) (api.WebhookResult, error) {
+	receiver := sources.Receiver{Connectors: s.Broker.connectors, Counts: s.Broker.sourceCounts, Write: s.write}
+	return receiver.Receive(ctx, source, r)
+}
+
+func (s Sources) write(ctx context.Context, topic, key string, rec record.Record) (*ProduceResult, error) {
+	b, recs := s.Broker, []InputRecord{{Record: rec, Partition: AnyPartition}}
+	if err := b.quotas.Admit(ctx, access.Produce); err != nil {
+		return nil, err
+	}
+	ctx, tab, err := b.admitWrite(ctx, access.Write{Topic: topic, Records: recs})
+	if err != nil {
+		return nil, err
+	}
+	defer tab.ChargeFuel()
+	if key == "" {
+		return b.writer.ProduceRecords(ctx, topic, recs)
+	}
+	return b.writer.ProduceWebhook(ctx, topic, key, rec)
+}
+
+// Counts returns this broker's counts of each source by name. It is for metrics, and is not authorized.
+func (s Sources) Counts() map[string]api.SourceStatus { return s.Broker.sourceCounts.ByName() }

@@ -1,0 +1,58 @@
+// Package webhook serves the URLs of webhook sources.
+package webhook
+
+import (
+	"bytes"
+	"context"
+	"time"
+
+	"github.com/valyala/fasthttp"
+
+	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/httpapi/internal/wire"
+	"github.com/wasmill/wasmill/core/internal/webhook"
+)
+
+// Sources is the part of a broker that verifies and stores webhooks.
+type Sources interface {
+	Receive(ctx context.Context, source string, r webhook.Request) (api.WebhookResult, error)
+}
+
+// Receiver handles webhooks. Its route must be wire.Route.Signed, which bounds the memory of all their bodies.
+type Receiver struct {
+	Sources Sources
+	Now     func() time.Time
+}
+
+// bodyCopies is how many copies of a body exist at most while it is verified, or converted to a batch.
+const bodyCopies = 2
+
+// Receive ignores query parameters other than token, because some senders add their own.
+func (h Receiver) Receive(c *wire.Call) error {
+	var body *wire.Payload
+	defer func() {
+		if body != nil {
+			body.Close()
+		}
+	}()
+	read := func(limit int) ([]byte, error) {
+		// Decompression would let a small request without a valid signature occupy much memory.
+		if coding := c.HTTP.Request.Header.ContentEncoding(); len(coding) > 0 && !bytes.EqualFold(coding, []byte("identity")) {
+			return nil, errcode.New(errcode.UnsupportedMediaType, "a webhook cannot have a Content-Encoding; send the body uncompressed")
+		}
+		payload, err := c.Body.Read(c.Ctx, min(limit, c.Limits.MaxBodyBytes))
+		if err != nil {
+			return nil, err
+		}
+		body = &payload
+		return body.Bytes(), c.Body.Memory.Add(bodyCopies * len(body.Bytes()))
+	}
+	result, err := h.Sources.Receive(c.Ctx, c.Param(0), webhook.Request{
+		Headers: &c.HTTP.Request.Header, Token: c.HTTP.QueryArgs().Peek("token"), Time: h.Now(), ReadBody: read,
+	})
+	if err != nil {
+		return err
+	}
+	return c.Response.JSON(fasthttp.StatusOK, api.WebhookReceipt{Result: result})
+}

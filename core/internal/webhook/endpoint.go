@@ -1,0 +1,172 @@
+package webhook
+
+import (
+	"bytes"
+	"encoding/json"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/record"
+)
+
+// Headers finds the values of a request's headers, whatever the case of their names.
+type Headers interface {
+	Peek(name string) []byte // the first value
+	PeekAll(name string) [][]byte
+}
+
+// Request is a webhook as it arrives. Its bytes must stay valid while its Delivery is used.
+type Request struct {
+	Headers Headers
+	Token   []byte // the query parameter
+	Time    time.Time
+	// ReadBody returns the whole body, or an error if it has more than limit bytes. It is called at most once, and
+	// only if the headers are acceptable.
+	ReadBody func(limit int) ([]byte, error)
+}
+
+// Delivery is a verified webhook.
+type Delivery struct {
+	Record record.Record
+	ID     []byte // the same in a redelivery; empty if the sender gave none
+}
+
+// Endpoint is one version of a source with the values of its secrets. It is immutable.
+type Endpoint struct {
+	spec   api.SourceSpec
+	scheme scheme
+	keys   [][]byte
+	stored []string
+}
+
+// NewEndpoint takes a spec from Prepare and the values of its secrets by name. Errors name a secret, but never quote it.
+func NewEndpoint(spec api.SourceSpec, secrets map[string]string) (*Endpoint, error) {
+	if err := checkSettings(spec); err != nil {
+		return nil, err
+	}
+	e := &Endpoint{spec: spec, scheme: schemes[spec.Scheme], stored: storedHeaders(spec)}
+	for _, name := range spec.Secrets {
+		key, err := e.scheme.key(secrets[name])
+		if err != nil {
+			return nil, invalid("the secret %q %w", name, err)
+		}
+		if len(key) == 0 {
+			return nil, invalid("the secret %q is empty, so anyone could send webhooks; set it to a long random value", name)
+		}
+		e.keys = append(e.keys, key)
+	}
+	return e, nil
+}
+
+// Accept verifies a request. The error is INVALID_SIGNATURE, or that of ReadBody.
+func (e *Endpoint) Accept(r Request) (Delivery, error) {
+	matches, err := e.scheme.parse(e, r)
+	if err != nil {
+		return Delivery{}, err
+	}
+	body, err := r.ReadBody(e.spec.MaxBodyBytes)
+	if err != nil {
+		return Delivery{}, err
+	}
+	if !e.anyKey(matches, body) {
+		return Delivery{}, unverified("the signature does not match; check the secret, and that no proxy changes the body")
+	}
+	if body == nil { // a null value would be a tombstone
+		body = []byte{}
+	}
+	d := Delivery{ID: e.id(r.Headers, body)}
+	d.Record.Timestamp, d.Record.Value = r.Time.UnixMilli(), body
+	d.Record.Key = pick(r.Headers, body, e.spec.KeyHeader, e.spec.KeyField)
+	for _, name := range e.stored {
+		for _, value := range r.Headers.PeekAll(name) {
+			if len(value) > 0 {
+				d.Record.Headers = append(d.Record.Headers, record.RecordHeader{Key: []byte(name), Value: value})
+			}
+		}
+	}
+	return d, nil
+}
+
+// anyKey tries every key, so that the time does not show which one matched.
+func (e *Endpoint) anyKey(matches matcher, body []byte) (found bool) {
+	for _, key := range e.keys {
+		found = matches(key, body) || found
+	}
+	return found
+}
+
+func (e *Endpoint) id(h Headers, body []byte) []byte {
+	if e.spec.IDHeader != "" || e.spec.IDField != "" {
+		return pick(h, body, e.spec.IDHeader, e.spec.IDField)
+	}
+	for _, name := range e.scheme.idHeaders {
+		if id := h.Peek(name); len(id) > 0 {
+			return id
+		}
+	}
+	return pick(h, body, "", e.scheme.idField)
+}
+
+// pick returns the value of a header or of a JSON field, whichever is named. It is nil if that is absent or empty.
+func pick(h Headers, body []byte, header, path string) (value []byte) {
+	if header != "" {
+		value = h.Peek(header)
+	} else if path != "" {
+		value = field(body, path)
+	}
+	if len(value) == 0 {
+		return nil
+	}
+	return value
+}
+
+// field returns the string, number or boolean at a dotted path of a JSON object, or nil. A number keeps its digits.
+func field(body []byte, path string) []byte {
+	d := json.NewDecoder(bytes.NewReader(body))
+	d.UseNumber()
+	for name := range strings.SplitSeq(path, ".") {
+		if !enter(d, name) {
+			return nil
+		}
+	}
+	token, err := d.Token()
+	if err != nil {
+		return nil
+	}
+	switch v := token.(type) {
+	case string:
+		return []byte(v)
+	case json.Number:
+		return []byte(v)
+	case bool:
+		return strconv.AppendBool(nil, v)
+	}
+	return nil
+}
+
+// enter advances d, which is before an object, to the value of its first member with a name.
+func enter(d *json.Decoder, name string) bool {
+	if token, err := d.Token(); err != nil || token != json.Delim('{') {
+		return false
+	}
+	for d.More() {
+		member, err := d.Token()
+		if err != nil {
+			return false
+		}
+		if member == name {
+			return true
+		}
+		if d.Decode(&skipped{}) != nil {
+			return false
+		}
+	}
+	return false
+}
+
+// skipped decodes any JSON value without allocating.
+type skipped struct{}
+
+func (*skipped) UnmarshalJSON([]byte) error { return nil }
