@@ -29,6 +29,9 @@ import (
 // current is the plan as of now: the derivation's version, and what there is of the plan's topics.
 func (t *task) current() (transform.Plan, error) {
 	source, err := t.Topics.Topic(t.meta.Topic)
+	if m := t.Loader.Image().Topic(t.meta.Topic); m != nil && errcode.Is(err, errcode.TopicReadOnly) { // it is only read
+		source.Partitions, err = m.Partitions, nil
+	}
 	if err != nil {
 		return transform.Plan{}, err
 	}

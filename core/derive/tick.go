@@ -79,6 +79,10 @@ func (t *task) tick(ctx context.Context) error {
 		k.waitingFor = "a later record"
 		return nil
 	}
+	if isLinked(t.Loader.Image(), t.meta.Topic) { // a tick would take an offset that belongs to the source cluster
+		k.waitingFor, k.wake = "a later record, because the idle timeout does not apply to a linked topic", time.Now().Add(tickEvery)
+		return nil
+	}
 	timers := slices.ContainsFunc(stages, func(s *state.Stage) bool { return s.NextTimer() != math.MaxInt64 })
 	if err := t.table.Err(); err != nil || !timers && !t.plan.Held || t.next.Load() < k.unread {
 		return err

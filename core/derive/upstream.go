@@ -46,7 +46,7 @@ func (g graph) Upstream(id uint64) (streamtime.Upstream, bool) {
 	}
 	return streamtime.Upstream{
 		ID: id, Name: d.Name, Topic: d.Topic, Partitions: image.Topic(d.Topic).Partitions,
-		Feeders: declaredFeeders(image, d.Topic), Advances: d.IdleTimeoutMS > 0,
+		Feeders: declaredFeeders(image, d.Topic), Advances: d.IdleTimeoutMS > 0 && !isLinked(image, d.Topic),
 	}, true
 }
 
@@ -67,6 +67,9 @@ func (g graph) Reports(ctx context.Context, of streamtime.Upstream) map[int32]st
 // declaredFeeders returns the derivations whose settings name a topic as a destination. metadata.FeedsInto also
 // guesses from configurations; a wrong guess would hold stream time.
 func declaredFeeders(image *metadata.Image, topic string) (ids []uint64) {
+	if isLinked(image, topic) {
+		return nil
+	}
 	names := func(s metadata.Stage) bool { return s.DeadLetterTopic == topic || slices.Contains(s.Routes, topic) }
 	for _, d := range image.Derivations() {
 		if d.Output == topic || slices.ContainsFunc(d.Stages, names) {
@@ -105,6 +108,11 @@ func (m *Manager) AddStreamTimes(ctx context.Context, id uint64, progress []Prog
 		r := reports[progress[i].Partition]
 		progress[i].StreamTime, progress[i].WaitingFor = r.StreamTime, r.WaitingFor
 	}
+}
+
+func isLinked(image *metadata.Image, topic string) bool {
+	t := image.Topic(topic)
+	return t != nil && t.Link != nil
 }
 
 func hasWatermarks(image *metadata.Image) bool {

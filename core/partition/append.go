@@ -64,6 +64,8 @@ type Append struct {
 	Essential bool
 	// Guard, unless nil, is checked immediately before the batches get their place in the log.
 	Guard Guard
+
+	copyAt *int64 // the offset at which a Copier expects the log to end
 }
 
 // Guard can refuse an append at the last moment.
@@ -243,6 +245,9 @@ func (w *appender) submit(pending *pendingAppend, a Append) (*proposal, Appended
 	}
 	if d := w.producers.duplicateOfLocked(leadership, pending); d != nil {
 		return d.proposal, Appended{}, nil
+	}
+	if err := w.checkLinkLocked(&a); err != nil {
+		return nil, Appended{}, err
 	}
 	if fixing := w.producers.fixingLocked(leadership, pending.seq.id); fixing != nil {
 		return fixing, Appended{}, nil // the plan is about to be another

@@ -88,6 +88,8 @@ type Config struct {
 	CompactWithin time.Duration // age of a record at which compaction ignores DirtyRatio; 0: no limit
 
 	AppendTime bool // records get the leader's time instead of their producer's
+
+	Link string // the link that fills the partition, which only a Copier may then change; empty for none
 }
 
 // Partition is safe for concurrent use.

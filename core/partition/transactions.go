@@ -139,7 +139,7 @@ func (m *machine) outcomesNow() outcomes {
 }
 
 // keepCommitted takes markers and aborted records out of what was read at an offset into f.Batches[from:]. It also
-// removes the other control batches, which are ticks of derivations, unless ticks is set.
+// removes the gaps of linked topics and, unless ticks is set, the ticks of derivations.
 func (r *reader) keepCommitted(f *Fetched, from int, offset int64, ticks bool) error {
 	r.machine.stateMu.RLock()
 	defer r.machine.stateMu.RUnlock()
@@ -157,7 +157,7 @@ func (r *reader) keepCommitted(f *Fetched, from int, offset int64, ticks bool) e
 			f.Next = max(offset, b.BaseOffset())
 			break
 		}
-		if b.IsTransactional() && !o.Hides(b) || !b.IsTransactional() && (ticks || !b.IsControl()) {
+		if b.IsTransactional() && !o.Hides(b) || !b.IsTransactional() && (ticks && !b.IsGap() || !b.IsControl()) {
 			f.Batches = append(f.Batches, b...)
 		}
 	}

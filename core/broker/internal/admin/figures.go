@@ -22,7 +22,7 @@ import (
 
 // Pipeline implements broker.Broker.Pipeline.
 func (svc *Transforms) Pipeline(ctx context.Context, topicName string) (*api.Pipeline, error) {
-	if _, err := svc.Fresh.Writable(ctx, topicName); err != nil {
+	if err := svc.checkUserTopic(ctx, topicName); err != nil {
 		return nil, err
 	}
 	if svc.Meta.Image().Pipeline(topicName) == nil { // it may have been set while this broker was stopped
@@ -58,7 +58,7 @@ func (svc *Transforms) Pipeline(ctx context.Context, topicName string) (*api.Pip
 
 // pipelineHere describes a topic's write pipeline, and what it did at this broker.
 func (svc *Transforms) pipelineHere(topicName string) (*api.Pipeline, error) {
-	t, err := svc.Catalog.Writable(topicName)
+	t, err := svc.Catalog.UserTopic(topicName)
 	if err != nil {
 		return nil, err
 	}

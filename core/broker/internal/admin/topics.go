@@ -1,7 +1,6 @@
 package admin
 
 import (
-	"cmp"
 	"context"
 	"log/slog"
 	"slices"
@@ -20,7 +19,6 @@ import (
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/peerapi"
-	"github.com/wasmill/wasmill/core/placement"
 	"github.com/wasmill/wasmill/core/rollout"
 )
 
@@ -55,29 +53,14 @@ func (svc *Topics) CreateTopic(ctx context.Context, spec api.TopicSpec) (*api.To
 }
 
 func (svc *Topics) Create(ctx context.Context, spec api.TopicSpec) error {
-	return svc.place(ctx, spec.Name, func(image *metadata.Image, unreachable []string) (metadata.Command, [][]string) {
-		c := metadata.CreateTopic{Name: spec.Name, Partitions: spec.Partitions, Replication: spec.Replication, Config: spec.Config}
-		if c.Replication == 0 {
-			c.Replication = svc.MinReplication.Default(image)
-		}
-		c.Replicas = placement.Places(image, unreachable, nil, max(c.Partitions, 1), c.Replication)
-		return c, c.Replicas
-	})
+	return svc.CreatePlaced(ctx,
+		metadata.CreateTopic{Name: spec.Name, Partitions: spec.Partitions, Replication: spec.Replication, Config: spec.Config})
 }
 
 // AlterTopic implements broker.Broker.AlterTopic.
 func (svc *Topics) AlterTopic(ctx context.Context, name string, change api.TopicChange) (*api.Topic, error) {
-	if err := catalog.RefuseInternal(name); err != nil {
-		return nil, err
-	}
-	err := svc.place(ctx, name, func(image *metadata.Image, unreachable []string) (metadata.Command, [][]string) {
-		c := metadata.AlterTopic{Name: name, Partitions: change.Partitions, Replication: change.Replication, Config: change.Config}
-		if t := image.Topic(name); t != nil && c.Partitions > t.Partitions {
-			c.Replicas = placement.Places(image, unreachable, t, c.Partitions-t.Partitions, cmp.Or(c.Replication, t.Replication))
-		}
-		return c, c.Replicas
-	})
-	if err != nil {
+	c := metadata.AlterTopic{Name: name, Partitions: change.Partitions, Replication: change.Replication, Config: change.Config}
+	if err := svc.AlterPlaced(ctx, c); err != nil {
 		return nil, err
 	}
 	return svc.Topic(ctx, name)

@@ -71,8 +71,15 @@ func (svc *Transforms) newestWithTopic(ctx context.Context, topicName string) (*
 	if err := svc.Fresh.Refresh(ctx); err != nil {
 		return nil, err
 	}
-	_, err := svc.Fresh.Writable(ctx, topicName)
-	return svc.Meta.Image(), err
+	return svc.Meta.Image(), svc.checkUserTopic(ctx, topicName)
+}
+
+// checkUserTopic returns an error for a view, and for an internal or unknown topic. Stages may read a linked topic.
+func (svc *Transforms) checkUserTopic(ctx context.Context, name string) error {
+	if _, err := svc.Fresh.Writable(ctx, name); !errcode.Is(err, errcode.TopicReadOnly) {
+		return err
+	}
+	return nil
 }
 
 // pinVersions gives stages that name no version the newest one. Unknown modules are left to the check.

@@ -118,6 +118,18 @@ func (c *Catalog) Table() *Table { return c.Newest.Load() }
 
 // Writable finds a topic that may be written to.
 func (c *Catalog) Writable(name string) (*TopicState, error) {
+	t, err := c.UserTopic(name)
+	if err != nil {
+		return nil, err
+	}
+	if err := metadata.RefuseLinked(t.Meta); err != nil {
+		return nil, err
+	}
+	return t, nil
+}
+
+// UserTopic finds a topic that is neither a view nor internal. It may be linked.
+func (c *Catalog) UserTopic(name string) (*TopicState, error) {
 	if err := RefuseInternal(name); err != nil {
 		return nil, err
 	}

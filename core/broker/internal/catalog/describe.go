@@ -17,6 +17,9 @@ func (t *TopicState) Describe() api.Topic {
 		}
 	}
 	info.PipelineVersion = t.Write.Current().Version()
+	if link := t.Meta.Link; link != nil {
+		info.Link = link.Name
+	}
 	for i := range t.Places {
 		if t.Places[i].Problem() != nil {
 			info.Failing++

@@ -134,7 +134,7 @@ func (k *check) isActive(spec transform.Spec) bool {
 
 // config returns the settings of a topic, if it exists and the caller may describe it.
 func (k *check) config(ctx context.Context, topic string) (_ metadata.TopicConfig, ok bool) {
-	t, err := k.Reader.Writable(topic)
+	t, err := k.Reader.UserTopic(topic)
 	if err != nil || !k.Caller.SeesTopic(ctx, topic) {
 		return metadata.TopicConfig{}, false
 	}

@@ -70,7 +70,7 @@ func recordsOf(batches []batch) (all []record.Record) {
 
 // readSample returns recent records of the source. They count against the broker's memory until release is called.
 func (k *check) readSample(ctx context.Context, place abi.Place) (sample []batch, release func()) {
-	t, err := k.Reader.Writable(k.topic)
+	t, err := k.Reader.UserTopic(k.topic)
 	if err != nil || !k.Caller.SeesRecords(ctx, k.topic) {
 		k.gaps.add("could not try the stages on records: topic %q does not exist, or the caller may not read it", k.topic)
 		return nil, func() {}

@@ -20,7 +20,7 @@ func (d Destinations) Changelog(name string, number int32) (*Destination, error)
 // Writable, which refuses changelogs.
 func (d Destinations) writableOrChangelog(name string) (*catalog.TopicState, error) {
 	if !strings.HasPrefix(name, catalog.StateTopicPrefix) {
-		return d.Writable(name)
+		return d.UserTopic(name) // a linked partition takes positions, and itself refuses records
 	}
 	if t := d.Table().Topics.Get(name); t != nil {
 		return t.Now(), nil

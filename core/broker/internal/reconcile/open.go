@@ -128,7 +128,7 @@ func (o *Opener) openReady(ctx context.Context, s *catalog.TopicState, number in
 		Name: s.Places[number].Name, Group: group, FS: o.FS, Dir: o.Dir.Partition(s.DirTopic(), number), ID: o.ID,
 		Founders: founders, Join: join,
 		Stable: o.Stable.Group(group), Transport: o.Transport, Recycler: o.Recycler, Segments: o.Segments,
-		Journal: o.Journal, Config: partitionConfig(s.Config), Logger: o.Logger,
+		Journal: o.Journal, Config: partitionConfig(s.Config, s.Meta.Link), Logger: o.Logger,
 		Observer: o.Observer.Log(s.Name, number), OnRoll: o.onRoll, Ended: o.Ended, Appends: o.Appends, OnLeadership: o.OnLeader, Timing: patient, CatchUp: o.CatchUp,
 		AllReadVersion5: o.AllReadVersion5,
 	})
@@ -155,7 +155,7 @@ func (o *Opener) onRoll() {
 	}
 }
 
-func partitionConfig(c metadata.TopicConfig) partition.Config {
+func partitionConfig(c metadata.TopicConfig, link *metadata.TopicLink) partition.Config {
 	flush := log.FlushFsync
 	if c.Flush == metadata.FlushRelaxed {
 		flush = log.FlushRelaxed
@@ -165,6 +165,9 @@ func partitionConfig(c metadata.TopicConfig) partition.Config {
 		Compact: c.Cleanup != metadata.CleanupDelete, DirtyRatio: c.DirtyRatio,
 		TombstoneAge: c.TombstoneRetention, CompactAfter: c.CompactionLag, SegmentAge: c.SegmentAge,
 		AppendTime: c.TimestampType == "LogAppendTime",
+	}
+	if link != nil {
+		p.Link = link.Name
 	}
 	if p.Compact {
 		p.CompactWithin = c.MaxCompactionLag

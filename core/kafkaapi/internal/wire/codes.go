@@ -22,6 +22,7 @@ var defaultCodes = Codes{
 	errcode.ShuttingDown:              kerr.NotLeaderForPartition,
 	errcode.UnknownView:               kerr.UnknownTopicOrPartition,
 	errcode.ViewReadOnly:              kerr.InvalidTopicException,
+	errcode.TopicReadOnly:             kerr.InvalidTopicException,
 	errcode.AlreadyExists:             kerr.TopicAlreadyExists,
 	errcode.DecompressionTooLarge:     kerr.MessageTooLarge,
 	errcode.OverlappingSequence:       kerr.OutOfOrderSequenceNumber,

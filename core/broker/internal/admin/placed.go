@@ -1,0 +1,34 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+
+	"github.com/wasmill/wasmill/core/broker/internal/catalog"
+	"github.com/wasmill/wasmill/core/metadata"
+	"github.com/wasmill/wasmill/core/placement"
+)
+
+// CreatePlaced chooses the replicas of a new topic and creates it.
+func (svc *Topics) CreatePlaced(ctx context.Context, c metadata.CreateTopic) error {
+	return svc.place(ctx, c.Name, func(image *metadata.Image, unreachable []string) (metadata.Command, [][]string) {
+		c := c
+		c.Replication = cmp.Or(c.Replication, svc.MinReplication.Default(image))
+		c.Replicas = placement.Places(image, unreachable, nil, max(c.Partitions, 1), c.Replication)
+		return c, c.Replicas
+	})
+}
+
+// AlterPlaced chooses the replicas of added partitions and changes a topic.
+func (svc *Topics) AlterPlaced(ctx context.Context, c metadata.AlterTopic) error {
+	if err := catalog.RefuseInternal(c.Name); err != nil {
+		return err
+	}
+	return svc.place(ctx, c.Name, func(image *metadata.Image, unreachable []string) (metadata.Command, [][]string) {
+		c := c
+		if t := image.Topic(c.Name); t != nil && c.Partitions > t.Partitions {
+			c.Replicas = placement.Places(image, unreachable, t, c.Partitions-t.Partitions, cmp.Or(c.Replication, t.Replication))
+		}
+		return c, c.Replicas
+	})
+}
