@@ -21,6 +21,8 @@ type Detail struct {
 	// coordinator sets it.
 	LogEpoch int32 `json:"log_epoch,omitempty"`
 	Gap      Gap   `json:"gap,omitzero"` // set by SetGap and kept by Store
+	// Copied means that a link stored the offset, and may replace it. It needs agreed version 12.
+	Copied bool `json:"copied,omitempty"`
 }
 
 // EpochAfter returns LogEpoch, given the first leader epoch after the cluster's last recovery. If LogEpoch is unknown and

@@ -18,6 +18,8 @@ func (k kafka) serve(ctx context.Context, r *Request) (*Answer, error) {
 	switch {
 	case r.Do == StoreOffsets:
 		return k.storeOffsets(r)
+	case r.Do == CopyOffsets:
+		return k.copyOffsets(r)
 	case r.Do == FetchOffsets:
 		return k.fetchOffsets(r)
 	case r.Do == DeleteOffsets:
@@ -93,6 +95,15 @@ func (k kafka) storeOffsets(r *Request) (*Answer, error) {
 		k.alive(r.Group, r.By.Member, false)
 	}
 	return &Answer{}, err
+}
+
+func (k kafka) copyOffsets(r *Request) (*Answer, error) {
+	answer := &Answer{}
+	_, err := k.update(r, func(g *consumergroup.Group) error {
+		answer.Moved = g.Copy(r.Offsets, k.topics, time.Now())
+		return nil
+	})
+	return answer, err
 }
 
 func (k kafka) fetchOffsets(r *Request) (*Answer, error) {

@@ -41,6 +41,10 @@ const (
 	Reconcile     Do = "reconcile"      // Beat; answered with Generation and Own
 )
 
+// CopyOffsets stores the Offsets that a link has read at its source. It is answered with Moved, and needs agreed
+// version 12.
+const CopyOffsets Do = "copy_offsets"
+
 // Request is what a member or an administrator asks of a group.
 type Request struct {
 	Do         Do                     `json:"do"`
@@ -80,6 +84,8 @@ type Answer struct {
 	Groups     []View `json:"groups,omitempty"`
 	// Rebalance, after a Commit, means that the assignment of the member has changed or it has partitions to release.
 	Rebalance bool `json:"rebalance,omitempty"`
+	// Moved, after CopyOffsets, means that the group is used in this cluster, so that some offsets were not stored.
+	Moved bool `json:"moved,omitempty"`
 
 	// Refusal replaces the error if that is a classicgroup.Refusal, which is no *errcode.Error.
 	Refusal  classicgroup.Refusal      `json:"refusal,omitempty"`
@@ -185,7 +191,7 @@ func (c *Coordinator) serve(ctx context.Context, r *Request) (*Answer, error) {
 		return c.describe(r)
 	case List:
 		return c.list()
-	case StoreOffsets, FetchOffsets, DeleteOffsets, ClassicJoin, ClassicSync, ClassicBeat, Remove, Reconcile:
+	case StoreOffsets, CopyOffsets, FetchOffsets, DeleteOffsets, ClassicJoin, ClassicSync, ClassicBeat, Remove, Reconcile:
 		return kafka{c}.serve(ctx, r)
 	}
 	return nil, errcode.New(errcode.UnsupportedVersion, "this broker version does not support the consumer group operation %q", r.Do)
