@@ -87,7 +87,8 @@ func (q *query) register() ([]statelog.Record, error) {
 		return nil, err
 	}
 	stored, exists := q.s.schemas[v.ID]
-	if modes.of(q.s, q.Subject) != importing {
+	v.Deleted = q.Import && q.Deleted
+	if !q.imports() {
 		if err := s.check(); err != nil && !exists {
 			return nil, err
 		}
@@ -115,6 +116,8 @@ func (q *query) register() ([]statelog.Record, error) {
 	return records, q.s.admit(len(records), size)
 }
 
+func (q *query) imports() bool { return q.Import || modes.of(q.s, q.Subject) == importing }
+
 // nextID skips the ids that a recovery may have lost, because surviving records can still carry them.
 func (q *query) nextID() int {
 	return q.s.lastID + 1 + max(0, q.recoveries-q.s.recoveries)*recoveryIDGap
@@ -132,7 +135,7 @@ func (q *query) number(s *submission) (_ Version, err error) {
 	if err := q.writable(); err != nil {
 		return v, err
 	}
-	imports := modes.of(q.s, q.Subject) == importing
+	imports := q.imports()
 	switch {
 	case imports && q.ID <= 0:
 		return v, Refuse(NotPermitted, "Subject %q is in import mode; send an id, or set the mode to READWRITE.", q.Subject)

@@ -22,7 +22,7 @@ func (q *query) submitted() (*submission, error) {
 		d.Type = ""
 	}
 	for i, r := range d.References {
-		v, err := q.s.version(r.Subject, r.Version, r.Version != Latest && modes.of(q.s, q.Subject) == importing)
+		v, err := q.s.version(r.Subject, r.Version, r.Version != Latest && q.imports())
 		if err != nil {
 			return nil, Refuse(InvalidSchema, "Invalid schema: reference %.255q: %v Register it first.", r.Name, err)
 		}

@@ -61,6 +61,9 @@ type Request struct {
 	// Transitive makes ReferencedBy include indirect and soft-deleted referrers. Version may then be 0, for any.
 	Transitive bool `json:"transitive,omitempty"`
 
+	// Import makes Register behave as in the mode IMPORT, and Deleted then registers a soft-deleted version. Links set it.
+	Import bool `json:"import,omitempty"`
+
 	Repair []string `json:"repair,omitempty"` // Answer.Repairable, if the caller may write to all of these subjects
 }
 
