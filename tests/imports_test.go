@@ -109,9 +109,13 @@ var layers = map[string][]string{
 	"core/consumergroup":                      {"core/errcode", "core/immutable"},
 	"core/coordinator":                        with(leaves, "core/consumergroup", "core/statelog"),
 	"core/reassign":                           {"core/errcode", "core/metadata", "core/placement", "core/replica"},
-	"core/broker":                             belowBroker,
+	"core/broker":                             with(belowBroker, "core/internal/link"),
 	"core/httpapi":                            with(leaves, "core/admission", "core/api", "core/recordjson", "core/broker", "core/dispatch", "core/queue", "plugins", "wasm/javascript"),
 	"core/telemetry":                          with(leaves, "core/admission", "core/api", "raftstore", "wasm", "core/datadir", "core/immutable", "core/metadata", "core/controller", "core/partition", "core/transform", "core/derive", "core/broker", "core/httpapi"),
+
+	"core/internal/link": with(leaves,
+		"core/admission", "core/api", "core/consumergroup", "core/metadata", "core/partition",
+	),
 
 	// Backup, restore and recovery write the stores of a stopped broker.
 	"core/internal/objectstore": {"raftstore/vfs"},
@@ -159,6 +163,9 @@ var layers = map[string][]string{
 	"core/broker/internal/access":     brokerPart("shape", "request", "catalog", "produce", "fetch", "authn"),
 	"core/broker/internal/connectors": brokerPart("request", "catalog", "remote", "reconcile", "access"),
 	"core/broker/internal/sources":    brokerPart("produce", "connectors"),
+	"core/broker/internal/links": with(
+		brokerPart("catalog", "admin", "coordination", "kafkagroups", "connectors"), "core/internal/link",
+	),
 	"core/broker/internal/deadletter": brokerPart(
 		"request", "produce", "fetch",
 	),

@@ -10,9 +10,12 @@ import (
 // httpAdvice matches a route, a query parameter, a method or a request header.
 var httpAdvice = regexp.MustCompile(`/v1/|\?\w+=|\b(GET|POST|PUT|PATCH|DELETE|If-Match|Idempotency-Key)\b`)
 
-// httpAware may name HTTP: the listener, its telemetry, the table that documents each error with its status, and
-// webhooks.
-var httpAware = []string{"core/httpapi", "core/telemetry", "core/errcode/codes.go", "core/api/source.go", "core/internal/webhook"}
+// httpAware may name HTTP: the listener, its telemetry, the table that documents each error with its status,
+// webhooks, and the client of a remote schema registry.
+var httpAware = []string{
+	"core/httpapi", "core/telemetry", "core/errcode/codes.go", "core/api/source.go", "core/internal/webhook",
+	"core/internal/link/registry.go",
+}
 
 // adviceFaults lists the string literals below the listeners that would mislead the clients of another protocol.
 func adviceFaults(sources []source) (faults []string) {

@@ -182,6 +182,7 @@ func watch(tel *telemetry.Telemetry, memory *admission.Controller, b *broker.Bro
 	})
 	tel.RegisterNames(b.Knows)
 	tel.RegisterAccounts(b.Accounts)
+	telemetry.Links{Telemetry: tel}.Register(broker.Links{Broker: b}.Local)
 	tel.RegisterTables(b.TableCopies)
 	tel.RegisterConnectors(broker.Connectors{Broker: b}.Local)
 	telemetry.Sources{Telemetry: tel}.Register(broker.Sources{Broker: b}.Counts)

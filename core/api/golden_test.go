@@ -29,7 +29,7 @@ func shapes() []any {
 		&GroupJoin{}, &GroupPosition{}, &GroupFetch{}, &GroupList{}, &GroupReset{}, &GroupOffsets{},
 		&QueueSpec{}, &QueueList{}, &QueueReceive{}, &QueueSettle{},
 		&DeadLetterPage{}, &Replay{}, &ReplayResult{}, &DecodeRequest{}, &DecodeResult{},
-		&EncodeRequest{}, &EncodeResult{}, &RollbackTarget{}, &TableList{},
+		&EncodeRequest{}, &EncodeResult{}, &RollbackTarget{}, &TableList{}, &LinkSpec{}, &LinkStatus{}, &LinkPromotion{}, &LinkPromoted{},
 		&ConnectorList{}, &ConnectorChange{}, &KafkaConnection{},
 		&Identity{}, &AccessQuery{}, &AccessDecision{}, &UserSpec{}, &UserList{}, &TokenSpec{}, &TokenList{}, &ACLList{},
 		&RoleList{}, &SecretSpec{}, &SecretList{}, &QuotaList{},

@@ -22,6 +22,7 @@ import (
 	"github.com/wasmill/wasmill/core/broker/internal/connectors"
 	"github.com/wasmill/wasmill/core/broker/internal/coordination"
 	"github.com/wasmill/wasmill/core/broker/internal/fetch"
+	"github.com/wasmill/wasmill/core/broker/internal/links"
 	"github.com/wasmill/wasmill/core/broker/internal/preflight"
 	"github.com/wasmill/wasmill/core/broker/internal/produce"
 	"github.com/wasmill/wasmill/core/broker/internal/sources"
@@ -158,6 +159,7 @@ type services struct {
 	tables       *tables.Reporter
 	connectors   *connectors.Service
 	sourceCounts *sources.Counts
+	links        *links.Service
 	checker      *preflight.Checker
 	consumers    *coordination.Groups
 	queues       *coordination.Queues

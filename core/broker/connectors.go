@@ -23,6 +23,7 @@ func (a *assembly) composeConnectors() {
 		Rules: access.Connectors{Guard: a.guard}, Outbound: a.outbound, Logger: a.logger,
 	})
 	a.composeSources()
+	a.composeLinks()
 }
 
 // Connectors administers the links, sinks and sources of a broker's cluster. expected is the version that a connector

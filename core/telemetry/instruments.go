@@ -61,6 +61,7 @@ type instruments struct {
 	connectorState                             gauge
 	tableLookups                               counter
 	sources                                    sourceInstruments
+	links                                      linkInstruments
 
 	moduleCalls, moduleInput, moduleRecords, moduleFuel counter
 	moduleInstances, moduleMemory, moduleMetrics        gauge
@@ -178,6 +179,7 @@ func (t *Telemetry) collect(_ context.Context, o metric.Observer) error {
 	t.collectDerivations(o)
 	t.collectAccounts(o)
 	t.collectTables(o)
+	t.instruments.links.collect(o)
 	t.collectConnectors(o)
 	t.instruments.sources.collect(o)
 	t.collectGroups(o)

@@ -276,6 +276,9 @@ func TestConcurrentUse(t *testing.T) {
 }
 
 func observeConnectors(tel *Telemetry) {
+	Links{tel}.Register(func() map[string][]api.LinkedTopic {
+		return map[string][]api.LinkedTopic{"old": {{Name: "orders", Lag: 5, Partitions: []api.LinkedPartition{{SkippedOffsets: 2}}}}}
+	})
 	tel.RegisterConnectors(func() []api.ConnectorInfo {
 		return []api.ConnectorInfo{{Kind: api.KindSink, Name: "billing", State: api.ConnectorFailing}}
 	})

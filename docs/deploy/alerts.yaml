@@ -134,6 +134,19 @@ groups:
         annotations:
           summary: Stages cannot read table {{ $labels.table }} on {{ $labels.instance }}
           description: Run 'wasmill table get'.
+      - alert: WasmillLinkLagging
+        expr: sum without (instance, pod, node) (wasmill_link_lag) > 100000
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: Link {{ $labels.link }} is behind its source in topic {{ $labels.topic }}
+          description: Run 'wasmill link get {{ $labels.link }}'. Look for an open transaction at the source.
+      - alert: WasmillLinkSkippedRecords
+        expr: sum without (instance, pod, node) (wasmill_link_skipped_total) > max_over_time(sum without (instance, pod, node) (wasmill_link_skipped_total)[1h:1m] offset 1h)
+        labels: {severity: critical}
+        annotations:
+          summary: The source deleted records of topic {{ $labels.topic }} before link {{ $labels.link }} copied them
+          description: Run 'wasmill link get {{ $labels.link }}' for the offsets, and raise the source's retention.
       - alert: WasmillConnectorStopped
         expr: max without (instance, pod, node, state) (wasmill_connector_state{state=~"failing|halted"}) == 1
         for: 5m

@@ -34,6 +34,7 @@ var parsedOnly = map[string]string{
 	"wasmill cluster remove 2":       needsCluster,
 	"--replication 3":                needsCluster,
 	"--lost 2,3":                     needsCluster,
+	"wasmill link ":                  "needs a second cluster; docs/links.md has one",
 	"--to-context prod":              "needs a second cluster",
 	"s3://":                          "needs an S3 service",
 	"--server https://broker-1:8640": otherHost,

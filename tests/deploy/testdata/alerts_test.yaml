@@ -260,6 +260,43 @@ tests:
             exp_annotations:
               summary: Stages cannot read table t on b1
               description: Run 'wasmill table get'.
+  - name: WasmillLinkLagging
+    interval: 1m
+    input_series:
+      - series: wasmill_link_lag{job="wasmill", instance="b1", link="l", topic="t"}
+        values: 60000x400
+      - series: wasmill_link_lag{job="wasmill", instance="b2", link="l", topic="t"}
+        values: 60000x400
+      - series: wasmill_link_lag{job="wasmill", instance="b1", link="l", topic="ok"}
+        values: 60000x400
+    alert_rule_test:
+      - {alertname: WasmillLinkLagging, eval_time: 14m}
+      - alertname: WasmillLinkLagging
+        eval_time: 17m
+        exp_alerts:
+          - exp_labels: {job: wasmill, link: l, topic: t, severity: warning}
+            exp_annotations:
+              summary: Link l is behind its source in topic t
+              description: Run 'wasmill link get l'. Look for an open transaction at the source.
+  - name: WasmillLinkSkippedRecords
+    interval: 1m
+    input_series:
+      - series: wasmill_link_skipped_total{job="wasmill", instance="b1", link="l", topic="t"}
+        values: 0x150 7x250
+      - series: wasmill_link_skipped_total{job="wasmill", instance="b1", link="l", topic="moved"}
+        values: 7x150 0x250
+      - series: wasmill_link_skipped_total{job="wasmill", instance="b2", link="l", topic="moved"}
+        values: 0x150 7x250
+    alert_rule_test:
+      - {alertname: WasmillLinkSkippedRecords, eval_time: 140m}
+      - alertname: WasmillLinkSkippedRecords
+        eval_time: 155m
+        exp_alerts:
+          - exp_labels: {job: wasmill, link: l, topic: t, severity: critical}
+            exp_annotations:
+              summary: The source deleted records of topic t before link l copied them
+              description: Run 'wasmill link get l' for the offsets, and raise the source's retention.
+      - {alertname: WasmillLinkSkippedRecords, eval_time: 300m}
   - name: WasmillConnectorStopped
     interval: 1m
     input_series:

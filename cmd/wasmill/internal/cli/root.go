@@ -23,6 +23,7 @@ import (
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/deadletters"
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/env"
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/exit"
+	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/links"
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/logs"
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/modules"
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/records"
@@ -49,6 +50,7 @@ var groups = []func(*env.Env) []*cobra.Command{
 	security.Commands,
 	tables.Commands,
 	sources.Commands,
+	links.Commands,
 	topics.Commands,
 	transforms.Commands,
 }

@@ -34,6 +34,7 @@ type Health struct {
 
 	Brokers               []brokerHealth `json:"brokers,omitempty"` // those that report their disk and metadata
 	UnderReplicatedTopics []string       `json:"under_replicated_topics,omitempty"`
+	Links                 []linkHealth   `json:"links,omitempty"`
 }
 
 type brokerHealth struct {
@@ -236,6 +237,7 @@ func (a commands) showHealth(w io.Writer, h *Health) error {
 	fmt.Fprintf(w, "Broker       %s, version %s, since %s\n", h.Server, h.Version, display.When(h.StartedAt))
 	fmt.Fprintf(w, "Topics       %s, %s, %s, %s\n", display.Count(h.Topics), display.Plural(h.Partitions, "partition"), display.Plural(h.Records, "record"), display.Size(h.SizeBytes))
 	fmt.Fprintf(w, "Derivations  %s, %s behind\n", display.Count(h.Derivations), display.Plural(h.Lag, "record"))
+	h.showLinks(w)
 	h.showBrokers(w)
 	if len(h.Problems) == 0 {
 		_, err := fmt.Fprintln(w, "Problems     none")

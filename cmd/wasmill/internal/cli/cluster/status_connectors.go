@@ -25,6 +25,7 @@ func (h *Health) examineConnectors(ctx context.Context, c *client.Client) error 
 			p.Remedy = fmt.Sprintf("See 'wasmill %s get %s'.", p.What, p.Name)
 			h.Problems = append(h.Problems, p)
 		}
+		h.addLink(found)
 		for _, warning := range found.Warnings {
 			h.add(p.What, p.Name, warning)
 		}

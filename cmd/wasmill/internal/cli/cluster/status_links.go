@@ -1,0 +1,44 @@
+package cluster
+
+import (
+	"encoding/json"
+	"fmt"
+	"io"
+
+	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/display"
+	"github.com/wasmill/wasmill/core/api"
+)
+
+type linkHealth struct {
+	Name   string             `json:"name"`
+	State  api.ConnectorState `json:"state"`
+	Topics int                `json:"topics"`
+	Lag    int64              `json:"lag"` // as last seen; -1 if it is unknown for a partition
+}
+
+// addLink notes the progress of a connector if it is a link.
+func (h *Health) addLink(c api.AnyConnector) {
+	var status api.LinkStatus
+	if c.Kind != api.KindLink || c.Status == nil || json.Unmarshal(*c.Status, &status) != nil {
+		return
+	}
+	l := linkHealth{c.Name, c.State, len(status.Topics), status.Lag}
+	for _, t := range status.Topics {
+		for _, p := range t.Partitions {
+			if p.Lag < 0 {
+				l.Lag = -1
+			}
+		}
+	}
+	h.Links = append(h.Links, l)
+}
+
+func (h *Health) showLinks(w io.Writer) {
+	for _, l := range h.Links {
+		lag := display.Plural(l.Lag, "offset") + " behind"
+		if l.Lag < 0 {
+			lag = "lag unknown"
+		}
+		fmt.Fprintf(w, "Link         %s, %s, %s, %s\n", l.Name, l.State, display.Plural(int64(l.Topics), "topic"), lag)
+	}
+}

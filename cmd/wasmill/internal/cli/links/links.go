@@ -1,0 +1,211 @@
+// Package links implements the commands for links, which copy topics from another cluster.
+package links
+
+import (
+	"fmt"
+	"io"
+	"strings"
+	"time"
+
+	"github.com/jedib0t/go-pretty/v6/table"
+	"github.com/spf13/cobra"
+
+	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/cmdline"
+	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/connectors"
+	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/display"
+	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/env"
+	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/exit"
+	"github.com/wasmill/wasmill/core/api"
+	client "github.com/wasmill/wasmill/sdk/client/go"
+)
+
+// commands is the receiver of this package's commands.
+type commands struct{ *env.Env }
+
+var kind = connectors.Kind[api.LinkSpec, api.LinkStatus]{
+	Kind: api.KindLink, Example: "legacy", Columns: table.Row{"source", "topics", "lag"}, Row: row, Show: show,
+}
+
+// Commands returns the top-level commands of this package.
+func Commands(e *env.Env) []*cobra.Command {
+	a := commands{e}
+	cmd := cmdline.AsGroup(&cobra.Command{
+		Use:   "link",
+		Short: "Copy topics from Kafka or another cluster, at their offsets",
+		Long: `Copy topics from Apache Kafka or another Wasmill cluster. A link fills read-only topics at the source's
+offsets, and follows their settings, schemas and consumer groups. Promoting it makes the topics writable.`,
+		Example: "  wasmill link list",
+	})
+	cmd.AddCommand(a.createCommand(), a.waitCommand(), a.promoteCommand())
+	cmd.AddCommand(kind.Commands(e)...)
+	return []*cobra.Command{cmd}
+}
+
+// definition has the flags of the command create.
+type definition struct {
+	spec       api.LinkSpec
+	from       []string
+	connection connectors.KafkaFlags
+	registry   api.SchemaRegistry
+	replace    bool
+}
+
+func (a commands) createCommand() *cobra.Command {
+	var d definition
+	cmd := &cobra.Command{
+		Use:   "create LINK --from HOST:PORT --topics PATTERN",
+		Short: "Create a link",
+		Long: `Create a link. The brokers connect to the source, so --allow-outbound must list its addresses there. In a
+pattern, '*' matches any characters, and a leading '!' excludes. A link never takes over an existing topic.`,
+		Example: `  wasmill link create legacy --from kafka-1:9092 --topics 'orders,billing.*'
+  wasmill link create cloud --from kafka.example.com:9093 --topics '*,!tmp-*' --start-from 1h --remote-tls \
+      --sasl-mechanism PLAIN --sasl-user reader --sasl-password-secret kafka-password`,
+		Args: cmdline.Args(1, 1),
+		RunE: func(cmd *cobra.Command, given []string) error {
+			spec, err := d.resolve(cmd)
+			if err != nil {
+				return err
+			}
+			var conditions []client.Condition
+			if !d.replace {
+				conditions = append(conditions, client.IfAbsent())
+			}
+			return a.WithClient(func(c *client.Client) error {
+				stored, err := (client.Links{Client: c}).Connectors().Put(cmd.Context(), given[0], spec, conditions...)
+				if client.IsCode(err, client.CodeVersionConflict) && !d.replace {
+					return exit.Hinted(err, "The link exists. To change it, add --replace.")
+				}
+				if err != nil {
+					return err
+				}
+				return kind.Output(a.Env, awaitStart(cmd.Context(), c, stored))
+			})
+		},
+	}
+	f := cmd.Flags()
+	f.StringSliceVar(&d.from, "from", nil, "bootstrap addresses of the source's Kafka listeners")
+	f.StringSliceVar(&d.spec.Topics, "topics", nil, "patterns of the topics to copy")
+	f.StringSliceVar(&d.spec.Groups, "groups", nil, "patterns of the groups whose offsets are copied; '!*' for none (default: all)")
+	f.StringVar(&d.spec.StartFrom, "start-from", "", "earliest (default), latest, an age such as 1h, or a time; compacted topics are copied whole")
+	f.BoolVar(&d.spec.KeepRecords, "keep-records", false, "keep records that the source deletes, and set retention locally")
+	f.Int16Var(&d.spec.Replication, "replication", 0, "replication factor of the topics (default: that of other new topics)")
+	f.StringVar(&d.registry.URL, "schema-registry", "", "URL of the source's schema registry; https uses the --remote flags, except the server name")
+	f.StringVar(&d.registry.User, "schema-registry-user", "", "user for the schema registry")
+	f.StringVar(&d.registry.PasswordSecret, "schema-registry-password-secret", "", "secret with that user's password or, without a user, a token")
+	f.BoolVar(&d.spec.IgnoreSchemas, "ignore-schemas", false, "copy records even if the local registry may have other schemas under their ids")
+	f.BoolVar(&d.replace, "replace", false, "replace the whole definition if the link exists")
+	d.connection.Add(f)
+	return cmd
+}
+
+func (d *definition) resolve(cmd *cobra.Command) (spec api.LinkSpec, err error) {
+	if spec = d.spec; len(d.from) == 0 || len(spec.Topics) == 0 {
+		return spec, exit.Usagef(cmd, "--from and --topics are required")
+	}
+	if spec.From, err = d.connection.Connection(d.from); err != nil {
+		return spec, err
+	}
+	if age, err := time.ParseDuration(spec.StartFrom); spec.StartFrom == "latest" || err == nil && age > 0 {
+		spec.StartFrom = time.Now().Add(-age).UTC().Truncate(time.Millisecond).Format(time.RFC3339Nano)
+	}
+	if d.registry != (api.SchemaRegistry{}) {
+		spec.SchemaRegistry = &d.registry
+	}
+	if tls := spec.From.TLS; tls != nil && strings.HasPrefix(d.registry.URL, "https:") {
+		d.registry.TLS = &api.ClientTLS{CA: tls.CA, Certificate: tls.Certificate, KeySecret: tls.KeySecret}
+	}
+	return spec, nil
+}
+
+func row(l *api.Link) table.Row {
+	row := table.Row{"-", "-", "-"}
+	if l.Spec != nil {
+		row[0] = strings.Join(l.Spec.From.Brokers, ",")
+	}
+	if l.Status != nil {
+		row[1], row[2] = display.Count(len(l.Status.Topics)), lagOf(l.Status.Topics...)
+	}
+	return row
+}
+
+// lagOf does not present a partial sum as the lag.
+func lagOf(topics ...api.LinkedTopic) string {
+	var sum int64
+	for _, t := range topics {
+		for _, p := range t.Partitions {
+			if p.Lag < 0 {
+				return "unknown"
+			}
+			sum += p.Lag
+		}
+	}
+	return display.Count(sum)
+}
+
+func show(w io.Writer, l *api.Link) error {
+	line := func(label, text string) { fmt.Fprintf(w, "%-12s%s\n", label, display.Plain(text)) }
+	if s := l.Spec; s != nil {
+		line("Source", strings.Join(s.From.Brokers, ", "))
+		line("Topics", strings.Join(s.Topics, ", ")+" (from "+s.StartFrom+")")
+		line("Groups", strings.Join(s.Groups, ", "))
+		if s.SchemaRegistry != nil && l.Status != nil {
+			line("Schemas", display.Plural(int64(l.Status.Schemas), "version")+" from "+s.SchemaRegistry.URL)
+		}
+	}
+	if l.Status == nil {
+		return nil
+	}
+	for _, p := range l.Status.Problems {
+		line("Problem", strings.TrimSpace(p.Kind+" "+p.Name)+": "+p.Message)
+	}
+	if len(l.Status.Topics) == 0 {
+		_, err := fmt.Fprintln(w, "\nThe link fills no topics.")
+		return err
+	}
+	if err := showTopics(w, l.Status.Topics); err != nil || len(l.Status.Groups) == 0 {
+		return err
+	}
+	out := display.NewTable(table.Row{"group", "state", "checked"})
+	for _, g := range l.Status.Groups {
+		out.AppendRow(table.Row{display.Plain(g.Name), g.State, display.When(g.CheckedAt)})
+	}
+	fmt.Fprintln(w)
+	return display.Render(w, out)
+}
+
+func showTopics(w io.Writer, topics []api.LinkedTopic) error {
+	out := display.NewTable(table.Row{"topic", "partitions", "lag", "skipped", "source seen"}, 2, 3, 4)
+	var notes []string
+	for _, t := range topics {
+		var skipped int64
+		seen := t.Partitions[0].SeenAt
+		for _, p := range t.Partitions {
+			if skipped += p.SkippedOffsets; p.SeenAt.Before(seen) {
+				seen = p.SeenAt
+			}
+			for _, r := range p.Skipped {
+				notes = append(notes, fmt.Sprintf("%s/%d: skipped the offsets %d to %d", t.Name, p.Partition, r.From, r.To-1))
+			}
+			if p.Error != "" {
+				notes = append(notes, fmt.Sprintf("%s/%d: %s", t.Name, p.Partition, display.Plain(p.Error)))
+			}
+		}
+		when := "-"
+		if !seen.IsZero() {
+			when = display.When(seen)
+		}
+		out.AppendRow(table.Row{t.Name, len(t.Partitions), lagOf(t), display.Count(skipped), when})
+	}
+	fmt.Fprintln(w)
+	if err := display.Render(w, out); err != nil {
+		return err
+	}
+	const most = 20
+	if len(notes) > most {
+		notes = append(notes[:most], fmt.Sprintf("%d more notes on partitions; see --json", len(notes)-most))
+	}
+	for _, note := range notes {
+		fmt.Fprintln(w, note)
+	}
+	return nil
+}

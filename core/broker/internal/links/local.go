@@ -1,0 +1,95 @@
+package links
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/broker/internal/catalog"
+	"github.com/wasmill/wasmill/core/broker/internal/connectors"
+	"github.com/wasmill/wasmill/core/broker/internal/kafkagroups"
+	"github.com/wasmill/wasmill/core/consumergroup"
+	"github.com/wasmill/wasmill/core/internal/link"
+	"github.com/wasmill/wasmill/core/internal/schema/registry"
+	"github.com/wasmill/wasmill/core/internal/security/auth"
+	"github.com/wasmill/wasmill/core/metadata"
+)
+
+// local implements link.Local with the permissions of a link's creator.
+type local struct {
+	*Service
+	in *connectors.Instance
+}
+
+func (l local) Image() *metadata.Image            { return l.Topics.Meta.Image() }
+func (l local) Refresh(ctx context.Context) error { return l.Topics.Fresh.Refresh(ctx) }
+func (l local) Surveys() bool                     { return l.Topics.Meta.Leader() == l.Topics.ID }
+func (l local) Led() []link.Led                   { return l.led(l.in.Connector.ID) }
+
+func (l local) MayCopy(ctx context.Context, topic string) error {
+	if err := l.in.Check(ctx); err != nil {
+		return err
+	}
+	return l.in.Allow(auth.Write, auth.Topic.Named(topic))
+}
+
+// allowTopic requires what it takes to fill a topic, which may not exist yet.
+func (l local) allowTopic(name string) error {
+	err := cmp.Or(catalog.RefuseInternal(name), l.in.Allow(auth.Write, auth.Topic.Named(name)))
+	if err == nil && l.Image().Topic(name) == nil {
+		err = l.in.Allow(auth.Create, auth.Topic.Named(name))
+	}
+	return err
+}
+
+func (l local) CreateTopic(ctx context.Context, c metadata.CreateTopic) error {
+	if err := l.allowTopic(c.Name); err != nil {
+		return err
+	}
+	return l.Topics.CreatePlaced(l.in.AsCreator(ctx), c)
+}
+
+func (l local) AlterTopic(ctx context.Context, c metadata.AlterTopic) error {
+	if err := l.allowTopic(c.Name); err != nil {
+		return err
+	}
+	return l.Topics.AlterPlaced(l.in.AsCreator(ctx), c)
+}
+
+func (l local) StopTopic(ctx context.Context, id metadata.TopicID, reason string) error {
+	_, err := l.Topics.Changes.Propose(ctx, metadata.StopLinkedTopics{Topics: []metadata.TopicID{id}, Reason: reason})
+	return err
+}
+
+func (l local) CopyOffsets(ctx context.Context, group string, offsets []consumergroup.Offset) (api.LinkedGroupState, error) {
+	if err := l.in.Allow(auth.Read, auth.Group.Named(group)); err != nil {
+		return "", err
+	}
+	image := l.Image()
+	offsets = slices.DeleteFunc(offsets, func(o consumergroup.Offset) bool { // promoted since the survey began
+		t := image.Topic(o.Topic)
+		return t == nil || t.Link == nil || t.Link.ID != l.in.Connector.ID
+	})
+	if len(offsets) == 0 {
+		return "", nil
+	}
+	for i, o := range offsets {
+		if i > 0 && o.Topic == offsets[i-1].Topic {
+			continue
+		}
+		if err := l.in.Allow(auth.Read, auth.Topic.Named(o.Topic)); err != nil {
+			return "", err
+		}
+	}
+	return kafkagroups.Copy(ctx, l.Groups, group, offsets)
+}
+
+func (l local) AskRegistry(ctx context.Context, r *registry.Request) (*registry.Answer, error) {
+	if r.Op.Changes() {
+		if err := l.in.Allow(auth.Alter, auth.TheCluster); err != nil {
+			return nil, err
+		}
+	}
+	return l.Schemas.Ask(ctx, r)
+}

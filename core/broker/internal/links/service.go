@@ -1,0 +1,215 @@
+// Package links connects package link to the broker: its partitions, topics, groups, registry and permissions.
+package links
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/wasmill/wasmill/core/admission"
+	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/broker/internal/admin"
+	"github.com/wasmill/wasmill/core/broker/internal/connectors"
+	"github.com/wasmill/wasmill/core/broker/internal/coordination"
+	"github.com/wasmill/wasmill/core/broker/internal/kafkagroups"
+	"github.com/wasmill/wasmill/core/internal/link"
+	"github.com/wasmill/wasmill/core/internal/outbound"
+	"github.com/wasmill/wasmill/core/internal/security/auth"
+	"github.com/wasmill/wasmill/core/metadata"
+	"github.com/wasmill/wasmill/core/partition"
+	"github.com/wasmill/wasmill/core/record"
+)
+
+// warnOfSkipsFor is how long skipped offsets make a cluster unhealthy. The status lists them for good.
+const warnOfSkipsFor = 24 * time.Hour
+
+// Service implements connectors.Kind for links. It is safe for concurrent use.
+type Service struct {
+	Connectors *connectors.Service
+	Topics     *admin.Topics
+	Groups     *kafkagroups.Service
+	Schemas    *coordination.Schemas
+	Fetches    *admission.Budget // see link.Options
+	Unpack     *record.Budget
+
+	mu     sync.Mutex // guards boards
+	boards map[uint64]*link.Board
+}
+
+// Prepare implements connectors.Kind.
+func (s *Service) Prepare(spec api.LinkSpec, old *api.LinkSpec) (_ api.LinkSpec, refs connectors.References, err error) {
+	if spec, err = link.Prepare(spec, old); err != nil {
+		return spec, refs, err
+	}
+	refs = connectors.References{Secrets: spec.From.Secrets(), Addresses: slices.Clone(spec.From.Brokers)}
+	if r := spec.SchemaRegistry; r != nil {
+		u, _ := outbound.ParseURL(r.URL) // link.Prepare has parsed it
+		refs.Addresses, refs.Secrets = append(refs.Addresses, outbound.Address(u)), append(refs.Secrets, r.TLS.Secrets()...)
+		if r.PasswordSecret != "" {
+			refs.Secrets = append(refs.Secrets, r.PasswordSecret)
+		}
+	}
+	return spec, refs, nil
+}
+
+func (s *Service) open(in *connectors.Instance, spec api.LinkSpec, board *link.Board) (*link.Link, error) {
+	return link.New(link.Options{
+		ID: in.Connector.ID, Name: in.Connector.Name, Spec: spec, Local: local{s, in}, Dialer: in.Outbound, Secrets: in.Secrets,
+		Board: board, Fetches: s.Fetches, Unpack: s.Unpack, Logger: in.Logger,
+	})
+}
+
+// Verify implements connectors.Verifier.
+func (s *Service) Verify(ctx context.Context, in *connectors.Instance, spec api.LinkSpec) error {
+	if spec.SchemaRegistry != nil {
+		if err := in.Allow(auth.Alter, auth.TheCluster); err != nil { // as for any import, because ids are global
+			return err
+		}
+	}
+	for _, name := range link.NamedTopics(spec.Topics) {
+		if err := (local{s, in}).allowTopic(name); err != nil {
+			return err
+		}
+	}
+	l, err := s.open(in, spec, nil)
+	if err != nil {
+		return err
+	}
+	defer l.Close()
+	return l.Verify(ctx)
+}
+
+// Stored creates the topics of a link before its put returns. The running link reports what fails.
+func (s *Service) Stored(ctx context.Context, in *connectors.Instance, spec api.LinkSpec) {
+	if l, err := s.open(in, spec, nil); err == nil {
+		defer l.Close()
+		l.Survey(ctx)
+	}
+}
+
+// Run implements connectors.Kind.
+func (s *Service) Run(ctx context.Context, in *connectors.Instance, spec api.LinkSpec) error {
+	board := s.board(in.Connector.ID)
+	board.Attach(in, in.Secrets.Scrub)
+	l, err := s.open(in, spec, board)
+	if err != nil {
+		return err
+	}
+	defer l.Close()
+	if err := l.Run(ctx); err != nil {
+		return connectors.Halt(err)
+	}
+	return nil
+}
+
+// board returns the board of a link, and forgets those of deleted links.
+func (s *Service) board(id uint64) *link.Board {
+	stored := metadata.Connectors{Image: s.Topics.Meta.Image()}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.boards[id] == nil {
+		maps.DeleteFunc(s.boards, func(id uint64, _ *link.Board) bool { return stored.ByID(id) == nil })
+		if s.boards == nil {
+			s.boards = map[uint64]*link.Board{}
+		}
+		s.boards[id] = new(link.Board)
+	}
+	return s.boards[id]
+}
+
+// led returns the partitions of a link that this broker leads.
+func (s *Service) led(id uint64) (led []link.Led) {
+	for t := range s.Topics.Catalog.States {
+		if t.Meta.Link == nil || t.Meta.Link.ID != id {
+			continue
+		}
+		for number, p := range t.Replicas {
+			if !p.Leads() {
+				continue
+			}
+			if copier, err := partition.NewCopier(p); err == nil {
+				led = append(led, link.Led{Partition: link.Partition{TopicID: t.ID, Number: number}, Log: copier})
+			}
+		}
+	}
+	return led
+}
+
+// Report implements connectors.Kind.
+func (s *Service) Report(c *metadata.Connector) link.Report { return s.board(c.ID).Report(s.led(c.ID)) }
+
+// Merge implements connectors.Kind.
+func (s *Service) Merge(
+	_ context.Context, c *metadata.Connector, _ api.LinkSpec, reports map[string]link.Report, sight connectors.Sight,
+) api.LinkStatus {
+	topics := (metadata.Connectors{Image: s.Topics.Meta.Image()}).LinkedTopics(c.ID)
+	status := link.Merge(slices.DeleteFunc(topics, func(t *metadata.Topic) bool { return !sight.Topic(t.Name) }), reports)
+	for i := range status.Topics {
+		t := &status.Topics[i]
+		t.Stopped = sight.Text(t.Stopped)
+		for n := range t.Partitions {
+			t.Partitions[n].Error = sight.Text(t.Partitions[n].Error)
+		}
+	}
+	status.Groups = slices.DeleteFunc(status.Groups, func(g api.LinkedGroup) bool { return !sight.Group(g.Name) })
+	if !sight.Details { // they name groups, subjects and topics of the source
+		status.Problems = nil
+	}
+	return status
+}
+
+// Warnings implements connectors.Warner.
+func (s *Service) Warnings(status api.LinkStatus) (warnings []string) {
+	const most = 10
+	for _, t := range status.Topics {
+		if t.Stopped != "" {
+			warnings = append(warnings, fmt.Sprintf("topic %s is stopped: %s", t.Name, t.Stopped))
+		}
+	}
+	if warnings = append(warnings, skippedWarnings(status.Topics, time.Now().Add(-warnOfSkipsFor))...); len(warnings) > most {
+		warnings = append(warnings[:most], fmt.Sprintf("%d more warnings about its topics", len(warnings)-most))
+	}
+	return warnings
+}
+
+// skippedWarnings describes the topics that have skipped offsets since a time.
+func skippedWarnings(topics []api.LinkedTopic, since time.Time) (warnings []string) {
+	for _, t := range topics {
+		var skipped int64
+		for _, p := range t.Partitions {
+			skipped += p.SkippedOffsets
+		}
+		if slices.ContainsFunc(t.Partitions, func(p api.LinkedPartition) bool { return p.SkippedAt.After(since) }) {
+			warnings = append(warnings,
+				fmt.Sprintf("topic %s lacks %d offsets that the source deleted before they were copied", t.Name, skipped))
+		}
+	}
+	return warnings
+}
+
+// Local returns, by link, the partitions that this broker leads.
+func (s *Service) Local() map[string][]api.LinkedTopic {
+	all, image := map[string][]api.LinkedTopic{}, s.Topics.Meta.Image()
+	for _, c := range (metadata.Connectors{Image: image}).List() {
+		if c.Kind != string(api.KindLink) {
+			continue
+		}
+		topics := link.Merge((metadata.Connectors{Image: image}).LinkedTopics(c.ID), map[string]link.Report{"": s.Report(c)}).Topics
+		for i := range topics {
+			topics[i].Partitions = slices.DeleteFunc(topics[i].Partitions, func(p api.LinkedPartition) bool { return p.NextOffset < 0 })
+		}
+		all[c.Name] = slices.DeleteFunc(topics, func(t api.LinkedTopic) bool { return len(t.Partitions) == 0 })
+	}
+	return all
+}
+
+func decode[T any](text json.RawMessage) (value T, _ error) {
+	if err := json.Unmarshal(text, &value); err != nil {
+		return value, fmt.Errorf("read the description of a link: %w", err)
+	}
+	return value, nil
+}

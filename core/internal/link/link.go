@@ -1,0 +1,117 @@
+// Package link copies topics from a Kafka or Wasmill cluster at their offsets.
+//
+// Every broker copies the partitions that it leads (copier.go). The end of the local log is the only position: each
+// append names the offset that it expects there, so a retry or a former leader cannot write a record twice. One broker
+// also follows the source's topics, settings, groups and schemas (survey.go).
+package link
+
+import (
+	"context"
+	"log/slog"
+	"sync"
+	"time"
+
+	"github.com/wasmill/wasmill/core/admission"
+	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/consumergroup"
+	"github.com/wasmill/wasmill/core/internal/outbound"
+	"github.com/wasmill/wasmill/core/internal/schema/registry"
+	"github.com/wasmill/wasmill/core/metadata"
+	"github.com/wasmill/wasmill/core/partition"
+	"github.com/wasmill/wasmill/core/record"
+)
+
+// Local is this cluster, with the permissions of the link's creator. It is safe for concurrent use.
+type Local interface {
+	Image() *metadata.Image
+	// Refresh waits until Image has every change that was acknowledged before the call.
+	Refresh(ctx context.Context) error
+	// Surveys reports whether this broker follows the source's topics and groups. Briefly, several may.
+	Surveys() bool
+	// Led returns the link's partitions that this broker leads.
+	Led() []Led
+	// MayCopy returns why the link must not write to a topic now.
+	MayCopy(ctx context.Context, topic string) error
+
+	CreateTopic(ctx context.Context, c metadata.CreateTopic) error
+	AlterTopic(ctx context.Context, c metadata.AlterTopic) error
+	StopTopic(ctx context.Context, id metadata.TopicID, reason string) error
+	CopyOffsets(ctx context.Context, group string, offsets []consumergroup.Offset) (api.LinkedGroupState, error)
+	AskRegistry(ctx context.Context, r *registry.Request) (*registry.Answer, error)
+}
+
+// Led is a linked partition under one leadership of this broker. It is comparable.
+type Led struct {
+	Partition
+	Log partition.Copier
+}
+
+// Partition identifies a linked partition.
+type Partition struct {
+	TopicID metadata.TopicID `json:"topic_id"`
+	Number  int32            `json:"number"`
+}
+
+// Options are what a Link needs.
+type Options struct {
+	ID      uint64
+	Name    string
+	Spec    api.LinkSpec // a result of Prepare
+	Local   Local
+	Dialer  *outbound.Dialer
+	Secrets outbound.Secrets
+	Board   *Board
+	// Fetches limits the memory of the large fetches with which links catch up.
+	Fetches *admission.Budget
+	Unpack  *record.Budget
+	Logger  *slog.Logger
+}
+
+// Link is a connection to the source of one version of a link.
+type Link struct {
+	Options
+	source  *source
+	schemas *schemas
+}
+
+// New does not connect yet. The caller must call Close.
+func New(o Options) (*Link, error) {
+	l := &Link{Options: o, schemas: &schemas{local: o.Local, ignore: o.Spec.IgnoreSchemas}}
+	var err error
+	if r := o.Spec.SchemaRegistry; r != nil {
+		if l.schemas.remote, err = newRemoteRegistry(r, o.Dialer, o.Secrets); err != nil {
+			return nil, err
+		}
+	}
+	l.source, err = newSource(o.Spec.From, o.Dialer, o.Secrets)
+	return l, err
+}
+
+// Close closes the connections.
+func (l *Link) Close() {
+	l.source.client.Close()
+	if l.schemas.remote != nil {
+		l.schemas.remote.client.CloseIdleConnections()
+	}
+}
+
+// Run does this broker's share of the work until ctx ends. It reports errors on the board, and retries. It returns an
+// error only if the source is another cluster than the one from which the topics were copied.
+func (l *Link) Run(ctx context.Context) error {
+	ctx, cancel := context.WithCancel(ctx)
+	var copying sync.WaitGroup
+	defer copying.Wait()
+	defer cancel()
+	copying.Go(func() { newCopier(l).run(ctx) })
+	return l.keepSurveying(ctx)
+}
+
+// sleep returns false if ctx ends first.
+func sleep(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-time.After(d):
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}

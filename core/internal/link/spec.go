@@ -1,0 +1,137 @@
+package link
+
+import (
+	"cmp"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/internal/outbound"
+	"github.com/wasmill/wasmill/core/metadata"
+)
+
+const (
+	maxPatterns     = 1000
+	maxPatternBytes = 1024
+)
+
+// topicPattern is a topic name with wildcards. It catches regular expressions, which would silently match nothing.
+var topicPattern = regexp.MustCompile(`^!?[a-zA-Z0-9._*-]+$`)
+
+// Prepare validates a definition and fills in its defaults. old is the stored definition, or nil.
+func Prepare(spec api.LinkSpec, old *api.LinkSpec) (api.LinkSpec, error) {
+	spec.StartFrom = cmp.Or(spec.StartFrom, metadata.StartEarliest)
+	if len(spec.Groups) == 0 {
+		spec.Groups = []string{"*"}
+	}
+	_, startErr := startTime(spec)
+	err := cmp.Or(outbound.CheckKafka(spec.From), checkPatterns("topics", spec.Topics), checkPatterns("groups", spec.Groups),
+		startErr, checkRegistry(spec.SchemaRegistry))
+	odd := slices.IndexFunc(spec.Topics, func(p string) bool { return !topicPattern.MatchString(p) })
+	switch {
+	case err != nil:
+	case odd >= 0:
+		err = invalid("topic pattern %.100q is invalid; use a name, with '*' for any characters and a leading '!' to exclude",
+			spec.Topics[odd])
+	case !slices.ContainsFunc(spec.Topics, func(p string) bool { return p[0] != '!' }):
+		err = invalid("topics selects nothing; add a name, or a pattern such as '*'")
+	case spec.Replication < 0:
+		err = invalid("replication must be positive, not %d", spec.Replication)
+	case spec.IgnoreSchemas && spec.SchemaRegistry != nil:
+		err = invalid("ignore_schemas contradicts schema_registry; remove one of them")
+	case old != nil && old.KeepRecords != spec.KeepRecords:
+		err = invalid("keep_records cannot be changed; create another link")
+	}
+	return spec, err
+}
+
+func checkPatterns(field string, patterns []string) error {
+	if len(patterns) > maxPatterns {
+		return invalid("%s has %d patterns, over the limit of %d; use wildcards", field, len(patterns), maxPatterns)
+	}
+	for _, p := range patterns {
+		if p == "" || p == "!" || len(p) > maxPatternBytes {
+			return invalid("each pattern in %s must have 1 to %d bytes", field, maxPatternBytes)
+		}
+	}
+	return nil
+}
+
+func checkRegistry(r *api.SchemaRegistry) error {
+	if r == nil {
+		return nil
+	}
+	u, err := outbound.ParseURL(r.URL)
+	switch {
+	case err != nil:
+		return invalid("schema_registry.url: %s", errcode.From(err).Detail)
+	case r.TLS != nil && u.Scheme != "https":
+		return invalid("schema_registry.tls needs an https URL")
+	case r.User != "" && r.PasswordSecret == "":
+		return invalid("schema_registry.user needs password_secret")
+	}
+	return outbound.CheckTLS(r.TLS)
+}
+
+// startTime is zero for the earliest record.
+func startTime(spec api.LinkSpec) (time.Time, error) {
+	if spec.StartFrom == metadata.StartEarliest {
+		return time.Time{}, nil
+	}
+	at, err := time.Parse(time.RFC3339Nano, spec.StartFrom)
+	if err != nil || at.UnixMilli() <= 0 { // ListOffsets gives other meanings to negative times
+		return at, invalid("start_from must be earliest or a time after 1970 such as 2006-01-02T15:04:05Z, not %.64q",
+			spec.StartFrom)
+	}
+	return at, nil
+}
+
+func invalid(format string, args ...any) error {
+	return errcode.New(errcode.InvalidRequest, format, args...)
+}
+
+// selects reports whether a name matches a pattern and no exclusion.
+func selects(patterns []string, name string) (selected bool) {
+	for _, p := range patterns {
+		if excluded, ok := strings.CutPrefix(p, "!"); !ok {
+			selected = selected || matches(p, name)
+		} else if matches(excluded, name) {
+			return false
+		}
+	}
+	return selected
+}
+
+// selectsTopic is selects, except that a leading wildcard does not match the '_' with which internal topics begin.
+func selectsTopic(patterns []string, name string) bool {
+	if strings.HasPrefix(name, "_") {
+		patterns = slices.DeleteFunc(slices.Clone(patterns), func(p string) bool { return p[0] == '*' })
+	}
+	return selects(patterns, name)
+}
+
+// NamedTopics returns the selected topics that patterns name without a wildcard.
+func NamedTopics(patterns []string) []string {
+	return slices.DeleteFunc(slices.Clone(patterns), func(p string) bool {
+		return strings.ContainsAny(p, "*!") || !selects(patterns, p)
+	})
+}
+
+func matches(pattern, name string) bool {
+	prefix, rest, wild := strings.Cut(pattern, "*")
+	if !wild {
+		return pattern == name
+	}
+	name, ok := strings.CutPrefix(name, prefix)
+	for ok {
+		var part string
+		if part, rest, wild = strings.Cut(rest, "*"); !wild {
+			return strings.HasSuffix(name, part)
+		}
+		_, name, ok = strings.Cut(name, part)
+	}
+	return false
+}

@@ -1,0 +1,271 @@
+package link
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/metadata"
+)
+
+const (
+	// surveyEvery is the shortest pause between surveys. A large source gets a longer one, so that the link keeps it busy
+	// for only a small share of the time.
+	surveyEvery, longestSurveyPause = time.Second, 10 * time.Second
+	surveyPauseFactor               = 10
+	// importEvery is how often schemas are imported that no record has used yet.
+	importEvery = 10 * time.Second
+)
+
+// The values of api.LinkProblem.Kind.
+const (
+	ProblemSource = "source"
+	ProblemTopic  = "topic"
+	ProblemGroup  = "group"
+	ProblemSchema = "schema"
+)
+
+// survey is one pass over the source's topics, schemas and groups.
+type survey struct {
+	*Link
+	Findings
+	layout *layout
+	// current has the linked topics whose originals were found, by name.
+	current map[string]*metadata.Topic
+}
+
+func (l *Link) keepSurveying(ctx context.Context) error {
+	for pause := time.Duration(0); sleep(ctx, pause); {
+		var found Findings
+		if pause = surveyEvery; l.Local.Surveys() {
+			s := l.newSurvey()
+			if err := s.run(ctx, s.At.Add(-importEvery)); err != nil {
+				return err
+			}
+			found, pause = s.Findings, min(max(pause, surveyPauseFactor*time.Since(s.At)), longestSurveyPause)
+		}
+		if ctx.Err() == nil {
+			l.Board.setFindings(found, l.Local.Image())
+		}
+	}
+	return nil
+}
+
+func (l *Link) newSurvey() *survey {
+	return &survey{Link: l, Findings: Findings{At: time.Now().UTC()}, current: map[string]*metadata.Topic{}}
+}
+
+// Survey brings topics, settings, schemas and group offsets up to date once.
+func (l *Link) Survey(ctx context.Context) Findings {
+	s := l.newSurvey()
+	s.problem(ProblemSource, "", s.run(ctx, s.At))
+	return s.Findings
+}
+
+// run imports the schemas unless that was done after importedSince. Its error is that of Link.Run.
+func (s *survey) run(ctx context.Context, importedSince time.Time) error {
+	linked := (metadata.Connectors{Image: s.Local.Image()}).LinkedTopics(s.ID) // first: the source's response must not be older than a topic
+	for _, t := range linked {
+		if t.Link.Stopped != "" {
+			s.problem(ProblemTopic, t.Name, errors.New(t.Link.Stopped))
+		}
+	}
+	var err error
+	if s.layout, err = s.source.describe(ctx, nil); err != nil {
+		s.problem(ProblemSource, "", err)
+		return nil
+	}
+	for _, t := range linked {
+		if err := s.layout.checkCluster(t); err != nil {
+			return err
+		}
+	}
+	var problems []api.LinkProblem
+	s.Schemas, problems = s.schemas.survey(ctx, importedSince)
+	s.Problems = append(s.Problems, problems...)
+	s.followTopics(ctx, linked)
+	s.followGroups(ctx)
+	return nil
+}
+
+// problem records an error, unless it is nil.
+func (s *survey) problem(kind, name string, err error) {
+	if err != nil {
+		s.Problems = append(s.Problems, api.LinkProblem{Kind: kind, Name: fmt.Sprintf("%.255s", name), Message: errcode.From(err).Detail})
+	}
+}
+
+func (s *survey) followTopics(ctx context.Context, linked []*metadata.Topic) {
+	for _, t := range linked {
+		if t.Link.Stopped != "" {
+			continue
+		}
+		_, err := s.layout.original(t)
+		if d, ok := errors.AsType[*divergence](err); ok {
+			err = errors.Join(err, s.stop(ctx, t.ID, t.Name, d))
+		}
+		if s.problem(ProblemTopic, t.Name, err); err == nil {
+			s.current[t.Name] = t
+		}
+	}
+	added := s.newTopics()
+	settings, err := s.source.settings(ctx, slices.AppendSeq(slices.Clone(added), maps.Keys(s.current)))
+	if err != nil {
+		s.problem(ProblemSource, "", err)
+		return
+	}
+	for _, t := range linked {
+		if s.current[t.Name] != nil {
+			s.problem(ProblemTopic, t.Name, s.alter(ctx, t, settings[t.Name]))
+		}
+	}
+	for _, name := range added {
+		s.problem(ProblemTopic, name, s.create(ctx, s.layout.topics[name], settings[name]))
+	}
+}
+
+// newTopics returns the selected topics that do not exist here, and reports those that cannot be linked.
+func (s *survey) newTopics() (added []string) {
+	image := s.Local.Image()
+	for _, name := range NamedTopics(s.Spec.Topics) {
+		if s.layout.topics[name] == nil && image.Topic(name) == nil {
+			s.problem(ProblemTopic, name, errors.New("the source has no such topic, or the link's user may not describe it"))
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(s.layout.topics)) {
+		t := s.layout.topics[name]
+		if t.internal || !selectsTopic(s.Spec.Topics, name) {
+			continue
+		}
+		switch err := s.conflict(image, name); {
+		case err != nil:
+			s.problem(ProblemTopic, name, err)
+		case image.Topic(name) != nil:
+		case t.err != nil:
+			s.problem(ProblemTopic, name, t.err)
+		case len(t.leaders) > 0:
+			added = append(added, name)
+		}
+	}
+	return added
+}
+
+// conflict returns an error if a name belongs to a topic or view that this link has not created.
+func (l *Link) conflict(image *metadata.Image, name string) error {
+	t := image.Topic(name)
+	if t == nil && image.View(name) == nil || t != nil && l.ID != 0 && (t.PromotedFrom == l.ID || t.Link != nil && t.Link.ID == l.ID) {
+		return nil
+	}
+	return errcode.New(errcode.TopicAlreadyExists,
+		"a local topic or view is named %s, and a link takes none over; delete it, or exclude it with the pattern !%s", name, name)
+}
+
+func (s *survey) create(ctx context.Context, original *sourceTopic, found settings) error {
+	link := &metadata.TopicLink{ID: s.ID, Name: s.Name, Source: original.identity, KeepsRecords: s.Spec.KeepRecords}
+	config, err := found.followed(link)
+	if err != nil {
+		return err
+	}
+	if link.KeepsRecords {
+		config["retention.ms"] = "-1"
+	}
+	err = s.Local.CreateTopic(ctx, metadata.CreateTopic{
+		Name: original.name, Partitions: int32(len(original.leaders)), Replication: s.Spec.Replication, Config: config,
+		Extended: true, Link: link,
+	})
+	t := s.Local.Image().Topic(original.name)
+	if t == nil || t.Link == nil || t.Link.ID != s.ID {
+		return err
+	}
+	if t.Link.Source == link.Source {
+		s.current[t.Name] = t
+	}
+	if errcode.Is(err, errcode.TopicAlreadyExists) { // another broker's survey came first
+		return nil
+	}
+	return err
+}
+
+func (s *survey) alter(ctx context.Context, t *metadata.Topic, found settings) error {
+	c := metadata.AlterTopic{Name: t.Name, Linked: t.ID, Extended: true, Config: map[string]*string{}}
+	if count := int32(len(s.layout.topics[t.Name].leaders)); count > t.Partitions {
+		c.Partitions = count
+	}
+	wanted, unreadable := found.followed(t.Link) // which must not keep partitions from being added
+	for key, value := range wanted {
+		if t.Config[key] != value {
+			c.Config[key] = &value
+		}
+	}
+	for key := range t.Config {
+		if _, set := wanted[key]; !set && unreadable == nil && t.Link.Follows(key) {
+			c.Config[key] = nil
+		}
+	}
+	if c.Partitions == 0 && len(c.Config) == 0 {
+		return unreadable
+	}
+	return errors.Join(unreadable, s.Local.AlterTopic(ctx, c))
+}
+
+// Verify checks that the source can be reached with the link's credentials, and that named topics can be created.
+func (l *Link) Verify(ctx context.Context) error {
+	image := l.Local.Image()
+	for _, name := range NamedTopics(l.Spec.Topics) {
+		if err := l.conflict(image, name); err != nil {
+			return err
+		}
+	}
+	found, err := l.source.describe(ctx, nil)
+	if err != nil {
+		return err
+	}
+	if found.cluster == image.ClusterID() {
+		return invalid("the source is this cluster; give the address of another one")
+	}
+	if l.schemas.remote != nil {
+		_, err = l.schemas.remote.has(ctx, 1)
+	}
+	return err
+}
+
+// Ends returns the high watermarks of the originals of some linked topics, by partition.
+func (l *Link) Ends(ctx context.Context, topics []*metadata.Topic) (map[string][]int64, error) {
+	names := make([]string, len(topics))
+	for i, t := range topics {
+		names[i] = t.Name
+	}
+	found, err := l.source.describe(ctx, names)
+	if err != nil {
+		return nil, err
+	}
+	ends, byLeader := map[string][]int64{}, map[int32]map[target]int32{}
+	for _, t := range topics {
+		original, err := found.original(t)
+		if err != nil {
+			return nil, fmt.Errorf("topic %s: %w", t.Name, err)
+		}
+		ends[t.Name] = make([]int64, len(original.leaders))
+		for number, at := range original.leaders {
+			if byLeader[at.broker] == nil {
+				byLeader[at.broker] = map[target]int32{}
+			}
+			byLeader[at.broker][target{t.Name, int32(number)}] = at.epoch
+		}
+	}
+	for broker, epochs := range byLeader {
+		listed := listOffsets(ctx, l.source.client.Broker(int(broker)), epochs, latest)
+		for p := range epochs {
+			if err := listed[p].err; err != nil {
+				return nil, fmt.Errorf("partition %s/%d: %w", p.topic, p.number, err)
+			}
+			ends[p.topic][p.number] = listed[p].offset
+		}
+	}
+	return ends, nil
+}

@@ -1,0 +1,179 @@
+package e2e
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/wasmill/wasmill/core/api"
+	client "github.com/wasmill/wasmill/sdk/client/go"
+	"github.com/wasmill/wasmill/tests/harness"
+)
+
+// awaitProgress waits until the link has copied further records to every partition.
+func (e *linkEnd) awaitProgress() {
+	e.t.Helper()
+	var before []api.LinkedPartition
+	e.awaitLink(func(l *api.Link) bool {
+		now := l.Status.Topics[0].Partitions
+		if before == nil && !slices.ContainsFunc(now, func(p api.LinkedPartition) bool { return p.NextOffset < 0 }) {
+			before = now
+		}
+		return before != nil && !slices.ContainsFunc(now, func(p api.LinkedPartition) bool {
+			return p.NextOffset <= before[p.Partition].NextOffset
+		})
+	})
+}
+
+func TestLinkCopiesExactlyOnceThroughKills(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow; make test-full runs it")
+	}
+	t.Parallel()
+	source, targets := startLinkEnd(t, harness.Options{}), []*linkEnd{startLinkEnd(t, harness.Options{})}
+	for id := 2; id <= 3; id++ {
+		targets = append(targets, startLinkEnd(t, harness.Options{Args: []string{"--broker-id", strconv.Itoa(id), "--join", targets[0].URL}}))
+	}
+	topic(t, source.c, "orders", 3)
+	stop := keepProducing(t, source.Broker, "orders")
+	targets[0].run("link", "create", "old", "--from", source.Kafka, "--topics", "orders", "--replication", "3")
+	targets[0].awaitProgress()
+	targets[0].Kill(t)
+	targets[1].awaitProgress()
+	source.crash()
+	targets[0].restart()
+	targets[1].awaitProgress()
+	targets[2].Pause(t) // a leader that does not know that it was replaced
+	targets[1].awaitProgress()
+	targets[2].Resume(t)
+	stop()
+	targets[1].run("link", "wait", "old")
+	wantText(t, targets[1].run("link", "promote", "old"), "no further records")
+	targets[0].awaitCopy(source, "orders")
+	for number := range int32(3) {
+		produce(t, targets[2].c, "orders", number, "local")
+	}
+}
+
+func TestLinkStopsAtAnotherHistory(t *testing.T) {
+	t.Parallel()
+	source, target := startLinkEnd(t, harness.Options{}), startLinkEnd(t, harness.Options{})
+	all := []string{"purged", "recreated", "regrown", "shorter"}
+	for _, name := range append(all, "taken") {
+		topic(t, source.c, name, 1)
+		produce(t, source.c, name, 0, "a")
+	}
+	topic(t, target.c, "taken", 1)
+	target.refuses("takes none over", "link", "create", "old", "--from", source.Kafka, "--topics", "taken")
+	target.refuses("this cluster", "link", "create", "old", "--from", target.Kafka, "--topics", "*")
+	source.Stop(t)
+	target.refuses("check its address", "link", "create", "old", "--from", source.Kafka, "--topics", "*")
+	saved := filepath.Join(t.TempDir(), "saved")
+	must(0, os.CopyFS(saved, os.DirFS(source.Data)))(t)
+	source.restart()
+	target.run("link", "create", "old", "--from", source.Kafka, "--topics", "*", "--keep-records")
+	for _, name := range all[1:] {
+		produce(t, source.c, name, 0, "b")
+	}
+	for _, name := range all {
+		target.awaitCopy(source, name)
+	}
+	target.awaitError("takes none over")
+	target.awaitValues("taken")
+
+	target.run("link", "pause", "old")
+	source.Stop(t)
+	must(0, os.RemoveAll(source.Data))(t)
+	must(0, os.Rename(saved, source.Data))(t)
+	source.restart()
+	produce(t, source.c, "regrown", 0, "other", "c")
+	produce(t, source.c, "purged", 0, "never seen", "never seen", "d")
+	must(source.c.DeleteRecords(deadline(t), "purged", 0, "3"))(t)
+	must(0, source.c.DeleteTopic(deadline(t), "recreated"))(t)
+	topic(t, source.c, "recreated", 1)
+	produce(t, source.c, "recreated", 0, "x", "y", "z")
+	target.run("link", "resume", "old")
+	for _, reason := range []string{"was re-created", "no longer has the record that was copied from offset 1", "it ends at offset 1"} {
+		target.awaitError(reason)
+	}
+	target.awaitValues("purged", "a", "d")
+
+	produce(t, source.c, "shorter", 0, "b", "c") // the evidence is gone
+	target.crash()
+	l := target.awaitLink(func(l *api.Link) bool {
+		return l.State == api.ConnectorFailing && l.Status.Topics[0].Partitions[0].Lag == 0
+	})
+	if p := l.Status.Topics[0].Partitions[0]; p.SkippedOffsets != 2 || !slices.Equal(p.Skipped, []api.OffsetRange{{From: 1, To: 3}}) {
+		t.Errorf("skipped: %+v", p)
+	}
+	status := harness.Run(t, []string{"WASMILL_SERVER=" + target.URL}, "status").Stdout
+	wantText(t, status, "topic purged lacks 2 offsets")
+	wantText(t, status, "topic shorter is stopped")
+	wantText(t, string(must(target.c.Metrics(deadline(t)))(t)), `wasmill_link_stopped{link="old",topic="regrown"} 1`)
+	for _, name := range all[1:] {
+		target.awaitValues(name, "a", "b")
+	}
+	target.refuses("is stopped", "link", "promote", "old", "--topics", "regrown")
+	wantText(t, target.run("link", "promote", "old", "--topics", "regrown", "--force"), "was stopped")
+	must(0, target.c.DeleteTopic(deadline(t), "recreated"))(t)
+	target.awaitCopy(source, "recreated")
+
+	source.Stop(t)
+	must(0, os.RemoveAll(source.Data))(t)
+	source.restart()
+	target.awaitLink(func(l *api.Link) bool {
+		return l.State == api.ConnectorHalted && strings.Contains(l.LastError, "the source is now cluster")
+	})
+}
+
+func TestLinkStartsAtATime(t *testing.T) {
+	t.Parallel()
+	source, target := startLinkEnd(t, harness.Options{}), startLinkEnd(t, harness.Options{})
+	source.run("topic", "create", "table", "--cleanup", "compact")
+	topic(t, source.c, "mixed", 1)
+	topic(t, source.c, "quiet", 1)
+	k := kafkaClient(t, source.Broker)
+	for _, name := range []string{"table", "mixed", "quiet"} {
+		old := &kgo.Record{Topic: name, Key: []byte("k"), Value: []byte("old"), Timestamp: time.Now().Add(-2 * time.Hour)}
+		must(0, k.ProduceSync(deadline(t), old).FirstErr())(t)
+	}
+	must(0, k.ProduceSync(deadline(t), &kgo.Record{Topic: "mixed", Value: []byte("new")}).FirstErr())(t)
+	target.run("link", "create", "old", "--from", source.Kafka, "--topics", "*", "--start-from", "1h")
+	target.run("link", "wait", "old")
+	for name, want := range map[string]string{"table": "[0: 0-1 0 k=old]", "mixed": "[0: 1-2 1 =new]", "quiet": "[0: 1-1]"} {
+		wantText(t, fmt.Sprint(must(target.dump(name))(t)), want)
+	}
+}
+
+// TestLinkWithoutExpectedOffsetIsCaught builds copiers that forget what they have appended. Only the partition's check
+// keeps them from writing records twice.
+func TestLinkWithoutExpectedOffsetIsCaught(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow; make test-full runs it")
+	}
+	t.Parallel()
+	forgets := harness.Change{File: "core/internal/link/fetcher.go", Old: "cur.end, cur.note = next, n", New: "cur.note = n"}
+	unchecked := harness.Change{File: "core/partition/copy.go", Old: "end != *a.copyAt {", New: "end < 0 {"}
+	for _, changes := range [][]harness.Change{{forgets}, {forgets, unchecked}} {
+		source := startLinkEnd(t, harness.Options{})
+		target := startLinkEnd(t, harness.Options{Binary: harness.CombinedVariant(t, changes...)})
+		topic(t, source.c, "orders", 1)
+		must((client.Links{Client: target.c}).Connectors().Put(deadline(t), "old",
+			api.LinkSpec{From: api.KafkaConnection{Brokers: []string{source.Kafka}}, Topics: []string{"orders"}}))(t)
+		for n := range int64(3) {
+			produce(t, source.c, "orders", 0, fmt.Sprint(n))
+			target.awaitLink(func(l *api.Link) bool { return l.Status.Topics[0].Partitions[0].NextOffset > n })
+		}
+		equal := slices.Equal(must(target.dump("orders"))(t), must(source.dump("orders"))(t))
+		if checked := len(changes) == 1; equal != checked {
+			t.Errorf("with the check: %t; the copy is equal: %t", checked, equal)
+		}
+	}
+}
