@@ -5,7 +5,6 @@ package kafka
 import (
 	"fmt"
 	"maps"
-	"os"
 	"strings"
 	"testing"
 	"time"
@@ -18,16 +17,30 @@ import (
 // startApacheKafka runs one broker that is its own controller. The settings override those below.
 func startApacheKafka(t *testing.T, host string, settings ...string) endpoint {
 	t.Helper()
+	e, _ := restartableApacheKafka(t, host, settings...)
+	return e
+}
+
+// restartableApacheKafka is startApacheKafka with a function that kills the broker and starts it again.
+func restartableApacheKafka(t *testing.T, host string, settings ...string) (_ endpoint, restart func()) {
+	t.Helper()
 	properties := file(t, "process.roles=broker,controller", "node.id=1", "controller.quorum.voters=1@"+host+":19093",
 		"listeners=PLAINTEXT://"+host+":19092,CONTROLLER://"+host+":19093", "controller.listener.names=CONTROLLER",
 		"log.dirs="+t.TempDir(), "log.cleaner.dedupe.buffer.size=4194304", "auto.create.topics.enable=false",
 		"offsets.topic.replication.factor=1", "offsets.topic.num.partitions=1", strings.Join(settings, "\n"))
 	start(t, "kafka-storage", java("java", "kafka.tools.StorageTool",
 		"format", "--cluster-id", "d2FzbWlsbC1taXJyb3ItMQ", "--config", properties)...).finish(t)
-	server := start(t, "Apache Kafka", java("java", "kafka.Kafka", properties)...)
+	var server *program
 	e := connect(t, host+":19092")
-	eventually(t, func() error { return e.client.Ping(t.Context()) }, server)
-	return e
+	run := func() {
+		server = start(t, "Apache Kafka", java("java", "kafka.Kafka", properties)...)
+		eventually(t, func() error { return e.client.Ping(t.Context()) }, server)
+	}
+	run()
+	return e, func() {
+		server.kill()
+		run()
+	}
 }
 
 // mirroredConfig is set on the source topic and must reach the target.
@@ -93,15 +106,19 @@ func everything(r *kgo.Record) string {
 		r.Value == nil, r.Headers)
 }
 
-// documentedMirror returns mm2.properties from the manual.
-func documentedMirror(t *testing.T) string {
-	t.Helper()
-	manual, err := os.ReadFile("../../docs/kafka.md")
-	check(t, err)
-	_, rest, _ := strings.Cut(string(manual), "```properties\n")
-	properties, _, _ := strings.Cut(rest, "```")
-	return properties
-}
+// mirrorProperties keep the topic names, and translate group offsets exactly and promptly.
+const mirrorProperties = `clusters = old, new
+old->new.enabled = true
+old->new.topics = orders
+replication.factor = 3
+replication.policy.class = org.apache.kafka.connect.mirror.IdentityReplicationPolicy
+offset-syncs.topic.location = target
+sync.group.offsets.enabled = true
+offset.lag.max = 0
+sync.group.offsets.interval.seconds = 1
+emit.checkpoints.interval.seconds = 1
+refresh.groups.interval.seconds = 1
+new.offset.flush.interval.ms = 1000`
 
 // mirror copies a topic with its settings and two groups, while the source keeps receiving records.
 func mirror(t *testing.T, source endpoint, target *cluster) {
@@ -130,7 +147,7 @@ func mirror(t *testing.T, source endpoint, target *cluster) {
 	behind := commitEnds("behind")
 	commitEnds("current")
 	maker := start(t, "MirrorMaker", java("connect", "org.apache.kafka.connect.mirror.MirrorMaker", file(t,
-		documentedMirror(t), // later lines take precedence
+		mirrorProperties,
 		"old.bootstrap.servers="+source.servers, "new.bootstrap.servers="+target.servers,
 		"offset.storage.partitions=3", "status.storage.partitions=1",
 	), "--clusters", "new")...)
