@@ -7,6 +7,7 @@
 //	go run ./benchmarks/peers -brokers 3                   # clusters, with three copies of everything
 //	go run ./benchmarks/peers -jobs pipeline,count -each 2s # from producer to consumer, against Kafka Streams
 //	go run ./benchmarks/peers -clients python,typescript   # against kafka-python and KafkaJS
+//	go run ./benchmarks/peers -link                        # a link against MirrorMaker 2
 //
 // What is equal: connections, bytes of a request, partitions (a stream in NATS), durability, and the way in which
 // the load generator speaks to each. All brokers run all the time; those that are not measured are idle.
@@ -47,6 +48,8 @@ type settings struct {
 	chart   string
 
 	tableRows int
+	link      bool
+	backlog   int
 }
 
 func main() {
@@ -74,6 +77,8 @@ func main() {
 	flag.StringVar(&s.flush, "flush", "fsync", "flush setting of Wasmill's topics in jobs: fsync, relaxed or fsync,relaxed")
 	flag.IntVar(&s.rate, "rate", 20_000, "records per second while a job's latency is measured; 0 skips that")
 	flag.IntVar(&s.tableRows, "table-rows", defaultTableRows, "keys of the table in the lookup jobs")
+	flag.BoolVar(&s.link, "link", false, "compare a link with MirrorMaker 2 instead of the workloads")
+	flag.IntVar(&s.backlog, "backlog", 200_000, "records that -link copies in each round")
 	flag.StringVar(&s.chart, "chart", "", "SVG file for a chart of the first job")
 	flag.BoolVar(&s.fill, "fill-cache", true, "fill the page cache before each workload, as on a long-running machine")
 	flag.Parse()
@@ -106,6 +111,9 @@ func compare(ctx context.Context, s settings) (err error) {
 	}
 	if s.clients != "" {
 		plan, s.peers = planClients, "kafka"
+	}
+	if s.link {
+		plan, s.peers = planLink, "kafka"
 	}
 	measureAll, err := plan(s)
 	if err != nil {
@@ -188,7 +196,11 @@ func planJobs(s settings) (func(context.Context, *contest) error, error) {
 
 // start runs Wasmill and the peers that are asked for. Those that run are returned with an error, too.
 func start(ctx context.Context, s settings, dir string) ([]peer, error) {
-	w, err := startWasmill(ctx, dir, s.binary, s.brokers)
+	var flags []string
+	if s.link { // released binaries, which -binary may name, lack the flag
+		flags = []string{"--allow-outbound", "127.0.0.1"}
+	}
+	w, err := startWasmill(ctx, dir, s.binary, s.brokers, flags...)
 	if err != nil {
 		return nil, err
 	}

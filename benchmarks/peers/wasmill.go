@@ -23,7 +23,7 @@ type wasmill struct {
 	data           string
 }
 
-func startWasmill(ctx context.Context, dir, binary string, brokers int) (*wasmill, error) {
+func startWasmill(ctx context.Context, dir, binary string, brokers int, flags ...string) (*wasmill, error) {
 	if binary == "" {
 		var err error
 		if binary, err = launch.Build(ctx, dir); err != nil {
@@ -33,6 +33,7 @@ func startWasmill(ctx context.Context, dir, binary string, brokers int) (*wasmil
 	w := &wasmill{data: filepath.Join(dir, "wasmill-data")}
 	for n := range brokers {
 		args := []string{"--log-level", "warn"}
+		args = append(args, flags...)
 		if n > 0 {
 			args = append(args, "--join", w.Address())
 		}
