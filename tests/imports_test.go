@@ -17,7 +17,7 @@ var leaves = []string{"core/errcode", "core/record", "raftstore/vfs"}
 var sharedInCore = []string{
 	"core/internal/backoff", "core/internal/console", "core/internal/coordination", "core/internal/lookup",
 	"core/internal/outbound", "core/internal/remedy", "core/internal/schema", "core/internal/security", "core/internal/transforms",
-	"core/internal/webhook",
+	"core/internal/sink", "core/internal/webhook",
 }
 
 // belowBroker is what core/broker and its internal packages may import.
@@ -55,6 +55,7 @@ var layers = map[string][]string{
 	"core/internal/transforms/resume":     {"core/metadata", "core/record", "wasm/abi"},
 	"core/internal/lookup":                with(leaves, "core/api", "core/metadata", "wasm/pipeline"),
 	"core/internal/outbound":              {"core/api", "core/errcode"},
+	"core/internal/sink":                  with(leaves, "core/api", "core/partition", "core/recordjson", "wasm/pipeline"),
 	"core/internal/webhook":               {"core/api", "core/errcode", "core/record"},
 	"core/internal/security/auth":         {"core/api", "core/errcode", "wasm/abi"},
 	"core/internal/schema/builtin":        {"plugins"},
@@ -162,6 +163,7 @@ var layers = map[string][]string{
 	"core/broker/internal/accounts":   brokerPart("shape", "request", "reconcile", "authn"),
 	"core/broker/internal/access":     brokerPart("shape", "request", "catalog", "produce", "fetch", "authn"),
 	"core/broker/internal/connectors": brokerPart("request", "catalog", "remote", "reconcile", "access"),
+	"core/broker/internal/sinks":      brokerPart("catalog", "produce", "fetch", "connectors"),
 	"core/broker/internal/sources":    brokerPart("produce", "connectors"),
 	"core/broker/internal/links": with(
 		brokerPart("catalog", "admin", "coordination", "kafkagroups", "connectors"), "core/internal/link",

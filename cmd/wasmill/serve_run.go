@@ -185,6 +185,7 @@ func watch(tel *telemetry.Telemetry, memory *admission.Controller, b *broker.Bro
 	telemetry.Links{Telemetry: tel}.Register(broker.Links{Broker: b}.Local)
 	tel.RegisterTables(b.TableCopies)
 	tel.RegisterConnectors(broker.Connectors{Broker: b}.Local)
+	telemetry.Sinks{Telemetry: tel}.Register(broker.Sinks{Broker: b}.Figures)
 	telemetry.Sources{Telemetry: tel}.Register(broker.Sources{Broker: b}.Counts)
 	tel.RegisterDerivations(func() []api.Derivation {
 		list, err := b.AllDerivations(context.Background())

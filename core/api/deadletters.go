@@ -8,6 +8,7 @@ const (
 	DeadLetterOfPipeline   DeadLetterKind = "pipeline"   // a write pipeline, for an HTTP or Kafka producer
 	DeadLetterOfDerivation DeadLetterKind = "derivation" // the source topic still has the record
 	DeadLetterOfQueue      DeadLetterKind = "queue"      // the source topic still has the record
+	DeadLetterOfSink       DeadLetterKind = "sink"       // the source topic still has the record
 )
 
 // DeadLetterCause is the content of a dead letter's diagnostic headers. Any producer to the topic can write them.
@@ -26,6 +27,8 @@ type DeadLetterCause struct {
 
 	Queue      string `json:"queue,omitempty"`
 	Deliveries int    `json:"deliveries,omitempty"`
+
+	Sink string `json:"sink,omitempty"` // then Code is the HTTP status or the Kafka error code
 }
 
 // KeyValue is the key and value of a record or header. Each is text if it is valid UTF-8, base64 otherwise, and absent

@@ -31,6 +31,7 @@ func shapes() []any {
 		&DeadLetterPage{}, &Replay{}, &ReplayResult{}, &DecodeRequest{}, &DecodeResult{},
 		&EncodeRequest{}, &EncodeResult{}, &RollbackTarget{}, &TableList{}, &LinkSpec{}, &LinkStatus{}, &LinkPromotion{}, &LinkPromoted{},
 		&ConnectorList{}, &ConnectorChange{}, &KafkaConnection{},
+		&SinkSpec{}, &SinkStatus{},
 		&Identity{}, &AccessQuery{}, &AccessDecision{}, &UserSpec{}, &UserList{}, &TokenSpec{}, &TokenList{}, &ACLList{},
 		&RoleList{}, &SecretSpec{}, &SecretList{}, &QuotaList{},
 	}

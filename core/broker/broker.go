@@ -25,6 +25,7 @@ import (
 	"github.com/wasmill/wasmill/core/broker/internal/links"
 	"github.com/wasmill/wasmill/core/broker/internal/preflight"
 	"github.com/wasmill/wasmill/core/broker/internal/produce"
+	"github.com/wasmill/wasmill/core/broker/internal/sinks"
 	"github.com/wasmill/wasmill/core/broker/internal/sources"
 	"github.com/wasmill/wasmill/core/broker/internal/tables"
 	"github.com/wasmill/wasmill/core/controller"
@@ -158,6 +159,7 @@ type services struct {
 	derivations  *admin.Derivations
 	tables       *tables.Reporter
 	connectors   *connectors.Service
+	sinks        *sinks.Service
 	sourceCounts *sources.Counts
 	links        *links.Service
 	checker      *preflight.Checker

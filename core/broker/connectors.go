@@ -22,6 +22,7 @@ func (a *assembly) composeConnectors() {
 		ID: a.id, Peers: a.member.Peers, Meta: a.meta, Fresh: a.fresh, Changes: a.changes,
 		Rules: access.Connectors{Guard: a.guard}, Outbound: a.outbound, Logger: a.logger,
 	})
+	a.composeSinks()
 	a.composeSources()
 	a.composeLinks()
 }

@@ -13,6 +13,7 @@ func (t *Telemetry) RegisterConnectors(list func() []api.ConnectorInfo) { t.conn
 
 func (i *instruments) makeConnectors(count func(into *counter, name, unit, help string), show func(into *gauge, name, unit, help string)) {
 	show(&i.connectorState, "wasmill.connector.state", "", "1 for the state that a link, sink or source has on this broker.")
+	i.sinks.make(count, show)
 	i.sources.make(count)
 	i.links.make(count, show)
 }

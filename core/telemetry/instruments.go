@@ -60,6 +60,7 @@ type instruments struct {
 	tableKeys, tableSize, tableLag, tableReady gauge
 	connectorState                             gauge
 	tableLookups                               counter
+	sinks                                      sinkInstruments
 	sources                                    sourceInstruments
 	links                                      linkInstruments
 
@@ -181,6 +182,7 @@ func (t *Telemetry) collect(_ context.Context, o metric.Observer) error {
 	t.collectTables(o)
 	t.instruments.links.collect(o)
 	t.collectConnectors(o)
+	t.instruments.sinks.collect(o)
 	t.instruments.sources.collect(o)
 	t.collectGroups(o)
 	t.collectQueues(o)

@@ -17,6 +17,7 @@ import (
 	"github.com/wasmill/wasmill/core/broker"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/httpapi"
+	"github.com/wasmill/wasmill/core/internal/sink"
 	"github.com/wasmill/wasmill/wasm/engine"
 )
 
@@ -279,6 +280,7 @@ func observeConnectors(tel *Telemetry) {
 	Links{tel}.Register(func() map[string][]api.LinkedTopic {
 		return map[string][]api.LinkedTopic{"old": {{Name: "orders", Lag: 5, Partitions: []api.LinkedPartition{{SkippedOffsets: 2}}}}}
 	})
+	Sinks{tel}.Register(func() []sink.Figures { return []sink.Figures{{Name: "billing", Counters: new(sink.Counters), Lag: 3}} })
 	tel.RegisterConnectors(func() []api.ConnectorInfo {
 		return []api.ConnectorInfo{{Kind: api.KindSink, Name: "billing", State: api.ConnectorFailing}}
 	})

@@ -163,6 +163,18 @@ groups:
         annotations:
           summary: Source {{ $labels.source }} has refused all of its recent webhooks
           description: Run 'wasmill source get' for the last refusal.
+      - alert: WasmillSinkSkippedRecords
+        expr: max without (instance, pod, node) (wasmill_sink_skipping) == 1
+        labels: {severity: warning}
+        annotations:
+          summary: Records were deleted before sink {{ $labels.sink }} delivered them
+          description: Run 'wasmill sink get', and raise the topic's retention.
+      - alert: WasmillSinkDeadLetters
+        expr: sum without (instance, pod, node, outcome) (increase(wasmill_sink_records_total{outcome="dead_lettered"}[15m])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: The destination of sink {{ $labels.sink }} refuses records
+          description: Run 'wasmill dead-letter list' on its dead-letter topic.
       - alert: WasmillCircuitBreakerOpen
         expr: wasmill_module_breakers_open > 0
         for: 5m

@@ -85,7 +85,7 @@ func TestKubernetesSchema(t *testing.T) {
 func TestMonitoring(t *testing.T) {
 	skipIfShort(t)
 	security := harness.NewSecurity(t)
-	b := harness.Start(t, harness.Options{Security: security, Args: []string{"--auth=off", "--allow-plaintext=http"}})
+	b := harness.Start(t, harness.Options{Security: security, Args: []string{"--auth=off", "--allow-plaintext=http", "--allow-outbound=127.0.0.1"}})
 	address := strings.TrimPrefix(b.URL, "https://")
 	exercise(t, b, address)
 
@@ -129,6 +129,7 @@ func exercise(t *testing.T, b *harness.Broker, address string) {
 	check(t, c.run(deadline(t), "", "module", "push", "--builtin", "lookup"))
 	check(t, c.run(deadline(t), "", "view", "create", "known", "--topic", "orders",
 		"--stage", `lookup,config={"table":"customers","missing":"drop"}`))
+	check(t, c.run(deadline(t), "", "sink", "create", "copy", "--topic", "customers", "--url", "http://"+address+"/v1/topics/orders/records"))
 	check(t, c.run(deadline(t), "", "source", "create", "shop", "--topic", "orders"))
 	if _, err := w.client.Topic(deadline(t), "missing"); !client.IsCode(err, client.CodeUnknownTopicOrPartition) {
 		t.Fatalf("got error %v for a missing topic", err)

@@ -39,6 +39,7 @@ var parsedOnly = map[string]string{
 	"s3://":                          "needs an S3 service",
 	"--server https://broker-1:8640": otherHost,
 	"--to-server http://other:8640":  otherHost,
+	"wasmill sink create":            otherHost,
 	"--follow":                       endless,
 	"tail -F":                        endless,
 	"consume orders --group billing": endless,
@@ -128,7 +129,7 @@ func (p helpPlan) run(t *testing.T, scenario string) error {
 	s := script{
 		source: readFile(t, "tests/docs/testdata/examples.sh") + scenario + "\nfinish\n",
 		files:  map[string]string{"identity.wasm": string(wasmtest.Identity())},
-		broker: harness.Options{Args: []string{"--auth=on"}, Env: []string{"WASMILL_ADMIN_TOKEN=" + token}},
+		broker: harness.Options{Args: []string{"--auth=on", "--allow-outbound=127.0.0.1"}, Env: []string{"WASMILL_ADMIN_TOKEN=" + token}},
 	}
 	pending := t.TempDir()
 	for command, lines := range p.lines {

@@ -335,6 +335,38 @@ tests:
             exp_annotations:
               summary: Source s has refused all of its recent webhooks
               description: Run 'wasmill source get' for the last refusal.
+  - name: WasmillSinkSkippedRecords
+    interval: 1m
+    input_series:
+      - series: wasmill_sink_skipping{job="wasmill", instance="b1", sink="s"}
+        values: 0x4 1x20
+      - series: wasmill_sink_skipping{job="wasmill", instance="b2", sink="s"}
+        values: 0x25
+    alert_rule_test:
+      - {alertname: WasmillSinkSkippedRecords, eval_time: 3m}
+      - alertname: WasmillSinkSkippedRecords
+        eval_time: 7m
+        exp_alerts:
+          - exp_labels: {job: wasmill, sink: s, severity: warning}
+            exp_annotations:
+              summary: Records were deleted before sink s delivered them
+              description: Run 'wasmill sink get', and raise the topic's retention.
+  - name: WasmillSinkDeadLetters
+    interval: 1m
+    input_series:
+      - series: wasmill_sink_records_total{job="wasmill", instance="b1", sink="s", outcome="dead_lettered"}
+        values: 0x4 1x20
+      - series: wasmill_sink_records_total{job="wasmill", instance="b1", sink="s", outcome="delivered"}
+        values: 0+5x25
+    alert_rule_test:
+      - {alertname: WasmillSinkDeadLetters, eval_time: 3m}
+      - alertname: WasmillSinkDeadLetters
+        eval_time: 7m
+        exp_alerts:
+          - exp_labels: {job: wasmill, sink: s, severity: warning}
+            exp_annotations:
+              summary: The destination of sink s refuses records
+              description: Run 'wasmill dead-letter list' on its dead-letter topic.
   - name: WasmillCircuitBreakerOpen
     interval: 1m
     input_series:

@@ -101,6 +101,11 @@ echo '{"name": "own", "module": "own.wasm", "build": [["cp", "'"$PWD"'/identity.
 echo '[{"name": "keeps records", "records": [{"value": "a", "becomes": "kept"}]}]' | tee cases.json >redact/cases.json
 examples 'plugin build' 'plugin test' 'plugin deploy'
 
+# Sinks
+wasmill topic create billable
+wasmill sink create billing --topic billable --url "$WASMILL_SERVER/v1/topics/orders/records"
+examples sink 'sink list' 'sink get' 'sink alter' 'sink pause' 'sink resume' 'sink delete'
+
 # Backups. The restored directory stands for that of a stopped broker.
 examples backup 'backup create' 'backup list' 'backup verify' 'backup prune' restore log 'log dump' 'log verify'
 # shellcheck disable=SC2034 # the examples use it

@@ -29,6 +29,7 @@ import (
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/records"
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/schemas"
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/security"
+	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/sinks"
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/sources"
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/tables"
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/topics"
@@ -48,6 +49,7 @@ var groups = []func(*env.Env) []*cobra.Command{
 	records.Commands,
 	schemas.Commands,
 	security.Commands,
+	sinks.Commands,
 	tables.Commands,
 	sources.Commands,
 	links.Commands,

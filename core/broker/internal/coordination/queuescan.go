@@ -8,11 +8,9 @@ import (
 	"time"
 
 	"github.com/wasmill/wasmill/core/broker/internal/fetch"
-	"github.com/wasmill/wasmill/core/internal/transforms/hopcount"
 	"github.com/wasmill/wasmill/core/queue"
 	"github.com/wasmill/wasmill/core/record"
 	"github.com/wasmill/wasmill/core/transform"
-	"github.com/wasmill/wasmill/wasm/abi"
 	"github.com/wasmill/wasmill/wasm/pipeline"
 )
 
@@ -152,19 +150,10 @@ func (s *queueScanner) chunkLength(partition int32, base int64, records []record
 
 // runView visits the view's output for records, and reports whether the scan continues.
 func (s *queueScanner) runView(ctx context.Context, scan *queue.Scan, base int64, in []record.Record) (bool, error) {
-	err := s.view.Run(ctx, pipeline.Input{
-		Topic: s.queue.Topic, Partition: scan.Partition, Place: abi.PlaceView, BaseOffset: base, Records: in,
-		Leave: transform.RefuseRoute, MayStay: true,
-	}, &s.result)
+	input := pipeline.Input{Topic: s.queue.Topic, Partition: scan.Partition, BaseOffset: base, Records: in}
+	out, err := fetch.RunView(ctx, s.view, input, &s.result)
 	if err != nil {
 		return false, err
-	}
-	out := make([]*record.Record, len(in))
-	for _, e := range s.result.Own {
-		if !e.Extra {
-			out[e.Source] = new(*e.Record)
-			hopcount.DeadLetters.Copy(out[e.Source], &in[e.Source])
-		}
 	}
 	for i, verdict := range s.result.Verdicts {
 		switch offset := base + int64(in[i].OffsetDelta); {

@@ -7,6 +7,7 @@ import (
 	"strconv"
 
 	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/internal/sink"
 	"github.com/wasmill/wasmill/core/internal/transforms/resume"
 	"github.com/wasmill/wasmill/core/record"
 	"github.com/wasmill/wasmill/wasm/pipeline"
@@ -18,7 +19,7 @@ const (
 	headerDeliveries = "wasmill.deliveries"
 )
 
-// diagnostics lists the diagnostic headers of a stage and of a queue under the one that the broker writes first. Hop
+// diagnostics lists the diagnostic headers of a stage, a queue and a sink under the one that the broker writes first. Hop
 // counts are not listed: they must survive a replay to bound cycles.
 var diagnostics = map[string][]string{
 	pipeline.HeaderCode: {
@@ -27,6 +28,10 @@ var diagnostics = map[string][]string{
 		pipeline.HeaderRekeyed, resume.HeaderPassed, resume.HeaderDerivation,
 	},
 	headerQueue: {headerQueue, headerDeliveries, pipeline.HeaderTopic, pipeline.HeaderPartition, pipeline.HeaderOffset},
+	sink.HeaderSink: {
+		sink.HeaderSink, sink.HeaderCode, sink.HeaderMessage, sink.HeaderWithheld,
+		pipeline.HeaderTopic, pipeline.HeaderPartition, pipeline.HeaderOffset,
+	},
 }
 
 // splitDiagnostics separates the last group of diagnostic headers from the record's own. Earlier groups belong to the
@@ -70,6 +75,9 @@ func parseCause(values map[string]string) *api.DeadLetterCause {
 	}
 	if _, ok := values[headerQueue]; ok {
 		cause.Kind = api.DeadLetterOfQueue
+	} else if name, ok := values[sink.HeaderSink]; ok {
+		cause.Kind, cause.Sink = api.DeadLetterOfSink, name
+		cause.Code, cause.Message = int(number(sink.HeaderCode, 32, 0)), values[sink.HeaderMessage]
 	} else if cause.Offset >= 0 {
 		cause.Kind = api.DeadLetterOfDerivation
 	}

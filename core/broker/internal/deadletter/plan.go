@@ -80,6 +80,10 @@ func (r *replay) route(image *metadata.Image, l letter, origins []*metadata.Deri
 // plan returns the write that resumes a dead letter, after checking that the caller may skip the earlier stages.
 func (r *replay) plan(ctx context.Context, image *metadata.Image, l letter, to route) (produce.Letter, error) {
 	write := produce.Letter{Record: l.Record, Topic: to.topic.Name, Partition: r.partitionOf(image, l, to)}
+	if l.withheld {
+		return write, refuse("the dead letter is empty because a view failed on its record; read offset %d of partition %d in the view's topic",
+			l.cause.Offset, l.cause.Partition)
+	}
 	write.Record.Timestamp = time.Now().UnixMilli() // the destination may refuse or expire an old one
 	var err error
 	if to.derivation != nil {
@@ -178,7 +182,7 @@ func (r *replay) firstStage(l letter, stages []metadata.Stage, own bool) (int, e
 	return *r.FromStage, nil
 }
 
-// checkCopy refuses to copy a record of a derivation or queue to its source if stages might process it a second time.
+// checkCopy refuses to copy a record of a derivation, queue or sink to its source if stages might process it a second time.
 func checkCopy(image *metadata.Image, l letter, stages []metadata.Stage) error {
 	source := l.cause.Topic
 	switch {
@@ -204,7 +208,8 @@ func (r *replay) checkDiversion(image *metadata.Image, l letter, ahead []metadat
 	for _, d := range derivationsOf(image, l, r.Topic) {
 		sources = append(sources, d.Stages)
 	}
-	if l.cause.Kind != api.DeadLetterOfQueue && (len(sources) == 0 || image.Topic(l.cause.Topic) == nil) {
+	consumed := l.cause.Kind == api.DeadLetterOfQueue || l.cause.Kind == api.DeadLetterOfSink
+	if !consumed && (len(sources) == 0 || image.Topic(l.cause.Topic) == nil) {
 		return refuse("the derivation or topic that wrote the dead letter no longer exists, so the record may miss its "+
 			"stages, such as a redaction; inspect it, then %s", chooseStage)
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker/internal/fetch"
 	"github.com/wasmill/wasmill/core/broker/internal/produce"
+	"github.com/wasmill/wasmill/core/internal/sink"
 	"github.com/wasmill/wasmill/core/internal/transforms/resume"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/record"
@@ -52,10 +53,11 @@ type Partition struct {
 // letter is a stored record without its diagnostic headers. It owns its bytes.
 type letter struct {
 	record.Record
-	offset  int64
-	cause   *api.DeadLetterCause
-	passed  string // see resume.HeaderPassed
-	rekeyed bool
+	offset   int64
+	cause    *api.DeadLetterCause
+	passed   string // see resume.HeaderPassed
+	rekeyed  bool
+	withheld bool // see sink.HeaderWithheld
 }
 
 type page struct {
@@ -160,6 +162,7 @@ func (p *page) add(offset int64, r *record.Record, reserve func(int) error) erro
 		l.Headers = append(l.Headers, record.RecordHeader{Key: bytes.Clone(h.Key), Value: bytes.Clone(h.Value)})
 	}
 	l.cause, l.passed, l.rekeyed = parseCause(values), values[resume.HeaderPassed], values[pipeline.HeaderRekeyed] != ""
+	l.withheld = values[sink.HeaderWithheld] != ""
 	p.letters, p.bytes = append(p.letters, l), p.bytes+size
 	return nil
 }

@@ -29,7 +29,7 @@ func ReplacedDeadLetterTopic(name string) *errcode.Error {
 		"%q is no longer the dead-letter topic that the queue was set with; set the queue again to write to it", name)
 }
 
-// WriteDeadLetter writes a dead letter of a queue. Unless id is 0, the topic must have that id.
+// WriteDeadLetter writes a dead letter of a queue or sink. Unless id is 0, the topic must have that id.
 //
 // The letter is exempt from max.message.bytes, because the broker has already
 // accepted its record. The topic's pipeline therefore runs here, and its output is appended like routed records.
@@ -45,7 +45,29 @@ func (w *Writer) WriteDeadLetter(ctx context.Context, topic string, id metadata.
 	if err := RefuseCompacted(r.topic); err != nil && letter.Key != nil {
 		return err
 	}
-	outputs, err := deadLetterOutputs(ctx, r, &letter)
+	return r.writeLetter(ctx, &letter, false)
+}
+
+// WriteReply writes a response that a sink has received. Unlike a dead letter, it is subject to max.message.bytes, and
+// the topic's pipeline may filter it out.
+func (w *Writer) WriteReply(ctx context.Context, topic string, reply record.Record) error {
+	r, err := w.openProduce(ctx, topic)
+	if err != nil {
+		return err
+	}
+	defer r.close()
+	if size, limit := record.SizeAlone(&reply), r.topic.Config.MaxMessageBytes; size > limit {
+		return errcode.New(errcode.MessageTooLarge, "the reply has %d bytes, and max.message.bytes of topic %q is %d", size, topic, limit)
+	}
+	if reply.Key == nil && r.topic.Config.Cleanup != metadata.CleanupDelete {
+		return errcode.New(errcode.InvalidRecord, "the reply has no key, and topic %q is compacted", topic)
+	}
+	return r.writeLetter(ctx, &reply, true)
+}
+
+// writeLetter durably writes a dead letter or a reply, and keeps its hop count.
+func (r *produceRequest) writeLetter(ctx context.Context, letter *record.Record, isReply bool) error {
+	outputs, err := deadLetterOutputs(ctx, r, letter, isReply)
 	if err == nil {
 		err = r.checkLetterSchemas(ctx, nil, outputs)
 	}
@@ -56,7 +78,7 @@ func (w *Writer) WriteDeadLetter(ctx context.Context, topic string, id metadata.
 	if err != nil {
 		return err
 	}
-	r.Observer.Received(topic, 1, 1, record.SizeAlone(&letter))
+	r.Observer.Received(r.topic.Name, 1, 1, record.SizeAlone(letter))
 	for i, o := range outputs {
 		if err := r.inbound().deliverDurably(ctx, r.sender(partition.Append{}), &deliveries[i]); err != nil {
 			return err
@@ -67,8 +89,8 @@ func (w *Writer) WriteDeadLetter(ctx context.Context, topic string, id metadata.
 	return nil
 }
 
-// deadLetterOutputs runs a letter through the pipeline of the request's topic. It fails if no record is left.
-func deadLetterOutputs(ctx context.Context, r *produceRequest, letter *record.Record) ([]transform.Output, error) {
+// deadLetterOutputs runs a letter through the pipeline of the request's topic.
+func deadLetterOutputs(ctx context.Context, r *produceRequest, letter *record.Record, isReply bool) ([]transform.Output, error) {
 	topic, outputs := r.topic.Routing(), transform.NewOutputs(r.Destinations, nil)
 	if record.SizeAlone(letter) > topic.MaxMessageBytes {
 		outputs.SetCodec(record.CodecZstd)
@@ -83,7 +105,7 @@ func deadLetterOutputs(ctx context.Context, r *produceRequest, letter *record.Re
 		emitted, err = transformDeadLetter(ctx, r.pipeline, outputs, pipeline.Input{
 			Topic: topic.Name, Partition: number, Place: abi.PlaceWrite, BaseOffset: -1,
 			Records: []record.Record{*letter},
-		})
+		}, isReply)
 		if err != nil {
 			return nil, err
 		}
@@ -100,8 +122,9 @@ func deadLetterOutputs(ctx context.Context, r *produceRequest, letter *record.Re
 	return outputs.Finish()
 }
 
+// transformDeadLetter fails if no record is left, unless a reply was filtered out.
 func transformDeadLetter(
-	ctx context.Context, p *transform.Pipeline, outputs *transform.Outputs, in pipeline.Input,
+	ctx context.Context, p *transform.Pipeline, outputs *transform.Outputs, in pipeline.Input, isReply bool,
 ) ([]pipeline.Emitted, error) {
 	if err := p.Err(); err != nil {
 		return nil, err
@@ -122,10 +145,12 @@ func transformDeadLetter(
 	if err := p.Run(ctx, in, &result); err != nil {
 		return nil, err
 	}
-	if len(result.Own)+len(result.Routed) == 0 {
-		v := result.Verdicts[0]
-		return nil, errcode.New(errcode.InvalidRecord,
-			"the pipeline of topic %q %s the dead letter (message: %q)", in.Topic, v.Kind, v.Message)
+	v, what := result.Verdicts[0], "dead letter"
+	if isReply {
+		what = "reply"
+	}
+	if len(result.Own)+len(result.Routed) == 0 && (!isReply || v.Kind != pipeline.Dropped || v.Discarded) {
+		return nil, errcode.New(errcode.InvalidRecord, "the pipeline of topic %q %s the %s (message: %q)", in.Topic, v.Kind, what, v.Message)
 	}
 	return append(result.Routed, result.Own...), nil
 }

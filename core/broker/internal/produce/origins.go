@@ -8,10 +8,12 @@ import (
 	"github.com/wasmill/wasmill/core/controller"
 	"github.com/wasmill/wasmill/core/datadir"
 	"github.com/wasmill/wasmill/core/derive"
+	"github.com/wasmill/wasmill/core/internal/sink"
+	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/partition"
 )
 
-// Origins decides when partitions may forget the positions of derivations and routing producers.
+// Origins decides when partitions may forget the positions of derivations, sinks and routing producers.
 type Origins struct {
 	Meta     *controller.Controller
 	Fresh    *reconcile.Freshness
@@ -24,6 +26,10 @@ type Origins struct {
 func (svc *Origins) Ended(origin string) bool {
 	if id, ok := derive.DerivationOf(origin); ok {
 		return svc.derivationEnded(id)
+	}
+	if id, ok := sink.IDOf(origin); ok { // a task that finds no position sends nothing, because it checks the sink first
+		all := metadata.Connectors{Image: svc.Meta.Image()}
+		return all.Knew(id) && all.ByID(id) == nil
 	}
 	if group, ok := partition.FencedGroup(origin); ok {
 		topic, _, ok := datadir.ParseGroup(group)

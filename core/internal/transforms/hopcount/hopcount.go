@@ -15,11 +15,11 @@ type Header string
 const (
 	// Routes counts how often derivations have routed a record to each other.
 	Routes Header = "wasmill.hops"
-	// DeadLetters counts how often work queues have dead-lettered a record.
+	// DeadLetters counts how often work queues and sinks have turned a record into a dead letter or a reply.
 	DeadLetters Header = "wasmill.queue.hops"
 )
 
-// Max is the highest count that the broker assigns.
+// Max is the count at which a record is in a cycle.
 const Max = 16
 
 // Get returns the count of r, or 0 if the header is missing or malformed.

@@ -187,6 +187,8 @@ func describeCause(c *client.DeadLetterCause) (source, origin, cause string) {
 		return "-", "-", "not a dead letter"
 	case c.Kind == api.DeadLetterOfQueue:
 		return c.Topic, "queue " + c.Queue, fmt.Sprintf("not acknowledged (deliveries: %d)", c.Deliveries)
+	case c.Kind == api.DeadLetterOfSink:
+		return c.Topic, "sink " + c.Sink, c.Message
 	}
 	return c.Topic, fmt.Sprintf("%s %s stage %d (%s)", c.Kind, c.Derivation, c.Stage, c.Module), c.Message
 }

@@ -1,0 +1,69 @@
+package sinks
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"strings"
+	"time"
+
+	"github.com/jedib0t/go-pretty/v6/table"
+
+	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/connectors"
+	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/display"
+	"github.com/wasmill/wasmill/core/api"
+)
+
+var kind = connectors.Kind[api.SinkSpec, api.SinkStatus]{
+	Kind: api.KindSink, Example: "billing", Loss: "its position",
+	Columns: table.Row{"topic", "destination", "lag", "delivered"}, Row: row, Show: show,
+}
+
+func row(s *api.Sink) table.Row {
+	cells := table.Row{display.OrDash(strings.Join(s.Reads, ", ")), "-", "-", "-"}
+	if s.Spec != nil {
+		cells[1] = display.Clip(display.Plain(destination(s.Spec)))
+	}
+	if s.Status != nil {
+		cells[2], cells[3] = display.Count(s.Status.Lag), display.Count(s.Status.Delivered)
+	}
+	return cells
+}
+
+func destination(spec *api.SinkSpec) string {
+	switch {
+	case spec.HTTP != nil:
+		return spec.HTTP.URL
+	case spec.Kafka != nil:
+		return fmt.Sprintf("topic %s at %s", spec.Kafka.Topic, strings.Join(spec.Kafka.Connection.Brokers, ","))
+	}
+	return "-"
+}
+
+func show(w io.Writer, s *api.Sink) error {
+	line := func(label, text string) { fmt.Fprintf(w, "%-12s%s\n", label, display.Plain(text)) }
+	if spec := s.Spec; spec != nil {
+		line("Topic", fmt.Sprintf("%s, from %s", spec.Topic, spec.StartFrom))
+		line("To", destination(spec))
+		line("Requests", fmt.Sprintf("concurrency %d, batch size %d, order %s, timeout %s",
+			spec.Concurrency, spec.BatchSize, spec.Order, time.Duration(spec.TimeoutMS)*time.Millisecond))
+		if to := spec.HTTP; to != nil {
+			line("Format", string(to.Format))
+			line("Signed with", cmp.Or(strings.Join(to.SigningSecrets, ", "), "(unsigned)"))
+			line("Replies", cmp.Or(to.ReplyTopic, "(not stored)"))
+		}
+		line("Refusals", cmp.Or(spec.DeadLetterTopic, "(halt the sink)"))
+	}
+	if s.Status == nil {
+		return nil
+	}
+	fmt.Fprintln(w)
+	t := display.NewTable(table.Row{"partition", "next", "lag", "delivered", "filtered", "dead-lettered", "skipped", "status"}, 1, 2, 3, 4, 5, 6, 7)
+	for _, p := range s.Status.Partitions {
+		t.AppendRow(table.Row{
+			p.Partition, p.NextOffset, display.Count(p.Lag), display.Count(p.Delivered), display.Count(p.Filtered),
+			display.Count(p.DeadLettered), display.Count(p.Skipped), display.OrOK(p.Error),
+		})
+	}
+	return display.Render(w, t)
+}

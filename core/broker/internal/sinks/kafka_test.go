@@ -1,0 +1,167 @@
+package sinks_test
+
+import (
+	"fmt"
+	"reflect"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/record"
+)
+
+// remote starts a Kafka server with the topic out, and returns the definition of a sink that writes there.
+func (w *world) remote(options ...kfake.Opt) (*kfake.Cluster, api.SinkSpec) {
+	cluster := must(kfake.NewCluster(append(options, kfake.NumBrokers(1), kfake.SeedTopics(4, "out"))...))(w.t)
+	w.t.Cleanup(cluster.Close)
+	to := &api.KafkaDestination{Topic: "out", Connection: api.KafkaConnection{Brokers: cluster.ListenAddrs()}}
+	return cluster, api.SinkSpec{Topic: "in", Kafka: to, DeadLetterTopic: "dead"}
+}
+
+// consume returns all records of the topic out.
+func consume(t *testing.T, cluster *kfake.Cluster) (all []*kgo.Record) {
+	t.Helper()
+	c := must(kgo.NewClient(kgo.SeedBrokers(cluster.ListenAddrs()...), kgo.ConsumeTopics("out")))(t)
+	defer c.Close()
+	total := 0
+	for _, p := range cluster.PartitionInfos("out") {
+		total += int(p.HighWatermark)
+	}
+	for len(all) < total {
+		fetches := c.PollFetches(t.Context())
+		if err := fetches.Err(); err != nil {
+			t.Fatal(err)
+		}
+		all = append(all, fetches.Records()...)
+	}
+	return all
+}
+
+func TestKafkaKeepsRecords(t *testing.T) {
+	w := start(t)
+	cluster, spec := w.remote()
+	records := awkward()
+	for i := range records {
+		records[i].Timestamp -= int64(i) * 1000
+	}
+	w.write("in", records)
+	w.put(spec)
+	w.awaitCounts(api.SinkCounts{Delivered: 4})
+	for _, got := range consume(t, cluster) {
+		copied := record.Record{Key: got.Key, Value: got.Value, Timestamp: got.Timestamp.UnixMilli()}
+		for _, h := range got.Headers {
+			copied.Headers = append(copied.Headers, record.RecordHeader{Key: []byte(h.Key), Value: h.Value})
+		}
+		want := records[(records[0].Timestamp-copied.Timestamp)/1000].Record
+		if !reflect.DeepEqual(copied, want) || got.ProducerID < 0 || got.Key != nil && got.Partition != record.PartitionForKey(got.Key, 4) {
+			t.Errorf("got %+v, want %+v from an idempotent producer, in the partition of its key", got, want)
+		}
+	}
+}
+
+// failProduce makes the cluster fail the produce requests for which code returns an error.
+func failProduce(cluster *kfake.Cluster, code func(batch []byte) *kerr.Error) {
+	cluster.ControlKey(int16(kmsg.Produce), func(raw kmsg.Request) (kmsg.Response, error, bool) {
+		cluster.KeepControl()
+		request := raw.(*kmsg.ProduceRequest)
+		response, topic := request.ResponseKind().(*kmsg.ProduceResponse), request.Topics[0]
+		out := kmsg.ProduceResponseTopic{Topic: topic.Topic, TopicID: topic.TopicID}
+		var failure *kerr.Error
+		for _, p := range topic.Partitions {
+			if failure == nil {
+				failure = code(p.Records)
+			}
+		}
+		if failure == nil {
+			return nil, nil, false
+		}
+		for _, p := range topic.Partitions {
+			out.Partitions = append(out.Partitions, kmsg.ProduceResponseTopicPartition{Partition: p.Partition, ErrorCode: failure.Code})
+		}
+		response.Topics = append(response.Topics, out)
+		return response, nil, true
+	})
+}
+
+func TestKafkaOutageRepeatsNothing(t *testing.T) {
+	w := start(t)
+	cluster, spec := w.remote()
+	var down atomic.Bool
+	down.Store(true)
+	failProduce(cluster, func([]byte) *kerr.Error {
+		if down.Load() {
+			return kerr.NotEnoughReplicas
+		}
+		return nil
+	})
+	const records = 3000
+	w.produce("in", numbered(0, records, 7)...)
+	spec.TimeoutMS, spec.BatchSize = 1000, 100
+	w.put(spec)
+	w.awaitState(api.ConnectorFailing, "")
+	down.Store(false)
+	w.awaitCounts(api.SinkCounts{Delivered: records})
+	got, last := consume(t, cluster), map[string]string{}
+	for _, r := range got {
+		if key := string(r.Key); string(r.Value) <= last[key] {
+			t.Fatalf("record %s of key %s follows %s", r.Value, key, last[key])
+		}
+		last[string(r.Key)] = string(r.Value)
+	}
+	if len(got) != records {
+		t.Errorf("%d records arrived", len(got))
+	}
+}
+
+func TestKafkaRefusesOnlyTheBadRecords(t *testing.T) {
+	w := start(t)
+	cluster, spec := w.remote()
+	failProduce(cluster, func(batch []byte) *kerr.Error {
+		records, err := record.NewDecoder(record.StoredLimits()).Decode(batch, nil)
+		if err != nil || slices.Contains(valuesOf(records), "invalid") {
+			return kerr.InvalidRecord
+		}
+		return nil
+	})
+	texts, large := numbered(0, 40, 40), strings.Repeat("x", 3000)
+	texts[5], texts[20] = "a=invalid", "b="+large
+	w.produce("in", texts...)
+	spec.BatchSize, spec.Kafka.MaxMessageBytes = 4, 2000
+	w.put(spec)
+	w.awaitCounts(api.SinkCounts{Delivered: 38, DeadLettered: 2})
+	var letters []string
+	for _, r := range w.records("dead") {
+		letters = append(letters, fmt.Sprintf("%s %s", r.Key, headerOf(r, "wasmill.sink.code")))
+	}
+	wantValues(t, slices.Sorted(slices.Values(letters)), "a 87", "b 10")
+	arrived := map[string]bool{}
+	for _, r := range consume(t, cluster) {
+		arrived[string(r.Value)] = true
+	}
+	if len(arrived) != 38 {
+		t.Errorf("%d different records arrived", len(arrived))
+	}
+}
+
+func TestKafkaIsCheckedAtCreation(t *testing.T) {
+	w := start(t)
+	_, spec := w.remote(kfake.EnableSASL(), kfake.Superuser("SCRAM-SHA-256", "ann", "the-right-password"))
+	spec.Kafka.Connection.SASL = &api.KafkaSASL{Mechanism: api.SASLScramSHA256, User: "ann", PasswordSecret: "password"}
+	w.secret("password", "the-wrong-password")
+	w.wantError(w.tryPut(w.admin, spec), errcode.RemoteFailed, "connect to the remote cluster")
+	w.secret("password", "the-right-password")
+	spec.Kafka.Topic = "missing"
+	w.wantError(w.tryPut(w.admin, spec), errcode.RemoteFailed, "UNKNOWN_TOPIC")
+	spec.Kafka.Topic = "out"
+	w.put(spec)
+	w.produce("in", "a")
+	w.awaitCounts(api.SinkCounts{Delivered: 1})
+}

@@ -1,0 +1,135 @@
+package sinks_test
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/broker"
+	"github.com/wasmill/wasmill/core/broker/internal/brokertest"
+)
+
+func (w *world) replySpec() api.SinkSpec {
+	spec := w.spec()
+	spec.Order, spec.DeadLetterTopic, spec.HTTP.ReplyTopic = api.SinkOrderPartition, "dead", "replies"
+	return spec
+}
+
+func TestReplies(t *testing.T) {
+	w := start(t)
+	large := strings.Repeat("x", 100_000)
+	var broken atomic.Bool
+	w.handle(func(out http.ResponseWriter, r request) {
+		out.Header().Set("Content-Type", "text/plain")
+		switch {
+		case r.body == "empty":
+			out.WriteHeader(http.StatusNoContent)
+		case r.body == "large":
+			fmt.Fprint(out, large)
+		case r.body == "endless":
+			for r.Context().Err() == nil {
+				fmt.Fprint(out, large)
+			}
+		case !broken.Swap(true):
+			fmt.Fprint(out, "half")
+			out.(http.Flusher).Flush()
+			panic(http.ErrAbortHandler)
+		default:
+			fmt.Fprint(out, strings.ToUpper(r.body))
+		}
+	})
+	w.produce("in", "k=question", "k=empty", "k=endless", "k=large")
+	w.put(w.replySpec())
+	w.awaitCounts(api.SinkCounts{Delivered: 3, DeadLettered: 1})
+	replies := w.records("replies")
+	wantValues(t, valuesOf(replies), "QUESTION", "", large)
+	first := replies[0]
+	wantValues(t, []string{
+		string(first.Key), headerOf(first, "wasmill.reply.id"), headerOf(first, "wasmill.reply.content-type"),
+		headerOf(replies[1], "wasmill.reply.status"), headerOf(replies[2], "wasmill.reply.offset"),
+	}, "k", w.requests()[0].id(), "text/plain", "204", "3")
+	if replies[1].Value == nil {
+		t.Error("an empty response became a tombstone")
+	}
+	if message := headerOf(w.records("dead")[0], "wasmill.sink.message"); !strings.Contains(message, "max.message.bytes") {
+		t.Errorf("the dead letter says %q", message)
+	}
+}
+
+func TestRepliesPassTheWritePipeline(t *testing.T) {
+	w := start(t)
+	brokertest.SetPipeline(t, w.Broker, "replies", brokertest.Commands(t, w.Broker))
+	w.handle(func(out http.ResponseWriter, r request) { fmt.Fprint(out, r.body) })
+	w.produce("in", "keep", "drop", "reject", "edit")
+	w.put(w.replySpec())
+	w.awaitCounts(api.SinkCounts{Delivered: 3, DeadLettered: 1})
+	wantValues(t, valuesOf(w.records("replies")), "keep", "edi")
+	wantValues(t, valuesOf(w.records("dead")), "reject")
+}
+
+func TestRefusedDeadLetterHalts(t *testing.T) {
+	w := start(t)
+	brokertest.SetPipeline(t, w.Broker, "dead", brokertest.Commands(t, w.Broker))
+	w.refuse("drop")
+	w.produce("in", "drop")
+	w.put(w.replySpec())
+	w.awaitState(api.ConnectorHalted, "dropped the dead letter")
+	w.awaitCounts(api.SinkCounts{Lag: 1})
+}
+
+// A second sink returns the replies or dead letters of the first to its source.
+func TestCyclesEnd(t *testing.T) {
+	for name, status := range map[string]int{"replies": http.StatusOK, "dead": http.StatusBadRequest} {
+		t.Run(name, func(t *testing.T) {
+			w := start(t)
+			w.respond(status)
+			forth, back := w.spec(), w.spec()
+			if back.Topic = name; status == http.StatusOK {
+				forth.HTTP.ReplyTopic, back.HTTP.ReplyTopic = name, "in"
+			} else {
+				forth.DeadLetterTopic, back.DeadLetterTopic = name, "in"
+			}
+			w.put(forth)
+			_, _, err := w.connectors().Put(w.admin, api.KindSink, "back", must(json.Marshal(back))(t), broker.PutOptions{})
+			w.check(err)
+			w.produce("in", "a")
+			await(t, func() string {
+				for _, s := range must(w.connectors().List(w.admin, api.KindSink))(t) {
+					if s.State == api.ConnectorHalted && strings.Contains(s.LastError, "cycle") {
+						return ""
+					}
+				}
+				return "no sink has halted"
+			})
+			if n := len(w.records("in")); n > 10 {
+				t.Errorf("the record came round %d times", n)
+			}
+		})
+	}
+}
+
+func TestDeadLettersAreListedAndReplayed(t *testing.T) {
+	w := start(t)
+	w.view("masked", "in", 1)
+	w.refuse("bad")
+	w.produce("in", "k=kbad", "k=reject")
+	spec := w.spec()
+	spec.Topic, spec.DeadLetterTopic, spec.Order = "masked", "dead", api.SinkOrderPartition
+	w.put(spec)
+	w.awaitCounts(api.SinkCounts{DeadLettered: 2})
+	letters := broker.DeadLettersOf(w.Broker.Broker, "dead", 0, func(int) error { return nil })
+	cause := *must(letters.List(w.admin, 0, 10))(t).DeadLetters[0].Cause
+	if want := (api.DeadLetterCause{Kind: api.DeadLetterOfSink, Sink: "s", Topic: "masked", Code: 422, Message: cause.Message}); cause != want {
+		t.Errorf("the cause is %+v", cause)
+	}
+	replay := api.Replay{ID: "r", Destination: "replies", Source: api.AnySource, EndOffset: 2}
+	results := must(letters.Replay(w.admin, replay))(t).Results
+	if results[0].Outcome != api.ReplayStored || results[1].Outcome != api.ReplayRejected {
+		t.Errorf("only the letter with contents may be replayed: %+v", results)
+	}
+	wantValues(t, valuesOf(w.records("replies")), "kbad")
+}

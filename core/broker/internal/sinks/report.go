@@ -1,0 +1,133 @@
+package sinks
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/broker/internal/connectors"
+	"github.com/wasmill/wasmill/core/internal/sink"
+	"github.com/wasmill/wasmill/core/metadata"
+	"github.com/wasmill/wasmill/core/partition"
+)
+
+// skipProblemAge is how long skipped records are reported as a problem.
+const skipProblemAge = 24 * time.Hour
+
+// Report implements connectors.Kind. It describes the partitions that this broker leads.
+func (s *Service) Report(c *metadata.Connector) (parts []api.SinkPartition) {
+	start, err := setupOf(c)
+	topic := s.Image().TopicByID(start.Topic)
+	if err != nil || topic == nil {
+		return nil
+	}
+	state := served(s.Reader.Catalog, topic)
+	if state == nil {
+		return nil
+	}
+	running := s.localOf(c.ID).active.Load()
+	for number, p := range state.Replicas {
+		if !p.Leads() {
+			continue
+		}
+		var part api.SinkPartition
+		var live bool
+		var failure error
+		if running != nil {
+			part, live, failure = running.Progress(number)
+		}
+		if !live {
+			part = savedProgress(p, number, c.ID, start)
+		}
+		if failure != nil {
+			part.Error = running.instance.Secrets.Scrub(failure.Error())
+		}
+		parts = append(parts, part)
+	}
+	return parts
+}
+
+func savedProgress(p *partition.Partition, number int32, id uint64, start setup) (part api.SinkPartition) {
+	saved, err := positionIn(context.Background(), p, sink.Origin(id), start.startOf(number))
+	if err == nil {
+		part, err = sink.ProgressAt(number, saved, p.Bounds())
+	}
+	if err != nil {
+		return api.SinkPartition{Partition: number, NextOffset: -1, HighWatermark: -1, Error: err.Error()}
+	}
+	return part
+}
+
+// Merge implements connectors.Kind.
+func (s *Service) Merge(
+	_ context.Context, c *metadata.Connector, _ api.SinkSpec, reports map[string][]api.SinkPartition, sight connectors.Sight,
+) api.SinkStatus {
+	start, err := setupOf(c)
+	topic := s.Image().TopicByID(start.Topic)
+	if err != nil || topic == nil {
+		return api.SinkStatus{}
+	}
+	parts := make([]api.SinkPartition, topic.Partitions)
+	for number := range topic.Partitions {
+		parts[number] = api.SinkPartition{Partition: number, NextOffset: -1, HighWatermark: -1, Error: "no leader has reported"}
+	}
+	for _, report := range reports {
+		for _, part := range report { // a former leader may still report
+			if part.Partition < topic.Partitions && part.NextOffset >= parts[part.Partition].NextOffset {
+				if part.Error != "" {
+					part.Error = sight.Text(part.Error)
+				}
+				parts[part.Partition] = part
+			}
+		}
+	}
+	return sum(c, parts)
+}
+
+func sum(c *metadata.Connector, parts []api.SinkPartition) api.SinkStatus {
+	status := api.SinkStatus{Partitions: parts}
+	for _, p := range parts {
+		status.Lag += p.Lag
+		status.Delivered += p.Delivered
+		status.Filtered += p.Filtered
+		status.DeadLettered += p.DeadLettered
+		status.Skipped += p.Skipped
+		dismissed := !c.Paused && p.SkippedAt.Before(c.UpdatedAt.Truncate(time.Millisecond))
+		status.RecentlySkipped = status.RecentlySkipped || p.Skipped > 0 && time.Since(p.SkippedAt) < skipProblemAge && !dismissed
+	}
+	return status
+}
+
+// Warnings implements connectors.Warner.
+func (*Service) Warnings(status api.SinkStatus) (warnings []string) {
+	if status.RecentlySkipped {
+		warnings = append(warnings, fmt.Sprintf("retention or a purge has deleted %d records before their delivery", status.Skipped))
+	}
+	unknown := 0
+	for _, p := range status.Partitions {
+		if p.NextOffset < 0 {
+			unknown++
+		}
+	}
+	if unknown > 0 {
+		warnings = append(warnings, fmt.Sprintf("the counts omit %d partitions whose progress is unknown", unknown))
+	}
+	return warnings
+}
+
+// Figures returns the metrics of each sink on this broker.
+func (s *Service) Figures() (all []sink.Figures) {
+	for _, c := range (metadata.Connectors{Image: s.Image()}).List() {
+		if c.Kind != string(api.KindSink) {
+			continue
+		}
+		state, status := s.localOf(c.ID), sum(c, s.Report(c))
+		f := sink.Figures{Name: c.Name, Counters: &state.counters, Lag: status.Lag, RecentlySkipped: status.RecentlySkipped}
+		if running := state.active.Load(); running != nil {
+			f.Buffered = running.Buffered()
+		}
+		all = append(all, f)
+	}
+	return all
+}

@@ -1,0 +1,144 @@
+// Package sinks is the connector kind that delivers topics to other systems. It connects package sink to the broker.
+package sinks
+
+import (
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"maps"
+	"sync"
+	"sync/atomic"
+
+	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/broker/internal/connectors"
+	"github.com/wasmill/wasmill/core/broker/internal/fetch"
+	"github.com/wasmill/wasmill/core/broker/internal/produce"
+	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/internal/sink"
+	"github.com/wasmill/wasmill/core/internal/sink/httpsink"
+	"github.com/wasmill/wasmill/core/internal/sink/kafkasink"
+	"github.com/wasmill/wasmill/core/metadata"
+	"github.com/wasmill/wasmill/core/record"
+)
+
+// Service implements connectors.Kind.
+type Service struct {
+	Reader *fetch.Reader
+	Writer *produce.Writer
+	Image  func() *metadata.Image
+	// MemoryBytes is divided equally among the running sinks. It is not part of a request budget, because a sink holds
+	// its share for as long as an outage lasts.
+	MemoryBytes int64
+
+	running atomic.Int64
+	mu      sync.Mutex // guards locals
+	locals  map[uint64]*local
+}
+
+// local is the state of a sink on this broker.
+type local struct {
+	counters sink.Counters
+	active   atomic.Pointer[active] // nil while it does not run
+}
+
+type active struct {
+	*sink.Runner
+	instance *connectors.Instance
+}
+
+// localOf returns the state of a sink, and forgets the deleted sinks when it meets a new one.
+func (s *Service) localOf(id uint64) *local {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.locals == nil {
+		s.locals = map[uint64]*local{}
+	}
+	if s.locals[id] == nil {
+		all := metadata.Connectors{Image: s.Image()}
+		maps.DeleteFunc(s.locals, func(id uint64, _ *local) bool { return all.ByID(id) == nil })
+		s.locals[id] = new(local)
+	}
+	return s.locals[id]
+}
+
+// Run implements connectors.Kind.
+func (s *Service) Run(ctx context.Context, in *connectors.Instance, spec api.SinkSpec) error {
+	err := s.run(ctx, in, spec)
+	if halt, ok := errors.AsType[*sink.Halt](err); ok {
+		return connectors.Halt(halt)
+	}
+	return err
+}
+
+func (s *Service) run(ctx context.Context, in *connectors.Instance, spec api.SinkSpec) error {
+	start, err := setupOf(in.Connector)
+	if err != nil {
+		return err
+	}
+	from := &source{reader: s.Reader, image: s.Image, instance: in, name: spec.Topic, setup: start}
+	topic, err := from.topicIn(s.Image())
+	if err != nil {
+		return err
+	}
+	destination, err := s.newDestination(in, spec, topic)
+	if err != nil {
+		return err
+	}
+	defer destination.Close()
+	state := s.localOf(in.Connector.ID)
+	runner := sink.NewRunner(sink.Options{
+		Name: in.Connector.Name, Spec: spec, Source: from, Destination: destination, Outputs: outputs{s.Writer, in, spec},
+		Memory:   func() int64 { return s.MemoryBytes / max(s.running.Load(), 2) },
+		SetError: func(err error) { in.SetError("delivery", err) },
+		Counters: &state.counters, Logger: in.Logger,
+	})
+	s.running.Add(1)
+	defer s.running.Add(-1)
+	state.active.Store(&active{runner, in})
+	defer state.active.Store(nil)
+	return runner.Run(ctx)
+}
+
+func (s *Service) newDestination(in *connectors.Instance, spec api.SinkSpec, topic *metadata.Topic) (sink.Destination, error) {
+	cluster := s.Image().ClusterID()
+	if cluster == "" {
+		return nil, errcode.New(errcode.NotLeaderOrFollower, "the cluster has no id yet; retry")
+	}
+	if spec.Kafka != nil {
+		return kafkasink.New(kafkasink.Options{Spec: spec, Secrets: in.Secrets, Dialer: in.Outbound, Cluster: cluster, Topic: topic.Name})
+	}
+	// A restored or recovered cluster may give an offset to another record, and has another id.
+	stream := sha256.Sum256(fmt.Appendf(nil, "%s\n%d\n%s", cluster, topic.ID, spec.Topic))
+	o := httpsink.Options{Spec: spec, Secrets: in.Secrets, Dialer: in.Outbound, Stream: fmt.Sprintf("%x", stream[:12])}
+	o.MaxReplyBytes = func() int64 {
+		if replies, _, err := s.Reader.Source(spec.HTTP.ReplyTopic); err == nil {
+			return int64(replies.Config.MaxMessageBytes)
+		}
+		return 1 << 20
+	}
+	return httpsink.New(o)
+}
+
+// outputs implements sink.Outputs.
+type outputs struct {
+	writer   *produce.Writer
+	instance *connectors.Instance
+	spec     api.SinkSpec
+}
+
+func (o outputs) WriteDeadLetter(ctx context.Context, r record.Record) error {
+	return asRefusal(o.writer.WriteDeadLetter(o.instance.AsCreator(ctx), o.spec.DeadLetterTopic, 0, r))
+}
+
+func (o outputs) WriteReply(ctx context.Context, r record.Record) error {
+	return asRefusal(o.writer.WriteReply(o.instance.AsCreator(ctx), o.spec.HTTP.ReplyTopic, r))
+}
+
+// asRefusal marks the errors that blame the record.
+func asRefusal(err error) error {
+	if errcode.Is(err, errcode.InvalidRecord) || errcode.Is(err, errcode.MessageTooLarge) {
+		return &sink.Refusal{Reason: errcode.From(err).Detail}
+	}
+	return err
+}

@@ -1,0 +1,192 @@
+package sinks
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/broker/internal/connectors"
+	"github.com/wasmill/wasmill/core/broker/internal/fetch"
+	"github.com/wasmill/wasmill/core/broker/internal/produce"
+	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/internal/sink"
+	"github.com/wasmill/wasmill/core/internal/sink/httpsink"
+	"github.com/wasmill/wasmill/core/internal/sink/kafkasink"
+	"github.com/wasmill/wasmill/core/metadata"
+)
+
+const (
+	defaultConcurrency, maxConcurrency = 16, 1024
+	defaultKafkaBatch, maxBatchSize    = 500, 1000
+	defaultTimeoutMS, maxTimeoutMS     = 30_000, 600_000
+	// probeTimeout bounds the check of a remote cluster during a put.
+	probeTimeout = 10 * time.Second
+)
+
+func invalid(format string, args ...any) error {
+	return errcode.New(errcode.InvalidRequest, format, args...)
+}
+
+// Prepare implements connectors.Kind.
+func (*Service) Prepare(spec api.SinkSpec, old *api.SinkSpec) (_ api.SinkSpec, refs connectors.References, err error) {
+	if (spec.HTTP == nil) == (spec.Kafka == nil) {
+		return spec, refs, invalid("a sink needs exactly one destination: http or kafka")
+	}
+	if spec.Kafka != nil {
+		spec.BatchSize = cmp.Or(spec.BatchSize, defaultKafkaBatch)
+	}
+	spec.StartFrom, spec.Order = cmp.Or(spec.StartFrom, metadata.StartEarliest), cmp.Or(spec.Order, api.SinkOrderKey)
+	spec.Concurrency, spec.BatchSize = cmp.Or(spec.Concurrency, defaultConcurrency), cmp.Or(spec.BatchSize, 1)
+	spec.TimeoutMS = cmp.Or(spec.TimeoutMS, defaultTimeoutMS)
+	if err := checkSettings(spec, old); err != nil {
+		return spec, refs, err
+	}
+	if old != nil {
+		spec.StartFrom = old.StartFrom // it has no effect any more
+	}
+	refs = connectors.References{Reads: []string{spec.Topic}, Writes: outputsOf(spec)}
+	if spec.Kafka != nil {
+		refs.Secrets, refs.Addresses = spec.Kafka.Connection.Secrets(), spec.Kafka.Connection.Brokers
+		return spec, refs, kafkasink.Prepare(spec.Kafka)
+	}
+	address, err := httpsink.Prepare(spec.HTTP, spec.BatchSize)
+	refs.Secrets, refs.Addresses = httpsink.Secrets(spec.HTTP), []string{address}
+	return spec, refs, err
+}
+
+func checkSettings(spec api.SinkSpec, old *api.SinkSpec) error {
+	switch {
+	case spec.Topic == "":
+		return invalid("a sink needs the topic or view that it delivers")
+	case old != nil && old.Topic != spec.Topic:
+		return invalid("the sink reads %q, and its topic cannot be changed; delete it or create another sink", old.Topic)
+	case spec.Order != api.SinkOrderKey && spec.Order != api.SinkOrderPartition && spec.Order != api.SinkOrderNone:
+		return invalid("order must be key, partition or none, not %.40q", spec.Order)
+	case spec.Concurrency < 1 || spec.Concurrency > maxConcurrency:
+		return invalid("concurrency must be from 1 to %d, not %d", maxConcurrency, spec.Concurrency)
+	case spec.BatchSize < 1 || spec.BatchSize > maxBatchSize:
+		return invalid("batch_size must be from 1 to %d, not %d", maxBatchSize, spec.BatchSize)
+	case spec.TimeoutMS < 1 || spec.TimeoutMS > maxTimeoutMS:
+		return invalid("timeout_ms must be from 1 to %d, not %d", maxTimeoutMS, spec.TimeoutMS)
+	case spec.DeadLetterTopic != "" && spec.DeadLetterTopic == replyTopicOf(spec):
+		return invalid("replies and dead letters need different topics")
+	}
+	_, err := metadata.ParseStart(spec.StartFrom)
+	return err
+}
+
+func replyTopicOf(spec api.SinkSpec) string {
+	if spec.HTTP == nil {
+		return ""
+	}
+	return spec.HTTP.ReplyTopic
+}
+
+// outputsOf returns the local topics that a sink writes to.
+func outputsOf(spec api.SinkSpec) (topics []string) {
+	for _, name := range []string{spec.DeadLetterTopic, replyTopicOf(spec)} {
+		if name != "" {
+			topics = append(topics, name)
+		}
+	}
+	return topics
+}
+
+// Verify implements connectors.Verifier. It sends nothing to an HTTP endpoint.
+func (s *Service) Verify(ctx context.Context, in *connectors.Instance, spec api.SinkSpec) error {
+	topic, _, err := s.Reader.Source(spec.Topic)
+	if s.Reader.Fresh.MayKnow(ctx, &err, spec.Topic) {
+		topic, _, err = s.Reader.Source(spec.Topic)
+	}
+	if err != nil {
+		return err
+	}
+	for _, name := range outputsOf(spec) {
+		output, err := s.Reader.Fresh.Writable(ctx, name)
+		if err == nil && output.ID == topic.ID {
+			err = invalid("the sink reads %q, and would deliver its own replies or dead letters; choose another topic for them", name)
+		}
+		if err == nil && name == spec.DeadLetterTopic {
+			err = produce.RefuseCompacted(output)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	destination, err := s.newDestination(in, spec, topic.Meta)
+	if err != nil {
+		return err
+	}
+	defer destination.Close()
+	remote, ok := destination.(*kafkasink.Destination)
+	if !ok || in.Connector.Paused {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+	defer cancel()
+	err = remote.Probe(ctx)
+	if halt, ok := errors.AsType[*sink.Halt](err); ok {
+		return invalid("%s", halt.Reason)
+	}
+	return err
+}
+
+// setup is the content of metadata.Connector.Setup.
+type setup struct {
+	Topic metadata.TopicID `json:"topic"` // whose partitions hold the positions
+	// Offsets are the start positions, by partition. Partitions that were added later start at 0.
+	Offsets []int64 `json:"offsets"`
+}
+
+func setupOf(c *metadata.Connector) (s setup, _ error) {
+	if err := json.Unmarshal(c.Setup, &s); err != nil {
+		return s, fmt.Errorf("read the start positions of %s: %w", c, err)
+	}
+	return s, nil
+}
+
+// Setup implements connectors.Initializer. It fixes the start positions, so that a sink that starts late misses nothing.
+func (s *Service) Setup(ctx context.Context, _ *connectors.Instance, spec api.SinkSpec) ([]byte, error) {
+	topic, _, err := s.Reader.Source(spec.Topic)
+	if err != nil {
+		return nil, err
+	}
+	start, err := metadata.ParseStart(spec.StartFrom)
+	if err != nil {
+		return nil, err
+	}
+	result := setup{Topic: topic.ID, Offsets: make([]int64, len(topic.Places))}
+	g, ctx := errgroup.WithContext(ctx)
+	g.SetLimit(16)
+	for number := range topic.Meta.Partitions {
+		g.Go(func() (err error) {
+			result.Offsets[number], err = s.resolveStart(ctx, topic.Name, number, start)
+			return err
+		})
+	}
+	if err := g.Wait(); err != nil {
+		return nil, err
+	}
+	return json.Marshal(result)
+}
+
+func (s *Service) resolveStart(ctx context.Context, topic string, number int32, start metadata.Start) (int64, error) {
+	if !start.Time.IsZero() {
+		return s.Reader.ResolveOffset(ctx, topic, number, fetch.OffsetSpec{At: fetch.OffsetAtTime, Time: start.Time})
+	}
+	first, err := s.Reader.ResolveOffset(ctx, topic, number, fetch.OffsetSpec{At: fetch.OffsetEarliest})
+	if err != nil || !start.Latest && start.Offset <= first {
+		return first, err
+	}
+	end, err := s.Reader.ResolveOffset(ctx, topic, number, fetch.OffsetSpec{At: fetch.OffsetConfirmedEnd})
+	if start.Latest {
+		return end, err
+	}
+	return min(start.Offset, end), err
+}

@@ -1,0 +1,19 @@
+package broker
+
+import (
+	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/broker/internal/connectors"
+	"github.com/wasmill/wasmill/core/broker/internal/sinks"
+	"github.com/wasmill/wasmill/core/internal/sink"
+)
+
+func (a *assembly) composeSinks() {
+	a.sinks = &sinks.Service{Reader: a.reader, Writer: a.writer, Image: a.meta.Image, MemoryBytes: a.opts.Admission.Answers.Limit() / 2}
+	connectors.Register(a.connectors, api.KindSink, connectors.Kind[api.SinkSpec, []api.SinkPartition, api.SinkStatus](a.sinks))
+}
+
+// Sinks reports on the sinks of a broker. Connectors administers them.
+type Sinks struct{ Broker *Broker }
+
+// Figures returns the work of each sink on this broker, for metrics. It is not authorized.
+func (s Sinks) Figures() []sink.Figures { return s.Broker.sinks.Figures() }

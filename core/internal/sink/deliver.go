@@ -1,0 +1,226 @@
+package sink
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/wasmill/wasmill/core/internal/transforms/hopcount"
+	"github.com/wasmill/wasmill/core/record"
+	"github.com/wasmill/wasmill/wasm/pipeline"
+)
+
+// Headers that a sink adds to a dead letter, in addition to the topic, partition and offset.
+const (
+	HeaderSink    = "wasmill.sink"
+	HeaderCode    = "wasmill.sink.code"
+	HeaderMessage = "wasmill.sink.message"
+	// HeaderWithheld marks a dead letter without contents, because the view produced none.
+	HeaderWithheld = "wasmill.sink.withheld"
+)
+
+// outageAfter is the number of failed attempts after which a success ends the backoff of the other requests.
+const outageAfter = 4
+
+// job gives each record of one batch an outcome.
+type job struct {
+	*session
+	retry    *retry
+	reserved int64 // for the current reply
+}
+
+// deliverBatch fails only if the session must end. Records without an outcome then stay open in the saved position.
+func (s *session) deliverBatch(ctx context.Context, batch []*entry) error {
+	j := &job{session: s, retry: s.failures.newRetry()}
+	defer j.retry.clear()
+	var sendable []*entry
+	for _, e := range batch {
+		refusal := e.failure
+		if j.storesReplies() && hopcount.DeadLetters.Get(&e.Record.Record) >= hopcount.Max {
+			refusal = &Refusal{Reason: fmt.Sprintf("the record is in a cycle: it has been a reply or dead letter %d times (header %s)",
+				hopcount.Max, hopcount.DeadLetters)}
+		}
+		if refusal == nil {
+			sendable = append(sendable, e)
+		} else if err := j.refuse(ctx, e, refusal); err != nil {
+			return err
+		}
+	}
+	return j.deliver(ctx, sendable)
+}
+
+// deliver sends a batch until it is accepted. It bisects a refused batch to find the refused records.
+func (j *job) deliver(ctx context.Context, batch []*entry) error {
+	for attempt := 0; len(batch) > 0; attempt++ {
+		if err := j.gate.pass(ctx); err != nil {
+			return err
+		}
+		if err := j.source.Check(ctx); err != nil {
+			return err
+		}
+		err := j.send(ctx, batch)
+		if err == nil {
+			j.finish(batch, delivered)
+			if attempt >= outageAfter {
+				j.gate.noteRecovery()
+			}
+			return nil
+		}
+		alone := len(batch) == 1
+		batch = j.dropAccepted(batch)
+		refusal, refused := errors.AsType[*Refusal](err)
+		switch _, halt := errors.AsType[*Halt](err); {
+		case halt:
+			return err
+		case len(batch) == 0:
+		case refused && alone:
+			return j.refuse(ctx, batch[0], refusal)
+		case refused:
+			if err := j.deliver(ctx, batch[:len(batch)/2]); err != nil {
+				return err
+			}
+			return j.deliver(ctx, batch[len(batch)/2:])
+		default:
+			j.fail(batch[0], err)
+			j.retry.pause(ctx, j.gate.recovery())
+		}
+	}
+	return nil
+}
+
+func (j *job) fail(e *entry, err error) {
+	j.retry.fail(fmt.Errorf("partition %d, offset %d: %w", j.number, e.Offset, err))
+}
+
+func (j *job) finish(entries []*entry, o outcome) {
+	j.records.release(j.window.finish(entries, o))
+	if o == delivered {
+		j.Counters.Delivered.Add(int64(len(entries)))
+	} else {
+		j.Counters.DeadLettered.Add(int64(len(entries)))
+	}
+	j.retry.clear()
+}
+
+// dropAccepted finishes the records that a failed request has delivered, and returns the others. A record behind an
+// undelivered one of its lane is sent again, so that the destination ends with the latest value.
+func (j *job) dropAccepted(batch []*entry) (rest []*entry) {
+	if !slices.ContainsFunc(batch, func(e *entry) bool { return e.Accepted }) {
+		return batch
+	}
+	var accepted []*entry
+	blocked := map[*lane]bool{}
+	for _, e := range batch {
+		if e.Accepted && !blocked[e.lane] {
+			accepted = append(accepted, e)
+		} else {
+			rest, blocked[e.lane], e.Accepted = append(rest, e), true, false
+		}
+	}
+	if len(accepted) > 0 {
+		j.finish(accepted, delivered)
+	}
+	return rest
+}
+
+// send makes one request and stores its reply.
+func (j *job) send(ctx context.Context, batch []*entry) error {
+	request := Request{Records: make([]*Record, len(batch)), Stalled: func(err error) { j.fail(batch[0], err) }, Reserve: j.reserve}
+	for i, e := range batch {
+		request.Records[i] = &e.Record
+	}
+	defer func() {
+		j.replies.release(j.reserved)
+		j.reserved = 0
+	}()
+	j.Counters.InFlight.Add(1)
+	reply, err := j.Destination.Send(j.requests, request)
+	j.Counters.InFlight.Add(-1)
+	if throttled, ok := errors.AsType[*Throttled](err); ok {
+		j.gate.throttle(throttled.For)
+	}
+	switch _, refused := errors.AsType[*Refusal](err); {
+	case refused:
+		j.Counters.Refused.Add(1)
+	case err != nil:
+		j.Counters.Failed.Add(1)
+	default:
+		j.Counters.Accepted.Add(1)
+	}
+	if err != nil || reply == nil {
+		return err
+	}
+	r := j.derived(batch[0], reply.Headers...)
+	r.Value = reply.Body
+	return j.write(ctx, batch[0], "reply", func() error { return j.Outputs.WriteReply(j.requests, r) })
+}
+
+func (j *job) reserve(ctx context.Context, bytes int64) error {
+	err := j.replies.acquire(ctx, bytes)
+	if err == nil {
+		j.reserved += bytes
+	}
+	return err
+}
+
+// refuse writes a dead letter, or halts the sink if that is impossible.
+func (j *job) refuse(ctx context.Context, e *entry, why *Refusal) error {
+	halt := func(remedy string) error {
+		return Haltf("partition %d, offset %d: %s; %s, then resume the sink", j.number, e.Offset, why.Reason, remedy)
+	}
+	switch {
+	case j.Spec.DeadLetterTopic == "":
+		return halt("correct the cause or set a dead-letter topic")
+	case hopcount.DeadLetters.Get(&e.Record.Record) > hopcount.Max:
+		return halt(fmt.Sprintf("its dead letters return to the source (header %s), so break that cycle", hopcount.DeadLetters))
+	}
+	message := why.Reason
+	if why.Detail != "" {
+		message += ": " + why.Detail
+	}
+	headers := []record.RecordHeader{Header(HeaderSink, j.Name), Header(HeaderCode, why.Code), Header(HeaderMessage, message)}
+	if e.failure != nil {
+		headers = append(headers, Header(HeaderWithheld, true))
+	}
+	headers = append(headers,
+		Header(pipeline.HeaderTopic, j.Spec.Topic), Header(pipeline.HeaderPartition, j.number), Header(pipeline.HeaderOffset, e.Offset))
+	letter := j.derived(e, headers...)
+	err := j.write(ctx, e, "dead letter", func() error { return j.Outputs.WriteDeadLetter(j.requests, letter) })
+	if second, ok := errors.AsType[*Refusal](err); ok {
+		return halt(second.Reason + "; correct that topic")
+	}
+	if err == nil {
+		j.finish([]*entry{e}, deadLettered)
+	}
+	return err
+}
+
+// derived returns a copy of a record for another topic, with further headers and one more hop.
+func (j *job) derived(e *entry, headers ...record.RecordHeader) record.Record {
+	r := e.Record.Record
+	r.Timestamp = time.Now().UnixMilli() // the topic may refuse or expire an old one
+	hopcount.DeadLetters.Set(&r, hopcount.DeadLetters.Get(&r)+1)
+	r.Headers = slices.Concat(r.Headers, headers)
+	return r
+}
+
+// write repeats a write to a topic until it succeeds or is refused, or the session ends.
+func (j *job) write(ctx context.Context, e *entry, what string, attempt func() error) error {
+	for {
+		err := attempt()
+		if _, refused := errors.AsType[*Refusal](err); refused || err == nil {
+			return err
+		}
+		j.fail(e, fmt.Errorf("write the %s: %w", what, err))
+		if j.retry.pause(ctx, nil); ctx.Err() != nil {
+			return context.Cause(ctx)
+		}
+	}
+}
+
+// Header returns a record header whose value is printed as fmt.Print does.
+func Header(key string, value any) record.RecordHeader {
+	return record.RecordHeader{Key: []byte(key), Value: fmt.Append([]byte{}, value)}
+}

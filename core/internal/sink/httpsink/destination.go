@@ -1,0 +1,149 @@
+// Package httpsink sends the records of a sink to an HTTP endpoint, signed as Standard Webhooks specifies.
+package httpsink
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"net/http"
+	"net/url"
+	"strconv"
+	"strings"
+	"time"
+
+	standardwebhooks "github.com/standard-webhooks/standard-webhooks/libraries/go"
+
+	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/internal/outbound"
+	"github.com/wasmill/wasmill/core/internal/sink"
+)
+
+// Options configure a Destination.
+type Options struct {
+	Spec    api.SinkSpec // with its defaults
+	Secrets outbound.Secrets
+	Dialer  *outbound.Dialer
+	// Stream is the part of a record's id that identifies its cluster and topic.
+	Stream        string
+	MaxReplyBytes func() int64
+}
+
+// Destination implements sink.Destination.
+type Destination struct {
+	Options
+	url     *url.URL // may contain a secret
+	client  *http.Client
+	header  http.Header
+	signers []*standardwebhooks.Webhook
+}
+
+// New checks the values of the secrets. It makes no connection.
+func New(o Options) (*Destination, error) {
+	d, spec := &Destination{Options: o, header: http.Header{"User-Agent": {"wasmill"}}}, o.Spec.HTTP
+	var err error
+	if d.url, err = outbound.ParseURL(spec.URL); err == nil && spec.URLSuffixSecret != "" {
+		d.url, err = outbound.WithSuffix(d.url, d.secret(spec.URLSuffixSecret))
+	}
+	if err != nil {
+		return nil, err
+	}
+	for name, value := range spec.Headers {
+		d.header.Set(name, value)
+	}
+	for name, secret := range spec.SecretHeaders {
+		if !isHeaderValue(d.secret(secret)) {
+			return nil, invalid("secret %q contains a control character, so it cannot be the value of a header", secret)
+		}
+		d.header.Set(name, d.secret(secret))
+	}
+	for _, secret := range spec.SigningSecrets {
+		signer, err := standardwebhooks.NewWebhook(d.secret(secret))
+		if err != nil {
+			return nil, invalid("secret %q is not a signing key; it must be whsec_ followed by random bytes in Base64", secret)
+		}
+		d.signers = append(d.signers, signer)
+	}
+	config, err := outbound.TLSConfig(spec.TLS, o.Secrets)
+	if err != nil {
+		return nil, err
+	}
+	d.client = o.Dialer.HTTPClient(outbound.HTTPOptions{Connections: o.Spec.Concurrency, TLS: config})
+	return d, nil
+}
+
+// secret returns a value without the line break that a file or a shell may have added.
+func (d *Destination) secret(name string) string { return strings.TrimSpace(d.Secrets[name]) }
+
+// Close implements sink.Destination.
+func (d *Destination) Close() { d.client.CloseIdleConnections() }
+
+// Send implements sink.Destination.
+func (d *Destination) Send(ctx context.Context, r sink.Request) (*sink.Reply, error) {
+	m, err := d.encode(r.Records)
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, d.timeout())
+	defer cancel()
+	request, err := d.newRequest(ctx, m)
+	if err != nil {
+		return nil, d.failure(err)
+	}
+	response, err := d.client.Do(request)
+	if err != nil {
+		return nil, d.failure(err)
+	}
+	defer func() { _ = response.Body.Close() }() // the outcome does not depend on it
+	accepted := response.StatusCode/100 == 2
+	if accepted && d.Spec.HTTP.ReplyTopic != "" {
+		return d.readReply(ctx, r, m.id, response)
+	}
+	// The status is the outcome. The body is read only to reuse the connection, and to explain a refusal.
+	defer time.AfterFunc(drainTime, cancel).Stop()
+	body, _, _ := outbound.ReadBody(response, smallBody)
+	if accepted {
+		return nil, nil
+	}
+	return nil, d.statusError(response, body)
+}
+
+func (d *Destination) timeout() time.Duration {
+	return time.Duration(d.Spec.TimeoutMS) * time.Millisecond
+}
+
+// newRequest signs a message with the current time.
+func (d *Destination) newRequest(ctx context.Context, m message) (*http.Request, error) {
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, d.url.String(), bytes.NewReader(m.body))
+	if err != nil {
+		return nil, err
+	}
+	now := time.Now()
+	request.Header = m.header
+	maps.Copy(request.Header, d.header)
+	request.Header.Set("Idempotency-Key", m.id)
+	request.Header.Set(standardwebhooks.HeaderWebhookID, m.id)
+	request.Header.Set(standardwebhooks.HeaderWebhookTimestamp, strconv.FormatInt(now.Unix(), 10))
+	signatures := make([]string, len(d.signers))
+	for i, signer := range d.signers {
+		if signatures[i], err = signer.Sign(m.id, now, m.body); err != nil {
+			return nil, err
+		}
+	}
+	if len(signatures) > 0 {
+		request.Header.Set(standardwebhooks.HeaderWebhookSignature, strings.Join(signatures, " "))
+	}
+	return request, nil
+}
+
+// failure describes a request without a complete response. It names only the host, because the URL may contain a secret.
+func (d *Destination) failure(err error) error {
+	if errors.Is(err, context.DeadlineExceeded) {
+		return fmt.Errorf("%s sent no complete response within %s", d.url.Host, d.timeout())
+	}
+	if quoting, ok := errors.AsType[*url.Error](err); ok {
+		err = quoting.Err
+	}
+	return fmt.Errorf("send to %s: %w", d.url.Host, err)
+}

@@ -1,0 +1,230 @@
+// Package kafkasink writes the records of a sink to a topic of a Kafka or Wasmill cluster, with an idempotent producer.
+package kafkasink
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/internal/outbound"
+	"github.com/wasmill/wasmill/core/internal/sink"
+	"github.com/wasmill/wasmill/core/record"
+)
+
+const (
+	maxResponseBytes = 16 << 20
+	// maxTimestamp is the limit of the client, which converts timestamps to nanoseconds.
+	maxTimestamp = math.MaxInt64 / int64(time.Millisecond)
+)
+
+// refusals are the errors that blame the contents of a record batch.
+var refusals = []*kerr.Error{kerr.MessageTooLarge, kerr.RecordListTooLarge, kerr.InvalidRecord, kerr.InvalidTimestamp}
+
+// Options configure a Destination.
+type Options struct {
+	Spec    api.SinkSpec // with its defaults
+	Secrets outbound.Secrets
+	Dialer  *outbound.Dialer
+	// Cluster and Topic identify the topic that the sink reads, which it must not write to.
+	Cluster, Topic string
+}
+
+// Destination implements sink.Destination.
+type Destination struct {
+	Options
+	clientOptions []kgo.Opt
+	// alone is held exclusively while a refusal is confirmed, and shared otherwise.
+	alone sync.RWMutex
+
+	mu      sync.Mutex // guards current
+	current *producer  // nil until it is needed
+}
+
+type producer struct {
+	*kgo.Client
+	probed atomic.Bool // the topic was found
+}
+
+// New checks the values of the secrets. It makes no connection.
+func New(o Options) (*Destination, error) {
+	options, err := o.Dialer.KafkaOptions(o.Spec.Kafka.Connection, o.Secrets)
+	if err != nil {
+		return nil, err
+	}
+	return &Destination{Options: o, clientOptions: append(options,
+		kgo.ClientID("wasmill-sink"), kgo.DefaultProduceTopic(o.Spec.Kafka.Topic), kgo.BrokerMaxReadBytes(maxResponseBytes),
+		kgo.ProducerBatchMaxBytes(int32(o.Spec.Kafka.MaxMessageBytes)), kgo.ProducerLinger(time.Millisecond),
+		kgo.MaxBufferedRecords(math.MaxInt32), // the sink bounds its memory itself
+		kgo.MetadataMinAge(250*time.Millisecond),
+		kgo.FetchMaxBytes(maxResponseBytes), // it fetches nothing, but the default must not exceed the limit above
+	)}, nil
+}
+
+func (d *Destination) producer() (*producer, error) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.current == nil {
+		client, err := kgo.NewClient(d.clientOptions...)
+		if err != nil {
+			return nil, err
+		}
+		d.current = &producer{Client: client}
+	}
+	return d.current, nil
+}
+
+// discard closes a producer, which fails all records that it holds. nil stands for the current one.
+func (d *Destination) discard(p *producer) {
+	d.mu.Lock()
+	current := d.current
+	if p != nil && p != current {
+		current = nil
+	} else {
+		d.current = nil
+	}
+	d.mu.Unlock()
+	if current != nil {
+		current.Close()
+	}
+}
+
+// Close implements sink.Destination.
+func (d *Destination) Close() { d.discard(nil) }
+
+// Send implements sink.Destination.
+func (d *Destination) Send(ctx context.Context, r sink.Request) (*sink.Reply, error) {
+	if err := d.check(r.Records); err != nil {
+		return nil, err
+	}
+	d.alone.RLock()
+	err := d.produce(ctx, r)
+	d.alone.RUnlock()
+	if _, refused := errors.AsType[*sink.Refusal](err); refused && len(r.Records) == 1 {
+		// The client batches the records of concurrent requests, so the fault may be another record's.
+		d.alone.Lock()
+		defer d.alone.Unlock()
+		err = d.produce(ctx, r)
+	}
+	return nil, err
+}
+
+// check refuses a request before any of its records is sent, so that none overtakes a refused one.
+func (d *Destination) check(records []*sink.Record) error {
+	for _, r := range records {
+		if r.Timestamp > maxTimestamp || r.Timestamp < -maxTimestamp {
+			return &sink.Refusal{Reason: "the timestamp is outside the years 1678 to 2262", Code: int(kerr.InvalidTimestamp.Code)}
+		}
+		if size, limit := record.SizeAlone(&r.Record), d.Spec.Kafka.MaxMessageBytes; size > limit {
+			return &sink.Refusal{
+				Reason: fmt.Sprintf("the record has %d bytes, and max_message_bytes is %d", size, limit), Code: int(kerr.MessageTooLarge.Code),
+			}
+		}
+	}
+	return nil
+}
+
+// produce waits for the outcome of all records, however long it takes: the producer retries without duplicates, whereas
+// a new request would repeat records.
+func (d *Destination) produce(ctx context.Context, r sink.Request) error {
+	p, err := d.producer()
+	if err == nil && !p.probed.Load() {
+		err = d.probe(ctx, p)
+	}
+	if err = cmp.Or(err, ctx.Err()); err != nil {
+		return err
+	}
+	results, done := make([]error, len(r.Records)), make(chan struct{})
+	var left atomic.Int64
+	left.Store(int64(len(results)))
+	for i, source := range r.Records {
+		p.Produce(context.WithoutCancel(ctx), convert(source), func(_ *kgo.Record, err error) {
+			if results[i] = err; left.Add(-1) == 0 {
+				close(done)
+			}
+		})
+	}
+	for {
+		select {
+		case <-done:
+			return d.conclude(p, r.Records, results)
+		case <-time.After(d.timeout()):
+			r.Stalled(cmp.Or(d.probe(ctx, p), fmt.Errorf("remote topic %q acknowledged nothing within %s", d.Spec.Kafka.Topic, d.timeout())))
+		case <-ctx.Done():
+			d.discard(p) // it would otherwise keep sending the records
+			return ctx.Err()
+		}
+	}
+}
+
+func (d *Destination) timeout() time.Duration {
+	return time.Duration(d.Spec.TimeoutMS) * time.Millisecond
+}
+
+func convert(r *sink.Record) *kgo.Record {
+	out := &kgo.Record{Key: r.Key, Value: r.Value, Timestamp: time.UnixMilli(r.Timestamp)}
+	for _, h := range r.Headers {
+		out.Headers = append(out.Headers, kgo.RecordHeader{Key: string(h.Key), Value: h.Value})
+	}
+	return out
+}
+
+// conclude marks the stored records and returns the first error.
+func (d *Destination) conclude(p *producer, records []*sink.Record, results []error) error {
+	for i, err := range results {
+		records[i].Accepted = err == nil
+	}
+	err := cmp.Or(results...)
+	if err == nil {
+		return nil
+	}
+	code, ok := errors.AsType[*kerr.Error](err)
+	if ok && slices.Contains(refusals, code) {
+		return &sink.Refusal{Reason: fmt.Sprintf("remote topic %q refused the record: %s", d.Spec.Kafka.Topic, code.Message), Code: int(code.Code)}
+	}
+	// Some errors, such as a re-created topic or a denied producer id, last as long as the client does.
+	d.discard(p)
+	return fmt.Errorf("write to remote topic %q: %w", d.Spec.Kafka.Topic, err)
+}
+
+// Probe checks that the remote topic exists and is not the source.
+func (d *Destination) Probe(ctx context.Context) error {
+	p, err := d.producer()
+	if err != nil {
+		return err
+	}
+	return d.probe(ctx, p)
+}
+
+// probe requests the metadata of the topic. Unlike a write, that reports connection and login errors.
+func (d *Destination) probe(ctx context.Context, p *producer) error {
+	ctx, cancel := context.WithTimeout(ctx, d.timeout())
+	defer cancel()
+	name := d.Spec.Kafka.Topic
+	request := kmsg.NewPtrMetadataRequest()
+	request.Topics = []kmsg.MetadataRequestTopic{{Topic: &name}}
+	response, err := request.RequestWith(ctx, p)
+	if err != nil {
+		return fmt.Errorf("connect to the remote cluster: %w", err)
+	}
+	if response.ClusterID != nil && *response.ClusterID == d.Cluster && name == d.Topic {
+		return sink.Haltf("the remote topic is the topic that the sink reads, so records would circle forever; choose another")
+	}
+	for _, topic := range response.Topics {
+		if err := kerr.ErrorForCode(topic.ErrorCode); err != nil {
+			return fmt.Errorf("find remote topic %q: %w", name, err)
+		}
+	}
+	p.probed.Store(true)
+	return nil
+}

@@ -1,0 +1,178 @@
+package sink
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"maps"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/wasmill/wasmill/core/api"
+)
+
+// followEvery is how often a runner looks for changes of leadership and publishes its error.
+const followEvery = 200 * time.Millisecond
+
+// Options configure a Runner. All are required.
+type Options struct {
+	Name        string
+	Spec        api.SinkSpec // with its defaults
+	Source      Source
+	Destination Destination
+	Outputs     Outputs
+	// Memory returns the bytes that the sink may hold on this broker.
+	Memory func() int64
+	// SetError reports why the sink is retrying, or nil.
+	SetError func(error)
+	Counters *Counters
+	Logger   *slog.Logger
+}
+
+// Counters count the work of one sink on this broker, including repetitions.
+type Counters struct {
+	Delivered, Filtered, DeadLettered, Skipped atomic.Int64 // records
+	Accepted, Refused, Failed                  atomic.Int64 // requests
+	InFlight                                   atomic.Int64
+}
+
+// Figures are the metrics of one sink on this broker.
+type Figures struct {
+	Name string
+	*Counters
+	Lag             int64 // in the partitions that it leads
+	Buffered        int64 // bytes
+	RecentlySkipped bool
+}
+
+// Runner delivers the partitions of a sink that this broker leads.
+type Runner struct {
+	Options
+	slots, records, replies limiter
+	taskMemory              atomic.Int64 // each task's part of records
+	gate                    gate
+
+	mu    sync.Mutex      // guards tasks, which only Run writes
+	tasks map[int32]*task // including those that are stopping
+}
+
+// NewRunner returns a runner that does nothing until Run.
+func NewRunner(o Options) *Runner { return &Runner{Options: o, tasks: map[int32]*task{}} }
+
+// Run delivers until ctx ends or the source fails, and then saves the positions. The error may be a *Halt.
+func (r *Runner) Run(ctx context.Context) error {
+	var running sync.WaitGroup
+	defer running.Wait()
+	ctx, stop := context.WithCancelCause(ctx)
+	defer stop(nil)
+	ticker := time.NewTicker(followEvery)
+	defer ticker.Stop()
+	for granted := int64(0); ctx.Err() == nil; {
+		led, total, err := r.Source.Led()
+		if err != nil {
+			return err
+		}
+		memory := r.Memory()
+		r.setLimits(led, total, memory)
+		// During an outage, tasks would keep the memory that now belongs to other sinks.
+		if granted = max(granted, memory); memory < granted/2 {
+			led, granted = nil, memory
+		}
+		for _, t := range r.follow(ctx, led) {
+			running.Go(func() {
+				defer close(t.ended)
+				if err := t.run(); err != nil {
+					stop(err)
+				}
+			})
+		}
+		r.SetError(r.failure())
+		select {
+		case <-ticker.C:
+		case <-ctx.Done():
+		}
+	}
+	if halt, ok := errors.AsType[*Halt](context.Cause(ctx)); ok {
+		return halt
+	}
+	return nil
+}
+
+func (r *Runner) setLimits(led []int32, total int32, memory int64) {
+	r.slots.setLimit(shareOf(r.Spec.Concurrency, led, total))
+	if r.storesReplies() {
+		memory /= 2
+		r.replies.setLimit(memory)
+	}
+	r.records.setLimit(memory)
+	r.taskMemory.Store(max(memory/int64(max(len(led), 1)), 2*minRead))
+}
+
+func (r *Runner) storesReplies() bool { return r.Spec.HTTP != nil && r.Spec.HTTP.ReplyTopic != "" }
+
+// shareOf divides the concurrency among the partitions, so that the shares of all brokers add up to it. The limiter
+// admits one request even if the share is 0.
+func shareOf(concurrency int, led []int32, total int32) (share int64) {
+	below := func(number int32) int64 { return int64(number) * int64(concurrency) / int64(total) }
+	for _, number := range led {
+		share += below(number+1) - below(number)
+	}
+	return share
+}
+
+// follow stops the tasks of the partitions that are not in led, and returns the tasks to start.
+func (r *Runner) follow(ctx context.Context, led []int32) (added []*task) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for number, t := range r.tasks {
+		select {
+		case <-t.ended:
+			delete(r.tasks, number)
+		default:
+		}
+		if _, leads := slices.BinarySearch(led, number); !leads {
+			t.stop()
+		}
+	}
+	for _, number := range led {
+		if r.tasks[number] == nil {
+			r.tasks[number] = newTask(ctx, r, number)
+			added = append(added, r.tasks[number])
+		}
+	}
+	return added
+}
+
+// failure returns the error of the first partition that has one.
+func (r *Runner) failure() error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, number := range slices.Sorted(maps.Keys(r.tasks)) {
+		if err := r.tasks[number].failures.oldest(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Progress returns the unsaved progress in a partition, or false if no task has it open. failure is why the task retries.
+func (r *Runner) Progress(number int32) (_ api.SinkPartition, ok bool, failure error) {
+	r.mu.Lock()
+	t := r.tasks[number]
+	r.mu.Unlock()
+	if t == nil {
+		return api.SinkPartition{}, false, nil
+	}
+	s := t.session.Load()
+	if s == nil {
+		return api.SinkPartition{}, false, t.failures.oldest()
+	}
+	b := s.source.Bounds()
+	l := s.window.snapshot(b.LogStart)
+	return l.progress(number, b.HighWatermark), true, t.failures.oldest()
+}
+
+// Buffered returns the bytes that records and replies occupy.
+func (r *Runner) Buffered() int64 { return r.records.inUse() + r.replies.inUse() }

@@ -1,0 +1,116 @@
+// Package sink delivers the records of a topic or view to a Destination, at least once.
+//
+// The leader of each source partition runs one task. As a derivation does, the task reads only durable records and
+// saves its position in the source partition itself. The position therefore moves with the leadership, is part of
+// every backup, and cannot outlive the records that it refers to.
+package sink
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/wasmill/wasmill/core/partition"
+	"github.com/wasmill/wasmill/core/record"
+)
+
+// Record is a record of the source. If the source is a view, it is the view's output.
+type Record struct {
+	record.Record
+	Partition int32
+	Offset    int64
+	// Accepted is set by a Destination that has stored this record of a request that failed.
+	Accepted bool
+}
+
+// Request is one attempt to deliver records of one partition, in the order of their offsets.
+type Request struct {
+	Records []*Record
+	// Stalled reports why Send is still waiting.
+	Stalled func(error)
+	// Reserve waits for the memory of a reply. Call it at most once.
+	Reserve func(ctx context.Context, bytes int64) error
+}
+
+// Reply is a response that belongs in the reply topic.
+type Reply struct {
+	Body    []byte
+	Headers []record.RecordHeader
+}
+
+// Destination is a remote system. It is safe for concurrent use.
+type Destination interface {
+	// Send succeeds if the destination has accepted all records. The reply is nil unless the sink stores replies. A
+	// *Refusal blames a record and a *Halt stops the sink. After any other error, the request is repeated.
+	Send(ctx context.Context, r Request) (*Reply, error)
+	Close()
+}
+
+// Refusal says that a request contains a record that the destination will never accept.
+type Refusal struct {
+	Reason string // contains no record or response data
+	Code   int    // the HTTP status or Kafka error code; 0 if there is none
+	Detail string // the start of the response, without secrets; only for the dead letter
+}
+
+func (r *Refusal) Error() string { return r.Reason }
+
+// Throttled is a failure after which the sink must send nothing for a time.
+type Throttled struct {
+	Err error
+	For time.Duration
+}
+
+func (t *Throttled) Error() string {
+	return fmt.Sprintf("%v and asked for a pause of %s", t.Err, t.For)
+}
+func (t *Throttled) Unwrap() error { return t.Err }
+
+// Halt is a failure that only a user can resolve.
+type Halt struct{ Reason string }
+
+func (h *Halt) Error() string { return h.Reason }
+
+// Haltf returns a *Halt.
+func Haltf(format string, args ...any) error { return &Halt{Reason: fmt.Sprintf(format, args...)} }
+
+// Source is the topic or view of a sink, on this broker.
+type Source interface {
+	// Led returns the partitions that this broker leads, in order, and the number of all partitions.
+	Led() (led []int32, total int32, err error)
+	// Open pins the current leadership of a partition and the current version of the view.
+	Open(ctx context.Context, number int32) (Partition, error)
+}
+
+// Partition is an open partition of the source. It is safe for concurrent use, except for Scan.
+type Partition interface {
+	// Check fails when what was read must no longer be sent: the leadership, the view or a permission has changed.
+	Check(ctx context.Context) error
+	Bounds() partition.Bounds
+	// Load returns the saved position, or the start position if there is none.
+	Load(ctx context.Context) (partition.Position, error)
+	// Save stores a position. Its Origin is the one that Load returned.
+	Save(ctx context.Context, p partition.Position) error
+	// Await waits until the partition may have durable records from offset on.
+	Await(ctx context.Context, offset int64) error
+	// Scan visits committed, durable records and returns the offset at which the next scan begins, also with an error.
+	Scan(ctx context.Context, s Scan) (next int64, err error)
+	Close()
+}
+
+// Scan is one read of a partition.
+type Scan struct {
+	From     int64
+	MaxBytes int // of stored batches; at least one is read
+	// Wants selects the records that pass through the view and are visited.
+	Wants func(offset int64) bool
+	// Visit gets a record that is valid during the call. It is nil if the view filtered it out, or failed as the refusal
+	// says. If Visit returns false, the scan ends before that record.
+	Visit func(offset int64, r *record.Record, failure *Refusal) bool
+}
+
+// Outputs durably writes to the topics of a sink. A *Refusal means that the topic will never accept the record.
+type Outputs interface {
+	WriteDeadLetter(ctx context.Context, r record.Record) error
+	WriteReply(ctx context.Context, r record.Record) error
+}

@@ -1,0 +1,249 @@
+package sink
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/record"
+)
+
+const (
+	// maxWindow bounds the pending records of a partition, and with that the size of a saved position.
+	maxWindow = 4096
+	// maxBatchBytes ends a batch before a record that would exceed it.
+	maxBatchBytes = 1 << 20
+)
+
+// entry is a record that has been read and has no outcome yet.
+type entry struct {
+	Record
+	size    int      // of its key, value and headers
+	failure *Refusal // of the view; then Record has no contents
+	lane    *lane
+}
+
+// newEntry copies a record.
+func newEntry(partition int32, offset int64, r *record.Record) *entry {
+	e := &entry{Record: Record{Partition: partition, Offset: offset}, size: len(r.Key) + len(r.Value)}
+	for _, h := range r.Headers {
+		e.size += len(h.Key) + len(h.Value)
+	}
+	data := make([]byte, 0, e.size)
+	keep := func(b []byte) []byte {
+		if b == nil {
+			return nil
+		}
+		data = append(data, b...)
+		return slices.Clip(data[len(data)-len(b):])
+	}
+	e.Timestamp, e.Key, e.Value = r.Timestamp, keep(r.Key), keep(r.Value)
+	e.Headers = slices.Clip(slices.Clone(r.Headers))
+	for i, h := range e.Headers {
+		e.Headers[i] = record.RecordHeader{Key: keep(h.Key), Value: keep(h.Value)}
+	}
+	return e
+}
+
+// weight estimates the memory of the entry and of its copy in a request.
+func (e *entry) weight() int64 { return int64(2*e.size + 100*len(e.Headers) + 300) }
+
+// lane queues the records that must be delivered in order. At most one batch has records of a lane.
+type lane struct {
+	key     string
+	shared  bool // it is in window.lanes, where later records find it
+	waiting []*entry
+}
+
+type outcome int
+
+const (
+	delivered outcome = iota
+	deadLettered
+)
+
+// window holds the pending records of one partition and decides which may be sent. It is safe for concurrent use.
+type window struct {
+	order api.SinkOrder
+	// Each signal has one receiver.
+	hasReady, shrunk chan struct{}
+
+	mu      sync.Mutex // guards the fields below
+	ledger  ledger     // its open offsets are the unread ones, which follow all pending ones
+	pending map[int64]struct{}
+	weight  int64
+	lanes   map[string]*lane
+	ready   []*lane // have waiting records and are in no batch
+}
+
+func newWindow(order api.SinkOrder, l ledger) *window {
+	return &window{
+		order: order, ledger: l, pending: map[int64]struct{}{}, lanes: map[string]*lane{},
+		hasReady: make(chan struct{}, 1), shrunk: make(chan struct{}, 1),
+	}
+}
+
+func signal(c chan struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
+}
+
+// await waits until a condition, which runs under the lock, holds.
+func (w *window) await(ctx context.Context, changed chan struct{}, holds func() bool) error {
+	for ctx.Err() == nil {
+		w.mu.Lock()
+		ok := holds()
+		w.mu.Unlock()
+		if ok {
+			return nil
+		}
+		select {
+		case <-changed:
+		case <-ctx.Done():
+		}
+	}
+	return context.Cause(ctx)
+}
+
+// awaitRoom waits until the window is empty, or at most half full with at most maxWeight. It returns how many
+// records fit.
+func (w *window) awaitRoom(ctx context.Context, maxWeight int64) (records int, err error) {
+	err = w.await(ctx, w.shrunk, func() bool {
+		records = maxWindow - len(w.pending)
+		return len(w.pending) == 0 || records >= maxWindow/2 && w.weight <= maxWeight
+	})
+	return records, err
+}
+
+func (w *window) awaitReady(ctx context.Context) error {
+	return w.await(ctx, w.hasReady, func() bool { return len(w.ready) > 0 })
+}
+
+// unread returns the offsets that have yet to be read.
+func (w *window) unread() spans {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.ledger.open
+}
+
+// skipTo is ledger.skipTo. Pending records are in memory, and are still delivered.
+func (w *window) skipTo(logStart int64) int64 {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.ledger.skipTo(logStart, time.Now())
+}
+
+// admit adds the result of a scan that ended at next.
+func (w *window) admit(entries []*entry, filtered, next int64) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.ledger.open = w.ledger.open.from(next)
+	w.ledger.filtered += filtered
+	for _, e := range entries {
+		e.lane = w.laneLocked(e)
+		e.lane.waiting = append(e.lane.waiting, e)
+		w.pending[e.Offset] = struct{}{}
+		w.weight += e.weight()
+	}
+	signal(w.hasReady)
+}
+
+// laneLocked finds the lane of an entry. A new lane is ready; an existing one is either ready or in a batch.
+func (w *window) laneLocked(e *entry) *lane {
+	var key []byte
+	if w.order == api.SinkOrderKey {
+		key = e.Key
+	}
+	shared := key != nil || w.order == api.SinkOrderPartition
+	if l := w.lanes[string(key)]; shared && l != nil {
+		return l
+	}
+	l := &lane{key: string(key), shared: shared}
+	if shared {
+		w.lanes[l.key] = l
+	}
+	w.ready = append(w.ready, l)
+	return l
+}
+
+// take removes a batch of at most limit records, in the order of their offsets. Its lanes are blocked until release.
+func (w *window) take(limit int) (batch []*entry, lanes []*lane) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	bytes := 0
+	fits := func(l *lane) bool {
+		return len(l.waiting) > 0 && (len(batch) == 0 || len(batch) < limit && bytes+l.waiting[0].size <= maxBatchBytes)
+	}
+	for len(w.ready) > 0 && fits(w.ready[0]) {
+		l := shift(&w.ready)
+		for lanes = append(lanes, l); fits(l); {
+			bytes += l.waiting[0].size
+			batch = append(batch, shift(&l.waiting))
+		}
+	}
+	slices.SortFunc(batch, func(a, b *entry) int { return cmp.Compare(a.Offset, b.Offset) })
+	return batch, lanes
+}
+
+// shift removes the first element of a queue, and leaves no reference to it.
+func shift[T any](queue *[]*T) *T {
+	first := (*queue)[0]
+	(*queue)[0], *queue = nil, (*queue)[1:]
+	return first
+}
+
+// finish records the outcome of entries, and returns their weight.
+func (w *window) finish(entries []*entry, o outcome) (weight int64) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, e := range entries {
+		delete(w.pending, e.Offset)
+		weight += e.weight()
+	}
+	w.weight -= weight
+	if o == delivered {
+		w.ledger.delivered += int64(len(entries))
+	} else {
+		w.ledger.deadLettered += int64(len(entries))
+	}
+	signal(w.shrunk)
+	return weight
+}
+
+// release unblocks the lanes of a batch whose records are all finished.
+func (w *window) release(lanes []*lane) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, l := range lanes {
+		if len(l.waiting) > 0 {
+			w.ready = append(w.ready, l)
+			signal(w.hasReady)
+		} else if l.shared {
+			delete(w.lanes, l.key)
+		}
+	}
+}
+
+// snapshot returns the ledger with the pending records open, and the unread ones before logStart skipped.
+func (w *window) snapshot(logStart int64) ledger {
+	w.mu.Lock()
+	l, pending := w.ledger, slices.Collect(maps.Keys(w.pending))
+	w.mu.Unlock()
+	l.skipTo(logStart, time.Now())
+	slices.Sort(pending)
+	var open spans
+	for _, offset := range pending {
+		open = open.extend(span{offset, offset + 1})
+	}
+	for _, unread := range l.open {
+		open = open.extend(unread)
+	}
+	l.open = open
+	return l
+}
