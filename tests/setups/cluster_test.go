@@ -39,6 +39,7 @@ func startCluster(t *testing.T, size int, o harness.Options) *cluster {
 	for i := range size {
 		c.kafka = append(c.kafka, peertest.FreeAddress(t))
 		o.HTTP, o.Args = peertest.FreeAddress(t), []string{"--kafka", c.kafka[i], "--maintain-every", "200ms", "--log-level", "debug"}
+		o.Args = append(o.Args, "--allow-outbound", "127.0.0.1")
 		if i > 0 {
 			o.Args = append(o.Args, "--join", urls[0])
 		}

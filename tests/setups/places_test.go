@@ -120,6 +120,7 @@ func (r *run) createTopic(t *topic) {
 }
 
 func (r *run) deleteTopic(t *topic) {
+	r.deleteSink(t)
 	r.until("delete "+t.name, func() error {
 		return ignore(r.client.DeleteTopic(r.ctx, t.name), client.CodeUnknownTopicOrPartition)
 	})

@@ -31,6 +31,7 @@ type run struct {
 	stop        context.CancelFunc
 	clock       atomic.Int64
 	schemaIDs   []int // by index in setup.schemas
+	sinks       map[*topic]*sink
 
 	round   int
 	sent    [][]input       // the batches of this round
@@ -57,6 +58,7 @@ const (
 	checkAccount  = "account"
 	checkLetters  = "dead letters"
 	checkSecret   = "secret"
+	checkSinks    = "sinks"
 )
 
 // reporter returns a function that records the first finding of each check about a subject.
@@ -113,7 +115,7 @@ func (r *run) fail(what string, err error) {
 }
 
 func newRun(c *cluster, s *setup) *run {
-	r := &run{setup: s, description: s.String(), cluster: c, client: c.client, sentAt: map[string]tick{}}
+	r := &run{setup: s, description: s.String(), cluster: c, client: c.client, sentAt: map[string]tick{}, sinks: map[*topic]*sink{}}
 	r.ctx, r.stop = context.WithCancel(c.t.Context())
 	return r
 }
@@ -149,6 +151,7 @@ func (r *run) play(round *round) {
 	}
 	r.sent, r.retried = nil, false
 	call(round.before)
+	r.startSinks()
 	checkPipeline := r.watchPipeline()
 	var s sender
 	r.until("open the "+round.producer, func() (err error) {
@@ -174,6 +177,7 @@ func (r *run) play(round *round) {
 	}
 	call(round.after)
 	r.check()
+	r.checkSinks()
 	checkPipeline()
 	for _, n := range r.nodes {
 		n.versions, n.replayed = n.versions[len(n.versions)-1:], nil

@@ -1,8 +1,8 @@
 // Package setups tests random combinations of transforms against a model.
 //
 // A seed generates a set-up: a source topic with a write pipeline, views and derivations, and rounds. In each round, a
-// producer sends records while one change is made. The test then waits for the derivations and compares every topic, view
-// and account with the model. A seed reproduces the set-up, its records and its changes, but not their timing.
+// producer sends records while one change is made. The test then waits for the derivations and compares every topic, view,
+// sink and account with the model. A seed reproduces the set-up, its records and its changes, but not their timing.
 //
 // To test something new, add an entry to a table: formats, stageKinds, redactions, pipelines, branches, changes,
 // encoders, producers or consumers.

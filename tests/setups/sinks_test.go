@@ -1,0 +1,177 @@
+package setups
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"slices"
+	"sync"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/wasmill/wasmill/core/api"
+	client "github.com/wasmill/wasmill/sdk/client/go"
+)
+
+// sink receives the records of one topic or view. Every seventh request fails after the records have arrived.
+type sink struct {
+	*httptest.Server
+
+	mu       sync.Mutex
+	requests int
+	arrived  map[string]delivery // by id
+	order    []delivery          // first arrivals
+}
+
+type delivery struct {
+	ID        string
+	Partition int32
+	Offset    int64
+	Key       string
+	Value     string
+	Binary    []byte `json:"value_b64"`
+}
+
+func (d delivery) value() []byte { return append([]byte(d.Value), d.Binary...) }
+
+func (s *sink) receive(w http.ResponseWriter, request *http.Request, report func(check, format string, args ...any)) {
+	var body struct{ Records []delivery }
+	if json.NewDecoder(request.Body).Decode(&body) != nil { // the broker was killed
+		w.WriteHeader(http.StatusInternalServerError)
+		return
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, d := range body.Records {
+		if earlier, repeated := s.arrived[d.ID]; !repeated {
+			s.arrived[d.ID], s.order = d, append(s.order, d)
+		} else if asJSON(earlier) != asJSON(d) {
+			report(checkSinks, "one id names %s and %s", asJSON(earlier), asJSON(d))
+		}
+	}
+	if s.requests++; s.requests%7 == 0 {
+		w.WriteHeader(http.StatusServiceUnavailable)
+	}
+}
+
+// hasSinks takes nothing from the generator, so that the seeds of other tests keep their set-ups.
+func (r *run) hasSinks() bool { return r.seed%3 != 0 }
+
+// startSinks gives the source and the output of each derivation a sink, which lives through all later changes.
+func (r *run) startSinks() {
+	if !r.hasSinks() {
+		return
+	}
+	r.createSink(r.source, "")
+	for _, n := range r.nodes {
+		if n.place == inDerivation && !n.output.results {
+			r.createSink(n.output, "")
+		}
+	}
+}
+
+func (r *run) createSink(t *topic, deadLetterTopic string) {
+	if r.sinks[t] != nil {
+		return
+	}
+	s := &sink{arrived: map[string]delivery{}}
+	s.Server = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, request *http.Request) {
+		s.receive(w, request, r.reporter("the sink of "+t.name))
+	}))
+	r.cluster.t.Cleanup(s.Close)
+	r.sinks[t] = s
+	r.until("create the sink of "+t.name, func() error {
+		_, err := client.Sinks{Client: r.client}.Connectors().Put(r.ctx, t.name, api.SinkSpec{
+			Topic: t.name, BatchSize: 5, DeadLetterTopic: deadLetterTopic, HTTP: &api.HTTPDestination{URL: s.URL, Format: api.SinkFormatText},
+		})
+		return err
+	})
+}
+
+func (r *run) deleteSink(t *topic) {
+	if r.sinks[t] != nil {
+		delete(r.sinks, t)
+		r.until("delete the sink of "+t.name, func() error {
+			return ignore(client.Sinks{Client: r.client}.Connectors().Delete(r.ctx, t.name), client.CodeNotFound)
+		})
+	}
+}
+
+// checkSinks compares each sink with a consumer of its source. A view gets a new sink in each round, because its
+// current version also applies to old records.
+func (r *run) checkSinks() {
+	for t := range r.sinks {
+		r.checkSink(t, t)
+	}
+	if !r.hasSinks() || r.table != nil { // the brokers see a changed row at different times
+		return
+	}
+	for _, n := range those(r.nodes, func(n *node) bool { return n.place == inView }) {
+		withheld := &topic{name: r.name + "-withheld", partitions: 1}
+		r.createTopic(withheld)
+		r.createSink(n.output, withheld.name)
+		r.checkSink(n.output, n.source)
+		r.deleteSink(n.output)
+		for _, letter := range r.consume(withheld) {
+			if text := fmt.Sprintf("%s %s %s", letter.Key, letter.Value, letter.Headers); len(letter.Value) > 0 || bytes.Contains([]byte(text), []byte(r.secret)) {
+				r.reporter(withheld.name)(checkSecret, "a dead letter of a failed view is %q", text)
+			}
+		}
+	}
+}
+
+// consume returns the current records of a topic or view.
+func (r *run) consume(t *topic) (records []*kgo.Record) {
+	r.until("read "+t.name, func() error {
+		ends, err := r.ends(t.name, t.partitions)
+		if err == nil {
+			records, err = consumeHTTP(r, t.name, ends)
+		}
+		return err
+	})
+	return records
+}
+
+func (r *run) checkSink(t, stored *topic) {
+	report, s, want := r.reporter("the sink of "+t.name), r.sinks[t], r.consume(t)
+	var counts api.SinkCounts
+	r.until("wait for the sink of "+t.name, func() error {
+		found, err := client.Sinks{Client: r.client}.Connectors().Describe(r.ctx, t.name)
+		switch {
+		case err != nil:
+			return err
+		case found.State == api.ConnectorHalted:
+			return permanent{fmt.Errorf("it has halted: %s", found.LastError)}
+		case found.Status.Lag > 0 || len(found.Warnings) > 0 || len(found.Status.Partitions) < int(t.partitions) ||
+			slices.ContainsFunc(want, func(k *kgo.Record) bool { return k.Offset >= found.Status.Partitions[k.Partition].NextOffset }):
+			return fmt.Errorf("it is behind: %s", asJSON(found))
+		}
+		counts = found.Status.SinkCounts
+		return nil
+	})
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	last := map[string]int64{}
+	for _, d := range s.order {
+		lane := fmt.Sprint(d.Partition, " ", d.Key)
+		if d.Offset < last[lane] {
+			report(checkSinks, "%s arrived after offset %d", asJSON(d), last[lane])
+		}
+		if last[lane] = d.Offset; t.redacted && bytes.Contains(d.value(), []byte(r.secret)) {
+			report(checkSecret, "%s", asJSON(d))
+		}
+	}
+	for _, k := range want {
+		superseded := stored.superseded(record{message: message{Key: string(k.Key)}, partition: k.Partition, offset: k.Offset})
+		if !superseded && !slices.ContainsFunc(s.order, func(d delivery) bool {
+			return d.Partition == k.Partition && d.Offset == k.Offset && d.Key == string(k.Key) && bytes.Equal(d.value(), k.Value)
+		}) {
+			report(checkSinks, "partition %d, offset %d has not arrived: %q", k.Partition, k.Offset, k.Value)
+		}
+	}
+	if !stored.compacted() && (len(s.order) != len(want) || counts.Delivered != int64(len(want)) || counts.Skipped != 0) {
+		report(checkSinks, "%d records have arrived and the counts are %+v, want %d", len(s.order), counts, len(want))
+	}
+}
