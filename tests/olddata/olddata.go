@@ -123,6 +123,7 @@ func (e Expectation) Save(name string) error {
 
 // The credentials in directories of version 7 and later. They protect nothing.
 const (
-	AdminToken = "admin-token-of-old-data-directories"
-	Password   = "password of old data directories"
+	AdminToken   = "admin-token-of-old-data-directories"
+	Password     = "password of old data directories"
+	WebhookToken = "webhook-token-of-old-data-directories"
 )

@@ -169,6 +169,9 @@ func openOld(t *testing.T, name string) {
 	if b.Stop(t); want.Version >= 8 {
 		checkSchemas(t, data)
 	}
+	if want.Version >= 12 {
+		checkConnectors(t, data)
+	}
 	if want.Version >= 7 {
 		checkSecured(t, data, want.Version)
 	}

@@ -81,6 +81,13 @@ func attempt(ctx context.Context, binary, out string, version int) (behind bool,
 			return false, err
 		}
 	}
+	if version >= connectorsSince {
+		if w.remotes, err = startRemotes(ctx, binary, work); err != nil {
+			return false, err
+		}
+		defer func() { err = errors.Join(err, w.remotes.stop()) }()
+		flags = append(flags, w.remotes.allowFlag())
+	}
 	if err := w.run(ctx); err != nil {
 		return false, err
 	}

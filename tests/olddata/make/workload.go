@@ -33,6 +33,7 @@ type workload struct {
 	producers []olddata.Producer
 	subjects  []olddata.Subject
 	kafka     *olddata.Kafka
+	remotes   *remotes // nil before connectorsSince
 
 	c *client.Client
 }
@@ -54,6 +55,9 @@ func (w *workload) run(ctx context.Context) error {
 	}
 	if err == nil && w.version >= clientsSince {
 		w.subjects, err = storeSubjects(ctx, b)
+	}
+	if err == nil && w.remotes != nil {
+		err = w.remotes.storeConnectors(ctx, b, "early")
 	}
 	if err == nil && w.version >= identitiesSince {
 		err = storeGap(ctx, b, w.dir)
@@ -78,6 +82,9 @@ func (w *workload) run(ctx context.Context) error {
 	}
 	if err == nil && w.version >= schemasSince {
 		err = storeSchemas(ctx, b, "late")
+	}
+	if err == nil && w.remotes != nil {
+		err = w.remotes.storeConnectors(ctx, b, "late")
 	}
 	if err == nil {
 		err = apply(ctx, w.c, w.version, beforeKill)

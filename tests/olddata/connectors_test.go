@@ -1,0 +1,76 @@
+package olddata
+
+import (
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+
+	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/errcode"
+	client "github.com/wasmill/wasmill/sdk/client/go"
+	"github.com/wasmill/wasmill/tests/harness"
+)
+
+// checkConnectors continues what make/connectors.go stored. The link's source is gone.
+func checkConnectors(t *testing.T, data string) {
+	delivered := make(chan string, 100)
+	receiver := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		body, _ := io.ReadAll(r.Body)
+		delivered <- string(body)
+	}))
+	defer receiver.Close()
+	b := harness.Start(t, harness.Options{Data: data, Args: []string{"--auth", "--allow-outbound", receiver.Listener.Addr().String()}})
+	defer b.Stop(t)
+	c, ctx := b.ClientWith(t, client.Options{Token: AdminToken}), deadline(t)
+	sinks := client.Connectors[api.SinkSpec, api.SinkStatus]{Client: c, Kind: api.KindSink}
+	for _, name := range []string{"early", "late"} {
+		hook, err := http.NewRequestWithContext(ctx, http.MethodPost, b.URL+api.WebhookPath+name, strings.NewReader("posted"))
+		succeed(t, err)
+		hook.Header.Set("Authorization", "Bearer "+WebhookToken)
+		resp, err := http.DefaultClient.Do(hook)
+		succeed(t, err)
+		succeed(t, resp.Body.Close())
+		expectValues(t, c, name+"-hooks", "delivered", "pending", "posted")
+
+		sink, err := sinks.Describe(ctx, name)
+		if succeed(t, err); sink.State != api.ConnectorPaused || sink.Creator != "User:admin" {
+			t.Errorf("sink %s is %+v", name, sink.ConnectorInfo)
+		}
+		sink.Spec.HTTP.URL, sink.Spec.Order = receiver.URL, api.SinkOrderPartition
+		_, err = sinks.Put(ctx, name, *sink.Spec)
+		succeed(t, err)
+		_, err = sinks.Resume(ctx, name)
+		succeed(t, err)
+		for _, want := range []string{"pending", "posted"} {
+			select {
+			case got := <-delivered:
+				if got != want {
+					t.Errorf("sink %s delivered %q, want %q", name, got, want)
+				}
+			case <-ctx.Done():
+				t.Fatalf("sink %s did not deliver %q", name, want)
+			}
+		}
+		checkLinkedTopic(t, b, c, name)
+	}
+}
+
+func checkLinkedTopic(t *testing.T, b *harness.Broker, c *client.Client, link string) {
+	topic := link + "-linked"
+	write := func() (*client.ProduceResult, error) {
+		return c.ProduceRecords(deadline(t), topic, []client.JSONRecord{client.NewJSONRecord(nil, []byte("local"))})
+	}
+	if _, err := write(); !client.IsCode(err, errcode.TopicReadOnly) {
+		t.Errorf("a write to %s: %v", topic, err)
+	}
+	if r := harness.Run(t, []string{"WASMILL_SERVER=" + b.URL, "WASMILL_TOKEN=" + AdminToken}, "link", "promote", link, "--force"); r.Code != 0 {
+		t.Fatalf("promote %s: %s", link, r.Stderr)
+	}
+	res, err := write()
+	if succeed(t, err); res.Partitions[0].BaseOffset != 3 {
+		t.Errorf("after the promotion, a write to %s returned %+v", topic, res)
+	}
+	expectValues(t, c, topic, "copied 1", "copied 2", "local")
+}
