@@ -12,6 +12,9 @@ import (
 // A snapshot includes the compacted part of the log, so it counts against the catch-up rate like any entry.
 func (p *peers) InstallSnapshot(id raft.ServerID, to raft.ServerAddress, request *raft.InstallSnapshotRequest,
 	response *raft.InstallSnapshotResponse, data io.Reader) error {
+	if p.outdated(request.Term) {
+		return errNotLeading
+	}
 	probe := &raft.AppendEntriesRequest{
 		RPCHeader: p.sender, Term: request.Term, PrevLogEntry: request.LastLogIndex, PrevLogTerm: request.LastLogTerm,
 	}

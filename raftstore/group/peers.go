@@ -166,10 +166,22 @@ func (p *peers) next(to raft.ServerID, args *raft.AppendEntriesRequest) (first, 
 		}
 		return nil, nil, err
 	}
+	if p.outdated(args.Term) {
+		return nil, nil, errNotLeading
+	}
 	if p.limit != nil && p.learns(to) {
 		err = p.limit(p.ctx, size)
 	}
 	return first, rest, err
+}
+
+// outdated reports whether a term has ended on this server. Raft stops its replication goroutines asynchronously, so they
+// can read what the next leader has written to the log or the snapshots, and send it under the old term. A follower would
+// then hold entries of a term that it has not stored, or of two different logs. Raft raises its term before the log
+// changes, so the check must follow the read.
+func (p *peers) outdated(term uint64) bool {
+	r := p.raft.Load()
+	return r != nil && r.CurrentTerm() != term
 }
 
 // leads reports whether this server is the leader; exact on raft's main goroutine until the transport is closed.

@@ -58,7 +58,7 @@ func (p *peers) advance(args *raft.AppendEntriesRequest) bool {
 		}
 		entries = append(entries, e)
 	}
-	if len(entries) == 0 || r.CurrentTerm() != args.Term { // under a later term they may be another leader's
+	if len(entries) == 0 || p.outdated(args.Term) {
 		return false
 	}
 	args.PrevLogEntry, args.PrevLogTerm, args.Entries, args.LeaderCommitIndex = last.Index, last.Term, entries, committed
