@@ -42,6 +42,8 @@ type ModuleLogLine struct {
 	Suppressed int       `json:"suppressed,omitempty"` // lines before this one that were over the limit of the rate
 	// WritePipeline says that the module ran in the topic's write pipeline, on records that were not stored yet.
 	WritePipeline bool `json:"write_pipeline,omitempty"`
+	// Tables are the lookup tables whose rows the line can quote, separated by spaces. Only the broker uses them.
+	Tables string `json:"-"`
 }
 
 // DryRun runs a module on given records and changes nothing: the body of POST

@@ -179,3 +179,69 @@ func TestAStageNeedsPermissionForItsTables(t *testing.T) {
 		t.Errorf("the application sees %+v", listed)
 	}
 }
+
+// The second stage has no table, but its input has rows.
+func TestModuleLogsNeedPermissionForTables(t *testing.T) {
+	t.Parallel()
+	b, ctx := harness.Start(t, harness.Options{Security: harness.NewSecurity(t)}), deadline(t)
+	admin := b.Client(t)
+	security := client.NewSecurity(admin)
+	must(security.CreateACLs(ctx, client.ACL{Principal: "User:app", Role: "developer", Name: "app-", Pattern: "prefixed"}))(t)
+	must(admin.PutModule(ctx, "lookup", must(plugins.Module("lookup"))(t)))(t)
+	must(admin.PutScript(ctx, "app-print", []byte(`export function transform(r, out) { console.log(r.value); out.keep(); }`)))(t)
+	must(admin.CreateTopic(ctx, client.TopicSpec{Name: "users", Config: map[string]string{"cleanup.policy": "compact"}}))(t)
+	must(admin.ProduceNDJSON(ctx, "users", 0, []byte(`{"key":"ann","value":{"pin":1}}`)))(t)
+	topic(t, admin, "app-in", 1)
+	join := client.Stage{Module: "lookup", Config: []byte(`{"table":"users","key":"value.user","into":"row"}`)}
+	must(admin.PutView(ctx, "joined", "app-in", []client.Stage{{Module: "app-print"}, join, {Module: "app-print"}}))(t)
+	produce(t, admin, "app-in", 0, `{"user":"ann"}`)
+	const before, after = `{"user":"ann"}`, `{"user":"ann","row":{"pin":1}}`
+	wantStored(t, admin, "joined", after)
+
+	app := b.ClientWith(t, client.Options{Token: must(security.CreateToken(ctx, client.TokenSpec{Principal: "User:app"}))(t).Token})
+	sees := func(text string) bool {
+		lines := must(app.ModuleLogs(ctx, "app-print", 0, 0))(t)
+		return slices.ContainsFunc(lines, func(l client.ModuleLogLine) bool { return l.Line == text })
+	}
+	if !sees(before) || sees(after) {
+		t.Errorf("without read on the table: the first stage is visible: %v, the last: %v", sees(before), sees(after))
+	}
+	must(security.CreateACLs(ctx, client.ACL{Principal: "User:app", ResourceType: "topic", Operation: "read", Name: "users"}))(t)
+	if !sees(after) {
+		t.Error("the line is hidden from a reader of the table")
+	}
+}
+
+func TestAQueueWaitsForTheTableOfItsView(t *testing.T) {
+	t.Parallel()
+	b, ctx := harness.Start(t, harness.Options{Args: []string{"--max-table-bytes", "1KiB"}}), deadline(t)
+	cliOutput(t, b, "module", "push", "--builtin", "lookup")
+	cliOutput(t, b, "topic", "create", "users", "--cleanup", "compact")
+	c, k := b.Client(t), kafkaClient(t, b)
+	topic(t, c, "orders", 1)
+	putRow(t, k, []byte("ann"), []byte(`1`))
+	putRow(t, k, []byte("large"), make([]byte, 1024))
+	produce(t, c, "orders", 0, `{"user":"ann"}`)
+	cliOutput(t, b, "view", "create", "joined", "--topic", "orders", "-s", "lookup,on_error=drop"+joinUsers)
+	must(c.PutQueue(ctx, "jobs", client.QueueSpec{Topic: "joined", MaxDeliveries: 1}))(t)
+	wantText(t, string(call(t, b, "POST", "/v1/queues/jobs/receive", []byte(`{"wait_ms":100}`)).Body), "--max-table-bytes")
+	putRow(t, k, []byte("large"), nil)
+	kafkaClient(t, b, kgo.ConsumeTopics("joined")).PollFetches(deadline(t)) // waits until the table is ready
+	wantText(t, cliOutput(t, b, "queue", "work", "jobs", "--count", "1", "--", "cat"), `{"user":"ann","row":1}`)
+}
+
+func TestADeadLetterIsReplayedWithTheCurrentRows(t *testing.T) {
+	t.Parallel()
+	b, c := startWithPlugins(t, "lookup")
+	cliOutput(t, b, "topic", "create", "users", "--cleanup", "compact")
+	for _, name := range []string{"orders", "joined", "dead"} {
+		topic(t, c, name, 1)
+	}
+	produce(t, c, "orders", 0, `{"user":"ann"}`)
+	cliOutput(t, b, "derive", "create", "join", "--topic", "orders", "--output", "joined", "-s",
+		`lookup,on_error=dead_letter,dead_letter_topic=dead,config={"table":"users","key":"value.user","into":"row","missing":"reject"}`)
+	awaitEnd(t, c, "dead", 0, 1)
+	putRow(t, kafkaClient(t, b), []byte("ann"), []byte(`1`))
+	cliOutput(t, b, "dead-letter", "replay", "dead", "--to", "joined")
+	wantStored(t, c, "joined", `{"user":"ann","row":1}`)
+}

@@ -24,6 +24,7 @@ type LogLine struct {
 	Module     string // label of the pool: name@version
 	Topic      string // whose records the instance processes; empty if unknown
 	Write      bool   // the instance belongs to the topic's write pipeline
+	Tables     string // the lookup tables whose rows the instance may have seen, separated by spaces
 	Text       string
 	Suppressed int // lines before this one that were over the limit of the rate, and are lost
 }

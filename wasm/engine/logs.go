@@ -20,6 +20,7 @@ type guestLog struct {
 	label    string
 	topic    string
 	write    bool
+	tables   string
 	logger   *slog.Logger
 	journals *journals
 	now      func() time.Time
@@ -60,7 +61,7 @@ func (g *guestLog) note(level slog.Level, line []byte) (l LogLine, ok bool) {
 		return l, false
 	}
 	l = LogLine{
-		Time: now, Level: level, Module: g.label, Topic: g.topic, Write: g.write,
+		Time: now, Level: level, Module: g.label, Topic: g.topic, Write: g.write, Tables: g.tables,
 		Text: strings.ToValidUTF8(string(line), "\uFFFD"), Suppressed: suppressed,
 	}
 	g.journals.add(l)

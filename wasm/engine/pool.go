@@ -40,9 +40,10 @@ type PoolOptions struct {
 	Private bool
 	// Scope names the users that may share the pool.
 	Scope string
-	// LogTopic and LogWrite are Topic and Write of the module's log lines.
-	LogTopic string
-	LogWrite bool
+	// LogTopic, LogWrite and LogTables are Topic, Write and Tables of the module's log lines.
+	LogTopic  string
+	LogWrite  bool
+	LogTables string
 	// Secrets are values in Config that must not appear in errors, logs or metric names.
 	Secrets []string
 }
@@ -55,6 +56,7 @@ type poolKey struct {
 	noMetrics       bool
 	scope, logTopic string
 	logWrite        bool
+	logTables       string
 	secrets         string
 	private         uint64 // unique for a private pool; otherwise 0
 }
@@ -106,7 +108,8 @@ func (m *Module) Pool(ctx context.Context, opts PoolOptions) (*Pool, error) {
 	key := poolKey{
 		label: opts.Label, config: string(raw), limits: limits,
 		noLog: opts.NoLog, noMetrics: opts.NoMetrics, trial: opts.Trial,
-		scope: opts.Scope, logTopic: opts.LogTopic, logWrite: opts.LogWrite, secrets: fmt.Sprintf("%q", opts.Secrets),
+		scope: opts.Scope, logTopic: opts.LogTopic, logWrite: opts.LogWrite, logTables: opts.LogTables,
+		secrets: fmt.Sprintf("%q", opts.Secrets),
 	}
 	if opts.Private {
 		key.private = c.engine.privatePools.Add(1)
@@ -123,7 +126,8 @@ func (m *Module) Pool(ctx context.Context, opts PoolOptions) (*Pool, error) {
 	}
 	sandbox := newSandbox(c.engine, c.engine.opts.Observer, opts.Label, raw, limits.MemoryBytes)
 	sandbox.config, sandbox.log.off, sandbox.noMetrics = values, opts.NoLog, opts.NoMetrics
-	sandbox.log.topic, sandbox.log.write, sandbox.secrets = opts.LogTopic, opts.LogWrite, newSecrets(opts.Secrets)
+	sandbox.log.topic, sandbox.log.write, sandbox.log.tables = opts.LogTopic, opts.LogWrite, opts.LogTables
+	sandbox.secrets = newSecrets(opts.Secrets)
 	if c.info.ABI == redpanda.Name {
 		if err := sandbox.adopt(redpanda.Topics{Input: key.topic, Output: key.output}); err != nil {
 			return nil, err

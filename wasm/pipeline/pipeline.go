@@ -156,7 +156,7 @@ func Compile(ctx context.Context, e *engine.Engine, source ModuleSource, spec Sp
 	p := &Pipeline{name: spec.Name, version: spec.Version, place: spec.Place, now: spec.Now}
 	p.close = sync.OnceFunc(p.shutdown)
 	for i, s := range spec.Stages {
-		st, err := compileStage(ctx, e, source, &spec, s)
+		st, err := compileStage(ctx, e, source, &spec, i)
 		if err != nil {
 			p.Close()
 			return nil, fmt.Errorf("pipeline %s: stage %d (%s): %w", spec.Name, i, s.label(), err)
@@ -175,7 +175,8 @@ func Compile(ctx context.Context, e *engine.Engine, source ModuleSource, spec Sp
 	return p, nil
 }
 
-func compileStage(ctx context.Context, e *engine.Engine, source ModuleSource, in *Spec, s StageSpec) (*stage, error) {
+func compileStage(ctx context.Context, e *engine.Engine, source ModuleSource, in *Spec, index int) (*stage, error) {
+	s := in.Stages[index]
 	policy, err := in.Place.Policy(s.OnError, s.DeadLetterTopic)
 	if err != nil {
 		return nil, err
@@ -200,7 +201,7 @@ func compileStage(ctx context.Context, e *engine.Engine, source ModuleSource, in
 		Label: s.label(), Config: s.Config, Limits: s.Limits, Topic: in.Topic, Output: in.Output, NoLog: noLog, Trial: in.Trial,
 		NoMetrics: in.NoMetrics || !abi.GrantsMetrics(s.Capabilities),
 		Private:   in.Scope == "", Scope: in.Scope, LogTopic: in.LogTopic, Secrets: s.Secrets,
-		LogWrite: in.Place == abi.PlaceWrite,
+		LogWrite: in.Place == abi.PlaceWrite, LogTables: tablesOf(in.Stages[:index+1]),
 	})
 	if err != nil {
 		return nil, err

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/wasmill/wasmill/wasm/abi"
 )
@@ -28,6 +29,16 @@ type tableHookKey struct{}
 // WithTables returns a context for runs whose lookups pass through h.
 func WithTables(ctx context.Context, h *TableHook) context.Context {
 	return context.WithValue(ctx, tableHookKey{}, h)
+}
+
+// tablesOf returns engine.LogLine.Tables for the last of the stages. Its input can contain rows that earlier stages read.
+func tablesOf(stages []StageSpec) string {
+	var names []string
+	for _, s := range stages {
+		names = append(names, s.Tables...)
+	}
+	slices.Sort(names)
+	return strings.Join(slices.Compact(names), " ")
 }
 
 // stageTables is the tables of the current stage as the engine gets them.

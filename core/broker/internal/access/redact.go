@@ -3,6 +3,7 @@ package access
 import (
 	"context"
 	"slices"
+	"strings"
 
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/internal/security/auth"
@@ -144,11 +145,12 @@ func (r Redactor) Topics(ctx context.Context, names []string) []string {
 	return slices.DeleteFunc(names, func(name string) bool { return !r.Permits(ctx, auth.Describe, auth.Topic.Named(name)) })
 }
 
-// Lines removes the log lines about records that the caller may not see. Only the superuser sees lines without a topic.
+// Lines removes the log lines about records or tables that the caller may not see. Only the superuser sees lines without a topic.
 func (r Redactor) Lines(ctx context.Context, lines []api.ModuleLogLine) []api.ModuleLogLine {
 	superuser := Visibility(r).SeesAll(ctx)
+	unread := func(name string) bool { return !r.Permits(ctx, auth.Read, auth.Topic.Named(name)) }
 	return slices.DeleteFunc(lines, func(l api.ModuleLogLine) bool {
-		return !superuser && (l.Topic == "" || !r.Permits(ctx, auth.Read, auth.Topic.Named(l.Topic)) ||
+		return !superuser && (l.Topic == "" || unread(l.Topic) || slices.ContainsFunc(strings.Fields(l.Tables), unread) ||
 			l.WritePipeline && !r.seesInput(ctx, l.Topic))
 	})
 }

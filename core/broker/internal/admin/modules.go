@@ -157,7 +157,7 @@ func (svc *Modules) ModuleLogs(ctx context.Context, name string, after int64, wa
 	for _, l := range svc.Engine.Logs(ctx, name, after) {
 		lines = append(lines, api.ModuleLogLine{
 			Number: l.Number, Time: l.Time.UTC(), Level: strings.ToLower(l.Level.String()), Module: l.Module, Line: l.Text,
-			Topic: l.Topic, Suppressed: l.Suppressed, WritePipeline: l.Write,
+			Topic: l.Topic, Suppressed: l.Suppressed, WritePipeline: l.Write, Tables: l.Tables,
 		})
 	}
 	return lines, nil
