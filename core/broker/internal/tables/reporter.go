@@ -16,6 +16,7 @@ import (
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/internal/lookup"
 	"github.com/wasmill/wasmill/core/metadata"
+	"github.com/wasmill/wasmill/core/partition"
 	"github.com/wasmill/wasmill/wasm/abi"
 )
 
@@ -66,9 +67,25 @@ func (r *Reporter) Table(ctx context.Context, name string) (*api.Table, error) {
 func (r *Reporter) Local() map[string]api.TableCopy {
 	copies := map[string]api.TableCopy{}
 	for _, t := range r.stored() {
-		copies[t.Topic.Name] = r.Copies.Describe(t.Topic.Name)
+		c := r.Copies.Describe(t.Topic.Name)
+		c.Lag += r.hiddenOffsets(t.Topic)
+		copies[t.Topic.Name] = c
 	}
 	return copies
+}
+
+// hiddenOffsets counts the offsets that open transactions keep from a copy. Only a replica knows them, so the lag of
+// another broker's copy can be lower.
+func (r *Reporter) hiddenOffsets(topic *metadata.Topic) (hidden int64) {
+	served := r.Fresh.Catalog.Table().Topics.Get(topic.Name)
+	if served == nil || served.ID != topic.ID {
+		return 0
+	}
+	for _, replica := range served.Now().Replicas {
+		end := partition.Reader{Partition: replica, Uncommitted: true}.End() // first, so that new appends do not count
+		hidden += max(end-replica.Bounds().HighWatermark, 0)
+	}
+	return hidden
 }
 
 // Answer answers another broker's request for Local.
