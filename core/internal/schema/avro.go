@@ -68,7 +68,10 @@ type avroField struct {
 	initial    jsondoc.Value // the default of a nullable field, unless that is null
 }
 
-type avroFormat struct{ root *avroType }
+type avroFormat struct {
+	root      *avroType
+	notations []notation // of its types, each once
+}
 
 func compileAvro(m *workmem.Meter, source Source) (*Schema, error) {
 	s, err := jsonForms(m, source.Text)
@@ -94,6 +97,7 @@ func compileAvro(m *workmem.Meter, source Source) (*Schema, error) {
 		}
 	}
 	markAmbiguous(b.all)
+	f.notations = notationsOf(b.all)
 	s.bytes += b.checkDefaults(m, source.Size())
 	s.format, s.identity = f, b.identity
 	return s, nil
@@ -217,7 +221,7 @@ func (b *avroBuilder) checkDefaults(m *workmem.Meter, sourceBytes int) (kept int
 		}
 		f.hasDefault = true
 		used := m.Used()
-		text, err := (&avroFormat{f.typ}).read(m, nil, w.out, nil)
+		text, err := (&avroFormat{root: f.typ}).read(m, nil, w.out, nil)
 		m.Rewind(used)
 		if doc := new(jsondoc.Doc); err == nil && !f.fallback.Exists() && m.Charge(cap(text)) == nil && index(m, doc, text) == nil {
 			f.fallback, kept = doc.Root(), kept+m.Used()-used

@@ -109,10 +109,10 @@ func (w *avroWriter) newBranch(t *avroType, v jsondoc.Value, skip int, misfit er
 	if len(complete) > 0 {
 		fitting = complete
 	}
-	switch len(fitting) {
-	case 0:
+	switch {
+	case len(fitting) == 0:
 		return misfit
-	case 1:
+	case len(fitting) == 1 || w.lenient:
 		w.out = append(w.out[:start], fitting[0]...)
 		return nil
 	}

@@ -28,8 +28,8 @@ type writeMode uint8
 
 const (
 	editing    writeMode = iota // a stage has changed an original
-	creating                    // there is no original
-	converting                  // a stage has made it from plain JSON, or from an original of another schema
+	creating                    // the default that replaces a missing field
+	converting                  // it is plain JSON, or was made from an original of another schema
 	defaulting                  // a default in a schema, in which each character of a string stands for a byte
 )
 
@@ -38,6 +38,7 @@ type avroWriter struct {
 	*Scratch
 	output
 	mode     writeMode
+	lenient  bool // an object that fits several branches of a union takes the first
 	original []byte
 	out      []byte
 	steps    int // left; trying the branches of nested unions is exponential
@@ -74,7 +75,7 @@ func (f *avroFormat) create(s *Scratch, dst, text []byte) ([]byte, error) {
 		return nil, err
 	}
 	s.fields = s.fields[:0]
-	w := avroWriter{Scratch: s, output: unlimited(s.Meter, dst), mode: creating, out: dst}
+	w := avroWriter{Scratch: s, output: unlimited(s.Meter, dst), mode: converting, lenient: true, out: dst}
 	return w.write(f, text, jsondoc.Value{})
 }
 
@@ -100,6 +101,11 @@ func (w *avroWriter) value(t *avroType, v, old jsondoc.Value) error {
 	case w.mode == converting && t.kind == avroUnion:
 		return w.convertedUnion(t, v, old)
 	case w.mode == converting:
+		if v.Same(old) {
+			if err := checkNotation(w.types[old.Index].notation(), t.notation(), v); err != nil {
+				return err
+			}
+		}
 		if old.Exists() && w.types[old.Index].kind != t.kind {
 			old = jsondoc.Value{}
 		}

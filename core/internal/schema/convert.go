@@ -45,7 +45,7 @@ func (f *avroFormat) convert(s *Scratch, dst, text []byte, from format, payload 
 	}
 	s.fields = s.fields[:0]
 	var old jsondoc.Value
-	if source, ok := from.(*avroFormat); ok && f.root.ambiguous {
+	if source, ok := from.(*avroFormat); ok && (f.root.ambiguous || mayClash(source.notations, f.notations)) {
 		if err := source.indexOriginal(s, text, payload, true); err != nil {
 			return nil, err
 		}
@@ -118,9 +118,15 @@ func (f *protoFormat) convert(w *Scratch, dst, text []byte, from format, payload
 	}
 	message, indexes := f.namesake(found[0])
 	if message == nil {
-		return f.create(w, dst, text)
+		if message, indexes, err = f.firstMessage(); err != nil {
+			return nil, err
+		}
 	}
-	return f.createMessage(w, append(dst, indexes...), text, message)
+	value, err := f.createMessage(w, append(dst, indexes...), text, message)
+	if err != nil {
+		return nil, err
+	}
+	return value, checkMessageNotations(found[0], message, w.made.Root())
 }
 
 // namesake returns the message that has the name of a message of another file, in any package, and its indexes. It

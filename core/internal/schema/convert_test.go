@@ -2,6 +2,7 @@ package schema
 
 import (
 	"bytes"
+	"cmp"
 	"slices"
 	"strings"
 	"testing"
@@ -108,6 +109,65 @@ func TestConversionKeepsTheProtobufMessage(t *testing.T) {
 		got, err := to.Convert(new(Scratch), nil, 7, []byte(`{"id":5}`), Original{from, slices.Concat(header, indexes[0], []byte{8, 1})})
 		if want := slices.Concat(header, indexes[1], []byte{8, 5}); err != nil || !bytes.Equal(got, want) {
 			t.Errorf("%s: %v, %v", name, got, err)
+		}
+	}
+}
+
+// Clients and stages must store the same value for the same JSON.
+func TestCreateAgreesWithConvert(t *testing.T) {
+	s := compiled(t, Avro, avroRecordOf(`{"name":"id","type":["double","long"],"aliases":["number"]},
+		{"name":"tier","type":["string","null"],"default":"basic"}`))
+	for _, text := range []string{`{"id":9007199254740993,"tier":null}`, `{"id":0.5}`, `{"number":0.5,"tier":"gold"}`} {
+		want, err := s.Convert(new(Scratch), nil, 7, []byte(text), Original{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got, err := s.Create(new(Scratch), nil, 7, []byte(text)); err != nil || !bytes.Equal(got, want) {
+			t.Errorf("%s: got %v, %v, want %v", text, got, err, want)
+		}
+	}
+}
+
+func TestCreateTakesTheFirstOfEqualBranches(t *testing.T) {
+	record := avroRecordOf(`{"name":"id","type":"int"}`)
+	s := compiled(t, Avro, `[`+record+`,`+strings.Replace(record, `"R"`, `"S"`, 1)+`]`)
+	if got, err := s.Create(new(Scratch), nil, 7, []byte(`{"id":1}`)); err != nil || !bytes.Equal(got[headerSize:], []byte{0, 2}) {
+		t.Errorf("%v, %v", got, err)
+	}
+}
+
+func TestConversionDoesNotReinterpretValues(t *testing.T) {
+	const millis, micros = `{"type":"long","logicalType":"timestamp-millis"}`, `{"type":"long","logicalType":"timestamp-micros"}`
+	avro := func(typ string) *Schema { return compiled(t, Avro, avroRecordOf(`{"name":"f","type":`+typ+`}`)) }
+	proto := func(field string) *Schema {
+		return compiled(t, Protobuf, `syntax = "proto3"; message M { `+field+` = 1; }`)
+	}
+	for name, c := range map[string]struct {
+		from, to            *Schema
+		value, made, reason string // made is the stage's output, if that differs from value
+	}{
+		"unit":           {avro(millis), avro(micros), `{"f":5}`, "", "field f: its type changes from timestamp-millis to timestamp-micros"},
+		"optional":       {avro(`["null",` + micros + `]`), avro(`["null",` + millis + `]`), `{"f":5}`, "", "to timestamp-millis"},
+		"rescaled":       {avro(millis), avro(micros), `{"f":5}`, `{"f":5000}`, ""},
+		"zero":           {avro(millis), avro(micros), `{"f":0}`, "", ""},
+		"plain number":   {avro(`"long"`), avro(micros), `{"f":5}`, "", ""},
+		"text":           {avro(`"string"`), avro(`"bytes"`), `{"f":"abcd"}`, "", "from text to bytes"},
+		"list":           {avro(`{"type":"array","items":"bytes"}`), avro(`{"type":"array","items":"string"}`), `{"f":["abcd"]}`, "", "to text"},
+		"added branch":   {avro(`"string"`), avro(`["bytes","string"]`), `{"f":"abcd"}`, "", ""},
+		"Protobuf":       {proto("string f"), proto("bytes f"), `{"f":"abcd"}`, "", "field f: its type changes from text to bytes"},
+		"Protobuf list":  {proto("repeated bytes f"), proto("repeated string f"), `{"f":["abcd"]}`, "", "to text"},
+		"Protobuf map":   {proto("map<int32, string> f"), proto("map<int32, bytes> f"), `{"f":{"1":"abcd"}}`, "", "to bytes"},
+		"Protobuf inner": {proto("message I { string s = 1; } I f"), proto("message I { bytes s = 1; } I f"), `{"f":{"s":"abcd"}}`, "", "field f.s: "},
+		"Protobuf same":  {proto("bytes f"), proto("optional bytes f"), `{"f":"abcd"}`, "", ""},
+		"Protobuf name":  {proto("string f"), proto("string g"), `{"f":"abcd"}`, "", `the schema has no field "f"`},
+	} {
+		value, err := c.from.Create(new(Scratch), nil, 1, []byte(c.value))
+		if err != nil {
+			t.Fatalf("%s: %v", name, err)
+		}
+		_, err = c.to.Convert(new(Scratch), nil, 7, []byte(cmp.Or(c.made, c.value)), Original{c.from, value})
+		if (err == nil) != (c.reason == "") || err != nil && !strings.Contains(err.Error(), c.reason) {
+			t.Errorf("%s: got %v, want %q", name, err, c.reason)
 		}
 	}
 }

@@ -46,12 +46,20 @@ func (f *protoFormat) encode(w *Scratch, dst, text, original []byte) ([]byte, er
 }
 
 func (f *protoFormat) create(w *Scratch, dst, text []byte) ([]byte, error) {
-	first := []byte{0} // the empty path of indexes
-	found, _, err := f.messagesOf(nil, first)
+	message, indexes, err := f.firstMessage()
 	if err != nil {
 		return nil, err
 	}
-	return f.createMessage(w, append(dst, first...), text, found[0])
+	return f.createMessage(w, append(dst, indexes...), text, message)
+}
+
+func (f *protoFormat) firstMessage() (_ protoreflect.MessageDescriptor, indexes []byte, _ error) {
+	indexes = []byte{0} // the empty path
+	found, _, err := f.messagesOf(nil, indexes)
+	if err != nil {
+		return nil, nil, err
+	}
+	return found[0], indexes, nil
 }
 
 // createMessage appends a message without its indexes.

@@ -20,6 +20,10 @@ import (
 // headerSize is the size of a zero byte and a big-endian schema id, which precede the payload of a value.
 const headerSize = 5
 
+// ClosedSubject, as the key subject of a topic, makes the topic refuse all records. `wasmill apply` sets it while the
+// topic lacks its pipeline.
+const ClosedSubject = "closed-until-wasmill-apply-completes"
+
 // ErrUnframed is returned for a value that is not in Confluent's wire format.
 var ErrUnframed = errors.New("it does not begin with a zero byte and a schema id; use a schema registry serializer")
 
@@ -206,7 +210,8 @@ func (s *Schema) Encode(w *Scratch, dst, text, original []byte) ([]byte, error) 
 	return s.format.encode(w, append(dst, original[:headerSize]...), text, original[headerSize:])
 }
 
-// Create appends the value for JSON text, with a schema id. A Protobuf value is the first message of the schema.
+// Create appends the value for JSON text, with a schema id. It is Convert without an original, except that an Avro
+// object that fits several branches of a union takes the first. A Protobuf value is the first message of the schema.
 func (s *Schema) Create(w *Scratch, dst []byte, id int, text []byte) ([]byte, error) {
 	value, err := s.format.create(w, appendHeader(dst, id), text)
 	return s.checked(w, dst, value, err)
