@@ -10,6 +10,7 @@ import (
 	"sync"
 
 	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/internal/schema"
 	"github.com/wasmill/wasmill/core/internal/schema/builtin"
 	"github.com/wasmill/wasmill/core/internal/schema/serde"
 	"github.com/wasmill/wasmill/core/metadata"
@@ -93,6 +94,9 @@ func (l *Loader) CheckSchemas(ctx context.Context, budget *record.Budget, topic 
 // them itself.
 func (l *Loader) CheckInput(ctx context.Context, budget *record.Budget, p *Pipeline, topic string, parts []Part) error {
 	required := requirement(l.Image(), topic)
+	if required.Key == schema.ClosedSubject {
+		return closedError(topic)
+	}
 	if p != nil && p.encodesInput {
 		required.Value = ""
 	}
@@ -122,6 +126,11 @@ func (l *Loader) CheckInput(ctx context.Context, budget *record.Budget, p *Pipel
 		}
 	}
 	return nil
+}
+
+func closedError(topic string) error {
+	return errcode.New(errcode.InvalidRecord, "topic %q is closed while an apply changes its pipeline; "+
+		"retry when the apply has finished, or repeat the apply if it was interrupted", topic)
 }
 
 func schemaRefusal(topic string, index int, err error) error {
@@ -178,6 +187,9 @@ func (g *schemaGate) check(l *pipeline.Leaving) error {
 	}
 	if g.required == (serde.Requirement{}) {
 		return g.next(l)
+	}
+	if g.required.Key == schema.ClosedSubject { // it is not the record's fault, so on_error must not discard the record
+		return &pipeline.AbortError{Err: closedError(g.topic)}
 	}
 	if g.session == nil {
 		g.session = g.pipeline.loader.schemas.Begin(g.ctx)

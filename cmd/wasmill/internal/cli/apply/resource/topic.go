@@ -12,6 +12,7 @@ import (
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/metadata"
+	"github.com/wasmill/wasmill/core/schema"
 	client "github.com/wasmill/wasmill/sdk/client/go"
 )
 
@@ -22,9 +23,9 @@ const (
 	minInSync    = "min.insync.replicas"
 )
 
-// closedSubject has no schemas, so a topic that requires it refuses records. A topic is closed in this way while it
-// lacks its pipeline, because no request changes both at once.
-const closedSubject = "closed-until-wasmill-apply-completes"
+// closedSubject makes a topic refuse records. A topic is closed in this way while it lacks its pipeline, because no
+// request changes both at once.
+const closedSubject = schema.ClosedSubject
 
 var internalTopic = regexp.MustCompile(`^__(consumer_groups$|work_queues$|transactions$|schema_registry$|derivation_state_)`)
 
