@@ -214,6 +214,9 @@ func (d *Derivation) Put(ctx context.Context, c *Cluster, live Resource) error {
 }
 
 func (d *Derivation) define(ctx context.Context, c *Cluster, old *Derivation) (err error) {
+	if err := d.awaitTables(ctx, c, old); err != nil {
+		return err
+	}
 	spec := api.DerivationSpec{Topic: d.Topic, Output: d.Output}
 	if spec.Stages, err = d.Stages.resolve(ctx, c); err != nil {
 		return err
