@@ -3,6 +3,7 @@ package manifest
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"io"
 	"iter"
 	"regexp"
@@ -78,6 +79,9 @@ func (p *parser) syntaxError(file string, text []byte, err error) {
 	}
 	if strings.Contains(message, "cannot start any token") {
 		message += "; indent with spaces instead of tabs, and quote values that start with a symbol"
+	}
+	if before, _, found := bytes.Cut(text, []byte("\u00a0")); found { // it is invisible, and comes with text from web pages
+		message += fmt.Sprintf("; line %d has a no-break space, which YAML does not treat as a space", 1+bytes.Count(before, []byte("\n")))
 	}
 	if strings.Contains(message, "UTF-8") {
 		message += "; save the file as UTF-8"
