@@ -14,6 +14,9 @@ import (
 // PinSchemas sets the SchemaID of each stage that encodes with a subject, in place, or checks the one that it has.
 // Repeated runs of a pipeline version must have the same output, so a stage does not follow its subject.
 func (l *Loader) PinSchemas(ctx context.Context, spec Spec) error {
+	if spec.Pinned {
+		return nil
+	}
 	for i := range spec.Stages {
 		s := &spec.Stages[i]
 		subject, err := s.OutputSubject(l.Image(), spec.Place, cmp.Or(spec.Output, spec.Topic))

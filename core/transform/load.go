@@ -36,6 +36,7 @@ type Spec struct {
 	// Candidate is tried beside the stages, of which there may be none then; nil for nothing.
 	Candidate *metadata.Candidate
 	AllWrites bool // as in metadata.Pipeline
+	Pinned    bool // the stages have passed Loader.PinSchemas
 }
 
 // Unloaded returns the pipeline of s in a state in which it refuses all records with err.

@@ -59,6 +59,7 @@ func (svc *Transforms) checkStages(ctx context.Context, spec transform.Spec) err
 	if err := svc.Loader.PinSchemas(ctx, spec); err != nil {
 		return err
 	}
+	spec.Pinned = true
 	if err := svc.Loader.Check(ctx, spec); err != nil {
 		return err
 	}

@@ -49,7 +49,8 @@ type TrialRun struct {
 	Oversized []string // the topics that refused a record because of its size
 }
 
-// OpenTrial compiles a stage whose module is stored, for a caller that may set it. The caller closes the trial.
+// OpenTrial compiles a stage whose module is stored and whose schema is pinned, for a caller that may set it. The caller
+// closes the trial.
 func (svc *Modules) OpenTrial(ctx context.Context, spec TrialSpec) (*Trial, error) {
 	return svc.openTrial(ctx, svc.Loader, spec, true)
 }
@@ -57,7 +58,7 @@ func (svc *Modules) OpenTrial(ctx context.Context, spec TrialSpec) (*Trial, erro
 func (svc *Modules) openTrial(ctx context.Context, loader *transform.Loader, spec TrialSpec, authorized bool) (*Trial, error) {
 	p, err := loader.Try(ctx, transform.Spec{
 		Name: spec.Name, Place: spec.Place, Topic: spec.Topic, Output: spec.Output, Trial: true, Stages: []metadata.Stage{spec.Stage},
-		Authorized: authorized,
+		Authorized: authorized, Pinned: authorized,
 	})
 	if err != nil {
 		return nil, err
