@@ -2,10 +2,13 @@ package partition
 
 import (
 	"errors"
+	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/record"
@@ -98,5 +101,35 @@ func TestLinkedPartitionHasOneWriter(t *testing.T) {
 	wantCode(t, c.Trim(2), errcode.ConnectorStopped)
 	if done := appendValues(t, p, nil, "local"); done.BaseOffset != 2 || p.Bounds().LogStart != 1 {
 		t.Errorf("the first local record is at %d of %+v", done.BaseOffset, p.Bounds())
+	}
+}
+
+func TestCompactionRemovesGaps(t *testing.T) {
+	r := newRig(t, vfs.NewMem())
+	compactedConfig(&r.config)
+	r.config.Link = "old"
+	p, w := r.open(), &table{t: t, last: map[string]string{}}
+	defer r.close(p)
+	c, err := NewCopier(p)
+	succeeds(t, err)
+	var removed int64
+	for n := range 200 {
+		key, value := fmt.Sprint(n%7), fmt.Sprint(n)+strings.Repeat("x", 3<<10)
+		from, gap := p.Bounds().HighWatermark, int64(n%3)
+		if n == 40 {
+			gap = 1 << 34 // more than the key table can count
+		}
+		data := append(record.AppendGap(nil, gap), recordtest.Build(t, record.BuilderOptions{}, recordtest.Pairs(key+"="+value)...)...)
+		succeeds(t, c.Append(t.Context(), Copied{Data: data, From: from, To: from + gap + 1, Note: "n"}))
+		if w.last[key] = value; n%25 == 24 {
+			succeeds(t, p.Maintain(time.Now()))
+			done, err := p.Compact(Compaction{TableBytes: 1 << 10, Work: func(int) error { return nil }})
+			succeeds(t, err)
+			removed += done.Records
+			w.check(p)
+		}
+	}
+	if removed < 100 {
+		t.Errorf("compaction removed %d records", removed)
 	}
 }

@@ -65,7 +65,7 @@ func TestLinkCopiesExactlyOnceThroughKills(t *testing.T) {
 func TestLinkStopsAtAnotherHistory(t *testing.T) {
 	t.Parallel()
 	source, target := startLinkEnd(t, harness.Options{}), startLinkEnd(t, harness.Options{})
-	all := []string{"purged", "recreated", "regrown", "shorter"}
+	all := []string{"purged", "recreated", "regrown", "shorter", "then-elected"}
 	for _, name := range append(all, "taken") {
 		topic(t, source.c, name, 1)
 		produce(t, source.c, name, 0, "a")
@@ -82,6 +82,7 @@ func TestLinkStopsAtAnotherHistory(t *testing.T) {
 	for _, name := range all[1:] {
 		produce(t, source.c, name, 0, "b")
 	}
+	writeTransaction(t, transactor(t, source.Broker), "then-elected", kgo.TryAbort, "k=lost")
 	for _, name := range all {
 		target.awaitCopy(source, name)
 	}
@@ -94,13 +95,18 @@ func TestLinkStopsAtAnotherHistory(t *testing.T) {
 	must(0, os.Rename(saved, source.Data))(t)
 	source.restart()
 	produce(t, source.c, "regrown", 0, "other", "c")
+	produce(t, source.c, "then-elected", 0, "b") // its last record is the same, but the offsets of the gap get records
+	source.crash()
+	produce(t, source.c, "then-elected", 0, "c", "d", "e")
 	produce(t, source.c, "purged", 0, "never seen", "never seen", "d")
 	must(source.c.DeleteRecords(deadline(t), "purged", 0, "3"))(t)
 	must(0, source.c.DeleteTopic(deadline(t), "recreated"))(t)
 	topic(t, source.c, "recreated", 1)
 	produce(t, source.c, "recreated", 0, "x", "y", "z")
 	target.run("link", "resume", "old")
-	for _, reason := range []string{"was re-created", "no longer has the record that was copied from offset 1", "it ends at offset 1"} {
+	for _, reason := range []string{
+		"was re-created", "no longer has the record that was copied from offset 1", "it ends at offset 1", "no longer reaches offset 4",
+	} {
 		target.awaitError(reason)
 	}
 	target.awaitValues("purged", "a", "d")
@@ -116,6 +122,7 @@ func TestLinkStopsAtAnotherHistory(t *testing.T) {
 	status := harness.Run(t, []string{"WASMILL_SERVER=" + target.URL}, "status").Stdout
 	wantText(t, status, "topic purged lacks 2 offsets")
 	wantText(t, status, "topic shorter is stopped")
+	wantText(t, status, "old, failing, 5 topics")
 	wantText(t, string(must(target.c.Metrics(deadline(t)))(t)), `wasmill_link_stopped{link="old",topic="regrown"} 1`)
 	for _, name := range all[1:] {
 		target.awaitValues(name, "a", "b")
@@ -131,6 +138,27 @@ func TestLinkStopsAtAnotherHistory(t *testing.T) {
 	target.awaitLink(func(l *api.Link) bool {
 		return l.State == api.ConnectorHalted && strings.Contains(l.LastError, "the source is now cluster")
 	})
+}
+
+func TestRestoredLinkContinuesWhereTheBackupEnds(t *testing.T) {
+	t.Parallel()
+	source, target := startLinkEnd(t, harness.Options{}), startLinkEnd(t, harness.Options{})
+	topic(t, source.c, "orders", 1)
+	writer := transactor(t, source.Broker)
+	writeTransaction(t, writer, "orders", kgo.TryCommit, "k=a")
+	target.run("link", "create", "old", "--from", source.Kafka, "--topics", "orders")
+	target.awaitCopy(source, "orders")
+	backups, data := filepath.Join(t.TempDir(), "backups"), filepath.Join(t.TempDir(), "data")
+	target.run("backup", "create", backups)
+	writeTransaction(t, writer, "orders", kgo.TryCommit, "k=b")
+	target.run("restore", backups, "--data", data)
+
+	restored := startLinkEnd(t, harness.Options{Data: data})
+	restored.awaitLink(func(l *api.Link) bool { return l.State == api.ConnectorHalted })
+	restored.refuses("link old fills it", "produce", "orders", "-f", inputFile(t, "x"))
+	restored.awaitValues("orders", "a")
+	restored.run("link", "resume", "old")
+	restored.awaitCopy(source, "orders")
 }
 
 func TestLinkStartsAtATime(t *testing.T) {

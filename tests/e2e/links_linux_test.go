@@ -201,7 +201,12 @@ func TestLinkFollowsItsSourceAndIsPromoted(t *testing.T) {
 		t.Errorf("the group has %s", got)
 	}
 	target.awaitLink(groupIs("ahead", api.GroupBehind))
-	wantText(t, committedOffset(t, to, "ahead"), "8 epoch")
+	target.until(func() error {
+		if got := committedOffset(t, to, "ahead"); !strings.HasPrefix(got, "8 epoch") {
+			return fmt.Errorf("the group that is ahead has %s, want the end of the log", got)
+		}
+		return nil
+	})
 	stamp := func(k *kgo.Client) time.Time {
 		k.AddConsumeTopics("orders")
 		return k.PollRecords(deadline(t), 1).Records()[0].Timestamp
@@ -235,17 +240,18 @@ func TestLinkFollowsItsSourceAndIsPromoted(t *testing.T) {
 	target.refuses("promote them", "link", "delete", "old")
 	target.run("link", "resume", "old")
 	must(0, writer.EndTransaction(deadline(t), kgo.TryCommit))(t)
-	wantText(t, target.run("link", "promote", "old", "--topics", "orders"), "no further records")
 	target.awaitCopy(source, "orders")
+	wantText(t, target.run("link", "promote", "old", "--topics", "orders"), "no further records")
+	promoted := time.Now()
 	produce(t, source.c, "orders", 0, "too late")
 	produce(t, source.c, "users", 0, "bob=2")
 	target.awaitCopy(source, "users")
 	if at := produce(t, target.c, "orders", 0, "local"); at != 10 {
 		t.Errorf("the first local record has offset %d", at)
 	}
-	if l := target.awaitLink(func(*api.Link) bool { return true }); l.State != api.ConnectorRunning {
-		t.Errorf("the link is %s: %s", l.State, l.LastError)
-	}
+	target.awaitLink(func(l *api.Link) bool { // the promoted topic is no conflict
+		return l.State == api.ConnectorRunning && l.Status.CheckedAt.After(promoted)
+	})
 
 	source.Kill(t)
 	target.refuses("--force", "link", "promote", "old")
@@ -285,6 +291,9 @@ func TestLinkedTopicsAreReadOnlyAndReadable(t *testing.T) {
 	for _, name := range []string{"full", "joined"} {
 		target.awaitValues(name, `{"user":"ann","row":1}`, `{"user":"bob","row":2}`)
 	}
+	topic(t, source.c, "results", 1) // the source is unchanged, but gets the results
+	target.run("sink", "create", "back", "--topic", "full", "--kafka", source.Kafka, "--remote-topic", "results")
+	source.awaitValues("results", `{"user":"ann","row":1}`, `{"user":"bob","row":2}`)
 	for _, name := range []string{"orders", "full"} {
 		k, offsets := kafkaClient(t, target.Broker, kgo.ConsumerGroup("kafka-"+name), kgo.ConsumeTopics(name)), []int64{}
 		for len(offsets) < 2 {
@@ -294,6 +303,9 @@ func TestLinkedTopicsAreReadOnlyAndReadable(t *testing.T) {
 		}
 		wantText(t, fmt.Sprint(offsets), "[0 4]")
 	}
+	// A group with members here is left alone, also in topics that they do not read.
+	commitOffset(t, kafkaClient(t, source.Broker), "kafka-orders", "users", 1)
+	target.awaitLink(groupIs("kafka-orders", api.GroupMoved))
 	wantText(t, target.run("consume", "orders", "--group", "native", "--from", "earliest", "-n", "2"), ann+"\n"+bob)
 	must(target.c.PutQueue(deadline(t), "work", client.QueueSpec{Topic: "orders"}))(t)
 	var offsets []int64
@@ -310,30 +322,7 @@ func TestLinkedTopicsAreReadOnlyAndReadable(t *testing.T) {
 		return nil
 	})
 
-	input := inputFile(t, "x")
-	for _, args := range [][]string{
-		{"produce", "orders", "-f", input},
-		{"topic", "purge", "orders", "--before", "latest"},
-		{"pipeline", "set", "orders", "-s", "route"},
-		{"pipeline", "set", "own", "-s", "route,on_error=dead_letter,dead_letter_topic=orders"},
-		{"derive", "create", "into", "--topic", "own", "--output", "orders", "-s", "route"},
-		{"queue", "create", "other", "--topic", "own", "--dead-letter-topic", "orders"},
-	} {
-		target.refuses("link old fills it", args...)
-	}
-	target.refuses("add partitions there", "topic", "alter", "orders", "--partitions", "2")
-	target.refuses("change it there", "topic", "alter", "orders", "--config", "retention.ms=1000")
-	target.run("topic", "alter", "orders", "--config", "segment.bytes=1048576")
-	target.refuses("idle timeout", "derive", "create", "idle", "--topic", "orders", "--output", "counts", "-s", "aggregate", "--idle-timeout", "1s")
-	target.run("pipeline", "set", "own", "-s", "route")
-	target.refuses("link old fills it", "produce", "own", "-f", input)
-	inTransaction := transactor(t, target.Broker)
-	must(0, inTransaction.BeginTransaction())(t)
-	for _, k := range []*kgo.Client{kafkaClient(t, target.Broker), inTransaction} {
-		if err := k.ProduceSync(deadline(t), &kgo.Record{Topic: "orders"}).FirstErr(); !errors.Is(err, kerr.InvalidTopicException) {
-			t.Errorf("a Kafka producer gets %v", err)
-		}
-	}
+	target.refusesWrites(source.URL)
 
 	source.run("topic", "alter", "orders", "--config", "message.timestamp.after.max.ms=86400000")
 	later := &kgo.Record{Topic: "orders", Value: []byte(ann), Timestamp: time.Now().Add(2 * time.Hour)}
@@ -345,6 +334,37 @@ func TestLinkedTopicsAreReadOnlyAndReadable(t *testing.T) {
 		return nil
 	})
 	target.awaitCopy(source, "orders")
+}
+
+// refusesWrites tries each way of changing the linked topic orders. url may be any allowed address.
+func (e *linkEnd) refusesWrites(url string) {
+	t := e.t
+	input := inputFile(t, "x")
+	for _, args := range [][]string{
+		{"produce", "orders", "-f", input},
+		{"topic", "purge", "orders", "--before", "latest"},
+		{"pipeline", "set", "orders", "-s", "route"},
+		{"pipeline", "set", "own", "-s", "route,on_error=dead_letter,dead_letter_topic=orders"},
+		{"derive", "create", "into", "--topic", "own", "--output", "orders", "-s", "route"},
+		{"source", "create", "hook", "--topic", "orders", "--scheme", "github"},
+		{"sink", "create", "asks", "--topic", "own", "--url", url, "--reply-topic", "orders"},
+		{"queue", "create", "other", "--topic", "own", "--dead-letter-topic", "orders"},
+	} {
+		e.refuses("link old fills it", args...)
+	}
+	e.refuses("add partitions there", "topic", "alter", "orders", "--partitions", "2")
+	e.refuses("change it there", "topic", "alter", "orders", "--config", "retention.ms=1000")
+	e.run("topic", "alter", "orders", "--config", "segment.bytes=1048576")
+	e.refuses("idle timeout", "derive", "create", "idle", "--topic", "orders", "--output", "counts", "-s", "aggregate", "--idle-timeout", "1s")
+	e.run("pipeline", "set", "own", "-s", "route")
+	e.refuses("link old fills it", "produce", "own", "-f", input)
+	inTransaction := transactor(t, e.Broker)
+	must(0, inTransaction.BeginTransaction())(t)
+	for _, k := range []*kgo.Client{kafkaClient(t, e.Broker), inTransaction} {
+		if err := k.ProduceSync(deadline(t), &kgo.Record{Topic: "orders"}).FirstErr(); !errors.Is(err, kerr.InvalidTopicException) {
+			t.Errorf("a Kafka producer gets %v", err)
+		}
+	}
 }
 
 func TestLinkImportsSchemasWithTheirIDs(t *testing.T) {

@@ -129,6 +129,7 @@ func TestLinkFromApacheKafka(t *testing.T) {
 	committed += writeTransactions(t, source.servers, "last")
 	target.wasmill(t, "link", "wait", "old", "--group", "billing")
 	after := consume(target.servers)
+	target.wasmill(t, "link", "wait", "old")
 	if report := target.wasmill(t, "link", "promote", "old"); !strings.Contains(report, "no further records") {
 		t.Errorf("the promotion reports %s", report)
 	}

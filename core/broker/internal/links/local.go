@@ -10,6 +10,7 @@ import (
 	"github.com/wasmill/wasmill/core/broker/internal/connectors"
 	"github.com/wasmill/wasmill/core/broker/internal/kafkagroups"
 	"github.com/wasmill/wasmill/core/consumergroup"
+	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/internal/link"
 	"github.com/wasmill/wasmill/core/internal/schema/registry"
 	"github.com/wasmill/wasmill/core/internal/security/auth"
@@ -64,7 +65,7 @@ func (l local) StopTopic(ctx context.Context, id metadata.TopicID, reason string
 
 func (l local) CopyOffsets(ctx context.Context, group string, offsets []consumergroup.Offset) (api.LinkedGroupState, error) {
 	if err := l.in.Allow(auth.Read, auth.Group.Named(group)); err != nil {
-		return "", err
+		return "", errcode.From(err).Reword("%s; grant it, or exclude the group from the link", errcode.From(err).Detail)
 	}
 	image := l.Image()
 	offsets = slices.DeleteFunc(offsets, func(o consumergroup.Offset) bool { // promoted since the survey began

@@ -83,8 +83,11 @@ func (s *Service) Verify(ctx context.Context, in *connectors.Instance, spec api.
 	return l.Verify(ctx)
 }
 
-// Stored creates the topics of a link before its put returns. The running link reports what fails.
+// Stored creates the topics of a link before its put returns. The running link creates those for which the time does
+// not suffice, and reports what fails.
 func (s *Service) Stored(ctx context.Context, in *connectors.Instance, spec api.LinkSpec) {
+	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
+	defer cancel()
 	if l, err := s.open(in, spec, nil); err == nil {
 		defer l.Close()
 		l.Survey(ctx)

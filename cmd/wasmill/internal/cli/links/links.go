@@ -58,8 +58,8 @@ func (a commands) createCommand() *cobra.Command {
 		Long: `Create a link. The brokers connect to the source, so --allow-outbound must list its addresses there. In a
 pattern, '*' matches any characters, and a leading '!' excludes. A link never takes over an existing topic.`,
 		Example: `  wasmill link create legacy --from kafka-1:9092 --topics 'orders,billing.*'
-  wasmill link create cloud --from kafka.example.com:9093 --topics '*,!tmp-*' --start-from 1h --remote-tls \
-      --sasl-mechanism PLAIN --sasl-user reader --sasl-password-secret kafka-password`,
+  wasmill link create cloud --from kafka-1:9093 --topics '*,!tmp-*' --start-from 1h --remote-tls
+  wasmill link create secured --from kafka-1:9093 --topics orders --sasl-mechanism SCRAM-SHA-512 --sasl-user reader --sasl-password-secret kafka`,
 		Args: cmdline.Args(1, 1),
 		RunE: func(cmd *cobra.Command, given []string) error {
 			spec, err := d.resolve(cmd)
