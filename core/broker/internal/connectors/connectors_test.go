@@ -67,8 +67,8 @@ func TestRefusedDefinitionsChangeNothing(t *testing.T) {
 	w.want(w.put(w.admin, spec{Topic: "none"}), errcode.UnknownTopicOrPartition, "none")
 	w.want(w.put(w.admin, spec{Topic: "in", Secret: "none"}), errcode.InvalidRequest, "none")
 	w.want(w.put(w.admin, spec{Topic: "__consumer_groups"}), errcode.InvalidTopic, "internal")
-	_, _, err := w.sinks.Put(w.admin, api.KindSink, "s", []byte(`{"topic":"in","adress":"x"}`), broker.PutOptions{})
-	w.want(err, errcode.InvalidJSON, "adress")
+	_, _, err := w.sinks.Put(w.admin, api.KindSink, "s", []byte(`{"topic":"in","endpoint":"x"}`), broker.PutOptions{})
+	w.want(err, errcode.InvalidJSON, "endpoint")
 	w.want(w.pause(w.admin, true), errcode.NotFound, `sink "s"`)
 	w.want(w.sinks.Delete(w.admin, api.KindSink, "s", nil), errcode.NotFound, `sink "s"`)
 	w.verify = func(in *connectors.Instance) error { return fmt.Errorf("login with %s failed", in.Secrets["key"]) }
