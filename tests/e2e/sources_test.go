@@ -221,7 +221,8 @@ func TestSourceRefusalsAndRotation(t *testing.T) {
 func TestRefusedWebhooksAbortNoTransaction(t *testing.T) {
 	t.Parallel()
 	b := harness.Start(t, harness.Options{})
-	topic(t, b.Client(t), "events", 1)
+	c := b.Client(t)
+	topic(t, c, "events", 1)
 	var open struct{ Transaction string }
 	if err := json.Unmarshal(call(t, b, "POST", "/v1/transactions/shop/init", []byte("{}"), "Content-Type", typeJSON).Body, &open); err != nil {
 		t.Fatal(err)
@@ -229,7 +230,7 @@ func TestRefusedWebhooksAbortNoTransaction(t *testing.T) {
 	call(t, b, "POST", "/v1/topics/events/records?transaction="+open.Transaction, []byte("a"), "Content-Type", "text/plain")
 	refusal{code: errcode.NotFound}.expect(t, call(t, b, "POST", api.WebhookPath+"in?transaction="+open.Transaction, nil))
 	call(t, b, "POST", "/v1/transactions/shop/commit", fmt.Appendf(nil, `{"transaction":%q}`, open.Transaction), "Content-Type", typeJSON)
-	replicatest.Await(t, "the transaction is committed", func() bool { return len(rows(t, b.Client(t), "events", 0)) == 1 })
+	replicatest.Await(t, "the transaction is committed", func() bool { return len(rows(t, c, "events", 0)) == 1 })
 }
 
 func TestSourceWritesAsItsCreator(t *testing.T) {
