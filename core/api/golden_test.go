@@ -31,7 +31,7 @@ func shapes() []any {
 		&DeadLetterPage{}, &Replay{}, &ReplayResult{}, &DecodeRequest{}, &DecodeResult{},
 		&EncodeRequest{}, &EncodeResult{}, &RollbackTarget{}, &TableList{}, &LinkSpec{}, &LinkStatus{}, &LinkPromotion{}, &LinkPromoted{},
 		&ConnectorList{}, &ConnectorChange{}, &KafkaConnection{},
-		&SinkSpec{}, &SinkStatus{},
+		&SinkSpec{}, &SinkStatus{}, &SourceSpec{}, &SourceStatus{}, &WebhookReceipt{},
 		&Identity{}, &AccessQuery{}, &AccessDecision{}, &UserSpec{}, &UserList{}, &TokenSpec{}, &TokenList{}, &ACLList{},
 		&RoleList{}, &SecretSpec{}, &SecretList{}, &QuotaList{},
 	}

@@ -75,12 +75,8 @@ and an existing source keeps its secrets. Other settings that you omit return to
 	return cmd
 }
 
-func sourcesOf(c *client.Client) client.Connectors[api.SourceSpec, api.SourceStatus] {
-	return client.Connectors[api.SourceSpec, api.SourceStatus]{Client: c, Kind: api.KindSource}
-}
-
 func create(ctx context.Context, c *client.Client, name string, spec api.SourceSpec) (result created, err error) {
-	sources := sourcesOf(c)
+	sources := client.Sources{Client: c}.Connectors()
 	if len(spec.Secrets) > 0 {
 		result.Source, err = sources.Put(ctx, name, spec)
 		return result, err
@@ -103,7 +99,7 @@ func createWithSecret(ctx context.Context, c *client.Client, name string, spec a
 	if spec.Scheme == api.SchemeStripe {
 		return result, errors.New("the signing secret comes from Stripe; store it with 'wasmill secret set NAME', and add --secret NAME")
 	}
-	sources, security, secret := sourcesOf(c), client.NewSecurity(c), name+"-secret"
+	sources, security, secret := client.Sources{Client: c}.Connectors(), client.NewSecurity(c), name+"-secret"
 	spec.Secrets = []string{secret}
 	if _, err := sources.Validate(ctx, name, spec); err != nil {
 		return result, err
