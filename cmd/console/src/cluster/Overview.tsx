@@ -1,6 +1,7 @@
 import { useEffect } from "react";
 import { useLocation } from "wouter";
 import { errorMessage, hasStatus, useApi, useMetrics, type Metrics } from "../api";
+import { ConnectorNotices } from "../connectors/ConnectorState";
 import { ProblemNotices } from "../topics/ProblemNotices";
 import { formatBytes, formatDuration, formatRate, LinkButton, Loaded, Notice, PageHeader, plural } from "../ui";
 import { BrokerTable } from "./BrokerTable";
@@ -66,26 +67,36 @@ function Activity() {
   );
 }
 
-const maxListedTransforms = 20;
+const maxListed = 20;
 
-/** The cluster's summary, and the problems of its pipelines, views and derivations. */
+function Unlisted({ total, noun }: { total: number; noun: string }) {
+  if (total <= maxListed) return null;
+  return (
+    <Notice tone="danger">
+      {plural(total - maxListed, `more ${noun}`)} with problems. Run <code>wasmill status</code> to list all.
+    </Notice>
+  );
+}
+
+/** The cluster's summary, and the problems of its pipelines, views, derivations and connectors. */
 function Health({ cluster, outdated }: { cluster: Cluster; outdated: boolean }) {
   const { data, error } = useTroubledTransforms();
   const troubled = data?.transforms ?? [];
+  const connectors = data?.connectors ?? [];
   const gaps = error ? [`Transforms could not be checked: ${errorMessage(error)}`] : (data?.gaps ?? []);
-  const health = troubled.length > 0 ? "Degraded" : gaps.length > 0 ? "Unknown" : data ? "Healthy" : "Checking";
-  const more = troubled.length - maxListedTransforms;
+  const health =
+    troubled.length + connectors.length > 0 ? "Degraded" : gaps.length > 0 ? "Unknown" : data ? "Healthy" : "Checking";
   return (
     <>
       <ClusterSummary cluster={cluster} outdated={outdated} transforms={health} />
-      {troubled.slice(0, maxListedTransforms).map((t) => (
+      {troubled.slice(0, maxListed).map((t) => (
         <ProblemNotices key={`${t.kind}/${t.name}`} {...t} />
       ))}
-      {more > 0 && (
-        <Notice tone="danger">
-          {plural(more, "more transform")} with problems. Run <code>wasmill status</code> to list all.
-        </Notice>
-      )}
+      <Unlisted total={troubled.length} noun="transform" />
+      {connectors.slice(0, maxListed).map((connector) => (
+        <ConnectorNotices key={connector.id} connector={connector} linked />
+      ))}
+      <Unlisted total={connectors.length} noun="connector" />
       {gaps.length > 0 && !outdated && <Notice tone="neutral">{gaps.join(" ")}</Notice>}
     </>
   );

@@ -1,11 +1,14 @@
 import { useQuery, type UseQueryResult } from "@tanstack/react-query";
 import { Loader, path, queryClient } from "../api";
+import { needsAttention } from "../connectors/summary";
+import type { Connector } from "../connectors/types";
 import type { NamedTransform } from "../topics/ProblemNotices";
 import { problemsOf } from "../topics/problems";
 import type { Derivation, Pipeline, Topic, View } from "../topics/types";
 
 interface Troubled {
   transforms: NamedTransform[];
+  connectors: Connector[];
   /** What could not be checked. */
   gaps: string[];
   forbidden: Set<string>;
@@ -15,10 +18,11 @@ interface Troubled {
 
 async function load(loader: Loader): Promise<Troubled> {
   const start = performance.now();
-  const [topics, views, derivations] = await Promise.all([
+  const [topics, views, derivations, connectors] = await Promise.all([
     loader.list<Topic>("topics"),
     loader.list<View>("views"),
     loader.list<Derivation>("derivations"),
+    loader.list<Connector>("connectors"),
   ]);
   const urls = topics.filter((topic) => topic.pipeline_version).map(({ name }) => path`/v1/topics/${name}/pipeline`);
   const pipelines = await loader.getAll<Pipeline>(urls, "pipelines");
@@ -29,13 +33,14 @@ async function load(loader: Loader): Promise<Troubled> {
   ];
   return {
     transforms: all.filter(({ transform }) => problemsOf(transform).length > 0),
+    connectors: connectors.filter(needsAttention),
     gaps: [...loader.gaps],
     forbidden: loader.forbidden,
     elapsed: performance.now() - start,
   };
 }
 
-/** Polls all pipelines, views and derivations for problems. */
+/** Polls all pipelines, views, derivations and connectors for problems. */
 export function useTroubledTransforms(): UseQueryResult<Troubled> {
   return useQuery({
     queryKey: ["troubled transforms"],

@@ -3,6 +3,7 @@ import { useMemo, useState } from "react";
 import { Link, useLocation } from "wouter";
 import { path, queryClient } from "../api";
 import { IncompleteNotice } from "../cluster/IncompleteNotice";
+import { PauseButton } from "../connectors/ConnectorState";
 import { TableList } from "../tables/TableList";
 import { AccountSummary } from "../topics/Account";
 import { ResumeButton } from "../topics/ProblemNotices";
@@ -90,6 +91,7 @@ function Failures({ nodes, rates }: { nodes: FlowNode[]; rates: Map<string, numb
               <div className="row">
                 <span className="grow account-reason">{message(node)}</span>
                 {node.problem?.state === "Paused" && <ResumeButton name={node.name} />}
+                {node.connector?.state === "halted" && <PauseButton small connector={node.connector} />}
               </div>
             ),
           },
@@ -177,7 +179,7 @@ export default function FlowPage() {
         description={
           focus
             ? `Everything upstream and downstream of ${focus}.`
-            : "How records move through topics, transforms and consumers."
+            : "How records move through topics, transforms, consumers and connectors."
         }
         actions={<FocusForm key={focus} focus={focus} nodes={query.data?.graph.nodes ?? []} />}
       />

@@ -1,7 +1,21 @@
-import { Boxes, Crosshair, Eye, Funnel, GitBranch, Layers, ListTodo, MailWarning, Table2 } from "lucide-react";
+import {
+  Boxes,
+  Cable,
+  Crosshair,
+  Eye,
+  Funnel,
+  GitBranch,
+  Layers,
+  ListTodo,
+  MailWarning,
+  Send,
+  Table2,
+  Webhook,
+} from "lucide-react";
 import type { ReactNode } from "react";
 import { Link } from "wouter";
 import { path } from "../api";
+import { connectorHref } from "../connectors/summary";
 import { TableState } from "../tables/TableState";
 import { workbenchHref } from "../topics/links";
 import { Badge, formatCompact, formatInt, formatRate } from "../ui";
@@ -16,12 +30,16 @@ const kinds = {
   derivation: { label: "Derivation", Icon: GitBranch, rate: "Records read per second" },
   group: { label: "Group", Icon: Boxes, rate: "Offsets committed per second" },
   queue: { label: "Queue", Icon: ListTodo, rate: undefined },
+  link: { label: "Link", Icon: Cable, rate: undefined },
+  sink: { label: "Sink", Icon: Send, rate: "Records delivered per second" },
+  source: { label: "Source", Icon: Webhook, rate: "Webhooks stored per second" },
 };
 
 export const nodeLabel = ({ kind, name }: FlowNode) => `${kinds[kind].label} ${name}`;
 
 export function nodeHref({ kind, name, source = name, deadLetters }: FlowNode): string {
   if (kind === "topic") return deadLetters ? path`/topics/${name}/dead-letters?in=${name}` : path`/topics/${name}`;
+  if (kind === "link" || kind === "sink" || kind === "source") return connectorHref({ kind, name });
   return kind === "group" || kind === "queue" ? path`/${kind}s/${name}` : workbenchHref(kind, name, source);
 }
 

@@ -1,4 +1,6 @@
 // Converts API responses to the nodes and edges of the flow graph.
+import { faultOf, summarize as summarizeConnector } from "../connectors/summary";
+import type { Connector, ConnectorKind } from "../connectors/types";
 import type { Group } from "../groups/types";
 import type { Queue } from "../queues/types";
 import type { LookupTable } from "../tables/types";
@@ -8,7 +10,7 @@ import { activeChains, summarize } from "../topics/summary";
 import type { Account, Chain, Derivation, Pipeline, Stage, Topic, View } from "../topics/types";
 import { formatInt, plural } from "../ui/format";
 
-export type NodeKind = "topic" | "pipeline" | "view" | "derivation" | "group" | "queue";
+export type NodeKind = "topic" | "pipeline" | "view" | "derivation" | "group" | "queue" | ConnectorKind;
 export type EdgeKind = "records" | "route" | "dead-letter" | "read" | "lookup";
 
 export interface FlowNode {
@@ -37,6 +39,7 @@ export interface FlowNode {
   deadLetters?: boolean;
   /** Stages read the topic by key. */
   table?: LookupTable;
+  connector?: Connector;
 }
 
 export interface FlowEdge {
@@ -61,6 +64,7 @@ export interface Resources {
   groups: Group[];
   queues: Queue[];
   tables: LookupTable[];
+  connectors: Connector[];
 }
 
 export const nodeID = (kind: NodeKind, name: string) => `${kind}:${name}`;
@@ -75,6 +79,7 @@ export function buildGraph(resources: Resources): Graph {
   for (const group of resources.groups) builder.group(group);
   for (const queue of resources.queues) builder.queue(queue);
   for (const table of resources.tables) builder.table(table);
+  for (const connector of resources.connectors) builder.connector(connector);
   return { nodes: [...builder.nodes.values()], edges: [...builder.edges.values()] };
 }
 
@@ -146,6 +151,29 @@ class Builder {
     for (const { kind, name } of table.used_by ?? []) this.connect(node.id, nodeID(kind, name), "lookup");
   }
 
+  connector(connector: Connector) {
+    const { remote, topics, lag, records } = summarizeConnector(connector);
+    const id = this.add(connector.kind, connector.name, {
+      connector,
+      detail: remote,
+      counter: records === undefined ? undefined : BigInt(records),
+      epoch: String(connector.id),
+      lag: lag === undefined ? undefined : BigInt(lag),
+      paused: connector.state === "paused",
+      problem: connectorProblem(connector),
+    });
+    if (connector.kind !== "sink") {
+      for (const topic of topics) this.connect(id, this.entrance(topic), "records");
+      return;
+    }
+    for (const topic of topics) this.connect(this.source(topic), id, "read");
+    for (const topic of connector.writes ?? []) {
+      const dead = topic === connector.spec?.dead_letter_topic;
+      if (dead) this.connect(id, nodeID("topic", topic), "dead-letter", BigInt(connector.status?.dead_lettered ?? 0));
+      else this.connect(id, nodeID("topic", topic), "records");
+    }
+  }
+
   private outputs(id: string, chains: Chain[], output: string) {
     this.connect(id, nodeID("topic", output), "records");
     for (const { stages, stats } of chains) {
@@ -175,6 +203,11 @@ class Builder {
     return this.nodes.has(nodeID("view", name)) ? nodeID("view", name) : nodeID("topic", name);
   }
 
+  /** The node that a topic's producers write to. */
+  private entrance(topic: string): string {
+    return this.nodes.has(nodeID("pipeline", topic)) ? nodeID("pipeline", topic) : nodeID("topic", topic);
+  }
+
   /** Adds an edge, or adds counter to the existing one. */
   private connect(from: string, to: string, kind: EdgeKind, counter?: bigint) {
     const target = this.nodes.get(to);
@@ -188,6 +221,12 @@ class Builder {
 }
 
 const failing = (message: string): Problem => ({ state: "Failing", message });
+
+function connectorProblem(connector: Connector): Problem | undefined {
+  const fault = faultOf(connector);
+  if (fault) return { state: connector.state === "halted" ? "Halted" : "Failing", message: fault };
+  return connector.warnings?.length ? { state: "Warning", message: connector.warnings.join(" ") } : undefined;
+}
 
 function describe(transform: Pipeline | View | Derivation) {
   const { modules, received, ...health } = summarize(transform);

@@ -1,5 +1,6 @@
 // Loads the flow graph with a bounded number of requests.
 import { Loader, path, request } from "../api";
+import type { Connector } from "../connectors/types";
 import type { Group } from "../groups/types";
 import type { Queue } from "../queues/types";
 import type { LookupTable } from "../tables/types";
@@ -67,13 +68,14 @@ async function addPipelines(loader: Loader, resources: Resources, focus: string)
 export async function loadFlow(focus: string, previous: Snapshot | undefined, signal: AbortSignal): Promise<Snapshot> {
   const start = performance.now();
   const loader = new Loader(signal, new Set(previous?.forbidden));
-  const [{ topics }, views, derivations, groups, queues, tables] = await Promise.all([
+  const [{ topics }, views, derivations, groups, queues, tables, connectors] = await Promise.all([
     request<Pick<Resources, "topics">>("/v1/topics", { signal }),
     loader.list<View>("views"),
     loader.list<Derivation>("derivations"),
     loader.list<Group>("groups"),
     loader.list<Queue>("queues"),
     loader.list<LookupTable>("tables"),
+    loader.list<Connector>("connectors"),
   ]);
   const resources: Resources = {
     topics,
@@ -81,6 +83,7 @@ export async function loadFlow(focus: string, previous: Snapshot | undefined, si
     derivations,
     queues,
     tables,
+    connectors,
     groups: await describeGroups(loader, groups),
     pipelines: [],
   };

@@ -41,7 +41,8 @@ async function loadDetails(source: Source, id: string, signal: AbortSignal) {
 
 function causeItems(cause: Cause, replayedTo: string[]): [string, ReactNode][] {
   const position = cause.offset < 0 ? "never stored" : `offset ${cause.offset}`;
-  const stage = cause.kind === "queue" ? "" : `, stage ${cause.stage ?? 0}, code ${cause.code ?? 0}`;
+  const stage =
+    cause.kind === "queue" || cause.kind === "sink" ? "" : `, stage ${cause.stage ?? 0}, code ${cause.code ?? 0}`;
   return [
     ["Cause", causeText(cause)],
     ["Failed in", originText(cause) + stage + (cause.derivation ? `, of ${cause.derivation}` : "")],

@@ -18,7 +18,8 @@ export default function RecordsPage() {
         badges={topic?.view_of && <Badge tone="accent">View of {topic.view_of}</Badge>}
         actions={
           topic &&
-          !topic.view_of && (
+          !topic.view_of &&
+          !topic.link && (
             <Button variant="primary" onClick={() => setProducing(true)}>
               <Send /> Produce record
             </Button>

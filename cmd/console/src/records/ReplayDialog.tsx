@@ -159,7 +159,8 @@ export function ReplayDialog({ topic, target, onClose }: { topic: string; target
       />
       {!started && copies && (
         <Notice tone="warning">
-          The records of derivations and queues are still in {destination}. Every consumer will read a second copy.
+          The records of derivations, queues and sinks are still in {destination}. Every consumer will read a second
+          copy.
         </Notice>
       )}
       {!started && fromStage !== "" && (

@@ -5,6 +5,6 @@ export function causeText({ kind, message = "", deliveries = 0 }: Cause): string
   return `Not acknowledged after ${deliveries} ${deliveries === 1 ? "delivery" : "deliveries"}`;
 }
 
-export function originText({ kind, queue = "", module = "" }: Cause): string {
-  return `${kind} ${kind === "queue" ? queue : module}`;
+export function originText({ kind, queue = "", sink = "", module = "" }: Cause): string {
+  return `${kind} ${kind === "queue" ? queue : kind === "sink" ? sink : module}`;
 }

@@ -3,7 +3,7 @@ import { errorMessage, parseJSON, path, request, requestText, type Int } from ".
 import { fromText, payloadOf, schemaID, toBase64, type KeyValue, type Payload } from "./payload";
 
 export interface Cause {
-  kind: "pipeline" | "derivation" | "queue";
+  kind: "pipeline" | "derivation" | "queue" | "sink";
   topic: string;
   partition: number;
   offset: Int;
@@ -13,6 +13,7 @@ export interface Cause {
   module?: string;
   derivation?: string;
   queue?: string;
+  sink?: string;
   deliveries?: number;
 }
 

@@ -40,6 +40,7 @@ export function rowOf(record: FetchedRecord): Row {
       module: shorten(cause.module),
       derivation: shorten(cause.derivation),
       queue: shorten(cause.queue),
+      sink: shorten(cause.sink),
     },
   };
 }
@@ -53,5 +54,13 @@ export function matcher(filter: string): (record: FetchedRecord) => boolean {
     filter === "" ||
     pairHas(record) ||
     headers.some(pairHas) ||
-    [decoded?.key?.json, decoded?.value?.json, cause?.message, cause?.module, cause?.queue, cause?.topic].some(has);
+    [
+      decoded?.key?.json,
+      decoded?.value?.json,
+      cause?.message,
+      cause?.module,
+      cause?.queue,
+      cause?.sink,
+      cause?.topic,
+    ].some(has);
 }

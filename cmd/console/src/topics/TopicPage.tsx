@@ -2,6 +2,7 @@ import { Settings, Trash2, Workflow } from "lucide-react";
 import { Link, useLocation } from "wouter";
 import { DialogButton, useDenied } from "../access/DialogButton";
 import { path, request, useApi } from "../api";
+import { connectorHref } from "../connectors/summary";
 import {
   Badge,
   ConfirmDialog,
@@ -96,6 +97,13 @@ function Details({ topic, managed }: { topic: Topic; managed: boolean }) {
         <Notice>
           This is a view of <TopicLink name={topic.view_of} />. The figures and settings are those of that topic.{" "}
           <Link href={workbenchHref("view", topic.name, topic.view_of)}>Open in the workbench</Link>
+        </Notice>
+      )}
+      {topic.link && (
+        <Notice>
+          This topic is read-only, because the link{" "}
+          <Link href={connectorHref({ kind: "link", name: topic.link })}>{topic.link}</Link> fills it from another
+          cluster.
         </Notice>
       )}
       <Stats>

@@ -2,7 +2,7 @@
 import type { Account, Derivation, Pipeline, TransformKind, View } from "./types";
 
 export interface Problem {
-  state: "Paused" | "Failing" | "Discarding";
+  state: "Paused" | "Failing" | "Discarding" | "Halted" | "Warning";
   message: string;
 }
 

@@ -14,6 +14,8 @@ export interface Topic {
   failing_partitions?: number;
   pipeline_version?: Int;
   view_of?: string;
+  /** The link that fills the topic, which is then read-only. */
+  link?: string;
   partition_state?: PartitionState[];
   partition_replicas?: { partition: number; replicas: string[] | null; in_sync: string[] | null }[];
 }

@@ -14,12 +14,13 @@ import pytest
 class Broker:
     """A broker process that can be killed and started again on its data."""
 
-    def __init__(self, data: Path):
+    def __init__(self, data: Path, *flags: str):
         with socket.socket() as s:
             s.bind(("127.0.0.1", 0))
             self.address = f"127.0.0.1:{s.getsockname()[1]}"
         self.url = "http://" + self.address
         self._data = data
+        self._flags = flags
         self.start()
 
     def start(self) -> None:
@@ -33,6 +34,7 @@ class Broker:
             "--kafka=off",
             "--peer",
             "127.0.0.1:0",
+            *self._flags,
         ]
         self._process = subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL)
         assert self._process.stdout is not None

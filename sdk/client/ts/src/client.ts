@@ -1,3 +1,4 @@
+import { Connectors, Links } from "./connectors.js";
 import { Consumer, type ConsumerOptions } from "./consumer.js";
 import type { CredentialOptions } from "./credentials.js";
 import { WasmillError } from "./errors.js";
@@ -116,6 +117,21 @@ export class Client {
   /** The work queue of that name; its `set` makes it. */
   queue(name: string): Queue {
     return new Queue(this.transport, name);
+  }
+
+  /** The calls for links, which copy topics from another cluster. */
+  links(): Links {
+    return new Links(this.transport);
+  }
+
+  /** The calls for sinks, which deliver a topic to an HTTP endpoint or another cluster. */
+  sinks(): Connectors {
+    return new Connectors(this.transport, "sinks");
+  }
+
+  /** The calls for sources, which receive webhooks. */
+  sources(): Connectors {
+    return new Connectors(this.transport, "sources");
   }
 
   /** The calls for users, tokens, ACLs, quotas and secrets. */

@@ -15,15 +15,16 @@ export class Broker {
   private constructor(
     readonly data: string,
     readonly address: string,
+    private readonly flags: string[],
   ) {}
 
   /** Starts a broker that ends with the test. */
-  static async start(t: TestContext): Promise<Broker> {
+  static async start(t: TestContext, ...flags: string[]): Promise<Broker> {
     const server = createServer().listen(0, "127.0.0.1");
     await once(server, "listening");
     const { port } = server.address() as AddressInfo;
     server.close();
-    const broker = new Broker(await mkdtemp(join(tmpdir(), "wasmill-")), `127.0.0.1:${port}`);
+    const broker = new Broker(await mkdtemp(join(tmpdir(), "wasmill-")), `127.0.0.1:${port}`, flags);
     await broker.start();
     t.after(async () => {
       await broker.kill();
@@ -34,7 +35,7 @@ export class Broker {
 
   async start(): Promise<void> {
     const args = ["serve", "--data", this.data, "--http", this.address, "--peer", "127.0.0.1:0"];
-    args.push("--kafka=off");
+    args.push("--kafka=off", ...this.flags);
     this.process = spawn(binary, args, { stdio: ["ignore", "pipe", "ignore"] });
     await once(this.process.stdout!, "data"); // the line that says it is ready
   }

@@ -4,6 +4,7 @@
 """
 
 from ._aio import AsyncClient
+from ._connectors import AsyncConnectors, AsyncLinks
 from ._consumer import AsyncConsumer
 from ._errors import PartlyFailed, RecordRejected, TransactionAborted, WasmillError
 from ._group import AsyncGroup
@@ -11,21 +12,25 @@ from ._producer import AsyncProducer
 from ._queue import AsyncQueue, Delivery
 from ._records import Place, Record, Value
 from ._security import AsyncSecurity
-from ._sync import Client, Consumer, Group, Producer, Queue, Security, TransactionalProducer
+from ._sync import Client, Connectors, Consumer, Group, Links, Producer, Queue, Security, TransactionalProducer
 from ._transaction import AsyncTransactionalProducer, Transaction
 
 __all__ = [
     "AsyncClient",
+    "AsyncConnectors",
     "AsyncConsumer",
     "AsyncGroup",
+    "AsyncLinks",
     "AsyncProducer",
     "AsyncQueue",
     "AsyncSecurity",
     "AsyncTransactionalProducer",
     "Client",
+    "Connectors",
     "Consumer",
     "Delivery",
     "Group",
+    "Links",
     "PartlyFailed",
     "Place",
     "Producer",

@@ -9,6 +9,7 @@ from types import TracebackType
 from typing import Any
 from urllib.parse import urlencode
 
+from ._connectors import AsyncConnectors, AsyncLinks
 from ._consumer import AsyncConsumer
 from ._credentials import CredentialOptions, File, TokenSource
 from ._errors import WasmillError
@@ -178,6 +179,18 @@ class AsyncClient:
     def queue(self, name: str) -> AsyncQueue:
         """The work queue of that name; its `set` makes it."""
         return AsyncQueue(self._transport, name)
+
+    def links(self) -> AsyncLinks:
+        """The calls for links, which copy topics from another cluster."""
+        return AsyncLinks(self._transport)
+
+    def sinks(self) -> AsyncConnectors:
+        """The calls for sinks, which deliver a topic to an HTTP endpoint or another cluster."""
+        return AsyncConnectors(self._transport, "sinks")
+
+    def sources(self) -> AsyncConnectors:
+        """The calls for sources, which receive webhooks."""
+        return AsyncConnectors(self._transport, "sources")
 
     def security(self) -> AsyncSecurity:
         """The calls for users, tokens, ACLs, quotas and secrets."""

@@ -17,6 +17,7 @@ from types import TracebackType
 from typing import Any, ParamSpec, TypeVar
 
 from ._aio import AsyncClient
+from ._connectors import AsyncConnectors, AsyncLinks
 from ._consumer import AsyncConsumer
 from ._credentials import File, TokenSource
 from ._group import AsyncGroup
@@ -250,6 +251,18 @@ class Client:
         """The work queue of that name; its `set` makes it."""
         return Queue(self._loop, self._client.queue(name))
 
+    def links(self) -> Links:
+        """The calls for links, which copy topics from another cluster."""
+        return Links(self._loop, self._client.links())
+
+    def sinks(self) -> Connectors:
+        """The calls for sinks, which deliver a topic to an HTTP endpoint or another cluster."""
+        return Connectors(self._loop, self._client.sinks())
+
+    def sources(self) -> Connectors:
+        """The calls for sources, which receive webhooks."""
+        return Connectors(self._loop, self._client.sources())
+
     def security(self) -> Security:
         """The calls for users, tokens, ACLs, quotas and secrets."""
         return Security(self._loop, self._client.security())
@@ -415,6 +428,26 @@ class Queue:
     def __iter__(self) -> Iterator[Delivery]:
         while True:
             yield from self.receive()
+
+
+class Connectors:
+    """AsyncConnectors for threads. Safe for concurrent use."""
+
+    def __init__(self, loop: _Loop, connectors: AsyncConnectors):
+        self.list = loop.blocking(connectors.list)
+        self.get = loop.blocking(connectors.get)
+        self.set = loop.blocking(connectors.set)
+        self.pause = loop.blocking(connectors.pause)
+        self.resume = loop.blocking(connectors.resume)
+        self.delete = loop.blocking(connectors.delete)
+
+
+class Links(Connectors):
+    """AsyncLinks for threads. Safe for concurrent use."""
+
+    def __init__(self, loop: _Loop, links: AsyncLinks):
+        super().__init__(loop, links)
+        self.promote = loop.blocking(links.promote)
 
 
 class Security:

@@ -1,0 +1,48 @@
+// What links, sinks and sources have in common.
+import { path, type Int } from "../api";
+import type { Connector, ConnectorKind } from "./types";
+
+export const connectorLabels: Record<ConnectorKind, string> = { link: "Link", sink: "Sink", source: "Source" };
+
+type Named = Pick<Connector, "kind" | "name">;
+
+export const connectorHref = ({ kind, name }: Named) => path`/connectors/${kind}/${name}`;
+export const connectorURL = ({ kind, name }: Named) => path`/v1/${kind}s/${name}`;
+
+export const isStopped = ({ state }: Connector) => state === "paused" || state === "halted";
+
+/** Why a connector does not work, unless a user has paused it. */
+export function faultOf({ state, last_error }: Connector): string | undefined {
+  return state === "failing" || state === "halted" ? (last_error ?? `The connector is ${state}.`) : undefined;
+}
+
+export const needsAttention = (connector: Connector) => Boolean(faultOf(connector) ?? connector.warnings?.length);
+
+export interface Summary {
+  /** The other system; empty if the user may not see the settings. */
+  remote: string;
+  /** The topics and views that the connector exchanges records with. */
+  topics: string[];
+  lag?: Int;
+  /** Records that have passed the connector. */
+  records?: Int;
+}
+
+export function summarize(connector: Connector): Summary {
+  switch (connector.kind) {
+    case "link": {
+      const { spec, status } = connector;
+      const topics = status?.topics ?? [];
+      return { remote: spec?.from.brokers.join(", ") ?? "", topics: topics.map((t) => t.name), lag: status?.lag };
+    }
+    case "sink": {
+      const { spec, status, reads = [] } = connector;
+      const kafka = spec?.kafka && `${spec.kafka.topic} at ${spec.kafka.connection.brokers.join(", ")}`;
+      return { remote: spec?.http?.url ?? kafka ?? "", topics: reads, lag: status?.lag, records: status?.delivered };
+    }
+    case "source": {
+      const { spec, status, writes = [] } = connector;
+      return { remote: spec ? `${spec.scheme} webhooks` : "", topics: writes, records: status?.stored };
+    }
+  }
+}

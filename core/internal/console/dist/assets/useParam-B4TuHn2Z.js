@@ -1,1 +1,0 @@
-import{a1 as o,a2 as r}from"./index-DHu9t4zw.js";function u(t){const e=o()[t]??"",{base:a}=r(),s=location.pathname.slice(a.length).split("/");try{return decodeURIComponent(s.find(n=>decodeURI(n)===e)??e)}catch{return e}}export{u};

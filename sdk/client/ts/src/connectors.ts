@@ -1,0 +1,81 @@
+import { type Call, noContent, postJSON, type Transport } from "./transport.js";
+
+/** The settings or the status of a connector, with the fields of the HTTP API. */
+export type ConnectorFields = Record<string, unknown>;
+
+/** Describes a link, sink or source. */
+export interface Connector {
+  kind: "link" | "sink" | "source";
+  name: string;
+  id: number;
+  version: number;
+  /** A failing connector retries. A halted one was paused by the cluster, and must be resumed. */
+  state: "running" | "paused" | "failing" | "halted";
+  last_error?: string;
+  warnings?: string[];
+  /** The principal with whose permissions the connector runs. */
+  creator: string;
+  /** Absent without the permission describe_configs. */
+  spec?: ConnectorFields;
+  status?: ConnectorFields;
+}
+
+/** Administers the connectors of one kind. Made by Client.links, Client.sinks and Client.sources. */
+export class Connectors {
+  constructor(
+    protected readonly transport: Transport,
+    private readonly collection: "links" | "sinks" | "sources",
+  ) {}
+
+  async list(): Promise<Connector[]> {
+    const { collection } = this;
+    return (await this.transport.call<Record<string, Connector[]>>(`/v1/${collection}`, { expect: collection }))[collection]!;
+  }
+
+  get(name: string): Promise<Connector> {
+    return this.call(name, { expect: "state" });
+  }
+
+  /** Creates a connector, or replaces its settings. A paused one stays paused. */
+  set(name: string, spec: ConnectorFields): Promise<Connector> {
+    return this.call(name, { ...postJSON(spec, "state"), method: "PUT" });
+  }
+
+  pause(name: string): Promise<Connector> {
+    return this.call(name, { ...postJSON({ paused: true }, "state"), method: "PATCH" });
+  }
+
+  /** Resumes a paused or halted connector. */
+  resume(name: string): Promise<Connector> {
+    return this.call(name, { ...postJSON({ paused: false }, "state"), method: "PATCH" });
+  }
+
+  delete(name: string): Promise<void> {
+    return this.call(name, { method: "DELETE", expect: noContent });
+  }
+
+  private call<T>(name: string, call: Call): Promise<T> {
+    return this.transport.call(`/v1/${this.collection}/${encodeURIComponent(name)}`, call);
+  }
+}
+
+/** The result of a promotion. Unless it is complete, the warnings say what may be missing. */
+export interface Promotion {
+  topics: ConnectorFields[];
+  complete: boolean;
+  warnings?: string[];
+}
+
+/** Administers links. */
+export class Links extends Connectors {
+  constructor(transport: Transport) {
+    super(transport, "links");
+  }
+
+  /** Makes linked topics writable; by default all of them. Without force, it fails while records are missing. */
+  async promote(name: string, options: { topics?: readonly string[]; force?: boolean } = {}): Promise<Promotion> {
+    if (options.topics?.length === 0) throw new TypeError("topics is empty; omit it to promote all topics");
+    const call = { ...postJSON(options, "complete"), repeatable: false };
+    return this.transport.call(`/v1/links/${encodeURIComponent(name)}/promote`, call);
+  }
+}
