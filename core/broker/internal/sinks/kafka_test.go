@@ -1,7 +1,9 @@
 package sinks_test
 
 import (
+	"encoding/json"
 	"fmt"
+	"net"
 	"reflect"
 	"slices"
 	"strings"
@@ -14,7 +16,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/broker"
 	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/internal/sink"
 	"github.com/wasmill/wasmill/core/record"
 )
 
@@ -164,4 +168,48 @@ func TestKafkaIsCheckedAtCreation(t *testing.T) {
 	w.put(spec)
 	w.produce("in", "a")
 	w.awaitCounts(api.SinkCounts{Delivered: 1})
+}
+
+func TestKafkaSilentPeer(t *testing.T) {
+	w := start(t)
+	silent := must(new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0"))(t) // the kernel accepts the connections
+	defer silent.Close()
+	to := &api.KafkaDestination{Topic: "out", Connection: api.KafkaConnection{Brokers: []string{silent.Addr().String()}}}
+	w.wantError(w.tryPut(w.admin, api.SinkSpec{Topic: "in", Kafka: to, TimeoutMS: 200}), errcode.RemoteFailed, "no response in time")
+}
+
+// The broker transforms a topic of an unchanged cluster, and returns the result to it.
+func TestKafkaSinkBehindALink(t *testing.T) {
+	w := start(t)
+	cluster, spec := w.remote(kfake.SeedTopics(1, "orders"))
+	producer := must(kgo.NewClient(kgo.SeedBrokers(cluster.ListenAddrs()...), kgo.DefaultProduceTopic("orders")))(t)
+	defer producer.Close()
+	w.check(producer.ProduceSync(t.Context(), kgo.StringRecord("edit#"), kgo.StringRecord("drop")).FirstErr())
+	link := must(json.Marshal(api.LinkSpec{From: spec.Kafka.Connection, Topics: []string{"orders"}}))(t)
+	_, _, err := w.connectors().Put(w.admin, api.KindLink, "old", link, broker.PutOptions{})
+	w.check(err)
+	await(t, func() string {
+		_, err := w.Topic(w.admin, "orders")
+		return differ("error", err, nil)
+	})
+	w.view("masked", "orders", 1)
+	derivation := api.DerivationSpec{Topic: "orders", Output: "in", Stages: []api.Stage{{Module: "commands"}}}
+	_, _, err = w.PutDerivation(w.admin, "d", derivation, nil)
+	w.check(err)
+	for _, source := range []string{"in", "masked"} {
+		spec.Topic, spec.Kafka.Topic = source, "orders"
+		w.wantError(w.tryPut(w.admin, spec), errcode.InvalidRequest, "circle")
+	}
+	spec.Kafka.Topic = "out"
+	w.put(spec)
+	w.awaitCounts(api.SinkCounts{Delivered: 1, Filtered: 1})
+	if got := consume(t, cluster); len(got) != 1 || string(got[0].Value) != "edit" {
+		t.Errorf("the remote topic has %v", got)
+	}
+	w.pause(true)
+	await(t, func() string { // the position is saved although the topic is read-only
+		saved, _, err := w.Parts.Catalog.Table().Topics.Get("orders").Now().Places[0].Replica.Position(w.admin, sink.Origin(w.describe().ID))
+		w.check(err)
+		return differ("position", saved.Next, 2)
+	})
 }

@@ -36,9 +36,12 @@ type Options struct {
 	Spec    api.SinkSpec // with its defaults
 	Secrets outbound.Secrets
 	Dialer  *outbound.Dialer
-	// Cluster and Topic identify the topic that the sink reads, which it must not write to.
-	Cluster, Topic string
+	// Upstream are the topics whose records reach the sink. It must not write to them.
+	Upstream []Topic
 }
+
+// Topic identifies a topic in any cluster.
+type Topic struct{ Cluster, Name string }
 
 // Destination implements sink.Destination.
 type Destination struct {
@@ -197,7 +200,7 @@ func (d *Destination) conclude(p *producer, records []*sink.Record, results []er
 	return fmt.Errorf("write to remote topic %q: %w", d.Spec.Kafka.Topic, err)
 }
 
-// Probe checks that the remote topic exists and is not the source.
+// Probe checks that the remote topic exists and is not upstream.
 func (d *Destination) Probe(ctx context.Context) error {
 	p, err := d.producer()
 	if err != nil {
@@ -210,15 +213,31 @@ func (d *Destination) Probe(ctx context.Context) error {
 func (d *Destination) probe(ctx context.Context, p *producer) error {
 	ctx, cancel := context.WithTimeout(ctx, d.timeout())
 	defer cancel()
+	// The client ignores ctx while a peer is silent. The goroutine ends with the client's own timeout, or when it closes.
+	result := make(chan error, 1)
+	go func() { result <- d.findTopic(ctx, p) }()
+	select {
+	case err := <-result:
+		return err
+	case <-ctx.Done():
+		return errors.New("connect to the remote cluster: no response in time; check its address and TLS settings")
+	}
+}
+
+func (d *Destination) findTopic(ctx context.Context, p *producer) error {
 	name := d.Spec.Kafka.Topic
 	request := kmsg.NewPtrMetadataRequest()
 	request.Topics = []kmsg.MetadataRequestTopic{{Topic: &name}}
-	response, err := request.RequestWith(ctx, p)
+	var response *kmsg.MetadataResponse
+	err := p.Ping(ctx) // a request would be retried until ctx ends, which hides the cause
+	if err == nil {
+		response, err = request.RequestWith(ctx, p)
+	}
 	if err != nil {
 		return fmt.Errorf("connect to the remote cluster: %w", err)
 	}
-	if response.ClusterID != nil && *response.ClusterID == d.Cluster && name == d.Topic {
-		return sink.Haltf("the remote topic is the topic that the sink reads, so records would circle forever; choose another")
+	if response.ClusterID != nil && slices.Contains(d.Upstream, Topic{*response.ClusterID, name}) {
+		return sink.Haltf("the records of remote topic %q reach the sink, so they would circle forever; choose another topic", name)
 	}
 	for _, topic := range response.Topics {
 		if err := kerr.ErrorForCode(topic.ErrorCode); err != nil {
