@@ -81,6 +81,7 @@ type SinkPartition struct {
 	NextOffset    int64 `json:"next_offset"`    // every earlier record has an outcome
 	HighWatermark int64 `json:"high_watermark"` // exclusive
 	SinkCounts
-	SkippedAt time.Time `json:"skipped_at,omitzero"` // when Skipped last grew
-	Error     string    `json:"error,omitempty"`     // why delivery is being retried, or the progress is unknown
+	RefusedInRow int64     `json:"refused_in_row,omitempty"` // dead letters since the last delivery
+	SkippedAt    time.Time `json:"skipped_at,omitzero"`      // when Skipped last grew
+	Error        string    `json:"error,omitempty"`          // why delivery is being retried, or the progress is unknown
 }

@@ -69,6 +69,7 @@ type ledger struct {
 	open                                       spans // the offsets without an outcome
 	delivered, filtered, deadLettered, skipped int64
 	skippedAt                                  int64 // Unix milliseconds
+	refusedInRow                               int64 // dead letters since the last delivery
 }
 
 // skipTo gives up the offsets before the log start offset, and returns their number.
@@ -84,6 +85,7 @@ func (l *ledger) progress(number int32, end int64) api.SinkPartition {
 	p := api.SinkPartition{Partition: number, NextOffset: l.open[0].from, HighWatermark: end, SinkCounts: api.SinkCounts{
 		Lag: l.open.countBelow(end), Delivered: l.delivered, Filtered: l.filtered, DeadLettered: l.deadLettered, Skipped: l.skipped,
 	}}
+	p.RefusedInRow = l.refusedInRow
 	if l.skipped > 0 {
 		p.SkippedAt = time.UnixMilli(l.skippedAt).UTC()
 	}
@@ -117,6 +119,9 @@ func (l *ledger) position(origin string) partition.Position {
 		plan = binary.AppendUvarint(plan, uint64(part.to-part.from))
 		plan = binary.AppendUvarint(plan, uint64(l.open[i+1].from-part.to))
 	}
+	if l.refusedInRow > 0 {
+		plan = binary.AppendUvarint(plan, uint64(l.refusedInRow))
+	}
 	p := partition.OffsetPosition(origin, l.open[0].from)
 	p.Plan = string(plan)
 	return p
@@ -139,13 +144,17 @@ func decodeLedger(p partition.Position) (l ledger, _ error) {
 		numbers, rest = append(numbers, int64(n)), rest[size:]
 	}
 	counters := l.counters()
-	if extra := len(numbers) - len(counters); p.Plan[0] != ledgerFormat || extra < 0 || extra%2 != 0 {
+	if p.Plan[0] != ledgerFormat || len(numbers) < len(counters) {
 		return l, errLedger
 	}
 	for i, counter := range counters {
 		*counter = numbers[i]
 	}
 	for pair := range slices.Chunk(numbers[len(counters):], 2) {
+		if len(pair) == 1 {
+			l.refusedInRow = pair[0]
+			break
+		}
 		last := &l.open[len(l.open)-1]
 		last.to = last.from + pair[0]
 		next := last.to + pair[1]

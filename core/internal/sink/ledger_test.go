@@ -13,11 +13,12 @@ import (
 
 var sample = ledger{
 	open: spans{{5, 7}, {300, 301}, {310, endless}}, delivered: 290, filtered: 2, deadLettered: 3, skipped: 4, skippedAt: 1_700_000_000_000,
+	refusedInRow: 1,
 }
 
 func TestPositionGolden(t *testing.T) {
 	p := sample.position(Origin(7))
-	if got := hex.EncodeToString([]byte(p.Plan)); p.Origin != "sink/7" || p.Next != 5 || got != "01a20202030480d095ffbc3102a5020109" {
+	if got := hex.EncodeToString([]byte(p.Plan)); p.Origin != "sink/7" || p.Next != 5 || got != "01a20202030480d095ffbc3102a502010901" {
 		t.Errorf("the position is %s at %d with the plan %s", p.Origin, p.Next, got)
 	}
 	if back, err := decodeLedger(p); err != nil || !reflect.DeepEqual(back, sample) {

@@ -209,8 +209,10 @@ func (w *window) finish(entries []*entry, o outcome) (weight int64) {
 	w.weight -= weight
 	if o == delivered {
 		w.ledger.delivered += int64(len(entries))
+		w.ledger.refusedInRow = 0
 	} else {
 		w.ledger.deadLettered += int64(len(entries))
+		w.ledger.refusedInRow += int64(len(entries))
 	}
 	signal(w.shrunk)
 	return weight

@@ -221,3 +221,17 @@ func TestMemoryIsBoundedDuringAnOutage(t *testing.T) {
 	w.awaitCounts(api.SinkCounts{Delivered: records})
 	await(t, func() string { return differ("buffered bytes", buffered(), 0) })
 }
+
+func TestRefusalOfEveryRecordIsAWarning(t *testing.T) {
+	w := start(t)
+	w.refuse("0")
+	spec := w.spec()
+	spec.DeadLetterTopic, spec.Order = "dead", api.SinkOrderPartition
+	w.put(spec)
+	w.produce("in", append([]string{"good"}, numbered(0, 10, 1)...)...)
+	w.awaitCounts(api.SinkCounts{Delivered: 1, DeadLettered: 10})
+	wantValues(t, w.describe().Warnings, "the last 10 records of a partition were all dead-lettered; see the dead-letter topic")
+	w.produce("in", "good")
+	w.awaitCounts(api.SinkCounts{Delivered: 2, DeadLettered: 10})
+	wantValues(t, w.describe().Warnings)
+}

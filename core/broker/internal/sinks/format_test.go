@@ -162,6 +162,8 @@ func TestBadDefinitions(t *testing.T) {
 		"concurrency must be":        func(s *api.SinkSpec) { s.Concurrency = -1 },
 		"batch_size must be":         func(s *api.SinkSpec) { s.BatchSize = 1001 },
 		"start_from must be":         func(s *api.SinkSpec) { s.StartFrom = "soon" },
+		"is in the future":           func(s *api.SinkSpec) { s.StartFrom = "2999-01-01T00:00:00Z" },
+		"has passed offset 0":        func(s *api.SinkSpec) { s.StartFrom = "1000" },
 		"one record per request":     func(s *api.SinkSpec) { s.BatchSize, s.HTTP.Format = 2, api.SinkFormatRaw },
 		"needs a batch size of 1":    func(s *api.SinkSpec) { s.BatchSize, s.HTTP.ReplyTopic = 2, "replies" },
 		"holds a credential":         func(s *api.SinkSpec) { s.HTTP.Headers = map[string]string{"authorization": "x"} },

@@ -1,6 +1,7 @@
 package sinks_test
 
 import (
+	"bytes"
 	"encoding/json"
 	"fmt"
 	"net"
@@ -9,6 +10,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kfake"
@@ -125,16 +127,18 @@ func TestKafkaOutageRepeatsNothing(t *testing.T) {
 	}
 }
 
+func refuseInvalid(batch []byte) *kerr.Error {
+	records, err := record.NewDecoder(record.StoredLimits()).Decode(batch, nil)
+	if err != nil || slices.Contains(valuesOf(records), "invalid") {
+		return kerr.InvalidRecord
+	}
+	return nil
+}
+
 func TestKafkaRefusesOnlyTheBadRecords(t *testing.T) {
 	w := start(t)
 	cluster, spec := w.remote()
-	failProduce(cluster, func(batch []byte) *kerr.Error {
-		records, err := record.NewDecoder(record.StoredLimits()).Decode(batch, nil)
-		if err != nil || slices.Contains(valuesOf(records), "invalid") {
-			return kerr.InvalidRecord
-		}
-		return nil
-	})
+	failProduce(cluster, refuseInvalid)
 	texts, large := numbered(0, 40, 40), strings.Repeat("x", 3000)
 	texts[5], texts[20] = "a=invalid", "b="+large
 	w.produce("in", texts...)
@@ -185,16 +189,10 @@ func TestKafkaSinkBehindALink(t *testing.T) {
 	producer := must(kgo.NewClient(kgo.SeedBrokers(cluster.ListenAddrs()...), kgo.DefaultProduceTopic("orders")))(t)
 	defer producer.Close()
 	w.check(producer.ProduceSync(t.Context(), kgo.StringRecord("edit#"), kgo.StringRecord("drop")).FirstErr())
-	link := must(json.Marshal(api.LinkSpec{From: spec.Kafka.Connection, Topics: []string{"orders"}}))(t)
-	_, _, err := w.connectors().Put(w.admin, api.KindLink, "old", link, broker.PutOptions{})
-	w.check(err)
-	await(t, func() string {
-		_, err := w.Topic(w.admin, "orders")
-		return differ("error", err, nil)
-	})
+	w.link(spec.Kafka.Connection)
 	w.view("masked", "orders", 1)
 	derivation := api.DerivationSpec{Topic: "orders", Output: "in", Stages: []api.Stage{{Module: "commands"}}}
-	_, _, err = w.PutDerivation(w.admin, "d", derivation, nil)
+	_, _, err := w.PutDerivation(w.admin, "d", derivation, nil)
 	w.check(err)
 	for _, source := range []string{"in", "masked"} {
 		spec.Topic, spec.Kafka.Topic = source, "orders"
@@ -212,4 +210,52 @@ func TestKafkaSinkBehindALink(t *testing.T) {
 		w.check(err)
 		return differ("position", saved.Next, 2)
 	})
+}
+
+// link copies the topic orders, and returns when the local topic exists.
+func (w *world) link(from api.KafkaConnection) {
+	t := w.t
+	link := must(json.Marshal(api.LinkSpec{From: from, Topics: []string{"orders"}}))(t)
+	_, _, err := w.connectors().Put(w.admin, api.KindLink, "old", link, broker.PutOptions{})
+	w.check(err)
+	await(t, func() string {
+		_, err := w.Topic(w.admin, "orders")
+		return differ("error", err, nil)
+	})
+}
+
+func TestLatestOfALinkedTopicIsTheEndOfItsOriginal(t *testing.T) {
+	w := start(t)
+	cluster, remote := w.remote(kfake.SeedTopics(1, "orders"))
+	producer := must(kgo.NewClient(kgo.SeedBrokers(cluster.ListenAddrs()...), kgo.DefaultProduceTopic("orders")))(t)
+	defer producer.Close()
+	w.check(producer.ProduceSync(t.Context(), kgo.StringRecord("old")).FirstErr())
+	cluster.ControlKey(int16(kmsg.Fetch), func(kmsg.Request) (kmsg.Response, error, bool) {
+		cluster.DropControl()
+		cluster.SleepControl(func() { <-time.After(time.Second) }) // the copy is still empty when the sink is created
+		return nil, nil, false
+	})
+	w.link(remote.Kafka.Connection)
+	spec := w.spec()
+	spec.Topic, spec.StartFrom = "orders", "latest"
+	await(t, func() string { return differ("error", w.tryPut(w.admin, spec), nil) })
+	w.check(producer.ProduceSync(t.Context(), kgo.StringRecord("new")).FirstErr())
+	wantValues(t, []string{w.awaitRequests(1)[0].body}, "new")
+	w.awaitCounts(api.SinkCounts{Delivered: 1})
+}
+
+func TestKafkaRefusalKeepsTheOrder(t *testing.T) {
+	w := start(t)
+	cluster, spec := w.remote()
+	failProduce(cluster, refuseInvalid)
+	texts := numbered(0, 1000, 1)
+	texts[1] = "k0=invalid"
+	w.produce("in", texts...)
+	spec.BatchSize = 1000
+	w.put(spec)
+	w.awaitCounts(api.SinkCounts{Delivered: 999, DeadLettered: 1})
+	got := consume(t, cluster)
+	if len(got) != 999 || !slices.IsSortedFunc(got, func(a, b *kgo.Record) int { return bytes.Compare(a.Value, b.Value) }) {
+		t.Errorf("%d records arrived, from %s to %s", len(got), got[0].Value, got[len(got)-1].Value)
+	}
 }

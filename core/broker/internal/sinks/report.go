@@ -12,8 +12,12 @@ import (
 	"github.com/wasmill/wasmill/core/partition"
 )
 
-// skipProblemAge is how long skipped records are reported as a problem.
-const skipProblemAge = 24 * time.Hour
+const (
+	// skipProblemAge is how long skipped records are reported as a problem.
+	skipProblemAge = 24 * time.Hour
+	// refusalsInRow is the number of consecutive dead letters that suggests a fault of the sink, not of its records.
+	refusalsInRow = 10
+)
 
 // Report implements connectors.Kind. It describes the partitions that this broker leads.
 func (s *Service) Report(c *metadata.Connector) (parts []api.SinkPartition) {
@@ -104,11 +108,15 @@ func (*Service) Warnings(status api.SinkStatus) (warnings []string) {
 	if status.RecentlySkipped {
 		warnings = append(warnings, fmt.Sprintf("retention or a purge has deleted %d records before their delivery", status.Skipped))
 	}
-	unknown := 0
+	var unknown, inRow int64
 	for _, p := range status.Partitions {
+		inRow = max(inRow, p.RefusedInRow)
 		if p.NextOffset < 0 {
 			unknown++
 		}
+	}
+	if inRow >= refusalsInRow || status.Delivered == 0 && status.DeadLettered > 0 {
+		warnings = append(warnings, fmt.Sprintf("the last %d records of a partition were all dead-lettered; see the dead-letter topic", inRow))
 	}
 	if unknown > 0 {
 		warnings = append(warnings, fmt.Sprintf("the counts omit %d partitions whose progress is unknown", unknown))

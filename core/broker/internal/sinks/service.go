@@ -26,9 +26,10 @@ import (
 
 // Service implements connectors.Kind.
 type Service struct {
-	Reader *fetch.Reader
-	Writer *produce.Writer
-	Image  func() *metadata.Image
+	Reader     *fetch.Reader
+	Writer     *produce.Writer
+	Connectors *connectors.Service
+	Image      func() *metadata.Image
 	// MemoryBytes is divided equally among the running sinks. It is not part of a request budget, because a sink holds
 	// its share for as long as an outage lasts.
 	MemoryBytes int64

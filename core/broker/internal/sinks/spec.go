@@ -3,16 +3,11 @@ package sinks
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
-	"fmt"
 	"time"
-
-	"golang.org/x/sync/errgroup"
 
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker/internal/connectors"
-	"github.com/wasmill/wasmill/core/broker/internal/fetch"
 	"github.com/wasmill/wasmill/core/broker/internal/produce"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/internal/sink"
@@ -135,58 +130,4 @@ func (s *Service) Verify(ctx context.Context, in *connectors.Instance, spec api.
 		return invalid("%s", halt.Reason)
 	}
 	return err
-}
-
-// setup is the content of metadata.Connector.Setup.
-type setup struct {
-	Topic metadata.TopicID `json:"topic"` // whose partitions hold the positions
-	// Offsets are the start positions, by partition. Partitions that were added later start at 0.
-	Offsets []int64 `json:"offsets"`
-}
-
-func setupOf(c *metadata.Connector) (s setup, _ error) {
-	if err := json.Unmarshal(c.Setup, &s); err != nil {
-		return s, fmt.Errorf("read the start positions of %s: %w", c, err)
-	}
-	return s, nil
-}
-
-// Setup implements connectors.Initializer. It fixes the start positions, so that a sink that starts late misses nothing.
-func (s *Service) Setup(ctx context.Context, _ *connectors.Instance, spec api.SinkSpec) ([]byte, error) {
-	topic, _, err := s.Reader.Source(spec.Topic)
-	if err != nil {
-		return nil, err
-	}
-	start, err := metadata.ParseStart(spec.StartFrom)
-	if err != nil {
-		return nil, err
-	}
-	result := setup{Topic: topic.ID, Offsets: make([]int64, len(topic.Places))}
-	g, ctx := errgroup.WithContext(ctx)
-	g.SetLimit(16)
-	for number := range topic.Meta.Partitions {
-		g.Go(func() (err error) {
-			result.Offsets[number], err = s.resolveStart(ctx, topic.Name, number, start)
-			return err
-		})
-	}
-	if err := g.Wait(); err != nil {
-		return nil, err
-	}
-	return json.Marshal(result)
-}
-
-func (s *Service) resolveStart(ctx context.Context, topic string, number int32, start metadata.Start) (int64, error) {
-	if !start.Time.IsZero() {
-		return s.Reader.ResolveOffset(ctx, topic, number, fetch.OffsetSpec{At: fetch.OffsetAtTime, Time: start.Time})
-	}
-	first, err := s.Reader.ResolveOffset(ctx, topic, number, fetch.OffsetSpec{At: fetch.OffsetEarliest})
-	if err != nil || !start.Latest && start.Offset <= first {
-		return first, err
-	}
-	end, err := s.Reader.ResolveOffset(ctx, topic, number, fetch.OffsetSpec{At: fetch.OffsetConfirmedEnd})
-	if start.Latest {
-		return end, err
-	}
-	return min(start.Offset, end), err
 }

@@ -9,7 +9,6 @@ import (
 	"math"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -24,6 +23,8 @@ import (
 
 const (
 	maxResponseBytes = 16 << 20
+	// firstProbe is the time after which a write without an outcome is reported.
+	firstProbe = 5 * time.Second
 	// maxTimestamp is the limit of the client, which converts timestamps to nanoseconds.
 	maxTimestamp = math.MaxInt64 / int64(time.Millisecond)
 )
@@ -54,11 +55,6 @@ type Destination struct {
 	current *producer  // nil until it is needed
 }
 
-type producer struct {
-	*kgo.Client
-	probed atomic.Bool // the topic was found
-}
-
 // New checks the values of the secrets. It makes no connection.
 func New(o Options) (*Destination, error) {
 	options, err := o.Dialer.KafkaOptions(o.Spec.Kafka.Connection, o.Secrets)
@@ -67,7 +63,7 @@ func New(o Options) (*Destination, error) {
 	}
 	return &Destination{Options: o, clientOptions: append(options,
 		kgo.ClientID("wasmill-sink"), kgo.DefaultProduceTopic(o.Spec.Kafka.Topic), kgo.BrokerMaxReadBytes(maxResponseBytes),
-		kgo.ProducerBatchMaxBytes(int32(o.Spec.Kafka.MaxMessageBytes)), kgo.ProducerLinger(time.Millisecond),
+		kgo.ProducerBatchMaxBytes(int32(o.Spec.Kafka.MaxMessageBytes)), kgo.ManualFlushing(),
 		kgo.MaxBufferedRecords(math.MaxInt32), // the sink bounds its memory itself
 		kgo.MetadataMinAge(250*time.Millisecond),
 		kgo.FetchMaxBytes(maxResponseBytes), // it fetches nothing, but the default must not exceed the limit above
@@ -147,22 +143,14 @@ func (d *Destination) produce(ctx context.Context, r sink.Request) error {
 	if err = cmp.Or(err, ctx.Err()); err != nil {
 		return err
 	}
-	results, done := make([]error, len(r.Records)), make(chan struct{})
-	var left atomic.Int64
-	left.Store(int64(len(results)))
-	for i, source := range r.Records {
-		p.Produce(context.WithoutCancel(ctx), convert(source), func(_ *kgo.Record, err error) {
-			if results[i] = err; left.Add(-1) == 0 {
-				close(done)
-			}
-		})
-	}
-	for {
+	results, done := p.start(context.WithoutCancel(ctx), r.Records)
+	for wait := min(d.timeout(), firstProbe); ; {
 		select {
 		case <-done:
 			return d.conclude(p, r.Records, results)
-		case <-time.After(d.timeout()):
-			r.Stalled(cmp.Or(d.probe(ctx, p), fmt.Errorf("remote topic %q acknowledged nothing within %s", d.Spec.Kafka.Topic, d.timeout())))
+		case <-time.After(wait):
+			r.Stalled(cmp.Or(d.probe(ctx, p), fmt.Errorf("remote topic %q has acknowledged nothing for %s", d.Spec.Kafka.Topic, wait)))
+			wait = d.timeout()
 		case <-ctx.Done():
 			d.discard(p) // it would otherwise keep sending the records
 			return ctx.Err()
@@ -172,14 +160,6 @@ func (d *Destination) produce(ctx context.Context, r sink.Request) error {
 
 func (d *Destination) timeout() time.Duration {
 	return time.Duration(d.Spec.TimeoutMS) * time.Millisecond
-}
-
-func convert(r *sink.Record) *kgo.Record {
-	out := &kgo.Record{Key: r.Key, Value: r.Value, Timestamp: time.UnixMilli(r.Timestamp)}
-	for _, h := range r.Headers {
-		out.Headers = append(out.Headers, kgo.RecordHeader{Key: string(h.Key), Value: h.Value})
-	}
-	return out
 }
 
 // conclude marks the stored records and returns the first error.

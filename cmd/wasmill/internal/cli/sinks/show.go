@@ -16,16 +16,16 @@ import (
 
 var kind = connectors.Kind[api.SinkSpec, api.SinkStatus]{
 	Kind: api.KindSink, Example: "billing", Loss: "its position",
-	Columns: table.Row{"topic", "destination", "lag", "delivered"}, Row: row, Show: show,
+	Columns: table.Row{"topic", "destination", "lag", "delivered", "dead-lettered"}, Row: row, Show: show,
 }
 
 func row(s *api.Sink) table.Row {
-	cells := table.Row{display.OrDash(strings.Join(s.Reads, ", ")), "-", "-", "-"}
+	cells := table.Row{display.OrDash(strings.Join(s.Reads, ", ")), "-", "-", "-", "-"}
 	if s.Spec != nil {
 		cells[1] = display.Clip(display.Plain(destination(s.Spec)))
 	}
 	if s.Status != nil {
-		cells[2], cells[3] = display.Count(s.Status.Lag), display.Count(s.Status.Delivered)
+		cells[2], cells[3], cells[4] = display.Count(s.Status.Lag), display.Count(s.Status.Delivered), display.Count(s.Status.DeadLettered)
 	}
 	return cells
 }
