@@ -161,6 +161,55 @@ func TestRestoredLinkContinuesWhereTheBackupEnds(t *testing.T) {
 	restored.awaitCopy(source, "orders")
 }
 
+func TestLinkOfAViewSurvivesItsChange(t *testing.T) {
+	t.Parallel()
+	source, target := startLinkEnd(t, harness.Options{}), startLinkEnd(t, harness.Options{})
+	target.run("link", "create", "old", "--from", source.Kafka, "--topics", "mask*")
+	target.awaitError("the patterns match no topic")
+	target.refuses("link old is not up to date", "link", "wait", "old", "--for", "3s")
+	topic(t, source.c, "orders", 1)
+	source.run("module", "push", "--builtin", "redact")
+	mask := func(field string) {
+		stage := client.Stage{Module: "redact", Config: []byte(`{"mask":["` + field + `"]}`)}
+		must(source.c.PutView(deadline(t), "masked", "orders", []client.Stage{stage}))(t)
+		produce(t, source.c, "orders", 0, `{"a":"1","b":"2"}`)
+	}
+	mask("a")
+	target.awaitCopy(source, "masked")
+	target.run("link", "pause", "old")
+	mask("b")
+	target.run("link", "resume", "old")
+	target.awaitValues("masked", `{"a":"[redacted]","b":"2"}`, `{"a":"1","b":"[redacted]"}`)
+}
+
+func TestLinkWarnsOfMissedTombstones(t *testing.T) {
+	t.Parallel()
+	source, target := startLinkEnd(t, harness.Options{Args: []string{"--maintain-every", "100ms"}}), startLinkEnd(t, harness.Options{})
+	for _, name := range []string{"users", "whole"} {
+		source.run("topic", "create", name, "--cleanup", "compact", "--config", "delete.retention.ms=1", "--config", "segment.bytes=65536",
+			"--config", "min.compaction.lag.ms=0", "--config", "min.cleanable.dirty.ratio=0")
+		produce(t, source.c, name, 0, "ann=1")
+	}
+	target.run("link", "create", "old", "--from", source.Kafka, "--topics", "*")
+	target.run("link", "wait", "old")
+	target.run("link", "pause", "old")
+	putRow(t, kafkaClient(t, source.Broker), []byte("ann"), nil)
+	produce(t, source.c, "whole", 0, "bob=2")
+	source.until(func() error {
+		produce(t, source.c, "users", 0, "bob="+strings.Repeat("2", 40<<10)) // so that segments are sealed
+		if first := rows(t, source.c, "users", 0)[0]; first.Key == "ann" {
+			return fmt.Errorf("the source still has offset %d", first.Offset)
+		}
+		return nil
+	})
+	target.run("link", "resume", "old")
+	target.run("link", "wait", "old")
+	report := target.run("link", "promote", "old")
+	if wantText(t, report, "topic users: it may have keys that the source deleted"); strings.Contains(report, "whole") {
+		t.Errorf("a topic without gaps is suspected: %s", report)
+	}
+}
+
 func TestLinkStartsAtATime(t *testing.T) {
 	t.Parallel()
 	source, target := startLinkEnd(t, harness.Options{}), startLinkEnd(t, harness.Options{})

@@ -253,6 +253,9 @@ func TestLinkFollowsItsSourceAndIsPromoted(t *testing.T) {
 		return l.State == api.ConnectorRunning && l.Status.CheckedAt.After(promoted)
 	})
 
+	topic(t, target.c, "clash", 1)
+	topic(t, source.c, "clash", 1)
+	target.refuses("topic clash is not copied", "link", "promote", "old")
 	source.Kill(t)
 	target.refuses("--force", "link", "promote", "old")
 	report := target.run("link", "promote", "old", "--force")

@@ -34,6 +34,7 @@ type converter struct {
 	later  []abortedTransaction // that begin after the batches so far, in order
 	// aborting has the producers whose current transaction is aborted.
 	aborting map[int64]bool
+	rested   bool // see cursor.rested
 
 	// The entry so far. data spans the offsets up to filled, and a gap follows up to next.
 	data         []byte
@@ -56,6 +57,7 @@ func newConverter(budget *record.Budget, p *kmsg.FetchResponseTopicPartition, en
 }
 
 func (c *converter) release() {
+	c.rested = false
 	clear(c.aborting)
 	clear(c.unpacker.Records[:cap(c.unpacker.Records)]) // they alias the response
 	c.rest, c.later, c.unpacker.Decoded = nil, nil, record.Decoded{Records: c.unpacker.Records[:0]}
@@ -131,6 +133,9 @@ func (c *converter) add(ctx context.Context, b record.Batch) error {
 		if err := c.addRecords(ctx, b); err != nil {
 			return err
 		}
+	}
+	if c.rested && (b.BaseOffset() > c.next || !b.IsControl() && b.Count() <= b.LastOffsetDelta()) {
+		c.note.Stale = true
 	}
 	c.next, c.note.Epoch = b.NextOffset(), max(b.LeaderEpoch(), noEpoch)
 	return nil

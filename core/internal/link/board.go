@@ -124,6 +124,7 @@ type Report struct {
 // Progress is the state of a partition at its leader.
 type Progress struct {
 	TopicID metadata.TopicID `json:"topic_id"`
+	Stale   bool             `json:"stale,omitempty"` // see note.Stale
 	api.LinkedPartition
 }
 
@@ -133,7 +134,7 @@ func (b *Board) Report(led []Led) Report {
 	for i, l := range led {
 		bounds, text := l.Log.State()
 		n, _ := parseNote(text) // the copier reports the error
-		r.Partitions[i] = Progress{l.TopicID, api.LinkedPartition{
+		r.Partitions[i] = Progress{l.TopicID, n.Stale, api.LinkedPartition{
 			Partition: l.Number, NextOffset: bounds.HighWatermark,
 			SkippedOffsets: n.Skipped, Skipped: n.Ranges, SkippedAt: n.SkippedAt,
 		}}
@@ -162,13 +163,14 @@ func SetSourceEnd(p *api.LinkedPartition, end int64, at time.Time) {
 // Merge combines the reports of the brokers about the topics of a link.
 func Merge(topics []*metadata.Topic, reports map[string]Report) api.LinkStatus {
 	var newest Findings
-	known := map[Partition]api.LinkedPartition{}
+	known, stale := map[Partition]api.LinkedPartition{}, map[metadata.TopicID]bool{}
 	for _, r := range reports {
 		if r.Findings.At.After(newest.At) {
 			newest = r.Findings
 		}
 		for _, p := range r.Partitions {
 			key := Partition{p.TopicID, p.Partition}
+			stale[p.TopicID] = stale[p.TopicID] || p.Stale
 			if other, twice := known[key]; !twice || p.NextOffset > other.NextOffset { // a former leader has less
 				known[key] = p.LinkedPartition
 			}
@@ -186,6 +188,10 @@ func Merge(topics []*metadata.Topic, reports map[string]Report) api.LinkStatus {
 				p = api.LinkedPartition{Partition: number, NextOffset: -1, SourceEnd: -1, Lag: -1, Error: "its leader did not report"}
 			}
 			linked.Partitions, linked.Lag = append(linked.Partitions, p), linked.Lag+max(p.Lag, 0)
+		}
+		if stale[t.ID] {
+			status.Problems = append(status.Problems, api.LinkProblem{Kind: ProblemCompaction, Name: t.Name, Message: "it may " +
+				"have keys that the source deleted, because the link rested for longer than delete.retention.ms; delete it to copy it again"})
 		}
 		status.Topics, status.Lag = append(status.Topics, linked), status.Lag+linked.Lag
 	}

@@ -53,6 +53,7 @@ type cursor struct {
 	phase   phase
 	end     int64 // of the local log
 	note    note
+	rested  bool // see outlastsTombstones; false once it has caught up
 	fresh   bool // the log had no note when it was opened
 }
 

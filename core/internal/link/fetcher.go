@@ -150,7 +150,7 @@ func (f *fetcher) store(ctx context.Context, cur *cursor, p *fetched, at time.Ti
 	f.Board.setSourceEnd(cur.Partition, p.HighWatermark, at)
 	c := newConverter(f.Unpack, p, cur.end, cur.note)
 	defer c.release()
-	if cur.phase == probing {
+	if c.rested = cur.rested; cur.phase == probing {
 		return f.compare(ctx, cur, c)
 	}
 	for {
@@ -170,6 +170,7 @@ func (f *fetcher) store(ctx context.Context, cur *cursor, p *fetched, at time.Ti
 	if err := f.trim(ctx, cur, p.LogStartOffset); err != nil {
 		return err
 	}
+	cur.rested = cur.rested && cur.end < p.LastStableOffset
 	if len(p.RecordBatches) > 0 || cur.end >= p.LastStableOffset { // else the response was full before this partition
 		f.succeed(cur)
 	}
@@ -181,6 +182,7 @@ func (f *fetcher) append(ctx context.Context, cur *cursor, data []byte, next int
 	if err := f.Local.MayCopy(ctx, cur.topic); err != nil {
 		return err
 	}
+	n.At = time.Now().UnixMilli()
 	e := partition.Copied{Data: data, From: cur.end, To: next, Note: n.String(), Guard: stillCopied{f.Link, cur.Partition}}
 	if err := cur.Log.Append(ctx, e); err != nil {
 		return err

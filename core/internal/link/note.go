@@ -27,6 +27,10 @@ type note struct {
 	Begin   int64             `json:"begin,omitempty"`
 	Skipped int64             `json:"skipped,omitempty"`
 	Ranges  []api.OffsetRange `json:"ranges,omitempty"`
+	// At is when the entry was appended, in ms since 1970.
+	At int64 `json:"at,omitempty"`
+	// Stale means that the source compacted offsets while the link rested for longer than it keeps tombstones.
+	Stale bool `json:"stale,omitempty"`
 	// SkippedAt is when the last range was skipped.
 	SkippedAt time.Time `json:"skipped_at,omitzero"`
 }

@@ -63,6 +63,7 @@ func (f *fetcher) open(ctx context.Context, cursors []*cursor) []*cursor {
 		if cur.fresh {
 			return f.begin(ctx, cur, s, compacted(t))
 		}
+		cur.rested = outlastsTombstones(t, cur.note)
 		return f.resume(ctx, cur, s, compacted(t))
 	})
 }
@@ -70,6 +71,13 @@ func (f *fetcher) open(ctx context.Context, cursors []*cursor) []*cursor {
 func compacted(t *metadata.Topic) bool {
 	config, err := metadata.ParseExtendedConfig(t.Config)
 	return err == nil && config.Cleanup != metadata.CleanupDelete
+}
+
+// outlastsTombstones reports whether the source can have written and removed a tombstone since the last append.
+func outlastsTombstones(t *metadata.Topic, n note) bool {
+	config, err := metadata.ParseExtendedConfig(t.Config)
+	return err == nil && config.Cleanup != metadata.CleanupDelete && n.Last >= 0 &&
+		time.Since(time.UnixMilli(n.At)) > config.TombstoneRetention
 }
 
 // begin decides where a new copy starts. A compacted topic would lack keys if it started at a time.
@@ -178,8 +186,15 @@ func (f *fetcher) compare(ctx context.Context, cur *cursor, c *converter) error 
 		return err
 	}
 	if result == probeDifferent || result == probeAbsent && !compacted(t) {
-		return diverged("partition %d was truncated at the source: it no longer has the record that was copied from offset %d",
-			cur.number, cur.note.Last)
+		// The results of a view change with its stages and tables.
+		found, err := f.source.settings(ctx, []string{cur.topic})
+		if err = cmp.Or(err, found[cur.topic].err); err != nil {
+			return err
+		}
+		if !found[cur.topic].view {
+			return diverged("partition %d was truncated at the source: it no longer has the record that was copied from offset %d",
+				cur.number, cur.note.Last)
+		}
 	}
 	cur.phase = copying
 	return nil

@@ -14,6 +14,7 @@ import (
 type settings struct {
 	values map[string]string
 	err    error
+	view   bool // Wasmill describes the settings of a view as read-only
 }
 
 func (s *source) settings(ctx context.Context, topics []string) (map[string]settings, error) {
@@ -31,13 +32,14 @@ func (s *source) settings(ctx context.Context, topics []string) (map[string]sett
 	}
 	found := map[string]settings{}
 	for _, r := range response.Resources {
-		values := map[string]string{}
+		values, view := map[string]string{}, len(r.Configs) > 0
 		for _, c := range r.Configs {
+			view = view && c.ReadOnly
 			if c.Value != nil {
 				values[c.Name] = *c.Value
 			}
 		}
-		found[r.ResourceName] = settings{values, refused("describe the topic's settings", r.ErrorCode)}
+		found[r.ResourceName] = settings{values, refused("describe the topic's settings", r.ErrorCode), view}
 	}
 	return found, nil
 }

@@ -28,6 +28,8 @@ const (
 	ProblemTopic  = "topic"
 	ProblemGroup  = "group"
 	ProblemSchema = "schema"
+	// ProblemCompaction names a topic that may have missed tombstones.
+	ProblemCompaction = "compaction"
 )
 
 // survey is one pass over the source's topics, schemas and groups.
@@ -137,11 +139,15 @@ func (s *survey) newTopics() (added []string) {
 			s.problem(ProblemTopic, name, errors.New("the source has no such topic, or the link's user may not describe it"))
 		}
 	}
-	for _, name := range slices.Sorted(maps.Keys(s.layout.topics)) {
+	selected := slices.DeleteFunc(slices.Sorted(maps.Keys(s.layout.topics)), func(name string) bool {
+		return s.layout.topics[name].internal || !selectsTopic(s.Spec.Topics, name)
+	})
+	if len(selected) == 0 && len(s.current) == 0 && len(s.Problems) == 0 {
+		s.problem(ProblemTopic, "", errors.New(
+			"the patterns match no topic of the source; correct them, or let the link's user describe the topics there"))
+	}
+	for _, name := range selected {
 		t := s.layout.topics[name]
-		if t.internal || !selectsTopic(s.Spec.Topics, name) {
-			continue
-		}
 		switch err := s.conflict(image, name); {
 		case err != nil:
 			s.problem(ProblemTopic, name, err)

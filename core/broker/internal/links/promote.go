@@ -33,6 +33,8 @@ type Promotion struct {
 	link    *link.Link
 	ends    map[string][]int64 // of the source, if it has responded
 	endsAt  time.Time
+	omitted []string // describes the selected topics that a promotion of the whole link would leave behind
+	stale   []string // warnings of the last measurement
 	result  api.LinkPromoted
 }
 
@@ -47,7 +49,7 @@ func (s *Service) NewPromotion(ctx context.Context, name string, request api.Lin
 	}
 	p := &Promotion{service: s, in: in, request: request, Topics: (metadata.Connectors{Image: s.Topics.Meta.Image()}).LinkedTopics(in.Connector.ID)}
 	for _, wanted := range request.Topics {
-		if !slices.ContainsFunc(p.Topics, func(t *metadata.Topic) bool { return t.Name == wanted }) {
+		if p.topic(wanted) == nil {
 			return nil, errcode.New(errcode.InvalidRequest,
 				"link %s does not fill a topic %.255q; it may have been promoted already", name, wanted)
 		}
@@ -90,10 +92,7 @@ func (p *Promotion) Run(ctx context.Context) (_ *api.LinkPromoted, err error) {
 			p.warn("the link could not be paused: %v", err)
 		}
 	}
-	if left := (metadata.Connectors{Image: p.service.Topics.Meta.Image()}).LinkedTopics(c.ID); len(p.request.Topics) == 0 && len(left) > 0 {
-		p.warn("%d new topics were linked during the promotion and are still read-only; resume the link and promote it again", len(left))
-	}
-	p.result.Warnings = append(p.result.Warnings, skippedWarnings(p.result.Topics, time.Time{})...)
+	p.result.Warnings = slices.Concat(p.result.Warnings, p.stale, skippedWarnings(p.result.Topics, time.Time{}))
 	return &p.result, nil
 }
 
@@ -102,6 +101,14 @@ func (p *Promotion) ids() (ids []metadata.TopicID) {
 		ids = append(ids, t.ID)
 	}
 	return ids
+}
+
+// topic returns nil for a topic that is not promoted.
+func (p *Promotion) topic(name string) *metadata.Topic {
+	if at := slices.IndexFunc(p.Topics, func(t *metadata.Topic) bool { return t.Name == name }); at >= 0 {
+		return p.Topics[at]
+	}
+	return nil
 }
 
 func (p *Promotion) warn(format string, args ...any) {
@@ -134,7 +141,7 @@ func (p *Promotion) catchUp(ctx context.Context) error {
 			return lagging("%s; resume the link, or force the promotion", missing[0])
 		}
 		if time.Now().After(deadline) || p.overtaken() {
-			return lagging("%s; stop the producers at the source and retry, or force the promotion", missing[0])
+			return lagging("%s; stop the producers at the source, end their open transactions, and retry", missing[0])
 		}
 		select {
 		case <-time.After(catchUpPoll):
@@ -144,6 +151,9 @@ func (p *Promotion) catchUp(ctx context.Context) error {
 	}
 	if problem := p.survey(ctx); problem != "" {
 		return lagging("the last offsets of groups, settings or schemas may be missing: %s; retry, or force the promotion", problem)
+	}
+	if len(p.omitted) > 0 {
+		return lagging("%s; correct that and retry, or name the topics to promote", p.omitted[0])
 	}
 	before := p.ends
 	if err := p.askEnds(ctx); err != nil {
@@ -194,6 +204,7 @@ func (p *Promotion) stop(ctx context.Context) error {
 			missing = append(missing, fmt.Sprintf("topic %s was stopped: %s", t.Name, t.Stopped))
 		}
 	}
+	missing = append(missing, p.omitted...)
 	p.result.Complete = unreachable == nil && len(missing) == 0
 	p.result.Warnings = append(p.result.Warnings, missing...)
 	return nil
@@ -208,12 +219,19 @@ func (p *Promotion) askEnds(ctx context.Context) (err error) {
 // survey copies settings, schemas and group offsets once more. It returns the first request to the source that failed,
 // and warns of other problems.
 func (p *Promotion) survey(ctx context.Context) (failed string) {
-	found := p.link.Survey(ctx)
+	found, whole := p.link.Survey(ctx), len(p.request.Topics) == 0
+	for _, t := range (metadata.Connectors{Image: p.service.Topics.Meta.Image()}).LinkedTopics(p.in.Connector.ID) {
+		if whole && p.topic(t.Name) == nil {
+			p.omitted = append(p.omitted, fmt.Sprintf("topic %s is new at the source, and was linked during the promotion", t.Name))
+		}
+	}
 	for _, problem := range found.Problems {
-		switch promoted := slices.ContainsFunc(p.Topics, func(t *metadata.Topic) bool { return t.Name == problem.Name }); {
+		switch t := p.topic(problem.Name); {
 		case problem.Kind == link.ProblemSource:
 			return problem.Message
-		case problem.Kind != link.ProblemTopic || promoted:
+		case problem.Kind == link.ProblemTopic && t == nil && whole:
+			p.omitted = append(p.omitted, p.in.Secrets.Scrub(fmt.Sprintf("topic %s is not copied: %s", problem.Name, problem.Message)))
+		case problem.Kind != link.ProblemTopic || t != nil && t.Link.Stopped == "": // stop reports a stopped topic
 			p.warn("%s %s: %s", problem.Kind, problem.Name, problem.Message)
 		}
 	}
@@ -237,7 +255,7 @@ func (p *Promotion) measure(ctx context.Context) (missing []string, _ error) {
 			return nil, err
 		}
 	}
-	p.result.Topics = nil
+	p.result.Topics, p.stale = nil, staleWarnings(status, func(name string) bool { return p.topic(name) != nil })
 	for _, wanted := range p.Topics {
 		at := slices.IndexFunc(status.Topics, func(t api.LinkedTopic) bool { return t.Name == wanted.Name })
 		if at < 0 {

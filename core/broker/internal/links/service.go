@@ -155,12 +155,16 @@ func (s *Service) Merge(
 		t := &status.Topics[i]
 		t.Stopped = sight.Text(t.Stopped)
 		for n := range t.Partitions {
-			t.Partitions[n].Error = sight.Text(t.Partitions[n].Error)
+			if p := &t.Partitions[n]; c.Paused && p.NextOffset >= 0 {
+				p.Error = "" // of the last run
+			} else {
+				p.Error = sight.Text(p.Error)
+			}
 		}
 	}
 	status.Groups = slices.DeleteFunc(status.Groups, func(g api.LinkedGroup) bool { return !sight.Group(g.Name) })
-	if !sight.Details { // they name groups, subjects and topics of the source
-		status.Problems = nil
+	if !sight.Details || c.Paused { // the others name groups, subjects and topics of the source, as of the last run
+		status.Problems = slices.DeleteFunc(status.Problems, func(p api.LinkProblem) bool { return p.Kind != link.ProblemCompaction })
 	}
 	return status
 }
@@ -173,8 +177,18 @@ func (s *Service) Warnings(status api.LinkStatus) (warnings []string) {
 			warnings = append(warnings, fmt.Sprintf("topic %s is stopped: %s", t.Name, t.Stopped))
 		}
 	}
+	warnings = append(warnings, staleWarnings(status, func(string) bool { return true })...)
 	if warnings = append(warnings, skippedWarnings(status.Topics, time.Now().Add(-warnOfSkipsFor))...); len(warnings) > most {
 		warnings = append(warnings[:most], fmt.Sprintf("%d more warnings about its topics", len(warnings)-most))
+	}
+	return warnings
+}
+
+func staleWarnings(status api.LinkStatus, wanted func(topic string) bool) (warnings []string) {
+	for _, p := range status.Problems {
+		if p.Kind == link.ProblemCompaction && wanted(p.Name) {
+			warnings = append(warnings, fmt.Sprintf("topic %s: %s", p.Name, p.Message))
+		}
 	}
 	return warnings
 }

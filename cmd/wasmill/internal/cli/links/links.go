@@ -4,6 +4,7 @@ package links
 import (
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"time"
 
@@ -74,6 +75,9 @@ pattern, '*' matches any characters, and a leading '!' excludes. A link never ta
 				stored, err := (client.Links{Client: c}).Connectors().Put(cmd.Context(), given[0], spec, conditions...)
 				if client.IsCode(err, client.CodeVersionConflict) && !d.replace {
 					return exit.Hinted(err, "The link exists. To change it, add --replace.")
+				}
+				if client.IsCode(err, client.CodeTopicAlreadyExists) {
+					return exit.Hinted(err, "See the local topics with 'wasmill topic list'.")
 				}
 				if err != nil {
 					return err
@@ -156,7 +160,9 @@ func show(w io.Writer, l *api.Link) error {
 		return nil
 	}
 	for _, p := range l.Status.Problems {
-		line("Problem", strings.TrimSpace(p.Kind+" "+p.Name)+": "+p.Message)
+		if !slices.ContainsFunc(l.Warnings, func(w string) bool { return strings.HasSuffix(w, p.Message) }) {
+			line("Problem", strings.TrimSpace(p.Kind+" "+p.Name)+": "+p.Message)
+		}
 	}
 	if len(l.Status.Topics) == 0 {
 		_, err := fmt.Fprintln(w, "\nThe link fills no topics.")

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -121,7 +122,7 @@ func (w *waiter) pending(l *api.Link) (what string, final bool) {
 	}
 	for _, p := range l.Status.Problems {
 		if p.Kind == "source" || p.Kind == "topic" && len(w.groups) == 0 || p.Kind == "group" && slices.Contains(w.groups, p.Name) {
-			what = cmp.Or(what, p.Kind+" "+p.Name+": "+p.Message)
+			what = cmp.Or(what, strings.TrimSpace(p.Kind+" "+p.Name)+": "+p.Message)
 		}
 	}
 	if !surveyed {
@@ -156,8 +157,10 @@ func (w *waiter) pendingRecords(status *api.LinkStatus) (what string, final bool
 			if _, set := w.goals[name]; !set && fresh && p.SourceEnd >= 0 {
 				w.goals[name] = p.SourceEnd
 			}
-			if goal, set := w.goals[name]; !set || p.NextOffset < goal {
-				what = cmp.Or(what, name+": "+cmp.Or(p.Error, "the lag is "+lagOf(api.LinkedTopic{Partitions: []api.LinkedPartition{p}})))
+			if goal, set := w.goals[name]; !set {
+				what = cmp.Or(what, name+": "+cmp.Or(p.Error, "the source has not responded"))
+			} else if p.NextOffset < goal {
+				what = cmp.Or(what, name+": "+cmp.Or(p.Error, fmt.Sprintf("the lag is %d, including open transactions", p.Lag)))
 			}
 		}
 	}
