@@ -224,6 +224,10 @@ func TestLinkStartsAtATime(t *testing.T) {
 	must(0, k.ProduceSync(deadline(t), &kgo.Record{Topic: "mixed", Value: []byte("new")}).FirstErr())(t)
 	target.run("link", "create", "old", "--from", source.Kafka, "--topics", "*", "--start-from", "1h")
 	target.run("link", "wait", "old")
+	commitOffset(t, k, "slow", "mixed", 0)
+	target.awaitLink(groupIs("slow", api.GroupBehind))
+	commitOffset(t, k, "slow", "mixed", 1)
+	target.awaitLink(groupIs("slow", api.GroupSynced))
 	for name, want := range map[string]string{"table": "[0: 0-1 0 k=old]", "mixed": "[0: 1-2 1 =new]", "quiet": "[0: 1-1]"} {
 		wantText(t, fmt.Sprint(must(target.dump(name))(t)), want)
 	}
