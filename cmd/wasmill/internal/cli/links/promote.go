@@ -20,8 +20,9 @@ func (a commands) promoteCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "promote LINK",
 		Short: "Make linked topics writable",
-		Long: `Make linked topics writable, and stop copying them. This cannot be undone. Stop the producers at the source
-first: the promotion is refused unless every record has been copied. Without --topics, the link is then paused.
+		Long: `Make linked topics writable, and stop copying them. This cannot be undone. Stop the producers at the
+source first: the promotion is refused unless every record has been copied. Without --topics, the link is
+then paused.
 
 If the source is lost, --force promotes the topics as they are, and reports what may be missing.`,
 		Example:           "  wasmill link promote legacy --topics orders\n  wasmill link promote legacy --force",
