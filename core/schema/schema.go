@@ -20,7 +20,7 @@ const (
 	JSON     = schema.JSON
 )
 
-// ClosedSubject, as the key.schema.subject of a topic, makes the topic refuse all records.
+// ClosedSubject is the value of key.schema.subject that makes a topic refuse all records.
 const ClosedSubject = schema.ClosedSubject
 
 // ErrUnframed is returned for a value that does not begin with a zero byte and a schema id.

@@ -51,7 +51,8 @@ func TestSinkToApacheKafka(t *testing.T) {
 		seen := map[string]int{}
 		return formatAll(records, func(r *kgo.Record) string {
 			seen[string(r.Key)]++
-			return fmt.Sprint(r.Partition, r.Key, seen[string(r.Key)], r.Timestamp.UnixMilli(), r.Value, r.Value == nil, r.Headers)
+			return fmt.Sprintf("%d %q %v %d %q %t %q",
+				r.Partition, r.Key, seen[string(r.Key)], r.Timestamp.UnixMilli(), r.Value, r.Value == nil, r.Headers)
 		})
 	}
 	wantSame(t, "the remote topic", numbered(remote.records(t, "users")), numbered(want))

@@ -20,7 +20,7 @@ import (
 // headerSize is the size of a zero byte and a big-endian schema id, which precede the payload of a value.
 const headerSize = 5
 
-// ClosedSubject, as the key subject of a topic, makes the topic refuse all records. `wasmill apply` sets it while the
+// ClosedSubject is the key subject that makes a topic refuse all records. `wasmill apply` sets it while the
 // topic lacks its pipeline.
 const ClosedSubject = "closed-until-wasmill-apply-completes"
 

@@ -236,10 +236,12 @@ func (p *Promotion) survey(ctx context.Context) (failed string) {
 		}
 	}
 	for _, g := range found.Groups {
-		if g.State == api.GroupActiveAtSource {
+		switch g.State {
+		case api.GroupActiveAtSource:
 			p.warn("group %s still has members at the source; their later commits in the promoted topics are not copied", g.Name)
-		} else if g.State == api.GroupBehind {
+		case api.GroupBehind:
 			p.warn("group %s has offsets outside the copy, so it would skip or repeat records here", g.Name)
+		default:
 		}
 	}
 	return ""
