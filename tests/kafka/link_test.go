@@ -25,6 +25,10 @@ func (e endpoint) create(t *testing.T, name string, config ...string) {
 	response, err := request.RequestWith(t.Context(), e.client)
 	check(t, err)
 	check(t, kerr.ErrorForCode(response.Topics[0].ErrorCode))
+	eventually(t, func() error { // Kafka responds before its brokers host the partitions
+		_, err := e.ends(t.Context(), name)
+		return err
+	})
 }
 
 // records returns the committed records of a topic.
