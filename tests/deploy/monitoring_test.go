@@ -131,6 +131,9 @@ func exercise(t *testing.T, b *harness.Broker, address string) {
 		"--stage", `lookup,config={"table":"customers","missing":"drop"}`))
 	check(t, c.run(deadline(t), "", "sink", "create", "copy", "--topic", "customers", "--url", "http://"+address+"/v1/topics/orders/records"))
 	check(t, c.run(deadline(t), "", "source", "create", "shop", "--topic", "orders"))
+	remote := harness.Start(t, harness.Options{})
+	check(t, cli{c.binary, []string{remote.URL}}.run(deadline(t), "", "topic", "create", "remote"))
+	check(t, c.run(deadline(t), "", "link", "create", "old", "--from", remote.Kafka, "--topics", "remote"))
 	if _, err := w.client.Topic(deadline(t), "missing"); !client.IsCode(err, client.CodeUnknownTopicOrPartition) {
 		t.Fatalf("got error %v for a missing topic", err)
 	}
