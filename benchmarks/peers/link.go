@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strings"
 	"sync/atomic"
-	"syscall"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -76,7 +75,7 @@ func planLink(s settings) (func(context.Context, *contest) error, error) {
 
 // catchUp stops the copying process, writes a backlog, and measures how fast the process copies it.
 func (c copier) catchUp(ctx context.Context, source *kafka, records int) (s sample, err error) {
-	if err := syscall.Kill(c.pid, syscall.SIGSTOP); err != nil {
+	if err := suspend(c.pid); err != nil {
 		return s, err
 	}
 	err = errors.Join(source.writeBacklog(ctx, c.topic, records), settle(ctx))
@@ -87,7 +86,7 @@ func (c copier) catchUp(ctx context.Context, source *kafka, records int) (s samp
 		return sum
 	}
 	processor, compiler, began := used(measure.ProcessorTime), used(measure.CompilerTime), time.Now()
-	if err = errors.Join(err, syscall.Kill(c.pid, syscall.SIGCONT)); err != nil {
+	if err = errors.Join(err, resume(c.pid)); err != nil {
 		return s, err
 	}
 	peak, err := c.await(ctx, source)
