@@ -61,7 +61,12 @@ func TestAcknowledgementBeforeQuorum(t *testing.T) {
 	if faults := cutOffLeader(t, ""); len(faults) > 0 {
 		t.Errorf("a sound broker: %q", faults)
 	}
-	if faults := cutOffLeader(t, harness.Variant(t, withoutQuorum)); len(faults) == 0 {
-		t.Error("nothing is found wrong without a quorum: the checker proves nothing")
+	// On a slow machine, the leader can step down before a write reaches it. That history has no fault to find.
+	broken := harness.Variant(t, withoutQuorum)
+	for range 5 {
+		if len(cutOffLeader(t, broken)) > 0 {
+			return
+		}
 	}
+	t.Error("nothing is found wrong without a quorum: the checker proves nothing")
 }
