@@ -225,7 +225,8 @@ static inline bool wm_json_int(wm_bytes value, int64_t *n) {
     uint32_t i = negative;
     for (; i < value.len && value.ptr[i] >= '0' && value.ptr[i] <= '9'; i++) {
         int digit = value.ptr[i] - '0';
-        if (__builtin_mul_overflow(v, 10, &v) || __builtin_sub_overflow(v, digit, &v)) return false; /* below 0: it has one more */
+        /* v is negative, because that range is larger. __builtin_mul_overflow would need a compiler library. */
+        if (v < INT64_MIN / 10 || __builtin_sub_overflow(v * 10, digit, &v)) return false;
     }
     if (i == negative || i < value.len || (!negative && v == INT64_MIN)) return false;
     *n = negative ? v : -v;

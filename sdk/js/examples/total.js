@@ -1,0 +1,12 @@
+// total.js masks the email address of an order's customer, and adds the total price of its items.
+
+export const fields = ["value"];
+
+export function transform(record, out) {
+  const order = record.json();
+  order.customer.email = "***";
+  let total = 0;
+  for (const item of order.items) total += item.price * item.quantity;
+  order.total = Math.round(total * 100) / 100;
+  out.keepValue(order);
+}
