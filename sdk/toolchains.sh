@@ -38,13 +38,13 @@ toolchain_c() {
     links "$CLANG" || fail "clang-19 does not link WebAssembly although it is installed"
 }
 
-# toolchain_js is for the engine that runs scripts: C with a library, and cargo, which fetches the sources of QuickJS.
+# toolchain_js is for the engine that runs scripts: C with a library, and Rust for its hash functions.
 toolchain_js() {
     toolchain_c
     if ! [ -e /usr/lib/wasm32-wasi/libc.a ] || ! [ -e /usr/lib/llvm-19/lib/clang/19/lib/wasi/libclang_rt.builtins-wasm32.a ]; then
         debian wasi-libc libclang-rt-19-dev-wasm32
     fi
-    command -v cargo >/dev/null || debian cargo-web
+    toolchain_rust # cargo also fetches the sources of QuickJS
     toolchain_ts # npm fetches core-js
 }
 

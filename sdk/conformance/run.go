@@ -76,11 +76,26 @@ func loadAt(t testing.TB, e *engine.Engine, place abi.Place, wasm []byte, config
 // Run takes records through the guest.
 func (g *Guest) Run(records ...record.Record) *pipeline.Result {
 	g.t.Helper()
+	return g.run(records, nil)
+}
+
+// Fuel takes records through the guest and returns the fuel that it used. It fails the test if a record fails.
+func (g *Guest) Fuel(records ...record.Record) int64 {
+	g.t.Helper()
+	var trial engine.Trial
+	if faults := g.run(records, &trial).Faults; len(faults) > 0 {
+		g.t.Fatalf("faults: %+v", faults)
+	}
+	return trial.Outcome.Fuel
+}
+
+func (g *Guest) run(records []record.Record, trial *engine.Trial) *pipeline.Result {
+	g.t.Helper()
 	for i := range records {
 		records[i].OffsetDelta = int32(i)
 	}
 	result := &pipeline.Result{}
-	in := pipeline.Input{Topic: Topic, BaseOffset: -1, Records: records, Principal: g.principal}
+	in := pipeline.Input{Topic: Topic, BaseOffset: -1, Records: records, Principal: g.principal, Trial: trial}
 	ctx := context.Background()
 	if g.state != nil {
 		ctx = pipeline.WithState(ctx, g.state)

@@ -25,13 +25,18 @@ func module(t testing.TB, script string) []byte {
 	return wasm
 }
 
-func example(t *testing.T, name string) []byte {
+func readFile(t *testing.T, path string) []byte {
 	t.Helper()
-	script, err := os.ReadFile(filepath.Join("examples", name+".js"))
+	content, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return module(t, string(script))
+	return content
+}
+
+func example(t *testing.T, name string) []byte {
+	t.Helper()
+	return module(t, string(readFile(t, filepath.Join("examples", name+".js"))))
 }
 
 func TestVectors(t *testing.T) {
@@ -77,6 +82,16 @@ func TestErrorsSayWhere(t *testing.T) {
 		if got.Kind != pipeline.Rejected || !strings.Contains(got.Message, c.want) {
 			t.Errorf("%s: %v %q, want %q", c.body, got.Kind, got.Message, c.want)
 		}
+	}
+}
+
+// TestRecursionDepth guards against compiler options that enlarge the interpreter's stack frames.
+func TestRecursionDepth(t *testing.T) {
+	const both = `((f, g) => [f(f, 1900), g(g, 450)])(
+		(f, n) => n && f(f, n - 1) + 1,
+		(g, n) => n && [n - 1].map((m) => g(g, m))[0] + 1)`
+	if got := evaluate(evaluator(t, `{}`), both, "1"); got != "[1900,450]" {
+		t.Error(got)
 	}
 }
 

@@ -77,6 +77,12 @@ declare namespace wasmill {
     getBytes(table: string, key: Data | undefined): Uint8Array | null;
   };
 
+  /** Returns the SHA-256 digest in lowercase hexadecimal. Strings are hashed as UTF-8, and other values as JSON. */
+  function sha256(data: NonNullable<Data>): string;
+
+  /** Returns the HMAC-SHA-256 in lowercase hexadecimal, as the `redact` plugin does. */
+  function hmacSha256(key: string | Uint8Array | ArrayBuffer, data: NonNullable<Data>): string;
+
   function metricAdd(name: string, delta: number): void;
 
   /** Returns the authenticated producer. Returns null without authentication and outside write pipelines. */

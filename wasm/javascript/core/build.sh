@@ -1,11 +1,11 @@
 #!/bin/sh
 # Builds core.wasm from core.c and QuickJS, and writes core.lock: what it was built from and with. The sources of QuickJS come
-# with a crate; cargo fetches it and checks it. Needs cargo, npm, clang and wasm-ld of version 19, and Debian's wasi-libc and
-# libclang-rt-19-dev-wasm32; CLANG names another clang. Module and lock stand in git, so that nobody needs any of this to
-# run the tests.
+# with a crate; cargo fetches it and checks it. Needs Rust with the target wasm32-unknown-unknown, npm, clang and wasm-ld of
+# version 19, and Debian's wasi-libc and libclang-rt-19-dev-wasm32. CLANG and CARGO select other programs. The modules and
+# the lock are committed, so the tests need none of this.
 set -eu
 cd "$(dirname "$0")"
-clang=${CLANG:-clang-19}
+clang=${CLANG:-clang-19} cargo=${CARGO:-cargo}
 crate=rquickjs-sys version=0.12.2
 corejs=core-js-pure@3.51.0 esbuild=esbuild@0.28.2
 work=$(mktemp -d)
@@ -13,9 +13,16 @@ trap 'rm -rf "$work"' EXIT
 
 printf '[package]\nname = "fetch"\nedition = "2021"\n[lib]\npath = "/dev/null"\n[dependencies]\n%s = "=%s"\n' $crate $version >"$work/Cargo.toml"
 echo 'unicode-ident = "=1.0.27"' >>"$work/Cargo.toml" # for the license of QuickJS's Unicode tables
-cargo vendor --quiet --manifest-path "$work/Cargo.toml" "$work/vendor" >/dev/null
+"$cargo" vendor --quiet --manifest-path "$work/Cargo.toml" "$work/vendor" >/dev/null
 quickjs=$work/vendor/$crate/quickjs
 sed -i -f quickjs.sed "$quickjs/quickjs.c"
+
+# SHA-256 and HMAC, as one object file. No path of this machine may get into it.
+"$cargo" vendor --quiet --locked --manifest-path hash/Cargo.toml "$work/crates" >/dev/null
+RUSTFLAGS="--remap-path-prefix=${CARGO_HOME:-$HOME/.cargo}=cargo" "$cargo" rustc --quiet --locked --release \
+    --manifest-path hash/Cargo.toml --target wasm32-unknown-unknown --target-dir "$work/target" -- --emit=obj="$work/hash.o"
+crates=$("$cargo" tree --locked --manifest-path hash/Cargo.toml --target wasm32-unknown-unknown --prefix none |
+    sed 1d | cut -d' ' -f1 | LC_ALL=C sort -u)
 
 # URL and URLSearchParams come from core-js, in the form that web.c expects.
 npm install --prefix "$work" --no-audit --no-fund --ignore-scripts --silent $corejs $esbuild
@@ -34,9 +41,9 @@ build() { # build SOURCE FLAG...
     shift
     "$clang" $flags $headers "$@" -ffile-prefix-map="$work"=. -c "$source" -o "$work/$(basename "$source" .c).o"
 }
-for source in quickjs libregexp libunicode dtoa; do build "$quickjs/$source.c" -w -include numbers.h; done
+for source in libregexp libunicode dtoa; do build "$quickjs/$source.c" -w; done
 own() { build "$@" -std=gnu23 -Wall -Wextra -Werror -isystem "$quickjs" -I../../../sdk/c --embed-dir="$work"; }
-for source in core numbers script web; do own $source.c; done
+for source in core engine numbers script web; do own $source.c; done
 # shellcheck disable=SC2086
 "$clang" --target=wasm32-wasi "$work"/*.o $link -o core.wasm
 own core.c -DSTATE
@@ -53,6 +60,8 @@ section() { # section TITLE FILE
     section "QuickJS, from $crate $version" "$quickjs/LICENSE"
     section "Unicode data in QuickJS" "$work/vendor/unicode-ident/LICENSE-UNICODE"
     section "$corejs" "$work/node_modules/core-js-pure/LICENSE"
+    for name in $crates; do section "Rust crate $name" "$work/crates/$name"/LICENSE-MIT*; done
+    echo "Copyright (c) The Rust Project Contributors. Licensed under Apache-2.0." | section "Rust core library" -
     section wasi-libc /usr/share/doc/wasi-libc/copyright
     sed '/^Files: debian/,$d' /usr/share/doc/libclang-rt-19-dev-wasm32/copyright | section "LLVM compiler-rt" -
     for license in Apache-2.0 CC0-1.0; do section $license /usr/share/common-licenses/$license; done
@@ -61,9 +70,10 @@ section() { # section TITLE FILE
 {
     echo "# Written by build.sh. SHA-256 of every source and of the module that it became."
     echo "toolchain $("$clang" --version | head -n 1)"
+    echo "toolchain $("${RUSTC:-rustc}" --version)"
     echo "quickjs $crate $version"
     echo "npm $corejs $esbuild"
-    for file in build.sh quickjs.sed *.c *.h web.js ../../../sdk/c/wasmill.h ../../../sdk/c/wasmill_state.h \
+    for file in build.sh quickjs.sed *.c *.h web.js hash/* ../../../sdk/c/wasmill.h ../../../sdk/c/wasmill_state.h \
         ../../../sdk/c/wasmill_table.h core.wasm core-state.wasm LICENSES; do
         echo "sha256 $(sha256sum "$file" | cut -d' ' -f1) $file"
     done

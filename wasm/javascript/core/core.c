@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "json.h"
 #include "numbers.h"
 #include "quickjs.h"
 #include "wasmill.h"
@@ -206,6 +207,12 @@ static bool original_or_text(JSValueConst v, wm_bytes *b) {
     return text_of(v, b);
 }
 
+static wm_bytes copy_of(const void *from, size_t n) {
+    uint8_t *copy = wm_alloc((uint32_t)n);
+    if (n > 0) memcpy(copy, from, n);
+    return (wm_bytes){copy, (uint32_t)n};
+}
+
 /* bytes_of makes a part of a record from what a script gives: text, bytes, null, or anything else that JSON can say. */
 static bool bytes_of(JSValueConst v, wm_bytes *b) {
     size_t n;
@@ -217,9 +224,13 @@ static bool bytes_of(JSValueConst v, wm_bytes *b) {
     if (JS_GetTypedArrayType(v) == JS_TYPED_ARRAY_UINT8 || JS_IsArrayBuffer(v)) {
         const uint8_t *from = JS_IsArrayBuffer(v) ? JS_GetArrayBuffer(js, &n, v) : JS_GetUint8Array(js, &n, v);
         if (from == NULL && n > 0) return false;
-        uint8_t *copy = wm_alloc((uint32_t)n);
-        if (n > 0) memcpy(copy, from, n);
-        *b = (wm_bytes){copy, (uint32_t)n};
+        *b = copy_of(from, n);
+        return true;
+    }
+    char *written = json_write(js, v, &n);
+    if (written != NULL) {
+        *b = copy_of(written, n);
+        js_free(js, written);
         return true;
     }
     JSValue json = JS_JSONStringify(js, v, JS_UNDEFINED, JS_UNDEFINED);
@@ -425,6 +436,7 @@ static const JSCFunctionListEntry console_members[] = {
     JS_CFUNC_MAGIC_DEF("error", 0, say, WM_ERROR),
 };
 
+#include "hash.h"
 #include "table.h"
 
 #ifdef STATE
@@ -445,6 +457,8 @@ static const JSCFunctionListEntry wasmill_members[] = {
     JS_OBJECT_DEF("table", table_members, sizeof table_members / sizeof table_members[0], JS_PROP_CONFIGURABLE),
     JS_CFUNC_DEF("metricAdd", 2, metric_add),
     JS_CFUNC_DEF("principal", 0, principal),
+    JS_CFUNC_DEF("sha256", 1, sha256),
+    JS_CFUNC_DEF("hmacSha256", 2, hmac_sha256),
 };
 
 /* ---- The script ----------------------------------------------------------------------- */

@@ -12,7 +12,7 @@
 
 #include "dtoa.h"
 
-enum { BUCKETS = 4096, EXACT_DIGITS = 15 };
+enum { BUCKETS = 4096, EXACT_DIGITS = NUMBERS_EXACT_DIGITS };
 #define FIRST_UNSAFE 0x1p53
 
 typedef struct entry {
@@ -109,6 +109,36 @@ bool numbers_parse(const char *start, const char *end, double *value) {
 const char *numbers_text(double value) {
     entry *e = newest == NULL ? NULL : find_value(value);
     return e == NULL ? NULL : e->text;
+}
+
+const double numbers_powers[] = {1e0, 1e1, 1e2, 1e3, 1e4, 1e5, 1e6, 1e7, 1e8, 1e9, 1e10, 1e11, 1e12, 1e13, 1e14, 1e15};
+
+/* format_scaled writes digits / 10^decimals. */
+static size_t format_scaled(uint64_t digits, int decimals, char *text) {
+    int count = decimals + 1;
+    while (count < EXACT_DIGITS && (double)(int64_t)digits >= numbers_powers[count]) count++;
+    size_t length = (size_t)count + (decimals > 0);
+    char *p = text + length;
+    for (int i = 1; i <= count; i++, digits /= 10) {
+        *--p = (char)('0' + digits % 10);
+        if (i == decimals) *--p = '.';
+    }
+    return length;
+}
+
+/* Most numbers have few decimals. Trying those is much faster than js_dtoa, which uses big integers. */
+size_t numbers_format(double value, char *text) {
+    double size = fabs(value);
+    for (int decimals = 0; decimals <= EXACT_DIGITS && size >= 1e-6; decimals++) { /* smaller ones have an exponent */
+        double digits = rint(size * numbers_powers[decimals]);
+        if (digits >= numbers_powers[EXACT_DIGITS]) break;
+        if (digits / numbers_powers[decimals] != size) continue;
+        size_t sign = value < 0;
+        text[0] = '-';
+        return sign + format_scaled((uint64_t)(int64_t)digits, decimals, text + sign);
+    }
+    JSDTOATempMem scratch;
+    return (size_t)js_dtoa(text, value, 10, 0, JS_DTOA_FORMAT_FREE, &scratch);
 }
 
 void numbers_settle(void) {

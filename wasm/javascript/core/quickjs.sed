@@ -1,4 +1,4 @@
-# Changes to quickjs.c. The tests in sdk/js fail if one of them no longer applies.
+# Changes to quickjs.c. The tests in sdk/js fail if one of them no longer applies, except for those for heap.h.
 
 # On WASI, QuickJS skips its stack check and would overwrite the memory next to the stack.
 s/^#if defined(__wasi__)$/#if 0/
@@ -32,3 +32,18 @@ N
 s/js_parse_error(.*/json_parse_error(s, s->token.ptr, "Unexpected token");/
 }
 }
+
+# JSON.parse and JSON.stringify try the fast paths first, see json.h.
+/^static JSValue JS_ParseJSON_internal(/,/^}/ {
+/js_parse_init(/i\
+    if (!pr && !JS_IsUndefined(val = json_read(ctx, buf, buf_len))) return val;
+}
+/^static JSValue js_json_stringify(/,/^}/ {
+/return JS_JSONStringify(/i\
+    JSValue fast = JS_IsUndefined(argv[1]) && JS_IsUndefined(argv[2]) ? json_stringify(ctx, argv[0]) : JS_UNDEFINED;\
+    if (!JS_IsUndefined(fast)) return fast;
+}
+
+# Allocate from heap.h, without indirect calls. On WASI, QuickJS's own function for the size of a block returns 0.
+s/rt->mf.js_\(calloc\|malloc\|realloc\|free\)(s->opaque, /heap_\1(/
+s/rt->mf.js_malloc_usable_size(\(ptr\|rt\))/0/
