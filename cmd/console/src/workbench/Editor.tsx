@@ -12,7 +12,7 @@ import { cspNonce } from "../ui";
 const members = new Map([
   ["record", "json() key value keyBytes valueBytes headers header(name) timestamp offset index topic partition place"],
   ["out", "keep() keepValue(value) reject(code,message) route(topic,partition) emit(record)"],
-  ["wasmill", "metricAdd(name,delta) principal() state table"],
+  ["wasmill", "metricAdd(name,delta) principal() sha256(data) hmacSha256(key,data) state table"],
   ["wasmill.table", "get(table,key) getBytes(table,key)"],
   ["console", "log(…) debug(…) warn(…) error(…)"],
 ]);
