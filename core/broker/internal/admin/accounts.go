@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"maps"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -73,21 +72,13 @@ func (a *Accounts) ask(ctx context.Context, q accountQuery) (reports []accountRe
 	if a.Peers == nil || err != nil || len(q.Views)+len(q.Derivations) == 0 {
 		return reports, err != nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, progressWait)
-	defer cancel()
-	var mu sync.Mutex // guards the results
-	var wait sync.WaitGroup
-	for _, id := range a.Fresh.Others() {
-		wait.Go(func() {
-			var r accountReport
-			answer, err := a.Peers.Call(ctx, id, remote.ServiceAccounts, query)
-			failed := err != nil || json.Unmarshal(answer, &r) != nil
-			mu.Lock()
-			defer mu.Unlock()
-			reports, partial = append(reports, r), partial || failed
-		})
+	for _, r := range remote.AskAll[accountReport](ctx, a.Peers, a.Fresh.Others(), remote.ServiceAccounts, query) {
+		if r == nil {
+			partial = true
+		} else {
+			reports = append(reports, *r)
+		}
 	}
-	wait.Wait()
 	return reports, partial
 }
 

@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/json"
 	"slices"
-	"sync"
 
 	"github.com/hashicorp/raft"
 
@@ -34,25 +33,13 @@ func (svc *Transforms) Pipeline(ctx context.Context, topicName string) (*api.Pip
 	if err != nil || svc.Peers == nil {
 		return p, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, progressWait)
-	defer cancel()
-	var mu sync.Mutex // covers p
-	var wait sync.WaitGroup
-	for _, id := range svc.Fresh.Others() {
-		wait.Go(func() {
-			var other api.Pipeline
-			answer, err := svc.Peers.Call(ctx, id, remote.ServicePipeline, []byte(topicName))
-			failed := err != nil || json.Unmarshal(answer, &other) != nil
-			mu.Lock()
-			defer mu.Unlock()
-			if failed {
-				p.Account.Partial = true // it counts when it answers again
-			} else if other.Version == p.Version {
-				addPipeline(p, &other)
-			}
-		})
+	for _, other := range remote.AskAll[api.Pipeline](ctx, svc.Peers, svc.Fresh.Others(), remote.ServicePipeline, []byte(topicName)) {
+		if other == nil {
+			p.Account.Partial = true // it counts when it answers again
+		} else if other.Version == p.Version {
+			addPipeline(p, other)
+		}
 	}
-	wait.Wait()
 	return p, nil
 }
 

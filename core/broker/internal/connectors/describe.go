@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"maps"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -19,7 +18,6 @@ import (
 )
 
 const (
-	reportWait     = 2 * time.Second // for other brokers
 	mergeWait      = 5 * time.Second // for Kind.Merge of all connectors of a request
 	parallelMerges = 16
 )
@@ -99,22 +97,11 @@ func (s *Service) gather(ctx context.Context, ids []uint64) map[string]reports {
 		return all
 	}
 	question, _ := json.Marshal(ids) // numbers always convert
-	ctx, cancel := context.WithTimeout(ctx, reportWait)
-	defer cancel()
-	var mu sync.Mutex // guards all
-	var wait sync.WaitGroup
-	for _, id := range s.Fresh.Others() {
-		wait.Go(func() {
-			var theirs reports
-			if answer, err := s.Peers.Call(ctx, id, remote.ServiceConnectors, question); err != nil || json.Unmarshal(answer, &theirs) != nil {
-				theirs = nil
-			}
-			mu.Lock()
-			defer mu.Unlock()
-			all[string(id)] = theirs
-		})
+	for id, theirs := range remote.AskAll[reports](ctx, s.Peers, s.Fresh.Others(), remote.ServiceConnectors, question) {
+		if all[string(id)] = nil; theirs != nil {
+			all[string(id)] = *theirs
+		}
 	}
-	wait.Wait()
 	return all
 }
 

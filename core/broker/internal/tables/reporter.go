@@ -5,8 +5,6 @@ import (
 	"encoding/json"
 	"slices"
 	"strings"
-	"sync"
-	"time"
 
 	"github.com/hashicorp/raft"
 
@@ -19,9 +17,6 @@ import (
 	"github.com/wasmill/wasmill/core/partition"
 	"github.com/wasmill/wasmill/wasm/abi"
 )
-
-// reportWait bounds the wait for other brokers.
-const reportWait = 2 * time.Second
 
 var (
 	kinds = map[abi.Place]string{abi.PlaceWrite: "pipeline", abi.PlaceView: "view", abi.PlaceDerivation: "derivation"}
@@ -99,22 +94,11 @@ func (r *Reporter) gather(ctx context.Context) map[raft.ServerID]map[string]api.
 	if r.Peers == nil {
 		return all
 	}
-	ctx, cancel := context.WithTimeout(ctx, reportWait)
-	defer cancel()
-	var mu sync.Mutex // guards all
-	var wait sync.WaitGroup
-	for _, id := range r.Fresh.Others() {
-		wait.Go(func() {
-			var copies map[string]api.TableCopy
-			if answer, err := r.Peers.Call(ctx, id, remote.ServiceTables, nil); err != nil || json.Unmarshal(answer, &copies) != nil {
-				copies = nil
-			}
-			mu.Lock()
-			defer mu.Unlock()
-			all[id] = copies
-		})
+	for id, copies := range remote.AskAll[map[string]api.TableCopy](ctx, r.Peers, r.Fresh.Others(), remote.ServiceTables, nil) {
+		if all[id] = nil; copies != nil {
+			all[id] = *copies
+		}
 	}
-	wait.Wait()
 	return all
 }
 
