@@ -14,7 +14,7 @@ import (
 )
 
 // Kind is one kind of connector. Its methods must be safe for concurrent use. It may also implement Verifier,
-// Initializer, Starter, Cleaner and Warner.
+// Initializer, Starter and Warner.
 type Kind[Spec, Report, Status any] interface {
 	// Prepare validates a definition, fills in its defaults and names its references. It depends only on its arguments,
 	// because the topics may not exist yet. old is the stored definition, or nil.
@@ -44,11 +44,6 @@ type Initializer[Spec any] interface {
 // connector and after a failure of the broker, so Run must be able to do the same work.
 type Starter[Spec any] interface {
 	Stored(ctx context.Context, in *Instance, spec Spec)
-}
-
-// Cleaner is told of a deletion on the broker that took the request, unless that broker fails first.
-type Cleaner interface {
-	Deleted(ctx context.Context, c *metadata.Connector)
 }
 
 // Warner finds the warnings of a description.
@@ -83,7 +78,6 @@ type kind interface {
 	run(ctx context.Context, in *Instance) error
 	report(c *metadata.Connector) (json.RawMessage, error)
 	merge(ctx context.Context, c *metadata.Connector, reports map[string]json.RawMessage, sight Sight) (json.RawMessage, []string, error)
-	deleted(ctx context.Context, c *metadata.Connector)
 }
 
 // Register adds a kind to a service that does not run yet.
@@ -170,10 +164,4 @@ func (k typedKind[Spec, Report, Status]) merge(
 	}
 	text, err := json.Marshal(status)
 	return text, warnings, err
-}
-
-func (k typedKind[Spec, Report, Status]) deleted(ctx context.Context, c *metadata.Connector) {
-	if cleaner, ok := k.Kind.(Cleaner); ok {
-		cleaner.Deleted(ctx, c)
-	}
 }

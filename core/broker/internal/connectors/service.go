@@ -208,9 +208,6 @@ func (s *Service) Delete(ctx context.Context, kind api.ConnectorKind, name strin
 	if _, err := s.Open(ctx, kind, name); err != nil { // as in Alter
 		return err
 	}
-	r, err := s.Changes.Spread(ctx, metadata.DeleteConnector{Kind: string(kind), Name: name, Expected: expected})
-	if k := s.kinds[string(kind)]; k != nil && r.Connector != nil {
-		k.deleted(ctx, r.Connector)
-	}
+	_, err := s.Changes.Spread(ctx, metadata.DeleteConnector{Kind: string(kind), Name: name, Expected: expected})
 	return err
 }

@@ -5,9 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"maps"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/wasmill/wasmill/core/admission"
@@ -36,8 +34,7 @@ type Service struct {
 	Fetches    *admission.Budget // see link.Options
 	Unpack     *record.Budget
 
-	mu     sync.Mutex // guards boards
-	boards map[uint64]*link.Board
+	boards connectors.States[link.Board]
 }
 
 // Prepare implements connectors.Kind.
@@ -109,20 +106,7 @@ func (s *Service) Run(ctx context.Context, in *connectors.Instance, spec api.Lin
 	return nil
 }
 
-// board returns the board of a link, and forgets those of deleted links.
-func (s *Service) board(id uint64) *link.Board {
-	stored := metadata.Connectors{Image: s.Topics.Meta.Image()}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.boards[id] == nil {
-		maps.DeleteFunc(s.boards, func(id uint64, _ *link.Board) bool { return stored.ByID(id) == nil })
-		if s.boards == nil {
-			s.boards = map[uint64]*link.Board{}
-		}
-		s.boards[id] = new(link.Board)
-	}
-	return s.boards[id]
-}
+func (s *Service) board(id uint64) *link.Board { return s.boards.Get(s.Topics.Meta.Image, id) }
 
 // led returns the partitions of a link that this broker leads.
 func (s *Service) led(id uint64) (led []link.Led) {

@@ -6,10 +6,8 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
-	"sync"
 	"sync/atomic"
 
 	"github.com/wasmill/wasmill/core/api"
@@ -35,8 +33,7 @@ type Service struct {
 	MemoryBytes int64
 
 	running atomic.Int64
-	mu      sync.Mutex // guards locals
-	locals  map[uint64]*local
+	locals  connectors.States[local]
 }
 
 // local is the state of a sink on this broker.
@@ -50,20 +47,7 @@ type active struct {
 	instance *connectors.Instance
 }
 
-// localOf returns the state of a sink, and forgets the deleted sinks when it meets a new one.
-func (s *Service) localOf(id uint64) *local {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.locals == nil {
-		s.locals = map[uint64]*local{}
-	}
-	if s.locals[id] == nil {
-		all := metadata.Connectors{Image: s.Image()}
-		maps.DeleteFunc(s.locals, func(id uint64, _ *local) bool { return all.ByID(id) == nil })
-		s.locals[id] = new(local)
-	}
-	return s.locals[id]
-}
+func (s *Service) localOf(id uint64) *local { return s.locals.Get(s.Image, id) }
 
 // Run implements connectors.Kind.
 func (s *Service) Run(ctx context.Context, in *connectors.Instance, spec api.SinkSpec) error {

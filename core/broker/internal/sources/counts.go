@@ -1,12 +1,12 @@
 package sources
 
 import (
-	"maps"
 	"strings"
 	"sync"
 	"time"
 
 	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/broker/internal/connectors"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/metadata"
 )
@@ -15,8 +15,8 @@ import (
 type Counts struct {
 	Image func() *metadata.Image
 
-	mu      sync.Mutex
-	sources map[uint64]*count // by connector id; guarded by mu
+	mu      sync.Mutex // guards the contents of each count
+	sources connectors.States[count]
 }
 
 type count struct {
@@ -42,28 +42,15 @@ func (c *count) noteSuccess(result api.WebhookResult) {
 	}
 }
 
-func (cs *Counts) get(id uint64) count {
-	cs.mu.Lock()
-	defer cs.mu.Unlock()
-	if c := cs.sources[id]; c != nil {
-		return *c
-	}
-	return count{}
+func (cs *Counts) get(id uint64) (current count) {
+	cs.update(id, func(c *count) { current = *c })
+	return current
 }
 
-// update changes the count of a source. The first request of a source discards the counts of deleted ones.
 func (cs *Counts) update(id uint64, change func(*count)) {
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
-	if cs.sources == nil {
-		cs.sources = map[uint64]*count{}
-	}
-	if cs.sources[id] == nil {
-		stored := metadata.Connectors{Image: cs.Image()}
-		maps.DeleteFunc(cs.sources, func(id uint64, _ *count) bool { return stored.ByID(id) == nil })
-		cs.sources[id] = new(count)
-	}
-	change(cs.sources[id])
+	change(cs.sources.Get(cs.Image, id))
 }
 
 // ByName returns the counts of every source, including those without requests.
