@@ -15,6 +15,7 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -299,6 +300,41 @@ func TestUnverifiedWebhooksLeaveMemoryForProducers(t *testing.T) {
 	}
 	if a := call(t, b, "POST", "/v1/topics/events/records", make([]byte, size/2), "Content-Type", "application/octet-stream"); a.Status != http.StatusOK {
 		t.Errorf("a produce request got %d %s", a.Status, a.Body)
+	}
+}
+
+func TestConcurrentRedeliveriesWithDifferentKeys(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow; make test-full runs it")
+	}
+	t.Parallel()
+	brokers := startCluster(t, 3)
+	c := brokers[0].Client(t)
+	must(c.CreateTopic(deadline(t), client.TopicSpec{Name: "events", Partitions: 6, Replication: 3}))(t)
+	awaitSound(t, c, 6)
+	putSource(t, c, "in", api.SourceSpec{KeyHeader: "X-Key"})
+	var want []string
+	for i := range 20 {
+		id := fmt.Sprintf("%02d", i)
+		want = append(want, id)
+		answers := make([]answer, 6)
+		var senders sync.WaitGroup
+		for n := range answers {
+			senders.Go(func() { answers[n] = hook(t, brokers[n%3], id, id, "X-Key", fmt.Sprint(n)) })
+		}
+		senders.Wait()
+		for _, a := range answers {
+			if a.Status != http.StatusOK && a.Status != http.StatusServiceUnavailable {
+				t.Fatalf("got %d %s", a.Status, a.Body)
+			}
+		}
+		if !slices.ContainsFunc(answers, func(a answer) bool { return a.Status == http.StatusOK }) {
+			t.Fatalf("every request with the id %s has failed: %s", id, answers[0].Body)
+		}
+		wantResult(t, hook(t, brokers[i%3], id, id, "X-Key", "later"), api.WebhookDuplicate)
+	}
+	if got := slices.Sorted(slices.Values(everywhere(t, c, "events"))); !slices.Equal(got, want) {
+		t.Errorf("stored %q", got)
 	}
 }
 

@@ -100,19 +100,25 @@ func (r *produceRequest) checkKey(ctx context.Context, key string, parts []trans
 			m.Epochs[part.Number] = append(m.Epochs[part.Number], batch.Data.ProducerEpoch())
 		}
 	}
-	if err := r.checkKeyHere(&m); err != nil || r.Leaders.Peers == nil {
-		return err
+	if r.Leaders.Peers == nil {
+		return r.checkKeyHere(&m)
 	}
+	// Every broker asks the leaders in the same order, so that one of several concurrent webhooks gets all claims.
 	var asked []raft.ServerID
+	var askedHere bool
 	for i := range r.topic.Places {
-		at := &r.topic.Places[i]
-		if at.Here() || slices.Contains(asked, at.Leader().ID) {
-			continue
-		}
-		asked = append(asked, at.Leader().ID)
-		_, err := r.Leaders.Call(ctx, at.Leader().ID, remote.Question{Call: peerapi.CallCheckKey, Message: &m}, &peerapi.Done{})
-		if errcode.Is(err, errcode.IdempotencyKeyReused) {
-			return err
+		switch at := &r.topic.Places[i]; {
+		case at.Here() && !askedHere:
+			askedHere = true
+			if err := r.checkKeyHere(&m); err != nil {
+				return err
+			}
+		case !at.Here() && !slices.Contains(asked, at.Leader().ID):
+			asked = append(asked, at.Leader().ID)
+			_, err := r.Leaders.Call(ctx, at.Leader().ID, remote.Question{Call: peerapi.CallCheckKey, Message: &m}, &peerapi.Done{})
+			if errcode.Is(err, errcode.IdempotencyKeyReused) {
+				return err
+			}
 		}
 	}
 	return nil
@@ -137,5 +143,5 @@ func (r *produceRequest) checkKeyHere(m *peerapi.CheckKey) error {
 			}
 		}
 	}
-	return nil
+	return r.claimWebhook(m)
 }

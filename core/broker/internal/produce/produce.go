@@ -109,11 +109,12 @@ type Writer struct {
 	Loader   *transform.Loader // for versions of pipelines that were replaced
 	Fresh    *reconcile.Freshness
 	routing  *routingLocks
+	claims   *claims
 }
 
 // NewWriter completes w, whose dependencies must be set.
 func NewWriter(w *Writer) *Writer {
-	w.routing = new(routingLocks)
+	w.routing, w.claims = new(routingLocks), new(claims)
 	return w
 }
 

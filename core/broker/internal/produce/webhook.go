@@ -2,9 +2,13 @@ package produce
 
 import (
 	"context"
+	"slices"
+	"time"
 
 	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/internal/backoff"
 	"github.com/wasmill/wasmill/core/partition"
+	"github.com/wasmill/wasmill/core/peerapi"
 	"github.com/wasmill/wasmill/core/record"
 	"github.com/wasmill/wasmill/core/transform"
 )
@@ -16,7 +20,11 @@ import (
 //   - A rejection does not use the key up. Otherwise a redelivery after a repair of the pipeline would be acknowledged
 //     as a duplicate although nothing was stored.
 //   - If another partition knows the key, as after partitions were added, the write goes there. That partition
-//     reports the duplicate, or completes a write that was interrupted after routing.
+//     reports the duplicate, or completes a write that was interrupted after routing. Before a write,
+//     every leader of the topic records a claim, so that concurrent requests cannot choose different partitions.
+
+// claimWait is how long a webhook waits for a concurrent one with its key.
+const claimWait = 5 * time.Second
 
 // webhookEpoch marks the batch of a webhook, also for a leader to which it is forwarded. No contentEpoch has this value.
 const webhookEpoch = 0
@@ -38,8 +46,8 @@ func (w *Writer) ProduceWebhook(ctx context.Context, topicName, key string, rec 
 		return nil, err
 	}
 	if err := r.checkKey(ctx, key, parts); err != nil {
-		number, known := partitionOfKey(err)
-		if !known {
+		number, err := r.findOriginal(ctx, key, err)
+		if err != nil {
 			return nil, err
 		}
 		if parts, err = r.collectWebhook(key, InputRecord{Record: rec, Partition: number}); err != nil {
@@ -47,6 +55,35 @@ func (w *Writer) ProduceWebhook(ctx context.Context, topicName, key string, rec 
 		}
 	}
 	return r.produce(ctx, parts, sizeOfRecords(parts, 1))
+}
+
+// findOriginal takes an error of checkKey, and returns the partition that knows the key. If another request has only
+// claimed the key, it waits for that request's write.
+func (r *produceRequest) findOriginal(ctx context.Context, key string, refusal error) (int32, error) {
+	number, known := partitionOfKey(refusal)
+	if known {
+		return number, nil
+	}
+	if errcode.Is(refusal, errcode.IdempotencyKeyReused) {
+		ctx, cancel := context.WithTimeout(ctx, claimWait)
+		defer cancel()
+		for retries := backoff.New(claimWait/500, claimWait/10); ctx.Err() == nil; retries.Wait(ctx.Done()) {
+			if number, known = partitionOfKey(r.checkKey(ctx, key, nil)); known {
+				return number, nil
+			}
+		}
+	}
+	return 0, refusal
+}
+
+// claimWebhook claims the key of a check, if that is for a webhook.
+func (r *produceRequest) claimWebhook(m *peerapi.CheckKey) error {
+	number := slices.IndexFunc(m.Epochs, func(epochs []int16) bool { return slices.Contains(epochs, webhookEpoch) })
+	if number < 0 || r.claims.take(claimKey{r.topic.ID, int32(len(m.Epochs)), keyProducer(m.Key, 0)}, int32(number), time.Now()) {
+		return nil
+	}
+	return errcode.New(errcode.IdempotencyKeyReused,
+		"produce to %q: a webhook with the same id and another key has just arrived, and is not stored yet", r.topic.Name)
 }
 
 func (r *produceRequest) collectWebhook(key string, rec InputRecord) ([]transform.Part, error) {
