@@ -404,6 +404,25 @@ func TestLinkImportsSchemasWithTheirIDs(t *testing.T) {
 	target.awaitLink(func(l *api.Link) bool { return l.State == api.ConnectorRunning })
 }
 
+func TestLocalSchemasAvoidTheIDsOfCopiedRecords(t *testing.T) {
+	t.Parallel()
+	source, target := startLinkEnd(t, harness.Options{}), startLinkEnd(t, harness.Options{})
+	topic(t, source.c, "users", 1)
+	produce(t, source.c, "users", 0, avroUser(t, 2, 1, "a@x.org"), avroUser(t, 1, 2, "b@x.org"), "\x00\x7f\xff\xff\xff is binary")
+	target.run("link", "create", "old", "--from", source.Kafka, "--topics", "users")
+	target.awaitCopy(source, "users")
+	target.crash()
+	target.until(func() error {
+		own, err := registryOf(t, target.Broker).CreateSchema(deadline(t), "own", sr.Schema{Schema: `"string"`})
+		if err == nil && own.ID != 3 {
+			t.Fatalf("a local schema has the id %d, and copied records have 1 and 2", own.ID)
+		}
+		return err
+	})
+	produce(t, source.c, "users", 0, avroUser(t, 3, 3, "c@x.org"))
+	target.awaitError("records with schema id 3 are not copied")
+}
+
 func TestLinkHasItsCreatorsPermissions(t *testing.T) {
 	t.Parallel()
 	theirs, ours := harness.NewSecurity(t), harness.NewSecurity(t)

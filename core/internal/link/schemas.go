@@ -25,8 +25,10 @@ const (
 	maxIDLead = 1 << 20
 	// maxSingleLookups is how many ids are looked up one by one. More cause an import.
 	maxSingleLookups = 4
-	// recheckLocalAfter is how long the local registry is assumed to still lack an id.
+	// recheckLocalAfter is how long the local registry is assumed to have the same ids.
 	recheckLocalAfter = time.Second
+	// maxReservedID keeps binary data from using up the ids of the local registry.
+	maxReservedID = 1 << 24
 )
 
 // schemas imports the source's schemas. It is safe for concurrent use.
@@ -46,9 +48,9 @@ type schemas struct {
 	ended     time.Time
 	failure   error // of the last import
 
-	localAt     time.Time // when the next two fields were reset
+	localAt     time.Time // when the next two fields were read
 	localLastID int
-	localLacks  map[int]bool
+	localIDs    []int // sorted
 }
 
 // require returns nil if records with these ids, fetched at some time, may be copied.
@@ -70,7 +72,7 @@ func (s *schemas) require(ctx context.Context, ids schemaIDs, fetchedAt time.Tim
 			return err
 		}
 	}
-	for _, id := range open {
+	for _, id := range slices.Backward(open) { // reserving the highest id covers the others
 		if _, ok := s.agreed.Load(id); ok {
 			continue
 		}
@@ -118,30 +120,32 @@ func (s *schemas) findLocked(ctx context.Context, ids []int, fetchedAt time.Time
 	return s.failure
 }
 
-// refuseLocalLocked returns an error if the local registry has an id that the source's is not known to have.
+// refuseLocalLocked returns an error if the local registry has an id that the source's is not known to have. Otherwise
+// it reserves the id, because a later local schema with that id would decode the copied records wrongly.
 func (s *schemas) refuseLocalLocked(ctx context.Context, id int) error {
-	if time.Since(s.localAt) > recheckLocalAfter {
-		s.localLacks = nil
+	request := &registry.Request{Op: registry.ReserveIDs}
+	if id <= maxReservedID {
+		request.ID = id
 	}
-	if s.localLacks != nil && (id > s.localLastID || s.localLacks[id]) {
+	if request.ID > s.localLastID || time.Since(s.localAt) > recheckLocalAfter {
+		answer, err := s.local.AskRegistry(ctx, request)
+		if err == nil && answer.Refusal != nil {
+			err = answer.Refusal
+		}
+		if err != nil {
+			return fmt.Errorf("look up schema id %d: %w", id, err)
+		}
+		s.localAt, s.localLastID, s.localIDs = time.Now(), answer.LastID, answer.IDs
+	}
+	switch _, taken := slices.BinarySearch(s.localIDs, id); {
+	case !taken:
 		return nil
-	}
-	answer, err := s.local.AskRegistry(ctx, &registry.Request{Op: registry.GetID, ID: id})
-	switch {
-	case err != nil:
-		return fmt.Errorf("look up schema id %d: %w", id, err)
-	case answer.Refusal == nil && s.remote == nil:
+	case s.remote == nil:
 		return errcode.New(errcode.RemoteFailed, "records with schema id %d are not copied, because the local registry may "+
 			"have another schema under that id; give the link the source's schema_registry, or set ignore_schemas", id)
-	case answer.Refusal == nil:
-		return errcode.New(errcode.RemoteFailed, "records with schema id %d are not copied, because only the local registry "+
-			"has that id; let the link's user read the schema at the source, or delete the local one permanently", id)
 	}
-	if s.localLacks == nil {
-		s.localAt, s.localLacks = time.Now(), map[int]bool{}
-	}
-	s.localLastID, s.localLacks[id] = answer.LastID, true
-	return nil
+	return errcode.New(errcode.RemoteFailed, "records with schema id %d are not copied, because only the local registry "+
+		"has that id; let the link's user read the schema at the source, or delete the local one permanently", id)
 }
 
 // survey imports the schemas unless an import began after since. It returns how many versions are imported.

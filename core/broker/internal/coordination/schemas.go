@@ -30,7 +30,7 @@ func NewSchemas(h *Host, memory *admission.Schemas) *Schemas {
 		return r
 	}
 	svc.question = func(r *registry.Request) remote.Question {
-		return remote.Question{Repeatable: r.Op == registry.Register || !r.Op.Changes()}
+		return remote.Question{Repeatable: r.Op == registry.Register || r.Op == registry.ReserveIDs || !r.Op.Changes()}
 	}
 	svc.register(h)
 	return svc

@@ -114,7 +114,7 @@ func (l local) checkStart(ctx context.Context, offsets []consumergroup.Offset) (
 }
 
 func (l local) AskRegistry(ctx context.Context, r *registry.Request) (*registry.Answer, error) {
-	if r.Op.Changes() {
+	if r.Op == registry.Register { // an import, because ids are global
 		if err := l.in.Allow(auth.Alter, auth.TheCluster); err != nil {
 			return nil, err
 		}

@@ -2,6 +2,7 @@ package registry
 
 import (
 	"fmt"
+	"maps"
 	"math"
 	"slices"
 	"strings"
@@ -29,6 +30,7 @@ var changes = map[Op]func(*query) ([]statelog.Record, error){
 	DeleteLevel:   levels.unset,
 	SetMode:       modes.set,
 	DeleteMode:    modes.unset,
+	ReserveIDs:    (*query).reserveIDs,
 }
 
 func sizeOf(d schema.Definition) int {
@@ -117,6 +119,14 @@ func (q *query) register() ([]statelog.Record, error) {
 }
 
 func (q *query) imports() bool { return q.Import || modes.of(q.s, q.Subject) == importing }
+
+func (q *query) reserveIDs() ([]statelog.Record, error) {
+	q.answer.IDs = slices.Sorted(maps.Keys(q.s.schemas))
+	if q.ID <= q.s.lastID {
+		return nil, nil
+	}
+	return []statelog.Record{lastIDRecord(q.ID, q.s.recoveries)}, nil
+}
 
 // nextID skips the ids that a recovery may have lost, because surviving records can still carry them.
 func (q *query) nextID() int {

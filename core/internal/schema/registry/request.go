@@ -34,6 +34,7 @@ const (
 	DeleteLevel   Op = "delete_level"
 	SetMode       Op = "set_mode"
 	DeleteMode    Op = "delete_mode"
+	ReserveIDs    Op = "reserve_ids" // only imports may use the free ids up to ID; returns the ids in use
 )
 
 // Changes reports whether a request can change the registry.
@@ -85,6 +86,7 @@ type Answer struct {
 	Setting     string         `json:"setting,omitempty"`
 	Reasons     []string       `json:"reasons,omitempty"` // why a tested schema is incompatible
 	LastID      int            `json:"last_id,omitempty"` // no higher id exists
+	IDs         []int          `json:"ids,omitempty"`     // sorted
 	// Revision changes with the content of the registry. It is zero if that is unknown.
 	Revision uint64 `json:"revision,omitempty"`
 	// Repairable is set if the registered descriptor can repair a stored schema. It lists the subjects that have it.
