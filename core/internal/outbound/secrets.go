@@ -31,18 +31,18 @@ type Secrets map[string]string
 // their common encodings, and everything in a URL except its scheme and host.
 func (s Secrets) Scrub(text string) string {
 	var pairs []string
-	for _, form := range s.forms() {
+	for _, form := range s.forms(minPartBytes) {
 		pairs = append(pairs, form, redacted)
 	}
 	return urlText.ReplaceAllString(strings.NewReplacer(pairs...).Replace(text), "$1$2")
 }
 
-// forms returns the texts that Scrub removes, longest first.
-func (s Secrets) forms() (forms []string) {
+// forms returns the secrets and their parts of at least minPart bytes, in common encodings, longest first.
+func (s Secrets) forms(minPart int) (forms []string) {
 	for _, value := range s {
 		parts := strings.FieldsFunc(value, func(r rune) bool { return strings.ContainsRune(" \t\r\n/?&=:", r) })
 		parts = append(parts, strings.TrimPrefix(value, "whsec_"))
-		parts = slices.DeleteFunc(parts, func(part string) bool { return len(part) < minPartBytes })
+		parts = slices.DeleteFunc(parts, func(part string) bool { return len(part) < minPart })
 		for _, part := range append(parts, value) {
 			inJSON, _ := json.Marshal(part) // a string always converts
 			quoted := strconv.Quote(part)

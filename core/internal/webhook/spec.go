@@ -50,7 +50,7 @@ func checkSettings(spec api.SourceSpec) error {
 		return invalid("secrets has %d names; name one secret, or two during a rotation", len(spec.Secrets))
 	case spec.TokenHeader != "" && spec.Scheme != api.SchemeToken:
 		return invalid("token_header does not apply to the scheme %s; remove it, or use the scheme token", spec.Scheme)
-	case spec.TokenHeader != "" && !isHeaderName(spec.TokenHeader):
+	case spec.TokenHeader != "" && !IsHeaderName(spec.TokenHeader):
 		return invalid("token_header %.64q is not a header name", spec.TokenHeader)
 	case spec.KeyHeader != "" && spec.KeyField != "":
 		return invalid("key_header and key_field are both set; set one")
@@ -64,21 +64,28 @@ func checkSettings(spec api.SourceSpec) error {
 	return nil
 }
 
-func isHeaderName(name string) bool {
+// IsHeaderName reports whether a definition may name a header.
+func IsHeaderName(name string) bool {
 	return len(name) <= maxNameBytes && httpguts.ValidHeaderFieldName(name)
 }
 
 // credentialWords are parts of the names of headers that carry credentials, in any sender's scheme.
 var credentialWords = []string{"authorization", "cookie", "signature", "hmac", "token", "secret", "password", "api-key", "apikey"}
 
+// CarriesCredential reports whether the name of a header suggests that its value is a credential.
+func CarriesCredential(name string) bool {
+	name = strings.ToLower(name)
+	return slices.ContainsFunc(credentialWords, func(word string) bool { return strings.Contains(name, word) })
+}
+
 // checkHeaders checks the headers whose values a source uses.
 func checkHeaders(spec api.SourceSpec) error {
 	used := slices.DeleteFunc([]string{spec.KeyHeader, spec.IDHeader}, func(name string) bool { return name == "" })
 	for _, name := range append(used, spec.Headers...) {
-		if !isHeaderName(name) {
+		if !IsHeaderName(name) {
 			return invalid("%.64q is not a header name", name)
 		}
-		if name == spec.TokenHeader || slices.ContainsFunc(credentialWords, func(w string) bool { return strings.Contains(name, w) }) {
+		if name == spec.TokenHeader || CarriesCredential(name) {
 			return invalid("the header %s may carry a credential, and is never stored; remove it from headers, key_header and id_header", name)
 		}
 	}

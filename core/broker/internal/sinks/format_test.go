@@ -166,7 +166,7 @@ func TestBadDefinitions(t *testing.T) {
 		"has passed offset 0":        func(s *api.SinkSpec) { s.StartFrom = "1000" },
 		"one record per request":     func(s *api.SinkSpec) { s.BatchSize, s.HTTP.Format = 2, api.SinkFormatRaw },
 		"needs a batch size of 1":    func(s *api.SinkSpec) { s.BatchSize, s.HTTP.ReplyTopic = 2, "replies" },
-		"holds a credential":         func(s *api.SinkSpec) { s.HTTP.Headers = map[string]string{"authorization": "x"} },
+		"may hold a credential":      func(s *api.SinkSpec) { s.HTTP.Headers = map[string]string{"authorization": "x"} },
 		"sets the header":            func(s *api.SinkSpec) { s.HTTP.Headers = map[string]string{"Webhook-Id": "x"} },
 		"header X contains a":        func(s *api.SinkSpec) { s.HTTP.Headers = map[string]string{"X": "1\r\nY: 2"} },
 		"be the value of a header":   func(s *api.SinkSpec) { s.HTTP.SecretHeaders = map[string]string{"X": "text"} },

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"net/url"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -58,6 +59,29 @@ func TestReplies(t *testing.T) {
 	if message := headerOf(w.records("dead")[0], "wasmill.sink.message"); !strings.Contains(message, "max.message.bytes") {
 		t.Errorf("the dead letter says %q", message)
 	}
+}
+
+func TestRepliesLoseOnlyEchoedCredentials(t *testing.T) {
+	w := start(t)
+	const token, key = "sk-0123456789abcdef", "k3y/with+signs-0123456789"
+	w.secret("token", "Bearer "+token+"\n")
+	w.secret("suffix", "/completions?key="+url.QueryEscape(key))
+	w.handle(func(out http.ResponseWriter, r request) {
+		fmt.Fprint(out, map[string]string{
+			"header": r.Header.Get("Authorization"), "part": "token " + token, "query": "key " + r.URL.Query().Get("key"),
+			"none": "Bearer of completions at https://example.com/a?b",
+		}[r.body])
+	})
+	w.produce("in", "header", "part", "query", "none")
+	spec := w.replySpec()
+	spec.HTTP.SecretHeaders, spec.HTTP.URLSuffixSecret = map[string]string{"Authorization": "token"}, "suffix"
+	w.put(spec)
+	w.awaitCounts(api.SinkCounts{Delivered: 4})
+	var got []string
+	for _, r := range w.records("replies") {
+		got = append(got, headerOf(r, "wasmill.reply.redacted")+"|"+string(r.Value))
+	}
+	wantValues(t, got, "true|[redacted]", "true|token [redacted]", "true|key [redacted]", "|Bearer of completions at https://example.com/a?b")
 }
 
 func TestRepliesPassTheWritePipeline(t *testing.T) {

@@ -37,6 +37,7 @@ type Destination struct {
 	client  *http.Client
 	header  http.Header
 	signers []*standardwebhooks.Webhook
+	echoes  outbound.EchoFilter
 }
 
 // New checks the values of the secrets. It makes no connection.
@@ -52,12 +53,15 @@ func New(o Options) (*Destination, error) {
 	for name, value := range spec.Headers {
 		d.header.Set(name, value)
 	}
+	sent := outbound.Secrets{spec.URLSuffixSecret: d.secret(spec.URLSuffixSecret)}
 	for name, secret := range spec.SecretHeaders {
 		if !isHeaderValue(d.secret(secret)) {
 			return nil, invalid("secret %q contains a control character, so it cannot be the value of a header", secret)
 		}
-		d.header.Set(name, d.secret(secret))
+		sent[secret] = d.secret(secret)
+		d.header.Set(name, sent[secret])
 	}
+	d.echoes = outbound.NewEchoFilter(sent)
 	for _, secret := range spec.SigningSecrets {
 		signer, err := standardwebhooks.NewWebhook(d.secret(secret))
 		if err != nil {

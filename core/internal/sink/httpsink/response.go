@@ -82,13 +82,17 @@ func (d *Destination) readReply(ctx context.Context, r sink.Request, id string, 
 			"%s accepted the record, but its response exceeds the reply topic's max.message.bytes of %d", d.url.Host, limit)}
 	}
 	source := r.Records[0]
-	reply := &sink.Reply{Body: body.Bytes(), Headers: []record.RecordHeader{
+	stored, redacted := d.echoes.Redact(body.Bytes())
+	reply := &sink.Reply{Body: stored, Headers: []record.RecordHeader{
 		sink.Header("wasmill.reply.id", id), sink.Header("wasmill.reply.status", response.StatusCode),
 		sink.Header("wasmill.reply.content-type", response.Header.Get("Content-Type")),
 		sink.Header("wasmill.reply.partition", source.Partition), sink.Header("wasmill.reply.offset", source.Offset),
 	}}
 	if encoding := response.Header.Get("Content-Encoding"); encoding != "" { // the sink neither asks for one nor decodes it
 		reply.Headers = append(reply.Headers, sink.Header("wasmill.reply.content-encoding", encoding))
+	}
+	if redacted {
+		reply.Headers = append(reply.Headers, sink.Header("wasmill.reply.redacted", true))
 	}
 	return reply, nil
 }

@@ -11,17 +11,14 @@ import (
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/internal/outbound"
+	"github.com/wasmill/wasmill/core/internal/webhook"
 )
 
 const maxSigningSecrets, maxHeaders = 4, 32
 
-var (
-	headerName = regexp.MustCompile("^[-!#$%&'*+.^_`|~0-9A-Za-z]{1,128}$")
-	// reservedHeader matches the headers that the sink or the transport sets.
-	reservedHeader = regexp.MustCompile(
-		`(?i)^(host|connection|content-length|transfer-encoding|te|trailer|upgrade|expect|idempotency-key|webhook-.*|wasmill-.*)$`)
-	credentialHeader = regexp.MustCompile(`(?i)(authorization|cookie|api-?key|token|secret|password)$`)
-)
+// reservedHeader matches the headers that the sink or the transport sets.
+var reservedHeader = regexp.MustCompile(
+	`(?i)^(host|connection|content-length|transfer-encoding|te|trailer|upgrade|expect|idempotency-key|webhook-.*|wasmill-.*)$`)
 
 func invalid(format string, args ...any) error {
 	return errcode.New(errcode.InvalidRequest, format, args...)
@@ -65,14 +62,14 @@ func checkHeaders(d *api.HTTPDestination) error {
 	for _, name := range names {
 		value, plain := d.Headers[name]
 		switch canonical := http.CanonicalHeaderKey(name); {
-		case !headerName.MatchString(name):
+		case !webhook.IsHeaderName(name):
 			return invalid("a header name is invalid; use letters, digits and hyphens")
 		case reservedHeader.MatchString(name):
 			return invalid("the sink sets the header %s itself; remove it", name)
 		case seen[canonical]:
 			return invalid("the header %s is set twice", name)
-		case plain && credentialHeader.MatchString(name):
-			return invalid("the header %s holds a credential; store its value in a secret, and name that in secret_headers "+
+		case plain && webhook.CarriesCredential(name):
+			return invalid("the header %s may hold a credential; store its value in a secret, and name that in secret_headers "+
 				"(--secret-header)", name)
 		case !isHeaderValue(value):
 			return invalid("the value of the header %s contains a control character", name)
