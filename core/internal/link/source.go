@@ -61,7 +61,7 @@ func ask[R kmsg.Response](ctx context.Context, to kmsg.Requestor, q kmsg.Request
 	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	response, err := request(ctx, to, q)
+	response, err := outbound.KafkaCall(ctx, func() (kmsg.Response, error) { return to.Request(ctx, q) })
 	typed, _ := response.(R)
 	if err == nil {
 		return typed, nil
@@ -71,26 +71,6 @@ func ask[R kmsg.Response](ctx context.Context, to kmsg.Requestor, q kmsg.Request
 	}
 	return typed, errcode.New(errcode.RemoteFailed,
 		"%s request to the source failed: %.300s; check its address, TLS and SASL settings", kmsg.NameForKey(q.Key()), err.Error())
-}
-
-// request returns when ctx ends. franz-go does not while it waits for the handshake of a silent peer. The abandoned
-// goroutine ends with that handshake, or when the client is closed.
-func request(ctx context.Context, to kmsg.Requestor, q kmsg.Request) (kmsg.Response, error) {
-	type result struct {
-		response kmsg.Response
-		err      error
-	}
-	done := make(chan result, 1)
-	go func() {
-		response, err := to.Request(ctx, q)
-		done <- result{response, err}
-	}()
-	select {
-	case r := <-done:
-		return r.response, r.err
-	case <-ctx.Done():
-		return nil, fmt.Errorf("no response: %w", ctx.Err())
-	}
 }
 
 // refused converts the error code of a response. It is nil for 0.

@@ -3,6 +3,7 @@ package outbound
 import (
 	"context"
 	"crypto/tls"
+	"errors"
 	"fmt"
 	"net"
 
@@ -86,4 +87,25 @@ func (d *Dialer) dialTLS(ctx context.Context, address string, config *tls.Config
 		return nil, fmt.Errorf("TLS handshake with %s: %w", address, err)
 	}
 	return secured, nil
+}
+
+// ErrNoResponse is the error of a KafkaCall that has outlasted its context.
+var ErrNoResponse = errors.New("no response in time")
+
+// KafkaCall runs a call of a franz-go client, and returns when ctx ends. The client itself ignores ctx while it waits for
+// the handshake of a silent peer. An abandoned call ends with that handshake, or when the client is closed.
+func KafkaCall[T any](ctx context.Context, call func() (T, error)) (none T, _ error) {
+	var result T
+	done := make(chan error, 1)
+	go func() {
+		var err error
+		result, err = call()
+		done <- err
+	}()
+	select {
+	case err := <-done:
+		return result, err
+	case <-ctx.Done():
+		return none, ErrNoResponse
+	}
 }

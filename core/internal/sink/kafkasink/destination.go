@@ -193,15 +193,11 @@ func (d *Destination) Probe(ctx context.Context) error {
 func (d *Destination) probe(ctx context.Context, p *producer) error {
 	ctx, cancel := context.WithTimeout(ctx, d.timeout())
 	defer cancel()
-	// The client ignores ctx while a peer is silent. The goroutine ends with the client's own timeout, or when it closes.
-	result := make(chan error, 1)
-	go func() { result <- d.findTopic(ctx, p) }()
-	select {
-	case err := <-result:
-		return err
-	case <-ctx.Done():
-		return errors.New("connect to the remote cluster: no response in time; check its address and TLS settings")
+	_, err := outbound.KafkaCall(ctx, func() (struct{}, error) { return struct{}{}, d.findTopic(ctx, p) })
+	if errors.Is(err, outbound.ErrNoResponse) {
+		return fmt.Errorf("connect to the remote cluster: %w; check its address and TLS settings", err)
 	}
+	return err
 }
 
 func (d *Destination) findTopic(ctx context.Context, p *producer) error {
