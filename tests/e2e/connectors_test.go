@@ -144,6 +144,7 @@ func TestConnectorsInManifests(t *testing.T) {
 		"needs secret other":             edited("Authorization: token", "Authorization: other"),
 		"needs topic payments":           edited("topic: orders", "topic: payments"),
 		"cannot be changed":              edited("topic: orders", "topic: hooks"),
+		`write "tls: {}"`:                edited("from: {", "from: {tls: , "),
 		"--allow-outbound":               edited(c.url, c.URL),
 		"link east fills topic orders":   edited("{name: hooks}", "{name: hooks}, {name: orders}"),
 		"--prune would delete link east": edited("links:", "x-links:"),

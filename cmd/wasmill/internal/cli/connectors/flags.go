@@ -29,6 +29,26 @@ func (f *TLSFlags) Add(flags *pflag.FlagSet) {
 	flags.StringVar(&f.hostName, "remote-server-name", "", "name to verify in the remote certificate (default: the host)")
 }
 
+// Change applies the flags that were given to earlier settings, which may be nil. Only --remote-tls=false turns TLS off.
+func (f *TLSFlags) Change(flags *pflag.FlagSet, old *api.ClientTLS) (*api.ClientTLS, error) {
+	given, err := f.Config()
+	if err != nil || old == nil || given == nil && flags.Changed("remote-tls") {
+		return given, err
+	}
+	given = cmp.Or(given, new(api.ClientTLS))
+	choose := func(flag, given, old string) string {
+		if flags.Changed(flag) {
+			return given
+		}
+		return old
+	}
+	return &api.ClientTLS{
+		CA: choose("remote-ca", given.CA, old.CA), Certificate: choose("remote-cert", given.Certificate, old.Certificate),
+		KeySecret:  choose("remote-key-secret", given.KeySecret, old.KeySecret),
+		ServerName: choose("remote-server-name", given.ServerName, old.ServerName),
+	}, nil
+}
+
 // Config returns the settings, or nil if no flag is set.
 func (f *TLSFlags) Config() (*api.ClientTLS, error) {
 	if *f == (TLSFlags{}) {

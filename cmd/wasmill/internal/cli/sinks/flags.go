@@ -90,10 +90,13 @@ func (s *settings) apply(cmd *cobra.Command, spec *api.SinkSpec) error {
 		set(fl, "kafka", &to.Connection.Brokers, connection.Brokers)
 		set(fl, "remote-topic", &to.Topic, s.kafka.Topic)
 		set(fl, "max-message-bytes", &to.MaxMessageBytes, s.kafka.MaxMessageBytes)
-		to.Connection.TLS, to.Connection.SASL = cmp.Or(connection.TLS, to.Connection.TLS), cmp.Or(connection.SASL, to.Connection.SASL)
-		return nil
+		set(fl, "sasl-mechanism", &to.Connection.SASL, connection.SASL)
+		to.Connection.TLS, err = s.remote.Change(fl, to.Connection.TLS)
+		return err
 	}
-	spec.HTTP.TLS = cmp.Or(connection.TLS, spec.HTTP.TLS)
+	if spec.HTTP.TLS, err = s.remote.Change(fl, spec.HTTP.TLS); err != nil {
+		return err
+	}
 	return s.applyHTTP(cmd, spec.HTTP)
 }
 

@@ -13,9 +13,10 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/transforms"
+	"github.com/wasmill/wasmill/core/api"
 )
 
-var jsonType = reflect.TypeFor[json.RawMessage]()
+var jsonType, tlsType = reflect.TypeFor[json.RawMessage](), reflect.TypeFor[*api.ClientTLS]()
 
 // field is a key of a mapping.
 type field struct {
@@ -119,6 +120,8 @@ func (d *decoder) structure(n *yaml.Node, v reflect.Value) {
 			misspelled = true
 		} else if !isNull(value) {
 			d.value(value, v.FieldByIndex(fields[at].index), fields[at])
+		} else if fields[at].typ == tlsType { // ignoring it would send records and passwords unencrypted
+			d.fail(key, `the key %q has no value; write "%s: {}" to use TLS, or remove the key`, key.Value, key.Value)
 		}
 	}
 	for _, f := range fields {
