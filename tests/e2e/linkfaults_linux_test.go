@@ -32,15 +32,82 @@ func (e *linkEnd) awaitProgress() {
 	})
 }
 
+// startLinkEnds starts a cluster of three brokers.
+func startLinkEnds(t *testing.T) []*linkEnd {
+	all := []*linkEnd{startLinkEnd(t, harness.Options{})}
+	for id := 2; id <= 3; id++ {
+		all = append(all, startLinkEnd(t, harness.Options{Args: []string{"--broker-id", strconv.Itoa(id), "--join", all[0].URL}}))
+	}
+	return all
+}
+
+// A link that is far behind fetches the next response while it stores one.
+func TestLinkCopiesALargeBacklog(t *testing.T) {
+	t.Parallel()
+	source, target := startLinkEnd(t, harness.Options{}), startLinkEnd(t, harness.Options{})
+	topic(t, source.c, "orders", 1)
+	writer := kafkaClient(t, source.Broker, kgo.TransactionalID("writer"), kgo.ProducerBatchCompression(kgo.NoCompression()))
+	for n := range 9 { // transactions span responses
+		var pairs []string
+		for i := range 5 {
+			pairs = append(pairs, fmt.Sprintf("%d.%d=%s", n, i, strings.Repeat("x", 500_000)))
+		}
+		writeTransaction(t, writer, "orders", n%3 != 1, pairs...)
+	}
+	target.run("link", "create", "old", "--from", source.Kafka, "--topics", "orders")
+	target.run("link", "wait", "old")
+	target.awaitCopy(source, "orders")
+}
+
+func TestLinkFollowsTheLeadersOfItsSource(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow; make test-full runs it")
+	}
+	t.Parallel()
+	sources, target := startLinkEnds(t), startLinkEnd(t, harness.Options{})
+	must(sources[1].c.CreateTopic(deadline(t), client.TopicSpec{Name: "orders", Partitions: 3, Replication: 3}))(t)
+	stop := keepProducing(t, sources[1].Broker, "orders")
+	target.run("link", "create", "old", "--from", sources[0].Kafka, "--topics", "orders")
+	target.awaitProgress()
+	sources[0].Kill(t) // the only address in the definition
+	target.awaitProgress()
+	stop()
+	target.awaitCopy(sources[1], "orders")
+}
+
+// A leader that misses a promotion must not copy further records, or delete local ones, when it runs again.
+func TestLeaderThatMissedAPromotionCopiesNothing(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow; make test-full runs it")
+	}
+	t.Parallel()
+	source, targets := startLinkEnd(t, harness.Options{}), startLinkEnds(t)
+	topic(t, source.c, "orders", 1)
+	produce(t, source.c, "orders", 0, "copied")
+	targets[0].run("link", "create", "old", "--from", source.Kafka, "--topics", "orders", "--replication", "3")
+	targets[0].awaitCopy(source, "orders")
+	awaitSound(t, targets[0].c, 1)
+	leader := must(strconv.Atoi(must(targets[0].c.Topic(deadline(t), "orders"))(t).State[0].Leader))(t) - 1
+	stale, other := targets[leader], targets[(leader+1)%3]
+	stale.Pause(t)
+	other.awaitLink(func(l *api.Link) bool { return len(l.Unreachable) == 1 && l.Status.Topics[0].Partitions[0].Lag == 0 })
+	other.run("link", "promote", "old")
+	produce(t, source.c, "orders", 0, "too late", "too late") // completes the fetch of the paused leader
+	must(source.c.DeleteRecords(deadline(t), "orders", 0, "1"))(t)
+	stale.Resume(t)
+	awaitSound(t, other.c, 1)
+	produce(t, stale.c, "orders", 0, "local")
+	for _, e := range targets {
+		e.awaitValues("orders", "copied", "local")
+	}
+}
+
 func TestLinkCopiesExactlyOnceThroughKills(t *testing.T) {
 	if testing.Short() {
 		t.Skip("slow; make test-full runs it")
 	}
 	t.Parallel()
-	source, targets := startLinkEnd(t, harness.Options{}), []*linkEnd{startLinkEnd(t, harness.Options{})}
-	for id := 2; id <= 3; id++ {
-		targets = append(targets, startLinkEnd(t, harness.Options{Args: []string{"--broker-id", strconv.Itoa(id), "--join", targets[0].URL}}))
-	}
+	source, targets := startLinkEnd(t, harness.Options{}), startLinkEnds(t)
 	topic(t, source.c, "orders", 3)
 	stop := keepProducing(t, source.Broker, "orders")
 	targets[0].run("link", "create", "old", "--from", source.Kafka, "--topics", "orders", "--replication", "3")

@@ -13,10 +13,12 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/tests/harness"
 )
@@ -41,6 +43,8 @@ func startNginx(t *testing.T, program string, b *harness.Broker) nginxProxy {
 	dir, cert, address := t.TempDir(), donor.TLS.Certificates[0], donor.Listener.Addr().String()
 	recipe := strings.NewReplacer("127.0.0.1:8640", strings.TrimPrefix(b.URL, "http://"), "listen 443", "listen "+address,
 		"/etc/wasmill/tls", dir).Replace(string(must(os.ReadFile("../../docs/deploy/nginx.conf"))(t)))
+	webhooks := regexp.MustCompile("(?s)```nginx\n(.*?)```").FindSubmatch(must(os.ReadFile("../../docs/sources.md"))(t))[1]
+	recipe = strings.Replace(recipe, "location / {", string(webhooks)+"location / {", 1)
 	key := must(x509.MarshalPKCS8PrivateKey(cert.PrivateKey))(t)
 	for name, content := range map[string][]byte{
 		"nginx.conf": []byte(nginxMain), "wasmill.conf": []byte(recipe),
@@ -115,6 +119,12 @@ func TestNginxRecipe(t *testing.T) {
 	expectLine(t, p.open(t, "GET", bulk+"?limit=1&offset=0:"+strings.Repeat("0", 30_000), nil), `"next":"0:1"`)
 	large := p.open(t, "POST", bulk, make([]byte, 33<<20), "Content-Type", typeBatches)
 	refusal{code: errcode.RecordListTooLarge}.expect(t, answer{large.StatusCode, large.Header, must(io.ReadAll(large.Body))(t)})
+
+	topic(t, b.Client(t), "events", 1)
+	putSource(t, b.Client(t), "in", api.SourceSpec{})
+	event := strings.Repeat("x", 500_000)
+	signed := standardHeaders(t, hookSecret, "1", time.Now(), event)
+	expectLine(t, p.open(t, "POST", api.WebhookPath+"in", []byte(event), signed...), `"stored"`)
 
 	// The longest poll, during which both streams are idle, outlasts the default timeout of nginx.
 	expectLine(t, p.open(t, "GET", idle+"?wait=60s", nil), `"records":[]`)

@@ -3,8 +3,11 @@ package e2e
 import (
 	"crypto/sha256"
 	"fmt"
+	"io"
 	"io/fs"
 	"maps"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -184,13 +187,38 @@ func skipSlowRecovery(t *testing.T) {
 	t.Parallel()
 }
 
+// sinkOf creates a sink. After a recovery, resume checks that it is halted before the last value, and then delivers all.
+func (s *site) sinkOf(name string) (resume func(values ...string)) {
+	var delivered sync.Map
+	receiver := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		body, _ := io.ReadAll(r.Body)
+		delivered.Store(string(body), true)
+	}))
+	s.t.Cleanup(receiver.Close)
+	s.expect(0, "wasmill sink create out --topic "+name+" --url "+receiver.URL, false)
+	missing := func(value string) bool {
+		_, found := delivered.Load(value)
+		return !found
+	}
+	return func(values ...string) {
+		if s.expect(0, "wasmill sink get out", false, "halted"); !missing(values[len(values)-1]) {
+			s.t.Error("a sink of the recovered cluster has delivered before it was resumed")
+		}
+		s.expect(0, "wasmill sink resume out", false)
+		replicatest.Await(s.t, "the sink delivers every record", func() bool { return !slices.ContainsFunc(values, missing) })
+	}
+}
+
 // TestRecoverLostMajority follows docs/recovery.md after two of three brokers are lost.
 func TestRecoverLostMajority(t *testing.T) {
 	skipSlowRecovery(t)
-	s := startSite(t, "")
+	s := newSite(t, "", nil)
+	s.env = []string{"WASMILL_ALLOW_OUTBOUND=127.0.0.1"}
+	s.start(0, 1, 2)
 	c := s.client(0)
 	topic(t, c, "orders", 1)
 	topic(t, c, "paid", 1)
+	resumeSink := s.sinkOf("orders")
 	must(c.CreateTopic(deadline(t), client.TopicSpec{Name: "single", Partitions: 3, Replication: 1}))(t)
 	produce(t, c, "orders", 0, "a", "b")
 	commitValue(t, c, "paid", "before")
@@ -243,6 +271,7 @@ func TestRecoverLostMajority(t *testing.T) {
 	}
 	s.expect(0, "wasmill consume orders --group billing --count 2", false, "c\nd\n")
 	s.expect(0, "wasmill consume paid", false, "before\nwith two\nafter\n")
+	resumeSink("a", "b", "c", "d")
 	s.brokers[0].Stop(t)
 	s.expect(0, recoverAll, false, "already been recovered")
 	s.start(0)
