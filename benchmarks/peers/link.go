@@ -30,31 +30,42 @@ func planLink(s settings) (func(context.Context, *contest) error, error) {
 	if s.brokers != 1 || s.backlog < 1 {
 		return nil, errors.New("-link needs -brokers 1, and a -backlog of at least 1")
 	}
+	flushes, err := s.flushes()
 	return func(ctx context.Context, c *contest) (err error) {
 		w, source := c.peers[0].(*wasmill), c.peers[1].(*kafka)
-		linked, mirrored := topic{name: "linked", partitions: linkPartitions}, topic{name: "mirrored", partitions: linkPartitions}
-		if err := errors.Join(source.create(ctx, linked), source.create(ctx, mirrored)); err != nil {
+		var copiers []copier
+		var toMaker []ratio
+		for i, flush := range flushes {
+			link, err := startLink(ctx, w, source, flush)
+			if err != nil {
+				return err
+			}
+			defer link.target.admin.Close()
+			copiers, toMaker = append(copiers, link), append(toMaker, ratio{i, len(flushes)})
+		}
+		mirrored := topic{name: "mirrored", partitions: linkPartitions}
+		if err := source.create(ctx, mirrored); err != nil {
 			return err
 		}
-		link, err := startLink(ctx, w, source, linked)
-		if err != nil {
-			return err
-		}
-		defer link.target.admin.Close()
 		maker, stop, err := startMirrorMaker(ctx, filepath.Join(filepath.Dir(w.data), "mirror"), source, mirrored)
 		if err != nil {
 			return err
 		}
 		defer func() { err = errors.Join(err, stop()) }()
-		copiers, entrants := []copier{link, maker}, []entrant{}
+		copiers = append(copiers, maker)
+		var entrants []entrant
 		for _, each := range copiers {
 			if _, err := each.await(ctx, source); err != nil {
 				return fmt.Errorf("%s: %w", each.name, err)
 			}
-			entrants = append(entrants, entrant{each.name, func() (sample, error) { return each.catchUp(ctx, source, s.backlog) }})
+			entrants = append(entrants, entrant{each.name, func() (sample, error) {
+				if err := c.fillCache(ctx); err != nil {
+					return sample{}, err
+				}
+				return each.catchUp(ctx, source, s.backlog)
+			}})
 		}
-		toMaker := ratio{0, 1}
-		r, err := c.method.run(entrants, []ratio{toMaker})
+		r, err := c.method.run(entrants, toMaker)
 		if err != nil {
 			return err
 		}
@@ -62,15 +73,19 @@ func planLink(s settings) (func(context.Context, *contest) error, error) {
 			s.backlog, linkRecordBytes, linkPartitions, source.name(), r.rounds)
 		fmt.Println("| System | Records per second | Ratio to MirrorMaker | CPU per record with the target broker, µs " +
 			"| Memory of the copying process, MB | Memory ratio |\n" + strings.Repeat("|---", 6) + "|")
-		memory, _ := r.interval(toMaker, memoryOf)
-		for i, ratios := range [][2]string{{r.ratioCell(toMaker), memory.String()}, {"-", "-"}} {
+		for i := range copiers {
+			ratios := [2]string{"-", "-"}
+			if i < len(toMaker) {
+				memory, _ := r.interval(toMaker[i], memoryOf)
+				ratios = [2]string{r.ratioCell(toMaker[i]), memory.String()}
+			}
 			fmt.Println("|", strings.Join([]string{
 				copiers[i].name, median(r.samples[i], rateOf, "k") + r.coldMark(i), ratios[0],
 				median(r.samples[i], processorOf, ""), median(r.samples[i], memoryOf, ""), ratios[1],
 			}, " | "), "|")
 		}
 		return nil
-	}, nil
+	}, err
 }
 
 // catchUp stops the copying process, writes a backlog, and measures how fast the process copies it.

@@ -74,7 +74,7 @@ func main() {
 	flag.StringVar(&s.jobs, "jobs", "", "comma-separated end-to-end jobs to run instead of the workloads; NATS is left out")
 	flag.StringVar(&s.clients, "clients", "",
 		"clients to compare with Kafka's instead of the workloads: python, typescript or python,typescript")
-	flag.StringVar(&s.flush, "flush", "fsync", "flush setting of Wasmill's topics in jobs: fsync, relaxed or fsync,relaxed")
+	flag.StringVar(&s.flush, "flush", "fsync", "flush setting of Wasmill's topics in jobs and links: fsync, relaxed or fsync,relaxed")
 	flag.IntVar(&s.rate, "rate", 20_000, "records per second while a job's latency is measured; 0 skips that")
 	flag.IntVar(&s.tableRows, "table-rows", defaultTableRows, "keys of the table in the lookup jobs")
 	flag.BoolVar(&s.link, "link", false, "compare a link with MirrorMaker 2 instead of the workloads")
@@ -160,11 +160,19 @@ func planWorkloads(s settings) (func(context.Context, *contest) error, error) {
 	}, err
 }
 
-// planJobs is planWorkloads for jobs.
-func planJobs(s settings) (func(context.Context, *contest) error, error) {
+func (s settings) flushes() ([]string, error) {
 	flushes := strings.Split(s.flush, ",")
 	if slices.ContainsFunc(flushes, func(f string) bool { return f != "fsync" && f != "relaxed" }) {
 		return nil, fmt.Errorf("invalid -flush %q; use fsync, relaxed or both", s.flush)
+	}
+	return flushes, nil
+}
+
+// planJobs is planWorkloads for jobs.
+func planJobs(s settings) (func(context.Context, *contest) error, error) {
+	flushes, err := s.flushes()
+	if err != nil {
+		return nil, err
 	}
 	if s.rate < 0 || s.rate > 1e9 {
 		return nil, errors.New("-rate must be between 0 and 1000000000")

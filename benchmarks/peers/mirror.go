@@ -34,14 +34,22 @@ type copier struct {
 	target *kafka
 }
 
-// startLink links a topic to a Wasmill broker, which syncs each write.
-func startLink(ctx context.Context, w *wasmill, source *kafka, t topic) (copier, error) {
-	target, err := kafkaAt(w.Kafka)
-	if err == nil {
-		spec := api.LinkSpec{From: api.KafkaConnection{Brokers: []string{source.nodes[0].address}}, Topics: []string{t.name}}
-		_, err = (client.Links{Client: w.Client}).Connectors().Put(ctx, "bench", spec)
+// startLink creates a topic at the source, and links it to a Wasmill topic with a flush setting.
+func startLink(ctx context.Context, w *wasmill, source *kafka, flush string) (c copier, err error) {
+	t := topic{name: "linked-" + flush, partitions: linkPartitions}
+	c = copier{name: "Wasmill link, " + flush + ", exactly once", topic: t, pid: w.Pid()}
+	if err := source.create(ctx, t); err != nil {
+		return c, err
 	}
-	return copier{name: "Wasmill link, fsync, exactly once", topic: t, pid: w.Pid(), target: target}, err
+	spec := api.LinkSpec{From: api.KafkaConnection{Brokers: []string{source.nodes[0].address}}, Topics: []string{t.name}}
+	if _, err := (client.Links{Client: w.Client}).Connectors().Put(ctx, flush, spec); err != nil {
+		return c, err
+	}
+	if _, err := w.Client.AlterTopic(ctx, t.name, api.TopicChange{Config: map[string]*string{"flush": &flush}}); err != nil {
+		return c, err
+	}
+	c.target, err = kafkaAt(w.Kafka)
+	return c, err
 }
 
 // startMirrorMaker mirrors a topic to a second Kafka broker, with one task per partition and large batches.
