@@ -3,7 +3,7 @@ package link
 import (
 	"cmp"
 	"context"
-	"math/rand/v2"
+	"maps"
 	"slices"
 	"time"
 
@@ -13,29 +13,20 @@ import (
 	"github.com/wasmill/wasmill/core/partition"
 )
 
-const (
-	// A fetcher that has caught up waits in small fetches. Large ones are charged to Options.Fetches.
-	smallFetchBytes     = 1 << 20
-	largeFetchBytes     = 8 << 20
-	partitionFetchBytes = 4 << 20
-	fetchWait           = 500 * time.Millisecond
-	// appendParallelism bounds the partitions of one response that are written at the same time.
-	appendParallelism = 32
-
-	readCommitted = 1
-)
+// appendParallelism bounds the partitions of one response that are written at the same time.
+const appendParallelism = 32
 
 // fetcher copies the partitions that one broker of the source leads.
 type fetcher struct {
 	*copier
 	id     int32
 	broker kmsg.Requestor
-	behind bool // the last response did not have all committed records
+	behind bool      // the last response did not have all committed records
+	ahead  *transfer // for the next round; may be nil
 }
 
-type fetched = kmsg.FetchResponseTopicPartition
-
 func (f *fetcher) run(ctx context.Context) {
+	defer f.dropAhead()
 	for ctx.Err() == nil {
 		var ready, unopened []*cursor
 		for _, cur := range f.assignedTo(f.id) {
@@ -71,21 +62,34 @@ func (f *fetcher) each(ctx context.Context, cursors []*cursor, step func(*cursor
 	return slices.DeleteFunc(cursors, func(cur *cursor) bool { return cur == nil })
 }
 
-// round fetches once, and stores the response.
+// round stores one response. While the link catches up, the next one is transferred meanwhile.
 func (f *fetcher) round(ctx context.Context, cursors []*cursor) {
-	size := smallFetchBytes
-	if large := f.Fetches.Clip(largeFetchBytes); f.behind && large > smallFetchBytes && f.Fetches.TryAcquire(large) {
-		defer f.Fetches.Release(large)
-		size = int(large)
+	began, ends := time.Now(), make(map[*cursor]int64, len(cursors))
+	for _, cur := range cursors {
+		ends[cur] = cur.end
 	}
-	began := time.Now()
-	responses, err := f.fetch(ctx, cursors, size)
+	if f.ahead == nil || !maps.Equal(f.ahead.from, ends) { // the converter would take a later start for a gap
+		f.dropAhead()
+		f.ahead = f.startFetch(ctx, ends, f.reserve())
+	}
+	current := f.ahead
+	f.ahead = nil
+	defer current.release()
+	responses, err := current.wait()
 	now, received := time.Now(), false
-	for _, p := range responses {
-		received = received || len(p.RecordBatches) > 0
+	for _, cur := range cursors { // before the next fetch begins, so that only one measurement is ever under way
+		if p := responses[cur.target]; p != nil && p.ErrorCode == 0 {
+			f.Board.setSourceEnd(cur.Partition, p.HighWatermark, now)
+			received = received || len(p.RecordBatches) > 0
+		}
 	}
-	before := progress(cursors)
-	count := len(cursors)
+	next, behind := nextOffsets(cursors, responses)
+	if f.behind = behind; next != nil {
+		if reserved := f.reserve(); reserved > 0 {
+			f.ahead = f.startFetch(ctx, next, reserved)
+		}
+	}
+	before, count := progress(cursors), len(cursors)
 	cursors = f.each(ctx, cursors, func(cur *cursor) error {
 		p := responses[cur.target]
 		if p == nil {
@@ -93,9 +97,25 @@ func (f *fetcher) round(ctx context.Context, cursors []*cursor) {
 		}
 		return f.store(ctx, cur, p, now)
 	})
-	f.behind = slices.ContainsFunc(cursors, func(cur *cursor) bool { return cur.end < responses[cur.target].LastStableOffset })
-	if len(cursors) == count && progress(cursors) == before && (received || now.Sub(began) < firstRetry) {
+	if len(cursors) < count {
+		f.dropAhead() // a cursor may return at the same offset, after the source has changed
+	} else if progress(cursors) == before && (received || now.Sub(began) < firstRetry) {
 		sleep(ctx, firstRetry) // a source that responds at once and without anything new must not cause a busy loop
+	}
+}
+
+// reserve returns the memory that it has taken for a large fetch; 0 if none is needed or free.
+func (f *fetcher) reserve() int64 {
+	if large := f.Fetches.Clip(largeFetchBytes); f.behind && large > smallFetchBytes && f.Fetches.TryAcquire(large) {
+		return large
+	}
+	return 0
+}
+
+func (f *fetcher) dropAhead() {
+	if f.ahead != nil {
+		f.ahead.release()
+		f.ahead = nil
 	}
 }
 
@@ -107,47 +127,11 @@ func progress(cursors []*cursor) (sum int64) {
 	return sum
 }
 
-func (f *fetcher) fetch(ctx context.Context, cursors []*cursor, size int) (map[target]*fetched, error) {
-	q := kmsg.NewPtrFetchRequest()
-	q.MaxWaitMillis, q.MinBytes, q.MaxBytes, q.IsolationLevel = int32(fetchWait.Milliseconds()), 1, int32(size), readCommitted
-	// The source fills its response in order, and exceeds the limits only for the first batch.
-	rand.Shuffle(len(cursors), func(i, j int) { cursors[i], cursors[j] = cursors[j], cursors[i] })
-	index, names := map[string]int{}, map[[16]byte]string{}
-	for _, cur := range cursors {
-		if _, has := index[cur.topic]; !has {
-			index[cur.topic], names[cur.topicID] = len(q.Topics), cur.topic
-			q.Topics = append(q.Topics, kmsg.FetchRequestTopic{Topic: cur.topic, TopicID: cur.topicID})
-		}
-		p := kmsg.NewFetchRequestTopicPartition()
-		p.Partition, p.CurrentLeaderEpoch, p.FetchOffset, p.PartitionMaxBytes = cur.number, cur.leader.epoch, cur.end, partitionFetchBytes
-		if cur.phase == probing {
-			p.FetchOffset, p.PartitionMaxBytes = cur.note.Last, smallFetchBytes/4
-		}
-		t := &q.Topics[index[cur.topic]]
-		t.Partitions = append(t.Partitions, p)
-	}
-	response, err := ask[*kmsg.FetchResponse](ctx, f.broker, q)
-	if err == nil {
-		err = refused("serve a fetch", response.ErrorCode)
-	}
-	if err != nil {
-		return nil, err
-	}
-	found := make(map[target]*fetched, len(cursors))
-	for _, t := range response.Topics {
-		for i := range t.Partitions {
-			found[target{cmp.Or(t.Topic, names[t.TopicID]), t.Partitions[i].Partition}] = &t.Partitions[i]
-		}
-	}
-	return found, nil
-}
-
 // store appends the response for one partition.
 func (f *fetcher) store(ctx context.Context, cur *cursor, p *fetched, at time.Time) error {
 	if err := refused("serve the partition", p.ErrorCode); err != nil {
 		return err // open finds the reason of OFFSET_OUT_OF_RANGE
 	}
-	f.Board.setSourceEnd(cur.Partition, p.HighWatermark, at)
 	c := newConverter(f.Unpack, p, cur.end, cur.note)
 	defer c.release()
 	if c.rested = cur.rested; cur.phase == probing {
