@@ -79,7 +79,7 @@ func (p *Partitions) Fetch(ctx context.Context, req DirectFetch) (DirectFetched,
 	fetched, err := p.b.readers.FetchDirect(ctx, p.b.reader, p.b.writer.Unpack, req)
 	bytes := 0
 	for i := range fetched.Partitions {
-		bytes += len(fetched.Partitions[i].Batches)
+		bytes += fetched.Partitions[i].Size()
 	}
 	tab.Charge(quota.FetchedBytes, bytes)
 	return fetched, err

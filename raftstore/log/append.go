@@ -250,9 +250,11 @@ func (a *appender) appendLocked(headers []frameHeader, entries []*raft.Log) (int
 	if after := a.head.padding.after(start, tail.size, s.capacity, a.journal.isCrowded()); len(after) > 0 {
 		st.bufs = append(st.bufs, after)
 	}
+	before := s.verified.beforeWrite(a.head.file, tail.size-start)
 	if _, err := a.head.file.WritevAt(st.bufs, start); err != nil {
 		return 0, fmt.Errorf("write %s at %d: %w", s.name, start, err)
 	}
+	s.verified.afterWrite(a.head.file, before, headers[0].baseOffset, tail.nextOffset)
 	a.head.pending = tail
 	return n, nil
 }

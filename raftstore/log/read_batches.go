@@ -2,10 +2,12 @@ package log
 
 import (
 	"fmt"
+	"math"
 	"slices"
 	"sort"
 
 	"github.com/wasmill/wasmill/core/record"
+	"github.com/wasmill/wasmill/raftstore/vfs"
 )
 
 // Read appends record batches to dst: from the one that contains offset, or the next after it, as long as they
@@ -55,7 +57,18 @@ func (rd *reader) readFrom(s *segment, r *batchReader) error {
 		return err
 	}
 	defer s.release()
-	return r.read(o, o.seekOffset(o.index, r.offset))
+	at, changed := o.seekOffset(o.index, r.offset), int64(0)
+	if s.verified.wanted.Load() || r.got() > 0 { // the reader may want spans of this segment next
+		changed = vfs.ChangeTime(o.file)
+	}
+	r.first, r.next = math.MaxInt64, 0
+	err = r.read(o, at)
+	if r.damaged {
+		s.verified.clear()
+	} else {
+		s.verified.add(r.first, r.next, changed, changed)
+	}
+	return err
 }
 
 // batchReader collects batches in dst. It reads whole frames into the spare capacity of dst and then moves the
@@ -67,6 +80,9 @@ type batchReader struct {
 	limit    int64
 	maxBytes int
 	done     bool
+
+	first, next int64 // the offsets of the current segment whose checksums were verified
+	damaged     bool
 }
 
 func (r *batchReader) got() int { return len(r.dst) - r.start }
@@ -94,6 +110,7 @@ func (r *batchReader) read(s openSegment, at scanStart) error {
 		}
 		var err error
 		if least, err = r.take(s, &at, chunk); err != nil {
+			r.damaged = true
 			if r.done = r.got() > 0; r.done {
 				return nil // what is sound before the damage comes first; the next read begins at it
 			}
@@ -131,6 +148,7 @@ func (r *batchReader) take(s openSegment, at *scanStart, chunk []byte) (least in
 			if err := r.keep(payload[h.extLen:]); err != nil {
 				return 0, corrupt(s.name, at.pos, "%v", err)
 			}
+			r.first, r.next = min(r.first, h.baseOffset), h.nextOffset
 		}
 		p += size
 		*at = at.next(&h)

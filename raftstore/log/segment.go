@@ -36,6 +36,8 @@ type segment struct {
 	// private means that no socket can refer to the file's pages: this process created the segment and made no Spans.
 	private atomic.Bool
 
+	verified verifiedRange
+
 	leftover leftover // guarded by Log.removeMu
 	// freeBelow is an offset below which the segment is known to hold no record, if that is above its base offset.
 	freeBelow atomic.Int64

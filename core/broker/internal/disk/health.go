@@ -151,6 +151,9 @@ type watchedFile struct {
 	health *Health
 }
 
+// Unwrap exposes the file to vfs.Cached and vfs.ChangeTime.
+func (f watchedFile) Unwrap() vfs.File { return f.File }
+
 func (f watchedFile) Allocate(size int64) error {
 	err := f.File.Allocate(size)
 	h := f.health

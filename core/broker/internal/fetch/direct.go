@@ -11,6 +11,7 @@ import (
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/partition"
 	"github.com/wasmill/wasmill/core/record"
+	"github.com/wasmill/wasmill/raftstore/log"
 )
 
 // Target is a partition of a topic or view that this broker must lead.
@@ -28,6 +29,8 @@ type DirectFetch struct {
 	Wait       time.Duration
 	// Uncommitted includes open and aborted transactions, except in views.
 	Uncommitted bool
+	// Spans lets recently verified batches stay in their files.
+	Spans bool
 }
 
 // DirectPartition is one partition of a DirectFetch.
@@ -47,6 +50,16 @@ type Slice struct {
 	GapEpoch    int32
 	LeaderEpoch int32 // the current one; -1 if this broker does not lead
 	Err         error
+	// Spans, unless nil, takes the place of Batches. It has a record at each offset up to Next.
+	Spans *log.Spans
+}
+
+// Size returns the size of the batches, in memory or in their file.
+func (s *Slice) Size() int {
+	if s.Spans != nil {
+		return int(s.Spans.Bytes)
+	}
+	return len(s.Batches)
 }
 
 // DirectFetched answers a DirectFetch in its order.
@@ -138,8 +151,9 @@ func (d *directRead) readPartition(ctx context.Context, i, room int, counted *Fe
 	if d.pass.expired() {
 		room, d.pass.final = 0, true
 	}
-	if c.err == nil && c.at != c.source().End() && room > 0 {
-		f, err := d.scan(ctx, c, min(room, max(d.req.Partitions[i].MaxBytes, 1)))
+	limit := min(room, max(d.req.Partitions[i].MaxBytes, 1))
+	if c.err == nil && c.at != c.source().End() && room > 0 && !d.findSpans(c, limit, out, counted) {
+		f, err := d.scan(ctx, c, limit)
 		switch {
 		case err != nil:
 			c.err = err
@@ -164,6 +178,17 @@ func (d *directRead) readPartition(ctx context.Context, i, room int, counted *Fe
 	counted.Batches, counted.NextOffset, counted.Err = out.Batches, out.Next, errcode.From(out.Err)
 }
 
+// findSpans fills in a slice without reading its batches, and reports whether that was possible.
+func (d *directRead) findSpans(c *cursor, limit int, out *Slice, counted *FetchedPartition) bool {
+	end := c.source().End()
+	if !d.req.Spans || !d.pass.memory.findSpans(c, limit, true, counted) {
+		return false
+	}
+	out.Spans, out.Next, out.Gap = counted.spans, counted.NextOffset, false
+	d.pass.final = d.pass.final || out.Next < end
+	return true
+}
+
 // scan is cursor.scan with the checks that follow a read.
 func (d *directRead) scan(ctx context.Context, c *cursor, limit int) (partition.Fetched, error) {
 	f, err := c.scan(ctx, d.pass.memory.buffer(), limit)
@@ -185,12 +210,12 @@ func confirm(p *partition.Partition) error {
 }
 
 // take puts the batches with records into a slice, and determines whether it ends with a gap.
-func (d *directRead) take(ctx context.Context, log Source, f partition.Fetched, out *Slice) error {
+func (d *directRead) take(ctx context.Context, source Source, f partition.Fetched, out *Slice) error {
 	var last record.Batch
 	kept, read := 0, 0
 	for b, err := range record.All(f.Batches) {
 		if err != nil {
-			return fmt.Errorf("fetch %s: %w", log.Name(), err)
+			return fmt.Errorf("fetch %s: %w", source.Name(), err)
 		}
 		if b.Count() > 0 && !b.IsControl() {
 			if last = f.Batches[kept : kept+len(b)]; kept != read {
@@ -208,7 +233,7 @@ func (d *directRead) take(ctx context.Context, log Source, f partition.Fetched, 
 		kept = 0
 	}
 	if end < f.Next {
-		if out.GapEpoch, err = log.EpochAt(f.Next - 1); err != nil {
+		if out.GapEpoch, err = source.EpochAt(f.Next - 1); err != nil {
 			return err
 		}
 	}

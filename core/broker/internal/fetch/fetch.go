@@ -118,7 +118,7 @@ func (f *localFetch) readPartition(ctx context.Context, i, room int, out *Fetche
 	if c.through != nil && f.pass.expired() {
 		limit, f.pass.final = 0, true
 	}
-	if !f.spans || !f.pass.memory.findSpans(c, limit, out) {
+	if !f.spans || !f.pass.memory.findSpans(c, limit, false, out) {
 		f.readBatches(ctx, c, limit, out)
 	}
 	if f.identify {

@@ -44,11 +44,11 @@ func (m *answerMemory) buffer() *[]byte {
 }
 
 // findSpans fills in a partition's part without reading its batches, and reports whether that was possible.
-func (m *answerMemory) findSpans(c *cursor, limit int, out *FetchedPartition) bool {
+func (m *answerMemory) findSpans(c *cursor, limit int, verified bool, out *FetchedPartition) bool {
 	if c.err != nil || c.through != nil {
 		return false
 	}
-	spans, bounds := c.source().Spans(c.at, limit)
+	spans, bounds := c.source().Spans(c.at, limit, verified)
 	if spans == nil {
 		return false
 	}

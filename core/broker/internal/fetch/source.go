@@ -19,7 +19,8 @@ type Source interface {
 	// owns the result. An offset outside the log is OFFSET_OUT_OF_RANGE.
 	Read(ctx context.Context, dst []byte, offset int64, maxBytes int) (partition.Fetched, error)
 	// Spans returns committed batches as file ranges, which the caller closes, or nil if the caller must use Read.
-	Spans(offset int64, maxBytes int) (*log.Spans, partition.Bounds)
+	// Without verified, the client must verify their checksums.
+	Spans(offset int64, maxBytes int, verified bool) (*log.Spans, partition.Bounds)
 	// EpochAt returns the leader epoch at an offset.
 	EpochAt(offset int64) (int32, error)
 	// Advanced returns a channel that is closed when End may have moved past offset, or the source is closing.
@@ -33,6 +34,9 @@ func (s *replicaSource) Read(_ context.Context, dst []byte, offset int64, maxByt
 	return s.Fetch(dst, offset, maxBytes)
 }
 
-func (s *replicaSource) Spans(offset int64, maxBytes int) (*log.Spans, partition.Bounds) {
+func (s *replicaSource) Spans(offset int64, maxBytes int, verified bool) (*log.Spans, partition.Bounds) {
+	if verified {
+		return partition.FetchVerifiedSpans(s.Partition, offset, maxBytes)
+	}
 	return partition.FetchSpans(s.Partition, offset, maxBytes)
 }

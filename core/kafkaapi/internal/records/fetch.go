@@ -23,7 +23,7 @@ const (
 type fetching struct {
 	*handlers
 	q     *kmsg.FetchRequest
-	resp  *kmsg.FetchResponse
+	resp  fetchResponse
 	req   broker.DirectFetch
 	names []string                            // by topic; "" for an unknown id
 	asked []position                          // by partition of req
@@ -33,14 +33,16 @@ type fetching struct {
 }
 
 func (h *handlers) fetch(ctx context.Context, r *wire.Request, q *kmsg.FetchRequest) (kmsg.Response, error) {
-	f := fetching{handlers: h, q: q, resp: kmsg.NewPtrFetchResponse(), style: gapStyleOf(r.Session, q)}
+	f := fetching{handlers: h, q: q, style: gapStyleOf(r.Session, q)}
+	f.resp.FetchResponse = kmsg.NewPtrFetchResponse()
 	if q.SessionID != 0 && q.SessionEpoch > 0 { // session id 0 in every response declines sessions
 		f.resp.ErrorCode = kerr.FetchSessionIDNotFound.Code
-		return f.resp, nil
+		return f.resp.FetchResponse, nil
 	}
 	gaps := wire.State[gapEnds](r.Session)
 	f.prepare(ctx, *gaps)
 	*gaps = nil
+	f.req.Spans = r.Session.TLS == nil // TLS needs a copy in any case
 	until := time.Now().Add(f.req.Wait)
 	fetched, err := h.partitions.Fetch(ctx, f.req)
 	if err != nil {
@@ -48,7 +50,7 @@ func (h *handlers) fetch(ctx context.Context, r *wire.Request, q *kmsg.FetchRequ
 			out.ErrorCode = readCodes.Of(err)
 		}
 		wire.Rest(ctx, time.Until(until))
-		return fetchResponse{f.resp}, nil
+		return f.resp, nil
 	}
 	r.Defer(fetched.Release)
 	for i, s := range fetched.Partitions {
@@ -56,7 +58,7 @@ func (h *handlers) fetch(ctx context.Context, r *wire.Request, q *kmsg.FetchRequ
 	}
 	*gaps = f.gaps
 	f.recheckIDs(ctx)
-	return fetchResponse{f.resp}, nil
+	return f.resp, nil
 }
 
 // prepare lays out the response and translates the request.
@@ -118,7 +120,9 @@ func (f *fetching) recheckIDs(ctx context.Context) {
 		}
 		if _, code := f.nameOf(ctx, t); code != 0 {
 			for j, p := range t.Partitions {
-				f.resp.Topics[i].Partitions[j] = failedPartition(p.Partition, code)
+				out := &f.resp.Topics[i].Partitions[j]
+				*out = failedPartition(p.Partition, code)
+				delete(f.resp.files, out)
 			}
 		}
 	}
@@ -136,6 +140,13 @@ func (f *fetching) fill(i int, s broker.Slice) {
 	out.HighWatermark, out.LastStableOffset, out.LogStartOffset = s.End, s.Stable, s.LogStart
 	if !f.req.Uncommitted { // aborted records have been removed
 		out.AbortedTransactions = []kmsg.FetchResponseTopicPartitionAbortedTransaction{}
+	}
+	if s.Spans != nil { // they end without a gap
+		if f.resp.files == nil {
+			f.resp.files = map[*kmsg.FetchResponseTopicPartition]wire.Segment{}
+		}
+		f.resp.files[out] = wire.Segment{File: s.Spans, FileSize: s.Size()}
+		return
 	}
 	if len(s.Batches) > 0 {
 		out.RecordBatches = s.Batches

@@ -1,21 +1,24 @@
 package records
 
 import (
-	"net"
-
 	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/wasmill/wasmill/core/kafkaapi/internal/wire"
 )
 
 // maxCopied is the size up to which a copy of a partition's batches costs less than a segment.
 const maxCopied = 4 << 10
 
-// fetchResponse is sent from the buffers that the batches were read into, so they are in memory once. It has no tagged
-// fields and no aborted transactions.
-type fetchResponse struct{ *kmsg.FetchResponse }
+// fetchResponse is sent from the buffers that the batches were read into, or from their files. It has no tagged fields
+// and no aborted transactions.
+type fetchResponse struct {
+	*kmsg.FetchResponse
+	files map[*kmsg.FetchResponseTopicPartition]wire.Segment // in place of RecordBatches
+}
 
 // Segments implements wire.Segmented.
-func (r fetchResponse) Segments(out []byte) (segments net.Buffers) {
+func (r fetchResponse) Segments(out []byte) (segments []wire.Segment) {
 	out = kbin.AppendInt32(out, r.ThrottleMillis)
 	if r.Version >= 7 {
 		out = kbin.AppendInt32(kbin.AppendInt16(out, r.ErrorCode), r.SessionID)
@@ -33,19 +36,24 @@ func (r fetchResponse) Segments(out []byte) (segments net.Buffers) {
 		out = r.appendLength(out, len(t.Partitions))
 		for i := range t.Partitions {
 			p := &t.Partitions[i]
-			if out = r.appendPartition(out, p); len(p.RecordBatches) <= maxCopied {
-				out = append(out, p.RecordBatches...)
+			batches, inFile := r.files[p]
+			if !inFile {
+				batches.Bytes = p.RecordBatches
+			}
+			out = r.appendLength(r.appendPartition(out, p), len(batches.Bytes)+batches.FileSize)
+			if !inFile && len(batches.Bytes) <= maxCopied {
+				out = append(out, batches.Bytes...)
 			} else {
-				segments, out = append(segments, out, p.RecordBatches), out[len(out):]
+				segments, out = append(segments, wire.Segment{Bytes: out}, batches), out[len(out):]
 			}
 			out = r.appendTags(out)
 		}
 		out = r.appendTags(out)
 	}
-	return append(segments, r.appendTags(out))
+	return append(segments, wire.Segment{Bytes: r.appendTags(out)})
 }
 
-// appendPartition appends all that precedes the batches.
+// appendPartition appends all that precedes the length of the batches.
 func (r fetchResponse) appendPartition(out []byte, p *kmsg.FetchResponseTopicPartition) []byte {
 	out = kbin.AppendInt16(kbin.AppendInt32(out, p.Partition), p.ErrorCode)
 	out = kbin.AppendInt64(kbin.AppendInt64(out, p.HighWatermark), p.LastStableOffset)
@@ -60,7 +68,7 @@ func (r fetchResponse) appendPartition(out []byte, p *kmsg.FetchResponseTopicPar
 	if r.Version >= 11 {
 		out = kbin.AppendInt32(out, p.PreferredReadReplica)
 	}
-	return r.appendLength(out, len(p.RecordBatches))
+	return out
 }
 
 // appendLength appends the length of an array or of bytes; -1 is null.

@@ -260,9 +260,9 @@ func (c *conn) start(a *API, r *Request, finish Finish) {
 			if resp == nil || c.broken.Load() {
 				return err
 			}
-			var frame net.Buffers
+			var frame []Segment
 			frame, sent = encode(r, resp)
-			return errors.Join(err, c.write(frame))
+			return errors.Join(err, c.send(frame))
 		})
 		<-previous
 		if err != nil {

@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"net"
+	"io"
 
 	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -43,11 +43,19 @@ func decode(a *API, r *Request, frame []byte, reserve func(elements int) error) 
 // Segmented is a response that is sent without copying its large parts.
 type Segmented interface {
 	// Segments returns what AppendTo would, in pieces of which the first begins with head.
-	Segments(head []byte) net.Buffers
+	Segments(head []byte) []Segment
+}
+
+// Segment is a piece of a frame: bytes in memory, then bytes in a file.
+type Segment struct {
+	Bytes []byte
+	// File, unless nil, writes FileSize bytes that are in the page cache. The writer may have a SendFile method.
+	File     io.WriterTo
+	FileSize int
 }
 
 // encode returns the frame of a response.
-func encode(r *Request, resp kmsg.Response) (frame net.Buffers, size int) {
+func encode(r *Request, resp kmsg.Response) (frame []Segment, size int) {
 	forVersion(resp, r.Version)
 	if t, ok := resp.(kmsg.SetThrottleResponse); ok && r.throttled > 0 {
 		t.SetThrottle(int32(r.throttled.Milliseconds()))
@@ -59,11 +67,11 @@ func encode(r *Request, resp kmsg.Response) (frame net.Buffers, size int) {
 	if s, ok := resp.(Segmented); ok {
 		frame = s.Segments(head)
 	} else {
-		frame = net.Buffers{resp.AppendTo(head)}
+		frame = []Segment{{Bytes: resp.AppendTo(head)}}
 	}
 	for _, segment := range frame {
-		size += len(segment)
+		size += len(segment.Bytes) + segment.FileSize
 	}
-	binary.BigEndian.PutUint32(frame[0], uint32(size-sizeBytes))
+	binary.BigEndian.PutUint32(frame[0].Bytes, uint32(size-sizeBytes))
 	return frame, size
 }

@@ -54,7 +54,36 @@ func (s *socket) read(ctx context.Context, p []byte) error {
 	return nil
 }
 
-// write sends a frame, unless the client stalls.
+// send sends a frame, unless the client stalls.
+func (s *socket) send(frame []Segment) error {
+	var pending net.Buffers
+	for _, segment := range frame {
+		if len(segment.Bytes) > 0 {
+			pending = append(pending, segment.Bytes)
+		}
+		if segment.File == nil {
+			continue
+		}
+		if err := s.write(pending); err != nil {
+			return err
+		}
+		pending = pending[:0]
+		if _, err := segment.File.WriteTo(s.fileWriter()); err != nil {
+			return err
+		}
+	}
+	return s.write(pending)
+}
+
+// Write implements io.Writer.
+func (s *socket) Write(p []byte) (int, error) {
+	if err := s.write(net.Buffers{p}); err != nil {
+		return 0, err
+	}
+	return len(p), nil
+}
+
+// write sends bytes, unless the client stalls.
 func (s *socket) write(frame net.Buffers) error {
 	for len(frame) > 0 {
 		var part net.Buffers
