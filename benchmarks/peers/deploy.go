@@ -2,10 +2,13 @@ package main
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
+	"net/http"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/wasmill/wasmill/plugins"
 	client "github.com/wasmill/wasmill/sdk/client/go"
@@ -78,6 +81,11 @@ func (w *wasmill) deploy(ctx context.Context, j job, input topic, d *deployment)
 	if err := d.createTable(ctx, w, admin, j, input); err != nil {
 		return err
 	}
+	if j.schema != "" {
+		if err := w.register(ctx, input.name+"-value", j.schema); err != nil {
+			return err
+		}
+	}
 	stages := j.stages(d.outputs)
 	for _, s := range stages {
 		wasm, err := plugins.Module(s.Module)
@@ -103,6 +111,29 @@ func (w *wasmill) deploy(ctx context.Context, j job, input topic, d *deployment)
 	return nil
 }
 
+// register stores an Avro schema, which must get the id that the events have.
+func (w *wasmill) register(ctx context.Context, subject, schema string) error {
+	body := fmt.Sprintf(`{"schema":%q}`, schema)
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, w.URL+"/subjects/"+subject+"/versions", strings.NewReader(body))
+	if err != nil {
+		return err
+	}
+	req.Header.Set("Content-Type", "application/json")
+	resp, err := http.DefaultClient.Do(req)
+	if err != nil {
+		return err
+	}
+	defer resp.Body.Close()
+	var registered struct {
+		ID      int
+		Message string
+	}
+	if err = json.NewDecoder(resp.Body).Decode(&registered); err == nil && registered.ID != orderSchemaID {
+		err = fmt.Errorf("register %s: got id %d, want %d: %s", subject, registered.ID, orderSchemaID, registered.Message)
+	}
+	return err
+}
+
 func (l listener) deploy(ctx context.Context, j job, input topic, d *deployment) error {
 	return l.brokers.deploy(ctx, j, input, d)
 }
@@ -119,8 +150,11 @@ func (k *kafka) deploy(ctx context.Context, j job, input topic, d *deployment) e
 		return err
 	}
 	state := filepath.Join(filepath.Dir(k.nodes[0].data), "streams-"+j.name)
-	app, err := startStreams(ctx, k.tools, state,
-		append([]string{j.streams, k.nodes[0].address, state, input.name}, d.outputs...))
+	args := append([]string{j.streams, k.nodes[0].address, state, input.name}, d.outputs...)
+	if j.schema != "" {
+		args = append(args, j.schema)
+	}
+	app, err := startStreams(ctx, k.tools, state, args)
 	if err != nil {
 		return err
 	}

@@ -6,12 +6,16 @@ import (
 	"strconv"
 )
 
-// The input of every job is the same endless sequence of JSON events. Event n has the key n % keyCount and, apart from
+// The input of every job is the same endless sequence of events. Event n has the key n % keyCount and, apart from
 // its id, the content n % shapeCount. All events of a key therefore have the same fate in a job.
 const (
 	keyCount   = 100_000
 	shapeCount = 10_000
 	keyPrefix  = "user-"
+	keyBytes   = len(keyPrefix) + 6
+
+	// Key k has the number k * keyStride modulo keyCount, because sorted keys would flatter a state store.
+	keyStride, keyStrideInverse = 61_803, 46_467
 )
 
 // shape is an event from after its id to its end.
@@ -23,52 +27,79 @@ type shape struct {
 // events generates the input and the expected output. It is read-only and safe for concurrent use.
 type events struct {
 	shapes []shape
-	keys   [][]byte
-	index  []int // of a key in keys, by the number in its name
+	keys   []byte // back to back
 }
 
 func newEvents() *events {
-	rng := rand.New(rand.NewPCG(1, 1))
-	e := &events{index: make([]int, keyCount)}
-	for k, number := range rng.Perm(keyCount) { // sorted keys would flatter a state store
-		e.keys, e.index[number] = append(e.keys, fmt.Appendf(nil, "%s%06d", keyPrefix, number)), k
+	e := &events{}
+	for k := range int64(keyCount) {
+		e.keys = fmt.Appendf(e.keys, "%s%06d", keyPrefix, k*keyStride%keyCount)
 	}
-	for range shapeCount {
-		e.shapes = append(e.shapes, newShape(rng))
-	}
-	return e
+	return e.encodedBy(uniformJSON)
 }
 
-func newShape(rng *rand.Rand) shape {
+// encodedBy returns the same events in another encoding.
+func (e *events) encodedBy(encode encoding) *events {
+	content, layout := rand.New(rand.NewPCG(1, 1)), rand.New(rand.NewPCG(2, 2))
+	out := &events{keys: e.keys}
+	for range shapeCount {
+		o, seed := newOrder(content), layout.Uint64()
+		s := shape{heartbeat: o.kind == "heartbeat", eu: o.region == "eu"}
+		s.plain = encode(o, rand.New(rand.NewPCG(seed, 0)))
+		o.email, o.card = "[redacted]", "[redacted]"
+		s.redacted = encode(o, rand.New(rand.NewPCG(seed, 0)))
+		out.shapes = append(out.shapes, s)
+	}
+	return out
+}
+
+// order is the content of an event, without its id.
+type order struct {
+	kind, name, email, card, region, session, agent string
+	at                                              int64
+	cents                                           int
+	items                                           [2]item
+}
+
+type item struct {
+	sku string
+	qty int
+}
+
+func newOrder(rng *rand.Rand) order {
 	pick := func(from ...string) string { return from[rng.IntN(len(from))] }
-	kind, region := pick("purchase", "purchase", "refund", "checkout", "heartbeat"), pick("eu", "us", "apac")
 	first, last := pick("Ann", "Bjorn", "Chidi", "Dolores", "Emi"), pick("Adams", "Berg", "Costa", "Dubois", "Endo")
-	head := fmt.Sprintf(`,"type":%q,"at":%d,"user":{"name":"%s %s","email":`,
-		kind, 1767225600000+rng.IntN(1e9), first, last)
-	tail := fmt.Sprintf(`,"region":%q,"total":%d.%02d,"items":[{"sku":"A-%05d","qty":%d},{"sku":"B-%05d","qty":%d}],`+
-		`"session":"%016x","agent":%q}`,
-		region, rng.IntN(500), rng.IntN(100), rng.IntN(1e5), 1+rng.IntN(5), rng.IntN(1e5), 1+rng.IntN(5), rng.Uint64(),
-		pick("shop-ios/7.2.1", "shop-android/7.1.9", "Mozilla/5.0 (X11; Linux x86_64) Firefox/140.0"))
-	with := func(email, card string) []byte { return fmt.Appendf(nil, `%s%q},"card":%q%s`, head, email, card, tail) }
-	email, card := fmt.Sprintf("%s.%s%d@example.org", first, last, rng.IntN(1000)), fmt.Sprintf("4%015d", rng.Int64N(1e15))
-	return shape{with(email, card), with("[redacted]", "[redacted]"), kind == "heartbeat", region == "eu"}
+	o := order{
+		kind: pick("purchase", "purchase", "refund", "checkout", "heartbeat"), region: pick("eu", "us", "apac"),
+		name: first + " " + last, email: fmt.Sprintf("%s.%s%d@example.org", first, last, rng.IntN(1000)),
+		card: fmt.Sprintf("4%015d", rng.Int64N(1e15)), session: fmt.Sprintf("%016x", rng.Uint64()),
+		agent: pick("shop-ios/7.2.1", "shop-android/7.1.9", "Mozilla/5.0 (X11; Linux x86_64) Firefox/140.0"),
+		at:    1767225600000 + rng.Int64N(1e9), cents: rng.IntN(50_000),
+	}
+	for i := range o.items {
+		o.items[i] = item{fmt.Sprintf("%c-%05d", 'A'+i, rng.IntN(1e5)), 1 + rng.IntN(5)}
+	}
+	return o
 }
 
 func (e *events) shape(n int) *shape { return &e.shapes[n%shapeCount] }
 
-func (e *events) key(n int) []byte { return e.keys[n%keyCount] }
+func (e *events) key(n int) []byte { return e.keys[n%keyCount*keyBytes:][:keyBytes:keyBytes] }
 
-// keyIndex returns the number of the first event with a key.
-func (e *events) keyIndex(key []byte) (int, bool) {
-	if len(key) <= len(keyPrefix) {
+// keyIndex returns the number of the first event with a key. It reads no table, whose cache misses would slow the
+// consumer.
+func keyIndex(key []byte) (int, bool) {
+	if len(key) != keyBytes || string(key[:len(keyPrefix)]) != keyPrefix {
 		return 0, false
 	}
-	number, err := strconv.Atoi(string(key[len(keyPrefix):]))
-	if err != nil || number < 0 || number >= keyCount {
-		return 0, false
+	var number int64
+	for _, digit := range key[len(keyPrefix):] {
+		if digit < '0' || digit > '9' {
+			return 0, false
+		}
+		number = 10*number + int64(digit-'0')
 	}
-	k := e.index[number]
-	return k, string(e.keys[k]) == string(key)
+	return int(number * keyStrideInverse % keyCount), number < keyCount
 }
 
 // appendEvent appends the event with the id n and the rest of a shape.

@@ -43,7 +43,7 @@ func (k *kafka) sender(_ context.Context, j job, topic string, fail func(error))
 	}
 	c, err := kgo.NewClient(k.seeds, kgo.DefaultProduceTopic(topic), kgo.ProducerBatchCompression(codec),
 		kgo.ProducerLinger(5*time.Millisecond), kgo.MaxBufferedRecords(1<<20), kgo.MaxBufferedBytes(64<<20))
-	return &kafkaProducer{c, func(_ *kgo.Record, err error) {
+	return &kafkaProducer{client: c, promise: func(_ *kgo.Record, err error) {
 		if err != nil {
 			fail(err)
 		}
@@ -51,7 +51,12 @@ func (k *kafka) sender(_ context.Context, j job, topic string, fail func(error))
 }
 
 func (p *kafkaProducer) sendKeyed(ctx context.Context, key, value []byte) error {
-	p.client.Produce(ctx, &kgo.Record{Key: key, Value: value}, p.promise)
+	if len(p.records) == 0 {
+		p.records = make([]kgo.Record, 128)
+	}
+	r := &p.records[0]
+	p.records, r.Key, r.Value = p.records[1:], key, value
+	p.client.Produce(ctx, r, p.promise)
 	return ctx.Err()
 }
 

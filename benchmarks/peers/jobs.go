@@ -33,12 +33,18 @@ type logic struct {
 	result func(dst []byte, n int, s *shape) []byte
 	// tableRows is the size of the table that events are joined with, or 0.
 	tableRows int
+	// encoding replaces uniformJSON, unless it is nil.
+	encoding encoding
+	// schema is the Avro schema of the events. It is empty for JSON.
+	schema string
 }
 
 const dropped = -1
 
 var jobs = []job{
 	{"pipeline", "filter, redact and route JSON, 4 partitions", 4, record.CodecNone, cleaning},
+	{"pipeline-varied", "pipeline, with varied field order, optional fields and escapes", 4, record.CodecNone, cleaningVaried()},
+	{"pipeline-avro", "pipeline, with Avro records", 4, record.CodecNone, cleaningAvro()},
 	{"count", "exactly-once count per key, 4 partitions", 4, record.CodecNone, counting},
 	{"lookup", "left join with a table, 4 partitions", 4, record.CodecNone, joining("lookup", false)},
 	{"lookup-memory", "lookup, with the table of Streams in memory", 4, record.CodecNone, joining("lookup-memory", false)},
@@ -75,6 +81,26 @@ var cleaning = logic{
 	result: func(dst []byte, n int, s *shape) []byte { return appendEvent(dst, n, s.redacted) },
 }
 
+func cleaningVaried() logic {
+	l := cleaning
+	l.encoding = variedJSON
+	return l
+}
+
+func cleaningAvro() logic {
+	l := cleaning
+	l.streams, l.encoding, l.schema = "pipeline-avro", avroOrder, orderSchema
+	l.stages = func(outputs []string) []client.Stage {
+		stages := cleaning.stages(outputs)
+		for i := range stages {
+			stages[i].Decode = true
+		}
+		return stages
+	}
+	l.result = func(dst []byte, n int, s *shape) []byte { return appendAvroEvent(dst, n, s.redacted) }
+	return l
+}
+
 var counting = logic{
 	streams: "count",
 	stages:  func([]string) []client.Stage { return []client.Stage{{Module: "aggregate"}} },
@@ -103,17 +129,20 @@ func selectedJobs(names string) (chosen []job, err error) {
 type checker struct {
 	logic
 	events  *events
-	seen    []int    // results so far, per key
+	seen    []int32  // results so far, per key
 	scratch [][]byte // per output topic
 }
 
 func newChecker(l logic, e *events) *checker {
-	return &checker{logic: l, events: e, seen: make([]int, keyCount), scratch: make([][]byte, l.outputs)}
+	if l.encoding != nil {
+		e = e.encodedBy(l.encoding)
+	}
+	return &checker{logic: l, events: e, seen: make([]int32, keyCount), scratch: make([][]byte, l.outputs)}
 }
 
 // check returns the number of the event that a result belongs to.
 func (c *checker) check(output int, key, value []byte) (n int, err error) {
-	k, ok := c.events.keyIndex(key)
+	k, ok := keyIndex(key)
 	if !ok {
 		return 0, fmt.Errorf("result with the unknown key %q", key)
 	}
@@ -121,7 +150,7 @@ func (c *checker) check(output int, key, value []byte) (n int, err error) {
 	if want := c.output(s); output != want {
 		return 0, fmt.Errorf("result %s is in output %d, want %d", value, output, want)
 	}
-	n = c.seen[k]*keyCount + k
+	n = int(c.seen[k])*keyCount + k
 	c.seen[k]++
 	c.scratch[output] = c.result(c.scratch[output][:0], n, s)
 	if string(value) != string(c.scratch[output]) {

@@ -3,6 +3,7 @@ package main
 import (
 	"encoding/json"
 	"encoding/xml"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -42,6 +43,28 @@ func TestCheckerRefusesWrongResults(t *testing.T) {
 		if n, err := check.check(c.output, c.key, c.value); (err == nil) != c.ok || (c.ok && n != next) {
 			t.Errorf("%s: event %d, error %v", name, n, err)
 		}
+	}
+}
+
+func TestKeysAreDistinct(t *testing.T) {
+	e := newEvents()
+	for n := range keyCount {
+		if k, ok := keyIndex(e.key(n)); !ok || k != n {
+			t.Fatalf("key %s of event %d belongs to event %d", e.key(n), n, k)
+		}
+	}
+}
+
+func TestVariedEventsHaveManyShapes(t *testing.T) {
+	names, shapes := regexp.MustCompile(`"\w+":`), map[string]bool{}
+	for _, s := range newEvents().encodedBy(variedJSON).shapes[:1000] {
+		if event := appendEvent(nil, 1, s.plain); !json.Valid(event) {
+			t.Fatalf("invalid JSON: %s", event)
+		}
+		shapes[strings.Join(names.FindAllString(string(s.plain), -1), "")] = true
+	}
+	if len(shapes) < 990 {
+		t.Errorf("1,000 events have %d shapes", len(shapes))
 	}
 }
 

@@ -56,7 +56,7 @@ func startKafka(ctx context.Context, dir, tools string, brokers int) (peer, erro
 	var all errgroup.Group // a broker listens only when the controllers have a majority
 	for n := range brokers {
 		node := kafkaNode{
-			id: n + 1, java: java, jars: jars, data: filepath.Join(dir, fmt.Sprintf("kafka-%d", n+1)),
+			id: n + 1, copies: min(brokers, 3), java: java, jars: jars, data: filepath.Join(dir, fmt.Sprintf("kafka-%d", n+1)),
 			address: addresses[n], controller: controllers[n], voters: strings.Join(voters, ","),
 		}
 		all.Go(func() (err error) {
@@ -73,7 +73,7 @@ func startKafka(ctx context.Context, dir, tools string, brokers int) (peer, erro
 
 // kafkaNode is a broker that is to start.
 type kafkaNode struct {
-	id                  int
+	id, copies          int
 	java, jars, data    string
 	address, controller string
 	voters              string
@@ -105,9 +105,10 @@ func (n kafkaNode) properties() []byte {
 		"listeners=PLAINTEXT://" + n.address + ",CONTROLLER://" + n.controller,
 		"controller.listener.names=CONTROLLER",
 		"log.dirs=" + n.data,
-		"offsets.topic.replication.factor=1",
-		"transaction.state.log.replication.factor=1",
-		"transaction.state.log.min.isr=1",
+		fmt.Sprintf("default.replication.factor=%d", n.copies), // of the changelogs of Streams
+		fmt.Sprintf("offsets.topic.replication.factor=%d", n.copies),
+		fmt.Sprintf("transaction.state.log.replication.factor=%d", n.copies),
+		fmt.Sprintf("transaction.state.log.min.isr=%d", n.copies/2+1),
 		"group.initial.rebalance.delay.ms=0",
 		"auto.create.topics.enable=false",
 	}, "\n"))
@@ -217,12 +218,13 @@ func (k *kafka) remove(ctx context.Context, t topic) error {
 func (k *kafka) producer(_ context.Context, t topic, _ int, done func(error)) (producer, error) {
 	c, err := kgo.NewClient(k.seeds, kgo.DefaultProduceTopic(t.name), kgo.ProducerBatchCompression(kgo.NoCompression()),
 		kgo.MaxBufferedRecords(1<<20), kgo.MaxBufferedBytes(64<<20)) // as much as Wasmill's client buffers
-	return &kafkaProducer{c, func(_ *kgo.Record, err error) { done(err) }}, err
+	return &kafkaProducer{client: c, promise: func(_ *kgo.Record, err error) { done(err) }}, err
 }
 
 type kafkaProducer struct {
 	client  *kgo.Client
 	promise func(*kgo.Record, error)
+	records []kgo.Record // for sendKeyed, which allocates many at once
 }
 
 func (p *kafkaProducer) send(ctx context.Context, value []byte) error {

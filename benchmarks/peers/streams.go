@@ -36,7 +36,7 @@ func startStreams(ctx context.Context, tools, state string, args []string) (*ser
 
 // installStreams fetches Kafka Streams, compiles each version of Jobs.java once, and returns the class path.
 func installStreams(ctx context.Context, tools string) (string, error) {
-	dir := filepath.Join(tools, "kafka-streams-"+kafkaVersion)
+	dir := filepath.Join(tools, fmt.Sprintf("kafka-streams-%s-%.4x", kafkaVersion, sha256.Sum256(streamsPOM)))
 	if err := installJars(ctx, dir, streamsPOM); err != nil {
 		return "", err
 	}

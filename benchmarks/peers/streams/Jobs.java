@@ -3,10 +3,21 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import com.fasterxml.jackson.core.JsonFactory;
 import com.fasterxml.jackson.core.JsonParser;
 import com.fasterxml.jackson.core.JsonToken;
+import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.util.Arrays;
 import java.util.Properties;
+import org.apache.avro.Schema;
+import org.apache.avro.generic.GenericData;
+import org.apache.avro.generic.GenericDatumReader;
+import org.apache.avro.generic.GenericDatumWriter;
+import org.apache.avro.generic.GenericRecord;
+import org.apache.avro.io.BinaryDecoder;
+import org.apache.avro.io.BinaryEncoder;
+import org.apache.avro.io.DecoderFactory;
+import org.apache.avro.io.EncoderFactory;
+import org.apache.avro.util.Utf8;
 import org.apache.kafka.common.serialization.Serdes;
 import org.apache.kafka.streams.KafkaStreams;
 import org.apache.kafka.streams.StreamsBuilder;
@@ -20,7 +31,7 @@ import org.apache.kafka.streams.state.Stores;
 /**
  * The Kafka Streams side of the benchmark jobs.
  *
- * <p>Usage: Jobs pipeline|count|lookup|lookup-memory|lookup-once BROKERS STATE_DIR INPUT OUTPUT...
+ * <p>Usage: Jobs pipeline|pipeline-avro|count|lookup|lookup-memory|lookup-once BROKERS STATE_DIR INPUT OUTPUT... [SCHEMA]
  */
 public final class Jobs {
     public static void main(String[] args) {
@@ -38,12 +49,12 @@ public final class Jobs {
 
         Topology topology;
         switch (job) {
-            case "pipeline" -> {
+            case "pipeline", "pipeline-avro" -> {
                 // The producer's own default. Streams raises it to 100 ms, which would dominate the latency.
                 config.put("producer.linger.ms", 5);
                 topology = new Topology()
                         .addSource("input", input)
-                        .addProcessor("clean", Clean::new, "input")
+                        .addProcessor("clean", () -> job.equals("pipeline") ? new Clean() : new CleanAvro(args[6]), "input")
                         .addSink("rest", args[4], "clean")
                         .addSink("eu", args[5], "clean");
             }
@@ -110,6 +121,51 @@ public final class Jobs {
             System.arraycopy(row, 0, out, brace + NAME.length, row.length);
             out[out.length - 1] = '}';
             return out;
+        }
+    }
+
+    /** Filters, redacts and routes with Avro's fast reader. It reuses all objects, and asks no schema registry. */
+    private static final class CleanAvro extends ContextualProcessor<byte[], byte[], byte[], byte[]> {
+        /** The zero byte and the schema id. */
+        private static final int PREFIX = 5;
+        private static final Utf8 HEARTBEAT = new Utf8("heartbeat");
+        private static final Utf8 EU = new Utf8("eu");
+        private static final Utf8 MASK = new Utf8("[redacted]");
+
+        private final GenericDatumReader<GenericRecord> reader;
+        private final GenericDatumWriter<GenericRecord> writer;
+        private final ByteArrayOutputStream out = new ByteArrayOutputStream();
+        private GenericRecord event;
+        private BinaryDecoder decoder;
+        private BinaryEncoder encoder;
+
+        CleanAvro(String text) {
+            Schema schema = new Schema.Parser().parse(text);
+            GenericData data = new GenericData().setFastReaderEnabled(true);
+            reader = new GenericDatumReader<>(schema, schema, data);
+            writer = new GenericDatumWriter<>(schema, data);
+        }
+
+        @Override
+        public void process(Record<byte[], byte[]> record) {
+            byte[] value = record.value();
+            try {
+                decoder = DecoderFactory.get().binaryDecoder(value, PREFIX, value.length - PREFIX, decoder);
+                event = reader.read(event, decoder);
+                if (HEARTBEAT.equals(event.get("type"))) {
+                    return;
+                }
+                ((Utf8) event.get("card")).set(MASK);
+                ((Utf8) ((GenericRecord) event.get("user")).get("email")).set(MASK);
+                out.reset();
+                out.write(value, 0, PREFIX);
+                encoder = EncoderFactory.get().binaryEncoder(out, encoder);
+                writer.write(event, encoder);
+                encoder.flush();
+            } catch (IOException e) {
+                throw new UncheckedIOException(e);
+            }
+            context().forward(record.withValue(out.toByteArray()), EU.equals(event.get("region")) ? "eu" : "rest");
         }
     }
 
