@@ -17,6 +17,7 @@ const recountEvery = 100 * time.Millisecond
 // and never comes if it needs a server that is removed meanwhile.
 func (g *Group) Confirm() error {
 	since, term := time.Now(), g.raft.CurrentTerm()
+	g.peers.activity.note()
 	g.raft.VerifyLeader()
 	for {
 		changed := g.nextChange()

@@ -143,6 +143,7 @@ func (g *Group) watch() {
 	setLeads := func(now bool) {
 		if now != leads {
 			leads = now
+			g.peers.activity.note() // a late heartbeat of a former leader would delay the election
 			if g.onLeadership != nil {
 				g.onLeadership(now)
 			}

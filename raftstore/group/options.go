@@ -73,6 +73,9 @@ type Timing struct {
 	// Commit is how often an idle leader sends its followers the commit index. It is the main cost of an
 	// idle group. A group of one voter commits without it.
 	Commit time.Duration
+	// Idle is how long after its last entry a group counts as idle, and the interval between its heartbeats from then on.
+	// It is at most half of Lease. With zero, a group is never idle.
+	Idle time.Duration
 }
 
 // A follower takes its leader for lost after one to two times Heartbeat without a sign of it, and two of them seldom stand
@@ -112,6 +115,9 @@ func (o Options) Validate() error {
 	if o.Founders != nil && !slices.Contains(o.Founders, o.ID) {
 		errs = append(errs, fmt.Errorf("group options %q: %s is not one of the founders %s", o.Name, o.ID, o.Founders))
 	}
+	if t := o.Timing.WithDefaults(); t.Idle != 0 && (t.Idle < time.Millisecond || t.Idle > t.Lease/2) {
+		errs = append(errs, fmt.Errorf("group options %q: Idle must be between 1ms and half of Lease", o.Name))
+	}
 	return errors.Join(errs...)
 }
 
@@ -136,6 +142,7 @@ func (t Timing) WithDefaults() Timing {
 		Election:  cmp.Or(t.Election, defaultElection),
 		Lease:     cmp.Or(t.Lease, defaultLease),
 		Commit:    cmp.Or(t.Commit, defaultCommit),
+		Idle:      t.Idle,
 	}
 }
 

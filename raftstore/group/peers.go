@@ -25,6 +25,7 @@ type peers struct {
 	synced   syncGate
 	stall    *stall
 	pace     pace
+	activity activity
 	raft     atomic.Pointer[raft.Raft]
 	mayStand func() bool // false while the server could not vote for itself
 	sender   raft.RPCHeader
@@ -69,6 +70,7 @@ func newPeers(o Options, failures *guard) *peers {
 	}
 	p.mayStand = func() bool { return MayVote(o.Stable, o.Log, o.Snapshots) }
 	p.pace.base = o.Timing.Election
+	p.activity.idleAfter = o.Timing.Idle
 	p.ctx, p.cancel = context.WithCancel(context.Background())
 	if t, ok := o.Transport.(acknowledging); ok {
 		t.OnAcknowledged(p.acknowledged)
@@ -80,6 +82,7 @@ func newPeers(o Options, failures *guard) *peers {
 // has no other term.
 func (p *peers) stored(entries []*raft.Log) {
 	p.newest.Store(entries[len(entries)-1].Index)
+	p.activity.note()
 	for _, e := range entries {
 		if e.Type == raft.LogNoop {
 			p.began.Store(e.Index)
@@ -135,6 +138,9 @@ func (p *peers) AppendEntries(id raft.ServerID, to raft.ServerAddress, args *raf
 		return err
 	}
 	*args = *first
+	if args.PrevLogEntry == 0 { // outside a pipeline, other requests search for the follower's last entry
+		p.holdIfIdle(id, args)
+	}
 	p.sending(id, args)
 	for failures := 1; ; failures++ {
 		p.stall.wait()

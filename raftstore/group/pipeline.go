@@ -37,6 +37,7 @@ func (p *peerPipeline) Close() error {
 // would get maxRaftEntries every few seconds. So what follows a full request is sent too. Raft goes on behind what is left in
 // the request.
 func (p *peerPipeline) AppendEntries(args *raft.AppendEntriesRequest, answer *raft.AppendEntriesResponse) (raft.AppendFuture, error) {
+	p.peers.holdIfIdle(p.to, args)
 	for {
 		future, err := p.send(args, answer)
 		if err != nil || len(args.Entries) < maxRaftEntries || !p.peers.advance(args) {

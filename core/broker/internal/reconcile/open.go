@@ -27,7 +27,9 @@ const ReadyWait = 30 * time.Second
 
 // patient are the timers of partitions. The elector replaces a leader that is gone within a second or two, whatever they say;
 // long ones save most of what an idle partition costs, its heartbeats.
-var patient = group.Timing{Heartbeat: 4 * time.Second, Election: 4 * time.Second, Lease: 4 * time.Second, Commit: 4 * time.Second}
+var patient = group.Timing{
+	Heartbeat: 4 * time.Second, Election: 4 * time.Second, Lease: 4 * time.Second, Commit: 4 * time.Second, Idle: 2 * time.Second,
+}
 
 // Opener opens and removes the partitions of this broker.
 type Opener struct {
