@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	settle   = time.Second     // between work and the measurement of an idle broker
+	settle   = 3 * time.Second // between work and the measurement of an idle broker
 	idleFor  = 4 * time.Second // how long an idle broker is watched
 	loadFor  = 2 * time.Second // how long requests are sent
 	writers  = 16              // connections, where their number is not what is measured
