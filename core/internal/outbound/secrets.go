@@ -21,6 +21,9 @@ const (
 	minPartBytes = 8
 )
 
+// partSeparators divide a secret in several ways, because a token in Base64 can itself contain "/" and "=".
+var partSeparators = []string{" \t\r\n", " \t\r\n?&=", " \t\r\n?&=/:"}
+
 // urlText matches a URL, and captures its scheme and host.
 var urlText = regexp.MustCompile(`(?i)(https?://)(?:[^/?#\s"]*@)?([^/?#\s"]*)[^\s"]*`)
 
@@ -40,8 +43,10 @@ func (s Secrets) Scrub(text string) string {
 // forms returns the secrets and their parts of at least minPart bytes, in common encodings, longest first.
 func (s Secrets) forms(minPart int) (forms []string) {
 	for _, value := range s {
-		parts := strings.FieldsFunc(value, func(r rune) bool { return strings.ContainsRune(" \t\r\n/?&=:", r) })
-		parts = append(parts, strings.TrimPrefix(value, "whsec_"))
+		parts := []string{strings.TrimPrefix(value, "whsec_")}
+		for _, separators := range partSeparators {
+			parts = append(parts, strings.FieldsFunc(value, func(r rune) bool { return strings.ContainsRune(separators, r) })...)
+		}
 		parts = slices.DeleteFunc(parts, func(part string) bool { return len(part) < minPart })
 		for _, part := range append(parts, value) {
 			inJSON, _ := json.Marshal(part) // a string always converts

@@ -63,25 +63,30 @@ func TestReplies(t *testing.T) {
 
 func TestRepliesLoseOnlyEchoedCredentials(t *testing.T) {
 	w := start(t)
-	const token, key = "sk-0123456789abcdef", "k3y/with+signs-0123456789"
+	const token, key = "Zq8top/Ab12Cd/ef34Gh==", "k3y/with+signs-0123456789"
 	w.secret("token", "Bearer "+token+"\n")
 	w.secret("suffix", "/completions?key="+url.QueryEscape(key))
 	w.handle(func(out http.ResponseWriter, r request) {
+		if r.body == "type" {
+			out.Header().Set("Content-Type", "text/plain; auth="+token)
+		}
 		fmt.Fprint(out, map[string]string{
 			"header": r.Header.Get("Authorization"), "part": "token " + token, "query": "key " + r.URL.Query().Get("key"),
 			"none": "Bearer of completions at https://example.com/a?b",
 		}[r.body])
 	})
-	w.produce("in", "header", "part", "query", "none")
+	w.produce("in", "header", "part", "query", "none", "type")
 	spec := w.replySpec()
 	spec.HTTP.SecretHeaders, spec.HTTP.URLSuffixSecret = map[string]string{"Authorization": "token"}, "suffix"
 	w.put(spec)
-	w.awaitCounts(api.SinkCounts{Delivered: 4})
+	w.awaitCounts(api.SinkCounts{Delivered: 5})
 	var got []string
 	for _, r := range w.records("replies") {
 		got = append(got, headerOf(r, "wasmill.reply.redacted")+"|"+string(r.Value))
 	}
-	wantValues(t, got, "true|[redacted]", "true|token [redacted]", "true|key [redacted]", "|Bearer of completions at https://example.com/a?b")
+	wantValues(t, append(got, headerOf(w.records("replies")[4], "wasmill.reply.content-type")),
+		"true|[redacted]", "true|token [redacted]", "true|key [redacted]", "|Bearer of completions at https://example.com/a?b",
+		"true|", "text/plain; auth=[redacted]")
 }
 
 func TestRepliesPassTheWritePipeline(t *testing.T) {

@@ -82,8 +82,7 @@ func (d *Destination) readReply(ctx context.Context, r sink.Request, id string, 
 			"%s accepted the record, but its response exceeds the reply topic's max.message.bytes of %d", d.url.Host, limit)}
 	}
 	source := r.Records[0]
-	stored, redacted := d.echoes.Redact(body.Bytes())
-	reply := &sink.Reply{Body: stored, Headers: []record.RecordHeader{
+	reply := &sink.Reply{Body: body.Bytes(), Headers: []record.RecordHeader{
 		sink.Header("wasmill.reply.id", id), sink.Header("wasmill.reply.status", response.StatusCode),
 		sink.Header("wasmill.reply.content-type", response.Header.Get("Content-Type")),
 		sink.Header("wasmill.reply.partition", source.Partition), sink.Header("wasmill.reply.offset", source.Offset),
@@ -91,8 +90,20 @@ func (d *Destination) readReply(ctx context.Context, r sink.Request, id string, 
 	if encoding := response.Header.Get("Content-Encoding"); encoding != "" { // the sink neither asks for one nor decodes it
 		reply.Headers = append(reply.Headers, sink.Header("wasmill.reply.content-encoding", encoding))
 	}
+	d.redact(reply)
+	return reply, nil
+}
+
+// redact removes echoed credentials from a reply, and marks it if there were any.
+func (d *Destination) redact(reply *sink.Reply) {
+	var redacted bool
+	reply.Body, redacted = d.echoes.Redact(reply.Body)
+	for i, h := range reply.Headers {
+		if value, changed := d.echoes.Redact(h.Value); changed {
+			reply.Headers[i].Value, redacted = value, true
+		}
+	}
 	if redacted {
 		reply.Headers = append(reply.Headers, sink.Header("wasmill.reply.redacted", true))
 	}
-	return reply, nil
 }
