@@ -118,7 +118,7 @@ func TestVerifiedSpans(t *testing.T) {
 		l.read(0, 3)
 		time.Sleep(verifiedFor - 1)
 		l.expect(0, 3)
-		time.Sleep(1)
+		time.Sleep(time.Nanosecond)
 		l.expect(0, 0)
 	})
 	withVerifiedLog(t, "a first batch above the limit is left to Read", func(l verifiedLog) {
