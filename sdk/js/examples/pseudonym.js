@@ -1,4 +1,6 @@
 // Replaces the field email with its HMAC. The configuration has the key.
+/* global wasmill */
+
 let key;
 
 export function init(config) {
