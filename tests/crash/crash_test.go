@@ -93,5 +93,6 @@ func TestPauseLoop(t *testing.T) {
 		}
 	}
 	w.load(5*time.Second, func() { w.wait(100 * time.Millisecond) })
+	w.settle()
 	w.verify("in the end")
 }
