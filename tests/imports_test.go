@@ -212,7 +212,7 @@ var inTests = map[string][]string{
 	"wasm/javascript": {"wasm/validate"},
 	"raftstore/group": {"raftstore"},
 	"sdk/client/go":   {"core/httpapi", "core/broker"}, // the examples' server
-	"core/transform":  {"core/admission"},              // the memory that the broker gives it
+	"core/transform":  {"core/admission", "plugins"},   // the memory that the broker gives it; the real plugins
 
 	"core/internal/lookup": {"core/admission"},                        // likewise
 	"core/derive":          {"core/admission", "core/api", "plugins"}, // windows are tested with the real plugins

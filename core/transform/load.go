@@ -12,6 +12,7 @@ import (
 
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/internal/lookup"
+	"github.com/wasmill/wasmill/core/internal/schema/builtin"
 	"github.com/wasmill/wasmill/core/internal/schema/serde"
 	"github.com/wasmill/wasmill/core/internal/transforms/resume"
 	"github.com/wasmill/wasmill/core/metadata"
@@ -225,6 +226,9 @@ func (l *Loader) compileStages(
 			},
 		}
 		stages[i].LetterHeaders = resume.Headers(spec.Place, spec.Name, spec.Stages[:i])
+		if s.Limits == (metadata.StageLimits{}) && s.Encode == "" { // a lower limit must see the cost of whole values
+			stages[i].Members = builtin.Members(m.SHA256, config)
+		}
 		if s.Decodes() {
 			if stages[i].NewCodec, err = l.codecOf(ctx, spec, i, stages[i]); err != nil {
 				return nil, nil, errcode.New(errcode.ModuleUnavailable, "%s: stage %d: %w", spec.Name, i, err)

@@ -31,6 +31,7 @@ func (l *Loader) codecOf(ctx context.Context, spec Spec, index int, s pipeline.S
 	}
 	stage := serde.Stage{
 		Redacted: builtin.Redacted(name, s.Config), KeyHash: builtin.HashesKeys(name, s.Config), Waits: spec.Place == abi.PlaceDerivation,
+		Members: s.Members,
 	}
 	configured := &spec.Stages[index]
 	if stage.Target = (serde.Target{JSON: configured.EncodesJSON(), SchemaID: configured.SchemaID}); stage.Target.JSON {

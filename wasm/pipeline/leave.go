@@ -64,6 +64,9 @@ func (r *run) leave(i int, rec *record.Record, intact bool) {
 	if r.state != nil {
 		r.to.timed = append(r.to.timed, r.isTimed(i))
 	}
+	if r.current.reads != 0 {
+		r.to.parsed = append(r.to.parsed, r.out.narrowing.parsed[i])
+	}
 	r.to.intact = append(r.to.intact, intact)
 	r.to.records = append(r.to.records, *rec)
 	r.to.sources = append(r.to.sources, int32(source))

@@ -27,6 +27,7 @@ import (
 	"github.com/wasmill/wasmill/wasm/abi"
 	"github.com/wasmill/wasmill/wasm/engine"
 	"github.com/wasmill/wasmill/wasm/module"
+	"github.com/wasmill/wasmill/wasm/pipeline/internal/members"
 )
 
 // ErrClosed means that the pipeline was closed; run the version that replaced it.
@@ -54,6 +55,9 @@ type StageSpec struct {
 	MayRoute func(topic string) bool
 	// NewCodec, if set, provides the Codec that converts values for the module during one run.
 	NewCodec func(context.Context) Codec
+	// Members, if set, is a promise about values that are JSON objects: the module's actions depend only on the top-level
+	// members with these names, and it changes nothing but their values. It may then be given only those members.
+	Members []string
 	// OpenTables, if set, provides the stage's Tables for one run. It may wait; its error ends the run.
 	OpenTables func(context.Context) (TableReader, error)
 	Tables     []string
@@ -108,7 +112,8 @@ type Pipeline struct {
 	now     func() time.Time
 	runs    atomic.Int64 // under way
 
-	stateNames []string // of the stateful stages
+	stateNames []string       // of the stateful stages
+	finder     members.Finder // has the Members of the stages that share a parse
 
 	// close waits for runs under way and frees the stages. Idempotent.
 	close func()
@@ -128,6 +133,7 @@ type stage struct {
 	dead     string // dead-letter topic
 	routable func(topic string) error
 	newCodec func(context.Context) Codec // may be nil
+	reads    members.Set                 // 0 unless the module gets narrowed values
 	breaker  breaker
 	log      failureLog
 	totals   totals
@@ -169,6 +175,7 @@ func Compile(ctx context.Context, e *engine.Engine, source ModuleSource, spec Sp
 		st.log.logger = spec.Logger.With("pipeline", spec.Name, "place", spec.Place, "stage", i, "module", st.label, "on_error", st.policy)
 		p.stages = append(p.stages, st)
 	}
+	p.shareParse(spec.Stages)
 	if spec.Place == abi.PlaceWrite {
 		p.restrictRoutes(spec.Topic)
 	}

@@ -72,19 +72,23 @@ type Result struct {
 	run     run
 	halves  *[2]half // of Split
 
-	decoding decoding
+	decoding  decoding
+	narrowing narrowing
 }
 
 // set is what a stage sees. The slices have equal lengths.
 type set struct {
 	records []record.Record
 	sources []int32
-	intact  []bool // the record is its source, unchanged
-	timed   []bool // the record comes of a timer; empty in a run without state
+	intact  []bool   // the record is its source, unchanged
+	timed   []bool   // the record comes of a timer; empty in a run without state
+	parsed  []parsed // empty unless the previous stage got narrowed values
 }
 
 func (s *set) reset() {
 	clear(s.records)
+	clear(s.parsed)
+	s.parsed = s.parsed[:0]
 	s.records, s.sources, s.intact, s.timed = s.records[:0], s.sources[:0], s.intact[:0], s.timed[:0]
 }
 
@@ -109,6 +113,7 @@ func (r *Result) reset(records int, brief bool) {
 	r.Kept, r.Verdicts, r.Own, r.Routed, r.actions = r.Kept[:0], r.Verdicts[:0], r.Own[:0], r.Routed[:0], r.actions[:0]
 	r.records, r.left, r.brief, r.seen, r.changed, r.refused = records, 0, brief, 0, false, false
 	r.arena.Reset()
+	r.narrowing.reset()
 	r.sets[0].reset()
 	r.sets[1].reset()
 	if !brief {

@@ -129,6 +129,9 @@ func (r *run) calls() error {
 	if r.current.newCodec != nil {
 		return r.decodedCalls()
 	}
+	if r.current.reads != 0 {
+		r.out.narrowing.begin(&r.from)
+	}
 	for a := 0; a < len(r.from.records); {
 		b, size := a, 0
 		for b < len(r.from.records) {
@@ -137,6 +140,9 @@ func (r *run) calls() error {
 				break
 			}
 			b++
+		}
+		if r.current.reads != 0 {
+			r.narrow(a, b)
 		}
 		if err := r.process(a, b, false); err != nil {
 			return err
@@ -151,7 +157,7 @@ func (r *run) calls() error {
 // where the module fails on all, as calls that are likely to fail are not tried with many records.
 func (r *run) process(a, b int, searching bool) error {
 	s := r.current
-	if r.made() > maxRunBytes {
+	if r.made()-r.out.narrowing.overhead() > maxRunBytes {
 		if r.in.MaySplit && len(r.in.Records) > 1 {
 			return ErrSplit
 		}

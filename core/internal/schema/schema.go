@@ -83,11 +83,16 @@ type Scratch struct {
 	choices   []int32     // for each span, 1 + the branch if it is a union with twins
 	types     []*avroType // for each span, its type or union branch
 	fields    []jsondoc.Value
+
+	// For a Selection: the ranges of its fields, their original bytes and their new bytes.
+	selected      []jsondoc.Span
+	part, changed []byte
 }
 
 // Size is roughly the memory that w holds.
 func (w *Scratch) Size() int {
-	return cap(w.text) + cap(w.restored) + jsondoc.NodeBytes*(cap(w.made.Nodes)+cap(w.old.Nodes)) + 20*cap(w.spans) + 16*cap(w.fields)
+	return cap(w.text) + cap(w.restored) + jsondoc.NodeBytes*(cap(w.made.Nodes)+cap(w.old.Nodes)) + 20*cap(w.spans) + 16*cap(w.fields) +
+		8*cap(w.selected) + cap(w.part) + cap(w.changed)
 }
 
 // Compile parses and validates a schema.

@@ -20,12 +20,18 @@ import (
 var released string
 
 var names = sync.OnceValue(func() map[string]string {
-	byHash := map[string]string{}
+	byHash := maps.Clone(current())
 	for line := range strings.Lines(released) {
 		if fields := strings.Fields(line); len(fields) == 2 {
 			byHash[fields[0]] = fields[1]
 		}
 	}
+	return byHash
+})
+
+// current has the names of this release's plugins by their hashes.
+var current = sync.OnceValue(func() map[string]string {
+	byHash := map[string]string{}
 	for _, name := range plugins.Names() {
 		if module, err := plugins.Module(name); err == nil {
 			byHash[fmt.Sprintf("%x", sha256.Sum256(module))] = name

@@ -74,3 +74,28 @@ func TestLookupIgnoresValuesOnlyAsAListOfKeysOrHeaders(t *testing.T) {
 		t.Errorf("lookup hides %v", paths)
 	}
 }
+
+func TestMembers(t *testing.T) {
+	for _, c := range []struct{ plugin, config, want string }{
+		{"filter", `{"keep":"value.b.value == 'value.x' or not $['a b'].c exists and key == 'k'"}`, "a b,b"},
+		{"filter", `{"keep":"value.a == 1 or value contains 'x'"}`, ""},
+		{"filter", `{"keep":"value[*].a == 1"}`, ""},
+		{"filter", `{"keep":"value.aé == 1"}`, ""},
+		{"filter", `{"keep":"value['a\\\\b'] == 1"}`, ""},
+		{"filter", `{"keep":"value.a matches 'x'"}`, ""},
+		{"route", `{"routes":[{"when":"value.a == 1","to":"x"},{"when":"value.b == 1","to":"y"}]}`, "a,b"},
+		{"redact", `{"mask":["value.a.b"],"hash":["$.c[*].d"],"remove":["e.f"]}`, "$,a,c,e,value"},
+		{"redact", `{"mask":["a"],"remove":["b"]}`, ""},
+		{"redact", `{"mask":["a",""]}`, ""},
+		{"redact", `{"mask":["a"],"replacement":"` + strings.Repeat("x", maxReplacementBytes) + `"}`, ""},
+		{"pii", `{"fields":["a"]}`, ""},
+	} {
+		module, err := plugins.Module(c.plugin)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := strings.Join(Members(fmt.Sprintf("%x", sha256.Sum256(module)), []byte(c.config)), ","); got != c.want {
+			t.Errorf("%s %s has the members %q, want %q", c.plugin, c.config, got, c.want)
+		}
+	}
+}

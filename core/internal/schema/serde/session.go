@@ -18,17 +18,18 @@ import (
 // pipeline.Codec. An error is the fault of a record, unless it is a *pipeline.AbortError: then the registry is
 // unavailable, or the broker lacks memory. It is not safe for concurrent use.
 type Session struct {
-	meter   workmem.Meter
-	decoded decodedMemory
-	pinned  int // memory of the schemas in known
-	ctx     context.Context
-	cache   *Cache
-	known   map[int]found
-	lastID  int
-	scratch schema.Scratch
-	encoded []byte
-	stage   stageCodec
-	renames map[int]*schema.Renames // of stage, by schema id
+	meter      workmem.Meter
+	decoded    decodedMemory
+	pinned     int // memory of the schemas in known
+	ctx        context.Context
+	cache      *Cache
+	known      map[int]found
+	lastID     int
+	scratch    schema.Scratch
+	encoded    []byte
+	stage      stageCodec
+	renames    map[int]*schema.Renames   // of stage, by schema id
+	selections map[int]*schema.Selection // likewise; nil for a schema that has none
 }
 
 type found struct {
@@ -37,7 +38,7 @@ type found struct {
 }
 
 var sessions = sync.Pool{New: func() any {
-	return &Session{known: map[int]found{}, renames: map[int]*schema.Renames{}}
+	return &Session{known: map[int]found{}, renames: map[int]*schema.Renames{}, selections: map[int]*schema.Selection{}}
 }}
 
 // Begin starts a session, which must be closed. A nil Cache has no registry.
@@ -53,9 +54,10 @@ func (c *Cache) Begin(ctx context.Context) *Session {
 // Close ends the session.
 func (s *Session) Close() {
 	clear(s.renames)
+	clear(s.selections)
 	s.forget()
 	s.decoded.release()
-	*s = Session{known: s.known, renames: s.renames, scratch: s.scratch, encoded: s.encoded}
+	*s = Session{known: s.known, renames: s.renames, selections: s.selections, scratch: s.scratch, encoded: s.encoded}
 	sessions.Put(s)
 }
 
@@ -76,6 +78,7 @@ func (s *Session) forget() {
 		if s.renames[id] == nil {
 			s.remember(id, found{})
 			delete(s.known, id)
+			delete(s.selections, id)
 		}
 	}
 }

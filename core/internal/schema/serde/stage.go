@@ -20,6 +20,9 @@ type Stage struct {
 	// KeepsPathNames leaves a renamed field under its name in Redacted. It is set if the JSON goes on to a redaction
 	// that cannot see its schema.
 	KeepsPathNames bool
+	// Members, if set, are the only top-level fields that the module needs; see pipeline.StageSpec.Members. It must be
+	// nil with a Target. Without Redacted, the module must not change values.
+	Members []string
 	// Target is the format of the output.
 	Target Target
 	// KeyHash is set if the module searches keys, and replaces those with personal data by a hash.
@@ -60,20 +63,56 @@ type stageCodec struct {
 	key renamesKey
 }
 
+// selection returns the Selection of the stage's Members in a schema, or nil.
+func (c *stageCodec) selection(id int, of func([]string) *schema.Selection) *schema.Selection {
+	if c.Members == nil {
+		return nil
+	}
+	s, known := c.selections[id]
+	if !known {
+		s = of(c.Members)
+		c.selections[id] = s
+	}
+	return s
+}
+
+// decodeSelected is Decode for a stage that follows no renamed fields.
+func (c *stageCodec) decodeSelected(dst, value []byte) ([]byte, error) {
+	compiled, id, err := c.schemaOf(value, "")
+	if err != nil {
+		return nil, fmt.Errorf("cannot decode the value: %w", err)
+	}
+	s := c.selection(id, compiled.Select)
+	if s == nil {
+		return c.Session.Decode(dst, value)
+	}
+	text, err := c.decode(func() ([]byte, error) { return s.AppendJSON(&c.scratch, dst, value) })
+	if err != nil {
+		return nil, undecodable("value", id, err)
+	}
+	return text, nil
+}
+
 func (c *stageCodec) Decode(dst, value []byte) ([]byte, error) {
 	if c.Redacted == nil {
-		return c.Session.Decode(dst, value)
+		return c.decodeSelected(dst, value)
 	}
 	renames, id, err := c.renamesOf(value)
 	if err != nil {
 		return nil, fmt.Errorf("cannot decode the value: %w", err)
 	}
-	convert := func() ([]byte, error) { return renames.AppendJSON(&c.meter, dst, value) }
+	convert := func() ([]byte, error) {
+		if s := c.selection(id, renames.Select); s != nil {
+			return s.AppendJSON(&c.scratch, dst, value)
+		}
+		return renames.AppendJSON(&c.meter, dst, value)
+	}
 	text, err := c.decode(convert)
 	if errors.Is(err, schema.ErrNeedsHistory) {
 		if renames, err = c.consultHistory(id); err != nil {
 			return nil, err
 		}
+		delete(c.selections, id)
 		text, err = c.decode(convert)
 	}
 	if err == nil && c.KeepsPathNames { // tabs mark renamed fields; any other tab in JSON is white space
@@ -100,7 +139,11 @@ func (c *stageCodec) Encode(made, original []byte) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	value, err := c.encode(func(dst []byte) ([]byte, error) { return renames.Encode(&c.scratch, dst, made, original) })
+	encode := renames.Encode
+	if s := c.selection(id, renames.Select); s != nil {
+		encode = s.Encode
+	}
+	value, err := c.encode(func(dst []byte) ([]byte, error) { return encode(&c.scratch, dst, made, original) })
 	return value, mismatch(id, err)
 }
 
