@@ -53,6 +53,9 @@ func (k *kafka) sender(_ context.Context, j job, topic string, fail func(error))
 func (p *kafkaProducer) sendKeyed(ctx context.Context, key, value []byte) error {
 	if len(p.records) == 0 {
 		p.records = make([]kgo.Record, 128)
+		for i, now := 0, time.Now(); i < len(p.records); i++ { // the client would read the clock for each
+			p.records[i].Timestamp = now
+		}
 	}
 	r := &p.records[0]
 	p.records, r.Key, r.Value = p.records[1:], key, value

@@ -98,12 +98,15 @@ func (r jobResult) print(w io.Writer) {
 	fmt.Fprintf(w, "`%s`: %s. %d rounds at full speed, %d at %d records per second.\n\n",
 		r.job.name, r.job.what, r.saturated.rounds, r.paced.rounds, r.rate)
 	fmt.Fprintln(w, "| System | Records per second | Ratio to Kafka | p50, ms | p99, ms | Server CPU per record, µs "+
-		"| Client CPU per record, µs | Memory, MB | Disk writes per record, B |")
-	fmt.Fprintln(w, strings.Repeat("|---", 9)+"|")
+		"| CPU ratio to Kafka | Client CPU per record, µs | Memory, MB | Disk writes per record, B |")
+	fmt.Fprintln(w, strings.Repeat("|---", 10)+"|")
 	for i, s := range r.sides {
-		full, toKafka, p50, p99 := r.saturated.samples[i], "-", "-", "-"
+		full, toKafka, cpuToKafka, p50, p99 := r.saturated.samples[i], "-", "-", "-", "-"
 		if r.kafka >= 0 && i != r.kafka {
 			toKafka = r.saturated.ratioCell(ratio{i, r.kafka})
+			if cpu, ok := r.saturated.interval(ratio{i, r.kafka}, processorOf); ok {
+				cpuToKafka = cpu.String()
+			}
 		}
 		if r.paced.rounds > 0 {
 			tail := measure.MedianInterval(each(r.paced.samples[i], milliseconds(.99)))
@@ -112,7 +115,7 @@ func (r jobResult) print(w io.Writer) {
 		}
 		fmt.Fprintln(w, "|", strings.Join([]string{
 			s.String(), median(full, rateOf, "k") + r.saturated.coldMark(i), toKafka, p50, p99, median(full, processorOf, ""),
-			median(full, clientsOf, ""), median(full, memoryOf, ""), median(full, diskOf, ""),
+			cpuToKafka, median(full, clientsOf, ""), median(full, memoryOf, ""), median(full, diskOf, ""),
 		}, " | "), "|")
 	}
 	fmt.Fprintln(w)

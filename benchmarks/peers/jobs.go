@@ -1,8 +1,10 @@
 package main
 
 import (
+	"bytes"
 	"encoding/json"
 	"fmt"
+	"hash/maphash"
 	"slices"
 	"strconv"
 	"strings"
@@ -129,15 +131,38 @@ func selectedJobs(names string) (chosen []job, err error) {
 type checker struct {
 	logic
 	events  *events
+	fates   []fate // per shape
+	seed    maphash.Seed
 	seen    []int32  // results so far, per key
 	scratch [][]byte // per output topic
 }
+
+// fate is what becomes of the events of a shape. Reading the shapes instead would slow the consumer with cache misses.
+type fate struct {
+	output int
+	tail   uint64 // hash of the result after its head
+}
+
+// appendHead appends the part of a result that depends on the event's number. The rest depends only on its shape.
+func (l *logic) appendHead(dst []byte, n int, s *shape) []byte {
+	if l.tableRows == 0 {
+		s = &noShape
+	}
+	return l.result(dst, n, s)
+}
+
+var noShape shape
 
 func newChecker(l logic, e *events) *checker {
 	if l.encoding != nil {
 		e = e.encodedBy(l.encoding)
 	}
-	return &checker{logic: l, events: e, seen: make([]int32, keyCount), scratch: make([][]byte, l.outputs)}
+	c := &checker{logic: l, events: e, seed: maphash.MakeSeed(), seen: make([]int32, keyCount), scratch: make([][]byte, l.outputs)}
+	for n := range e.shapes {
+		s := e.shape(n)
+		c.fates = append(c.fates, fate{l.output(s), maphash.Bytes(c.seed, l.result(nil, n, s)[len(l.appendHead(nil, n, s)):])})
+	}
+	return c
 }
 
 // check returns the number of the event that a result belongs to.
@@ -146,15 +171,15 @@ func (c *checker) check(output int, key, value []byte) (n int, err error) {
 	if !ok {
 		return 0, fmt.Errorf("result with the unknown key %q", key)
 	}
-	s := c.events.shape(k)
-	if want := c.output(s); output != want {
-		return 0, fmt.Errorf("result %s is in output %d, want %d", value, output, want)
+	s, want := c.events.shape(k), c.fates[k%shapeCount]
+	if output != want.output {
+		return 0, fmt.Errorf("result %s is in output %d, want %d", value, output, want.output)
 	}
 	n = int(c.seen[k])*keyCount + k
 	c.seen[k]++
-	c.scratch[output] = c.result(c.scratch[output][:0], n, s)
-	if string(value) != string(c.scratch[output]) {
-		return 0, fmt.Errorf("result for key %s is %s, want %s", key, value, c.scratch[output])
+	c.scratch[output] = c.appendHead(c.scratch[output][:0], n, s)
+	if tail, ok := bytes.CutPrefix(value, c.scratch[output]); !ok || maphash.Bytes(c.seed, tail) != want.tail {
+		return 0, fmt.Errorf("result for key %s is %s, want %s", key, value, c.result(nil, n, s))
 	}
 	return n, nil
 }
@@ -162,7 +187,7 @@ func (c *checker) check(output int, key, value []byte) (n int, err error) {
 // results is the number of results of count events, starting with event first.
 func (c *checker) results(first, count int) (all int) {
 	for n := first; n < first+count; n++ {
-		if c.output(c.events.shape(n)) != dropped {
+		if c.fates[n%shapeCount].output != dropped {
 			all++
 		}
 	}

@@ -39,7 +39,7 @@ func (l logic) withTableRows(rows int) logic {
 }
 
 // appendInput appends event n. The events of a join have the id of a customer as their second field.
-func (l logic) appendInput(dst []byte, n int, s *shape) []byte {
+func (l *logic) appendInput(dst []byte, n int, s *shape) []byte {
 	if l.schema != "" {
 		return appendAvroEvent(dst, n, s.plain)
 	}
