@@ -106,6 +106,7 @@ const (
 	TopicReadOnly             Code = 1041
 	RemoteFailed              Code = 1042
 	LinkLagging               Code = 1043
+	TierUnavailable           Code = 1044
 )
 
 // Info is what the table says about a code.
@@ -230,6 +231,8 @@ var table = []Info{
 		"The remote system of a link or sink is unreachable or refused the request."},
 	{LinkLagging, "LINK_LAGGING", false, http.StatusConflict,
 		"The link has not copied everything from its source, so its topics were not promoted."},
+	{TierUnavailable, "TIER_UNAVAILABLE", true, http.StatusServiceUnavailable,
+		"The records are in the tier store, which is unreachable, slow or misconfigured. No record was skipped."},
 }
 
 // Info is the code's row of the table. A code that the table lacks, as one sent by a newer broker,

@@ -23,6 +23,12 @@ func Supersedes(cluster, other string) bool {
 	return origin == otherOrigin && generation > otherGeneration
 }
 
+// Origin returns the part of a cluster id that recoveries from lost brokers keep. A copy of a cluster has its own.
+func Origin(cluster string) string {
+	origin, _ := lineage(cluster)
+	return origin
+}
+
 // Generation returns the generation in a cluster id, or 0 for a cluster that was never recovered.
 func Generation(cluster string) uint64 {
 	_, generation := lineage(cluster)

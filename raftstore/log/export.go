@@ -30,6 +30,12 @@ func appendExportHeader(dst []byte, h *frameHeader) []byte {
 	return le.AppendUint32(dst, h.dataLen)
 }
 
+// AppendExported appends an entry in the format of Pinned.Export.
+func AppendExported(dst []byte, e Exported) []byte {
+	h := frameHeader{baseOffset: e.BaseOffset, nextOffset: e.NextOffset, term: e.Term, appendedAt: e.AppendedAt, dataLen: uint32(len(e.Data))}
+	return append(appendExportHeader(dst, &h), e.Data...)
+}
+
 // ExportedEntries iterates over the output of Pinned.Export. Each entry's Data aliases chunk. An error ends the
 // iteration and wraps ErrExport.
 func ExportedEntries(chunk []byte) iter.Seq2[Exported, error] {

@@ -73,15 +73,7 @@ func (p *Pinned) unpin(remove bool) {
 }
 
 // Size estimates the bytes that the records in [from, to) take on disk.
-func (p *Pinned) Size(from, to int64) (bytes int64) {
-	for _, s := range p.segments {
-		tail := s.tail.Load()
-		if wanted := min(to, tail.nextOffset) - max(from, s.baseOffset); wanted > 0 {
-			bytes += int64(float64(tail.size-segmentHeaderSize) * float64(wanted) / float64(tail.nextOffset-s.baseOffset))
-		}
-	}
-	return bytes
-}
+func (p *Pinned) Size(from, to int64) (bytes int64) { return sizeWithin(p.segments, from, to) }
 
 // ExportRange selects the entries that have offsets in [From, To). They must be committed.
 type ExportRange struct {

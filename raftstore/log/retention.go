@@ -17,6 +17,9 @@ type Retention struct {
 	// BeforeOffset is the new log start offset, if it is greater than the present one: earlier records cannot
 	// be read any more. Their segments are dropped when all of their records are earlier.
 	BeforeOffset int64
+	// ArchivedBefore drops the segments that end at or before it, like BeforeOffset. The records of the next segment
+	// stay readable.
+	ArchivedBefore int64
 }
 
 // Trimmed is what Retain did.
@@ -61,7 +64,7 @@ func (p Retention) expired(rd *reader, st *logState, n int) int {
 	for i, s := range st.segments[:n] {
 		tail := s.tail.Load()
 		tooMuch := p.MaxBytes > 0 && size-tail.size >= p.MaxBytes
-		if tail.nextOffset > p.BeforeOffset && !tooMuch && !p.tooOld(rd, s) {
+		if tail.nextOffset > max(p.BeforeOffset, p.ArchivedBefore) && !tooMuch && !p.tooOld(rd, s) {
 			return i
 		}
 		size -= tail.size

@@ -45,7 +45,11 @@ func (d Directory) Upload(ctx context.Context, name string, data io.Reader) erro
 		return err
 	}
 	reportProgress(ctx)
-	if _, err = io.Copy(d.writer(ctx, f), data); err == nil {
+	var buffer []byte
+	if _, unbuffered := data.(io.WriterTo); !unbuffered {
+		buffer = make([]byte, stepBytes)
+	}
+	if _, err = io.CopyBuffer(d.writer(ctx, f), data, buffer); err == nil {
 		err = f.SyncData()
 	}
 	if err = errors.Join(err, f.Close(), ctx.Err()); err == nil {
@@ -158,6 +162,11 @@ func (d Directory) Delete(_ context.Context, name string) error {
 func (d Directory) Flush(ctx context.Context, dir string) error {
 	if err := d.syncTree(ctx, path.Join(d.Root, dir)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
+	}
+	for parent := path.Dir(dir); parent != "." && parent != "/"; parent = path.Dir(parent) {
+		if err := d.FS.SyncDir(path.Join(d.Root, parent)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
 	}
 	return d.FS.SyncDir(d.Root)
 }

@@ -18,6 +18,7 @@ type Codes map[errcode.Code]*kerr.Error
 var defaultCodes = Codes{
 	errcode.DiskFull:                  kerr.KafkaStorageError,
 	errcode.TooManyOpenFiles:          kerr.KafkaStorageError,
+	errcode.TierUnavailable:           kerr.KafkaStorageError,
 	errcode.Overloaded:                kerr.RequestTimedOut,
 	errcode.ShuttingDown:              kerr.NotLeaderForPartition,
 	errcode.UnknownView:               kerr.UnknownTopicOrPartition,
