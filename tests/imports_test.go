@@ -25,7 +25,7 @@ var belowBroker = with(leaves,
 	"core/admission", "core/api", "raftstore", "wasm", "core/datadir", "core/immutable", "core/metadata",
 	"core/controller", "core/partition", "core/peerapi", "core/placement", "core/reassign", "core/replica",
 	"core/rollout", "core/transform", "core/derive", "core/queue", "core/dispatch", "core/consumergroup",
-	"core/coordinator", "core/txn", "core/witness",
+	"core/coordinator", "core/txn", "core/witness", "core/internal/tier",
 )
 
 // brokerPart is belowBroker plus the named packages of core/broker/internal.
@@ -98,7 +98,7 @@ var layers = map[string][]string{
 	"core/placement":  {"core/metadata"},
 	"core/replica":    with(leaves, "raftstore"),
 	"core/controller": with(leaves, "raftstore", "core/metadata", "core/placement", "core/replica"),
-	"core/partition":  with(leaves, "core/admission", "raftstore", "core/replica"),
+	"core/partition":  with(leaves, "core/admission", "raftstore", "core/replica", "core/internal/tier"),
 	"core/rollout":    with(leaves, "wasm/pipeline"),
 	"core/transform":  with(leaves, "wasm", "core/metadata", "core/rollout"),
 	"core/derive":     with(leaves, "wasm", "core/metadata", "core/partition", "core/transform"),
@@ -110,7 +110,7 @@ var layers = map[string][]string{
 	"core/consumergroup":                      {"core/errcode", "core/immutable"},
 	"core/coordinator":                        with(leaves, "core/consumergroup", "core/statelog"),
 	"core/reassign":                           {"core/errcode", "core/metadata", "core/placement", "core/replica"},
-	"core/broker":                             with(belowBroker, "core/internal/link"),
+	"core/broker":                             with(belowBroker, "core/internal/link", "core/internal/objectstore"),
 	"core/httpapi":                            with(leaves, "core/admission", "core/api", "core/recordjson", "core/broker", "core/dispatch", "core/queue", "plugins", "wasm/javascript"),
 	"core/telemetry":                          with(leaves, "core/admission", "core/api", "raftstore", "wasm", "core/datadir", "core/immutable", "core/metadata", "core/controller", "core/partition", "core/transform", "core/derive", "core/broker", "core/httpapi"),
 
@@ -120,9 +120,11 @@ var layers = map[string][]string{
 
 	// Backup, restore and recovery write the stores of a stopped broker.
 	"core/internal/objectstore": {"raftstore/vfs"},
+	"core/internal/tier":        with(leaves, "raftstore/log", "core/internal/objectstore"),
 	"core/internal/offline": with(leaves,
 		"core/api", "raftstore", "wasm/store", "core/broker", "core/controller", "core/datadir", "core/derive",
 		"core/metadata", "core/partition", "core/placement", "core/witness", "core/internal/objectstore",
+		"core/internal/tier",
 	),
 	"core/offline": {"core/datadir", "core/metadata", "raftstore/vfs", "core/internal/objectstore", "core/internal/offline"},
 
@@ -159,6 +161,7 @@ var layers = map[string][]string{
 		"request", "catalog", "remote", "position", "coordination", "cluster",
 	),
 	"core/broker/internal/backup":     brokerPart("catalog", "remote"),
+	"core/broker/internal/tiering":    brokerPart("catalog"),
 	"core/broker/internal/authn":      brokerPart("request"),
 	"core/broker/internal/accounts":   brokerPart("shape", "request", "reconcile", "authn"),
 	"core/broker/internal/access":     brokerPart("shape", "request", "catalog", "produce", "fetch", "authn"),

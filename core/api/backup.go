@@ -25,6 +25,8 @@ type BackupPartition struct {
 	EndOffset    int64  `json:"end_offset"`
 	Term         uint64 `json:"term"`
 	Bytes        int64  `json:"bytes"` // approximate
+	// TieredEnd is where the records end that come from the tier store, and so lack aborted ones.
+	TieredEnd int64 `json:"tiered_end,omitempty"`
 }
 
 // BackupRead selects data of one partition of a BackupSession.

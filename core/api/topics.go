@@ -55,6 +55,18 @@ type PartitionState struct {
 	SizeBytes      int64  `json:"size_bytes"`
 	State          string `json:"state"`           // one of the constants below
 	Error          string `json:"error,omitempty"` // why it takes no writes
+
+	Tier PartitionTier `json:"tier,omitzero"`
+}
+
+// PartitionTier describes the tiered storage of a partition. PartitionState.SizeBytes is the local size.
+type PartitionTier struct {
+	Enabled          bool   `json:"enabled"`
+	LocalStartOffset int64  `json:"local_start_offset"` // earlier records are read from the tier store
+	RemoteEndOffset  int64  `json:"remote_end_offset"`  // exclusive; later records are only local
+	RemoteBytes      int64  `json:"remote_bytes"`
+	UploadLagBytes   int64  `json:"upload_lag_bytes"` // in sealed segments that are not uploaded yet
+	Error            string `json:"error,omitempty"`  // why uploads, deletions or recent reads have failed
 }
 
 // States of a partition, as the asked broker sees it.

@@ -23,6 +23,7 @@ import (
 	"github.com/wasmill/wasmill/core/broker/internal/produce"
 	"github.com/wasmill/wasmill/core/broker/internal/reconcile"
 	"github.com/wasmill/wasmill/core/broker/internal/remote"
+	"github.com/wasmill/wasmill/core/broker/internal/tiering"
 	"github.com/wasmill/wasmill/core/datadir"
 	"github.com/wasmill/wasmill/core/derive"
 	"github.com/wasmill/wasmill/core/internal/lookup"
@@ -76,6 +77,7 @@ type assembly struct {
 	settler     *admin.Settler
 	maintenance *maintenance.Maintenance
 	compaction  *maintenance.Compaction
+	tiering     *tiering.Service
 	repairer    *maintenance.Repairer
 	elector     *reassign.Elector
 	healer      *cluster.Healer
@@ -101,6 +103,9 @@ func (a *assembly) open(ctx context.Context) (err error) {
 	o := a.opts
 	if a.outbound, err = outbound.NewDialer(o.AllowOutbound); err != nil {
 		return fmt.Errorf("open broker: the outbound allow list: %w", err)
+	}
+	if err := a.openTier(); err != nil {
+		return fmt.Errorf("open broker: %w", err)
 	}
 	if a.dir, err = datadir.Open(o.FS, o.DataDir, o.Version, o.BrokerID); err != nil {
 		return err
@@ -193,6 +198,7 @@ func (a *assembly) start(ctx context.Context) {
 	a.tasks.Go(a.maintenance.Run)
 	a.tasks.Go(func() { a.journal.Run(a.ctx) })
 	a.tasks.Go(a.compaction.Run)
+	a.tasks.Go(func() { a.tiering.Run(a.ctx) })
 	a.tasks.Go(a.settler.Run)
 	a.tasks.Go(func() { a.changelogs.Run(a.ctx) })
 	a.tasks.Go(func() { a.lookups.Run(a.ctx) })

@@ -31,6 +31,7 @@ import (
 	"github.com/wasmill/wasmill/core/controller"
 	"github.com/wasmill/wasmill/core/datadir"
 	"github.com/wasmill/wasmill/core/internal/schema/serde"
+	"github.com/wasmill/wasmill/core/internal/tier"
 	"github.com/wasmill/wasmill/raftstore/vfs"
 	"github.com/wasmill/wasmill/wasm/engine"
 )
@@ -57,6 +58,7 @@ type Options struct {
 	// AllowOutbound lists what links and sinks may connect to: host names, *.DOMAIN, IP addresses and CIDR ranges, each
 	// with an optional :PORT. Without any, they connect to nothing.
 	AllowOutbound []string
+	Tier          TierOptions
 
 	// CoordinatorStateBytes limits the memory for the state of consumer groups, transactions and queues; 0 for 128 MiB.
 	CoordinatorStateBytes int64
@@ -173,6 +175,7 @@ type services struct {
 	assigner     *cluster.Assigner
 	member       *cluster.Membership
 	backups      *backup.Service
+	tier         *tier.Store
 
 	// The parts that the services share with the facade.
 	dir         *datadir.Dir

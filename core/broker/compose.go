@@ -81,6 +81,7 @@ func (a *assembly) compose() {
 	a.opener.Ended = a.origins.Ended
 	a.composeMaintenance()
 	a.composeAdmin(shares)
+	a.composeTiering()
 	a.composeSecurity()
 	a.composeState()
 	a.composeCoordination()
@@ -108,7 +109,7 @@ func (a *assembly) composeReconciler(to produce.Destinations, shares *catalog.Gu
 	a.opener = reconcile.NewOpener(&reconcile.Opener{
 		ID: a.id, FS: o.FS, Dir: a.dir, Stable: a.stable, Recycler: a.space.Recycler, Transport: a.member.Transport,
 		Segments: log.NewSegmentCache(reconcile.CachedSegments(o.MaxFiles)), Appends: o.Admission.Appends,
-		Journal: a.journal, CatchUp: maintenance.Throttle(o.MoveRate), Observer: o.Observer, Logger: a.logger,
+		Tier: a.tier, Journal: a.journal, CatchUp: maintenance.Throttle(o.MoveRate), Observer: o.Observer, Logger: a.logger,
 		AllReadVersion5: func() bool { return a.meta.Image().AgreedVersion() >= metadata.SecurityVersion },
 	})
 	a.reconciler = reconcile.NewReconciler(reconcile.Reconciler{
@@ -142,7 +143,7 @@ func (a *assembly) composeMaintenance() {
 	})
 	a.maintenance = &maintenance.Maintenance{
 		Catalog: a.catalog, Rolled: a.opener.Rolled, Every: o.MaintainEvery, Logger: a.logger, Lifetime: a.ctx,
-		Space: a.space, Journal: a.journal, Fresh: a.fresh, Done: a.compaction.Notify,
+		Space: a.space, Journal: a.journal, Fresh: a.fresh,
 	}
 	a.repairer = maintenance.NewRepairer(&maintenance.Repairer{
 		Catalog: a.catalog, Reconciler: a.reconciler, Peers: a.member.Peers, Pace: maintenance.Throttle(o.MoveRate),

@@ -33,6 +33,11 @@ func (f *figures) TableCopies() map[string]api.TableCopy {
 	return f.of.tables.Local()
 }
 
+// TierFigures are for metrics. ok is false for a broker without a tier store.
+func (f *figures) TierFigures() (_ TierFigures, ok bool) {
+	return f.of.tier.Figures(), f.of.tier.Objects != nil
+}
+
 // Knows reports whether there is a topic or a view of a name, for metrics.
 func (f *figures) Knows(name string) bool {
 	return f.of.topics.Knows(name)

@@ -364,7 +364,7 @@ func (t *task) advance(ctx context.Context) (moved bool, err error) {
 	} else if t.mustHold() { // the first derived records have arrived since the refresh
 		return true, nil
 	}
-	if f.Next == next || f.Next >= f.HighWatermark {
+	if f.Next == next && !f.Pending || f.Next >= f.HighWatermark {
 		t.lane.caughtUp = time.Now()
 	}
 	if len(f.Batches) == 0 { // there is nothing more, or what was there has been compacted away

@@ -16,7 +16,7 @@ const (
 	// KnownVersion is the newest that this broker knows. Version 4 also stands for internal topics, and
 	// entries of partitions, that earlier ones would take for something else. Version 6 adds leader epochs to the
 	// state of consumers, and partition snapshots without the aborted transactions that compaction has removed.
-	KnownVersion = ConnectorVersion
+	KnownVersion = TierVersion
 	// SecurityVersion adds users, tokens, ACLs, quotas, secrets, stage routes and owners of producer ids. It also covers
 	// re-keying derivations, and the groups, transactions and topic settings of Kafka clients.
 	SecurityVersion = 7
@@ -32,6 +32,8 @@ const (
 	TableVersion = 11
 	// ConnectorVersion adds links, sinks and sources, and their ACLs.
 	ConnectorVersion = 12
+	// TierVersion adds tiered storage: its topic settings, and the manifests in entries and snapshots of partitions.
+	TierVersion = 13
 )
 
 // AgreeVersion says that every broker, from now on, knows the commands of a version. The agreed version never
@@ -43,8 +45,8 @@ type AgreeVersion struct {
 // agreedSince is the agreed version that commands need, by their version, where it is not FirstVersion. A
 // command that is new, or of a new version, gets a line, and the first such one after a release a new KnownVersion.
 var agreedSince = map[string]map[int]int{
-	"create_topic":          {2: 2, 3: 3, 4: 7, 5: 8, 6: 12},
-	"alter_topic":           {2: 2, 3: 3, 4: 7, 5: 8, 6: 12},
+	"create_topic":          {2: 2, 3: 3, 4: 7, 5: 8, 6: 12, 7: 13},
+	"alter_topic":           {2: 2, 3: 3, 4: 7, 5: 8, 6: 12, 7: 13},
 	"set_pipeline":          {2: 2, 3: 2, 4: 3, 5: 4, 6: 7, 7: 8, 8: 9, 9: 11},
 	"delete_pipeline":       {2: 2},
 	"put_view":              {2: 2, 3: 2, 4: 4, 5: 7, 6: 8, 7: 10, 8: 11},

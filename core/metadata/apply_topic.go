@@ -24,6 +24,9 @@ func (c CreateTopic) apply(next *Image, at time.Time) (Result, error) {
 	if err := checkConfig(c.Config, c.Config, c.Extended, replication); err != nil {
 		return Result{}, err
 	}
+	if err := checkTiering(nil, c.Config, c.Config, c.Tiered); err != nil {
+		return Result{}, err
+	}
 	assignments, err := next.assign(c.Name, nil, partitions, replication, c.Replicas)
 	if err != nil {
 		return Result{}, err
@@ -84,6 +87,9 @@ func (c AlterTopic) apply(next *Image, _ time.Time) (Result, error) {
 		return Result{}, err
 	}
 	if err := checkConfig(t.Config, given(c.Config), c.Extended, t.Replication); err != nil {
+		return Result{}, err
+	}
+	if err := checkTiering(old.Config, t.Config, given(c.Config), c.Tiered); err != nil {
 		return Result{}, err
 	}
 	if old.compacted() {

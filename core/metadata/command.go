@@ -39,6 +39,8 @@ type CreateTopic struct {
 	Extended bool `json:"extended,omitempty"`
 	// Link creates the read-only copy of another cluster's topic.
 	Link *TopicLink `json:"link,omitempty"`
+	// Tiered lets Config enable tiered storage. Without it, the command is refused, as earlier versions refused it.
+	Tiered bool `json:"tiered,omitempty"`
 }
 
 // AlterTopic changes a topic. Partitions may only grow (0: unchanged); a null value in Config resets the
@@ -55,6 +57,7 @@ type AlterTopic struct {
 	Extended bool       `json:"extended,omitempty"` // as in CreateTopic
 	// Linked is the id of the topic if its link makes the change.
 	Linked TopicID `json:"linked,omitempty"`
+	Tiered bool    `json:"tiered,omitempty"` // as in CreateTopic
 }
 
 // DeleteTopic removes a topic and its write pipeline. It is refused while anything else names it.
@@ -229,11 +232,13 @@ func Kind(c Command) string {
 
 func (c CreateTopic) kind() (string, int) {
 	return "create_topic", max(since(2, setsSecond(c.Config)), since(3, len(c.Replicas) > 0 || setsThird(c.Config)),
-		since(4, c.Extended), since(5, c.Extended && (setsSubject(c.Config) || setsAppendTime(c.Config))), since(6, c.Link != nil))
+		since(4, c.Extended), since(5, c.Extended && (setsSubject(c.Config) || setsAppendTime(c.Config))), since(6, c.Link != nil),
+		since(7, c.Tiered))
 }
 func (c AlterTopic) kind() (string, int) {
 	return "alter_topic", max(since(2, setsSecond(c.Config)), since(3, len(c.Replicas) > 0 || c.Replication != 0 || setsThird(c.Config)),
-		since(4, c.Extended), since(5, c.Extended && (setsSubject(c.Config) || setsAppendTime(given(c.Config)))), since(6, c.Linked != 0))
+		since(4, c.Extended), since(5, c.Extended && (setsSubject(c.Config) || setsAppendTime(given(c.Config)))), since(6, c.Linked != 0),
+		since(7, c.Tiered))
 }
 func (DeleteTopic) kind() (string, int)  { return "delete_topic", 1 }
 func (AddModule) kind() (string, int)    { return "add_module", 1 }

@@ -84,6 +84,7 @@ type TopicConfig struct {
 	MinInSync        int           // replicas that must have a write; never more than the majority, which always does
 	KeySubject       string        // the registry subject whose schemas keys must have; empty for none
 	ValueSubject     string        // likewise for values
+	Tiering          Tiering
 }
 
 // DefaultTopicConfig is the configuration of a topic that sets no key.

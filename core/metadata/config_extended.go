@@ -42,7 +42,12 @@ var extendedKeys = map[string]extendedKey{
 	keyKeySubject:   {"", func(c *TopicConfig, v string) error { return setSubject(&c.KeySubject, v) }},
 	keyValueSubject: {"", func(c *TopicConfig, v string) error { return setSubject(&c.ValueSubject, v) }},
 
-	"remote.storage.enable":               {"false", only("false", "there is no tiered storage")},
+	keyRemote:       {"false", func(c *TopicConfig, v string) error { return setBool(&c.Tiering.Enabled, v) }},
+	keyCopyDisable:  {"false", func(c *TopicConfig, v string) error { return setBool(&c.Tiering.CopyDisabled, v) }},
+	keyDeleteRemote: {"false", func(c *TopicConfig, v string) error { return setBool(&c.Tiering.DeleteOnDisable, v) }},
+	keyLocalMs:      {"-2", func(c *TopicConfig, v string) error { return setLocal(&c.Tiering.LocalMs, v) }},
+	keyLocalBytes:   {"-2", func(c *TopicConfig, v string) error { return setLocal(&c.Tiering.LocalBytes, v) }},
+
 	"message.timestamp.difference.max.ms": {"", only(never, "set "+keyTimestampBefore+" and "+keyTimestampAfter)},
 
 	// These have no effect.
@@ -53,13 +58,9 @@ var extendedKeys = map[string]extendedKey{
 	"follower.replication.throttled.replicas": {"", anyText},
 	"index.interval.bytes":                    {"4096", anyNumber},
 	"leader.replication.throttled.replicas":   {"", anyText},
-	"local.retention.bytes":                   {"-2", anyNumber},
-	"local.retention.ms":                      {"-2", anyNumber},
 	"message.downconversion.enable":           {"", anyBool},
 	"message.format.version":                  {"", anyText},
 	"preallocate":                             {"false", anyBool},
-	"remote.log.copy.disable":                 {"false", anyBool},
-	"remote.log.delete.on.disable":            {"false", anyBool},
 	"segment.index.bytes":                     {"10485760", anyNumber},
 	"segment.jitter.ms":                       {"0", anyNumber},
 	"unclean.leader.election.enable":          {"false", anyBool},
@@ -207,7 +208,7 @@ func given(change map[string]*string) map[string]string {
 	return set
 }
 
-// Extend returns a CreateTopic or AlterTopic with Extended set if its settings need it.
+// Extend returns a CreateTopic or AlterTopic with Extended and Tiered set if its settings need it.
 func Extend(c Command) Command {
 	needs := func(set map[string]string) bool {
 		_, err := ParseTopicConfig(set)
@@ -215,10 +216,10 @@ func Extend(c Command) Command {
 	}
 	switch c := c.(type) {
 	case CreateTopic:
-		c.Extended = needs(c.Config)
+		c.Extended, c.Tiered = needs(c.Config), enablesTiering(c.Config)
 		return c
 	case AlterTopic:
-		c.Extended = needs(given(c.Config))
+		c.Extended, c.Tiered = needs(given(c.Config)), enablesTiering(given(c.Config))
 		return c
 	}
 	return c

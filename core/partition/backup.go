@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/internal/tier"
 	"github.com/wasmill/wasmill/core/replica"
 	"github.com/wasmill/wasmill/raftstore/log"
 )
@@ -38,9 +39,12 @@ type Capture struct {
 	StartOffset, CompactedEnd, EndOffset int64
 	Term                                 uint64 // of the leader
 	Bytes                                int64  // approximate size of the records
-	State                                []byte // snapshot data
+	State                                []byte // snapshot data, without the tier manifest
+	// TieredEnd is where the records end that are read from the tier store, and so lack aborted ones; 0 for none.
+	TieredEnd int64
 
 	hold   Hold
+	remote tier.Manifest
 	mu     sync.Mutex  // covers pinned; above life.readers
 	pinned *log.Pinned // nil after Release
 }
@@ -66,12 +70,22 @@ func (h Hold) Capture(ctx context.Context) (*Capture, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", op, err)
 	}
-	start := max(p.machine.state.logStart, pinned.StartOffset)
-	return &Capture{
-		StartOffset: start, CompactedEnd: max(start, pinned.CompactedEnd), EndOffset: p.machine.state.next,
-		Term: max(epoch, log.LastTerm(p.log)), Bytes: pinned.Size(start, p.machine.state.next), State: p.machine.state.encodeFor(true),
-		hold: h, pinned: pinned,
-	}, nil
+	s := *p.machine.state
+	start := max(s.logStart, pinned.StartOffset)
+	c := &Capture{
+		StartOffset: start, CompactedEnd: max(start, pinned.CompactedEnd), EndOffset: s.next,
+		Term: max(epoch, log.LastTerm(p.log)), Bytes: pinned.Size(start, s.next), hold: h, pinned: pinned, remote: s.tier,
+	}
+	if s.logStart < start && s.tier.Covers(start-1) {
+		c.StartOffset, c.TieredEnd, c.Bytes = s.logStart, start, s.tier.Bytes()+pinned.Size(s.tier.End(), s.next)
+		if c.CompactedEnd == start {
+			c.CompactedEnd = c.StartOffset
+		}
+		p.archive.pins.Add(1)
+	}
+	s.tier = tier.Manifest{} // a restored cluster must not know this cluster's objects
+	c.State = s.encodeFor(true)
+	return c, nil
 }
 
 // awaitApplied waits until the leader has applied its stored records. A consumer may have read them from a follower.
@@ -106,10 +120,20 @@ func (c *Capture) Confirm() error {
 
 // Export appends captured entries to dst. See log.Pinned.Export.
 func (c *Capture) Export(dst []byte, r log.ExportRange) ([]byte, error) {
+	return c.ExportContext(context.Background(), dst, r)
+}
+
+// ExportContext is Export whose wait for the tier store ends with ctx.
+func (c *Capture) ExportContext(ctx context.Context, dst []byte, r log.ExportRange) ([]byte, error) {
 	p := c.hold.p
 	if r.From < c.StartOffset || r.To > c.EndOffset {
 		return dst, errcode.New(errcode.OffsetOutOfRange, "back up %s: offsets %d to %d are outside %d to %d",
 			p.name, r.From, r.To, c.StartOffset, c.EndOffset)
+	}
+	if r.From < c.TieredEnd {
+		r.To = min(r.To, c.TieredEnd)
+		dst, err := p.archive.remote.Export(ctx, dst, c.remote, r)
+		return dst, p.reader.remoteError(r.From, err)
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -133,6 +157,9 @@ func (c *Capture) Export(dst []byte, r log.ExportRange) ([]byte, error) {
 func (c *Capture) Release() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if c.pinned != nil && c.TieredEnd > 0 {
+		c.hold.p.archive.pins.Add(-1)
+	}
 	switch life := &c.hold.p.life; {
 	case c.pinned == nil:
 	case life.beginRead():

@@ -62,7 +62,8 @@ func (m *maintainer) Compact(o Compaction) (log.Compacted, error) {
 	}
 	defer m.life.work.Done()
 	erase := m.purged.overdue() && o.MayErase != nil && o.MayErase()
-	if !c.Compact && !erase || !ok || aged == 0 {
+	compact := c.Compact && m.machine.manifest().End() == 0 // a tombstone must outlive the remote records that it deletes
+	if !compact && !erase || !ok || aged == 0 {
 		return log.Compacted{}, nil
 	}
 	dirtyRatio := c.DirtyRatio
@@ -82,7 +83,7 @@ func (m *maintainer) Compact(o Compaction) (log.Compacted, error) {
 	}
 	var done log.Compacted
 	var err error
-	if c.Compact {
+	if compact {
 		done, err = m.log.Compact(options)
 		m.machine.forgetCompacted(o.MayForgetAborted)
 	} else {

@@ -66,17 +66,17 @@ func AwaitsLog(p *Partition) bool { return p.life.now() == serving && !p.replica
 // verifyBytes is how much Verify reads at a time.
 const verifyBytes = 1 << 20
 
-// Verify reads all committed records, which checks their checksums; Damage has the result. pace, unless it is nil, is called
+// Verify reads all committed records of the local log, which checks their checksums; Damage has the result. pace, unless it is nil, is called
 // with the size of each read and may wait. The errors are those of Fetch and pace, and ctx's. Safe for concurrent use.
 func (r *reader) Verify(ctx context.Context, pace func(ctx context.Context, bytes int) error) error {
 	known, end := r.damage.Load(), r.marks.highWatermark.Load() // Fetch would stop at an open transaction
-	for f := (Fetched{Next: r.marks.logStart.Load()}); f.Next < end; f.Batches = f.Batches[:0] {
+	for f := (Fetched{Next: r.localStart()}); f.Next < end; f.Batches = f.Batches[:0] {
 		if !r.life.beginRead() {
 			return r.members.refusal("verify "+r.name, r.life.now())
 		}
 		_, err := r.readLog(&f, end, verifyBytes)
 		r.life.readers.RUnlock()
-		if start := r.marks.logStart.Load(); start > f.Next { // retention overtook the read
+		if start := r.localStart(); start > f.Next { // retention overtook the read
 			f.Next, err = start, nil
 		}
 		if err == nil && pace != nil {

@@ -4,6 +4,8 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+
+	"github.com/wasmill/wasmill/core/internal/tier"
 )
 
 // ErrEntry is returned for entry extensions that this version cannot read.
@@ -17,6 +19,7 @@ var ErrEntry = errors.New("malformed entry extensions")
 //	  tag 3 plan of the position before it
 //	  tag 4 plan of an idempotent producer: i64 LE producer id, i16 LE epoch, then the plan
 //	  tag 5 end of an origin: its name; its position is forgotten
+//	  tag 6 change of the tier manifest: a tier.Change
 //
 // A plain produce has no extensions at all. A version that does not know a tag stops at the entry.
 const (
@@ -26,6 +29,7 @@ const (
 	extPositionPlan = 3
 	extProducerPlan = 4
 	extOriginEnd    = 5
+	extTier         = 6
 
 	producerPlanFixed = 8 + 2 // of tag 4, without the plan
 )
@@ -36,6 +40,7 @@ type entryMeta struct {
 	trimTo    int64         // log start offset, -1 for none
 	producer  *producerPlan // nil for none
 	ended     []string      // origins
+	tier      *tier.Change  // nil for none
 }
 
 // producerPlan is what is fixed for where the records of an idempotent producer are routed, from its next
@@ -47,7 +52,7 @@ type producerPlan struct {
 }
 
 func (m entryMeta) encode() []byte {
-	if len(m.positions) == 0 && m.trimTo < 0 && m.producer == nil && len(m.ended) == 0 {
+	if len(m.positions) == 0 && m.trimTo < 0 && m.producer == nil && len(m.ended) == 0 && m.tier == nil {
 		return nil
 	}
 	le := binary.LittleEndian
@@ -67,6 +72,10 @@ func (m entryMeta) encode() []byte {
 	}
 	for _, origin := range m.ended {
 		b = append(appendTag(b, extOriginEnd, len(origin)), origin...)
+	}
+	if m.tier != nil {
+		change := m.tier.Encode()
+		b = append(appendTag(b, extTier, len(change)), change...)
 	}
 	return b
 }
@@ -129,6 +138,12 @@ func (m *entryMeta) decodeField(tag byte, field []byte) error {
 		}
 	case extOriginEnd:
 		m.ended = append(m.ended, string(field))
+	case extTier:
+		change, err := tier.DecodeChange(field)
+		if err != nil {
+			return fmt.Errorf("%w: %w", ErrEntry, err)
+		}
+		m.tier = &change
 	default:
 		return fmt.Errorf("%w: unknown field %d", ErrEntry, tag)
 	}

@@ -37,6 +37,9 @@ func (r *reader) validateOffset(epoch int32, offset int64) (int64, error) {
 	valid := min(offset, r.marks.highWatermark.Load())
 	// Binary search. The first probe is the record before the position, which usually decides.
 	low, high := r.marks.logStart.Load(), valid
+	if end, found := r.machine.manifest().EpochEnd(epoch); found {
+		return min(valid, max(end, low)), nil
+	}
 	for at := high - 1; low < high; at = low + (high-low)/2 {
 		data, err := r.log.Read(nil, at, valid, 1)
 		switch batch := record.Batch(data); {
@@ -66,6 +69,11 @@ func (r *reader) epochAt(offset int64) (int32, error) {
 		return current, nil
 	}
 	data, err := r.log.Read(nil, offset, end, 1)
+	if errors.Is(err, log.ErrOffsetOutOfRange) {
+		if epoch, ok := r.machine.manifest().EpochAt(offset); ok {
+			return epoch, nil
+		}
+	}
 	switch {
 	case errors.Is(err, log.ErrOffsetOutOfRange), r.noteDamage(err): // a fetch will report it
 		return current, nil

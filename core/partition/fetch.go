@@ -18,6 +18,8 @@ type Fetched struct {
 	Bounds
 	// Next is the offset to ask for next. It may lie behind the last batch, as compaction and transactions leave gaps.
 	Next int64
+	// Pending says that the records at Next are being loaded from the tier store. Advanced tells when to fetch again.
+	Pending bool
 }
 
 // reader reads records and leader epochs from the log, and remembers the damage that it finds. Partition exposes it for
@@ -32,6 +34,7 @@ type reader struct {
 	marks   *watermarks
 	machine *machine
 	durable *durable
+	archive *archiveState
 
 	damage atomic.Pointer[log.CorruptionError] // see Damage
 }
@@ -63,7 +66,7 @@ func (r *reader) fetch(dst []byte, offset int64, maxBytes int, end int64, ticks 
 	if offset < b.LogStart || offset > r.marks.highWatermark.Load() {
 		return f, r.outOfRange(offset, b)
 	}
-	for reads := 0; reads < maxEmptyReads && f.Next < end && len(f.Batches) == len(dst); reads++ {
+	for reads := 0; reads < maxEmptyReads && f.Next < end && len(f.Batches) == len(dst) && !f.Pending; reads++ {
 		if err := r.readOn(&f, end, maxBytes, ticks); err != nil {
 			return f, err
 		}
@@ -112,8 +115,11 @@ func (r *reader) readOn(f *Fetched, end int64, maxBytes int, ticks bool) error {
 func (r *reader) readLog(f *Fetched, end int64, maxBytes int) (mayHide bool, err error) {
 	offset, had := f.Next, len(f.Batches)
 	out, err := r.log.Read(f.Batches, offset, end, maxBytes)
-	if errors.Is(err, log.ErrOffsetOutOfRange) { // retention overtook us
-		return false, r.outOfRange(offset, r.marks.Bounds())
+	if errors.Is(err, log.ErrOffsetOutOfRange) {
+		if out, err = r.readRemote(f.Batches, offset, end, maxBytes); err != nil || len(out) == had {
+			f.Pending = err == nil
+			return false, err
+		}
 	}
 	if err != nil {
 		return false, r.readError(offset, err)

@@ -33,7 +33,10 @@ func (r Reader) Fetch(dst []byte, offset int64, maxBytes int) (Fetched, error) {
 
 // Advanced returns a channel that is closed when End may have moved past offset.
 func (r Reader) Advanced(offset int64) <-chan struct{} {
-	changed := r.Partition.Advanced(offset)
+	if loading := r.reader.loading(offset); loading != nil {
+		return loading
+	}
+	changed := r.watermarks.Advanced(offset)
 	if r.End() > offset { // a later change closes the channel
 		return closedChannel
 	}
@@ -55,8 +58,16 @@ var notFound = Found{-1, -1}
 func (r Reader) First(ctx context.Context, ms int64) (Found, error) {
 	start, end := r.Bounds().LogStart, r.End()
 	at, ok, err := r.reader.lookUpTime(ms)
-	if err != nil || !ok {
+	if err != nil {
 		return notFound, err
+	}
+	// The remote records come second, so that none is missed if the local start moves meanwhile.
+	remote, isRemote, err := r.reader.lookUpRemoteTime(ctx, ms)
+	if err != nil || !ok && !isRemote {
+		return notFound, err
+	}
+	if isRemote {
+		at = remote
 	}
 	// The log knows batches; the record is found by reading on from there.
 	var dec record.Decoder
@@ -85,7 +96,12 @@ func (r Reader) First(ctx context.Context, ms int64) (Found, error) {
 				}
 			}
 		}
-		at = f.Next
+		if at = f.Next; f.Pending {
+			select {
+			case <-r.Advanced(at):
+			case <-ctx.Done():
+			}
+		}
 	}
 	return notFound, nil
 }

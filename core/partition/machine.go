@@ -41,6 +41,7 @@ func (m *machine) Apply(entries []replica.Entry) (applied int, err error) {
 	next, start := m.state.next, m.state.logStart
 	for applied < len(entries) {
 		e := &entries[applied]
+		m.state.index = e.Index
 		if err = m.state.apply(e.Data, e.Extensions, e.AppendedAt); err != nil {
 			break
 		}
@@ -83,7 +84,7 @@ func (m *machine) Pass(entries []replica.Entry) error {
 }
 
 // Restore replaces the state by a snapshot's. Of the records that it knows, readers see those that are committed
-// in this log. What the log has dropped cannot be read, whatever log start the snapshot knows.
+// in this log. What the log has dropped cannot be read, whatever log start the snapshot knows, unless it is tiered.
 func (m *machine) Restore(r io.Reader, committed int64) error {
 	b, err := io.ReadAll(io.LimitReader(r, maxStateBytes+1))
 	if err != nil {
@@ -100,6 +101,10 @@ func (m *machine) Restore(r io.Reader, committed int64) error {
 		return err
 	}
 	m.stateMu.Lock()
+	start := s.logStart
+	if s.tier.Sequence == 0 && m.state.tier.Sequence == 0 { // an installed snapshot may be older than the state
+		start = max(start, m.log.StartOffset())
+	}
 	m.state = s
 	m.keepMarkerRoomLocked()
 	m.aging.observe(s.undoubted())
@@ -108,7 +113,7 @@ func (m *machine) Restore(r io.Reader, committed int64) error {
 	if committed >= 0 {
 		next = committed
 	}
-	m.marks.publish(next, s.stableBefore(next), max(s.logStart, m.log.StartOffset()))
+	m.marks.publish(next, s.stableBefore(next), start)
 	return nil
 }
 

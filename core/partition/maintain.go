@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/wasmill/wasmill/core/internal/tier"
 	"github.com/wasmill/wasmill/core/replica"
 	"github.com/wasmill/wasmill/raftstore/log"
 	"github.com/wasmill/wasmill/raftstore/snapshot"
@@ -35,6 +36,7 @@ type maintainer struct {
 	machine  *machine
 	appender *appender
 	reader   *reader
+	archive  *archiveState
 	onRolled func()                   // see Options.OnRoll
 	ended    func(origin string) bool // see Options.Ended
 
@@ -79,7 +81,10 @@ func (m *maintainer) Maintain(now time.Time) error {
 	var rolled error // a segment that cannot be sealed now does not keep the earlier ones
 	err := m.life.whileServing(func() error {
 		rolled = m.log.RollExpired(given)
-		return m.trim(min(m.log.RetentionOffset(retention), observed)) // the clock has not observed later records
+		if !m.members.Leads() { // before the state is read, which is current only on a leader
+			return nil
+		}
+		return m.trim(min(m.retentionOffset(retention), observed)) // the clock has not observed later records
 	})
 	if err == nil {
 		// On a full disk, dropping what the older snapshots do not need makes room for the new one, and
@@ -96,7 +101,7 @@ func (m *maintainer) Maintain(now time.Time) error {
 
 // sealAfter lowers the age at which the active segment is sealed to the configured limits. 0 means never.
 func (c *Config) sealAfter(age time.Duration) time.Duration {
-	for _, limit := range []time.Duration{c.SegmentAge, c.CompactWithin} {
+	for _, limit := range []time.Duration{c.SegmentAge, c.CompactWithin, c.Tiering.LocalAge} {
 		if limit > 0 && (age == 0 || limit < age) {
 			age = limit
 		}
@@ -107,6 +112,19 @@ func (c *Config) sealAfter(age time.Duration) time.Duration {
 // retention is what the log may give up at a time.
 func (c *Config) retention(now time.Time) log.Retention {
 	return log.Retention{MaxBytes: max(c.RetentionBytes, 0), MaxAge: max(c.RetentionAge, 0), Now: now}
+}
+
+// retentionOffset returns the log start offset that the retention asks for, over the remote and the local records.
+func (m *maintainer) retentionOffset(r log.Retention) int64 {
+	start := m.log.StartOffset() // first: the manifest covers it, unless its remote records were discarded
+	if manifest := m.machine.manifest(); len(manifest.Extents) > 0 && manifest.End() >= start {
+		remote := tier.Retention{Retention: r, Bytes: manifest.Bytes() + log.RestOf(m.log, manifest.End()).Bytes}
+		if kept := remote.Keeps(manifest.Extents); len(kept) > 0 {
+			return kept[0].From
+		}
+		return max(manifest.End(), m.log.RetentionOffset(r))
+	}
+	return m.log.RetentionOffset(r)
 }
 
 // trim proposes a new log start offset when retention has given up the oldest segments. The offset is
@@ -134,6 +152,9 @@ func (m *maintainer) heldIndex() uint64 {
 		offset = m.log.EndOffset()
 	}
 	index := m.log.LastIndexBefore(offset)
+	if released := m.archive.released.Load(); released > 0 && m.log.LastIndexBefore(released) > index {
+		index = max(index, m.machine.manifest().IndexFor(released))
+	}
 	if oldest, _, ok := m.snaps.Oldest(); !ok || oldest >= index {
 		return 0
 	}
@@ -180,7 +201,7 @@ func (m *maintainer) endedOrigins() []string {
 	return origins
 }
 
-// dropSegments gives back the files that lie before the log start offset and behind the oldest durable
+// dropSegments gives back the files that lie before the log start offset, or in the tier store, and behind the oldest durable
 // snapshot: Raft refuses to start on a log that begins after its snapshot, and should the newest one
 // turn out damaged, the one before it is what it starts from.
 func (m *maintainer) dropSegments() error {
@@ -189,9 +210,10 @@ func (m *maintainer) dropSegments() error {
 		return nil
 	}
 	var trimmed log.Trimmed
+	archived := min(m.archive.released.Load(), m.machine.manifest().EndAt(index))
 	err := m.life.whileServing(func() error {
 		return m.replica.Trim(func(limit uint64) (err error) {
-			trimmed, err = m.log.Retain(log.Retention{BeforeOffset: m.marks.logStart.Load()}, min(index, limit))
+			trimmed, err = m.log.Retain(log.Retention{BeforeOffset: m.marks.logStart.Load(), ArchivedBefore: archived}, min(index, limit))
 			return err
 		})
 	})
@@ -200,7 +222,8 @@ func (m *maintainer) dropSegments() error {
 	}
 	if trimmed.Segments > 0 {
 		m.logger.Info("retention dropped segments", "segments", trimmed.Segments, "bytes", trimmed.Bytes,
-			"log_start_offset", m.marks.logStart.Load())
+			"log_start_offset", m.marks.logStart.Load(), "local_start_offset", trimmed.StartOffset)
+		m.machine.forgetCompacted(func() bool { return archived > 0 }) // the tier store has no aborted records
 	}
 	return nil
 }

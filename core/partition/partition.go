@@ -24,6 +24,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/wasmill/wasmill/core/admission"
+	"github.com/wasmill/wasmill/core/internal/tier"
 	"github.com/wasmill/wasmill/core/replica"
 	"github.com/wasmill/wasmill/raftstore/group"
 	"github.com/wasmill/wasmill/raftstore/log"
@@ -70,6 +71,7 @@ type Options struct {
 	Uptime func() time.Duration
 	// AllReadVersion5 reports whether all brokers can restore a snapshot of version 5. nil means false.
 	AllReadVersion5 func() bool
+	Remote          *tier.Remote // the partition's part of the tier store; nil disables tiered storage
 }
 
 // Config is what a topic's configuration says about each of its partitions.
@@ -90,6 +92,8 @@ type Config struct {
 	AppendTime bool // records get the leader's time instead of their producer's
 
 	Link string // the link that fills the partition, which only a Copier may then change; empty for none
+
+	Tiering Tiering
 }
 
 // Partition is safe for concurrent use.
@@ -107,7 +111,8 @@ type Partition struct {
 	close       func() error
 
 	// Each part refers only to the fields and parts above it: see connect.
-	life life
+	life    life
+	archive archiveState
 	membership
 	watermarks
 	machine machine
@@ -176,6 +181,7 @@ func newPartition(o Options) (*Partition, error) {
 // connect builds the parts. The stores are open, and the replica, which drives the parts, is not started yet.
 func (p *Partition) connect(o Options) {
 	members, marks := &p.membership, &p.watermarks
+	p.archive.remote = o.Remote
 	p.membership = membership{name: p.name, logger: p.logger, life: &p.life, replica: p.replica, log: p.log}
 	p.watermarks = watermarks{life: &p.life}
 	p.machine = machine{
@@ -186,7 +192,7 @@ func (p *Partition) connect(o Options) {
 	p.durable.flushes(o.Config.Flush, 0)
 	p.reader = reader{
 		name: p.name, logger: p.logger, life: &p.life, replica: p.replica, log: p.log,
-		members: members, marks: marks, machine: &p.machine, durable: &p.durable,
+		members: members, marks: marks, machine: &p.machine, durable: &p.durable, archive: &p.archive,
 	}
 	p.appender = appender{
 		ops: &p.ops, config: &p.config, life: &p.life, replica: p.replica, log: p.log,
@@ -197,7 +203,7 @@ func (p *Partition) connect(o Options) {
 	p.maintainer = maintainer{
 		name: p.name, ops: &p.ops, config: &p.config, logger: p.logger, life: &p.life, replica: p.replica, log: p.log,
 		snaps: p.snaps, members: members, marks: marks, machine: &p.machine, appender: &p.appender, reader: &p.reader,
-		onRolled: o.OnRoll, ended: o.Ended,
+		archive: &p.archive, onRolled: o.OnRoll, ended: o.Ended,
 	}
 }
 
@@ -244,6 +250,15 @@ func (p *Partition) closeLog() error {
 
 // Name is topic/partition.
 func (p *Partition) Name() string { return p.name }
+
+// Advanced returns a channel that is closed when a fetch at offset may return records: when the high watermark moves past
+// it, or its records may have arrived from the tier store. Callers wait on it together with their own end.
+func (p *Partition) Advanced(offset int64) <-chan struct{} {
+	if loading := p.reader.loading(offset); loading != nil {
+		return loading
+	}
+	return p.watermarks.Advanced(offset)
+}
 
 // SizeBytes is what the log's records take on disk.
 func (p *Partition) SizeBytes() int64 { return p.log.SizeBytes() }

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/wasmill/wasmill/core/internal/tier"
 	"github.com/wasmill/wasmill/core/record"
 )
 
@@ -45,6 +46,8 @@ type state struct {
 	planBytes int                 // of the producers' plans, each counted as if no other were the same
 	// forgottenBelow is above the id of every producer that was forgotten, except keys. Snapshots before version 5 lack it.
 	forgottenBelow int64
+	tier           tier.Manifest
+	index          uint64 // of the Raft entry that is being applied; not part of a snapshot
 }
 
 func newState() *state {
@@ -74,6 +77,10 @@ func (s *state) apply(data, ext []byte, appendedAt time.Time) error {
 	if meta.trimTo > s.logStart {
 		s.logStart = min(meta.trimTo, s.next)
 		s.forgetAborted(s.logStart)
+		s.tier = s.tier.Trim(s.logStart)
+	}
+	if meta.tier != nil {
+		s.tier = s.tier.Apply(*meta.tier, s.logStart, s.index)
 	}
 	s.expire(before)
 	return nil

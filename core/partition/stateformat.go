@@ -5,11 +5,13 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+
+	"github.com/wasmill/wasmill/core/internal/tier"
 )
 
 // The snapshot of a partition, little-endian; integrity is the snapshot store's duty:
 //
-//	u32 magic "WMPS", u16 version (3 to 5), i64 next, i64 logStart, i64 lastMs,
+//	u32 magic "WMPS", u16 version (3 to 6), i64 next, i64 logStart, i64 lastMs,
 //	i64 passed, i64 jump by, i64 jump at: versions 1 and 2 had none
 //	u32 producers, each: i64 id, i16 epoch, i64 lastMs, u8 n, n * (i32 first, i32 last, i64 offset), plan
 //	u32 positions, each: i64 0 (earlier versions: when it was written), u16 length, position as in an entry, plan
@@ -19,8 +21,10 @@ import (
 //	version 5: i64 forgottenBelow
 //	           u32 producers with a serial or returning, each: i64 id, i64 serial, u8 returning
 //	           u32 open transactions with a serial, each: i64 producer id, i64 serial
+//	version 6: a tier.Manifest
 const (
 	stateMagic         = 0x53504d57
+	stateTiered        = 6 // written only for a partition that was tiered, which all brokers know then
 	stateVersion       = 5 // written only if it has something to add, and all brokers know it
 	stateTransactional = 4 // written only if there are transactions, which all brokers know then
 	statePlanned       = 2 // the first version with plans
@@ -35,7 +39,9 @@ func (s *state) encodeFor(version5 bool) []byte {
 	le := binary.LittleEndian
 	b := le.AppendUint32(nil, stateMagic)
 	version := uint16(stateClocked)
-	if version5 && s.forgottenBelow > 0 || s.hasSerials() {
+	if s.tier.Sequence > 0 {
+		version = stateTiered
+	} else if version5 && s.forgottenBelow > 0 || s.hasSerials() {
 		version = stateVersion
 	} else if len(s.open)+s.abortedCount > 0 {
 		version = stateTransactional
@@ -61,8 +67,11 @@ func (s *state) encodeFor(version5 bool) []byte {
 	if version >= stateTransactional {
 		b = s.appendTransactions(b)
 	}
-	if version == stateVersion {
+	if version >= stateVersion {
 		b = s.appendSerials(b, ids)
+	}
+	if version == stateTiered {
+		b = s.tier.Encode(b)
 	}
 	return b
 }
@@ -243,8 +252,8 @@ func decodeState(b []byte) (*state, error) {
 	if magic := r.u32(); magic != stateMagic {
 		return nil, fmt.Errorf("%w: magic %#x", ErrState, magic)
 	}
-	if r.version = r.u16(); r.version < 1 || r.version > stateVersion {
-		return nil, fmt.Errorf("%w: version %d, this broker supports 1 to %d", ErrState, r.version, stateVersion)
+	if r.version = r.u16(); r.version < 1 || r.version > stateTiered {
+		return nil, fmt.Errorf("%w: version %d, this broker supports 1 to %d", ErrState, r.version, stateTiered)
 	}
 	s := newState()
 	s.next, s.logStart, s.entryClock = r.i64(), r.i64(), r.clock()
@@ -261,9 +270,15 @@ func decodeState(b []byte) (*state, error) {
 	if r.version >= stateTransactional {
 		s.decodeTransactions(r)
 	}
-	if r.version == stateVersion {
+	if r.version >= stateVersion {
 		if err := s.decodeSerials(r); err != nil {
 			return nil, err
+		}
+	}
+	if r.version == stateTiered && !r.bad {
+		var err error
+		if s.tier, err = tier.DecodeManifest(r.take(len(r.b))); err != nil {
+			return nil, fmt.Errorf("%w: %w", ErrState, err)
 		}
 	}
 	if r.bad || len(r.b) != 0 {

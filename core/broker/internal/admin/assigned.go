@@ -69,7 +69,7 @@ func (svc *Topics) carryOut(
 	}
 	image := svc.Meta.Image()
 	c, _ := command(image, svc.Directory.Unavailable())
-	if err := svc.MinReplication.Check(image, c); err != nil {
+	if err := svc.checkBroker(image, c); err != nil {
 		return nil, err
 	}
 	_, result, err := metadata.Apply(image, metadata.Entry{At: time.Now(), Command: c})

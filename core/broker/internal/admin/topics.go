@@ -35,6 +35,7 @@ type Topics struct {
 	Logger    *slog.Logger
 
 	MinReplication MinReplication
+	HasTierStore   bool
 	// Formed, if set, waits until a new cluster has its expected size.
 	Formed func(context.Context) error
 	// Replicas asks the leaders of a topic which replicas are in sync.
@@ -77,7 +78,7 @@ func (svc *Topics) place(ctx context.Context, topic string, command func(image *
 	for tries := 1; ; tries++ {
 		unreachable := svc.Directory.Unavailable()
 		c, replicas := command(svc.Meta.Image(), unreachable)
-		if err := svc.MinReplication.Check(svc.Meta.Image(), c); err != nil {
+		if err := svc.checkBroker(svc.Meta.Image(), c); err != nil {
 			return err
 		}
 		_, err := svc.Changes.Serve(ctx, allowSubjects(c), topic)
@@ -91,6 +92,14 @@ func (svc *Topics) place(ctx context.Context, topic string, command func(image *
 		}
 		return err
 	}
+}
+
+// checkBroker refuses a command that this broker's own settings rule out.
+func (svc *Topics) checkBroker(image *metadata.Image, c metadata.Command) error {
+	if _, enables := metadata.SetsTiering(c); enables && !svc.HasTierStore {
+		return errcode.New(errcode.InvalidConfig, "remote.storage.enable=true needs a tier store; start all brokers with --tier-store")
+	}
+	return svc.MinReplication.Check(image, c)
 }
 
 const (

@@ -118,7 +118,7 @@ func (s *sessions) capture(ctx context.Context, id string) ([]api.BackupPartitio
 			if ctx.Err() == nil && c.Confirm() == nil {
 				confirmed <- api.BackupPartition{
 					TopicID: at.topic, Partition: at.number, Term: c.Term, Bytes: c.Bytes,
-					StartOffset: c.StartOffset, CompactedEnd: c.CompactedEnd, EndOffset: c.EndOffset,
+					StartOffset: c.StartOffset, CompactedEnd: c.CompactedEnd, EndOffset: c.EndOffset, TieredEnd: c.TieredEnd,
 				}
 			}
 			return nil
@@ -174,7 +174,7 @@ func (s *sessions) releaseAll() {
 	}
 }
 
-func (s *sessions) read(dst []byte, q api.BackupRead) ([]byte, error) {
+func (s *sessions) read(ctx context.Context, dst []byte, q api.BackupRead) ([]byte, error) {
 	found := s.renew(q.Session)
 	if found == nil {
 		return dst, errcode.New(errcode.NotFound,
@@ -187,7 +187,7 @@ func (s *sessions) read(dst []byte, q api.BackupRead) ([]byte, error) {
 	case q.State:
 		return append(dst, c.State...), nil
 	}
-	return c.Export(dst, log.ExportRange{From: q.From, To: q.To, Full: endsChunk})
+	return c.ExportContext(ctx, dst, log.ExportRange{From: q.From, To: q.To, Full: endsChunk})
 }
 
 // A chunk ends, after minChunk, at an entry that its offset and size select, on average every chunkSpacing bytes. So

@@ -101,7 +101,7 @@ func (svc *Service) answer(ctx context.Context, m message) ([]byte, error) {
 		}
 		return json.Marshal(list)
 	case m.Step == stepRead && m.Read != nil:
-		return svc.local.read(make([]byte, 0, minChunk+chunkSpacing), *m.Read)
+		return svc.local.read(ctx, make([]byte, 0, minChunk+chunkSpacing), *m.Read)
 	case m.Step == stepRenew:
 		svc.local.renew(m.Session)
 	case m.Step == stepRelease:
@@ -238,7 +238,7 @@ func (svc *Service) End(ctx context.Context, id string) {
 // Read appends data of a session to dst.
 func (svc *Service) Read(ctx context.Context, dst []byte, q api.BackupRead) ([]byte, error) {
 	if q.Broker == string(svc.ID) {
-		return svc.local.read(dst, q)
+		return svc.local.read(ctx, dst, q)
 	}
 	if svc.Image().Broker(q.Broker) == nil {
 		return dst, errcode.New(errcode.NotFound, "the cluster has no broker %.64q; run the backup again", q.Broker)

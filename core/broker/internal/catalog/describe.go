@@ -5,6 +5,7 @@ import (
 
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker/internal/shape"
+	"github.com/wasmill/wasmill/core/partition"
 )
 
 // Describe leaves it to the caller how much there is in the topic.
@@ -37,6 +38,25 @@ func (at *Place) Size() (records, bytes int64) {
 	return bounds.HighWatermark - bounds.LogStart, at.Replica.SizeBytes()
 }
 
+func describeTier(p *partition.Partition) api.PartitionTier {
+	archive, ok := partition.ArchiveOf(p)
+	if !ok {
+		return api.PartitionTier{}
+	}
+	s := archive.State()
+	if s.Discards && len(s.Extents) == 0 {
+		return api.PartitionTier{}
+	}
+	t := api.PartitionTier{
+		Enabled: true, LocalStartOffset: s.LocalStart, RemoteEndOffset: max(s.End(), s.LogStart), RemoteBytes: s.Bytes(),
+		UploadLagBytes: s.LagBytes,
+	}
+	if err := archive.Remote().Problem(); err != nil {
+		t.Error = err.Error()
+	}
+	return t
+}
+
 // Describe describes a partition that self, this broker, or another leads.
 func (at *Place) Describe(number int32, self raft.ServerID) api.PartitionState {
 	state := api.PartitionState{Partition: number, Leader: string(self)}
@@ -46,6 +66,7 @@ func (at *Place) Describe(number int32, self raft.ServerID) api.PartitionState {
 	if p := at.Replica; p != nil {
 		bounds := p.Bounds()
 		state.LogStartOffset, state.HighWatermark, state.SizeBytes = bounds.LogStart, bounds.HighWatermark, p.SizeBytes()
+		state.Tier = describeTier(p)
 	}
 	state.State = at.state()
 	if err := at.Problem(); err != nil {

@@ -125,7 +125,7 @@ func (c *cursor) readThrough(ctx context.Context, dst []byte, limit int) (partit
 			return out, err
 		}
 		if len(f.Batches) == 0 {
-			out.Next = f.Next
+			out.Next, out.Pending = f.Next, f.Pending
 			return out, nil
 		}
 		*raw = f.Batches

@@ -140,6 +140,10 @@ func (f *localFetch) readBatches(ctx context.Context, c *cursor, limit int, out 
 	} else {
 		got, err = c.scan(ctx, f.pass.memory.buffer(), limit)
 	}
+	if got.Pending && got.Next == c.at && time.Since(f.began) > max(f.wait, maxLoadWait) {
+		err = errcode.New(errcode.TierUnavailable, "fetch %s: the tier store is too busy; retry", c.source().Name())
+	}
+	f.pass.loading = f.pass.loading || got.Pending
 	if len(got.Batches) == 0 {
 		c.at = got.Next // what was scanned in vain is not scanned again
 	}

@@ -46,6 +46,7 @@ type loop struct {
 	// skipsLastPass returns an empty response as it is when the wait ends. Otherwise a last pass follows the wait.
 	skipsLastPass bool
 
+	began   time.Time
 	cursors []cursor
 	one     [1]cursor // backs cursors for the usual request, of one partition
 	pass    pass      // the current one
@@ -54,7 +55,7 @@ type loop struct {
 // run repeats passes until the response is complete or the wait is over, and closes the cursors.
 func (l *loop) run(ctx context.Context, p protocol) (*FetchResponse, error) {
 	defer closeCursors(l.cursors)
-	began := time.Now()
+	l.began = time.Now()
 	var deadline *time.Timer // created by the first wait
 	defer func() {
 		if deadline != nil {
@@ -71,16 +72,22 @@ func (l *loop) run(ctx context.Context, p protocol) (*FetchResponse, error) {
 			resp.Release()
 			continue
 		}
-		left := max(l.wait, 0) - time.Since(began)
+		wait, loading := max(l.wait, 0), l.pass.loading && !l.pass.advanced
+		if loading {
+			wait, over = max(wait, 2*maxLoadWait), false // a pass after maxLoadWait ends with an error
+		}
+		left := wait - time.Since(l.began)
 		if v == enough || l.pass.final || over || left <= 0 || ctx.Err() != nil || l.reader.Lifetime.Err() != nil {
 			return resp, nil
 		}
 		resp.Release() // the bounds stay, the memory is given back while waiting
 		if deadline == nil {
 			deadline = time.NewTimer(left)
+		} else {
+			deadline.Reset(left)
 		}
 		over = !l.await(ctx, resp, deadline.C)
-		if over && l.skipsLastPass && l.pass.bytes == 0 {
+		if over && l.skipsLastPass && l.pass.bytes == 0 && !loading {
 			return resp, nil
 		}
 	}

@@ -7,6 +7,8 @@ const (
 	maxScanTime = 5 * time.Second
 	// minScanTime is the bound for a direct fetch with a shorter wait.
 	minScanTime = 500 * time.Millisecond
+	// maxLoadWait is how long a FetchRequest with nothing else to return waits for records from the tier store.
+	maxLoadWait = 10 * time.Second
 )
 
 // pass is one read of all partitions of a fetch. No pass starts after the wait has ended, so a fetch
@@ -16,6 +18,7 @@ type pass struct {
 	behind   int  // remaining cursors that have records for their pipeline
 	advanced bool // in some partition, even if a pipeline has dropped all those records
 	final    bool // waiting would add nothing
+	loading  bool // the tier store has records without which the response would look like the end of the log
 	bytes    int  // of the batches in the response
 	memory   *answerMemory
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
 	"github.com/wasmill/wasmill/core/datadir"
 	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/internal/tier"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/partition"
 	"github.com/wasmill/wasmill/raftstore/group"
@@ -43,6 +44,7 @@ type Opener struct {
 	Logger    *slog.Logger
 	Observer  Observer
 	Appends   *admission.Budget
+	Tier      *tier.Store
 	Transport func(group string) group.Transport
 	ReadyWait time.Duration                              // how long a partition may take until it takes writes, before it is left to itself
 	CatchUp   func(ctx context.Context, bytes int) error // see partition.Options
@@ -132,7 +134,7 @@ func (o *Opener) openReady(ctx context.Context, s *catalog.TopicState, number in
 		Stable: o.Stable.Group(group), Transport: o.Transport, Recycler: o.Recycler, Segments: o.Segments,
 		Journal: o.Journal, Config: partitionConfig(s.Config, s.Meta.Link), Logger: o.Logger,
 		Observer: o.Observer.Log(s.Name, number), OnRoll: o.onRoll, Ended: o.Ended, Appends: o.Appends, OnLeadership: o.OnLeader, Timing: patient, CatchUp: o.CatchUp,
-		AllReadVersion5: o.AllReadVersion5,
+		AllReadVersion5: o.AllReadVersion5, Remote: o.Tier.Partition(uint64(s.ID), number),
 	})
 	if err != nil || s.Places[number].Others != nil {
 		return p, err
@@ -170,6 +172,10 @@ func partitionConfig(c metadata.TopicConfig, link *metadata.TopicLink) partition
 	}
 	if link != nil {
 		p.Link = link.Name
+	}
+	if p.Tiering.Discards = !c.Tiering.Enabled && c.Tiering.DeleteOnDisable; c.Tiering.Enabled {
+		age, bytes := c.LocalRetention()
+		p.Tiering = partition.Tiering{Uploads: !c.Tiering.CopyDisabled, LocalAge: max(age, 0), LocalBytes: max(bytes, 0)}
 	}
 	if p.Compact {
 		p.CompactWithin = c.MaxCompactionLag

@@ -145,7 +145,7 @@ func (c *creation) outline(image *metadata.Image) (*Manifest, error) {
 		}
 		m.Partitions = append(m.Partitions, Partition{
 			Topic: t.Name, TopicID: p.TopicID, Number: p.Partition, Term: p.Term, Chunks: []Chunk{},
-			StartOffset: p.StartOffset, CompactedEnd: p.CompactedEnd, EndOffset: p.EndOffset,
+			StartOffset: p.StartOffset, CompactedEnd: p.CompactedEnd, EndOffset: p.EndOffset, TieredEnd: p.TieredEnd,
 		})
 	}
 	return m, nil
@@ -173,7 +173,9 @@ func (c *creation) reusable(ctx context.Context, m *Manifest) ([][]Chunk, error)
 			was.Chunks = was.Chunks[:last]
 		}
 		chunks[n] = slices.DeleteFunc(was.Chunks, func(k Chunk) bool {
-			return k.From < max(p.CompactedEnd, was.CompactedEnd) || k.To > p.EndOffset || !c.stored.has(k.Blob)
+			// A chunk from the local log may have aborted records that the state no longer lists.
+			tieredSince := k.From < p.TieredEnd && k.To > min(was.TieredEnd, p.TieredEnd)
+			return tieredSince || k.From < max(p.CompactedEnd, was.CompactedEnd) || k.To > p.EndOffset || !c.stored.has(k.Blob)
 		})
 	}
 	return chunks, nil

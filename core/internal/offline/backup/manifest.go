@@ -50,6 +50,9 @@ type Partition struct {
 	Term         uint64  `json:"term"`
 	State        Blob    `json:"state"`
 	Chunks       []Chunk `json:"chunks"`
+	// TieredEnd is where the chunks end that were read from the tier store. They have no aborted records, and State does
+	// not list those transactions.
+	TieredEnd int64 `json:"tiered_end,omitempty"`
 }
 
 // Chunk holds the entries with offsets in [From, To).

@@ -17,6 +17,7 @@ import (
 
 	"github.com/wasmill/wasmill/core/controller"
 	"github.com/wasmill/wasmill/core/datadir"
+	"github.com/wasmill/wasmill/core/internal/objectstore"
 	"github.com/wasmill/wasmill/core/internal/offline/genesis"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/partition"
@@ -45,6 +46,9 @@ type RestoreOptions struct {
 	Token          string
 	MaxReplication int16 // 0 for no limit
 	KeepRecords    bool  // remove all retention limits
+	// TierStore, if set, receives the records that were only in the original's tier store. Otherwise the data directory
+	// gets them. The restored brokers must use the same store.
+	TierStore *objectstore.Store
 }
 
 // Restored describes a restored data directory.
@@ -128,6 +132,9 @@ func (o RestoreOptions) newCluster(old *metadata.Image, m *Manifest) (*metadata.
 	if len(o.Brokers) == 0 {
 		o.Token = rand.Text()
 	}
+	if o.TierStore != nil { // the logs differ
+		encoded = append(encoded, "\x00tiered"...)
+	}
 	sum := sha256.Sum256(fmt.Appendf(encoded, "\x00%s\x00%s", m.ID, o.Token))
 	id := base32.StdEncoding.EncodeToString(sum[:])[:26]
 	// Kafka offsets without a leader epoch are validated against the last recovery, which the cluster id names.
@@ -204,15 +211,26 @@ func (rs *restoration) writeLog(ctx context.Context, p *Partition, pool buffers,
 	if err = errors.Join(err, partition.CheckState(state, p.EndOffset)); err != nil { // the checksums were right
 		return g, nil, fmt.Errorf("%w: %w", ErrNewer, err)
 	}
+	local := *p
+	if n := rs.tieredChunks(p); n > 0 {
+		manifest, err := rs.writeTiered(ctx, p, p.Chunks[:n])
+		if err == nil {
+			state, err = partition.WithManifest(state, manifest, p.StartOffset)
+		}
+		if err != nil {
+			return g, nil, err
+		}
+		local.StartOffset, local.Chunks = manifest.End(), p.Chunks[n:]
+	}
 	importer, err := log.NewImporter(rs.FS, dir, log.Import{
-		StartOffset: p.StartOffset, CompactedEnd: p.CompactedEnd, EndOffset: p.EndOffset,
+		StartOffset: local.StartOffset, CompactedEnd: p.CompactedEnd, EndOffset: p.EndOffset,
 		Term: g.term, SegmentBytes: config.SegmentBytes,
 	})
 	if err != nil {
 		return g, nil, err
 	}
 	defer importer.Close()
-	if err = rs.eachChunk(ctx, p, pool, importer.Add); err == nil {
+	if err = rs.eachChunk(ctx, &local, pool, importer.Add); err == nil {
 		g.index, err = importer.Finish()
 	}
 	if errors.Is(err, log.ErrExport) {

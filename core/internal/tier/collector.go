@@ -1,0 +1,166 @@
+package tier
+
+import (
+	"cmp"
+	"context"
+	"path"
+	"time"
+
+	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/internal/objectstore"
+)
+
+const (
+	// pageObjects is how many of the oldest objects are listed after the start of the manifest has moved.
+	pageObjects = 1000
+	// sweepEvery is the interval at which a leader lists all objects of its partition without a cause.
+	sweepEvery = 6 * time.Hour
+)
+
+// collector deletes a partition's objects that are not in its manifest and can never enter it. It lists only the
+// directory of its own cluster, so the objects that a restored cluster has inherited stay.
+type collector struct {
+	remote  *Remote
+	replica Replica
+
+	registered bool
+	start      manifestStart // at the last sweep
+	sweepAt    time.Time     // of the next sweep of all objects
+	// unsettled is set if the store may have objects for the next sequence, which the next change makes garbage.
+	unsettled bool
+	garbage   []string
+	deleteAt  time.Time
+}
+
+// manifestStart changes whenever objects leave a manifest.
+type manifestStart struct {
+	logStart int64
+	first    ObjectID
+}
+
+func startOf(s State) manifestStart {
+	if len(s.Extents) == 0 {
+		return manifestStart{logStart: s.LogStart}
+	}
+	return manifestStart{s.LogStart, s.Extents[0].Object}
+}
+
+// noteChange records an attempt to change the manifest.
+func (c *collector) noteChange(cluster Cluster, applied bool) {
+	if soon := time.Now().Add(cluster.Delay); applied && c.unsettled && soon.Before(c.sweepAt) {
+		c.sweepAt = soon
+	}
+	c.unsettled = !applied
+}
+
+// register makes the topic known to CollectTopics, before its first object is written.
+func (c *collector) register(ctx context.Context, cluster Cluster) error {
+	if c.registered {
+		return nil
+	}
+	err := c.remote.store.Register(ctx, cluster.Name, c.remote.id.topic)
+	c.registered = err == nil
+	return err
+}
+
+// examine is the first sweep of a new leader. It fails if the store is not the one that the manifest describes.
+func (c *collector) examine(ctx context.Context, cluster Cluster) error {
+	objects, s, err := c.list(ctx, cluster, 0)
+	if err != nil {
+		return err
+	}
+	dir, present := c.remote.dir(cluster.Name), map[string]bool{}
+	for _, o := range objects {
+		present[path.Base(o.Name)] = true
+	}
+	var missing string
+	for _, e := range s.Extents {
+		if present[e.Object.name()] {
+			missing = ""
+			break
+		}
+		if s.owner(e.Object) == cluster.Name {
+			missing = path.Join(dir, e.Object.name())
+		}
+	}
+	if missing != "" {
+		return errcode.New(errcode.TierUnavailable,
+			"the tier store %s has none of the partition's objects, such as %s; give all brokers the same --tier-store",
+			c.remote.store.Objects.Location, missing)
+	}
+	_ = c.sort(ctx, cluster, objects, s)                      // an unreadable index keeps its objects, and must not stop uploads
+	c.sweepAt, c.unsettled = time.Now().Add(sweepEvery), true // the previous leader may still be writing
+	return nil
+}
+
+// list returns objects, and a confirmed state from after the listing.
+func (c *collector) list(ctx context.Context, cluster Cluster, limit int) ([]objectstore.Object, State, error) {
+	objects, err := c.remote.store.list(ctx, c.remote.dir(cluster.Name), limit)
+	if err != nil {
+		return nil, State{}, err
+	}
+	s, err := c.replica.Confirm(ctx)
+	if err != nil {
+		return nil, s, err
+	}
+	for _, o := range objects {
+		if id, ok := parseName(path.Base(o.Name)); ok && id.Sequence > s.Sequence && id.Term >= cluster.FirstTerm {
+			return nil, s, errcode.New(errcode.TierUnavailable,
+				"object %s in the tier store is newer than the partition, so this cluster runs on a copy of its data "+
+					"directories; stop it and run wasmill recover, which gives it its own place in the store", o.Name)
+		}
+	}
+	return objects, s, nil
+}
+
+// sort finds the garbage among objects.
+func (c *collector) sort(ctx context.Context, cluster Cluster, objects []objectstore.Object, s State) (first error) {
+	c.garbage, c.deleteAt = nil, time.Now().Add(cluster.Delay)
+	for _, o := range objects {
+		name := path.Base(o.Name)
+		id, ok := parseName(name)
+		if !ok {
+			continue
+		}
+		if id.Sequence >= s.Sequence && id.From >= s.LogStart {
+			c.unsettled = true
+			continue
+		}
+		held, err := c.remote.holds(ctx, s.Manifest, id)
+		if first = cmp.Or(first, err); !held || name != id.name() {
+			c.garbage = append(c.garbage, o.Name)
+		}
+	}
+	c.start = startOf(s)
+	return first
+}
+
+// run deletes the garbage that is due, or looks for more.
+func (c *collector) run(ctx context.Context, cluster Cluster) error {
+	for ; len(c.garbage) > 0; c.garbage = c.garbage[1:] {
+		if time.Now().Before(c.deleteAt) || c.replica.State().Pinned {
+			return nil
+		}
+		if err := c.remote.store.delete(ctx, c.garbage[0]); err != nil {
+			return err
+		}
+	}
+	limit := pageObjects
+	if time.Now().After(c.sweepAt) {
+		limit = 0
+	} else if startOf(c.replica.State()) == c.start {
+		return nil
+	}
+	objects, s, err := c.list(ctx, cluster, limit)
+	if err != nil {
+		return err
+	}
+	err = c.sort(ctx, cluster, objects, s)
+	switch {
+	case len(objects) == limit && len(c.garbage) > limit/2: // there may be more
+		c.sweepAt = time.Time{}
+	case limit == 0:
+		c.sweepAt = time.Now().Add(sweepEvery)
+	}
+	return err
+}

@@ -1,0 +1,48 @@
+package tier
+
+import (
+	"sync"
+	"time"
+)
+
+// readErrorAge is how long a partition reports a read that failed and was not repeated.
+const readErrorAge = 5 * time.Minute
+
+// health is a partition's latest trouble with the store.
+type health struct {
+	mu      sync.Mutex // covers the fields below; a leaf lock
+	task    error      // of the task's last round
+	read    error
+	readKey cacheKey
+	readAt  time.Time
+}
+
+// Problem returns why the partition's uploads, deletions or recent reads have failed, or nil.
+func (h *health) Problem() error {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.task != nil || time.Since(h.readAt) > readErrorAge {
+		return h.task
+	}
+	return h.read
+}
+
+// noteTask records the result of a round, and reports whether it is a new error.
+func (h *health) noteTask(err error) (isNew bool) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	isNew, h.task = err != nil && h.task == nil, err
+	return isNew
+}
+
+// noteRead records the result of a download, and reports whether it is a new error.
+func (h *health) noteRead(key cacheKey, err error) (isNew bool) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if err == nil && key != h.readKey {
+		return false
+	}
+	isNew = err != nil && (h.read == nil || key != h.readKey && time.Since(h.readAt) > failureAge)
+	h.read, h.readKey, h.readAt = err, key, time.Now()
+	return isNew
+}

@@ -1,0 +1,126 @@
+package tier
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"io/fs"
+	"log/slog"
+	"sync/atomic"
+
+	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/internal/objectstore"
+)
+
+// Options configure a Store.
+type Options struct {
+	Objects    *objectstore.Store // nil for a broker without a tier store
+	CacheBytes int64              // memory for blocks and indexes that were read
+	// Pace is called before so many bytes are uploaded, and may wait. It may be nil.
+	Pace   func(ctx context.Context, bytes int) error
+	Logger *slog.Logger
+}
+
+// Store is a broker's access to the tier store. It is safe for concurrent use.
+type Store struct {
+	Options
+	cache *cache
+
+	uploaded, downloaded, deleted         atomic.Int64
+	writeErrors, readErrors, deleteErrors atomic.Int64
+}
+
+// NewStore does not connect. Background reads end with ctx.
+func NewStore(ctx context.Context, o Options) *Store {
+	s := &Store{Options: o}
+	s.cache = newCache(ctx, o.CacheBytes)
+	return s
+}
+
+// Wait returns when the background reads have ended, after the end of the context of NewStore.
+func (s *Store) Wait() { s.cache.wait() }
+
+// Figures are totals since the broker started, except CacheBytes.
+type Figures struct {
+	UploadedBytes, DownloadedBytes, DeletedObjects int64
+	// The errors count failed operations on the store. Listings count as deletions, which they serve.
+	WriteErrors, ReadErrors, DeleteErrors int64
+	CacheBytes                            int64
+}
+
+// Figures returns the current figures.
+func (s *Store) Figures() Figures {
+	return Figures{
+		UploadedBytes: s.uploaded.Load(), DownloadedBytes: s.downloaded.Load(), DeletedObjects: s.deleted.Load(),
+		WriteErrors: s.writeErrors.Load(), ReadErrors: s.readErrors.Load(), DeleteErrors: s.deleteErrors.Load(),
+		CacheBytes: s.cache.size(),
+	}
+}
+
+// errNoStore is the error of every operation of a broker without a tier store.
+var errNoStore = errcode.New(errcode.TierUnavailable, "this broker has no tier store; start it with --tier-store")
+
+// failed counts an error of the object store, unless ctx has ended, and gives it a code.
+func failed(ctx context.Context, counter *atomic.Int64, err error) error {
+	if err == nil || ctx.Err() != nil {
+		return err
+	}
+	counter.Add(1)
+	return errcode.New(errcode.TierUnavailable, "tier store: %w", err)
+}
+
+// content is what an extent locates.
+type content struct {
+	block    []byte
+	children []Extent
+}
+
+// download reads and verifies the content of an extent in the named object.
+func (s *Store) download(ctx context.Context, name string, e Extent) (c content, _ error) {
+	if s.Objects == nil {
+		return c, errNoStore
+	}
+	data, err := s.Objects.GetRange(ctx, nil, name, objectstore.Range{Offset: e.Position, Length: int64(e.Length)})
+	s.downloaded.Add(int64(len(data)))
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return c, s.lost(name, e, "is missing")
+	case err != nil:
+		return c, failed(ctx, &s.readErrors, err)
+	case len(data) != int(e.Length):
+		return c, s.lost(name, e, "is truncated")
+	case crc32.Checksum(data, castagnoli) != e.Checksum:
+		return c, s.lost(name, e, fmt.Sprintf("fails its checksum at byte %d", e.Position))
+	case e.Level == levelBlock:
+		return content{block: data}, nil
+	}
+	if c.children, err = decodeIndex(e, data); err != nil {
+		return c, s.lost(name, e, fmt.Sprintf("is unreadable (%v)", err))
+	}
+	return c, nil
+}
+
+func (s *Store) lost(name string, e Extent, problem string) error {
+	s.readErrors.Add(1)
+	return errcode.New(errcode.CorruptMessage,
+		"object %s in the tier store %s %s, so offsets %d to %d cannot be read; check --tier-store, or restore the object",
+		name, s.Objects.Location, problem, e.From, e.To-1).InStorage()
+}
+
+// list returns at most limit objects below a directory, or all for 0.
+func (s *Store) list(ctx context.Context, dir string, limit int) ([]objectstore.Object, error) {
+	if s.Objects == nil {
+		return nil, errNoStore
+	}
+	objects, err := s.Objects.List(ctx, dir, limit)
+	return objects, failed(ctx, &s.deleteErrors, err)
+}
+
+func (s *Store) delete(ctx context.Context, name string) error {
+	err := s.Objects.Delete(ctx, name)
+	if err == nil {
+		s.deleted.Add(1)
+	}
+	return failed(ctx, &s.deleteErrors, err)
+}

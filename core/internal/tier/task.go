@@ -1,0 +1,222 @@
+package tier
+
+import (
+	"context"
+	"errors"
+	"math/rand/v2"
+	"time"
+)
+
+// Replica is the local replica of a partition, as a Task needs it.
+type Replica interface {
+	// State describes the replica now.
+	State() State
+	// Expendable returns the offset before which the local retention no longer keeps the local log.
+	Expendable() int64
+	// Release lets the replica drop its log before an offset, because the store has those records.
+	Release(offset int64)
+
+	// Confirm returns the state once this broker is known to lead, and the state to be durable on a majority.
+	Confirm(ctx context.Context) (State, error)
+	// Export reads the local log within [from, to).
+	Export(dst []byte, from, to int64) (Entries, error)
+	// Commit proposes a change, and returns when it has been applied or ignored.
+	Commit(c Change) error
+	// Trim proposes a log start offset.
+	Trim(offset int64) error
+}
+
+// State is a replica at one moment.
+type State struct {
+	Manifest
+	Leads                bool
+	Term                 uint64
+	LogStart, LocalStart int64
+	// UploadEnd ends the records that are due for upload: in sealed segments, before any open transaction. It does not
+	// exceed the end of the manifest while uploads are disabled.
+	UploadEnd int64
+	LagBytes  int64 // of those records
+	Retention Retention
+	Discards  bool // the topic's settings ask for the deletion of its remote records
+	Pinned    bool // a backup is reading the remote records of an earlier manifest
+}
+
+// uploadStart is the first offset that only the local log has.
+func (s State) uploadStart() int64 { return max(s.End(), s.LogStart) }
+
+// Cluster is what tasks need to know of their cluster.
+type Cluster struct {
+	// Name is the directory of the cluster's objects. A cluster that was restored from a copy has a new one.
+	Name string
+	// FirstTerm is not above the term of any leader since the last recovery, and above those before it.
+	FirstTerm uint64
+	// Refresh returns when the replicas have the newest settings of their topics.
+	Refresh func(ctx context.Context) error
+	// Delay is the time between finding that an object is garbage and deleting it, in which its readers finish.
+	Delay time.Duration
+}
+
+// Task does the background work for one replica. Not safe for concurrent use.
+type Task struct {
+	remote    *Remote
+	replica   Replica
+	collector collector
+
+	released int64
+	term     uint64    // in which the leader has examined the store
+	prunedAt time.Time // see prune
+}
+
+// NewTask returns the task of a replica.
+func NewTask(remote *Remote, replica Replica) *Task {
+	return &Task{remote: remote, replica: replica, collector: collector{remote: remote, replica: replica}}
+}
+
+// Round does what is due, with at most one upload, and reports whether another round is due at once. Remote.Problem has
+// the error too.
+func (t *Task) Round(ctx context.Context, cluster Cluster) (more bool, err error) {
+	s := t.replica.State()
+	mayHaveGarbage := t.remote.store.Objects != nil && (s.Sequence > 0 || t.term == s.Term)
+	if s.Leads && (len(s.Extents) > 0 || s.UploadEnd > s.uploadStart() || mayHaveGarbage) {
+		more, err = t.lead(ctx, cluster, s)
+	}
+	if !t.replica.State().Leads { // which explains any error so far
+		more, err = false, nil
+	}
+	err = errors.Join(err, t.release(ctx))
+	if ctx.Err() == nil && t.remote.noteTask(err) {
+		t.remote.store.Logger.Warn("tiered storage failed; local records are kept, and the work will be retried",
+			"topic_id", t.remote.id.topic, "partition", t.remote.id.number, "error", err)
+	}
+	return more, err
+}
+
+// release lets the replica drop local records, once this broker has seen their objects in its own store. So a broker
+// whose store differs from the leader's deletes nothing.
+func (t *Task) release(ctx context.Context) error {
+	s := t.replica.State()
+	if t.released > s.End() { // the objects that were verified have left the manifest
+		t.released = 0
+		t.replica.Release(0)
+	}
+	start := max(t.released, s.LocalStart)
+	if s.End() <= start || s.Discards {
+		return nil
+	}
+	end := min(s.End(), t.replica.Expendable())
+	if end <= start {
+		return nil
+	}
+	if err := t.remote.verify(ctx, s.Manifest, s.Extents, start, end); err != nil {
+		return err
+	}
+	t.released = end
+	t.replica.Release(end)
+	return nil
+}
+
+func (t *Task) lead(ctx context.Context, cluster Cluster, s State) (more bool, _ error) {
+	if s.Discards && len(s.Extents) > 0 { // before the examination, so that this also repairs a lost store
+		if err := t.clear(ctx, cluster); err != nil {
+			return false, err
+		}
+	}
+	if t.term != s.Term {
+		if err := t.collector.examine(ctx, cluster); err != nil {
+			return false, err
+		}
+		t.term = s.Term
+	}
+	// A step that fails, for example on a damaged object, must not stop the others.
+	more, err := t.upload(ctx, cluster)
+	return more, errors.Join(err, t.expire(ctx), t.prune(ctx, cluster), t.fold(ctx, cluster), t.collector.run(ctx, cluster))
+}
+
+// change writes the objects of a change for the confirmed state, and commits it. write returns ok if there is one.
+func (t *Task) change(ctx context.Context, cluster Cluster, write func(Writer, State) (_ Change, ok bool, _ error)) error {
+	s, err := t.replica.Confirm(ctx)
+	if err != nil {
+		return err
+	}
+	c, ok, err := write(Writer{Remote: t.remote, Manifest: s.Manifest, Cluster: cluster.Name, Term: s.Term, Nonce: rand.Uint64}, s)
+	if err == nil && !ok {
+		return nil
+	}
+	if err == nil {
+		err = t.replica.Commit(c)
+	}
+	t.collector.noteChange(cluster, err == nil && t.replica.State().Sequence > s.Sequence)
+	return err
+}
+
+func (t *Task) clear(ctx context.Context, cluster Cluster) error {
+	if err := cluster.Refresh(ctx); err != nil { // outdated settings must delete nothing
+		return err
+	}
+	return t.change(ctx, cluster, func(w Writer, s State) (Change, bool, error) {
+		return w.change(Clear, Extent{}), s.Discards, nil
+	})
+}
+
+func (t *Task) upload(ctx context.Context, cluster Cluster) (more bool, _ error) {
+	if s := t.replica.State(); s.UploadEnd <= s.uploadStart() {
+		return false, nil
+	}
+	if err := t.collector.register(ctx, cluster); err != nil {
+		return false, err
+	}
+	err := t.change(ctx, cluster, func(w Writer, s State) (Change, bool, error) {
+		if s.UploadEnd <= s.uploadStart() {
+			return Change{}, false, nil
+		}
+		var in Entries
+		c, err := w.Append(ctx, func(_ context.Context, offset int64) (_ Entries, err error) {
+			in, err = t.replica.Export(in.Data[:0], offset, s.UploadEnd)
+			return in, err
+		}, s.uploadStart(), s.UploadEnd)
+		if err != nil && t.replica.State().LogStart > s.uploadStart() { // retention or a purge has overtaken the upload
+			return Change{}, false, nil
+		}
+		return c, true, err
+	})
+	s := t.replica.State()
+	return err == nil && s.UploadEnd > s.uploadStart(), err
+}
+
+// expire applies the retention within index objects. The replica applies it to the extents of the manifest itself.
+func (t *Task) expire(ctx context.Context) error {
+	s := t.replica.State()
+	offset, err := t.remote.expiredBefore(ctx, s.Manifest, s.Retention)
+	if err != nil || offset <= s.LogStart {
+		return err
+	}
+	return t.replica.Trim(offset)
+}
+
+// prune removes deleted records from the first extent. It may copy an object, so it runs once per Cluster.Delay at most.
+func (t *Task) prune(ctx context.Context, cluster Cluster) error {
+	due := func(s State) bool {
+		return len(s.Extents) > 0 && s.Extents[0].From < s.LogStart && s.LogStart < s.Extents[0].To
+	}
+	if !due(t.replica.State()) || time.Since(t.prunedAt) < cluster.Delay {
+		return nil
+	}
+	err := t.change(ctx, cluster, func(w Writer, s State) (Change, bool, error) {
+		if !due(s) {
+			return Change{}, false, nil
+		}
+		c, err := w.Prune(ctx, s.LogStart)
+		return c, true, err
+	})
+	if err == nil {
+		t.prunedAt = time.Now()
+	}
+	return err
+}
+
+func (t *Task) fold(ctx context.Context, cluster Cluster) error {
+	if s := t.replica.State(); s.foldable(s.LogStart) == nil {
+		return nil
+	}
+	return t.change(ctx, cluster, func(w Writer, s State) (Change, bool, error) { return w.Fold(ctx, s.LogStart) })
+}

@@ -1,0 +1,88 @@
+package tier
+
+import (
+	"context"
+	"fmt"
+	"path"
+	"strconv"
+	"time"
+)
+
+// registryDir has an empty object for each topic of a cluster that may have objects, so that deleted topics are found
+// without a listing of everything.
+const registryDir = "topics"
+
+// Register records that a topic of a cluster may have objects.
+func (s *Store) Register(ctx context.Context, cluster string, topicID uint64) error {
+	if s.Objects == nil {
+		return errNoStore
+	}
+	dir := path.Join(cluster, registryDir)
+	err := s.Objects.Put(ctx, fmt.Sprintf("%s/%d", dir, topicID), nil)
+	if err == nil {
+		err = s.Objects.Flush(ctx, dir)
+	}
+	return failed(ctx, &s.writeErrors, err)
+}
+
+// TopicCollector deletes the objects of deleted topics. Not safe for concurrent use.
+type TopicCollector struct {
+	Store *Store
+	due   map[uint64]time.Time // when each deleted topic is listed next
+}
+
+// Pending reports whether Run has found deleted topics that it has not finished.
+func (c *TopicCollector) Pending() bool { return len(c.due) > 0 }
+
+// Run does one step. It deletes a topic's objects one Cluster.Delay after it has found the topic deleted. It forgets the
+// topic when no object has appeared after a further delay, because an upload may have been in flight.
+func (c *TopicCollector) Run(ctx context.Context, cluster Cluster, deleted func(topicID uint64) bool) error {
+	registered, err := c.Store.list(ctx, path.Join(cluster.Name, registryDir), 0)
+	if err != nil {
+		return err
+	}
+	due := map[uint64]time.Time{}
+	for _, o := range registered {
+		id, err := strconv.ParseUint(path.Base(o.Name), 10, 64)
+		if err != nil || !deleted(id) {
+			continue
+		}
+		at, known := c.due[id]
+		if known && time.Now().Before(at) {
+			due[id] = at
+			continue
+		}
+		if known {
+			found, err := c.deleteAll(ctx, topicDir(cluster.Name, id))
+			if err == nil && !found {
+				err = c.Store.delete(ctx, o.Name)
+			}
+			if err != nil {
+				return err
+			}
+			if !found {
+				continue
+			}
+		}
+		due[id] = time.Now().Add(cluster.Delay)
+	}
+	c.due = due
+	return nil
+}
+
+func (c *TopicCollector) deleteAll(ctx context.Context, dir string) (found bool, _ error) {
+	for {
+		objects, err := c.Store.list(ctx, dir, pageObjects)
+		if err != nil || len(objects) == 0 {
+			return found, err
+		}
+		for _, o := range objects {
+			if err := c.Store.delete(ctx, o.Name); err != nil {
+				return true, err
+			}
+		}
+		if found = true; len(objects) < pageObjects {
+			return true, nil
+		}
+	}
+}
