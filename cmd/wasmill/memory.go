@@ -35,7 +35,7 @@ func applyMemoryLimit(cfg config.Config, logger *slog.Logger) {
 		"requests", cfg.MaxInFlightBytes, "wasm_memory", cfg.WasmMemoryBytes, "wasm_code", cfg.WasmCodeBytes,
 		"compiler", cfg.CompileMemoryBytes, "compaction", cfg.CompactMemoryBytes,
 		"coordinators", cfg.CoordinatorMemoryBytes, "state", cfg.StateMemoryBytes, "tables", cfg.TableCacheBytes,
-		"connections", cfg.MaxConnections)
+		"tier_cache", cfg.TierCacheBytes, "connections", cfg.MaxConnections)
 	if cfg.Budgeted() > cfg.MemoryLimit {
 		logger.Warn("the memory budgets exceed the memory limit; the broker may be killed under load",
 			"budgets", cfg.Budgeted(), "limit", cfg.MemoryLimit)

@@ -232,6 +232,10 @@ func brokerOptions(cfg config.Config, logger *slog.Logger, tel *telemetry.Teleme
 		MaxTableBytes: int64(cfg.MaxTableBytes), TableCacheBytes: int64(cfg.TableCacheBytes),
 		StateMemoryBytes: int64(cfg.StateMemoryBytes), JournalBytes: int64(cfg.JournalBytes),
 		ScrubInterval: cfg.ScrubInterval, ScrubRate: int64(cfg.ScrubRate), AllowOutbound: cfg.Outbound(),
+		Tier: broker.TierOptions{
+			Store: cfg.TierStore, Endpoint: cfg.TierEndpoint, Timeout: cfg.TierTimeout,
+			CacheBytes: int64(cfg.TierCacheBytes), UploadRate: int64(cfg.TierUploadRate),
+		},
 		Engine: engine.Options{
 			Compile: compile.Within(int64(cfg.CompileMemoryBytes)), MaxInstances: cfg.WasmInstances,
 			TotalMemoryBytes: int64(cfg.WasmMemoryBytes), TotalCodeBytes: int64(cfg.WasmCodeBytes),

@@ -5,8 +5,6 @@ package offline
 
 import (
 	"context"
-	"path/filepath"
-	"time"
 
 	"github.com/wasmill/wasmill/core/datadir"
 	"github.com/wasmill/wasmill/core/internal/objectstore"
@@ -41,29 +39,6 @@ var (
 	ErrBadResponse  = backup.ErrBadResponse
 	ErrStoreTimeout = objectstore.ErrTimeout
 )
-
-// NewDirectoryRepository returns the repository in a directory. The timeout applies to each operation on the store.
-func NewDirectoryRepository(dir string, timeout time.Duration) (*Repository, error) {
-	root, err := filepath.Abs(dir)
-	if err != nil {
-		return nil, err
-	}
-	return newRepository(objectstore.Directory{FS: vfs.OS(), Root: filepath.ToSlash(root)}, dir, timeout), nil
-}
-
-// NewS3Repository returns the repository at s3://BUCKET/PREFIX without connecting to it. An empty endpoint selects
-// the one in the environment, or AWS.
-func NewS3Repository(location, endpoint string, getenv func(string) string, timeout time.Duration) (*Repository, error) {
-	backend, err := objectstore.NewS3(objectstore.S3Options{Location: location, Endpoint: endpoint, Getenv: getenv})
-	if err != nil {
-		return nil, err
-	}
-	return newRepository(backend, location, timeout), nil
-}
-
-func newRepository(backend objectstore.Backend, location string, timeout time.Duration) *Repository {
-	return &Repository{Store: &objectstore.Store{Backend: backend, Location: location, Timeout: timeout}}
-}
 
 // Recovery from a lost majority. See core/internal/offline/recovery.
 type (

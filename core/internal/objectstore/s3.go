@@ -37,7 +37,8 @@ type S3 struct {
 // NewS3 checks the options. It does not connect.
 func NewS3(o S3Options) (*S3, error) {
 	bucket, prefix, _ := strings.Cut(strings.TrimPrefix(o.Location, "s3://"), "/")
-	if s3utils.CheckValidBucketName(bucket) != nil {
+	// In s3://ID:SECRET@BUCKET, a slash in the secret would end a valid bucket name.
+	if s3utils.CheckValidBucketName(bucket) != nil || strings.Contains(bucket, ":") && strings.Contains(prefix, "@") {
 		return nil, errors.New("the bucket name is invalid; use s3://BUCKET/PREFIX, without credentials or a port")
 	}
 	address := cmp.Or(o.Endpoint, o.Getenv("AWS_ENDPOINT_URL_S3"), o.Getenv("AWS_ENDPOINT_URL"), "s3.amazonaws.com")

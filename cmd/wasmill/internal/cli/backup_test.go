@@ -21,6 +21,8 @@ func TestBackupOverHTTPIsRestored(t *testing.T) {
 
 	s.expect(exit.OK, "Created backup", "", "backup create", location)
 	s.expect(exit.OK, "is intact", "", "backup verify", location)
+	s.expect(exit.Usage, "inside the backup location", "", "restore", location, "--data", data, "--tier-store", location+"/.")
+	s.expect(exit.Usage, "inside the data directory", "", "restore", location, "--data", data, "--tier-store", data+"/tier")
 	s.expect(exit.OK, "Restored backup", "", "restore", location, "--data", data)
 	s.expect(exit.OK, "first order", "", "log dump orders/0 --records --data", data)
 

@@ -141,6 +141,11 @@ type Config struct {
 	CompactMemoryBytes Bytes
 	CompactRate        Bytes // a second; 0: no limit
 
+	TierStore, TierEndpoint string
+	TierTimeout             time.Duration
+	TierCacheBytes          Bytes
+	TierUploadRate          Bytes // per second; 0: no limit
+
 	MaintainEvery   time.Duration
 	ReplaceAfter    time.Duration
 	MinReplication  int
@@ -186,6 +191,9 @@ func Default() Config {
 		CompactMemoryBytes: 128 << 20,
 		CompactRate:        64 << 20,
 
+		TierTimeout:    30 * time.Second,
+		TierCacheBytes: 128 << 20,
+
 		MaintainEvery:   30 * time.Second,
 		ReplaceAfter:    15 * time.Minute,
 		MinReplication:  1,
@@ -214,6 +222,7 @@ func (c *Config) flags(f *pflag.FlagSet) {
 	f.IntVar(&c.ClusterSize, "cluster-size", c.ClusterSize, "number of empty brokers that must be present before a new cluster forms and creates topics; 0: all brokers in --join")
 	c.securityFlags(f)
 	c.kafkaFlags(f)
+	c.tierFlags(f)
 	f.StringVar(&c.Rack, "rack", c.Rack, "rack, room or zone of this broker; replicas are spread across racks (default: none)")
 	f.Var((*list)(&c.CORSOrigin), "cors-origin", "origins of web pages that may use this broker, such as https://console.example.com; * for all (default: none)")
 	f.Var((*list)(&c.AllowOutbound), "allow-outbound", "hosts, *.DOMAIN patterns, IP addresses and CIDR ranges that links and sinks may connect to, each with an optional :PORT (default: none)")
@@ -293,6 +302,7 @@ func (c Config) Validate() error {
 	}
 	c.validateCluster(fault)
 	c.validateKafka(fault)
+	c.validateTier(fault)
 	c.validateTLS(fault)
 	c.validateAuth(fault)
 	if _, err := c.Level(); err != nil {
@@ -329,6 +339,7 @@ func (c Config) validateLimits(fault func(name, format string, args ...any)) {
 		{"wasm-code-bytes", c.WasmCodeBytes, 16 << 20, 1 << 50},
 		{"compact-memory-bytes", c.CompactMemoryBytes, 1 << 20, 1 << 50},
 		{"compact-rate", c.CompactRate, 0, 1 << 50},
+		{"tier-cache", c.TierCacheBytes, 4 << 20, 1 << 50},
 	} {
 		if v.value < v.least || v.value > v.most {
 			fault(v.name, "%s is not between %s and %s", v.value, v.least, v.most)

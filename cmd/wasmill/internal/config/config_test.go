@@ -87,6 +87,7 @@ func TestEveryFaultIsReportedAtOnce(t *testing.T) {
 		"--wasm-instances", "-1", "--wasm-memory-bytes", "1", "--wasm-code-bytes", "1", "--compact-memory-bytes", "1", "--compact-rate", "1", "--pprof", "x", "--maintain-every", "1ms", "--shutdown-timeout", "1ms",
 		"--tls-dir", "x", "--tls-cert", "x", "--tls-client-ca", "x", "--tls-require-client-cert", "--join-ca", "x", "--allow-plaintext=x",
 		"--kafka", "x", "--advertise-kafka", "0.0.0.0:9092", "--kafka-partitions", "0", "--kafka-rebalance-delay", "-1s",
+		"--tier-endpoint", "x", "--tier-timeout", "0s", "--tier-cache", "1", "--tier-upload-rate", "1",
 		"--cluster-size", "-1", "--min-replication", "101", "--replace-after", "1ms",
 		"--auth=x", "--admin-token-file", "x", "--module-keys", "x", "--oidc-issuer", "x", "--oidc-ca", "x", "--oidc-subject-claim", "")
 	if err == nil {
@@ -96,7 +97,7 @@ func TestEveryFaultIsReportedAtOnce(t *testing.T) {
 		if slices.Contains([]string{"recycle-bytes", "oidc-groups-claim", "kafka-auto-create", "console"}, name) {
 			continue // every value that the flag takes is fine
 		}
-		if name == "tls-require-client-cert" { // valid here; TestSecurityFaults covers it
+		if name == "tls-require-client-cert" || name == "tier-store" { // valid here; other tests cover them
 			continue
 		}
 		if !strings.Contains(err.Error(), name+": ") {

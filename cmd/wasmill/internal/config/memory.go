@@ -13,6 +13,9 @@ func (c *Config) fitMemoryLimit(explicit func(flag string) bool) {
 		return
 	}
 	limit := max(c.MemoryLimit, minMemoryLimit)
+	if c.TierStore != "" { // the upload buffers have a fixed size
+		limit = max(limit-tierUploadBytes, minMemoryLimit)
+	}
 	lower := func(flag string, value *Bytes, to Bytes) {
 		if !explicit(flag) {
 			*value = min(*value, to&^(1<<20-1))
@@ -22,6 +25,7 @@ func (c *Config) fitMemoryLimit(explicit func(flag string) bool) {
 	lower("coordinator-memory-bytes", &c.CoordinatorMemoryBytes, limit/16)
 	lower("state-memory-bytes", &c.StateMemoryBytes, limit/8)
 	lower("table-cache-bytes", &c.TableCacheBytes, limit/32&^(32<<20-1)) // a smaller cache is none
+	lower("tier-cache", &c.TierCacheBytes, limit/32)
 	lower("wasm-memory-bytes", &c.WasmMemoryBytes, limit/32*5)
 	lower("wasm-code-bytes", &c.WasmCodeBytes, max(limit/16, 16<<20))
 	lower("compile-memory-bytes", &c.CompileMemoryBytes, limit/4)
@@ -46,7 +50,7 @@ func (c Config) outsideHeap() Bytes {
 
 // Budgeted is the total of all memory budgets.
 func (c Config) Budgeted() Bytes {
-	return c.outsideHeap() + c.MaxInFlightBytes + c.CompactMemoryBytes + c.CoordinatorMemoryBytes + c.StateMemoryBytes
+	return c.outsideHeap() + c.MaxInFlightBytes + c.CompactMemoryBytes + c.CoordinatorMemoryBytes + c.StateMemoryBytes + c.tierBytes()
 }
 
 // GoMemoryLimit is the soft limit for Go's runtime, 0 for none. It is at least half of MemoryLimit, so that large

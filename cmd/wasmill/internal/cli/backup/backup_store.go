@@ -47,13 +47,14 @@ func (f *storeFlags) addTo(cmd *cobra.Command, transfers bool) *cobra.Command {
 
 // with runs use with the repository at a location, shows progress and adds a remedy to errors.
 func (f *storeFlags) with(cmd *cobra.Command, location string, use func(*offline.Repository) error) error {
-	r, err := f.repository(location)
+	store, err := offline.OpenStore(location, f.endpoint, f.Getenv, f.storeTimeout)
 	if err != nil {
 		return exit.Usagef(cmd, "%w", err)
 	}
 	if f.storeTimeout <= 0 {
 		return exit.Usagef(cmd, "--store-timeout must be positive")
 	}
+	r := &offline.Repository{Store: store}
 	if f.rate != "" {
 		n, err := humanize.ParseBytes(strings.TrimSuffix(f.rate, "/s"))
 		if err != nil || n > math.MaxInt64 {
@@ -67,18 +68,6 @@ func (f *storeFlags) with(cmd *cobra.Command, location string, use func(*offline
 		defer p.finish()
 	}
 	return explainBackupError(use(r), location)
-}
-
-func (f *storeFlags) repository(location string) (*offline.Repository, error) {
-	switch {
-	case strings.HasPrefix(location, "s3://"):
-		return offline.NewS3Repository(location, f.endpoint, f.Getenv, f.storeTimeout)
-	case location == "" || strings.Contains(location, "://") || strings.HasPrefix(strings.ToLower(location), "s3:"):
-		return nil, errors.New("the location must be a directory or s3://BUCKET/PREFIX")
-	case f.endpoint != "":
-		return nil, errors.New("--s3-endpoint needs a location of the form s3://BUCKET/PREFIX")
-	}
-	return offline.NewDirectoryRepository(location, f.storeTimeout)
 }
 
 func explainBackupError(err error, location string) error {

@@ -29,6 +29,9 @@ By default, one broker gets all data, and other brokers can join it. To restore 
 run the command on each with its own --broker-id and otherwise the same options, including --peers and
 --cluster-token. Each broker then reads only its share.
 
+Records that were in the original's tier store go to the data directory. With --tier-store, they go to the
+new cluster's own directory in that store instead; start the brokers with the same --tier-store.
+
 ` + locationHelp
 
 // restoreFlags are the flags of restore.
@@ -37,6 +40,8 @@ type restoreFlags struct {
 	offline.RestoreOptions
 	id    string
 	peers []string
+
+	tierStore, tierEndpoint string
 }
 
 func (a commands) restoreCommand() *cobra.Command {
@@ -49,7 +54,7 @@ func (a commands) restoreCommand() *cobra.Command {
   wasmill restore s3://backups/wasmill --data data --broker-id 2 --peers 1=a:8641,2=b:8641 --cluster-token drill`,
 		Args: cmdline.Args(1, 1),
 		RunE: func(cmd *cobra.Command, given []string) error {
-			if err := f.complete(); err != nil {
+			if err := cmp.Or(f.complete(), f.openTierStore(given[0])); err != nil {
 				return exit.Usagef(cmd, "%w", err)
 			}
 			var restored *offline.Restored
@@ -74,6 +79,8 @@ func (a commands) restoreCommand() *cobra.Command {
 	flags.StringVar(&f.Token, "cluster-token", "", "name that the brokers in --peers share; use a new one for each restore")
 	flags.Int16Var(&f.MaxReplication, "max-replication", 0, "lower greater replication factors to this one")
 	flags.BoolVar(&f.KeepRecords, "keep-records", false, "remove the topics' retention limits, so that no old record expires")
+	flags.StringVar(&f.tierStore, "tier-store", "", "directory or s3://BUCKET/PREFIX for tiered records (default: restore them to --data)")
+	flags.StringVar(&f.tierEndpoint, "tier-endpoint", "", "URL of the S3-compatible store of --tier-store (AWS_ENDPOINT_URL)")
 	return f.addTo(cmd, true)
 }
 
@@ -111,6 +118,28 @@ func (f *restoreFlags) complete() error {
 	return metadata.CheckName(errcode.InvalidRequest, "broker", f.BrokerID)
 }
 
+// openTierStore sets the option TierStore, for a restore from the given location.
+func (f *restoreFlags) openTierStore(location string) (err error) {
+	if f.tierStore == "" {
+		if f.tierEndpoint != "" {
+			return errors.New("--tier-endpoint needs --tier-store")
+		}
+		return nil
+	}
+	f.TierStore, err = offline.OpenStore(f.tierStore, f.tierEndpoint, f.Getenv, f.storeTimeout)
+	// A missing endpoint may stand for the other one.
+	sameService := f.endpoint == "" || f.tierEndpoint == "" || f.endpoint == f.tierEndpoint
+	switch {
+	case err != nil:
+		return fmt.Errorf("--tier-store: %w", err)
+	case offline.Within(f.tierStore, f.DataDir):
+		return errors.New("--tier-store is inside the data directory; choose a directory that survives the loss of this broker")
+	case sameService && offline.Within(f.tierStore, location):
+		return errors.New("--tier-store is inside the backup location; choose another directory or prefix")
+	}
+	return nil
+}
+
 func parsePeer(text string) (b metadata.Broker, err error) {
 	var address string
 	b.ID, address, _ = strings.Cut(text, "=")
@@ -129,6 +158,9 @@ func (f *restoreFlags) print(r *offline.Restored) error {
 	if len(f.Brokers) == 0 && r.Replication > 1 {
 		f.Say("Topics have up to %d replicas. They stay under-replicated until the cluster has that many brokers.",
 			r.Replication)
+	}
+	if f.TierStore != nil {
+		f.Say("Start the broker with the same --tier-store.")
 	}
 	if len(r.Expiring) > 0 {
 		f.Say("Retention deletes expired records of %s once the broker starts. To prevent that, restore with "+

@@ -1,0 +1,52 @@
+package config
+
+import (
+	"os"
+	"time"
+
+	"github.com/spf13/pflag"
+
+	"github.com/wasmill/wasmill/core/offline"
+)
+
+// tierUploadBytes is the most memory that the uploads to the tier store buffer.
+const tierUploadBytes Bytes = 80 << 20
+
+func (c *Config) tierFlags(f *pflag.FlagSet) {
+	f.StringVar(&c.TierStore, "tier-store", c.TierStore,
+		"directory or s3://BUCKET/PREFIX for the older records of tiered topics; all brokers must share it (default: none)")
+	f.StringVar(&c.TierEndpoint, "tier-endpoint", c.TierEndpoint,
+		"URL of the S3-compatible store of --tier-store (default: AWS_ENDPOINT_URL, or AWS)")
+	f.DurationVar(&c.TierTimeout, "tier-timeout", c.TierTimeout, "maximum time without progress in an operation on the tier store")
+	f.Var(&c.TierCacheBytes, "tier-cache", "memory for caching records from the tier store; uploads use up to 80MiB more")
+	f.Var(&c.TierUploadRate, "tier-upload-rate", "bytes per second that this broker uploads to the tier store; 0 for no limit")
+}
+
+// validateTier never repeats the location or the endpoint, which may hold credentials by mistake.
+func (c Config) validateTier(fault func(name, format string, args ...any)) {
+	if c.TierTimeout < time.Second || c.TierTimeout > time.Hour {
+		fault("tier-timeout", "%v is not between 1s and 1h", c.TierTimeout)
+	}
+	if c.TierUploadRate > 0 && c.TierUploadRate < 64<<10 {
+		fault("tier-upload-rate", "%s is less than %s; 0 sets no limit", c.TierUploadRate, Bytes(64<<10))
+	}
+	if c.TierStore == "" {
+		if c.TierEndpoint != "" {
+			fault("tier-endpoint", "needs --tier-store")
+		}
+		return
+	}
+	if _, err := offline.OpenStore(c.TierStore, c.TierEndpoint, os.Getenv, c.TierTimeout); err != nil {
+		fault("tier-store", "%v", err)
+	} else if offline.Within(c.TierStore, c.Data) {
+		fault("tier-store", "is inside the data directory; choose a directory that survives the loss of this broker")
+	}
+}
+
+// tierBytes is the memory of tiered storage.
+func (c Config) tierBytes() Bytes {
+	if c.TierStore == "" {
+		return 0
+	}
+	return c.TierCacheBytes + tierUploadBytes
+}
