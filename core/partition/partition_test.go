@@ -21,6 +21,7 @@ import (
 
 	"github.com/wasmill/wasmill/core/admission"
 	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/internal/tier"
 	"github.com/wasmill/wasmill/core/record"
 	"github.com/wasmill/wasmill/core/record/recordtest"
 	"github.com/wasmill/wasmill/raftstore/group"
@@ -41,7 +42,7 @@ func (m bothOrderers) Run() int {
 	if code := m.M.Run(); code != 0 || flag.Lookup("test.bench").Value.String() != "" {
 		return code
 	}
-	const same = "^TestState|^TestProducer|^TestMaintenanceSurvives" // of the state alone, or of the files alone and long
+	const same = "^TestState|^TestProducer|^TestMaintenanceSurvives|^TestTieredReplicas|^TestTieredPartitionAgrees" // of the state alone, or of the files alone and long
 	if err := flag.Set("test.skip", same); err != nil {
 		panic(err)
 	}
@@ -68,6 +69,7 @@ type rig struct {
 	uptime       func() time.Duration
 	onRoll       func()
 	ended        func(string) bool
+	remote       *tier.Remote
 }
 
 func newRig(t testing.TB, fsys vfs.FS) *rig {
@@ -83,7 +85,7 @@ func (r *rig) tryOpen() (*Partition, error) {
 	p, err := Open(Options{
 		Name: "orders/0", Group: "partition/1/0", FS: r.fs, Dir: r.dir, ID: r.id, Stable: r.stable,
 		Transport: r.transport, Timing: r.timing, Config: r.config, Logger: slog.New(slog.DiscardHandler), OnRoll: r.onRoll, Appends: r.appends,
-		OnLeadership: r.onLeadership, Founders: r.founders, Join: r.join, Uptime: r.uptime, Ended: r.ended,
+		OnLeadership: r.onLeadership, Founders: r.founders, Join: r.join, Uptime: r.uptime, Ended: r.ended, Remote: r.remote,
 	})
 	if err == nil && raftEverywhere {
 		if err := p.replica.StartRaft(); err != nil && p.Failure() == nil {

@@ -90,8 +90,8 @@ type writerFunc func([]byte) (int, error)
 func (f writerFunc) Write(p []byte) (int, error) { return f(p) }
 
 func (d Directory) makeDir(dir string) error {
-	if dir == path.Clean(d.Root) {
-		return vfs.MkdirAllSynced(d.FS, dir)
+	if err := vfs.MkdirAllSynced(d.FS, d.Root); err != nil {
+		return err
 	}
 	return d.FS.MkdirAll(dir) // Flush syncs it
 }

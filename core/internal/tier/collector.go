@@ -63,30 +63,11 @@ func (c *collector) register(ctx context.Context, cluster Cluster) error {
 	return err
 }
 
-// examine is the first sweep of a new leader. It fails if the store is not the one that the manifest describes.
+// examine is the first sweep of a new leader. It fails if the store has a later history than the manifest.
 func (c *collector) examine(ctx context.Context, cluster Cluster) error {
 	objects, s, err := c.list(ctx, cluster, 0)
 	if err != nil {
 		return err
-	}
-	dir, present := c.remote.dir(cluster.Name), map[string]bool{}
-	for _, o := range objects {
-		present[path.Base(o.Name)] = true
-	}
-	var missing string
-	for _, e := range s.Extents {
-		if present[e.Object.name()] {
-			missing = ""
-			break
-		}
-		if s.owner(e.Object) == cluster.Name {
-			missing = path.Join(dir, e.Object.name())
-		}
-	}
-	if missing != "" {
-		return errcode.New(errcode.TierUnavailable,
-			"the tier store %s has none of the partition's objects, such as %s; give all brokers the same --tier-store",
-			c.remote.store.Objects.Location, missing)
 	}
 	_ = c.sort(ctx, cluster, objects, s)                      // an unreadable index keeps its objects, and must not stop uploads
 	c.sweepAt, c.unsettled = time.Now().Add(sweepEvery), true // the previous leader may still be writing
@@ -146,7 +127,7 @@ func (c *collector) run(ctx context.Context, cluster Cluster) error {
 		}
 	}
 	limit := pageObjects
-	if time.Now().After(c.sweepAt) {
+	if !time.Now().Before(c.sweepAt) {
 		limit = 0
 	} else if startOf(c.replica.State()) == c.start {
 		return nil

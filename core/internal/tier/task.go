@@ -159,8 +159,12 @@ func (t *Task) clear(ctx context.Context, cluster Cluster) error {
 }
 
 func (t *Task) upload(ctx context.Context, cluster Cluster) (more bool, _ error) {
-	if s := t.replica.State(); s.UploadEnd <= s.uploadStart() {
+	s := t.replica.State()
+	if s.UploadEnd <= s.uploadStart() {
 		return false, nil
+	}
+	if err := t.remote.checkStore(ctx, s.Manifest, cluster.Name); err != nil {
+		return false, err
 	}
 	if err := t.collector.register(ctx, cluster); err != nil {
 		return false, err
@@ -179,7 +183,7 @@ func (t *Task) upload(ctx context.Context, cluster Cluster) (more bool, _ error)
 		}
 		return c, true, err
 	})
-	s := t.replica.State()
+	s = t.replica.State()
 	return err == nil && s.UploadEnd > s.uploadStart(), err
 }
 

@@ -39,18 +39,23 @@ func must[T any](v T, err error) func(*testing.T) T {
 // served is a broker in this process, with a topic t.
 type served struct {
 	*client.Client
+	broker  *broker.Broker
 	options CreateOptions
 	stop    func()
 }
 
-func serve(t *testing.T, dir string) served {
+func serve(t *testing.T, dir string, changes ...func(*broker.Options)) served {
 	t.Helper()
-	b := must(broker.Open(t.Context(), broker.Options{DataDir: dir, Logger: slog.New(slog.DiscardHandler)}))(t)
+	options := broker.Options{DataDir: dir, Logger: slog.New(slog.DiscardHandler)}
+	for _, change := range changes {
+		change(&options)
+	}
+	b := must(broker.Open(t.Context(), options))(t)
 	server, ln := must(httpapi.New(httpapi.Options{}, b))(t), must(net.Listen("tcp", "127.0.0.1:0"))(t)
 	var serving sync.WaitGroup
 	serving.Go(func() { _ = server.Serve(ln) })
 	o := client.Options{Server: "http://" + ln.Addr().String()}
-	s := served{Client: must(client.New(o))(t), options: CreateOptions{Source: broker.NewBackups(b)}}
+	s := served{Client: must(client.New(o))(t), broker: b, options: CreateOptions{Source: broker.NewBackups(b)}}
 	s.stop = sync.OnceFunc(func() {
 		ctx := context.Background()
 		must(0, errors.Join(s.Close(), server.Shutdown(ctx), b.Close(ctx)))(t)
