@@ -16,6 +16,19 @@ import (
 // leftOut are what a data directory can do without: compiled code, copies of state, files kept for reuse, the lock.
 var leftOut = []string{"wasm-cache", "state-cache", "recycle", "LOCK"}
 
+// TierArchive names the archive of the tier store that belongs to the archive of a data directory.
+func TierArchive(archive string) string {
+	return filepath.Join(filepath.Dir(archive), "tier", filepath.Base(archive))
+}
+
+// UnpackTier unpacks the tier store of a data directory's archive, if it has one, and returns the broker's flags for it.
+func UnpackTier(archive, dir string) (flags []string, _ error) {
+	if _, err := os.Stat(TierArchive(archive)); errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	return []string{"--tier-store", dir, "--maintain-every", "100ms"}, Unpack(TierArchive(archive), dir)
+}
+
 // Pack writes a data directory into an archive.
 func Pack(dir, archive string) (err error) {
 	f, err := os.Create(archive)

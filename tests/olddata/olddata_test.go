@@ -120,8 +120,10 @@ func openOld(t *testing.T, name string) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	flags, err := UnpackTier(name+".tar.gz", data+"-tier")
+	succeed(t, err)
 	started := time.Now()
-	b := harness.Start(t, harness.Options{Data: data})
+	b := harness.Start(t, harness.Options{Data: data, Args: flags})
 	c := b.Client(t)
 	if err := want.AwaitTransactions(deadline(t), c); err != nil {
 		t.Fatal(err)
@@ -150,6 +152,9 @@ func openOld(t *testing.T, name string) {
 	checkFilters(t, c, want.Filters)
 	checkFeatures(t, c, want.Version)
 	checkSubjects(t, b, want.Subjects)
+	if want.Version >= 13 {
+		checkTiering(t, c)
+	}
 	if want.Kafka != nil {
 		checkKafkaTransaction(t, b, *want.Kafka)
 	}

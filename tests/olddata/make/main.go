@@ -6,6 +6,7 @@
 // It produces in every form, changes pipelines, views and derivations, stops the broker once in order,
 // goes on, kills it while records are written and a derivation is behind, and packs what is on disk into
 // OUT.tar.gz. The same binary then says, on a copy, what must be found in it: OUT.json.
+// From version 13, the tier store is packed under the same name into the directory tier beside them.
 package main
 
 import (
@@ -88,6 +89,10 @@ func attempt(ctx context.Context, binary, out string, version int) (behind bool,
 		defer func() { err = errors.Join(err, w.remotes.stop()) }()
 		flags = append(flags, w.remotes.allowFlag())
 	}
+	store := filepath.Join(work, "tier")
+	if version >= tieringSince {
+		flags = append(flags, "--tier-store", store)
+	}
 	if err := w.run(ctx); err != nil {
 		return false, err
 	}
@@ -96,6 +101,11 @@ func attempt(ctx context.Context, binary, out string, version int) (behind bool,
 	}
 	if err := olddata.Pack(dir, out+".tar.gz"); err != nil {
 		return false, err
+	}
+	if version >= tieringSince {
+		if err := olddata.Pack(store, olddata.TierArchive(out+".tar.gz")); err != nil {
+			return false, err
+		}
 	}
 	e := olddata.Expectation{Producers: w.producers, Filters: w.filters, Version: version, Subjects: w.subjects, Kafka: w.kafka}
 	if e.MadeBy, e.State, err = observe(ctx, binary, out+".tar.gz", filepath.Join(work, "copy-1"), e); err != nil {
@@ -121,7 +131,11 @@ func observe(ctx context.Context, binary, archive, dir string, e olddata.Expecta
 	if err := olddata.Unpack(archive, dir); err != nil {
 		return "", s, err
 	}
-	b, err := start(ctx, binary, dir)
+	flags, err := olddata.UnpackTier(archive, dir+"-tier")
+	if err != nil {
+		return "", s, err
+	}
+	b, err := start(ctx, binary, dir, flags...)
 	if err != nil {
 		return "", s, err
 	}

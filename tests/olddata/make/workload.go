@@ -59,6 +59,9 @@ func (w *workload) run(ctx context.Context) error {
 	if err == nil && w.remotes != nil {
 		err = w.remotes.storeConnectors(ctx, b, "early")
 	}
+	if err == nil && w.version >= tieringSince {
+		err = w.storeTiered(ctx, "early-tiered")
+	}
 	if err == nil && w.version >= identitiesSince {
 		err = storeGap(ctx, b, w.dir)
 	}
@@ -85,6 +88,9 @@ func (w *workload) run(ctx context.Context) error {
 	}
 	if err == nil && w.remotes != nil {
 		err = w.remotes.storeConnectors(ctx, b, "late")
+	}
+	if err == nil && w.version >= tieringSince {
+		err = w.storeTiered(ctx, "late-tiered")
 	}
 	if err == nil {
 		err = apply(ctx, w.c, w.version, beforeKill)
