@@ -37,6 +37,11 @@ type Topic struct {
 	Link            string            `json:"link,omitempty"`             // that fills the topic, which is then read-only
 
 	Replicas []PartitionReplicas `json:"partition_replicas,omitempty"` // in the order of State
+
+	// The totals of the partitions' PartitionTier. SizeBytes is the local size.
+	RemoteBytes    int64 `json:"remote_bytes,omitempty"`
+	UploadLagBytes int64 `json:"upload_lag_bytes,omitempty"`
+	TierFailing    int32 `json:"tier_failing_partitions,omitempty"`
 }
 
 // PartitionReplicas names the brokers that have a partition.

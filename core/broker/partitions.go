@@ -42,6 +42,9 @@ const (
 	LandmarkTime     = fetch.LandmarkTime
 	LandmarkNewest   = fetch.LandmarkNewest
 	LandmarkEpochEnd = fetch.LandmarkEpochEnd
+
+	LandmarkLocalStart = fetch.LandmarkLocalStart
+	LandmarkLastTiered = fetch.LandmarkLastTiered
 )
 
 // Partitions is the part of the facade that writes and reads the partitions that this broker leads. It forwards

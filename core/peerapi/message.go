@@ -34,6 +34,8 @@ const (
 	CallOnBehalf                      // OnBehalf, answered with Charged; agreed version 7
 	CallAppendThrough                 // AppendThrough, answered with Appended; agreed version 9
 	CallReport                        // Report, answered with Reported; agreed version 10
+	CallDescribeTiers                 // Describe, answered with DescribedTiers; agreed version 13
+	CallMeasureTiers                  // Measure, answered with MeasuredTiers; agreed version 13
 )
 
 // version is that of all messages.

@@ -123,6 +123,7 @@ type MeasuredPartition struct {
 	TopicID        uint64
 	Number         int32
 	Records, Bytes int64
+	Tier           api.PartitionTier // only in MeasuredTiers
 }
 
 func (m *Measured) code(c *coder) {

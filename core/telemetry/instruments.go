@@ -63,6 +63,7 @@ type instruments struct {
 	sinks                                      sinkInstruments
 	sources                                    sourceInstruments
 	links                                      linkInstruments
+	tiers                                      tierInstruments
 
 	moduleCalls, moduleInput, moduleRecords, moduleFuel counter
 	moduleInstances, moduleMemory, moduleMetrics        gauge
@@ -118,6 +119,7 @@ func (i *instruments) make(m metric.Meter, collect metric.Callback) error {
 	i.makeAccounts(count, show)
 	i.makeTables(count, show)
 	i.makeConnectors(count, show)
+	i.tiers.make(count, show)
 
 	show(&i.groupMembers, "wasmill.group.members", "", "Members of a consumer group, as reported by its coordinator.")
 	show(&i.groupLag, "wasmill.group.lag", "", "Records of a partition that a consumer group has not committed yet.")
@@ -135,8 +137,6 @@ func (i *instruments) make(m metric.Meter, collect metric.Callback) error {
 
 	errs = append(errs, i.makeConnections(m))
 	i.makeRequests(count, show)
-	show(&i.memoryInUse, "wasmill.memory.in_use", "By", "Memory in use by requests, by budget.")
-	show(&i.memoryLimit, "wasmill.memory.limit", "By", "Memory limit for requests, by budget.")
 
 	_, err = m.RegisterCallback(collect, all...)
 	return errors.Join(append(errs, err)...)
@@ -150,6 +150,8 @@ func (i *instruments) makeRequests(count func(into *counter, name, unit, help st
 	count(&i.kafkaSent, "wasmill.kafka.sent", "By", "Size of Kafka responses.")
 	show(&i.activeRequests, "wasmill.http.active_requests", "{request}", "HTTP requests in flight, including long polls and streams.")
 	show(&i.inFlight, "wasmill.http.in_flight", "By", "Deprecated: use wasmill_memory_in_use_bytes.")
+	show(&i.memoryInUse, "wasmill.memory.in_use", "By", "Memory in use by requests, by budget.")
+	show(&i.memoryLimit, "wasmill.memory.limit", "By", "Memory limit for requests, by budget.")
 }
 
 func buildInfo(o Options) metric.MeasurementOption {
@@ -184,6 +186,7 @@ func (t *Telemetry) collect(_ context.Context, o metric.Observer) error {
 	t.collectConnectors(o)
 	t.instruments.sinks.collect(o)
 	t.instruments.sources.collect(o)
+	t.instruments.tiers.collect(o)
 	t.collectGroups(o)
 	t.collectQueues(o)
 	t.collectComparisons(o)

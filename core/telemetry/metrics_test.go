@@ -66,6 +66,7 @@ func observe(t testing.TB, tel *Telemetry) {
 		return map[string]api.TableCopy{"customers": {State: api.TableReady, Keys: 2, Bytes: 90, Lag: 3, Hits: 7, Misses: 4}}
 	})
 	observeConnectors(tel)
+	observeTiers(tel)
 	tel.RegisterQueues(func() []api.Queue {
 		return []api.Queue{{Name: "mailer", Backlog: api.QueueBacklog{Available: 4, Leased: 3, Delayed: 2, Dead: 1}}}
 	})
@@ -286,5 +287,18 @@ func observeConnectors(tel *Telemetry) {
 	})
 	Sources{tel}.Register(func() map[string]api.SourceStatus {
 		return map[string]api.SourceStatus{"github": {Stored: 6, Duplicates: 5, Filtered: 4, Rejected: 3, Failed: 2, Unverified: 1}}
+	})
+}
+
+func observeTiers(tel *Telemetry) {
+	Tiers{tel}.Register(func() []broker.TierReplica {
+		return []broker.TierReplica{
+			{Topic: "orders", Leads: true, PartitionTier: api.PartitionTier{RemoteBytes: 9000, UploadLagBytes: 70}},
+			{Topic: "orders", Partition: 2, PartitionTier: api.PartitionTier{RemoteBytes: 8000, Error: "down"}},
+		}
+	}, func() (broker.TierFigures, bool) {
+		return broker.TierFigures{
+			UploadedBytes: 1, DownloadedBytes: 2, DeletedObjects: 3, WriteErrors: 4, ReadErrors: 5, DeleteErrors: 6, CacheBytes: 7,
+		}, true
 	})
 }

@@ -134,6 +134,20 @@ groups:
         annotations:
           summary: Stages cannot read table {{ $labels.table }} on {{ $labels.instance }}
           description: Run 'wasmill table get'.
+      - alert: WasmillTierStoreFailing
+        expr: max without (partition) (wasmill_tier_failing) == 1
+        for: 3m # a failed read is reported for five minutes
+        labels: {severity: warning}
+        annotations:
+          summary: The tier store fails for topic {{ $labels.topic }} on {{ $labels.instance }}
+          description: Run 'wasmill topic describe', or read this broker's log. Its disk fills until the store works.
+      - alert: WasmillTierUploadsLagging
+        expr: max without (instance, pod, node) (wasmill_tier_upload_lag_bytes) > 256 * 1024 * 1024
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: Uploads of {{ $labels.topic }}/{{ $labels.partition }} to the tier store are behind
+          description: Check the store, --tier-upload-rate and open transactions. Segments stay on disk until they are uploaded.
       - alert: WasmillLinkLagging
         expr: sum without (instance, pod, node) (wasmill_link_lag) > 100000
         for: 15m

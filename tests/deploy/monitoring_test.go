@@ -85,7 +85,9 @@ func TestKubernetesSchema(t *testing.T) {
 func TestMonitoring(t *testing.T) {
 	skipIfShort(t)
 	security := harness.NewSecurity(t)
-	b := harness.Start(t, harness.Options{Security: security, Args: []string{"--auth=off", "--allow-plaintext=http", "--allow-outbound=127.0.0.1"}})
+	b := harness.Start(t, harness.Options{Security: security, Args: []string{
+		"--auth=off", "--allow-plaintext=http", "--allow-outbound=127.0.0.1", "--tier-store", t.TempDir(),
+	}})
 	address := strings.TrimPrefix(b.URL, "https://")
 	exercise(t, b, address)
 
@@ -126,6 +128,7 @@ func exercise(t *testing.T, b *harness.Broker, address string) {
 	w.awaitProgress()
 	check(t, c.run(deadline(t), "", "queue", "set", "jobs", "--topic", "orders"))
 	check(t, c.run(deadline(t), "", "topic", "create", "customers", "--cleanup", "compact"))
+	check(t, c.run(deadline(t), "", "topic", "create", "history", "--config", "remote.storage.enable=true"))
 	check(t, c.run(deadline(t), "", "module", "push", "--builtin", "lookup"))
 	check(t, c.run(deadline(t), "", "view", "create", "known", "--topic", "orders",
 		"--stage", `lookup,config={"table":"customers","missing":"drop"}`))

@@ -101,4 +101,5 @@ const (
 	CodeTopicReadOnly                      = errcode.TopicReadOnly
 	CodeRemoteFailed                       = errcode.RemoteFailed
 	CodeLinkLagging                        = errcode.LinkLagging
+	CodeTierUnavailable                    = errcode.TierUnavailable
 )

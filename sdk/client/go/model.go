@@ -8,6 +8,8 @@ type (
 	TopicChange    = api.TopicChange
 	Topic          = api.Topic
 	PartitionState = api.PartitionState
+	// PartitionTier is the tiered storage of a partition.
+	PartitionTier = api.PartitionTier
 
 	JSONRecord        = api.Record
 	ProduceResult     = api.ProduceResult

@@ -437,3 +437,41 @@ tests:
               description: Run 'wasmill status' for the reason. Resume the derivation before retention deletes its unread records.
       - {alertname: WasmillDerivationFailing, eval_time: 15m}
       - {alertname: WasmillDerivationHalted, eval_time: 28m}
+  - name: WasmillTierStoreFailing fires once for a topic on a broker
+    interval: 1m
+    input_series:
+      - series: wasmill_tier_failing{job="wasmill", instance="b1", topic="t", partition="0"}
+        values: 0 1x5 0x400
+      - series: wasmill_tier_failing{job="wasmill", instance="b1", topic="t", partition="1"}
+        values: 0 1x5 0x400
+      - series: wasmill_tier_failing{job="wasmill", instance="ok", topic="t", partition="0"}
+        values: 0 1 0x400
+    alert_rule_test:
+      - {alertname: WasmillTierStoreFailing, eval_time: 3m}
+      - alertname: WasmillTierStoreFailing
+        eval_time: 4m
+        exp_alerts:
+          - exp_labels: {job: wasmill, instance: b1, topic: t, severity: warning}
+            exp_annotations:
+              summary: The tier store fails for topic t on b1
+              description: Run 'wasmill topic describe', or read this broker's log. Its disk fills until the store works.
+      - {alertname: WasmillTierStoreFailing, eval_time: 8m}
+  - name: WasmillTierUploadsLagging fires across a change of the leader
+    interval: 1m
+    input_series:
+      - series: wasmill_tier_upload_lag_bytes{job="wasmill", instance="b1", topic="t", partition="0"}
+        values: 300000000x15 stale
+      - series: wasmill_tier_upload_lag_bytes{job="wasmill", instance="b2", topic="t", partition="0"}
+        values: _x16 300000000x20 0x400
+      - series: wasmill_tier_upload_lag_bytes{job="wasmill", instance="b1", topic="ok", partition="0"}
+        values: 67108864x400
+    alert_rule_test:
+      - {alertname: WasmillTierUploadsLagging, eval_time: 29m}
+      - alertname: WasmillTierUploadsLagging
+        eval_time: 30m
+        exp_alerts:
+          - exp_labels: {job: wasmill, topic: t, partition: "0", severity: warning}
+            exp_annotations:
+              summary: Uploads of t/0 to the tier store are behind
+              description: Check the store, --tier-upload-rate and open transactions. Segments stay on disk until they are uploaded.
+      - {alertname: WasmillTierUploadsLagging, eval_time: 40m}

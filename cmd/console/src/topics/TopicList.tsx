@@ -20,6 +20,7 @@ import { CreateTopic } from "./CreateTopic";
 import { isInternal, useBrokerTopics } from "./internal";
 import { TopicLink } from "./links";
 import { readable } from "./settings";
+import { isTiered } from "./Tier";
 import type { Topic } from "./types";
 import { ViewList } from "./ViewList";
 import "./topics.css";
@@ -41,6 +42,11 @@ const columns: Column<Topic>[] = [
         {t.failing_partitions && <Badge tone="danger">{t.failing_partitions} failing</Badge>}
         {t.pipeline_version && <Badge tone="accent">Pipeline</Badge>}
         {t.effective_config["value.schema.subject"] && <Badge>Schema</Badge>}
+        {t.tier_failing_partitions ? (
+          <Badge tone="danger">Tier store failing</Badge>
+        ) : (
+          isTiered(t) && <Badge title={`${formatBytes(t.remote_bytes ?? 0)} in the tier store`}>Tiered</Badge>
+        )}
         {isInternal(t.name) && <Badge>Internal</Badge>}
       </span>
     ),

@@ -26,6 +26,7 @@ import { TopicLink, workbenchHref } from "./links";
 import { isReadable, Partitions } from "./Partitions";
 import { readable, settingsOf, type Setting } from "./settings";
 import { SettingsDialog } from "./SettingsDialog";
+import { isTiered, Tier } from "./Tier";
 import { Transforms } from "./Transforms";
 import type { Topic } from "./types";
 import "./topics.css";
@@ -108,13 +109,26 @@ function Details({ topic, managed }: { topic: Topic; managed: boolean }) {
       )}
       <Stats>
         <Stat label="Records" value={formatInt(topic.records)} hint={hint || "At most; includes offset gaps"} />
-        <Stat label="Size" value={formatBytes(topic.size_bytes)} hint={hint} />
+        <Stat label={isTiered(topic) ? "Local size" : "Size"} value={formatBytes(topic.size_bytes)} hint={hint} />
+        {isTiered(topic) && (
+          <Stat
+            label="Remote size"
+            value={formatBytes(topic.remote_bytes ?? 0)}
+            hint={hint || `Upload lag: ${formatBytes(topic.upload_lag_bytes ?? 0)}`}
+          />
+        )}
         <Stat label="Partitions" value={formatInt(topic.partitions)} />
         <Stat label="Replication factor" value={topic.replication} />
         <Stat label="Created" value={formatTime(topic.created_at).slice(0, 10)} />
       </Stats>
       <h2>Partitions</h2>
       <Partitions topic={topic} />
+      {isTiered(topic) && (
+        <>
+          <h2>Tiered storage</h2>
+          <Tier topic={topic} />
+        </>
+      )}
       {managed && (
         <>
           <h2>Transforms</h2>

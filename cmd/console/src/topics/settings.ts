@@ -18,6 +18,11 @@ const descriptions: Record<string, string> = {
   "compression.type": "Batches keep the producer's codec",
   "key.schema.subject": "Subject that keys must conform to",
   "value.schema.subject": "Subject that values must conform to",
+  "remote.storage.enable": "Upload sealed segments to the tier store",
+  "local.retention.ms": "Local age of uploaded records; -2: as retention.ms",
+  "local.retention.bytes": "Local size of a tiered partition; -2: as retention.bytes",
+  "remote.log.copy.disable": "Stop uploads and keep remote records",
+  "remote.log.delete.on.disable": "Allow disabling, which deletes remote records",
 };
 
 export interface Setting {
@@ -59,6 +64,7 @@ export function mayDeleteRecords(topic: Topic, changes: Record<string, string | 
   return Object.entries(changes).some(([key, value]) => {
     const current = topic.effective_config[key];
     if (key === "cleanup.policy") return value !== current;
+    if (key === "remote.storage.enable") return current === "true" && value?.toLowerCase() !== "true";
     return key.startsWith("retention.") && (value === null || limit(value) < limit(current));
   });
 }

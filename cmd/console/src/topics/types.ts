@@ -12,6 +12,9 @@ export interface Topic {
   records: Int;
   size_bytes: Int;
   failing_partitions?: number;
+  remote_bytes?: Int;
+  upload_lag_bytes?: Int;
+  tier_failing_partitions?: number;
   pipeline_version?: Int;
   view_of?: string;
   /** The link that fills the topic, which is then read-only. */
@@ -28,6 +31,7 @@ export interface PartitionState {
   size_bytes: Int;
   state: string;
   error?: string;
+  tier?: { local_start_offset: Int; remote_bytes: Int; upload_lag_bytes: Int; error?: string };
 }
 
 export interface Stage {

@@ -162,9 +162,11 @@ func (svc *Topics) Topics(ctx context.Context) ([]api.Topic, error) {
 		for i := range t.Places {
 			at := &t.Places[i]
 			records, bytes := at.Size()
+			tier := catalog.DescribeTier(at.Replica)
 			if told, ok := elsewhere[partitionID{t.ID, int32(i)}]; ok && !at.Here() {
-				records, bytes = told.Records, told.Bytes
+				records, bytes, tier = told.Records, told.Bytes, told.Tier
 			}
+			addTier(&info, tier)
 			info.Records += records
 			info.SizeBytes += bytes
 		}
@@ -191,8 +193,12 @@ func (svc *Topics) measureElsewhere(ctx context.Context) map[partitionID]peerapi
 	all := map[partitionID]peerapi.MeasuredPartition{}
 	for _, other := range svc.Fresh.Others() {
 		wait.Go(func() {
-			var answer peerapi.Measured
-			if _, err := svc.Leaders.Call(ctx, other, remote.Question{Call: peerapi.CallMeasure, Message: &peerapi.Measure{}}, &answer); err != nil {
+			var answer peerapi.MeasuredTiers
+			call, into := peerapi.CallMeasureTiers, peerapi.Message(&answer)
+			if !svc.knowTiers() {
+				call, into = peerapi.CallMeasure, &answer.Measured
+			}
+			if _, err := svc.Leaders.Call(ctx, other, remote.Question{Call: call, Message: &peerapi.Measure{}}, into); err != nil {
 				return
 			}
 			mu.Lock()
@@ -229,6 +235,7 @@ func (svc *Topics) Topic(ctx context.Context, name string) (*api.Topic, error) {
 	for _, s := range info.State {
 		info.Records += s.HighWatermark - s.LogStartOffset
 		info.SizeBytes += s.SizeBytes
+		addTier(&info, s.Tier)
 	}
 	return &info, nil
 }
@@ -255,8 +262,12 @@ func (svc *Topics) askStates(ctx context.Context, t *catalog.TopicState, states 
 		asked = append(asked, to)
 		wait.Go(func() {
 			m := peerapi.Describe{Partition: peerapi.Partition{TopicID: uint64(t.ID), Topic: t.Name}}
-			var answer peerapi.Described
-			if _, err := svc.Leaders.Call(ctx, to, remote.Question{Call: peerapi.CallDescribe, Message: &m}, &answer); err != nil {
+			var answer peerapi.DescribedTiers
+			call, into := peerapi.CallDescribeTiers, peerapi.Message(&answer)
+			if !svc.knowTiers() {
+				call, into = peerapi.CallDescribe, &answer.Described
+			}
+			if _, err := svc.Leaders.Call(ctx, to, remote.Question{Call: call, Message: &m}, into); err != nil {
 				return
 			}
 			mu.Lock()

@@ -1,10 +1,14 @@
 package catalog
 
 import (
+	"cmp"
+	"strconv"
+
 	"github.com/hashicorp/raft"
 
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker/internal/shape"
+	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/partition"
 )
 
@@ -16,6 +20,9 @@ func (t *TopicState) Describe() api.Topic {
 		if subject, set := t.Meta.Config[key]; set {
 			info.Effective[key] = subject
 		}
+	}
+	if t.Config.Tiering != (metadata.Tiering{}) {
+		describeTiering(t.Config.Tiering, info.Effective)
 	}
 	info.PipelineVersion = t.Write.Current().Version()
 	if link := t.Meta.Link; link != nil {
@@ -29,6 +36,15 @@ func (t *TopicState) Describe() api.Topic {
 	return info
 }
 
+func describeTiering(t metadata.Tiering, settings map[string]string) {
+	const asRetention = -2
+	settings["remote.storage.enable"] = strconv.FormatBool(t.Enabled)
+	settings["remote.log.copy.disable"] = strconv.FormatBool(t.CopyDisabled)
+	settings["remote.log.delete.on.disable"] = strconv.FormatBool(t.DeleteOnDisable)
+	settings["local.retention.ms"] = strconv.FormatInt(cmp.Or(t.LocalMs, asRetention), 10)
+	settings["local.retention.bytes"] = strconv.FormatInt(cmp.Or(t.LocalBytes, asRetention), 10)
+}
+
 // Size is how much there is in the replica that this broker has; nothing if it has none.
 func (at *Place) Size() (records, bytes int64) {
 	if at.Replica == nil {
@@ -38,7 +54,11 @@ func (at *Place) Size() (records, bytes int64) {
 	return bounds.HighWatermark - bounds.LogStart, at.Replica.SizeBytes()
 }
 
-func describeTier(p *partition.Partition) api.PartitionTier {
+// DescribeTier describes the tiered storage of a replica, which may be nil.
+func DescribeTier(p *partition.Partition) api.PartitionTier {
+	if p == nil {
+		return api.PartitionTier{}
+	}
 	archive, ok := partition.ArchiveOf(p)
 	if !ok {
 		return api.PartitionTier{}
@@ -66,7 +86,7 @@ func (at *Place) Describe(number int32, self raft.ServerID) api.PartitionState {
 	if p := at.Replica; p != nil {
 		bounds := p.Bounds()
 		state.LogStartOffset, state.HighWatermark, state.SizeBytes = bounds.LogStart, bounds.HighWatermark, p.SizeBytes()
-		state.Tier = describeTier(p)
+		state.Tier = DescribeTier(p)
 	}
 	state.State = at.state()
 	if err := at.Problem(); err != nil {

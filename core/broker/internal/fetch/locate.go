@@ -15,11 +15,13 @@ type Landmark uint8
 
 // The landmarks.
 const (
-	LandmarkStart    Landmark = iota // the log start offset
-	LandmarkEnd                      // the end at the isolation level
-	LandmarkTime                     // the first record with a timestamp of at least Value
-	LandmarkNewest                   // the first record with the greatest timestamp
-	LandmarkEpochEnd                 // where the first leader epoch after Value begins, else the end of the log
+	LandmarkStart      Landmark = iota // the log start offset
+	LandmarkEnd                        // the end at the isolation level
+	LandmarkTime                       // the first record with a timestamp of at least Value
+	LandmarkNewest                     // the first record with the greatest timestamp
+	LandmarkEpochEnd                   // where the first leader epoch after Value begins, else the end of the log
+	LandmarkLocalStart                 // the first offset in the leader's local log
+	LandmarkLastTiered                 // the last offset in the tier store, if there is one
 )
 
 // OffsetQuery looks up an offset in a partition that this broker leads.
@@ -127,6 +129,12 @@ func (q OffsetQuery) find(ctx context.Context, log partition.Reader) (found part
 		found.Offset = max(found.Offset, log.Bounds().LogStart)
 	case LandmarkStart:
 		found.Offset = log.Bounds().LogStart
+	case LandmarkLocalStart:
+		found.Offset = max(catalog.DescribeTier(log.Partition).LocalStartOffset, log.Bounds().LogStart)
+	case LandmarkLastTiered:
+		if found.Offset = catalog.DescribeTier(log.Partition).RemoteEndOffset - 1; found.Offset < log.Bounds().LogStart {
+			found.Offset = -1
+		}
 	}
 	return found, err
 }

@@ -115,6 +115,10 @@ func (a *Server) dispatch(ctx context.Context, r peerRequest) ([]byte, error) {
 		return carryOut(ctx, r, a.report)
 	case peerapi.CallMeasure:
 		return carryOut(ctx, r, a.measure)
+	case peerapi.CallDescribeTiers:
+		return carryOut(ctx, r, a.describeTiers)
+	case peerapi.CallMeasureTiers:
+		return carryOut(ctx, r, a.measureTiers)
 	case peerapi.CallCoordinate:
 		return carryOut(ctx, r, a.coordinate)
 	case peerapi.CallServe:
@@ -263,11 +267,21 @@ func (a *Server) measure(context.Context, *peerapi.Measure, []byte) (*peerapi.Me
 		for i := range t.Places {
 			if at := &t.Places[i]; at.Here() && at.Replica != nil {
 				records, bytes := at.Size()
-				answer.Partitions = append(answer.Partitions, peerapi.MeasuredPartition{TopicID: uint64(t.ID), Number: int32(i), Records: records, Bytes: bytes})
+				answer.Partitions = append(answer.Partitions, peerapi.MeasuredPartition{
+					TopicID: uint64(t.ID), Number: int32(i), Records: records, Bytes: bytes, Tier: catalog.DescribeTier(at.Replica),
+				})
 			}
 		}
 	}
 	return answer, nil
+}
+
+func (a *Server) measureTiers(ctx context.Context, m *peerapi.Measure, _ []byte) (*peerapi.MeasuredTiers, error) {
+	answer, err := a.measure(ctx, m, nil)
+	if err != nil {
+		return nil, err
+	}
+	return &peerapi.MeasuredTiers{Measured: *answer}, nil
 }
 
 func (a *Server) serve(ctx context.Context, m *peerapi.Serve, _ []byte) (*peerapi.Done, error) {
@@ -301,6 +315,14 @@ func (a *Server) describe(_ context.Context, m *peerapi.Describe, _ []byte) (*pe
 		}
 	}
 	return answer, nil
+}
+
+func (a *Server) describeTiers(ctx context.Context, m *peerapi.Describe, _ []byte) (*peerapi.DescribedTiers, error) {
+	answer, err := a.describe(ctx, m, nil)
+	if err != nil {
+		return nil, err
+	}
+	return &peerapi.DescribedTiers{Described: *answer}, nil
 }
 
 func (a *Server) deleteRecords(ctx context.Context, m *peerapi.DeleteRecords, _ []byte) (*peerapi.Offset, error) {

@@ -37,6 +37,8 @@ var brokerSynonyms = map[string]string{
 	cleanupPolicy:                     "log.cleanup.policy",
 	"compression.type":                "compression.type",
 	"delete.retention.ms":             "log.cleaner.delete.retention.ms",
+	"local.retention.bytes":           "log.local.retention.bytes",
+	"local.retention.ms":              "log.local.retention.ms",
 	"max.compaction.lag.ms":           "log.cleaner.max.compaction.lag.ms",
 	"max.message.bytes":               "message.max.bytes",
 	"message.timestamp.after.max.ms":  "log.message.timestamp.after.max.ms",

@@ -28,7 +28,7 @@ var landmarks = map[int64]struct {
 	since    int16
 }{
 	latest: {broker.LandmarkEnd, 0}, earliest: {broker.LandmarkStart, 0}, maxTimestamp: {broker.LandmarkNewest, 7},
-	earliestLocal: {broker.LandmarkStart, 8}, latestTiered: {broker.LandmarkStart, 9},
+	earliestLocal: {broker.LandmarkLocalStart, 8}, latestTiered: {broker.LandmarkLastTiered, 9},
 }
 
 func (h *handlers) listOffsets(
@@ -72,9 +72,7 @@ func (h *handlers) listOffset(
 	}
 	at, err := h.partitions.Locate(ctx, query)
 	out.ErrorCode = readCode(err, p.CurrentLeaderEpoch, at.LeaderEpoch)
-	if p.Timestamp != latestTiered { // nothing is tiered
-		out.Offset, out.Timestamp, out.LeaderEpoch = at.Offset, at.Timestamp, at.Epoch
-	}
+	out.Offset, out.Timestamp, out.LeaderEpoch = at.Offset, at.Timestamp, at.Epoch
 	return out
 }
 

@@ -35,6 +35,7 @@ type Health struct {
 	Brokers               []brokerHealth `json:"brokers,omitempty"` // those that report their disk and metadata
 	UnderReplicatedTopics []string       `json:"under_replicated_topics,omitempty"`
 	Links                 []linkHealth   `json:"links,omitempty"`
+	RemoteBytes           int64          `json:"remote_bytes,omitempty"` // in the tier store
 }
 
 type brokerHealth struct {
@@ -214,7 +215,8 @@ func (h *Health) examineTopics(ctx context.Context, c *client.Client) error {
 		h.Partitions += int64(t.Partitions)
 		h.Records += t.Records
 		h.SizeBytes += t.SizeBytes
-		if t.Failing == 0 {
+		h.RemoteBytes += t.RemoteBytes
+		if t.Failing == 0 && t.TierFailing == 0 {
 			continue
 		}
 		whole, err := c.Topic(ctx, t.Name)
@@ -229,6 +231,10 @@ func (h *Health) examineTopics(ctx context.Context, c *client.Client) error {
 				h.add("partition", fmt.Sprintf("%s/%d", t.Name, p.Partition), display.PartitionState(p))
 			}
 		}
+		// One failure of the store affects all partitions alike.
+		if i := slices.IndexFunc(whole.State, func(p client.PartitionState) bool { return p.Tier.Error != "" }); i >= 0 {
+			h.add("tier store", fmt.Sprintf("%s/%d", t.Name, whole.State[i].Partition), whole.State[i].Tier.Error)
+		}
 	}
 	return nil
 }
@@ -236,6 +242,9 @@ func (h *Health) examineTopics(ctx context.Context, c *client.Client) error {
 func (a commands) showHealth(w io.Writer, h *Health) error {
 	fmt.Fprintf(w, "Broker       %s, version %s, since %s\n", h.Server, h.Version, display.When(h.StartedAt))
 	fmt.Fprintf(w, "Topics       %s, %s, %s, %s\n", display.Count(h.Topics), display.Plural(h.Partitions, "partition"), display.Plural(h.Records, "record"), display.Size(h.SizeBytes))
+	if h.RemoteBytes > 0 {
+		fmt.Fprintf(w, "Tier store   %s\n", display.Size(h.RemoteBytes))
+	}
 	fmt.Fprintf(w, "Derivations  %s, %s behind\n", display.Count(h.Derivations), display.Plural(h.Lag, "record"))
 	h.showLinks(w)
 	h.showBrokers(w)

@@ -104,7 +104,12 @@ func (a commands) topicTable(w io.Writer, topics []client.Topic) error {
 		a.Say("No topics yet. Create one with 'wasmill topic create NAME'.")
 		return nil
 	}
-	t := display.NewTable(table.Row{"topic", "partitions", "replication", "records", "size", "pipeline", "created", "state"}, 2, 3, 4, 5)
+	sizes, numeric := table.Row{"size"}, []int{2, 3, 4, 5}
+	if slices.ContainsFunc(topics, isTiered) {
+		sizes, numeric = table.Row{"local size", "remote size"}, append(numeric, 6)
+	}
+	t := display.NewTable(slices.Concat(table.Row{"topic", "partitions", "replication", "records"}, sizes,
+		table.Row{"pipeline", "created", "state"}), numeric...)
 	for _, tp := range topics {
 		pipeline := "-"
 		if tp.PipelineVersion > 0 {
@@ -113,8 +118,16 @@ func (a commands) topicTable(w io.Writer, topics []client.Topic) error {
 		state := ""
 		if tp.Failing > 0 {
 			state = fmt.Sprintf("%d of %d partitions fail: wasmill topic describe %s", tp.Failing, tp.Partitions, tp.Name)
+		} else if tp.TierFailing > 0 {
+			state = "the tier store fails: wasmill topic describe " + tp.Name
 		}
-		t.AppendRow(table.Row{tp.Name, tp.Partitions, tp.Replication, display.Count(tp.Records), display.Size(tp.SizeBytes), pipeline, display.When(tp.CreatedAt), display.OrOK(state)})
+		row := table.Row{tp.Name, tp.Partitions, tp.Replication, display.Count(tp.Records), display.Size(tp.SizeBytes)}
+		if isTiered(tp) {
+			row = append(row, display.Size(tp.RemoteBytes))
+		} else if len(sizes) > 1 {
+			row = append(row, "-")
+		}
+		t.AppendRow(append(row, pipeline, display.When(tp.CreatedAt), display.OrOK(state)))
 	}
 	return display.Render(w, t)
 }
@@ -168,7 +181,10 @@ func (a commands) describeTopic(w io.Writer, t *client.Topic) error {
 		parts.AppendRow(table.Row{p.Partition, p.Leader, brokers(at.Replicas), brokers(at.InSync), p.LogStartOffset, p.HighWatermark,
 			display.Count(p.HighWatermark - p.LogStartOffset), display.Size(p.SizeBytes), display.PartitionState(p)})
 	}
-	return display.Render(w, parts)
+	if err := display.Render(w, parts); err != nil {
+		return err
+	}
+	return describeTier(w, t)
 }
 
 func (a commands) topicAlter() *cobra.Command {

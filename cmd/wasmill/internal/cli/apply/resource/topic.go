@@ -104,10 +104,10 @@ func (t *Topic) settings() metadata.TopicConfig {
 func (t *Topic) compacts() bool { return t.settings().Cleanup != metadata.CleanupDelete }
 
 // extended reports whether the settings include some that the HTTP API accepts only together with a subject setting.
-// Kafka clients create such topics.
+// Kafka clients create such topics. The API accepts all settings for a tiered topic.
 func (t *Topic) extended() bool {
 	_, err := metadata.ParseTopicConfig(t.Config)
-	return err != nil
+	return err != nil && !t.settings().Tiering.Enabled
 }
 
 // Plan implements Resource.
@@ -124,6 +124,7 @@ func (t *Topic) Plan(ctx context.Context, p *Planning) error {
 		return err
 	}
 	if live == nil {
+		t.planTiering(p, metadata.Tiering{})
 		if p.require("create", "topic", t.Name); t.awaited != nil || t.createsClosed() {
 			p.require("alter_configs", "topic", t.Name)
 		}
@@ -142,6 +143,7 @@ func (t *Topic) Plan(ctx context.Context, p *Planning) error {
 		p.compare("config", merged(live.Config), merged(t.Config))
 		p.require("alter_configs", "topic", t.Name)
 		p.Losses = losses(live.settings(), t.settings())
+		t.planTiering(p, live.settings().Tiering)
 	}
 	if !live.compacts() || t.compacts() {
 		return nil
@@ -228,6 +230,7 @@ func (t *Topic) Put(ctx context.Context, c *Cluster, live Resource) error {
 	if c.Temporary {
 		t = &Topic{Name: t.Name, Config: merged(t.Config)}
 		delete(t.Config, minInSync)
+		delete(t.Config, remoteStorage) // the broker has no tier store
 	}
 	config := t.Config
 	if t.awaited != nil {
