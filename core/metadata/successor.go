@@ -1,6 +1,9 @@
 package metadata
 
-import "fmt"
+import (
+	"fmt"
+	"math/rand/v2"
+)
 
 // Gaps that Successor leaves after the ids in use. The lost part of the metadata may have issued further ids, and the
 // surviving partitions may still hold state under them.
@@ -53,6 +56,19 @@ type Lineage struct{ Image *Image }
 
 // Recoveries is the count.
 func (l Lineage) Recoveries() int { return int(l.Image.counters.Get(recoveriesCounter)) }
+
+// copyCounter is a key of Image.counters.
+var copyCounter = counterKey("cluster", "copy")
+
+// Copy tells a file copy of a single broker from its original, whose cluster id it keeps. It is 0 for an original.
+func (l Lineage) Copy() uint64 { return l.Image.counters.Get(copyCounter) }
+
+// Copied returns an image whose Copy is a new, random number.
+func (l Lineage) Copied() Lineage {
+	next := *l.Image
+	next.counters = next.counters.With(copyCounter, 1+rand.Uint64N(1<<52))
+	return Lineage{&next}
+}
 
 // Recovered returns an image with one more recovery. Its connectors are halted, because the request that paused or
 // changed one may be among the lost changes, and the original of a copy may still run.

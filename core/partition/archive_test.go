@@ -452,7 +452,7 @@ func TestCopyDeletesNothingOfItsOriginal(t *testing.T) {
 	p := openTiered(t, &copied, b)
 	defer copied.close(p.Partition)
 	p.fill(7)
-	if e := wantCode(t, p.settle(), errcode.TierUnavailable); !strings.Contains(e.Detail, "wasmill recover") {
+	if e := wantCode(t, p.settle(), errcode.TierUnavailable); !strings.Contains(e.Detail, "RESTORED") {
 		t.Error(e)
 	}
 	p.cluster.Name = "recovered"
@@ -572,5 +572,25 @@ func TestTieredReplicas(t *testing.T) {
 		if got := store.names("c"); len(got) != len(c.machine.manifest().Extents) {
 			t.Errorf("the store has %q for %+v", got, c.machine.manifest())
 		}
+	})
+}
+
+// A new replica begins with the leader's oldest snapshot, which must explain where the leader's log begins.
+func TestTieredReplicasJoinRightAfterADrop(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		rs, store := newReplicas(t, tierAll), newBucket(t, vfs.NewMem())
+		a := rs.startTiered("a", store, false)
+		rs.startTiered("b", store, false)
+		rs.lead("a")
+		for range 2 { // both snapshots follow the first segment, and precede its upload
+			a.fill(7)
+			succeeds(t, a.Maintain(time.Now()))
+		}
+		for a.log.StartOffset() == 0 {
+			succeeds(t, a.round())
+		}
+		c := rs.startTiered("c", store, true)
+		rs.sameManifest(c, a)
+		expectFilled(t, c.Partition, 0)
 	})
 }

@@ -88,7 +88,7 @@ func (c *collector) list(ctx context.Context, cluster Cluster, limit int) ([]obj
 		if id, ok := parseName(path.Base(o.Name)); ok && id.Sequence > s.Sequence && id.Term >= cluster.FirstTerm {
 			return nil, s, errcode.New(errcode.TierUnavailable,
 				"object %s in the tier store is newer than the partition, so this cluster runs on a copy of its data "+
-					"directories; stop it and run wasmill recover, which gives it its own place in the store", o.Name)
+					"directories; stop it and create the file RESTORED in each of them, which gives it its own place in the store", o.Name)
 		}
 	}
 	return objects, s, nil

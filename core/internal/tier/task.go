@@ -3,6 +3,7 @@ package tier
 import (
 	"context"
 	"errors"
+	"fmt"
 	"math/rand/v2"
 	"time"
 )
@@ -54,6 +55,14 @@ type Cluster struct {
 	Refresh func(ctx context.Context) error
 	// Delay is the time between finding that an object is garbage and deleting it, in which its readers finish.
 	Delay time.Duration
+}
+
+// ClusterName returns the Name of a cluster from witness.Origin and metadata.Lineage.Copy.
+func ClusterName(origin string, copied uint64) string {
+	if copied == 0 {
+		return origin
+	}
+	return fmt.Sprintf("%s-%x", origin, copied)
 }
 
 // Task does the background work for one replica. Not safe for concurrent use.

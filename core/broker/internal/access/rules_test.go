@@ -21,7 +21,7 @@ var (
 	// forTheProcess are not requests. Listeners do not expose them.
 	forTheProcess = []string{
 		"Accounts", "AllDerivations", "Close", "ClusterFigures", "CoordinatedGroups", "CoordinatedQueues", "EachComparison",
-		"EachPartition", "InterruptModules", "Knows", "Ready", "Removed", "Security", "Stale", "TableCopies",
+		"EachPartition", "InterruptModules", "Knows", "Ready", "Removed", "Security", "Stale", "TableCopies", "TierFigures",
 		"TransactionFigures",
 		"Admit(Security)", "Authenticate(Security)", "Connect(Security)", "Figures(Security)", "Mode(Security)",
 		"ReportAnonymous(Security)", "Valid(Security)",

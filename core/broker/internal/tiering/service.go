@@ -72,11 +72,14 @@ func (s *Service) Run(ctx context.Context) {
 			return
 		case <-s.due:
 		}
-		id := s.Image().ClusterID()
-		if id == "" {
+		image := s.Image()
+		if image.ClusterID() == "" {
 			continue
 		}
-		cluster := tier.Cluster{Name: witness.Origin(id), FirstTerm: witness.Generation(id), Refresh: s.Refresh, Delay: s.Delay}
+		cluster := tier.Cluster{
+			Name:      tier.ClusterName(witness.Origin(image.ClusterID()), metadata.Lineage{Image: image}.Copy()),
+			FirstTerm: witness.Generation(image.ClusterID()), Refresh: s.Refresh, Delay: s.Delay,
+		}
 		tasks = s.currentTasks(ctx, tasks)
 		for _, j := range tasks {
 			s.start(j, cluster)

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/wasmill/wasmill/core/internal/tier"
+	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/witness"
 )
 
@@ -25,8 +26,8 @@ func (rs *restoration) tieredChunks(p *Partition) int {
 func (rs *restoration) writeTiered(ctx context.Context, p *Partition, chunks []Chunk) (tier.Manifest, error) {
 	store := tier.NewStore(ctx, tier.Options{Objects: rs.TierStore, Logger: slog.New(slog.DiscardHandler)})
 	w := tier.Writer{
-		Remote: store.Partition(p.TopicID, p.Number), Cluster: witness.Origin(rs.image.ClusterID()), Term: p.Term,
-		Nonce: func() uint64 { return 0 },
+		Remote: store.Partition(p.TopicID, p.Number), Term: p.Term, Nonce: func() uint64 { return 0 },
+		Cluster: tier.ClusterName(witness.Origin(rs.image.ClusterID()), metadata.Lineage{Image: rs.image}.Copy()),
 	}
 	if err := store.Register(ctx, w.Cluster, p.TopicID); err != nil {
 		return w.Manifest, err

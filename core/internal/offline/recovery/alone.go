@@ -12,15 +12,16 @@ import (
 	"github.com/wasmill/wasmill/raftstore/vfs"
 )
 
-// continueAlone makes the copy of a single broker skip the ids that its original may have issued since. A snapshot at
-// the end of the metadata log has the new counters. If a crash repeats this, more ids are skipped.
+// continueAlone makes the copy of a single broker skip the ids that its original may have issued since, and leave
+// the original's tiered records alone. A snapshot at the end of the metadata log has the new counters.
+// If a crash repeats this, more ids are skipped.
 func continueAlone(fsys vfs.FS, dir datadir.Layout, own *inventory) error {
 	if own.Metadata.Index > 0 {
 		next, err := metadata.Successor(own.image, own.image.ClusterID(), nil, own.image.Topics())
 		if err != nil {
 			return err
 		}
-		encoded, err := metadata.Lineage{Image: next}.Recovered().Encode()
+		encoded, err := metadata.Lineage{Image: next}.Copied().Recovered().Encode()
 		if err != nil {
 			return err
 		}
