@@ -7,15 +7,16 @@ type Sink = Connector[SinkSpec, SinkStatus]
 
 // SinkSpec is the body of PUT /v1/sinks/{sink}. It has exactly one destination.
 type SinkSpec struct {
-	Topic           string            `json:"topic" manifest:"required" doc:"The topic or view to deliver. It cannot be changed."`
-	StartFrom       string            `json:"start_from,omitempty" doc:"Where a new sink begins: earliest (default), latest, an offset or a time."`
-	HTTP            *HTTPDestination  `json:"http,omitempty" doc:"Delivers to an HTTP endpoint."`
-	Kafka           *KafkaDestination `json:"kafka,omitempty" doc:"Delivers to a topic of another cluster."`
-	Order           SinkOrder         `json:"order,omitempty" doc:"key (default), partition or none."`
-	Concurrency     int               `json:"concurrency,omitempty" doc:"Maximum requests in flight. Default: 16."`
-	BatchSize       int               `json:"batch_size,omitempty" doc:"Maximum records per request. Default: 1 for HTTP, 500 for Kafka."`
-	TimeoutMS       int64             `json:"timeout_ms,omitempty" doc:"Time limit of one request. Default: 30000."`
-	DeadLetterTopic string            `json:"dead_letter_topic,omitempty" doc:"Gets refused records. Without it, they halt the sink."`
+	Topic           string              `json:"topic" manifest:"required" doc:"The topic or view to deliver. It cannot be changed."`
+	StartFrom       string              `json:"start_from,omitempty" doc:"Where a new sink begins: earliest (default), latest, an offset or a time."`
+	HTTP            *HTTPDestination    `json:"http,omitempty" doc:"Delivers to an HTTP endpoint."`
+	Kafka           *KafkaDestination   `json:"kafka,omitempty" doc:"Delivers to a topic of another cluster."`
+	Iceberg         *IcebergDestination `json:"iceberg,omitempty" doc:"Appends to an Iceberg table, exactly once."`
+	Order           SinkOrder           `json:"order,omitempty" doc:"key (default), partition or none."`
+	Concurrency     int                 `json:"concurrency,omitempty" doc:"Maximum requests in flight. Default: 16."`
+	BatchSize       int                 `json:"batch_size,omitempty" doc:"Maximum records per request. Default: 1 for HTTP, 500 for Kafka."`
+	TimeoutMS       int64               `json:"timeout_ms,omitempty" doc:"Time limit of one request. Default: 30000."`
+	DeadLetterTopic string              `json:"dead_letter_topic,omitempty" doc:"Gets refused records. Without it, they halt the sink."`
 }
 
 // SinkOrder says which records of a partition wait for an earlier one to be delivered.
@@ -55,6 +56,48 @@ type KafkaDestination struct {
 	Connection      KafkaConnection `json:"connection" manifest:"required"`
 	Topic           string          `json:"topic" manifest:"required" doc:"The remote topic, which must exist."`
 	MaxMessageBytes int             `json:"max_message_bytes,omitempty" doc:"The remote topic's max.message.bytes. Default: 1048588."`
+}
+
+// IcebergDestination appends records to an Iceberg table through a REST catalog. Such a sink has no Order, Concurrency
+// or BatchSize.
+type IcebergDestination struct {
+	Catalog     string          `json:"catalog" manifest:"required" doc:"The URL of the REST catalog, without /v1."`
+	Warehouse   string          `json:"warehouse,omitempty" doc:"The warehouse, if the catalog has several."`
+	Table       string          `json:"table" manifest:"required" doc:"NAMESPACE.NAME. The sink creates both if necessary."`
+	TokenSecret string          `json:"token_secret,omitempty" doc:"A secret with the catalog's bearer token."`
+	OAuth       *IcebergOAuth   `json:"oauth,omitempty" doc:"Client credentials for the catalog, instead of a token."`
+	TLS         *ClientTLS      `json:"tls,omitempty" doc:"Authorities and client certificate for the catalog and the storage."`
+	Storage     *IcebergStorage `json:"storage,omitempty" doc:"Overrides the S3 settings that the catalog provides."`
+
+	Columns          IcebergColumns `json:"columns,omitempty" doc:"schema or raw. Default: schema if there is a subject when the sink is created."`
+	Subject          string         `json:"subject,omitempty" doc:"Its latest schema gives plain JSON values their columns. Default: the topic's value.schema.subject."`
+	PartitionBy      string         `json:"partition_by,omitempty" doc:"day (default), hour or none. It applies when the sink creates the table."`
+	CommitIntervalMS int64          `json:"commit_interval_ms,omitempty" doc:"Time from reading a record to its commit. Default: 60000."`
+}
+
+// IcebergColumns says where the columns of a table come from.
+type IcebergColumns string
+
+// The sources of columns.
+const (
+	IcebergColumnsSchema IcebergColumns = "schema" // the fields of the values' schemas
+	IcebergColumnsRaw    IcebergColumns = "raw"    // the value is one binary column
+)
+
+// IcebergOAuth gets tokens by the client credentials grant of OAuth 2.0.
+type IcebergOAuth struct {
+	ClientID     string `json:"client_id" manifest:"required"`
+	ClientSecret string `json:"client_secret" manifest:"required" doc:"The name of the secret that has the client's secret."`
+	TokenURL     string `json:"token_url,omitempty" doc:"Default: /v1/oauth/tokens of the catalog."`
+	Scope        string `json:"scope,omitempty" doc:"Default: catalog."`
+}
+
+// IcebergStorage says how to reach the S3-compatible store that has the table's files.
+type IcebergStorage struct {
+	Endpoint        string `json:"endpoint,omitempty" doc:"The URL of the store. Default: the catalog's, or AWS."`
+	Region          string `json:"region,omitempty"`
+	AccessKeyID     string `json:"access_key_id,omitempty"`
+	SecretKeySecret string `json:"secret_key_secret,omitempty" doc:"A secret with the secret access key."`
 }
 
 // SinkStatus is the progress of a sink.
