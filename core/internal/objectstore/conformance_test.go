@@ -50,7 +50,7 @@ func content(size int) []byte {
 // subject is an empty store under test.
 type subject struct {
 	*Store
-	// unfinished counts the uploads whose data List does not show.
+	// unfinished counts the multipart uploads, independently of List.
 	unfinished func() int
 }
 
@@ -73,6 +73,7 @@ var backends = map[string]func(t *testing.T, step func()) subject{
 
 var behaviors = map[string]func(*testing.T, subject){
 	"objects": testObjects, "ranges": testRanges, "uploads": testUploads, "failed uploads": testFailedUploads,
+	"unfinished uploads": testUnfinishedUploads,
 }
 
 func TestConformance(t *testing.T) {
@@ -187,6 +188,37 @@ func testFailedUploads(t *testing.T, s subject) {
 		s.expect(t, "object", []byte("old"))
 		s.expectOnly(t, "", "object")
 	}
+}
+
+// What a killed process leaves of an upload can be found and deleted.
+func testUnfinishedUploads(t *testing.T, s subject) {
+	ctx := t.Context()
+	check(t, s.Put(ctx, "dir/object", []byte("old")))
+	source, feed := io.Pipe()
+	ended := make(chan error, 1)
+	go func() { ended <- s.Upload(ctx, "dir/object", source) }()
+	must(feed.Write(make([]byte, partBytes+1)))(t)
+	s.expectListed(t, "other", 0)
+	for _, o := range s.expectListed(t, "dir", 2) {
+		if strings.HasPrefix(o.Name, "dir/object.") && strings.HasSuffix(o.Name, TempSuffix) {
+			check(t, s.Delete(ctx, o.Name))
+			check(t, s.Delete(ctx, o.Name))
+		}
+	}
+	s.expectOnly(t, "", "dir/object")
+	if check(t, feed.Close()); <-ended == nil {
+		t.Error("an upload whose data was deleted has succeeded")
+	}
+	s.expect(t, "dir/object", []byte("old"))
+}
+
+func (s subject) expectListed(t *testing.T, dir string, count int) []Object {
+	t.Helper()
+	listed := must(s.List(t.Context(), dir, 0))(t)
+	if len(listed) != count {
+		t.Errorf("%q contains %v, want %d objects", dir, listed, count)
+	}
+	return listed
 }
 
 // transfers move data to or from "object".

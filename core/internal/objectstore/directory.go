@@ -14,7 +14,7 @@ import (
 	"github.com/wasmill/wasmill/raftstore/vfs"
 )
 
-// TempSuffix ends the name of an object that an interrupted write left in a Directory.
+// TempSuffix ends the name of an object that an interrupted write has left. Delete removes it.
 const TempSuffix = ".tmp"
 
 // syncBytes bounds the data that one sync writes, because a sync cannot report progress.

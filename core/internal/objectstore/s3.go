@@ -1,7 +1,6 @@
 package objectstore
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -96,7 +95,9 @@ func (s *S3) key(name string) string { return path.Join(s.prefix, name) }
 // Put implements Backend. The server checks the data against its MD5 digest.
 func (s *S3) Put(ctx context.Context, name string, data []byte) error {
 	return s.client.do(func(c *minio.Core) error {
-		_, err := c.Client.PutObject(ctx, s.bucket, s.key(name), bytes.NewReader(data), int64(len(data)),
+		body := lend(data)
+		defer body.revoke()
+		_, err := c.Client.PutObject(ctx, s.bucket, s.key(name), body, int64(len(data)),
 			minio.PutObjectOptions{DisableMultipart: true, SendContentMd5: true, DisableContentSha256: true})
 		return err
 	})
@@ -157,6 +158,7 @@ func readBody(dst []byte, body io.Reader, size, limit int64) ([]byte, error) {
 func (s *S3) List(ctx context.Context, dir string) iter.Seq2[Object, error] {
 	return func(yield func(Object, error) bool) {
 		o := minio.ListObjectsOptions{Prefix: strings.TrimPrefix(s.key(dir)+"/", "/"), Recursive: true}
+		more := true
 		err := s.client.do(func(c *minio.Core) error {
 			for info := range c.ListObjectsIter(ctx, s.bucket, o) {
 				if info.Err != nil {
@@ -167,12 +169,15 @@ func (s *S3) List(ctx context.Context, dir string) iter.Seq2[Object, error] {
 					continue
 				}
 				name := strings.TrimPrefix(info.Key, s.prefix+"/")
-				if !yield(Object{name, info.Size, info.LastModified}, nil) {
+				if more = yield(Object{name, info.Size, info.LastModified}, nil); !more {
 					return nil
 				}
 			}
 			return ctx.Err() // the library ends a canceled listing silently
 		})
+		if err == nil && more {
+			err = s.listUnfinished(ctx, o.Prefix, yield)
+		}
 		if err != nil {
 			yield(Object{}, err)
 		}
@@ -181,6 +186,9 @@ func (s *S3) List(ctx context.Context, dir string) iter.Seq2[Object, error] {
 
 // Delete implements Backend.
 func (s *S3) Delete(ctx context.Context, name string) error {
+	if object, id, ok := parseUnfinished(name); ok {
+		return s.abortUpload(ctx, s.key(object), id)
+	}
 	return s.client.do(func(c *minio.Core) error {
 		return c.RemoveObject(ctx, s.bucket, s.key(name), minio.RemoveObjectOptions{})
 	})

@@ -7,6 +7,7 @@ import (
 	"encoding/base64"
 	"fmt"
 	"io"
+	"sync"
 	"time"
 
 	"github.com/minio/minio-go/v7"
@@ -23,7 +24,9 @@ const (
 // Upload implements Backend. It sends one part at a time, so that a failed request can be retried from memory. The
 // library's own streamed upload is not used, because it ignores an io.ErrUnexpectedEOF from the source.
 func (s *S3) Upload(ctx context.Context, name string, data io.Reader) error {
-	part, err := readPart(data)
+	buffer := partBuffers.Get().(*[partBytes]byte)
+	defer partBuffers.Put(buffer)
+	part, err := readPart(data, buffer[:])
 	if err != nil {
 		return err
 	}
@@ -36,7 +39,7 @@ func (s *S3) Upload(ctx context.Context, name string, data io.Reader) error {
 	}
 	for err == nil && len(part) > 0 {
 		if err = u.add(ctx, part); err == nil {
-			part, err = readPart(data)
+			part, err = readPart(data, buffer[:])
 		}
 	}
 	if err == nil {
@@ -48,9 +51,56 @@ func (s *S3) Upload(ctx context.Context, name string, data io.Reader) error {
 	return err
 }
 
-// readPart reads fewer than partBytes only at the end of data. Each part has its own buffer, because the transport may
-// still read the body of a failed attempt after the retry has succeeded.
-func readPart(data io.Reader) ([]byte, error) { return io.ReadAll(io.LimitReader(data, partBytes)) }
+var partBuffers = sync.Pool{New: func() any { return new([partBytes]byte) }}
+
+// readPart fills less than the buffer only at the end of data. io.ReadFull would report that as io.ErrUnexpectedEOF,
+// which data may also return.
+func readPart(data io.Reader, buffer []byte) ([]byte, error) {
+	var size int
+	for size < len(buffer) {
+		n, err := data.Read(buffer[size:])
+		if size += n; err == io.EOF { //nolint:errorlint // a wrapped EOF is a failure of the source
+			break
+		} else if err != nil {
+			return nil, err
+		}
+	}
+	return buffer[:size], nil
+}
+
+// lentBody is a request body whose bytes can be reused after revoke. The transport may still read the body of a failed
+// attempt after the request has returned.
+type lentBody struct {
+	mu     sync.Mutex // covers reader
+	reader bytes.Reader
+}
+
+func lend(data []byte) *lentBody { return &lentBody{reader: *bytes.NewReader(data)} }
+
+func (b *lentBody) Read(p []byte) (int, error) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.reader.Read(p)
+}
+
+// ReadAt lets the library compute a digest without a copy.
+func (b *lentBody) ReadAt(p []byte, offset int64) (int, error) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.reader.ReadAt(p, offset)
+}
+
+func (b *lentBody) Seek(offset int64, whence int) (int64, error) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.reader.Seek(offset, whence)
+}
+
+func (b *lentBody) revoke() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.reader.Reset(nil)
+}
 
 // multipartUpload is an object that is invisible until it is complete.
 type multipartUpload struct {
@@ -74,7 +124,9 @@ func (u *multipartUpload) add(ctx context.Context, data []byte) error {
 	digest := md5.Sum(data)
 	o := minio.PutObjectPartOptions{Md5Base64: base64.StdEncoding.EncodeToString(digest[:]), DisableContentSha256: true}
 	return u.client.do(func(c *minio.Core) error {
-		part, err := c.PutObjectPart(ctx, u.bucket, u.key, u.id, len(u.parts)+1, bytes.NewReader(data), int64(len(data)), o)
+		body := lend(data)
+		defer body.revoke()
+		part, err := c.PutObjectPart(ctx, u.bucket, u.key, u.id, len(u.parts)+1, body, int64(len(data)), o)
 		if err == nil {
 			u.parts = append(u.parts, minio.CompletePart{PartNumber: part.PartNumber, ETag: part.ETag})
 		}
@@ -89,7 +141,7 @@ func (u *multipartUpload) complete(ctx context.Context) error {
 	})
 }
 
-// abort removes the parts, also if ctx has ended. If that fails, they stay until a lifecycle rule removes them.
+// abort removes the parts, also if ctx has ended. If that fails, List shows them.
 func (u *multipartUpload) abort(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), abortWait)
 	defer cancel()

@@ -81,6 +81,8 @@ func (s *s3Server) respond(r *http.Request, body []byte) func(http.ResponseWrite
 	switch {
 	case r.Method == http.MethodGet && query.Has("list-type"):
 		text = s.listLocked(query.Get("prefix"))
+	case r.Method == http.MethodGet && query.Has("uploads"):
+		text = s.listUploadsLocked(query.Get("prefix"))
 	case r.Method == http.MethodGet:
 		if data, ok := s.objects[key]; ok {
 			return func(w http.ResponseWriter) { http.ServeContent(w, r, "", time.Now(), bytes.NewReader(data)) }
@@ -98,8 +100,9 @@ func (s *s3Server) respond(r *http.Request, body []byte) func(http.ResponseWrite
 		delete(s.uploads, id)
 	case query.Has("uploads"):
 		s.nextID++
-		s.uploads[fmt.Sprint(s.nextID)] = map[string][]byte{}
-		text = fmt.Sprintf("<InitiateMultipartUploadResult><UploadId>%d</UploadId></InitiateMultipartUploadResult>", s.nextID)
+		id = fmt.Sprint(s.nextID, ":", key)
+		s.uploads[id] = map[string][]byte{}
+		text = fmt.Sprintf("<InitiateMultipartUploadResult><UploadId>%s</UploadId></InitiateMultipartUploadResult>", id)
 	case r.Method == http.MethodPost && s.completeLocked(key, id, body):
 		text = "<CompleteMultipartUploadResult><Bucket>" + testBucket + "</Bucket></CompleteMultipartUploadResult>"
 	default:
@@ -122,6 +125,15 @@ func (s *s3Server) listLocked(prefix string) string {
 		}
 	}
 	return "<ListBucketResult>" + strings.Join(contents, "") + "</ListBucketResult>"
+}
+
+func (s *s3Server) listUploadsLocked(prefix string) (text string) {
+	for id := range s.uploads {
+		if _, key, _ := strings.Cut(id, ":"); strings.HasPrefix(key, prefix) {
+			text += fmt.Sprintf("<Upload><Key>%s</Key><UploadId>%s</UploadId></Upload>", key, id)
+		}
+	}
+	return "<ListMultipartUploadsResult>" + text + "</ListMultipartUploadsResult>"
 }
 
 func (s *s3Server) completeLocked(key, id string, body []byte) bool {

@@ -33,7 +33,8 @@ type Backend interface {
 	Upload(ctx context.Context, name string, data io.Reader) error
 	// Get appends the bytes of an object that lie within r to dst. A missing object gives fs.ErrNotExist.
 	Get(ctx context.Context, dst []byte, name string, r Range) ([]byte, error)
-	// List iterates over all objects below a directory; "" is the root. A missing directory is empty.
+	// List iterates over all objects below a directory; "" is the root. A missing directory is empty. The data of
+	// an unfinished write has the object's name with a suffix that ends in TempSuffix.
 	List(ctx context.Context, dir string) iter.Seq2[Object, error]
 	// Delete removes an object, if it exists. The removal is durable after Flush.
 	Delete(ctx context.Context, name string) error
