@@ -36,6 +36,7 @@ GOTEST     = $(GO) test -vet=off -p $(TESTJOBS) -parallel $(TESTJOBS)
 # Tests that start broker processes share this binary.
 TEST_BINARY := $(CURDIR)/$(BIN)/test/wasmill
 WITH_BINARY := TEST_BROKER_BINARY=$(TEST_BINARY)
+SEAWEEDFS   := WASMILL_TEST_SEAWEEDFS=$(TOOLS)/seaweedfs/bin/weed
 WITH_KAFKA  := $(WITH_BINARY) WASMILL_TEST_KAFKA_TOOLS=$(TOOLS)/kafka-test
 
 # A number of inputs, or a time such as 1m.
@@ -61,7 +62,7 @@ DIST_PLATFORMS ?= linux/amd64 linux/arm64 darwin/amd64 darwin/arm64 windows/amd6
 .PHONY: help build dist deploy-test plugins test test-full test-race api-check sdk-test client-test install-test docs-test interop-test \
 	console console-test kafka-test s3-test race lint lint-other fmt fmt-check tidy-check vet fuzz crash kill faults kafka-faults setups mutate cross vuln \
 	bench compare peers demo cluster-demo check ci ci-full ci-test ci-race ci-kafka ci-kafka-faults ci-slow ci-crash ci-fuzz \
-	ci-sdk ci-cross test-binary librdkafka lint-types tools clean
+	ci-sdk ci-cross test-binary librdkafka seaweedfs lint-types tools clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  %-13s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -94,6 +95,9 @@ test-binary:
 
 librdkafka:
 	tests/kafka/install.sh $(TOOLS)/kafka-test confluent-kafka
+
+seaweedfs:
+	tests/backup/install.sh $(TOOLS)/seaweedfs
 
 test-race: ## test-full with the race detector; needs a C compiler
 	$(RACE_ENV) $(GO) test -vet=off -race -timeout 30m $(TESTFLAGS) $(PACKAGES)
@@ -133,10 +137,9 @@ deploy-test: test-binary ## test docs/deploy and a rolling upgrade; needs Linux,
 	tests/deploy/install.sh $(TOOLS)/deploy-test
 	$(WITH_BINARY) WASMILL_TEST_DEPLOY_TOOLS=$(TOOLS)/deploy-test $(GO) test -count=1 -timeout 20m $(TESTFLAGS) ./tests/deploy
 
-s3-test: test-binary ## test backups against SeaweedFS; needs micromamba
-	tests/backup/install.sh $(TOOLS)/seaweedfs
-	$(WITH_BINARY) WASMILL_TEST_SEAWEEDFS=$(TOOLS)/seaweedfs/bin/weed \
-		$(GO) test -count=1 -run '^TestS3$$' $(TESTFLAGS) ./tests/backup
+s3-test: test-binary seaweedfs ## test backups and tiered storage against SeaweedFS; needs micromamba
+	$(WITH_BINARY) $(SEAWEEDFS) $(GO) test -count=1 -run '^TestS3$$' $(TESTFLAGS) ./tests/backup
+	$(WITH_BINARY) $(SEAWEEDFS) $(GOTEST) -count=1 -timeout 20m $(TESTFLAGS) ./tests/tiered
 
 race: ## every test under the race detector, three times over, in a random order
 	for round in 1 2 3; do $(RACE_ENV) $(GO) test -race -count=1 -shuffle=on -timeout 40m ./... || exit; done
@@ -184,12 +187,12 @@ crash: ## the crash and fault tests, uncached, with ROUNDS (30) kills per loop
 kill: ## the kill loops only: ROUNDS kills under load per loop, with statistics
 	WASMILL_CRASH_ROUNDS=$(ROUNDS) $(GO) test -count=1 -timeout 4h -v -run 'Kill' ./tests/crash
 
-faults: setups kafka-faults ## setups and kafka-faults, then broker, network, clock and disk faults for SECONDS (60) in each of ROUNDS (30) clusters
-	WASMILL_CLUSTER_MACHINES=1 WASMILL_CLUSTER_ROUNDS=$(ROUNDS) WASMILL_CLUSTER_SECONDS=$(SECONDS) \
+faults: setups kafka-faults seaweedfs ## setups and kafka-faults, then broker, network, clock, disk and tier store faults for SECONDS (60) in each of ROUNDS (30) clusters
+	$(SEAWEEDFS) WASMILL_CLUSTER_MACHINES=1 WASMILL_CLUSTER_ROUNDS=$(ROUNDS) WASMILL_CLUSTER_SECONDS=$(SECONDS) \
 		$(GO) test -count=1 -timeout 4h -v -run ClusterFaults ./tests/crash
 
-kafka-faults: test-binary librdkafka ## Kafka clients under faults for SECONDS (60) in each of ROUNDS (30) clusters; needs Python
-	$(WITH_KAFKA) WASMILL_CLUSTER_ROUNDS=$(ROUNDS) WASMILL_CLUSTER_SECONDS=$(SECONDS) \
+kafka-faults: test-binary librdkafka seaweedfs ## Kafka clients under faults for SECONDS (60) in each of ROUNDS (30) clusters; needs Python and micromamba
+	$(WITH_KAFKA) $(SEAWEEDFS) WASMILL_CLUSTER_ROUNDS=$(ROUNDS) WASMILL_CLUSTER_SECONDS=$(SECONDS) \
 		$(GO) test -count=1 -timeout 4h -v -run '^TestKafkaTransactionFaults$$' ./tests/crash
 
 setups: ## compare random transform set-ups with a model, for ROUNDS (30) times SECONDS (60)

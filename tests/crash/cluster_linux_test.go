@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"path/filepath"
 	"slices"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -39,10 +40,9 @@ func (a *tally) add(f *fleet) {
 	a.topics, a.sent, a.acknowledged = a.topics+len(f.created), a.sent+sent, a.acknowledged+acknowledged
 }
 
-// TestClusterFaults has the brokers of a cluster, their network and a disk fail while producers, a pipeline and a derivation
-// are at work, topics are made and change their replication factors, and brokers join, leave and lose
-// their disks: what was acknowledged is
-// there, once and in order, whoever is asked, and all replicas are the same.
+// TestClusterFaults has the brokers of a cluster, their network, a disk and the tier store fail while producers, a pipeline
+// and a derivation are at work, topics are made and change their replication factors, and brokers join, leave and lose
+// their disks: what was acknowledged is there, once and in order, whoever is asked, and all replicas are the same.
 func TestClusterFaults(t *testing.T) {
 	if testing.Short() {
 		t.Skip("slow; make test-full runs it")
@@ -63,13 +63,14 @@ func TestClusterFaults(t *testing.T) {
 // failAndCheck is a round of TestClusterFaults.
 func failAndCheck(t *testing.T, seed uint64, machineBinary string, all *tally) {
 	size := cmp.Or(setting(t, brokersVariable, 0), 3+seed%2*2)
-	f := newFleet(t, seed, int(size), machineBinary)
+	f := newTieredFleet(t, seed, int(size), machineBinary)
 	if machineBinary != "" {
 		f.faults = slices.Concat(f.faults, machineFaults, []fault{{"killed", 2, (*fleet).damage}})
 	}
 	seconds := setting(t, secondsVariable, 10)
 	var log, topics *Operations
 	f.load(5*time.Second, func() {
+		f.store.writeThroughOutage()
 		log, topics = f.observe(seed, func() {
 			replaced := false // each round has a replacement; change may add more
 			for end := time.Now().Add(time.Duration(seconds) * time.Second); time.Now().Before(end); {
@@ -91,17 +92,19 @@ func failAndCheck(t *testing.T, seed uint64, machineBinary string, all *tally) {
 		t.Error("nothing was acknowledged: the test tests nothing")
 	}
 	began := time.Now()
+	f.store.endFaults()
 	f.rest()
 	t.Logf("%d brokers, %v, %d records sent, %d acknowledged: all replicas are there after %v", size, f.done, sent, acknowledged, time.Since(began))
 	f.settle()
 	f.checkHistories(log, topics)
+	f.store.check()
 	for _, i := range f.members() {
 		f.broker, f.others = f.brokers[i], nil
 		when := fmt.Sprintf("broker %d", i+1)
 		f.verify(when)
 		f.checkTopics(f.client(), when)
 	}
-	compareReplicas(t, f.end())
+	compareReplicas(t, f.end(), f.store.topics)
 	t.Logf("everything is checked after %v", time.Since(began))
 }
 
@@ -120,7 +123,8 @@ func (f *fleet) end() (data []string) {
 
 // compareReplicas compares what the logs of every partition hold: index, term, offsets and every byte of the records. Where
 // an entry lies in the files depends on what was written at once. Each partition is to be in three of the data directories.
-func compareReplicas(t *testing.T, data []string) {
+// Of tiered topics it compares the entries that both replicas still have.
+func compareReplicas(t *testing.T, data []string, tiered map[string]bool) {
 	t.Helper()
 	replicas := map[string][]string{} // data directories by partition
 	for _, root := range data {
@@ -144,23 +148,40 @@ func compareReplicas(t *testing.T, data []string) {
 			t.Errorf("%s is in %v", name, roots)
 		}
 		first := commandsIn(t, filepath.Join(roots[0], name))
+		topic, _, _ := strings.Cut(filepath.Base(filepath.Dir(name)), ".")
 		for _, root := range roots[1:] {
-			if d := firstDifference(first, commandsIn(t, filepath.Join(root, name))); d != "" {
+			a, b := first, commandsIn(t, filepath.Join(root, name))
+			if tiered[topic] {
+				a, b = since(a, b), since(b, a)
+			}
+			if d := firstDifference(a, b); d != "" {
 				t.Errorf("%s in %s is not that in %s: %s", name, root, roots[0], d)
 			}
 		}
 	}
 }
 
+// command describes a log entry.
+type command struct {
+	index uint64
+	text  string
+}
+
+// since returns the entries from the first index of another log on.
+func since(entries, other []command) []command {
+	return slices.DeleteFunc(slices.Clone(entries), func(c command) bool { return len(other) == 0 || c.index < other[0].index })
+}
+
 // commandsIn describes the entries of a partition's log up to the last that holds records, without their places in the files. What
 // follows may be on one replica alone: leaders that take over while all brokers end claim the outputs of derivations.
-func commandsIn(t *testing.T, dir string) (entries []string) {
+func commandsIn(t *testing.T, dir string) (entries []command) {
 	t.Helper()
 	end := 0
 	err := log.Dump(vfs.OS(), dir, func(f log.Frame) error {
 		if f.Type == raft.LogCommand {
-			entries = append(entries, fmt.Sprintf("index %d, term %d, offsets %d to %d, appended at %d, data with SHA-256 %x, extensions %x",
-				f.Index, f.Term, f.BaseOffset, f.NextOffset, f.AppendedAt.UnixNano(), sha256.Sum256(f.Data), f.Extensions))
+			text := fmt.Sprintf("index %d, term %d, offsets %d to %d, appended at %d, data with SHA-256 %x, extensions %x",
+				f.Index, f.Term, f.BaseOffset, f.NextOffset, f.AppendedAt.UnixNano(), sha256.Sum256(f.Data), f.Extensions)
+			entries = append(entries, command{f.Index, text})
 		}
 		if f.NextOffset > f.BaseOffset {
 			end = len(entries)
@@ -174,10 +195,10 @@ func commandsIn(t *testing.T, dir string) (entries []string) {
 }
 
 // firstDifference describes where two lists differ; "" if they do not.
-func firstDifference(a, b []string) string {
+func firstDifference(a, b []command) string {
 	for i := range min(len(a), len(b)) {
 		if a[i] != b[i] {
-			return fmt.Sprintf("entry %d is\n%.500s\nnot\n%.500s", i, b[i], a[i])
+			return fmt.Sprintf("entry %d is\n%.500s\nnot\n%.500s", i, b[i].text, a[i].text)
 		}
 	}
 	if len(a) != len(b) {

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -60,6 +61,9 @@ var machineFaults = []fault{
 
 // fail has one of the faults happen to some broker.
 func (f *fleet) fail() {
+	if f.store != nil {
+		f.store.repairIfDue()
+	}
 	all := 0
 	for _, kind := range f.faults {
 		all += kind.often
@@ -108,6 +112,9 @@ func tearLog(dir string) error {
 	var last log.Frame
 	if log.Dump(vfs.OS(), dir, func(f log.Frame) error { last = f; return nil }) != nil || last.Size == 0 {
 		return nil //nolint:nilerr // the replica was being made or deleted
+	}
+	if files, err := filepath.Glob(filepath.Join(dir, "*.seg")); err != nil || last.File != slices.Max(files) {
+		return err // the segment was sealed by age, so no write can have followed in it
 	}
 	segment, err := os.ReadFile(last.File)
 	if err != nil {

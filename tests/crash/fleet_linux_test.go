@@ -38,6 +38,7 @@ type fleet struct {
 	binary   string      // harness.Options.Binary
 	damaged  atomic.Bool // a replica of the shared topic was
 	diskLost bool        // and its replicas may not have been copied yet
+	store    *tierStore  // nil: no topic is tiered
 	faults   []fault
 	done     map[string]int // how often, by fault and change
 }
@@ -45,9 +46,15 @@ type fleet struct {
 // newFleet starts so many brokers from a binary: see harness.Options. There is an address for another one.
 func newFleet(t *testing.T, seed uint64, size int, binary string) *fleet {
 	t.Helper()
+	return startFleet(t, seed, size, binary, nil)
+}
+
+// startFleet is newFleet with a tier store, which may be nil.
+func startFleet(t *testing.T, seed uint64, size int, binary string, store *tierStore) *fleet {
+	t.Helper()
 	f := &fleet{
 		network: peertest.New(t), brokers: make([]*harness.Broker, size+1), ids: make([]string, size+1), leaving: -1,
-		disk: newDisk(t), binary: binary, faults: faults, done: map[string]int{},
+		disk: newDisk(t), binary: binary, store: store, faults: faults, done: map[string]int{},
 	}
 	if f.disk != nil {
 		f.faults = append(slices.Clip(faults), fault{"disk full", 2, (*fleet).fillDisk})
@@ -90,6 +97,10 @@ func (f *fleet) launchAs(t *testing.T, number int, id string) *harness.Broker {
 		if b != nil {
 			o.Args = append(o.Args, "--join", strings.TrimPrefix(f.urls[i], "http://"))
 		}
+	}
+	if f.store != nil {
+		o = f.store.Configure(o)
+		o.Args = append(o.Args, tierArgs...)
 	}
 	return harness.Launch(t, o)
 }
@@ -232,6 +243,13 @@ func (f *fleet) rest() {
 	if f.damaged.Load() { // perhaps nobody has read there
 		f.until("all brokers verify their replicas", func() bool { return f.tried(f.client().Repair(f.deadline())) })
 	}
+	f.awaitSound()
+	f.diskLost = false
+}
+
+// awaitSound waits until every partition has a leader and all its replicas.
+func (f *fleet) awaitSound() {
+	f.t.Helper()
 	var c *client.Cluster
 	defer func() {
 		if f.t.Failed() {
@@ -246,7 +264,6 @@ func (f *fleet) rest() {
 			return b.State != api.BrokerServing || b.Behind+b.Failing+b.CatchingUp > 0 || b.Verifying
 		})
 	})
-	f.diskLost = false
 }
 
 // checkTopics finds topics that were acknowledged and are not there, whoever is asked.

@@ -22,8 +22,8 @@ func kafkaAddress(url string) string {
 }
 
 // TestKafkaTransactionFaults runs idempotent and transactional Kafka producers through a routing pipeline, and groups
-// that copy its output in transactions, while brokers, their network, a disk and the clients fail. It always uses
-// franz-go, with both transaction protocols. make kafka-faults adds librdkafka.
+// that copy its output in transactions, while brokers, their network, a disk, the tier store and the clients fail. It always
+// uses franz-go, with both transaction protocols. make kafka-faults adds librdkafka.
 func TestKafkaTransactionFaults(t *testing.T) {
 	if testing.Short() {
 		t.Skip("slow; make test-full runs it")
@@ -50,7 +50,7 @@ type kafkaRound struct {
 }
 
 func newKafkaRound(t *testing.T, seed uint64, binary string) *kafkaRound {
-	f := newFleet(t, seed, 3, binary)
+	f := newTieredFleet(t, seed, 3, binary)
 	servers := []string{kafkaAddress(f.urls[0]), kafkaAddress(f.urls[1]), kafkaAddress(f.urls[2])}
 	r := &kafkaRound{
 		kafkaLoad: newKafkaLoad(f.world, servers...), fleet: f, lateness: 3 * time.Second,
@@ -114,6 +114,7 @@ func (r *kafkaRound) run(duration time.Duration) []string {
 		r.awaitCommits()
 		r.delayEnd(last)
 	}
+	f.store.writeThroughOutage()
 	mortal := slices.Concat(writers, members)
 	for end := time.Now().Add(duration); time.Now().Before(end); f.wait(time.Second) {
 		r.awaitCommits()
@@ -126,6 +127,7 @@ func (r *kafkaRound) run(duration time.Duration) []string {
 		}
 	}
 	f.heal()
+	f.store.endFaults()
 	r.stopping.Store(true)
 	for _, k := range slices.Concat(streams, writers) {
 		f.until(k.name+" succeeds after the faults", k.done)
@@ -148,6 +150,7 @@ func (r *kafkaRound) awaitCommits() {
 func (r *kafkaRound) check(members []*kafkaTask) []string {
 	f := r.fleet
 	f.until("the writers' transactions have ended", func() bool { return settled(r.t, r.admin, "writer") })
+	f.store.awaitUploads() // so that aborted records must stay invisible in the store too
 	sources := r.readCommitted(In, Other)
 	for _, group := range r.groups {
 		f.until(group+" has caught up", func() bool { return r.hasCopied(group, sources) })
@@ -156,6 +159,7 @@ func (r *kafkaRound) check(members []*kafkaTask) []string {
 		k.kill()
 		f.until(k.name+" is fenced", func() bool { return r.fence(r.deadline(), k.name) == nil })
 	}
+	f.store.check()
 	var copies []State
 	for _, group := range r.groups {
 		copies = append(copies, r.readCommitted(group))

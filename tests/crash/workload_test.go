@@ -292,7 +292,7 @@ func (w *world) read(c *client.Client, place Place, least int) Log {
 		}
 		res, err := c.FetchPartition(ctx, f)
 		if err != nil {
-			if client.IsCode(err, errcode.Overloaded) {
+			if client.IsCode(err, errcode.Overloaded) || client.IsCode(err, errcode.TierUnavailable) {
 				continue
 			}
 			w.t.Fatalf("read %v from %d with %d of %d records: %v", place, next, len(l.Records), least, err)

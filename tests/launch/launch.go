@@ -35,6 +35,7 @@ type Options struct {
 	DataDir string
 	Address string    // "" for a free port of this machine
 	Args    []string  // further flags of serve
+	Env     []string  // further variables, NAME=value
 	Log     io.Writer // its standard error; nil for ours
 }
 
@@ -59,6 +60,7 @@ func Start(ctx context.Context, o Options) (*Broker, error) {
 	cmd := exec.CommandContext(ctx, o.Binary, args...)
 	cmd.Stderr = o.Log
 	cmd.Env = append(os.Environ(), "WASMILL_KAFKA=127.0.0.1:0") // not a flag, which older binaries would refuse
+	cmd.Env = append(cmd.Env, o.Env...)
 	out, err := cmd.StdoutPipe()
 	if err != nil {
 		return nil, err

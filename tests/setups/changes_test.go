@@ -18,6 +18,8 @@ type change struct {
 	before func(*run) // before the first batch, while all derivations are idle
 	during func(*run) // while records flow; the last batch follows it
 	after  func(*run) // after the last batch
+
+	backlog *node // the derivation that is paused until after
 }
 
 // changes plan a change, or return nil if theirs does not fit the set-up.
@@ -94,7 +96,7 @@ func planBacklog(g *generator) *change {
 			})
 		}
 	}
-	return &change{text: "for " + n.name, before: pause(true), after: pause(false)}
+	return &change{text: "for " + n.name, before: pause(true), after: pause(false), backlog: n}
 }
 
 // planAddField and planRename add a schema, which the producer registers at its first use.

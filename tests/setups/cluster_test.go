@@ -26,6 +26,7 @@ type cluster struct {
 	kafka    []string
 	client   *client.Client
 	registry *sr.Client
+	store    *harness.Store
 
 	mu      sync.Mutex // held from a kill to the end of the restart
 	brokers []*harness.Broker
@@ -34,7 +35,7 @@ type cluster struct {
 
 // startCluster starts brokers that keep their addresses across restarts. It sets the options HTTP and Args.
 func startCluster(t *testing.T, size int, o harness.Options) *cluster {
-	c := &cluster{t: t}
+	c := &cluster{t: t, store: harness.NewDirectoryStore(t)}
 	var urls []string
 	for i := range size {
 		c.kafka = append(c.kafka, peertest.FreeAddress(t))
@@ -43,7 +44,7 @@ func startCluster(t *testing.T, size int, o harness.Options) *cluster {
 		if i > 0 {
 			o.Args = append(o.Args, "--join", urls[0])
 		}
-		c.brokers = append(c.brokers, harness.Start(t, o))
+		c.brokers = append(c.brokers, harness.Start(t, c.store.Configure(o)))
 		urls = append(urls, c.brokers[i].URL)
 	}
 	c.client = c.brokers[0].ClientWith(t, client.Options{Others: urls[1:], Timeout: patience, MaxBackoff: 4 * retryEvery})
@@ -91,9 +92,13 @@ func (c *cluster) stop(runs []*run) {
 		b.Signal(c.t, syscall.SIGTERM) // all at once, so that none waits for a successor
 	}
 	found := map[*run]string{}
+	dirs := []string{c.store.Dir}
 	for _, b := range c.brokers {
 		b.Wait(c.t)
-		err := filepath.WalkDir(b.Data, func(path string, entry fs.DirEntry, err error) error {
+		dirs = append(dirs, b.Data)
+	}
+	for _, dir := range dirs {
+		err := filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
 			if err != nil || !entry.Type().IsRegular() {
 				return err
 			}

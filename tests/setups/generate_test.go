@@ -22,6 +22,7 @@ type setup struct {
 	encoded *topic       // the output that has an encoding; may be nil
 	nodes   []*node      // each after the node that writes its source
 	rounds  []*round
+	tiered  bool            // its topics are, except the compacted ones
 	kinds   map[string]bool // the table entries that it uses
 }
 
@@ -131,7 +132,8 @@ const (
 	lastEventTime   = 1_600_000_000_000
 )
 
-// generate adds a lookup table to every fourth set-up, and a change of the format to every fifth.
+// generate adds tiered storage to every third set-up, a lookup table to every fourth, and a change of the format to every
+// fifth.
 func generate(seed uint64) *setup {
 	s := &setup{seed: seed, name: fmt.Sprint("s", seed), kinds: map[string]bool{}}
 	g := &generator{Rand: rand.New(rand.NewPCG(seed, 0)), setup: s, partitions: map[*topic]int32{}, clock: firstEventTime}
@@ -158,6 +160,9 @@ func generate(seed uint64) *setup {
 	}
 	if s.hasWindows() {
 		g.addClosingRound()
+	}
+	if seed%3 == 1 {
+		g.addTiering()
 	}
 	return s
 }

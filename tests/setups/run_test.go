@@ -175,7 +175,9 @@ func (r *run) play(round *round) {
 		r.send(s, b)
 		rows.Wait()
 	}
+	r.awaitRemoteBacklog(round.backlog)
 	call(round.after)
+	r.awaitRemote(r.topics...)
 	r.check()
 	r.checkSinks()
 	checkPipeline()

@@ -124,6 +124,7 @@ func TestEveryKind(t *testing.T) {
 			"aborted HTTP transaction", "aborted Kafka transaction", "rename a masked field in Avro", "rename a masked field in Protobuf",
 			"lookup in a pipeline", "lookup in a view", "lookup in a derivation", "deleted row", "aborted row",
 			"rows in JSON", "rows in Avro", "rows in Protobuf", "encode as Avro", "encode as Protobuf",
+			"view of remote records", "derivation of remote records", "replay of remote records", "aborted records in the tier store",
 		},
 	) {
 		if !covered[kind] {

@@ -59,9 +59,10 @@ func (s *sink) receive(w http.ResponseWriter, request *http.Request, report func
 // hasSinks takes nothing from the generator, so that the seeds of other tests keep their set-ups.
 func (r *run) hasSinks() bool { return r.seed%3 != 0 }
 
-// startSinks gives the source and the output of each derivation a sink, which lives through all later changes.
+// startSinks gives the source and the output of each derivation a sink, which lives through all later changes. In a
+// tiered set-up the sinks start late, so that their first records are remote.
 func (r *run) startSinks() {
-	if !r.hasSinks() {
+	if !r.hasSinks() || r.tiered && r.round < 2 {
 		return
 	}
 	r.createSink(r.source, "")
