@@ -3,11 +3,13 @@ package objectstore
 import (
 	"cmp"
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
 	"iter"
+	"net"
 	"net/http"
 	"net/url"
 	"path"
@@ -24,7 +26,9 @@ type S3Options struct {
 	Endpoint string // "" for AWS_ENDPOINT_URL_S3, AWS_ENDPOINT_URL or AWS
 	Getenv   func(string) string
 
-	dial dialFunc // nil for TCP; tests that simulate time use connections in memory
+	// Dial, if set, makes all connections. No proxy from the environment is then used.
+	Dial func(ctx context.Context, network, address string) (net.Conn, error)
+	TLS  *tls.Config // nil for the system's roots
 }
 
 // S3 is a Backend in an S3-compatible bucket. It needs read-after-write consistency, also for listings.
@@ -54,7 +58,7 @@ func NewS3(o S3Options) (*S3, error) {
 		return nil, err
 	}
 	secure := endpoint.Scheme == "https"
-	transport, err := newTransport(secure, o.dial)
+	transport, err := newTransport(secure, o)
 	if err != nil {
 		return nil, err
 	}

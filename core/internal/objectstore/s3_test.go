@@ -2,9 +2,12 @@ package objectstore
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
+	"net"
 	"net/http"
+	"net/http/httptest"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -123,4 +126,25 @@ func TestMissingResponseTimesOut(t *testing.T) {
 			t.Errorf("the write ended after %v with %v, want a timeout after %v", time.Since(start), err, timeout)
 		}
 	})
+}
+
+func TestOwnDialerAndTLS(t *testing.T) {
+	server := httptest.NewTLSServer(&s3Server{objects: map[string][]byte{}})
+	defer server.Close()
+	env := map[string]string{"AWS_ACCESS_KEY_ID": "test", "AWS_SECRET_ACCESS_KEY": "not-a-secret", "AWS_REGION": "us-east-1"}
+	var dialed atomic.Bool
+	o := S3Options{
+		Location: "s3://" + testBucket, Endpoint: server.URL, Getenv: func(name string) string { return env[name] },
+		TLS: server.Client().Transport.(*http.Transport).TLSClientConfig,
+		Dial: func(ctx context.Context, network, address string) (net.Conn, error) {
+			dialed.Store(true)
+			return new(net.Dialer).DialContext(ctx, network, address)
+		},
+	}
+	if check(t, must(NewS3(o))(t).Put(t.Context(), "object", []byte("x"))); !dialed.Load() {
+		t.Error("the dialer was not used")
+	}
+	if must(newTransport(true, o))(t).(progressTransport).inner.(*http.Transport).Proxy != nil {
+		t.Error("a proxy can bypass the dialer")
+	}
 }

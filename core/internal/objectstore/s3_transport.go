@@ -10,21 +10,22 @@ import (
 	"github.com/minio/minio-go/v7"
 )
 
-type dialFunc func(ctx context.Context, network, address string) (net.Conn, error)
-
 // tcpDialer has the library's settings, and limits unsent data.
 var tcpDialer = net.Dialer{Timeout: 30 * time.Second, KeepAlive: 30 * time.Second, Control: limitUnsent}
 
 // progressTransport reports responses, and the transfer of request and response bodies, as progress.
 type progressTransport struct{ inner http.RoundTripper }
 
-func newTransport(secure bool, dial dialFunc) (http.RoundTripper, error) {
+func newTransport(secure bool, o S3Options) (http.RoundTripper, error) {
 	t, err := minio.DefaultTransport(secure)
 	if err != nil {
 		return nil, err
 	}
-	if t.DialContext = dial; dial == nil {
-		t.DialContext = tcpDialer.DialContext
+	if t.DialContext = tcpDialer.DialContext; o.Dial != nil {
+		t.DialContext, t.Proxy = o.Dial, nil
+	}
+	if o.TLS != nil {
+		t.TLSClientConfig = o.TLS.Clone()
 	}
 	// Store.Timeout decides. After a timeout of its own, the library would send the body again, which counts as progress.
 	t.ResponseHeaderTimeout = 0

@@ -43,7 +43,7 @@ func (s *s3Server) start(t *testing.T, region string) *S3 {
 	t.Cleanup(func() { check(t, server.Close()) })
 	env := map[string]string{"AWS_ACCESS_KEY_ID": "test", "AWS_SECRET_ACCESS_KEY": "not-a-secret", "AWS_REGION": region}
 	return must(NewS3(S3Options{
-		Location: "s3://" + testBucket + "/prefix", Endpoint: "http://127.0.0.1", dial: listener.dial,
+		Location: "s3://" + testBucket + "/prefix", Endpoint: "http://127.0.0.1", Dial: listener.dial,
 		Getenv: func(name string) string { return env[name] },
 	}))(t)
 }
