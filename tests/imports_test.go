@@ -56,6 +56,7 @@ var layers = map[string][]string{
 	"core/internal/lookup":                with(leaves, "core/api", "core/metadata", "wasm/pipeline"),
 	"core/internal/outbound":              {"core/api", "core/errcode"},
 	"core/internal/sink":                  with(leaves, "core/api", "core/partition", "core/recordjson", "wasm/pipeline"),
+	"core/internal/sink/iceberg":          with(leaves, "core/api", "core/internal/sink", "core/internal/objectstore", "wasm/pipeline"),
 	"core/internal/webhook":               {"core/api", "core/errcode", "core/record"},
 	"core/internal/security/auth":         {"core/api", "core/errcode", "wasm/abi"},
 	"core/internal/schema/builtin":        {"plugins"},
@@ -166,7 +167,7 @@ var layers = map[string][]string{
 	"core/broker/internal/accounts":   brokerPart("shape", "request", "reconcile", "authn"),
 	"core/broker/internal/access":     brokerPart("shape", "request", "catalog", "produce", "fetch", "authn"),
 	"core/broker/internal/connectors": brokerPart("request", "catalog", "remote", "reconcile", "access"),
-	"core/broker/internal/sinks":      brokerPart("catalog", "produce", "fetch", "connectors"),
+	"core/broker/internal/sinks":      brokerPart("catalog", "reconcile", "produce", "fetch", "access", "connectors"),
 	"core/broker/internal/sources":    brokerPart("produce", "connectors"),
 	"core/broker/internal/links": with(
 		brokerPart("catalog", "admin", "coordination", "kafkagroups", "connectors"), "core/internal/link",

@@ -33,6 +33,7 @@ const (
 	// ConnectorVersion adds links, sinks and sources, and their ACLs.
 	ConnectorVersion = 12
 	// TierVersion adds tiered storage: its topic settings, and the manifests in entries and snapshots of partitions.
+	// It also covers sinks with an Iceberg destination.
 	TierVersion = 13
 )
 

@@ -5,11 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/wasmill/wasmill/core/internal/transforms/hopcount"
-	"github.com/wasmill/wasmill/core/record"
-	"github.com/wasmill/wasmill/wasm/pipeline"
 )
 
 // Headers that a sink adds to a dead letter, in addition to the topic, partition and offset.
@@ -152,7 +149,7 @@ func (j *job) send(ctx context.Context, batch []*entry) error {
 	if err != nil || reply == nil {
 		return err
 	}
-	r := j.derived(batch[0], reply.Headers...)
+	r := derived(&batch[0].Record, reply.Headers...)
 	r.Value = reply.Body
 	return j.write(ctx, batch[0], "reply", func() error { return j.Outputs.WriteReply(j.requests, r) })
 }
@@ -167,43 +164,17 @@ func (j *job) reserve(ctx context.Context, bytes int64) error {
 
 // refuse writes a dead letter, or halts the sink if that is impossible.
 func (j *job) refuse(ctx context.Context, e *entry, why *Refusal) error {
-	halt := func(remedy string) error {
-		return Haltf("partition %d, offset %d: %s; %s, then resume the sink", j.number, e.Offset, why.Reason, remedy)
+	letter, err := DeadLetter(j.Name, j.Spec, &e.Record, why, e.failure != nil)
+	if err == nil {
+		err = j.write(ctx, e, "dead letter", func() error { return j.Outputs.WriteDeadLetter(j.requests, letter) })
 	}
-	switch {
-	case j.Spec.DeadLetterTopic == "":
-		return halt("correct the cause or set a dead-letter topic")
-	case hopcount.DeadLetters.Get(&e.Record.Record) > hopcount.Max:
-		return halt(fmt.Sprintf("its dead letters return to the source (header %s), so break that cycle", hopcount.DeadLetters))
-	}
-	message := why.Reason
-	if why.Detail != "" {
-		message += ": " + why.Detail
-	}
-	headers := []record.RecordHeader{Header(HeaderSink, j.Name), Header(HeaderCode, why.Code), Header(HeaderMessage, message)}
-	if e.failure != nil {
-		headers = append(headers, Header(HeaderWithheld, true))
-	}
-	headers = append(headers,
-		Header(pipeline.HeaderTopic, j.Spec.Topic), Header(pipeline.HeaderPartition, j.number), Header(pipeline.HeaderOffset, e.Offset))
-	letter := j.derived(e, headers...)
-	err := j.write(ctx, e, "dead letter", func() error { return j.Outputs.WriteDeadLetter(j.requests, letter) })
 	if second, ok := errors.AsType[*Refusal](err); ok {
-		return halt(second.Reason + "; correct that topic")
+		return haltAt(&e.Record, why, second.Reason+"; correct that topic")
 	}
 	if err == nil {
 		j.finish([]*entry{e}, deadLettered)
 	}
 	return err
-}
-
-// derived returns a copy of a record for another topic, with further headers and one more hop.
-func (j *job) derived(e *entry, headers ...record.RecordHeader) record.Record {
-	r := e.Record.Record
-	r.Timestamp = time.Now().UnixMilli() // the topic may refuse or expire an old one
-	hopcount.DeadLetters.Set(&r, hopcount.DeadLetters.Get(&r)+1)
-	r.Headers = slices.Concat(r.Headers, headers)
-	return r
 }
 
 // write repeats a write to a topic until it succeeds or is refused, or the session ends.
@@ -218,9 +189,4 @@ func (j *job) write(ctx context.Context, e *entry, what string, attempt func() e
 			return context.Cause(ctx)
 		}
 	}
-}
-
-// Header returns a record header whose value is printed as fmt.Print does.
-func Header(key string, value any) record.RecordHeader {
-	return record.RecordHeader{Key: []byte(key), Value: fmt.Append([]byte{}, value)}
 }

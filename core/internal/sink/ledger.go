@@ -102,6 +102,15 @@ func ProgressAt(number int32, saved partition.Position, b partition.Bounds) (api
 	return l.progress(number, b.HighWatermark), nil
 }
 
+// PositionOf is the inverse of ProgressAt, for a partition in which no offset after the next one has an outcome.
+func PositionOf(origin string, p api.SinkPartition) partition.Position {
+	l := ledger{
+		open: spans{{p.NextOffset, endless}}, delivered: p.Delivered, filtered: p.Filtered, deadLettered: p.DeadLettered,
+		skipped: p.Skipped, skippedAt: p.SkippedAt.UnixMilli(), refusedInRow: p.RefusedInRow,
+	}
+	return l.position(origin)
+}
+
 // ledgerFormat is the first byte of a saved plan; see docs/formats/sink-position.md.
 const ledgerFormat = 1
 

@@ -91,6 +91,10 @@ type Partition interface {
 	Load(ctx context.Context) (partition.Position, error)
 	// Save stores a position. Its Origin is the one that Load returned.
 	Save(ctx context.Context, p partition.Position) error
+	// LeaderEpoch is not below the leader epoch of any record that was read.
+	LeaderEpoch() int32
+	// Validate returns an offset that was reached in a leader epoch, or the lower one from which the log has lost records since.
+	Validate(epoch int32, offset int64) (int64, error)
 	// Await waits until the partition may have durable records from offset on.
 	Await(ctx context.Context, offset int64) error
 	// Scan visits committed, durable records and returns the offset at which the next scan begins, also with an error.

@@ -38,8 +38,8 @@ func (s *Service) Report(c *metadata.Connector) (parts []api.SinkPartition) {
 		var part api.SinkPartition
 		var live bool
 		var failure error
-		if running != nil {
-			part, live, failure = running.Progress(number)
+		if running != nil && running.progress != nil {
+			part, live, failure = running.progress(number)
 		}
 		if !live {
 			part = savedProgress(p, number, c.ID, start)
@@ -133,7 +133,7 @@ func (s *Service) Figures() (all []sink.Figures) {
 		state, status := s.localOf(c.ID), sum(c, s.Report(c))
 		f := sink.Figures{Name: c.Name, Counters: &state.counters, Lag: status.Lag, RecentlySkipped: status.RecentlySkipped}
 		if running := state.active.Load(); running != nil {
-			f.Buffered = running.Buffered()
+			f.Buffered = running.buffered()
 		}
 		all = append(all, f)
 	}

@@ -11,10 +11,13 @@ import (
 	"sync/atomic"
 
 	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/broker/internal/access"
 	"github.com/wasmill/wasmill/core/broker/internal/connectors"
 	"github.com/wasmill/wasmill/core/broker/internal/fetch"
 	"github.com/wasmill/wasmill/core/broker/internal/produce"
+	"github.com/wasmill/wasmill/core/broker/internal/reconcile"
 	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/internal/schema/serde"
 	"github.com/wasmill/wasmill/core/internal/sink"
 	"github.com/wasmill/wasmill/core/internal/sink/httpsink"
 	"github.com/wasmill/wasmill/core/internal/sink/kafkasink"
@@ -28,6 +31,9 @@ type Service struct {
 	Writer     *produce.Writer
 	Connectors *connectors.Service
 	Image      func() *metadata.Image
+	Schemas    *serde.Cache
+	Changes    *reconcile.Proposer
+	Guard      *access.Guard
 	// MemoryBytes is divided equally among the running sinks. It is not part of a request budget, because a sink holds
 	// its share for as long as an outage lasts.
 	MemoryBytes int64
@@ -43,7 +49,9 @@ type local struct {
 }
 
 type active struct {
-	*sink.Runner
+	// progress is sink.Runner.Progress; nil if only the saved progress counts.
+	progress func(number int32) (_ api.SinkPartition, ok bool, failure error)
+	buffered func() int64
 	instance *connectors.Instance
 }
 
@@ -68,22 +76,25 @@ func (s *Service) run(ctx context.Context, in *connectors.Instance, spec api.Sin
 	if err != nil {
 		return err
 	}
-	destination, err := s.newDestination(in, spec, topic)
-	if err != nil {
-		return err
-	}
-	defer destination.Close()
 	state := s.localOf(in.Connector.ID)
-	runner := sink.NewRunner(sink.Options{
-		Name: in.Connector.Name, Spec: spec, Source: from, Destination: destination, Outputs: outputs{s.Writer, in, spec},
+	o := sink.Options{
+		Name: in.Connector.Name, Spec: spec, Source: from, Outputs: outputs{s.Writer, in, spec},
 		Memory:   func() int64 { return s.MemoryBytes / max(s.running.Load(), 2) },
 		SetError: func(err error) { in.SetError("delivery", err) },
 		Counters: &state.counters, Logger: in.Logger,
-	})
+	}
 	s.running.Add(1)
 	defer s.running.Add(-1)
-	state.active.Store(&active{runner, in})
 	defer state.active.Store(nil)
+	if spec.Iceberg != nil {
+		return s.runIceberg(ctx, in, o, start, topic)
+	}
+	if o.Destination, err = s.newDestination(in, spec, topic); err != nil {
+		return err
+	}
+	defer o.Destination.Close()
+	runner := sink.NewRunner(o)
+	state.active.Store(&active{runner.Progress, runner.Buffered, in})
 	return runner.Run(ctx)
 }
 

@@ -153,6 +153,19 @@ func (p *openPartition) Save(ctx context.Context, position partition.Position) e
 	return err
 }
 
+func (p *openPartition) LeaderEpoch() int32 { return partition.LeaderEpoch(p.Partition) }
+
+// Validate confirms the leadership before it rewinds, because a deposed leader lacks records that exist.
+func (p *openPartition) Validate(epoch int32, offset int64) (int64, error) {
+	valid, err := partition.ValidateOffset(p.Partition, epoch, offset)
+	if err == nil && valid < offset {
+		if err = p.Confirm(); err == nil {
+			valid, err = partition.ValidateOffset(p.Partition, epoch, offset)
+		}
+	}
+	return valid, err
+}
+
 // Await syncs a relaxed topic. After a power loss, another record could otherwise take the id of a delivered one.
 func (p *openPartition) Await(ctx context.Context, offset int64) error {
 	select {

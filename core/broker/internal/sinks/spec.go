@@ -30,8 +30,11 @@ func invalid(format string, args ...any) error {
 
 // Prepare implements connectors.Kind.
 func (*Service) Prepare(spec api.SinkSpec, old *api.SinkSpec) (_ api.SinkSpec, refs connectors.References, err error) {
-	if (spec.HTTP == nil) == (spec.Kafka == nil) {
-		return spec, refs, invalid("a sink needs exactly one destination: http or kafka")
+	if spec.Iceberg != nil && spec.HTTP == nil && spec.Kafka == nil {
+		return prepareIceberg(spec, old)
+	}
+	if (spec.HTTP == nil) == (spec.Kafka == nil) || spec.Iceberg != nil {
+		return spec, refs, invalid("a sink needs exactly one destination: http, kafka or iceberg")
 	}
 	if spec.Kafka != nil {
 		spec.BatchSize = cmp.Or(spec.BatchSize, defaultKafkaBatch)
@@ -61,11 +64,13 @@ func checkSettings(spec api.SinkSpec, old *api.SinkSpec) error {
 		return invalid("a sink needs the topic or view that it delivers")
 	case old != nil && old.Topic != spec.Topic:
 		return invalid("the sink reads %q, and its topic cannot be changed; delete it or create another sink", old.Topic)
-	case spec.Order != api.SinkOrderKey && spec.Order != api.SinkOrderPartition && spec.Order != api.SinkOrderNone:
+	case old != nil && (old.Iceberg == nil) != (spec.Iceberg == nil):
+		return invalid("a sink cannot change to or from Iceberg, which keeps the position in its table; create another sink")
+	case spec.Iceberg == nil && spec.Order != api.SinkOrderKey && spec.Order != api.SinkOrderPartition && spec.Order != api.SinkOrderNone:
 		return invalid("order must be key, partition or none, not %.40q", spec.Order)
-	case spec.Concurrency < 1 || spec.Concurrency > maxConcurrency:
+	case spec.Iceberg == nil && spec.Concurrency < 1 || spec.Concurrency > maxConcurrency:
 		return invalid("concurrency must be from 1 to %d, not %d", maxConcurrency, spec.Concurrency)
-	case spec.BatchSize < 1 || spec.BatchSize > maxBatchSize:
+	case spec.Iceberg == nil && spec.BatchSize < 1 || spec.BatchSize > maxBatchSize:
 		return invalid("batch_size must be from 1 to %d, not %d", maxBatchSize, spec.BatchSize)
 	case spec.TimeoutMS < 1 || spec.TimeoutMS > maxTimeoutMS:
 		return invalid("timeout_ms must be from 1 to %d, not %d", maxTimeoutMS, spec.TimeoutMS)
@@ -114,6 +119,9 @@ func (s *Service) Verify(ctx context.Context, in *connectors.Instance, spec api.
 			return err
 		}
 	}
+	if spec.Iceberg != nil {
+		return s.verifyIceberg(ctx, in, spec, topic.Config.ValueSubject)
+	}
 	destination, err := s.newDestination(in, spec, topic.Meta)
 	if err != nil {
 		return err
@@ -123,9 +131,14 @@ func (s *Service) Verify(ctx context.Context, in *connectors.Instance, spec api.
 	if !ok || in.Connector.Paused {
 		return nil
 	}
+	return probe(ctx, remote.Probe)
+}
+
+// probe runs the check of a remote system during a put.
+func probe(ctx context.Context, check func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
-	err = remote.Probe(ctx)
+	err := check(ctx)
 	if halt, ok := errors.AsType[*sink.Halt](err); ok {
 		return invalid("%s", halt.Reason)
 	}

@@ -24,6 +24,8 @@ type setup struct {
 	Topic metadata.TopicID `json:"topic"` // whose partitions hold the positions
 	// Offsets are the start positions, by partition. Partitions that were added later start at 0.
 	Offsets []int64 `json:"offsets"`
+	// Subject is the topic's value.schema.subject when an Iceberg sink was created. A later one changes no columns.
+	Subject string `json:"subject,omitempty"`
 }
 
 func setupOf(c *metadata.Connector) (s setup, _ error) {
@@ -50,6 +52,9 @@ func (s *Service) Setup(ctx context.Context, _ *connectors.Instance, spec api.Si
 		return nil, err
 	}
 	result := setup{Topic: topic.ID, Offsets: make([]int64, len(topic.Places))}
+	if spec.Iceberg != nil {
+		result.Subject = topic.Config.ValueSubject
+	}
 	g, ctx := errgroup.WithContext(ctx)
 	g.SetLimit(16)
 	for number := range topic.Meta.Partitions {

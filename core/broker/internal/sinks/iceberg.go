@@ -1,0 +1,80 @@
+package sinks
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"fmt"
+
+	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/broker/internal/connectors"
+	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/internal/sink"
+	"github.com/wasmill/wasmill/core/internal/sink/iceberg"
+	"github.com/wasmill/wasmill/core/metadata"
+)
+
+func prepareIceberg(spec api.SinkSpec, old *api.SinkSpec) (_ api.SinkSpec, refs connectors.References, err error) {
+	if spec.Order != "" || spec.Concurrency != 0 || spec.BatchSize != 0 {
+		return spec, refs, invalid("order, concurrency and batch_size do not apply to an Iceberg sink; remove them")
+	}
+	spec.StartFrom, spec.TimeoutMS = cmp.Or(spec.StartFrom, metadata.StartEarliest), cmp.Or(spec.TimeoutMS, defaultTimeoutMS)
+	if err := checkSettings(spec, old); err != nil {
+		return spec, refs, err
+	}
+	if old != nil {
+		spec.StartFrom = old.StartFrom // it has no effect any more
+	}
+	refs = connectors.References{Reads: []string{spec.Topic}, Writes: outputsOf(spec), Secrets: iceberg.Secrets(spec.Iceberg)}
+	refs.Addresses, err = iceberg.Prepare(spec.Iceberg)
+	return spec, refs, err
+}
+
+// withColumns fills in the defaults that depend on the subject of the topic.
+func withColumns(spec api.SinkSpec, subject string) api.SinkSpec {
+	d := *spec.Iceberg
+	if d.Subject = cmp.Or(d.Subject, subject); d.Subject != "" {
+		d.Columns = cmp.Or(d.Columns, api.IcebergColumnsSchema)
+	}
+	d.Columns, spec.Iceberg = cmp.Or(d.Columns, api.IcebergColumnsRaw), &d
+	return spec
+}
+
+func (s *Service) verifyIceberg(ctx context.Context, in *connectors.Instance, spec api.SinkSpec, topicSubject string) error {
+	if subject := spec.Iceberg.Subject; subject != "" {
+		if err := s.Guard.AllowSubject(ctx, subject); err != nil {
+			return err
+		}
+	}
+	if stored, err := setupOf(in.Connector); err == nil { // a new sink has none
+		topicSubject = stored.Subject
+	}
+	table, err := iceberg.NewTable(withColumns(spec, topicSubject), in.Secrets, in.Outbound)
+	if err != nil {
+		return err
+	}
+	defer table.Close()
+	if !in.Connector.Paused {
+		if err := probe(ctx, table.Probe); err != nil {
+			return err
+		}
+	}
+	if !s.Changes.AgreeIfKnown(ctx, metadata.TierVersion) {
+		return errcode.New(errcode.UnsupportedVersion, "an Iceberg sink needs format version %d; upgrade all brokers, then retry", metadata.TierVersion)
+	}
+	return nil
+}
+
+func (s *Service) runIceberg(ctx context.Context, in *connectors.Instance, o sink.Options, start setup, topic *metadata.Topic) error {
+	o.Spec = withColumns(o.Spec, start.Subject)
+	table, err := iceberg.NewTable(o.Spec, in.Secrets, in.Outbound)
+	if err != nil {
+		return err
+	}
+	defer table.Close()
+	// A restored cluster has another id, but the same topics. The time tells the topics of other clusters apart.
+	stream := sha256.Sum256(fmt.Appendf(nil, "%d\n%d\n%s", topic.ID, topic.CreatedAt.UnixMilli(), o.Spec.Topic))
+	runner := &iceberg.Runner{Options: o, Stream: fmt.Sprintf("%x", stream[:8]), Table: table, Schemas: s.Schemas, Start: start.startOf}
+	s.localOf(in.Connector.ID).active.Store(&active{buffered: runner.Buffered, instance: in})
+	return runner.Run(ctx)
+}

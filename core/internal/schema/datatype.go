@@ -1,0 +1,290 @@
+package schema
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/santhosh-tekuri/jsonschema/v6"
+	"google.golang.org/protobuf/reflect/protoreflect"
+
+	"github.com/wasmill/wasmill/core/internal/schema/workmem"
+)
+
+// Kind is what a JSON value stands for.
+type Kind uint8
+
+// The kinds. Dates and times are numbers if their DataType has a Unit, and otherwise strings as in RFC 3339. A timestamp
+// may also be an object with seconds and nanos.
+const (
+	KindAny Kind = iota // any JSON value
+	KindBool
+	KindInt32
+	KindInt64
+	KindFloat32
+	KindFloat64
+	KindDecimal
+	KindString
+	KindBytes // in base64
+	KindDate
+	KindTime
+	KindTimestamp
+	KindLocalTimestamp
+	KindStruct
+	KindList
+	KindMap // with strings as keys
+)
+
+// DataType is the type of the JSON form of values, in terms that all schema languages share. Any value may be null. It is
+// a finite tree: what is recursive, too deep or too large is KindAny.
+type DataType struct {
+	Kind             Kind
+	Precision, Scale int           // of KindDecimal
+	Unit             time.Duration // of a date or time that is a number
+	Fields           []Field       // of KindStruct; at least one
+	Element          *DataType     // of KindList and KindMap
+}
+
+// Field is a member of a struct.
+type Field struct {
+	Name    string
+	Aliases []string // earlier names
+	*DataType
+}
+
+const maxTypeDepth, maxTypeNodes = 16, 10_000
+
+// Message returns the full name of a value's Protobuf message, or "" for another language. The value must have an ID.
+func (s *Schema) Message(m *workmem.Meter, value []byte) (string, error) {
+	f, ok := s.format.(*protoFormat)
+	if !ok {
+		return "", nil
+	}
+	var one [1]protoreflect.MessageDescriptor
+	candidates, _, err := f.messagesOf(one[:0], value[headerSize:])
+	if err != nil {
+		return "", err
+	}
+	if len(candidates) == 1 {
+		return string(candidates[0].FullName()), nil
+	}
+	parsed, _, err := f.parse(m, value[headerSize:])
+	if err != nil {
+		return "", err
+	}
+	return string(parsed.Descriptor().FullName()), nil
+}
+
+// DataType returns the type of the values. message is the result of Message, or "" for the first one.
+func (s *Schema) DataType(message string) *DataType {
+	var b typeBuilder
+	switch f := s.format.(type) {
+	case *avroFormat:
+		return b.avro(f.root)
+	case *jsonFormat:
+		return b.json(f.root)
+	case *protoFormat:
+		for _, root := range f.roots() {
+			if o := root.(protoObject); message == "" || message == string(o.message.FullName()) {
+				return b.message(o)
+			}
+		}
+	}
+	return new(DataType)
+}
+
+// typeBuilder keeps a DataType finite.
+type typeBuilder struct {
+	path  []any // the schema nodes that are being built
+	nodes int
+}
+
+// nested builds a type that contains others, unless it contains itself or exceeds a limit.
+func (b *typeBuilder) nested(node any, build func() *DataType) *DataType {
+	if b.nodes++; b.nodes > maxTypeNodes || len(b.path) == maxTypeDepth || slices.Contains(b.path, node) {
+		return new(DataType)
+	}
+	b.path = append(b.path, node)
+	defer func() { b.path = b.path[:len(b.path)-1] }()
+	t := build()
+	if b.nodes += len(t.Fields); t.Kind == KindStruct && len(t.Fields) == 0 {
+		return new(DataType)
+	}
+	return t
+}
+
+var avroTimes = map[string]DataType{
+	"date":                   {Kind: KindDate, Unit: 24 * time.Hour},
+	"time-millis":            {Kind: KindTime, Unit: time.Millisecond},
+	"time-micros":            {Kind: KindTime, Unit: time.Microsecond},
+	"timestamp-millis":       {Kind: KindTimestamp, Unit: time.Millisecond},
+	"timestamp-micros":       {Kind: KindTimestamp, Unit: time.Microsecond},
+	"local-timestamp-millis": {Kind: KindLocalTimestamp, Unit: time.Millisecond},
+	"local-timestamp-micros": {Kind: KindLocalTimestamp, Unit: time.Microsecond},
+}
+
+var avroScalars = map[avroKind]Kind{
+	avroBoolean: KindBool, avroInt: KindInt32, avroLong: KindInt64, avroFloat: KindFloat32, avroDouble: KindFloat64,
+	avroString: KindString, avroEnum: KindString, avroBytes: KindBytes, avroFixed: KindBytes,
+}
+
+func (b *typeBuilder) avro(t *avroType) *DataType {
+	if logical, ok := avroTimes[t.logical]; ok && logicalRanges[t.logical].kind == t.kind {
+		return &logical
+	}
+	switch {
+	case t.precision > 0:
+		return &DataType{Kind: KindDecimal, Precision: t.precision, Scale: t.scale}
+	case t.kind == avroUnion:
+		if others := slices.DeleteFunc(slices.Clone(t.branches), func(o *avroType) bool { return o.kind == avroNull }); len(others) == 1 {
+			return b.avro(others[0])
+		}
+	case t.kind == avroArray:
+		return b.nested(t, func() *DataType { return &DataType{Kind: KindList, Element: b.avro(t.items)} })
+	case t.kind == avroMap:
+		return b.nested(t, func() *DataType { return &DataType{Kind: KindMap, Element: b.avro(t.items)} })
+	case t.kind == avroRecord:
+		return b.nested(t, func() *DataType {
+			record := &DataType{Kind: KindStruct}
+			for _, f := range t.fields {
+				record.Fields = append(record.Fields, Field{f.name, f.aliases, b.avro(f.typ)})
+			}
+			return record
+		})
+	}
+	return &DataType{Kind: avroScalars[t.kind]}
+}
+
+func (b *typeBuilder) message(o protoObject) *DataType {
+	if o.message.FullName() == "google.protobuf.Timestamp" && len(b.path) > 0 {
+		return &DataType{Kind: KindTimestamp}
+	}
+	return b.nested(o.message, func() *DataType {
+		t := &DataType{Kind: KindStruct}
+		for _, m := range o.members() {
+			t.Fields = append(t.Fields, Field{Name: m.name, DataType: b.protoField(o, m.field)})
+		}
+		return t
+	})
+}
+
+func (b *typeBuilder) protoField(o protoObject, f protoreflect.FieldDescriptor) *DataType {
+	switch {
+	case f.IsMap():
+		return &DataType{Kind: KindMap, Element: b.protoValue(o, f.MapValue())}
+	case f.IsList():
+		return &DataType{Kind: KindList, Element: b.protoValue(o, f)}
+	}
+	return b.protoValue(o, f)
+}
+
+func (b *typeBuilder) protoValue(o protoObject, f protoreflect.FieldDescriptor) *DataType {
+	switch f.Kind() {
+	case protoreflect.MessageKind, protoreflect.GroupKind:
+		return b.message(protoObject{f.Message(), o.extensions})
+	case protoreflect.BoolKind:
+		return &DataType{Kind: KindBool}
+	case protoreflect.Int32Kind, protoreflect.Sint32Kind, protoreflect.Sfixed32Kind:
+		return &DataType{Kind: KindInt32}
+	case protoreflect.Uint64Kind, protoreflect.Fixed64Kind:
+		return &DataType{Kind: KindDecimal, Precision: 20}
+	case protoreflect.FloatKind:
+		return &DataType{Kind: KindFloat32}
+	case protoreflect.DoubleKind:
+		return &DataType{Kind: KindFloat64}
+	case protoreflect.StringKind, protoreflect.EnumKind:
+		return &DataType{Kind: KindString}
+	case protoreflect.BytesKind:
+		return &DataType{Kind: KindBytes}
+	default:
+		return &DataType{Kind: KindInt64}
+	}
+}
+
+// jsonTraits is what some subschemas together say about one value.
+type jsonTraits struct {
+	types      map[string]bool
+	format     string
+	properties map[string]*jsonschema.Schema
+	items      *jsonschema.Schema
+	others     *jsonschema.Schema // additionalProperties
+	unclear    bool               // it has several alternatives besides null, or is a tuple
+}
+
+// add follows references, conjunctions, and a choice between null and one other subschema.
+func (t *jsonTraits) add(s *jsonschema.Schema, seen map[*jsonschema.Schema]bool) {
+	if s == nil || seen[s] {
+		return
+	}
+	seen[s] = true
+	if s.Types != nil {
+		for _, name := range s.Types.ToStrings() {
+			t.types[name] = true
+		}
+	}
+	if s.Enum != nil && !slices.ContainsFunc(s.Enum.Values, func(v any) bool { _, text := v.(string); return !text && v != nil }) {
+		t.types["string"] = true
+	}
+	if s.Format != nil {
+		t.format = s.Format.Name
+	}
+	maps.Copy(t.properties, s.Properties)
+	if items, ok := s.Items.(*jsonschema.Schema); ok {
+		t.items = items
+	} else if s.Items2020 != nil {
+		t.items = s.Items2020
+	}
+	if others, ok := s.AdditionalProperties.(*jsonschema.Schema); ok {
+		t.others = others
+	}
+	choices := slices.DeleteFunc(slices.Concat(s.AnyOf, s.OneOf), func(choice *jsonschema.Schema) bool {
+		return choice.Types != nil && slices.Equal(choice.Types.ToStrings(), []string{"null"})
+	})
+	if len(choices) > 1 {
+		t.unclear, choices = t.unclear || s.Types == nil && len(s.Properties) == 0, nil
+	}
+	t.unclear = t.unclear || len(s.PrefixItems) > 0
+	for _, part := range slices.Concat(s.AllOf, choices, []*jsonschema.Schema{s.Ref}) {
+		t.add(part, seen)
+	}
+}
+
+var jsonScalars = map[string]Kind{
+	"boolean": KindBool, "integer": KindInt64, "number": KindFloat64, "string": KindString,
+	"string date-time": KindTimestamp, "string date": KindDate,
+}
+
+func (b *typeBuilder) json(s *jsonschema.Schema) *DataType {
+	t := jsonTraits{types: map[string]bool{}, properties: map[string]*jsonschema.Schema{}}
+	t.add(s, map[*jsonschema.Schema]bool{})
+	if delete(t.types, "null"); t.types["number"] {
+		delete(t.types, "integer")
+	}
+	if len(t.types) == 0 && len(t.properties) > 0 {
+		t.types["object"] = true
+	}
+	switch {
+	case len(t.types) != 1 || t.unclear:
+		return new(DataType)
+	case t.types["array"]:
+		return b.nested(s, func() *DataType { return &DataType{Kind: KindList, Element: b.json(t.items)} })
+	case t.types["object"] && len(t.properties) == 0 && t.others != nil:
+		return b.nested(s, func() *DataType { return &DataType{Kind: KindMap, Element: b.json(t.others)} })
+	case t.types["object"]:
+		for s.Ref != nil && len(s.Properties) == 0 && s.Ref != s { // so that a recursion is noticed at once
+			s = s.Ref
+		}
+		return b.nested(s, func() *DataType {
+			object := &DataType{Kind: KindStruct}
+			for _, name := range slices.Sorted(maps.Keys(t.properties)) {
+				object.Fields = append(object.Fields, Field{Name: name, DataType: b.json(t.properties[name])})
+			}
+			return object
+		})
+	}
+	name := slices.Collect(maps.Keys(t.types))[0]
+	if kind, ok := jsonScalars[name+" "+t.format]; ok {
+		return &DataType{Kind: kind}
+	}
+	return &DataType{Kind: jsonScalars[name]}
+}

@@ -1,0 +1,41 @@
+package serde
+
+import (
+	"fmt"
+
+	"github.com/wasmill/wasmill/core/internal/schema"
+)
+
+// TypeID identifies the type of a value. It is comparable.
+type TypeID struct {
+	Schema  int
+	Message string // see schema.Schema.Message
+}
+
+// DecodeTyped is Decode that also identifies the value's type.
+func (s *Session) DecodeTyped(dst, value []byte) (_ []byte, t TypeID, _ error) {
+	compiled, id, err := s.schemaOf(value, "")
+	if err != nil {
+		return nil, t, fmt.Errorf("cannot decode the value: %w", err)
+	}
+	t.Schema = id
+	dst, err = s.decode(func() (_ []byte, err error) {
+		if t.Message, err = compiled.Message(&s.meter, value); err != nil {
+			return nil, err
+		}
+		return compiled.AppendJSONWithin(&s.meter, dst, value)
+	})
+	if err != nil {
+		return nil, t, undecodable("value", id, err)
+	}
+	return dst, t, nil
+}
+
+// DataType describes a type.
+func (s *Session) DataType(t TypeID) (*schema.DataType, error) {
+	compiled, err := s.schemaWithID(t.Schema, "")
+	if err != nil {
+		return nil, err
+	}
+	return compiled.DataType(t.Message), nil
+}

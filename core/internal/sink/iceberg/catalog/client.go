@@ -1,0 +1,232 @@
+// Package catalog is a client of the Iceberg REST catalog API, for one table of format version 2.
+package catalog
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"net/http"
+	"net/url"
+	"strings"
+
+	"github.com/apache/iceberg-go"
+	"golang.org/x/oauth2"
+	"golang.org/x/oauth2/clientcredentials"
+
+	"github.com/wasmill/wasmill/core/internal/outbound"
+)
+
+// maxResponseBytes bounds a table's metadata.
+const maxResponseBytes = 64 << 20
+
+// Client is not safe for concurrent use.
+type Client struct {
+	HTTP      *http.Client
+	URL       string // without /v1
+	Warehouse string
+	Namespace []string
+	Name      string
+	Token     string
+	OAuth     *clientcredentials.Config // replaces Token
+
+	token  *oauth2.Token
+	config map[string]string // nil before the first request
+}
+
+// Error is a refusal by the catalog.
+type Error struct {
+	Status  int
+	Message string
+}
+
+func (e *Error) Error() string {
+	return strings.TrimSuffix(fmt.Sprintf("the catalog responded with status %d: %.300s", e.Status, e.Message), ": ")
+}
+
+// HasStatus reports whether err is an *Error with a status.
+func HasStatus(err error, status int) bool {
+	e, ok := errors.AsType[*Error](err)
+	return ok && e.Status == status
+}
+
+func (c *Client) bearer(ctx context.Context) (string, error) {
+	if c.OAuth == nil {
+		return c.Token, nil
+	}
+	if !c.token.Valid() {
+		token, err := c.OAuth.Token(context.WithValue(ctx, oauth2.HTTPClient, c.HTTP))
+		if refusal, ok := errors.AsType[*oauth2.RetrieveError](err); ok { // its text has the whole response
+			return "", fmt.Errorf("the token endpoint responded with status %d %.64s", refusal.Response.StatusCode, refusal.ErrorCode)
+		}
+		if err != nil {
+			return "", fmt.Errorf("get a token for the catalog: %w", err)
+		}
+		c.token = token
+	}
+	return c.token.AccessToken, nil
+}
+
+// call sends a GET, or a POST if there is a body.
+func (c *Client) call(ctx context.Context, path string, body, result any) (err error) {
+	method, content := http.MethodGet, []byte(nil)
+	if body != nil {
+		if content, err = json.Marshal(body); err != nil {
+			return err
+		}
+		method = http.MethodPost
+	}
+	request, err := http.NewRequestWithContext(ctx, method, strings.TrimSuffix(c.URL, "/")+"/v1/"+path, bytes.NewReader(content))
+	if err != nil {
+		return err
+	}
+	request.Header = http.Header{
+		"User-Agent": {"wasmill"}, "Content-Type": {"application/json"}, "X-Iceberg-Access-Delegation": {"vended-credentials"},
+	}
+	token, err := c.bearer(ctx)
+	if err != nil {
+		return err
+	}
+	if token != "" {
+		request.Header.Set("Authorization", "Bearer "+token)
+	}
+	response, err := c.HTTP.Do(request)
+	if err != nil {
+		return err
+	}
+	content, complete, err := outbound.ReadBody(response, maxResponseBytes)
+	switch {
+	case err != nil:
+		return fmt.Errorf("read the catalog's response: %w", err)
+	case response.StatusCode/100 != 2:
+		return c.refusal(response.StatusCode, content, token)
+	case !complete:
+		return fmt.Errorf("the catalog's response exceeds %d MiB; expire the table's snapshots", maxResponseBytes>>20)
+	case result == nil:
+		return nil
+	}
+	if err := json.Unmarshal(content, result); err != nil {
+		return fmt.Errorf("the response is not that of an Iceberg REST catalog: %w", err)
+	}
+	return nil
+}
+
+func (c *Client) refusal(status int, content []byte, token string) error {
+	const authenticationTimeout = 419
+	if status == http.StatusUnauthorized || status == authenticationTimeout {
+		c.token = nil
+	}
+	var parsed struct{ Error struct{ Message string } }
+	_ = json.Unmarshal(content, &parsed) // a proxy's response has no message
+	return &Error{status, outbound.Secrets{"token": token}.Scrub(parsed.Error.Message)}
+}
+
+// Connect reads the catalog's configuration, unless it has done so.
+func (c *Client) Connect(ctx context.Context) error {
+	if c.config != nil {
+		return nil
+	}
+	path := "config"
+	if c.Warehouse != "" {
+		path += "?warehouse=" + url.QueryEscape(c.Warehouse)
+	}
+	var result struct{ Defaults, Overrides map[string]string }
+	if err := c.call(ctx, path, nil, &result); err != nil {
+		// Not wrapped: a 404 here does not mean that the table is missing.
+		return fmt.Errorf("read the catalog's configuration: %s", err.Error())
+	}
+	c.config = map[string]string{}
+	maps.Copy(c.config, result.Defaults)
+	maps.Copy(c.config, result.Overrides)
+	return nil
+}
+
+func (c *Client) namespacesPath() string {
+	return strings.TrimPrefix(strings.Trim(c.config["prefix"], "/")+"/namespaces", "/")
+}
+
+func (c *Client) tablesPath() string {
+	levels := make([]string, len(c.Namespace))
+	for i, level := range c.Namespace {
+		levels[i] = url.PathEscape(level)
+	}
+	return c.namespacesPath() + "/" + strings.Join(levels, cmp.Or(c.config["namespace-separator"], "%1F")) + "/tables"
+}
+
+func (c *Client) tablePath() string { return c.tablesPath() + "/" + url.PathEscape(c.Name) }
+
+// Load returns the table's current state. A missing table is status 404.
+func (c *Client) Load(ctx context.Context) (*Table, error) {
+	if err := c.Connect(ctx); err != nil {
+		return nil, err
+	}
+	t := new(Table)
+	if err := c.call(ctx, c.tablePath()+"?snapshots=refs", nil, t); err != nil {
+		return nil, fmt.Errorf("load the table: %w", err)
+	}
+	t.defaults = c.config
+	return t, nil
+}
+
+// Create creates the table and its namespace, unless they exist.
+func (c *Client) Create(ctx context.Context, schema *iceberg.Schema, spec iceberg.PartitionSpec) error {
+	table := object{"name": c.Name, "schema": schema, "partition-spec": spec, "properties": object{"format-version": "2"}}
+	err := c.call(ctx, c.tablesPath(), table, nil)
+	if HasStatus(err, http.StatusNotFound) {
+		for n := range c.Namespace {
+			err = c.call(ctx, c.namespacesPath(), object{"namespace": c.Namespace[:n+1]}, nil) // the last one decides
+		}
+		if err == nil || HasStatus(err, http.StatusConflict) {
+			err = c.call(ctx, c.tablesPath(), table, nil)
+		}
+	}
+	if err != nil && !HasStatus(err, http.StatusConflict) {
+		return fmt.Errorf("create the table: %w", err)
+	}
+	return nil
+}
+
+type object = map[string]any
+
+func (c *Client) update(ctx context.Context, t *Table, requirements, updates []object) error {
+	requirements = append(requirements, object{"type": "assert-table-uuid", "uuid": t.UUID})
+	return c.call(ctx, c.tablePath(), object{"requirements": requirements, "updates": updates}, nil)
+}
+
+// SetSchema makes a schema current, unless the table's has changed since t. A conflict is status 409.
+func (c *Client) SetSchema(ctx context.Context, t *Table, fields []iceberg.NestedField, lastColumnID int) error {
+	id := 0
+	for _, s := range t.Schemas {
+		id = max(id, s.ID+1)
+	}
+	err := c.update(ctx, t, []object{
+		{"type": "assert-current-schema-id", "current-schema-id": t.CurrentSchemaID},
+		{"type": "assert-last-assigned-field-id", "last-assigned-field-id": t.LastColumnID},
+	}, []object{
+		{"action": "add-schema", "schema": iceberg.NewSchemaWithIdentifiers(id, t.Schema().IdentifierFieldIDs, fields...), "last-column-id": lastColumnID},
+		{"action": "set-current-schema", "schema-id": -1},
+	})
+	if err != nil {
+		return fmt.Errorf("change the table's columns: %w", err)
+	}
+	return nil
+}
+
+// Append adds a snapshot to the main branch and sets properties, atomically, unless the branch has moved since t. A
+// conflict is status 409.
+func (c *Client) Append(ctx context.Context, t *Table, s Snapshot, properties map[string]string) error {
+	ref := object{"action": "set-snapshot-ref", "ref-name": mainBranch, "type": "branch"}
+	for key, value := range t.Refs[mainBranch] { // its retention settings
+		ref[key] = value
+	}
+	ref["snapshot-id"] = s.ID
+	err := c.update(ctx, t, []object{{"type": "assert-ref-snapshot-id", "ref": mainBranch, "snapshot-id": s.Parent}},
+		[]object{{"action": "add-snapshot", "snapshot": s}, ref, {"action": "set-properties", "updates": properties}})
+	if err != nil {
+		return fmt.Errorf("commit: %w", err)
+	}
+	return nil
+}

@@ -1,0 +1,231 @@
+package iceberg
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/wasmill/wasmill/core/internal/sink"
+)
+
+// cycle is the work for one commit.
+type cycle struct {
+	*Runner
+	led     []int32
+	cursors []*cursor
+	encoder encoder
+	commit  commit
+}
+
+// cursor is a cycle's progress in one partition.
+type cursor struct {
+	sink.Partition
+	number   int32
+	stored   string // the table's property; "" for none
+	from, at position
+	failure  error // of the last scan
+	pausedTo time.Time
+}
+
+func (c *cycle) run(ctx context.Context) (err error) {
+	if c.led, _, err = c.Source.Led(); err != nil {
+		return err
+	}
+	if len(c.led) == 0 {
+		c.SetError(nil)
+		wait(ctx, 4*pollEvery)
+		return nil
+	}
+	if err := c.open(ctx); err != nil {
+		return err
+	}
+	if err = c.read(ctx); err != nil && !c.encoder.stopped {
+		return err
+	}
+	return cmp.Or(c.finish(ctx), err) // the records before a halt are delivered first
+}
+
+func (c *cycle) open(ctx context.Context) error {
+	for _, number := range c.led {
+		p, err := c.Source.Open(ctx, number)
+		if err != nil {
+			return fmt.Errorf("partition %d: %w", number, err)
+		}
+		c.cursors = append(c.cursors, &cursor{Partition: p, number: number})
+	}
+	if err := c.check(ctx); err != nil {
+		return err
+	}
+	if err := c.Table.loadOrCreate(ctx); err != nil {
+		return err
+	}
+	for _, cur := range c.cursors {
+		if err := c.seek(ctx, cur); err != nil {
+			return err
+		}
+	}
+	c.encoder = encoder{Runner: c.Runner, files: files{upload: c.upload}}
+	c.commit = commit{table: c.Table, files: &c.encoder.files, from: map[string]string{}, to: map[string]string{}}
+	table := c.Table.state.UUID
+	shape, err := c.Table.evolve(ctx, nil)
+	if err == nil && shape.table != table {
+		err = errOvertaken
+	}
+	if err != nil {
+		return err
+	}
+	return c.encoder.reshape(ctx, shape)
+}
+
+// seek finds where a partition continues.
+func (c *cycle) seek(ctx context.Context, cur *cursor) error {
+	saved, err := cur.Load(ctx)
+	if err != nil {
+		return err
+	}
+	reported, err := sink.ProgressAt(cur.number, saved, cur.Bounds())
+	if err != nil {
+		return err
+	}
+	table, property := c.Table.state, propertyOf(c.Stream, cur.number)
+	if cur.stored = table.Properties[property]; cur.stored != "" {
+		if cur.from, err = decodePosition(property, cur.stored); err == nil {
+			// After a restore or a recovery, other records may have taken offsets that the table has passed.
+			cur.from.Next, err = cur.Validate(cur.from.LeaderEpoch, cur.from.Next)
+		}
+	} else if current := table.Current(); reported.Delivered > 0 && current != nil && !hasPosition(table.Properties, c.Stream) {
+		err = sink.Haltf("the table has snapshots, but none of this sink's properties %s*, so its rows could be written twice; "+
+			"restore the properties, or delete the sink and create it again", propertyPrefix(c.Stream))
+	} else if cur.from.Next = c.Start(cur.number); cur.from.Next > cur.Bounds().HighWatermark { // the log has lost records
+		cur.from.Next = cur.Bounds().LogStart
+	}
+	if err != nil {
+		return err
+	}
+	// The source partition keeps a copy for descriptions, which then need no catalog.
+	cur.at = cur.from
+	if current := sink.PositionOf(saved.Origin, cur.at.progress()); current != saved {
+		if err := cur.Save(ctx, current); err != nil {
+			c.Logger.Debug("cannot save the progress of a sink", "partition", cur.number, "error", err)
+		}
+	}
+	return nil
+}
+
+func (c *cycle) check(ctx context.Context) error {
+	for _, cur := range c.cursors {
+		if err := cur.Check(ctx); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// read writes rows until the commit is due.
+func (c *cycle) read(ctx context.Context) error {
+	for due := (time.Time{}); due.IsZero() || time.Now().Before(due); {
+		led, _, err := c.Source.Led()
+		if err != nil || !slices.Equal(led, c.led) {
+			return err
+		}
+		if err := cmp.Or(ctx.Err(), c.check(ctx)); err != nil {
+			return err
+		}
+		var moved bool
+		var failure error
+		for _, cur := range c.cursors {
+			before := cur.at.Next
+			if err := c.encoder.advance(ctx, cur); err != nil {
+				return err
+			}
+			moved, failure = moved || cur.at.Next > before, cmp.Or(failure, cur.failure)
+		}
+		if c.SetError(failure); !moved {
+			wait(ctx, pollEvery)
+		} else if due.IsZero() {
+			due = time.Now().Add(time.Duration(c.Spec.Iceberg.CommitIntervalMS) * time.Millisecond)
+		}
+	}
+	return nil
+}
+
+// upload stores a data file.
+func (c *cycle) upload(ctx context.Context, name string, data []byte) (string, error) {
+	location := c.Table.state.Path("data", name)
+	return location, c.retry(ctx, func() error {
+		if err := c.check(ctx); err != nil {
+			return final{err}
+		}
+		err := c.Table.storage.put(ctx, c.Table.state, location, data)
+		if err != nil {
+			_ = c.Table.load(ctx) // for new credentials; the error of the upload is the one to report
+		}
+		return err
+	})
+}
+
+// finish commits what was read.
+func (c *cycle) finish(ctx context.Context) error {
+	for _, cur := range c.cursors {
+		if property := propertyOf(c.Stream, cur.number); cur.at != cur.from {
+			cur.at.LeaderEpoch = cur.LeaderEpoch()
+			c.commit.from[property], c.commit.to[property] = cur.stored, cur.at.encode()
+		}
+	}
+	if len(c.commit.to) == 0 {
+		return nil
+	}
+	if err := c.encoder.shrink(ctx, -1); err != nil {
+		return err
+	}
+	c.buffered.Store(0)
+	err := c.retry(ctx, func() error {
+		if err := c.check(ctx); err != nil {
+			return final{err}
+		}
+		c.Counters.InFlight.Add(1)
+		defer c.Counters.InFlight.Add(-1)
+		err := c.commit.attempt(ctx)
+		switch {
+		case errors.Is(err, errOvertaken) && c.commit.uncertain && c.commit.landed():
+			return nil
+		case errors.Is(err, errOvertaken):
+			return final{err}
+		case err != nil:
+			c.Counters.Failed.Add(1)
+		}
+		return err
+	})
+	if err == nil {
+		c.count(ctx)
+	}
+	return err
+}
+
+// count reports a commit.
+func (c *cycle) count(ctx context.Context) {
+	c.SetError(nil)
+	c.Counters.Accepted.Add(1)
+	for _, cur := range c.cursors {
+		c.Counters.Delivered.Add(cur.at.Delivered - cur.from.Delivered)
+		c.Counters.Filtered.Add(cur.at.Filtered - cur.from.Filtered)
+		c.Counters.DeadLettered.Add(cur.at.DeadLettered - cur.from.DeadLettered)
+		c.Counters.Skipped.Add(cur.at.Skipped - cur.from.Skipped)
+		if saved, err := cur.Load(ctx); err == nil && cur.at != cur.from {
+			_ = cur.Save(ctx, sink.PositionOf(saved.Origin, cur.at.progress())) // otherwise the next cycle does it
+		}
+	}
+}
+
+func (c *cycle) close(ctx context.Context) {
+	for _, cur := range c.cursors {
+		cur.Close()
+	}
+	c.buffered.Store(0)
+	if !c.commit.uncertain {
+		c.Table.storage.discard(ctx, c.Table.state, c.encoder.locations()...)
+	}
+}

@@ -1,0 +1,139 @@
+package iceberg
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"maps"
+	"slices"
+	"time"
+
+	icebergo "github.com/apache/iceberg-go"
+
+	"github.com/wasmill/wasmill/core/internal/sink/iceberg/rows"
+)
+
+const (
+	// maxOpenFiles bounds the partitions of the table that are written at once.
+	maxOpenFiles = 32
+	maxFileBytes = 256 << 20
+)
+
+// files are the data files of one commit. Not safe for concurrent use.
+type files struct {
+	shape *shape
+	batch *rows.Batch
+	open  map[any]*rows.File // by partition value
+	// upload stores a file under a name, and returns its location.
+	upload func(ctx context.Context, name string, data []byte) (string, error)
+
+	// The batch's rows belong to this partition. They are of one hour, or have no time.
+	partition any
+	hour      int64
+	filled    bool
+
+	written []icebergo.DataFile
+}
+
+// errWriter marks an error of the Parquet writer, as opposed to a row that does not fit.
+var errWriter = errors.New("write a Parquet file")
+
+// reshape completes the open files, and writes further rows in another shape.
+func (f *files) reshape(ctx context.Context, s *shape) error {
+	err := f.shrink(ctx, -1)
+	f.shape, f.batch, f.open = s, s.NewBatch(), map[any]*rows.File{}
+	return err
+}
+
+// add returns why a row does not fit, or errWriter.
+func (f *files) add(r rows.Row) error {
+	micros, valid := r.Time()
+	hour := int64(-1)
+	if valid {
+		hour = micros / time.Hour.Microseconds()
+	}
+	if !f.filled || hour != f.hour || f.batch.Full() {
+		partition := f.shape.partitionOf(micros, valid)
+		if partition != f.partition || f.batch.Full() {
+			if err := f.flush(); err != nil {
+				return err
+			}
+		}
+		f.partition, f.hour = partition, hour
+	}
+	err := f.batch.Add(r)
+	f.filled = f.filled || err == nil
+	return err
+}
+
+func (f *files) flush() error {
+	if !f.filled {
+		return nil
+	}
+	if f.open[f.partition] == nil {
+		f.open[f.partition] = f.shape.NewFile()
+	}
+	f.filled = false
+	if err := f.open[f.partition].Take(f.batch); err != nil {
+		return errors.Join(errWriter, err)
+	}
+	return nil
+}
+
+// crowded reports whether shrink must be called before further rows are added.
+func (f *files) crowded() bool { return len(f.open) > maxOpenFiles }
+
+func (f *files) size() (bytes int64) {
+	for _, file := range f.open {
+		bytes += file.Size()
+	}
+	return bytes
+}
+
+// shrink completes the largest files until the others fit into so many bytes; all files for a negative limit.
+func (f *files) shrink(ctx context.Context, limit int64) error {
+	if err := f.flush(); err != nil {
+		return err
+	}
+	for len(f.open) > 0 && (f.crowded() || f.size() > min(limit, maxFileBytes)) {
+		largest := slices.MaxFunc(slices.Collect(maps.Keys(f.open)), func(a, b any) int { return cmp.Compare(f.open[a].Size(), f.open[b].Size()) })
+		if err := f.finish(ctx, largest); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (f *files) finish(ctx context.Context, partition any) error {
+	done, err := f.open[partition].Finish()
+	if delete(f.open, partition); err != nil {
+		return errors.Join(errWriter, err)
+	}
+	name, values := rand.Text()+".parquet", map[int]any{}
+	for _, field := range f.shape.spec.Fields() {
+		values[field.FieldID] = nil
+	}
+	if field := f.shape.field; field != nil {
+		name, values[field.FieldID] = field.Transform.ToHumanStr(partition)+"/"+name, partition
+	}
+	location, err := f.upload(ctx, name, done.Data)
+	if err != nil {
+		return err
+	}
+	entry, err := icebergo.NewDataFileBuilder(
+		f.shape.spec, icebergo.EntryContentData, location, icebergo.ParquetFile, values, nil, nil, done.Rows, int64(len(done.Data)))
+	if err != nil {
+		return err
+	}
+	entry.ColumnSizes(done.Sizes).ValueCounts(done.Values).NullValueCounts(done.Nulls).LowerBoundValues(done.Lower).UpperBoundValues(done.Upper)
+	f.written = append(f.written, entry.Build())
+	return nil
+}
+
+func (f *files) locations() (all []string) {
+	for _, file := range f.written {
+		all = append(all, file.FilePath())
+	}
+	return all
+}

@@ -1,0 +1,61 @@
+package iceberg
+
+import (
+	"encoding/json"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/internal/sink"
+)
+
+// position is the value of a table property. docs/formats/sink-position.md describes it.
+type position struct {
+	Version      int   `json:"version"`
+	Next         int64 `json:"next_offset"`
+	LeaderEpoch  int32 `json:"leader_epoch"`
+	Delivered    int64 `json:"delivered"`
+	Filtered     int64 `json:"filtered,omitempty"`
+	DeadLettered int64 `json:"dead_lettered,omitempty"`
+	RefusedInRow int64 `json:"refused_in_row,omitempty"`
+	Skipped      int64 `json:"skipped,omitempty"`
+	SkippedAt    int64 `json:"skipped_at,omitempty"` // Unix milliseconds
+}
+
+const positionVersion = 1
+
+func propertyPrefix(stream string) string { return "wasmill.position." + stream + "." }
+
+func propertyOf(stream string, partition int32) string {
+	return fmt.Sprint(propertyPrefix(stream), partition)
+}
+
+func hasPosition(properties map[string]string, stream string) bool {
+	for name := range properties {
+		if strings.HasPrefix(name, propertyPrefix(stream)) {
+			return true
+		}
+	}
+	return false
+}
+
+func decodePosition(property, text string) (p position, _ error) {
+	if err := json.Unmarshal([]byte(text), &p); err != nil || p.Version != positionVersion || p.Next < 0 {
+		return p, sink.Haltf("the table property %s is not a position of this version of Wasmill; restore it, or upgrade the brokers", property)
+	}
+	return p, nil
+}
+
+func (p position) encode() string {
+	p.Version = positionVersion
+	text, _ := json.Marshal(p) // it has only numbers
+	return string(text)
+}
+
+func (p position) progress() api.SinkPartition {
+	return api.SinkPartition{
+		NextOffset: p.Next, RefusedInRow: p.RefusedInRow, SkippedAt: time.UnixMilli(p.SkippedAt),
+		SinkCounts: api.SinkCounts{Delivered: p.Delivered, Filtered: p.Filtered, DeadLettered: p.DeadLettered, Skipped: p.Skipped},
+	}
+}

@@ -1,0 +1,296 @@
+package rows
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/parquet-go/parquet-go"
+
+	"github.com/wasmill/wasmill/core/internal/schema/jsondoc"
+	"github.com/wasmill/wasmill/core/record"
+)
+
+// Row is a record of a partition.
+type Row struct {
+	*record.Record
+	Partition int32
+	Offset    int64
+	// JSON is the value in the format Typed; nil for a tombstone. Plan is that of its type.
+	JSON []byte
+	Plan *Plan
+}
+
+// Time returns the row's timestamp in microseconds, or false if it has none that a table can hold.
+func (r Row) Time() (int64, bool) {
+	const endOfYear9999 = 253402300800000
+	return r.Timestamp * 1000, r.Timestamp >= 0 && r.Timestamp < endOfYear9999
+}
+
+// Batch holds rows as the values of leaf columns, until a File takes them. Not safe for concurrent use.
+type Batch struct {
+	layout  *Layout
+	columns [][]parquet.Value
+	arena   []byte // has the bytes of the values
+	rows    int
+
+	tombstone *Plan
+	lengths   []int // of the columns before the current row
+	doc       jsondoc.Doc
+	extra     []jsondoc.Value // members of the current value that have no column
+	text      []byte
+}
+
+// NewBatch returns an empty batch.
+func (l *Layout) NewBatch() *Batch {
+	return &Batch{layout: l, columns: make([][]parquet.Value, len(l.leaves)), lengths: make([]int, len(l.leaves)), tombstone: l.Plan(nil)}
+}
+
+// Full reports whether the batch is large enough to be written.
+func (b *Batch) Full() bool {
+	const values, arenaBytes = 4096, 256 << 10
+	return b.rows*len(b.columns) >= values || len(b.arena) >= arenaBytes
+}
+
+// Add adds a row, or returns why it does not fit. The error quotes no data.
+func (b *Batch) Add(r Row) error {
+	for i, values := range b.columns {
+		b.lengths[i] = len(values)
+	}
+	arena := len(b.arena)
+	err := b.addRecord(r)
+	if err == nil {
+		err = b.addValue(r)
+	}
+	if err == nil {
+		b.rows++
+		return nil
+	}
+	for i, n := range b.lengths {
+		b.columns[i] = b.columns[i][:n]
+	}
+	b.arena = b.arena[:arena]
+	return err
+}
+
+func (b *Batch) addRecord(r Row) error {
+	fixed := b.layout.fixed
+	b.put(fixed[partitionColumn], parquet.Int32Value(r.Partition), 0)
+	b.put(fixed[offsetColumn], parquet.Int64Value(r.Offset), 0)
+	var err error
+	switch micros, ok := r.Time(); {
+	case ok:
+		b.put(fixed[timestampColumn], parquet.Int64Value(micros), 0)
+	case r.Timestamp == record.NoTimestamp:
+		err = b.null(fixed[timestampColumn], 0)
+	default:
+		err = errors.New("the record's timestamp is not within the years 1970 to 9999")
+	}
+	if err == nil {
+		err = b.bytes(fixed[keyColumn], r.Key, 0)
+	}
+	list, repeated := fixed[headersColumn], 0
+	if len(r.Headers) == 0 {
+		b.absent(list, 0, list.defined)
+	}
+	for i := 0; i < len(r.Headers) && err == nil; i++ {
+		if !utf8.Valid(r.Headers[i].Key) {
+			return errors.New("the name of a header is not valid UTF-8")
+		}
+		b.put(list.element.fields[0], parquet.ByteArrayValue(r.Headers[i].Key), repeated)
+		err, repeated = b.bytes(list.element.fields[1], r.Headers[i].Value, repeated), list.repeats
+	}
+	return err
+}
+
+func (b *Batch) addValue(r Row) error {
+	content := b.layout.fixed[contentColumn]
+	if b.layout.format == Raw || r.JSON == nil {
+		if err := b.object(b.tombstone.root, jsondoc.Value{}, 0); err != nil {
+			return err
+		}
+		return b.bytes(content, r.Value, 0)
+	}
+	if err := b.doc.Parse(r.JSON); err != nil {
+		return fmt.Errorf("the value is neither in the wire format of a schema registry nor JSON: %w", err)
+	}
+	b.extra = b.extra[:0]
+	if err := b.addRoot(r.Plan, b.doc.Root()); err != nil {
+		return err
+	}
+	if len(b.extra) == 0 {
+		return b.null(content, 0)
+	}
+	if b.text = appendExtra(b.text[:0], b.doc.Root(), b.extra); !isJSON(b.text) {
+		return errors.New("the value is not valid JSON")
+	}
+	return b.bytes(content, b.text, 0)
+}
+
+func (b *Batch) addRoot(p *Plan, v jsondoc.Value) error {
+	switch {
+	case p.whole && len(p.root.members) == 1:
+		if err := b.value(p.root.members[0].binding, v, 0); err != nil {
+			return err
+		}
+		return b.nulls(p.root.unbound, 0)
+	case p.whole:
+		b.extra = append(b.extra, v)
+		return b.nulls(p.root.unbound, 0)
+	case !v.Is('{') && !v.Is('n'):
+		return errors.New("the value is not an object")
+	}
+	return b.object(p.root, v, 0)
+}
+
+// put adds a value to a leaf column, and copies its bytes.
+func (b *Batch) put(c *column, v parquet.Value, repeated int) {
+	if kind, had := v.Kind(), len(b.arena); kind == parquet.ByteArray || kind == parquet.FixedLenByteArray {
+		b.arena = append(b.arena, v.ByteArray()...)
+		if v = parquet.ByteArrayValue(b.arena[had:]); kind == parquet.FixedLenByteArray {
+			v = parquet.FixedLenByteArrayValue(b.arena[had:])
+		}
+	}
+	b.columns[c.first] = append(b.columns[c.first], v.Level(repeated, c.defined, c.first))
+}
+
+func (b *Batch) bytes(c *column, content []byte, repeated int) error {
+	if content == nil {
+		return b.null(c, repeated)
+	}
+	b.put(c, parquet.ByteArrayValue(content), repeated)
+	return nil
+}
+
+// absent marks all leaves of a column as defined only up to a level.
+func (b *Batch) absent(c *column, repeated, defined int) {
+	for leaf := c.first; leaf < c.end; leaf++ {
+		b.columns[leaf] = append(b.columns[leaf], parquet.Value{}.Level(repeated, defined, leaf))
+	}
+}
+
+func (b *Batch) null(c *column, repeated int) error {
+	if c.required {
+		return fmt.Errorf("the record has no value for the required column %s", c.path)
+	}
+	b.absent(c, repeated, c.defined-1)
+	return nil
+}
+
+func (b *Batch) nulls(columns []*column, repeated int) (err error) {
+	for i := 0; i < len(columns) && err == nil; i++ {
+		err = b.null(columns[i], repeated)
+	}
+	return err
+}
+
+func (b *Batch) value(to *binding, v jsondoc.Value, repeated int) error {
+	switch {
+	case v.Is('n'):
+		return b.null(to.column, repeated)
+	case to.convert != nil:
+		if converted, ok := to.convert(v); ok {
+			b.put(to.column, converted, repeated)
+			return nil
+		}
+	case to.items == nil && v.Is('{'):
+		return b.object(to, v, repeated)
+	case to.key != nil && v.Is('{'), to.items != nil && to.key == nil && v.Is('['):
+		return b.collection(to, v, repeated)
+	}
+	return fmt.Errorf("a value does not fit column %s of type %s", to.path, to.typ.Type())
+}
+
+func (b *Batch) object(to *binding, v jsondoc.Value, repeated int) error {
+	for i := range to.members {
+		to.members[i].seen = false
+	}
+	at := 0
+	for child := range v.Children {
+		if at >= len(to.members) || to.members[at].key != string(child.RawKey()) {
+			name, _ := child.Key()
+			found, ok := to.byName[string(name)]
+			if !ok {
+				b.extra = append(b.extra, child)
+				continue
+			}
+			at = found
+		}
+		m := &to.members[at]
+		if m.seen {
+			return fmt.Errorf("the value has several members for column %s", m.path)
+		}
+		if err := b.value(m.binding, child, repeated); err != nil {
+			return err
+		}
+		m.seen, at = true, at+1
+	}
+	for i := range to.members {
+		if m := &to.members[i]; !m.seen {
+			if err := b.null(m.column, repeated); err != nil {
+				return err
+			}
+		}
+	}
+	return b.nulls(to.unbound, repeated)
+}
+
+func (b *Batch) collection(to *binding, v jsondoc.Value, repeated int) error {
+	if v.Count() == 1 {
+		b.absent(to.column, repeated, to.defined)
+	}
+	var keys map[string]bool
+	if to.key != nil && v.Count() > 2 {
+		keys = map[string]bool{}
+	}
+	for child := range v.Children {
+		if to.key != nil {
+			key, ok := child.Key()
+			if !ok || keys[string(key)] { // readers refuse a map with a repeated key
+				return fmt.Errorf("a key for column %s is invalid or repeated", to.path)
+			}
+			if b.put(to.key, parquet.ByteArrayValue(key), repeated); keys != nil {
+				keys[string(key)] = true
+			}
+		}
+		if err := b.value(to.items, child, repeated); err != nil {
+			return err
+		}
+		repeated = to.repeats
+	}
+	return nil
+}
+
+var pointerEscapes = strings.NewReplacer("~", "~0", "/", "~1")
+
+// appendExtra appends an object with some values of a document under their JSON pointers (RFC 6901). They are in the
+// order of the document.
+func appendExtra(dst []byte, root jsondoc.Value, extra []jsondoc.Value) []byte {
+	dst = append(dst, '{')
+	var walk func(v jsondoc.Value, pointer string)
+	walk = func(v jsondoc.Value, pointer string) {
+		if v.Index == extra[0].Index {
+			dst, extra = append(append(append(jsondoc.AppendString(dst, pointer), ':'), v.Raw()...), ','), extra[1:]
+			return
+		}
+		n := -1
+		for child := range v.Children {
+			if n++; len(extra) == 0 || extra[0].Index >= child.Index+int32(child.Count()) {
+				continue
+			}
+			step := strconv.Itoa(n)
+			if v.Is('{') {
+				key, ok := child.Key()
+				if step = pointerEscapes.Replace(string(key)); !ok {
+					dst = append(dst, '!') // makes the result invalid, as the document is
+				}
+			}
+			walk(child, pointer+"/"+step)
+		}
+	}
+	walk(root, "")
+	return append(bytes.TrimSuffix(dst, []byte{','}), '}')
+}

@@ -1,0 +1,93 @@
+package rows
+
+import (
+	"bytes"
+	"encoding/binary"
+	"slices"
+
+	"github.com/apache/iceberg-go"
+	"github.com/parquet-go/parquet-go"
+	"github.com/parquet-go/parquet-go/compress/zstd"
+)
+
+// pageBytes is the size of a column's values at which they are compressed.
+const pageBytes = 128 << 10
+
+var codec = &zstd.Codec{Level: zstd.SpeedFastest}
+
+// File is a Parquet file in memory, with one row group. Not safe for concurrent use.
+type File struct {
+	layout *Layout
+	writer *parquet.Writer
+	data   bytes.Buffer
+}
+
+// NewFile returns an empty file. It uses the page version and the encoding that all readers support.
+func (l *Layout) NewFile() *File {
+	f := &File{layout: l}
+	f.writer = parquet.NewWriter(&f.data, l.parquet, parquet.Compression(codec), parquet.PageBufferSize(pageBytes),
+		parquet.DataPageVersion(1), parquet.DataPageStatistics(false), parquet.DefaultEncodingFor(parquet.ByteArray, &parquet.Plain))
+	return f
+}
+
+// Take moves the rows of a batch of the same layout into the file.
+func (f *File) Take(b *Batch) error {
+	for i, column := range f.writer.ColumnWriters() {
+		if len(b.columns[i]) > 0 {
+			if _, err := column.WriteRowValues(b.columns[i]); err != nil {
+				return err
+			}
+		}
+		b.columns[i] = b.columns[i][:0]
+	}
+	b.arena, b.rows = b.arena[:0], 0
+	return nil
+}
+
+// Size estimates the file's size in memory.
+func (f *File) Size() int64 { return f.writer.Size() }
+
+// Finished is a complete file, with the statistics of its manifest entry by column id.
+type Finished struct {
+	Data                 []byte
+	Rows                 int64
+	Sizes, Values, Nulls map[int]int64
+	Lower, Upper         map[int][]byte
+}
+
+// Finish completes the file.
+func (f *File) Finish() (Finished, error) {
+	if err := f.writer.Close(); err != nil {
+		return Finished{}, err
+	}
+	metadata := f.writer.File().Metadata()
+	done := Finished{
+		Data: f.data.Bytes(), Rows: metadata.NumRows,
+		Sizes: map[int]int64{}, Values: map[int]int64{}, Nulls: map[int]int64{}, Lower: map[int][]byte{}, Upper: map[int][]byte{},
+	}
+	if len(metadata.RowGroups) != 1 {
+		return done, nil
+	}
+	for i, chunk := range metadata.RowGroups[0].Columns {
+		leaf, stats := f.layout.leaves[i], &chunk.MetaData.Statistics
+		if done.Sizes[leaf.id] = chunk.MetaData.TotalCompressedSize; !slices.Contains(f.layout.root.fields, leaf) {
+			continue
+		}
+		done.Values[leaf.id], done.Nulls[leaf.id] = chunk.MetaData.NumValues, stats.NullCount
+		if size := integerBytes(leaf.typ); size > 0 && len(stats.MinValue) == size && len(stats.MaxValue) == size {
+			done.Lower[leaf.id], done.Upper[leaf.id] = bytes.Clone(stats.MinValue), bytes.Clone(stats.MaxValue)
+		}
+	}
+	return done, nil
+}
+
+// integerBytes returns the size of a type whose bounds Iceberg and Parquet encode alike, or 0.
+func integerBytes(t iceberg.Type) int {
+	switch t.(type) {
+	case iceberg.Int32Type, iceberg.DateType:
+		return binary.Size(int32(0))
+	case iceberg.Int64Type, iceberg.TimeType, iceberg.TimestampType, iceberg.TimestampTzType:
+		return binary.Size(int64(0))
+	}
+	return 0
+}

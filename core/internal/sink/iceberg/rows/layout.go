@@ -1,0 +1,244 @@
+// Package rows turns records into the rows of an Iceberg table, and writes those to Parquet files.
+package rows
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/apache/iceberg-go"
+	"github.com/parquet-go/parquet-go"
+
+	"github.com/wasmill/wasmill/core/internal/schema"
+)
+
+// Format says which columns a record has.
+type Format bool
+
+// The formats.
+const (
+	Raw   Format = false // the value is one binary column
+	Typed Format = true  // each field of the value is a column
+)
+
+// Column returns the name of the column for a part of the record, such as "timestamp".
+func (f Format) Column(part string) string {
+	if f == Typed {
+		return "wasmill_" + part
+	}
+	return part
+}
+
+var (
+	binaryType  = &schema.DataType{Kind: schema.KindBytes}
+	stringType  = &schema.DataType{Kind: schema.KindString}
+	headersType = &schema.DataType{Kind: schema.KindList, Element: &schema.DataType{
+		Kind: schema.KindStruct, Fields: []schema.Field{{Name: "key", DataType: stringType}, {Name: "value", DataType: binaryType}},
+	}}
+)
+
+// The positions in Format.fixed.
+const (
+	keyColumn     = iota
+	contentColumn // the value if it is raw; otherwise its members that have no column
+	headersColumn
+	timestampColumn
+	partitionColumn
+	offsetColumn
+)
+
+// fixed returns the columns that every table of the format has.
+func (f Format) fixed() []schema.Field {
+	fields := []schema.Field{
+		keyColumn:       {Name: "key", DataType: binaryType},
+		contentColumn:   {Name: "value", DataType: binaryType},
+		headersColumn:   {Name: "headers", DataType: headersType},
+		timestampColumn: {Name: "timestamp", DataType: &schema.DataType{Kind: schema.KindTimestamp}},
+		partitionColumn: {Name: "partition", DataType: &schema.DataType{Kind: schema.KindInt32}},
+		offsetColumn:    {Name: "offset", DataType: &schema.DataType{Kind: schema.KindInt64}},
+	}
+	if f == Typed {
+		fields[contentColumn] = schema.Field{Name: "extra", DataType: stringType}
+	}
+	for i := range fields {
+		fields[i].Name = f.Column(fields[i].Name)
+	}
+	return fields
+}
+
+// valueFields returns the top-level fields for the values of a type. A value that is not a struct is the one field "value".
+func (f Format) valueFields(t *schema.DataType) []schema.Field {
+	if t.Kind != schema.KindStruct {
+		return []schema.Field{{Name: "value", DataType: t}}
+	}
+	fixed := f.fixed()
+	isFixed := func(name string) bool {
+		return slices.ContainsFunc(fixed, func(column schema.Field) bool { return strings.EqualFold(column.Name, name) })
+	}
+	return slices.DeleteFunc(slices.Clone(t.Fields), func(field schema.Field) bool {
+		return isFixed(field.Name) || slices.ContainsFunc(field.Aliases, isFixed)
+	})
+}
+
+// column is a node of a table's schema, with its place in Parquet's encoding of nested values.
+type column struct {
+	name, path string
+	id         int
+	typ        iceberg.Type
+	required   bool
+	defined    int // the definition level of a value that is not null
+	repeats    int // of a list or map: the repetition level of its elements after the first
+	first, end int // its leaf columns
+
+	fields       []*column // of a struct, sorted by name as in the Parquet schema
+	key, element *column   // of a map; a list has only an element
+}
+
+// Layout is how the rows of one version of a table's schema are written.
+type Layout struct {
+	format  Format
+	root    *column
+	fixed   []*column
+	leaves  []*column
+	parquet *parquet.Schema
+}
+
+// NewLayout returns why a table's columns cannot take the records of a format, if they cannot. Optional columns of types
+// that no schema has, such as uuid, are left out of the files and so read as null.
+func NewLayout(table *iceberg.Schema, format Format) (*Layout, error) {
+	l := &Layout{format: format, root: &column{required: true, typ: &iceberg.StructType{FieldList: table.Fields()}}}
+	node, err := l.build(l.root, 0)
+	if err != nil {
+		return nil, err
+	}
+	for _, f := range format.fixed() {
+		at := slices.IndexFunc(l.root.fields, func(c *column) bool { return c.name == f.Name })
+		if want := new(Evolution).create(f.DataType); at < 0 || !sameType(l.root.fields[at].typ, want) {
+			return nil, fmt.Errorf("the table needs a column %s of type %s", f.Name, want)
+		}
+		l.fixed = append(l.fixed, l.root.fields[at])
+	}
+	l.parquet = parquet.NewSchema("table", node)
+	return l, nil
+}
+
+// sameType ignores field ids, and whether values are required.
+func sameType(a, b iceberg.Type) bool {
+	x, nested := a.(iceberg.NestedType)
+	y, ok := b.(iceberg.NestedType)
+	if !nested || !ok {
+		return a.Equals(b)
+	}
+	return a.Type() == b.Type() && slices.EqualFunc(x.Fields(), y.Fields(), func(f, g iceberg.NestedField) bool {
+		return f.Name == g.Name && sameType(f.Type, g.Type)
+	})
+}
+
+// child builds a column within a parent that is defined at a level. It returns nil for one that is left out.
+func (l *Layout) child(parent *column, f iceberg.NestedField, defined, repeats int) (*column, parquet.Node, error) {
+	c := &column{name: f.Name, path: strings.TrimPrefix(parent.path+"."+f.Name, "."), id: f.ID, typ: f.Type, required: f.Required, defined: defined}
+	if !c.required {
+		c.defined++
+	}
+	node, err := l.build(c, repeats)
+	switch {
+	case err != nil:
+		return nil, nil, err
+	case node == nil && c.required && parent.fields != nil:
+		return nil, nil, fmt.Errorf("the required column %s has the unsupported type %s", c.path, c.typ)
+	case node == nil:
+		l.leaves = l.leaves[:c.first]
+		return nil, nil, nil
+	case !c.required:
+		node = parquet.Optional(node)
+	}
+	return c, parquet.FieldID(node, c.id), nil
+}
+
+// build completes a column, and returns its Parquet node, or nil if its type is not supported.
+func (l *Layout) build(c *column, repeats int) (node parquet.Node, err error) {
+	const maxLevel = 100
+	c.first, c.repeats = len(l.leaves), repeats+1
+	defer func() { c.end = len(l.leaves) }()
+	if c.defined > maxLevel {
+		return nil, nil
+	}
+	switch t := c.typ.(type) {
+	case *iceberg.StructType:
+		return l.buildStruct(c, t, repeats)
+	case *iceberg.ListType:
+		if c.element, node, err = l.child(c, t.ElementField(), c.defined+1, c.repeats); node == nil {
+			return nil, err
+		}
+		return parquet.List(node), nil
+	case *iceberg.MapType:
+		var key parquet.Node
+		if !t.KeyType.Equals(iceberg.StringType{}) {
+			return nil, nil
+		}
+		if c.key, key, err = l.child(c, t.KeyField(), c.defined+1, c.repeats); key == nil {
+			return nil, err
+		}
+		if c.element, node, err = l.child(c, t.ValueField(), c.defined+1, c.repeats); node == nil {
+			return nil, err
+		}
+		return parquet.Map(key, node), nil
+	}
+	l.leaves = append(l.leaves, c)
+	return leafNode(c.typ), nil
+}
+
+func (l *Layout) buildStruct(c *column, t *iceberg.StructType, repeats int) (parquet.Node, error) {
+	group := parquet.Group{}
+	c.fields = []*column{}
+	for _, f := range slices.SortedFunc(slices.Values(t.FieldList), func(a, b iceberg.NestedField) int { return strings.Compare(a.Name, b.Name) }) {
+		field, node, err := l.child(c, f, c.defined, repeats)
+		if err != nil {
+			return nil, err
+		}
+		if field != nil {
+			c.fields, group[f.Name] = append(c.fields, field), node
+		}
+	}
+	if len(group) == 0 {
+		return nil, nil
+	}
+	return group, nil
+}
+
+// leafNode follows appendix A of the Iceberg specification.
+func leafNode(t iceberg.Type) parquet.Node {
+	switch t := t.(type) {
+	case iceberg.BooleanType:
+		return parquet.Leaf(parquet.BooleanType)
+	case iceberg.Int32Type:
+		return parquet.Leaf(parquet.Int32Type)
+	case iceberg.Int64Type:
+		return parquet.Leaf(parquet.Int64Type)
+	case iceberg.Float32Type:
+		return parquet.Leaf(parquet.FloatType)
+	case iceberg.Float64Type:
+		return parquet.Leaf(parquet.DoubleType)
+	case iceberg.StringType:
+		return parquet.String()
+	case iceberg.BinaryType:
+		return parquet.Leaf(parquet.ByteArrayType)
+	case iceberg.DateType:
+		return parquet.Date()
+	case iceberg.TimeType:
+		return parquet.TimeAdjusted(parquet.Microsecond, false)
+	case iceberg.TimestampType:
+		return parquet.TimestampAdjusted(parquet.Microsecond, false)
+	case iceberg.TimestampTzType:
+		return parquet.TimestampAdjusted(parquet.Microsecond, true)
+	case iceberg.DecimalType:
+		physical := parquet.FixedLenByteArrayType(decimalBytes(t.Precision()))
+		if t.Precision() <= int32Digits {
+			physical = parquet.Int32Type
+		} else if t.Precision() <= int64Digits {
+			physical = parquet.Int64Type
+		}
+		return parquet.Decimal(t.Scale(), t.Precision(), physical)
+	}
+	return nil
+}

@@ -1,0 +1,85 @@
+// Package iceberg appends the records of a topic or view to an Iceberg table, exactly once.
+//
+// Each broker works in cycles. It reads the positions of the partitions that it leads from the table, writes their further
+// records to files, and commits the files together with the new positions. The table alone says what was delivered: a
+// cycle that fails leaves nothing but files that no snapshot refers to.
+package iceberg
+
+import (
+	"context"
+	"errors"
+	"math/rand/v2"
+	"sync/atomic"
+	"time"
+
+	"github.com/wasmill/wasmill/core/internal/backoff"
+	"github.com/wasmill/wasmill/core/internal/schema/serde"
+	"github.com/wasmill/wasmill/core/internal/sink"
+)
+
+const (
+	// pollEvery is how often an idle cycle looks for records and for changes of leadership.
+	pollEvery                = 50 * time.Millisecond
+	firstPause, longestPause = 50 * time.Millisecond, 15 * time.Second
+	// quietFailures is how many failures in a row are not reported, because conflicts and changes of leader are normal.
+	quietFailures = 3
+)
+
+// Runner delivers the partitions of a sink that this broker leads.
+type Runner struct {
+	sink.Options // with the Spec of NewTable, and without a Destination
+	// Stream identifies the topic and the view, also in a restored cluster.
+	Stream  string
+	Table   *Table
+	Schemas *serde.Cache
+	// Start returns the offset at which a partition begins that has no position in the table.
+	Start func(partition int32) int64
+
+	buffered atomic.Int64
+}
+
+// Buffered returns the bytes of the open files.
+func (r *Runner) Buffered() int64 { return r.buffered.Load() }
+
+// Run delivers until ctx ends, or until the sink must halt: its only error is a *sink.Halt.
+func (r *Runner) Run(ctx context.Context) error {
+	for ctx.Err() == nil {
+		err := r.retry(ctx, func() error {
+			c := &cycle{Runner: r}
+			defer c.close(ctx)
+			return c.run(ctx)
+		})
+		if halt, ok := errors.AsType[*sink.Halt](err); ok {
+			return halt
+		}
+	}
+	return nil
+}
+
+// final is an error that retry returns instead of repeating its work.
+type final struct{ error }
+
+// retry repeats work until it succeeds, halts or returns a final error, or ctx ends.
+func (r *Runner) retry(ctx context.Context, work func() error) error {
+	for failures, delay := 0, backoff.New(firstPause, longestPause); ; failures++ {
+		err := work()
+		if stop, ok := errors.AsType[final](err); ok {
+			return stop.error
+		}
+		if _, halt := errors.AsType[*sink.Halt](err); halt || err == nil || ctx.Err() != nil {
+			return err
+		}
+		if r.Logger.Debug("a step of an Iceberg sink failed", "error", err); failures >= quietFailures {
+			r.SetError(err)
+		}
+		pause := delay.Next()
+		wait(ctx, pause/2+rand.N(pause/2))
+	}
+}
+
+func wait(ctx context.Context, d time.Duration) {
+	select {
+	case <-time.After(d):
+	case <-ctx.Done():
+	}
+}

@@ -1,0 +1,177 @@
+package iceberg
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"net/http"
+	"strings"
+	"time"
+
+	icebergo "github.com/apache/iceberg-go"
+	"golang.org/x/oauth2"
+	"golang.org/x/oauth2/clientcredentials"
+
+	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/internal/outbound"
+	"github.com/wasmill/wasmill/core/internal/schema"
+	"github.com/wasmill/wasmill/core/internal/sink"
+	"github.com/wasmill/wasmill/core/internal/sink/iceberg/catalog"
+	"github.com/wasmill/wasmill/core/internal/sink/iceberg/rows"
+)
+
+var timeTransforms = map[string]icebergo.Transform{"day": icebergo.DayTransform{}, "hour": icebergo.HourTransform{}}
+
+// Table is the destination of a sink. Not safe for concurrent use.
+type Table struct {
+	spec    *api.IcebergDestination
+	format  rows.Format
+	catalog *catalog.Client
+	storage storage
+	state   *catalog.Table // as last loaded
+}
+
+// NewTable checks the values of the secrets. It makes no connection. The spec has its defaults, and its Columns are set.
+func NewTable(spec api.SinkSpec, secrets outbound.Secrets, dialer *outbound.Dialer) (*Table, error) {
+	d, timeout := spec.Iceberg, time.Duration(spec.TimeoutMS)*time.Millisecond
+	config, err := outbound.TLSConfig(d.TLS, secrets)
+	if err != nil {
+		return nil, err
+	}
+	levels := strings.Split(d.Table, ".")
+	t := &Table{
+		spec: d, format: d.Columns == api.IcebergColumnsSchema,
+		storage: storage{settings: *cmp.Or(d.Storage, new(api.IcebergStorage)), secrets: secrets, dialer: dialer, tls: config, timeout: timeout},
+		catalog: &catalog.Client{
+			HTTP: dialer.HTTPClient(outbound.HTTPOptions{Connections: 2, Timeout: timeout, TLS: config}), URL: d.Catalog,
+			Warehouse: d.Warehouse, Namespace: levels[:len(levels)-1], Name: levels[len(levels)-1],
+			Token: strings.TrimSpace(secrets[d.TokenSecret]),
+		},
+	}
+	if o := d.OAuth; o != nil {
+		t.catalog.OAuth = &clientcredentials.Config{
+			ClientID: o.ClientID, ClientSecret: strings.TrimSpace(secrets[o.ClientSecret]), AuthStyle: oauth2.AuthStyleInParams,
+			TokenURL: cmp.Or(o.TokenURL, strings.TrimSuffix(d.Catalog, "/")+"/v1/oauth/tokens"), Scopes: []string{cmp.Or(o.Scope, "catalog")},
+		}
+	}
+	return t, nil
+}
+
+// Close closes the idle connections.
+func (t *Table) Close() { t.catalog.HTTP.CloseIdleConnections() }
+
+// Probe checks that the catalog responds, and that the table is usable if it exists. It changes nothing.
+func (t *Table) Probe(ctx context.Context) error {
+	err := t.load(ctx)
+	if err == nil {
+		_, err = t.shapeOf(icebergo.NewSchema(0, t.evolution().Fields...))
+	}
+	if _, halt := errors.AsType[*sink.Halt](err); halt || err == nil {
+		return err
+	}
+	if catalog.HasStatus(err, http.StatusNotFound) {
+		return nil
+	}
+	return errcode.New(errcode.RemoteFailed, "the Iceberg catalog: %s", err.Error())
+}
+
+func (t *Table) load(ctx context.Context) error {
+	state, err := t.catalog.Load(ctx)
+	if err != nil {
+		return err
+	}
+	if err := state.Check(); err != nil {
+		return sink.Haltf("%v", err)
+	}
+	t.state = state
+	return nil
+}
+
+// loadOrCreate loads the table, which it creates if necessary.
+func (t *Table) loadOrCreate(ctx context.Context) error {
+	err := t.load(ctx)
+	if !catalog.HasStatus(err, http.StatusNotFound) {
+		return err
+	}
+	columns := icebergo.NewSchema(0, rows.Evolve(nil, 0, t.format).Fields...)
+	var fields []icebergo.PartitionField
+	if transform := timeTransforms[t.spec.PartitionBy]; transform != nil {
+		source, _ := columns.FindFieldByName(t.format.Column("timestamp"))
+		fields = append(fields, icebergo.PartitionField{
+			SourceIDs: []int{source.ID}, FieldID: icebergo.PartitionDataIDStart, Name: source.Name + "_" + t.spec.PartitionBy, Transform: transform,
+		})
+	}
+	if err := t.catalog.Create(ctx, columns, icebergo.NewPartitionSpec(fields...)); err != nil {
+		return err
+	}
+	return t.load(ctx)
+}
+
+func (t *Table) evolution() *rows.Evolution {
+	return rows.Evolve(t.state.Schema().Fields(), t.state.LastColumnID, t.format)
+}
+
+// evolve gives the table the columns for a type, which may be nil, and returns how its files are written then.
+func (t *Table) evolve(ctx context.Context, values *schema.DataType) (*shape, error) {
+	const attempts = 10
+	for attempt := 1; ; attempt++ {
+		e := t.evolution()
+		if values != nil {
+			e.Add(values)
+		}
+		if !e.Changed {
+			return t.shapeOf(t.state.Schema())
+		}
+		if _, err := t.shapeOf(icebergo.NewSchema(0, e.Fields...)); err != nil { // an unusable table stays unchanged
+			return nil, err
+		}
+		err := t.catalog.SetSchema(ctx, t.state, e.Fields, e.LastColumnID)
+		if attempt == attempts {
+			return nil, cmp.Or(err, errors.New("the table's columns keep changing"))
+		}
+		if err == nil || catalog.HasStatus(err, http.StatusConflict) {
+			err = t.load(ctx)
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+}
+
+// shape is the columns and the partitioning of new files.
+type shape struct {
+	*rows.Layout
+	table  string // UUID; field ids mean nothing in another table
+	schema *icebergo.Schema
+	spec   icebergo.PartitionSpec
+	field  *icebergo.PartitionField // nil for an unpartitioned table
+}
+
+func (t *Table) shapeOf(columns *icebergo.Schema) (*shape, error) {
+	layout, err := rows.NewLayout(columns, t.format)
+	if err != nil {
+		return nil, sink.Haltf("%v; change the table, or choose another", err)
+	}
+	s := &shape{Layout: layout, table: t.state.UUID, schema: columns, spec: *t.state.Spec()}
+	timestamp, _ := columns.FindFieldByName(t.format.Column("timestamp"))
+	for _, f := range s.spec.Fields() {
+		if _, void := f.Transform.(icebergo.VoidTransform); void {
+			continue
+		}
+		if _, byTime := f.Transform.(icebergo.TimeTransform); !byTime || f.SourceID() != timestamp.ID || s.field != nil {
+			return nil, sink.Haltf("the table is partitioned by %s, but only the year, month, day or hour of %s is supported", f.Name, timestamp.Name)
+		}
+		s.field = &f
+	}
+	_, _, err = t.storage.open(t.state, t.state.Path("data", ""))
+	return s, err
+}
+
+// partitionOf returns the partition value for a time in microseconds. It is comparable, and nil for none.
+func (s *shape) partitionOf(micros int64, valid bool) any {
+	if s.field == nil || !valid {
+		return nil
+	}
+	return s.field.Transform.Apply(icebergo.Optional[icebergo.Literal]{Valid: true, Val: icebergo.TimestampLiteral(micros)}).Val.Any()
+}
