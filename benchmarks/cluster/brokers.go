@@ -24,13 +24,19 @@ const brokers = 3
 // cluster is three brokers, each at an address that it keeps.
 type cluster struct {
 	binary, dir string
+	args, env   []string     // further flags and variables of the brokers
+	ids         [brokers]int // of the brokers in all
 	network     string
 	all         [brokers]*launch.Broker // nil for one that is away
 }
 
-func (c *cluster) start(ctx context.Context) error {
+func (c *cluster) start(ctx context.Context) error { return c.startSome(ctx, brokers) }
+
+// startSome starts only the first brokers.
+func (c *cluster) startSome(ctx context.Context, count int) error {
 	c.network = fmt.Sprintf("127.%d.%d", 1+rand.IntN(250), rand.IntN(250))
-	for n := range c.all {
+	for n := range count {
+		c.ids[n] = n + 1
 		if err := c.launch(ctx, n); err != nil {
 			return err
 		}
@@ -44,11 +50,11 @@ func (c *cluster) data(n int) string { return filepath.Join(c.dir, "data-"+strco
 
 // launch starts a broker, anew or again.
 func (c *cluster) launch(ctx context.Context, n int) (err error) {
-	args := []string{"--log-level", "error"}
+	args := append([]string{"--log-level", "error", "--broker-id", strconv.Itoa(c.ids[n])}, c.args...)
 	if n > 0 {
 		args = append(args, "--join", c.address(0))
 	}
-	c.all[n], err = launch.Start(ctx, launch.Options{Binary: c.binary, DataDir: c.data(n), Address: c.address(n), Args: args})
+	c.all[n], err = launch.Start(ctx, launch.Options{Binary: c.binary, DataDir: c.data(n), Address: c.address(n), Args: args, Env: c.env})
 	return err
 }
 

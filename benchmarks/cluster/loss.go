@@ -94,7 +94,7 @@ func (c *cluster) lose(ctx context.Context, lost int, hang bool, led []int32) ([
 	took, errs := make([]time.Duration, len(led)), make([]error, len(led))
 	var wg sync.WaitGroup
 	for i, partition := range led {
-		wg.Go(func() { errs[i], took[i] = produceOne(ctx, to, partition), time.Since(began) })
+		wg.Go(func() { errs[i], took[i] = produceOne(ctx, to, "loss", partition), time.Since(began) })
 	}
 	wg.Wait()
 	if hang {
@@ -106,7 +106,7 @@ func (c *cluster) lose(ctx context.Context, lost int, hang bool, led []int32) ([
 }
 
 // produceOne tries until a partition has taken a record.
-func produceOne(ctx context.Context, to *client.Client, partition int32) error {
+func produceOne(ctx context.Context, to *client.Client, topic string, partition int32) error {
 	var b record.Builder
 	b.Reset(record.BuilderOptions{})
 	b.Append(record.Record{Value: []byte("v")})
@@ -115,7 +115,7 @@ func produceOne(ctx context.Context, to *client.Client, partition int32) error {
 		return err
 	}
 	return await(ctx, func() (bool, error) {
-		_, err := to.ProduceBatches(ctx, "loss", partition, batch)
+		_, err := to.ProduceBatches(ctx, topic, partition, batch)
 		return err == nil, ctx.Err()
 	})
 }

@@ -6,6 +6,11 @@
 //	go run ./benchmarks/cluster                       # all three
 //	go run ./benchmarks/cluster -only loss -partitions 1000 -rounds 5
 //	go run ./benchmarks/cluster -only return -lag 4   # GiB
+//
+// With -tier it measures tiered storage instead: uploads, reads, a long history, and the replacement of a broker.
+//
+//	go run ./benchmarks/cluster -tier directory -rounds 5
+//	WASMILL_TEST_SEAWEEDFS=.tools/seaweedfs/bin/weed go run ./benchmarks/cluster -tier s3 -rounds 5   # after make s3-test
 package main
 
 import (
@@ -33,6 +38,11 @@ type settings struct {
 	pace       float64
 	flush      string
 	each       time.Duration
+	tier       string
+	storeDir   string
+	sameID     bool
+	mib        int64
+	offered    float64
 }
 
 func main() {
@@ -42,13 +52,18 @@ func main() {
 	var s settings
 	flag.StringVar(&s.binary, "binary", "", "broker to measure; built from this tree by default")
 	flag.StringVar(&s.dir, "dir", "", "directory for data files; a temporary one by default")
-	flag.StringVar(&s.only, "only", "", "produce, loss or return; all by default")
+	flag.StringVar(&s.only, "only", "", "produce, loss or return, or with -tier: uploads, read, history or replace; all by default")
 	flag.IntVar(&s.partitions, "partitions", 1000, "loss: partitions, each with three replicas")
-	flag.IntVar(&s.rounds, "rounds", 3, "produce: measurements of each row; loss: how often a broker is killed, and how often one hangs")
+	flag.IntVar(&s.rounds, "rounds", 3, "produce, -tier: measurements of each row; loss: how often a broker is killed, and how often one hangs")
 	flag.Float64Var(&s.lag, "lag", 2, "return: GiB that are written while a broker is away")
 	flag.Float64Var(&s.pace, "pace", 0.3, "return: how much clients write meanwhile, of what they could")
 	flag.StringVar(&s.flush, "flush", "fsync", "return: flush mode of the topic")
-	flag.DurationVar(&s.each, "each", 5*time.Second, "produce, return: how long each rate is measured")
+	flag.DurationVar(&s.each, "each", 5*time.Second, "produce, return, uploads: how long each rate is measured")
+	flag.StringVar(&s.tier, "tier", "", "measure tiered storage in this store: directory, or s3 for a SeaweedFS on this machine")
+	flag.StringVar(&s.storeDir, "store-dir", "", "directory for the tier store's files; -dir by default")
+	flag.BoolVar(&s.sameID, "same-id", false, "replace: the new broker takes the id of the lost one")
+	flag.Int64Var(&s.mib, "mib", 512, "read, history, replace: size of the records")
+	flag.Float64Var(&s.offered, "offered", 30, "uploads: the fixed load, in MiB per second")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer stop()
@@ -71,6 +86,9 @@ func run(ctx context.Context, s settings) (err error) {
 		}
 	}
 	fmt.Println(measure.Machine())
+	if s.tier != "" {
+		return measureTier(ctx, s)
+	}
 	for _, one := range []struct {
 		name string
 		run  func(context.Context, settings, *cluster) error

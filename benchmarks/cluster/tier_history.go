@@ -1,0 +1,133 @@
+//go:build unix
+
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"syscall"
+	"time"
+
+	"github.com/wasmill/wasmill/benchmarks/measure"
+	"github.com/wasmill/wasmill/core/api"
+)
+
+// measureHistory restarts two brokers, of which the second has ten times the history in the store.
+func (b *tierBench) measureHistory(ctx context.Context) error {
+	var topics [2]tierTopic
+	var objects [2]int
+	for side, size := range []int64{b.mib * mebibyte / 10, b.mib * mebibyte} {
+		before, err := b.store.objects(ctx)
+		if err != nil {
+			return err
+		}
+		c, err := b.start(ctx, 1)
+		if err != nil {
+			return err
+		}
+		topics[side] = tierTopic{cluster: c, name: "history", partitions: 1, segmentBytes: mebibyte, localBytes: 4 * mebibyte, tiered: true}
+		if err := topics[side].fill(ctx, size); err != nil {
+			return err
+		}
+		after, err := b.store.objects(ctx)
+		if err = errors.Join(err, c.kill(0)); err != nil {
+			return err
+		}
+		objects[side] = len(after) - len(before)
+	}
+	var start, memory comparison
+	err := b.alternate(func(side int) error {
+		t, began := topics[side], time.Now()
+		if err := t.launch(ctx, 0); err != nil {
+			return err
+		}
+		if err := produceOne(ctx, t.all[0].Client, t.name, 0); err != nil {
+			return err
+		}
+		start.add(side, milliseconds(time.Since(began)))
+		<-time.After(1200 * time.Millisecond) // the first maintenance has the leader list its objects
+		memory.add(side, float64(measure.ResidentBytes(t.all[0].Pid()))/mebibyte)
+		return t.kill(0)
+	})
+	if err != nil {
+		return err
+	}
+	fmt.Printf("a history of %d MiB in %d objects, and of %d MiB in %d:\n", b.mib/10, objects[0], b.mib, objects[1])
+	start.print("start after a kill to the first write, ms")
+	memory.print("resident memory, MiB")
+	return nil
+}
+
+func (c *cluster) kill(n int) error {
+	b := c.all[n]
+	c.all[n] = nil
+	return b.Kill()
+}
+
+// measureReplace gives a broker an empty disk, in a cluster that has 95 % of its records only in the store and in one
+// without tiering, and times how long it takes to have all its replicas again.
+func (b *tierBench) measureReplace(ctx context.Context) error {
+	const partitions = 2
+	var topics [2]tierTopic
+	size := b.mib * mebibyte
+	for side, local := range []int64{-1, size / partitions / 25} { // the segment that is being dropped adds up to 2 %
+		c, err := b.start(ctx, brokers)
+		if err != nil {
+			return err
+		}
+		topics[1-side] = tierTopic{
+			cluster: c, name: "replace", partitions: partitions, segmentBytes: size / partitions / 50, localBytes: local, tiered: local > 0,
+		}
+		if err := topics[1-side].fill(ctx, size); err != nil {
+			return err
+		}
+	}
+	local, err := topics[0].total(ctx, func(p api.PartitionState) int64 { return p.SizeBytes })
+	if err != nil {
+		return err
+	}
+	var took, written comparison
+	b.rounds = (b.rounds + 1) / 2 // each takes many seconds
+	err = b.alternate(func(side int) error {
+		d, err := topics[side].replace(ctx, brokers-1, b.sameID)
+		if err == nil {
+			took.add(side, d.Seconds())
+			written.add(side, float64(measure.WrittenBytes(topics[side].all[brokers-1].Pid()))/mebibyte)
+		}
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	fmt.Printf("replacing a broker of %d MiB, with %.1f %% of them only in the store and with none:\n", b.mib, 100-100*float64(local)/float64(size))
+	took.print("from its start until it has all records, s")
+	written.print("written to its disk, MiB")
+	return nil
+}
+
+// replace returns how long a new broker at the address of a lost one takes to have all records.
+func (c *cluster) replace(ctx context.Context, n int, sameID bool) (time.Duration, error) {
+	syscall.Sync()
+	all, err := records(ctx, c.all[0])
+	if err = errors.Join(err, c.awaitSound(ctx, c.all[0].Client), c.kill(n), os.RemoveAll(c.data(n))); err != nil {
+		return 0, err
+	}
+	lost, began := c.ids[n], time.Now()
+	if !sameID {
+		c.ids[n] += brokers
+	}
+	if err := c.launch(ctx, n); err != nil {
+		return 0, err
+	}
+	err = await(ctx, func() (bool, error) {
+		has, err := records(ctx, c.all[n])
+		return has >= all, err
+	})
+	took := time.Since(began)
+	if err == nil && !sameID {
+		err = await(ctx, func() (bool, error) { return c.all[0].Client.RemoveBroker(ctx, fmt.Sprint(lost)) == nil, ctx.Err() })
+	}
+	return took, err
+}

@@ -1,0 +1,75 @@
+//go:build unix
+
+package main
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"syscall"
+	"time"
+
+	"golang.org/x/time/rate"
+
+	"github.com/wasmill/wasmill/benchmarks/load"
+	"github.com/wasmill/wasmill/benchmarks/measure"
+	"github.com/wasmill/wasmill/core/api"
+)
+
+// measureUploads compares producers on one broker without and with uploads, at full speed and at a fixed load. Both
+// topics keep the same amount on disk. CPU times include the uploads that finish after the producers have stopped.
+func (b *tierBench) measureUploads(ctx context.Context) error {
+	c, err := b.start(ctx, 1)
+	if err != nil {
+		return err
+	}
+	var topics [2]tierTopic
+	for side, name := range []string{"local", "tiered"} {
+		topics[side] = tierTopic{cluster: c, name: name, partitions: 2, segmentBytes: 16 * mebibyte, localBytes: 16 * mebibyte, tiered: side == 1}
+		if err := topics[side].fill(ctx, 128*mebibyte); err != nil {
+			return err
+		}
+	}
+	for _, offered := range []float64{math.Inf(1), b.offered} {
+		var rates, p99, brokerCPU comparison
+		var storeCPU, lag, drain []float64
+		err := b.alternate(func(side int) error {
+			syscall.Sync()
+			broker, store := measure.ProcessorTime(c.all[0].Pid()), b.store.processorTime()
+			o := topics[side].load(b.each)
+			o.Pace = rate.NewLimiter(rate.Limit(offered*mebibyte/batchBytes), o.Connections).Wait
+			r, err := load.Produce(ctx, o)
+			if err != nil {
+				return err
+			}
+			stopped := time.Now()
+			behind, err := topics[side].total(ctx, func(p api.PartitionState) int64 { return p.Tier.UploadLagBytes })
+			if err == nil {
+				err = topics[side].await(ctx, func(p api.PartitionState) bool { return p.Tier.UploadLagBytes == 0 })
+			}
+			perRecord := func(d time.Duration) float64 { return d.Seconds() * 1e6 / float64(r.Records) }
+			rates.add(side, r.BytesPerSecond()/mebibyte)
+			p99.add(side, milliseconds(r.Percentile(0.99)))
+			brokerCPU.add(side, perRecord(measure.ProcessorTime(c.all[0].Pid())-broker))
+			if side == 1 {
+				storeCPU = append(storeCPU, perRecord(b.store.processorTime()-store))
+				lag, drain = append(lag, float64(behind)/mebibyte), append(drain, time.Since(stopped).Seconds())
+			}
+			return err
+		})
+		if err != nil {
+			return err
+		}
+		if math.IsInf(offered, 1) {
+			fmt.Println("producers of 1 KiB records at full speed, without and with uploads:")
+		} else {
+			fmt.Printf("the same at %.0f MiB/s:\n", offered)
+		}
+		rates.print("MiB/s")
+		p99.print("p99 of a request, ms")
+		brokerCPU.print("broker CPU per record, µs")
+		fmt.Printf("  store CPU per record %.2f µs; upload lag at the end %.0f MiB, gone after %.2f s\n",
+			measure.Median(storeCPU), measure.Median(lag), measure.Median(drain))
+	}
+	return nil
+}
