@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/sha256"
+	"encoding/json"
 	"fmt"
 
 	"github.com/wasmill/wasmill/core/api"
@@ -42,14 +43,18 @@ func withColumns(spec api.SinkSpec, subject string) api.SinkSpec {
 
 func (s *Service) verifyIceberg(ctx context.Context, in *connectors.Instance, spec api.SinkSpec, topicSubject string) error {
 	if subject := spec.Iceberg.Subject; subject != "" {
-		if err := s.Guard.AllowSubject(ctx, subject); err != nil {
+		if err := s.checkSubject(ctx, subject, in.Connector.Paused); err != nil {
 			return err
 		}
 	}
 	if stored, err := setupOf(in.Connector); err == nil { // a new sink has none
 		topicSubject = stored.Subject
 	}
-	table, err := iceberg.NewTable(withColumns(spec, topicSubject), in.Secrets, in.Outbound)
+	spec = withColumns(spec, topicSubject)
+	if err := s.checkColumnsKept(in.Connector.ID, spec.Iceberg, topicSubject); err != nil {
+		return err
+	}
+	table, err := iceberg.NewTable(spec, in.Secrets, in.Outbound)
 	if err != nil {
 		return err
 	}
@@ -61,6 +66,34 @@ func (s *Service) verifyIceberg(ctx context.Context, in *connectors.Instance, sp
 	}
 	if !s.Changes.AgreeIfKnown(ctx, metadata.TierVersion) {
 		return errcode.New(errcode.UnsupportedVersion, "an Iceberg sink needs format version %d; upgrade all brokers, then retry", metadata.TierVersion)
+	}
+	return nil
+}
+
+// checkSubject requires that the caller may see a subject and, unless the sink is paused, that it has a schema.
+func (s *Service) checkSubject(ctx context.Context, subject string, paused bool) error {
+	if err := s.Guard.AllowSubject(ctx, subject); err != nil || paused {
+		return err
+	}
+	_, err := s.Schemas.Pin(ctx, subject, 0)
+	if errcode.Is(err, errcode.InvalidPipeline) {
+		return invalid("subject %q has no usable schema; register one first", subject)
+	}
+	return err
+}
+
+// checkColumnsKept refuses to give the table of an existing sink the other kind of columns.
+func (s *Service) checkColumnsKept(id uint64, d *api.IcebergDestination, topicSubject string) error {
+	stored := metadata.Connectors{Image: s.Image()}.ByID(id)
+	if stored == nil {
+		return nil
+	}
+	var old api.SinkSpec
+	if err := json.Unmarshal(stored.Spec, &old); err != nil || old.Iceberg == nil {
+		return err
+	}
+	if was := withColumns(old, topicSubject).Iceberg; was.Table == d.Table && was.Columns != d.Columns {
+		return invalid("table %s has %s columns, and this change would give it %s columns; choose another table", d.Table, was.Columns, d.Columns)
 	}
 	return nil
 }
