@@ -75,7 +75,9 @@ func (e *encoder) advance(ctx context.Context, cur *cursor) error {
 	defer s.session.Close()
 	err := cur.Await(ctx, cur.at.Next)
 	if err == nil {
-		cur.at.Next, err = cur.Scan(ctx, sink.Scan{From: cur.at.Next, MaxBytes: scanBytes, Wants: func(int64) bool { return true }, Visit: s.visit})
+		from := cur.at.Next
+		unread := func(offset int64) bool { return offset >= from } // the first batch may begin earlier
+		cur.at.Next, err = cur.Scan(ctx, sink.Scan{From: from, MaxBytes: scanBytes, Wants: unread, Visit: s.visit})
 	}
 	if err := s.writeLetters(ctx); err != nil {
 		return err
