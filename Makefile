@@ -37,6 +37,7 @@ GOTEST     = $(GO) test -vet=off -p $(TESTJOBS) -parallel $(TESTJOBS)
 TEST_BINARY := $(CURDIR)/$(BIN)/test/wasmill
 WITH_BINARY := TEST_BROKER_BINARY=$(TEST_BINARY)
 SEAWEEDFS   := WASMILL_TEST_SEAWEEDFS=$(TOOLS)/seaweedfs/bin/weed
+ICEBERG     := $(SEAWEEDFS) WASMILL_TEST_ICEBERG_TOOLS=$(TOOLS)/iceberg-test
 WITH_KAFKA  := $(WITH_BINARY) WASMILL_TEST_KAFKA_TOOLS=$(TOOLS)/kafka-test
 
 # A number of inputs, or a time such as 1m.
@@ -62,7 +63,7 @@ DIST_PLATFORMS ?= linux/amd64 linux/arm64 darwin/amd64 darwin/arm64 windows/amd6
 .PHONY: help build dist deploy-test plugins test test-full test-race api-check sdk-test client-test install-test docs-test interop-test \
 	console console-test kafka-test s3-test race lint lint-other fmt fmt-check tidy-check vet fuzz crash kill faults kafka-faults setups mutate cross vuln \
 	bench compare peers demo cluster-demo check ci ci-full ci-test ci-race ci-kafka ci-kafka-faults ci-slow ci-crash ci-fuzz \
-	ci-sdk ci-cross test-binary librdkafka seaweedfs lint-types tools clean
+	ci-sdk ci-cross test-binary librdkafka seaweedfs iceberg-tools iceberg-test iceberg-bench lint-types tools clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  %-13s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -98,6 +99,9 @@ librdkafka:
 
 seaweedfs:
 	tests/backup/install.sh $(TOOLS)/seaweedfs
+
+iceberg-tools: seaweedfs
+	tests/iceberg/install.sh $(TOOLS)/iceberg-test
 
 test-race: ## test-full with the race detector; needs a C compiler
 	$(RACE_ENV) $(GO) test -vet=off -race -timeout 30m $(TESTFLAGS) $(PACKAGES)
@@ -140,6 +144,9 @@ deploy-test: test-binary ## test docs/deploy and a rolling upgrade; needs Linux,
 s3-test: test-binary seaweedfs ## test backups and tiered storage against SeaweedFS; needs micromamba
 	$(WITH_BINARY) $(SEAWEEDFS) $(GO) test -count=1 -run '^TestS3$$' $(TESTFLAGS) ./tests/backup
 	$(WITH_BINARY) $(SEAWEEDFS) $(GOTEST) -count=1 -timeout 20m $(TESTFLAGS) ./tests/tiered
+
+iceberg-test: test-binary iceberg-tools ## test the Iceberg sink with PyIceberg and DuckDB; needs a JDK, Maven, Python and micromamba
+	$(WITH_BINARY) $(ICEBERG) $(GOTEST) -count=1 -timeout 20m $(TESTFLAGS) ./tests/iceberg
 
 race: ## every test under the race detector, three times over, in a random order
 	for round in 1 2 3; do $(RACE_ENV) $(GO) test -race -count=1 -shuffle=on -timeout 40m ./... || exit; done
@@ -226,6 +233,9 @@ compare: ## benchmark against another binary in alternating rounds: make compare
 
 peers: ## benchmark against Apache Kafka and NATS (options in BENCHFLAGS); needs a JDK and Maven
 	$(GO) run ./benchmarks/peers $(BENCHFLAGS)
+
+iceberg-bench: iceberg-tools ## benchmark the Iceberg sink against PyIceberg (options in BENCHFLAGS); needs what iceberg-test needs
+	$(ICEBERG) $(GO) run ./benchmarks/iceberg $(BENCHFLAGS)
 
 demo: ## the main job, start to end, on real input
 	$(GO) run ./tests/demo
