@@ -134,6 +134,40 @@ test("a sink's lag and errors appear in the overview and the flow graph", async 
   }
 });
 
+test("an Iceberg sink is created without the settings of other sinks", async ({ page, startBroker }) => {
+  const catalog = createServer((request, response) => request.resume().on("end", () => response.writeHead(503).end()));
+  const address = await listen(catalog);
+  try {
+    const broker = await startBroker({ args: ["--allow-outbound", address] });
+    await prepareSource(broker);
+    await openDialog(page, broker, "sink");
+    await fill(page, { Name: "lake", "Topic or view": "events", "Concurrent requests": "4" });
+    await dialog(page).getByLabel("Destination").selectOption("Iceberg table");
+    await dialog(page).getByLabel("Catalog login").selectOption("Bearer token");
+    await dialog(page).getByLabel("Partition by").selectOption("Hour");
+    await fill(page, { "Catalog URL": `http://${address}`, Table: "shop.events", "Token secret": "hook" });
+    await checkAccessibility(page);
+    await screenshot(page, "connector-iceberg");
+    const sent = page.waitForRequest((request) => request.method() === "PUT");
+    await press(page, "Create");
+    const spec: unknown = (await sent).postDataJSON();
+    expect(spec).toEqual({
+      topic: "events",
+      iceberg: { catalog: `http://${address}`, table: "shop.events", token_secret: "hook", partition_by: "hour" },
+    });
+    await expect(page.getByRole("region", { name: "Settings" })).toContainText(/iceberg\.table\s*shop\.events/);
+    await button(page, "Delete sink").click();
+    await expect(dialog(page)).toContainText("The table keeps its rows");
+
+    await page.goto(broker.ui("/connectors"));
+    await expect(rows(page, "Connectors")).toContainText(`shop.events at http://${address}`);
+    await page.goto(broker.ui("/flow?topic=events"));
+    await expect(node(page, "Sink lake")).toContainText("shop.events");
+  } finally {
+    catalog.close();
+  }
+});
+
 test("a link is created and promoted, by force after its source has failed", async ({ page, startBroker }) => {
   const placeholder = createServer();
   const kafka = await listen(placeholder);

@@ -29,6 +29,7 @@ const losses: Record<ConnectorKind, string> = {
   sink: "This deletes the sink's progress, and its remaining records are not delivered. The topic keeps its records.",
   source: "Senders get status 404 from then on. The topic keeps its records.",
 };
+const icebergLoss = "The table keeps its rows and the position. A new sink for the same table continues there.";
 
 function Actions({ connector }: { connector: Connector }) {
   const { kind, name } = connector;
@@ -46,7 +47,7 @@ function Actions({ connector }: { connector: Connector }) {
         needs={["delete", kind, name]}
         dialog={(close) => (
           <ConfirmDialog title={`Delete ${kind}`} action="Delete" name={name} onSubmit={remove} onClose={close}>
-            <p>{losses[kind]}</p>
+            <p>{connector.kind === "sink" && connector.spec?.iceberg ? icebergLoss : losses[kind]}</p>
           </ConfirmDialog>
         )}
       >

@@ -49,7 +49,73 @@ function kafkaFields(at: string, when: (values: Values) => boolean = () => true)
 }
 
 const toKafka = (values: Values) => values["ui.destination"] === "kafka";
-const toHTTP = (values: Values) => !toKafka(values);
+const toIceberg = (values: Values) => values["ui.destination"] === "iceberg";
+const toHTTP = (values: Values) => !values["ui.destination"];
+const sendsRequests = (values: Values) => !toIceberg(values);
+const logsInWith = (method: string) => (values: Values) => toIceberg(values) && values["ui.login"] === method;
+const hasAccessKey = (values: Values) => toIceberg(values) && Boolean(values["iceberg.storage.access_key_id"]?.trim());
+const requiredSecret = { hint: secretHint, type: "secret", required: true } as const;
+
+const icebergFields: FormField[] = [
+  {
+    path: "iceberg.catalog",
+    label: "Catalog URL",
+    hint: "The broker's --allow-outbound must permit the catalog and its storage",
+    required: true,
+    when: toIceberg,
+  },
+  { path: "iceberg.warehouse", label: "Warehouse", placeholder: "The catalog's default", when: toIceberg },
+  { path: "iceberg.table", label: "Table", placeholder: "NAMESPACE.NAME", required: true, when: toIceberg },
+  {
+    path: "ui.login",
+    label: "Catalog login",
+    options: [
+      ["", "None"],
+      ["token", "Bearer token"],
+      ["oauth", "OAuth client"],
+    ],
+    when: toIceberg,
+  },
+  { path: "iceberg.token_secret", label: "Token secret", ...requiredSecret, when: logsInWith("token") },
+  { path: "iceberg.oauth.client_id", label: "Client id", required: true, when: logsInWith("oauth") },
+  { path: "iceberg.oauth.client_secret", label: "Client secret name", ...requiredSecret, when: logsInWith("oauth") },
+  { path: "iceberg.oauth.token_url", label: "Token URL", placeholder: "The catalog's", when: logsInWith("oauth") },
+  { path: "iceberg.oauth.scope", label: "Scope", placeholder: "catalog", when: logsInWith("oauth") },
+  { path: "iceberg.storage.endpoint", label: "S3 endpoint", placeholder: "From the catalog", when: toIceberg },
+  {
+    path: "iceberg.storage.access_key_id",
+    label: "S3 access key id",
+    placeholder: "From the catalog",
+    when: toIceberg,
+  },
+  { path: "iceberg.storage.secret_key_secret", label: "S3 key secret", ...requiredSecret, when: hasAccessKey },
+  {
+    path: "iceberg.columns",
+    label: "Columns",
+    options: [
+      ["", "From the schema, if there is a subject"],
+      ["schema", "From the schema"],
+      ["raw", "Raw key and value"],
+    ],
+    when: toIceberg,
+  },
+  {
+    path: "iceberg.subject",
+    label: "Subject",
+    placeholder: "The topic's",
+    when: (values) => toIceberg(values) && values["iceberg.columns"] !== "raw",
+  },
+  {
+    path: "iceberg.partition_by",
+    label: "Partition by",
+    options: [
+      ["", "Day"],
+      ["hour", "Hour"],
+      ["none", "None"],
+    ],
+    when: toIceberg,
+  },
+];
 
 export const forms: Record<ConnectorKind, FormField[]> = {
   link: [
@@ -78,6 +144,7 @@ export const forms: Record<ConnectorKind, FormField[]> = {
       options: [
         ["", "HTTP endpoint"],
         ["kafka", "Kafka topic"],
+        ["iceberg", "Iceberg table"],
       ],
     },
     {
@@ -99,6 +166,7 @@ export const forms: Record<ConnectorKind, FormField[]> = {
     { path: "http.reply_topic", label: "Reply topic", placeholder: "None", type: "topic", when: toHTTP },
     ...kafkaFields("kafka.connection", toKafka),
     { path: "kafka.topic", label: "Remote topic", required: true, when: toKafka },
+    ...icebergFields,
     {
       path: "start_from",
       label: "Start at",
@@ -115,8 +183,9 @@ export const forms: Record<ConnectorKind, FormField[]> = {
         ["partition", "By partition"],
         ["none", "None"],
       ],
+      when: sendsRequests,
     },
-    { path: "concurrency", label: "Concurrent requests", placeholder: "16", type: "number" },
+    { path: "concurrency", label: "Concurrent requests", placeholder: "16", type: "number", when: sendsRequests },
     {
       path: "dead_letter_topic",
       label: "Dead-letter topic",

@@ -38,7 +38,9 @@ export function summarize(connector: Connector): Summary {
     case "sink": {
       const { spec, status, reads = [] } = connector;
       const kafka = spec?.kafka && `${spec.kafka.topic} at ${spec.kafka.connection.brokers.join(", ")}`;
-      return { remote: spec?.http?.url ?? kafka ?? "", topics: reads, lag: status?.lag, records: status?.delivered };
+      const iceberg = spec?.iceberg && `${spec.iceberg.table} at ${spec.iceberg.catalog}`;
+      const remote = spec?.http?.url ?? kafka ?? iceberg ?? "";
+      return { remote, topics: reads, lag: status?.lag, records: status?.delivered };
     }
     case "source": {
       const { spec, status, writes = [] } = connector;

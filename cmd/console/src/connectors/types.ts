@@ -56,6 +56,7 @@ export interface Promotion {
 interface SinkSpec {
   http?: { url: string };
   kafka?: { connection: { brokers: string[] }; topic: string };
+  iceberg?: { catalog: string; table: string };
   dead_letter_topic?: string;
 }
 
