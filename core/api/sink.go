@@ -88,7 +88,7 @@ const (
 type IcebergOAuth struct {
 	ClientID     string `json:"client_id" manifest:"required"`
 	ClientSecret string `json:"client_secret" manifest:"required" doc:"The name of the secret that has the client's secret."`
-	TokenURL     string `json:"token_url,omitempty" doc:"Default: /v1/oauth/tokens of the catalog."`
+	TokenURL     string `json:"token_url,omitempty" doc:"Default: the catalog's own token endpoint."`
 	Scope        string `json:"scope,omitempty" doc:"Default: catalog."`
 }
 

@@ -8,6 +8,7 @@ import (
 	"io"
 	"mime"
 	"net/http"
+	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -157,6 +158,33 @@ func TestDocumentIsValid(t *testing.T) {
 	if err := doc.Validate(context.Background()); err != nil {
 		t.Fatal(err)
 	}
+}
+
+// The golden file has every member of a sink's definition.
+func TestDocumentListsTheSettingsOfSinks(t *testing.T) {
+	doc, err := loadDocument()
+	if err != nil {
+		t.Fatal(err)
+	}
+	golden, err := os.ReadFile("../api/testdata/SinkSpec.json")
+	if err != nil {
+		t.Fatal(err)
+	}
+	var spec any
+	if err := json.NewDecoder(bytes.NewReader(golden)).Decode(&spec); err != nil {
+		t.Fatal(err)
+	}
+	var check func(path string, value any, schema *openapi3.SchemaRef)
+	check = func(path string, value any, schema *openapi3.SchemaRef) {
+		if schema == nil {
+			t.Errorf("the document lacks %s", path)
+		} else if members, ok := value.(map[string]any); ok && schema.Value.AdditionalProperties.Schema == nil {
+			for name, member := range members {
+				check(path+"."+name, member, schema.Value.Properties[name])
+			}
+		}
+	}
+	check("SinkSpec", spec, doc.Components.Schemas["SinkSpec"])
 }
 
 func TestDocumentListsTheRoutes(t *testing.T) {
