@@ -135,7 +135,11 @@ test("a sink's lag and errors appear in the overview and the flow graph", async 
 });
 
 test("an Iceberg sink is created without the settings of other sinks", async ({ page, startBroker }) => {
-  const catalog = createServer((request, response) => request.resume().on("end", () => response.writeHead(503).end()));
+  // The catalog has no tables, and cannot create any.
+  const catalog = createServer((request, response) => {
+    const status = request.url?.startsWith("/v1/config") ? 200 : request.method === "GET" ? 404 : 503;
+    request.resume().on("end", () => response.writeHead(status, { "Content-Type": "application/json" }).end("{}"));
+  });
   const address = await listen(catalog);
   try {
     const broker = await startBroker({ args: ["--allow-outbound", address] });

@@ -17,10 +17,11 @@ import (
 	"github.com/wasmill/wasmill/core/api"
 )
 
-// The flags that apply to only one kind of destination.
+// The flags that do not apply to every kind of destination.
 var (
-	httpFlags  = []string{"url", "url-suffix-secret", "format", "signing-secret", "header", "secret-header", "reply-topic"}
-	kafkaFlags = []string{"kafka", "remote-topic", "max-message-bytes", "sasl-mechanism", "sasl-user", "sasl-password-secret"}
+	httpFlags    = []string{"url", "url-suffix-secret", "format", "signing-secret", "header", "secret-header", "reply-topic"}
+	kafkaFlags   = []string{"kafka", "remote-topic", "max-message-bytes", "sasl-mechanism", "sasl-user", "sasl-password-secret"}
+	requestFlags = []string{"order", "concurrency", "batch-size"}
 )
 
 // settings are the flags that create and alter share.
@@ -28,6 +29,7 @@ type settings struct {
 	spec                   api.SinkSpec
 	http                   api.HTTPDestination
 	kafka                  api.KafkaDestination
+	iceberg                icebergSettings
 	remote                 connectors.KafkaFlags
 	headers, secretHeaders []string
 	timeout                time.Duration
@@ -45,6 +47,7 @@ func (s *settings) register(cmd *cobra.Command, e *env.Env) {
 	fl.StringSliceVar(&s.kafka.Connection.Brokers, "kafka", nil, "bootstrap addresses of a remote cluster, as HOST:PORT")
 	fl.StringVar(&s.kafka.Topic, "remote-topic", "", "topic in the remote cluster")
 	fl.IntVar(&s.kafka.MaxMessageBytes, "max-message-bytes", 0, "max.message.bytes of the remote topic (default 1048588)")
+	s.iceberg.register(cmd)
 	s.remote.Add(fl)
 	fl.StringVar((*string)(&s.spec.Order), "order", "", "records that are delivered in order: key (default), partition or none")
 	fl.IntVar(&s.spec.Concurrency, "concurrency", 0, "maximum number of requests in flight (default 16)")
@@ -79,9 +82,12 @@ func (s *settings) apply(cmd *cobra.Command, spec *api.SinkSpec) error {
 	if err != nil {
 		return err
 	}
-	foreign, kind := kafkaFlags, "an HTTP"
-	if spec.Kafka != nil {
-		foreign, kind = httpFlags, "a Kafka"
+	foreign, kind := slices.Concat(kafkaFlags, icebergFlags), "an HTTP"
+	switch {
+	case spec.Kafka != nil:
+		foreign, kind = slices.Concat(httpFlags, icebergFlags), "a Kafka"
+	case spec.Iceberg != nil:
+		foreign, kind = slices.Concat(httpFlags, kafkaFlags, requestFlags), "an Iceberg"
 	}
 	if i := slices.IndexFunc(foreign, fl.Changed); i >= 0 {
 		return exit.Usagef(cmd, "--%s does not apply to %s sink", foreign[i], kind)
@@ -93,6 +99,10 @@ func (s *settings) apply(cmd *cobra.Command, spec *api.SinkSpec) error {
 		set(fl, "sasl-mechanism", &to.Connection.SASL, connection.SASL)
 		to.Connection.TLS, err = s.remote.Change(fl, to.Connection.TLS)
 		return err
+	}
+	if to := spec.Iceberg; to != nil {
+		to.TLS, err = s.remote.Change(fl, to.TLS)
+		return cmp.Or(err, s.iceberg.apply(cmd, to))
 	}
 	if spec.HTTP.TLS, err = s.remote.Change(fl, spec.HTTP.TLS); err != nil {
 		return err

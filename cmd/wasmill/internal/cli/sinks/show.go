@@ -15,7 +15,7 @@ import (
 )
 
 var kind = connectors.Kind[api.SinkSpec, api.SinkStatus]{
-	Kind: api.KindSink, Example: "billing", Loss: "its position",
+	Kind: api.KindSink, Example: "billing", Loss: "its position, unless that is in an Iceberg table",
 	Columns: table.Row{"topic", "destination", "lag", "delivered", "dead-lettered"}, Row: row, Show: show,
 }
 
@@ -36,17 +36,25 @@ func destination(spec *api.SinkSpec) string {
 		return spec.HTTP.URL
 	case spec.Kafka != nil:
 		return fmt.Sprintf("topic %s at %s", spec.Kafka.Topic, strings.Join(spec.Kafka.Connection.Brokers, ","))
+	case spec.Iceberg != nil:
+		return fmt.Sprintf("table %s at %s", spec.Iceberg.Table, spec.Iceberg.Catalog)
 	}
 	return "-"
 }
+
+func milliseconds(n int64) time.Duration { return time.Duration(n) * time.Millisecond }
 
 func show(w io.Writer, s *api.Sink) error {
 	line := func(label, text string) { fmt.Fprintf(w, "%-12s%s\n", label, display.Plain(text)) }
 	if spec := s.Spec; spec != nil {
 		line("Topic", fmt.Sprintf("%s, from %s", spec.Topic, spec.StartFrom))
 		line("To", destination(spec))
-		line("Requests", fmt.Sprintf("concurrency %d, batch size %d, order %s, timeout %s",
-			spec.Concurrency, spec.BatchSize, spec.Order, time.Duration(spec.TimeoutMS)*time.Millisecond))
+		if spec.Iceberg != nil {
+			showIceberg(line, spec)
+		} else {
+			line("Requests", fmt.Sprintf("concurrency %d, batch size %d, order %s, timeout %s",
+				spec.Concurrency, spec.BatchSize, spec.Order, milliseconds(spec.TimeoutMS)))
+		}
 		if to := spec.HTTP; to != nil {
 			line("Format", string(to.Format))
 			line("Signed with", cmp.Or(strings.Join(to.SigningSecrets, ", "), "(unsigned)"))

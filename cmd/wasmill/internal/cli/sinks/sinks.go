@@ -1,4 +1,4 @@
-// Package sinks implements the commands that deliver topics to HTTP endpoints and Kafka clusters.
+// Package sinks implements the commands that deliver topics to HTTP endpoints, Kafka clusters and Iceberg tables.
 package sinks
 
 import (
@@ -20,9 +20,10 @@ import (
 func Commands(e *env.Env) []*cobra.Command {
 	cmd := cmdline.AsGroup(&cobra.Command{
 		Use:   "sink",
-		Short: "Deliver topics to HTTP endpoints and Kafka clusters",
-		Long: `Deliver topics to HTTP endpoints and Kafka clusters. A sink sends each record of a topic or view
-at least once. The brokers must allow its address with --allow-outbound.`,
+		Short: "Deliver topics to HTTP endpoints, Kafka clusters and Iceberg tables",
+		Long: `Deliver topics to HTTP endpoints, Kafka clusters and Iceberg tables. A sink sends each record of a
+topic or view at least once, and to an Iceberg table exactly once. The brokers must allow its
+addresses with --allow-outbound.`,
 		Example: "  wasmill sink list",
 	})
 	cmd.AddCommand(createCommand(e), alterCommand(e))
@@ -41,7 +42,8 @@ func createCommand(e *env.Env) *cobra.Command {
 		Long: `Create a sink, or replace all its settings. An existing sink keeps its position. The sink runs with your
 permissions.`,
 		Example: `  wasmill sink create billing --topic orders --url https://billing.example.com/orders --signing-secret billing-key
-  wasmill sink create export --topic orders --kafka kafka-1:9092 --remote-topic orders-copy`,
+  wasmill sink create export --topic orders --kafka kafka-1:9092 --remote-topic orders-copy
+  wasmill sink create lake --topic orders --iceberg https://catalog.example.com --table shop.orders`,
 		Args:              cmdline.Args(1, 1),
 		ValidArgsFunction: e.Arguments(kind.Names),
 		RunE: func(cmd *cobra.Command, given []string) (err error) {
@@ -51,8 +53,10 @@ permissions.`,
 				return exit.Usagef(cmd, "specify the topic or view with --topic")
 			case s.http.URL != "":
 				spec.HTTP = new(api.HTTPDestination)
+			case s.iceberg.Catalog != "" && s.iceberg.Table != "":
+				spec.Iceberg = new(api.IcebergDestination)
 			case len(s.kafka.Connection.Brokers) == 0 || s.kafka.Topic == "":
-				return exit.Usagef(cmd, "specify the destination with --url, or with --kafka and --remote-topic")
+				return exit.Usagef(cmd, "specify the destination with --url, with --kafka and --remote-topic, or with --iceberg and --table")
 			default:
 				spec.Kafka = new(api.KafkaDestination)
 			}
@@ -75,7 +79,7 @@ permissions.`,
 					return err
 				}
 				if start != "" && !strings.HasPrefix(start, "-") && stored.Spec != nil && stored.Spec.StartFrom != spec.StartFrom {
-					e.Warn("sink %s keeps its position; to restart it, delete it and create it again", stored.Name)
+					e.Warn("sink %s keeps its position; to restart it, %s", stored.Name, restartAdvice(spec))
 				}
 				return kind.Output(e, stored)
 			})
@@ -89,6 +93,13 @@ permissions.`,
 	completion.Flag(cmd, "topic", e.Names(completion.Topics, completion.Views))
 	completion.Values(cmd, "start-from", client.Earliest, client.Latest)
 	return cmd
+}
+
+func restartAdvice(spec api.SinkSpec) string {
+	if spec.Iceberg != nil {
+		return "delete it and create it again with a new table"
+	}
+	return "delete it and create it again"
 }
 
 func alterCommand(e *env.Env) *cobra.Command {
@@ -107,7 +118,7 @@ removes a setting. The sink keeps its position, and runs with your permissions f
 				if err != nil {
 					return err
 				}
-				if found.Spec == nil || found.Spec.HTTP == nil && found.Spec.Kafka == nil {
+				if found.Spec == nil || found.Spec.HTTP == nil && found.Spec.Kafka == nil && found.Spec.Iceberg == nil {
 					return fmt.Errorf("cannot read the definition of sink %s; it needs the permission describe_configs", found.Name)
 				}
 				if err := s.apply(cmd, found.Spec); err != nil {

@@ -21,7 +21,7 @@ func (s *Sink) bind() *connector {
 // Load implements Resource.
 func (s *Sink) Load(r *Report) {
 	s.bind().load(r)
-	r.exactlyOne("", "http and kafka", s.HTTP != nil, s.Kafka != nil)
+	r.exactlyOne("", "http, kafka and iceberg", s.HTTP != nil, s.Kafka != nil, s.Iceberg != nil)
 }
 
 // Needs implements Resource.
@@ -34,6 +34,23 @@ func (s *Sink) Needs() []Need {
 	}
 	if s.Kafka != nil {
 		needs = append(needs, secretNeeds("kafka/connection", s.Kafka.Connection.Secrets()...)...)
+	}
+	if s.Iceberg != nil {
+		needs = append(needs, icebergNeeds(s.Iceberg)...)
+	}
+	return needs
+}
+
+func icebergNeeds(to *api.IcebergDestination) []Need {
+	needs := append(secretNeeds("iceberg/token_secret", to.TokenSecret), secretNeeds("iceberg/tls", to.TLS.Secrets()...)...)
+	if to.OAuth != nil {
+		needs = append(needs, secretNeeds("iceberg/oauth/client_secret", to.OAuth.ClientSecret)...)
+	}
+	if to.Storage != nil {
+		needs = append(needs, secretNeeds("iceberg/storage/secret_key_secret", to.Storage.SecretKeySecret)...)
+	}
+	if to.Subject != "" {
+		needs = append(needs, Need{Ref: Ref{KindSchema, to.Subject}, Path: "iceberg/subject"})
 	}
 	return needs
 }
