@@ -14,14 +14,14 @@ import (
 )
 
 // checkConnectors continues what make/connectors.go stored. The link's source is gone.
-func checkConnectors(t *testing.T, data string) {
+func checkConnectors(t *testing.T, data string, version int) {
 	delivered := make(chan string, 100)
 	receiver := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body)
 		delivered <- string(body)
 	}))
 	defer receiver.Close()
-	b := harness.Start(t, harness.Options{Data: data, Args: []string{"--auth", "--allow-outbound", receiver.Listener.Addr().String()}})
+	b := harness.Start(t, harness.Options{Data: data, Args: []string{"--auth", "--allow-outbound", "127.0.0.1"}})
 	defer b.Stop(t)
 	c, ctx := b.ClientWith(t, client.Options{Token: AdminToken}), deadline(t)
 	sinks := client.Connectors[api.SinkSpec, api.SinkStatus]{Client: c, Kind: api.KindSink}
@@ -54,7 +54,44 @@ func checkConnectors(t *testing.T, data string) {
 			}
 		}
 		checkLinkedTopic(t, b, c, name)
+		if version >= 13 {
+			checkIcebergSink(t, c, name)
+		}
 	}
+}
+
+// checkIcebergSink resumes a sink with another catalog, and waits for its first request.
+func checkIcebergSink(t *testing.T, c *client.Client, name string) {
+	ctx, sinks := deadline(t), client.Sinks{Client: c}.Connectors()
+	sink, err := sinks.Describe(ctx, name+"-lake")
+	succeed(t, err)
+	to := sink.Spec.Iceberg
+	if sink.State != api.ConnectorPaused || to.Table != "shop."+name || to.PartitionBy != "hour" || to.CommitIntervalMS != 60_000 {
+		t.Errorf("sink %s is %+v with %+v", sink.Name, sink.ConnectorInfo, to)
+	}
+	tokens := make(chan string, 1)
+	catalog := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		select {
+		case tokens <- r.Header.Get("Authorization"):
+		default:
+		}
+		w.WriteHeader(http.StatusServiceUnavailable)
+	}))
+	defer catalog.Close()
+	to.Catalog = catalog.URL
+	_, err = sinks.Put(ctx, sink.Name, *sink.Spec)
+	succeed(t, err)
+	_, err = sinks.Resume(ctx, sink.Name)
+	succeed(t, err)
+	select {
+	case got := <-tokens:
+		if got != "Bearer "+WebhookToken {
+			t.Errorf("sink %s sent the authorization %q", sink.Name, got)
+		}
+	case <-ctx.Done():
+		t.Fatalf("sink %s did not contact its catalog", sink.Name)
+	}
+	succeed(t, sinks.Delete(ctx, sink.Name))
 }
 
 func checkLinkedTopic(t *testing.T, b *harness.Broker, c *client.Client, link string) {

@@ -175,7 +175,7 @@ func openOld(t *testing.T, name string) {
 		checkSchemas(t, data)
 	}
 	if want.Version >= 12 {
-		checkConnectors(t, data)
+		checkConnectors(t, data, want.Version)
 	}
 	if want.Version >= 7 {
 		checkSecured(t, data, want.Version)

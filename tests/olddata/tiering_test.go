@@ -31,7 +31,8 @@ func checkTiering(t *testing.T, c *client.Client) {
 			<-tick
 		}
 		_, rows, err := ReadLog(ctx, c, name, 0)
-		if succeed(t, err); int64(len(rows)) != before.HighWatermark-before.LogStartOffset+6 {
+		const hidden = 2 // an aborted record and its marker
+		if succeed(t, err); int64(len(rows)) != before.HighWatermark-before.LogStartOffset-hidden+6 {
 			t.Errorf("%s has %d records, after 6 were added to %+v", name, len(rows), before)
 		}
 	}

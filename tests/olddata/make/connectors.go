@@ -13,8 +13,10 @@ import (
 	"github.com/wasmill/wasmill/tests/olddata"
 )
 
-// connectorsSince is the first version with links, sinks and sources.
-const connectorsSince = 12
+const (
+	connectorsSince = 12 // the first version with links, sinks and sources
+	icebergSince    = 13 // the first version with Iceberg sinks
+)
 
 // remotes are the systems that the connectors reach.
 type remotes struct {
@@ -41,7 +43,7 @@ func (r *remotes) stop() error {
 
 // storeConnectors stores a link and a sink that have done some work and are paused, and a source. connectors_test.go in
 // the parent package continues them. It is called before the restart and again before the kill.
-func (r *remotes) storeConnectors(ctx context.Context, b *launch.Broker, name string) error {
+func (r *remotes) storeConnectors(ctx context.Context, b *launch.Broker, name string, version int) error {
 	c, err := client.New(client.Options{Server: b.URL, Token: olddata.AdminToken})
 	if err != nil {
 		return err
@@ -68,5 +70,11 @@ func (r *remotes) storeConnectors(ctx context.Context, b *launch.Broker, name st
 		s, err := sinks.Describe(ctx, name)
 		return err == nil && topicErr == nil && t.State[0].HighWatermark == 3 && s.Status.Delivered == 1, errors.Join(err, topicErr)
 	})
-	return errors.Join(err, errorOf(links.Pause(ctx, name)), errorOf(sinks.Pause(ctx, name)), write(ctx, c, hooks, nil, []byte("pending")))
+	err = errors.Join(err, errorOf(links.Pause(ctx, name)), errorOf(sinks.Pause(ctx, name)), write(ctx, c, hooks, nil, []byte("pending")))
+	if err != nil || version < icebergSince {
+		return err
+	}
+	// A paused sink needs no catalog.
+	table := &api.IcebergDestination{Catalog: r.receiver.URL, Table: "shop." + name, TokenSecret: name + "-token", PartitionBy: "hour"}
+	return errorOf(sinks.CreatePaused(ctx, name+"-lake", api.SinkSpec{Topic: hooks, Iceberg: table}))
 }

@@ -57,7 +57,7 @@ func (w *workload) run(ctx context.Context) error {
 		w.subjects, err = storeSubjects(ctx, b)
 	}
 	if err == nil && w.remotes != nil {
-		err = w.remotes.storeConnectors(ctx, b, "early")
+		err = w.remotes.storeConnectors(ctx, b, "early", w.version)
 	}
 	if err == nil && w.version >= tieringSince {
 		err = w.storeTiered(ctx, "early-tiered")
@@ -87,7 +87,7 @@ func (w *workload) run(ctx context.Context) error {
 		err = storeSchemas(ctx, b, "late")
 	}
 	if err == nil && w.remotes != nil {
-		err = w.remotes.storeConnectors(ctx, b, "late")
+		err = w.remotes.storeConnectors(ctx, b, "late", w.version)
 	}
 	if err == nil && w.version >= tieringSince {
 		err = w.storeTiered(ctx, "late-tiered")
