@@ -15,16 +15,17 @@ class Appender:
     def load(self, name: str) -> int:
         """Reads the rows to append, and returns their number."""
         self.model = CATALOG.load_table(name)
-        self.schema = self.model.schema().as_arrow()
-        self.arrow = self.model.scan().to_arrow().cast(self.schema).combine_chunks()
+        self.arrow = self.model.scan().to_arrow().combine_chunks()
         self.rows = self.arrow.to_pylist()
         return len(self.rows)
 
     def append(self, name: str, convert: bool) -> float:
         """Returns the seconds that an append takes. With convert, it starts from Python objects."""
         table = CATALOG.create_table(name, self.model.schema(), partition_spec=self.model.spec())
+        schema = table.schema().as_arrow()  # with the field ids of the new table
+        arrow = self.arrow.cast(schema)
         began = time.perf_counter()
-        table.append(pa.Table.from_pylist(self.rows, schema=self.schema) if convert else self.arrow)
+        table.append(pa.Table.from_pylist(self.rows, schema=schema) if convert else arrow)
         return time.perf_counter() - began
 
     def count(self, name: str) -> int:

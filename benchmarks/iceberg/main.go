@@ -36,7 +36,7 @@ func main() {
 	var b bench
 	flag.StringVar(&b.binary, "binary", "", "program to measure; built from this tree by default")
 	flag.StringVar(&b.partitionBy, "partition-by", "day", "partitioning of the tables: day, hour or none")
-	flag.IntVar(&b.records, "records", 1_000_000, "size of the backlog")
+	flag.IntVar(&b.records, "records", 500_000, "size of the backlog")
 	flag.IntVar(&b.partitions, "partitions", 4, "partitions of the topic")
 	flag.IntVar(&b.rounds, "rounds", 7, "rounds after the warm-up, of which the median is reported")
 	flag.DurationVar(&b.interval, "commit-interval", 250*time.Millisecond, "commit interval of the sink, which its time includes")

@@ -255,7 +255,6 @@ func (c *cluster) outage(p *proxy, matches func(*http.Request) bool, fail http.H
 		fail(w, r)
 	})
 	c.wait("a request", failed)
-	c.awaitError("")
 }
 
 // appendForeign has the other writer append a row, and optionally rewrite the manifests.
@@ -356,8 +355,8 @@ func (c *cluster) outages() []fault {
 	all := func(*http.Request) bool { return true }
 	writes := func(r *http.Request) bool { return r.Method != http.MethodGet && r.Method != http.MethodHead }
 	return []fault{
-		{"the catalog is down", func() bool { c.outage(c.catalogProxy, all, disconnect); return true }},
-		{"the store is down", func() bool { c.outage(c.storeProxy, all, disconnect); return true }},
+		{"the catalog is down", func() bool { c.outage(c.catalogProxy, all, disconnect); c.awaitError(""); return true }},
+		{"the store is down", func() bool { c.outage(c.storeProxy, all, disconnect); c.awaitError("s3://"); return true }},
 		{"the store loses responses", func() bool {
 			c.outage(c.storeProxy, writes, func(w http.ResponseWriter, r *http.Request) {
 				c.storeProxy.forward.ServeHTTP(httptest.NewRecorder(), r)
@@ -365,9 +364,10 @@ func (c *cluster) outages() []fault {
 			})
 			return true
 		}},
-		{"another writer maintains the table", func() bool {
-			c.outage(c.catalogProxy, isCommit, disconnect)
+		{"another writer maintains the table before a commit", func() bool {
+			m := c.hold()
 			c.maintain()
+			m.status <- c.apply(m)
 			return true
 		}},
 	}

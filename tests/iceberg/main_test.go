@@ -42,6 +42,14 @@ func TestIceberg(t *testing.T) {
 	l.store = harness.StartSeaweed(t)
 	l.script = must(launch.StartIcebergScript(tools, "testdata/tables.py", l.catalog, l.store))(t)
 	t.Cleanup(func() { check(t, l.script.Close()) })
+	run := func(name string, test func(*fixture)) {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			test(newFixture(t, l, name))
+		})
+	}
+	run("Faults", testFaults) // the longest tests start first
+	run("BlindRetryIsCaught", testBlindRetryIsCaught)
 	for name, test := range map[string]func(*fixture){
 		"Raw": testRaw, "Avro": testAvro, "Protobuf": testProtobuf, "JSONSchema": testJSONSchema, "PlainJSON": testPlainJSON,
 		"Tombstone": testTombstone, "AvroEvolution": testAvroEvolution, "ProtobufEvolution": testProtobufEvolution,
@@ -51,12 +59,8 @@ func TestIceberg(t *testing.T) {
 		"LostPositions": testLostPositions, "Restore": testRestore,
 		"BearerToken": testBearerToken, "OAuth": testOAuth, "VendedCredentials": testVendedCredentials,
 		"BrokerCredentials": testBrokerCredentials, "ForbiddenStore": testForbiddenStore, "FileLocation": testFileLocation,
-		"Faults": testFaults, "BlindRetryIsCaught": testBlindRetryIsCaught,
 	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			test(newFixture(t, l, name))
-		})
+		run(name, test)
 	}
 }
 

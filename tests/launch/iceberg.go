@@ -109,7 +109,7 @@ func (s *IcebergScript) Call(result any, function string, arguments ...any) erro
 	decoder := json.NewDecoder(bytes.NewReader(line))
 	decoder.UseNumber()
 	if err := decoder.Decode(&response); err != nil {
-		return fmt.Errorf("call %s: %w", function, err)
+		return fmt.Errorf("call %s: %w in %.200q", function, err, line)
 	}
 	if response.Error != "" {
 		return fmt.Errorf("call %s: %s", function, response.Error)
