@@ -11,10 +11,10 @@ import (
 var httpAdvice = regexp.MustCompile(`/v1/|\?\w+=|\b(GET|POST|PUT|PATCH|DELETE|If-Match|Idempotency-Key)\b`)
 
 // httpAware may name HTTP: the listener, its telemetry, the table that documents each error with its status,
-// webhooks in both directions, and the client of a remote schema registry.
+// webhooks in both directions, and the clients of a remote schema registry and of Iceberg catalogs.
 var httpAware = []string{
 	"core/httpapi", "core/telemetry", "core/errcode/codes.go", "core/api/source.go", "core/internal/webhook",
-	"core/internal/link/registry.go", "core/internal/sink/httpsink",
+	"core/internal/link/registry.go", "core/internal/sink/httpsink", "core/internal/sink/iceberg",
 }
 
 // adviceFaults lists the string literals below the listeners that would mislead the clients of another protocol.

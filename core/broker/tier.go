@@ -50,7 +50,7 @@ func (a *assembly) composeTiering() {
 	a.topics.HasTierStore = a.tier.Objects != nil
 	a.tiering = tiering.New(&tiering.Service{
 		Store: a.tier, Catalog: a.catalog, Image: a.meta.Image, Leads: func() bool { return a.meta.Leader() == a.id },
-		Delay: 2 * a.opts.MaintainEvery, Logger: a.logger,
+		Propose: a.changes.Propose, Delay: 2 * a.opts.MaintainEvery, Logger: a.logger,
 		Refresh: func(ctx context.Context) error {
 			if err := a.fresh.Refresh(ctx); err != nil {
 				return err

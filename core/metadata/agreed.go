@@ -82,6 +82,7 @@ var agreedSince = map[string]map[int]int{
 	"delete_connector":      {1: 12},
 	"stop_linked_topics":    {1: 12},
 	"promote_topics":        {1: 12},
+	"mark_tier_store":       {1: 13},
 }
 
 // Needs is the version that brokers must have agreed on before a command is proposed.

@@ -42,6 +42,7 @@ var decoders = map[string]func([]byte) (Command, error){
 	"delete_connector":      decodeAs[DeleteConnector],
 	"stop_linked_topics":    decodeAs[StopLinkedTopics],
 	"promote_topics":        decodeAs[PromoteTopics],
+	"mark_tier_store":       decodeAs[MarkTierStore],
 }
 
 // newest is the newest version of a kind of command.

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"strings"
 	"time"
+
+	"github.com/wasmill/wasmill/core/errcode"
 )
 
 // The settings of tiered storage. Earlier versions accept all of them without an effect, except keyRemote=true.
@@ -39,6 +41,31 @@ func (c TopicConfig) LocalRetention() (age time.Duration, bytes int64) {
 		age = time.Duration(ms) * time.Millisecond
 	}
 	return age, cmp.Or(c.Tiering.LocalBytes, c.RetentionBytes)
+}
+
+// MarkTierStore records the mark by which brokers recognize the cluster's tier store, unless there is one. A copy of a
+// cluster has another directory, and so gets its own.
+type MarkTierStore struct {
+	Directory string `json:"directory"` // of the cluster in the store
+	Mark      uint64 `json:"mark"`
+}
+
+func (MarkTierStore) kind() (string, int) { return "mark_tier_store", 1 }
+
+func (c MarkTierStore) apply(next *Image, _ time.Time) (Result, error) {
+	if c.Directory == "" || c.Mark == 0 {
+		return Result{}, errcode.New(errcode.InvalidRequest, "the mark of a tier store needs a directory and a number")
+	}
+	if TierMark(next, c.Directory) != 0 {
+		return Result{}, nil
+	}
+	next.counters = next.counters.With(counterKey("tier", c.Directory), c.Mark)
+	return Result{Changed: true}, nil
+}
+
+// TierMark returns the mark of MarkTierStore, or 0.
+func TierMark(image *Image, directory string) uint64 {
+	return image.counters.Get(counterKey("tier", directory))
 }
 
 func setBool(to *bool, text string) error {

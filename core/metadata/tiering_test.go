@@ -47,6 +47,19 @@ func TestTieringSettings(t *testing.T) {
 	}
 }
 
+func TestFirstTierMarkStays(t *testing.T) {
+	image := NewImage()
+	for _, c := range []MarkTierStore{{"original", 1}, {"original", 2}, {"copy", 3}} {
+		var err error
+		if image, _, err = Apply(image, Entry{At: time.Now(), Command: c}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if original, copied := TierMark(image, "original"), TierMark(image, "copy"); original != 1 || copied != 3 {
+		t.Errorf("the marks are %d and %d", original, copied)
+	}
+}
+
 // A log may hold such a command from a release that refused it.
 func TestUndeclaredTieringStaysRefused(t *testing.T) {
 	c := CreateTopic{Name: "t", Config: map[string]string{keyRemote: "true"}, Extended: true}

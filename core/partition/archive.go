@@ -164,7 +164,7 @@ func (r *reader) remoteError(offset int64, err error) error {
 	if err == nil {
 		return nil
 	}
-	return errcode.New(errcode.From(err).Code, "fetch %s at offset %d: %w", r.name, offset, err).InStorage()
+	return errcode.New(errcode.From(err).Code, "fetch %s at offset %d: %s", r.name, offset, errcode.From(err).Detail).InStorage()
 }
 
 // loading returns nil, or a channel after which the remote record at an offset may be readable.

@@ -2,6 +2,7 @@ package partition
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -30,9 +31,17 @@ type bucket struct {
 	t      *testing.T
 	mem    *vfs.Mem
 	faulty *vfs.Faulty
+	marks  map[string]uint64 // the metadata of the clusters that use it
 }
 
-func newBucket(t *testing.T, mem *vfs.Mem) *bucket { return &bucket{t, mem, vfs.NewFaulty(mem, nil)} }
+func newBucket(t *testing.T, mem *vfs.Mem) *bucket {
+	return &bucket{t, mem, vfs.NewFaulty(mem, nil), map[string]uint64{}}
+}
+
+// replaced returns another store for the same clusters.
+func (b *bucket) replaced(mem *vfs.Mem) *bucket {
+	return &bucket{b.t, mem, vfs.NewFaulty(mem, nil), b.marks}
+}
 
 func (b *bucket) on(fsys vfs.FS) *objectstore.Store {
 	return &objectstore.Store{Backend: objectstore.Directory{FS: fsys, Root: "/tier"}, Location: "/tier", Timeout: time.Hour}
@@ -81,14 +90,20 @@ type tiered struct {
 
 func tierAll(c *Config) { c.SegmentBytes, c.Tiering = 64<<10, Tiering{Uploads: true, LocalBytes: 1} }
 
-func withTask(t *testing.T, p *Partition) *tiered {
-	refresh := func(context.Context) error { return nil }
-	return &tiered{p, t, tier.NewTask(p.archive.remote, Archive{p}), tier.Cluster{Name: "c", Refresh: refresh}}
+func (b *bucket) withTask(p *Partition) *tiered {
+	with := &tiered{p, b.t, tier.NewTask(p.archive.remote, Archive{p}), tier.Cluster{Name: "c"}}
+	with.cluster.Refresh = func(context.Context) error { return nil }
+	with.cluster.Mark = func(_ context.Context, proposed uint64) (uint64, error) {
+		b.marks[with.cluster.Name] = cmp.Or(b.marks[with.cluster.Name], proposed)
+		return b.marks[with.cluster.Name], nil
+	}
+	return with
 }
 
 func openTiered(t *testing.T, r *rig, b *bucket) *tiered {
+	t.Helper()
 	r.remote = b.remote()
-	return withTask(t, r.open())
+	return b.withTask(r.open())
 }
 
 func (p *tiered) round() error {
@@ -238,7 +253,7 @@ func (m *tierModel) check(rt *rapid.T) {
 
 func (m *tierModel) restart(rt *rapid.T) {
 	if rapid.Bool().Draw(rt, "power loss") {
-		m.rig.fs, m.bucket = m.rig.fs.(*vfs.Mem).CrashClone(nil), newBucket(m.t, m.bucket.mem.CrashClone(nil))
+		m.rig.fs, m.bucket = m.rig.fs.(*vfs.Mem).CrashClone(nil), m.bucket.replaced(m.bucket.mem.CrashClone(nil))
 	}
 	m.rig.close(m.Partition)
 	m.tiered = openTiered(m.t, m.rig, m.bucket)
@@ -372,18 +387,22 @@ func TestFailingStoreCausesNoDeletion(t *testing.T) {
 }
 
 func TestOtherStoreGetsNoUploads(t *testing.T) {
-	r, _, p := filledTier(t)
-	r.close(p.Partition)
-	other := newBucket(t, vfs.NewMem())
-	p = openTiered(t, r, other)
-	defer r.close(p.Partition)
-	local := p.log.StartOffset()
-	p.fill(10)
-	if e := wantCode(t, p.settle(), errcode.TierUnavailable); !strings.Contains(e.Detail, "lacks the partition's objects") {
-		t.Error(e)
-	}
-	if len(other.names("c")) > 0 || p.log.StartOffset() != local {
-		t.Errorf("the store has %q, and the local log begins at %d instead of %d", other.names("c"), p.log.StartOffset(), local)
+	old, b, p := filledTier(t)
+	old.close(p.Partition)
+	fresh := newRig(t, vfs.NewMem()) // has no objects yet
+	tierAll(&fresh.config)
+	for _, r := range []*rig{old, fresh} {
+		other := b.replaced(vfs.NewMem())
+		p := openTiered(t, r, other)
+		local := p.log.StartOffset()
+		p.fill(10)
+		if e := wantCode(t, p.settle(), errcode.TierUnavailable); !strings.Contains(e.Detail, "is not this cluster's tier store") {
+			t.Error(e)
+		}
+		if len(other.names("c")) > 0 || p.log.StartOffset() != local {
+			t.Errorf("the store has %q, and the local log begins at %d instead of %d", other.names("c"), p.log.StartOffset(), local)
+		}
+		r.close(p.Partition)
 	}
 }
 
@@ -519,7 +538,7 @@ func (rs *replicas) startTiered(id raft.ServerID, b *bucket, join bool) *tiered 
 	if r.remote, r.join = b.remote(), join; !join {
 		r.founders = rs.network.Founders(id)
 	}
-	return withTask(rs.t, rs.start(r))
+	return b.withTask(rs.start(r))
 }
 
 func (rs *replicas) sameManifest(p, leader *tiered) {

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"io/fs"
+	"maps"
 	"net/netip"
 	"os"
 	"path/filepath"
@@ -146,7 +147,15 @@ func (s *Store) Repair() {
 const Unfinished = ".tmp"
 
 // Objects returns the sizes of all objects by name: CLUSTER/TOPIC_ID/PARTITION/NAME, or CLUSTER/topics/TOPIC_ID.
+// It omits the marks of clusters, which are never deleted.
 func (s *Store) Objects() map[string]int64 {
+	s.tb.Helper()
+	sizes := s.all()
+	maps.DeleteFunc(sizes, func(name string, _ int64) bool { return strings.Contains(name, "/store-") })
+	return sizes
+}
+
+func (s *Store) all() map[string]int64 {
 	s.tb.Helper()
 	if s.seaweed == nil {
 		return s.files()

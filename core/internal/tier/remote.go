@@ -4,9 +4,7 @@ import (
 	"context"
 	"fmt"
 	"path"
-	"slices"
 
-	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/record"
 	"github.com/wasmill/wasmill/raftstore/log"
 )
@@ -236,23 +234,6 @@ func (r *Remote) verify(ctx context.Context, m Manifest, extents []Extent, start
 		}
 	}
 	return nil
-}
-
-// checkStore fails if the store has neither the last nor the first object of the manifest that a cluster has written.
-// It is then another store, or an empty mount point, and further objects would be lost in it.
-func (r *Remote) checkStore(ctx context.Context, m Manifest, cluster string) error {
-	first := slices.IndexFunc(m.Extents, func(e Extent) bool { return m.owner(e.Object) == cluster })
-	if first < 0 {
-		return nil
-	}
-	_, err := r.download(ctx, m, m.Extents[len(m.Extents)-1])
-	if errcode.Is(err, errcode.CorruptMessage) {
-		_, err = r.download(ctx, m, m.Extents[first])
-	}
-	if errcode.Is(err, errcode.CorruptMessage) {
-		return errcode.New(errcode.TierUnavailable, "uploads are stopped, because the store lacks the partition's objects: %w", err)
-	}
-	return err
 }
 
 // holds reports whether an object is part of the manifest's tree.

@@ -7,6 +7,7 @@ import (
 	"hash/crc32"
 	"io/fs"
 	"log/slog"
+	"path"
 	"sync/atomic"
 
 	"github.com/wasmill/wasmill/core/errcode"
@@ -115,6 +116,17 @@ func (s *Store) list(ctx context.Context, dir string, limit int) ([]objectstore.
 	}
 	objects, err := s.Objects.List(ctx, dir, limit)
 	return objects, failed(ctx, &s.deleteErrors, err)
+}
+
+func (s *Store) putDurably(ctx context.Context, name string, data []byte) error {
+	if s.Objects == nil {
+		return errNoStore
+	}
+	err := s.Objects.Put(ctx, name, data)
+	if err == nil {
+		err = s.Objects.Flush(ctx, path.Dir(name))
+	}
+	return failed(ctx, &s.writeErrors, err)
 }
 
 func (s *Store) delete(ctx context.Context, name string) error {

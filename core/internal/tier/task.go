@@ -53,6 +53,8 @@ type Cluster struct {
 	FirstTerm uint64
 	// Refresh returns when the replicas have the newest settings of their topics.
 	Refresh func(ctx context.Context) error
+	// Mark returns the mark of the cluster's store, or 0 if it has none. Then it first records proposed, unless that is 0.
+	Mark func(ctx context.Context, proposed uint64) (uint64, error)
 	// Delay is the time between finding that an object is garbage and deleting it, in which its readers finish.
 	Delay time.Duration
 }
@@ -131,6 +133,9 @@ func (t *Task) lead(ctx context.Context, cluster Cluster, s State) (more bool, _
 		}
 	}
 	if t.term != s.Term {
+		if err := t.remote.store.checkMark(ctx, cluster); err != nil {
+			return false, err
+		}
 		if err := t.collector.examine(ctx, cluster); err != nil {
 			return false, err
 		}
@@ -172,7 +177,7 @@ func (t *Task) upload(ctx context.Context, cluster Cluster) (more bool, _ error)
 	if s.UploadEnd <= s.uploadStart() {
 		return false, nil
 	}
-	if err := t.remote.checkStore(ctx, s.Manifest, cluster.Name); err != nil {
+	if err := t.remote.store.checkMark(ctx, cluster); err != nil {
 		return false, err
 	}
 	if err := t.collector.register(ctx, cluster); err != nil {

@@ -14,15 +14,7 @@ const registryDir = "topics"
 
 // Register records that a topic of a cluster may have objects.
 func (s *Store) Register(ctx context.Context, cluster string, topicID uint64) error {
-	if s.Objects == nil {
-		return errNoStore
-	}
-	dir := path.Join(cluster, registryDir)
-	err := s.Objects.Put(ctx, fmt.Sprintf("%s/%d", dir, topicID), nil)
-	if err == nil {
-		err = s.Objects.Flush(ctx, dir)
-	}
-	return failed(ctx, &s.writeErrors, err)
+	return s.putDurably(ctx, fmt.Sprintf("%s/%s/%d", cluster, registryDir, topicID), nil)
 }
 
 // TopicCollector deletes the objects of deleted topics. Not safe for concurrent use.

@@ -358,3 +358,20 @@ func TestJSONRecordsKeepTheirBytes(t *testing.T) {
 		}
 	}
 }
+
+// The deadline ends a retry, but the earlier response names the cause.
+func TestTimeoutNamesTheLastRefusal(t *testing.T) {
+	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+	defer cancel()
+	var attempts atomic.Int32
+	c := serve(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		if attempts.Add(1) > 1 {
+			<-t.Context().Done()
+		}
+		refuse(errcode.TierUnavailable)(w)
+	}))
+	_, err := c.Topic(ctx, "t")
+	if err == nil || attempts.Load() > 1 && !strings.Contains(err.Error(), "TIER_UNAVAILABLE") {
+		t.Errorf("after %d attempts: %v", attempts.Load(), err)
+	}
+}

@@ -136,6 +136,26 @@ func TestDeletedTopicLeavesNoObjects(t *testing.T) {
 	})
 }
 
+func TestEmptyMountPointGetsNoTieredRecords(t *testing.T) {
+	b, store := tieredOrders(t)
+	if err := errors.Join(os.Rename(store, filepath.Join(t.TempDir(), "unmounted")), os.Mkdir(store, 0o700)); err != nil {
+		t.Fatal(err)
+	}
+	config := map[string]string{"remote.storage.enable": "true", "local.retention.ms": "1"}
+	if _, err := b.CreateTopic(t.Context(), api.TopicSpec{Name: "fresh", Config: config}); err != nil {
+		t.Fatal(err)
+	}
+	brokertest.Put(t, b, "fresh", 0, "local")
+	replicatest.Await(t, "the topic reports the store", func() bool {
+		topic, err := b.Topic(t.Context(), "fresh")
+		return err == nil && strings.Contains(topic.State[0].Tier.Error, "is not this cluster's tier store")
+	})
+	if entries, err := os.ReadDir(store); err != nil || len(entries) > 0 {
+		t.Errorf("the mount point has %v, %v", entries, err)
+	}
+	shows(t, b, "fresh", "local")
+}
+
 func TestTieringNeedsAStore(t *testing.T) {
 	b := brokertest.Start(t, broker.Options{})
 	_, err := b.CreateTopic(t.Context(), api.TopicSpec{Name: "t", Config: map[string]string{"remote.storage.enable": "true"}})

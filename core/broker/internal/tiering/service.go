@@ -29,7 +29,8 @@ type Service struct {
 	Image   func() *metadata.Image
 	Leads   func() bool                     // the metadata
 	Refresh func(ctx context.Context) error // see tier.Cluster
-	Delay   time.Duration                   // see tier.Cluster
+	Propose func(context.Context, metadata.Command) (metadata.Result, error)
+	Delay   time.Duration // see tier.Cluster
 	Logger  *slog.Logger
 
 	due     chan struct{} // has an element after Notify
@@ -80,6 +81,7 @@ func (s *Service) Run(ctx context.Context) {
 			Name:      tier.ClusterName(witness.Origin(image.ClusterID()), metadata.Lineage{Image: image}.Copy()),
 			FirstTerm: witness.Generation(image.ClusterID()), Refresh: s.Refresh, Delay: s.Delay,
 		}
+		cluster.Mark = func(ctx context.Context, proposed uint64) (uint64, error) { return s.mark(ctx, cluster.Name, proposed) }
 		tasks = s.currentTasks(ctx, tasks)
 		for _, j := range tasks {
 			s.start(j, cluster)
@@ -88,6 +90,18 @@ func (s *Service) Run(ctx context.Context) {
 			s.start(topics, cluster)
 		}
 	}
+}
+
+// mark implements tier.Cluster.Mark. The metadata may be outdated while it has none, but the proposal then changes nothing.
+func (s *Service) mark(ctx context.Context, directory string, proposed uint64) (uint64, error) {
+	if mark := metadata.TierMark(s.Image(), directory); mark != 0 || proposed == 0 {
+		return mark, nil
+	}
+	_, err := s.Propose(ctx, metadata.MarkTierStore{Directory: directory, Mark: proposed})
+	if err == nil {
+		err = s.Refresh(ctx)
+	}
+	return metadata.TierMark(s.Image(), directory), err
 }
 
 func newJob(ctx context.Context, run func(context.Context, tier.Cluster) (bool, error)) *job {

@@ -98,6 +98,9 @@ func (r *Repository) Restore(ctx context.Context, m *Manifest, o RestoreOptions)
 	}
 	defer func() { err = errors.Join(err, rs.dir.Close()) }()
 	r.start(share.Bytes())
+	if err := rs.markTierStore(ctx, m); err != nil {
+		return nil, err
+	}
 	if err := rs.write(ctx, &share); err != nil {
 		return nil, err
 	}

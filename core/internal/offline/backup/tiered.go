@@ -10,6 +10,26 @@ import (
 	"github.com/wasmill/wasmill/core/witness"
 )
 
+func (rs *restoration) tierStore(ctx context.Context) *tier.Store {
+	return tier.NewStore(ctx, tier.Options{Objects: rs.TierStore, Logger: slog.New(slog.DiscardHandler)})
+}
+
+func (rs *restoration) tierDirectory() string {
+	return tier.ClusterName(witness.Origin(rs.image.ClusterID()), metadata.Lineage{Image: rs.image}.Copy())
+}
+
+// markTierStore ties the new cluster to the store that gets records of it. Every replica's restore writes the same mark.
+func (rs *restoration) markTierStore(ctx context.Context, m *Manifest) (err error) {
+	if !slices.ContainsFunc(m.Partitions, func(p Partition) bool { return rs.tieredChunks(&p) > 0 }) {
+		return nil
+	}
+	c := metadata.MarkTierStore{Directory: rs.tierDirectory(), Mark: 1}
+	if rs.image, _, err = metadata.Apply(rs.image, metadata.Entry{At: m.TakenAt, Command: c}); err != nil {
+		return err
+	}
+	return rs.tierStore(ctx).PutMark(ctx, c.Directory, c.Mark)
+}
+
 // tieredChunks returns how many of a partition's first chunks go to the tier store.
 func (rs *restoration) tieredChunks(p *Partition) int {
 	if rs.TierStore == nil {
@@ -24,10 +44,10 @@ func (rs *restoration) tieredChunks(p *Partition) int {
 // writeTiered copies chunks to the restored cluster's own directory in the tier store. Names and contents depend only on
 // the backup, so the restores of all replicas write the same objects and arrive at the same manifest.
 func (rs *restoration) writeTiered(ctx context.Context, p *Partition, chunks []Chunk) (tier.Manifest, error) {
-	store := tier.NewStore(ctx, tier.Options{Objects: rs.TierStore, Logger: slog.New(slog.DiscardHandler)})
+	store := rs.tierStore(ctx)
 	w := tier.Writer{
 		Remote: store.Partition(p.TopicID, p.Number), Term: p.Term, Nonce: func() uint64 { return 0 },
-		Cluster: tier.ClusterName(witness.Origin(rs.image.ClusterID()), metadata.Lineage{Image: rs.image}.Copy()),
+		Cluster: rs.tierDirectory(),
 	}
 	if err := store.Register(ctx, w.Cluster, p.TopicID); err != nil {
 		return w.Manifest, err

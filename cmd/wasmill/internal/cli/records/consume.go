@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -168,7 +169,7 @@ func readHint(err error) error {
 	switch {
 	case client.IsCode(err, errcode.OffsetOutOfRange):
 		return exit.Hinted(err, "Use --from earliest, or an offset in the range that 'wasmill topic describe' shows.")
-	case client.IsCode(err, errcode.CorruptMessage):
+	case client.IsCode(err, errcode.CorruptMessage) && !strings.Contains(err.Error(), "tier store"): // that error has its own remedy
 		return exit.Hinted(err, exit.DamagedLog)
 	}
 	return err
