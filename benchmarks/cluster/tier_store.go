@@ -9,7 +9,6 @@ import (
 	"io"
 	"io/fs"
 	"maps"
-	"net"
 	"os"
 	"path/filepath"
 	"slices"
@@ -39,7 +38,7 @@ func openTierStore(ctx context.Context, kind, dir string) (*tierStore, error) {
 		return nil, err
 	}
 	s.seaweed = &launch.Seaweed{Binary: weed, Dir: dir}
-	if err := freePorts(s.seaweed.Ports[:]); err != nil {
+	if err := launch.FreePorts(s.seaweed.Ports[:]); err != nil {
 		return nil, err
 	}
 	s.location, s.env = "s3://"+launch.Bucket+"/tier", launch.S3Env(s.seaweed.Address())
@@ -49,18 +48,6 @@ func openTierStore(ctx context.Context, kind, dir string) (*tierStore, error) {
 		return nil, errors.Join(err, s.close())
 	}
 	return s, nil
-}
-
-func freePorts(ports []int) error {
-	for i := range ports {
-		listener, err := net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)})
-		if err != nil {
-			return err
-		}
-		defer listener.Close() // at the end, so that the ports differ
-		ports[i] = listener.Addr().(*net.TCPAddr).Port
-	}
-	return nil
 }
 
 func (s *tierStore) close() error {

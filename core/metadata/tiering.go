@@ -56,7 +56,7 @@ func (c MarkTierStore) apply(next *Image, _ time.Time) (Result, error) {
 	if c.Directory == "" || c.Mark == 0 {
 		return Result{}, errcode.New(errcode.InvalidRequest, "the mark of a tier store needs a directory and a number")
 	}
-	if TierMark(next, c.Directory) != 0 {
+	if (Lineage{next}).TierMark(c.Directory) != 0 {
 		return Result{}, nil
 	}
 	next.counters = next.counters.With(counterKey("tier", c.Directory), c.Mark)
@@ -64,8 +64,8 @@ func (c MarkTierStore) apply(next *Image, _ time.Time) (Result, error) {
 }
 
 // TierMark returns the mark of MarkTierStore, or 0.
-func TierMark(image *Image, directory string) uint64 {
-	return image.counters.Get(counterKey("tier", directory))
+func (l Lineage) TierMark(directory string) uint64 {
+	return l.Image.counters.Get(counterKey("tier", directory))
 }
 
 func setBool(to *bool, text string) error {

@@ -55,7 +55,7 @@ func TestFirstTierMarkStays(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if original, copied := TierMark(image, "original"), TierMark(image, "copy"); original != 1 || copied != 3 {
+	if original, copied := (Lineage{image}).TierMark("original"), (Lineage{image}).TierMark("copy"); original != 1 || copied != 3 {
 		t.Errorf("the marks are %d and %d", original, copied)
 	}
 }

@@ -94,14 +94,14 @@ func (s *Service) Run(ctx context.Context) {
 
 // mark implements tier.Cluster.Mark. The metadata may be outdated while it has none, but the proposal then changes nothing.
 func (s *Service) mark(ctx context.Context, directory string, proposed uint64) (uint64, error) {
-	if mark := metadata.TierMark(s.Image(), directory); mark != 0 || proposed == 0 {
+	if mark := (metadata.Lineage{Image: s.Image()}).TierMark(directory); mark != 0 || proposed == 0 {
 		return mark, nil
 	}
 	_, err := s.Propose(ctx, metadata.MarkTierStore{Directory: directory, Mark: proposed})
 	if err == nil {
 		err = s.Refresh(ctx)
 	}
-	return metadata.TierMark(s.Image(), directory), err
+	return metadata.Lineage{Image: s.Image()}.TierMark(directory), err
 }
 
 func newJob(ctx context.Context, run func(context.Context, tier.Cluster) (bool, error)) *job {
