@@ -76,10 +76,10 @@ func setBool(to *bool, text string) error {
 // setLocal accepts any number, as earlier versions did. checkTiering refuses those that have no meaning.
 func setLocal(to *int64, text string) error {
 	err := setInt(to, text)
-	switch {
-	case *to == asRetention:
+	switch *to {
+	case asRetention:
 		*to = 0
-	case *to == 0:
+	case 0:
 		*to = 1
 	}
 	return err

@@ -59,7 +59,7 @@ func readPart(data io.Reader, buffer []byte) ([]byte, error) {
 	var size int
 	for size < len(buffer) {
 		n, err := data.Read(buffer[size:])
-		if size += n; err == io.EOF { //nolint:errorlint // a wrapped EOF is a failure of the source
+		if size += n; err == io.EOF { // a wrapped EOF is a failure of the source
 			break
 		} else if err != nil {
 			return nil, err

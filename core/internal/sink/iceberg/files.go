@@ -115,7 +115,7 @@ func (f *files) finish(ctx context.Context, partition any) error {
 		values[field.FieldID] = nil
 	}
 	if field := f.shape.field; field != nil {
-		name, values[field.FieldID] = field.Transform.ToHumanStr(partition)+"/"+name, partition
+		name, values[field.FieldID] = field.Transform.ToHumanStrType(icebergo.PrimitiveTypes.Int32, partition)+"/"+name, partition
 	}
 	location, err := f.upload(ctx, name, done.Data)
 	if err != nil {

@@ -93,7 +93,7 @@ func (c *Client) call(ctx context.Context, path string, body, result any) (err e
 	if token != "" {
 		request.Header.Set("Authorization", "Bearer "+token)
 	}
-	response, err := c.HTTP.Do(request)
+	response, err := c.HTTP.Do(request) //nolint:bodyclose // ReadBody closes it
 	if err != nil {
 		return err
 	}

@@ -18,7 +18,7 @@ var codec = &zstd.Codec{Level: zstd.SpeedFastest}
 // File is a Parquet file in memory, with one row group. Not safe for concurrent use.
 type File struct {
 	layout *Layout
-	writer *parquet.Writer
+	writer *parquet.Writer //nolint:staticcheck // GenericWriter adds only the conversion of Go values, which is not used
 	data   bytes.Buffer
 }
 
