@@ -117,12 +117,12 @@ func TestRestoreAndRecoveryHaltConnectors(t *testing.T) {
 	image := withSink(t, PutConnector{Kind: "source", Name: "in", Spec: []byte(`{}`), Paused: true})
 	restored, err := Restore(image, Restoration{})
 	if err == nil {
-		restored, err = Rename(Lineage{restored}.Recovered(), "c2", 1)
+		restored, err = Rename(Lineage{restored}.Recovered(image), "c2", 1)
 	}
 	if err != nil {
 		t.Fatal(err)
 	}
-	for reason, next := range map[string]*Image{"restored from a backup": restored, "recovered": Lineage{image}.Recovered()} {
+	for reason, next := range map[string]*Image{"restored from a backup": restored, "recovered": Lineage{image}.Recovered(image)} {
 		if c := sinkOf(next); !c.Paused || !strings.Contains(c.Halted, reason) {
 			t.Errorf("%s: the sink is %+v", reason, *c)
 		}

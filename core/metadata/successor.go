@@ -70,10 +70,21 @@ func (l Lineage) Copied() Lineage {
 	return Lineage{&next}
 }
 
-// Recovered returns an image with one more recovery. Its connectors are halted, because the request that paused or
-// changed one may be among the lost changes, and the original of a copy may still run.
-func (l Lineage) Recovered() *Image {
+// Name identifies the cluster among all copies, restores and recoveries of its original.
+func (l Lineage) Name() string { return fmt.Sprintf("%s/%d", l.Image.ClusterID(), l.Copy()) }
+
+// Includes reports whether name is the Name of this cluster or of one that it continues. Only among those clusters does
+// a leader epoch identify records: two restores of one backup use the same epochs for different records.
+func (l Lineage) Includes(name string) bool {
+	return name == l.Name() || l.Image.counters.Get(ancestorCounter(name)) != 0
+}
+
+func ancestorCounter(name string) string { return counterKey("ancestor", name) }
+
+// Recovered returns an image with one more recovery, which continues the cluster of parent. Its connectors are halted,
+// because the request that paused or changed one may be among the lost changes, and the original of a copy may still run.
+func (l Lineage) Recovered(parent *Image) *Image {
 	next := *Connectors(l).halted("the cluster was recovered and may have lost recent changes; check its definition, then resume it")
-	next.counters = next.counters.With(recoveriesCounter, uint64(l.Recoveries())+1)
+	next.counters = next.counters.With(recoveriesCounter, uint64(l.Recoveries())+1).With(ancestorCounter(Lineage{parent}.Name()), 1)
 	return &next
 }

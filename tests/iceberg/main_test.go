@@ -56,7 +56,7 @@ func TestIceberg(t *testing.T) {
 		"StartInBatch": testStartInBatch, "ManyPartitions": testManyPartitions,
 		"Days": testDays, "Hours": testHours, "MaskedView": testMaskedView, "DeadLetters": testDeadLetters,
 		"Transactions": testTransactions, "TieredTopic": testTieredTopic, "Recreation": testRecreation,
-		"LostPositions": testLostPositions, "Restore": testRestore,
+		"LostPositions": testLostPositions, "Restore": testRestore, "OtherCopies": testOtherCopies,
 		"BearerToken": testBearerToken, "OAuth": testOAuth, "VendedCredentials": testVendedCredentials,
 		"BrokerCredentials": testBrokerCredentials, "ForbiddenStore": testForbiddenStore, "FileLocation": testFileLocation,
 	} {

@@ -263,3 +263,48 @@ func testRestore(f *fixture) {
 	f.awaitEnd(4)
 	f.expect(append(rawRows(0, "a", "b", "lost"), rawRows(2, "c", "d")...)...)
 }
+
+// Two restores of one backup, and its original, have different records at the same offsets.
+func testOtherCopies(f *fixture) {
+	f.start(harness.Options{})
+	f.write("a")
+	f.put()
+	f.awaitEnd(1)
+	original, backup := f.broker.Data, f.t.TempDir()
+	wasmill(f.t, "backup", "create", backup, "--server", f.broker.URL)
+	restore := func(values ...string) {
+		f.broker.Stop(f.t)
+		data := filepath.Join(f.t.TempDir(), "data")
+		wasmill(f.t, "restore", backup, "--data", data)
+		f.run(harness.Options{Data: data})
+		f.write(values...)
+		f.resume()
+	}
+	restore("first")
+	f.awaitEnd(2)
+	first := f.broker.Data
+	restore("second", "third")
+	f.awaitHalt("another copy")
+	second := f.broker.Data
+
+	f.broker.Stop(f.t)
+	f.run(harness.Options{Data: original})
+	f.awaitHalt("another copy")
+	f.broker.Stop(f.t)
+	f.run(harness.Options{Data: first})
+	f.write("more")
+	f.awaitEnd(3)
+	f.expectRaw("a", "first", "more")
+
+	// The manual's remedy.
+	f.broker.Stop(f.t)
+	for name := range f.metadata().Properties {
+		if strings.HasPrefix(name, "wasmill.position.") {
+			f.update(fmt.Sprintf(`{"action":"set-properties","updates":{%q:%q}}`, name, `{"version":1,"next_offset":1,"leader_epoch":2147483647}`))
+		}
+	}
+	f.run(harness.Options{Data: second})
+	f.resume()
+	f.awaitEnd(3)
+	f.expect(append(rawRows(0, "a", "first", "more"), rawRows(1, "second", "third")...)...)
+}

@@ -99,6 +99,10 @@ func (s *Service) checkColumnsKept(id uint64, d *api.IcebergDestination, topicSu
 }
 
 func (s *Service) runIceberg(ctx context.Context, in *connectors.Instance, o sink.Options, start setup, topic *metadata.Topic) error {
+	lineage := metadata.Lineage{Image: s.Image()}
+	if lineage.Image.ClusterID() == "" {
+		return errNoClusterID
+	}
 	o.Spec = withColumns(o.Spec, start.Subject)
 	table, err := iceberg.NewTable(o.Spec, in.Secrets, in.Outbound)
 	if err != nil {
@@ -107,7 +111,9 @@ func (s *Service) runIceberg(ctx context.Context, in *connectors.Instance, o sin
 	defer table.Close()
 	// A restored cluster has another id, but the same topics. The time tells the topics of other clusters apart.
 	stream := sha256.Sum256(fmt.Appendf(nil, "%d\n%d\n%s", topic.ID, topic.CreatedAt.UnixMilli(), o.Spec.Topic))
-	runner := &iceberg.Runner{Options: o, Stream: fmt.Sprintf("%x", stream[:8]), Table: table, Schemas: s.Schemas, Start: start.startOf}
+	runner := &iceberg.Runner{
+		Options: o, Stream: fmt.Sprintf("%x", stream[:8]), Lineage: lineage, Table: table, Schemas: s.Schemas, Start: start.startOf,
+	}
 	s.localOf(in.Connector.ID).active.Store(&active{buffered: runner.Buffered, instance: in})
 	return runner.Run(ctx)
 }

@@ -98,10 +98,12 @@ func (s *Service) run(ctx context.Context, in *connectors.Instance, spec api.Sin
 	return runner.Run(ctx)
 }
 
+var errNoClusterID = errcode.New(errcode.NotLeaderOrFollower, "the cluster has no id yet; retry")
+
 func (s *Service) newDestination(in *connectors.Instance, spec api.SinkSpec, topic *metadata.Topic) (sink.Destination, error) {
 	cluster := s.Image().ClusterID()
 	if cluster == "" {
-		return nil, errcode.New(errcode.NotLeaderOrFollower, "the cluster has no id yet; retry")
+		return nil, errNoClusterID
 	}
 	if spec.Kafka != nil {
 		return kafkasink.New(kafkasink.Options{Spec: spec, Secrets: in.Secrets, Dialer: in.Outbound, Upstream: upstreamOf(s.Image(), topic.Name)})

@@ -144,7 +144,7 @@ func (o RestoreOptions) newCluster(old *metadata.Image, m *Manifest) (*metadata.
 	if generation := witness.Generation(m.ClusterID); generation != 0 {
 		id = fmt.Sprintf("%s.%d.RESTORED", id, generation)
 	}
-	return metadata.Rename(metadata.Lineage{Image: image}.Recovered(), id, binary.LittleEndian.Uint64(sum[24:]))
+	return metadata.Rename(metadata.Lineage{Image: image}.Recovered(old), id, binary.LittleEndian.Uint64(sum[24:]))
 }
 
 func (rs *restoration) replicas(p *Partition) []string {

@@ -21,7 +21,7 @@ func continueAlone(fsys vfs.FS, dir datadir.Layout, own *inventory) error {
 		if err != nil {
 			return err
 		}
-		encoded, err := metadata.Lineage{Image: next}.Copied().Recovered().Encode()
+		encoded, err := metadata.Lineage{Image: next}.Copied().Recovered(own.image).Encode()
 		if err != nil {
 			return err
 		}

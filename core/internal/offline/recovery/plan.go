@@ -115,7 +115,7 @@ func makePlan(request Request, all survivors, newest *inventory) (*plan, error) 
 	if err != nil {
 		return nil, err
 	}
-	image = metadata.Lineage{Image: image}.Recovered()
+	image = metadata.Lineage{Image: image}.Recovered(newest.image)
 	p.Voters, p.Report = placement.Voters(image, newest.Voters), p.report()
 	if p.Image, err = image.Encode(); err == nil && p.findings.needsConsent && !request.RecreateEmpty {
 		err = ErrNoReplica

@@ -92,10 +92,7 @@ func (c *cycle) seek(ctx context.Context, cur *cursor) error {
 	}
 	table, property := c.Table.state, propertyOf(c.Stream, cur.number)
 	if cur.stored = table.Properties[property]; cur.stored != "" {
-		if cur.from, err = decodePosition(property, cur.stored); err == nil {
-			// After a restore or a recovery, other records may have taken offsets that the table has passed.
-			cur.from.Next, err = cur.Validate(cur.from.LeaderEpoch, cur.from.Next)
-		}
+		cur.from, err = c.continuation(cur, property)
 	} else if current := table.Current(); reported.Delivered > 0 && current != nil && !hasPosition(table.Properties, c.Stream) {
 		err = sink.Haltf("the table has snapshots, but none of this sink's properties %s*, so its rows could be written twice; "+
 			"restore the properties, or delete the sink and create it again", propertyPrefix(c.Stream))
@@ -113,6 +110,21 @@ func (c *cycle) seek(ctx context.Context, cur *cursor) error {
 		}
 	}
 	return nil
+}
+
+// continuation returns the table's position in terms of this cluster's log. After a restore or a recovery, other records
+// may have taken offsets that the table has passed.
+func (c *cycle) continuation(cur *cursor, property string) (position, error) {
+	p, err := decodePosition(property, cur.stored)
+	if err != nil {
+		return p, err
+	}
+	if p.Cluster != "" && !c.Lineage.Includes(p.Cluster) {
+		return p, sink.Haltf("the table property %s was written by another copy of this cluster, whose offsets name other records, "+
+			"so rows could be lost or written twice; choose another table, or correct the property as described in the manual", property)
+	}
+	p.Next, err = cur.Validate(p.LeaderEpoch, p.Next)
+	return p, err
 }
 
 func (c *cycle) check(ctx context.Context) error {
@@ -171,7 +183,7 @@ func (c *cycle) upload(ctx context.Context, name string, data []byte) (string, e
 func (c *cycle) finish(ctx context.Context) error {
 	for _, cur := range c.cursors {
 		if property := propertyOf(c.Stream, cur.number); cur.at != cur.from {
-			cur.at.LeaderEpoch = cur.LeaderEpoch()
+			cur.at.Cluster, cur.at.LeaderEpoch = c.Lineage.Name(), cur.LeaderEpoch()
 			c.commit.from[property], c.commit.to[property] = cur.stored, cur.at.encode()
 		}
 	}

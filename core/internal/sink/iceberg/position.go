@@ -12,15 +12,16 @@ import (
 
 // position is the value of a table property. docs/formats/sink-position.md describes it.
 type position struct {
-	Version      int   `json:"version"`
-	Next         int64 `json:"next_offset"`
-	LeaderEpoch  int32 `json:"leader_epoch"`
-	Delivered    int64 `json:"delivered"`
-	Filtered     int64 `json:"filtered,omitempty"`
-	DeadLettered int64 `json:"dead_lettered,omitempty"`
-	RefusedInRow int64 `json:"refused_in_row,omitempty"`
-	Skipped      int64 `json:"skipped,omitempty"`
-	SkippedAt    int64 `json:"skipped_at,omitempty"` // Unix milliseconds
+	Version      int    `json:"version"`
+	Cluster      string `json:"cluster,omitempty"` // the Lineage.Name of the writer
+	Next         int64  `json:"next_offset"`
+	LeaderEpoch  int32  `json:"leader_epoch"`
+	Delivered    int64  `json:"delivered"`
+	Filtered     int64  `json:"filtered,omitempty"`
+	DeadLettered int64  `json:"dead_lettered,omitempty"`
+	RefusedInRow int64  `json:"refused_in_row,omitempty"`
+	Skipped      int64  `json:"skipped,omitempty"`
+	SkippedAt    int64  `json:"skipped_at,omitempty"` // Unix milliseconds
 }
 
 const positionVersion = 1
@@ -49,7 +50,7 @@ func decodePosition(property, text string) (p position, _ error) {
 
 func (p position) encode() string {
 	p.Version = positionVersion
-	text, _ := json.Marshal(p) // it has only numbers
+	text, _ := json.Marshal(p) // it has only numbers and a string
 	return string(text)
 }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/wasmill/wasmill/core/internal/backoff"
 	"github.com/wasmill/wasmill/core/internal/schema/serde"
 	"github.com/wasmill/wasmill/core/internal/sink"
+	"github.com/wasmill/wasmill/core/metadata"
 )
 
 const (
@@ -30,6 +31,7 @@ type Runner struct {
 	sink.Options // with the Spec of NewTable, and without a Destination
 	// Stream identifies the topic and the view, also in a restored cluster.
 	Stream  string
+	Lineage metadata.Lineage
 	Table   *Table
 	Schemas *serde.Cache
 	// Start returns the offset at which a partition begins that has no position in the table.

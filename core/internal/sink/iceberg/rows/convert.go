@@ -26,6 +26,9 @@ const maxNumberBytes = 100
 type converter func(v jsondoc.Value) (parquet.Value, bool)
 
 func converterFor(to iceberg.Type, from *schema.DataType) converter {
+	if from.Unit != 0 && !isTemporal(to) { // the column would mix numbers of different units
+		return func(jsondoc.Value) (parquet.Value, bool) { return parquet.Value{}, false }
+	}
 	switch to := to.(type) {
 	case iceberg.BooleanType:
 		return func(v jsondoc.Value) (parquet.Value, bool) {
@@ -76,6 +79,14 @@ func converterFor(to iceberg.Type, from *schema.DataType) converter {
 		n, ok := microseconds(v, from, time.RFC3339Nano)
 		return parquet.Int64Value(n), ok && isTime == (from.Kind == schema.KindTime)
 	}
+}
+
+func isTemporal(t iceberg.Type) bool {
+	switch t.(type) {
+	case iceberg.DateType, iceberg.TimeType, iceberg.TimestampType, iceberg.TimestampTzType:
+		return true
+	}
+	return false
 }
 
 // exact returns a number whose exponent is small enough to compute with.

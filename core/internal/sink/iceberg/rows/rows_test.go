@@ -279,3 +279,18 @@ func FuzzAdd(f *testing.F) {
 		}
 	})
 }
+
+func TestTimesDoNotLoseTheirUnit(t *testing.T) {
+	logical := func(name string) *schema.DataType {
+		return avroRecord(t, `{"name":"at","type":{"type":"long","logicalType":"`+name+`"}}`)
+	}
+	millis := logical("timestamp-millis")
+	for _, first := range []*schema.DataType{
+		logical("timestamp-nanos"), avroRecord(t, `{"name":"at","type":"double"}`), avroRecord(t, `{"name":"at","type":"string"}`),
+	} {
+		if tb := newTable(t, first, millis); tb.add(millis, `{"at":1700000000000}`) == nil {
+			t.Errorf("milliseconds were written to %s", tb.columns())
+		}
+	}
+	check(t, newTable(t, logical("timestamp-micros"), millis).add(millis, `{"at":1700000000000}`))
+}
