@@ -43,6 +43,7 @@ var CoordinatorCodes = Codes{
 	errcode.Overloaded:                kerr.CoordinatorNotAvailable,
 	errcode.DiskFull:                  kerr.CoordinatorNotAvailable,
 	errcode.TooManyOpenFiles:          kerr.CoordinatorNotAvailable,
+	errcode.TierUnavailable:           kerr.CoordinatorNotAvailable,
 	errcode.AuthenticationUnavailable: kerr.CoordinatorNotAvailable,
 	errcode.AuthenticationFailed:      kerr.CoordinatorNotAvailable, // expired during the request; the retry reconnects
 }
