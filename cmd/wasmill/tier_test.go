@@ -20,7 +20,7 @@ import (
 
 const tieredSettings = " -c remote.storage.enable=true -c local.retention.bytes=1 -c segment.bytes=65536"
 
-// tierSession is a session with a broker that has its own tier store.
+// tierSession is a session with a broker that has a tier store: its own, unless the arguments name one.
 type tierSession struct {
 	session
 	store, kafka string
@@ -29,7 +29,7 @@ type tierSession struct {
 func newTierSession(t *testing.T, args ...string) tierSession {
 	t.Helper()
 	data, store := t.TempDir(), filepath.Join(t.TempDir(), "store")
-	b := serve(t, data, append(args, "--tier-store", store, "--maintain-every", "100ms", "--peer", "127.0.0.1:0")...)
+	b := serve(t, data, append([]string{"--tier-store", store, "--maintain-every", "100ms", "--peer", "127.0.0.1:0"}, args...)...)
 	t.Cleanup(func() { b.cmd.Wait() }) // the test's context has killed it
 	token, _ := os.ReadFile(filepath.Join(data, "admin.token"))
 	return tierSession{session{t, b.url, strings.TrimSpace(string(token))}, store, regexp.MustCompile(`kafka=(\S+)`).FindStringSubmatch(b.line)[1]}
@@ -82,15 +82,18 @@ func (s session) metrics() string {
 	return string(text)
 }
 
-// The brokers have different stores, which works only for partitions with one replica.
 func TestEveryBrokerReportsTieredStorage(t *testing.T) {
 	t.Parallel()
 	first := newTierSession(t)
-	second := newTierSession(t, "--join", strings.TrimPrefix(first.server, "http://"))
-	second.await("both brokers", func() bool {
-		code, _ := second.try("", "topic create shared --replication 2"+tieredSettings)
-		return code == 0
-	})
+	join := func(replication string, args ...string) tierSession {
+		s := newTierSession(t, append(args, "--join", strings.TrimPrefix(first.server, "http://"))...)
+		s.await(replication+" brokers", func() bool {
+			code, _ := s.try("", "topic create shared"+replication+" --replication "+replication+tieredSettings)
+			return code == 0
+		})
+		return s
+	}
+	second := join("2", "--tier-store", first.store)
 	first.want(0, "", "topic create spread --partitions 4 --replication 1"+tieredSettings)
 	for partition := range 4 {
 		first.fill("spread", partition)
@@ -110,9 +113,10 @@ func TestEveryBrokerReportsTieredStorage(t *testing.T) {
 		}
 	}
 
-	first.fill("shared", 0)
-	first.await("the follower's error", func() bool {
-		return strings.Contains(first.metrics()+second.metrics(), `wasmill_tier_failing{partition="0",topic="shared"} 1`)
+	stranger := join("3")
+	first.fill("shared3", 0)
+	first.await("the error of the broker with another store", func() bool {
+		return strings.Contains(stranger.metrics(), `wasmill_tier_failing{partition="0",topic="shared3"} 1`)
 	})
 }
 

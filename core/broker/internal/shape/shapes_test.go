@@ -28,7 +28,10 @@ func TestShapesAreWhole(t *testing.T) {
 	}{
 		{Topic(&metadata.Topic{
 			ID: 1, Name: "t", Partitions: 2, Replication: 3, Config: map[string]string{"a": "b"}, CreatedAt: at,
-		}), []string{"Effective", "Records", "SizeBytes", "Failing", "State", "Replicas", "PipelineVersion", "ViewOf", "Link"}},
+		}), []string{
+			"Effective", "Records", "SizeBytes", "Failing", "State", "Replicas", "PipelineVersion", "ViewOf", "Link",
+			"RemoteBytes", "UploadLagBytes", "TierFailing",
+		}},
 		{*Module(&metadata.Module{
 			Name: "m", Version: 1, SHA256: "aa", Size: 2, ABI: "v1", Fields: []string{"key"}, CreatedAt: at,
 		}), nil},

@@ -55,7 +55,8 @@ func TestBackupOfATieredTopic(t *testing.T) {
 	must(s.broker.AlterTopic(ctx, "t", api.TopicChange{Config: map[string]*string{"local.retention.ms": &never}}))(t)
 	s.append(t, "yz")
 	must(r.Create(ctx, s.options))(t)
-	if again := must(r.Create(ctx, s.options))(t); again.WrittenBytes > 0 || again.ReadBytes > 600<<10 {
+	// The partition's state is written again if maintenance has just removed the aborted transaction from it.
+	if again := must(r.Create(ctx, s.options))(t); again.WrittenBytes > 1<<10 || again.ReadBytes > 600<<10 {
 		t.Errorf("without a change, %d bytes were read and %d written", again.ReadBytes, again.WrittenBytes)
 	}
 	const want = "abcdefghijklmnopqrstuvwyz"
