@@ -15,7 +15,6 @@ import (
 	"github.com/wasmill/wasmill/core/internal/backoff"
 	"github.com/wasmill/wasmill/core/internal/schema/serde"
 	"github.com/wasmill/wasmill/core/internal/sink"
-	"github.com/wasmill/wasmill/core/metadata"
 )
 
 const (
@@ -26,12 +25,18 @@ const (
 	quietFailures = 3
 )
 
+// Lineage identifies this cluster and those that it continues, as metadata.Lineage does.
+type Lineage interface {
+	Name() string
+	Includes(name string) bool
+}
+
 // Runner delivers the partitions of a sink that this broker leads.
 type Runner struct {
 	sink.Options // with the Spec of NewTable, and without a Destination
 	// Stream identifies the topic and the view, also in a restored cluster.
 	Stream  string
-	Lineage metadata.Lineage
+	Lineage Lineage
 	Table   *Table
 	Schemas *serde.Cache
 	// Start returns the offset at which a partition begins that has no position in the table.
