@@ -4,8 +4,8 @@ declare namespace wasmill {
   /** The parts of a record that `export const fields` can request. */
   type Field = "key" | "value" | "headers" | "timestamp";
 
-  /** Strings and bytes are written unchanged, null as null, and all other values as JSON. */
-  type Data = string | Uint8Array | ArrayBuffer | number | bigint | boolean | object | null;
+  /** Strings and bytes are written unchanged, null as null, and all other values, such as a Float32Array, as JSON. */
+  type Data = string | Uint8Array | DataView | ArrayBufferLike | number | bigint | boolean | object | null;
 
   /** The current record. It is valid only during the call to `transform`. */
   interface Record {
@@ -77,11 +77,14 @@ declare namespace wasmill {
     getBytes(table: string, key: Data | undefined): Uint8Array | null;
   };
 
-  /** Returns the SHA-256 digest in lowercase hexadecimal. Strings are hashed as UTF-8, and other values as JSON. */
+  /**
+   * Returns the SHA-256 digest in lowercase hexadecimal. Strings are hashed as UTF-8, buffers and all their views as
+   * bytes, and other values as JSON.
+   */
   function sha256(data: NonNullable<Data>): string;
 
   /** Returns the HMAC-SHA-256 in lowercase hexadecimal, as the `redact` plugin does. */
-  function hmacSha256(key: string | Uint8Array | ArrayBuffer, data: NonNullable<Data>): string;
+  function hmacSha256(key: string | ArrayBufferView | ArrayBufferLike, data: NonNullable<Data>): string;
 
   function metricAdd(name: string, delta: number): void;
 

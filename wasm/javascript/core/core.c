@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "buffers.h"
 #include "json.h"
 #include "numbers.h"
 #include "quickjs.h"
@@ -213,6 +214,13 @@ static wm_bytes copy_of(const void *from, size_t n) {
     return (wm_bytes){copy, (uint32_t)n};
 }
 
+static bool copy_binary(JSValueConst v, wm_bytes *b) {
+    size_t n;
+    const uint8_t *from = buffer_bytes(js, v, &n);
+    if (from != NULL) *b = copy_of(from, n);
+    return from != NULL;
+}
+
 /* bytes_of makes a part of a record from what a script gives: text, bytes, null, or anything else that JSON can say. */
 static bool bytes_of(JSValueConst v, wm_bytes *b) {
     size_t n;
@@ -221,12 +229,9 @@ static bool bytes_of(JSValueConst v, wm_bytes *b) {
         return true;
     }
     if (JS_IsString(v)) return original_or_text(v, b);
-    if (JS_GetTypedArrayType(v) == JS_TYPED_ARRAY_UINT8 || JS_IsArrayBuffer(v)) {
-        const uint8_t *from = JS_IsArrayBuffer(v) ? JS_GetArrayBuffer(js, &n, v) : JS_GetUint8Array(js, &n, v);
-        if (from == NULL && n > 0) return false;
-        *b = copy_of(from, n);
-        return true;
-    }
+    /* Other typed arrays stay JSON: released scripts have written records and state keys in that form. */
+    int type = JS_GetTypedArrayType(v);
+    if (type == JS_TYPED_ARRAY_UINT8 || (type < 0 && buffer_is_binary(v))) return copy_binary(v, b);
     char *written = json_write(js, v, &n);
     if (written != NULL) {
         *b = copy_of(written, n);

@@ -1,4 +1,5 @@
 /* QuickJS, with the changes of quickjs.sed and the code that needs its internal types. */
+#include "buffers.h"
 #include "heap.h"
 #include "json.h"
 #include "numbers.h"
@@ -9,5 +10,6 @@ static JSValue json_stringify(JSContext *ctx, JSValueConst value); /* json_write
 
 #include "json_words.h"
 
+#include "buffers_read.h"
 #include "json_read.h"
 #include "json_write.h"

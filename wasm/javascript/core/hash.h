@@ -7,6 +7,7 @@ void hash_hmac_sha256(const wm_bytes *key, const wm_bytes *data, uint8_t digest[
 
 /* hash_input refuses a missing value. Otherwise all records that lack a field would silently get the same hash. */
 static bool hash_input(JSValueConst v, wm_bytes *b) {
+    if (buffer_is_binary(v)) return copy_binary(v, b);
     if (!JS_IsUndefined(v) && !JS_IsNull(v)) return bytes_of(v, b);
     JS_ThrowTypeError(js, "cannot hash %s; check for missing values first", JS_IsNull(v) ? "null" : "undefined");
     return false;
@@ -35,9 +36,9 @@ static JSValue hmac_sha256(JSContext *ctx, JSValueConst this, int argc, JSValueC
     wm_bytes key, data;
     uint8_t digest[DIGEST_BYTES];
     (void)this, (void)argc;
-    if (!JS_IsString(argv[0]) && JS_GetTypedArrayType(argv[0]) != JS_TYPED_ARRAY_UINT8 && !JS_IsArrayBuffer(argv[0]))
-        return JS_ThrowTypeError(ctx, "hmacSha256(key, data): the key must be a string or a Uint8Array");
-    if (!bytes_of(argv[0], &key) || !hash_input(argv[1], &data)) return JS_EXCEPTION;
+    if (!JS_IsString(argv[0]) && !buffer_is_binary(argv[0]))
+        return JS_ThrowTypeError(ctx, "hmacSha256(key, data): the key must be a string or bytes, such as a Uint8Array");
+    if (!hash_input(argv[0], &key) || !hash_input(argv[1], &data)) return JS_EXCEPTION;
     hash_hmac_sha256(&key, &data, digest);
     return hexadecimal(digest);
 }

@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "buffers.h"
 #include "wasmill.h"
 
 /* Each source evaluates to a function that takes the native functions and returns an object with its globals. */
@@ -56,7 +57,7 @@ bool web_is_utf8(const uint8_t *bytes, size_t length) {
 static JSValue decode(JSContext *js, JSValueConst this, int argc, JSValueConst *argv) {
     (void)this, (void)argc;
     size_t length, used = 0;
-    const uint8_t *bytes = JS_GetUint8Array(js, &length, argv[0]);
+    const uint8_t *bytes = buffer_bytes(js, argv[0], &length);
     if (bytes == NULL) return JS_EXCEPTION;
     if (web_is_utf8(bytes, length)) return JS_NewStringLen(js, (const char *)bytes, length);
     if (JS_ToBool(js, argv[1])) return JS_UNDEFINED;
@@ -86,7 +87,7 @@ static JSValue encode(JSContext *js, JSValueConst this, int argc, JSValueConst *
 static JSValue fill_random(JSContext *js, JSValueConst this, int argc, JSValueConst *argv) {
     (void)this, (void)argc;
     size_t length;
-    uint8_t *bytes = JS_GetUint8Array(js, &length, argv[0]);
+    uint8_t *bytes = buffer_bytes(js, argv[0], &length);
     if (bytes == NULL) return JS_EXCEPTION;
     wm_random(bytes, (uint32_t)length);
     return JS_UNDEFINED;
