@@ -236,6 +236,7 @@ func (c *cycle) close(ctx context.Context) {
 	for _, cur := range c.cursors {
 		cur.Close()
 	}
+	_ = c.encoder.settle() // its file is not committed
 	c.buffered.Store(0)
 	if !c.commit.uncertain {
 		c.Table.storage.discard(ctx, c.Table.state, c.encoder.locations()...)

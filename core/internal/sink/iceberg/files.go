@@ -24,7 +24,11 @@ const (
 type files struct {
 	shape *shape
 	batch *rows.Batch
-	open  map[any]*rows.File // by partition value
+	// A goroutine compresses the previous batch while the next one is filled. Until its result is received from writing, it
+	// owns spare and the contents of the open files.
+	spare   *rows.Batch
+	writing chan error         // nil without such a goroutine
+	open    map[any]*rows.File // by partition value
 	// upload stores a file under a name, and returns its location.
 	upload func(ctx context.Context, name string, data []byte) (string, error)
 
@@ -42,7 +46,7 @@ var errWriter = errors.New("write a Parquet file")
 // reshape completes the open files, and writes further rows in another shape.
 func (f *files) reshape(ctx context.Context, s *shape) error {
 	err := f.shrink(ctx, -1)
-	f.shape, f.batch, f.open = s, s.NewBatch(), map[any]*rows.File{}
+	f.shape, f.batch, f.spare, f.open = s, s.NewBatch(), s.NewBatch(), map[any]*rows.File{}
 	return err
 }
 
@@ -67,15 +71,35 @@ func (f *files) add(r rows.Row) error {
 	return err
 }
 
+// flush moves the batch into its file. A full batch is moved in the background, and settle waits for that.
 func (f *files) flush() error {
-	if !f.filled {
-		return nil
+	if err := f.settle(); err != nil || !f.filled {
+		return err
 	}
 	if f.open[f.partition] == nil {
 		f.open[f.partition] = f.shape.NewFile()
 	}
-	f.filled = false
-	if err := f.open[f.partition].Take(f.batch); err != nil {
+	file, batch := f.open[f.partition], f.batch
+	if f.filled = false; !batch.Full() {
+		return writerError(file.Take(batch))
+	}
+	result := make(chan error, 1)
+	f.batch, f.spare, f.writing = f.spare, batch, result
+	go func() { result <- file.Take(batch) }()
+	return nil
+}
+
+func (f *files) settle() error {
+	if f.writing == nil {
+		return nil
+	}
+	err := <-f.writing
+	f.writing = nil
+	return writerError(err)
+}
+
+func writerError(err error) error {
+	if err != nil {
 		return errors.Join(errWriter, err)
 	}
 	return nil
@@ -84,6 +108,7 @@ func (f *files) flush() error {
 // crowded reports whether shrink must be called before further rows are added.
 func (f *files) crowded() bool { return len(f.open) > maxOpenFiles }
 
+// size must follow shrink.
 func (f *files) size() (bytes int64) {
 	for _, file := range f.open {
 		bytes += file.Size()
@@ -93,7 +118,7 @@ func (f *files) size() (bytes int64) {
 
 // shrink completes the largest files until the others fit into so many bytes; all files for a negative limit.
 func (f *files) shrink(ctx context.Context, limit int64) error {
-	if err := f.flush(); err != nil {
+	if err := cmp.Or(f.flush(), f.settle()); err != nil {
 		return err
 	}
 	for len(f.open) > 0 && (f.crowded() || f.size() > min(limit, maxFileBytes)) {
@@ -108,7 +133,7 @@ func (f *files) shrink(ctx context.Context, limit int64) error {
 func (f *files) finish(ctx context.Context, partition any) error {
 	done, err := f.open[partition].Finish()
 	if delete(f.open, partition); err != nil {
-		return errors.Join(errWriter, err)
+		return writerError(err)
 	}
 	name, values := rand.Text()+".parquet", map[int]any{}
 	for _, field := range f.shape.spec.Fields() {

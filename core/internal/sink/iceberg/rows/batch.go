@@ -30,12 +30,26 @@ func (r Row) Time() (int64, bool) {
 	return r.Timestamp * 1000, r.Timestamp >= 0 && r.Timestamp < endOfYear9999
 }
 
+// datum is the value of a leaf column: a number, the bits of a floating-point number, or bytes.
+type datum struct {
+	number int64
+	bytes  []byte
+}
+
+// cell is a datum or a null in a Batch. It is cheaper to build than a parquet.Value, and has no pointer.
+type cell struct {
+	number            int64  // or where the bytes begin in the arena
+	size              uint32 // of the bytes
+	repeated, defined uint8
+}
+
 // Batch holds rows as the values of leaf columns, until a File takes them. Not safe for concurrent use.
 type Batch struct {
 	layout  *Layout
-	columns [][]parquet.Value
+	columns [][]cell
 	arena   []byte // has the bytes of the values
 	rows    int
+	values  []parquet.Value // of the column that a File is taking
 
 	tombstone *Plan
 	lengths   []int // of the columns before the current row
@@ -46,12 +60,12 @@ type Batch struct {
 
 // NewBatch returns an empty batch.
 func (l *Layout) NewBatch() *Batch {
-	return &Batch{layout: l, columns: make([][]parquet.Value, len(l.leaves)), lengths: make([]int, len(l.leaves)), tombstone: l.Plan(nil)}
+	return &Batch{layout: l, columns: make([][]cell, len(l.leaves)), lengths: make([]int, len(l.leaves)), tombstone: l.Plan(nil)}
 }
 
 // Full reports whether the batch is large enough to be written.
 func (b *Batch) Full() bool {
-	const values, arenaBytes = 4096, 256 << 10
+	const values, arenaBytes = 16 << 10, 256 << 10
 	return b.rows*len(b.columns) >= values || len(b.arena) >= arenaBytes
 }
 
@@ -78,12 +92,12 @@ func (b *Batch) Add(r Row) error {
 
 func (b *Batch) addRecord(r Row) error {
 	fixed := b.layout.fixed
-	b.put(fixed[partitionColumn], parquet.Int32Value(r.Partition), 0)
-	b.put(fixed[offsetColumn], parquet.Int64Value(r.Offset), 0)
+	b.put(fixed[partitionColumn], datum{number: int64(r.Partition)}, 0)
+	b.put(fixed[offsetColumn], datum{number: r.Offset}, 0)
 	var err error
 	switch micros, ok := r.Time(); {
 	case ok:
-		b.put(fixed[timestampColumn], parquet.Int64Value(micros), 0)
+		b.put(fixed[timestampColumn], datum{number: micros}, 0)
 	case r.Timestamp == record.NoTimestamp:
 		err = b.null(fixed[timestampColumn], 0)
 	default:
@@ -100,7 +114,7 @@ func (b *Batch) addRecord(r Row) error {
 		if !utf8.Valid(r.Headers[i].Key) {
 			return errors.New("the name of a header is not valid UTF-8")
 		}
-		b.put(list.element.fields[0], parquet.ByteArrayValue(r.Headers[i].Key), repeated)
+		b.put(list.element.fields[0], datum{bytes: r.Headers[i].Key}, repeated)
 		err, repeated = b.bytes(list.element.fields[1], r.Headers[i].Value, repeated), list.repeats
 	}
 	return err
@@ -147,28 +161,25 @@ func (b *Batch) addRoot(p *Plan, v jsondoc.Value) error {
 }
 
 // put adds a value to a leaf column, and copies its bytes.
-func (b *Batch) put(c *column, v parquet.Value, repeated int) {
-	if kind, had := v.Kind(), len(b.arena); kind == parquet.ByteArray || kind == parquet.FixedLenByteArray {
-		b.arena = append(b.arena, v.ByteArray()...)
-		if v = parquet.ByteArrayValue(b.arena[had:]); kind == parquet.FixedLenByteArray {
-			v = parquet.FixedLenByteArrayValue(b.arena[had:])
-		}
+func (b *Batch) put(c *column, d datum, repeated int) {
+	if len(d.bytes) > 0 {
+		d.number, b.arena = int64(len(b.arena)), append(b.arena, d.bytes...)
 	}
-	b.columns[c.first] = append(b.columns[c.first], v.Level(repeated, c.defined, c.first))
+	b.columns[c.first] = append(b.columns[c.first], cell{d.number, uint32(len(d.bytes)), uint8(repeated), uint8(c.defined)})
 }
 
 func (b *Batch) bytes(c *column, content []byte, repeated int) error {
 	if content == nil {
 		return b.null(c, repeated)
 	}
-	b.put(c, parquet.ByteArrayValue(content), repeated)
+	b.put(c, datum{bytes: content}, repeated)
 	return nil
 }
 
 // absent marks all leaves of a column as defined only up to a level.
 func (b *Batch) absent(c *column, repeated, defined int) {
 	for leaf := c.first; leaf < c.end; leaf++ {
-		b.columns[leaf] = append(b.columns[leaf], parquet.Value{}.Level(repeated, defined, leaf))
+		b.columns[leaf] = append(b.columns[leaf], cell{repeated: uint8(repeated), defined: uint8(defined)})
 	}
 }
 
@@ -252,7 +263,7 @@ func (b *Batch) collection(to *binding, v jsondoc.Value, repeated int) error {
 			if !ok || keys[string(key)] { // readers refuse a map with a repeated key
 				return fmt.Errorf("a key for column %s is invalid or repeated", to.path)
 			}
-			if b.put(to.key, parquet.ByteArrayValue(key), repeated); keys != nil {
+			if b.put(to.key, datum{bytes: key}, repeated); keys != nil {
 				keys[string(key)] = true
 			}
 		}

@@ -9,7 +9,6 @@ import (
 	"unicode/utf8"
 
 	"github.com/apache/iceberg-go"
-	"github.com/parquet-go/parquet-go"
 
 	"github.com/wasmill/wasmill/core/internal/schema"
 	"github.com/wasmill/wasmill/core/internal/schema/jsondoc"
@@ -23,61 +22,64 @@ const maxNumberBytes = 100
 
 // converter returns a JSON value that is not null as the value of a column, or false if that would change it. The bytes of
 // the result may be those of v.
-type converter func(v jsondoc.Value) (parquet.Value, bool)
+type converter func(v jsondoc.Value) (datum, bool)
 
 func converterFor(to iceberg.Type, from *schema.DataType) converter {
 	if from.Unit != 0 && !isTemporal(to) { // the column would mix numbers of different units
-		return func(jsondoc.Value) (parquet.Value, bool) { return parquet.Value{}, false }
+		return func(jsondoc.Value) (datum, bool) { return datum{}, false }
 	}
 	switch to := to.(type) {
 	case iceberg.BooleanType:
-		return func(v jsondoc.Value) (parquet.Value, bool) {
-			return parquet.BooleanValue(v.Is('t')), v.Is('t') || v.Is('f')
+		return func(v jsondoc.Value) (datum, bool) {
+			if v.Is('t') {
+				return datum{number: 1}, true
+			}
+			return datum{}, v.Is('f')
 		}
 	case iceberg.Int32Type:
-		return func(v jsondoc.Value) (parquet.Value, bool) {
+		return func(v jsondoc.Value) (datum, bool) {
 			n, ok := integer(v)
-			return parquet.Int32Value(int32(n)), ok && int64(int32(n)) == n
+			return datum{number: n}, ok && int64(int32(n)) == n
 		}
 	case iceberg.Int64Type:
-		return func(v jsondoc.Value) (parquet.Value, bool) {
+		return func(v jsondoc.Value) (datum, bool) {
 			n, ok := integer(v)
-			return parquet.Int64Value(n), ok
+			return datum{number: n}, ok
 		}
 	case iceberg.Float32Type:
-		return func(v jsondoc.Value) (parquet.Value, bool) {
+		return func(v jsondoc.Value) (datum, bool) {
 			f, ok := float(v, from, 32)
-			return parquet.FloatValue(float32(f)), ok
+			return datum{number: int64(math.Float64bits(f))}, ok
 		}
 	case iceberg.Float64Type:
-		return func(v jsondoc.Value) (parquet.Value, bool) {
+		return func(v jsondoc.Value) (datum, bool) {
 			f, ok := float(v, from, 64)
-			return parquet.DoubleValue(f), ok
+			return datum{number: int64(math.Float64bits(f))}, ok
 		}
 	case iceberg.DecimalType:
 		return decimalConverter(to)
 	case iceberg.StringType:
 		return textConverter(from)
 	case iceberg.BinaryType:
-		return func(v jsondoc.Value) (parquet.Value, bool) {
+		return func(v jsondoc.Value) (datum, bool) {
 			content := v.Text
 			if from.Kind == schema.KindBytes {
 				content = v.Bytes
 			}
 			b, ok := content()
-			return parquet.ByteArrayValue(b), ok
+			return datum{bytes: b}, ok
 		}
 	case iceberg.DateType:
-		return func(v jsondoc.Value) (parquet.Value, bool) {
+		return func(v jsondoc.Value) (datum, bool) {
 			const day = int64(24 * time.Hour / time.Microsecond)
 			n, ok := microseconds(v, from, time.DateOnly)
-			return parquet.Int32Value(int32(n / day)), ok && n%day == 0 && from.Kind != schema.KindTime
+			return datum{number: n / day}, ok && n%day == 0 && from.Kind != schema.KindTime
 		}
 	}
 	isTime := to.Equals(iceberg.TimeType{})
-	return func(v jsondoc.Value) (parquet.Value, bool) {
+	return func(v jsondoc.Value) (datum, bool) {
 		n, ok := microseconds(v, from, time.RFC3339Nano)
-		return parquet.Int64Value(n), ok && isTime == (from.Kind == schema.KindTime)
+		return datum{number: n}, ok && isTime == (from.Kind == schema.KindTime)
 	}
 }
 
@@ -182,40 +184,38 @@ func decimalConverter(to iceberg.DecimalType) converter {
 	limit, factor, size := powerOfTen(to.Precision()), new(big.Rat).SetInt(powerOfTen(to.Scale())), decimalBytes(to.Precision())
 	modulus := new(big.Int).Lsh(big.NewInt(1), uint(8*size))
 	unscaled, buffer := new(big.Int), make([]byte, size)
-	return func(v jsondoc.Value) (parquet.Value, bool) {
+	return func(v jsondoc.Value) (datum, bool) {
 		if n, ok := smallDecimal(v.Raw(), to.Scale()); ok {
 			unscaled.SetInt64(n)
 		} else if r, ok := exact(v); ok && r.Mul(r, factor).IsInt() {
 			unscaled.Set(r.Num())
 		} else {
-			return parquet.Value{}, false
+			return datum{}, false
 		}
 		switch {
 		case unscaled.CmpAbs(limit) >= 0:
-			return parquet.Value{}, false
-		case to.Precision() <= int32Digits:
-			return parquet.Int32Value(int32(unscaled.Int64())), true
+			return datum{}, false
 		case to.Precision() <= int64Digits:
-			return parquet.Int64Value(unscaled.Int64()), true
+			return datum{number: unscaled.Int64()}, true
 		case unscaled.Sign() < 0:
 			unscaled.Add(unscaled, modulus)
 		}
-		return parquet.FixedLenByteArrayValue(unscaled.FillBytes(buffer)), true
+		return datum{bytes: unscaled.FillBytes(buffer)}, true
 	}
 }
 
 // textConverter gives a string column the content of a string, and the JSON of anything else or of an untyped value.
 func textConverter(from *schema.DataType) converter {
-	return func(v jsondoc.Value) (parquet.Value, bool) {
+	return func(v jsondoc.Value) (datum, bool) {
 		switch {
 		case from.Kind == schema.KindAny || !v.Is('"'):
-			return parquet.ByteArrayValue(v.Raw()), isJSON(v.Raw())
+			return datum{bytes: v.Raw()}, isJSON(v.Raw())
 		case from.Kind == schema.KindBytes:
 			b, ok := v.Bytes()
-			return parquet.ByteArrayValue(b), ok && utf8.Valid(b)
+			return datum{bytes: b}, ok && utf8.Valid(b)
 		}
 		text, ok := v.Text()
-		return parquet.ByteArrayValue(text), ok
+		return datum{bytes: text}, ok
 	}
 }
 

@@ -3,6 +3,7 @@ package rows
 import (
 	"bytes"
 	"encoding/binary"
+	"math"
 	"slices"
 
 	"github.com/apache/iceberg-go"
@@ -34,7 +35,7 @@ func (l *Layout) NewFile() *File {
 func (f *File) Take(b *Batch) error {
 	for i, column := range f.writer.ColumnWriters() {
 		if len(b.columns[i]) > 0 {
-			if _, err := column.WriteRowValues(b.columns[i]); err != nil {
+			if _, err := column.WriteRowValues(b.valuesOf(i)); err != nil {
 				return err
 			}
 		}
@@ -42,6 +43,35 @@ func (f *File) Take(b *Batch) error {
 	}
 	b.arena, b.rows = b.arena[:0], 0
 	return nil
+}
+
+// valuesOf returns the cells of a leaf column. The result is valid until the next call.
+func (b *Batch) valuesOf(leaf int) []parquet.Value {
+	cells, column := b.columns[leaf], b.layout.leaves[leaf]
+	b.values = slices.Grow(b.values[:0], len(cells))[:len(cells)]
+	for i, c := range cells {
+		var v parquet.Value
+		if int(c.defined) == column.defined {
+			switch column.kind {
+			case parquet.Boolean:
+				v = parquet.BooleanValue(c.number != 0)
+			case parquet.Int32:
+				v = parquet.Int32Value(int32(c.number))
+			case parquet.Float:
+				v = parquet.FloatValue(float32(math.Float64frombits(uint64(c.number))))
+			case parquet.Double:
+				v = parquet.DoubleValue(math.Float64frombits(uint64(c.number)))
+			case parquet.ByteArray:
+				v = parquet.ByteArrayValue(b.arena[c.number:][:c.size])
+			case parquet.FixedLenByteArray:
+				v = parquet.FixedLenByteArrayValue(b.arena[c.number:][:c.size])
+			default:
+				v = parquet.Int64Value(c.number)
+			}
+		}
+		b.values[i] = v.Level(int(c.repeated), int(c.defined), leaf)
+	}
+	return b.values
 }
 
 // Size estimates the file's size in memory.

@@ -85,6 +85,7 @@ type column struct {
 	name, path string
 	id         int
 	typ        iceberg.Type
+	kind       parquet.Kind // of a leaf
 	required   bool
 	defined    int // the definition level of a value that is not null
 	repeats    int // of a list or map: the repetition level of its elements after the first
@@ -184,8 +185,10 @@ func (l *Layout) build(c *column, repeats int) (node parquet.Node, err error) {
 		}
 		return parquet.Map(key, node), nil
 	}
-	l.leaves = append(l.leaves, c)
-	return leafNode(c.typ), nil
+	if l.leaves, node = append(l.leaves, c), leafNode(c.typ); node != nil {
+		c.kind = node.Type().Kind()
+	}
+	return node, nil
 }
 
 func (l *Layout) buildStruct(c *column, t *iceberg.StructType, repeats int) (parquet.Node, error) {
