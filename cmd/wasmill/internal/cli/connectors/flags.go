@@ -90,16 +90,25 @@ func (f *KafkaFlags) Add(flags *pflag.FlagSet) {
 	flags.StringVar(&f.sasl.PasswordSecret, "sasl-password-secret", "", "secret with the password of --sasl-user")
 }
 
+// SASL returns the credentials, or nil if no flag is set.
+func (f *KafkaFlags) SASL() (*api.KafkaSASL, error) {
+	sasl := f.sasl
+	if sasl == (api.KafkaSASL{}) {
+		return nil, nil
+	}
+	if sasl.Mechanism == "" || sasl.User == "" || sasl.PasswordSecret == "" {
+		return nil, exit.UsageError(errors.New("SASL needs --sasl-mechanism, --sasl-user and --sasl-password-secret"),
+			"Store the password with 'wasmill secret set NAME'.")
+	}
+	sasl.Mechanism = strings.ToUpper(sasl.Mechanism)
+	return &sasl, nil
+}
+
 // Connection returns the settings for a cluster with these bootstrap addresses.
 func (f *KafkaFlags) Connection(brokers []string) (c api.KafkaConnection, err error) {
 	c.Brokers = brokers
-	if sasl := f.sasl; sasl != (api.KafkaSASL{}) {
-		if sasl.Mechanism == "" || sasl.User == "" || sasl.PasswordSecret == "" {
-			return c, exit.UsageError(errors.New("SASL needs --sasl-mechanism, --sasl-user and --sasl-password-secret"),
-				"Store the password with 'wasmill secret set NAME'.")
-		}
-		sasl.Mechanism = strings.ToUpper(sasl.Mechanism)
-		c.SASL = &sasl
+	if c.SASL, err = f.SASL(); err != nil {
+		return c, err
 	}
 	c.TLS, err = f.Config()
 	return c, err

@@ -78,7 +78,7 @@ func (s *settings) apply(cmd *cobra.Command, spec *api.SinkSpec) error {
 	set(fl, "batch-size", &spec.BatchSize, s.spec.BatchSize)
 	set(fl, "request-timeout", &spec.TimeoutMS, s.timeout.Milliseconds())
 	set(fl, "dead-letter-topic", &spec.DeadLetterTopic, s.spec.DeadLetterTopic)
-	connection, err := s.remote.Connection(s.kafka.Connection.Brokers)
+	sasl, err := s.remote.SASL()
 	if err != nil {
 		return err
 	}
@@ -93,10 +93,10 @@ func (s *settings) apply(cmd *cobra.Command, spec *api.SinkSpec) error {
 		return exit.Usagef(cmd, "--%s does not apply to %s sink", foreign[i], kind)
 	}
 	if to := spec.Kafka; to != nil {
-		set(fl, "kafka", &to.Connection.Brokers, connection.Brokers)
+		set(fl, "kafka", &to.Connection.Brokers, s.kafka.Connection.Brokers)
 		set(fl, "remote-topic", &to.Topic, s.kafka.Topic)
 		set(fl, "max-message-bytes", &to.MaxMessageBytes, s.kafka.MaxMessageBytes)
-		set(fl, "sasl-mechanism", &to.Connection.SASL, connection.SASL)
+		set(fl, "sasl-mechanism", &to.Connection.SASL, sasl)
 		to.Connection.TLS, err = s.remote.Change(fl, to.Connection.TLS)
 		return err
 	}
