@@ -142,7 +142,7 @@ func (s *scan) decode(row *rows.Row) (err error) {
 		}
 		s.text = row.JSON
 	} else {
-		row.JSON = row.Value
+		row.JSON, row.Plain = row.Value, true
 	}
 	if row.Plan = s.plans[id]; row.Plan == nil {
 		s.unplanned = new(id)

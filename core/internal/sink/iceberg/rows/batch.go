@@ -22,6 +22,8 @@ type Row struct {
 	// JSON is the value in the format Typed; nil for a tombstone. Plan is that of its type.
 	JSON []byte
 	Plan *Plan
+	// Plain is set if the producer wrote JSON, so that its numbers need not be those of the type.
+	Plain bool
 }
 
 // Time returns the row's timestamp in microseconds, or false if it has none that a table can hold.
@@ -54,7 +56,8 @@ type Batch struct {
 	tombstone *Plan
 	lengths   []int // of the columns before the current row
 	doc       jsondoc.Doc
-	extra     []jsondoc.Value // members of the current value that have no column
+	plain     bool            // as in the current row
+	extra     []jsondoc.Value // members of the current value that no column holds exactly
 	text      []byte
 }
 
@@ -131,9 +134,12 @@ func (b *Batch) addValue(r Row) error {
 	if err := b.doc.Parse(r.JSON); err != nil {
 		return fmt.Errorf("the value is neither in the wire format of a schema registry nor JSON: %w", err)
 	}
-	b.extra = b.extra[:0]
+	b.extra, b.plain = b.extra[:0], r.Plain
 	if err := b.addRoot(r.Plan, b.doc.Root()); err != nil {
 		return err
+	}
+	if len(b.extra) == 0 && fillsNoColumn(r.Plan, b.doc.Root()) {
+		b.extra = append(b.extra, b.doc.Root()) // only a tombstone is all null
 	}
 	if len(b.extra) == 0 {
 		return b.null(content, 0)
@@ -142,6 +148,15 @@ func (b *Batch) addValue(r Row) error {
 		return errors.New("the value is not valid JSON")
 	}
 	return b.bytes(content, b.text, 0)
+}
+
+func fillsNoColumn(p *Plan, root jsondoc.Value) bool {
+	for member := range root.Children {
+		if !member.Is('n') {
+			return false
+		}
+	}
+	return root.Is('n') || !p.whole
 }
 
 func (b *Batch) addRoot(p *Plan, v jsondoc.Value) error {
@@ -203,10 +218,14 @@ func (b *Batch) value(to *binding, v jsondoc.Value, repeated int) error {
 	case v.Is('n'):
 		return b.null(to.column, repeated)
 	case to.convert != nil:
-		if converted, ok := to.convert(v); ok {
-			b.put(to.column, converted, repeated)
-			return nil
+		converted, how := to.convert(v)
+		if how == unfit || how == heldIfDecoded && b.plain {
+			break
 		}
+		if b.put(to.column, converted, repeated); how == approximated {
+			b.extra = append(b.extra, v)
+		}
+		return nil
 	case to.items == nil && v.Is('{'):
 		return b.object(to, v, repeated)
 	case to.key != nil && v.Is('{'), to.items != nil && to.key == nil && v.Is('['):
@@ -259,7 +278,7 @@ func (b *Batch) collection(to *binding, v jsondoc.Value, repeated int) error {
 	}
 	for child := range v.Children {
 		if to.key != nil {
-			key, ok := child.Key()
+			key, ok := keyOf(child)
 			if !ok || keys[string(key)] { // readers refuse a map with a repeated key
 				return fmt.Errorf("a key for column %s is invalid or repeated", to.path)
 			}
@@ -294,7 +313,7 @@ func appendExtra(dst []byte, root jsondoc.Value, extra []jsondoc.Value) []byte {
 			}
 			step := strconv.Itoa(n)
 			if v.Is('{') {
-				key, ok := child.Key()
+				key, ok := keyOf(child)
 				if step = pointerEscapes.Replace(string(key)); !ok {
 					dst = append(dst, '!') // makes the result invalid, as the document is
 				}

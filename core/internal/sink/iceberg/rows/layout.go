@@ -40,7 +40,7 @@ var (
 // The positions in Format.fixed.
 const (
 	keyColumn     = iota
-	contentColumn // the value if it is raw; otherwise its members that have no column
+	contentColumn // the value if it is raw; otherwise its members that no column holds exactly
 	headersColumn
 	timestampColumn
 	partitionColumn

@@ -222,6 +222,60 @@ func TestMembersWithoutAColumnAreKept(t *testing.T) {
 	}
 }
 
+// A row has the original of each value that its column only approximates, and differs from that of a tombstone.
+func TestNothingChangesSilently(t *testing.T) {
+	values := typeOf(t, schema.JSON, `{"properties":{"n":{"type":"number"},"t":{"type":"string","format":"date-time"},
+		"s":{"type":"string"},"m":{"type":"object","additionalProperties":{"type":"number"}}}}`)
+	for _, tt := range []struct{ value, cell, extra string }{ // no cell: the value does not fit
+		{`{"n":0.1}`, "n=0.1", ""},
+		{`{"n":0.100000000000000000000}`, "n=0.1", ""},
+		{`{"n":0.30000000000000004}`, "n=0.3", ""},
+		{`{"n":1E23}`, "n=1e+23", ""},
+		{`{"n":9007199254740992}`, "n=9.007199", ""},
+		{`{"n":9007199254740993}`, "", ""},
+		{`{"n":1152921504606847000}`, "", ""},
+		{`{"n":1e999}`, "", ""},
+		{`{"n":0.10000000000000001}`, "n=0.1", `{"/n":0.10000000000000001}`},
+		{`{"n":1e-999}`, "n=0@", `{"/n":1e-999}`},
+		{`{"x":1,"m":{"a":1,"b":9007199254740993.5},"y":2}`, "m.key=b", `{"/x":1,"/m/b":9007199254740993.5,"/y":2}`},
+		{`{"t":"1970-01-01t00:00:01z"}`, "t=1000000@", ""},
+		{`{"t":"1970-01-01T00:00:00.000001000-00:00"}`, "t=1@", ""},
+		{`{"t":"1970-01-01T00:00:00.000001999Z"}`, "t=1@", `{"/t":"1970-01-01T00:00:00.000001999Z"}`},
+		{`{"t":"1970-01-01T00:00:00.0000010001Z"}`, "t=1@", `{"/t":"1970-01-01T00:00:00.0000010001Z"}`},
+		{`{"t":{"nanos":2000}}`, "t=2@", ""},
+		{`{"t":{"nanos":2001}}`, "t=2@", `{"/t":{"nanos":2001}}`},
+		{`{"s":"\ufffd\ud83d\ude00\\ud800"}`, `s=\ufffd\U0001f600`, ""},
+		{`{"s":"a\ud800"}`, `s=a\ufffd`, `{"/s":"a\ud800"}`},
+		{`{"m":{"\ud800":1}}`, "", ""},
+		{`null`, "n=<null>", `{"":null}`},
+		{`{}`, "n=<null>", `{"":{}}`},
+		{`{"n":null}`, "n=<null>", `{"":{"n":null}}`},
+	} {
+		tb, extra := newTable(t, values), "wasmill_extra=<null>"
+		if tt.extra != "" {
+			extra = "wasmill_extra=" + strings.Trim(fmt.Sprintf("%q", tt.extra), `"`) + "@"
+		}
+		if err := tb.add(values, tt.value); (err != nil) != (tt.cell == "") {
+			t.Errorf("%s: %v", tt.value, err)
+		} else if err == nil {
+			if got, _ := tb.read(t, ""); !strings.Contains(got[0], tt.cell) || !strings.Contains(got[0], extra) {
+				t.Errorf("%+v: %s", tt, got[0])
+			}
+		}
+	}
+}
+
+// The JSON form of a large float is an integer that differs from the float.
+func TestLargeFloats(t *testing.T) {
+	values := avroRecord(t, `{"name":"f","type":"float"}`)
+	tb := newTable(t, values)
+	row := Row{Record: &record.Record{}, JSON: []byte(`{"f":123456790000}`), Plan: tb.layout.Plan(values)}
+	check(t, tb.batch.Add(row))
+	if row.Plain = true; tb.batch.Add(row) == nil {
+		t.Error("an integer in plain JSON was rounded")
+	}
+}
+
 func TestRawRecordsAndTheirStatistics(t *testing.T) {
 	e := Evolve([]iceberg.NestedField{{ID: 1, Name: "id", Type: iceberg.UUIDType{}}}, 1, Raw)
 	l, err := NewLayout(iceberg.NewSchema(0, e.Fields...), Raw)
