@@ -106,6 +106,9 @@ type SinkStatus struct {
 	Partitions []SinkPartition `json:"partitions,omitempty"`
 	// RecentlySkipped is set for 24 hours after records were skipped, or until the sink is resumed or changed.
 	RecentlySkipped bool `json:"recently_skipped,omitempty"`
+	// Columns and Subject are those that an Iceberg sink uses, also if its definition leaves them to the defaults.
+	Columns IcebergColumns `json:"columns,omitempty"`
+	Subject string         `json:"subject,omitempty"`
 }
 
 // SinkCounts counts each record of a sink's source once, by its outcome. The counts survive restarts and leader changes.

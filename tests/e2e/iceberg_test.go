@@ -80,6 +80,7 @@ func TestIcebergSinkCommands(t *testing.T) {
 		"alter lake --url URL":                                                "--url does not apply to an Iceberg sink",
 		"alter lake --commit-interval 500us":                                  "from 100ms to 1h",
 		"alter lake --oauth-scope all":                                        "OAuth needs",
+		"alter lake --table shop.a#b":                                         "must not contain #",
 		"alter lake --partition-by week":                                      "partition_by",
 	} {
 		wantText(t, cliFailure(t, b, args(line)...), problem)
@@ -87,7 +88,8 @@ func TestIcebergSinkCommands(t *testing.T) {
 
 	// A subject would also change the columns that were chosen by default.
 	topic(t, c, "untyped", 1)
-	cliOutput(t, b, args("create raw --paused --topic untyped --iceberg URL --table shop.raw")...)
+	wantText(t, cliOutput(t, b, args("create raw --paused --topic untyped --iceberg URL --table shop.raw")...), "Columns     raw\n")
+	wantText(t, cliOutput(t, b, args("create typed --paused --topic orders --iceberg URL --table shop.b")...), "schema, subject orders-value")
 	wantText(t, cliFailure(t, b, args("alter raw --subject orders-value")...), "another table")
 	cliOutput(t, b, args("alter raw --subject orders-value --table shop.typed")...)
 }

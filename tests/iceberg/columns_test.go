@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"math"
+	"strings"
 
 	"google.golang.org/protobuf/encoding/protowire"
 
@@ -162,7 +163,8 @@ func testProtobuf(f *fixture) {
 	f.expect(
 		`{"wasmill_offset": 0, "i": -1, "u": 4294967295, "big": "18446744073709551615", "d": 1.5, "b": "b:\u00ff", "kind": "B",
 		  "note": "", "at": "2024-02-29T12:00:00.000001Z", "items": [{"sku": "a", "sizes": [7, 8]}, {"sku": "", "sizes": []}],
-		  "names": {"5": "five"}, "top": {"sku": "", "sizes": [9]}, "number": -2}`,
+		  "names": {"5": "five"}, "top": {"sku": "", "sizes": [9]}, "number": -2,
+		  "wasmill_extra": {"/at": {"seconds": 1709208000, "nanos": 1999}}}`,
 		`{"wasmill_offset": 1, "i": 0, "u": 0, "big": "0", "d": 0.0, "b": "b:", "kind": "A", "items": [], "names": {}}`,
 	).expectColumns(f.t, "i int", "u long", "big decimal(20, 0)", "d double", "b binary", "kind string", "note string",
 		"at timestamptz", "items list<"+item+">", "names map<string, string>", "top "+item, "text string", "number long")
@@ -207,6 +209,26 @@ func testTombstone(f *fixture) {
 	check(f.t, f.read("id IS NULL").compare(f.t, nil, []string{
 		`{"wasmill_partition": 0, "wasmill_offset": 1, "wasmill_timestamp": "` + noonText + `", "wasmill_key": "b:gone", "wasmill_headers": []}`,
 	}))
+}
+
+func testRequiredColumn(f *fixture) {
+	f.start(harness.Options{})
+	f.register("JSON", jsonTypes)
+	call(f.t, "POST", f.catalog.URL+"/v1/namespaces", `{"namespace": ["`+f.namespace+`"]}`, nil)
+	for _, column := range []string{"id", "other"} {
+		call(f.t, "POST", f.catalog.URL+"/v1/namespaces/"+f.namespace+"/tables", `{"name": "`+column+`", "schema": {"type": "struct",
+			"fields": [{"id": 1, "name": "`+column+`", "type": "long", "required": true}]}}`, nil)
+	}
+	for i, tt := range []struct {
+		column, subject string
+		refused         bool
+	}{{"id", subject, false}, {"other", subject, true}, {"id", "", true}} {
+		f.spec.Iceberg.Table, f.spec.Iceberg.Subject = f.namespace+"."+tt.column, tt.subject
+		_, err := f.sinks().Put(deadline(f.t), fmt.Sprint(sink, i), f.spec)
+		if (err != nil) != tt.refused || err != nil && !strings.Contains(err.Error(), "required column "+tt.column) {
+			f.t.Errorf("%+v: %v", tt, err)
+		}
+	}
 }
 
 func testAvroEvolution(f *fixture) {

@@ -53,7 +53,7 @@ func TestIceberg(t *testing.T) {
 	for name, test := range map[string]func(*fixture){
 		"Raw": testRaw, "Avro": testAvro, "Protobuf": testProtobuf, "JSONSchema": testJSONSchema, "PlainJSON": testPlainJSON,
 		"Tombstone": testTombstone, "AvroEvolution": testAvroEvolution, "ProtobufEvolution": testProtobufEvolution,
-		"StartInBatch": testStartInBatch, "ManyPartitions": testManyPartitions,
+		"StartInBatch": testStartInBatch, "ManyPartitions": testManyPartitions, "RequiredColumn": testRequiredColumn,
 		"Days": testDays, "Hours": testHours, "MaskedView": testMaskedView, "DeadLetters": testDeadLetters,
 		"Transactions": testTransactions, "TieredTopic": testTieredTopic, "Recreation": testRecreation,
 		"LostPositions": testLostPositions, "Restore": testRestore, "OtherCopies": testOtherCopies,

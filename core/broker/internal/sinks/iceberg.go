@@ -10,26 +10,12 @@ import (
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker/internal/connectors"
 	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/internal/schema"
+	"github.com/wasmill/wasmill/core/internal/schema/serde"
 	"github.com/wasmill/wasmill/core/internal/sink"
 	"github.com/wasmill/wasmill/core/internal/sink/iceberg"
 	"github.com/wasmill/wasmill/core/metadata"
 )
-
-func prepareIceberg(spec api.SinkSpec, old *api.SinkSpec) (_ api.SinkSpec, refs connectors.References, err error) {
-	if spec.Order != "" || spec.Concurrency != 0 || spec.BatchSize != 0 {
-		return spec, refs, invalid("order, concurrency and batch_size do not apply to an Iceberg sink; remove them")
-	}
-	spec.StartFrom, spec.TimeoutMS = cmp.Or(spec.StartFrom, metadata.StartEarliest), cmp.Or(spec.TimeoutMS, defaultTimeoutMS)
-	if err := checkSettings(spec, old); err != nil {
-		return spec, refs, err
-	}
-	if old != nil {
-		spec.StartFrom = old.StartFrom // it has no effect any more
-	}
-	refs = connectors.References{Reads: []string{spec.Topic}, Writes: outputsOf(spec), Secrets: iceberg.Secrets(spec.Iceberg)}
-	refs.Addresses, err = iceberg.Prepare(spec.Iceberg)
-	return spec, refs, err
-}
 
 // withColumns fills in the defaults that depend on the subject of the topic.
 func withColumns(spec api.SinkSpec, subject string) api.SinkSpec {
@@ -60,7 +46,8 @@ func (s *Service) verifyIceberg(ctx context.Context, in *connectors.Instance, sp
 	}
 	defer table.Close()
 	if !in.Connector.Paused {
-		if err := probe(ctx, table.Probe); err != nil {
+		values := s.latestType(ctx, spec.Iceberg)
+		if err := probe(ctx, func(ctx context.Context) error { return table.Probe(ctx, values) }); err != nil {
 			return err
 		}
 	}
@@ -68,6 +55,22 @@ func (s *Service) verifyIceberg(ctx context.Context, in *connectors.Instance, sp
 		return errcode.New(errcode.UnsupportedVersion, "an Iceberg sink needs format version %d; upgrade all brokers, then retry", metadata.TierVersion)
 	}
 	return nil
+}
+
+// latestType returns the type of the subject's latest schema. It is nil for raw columns, and if the topic's subject has no
+// usable schema yet.
+func (s *Service) latestType(ctx context.Context, d *api.IcebergDestination) *schema.DataType {
+	if d.Columns == api.IcebergColumnsRaw || d.Subject == "" {
+		return nil
+	}
+	id, err := s.Schemas.Pin(ctx, d.Subject, 0)
+	if err != nil {
+		return nil
+	}
+	session := s.Schemas.Begin(ctx)
+	defer session.Close()
+	values, _ := session.DataType(serde.TypeID{Schema: id})
+	return values
 }
 
 // checkSubject requires that the caller may see a subject and, unless the sink is paused, that it has a schema.

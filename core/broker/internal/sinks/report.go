@@ -65,7 +65,7 @@ func savedProgress(p *partition.Partition, number int32, id uint64, start setup)
 
 // Merge implements connectors.Kind.
 func (s *Service) Merge(
-	_ context.Context, c *metadata.Connector, _ api.SinkSpec, reports map[string][]api.SinkPartition, sight connectors.Sight,
+	_ context.Context, c *metadata.Connector, spec api.SinkSpec, reports map[string][]api.SinkPartition, sight connectors.Sight,
 ) api.SinkStatus {
 	start, err := setupOf(c)
 	topic := s.Image().TopicByID(start.Topic)
@@ -86,7 +86,14 @@ func (s *Service) Merge(
 			}
 		}
 	}
-	return sum(c, parts)
+	status := sum(c, parts)
+	if spec.Iceberg != nil && sight.Spec {
+		d := withColumns(spec, start.Subject).Iceberg
+		if status.Columns = d.Columns; d.Columns == api.IcebergColumnsSchema {
+			status.Subject = d.Subject
+		}
+	}
+	return status
 }
 
 func sum(c *metadata.Connector, parts []api.SinkPartition) api.SinkStatus {

@@ -12,6 +12,7 @@ import (
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/internal/sink"
 	"github.com/wasmill/wasmill/core/internal/sink/httpsink"
+	"github.com/wasmill/wasmill/core/internal/sink/iceberg"
 	"github.com/wasmill/wasmill/core/internal/sink/kafkasink"
 	"github.com/wasmill/wasmill/core/metadata"
 )
@@ -30,18 +31,21 @@ func invalid(format string, args ...any) error {
 
 // Prepare implements connectors.Kind.
 func (*Service) Prepare(spec api.SinkSpec, old *api.SinkSpec) (_ api.SinkSpec, refs connectors.References, err error) {
-	if spec.Iceberg != nil && spec.HTTP == nil && spec.Kafka == nil {
-		return prepareIceberg(spec, old)
-	}
-	if (spec.HTTP == nil) == (spec.Kafka == nil) || spec.Iceberg != nil {
+	switch {
+	case spec.Iceberg != nil && spec.HTTP == nil && spec.Kafka == nil:
+		if spec.Order != "" || spec.Concurrency != 0 || spec.BatchSize != 0 {
+			return spec, refs, invalid("order, concurrency and batch_size do not apply to an Iceberg sink; remove them")
+		}
+	case (spec.HTTP == nil) == (spec.Kafka == nil) || spec.Iceberg != nil:
 		return spec, refs, invalid("a sink needs exactly one destination: http, kafka or iceberg")
+	default:
+		if spec.Kafka != nil {
+			spec.BatchSize = cmp.Or(spec.BatchSize, defaultKafkaBatch)
+		}
+		spec.Order = cmp.Or(spec.Order, api.SinkOrderKey)
+		spec.Concurrency, spec.BatchSize = cmp.Or(spec.Concurrency, defaultConcurrency), cmp.Or(spec.BatchSize, 1)
 	}
-	if spec.Kafka != nil {
-		spec.BatchSize = cmp.Or(spec.BatchSize, defaultKafkaBatch)
-	}
-	spec.StartFrom, spec.Order = cmp.Or(spec.StartFrom, metadata.StartEarliest), cmp.Or(spec.Order, api.SinkOrderKey)
-	spec.Concurrency, spec.BatchSize = cmp.Or(spec.Concurrency, defaultConcurrency), cmp.Or(spec.BatchSize, 1)
-	spec.TimeoutMS = cmp.Or(spec.TimeoutMS, defaultTimeoutMS)
+	spec.StartFrom, spec.TimeoutMS = cmp.Or(spec.StartFrom, metadata.StartEarliest), cmp.Or(spec.TimeoutMS, defaultTimeoutMS)
 	if err := checkSettings(spec, old); err != nil {
 		return spec, refs, err
 	}
@@ -49,6 +53,11 @@ func (*Service) Prepare(spec api.SinkSpec, old *api.SinkSpec) (_ api.SinkSpec, r
 		spec.StartFrom = old.StartFrom // it has no effect any more
 	}
 	refs = connectors.References{Reads: []string{spec.Topic}, Writes: outputsOf(spec)}
+	if spec.Iceberg != nil {
+		refs.Secrets = iceberg.Secrets(spec.Iceberg)
+		refs.Addresses, err = iceberg.Prepare(spec.Iceberg)
+		return spec, refs, err
+	}
 	if spec.Kafka != nil {
 		refs.Secrets, refs.Addresses = spec.Kafka.Connection.Secrets(), spec.Kafka.Connection.Brokers
 		return spec, refs, kafkasink.Prepare(spec.Kafka)

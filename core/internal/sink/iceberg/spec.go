@@ -25,6 +25,8 @@ func Prepare(d *api.IcebergDestination) (addresses []string, _ error) {
 	switch {
 	case len(levels) < 2 || slices.Contains(levels, "") || len(d.Table) > 1024 || strings.ContainsFunc(d.Table, unicode.IsControl):
 		return nil, invalid("table must have the form NAMESPACE.NAME, not %.80q", d.Table)
+	case strings.ContainsAny(d.Table, "#?"):
+		return nil, invalid("table must not contain # or ?, because readers take the locations of its files for URLs")
 	case d.Columns != "" && d.Columns != api.IcebergColumnsSchema && d.Columns != api.IcebergColumnsRaw:
 		return nil, invalid("columns must be schema or raw, not %.40q", d.Columns)
 	case d.Columns == api.IcebergColumnsRaw && d.Subject != "":

@@ -61,11 +61,12 @@ func NewTable(spec api.SinkSpec, secrets outbound.Secrets, dialer *outbound.Dial
 // Close closes the idle connections.
 func (t *Table) Close() { t.catalog.HTTP.CloseIdleConnections() }
 
-// Probe checks that the catalog responds, and that the table is usable if it exists. It changes nothing.
-func (t *Table) Probe(ctx context.Context) error {
+// Probe checks that the catalog responds, and that the table is usable if it exists. It changes nothing. values is the
+// type of the subject's latest schema, or nil if there is none.
+func (t *Table) Probe(ctx context.Context, values *schema.DataType) error {
 	err := t.load(ctx)
 	if err == nil {
-		_, err = t.shapeOf(icebergo.NewSchema(0, t.evolution().Fields...))
+		err = t.checkColumns(values)
 	}
 	if _, halt := errors.AsType[*sink.Halt](err); halt || err == nil {
 		return err
@@ -74,6 +75,17 @@ func (t *Table) Probe(ctx context.Context) error {
 		return nil
 	}
 	return errcode.New(errcode.RemoteFailed, "the Iceberg catalog: %s", err.Error())
+}
+
+func (t *Table) checkColumns(values *schema.DataType) error {
+	s, err := t.shapeOf(icebergo.NewSchema(0, t.evolution(values).Fields...))
+	if err != nil || t.format == rows.Typed && values == nil { // then only the records tell their types
+		return err
+	}
+	if column := s.Plan(values).Unfilled(); column != "" {
+		return sink.Haltf("the records have no field for the table's required column %s; make it optional, or choose another table", column)
+	}
+	return nil
 }
 
 func (t *Table) load(ctx context.Context) error {
@@ -108,18 +120,20 @@ func (t *Table) loadOrCreate(ctx context.Context) error {
 	return t.load(ctx)
 }
 
-func (t *Table) evolution() *rows.Evolution {
-	return rows.Evolve(t.state.Schema().Fields(), t.state.LastColumnID, t.format)
+// evolution returns the table's columns with those for a type, which may be nil.
+func (t *Table) evolution(values *schema.DataType) *rows.Evolution {
+	e := rows.Evolve(t.state.Schema().Fields(), t.state.LastColumnID, t.format)
+	if values != nil {
+		e.Add(values)
+	}
+	return e
 }
 
 // evolve gives the table the columns for a type, which may be nil, and returns how its files are written then.
 func (t *Table) evolve(ctx context.Context, values *schema.DataType) (*shape, error) {
 	const attempts = 10
 	for attempt := 1; ; attempt++ {
-		e := t.evolution()
-		if values != nil {
-			e.Add(values)
-		}
+		e := t.evolution(values)
 		if !e.Changed {
 			return t.shapeOf(t.state.Schema())
 		}

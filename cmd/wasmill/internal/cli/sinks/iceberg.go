@@ -87,14 +87,14 @@ func (s *icebergSettings) apply(cmd *cobra.Command, to *api.IcebergDestination) 
 }
 
 // showIceberg writes the settings of an Iceberg sink.
-func showIceberg(line func(label, text string), spec *api.SinkSpec) {
+func showIceberg(line func(label, text string), spec *api.SinkSpec, status *api.SinkStatus) {
 	to := spec.Iceberg
 	if to.Warehouse != "" {
 		line("Warehouse", to.Warehouse)
 	}
-	columns := cmp.Or(string(to.Columns), "(chosen at creation)")
-	if to.Subject != "" {
-		columns += ", subject " + to.Subject
+	columns := string(cmp.Or(status.Columns, to.Columns, "(unknown)"))
+	if subject := cmp.Or(status.Subject, to.Subject); subject != "" {
+		columns += ", subject " + subject
 	}
 	line("Columns", columns)
 	line("Partitioned", cmp.Or(to.PartitionBy, "day")+", if the sink creates the table")

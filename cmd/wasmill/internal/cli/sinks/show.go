@@ -50,7 +50,7 @@ func show(w io.Writer, s *api.Sink) error {
 		line("Topic", fmt.Sprintf("%s, from %s", spec.Topic, spec.StartFrom))
 		line("To", destination(spec))
 		if spec.Iceberg != nil {
-			showIceberg(line, spec)
+			showIceberg(line, spec, cmp.Or(s.Status, new(api.SinkStatus)))
 		} else {
 			line("Requests", fmt.Sprintf("concurrency %d, batch size %d, order %s, timeout %s",
 				spec.Concurrency, spec.BatchSize, spec.Order, milliseconds(spec.TimeoutMS)))

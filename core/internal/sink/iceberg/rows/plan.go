@@ -46,6 +46,24 @@ func (l *Layout) Plan(t *schema.DataType) *Plan {
 	return &Plan{root: root, whole: t != nil && t.Kind != schema.KindStruct}
 }
 
+// Unfilled returns the path of a required column for which the type has no field, or "".
+func (p *Plan) Unfilled() string { return p.root.unfilled() }
+
+func (b *binding) unfilled() string {
+	if at := slices.IndexFunc(b.unbound, func(c *column) bool { return c.required }); at >= 0 {
+		return b.unbound[at].path
+	}
+	for _, m := range b.members {
+		if path := m.unfilled(); path != "" {
+			return path
+		}
+	}
+	if b.items != nil {
+		return b.items.unfilled()
+	}
+	return ""
+}
+
 func (b *binding) bindFields(columns []*column, fields []schema.Field) {
 	names := make([]string, len(columns))
 	for i, c := range columns {
