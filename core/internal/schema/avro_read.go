@@ -222,6 +222,19 @@ func (r *avroReader) record(t *avroType, depth int) {
 	r.out, r.view = append(r.out, '}'), outer
 }
 
+// block reads the number of elements in a block of an array or map.
+func (r *avroReader) block() int64 {
+	count := r.long()
+	if count < 0 {
+		count = -count
+		r.long() // the size of the block
+	}
+	if count < 0 {
+		r.fail(errRange)
+	}
+	return count
+}
+
 func (r *avroReader) collection(t *avroType, depth int) {
 	brackets := "[]"
 	if t.kind == avroMap {
@@ -229,14 +242,7 @@ func (r *avroReader) collection(t *avroType, depth int) {
 	}
 	r.out = append(r.out, brackets[0])
 	start, outer := len(r.out), r.view
-	for count := r.long(); count != 0 && r.err == nil; count = r.long() {
-		if count < 0 {
-			count = -count
-			r.long() // the size of the block
-		}
-		if count < 0 {
-			r.fail(errRange)
-		}
+	for count := r.block(); count != 0 && r.err == nil; count = r.block() {
 		for ; count > 0 && r.err == nil; count-- {
 			if len(r.out) > start {
 				r.out = append(r.out, ',')

@@ -43,6 +43,8 @@ type DataType struct {
 	Unit             time.Duration // of a date or time that is a number
 	Fields           []Field       // of KindStruct; at least one
 	Element          *DataType     // of KindList and KindMap
+
+	avro *avroType // with its union; nil for another language
 }
 
 // Field is a member of a struct.
@@ -129,6 +131,12 @@ var avroScalars = map[avroKind]Kind{
 }
 
 func (b *typeBuilder) avro(t *avroType) *DataType {
+	built := b.avroContent(t)
+	built.avro = t
+	return built
+}
+
+func (b *typeBuilder) avroContent(t *avroType) *DataType {
 	if logical, ok := avroTimes[t.logical]; ok && logicalRanges[t.logical].kind == t.kind {
 		return &logical
 	}

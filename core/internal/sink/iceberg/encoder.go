@@ -107,13 +107,9 @@ func (s *scan) visit(offset int64, r *record.Record, failure *sink.Refusal) bool
 		at.Filtered++
 		return true
 	}
-	row := rows.Row{Record: r, Partition: s.cursor.number, Offset: offset}
-	err := s.decode(&row)
+	err := s.write(rows.Row{Record: r, Partition: s.cursor.number, Offset: offset})
 	if s.unplanned != nil {
 		return false
-	}
-	if err == nil {
-		err = s.add(row)
 	}
 	if err == nil {
 		at.Delivered, at.RefusedInRow = at.Delivered+1, 0
@@ -128,6 +124,21 @@ func (s *scan) visit(offset int64, r *record.Record, failure *sink.Refusal) bool
 		return false
 	}
 	return s.refuse(offset, r, &sink.Refusal{Reason: err.Error()})
+}
+
+// write adds a row, or returns why it cannot, or sets unplanned.
+func (s *scan) write(row rows.Row) error {
+	if id, err := schema.ID(row.Value); err == nil {
+		if row.Plan = s.plans[serde.TypeID{Schema: id}]; row.Plan != nil {
+			if added, err := s.addAvro(row); added || err != nil {
+				return err
+			}
+		}
+	}
+	if err := s.decode(&row); err != nil || s.unplanned != nil {
+		return err
+	}
+	return s.add(row)
 }
 
 // decode sets the JSON and the plan of a row, or else unplanned.

@@ -52,6 +52,26 @@ func (f *files) reshape(ctx context.Context, s *shape) error {
 
 // add returns why a row does not fit, or errWriter.
 func (f *files) add(r rows.Row) error {
+	if err := f.makeRoom(r); err != nil {
+		return err
+	}
+	err := f.batch.Add(r)
+	f.filled = f.filled || err == nil
+	return err
+}
+
+// addAvro is add by rows.Batch.AddAvro. Its only error is errWriter.
+func (f *files) addAvro(r rows.Row) (added bool, _ error) {
+	if err := f.makeRoom(r); err != nil {
+		return false, err
+	}
+	added = f.batch.AddAvro(r)
+	f.filled = f.filled || added
+	return added, nil
+}
+
+// makeRoom flushes the batch if it is full, or if a row belongs to another partition.
+func (f *files) makeRoom(r rows.Row) error {
 	micros, valid := r.Time()
 	hour := int64(-1)
 	if valid {
@@ -66,9 +86,7 @@ func (f *files) add(r rows.Row) error {
 		}
 		f.partition, f.hour = partition, hour
 	}
-	err := f.batch.Add(r)
-	f.filled = f.filled || err == nil
-	return err
+	return nil
 }
 
 // flush moves the batch into its file. A full batch is moved in the background, and settle waits for that.

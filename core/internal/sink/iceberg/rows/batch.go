@@ -10,6 +10,7 @@ import (
 
 	"github.com/parquet-go/parquet-go"
 
+	"github.com/wasmill/wasmill/core/internal/schema"
 	"github.com/wasmill/wasmill/core/internal/schema/jsondoc"
 	"github.com/wasmill/wasmill/core/record"
 )
@@ -51,14 +52,17 @@ type Batch struct {
 	columns [][]cell
 	arena   []byte // has the bytes of the values
 	rows    int
-	values  []parquet.Value // of the column that a File is taking
+	values  [writers][]parquet.Value // of the columns that a File is taking
 
-	tombstone *Plan
-	lengths   []int // of the columns before the current row
-	doc       jsondoc.Doc
-	plain     bool            // as in the current row
-	extra     []jsondoc.Value // members of the current value that no column holds exactly
-	text      []byte
+	tombstone   *Plan
+	lengths     []int // of the columns before the current row
+	arenaLength int   // likewise
+	avro        schema.AvroCursor
+	leafRead    bool // by avro; a value without one may be all null, which Add marks
+	doc         jsondoc.Doc
+	plain       bool            // as in the current row
+	extra       []jsondoc.Value // members of the current value that no column holds exactly
+	text        []byte
 }
 
 // NewBatch returns an empty batch.
@@ -74,23 +78,33 @@ func (b *Batch) Full() bool {
 
 // Add adds a row, or returns why it does not fit. The error quotes no data.
 func (b *Batch) Add(r Row) error {
-	for i, values := range b.columns {
-		b.lengths[i] = len(values)
-	}
-	arena := len(b.arena)
+	b.begin()
 	err := b.addRecord(r)
 	if err == nil {
 		err = b.addValue(r)
 	}
-	if err == nil {
+	b.end(err == nil)
+	return err
+}
+
+func (b *Batch) begin() {
+	for i, values := range b.columns {
+		b.lengths[i] = len(values)
+	}
+	b.arenaLength = len(b.arena)
+}
+
+// end keeps or removes what was added since begin, and returns keep.
+func (b *Batch) end(keep bool) bool {
+	if keep {
 		b.rows++
-		return nil
+		return true
 	}
 	for i, n := range b.lengths {
 		b.columns[i] = b.columns[i][:n]
 	}
-	b.arena = b.arena[:arena]
-	return err
+	b.arena = b.arena[:b.arenaLength]
+	return false
 }
 
 func (b *Batch) addRecord(r Row) error {

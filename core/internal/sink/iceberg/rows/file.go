@@ -2,17 +2,23 @@ package rows
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"math"
 	"slices"
+	"sync/atomic"
 
 	"github.com/apache/iceberg-go"
 	"github.com/parquet-go/parquet-go"
 	"github.com/parquet-go/parquet-go/compress/zstd"
+	"golang.org/x/sync/errgroup"
 )
 
 // pageBytes is the size of a column's values at which they are compressed.
 const pageBytes = 128 << 10
+
+// writers is the number of goroutines that compress a full batch.
+const writers = 2
 
 var codec = &zstd.Codec{Level: zstd.SpeedFastest}
 
@@ -31,24 +37,36 @@ func (l *Layout) NewFile() *File {
 	return f
 }
 
-// Take moves the rows of a batch of the same layout into the file.
+// Take moves the rows of a batch of the same layout into the file. Several goroutines share the columns of a full batch.
 func (f *File) Take(b *Batch) error {
-	for i, column := range f.writer.ColumnWriters() {
-		if len(b.columns[i]) > 0 {
-			if _, err := column.WriteRowValues(b.valuesOf(i)); err != nil {
-				return err
+	var next atomic.Int32
+	write := func(values *[]parquet.Value) error {
+		for columns := f.writer.ColumnWriters(); ; {
+			leaf := int(next.Add(1)) - 1
+			if leaf >= len(columns) {
+				return nil
 			}
+			if *values = b.valuesOf(*values, leaf); len(*values) > 0 {
+				if _, err := columns[leaf].WriteRowValues(*values); err != nil {
+					return err
+				}
+			}
+			b.columns[leaf] = b.columns[leaf][:0]
 		}
-		b.columns[i] = b.columns[i][:0]
 	}
+	var helpers errgroup.Group
+	for i := 1; i < writers && b.Full(); i++ {
+		helpers.Go(func() error { return write(&b.values[i]) })
+	}
+	err := cmp.Or(write(&b.values[0]), helpers.Wait())
 	b.arena, b.rows = b.arena[:0], 0
-	return nil
+	return err
 }
 
-// valuesOf returns the cells of a leaf column. The result is valid until the next call.
-func (b *Batch) valuesOf(leaf int) []parquet.Value {
+// valuesOf returns the cells of a leaf column, in the memory of values.
+func (b *Batch) valuesOf(values []parquet.Value, leaf int) []parquet.Value {
 	cells, column := b.columns[leaf], b.layout.leaves[leaf]
-	b.values = slices.Grow(b.values[:0], len(cells))[:len(cells)]
+	values = slices.Grow(values[:0], len(cells))[:len(cells)]
 	for i, c := range cells {
 		var v parquet.Value
 		if int(c.defined) == column.defined {
@@ -69,9 +87,9 @@ func (b *Batch) valuesOf(leaf int) []parquet.Value {
 				v = parquet.Int64Value(c.number)
 			}
 		}
-		b.values[i] = v.Level(int(c.repeated), int(c.defined), leaf)
+		values[i] = v.Level(int(c.repeated), int(c.defined), leaf)
 	}
-	return b.values
+	return values
 }
 
 // Size estimates the file's size in memory.

@@ -11,8 +11,9 @@ import (
 
 // Plan maps the values of one type to the columns of one Layout. Not safe for concurrent use.
 type Plan struct {
-	root  *binding
-	whole bool // the value is not a struct, and root has one field for it
+	root   *binding
+	whole  bool // the value is not a struct, and root has one field for it
+	direct bool // Batch.AddAvro can read the values
 }
 
 // binding pairs a column with the type of the values that it gets.
@@ -41,9 +42,9 @@ func (l *Layout) Plan(t *schema.DataType) *Plan {
 	if t != nil {
 		fields = l.format.valueFields(t)
 	}
-	root := &binding{column: l.root}
+	root := &binding{column: l.root, source: t}
 	root.bindFields(slices.DeleteFunc(slices.Clone(l.root.fields), func(c *column) bool { return slices.Contains(l.fixed, c) }), fields)
-	return &Plan{root: root, whole: t != nil && t.Kind != schema.KindStruct}
+	return &Plan{root: root, whole: t != nil && t.Kind != schema.KindStruct, direct: t != nil && root.isDirect()}
 }
 
 // Unfilled returns the path of a required column for which the type has no field, or "".
