@@ -148,6 +148,7 @@ func (c *cycle) read(ctx context.Context) error {
 		}
 		var moved bool
 		var failure error
+		began := time.Now()
 		for _, cur := range c.cursors {
 			before := cur.at.Next
 			if err := c.encoder.advance(ctx, cur); err != nil {
@@ -155,10 +156,13 @@ func (c *cycle) read(ctx context.Context) error {
 			}
 			moved, failure = moved || cur.at.Next > before, cmp.Or(failure, cur.failure)
 		}
-		if c.SetError(failure); !moved {
+		switch c.SetError(failure); {
+		case moved && due.IsZero():
+			due = began.Add(time.Duration(c.Spec.Iceberg.CommitIntervalMS) * time.Millisecond)
+		case due.IsZero():
 			wait(ctx, pollEvery)
-		} else if due.IsZero() {
-			due = time.Now().Add(time.Duration(c.Spec.Iceberg.CommitIntervalMS) * time.Millisecond)
+		case !moved:
+			wait(ctx, min(pollEvery, time.Until(due)))
 		}
 	}
 	return nil
