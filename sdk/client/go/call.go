@@ -54,7 +54,7 @@ const hungAfter = 500 * time.Millisecond
 // do sends the call, retrying where that is safe, and leaves a successful answer in resp.
 func (c *Client) do(ctx context.Context, r call, resp *fasthttp.Response) error {
 	start := time.Now()
-	var refusal *Error // of the previous attempt
+	var refusal *Error // the latest error response
 	for attempt := 0; ; attempt++ {
 		err := c.attempt(ctx, r, resp)
 		if err == nil {
@@ -69,7 +69,9 @@ func (c *Client) do(ctx context.Context, r call, resp *fasthttp.Response) error 
 		if refusal != nil && errors.Is(err, context.DeadlineExceeded) { // not wrapped: the outcome is that of the last attempt
 			err = fmt.Errorf("%w, after the server had responded with %s", err, refusal.Error())
 		}
-		refusal, _ = errors.AsType[*Error](err)
+		if e, ok := errors.AsType[*Error](err); ok {
+			refusal = e
+		}
 		err = fmt.Errorf("%s: %w", r.op, err)
 		retry := mayRepeat(err, r.repeatable) || r.repeatable && errors.As(err, new(invalidResponse))
 		// A quota can refuse a healthy request many times, so time limits these retries.

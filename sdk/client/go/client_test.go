@@ -359,19 +359,23 @@ func TestJSONRecordsKeepTheirBytes(t *testing.T) {
 	}
 }
 
-// The deadline ends a retry, but the earlier response names the cause.
+// The deadline ends a retry, but an earlier response names the cause, even if a connection has failed since.
 func TestTimeoutNamesTheLastRefusal(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 	defer cancel()
 	var attempts atomic.Int32
 	c := serve(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		if attempts.Add(1) > 1 {
+		switch attempts.Add(1) {
+		case 1:
+			refuse(errcode.TierUnavailable)(w)
+		case 2:
+			panic(http.ErrAbortHandler)
+		default:
 			<-t.Context().Done()
 		}
-		refuse(errcode.TierUnavailable)(w)
 	}))
 	_, err := c.Topic(ctx, "t")
-	if err == nil || attempts.Load() > 1 && !strings.Contains(err.Error(), "TIER_UNAVAILABLE") {
+	if err == nil || attempts.Load() > 2 && !strings.Contains(err.Error(), "TIER_UNAVAILABLE") {
 		t.Errorf("after %d attempts: %v", attempts.Load(), err)
 	}
 }
