@@ -67,7 +67,10 @@ func TestKillDuringUploads(t *testing.T) {
 func firstOffset(t *testing.T, name string) (_ int64, ok bool) {
 	t.Helper()
 	text, _, ok := strings.Cut(path.Base(name), "-")
-	return must(strconv.ParseInt(text, 10, 64))(t), ok
+	if !ok {
+		return 0, false
+	}
+	return must(strconv.ParseInt(text, 10, 64))(t), true
 }
 
 // lastObject returns the greatest first offset of an object.

@@ -262,7 +262,8 @@ func TestDeletedTopicsAreCollected(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h, ctx, cluster := newHistory(t, 1<<20), t.Context(), Cluster{Name: "c", Delay: time.Minute}
 		s := h.Remote.store
-		for _, name := range []string{"c/1/0/a", "c/10/0/a", "other/1/0/a"} {
+		const interrupted = "c/topics/1.X" + objectstore.TempSuffix
+		for _, name := range []string{"c/1/0/a", "c/10/0/a", "other/1/0/a", interrupted} {
 			check(t, s.Objects.Put(ctx, name, nil))
 		}
 		check(t, s.Register(ctx, "c", 1))
@@ -283,7 +284,7 @@ func TestDeletedTopicsAreCollected(t *testing.T) {
 				t.Errorf("the store has %q; want %q", got, want)
 			}
 		}
-		expect(0, "c/1/0/a", "c/topics/1")
+		expect(0, "c/1/0/a", "c/topics/1", interrupted)
 		expect(time.Minute, "c/topics/1")
 		check(t, s.Objects.Put(ctx, "c/1/0/late", nil))
 		expect(time.Minute, "c/topics/1")

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"path"
 	"strconv"
+	"strings"
 	"time"
 )
 
@@ -20,7 +21,7 @@ func (s *Store) Register(ctx context.Context, cluster string, topicID uint64) er
 // TopicCollector deletes the objects of deleted topics. Not safe for concurrent use.
 type TopicCollector struct {
 	Store *Store
-	due   map[uint64]time.Time // when each deleted topic is listed next
+	due   map[string]time.Time // when each deleted topic is listed next, by its object in the registry
 }
 
 // Pending reports whether Run has found deleted topics that it has not finished.
@@ -33,15 +34,16 @@ func (c *TopicCollector) Run(ctx context.Context, cluster Cluster, deleted func(
 	if err != nil {
 		return err
 	}
-	due := map[uint64]time.Time{}
+	due := map[string]time.Time{}
 	for _, o := range registered {
-		id, err := strconv.ParseUint(path.Base(o.Name), 10, 64)
+		number, _, _ := strings.Cut(path.Base(o.Name), ".") // an interrupted write leaves a suffix
+		id, err := strconv.ParseUint(number, 10, 64)
 		if err != nil || !deleted(id) {
 			continue
 		}
-		at, known := c.due[id]
+		at, known := c.due[o.Name]
 		if known && time.Now().Before(at) {
-			due[id] = at
+			due[o.Name] = at
 			continue
 		}
 		if known {
@@ -56,7 +58,7 @@ func (c *TopicCollector) Run(ctx context.Context, cluster Cluster, deleted func(
 				continue
 			}
 		}
-		due[id] = time.Now().Add(cluster.Delay)
+		due[o.Name] = time.Now().Add(cluster.Delay)
 	}
 	c.due = due
 	return nil
