@@ -4,6 +4,7 @@ import (
 	"container/list"
 	"context"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/wasmill/wasmill/core/errcode"
@@ -16,6 +17,8 @@ const (
 	overdueAfter = 5 * time.Second
 	// failureAge is how long readers get the error of a download before it is repeated.
 	failureAge = time.Second
+	// bufferStep rounds the buffers of large blocks, so that one block's buffer suits the next.
+	bufferStep = BlockBytes / 16
 )
 
 // cacheKey locates an extent's content.
@@ -35,6 +38,19 @@ type entry struct {
 	overdue  bool          // it has been loading for overdueAfter
 	unused   bool          // it was prefetched and has not been read
 	element  *list.Element // in cache.loaded
+	readers  atomic.Int32  // of its block; it rises only under the mutex
+}
+
+// lease is content whose block is not overwritten until release is called.
+type lease struct {
+	content
+	from *entry
+}
+
+func (l lease) release() {
+	if l.from != nil {
+		l.from.readers.Add(-1)
+	}
 }
 
 // cache downloads extents in the background and keeps the most recently used ones. Readers never wait in it, so a slow
@@ -60,17 +76,21 @@ func newCache(lifetime context.Context, limit int64) *cache {
 	return &cache{lifetime: lifetime, limit: limit, entries: map[cacheKey]*entry{}, changed: make(chan struct{})}
 }
 
-type loader func(context.Context) (content, error)
+// loader downloads content into an empty buffer.
+type loader func(_ context.Context, buffer []byte) (content, error)
 
 var errOverdue = errcode.New(errcode.TierUnavailable, "the tier store has not answered for %v; retry", overdueAfter)
 
 // get returns content or an error, or else a channel after which to call it again. It starts a download if there is
 // capacity. A prefetch starts one only while a good part of the capacity is free.
-func (c *cache) get(key cacheKey, size int64, prefetch bool, load loader) (_ content, again <-chan struct{}, _ error) {
+func (c *cache) get(key cacheKey, size int64, prefetch bool, load loader) (_ lease, again <-chan struct{}, _ error) {
+	if size > BlockBytes {
+		size += -size & (bufferStep - 1)
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.lifetime.Err() != nil {
-		return content{}, nil, errcode.New(errcode.ShuttingDown, "read the tier store: the broker is shutting down; retry in a moment")
+		return lease{}, nil, errcode.New(errcode.ShuttingDown, "read the tier store: the broker is shutting down; retry in a moment")
 	}
 	e := c.entries[key]
 	if e != nil && e.err != nil && time.Since(e.loadedAt) > failureAge {
@@ -80,17 +100,21 @@ func (c *cache) get(key cacheKey, size int64, prefetch bool, load loader) (_ con
 	switch {
 	case e == nil && c.admitsLocked(size, prefetch):
 		c.startLocked(&entry{key: key, size: size, unused: prefetch}, load)
-		return content{}, c.changed, nil
+		return lease{}, c.changed, nil
 	case e == nil && c.loading.overdue > 0, e != nil && e.overdue:
-		return content{}, nil, errOverdue
+		return lease{}, nil, errOverdue
 	case e == nil, e.loadedAt.IsZero():
-		return content{}, c.changed, nil
+		return lease{}, c.changed, nil
 	}
 	if e.unused && !prefetch {
 		e.unused, c.unused = false, c.unused-e.size
 	}
 	c.loaded.MoveToFront(e.element)
-	return e.content, nil, e.err
+	if e.block == nil || prefetch {
+		return lease{content: content{children: e.children}}, nil, e.err
+	}
+	e.readers.Add(1)
+	return lease{e.content, e}, nil, nil
 }
 
 func (c *cache) admitsLocked(size int64, prefetch bool) bool {
@@ -107,13 +131,20 @@ func (c *cache) startLocked(e *entry, load loader) {
 		c.unused += e.size
 	}
 	// The entry that was used last stays, so that readers make progress even if one block exceeds the limit.
+	var buffer []byte
 	for c.bytes > c.limit && c.loaded.Len() > 1 {
-		c.removeLocked(c.loaded.Back().Value.(*entry))
+		old := c.loaded.Back().Value.(*entry)
+		if c.removeLocked(old); int64(cap(old.block)) == e.size && old.readers.Load() == 0 {
+			buffer = old.block[:0] // new memory would cost page faults and garbage collections
+		}
 	}
 	c.running.Go(func() {
 		timer := time.AfterFunc(overdueAfter, func() { c.markOverdue(e) })
 		defer timer.Stop()
-		loaded, err := load(c.lifetime)
+		if buffer == nil {
+			buffer = make([]byte, 0, e.size)
+		}
+		loaded, err := load(c.lifetime, buffer)
 		c.finish(e, loaded, err)
 	})
 }

@@ -37,14 +37,18 @@ func (r *Remote) dir(cluster string) string {
 
 // download bypasses the cache.
 func (r *Remote) download(ctx context.Context, m Manifest, e Extent) (content, error) {
-	return r.store.download(ctx, path.Join(r.dir(m.owner(e.Object)), e.Object.name()), e)
+	return r.store.download(ctx, nil, r.objectName(m, e), e)
+}
+
+func (r *Remote) objectName(m Manifest, e Extent) string {
+	return path.Join(r.dir(m.owner(e.Object)), e.Object.name())
 }
 
 // cached is cache.get for an extent.
-func (r *Remote) cached(m Manifest, e Extent, prefetch bool) (content, <-chan struct{}, error) {
+func (r *Remote) cached(m Manifest, e Extent, prefetch bool) (lease, <-chan struct{}, error) {
 	key := cacheKey{r.id, e.Object, e.Position}
-	return r.store.cache.get(key, int64(e.Length), prefetch, func(ctx context.Context) (content, error) {
-		c, err := r.download(ctx, m, e)
+	return r.store.cache.get(key, int64(e.Length), prefetch, func(ctx context.Context, buffer []byte) (content, error) {
+		c, err := r.store.download(ctx, buffer, r.objectName(m, e), e)
 		if ctx.Err() == nil && r.noteRead(key, err) {
 			r.store.Logger.Error("cannot read from the tier store", "topic_id", r.id.topic, "partition", r.id.number, "error", err)
 		}
@@ -52,17 +56,18 @@ func (r *Remote) cached(m Manifest, e Extent, prefetch bool) (content, <-chan st
 	})
 }
 
-// await is cached that waits for the download.
-func (r *Remote) await(ctx context.Context, m Manifest, e Extent) (content, error) {
+// await is cached that waits for the download. It returns the children of an index.
+func (r *Remote) await(ctx context.Context, m Manifest, e Extent) ([]Extent, error) {
 	for {
-		c, again, err := r.cached(m, e, false)
+		l, again, err := r.cached(m, e, false)
 		if again == nil {
-			return c, err
+			l.release()
+			return l.children, err
 		}
 		select {
 		case <-again:
 		case <-ctx.Done():
-			return c, context.Cause(ctx)
+			return nil, context.Cause(ctx)
 		}
 	}
 }
@@ -81,14 +86,13 @@ func (r *Remote) find(m Manifest, offset int64, prefetch bool) (Extent, <-chan s
 	}
 }
 
-// block returns the block that has an offset of the manifest, with its entries.
-func (r *Remote) block(m Manifest, offset int64) (_ Extent, entries []byte, again <-chan struct{}, _ error) {
+// block returns the block that has an offset of the manifest, with its entries, which the caller releases.
+func (r *Remote) block(m Manifest, offset int64) (_ Extent, entries lease, again <-chan struct{}, _ error) {
 	e, again, err := r.find(m, offset, false)
-	if again != nil || err != nil {
-		return e, nil, again, err
+	if again == nil && err == nil {
+		entries, again, err = r.cached(m, e, false)
 	}
-	c, again, err := r.cached(m, e, false)
-	return e, c.block, again, err
+	return e, entries, again, err
 }
 
 func (r *Remote) prefetch(m Manifest, offset, end int64) {
@@ -110,7 +114,8 @@ func (m Manifest) Covers(offset int64) bool {
 // Loading starts to load the block with an offset that the manifest covers. It returns nil if Read would return records
 // or an error, and otherwise a channel after which to try again.
 func (r *Remote) Loading(m Manifest, offset int64) <-chan struct{} {
-	_, _, again, _ := r.block(m, offset)
+	_, entries, again, _ := r.block(m, offset)
+	entries.release()
 	return again
 }
 
@@ -126,13 +131,13 @@ func (r *Remote) Read(dst []byte, m Manifest, offset, end int64, maxBytes int) (
 			}
 			return dst, err
 		}
-		err = eachBatch(entries, offset, func(b record.Batch) bool {
+		err = eachBatch(entries.block, offset, func(b record.Batch) bool {
 			if full = b.BaseOffset() >= end || len(dst) > had && len(dst)-had+len(b) > maxBytes; !full {
 				dst, offset = append(dst, b...), b.NextOffset()
 			}
 			return !full
 		})
-		if err == nil && !full && offset < e.To {
+		if entries.release(); err == nil && !full && offset < e.To {
 			err = fmt.Errorf("%w: the block ends at offset %d, not %d", ErrFormat, offset, e.To)
 		}
 		if err != nil {
@@ -177,7 +182,8 @@ func (r *Remote) Export(ctx context.Context, dst []byte, m Manifest, x log.Expor
 			continue
 		}
 		r.prefetch(m, block.To, x.To)
-		for e, err := range log.ExportedEntries(entries) {
+		defer entries.release()
+		for e, err := range log.ExportedEntries(entries.block) {
 			if err != nil {
 				return dst[:had], err
 			}
@@ -204,9 +210,9 @@ func (r *Remote) OffsetForTime(ctx context.Context, m Manifest, start, end, ms i
 			case e.Level == levelBlock:
 				offset, found = max(e.From, start), true
 			default:
-				index, err := r.await(ctx, m, e)
+				children, err := r.await(ctx, m, e)
 				if err == nil {
-					err = search(index.children)
+					err = search(children)
 				}
 				if err != nil {
 					return err
@@ -242,11 +248,11 @@ func (r *Remote) holds(ctx context.Context, m Manifest, id ObjectID) (bool, erro
 		if e := extents[0]; e.Object == id || e.Level == levelObject {
 			return e.Object == id, nil
 		}
-		index, err := r.await(ctx, m, extents[0])
+		children, err := r.await(ctx, m, extents[0])
 		if err != nil {
 			return true, err
 		}
-		extents = from(index.children, id.From)
+		extents = from(children, id.From)
 	}
 	return false, nil
 }

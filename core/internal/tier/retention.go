@@ -43,11 +43,11 @@ func (r *Remote) expiredBefore(ctx context.Context, m Manifest, retention Retent
 		if offset = extents[0].From; extents[0].Level == levelObject {
 			break
 		}
-		index, err := r.await(ctx, m, extents[0])
+		children, err := r.await(ctx, m, extents[0])
 		if err != nil {
 			return 0, err
 		}
-		extents = retention.Keeps(index.children)
+		extents = retention.Keeps(children)
 	}
 	return offset, nil
 }

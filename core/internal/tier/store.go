@@ -77,12 +77,12 @@ type content struct {
 	children []Extent
 }
 
-// download reads and verifies the content of an extent in the named object.
-func (s *Store) download(ctx context.Context, name string, e Extent) (c content, _ error) {
+// download reads and verifies the content of an extent in the named object. The buffer is empty, and may be nil.
+func (s *Store) download(ctx context.Context, buffer []byte, name string, e Extent) (c content, _ error) {
 	if s.Objects == nil {
 		return c, errNoStore
 	}
-	data, err := s.Objects.GetRange(ctx, nil, name, objectstore.Range{Offset: e.Position, Length: int64(e.Length)})
+	data, err := s.Objects.GetRange(ctx, buffer, name, objectstore.Range{Offset: e.Position, Length: int64(e.Length)})
 	s.downloaded.Add(int64(len(data)))
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
