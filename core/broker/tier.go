@@ -41,6 +41,7 @@ func (a *assembly) openTier() (err error) {
 		if options.Objects, err = objectstore.Open(o.Store, o.Endpoint, os.Getenv, cmp.Or(o.Timeout, defaultTierTimeout)); err != nil {
 			return fmt.Errorf("the tier store: %w", err)
 		}
+		options.Objects.SpareProcessor()
 	}
 	a.tier = tier.NewStore(a.ctx, options)
 	return nil

@@ -328,3 +328,24 @@ func TestSlowFlushSucceeds(t *testing.T) {
 		}
 	})
 }
+
+func TestLargeReadsOfADirectoryTakeTurns(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := &Store{Backend: Directory{FS: vfs.NewMem(), Root: "/t"}, Timeout: timeout}
+		s.SpareProcessor()
+		check(t, s.Put(t.Context(), "object", content(stepBytes)))
+		read := func(length int64) error {
+			_, err := s.GetRange(t.Context(), nil, "object", Range{0, length})
+			return err
+		}
+		turns := s.Backend.(Directory).Reads
+		for range cap(turns) {
+			check(t, read(stepBytes))
+			turns <- struct{}{}
+		}
+		check(t, read(stepBytes-1))
+		if err := read(stepBytes); !errors.Is(err, ErrTimeout) {
+			t.Errorf("a large read without a turn: %v", err)
+		}
+	})
+}

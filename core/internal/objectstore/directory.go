@@ -24,6 +24,8 @@ const syncBytes = 8 << 20
 type Directory struct {
 	FS   vfs.FS
 	Root string
+	// Reads has a place for each large read that may run at once. If it is nil, there is no limit.
+	Reads chan struct{}
 }
 
 // Put implements Backend.
@@ -108,6 +110,14 @@ func (d Directory) Get(ctx context.Context, dst []byte, name string, r Range) ([
 		return nil, err
 	}
 	n := max(0, min(size-r.Offset, r.Length))
+	if d.Reads != nil && n >= stepBytes {
+		select {
+		case d.Reads <- struct{}{}:
+			defer func() { <-d.Reads }()
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		}
+	}
 	return appendN(dst, watch(ctx, io.NewSectionReader(f, r.Offset, n)), n)
 }
 

@@ -3,6 +3,7 @@ package objectstore
 import (
 	"errors"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"time"
 
@@ -30,4 +31,13 @@ func Open(location, endpoint string, getenv func(string) string, timeout time.Du
 		return nil, err
 	}
 	return s, nil
+}
+
+// SpareProcessor keeps large reads of a directory from occupying all of Go's processors. A blocked read holds its
+// processor for up to 10 ms, and without a free one no request is served.
+func (s *Store) SpareProcessor() {
+	if d, ok := s.Backend.(Directory); ok {
+		d.Reads = make(chan struct{}, max(runtime.GOMAXPROCS(0)-1, 1))
+		s.Backend = d
+	}
 }
