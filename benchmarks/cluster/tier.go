@@ -120,9 +120,8 @@ func (t tierTopic) fill(ctx context.Context, bytes int64) error {
 	if err != nil || !t.tiered {
 		return err
 	}
-	return t.await(ctx, func(p api.PartitionState) bool {
-		return p.Tier.UploadLagBytes == 0 && p.SizeBytes < t.localBytes+t.segmentBytes
-	})
+	largest := t.segmentBytes + 2*int64(o.BatchBytes) // concurrent batches enter one segment together
+	return t.await(ctx, func(p api.PartitionState) bool { return p.Tier.UploadLagBytes == 0 && p.SizeBytes < t.localBytes+largest })
 }
 
 // await waits until all partitions have a state.

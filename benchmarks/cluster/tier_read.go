@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"path/filepath"
 	"slices"
 	"time"
 
@@ -40,6 +41,11 @@ func (b *tierBench) measureRead(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	// The tail topic stays cached, as it does in use. Otherwise its writes would read from the disk, behind the cold reads.
+	localDir, err := filepath.Glob(filepath.Join(c.data(0), "partitions", "*"+local.name+"*"))
+	if err != nil || len(localDir) != 1 {
+		return errors.Join(fmt.Errorf("the topic %s has the directories %q", local.name, localDir), err)
+	}
 	const idle, download, remote, control = 0, 1, 2, 3
 	reads := []func() (int64, error){
 		idle:     func() (int64, error) { <-time.After(time.Second); return 0, nil },
@@ -50,7 +56,7 @@ func (b *tierBench) measureRead(ctx context.Context) error {
 	var rates, p99, cpu [4][]float64
 	for turn := range b.rounds * len(reads) {
 		n := (turn + turn/len(reads)) % len(reads)
-		if err := errors.Join(measure.Evict(b.store.dir), measure.Evict(c.dir)); err != nil {
+		if err := errors.Join(measure.Evict(b.store.dir), measure.Evict(localDir[0])); err != nil {
 			return err
 		}
 		latency, err := tail.tailLatency(ctx, func() error {
@@ -87,7 +93,9 @@ func (b *tierBench) downloadAll(ctx context.Context, objects []string) (bytes in
 // readUntil fetches partition 0 from its start to an offset.
 func (t tierTopic) readUntil(ctx context.Context, end int64) (bytes int64, _ error) {
 	for next := int64(0); next < end; {
-		res, err := t.all[0].Client.FetchPartition(ctx, client.PartitionFetch{Topic: t.name, Offset: fmt.Sprint(next), MaxBytes: 4 * mebibyte})
+		res, err := t.all[0].Client.FetchPartition(ctx, client.PartitionFetch{
+			Topic: t.name, Offset: fmt.Sprint(next), MinBytes: 1, MaxBytes: 4 * mebibyte, Wait: 20 * time.Second,
+		})
 		if err != nil {
 			return bytes, err
 		}
