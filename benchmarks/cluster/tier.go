@@ -121,7 +121,9 @@ func (t tierTopic) fill(ctx context.Context, bytes int64) error {
 		return err
 	}
 	largest := t.segmentBytes + 2*int64(o.BatchBytes) // concurrent batches enter one segment together
-	return t.await(ctx, func(p api.PartitionState) bool { return p.Tier.UploadLagBytes == 0 && p.SizeBytes < t.localBytes+largest })
+	return t.await(ctx, func(p api.PartitionState) bool {
+		return p.Tier.UploadLagBytes == 0 && p.SizeBytes < t.localBytes+largest
+	})
 }
 
 // await waits until all partitions have a state.
