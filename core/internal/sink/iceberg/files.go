@@ -15,8 +15,10 @@ import (
 )
 
 const (
-	// maxOpenFiles bounds the partitions of the table that are written at once.
-	maxOpenFiles = 32
+	// maxWriters bounds the files that are compressed while they grow. The files of further partitions hold their rows.
+	maxWriters = 32
+	// maxNewlyHeld bounds the growth of the held rows between two calls of shrink.
+	maxNewlyHeld = 1 << 20
 	maxFileBytes = 256 << 20
 )
 
@@ -29,6 +31,9 @@ type files struct {
 	spare   *rows.Batch
 	writing chan error         // nil without such a goroutine
 	open    map[any]*rows.File // by partition value
+	// writers counts the open files that are rows.File.Writing, and newlyHeld is the growth of the others.
+	writers   int
+	newlyHeld int64
 	// upload stores a file under a name, and returns its location.
 	upload func(ctx context.Context, name string, data []byte) (string, error)
 
@@ -94,11 +99,22 @@ func (f *files) flush() error {
 	if err := f.settle(); err != nil || !f.filled {
 		return err
 	}
-	if f.open[f.partition] == nil {
-		f.open[f.partition] = f.shape.NewFile()
+	file, batch, had := f.open[f.partition], f.batch, int64(0)
+	if f.filled = false; file == nil {
+		file = f.shape.NewFile()
+		f.open[f.partition] = file
+	} else if !file.Writing() {
+		had = file.Size()
 	}
-	file, batch := f.open[f.partition], f.batch
-	if f.filled = false; !batch.Full() {
+	if !file.Writing() {
+		if f.writers == maxWriters || file.Small() && !batch.Full() {
+			file.Hold(batch)
+			f.newlyHeld += file.Size() - had
+			return nil
+		}
+		f.writers++
+	}
+	if !batch.Full() {
 		return writerError(file.Take(batch))
 	}
 	result := make(chan error, 1)
@@ -124,7 +140,7 @@ func writerError(err error) error {
 }
 
 // crowded reports whether shrink must be called before further rows are added.
-func (f *files) crowded() bool { return len(f.open) > maxOpenFiles }
+func (f *files) crowded() bool { return f.newlyHeld > maxNewlyHeld }
 
 // size must follow shrink.
 func (f *files) size() (bytes int64) {
@@ -139,16 +155,30 @@ func (f *files) shrink(ctx context.Context, limit int64) error {
 	if err := cmp.Or(f.flush(), f.settle()); err != nil {
 		return err
 	}
-	for len(f.open) > 0 && (f.crowded() || f.size() > min(limit, maxFileBytes)) {
-		largest := slices.MaxFunc(slices.Collect(maps.Keys(f.open)), func(a, b any) int { return cmp.Compare(f.open[a].Size(), f.open[b].Size()) })
-		if err := f.finish(ctx, largest); err != nil {
+	f.newlyHeld = 0
+	excess := f.size() - min(limit, maxFileBytes)
+	if excess <= 0 {
+		return nil
+	}
+	sizes := make(map[any]int64, len(f.open))
+	for partition, file := range f.open {
+		sizes[partition] = file.Size()
+	}
+	for _, partition := range slices.SortedFunc(maps.Keys(sizes), func(a, b any) int { return cmp.Compare(sizes[b], sizes[a]) }) {
+		if err := f.finish(ctx, partition); err != nil {
 			return err
+		}
+		if excess -= sizes[partition]; excess <= 0 {
+			break
 		}
 	}
 	return nil
 }
 
 func (f *files) finish(ctx context.Context, partition any) error {
+	if f.open[partition].Writing() {
+		f.writers--
+	}
 	done, err := f.open[partition].Finish()
 	if delete(f.open, partition); err != nil {
 		return writerError(err)

@@ -76,6 +76,16 @@ func (b *Batch) Full() bool {
 	return b.rows*len(b.columns) >= values || len(b.arena) >= arenaBytes
 }
 
+// size is the memory of the rows.
+func (b *Batch) size() int64 {
+	const cellBytes, sliceBytes = 16, 24
+	size := cap(b.arena)
+	for _, cells := range b.columns {
+		size += sliceBytes + cap(cells)*cellBytes
+	}
+	return int64(size)
+}
+
 // Add adds a row, or returns why it does not fit. The error quotes no data.
 func (b *Batch) Add(r Row) error {
 	b.begin()

@@ -22,23 +22,59 @@ const writers = 2
 
 var codec = &zstd.Codec{Level: zstd.SpeedFastest}
 
-// File is a Parquet file in memory, with one row group. Not safe for concurrent use.
+// File is a Parquet file in memory, with one row group. Its writer has large buffers, so it is opened by the first Take or
+// by Finish. Until then, the file holds its rows uncompressed. Not safe for concurrent use.
 type File struct {
 	layout *Layout
+	held   *Batch          // nil once the writer is open
 	writer *parquet.Writer //nolint:staticcheck // GenericWriter adds only the conversion of Go values, which is not used
 	data   bytes.Buffer
 }
 
-// NewFile returns an empty file. It uses the page version and the encoding that all readers support.
+// NewFile returns an empty file.
 func (l *Layout) NewFile() *File {
-	f := &File{layout: l}
-	f.writer = parquet.NewWriter(&f.data, l.parquet, parquet.Compression(codec), parquet.PageBufferSize(pageBytes),
+	return &File{layout: l, held: &Batch{layout: l, columns: make([][]cell, len(l.leaves))}}
+}
+
+// Writing reports whether the writer is open.
+func (f *File) Writing() bool { return f.held == nil }
+
+// Small reports whether the file holds too few rows to need a writer.
+func (f *File) Small() bool { return f.held != nil && !f.held.Full() }
+
+// Hold is Take for a file that is not Writing, and does not open the writer.
+func (f *File) Hold(b *Batch) {
+	to := f.held
+	for leaf, cells := range b.columns {
+		for _, c := range cells {
+			if c.size > 0 {
+				c.number += int64(len(to.arena))
+			}
+			to.columns[leaf] = append(to.columns[leaf], c)
+		}
+		b.columns[leaf] = cells[:0]
+	}
+	to.arena, to.rows = append(to.arena, b.arena...), to.rows+b.rows
+	b.arena, b.rows = b.arena[:0], 0
+}
+
+// open uses the page version and the encoding that all readers support.
+func (f *File) open() error {
+	held := f.held
+	if held == nil {
+		return nil
+	}
+	f.held = nil
+	f.writer = parquet.NewWriter(&f.data, f.layout.parquet, parquet.Compression(codec), parquet.PageBufferSize(pageBytes),
 		parquet.DataPageVersion(1), parquet.DataPageStatistics(false), parquet.DefaultEncodingFor(parquet.ByteArray, &parquet.Plain))
-	return f
+	return f.Take(held)
 }
 
 // Take moves the rows of a batch of the same layout into the file. Several goroutines share the columns of a full batch.
 func (f *File) Take(b *Batch) error {
+	if err := f.open(); err != nil {
+		return err
+	}
 	var next atomic.Int32
 	write := func(values *[]parquet.Value) error {
 		for columns := f.writer.ColumnWriters(); ; {
@@ -93,7 +129,12 @@ func (b *Batch) valuesOf(values []parquet.Value, leaf int) []parquet.Value {
 }
 
 // Size estimates the file's size in memory.
-func (f *File) Size() int64 { return f.writer.Size() }
+func (f *File) Size() int64 {
+	if f.held != nil {
+		return f.held.size()
+	}
+	return f.writer.Size()
+}
 
 // Finished is a complete file, with the statistics of its manifest entry by column id.
 type Finished struct {
@@ -105,7 +146,11 @@ type Finished struct {
 
 // Finish completes the file.
 func (f *File) Finish() (Finished, error) {
-	if err := f.writer.Close(); err != nil {
+	err := f.open()
+	if err == nil {
+		err = f.writer.Close()
+	}
+	if err != nil {
 		return Finished{}, err
 	}
 	metadata := f.writer.File().Metadata()
