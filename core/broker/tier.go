@@ -36,6 +36,7 @@ func (a *assembly) openTier() (err error) {
 	o := a.opts.Tier
 	options := tier.Options{
 		CacheBytes: cmp.Or(o.CacheBytes, defaultTierCacheBytes), Pace: maintenance.Throttle(o.UploadRate), Logger: a.logger,
+		Mark: func() (string, uint64) { return tiering.MarkOf(a.meta.Image()) },
 	}
 	if o.Store != "" {
 		if options.Objects, err = objectstore.Open(o.Store, o.Endpoint, os.Getenv, cmp.Or(o.Timeout, defaultTierTimeout)); err != nil {

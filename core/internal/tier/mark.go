@@ -38,11 +38,25 @@ func (s *Store) checkMark(ctx context.Context, cluster Cluster) error {
 	if err != nil {
 		return err
 	}
-	name := markName(cluster.Name, mark)
-	if _, err = s.Objects.Get(ctx, nil, name, 1); errors.Is(err, fs.ErrNotExist) {
+	return s.findMark(ctx, markName(cluster.Name, mark))
+}
+
+// findOwnMark fails if the cluster has a mark that this broker's store lacks.
+func (s *Store) findOwnMark(ctx context.Context) error {
+	if s.Mark != nil {
+		if cluster, mark := s.Mark(); mark != 0 {
+			return s.findMark(ctx, markName(cluster, mark))
+		}
+	}
+	return nil
+}
+
+func (s *Store) findMark(ctx context.Context, name string) error {
+	_, err := s.Objects.Get(ctx, nil, name, 1)
+	if errors.Is(err, fs.ErrNotExist) {
 		s.readErrors.Add(1)
 		return errcode.New(errcode.TierUnavailable, "%s is not this cluster's tier store, because it lacks the object %s, so nothing is "+
-			"uploaded; correct --tier-store or mount the store, or create that object if this store replaces a lost one", s.Objects.Location, name)
+			"uploaded or read; correct --tier-store or mount the store, or create that object if this store replaces a lost one", s.Objects.Location, name)
 	}
 	return failed(ctx, &s.readErrors, err)
 }

@@ -19,7 +19,9 @@ type Options struct {
 	Objects    *objectstore.Store // nil for a broker without a tier store
 	CacheBytes int64              // memory for blocks and indexes that were read
 	// Pace is called before so many bytes are uploaded, and may wait. It may be nil.
-	Pace   func(ctx context.Context, bytes int) error
+	Pace func(ctx context.Context, bytes int) error
+	// Mark returns the Cluster.Name and its mark, or 0 if it has none. It may be nil.
+	Mark   func() (cluster string, mark uint64)
 	Logger *slog.Logger
 }
 
@@ -86,6 +88,9 @@ func (s *Store) download(ctx context.Context, buffer []byte, name string, e Exte
 	s.downloaded.Add(int64(len(data)))
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
+		if err := s.findOwnMark(ctx); err != nil { // the object is not lost if this is another store
+			return c, err
+		}
 		return c, s.lost(name, e, "is missing")
 	case err != nil:
 		return c, failed(ctx, &s.readErrors, err)

@@ -154,6 +154,15 @@ func TestEmptyMountPointGetsNoTieredRecords(t *testing.T) {
 		t.Errorf("the mount point has %v, %v", entries, err)
 	}
 	shows(t, b, "fresh", "local")
+	// The remedy for a lost object is a purge, so a reader must not be told that it is lost.
+	request := brokertest.FetchOf("orders", 0, 0)
+	request.MinBytes, request.Wait = 1, 20*time.Second
+	resp, err := b.Fetch(t.Context(), request)
+	if err == nil {
+		defer resp.Release()
+		err = resp.Partitions[0].Err
+	}
+	brokertest.WantCode(t, "read from the mount point", err, errcode.TierUnavailable)
 }
 
 func TestTieringNeedsAStore(t *testing.T) {

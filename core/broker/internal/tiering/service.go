@@ -78,8 +78,7 @@ func (s *Service) Run(ctx context.Context) {
 			continue
 		}
 		cluster := tier.Cluster{
-			Name:      tier.ClusterName(witness.Origin(image.ClusterID()), metadata.Lineage{Image: image}.Copy()),
-			FirstTerm: witness.Generation(image.ClusterID()), Refresh: s.Refresh, Delay: s.Delay,
+			Name: clusterName(image), FirstTerm: witness.Generation(image.ClusterID()), Refresh: s.Refresh, Delay: s.Delay,
 		}
 		cluster.Mark = func(ctx context.Context, proposed uint64) (uint64, error) { return s.mark(ctx, cluster.Name, proposed) }
 		tasks = s.currentTasks(ctx, tasks)
@@ -90,6 +89,16 @@ func (s *Service) Run(ctx context.Context) {
 			s.start(topics, cluster)
 		}
 	}
+}
+
+func clusterName(image *metadata.Image) string {
+	return tier.ClusterName(witness.Origin(image.ClusterID()), metadata.Lineage{Image: image}.Copy())
+}
+
+// MarkOf returns the results of tier.Options.Mark.
+func MarkOf(image *metadata.Image) (cluster string, mark uint64) {
+	cluster = clusterName(image)
+	return cluster, metadata.Lineage{Image: image}.TierMark(cluster)
 }
 
 // mark implements tier.Cluster.Mark. The metadata may be outdated while it has none, but the proposal then changes nothing.
