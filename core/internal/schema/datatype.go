@@ -1,6 +1,7 @@
 package schema
 
 import (
+	"errors"
 	"maps"
 	"slices"
 	"time"
@@ -56,28 +57,29 @@ type Field struct {
 
 const maxTypeDepth, maxTypeNodes = 16, 10_000
 
-// Message returns the full name of a value's Protobuf message, or "" for another language. The value must have an ID.
-func (s *Schema) Message(m *workmem.Meter, value []byte) (string, error) {
+var errUndeclaredField = errors.New("it has a Protobuf field that its schema does not declare; register and use the producer's schema")
+
+// AppendTyped is AppendJSONWithin that refuses a value whose JSON form would lack a part of it. It also returns the full
+// name of a Protobuf message, or "" for another language.
+func (s *Schema) AppendTyped(m *workmem.Meter, dst, value []byte) (_ []byte, message string, err error) {
 	f, ok := s.format.(*protoFormat)
 	if !ok {
-		return "", nil
-	}
-	var one [1]protoreflect.MessageDescriptor
-	candidates, _, err := f.messagesOf(one[:0], value[headerSize:])
-	if err != nil {
-		return "", err
-	}
-	if len(candidates) == 1 {
-		return string(candidates[0].FullName()), nil
+		dst, err = s.AppendJSONWithin(m, dst, value)
+		return dst, "", err
 	}
 	parsed, _, err := f.parse(m, value[headerSize:])
 	if err != nil {
-		return "", err
+		return dst, "", err
 	}
-	return string(parsed.Descriptor().FullName()), nil
+	if hasUnknown(parsed) {
+		return dst, "", errUndeclaredField
+	}
+	p := protoPrinter{extensions: f.extensions, out: dst, output: outputFor(m, dst, value[headerSize:])}
+	err = p.message(parsed)
+	return p.out, string(parsed.Descriptor().FullName()), err
 }
 
-// DataType returns the type of the values. message is the result of Message, or "" for the first one.
+// DataType returns the type of the values. message is that of AppendTyped, or "" for the first one.
 func (s *Schema) DataType(message string) *DataType {
 	var b typeBuilder
 	switch f := s.format.(type) {
@@ -123,6 +125,8 @@ var avroTimes = map[string]DataType{
 	"timestamp-micros":       {Kind: KindTimestamp, Unit: time.Microsecond},
 	"local-timestamp-millis": {Kind: KindLocalTimestamp, Unit: time.Millisecond},
 	"local-timestamp-micros": {Kind: KindLocalTimestamp, Unit: time.Microsecond},
+	"timestamp-nanos":        {Kind: KindTimestamp, Unit: time.Nanosecond},
+	"local-timestamp-nanos":  {Kind: KindLocalTimestamp, Unit: time.Nanosecond},
 }
 
 var avroScalars = map[avroKind]Kind{
@@ -137,7 +141,11 @@ func (b *typeBuilder) avro(t *avroType) *DataType {
 }
 
 func (b *typeBuilder) avroContent(t *avroType) *DataType {
-	if logical, ok := avroTimes[t.logical]; ok && logicalRanges[t.logical].kind == t.kind {
+	base := avroLong // that of the types without a range
+	if limits, ok := logicalRanges[t.logical]; ok {
+		base = limits.kind
+	}
+	if logical, ok := avroTimes[t.logical]; ok && base == t.kind {
 		return &logical
 	}
 	switch {

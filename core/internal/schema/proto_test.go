@@ -251,3 +251,12 @@ func TestARedactionDoesNotGuessTheNumbering(t *testing.T) {
 		t.Errorf("got %s, %v", text, err)
 	}
 }
+
+func TestTypedValuesLackNoField(t *testing.T) {
+	s := compiled(t, Protobuf, `syntax = "proto3"; message M { int32 n = 1; M m = 2; }`)
+	for body, want := range map[string]error{"\x08\x07": nil, "\x98\x06\x05": errUndeclaredField, "\x12\x03\x98\x06\x05": errUndeclaredField} {
+		if _, message, err := s.AppendTyped(nil, nil, []byte("\x00\x00\x00\x00\x01\x00"+body)); !errors.Is(err, want) || err == nil && message != "M" {
+			t.Errorf("%q: message %q, %v", body, message, err)
+		}
+	}
+}

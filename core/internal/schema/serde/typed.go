@@ -12,18 +12,16 @@ type TypeID struct {
 	Message string // see schema.Schema.Message
 }
 
-// DecodeTyped is Decode that also identifies the value's type.
+// DecodeTyped is Decode that also identifies the value's type. It refuses a value that its JSON form cannot hold whole.
 func (s *Session) DecodeTyped(dst, value []byte) (_ []byte, t TypeID, _ error) {
 	compiled, id, err := s.schemaOf(value, "")
 	if err != nil {
 		return nil, t, fmt.Errorf("cannot decode the value: %w", err)
 	}
 	t.Schema = id
-	dst, err = s.decode(func() (_ []byte, err error) {
-		if t.Message, err = compiled.Message(&s.meter, value); err != nil {
-			return nil, err
-		}
-		return compiled.AppendJSONWithin(&s.meter, dst, value)
+	dst, err = s.decode(func() (text []byte, err error) {
+		text, t.Message, err = compiled.AppendTyped(&s.meter, dst, value)
+		return text, err
 	})
 	if err != nil {
 		return nil, t, undecodable("value", id, err)

@@ -76,14 +76,12 @@ func converterFor(to iceberg.Type, from *schema.DataType) converter {
 		}
 	case iceberg.DateType:
 		return func(v jsondoc.Value) (datum, fit) {
-			const day = int64(24 * time.Hour / time.Microsecond)
 			n, how := microseconds(v, from, time.DateOnly)
-			return datum{number: n / day}, heldIf(how == held && n%day == 0 && from.Kind != schema.KindTime)
+			return datum{number: n / dayMicroseconds}, heldIf(how == held && n%dayMicroseconds == 0 && from.Kind != schema.KindTime)
 		}
 	}
-	isTime := to.Equals(iceberg.TimeType{})
 	return func(v jsondoc.Value) (datum, fit) {
-		if isTime != (from.Kind == schema.KindTime) {
+		if !keepsMeaning(to, from.Kind) {
 			return datum{}, unfit
 		}
 		n, how := microseconds(v, from, time.RFC3339Nano)

@@ -2,7 +2,6 @@ package rows
 
 import (
 	"slices"
-	"time"
 
 	"github.com/apache/iceberg-go"
 
@@ -64,16 +63,16 @@ func (b *Batch) avroValue(to *binding, repeated int) bool {
 		}
 		return b.nulls(to.unbound, repeated) == nil
 	}
-	ok := true
-	if unit := to.source.Unit; unit != 0 {
+	how := held
+	if to.source.Unit != 0 {
 		var micros int64
-		if micros, ok = scale(number, int64(unit/time.Microsecond)); to.source.Kind != schema.KindDate {
+		if micros, how = countMicroseconds(number, to.source); to.source.Kind != schema.KindDate {
 			number = micros
 		}
 	}
 	b.put(to.column, datum{number, bytes}, repeated)
 	b.leafRead = true
-	return ok
+	return how == held
 }
 
 func (b *Batch) avroCollection(to *binding, repeated int) bool {

@@ -340,11 +340,44 @@ func TestTimesDoNotLoseTheirUnit(t *testing.T) {
 	}
 	millis := logical("timestamp-millis")
 	for _, first := range []*schema.DataType{
-		logical("timestamp-nanos"), avroRecord(t, `{"name":"at","type":"double"}`), avroRecord(t, `{"name":"at","type":"string"}`),
+		logical("local-timestamp-millis"), logical("none"), avroRecord(t, `{"name":"at","type":"double"}`), avroRecord(t, `{"name":"at","type":"string"}`),
 	} {
 		if tb := newTable(t, first, millis); tb.add(millis, `{"at":1700000000000}`) == nil {
 			t.Errorf("milliseconds were written to %s", tb.columns())
 		}
 	}
 	check(t, newTable(t, logical("timestamp-micros"), millis).add(millis, `{"at":1700000000000}`))
+}
+
+func TestAvroTimes(t *testing.T) {
+	for _, tt := range []struct {
+		column, source string
+		value          int64
+		cell           string // empty if the value does not fit
+		extra          bool
+	}{
+		{"time-micros", "time-micros", 86_399_999_999, "at=86399999999@", false},
+		{"time-micros", "time-micros", 86_400_000_000, "", false},
+		{"time-micros", "time-micros", -1, "", false},
+		{"timestamp-nanos", "timestamp-nanos", 7000, "at=7@", false},
+		{"timestamp-micros", "timestamp-nanos", 7001, "at=7@", true},
+		{"local-timestamp-nanos", "local-timestamp-nanos", -1, "at=-1@", true},
+		{"timestamp-nanos", "timestamp-millis", 7, "at=7000@", false},
+		{"timestamp-nanos", "none", 7, "", false},
+		{"none", "timestamp-nanos", 7, "", false},
+		{"timestamp-millis", "local-timestamp-millis", 7, "", false},
+	} {
+		const field = `{"name":"at","type":{"type":"long","logicalType":%q}}`
+		source := avroRecord(t, fmt.Sprintf(field, tt.source))
+		tb := newTable(t, avroRecord(t, fmt.Sprintf(field, tt.column)), source)
+		fits := tb.batch.AddAvro(Row{Record: &record.Record{Value: avro(tt.value)}, Plan: tb.layout.Plan(source)}) ||
+			tb.add(source, fmt.Sprintf(`{"at":%d}`, tt.value)) == nil
+		if fits != (tt.cell != "") {
+			t.Errorf("%+v: fits is %v", tt, fits)
+		} else if fits {
+			if got, _ := tb.read(t, ""); !strings.Contains(got[0], tt.cell) || strings.Contains(got[0], "wasmill_extra=<null>") == tt.extra {
+				t.Errorf("%+v: %s", tt, got[0])
+			}
+		}
+	}
 }

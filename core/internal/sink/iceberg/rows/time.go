@@ -11,6 +11,19 @@ import (
 	"github.com/wasmill/wasmill/core/internal/schema/jsondoc"
 )
 
+const dayMicroseconds = int64(24 * time.Hour / time.Microsecond)
+
+// keepsMeaning reports whether a time or timestamp column can take a kind without losing or inventing a date or a zone.
+func keepsMeaning(to iceberg.Type, from schema.Kind) bool {
+	switch to.(type) {
+	case iceberg.TimeType:
+		return from == schema.KindTime
+	case iceberg.TimestampType:
+		return from != schema.KindTime && from != schema.KindTimestamp
+	}
+	return from != schema.KindTime && from != schema.KindLocalTimestamp
+}
+
 func isTemporal(t iceberg.Type) bool {
 	switch t.(type) {
 	case iceberg.DateType, iceberg.TimeType, iceberg.TimestampType, iceberg.TimestampTzType:
@@ -29,9 +42,22 @@ func microseconds(v jsondoc.Value, from *schema.DataType, layout string) (int64,
 	case from.Unit == 0:
 		return 0, unfit
 	}
-	n, ok := integer(v)
+	if n, ok := integer(v); ok {
+		return countMicroseconds(n, from)
+	}
+	return 0, unfit
+}
+
+// countMicroseconds converts a number of the type's Unit.
+func countMicroseconds(n int64, from *schema.DataType) (int64, fit) {
+	if from.Unit == time.Nanosecond {
+		if n%1e3 != 0 {
+			return time.Unix(0, n).UnixMicro(), approximated
+		}
+		return n / 1e3, held
+	}
 	n, inRange := scale(n, int64(from.Unit/time.Microsecond))
-	return n, heldIf(ok && inRange)
+	return n, heldIf(inRange && (from.Kind != schema.KindTime || 0 <= n && n < dayMicroseconds))
 }
 
 func scale(n, factor int64) (int64, bool) {
