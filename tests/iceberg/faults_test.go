@@ -125,7 +125,7 @@ type commit struct {
 
 var positionProperty = regexp.MustCompile(`"wasmill\.position\.[^"]+\.(\d+)"`)
 
-// hold returns the next commit that the catalog would accept. Until release, the proxy refuses all other commits.
+// hold returns the next commit that the catalog would accept. Until release, the proxy refuses all other snapshots.
 func (c *cluster) hold() *commit {
 	c.t.Helper()
 	arrived, late := make(chan *commit), time.After(patience)
@@ -147,11 +147,11 @@ func (c *cluster) hold() *commit {
 			}
 		}
 		switch {
-		case held.Load() != nil:
-			w.WriteHeader(http.StatusServiceUnavailable)
-		case m.partition < 0 || !bytes.Contains(body, []byte("add-snapshot")):
+		case m.partition < 0 || !bytes.Contains(body, []byte("add-snapshot")): // the next leader may need a new column first
 			r.Body = io.NopCloser(bytes.NewReader(body))
 			c.catalogProxy.forward.ServeHTTP(w, r)
+		case held.Load() != nil:
+			w.WriteHeader(http.StatusServiceUnavailable)
 		default:
 			m.await(c.t.Context(), w, arrived)
 		}
