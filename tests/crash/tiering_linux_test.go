@@ -190,8 +190,7 @@ func (s *tierStore) awaitUploads() {
 func (s *tierStore) check() {
 	f := s.fleet
 	s.awaitUploads()
-	// An upload that a paused broker or store finishes after the sweep stays until the next leader, or for six hours.
-	// The restart also empties the caches.
+	// The restart empties the caches, and has the new leaders sweep at short intervals.
 	f.killAll(0)
 	f.awaitSound()
 	var orphans []string

@@ -15,6 +15,8 @@ const (
 	pageObjects = 1000
 	// sweepEvery is the interval at which a leader lists all objects of its partition without a cause.
 	sweepEvery = 6 * time.Hour
+	// sweepGrowth is the factor by which a shorter interval approaches sweepEvery.
+	sweepGrowth = 4
 )
 
 // collector deletes a partition's objects that are not in its manifest and can never enter it. It lists only the
@@ -26,8 +28,11 @@ type collector struct {
 	registered bool
 	start      manifestStart // at the last sweep
 	sweepAt    time.Time     // of the next sweep of all objects
-	// unsettled is set if the store may have objects for the next sequence, which the next change makes garbage.
+	// interval follows that sweep. It is short after a failed upload or a change of leader, and then grows.
+	interval time.Duration
+	// unsettled is set if the store may have objects for sequence, which the change with that sequence makes garbage.
 	unsettled bool
+	sequence  uint64
 	garbage   []string
 	deleteAt  time.Time
 }
@@ -45,12 +50,21 @@ func startOf(s State) manifestStart {
 	return manifestStart{s.LogStart, s.Extents[0].Object}
 }
 
-// noteChange records an attempt to change the manifest.
-func (c *collector) noteChange(cluster Cluster, applied bool) {
-	if soon := time.Now().Add(cluster.Delay); applied && c.unsettled && soon.Before(c.sweepAt) {
+// noteSequence schedules sweeps if the manifest has passed the unsettled sequence.
+func (c *collector) noteSequence(cluster Cluster, sequence uint64) {
+	if !c.unsettled || sequence <= c.sequence {
+		return
+	}
+	c.unsettled, c.interval = false, sweepGrowth*cluster.Delay
+	if soon := time.Now().Add(cluster.Delay); soon.Before(c.sweepAt) {
 		c.sweepAt = soon
 	}
-	c.unsettled = !applied
+}
+
+// unsettle records that the store may have objects for the manifest's next change.
+func (c *collector) unsettle(cluster Cluster, sequence uint64) {
+	c.noteSequence(cluster, sequence)
+	c.unsettled, c.sequence = true, sequence
 }
 
 // register makes the topic known to CollectTopics, before its first object is written.
@@ -69,8 +83,9 @@ func (c *collector) examine(ctx context.Context, cluster Cluster) error {
 	if err != nil {
 		return err
 	}
-	_ = c.sort(ctx, cluster, objects, s)                      // an unreadable index keeps its objects, and must not stop uploads
-	c.sweepAt, c.unsettled = time.Now().Add(sweepEvery), true // the previous leader may still be writing
+	_ = c.sort(ctx, cluster, objects, s) // an unreadable index keeps its objects, and must not stop uploads
+	c.unsettle(cluster, s.Sequence)      // uploads of earlier leaders may still reach the store
+	c.sweepAt, c.interval = time.Now().Add(cluster.Delay), sweepGrowth*cluster.Delay
 	return nil
 }
 
@@ -104,7 +119,7 @@ func (c *collector) sort(ctx context.Context, cluster Cluster, objects []objects
 			continue
 		}
 		if id.Sequence >= s.Sequence && id.From >= s.LogStart {
-			c.unsettled = true
+			c.unsettle(cluster, s.Sequence)
 			continue
 		}
 		held, err := c.remote.holds(ctx, s.Manifest, id)
@@ -118,6 +133,7 @@ func (c *collector) sort(ctx context.Context, cluster Cluster, objects []objects
 
 // run deletes the garbage that is due, or looks for more.
 func (c *collector) run(ctx context.Context, cluster Cluster) error {
+	c.noteSequence(cluster, c.replica.State().Sequence)
 	for ; len(c.garbage) > 0; c.garbage = c.garbage[1:] {
 		if time.Now().Before(c.deleteAt) || c.replica.State().Pinned {
 			return nil
@@ -141,7 +157,8 @@ func (c *collector) run(ctx context.Context, cluster Cluster) error {
 	case len(objects) == limit && len(c.garbage) > limit/2: // there may be more
 		c.sweepAt = time.Time{}
 	case limit == 0:
-		c.sweepAt = time.Now().Add(sweepEvery)
+		c.interval = min(c.interval, sweepEvery)
+		c.sweepAt, c.interval = time.Now().Add(c.interval), sweepGrowth*c.interval
 	}
 	return err
 }

@@ -159,7 +159,9 @@ func (t *Task) change(ctx context.Context, cluster Cluster, write func(Writer, S
 	if err == nil {
 		err = t.replica.Commit(c)
 	}
-	t.collector.noteChange(cluster, err == nil && t.replica.State().Sequence > s.Sequence)
+	if err != nil || t.replica.State().Sequence <= s.Sequence {
+		t.collector.unsettle(cluster, s.Sequence)
+	}
 	return err
 }
 
