@@ -95,8 +95,11 @@ func diskOf(s sample) float64      { return s.disk }
 
 // print writes a Markdown table with a row per side.
 func (r jobResult) print(w io.Writer) {
-	fmt.Fprintf(w, "`%s`: %s. %d rounds at full speed, %d at %d records per second.\n\n",
-		r.job.name, r.job.what, r.saturated.rounds, r.paced.rounds, r.rate)
+	fmt.Fprintf(w, "`%s`: %s. %d rounds at full speed", r.job.name, r.job.what, r.saturated.rounds)
+	if r.paced.rounds > 0 {
+		fmt.Fprintf(w, ", %d at %d records per second", r.paced.rounds, r.rate)
+	}
+	fmt.Fprint(w, ".\n\n")
 	fmt.Fprintln(w, "| System | Records per second | Ratio to Kafka | p50, ms | p99, ms | Server CPU per record, µs "+
 		"| CPU ratio to Kafka | Client CPU per record, µs | Memory, MB | Disk writes per record, B |")
 	fmt.Fprintln(w, strings.Repeat("|---", 10)+"|")

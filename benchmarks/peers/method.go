@@ -40,7 +40,7 @@ const (
 func (m method) legend() string {
 	return fmt.Sprintf("Medians, with the %.0f%% confidence interval of each ratio. "+
 		"%s: the interval is wider than ±%.0f%%, or is the range of fewer than five rounds. "+
-		"%s: the rate was not steady when the warm-up ended.",
+		"%s: the rate was not steady when the warm-up ended, or a JVM still compiled in most rounds.",
 		100*measure.Confidence, markUnsettled, 100*m.precision, markCold)
 }
 
@@ -98,15 +98,19 @@ func (m method) warmUp(e entrant) (bool, error) {
 	return false, nil
 }
 
-// steady reports whether the last two turns were hardly faster than the two before, and compiled little. The rate
-// alone is not enough: a JVM's rate can stay flat for seconds while its compiler occupies a CPU.
+// maxCompiling is the share of one CPU that the compilers of a warm JVM use.
+const maxCompiling = 0.05
+
+// steady reports whether the last two turns were hardly faster than the two before, and all four compiled little. The
+// rate alone is not enough: a JVM's rate can stay flat for seconds while its compiler occupies a CPU.
 func steady(turns []sample) bool {
-	const maxGain, maxCompiling = 1.05, 0.05
+	const maxGain = 1.05
 	if len(turns) < 4 {
 		return false
 	}
 	t := turns[len(turns)-4:]
-	return t[2].rate+t[3].rate <= maxGain*(t[0].rate+t[1].rate) && (t[2].compiling+t[3].compiling)/2 <= maxCompiling
+	compiling := (t[0].compiling + t[1].compiling + t[2].compiling + t[3].compiling) / 4
+	return t[2].rate+t[3].rate <= maxGain*(t[0].rate+t[1].rate) && compiling <= maxCompiling
 }
 
 func rateOf(s sample) float64 { return s.rate }
@@ -136,9 +140,10 @@ func (r result) ratioCell(q ratio) string {
 	return i.String()
 }
 
-// coldMark is the suffix for the i-th entrant's rate.
+// coldMark is the suffix for the i-th entrant's rate. A compiler can pause during the warm-up and resume in the rounds.
 func (r result) coldMark(i int) string {
-	if len(r.samples[i]) == 0 || r.steady[i] {
+	compiling := each(r.samples[i], func(s sample) float64 { return s.compiling })
+	if len(compiling) == 0 || r.steady[i] && measure.Median(compiling) <= maxCompiling {
 		return ""
 	}
 	return " " + markCold

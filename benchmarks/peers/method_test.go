@@ -33,6 +33,15 @@ func TestMethod(t *testing.T) {
 			return sample{rate: 200}
 		}, "2.00 (2.00–2.00)", "", 5},
 		"never compiled": {func(int) sample { return sample{rate: 200, compiling: 1} }, "2.00 (2.00–2.00)", " ‡", 5},
+		"compiler pauses for two turns": {func(n int) sample {
+			if n < 15 && n != 2 && n != 3 {
+				return sample{rate: 50, compiling: 0.6}
+			}
+			return sample{rate: float64(50 + n/15*150)}
+		}, "2.00 (2.00–2.00)", "", 5},
+		"compiler resumes in the rounds": {func(n int) sample {
+			return sample{rate: 200, compiling: float64(min(n/4, 1)) * 0.3}
+		}, "2.00 (2.00–2.00)", " ‡", 5},
 		"one outlier": {func(n int) sample {
 			if n == 6 {
 				return sample{rate: 20}

@@ -34,7 +34,7 @@ func (t table) ratios() (all []ratio) {
 }
 
 func (t table) head() {
-	fmt.Print("| work |")
+	fmt.Print("| Workload |")
 	for _, p := range t.peers {
 		fmt.Printf(" %s |", p.name())
 	}
@@ -42,7 +42,7 @@ func (t table) head() {
 	for _, r := range ratios {
 		fmt.Printf(" %s / %s |", t.peers[r.of].name(), t.peers[r.to].name())
 	}
-	fmt.Println(" p50 / p99, us | CPU time per record, us | rounds |")
+	fmt.Println(" p50 / p99, µs | CPU time per record, µs | Rounds |")
 	fmt.Println("|---" + strings.Repeat("|---", len(t.peers)+len(ratios)+3) + "|")
 }
 

@@ -83,7 +83,7 @@ func selected(patterns string) ([]workload, error) {
 // String describes the row.
 func (w workload) String() string {
 	what := map[kind]string{
-		batches: "64 KiB batches", buffered: "record by record, client batches", single: "one record a request",
+		batches: "64 KiB batches", buffered: "record by record, client batches", single: "one record per request",
 		fetch: "fetch of 1 MiB", consume: "consume to records",
 	}[w.kind]
 	flush := "relaxed"
