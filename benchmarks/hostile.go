@@ -32,7 +32,8 @@ const (
 // hostile measures what an unrelated topic notices of modules that do their worst: the latencies of small requests at a steady
 // pace, without an attack and during it.
 func hostile(ctx context.Context, r *runner) error {
-	fmt.Printf("| | p50 without, ms | p50 during | p99 without, ms | p99 during | ratio of p99 | peak memory, MB |\n|---|---|---|---|---|---|---|\n")
+	fmt.Printf("\n| Module | p50 without, ms | p50 during | p99 without, ms | p99 during | Ratio of p99 | Peak memory, MB |\n" +
+		"|---|---|---|---|---|---|---|\n")
 	for _, a := range attacks() {
 		if r.attack != "" && !strings.Contains(a.name, r.attack) {
 			continue

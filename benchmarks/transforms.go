@@ -104,9 +104,9 @@ type transformTable struct {
 
 func transformTables(size int) []transformTable {
 	return []transformTable{
-		{size, "that no guest changes", logLine, stages},
-		{size, "every second of which is changed", personLine, changing},
-		{size, "all of which are changed", logLine, reshaping},
+		{size, "that no module changes", logLine, stages},
+		{size, "of which half are changed", personLine, changing},
+		{size, "of which all are changed", logLine, reshaping},
 	}
 }
 
@@ -126,7 +126,8 @@ func (r *runner) transformsOf(ctx context.Context, p *process, t transformTable)
 	if err := warmUp(ctx, o); err != nil {
 		return err
 	}
-	fmt.Printf("\n%s\n\n| | write, k records/s | ratio | CPU time per batch, us | fetch, k records/s | ratio |\n|---|---|---|---|---|---|\n", title)
+	fmt.Printf("\n%s:\n\n| Module | Write, k records/s | Ratio | CPU time per batch, µs | Fetch, k records/s | Ratio |\n"+
+		"|---|---|---|---|---|---|\n", title)
 	write, fetch := make([][]measured, len(t.stages)+1), make([][]measured, len(t.stages)+1)
 	for _, way := range []struct { // fetch first, while the topic has what no guest has changed
 		of  [][]measured

@@ -81,6 +81,7 @@ func (b *bench) run(ctx context.Context) (err error) {
 	if _, err := b.broker.Client.CreateTopic(ctx, client.TopicSpec{Name: "stored", Partitions: partitions}); err != nil {
 		return err
 	}
+	fmt.Println("| Operation | Size, MiB | MiB/s | Ratio to the file copy | Peak memory, MiB |\n|---|---|---|---|---|")
 	for _, size := range []int{b.megabytes / 4, b.megabytes - b.megabytes/4} { // two sizes show the memory's growth
 		if _, err := b.produce(ctx, "stored", func(bytes int64) bool { return bytes >= int64(size)<<20 }); err != nil {
 			return err
@@ -162,9 +163,8 @@ func (b *bench) compareCopies(ctx context.Context) error {
 		}
 	}
 	for n, name := range names {
-		rate := measure.Median(rates[n])
-		fmt.Printf("%-9s of %4d MiB: %5.0f MiB/s, %3.0f %% of the file copy, peak memory %3d MiB; rounds %.0f\n",
-			name, topic.SizeBytes>>20, rate, 100*rate/measure.Median(rates[1]), peak[n], rates[n])
+		ratio, _ := measure.RatioInterval(rates[1], rates[n])
+		fmt.Printf("| %s | %d | %.0f | %v | %d |\n", name, topic.SizeBytes>>20, measure.Median(rates[n]), ratio, peak[n])
 	}
 	return nil
 }
@@ -195,10 +195,10 @@ func (b *bench) compareProducers(ctx context.Context) error {
 			rates[n] = append(rates[n], rate)
 		}
 	}
+	fmt.Println("\n| Backup's `--rate` | Producers, MiB/s | Ratio to no backup |\n|---|---|---|")
 	for n, limit := range limits {
-		rate := measure.Median(rates[n])
-		fmt.Printf("producers, backup rate %4s: %4.0f MiB/s, %3.0f %%; rounds %.0f\n",
-			cmp.Or(limit, "none"), rate, 100*rate/measure.Median(rates[0]), rates[n])
+		ratio, _ := measure.RatioInterval(rates[0], rates[n])
+		fmt.Printf("| %s | %.0f | %v |\n", cmp.Or(limit, "no backup"), measure.Median(rates[n]), ratio)
 	}
 	return nil
 }

@@ -26,7 +26,7 @@ func measureLoss(ctx context.Context, s settings, c *cluster) error {
 	if _, err := ask.CreateTopic(ctx, client.TopicSpec{Name: "loss", Partitions: int32(s.partitions), Replication: brokers}); err != nil {
 		return err
 	}
-	fmt.Printf("%d partitions; until those that a broker led take a record again:\n", s.partitions)
+	fmt.Printf("\n| Signal | Partitions led, of %d | First, s | Median, s | Last, s |\n|---|---|---|---|---|\n", s.partitions)
 	for round := range 2 * s.rounds {
 		if err := c.awaitSound(ctx, ask); err != nil {
 			return err
@@ -42,9 +42,10 @@ func measureLoss(ctx context.Context, s settings, c *cluster) error {
 		}
 		slices.Sort(took)
 		how := map[bool]string{false: "SIGKILL", true: "SIGSTOP"}[round%2 == 1]
-		fmt.Printf("  %s, %d partitions: first %v, median %v, last %v\n", how, len(led),
-			took[0].Round(time.Millisecond), took[len(took)/2].Round(time.Millisecond), took[len(took)-1].Round(time.Millisecond))
+		fmt.Printf("| %s | %d | %.2f | %.2f | %.2f |\n", how, len(led),
+			took[0].Seconds(), took[len(took)/2].Seconds(), took[len(took)-1].Seconds())
 	}
+	fmt.Println()
 	return nil
 }
 

@@ -11,8 +11,8 @@ func TestRatio(t *testing.T) {
 		base, this []float64
 		want       string
 	}{
-		{[]float64{1, 2, 4}, []float64{2, 2, 12}, "2.00 (1.00 to 3.00)"},
-		{[]float64{0, 2}, []float64{5, 1}, "0.50 (0.50 to 0.50)"},
+		{[]float64{1, 2, 4}, []float64{2, 2, 12}, "2.00 (1.00–3.00)"},
+		{[]float64{0, 2}, []float64{5, 1}, "0.50 (0.50–0.50)"},
 		{[]float64{0}, []float64{5}, "-"},
 	} {
 		if got := Ratio(c.base, c.this); got != c.want {
