@@ -41,7 +41,7 @@ func measureTier(ctx context.Context, s settings) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, store.close()) }()
-	fmt.Printf("tier store: %s; medians of %d rounds, with 90 %% intervals from 5 rounds on\n", s.tier, s.rounds)
+	fmt.Printf("\nTier store: `%s`. Medians of %d rounds, with 90%% intervals from 5 rounds on.\n", s.tier, s.rounds)
 	for _, one := range []struct {
 		name string
 		run  func(*tierBench, context.Context) error
@@ -161,9 +161,14 @@ type comparison [2][]float64
 
 func (c *comparison) add(side int, figure float64) { c[side] = append(c[side], figure) }
 
+// printHead begins a Markdown table of comparisons.
+func printHead(caption, base, subject string) {
+	fmt.Printf("\n%s:\n\n| Measurement | %s | %s | Ratio |\n|---|---|---|---|\n", caption, base, subject)
+}
+
 func (c comparison) print(what string) {
 	ratio, _ := measure.RatioInterval(c[0], c[1])
-	fmt.Printf("  %-44s %8.2f %8.2f   ratio %v\n", what, measure.Median(c[0]), measure.Median(c[1]), ratio)
+	fmt.Printf("| %s | %.2f | %.2f | %v |\n", what, measure.Median(c[0]), measure.Median(c[1]), ratio)
 }
 
 // alternate runs both sides of a comparison in each round, in changing order.

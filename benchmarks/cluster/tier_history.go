@@ -54,9 +54,10 @@ func (b *tierBench) measureHistory(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	fmt.Printf("a history of %d MiB in %d objects, and of %d MiB in %d:\n", b.mib/10, objects[0], b.mib, objects[1])
-	start.print("start after a kill to the first write, ms")
-	memory.print("resident memory, MiB")
+	printHead("A short and a long history",
+		fmt.Sprintf("%d MiB in %d objects", b.mib/10, objects[0]), fmt.Sprintf("%d MiB in %d objects", b.mib, objects[1]))
+	start.print("From a start after SIGKILL to the first write, ms")
+	memory.print("Resident memory, MiB")
 	return nil
 }
 
@@ -101,9 +102,10 @@ func (b *tierBench) measureReplace(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	fmt.Printf("replacing a broker of %d MiB, with %.1f %% of them only in the store and with none:\n", b.mib, 100-100*float64(local)/float64(size))
-	took.print("from its start until it has all records, s")
-	written.print("written to its disk, MiB")
+	printHead(fmt.Sprintf("Replacement of a broker that holds %d MiB, %d rounds", b.mib, b.rounds),
+		fmt.Sprintf("%.1f%% only in the store", 100-100*float64(local)/float64(size)), "Without tiering")
+	took.print("From its start until it has all records, s")
+	written.print("Written to its disk, MiB")
 	return nil
 }
 

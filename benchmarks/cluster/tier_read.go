@@ -70,13 +70,13 @@ func (b *tierBench) measureRead(ctx context.Context) error {
 			return err
 		}
 	}
-	fmt.Printf("a cold read of up to %d MiB by one consumer:\n", b.mib)
-	comparison{rates[download], rates[remote]}.print("MiB/s of a download and of remote records")
-	comparison{rates[control], rates[remote]}.print("MiB/s of local and of remote records")
-	comparison{cpu[control], cpu[remote]}.print("broker CPU per MiB of them, ms")
-	comparison{p99[idle], p99[remote]}.print("tail p99 alone and beside the read, ms")
-	comparison{p99[download], p99[remote]}.print("beside a download and beside the read, ms")
-	comparison{p99[control], p99[remote]}.print("beside a local read and beside the read, ms")
+	printHead(fmt.Sprintf("A cold read of up to %d MiB by one consumer", b.mib), "Baseline", "Remote read")
+	comparison{rates[download], rates[remote]}.print("MiB/s, against a plain download")
+	comparison{rates[control], rates[remote]}.print("MiB/s, against a local read")
+	comparison{cpu[control], cpu[remote]}.print("Broker CPU per MiB, ms, against a local read")
+	comparison{p99[idle], p99[remote]}.print("p99 of a tail reader, ms, against no other read")
+	comparison{p99[download], p99[remote]}.print("p99 of a tail reader, ms, against a plain download")
+	comparison{p99[control], p99[remote]}.print("p99 of a tail reader, ms, against a local read")
 	return nil
 }
 

@@ -60,15 +60,15 @@ func (b *tierBench) measureUploads(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		if math.IsInf(offered, 1) {
-			fmt.Println("producers of 1 KiB records at full speed, without and with uploads:")
-		} else {
-			fmt.Printf("the same at %.0f MiB/s:\n", offered)
+		caption := "Producers at full speed"
+		if !math.IsInf(offered, 1) {
+			caption = fmt.Sprintf("Producers at %.0f MiB/s", offered)
 		}
+		printHead(caption, "Without uploads", "With uploads")
 		rates.print("MiB/s")
 		p99.print("p99 of a request, ms")
-		brokerCPU.print("broker CPU per record, µs")
-		fmt.Printf("  store CPU per record %.2f µs; upload lag at the end %.0f MiB, gone after %.2f s\n",
+		brokerCPU.print("Broker CPU per record, µs")
+		fmt.Printf("\nThe store used %.2f µs of CPU time per record. The final upload lag of %.0f MiB ended after %.2f s.\n",
 			measure.Median(storeCPU), measure.Median(lag), measure.Median(drain))
 	}
 	return nil

@@ -108,7 +108,7 @@ func (b *bench) compare(ctx context.Context) error {
 		}
 	}
 	writers := []*writer{
-		{name: "sink", write: func(table string) (float64, error) { return b.export(ctx, table) }},
+		{name: "Iceberg sink", write: func(table string) (float64, error) { return b.export(ctx, table) }},
 		{name: "PyIceberg, Arrow table", write: pyiceberg(false)},
 		{name: "PyIceberg, Python rows", write: pyiceberg(true)},
 	}
@@ -136,15 +136,13 @@ func (b *bench) compare(ctx context.Context) error {
 		}
 	}
 	used := measure.ProcessorTime(b.broker.Pid()) - before
-	fmt.Printf("%s\n%d records, partitioned by %s; broker CPU time per record: %v\n",
+	fmt.Printf("%s\n\n%d records, partitioned by %s. The broker used %v of CPU time per record.\n\n",
 		measure.Machine(), b.records, b.partitionBy, used/time.Duration(b.records*(b.rounds+1)))
-	for i, w := range writers {
+	fmt.Println("| Writer | 1,000 rows per second | Ratio of the sink to this writer |\n|---|---|---|")
+	for _, w := range writers {
 		rate := measure.MedianInterval(w.rates)
-		fmt.Printf("%-22s %5.0f (%.0f–%.0f) thousand rows/s", w.name, rate.Median, rate.Low, rate.High)
-		if ratio, ok := measure.RatioInterval(w.rates, writers[0].rates); ok && i > 0 {
-			fmt.Printf("; the sink's ratio is %v", ratio)
-		}
-		fmt.Println()
+		ratio, _ := measure.RatioInterval(w.rates, writers[0].rates)
+		fmt.Printf("| %s | %.0f (%.0f–%.0f) | %v |\n", w.name, rate.Median, rate.Low, rate.High, ratio)
 	}
 	return nil
 }
