@@ -16,8 +16,7 @@ import (
 )
 
 // BenchmarkProduce counts what one produced batch of 64 records of 1 KiB costs from the broker's door
-// to the acknowledgement, Raft and the file system included. benchmarks/RESULTS.md explains the
-// allocations.
+// to the acknowledgement, Raft and the file system included.
 func BenchmarkProduce(b *testing.B) {
 	for _, c := range []struct {
 		name  string
