@@ -62,7 +62,7 @@ DIST_PLATFORMS ?= linux/amd64 linux/arm64 darwin/amd64 darwin/arm64 windows/amd6
 
 .PHONY: help build dist deploy-test plugins test test-full test-race api-check sdk-test client-test install-test docs-test interop-test \
 	console console-test kafka-test s3-test race lint lint-other fmt fmt-check tidy-check vet fuzz crash kill faults kafka-faults setups mutate cross vuln \
-	bench compare peers demo cluster-demo check ci ci-full ci-test ci-race ci-kafka ci-kafka-faults ci-slow ci-crash ci-fuzz \
+	bench compare peers results demo cluster-demo check ci ci-full ci-test ci-race ci-kafka ci-kafka-faults ci-slow ci-crash ci-fuzz \
 	ci-sdk ci-cross test-binary librdkafka seaweedfs iceberg-tools iceberg-test iceberg-bench lint-types tools clean
 
 help: ## list the targets
@@ -236,6 +236,9 @@ peers: ## benchmark against Apache Kafka and NATS (options in BENCHFLAGS); needs
 
 iceberg-bench: iceberg-tools ## benchmark the Iceberg sink against PyIceberg (options in BENCHFLAGS); needs what iceberg-test needs
 	$(ICEBERG) $(GO) run ./benchmarks/iceberg $(BENCHFLAGS)
+
+results: iceberg-tools ## measure this commit and write benchmarks/RESULTS.md and the README's figures; see benchmarks/README.md
+	$(ICEBERG) $(GO) run ./benchmarks/results $(BENCHFLAGS)
 
 demo: ## the main job, start to end, on real input
 	$(GO) run ./tests/demo

@@ -1,0 +1,70 @@
+//go:build linux
+
+// Command results runs other benchmarks on one commit and one host. It writes their tables to benchmarks/RESULTS.md,
+// and the chart and the headline figures to the README. Run it with make results; benchmarks/README.md describes it.
+package main
+
+import (
+	"context"
+	"flag"
+	"fmt"
+	"os"
+	"os/signal"
+	"slices"
+	"strings"
+	"syscall"
+)
+
+func main() {
+	trial := flag.Bool("trial", false, "use very short settings, allow uncommitted changes, and write only to the work directory")
+	only := flag.String("only", "", "comma-separated sections to measure, without writing the page")
+	from := flag.String("from", "", "write the page from this complete work directory, without measuring")
+	list := flag.Bool("list", false, "list the sections")
+	flag.Parse()
+	if *list {
+		for _, s := range sections {
+			fmt.Printf("%-13s %2d min, %2d GB of disk: %s\n", s.name, s.minutes, s.diskGB, s.commandLine(*trial))
+		}
+		return
+	}
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
+	var err error
+	if *from != "" {
+		err = publish(*from, ".")
+	} else {
+		err = measureAndPublish(ctx, *trial, *only)
+	}
+	if stop(); err != nil {
+		fmt.Fprintln(os.Stderr, "results:", err)
+		os.Exit(1)
+	}
+}
+
+func measureAndPublish(ctx context.Context, trial bool, only string) error {
+	chosen, err := selectSections(only)
+	if err != nil {
+		return err
+	}
+	r, err := openRun(ctx, ".", trial)
+	if err != nil {
+		return err
+	}
+	if err := r.measure(ctx, chosen); err != nil || only != "" {
+		return err
+	}
+	return publish(r.dir, ".")
+}
+
+func selectSections(names string) (chosen []section, err error) {
+	if names == "" {
+		return sections, nil
+	}
+	for name := range strings.SplitSeq(names, ",") {
+		i := slices.IndexFunc(sections, func(s section) bool { return s.name == name })
+		if i < 0 {
+			return nil, fmt.Errorf("unknown section %q; see -list", name)
+		}
+		chosen = append(chosen, sections[i])
+	}
+	return chosen, nil
+}

@@ -1,0 +1,93 @@
+//go:build linux
+
+package main
+
+import (
+	"bytes"
+	"embed"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"text/template"
+)
+
+//go:embed *.tmpl
+var templateFiles embed.FS
+
+var templates = template.Must(template.New("").Option("missingkey=error").ParseFS(templateFiles, "*.tmpl"))
+
+// readme.tmpl replaces the README's text between these lines.
+const (
+	beginMarker = "<!-- make results writes from here -->\n"
+	endMarker   = "<!-- to here -->\n"
+)
+
+// page is the data of the templates.
+type page struct {
+	Origin   origin
+	Out      map[string]output // by section
+	Headline []comparison
+}
+
+func readPage(dir string) (p page, err error) {
+	text, err := os.ReadFile(filepath.Join(dir, originFile))
+	if err != nil {
+		return p, err
+	}
+	if err := json.Unmarshal(text, &p.Origin); err != nil {
+		return p, fmt.Errorf("%s: %w", originFile, err)
+	}
+	p.Out = map[string]output{}
+	for _, s := range sections {
+		if p.Out[s.name], err = readOutput(dir, s.name); err != nil {
+			return p, fmt.Errorf("section %s is not measured: %w", s.name, err)
+		}
+	}
+	p.Headline, err = headline(p.Out)
+	return p, err
+}
+
+// publish writes the page, the chart and the README from a work directory. Those of a trial stay in that directory.
+func publish(dir, root string) error {
+	p, err := readPage(dir)
+	if err != nil {
+		return err
+	}
+	chart, err := os.ReadFile(filepath.Join(dir, chartFile))
+	if err != nil {
+		return err
+	}
+	var results, summary bytes.Buffer
+	err = errors.Join(templates.ExecuteTemplate(&results, "page.tmpl", p), templates.ExecuteTemplate(&summary, "readme.tmpl", p))
+	if err != nil {
+		return err
+	}
+	readme, err := os.ReadFile(filepath.Join(root, "README.md"))
+	if err != nil {
+		return err
+	}
+	before, rest, _ := bytes.Cut(readme, []byte(beginMarker))
+	_, after, ok := bytes.Cut(rest, []byte(endMarker))
+	if !ok {
+		return fmt.Errorf("README.md lacks the line %q or %q", beginMarker, endMarker)
+	}
+	if p.Origin.Trial {
+		root = dir
+	}
+	if err := os.MkdirAll(filepath.Join(root, "benchmarks"), 0o755); err != nil {
+		return err
+	}
+	for name, content := range map[string][]byte{
+		"README.md":               fmt.Appendf(nil, "%s%s%s%s%s", before, beginMarker, summary.Bytes(), endMarker, after),
+		"benchmarks/RESULTS.md":   results.Bytes(),
+		"benchmarks/" + chartFile: chart,
+	} {
+		if err := os.WriteFile(filepath.Join(root, name), content, 0o644); err != nil {
+			return err
+		}
+		fmt.Println("wrote", filepath.Join(root, name))
+	}
+	return nil
+}

@@ -1,0 +1,129 @@
+//go:build linux
+
+package main
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+)
+
+const machineLine = "2 processors (model), go1, linux/amd64\n\n"
+
+// measured fills a work directory with invented outputs. Every ratio to Kafka is 2, except those given by id.
+func measured(t *testing.T, o origin, ratios map[string]string) (dir, root string) {
+	t.Helper()
+	root = t.TempDir()
+	dir = runOf(t, root, &o).dir
+	texts := map[string]string{
+		"workloads": "| Workload | Kafka 4 | Wasmill / Kafka 4 | Wasmill (Kafka protocol) / Kafka 4 |\n|---|---|---|---|\n",
+		"languages": "BenchmarkTotal/javascript-2 \t 5\t 9 ns/op\t 3000 cpu-ns/record\t 700 fuel/record\n" +
+			"BenchmarkTotal/javascript-2 \t 5\t 9 ns/op\t 5000 cpu-ns/record\t 700 fuel/record\n" +
+			strings.Repeat("BenchmarkTotal/node-2 \t 5\t 9 ns/op\t 1000 cpu-ns/record\n", 2),
+		"security":     "BenchmarkAuthentication/fetch-64KiB-2 5 0.6 tls/open 0.9 tokens/open\n",
+		"transactions": "BenchmarkTransactions/a/b-2 5 300 transactions/s\nBenchmarkQueue/c-2 5 400 records/s\n",
+	}
+	for _, id := range slices.Sorted(maps.Keys(labels)) {
+		section, name, _ := strings.Cut(id, "/")
+		ratio, cold := strings.CutSuffix(cmp.Or(ratios[id], "2.00 (1.90–2.10)"), " cold")
+		kafka := map[bool]string{false: "9 k", true: "9 k ‡"}[cold]
+		if section == "workloads" {
+			texts[section] += fmt.Sprintf("| `%s`: what | %s | 0.01 | %s |\n", name, kafka, ratio)
+			continue
+		}
+		texts[section] += fmt.Sprintf("`%s`: what.\n\n| System | Records per second | Ratio to Kafka |\n|---|---|---|\n"+
+			"| Wasmill, fsync | 9 k ‡ | 0.01 |\n| Wasmill (Kafka protocol), fsync | 9 k | %s |\n| Kafka 4, no fsync | %s | - |\n\n",
+			name, ratio, kafka)
+	}
+	for _, s := range sections {
+		text := s.command + "\n" + machineLine + cmp.Or(texts[s.name], "| "+s.name+" |\n|---|\n| 1 |\n")
+		check(t, os.WriteFile(filepath.Join(dir, s.name+".out"), []byte(text), 0o644))
+	}
+	check(t, os.WriteFile(filepath.Join(dir, chartFile), []byte("<svg/>"), 0o644))
+	check(t, os.WriteFile(filepath.Join(root, "README.md"), []byte("top\n"+beginMarker+"old\n"+endMarker+"end\n"), 0o644))
+	return dir, root
+}
+
+func read(t *testing.T, path ...string) string {
+	t.Helper()
+	b, err := os.ReadFile(filepath.Join(path...))
+	check(t, err)
+	return string(b)
+}
+
+func TestPage(t *testing.T) {
+	dir, root := measured(t, origin{Commit: "abc"}, nil)
+	check(t, publish(dir, root))
+	page := read(t, root, "benchmarks/RESULTS.md")
+	wanted := []string{
+		"| Commit | abc |", "| `javascript` | 4000 (3000–5000) | 700 (700–700) |", "| `node` | 1000 (1000–1000) | - |",
+		"takes 4.00 (3.00–5.00) times", "| `fetch-64KiB` | 0.90 (0.90–0.90) | 0.60 (0.60–0.60) |",
+	}
+	for _, s := range sections {
+		wanted = append(wanted, output{Command: s.command}.Shell())
+	}
+	for _, want := range wanted {
+		if !strings.Contains(page, want) {
+			t.Errorf("the page lacks %q", want)
+		}
+	}
+	if strings.Contains(page, machineLine) || read(t, root, "benchmarks", chartFile) != "<svg/>" {
+		t.Error("the page repeats a banner, or the chart is wrong")
+	}
+}
+
+func TestHeadlineEndsWithTheWorstRow(t *testing.T) {
+	for _, worst := range []string{"stateless/pipeline-avro", "workloads/consume-1k", "replicated/keyed"} {
+		dir, root := measured(t, origin{}, map[string]string{worst: "0.50 (0.40–0.60) † cold", "stateful/lookup": "0.90"})
+		check(t, publish(dir, root))
+		readme := read(t, root, "README.md")
+		last := "| " + labels[worst].text + " | 0.50 (0.40–0.60) † ‡ |\n\n"
+		if !strings.Contains(readme, "| 2.00 (1.90–2.10) |\n"+last) || strings.Contains(readme, "0.90") || strings.Contains(readme, "old") ||
+			!strings.HasPrefix(readme, "top\n"+beginMarker) || !strings.HasSuffix(readme, endMarker+"end\n") {
+			t.Errorf("with %s as the worst row:\n%s", worst, readme)
+		}
+	}
+}
+
+func TestIncompleteRunsAndTrialsLeaveTheTreeAlone(t *testing.T) {
+	for name, c := range map[string]struct {
+		trial         bool
+		section, text string
+		want          string
+	}{
+		"trial":         {trial: true},
+		"missing":       {section: "backup", want: "backup is not measured"},
+		"no table":      {section: "backup", text: "command\nplain text\n", want: "no table"},
+		"no comparison": {section: "workloads", text: "command\n| a |\n|---|\n| 1 |\n", want: "no ratio"},
+		"no metric":     {section: "languages", text: "command\nPASS\n", want: "no cpu-ns/record"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			dir, root := measured(t, origin{Trial: c.trial}, nil)
+			if file := filepath.Join(dir, c.section+".out"); c.text != "" {
+				check(t, os.WriteFile(file, []byte(c.text), 0o644))
+			} else if c.section != "" {
+				check(t, os.Remove(file))
+			}
+			if err := publish(dir, root); c.trial {
+				check(t, err)
+			} else {
+				wantError(t, err, c.want)
+			}
+			if _, err := os.Stat(filepath.Join(root, "benchmarks")); err == nil || !strings.Contains(read(t, root, "README.md"), "old") {
+				t.Error("the tree was written")
+			}
+		})
+	}
+}
+
+func TestReadmeHasTheMarkers(t *testing.T) {
+	_, rest, _ := strings.Cut(read(t, "../../README.md"), beginMarker)
+	if !strings.Contains(rest, endMarker) {
+		t.Errorf("README.md lacks %q or %q", beginMarker, endMarker)
+	}
+}
