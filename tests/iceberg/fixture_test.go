@@ -169,11 +169,14 @@ func (f *fixture) awaitEnd(end int64) *api.Sink {
 	})
 }
 
-// awaitError waits until the sink is failing or halted for a reason that contains a text.
+// awaitError waits until the sink is failing or halted for a reason that contains a text. A failing sink must report the
+// reason for a partition too.
 func (f *fixture) awaitError(text string) *api.Sink {
 	f.t.Helper()
+	affected := func(p api.SinkPartition) bool { return p.Error != "" && strings.Contains(p.Error, text) }
 	return f.await("reports "+text, func(s *api.Sink) bool {
-		return (s.State == api.ConnectorFailing || s.State == api.ConnectorHalted) && strings.Contains(s.LastError, text)
+		failing := s.State == api.ConnectorFailing && s.Status != nil && slices.ContainsFunc(s.Status.Partitions, affected)
+		return (failing || s.State == api.ConnectorHalted) && strings.Contains(s.LastError, text)
 	})
 }
 

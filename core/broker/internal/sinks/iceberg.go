@@ -117,6 +117,9 @@ func (s *Service) runIceberg(ctx context.Context, in *connectors.Instance, o sin
 	runner := &iceberg.Runner{
 		Options: o, Stream: fmt.Sprintf("%x", stream[:8]), Lineage: lineage, Table: table, Schemas: s.Schemas, Start: start.startOf,
 	}
-	s.localOf(in.Connector.ID).active.Store(&active{buffered: runner.Buffered, instance: in})
+	progress := func(number int32) (api.SinkPartition, bool, error) {
+		return api.SinkPartition{}, false, runner.Failure(number)
+	}
+	s.localOf(in.Connector.ID).active.Store(&active{progress: progress, buffered: runner.Buffered, instance: in})
 	return runner.Run(ctx)
 }

@@ -38,7 +38,7 @@ func (s *Service) Report(c *metadata.Connector) (parts []api.SinkPartition) {
 		var part api.SinkPartition
 		var live bool
 		var failure error
-		if running != nil && running.progress != nil {
+		if running != nil {
 			part, live, failure = running.progress(number)
 		}
 		if !live {

@@ -49,7 +49,7 @@ type local struct {
 }
 
 type active struct {
-	// progress is sink.Runner.Progress; nil if only the saved progress counts.
+	// progress is sink.Runner.Progress. Unless it returns ok, the saved progress counts.
 	progress func(number int32) (_ api.SinkPartition, ok bool, failure error)
 	buffered func() int64
 	instance *connectors.Instance

@@ -35,7 +35,7 @@ func (c *cycle) run(ctx context.Context) (err error) {
 		return err
 	}
 	if len(c.led) == 0 {
-		c.SetError(nil)
+		c.report(nil)
 		wait(ctx, 4*pollEvery)
 		return nil
 	}
@@ -147,16 +147,17 @@ func (c *cycle) read(ctx context.Context) error {
 			return err
 		}
 		var moved bool
-		var failure error
-		began := time.Now()
+		failures, began := map[int32]error{}, time.Now()
 		for _, cur := range c.cursors {
 			before := cur.at.Next
 			if err := c.encoder.advance(ctx, cur); err != nil {
 				return err
 			}
-			moved, failure = moved || cur.at.Next > before, cmp.Or(failure, cur.failure)
+			if moved = moved || cur.at.Next > before; cur.failure != nil {
+				failures[cur.number] = cur.failure
+			}
 		}
-		switch c.SetError(failure); {
+		switch c.report(failures); {
 		case moved && due.IsZero():
 			due = began.Add(time.Duration(c.Spec.Iceberg.CommitIntervalMS) * time.Millisecond)
 		case due.IsZero():
@@ -223,7 +224,7 @@ func (c *cycle) finish(ctx context.Context) error {
 
 // count reports a commit.
 func (c *cycle) count(ctx context.Context) {
-	c.SetError(nil)
+	c.report(nil)
 	c.Counters.Accepted.Add(1)
 	for _, cur := range c.cursors {
 		c.Counters.Delivered.Add(cur.at.Delivered - cur.from.Delivered)

@@ -6,9 +6,12 @@
 package iceberg
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"maps"
 	"math/rand/v2"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -23,6 +26,8 @@ const (
 	firstPause, longestPause = 50 * time.Millisecond, 15 * time.Second
 	// quietFailures is how many failures in a row are not reported, because conflicts and changes of leader are normal.
 	quietFailures = 3
+	// everyPartition is the key of a failure of the catalog or the store.
+	everyPartition = -1
 )
 
 // Lineage identifies this cluster and those that it continues, as metadata.Lineage does.
@@ -43,10 +48,29 @@ type Runner struct {
 	Start func(partition int32) int64
 
 	buffered atomic.Int64
+	failures atomic.Pointer[map[int32]error] // by partition
 }
 
 // Buffered returns the bytes of the open files.
 func (r *Runner) Buffered() int64 { return r.buffered.Load() }
+
+// Failure returns why the records of a partition are not being delivered, or nil.
+func (r *Runner) Failure(partition int32) error {
+	if failures := r.failures.Load(); failures != nil {
+		return cmp.Or((*failures)[everyPartition], (*failures)[partition])
+	}
+	return nil
+}
+
+// report replaces the failures. The sink's own error is that of the first partition.
+func (r *Runner) report(failures map[int32]error) {
+	r.failures.Store(&failures)
+	if len(failures) == 0 {
+		r.SetError(nil)
+		return
+	}
+	r.SetError(failures[slices.Min(slices.Collect(maps.Keys(failures)))])
+}
 
 // Run delivers until ctx ends, or until the sink must halt: its only error is a *sink.Halt.
 func (r *Runner) Run(ctx context.Context) error {
@@ -77,7 +101,7 @@ func (r *Runner) retry(ctx context.Context, work func() error) error {
 			return err
 		}
 		if r.Logger.Debug("a step of an Iceberg sink failed", "error", err); failures >= quietFailures {
-			r.SetError(err)
+			r.report(map[int32]error{everyPartition: err})
 		}
 		pause := delay.Next()
 		wait(ctx, pause/2+rand.N(pause/2))
