@@ -74,9 +74,8 @@ func (s *Schema) AppendTyped(m *workmem.Meter, dst, value []byte) (_ []byte, mes
 	if hasUnknown(parsed) {
 		return dst, "", errUndeclaredField
 	}
-	p := protoPrinter{extensions: f.extensions, out: dst, output: outputFor(m, dst, value[headerSize:])}
-	err = p.message(parsed)
-	return p.out, string(parsed.Descriptor().FullName()), err
+	dst, err = f.printer(m, dst, value[headerSize:]).print(parsed)
+	return dst, string(parsed.Descriptor().FullName()), err
 }
 
 // DataType returns the type of the values. message is that of AppendTyped, or "" for the first one.

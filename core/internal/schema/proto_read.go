@@ -68,7 +68,7 @@ func (f *protoFormat) choose(
 	exact, tied := false, false
 	for _, descriptor := range candidates {
 		m, err := f.unmarshal(memory, descriptor, body)
-		p := protoPrinter{extensions: f.extensions, output: outputFor(memory, nil, body)}
+		p := f.printer(memory, nil, body)
 		if err == nil {
 			err = p.message(m)
 		}
@@ -145,9 +145,11 @@ func (f *protoFormat) appendJSON(memory *workmem.Meter, dst, payload []byte) ([]
 	if err != nil {
 		return dst, err
 	}
-	p := protoPrinter{extensions: f.extensions, out: dst, output: outputFor(memory, dst, payload)}
-	err = p.message(m)
-	return p.out, err
+	return f.printer(memory, dst, payload).print(m)
+}
+
+func (f *protoFormat) printer(memory *workmem.Meter, dst, payload []byte) *protoPrinter {
+	return &protoPrinter{extensions: f.extensions, out: dst, output: outputFor(memory, dst, payload)}
 }
 
 func (f *protoFormat) appendRenamed(memory *workmem.Meter, dst, payload []byte, renames *Renames) ([]byte, error) {
@@ -158,9 +160,9 @@ func (f *protoFormat) appendRenamed(memory *workmem.Meter, dst, payload []byte, 
 	if renames.incomplete[protoObject{m.Descriptor(), f.extensions}] {
 		return dst, ErrNeedsHistory
 	}
-	p := protoPrinter{extensions: f.extensions, out: dst, output: outputFor(memory, dst, payload), view: renames.root}
-	err = p.message(m)
-	return p.out, err
+	p := f.printer(memory, dst, payload)
+	p.view = renames.root
+	return p.print(m)
 }
 
 // protoPrinter writes JSON. Unlike protojson, it writes 64-bit integers as numbers, so that conditions can compare
@@ -170,6 +172,12 @@ type protoPrinter struct {
 	extensions *protoExtensions
 	out        []byte
 	view       *view // of the current value
+}
+
+// print returns the output with the message appended.
+func (p *protoPrinter) print(m protoreflect.Message) ([]byte, error) {
+	err := p.message(m)
+	return p.out, err
 }
 
 // separate writes a comma unless a bracket has just been opened.

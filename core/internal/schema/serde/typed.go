@@ -9,7 +9,7 @@ import (
 // TypeID identifies the type of a value. It is comparable.
 type TypeID struct {
 	Schema  int
-	Message string // see schema.Schema.Message
+	Message string // see schema.Schema.AppendTyped
 }
 
 // DecodeTyped is Decode that also identifies the value's type. It refuses a value that its JSON form cannot hold whole.
