@@ -41,7 +41,7 @@ func (b *tierBench) measureRead(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	// The tail topic stays cached, as it does in use. Otherwise its writes would read from the disk, behind the cold reads.
+	// The tail topic stays cached, as it does in use.
 	localDir, err := filepath.Glob(filepath.Join(c.data(0), "partitions", "*"+local.name+"*"))
 	if err != nil || len(localDir) != 1 {
 		return errors.Join(fmt.Errorf("the topic %s has the directories %q", local.name, localDir), err)

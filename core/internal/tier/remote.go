@@ -170,7 +170,7 @@ func eachBatch(entries []byte, offset int64, visit func(record.Batch) bool) erro
 
 // Export appends the entries that have offsets in a range, like log.Pinned.Export. The manifest covers the range.
 func (r *Remote) Export(ctx context.Context, dst []byte, m Manifest, x log.ExportRange) ([]byte, error) {
-	for had, offset := len(dst), x.From; offset < x.To; {
+	for had, offset, full := len(dst), x.From, false; offset < x.To && !full; {
 		block, entries, again, err := r.block(m, offset)
 		if again != nil {
 			_, err = r.await(ctx, m, block)
@@ -182,16 +182,17 @@ func (r *Remote) Export(ctx context.Context, dst []byte, m Manifest, x log.Expor
 			continue
 		}
 		r.prefetch(m, block.To, x.To)
-		defer entries.release()
-		for e, err := range log.ExportedEntries(entries.block) {
-			if err != nil {
-				return dst[:had], err
+		for e, failure := range log.ExportedEntries(entries.block) {
+			if before := len(dst); failure == nil && e.NextOffset > offset && e.BaseOffset < x.To {
+				dst = log.AppendExported(dst, e)
+				full = x.Full(e.NextOffset, len(dst)-before, len(dst)-had)
 			}
-			if before := len(dst); e.NextOffset > offset && e.BaseOffset < x.To {
-				if dst = log.AppendExported(dst, e); x.Full(e.NextOffset, len(dst)-before, len(dst)-had) {
-					return dst, nil
-				}
+			if err = failure; err != nil || full {
+				break
 			}
+		}
+		if entries.release(); err != nil {
+			return dst[:had], err
 		}
 		offset = block.To
 	}
