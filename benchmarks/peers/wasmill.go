@@ -159,6 +159,8 @@ func (w *wasmill) reader(ctx context.Context, t topic, partition int) (exchange,
 		wire: c,
 		path: fmt.Sprintf("GET /v1/topics/%s/partitions/%d/records?max_bytes=%d&offset=", t.name, partition, fetchBytes),
 		rest: fmt.Sprintf(" HTTP/1.1\r\nHost: %s\r\nAccept: %s\r\nWasmill-Verify: crc32c\r\n\r\n", address, batchesType),
+		// After a workload with small responses, fasthttp's pool discards large buffers.
+		answer: fasthttp.Response{KeepBodyBuffer: true},
 	}, nil
 }
 
