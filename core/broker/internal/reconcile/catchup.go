@@ -156,9 +156,13 @@ func behind(err error) error {
 }
 
 // MayKnow reports whether a request that failed with err is to be tried again, as this broker knows more of a topic or a
-// view than before. If the newest metadata cannot be had, nobody knows whether there is such a topic: err says so then.
+// view than before: an unknown topic may be new, and a read-only one may have been promoted. If the newest metadata is
+// unavailable, err is replaced with that failure.
 func (f *Freshness) MayKnow(ctx context.Context, err *error, name string) bool {
-	if *err == nil || f.Leaders.Peers == nil || !errcode.Is(*err, errcode.UnknownTopicOrPartition) {
+	if *err == nil || f.Leaders.Peers == nil {
+		return false
+	}
+	if !errcode.Is(*err, errcode.UnknownTopicOrPartition) && !errcode.Is(*err, errcode.TopicReadOnly) {
 		return false
 	}
 	unsure := f.Refresh(ctx)
@@ -171,7 +175,7 @@ func (f *Freshness) MayKnow(ctx context.Context, err *error, name string) bool {
 	return unsure == nil
 }
 
-// Writable is Catalog.Writable, for which a miss counts only in the newest metadata.
+// Writable is Catalog.Writable, for which a miss or a link counts only in the newest metadata.
 func (f *Freshness) Writable(ctx context.Context, name string) (*catalog.TopicState, error) {
 	t, err := f.Catalog.Writable(name)
 	if f.MayKnow(ctx, &err, name) {

@@ -12,6 +12,7 @@ import (
 	"github.com/wasmill/wasmill/core/controller"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/metadata"
+	"github.com/wasmill/wasmill/core/record"
 	"github.com/wasmill/wasmill/core/record/recordtest"
 )
 
@@ -65,6 +66,33 @@ func TestNewsAreLookedFor(t *testing.T) {
 	}
 	_, err = b.ProduceBatches(t.Context(), "nowhere", 0, batch())
 	brokertest.WantCode(t, "a topic that nobody knows", err, errcode.UnknownTopicOrPartition)
+}
+
+func TestBrokerThatMissedAPromotionAcceptsWrites(t *testing.T) {
+	b := brokertest.Start(t, broker.Options{Peers: brokertest.End{Wire: brokertest.NewWire(), ID: "1"}})
+	meta := &lateMetadata{Controller: b.Parts.Meta}
+	b.Parts.Fresh.Meta = meta
+	propose := func(c metadata.Command) {
+		if _, err := b.Parts.Meta.Propose(t.Context(), c); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if !b.Parts.Changes.AgreeIfKnown(t.Context(), metadata.ConnectorVersion) {
+		t.Fatal("the format version was not raised")
+	}
+	propose(metadata.PutConnector{Kind: "link", Name: "old", Spec: []byte("{}")}) // without a source to reach
+	link := &metadata.TopicLink{ID: metadata.Connectors{Image: meta.Image()}.List()[0].ID, Name: "old"}
+	propose(metadata.CreateTopic{Name: "orders", Partitions: 1, Link: link})
+	batch := func() []byte { return recordtest.Build(t, record.BuilderOptions{}, recordtest.Values("a")...) }
+	_, err := b.ProduceBatches(t.Context(), "orders", 0, batch())
+	brokertest.WantCode(t, "a linked topic", err, errcode.TopicReadOnly)
+
+	meta.news = func() {
+		propose(metadata.PromoteTopics{Link: link.ID, Topics: []metadata.TopicID{meta.Image().Topic("orders").ID}})
+	}
+	if _, err := b.ProduceBatches(t.Context(), "orders", 0, batch()); err != nil {
+		t.Error(err)
+	}
 }
 
 // TestChangesHoldEverywhere: a change is answered when the other brokers serve it, and not held up by one that is gone.
