@@ -114,6 +114,20 @@ func TestFailedPartIsRetried(t *testing.T) {
 	}
 }
 
+func TestUploadsDeclareBinaryContent(t *testing.T) {
+	var typed atomic.Int32
+	s := startS3(t, "us-east-1", func(_ http.ResponseWriter, r *http.Request) bool {
+		if r.Method == http.MethodPut && r.Header.Get("Content-Type") == "application/octet-stream" {
+			typed.Add(1)
+		}
+		return false
+	})
+	check(t, s.Upload(t.Context(), "parts", bytes.NewReader(content(partBytes+1))))
+	if check(t, s.Upload(t.Context(), "whole", bytes.NewReader(content(1)))); typed.Load() != 3 {
+		t.Errorf("%d of 3 requests have the content type", typed.Load())
+	}
+}
+
 // The library's own timeout must not turn a store that takes requests and never responds into progress.
 func TestMissingResponseTimesOut(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

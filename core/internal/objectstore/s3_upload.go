@@ -7,6 +7,7 @@ import (
 	"encoding/base64"
 	"fmt"
 	"io"
+	"net/http"
 	"sync"
 	"time"
 
@@ -122,7 +123,11 @@ func (u *multipartUpload) add(ctx context.Context, data []byte) error {
 		return fmt.Errorf("the object exceeds the limit of %d MiB; split it", maxParts*(partBytes>>20))
 	}
 	digest := md5.Sum(data)
-	o := minio.PutObjectPartOptions{Md5Base64: base64.StdEncoding.EncodeToString(digest[:]), DisableContentSha256: true}
+	o := minio.PutObjectPartOptions{
+		Md5Base64: base64.StdEncoding.EncodeToString(digest[:]), DisableContentSha256: true,
+		// Without a type, SeaweedFS compresses a part that begins with text, and decompresses all of it for each range read.
+		CustomHeader: http.Header{"Content-Type": {"application/octet-stream"}},
+	}
 	return u.client.do(func(c *minio.Core) error {
 		body := lend(data)
 		defer body.revoke()
