@@ -7,6 +7,8 @@ import (
 	"sort"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/wasmill/wasmill/raftstore/vfs"
 )
 
 // exportWindow is how much Export reads ahead.
@@ -123,6 +125,7 @@ func (p *Pinned) exportSegment(x *exporter, s *segment) error {
 	if p.lastSegment == s && p.last.offset <= x.From && p.last.pos > at.pos {
 		at = p.last
 	}
+	vfs.BeforeTransfer(o.end.size - at.pos)
 	w := &fileWindow{file: o.file, end: o.end.size, buf: make([]byte, exportWindow)}
 	var h frameHeader
 	for ; at.pos < o.end.size && at.offset < x.To && !x.done; at = at.next(&h) {

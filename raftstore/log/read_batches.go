@@ -61,6 +61,7 @@ func (rd *reader) readFrom(s *segment, r *batchReader) error {
 	if s.verified.wanted.Load() || r.got() > 0 { // the reader may want spans of this segment next
 		changed = vfs.ChangeTime(o.file)
 	}
+	vfs.BeforeTransfer(min(o.end.size-at.pos, int64(r.maxBytes-r.got())))
 	r.first, r.next = math.MaxInt64, 0
 	err = r.read(o, at)
 	if r.damaged {

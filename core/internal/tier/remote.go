@@ -7,6 +7,7 @@ import (
 
 	"github.com/wasmill/wasmill/core/record"
 	"github.com/wasmill/wasmill/raftstore/log"
+	"github.com/wasmill/wasmill/raftstore/vfs"
 )
 
 // prefetchBlocks is how far a sequential reader's blocks are loaded in advance.
@@ -131,6 +132,7 @@ func (r *Remote) Read(dst []byte, m Manifest, offset, end int64, maxBytes int) (
 			}
 			return dst, err
 		}
+		vfs.BeforeTransfer(int64(min(len(entries.block), maxBytes)))
 		err = eachBatch(entries.block, offset, func(b record.Batch) bool {
 			if full = b.BaseOffset() >= end || len(dst) > had && len(dst)-had+len(b) > maxBytes; !full {
 				dst, offset = append(dst, b...), b.NextOffset()
