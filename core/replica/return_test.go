@@ -4,9 +4,11 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/hashicorp/raft"
 
+	"github.com/wasmill/wasmill/core/replica/replicatest"
 	"github.com/wasmill/wasmill/raftstore/group"
 	"github.com/wasmill/wasmill/raftstore/vfs"
 )
@@ -103,4 +105,27 @@ func (m *member) lastEntry() (index, term uint64) {
 		m.t.Fatal(err)
 	}
 	return last, entry.Term
+}
+
+func TestIdleLeaderFillsAReplacementAtOnce(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		timing := replicatest.Patient
+		timing.Commit = time.Minute
+		ms := &members{t: t, network: replicatest.New("a", "b", "c"), segment: segmentBytes, timing: timing}
+		a, _, c := ms.found("a"), ms.found("b"), ms.found("c")
+		ms.elect(a)
+		ms.begin()
+		ms.write(3)
+		ms.expectEqual(a, c)
+		ms.stop(c)
+		c.fs, c.stable, c.join = vfs.NewMem(), raft.NewInmemStore(), true
+		ms.startAgain(c)
+		began := time.Now()
+		if _, err := StandingOf(a.r, c.id); err != nil {
+			t.Fatal(err)
+		}
+		if ms.expectEqual(a, c); time.Since(began) >= timing.Commit {
+			t.Errorf("the replacement has waited for %v", time.Since(began))
+		}
+	})
 }

@@ -6,9 +6,11 @@ import (
 	"io"
 	"log"
 	"log/slog"
+	"slices"
 	"strings"
 
 	"github.com/hashicorp/go-hclog"
+	"github.com/hashicorp/raft"
 )
 
 // raftLogger is an hclog.Logger that writes to a slog.Logger. Raft's Info becomes Debug: raft logs every
@@ -55,8 +57,13 @@ func isEarly(msg string, args []any) bool {
 	return msg == "failed to take snapshot" && strings.Contains(fmt.Sprint(args...), "wait until the configuration entry")
 }
 
+// needsSnapshot reports whether a follower asks for an entry that retention has dropped. Raft then sends a snapshot.
+func needsSnapshot(msg string, args []any) bool {
+	return msg == "failed to get log" && slices.Contains(args, any(raft.ErrLogNotFound))
+}
+
 func (l *raftLogger) Log(level hclog.Level, msg string, args ...any) {
-	if routine[msg] || isEarly(msg, args) {
+	if routine[msg] || isEarly(msg, args) || needsSnapshot(msg, args) {
 		level = min(level, hclog.Debug)
 	}
 	if !l.enabled(level) {

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/hashicorp/go-hclog"
+	"github.com/hashicorp/raft"
 )
 
 func TestRaftLogger(t *testing.T) {
@@ -28,6 +29,8 @@ func TestRaftLogger(t *testing.T) {
 	l.ResetNamed("other").Error("e")
 	l.Error("failed to take snapshot", "error", errors.New("the disk is full"))
 	l.Error("failed to take snapshot", "error", errors.New("cannot take snapshot now, wait until the configuration entry at 13 has been applied"))
+	l.Error("failed to get log", "servers", hclog.Fmt("x"), "error", raft.ErrLogNotFound)
+	l.Error("failed to get log", "error", errors.New("bad sector"))
 	l.Warn("failed to contact", "server-id", "2")
 	l.StandardLogger(nil).Print("standard")
 	want := `level=DEBUG msg="raft: d"
@@ -37,6 +40,8 @@ level=WARN msg="raft.sub: w" group=g k=2
 level=ERROR msg="other: e"
 level=ERROR msg="raft: failed to take snapshot" error="the disk is full"
 level=DEBUG msg="raft: failed to take snapshot" error="cannot take snapshot now, wait until the configuration entry at 13 has been applied"
+level=DEBUG msg="raft: failed to get log" servers=x error="log not found"
+level=ERROR msg="raft: failed to get log" error="bad sector"
 level=DEBUG msg="raft: failed to contact" server-id=2
 level=DEBUG msg=standard
 `

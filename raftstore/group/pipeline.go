@@ -1,6 +1,11 @@
 package group
 
-import "github.com/hashicorp/raft"
+import (
+	"sync/atomic"
+	"time"
+
+	"github.com/hashicorp/raft"
+)
 
 // AppendEntriesPipeline implements raft.Transport.
 func (p *peers) AppendEntriesPipeline(id raft.ServerID, to raft.ServerAddress) (raft.AppendPipeline, error) {
@@ -20,6 +25,7 @@ type peerPipeline struct {
 	peers   *peers
 	answers chan raft.AppendFuture // see passAnswers
 	closed  chan struct{}
+	lacking atomic.Bool // the follower has refused entries because it lacks earlier ones
 }
 
 // Consumer implements raft.AppendPipeline.
@@ -27,8 +33,17 @@ func (p *peerPipeline) Consumer() <-chan raft.AppendFuture { return p.answers }
 
 // Close implements raft.AppendPipeline. Raft calls it once.
 func (p *peerPipeline) Close() error {
-	close(p.closed)
+	if close(p.closed); p.lacking.Load() {
+		p.peers.replicateNow()
+	}
 	return p.AppendPipeline.Close()
+}
+
+// replicateNow has a leader send to its followers without waiting for Timing.Commit. Only a new entry makes Raft do that.
+func (p *peers) replicateNow() {
+	if p.leads() {
+		p.raft.Load().Barrier(time.Millisecond) // a full queue has the same effect
+	}
 }
 
 // AppendEntries implements raft.AppendPipeline.
@@ -88,8 +103,10 @@ func (p *peerPipeline) passAnswers() {
 	for {
 		select {
 		case f := <-p.AppendPipeline.Consumer():
-			if f.Response().Success {
-				p.peers.accepted(p.to, f.Request().Term, f.Start())
+			if args, answer := f.Request(), f.Response(); answer.Success {
+				p.peers.accepted(p.to, args.Term, f.Start())
+			} else if answer.Term <= args.Term && answer.LastLog < args.PrevLogEntry {
+				p.lacking.Store(true)
 			}
 			if p.peers.synced.await(lastIndex(f.Request())) != nil {
 				return // the group has failed

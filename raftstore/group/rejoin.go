@@ -74,8 +74,10 @@ func RejoinPair(s raft.StableStore, self raft.ServerID, survivor Standing) (bool
 }
 
 // ForgetProgress makes a leader report a follower as behind until it has caught up: it has lost what it acknowledged.
+// An idle leader also sends to it at once, and so finds what it lacks.
 func (g *Group) ForgetProgress(id raft.ServerID) {
 	p := g.peers
+	defer p.replicateNow()
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	r := newReach()
