@@ -24,8 +24,10 @@ type Balancer struct {
 	Unreachable func() []string
 	// Conditions, if set, replaces Unreachable, and also names impaired and lost brokers.
 	Conditions func() placement.Conditions
-	Propose    Propose
-	Logger     *slog.Logger
+	// Changed, if set, announces new conditions, which are then examined without a delay.
+	Changed <-chan struct{}
+	Propose Propose
+	Logger  *slog.Logger
 
 	// For this everything is proposed:
 	seen       uint64 // version of the image
@@ -39,6 +41,7 @@ func (b *Balancer) Run(ctx context.Context) {
 	for {
 		select {
 		case <-tick.C:
+		case <-b.Changed:
 		case <-ctx.Done():
 			return
 		}

@@ -53,3 +53,18 @@ func TestBalancerWaitsForBrokers(t *testing.T) {
 		}
 	})
 }
+
+func TestBalancerExaminesChangedConditionsAtOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		changed, examined := make(chan struct{}), 0
+		b := Balancer{
+			Leads: func() bool { return false }, Image: metadata.NewImage, Changed: changed,
+			Unreachable: func() []string { examined++; return nil },
+		}
+		go b.Run(t.Context())
+		changed <- struct{}{}
+		if synctest.Wait(); examined != 1 {
+			t.Errorf("the conditions were examined %d times", examined)
+		}
+	})
+}

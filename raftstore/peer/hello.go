@@ -117,7 +117,8 @@ func refusal(own, answer hello) error {
 	case refusedBroker:
 		return fmt.Errorf("%w: %s, not %s", ErrOtherBroker, answer.from, own.to)
 	case refusedSameID:
-		return fmt.Errorf("%w: %s; start one of them with another id", ErrSameID, own.from)
+		return fmt.Errorf("%w: %s; start one of them with another id, unless this broker has taken over the address of %s",
+			ErrSameID, own.from, own.to)
 	}
 	return fmt.Errorf("%w: it responded with verdict %d", ErrNoPeer, answer.verdict)
 }

@@ -39,11 +39,14 @@ type Healer struct {
 	Outages    reassign.Outages
 	// OnBroken is called while some broker's disk is failing or stalled.
 	OnBroken func()
+	// NewlyLost gets a value, if it has room, when Conditions names a further lost broker.
+	NewlyLost chan<- struct{}
 	// Fenced reports that this broker has no metadata lease. It then resigns as if it could not write.
 	Fenced func() bool
 	Logger *slog.Logger
 
 	fencedFor time.Duration // of checkOwnDisk alone
+	finding   sync.Mutex    // held by findLost; covers Outages
 	lost      atomic.Pointer[[]string]
 }
 
@@ -76,11 +79,27 @@ func (h *Healer) Run(ctx context.Context) {
 	defer tasks.Wait()
 	tasks.Go(func() { h.Disk.Run(ctx) })
 	tasks.Go(func() { every(ctx, healEvery, h.resign) }) // apart from the rest: a stalled disk can block it
+	tasks.Go(func() { h.watchJoins(ctx) })
 	every(ctx, healEvery, func(ctx context.Context) {
 		h.checkOwnDisk()
 		h.askDisks(ctx)
-		h.findLost(ctx)
+		h.findLost(ctx, healEvery) // not the clock's time, which also passes while this process is frozen
 	})
+}
+
+// watchJoins looks for lost brokers as soon as a broker joins, because it may have the address of one that is down.
+func (h *Healer) watchJoins(ctx context.Context) {
+	meta := h.Succession.Member.Meta
+	for image := meta.Image(); ; {
+		next, _, err := meta.WaitChange(ctx, image)
+		if err != nil {
+			return
+		}
+		if len(next.Brokers()) > len(image.Brokers()) {
+			h.findLost(ctx, 0)
+		}
+		image = next
+	}
 }
 
 // every calls do now and then at an interval, until ctx ends.
@@ -153,9 +172,11 @@ func (h *Healer) Reaches(ctx context.Context, id raft.ServerID) (reachable, cert
 	return h.Succession.Reaches(ctx, id)
 }
 
-// findLost advances the outages by one interval. A broker is down if no broker reaches it, or if its disk is broken. A
-// full disk does not count: moving its data could fill the other disks too.
-func (h *Healer) findLost(ctx context.Context) {
+// findLost advances the outages. A broker is down if no broker reaches it, or if its disk is broken. A full disk does
+// not count: moving its data could fill the other disks too.
+func (h *Healer) findLost(ctx context.Context, elapsed time.Duration) {
+	h.finding.Lock()
+	defer h.finding.Unlock()
 	ms := h.Succession.Member
 	image := ms.Meta.Image()
 	var down []string
@@ -169,15 +190,18 @@ func (h *Healer) findLost(ctx context.Context) {
 			h.OnBroken()
 		}
 	}
-	var elapsed time.Duration
-	if leader := ms.Meta.Leader(); leader != "" && ms.Directory.Reachable(leader) {
-		elapsed = healEvery // not the clock's time, which also passes while this process is frozen
+	if leader := ms.Meta.Leader(); leader == "" || !ms.Directory.Reachable(leader) {
+		elapsed = 0
 	}
 	lost := h.Outages.Observe(image, down, elapsed)
 	before := h.lost.Swap(&lost)
 	for _, id := range lost {
 		if before == nil || !slices.Contains(*before, id) {
 			h.Logger.Warn("a broker is lost; its replicas and metadata vote move to other brokers where possible", "broker", id)
+			select {
+			case h.NewlyLost <- struct{}{}:
+			default:
+			}
 		}
 	}
 	ms.Meta.SetConditions(h.Conditions())
