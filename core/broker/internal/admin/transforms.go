@@ -77,10 +77,11 @@ func (svc *Transforms) newestWithTopic(ctx context.Context, topicName string) (*
 
 // checkUserTopic returns an error for a view, and for an internal or unknown topic. Stages may read a linked topic.
 func (svc *Transforms) checkUserTopic(ctx context.Context, name string) error {
-	if _, err := svc.Fresh.Writable(ctx, name); !errcode.Is(err, errcode.TopicReadOnly) {
-		return err
+	_, err := svc.Catalog.UserTopic(name)
+	if svc.Fresh.MayKnow(ctx, &err, name) {
+		_, err = svc.Catalog.UserTopic(name)
 	}
-	return nil
+	return err
 }
 
 // pinVersions gives stages that name no version the newest one. Unknown modules are left to the check.

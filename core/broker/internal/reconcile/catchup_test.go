@@ -90,6 +90,9 @@ func TestBrokerThatMissedAPromotionAcceptsWrites(t *testing.T) {
 	meta.news = func() {
 		propose(metadata.PromoteTopics{Link: link.ID, Topics: []metadata.TopicID{meta.Image().Topic("orders").ID}})
 	}
+	if _, _ = b.Pipeline(t.Context(), "orders"); meta.news == nil {
+		t.Fatal("reading the pipeline of a linked topic has refreshed the metadata, which needs a quorum")
+	}
 	if _, err := b.ProduceBatches(t.Context(), "orders", 0, batch()); err != nil {
 		t.Error(err)
 	}
