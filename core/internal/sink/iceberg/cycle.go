@@ -147,17 +147,15 @@ func (c *cycle) read(ctx context.Context) error {
 			return err
 		}
 		var moved bool
-		failures, began := map[int32]error{}, time.Now()
+		began := time.Now()
 		for _, cur := range c.cursors {
 			before := cur.at.Next
 			if err := c.encoder.advance(ctx, cur); err != nil {
 				return err
 			}
-			if moved = moved || cur.at.Next > before; cur.failure != nil {
-				failures[cur.number] = cur.failure
-			}
+			moved = moved || cur.at.Next > before
 		}
-		switch c.report(failures); {
+		switch c.reportScans(); {
 		case moved && due.IsZero():
 			due = began.Add(time.Duration(c.Spec.Iceberg.CommitIntervalMS) * time.Millisecond)
 		case due.IsZero():
@@ -167,6 +165,17 @@ func (c *cycle) read(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// reportScans reports the partitions whose last scan has failed, and no other failure.
+func (c *cycle) reportScans() {
+	failures := map[int32]error{}
+	for _, cur := range c.cursors {
+		if cur.failure != nil {
+			failures[cur.number] = cur.failure
+		}
+	}
+	c.report(failures)
 }
 
 // upload stores a data file.
@@ -224,7 +233,7 @@ func (c *cycle) finish(ctx context.Context) error {
 
 // count reports a commit.
 func (c *cycle) count(ctx context.Context) {
-	c.report(nil)
+	c.reportScans()
 	c.Counters.Accepted.Add(1)
 	for _, cur := range c.cursors {
 		c.Counters.Delivered.Add(cur.at.Delivered - cur.from.Delivered)
