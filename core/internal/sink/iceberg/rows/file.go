@@ -103,27 +103,32 @@ func (f *File) Take(b *Batch) error {
 func (b *Batch) valuesOf(values []parquet.Value, leaf int) []parquet.Value {
 	cells, column := b.columns[leaf], b.layout.leaves[leaf]
 	values = slices.Grow(values[:0], len(cells))[:len(cells)]
-	for i, c := range cells {
-		var v parquet.Value
-		if int(c.defined) == column.defined {
-			switch column.kind {
-			case parquet.Boolean:
-				v = parquet.BooleanValue(c.number != 0)
-			case parquet.Int32:
-				v = parquet.Int32Value(int32(c.number))
-			case parquet.Float:
-				v = parquet.FloatValue(float32(math.Float64frombits(uint64(c.number))))
-			case parquet.Double:
-				v = parquet.DoubleValue(math.Float64frombits(uint64(c.number)))
-			case parquet.ByteArray:
-				v = parquet.ByteArrayValue(b.arena[c.number:][:c.size])
-			case parquet.FixedLenByteArray:
-				v = parquet.FixedLenByteArrayValue(b.arena[c.number:][:c.size])
-			default:
-				v = parquet.Int64Value(c.number)
-			}
+	first := 0 // of a run of equal cells, such as nulls, which are cheaper to copy than to build
+	for i := range cells {
+		c := &cells[i]
+		if i > 0 && *c == cells[first] {
+			values[i] = values[first]
+			continue
 		}
-		values[i] = v.Level(int(c.repeated), int(c.defined), leaf)
+		first = i
+		switch repeated, defined := int(c.repeated), int(c.defined); {
+		case defined != column.defined:
+			values[i] = parquet.Value{}.Level(repeated, defined, leaf)
+		case column.kind == parquet.ByteArray:
+			values[i] = parquet.ByteArrayValue(b.arena[c.number:][:c.size]).Level(repeated, defined, leaf)
+		case column.kind == parquet.FixedLenByteArray:
+			values[i] = parquet.FixedLenByteArrayValue(b.arena[c.number:][:c.size]).Level(repeated, defined, leaf)
+		case column.kind == parquet.Boolean:
+			values[i] = parquet.BooleanValue(c.number != 0).Level(repeated, defined, leaf)
+		case column.kind == parquet.Int32:
+			values[i] = parquet.Int32Value(int32(c.number)).Level(repeated, defined, leaf)
+		case column.kind == parquet.Float:
+			values[i] = parquet.FloatValue(float32(math.Float64frombits(uint64(c.number)))).Level(repeated, defined, leaf)
+		case column.kind == parquet.Double:
+			values[i] = parquet.DoubleValue(math.Float64frombits(uint64(c.number))).Level(repeated, defined, leaf)
+		default:
+			values[i] = parquet.Int64Value(c.number).Level(repeated, defined, leaf)
+		}
 	}
 	return values
 }
