@@ -24,7 +24,7 @@ func (f *protoFormat) encode(w *Scratch, dst, text, original []byte) ([]byte, er
 	if err != nil {
 		return nil, err
 	}
-	p := protoPrinter{extensions: f.extensions, out: w.text[:0], output: outputFor(w.Meter, nil, original)}
+	p := f.printer(w.Meter, w.text[:0], original)
 	if err := p.message(m); err != nil {
 		return nil, err
 	}
