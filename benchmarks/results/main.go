@@ -18,7 +18,8 @@ import (
 func main() {
 	trial := flag.Bool("trial", false, "use very short settings, allow uncommitted changes, and write only to the work directory")
 	only := flag.String("only", "", "comma-separated sections to measure, without writing the page")
-	from := flag.String("from", "", "write the page from this complete work directory, without measuring")
+	from := flag.String("from", "", "write the page from a complete work directory, without measuring; the sections of further "+
+		"directories, separated by commas, replace its own")
 	list := flag.Bool("list", false, "list the sections")
 	flag.Parse()
 	if *list {
@@ -30,7 +31,8 @@ func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
 	var err error
 	if *from != "" {
-		err = publish(*from, ".")
+		dirs := strings.Split(*from, ",")
+		err = publish(dirs[0], ".", dirs[1:]...)
 	} else {
 		err = measureAndPublish(ctx, *trial, *only)
 	}

@@ -18,15 +18,16 @@ import (
 type output struct {
 	Command string
 	text    string
+	commit  string // "" for that of the page
 }
 
 func readOutput(dir, name string) (output, error) {
 	b, err := os.ReadFile(filepath.Join(dir, name+".out"))
 	command, text, _ := strings.Cut(string(b), "\n")
-	return output{command, text}, err
+	return output{Command: command, text: text}, err
 }
 
-// Shell is the command, quoted for a shell and folded into lines.
+// Shell is the command, quoted for a shell and folded into lines, and its commit unless that is the page's.
 func (o output) Shell() string {
 	const width = 100
 	var b strings.Builder
@@ -45,7 +46,11 @@ func (o output) Shell() string {
 		b.WriteString(word)
 		column += len(word)
 	}
-	return "```text\n" + b.String() + "\n```"
+	block := "```text\n" + b.String() + "\n```"
+	if o.commit != "" {
+		block += "\n\nMeasured at commit " + o.commit + "."
+	}
+	return block
 }
 
 // table is a Markdown table with the paragraph before it.

@@ -29,33 +29,72 @@ type page struct {
 	Origin   origin
 	Out      map[string]output // by section
 	Headline []comparison
+	chart    string // its file
 }
 
-func readPage(dir string) (p page, err error) {
+func readOrigin(dir string) (o origin, _ error) {
 	text, err := os.ReadFile(filepath.Join(dir, originFile))
 	if err != nil {
+		return o, err
+	}
+	if err := json.Unmarshal(text, &o); err != nil {
+		return o, fmt.Errorf("%s: %w", originFile, err)
+	}
+	return o, nil
+}
+
+func readPage(dir string, updates []string) (p page, err error) {
+	if p.Origin, err = readOrigin(dir); err != nil {
 		return p, err
 	}
-	if err := json.Unmarshal(text, &p.Origin); err != nil {
-		return p, fmt.Errorf("%s: %w", originFile, err)
-	}
-	p.Out = map[string]output{}
+	p.Out, p.chart = map[string]output{}, filepath.Join(dir, chartFile)
 	for _, s := range sections {
 		if p.Out[s.name], err = readOutput(dir, s.name); err != nil {
 			return p, fmt.Errorf("section %s is not measured: %w", s.name, err)
+		}
+	}
+	for _, update := range updates {
+		if err := p.update(update); err != nil {
+			return p, fmt.Errorf("%s: %w", update, err)
 		}
 	}
 	p.Headline, err = headline(p.Out)
 	return p, err
 }
 
-// publish writes the page, the chart and the README from a work directory. Those of a trial stay in that directory.
-func publish(dir, root string) error {
-	p, err := readPage(dir)
+// update replaces the sections that another work directory has.
+func (p *page) update(dir string) error {
+	o, err := readOrigin(dir)
 	if err != nil {
 		return err
 	}
-	chart, err := os.ReadFile(filepath.Join(dir, chartFile))
+	commit := o.Commit
+	if o.Commit = p.Origin.Commit; o != p.Origin {
+		return errors.New("only its commit may differ from the first directory's; measure all sections on this host")
+	}
+	for _, s := range sections {
+		out, err := readOutput(dir, s.name)
+		if errors.Is(err, os.ErrNotExist) {
+			continue
+		} else if err != nil {
+			return err
+		}
+		out.commit = commit
+		if p.Out[s.name] = out; s.chart {
+			p.chart = filepath.Join(dir, chartFile)
+		}
+	}
+	return nil
+}
+
+// publish writes the page, the chart and the README from a work directory and its updates. Those of a trial stay in that
+// directory.
+func publish(dir, root string, updates ...string) error {
+	p, err := readPage(dir, updates)
+	if err != nil {
+		return err
+	}
+	chart, err := os.ReadFile(p.chart)
 	if err != nil {
 		return err
 	}

@@ -77,6 +77,19 @@ func TestPage(t *testing.T) {
 	}
 }
 
+func TestUpdatedSectionsNameTheirCommit(t *testing.T) {
+	dir, root := measured(t, origin{Commit: "abc"}, nil)
+	update := runOf(t, root, &origin{Commit: "def"}).dir
+	check(t, os.WriteFile(filepath.Join(update, "backup.out"), []byte("again\n| newer |\n|---|\n| 2 |\n"), 0o644))
+	check(t, publish(dir, root, update))
+	page := read(t, root, "benchmarks/RESULTS.md")
+	if !strings.Contains(page, "again\n```\n\nMeasured at commit def.\n\n| newer |") || strings.Count(page, "Measured at commit") != 1 ||
+		!strings.Contains(page, "| Commit | abc |") || strings.Contains(page, "| backup |") {
+		t.Errorf("the page is:\n%s", page)
+	}
+	wantError(t, publish(dir, root, runOf(t, root, &origin{Commit: "def", Hostname: "other"}).dir), "only its commit may differ")
+}
+
 func TestHeadlineEndsWithTheWorstRow(t *testing.T) {
 	for _, worst := range []string{"stateless/pipeline-avro", "workloads/consume-1k", "replicated/keyed"} {
 		dir, root := measured(t, origin{}, map[string]string{worst: "0.50 (0.40–0.60) † cold", "stateful/lookup": "0.90"})

@@ -43,7 +43,7 @@ func TestRunResumesOnlyItsOwnOrigin(t *testing.T) {
 	check(t, os.WriteFile(filepath.Join(root, "b"), []byte("figures\n"), 0o644))
 	r := runOf(t, root, &o)
 	check(t, r.measure(t.Context(), steps))
-	if got, err := readOutput(r.dir, "b"); err != nil || got != (output{"cat b", "figures\n"}) {
+	if got, err := readOutput(r.dir, "b"); err != nil || got != (output{Command: "cat b", text: "figures\n"}) {
 		t.Errorf("output %q, error %v", got, err)
 	}
 	for _, other := range []origin{{Commit: "2", Hostname: "x"}, {Commit: "1", Hostname: "y"}, {Commit: "1", Hostname: "x", Trial: true}} {
