@@ -92,6 +92,9 @@ func (r *Replica) step(ctx context.Context, op string, w wanted) (done bool, err
 		if id, err = r.awaitCaughtUp(ctx, op, w.learning(servers)); err != nil {
 			return false, err
 		}
+		if absent := w.absent(r.Followers()); absent != "" {
+			what, id = w.retire(absent), absent
+		}
 	case retirement:
 		if id, err = r.leastOf(op, w.leaving(servers, r.options.ID)); err != nil {
 			return false, err

@@ -6,11 +6,14 @@ import (
 	"fmt"
 	"slices"
 	"testing"
+	"time"
+	"unicode"
 
 	"github.com/hashicorp/raft"
 
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/replica/replicatest"
+	"github.com/wasmill/wasmill/raftstore/group"
 )
 
 // setMembers has whoever leads change the group's servers until they are as wanted, as the owners of the replicas do.
@@ -67,6 +70,71 @@ func TestGroupMoves(t *testing.T) {
 		t.Error("Raft runs in a group of one")
 	}
 	ms.write(1)
+}
+
+// unpipelined lets a leader see its followers' progress, which the pipelines of the in-memory transport do not report.
+type unpipelined struct{ group.Transport }
+
+func (unpipelined) AppendEntriesPipeline(raft.ServerID, raft.ServerAddress) (raft.AppendPipeline, error) {
+	return nil, raft.ErrPipelineReplicationNotSupported
+}
+
+// A group with four voters, of which one is absent, would stop if the new one were lost.
+func TestAbsentVoterRetiresBeforeThePromotion(t *testing.T) {
+	for cut, want := range map[raft.ServerID][]int{"": {3, 4, 3}, "c": {3, 2, 3}} {
+		simulate(t, func(t *testing.T) {
+			ms := &members{t: t, network: replicatest.New("a", "b", "c"), segment: segmentBytes, timing: replicatest.Patient}
+			a := ms.prepare("a")
+			a.founders, a.connect = ms.network.Founders("a"), func(name string) group.Transport {
+				return unpipelined{ms.network.Transport("a")(name)}
+			}
+			ms.add(a)
+			ms.found("b")
+			ms.found("c")
+			ms.elect(a)
+			if ms.begin(); cut != "" {
+				ms.network.Cut(cut)
+			}
+			ms.write(1)
+			<-time.After(2 * absentAfter)
+			ms.join("d")
+			ms.setMembers([]raft.ServerID{"a", "b", "d"})
+			var counts []int
+			for index, entry := uint64(1), new(raft.Log); a.log.GetLog(index, entry) == nil; index++ {
+				if entry.Type == raft.LogConfiguration {
+					servers := raft.DecodeConfiguration(entry.Data).Servers
+					counts = append(counts, len(slices.DeleteFunc(servers, func(s raft.Server) bool { return s.Suffrage != raft.Voter })))
+				}
+			}
+			if counts = slices.Compact(counts); !slices.Equal(counts, want) {
+				t.Errorf("with %q cut off, the numbers of voters were %v", cut, counts)
+			}
+		})
+	}
+}
+
+func TestOnlyADispensableVoterRetiresFirst(t *testing.T) {
+	// Each letter is a voter beside the leader a. A capital one lags.
+	for _, c := range []struct{ followers, wanted, absent string }{
+		{"bC", "abd", "c"}, {"bcDE", "abcfg", "e"}, {"bc", "abd", ""}, {"Bc", "abd", ""}, {"BC", "abd", ""},
+		{"B", "ac", ""}, {"bcD", "abce", ""}, {"bC", "abdef", ""},
+	} {
+		var followers []group.Follower
+		for _, id := range c.followers {
+			f := group.Follower{ID: raft.ServerID(unicode.ToLower(id)), Voter: true}
+			if unicode.IsUpper(id) {
+				f.Behind = time.Second
+			}
+			followers = append(followers, f)
+		}
+		var w wanted
+		for _, id := range c.wanted {
+			w.voters = append(w.voters, raft.ServerID(id))
+		}
+		if got := w.absent(followers); string(got) != c.absent {
+			t.Errorf("%+v: %q retires", c, got)
+		}
+	}
 }
 
 // TestTransferLeadership to the server that is named, and to no other.

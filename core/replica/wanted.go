@@ -2,8 +2,11 @@ package replica
 
 import (
 	"slices"
+	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/wasmill/wasmill/raftstore/group"
 )
 
 // wanted is which servers a group is to have. No server is in both lists.
@@ -31,7 +34,8 @@ func (c change) String() string {
 // server: any two majorities, one before it and one after it, have a server in common.
 //
 // A server votes only after it was a learner. A voter that leaves goes as soon as there are more than wanted: there is never
-// more than one too many, of which a majority is harder to find, and never one too few, unless there were before.
+// more than one too many, of which a majority is harder to find, and never one too few, unless there were before or
+// w.absent names one.
 func (w wanted) next(servers []raft.Server, leader raft.ServerID) (change, raft.ServerID) {
 	for _, id := range slices.Concat(w.voters, w.learners) {
 		if !slices.ContainsFunc(servers, func(s raft.Server) bool { return s.ID == id }) {
@@ -78,6 +82,32 @@ func (w wanted) leaving(servers []raft.Server, leader raft.ServerID) []raft.Serv
 		}
 	}
 	return ids
+}
+
+// absentAfter is the lag from which a voter counts as absent.
+const absentAfter = 250 * time.Millisecond
+
+// absent returns a leaving voter that should retire before a promotion, or "". Otherwise the group would for a moment
+// need the new voter for its majority, and the loss of that one would stop it. Retiring one of an odd number of voters
+// does not change the size of a majority.
+func (w wanted) absent(followers []group.Follower) (id raft.ServerID) {
+	voters := 1 // the leader
+	for _, f := range followers {
+		if !f.Voter {
+			continue
+		}
+		if voters++; f.Behind <= absentAfter {
+			continue
+		}
+		if slices.Contains(w.voters, f.ID) {
+			return "" // the group may need each of the others
+		}
+		id = f.ID
+	}
+	if voters%2 == 0 || voters < len(w.voters) {
+		return ""
+	}
+	return id
 }
 
 // retire is what becomes of a voter that is to be none.
