@@ -30,9 +30,10 @@ func TestOutages(t *testing.T) {
 	want("another short outage", []string{"1"}, 40*time.Second)
 	want("without contact", []string{"1"}, 0)
 	want("a long outage", []string{"1"}, 20*time.Second, "1")
-	want("a newer broker has its address", []string{"2"}, 0, "2")
 	want("an older broker has its address", []string{"3"}, 0)
+	want("a newer broker has its address", []string{"2"}, 0, "2")
 	want("both are down", []string{"2", "3"}, 0)
+	want("the broker that it replaced is back", []string{"3"}, 0, "3")
 	o.Delay = 0
 	want("turned off", []string{"1"}, time.Hour)
 }
