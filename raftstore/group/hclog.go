@@ -49,21 +49,31 @@ var routine = map[string]bool{
 	"heartbeat timeout reached, starting election":      true,
 	"rejecting pre-vote request since we have a leader": true, "rejecting vote request since we have a leader": true,
 	"rejecting vote request since our last index is greater": true, "rejecting pre-vote request since our last index is greater": true,
+	"rejecting pre-vote request since node is not in configuration": true, "rejecting vote request since node is not in configuration": true,
+	"no known peers, aborting election": true, "not part of stable configuration, aborting election": true,
 	"skipping application of old log": true, "rejecting vote request since our last term is greater": true, "rejecting pre-vote request since our last term is greater": true,
 }
 
-// isEarly reports whether a snapshot fails only because servers have just been added or removed: raft takes it later.
-func isEarly(msg string, args []any) bool {
-	return msg == "failed to take snapshot" && strings.Contains(fmt.Sprint(args...), "wait until the configuration entry")
+// routineCauses are the texts of the errors with which further messages are routine.
+var routineCauses = map[string][]string{
+	"failed to take snapshot":    {"wait until the configuration entry", raft.ErrLeadershipTransferInProgress.Error()}, // it is retried
+	"failed to get log":          {raft.ErrLogNotFound.Error()},                                                        // a snapshot is sent instead
+	"failed to persist vote":     {errWithheld.Error()},
+	"failed to install snapshot": {unreachable}, "failed to send snapshot to": {unreachable},
+	"failed to start pipeline replication to": {unreachable},
 }
 
-// needsSnapshot reports whether a follower asks for an entry that retention has dropped. Raft then sends a snapshot.
-func needsSnapshot(msg string, args []any) bool {
-	return msg == "failed to get log" && slices.Contains(args, any(raft.ErrLogNotFound))
+// unreachable is the text of peer.ErrUnreachable, which the peer node logs once for all groups.
+const unreachable = "the broker cannot be reached"
+
+func isRoutine(msg string, args []any) bool {
+	return routine[msg] || slices.ContainsFunc(routineCauses[msg], func(cause string) bool {
+		return strings.Contains(fmt.Sprint(args...), cause)
+	})
 }
 
 func (l *raftLogger) Log(level hclog.Level, msg string, args ...any) {
-	if routine[msg] || isEarly(msg, args) || needsSnapshot(msg, args) {
+	if isRoutine(msg, args) {
 		level = min(level, hclog.Debug)
 	}
 	if !l.enabled(level) {

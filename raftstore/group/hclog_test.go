@@ -9,6 +9,8 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
+
+	"github.com/wasmill/wasmill/raftstore/peer"
 )
 
 func TestRaftLogger(t *testing.T) {
@@ -31,6 +33,7 @@ func TestRaftLogger(t *testing.T) {
 	l.Error("failed to take snapshot", "error", errors.New("cannot take snapshot now, wait until the configuration entry at 13 has been applied"))
 	l.Error("failed to get log", "servers", hclog.Fmt("x"), "error", raft.ErrLogNotFound)
 	l.Error("failed to get log", "error", errors.New("bad sector"))
+	l.Error("failed to install snapshot", "error", peer.ErrUnreachable)
 	l.Warn("failed to contact", "server-id", "2")
 	l.StandardLogger(nil).Print("standard")
 	want := `level=DEBUG msg="raft: d"
@@ -42,6 +45,7 @@ level=ERROR msg="raft: failed to take snapshot" error="the disk is full"
 level=DEBUG msg="raft: failed to take snapshot" error="cannot take snapshot now, wait until the configuration entry at 13 has been applied"
 level=DEBUG msg="raft: failed to get log" servers=x error="log not found"
 level=ERROR msg="raft: failed to get log" error="bad sector"
+level=DEBUG msg="raft: failed to install snapshot" error="the broker cannot be reached"
 level=DEBUG msg="raft: failed to contact" server-id=2
 level=DEBUG msg=standard
 `
