@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"slices"
+	"strings"
 	"sync"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -138,6 +139,8 @@ func (r *run) consume(t *topic) (records []*kgo.Record) {
 func (r *run) checkSink(t, stored *topic) {
 	report, s, want := r.reporter("the sink of "+t.name), r.sinks[t], r.consume(t)
 	var counts api.SinkCounts
+	// A view may fail on all of a partition's last records.
+	unexpected := func(warning string) bool { return !strings.Contains(warning, "were all dead-lettered") }
 	r.until("wait for the sink of "+t.name, func() error {
 		found, err := client.Sinks{Client: r.client}.Connectors().Describe(r.ctx, t.name)
 		switch {
@@ -145,7 +148,7 @@ func (r *run) checkSink(t, stored *topic) {
 			return err
 		case found.State == api.ConnectorHalted:
 			return permanent{fmt.Errorf("it has halted: %s", found.LastError)}
-		case found.Status.Lag > 0 || len(found.Warnings) > 0 || len(found.Status.Partitions) < int(t.partitions) ||
+		case found.Status.Lag > 0 || slices.ContainsFunc(found.Warnings, unexpected) || len(found.Status.Partitions) < int(t.partitions) ||
 			slices.ContainsFunc(want, func(k *kgo.Record) bool { return k.Offset >= found.Status.Partitions[k.Partition].NextOffset }):
 			return fmt.Errorf("it is behind: %s", asJSON(found))
 		}
