@@ -114,8 +114,8 @@ func NewTrio(t *testing.T) *Trio {
 		c.Brokers[i], c.Options[i] = MemberAt(t, c.Brokers[0])
 	}
 	MakeTopic(t, c.Brokers[0], "orders", 1)
-	Produce(t, c.Brokers[0], "orders", 0, Early)
-	Produce(t, c.Brokers[0], "orders", 0, Late)
+	c.store(Early)
+	c.store(Late)
 	for i := range c.Brokers {
 		c.AwaitRecords(i)
 	}
@@ -123,6 +123,22 @@ func NewTrio(t *testing.T) *Trio {
 		return !slices.ContainsFunc(all, func(b api.Broker) bool { return b.Metadata == api.MetadataLearner })
 	})
 	return c
+}
+
+// store writes a value once. On a slow machine, the leader can lose its lease during the write.
+func (c *Trio) store(value string) {
+	c.t.Helper()
+	replicatest.Await(c.t, "the record is stored", func() bool {
+		_, err := c.Brokers[0].ProduceBatches(c.t.Context(), "orders", 0, Batch(c.t, value))
+		if err == nil {
+			return true
+		}
+		if !errcode.From(err).Retriable() {
+			c.t.Fatal(err)
+		}
+		stored, _ := Read(c.t, c.Brokers[0], "orders", 0, 0)
+		return slices.Contains(stored, value)
+	})
 }
 
 func (c *Trio) Reopen(i int) { c.Brokers[i] = OpenMember(c.t, ListenAgain(c.t, c.Options[i])) }
