@@ -144,7 +144,20 @@ func batch(t *testing.T, o record.BuilderOptions, values ...string) []byte {
 // produce writes one batch of values and returns the base offset.
 func produce(t *testing.T, c *client.Client, topicName string, partition int32, values ...string) int64 {
 	t.Helper()
-	res := must(c.ProduceBatches(deadline(t), topicName, partition, batch(t, record.BuilderOptions{}, values...)))(t)
+	return produceBatch(t, c, topicName, partition, batch(t, record.BuilderOptions{}, values...))
+}
+
+// produceIdempotent is produce for a partition whose leader has just been killed. A broker that has not noticed the loss
+// forwards the write and cannot report its outcome, and the client repeats only an idempotent write after that.
+func produceIdempotent(t *testing.T, c *client.Client, topicName string, partition int32, values ...string) int64 {
+	t.Helper()
+	id := must(c.AllocateProducerID(deadline(t)))(t)
+	return produceBatch(t, c, topicName, partition, batch(t, sequence(id, 0), values...))
+}
+
+func produceBatch(t *testing.T, c *client.Client, topicName string, partition int32, body []byte) int64 {
+	t.Helper()
+	res := must(c.ProduceBatches(deadline(t), topicName, partition, body))(t)
 	if err := res.Err(); err != nil {
 		t.Fatal(err)
 	}

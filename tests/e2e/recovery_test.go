@@ -291,7 +291,7 @@ func TestRecoverLostMajority(t *testing.T) {
 	})
 	s.settle()
 	s.brokers[0].Kill(t)
-	produce(t, s.client(1), "orders", 0, "e")
+	produceIdempotent(t, s.client(1), "orders", 0, "e")
 	wantRecords(t, s.client(2), "orders", "a", "b", "c", "d", "e")
 }
 
