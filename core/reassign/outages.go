@@ -24,7 +24,9 @@ func (o *Outages) Observe(image *metadata.Image, down []string, elapsed time.Dur
 	before, displaced := o.down, o.displaced
 	o.down, o.displaced = map[string]time.Duration{}, map[string]string{}
 	for _, b := range image.Brokers() {
-		o.displaced[b.Incarnation] = displaced[b.Incarnation]
+		if address, ok := displaced[b.Incarnation]; ok {
+			o.displaced[b.Incarnation] = address
+		}
 		if !slices.Contains(down, b.ID) {
 			continue
 		}
