@@ -9,15 +9,15 @@ import (
 
 // composeHealing connects the parts that keep up replication when disks and brokers fail.
 func (a *assembly) composeHealing() {
-	health, lost := &disk.Health{Space: a.space}, make(chan struct{}, 1)
+	health := &disk.Health{Space: a.space}
 	a.healer = &cluster.Healer{
 		Succession: a.succession, Disk: health, Outages: reassign.Outages{Delay: a.opts.ReplaceAfter}, Logger: a.logger,
-		OnBroken: a.elector.Notify, NewlyLost: lost, Fenced: func() bool { return a.fresh.Lease.Check() != nil },
+		OnBroken: a.elector.Notify, OnLost: a.cluster.Balancer.Notify, Fenced: func() bool { return a.fresh.Lease.Check() != nil },
 	}
 	a.elector.Reachable = a.healer.Reaches
 	a.rejoiner = &cluster.Rejoiner{Member: a.member, Catalog: a.catalog, Stable: a.stable}
 	a.opener.FS, a.opener.Rejoin = health.Watch(), a.rejoiner.Rejoin
-	a.cluster.Space, a.cluster.Balancer.Conditions, a.cluster.Balancer.Changed = a.space, a.healer.Conditions, lost
+	a.cluster.Space, a.cluster.Balancer.Conditions = a.space, a.healer.Conditions
 	least := admin.MinReplication(a.opts.MinReplication)
 	a.topics.MinReplication, a.cluster.MinReplication = least, least
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/wasmill/wasmill/core/metadata"
@@ -24,14 +25,28 @@ type Balancer struct {
 	Unreachable func() []string
 	// Conditions, if set, replaces Unreachable, and also names impaired and lost brokers.
 	Conditions func() placement.Conditions
-	// Changed, if set, announces new conditions, which are then examined without a delay.
-	Changed <-chan struct{}
-	Propose Propose
-	Logger  *slog.Logger
+	Propose    Propose
+	Logger     *slog.Logger
+
+	makeDue sync.Once
+	due     chan struct{} // see notifications
 
 	// For this everything is proposed:
 	seen       uint64 // version of the image
 	conditions placement.Conditions
+}
+
+// Notify reports new conditions, which Run then examines without a delay. It does not block.
+func (b *Balancer) Notify() {
+	select {
+	case b.notifications() <- struct{}{}:
+	default: // one is pending
+	}
+}
+
+func (b *Balancer) notifications() chan struct{} {
+	b.makeDue.Do(func() { b.due = make(chan struct{}, 1) })
+	return b.due
 }
 
 // Run works until ctx ends.
@@ -41,7 +56,7 @@ func (b *Balancer) Run(ctx context.Context) {
 	for {
 		select {
 		case <-tick.C:
-		case <-b.Changed:
+		case <-b.notifications():
 		case <-ctx.Done():
 			return
 		}

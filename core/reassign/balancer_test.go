@@ -56,13 +56,13 @@ func TestBalancerWaitsForBrokers(t *testing.T) {
 
 func TestBalancerExaminesChangedConditionsAtOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		changed, examined := make(chan struct{}), 0
+		examined := 0
 		b := Balancer{
-			Leads: func() bool { return false }, Image: metadata.NewImage, Changed: changed,
+			Leads: func() bool { return false }, Image: metadata.NewImage,
 			Unreachable: func() []string { examined++; return nil },
 		}
 		go b.Run(t.Context())
-		changed <- struct{}{}
+		b.Notify()
 		if synctest.Wait(); examined != 1 {
 			t.Errorf("the conditions were examined %d times", examined)
 		}

@@ -39,8 +39,8 @@ type Healer struct {
 	Outages    reassign.Outages
 	// OnBroken is called while some broker's disk is failing or stalled.
 	OnBroken func()
-	// NewlyLost gets a value, if it has room, when Conditions names a further lost broker.
-	NewlyLost chan<- struct{}
+	// OnLost is called when Conditions names a further lost broker.
+	OnLost func()
 	// Fenced reports that this broker has no metadata lease. It then resigns as if it could not write.
 	Fenced func() bool
 	Logger *slog.Logger
@@ -198,10 +198,7 @@ func (h *Healer) findLost(ctx context.Context, elapsed time.Duration) {
 	for _, id := range lost {
 		if before == nil || !slices.Contains(*before, id) {
 			h.Logger.Warn("a broker is lost; its replicas and metadata vote move to other brokers where possible", "broker", id)
-			select {
-			case h.NewlyLost <- struct{}{}:
-			default:
-			}
+			h.OnLost()
 		}
 	}
 	ms.Meta.SetConditions(h.Conditions())
