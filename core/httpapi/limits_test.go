@@ -166,6 +166,26 @@ func TestLargeHeaders(t *testing.T) {
 	ts.wantCode(errcode.InvalidRequest, ts.readAnswer(ts.raw("not http at all\r\n\r\n")))
 }
 
+// A connection that is closed with unread data is reset, and a client that is still sending loses the response.
+func TestRefusalDoesNotResetTheConnection(t *testing.T) {
+	t.Parallel()
+	ts := serve(t, Options{MaxHeaderBytes: 4096, MaxBodyBytes: 10_000})
+	rest := "Content-Length: 20000\r\n\r\n" + strings.Repeat("x", 20_000)
+	for head, code := range map[string]errcode.Code{
+		produceHead + "X-Big: " + strings.Repeat("x", 5000) + "\r\n": errcode.InvalidRequest,
+		"not HTTP\r\n": errcode.InvalidRequest,
+		"POST /unknown HTTP/1.1\r\nHost: x\r\nExpect: 100-continue\r\n": errcode.NotFound,
+		"POST /unknown HTTP/1.1\r\nHost: x\r\nConnection: close\r\n":    errcode.NotFound,
+	} {
+		c := ts.raw(head + rest)
+		ts.wantCode(code, ts.readAnswer(c))
+		if _, err := io.Copy(io.Discard, c); err != nil {
+			t.Errorf("after the response to %.70q: %v", head, err)
+		}
+		c.Close()
+	}
+}
+
 func TestRouting(t *testing.T) {
 	t.Parallel()
 	ts := serve(t, Options{})

@@ -292,13 +292,13 @@ const (
 // drainedByServer is how much of an unread body fasthttp reads itself to keep the connection.
 const drainedByServer = 256 << 10
 
-// stillSending reports whether the client has more of its body to send than fasthttp would drain.
-func (b *Body) stillSending() bool {
+// hasMoreThan reports whether the unread part of the body may be longer than so many bytes.
+func (b *Body) hasMoreThan(bytes int) bool {
 	if b.http.RequestBodyStream() == nil || b.upload.ended {
 		return false
 	}
 	length := b.http.Request.Header.ContentLength()
-	return length < 0 || length-b.upload.got > drainedByServer
+	return length < 0 || length-b.upload.got > bytes
 }
 
 // linger sends the problem at once and then drains the request's body before the answer ends.

@@ -7,6 +7,7 @@ import (
 	"net"
 	"os"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -18,6 +19,8 @@ type conn struct {
 	reads, writes deadline
 	head          requestHead
 	release       func() // frees its place in the connLimiter; idempotent, may be nil
+	// unread is set while the client may still be sending a request that has been refused.
+	unread atomic.Bool
 
 	joining bool    // the next Write is kept for the one after it. Of the goroutine that writes
 	kept    *Buffer // nil: nothing
@@ -42,8 +45,11 @@ func closedByPeer(c net.Conn) bool {
 	return socketClosed(c)
 }
 
-// Close implements net.Conn.
+// Close implements net.Conn. It first drains a refused request, because a reset could discard the response.
 func (c *conn) Close() error {
+	if c.unread.Swap(false) {
+		drain(c.Conn)
+	}
 	if c.client.leave != nil {
 		c.client.leave()
 	}

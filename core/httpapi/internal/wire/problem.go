@@ -23,15 +23,18 @@ func (c *Call) fail(err error) {
 			"path", string(c.HTTP.Path()), "error", err)
 	}
 	c.info.Err = e
-	c.s.failTransaction(c.HTTP.Conn().(*conn), c.HTTP)
+	socket := c.HTTP.Conn().(*conn)
+	c.s.failTransaction(socket, c.HTTP)
 	c.failBatchTransaction(e)
 	writeProblem(c.HTTP, e, c.info.ID)
 	if c.Route != nil && c.Route.WriteError != nil {
 		c.Route.WriteError(c.HTTP, err, e)
 	}
 	c.Response.sent = int64(len(c.HTTP.Response.Body()))
-	if c.Body.stillSending() {
+	if c.Body.hasMoreThan(drainedByServer) {
 		c.Body.linger()
+	} else if c.Body.hasMoreThan(0) {
+		socket.unread.Store(true)
 	}
 }
 
@@ -91,7 +94,9 @@ func retryAfter(e *errcode.Error) (int64, bool) {
 
 // refuse answers what fasthttp could not make a request of. The connection is closed afterwards.
 func (s *Server) refuse(ctx *fasthttp.RequestCtx, err error) {
-	s.failUnparsedTransaction(ctx)
+	c := ctx.Conn().(*conn)
+	c.unread.Store(true)
+	s.failUnparsedTransaction(c, ctx)
 	id := s.ids.forRequest(nil, nil)
 	ctx.Response.Header.SetBytesV(headerRequestID, id)
 	writeProblem(ctx, s.requestFault(err), id)

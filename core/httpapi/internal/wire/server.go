@@ -130,6 +130,7 @@ func (s *Server) Shutdown(ctx context.Context) error {
 	defer s.mu.Unlock()
 	n := len(s.conns)
 	for c := range s.conns {
+		c.unread.Store(false) // there is no time left to drain it
 		// The error of closing a connection that is abandoned has no use.
 		_ = c.Close()
 	}
@@ -158,6 +159,7 @@ func (s *Server) track(accepted net.Conn, state fasthttp.ConnState) {
 	case fasthttp.StateActive:
 		c.client.waits.Store(true)
 	case fasthttp.StateIdle:
+		c.unread.Store(false)
 		c.client.waits.Store(false)
 		c.head = requestHead{}
 	case fasthttp.StateNew:
@@ -255,6 +257,7 @@ func (s *Server) expect(ctx *fasthttp.RequestCtx) int {
 		return fasthttp.StatusContinue
 	}
 	ctx.Response.Header.SetBytesV(headerRequestID, id)
+	c.unread.Store(true) // a client need not wait for the response before it sends the body
 	s.failTransaction(c, ctx)
 	s.shareAnswer(ctx)
 	e := errcode.From(err)

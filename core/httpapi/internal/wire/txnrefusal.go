@@ -75,11 +75,7 @@ func (h *requestHead) observe(p []byte) {
 }
 
 // failUnparsedTransaction is failTransaction for a request that fasthttp could not parse.
-func (s *Server) failUnparsedTransaction(ctx *fasthttp.RequestCtx) {
-	c, ok := ctx.Conn().(*conn)
-	if !ok {
-		return
-	}
+func (s *Server) failUnparsedTransaction(c *conn, ctx *fasthttp.RequestCtx) {
 	head, _, _ := strings.Cut(c.head.text, "\r\n\r\n")
 	lines := strings.Split(head, "\r\n")
 	start := strings.Fields(lines[0])
