@@ -14,6 +14,7 @@ import (
 	"net/http/httputil"
 	"net/url"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -374,11 +375,7 @@ func TestRedeliveriesInACluster(t *testing.T) {
 	awaitSound(t, c, 7)
 	redeliver(brokers...)
 	brokers[0].Kill(t)
-	replicatest.Await(t, "every partition has a new leader", func() bool {
-		described, err := c.Topic(ctx, "events")
-		return err == nil && !slices.ContainsFunc(described.State, func(p api.PartitionState) bool { return p.State != "serving" })
-	})
-	redeliver(brokers[1:]...)
+	redeliver(brokers[1:]...) // during the elections
 	brokers[0] = brokers[0].Restart(t)
 	awaitSound(t, c, 7)
 	redeliver(brokers[0])
@@ -392,4 +389,42 @@ func TestRedeliveriesInACluster(t *testing.T) {
 	if len(rows(t, c, "events", 0)) >= len(want) {
 		t.Error("one partition has all records")
 	}
+}
+
+// The redeliveries belong in new partitions, and only a replica that does not lead knows the originals.
+func TestRedeliveryWhileTheOriginalHasNoLeader(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow; make test-full runs it")
+	}
+	t.Parallel()
+	const events = 24
+	brokers := startCluster(t, 3)
+	c, ctx := brokers[0].Client(t), deadline(t)
+	must(c.CreateTopic(ctx, client.TopicSpec{Name: "events", Partitions: 1, Replication: 2}))(t)
+	putSource(t, c, "in", api.SourceSpec{})
+	for i := range events {
+		replicatest.Await(t, "the source accepts a webhook", func() bool {
+			return hook(t, brokers[0], fmt.Sprint(i), "body").Status == http.StatusOK
+		})
+	}
+	cliOutput(t, brokers[0], "topic", "alter", "events", "--partitions", "7")
+	awaitSound(t, c, 7)
+	replicas := must(c.Topic(ctx, "events"))(t).Replicas[0].Replicas
+	survivor := brokers[must(strconv.Atoi(replicas[0]))(t)-1]
+	brokers[must(strconv.Atoi(replicas[1]))(t)-1].Kill(t)
+	c = survivor.Client(t)
+	replicatest.Await(t, "partition 0 has no leader", func() bool {
+		described, err := c.Topic(ctx, "events")
+		return err == nil && len(described.Replicas[0].InSync) == 0
+	})
+
+	var senders sync.WaitGroup
+	for i := range events {
+		senders.Go(func() {
+			if a := hook(t, survivor, fmt.Sprint(i), "body"); a.Status != http.StatusServiceUnavailable {
+				t.Errorf("redelivery %d: got %d %s, want 503", i, a.Status, a.Body)
+			}
+		})
+	}
+	senders.Wait()
 }

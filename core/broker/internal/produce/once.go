@@ -91,8 +91,8 @@ func contentEpoch(recs []InputRecord, index []int) int16 {
 	return int16(sum.Sum32()%(1<<15-1)) + 1
 }
 
-// checkKey refuses a key that came before with something else. A partition that cannot be asked has no say, unless it
-// gets records itself: then that fails.
+// checkKey refuses a key that came before with something else. It consults all replicas on this broker and on the topic's
+// leaders. A partition without such a replica is skipped; if it gets records itself, that write fails.
 func (r *produceRequest) checkKey(ctx context.Context, key string, parts []transform.Part) error {
 	m := peerapi.CheckKey{Partition: r.partition(request.AnyPartition), Key: key, Epochs: make([][]int16, r.topic.Meta.Partitions)}
 	for _, part := range parts {
@@ -121,18 +121,30 @@ func (r *produceRequest) checkKey(ctx context.Context, key string, parts []trans
 			}
 		}
 	}
+	if !askedHere {
+		return r.checkReplicas(&m)
+	}
 	return nil
 }
 
-// checkKeyHere is checkKey for the partitions that this broker leads.
+// checkKeyHere is a leader's part of checkKey.
 func (r *produceRequest) checkKeyHere(m *peerapi.CheckKey) error {
+	if err := r.checkReplicas(m); err != nil {
+		return err
+	}
+	return r.claimWebhook(m)
+}
+
+// checkReplicas looks the key up in this broker's replicas. Followers count, because during an election or a leadership
+// transfer no leader knows the key.
+func (r *produceRequest) checkReplicas(m *peerapi.CheckKey) error {
 	for number := range min(int32(len(m.Epochs)), r.topic.Meta.Partitions) {
 		at, err := r.topic.Place(number)
 		if err != nil {
 			return err
 		}
 		p, err := at.ToWrite()
-		if err != nil || !at.Here() {
+		if err != nil {
 			continue
 		}
 		for n, epoch := range append(m.Epochs[number], record.NoProducerEpoch) { // behind the last there was none
@@ -143,5 +155,5 @@ func (r *produceRequest) checkKeyHere(m *peerapi.CheckKey) error {
 			}
 		}
 	}
-	return r.claimWebhook(m)
+	return nil
 }
