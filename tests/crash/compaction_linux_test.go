@@ -122,7 +122,7 @@ func TestCompactionUnderFaults(t *testing.T) {
 	var group sync.WaitGroup
 	for i := range 3 {
 		c := brokers[0].ClientWith(t, client.Options{Retries: -1, Timeout: 5 * time.Second, Others: urls[1:]})
-		id, err := c.AllocateProducerID(t.Context())
+		id, err := brokers[0].Client(t).AllocateProducerID(t.Context())
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -145,7 +145,7 @@ func (f *fleet) change() {
 		f.brokers[free] = b
 	default:
 		number := f.rng.IntN(len(f.brokers))
-		if _, err := f.client().DrainBroker(f.deadline(), f.ids[number], true); f.tried(err) {
+		if _, err := f.impatient().DrainBroker(f.deadline(), f.ids[number], true); f.tried(err) {
 			f.leaving = number
 		}
 	}
@@ -153,7 +153,7 @@ func (f *fleet) change() {
 
 // alter gives a topic another replication factor.
 func (f *fleet) alter(topic string, replication int16) error {
-	_, err := f.client().AlterTopic(f.deadline(), topic, client.TopicChange{Replication: replication})
+	_, err := f.impatient().AlterTopic(f.deadline(), topic, client.TopicChange{Replication: replication})
 	return err
 }
 
@@ -179,7 +179,7 @@ func (f *fleet) remove() {
 // broker is unavailable, a new topic can get replicas on this one, which the cluster then moves.
 func (f *fleet) removeID(id string) {
 	f.until("the broker is removed", func() bool {
-		err := f.client().RemoveBroker(f.deadline(), id)
+		err := f.impatient().RemoveBroker(f.deadline(), id)
 		return client.IsCode(err, errcode.BrokerIDNotRegistered) || !client.IsCode(err, errcode.BrokerInUse) && f.tried(err)
 	})
 }
@@ -188,7 +188,7 @@ func (f *fleet) removeID(id string) {
 func (f *fleet) create() {
 	name := fmt.Sprintf("extra-%d", f.names)
 	f.names++
-	if _, err := f.client().CreateTopic(f.deadline(), client.TopicSpec{Name: name, Partitions: 1}); f.tried(err) {
+	if _, err := f.impatient().CreateTopic(f.deadline(), client.TopicSpec{Name: name, Partitions: 1}); f.tried(err) {
 		f.created = append(f.created, name)
 	}
 }
@@ -205,9 +205,19 @@ func (f *fleet) tried(err error) bool {
 	return err == nil
 }
 
+// producer opens a producer that repeats its requests when a broker is paused.
+func (f *fleet) producer(topic string) (p *client.Producer) {
+	f.until("a producer of "+topic+" opens", func() bool {
+		var err error
+		p, err = client.NewProducer(f.t.Context(), f.impatient(), client.ProducerOptions{Topic: topic})
+		return f.tried(err)
+	})
+	return p
+}
+
 // status is what the cluster says of the broker at an address; nil when it cannot be asked.
 func (f *fleet) status(number int) *client.Broker {
-	all, err := f.client().Brokers(f.deadline())
+	all, err := f.impatient().Brokers(f.deadline())
 	f.tried(err)
 	if i := slices.IndexFunc(all, func(b client.Broker) bool { return b.ID == f.ids[number] }); i >= 0 {
 		return &all[i]
@@ -241,7 +251,7 @@ func (f *fleet) rest() {
 		f.until(name+" has three replicas", func() bool { return f.tried(f.alter(name, 3)) })
 	}
 	if f.damaged.Load() { // perhaps nobody has read there
-		f.until("all brokers verify their replicas", func() bool { return f.tried(f.client().Repair(f.deadline())) })
+		f.until("all brokers verify their replicas", func() bool { return f.tried(f.impatient().Repair(f.deadline())) })
 	}
 	f.awaitSound()
 	f.diskLost = false
@@ -258,7 +268,7 @@ func (f *fleet) awaitSound() {
 	}()
 	f.until("nothing moves, and no replica lacks", func() bool {
 		var err error
-		c, err = f.client().Cluster(f.deadline())
+		c, err = f.impatient().Cluster(f.deadline())
 		// Only leaders report missing copies.
 		return f.tried(err) && len(c.Moves)+c.Leaderless == 0 && !slices.ContainsFunc(c.Brokers, func(b client.Broker) bool {
 			return b.State != api.BrokerServing || b.Behind+b.Failing+b.CatchingUp > 0 || b.Verifying

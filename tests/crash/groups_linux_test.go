@@ -114,7 +114,7 @@ func TestGroupFaults(t *testing.T) {
 	c := &crew{t: t, brokers: f.urls[:3], sharing: newSharing()}
 	admin := c.client(0)
 	defer admin.Close()
-	if _, err := admin.CreateTopic(t.Context(), client.TopicSpec{Name: worked, Partitions: workedPartitions}); err != nil {
+	if _, err := f.client().CreateTopic(f.deadline(), client.TopicSpec{Name: worked, Partitions: workedPartitions}); err != nil {
 		t.Fatal(err)
 	}
 	producing, stop := context.WithCancel(t.Context())

@@ -122,9 +122,7 @@ func TestAllWritesUnderClusterFaults(t *testing.T) {
 		t.Run(fmt.Sprintf("%s=%d", seedVariable, seed), func(t *testing.T) {
 			f, flow := newFleet(t, seed, 3, ""), &inboundFlow{t: t}
 			flow.create(f.brokers[0].Client(t))
-			p, err := client.NewProducer(t.Context(), f.client(), client.ProducerOptions{Topic: "inbox"})
-			flow.check(p, err)
-			stop, stopped := make(chan struct{}), make(chan struct{})
+			p, stop, stopped := f.producer("inbox"), make(chan struct{}), make(chan struct{})
 			go func() {
 				defer close(stopped)
 				flow.send(p, stop)
@@ -137,7 +135,7 @@ func TestAllWritesUnderClusterFaults(t *testing.T) {
 				f.fail()
 			}
 			f.heal()
-			_, _ = flow.replace(f.client()) // it can time out while the brokers catch up
+			_, _ = flow.replace(f.impatient()) // it can time out while the brokers catch up
 			close(stop)
 			<-stopped
 			t.Log(f.done)

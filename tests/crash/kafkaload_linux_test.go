@@ -243,10 +243,10 @@ func (x *kafkaLoad) fence(ctx context.Context, id string) error {
 // readCommitted returns the committed records of topics. It reads over HTTP, independently of the Kafka consumers.
 func (x *kafkaLoad) readCommitted(topics ...string) State {
 	x.t.Helper()
-	c, state := x.broker.ClientWith(x.t, client.Options{Others: x.others, Timeout: patience}), State{}
+	state := State{}
 	for _, topic := range topics {
 		for p := range int32(partitions) {
-			l := x.read(c, Place{topic, p}, 0)
+			l := x.read(x.admin, Place{topic, p}, 0)
 			if n := len(l.Batches); n > 0 { // markers and aborted records leave gaps between batches
 				l.Batches = [][2]int64{{0, l.Batches[n-1][1]}}
 			}

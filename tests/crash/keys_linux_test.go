@@ -45,7 +45,7 @@ func TestKeyOutlastsItsLeader(t *testing.T) {
 	f.produceKeyed(0, "other")
 	first, leader := f.produceKeyed(0, "once"), -1
 	f.until("the leader is known", func() bool {
-		if topic, err := f.client().Topic(f.deadline(), shared); err == nil {
+		if topic, err := f.impatient().Topic(f.deadline(), shared); err == nil {
 			leader = slices.Index(f.ids[:3], topic.State[0].Leader)
 		}
 		return leader >= 0

@@ -116,7 +116,7 @@ func TestQueueFaults(t *testing.T) {
 	admin := clients.client(0)
 	defer admin.Close()
 	for _, name := range []string{worked, deadLetters} {
-		if _, err := admin.CreateTopic(t.Context(), client.TopicSpec{Name: name, Partitions: 2}); err != nil {
+		if _, err := f.client().CreateTopic(f.deadline(), client.TopicSpec{Name: name, Partitions: 2}); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -137,14 +137,14 @@ func TestQueueFaults(t *testing.T) {
 	stopProducer()
 	f.heal()
 	f.rest()
-	produced := f.countValues(admin, worked)
+	produced := f.countValues(f.client(), worked)
 	f.until("the backlog is gone", func() bool {
 		q, err := admin.Queue(f.deadline(), workQueue)
 		return err == nil && q.Backlog.Total == 0 && q.Partitions[0].NextOffset+q.Partitions[1].NextOffset >= int64(len(produced))
 	})
 	stopWorkers()
 	t.Log(f.done)
-	h.check(t, produced, f.countValues(admin, deadLetters))
+	h.check(t, produced, f.countValues(f.client(), deadLetters))
 }
 
 // inBackground runs n goroutines until stop is called, which waits for them.

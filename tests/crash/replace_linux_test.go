@@ -13,7 +13,7 @@ import (
 func (f *fleet) replace(number int, sameID bool) {
 	f.rest() // the cluster survives the loss of one disk only if it has all its copies
 	f.until("three brokers vote", func() bool {
-		all, err := f.client().Brokers(f.deadline())
+		all, err := f.impatient().Brokers(f.deadline())
 		voters := slices.DeleteFunc(all, func(b client.Broker) bool { return b.Metadata == api.MetadataLearner })
 		return f.tried(err) && len(voters) >= 3
 	})
@@ -36,7 +36,7 @@ func (f *fleet) replace(number int, sameID bool) {
 		return
 	}
 	f.until("the lost broker's replicas are elsewhere", func() bool {
-		all, err := f.client().Brokers(f.deadline())
+		all, err := f.impatient().Brokers(f.deadline())
 		return f.tried(err) && slices.ContainsFunc(all, func(b client.Broker) bool { return b.ID == lost && b.Partitions == 0 })
 	})
 	f.removeID(lost)

@@ -174,7 +174,7 @@ func TestStateUnderClusterFaults(t *testing.T) {
 		t.Run(fmt.Sprintf("%s=%d", seedVariable, seed), func(t *testing.T) {
 			f := newFleet(t, seed, 3, "")
 			createMachine(t, f.brokers[0].Client(t), 3)
-			p, stop, stopped := commandProducer(t, f.client()), make(chan struct{}), make(chan struct{})
+			p, stop, stopped := f.producer("commands"), make(chan struct{}), make(chan struct{})
 			go func() {
 				defer close(stopped)
 				sendCommands(t, p, seed, 1000, stop)

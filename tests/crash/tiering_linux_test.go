@@ -59,7 +59,7 @@ func newTieredFleet(t *testing.T, seed uint64, size int, binary string) *fleet {
 		}
 		s.topics[name] = true
 		f.until(name+" is tiered", func() bool {
-			_, err := f.client().AlterTopic(f.deadline(), name, client.TopicChange{Config: config})
+			_, err := f.impatient().AlterTopic(f.deadline(), name, client.TopicChange{Config: config})
 			return f.tried(err)
 		})
 	}
@@ -89,7 +89,7 @@ func (s *tierStore) repairIfDue() {
 
 // await waits until each partition of a topic has a state that ok accepts, and returns those states.
 func (s *tierStore) await(topic, what string, ok func(api.PartitionState) bool) (states []api.PartitionState) {
-	f, c := s.fleet, s.fleet.client()
+	f, c := s.fleet, s.fleet.impatient()
 	f.t.Helper()
 	reached := false
 	defer func() {
@@ -129,7 +129,7 @@ func (s *tierStore) writeThroughOutage() {
 
 // startReading fetches from random offsets of the tiered topics until endFaults. A fetch may fail if it can be retried.
 func (s *tierStore) startReading(seed uint64) {
-	f, c := s.fleet, s.fleet.client()
+	f, c := s.fleet, s.fleet.impatient()
 	ctx, cancel := context.WithCancel(f.t.Context())
 	rng, topics, ends := rand.New(rand.NewPCG(seed, 99)), slices.Sorted(maps.Keys(s.topics)), map[Place]int64{}
 	var reading sync.WaitGroup
@@ -203,7 +203,7 @@ func (s *tierStore) check() {
 		orphans = s.Orphans()
 		return len(orphans) == 0
 	})
-	c, final := f.broker.ClientWith(f.t, client.Options{Others: f.others, Timeout: patience}), State{}
+	c, final := f.client(), State{}
 	var remote, all int64
 	for name := range s.topics {
 		for _, p := range s.await(name, "has no error", func(p api.PartitionState) bool { return p.Tier.Error == "" }) {

@@ -27,7 +27,7 @@ func TestTransactionFaults(t *testing.T) {
 	seed := setting(t, seedVariable, rand.Uint64())
 	t.Logf("seed: %s=%d", seedVariable, seed)
 	f := newFleet(t, seed, 3, "")
-	x := newTransfers(t, f.urls[:3]...)
+	x := newTransfers(t, f.client(), f.urls[:3]...)
 	var kills []func()
 	for i := range 3 {
 		kills = append(kills, x.start(fmt.Sprint("writer-", i), x.write))

@@ -35,9 +35,8 @@ type transfers struct {
 	told map[string]string // by name
 }
 
-func newTransfers(t *testing.T, brokers ...string) *transfers {
-	x := &transfers{t: t, brokers: brokers, told: map[string]string{}}
-	x.admin = x.client()
+func newTransfers(t *testing.T, admin *client.Client, brokers ...string) *transfers {
+	x := &transfers{t: t, brokers: brokers, admin: admin, told: map[string]string{}}
 	for topic, flush := range map[string]string{booked: "fsync", copied: "relaxed"} {
 		spec := client.TopicSpec{Name: topic, Partitions: legs, Config: map[string]string{"flush": flush, "segment.bytes": "65536"}}
 		if _, err := x.admin.CreateTopic(t.Context(), spec); err != nil {
@@ -142,7 +141,8 @@ func TestHalfCommitIsCaught(t *testing.T) {
 	}
 	t.Parallel()
 	for binary, sound := range map[string]bool{"": true, harness.Variant(t, forgetsMarkers): false} {
-		x := newTransfers(t, harness.Start(t, harness.Options{Binary: binary}).URL)
+		b := harness.Start(t, harness.Options{Binary: binary})
+		x := newTransfers(t, b.Client(t), b.URL)
 		p, err := client.NewTransactionalProducer(t.Context(), x.admin, client.TransactionOptions{ID: "p"})
 		if err == nil {
 			err = x.book(t.Context(), p, "x", func() error { return nil })

@@ -31,7 +31,7 @@ func cutOffLeader(t *testing.T, binary string) (faults []string) {
 	}
 	leader := -1
 	f.until("the topic takes records", func() bool {
-		topic, err := f.client().Topic(f.deadline(), shared)
+		topic, err := f.impatient().Topic(f.deadline(), shared)
 		if err == nil {
 			leader = slices.Index(f.ids, topic.State[0].Leader)
 		}

@@ -196,9 +196,16 @@ func (w *world) newID(c *client.Client) client.ProducerID {
 	return id
 }
 
+// client returns a client for requests that must succeed, such as those that set a test up or verify its result.
 func (w *world) client() *client.Client {
 	w.t.Helper()
-	// Timeouts are short: a paused broker makes requests be repeated while the first is still there.
+	return w.broker.ClientWith(w.t, client.Options{Retries: 100, Timeout: patience, Others: w.others})
+}
+
+// impatient returns a client for requests that may fail. It makes one short attempt, so that its caller can repeat a
+// request that a paused broker still holds.
+func (w *world) impatient() *client.Client {
+	w.t.Helper()
 	return w.broker.ClientWith(w.t, client.Options{Retries: -1, Timeout: 5 * time.Second, Others: w.others})
 }
 
