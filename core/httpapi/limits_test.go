@@ -3,8 +3,10 @@ package httpapi
 import (
 	"bytes"
 	"context"
+	"crypto/tls"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"strings"
 	"testing"
@@ -169,20 +171,33 @@ func TestLargeHeaders(t *testing.T) {
 // A connection that is closed with unread data is reset, and a client that is still sending loses the response.
 func TestRefusalDoesNotResetTheConnection(t *testing.T) {
 	t.Parallel()
-	ts := serve(t, Options{MaxHeaderBytes: 4096, MaxBodyBytes: 10_000})
-	rest := "Content-Length: 20000\r\n\r\n" + strings.Repeat("x", 20_000)
-	for head, code := range map[string]errcode.Code{
-		produceHead + "X-Big: " + strings.Repeat("x", 5000) + "\r\n": errcode.InvalidRequest,
-		"not HTTP\r\n": errcode.InvalidRequest,
-		"POST /unknown HTTP/1.1\r\nHost: x\r\nExpect: 100-continue\r\n": errcode.NotFound,
-		"POST /unknown HTTP/1.1\r\nHost: x\r\nConnection: close\r\n":    errcode.NotFound,
+	ts := serveTLS(t, Options{MaxHeaderBytes: 4096, MaxBodyBytes: 10_000}, true)
+	const unknown = "POST /unknown HTTP/1.1\r\nHost: x\r\n"
+	const sized = "Content-Length: 20000\r\n\r\n"
+	for transport, send := range map[string]func(string) net.Conn{
+		"plaintext": func(request string) net.Conn { return ts.raw(request) },
+		"TLS":       func(request string) net.Conn { return ts.send(tls.VersionTLS13, request) },
+		"plaintext on the TLS port": func(request string) net.Conn {
+			c := ts.socket()
+			ts.write(c, request)
+			return c
+		},
 	} {
-		c := ts.raw(head + rest)
-		ts.wantCode(code, ts.readAnswer(c))
-		if _, err := io.Copy(io.Discard, c); err != nil {
-			t.Errorf("after the response to %.70q: %v", head, err)
+		for head, code := range map[string]errcode.Code{
+			produceHead + "X-Big: " + strings.Repeat("x", 5000) + "\r\n" + sized: errcode.InvalidRequest,
+			"not HTTP\r\n" + sized:                                 errcode.InvalidRequest,
+			unknown + "Expect: 100-continue\r\n" + sized:           errcode.NotFound,
+			unknown + "Connection: close\r\n" + sized:              errcode.NotFound,
+			unknown + "Content-Length: 1000000\r\n\r\n":            errcode.NotFound,
+			unknown + "Transfer-Encoding: chunked\r\n\r\nffff\r\n": errcode.NotFound,
+		} {
+			c := send(head + strings.Repeat("x", 20_000))
+			ts.wantCode(code, ts.readAnswer(c))
+			if _, err := io.Copy(io.Discard, c); err != nil {
+				t.Errorf("%s: after the response to %.70q: %v", transport, head, err)
+			}
+			c.Close()
 		}
-		c.Close()
 	}
 }
 

@@ -282,13 +282,6 @@ func (p *pace) allow(http *fasthttp.RequestCtx, got int) error {
 	return http.SetReadDeadline(p.started.Add(o.BodyGrace + earned))
 }
 
-// Bounds of lingering: after an early refusal the client is still sending. Closing at once would
-// make its kernel throw the answer away, so the rest is read for a while.
-const (
-	lingerBytes = 1 << 30 // the largest body limit: nginx reads no response while it can send
-	lingerTime  = time.Second
-)
-
 // drainedByServer is how much of an unread body fasthttp reads itself to keep the connection.
 const drainedByServer = 256 << 10
 
@@ -299,33 +292,4 @@ func (b *Body) hasMoreThan(bytes int) bool {
 	}
 	length := b.http.Request.Header.ContentLength()
 	return length < 0 || length-b.upload.got > bytes
-}
-
-// linger sends the problem at once and then drains the request's body before the answer ends.
-func (b *Body) linger() {
-	problem := b.http.Response.Body()
-	b.http.SetConnectionClose()
-	b.http.Response.SetBodyStream(&lingering{http: b.http, problem: problem}, -1)
-}
-
-// lingering is a response body: the problem, then nothing for as long as the client keeps sending.
-type lingering struct {
-	http    *fasthttp.RequestCtx
-	problem []byte
-}
-
-// Read gives the problem, which is flushed before the next Read drains.
-func (l *lingering) Read(p []byte) (int, error) {
-	if len(l.problem) > 0 {
-		n := copy(p, l.problem)
-		l.problem = l.problem[n:]
-		return n, nil
-	}
-	stream := l.http.RequestBodyStream()
-	if stream == nil || l.http.SetReadDeadline(time.Now().Add(lingerTime)) != nil {
-		return 0, io.EOF
-	}
-	// Whatever ends the draining, the answer was given.
-	_, _ = io.CopyN(io.Discard, stream, lingerBytes)
-	return 0, io.EOF
 }

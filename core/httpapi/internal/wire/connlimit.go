@@ -1,7 +1,6 @@
 package wire
 
 import (
-	"io"
 	"log/slog"
 	"net"
 	"sync"
@@ -88,15 +87,6 @@ func writeRefusal(c net.Conn, refusal *errcode.Error, ids *requestIDs) error {
 	}
 	_, err := ctx.Response.WriteTo(c)
 	return err
-}
-
-// drain discards a refused client's data for at most lingerTime. Errors mean that the client is gone or slow.
-func drain(c net.Conn) {
-	if tcp, ok := c.(*net.TCPConn); ok {
-		_ = tcp.CloseWrite()
-	}
-	_ = c.SetReadDeadline(time.Now().Add(lingerTime))
-	_, _ = io.CopyN(io.Discard, c, lingerBytes)
 }
 
 // limitedListener returns the connections of a patientListener that are within the limit, and refuses the others.

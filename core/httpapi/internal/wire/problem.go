@@ -32,8 +32,9 @@ func (c *Call) fail(err error) {
 	}
 	c.Response.sent = int64(len(c.HTTP.Response.Body()))
 	if c.Body.hasMoreThan(drainedByServer) {
-		c.Body.linger()
-	} else if c.Body.hasMoreThan(0) {
+		c.HTTP.SetConnectionClose()
+	}
+	if c.Body.hasMoreThan(0) {
 		socket.unread.Store(true)
 	}
 }

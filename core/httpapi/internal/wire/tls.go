@@ -100,6 +100,17 @@ func (c *tlsConn) Close() error {
 	return c.Conn.Close()
 }
 
+// CloseWrite ends the output, with a close_notify alert if the connection is encrypted.
+func (c *tlsConn) CloseWrite() error {
+	session := c.session.Load()
+	if session == nil || session.state == nil {
+		return closeWrite(c.Conn)
+	}
+	c.writing.Lock()
+	defer c.writing.Unlock()
+	return closeWrite(session.stream)
+}
+
 // negotiate selects TLS or plaintext by the client's first byte, under the caller's read deadline.
 func (c *tlsConn) negotiate() bool {
 	ln := c.listener
