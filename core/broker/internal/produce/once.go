@@ -138,6 +138,7 @@ func (r *produceRequest) checkKeyHere(m *peerapi.CheckKey) error {
 // checkReplicas looks the key up in this broker's replicas. Followers count, because during an election or a leadership
 // transfer no leader knows the key.
 func (r *produceRequest) checkReplicas(m *peerapi.CheckKey) error {
+	var ids []int64 // by batch number; they are the same in every partition
 	for number := range min(int32(len(m.Epochs)), r.topic.Meta.Partitions) {
 		at, err := r.topic.Place(number)
 		if err != nil {
@@ -148,7 +149,10 @@ func (r *produceRequest) checkReplicas(m *peerapi.CheckKey) error {
 			continue
 		}
 		for n, epoch := range append(m.Epochs[number], record.NoProducerEpoch) { // behind the last there was none
-			if known := p.ProducerEpoch(keyProducer(m.Key, n)); known >= 0 && known != epoch {
+			if n == len(ids) {
+				ids = append(ids, keyProducer(m.Key, n))
+			}
+			if known := p.ProducerEpoch(ids[n]); known >= 0 && known != epoch {
 				return errcode.New(errcode.IdempotencyKeyReused,
 					"produce to %q: the key was already used with other records for partition %d, or before the "+
 						"topic changed its partition count or max.message.bytes; send new records with a new key", r.topic.Name, number).With("partition", number)
