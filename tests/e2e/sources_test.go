@@ -411,7 +411,8 @@ func TestRedeliveryWhileTheOriginalHasNoLeader(t *testing.T) {
 	awaitSound(t, c, 7)
 	replicas := must(c.Topic(ctx, "events"))(t).Replicas[0].Replicas
 	survivor := brokers[must(strconv.Atoi(replicas[0]))(t)-1]
-	brokers[must(strconv.Atoi(replicas[1]))(t)-1].Kill(t)
+	killed := brokers[must(strconv.Atoi(replicas[1]))(t)-1]
+	killed.Kill(t)
 	c = survivor.Client(t)
 	replicatest.Await(t, "partition 0 has no leader", func() bool {
 		described, err := c.Topic(ctx, "events")
@@ -427,4 +428,14 @@ func TestRedeliveryWhileTheOriginalHasNoLeader(t *testing.T) {
 		})
 	}
 	senders.Wait()
+
+	killed.Restart(t)
+	for i := range events {
+		var a answer
+		replicatest.Await(t, "the partition is back", func() bool {
+			a = hook(t, survivor, fmt.Sprint(i), "body")
+			return a.Status != http.StatusServiceUnavailable && a.Status != http.StatusGatewayTimeout
+		})
+		wantResult(t, a, api.WebhookDuplicate)
+	}
 }

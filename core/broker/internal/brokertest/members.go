@@ -14,6 +14,7 @@ import (
 	"github.com/wasmill/wasmill/core/datadir"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/metadata"
+	"github.com/wasmill/wasmill/core/record"
 	"github.com/wasmill/wasmill/core/replica/replicatest"
 	"github.com/wasmill/wasmill/raftstore/peer/peertest"
 	"github.com/wasmill/wasmill/raftstore/vfs"
@@ -129,15 +130,14 @@ func NewTrio(t *testing.T) *Trio {
 func (c *Trio) store(value string) {
 	c.t.Helper()
 	replicatest.Await(c.t, "the record is stored", func() bool {
-		_, err := c.Brokers[0].ProduceBatches(c.t.Context(), "orders", 0, Batch(c.t, value))
-		if err == nil {
-			return true
+		result, err := c.Brokers[0].ProduceOnce(c.t.Context(), "orders", value, []broker.InputRecord{{Record: record.Record{Value: []byte(value)}}})
+		if err == nil && result.Partitions[0].Error != nil {
+			err = result.Partitions[0].Error
 		}
-		if !errcode.From(err).Retriable() {
+		if err != nil && !errcode.From(err).Retriable() {
 			c.t.Fatal(err)
 		}
-		stored, _ := Read(c.t, c.Brokers[0], "orders", 0, 0)
-		return slices.Contains(stored, value)
+		return err == nil
 	})
 }
 
