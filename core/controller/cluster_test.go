@@ -8,6 +8,7 @@ import (
 	"reflect"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -255,6 +256,24 @@ func TestCloseEndsWaiting(t *testing.T) {
 	follower.close()
 	if err := <-answer; !errcode.Is(err, errcode.RequestTimedOut) {
 		t.Errorf("got %v", err)
+	}
+}
+
+func TestRefreshIsRepeatedAfterALostResponse(t *testing.T) {
+	bs := newBrokers(t, 3)
+	leader := bs.leader().options.ID
+	follower := bs.broker(map[bool]raft.ServerID{true: "2", false: "1"}[leader == "1"])
+	var calls atomic.Int64
+	bs.mu.Lock()
+	bs.lost = func() (call, answer error) {
+		if calls.Add(1) == 1 {
+			return nil, peer.ErrUncertain
+		}
+		return nil, nil
+	}
+	bs.mu.Unlock()
+	if err := follower.Refresh(t.Context()); err != nil || calls.Load() < 2 {
+		t.Errorf("after %d calls: %v", calls.Load(), err)
 	}
 }
 

@@ -61,7 +61,8 @@ func (c *Controller) ask(ctx context.Context, op string, leader raft.ServerID, e
 	defer cancel()
 	defer context.AfterFunc(c.life, cancel)() // a broker that closes hears of nothing any more
 	data, err := c.options.Forwarder.Forward(ctx, leader, entry)
-	if errors.Is(err, peer.ErrUnreachable) {
+	lostRefresh := err != nil && len(entry) == 0 && ctx.Err() == nil // it changes nothing, so it can be repeated
+	if errors.Is(err, peer.ErrUnreachable) || lostRefresh {
 		return metadata.Result{}, errcode.New(errcode.NotLeaderOrFollower, "%s: broker %s is the metadata leader: %w", op, leader, err)
 	}
 	var answer served
