@@ -47,8 +47,7 @@ type answer struct {
 func (m *machine) Apply(entries []replica.Entry) (int, error) {
 	before := m.image.Load()
 	image, applied := before, 0
-	// A broker finds the others by its snapshot when it starts: what the log has after that is not known to be committed
-	// before there is a leader.
+	// A registration makes a snapshot due: a broker can start without a leader only if its snapshot has the broker.
 	registered, secrets := false, false
 	var stop error
 	for n := range entries {

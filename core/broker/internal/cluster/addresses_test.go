@@ -2,8 +2,12 @@ package cluster_test
 
 import (
 	"context"
+	"errors"
 	"net"
+	"os"
+	"path/filepath"
 	"slices"
+	"sync"
 	"testing"
 	"time"
 
@@ -56,6 +60,50 @@ func TestAddressesChangeWhileTheSeedLags(t *testing.T) {
 		return image.Topic("after") != nil && slices.EqualFunc(image.Brokers(), options[:],
 			func(b *metadata.Broker, o broker.Options) bool { return b.Peer == o.Peer.Address })
 	})
+}
+
+// The metadata snapshot and the epochs are written in the background, so after a crash only the log may have the
+// addresses of the brokers.
+func TestElectionAfterACrashRightAfterJoining(t *testing.T) {
+	t.Parallel()
+	c := brokertest.NewTrio(t)
+	brokertest.MakeTopic(t, c.Brokers[0], "last", 1)
+	awaitLast := func(b *brokertest.Broker) {
+		replicatest.Await(t, "the broker has all metadata", func() bool { return b.Parts.Meta.Image().Topic("last") != nil })
+	}
+	for _, b := range c.Brokers {
+		awaitLast(b)
+	}
+	for _, b := range c.Brokers {
+		brokertest.CloseBroker(t, b)
+	}
+
+	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
+	defer cancel()
+	var opening sync.WaitGroup
+	for i := 1; i < len(c.Brokers); i++ { // the founder stays down
+		o := brokertest.ListenAgain(t, c.Options[i])
+		o.Peer.Others = nil
+		dir := datadir.At(o.DataDir)
+		if err := errors.Join(os.RemoveAll(dir.Epochs()), os.RemoveAll(filepath.Join(dir.Metadata(), "snapshots"))); err != nil {
+			t.Fatal(err)
+		}
+		opening.Go(func() {
+			b, err := brokertest.Open(ctx, o)
+			if err != nil {
+				t.Errorf("broker %s: %v", o.BrokerID, err)
+				return
+			}
+			t.Cleanup(func() { brokertest.CloseBroker(t, b) })
+			c.Brokers[i] = b
+		})
+	}
+	if opening.Wait(); t.Failed() {
+		return
+	}
+	for _, b := range c.Brokers[1:] {
+		awaitLast(b)
+	}
 }
 
 // announceTo does what --join does for a returning member.

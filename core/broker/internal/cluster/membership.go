@@ -130,6 +130,7 @@ func (ms *Membership) OpenMetadata(ctx context.Context, votes *stable.Store) (er
 		ms.Logger.Warn("cannot record the owner of the data directory; retrying at the next startup", "error", err)
 	}
 	if ms.Identity.Joined || len(ms.Meta.Members()) > 1 {
+		ms.hintAddresses()
 		return ms.awaitMembership(ctx)
 	}
 	if !ms.Meta.Complete() || ms.Meta.Image().ClusterID() == "" {
@@ -146,6 +147,17 @@ func (ms *Membership) OpenMetadata(ctx context.Context, votes *stable.Store) (er
 		ms.Logger.Warn("cannot record the cluster id; retrying at the next startup", "error", err)
 	}
 	return nil
+}
+
+// hintAddresses tells the directory about brokers that joined after the last snapshot of the metadata.
+func (ms *Membership) hintAddresses() {
+	brokers, err := ms.Meta.Registered()
+	if err != nil {
+		ms.Logger.Warn("cannot look up the addresses of recently joined brokers", "error", err)
+	}
+	for _, b := range brokers {
+		ms.Directory.Hint(b.ID, b.Peer)
+	}
 }
 
 // awaitMembership waits until this broker's image of the metadata is one of after it joined: what came before concerns

@@ -27,9 +27,7 @@ func (ms *Membership) openWitness() (err error) {
 		return err
 	}
 	for id, m := range ms.witness.Members() {
-		if id := raft.ServerID(id); ms.Directory.Told[id] == "" {
-			ms.Directory.Told[id] = m.Address
-		}
+		ms.Directory.Hint(id, m.Address)
 	}
 	return nil
 }

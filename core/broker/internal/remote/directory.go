@@ -15,14 +15,14 @@ import (
 // Directory knows where the other brokers are. Safe for concurrent use.
 type Directory struct {
 	self    raft.ServerID
-	cluster string // "" for a broker that founds its cluster
-	Told    map[raft.ServerID]string
+	cluster string                                 // "" for a broker that founds its cluster
 	Image   atomic.Pointer[func() *metadata.Image] // nil before the metadata is open
 
 	onLost func() // a broker cannot be reached any more
 
 	mu          sync.Mutex // covers the fields below
 	unreachable map[raft.ServerID]bool
+	hints       map[raft.ServerID]string     // see Hint
 	disks       map[raft.ServerID]string     // see NoteDisk
 	moved       map[raft.ServerID]relocation // brokers that have said where they are now
 }
@@ -32,14 +32,23 @@ type relocation struct{ from, to string }
 
 func NewDirectory(self raft.ServerID, others []api.Broker, cluster string, onLost func()) *Directory {
 	d := &Directory{
-		self: self, cluster: cluster, onLost: onLost, Told: map[raft.ServerID]string{},
+		self: self, cluster: cluster, onLost: onLost, hints: map[raft.ServerID]string{},
 		unreachable: map[raft.ServerID]bool{}, moved: map[raft.ServerID]relocation{},
 		disks: map[raft.ServerID]string{},
 	}
 	for _, b := range others {
-		d.Told[raft.ServerID(b.ID)] = b.Peer
+		d.Hint(b.ID, b.Peer)
 	}
 	return d
+}
+
+// Hint gives the address of a broker for as long as the metadata does not have that broker. The first hint counts.
+func (d *Directory) Hint(id, address string) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if id := raft.ServerID(id); d.hints[id] == "" {
+		d.hints[id] = address
+	}
 }
 
 // ClusterID is the id of the cluster, "" before it has one.
@@ -57,7 +66,9 @@ func (d *Directory) Address(id raft.ServerID) (string, error) {
 			return d.now(id, b.Peer), nil
 		}
 	}
-	if address := d.Told[id]; address != "" {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if address := d.hints[id]; address != "" {
 		return address, nil
 	}
 	return "", fmt.Errorf("the address of broker %s is not known", id) // no code: a client's request goes to another broker
