@@ -15,7 +15,7 @@ var (
 	// ErrVersion means that the two brokers have no version of the protocol in common.
 	ErrVersion = errors.New("the broker uses a different peer protocol version")
 	// ErrOtherCluster means that the broker at this address belongs to another cluster.
-	ErrOtherCluster = errors.New("the broker belongs to another cluster")
+	ErrOtherCluster = errors.New("the broker is not in this cluster")
 	// ErrOtherBroker means that the address is that of another broker.
 	ErrOtherBroker = errors.New("another broker has this address")
 	// ErrSameID means that the broker at the address has the id of the one that calls.

@@ -113,7 +113,7 @@ func refusal(own, answer hello) error {
 		if answer.cluster == "" {
 			return fmt.Errorf("%w: it has not joined one yet", ErrOtherCluster)
 		}
-		return fmt.Errorf("%w: %s, and this broker to %s", ErrOtherCluster, answer.cluster, own.cluster)
+		return fmt.Errorf("%w: it belongs to %s, and this broker to %s", ErrOtherCluster, answer.cluster, own.cluster)
 	case refusedBroker:
 		return fmt.Errorf("%w: %s, not %s", ErrOtherBroker, answer.from, own.to)
 	case refusedSameID:
