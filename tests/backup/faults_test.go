@@ -142,7 +142,7 @@ func TestPartitionWithoutLeaderFailsBackup(t *testing.T) {
 	slow(t)
 	brokers, location := grow(t, harness.Start(t, harness.Options{}), harness.Options{}, 3), t.TempDir()
 	c := brokers[0].Client(t)
-	must(c.CreateTopic(t.Context(), client.TopicSpec{Name: "single", Partitions: 3, Replication: 1}))(t)
+	harness.CreateTopic(t, c, client.TopicSpec{Name: "single", Partitions: 3, Replication: 1})
 	awaitReplicas(t, c, 3)
 	brokers[2].Kill(t)
 	refused(t, nil, exitBusy, "has no available leader", "backup", "create", location, "--server", brokers[0].URL,

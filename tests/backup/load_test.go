@@ -38,7 +38,7 @@ type load struct {
 func startLoad(t *testing.T, c *client.Client) *load {
 	t.Helper()
 	create := func(name string, partitions int32, config map[string]string) {
-		must(c.CreateTopic(t.Context(), client.TopicSpec{Name: name, Partitions: partitions, Config: config}))(t)
+		harness.CreateTopic(t, c, client.TopicSpec{Name: name, Partitions: partitions, Config: config})
 	}
 	create("chain", chainPartitions, nil)
 	create("derived", chainPartitions, nil)
@@ -343,7 +343,7 @@ func TestBackupWithoutHoldIsTorn(t *testing.T) {
 				if c, err := h.Capture(context.WithoutCancel(holding)); err == nil { captures[at] = c }`,
 	})})
 	c, location, l := b.Client(t), t.TempDir(), new(load)
-	must(c.CreateTopic(t.Context(), client.TopicSpec{Name: "chain", Partitions: chainPartitions}))(t)
+	harness.CreateTopic(t, c, client.TopicSpec{Name: "chain", Partitions: chainPartitions})
 	inBackground(t, func(ctx context.Context) error { return sequence(ctx, c, "chain", chainPartitions, &l.written) })
 	eventually(t, func(ctx context.Context) error {
 		l.backUp(t, b, location)

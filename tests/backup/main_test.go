@@ -226,7 +226,7 @@ func expectSame(t *testing.T, original, restored *client.Client, topic string) {
 func fill(t *testing.T, c *client.Client, topic string, megabytes int) {
 	t.Helper()
 	if _, err := c.Topic(t.Context(), topic); err != nil {
-		must(c.CreateTopic(t.Context(), client.TopicSpec{Name: topic, Partitions: 1}))(t)
+		harness.CreateTopic(t, c, client.TopicSpec{Name: topic, Partitions: 1})
 	}
 	for range 4 * megabytes {
 		value := []byte(strings.Repeat(fmt.Sprintf("%016x", rand.Uint64()), 16<<10))

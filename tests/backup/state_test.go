@@ -7,12 +7,13 @@ import (
 
 	"github.com/wasmill/wasmill/plugins"
 	client "github.com/wasmill/wasmill/sdk/client/go"
+	"github.com/wasmill/wasmill/tests/harness"
 )
 
 // startCounting derives the running count of each key of chain. A key is always in the same partition.
 func startCounting(t *testing.T, c *client.Client) {
 	t.Helper()
-	must(c.CreateTopic(t.Context(), client.TopicSpec{Name: "counted", Partitions: chainPartitions}))(t)
+	harness.CreateTopic(t, c, client.TopicSpec{Name: "counted", Partitions: chainPartitions})
 	must(c.PutModule(t.Context(), "aggregate", must(plugins.Module("aggregate"))(t)))(t)
 	must(c.PutDerivation(t.Context(), "count", client.DerivationSpec{
 		Topic: "chain", Output: "counted", StartFrom: client.Earliest, Stages: []client.Stage{{Module: "aggregate"}},

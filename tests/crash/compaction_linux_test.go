@@ -113,9 +113,7 @@ func TestCompactionUnderFaults(t *testing.T) {
 	topic := client.TopicSpec{Name: "table", Partitions: 1, Config: map[string]string{
 		"cleanup.policy": "compact", "segment.bytes": "65536", "min.compaction.lag.ms": "0", "delete.retention.ms": "500",
 	}}
-	if _, err := brokers[0].Client(t).CreateTopic(t.Context(), topic); err != nil {
-		t.Fatal(err)
-	}
+	harness.CreateTopic(t, brokers[0].Client(t), topic)
 	ctx, end := context.WithCancel(t.Context())
 	defer end()
 	var writers []*changes

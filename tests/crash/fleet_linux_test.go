@@ -70,9 +70,7 @@ func startFleet(t *testing.T, seed uint64, size int, binary string, store *tierS
 		f.brokers[i].WaitReady(t)
 	}
 	f.world = newWorldOn(t, seed, f.brokers[0], f.urls[1:]...)
-	if _, err := f.client().CreateTopic(f.deadline(), client.TopicSpec{Name: shared, Partitions: 1}); err != nil {
-		t.Fatal(err)
-	}
+	harness.CreateTopic(t, f.client(), client.TopicSpec{Name: shared, Partitions: 1})
 	return f
 }
 

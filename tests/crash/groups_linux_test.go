@@ -114,9 +114,7 @@ func TestGroupFaults(t *testing.T) {
 	c := &crew{t: t, brokers: f.urls[:3], sharing: newSharing()}
 	admin := c.client(0)
 	defer admin.Close()
-	if _, err := f.client().CreateTopic(f.deadline(), client.TopicSpec{Name: worked, Partitions: workedPartitions}); err != nil {
-		t.Fatal(err)
-	}
+	harness.CreateTopic(t, f.client(), client.TopicSpec{Name: worked, Partitions: workedPartitions})
 	producing, stop := context.WithCancel(t.Context())
 	defer stop()
 	var produced sync.WaitGroup
@@ -215,9 +213,7 @@ func TestPlainMembers(t *testing.T) {
 	t.Parallel()
 	b := harness.Start(t, harness.Options{})
 	cl := b.Client(t)
-	if _, err := cl.CreateTopic(t.Context(), client.TopicSpec{Name: worked, Partitions: 2}); err != nil {
-		t.Fatal(err)
-	}
+	harness.CreateTopic(t, cl, client.TopicSpec{Name: worked, Partitions: 2})
 	group := b.URL + "/v1/groups/" + workedGroup
 	zombie := postJSON(t, 200, group+"/join", `{"topics":["worked"],"member":"zombie","session_timeout_ms":6000}`)
 	if _, err := cl.ProduceRecords(t.Context(), worked, []client.JSONRecord{client.NewJSONRecord(nil, []byte("a"))}); err != nil {

@@ -35,7 +35,7 @@ func (f *inboundFlow) create(c *client.Client) {
 	f.check(c.PutModule(ctx, "second", wasmtest.Commands(1)))
 	f.check(c.PutModule(ctx, "none", wasmtest.Commands(100)))
 	for _, name := range []string{"inbox", "guarded", "letters"} {
-		f.check(c.CreateTopic(ctx, client.TopicSpec{Name: name, Partitions: 3}))
+		harness.CreateTopic(f.t, c, client.TopicSpec{Name: name, Partitions: 3})
 	}
 	f.check(f.replace(c))
 	f.check(c.SetPipeline(ctx, "inbox", []client.Stage{

@@ -70,9 +70,7 @@ func newKafkaRound(t *testing.T, seed uint64, binary string) *kafkaRound {
 		}
 		r.groups = append(r.groups, l.group())
 		spec := client.TopicSpec{Name: l.group(), Partitions: partitions, Config: map[string]string{"segment.bytes": "65536"}}
-		if _, err := r.admin.CreateTopic(r.deadline(), spec); err != nil {
-			t.Fatal(err)
-		}
+		harness.CreateTopic(t, r.admin, spec)
 	}
 	for i, kind := range f.faults {
 		f.faults[i].happen = func(f *fleet, broker int) {

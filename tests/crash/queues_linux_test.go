@@ -11,6 +11,7 @@ import (
 	"time"
 
 	client "github.com/wasmill/wasmill/sdk/client/go"
+	"github.com/wasmill/wasmill/tests/harness"
 )
 
 const (
@@ -116,9 +117,7 @@ func TestQueueFaults(t *testing.T) {
 	admin := clients.client(0)
 	defer admin.Close()
 	for _, name := range []string{worked, deadLetters} {
-		if _, err := f.client().CreateTopic(f.deadline(), client.TopicSpec{Name: name, Partitions: 2}); err != nil {
-			t.Fatal(err)
-		}
+		harness.CreateTopic(t, f.client(), client.TopicSpec{Name: name, Partitions: 2})
 	}
 	f.until("the queue is made", func() bool {
 		_, err := admin.PutQueue(t.Context(), workQueue, client.QueueSpec{Topic: worked, LeaseMS: queueLeaseMS, MaxDeliveries: queueDeliveries, DeadLetterTopic: deadLetters})

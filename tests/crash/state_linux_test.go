@@ -92,7 +92,7 @@ func createMachine(t *testing.T, c *client.Client, partitions int32) {
 	must(c.PutModule(t.Context(), "bisected", wasmtest.Commands(30)))(t)
 	must(c.PutModule(t.Context(), "machine", must(os.ReadFile("../../sdk/rust/guests/state.wasm"))(t)))(t)
 	for _, name := range []string{"commands", "results"} {
-		must(c.CreateTopic(t.Context(), client.TopicSpec{Name: name, Partitions: partitions}))(t)
+		harness.CreateTopic(t, c, client.TopicSpec{Name: name, Partitions: partitions})
 	}
 	must(c.PutDerivation(t.Context(), "machine", client.DerivationSpec{
 		Topic: "commands", Output: "results", Stages: []client.Stage{{Module: "bisected", OnError: "drop"}, {Module: "machine", OnError: "drop"}},

@@ -39,9 +39,7 @@ func newTransfers(t *testing.T, admin *client.Client, brokers ...string) *transf
 	x := &transfers{t: t, brokers: brokers, admin: admin, told: map[string]string{}}
 	for topic, flush := range map[string]string{booked: "fsync", copied: "relaxed"} {
 		spec := client.TopicSpec{Name: topic, Partitions: legs, Config: map[string]string{"flush": flush, "segment.bytes": "65536"}}
-		if _, err := x.admin.CreateTopic(t.Context(), spec); err != nil {
-			t.Fatal(err)
-		}
+		harness.CreateTopic(t, x.admin, spec)
 	}
 	return x
 }

@@ -155,10 +155,9 @@ func newWorldOn(t *testing.T, seed uint64, broker *harness.Broker, others ...str
 		// which the death of the process does not touch.
 		flush := []string{"fsync", "relaxed"}[w.rng.IntN(2)]
 		t.Logf("topic %s has flush=%s", name, flush)
-		_, err := c.CreateTopic(ctx, client.TopicSpec{Name: name, Partitions: partitions, Config: map[string]string{
+		harness.CreateTopic(t, c, client.TopicSpec{Name: name, Partitions: partitions, Config: map[string]string{
 			"segment.bytes": "65536", "retention.ms": "-1", "flush": flush,
 		}})
-		check(err)
 	}
 	_, err := c.PutModule(ctx, "commands", wasmtest.Commands(0))
 	check(err)

@@ -25,7 +25,7 @@ func TestBrokerThatIsBehindDeniesNothing(t *testing.T) {
 	must(behind.Client(t).Topic(ctx, "old"))(t)
 	behind.Stop(t)
 
-	must(c.CreateTopic(ctx, client.TopicSpec{Name: "new", Partitions: 1, Replication: 1}))(t)
+	harness.CreateTopic(t, c, client.TopicSpec{Name: "new", Partitions: 1, Replication: 1})
 	must(c.PutModule(ctx, "keep", wasmtest.Identity()))(t)
 	stages := []client.Stage{{Module: "keep"}}
 	must(c.SetPipeline(ctx, "old", stages))(t)

@@ -91,7 +91,7 @@ func TestAllAddressesChange(t *testing.T) {
 	args := []string{"--peer", "127.0.0.1:0", "--join", seed}
 	brokers := []*harness.Broker{first, harness.Start(t, harness.Options{Args: args}), harness.Start(t, harness.Options{Args: args})}
 	ctx := deadline(t)
-	must(first.Client(t).CreateTopic(ctx, client.TopicSpec{Name: "orders", Replication: 3}))(t)
+	harness.CreateTopic(t, first.Client(t), client.TopicSpec{Name: "orders", Replication: 3})
 	before := must(first.Client(t).Brokers(ctx))(t)
 	for _, b := range brokers {
 		b.Kill(t)

@@ -65,7 +65,7 @@ func TestLinkFollowsTheLeadersOfItsSource(t *testing.T) {
 	}
 	t.Parallel()
 	sources, target := startLinkEnds(t), startLinkEnd(t, harness.Options{})
-	must(sources[1].c.CreateTopic(deadline(t), client.TopicSpec{Name: "orders", Partitions: 3, Replication: 3}))(t)
+	harness.CreateTopic(t, sources[1].c, client.TopicSpec{Name: "orders", Partitions: 3, Replication: 3})
 	stop := keepProducing(t, sources[1].Broker, "orders")
 	target.run("link", "create", "old", "--from", sources[0].Kafka, "--topics", "orders")
 	target.awaitProgress()

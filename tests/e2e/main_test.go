@@ -128,7 +128,7 @@ func must[T any](v T, err error) func(t *testing.T) T {
 // topic creates a topic.
 func topic(t *testing.T, c *client.Client, name string, partitions int32) {
 	t.Helper()
-	must(c.CreateTopic(deadline(t), client.TopicSpec{Name: name, Partitions: partitions}))(t)
+	harness.CreateTopic(t, c, client.TopicSpec{Name: name, Partitions: partitions})
 }
 
 // batch builds one record batch of values; "key=value" has a key. Timestamps count up.

@@ -109,7 +109,7 @@ func (c orderReaders) expectResume(when string) {
 func TestRewindSurvivesRestoreAndSecondRecovery(t *testing.T) {
 	skipSlowRecovery(t)
 	c := orderReaders{startSite(t, "")}
-	must(c.client(0).CreateTopic(deadline(t), client.TopicSpec{Name: "orders", Partitions: 3, Replication: 1}))(t)
+	harness.CreateTopic(t, c.client(0), client.TopicSpec{Name: "orders", Partitions: 3, Replication: 1})
 	must(c.client(0).PutQueue(deadline(t), "queue", client.QueueSpec{Topic: "orders"}))(t)
 	c.fill("old")
 	c.drain("old")

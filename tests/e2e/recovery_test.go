@@ -219,7 +219,7 @@ func TestRecoverLostMajority(t *testing.T) {
 	topic(t, c, "orders", 1)
 	topic(t, c, "paid", 1)
 	resumeSink := s.sinkOf("orders")
-	must(c.CreateTopic(deadline(t), client.TopicSpec{Name: "single", Partitions: 3, Replication: 1}))(t)
+	harness.CreateTopic(t, c, client.TopicSpec{Name: "single", Partitions: 3, Replication: 1})
 	produce(t, c, "orders", 0, "a", "b")
 	commitValue(t, c, "paid", "before")
 	must(c.ResetGroup(deadline(t), "billing", client.GroupReset{Topic: "orders", To: "1"}))(t)
@@ -314,7 +314,7 @@ func keepsLongestLog(t *testing.T, binary string) bool {
 	s := startSite(t, binary)
 	c := s.client(1)
 	topic(t, c, "orders", 1)
-	must(c.CreateTopic(deadline(t), client.TopicSpec{Name: "pairs", Partitions: 3, Replication: 2}))(t)
+	harness.CreateTopic(t, c, client.TopicSpec{Name: "pairs", Partitions: 3, Replication: 2})
 	produce(t, c, "orders", 0, "early")
 	for partition := range int32(3) {
 		produce(t, c, "pairs", partition, "early")
@@ -340,7 +340,7 @@ func derivesReusedOffsets(t *testing.T, binary string) bool {
 	t.Helper()
 	s := startSite(t, binary)
 	c := s.client(0)
-	must(c.CreateTopic(deadline(t), client.TopicSpec{Name: "source", Partitions: 3, Replication: 1}))(t)
+	harness.CreateTopic(t, c, client.TopicSpec{Name: "source", Partitions: 3, Replication: 1})
 	topic(t, c, "output", 1)
 	must(c.PutModule(deadline(t), "commands", wasmtest.Commands(0)))(t)
 	must(c.PutDerivation(deadline(t), "copy", client.DerivationSpec{
@@ -376,7 +376,7 @@ func TestRecoveryWithoutCertificateNoticesLiveBrokers(t *testing.T) {
 func TestKafkaGroupAfterRecovery(t *testing.T) {
 	skipSlowRecovery(t)
 	s := startSite(t, "")
-	must(s.client(0).CreateTopic(deadline(t), client.TopicSpec{Name: "orders", Partitions: 3, Replication: 1}))(t)
+	harness.CreateTopic(t, s.client(0), client.TopicSpec{Name: "orders", Partitions: 3, Replication: 1})
 	fill := func(values ...string) {
 		for partition := range int32(3) {
 			produce(t, s.client(0), "orders", partition, values...)
@@ -441,7 +441,7 @@ func refusesRecentCopy(t *testing.T, binary string) bool {
 	clone := harness.Launch(t, harness.Options{Binary: binary, Data: data, Args: []string{"--join", first.URL}})
 	refused := !clone.Await(t) && strings.Contains(clone.Log(), "is still running at")
 	if refused {
-		must(original.Client(t).CreateTopic(deadline(t), client.TopicSpec{Name: "orders", Replication: 2}))(t)
+		harness.CreateTopic(t, original.Client(t), client.TopicSpec{Name: "orders", Replication: 2})
 	}
 	clone.Kill(t)
 	original.Kill(t)

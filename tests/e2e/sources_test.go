@@ -311,7 +311,7 @@ func TestConcurrentRedeliveriesWithDifferentKeys(t *testing.T) {
 	t.Parallel()
 	brokers := startCluster(t, 3)
 	c := brokers[0].Client(t)
-	must(c.CreateTopic(deadline(t), client.TopicSpec{Name: "events", Partitions: 6, Replication: 3}))(t)
+	harness.CreateTopic(t, c, client.TopicSpec{Name: "events", Partitions: 6, Replication: 3})
 	awaitSound(t, c, 6)
 	putSource(t, c, "in", api.SourceSpec{KeyHeader: "X-Key"})
 	var want []string
@@ -345,8 +345,8 @@ func TestRedeliveriesInACluster(t *testing.T) {
 	}
 	t.Parallel()
 	brokers := startCluster(t, 3)
-	c, ctx := brokers[1].Client(t), deadline(t)
-	must(c.CreateTopic(ctx, client.TopicSpec{Name: "events", Partitions: 3, Replication: 3}))(t)
+	c := brokers[1].Client(t)
+	harness.CreateTopic(t, c, client.TopicSpec{Name: "events", Partitions: 3, Replication: 3})
 	putSource(t, c, "in", api.SourceSpec{})
 	setCommands(t, c)
 	send := func(b *harness.Broker, body string) (a answer) {
@@ -400,7 +400,7 @@ func TestRedeliveryWhileTheOriginalHasNoLeader(t *testing.T) {
 	const events = 24
 	brokers := startCluster(t, 3)
 	c, ctx := brokers[0].Client(t), deadline(t)
-	must(c.CreateTopic(ctx, client.TopicSpec{Name: "events", Partitions: 1, Replication: 2}))(t)
+	harness.CreateTopic(t, c, client.TopicSpec{Name: "events", Partitions: 1, Replication: 2})
 	putSource(t, c, "in", api.SourceSpec{})
 	for i := range events {
 		replicatest.Await(t, "the source accepts a webhook", func() bool {

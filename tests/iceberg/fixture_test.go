@@ -86,7 +86,7 @@ func (f *fixture) createTopic(name string, partitions int32, settings map[string
 	f.t.Helper()
 	config := map[string]string{"retention.ms": "-1"}
 	maps.Copy(config, settings)
-	must(f.client.CreateTopic(deadline(f.t), client.TopicSpec{Name: name, Partitions: partitions, Config: config}))(f.t)
+	harness.CreateTopic(f.t, f.client, client.TopicSpec{Name: name, Partitions: partitions, Config: config})
 }
 
 // register adds a version to the subject, and returns the prefix of its values in Confluent's wire format.

@@ -111,18 +111,21 @@ func (b broker) createTopic(changes ...string) {
 	for pair := range slices.Chunk(changes, 2) {
 		config[pair[0]] = pair[1]
 	}
-	must(b.client.CreateTopic(deadline(b.t), client.TopicSpec{Name: topic, Partitions: 1, Config: config}))(b.t)
+	harness.CreateTopic(b.t, b.client, client.TopicSpec{Name: topic, Partitions: 1, Config: config})
 }
 
-// write appends the records in [from, to).
+// write appends the records in [from, to). It is idempotent, so that the client can repeat a batch after an election.
 func (b broker) write(from, to int64) {
 	b.t.Helper()
-	for ctx := deadline(b.t); from < to; {
+	ctx, first := deadline(b.t), from
+	id := must(b.client.AllocateProducerID(ctx))(b.t)
+	for from < to {
+		producer := record.Producer{ID: id.ID, Epoch: id.Epoch, BaseSequence: int32(from - first)}
 		var records []record.Record
 		for ; from < to && len(records) < batchRecords; from++ {
 			records = append(records, record.Record{Timestamp: timeAt(from).UnixMilli(), Value: []byte(valueAt(from))})
 		}
-		batch := recordtest.Build(b.t, record.BuilderOptions{}, records...)
+		batch := recordtest.Build(b.t, record.BuilderOptions{Producer: &producer}, records...)
 		check(b.t, must(b.client.ProduceBatches(ctx, topic, 0, batch))(b.t).Err())
 	}
 }

@@ -131,7 +131,14 @@ func GiveOutIDs(t testing.TB, b *Broker) {
 
 func MakeTopic(t testing.TB, b *Broker, name string, partitions int32) {
 	t.Helper()
-	if _, err := b.CreateTopic(t.Context(), api.TopicSpec{Name: name, Partitions: partitions}); err != nil {
+	spec := api.TopicSpec{Name: name, Partitions: partitions}
+	_, err := b.CreateTopic(t.Context(), spec)
+	if errcode.Is(err, errcode.RequestTimedOut) { // the metadata leader steps down while its disk stalls
+		if _, err = b.CreateTopic(t.Context(), spec); errcode.Is(err, errcode.TopicAlreadyExists) {
+			return
+		}
+	}
+	if err != nil {
 		t.Fatal(err)
 	}
 }
