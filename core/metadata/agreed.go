@@ -16,7 +16,7 @@ const (
 	// KnownVersion is the newest that this broker knows. Version 4 also stands for internal topics, and
 	// entries of partitions, that earlier ones would take for something else. Version 6 adds leader epochs to the
 	// state of consumers, and partition snapshots without the aborted transactions that compaction has removed.
-	KnownVersion = TierVersion
+	KnownVersion = CustodyVersion
 	// SecurityVersion adds users, tokens, ACLs, quotas, secrets, stage routes and owners of producer ids. It also covers
 	// re-keying derivations, and the groups, transactions and topic settings of Kafka clients.
 	SecurityVersion = 7
@@ -35,6 +35,8 @@ const (
 	// TierVersion adds tiered storage: its topic settings, and the manifests in entries and snapshots of partitions.
 	// It also covers sinks with an Iceberg destination.
 	TierVersion = 13
+	// CustodyVersion adds encrypted secrets, and the records of who owns and who has backed up a cluster's data.
+	CustodyVersion = 14
 )
 
 // AgreeVersion says that every broker, from now on, knows the commands of a version. The agreed version never
@@ -74,7 +76,7 @@ var agreedSince = map[string]map[int]int{
 	"delete_acls":           {1: 7},
 	"set_quota":             {1: 7},
 	"delete_quota":          {1: 7},
-	"put_secret":            {1: 7},
+	"put_secret":            {1: 7, 2: 14},
 	"delete_secret":         {1: 7},
 	"put_connector":         {1: 12},
 	"alter_connector":       {1: 12},
