@@ -26,6 +26,10 @@ func TestAgreementComesFirst(t *testing.T) {
 	if _, err := f.Propose(t.Context(), conditional); !errcode.Is(err, errcode.UnknownView) {
 		t.Fatalf("got %v", err)
 	}
+	if v := f.Image().AgreedVersion(); v != metadata.FirstVersion {
+		t.Fatalf("a refused command has raised the version to %d", v)
+	}
+	f.propose(metadata.AllocateProducerIDs{Count: 1, From: 1 << 40})
 	if v, want := f.Image().AgreedVersion(), metadata.Needs(conditional); v != want {
 		t.Errorf("version %d is agreed on, want %d", v, want)
 	}

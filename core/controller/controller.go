@@ -32,6 +32,7 @@ type Controller struct {
 	close     func() error
 	patience  time.Duration // of atLeader
 
+	format     *Format
 	departures *departures
 	elected    atomic.Pointer[time.Time] // nil unless this broker leads and is ready
 
@@ -54,6 +55,7 @@ func Open(o Options) (*Controller, error) {
 	}
 	o = o.withDefaults()
 	c := &Controller{options: o, machine: newMachine(o.SnapshotEvery), patience: leaderPatience, ready: make(chan struct{}, 1), departures: newDepartures()}
+	c.format = newFormat(c)
 	c.life, c.end = context.WithCancel(context.Background())
 	c.close = sync.OnceValue(c.shutdown)
 	if err := c.open(); err != nil {

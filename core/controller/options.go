@@ -32,6 +32,8 @@ type Options struct {
 	Join bool
 	// Forwarder reaches the brokers of the cluster; nil for one that knows no others.
 	Forwarder Forwarder
+	// HoldVersion is a format version above which the cluster is not raised before Format.Release; 0 for none.
+	HoldVersion int
 	// Timing of the group; zero for its defaults.
 	Timing group.Timing
 	// Logger is nil for no logs.

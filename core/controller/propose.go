@@ -15,13 +15,16 @@ import (
 // it. The error is, or wraps, an *errcode.Error: the command's refusal, or why the group could not take it. After
 // REQUEST_TIMED_OUT it is not known whether the command took effect. The result may have copies of what is in the image.
 //
-// A command of a version that the brokers have not agreed on is agreed on first, if all of them know it, and else
-// UNSUPPORTED_VERSION. From then on no older version opens their data directories, and none does before.
+// A command that needs a higher format version raises it first, unless the command would be refused. The error is
+// UNSUPPORTED_VERSION if a broker does not support that version or holds a lower one.
 func (c *Controller) Propose(ctx context.Context, command metadata.Command) (result metadata.Result, err error) {
 	op := "metadata command " + metadata.Kind(command)
 	err = c.atLeader(ctx, op, func(leader raft.ServerID) (err error) {
 		if leader == c.options.ID {
 			result, err = c.carryOut(ctx, command)
+			return err
+		}
+		if err := c.format.checkCurrent(ctx, command); err != nil {
 			return err
 		}
 		entry, err := metadata.EncodeEntry(metadata.Entry{At: c.options.Now(), Command: command})
@@ -75,16 +78,8 @@ func (c *Controller) atLeader(ctx context.Context, op string, do func(leader raf
 
 // carryOut proposes a command at the leader.
 func (c *Controller) carryOut(ctx context.Context, command metadata.Command) (metadata.Result, error) {
-	if needs, image := metadata.Needs(command), c.Image(); needs > image.AgreedVersion() {
-		// Of brokers that are registered it is known what they know, and the command checks it.
-		if members := c.replica.Members(); len(members) != 1 && len(image.Brokers()) == 0 {
-			return metadata.Result{}, errcode.New(errcode.UnsupportedVersion,
-				"metadata command %s needs version %d of the cluster, and its %d brokers have agreed on version %d: upgrade all of them, then retry",
-				metadata.Kind(command), needs, len(members), image.AgreedVersion())
-		}
-		if _, err := c.execute(ctx, metadata.AgreeVersion{Version: needs}); err != nil {
-			return metadata.Result{}, err
-		}
+	if err := c.format.raiseFor(ctx, command); err != nil {
+		return metadata.Result{}, err
 	}
 	if removal, ok := command.(metadata.RemoveBroker); ok {
 		return c.remove(ctx, removal)
@@ -99,6 +94,13 @@ func (c *Controller) execute(ctx context.Context, command metadata.Command) (met
 	data, err := metadata.EncodeEntry(metadata.Entry{At: c.options.Now(), Command: command})
 	if err != nil {
 		return metadata.Result{}, err
+	}
+	if _, ok := command.(metadata.RegisterBroker); ok {
+		done, err := c.format.takeTurn(ctx)
+		if err != nil {
+			return metadata.Result{}, err
+		}
+		defer done()
 	}
 	op := "metadata command " + metadata.Kind(command)
 	reply, err := c.replica.Execute(ctx, replica.Proposal{Op: op, Data: data})

@@ -137,8 +137,7 @@ func (s *Service) Roles() []api.Role {
 // unsupported reports whether some broker predates a resource type. During a rolling upgrade, roles omit that type, so
 // that they can still be granted.
 func (s *Service) unsupported(resourceType string) bool {
-	return metadata.ACL{ResourceType: resourceType}.NamesConnectors() &&
-		slices.ContainsFunc(s.Changes.Meta.Image().Brokers(), func(b *metadata.Broker) bool { return b.Knows < metadata.ConnectorVersion })
+	return metadata.ACL{ResourceType: resourceType}.NamesConnectors() && !s.Changes.Meta.Format().Permits(metadata.ConnectorVersion)
 }
 
 // checkSources refuses an ACL that takes an existing view for a topic, or the reverse, and so would have no effect.

@@ -3,7 +3,6 @@ package admin
 import (
 	"cmp"
 	"context"
-	"slices"
 	"time"
 
 	"github.com/wasmill/wasmill/core/api"
@@ -76,8 +75,8 @@ func (svc *Topics) carryOut(
 	if err != nil {
 		return nil, err
 	}
-	if slices.ContainsFunc(image.Brokers(), func(b *metadata.Broker) bool { return b.Knows < metadata.Needs(c) }) {
-		return nil, errcode.New(errcode.InvalidConfig, "topic %s: some brokers do not support these settings; upgrade them",
+	if !svc.Meta.Format().Permits(metadata.Needs(c)) {
+		return nil, errcode.New(errcode.InvalidConfig, "topic %s: some brokers do not support these settings; upgrade them, and finalize the upgrade",
 			name)
 	}
 	if p.ValidateOnly {

@@ -175,14 +175,11 @@ func (p *Proposer) HaltDerivation(ctx context.Context, c metadata.HaltDerivation
 
 // AgreeIfKnown reports whether a cluster version is agreed. It proposes the version once all brokers know it.
 func (p *Proposer) AgreeIfKnown(ctx context.Context, version int) bool {
-	image := p.Meta.Image()
-	if image.AgreedVersion() >= version {
+	if p.Meta.Image().AgreedVersion() >= version {
 		return true
 	}
-	for _, member := range image.Brokers() {
-		if member.Knows < version {
-			return false
-		}
+	if !p.Meta.Format().Permits(version) {
+		return false
 	}
 	ctx, cancel := context.WithTimeout(ctx, request.LookupWait)
 	defer cancel()

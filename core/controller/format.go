@@ -1,0 +1,135 @@
+package controller
+
+import (
+	"context"
+	"slices"
+	"sync/atomic"
+
+	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/metadata"
+)
+
+// Format raises the cluster's format version when a command needs a higher one. A broker stops at an agree_version entry
+// that it does not support, even if the state machine refuses that entry. So every refusal must precede the log.
+// It is safe for concurrent use.
+type Format struct {
+	c    *Controller
+	hold atomic.Int64
+	// turn has an element while a broker registers or the version is raised, so that an older broker cannot register
+	// between the check and the entry.
+	turn chan struct{}
+}
+
+func newFormat(c *Controller) *Format {
+	f := &Format{c: c, turn: make(chan struct{}, 1)}
+	f.hold.Store(int64(c.options.HoldVersion))
+	return f
+}
+
+// Format returns the part of the controller that manages the format version.
+func (c *Controller) Format() *Format { return c.format }
+
+// Limit returns the highest format version that this broker accepts, which is the one that it registers.
+func (f *Format) Limit() int { return f.limitIn(f.c.Image()) }
+
+func (f *Format) limitIn(image *metadata.Image) int {
+	if hold := int(f.hold.Load()); hold > 0 {
+		return min(max(hold, image.AgreedVersion()), metadata.KnownVersion)
+	}
+	return metadata.KnownVersion
+}
+
+// Release ends the effect of Options.HoldVersion.
+func (f *Format) Release() { f.hold.Store(0) }
+
+// Permits reports whether all brokers accept a format version, as far as this broker's image shows.
+func (f *Format) Permits(version int) bool {
+	image := f.c.Image()
+	return version <= f.limitIn(image) &&
+		!slices.ContainsFunc(image.Brokers(), func(b *metadata.Broker) bool { return b.Knows < version })
+}
+
+// neededBy returns the format version that the cluster has after a command.
+func neededBy(command metadata.Command) int {
+	if agree, ok := command.(metadata.AgreeVersion); ok {
+		return agree.Version
+	}
+	return metadata.Needs(command)
+}
+
+// check returns the refusal of a command that needs a higher format version than the current one.
+func (f *Format) check(command metadata.Command) error {
+	image, needs := f.c.Image(), neededBy(command)
+	if needs <= image.AgreedVersion() {
+		return nil
+	}
+	if limit := f.limitIn(image); limit < min(needs, metadata.KnownVersion) {
+		return errcode.New(errcode.UnsupportedVersion, "the request needs format version %d, but broker %s holds the cluster at version %d: "+
+			"finalize the upgrade, then retry", needs, f.c.options.ID, limit)
+	}
+	at := f.c.options.Now()
+	image, _, err := metadata.Apply(image, metadata.Entry{At: at, Command: metadata.AgreeVersion{Version: needs}})
+	if err == nil {
+		_, _, err = metadata.Apply(image, metadata.Entry{At: at, Command: command})
+	}
+	return err
+}
+
+// checkCurrent is check, but repeats a refusal on the newest image. A broker calls it before it forwards a command,
+// because a leader of release 0.4.0 or earlier logs agree_version without a check.
+func (f *Format) checkCurrent(ctx context.Context, command metadata.Command) error {
+	if f.check(command) == nil {
+		return nil
+	}
+	if err := f.c.Refresh(ctx); err != nil {
+		return err
+	}
+	return f.check(command)
+}
+
+// raiseFor raises the format version at the leader, if a command needs that and would then succeed.
+func (f *Format) raiseFor(ctx context.Context, command metadata.Command) error {
+	c, image, needs := f.c, f.c.Image(), neededBy(command)
+	if needs <= image.AgreedVersion() {
+		return nil
+	}
+	registered := len(image.Brokers()) > 0
+	if members := c.replica.Members(); len(members) != 1 && !registered { // their versions are unknown
+		return errcode.New(errcode.UnsupportedVersion,
+			"metadata command %s needs version %d of the cluster, and its %d brokers have agreed on version %d: upgrade all of them, then retry",
+			metadata.Kind(command), needs, len(members), image.AgreedVersion())
+	}
+	if f.check(command) != nil { // the image of a new leader may be outdated
+		if err := c.replica.Confirm("check the format version"); err != nil {
+			return err
+		}
+		if err := f.check(command); err != nil {
+			return err
+		}
+	}
+	done, err := f.takeTurn(ctx)
+	if err != nil {
+		return err
+	}
+	defer done()
+	if registered {
+		// A registration whose caller gave up may still be in the log. This entry changes nothing, and is applied after it.
+		if _, err := c.execute(ctx, metadata.AgreeVersion{Version: image.AgreedVersion()}); err != nil {
+			return err
+		}
+	}
+	if err := f.check(command); err != nil {
+		return err
+	}
+	_, err = c.execute(ctx, metadata.AgreeVersion{Version: needs})
+	return err
+}
+
+func (f *Format) takeTurn(ctx context.Context) (done func(), _ error) {
+	select {
+	case f.turn <- struct{}{}:
+		return func() { <-f.turn }, nil
+	case <-ctx.Done():
+		return nil, errcode.New(errcode.RequestTimedOut, "wait for a change of the brokers or the format version: %w", ctx.Err())
+	}
+}
