@@ -111,7 +111,7 @@ var layers = map[string][]string{
 	"core/consumergroup":                      {"core/errcode", "core/immutable"},
 	"core/coordinator":                        with(leaves, "core/consumergroup", "core/statelog"),
 	"core/reassign":                           {"core/errcode", "core/metadata", "core/placement", "core/replica"},
-	"core/broker":                             with(belowBroker, "core/internal/link", "core/internal/objectstore"),
+	"core/broker":                             with(belowBroker, "core/internal/link", "core/internal/objectstore", "core/internal/anchor"),
 	"core/httpapi":                            with(leaves, "core/admission", "core/api", "core/recordjson", "core/broker", "core/dispatch", "core/queue", "plugins", "wasm/javascript"),
 	"core/telemetry":                          with(leaves, "core/admission", "core/api", "raftstore", "wasm", "core/datadir", "core/immutable", "core/metadata", "core/controller", "core/partition", "core/transform", "core/derive", "core/broker", "core/httpapi"),
 
@@ -120,6 +120,7 @@ var layers = map[string][]string{
 	),
 
 	// Backup, restore and recovery write the stores of a stopped broker.
+	"core/internal/anchor":      {"raftstore/vfs"},
 	"core/internal/objectstore": {"raftstore/vfs"},
 	"core/internal/tier":        with(leaves, "raftstore/log", "core/internal/objectstore"),
 	"core/internal/offline": with(leaves,
@@ -163,6 +164,7 @@ var layers = map[string][]string{
 	),
 	"core/broker/internal/backup":     brokerPart("catalog", "remote"),
 	"core/broker/internal/tiering":    brokerPart("catalog"),
+	"core/broker/internal/custody":    with(brokerPart("remote", "reconcile", "tiering"), "core/internal/anchor"),
 	"core/broker/internal/authn":      brokerPart("request"),
 	"core/broker/internal/accounts":   brokerPart("shape", "request", "reconcile", "authn"),
 	"core/broker/internal/access":     brokerPart("shape", "request", "catalog", "produce", "fetch", "authn"),

@@ -99,7 +99,7 @@ func (j *joiner) enter(
 	}
 	j.spec = client.BrokerSpec{
 		ID: id, ClusterID: identity.Cluster, Directory: identity.Directory, HTTP: cfg.Advertise, Peer: peers.Address, Rack: cfg.Rack,
-		Knows: metadata.KnownVersion,
+		Knows: cmp.Or(cfg.HoldFormatVersion, metadata.KnownVersion),
 	}
 	if member { // the others may wait for this one
 		peers.Announce = j.announce
@@ -269,6 +269,10 @@ func (j *joiner) ask(ctx context.Context, seed string) (*client.Joined, error) {
 		return nil, err
 	}
 	joined, err := c.Join(ctx, j.spec)
+	for client.IsCode(err, errcode.UnsupportedVersion) && j.spec.Knows < metadata.KnownVersion { // the cluster has passed the hold
+		j.spec.Knows++
+		joined, err = c.Join(ctx, j.spec)
+	}
 	return joined, errors.Join(err, c.Close())
 }
 

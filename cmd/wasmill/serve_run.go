@@ -228,7 +228,7 @@ func brokerOptions(cfg config.Config, logger *slog.Logger, tel *telemetry.Teleme
 		DataDir: cfg.Data, BrokerID: cfg.BrokerID, Advertise: cfg.Advertise, Version: version, Logger: logger,
 		Admission: memory, MaxFiles: files.data, RecycleBytes: recycle, MoveRate: int64(cfg.MoveRate), MaintainEvery: cfg.MaintainEvery, Observer: tel, Tracer: tel.Tracer(),
 		CompactTableBytes: int64(cfg.CompactMemoryBytes), CompactRate: int64(cfg.CompactRate),
-		ReplaceAfter: cfg.ReplaceAfter, MinReplication: int16(cfg.MinReplication),
+		ReplaceAfter: cfg.ReplaceAfter, MinReplication: int16(cfg.MinReplication), HoldFormatVersion: cfg.HoldFormatVersion,
 		CoordinatorStateBytes: int64(cfg.CoordinatorMemoryBytes), MaxStateBytes: int64(cfg.MaxStateBytes),
 		MaxTableBytes: int64(cfg.MaxTableBytes), TableCacheBytes: int64(cfg.TableCacheBytes),
 		StateMemoryBytes: int64(cfg.StateMemoryBytes), JournalBytes: int64(cfg.JournalBytes),

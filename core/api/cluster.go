@@ -17,6 +17,24 @@ type Cluster struct {
 	Moves      []Move `json:"moves"` // that are not completed
 	// UnderReplicatedTopics have a partition with fewer in-sync replicas than configured. Sorted.
 	UnderReplicatedTopics []string `json:"under_replicated_topics,omitempty"`
+	// FormatVersion is the version of the stored data on which the brokers have agreed.
+	FormatVersion int `json:"format_version,omitempty"`
+}
+
+// Finalized is the response of POST /v1/cluster/finalize.
+type Finalized struct {
+	Previous      int `json:"previous_format_version"`
+	FormatVersion int `json:"format_version"`
+}
+
+// TakenOver is the response of POST /v1/cluster/take-over.
+type TakenOver struct {
+	Brokers []string `json:"brokers"` // whose data directories have taken the place of other copies
+}
+
+// Adopted is the response of POST /v1/cluster/adopt.
+type Adopted struct {
+	Origins []string `json:"origins"` // directories in the tier store whose objects now belong to the cluster
 }
 
 // States of a broker as others see it.
@@ -64,6 +82,14 @@ type Broker struct {
 	MetadataLagMS int64  `json:"metadata_lag_ms,omitempty"`
 	DiskFreeBytes *int64 `json:"disk_free_bytes,omitempty"` // nil if unknown
 	DiskProblem   string `json:"disk_problem,omitempty"`    // one of the constants below; "" for none
+	// FormatVersion is the highest format version that its release supports.
+	FormatVersion int `json:"format_version,omitempty"`
+	// HeldFormatVersion is the lower version at which it holds the cluster until the upgrade is finalized; 0 for none.
+	HeldFormatVersion int `json:"held_format_version,omitempty"`
+	// Copied means that its data directory is a copy whose original may still be in use.
+	Copied bool `json:"copied,omitempty"`
+	// TierError is why it cannot use the tier store.
+	TierError string `json:"tier_error,omitempty"`
 }
 
 // Reasons why the disk of a broker cannot be written.

@@ -17,6 +17,7 @@ import (
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
 	"github.com/wasmill/wasmill/core/broker/internal/cluster"
 	"github.com/wasmill/wasmill/core/broker/internal/coordination"
+	"github.com/wasmill/wasmill/core/broker/internal/custody"
 	"github.com/wasmill/wasmill/core/broker/internal/derivestate"
 	"github.com/wasmill/wasmill/core/broker/internal/disk"
 	"github.com/wasmill/wasmill/core/broker/internal/maintenance"
@@ -68,6 +69,7 @@ type assembly struct {
 	changes    *reconcile.Proposer
 	succession *cluster.Succession
 	outbound   *outbound.Dialer
+	origin     *custody.Origin
 
 	// Background work.
 	reconciler  *reconcile.Reconciler
@@ -110,6 +112,7 @@ func (a *assembly) open(ctx context.Context) (err error) {
 	if a.dir, err = datadir.Open(o.FS, o.DataDir, o.Version, o.BrokerID); err != nil {
 		return err
 	}
+	a.openOrigin()
 	a.composeMembership()
 	if err := a.member.OpenPeers(ctx, a.elector.Notify); err != nil {
 		return fmt.Errorf("open broker: %w", err)
@@ -199,6 +202,7 @@ func (a *assembly) start(ctx context.Context) {
 	a.tasks.Go(func() { a.journal.Run(a.ctx) })
 	a.tasks.Go(a.compaction.Run)
 	a.tasks.Go(func() { a.tiering.Run(a.ctx) })
+	a.tasks.Go(func() { a.custody.Run(a.ctx) })
 	a.tasks.Go(a.settler.Run)
 	a.tasks.Go(func() { a.changelogs.Run(a.ctx) })
 	a.tasks.Go(func() { a.lookups.Run(a.ctx) })

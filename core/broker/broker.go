@@ -21,6 +21,7 @@ import (
 	"github.com/wasmill/wasmill/core/broker/internal/cluster"
 	"github.com/wasmill/wasmill/core/broker/internal/connectors"
 	"github.com/wasmill/wasmill/core/broker/internal/coordination"
+	"github.com/wasmill/wasmill/core/broker/internal/custody"
 	"github.com/wasmill/wasmill/core/broker/internal/fetch"
 	"github.com/wasmill/wasmill/core/broker/internal/links"
 	"github.com/wasmill/wasmill/core/broker/internal/preflight"
@@ -82,6 +83,8 @@ type Options struct {
 	// ScrubRate is the bytes per second that this verification reads; 0 for no limit.
 	ScrubRate int64
 
+	// HoldFormatVersion keeps the format version from rising above this one until Operations.Finalize; 0 for no hold.
+	HoldFormatVersion int
 	// ReplaceAfter is how long a broker must be down before its replicas are re-created elsewhere; 0 for never.
 	ReplaceAfter time.Duration
 	// MinReplication is the lowest replication factor that a topic may be given; 0 for any.
@@ -140,6 +143,8 @@ type Broker struct {
 type services struct {
 	id     raft.ServerID
 	logger *slog.Logger
+
+	custody *custody.Service
 
 	// The rules.
 	guard       *access.Guard

@@ -40,7 +40,7 @@ import (
 func (a *assembly) composeMembership() {
 	a.member = cluster.NewMembership(&cluster.Membership{
 		ID: a.id, FS: a.opts.FS, Dir: a.dir, Options: a.opts.Peer, Peers: a.opts.Peers,
-		Logger: a.logger, Tasks: &a.tasks, Lifetime: a.ctx,
+		Logger: a.logger, Tasks: &a.tasks, Lifetime: a.ctx, HoldVersion: a.opts.HoldFormatVersion,
 	})
 	a.succession = &cluster.Succession{Member: a.member, Catalog: a.catalog}
 	a.elector = reassign.NewElector(reassign.Elector{
@@ -90,6 +90,7 @@ func (a *assembly) compose() {
 	a.composeCluster()
 	a.composeHealing()
 	a.composeConnectors()
+	a.composeCustody()
 }
 
 // composeReconciler creates the parts that change the metadata and apply it to this broker.
@@ -293,5 +294,6 @@ func (a *assembly) answerPeers() {
 	peers.Handle(remote.ServiceState, a.state.reader.Answer)
 	peers.Handle(remote.ServiceTables, a.tables.Answer)
 	peers.Handle(remote.ServiceConnectors, a.connectors.Answer)
+	peers.Handle(remote.ServiceTakeOver, a.custody.Answer)
 	peers.Handle(remote.ServiceLeaders, a.locator.Answer)
 }

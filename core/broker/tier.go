@@ -9,6 +9,7 @@ import (
 
 	"github.com/wasmill/wasmill/core/broker/internal/maintenance"
 	"github.com/wasmill/wasmill/core/broker/internal/tiering"
+	"github.com/wasmill/wasmill/core/datadir"
 	"github.com/wasmill/wasmill/core/internal/objectstore"
 	"github.com/wasmill/wasmill/core/internal/tier"
 )
@@ -36,7 +37,11 @@ func (a *assembly) openTier() (err error) {
 	o := a.opts.Tier
 	options := tier.Options{
 		CacheBytes: cmp.Or(o.CacheBytes, defaultTierCacheBytes), Pace: maintenance.Throttle(o.UploadRate), Logger: a.logger,
-		Mark: func() (string, uint64) { return tiering.MarkOf(a.meta.Image()) },
+		Marks: func() []tier.Mark { return tiering.MarksOf(a.meta.Image()) },
+		Claim: &tier.ClaimOptions{
+			FS: a.opts.FS, File: datadir.At(a.opts.DataDir).TierClaim(), Original: func() error { return a.origin.Check() },
+			Directory: func() string { return cmp.Or(a.member.Identity.Directory, string(a.id)) },
+		},
 	}
 	if o.Store != "" {
 		if options.Objects, err = objectstore.Open(o.Store, o.Endpoint, os.Getenv, cmp.Or(o.Timeout, defaultTierTimeout)); err != nil {
@@ -50,8 +55,8 @@ func (a *assembly) openTier() (err error) {
 
 func (a *assembly) composeTiering() {
 	a.topics.HasTierStore = a.tier.Objects != nil
-	a.tiering = tiering.New(&tiering.Service{
-		Store: a.tier, Catalog: a.catalog, Image: a.meta.Image, Leads: func() bool { return a.meta.Leader() == a.id },
+	ownership := &tiering.Ownership{
+		Store: a.tier, Image: a.meta.Image, Permits: a.meta.Format().Permits,
 		Propose: a.changes.Propose, Delay: 2 * a.opts.MaintainEvery, Logger: a.logger,
 		Refresh: func(ctx context.Context) error {
 			if err := a.fresh.Refresh(ctx); err != nil {
@@ -59,6 +64,9 @@ func (a *assembly) composeTiering() {
 			}
 			return a.fresh.ServeAll(ctx)
 		},
+	}
+	a.tiering = tiering.New(&tiering.Service{
+		Ownership: ownership, Catalog: a.catalog, Leads: func() bool { return a.meta.Leader() == a.id },
 	})
 	a.maintenance.Done = func() {
 		a.compaction.Notify()

@@ -6,6 +6,8 @@
 //	DATA/stable.db               term and vote of every Raft group
 //	DATA/epochs.json             in a cluster: the epochs of this directory and of the other brokers'
 //	DATA/RESTORED                made by an operator: the directory is a copy, to be recovered with the other brokers'
+//	DATA/anchor.json             the identity of that very file, by which a copy of the directory is recognized
+//	DATA/tier-claim.json         the tokens with which this directory has claimed its place in the tier store
 //	DATA/recovery.json           the plan of a recovery that is under way; recovered.json is that of the last one
 //	DATA/metadata/               the metadata group's log and snapshots
 //	DATA/modules/                uploaded modules
@@ -72,6 +74,12 @@ func (l Layout) Epochs() string { return path.Join(l.root, "epochs.json") }
 
 // Restored is the file that an operator makes to have an outdated copy accepted.
 func (l Layout) Restored() string { return path.Join(l.root, "RESTORED") }
+
+// Anchor is the file by which a broker recognizes that it runs on a file copy.
+func (l Layout) Anchor() string { return path.Join(l.root, "anchor.json") }
+
+// TierClaim is the file with which a broker proves to the tier store that it has the current directory.
+func (l Layout) TierClaim() string { return path.Join(l.root, "tier-claim.json") }
 
 // Recovery is the plan of an unfinished recovery.
 func (l Layout) Recovery() string { return path.Join(l.root, "recovery.json") }

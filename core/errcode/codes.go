@@ -107,6 +107,7 @@ const (
 	RemoteFailed              Code = 1042
 	LinkLagging               Code = 1043
 	TierUnavailable           Code = 1044
+	DirectoryCopied           Code = 1045
 )
 
 // Info is what the table says about a code.
@@ -233,6 +234,8 @@ var table = []Info{
 		"The link has not copied everything from its source, so its topics were not promoted."},
 	{TierUnavailable, "TIER_UNAVAILABLE", true, http.StatusServiceUnavailable,
 		"The records are in the tier store, which is unreachable, slow or misconfigured. No record was skipped."},
+	{DirectoryCopied, "DIRECTORY_COPIED", false, http.StatusConflict,
+		"The broker runs on a copy of a data directory, or such a copy has taken its place. The operator must decide which one continues."},
 }
 
 // Info is the code's row of the table. A code that the table lacks, as one sent by a newer broker,

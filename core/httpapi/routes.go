@@ -40,7 +40,7 @@ func routes(o Options, b Broker) []*wire.Route {
 		recordRoutes(o, b, renderer), transactionRoutes(b), deadLetterRoutes(full), groupRoutes(b, renderer), queueRoutes(b),
 		topicRoutes(b), moduleRoutes(o, b), transformRoutes(b), stateRoutes(full), clusterRoutes(o, b), backupRoutes(full),
 		securityRoutes(b), schemaRoutes(full), rollbackRoutes(full), tableRoutes(full), connectorRoutes(full),
-		webhookRoutes(o, full),
+		webhookRoutes(o, full), lifecycleRoutes(full),
 	)
 }
 
@@ -254,6 +254,15 @@ func backupRoutes(b *broker.Broker) []*wire.Route {
 		{Method: post, Pattern: "/v1/backup/read", Handle: h.Read},
 		{Method: get, Pattern: "/v1/backup/modules/{sha256}", Handle: h.Module},
 	}))
+}
+
+func lifecycleRoutes(b *broker.Broker) []*wire.Route {
+	h := admin.Lifecycle{Broker: broker.Operations{Broker: b}}
+	return onlyIf(b != nil, []*wire.Route{
+		{Method: post, Pattern: "/v1/cluster/finalize", Handle: h.Finalize},
+		{Method: post, Pattern: "/v1/cluster/take-over", Handle: h.TakeOver},
+		{Method: post, Pattern: "/v1/cluster/adopt", Handle: h.Adopt},
+	})
 }
 
 func securityRoutes(b Broker) []*wire.Route {

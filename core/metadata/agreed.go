@@ -85,6 +85,7 @@ var agreedSince = map[string]map[int]int{
 	"stop_linked_topics":    {1: 12},
 	"promote_topics":        {1: 12},
 	"mark_tier_store":       {1: 13},
+	"adopt_objects":         {1: 14},
 }
 
 // Needs is the version that brokers must have agreed on before a command is proposed.
@@ -107,7 +108,8 @@ func (c AgreeVersion) apply(next *Image, _ time.Time) (Result, error) {
 	}
 	for _, b := range next.Brokers() {
 		if b.Knows < c.Version {
-			return Result{}, errcode.New(errcode.UnsupportedVersion, "cannot agree on format version %d because broker %s supports up to %d: upgrade it, then retry",
+			return Result{}, errcode.New(errcode.UnsupportedVersion, "cannot agree on format version %d because broker %s supports up to %d: "+
+				"upgrade it, or finalize the upgrade if it holds that version, then retry",
 				c.Version, b.ID, b.Knows)
 		}
 	}

@@ -43,6 +43,7 @@ var decoders = map[string]func([]byte) (Command, error){
 	"stop_linked_topics":    decodeAs[StopLinkedTopics],
 	"promote_topics":        decodeAs[PromoteTopics],
 	"mark_tier_store":       decodeAs[MarkTierStore],
+	"adopt_objects":         decodeAs[AdoptObjects],
 }
 
 // newest is the newest version of a kind of command.

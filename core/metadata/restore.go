@@ -29,6 +29,9 @@ func Restore(old *Image, r Restoration) (*Image, error) {
 	next := *Connectors{old}.halted("the cluster was restored from a backup; make sure that the original no longer runs it, then resume it")
 	next.clusterID, next.firstBroker, next.brokers = "", "", immutable.Map[string, *Broker]{}
 	next.topics, next.topicsByID = immutable.Map[string, *Topic]{}, immutable.Map[TopicID, *Topic]{}
+	for _, directory := range (Lineage{old}).countersBelow(counterKey("tier", "")) { // it needs none of their objects
+		next.counters = next.counters.Without(counterKey("tier", directory))
+	}
 	for _, b := range r.Brokers {
 		next.agreed = max(next.agreed, brokersVersion)
 		b.Knows = next.agreed // until the broker registers itself

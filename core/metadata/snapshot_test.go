@@ -257,6 +257,7 @@ func TestCommandGolden(t *testing.T) {
 	commands = append(commands, encodingCommands()...)
 	commands = append(commands, connectorCommands()...)
 	commands = append(commands, Extend(CreateTopic{Name: "t", Config: map[string]string{keyRemote: "true"}}), MarkTierStore{Directory: "c", Mark: 7})
+	commands = append(commands, AdoptObjects{Directory: "c", Origin: "b"})
 	var lines bytes.Buffer
 	seen := map[string]bool{}
 	for _, c := range commands {

@@ -56,7 +56,7 @@ func TestIceberg(t *testing.T) {
 		"StartInBatch": testStartInBatch, "ManyPartitions": testManyPartitions, "RequiredColumn": testRequiredColumn,
 		"Days": testDays, "Hours": testHours, "MaskedView": testMaskedView, "DeadLetters": testDeadLetters,
 		"Transactions": testTransactions, "TieredTopic": testTieredTopic, "Recreation": testRecreation,
-		"LostPositions": testLostPositions, "Restore": testRestore, "OtherCopies": testOtherCopies,
+		"LostPositions": testLostPositions, "Restore": testRestore, "OtherCopies": testOtherCopies, "Snapshot": testSnapshot,
 		"BearerToken": testBearerToken, "OAuth": testOAuth, "VendedCredentials": testVendedCredentials,
 		"BrokerCredentials": testBrokerCredentials, "ForbiddenStore": testForbiddenStore, "FileLocation": testFileLocation,
 	} {

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -307,4 +308,30 @@ func testOtherCopies(f *fixture) {
 	f.resume()
 	f.awaitEnd(3)
 	f.expect(append(rawRows(0, "a", "first", "more"), rawRows(1, "second", "third")...)...)
+}
+
+// A snapshot of the disk has the original's name and leader epochs, but other records at the same offsets.
+func testSnapshot(f *fixture) {
+	f.start(harness.Options{})
+	f.write("a")
+	f.put()
+	f.awaitEnd(1)
+	must(f.sinks().Pause(deadline(f.t), sink))(f.t)
+	f.broker.Stop(f.t)
+	original, snapshot := f.broker.Data, f.t.TempDir()
+	check(f.t, os.CopyFS(snapshot, os.DirFS(original)))
+	check(f.t, os.Remove(filepath.Join(snapshot, "anchor.json"))) // the broker then cannot tell, as with a snapshot
+	f.run(harness.Options{Data: snapshot})
+	f.write("test 1", "test 2")
+	f.resume()
+	f.awaitEnd(3)
+	f.broker.Stop(f.t)
+
+	f.run(harness.Options{Data: original})
+	for _, value := range []string{"shorter", "as long", "longer"} {
+		f.write(value)
+		f.resume()
+		f.awaitHalt("another copy")
+	}
+	f.expectRaw("a", "test 1", "test 2")
 }

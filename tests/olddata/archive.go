@@ -14,7 +14,8 @@ import (
 )
 
 // leftOut are what a data directory can do without: compiled code, copies of state, files kept for reuse, the lock.
-var leftOut = []string{"wasm-cache", "state-cache", "recycle", "LOCK"}
+// Without its anchor, an unpacked directory counts as the original.
+var leftOut = []string{"wasm-cache", "state-cache", "recycle", "LOCK", "anchor.json"}
 
 // TierArchive names the archive of the tier store that belongs to the archive of a data directory.
 func TierArchive(archive string) string {

@@ -95,6 +95,9 @@ type Partition interface {
 	LeaderEpoch() int32
 	// Validate returns an offset that was reached in a leader epoch, or the lower one from which the log has lost records since.
 	Validate(epoch int32, offset int64) (int64, error)
+	// Fingerprint identifies the committed record at an offset among those that copies of the log may have there. It is 0 if
+	// the offset has no record. known is false if retention or compaction may have removed the record.
+	Fingerprint(ctx context.Context, offset int64) (_ uint64, known bool, _ error)
 	// Await waits until the partition may have durable records from offset on.
 	Await(ctx context.Context, offset int64) error
 	// Scan visits committed, durable records and returns the offset at which the next scan begins, also with an error.

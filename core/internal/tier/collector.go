@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"path"
+	"strings"
 	"time"
 
 	"github.com/wasmill/wasmill/core/errcode"
@@ -19,8 +20,8 @@ const (
 	sweepGrowth = 4
 )
 
-// collector deletes a partition's objects that are not in its manifest and can never enter it. It lists only the
-// directory of its own cluster, so the objects that a restored cluster has inherited stay.
+// collector deletes a partition's objects that are not in its manifest and can never enter it. The objects
+// that a restored cluster has inherited stay, unless it has adopted them.
 type collector struct {
 	remote  *Remote
 	replica Replica
@@ -91,22 +92,32 @@ func (c *collector) examine(ctx context.Context, cluster Cluster) error {
 
 // list returns objects, and a confirmed state from after the listing.
 func (c *collector) list(ctx context.Context, cluster Cluster, limit int) ([]objectstore.Object, State, error) {
-	objects, err := c.remote.store.list(ctx, c.remote.dir(cluster.Name), limit)
-	if err != nil {
-		return nil, State{}, err
+	var objects []objectstore.Object
+	for _, directory := range cluster.directories() {
+		more, err := c.remote.store.list(ctx, c.remote.dir(directory), limit)
+		if err != nil {
+			return nil, State{}, err
+		}
+		objects = append(objects, more...)
 	}
 	s, err := c.replica.Confirm(ctx)
 	if err != nil {
 		return nil, s, err
 	}
 	for _, o := range objects {
-		if id, ok := parseName(path.Base(o.Name)); ok && id.Sequence > s.Sequence && id.Term >= cluster.FirstTerm {
+		if id, ok := parseName(path.Base(o.Name)); ok && directoryOf(o) == cluster.Name && id.Sequence > s.Sequence && id.Term >= cluster.FirstTerm {
 			return nil, s, errcode.New(errcode.TierUnavailable,
 				"object %s in the tier store is newer than the partition, so this cluster runs on a copy of its data "+
 					"directories; stop it and create the file RESTORED in each of them, which gives it its own place in the store", o.Name)
 		}
 	}
 	return objects, s, nil
+}
+
+// directoryOf returns the Cluster.Name under which an object is stored.
+func directoryOf(o objectstore.Object) string {
+	directory, _, _ := strings.Cut(o.Name, "/")
+	return directory
 }
 
 // sort finds the garbage among objects.
@@ -118,12 +129,12 @@ func (c *collector) sort(ctx context.Context, cluster Cluster, objects []objects
 		if !ok {
 			continue
 		}
-		if id.Sequence >= s.Sequence && id.From >= s.LogStart {
+		if directoryOf(o) == cluster.Name && id.Sequence >= s.Sequence && id.From >= s.LogStart {
 			c.unsettle(cluster, s.Sequence)
 			continue
 		}
 		held, err := c.remote.holds(ctx, s.Manifest, id)
-		if first = cmp.Or(first, err); !held || name != id.name() {
+		if first = cmp.Or(first, err); !held || name != id.name() || directoryOf(o) != s.owner(id) {
 			c.garbage = append(c.garbage, o.Name)
 		}
 	}
@@ -138,7 +149,7 @@ func (c *collector) run(ctx context.Context, cluster Cluster) error {
 		if time.Now().Before(c.deleteAt) || c.replica.State().Pinned {
 			return nil
 		}
-		if err := c.remote.store.delete(ctx, c.garbage[0]); err != nil {
+		if err := c.remote.store.delete(ctx, cluster, c.garbage[0]); err != nil {
 			return err
 		}
 	}
@@ -154,7 +165,7 @@ func (c *collector) run(ctx context.Context, cluster Cluster) error {
 	}
 	err = c.sort(ctx, cluster, objects, s)
 	switch {
-	case len(objects) == limit && len(c.garbage) > limit/2: // there may be more
+	case limit > 0 && len(objects) >= limit && len(c.garbage) > limit/2: // there may be more
 		c.sweepAt = time.Time{}
 	case limit == 0:
 		c.interval = min(c.interval, sweepEvery)

@@ -2,6 +2,7 @@ package tier
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"hash/crc32"
@@ -20,8 +21,11 @@ type Options struct {
 	CacheBytes int64              // memory for blocks and indexes that were read
 	// Pace is called before so many bytes are uploaded, and may wait. It may be nil.
 	Pace func(ctx context.Context, bytes int) error
-	// Mark returns the Cluster.Name and its mark, or 0 if it has none. It may be nil.
-	Mark   func() (cluster string, mark uint64)
+	// Marks returns the cluster's mark or, until it has one, those of the clusters whose objects it has inherited. It may
+	// be nil.
+	Marks func() []Mark
+	// Claim is nil for a restore, which writes only to a directory that no cluster has used.
+	Claim  *ClaimOptions
 	Logger *slog.Logger
 }
 
@@ -29,6 +33,7 @@ type Options struct {
 type Store struct {
 	Options
 	cache *cache
+	claim *claim // nil without Options.Claim
 
 	uploaded, downloaded, deleted         atomic.Int64
 	writeErrors, readErrors, deleteErrors atomic.Int64
@@ -38,6 +43,9 @@ type Store struct {
 func NewStore(ctx context.Context, o Options) *Store {
 	s := &Store{Options: o}
 	s.cache = newCache(ctx, o.CacheBytes)
+	if o.Claim != nil {
+		s.claim = newClaim(s, *o.Claim)
+	}
 	return s
 }
 
@@ -134,7 +142,32 @@ func (s *Store) putDurably(ctx context.Context, name string, data []byte) error 
 	return failed(ctx, &s.writeErrors, err)
 }
 
-func (s *Store) delete(ctx context.Context, name string) error {
+// maxJSONBytes bounds a claim or a succession.
+const maxJSONBytes = 4096
+
+func (s *Store) putJSON(ctx context.Context, name string, v any) error {
+	text, err := json.Marshal(v)
+	if err != nil {
+		return err
+	}
+	return s.putDurably(ctx, name, text)
+}
+
+func (s *Store) getJSON(ctx context.Context, name string, v any) (found bool, _ error) {
+	text, err := s.Objects.Get(ctx, nil, name, maxJSONBytes)
+	if errors.Is(err, fs.ErrNotExist) {
+		return false, nil
+	}
+	if err == nil && json.Unmarshal(text, v) != nil {
+		err = fmt.Errorf("the object %s is damaged; make sure that no copy of the cluster is running, then delete it", name)
+	}
+	return err == nil, failed(ctx, &s.readErrors, err)
+}
+
+func (s *Store) delete(ctx context.Context, cluster Cluster, name string) error {
+	if err := s.prove(ctx, cluster); err != nil {
+		return err
+	}
 	err := s.Objects.Delete(ctx, name)
 	if err == nil {
 		s.deleted.Add(1)

@@ -51,6 +51,10 @@ type Cluster struct {
 	Name string
 	// FirstTerm is not above the term of any leader since the last recovery, and above those before it.
 	FirstTerm uint64
+	// Adopted are the directories of the ancestors whose objects the cluster may delete. The list only grows.
+	Adopted []string
+	// AuditEvery is the interval at which a leader looks for missing objects in a small partition; 0 for never.
+	AuditEvery time.Duration
 	// Refresh returns when the replicas have the newest settings of their topics.
 	Refresh func(ctx context.Context) error
 	// Mark returns the mark of the cluster's store, or 0 if it has none. Then it first records proposed, unless that is 0.
@@ -58,6 +62,9 @@ type Cluster struct {
 	// Delay is the time between finding that an object is garbage and deleting it, in which its readers finish.
 	Delay time.Duration
 }
+
+// directories returns the directories in which the cluster deletes garbage.
+func (c Cluster) directories() []string { return append([]string{c.Name}, c.Adopted...) }
 
 // ClusterName returns the Name of a cluster from witness.Origin and metadata.Lineage.Copy.
 func ClusterName(origin string, copied uint64) string {
@@ -72,22 +79,24 @@ type Task struct {
 	remote    *Remote
 	replica   Replica
 	collector collector
+	auditor   auditor
 
 	released int64
 	term     uint64    // in which the leader has examined the store
+	adopted  int       // directories that the examination has covered
 	prunedAt time.Time // see prune
 }
 
 // NewTask returns the task of a replica.
 func NewTask(remote *Remote, replica Replica) *Task {
-	return &Task{remote: remote, replica: replica, collector: collector{remote: remote, replica: replica}}
+	return &Task{remote: remote, replica: replica, collector: collector{remote: remote, replica: replica}, auditor: auditor{remote: remote}}
 }
 
 // Round does what is due, with at most one upload, and reports whether another round is due at once. Remote.Problem has
 // the error too.
 func (t *Task) Round(ctx context.Context, cluster Cluster) (more bool, err error) {
 	s := t.replica.State()
-	mayHaveGarbage := t.remote.store.Objects != nil && (s.Sequence > 0 || t.term == s.Term)
+	mayHaveGarbage := t.remote.store.Objects != nil && (s.Sequence > 0 || t.term == s.Term || len(cluster.Adopted) > 0)
 	if s.Leads && (len(s.Extents) > 0 || s.UploadEnd > s.uploadStart() || mayHaveGarbage) {
 		more, err = t.lead(ctx, cluster, s)
 	}
@@ -132,18 +141,22 @@ func (t *Task) lead(ctx context.Context, cluster Cluster, s State) (more bool, _
 			return false, err
 		}
 	}
-	if t.term != s.Term {
+	if t.term != s.Term || t.adopted != len(cluster.Adopted) {
 		if err := t.remote.store.checkMark(ctx, cluster); err != nil {
 			return false, err
 		}
 		if err := t.collector.examine(ctx, cluster); err != nil {
 			return false, err
 		}
-		t.term = s.Term
+		t.term, t.adopted = s.Term, len(cluster.Adopted)
+	}
+	if err := t.remote.store.prove(ctx, cluster); err != nil {
+		return false, err
 	}
 	// A step that fails, for example on a damaged object, must not stop the others.
 	more, err := t.upload(ctx, cluster)
-	return more, errors.Join(err, t.expire(ctx), t.prune(ctx, cluster), t.fold(ctx, cluster), t.collector.run(ctx, cluster))
+	return more, errors.Join(err, t.expire(ctx), t.prune(ctx, cluster), t.fold(ctx, cluster), t.collector.run(ctx, cluster),
+		t.auditor.run(ctx, cluster, t.replica.State()))
 }
 
 // change writes the objects of a change for the confirmed state, and commits it. write returns ok if there is one.
@@ -165,6 +178,14 @@ func (t *Task) change(ctx context.Context, cluster Cluster, write func(Writer, S
 	return err
 }
 
+// write is change for a change that has objects. In a restored cluster, even a rewritten object can be the topic's first.
+func (t *Task) write(ctx context.Context, cluster Cluster, write func(Writer, State) (Change, bool, error)) error {
+	if err := t.collector.register(ctx, cluster); err != nil {
+		return err
+	}
+	return t.change(ctx, cluster, write)
+}
+
 func (t *Task) clear(ctx context.Context, cluster Cluster) error {
 	if err := cluster.Refresh(ctx); err != nil { // outdated settings must delete nothing
 		return err
@@ -182,10 +203,7 @@ func (t *Task) upload(ctx context.Context, cluster Cluster) (more bool, _ error)
 	if err := t.remote.store.checkMark(ctx, cluster); err != nil {
 		return false, err
 	}
-	if err := t.collector.register(ctx, cluster); err != nil {
-		return false, err
-	}
-	err := t.change(ctx, cluster, func(w Writer, s State) (Change, bool, error) {
+	err := t.write(ctx, cluster, func(w Writer, s State) (Change, bool, error) {
 		if s.UploadEnd <= s.uploadStart() {
 			return Change{}, false, nil
 		}
@@ -221,7 +239,7 @@ func (t *Task) prune(ctx context.Context, cluster Cluster) error {
 	if !due(t.replica.State()) || time.Since(t.prunedAt) < cluster.Delay {
 		return nil
 	}
-	err := t.change(ctx, cluster, func(w Writer, s State) (Change, bool, error) {
+	err := t.write(ctx, cluster, func(w Writer, s State) (Change, bool, error) {
 		if !due(s) {
 			return Change{}, false, nil
 		}
@@ -238,5 +256,5 @@ func (t *Task) fold(ctx context.Context, cluster Cluster) error {
 	if s := t.replica.State(); s.foldable(s.LogStart) == nil {
 		return nil
 	}
-	return t.change(ctx, cluster, func(w Writer, s State) (Change, bool, error) { return w.Fold(ctx, s.LogStart) })
+	return t.write(ctx, cluster, func(w Writer, s State) (Change, bool, error) { return w.Fold(ctx, s.LogStart) })
 }

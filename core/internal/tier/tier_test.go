@@ -144,7 +144,7 @@ func TestLongHistoryHasASmallManifest(t *testing.T) {
 		t.Errorf("%d objects are garbage; want %d", len(collector.garbage), want)
 	}
 	for _, name := range collector.garbage {
-		check(t, h.Remote.store.delete(ctx, name))
+		check(t, h.Remote.store.delete(ctx, Cluster{}, name))
 	}
 	check(t, h.Remote.verify(ctx, h.Manifest, h.Manifest.Extents, start, h.Manifest.End()))
 	h.expectFrom(start)
@@ -272,7 +272,7 @@ func TestDeletedTopicsAreCollected(t *testing.T) {
 		expect := func(after time.Duration, want ...string) {
 			t.Helper()
 			<-time.After(after)
-			check(t, c.Run(ctx, cluster, func(id uint64) bool { return id == 1 }))
+			check(t, c.Run(ctx, cluster, func(_ string, id uint64) bool { return id == 1 }))
 			objects, err := s.list(ctx, "", 0)
 			check(t, err)
 			var got []string

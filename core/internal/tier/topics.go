@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/wasmill/wasmill/core/internal/objectstore"
 )
 
 // registryDir has an empty object for each topic of a cluster that may have objects, so that deleted topics are found
@@ -29,16 +31,20 @@ func (c *TopicCollector) Pending() bool { return len(c.due) > 0 }
 
 // Run does one step. It deletes a topic's objects one Cluster.Delay after it has found the topic deleted. It forgets the
 // topic when no object has appeared after a further delay, because an upload may have been in flight.
-func (c *TopicCollector) Run(ctx context.Context, cluster Cluster, deleted func(topicID uint64) bool) error {
-	registered, err := c.Store.list(ctx, path.Join(cluster.Name, registryDir), 0)
-	if err != nil {
-		return err
+func (c *TopicCollector) Run(ctx context.Context, cluster Cluster, deleted func(directory string, topicID uint64) bool) error {
+	var registered []objectstore.Object
+	for _, directory := range cluster.directories() {
+		more, err := c.Store.list(ctx, path.Join(directory, registryDir), 0)
+		if err != nil {
+			return err
+		}
+		registered = append(registered, more...)
 	}
 	due := map[string]time.Time{}
 	for _, o := range registered {
 		number, _, _ := strings.Cut(path.Base(o.Name), ".") // an interrupted write leaves a suffix
 		id, err := strconv.ParseUint(number, 10, 64)
-		if err != nil || !deleted(id) {
+		if err != nil || !deleted(directoryOf(o), id) {
 			continue
 		}
 		at, known := c.due[o.Name]
@@ -47,9 +53,9 @@ func (c *TopicCollector) Run(ctx context.Context, cluster Cluster, deleted func(
 			continue
 		}
 		if known {
-			found, err := c.deleteAll(ctx, topicDir(cluster.Name, id))
+			found, err := c.deleteAll(ctx, cluster, topicDir(directoryOf(o), id))
 			if err == nil && !found {
-				err = c.Store.delete(ctx, o.Name)
+				err = c.Store.delete(ctx, cluster, o.Name)
 			}
 			if err != nil {
 				return err
@@ -64,14 +70,14 @@ func (c *TopicCollector) Run(ctx context.Context, cluster Cluster, deleted func(
 	return nil
 }
 
-func (c *TopicCollector) deleteAll(ctx context.Context, dir string) (found bool, _ error) {
+func (c *TopicCollector) deleteAll(ctx context.Context, cluster Cluster, dir string) (found bool, _ error) {
 	for {
 		objects, err := c.Store.list(ctx, dir, pageObjects)
 		if err != nil || len(objects) == 0 {
 			return found, err
 		}
 		for _, o := range objects {
-			if err := c.Store.delete(ctx, o.Name); err != nil {
+			if err := c.Store.delete(ctx, cluster, o.Name); err != nil {
 				return true, err
 			}
 		}

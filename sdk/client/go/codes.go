@@ -102,4 +102,5 @@ const (
 	CodeRemoteFailed                       = errcode.RemoteFailed
 	CodeLinkLagging                        = errcode.LinkLagging
 	CodeTierUnavailable                    = errcode.TierUnavailable
+	CodeDirectoryCopied                    = errcode.DirectoryCopied
 )

@@ -14,6 +14,8 @@ export function ClusterSummary({ cluster, outdated, transforms = "Healthy" }: Pr
   const health = outdated ? "Unknown" : found.length > 0 ? "Degraded" : transforms;
   const serving = cluster.brokers.filter((broker) => broker.state === "serving").length;
   const behind = underReplicated(cluster);
+  const held = cluster.brokers.some((broker) => broker.held_format_version);
+  const releases = new Set(cluster.brokers.map((broker) => broker.version).filter(Boolean));
   return (
     <>
       {found.length > 0 && <Notice tone="warning">{found.join(" ")}</Notice>}
@@ -35,6 +37,11 @@ export function ClusterSummary({ cluster, outdated, transforms = "Healthy" }: Pr
           hint={`${plural(cluster.partitions, "partition")}; includes internal topics`}
         />
         <Stat label="Modules" value={formatInt(cluster.modules)} hint={plural(cluster.views, "view")} />
+        <Stat
+          label="Format version"
+          value={String(cluster.format_version ?? "–")}
+          hint={held ? "Held until the upgrade is finalized" : plural(releases.size, "release")}
+        />
       </Stats>
     </>
   );

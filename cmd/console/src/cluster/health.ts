@@ -11,8 +11,10 @@ export function brokerStatus(broker: Broker): Status {
   if (broker.state !== "serving") return { label: "Unreachable", tone: "danger" };
   if (broker.fenced) return { label: "Fenced", tone: "danger" };
   if (broker.disk_problem) return { label: `Disk ${broker.disk_problem}`, tone: "danger" };
+  if (broker.tier_error) return { label: "Tier store failing", tone: "danger" };
   if (broker.failing_partitions > 0) return { label: `${broker.failing_partitions} failing`, tone: "danger" };
   if (broker.catching_up_replicas) return { label: "Catching up", tone: "warning" };
+  if (broker.copied) return { label: "Copy", tone: "warning" };
   if (broker.draining) return { label: "Draining", tone: "accent" };
   return { label: "Serving", tone: "success" };
 }

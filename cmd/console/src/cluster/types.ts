@@ -12,6 +12,7 @@ export interface Cluster {
   modules: number;
   moves: Move[] | null;
   under_replicated_topics?: string[];
+  format_version?: number;
 }
 
 export interface Broker {
@@ -32,6 +33,9 @@ export interface Broker {
   fenced?: boolean;
   disk_free_bytes?: Int;
   disk_problem?: string;
+  held_format_version?: number;
+  copied?: boolean;
+  tier_error?: string;
 }
 
 interface Transfer {

@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/wasmill/wasmill/core/metadata"
 )
 
 // PeerAddress is the address to listen on for other brokers, where HTTP is served on listens.
@@ -48,6 +50,10 @@ func (c Config) validateCluster(fault func(name, format string, args ...any)) {
 	name("rack", c.Rack)
 	if c.ClusterSize < 0 {
 		fault("cluster-size", "%d must not be negative", c.ClusterSize)
+	}
+	if v := c.HoldFormatVersion; v != 0 && (v < metadata.StateVersion || v > metadata.KnownVersion) {
+		fault("hold-format-version", "%d is not between %d and %d; use the format version of the release that you may return to",
+			v, metadata.StateVersion, metadata.KnownVersion)
 	}
 	if c.ReplaceAfter != 0 && c.ReplaceAfter < time.Second {
 		fault("replace-after", "%v is less than 1s; use 0s for never", c.ReplaceAfter)

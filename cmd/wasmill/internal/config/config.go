@@ -43,7 +43,8 @@ type Config struct {
 	Join string // elements with commas between them: see Seeds
 	Rack string
 
-	ClusterSize int // 0 for the number of brokers in Join
+	ClusterSize       int // 0 for the number of brokers in Join
+	HoldFormatVersion int // 0 for none
 
 	TLSDir                               string // see applyTLSDir
 	TLSCert, TLSKey, TLSClientCA, JoinCA string // files
@@ -188,6 +189,8 @@ func (c *Config) flags(f *pflag.FlagSet) {
 	f.DurationVar(&c.ScrubInterval, "scrub-interval", c.ScrubInterval,
 		"how often the checksums of each replica are verified in the background; 0s for never")
 	f.Var(&c.ScrubRate, "scrub-rate", "bytes per second that background verification reads; 0 for no limit")
+	f.IntVar(&c.HoldFormatVersion, "hold-format-version", c.HoldFormatVersion,
+		"keep the format version from rising above this one until 'wasmill cluster finalize', so that a downgrade stays possible; 0 for no hold")
 	f.DurationVar(&c.ReplaceAfter, "replace-after", c.ReplaceAfter,
 		"time after which the replicas and metadata vote of a broker that is down are re-created on other brokers; 0s for never")
 	f.Var((*count)(&c.MinReplication), "min-replication",

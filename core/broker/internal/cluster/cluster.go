@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -52,6 +53,9 @@ type Service struct {
 
 	MinReplication admin.MinReplication // also the number of brokers that must remain
 
+	Original    func() error // fails if the data directory is a copy
+	TierProblem func() error // why this broker cannot use the tier store
+
 	catchUp catchUp
 }
 
@@ -80,7 +84,7 @@ func (svc *Service) Cluster(ctx context.Context) (*api.Cluster, error) {
 		ClusterID: image.ClusterID(), Version: svc.Version, Leader: string(svc.Meta.Leader()), Brokers: brokers,
 		Topics: len(image.Topics()), Partitions: partitions, Leaderless: max(partitions-led, 0),
 		Views: len(image.Views()), Modules: len(image.Modules()), Moves: moves,
-		UnderReplicatedTopics: underReplicated(image, brokers),
+		UnderReplicatedTopics: underReplicated(image, brokers), FormatVersion: image.AgreedVersion(),
 	}, nil
 }
 
@@ -130,7 +134,7 @@ func (svc *Service) statusOf(ctx context.Context, m *metadata.Broker) api.Broker
 		info = shape.Broker(m)
 		info.State, info.Partitions = api.BrokerUnreachable, catalog.ReplicasOf(m.ID, svc.Meta.Image())
 	}
-	info.Metadata = svc.roleOf(m.ID)
+	info.Metadata, info.FormatVersion = svc.roleOf(m.ID), cmp.Or(info.FormatVersion, m.Knows)
 	return info
 }
 
@@ -144,6 +148,10 @@ func (svc *Service) status() api.Broker {
 	info.State, info.Metadata = api.BrokerServing, svc.roleOf(info.ID)
 	info.Version, info.StartedAt = svc.Version, svc.StartedAt
 	info.Verifying, info.Rebuilt = svc.Repairer.Scrubs.Load() > 0, int(svc.Repairer.Rebuilt.Load())
+	info.FormatVersion = metadata.KnownVersion
+	if limit := svc.Meta.Format().Limit(); limit < metadata.KnownVersion {
+		info.HeldFormatVersion = limit
+	}
 	svc.addHealth(&info)
 	for t := range svc.Catalog.States {
 		behind := info.Behind

@@ -20,6 +20,10 @@ func (svc *Service) addHealth(info *api.Broker) {
 	held := svc.Fresh.Lease
 	info.Fenced, info.CatchingUp = held.Check() != nil, max(int(svc.catchUp.behind.Load()), svc.awaitingLog())
 	info.MetadataVersion, info.MetadataLagMS = svc.Meta.Image().Version(), held.Age().Milliseconds()
+	info.Copied = svc.Original() != nil
+	if err := svc.TierProblem(); err != nil {
+		info.TierError = err.Error()
+	}
 	switch problem := svc.Directory.DiskProblem(svc.ID); problem {
 	case api.DiskFull, api.DiskFailing, api.DiskStalled:
 		info.DiskProblem = problem

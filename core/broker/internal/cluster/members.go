@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"slices"
 	"strconv"
 
 	"github.com/wasmill/wasmill/core/api"
@@ -24,6 +25,8 @@ func (svc *Service) Admit(ctx context.Context, spec api.BrokerSpec) (*api.Joined
 	}
 	if member := svc.Meta.Image().Broker(spec.ID); member != nil && member.Incarnation == spec.Directory {
 		svc.Directory.Learn(member, spec.Peer)
+	} else if err := svc.Original(); err != nil && actsOutside(svc.Meta.Image()) {
+		return nil, err // the new broker's directory is an original, so it would act for the copy
 	}
 	if len(svc.Meta.Image().Brokers()) == 0 {
 		if err := svc.register(ctx, false); err != nil {
@@ -40,6 +43,12 @@ func (svc *Service) Admit(ctx context.Context, spec api.BrokerSpec) (*api.Joined
 		joined.Brokers = append(joined.Brokers, shape.Broker(other))
 	}
 	return joined, nil
+}
+
+// actsOutside reports whether a cluster has sinks or has used a tier store.
+func actsOutside(image *metadata.Image) bool {
+	isSink := func(c *metadata.Connector) bool { return c.Kind == string(api.KindSink) }
+	return metadata.Lineage{Image: image}.HasTierMarks() || slices.ContainsFunc(metadata.Connectors{Image: image}.List(), isSink)
 }
 
 // admit registers a broker. One that has no id yet gets the next number, or the one that it got before for the same data
@@ -88,7 +97,7 @@ func (svc *Service) register(ctx context.Context, returns bool) error {
 	}
 	_, err = svc.Changes.Propose(ctx, metadata.RegisterBroker{
 		ID: string(svc.ID), Incarnation: identity.Directory, Peer: svc.Member.Options.Address, HTTP: svc.Advertise, Rack: svc.Member.Options.Rack,
-		Knows: metadata.KnownVersion, Returns: returns,
+		Knows: svc.Meta.Format().Limit(), Returns: returns,
 	})
 	return err
 }

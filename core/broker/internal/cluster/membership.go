@@ -57,6 +57,8 @@ type Membership struct {
 	Tasks    *sync.WaitGroup // the broker waits for them when it closes
 	Lifetime context.Context // of the broker
 
+	HoldVersion int // see controller.Options
+
 	// Set by OpenPeers and OpenMetadata. The caller closes the node and the metadata, also after an error.
 	Identity  datadir.Identity
 	Directory *remote.Directory
@@ -117,7 +119,7 @@ func (ms *Membership) Transport(name string) group.Transport {
 func (ms *Membership) OpenMetadata(ctx context.Context, votes *stable.Store) (err error) {
 	ms.Meta, err = controller.Open(controller.Options{
 		Dir: ms.Dir.Metadata(), FS: ms.FS, ID: ms.ID, Stable: votes.Group(controller.GroupName), Join: ms.Identity.Joined, Forwarder: remote.Forwarder{Peers: ms.Peers},
-		Transport: ms.Transport, Logger: ms.Logger, Timing: metadataTiming,
+		Transport: ms.Transport, Logger: ms.Logger, Timing: metadataTiming, HoldVersion: ms.HoldVersion,
 	})
 	if err != nil {
 		return err

@@ -52,6 +52,7 @@ func (svc *Service) JoinPeers() {
 	svc.Member.Node.Handle(remote.ServiceStatus, func(context.Context, raft.ServerID, []byte) ([]byte, error) {
 		return json.Marshal(svc.status())
 	})
+	svc.Member.Node.Handle(remote.ServiceFinalize, Finalizer{svc}.Answer)
 	svc.Tasks.Go(svc.followBrokers)
 	svc.Tasks.Go(func() { svc.announce(svc.Lifetime) })
 	addresses := addressExchange{svc.Member}

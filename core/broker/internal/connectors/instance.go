@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker/internal/access"
 	"github.com/wasmill/wasmill/core/broker/internal/request"
 	"github.com/wasmill/wasmill/core/errcode"
@@ -74,10 +75,14 @@ func (in *Instance) isIn(image *metadata.Image) bool {
 }
 
 // Check returns nil if the connector may send or store records now. It must precede each batch, so that none begins
-// after a pause, a change or a revocation has returned. The error is CONNECTOR_STOPPED, or that of a fenced broker.
+// after a pause, a change or a revocation has returned. The error is CONNECTOR_STOPPED, or that of a fenced or
+// copied broker.
 func (in *Instance) Check(ctx context.Context) error {
 	s, c := in.service, in.Connector
 	if err := s.Fresh.Lease.Await(ctx); err != nil {
+		return err
+	}
+	if err := s.Original(); err != nil && c.Kind == string(api.KindSink) {
 		return err
 	}
 	image := s.Meta.Image()

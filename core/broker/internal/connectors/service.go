@@ -33,6 +33,7 @@ type Service struct {
 	Rules    access.Connectors
 	Outbound *outbound.Dialer
 	Logger   *slog.Logger
+	Original func() error // fails if the data directory is a copy, whose sinks must not deliver
 
 	kinds map[string]kind
 

@@ -33,6 +33,8 @@ const (
 	ServiceAccounts                     // the accounts of views and derivations: an accountQuery and an accountReport as JSON
 	ServiceTables                       // the copies of lookup tables: no payload, and an api.TableCopy for each name as JSON
 	ServiceConnectors                   // the local state of connectors: a list of their ids, and a report for each id, as JSON
+	ServiceFinalize                     // release the hold on the format version; no payload
+	ServiceTakeOver                     // a step of a take-over and its outcome, as JSON
 )
 
 // Forwarder implements controller.Forwarder.

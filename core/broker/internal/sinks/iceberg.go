@@ -52,7 +52,7 @@ func (s *Service) verifyIceberg(ctx context.Context, in *connectors.Instance, sp
 		}
 	}
 	if !s.Changes.AgreeIfKnown(ctx, metadata.TierVersion) {
-		return errcode.New(errcode.UnsupportedVersion, "an Iceberg sink needs format version %d; upgrade all brokers, then retry", metadata.TierVersion)
+		return errcode.New(errcode.UnsupportedVersion, "an Iceberg sink needs format version %d; upgrade all brokers and finalize the upgrade, then retry", metadata.TierVersion)
 	}
 	return nil
 }

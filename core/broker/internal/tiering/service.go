@@ -3,7 +3,6 @@ package tiering
 
 import (
 	"context"
-	"log/slog"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -12,7 +11,6 @@ import (
 	"github.com/wasmill/wasmill/core/internal/tier"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/partition"
-	"github.com/wasmill/wasmill/core/witness"
 )
 
 const (
@@ -24,14 +22,9 @@ const (
 
 // Service runs a task for each tiered replica, and collects the objects of deleted topics.
 type Service struct {
-	Store   *tier.Store
+	*Ownership
 	Catalog *catalog.Catalog
-	Image   func() *metadata.Image
-	Leads   func() bool                     // the metadata
-	Refresh func(ctx context.Context) error // see tier.Cluster
-	Propose func(context.Context, metadata.Command) (metadata.Result, error)
-	Delay   time.Duration // see tier.Cluster
-	Logger  *slog.Logger
+	Leads   func() bool // the metadata
 
 	due     chan struct{} // has an element after Notify
 	slots   chan struct{}
@@ -64,6 +57,7 @@ type job struct {
 func (s *Service) Run(ctx context.Context) {
 	defer s.Store.Wait()
 	defer s.running.Wait()
+	s.running.Go(func() { s.Ownership.Run(ctx) })
 	topics := newJob(ctx, s.topicCollector())
 	defer topics.stop()
 	tasks := map[*partition.Partition]*job{}
@@ -77,11 +71,9 @@ func (s *Service) Run(ctx context.Context) {
 		if image.ClusterID() == "" {
 			continue
 		}
-		cluster := tier.Cluster{
-			Name: clusterName(image), FirstTerm: witness.Generation(image.ClusterID()), Refresh: s.Refresh, Delay: s.Delay,
-		}
-		cluster.Mark = func(ctx context.Context, proposed uint64) (uint64, error) { return s.mark(ctx, cluster.Name, proposed) }
 		tasks = s.currentTasks(ctx, tasks)
+		cluster := s.cluster(image)
+		cluster.AuditEvery = s.Delay / 2 * time.Duration(1+len(tasks)) // about one listing per maintenance interval
 		for _, j := range tasks {
 			s.start(j, cluster)
 		}
@@ -89,28 +81,6 @@ func (s *Service) Run(ctx context.Context) {
 			s.start(topics, cluster)
 		}
 	}
-}
-
-func clusterName(image *metadata.Image) string {
-	return tier.ClusterName(witness.Origin(image.ClusterID()), metadata.Lineage{Image: image}.Copy())
-}
-
-// MarkOf returns the results of tier.Options.Mark.
-func MarkOf(image *metadata.Image) (cluster string, mark uint64) {
-	cluster = clusterName(image)
-	return cluster, metadata.Lineage{Image: image}.TierMark(cluster)
-}
-
-// mark implements tier.Cluster.Mark. The metadata may be outdated while it has none, but the proposal then changes nothing.
-func (s *Service) mark(ctx context.Context, directory string, proposed uint64) (uint64, error) {
-	if mark := (metadata.Lineage{Image: s.Image()}).TierMark(directory); mark != 0 || proposed == 0 {
-		return mark, nil
-	}
-	_, err := s.Propose(ctx, metadata.MarkTierStore{Directory: directory, Mark: proposed})
-	if err == nil {
-		err = s.Refresh(ctx)
-	}
-	return metadata.Lineage{Image: s.Image()}.TierMark(directory), err
 }
 
 func newJob(ctx context.Context, run func(context.Context, tier.Cluster) (bool, error)) *job {
@@ -164,28 +134,41 @@ func (s *Service) start(j *job, cluster tier.Cluster) {
 	})
 }
 
-// topicCollector returns the job of the metadata leader. It asks the store only after a topic was deleted.
+// topicCollector returns the job of the metadata leader. It asks the store only after a deletion or an adoption.
 func (s *Service) topicCollector() func(context.Context, tier.Cluster) (bool, error) {
 	c := tier.TopicCollector{Store: s.Store}
 	var seen *metadata.Image
 	var ranAt time.Time
+	var adopted int
 	return func(ctx context.Context, cluster tier.Cluster) (bool, error) {
 		image := s.Image()
 		if image.AgreedVersion() < metadata.TierVersion || time.Since(ranAt) < s.Delay/4 {
 			return false, nil
 		}
-		if ranAt = time.Now(); seen != nil && !c.Pending() && !deletedSince(seen, image) {
+		if ranAt = time.Now(); seen != nil && !c.Pending() && !deletedSince(seen, image) && adopted == len(cluster.Adopted) {
 			seen = image
 			return false, nil
 		}
-		err := c.Run(ctx, cluster, catalog.DeletedIn(image))
+		deleted := catalog.DeletedIn(image)
+		err := c.Run(ctx, cluster, func(directory string, id uint64) bool {
+			return deleted(id) || directory != cluster.Name && !isTiered(image.TopicByID(metadata.TopicID(id)))
+		})
 		if err == nil {
-			seen = image
+			seen, adopted = image, len(cluster.Adopted)
 		} else if ctx.Err() == nil {
 			s.Logger.Warn("cannot delete the tiered records of deleted topics; retrying", "error", err)
 		}
 		return false, err
 	}
+}
+
+// isTiered reports whether a topic, which may be nil, can have remote records.
+func isTiered(t *metadata.Topic) bool {
+	if t == nil {
+		return false
+	}
+	config, err := metadata.ParseExtendedConfig(t.Config)
+	return err != nil || config.Tiering.Enabled
 }
 
 func deletedSince(old, image *metadata.Image) bool {

@@ -30,5 +30,16 @@ func continueAlone(fsys vfs.FS, dir datadir.Layout, own *inventory) error {
 			return fmt.Errorf("continue from the copy in %s: %w", dir.Root(), err)
 		}
 	}
-	return errors.Join(fsys.RemoveAll(dir.Epochs()), fsys.RemoveAll(dir.Restored()), fsys.SyncDir(dir.Root()))
+	return errors.Join(forgetOriginal(fsys, dir), fsys.SyncDir(dir.Root()))
+}
+
+// forgetOriginal removes what ties a directory to the cluster that it has left. The anchor of a copy that was not declared
+// as one stays, because a recovery from lost brokers keeps the original's place in the tier store.
+func forgetOriginal(fsys vfs.FS, dir datadir.Layout) error {
+	if exists(fsys, dir.Restored()) {
+		if err := fsys.RemoveAll(dir.Anchor()); err != nil {
+			return err
+		}
+	}
+	return errors.Join(fsys.RemoveAll(dir.Epochs()), fsys.RemoveAll(dir.Restored()))
 }

@@ -57,7 +57,7 @@ func apply(fsys vfs.FS, dir *datadir.Dir, self string, p *plan) (err error) {
 	if err = errors.Join(err, w.votes.Close()); err != nil {
 		return err
 	}
-	if err := errors.Join(fsys.RemoveAll(dir.Epochs()), fsys.RemoveAll(dir.Restored())); err != nil {
+	if err := forgetOriginal(fsys, dir.Layout); err != nil {
 		return err
 	}
 	if err := dir.Succeed(p.Cluster); err != nil {

@@ -26,6 +26,7 @@ type cursor struct {
 	number   int32
 	stored   string // the table's property; "" for none
 	from, at position
+	readTo   int64 // the offset after the last record that the cycle has read; 0 for none
 	failure  error // of the last scan
 	pausedTo time.Time
 }
@@ -92,7 +93,7 @@ func (c *cycle) seek(ctx context.Context, cur *cursor) error {
 	}
 	table, property := c.Table.state, propertyOf(c.Stream, cur.number)
 	if cur.stored = table.Properties[property]; cur.stored != "" {
-		cur.from, err = c.continuation(cur, property)
+		cur.from, err = c.continuation(ctx, cur, property, reported.NextOffset)
 	} else if current := table.Current(); reported.Delivered > 0 && current != nil && !hasPosition(table.Properties, c.Stream) {
 		err = sink.Haltf("the table has snapshots, but none of this sink's properties %s*, so its rows could be written twice; "+
 			"restore the properties, or delete the sink and create it again", propertyPrefix(c.Stream))
@@ -113,18 +114,52 @@ func (c *cycle) seek(ctx context.Context, cur *cursor) error {
 }
 
 // continuation returns the table's position in terms of this cluster's log. After a restore or a recovery, other records
-// may have taken offsets that the table has passed.
-func (c *cycle) continuation(cur *cursor, property string) (position, error) {
+// may have taken offsets that the table has passed. seen is the next offset that this cluster last found in the table.
+func (c *cycle) continuation(ctx context.Context, cur *cursor, property string, seen int64) (position, error) {
 	p, err := decodePosition(property, cur.stored)
 	if err != nil {
 		return p, err
 	}
 	if p.Cluster != "" && !c.Lineage.Includes(p.Cluster) {
-		return p, sink.Haltf("the table property %s was written by another copy of this cluster, whose offsets name other records, "+
-			"so rows could be lost or written twice; choose another table, or correct the property as described in the manual", property)
+		return p, writtenByCopy(property)
 	}
-	p.Next, err = cur.Validate(p.LeaderEpoch, p.Next)
+	valid, err := cur.Validate(p.LeaderEpoch, p.Next)
+	switch {
+	case err != nil:
+		return p, err
+	case p.Cluster != c.Lineage.Name():
+		p.Next, p.Last, p.Fingerprint = valid, 0, 0
+	case valid != p.Next: // only durable records are delivered, so this log has never had the missing ones
+		return p, writtenByCopy(property)
+	case p.Next != seen && p.Fingerprint != 0:
+		var fingerprint uint64
+		var known bool
+		if fingerprint, known, err = cur.Fingerprint(ctx, p.Last); err == nil && known && fingerprint != p.Fingerprint {
+			err = writtenByCopy(property)
+		}
+	}
 	return p, err
+}
+
+func writtenByCopy(property string) error {
+	return sink.Haltf("the table property %s was written by another copy of this cluster, whose offsets name other records, "+
+		"so rows could be lost or written twice; choose another table, or correct the property as described in the manual", property)
+}
+
+// stamp records who has reached a cursor's position, and by which record.
+func (c *cycle) stamp(ctx context.Context, cur *cursor) error {
+	cur.at.Cluster, cur.at.LeaderEpoch = c.Lineage.Name(), cur.LeaderEpoch()
+	if cur.readTo == 0 {
+		return nil
+	}
+	cur.at.Last = cur.readTo - 1
+	return c.retry(ctx, func() (err error) {
+		if err := cur.Check(ctx); err != nil {
+			return final{err}
+		}
+		cur.at.Fingerprint, _, err = cur.Fingerprint(ctx, cur.at.Last)
+		return err
+	})
 }
 
 func (c *cycle) check(ctx context.Context) error {
@@ -197,7 +232,9 @@ func (c *cycle) upload(ctx context.Context, name string, data []byte) (string, e
 func (c *cycle) finish(ctx context.Context) error {
 	for _, cur := range c.cursors {
 		if property := propertyOf(c.Stream, cur.number); cur.at != cur.from {
-			cur.at.Cluster, cur.at.LeaderEpoch = c.Lineage.Name(), cur.LeaderEpoch()
+			if err := c.stamp(ctx, cur); err != nil {
+				return err
+			}
 			c.commit.from[property], c.commit.to[property] = cur.stored, cur.at.encode()
 		}
 	}

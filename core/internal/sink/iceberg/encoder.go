@@ -77,7 +77,14 @@ func (e *encoder) advance(ctx context.Context, cur *cursor) error {
 	if err == nil {
 		from := cur.at.Next
 		unread := func(offset int64) bool { return offset >= from } // the first batch may begin earlier
-		cur.at.Next, err = cur.Scan(ctx, sink.Scan{From: from, MaxBytes: scanBytes, Wants: unread, Visit: s.visit})
+		visit := func(offset int64, r *record.Record, failure *sink.Refusal) bool {
+			passed := s.visit(offset, r, failure)
+			if passed {
+				cur.readTo = offset + 1
+			}
+			return passed
+		}
+		cur.at.Next, err = cur.Scan(ctx, sink.Scan{From: from, MaxBytes: scanBytes, Wants: unread, Visit: visit})
 	}
 	if err := s.writeLetters(ctx); err != nil {
 		return err

@@ -22,6 +22,9 @@ type position struct {
 	RefusedInRow int64  `json:"refused_in_row,omitempty"`
 	Skipped      int64  `json:"skipped,omitempty"`
 	SkippedAt    int64  `json:"skipped_at,omitempty"` // Unix milliseconds
+	// Last is the offset of the last record that was read, if Fingerprint is not 0.
+	Last        int64  `json:"last_offset,omitempty"`
+	Fingerprint uint64 `json:"fingerprint,omitempty,string"`
 }
 
 const positionVersion = 1

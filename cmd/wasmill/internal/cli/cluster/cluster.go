@@ -29,7 +29,8 @@ func (a commands) clusterCommand() *cobra.Command {
   wasmill cluster drain 2
   wasmill cluster remove 2`,
 	})
-	cmd.AddCommand(a.clusterStatus(), a.clusterDrain(), a.clusterRemove(), a.clusterRebalance(), a.clusterRepair())
+	cmd.AddCommand(a.clusterStatus(), a.clusterDrain(), a.clusterRemove(), a.clusterRebalance(), a.clusterRepair(),
+		a.clusterFinalize(), a.clusterTakeOver(), a.clusterAdopt())
 	return cmd
 }
 
@@ -61,6 +62,9 @@ func (a commands) showCluster(w io.Writer, c *client.Cluster) error {
 		}
 	}
 	fmt.Fprintf(w, "Cluster           %s\n", c.ClusterID)
+	if format := describeFormat(c); format != "" {
+		fmt.Fprintf(w, "Format            %s\n", format)
+	}
 	fmt.Fprintf(w, "Brokers           %d, %d unreachable\n", len(c.Brokers), unreachable)
 	fmt.Fprintf(w, "Topics            %d, %s\n", c.Topics, display.Plural(int64(c.Partitions), "partition"))
 	fmt.Fprintf(w, "Without a leader  %s\n", display.Plural(int64(c.Leaderless), "partition"))

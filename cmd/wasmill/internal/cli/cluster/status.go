@@ -36,10 +36,14 @@ type Health struct {
 	UnderReplicatedTopics []string       `json:"under_replicated_topics,omitempty"`
 	Links                 []linkHealth   `json:"links,omitempty"`
 	RemoteBytes           int64          `json:"remote_bytes,omitempty"` // in the tier store
+	FormatVersion         int            `json:"format_version,omitempty"`
+
+	cluster *client.Cluster
 }
 
 type brokerHealth struct {
 	ID            string `json:"id"`
+	Version       string `json:"version"`
 	DiskFreeBytes *int64 `json:"disk_free_bytes,omitempty"`
 	MetadataLagMS int64  `json:"metadata_lag_ms"`
 }
@@ -88,7 +92,7 @@ func examine(ctx context.Context, c *client.Client, skipTransforms bool) (*Healt
 	if err != nil {
 		return nil, err
 	}
-	h := &Health{Server: c.Server(), Version: cluster.Version, Problems: []problem{}}
+	h := &Health{Server: c.Server(), Version: cluster.Version, Problems: []problem{}, FormatVersion: cluster.FormatVersion, cluster: cluster}
 	h.examineBrokers(cluster)
 	if err := c.Ready(ctx); err != nil {
 		h.add("broker", h.Server, err.Error())
@@ -168,12 +172,15 @@ func (h *Health) examineReplicas(b client.Broker) {
 // examineCondition looks at the disk and the metadata of a broker.
 func (h *Health) examineCondition(b client.Broker) {
 	if b.MetadataVersion > 0 {
-		h.Brokers = append(h.Brokers, brokerHealth{b.ID, b.DiskFreeBytes, b.MetadataLagMS})
+		h.Brokers = append(h.Brokers, brokerHealth{b.ID, b.Version, b.DiskFreeBytes, b.MetadataLagMS})
 	}
 	if b.DiskProblem == api.DiskFull {
 		h.add("broker", b.ID, "its disk is full: free space, delete topics or lower their retention")
 	} else if b.DiskProblem != "" {
 		h.add("broker", b.ID, "its disk is "+b.DiskProblem+": see the broker's log")
+	}
+	if b.TierError != "" {
+		h.add("tier store", "broker "+b.ID, b.TierError)
 	}
 	if b.Fenced {
 		h.add("broker", b.ID, fmt.Sprintf(
@@ -205,6 +212,10 @@ func (h *Health) add(what, name, err string) {
 	h.Problems = append(h.Problems, problem{What: what, Name: name, Error: err})
 }
 
+func (h *Health) reports(err string) bool {
+	return slices.ContainsFunc(h.cluster.Brokers, func(b client.Broker) bool { return b.TierError == err })
+}
+
 func (h *Health) examineTopics(ctx context.Context, c *client.Client) error {
 	topics, err := c.Topics(ctx)
 	if err != nil {
@@ -232,7 +243,7 @@ func (h *Health) examineTopics(ctx context.Context, c *client.Client) error {
 			}
 		}
 		// One failure of the store affects all partitions alike.
-		if i := slices.IndexFunc(whole.State, func(p client.PartitionState) bool { return p.Tier.Error != "" }); i >= 0 {
+		if i := slices.IndexFunc(whole.State, func(p client.PartitionState) bool { return p.Tier.Error != "" && !h.reports(p.Tier.Error) }); i >= 0 {
 			h.add("tier store", fmt.Sprintf("%s/%d", t.Name, whole.State[i].Partition), whole.State[i].Tier.Error)
 		}
 	}
@@ -241,6 +252,7 @@ func (h *Health) examineTopics(ctx context.Context, c *client.Client) error {
 
 func (a commands) showHealth(w io.Writer, h *Health) error {
 	fmt.Fprintf(w, "Broker       %s, version %s, since %s\n", h.Server, h.Version, display.When(h.StartedAt))
+	showReleases(w, h.cluster)
 	fmt.Fprintf(w, "Topics       %s, %s, %s, %s\n", display.Count(h.Topics), display.Plural(h.Partitions, "partition"), display.Plural(h.Records, "record"), display.Size(h.SizeBytes))
 	if h.RemoteBytes > 0 {
 		fmt.Fprintf(w, "Tier store   %s\n", display.Size(h.RemoteBytes))

@@ -1,0 +1,60 @@
+// Package custody decides whether this broker may act for its cluster outside the data directory: in the tier store, at
+// the destinations of sinks and in backups. A copy of a data directory may not, until its original is known to be gone.
+package custody
+
+import (
+	"log/slog"
+	"sync"
+	"sync/atomic"
+
+	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/internal/anchor"
+)
+
+// ErrCopied is the error of Origin.Check.
+var ErrCopied = errcode.New(errcode.DirectoryCopied, "this broker runs on a copy of its data directory, and the original may still be "+
+	"in use; if the original is gone, run wasmill cluster take-over; to run beside it, restart with a file RESTORED in each copy")
+
+// Origin records whether the data directory is a file copy. It is safe for concurrent use. The zero value is an original.
+type Origin struct {
+	file   string
+	copied atomic.Bool
+	mu     sync.Mutex // serializes writes of the file; a leaf lock
+}
+
+// Open reads or creates the anchor file.
+func Open(file string, logger *slog.Logger) *Origin {
+	o := &Origin{file: file}
+	copied, err := anchor.Copied(file)
+	if err != nil {
+		logger.Warn("cannot use the file that identifies the original data directory", "file", file, "error", err)
+	}
+	if copied {
+		logger.Warn("the data directory is a copy; tiering, sinks and backups wait until an original broker of the cluster " +
+			"is reached, or until 'wasmill cluster take-over' is run")
+	}
+	o.copied.Store(copied)
+	return o
+}
+
+// Check returns ErrCopied for a copy.
+func (o *Origin) Check() error {
+	if o.copied.Load() {
+		return ErrCopied
+	}
+	return nil
+}
+
+// accept makes a copy the original.
+func (o *Origin) accept() error {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if !o.copied.Load() {
+		return nil
+	}
+	if err := anchor.Set(o.file); err != nil {
+		return errcode.New(errcode.StorageFailed, "record that the data directory is the original: %w", err)
+	}
+	o.copied.Store(false)
+	return nil
+}

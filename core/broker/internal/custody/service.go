@@ -1,0 +1,132 @@
+package custody
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"log/slog"
+	"slices"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/broker/internal/reconcile"
+	"github.com/wasmill/wasmill/core/broker/internal/remote"
+	"github.com/wasmill/wasmill/core/broker/internal/tiering"
+	"github.com/wasmill/wasmill/core/errcode"
+)
+
+// askEvery is how often a copy looks for an original broker.
+const askEvery = time.Second
+
+// Service turns a copy into the original, on the evidence of another broker or at the operator's request.
+type Service struct {
+	ID      raft.ServerID
+	Origin  *Origin
+	Peers   remote.Peers // nil for a broker that stays alone
+	Fresh   *reconcile.Freshness
+	Brokers func(context.Context) ([]api.Broker, error)
+	Tier    *tiering.Ownership
+	Logger  *slog.Logger
+}
+
+// Run accepts a copy that serves in one cluster with an original broker, as after a move to another disk. It returns
+// when the directory is the original, or ctx ends.
+func (s *Service) Run(ctx context.Context) {
+	original := func(b api.Broker) bool { return b.State == api.BrokerServing && !b.Fenced && !b.Copied }
+	for s.Origin.Check() != nil {
+		brokers, err := s.Brokers(ctx)
+		if err == nil && s.Fresh.Lease.Check() == nil && slices.ContainsFunc(brokers, original) && s.Origin.accept() == nil {
+			s.Logger.Info("the copied data directory has taken the place of its original in the cluster")
+		}
+		select {
+		case <-time.After(askEvery):
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// step is the request of remote.ServiceTakeOver.
+type step struct {
+	Apply bool `json:"apply"` // otherwise only check
+}
+
+// outcome is its response.
+type outcome struct {
+	Changed bool           `json:"changed"`
+	Error   *errcode.Error `json:"error,omitempty"`
+}
+
+// Adopt makes the cluster the owner of its ancestors' objects in the tier store.
+func (s *Service) Adopt(ctx context.Context) (*api.Adopted, error) {
+	if err := cmp.Or(s.Origin.Check(), s.Fresh.Refresh(ctx)); err != nil {
+		return nil, err
+	}
+	origins, err := s.Tier.Adopt(ctx)
+	return &api.Adopted{Origins: append([]string{}, origins...)}, err
+}
+
+// TakeOver makes the directories of all brokers the originals. It changes nothing if another copy is seen to be running.
+func (s *Service) TakeOver(ctx context.Context) (*api.TakenOver, error) {
+	if err := s.Fresh.Refresh(ctx); err != nil {
+		return nil, err
+	}
+	brokers, err := s.Brokers(ctx)
+	if err != nil {
+		return nil, err
+	}
+	result := &api.TakenOver{Brokers: []string{}}
+	for _, apply := range []bool{false, true} {
+		for _, b := range brokers {
+			o := s.ask(ctx, b, step{apply})
+			if o.Error != nil {
+				return nil, o.Error
+			}
+			if apply && o.Changed {
+				result.Brokers = append(result.Brokers, b.ID)
+			}
+		}
+	}
+	return result, nil
+}
+
+// ask skips a broker that has nothing to do, because it may run an earlier release. An unreachable broker follows the
+// others when it returns.
+func (s *Service) ask(ctx context.Context, b api.Broker, request step) (o outcome) {
+	if b.ID == string(s.ID) {
+		return s.carryOut(ctx, request)
+	}
+	if !b.Copied && b.TierError == "" {
+		return o
+	}
+	payload, _ := json.Marshal(request) // one boolean
+	response, err := s.Peers.Call(ctx, raft.ServerID(b.ID), remote.ServiceTakeOver, payload)
+	if err == nil {
+		err = json.Unmarshal(response, &o)
+	}
+	if err != nil {
+		o.Error = errcode.New(errcode.NotLeaderOrFollower, "broker %s did not respond; retry: %w", b.ID, err)
+	}
+	return o
+}
+
+// Answer serves remote.ServiceTakeOver.
+func (s *Service) Answer(ctx context.Context, _ raft.ServerID, payload []byte) ([]byte, error) {
+	var request step
+	if err := json.Unmarshal(payload, &request); err != nil {
+		return nil, err
+	}
+	return json.Marshal(s.carryOut(ctx, request))
+}
+
+func (s *Service) carryOut(ctx context.Context, request step) outcome {
+	copied := s.Origin.Check() != nil
+	taken, err := s.Tier.TakeOver(ctx, request.Apply)
+	if err == nil && request.Apply {
+		err = s.Origin.accept()
+		s.Tier.Check(ctx)
+	}
+	return outcome{Changed: copied || taken, Error: errcode.From(err)}
+}

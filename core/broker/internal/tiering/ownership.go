@@ -1,0 +1,147 @@
+package tiering
+
+import (
+	"context"
+	"log/slog"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/internal/tier"
+	"github.com/wasmill/wasmill/core/metadata"
+	"github.com/wasmill/wasmill/core/witness"
+)
+
+// Ownership maintains the cluster's place in the tier store: its mark, this broker's claim, and the objects that it has
+// adopted. It is safe for concurrent use.
+type Ownership struct {
+	Store   *tier.Store
+	Image   func() *metadata.Image
+	Refresh func(ctx context.Context) error // see tier.Cluster
+	Propose func(context.Context, metadata.Command) (metadata.Result, error)
+	Permits func(version int) bool // a format version
+	Delay   time.Duration          // see tier.Cluster
+	Logger  *slog.Logger
+
+	problem atomic.Pointer[error] // of the last Check
+}
+
+func clusterName(image *metadata.Image) string {
+	return tier.ClusterName(witness.Origin(image.ClusterID()), metadata.Lineage{Image: image}.Copy())
+}
+
+// ancestorNames returns the directories of the clusters that this one was restored or copied from.
+func ancestorNames(image *metadata.Image) (names []string) {
+	for _, a := range (metadata.Lineage{Image: image}).Ancestors() {
+		if name := tier.ClusterName(witness.Origin(a.ClusterID), a.Copy); name != clusterName(image) {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+// MarksOf returns the result of tier.Options.Marks.
+func MarksOf(image *metadata.Image) (marks []tier.Mark) {
+	lineage, own := metadata.Lineage{Image: image}, clusterName(image)
+	if number := lineage.TierMark(own); number != 0 {
+		return []tier.Mark{{Cluster: own, Number: number}}
+	}
+	for _, name := range ancestorNames(image) {
+		if number := lineage.TierMark(name); number != 0 {
+			marks = append(marks, tier.Mark{Cluster: name, Number: number})
+		}
+	}
+	return marks
+}
+
+// cluster describes the cluster of an image, which must have an id.
+func (o *Ownership) cluster(image *metadata.Image) tier.Cluster {
+	name := clusterName(image)
+	return tier.Cluster{
+		Name: name, FirstTerm: witness.Generation(image.ClusterID()), Adopted: metadata.Lineage{Image: image}.Adopted(name),
+		Refresh: o.Refresh, Delay: o.Delay,
+		Mark: func(ctx context.Context, proposed uint64) (uint64, error) { return o.mark(ctx, name, proposed) },
+	}
+}
+
+// mark implements tier.Cluster.Mark. The metadata may be outdated while it has none, but the proposal then changes nothing.
+func (o *Ownership) mark(ctx context.Context, directory string, proposed uint64) (uint64, error) {
+	if mark := (metadata.Lineage{Image: o.Image()}).TierMark(directory); mark != 0 || proposed == 0 {
+		return mark, nil
+	}
+	_, err := o.Propose(ctx, metadata.MarkTierStore{Directory: directory, Mark: proposed})
+	if err == nil {
+		err = o.Refresh(ctx)
+	}
+	return metadata.Lineage{Image: o.Image()}.TierMark(directory), err
+}
+
+// Run checks the store at once and then in each maintenance interval, until ctx ends.
+func (o *Ownership) Run(ctx context.Context) {
+	for o.Store.Objects != nil {
+		o.Check(ctx)
+		select {
+		case <-time.After(o.Delay / 2):
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// Check updates Problem, and renews this broker's claim. A store that nothing uses is checked only until it has responded.
+func (o *Ownership) Check(ctx context.Context) {
+	image, last := o.Image(), o.problem.Load()
+	if o.Store.Objects == nil || image.ClusterID() == "" || last != nil && *last == nil && len(MarksOf(image)) == 0 {
+		return
+	}
+	err := o.Store.Check(ctx, o.cluster(image))
+	if ctx.Err() != nil {
+		return
+	}
+	if err != nil && o.Problem() == nil {
+		o.Logger.Error("cannot use the tier store; local records are kept", "error", err)
+	}
+	o.problem.Store(&err)
+}
+
+// Problem returns why this broker cannot use the tier store, or nil.
+func (o *Ownership) Problem() error {
+	if err := o.problem.Load(); err != nil {
+		return *err
+	}
+	return nil
+}
+
+// TakeOver is tier.Store.TakeOver.
+func (o *Ownership) TakeOver(ctx context.Context, apply bool) (taken bool, _ error) {
+	if o.Store.Objects == nil {
+		return false, nil
+	}
+	return o.Store.TakeOver(ctx, o.cluster(o.Image()), apply)
+}
+
+// Adopt locks the ancestors out of their directories in the store, and then lets this cluster delete the objects there. It
+// returns those directories, and changes nothing unless all can be adopted.
+func (o *Ownership) Adopt(ctx context.Context) (origins []string, _ error) {
+	image := o.Image()
+	if o.Store.Objects == nil && len(MarksOf(image)) == 0 {
+		return nil, nil
+	}
+	own := clusterName(image)
+	origins, err := o.Store.Adoptable(ctx, o.cluster(image), ancestorNames(image))
+	if err == nil && len(origins) > 0 && !o.Permits(metadata.CustodyVersion) {
+		err = errcode.New(errcode.UnsupportedVersion, "adopting objects needs format version %d: upgrade all brokers and finalize the upgrade, then retry",
+			metadata.CustodyVersion)
+	}
+	for _, origin := range origins {
+		if err == nil {
+			err = o.Store.Adopt(ctx, own, origin)
+		}
+		if err == nil {
+			_, err = o.Propose(ctx, metadata.AdoptObjects{Directory: own, Origin: origin})
+		}
+	}
+	return origins, err
+}

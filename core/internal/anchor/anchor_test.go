@@ -1,0 +1,67 @@
+package anchor
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+)
+
+func TestCopiesDifferAndMovesDoNot(t *testing.T) {
+	root := t.TempDir()
+	must := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	expect := func(dir string, want bool) {
+		t.Helper()
+		if copied, err := Copied(filepath.Join(root, dir, "anchor")); err != nil || copied != want {
+			t.Fatalf("%s: copied is %v, %v", dir, copied, err)
+		}
+	}
+	must(os.Mkdir(filepath.Join(root, "first"), 0o700))
+	expect("first", false)
+	must(os.Rename(filepath.Join(root, "first"), filepath.Join(root, "moved")))
+	must(os.Chmod(filepath.Join(root, "moved", "anchor"), 0o640))
+	expect("moved", false)
+
+	original, err := identify(filepath.Join(root, "moved", "anchor"))
+	must(err)
+	for copied := original; copied.BornAt == original.BornAt; { // the file system's clock is coarse
+		must(os.RemoveAll(filepath.Join(root, "copy")))
+		must(os.CopyFS(filepath.Join(root, "copy"), os.DirFS(filepath.Join(root, "moved"))))
+		copied, err = identify(filepath.Join(root, "copy", "anchor"))
+		must(err)
+		if original.BornAt == 0 {
+			break
+		}
+	}
+	expect("copy", true)
+	expect("copy", true)
+	must(Set(filepath.Join(root, "copy", "anchor")))
+	expect("copy", false)
+
+	must(os.WriteFile(filepath.Join(root, "copy", "anchor"), []byte("{"), 0o600))
+	if copied, err := Copied(filepath.Join(root, "copy", "anchor")); !copied || err == nil {
+		t.Errorf("a damaged anchor: copied is %v, %v", copied, err)
+	}
+}
+
+func TestMatches(t *testing.T) {
+	for _, tt := range []struct {
+		name             string
+		recorded, actual identity
+		want             bool
+	}{
+		{"same", identity{1, 100}, identity{1, 100}, true},
+		{"inode reused", identity{1, 100}, identity{1, 200}, false},
+		{"inode renumbered", identity{1, 100}, identity{2, 100}, true},
+		{"no birth time", identity{1, 100}, identity{1, 0}, true},
+		{"no birth time, other inode", identity{1, 0}, identity{2, 0}, false},
+	} {
+		if got := tt.recorded.matches(tt.actual); got != tt.want {
+			t.Errorf("%s: %v", tt.name, got)
+		}
+	}
+}

@@ -1,0 +1,282 @@
+package tiered
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/raftstore/peer/peertest"
+	client "github.com/wasmill/wasmill/sdk/client/go"
+	"github.com/wasmill/wasmill/tests/harness"
+)
+
+// copyOf copies the directory of a stopped broker, and creates empty files in the copy.
+func copyOf(t *testing.T, data string, files ...string) string {
+	t.Helper()
+	dir := t.TempDir()
+	check(t, os.CopyFS(dir, os.DirFS(data)))
+	for _, name := range files {
+		check(t, os.WriteFile(filepath.Join(dir, name), nil, 0o600))
+	}
+	return dir
+}
+
+// stoppedOriginal returns the directory of a broker whose records are all in the store.
+func stoppedOriginal(t *testing.T, store *harness.Store) string {
+	t.Helper()
+	b := start(t, store, harness.Options{})
+	b.createTopic()
+	b.write(0, perMiB)
+	b.awaitRemote(perMiB)
+	awaitNoOrphans(t, store)
+	b.Stop(t)
+	return b.Data
+}
+
+func (b broker) awaitTierError(text string) {
+	b.t.Helper()
+	b.await("reports "+text, func(p api.PartitionState) bool { return strings.Contains(p.Tier.Error, text) })
+}
+
+// awaitStatus waits until wasmill status fails with a text.
+func (b broker) awaitStatus(text string) {
+	b.t.Helper()
+	eventually(b.t, func() error {
+		if r := harness.Run(b.t, nil, "status", "--json", "--server", b.URL); r.Code != 1 || !strings.Contains(r.Stdout, text) {
+			return fmt.Errorf("status exits with %d, and lacks %q: %s", r.Code, text, r.Stdout)
+		}
+		return nil
+	})
+}
+
+// takeOver waits until the claims of the other copy have expired.
+func (b broker) takeOver() {
+	b.t.Helper()
+	eventually(b.t, func() error {
+		_, err := client.Operations{Client: b.client}.TakeOver(b.t.Context())
+		return err
+	})
+}
+
+func expectObjects(t *testing.T, store *harness.Store, want map[string]int64) {
+	t.Helper()
+	if got := store.Objects(); !maps.Equal(got, want) {
+		t.Fatalf("the store has %v, want %v", got, want)
+	}
+}
+
+// A file copy is recognized by its anchor, even while the original is stopped. A snapshot is recognized by its claim.
+func TestUndeclaredCopyChangesNothing(t *testing.T) {
+	slow(t)
+	for _, kind := range []string{"file copy", "snapshot"} {
+		t.Run(kind, func(t *testing.T) {
+			t.Parallel()
+			store := harness.NewStore(t)
+			data := stoppedOriginal(t, store)
+			copied, objects := copyOf(t, data), store.Objects()
+			if kind == "snapshot" {
+				check(t, os.Remove(filepath.Join(copied, "anchor.json"))) // the broker then cannot tell, as with a snapshot
+				original := start(t, store, harness.Options{Data: data})
+				original.write(perMiB, perMiB+1)
+				original.awaitRemote(perMiB + 1)
+				original.Stop(t)
+				objects = store.Objects()
+			}
+			b := start(t, store, harness.Options{Data: copied})
+			b.write(perMiB, 2*perMiB)
+			must(b.client.DeleteRecords(deadline(t), topic, 0, fmt.Sprint(perMiB/2+1)))(t)
+			b.awaitTierError("take-over")
+			b.expect(perMiB/2+1, 2*perMiB)
+			check(t, b.client.DeleteTopic(deadline(t), topic))
+			eventually(t, func() error {
+				if !strings.Contains(b.Log(), "cannot delete the tiered records of deleted topics") {
+					return errors.New("the copy has not tried to delete the objects")
+				}
+				return nil
+			})
+			b.awaitStatus("take-over")
+			expectObjects(t, store, objects)
+
+			original := start(t, store, harness.Options{Data: data})
+			end := original.await("opens", func(p api.PartitionState) bool { return p.HighWatermark > 0 }).HighWatermark
+			original.write(end, 2*perMiB)
+			original.awaitRemote(2 * perMiB)
+			original.expect(0, 2*perMiB)
+		})
+	}
+}
+
+func TestMovedDirectoryTakesOver(t *testing.T) {
+	slow(t)
+	var delivered atomic.Int64
+	endpoint := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { delivered.Add(1) }))
+	t.Cleanup(endpoint.Close)
+	store, allow := harness.NewStore(t), []string{"--allow-outbound", endpoint.Listener.Addr().String()}
+	data := stoppedOriginal(t, store)
+	original := start(t, store, harness.Options{Data: data, Args: allow})
+	wasmill(t, nil, "sink", "create", "out", "--topic", topic, "--url", endpoint.URL, "--start-from", "latest", "--server", original.URL)
+	original.Stop(t)
+
+	moved := start(t, store, harness.Options{Data: copyOf(t, data), Args: allow})
+	moved.write(perMiB, perMiB+1)
+	moved.awaitStatus(`"what": "sink"`)
+	if n := delivered.Load(); n != 0 {
+		t.Fatalf("the copy has sent %d requests", n)
+	}
+	joining := harness.Launch(t, harness.Options{Args: []string{"--join", moved.URL}})
+	if joining.Await(t) {
+		t.Fatal("a new broker has joined the copy")
+	}
+	joining.Wait(t)
+
+	moved.takeOver()
+	moved.awaitRemote(perMiB + 1)
+	eventually(t, func() error {
+		if delivered.Load() == 0 {
+			return errors.New("the sink has not resumed")
+		}
+		return nil
+	})
+	moved.Stop(t)
+	moved = start(t, store, harness.Options{Data: moved.Data, Args: allow})
+	start(t, store, harness.Options{Data: data, Args: allow}).awaitTierError("another copy")
+	moved.write(perMiB+1, 2*perMiB)
+	moved.awaitRemote(2 * perMiB)
+	moved.expect(0, 2*perMiB)
+}
+
+// One member's copy follows the original members. Copies of all members have nobody to follow.
+func TestCopiesOfACluster(t *testing.T) {
+	slow(t)
+	store, brokers, options := harness.NewStore(t), make([]broker, 3), make([]harness.Options, 3)
+	for i := range brokers {
+		options[i] = harness.Options{HTTP: peertest.FreeAddress(t), Args: []string{"--peer", peertest.FreeAddress(t)}}
+		if i > 0 {
+			options[i].Args = append(options[i].Args, "--join", brokers[0].URL)
+		}
+		brokers[i] = start(t, store, options[i])
+	}
+	brokers[0].awaitSound()
+	brokers[0].createTopic()
+	brokers[0].write(0, perMiB)
+	brokers[0].awaitRemote(perMiB)
+	move := func(which ...int) {
+		for _, i := range which {
+			brokers[i].Stop(t)
+		}
+		for _, i := range which {
+			options[i].Data = copyOf(t, brokers[i].Data)
+			brokers[i] = start(t, store, options[i])
+		}
+		brokers[0].awaitSound()
+	}
+	awaitCopies := func(want int) {
+		eventually(t, func() error {
+			all, err := brokers[0].client.Brokers(t.Context())
+			if copies := slices.DeleteFunc(all, func(b client.Broker) bool { return b.State == api.BrokerServing && !b.Copied }); err == nil && len(copies) != want {
+				err = fmt.Errorf("the copies are %+v, want %d", copies, want)
+			}
+			return err
+		})
+	}
+	move(2)
+	awaitCopies(0)
+
+	move(0, 1, 2)
+	brokers[0].write(perMiB, 2*perMiB)
+	brokers[0].awaitTierError("runs on a copy")
+	awaitCopies(3)
+	brokers[1].takeOver()
+	awaitCopies(0)
+	brokers[0].awaitRemote(2 * perMiB)
+	brokers[0].expect(0, 2*perMiB)
+}
+
+func TestRestoredCopyNeedsTheOriginalStore(t *testing.T) {
+	slow(t)
+	store, empty := harness.NewStore(t), harness.NewDirectoryStore(t)
+	b := start(t, empty, harness.Options{Data: copyOf(t, stoppedOriginal(t, store), "RESTORED")})
+	b.awaitStatus("is not this cluster's tier store")
+	b.write(perMiB, 2*perMiB)
+	b.awaitTierError("is not this cluster's tier store")
+	b.Stop(t)
+	if files := must(os.ReadDir(empty.Dir))(t); len(files) > 0 {
+		t.Fatalf("the empty mount point has %v", files)
+	}
+	b = start(t, store, harness.Options{Data: b.Data})
+	b.awaitRemote(2 * perMiB)
+	b.expect(0, 2*perMiB)
+}
+
+func TestAdoptionLetsPurgesReachTheOrigin(t *testing.T) {
+	slow(t)
+	for _, kind := range []string{"file copy", "backup"} {
+		t.Run(kind, func(t *testing.T) {
+			t.Parallel()
+			store := harness.NewStore(t)
+			data := stoppedOriginal(t, store)
+			restored := copyOf(t, data, "RESTORED")
+			original := start(t, store, harness.Options{Data: data})
+			inherited := store.Objects()
+			if kind == "backup" {
+				backup := t.TempDir()
+				restored = filepath.Join(t.TempDir(), "data")
+				wasmill(t, nil, "backup", "create", backup, "--server", original.URL)
+				wasmill(t, store.Env, "restore", backup, "--data", restored, "--tier-store", store.Location)
+			}
+			original.write(perMiB, 2*perMiB) // the restored cluster does not know these objects
+			original.awaitRemote(2 * perMiB)
+			original.Stop(t)
+			origin, _, _ := strings.Cut(slices.Collect(maps.Keys(inherited))[0], "/")
+
+			b := start(t, store, harness.Options{Data: restored})
+			eventually(t, func() error { // until the original's claim has expired
+				adopted, err := client.Operations{Client: b.client}.Adopt(t.Context())
+				if err == nil && !slices.Equal(adopted.Origins, []string{origin}) {
+					t.Fatalf("adopted %q, want %s", adopted.Origins, origin)
+				}
+				return err
+			})
+			awaitOrigin := func(remains func(name string) bool) {
+				eventually(t, func() error {
+					for name := range store.Objects() {
+						if strings.HasPrefix(name, origin+"/") && !strings.Contains(name, "/topics/") && !remains(name) {
+							return fmt.Errorf("the store still has %s", name)
+						}
+					}
+					return nil
+				})
+			}
+			awaitOrigin(func(name string) bool { return kind == "file copy" && inherited[name] > 0 })
+			b.expect(0, perMiB)
+			must(b.client.DeleteRecords(deadline(t), topic, 0, fmt.Sprint(perMiB-1)))(t)
+			awaitOrigin(func(string) bool { return false })
+			b.expect(perMiB-1, perMiB)
+			b.deleteTopic(store, nil)
+			start(t, store, harness.Options{Data: data}).awaitTierError("has taken over")
+		})
+	}
+}
+
+func TestProblemsAreFoundWithoutAReader(t *testing.T) {
+	slow(t)
+	store := harness.NewDirectoryStore(t)
+	store.Break()
+	unused := start(t, store, harness.Options{})
+	unused.awaitStatus("tier store")
+	store.Repair()
+
+	b := start(t, store, harness.Options{Data: stoppedOriginal(t, store)})
+	objects := slices.Sorted(maps.Keys(store.Objects()))
+	check(t, os.Remove(filepath.Join(store.Dir, objects[0])))
+	b.awaitStatus(objects[0] + " in the tier store")
+}
