@@ -61,7 +61,7 @@ PLATFORMS ?= $(filter-out $(shell $(GO) env GOOS)/$(shell $(GO) env GOARCH), \
 DIST_PLATFORMS ?= linux/amd64 linux/arm64 darwin/amd64 darwin/arm64 windows/amd64
 
 .PHONY: help build dist deploy-test plugins test test-full test-race api-check sdk-test client-test install-test docs-test interop-test \
-	console console-test kafka-test s3-test race lint lint-other fmt fmt-check tidy-check vet fuzz crash kill faults kafka-faults setups mutate cross vuln \
+	console console-test kafka-test s3-test race lint lint-other fmt fmt-check tidy-check vet fuzz crash kill faults kafka-faults upgrades setups mutate cross vuln \
 	bench compare peers results demo cluster-demo check ci ci-full ci-test ci-race ci-kafka ci-kafka-faults ci-slow ci-crash ci-fuzz \
 	ci-sdk ci-cross test-binary librdkafka seaweedfs iceberg-tools iceberg-test iceberg-bench lint-types tools clean
 
@@ -139,7 +139,7 @@ kafka-test: test-binary ## test with Kafka clients and programs; needs Linux, a 
 
 deploy-test: test-binary ## test docs/deploy and a rolling upgrade; needs Linux, Python, and Prometheus or apt-get
 	tests/deploy/install.sh $(TOOLS)/deploy-test
-	$(WITH_BINARY) WASMILL_TEST_DEPLOY_TOOLS=$(TOOLS)/deploy-test $(GO) test -count=1 -timeout 20m $(TESTFLAGS) ./tests/deploy
+	$(WITH_BINARY) WASMILL_TEST_DEPLOY_TOOLS=$(TOOLS)/deploy-test $(GO) test -count=1 -timeout 40m $(TESTFLAGS) ./tests/deploy
 
 s3-test: test-binary seaweedfs ## test backups and tiered storage against SeaweedFS; needs micromamba
 	$(WITH_BINARY) $(SEAWEEDFS) $(GO) test -count=1 -run '^TestS3$$' $(TESTFLAGS) ./tests/backup
@@ -194,13 +194,16 @@ crash: ## the crash and fault tests, uncached, with ROUNDS (30) kills per loop
 kill: ## the kill loops only: ROUNDS kills under load per loop, with statistics
 	WASMILL_CRASH_ROUNDS=$(ROUNDS) $(GO) test -count=1 -timeout 4h -v -run 'Kill' ./tests/crash
 
-faults: setups kafka-faults seaweedfs ## setups and kafka-faults, then broker, network, clock, disk and tier store faults for SECONDS (60) in each of ROUNDS (30) clusters
+faults: setups kafka-faults upgrades seaweedfs ## setups, kafka-faults and upgrades, then copies and broker, network, clock, disk and tier store faults for SECONDS (60) in each of ROUNDS (30) clusters
 	$(SEAWEEDFS) WASMILL_CLUSTER_MACHINES=1 WASMILL_CLUSTER_ROUNDS=$(ROUNDS) WASMILL_CLUSTER_SECONDS=$(SECONDS) \
 		$(GO) test -count=1 -timeout 4h -v -run ClusterFaults ./tests/crash
 
 kafka-faults: test-binary librdkafka seaweedfs ## Kafka clients under faults for SECONDS (60) in each of ROUNDS (30) clusters; needs Python and micromamba
 	$(WITH_KAFKA) $(SEAWEEDFS) WASMILL_CLUSTER_ROUNDS=$(ROUNDS) WASMILL_CLUSTER_SECONDS=$(SECONDS) \
 		$(GO) test -count=1 -timeout 4h -v -run '^TestKafkaTransactionFaults$$' ./tests/crash
+
+upgrades: test-binary ## mixed clusters, and rolling upgrades with a rollback, from the two previous releases; needs the Git history
+	$(WITH_BINARY) $(GO) test -count=1 -timeout 30m -run '^Test(MixedVersions|Rollback)$$' $(TESTFLAGS) ./tests/deploy
 
 setups: ## compare random transform set-ups with a model, for ROUNDS (30) times SECONDS (60)
 	WASMILL_SETUPS_SECONDS=$$(($(ROUNDS) * $(SECONDS))) $(GO) test -count=1 -timeout 4h -v -run '^TestRandomSetups$$' ./tests/setups

@@ -72,10 +72,11 @@ func failAndCheck(t *testing.T, seed uint64, machineBinary string, all *tally) {
 	f.load(5*time.Second, func() {
 		f.store.writeThroughOutage()
 		log, topics = f.observe(seed, func() {
-			replaced := false // each round has a replacement; change may add more
+			replaced := false // each round has a replacement and a copy; change may add more
 			for end := time.Now().Add(time.Duration(seconds) * time.Second); time.Now().Before(end); {
 				if !replaced && f.leaving < 0 && time.Until(end) < time.Duration(seconds)*time.Second*2/3 {
 					f.replace(f.any(), seed/2%2 == 0)
+					f.startCopy(f.any())
 					replaced = true
 				}
 				f.wait(300 * time.Millisecond)

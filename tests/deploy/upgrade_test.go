@@ -21,13 +21,15 @@ import (
 // release is a version from which a cluster can be upgraded while it runs.
 type release struct {
 	commit  string
+	format  int              // its format version, if a later broker can hold the cluster there
 	kafka   bool             // it serves Kafka clients
 	excused func(error) bool // its faults that end a group member; the changelog lists them
 }
 
 var releases = []release{
 	{commit: "46a387c", excused: func(err error) bool { return client.IsCode(err, client.CodeUnknown) }},
-	{commit: "31df039f", kafka: true},
+	{commit: "31df039f", format: 9, kafka: true},
+	{commit: "2380e8f8", format: 13, kafka: true},
 }
 
 // TestRollingUpgrade follows the procedure in docs/deployment.md under load. A Kafka producer starts as soon as all
