@@ -80,11 +80,12 @@ func await(t *testing.T, what string, condition func() error) {
 type cli struct {
 	binary  string
 	servers []string
+	token   string // "" for none
 }
 
 func (c cli) run(ctx context.Context, input string, args ...string) error {
 	cmd := exec.CommandContext(ctx, c.binary, args...)
-	cmd.Env = []string{"WASMILL_SERVER=" + strings.Join(c.servers, ",")}
+	cmd.Env = []string{"WASMILL_SERVER=" + strings.Join(c.servers, ","), "WASMILL_TOKEN=" + c.token}
 	cmd.Stdin = strings.NewReader(input)
 	return failure(cmd)
 }

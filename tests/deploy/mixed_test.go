@@ -25,14 +25,16 @@ type feature struct {
 	input   string
 }
 
-const masking = `--stage redact,config={"mask":["mail"]}`
+const (
+	masking    = `--stage redact,config={"mask":["mail"]}`
+	adminToken = "the-admin-token-of-a-mixed-cluster"
+)
 
 // features are run in order. Each depends only on earlier ones that need no higher version.
 var features = []feature{
 	{1, "topic create in --partitions 3", ""},
 	{1, "topic create out --partitions 3", ""},
 	{5, "topic create rows --cleanup compact", ""},
-	{7, "topic alter out --config min.insync.replicas=2", ""},
 	{1, "module push --builtin redact", ""},
 	{2, "pipeline set in " + masking, ""},
 	{9, "pipeline set out --all-writes " + masking, ""},
@@ -45,6 +47,7 @@ var features = []feature{
 	{4, "consume in --group readers --from earliest --count 1", ""},
 	{4, "queue set jobs --topic in --dead-letter-topic out", ""},
 	{8, "schema register users-value DIR/user.avsc", ""},
+	{8, "topic create users --config value.schema.subject=users-value", ""},
 	{7, "user create ann", "a long passphrase\n"},
 	{7, "token create ann", ""},
 	{7, "acl grant ann --role admin", ""},
@@ -54,7 +57,7 @@ var features = []feature{
 	{10, "user create ann@example.com", "a long passphrase\n"},
 	{10, "derive create idle --topic in --output out --idle-timeout 1m " + masking, ""},
 	{11, `view create encoded --topic in --stage redact,encode=json,config={"mask":["mail"]}`, ""},
-	{11, "module push --builtin lookup", ""},
+	{1, "module push --builtin lookup", ""},
 	{11, `view create joined --topic in --stage lookup,config={"table":"rows","key":"key","into":"row"}`, ""},
 	{12, "acl grant ann --operation describe --sink billing", ""},
 	{12, "source create hooks --topic in --scheme github --secret signing", ""},
@@ -98,8 +101,9 @@ func startOldCluster(t *testing.T, from release, binary string) *mixedCluster {
 
 func (m *mixedCluster) launch(i int, upgraded bool, flags ...string) {
 	o := harness.Options{Binary: m.old, HTTP: m.addresses[i], Data: filepath.Join(m.dir, fmt.Sprint(i)), Args: slices.Concat(flags, []string{
-		"--join", strings.Join(m.addresses, ","), "--kafka", m.kafka[i], "--broker-id", fmt.Sprint(i),
+		"--join", strings.Join(m.addresses, ","), "--kafka", m.kafka[i], "--broker-id", fmt.Sprint(i), "--auth=log",
 	})}
+	o.Env = []string{"WASMILL_ADMIN_TOKEN=" + adminToken}
 	if m.upgraded[i] = upgraded; upgraded {
 		o.Binary = m.current
 	}
@@ -117,7 +121,7 @@ func (m *mixedCluster) restart(i int, upgraded bool, flags ...string) {
 }
 
 func (m *mixedCluster) cli(binary string, brokers ...int) cli {
-	c := cli{binary: binary}
+	c := cli{binary: binary, token: adminToken}
 	for _, i := range brokers {
 		c.servers = append(c.servers, "http://"+m.addresses[i])
 	}

@@ -122,7 +122,7 @@ func TestMonitoring(t *testing.T) {
 // exercise uses each feature whose metrics appear only once it is used.
 func exercise(t *testing.T, b *harness.Broker, address string) {
 	t.Helper()
-	c := cli{must(harness.Binary())(t), []string{"http://" + address}}
+	c := cli{binary: must(harness.Binary())(t), servers: []string{"http://" + address}}
 	w := startWorkload(t, c)
 	w.produceWithKafka([]string{b.Kafka})
 	w.awaitProgress()

@@ -142,3 +142,13 @@ func checkCompactedTopic(t *testing.T, c *client.Client) {
 		t.Errorf("prices contains %q, want the constant key, the tombstone and the latest updates", got)
 	}
 }
+
+// TestDirectoryOfTheLastReleaseIsComplete guards the checks of connectors, lookup tables and tiered topics.
+func TestDirectoryOfTheLastReleaseIsComplete(t *testing.T) {
+	e, err := Load("testdata/v13-2380e8f8.json")
+	succeed(t, err)
+	flags, err := UnpackTier("testdata/v13-2380e8f8.tar.gz", t.TempDir())
+	if err != nil || e.MadeBy != "2380e8f8" || e.Version != metadata.TierVersion || len(flags) == 0 {
+		t.Errorf("made by %s in version %d, with the tier store %q: %v", e.MadeBy, e.Version, flags, err)
+	}
+}
