@@ -38,7 +38,7 @@ func TestCompose(t *testing.T) {
 		kafka = append(kafka, publish(t, s.Ports[1], containers[name].address))
 	}
 	for name, s := range file.Services {
-		inside := cli{r.binary, []string{containers[name].address + ":8640"}}
+		inside := cli{binary: r.binary, servers: []string{containers[name].address + ":8640"}}
 		await(t, "the health of "+name, func() error { return inside.run(deadline(t), "", s.Healthcheck.Test[2:]...) })
 	}
 

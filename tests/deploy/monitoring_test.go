@@ -135,7 +135,7 @@ func exercise(t *testing.T, b *harness.Broker, address string) {
 	check(t, c.run(deadline(t), "", "sink", "create", "copy", "--topic", "customers", "--url", "http://"+address+"/v1/topics/orders/records"))
 	check(t, c.run(deadline(t), "", "source", "create", "shop", "--topic", "orders"))
 	remote := harness.Start(t, harness.Options{})
-	check(t, cli{c.binary, []string{remote.URL}}.run(deadline(t), "", "topic", "create", "remote"))
+	check(t, cli{binary: c.binary, servers: []string{remote.URL}}.run(deadline(t), "", "topic", "create", "remote"))
 	check(t, c.run(deadline(t), "", "link", "create", "old", "--from", remote.Kafka, "--topics", "remote"))
 	if _, err := w.client.Topic(deadline(t), "missing"); !client.IsCode(err, client.CodeUnknownTopicOrPartition) {
 		t.Fatalf("got error %v for a missing topic", err)
