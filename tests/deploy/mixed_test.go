@@ -165,6 +165,7 @@ func (m *mixedCluster) elect(upgraded bool) {
 func (m *mixedCluster) try(above, upTo int) {
 	m.t.Helper()
 	source := harness.Start(m.t, harness.Options{Args: []string{"--kafka", "127.0.0.1:0"}})
+	harness.CreateTopic(m.t, source.Client(m.t), client.TopicSpec{Name: "old", Partitions: 1})
 	places := strings.NewReplacer("DIR", m.dir, "SOURCE", source.Kafka)
 	for _, f := range features {
 		if f.needs <= above {
