@@ -39,7 +39,8 @@ type Authenticator struct {
 	verified  recent[*auth.Identity] // tokens of the identity provider
 	refused   recent[bool]           // tokens
 	reported  recent[bool]           // principals whose former name has ACLs or a quota
-	attempts  attempts
+	guesses   attempts               // of tokens, by address
+	history   history
 	lines     request.LogBudget
 }
 
@@ -82,7 +83,7 @@ func (a *Authenticator) identify(ctx context.Context, c Credentials) (*auth.Iden
 	case c.Token != "":
 		return a.byToken(ctx, c.Token)
 	case c.Username != "":
-		id, err := a.passwords.verify(a.Image().Access(), c, &a.attempts, hostOf(ctx))
+		id, err := a.passwords.verify(a.Image().Access(), c, hostOf(ctx))
 		return id, a.unlessStale(err)
 	case c.Certificate != nil:
 		return a.byCertificate(ctx, c.Certificate)
@@ -116,11 +117,11 @@ func (a *Authenticator) byToken(ctx context.Context, token string) (*auth.Identi
 	if _, repeated := a.refused.get(hash); repeated || !errcode.Is(err, errcode.AuthenticationFailed) {
 		return nil, err
 	}
-	guesser := "token " + hostOf(ctx)
-	if limited := a.attempts.check(guesser); limited != nil {
+	host := hostOf(ctx)
+	if limited := a.guesses.check(host, anyClient); limited != nil {
 		return nil, limited
 	}
-	a.attempts.fail(guesser)
+	a.guesses.fail(host, anyClient)
 	a.refused.put(hash, true)
 	return nil, err
 }

@@ -6,6 +6,7 @@ import (
 	"crypto/sha256"
 	"encoding/base32"
 	"slices"
+	"strings"
 
 	"github.com/xdg-go/scram"
 
@@ -26,7 +27,7 @@ type Exchange struct {
 	revision     uint64 // of the user; 0 if it has no credential for the mechanism
 	begun        bool
 
-	// For verifyRepeatedNonce: the credential and the first two messages.
+	// For verifyProof: the credential and the first two messages.
 	hash           scram.HashGeneratorFcn
 	stored         metadata.Credential
 	hello, greeted string
@@ -58,12 +59,10 @@ func (a *Authenticator) Begin(mechanism string) (*Exchange, error) {
 // cluster id, which only authenticated callers see.
 func (e *Exchange) credential(mechanism, name string) metadata.Credential {
 	image := e.logins.Image()
-	if u := image.Access().User(name); u != nil {
-		if at := slices.IndexFunc(u.Credentials,
-			func(c metadata.Credential) bool { return c.Mechanism == mechanism }); at >= 0 {
-			e.revision = u.Revision
-			return u.Credentials[at]
-		}
+	u := image.Access().User(name)
+	if c, ok := credentialFor(u, mechanism); ok {
+		e.revision = u.Revision
+		return c
 	}
 	mac := hmac.New(sha256.New, []byte(image.ClusterID()))
 	mac.Write([]byte(mechanism + " " + name))
@@ -94,15 +93,15 @@ func (e *Exchange) Step(ctx context.Context, message []byte) (reply []byte, id *
 // finish checks the proof within the limits that apply to passwords.
 func (e *Exchange) finish(ctx context.Context, proof string) (string, *auth.Identity, error) {
 	a, name, host := e.logins, e.conversation.Username(), hostOf(ctx)
-	p, address, user := &a.passwords, "password "+host, "user "+HashToken(name)
+	p, user := &a.passwords, HashToken(name)
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if err := a.attempts.check(address); err != nil {
+	if err := p.byAddress.check(host, user); err != nil {
 		return "", nil, err
 	}
-	if err := a.attempts.check(user); err != nil && !p.proven[address+user] {
-		a.attempts.fail(address)
-		return "", nil, err
+	limited := p.byUser.check(user, host)
+	if limited != nil && !p.proven[host+user] {
+		return "", nil, limited
 	}
 	reply, err := e.conversation.Step(proof)
 	valid := err == nil && e.conversation.Valid()
@@ -110,15 +109,29 @@ func (e *Exchange) finish(ctx context.Context, proof string) (string, *auth.Iden
 		reply, valid = e.verifyRepeatedNonce(proof)
 	}
 	if !valid || e.revision == 0 {
-		a.attempts.fail(address, user)
-		return "", nil, a.unlessStale(failed("the user name or password is wrong"))
+		if !e.provesReplacedPassword(proof) {
+			p.byAddress.fail(host, user)
+			if limited == nil {
+				p.byUser.fail(user, host)
+			}
+		}
+		return "", nil, a.unlessStale(wrongPassword())
 	}
-	if p.proven == nil || len(p.proven) >= recentEntries {
-		p.proven = map[string]bool{}
-	}
-	p.proven[address+user] = true
+	p.proven.add(host + user)
 	id := &auth.Identity{Principal: auth.UserPrefix + name, Method: auth.MethodPassword, UserRevision: e.revision}
 	return reply, id, Valid(id, a.Image())
+}
+
+// provesReplacedPassword reports whether a final message was made with one of the user's recent passwords.
+func (e *Exchange) provesReplacedPassword(final string) bool {
+	signed, proof, _ := strings.Cut(final, ",p=")
+	return slices.ContainsFunc(e.logins.history.of(e.conversation.Username()), func(u *metadata.User) bool {
+		c, ok := credentialFor(u, e.stored.Mechanism)
+		if ok {
+			_, ok = e.verifyProof(c, signed, proof)
+		}
+		return ok
+	})
 }
 
 // SaltedPassword is a password that a client has hashed for one SCRAM mechanism.

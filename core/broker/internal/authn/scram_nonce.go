@@ -5,6 +5,8 @@ import (
 	"crypto/subtle"
 	"encoding/base64"
 	"strings"
+
+	"github.com/wasmill/wasmill/core/metadata"
 )
 
 // verifyRepeatedNonce checks a final message that has the client's nonce once more before the combined nonce.
@@ -16,21 +18,29 @@ func (e *Exchange) verifyRepeatedNonce(final string) (reply string, ok bool) {
 	_, clientNonce, _ := strings.Cut(hello[2], ",r=")
 	nonce, _, _ := strings.Cut(strings.TrimPrefix(e.greeted, "r="), ",")
 	signed := "c=" + encode([]byte(hello[0]+","+hello[1]+",")) + ",r=" + clientNonce + nonce
-	text, ok := strings.CutPrefix(final, signed+",p=")
-	clientKey, err := base64.StdEncoding.DecodeString(text)
+	proof, ok := strings.CutPrefix(final, signed+",p=")
+	if !ok {
+		return "", false
+	}
+	return e.verifyProof(e.stored, signed, proof)
+}
+
+// verifyProof checks the proof of a final message against a credential. signed is the message without the proof.
+func (e *Exchange) verifyProof(c metadata.Credential, signed, proof string) (reply string, ok bool) {
+	clientKey, err := base64.StdEncoding.DecodeString(proof)
 	stored := e.hash()
-	if !ok || err != nil || len(clientKey) != stored.Size() {
+	if err != nil || len(clientKey) != stored.Size() {
 		return "", false
 	}
 	sign := func(key []byte) []byte {
 		mac := hmac.New(e.hash, key)
-		mac.Write([]byte(hello[2] + "," + e.greeted + "," + signed))
+		mac.Write([]byte(strings.SplitN(e.hello, ",", 3)[2] + "," + e.greeted + "," + signed))
 		return mac.Sum(nil)
 	}
-	subtle.XORBytes(clientKey, clientKey, sign(e.stored.StoredKey))
+	subtle.XORBytes(clientKey, clientKey, sign(c.StoredKey))
 	stored.Write(clientKey)
-	if !hmac.Equal(stored.Sum(nil), e.stored.StoredKey) {
+	if !hmac.Equal(stored.Sum(nil), c.StoredKey) {
 		return "", false
 	}
-	return "v=" + encode(sign(e.stored.ServerKey)), true
+	return "v=" + base64.StdEncoding.EncodeToString(sign(c.ServerKey)), true
 }
