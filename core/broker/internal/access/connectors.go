@@ -3,6 +3,7 @@ package access
 import (
 	"context"
 	"iter"
+	"regexp"
 	"slices"
 
 	"github.com/wasmill/wasmill/core/broker/internal/request"
@@ -103,16 +104,33 @@ func (r Connectors) grants(id *auth.Identity, op auth.Operation, resource auth.R
 type Sight struct {
 	Spec bool // the definition
 	// Details are errors and other text from a remote system. They can quote records, so they also need read on
-	// everything that the connector reads.
+	// everything that the connector reads, and the permissions for the messages of the topics that it writes.
 	Details bool
 	Topic   func(name string) bool // reports whether the caller may describe a topic or view
 	Group   func(name string) bool // likewise for a consumer group
+
+	writes        []string
+	hidesPipeline func(topic string) bool
 }
 
-// Text returns a message, or a replacement if the caller may not see details.
+// Text returns a message, or a replacement if the caller may not see it.
 func (s Sight) Text(message string) string {
-	hide(&message, s.Details)
+	hide(&message, s.Details && !s.quotesHiddenPipeline(message))
 	return message
+}
+
+// quotedPipeline finds the write pipelines that an error names. Without a topic, it is that of the connector's topic.
+var quotedPipeline = regexp.MustCompile(`pipeline of topic "([^"]+)"|write pipeline`)
+
+// quotesHiddenPipeline covers the pipelines that Details does not: those that a route has reached, and deleted ones.
+// It reads the text, because the metadata and other brokers keep nothing else of an error.
+func (s Sight) quotesHiddenPipeline(message string) bool {
+	return slices.ContainsFunc(quotedPipeline.FindAllStringSubmatch(message, -1), func(match []string) bool {
+		if topic := match[1]; topic != "" {
+			return s.hidesPipeline(topic)
+		}
+		return slices.ContainsFunc(s.writes, s.hidesPipeline)
+	})
 }
 
 // Sight returns what the caller may see of a connector.
@@ -121,7 +139,24 @@ func (r Connectors) Sight(ctx context.Context, c *metadata.Connector) Sight {
 		Spec:  r.Permits(ctx, auth.DescribeConfigs, auth.Type(c.Kind).Named(c.Name)),
 		Topic: func(name string) bool { return r.Permits(ctx, auth.Describe, source.Named(name)) },
 		Group: func(name string) bool { return r.Permits(ctx, auth.Describe, auth.Group.Named(name)) },
+
+		writes:        c.Writes,
+		hidesPipeline: func(topic string) bool { return !Redactor(r).seesPipelineMessages(ctx, topic) },
 	}
-	s.Details = s.Spec && !slices.ContainsFunc(c.Reads, func(name string) bool { return !r.Permits(ctx, auth.Read, source.Named(name)) })
+	s.Details = s.Spec && !slices.ContainsFunc(c.Reads, func(name string) bool { return !r.Permits(ctx, auth.Read, source.Named(name)) }) &&
+		!slices.ContainsFunc(c.Writes, func(topic string) bool { return !r.seesRefusals(ctx, topic) })
 	return s
+}
+
+// seesRefusals reports whether the caller may see why a topic refuses records. Pipelines and schemas quote them.
+func (r Connectors) seesRefusals(ctx context.Context, topic string) bool {
+	if r.Image().Pipeline(topic) != nil {
+		return Redactor(r).seesPipelineMessages(ctx, topic)
+	}
+	t := r.Catalog.Table().Topics.Get(topic)
+	if t == nil {
+		return true
+	}
+	config := t.Now().Config
+	return config.KeySubject == "" && config.ValueSubject == "" || Visibility(r).SeesRecords(ctx, topic)
 }

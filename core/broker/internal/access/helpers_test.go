@@ -51,19 +51,21 @@ func (l *lockedLog) lines(text string) (found []string) {
 	return found
 }
 
-func open(t *testing.T, dir string, o broker.AuthOptions) *secured {
+func open(t *testing.T, dir string, o broker.AuthOptions, changes ...func(*broker.Options)) *secured {
 	t.Helper()
 	s := &secured{t: t, log: new(lockedLog)}
-	s.Broker = ok(brokertest.Open(t.Context(), broker.Options{
-		DataDir: dir, Auth: o, Logger: slog.New(slog.NewTextHandler(s.log, nil)),
-	}))(t)
+	options := broker.Options{DataDir: dir, Auth: o, Logger: slog.New(slog.NewTextHandler(s.log, nil))}
+	for _, change := range changes {
+		change(&options)
+	}
+	s.Broker = ok(brokertest.Open(t.Context(), options))(t)
 	t.Cleanup(func() { brokertest.CloseBroker(t, s.Broker) })
 	return s
 }
 
-func start(t *testing.T, mode broker.AuthMode) *secured {
+func start(t *testing.T, mode broker.AuthMode, changes ...func(*broker.Options)) *secured {
 	t.Helper()
-	s := open(t, t.TempDir(), broker.AuthOptions{Mode: mode, AdminToken: adminToken})
+	s := open(t, t.TempDir(), broker.AuthOptions{Mode: mode, AdminToken: adminToken}, changes...)
 	s.admin = s.with(broker.Credentials{Token: adminToken})
 	for _, name := range []string{"raw", "out", "dead", wasmtest.CommandTopic} {
 		ok(s.CreateTopic(s.admin, api.TopicSpec{Name: name}))(t)

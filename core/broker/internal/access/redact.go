@@ -6,8 +6,10 @@ import (
 	"strings"
 
 	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/broker/internal/shape"
 	"github.com/wasmill/wasmill/core/internal/security/auth"
 	"github.com/wasmill/wasmill/core/internal/transforms/account"
+	"github.com/wasmill/wasmill/core/metadata"
 )
 
 // Redactor removes the parts of descriptions that the caller may not see. Stages need describe_configs. Text that a
@@ -86,6 +88,22 @@ func (r Redactor) Pipeline(ctx context.Context, p *api.Pipeline) *api.Pipeline {
 // the pipeline could also have them stored that way.
 func (r Redactor) seesInput(ctx context.Context, topic string) bool {
 	return r.Permits(ctx, auth.Alter, auth.Pipeline.Named(topic))
+}
+
+// seesPipelineMessages reports whether the caller may see what any known version of a topic's write pipeline has written.
+func (r Redactor) seesPipelineMessages(ctx context.Context, topic string) bool {
+	image := r.Image()
+	var stages []metadata.Stage
+	if p := image.Pipeline(topic); p != nil {
+		stages = append(stages, p.Stages...)
+		if p.Candidate != nil {
+			stages = append(stages, p.Candidate.Stages...)
+		}
+	}
+	for _, replaced := range image.RetiredPipelines(topic) {
+		stages = append(stages, replaced.Stages...)
+	}
+	return r.sight(ctx, auth.Pipeline.Named(topic), topic, shape.Stages(stages)).records && r.seesInput(ctx, topic)
 }
 
 // View redacts v, which may be nil.

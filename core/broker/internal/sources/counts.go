@@ -1,6 +1,7 @@
 package sources
 
 import (
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -22,6 +23,7 @@ type Counts struct {
 type count struct {
 	api.SourceStatus
 	failedAt time.Time
+	topics   []string // whose permissions protect LastRefusal
 }
 
 const maxRefusalBytes = 1000
@@ -50,7 +52,11 @@ func (cs *Counts) get(id uint64) (current count) {
 func (cs *Counts) update(id uint64, change func(*count)) {
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
-	change(cs.sources.Get(cs.Image, id))
+	c := cs.sources.Get(cs.Image, id)
+	if source := (metadata.Connectors{Image: cs.Image()}).ByID(id); source != nil && !slices.Equal(source.Writes, c.topics) {
+		c.topics, c.LastRefusal, c.LastRefusalAt = source.Writes, "", time.Time{}
+	}
+	change(c)
 }
 
 // ByName returns the counts of every source, including those without requests.
