@@ -81,3 +81,10 @@ func TestFormerPrincipalKeepsItsDenialsAndReportsItsGrants(t *testing.T) {
 		t.Error("the quota of a former principal was not reported")
 	}
 }
+
+func TestDenialOfASubjectInAnotherSpelling(t *testing.T) {
+	s := start(t, broker.AuthOn)
+	ok(s.Security().AddACLs(s.admin, append(acls(`CN=Zo\C3\AB,DC=example`, "deny read topic out"), acls("*", "read topic out")...)))(t)
+	s.want(errcode.TopicAuthorizationFailed, s.fetch(s.withSubject("DC=example/CN=Zoë"), "out"))
+	s.check(s.fetch(s.withSubject("DC=example/CN=Zoe"), "out"))
+}

@@ -22,6 +22,8 @@ const (
 type Policy struct {
 	rules   index
 	denials index // the part of rules that denies
+	// subjectDenials are the denials of certificate subjects, by subjectKey, so that they apply in every spelling.
+	subjectDenials index
 }
 
 type index map[ruleKey]*rules
@@ -40,17 +42,24 @@ type rules struct {
 
 // NewPolicy indexes complete ACLs, as Expand returns them.
 func NewPolicy(acls []api.ACL) *Policy {
-	p := &Policy{rules: index{}, denials: index{}}
+	p := &Policy{rules: index{}, denials: index{}, subjectDenials: index{}}
 	for _, acl := range acls {
 		t, granted, verdict := Type(acl.ResourceType), Operation(acl.Operation), Denied
 		if acl.Permission == Allow {
 			verdict = Allowed
+		}
+		var subject string
+		if verdict == Denied {
+			subject = subjectKey(acl.Principal)
 		}
 		for _, op := range operations[t] {
 			if granted == op || granted == All || verdict == Allowed && granted.implies(op) {
 				p.rules.add(ruleKey{acl.Principal, t, op}, acl, verdict)
 				if verdict == Denied {
 					p.denials.add(ruleKey{acl.Principal, t, op}, acl, verdict)
+				}
+				if subject != "" {
+					p.subjectDenials.add(ruleKey{subject, t, op}, acl, verdict)
 				}
 			}
 		}
@@ -76,7 +85,7 @@ func (i index) add(key ruleKey, acl api.ACL, verdict Verdict) {
 }
 
 // matching yields the rules of the identity's principal, of its groups and of everyone, and the denials of its former
-// principal.
+// principal and of its subject.
 func (p *Policy) matching(id *Identity, op Operation, t Type) iter.Seq[*rules] {
 	return func(yield func(*rules) bool) {
 		visit := func(principal string) bool {
@@ -88,7 +97,11 @@ func (p *Policy) matching(id *Identity, op Operation, t Type) iter.Seq[*rules] {
 			more = visit(id.Groups[n])
 		}
 		if more && id.Former != "" {
-			if r := p.denials[ruleKey{id.Former, t, op}]; r != nil {
+			r := p.denials[ruleKey{id.Former, t, op}]
+			more = r == nil || yield(r)
+		}
+		if more && len(p.subjectDenials) > 0 {
+			if r := p.subjectDenials[ruleKey{subjectKey(id.Principal), t, op}]; r != nil {
 				yield(r)
 			}
 		}
