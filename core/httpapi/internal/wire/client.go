@@ -16,10 +16,14 @@ type client struct {
 	waits        atomic.Bool // it has sent a request and has no answer yet
 	cached       callerContexts
 	session      session
+
+	headerTimeout time.Duration
+	used          atomic.Bool // it has sent a byte of a request
 }
 
 // connect is called before the first request.
 func (c *client) connect(s *Server) {
+	c.headerTimeout = s.opts.HeaderTimeout
 	var endCalls, endPolls context.CancelFunc
 	c.calls, endCalls = context.WithCancel(s.base)
 	c.polls, endPolls = context.WithCancel(s.polls)

@@ -61,6 +61,29 @@ func (c *conn) Close() error {
 
 // Read implements net.Conn.
 func (c *conn) Read(p []byte) (int, error) {
+	if c.client.headerTimeout > 0 && !c.client.used.Load() {
+		return c.readFirst(p)
+	}
+	return c.read(p)
+}
+
+// readFirst waits for the first request. fasthttp counts that wait against the time for headers, and responds to a
+// timeout. A client that has opened the connection in advance would take that for the response to its request.
+func (c *conn) readFirst(p []byte) (int, error) {
+	n, err := c.read(p)
+	switch {
+	case n > 0:
+		c.client.used.Store(true)
+		if err == nil {
+			err = c.SetReadDeadline(time.Now().Add(c.client.headerTimeout))
+		}
+	case errors.Is(err, os.ErrDeadlineExceeded):
+		err = io.EOF
+	}
+	return n, err
+}
+
+func (c *conn) read(p []byte) (int, error) {
 	for {
 		n, err := c.Conn.Read(p)
 		c.head.observe(p[:n])
