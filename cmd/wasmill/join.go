@@ -280,6 +280,7 @@ func (j *joiner) ask(ctx context.Context, seed string) (*client.Joined, error) {
 func openPeers(cfg config.Config, http net.Listener, sec *security) (broker.PeerOptions, error) {
 	o := broker.PeerOptions{
 		Rack: cfg.Rack, GetTLS: sec.certificates.Peer, AllowPlaintext: cfg.PlaintextPeers(), ClusterSize: cfg.ClusterSize,
+		Certificates: sec.certificates.Describe,
 	}
 	if cfg.PeerPortClosed() {
 		sec.logger.Info("the peer port stays closed: with --auth=on, other brokers can join only with peer certificates")

@@ -90,6 +90,18 @@ type Broker struct {
 	Copied bool `json:"copied,omitempty"`
 	// TierError is why it cannot use the tier store.
 	TierError string `json:"tier_error,omitempty"`
+	// UnreachableCause says why the responding broker cannot reach it on its peer port.
+	UnreachableCause string `json:"unreachable_cause,omitempty"`
+	// Certificates has the most urgent certificate of each TLS file that it has loaded.
+	Certificates []Certificate `json:"certificates,omitempty"`
+}
+
+// Certificate is a certificate in a TLS file of a broker.
+type Certificate struct {
+	Setting   string    `json:"setting"` // that names the file, such as peer-cert
+	Subject   string    `json:"subject"`
+	ExpiresAt time.Time `json:"expires_at"`
+	Problem   string    `json:"problem,omitempty"` // set if it is not valid, or its renewal is overdue
 }
 
 // Reasons why the disk of a broker cannot be written.

@@ -201,6 +201,7 @@ func (a *assembly) startSecurity(ctx context.Context) {
 		return
 	}
 	a.tasks.Go(func() { a.quotas.Run(a.ctx) })
+	a.tasks.Go(func() { a.security.logins.FollowPasswords(a.ctx, a.meta.WaitVersion) })
 	seeder := &accounts.Seeder{
 		Changes: a.changes, Token: a.opts.Auth.AdminToken, FS: a.opts.FS, Logger: a.logger,
 		File: path.Join(a.dir.Root(), "admin.token"),

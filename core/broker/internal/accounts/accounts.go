@@ -50,7 +50,7 @@ func (s *Service) PutUser(ctx context.Context, name, password string, revision u
 	if err := auth.CheckPrincipal(auth.UserPrefix + name); err != nil {
 		return nil, false, err
 	}
-	credentials, err := authn.NewCredentials(password)
+	credentials, err := authn.RenewCredentials(s.Changes.Meta.Image().Access().User(name), password)
 	if err != nil {
 		return nil, false, err
 	}

@@ -133,6 +133,7 @@ func (svc *Service) statusOf(ctx context.Context, m *metadata.Broker) api.Broker
 	if err != nil {
 		info = shape.Broker(m)
 		info.State, info.Partitions = api.BrokerUnreachable, catalog.ReplicasOf(m.ID, svc.Meta.Image())
+		info.UnreachableCause = unreachableCause(err)
 	}
 	info.Metadata, info.FormatVersion = svc.roleOf(m.ID), cmp.Or(info.FormatVersion, m.Knows)
 	return info

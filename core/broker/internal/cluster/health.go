@@ -2,8 +2,11 @@ package cluster
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"math"
 	"slices"
+	"strings"
 	"sync"
 
 	"github.com/hashicorp/raft"
@@ -11,11 +14,13 @@ import (
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
 	"github.com/wasmill/wasmill/core/broker/internal/disk"
+	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/partition"
+	"github.com/wasmill/wasmill/raftstore/peer"
 )
 
-// addHealth adds the condition of this broker's disk and metadata.
+// addHealth adds the condition of this broker's disk, metadata and certificates.
 func (svc *Service) addHealth(info *api.Broker) {
 	held := svc.Fresh.Lease
 	info.Fenced, info.CatchingUp = held.Check() != nil, max(int(svc.catchUp.behind.Load()), svc.awaitingLog())
@@ -34,6 +39,21 @@ func (svc *Service) addHealth(info *api.Broker) {
 	if free, err := svc.Member.FS.FreeBytes(svc.Member.Dir.Root()); err == nil {
 		info.DiskFreeBytes = new(int64(min(free, math.MaxInt64)))
 	}
+	if certificates := svc.Member.Options.Certificates; certificates != nil {
+		info.Certificates = certificates()
+	}
+}
+
+// unreachableCause describes the failure of a request for the status of another broker.
+func unreachableCause(err error) string {
+	if errors.Is(err, context.DeadlineExceeded) {
+		return fmt.Sprintf("no response within %v", statusTimeout)
+	}
+	text := errcode.From(err).Detail
+	if _, cause, ok := strings.Cut(text, peer.ErrUnreachable.Error()+": "); ok {
+		return cause
+	}
+	return text
 }
 
 // awaitingLog counts the local replicas that majorities depend on and that cannot vote yet. Leaders report them too, but

@@ -37,6 +37,8 @@ type PeerOptions struct {
 	// GetTLS and AllowPlaintext are as in peer.Options.
 	GetTLS         func() *tls.Config
 	AllowPlaintext bool
+	// Certificates, unless it is nil, describes the certificates of all ports for the status of the cluster.
+	Certificates func() []api.Certificate
 	// Others are those that the broker was told of when it joined, for as long as the metadata is not there.
 	Others []api.Broker
 	// Announce, unless it is nil, tells the cluster by another way where this broker is, until ctx ends. It is not called for a

@@ -36,6 +36,8 @@ type Health struct {
 	UnderReplicatedTopics []string       `json:"under_replicated_topics,omitempty"`
 	Links                 []linkHealth   `json:"links,omitempty"`
 	RemoteBytes           int64          `json:"remote_bytes,omitempty"` // in the tier store
+
+	ExpiringCertificates []expiringCertificate `json:"expiring_certificates,omitempty"`
 	FormatVersion         int            `json:"format_version,omitempty"`
 
 	cluster *client.Cluster
@@ -66,7 +68,8 @@ func (a commands) statusCommand() *cobra.Command {
 
 A pipeline, view or derivation that discards records is a problem for 24 hours, or until it is changed.
 A derivation that has paused itself is a problem until it is resumed or changed.
-A link, sink or source is a problem while it is failing or halted, or has a warning.`,
+A link, sink or source is a problem while it is failing or halted, or has a warning.
+A certificate is a problem from 14 days before its expiry, or in the last quarter of a shorter lifetime.`,
 		Example: "  wasmill status\n  wasmill status --skip-transforms\n  wasmill status --json | jq '.problems[]'",
 		Args:    cmdline.Args(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -128,12 +131,13 @@ func (h *Health) examineBrokers(c *client.Cluster) {
 		if b.State == api.BrokerUnreachable && b.HTTP == "" {
 			h.add("broker", b.ID, "it has not connected to the cluster yet")
 		} else if b.State == api.BrokerUnreachable {
-			h.add("broker", b.ID, "it cannot be reached at "+b.HTTP)
+			h.add("broker", b.ID, whyUnreachable(b))
 		}
 		if len(c.Brokers) > 1 { // topics show the state of leaders alone
 			h.examineReplicas(b)
 		}
 		h.examineCondition(b)
+		h.ExpiringCertificates = append(h.ExpiringCertificates, h.examineCertificates(b)...)
 		if b.HTTP == h.Server || len(c.Brokers) == 1 {
 			h.StartedAt = b.StartedAt
 		}
@@ -260,6 +264,7 @@ func (a commands) showHealth(w io.Writer, h *Health) error {
 	fmt.Fprintf(w, "Derivations  %s, %s behind\n", display.Count(h.Derivations), display.Plural(h.Lag, "record"))
 	h.showLinks(w)
 	h.showBrokers(w)
+	showExpiring(w, h.ExpiringCertificates)
 	if len(h.Problems) == 0 {
 		_, err := fmt.Fprintln(w, "Problems     none")
 		return err
