@@ -52,6 +52,12 @@ var routine = map[string]bool{
 	"rejecting pre-vote request since node is not in configuration": true, "rejecting vote request since node is not in configuration": true,
 	"no known peers, aborting election": true, "not part of stable configuration, aborting election": true,
 	"skipping application of old log": true, "rejecting vote request since our last term is greater": true, "rejecting pre-vote request since our last term is greater": true,
+
+	// An election that hands over a leadership, and the uncommitted entries that the former leader leaves.
+	"duplicate requestVote from": true, "new leader elected, stepping down": true,
+	"rejecting vote request since node is not a voter": true, "rejecting pre-vote request since node is not a voter": true,
+	"heartbeat timeout reached, not part of a stable configuration or a non-voter, not triggering a leader election": true,
+	"previous log term mis-match": true, "clearing log suffix": true,
 }
 
 // routineCauses are the texts of the errors with which further messages are routine.

@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
@@ -61,5 +62,31 @@ level=DEBUG msg=standard
 	with := l.With("a", 1)
 	if got := with.ImpliedArgs(); len(got) != 2 || len(l.ImpliedArgs()) != 0 || !strings.HasPrefix(with.Name(), "raft") {
 		t.Errorf("implied arguments %v, name %s", got, with.Name())
+	}
+}
+
+// A candidate asks twice when a leadership is handed over, as happens for the partitions of each new topic.
+func TestRepeatedVoteRequestIsNoWarning(t *testing.T) {
+	var out bytes.Buffer
+	config, store := raft.DefaultConfig(), raft.NewInmemStore()
+	config.LocalID = "voter"
+	config.Logger = newRaftLogger(slog.New(slog.NewTextHandler(&out, &slog.HandlerOptions{Level: slog.LevelWarn})))
+	address, transport := raft.NewInmemTransport("")
+	voter, err := raft.NewRaft(config, &raft.MockFSM{}, store, store, raft.NewInmemSnapshotStore(), transport)
+	mustDo(t, err)
+	_, candidate := raft.NewInmemTransportWithTimeout("", time.Minute)
+	candidate.Connect(address, transport)
+	request := &raft.RequestVoteRequest{
+		RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte("candidate"), Addr: []byte("candidate")}, Term: 1,
+	}
+	for range 2 {
+		var response raft.RequestVoteResponse
+		if err := candidate.RequestVote(config.LocalID, address, request, &response); err != nil || !response.Granted {
+			t.Errorf("%+v, %v", response, err)
+		}
+	}
+	mustDo(t, voter.Shutdown().Error())
+	if out.Len() > 0 {
+		t.Errorf("logged %s", &out)
 	}
 }
