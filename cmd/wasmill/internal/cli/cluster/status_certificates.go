@@ -51,5 +51,5 @@ func whyUnreachable(b api.Broker) string {
 	if b.UnreachableCause == "" {
 		return "it cannot be reached at " + b.HTTP
 	}
-	return fmt.Sprintf("it cannot be reached at its peer address %s: %s", b.Peer, b.UnreachableCause)
+	return fmt.Sprintf("it cannot be reached at its peer address %s: %s", b.Peer, strings.TrimPrefix(b.UnreachableCause, b.Peer+": "))
 }

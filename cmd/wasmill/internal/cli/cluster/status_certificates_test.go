@@ -27,7 +27,7 @@ func TestStatusOfCertificates(t *testing.T) {
 }
 
 func TestStatusNamesWhyABrokerIsUnreachable(t *testing.T) {
-	got := whyUnreachable(api.Broker{HTTP: "http://b:8640", Peer: "b:8641", UnreachableCause: "TLS handshake failed"})
+	got := whyUnreachable(api.Broker{HTTP: "http://b:8640", Peer: "b:8641", UnreachableCause: "b:8641: TLS handshake failed"})
 	if got != "it cannot be reached at its peer address b:8641: TLS handshake failed" {
 		t.Error(got)
 	}
