@@ -98,7 +98,8 @@ func (c PutConnector) apply(next *Image, at time.Time) (Result, error) {
 	case old == nil && next.connectors.Len() >= maxConnectors:
 		return Result{}, errcode.New(errcode.InvalidRequest, "the limit of %d links, sinks and sources is reached; delete some", maxConnectors)
 	case old == nil:
-		next.lastConnector++
+		// Successor leaves no gap below ConnectorVersion, although the lost changes may have raised the version.
+		next.lastConnector = max(next.lastConnector, Lineage{next}.skipped(successorIDGap)) + 1
 		put.ID, put.Setup = next.lastConnector, bytes.Clone(c.Setup)
 	case old.sameDefinition(put):
 		return Result{Connector: old}, nil

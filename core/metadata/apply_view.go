@@ -9,8 +9,8 @@ import (
 	"github.com/wasmill/wasmill/wasm/abi"
 )
 
-// NameWasUsed reports whether a view with the command's name was ever created; see ReusesName.
-func (c PutView) NameWasUsed(i *Image) bool { return i.counters.Get(counterKey(countView, c.Name)) > 0 }
+// NameWasUsed reports whether a view with the command's name may have existed; see ReusesName.
+func (c PutView) NameWasUsed(i *Image) bool { return i.lastVersion(countView, c.Name) > 0 }
 
 func (c PutView) apply(next *Image, at time.Time) (Result, error) {
 	old := next.views.Get(c.Name)
@@ -92,7 +92,7 @@ func (c PutDerivation) apply(next *Image, at time.Time) (Result, error) {
 		return Result{}, err
 	}
 	d := &Derivation{Name: c.Name, Topic: c.Topic, Output: c.Output, StartFrom: start, Stages: stages, UpdatedAt: at}
-	current, err := c.identify(old, d)
+	current, err := c.identify(next, old, d)
 	if err != nil {
 		return Result{}, err
 	}

@@ -59,7 +59,7 @@ func defaultStageID(module string, taken []Stage) string {
 
 // identify sets the ID and StateName of the stateful stages of d, and its removed stages. It returns the stages of old,
 // which is nil for a new derivation, in the same form: those that predate ids get the names that their state already has.
-func (c PutDerivation) identify(old, d *Derivation) (current []Stage, err error) {
+func (c PutDerivation) identify(image *Image, old, d *Derivation) (current []Stage, err error) {
 	stateful := func(s Stage) bool { return slices.Contains(c.Stateful, ModuleRef(s.Module, s.Version)) }
 	stages := d.Stages
 	var m stageMatch
@@ -91,7 +91,7 @@ func (c PutDerivation) identify(old, d *Derivation) (current []Stage, err error)
 	}
 	for _, s := range m.proposed {
 		if s.StateName = s.ID; old != nil {
-			s.StateName = fmt.Sprintf("%s@%d", s.ID, old.Version) // each version is replaced only once
+			s.StateName = fmt.Sprintf("%s@%d", s.ID, image.stateVersion(old))
 		}
 	}
 	for _, s := range m.current {
@@ -107,6 +107,15 @@ func (c PutDerivation) identify(old, d *Derivation) (current []Stage, err error)
 		}
 	}
 	return current, nil
+}
+
+// stateVersion distinguishes the state of the stages that are added when old is replaced. Each version is replaced only
+// once, unless a recovery has lost the replacement, whose state may survive in the changelog.
+func (i *Image) stateVersion(old *Derivation) uint64 {
+	if (Lineage{i}).SkippedVersions() == 0 {
+		return old.Version
+	}
+	return i.lastVersion(countDerivation, old.Name)
 }
 
 // stageMatch holds the stateful stages of two versions of a derivation that are not paired yet.

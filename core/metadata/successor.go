@@ -3,12 +3,15 @@ package metadata
 import (
 	"fmt"
 	"math/rand/v2"
+	"slices"
+	"strings"
 )
 
-// Gaps that Successor leaves after the ids in use. The lost part of the metadata may have issued further ids, and the
-// surviving partitions may still hold state under them.
+// Gaps that Successor leaves after the ids and versions in use. The lost part of the metadata may have issued further
+// ones. Surviving partitions may still hold state under them, and users may have pinned them.
 const (
 	successorIDGap       = 1000
+	successorVersionGap  = 1000
 	successorProducerGap = 1 << 40
 )
 
@@ -27,6 +30,11 @@ func Successor(image *Image, clusterID string, brokers []*Broker, topics []*Topi
 	b.ClusterID, b.Brokers, b.Topics = clusterID, brokers, topics
 	b.NextTopicID += successorIDGap
 	b.NextDerivationID += successorIDGap
+	for key := range b.Counters {
+		if countsVersions(key) {
+			b.Counters[key] += successorVersionGap
+		}
+	}
 	if b.AgreedVersion >= ConnectorVersion {
 		b.LastConnectorID += successorIDGap
 	}
@@ -46,6 +54,13 @@ func Successor(image *Image, clusterID string, brokers []*Broker, topics []*Topi
 	return next, nil
 }
 
+// countsVersions reports whether a key of Image.counters holds the last version of a name.
+func countsVersions(key string) bool {
+	kind, _, _ := strings.Cut(key, "/")
+	return slices.Contains([]string{countModule, countPipeline, countView, countDerivation}, kind) ||
+		slices.Contains(connectorKinds, kind)
+}
+
 // recoveriesCounter is a key of Image.counters. Every release preserves counters that it does not know.
 var recoveriesCounter = counterKey("cluster", "recoveries")
 
@@ -56,6 +71,18 @@ type Lineage struct{ Image *Image }
 
 // Recoveries is the count.
 func (l Lineage) Recoveries() int { return int(l.Image.counters.Get(recoveriesCounter)) }
+
+// SkippedVersions is the highest version that a lost change may have given to a name that the image does not know.
+// It is 0 below CustodyVersion, because older brokers would apply the same commands with other versions.
+func (l Lineage) SkippedVersions() uint64 { return l.skipped(successorVersionGap) }
+
+// skipped returns the sum of a gap over all recoveries, or 0 below CustodyVersion.
+func (l Lineage) skipped(gap uint64) uint64 {
+	if l.Image.AgreedVersion() < CustodyVersion {
+		return 0
+	}
+	return uint64(l.Recoveries()) * gap
+}
 
 // copyCounter is a key of Image.counters.
 var copyCounter = counterKey("cluster", "copy")

@@ -46,6 +46,7 @@ func (svc *Derivations) PutDerivation(ctx context.Context, name string, spec api
 		Name: name, Topic: spec.Topic, Output: spec.Output, StartFrom: spec.StartFrom, Stages: stages,
 		Expected: expected, Retire: true, IdleTimeoutMS: spec.IdleTimeoutMS,
 	}
+	svc.Changes.SkipLostVersions(ctx)
 	// TableVersion is for transform.Plan.Named.
 	if svc.Changes.AgreeIfKnown(ctx, metadata.TableVersion) || svc.Changes.AgreeIfKnown(ctx, metadata.WatermarkVersion) {
 		command.DefaultIdleTimeoutMS = defaultIdleTimeout.Milliseconds()

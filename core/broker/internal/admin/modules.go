@@ -75,6 +75,7 @@ func (svc *Modules) PutModule(ctx context.Context, name string, wasm []byte) (m 
 	if err := svc.Changes.Space.Need(disk.ChangeRoom + int64(len(wasm))); err != nil {
 		return nil, false, err
 	}
+	svc.Changes.SkipLostVersions(ctx)
 	var r metadata.Result
 	var refused error // by the metadata; other errors are the store's
 	err = svc.Files.Add(wasm, func(hash string) error {

@@ -35,6 +35,7 @@ func (svc *Transforms) SetPipeline(ctx context.Context, topicName string, spec a
 	if err := svc.checkStages(ctx, catalog.WriteSpec(topicName, proposed)); err != nil {
 		return nil, false, err
 	}
+	svc.Changes.SkipLostVersions(ctx)
 	svc.Changes.AgreeIfKnown(ctx, metadata.TableVersion) // for transform.Plan.Named
 	if all := spec.AllWrites; all != nil && !*all && svc.Meta.Image().AgreedVersion() < metadata.StateVersion {
 		spec.AllWrites = nil // no pipeline has the option, and older brokers could not read the command
@@ -116,6 +117,7 @@ func (svc *Transforms) PutView(ctx context.Context, name string, spec api.ViewSp
 	if err := svc.checkStages(ctx, transform.Spec{Name: spec.Topic, Place: abi.PlaceView, Topic: spec.Topic, Output: name, Stages: stages}); err != nil {
 		return nil, false, err
 	}
+	svc.Changes.SkipLostVersions(ctx)
 	c := metadata.PutView{Name: name, Topic: spec.Topic, Stages: stages, Expected: expected}
 	if image := svc.Meta.Image(); c.NameWasUsed(image) {
 		// Once the version is agreed, the flag also covers a deletion that precedes the command.

@@ -93,10 +93,11 @@ func (k *check) processed(ctx context.Context, spec transform.Spec, sample []bat
 	spec.Stages = active.Stages
 	quiet := k.begin(k.topic) // of the active stages, only the verdicts are used
 	stages, _ := quiet.runChain(ctx, spec, sample)
+	first := active.Version == 1 || active.Version == metadata.Lineage{Image: k.Image()}.SkippedVersions()+1
 	found := map[origin]bool{}
 	for _, s := range stages {
 		for _, f := range s.faults {
-			found[f.origin] = active.Version > 1 || f.timestamp >= active.UpdatedAt.UnixMilli()
+			found[f.origin] = !first || f.timestamp >= active.UpdatedAt.UnixMilli()
 		}
 	}
 	return found

@@ -21,6 +21,9 @@ const (
 // recoveryIDGap is how many ids are skipped after a recovery. It exceeds the schemas that the registry can hold.
 const recoveryIDGap = 100_000
 
+// recoveryVersionGap is how many version numbers each subject skips after a recovery.
+const recoveryVersionGap = maxSubjectVersions
+
 // changes return the records that carry out a request.
 var changes = map[Op]func(*query) ([]statelog.Record, error){
 	Register:      (*query).register,
@@ -135,10 +138,13 @@ func (q *query) nextID() int {
 
 // number gives a new version its number and id. Only an import may choose them.
 func (q *query) number(s *submission) (_ Version, err error) {
-	all, v := q.s.subjects[q.Subject], Version{Subject: q.Subject, Version: 1}
+	all, last := q.s.subjects[q.Subject], Version{}
 	if len(all) > 0 {
-		v.Version = all[len(all)-1].Version + 1
+		last = all[len(all)-1]
 	}
+	// References and serializers can pin a version that a recovery has lost, even one of a subject that is unknown now.
+	v := Version{Subject: q.Subject, recoveries: max(q.recoveries, last.recoveries)}
+	v.Version = last.Version + 1 + (v.recoveries-last.recoveries)*recoveryVersionGap
 	if v.ID, err = q.findID(s); err != nil {
 		return v, err
 	}
@@ -153,7 +159,7 @@ func (q *query) number(s *submission) (_ Version, err error) {
 		return v, Refuse(NotPermitted, "Subject %q is not in import mode; omit id and version.", q.Subject)
 	case imports:
 		if v.ID = q.ID; q.Version > 0 {
-			v.Version = q.Version
+			v.Version, v.recoveries = q.Version, last.recoveries // later numbers may be lost too
 		}
 	case v.ID == 0:
 		v.ID = q.nextID()

@@ -105,3 +105,28 @@ func TestIDsSkipWhatARecoveryMayHaveLost(t *testing.T) {
 		}
 	}
 }
+
+func TestVersionsSkipWhatARecoveryMayHaveLost(t *testing.T) {
+	log := new(statelogtest.Log)
+	for i, step := range []struct {
+		recoveries int
+		subject    string
+		imports    bool
+		want       int
+	}{
+		{0, "a", false, 1}, {0, "b", false, 1},
+		{1, "a", false, 1002}, {1, "a", false, 1003}, {1, "lost", false, 1001},
+		{1, "b", true, 2}, {1, "b", false, 1003},
+		{3, "a", false, 3004}, {3, "a", false, 3005},
+	} {
+		r := New(log.Elect())
+		r.Recoveries = func() int { return step.recoveries }
+		request := register(step.subject, fmt.Sprintf(`{"type":"record","name":"r","fields":[{"name":"f%d","type":"int","default":0}]}`, i))
+		if step.imports {
+			request.Import, request.ID, request.Version = true, 50, step.want
+		}
+		if got := serve(t, r, request).Versions[0].Version; got != step.want {
+			t.Errorf("step %d gives version %d, want %d", i, got, step.want)
+		}
+	}
+}

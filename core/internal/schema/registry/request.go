@@ -75,6 +75,8 @@ type Version struct {
 	ID      int    `json:"id"`
 	schema.Definition
 	Deleted bool `json:"deleted,omitempty"`
+
+	recoveries int // of the cluster, for which its number has skipped a gap
 }
 
 // Answer is the response to a Request.

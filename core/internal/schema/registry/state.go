@@ -51,6 +51,8 @@ func (s storedSchema) cacheKey() string {
 type storedVersion struct {
 	ID      int  `json:"id"`
 	Deleted bool `json:"deleted,omitempty"`
+	// Recoveries is Version.recoveries. An earlier release drops it when it rewrites the state, which only repeats a gap.
+	Recoveries int `json:"recoveries,omitempty"`
 }
 
 // state is the content of the registry. It does not change once it is published.
@@ -86,7 +88,9 @@ func schemaKey(id int) string { return kindSchema + "/" + strconv.Itoa(id) }
 
 func (v *Version) key() string { return fmt.Sprintf("%s/%d/%s", kindVersion, v.Version, v.Subject) }
 
-func (v *Version) record() statelog.Record { return put(v.key(), storedVersion{v.ID, v.Deleted}) }
+func (v *Version) record() statelog.Record {
+	return put(v.key(), storedVersion{v.ID, v.Deleted, v.recoveries})
+}
 
 // with returns the state after some records.
 func (s *state) with(records []statelog.Record) (*state, error) {
@@ -145,7 +149,7 @@ func (s *state) restoreVersion(name string, data []byte) error {
 	if data != nil {
 		var stored storedVersion
 		err = json.Unmarshal(data, &stored)
-		v := Version{Subject: subject, Version: number, ID: stored.ID, Deleted: stored.Deleted}
+		v := Version{Subject: subject, Version: number, ID: stored.ID, Deleted: stored.Deleted, recoveries: stored.Recoveries}
 		versions = slices.Insert(versions, at, v)
 	}
 	if s.subjects[subject] = versions; len(versions) == 0 {
