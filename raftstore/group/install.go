@@ -26,21 +26,22 @@ func (p *peers) InstallSnapshot(id raft.ServerID, to raft.ServerAddress, request
 		response.Term, response.Success = probed.Term, true
 		return nil
 	}
-	if p.limit != nil && p.learns(id) {
-		data = throttledReader{data, p}
+	if probed.LastLog == 0 && probed.Term <= request.Term {
+		p.noteLostLog(id)
 	}
-	return p.Transport.InstallSnapshot(id, to, request, response, data)
+	throttled := throttledReader{data, func(size int) error { return p.throttle(id, probed.LastLog, size) }}
+	return p.Transport.InstallSnapshot(id, to, request, response, throttled)
 }
 
 // throttledReader reads at the catch-up rate.
 type throttledReader struct {
 	source io.Reader
-	peers  *peers
+	wait   func(size int) error
 }
 
 func (r throttledReader) Read(buffer []byte) (int, error) {
 	n, err := r.source.Read(buffer)
-	if waitErr := r.peers.limit(r.peers.ctx, n); waitErr != nil {
+	if waitErr := r.wait(n); waitErr != nil {
 		return 0, waitErr
 	}
 	return n, err

@@ -45,7 +45,8 @@ type Options struct {
 	// takes no more entries and votes then: close it. It is called from a goroutine of raft, must not wait
 	// for it, and may be called before Start returns.
 	OnFailed func(error)
-	// CatchUp waits until so many more bytes may be sent to servers that have no vote, or not yet. Nil for no limit.
+	// CatchUp waits until so many more bytes may be sent to a learner, or to a voter that has lost its log and that no
+	// commit depends on. It must return when ctx ends. Nil for no limit.
 	CatchUp func(ctx context.Context, bytes int) error
 	// Timing is zero for the defaults.
 	Timing Timing

@@ -33,6 +33,9 @@ type peers struct {
 	ctx      context.Context                  // ends with Close
 	cancel   context.CancelFunc
 
+	stable    raft.StableStore
+	heartbeat time.Duration // Timing.Heartbeat
+
 	started       chan struct{} // closed when raft is set
 	configuration storedConfiguration
 
@@ -56,6 +59,8 @@ type follower struct {
 	reach reach  // in the term
 
 	accepted time.Time // when the newest request was sent that it accepted in the term
+
+	rebuildEnd *uint64 // see peers.rebuildEnd; nil until it is read
 }
 
 // pushDelay is how long a leader waits for entries that would carry the commit index.
@@ -65,6 +70,7 @@ func newPeers(o Options, failures *guard) *peers {
 	self := o.Transport.EncodePeer(o.ID, o.Transport.LocalAddr())
 	p := &peers{
 		Transport: o.Transport, guard: failures, payloads: &payloads{log: o.Log}, limit: o.CatchUp,
+		stable: o.Stable, heartbeat: o.Timing.Heartbeat,
 		stall: newStall(o.Timing.Heartbeat), followers: map[raft.ServerID]*follower{}, started: make(chan struct{}),
 		sender: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(o.ID), Addr: self},
 	}
@@ -151,6 +157,8 @@ func (p *peers) AppendEntries(id raft.ServerID, to raft.ServerAddress, args *raf
 				p.accepted(id, args.Term, sent)
 				p.doubt(id, args)
 				p.acknowledged(id, args)
+			} else if answer.LastLog == 0 && answer.Term <= args.Term {
+				p.noteLostLog(id)
 			}
 			return p.synced.await(lastIndex(args))
 		}
@@ -175,10 +183,7 @@ func (p *peers) next(to raft.ServerID, args *raft.AppendEntriesRequest) (first, 
 	if p.outdated(args.Term) {
 		return nil, nil, errNotLeading
 	}
-	if p.limit != nil && p.learns(to) {
-		err = p.limit(p.ctx, size)
-	}
-	return first, rest, err
+	return first, rest, p.throttle(to, args.PrevLogEntry, size)
 }
 
 // outdated reports whether a term has ended on this server. Raft stops its replication goroutines asynchronously, so they

@@ -74,9 +74,11 @@ func RejoinPair(s raft.StableStore, self raft.ServerID, survivor Standing) (bool
 }
 
 // ForgetProgress makes a leader report a follower as behind until it has caught up: it has lost what it acknowledged.
-// An idle leader also sends to it at once, and so finds what it lacks.
+// An idle leader also sends to it at once, and so finds what it lacks. Whenever this server leads, it limits the copy to
+// the catch-up rate.
 func (g *Group) ForgetProgress(id raft.ServerID) {
 	p := g.peers
+	p.noteLostLog(id)
 	defer p.replicateNow()
 	p.mu.Lock()
 	defer p.mu.Unlock()
