@@ -91,8 +91,9 @@ func (c RemoveBroker) apply(next *Image, _ time.Time) (Result, error) {
 	if err != nil {
 		return Result{}, err
 	}
-	if n := next.replicasAt(c.ID); n > 0 {
-		return Result{}, errcode.New(errcode.BrokerInUse, "broker %s has current or planned replicas of %d partitions: drain it and wait until it has none", c.ID, n).
+	if n, topics := next.replicasAt(c.ID); n > 0 {
+		return Result{}, errcode.New(errcode.BrokerInUse,
+			"broker %s has current or planned replicas of %d partitions, in %s: drain it and wait until it has none", c.ID, n, listed(topics)).
 			With("partitions", n)
 	}
 	if err := next.checkLeaving(b); err != nil {
@@ -128,16 +129,20 @@ func (i *Image) checkLeaving(b *Broker) error {
 	return nil
 }
 
-// replicasAt is how many partitions have a replica at a broker, or are to get one there.
-func (i *Image) replicasAt(broker string) (n int) {
-	for _, t := range i.topics.All() {
+// replicasAt is how many partitions have a replica at a broker, or are to get one there, and their topics.
+func (i *Image) replicasAt(broker string) (n int, topics []string) {
+	for _, t := range i.Topics() {
+		before := n
 		for p := range t.Partitions {
 			if i.Assignment(t, p).Has(broker) {
 				n++
 			}
 		}
+		if n > before {
+			topics = append(topics, t.Name)
+		}
 	}
-	return n
+	return n, topics
 }
 
 func (c MoveReplicas) apply(next *Image, _ time.Time) (Result, error) {

@@ -85,7 +85,13 @@ func (a commands) showCluster(w io.Writer, c *client.Cluster) error {
 		return err
 	}
 	fmt.Fprintln(w)
-	return a.movesTable(w, c.Moves)
+	if err := a.movesTable(w, c.Moves); err != nil {
+		return err
+	}
+	for _, text := range obstacles(c) {
+		fmt.Fprintf(w, "\n%s\n", text)
+	}
+	return nil
 }
 
 // showLagging lists the replicas that are not in sync, without new ones, which are among the moves.
@@ -123,8 +129,8 @@ func (a commands) clusterDrain() *cobra.Command {
 		Use:   "drain BROKER",
 		Short: "Move a broker's replicas to other brokers",
 		Long: `Move a broker's replicas and leaderships to other brokers, and stop assigning new ones to it. The command
-returns when the moves are complete. Until then, the broker continues to serve its partitions. --undo
-makes the broker eligible for replicas again.`,
+returns when the moves are complete. Until then, the broker continues to serve its partitions, and the
+command names the topics that cannot move. --undo makes the broker eligible for replicas again.`,
 		Example: "  wasmill cluster drain 2\n  wasmill cluster drain 2 --undo",
 		Args:    cmdline.Args(1, 1),
 		RunE: func(cmd *cobra.Command, given []string) error {
@@ -156,12 +162,15 @@ makes the broker eligible for replicas again.`,
 // progressEvery is how often the progress of a drain or a repair is polled.
 const progressEvery = time.Second
 
+// stallAfter is how long a drain may be without progress and without a known obstacle before it lists what remains.
+const stallAfter = 15 * time.Second
+
 // awaitDrained waits until a broker has no replicas. Until then it says how many it has, and what holds them up.
 func (a commands) awaitDrained(ctx context.Context, c *client.Client, id string) (*client.Broker, error) {
 	tick := time.NewTicker(progressEvery)
 	defer tick.Stop()
-	stuck := ""
-	for said := -1; ; {
+	var reported []string
+	for said, progressed := -1, time.Now(); ; {
 		now, err := c.Cluster(ctx)
 		if err != nil {
 			return nil, err
@@ -175,51 +184,27 @@ func (a commands) awaitDrained(ctx context.Context, c *client.Client, id string)
 		case brokers[at].Partitions == 0:
 			return &brokers[at], nil
 		case brokers[at].Partitions != said:
-			said = brokers[at].Partitions
+			said, progressed = brokers[at].Partitions, time.Now()
 			a.Say("Broker %s has %s to move.", id, display.Plural(int64(said), "replica"))
+		case slices.ContainsFunc(now.Moves, func(m client.Move) bool { return m.BytesPerSecond > 0 }):
+			progressed = time.Now()
 		}
-		if why := obstacle(now, brokers[at]); why != stuck {
-			if stuck = why; why != "" {
-				a.Say("%s", why)
+		found := obstacles(now)
+		if len(found) == 0 && time.Since(progressed) > stallAfter {
+			found = []string{stalledDrain(now, brokers[at])}
+		}
+		for _, text := range found {
+			if !slices.Contains(reported, text) {
+				a.Say("%s", text)
 			}
 		}
+		reported = found
 		select {
 		case <-tick.C:
 		case <-ctx.Done():
 			return nil, ctx.Err()
 		}
 	}
-}
-
-// obstacle is what keeps the drain of a broker from ending, and what to do about it; "" for nothing.
-func obstacle(c *client.Cluster, draining client.Broker) string {
-	if missing := awaited(c); len(missing) > 0 {
-		return fmt.Sprintf("Replicas are waiting to move to %s, which cannot be reached: start it, or add a broker and drain the unreachable one.",
-			strings.Join(missing, ", "))
-	}
-	var topics []string
-	for _, m := range c.Moves {
-		if draining.State == api.BrokerUnreachable && len(m.From) < 3 && slices.Contains(m.From, draining.ID) {
-			topics = append(topics, m.Topic)
-		}
-	}
-	if len(topics) == 0 {
-		return ""
-	}
-	return fmt.Sprintf("Partitions of %s have no majority without broker %s, which cannot be reached: start it, or delete these topics if it is lost.",
-		strings.Join(slices.Compact(topics), ", "), draining.ID)
-}
-
-// awaited are the brokers that cannot be reached, and are to get replicas.
-func awaited(c *client.Cluster) (ids []string) {
-	for _, b := range c.Brokers {
-		if b.State == api.BrokerUnreachable && slices.ContainsFunc(c.Moves, func(m client.Move) bool {
-			return slices.Contains(m.To, b.ID) && !slices.Contains(m.From, b.ID)
-		}) {
-			ids = append(ids, b.ID)
-		}
-	}
-	return ids
 }
 
 func (a commands) clusterRemove() *cobra.Command {
