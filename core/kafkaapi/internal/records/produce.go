@@ -50,6 +50,8 @@ type write struct {
 	out     *kmsg.ProduceResponseTopicPartition
 	turn    *turn
 	retries *retries
+
+	overtakes bool // see attempt
 }
 
 // produce gives each partition its turn, in arrival order.
@@ -63,7 +65,7 @@ func (h *handlers) produce(r *wire.Request, q *kmsg.ProduceRequest) wire.Finish 
 		resp.Topics[i] = kmsg.ProduceResponseTopic{Topic: t.Topic, Partitions: out}
 		for j := range t.Partitions {
 			in := &t.Partitions[j]
-			writes = append(writes, write{t.Topic, in, &out[j], order.next(t.Topic, in.Partition), retries})
+			writes = append(writes, write{t.Topic, in, &out[j], order.next(t.Topic, in.Partition), retries, r.Session.UsesLibrdkafka()})
 		}
 	}
 	return func(ctx context.Context) (kmsg.Response, error) {
@@ -87,9 +89,9 @@ func (h *handlers) write(ctx context.Context, q *kmsg.ProduceRequest, w write) {
 	pass := sync.OnceFunc(w.turn.pass)
 	defer pass()
 	w.turn.wait()
-	a := attemptOf(w.turn.key, w.in.Records)
-	defer func() { w.retries.note(a, w.out.ErrorCode) }()
+	a := attemptOf(w.turn.key, w.in.Records, w.overtakes)
 	done, err := broker.DirectAppended{BaseOffset: -1, LogStart: -1}, checkProduce(q, w.in.Records)
+	defer func() { w.retries.note(a, w.out.ErrorCode, causedByGap(err)) }()
 	if err == nil {
 		done, err = h.append(ctx, w, a, pass)
 	}
@@ -128,7 +130,11 @@ func (h *handlers) append(ctx context.Context, w write, a attempt, submitted fun
 		}
 		w.turn.waitForOutcome() // the previous batch can fail after it was submitted
 		inherited, _ = w.retries.check(a)
-		if inherited == 0 || !errcode.Is(err, errcode.OutOfOrderSequence) {
+		gap := errcode.Is(err, errcode.OutOfOrderSequence)
+		if gap && inherited == 0 && a.overtakes && !retried {
+			return done, errcode.New(errcode.Overloaded, "an earlier batch may still be in flight; retry in order: %w", err)
+		}
+		if inherited == 0 || !gap {
 			return done, err
 		}
 	}

@@ -66,6 +66,41 @@ func TestBatchesBehindAFailedOneAreRetriable(t *testing.T) {
 	f.expect(fetchRequest("orders", 4), "4:k4 5:k5")
 }
 
+// dialAs replaces the connection by one of a client that names its software.
+func (f *fixture) dialAs(software string) {
+	f.conn = f.node.Dial()
+	kafkatest.Ask[*kmsg.ApiVersionsResponse](f.conn, &kmsg.ApiVersionsRequest{Version: 3, ClientSoftwareName: software, ClientSoftwareVersion: "2.16"})
+}
+
+// While leaders change, a batch of librdkafka can overtake its predecessor more than once.
+func TestLibrdkafkaLearnsOnlyOfAPermanentGap(t *testing.T) {
+	for _, piped := range []bool{false, true} {
+		t.Run(map[bool]string{false: "plain", true: "pipeline"}[piped], func(t *testing.T) {
+			f := start(t)
+			if piped {
+				f.setPipeline("", "")
+			}
+			id, err := f.node.AllocateProducerID(f.Admin())
+			must(t, err)
+			f.dialAs("confluent-kafka-python")
+			for range 2 { // it must not be taken for the producer's first batch either
+				f.pipelined(kerr.NotEnoughReplicas, sequenced(id, 2, "k2"))
+			}
+			f.pipelined(nil, sequenced(id, 0, "k0", "x1"), sequenced(id, 2, "k2"))
+			for range 2 {
+				f.pipelined(kerr.NotEnoughReplicas, sequenced(id, 4, "k4"), sequenced(id, 5, "k5"))
+			}
+			f.pipelined(nil, sequenced(id, 3, "k3"), sequenced(id, 4, "k4"), sequenced(id, 5, "k5"))
+			f.expect(fetchRequest("orders", 3), "3:k3 4:k4 5:k5")
+
+			for range 3 {
+				f.pipelined(kerr.NotEnoughReplicas, sequenced(id, 9, "k9"))
+			}
+			f.pipelined(kerr.OutOfOrderSequenceNumber, sequenced(id, 9, "k9"))
+		})
+	}
+}
+
 func (f *fixture) recreateOrders() {
 	must(f.t, f.node.DeleteTopic(f.Admin(), "orders"))
 	f.CreateTopic("orders", 1)

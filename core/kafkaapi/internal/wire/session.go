@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/tls"
 	"net"
+	"strings"
 	"sync"
 	"sync/atomic"
 
@@ -18,6 +19,7 @@ type Session struct {
 	identity      atomic.Pointer[broker.Identity]
 	negotiated    atomic.Bool
 	namesSoftware atomic.Bool
+	librdkafka    atomic.Bool
 
 	mu      sync.Mutex // guards the fields below
 	states  map[any]any
@@ -27,6 +29,15 @@ type Session struct {
 
 // NamesSoftware reports whether the client has named its software in an ApiVersions request (KIP-511).
 func (s *Session) NamesSoftware() bool { return s.namesSoftware.Load() }
+
+// UsesLibrdkafka reports whether the client has named librdkafka, or one of its bindings, as its software.
+func (s *Session) UsesLibrdkafka() bool { return s.librdkafka.Load() }
+
+// noteSoftware takes the name from an ApiVersions request.
+func (s *Session) noteSoftware(name string) {
+	s.namesSoftware.Store(name != "")
+	s.librdkafka.Store(strings.Contains(name, "rdkafka") || strings.HasPrefix(name, "confluent-kafka"))
+}
 
 // Identity returns the authenticated caller, or nil.
 func (s *Session) Identity() *broker.Identity { return s.identity.Load() }

@@ -31,7 +31,7 @@ func newTable(apis []API) table {
 
 func (t table) versions(_ context.Context, r *Request, q *kmsg.ApiVersionsRequest) (kmsg.Response, error) {
 	r.Session.negotiated.Store(true)
-	r.Session.namesSoftware.Store(q.ClientSoftwareName != "")
+	r.Session.noteSoftware(q.ClientSoftwareName)
 	resp := kmsg.NewPtrApiVersionsResponse()
 	for _, key := range slices.Sorted(maps.Keys(t)) {
 		a := t[key]
