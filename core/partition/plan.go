@@ -161,6 +161,19 @@ func (m *machine) planOf(id int64) string {
 	return m.state.producers[id].planned()
 }
 
+// NextSequence returns an idempotent producer's epoch and the sequence that follows its last committed batch in that
+// epoch. ok is false if the partition has no batch of the epoch.
+func (pl Planner) NextSequence(id int64) (epoch int16, next int32, ok bool) {
+	m := pl.Partition.machine
+	m.stateMu.RLock()
+	defer m.stateMu.RUnlock()
+	known := m.state.producers[id]
+	if known == nil {
+		return record.NoProducerEpoch, 0, false
+	}
+	return known.epoch, known.expected(), known.n > 0
+}
+
 // ProducerEpoch is the epoch of an idempotent producer whose batches are written here, -1 of one that is not known.
 func (p *Partition) ProducerEpoch(id int64) int16 { return p.machine.producerEpoch(id) }
 

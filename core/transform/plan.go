@@ -72,6 +72,25 @@ func (p Plan) For(b record.Batch, version uint64) Plan {
 	return next
 }
 
+// abandonedEpoch is the Routing.Epoch of an abandoned plan. It precedes every epoch, so any release starts a new run.
+const abandonedEpoch = -1
+
+// Abandon returns a plan that ends the run of p after a batch has failed with only a part of it routed. Destinations then
+// treat the batch's sequences as new, because a client may reuse them for other records. digest identifies the records.
+func (p Plan) Abandon(b record.Batch, digest uint64) Plan {
+	p.Routing = Routing{Run: digest | 1, Epoch: abandonedEpoch, Since: b.BaseSequence()}
+	return p
+}
+
+// Abandoned reports whether Abandon made the plan.
+func (p Plan) Abandoned() bool { return p.Routing.Epoch == abandonedEpoch }
+
+// Interrupted reports whether the plan notes the topics that had records of a partly written range when another of its
+// topics was deleted.
+func (p Plan) Interrupted() bool {
+	return slices.ContainsFunc(p.topics, func(t planTopic) bool { return t.status == topicBegun })
+}
+
 // Anew is the plan without its topics.
 func (p Plan) Anew() Plan {
 	p.topics = nil

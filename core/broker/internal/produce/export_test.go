@@ -64,3 +64,12 @@ func (r *produceRequest) Produce(ctx context.Context, parts []transform.Part, ca
 func (r *produceRequest) WriteLater(ctx context.Context, w write, left []transform.Batch, err error) {
 	r.writeLater(ctx, w, left, err)
 }
+
+// EndStalls makes blocked batches fail at their next attempt.
+func (w *Writer) EndStalls() {
+	w.stalls.mu.Lock()
+	defer w.stalls.mu.Unlock()
+	for batch, since := range w.stalls.since {
+		w.stalls.since[batch] = since.Add(-stallLimit)
+	}
+}

@@ -110,11 +110,12 @@ type Writer struct {
 	Fresh    *reconcile.Freshness
 	routing  *routingLocks
 	claims   *claims
+	stalls   *stalls
 }
 
 // NewWriter completes w, whose dependencies must be set.
 func NewWriter(w *Writer) *Writer {
-	w.routing, w.claims = new(routingLocks), new(claims)
+	w.routing, w.claims, w.stalls = new(routingLocks), new(claims), new(stalls)
 	return w
 }
 

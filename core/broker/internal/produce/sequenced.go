@@ -26,6 +26,8 @@ import (
 //     else the plan as of now is fixed first.
 //   - One request at a time routes batches of the producer to the partition. So none routes by a plan that
 //     another is replacing; nor does one of a broker that led the partition before: see partition.Fence.
+//
+// resent.go covers a batch that returns in a new epoch, and abandon.go one that cannot be finished.
 
 // Partitions take the plans that transform makes.
 const _ = uint(partition.MaxPlanBytes - transform.MaxPlanBytes)
@@ -38,6 +40,8 @@ type sequencedUnit struct {
 	number    int32
 	batches   []transform.Batch // one
 	last      bool              // of its part, so that the part's decoded records can be given back
+
+	resumes *partition.Position // of the batch in an earlier epoch, if it was routed in part there
 }
 
 // sequencedAttempt is what a version of the pipeline made of a batch.
@@ -70,6 +74,7 @@ func (r *produceRequest) appendSequenced(ctx context.Context, p *partition.Parti
 func (u *sequencedUnit) write(ctx context.Context) (ProducedPartition, error) {
 	done := ProducedPartition{Partition: u.number, BaseOffset: -1}
 	var err error
+	u.resumes = nil
 	if u.fence, err = u.partition.Fence(); err != nil {
 		return done, err
 	}
@@ -133,7 +138,12 @@ func (u *sequencedUnit) rewritten() {
 
 // position says how far the producer's records will have been routed with the batch.
 func (u *sequencedUnit) position(r transform.Routing) partition.Position {
-	return partition.SequencePosition(routeOrigin{u.key(), r.Run}.String(), u.batches[0].Data)
+	if u.resumes != nil {
+		return *u.resumes
+	}
+	position := partition.SequencePosition(routeOrigin{u.key(), r.Run}.String(), u.batches[0].Data)
+	position.Plan = u.fingerprint()
+	return position
 }
 
 // routedBy is what the appends of routed records have in common.
@@ -210,6 +220,12 @@ func (u *sequencedUnit) agree(ctx context.Context, a *sequencedAttempt, known st
 	if err != nil {
 		return fmt.Errorf("produce to %q: %w", u.topic.Name, err)
 	}
+	if u.wasAbandoned(plan) {
+		return u.abandoned(errors.New("an earlier attempt could not write the rest"))
+	}
+	if err := u.findResent(ctx, a, plan); err != nil {
+		return err
+	}
 	holders, err := u.holders(ctx, plan)
 	if err != nil {
 		return errcode.From(err).Reword("produce to %q: the pipeline was replaced, and the broker cannot determine "+
@@ -222,17 +238,17 @@ func (u *sequencedUnit) agree(ctx context.Context, a *sequencedAttempt, known st
 	if a.refusal != nil {
 		return u.refuse(&a.Rewritten, a.refusal)
 	}
-	fixed, err := u.planner().FixPlan(ctx, batch, a.plan)
-	a.duplicate = fixed.Duplicate
-	return err
+	return u.fixPlan(ctx, a)
 }
 
 // finish makes an attempt repeat the one that routed part of the batch.
 func (u *sequencedUnit) finish(ctx context.Context, a *sequencedAttempt, plan transform.Plan, holders []transform.Topic) error {
-	through := u.pipeline
+	through, current := u.pipeline, *a
 	if plan.Version != through.Version() {
 		var err error
-		if through, err = u.otherVersion(ctx, plan.Version); err != nil {
+		if through, err = u.otherVersion(ctx, plan.Version); errcode.Is(err, errcode.RoutingChanged) && u.direct != nil {
+			return u.abandon(ctx, plan, err)
+		} else if err != nil {
 			return err
 		}
 		defer through.Release()
@@ -250,16 +266,21 @@ func (u *sequencedUnit) finish(ctx context.Context, a *sequencedAttempt, plan tr
 		}
 	}
 	if a.plan != plan.Encode() {
-		fixed, err := u.planner().FixPlan(ctx, u.batches[0].Data, a.plan)
-		if a.duplicate = fixed.Duplicate; err != nil {
+		if err := u.fixPlan(ctx, a); err != nil {
 			return err
 		}
 	}
 	if err := u.judge(ctx, a); err != nil { // it is too late to refuse, and an earlier run succeeded
-		return errcode.New(errcode.RequestTimedOut,
-			"the batch was routed in part; retry it, after creating any destination that was deleted: %w", err)
+		return u.unblock(ctx, a, current, plan, holders, err)
 	}
 	return nil
+}
+
+// fixPlan stores the plan of an attempt.
+func (u *sequencedUnit) fixPlan(ctx context.Context, a *sequencedAttempt) error {
+	fixed, err := u.planner().FixPlan(ctx, u.batches[0].Data, a.plan)
+	a.duplicate = fixed.Duplicate
+	return err
 }
 
 // adoptTopics extends the plan of an attempt that would be refused by the topics that were created since. The first attempt
@@ -303,53 +324,6 @@ func keepsRoutes(later, earlier []transform.Output) bool {
 		}
 	}
 	return true
-}
-
-// holders returns the topics of a plan that have some of the batch: all of them if a topic of the plan was deleted, and
-// otherwise the first. If there is none, what earlier leaders of the partition route by the plan is refused from now on.
-func (u *sequencedUnit) holders(ctx context.Context, plan transform.Plan) (holders []transform.Topic, err error) {
-	want := u.position(plan.Routing)
-	if want.Epoch > plan.Routing.Epoch { // like a new producer id: the plan has routed nothing of this epoch
-		return nil, nil
-	}
-	var existing []transform.Topic
-	for topic := range u.All {
-		var planned bool
-		if topic.Partitions, planned = plan.Partitions(topic.ID); planned {
-			existing = append(existing, topic)
-		}
-	}
-	for _, topic := range existing {
-		has, err := u.holds(ctx, topic, want)
-		if err != nil {
-			return nil, err
-		}
-		if has {
-			if holders = append(holders, topic); len(existing) == plan.Len() {
-				break
-			}
-		}
-	}
-	return holders, nil
-}
-
-// holds reports whether a partition of a topic has reached a position. A deleted topic has nothing.
-func (u *sequencedUnit) holds(ctx context.Context, topic transform.Topic, want partition.Position) (bool, error) {
-	for number := range topic.Partitions {
-		d, err := u.Find(topic, number)
-		var at partition.Position
-		if err == nil {
-			at, _, err = d.Claim(ctx, u.fence, want.Origin)
-		}
-		switch {
-		case errcode.Is(err, errcode.UnknownTopicOrPartition):
-		case err != nil:
-			return false, err
-		case at.Origin != "" && want.Reached(at):
-			return true, nil
-		}
-	}
-	return false, nil
 }
 
 // otherVersion finds a version of the topic's pipeline that is not the request's: a newer one, which another copy of

@@ -143,8 +143,8 @@ func testRoutedTopicIsRemade(t *testing.T, letters ...string) {
 	}
 }
 
-// A Kafka batch that was routed in part cannot be refused. It waits for a deleted destination, and is finished once a
-// topic has that name again.
+// A Kafka batch that was routed in part cannot be refused. It waits for a deleted destination, and is finished if a
+// topic soon has that name again.
 func TestDirectBatchReachesARemadeTopic(t *testing.T) {
 	b := brokertest.Start(t, broker.Options{})
 	brokertest.GiveOutIDs(t, b)
