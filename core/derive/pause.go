@@ -17,6 +17,8 @@ type pausedError struct {
 	stage   string
 	rejects bool
 	message string
+	// needsTopic means that no other version can take over the record; see rederive.
+	needsTopic bool
 }
 
 func (e *pausedError) Error() string {
@@ -32,7 +34,10 @@ func (e *pausedError) Error() string {
 // are neither written nor lost. A new version or a resume ends the pause.
 func (t *task) pauseFor(ctx context.Context, err error) bool {
 	text := fmt.Sprintf("paused: partition %d: %v", t.number, err)
-	if paused := (*pausedError)(nil); errors.As(err, &paused) {
+	if paused := (*pausedError)(nil); errors.As(err, &paused) && paused.needsTopic {
+		text += ": " + paused.message + "; the record belongs to an interrupted write, which a new version cannot finish: " +
+			"create or correct its destination and resume the derivation, or replay the derivation"
+	} else if paused != nil {
 		text += ": " + paused.message + "; correct the stage or its destination and resume the derivation, " +
 			"or pass the record with on_error=dead_letter"
 	} else if errors.As(err, new(*pipeline.ExhaustedError)) {

@@ -37,6 +37,8 @@ type stretch struct {
 	reaches laneState        // the task's lane after it
 	answers answers.Recorder // of lookup tables
 
+	substitutes bool // through is a later version than the plan's; see rederive
+
 	state       *pipeline.State // nil if the derivation keeps none
 	stateBefore int64           // its size at begin
 }
@@ -47,11 +49,16 @@ func (t *task) newStretch(ctx context.Context) (*stretch, error) {
 	if err != nil {
 		return nil, err
 	}
+	return t.stretchThrough(ctx, through, t.finishing())
+}
+
+// stretchThrough begins an attempt with a pipeline. One that repeats an earlier attempt uses only the topics of the plan.
+func (t *task) stretchThrough(ctx context.Context, through *transform.Pipeline, repeats bool) (_ *stretch, err error) {
 	s := &stretch{
 		task: t, begin: t.next.Load(), end: math.MaxInt64, through: through, follows: map[string]bool{}, reaches: t.lane,
-		topics: transform.NewPlanned(t.Topics, through, t.plan, t.finishing()),
+		topics: transform.NewPlanned(t.Topics, through, t.plan, repeats),
 	}
-	if t.finishing() {
+	if repeats {
 		s.repeat()
 	}
 	s.outputs = transform.NewOutputs(s.topics, func(to transform.Topic) transform.PartitionerOptions {
@@ -72,12 +79,25 @@ func (t *task) derive(ctx context.Context, f partition.Fetched) (next int64, err
 	if err != nil {
 		return 0, err
 	}
+	next, err = s.complete(ctx, f)
+	if s.pausedAtOnce() && t.finishing() {
+		return t.rederive(ctx, f, s)
+	}
+	return next, err
+}
+
+// pausedAtOnce reports whether a stage with on_error=pause has stopped at the stretch's first record.
+func (s *stretch) pausedAtOnce() bool { return s.paused != nil && s.paused.offset == s.begin }
+
+// complete runs the stretch and writes its outputs.
+func (s *stretch) complete(ctx context.Context, f partition.Fetched) (next int64, err error) {
+	t := s.task
 	if ctx, err = s.withTables(ctx); err != nil {
 		return 0, err
 	}
 	ctx, endState := s.withState(ctx)
 	defer func() { endState(err == nil) }()
-	if next, err = s.run(ctx, f); err == nil && s.paused != nil && s.paused.offset == s.begin {
+	if next, err = s.run(ctx, f); err == nil && s.pausedAtOnce() {
 		return 0, s.paused
 	}
 	if err == nil {
@@ -304,6 +324,9 @@ func (s *stretch) leave(l *pipeline.Leaving) error {
 	}
 	if l.Topic == "" {
 		return s.output.Fits(l.Record, s.outputs.Codec())
+	}
+	if s.substitutes && s.topics.Begun(l.Topic) {
+		return fmt.Errorf("route: topic %q already has later records of an interrupted write, and would omit this one", l.Topic)
 	}
 	err := s.outputs.Check(l)
 	if l.DeadLetter && errcode.Is(err, errcode.MessageTooLarge) {

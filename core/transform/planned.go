@@ -110,6 +110,9 @@ func (p *Planned) hasStatus(name string, status topicStatus) bool {
 	return at >= 0 && p.plan.topics[at].status == status
 }
 
+// Begun reports whether a topic had records of a partly written range when the deletion of another topic was noticed.
+func (p *Planned) Begun(name string) bool { return p.hasStatus(name, topicBegun) }
+
 // Fits reports whether a topic that was found can be used.
 func (p *Planned) Fits(name string) bool {
 	f := p.found[name]
