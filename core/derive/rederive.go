@@ -11,7 +11,8 @@ import (
 // topic was deleted. The repetition is bound to the plan's version and topics, so neither a new topic nor a new version
 // would end that pause. The record is therefore derived by itself: first by the plan's version with today's topics, and
 // then by the current version. It returns the pause if both stop at the record.
-func (t *task) rederive(ctx context.Context, f partition.Fetched, repetition *stretch) (next int64, err error) {
+func rederive(ctx context.Context, repetition *stretch, f partition.Fetched) (next int64, err error) {
+	t := repetition.task
 	if err := t.change(ctx, repetition.topics.Plan()); err != nil { // it notes which topics have later records
 		return 0, err
 	}
@@ -23,7 +24,7 @@ func (t *task) rederive(ctx context.Context, f partition.Fetched, repetition *st
 	}
 	var s *stretch
 	for _, through := range versions {
-		if s, err = t.stretchThrough(ctx, through, false); err != nil {
+		if s, err = t.newStretch(ctx, through, false); err != nil {
 			return 0, err
 		}
 		s.end, s.substitutes = s.begin+1, through != repetition.through

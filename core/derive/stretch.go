@@ -43,17 +43,8 @@ type stretch struct {
 	stateBefore int64           // its size at begin
 }
 
-// newStretch begins an attempt.
-func (t *task) newStretch(ctx context.Context) (*stretch, error) {
-	through, err := t.pipelineOf(ctx)
-	if err != nil {
-		return nil, err
-	}
-	return t.stretchThrough(ctx, through, t.finishing())
-}
-
-// stretchThrough begins an attempt with a pipeline. One that repeats an earlier attempt uses only the topics of the plan.
-func (t *task) stretchThrough(ctx context.Context, through *transform.Pipeline, repeats bool) (_ *stretch, err error) {
+// newStretch begins an attempt with a pipeline. One that repeats an earlier attempt uses only the topics of the plan.
+func (t *task) newStretch(ctx context.Context, through *transform.Pipeline, repeats bool) (_ *stretch, err error) {
 	s := &stretch{
 		task: t, begin: t.next.Load(), end: math.MaxInt64, through: through, follows: map[string]bool{}, reaches: t.lane,
 		topics: transform.NewPlanned(t.Topics, through, t.plan, repeats),
@@ -75,13 +66,17 @@ func (t *task) derive(ctx context.Context, f partition.Fetched) (next int64, err
 			return 0, err // the appends would be refused
 		}
 	}
-	s, err := t.newStretch(ctx)
+	through, err := t.pipelineOf(ctx)
+	if err != nil {
+		return 0, err
+	}
+	s, err := t.newStretch(ctx, through, t.finishing())
 	if err != nil {
 		return 0, err
 	}
 	next, err = s.complete(ctx, f)
 	if s.pausedAtOnce() && t.finishing() {
-		return t.rederive(ctx, f, s)
+		return rederive(ctx, s, f)
 	}
 	return next, err
 }

@@ -10,7 +10,7 @@ import (
 )
 
 // NameWasUsed reports whether a view with the command's name may have existed; see ReusesName.
-func (c PutView) NameWasUsed(i *Image) bool { return i.lastVersion(countView, c.Name) > 0 }
+func (c PutView) NameWasUsed(i *Image) bool { return Lineage{i}.lastVersion(countView, c.Name) > 0 }
 
 func (c PutView) apply(next *Image, at time.Time) (Result, error) {
 	old := next.views.Get(c.Name)

@@ -275,14 +275,9 @@ const (
 
 func counterKey(kind, name string) string { return kind + "/" + name }
 
-// lastVersion is the highest version that a name may have had, including versions that a recovery has lost.
-func (i *Image) lastVersion(kind, name string) uint64 {
-	return max(i.counters.Get(counterKey(kind, name)), Lineage{i}.SkippedVersions())
-}
-
 // count takes the next version of a name.
 func (i *Image) count(kind, name string) uint64 {
-	next := i.lastVersion(kind, name) + 1
+	next := Lineage{i}.lastVersion(kind, name) + 1
 	i.counters = i.counters.With(counterKey(kind, name), next)
 	return next
 }

@@ -91,7 +91,7 @@ func (c PutDerivation) identify(image *Image, old, d *Derivation) (current []Sta
 	}
 	for _, s := range m.proposed {
 		if s.StateName = s.ID; old != nil {
-			s.StateName = fmt.Sprintf("%s@%d", s.ID, image.stateVersion(old))
+			s.StateName = fmt.Sprintf("%s@%d", s.ID, Lineage{image}.stateVersion(old))
 		}
 	}
 	for _, s := range m.current {
@@ -111,11 +111,11 @@ func (c PutDerivation) identify(image *Image, old, d *Derivation) (current []Sta
 
 // stateVersion distinguishes the state of the stages that are added when old is replaced. Each version is replaced only
 // once, unless a recovery has lost the replacement, whose state may survive in the changelog.
-func (i *Image) stateVersion(old *Derivation) uint64 {
-	if (Lineage{i}).SkippedVersions() == 0 {
+func (l Lineage) stateVersion(old *Derivation) uint64 {
+	if l.SkippedVersions() == 0 {
 		return old.Version
 	}
-	return i.lastVersion(countDerivation, old.Name)
+	return l.lastVersion(countDerivation, old.Name)
 }
 
 // stageMatch holds the stateful stages of two versions of a derivation that are not paired yet.

@@ -76,6 +76,11 @@ func (l Lineage) Recoveries() int { return int(l.Image.counters.Get(recoveriesCo
 // It is 0 below CustodyVersion, because older brokers would apply the same commands with other versions.
 func (l Lineage) SkippedVersions() uint64 { return l.skipped(successorVersionGap) }
 
+// lastVersion is the highest version that a name may have had, including versions that a recovery has lost.
+func (l Lineage) lastVersion(kind, name string) uint64 {
+	return max(l.Image.counters.Get(counterKey(kind, name)), l.SkippedVersions())
+}
+
 // skipped returns the sum of a gap over all recoveries, or 0 below CustodyVersion.
 func (l Lineage) skipped(gap uint64) uint64 {
 	if l.Image.AgreedVersion() < CustodyVersion {

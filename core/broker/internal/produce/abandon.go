@@ -22,18 +22,22 @@ import (
 // stallLimit is how long a rejection may block a batch that was routed in part.
 const stallLimit = 15 * time.Second
 
+// partlyRouted describes the earlier attempts of a batch.
+type partlyRouted struct {
+	plan    transform.Plan
+	holders []transform.Topic // see sequencedUnit.holders
+}
+
 // unblock resolves a batch whose repetition a has failed with cause. current is the attempt by the current pipeline.
-func (u *sequencedUnit) unblock(
-	ctx context.Context, a *sequencedAttempt, current sequencedAttempt, plan transform.Plan, holders []transform.Topic, cause error,
-) error {
+func (u *sequencedUnit) unblock(ctx context.Context, a, current *sequencedAttempt, earlier partlyRouted, cause error) error {
 	rejected := errcode.Is(cause, errcode.InvalidRecord)
-	if rejected && u.canTakeOver(a, &current, plan, holders) {
+	if rejected && u.canTakeOver(a, current, earlier) {
 		a.Release()
-		*a = current
+		*a = *current
 		return u.fixPlan(ctx, a)
 	}
-	if rejected && u.stalls.exceeded(u.position(plan.Routing), time.Now()) {
-		return u.abandon(ctx, plan, u.abandoned(cause))
+	if rejected && u.stalls.exceeded(u.position(earlier.plan.Routing), time.Now()) {
+		return u.abandon(ctx, earlier.plan, u.abandoned(cause))
 	}
 	return errcode.New(errcode.RequestTimedOut,
 		"the batch was routed in part; retry it, after creating any destination that was deleted or removing its route: %w", cause)
@@ -41,7 +45,8 @@ func (u *sequencedUnit) unblock(
 
 // canTakeOver reports whether the current attempt can replace the repetition without a duplicate or an omission. The
 // holders skip the batch, so both attempts must give them the same records.
-func (u *sequencedUnit) canTakeOver(repetition, current *sequencedAttempt, plan transform.Plan, holders []transform.Topic) bool {
+func (u *sequencedUnit) canTakeOver(repetition, current *sequencedAttempt, earlier partlyRouted) bool {
+	plan, holders := earlier.plan, earlier.holders
 	allHoldersKnown := len(u.existingTopics(plan)) < plan.Len()
 	if !allHoldersKnown || current.refusal != nil || current.routing != plan.Routing || len(current.Routed) == 0 {
 		return false

@@ -271,7 +271,7 @@ func (u *sequencedUnit) finish(ctx context.Context, a *sequencedAttempt, plan tr
 		}
 	}
 	if err := u.judge(ctx, a); err != nil { // it is too late to refuse, and an earlier run succeeded
-		return u.unblock(ctx, a, current, plan, holders, err)
+		return u.unblock(ctx, a, &current, partlyRouted{plan, holders}, err)
 	}
 	return nil
 }
