@@ -21,6 +21,8 @@ type machine struct {
 	applied     atomic.Uint64                  // index of the last command that was applied since the start
 	due         chan struct{}                  // has an element when a snapshot is due
 	secrets     chan struct{}                  // has an element when the files may hold an obsolete secret
+	// The files may hold an obsolete secret while the first of these image versions is above the second.
+	secretsChanged, secretsErased atomic.Uint64
 
 	// mu covers changed. An image is stored and the channel closed in one critical section: a caller that
 	// takes the channel first and loads the image then cannot miss a later image.
@@ -67,6 +69,9 @@ func (m *machine) Apply(entries []replica.Entry) (int, error) {
 			secrets = true
 		}
 		applied++
+	}
+	if secrets {
+		m.secretsChanged.Store(image.Version())
 	}
 	if image != before {
 		m.publish(image)
@@ -138,6 +143,7 @@ func (m *machine) Restore(r io.Reader, _ int64) error {
 	if err != nil {
 		return err
 	}
+	m.secretsChanged.Store(image.Version())
 	m.publish(image)
 	notify(m.secrets)
 	return nil

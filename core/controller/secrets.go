@@ -20,8 +20,13 @@ const (
 	eraseWarnAfter = 30
 )
 
-// secretEraser removes deleted and replaced secrets from this broker's metadata files. It derives its work from the files,
-// so a restart resumes it.
+// ErasingSecrets reports whether this broker's files may still hold an earlier form of a secret that Image has changed.
+func (c *Controller) ErasingSecrets() bool {
+	return c.machine.secretsErased.Load() < c.machine.secretsChanged.Load()
+}
+
+// secretEraser removes deleted and replaced secrets from this broker's metadata files, including the plaintext or old
+// ciphertext of a re-encrypted one. It derives its work from the files, so a restart resumes it.
 type secretEraser struct {
 	machine   *machine
 	log       *boltlog.Log
@@ -44,7 +49,10 @@ func (e secretEraser) run(ctx context.Context) {
 			case <-time.After(erasePause):
 			}
 			var err error
-			if done, err = e.step(ctx); !done && steps == eraseWarnAfter {
+			current := e.machine.image.Load()
+			if done, err = e.step(ctx, current); done {
+				e.machine.secretsErased.Store(current.Version())
+			} else if steps == eraseWarnAfter {
 				e.logger.Warn("a deleted secret may remain in the metadata files; retrying", "error", err)
 			}
 		}
@@ -53,8 +61,7 @@ func (e secretEraser) run(ctx context.Context) {
 
 // step moves the erasure on. The log is trimmed only once two snapshots cover the obsolete entries, so that one damaged
 // snapshot still costs nothing.
-func (e secretEraser) step(ctx context.Context) (done bool, err error) {
-	current := e.machine.image.Load()
+func (e secretEraser) step(ctx context.Context, current *metadata.Image) (done bool, err error) {
 	if current.AgreedVersion() < metadata.SecurityVersion {
 		return true, nil
 	}
@@ -108,7 +115,7 @@ func (e secretEraser) lastObsoleteEntry(current *metadata.Image, first, last uin
 		if err != nil {
 			return 0, err
 		}
-		if put, ok := decoded.Command.(metadata.PutSecret); ok && isObsolete(current, put.Name, put.Value) {
+		if put, ok := decoded.Command.(metadata.PutSecret); ok && isObsolete(current, put.Name, put.Value, put.Ciphertext) {
 			return index, nil
 		}
 	}
@@ -130,13 +137,13 @@ func (e secretEraser) checkSnapshots(current *metadata.Image) (all []*raft.Snaps
 			return nil, false, err
 		}
 		obsolete = obsolete || slices.ContainsFunc(image.Access().Secrets(), func(s *metadata.Secret) bool {
-			return isObsolete(current, s.Name, s.Value)
+			return isObsolete(current, s.Name, s.Value, s.Ciphertext)
 		})
 	}
 	return all, obsolete, nil
 }
 
-func isObsolete(current *metadata.Image, name, value string) bool {
+func isObsolete(current *metadata.Image, name, value, ciphertext string) bool {
 	secret := current.Access().Secret(name)
-	return secret == nil || secret.Value != value
+	return secret == nil || secret.Value != value || secret.Ciphertext != ciphertext
 }

@@ -70,11 +70,16 @@ type Quota struct {
 	Connections           int64  `json:"connections,omitempty"`
 }
 
-// Secret is a value for stage configurations.
+// Secret is a value for stages and connectors. It has either a Value, or a KeyID and a Ciphertext.
 type Secret struct {
 	Name      string    `json:"name"`
 	Value     string    `json:"value"`
 	UpdatedAt time.Time `json:"updated_at"`
+
+	KeyID      string `json:"key_id,omitempty"`
+	Ciphertext string `json:"ciphertext,omitempty"`
+	// Revision is the image version that stored the secret, or 0 if that preceded CustodyVersion.
+	Revision uint64 `json:"revision,omitempty"`
 }
 
 // producerRange is ownedRange producer ids, from First, that only one owner gets.

@@ -31,7 +31,7 @@ func accessCommands() []Command {
 		AddACLs{[]ACL{acl("User:alice", "b"), acl("User:alice", "a"), acl("User:carol", "a")}},
 		DeleteACLs{[]ACL{acl("User:carol", "a")}},
 		SetQuota{Quota{"User:alice", 1, 2, 3, 4, 5}}, SetQuota{Quota{Principal: "User:*"}}, DeleteQuota{"User:*"},
-		PutSecret{"hmac", `k"y`}, PutSecret{"old", "x"}, DeleteSecret{"old"},
+		PutSecret{Name: "hmac", Value: `k"y`}, PutSecret{Name: "old", Value: "x"}, DeleteSecret{"old"},
 		SetPipeline{Topic: "orders", Stages: secretStage()},
 		PutView{Name: "masked", Topic: "orders", Stages: secretStage()},
 		PutDerivation{Name: "copy", Topic: "orders", Output: "clean", Stages: secretStage()},
@@ -169,8 +169,8 @@ func TestSecretInUseIsFrozen(t *testing.T) {
 	e := evolve(t)
 	use := SetPipeline{Topic: "orders", Stages: secretStage()}
 	e.refuse(use, errcode.InvalidPipeline)
-	e.must(PutSecret{"hmac", "one"}, PutSecret{"hmac", `t"wo`}, use, PutSecret{"hmac", `t"wo`})
-	e.refuse(PutSecret{"hmac", "three"}, errcode.SecretInUse)
+	e.must(PutSecret{Name: "hmac", Value: "one"}, PutSecret{Name: "hmac", Value: `t"wo`}, use, PutSecret{Name: "hmac", Value: `t"wo`})
+	e.refuse(PutSecret{Name: "hmac", Value: "three"}, errcode.SecretInUse)
 	e.refuse(DeleteSecret{"hmac"}, errcode.SecretInUse)
 	config, _, err := e.Access().ExpandSecrets(e.Pipeline("orders").Stages[0])
 	if err != nil || string(config) != `{"key":"t\"wo"}` {

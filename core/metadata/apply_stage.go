@@ -105,7 +105,7 @@ func (i *Image) resolveStage(place abi.Place, topic string, s Stage) (Stage, err
 	}
 	s.Tables = slices.Compact(slices.Sorted(slices.Values(s.Tables)))
 	s.Secrets = append([]string(nil), s.Secrets...)
-	if _, _, err := i.Access().ExpandSecrets(s); err != nil {
+	if err := i.Access().checkSecrets(s); err != nil {
 		return Stage{}, err
 	}
 	if s.OnError, err = i.resolvePolicy(place, topic, s); err != nil {

@@ -51,7 +51,7 @@ func TestConnectorFormat(t *testing.T) {
 			t.Errorf("%+v needs version %d", c, Needs(c))
 		}
 	}
-	checkLater(t, snapshotNewest, "image-v9.golden", append(sinkCommands(), connectorCommands()...)...)
+	checkLater(t, snapshotNinth, "image-v9.golden", append(sinkCommands(), connectorCommands()...)...)
 }
 
 func TestConnectorReferences(t *testing.T) {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/internal/security/secretkey"
 )
 
 // MaxSecretBytes limits the value of a secret.
@@ -18,6 +19,15 @@ const MaxSecretBytes = 16 << 10
 type PutSecret struct {
 	Name  string `json:"name"`
 	Value string `json:"value"`
+
+	// KeyID and Ciphertext take the place of Value in an encrypted secret.
+	KeyID      string `json:"key_id,omitempty"`
+	Ciphertext string `json:"ciphertext,omitempty"`
+	// Replaces is the Revision that the secret must have. With it, a stage may reference the secret: the proposer has
+	// established that the value is the same, or that no broker can decrypt the old one.
+	Replaces *uint64 `json:"replaces,omitempty"`
+	// SameValue means that only the encryption changes, so the secret keeps its UpdatedAt.
+	SameValue bool `json:"same_value,omitempty"`
 }
 
 // DeleteSecret deletes a secret that no stage or connector references.
@@ -25,26 +35,58 @@ type DeleteSecret struct {
 	Name string `json:"name"`
 }
 
-func (PutSecret) kind() (string, int)    { return "put_secret", 1 }
+func (c PutSecret) kind() (string, int) {
+	return "put_secret", since(2, c != PutSecret{Name: c.Name, Value: c.Value})
+}
 func (DeleteSecret) kind() (string, int) { return "delete_secret", 1 }
 
-func (c PutSecret) apply(next *Image, at time.Time) (Result, error) {
+func (c PutSecret) check() error {
 	if err := CheckName(errcode.InvalidRequest, "secret", c.Name); err != nil {
-		return Result{}, err
+		return err
 	}
-	if c.Value == "" || len(c.Value) > MaxSecretBytes {
-		return Result{}, errcode.New(errcode.InvalidRequest, "a secret must have 1 to %d bytes", MaxSecretBytes)
+	if _, version := c.kind(); version == 1 {
+		if c.Value == "" || len(c.Value) > MaxSecretBytes {
+			return errcode.New(errcode.InvalidRequest, "a secret must have 1 to %d bytes", MaxSecretBytes)
+		}
+	} else if c.Value != "" || c.KeyID == "" || c.Ciphertext == "" || c.SameValue && c.Replaces == nil {
+		return errcode.New(errcode.InvalidRequest, "the command for encrypted secret %s is inconsistent", c.Name)
+	}
+	return nil
+}
+
+func (c PutSecret) apply(next *Image, at time.Time) (Result, error) {
+	if err := c.check(); err != nil {
+		return Result{}, err
 	}
 	old := next.Access().Secret(c.Name)
-	if old != nil && old.Value == c.Value {
+	if old != nil && old.Value == c.Value && old.Ciphertext == c.Ciphertext {
 		return Result{At: old.UpdatedAt}, nil
 	}
-	if err := checkSecretUnused(next, c.Name); err != nil {
-		return Result{}, err
+	if c.Replaces == nil {
+		if err := checkSecretUnused(next, c.Name); err != nil {
+			return Result{}, err
+		}
+	} else if old == nil || old.Revision != *c.Replaces {
+		return Result{}, errcode.New(errcode.VersionConflict, "secret %s was changed or deleted concurrently; retry", c.Name)
+	}
+	secret := &Secret{Name: c.Name, Value: c.Value, UpdatedAt: at, KeyID: c.KeyID, Ciphertext: c.Ciphertext}
+	if c.SameValue {
+		secret.UpdatedAt = old.UpdatedAt
+	}
+	if next.AgreedVersion() >= CustodyVersion {
+		secret.Revision = next.version + 1
 	}
 	changed := changeAccess(next)
-	changed.secrets = changed.secrets.With(c.Name, &Secret{c.Name, c.Value, at})
-	return Result{Changed: true, Created: old == nil, At: at}, nil
+	changed.secrets = changed.secrets.With(c.Name, secret)
+	return Result{Changed: true, Created: old == nil, At: secret.UpdatedAt}, nil
+}
+
+// Plaintext returns the value of a secret. It fails if the secret is encrypted and keys, which may be nil, lack its key.
+func (s *Secret) Plaintext(keys *secretkey.Ring) (string, error) {
+	if s.KeyID == "" {
+		return s.Value, nil
+	}
+	return keys.Decrypt(s.KeyID, s.Name, s.Ciphertext)
 }
 
 func (c DeleteSecret) apply(next *Image, _ time.Time) (Result, error) {
@@ -99,8 +141,24 @@ func SecretRefs(config json.RawMessage) []string {
 }
 
 // ExpandSecrets returns a stage's configuration with each reference to one of s.Secrets replaced by the value, as a
-// JSON string. It also returns the values.
+// JSON string. It also returns the values. It fails for an encrypted secret.
 func (a *Access) ExpandSecrets(s Stage) (config json.RawMessage, values []string, err error) {
+	return a.ExpandSecretsWith(s, nil)
+}
+
+// ExpandSecretsWith is ExpandSecrets with keys. The error is MODULE_UNAVAILABLE if they cannot decrypt a secret.
+func (a *Access) ExpandSecretsWith(s Stage, keys *secretkey.Ring) (config json.RawMessage, values []string, err error) {
+	return a.expandSecrets(s, func(secret *Secret) (string, error) { return secret.Plaintext(keys) })
+}
+
+// checkSecrets is the state machine's check of a stage. Its result must not depend on a broker's keys, so an encrypted
+// secret counts as empty; the proposer has loaded the stage with the real values.
+func (a *Access) checkSecrets(s Stage) error {
+	_, _, err := a.expandSecrets(s, func(secret *Secret) (string, error) { return secret.Value, nil })
+	return err
+}
+
+func (a *Access) expandSecrets(s Stage, valueOf func(*Secret) (string, error)) (config json.RawMessage, values []string, err error) {
 	if len(s.Secrets) == 0 {
 		return s.Config, nil, nil
 	}
@@ -110,10 +168,14 @@ func (a *Access) ExpandSecrets(s Stage) (config json.RawMessage, values []string
 		if err != nil {
 			return nil, nil, err
 		}
-		if encoded[name], err = marshal(secret.Value); err != nil {
+		value, err := valueOf(secret)
+		if err != nil {
+			return nil, nil, errcode.New(errcode.ModuleUnavailable, "%w", err)
+		}
+		if encoded[name], err = marshal(value); err != nil {
 			return nil, nil, err
 		}
-		values = append(values, secret.Value)
+		values = append(values, value)
 	}
 	grown := 0
 	config = secretRef.ReplaceAllFunc(s.Config, func(ref []byte) []byte {

@@ -26,14 +26,15 @@ import (
 const (
 	snapshotMagic   = "wmillmd\n"
 	snapshotVersion = 1
-	snapshotSecond  = 2 // with retired versions, or an agreed version
-	snapshotThird   = 3 // with brokers, a derivation that is or was paused, or a candidate of a pipeline
-	snapshotFourth  = 4 // from agreed version 7
-	snapshotFifth   = 5 // with a broker that has been replaced
-	snapshotSixth   = 6 // with a pipeline that applies, or applied, to all writes
-	snapshotSeventh = 7 // with a field of a derivation, view or assignment that needs WatermarkVersion
-	snapshotEighth  = 8 // from TableVersion
-	snapshotNewest  = 9 // from ConnectorVersion
+	snapshotSecond  = 2  // with retired versions, or an agreed version
+	snapshotThird   = 3  // with brokers, a derivation that is or was paused, or a candidate of a pipeline
+	snapshotFourth  = 4  // from agreed version 7
+	snapshotFifth   = 5  // with a broker that has been replaced
+	snapshotSixth   = 6  // with a pipeline that applies, or applied, to all writes
+	snapshotSeventh = 7  // with a field of a derivation, view or assignment that needs WatermarkVersion
+	snapshotEighth  = 8  // from TableVersion
+	snapshotNinth   = 9  // from ConnectorVersion
+	snapshotNewest  = 10 // from CustodyVersion
 	snapshotHeader  = 24
 )
 
@@ -83,8 +84,11 @@ type body struct {
 
 // version is the oldest format that has all of the body.
 func (b *body) version() uint32 {
-	if b.AgreedVersion >= ConnectorVersion {
+	if b.AgreedVersion >= CustodyVersion {
 		return snapshotNewest
+	}
+	if b.AgreedVersion >= ConnectorVersion {
+		return snapshotNinth
 	}
 	if b.AgreedVersion >= TableVersion {
 		return snapshotEighth

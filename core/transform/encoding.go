@@ -58,7 +58,7 @@ func (l *Loader) redactedPaths(ctx context.Context, stages []metadata.Stage) (pa
 		if err != nil {
 			return nil, err
 		}
-		config, _, err := image.Access().ExpandSecrets(s)
+		config, _, err := image.Access().ExpandSecretsWith(s, l.SecretKeys)
 		if err != nil {
 			return nil, err
 		}

@@ -14,6 +14,7 @@ import (
 	"github.com/wasmill/wasmill/core/internal/lookup"
 	"github.com/wasmill/wasmill/core/internal/schema/builtin"
 	"github.com/wasmill/wasmill/core/internal/schema/serde"
+	"github.com/wasmill/wasmill/core/internal/security/secretkey"
 	"github.com/wasmill/wasmill/core/internal/transforms/resume"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/rollout"
@@ -55,6 +56,8 @@ type LoaderOptions struct {
 	Logger  *slog.Logger
 	// TrustedKeys, if there are any, must have signed the modules of new pipelines.
 	TrustedKeys []ed25519.PublicKey
+	// SecretKeys decrypt the secrets of stages; nil for none.
+	SecretKeys *secretkey.Ring
 	// ViewCacheBytes limits the results that readers of a view share. With 0, every read runs the pipeline.
 	ViewCacheBytes int64
 }
@@ -214,7 +217,7 @@ func (l *Loader) compileStages(
 		if m == nil {
 			return nil, nil, errcode.New(errcode.UnknownModule, "%s: stage %d names module %s@%d, which does not exist", spec.Name, i, s.Module, s.Version)
 		}
-		config, secrets, err := image.Access().ExpandSecrets(s)
+		config, secrets, err := image.Access().ExpandSecretsWith(s, l.SecretKeys)
 		if err != nil {
 			return nil, nil, errcode.From(err).Reword("%s: stage %d: %w", spec.Name, i, err)
 		}
