@@ -116,7 +116,13 @@ type recoverer struct {
 }
 
 // finishPending recovers a directory that is marked as restored, or whose recovery was interrupted.
+// It then removes the secrets from the plan of the last recovery.
 func (r recoverer) finishPending(ctx context.Context) error {
+	defer func() {
+		if err := offline.TrimRecoveryPlan(vfs.OS(), datadir.At(r.cfg.Data)); err != nil {
+			r.security.logger.Warn("recovered.json may contain secrets and cannot be rewritten; delete it", "error", err)
+		}
+	}()
 	if !offline.RecoveryPending(vfs.OS(), datadir.At(r.cfg.Data)) {
 		return nil
 	}
