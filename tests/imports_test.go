@@ -167,6 +167,7 @@ var layers = map[string][]string{
 	"core/broker/internal/custody":    with(brokerPart("remote", "reconcile", "tiering"), "core/internal/anchor"),
 	"core/broker/internal/authn":      brokerPart("request"),
 	"core/broker/internal/accounts":   brokerPart("shape", "request", "reconcile", "authn"),
+	"core/broker/internal/secrets":    brokerPart("remote", "reconcile"),
 	"core/broker/internal/access":     brokerPart("shape", "request", "catalog", "produce", "fetch", "authn"),
 	"core/broker/internal/connectors": brokerPart("request", "catalog", "remote", "reconcile", "access"),
 	"core/broker/internal/sinks":      brokerPart("catalog", "reconcile", "produce", "fetch", "access", "connectors"),

@@ -36,7 +36,10 @@ error. On SIGINT or SIGTERM, it finishes accepted requests and stops. A second s
 immediately, without losing acknowledged records.
 
 With --auth, WASMILL_ADMIN_TOKEN sets the superuser's token. A joining broker sends WASMILL_JOIN_TOKEN,
-or else the admin token. Certificates are reloaded when their files change and on SIGHUP.`,
+or else the admin token. Certificates are reloaded when their files change and on SIGHUP.
+
+Secrets are encrypted on disk and in backups if --secret-key-file or WASMILL_SECRET_KEY holds a key from
+'wasmill secret generate-key'. All brokers need the same key.`,
 		Example: `  wasmill serve
   wasmill serve --data /var/lib/wasmill --http 0.0.0.0:8640 --advertise http://broker-1:8640
   wasmill serve --tls-dir certs/brokers/localhost --auth

@@ -35,6 +35,10 @@ import (
 func runBroker(ctx context.Context, cfg config.Config, logger *slog.Logger, out io.Writer) (err error) {
 	began := time.Now()
 	tuneGC()
+	keys, err := cfg.ReadSecretKeys()
+	if err != nil {
+		return err
+	}
 	sec, err := loadSecurity(cfg, logger)
 	if err != nil {
 		return err
@@ -73,6 +77,7 @@ func runBroker(ctx context.Context, cfg config.Config, logger *slog.Logger, out 
 	sec.warn(ln, kafka.ln, cfg.Advertise, peers)
 	return serveBroker(ctx, launch{
 		cfg: cfg, logger: logger, started: started, ln: ln, kafka: kafka, peers: peers, security: sec, began: began,
+		secretKeys: keys,
 	})
 }
 
@@ -86,6 +91,8 @@ type launch struct {
 	peers    broker.PeerOptions
 	security *security
 	began    time.Time
+
+	secretKeys *broker.SecretKeys
 }
 
 // serveBroker opens the data and serves it until ctx ends.
@@ -107,7 +114,7 @@ func serveBroker(ctx context.Context, l launch) error {
 	files := shareFiles(cfg.MaxConnections, limit, known, logger)
 	options := brokerOptions(cfg, logger, tel, memory, files)
 	options.Peer, options.Auth, options.ModuleKeys = l.peers, sec.auth, sec.moduleKeys
-	options.AdvertiseKafka = l.kafka.advertise
+	options.AdvertiseKafka, options.SecretKeys = l.kafka.advertise, l.secretKeys
 	b, err := broker.Open(ctx, options)
 	if err != nil {
 		return errors.Join(openError(err, cfg), tel.Shutdown(ctx))

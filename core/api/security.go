@@ -121,11 +121,41 @@ type SecretSpec struct {
 type Secret struct {
 	Name      string    `json:"name"`
 	UpdatedAt time.Time `json:"updated_at"`
+	KeyID     string    `json:"key_id,omitempty"` // of the key that encrypts it; "" if it is stored unencrypted
 }
 
 // SecretList is the response to GET /v1/secrets.
 type SecretList struct {
 	Secrets []Secret `json:"secrets"`
+	// Encryption is nil unless the caller may describe the cluster.
+	Encryption *SecretEncryption `json:"encryption,omitempty"`
+}
+
+// States of the encryption of secrets.
+const (
+	EncryptionOff     = "off"     // no broker has a key, and no secret is encrypted
+	EncryptionPending = "pending" // see SecretEncryption.Reason
+	EncryptionOn      = "on"      // every data directory has every secret only under the first key of all brokers
+)
+
+// SecretEncryption describes how a cluster stores its secrets.
+type SecretEncryption struct {
+	State       string `json:"state"`
+	Reason      string `json:"reason,omitempty"` // why the state is pending
+	Secrets     int    `json:"secrets"`
+	Unencrypted int    `json:"unencrypted"`
+	// KeyID and UnusedKeyIDs are set in the state on. The unused keys can be removed from the brokers.
+	KeyID        string       `json:"key_id,omitempty"`
+	UnusedKeyIDs []string     `json:"unused_key_ids,omitempty"`
+	Brokers      []BrokerKeys `json:"brokers"` // those that responded
+}
+
+// BrokerKeys lists one broker's keys for secrets.
+type BrokerKeys struct {
+	ID     string   `json:"id"`
+	KeyIDs []string `json:"key_ids,omitempty"` // in their configured order
+	// MissingKeyIDs encrypt secrets, but the broker does not have them.
+	MissingKeyIDs []string `json:"missing_key_ids,omitempty"`
 }
 
 // QuotaLimits is the body of PUT /v1/quotas/{principal}. Each limit applies per broker; 0 means no limit.

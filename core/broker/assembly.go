@@ -219,6 +219,7 @@ func (a *assembly) start(ctx context.Context) {
 	a.tasks.Go(func() { a.rejoiner.Run(a.ctx) })
 	a.answerPeers()
 	a.startBackups()
+	a.startSecrets()
 	if a.member.Node != nil {
 		a.changes.Renewals.Listen()
 		a.tasks.Go(a.cluster.WatchCatchUp)

@@ -54,6 +54,8 @@ type Options struct {
 	AdvertiseKafka string
 
 	Auth AuthOptions
+	// SecretKeys encrypt secrets in the metadata; nil for none.
+	SecretKeys *SecretKeys
 	// ModuleKeys are the keys of which one must have signed each uploaded module. Without any, no signature is needed.
 	ModuleKeys []ed25519.PublicKey
 	// AllowOutbound lists what links and sinks may connect to: host names, *.DOMAIN, IP addresses and CIDR ranges, each

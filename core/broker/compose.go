@@ -83,6 +83,7 @@ func (a *assembly) compose() {
 	a.composeAdmin(shares)
 	a.composeTiering()
 	a.composeSecurity()
+	a.composeSecrets()
 	a.composeState()
 	a.composeCoordination()
 	a.composeTables(shares)

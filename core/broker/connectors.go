@@ -20,7 +20,7 @@ func CheckAllowOutbound(entries []string) error {
 func (a *assembly) composeConnectors() {
 	a.connectors = connectors.NewService(&connectors.Service{
 		ID: a.id, Peers: a.member.Peers, Meta: a.meta, Fresh: a.fresh, Changes: a.changes,
-		Rules: access.Connectors{Guard: a.guard}, Outbound: a.outbound, Logger: a.logger,
+		Rules: access.Connectors{Guard: a.guard}, Outbound: a.outbound, Keys: a.opts.SecretKeys, Logger: a.logger,
 	})
 	a.composeSinks()
 	a.composeSources()

@@ -9,6 +9,7 @@ import (
 	"github.com/wasmill/wasmill/core/broker/internal/accounts"
 	"github.com/wasmill/wasmill/core/broker/internal/authn"
 	"github.com/wasmill/wasmill/core/broker/internal/request"
+	"github.com/wasmill/wasmill/core/broker/internal/secrets"
 	"github.com/wasmill/wasmill/core/broker/internal/shape"
 	"github.com/wasmill/wasmill/core/internal/security/auth"
 	"github.com/wasmill/wasmill/core/metadata"
@@ -39,6 +40,7 @@ type Security struct {
 	quotas   *access.Quotas
 	logins   *authn.Authenticator
 	accounts *accounts.Service
+	secrets  *secrets.Service
 }
 
 // Security returns the security part of the facade.
@@ -285,12 +287,20 @@ func (s *Security) Secrets(ctx context.Context) ([]api.Secret, error) {
 	return access.List(ctx, s.guard, auth.Secret, list, func(x api.Secret) string { return x.Name })
 }
 
+// SecretEncryption describes the encryption of secrets, or returns nil if the caller may not describe the cluster.
+func (s *Security) SecretEncryption(ctx context.Context) (*api.SecretEncryption, error) {
+	if err := s.guard.Authenticated(ctx); err != nil || !s.guard.Permits(ctx, auth.Describe, auth.TheCluster) {
+		return nil, err
+	}
+	return s.secrets.Describe(ctx), nil
+}
+
 // PutSecret creates a secret, or changes one that no stage references.
 func (s *Security) PutSecret(ctx context.Context, name string, spec api.SecretSpec) (_ *api.Secret, created bool, _ error) {
 	if err := s.guard.Allow(ctx, auth.Alter, auth.Secret.Named(name)); err != nil {
 		return nil, false, err
 	}
-	return s.accounts.PutSecret(ctx, name, spec.Value)
+	return s.secrets.Put(ctx, name, spec.Value)
 }
 
 // DeleteSecret deletes a secret that no stage references.

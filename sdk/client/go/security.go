@@ -151,6 +151,16 @@ func (s *Security) Secrets(ctx context.Context) ([]Secret, error) {
 	return items[Secret](ctx, s.c, get("list secrets", "/v1/secrets"), "secrets", nil)
 }
 
+// SecretEncryption describes how the cluster stores its secrets. It returns nil if the caller may not describe the
+// cluster, or if the broker predates encrypted secrets.
+func (s *Security) SecretEncryption(ctx context.Context) (*api.SecretEncryption, error) {
+	list, err := result[api.SecretList](ctx, s.c, get("describe the encryption of secrets", "/v1/secrets"), "secrets", nil)
+	if err != nil {
+		return nil, err
+	}
+	return list.Encryption, nil
+}
+
 // PutSecret creates or replaces a secret. The value must be UTF-8.
 func (s *Security) PutSecret(ctx context.Context, name, value string) (*Secret, error) {
 	r := put("set secret "+name, "/v1/secrets/"+seg(name))

@@ -54,6 +54,7 @@ type Config struct {
 	Auth           string // api.AuthOff, api.AuthLog or api.AuthOn
 	AdminTokenFile string // see Tokens
 	ModuleKeys     string // a file
+	SecretKeyFile  string // see ReadSecretKeys
 
 	OIDCIssuer, OIDCAudience, OIDCSubjectClaim, OIDCGroupsClaim, OIDCCA string
 

@@ -77,7 +77,7 @@ func Variable(flag string) string {
 // Unused are the variables of environ that look like ours and name no value, sorted: most often one is misspelt.
 // They are no fault, as other programs set such names too: Kubernetes does for a service that is called wasmill.
 func Unused(environ []string) []string {
-	known := []string{envFile, envAdminToken, envJoinToken}
+	known := []string{envFile, envAdminToken, envJoinToken, envSecretKey}
 	for _, ofCLI := range []string{"server", "token", "token-file", "context", "ca", "client-cert", "client-key"} {
 		known = append(known, Variable(ofCLI))
 	}

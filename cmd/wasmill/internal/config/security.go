@@ -69,6 +69,8 @@ func (c *Config) securityFlags(f *pflag.FlagSet) {
 	f.Lookup("auth").NoOptDefVal = api.AuthOn
 	f.StringVar(&c.AdminTokenFile, "admin-token-file", c.AdminTokenFile, "file with the superuser's token "+
 		"(default: "+envAdminToken+", or a token generated into admin.token in the data directory)")
+	f.StringVar(&c.SecretKeyFile, "secret-key-file", c.SecretKeyFile, "file outside the data directory with the keys "+
+		"that encrypt secrets, one per line, newest first (default: "+envSecretKey+", or no encryption)")
 	f.StringVar(&c.OIDCIssuer, "oidc-issuer", c.OIDCIssuer,
 		"issuer URL of an OpenID Connect provider whose tokens are accepted (default: none)")
 	f.StringVar(&c.OIDCAudience, "oidc-audience", c.OIDCAudience, "audience that OIDC tokens must contain")
@@ -217,6 +219,7 @@ func (c Config) validateAuth(fault func(name, format string, args ...any)) {
 		fault("pprof", "profiles have no authentication; with auth, use a loopback address such as 127.0.0.1:6060")
 	}
 	c.validateOIDC(fault)
+	c.validateSecretKeyFile(fault)
 }
 
 func (c Config) validateOIDC(fault func(name, format string, args ...any)) {

@@ -1,4 +1,4 @@
-// Package accounts manages users, tokens, ACLs, quotas and secrets. The facade authorizes its calls.
+// Package accounts manages users, tokens, ACLs and quotas. The facade authorizes its calls.
 package accounts
 
 import (
@@ -191,13 +191,4 @@ func (s *Service) SetQuota(ctx context.Context, q api.Quota) (created bool, err 
 	}
 	r, err := s.Changes.Spread(ctx, metadata.SetQuota{Quota: shape.StoredQuota(q)})
 	return r.Created, err
-}
-
-// PutSecret sets a secret.
-func (s *Service) PutSecret(ctx context.Context, name, value string) (*api.Secret, bool, error) {
-	r, err := s.Changes.Spread(ctx, metadata.PutSecret{Name: name, Value: value})
-	if err != nil {
-		return nil, false, err
-	}
-	return &api.Secret{Name: name, UpdatedAt: r.At}, r.Created, nil
 }

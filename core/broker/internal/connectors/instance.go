@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"maps"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -31,6 +32,8 @@ type Instance struct {
 	Secrets   outbound.Secrets
 	Outbound  *outbound.Dialer
 	Logger    *slog.Logger // names the connector
+	// SecretsErr is why this broker cannot decrypt the secrets. Secrets is then empty, and the connector must not run.
+	SecretsErr error
 
 	service *Service
 	checked atomic.Pointer[metadata.Image] // the last image for which Check succeeded
@@ -49,13 +52,24 @@ type failure struct {
 
 func (s *Service) newInstance(image *metadata.Image, c *metadata.Connector) *Instance {
 	in := &Instance{
-		Connector: c, Secrets: outbound.Secrets{}, Outbound: s.Outbound, Logger: s.Logger.With(c.Kind, c.Name),
+		Connector: c, Outbound: s.Outbound, Logger: s.Logger.With(c.Kind, c.Name),
 		service: s, failures: map[string]failure{}, lines: request.LogBudget{Rate: errorLogRate},
 	}
-	for _, name := range c.Secrets {
-		in.Secrets[name] = image.Access().Secret(name).Value // a referenced secret cannot be deleted
-	}
+	in.Secrets, in.SecretsErr = s.secretsOf(image, c)
 	return in
+}
+
+// secretsOf returns the values of all secrets of a connector, or none.
+func (s *Service) secretsOf(image *metadata.Image, c *metadata.Connector) (outbound.Secrets, error) {
+	secrets := outbound.Secrets{}
+	for _, name := range c.Secrets {
+		value, err := image.Access().Secret(name).Plaintext(s.Keys) // a referenced secret cannot be deleted
+		if err != nil {
+			return nil, errcode.New(errcode.ConnectorStopped, "%w", err)
+		}
+		secrets[name] = value
+	}
+	return secrets, nil
 }
 
 // isIn reports whether an image has the connector and its secrets in the state of the instance.
@@ -66,12 +80,11 @@ func (in *Instance) isIn(image *metadata.Image) bool {
 		now.Halted != was.Halted || now.Creator.Deleted != was.Creator.Deleted {
 		return false
 	}
-	for name, value := range in.Secrets {
-		if image.Access().Secret(name).Value != value {
-			return false
-		}
+	secrets, err := in.service.secretsOf(image, was) // values are compared, so re-encryption restarts nothing
+	if err != nil {
+		return in.SecretsErr != nil && in.SecretsErr.Error() == err.Error()
 	}
-	return true
+	return maps.Equal(secrets, in.Secrets)
 }
 
 // Check returns nil if the connector may send or store records now. It must precede each batch, so that none begins
@@ -93,6 +106,8 @@ func (in *Instance) Check(ctx context.Context) error {
 		return errcode.New(errcode.ConnectorStopped, "%s is paused; retry after it has been resumed", c)
 	case !in.isIn(image):
 		return errcode.New(errcode.ConnectorStopped, "%s was changed, paused or deleted; retry", c)
+	case in.SecretsErr != nil:
+		return in.SecretsErr
 	}
 	err := s.Rules.CheckCreator(c)
 	if err == nil {

@@ -69,6 +69,8 @@ func (s *Service) update(ctx context.Context, running *sync.WaitGroup, old *runn
 		case in.Connector.Paused:
 		case denial != nil:
 			in.Logger.Warn(in.Connector.Kind+" stopped", "error", in.describe(denial))
+		case in.SecretsErr != nil:
+			in.SetError("", in.SecretsErr)
 		default:
 			s.keepRunning(ctx, in)
 		}

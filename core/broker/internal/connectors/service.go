@@ -19,6 +19,7 @@ import (
 	"github.com/wasmill/wasmill/core/controller"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/internal/outbound"
+	"github.com/wasmill/wasmill/core/internal/security/secretkey"
 	"github.com/wasmill/wasmill/core/metadata"
 )
 
@@ -32,6 +33,7 @@ type Service struct {
 	Changes  *reconcile.Proposer
 	Rules    access.Connectors
 	Outbound *outbound.Dialer
+	Keys     *secretkey.Ring // decrypt secrets; nil for none
 	Logger   *slog.Logger
 	Original func() error // fails if the data directory is a copy, whose sinks must not deliver
 
@@ -163,7 +165,7 @@ func (s *Service) Store(ctx context.Context, d *Draft, paused bool) (_ *api.AnyC
 	if err != nil {
 		return nil, false, err
 	}
-	if in := s.instance(r.Connector.ID); in != nil && !in.Connector.Paused {
+	if in := s.instance(r.Connector.ID); in != nil && !in.Connector.Paused && in.SecretsErr == nil {
 		d.kind.stored(ctx, in)
 	}
 	return &s.describe(ctx, r.Connector)[0], r.Created, nil
@@ -179,6 +181,9 @@ func (s *Service) verify(ctx context.Context, d *Draft, image *metadata.Image, t
 		proposed.ID = 0 // another connector may get the id of the trial
 	}
 	in := s.newInstance(image, &proposed)
+	if in.SecretsErr != nil {
+		return nil, in.SecretsErr
+	}
 	setup, err := d.kind.verify(ctx, in)
 	return setup, in.Secrets.ScrubError(err)
 }

@@ -54,6 +54,9 @@ func (s *Service) Prepare(spec api.LinkSpec, old *api.LinkSpec) (_ api.LinkSpec,
 }
 
 func (s *Service) open(in *connectors.Instance, spec api.LinkSpec, board *link.Board) (*link.Link, error) {
+	if in.SecretsErr != nil {
+		return nil, in.SecretsErr
+	}
 	return link.New(link.Options{
 		ID: in.Connector.ID, Name: in.Connector.Name, Spec: spec, Local: local{s, in}, Dialer: in.Outbound, Secrets: in.Secrets,
 		Board: board, Fetches: s.Fetches, Unpack: s.Unpack, Logger: in.Logger,

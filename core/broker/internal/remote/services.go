@@ -35,6 +35,7 @@ const (
 	ServiceConnectors                   // the local state of connectors: a list of their ids, and a report for each id, as JSON
 	ServiceFinalize                     // release the hold on the format version; no payload
 	ServiceTakeOver                     // a step of a take-over and its outcome, as JSON
+	ServiceSecretKeys                   // the ids of a broker's keys for secrets: no payload, and a report as JSON
 )
 
 // Forwarder implements controller.Forwarder.

@@ -129,6 +129,9 @@ func describeAccessChange(c metadata.Command, r metadata.Result) (message string
 	case metadata.DeleteQuota:
 		return "quota deleted", []any{"owner", c.Principal}
 	case metadata.PutSecret:
+		if c.SameValue {
+			return "secret encrypted", []any{"secret", c.Name, "key_id", c.KeyID}
+		}
 		return "secret set", []any{"secret", c.Name, "created", r.Created}
 	case metadata.DeleteSecret:
 		return "secret deleted", []any{"secret", c.Name}

@@ -23,7 +23,9 @@ func Iterations(users []*metadata.User) map[string]map[string]int {
 }
 
 // Secret omits the value.
-func Secret(m *metadata.Secret) *api.Secret { return &api.Secret{Name: m.Name, UpdatedAt: m.UpdatedAt} }
+func Secret(m *metadata.Secret) *api.Secret {
+	return &api.Secret{Name: m.Name, UpdatedAt: m.UpdatedAt, KeyID: m.KeyID}
+}
 
 // Token omits the hash.
 func Token(m *metadata.Token) *api.Token {

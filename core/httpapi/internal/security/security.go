@@ -29,6 +29,7 @@ type Accounts interface {
 	SetQuota(ctx context.Context, q api.Quota) (created bool, err error)
 	DeleteQuota(ctx context.Context, principal string) error
 	Secrets(ctx context.Context) ([]api.Secret, error)
+	SecretEncryption(ctx context.Context) (*api.SecretEncryption, error)
 	PutSecret(ctx context.Context, name string, spec api.SecretSpec) (s *api.Secret, created bool, err error)
 	DeleteSecret(ctx context.Context, name string) error
 }
@@ -157,7 +158,11 @@ func (h Handlers) DeleteQuota(c *wire.Call) error {
 
 func (h Handlers) ListSecrets(c *wire.Call) error {
 	secrets, err := h.Broker.Secrets(c.Ctx)
-	return reply(c).send(api.SecretList{Secrets: secrets}, false, err)
+	if err != nil {
+		return err
+	}
+	encryption, err := h.Broker.SecretEncryption(c.Ctx)
+	return reply(c).send(api.SecretList{Secrets: secrets, Encryption: encryption}, false, err)
 }
 
 func (h Handlers) PutSecret(c *wire.Call) error {

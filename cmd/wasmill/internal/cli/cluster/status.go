@@ -37,6 +37,8 @@ type Health struct {
 	Links                 []linkHealth   `json:"links,omitempty"`
 	RemoteBytes           int64          `json:"remote_bytes,omitempty"` // in the tier store
 
+	Secrets *api.SecretEncryption `json:"secrets,omitempty"`
+
 	ExpiringCertificates []expiringCertificate `json:"expiring_certificates,omitempty"`
 	FormatVersion         int            `json:"format_version,omitempty"`
 
@@ -99,6 +101,9 @@ func examine(ctx context.Context, c *client.Client, skipTransforms bool) (*Healt
 	h.examineBrokers(cluster)
 	if err := c.Ready(ctx); err != nil {
 		h.add("broker", h.Server, err.Error())
+	}
+	if err := h.examineSecrets(ctx, c); err != nil {
+		return nil, err
 	}
 	if err := h.examineTopics(ctx, c); err != nil {
 		return nil, err
@@ -263,6 +268,7 @@ func (a commands) showHealth(w io.Writer, h *Health) error {
 	}
 	fmt.Fprintf(w, "Derivations  %s, %s behind\n", display.Count(h.Derivations), display.Plural(h.Lag, "record"))
 	h.showLinks(w)
+	h.showSecrets(w)
 	h.showBrokers(w)
 	showExpiring(w, h.ExpiringCertificates)
 	if len(h.Problems) == 0 {
