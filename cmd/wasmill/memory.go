@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"io/fs"
 	"log/slog"
@@ -10,6 +11,8 @@ import (
 	"github.com/KimMachineGun/automemlimit/memlimit"
 
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/config"
+	"github.com/wasmill/wasmill/core/admission"
+	"github.com/wasmill/wasmill/wasm/compile"
 )
 
 // cgroupMemory is the lowest memory limit of this process's cgroup (v1 or v2) and its ancestors; 0 if there is none.
@@ -28,16 +31,34 @@ func applyMemoryLimit(cfg config.Config, logger *slog.Logger) {
 	if cfg.MemoryLimit == 0 {
 		return
 	}
+	plan := cfg.MemoryPlan()
 	if os.Getenv("GOMEMLIMIT") == "" {
-		debug.SetMemoryLimit(int64(cfg.GoMemoryLimit()))
+		debug.SetMemoryLimit(plan.HeapLimit())
 	}
-	logger.Info("memory budgets", "limit", cfg.MemoryLimit, "go_limit", config.Bytes(debug.SetMemoryLimit(-1)),
-		"requests", cfg.MaxInFlightBytes, "wasm_memory", cfg.WasmMemoryBytes, "wasm_code", cfg.WasmCodeBytes,
-		"compiler", cfg.CompileMemoryBytes, "compaction", cfg.CompactMemoryBytes,
-		"coordinators", cfg.CoordinatorMemoryBytes, "state", cfg.StateMemoryBytes, "tables", cfg.TableCacheBytes,
-		"tier_cache", cfg.TierCacheBytes, "connections", cfg.MaxConnections)
+	sizes := []any{"limit", cfg.MemoryLimit, "go_limit", config.Bytes(debug.SetMemoryLimit(-1))}
+	for _, c := range plan.Consumers() {
+		sizes = append(sizes, c.Name, config.Bytes(plan.Counted(c.Name)))
+	}
+	logger.Info("memory budgets", append(sizes, "connections", cfg.MaxConnections)...)
 	if cfg.Budgeted() > cfg.MemoryLimit {
 		logger.Warn("the memory budgets exceed the memory limit; the broker may be killed under load",
 			"budgets", cfg.Budgeted(), "limit", cfg.MemoryLimit)
+	}
+}
+
+// newBudgets returns the memory budgets of a configuration.
+func newBudgets(cfg config.Config) (*admission.Controller, error) {
+	memory, err := admission.NewPlanned(cfg.MemoryPlan())
+	if err == nil {
+		memory.MaxWebhookBytes = min(memory.MaxWebhookBytes, int(cfg.MaxBodyBytes))
+	}
+	return memory, err
+}
+
+// newCompiler returns the function that compiles modules in the compiler's memory.
+func newCompiler(memory *admission.Controller) func(context.Context, compile.Job) error {
+	run := compile.Within(memory.Plan.Size(admission.Compiler))
+	return func(ctx context.Context, job compile.Job) error {
+		return memory.Compile(ctx, func() error { return run(ctx, job) })
 	}
 }

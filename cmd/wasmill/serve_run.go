@@ -24,7 +24,6 @@ import (
 	"github.com/wasmill/wasmill/core/kafkaapi"
 	"github.com/wasmill/wasmill/core/rollout"
 	"github.com/wasmill/wasmill/core/telemetry"
-	"github.com/wasmill/wasmill/wasm/compile"
 	"github.com/wasmill/wasmill/wasm/engine"
 	"github.com/wasmill/wasmill/wasm/validate"
 )
@@ -100,7 +99,7 @@ func serveBroker(ctx context.Context, l launch) error {
 	cfg, logger, ln, sec := l.cfg, l.logger, l.ln, l.security
 	defer sec.startVerifier()()
 	applyMemoryLimit(cfg, logger)
-	memory, err := admission.New(int64(cfg.MaxInFlightBytes))
+	memory, err := newBudgets(cfg)
 	if err != nil {
 		return err
 	}
@@ -207,7 +206,7 @@ func watch(tel *telemetry.Telemetry, memory *admission.Controller, b *broker.Bro
 	tel.RegisterTransactions(b.TransactionFigures)
 	tel.RegisterGroups(func() []api.Group { return b.CoordinatedGroups(context.Background()) })
 	tel.RegisterQueues(func() []api.Queue { return b.CoordinatedQueues(context.Background()) })
-	tel.RegisterMemory(func() []admission.Usage { return append(memory.Usage(), memory.Schemas.Usage()...) })
+	tel.RegisterMemory(memory.AllUsage)
 }
 
 // moduleWait is how long a shutdown lets calls of modules go on. One that loops would hold it up until its fuel is used up.
@@ -245,7 +244,7 @@ func brokerOptions(cfg config.Config, logger *slog.Logger, tel *telemetry.Teleme
 			CacheBytes: int64(cfg.TierCacheBytes), UploadRate: int64(cfg.TierUploadRate),
 		},
 		Engine: engine.Options{
-			Compile: compile.Within(int64(cfg.CompileMemoryBytes)), MaxInstances: cfg.WasmInstances,
+			Compile: newCompiler(memory), MaxInstances: cfg.WasmInstances,
 			TotalMemoryBytes: int64(cfg.WasmMemoryBytes), TotalCodeBytes: int64(cfg.WasmCodeBytes),
 			Modules: validate.Limits{MaxBytes: int(cfg.MaxModuleBytes)},
 		},

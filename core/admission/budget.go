@@ -10,7 +10,7 @@ import (
 // rule is what budgets differ in.
 type rule struct {
 	name   string
-	limit  int64
+	limit  int64         // at first
 	total  int64         // that limit is a share of
 	wait   time.Duration // at most; 0: what does not fit is refused at once; patient: as long as the context lasts
 	retry  time.Duration // what a refusal advises
@@ -27,32 +27,53 @@ type Budget struct {
 }
 
 func newBudget(r rule) *Budget {
-	return &Budget{rule: r, bytes: room{limit: r.limit}}
+	b := &Budget{rule: r}
+	b.bytes.limit.Store(r.limit)
+	return b
 }
+
+// NewQueue returns a budget for background work, which has no client to refuse. Acquire waits as long as its context
+// lasts, and a sole holder is admitted however much it needs.
+func NewQueue(limit int64) *Budget {
+	b := newBudget(rule{
+		limit: limit, total: limit, wait: patient, retry: retryOthers, full: "background tasks", advice: "try again",
+	})
+	b.bytes.alone = true
+	return b
+}
+
+// SetLimit changes the limit of a budget from NewQueue. Holders keep what they have.
+func (b *Budget) SetLimit(limit int64) { b.bytes.setLimit(limit) }
+
+// Force holds n bytes of a budget from NewQueue, even beyond its limit.
+func (b *Budget) Force(n int64) { b.bytes.state.Add(n) }
+
+// HasWaiters reports whether a call of Acquire waits for room in b itself.
+func (b *Budget) HasWaiters() bool { return b.bytes.state.Load() >= queued }
 
 // Sub returns a budget for one of several users of b: what it gives out is taken from b too. Its limit is
 // at most b's.
 func (b *Budget) Sub(limit int64) *Budget {
 	r := b.rule
-	r.limit = min(limit, r.limit)
+	r.limit = min(limit, b.Limit())
 	sub := newBudget(r)
 	sub.parent = b
 	return sub
 }
 
 // Limit is how many bytes can be held at once.
-func (b *Budget) Limit() int64 { return b.rule.limit }
+func (b *Budget) Limit() int64 { return b.bytes.limit.Load() }
 
 // InUse is how many bytes are held.
 func (b *Budget) InUse() int64 { return b.bytes.used() }
 
 // Clip is what to acquire for n bytes that must be admitted however many they are: n, or the whole
 // budget, which then is held by nobody else.
-func (b *Budget) Clip(n int64) int64 { return min(n, b.rule.limit) }
+func (b *Budget) Clip(n int64) int64 { return min(n, b.Limit()) }
 
 // Fits reports whether n bytes could be held just now.
 func (b *Budget) Fits(n int64) bool {
-	return b.InUse()+n <= b.rule.limit && (b.parent == nil || b.parent.Fits(n))
+	return b.bytes.fits(b.InUse(), n) && (b.parent == nil || b.parent.Fits(n))
 }
 
 // TryAcquire holds n bytes if there is room at once.
@@ -81,7 +102,7 @@ func (b *Budget) Grow(own, n int64) (taken int64, err error) {
 // and may exceed the limit by half: otherwise waiters would take every free byte, and no holder could finish. It fails
 // unless spare bytes of that allowance remain for others.
 func (b *Budget) Overdraw(n, spare int64) bool {
-	if !b.bytes.overtake(n, b.rule.limit+b.rule.limit/2-spare) {
+	if !b.bytes.overtake(n, b.Limit()+b.Limit()/2-spare) {
 		return false
 	}
 	if b.parent != nil && !b.parent.Overdraw(n, spare) {
@@ -96,7 +117,7 @@ func (b *Budget) Overdraw(n, spare int64) bool {
 // budget has. After an error nothing is held.
 func (b *Budget) Acquire(ctx context.Context, n int64) error {
 	switch {
-	case n > b.rule.limit:
+	case !b.bytes.fits(0, n):
 		return b.tooLarge(n)
 	case b.TryAcquire(n):
 		return nil
@@ -142,7 +163,7 @@ func (b *Budget) Refusal(cause error) *errcode.Error {
 	r := b.rule
 	e := errcode.New(errcode.Overloaded,
 		"%s fill their share of %d out of the %d bytes of request memory; %s after the time in Retry-After",
-		r.full, r.limit, r.total, r.advice).With("retry_after_ms", r.retry.Milliseconds())
+		r.full, b.Limit(), r.total, r.advice).With("retry_after_ms", r.retry.Milliseconds())
 	e.Cause = cause
 	return e
 }
@@ -151,5 +172,5 @@ func (b *Budget) tooLarge(n int64) *errcode.Error {
 	r := b.rule
 	return errcode.New(errcode.RecordListTooLarge,
 		"the request needs %d bytes at once; %s share %d out of the %d bytes of request memory: send a smaller request",
-		n, r.full, r.limit, r.total)
+		n, r.full, b.Limit(), r.total)
 }

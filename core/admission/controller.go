@@ -1,4 +1,7 @@
-// Package admission bounds the memory that requests hold while they are worked on. One total is divided
+// Package admission divides a broker's memory. Consumers lists every use of memory, a Plan assigns each its size,
+// and a Controller has the budgets that enforce the sizes.
+//
+// The memory that requests hold while they are worked on is one total, which is divided
 // among four budgets, so that none of them can take what another one needs: uploads do not keep readers
 // from their answers, and slow readers do not keep records from being written. What does not fit is
 // refused with OVERLOADED and the time after which another attempt is worth while; this package is the
@@ -10,7 +13,9 @@
 package admission
 
 import (
+	"context"
 	"fmt"
+	"math/bits"
 	"time"
 )
 
@@ -37,7 +42,8 @@ const (
 
 // Controller is the budgets of one broker.
 type Controller struct {
-	total int64
+	// Plan has the size of every consumer, including those that bound their memory themselves.
+	Plan Plan
 
 	// Answers bounds fetched records until they are written to their readers, in whatever form. A fetch
 	// waits for its turn.
@@ -56,6 +62,27 @@ type Controller struct {
 	Guests Guests
 	// Schemas bounds schema work.
 	Schemas Schemas
+
+	// Webhooks, Links and KafkaBodies are parts of Bodies, and Streams is a part of Answers. Their users are not
+	// authenticated, or hold memory while they wait, and must not crowd out other requests.
+	Webhooks, Links, KafkaBodies, Streams *Budget
+	// MaxWebhookBytes is the largest body of a webhook. It may be lowered before the controller is used.
+	MaxWebhookBytes int
+
+	// Sinks and SinkReplies are in addition to the total, because a sink holds memory for as long as an outage lasts.
+	// They are budgets of NewQueue.
+	Sinks, SinkReplies *Budget
+}
+
+// Compile runs a compilation of a module when the compiler's memory is free. See TurnsBelow.
+func (c *Controller) Compile(ctx context.Context, compile func() error) error {
+	if turn := c.Schemas.Oversized; c.Plan.takesTurns() {
+		if err := turn.Acquire(ctx, turn.Limit()); err != nil {
+			return fmt.Errorf("wait for the compiler's memory: %w", ctx.Err())
+		}
+		defer turn.Release(turn.Limit())
+	}
+	return compile()
 }
 
 // Guests are parts of the budgets for requests that modules work on. Nobody knows how long that takes: the other half of each
@@ -72,7 +99,7 @@ func (c *Controller) guests() Guests {
 	bodies := c.Bodies.rule
 	bodies.full, bodies.limit = "request bodies that wait for modules", bodies.limit/2
 	inbound := c.Unpack.rule
-	inbound.limit /= 2
+	inbound.name, inbound.limit = Inbound, c.Plan.Size(Inbound)
 	return Guests{
 		Answers: c.Answers.Sub(c.Answers.Limit() / 2), Unpack: c.Unpack.Sub(c.Unpack.Limit() / 2), Bodies: newBudget(bodies),
 		Inbound: newBudget(inbound),
@@ -96,14 +123,20 @@ func Divide(total int64) Shares {
 	return Shares{Bodies: total / 2, Answers: total / 4, Unpack: total / 8, Appends: total / 8}
 }
 
-// New divides total bytes, at least MinTotal.
+// New returns the budgets of a broker without a memory limit. Requests have total bytes, at least MinTotal.
 func New(total int64) (*Controller, error) {
+	return NewPlanned(NewPlan(Settings{Sizes: map[string]int64{Requests: total}}))
+}
+
+// NewPlanned returns the budgets of a plan.
+func NewPlanned(p Plan) (*Controller, error) {
+	total := p.Size(Requests)
 	if total < MinTotal {
 		return nil, fmt.Errorf("admission: %d bytes of request memory are too few; set at least %d", total, MinTotal)
 	}
 	s := Divide(total)
 	c := &Controller{
-		total: total,
+		Plan: p,
 		Answers: newBudget(rule{
 			name: "answers", limit: s.Answers, total: total, wait: queueWait, retry: retryOthers,
 			full: "unsent fetch responses", advice: "ask for fewer bytes, or fetch again",
@@ -121,7 +154,11 @@ func New(total int64) (*Controller, error) {
 			full: "records that wait for the disk", advice: "slow down and try again",
 		}),
 	}
-	c.Guests, c.Schemas = c.guests(), newSchemas(total)
+	c.Guests, c.Schemas = c.guests(), newSchemas(p)
+	c.Webhooks, c.Links, c.KafkaBodies = c.Bodies.Sub(s.Bodies/4), c.Bodies.Sub(s.Bodies/4), c.Bodies.Sub(s.Bodies/2)
+	c.Streams = c.Answers.Sub(s.Answers / 3)
+	c.MaxWebhookBytes = 1 << (bits.Len64(uint64(min(c.Webhooks.Limit(), 1<<30))) - 1) // buffers are powers of two
+	c.Sinks, c.SinkReplies = NewQueue(p.Size(Sinks)), NewQueue(p.Size(SinkReplies))
 	return c, nil
 }
 
@@ -136,11 +173,35 @@ func Default() *Controller {
 
 // Usage is one budget's state.
 type Usage struct {
-	Budget       string // its name: answers, bodies, unpack, appends or one of Schemas
-	InUse, Limit int64  // bytes
+	Budget       string // its name: answers, bodies, unpack, appends or that of a Consumer
+	InUse, Limit int64  // bytes; InUse is Unmeasured for a consumer that bounds its memory itself
 }
 
-// Usage is the state of every budget, in the order in which requests take from them.
+// Unmeasured is the value of Usage.InUse if only the limit is known.
+const Unmeasured = -1
+
+// AllUsage is the state of every consumer that has memory of its own, with Requests divided as in Usage. The limits
+// add up to Plan.Total.
+func (c *Controller) AllUsage() []Usage {
+	all := c.Usage()
+	measured := map[string]*Budget{
+		Decoded: c.Schemas.Decoded, SchemasSmall: c.Schemas.Small, SchemasLarge: c.Schemas.Large,
+		SchemasOversized: c.Schemas.Oversized, Sinks: c.Sinks, SinkReplies: c.SinkReplies, Inbound: c.Guests.Inbound,
+	}
+	for _, consumer := range c.Plan.active {
+		u := Usage{Budget: consumer.Name, InUse: Unmeasured, Limit: c.Plan.Counted(consumer.Name)}
+		if b := measured[u.Budget]; b != nil {
+			borrowed := b.Limit() - u.Limit
+			u.InUse = max(b.InUse()-borrowed, 0)
+		}
+		if u.Limit > 0 && u.Budget != Requests {
+			all = append(all, u)
+		}
+	}
+	return all
+}
+
+// Usage is the state of the budgets for requests, in the order in which requests take from them.
 func (c *Controller) Usage() []Usage { return usageOf(c.Answers, c.Bodies, c.Unpack, c.Appends) }
 
 func usageOf(budgets ...*Budget) []Usage {

@@ -14,7 +14,8 @@ const queued = 1 << 62
 // room is a number of bytes that can be held at once. Whoever is first to wait is first to be served. Bytes that are
 // there cost one atomic instruction: every request takes and gives back several times.
 type room struct {
-	limit int64
+	limit atomic.Int64
+	alone bool         // a sole holder may exceed the limit
 	state atomic.Int64 // bytes given out, and queued while there are waiters
 
 	mu      sync.Mutex // covers waiters, and queued in state
@@ -29,11 +30,22 @@ type waiter struct {
 // used is how many bytes are given out.
 func (r *room) used() int64 { return r.state.Load() &^ queued }
 
+// fits reports whether n bytes can be added to used.
+func (r *room) fits(used, n int64) bool { return used <= r.limit.Load()-n || r.alone && used == 0 }
+
+// setLimit serves the waiters that fit a new limit.
+func (r *room) setLimit(limit int64) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.limit.Store(limit)
+	r.serveLocked()
+}
+
 // try takes n bytes if they are there and nobody waits.
 func (r *room) try(n int64) bool {
 	for {
 		s := r.state.Load()
-		if s > r.limit-n {
+		if !r.fits(s, n) {
 			return false
 		}
 		if r.state.CompareAndSwap(s, s+n) {
@@ -55,7 +67,7 @@ func (r *room) overtake(n, limit int64) bool {
 	}
 }
 
-// wait takes n bytes, at most the limit, when it is their turn. After an error, which is ctx's, nothing is taken.
+// wait takes n bytes, which must fit an empty room, when it is their turn. After an error, which is ctx's, nothing is taken.
 func (r *room) wait(ctx context.Context, n int64) error {
 	w := &waiter{bytes: n, served: make(chan struct{})}
 	r.mu.Lock()
@@ -97,7 +109,7 @@ func (r *room) release(n int64) {
 func (r *room) serveLocked() {
 	for first := r.waiters.Front(); first != nil; first = r.waiters.Front() {
 		w := first.Value.(*waiter)
-		if r.used() > r.limit-w.bytes {
+		if !r.fits(r.used(), w.bytes) {
 			return
 		}
 		r.state.Add(w.bytes)

@@ -1,8 +1,5 @@
 package admission
 
-// minSchemaTotal is the least total that Schemas are derived from, so that ordinary schemas fit under any setting.
-const minSchemaTotal = 32 << 20
-
 // Schemas bounds the memory for schemas and their application to records. It is in addition to the total.
 type Schemas struct {
 	// Decoded bounds the JSON that stages hold while their modules run. It follows Guests.Inbound in the order of budgets.
@@ -10,26 +7,29 @@ type Schemas struct {
 	// Small and Large bound compilations, comparisons, validations and conversions. They are separate so that ordinary
 	// records do not wait behind large ones. A holder waits for no other budget.
 	Small, Large *Budget
-	// MaxBytes is the most that one operation may use. If that exceeds Large, the operation holds all of Large.
+	// Oversized is held entirely by an operation that exceeds Large, before it takes all of Large. See TurnsBelow.
+	Oversized *Budget
+	// MaxBytes is the most that one operation may use.
 	MaxBytes int64
-	// CacheBytes bounds the compiled schemas that are cached.
+	// CacheBytes bounds the compiled schemas that are cached, and separately those that are evicted but still in use.
 	CacheBytes int64
 }
 
-func newSchemas(total int64) Schemas {
-	total = max(total, minSchemaTotal)
-	small := rule{
-		name: "schemas_small", limit: total / 16, total: total, wait: patient, retry: retryOthers,
-		full: "schema checks and conversions", advice: "slow down and try again",
+func newSchemas(p Plan) Schemas {
+	budget := func(name, full string) *Budget {
+		return newBudget(rule{
+			name: name, limit: p.Size(name), total: p.Size(SchemasOversized), wait: patient, retry: retryOthers,
+			full: full, advice: "slow down and try again",
+		})
 	}
-	large := small
-	large.name, large.limit = "schemas_large", total/4
-	decoded := large
-	decoded.name, decoded.full = "decoded", "decoded records that wait for modules"
+	const work = "schema checks and conversions"
 	return Schemas{
-		Decoded: newBudget(decoded), Small: newBudget(small), Large: newBudget(large), MaxBytes: total, CacheBytes: total / 4,
+		Decoded: budget(Decoded, "decoded records that wait for modules"),
+		Small:   budget(SchemasSmall, work), Large: budget(SchemasLarge, work),
+		Oversized: budget(SchemasOversized, "very large schema operations and compilations of modules"),
+		MaxBytes:  p.Size(SchemasOversized), CacheBytes: p.Size(SchemaCache) / 2,
 	}
 }
 
-// Usage is the state of the budgets for schemas.
+// Usage is the state of Decoded, Small and Large.
 func (s *Schemas) Usage() []Usage { return usageOf(s.Decoded, s.Small, s.Large) }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/wasmill/wasmill/core/admission"
 	"github.com/wasmill/wasmill/core/broker/internal/admin"
 	"github.com/wasmill/wasmill/core/broker/internal/backup"
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
@@ -40,9 +41,8 @@ import (
 )
 
 const (
-	defaultMaxTableBytes    = 4 << 30
-	defaultMaxStateBytes    = 4 << 30
-	defaultStateMemoryBytes = 256 << 20
+	defaultMaxTableBytes = 4 << 30
+	defaultMaxStateBytes = 4 << 30
 )
 
 // assembly opens, connects, starts and closes the parts of a broker. It owns the stores and the background work, and
@@ -186,9 +186,10 @@ func (a *assembly) openState() (err error) {
 		}
 		derivations, tables = path.Join(dir, "derivations"), path.Join(dir, "tables")
 	}
-	memory := cmp.Or(a.opts.StateMemoryBytes, defaultStateMemoryBytes)
-	if a.stateStore, err = statestore.Open(derivations, memory, a.logger); err == nil {
-		a.tableStore, err = statestore.Open(tables, memory/2, a.logger)
+	state := cmp.Or(a.opts.StateMemoryBytes, a.opts.Admission.Plan.Size(admission.State))
+	memory := admission.NewPlan(admission.Settings{Sizes: map[string]int64{admission.State: state}})
+	if a.stateStore, err = statestore.Open(derivations, state, a.logger); err == nil {
+		a.tableStore, err = statestore.Open(tables, memory.Size(admission.Tables), a.logger)
 	}
 	return err
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"path"
 
+	"github.com/wasmill/wasmill/core/admission"
 	"github.com/wasmill/wasmill/core/broker/internal/access"
 	"github.com/wasmill/wasmill/core/broker/internal/accounts"
 	"github.com/wasmill/wasmill/core/broker/internal/admin"
@@ -59,7 +60,7 @@ func (a *assembly) compose() {
 	}
 	a.loader = transform.NewLoader(transform.LoaderOptions{
 		Engine: a.engine, Modules: a.files, Image: meta.Image, Logger: a.logger, TrustedKeys: o.ModuleKeys,
-		ViewCacheBytes: o.Admission.Answers.Limit() / 4,
+		ViewCacheBytes: o.Admission.Plan.Size(admission.ViewCache),
 	})
 	a.transactions = new(coordination.Transactions) // completed by composeCoordination
 	to := produce.Destinations{

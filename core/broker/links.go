@@ -11,14 +11,10 @@ import (
 	"github.com/wasmill/wasmill/core/internal/security/auth"
 )
 
-// linkShare is the part of the memory for request bodies that links may take to catch up.
-const linkShare = 4
-
 func (a *assembly) composeLinks() {
-	bodies := a.opts.Admission.Bodies
 	a.links = &links.Service{
 		Connectors: a.connectors, Topics: a.topics, Groups: &kafkagroups.Service{Groups: a.consumers}, Schemas: a.schemas,
-		Fetches: bodies.Sub(bodies.Limit() / linkShare), Unpack: a.writer.Unpack,
+		Fetches: a.opts.Admission.Links, Unpack: a.writer.Unpack,
 	}
 	connectors.Register[api.LinkSpec, link.Report, api.LinkStatus](a.connectors, api.KindLink, a.links)
 }

@@ -158,7 +158,9 @@ func (t *Telemetry) collectRequests(o metric.Observer) {
 	if usage := t.memoryUsage.Load(); usage != nil {
 		for _, u := range (*usage)() {
 			budget := labels(attribute.String("budget", u.Budget))
-			o.ObserveInt64(i.memoryInUse, u.InUse, budget)
+			if u.InUse != admission.Unmeasured {
+				o.ObserveInt64(i.memoryInUse, u.InUse, budget)
+			}
 			o.ObserveInt64(i.memoryLimit, u.Limit, budget)
 			if u.Budget == budgetBodies || u.Budget == budgetAnswers {
 				o.ObserveInt64(i.inFlight, u.InUse, labels(attribute.String("held_by", u.Budget)))

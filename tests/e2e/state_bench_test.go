@@ -16,7 +16,7 @@ import (
 // the keys again. It fails if either process exceeds 512 MiB. Run it with CGO_ENABLED=0, as releases are built.
 func BenchmarkStateOfTenMillionKeys(b *testing.B) {
 	const keys, again, limit = 10_000_000, 200_000, 512 << 20
-	ctx, broker := b.Context(), harness.Start(b, harness.Options{Args: []string{"--memory-limit", "512MiB"}})
+	ctx, broker := b.Context(), harness.Start(b, harness.Options{Args: []string{"--memory-limit", "512MiB", "--state-memory-bytes", "64MiB"}})
 	c := broker.Client(b)
 	keyOf := func(n int) []byte { return fmt.Appendf(nil, "user-%08d", n*6_180_339%keys) } // a permutation
 	send := func(count int) {

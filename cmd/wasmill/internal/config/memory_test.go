@@ -4,6 +4,8 @@ import (
 	"testing"
 
 	"github.com/spf13/pflag"
+
+	"github.com/wasmill/wasmill/core/admission"
 )
 
 func loadWithin(t *testing.T, cgroup Bytes, args ...string) Config {
@@ -23,11 +25,29 @@ func loadWithin(t *testing.T, cgroup Bytes, args ...string) Config {
 func TestDerivedBudgetsFitTheLimit(t *testing.T) {
 	for limit := Bytes(20_000_000); limit < 1<<40; limit += limit / 7 {
 		c := loadWithin(t, limit)
-		heap := c.Budgeted() - c.outsideHeap()
-		// Only stateful derivations use their budget, so it may take from the collector's headroom.
-		tight := heap > c.GoMemoryLimit() || heap-c.StateMemoryBytes > c.GoMemoryLimit()*3/4
-		if limit >= 256<<20 && (c.GoMemoryLimit()+c.outsideHeap() > limit || tight) {
-			t.Errorf("limit %s: %+v", limit, c)
+		if limit >= minMemoryLimit && c.Budgeted() > limit {
+			t.Errorf("limit %s: the budgets total %s: %+v", limit, c.Budgeted(), c)
+		}
+	}
+}
+
+func TestEachFlagOfTheMemoryTableSetsItsConsumer(t *testing.T) {
+	for _, consumer := range admission.Consumers() {
+		if consumer.Flag == "" {
+			continue
+		}
+		c := loadWithin(t, 512<<20, "--"+consumer.Flag+"=333MiB", "--tier-store", t.TempDir())
+		if size := c.MemoryPlan().Size(consumer.Name); size != 333<<20 || c.Budgeted() <= c.MemoryLimit {
+			t.Errorf("--%s: %s has %d bytes, and the budgets total %s", consumer.Flag, consumer.Name, size, c.Budgeted())
+		}
+	}
+}
+
+func TestDefaultsAreThoseOfTheMemoryTable(t *testing.T) {
+	c, plan := Default(), admission.NewPlan(admission.Settings{Tiered: true})
+	for name, value := range c.budgets() {
+		if int64(*value) != plan.Size(name) {
+			t.Errorf("%s has %s, want %s", name, *value, Bytes(plan.Size(name)))
 		}
 	}
 }
@@ -36,10 +56,10 @@ func TestExplicitSettingsOverrideTheLimit(t *testing.T) {
 	t.Setenv("WASMILL_MAX_CONNECTIONS", "9000")
 	c := loadWithin(t, 512<<20, "--wasm-memory-bytes=1GiB", "--max-body-bytes=100MiB")
 	if c.MaxConnections != 9000 || c.WasmMemoryBytes != 1<<30 || c.MaxBodyBytes != 100<<20 ||
-		c.MaxInFlightBytes != 256<<20 || c.WasmCodeBytes != 32<<20 || c.GoMemoryLimit() != 256<<20 {
+		c.MaxInFlightBytes != 256<<20 || c.WasmCodeBytes != 32<<20 || c.MemoryPlan().HeapLimit() != 256<<20 {
 		t.Errorf("%+v", c)
 	}
-	if c := loadWithin(t, 512<<20, "--memory-limit=0"); c.Budgeted() != Default().Budgeted() || c.GoMemoryLimit() != 0 {
+	if c := loadWithin(t, 512<<20, "--memory-limit=0"); c.Budgeted() != Default().Budgeted() || c.MemoryPlan().HeapLimit() != 0 {
 		t.Errorf("%+v", c)
 	}
 }

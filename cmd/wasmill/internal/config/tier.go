@@ -9,9 +9,6 @@ import (
 	"github.com/wasmill/wasmill/core/offline"
 )
 
-// tierUploadBytes is the most memory that the uploads to the tier store buffer.
-const tierUploadBytes Bytes = 80 << 20
-
 func (c *Config) tierFlags(f *pflag.FlagSet) {
 	f.StringVar(&c.TierStore, "tier-store", c.TierStore,
 		"directory or s3://BUCKET/PREFIX for the older records of tiered topics; all brokers must share it (default: none)")
@@ -41,12 +38,4 @@ func (c Config) validateTier(fault func(name, format string, args ...any)) {
 	} else if offline.Within(c.TierStore, c.Data) {
 		fault("tier-store", "is inside the data directory; choose a directory that survives the loss of this broker")
 	}
-}
-
-// tierBytes is the memory of tiered storage.
-func (c Config) tierBytes() Bytes {
-	if c.TierStore == "" {
-		return 0
-	}
-	return c.TierCacheBytes + tierUploadBytes
 }

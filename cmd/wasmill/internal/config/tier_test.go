@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/wasmill/wasmill/core/admission"
 )
 
 func TestTierStoreFaults(t *testing.T) {
@@ -37,7 +39,7 @@ func TestTieredStorageFitsTheMemoryLimit(t *testing.T) {
 	store := t.TempDir()
 	for limit := Bytes(512 << 20); limit < 1<<36; limit += limit / 7 {
 		c := loadWithin(t, limit, "--tier-store", store)
-		if c.Budgeted() > limit || c.tierBytes() <= tierUploadBytes {
+		if c.Budgeted() > limit || c.MemoryPlan().Size(admission.TierUploads) == 0 || c.TierCacheBytes == 0 {
 			t.Errorf("limit %s: the budgets total %s, with a tier cache of %s", limit, c.Budgeted(), c.TierCacheBytes)
 		}
 	}

@@ -57,8 +57,7 @@ func NewServer(o Options) *Server {
 	}
 	s.ids.init()
 	s.limiter = newConnLimiter(o, &s.ids)
-	s.streamText = o.Admission.Answers.Sub(o.Admission.Answers.Limit() / 3)
-	s.unverified = o.Admission.Bodies.Sub(o.Admission.Bodies.Limit() / 4)
+	s.streamText, s.unverified = o.Admission.Streams, o.Admission.Webhooks
 	s.base, s.stopBase = context.WithCancel(context.Background())
 	s.polls, s.stopPolls = context.WithCancel(s.base)
 	s.watch = sync.OnceFunc(func() { s.detached.Go(s.watchClients) })

@@ -127,23 +127,27 @@ func (c *Cache) evictLocked(id int) {
 	}
 }
 
-// admit refuses another compilation while sessions use too many schemas that have been evicted.
-func (c *Cache) admit() error {
+// admit refuses another compilation while sessions use too many schemas that have been evicted. pinned is
+// what the caller's session uses. Up to a bound it is exempt, because a retry would need the same schemas again.
+func (c *Cache) admit(pinned int) error {
+	if c.Memory != nil {
+		pinned = int(min(int64(pinned), c.Memory.MaxBytes/2-c.Memory.CacheBytes*2))
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.live-c.bytes <= c.limit() {
+	if c.live-c.bytes-max(pinned, 0) <= c.limit() {
 		return nil
 	}
 	return errcode.New(errcode.Overloaded, "the schemas in use exceed the cache of %d bytes; retry, or raise the broker's "+
 		"--memory-limit or --max-in-flight-bytes", c.limit()).With("retry_after_ms", 1000)
 }
 
-func (c *Cache) compile(ctx context.Context, source *schema.Source) (*compilation, error) {
+func (c *Cache) compile(ctx context.Context, source *schema.Source, pinned int) (*compilation, error) {
 	var compiled *schema.Schema
 	var err error
 	m := workmem.Meter{Budgets: c.Memory}
 	lack := m.Run(ctx, func() {
-		if err = c.admit(); err == nil {
+		if err = c.admit(pinned); err == nil {
 			compiled, err = schema.CompileWithin(&m, *source)
 		}
 	})
@@ -162,7 +166,7 @@ func (c *Cache) get(ctx context.Context, id int) *entry {
 	if at := e.checked.Load(); time.Since(*at) > maxAge && e.checked.CompareAndSwap(at, new(time.Now())) {
 		ctx, cancel := context.WithTimeout(ctx, refreshWait)
 		defer cancel()
-		if fresh, _, err := c.fetch(ctx, id); err == nil {
+		if fresh, _, err := c.fetch(ctx, id, 0); err == nil {
 			c.release(e)
 			return fresh
 		}
@@ -171,8 +175,8 @@ func (c *Cache) get(ctx context.Context, id int) *entry {
 }
 
 // fetch asks the registry for a schema, which is nil if it does not exist. The caller must release it. No id is
-// higher than lastID.
-func (c *Cache) fetch(ctx context.Context, id int) (_ *entry, lastID int, err error) {
+// higher than lastID. See admit for pinned.
+func (c *Cache) fetch(ctx context.Context, id, pinned int) (_ *entry, lastID int, err error) {
 	answer, err := c.Ask(ctx, &registry.Request{Op: registry.GetID, ID: id})
 	switch {
 	case err != nil:
@@ -195,7 +199,7 @@ func (c *Cache) fetch(ctx context.Context, id int) (_ *entry, lastID int, err er
 		e.compilation = old.compilation
 	} else {
 		compiled, err, _ := c.compiling.Do(fmt.Sprint(id, e.fingerprint), func() (any, error) {
-			return c.compile(ctx, answer.Source)
+			return c.compile(ctx, answer.Source, pinned)
 		})
 		if err != nil {
 			return nil, 0, fmt.Errorf("compile: %w", err)

@@ -112,3 +112,22 @@ func TestEvictedSchemasCountWhileTheyAreInUse(t *testing.T) {
 		t.Errorf("%d bytes are live, and %d are cached", cache.live, cache.bytes)
 	}
 }
+
+func TestOneRunMayUseMoreSchemasThanTheCacheHolds(t *testing.T) {
+	cache := smallCache(t, `{"title":"`+strings.Repeat("x", 10_000)+`"}`)
+	cache.Memory.CacheBytes = 200_000 // as a memory limit lowers it
+	mail, err := schema.ParsePath("mail")
+	if err != nil {
+		t.Fatal(err)
+	}
+	codec := cache.Codecs(Stage{Redacted: []schema.Path{mail}})(t.Context(), "")
+	defer codec.Close()
+	for id := byte(1); id < 30; id++ { // a redaction keeps each schema until the run ends
+		if _, err := codec.Decode(nil, append([]byte{0, 0, 0, 0, id}, `{"mail":"a"}`...)); err != nil {
+			t.Fatalf("schema %d: %v", id, err)
+		}
+	}
+	if cache.live <= 2*cache.limit() {
+		t.Errorf("the run uses only %d bytes of schemas", cache.live)
+	}
+}

@@ -28,7 +28,7 @@ func (c *Cache) Pin(ctx context.Context, subject string, id int) (int, error) {
 		return 0, errcode.New(errcode.InvalidPipeline,
 			"schema %d is not a version of subject %q; remove schema_id to use the latest version", id, subject)
 	}
-	e, _, err := c.fetch(ctx, id)
+	e, _, err := c.fetch(ctx, id, 0)
 	if err != nil {
 		return 0, errcode.From(err).Reword("load schema %d: %w", id, err)
 	}

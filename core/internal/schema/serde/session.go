@@ -123,7 +123,7 @@ func (s *Session) fetch(id int) (*entry, int, error) {
 	if s.cache == nil {
 		return nil, 0, errors.New("there is none")
 	}
-	return s.cache.fetch(s.ctx, id)
+	return s.cache.fetch(s.ctx, id, s.pinned)
 }
 
 func unavailable(what string, err error) error {

@@ -32,6 +32,7 @@ type Meter struct {
 	denied        int64 // the use that was refused; 0 if none was
 	budget        *admission.Budget
 	held          int64 // of budget
+	oversized     bool  // it holds Budgets.Oversized
 }
 
 // Run calls operation, repeatedly if necessary, until no Charge fails. The operation must have no side effects, and must
@@ -46,6 +47,13 @@ func (m *Meter) Run(ctx context.Context, operation func()) error {
 		if m.release(); m.denied > m.Budgets.MaxBytes {
 			return fmt.Errorf("%w (%d MiB); make it smaller, or raise the broker's --memory-limit or --max-in-flight-bytes",
 				ErrTooLarge, m.Budgets.MaxBytes>>20)
+		}
+		if m.denied > m.Budgets.Large.Limit() {
+			// This precedes the wait for Large, so that other operations continue during a compilation.
+			if err := m.Budgets.Oversized.Acquire(ctx, m.Budgets.Oversized.Limit()); err != nil {
+				return err
+			}
+			m.oversized = true
 		}
 		budget, n := m.share(4 * m.denied) // the factor bounds the number of attempts
 		if err := budget.Acquire(ctx, n); err != nil {
@@ -86,14 +94,14 @@ func (m *Meter) Used() int {
 func (m *Meter) Rewind(used int) { m.Refund(m.Used() - used) }
 
 func (m *Meter) grow() error {
-	if m.denied == 0 && m.used <= m.Budgets.MaxBytes {
+	if m.denied == 0 && m.used <= m.Budgets.MaxBytes && m.tryOversized() {
 		budget, n := m.share(m.used + m.used/4)
-		if budget == m.budget && budget.TryAcquire(n-m.held) {
+		if budget == m.budget && (n == m.held || budget.TryAcquire(n-m.held)) {
 			m.hold(budget, n)
 			return nil
 		}
 		if budget != m.budget && budget.TryAcquire(n) {
-			m.release()
+			m.releaseShare()
 			m.hold(budget, n)
 			return nil
 		}
@@ -102,6 +110,15 @@ func (m *Meter) grow() error {
 		m.denied, m.allowed = m.used, -1<<62
 	}
 	return errAbandoned
+}
+
+// tryOversized holds Budgets.Oversized if the operation has outgrown Budgets.Large, and reports whether it may grow.
+func (m *Meter) tryOversized() bool {
+	if m.oversized || m.used <= m.Budgets.Large.Limit() {
+		return true
+	}
+	m.oversized = m.Budgets.Oversized.TryAcquire(m.Budgets.Oversized.Limit())
+	return m.oversized
 }
 
 // share returns what to hold for n bytes.
@@ -114,12 +131,20 @@ func (m *Meter) share(n int64) (*admission.Budget, int64) {
 
 func (m *Meter) hold(budget *admission.Budget, n int64) {
 	m.budget, m.held, m.allowed = budget, n, n
-	if budget == m.Budgets.Large && n == budget.Limit() {
+	if m.oversized {
 		m.allowed = m.Budgets.MaxBytes
 	}
 }
 
 func (m *Meter) release() {
+	m.releaseShare()
+	if m.oversized {
+		m.Budgets.Oversized.Release(m.Budgets.Oversized.Limit())
+		m.oversized = false
+	}
+}
+
+func (m *Meter) releaseShare() {
 	if m.budget != nil {
 		m.budget.Release(m.held)
 		m.budget, m.held = nil, 0

@@ -69,3 +69,35 @@ func TestAFullBudgetDelaysOnlyLargeOperations(t *testing.T) {
 		t.Errorf("too large: %v", err)
 	}
 }
+
+func TestOversizedOperationsTakeTurnsWithTheCompiler(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		memory, err := admission.NewPlanned(admission.NewPlan(admission.Settings{Limit: 512 << 20}))
+		if err != nil {
+			t.Fatal(err)
+		}
+		budgets := &memory.Schemas
+		var finished atomic.Int64
+		run := func(n int64) {
+			m := &Meter{Budgets: budgets}
+			if err := m.Run(t.Context(), func() { _ = m.Charge(int(n)) }); err != nil {
+				t.Errorf("%d bytes: %v", n, err)
+			}
+			finished.Add(n)
+		}
+		_ = memory.Compile(t.Context(), func() error {
+			go run(128 << 20)
+			synctest.Wait()
+			go run(budgets.Large.Limit())
+			synctest.Wait()
+			if finished.Load() != budgets.Large.Limit() {
+				t.Errorf("operations of %d bytes finished during a compilation, want only the large one", finished.Load())
+			}
+			return nil
+		})
+		synctest.Wait()
+		if finished.Load() <= 128<<20 || budgets.Large.InUse()+budgets.Oversized.InUse() != 0 {
+			t.Errorf("operations of %d bytes finished; usage %v", finished.Load(), memory.AllUsage())
+		}
+	})
+}

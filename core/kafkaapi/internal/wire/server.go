@@ -55,7 +55,7 @@ type Server struct {
 // NewServer makes a server for some APIs and ApiVersions.
 func NewServer(o Options, gate Gate, apis []API) *Server {
 	s := &Server{Options: o, apis: newTable(apis), gate: gate, lines: rate.NewLimiter(1, 20)}
-	s.bodies, s.overdraft = o.Admission.Bodies.Sub(o.Admission.Bodies.Limit()/2), make(chan struct{}, 1)
+	s.bodies, s.overdraft = o.Admission.KafkaBodies, make(chan struct{}, 1)
 	s.calls, s.endCalls = context.WithCancel(context.Background())
 	s.open, s.endOpen = context.WithCancel(s.calls)
 	return s
