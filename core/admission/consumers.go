@@ -109,7 +109,7 @@ var consumers = []Consumer{
 	{Name: SchemasSmall, Use: "Small schema operations", Follows: Requests, Ratio: Fraction{1, 16}, Weight: 1},
 	{Name: SchemasLarge, Use: "Large schema operations", Follows: Requests, Ratio: Fraction{1, 4}, Weight: 2},
 	{Name: SchemaCache, Use: "Compiled schemas", Follows: Requests, Ratio: Fraction{1, 2}, Weight: 4},
-	{Name: Sinks, Use: "Records and files that [sinks](sinks.md#views-and-memory) hold", Follows: Requests, Ratio: Fraction{1, 8}, Weight: 4},
+	{Name: Sinks, Use: "Records and files that [sinks](sinks.md#memory) hold", Follows: Requests, Ratio: Fraction{1, 8}, Weight: 4},
 	{Name: SinkReplies, Use: "Replies that sinks receive", Follows: Requests, Ratio: Fraction{1, 16}, Weight: 2},
 	{Name: ViewCache, Use: "[Shared results of views](concepts.md#view)", Follows: Requests, Ratio: Fraction{1, 16}, Weight: 1},
 	{Name: Inbound, Use: "Records that one pipeline passes to another", Follows: Requests, Ratio: Fraction{1, 16}, Weight: 1},

@@ -11,7 +11,7 @@ func (a *assembly) composeSinks() {
 	a.sinks = &sinks.Service{
 		Reader: a.reader, Writer: a.writer, Connectors: a.connectors, Image: a.meta.Image,
 		Schemas: a.schemaCache, Changes: a.changes, Guard: a.guard,
-		MemoryBytes: a.opts.Admission.Answers.Limit() / 2,
+		Memory: sink.NewPool(a.opts.Admission),
 	}
 	connectors.Register(a.connectors, api.KindSink, connectors.Kind[api.SinkSpec, []api.SinkPartition, api.SinkStatus](a.sinks))
 }

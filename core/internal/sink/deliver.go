@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/wasmill/wasmill/core/internal/transforms/hopcount"
 )
@@ -30,7 +31,7 @@ type job struct {
 
 // deliverBatch fails only if the session must end. Records without an outcome then stay open in the saved position.
 func (s *session) deliverBatch(ctx context.Context, batch []*entry) error {
-	j := &job{session: s, retry: s.failures.newRetry()}
+	j := &job{session: s, retry: s.retrying.newRetry()}
 	defer j.retry.clear()
 	var sendable []*entry
 	for _, e := range batch {
@@ -81,6 +82,9 @@ func (j *job) deliver(ctx context.Context, batch []*entry) error {
 			return j.deliver(ctx, batch[len(batch)/2:])
 		default:
 			j.fail(batch[0], err)
+			if err := j.yieldIfContended(); err != nil {
+				return err
+			}
 			j.retry.pause(ctx, j.gate.recovery())
 		}
 	}
@@ -92,7 +96,9 @@ func (j *job) fail(e *entry, err error) {
 }
 
 func (j *job) finish(entries []*entry, o outcome) {
-	j.records.release(j.window.finish(entries, o))
+	j.window.finish(entries, o)
+	j.Memory.deliveredAt.Store(new(time.Now()))
+	j.noteProgress()
 	if o == delivered {
 		j.Counters.Delivered.Add(int64(len(entries)))
 	} else {
@@ -129,7 +135,7 @@ func (j *job) send(ctx context.Context, batch []*entry) error {
 		request.Records[i] = &e.Record
 	}
 	defer func() {
-		j.replies.release(j.reserved)
+		releaseAll(j.Memory.replyBudgets(), j.reserved)
 		j.reserved = 0
 	}()
 	j.Counters.InFlight.Add(1)
@@ -155,11 +161,11 @@ func (j *job) send(ctx context.Context, batch []*entry) error {
 }
 
 func (j *job) reserve(ctx context.Context, bytes int64) error {
-	err := j.replies.acquire(ctx, bytes)
-	if err == nil {
-		j.reserved += bytes
+	if !acquireAll(ctx, j.Memory.replyBudgets(), bytes) {
+		return context.Cause(ctx)
 	}
-	return err
+	j.reserved += bytes
+	return nil
 }
 
 // refuse writes a dead letter, or halts the sink if that is impossible.

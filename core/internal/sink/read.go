@@ -4,12 +4,19 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/wasmill/wasmill/core/record"
 )
 
 // minRead and maxRead bound the memory that one scan fills.
 const minRead, maxRead = 64 << 10, 2 << 20
+
+// reportWaitAfter is how long a task waits for memory before its status says so.
+const reportWaitAfter = 10 * time.Second
+
+var errNoMemory = errors.New("other sinks hold the memory that the next record needs; " +
+	"repair or pause the failing sinks, or raise the broker's --memory-limit or --max-in-flight-bytes")
 
 // read keeps the window filled until ctx ends or the sink must halt.
 func (s *session) read(ctx context.Context) error {
@@ -36,21 +43,26 @@ func (s *session) read(ctx context.Context) error {
 
 // fill adds one scan to the window. It holds no memory while it waits for room or for records.
 func (s *session) fill(ctx context.Context) (err error) {
-	limit := s.taskMemory.Load()
-	c := collector{session: s, memory: min(limit/2, maxRead)}
-	if c.room, err = s.window.awaitRoom(ctx, limit-c.memory); err != nil {
+	limit := s.taskMemory()
+	want := min(limit/2, maxRead)
+	c := collector{session: s}
+	if c.room, err = s.window.awaitRoom(ctx, limit-want); err != nil {
 		return err
 	}
 	s.skipDeleted()
 	unread := s.window.unread()
+	if s.window.empty() && unread[0].from >= s.source.Bounds().HighWatermark {
+		s.noteProgress()
+	}
 	if err := s.source.Await(ctx, unread[0].from); err != nil {
 		return err
 	}
-	if err := s.records.acquire(ctx, c.memory); err != nil {
+	if c.lease, err = s.acquire(ctx, max(s.nextWeight, entryBytes), max(want, s.nextWeight, s.lastWeight)); err != nil {
 		return err
 	}
-	next, err := s.source.Scan(ctx, Scan{From: unread[0].from, MaxBytes: int(c.memory / 2), Wants: unread.contains, Visit: c.visit})
-	s.records.release(c.memory - c.weight)
+	s.nextWeight = 0
+	next, err := s.source.Scan(ctx, Scan{From: unread[0].from, MaxBytes: int(want / 2), Wants: unread.contains, Visit: c.visit})
+	c.lease.Release(c.lease.Bytes() - c.weight)
 	s.window.admit(c.entries, c.filtered, next)
 	s.Counters.Filtered.Add(c.filtered)
 	switch {
@@ -60,6 +72,21 @@ func (s *session) fill(ctx context.Context) (err error) {
 		return nil
 	}
 	return err
+}
+
+// acquire waits for the memory of a scan.
+func (s *session) acquire(ctx context.Context, least, want int64) (*Lease, error) {
+	s.awaitsMemory.Store(new(time.Now()))
+	defer s.awaitsMemory.Store(nil)
+	return s.Memory.Acquire(ctx, least, want)
+}
+
+// lackOfMemory reports a long wait for memory, unless the sink's own records are the reason.
+func (s *session) lackOfMemory() error {
+	if since := s.awaitsMemory.Load(); since == nil || time.Since(*since) < reportWaitAfter || s.Memory.Held() > 0 {
+		return nil
+	}
+	return fmt.Errorf("partition %d: %w", s.number, errNoMemory)
 }
 
 // skipDeleted moves past the unread records that are no longer in the log, and reports whether there were any.
@@ -77,8 +104,8 @@ func (s *session) skipDeleted() bool {
 // collector copies the records of one scan.
 type collector struct {
 	*session
-	room   int
-	memory int64
+	room  int
+	lease *Lease
 
 	entries          []*entry
 	weight, filtered int64
@@ -87,7 +114,7 @@ type collector struct {
 
 func (c *collector) visit(offset int64, r *record.Record, failure *Refusal) bool {
 	switch {
-	case len(c.entries) == c.room || c.weight >= c.memory:
+	case len(c.entries) == c.room:
 		return false
 	case failure != nil && c.Spec.DeadLetterTopic == "":
 		c.halt = Haltf("partition %d, offset %d: %s; correct the view or set a dead-letter topic, then resume the sink",
@@ -99,8 +126,13 @@ func (c *collector) visit(offset int64, r *record.Record, failure *Refusal) bool
 		c.filtered++
 		return true
 	}
+	weight := weightOf(r)
+	if c.weight+weight > c.lease.Bytes() { // the next scan reads it again
+		c.nextWeight = weight
+		return false
+	}
 	e := newEntry(c.number, offset, r)
-	e.failure = failure
-	c.entries, c.weight = append(c.entries, e), c.weight+e.weight()
+	e.failure, e.lease = failure, c.lease
+	c.entries, c.weight, c.lastWeight = append(c.entries, e), c.weight+weight, weight
 	return true
 }

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/wasmill/wasmill/core/admission"
 	"github.com/wasmill/wasmill/core/api"
 )
 
@@ -23,8 +24,7 @@ type Options struct {
 	Source      Source
 	Destination Destination
 	Outputs     Outputs
-	// Memory returns the bytes that the sink may hold on this broker.
-	Memory func() int64
+	Memory      *Account
 	// SetError reports why the sink is retrying, or nil.
 	SetError func(error)
 	Counters *Counters
@@ -50,16 +50,18 @@ type Figures struct {
 // Runner delivers the partitions of a sink that this broker leads.
 type Runner struct {
 	Options
-	slots, records, replies limiter
-	taskMemory              atomic.Int64 // each task's part of records
-	gate                    gate
+	slots *admission.Budget // requests in flight
+	led   atomic.Int64      // partitions
+	gate  gate
 
 	mu    sync.Mutex      // guards tasks, which only Run writes
 	tasks map[int32]*task // including those that are stopping
 }
 
 // NewRunner returns a runner that does nothing until Run.
-func NewRunner(o Options) *Runner { return &Runner{Options: o, tasks: map[int32]*task{}} }
+func NewRunner(o Options) *Runner {
+	return &Runner{Options: o, slots: admission.NewQueue(0), tasks: map[int32]*task{}}
+}
 
 // Run delivers until ctx ends or the source fails, and then saves the positions. The error may be a *Halt.
 func (r *Runner) Run(ctx context.Context) error {
@@ -69,17 +71,14 @@ func (r *Runner) Run(ctx context.Context) error {
 	defer stop(nil)
 	ticker := time.NewTicker(followEvery)
 	defer ticker.Stop()
-	for granted := int64(0); ctx.Err() == nil; {
+	for ctx.Err() == nil {
 		led, total, err := r.Source.Led()
 		if err != nil {
 			return err
 		}
-		memory := r.Memory()
-		r.setLimits(led, total, memory)
-		// During an outage, tasks would keep the memory that now belongs to other sinks.
-		if granted = max(granted, memory); memory < granted/2 {
-			led, granted = nil, memory
-		}
+		r.slots.SetLimit(shareOf(r.Spec.Concurrency, led, total))
+		r.led.Store(int64(len(led)))
+		r.Memory.followShare()
 		for _, t := range r.follow(ctx, led) {
 			running.Go(func() {
 				defer close(t.ended)
@@ -100,20 +99,13 @@ func (r *Runner) Run(ctx context.Context) error {
 	return nil
 }
 
-func (r *Runner) setLimits(led []int32, total int32, memory int64) {
-	r.slots.setLimit(shareOf(r.Spec.Concurrency, led, total))
-	if r.storesReplies() {
-		memory /= 2
-		r.replies.setLimit(memory)
-	}
-	r.records.setLimit(memory)
-	r.taskMemory.Store(max(memory/int64(max(len(led), 1)), 2*minRead))
-}
+// taskMemory is each task's part of the sink's share.
+func (r *Runner) taskMemory() int64 { return max(r.Memory.Share()/max(r.led.Load(), 1), 2*minRead) }
 
 func (r *Runner) storesReplies() bool { return r.Spec.HTTP != nil && r.Spec.HTTP.ReplyTopic != "" }
 
-// shareOf divides the concurrency among the partitions, so that the shares of all brokers add up to it. The limiter
-// admits one request even if the share is 0.
+// shareOf divides the concurrency among the partitions, so that the shares of all brokers add up to it. One request
+// is admitted even if the share is 0.
 func shareOf(concurrency int, led []int32, total int32) (share int64) {
 	below := func(number int32) int64 { return int64(number) * int64(concurrency) / int64(total) }
 	for _, number := range led {
@@ -150,7 +142,7 @@ func (r *Runner) failure() error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, number := range slices.Sorted(maps.Keys(r.tasks)) {
-		if err := r.tasks[number].failures.oldest(); err != nil {
+		if err := r.tasks[number].failure(); err != nil {
 			return err
 		}
 	}
@@ -167,12 +159,12 @@ func (r *Runner) Progress(number int32) (_ api.SinkPartition, ok bool, failure e
 	}
 	s := t.session.Load()
 	if s == nil {
-		return api.SinkPartition{}, false, t.failures.oldest()
+		return api.SinkPartition{}, false, t.failure()
 	}
 	b := s.source.Bounds()
 	l := s.window.snapshot(b.LogStart)
-	return l.progress(number, b.HighWatermark), true, t.failures.oldest()
+	return l.progress(number, b.HighWatermark), true, t.failure()
 }
 
 // Buffered returns the bytes that records and replies occupy.
-func (r *Runner) Buffered() int64 { return r.records.inUse() + r.replies.inUse() }
+func (r *Runner) Buffered() int64 { return r.Memory.Held() }

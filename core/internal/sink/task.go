@@ -1,6 +1,7 @@
 package sink
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -26,11 +27,17 @@ type task struct {
 	stop     context.CancelFunc
 	ended    chan struct{}
 	failures failures
-	session  atomic.Pointer[session] // nil between sessions
+	// yields has the failure that made a session release its memory, until a later session makes progress.
+	yields *retry
+	// nextWeight is that of the next record, if a scan has ended before it; lastWeight is that of the last record read.
+	// Only the reader of the current session uses them.
+	nextWeight, lastWeight int64
+	session                atomic.Pointer[session] // nil between sessions
 }
 
 func newTask(ctx context.Context, r *Runner, number int32) *task {
 	t := &task{Runner: r, number: number, ended: make(chan struct{})}
+	t.yields = t.failures.newRetry()
 	t.lifetime, t.stop = context.WithCancel(ctx)
 	return t
 }
@@ -40,6 +47,7 @@ func (t *task) run() error {
 	defer t.stop()
 	opening := t.failures.newRetry()
 	defer opening.clear()
+	defer t.endYield()
 	for t.lifetime.Err() == nil {
 		s, err := t.open(t.lifetime)
 		if err == nil {
@@ -51,6 +59,12 @@ func (t *task) run() error {
 		}
 		if halt, ok := errors.AsType[*Halt](err); ok {
 			return halt
+		}
+		if y, ok := errors.AsType[yieldError](err); ok {
+			t.yields.fail(y.error)
+			t.yields.pause(t.lifetime, t.gate.recovery())
+			_ = t.gate.pass(t.lifetime) // it would hold memory during a throttle; the loop checks the context
+			continue
 		}
 		opening.pause(t.lifetime, nil)
 	}
@@ -65,6 +79,44 @@ type session struct {
 	saved  partition.Position // only save uses it
 	// requests outlasts the session by stopGrace, so that a pause does not repeat the requests in flight.
 	requests context.Context
+
+	retrying     failures                  // of its jobs
+	awaitsMemory atomic.Pointer[time.Time] // since when
+	progressed   sync.Once
+}
+
+// yieldError ends a session whose deliveries fail while other sinks wait for its memory. The next session reads the records
+// again.
+type yieldError struct{ error }
+
+// yieldIfContended returns a yieldError, or nil if the session may keep its memory.
+func (s *session) yieldIfContended() error {
+	cause := s.retrying.oldest()
+	if cause == nil || !s.Memory.Contended(s.window.leases) && !s.Memory.repliesContended() {
+		return nil
+	}
+	s.Memory.SetYielded(true)
+	return yieldError{cause}
+}
+
+func (s *session) noteProgress() { s.progressed.Do(s.endYield) }
+
+// endYield ends the effects of a yield, if there was one.
+func (t *task) endYield() {
+	if t.yields.err != nil {
+		t.yields.clear()
+		t.Memory.SetYielded(false)
+		t.gate.noteRecovery()
+	}
+}
+
+// failure returns why the task makes no progress, or nil.
+func (t *task) failure() error {
+	s := t.session.Load()
+	if s == nil {
+		return t.failures.oldest()
+	}
+	return cmp.Or(s.retrying.oldest(), t.failures.oldest(), s.lackOfMemory())
 }
 
 func (t *task) open(ctx context.Context) (_ *session, err error) {
@@ -88,11 +140,11 @@ func (t *task) open(ctx context.Context) (_ *session, err error) {
 }
 
 // run delivers until ctx ends, Partition.Check fails or the sink must halt, and returns the reason.
-func (s *session) run(ctx context.Context) error {
+func (s *session) run(lifetime context.Context) error {
 	defer s.source.Close()
 	s.session.Store(s)
 	defer s.session.Store(nil)
-	ctx, abort := context.WithCancelCause(ctx)
+	ctx, abort := context.WithCancelCause(lifetime)
 	defer abort(nil)
 	var cancelRequests context.CancelFunc
 	s.requests, cancelRequests = context.WithCancel(context.WithoutCancel(ctx))
@@ -102,11 +154,9 @@ func (s *session) run(ctx context.Context) error {
 	work.Go(func() { abort(s.read(ctx)) })
 	work.Go(func() { abort(s.watch(ctx)) })
 	s.dispatch(ctx, &work, abort)
-	grace := time.AfterFunc(stopGrace, cancelRequests)
-	defer grace.Stop()
-	work.Wait()
+	s.awaitRequests(lifetime, &work, context.Cause(ctx), cancelRequests)
 
-	s.records.release(s.window.weight)
+	s.window.releaseMemory()
 	last, cancel := context.WithTimeout(context.WithoutCancel(ctx), stopGrace)
 	defer cancel()
 	if err := s.save(last); err != nil {
@@ -116,13 +166,33 @@ func (s *session) run(ctx context.Context) error {
 	return context.Cause(ctx)
 }
 
+// awaitRequests waits for the work of a session that has ended for a cause. After a yield, requests get their full
+// timeout: a slow endpoint would otherwise never complete one.
+func (s *session) awaitRequests(lifetime context.Context, work *sync.WaitGroup, cause error, cancelRequests func()) {
+	done := make(chan struct{})
+	go func() {
+		work.Wait()
+		close(done)
+	}()
+	if _, yields := errors.AsType[yieldError](cause); yields {
+		select {
+		case <-done:
+		case <-lifetime.Done():
+		case <-time.After(time.Duration(s.Spec.TimeoutMS) * time.Millisecond):
+		}
+	}
+	grace := time.AfterFunc(stopGrace, cancelRequests)
+	defer grace.Stop()
+	<-done
+}
+
 // dispatch starts a job for each batch until ctx ends. A job keeps its slot while it retries, so an outage occupies
 // all slots and thereby pauses the sink.
 func (s *session) dispatch(ctx context.Context, jobs *sync.WaitGroup, abort func(error)) {
-	for s.window.awaitReady(ctx) == nil && s.slots.acquire(ctx, 1) == nil {
+	for s.window.awaitReady(ctx) == nil && s.slots.Acquire(ctx, 1) == nil {
 		batch, lanes := s.window.take(s.Spec.BatchSize)
 		jobs.Go(func() {
-			defer s.slots.release(1)
+			defer s.slots.Release(1)
 			if err := s.deliverBatch(ctx, batch); err != nil {
 				abort(err)
 				return
@@ -140,7 +210,7 @@ func (s *session) watch(ctx context.Context) error {
 	ticker := time.NewTicker(saveEvery)
 	defer ticker.Stop()
 	for {
-		if err := s.source.Check(ctx); err != nil {
+		if err := cmp.Or(s.source.Check(ctx), s.yieldIfContended()); err != nil {
 			return err
 		}
 		if err := s.save(ctx); err != nil {

@@ -17,6 +17,8 @@ const (
 	maxWindow = 4096
 	// maxBatchBytes ends a batch before a record that would exceed it.
 	maxBatchBytes = 1 << 20
+	// entryBytes is the weight of an empty record.
+	entryBytes = 300
 )
 
 // entry is a record that has been read and has no outcome yet.
@@ -25,14 +27,20 @@ type entry struct {
 	size    int      // of its key, value and headers
 	failure *Refusal // of the view; then Record has no contents
 	lane    *lane
+	lease   *Lease // of its weight
+}
+
+func sizeOf(r *record.Record) int {
+	size := len(r.Key) + len(r.Value)
+	for _, h := range r.Headers {
+		size += len(h.Key) + len(h.Value)
+	}
+	return size
 }
 
 // newEntry copies a record.
 func newEntry(partition int32, offset int64, r *record.Record) *entry {
-	e := &entry{Record: Record{Partition: partition, Offset: offset}, size: len(r.Key) + len(r.Value)}
-	for _, h := range r.Headers {
-		e.size += len(h.Key) + len(h.Value)
-	}
+	e := &entry{Record: Record{Partition: partition, Offset: offset}, size: sizeOf(r)}
 	data := make([]byte, 0, e.size)
 	keep := func(b []byte) []byte {
 		if b == nil {
@@ -49,8 +57,10 @@ func newEntry(partition int32, offset int64, r *record.Record) *entry {
 	return e
 }
 
-// weight estimates the memory of the entry and of its copy in a request.
-func (e *entry) weight() int64 { return int64(2*e.size + 100*len(e.Headers) + 300) }
+// weightOf estimates the memory of a record's entry and of its copy in a request.
+func weightOf(r *record.Record) int64 { return int64(2*sizeOf(r) + 100*len(r.Headers) + entryBytes) }
+
+func (e *entry) weight() int64 { return weightOf(&e.Record.Record) }
 
 // lane queues the records that must be delivered in order. At most one batch has records of a lane.
 type lane struct {
@@ -74,7 +84,7 @@ type window struct {
 
 	mu      sync.Mutex // guards the fields below
 	ledger  ledger     // its open offsets are the unread ones, which follow all pending ones
-	pending map[int64]struct{}
+	pending map[int64]*entry
 	weight  int64
 	lanes   map[string]*lane
 	ready   []*lane // have waiting records and are in no batch
@@ -82,7 +92,7 @@ type window struct {
 
 func newWindow(order api.SinkOrder, l ledger) *window {
 	return &window{
-		order: order, ledger: l, pending: map[int64]struct{}{}, lanes: map[string]*lane{},
+		order: order, ledger: l, pending: map[int64]*entry{}, lanes: map[string]*lane{},
 		hasReady: make(chan struct{}, 1), shrunk: make(chan struct{}, 1),
 	}
 }
@@ -148,7 +158,7 @@ func (w *window) admit(entries []*entry, filtered, next int64) {
 	for _, e := range entries {
 		e.lane = w.laneLocked(e)
 		e.lane.waiting = append(e.lane.waiting, e)
-		w.pending[e.Offset] = struct{}{}
+		w.pending[e.Offset] = e
 		w.weight += e.weight()
 	}
 	signal(w.hasReady)
@@ -198,15 +208,15 @@ func shift[T any](queue *[]*T) *T {
 	return first
 }
 
-// finish records the outcome of entries, and returns their weight.
-func (w *window) finish(entries []*entry, o outcome) (weight int64) {
+// finish records the outcome of entries, and releases their memory.
+func (w *window) finish(entries []*entry, o outcome) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for _, e := range entries {
 		delete(w.pending, e.Offset)
-		weight += e.weight()
+		w.weight -= e.weight()
+		e.lease.Release(e.weight())
 	}
-	w.weight -= weight
 	if o == delivered {
 		w.ledger.delivered += int64(len(entries))
 		w.ledger.refusedInRow = 0
@@ -215,7 +225,34 @@ func (w *window) finish(entries []*entry, o outcome) (weight int64) {
 		w.ledger.refusedInRow += int64(len(entries))
 	}
 	signal(w.shrunk)
-	return weight
+}
+
+// releaseMemory releases the memory of the pending records, which must no longer be delivered.
+func (w *window) releaseMemory() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for offset, e := range w.pending {
+		e.lease.Release(e.weight())
+		w.pending[offset] = nil
+	}
+	w.lanes, w.ready = nil, nil
+}
+
+// leases visits the lease of each pending record, under the lock.
+func (w *window) leases(yield func(*Lease) bool) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, e := range w.pending {
+		if !yield(e.lease) {
+			return
+		}
+	}
+}
+
+func (w *window) empty() bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return len(w.pending) == 0
 }
 
 // release unblocks the lanes of a batch whose records are all finished.

@@ -6,6 +6,7 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"net/url"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -34,12 +35,9 @@ type Service struct {
 	Schemas    *serde.Cache
 	Changes    *reconcile.Proposer
 	Guard      *access.Guard
-	// MemoryBytes is divided equally among the running sinks. It is not part of a request budget, because a sink holds
-	// its share for as long as an outage lasts.
-	MemoryBytes int64
+	Memory     *sink.Pool
 
-	running atomic.Int64
-	locals  connectors.States[local]
+	locals connectors.States[local]
 }
 
 // local is the state of a sink on this broker.
@@ -79,12 +77,11 @@ func (s *Service) run(ctx context.Context, in *connectors.Instance, spec api.Sin
 	state := s.localOf(in.Connector.ID)
 	o := sink.Options{
 		Name: in.Connector.Name, Spec: spec, Source: from, Outputs: outputs{s.Writer, in, spec},
-		Memory:   func() int64 { return s.MemoryBytes / max(s.running.Load(), 2) },
+		Memory:   s.Memory.Open(destinationOf(in.Connector.Name, spec)),
 		SetError: func(err error) { in.SetError("delivery", err) },
 		Counters: &state.counters, Logger: in.Logger,
 	}
-	s.running.Add(1)
-	defer s.running.Add(-1)
+	defer o.Memory.Close()
 	defer state.active.Store(nil)
 	if spec.Iceberg != nil {
 		return s.runIceberg(ctx, in, o, start, topic)
@@ -96,6 +93,19 @@ func (s *Service) run(ctx context.Context, in *connectors.Instance, spec api.Sin
 	runner := sink.NewRunner(o)
 	state.active.Store(&active{runner.Progress, runner.Buffered, in})
 	return runner.Run(ctx)
+}
+
+// destinationOf names the server of a sink. An Iceberg sink counts alone, because it keeps its files while it is healthy.
+func destinationOf(name string, spec api.SinkSpec) string {
+	switch {
+	case spec.Kafka != nil:
+		return fmt.Sprint("kafka ", slices.Sorted(slices.Values(spec.Kafka.Connection.Brokers)))
+	case spec.HTTP != nil:
+		if u, err := url.Parse(spec.HTTP.URL); err == nil {
+			return "http " + u.Host
+		}
+	}
+	return "sink " + name
 }
 
 var errNoClusterID = errcode.New(errcode.NotLeaderOrFollower, "the cluster has no id yet; retry")

@@ -190,6 +190,11 @@ func (c *cycle) read(ctx context.Context) error {
 			}
 			moved = moved || cur.at.Next > before
 		}
+		if c.encoder.contended() { // the files would keep the memory until the commit
+			if err := c.encoder.fit(ctx, -1); err != nil {
+				return err
+			}
+		}
 		switch c.reportScans(); {
 		case moved && due.IsZero():
 			due = began.Add(time.Duration(c.Spec.Iceberg.CommitIntervalMS) * time.Millisecond)
@@ -224,7 +229,7 @@ func (c *cycle) upload(ctx context.Context, name string, data []byte) (string, e
 		if err != nil {
 			_ = c.Table.load(ctx) // for new credentials; the error of the upload is the one to report
 		}
-		return err
+		return c.encoder.yieldIfContended(err)
 	})
 }
 
@@ -241,10 +246,9 @@ func (c *cycle) finish(ctx context.Context) error {
 	if len(c.commit.to) == 0 {
 		return nil
 	}
-	if err := c.encoder.shrink(ctx, -1); err != nil {
+	if err := c.encoder.fit(ctx, -1); err != nil {
 		return err
 	}
-	c.buffered.Store(0)
 	err := c.retry(ctx, func() error {
 		if err := c.check(ctx); err != nil {
 			return final{err}
@@ -271,6 +275,7 @@ func (c *cycle) finish(ctx context.Context) error {
 // count reports a commit.
 func (c *cycle) count(ctx context.Context) {
 	c.reportScans()
+	c.Memory.SetYielded(false)
 	c.Counters.Accepted.Add(1)
 	for _, cur := range c.cursors {
 		c.Counters.Delivered.Add(cur.at.Delivered - cur.from.Delivered)
@@ -288,6 +293,7 @@ func (c *cycle) close(ctx context.Context) {
 		cur.Close()
 	}
 	_ = c.encoder.settle() // its file is not committed
+	c.encoder.held.trim(0)
 	c.buffered.Store(0)
 	if !c.commit.uncertain {
 		c.Table.storage.discard(ctx, c.Table.state, c.encoder.locations()...)

@@ -29,6 +29,7 @@ const (
 type encoder struct {
 	*Runner
 	files
+	held    heldMemory
 	plans   map[serde.TypeID]*rows.Plan // for files.shape
 	subject int                         // the id of the subject's latest schema; 0 until a value needs it
 	text    []byte
@@ -71,6 +72,9 @@ func (e *encoder) advance(ctx context.Context, cur *cursor) error {
 	if time.Now().Before(cur.pausedTo) {
 		return nil
 	}
+	if err := e.reserveScan(ctx); err != nil {
+		return err
+	}
 	s := scan{encoder: e, cursor: cur, session: e.Schemas.Begin(ctx)}
 	defer s.session.Close()
 	err := cur.Await(ctx, cur.at.Next)
@@ -98,9 +102,7 @@ func (e *encoder) advance(ctx context.Context, cur *cursor) error {
 	if e.stopped = s.halt != nil; e.stopped || s.fatal != nil {
 		return cmp.Or(s.halt, s.fatal)
 	}
-	err = e.shrink(ctx, e.Memory()/2) // completing a file copies it
-	e.buffered.Store(e.size())
-	return err
+	return e.fit(ctx, e.Memory.Share()/2) // completing a file copies it
 }
 
 func (s *scan) visit(offset int64, r *record.Record, failure *sink.Refusal) bool {
@@ -238,7 +240,7 @@ func (s *scan) writeLetters(ctx context.Context) error {
 					s.cursor.number, refusal.Reason)
 			}
 			if err != nil {
-				return fmt.Errorf("partition %d: write a dead letter: %w", s.cursor.number, err)
+				return s.yieldIfContended(fmt.Errorf("partition %d: write a dead letter: %w", s.cursor.number, err))
 			}
 			return nil
 		})
