@@ -16,7 +16,7 @@ type Sources struct{ Broker *Broker }
 
 func (a *assembly) composeSources() {
 	a.sourceCounts = &sources.Counts{Image: a.guard.Image}
-	connectors.Register(a.connectors, api.KindSource, sources.Kind{Counts: a.sourceCounts})
+	connectors.Register(a.connectors, api.KindSource, sources.Kind{Counts: a.sourceCounts, MaxBodyBytes: a.opts.Admission.MaxWebhookBytes})
 }
 
 // Receive verifies a webhook and stores it with the permissions and quotas of the source's creator. The request's

@@ -3,17 +3,23 @@
 package sources
 
 import (
+	"cmp"
 	"context"
 	"time"
 
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker/internal/connectors"
+	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/internal/webhook"
 	"github.com/wasmill/wasmill/core/metadata"
 )
 
 // Kind implements connectors.Kind. A broker's report has the form of the status.
-type Kind struct{ Counts *Counts }
+type Kind struct {
+	Counts *Counts
+	// MaxBodyBytes is the largest webhook that this broker can receive.
+	MaxBodyBytes int
+}
 
 // Prepare implements connectors.Kind. Every setting can be changed.
 func (Kind) Prepare(spec api.SourceSpec, _ *api.SourceSpec) (api.SourceSpec, connectors.References, error) {
@@ -21,20 +27,32 @@ func (Kind) Prepare(spec api.SourceSpec, _ *api.SourceSpec) (api.SourceSpec, con
 	return spec, connectors.References{Writes: []string{spec.Topic}, Secrets: spec.Secrets}, err
 }
 
-// Verify refuses secrets that the scheme cannot use.
-func (Kind) Verify(_ context.Context, in *connectors.Instance, spec api.SourceSpec) error {
+// Verify refuses secrets that the scheme cannot use, and a body limit that this broker cannot meet.
+func (k Kind) Verify(_ context.Context, in *connectors.Instance, spec api.SourceSpec) error {
 	_, err := webhook.NewEndpoint(spec, in.Secrets)
-	return err
+	return cmp.Or(err, k.checkBodyLimit(spec))
 }
+
+func (k Kind) checkBodyLimit(spec api.SourceSpec) error {
+	if spec.MaxBodyBytes <= k.MaxBodyBytes {
+		return nil
+	}
+	return errcode.New(errcode.InvalidRequest, "max_body_bytes is %d, but this broker can receive webhooks of at most %d bytes; "+
+		"lower it, or raise the broker's --memory-limit, or its --max-in-flight-bytes and --max-body-bytes", spec.MaxBodyBytes, k.MaxBodyBytes)
+}
+
+// limitPart names the error of a source whose body limit exceeds the broker's. Smaller webhooks are still stored.
+const limitPart = "body limit"
 
 // failureLifetime is how long a failed write keeps a source failing if no other webhook reaches the broker.
 const failureLifetime = 5 * time.Minute
 
-// Run reports a secret that was rotated to an unusable value, and clears old failures.
+// Run reports a secret that was rotated to an unusable value and a body limit that cannot be met, and clears old failures.
 func (k Kind) Run(ctx context.Context, in *connectors.Instance, spec api.SourceSpec) error {
-	if err := k.Verify(ctx, in, spec); err != nil {
+	if _, err := webhook.NewEndpoint(spec, in.Secrets); err != nil {
 		return err
 	}
+	in.SetError(limitPart, k.checkBodyLimit(spec))
 	tick := time.NewTicker(failureLifetime / 10)
 	defer tick.Stop()
 	for {

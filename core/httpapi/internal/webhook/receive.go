@@ -41,7 +41,7 @@ func (h Receiver) Receive(c *wire.Call) error {
 		if coding := c.HTTP.Request.Header.ContentEncoding(); len(coding) > 0 && !bytes.EqualFold(coding, []byte("identity")) {
 			return nil, errcode.New(errcode.UnsupportedMediaType, "a webhook cannot have a Content-Encoding; send the body uncompressed")
 		}
-		payload, err := c.Body.Read(c.Ctx, min(limit, c.Limits.MaxBodyBytes))
+		payload, err := c.Body.Read(c.Ctx, min(limit, c.MaxSignedBodyBytes()))
 		if err != nil {
 			return nil, err
 		}
