@@ -108,6 +108,7 @@ const (
 	LinkLagging               Code = 1043
 	TierUnavailable           Code = 1044
 	DirectoryCopied           Code = 1045
+	TopicRestoring            Code = 1046
 )
 
 // Info is what the table says about a code.
@@ -236,6 +237,8 @@ var table = []Info{
 		"The records are in the tier store, which is unreachable, slow or misconfigured. No record was skipped."},
 	{DirectoryCopied, "DIRECTORY_COPIED", false, http.StatusConflict,
 		"The broker runs on a copy of a data directory, or such a copy has taken its place. The operator must decide which one continues."},
+	{TopicRestoring, "TOPIC_RESTORING", true, http.StatusServiceUnavailable,
+		"The topic is being restored from a backup, and cannot be read until the restore has finished."},
 }
 
 // Info is the code's row of the table. A code that the table lacks, as one sent by a newer broker,

@@ -44,6 +44,7 @@ func (c CreateTopic) apply(next *Image, at time.Time) (Result, error) {
 		CreatedAt:   at,
 		Assignments: assignments,
 		Link:        link,
+		Restoring:   c.Restoring,
 	}
 	next.nextTopic++
 	next.putTopic(t)
@@ -122,6 +123,27 @@ func (c DeleteTopic) apply(next *Image, _ time.Time) (Result, error) {
 	return Result{Changed: true, Topic: t}, nil
 }
 
+// FinishRestore opens a restored topic to clients. Repeating it changes nothing.
+type FinishRestore struct {
+	Topic TopicID `json:"topic"`
+}
+
+func (FinishRestore) kind() (string, int) { return "finish_restore", 1 }
+
+func (c FinishRestore) apply(next *Image, _ time.Time) (Result, error) {
+	old := next.TopicByID(c.Topic)
+	if old == nil {
+		return Result{}, errcode.New(errcode.UnknownTopicOrPartition, "the topic was deleted during its restore")
+	}
+	if old.Restoring == "" {
+		return Result{Topic: old}, nil
+	}
+	t := *old
+	t.Restoring = ""
+	next.putTopic(&t)
+	return Result{Changed: true, Topic: &t}, nil
+}
+
 func (i *Image) putTopic(t *Topic) {
 	if old := i.topics.Get(t.Name); old != nil {
 		i.partitions -= int64(old.Partitions)
@@ -143,7 +165,7 @@ func (i *Image) mustTopic(name string) (*Topic, error) {
 	return nil, errcode.New(errcode.UnknownTopicOrPartition, "there is no topic %q: create it first", clip(name))
 }
 
-// writable takes the results of mustTopic. It returns the error, or TOPIC_READ_ONLY for a topic that a link fills.
+// writable takes the results of mustTopic. It returns the error, or TOPIC_READ_ONLY for a topic that a link or a restore fills.
 func writable(t *Topic, err error) error {
 	if err != nil {
 		return err

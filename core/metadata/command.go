@@ -41,6 +41,8 @@ type CreateTopic struct {
 	Link *TopicLink `json:"link,omitempty"`
 	// Tiered lets Config enable tiered storage. Without it, the command is refused, as earlier versions refused it.
 	Tiered bool `json:"tiered,omitempty"`
+	// Restoring creates a topic that clients can neither read nor write until FinishRestore. See Topic.Restoring.
+	Restoring string `json:"restoring,omitempty"`
 }
 
 // AlterTopic changes a topic. Partitions may only grow (0: unchanged); a null value in Config resets the
@@ -233,7 +235,7 @@ func Kind(c Command) string {
 func (c CreateTopic) kind() (string, int) {
 	return "create_topic", max(since(2, setsSecond(c.Config)), since(3, len(c.Replicas) > 0 || setsThird(c.Config)),
 		since(4, c.Extended), since(5, c.Extended && (setsSubject(c.Config) || setsAppendTime(c.Config))), since(6, c.Link != nil),
-		since(7, c.Tiered))
+		since(7, c.Tiered), since(8, c.Restoring != ""))
 }
 func (c AlterTopic) kind() (string, int) {
 	return "alter_topic", max(since(2, setsSecond(c.Config)), since(3, len(c.Replicas) > 0 || c.Replication != 0 || setsThird(c.Config)),

@@ -44,6 +44,7 @@ var decoders = map[string]func([]byte) (Command, error){
 	"promote_topics":        decodeAs[PromoteTopics],
 	"mark_tier_store":       decodeAs[MarkTierStore],
 	"adopt_objects":         decodeAs[AdoptObjects],
+	"finish_restore":        decodeAs[FinishRestore],
 }
 
 // newest is the newest version of a kind of command.

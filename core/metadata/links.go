@@ -34,8 +34,12 @@ func (l *TopicLink) Follows(key string) bool {
 	return slices.Contains(followedKeys, key)
 }
 
-// RefuseLinked returns TOPIC_READ_ONLY if a link fills the topic. t may be nil.
+// RefuseLinked returns TOPIC_READ_ONLY if a link or a restore fills the topic. t may be nil.
 func RefuseLinked(t *Topic) error {
+	if t != nil && t.Restoring != "" {
+		return errcode.New(errcode.TopicReadOnly,
+			"topic %s is not completely restored; wait for the restore, or repeat it if it was interrupted", t.Name)
+	}
 	if t == nil || t.Link == nil {
 		return nil
 	}

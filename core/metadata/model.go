@@ -52,6 +52,9 @@ type Topic struct {
 	// ConnectorVersion.
 	Link         *TopicLink `json:"link,omitempty"`
 	PromotedFrom uint64     `json:"promoted_from,omitempty"`
+	// Restoring names the backup and topic that are being copied into this topic; empty once FinishRestore is applied.
+	// It needs CustodyVersion.
+	Restoring string `json:"restoring,omitempty"`
 }
 
 // Module is one version of an uploaded WebAssembly module. The bytes lie outside the metadata, under

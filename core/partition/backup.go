@@ -6,8 +6,11 @@ import (
 	"math"
 	"sync"
 
+	"golang.org/x/sync/semaphore"
+
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/internal/tier"
+	"github.com/wasmill/wasmill/core/record"
 	"github.com/wasmill/wasmill/core/replica"
 	"github.com/wasmill/wasmill/raftstore/log"
 )
@@ -45,8 +48,21 @@ type Capture struct {
 
 	hold   Hold
 	remote tier.Manifest
-	mu     sync.Mutex  // covers pinned; above life.readers
-	pinned *log.Pinned // nil after Release
+	// mu covers the fields below. The partition's log stays open until detach has run.
+	mu       sync.Mutex
+	pinned   *log.Pinned         // nil after Release, and if its files could not be kept
+	files    *semaphore.Weighted // see Outlive
+	detached bool                // pinned holds its own files
+}
+
+// captures are the unreleased captures of a partition. Safe for concurrent use.
+type captures struct{ set sync.Map }
+
+// detach must precede the closing of the log.
+func (cs *captures) detach() {
+	for c := range cs.set.Range {
+		c.(*Capture).detach()
+	}
 }
 
 // Capture captures the partition. The result is valid only if Confirm succeeds, and must be released.
@@ -85,7 +101,28 @@ func (h Hold) Capture(ctx context.Context) (*Capture, error) {
 	}
 	s.tier = tier.Manifest{} // a restored cluster must not know this cluster's objects
 	c.State = s.encodeFor(true)
+	p.captures.set.Store(c, nil)
 	return c, nil
+}
+
+// Outlive keeps the capture readable after its partition was deleted or moved. It then takes one unit of files for each
+// segment, until Release. If there are too few, later reads fail.
+func (c *Capture) Outlive(files *semaphore.Weighted) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.files = files
+}
+
+func (c *Capture) detach() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.pinned == nil {
+		return
+	}
+	c.detached = c.files != nil && c.files.TryAcquire(int64(c.pinned.Files()))
+	if !c.detached || c.pinned.Keep() != nil {
+		c.releaseLocked()
+	}
 }
 
 // awaitApplied waits until the leader has applied its stored records. A consumer may have read them from a follower.
@@ -137,11 +174,10 @@ func (c *Capture) ExportContext(ctx context.Context, dst []byte, r log.ExportRan
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.pinned == nil || !p.life.beginRead() {
+	if c.pinned == nil {
 		return dst, errcode.New(errcode.NotFound,
 			"partition %s was deleted, moved or closed during the backup; run the backup again", p.name)
 	}
-	defer p.life.readers.RUnlock()
 	dst, err := c.pinned.Export(dst, r)
 	if p.reader.noteDamage(err) {
 		return dst, errcode.New(errcode.StorageFailed,
@@ -157,18 +193,24 @@ func (c *Capture) ExportContext(ctx context.Context, dst []byte, r log.ExportRan
 func (c *Capture) Release() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.pinned != nil && c.TieredEnd > 0 {
-		c.hold.p.archive.pins.Add(-1)
+	if c.pinned != nil {
+		c.releaseLocked()
 	}
-	switch life := &c.hold.p.life; {
-	case c.pinned == nil:
-	case life.beginRead():
-		c.pinned.Release()
-		life.readers.RUnlock()
-	default:
+}
+
+func (c *Capture) releaseLocked() {
+	p := c.hold.p
+	if c.TieredEnd > 0 {
+		p.archive.pins.Add(-1)
+	}
+	if c.detached {
+		defer c.files.Release(int64(c.pinned.Files()))
 		c.pinned.Abandon()
+	} else {
+		c.pinned.Release()
 	}
 	c.pinned = nil
+	p.captures.set.Delete(c)
 }
 
 // CheckState returns an error unless state is the readable state of a partition that ends at the offset.
@@ -178,4 +220,24 @@ func CheckState(state []byte, end int64) error {
 		err = fmt.Errorf("%w: it ends at offset %d, not %d", ErrState, s.next, end)
 	}
 	return err
+}
+
+// Outcomes tells which transactions of a captured partition were aborted or still open.
+type Outcomes struct{ s *state }
+
+// ReadOutcomes decodes a Capture.State.
+func ReadOutcomes(state []byte) (Outcomes, error) {
+	s, err := decodeState(state)
+	return Outcomes{s}, err
+}
+
+// Hides reports whether consumers never get a batch: it is a control batch, deleted or aborted.
+func (o Outcomes) Hides(b record.Batch) bool {
+	return b.IsControl() || b.IsTransactional() && outcomes{start: o.s.logStart, aborted: o.s.aborted}.Hides(b)
+}
+
+// Open reports whether a batch belongs to a transaction that has no marker.
+func (o Outcomes) Open(b record.Batch) bool {
+	open, isOpen := o.s.open[b.ProducerID()]
+	return b.IsTransactional() && isOpen && b.BaseOffset() >= open.first
 }

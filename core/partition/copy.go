@@ -20,7 +20,7 @@ var ErrOtherOffset = errors.New("the log ends at another offset")
 // copyOrigin is the origin under which a Copier stores its note.
 const copyOrigin = "link"
 
-// Copier writes to a linked partition under one leadership. It is comparable.
+// Copier writes to a linked or restoring partition under one leadership. It is comparable.
 type Copier struct {
 	p          *Partition
 	leadership replica.Leadership
@@ -61,7 +61,7 @@ func (c Copier) Append(ctx context.Context, e Copied) error {
 
 // Trim deletes the records before an offset, which the source has deleted.
 func (c Copier) Trim(before int64) error {
-	if c.p.config.Load().Link == "" {
+	if !c.p.config.Load().copied() {
 		return c.p.appender.notLinked()
 	}
 	return c.p.appender.write(entryMeta{trimTo: before})
@@ -76,7 +76,7 @@ func (w *appender) checkLinkLocked(a *Append) error {
 		}
 		return w.config.Load().refuseLinked(w.ops.append)
 	}
-	if w.config.Load().Link == "" {
+	if !w.config.Load().copied() {
 		return w.notLinked()
 	}
 	w.machine.stateMu.RLock()
@@ -91,7 +91,22 @@ func (w *appender) notLinked() error {
 	return errcode.New(errcode.ConnectorStopped, "%s: the topic was promoted, and no longer follows its source", w.ops.append)
 }
 
+// copied reports whether a Copier fills the partition.
+func (c *Config) copied() bool { return c.Link != "" || c.Restoring }
+
+// refuseRestoring keeps clients from taking a partly restored partition for a complete one.
+func (c *Config) refuseRestoring(name string) error {
+	if !c.Restoring {
+		return nil
+	}
+	return errcode.New(errcode.TopicRestoring,
+		"fetch %s: the topic is not completely restored; wait for the restore, or repeat it if it was interrupted", name)
+}
+
 func (c *Config) refuseLinked(op string) error {
+	if c.Restoring {
+		return errcode.New(errcode.TopicReadOnly, "%s: the topic is read-only until its restore has finished", op)
+	}
 	if c.Link == "" {
 		return nil
 	}

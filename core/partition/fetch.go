@@ -35,6 +35,7 @@ type reader struct {
 	machine *machine
 	durable *durable
 	archive *archiveState
+	config  *atomic.Pointer[Config]
 
 	damage atomic.Pointer[log.CorruptionError] // see Damage
 }
@@ -59,6 +60,9 @@ func (r *reader) fetch(dst []byte, offset int64, maxBytes int, end int64, ticks 
 	b := r.marks.Bounds()
 	end = min(end, b.HighWatermark)
 	f := Fetched{Batches: dst, Bounds: b, Next: offset}
+	if err := r.config.Load().refuseRestoring(r.name); err != nil {
+		return f, err
+	}
 	if !r.life.beginRead() {
 		return f, r.members.refusal("fetch "+r.name, r.life.now())
 	}
@@ -77,6 +81,9 @@ func (r *reader) fetch(dst []byte, offset int64, maxBytes int, end int64, ticks 
 // fetchUncommitted reads up to the high watermark, including markers and open and aborted transactions.
 func (r *reader) fetchUncommitted(dst []byte, offset int64, maxBytes int) (Fetched, error) {
 	f := Fetched{Batches: dst, Bounds: r.marks.Bounds(), Next: offset}
+	if err := r.config.Load().refuseRestoring(r.name); err != nil {
+		return f, err
+	}
 	if !r.life.beginRead() {
 		return f, r.members.refusal("fetch "+r.name, r.life.now())
 	}

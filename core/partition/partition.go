@@ -92,6 +92,8 @@ type Config struct {
 	AppendTime bool // records get the leader's time instead of their producer's
 
 	Link string // the link that fills the partition, which only a Copier may then change; empty for none
+	// Restoring is set while a restore fills the partition. Only a Copier may change it, and nobody may read it.
+	Restoring bool
 
 	Tiering Tiering
 }
@@ -111,8 +113,9 @@ type Partition struct {
 	close       func() error
 
 	// Each part refers only to the fields and parts above it: see connect.
-	life    life
-	archive archiveState
+	life     life
+	archive  archiveState
+	captures captures
 	membership
 	watermarks
 	machine machine
@@ -192,7 +195,7 @@ func (p *Partition) connect(o Options) {
 	p.durable.flushes(o.Config.Flush, 0)
 	p.reader = reader{
 		name: p.name, logger: p.logger, life: &p.life, replica: p.replica, log: p.log,
-		members: members, marks: marks, machine: &p.machine, durable: &p.durable, archive: &p.archive,
+		members: members, marks: marks, machine: &p.machine, durable: &p.durable, archive: &p.archive, config: &p.config,
 	}
 	p.appender = appender{
 		ops: &p.ops, config: &p.config, life: &p.life, replica: p.replica, log: p.log,
@@ -299,6 +302,7 @@ func (p *Partition) shutdown() error {
 	p.watermarks.endWaits()
 	p.life.work.Wait()
 	p.life.awaitReaders()
+	p.captures.detach()
 	end := p.replica.Close
 	switch {
 	case p.life.now() == deleting:

@@ -17,7 +17,7 @@ func (r *reader) fetchSpans(
 	find func(l *log.Log, offset, limit int64, maxBytes int) *log.Spans, offset int64, maxBytes int,
 ) (*log.Spans, Bounds) {
 	b := r.marks.Bounds()
-	if offset < b.LogStart || r.damage.Load() != nil || !r.life.beginRead() {
+	if offset < b.LogStart || r.damage.Load() != nil || r.config.Load().Restoring || !r.life.beginRead() {
 		return nil, b
 	}
 	defer r.life.readers.RUnlock()

@@ -22,6 +22,8 @@ type Pinned struct {
 	// StartOffset is the log start offset. Before CompactedEnd the offsets may have gaps.
 	StartOffset, CompactedEnd int64
 
+	kept int // the first segments, whose files Keep holds open
+
 	// Export last stopped here. A dropped segment has no index.
 	lastSegment *segment
 	last        scanStart
@@ -59,7 +61,27 @@ func (p *Pinned) Release() { p.unpin(true) }
 // removed; Open removes the leftovers.
 func (p *Pinned) Abandon() { p.unpin(false) }
 
+// Keep opens the files of the pinned segments, so that Export still works after the log was closed and its files were
+// removed. The log must stay open during the call. Abandon closes the files, also after an error.
+func (p *Pinned) Keep() error {
+	for _, s := range p.segments[p.kept:] {
+		if _, err := openDropped(s); err != nil {
+			return err
+		}
+		p.kept++
+	}
+	return nil
+}
+
+// Files returns the number of files that Keep opens.
+func (p *Pinned) Files() int { return len(p.segments) }
+
 func (p *Pinned) unpin(remove bool) {
+	for _, s := range p.segments[:p.kept] {
+		s.release()
+		s.close()
+	}
+	p.kept = 0
 	for _, s := range p.segments {
 		s.mu.Lock()
 		s.pins--
@@ -107,11 +129,19 @@ type exporter struct {
 	done  bool
 }
 
-func (p *Pinned) exportSegment(x *exporter, s *segment) error {
+func (p *Pinned) open(s *segment) (openSegment, error) {
+	if p.kept > 0 { // the index files may be gone
+		return openDropped(s)
+	}
 	o, err := p.reader.open(s)
 	if errors.Is(err, errSegmentDropped) {
-		o, err = openDropped(s)
+		return openDropped(s)
 	}
+	return o, err
+}
+
+func (p *Pinned) exportSegment(x *exporter, s *segment) error {
+	o, err := p.open(s)
 	if err != nil {
 		return err
 	}

@@ -103,4 +103,5 @@ const (
 	CodeLinkLagging                        = errcode.LinkLagging
 	CodeTierUnavailable                    = errcode.TierUnavailable
 	CodeDirectoryCopied                    = errcode.DirectoryCopied
+	CodeTopicRestoring                     = errcode.TopicRestoring
 )

@@ -19,6 +19,7 @@ var defaultCodes = Codes{
 	errcode.DiskFull:                  kerr.KafkaStorageError,
 	errcode.TooManyOpenFiles:          kerr.KafkaStorageError,
 	errcode.TierUnavailable:           kerr.KafkaStorageError,
+	errcode.TopicRestoring:            kerr.KafkaStorageError,
 	errcode.Overloaded:                kerr.RequestTimedOut,
 	errcode.ShuttingDown:              kerr.NotLeaderForPartition,
 	errcode.UnknownView:               kerr.UnknownTopicOrPartition,
