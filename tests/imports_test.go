@@ -126,7 +126,7 @@ var layers = map[string][]string{
 	"core/internal/offline": with(leaves,
 		"core/api", "raftstore", "wasm/store", "core/broker", "core/controller", "core/datadir", "core/derive",
 		"core/metadata", "core/partition", "core/placement", "core/witness", "core/internal/objectstore",
-		"core/internal/tier",
+		"core/internal/tier", "core/txn",
 	),
 	"core/offline": {"core/datadir", "core/metadata", "raftstore/vfs", "core/internal/objectstore", "core/internal/offline"},
 
@@ -162,7 +162,7 @@ var layers = map[string][]string{
 	"core/broker/internal/kafkagroups": brokerPart(
 		"request", "catalog", "remote", "position", "coordination", "cluster",
 	),
-	"core/broker/internal/backup":     brokerPart("catalog", "remote"),
+	"core/broker/internal/backup":     brokerPart("catalog", "remote", "reconcile", "admin"),
 	"core/broker/internal/tiering":    brokerPart("catalog"),
 	"core/broker/internal/custody":    with(brokerPart("remote", "reconcile", "tiering"), "core/internal/anchor"),
 	"core/broker/internal/authn":      brokerPart("request"),

@@ -190,6 +190,7 @@ func watch(tel *telemetry.Telemetry, memory *admission.Controller, b *broker.Bro
 	tel.RegisterAccounts(b.Accounts)
 	telemetry.Links{Telemetry: tel}.Register(broker.Links{Broker: b}.Local)
 	telemetry.Tiers{Telemetry: tel}.Register(broker.Tiers{Broker: b}.Replicas, b.TierFigures)
+	telemetry.Backups{Telemetry: tel}.Register(broker.NewBackups(b).Last)
 	tel.RegisterTables(b.TableCopies)
 	tel.RegisterConnectors(broker.Connectors{Broker: b}.Local)
 	telemetry.Sinks{Telemetry: tel}.Register(broker.Sinks{Broker: b}.Figures)

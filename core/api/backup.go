@@ -12,6 +12,49 @@ type BackupSession struct {
 	// Metadata is the encoded metadata image. It includes secrets and password hashes.
 	Metadata   []byte            `json:"metadata"`
 	Partitions []BackupPartition `json:"partitions"`
+	// Directories tell the cluster from a file copy, which has the same id.
+	Directories []BackupDirectory `json:"directories,omitempty"`
+}
+
+// BackupDirectory is the data directory of a broker that takes part in a BackupSession.
+type BackupDirectory struct {
+	Broker string `json:"broker"`
+	// Location is HOST:PATH, for display.
+	Location string `json:"location,omitempty"`
+	// Fingerprint differs in a file copy of the directory. It is empty if the broker cannot determine it.
+	Fingerprint string `json:"fingerprint,omitempty"`
+	// CreatedAt is when the directory was created or copied, if the file system records that.
+	CreatedAt time.Time `json:"created_at,omitzero"`
+}
+
+// BackupCompletion reports that a complete backup was stored.
+type BackupCompletion struct {
+	TakenAt time.Time `json:"taken_at"` // of its session
+}
+
+// TopicRestore begins or continues the restore of one topic.
+type TopicRestore struct {
+	// Source names the backup and its topic. Only a restore of the same source continues an unfinished one.
+	Source string    `json:"source"`
+	Topic  TopicSpec `json:"topic"`
+}
+
+// RestoringTopic is the topic that a TopicRestore fills.
+type RestoringTopic struct {
+	ClusterID   string `json:"cluster_id"`
+	TopicID     uint64 `json:"topic_id"`
+	Replication int16  `json:"replication"` // at most the number of brokers
+}
+
+// RestoredPartition has records with offsets in [StartOffset, EndOffset).
+type RestoredPartition struct {
+	StartOffset int64 `json:"start_offset"`
+	EndOffset   int64 `json:"end_offset"`
+}
+
+// RestoreCompletion ends a TopicRestore, provided that each partition ends at the given offset.
+type RestoreCompletion struct {
+	Partitions []RestoredPartition `json:"partitions"`
 }
 
 // BackupPartition is one partition of a BackupSession.

@@ -2,13 +2,14 @@ package broker
 
 import (
 	"context"
+	"time"
 
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker/internal/request"
 )
 
-// Backups is the part of the facade that serves backup sessions. A session exposes all records and secrets, so every
-// method requires the superuser.
+// Backups is the part of the facade that serves backup sessions and restores topics. A session exposes all records and
+// secrets, and a restore bypasses pipelines, so every request requires the superuser.
 type Backups struct{ b *Broker }
 
 // NewBackups returns the backup calls of a broker.
@@ -58,4 +59,43 @@ func (s Backups) Module(ctx context.Context, hash string) ([]byte, error) {
 		return nil, err
 	}
 	return s.b.backups.Module(ctx, hash)
+}
+
+// Complete records that a complete backup was stored.
+func (s Backups) Complete(ctx context.Context, c api.BackupCompletion) error {
+	if err := s.b.guard.Superuser(ctx); err != nil {
+		return err
+	}
+	return s.b.backups.Complete(ctx, c)
+}
+
+// Last returns the time of the cut of the newest complete backup, or the zero time. It serves the metrics.
+func (s Backups) Last() time.Time { return s.b.backups.Last() }
+
+// BeginRestore creates the topic that a restore fills, or finds that of an interrupted restore.
+func (s Backups) BeginRestore(ctx context.Context, r api.TopicRestore) (*api.RestoringTopic, error) {
+	if err := s.b.guard.Superuser(ctx); err != nil {
+		return nil, err
+	}
+	return s.b.backups.BeginRestore(ctx, r)
+}
+
+// Restore appends batches to a partition of that topic, if they begin at the end of its log. It returns the log's offsets.
+func (s Backups) Restore(ctx context.Context, topic uint64, partition int32, batches []byte) (api.RestoredPartition, error) {
+	if err := s.b.guard.Superuser(ctx); err != nil {
+		return api.RestoredPartition{}, err
+	}
+	return s.b.backups.Restore(ctx, topic, partition, batches)
+}
+
+// FinishRestore opens a restored topic to clients. It is idempotent.
+func (s Backups) FinishRestore(ctx context.Context, topic uint64, c api.RestoreCompletion) error {
+	if err := s.b.guard.Superuser(ctx); err != nil {
+		return err
+	}
+	name, err := s.b.backups.FinishRestore(ctx, topic, c)
+	if err == nil {
+		request.LogCall(ctx, s.b.logger, "topic restored", "topic", name)
+	}
+	return err
 }

@@ -253,6 +253,10 @@ func backupRoutes(b *broker.Broker) []*wire.Route {
 		{Method: del, Pattern: "/v1/backup/sessions/{session}", Handle: h.End},
 		{Method: post, Pattern: "/v1/backup/read", Handle: h.Read},
 		{Method: get, Pattern: "/v1/backup/modules/{sha256}", Handle: h.Module},
+		{Method: post, Pattern: "/v1/backup/completions", Handle: h.Complete},
+		{Method: post, Pattern: "/v1/backup/restores", Handle: h.BeginRestore},
+		{Method: post, Pattern: "/v1/backup/restores/{topic_id}/partitions/{partition}", Handle: h.Restore},
+		{Method: post, Pattern: "/v1/backup/restores/{topic_id}/finish", Handle: h.FinishRestore},
 	}))
 }
 

@@ -64,6 +64,7 @@ type instruments struct {
 	sources                                    sourceInstruments
 	links                                      linkInstruments
 	tiers                                      tierInstruments
+	backups                                    backupInstruments
 
 	moduleCalls, moduleInput, moduleRecords, moduleFuel counter
 	moduleInstances, moduleMemory, moduleMetrics        gauge
@@ -120,6 +121,7 @@ func (i *instruments) make(m metric.Meter, collect metric.Callback) error {
 	i.makeTables(count, show)
 	i.makeConnectors(count, show)
 	i.tiers.make(count, show)
+	i.backups.make(show)
 
 	show(&i.groupMembers, "wasmill.group.members", "", "Members of a consumer group, as reported by its coordinator.")
 	show(&i.groupLag, "wasmill.group.lag", "", "Records of a partition that a consumer group has not committed yet.")
@@ -187,6 +189,7 @@ func (t *Telemetry) collect(_ context.Context, o metric.Observer) error {
 	t.instruments.sinks.collect(o)
 	t.instruments.sources.collect(o)
 	t.instruments.tiers.collect(o)
+	t.instruments.backups.collect(o)
 	t.collectGroups(o)
 	t.collectQueues(o)
 	t.collectComparisons(o)

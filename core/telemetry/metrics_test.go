@@ -67,6 +67,7 @@ func observe(t testing.TB, tel *Telemetry) {
 	})
 	observeConnectors(tel)
 	observeTiers(tel)
+	Backups{tel}.Register(func() time.Time { return time.Now().Add(-time.Hour) })
 	tel.RegisterQueues(func() []api.Queue {
 		return []api.Queue{{Name: "mailer", Backlog: api.QueueBacklog{Available: 4, Leased: 3, Delayed: 2, Dead: 1}}}
 	})
@@ -113,6 +114,7 @@ func observe(t testing.TB, tel *Telemetry) {
 // stable replaces what is another one in every run or build.
 func stable(text string) string {
 	text = regexp.MustCompile(`(?m)^(wasmill_uptime_seconds) .*$`).ReplaceAllString(text, "$1 UPTIME")
+	text = regexp.MustCompile(`(?m)^(wasmill_backup_age_seconds) [3-6]\d{3}$`).ReplaceAllString(text, "$1 HOUR")
 	text = regexp.MustCompile(`go_version="[^"]*"`).ReplaceAllString(text, `go_version="GO"`)
 	var ours []string
 	for line := range strings.Lines(text) {

@@ -48,7 +48,9 @@ var routeRules = map[string][2]string{
 
 	"POST /v1/backup/sessions": {superuser}, "POST /v1/backup/sessions/x/renew": {superuser},
 	"DELETE /v1/backup/sessions/x": {superuser}, "POST /v1/backup/read": {superuser, `{}`},
-	"GET /v1/backup/modules/x": {superuser},
+	"GET /v1/backup/modules/x": {superuser}, "POST /v1/backup/completions": {superuser, `{}`},
+	"POST /v1/backup/restores": {superuser, `{}`}, "POST /v1/backup/restores/0/finish": {superuser, `{}`},
+	"POST /v1/backup/restores/0/partitions/0": {superuser},
 
 	"GET /v1/topics": {everybody}, "POST /v1/topics": {managers, `{"name":"created"}`},
 	"GET /v1/topics/x": {withRoles}, "PATCH /v1/topics/x": {managers, `{"partitions":2}`},

@@ -8,6 +8,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 	"golang.org/x/sync/errgroup"
+	"golang.org/x/sync/semaphore"
 
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
@@ -32,6 +33,7 @@ type partitionID struct {
 // sessions are this broker's parts of backup sessions. Safe for concurrent use.
 type sessions struct {
 	catalog *catalog.Catalog
+	files   *semaphore.Weighted // that keep deleted and moved partitions readable
 
 	mu       sync.Mutex // covers the fields below; above partition.appender.mu
 	held     *hold      // nil while writes are not held
@@ -102,6 +104,7 @@ func (s *sessions) capture(ctx context.Context, id string) ([]api.BackupPartitio
 	defer cancel()
 	for at, h := range held.partitions {
 		if c, err := h.Capture(holding); err == nil {
+			c.Outlive(s.files)
 			captures[at] = c
 		}
 		h.Release()

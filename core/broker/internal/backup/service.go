@@ -1,4 +1,5 @@
-// Package backup takes a consistent cut of the cluster and keeps it readable while a client copies it.
+// Package backup takes a consistent cut of the cluster and keeps it readable while a client copies it. It also
+// remembers the last backup, and receives the records of a topic that is restored.
 //
 // The broker that receives the request coordinates three steps:
 //
@@ -11,23 +12,30 @@
 package backup
 
 import (
+	"bytes"
 	"context"
 	"crypto/rand"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/hashicorp/raft"
+	"golang.org/x/sync/semaphore"
 
 	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/broker/internal/admin"
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
+	"github.com/wasmill/wasmill/core/broker/internal/reconcile"
 	"github.com/wasmill/wasmill/core/broker/internal/remote"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/internal/backoff"
 	"github.com/wasmill/wasmill/core/metadata"
+	"github.com/wasmill/wasmill/raftstore/peer"
+	"github.com/wasmill/wasmill/raftstore/vfs"
 )
 
 const (
@@ -35,6 +43,8 @@ const (
 	firstHold, maxHold = 500 * time.Millisecond, 4 * time.Second
 	// retryFor is how long Begin repeats attempts, for example during an election.
 	retryFor = 10 * time.Second
+	// maxLayoutPause is how long topics are neither created, deleted nor moved, if that keeps a cut from succeeding.
+	maxLayoutPause = 5 * time.Second
 	// pingWait and captureWait bound the calls to other brokers that do not delay writes.
 	pingWait, captureWait = 2 * time.Second, 10 * time.Second
 )
@@ -49,13 +59,20 @@ type Service struct {
 	Refresh   func(context.Context) error // gets the newest metadata
 	// ReadModule returns the bytes of the module with a SHA-256 hash.
 	ReadModule func(ctx context.Context, hash string) ([]byte, error)
+	Topics     *admin.Topics
+	FS         vfs.FS
+	DataDir    string
+	Logger     *slog.Logger
 
 	local sessions
+	last  lastBackup
 }
 
 // New completes svc, whose dependencies must be set.
 func New(svc *Service) *Service {
 	svc.local.catalog, svc.local.captured = svc.Catalog, map[string]*session{}
+	svc.local.files = semaphore.NewWeighted(int64(reconcile.CachedSegments(svc.Topics.Changes.MaxFiles)))
+	svc.last.open(svc.FS, svc.DataDir, svc.Logger)
 	return svc
 }
 
@@ -64,11 +81,14 @@ func (svc *Service) Run(ctx context.Context) {
 	if svc.Peers != nil {
 		svc.Peers.Handle(remote.ServiceBackup, func(ctx context.Context, _ raft.ServerID, b []byte) ([]byte, error) {
 			var m message
-			if err := json.Unmarshal(b, &m); err != nil {
+			decoder := json.NewDecoder(bytes.NewReader(b))
+			if err := decoder.Decode(&m); err != nil {
 				return nil, errcode.New(errcode.InvalidRequest, "backup request of another broker: %w", err)
 			}
+			m.batches = b[decoder.InputOffset():]
 			return svc.answer(ctx, m)
 		})
+		svc.followLast(ctx)
 	}
 	<-ctx.Done()
 	svc.local.releaseAll()
@@ -78,8 +98,12 @@ func (svc *Service) Run(ctx context.Context) {
 type message struct {
 	Step    string          `json:"step"`
 	Session string          `json:"session"`
-	Limit   time.Duration   `json:"limit_ns,omitempty"` // of stepHold
+	Limit   time.Duration   `json:"limit_ns,omitempty"` // of stepHold and stepPause
 	Read    *api.BackupRead `json:"read,omitempty"`     // of stepRead
+	Last    time.Time       `json:"last,omitzero"`      // of stepLast
+	Restore *restoreStep    `json:"restore,omitempty"`  // of stepRestore
+
+	batches []byte // of stepRestore; they follow the JSON object
 }
 
 const (
@@ -88,6 +112,12 @@ const (
 	stepRead    = "read"    // the response is the data
 	stepRenew   = "renew"
 	stepRelease = "release"
+
+	// Brokers of release 0.4.0 refuse the following steps. A backup succeeds without them.
+	stepPause     = "pause"     // of the layout; a limit of 0 ends it
+	stepDirectory = "directory" // the response is an api.BackupDirectory
+	stepLast      = "last"      // the response is the time of the last backup
+	stepRestore   = "restore"   // the response is an api.RestoredPartition
 )
 
 func (svc *Service) answer(ctx context.Context, m message) ([]byte, error) {
@@ -106,6 +136,16 @@ func (svc *Service) answer(ctx context.Context, m message) ([]byte, error) {
 		svc.local.renew(m.Session)
 	case m.Step == stepRelease:
 		svc.local.release(m.Session)
+	case m.Step == stepPause && m.Limit > 0:
+		svc.Topics.Changes.Layout.Pause(min(m.Limit, maxLayoutPause))
+	case m.Step == stepPause:
+		svc.Topics.Changes.Layout.Resume()
+	case m.Step == stepDirectory:
+		return json.Marshal(describeDirectory(svc.FS, svc.DataDir))
+	case m.Step == stepLast:
+		return json.Marshal(svc.last.advance(m.Last))
+	case m.Step == stepRestore && m.Restore != nil:
+		return svc.restoreHere(ctx, *m.Restore, m.batches)
 	default:
 		return nil, errcode.New(errcode.InvalidRequest, "unknown backup step %q; upgrade this broker", m.Step)
 	}
@@ -117,13 +157,13 @@ func (svc *Service) call(ctx context.Context, to raft.ServerID, m message) ([]by
 		return svc.answer(ctx, m)
 	}
 	if svc.Peers == nil || !svc.Directory.Reachable(to) {
-		return nil, errors.New("it is unreachable")
+		return nil, peer.ErrUnreachable
 	}
 	payload, err := json.Marshal(m)
 	if err != nil {
 		return nil, err
 	}
-	return svc.Peers.Call(ctx, to, remote.ServiceBackup, payload)
+	return svc.Peers.Call(ctx, to, remote.ServiceBackup, payload, m.batches)
 }
 
 // broadcast calls brokers concurrently. It returns the responses, and an error that names the brokers that failed.
@@ -154,6 +194,12 @@ func (svc *Service) brokers() []raft.ServerID { return append(svc.Directory.Othe
 // Begin takes a cut. The session lasts until End, or until it is not renewed.
 func (svc *Service) Begin(ctx context.Context) (*api.BackupSession, error) {
 	until, retries := time.Now().Add(retryFor), backoff.New(100*time.Millisecond, 2*time.Second)
+	first, paused := svc.Image(), false
+	defer func() {
+		if paused {
+			_, _ = svc.broadcast(context.WithoutCancel(ctx), svc.brokers(), message{Step: stepPause}, pingWait) // else it expires
+		}
+	}()
 	for limit := firstHold; ; limit = min(2*limit, maxHold) {
 		id := rand.Text()
 		session, err := svc.cut(ctx, id, limit)
@@ -161,7 +207,13 @@ func (svc *Service) Begin(ctx context.Context) (*api.BackupSession, error) {
 			return session, nil
 		}
 		svc.End(context.WithoutCancel(ctx), id)
-		if retries.Wait(ctx.Done()); ctx.Err() != nil || time.Now().After(until) {
+		if !paused && len(metadata.Diff(first, svc.Image()).Topics) > 0 {
+			_, _ = svc.broadcast(ctx, svc.brokers(), message{Step: stepPause, Limit: maxLayoutPause}, pingWait) // best effort
+			paused, until = true, time.Now().Add(retryFor)
+			retries.Reset()
+		}
+		retries.Wait(ctx.Done())
+		if ctx.Err() != nil || time.Now().After(until) {
 			return nil, errcode.New(errcode.NotLeaderOrFollower, "cannot start a backup; it needs a metadata quorum, "+
 				"a leader for every partition and brokers that support backups: %w", err)
 		}
@@ -194,6 +246,9 @@ func (svc *Service) cut(ctx context.Context, id string, limit time.Duration) (*a
 	}
 	if session.Partitions, err = cover(image, captured); err != nil {
 		return nil, errors.Join(err, absent)
+	}
+	if session.Directories, err = svc.directories(ctx, brokers); err != nil {
+		return nil, err
 	}
 	session.Metadata, err = image.Encode()
 	return session, err

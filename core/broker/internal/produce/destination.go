@@ -224,7 +224,7 @@ func (d Destinations) Topic(name string) (transform.Topic, error) {
 // All implements derive.Topics.
 func (d Destinations) All(yield func(transform.Topic) bool) {
 	for s := range d.States {
-		if s.Meta.Link == nil && !yield(s.Routing()) {
+		if s.Meta.Link == nil && s.Meta.Restoring == "" && !yield(s.Routing()) {
 			return
 		}
 	}

@@ -132,7 +132,7 @@ func (o *Opener) openReady(ctx context.Context, s *catalog.TopicState, number in
 		Name: s.Places[number].Name, Group: group, FS: o.FS, Dir: o.Dir.Partition(s.DirTopic(), number), ID: o.ID,
 		Founders: founders, Join: join,
 		Stable: o.Stable.Group(group), Transport: o.Transport, Recycler: o.Recycler, Segments: o.Segments,
-		Journal: o.Journal, Config: partitionConfig(s.Config, s.Meta.Link), Logger: o.Logger,
+		Journal: o.Journal, Config: partitionConfig(s.Config, s.Meta), Logger: o.Logger,
 		Observer: o.Observer.Log(s.Name, number), OnRoll: o.onRoll, Ended: o.Ended, Appends: o.Appends, OnLeadership: o.OnLeader, Timing: patient, CatchUp: o.CatchUp,
 		AllReadVersion5: o.AllReadVersion5, Remote: o.Tier.Partition(uint64(s.ID), number),
 	})
@@ -159,7 +159,7 @@ func (o *Opener) onRoll() {
 	}
 }
 
-func partitionConfig(c metadata.TopicConfig, link *metadata.TopicLink) partition.Config {
+func partitionConfig(c metadata.TopicConfig, t *metadata.Topic) partition.Config {
 	flush := log.FlushFsync
 	if c.Flush == metadata.FlushRelaxed {
 		flush = log.FlushRelaxed
@@ -168,10 +168,10 @@ func partitionConfig(c metadata.TopicConfig, link *metadata.TopicLink) partition
 		SegmentBytes: c.SegmentBytes, Flush: flush, RetentionBytes: c.RetentionBytes, RetentionAge: c.Retention,
 		Compact: c.Cleanup != metadata.CleanupDelete, DirtyRatio: c.DirtyRatio,
 		TombstoneAge: c.TombstoneRetention, CompactAfter: c.CompactionLag, SegmentAge: c.SegmentAge,
-		AppendTime: c.TimestampType == "LogAppendTime",
+		AppendTime: c.TimestampType == "LogAppendTime", Restoring: t.Restoring != "",
 	}
-	if link != nil {
-		p.Link = link.Name
+	if t.Link != nil {
+		p.Link = t.Link.Name
 	}
 	if p.Tiering.Discards = !c.Tiering.Enabled && c.Tiering.DeleteOnDisable; c.Tiering.Enabled {
 		age, bytes := c.LocalRetention()

@@ -26,6 +26,8 @@ type Proposer struct {
 	MaxFiles   int // see Options
 	Logger     *slog.Logger
 	Lifetime   context.Context // of the broker
+
+	Layout LayoutPause
 }
 
 // Serve changes the metadata and returns when this broker serves the change. A change of a pipeline, view or derivation
@@ -81,7 +83,7 @@ func (p *Proposer) Spread(ctx context.Context, c metadata.Command) (metadata.Res
 // Propose changes the metadata where the broker has nothing to do for it. Right after a start it waits until that can
 // be done.
 func (p *Proposer) Propose(ctx context.Context, c metadata.Command) (metadata.Result, error) {
-	if err := p.room(c); err != nil {
+	if err := cmp.Or(p.Layout.wait(ctx, c), p.room(c)); err != nil {
 		return metadata.Result{}, err
 	}
 	r, err := p.Meta.Propose(ctx, c)

@@ -268,7 +268,7 @@ func (r *Reconciler) topic(next *catalog.Table, name string, image *metadata.Ima
 	r.locate(s, t.Now(), image)
 	var errs []error
 	for _, p := range s.Replicas {
-		errs = append(errs, p.Reconfigure(partitionConfig(config, m.Link)))
+		errs = append(errs, p.Reconfigure(partitionConfig(config, m)))
 	}
 	return s, errors.Join(errs...)
 }

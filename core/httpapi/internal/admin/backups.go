@@ -2,10 +2,13 @@ package admin
 
 import (
 	"context"
+	"strconv"
+	"time"
 
 	"github.com/valyala/fasthttp"
 
 	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/httpapi/internal/wire"
 )
 
@@ -16,9 +19,13 @@ type BackupBroker interface {
 	End(ctx context.Context, session string) error
 	Read(ctx context.Context, dst []byte, q api.BackupRead) ([]byte, error)
 	Module(ctx context.Context, hash string) ([]byte, error)
+	Complete(ctx context.Context, c api.BackupCompletion) error
+	BeginRestore(ctx context.Context, r api.TopicRestore) (*api.RestoringTopic, error)
+	Restore(ctx context.Context, topic uint64, partition int32, batches []byte) (api.RestoredPartition, error)
+	FinishRestore(ctx context.Context, topic uint64, c api.RestoreCompletion) error
 }
 
-// Backups handles the requests of backup sessions.
+// Backups handles the requests of backup sessions and topic restores.
 type Backups struct{ Broker BackupBroker }
 
 // backupBufferBytes holds a chunk, unless its last entry is large.
@@ -68,6 +75,76 @@ func (h Backups) Module(c *wire.Call) error {
 		return err
 	}
 	return h.respond(c, wasm)
+}
+
+func (h Backups) Complete(c *wire.Call) error {
+	var body struct { // Decode does not support time.Time
+		TakenAt string `json:"taken_at"`
+	}
+	if err := c.Body.Decode(c.Ctx, &body); err != nil {
+		return err
+	}
+	takenAt, _ := time.Parse(time.RFC3339, body.TakenAt) // the broker refuses the zero time, after it has authorized the caller
+	if err := h.Broker.Complete(c.Ctx, api.BackupCompletion{TakenAt: takenAt}); err != nil {
+		return err
+	}
+	return c.Response.NoContent()
+}
+
+func (h Backups) BeginRestore(c *wire.Call) error {
+	var r api.TopicRestore
+	if err := c.Body.Decode(c.Ctx, &r); err != nil {
+		return err
+	}
+	topic, err := h.Broker.BeginRestore(c.Ctx, r)
+	if err != nil {
+		return err
+	}
+	return c.Response.JSON(fasthttp.StatusCreated, topic)
+}
+
+func (h Backups) Restore(c *wire.Call) error {
+	topic, err := restoreID(c)
+	if err != nil {
+		return err
+	}
+	partition, err := c.Partition(1)
+	if err != nil {
+		return err
+	}
+	body, err := c.Body.Read(c.Ctx, c.Limits.MaxBodyBytes)
+	if err != nil {
+		return err
+	}
+	defer body.Close()
+	offsets, err := h.Broker.Restore(c.Ctx, topic, partition, body.Bytes())
+	if err != nil {
+		return err
+	}
+	return c.Response.JSON(fasthttp.StatusOK, offsets)
+}
+
+func (h Backups) FinishRestore(c *wire.Call) error {
+	topic, err := restoreID(c)
+	if err != nil {
+		return err
+	}
+	var completion api.RestoreCompletion
+	if err := c.Body.Decode(c.Ctx, &completion); err != nil {
+		return err
+	}
+	if err := h.Broker.FinishRestore(c.Ctx, topic, completion); err != nil {
+		return err
+	}
+	return c.Response.NoContent()
+}
+
+func restoreID(c *wire.Call) (uint64, error) {
+	id, err := strconv.ParseUint(c.Param(0), 10, 64)
+	if err != nil {
+		return 0, errcode.New(errcode.InvalidRequest, "%.64q is not a topic id; use the topic_id that began the restore", c.Param(0))
+	}
+	return id, nil
 }
 
 func (Backups) respond(c *wire.Call, data []byte) error {

@@ -1,0 +1,55 @@
+package backup
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/raftstore/vfs"
+)
+
+// describeDirectory identifies a data directory by its lock file, which a broker creates once and never replaces. No
+// tool for copying files preserves a file's birth time or inode.
+func describeDirectory(fsys vfs.FS, dir string) (d api.BackupDirectory) {
+	if fsys != vfs.OS() {
+		return d
+	}
+	host, _ := os.Hostname() // display only
+	if abs, err := filepath.Abs(dir); err == nil {
+		dir = abs
+	}
+	d.Location = host + ":" + dir
+	switch born, inode := identify(filepath.Join(dir, "LOCK")); {
+	case !born.IsZero(): // more stable than the inode, which overlay and network file systems may renumber
+		d.Fingerprint, d.CreatedAt = fmt.Sprint("born:", born.UnixNano()), born.UTC()
+	case inode != 0:
+		d.Fingerprint = fmt.Sprint("inode:", inode)
+	}
+	return d
+}
+
+// directories describes the data directories of brokers. Those of older releases have no fingerprint.
+func (svc *Service) directories(ctx context.Context, brokers []raft.ServerID) (all []api.BackupDirectory, _ error) {
+	ctx, cancel := context.WithTimeout(ctx, captureWait)
+	defer cancel()
+	for _, id := range slices.Sorted(slices.Values(brokers)) {
+		var d api.BackupDirectory
+		response, err := svc.call(ctx, id, message{Step: stepDirectory})
+		if err == nil {
+			err = json.Unmarshal(response, &d)
+		}
+		if err != nil && !errcode.Is(err, errcode.InvalidRequest) {
+			return nil, fmt.Errorf("broker %s: %w", id, err)
+		}
+		d.Broker = string(id)
+		all = append(all, d)
+	}
+	return all, nil
+}
