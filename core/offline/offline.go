@@ -23,6 +23,8 @@ type (
 	PruneOptions   = backup.PruneOptions
 	RestoreOptions = backup.RestoreOptions
 	Restored       = backup.Restored
+	TopicOptions   = backup.TopicOptions
+	RestoredTopic  = backup.RestoredTopic
 )
 
 // Limits that the source of a backup needs to size its connection pool and to bound its responses.
@@ -36,6 +38,8 @@ var (
 	ErrNoBackup     = backup.ErrNoBackup
 	ErrNewer        = backup.ErrNewer
 	ErrDamaged      = backup.ErrDamaged
+	ErrIncomplete   = backup.ErrIncomplete
+	ErrNoTopic      = backup.ErrNoTopic
 	ErrBadResponse  = backup.ErrBadResponse
 	ErrStoreTimeout = objectstore.ErrTimeout
 )

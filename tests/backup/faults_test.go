@@ -127,15 +127,18 @@ func TestChangesDuringBackup(t *testing.T) {
 	})
 
 	fill(t, c, "orders", 16)
-	location = t.TempDir()
+	location, want = t.TempDir(), mustRead(t, c, "orders", 0)
 	running = create(location)
 	if err := c.DeleteTopic(t.Context(), "orders"); err != nil {
 		t.Fatal(err)
 	}
-	if stderr, err := running.finish(); err == nil || !strings.Contains(stderr, "orders/0 was deleted") {
-		t.Errorf("after the topic was deleted: %v\n%s", err, stderr)
+	if stderr, err := running.finish(); err != nil {
+		t.Fatalf("the deleted topic fails the backup: %v\n%s", err, stderr)
 	}
-	refused(t, nil, exitMissing, "no complete backup", "backup", "verify", location)
+	wasmill(t, nil, "restore", location, "--topic", "orders", "--server", b.URL)
+	if got := mustRead(t, c, "orders", 0); got.start != want.start || !slices.EqualFunc(want.records, got.records, sameRecord) {
+		t.Errorf("the restored topic has %d records from offset %d, want %d from %d", len(got.records), got.start, len(want.records), want.start)
+	}
 }
 
 func TestPartitionWithoutLeaderFailsBackup(t *testing.T) {

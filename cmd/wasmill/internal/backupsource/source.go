@@ -1,4 +1,4 @@
-// Package backupsource reads a backup from a running cluster over HTTP.
+// Package backupsource reads a backup from a running cluster, and restores a topic into one, over HTTP.
 package backupsource
 
 import (
@@ -25,6 +25,11 @@ import (
 // sourceAttempts is how often a request is sent before the backup fails.
 const sourceAttempts = 6
 
+const (
+	mediaJSON   = "application/json"
+	mediaOctets = "application/octet-stream"
+)
+
 // Source calls the backup routes of a cluster. Unlike the Go client, it reads responses into the caller's buffer. It
 // contacts only the given servers, which forward to the other brokers. Safe for concurrent use.
 type Source struct {
@@ -48,7 +53,7 @@ func (s *Source) Close() { s.http.CloseIdleConnections() }
 
 type request struct {
 	method, path string
-	body         any // sent as JSON unless it is nil
+	body         any // sent as JSON unless it is nil or a []byte
 }
 
 // Begin takes a consistent cut of the cluster.
@@ -90,13 +95,54 @@ func (s *Source) Module(ctx context.Context, hash string) ([]byte, error) {
 	return s.call(ctx, nil, request{method: http.MethodGet, path: "/modules/" + url.PathEscape(hash)}, sourceAttempts)
 }
 
+// Complete reports that a complete backup was stored.
+func (s *Source) Complete(ctx context.Context, c api.BackupCompletion) error {
+	_, err := s.call(ctx, nil, request{http.MethodPost, "/completions", c}, sourceAttempts)
+	return unsupported(err, "the age of backups")
+}
+
+// BeginRestore creates a topic that clients cannot use yet, or finds that of an interrupted restore.
+func (s *Source) BeginRestore(ctx context.Context, r api.TopicRestore) (*api.RestoringTopic, error) {
+	topic := new(api.RestoringTopic)
+	return topic, unsupported(s.restoreCall(ctx, "", r, topic), "restoring a topic")
+}
+
+// Restore appends batches if they begin at the end of a partition's log. It returns the log's offsets either way.
+func (s *Source) Restore(ctx context.Context, topic uint64, partition int32, batches []byte) (at api.RestoredPartition, _ error) {
+	// The transport may still read the body after the call has returned.
+	err := s.restoreCall(ctx, fmt.Sprintf("/%d/partitions/%d", topic, partition), bytes.Clone(batches), &at)
+	return at, err
+}
+
+// FinishRestore opens a restored topic to clients.
+func (s *Source) FinishRestore(ctx context.Context, topic uint64, c api.RestoreCompletion) error {
+	return s.restoreCall(ctx, fmt.Sprintf("/%d/finish", topic), c, nil)
+}
+
+func (s *Source) restoreCall(ctx context.Context, path string, body, response any) error {
+	text, err := s.call(ctx, nil, request{http.MethodPost, "/restores" + path, body}, sourceAttempts)
+	if err == nil && response != nil && json.Unmarshal(text, response) != nil {
+		return fmt.Errorf("restore a topic: %w", client.ErrBadAnswer)
+	}
+	return err
+}
+
+// unsupported explains the error of a route that the server lacks.
+func unsupported(err error, feature string) error {
+	if client.IsCode(err, errcode.NotFound) {
+		return fmt.Errorf("the server does not support %s; upgrade it", feature)
+	}
+	return err
+}
+
 // call appends the response to dst[:0]. After a temporary failure, it tries the next server.
 func (s *Source) call(ctx context.Context, dst []byte, r request, attempts int) ([]byte, error) {
 	for attempt, pause := 1, 100*time.Millisecond; ; attempt, pause = attempt+1, min(2*pause, 2*time.Second) {
 		n := s.current.Load()
 		body, err := s.send(ctx, dst[:0], s.servers[n], r)
 		refusal, refused := errors.AsType[*client.Error](err)
-		retry := refused && refusal.Retriable ||
+		// A lost object of the tier store is retriable for consumers, but a backup continues without it.
+		retry := refused && refusal.Retriable && refusal.Code != errcode.CorruptMessage ||
 			errors.As(err, new(*client.ConnError)) && !errors.As(err, new(*tls.CertificateVerificationError))
 		if !retry || attempt >= attempts {
 			return body, err
@@ -111,8 +157,12 @@ func (s *Source) call(ctx context.Context, dst []byte, r request, attempts int) 
 }
 
 func (s *Source) newRequest(ctx context.Context, server string, r request) (_ *http.Request, err error) {
-	var body []byte
-	if r.body != nil {
+	body, raw := r.body.([]byte)
+	media := mediaOctets
+	if !raw {
+		media = mediaJSON
+	}
+	if !raw && r.body != nil {
 		if body, err = json.Marshal(r.body); err != nil {
 			return nil, err
 		}
@@ -123,7 +173,7 @@ func (s *Source) newRequest(ctx context.Context, server string, r request) (_ *h
 		return nil, err
 	}
 	req.Header.Set("User-Agent", s.options.UserAgent)
-	req.Header.Set("Content-Type", "application/json")
+	req.Header.Set("Content-Type", media)
 	token := s.options.Token
 	if s.options.TokenSource != nil {
 		token, err = s.options.TokenSource(ctx)
@@ -153,7 +203,8 @@ func (s *Source) send(ctx context.Context, dst []byte, server string, r request)
 	if resp.StatusCode/100 != 2 {
 		return nil, refusalOf(resp.StatusCode, body.Bytes())
 	}
-	if kind := resp.Header.Get("Content-Type"); resp.StatusCode == http.StatusOK && kind != "application/octet-stream" {
+	_, upload := r.body.([]byte) // its response is JSON
+	if kind := resp.Header.Get("Content-Type"); resp.StatusCode == http.StatusOK && !upload && kind != mediaOctets {
 		return nil, fmt.Errorf("%w: its content type is %q", client.ErrBadAnswer, kind)
 	}
 	return body.Bytes(), nil

@@ -26,6 +26,15 @@ func TestBackupOverHTTPIsRestored(t *testing.T) {
 	s.expect(exit.OK, "Restored backup", "", "restore", location, "--data", data)
 	s.expect(exit.OK, "first order", "", "log dump orders/0 --records --data", data)
 
+	s.expect(exit.Usage, "cannot be combined", "", "restore --topic orders", location, "--data", data)
+	s.expect(exit.Usage, "needs --topic", "", "restore --as other", location, "--data", data)
+	s.expect(exit.NotFound, "has no topic", "", "restore --topic unknown", location)
+	s.expect(exit.Refused, "--as", "", "restore --topic orders", location)
+	s.expect(exit.Refused, "--config", "", "restore --topic orders --as again --config remote.storage.enable=true", location)
+	s.as("analyst").expect(exit.Refused, "wasmill whoami", "", "restore --topic orders --as again", location)
+	s.expect(exit.OK, "Restored topic again", "", "restore --topic orders --as again", location)
+	s.expect(exit.OK, "first order", "", "consume again")
+
 	marker, err := os.ReadFile(filepath.Join(data, "wasmill.json"))
 	noError(t, err)
 	if !strings.Contains(string(marker), `"test"`) {

@@ -95,9 +95,14 @@ func repository(fsys vfs.FS) *Repository {
 
 func restored(t *testing.T, r *Repository) string {
 	t.Helper()
+	return restore(t, r, must(r.Find(t.Context(), ""))(t)).letters(t)
+}
+
+func restore(t *testing.T, r *Repository, m *Manifest) served {
+	t.Helper()
 	dir := t.TempDir()
-	must(r.Restore(t.Context(), must(r.Find(t.Context(), ""))(t), RestoreOptions{FS: vfs.OS(), DataDir: dir, BrokerID: "1"}))(t)
-	return serve(t, dir).letters(t)
+	must(r.Restore(t.Context(), m, RestoreOptions{FS: vfs.OS(), DataDir: dir, BrokerID: "1"}))(t)
+	return serve(t, dir)
 }
 
 // verifyAll verifies every backup, and returns their number.
@@ -124,24 +129,6 @@ func TestIncrementalBackup(t *testing.T) {
 	must(0, r.Store.Put(t.Context(), first.Partitions[0].Chunks[0].name(), []byte("truncated")))(t)
 	must(r.Create(t.Context(), s.options))(t)
 	if got := restored(t, r); got != "abcdefghijklm" {
-		t.Errorf("restored %q", got)
-	}
-}
-
-// A broker that starts from an old copy of its files has the same cluster id and terms, but other records.
-func TestDivergedHistoryIsCopiedAgain(t *testing.T) {
-	dir, old, r := t.TempDir(), t.TempDir(), repository(vfs.NewMem())
-	s := serve(t, dir)
-	s.append(t, "a")
-	s.stop()
-	must(0, os.CopyFS(old, os.DirFS(dir)))(t)
-	s = serve(t, dir)
-	s.append(t, "bc")
-	must(r.Create(t.Context(), s.options))(t)
-	s = serve(t, old)
-	s.append(t, "xyz")
-	must(r.Create(t.Context(), s.options))(t)
-	if got := restored(t, r); got != "axyz" {
 		t.Errorf("restored %q", got)
 	}
 }

@@ -8,7 +8,7 @@ const (
 	bufferBytes = 7 << 20
 )
 
-// buffers bounds the chunks in memory. A buffer is not returned after an error, which ends the whole command.
+// buffers bounds the chunks in memory. A buffer is not returned after an error that ends the whole command.
 type buffers chan []byte
 
 func newBuffers() buffers {

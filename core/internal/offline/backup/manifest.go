@@ -7,6 +7,7 @@ import (
 	"iter"
 	"time"
 
+	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/metadata"
 )
 
@@ -36,6 +37,9 @@ type Manifest struct {
 	Metadata   Blob        `json:"metadata"`
 	Modules    []Blob      `json:"modules"`
 	Partitions []Partition `json:"partitions"`
+	// Copy and Directories tell the cluster from its file copies. Copy is metadata.Lineage.Copy.
+	Copy        uint64                `json:"copy,omitempty"`
+	Directories []api.BackupDirectory `json:"directories,omitempty"`
 }
 
 // Partition is the backup of one partition.
@@ -53,6 +57,8 @@ type Partition struct {
 	// TieredEnd is where the chunks end that were read from the tier store. They have no aborted records, and State does
 	// not list those transactions.
 	TieredEnd int64 `json:"tiered_end,omitempty"`
+	// Missing lists the offsets that the tier store did not return, in order. No chunk covers them.
+	Missing []Missing `json:"missing,omitempty"`
 }
 
 // Chunk holds the entries with offsets in [From, To).
@@ -148,10 +154,10 @@ func (m *Manifest) check() error {
 	return nil
 }
 
-// check requires chunks for all offsets, except where compaction may have removed the last records.
+// check requires chunks or missing ranges for all offsets, except where compaction may have removed the last records.
 func (p *Partition) check() error {
 	next, ordered := p.StartOffset, 0 <= p.StartOffset && p.StartOffset <= p.CompactedEnd
-	for _, c := range p.Chunks {
+	for _, c := range p.filled().Chunks {
 		ordered = ordered && c.To > c.From && (c.From == next || c.From == p.CompactedEnd && next < c.From)
 		next = c.To
 	}

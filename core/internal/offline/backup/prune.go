@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"path"
 	"slices"
 	"strings"
@@ -15,7 +16,7 @@ import (
 
 // PruneOptions select the backups to delete.
 type PruneOptions struct {
-	Keep   int      // newest backups of each cluster; 0 for all
+	Keep   int      // newest backups of each history; 0 for all
 	Delete []string // ids
 	DryRun bool
 }
@@ -25,10 +26,12 @@ type Pruned struct {
 	Deleted    []string `json:"deleted"`
 	Kept       []string `json:"kept"`
 	FreedBytes int64    `json:"freed_bytes"`
+	// Spared lists the backups that are kept in addition, each with the topics whose records the newer ones lack.
+	Spared map[string][]string `json:"spared,omitempty"`
 }
 
 // Prune deletes backups, and then the chunks that no backup needs. It deletes nothing if it cannot read a manifest
-// that stays, or if Keep would keep an incomplete backup in place of an older one.
+// that stays, or if Keep would keep a damaged backup in place of an older one.
 func (r *Repository) Prune(ctx context.Context, o PruneOptions) (*Pruned, error) {
 	if _, err := r.IDs(ctx); err != nil { // before the lock is written
 		return nil, err
@@ -71,19 +74,27 @@ func (r *Repository) planPrune(ctx context.Context, o PruneOptions) (result *Pru
 	if result, err = o.choose(ids); err != nil {
 		return nil, nil, err
 	}
-	stored, err := r.inventory(ctx)
-	if err != nil {
-		return nil, nil, err
-	}
-	needed := map[string]bool{}
+	kept := map[string][]*Manifest{} // by history
 	for _, id := range result.Kept {
 		m, err := r.Manifest(ctx, id)
 		if err != nil {
 			return nil, nil, fmt.Errorf("nothing was deleted: %w", err)
 		}
+		kept[clusterOf(id)] = append(kept[clusterOf(id)], m)
+	}
+	spared, err := r.spare(ctx, o, result, kept)
+	if err != nil {
+		return nil, nil, fmt.Errorf("nothing was deleted: %w", err)
+	}
+	stored, err := r.inventory(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
+	needed := map[string]bool{}
+	for _, m := range slices.Concat(append(slices.Collect(maps.Values(kept)), spared)...) {
 		for b := range m.blobs() {
 			if needed[b.name()] = true; o.Keep > 0 && len(result.Deleted) > 0 && !stored.has(b) {
-				return nil, nil, fmt.Errorf("nothing was deleted: %s: %w", id, damaged("%s is incomplete", b.name()))
+				return nil, nil, fmt.Errorf("nothing was deleted: %s: %w", m.ID, damaged("%s is incomplete", b.name()))
 			}
 		}
 	}
@@ -94,6 +105,37 @@ func (r *Repository) planPrune(ctx context.Context, o PruneOptions) (result *Pru
 		}
 	}
 	return result, unused, nil
+}
+
+// spare moves backups from result.Deleted to result.Kept: for each topic that is incomplete in the kept backups, the
+// newest complete copy, and the newest copy of each missing record.
+func (r *Repository) spare(
+	ctx context.Context, o PruneOptions, result *Pruned, kept map[string][]*Manifest,
+) (spared []*Manifest, _ error) {
+	lacking := map[string]*shortfall{}
+	for history, manifests := range kept {
+		lacking[history] = shortfallOf(manifests)
+	}
+	result.Spared = map[string][]string{}
+	for _, id := range slices.Backward(result.Deleted) {
+		s := lacking[clusterOf(id)]
+		if slices.Contains(o.Delete, id) || s.empty() {
+			continue
+		}
+		m, err := r.Manifest(ctx, id)
+		if errors.Is(err, ErrDamaged) {
+			continue
+		}
+		if err != nil {
+			return nil, err
+		}
+		if topics := s.reduce(m); len(topics) > 0 {
+			spared, result.Kept, result.Spared[id] = append(spared, m), append(result.Kept, id), topics
+		}
+	}
+	result.Deleted = slices.DeleteFunc(result.Deleted, func(id string) bool { return result.Spared[id] != nil })
+	slices.Sort(result.Kept)
+	return spared, nil
 }
 
 func (o PruneOptions) choose(ids []string) (*Pruned, error) {

@@ -105,7 +105,7 @@ func (r *Repository) prepare(ctx context.Context) error {
 	return r.Store.Flush(ctx, "")
 }
 
-// An id is the time of the cut and the beginning of the cluster id.
+// An id is the time of the cut and the name of its history, which clusterOf returns.
 const idTime = "20060102T150405.000Z"
 
 var idPattern = regexp.MustCompile(`^\d{8}T\d{6}\.\d{3}Z-[\w.-]+$`)
@@ -148,8 +148,8 @@ func (r *Repository) Find(ctx context.Context, id string) (*Manifest, error) {
 	case len(ids) == 0:
 		return nil, fmt.Errorf("%w: %s has no complete backup", ErrNoBackup, r.Store.Location)
 	case slices.ContainsFunc(ids, func(other string) bool { return clusterOf(other) != clusterOf(ids[0]) }):
-		return nil, fmt.Errorf("%s has backups of several clusters; give the id of a backup, as 'wasmill backup list' "+
-			"shows it (for a restore, with --backup)", r.Store.Location)
+		return nil, fmt.Errorf("%s has backups of several clusters, or of a cluster and its copies; give the id of a "+
+			"backup, as 'wasmill backup list' shows it (for a restore, with --backup)", r.Store.Location)
 	}
 	return r.Manifest(ctx, ids[len(ids)-1])
 }

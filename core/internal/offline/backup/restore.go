@@ -64,6 +64,8 @@ type Restored struct {
 	Lowered     []string `json:"lowered_replication"`
 	// Expiring lists the topics with restored records that are past their age limit.
 	Expiring []string `json:"expiring"`
+	// Incomplete lists the topics of the cluster that lack records, because the backup does.
+	Incomplete []string `json:"incomplete,omitempty"`
 }
 
 // restoration is one call of Restore.
@@ -108,7 +110,9 @@ func (r *Repository) Restore(ctx context.Context, m *Manifest, o RestoreOptions)
 	if member := rs.image.Broker(o.BrokerID); member != nil {
 		identity.Directory, identity.Joined = member.Incarnation, true
 	}
-	return rs.describe(old, &share), rs.dir.Finish(identity)
+	result := rs.describe(old, &share)
+	result.Incomplete = m.IncompleteTopics()
+	return result, rs.dir.Finish(identity)
 }
 
 // newCluster returns the metadata of the restored cluster. Its id is a hash of everything that the members must agree
@@ -214,6 +218,7 @@ func (rs *restoration) writeLog(ctx context.Context, p *Partition, pool buffers,
 	if err = errors.Join(err, partition.CheckState(state, p.EndOffset)); err != nil { // the checksums were right
 		return g, nil, fmt.Errorf("%w: %w", ErrNewer, err)
 	}
+	p = p.filled()
 	local := *p
 	if n := rs.tieredChunks(p); n > 0 {
 		manifest, err := rs.writeTiered(ctx, p, p.Chunks[:n])

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/errcode"
 )
 
 // ErrBadResponse means that a Source returned data that contradicts the request or the session.
@@ -38,4 +39,20 @@ func keep(ctx context.Context, s Source, session *api.BackupSession) (end func()
 		defer cancel()
 		_ = s.End(ctx, session.ID)
 	}
+}
+
+// readError is the failure of Source.Read or Source.Module.
+type readError struct{ error }
+
+func (e readError) Unwrap() error { return e.error }
+
+// codeOf returns the code of a broker's error, or 0 for nil.
+func codeOf(err error) errcode.Code {
+	if err == nil {
+		return 0
+	}
+	if refusal, ok := errors.AsType[*api.Error](err); ok {
+		return refusal.Code
+	}
+	return errcode.From(err).Code
 }

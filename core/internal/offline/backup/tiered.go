@@ -20,7 +20,7 @@ func (rs *restoration) tierDirectory() string {
 
 // markTierStore ties the new cluster to the store that gets records of it. Every replica's restore writes the same mark.
 func (rs *restoration) markTierStore(ctx context.Context, m *Manifest) (err error) {
-	if !slices.ContainsFunc(m.Partitions, func(p Partition) bool { return rs.tieredChunks(&p) > 0 }) {
+	if !slices.ContainsFunc(m.Partitions, func(p Partition) bool { return rs.tieredChunks(p.filled()) > 0 }) {
 		return nil
 	}
 	c := metadata.MarkTierStore{Directory: rs.tierDirectory(), Mark: 1}
@@ -55,7 +55,7 @@ func (rs *restoration) writeTiered(ctx context.Context, p *Partition, chunks []C
 	end := chunks[len(chunks)-1].To
 	in := tier.Entries{CompactedEnd: p.CompactedEnd}
 	source := func(ctx context.Context, _ int64) (_ tier.Entries, err error) {
-		in.Data, err = rs.read(ctx, in.Data[:0], chunks[0].Blob)
+		in.Data, err = rs.readChunk(ctx, in.Data[:0], chunks[0])
 		chunks = chunks[1:]
 		return in, err
 	}

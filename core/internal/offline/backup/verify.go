@@ -7,7 +7,8 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// Verify reads a whole backup and runs the checks of Restore, without writing.
+// Verify reads a whole backup and runs the checks of Restore, without writing. It accepts an incomplete backup, as Restore
+// does; see Manifest.Incomplete.
 func (r *Repository) Verify(ctx context.Context, m *Manifest) error {
 	if err := r.checkPresent(ctx, m); err != nil {
 		return err
@@ -64,7 +65,7 @@ func (r *Repository) eachChunk(ctx context.Context, p *Partition, pool buffers, 
 		previous, done := turn, make(chan struct{})
 		turn = done
 		g.Go(func() error {
-			data, err := r.read(ctx, buffer, k.Blob)
+			data, err := r.readChunk(ctx, buffer, k)
 			if err != nil {
 				return err
 			}

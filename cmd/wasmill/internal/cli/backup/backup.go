@@ -1,10 +1,14 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
+	"maps"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/jedib0t/go-pretty/v6/table"
@@ -15,6 +19,7 @@ import (
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/display"
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/env"
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/exit"
+	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/offline"
 	client "github.com/wasmill/wasmill/sdk/client/go"
 )
@@ -40,10 +45,48 @@ type backupInfo struct {
 	Partitions int       `json:"partitions"`
 	Bytes      int64     `json:"bytes"`
 	Error      string    `json:"error,omitempty"`
+	// Source is the data directory of one broker, which tells a cluster from its copies.
+	Source     string   `json:"source,omitempty"`
+	Incomplete []string `json:"incomplete,omitempty"` // topics with missing records
 }
 
 func describeBackup(m *offline.Manifest) backupInfo {
-	return backupInfo{ID: m.ID, ClusterID: m.ClusterID, TakenAt: m.TakenAt, Partitions: len(m.Partitions), Bytes: m.Bytes()}
+	info := backupInfo{
+		ID: m.ID, ClusterID: m.ClusterID, TakenAt: m.TakenAt, Partitions: len(m.Partitions), Bytes: m.Bytes(),
+		Incomplete: m.IncompleteTopics(),
+	}
+	for _, d := range m.Directories {
+		info.Source = cmp.Or(info.Source, d.Location)
+	}
+	return info
+}
+
+func (b backupInfo) state() string {
+	if len(b.Incomplete) > 0 {
+		return "incomplete: " + strings.Join(b.Incomplete, ", ")
+	}
+	return "complete"
+}
+
+// incomplete returns the partial failure of a backup with missing records, or nil.
+func incomplete(m *offline.Manifest) error {
+	if err := m.Incomplete(); err != nil {
+		return exit.Hinted(exit.InPart(err), "All other records can be restored from this backup. Repair the tier store, "+
+			"or give up the lost records with 'wasmill topic purge', then take a new backup.")
+	}
+	return nil
+}
+
+// openSource returns the cluster that the connection flags name.
+func openSource(e *env.Env) (*backupsource.Source, error) {
+	options, err := e.ClientOptions()
+	if err == nil {
+		err = env.WithOptions(options, func(*client.Client) error { return nil }) // checks the addresses
+	}
+	if err != nil {
+		return nil, err
+	}
+	return backupsource.New(options), nil
 }
 
 func (b backupInfo) contents() string {
@@ -58,21 +101,20 @@ func (a commands) backupCreateCommand() *cobra.Command {
 		Long: `Back up all records, modules, pipelines, users, secrets and consumer positions as of one moment. Only data
 that the location lacks is copied. With authentication, this requires the superuser.
 
+If the tier store has lost records, the backup holds all others, names the topics and exits with 7.
+
 ` + locationHelp,
 		Example: `  wasmill backup create /backup/wasmill
   wasmill backup create s3://backups/wasmill --s3-endpoint https://s3.example.com --rate 50MB`,
 		Args: cmdline.Args(1, 1),
 		RunE: func(cmd *cobra.Command, given []string) error {
-			options, err := a.ClientOptions()
-			if err == nil {
-				err = env.WithOptions(options, func(*client.Client) error { return nil }) // checks the addresses
-			}
+			source, err := openSource(a.Env)
 			if err != nil {
 				return err
 			}
-			source := backupsource.New(options)
 			defer source.Close()
 			o.Source = source
+			o.OnNewCut = func(cause error) { a.Say("Continuing from a newer cut, because of: %v", cause) }
 			var created *offline.Created
 			err = f.with(cmd, given[0], func(r *offline.Repository) (err error) {
 				created, err = r.Create(cmd.Context(), o)
@@ -81,7 +123,12 @@ that the location lacks is copied. With authentication, this requires the superu
 			if err != nil {
 				return err
 			}
-			return a.printCreated(created)
+			if created.Incomplete() == nil {
+				if err := source.Complete(cmd.Context(), api.BackupCompletion{TakenAt: created.TakenAt}); err != nil {
+					a.Warn("the backup is complete, but wasmill_backup_age_seconds does not reflect it: %v", err)
+				}
+			}
+			return cmp.Or(a.printCreated(created), incomplete(created.Manifest))
 		},
 	}
 	cmd.Flags().BoolVar(&o.Full, "full", false, "copy everything again, which also repairs damaged chunks")
@@ -89,13 +136,22 @@ that the location lacks is copied. With authentication, this requires the superu
 }
 
 func (a commands) printCreated(c *offline.Created) error {
+	if c.Forked {
+		a.Warn("the location has other backups with this cluster id, but from other data directories or with other " +
+			"records; this cluster may be a copy. Its backups are kept separately: prune counts each series on its own, " +
+			"and restore needs --backup until you remove the other series with 'wasmill backup delete'")
+	}
 	result := struct {
 		backupInfo
 		ReadBytes    int64 `json:"read_bytes"`
 		WrittenBytes int64 `json:"written_bytes"`
 	}{describeBackup(c.Manifest), c.ReadBytes, c.WrittenBytes}
 	return a.Output(result, func(w io.Writer) error {
-		_, err := fmt.Fprintf(w, "Created backup %s: %s (%s new)\n", c.ID, result.contents(), display.Size(c.WrittenBytes))
+		kind := "backup"
+		if len(result.Incomplete) > 0 {
+			kind = "incomplete backup"
+		}
+		_, err := fmt.Fprintf(w, "Created %s %s: %s (%s new)\n", kind, c.ID, result.contents(), display.Size(c.WrittenBytes))
 		return err
 	})
 }
@@ -118,19 +174,23 @@ func listBackups(ctx context.Context, a *env.Env, r *offline.Repository) error {
 	if err != nil {
 		return err
 	}
-	list, t := []backupInfo{}, display.NewTable(table.Row{"id", "taken", "cluster", "partitions", "size"}, 4, 5)
+	list, t := []backupInfo{}, display.NewTable(table.Row{"id", "taken", "cluster", "partitions", "size", "source", "state"}, 4, 5)
 	var unreadable []error
 	for _, id := range ids {
 		m, err := r.Manifest(ctx, id)
 		switch {
 		case errors.Is(err, offline.ErrDamaged), errors.Is(err, offline.ErrNewer):
 			list, unreadable = append(list, backupInfo{ID: id, Error: err.Error()}), append(unreadable, err)
-			t.AppendRow(table.Row{id, "unreadable", "-", "-", "-"})
+			t.AppendRow(table.Row{id, "unreadable", "-", "-", "-", "-", "-"})
 		case err != nil:
 			return err
 		default:
-			list = append(list, describeBackup(m))
-			t.AppendRow(table.Row{id, display.When(m.TakenAt), m.ClusterID, display.Count(len(m.Partitions)), display.Size(m.Bytes())})
+			info := describeBackup(m)
+			list = append(list, info)
+			t.AppendRow(table.Row{
+				id, display.When(m.TakenAt), m.ClusterID, display.Count(info.Partitions), display.Size(info.Bytes),
+				cmp.Or(info.Source, "-"), info.state(),
+			})
 		}
 	}
 	err = a.Output(map[string]any{"backups": list}, func(w io.Writer) error { return display.Render(w, t) })
@@ -156,10 +216,15 @@ func (a commands) backupVerifyCommand() *cobra.Command {
 				return err
 			}
 			info := describeBackup(m)
-			return a.Output(info, func(w io.Writer) error {
-				_, err := fmt.Fprintf(w, "Backup %s is intact: %s\n", m.ID, info.contents())
+			verdict := "is intact"
+			if len(info.Incomplete) > 0 {
+				verdict = "is incomplete, but passes its checksums"
+			}
+			err = a.Output(info, func(w io.Writer) error {
+				_, err := fmt.Fprintf(w, "Backup %s %s: %s\n", m.ID, verdict, info.contents())
 				return err
 			})
+			return cmp.Or(err, incomplete(m))
 		},
 	}
 	cmd.Flags().StringVar(&id, "backup", "", "id of the backup (default: the newest)")
@@ -211,6 +276,9 @@ func pruneBackups(f *storeFlags, cmd *cobra.Command, location string, o offline.
 			}
 			for _, id := range pruned.Deleted {
 				fmt.Fprintln(w, verb, id)
+			}
+			for _, id := range slices.Sorted(maps.Keys(pruned.Spared)) {
+				fmt.Fprintf(w, "Kept %s, because newer backups lack records of %s\n", id, strings.Join(pruned.Spared[id], ", "))
 			}
 			_, err := fmt.Fprintf(w, "%s %s and %s of chunks; %d kept\n",
 				verb, display.Plural(int64(len(pruned.Deleted)), "backup"), display.Size(pruned.FreedBytes), len(pruned.Kept))

@@ -74,6 +74,11 @@ func explainBackupError(err error, location string) error {
 	switch {
 	case errors.Is(err, offline.ErrNoBackup):
 		return exit.Hinted(missingBackup{err}, "Check the location with 'wasmill backup list "+location+"'.")
+	case errors.Is(err, offline.ErrNoTopic):
+		return exit.Hinted(missingBackup{err}, "Select an older backup from 'wasmill backup list "+location+"' with --backup.")
+	case errors.Is(err, offline.ErrIncomplete):
+		return exit.Hinted(err, "Nothing was changed. Select a complete backup with --backup, or restore the remaining "+
+			"records with --allow-incomplete.")
 	case errors.Is(err, offline.ErrNewer):
 		return exit.Hinted(err, "Use the version of Wasmill that wrote the backup, or a later one.")
 	case errors.Is(err, offline.ErrDamaged):

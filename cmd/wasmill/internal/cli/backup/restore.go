@@ -32,6 +32,10 @@ run the command on each with its own --broker-id and otherwise the same options,
 Records that were in the original's tier store go to the data directory. With --tier-store, they go to the
 new cluster's own directory in that store instead; start the brokers with the same --tier-store.
 
+With --topic, restore one topic into the running cluster instead, with its settings and its committed
+records at their offsets. It never replaces a topic. Clients cannot use the topic until it is complete;
+repeat an interrupted command to continue. With authentication, this requires the superuser.
+
 ` + locationHelp
 
 // restoreFlags are the flags of restore.
@@ -42,19 +46,26 @@ type restoreFlags struct {
 	peers []string
 
 	tierStore, tierEndpoint string
+
+	topic  offline.TopicOptions
+	config []string
 }
 
 func (a commands) restoreCommand() *cobra.Command {
 	f := &restoreFlags{storeFlags: storeFlags{Env: a.Env}}
 	cmd := &cobra.Command{
-		Use:   "restore LOCATION --data DIR",
-		Short: "Restore a backup as a new cluster",
+		Use:   "restore LOCATION (--data DIR | --topic TOPIC)",
+		Short: "Restore a backup as a new cluster, or one topic into a running cluster",
 		Long:  restoreHelp,
 		Example: `  wasmill restore /backup/wasmill --data /var/lib/wasmill
+  wasmill restore /backup/wasmill --topic orders --as orders-restored
   wasmill restore s3://backups/wasmill --data data --broker-id 2 --peers 1=a:8641,2=b:8641 --cluster-token drill`,
 		Args: cmdline.Args(1, 1),
 		RunE: func(cmd *cobra.Command, given []string) error {
-			if err := cmp.Or(f.complete(), f.openTierStore(given[0])); err != nil {
+			if cmd.Flags().Changed("topic") {
+				return f.restoreTopic(cmd, given[0])
+			}
+			if err := cmp.Or(refuseFlags(cmd, "needs --topic", topicFlags), f.complete(), f.openTierStore(given[0])); err != nil {
 				return exit.Usagef(cmd, "%w", err)
 			}
 			var restored *offline.Restored
@@ -62,6 +73,10 @@ func (a commands) restoreCommand() *cobra.Command {
 				m, err := r.Find(cmd.Context(), f.id)
 				if err == nil {
 					restored, err = r.Restore(cmd.Context(), m, f.RestoreOptions)
+				}
+				if err == nil && m.Incomplete() != nil {
+					f.Warn("%v. Consumers skip these offsets. If 'wasmill backup list' shows a complete backup, "+
+						"'wasmill restore --topic' brings the topic back from that one", m.Incomplete())
 				}
 				return err
 			})
@@ -72,7 +87,7 @@ func (a commands) restoreCommand() *cobra.Command {
 		},
 	}
 	flags := cmd.Flags()
-	flags.StringVar(&f.DataDir, "data", "", "new or empty data directory (required)")
+	flags.StringVar(&f.DataDir, "data", "", "new or empty data directory for a new cluster")
 	flags.StringVar(&f.id, "backup", "", "id of the backup (default: the newest)")
 	flags.StringVar(&f.BrokerID, "broker-id", "", "id of the broker that will use the directory (default 1)")
 	flags.StringSliceVar(&f.peers, "peers", nil, "all brokers of the new cluster, as ID=HOST:PEERPORT or ID=HOST:PEERPORT/RACK")
@@ -81,6 +96,7 @@ func (a commands) restoreCommand() *cobra.Command {
 	flags.BoolVar(&f.KeepRecords, "keep-records", false, "remove the topics' retention limits, so that no old record expires")
 	flags.StringVar(&f.tierStore, "tier-store", "", "directory or s3://BUCKET/PREFIX for tiered records (default: restore them to --data)")
 	flags.StringVar(&f.tierEndpoint, "tier-endpoint", "", "URL of the S3-compatible store of --tier-store (AWS_ENDPOINT_URL)")
+	f.addTopicFlags(cmd)
 	return f.addTo(cmd, true)
 }
 
@@ -88,7 +104,7 @@ func (a commands) restoreCommand() *cobra.Command {
 func (f *restoreFlags) complete() error {
 	switch {
 	case f.DataDir == "":
-		return errors.New("--data is required")
+		return errors.New("--data is required, or --topic for a running cluster")
 	case f.MaxReplication < 0:
 		return errors.New("--max-replication must be at least 1")
 	case len(f.peers) > 0 && (f.Token == "" || f.BrokerID == ""):
@@ -167,8 +183,12 @@ func (f *restoreFlags) print(r *offline.Restored) error {
 			"--keep-records.", display.Plural(int64(len(r.Expiring)), "topic"))
 	}
 	return f.Output(r, func(w io.Writer) error {
-		_, err := fmt.Fprintf(w, "Restored backup %s as broker %s of the new cluster %s: %s, %s\n",
-			r.Backup, r.BrokerID, r.ClusterID, display.Plural(int64(r.Partitions), "partition"), display.Size(r.Bytes))
+		kind := "backup"
+		if len(r.Incomplete) > 0 {
+			kind = "incomplete backup"
+		}
+		_, err := fmt.Fprintf(w, "Restored %s %s as broker %s of the new cluster %s: %s, %s\n",
+			kind, r.Backup, r.BrokerID, r.ClusterID, display.Plural(int64(r.Partitions), "partition"), display.Size(r.Bytes))
 		return err
 	})
 }

@@ -116,10 +116,13 @@ func (a commands) topicTable(w io.Writer, topics []client.Topic) error {
 			pipeline = fmt.Sprintf("v%d", tp.PipelineVersion)
 		}
 		state := ""
-		if tp.Failing > 0 {
+		switch {
+		case tp.Failing > 0:
 			state = fmt.Sprintf("%d of %d partitions fail: wasmill topic describe %s", tp.Failing, tp.Partitions, tp.Name)
-		} else if tp.TierFailing > 0 {
+		case tp.TierFailing > 0:
 			state = "the tier store fails: wasmill topic describe " + tp.Name
+		case tp.Restoring != "":
+			state = "its restore is unfinished: wasmill topic describe " + tp.Name
 		}
 		row := table.Row{tp.Name, tp.Partitions, tp.Replication, display.Count(tp.Records), display.Size(tp.SizeBytes)}
 		if isTiered(tp) {
@@ -158,6 +161,10 @@ func (a commands) describeTopic(w io.Writer, t *client.Topic) error {
 	}
 	fmt.Fprintf(w, "Topic        %s (id %d)\nPartitions   %d\nReplication  %d\nPipeline     %s\nCreated      %s\n\n",
 		t.Name, t.ID, t.Partitions, t.Replication, pipeline, display.When(t.CreatedAt))
+	if t.Restoring != "" {
+		fmt.Fprintf(w, "The restore of %s is unfinished, so the topic can be neither read nor written.\n"+
+			"If 'wasmill restore' was interrupted, repeat it or delete the topic.\n\n", t.Restoring)
+	}
 	config := display.NewTable(table.Row{"config", "value", "source"})
 	for _, key := range slices.Sorted(maps.Keys(t.Effective)) {
 		source := "default"
