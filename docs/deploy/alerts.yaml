@@ -81,6 +81,14 @@ groups:
         annotations:
           summary: The {{ $labels.setting }} certificate of {{ $labels.instance }} expires within 14 days
           description: Replace the file; the broker reloads it.
+      # Brokers export no age before the first backup. One that was away reports an older backup until it catches up.
+      - alert: WasmillBackupOld
+        expr: min without (instance, pod, node) (wasmill_backup_age_seconds) > 26 * 3600
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: The last complete backup is older than 26 hours
+          description: Run 'wasmill backup create' and read its error. An incomplete backup does not count.
   - name: wasmill-processing
     rules:
       - alert: WasmillGroupLagGrowing
@@ -90,6 +98,27 @@ groups:
         annotations:
           summary: Group {{ $labels.group }} is falling behind on {{ $labels.topic }}
           description: Run 'wasmill group get'. Add or restart consumers.
+      # These two rules fire for a lag that grows, and for a large one that does not shrink.
+      - alert: WasmillDerivationLagging
+        expr: >-
+          deriv(sum without (instance, pod, node, partition) (wasmill_derivation_lag)[15m:1m]) > 1
+          or (sum without (instance, pod, node, partition) (wasmill_derivation_lag) > 100000
+          and deriv(sum without (instance, pod, node, partition) (wasmill_derivation_lag)[15m:1m]) >= 0)
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: Derivation {{ $labels.derivation }} is falling behind
+          description: Run 'wasmill derive get {{ $labels.derivation }}'. Resume it, or add partitions, before retention deletes its unread records.
+      - alert: WasmillSinkLagging
+        expr: >-
+          deriv(sum without (instance, pod, node) (wasmill_sink_lag)[15m:1m]) > 1
+          or (sum without (instance, pod, node) (wasmill_sink_lag) > 100000
+          and deriv(sum without (instance, pod, node) (wasmill_sink_lag)[15m:1m]) >= 0)
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: Sink {{ $labels.sink }} is falling behind
+          description: Run 'wasmill sink get {{ $labels.sink }}'. Check its destination before retention deletes its undelivered records.
       - alert: WasmillQueueBacklogGrowing
         expr: deriv(sum without (instance, pod, node) (wasmill_queue_backlog{state="available"})[15m:1m]) > 1
         for: 30m

@@ -134,6 +134,7 @@ func exercise(t *testing.T, b *harness.Broker, address string) {
 		"--stage", `lookup,config={"table":"customers","missing":"drop"}`))
 	check(t, c.run(deadline(t), "", "sink", "create", "copy", "--topic", "customers", "--url", "http://"+address+"/v1/topics/orders/records"))
 	check(t, c.run(deadline(t), "", "source", "create", "shop", "--topic", "orders"))
+	check(t, c.run(deadline(t), "", "backup", "create", t.TempDir()))
 	remote := harness.Start(t, harness.Options{})
 	check(t, cli{binary: c.binary, servers: []string{remote.URL}}.run(deadline(t), "", "topic", "create", "remote"))
 	check(t, c.run(deadline(t), "", "link", "create", "old", "--from", remote.Kafka, "--topics", "remote"))

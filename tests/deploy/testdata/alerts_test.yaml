@@ -178,6 +178,24 @@ tests:
             exp_annotations:
               summary: The tls-cert certificate of b1 expires within 14 days
               description: Replace the file; the broker reloads it.
+  - name: WasmillBackupOld
+    interval: 1m
+    input_series:
+      - series: wasmill_backup_age_seconds{job="wasmill", instance="b1"}
+        values: 93601+60x400
+      - series: wasmill_backup_age_seconds{job="ok", instance="away"}
+        values: 93601+60x400
+      - series: wasmill_backup_age_seconds{job="ok", instance="ok"}
+        values: 0+60x400
+    alert_rule_test:
+      - {alertname: WasmillBackupOld, eval_time: 14m}
+      - alertname: WasmillBackupOld
+        eval_time: 17m
+        exp_alerts:
+          - exp_labels: {job: wasmill, severity: warning}
+            exp_annotations:
+              summary: The last complete backup is older than 26 hours
+              description: Run 'wasmill backup create' and read its error. An incomplete backup does not count.
   - name: WasmillGroupLagGrowing
     interval: 1m
     input_series:
@@ -194,6 +212,54 @@ tests:
             exp_annotations:
               summary: Group g is falling behind on t
               description: Run 'wasmill group get'. Add or restart consumers.
+  - name: WasmillDerivationLagging
+    interval: 1m
+    input_series:
+      - series: wasmill_derivation_lag{job="wasmill", instance="b1", derivation="growing", partition="0"}
+        values: 0+600x400
+      - series: wasmill_derivation_lag{job="wasmill", instance="b1", derivation="stuck", partition="0"}
+        values: 200000x400
+      - series: wasmill_derivation_lag{job="wasmill", instance="b1", derivation="steady", partition="0"}
+        values: 9000x400
+      - series: wasmill_derivation_lag{job="wasmill", instance="b1", derivation="catching-up", partition="0"}
+        values: 900000-1000x400
+    alert_rule_test:
+      - {alertname: WasmillDerivationLagging, eval_time: 29m}
+      - alertname: WasmillDerivationLagging
+        eval_time: 32m
+        exp_alerts:
+          - exp_labels: {job: wasmill, derivation: growing, severity: warning}
+            exp_annotations:
+              summary: Derivation growing is falling behind
+              description: Run 'wasmill derive get growing'. Resume it, or add partitions, before retention deletes its unread records.
+          - exp_labels: {job: wasmill, derivation: stuck, severity: warning}
+            exp_annotations:
+              summary: Derivation stuck is falling behind
+              description: Run 'wasmill derive get stuck'. Resume it, or add partitions, before retention deletes its unread records.
+  - name: WasmillSinkLagging
+    interval: 1m
+    input_series:
+      - series: wasmill_sink_lag{job="wasmill", instance="b1", sink="growing"}
+        values: 0+600x400
+      - series: wasmill_sink_lag{job="wasmill", instance="b1", sink="stuck"}
+        values: 200000x400
+      - series: wasmill_sink_lag{job="wasmill", instance="b1", sink="steady"}
+        values: 9000x400
+      - series: wasmill_sink_lag{job="wasmill", instance="b1", sink="catching-up"}
+        values: 900000-1000x400
+    alert_rule_test:
+      - {alertname: WasmillSinkLagging, eval_time: 29m}
+      - alertname: WasmillSinkLagging
+        eval_time: 32m
+        exp_alerts:
+          - exp_labels: {job: wasmill, sink: growing, severity: warning}
+            exp_annotations:
+              summary: Sink growing is falling behind
+              description: Run 'wasmill sink get growing'. Check its destination before retention deletes its undelivered records.
+          - exp_labels: {job: wasmill, sink: stuck, severity: warning}
+            exp_annotations:
+              summary: Sink stuck is falling behind
+              description: Run 'wasmill sink get stuck'. Check its destination before retention deletes its undelivered records.
   - name: WasmillQueueBacklogGrowing
     interval: 1m
     input_series:
