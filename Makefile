@@ -61,7 +61,7 @@ PLATFORMS ?= $(filter-out $(shell $(GO) env GOOS)/$(shell $(GO) env GOARCH), \
 DIST_PLATFORMS ?= linux/amd64 linux/arm64 darwin/amd64 darwin/arm64 windows/amd64
 
 .PHONY: help build dist deploy-test plugins test test-full test-race api-check sdk-test client-test install-test docs-test interop-test \
-	console console-test kafka-test s3-test race lint lint-other fmt fmt-check tidy-check vet fuzz crash kill faults kafka-faults upgrades setups mutate cross vuln \
+	console console-test kafka-test memory-test s3-test race lint lint-other fmt fmt-check tidy-check vet fuzz crash kill faults kafka-faults upgrades setups mutate cross vuln \
 	bench compare peers results demo cluster-demo check ci ci-full ci-test ci-race ci-kafka ci-kafka-faults ci-slow ci-crash ci-fuzz \
 	ci-sdk ci-cross test-binary librdkafka seaweedfs iceberg-tools iceberg-test iceberg-bench lint-types tools clean
 
@@ -140,6 +140,9 @@ kafka-test: test-binary ## test with Kafka clients and programs; needs Linux, a 
 deploy-test: test-binary ## test docs/deploy and a rolling upgrade; needs Linux, Python, and Prometheus or apt-get
 	tests/deploy/install.sh $(TOOLS)/deploy-test
 	$(WITH_BINARY) WASMILL_TEST_DEPLOY_TOOLS=$(TOOLS)/deploy-test $(GO) test -count=1 -timeout 40m $(TESTFLAGS) ./tests/deploy
+
+memory-test: test-binary ## load every memory consumer within 512 MiB, in a cgroup if one can be created
+	$(WITH_BINARY) WASMILL_TEST_MEMORY=1 $(GO) test -vet=off -count=1 -v -run '^TestAllConsumersStayWithinTheMemoryLimit$$' ./tests/e2e
 
 s3-test: test-binary seaweedfs ## test backups and tiered storage against SeaweedFS; needs micromamba
 	$(WITH_BINARY) $(SEAWEEDFS) $(GO) test -count=1 -run '^TestS3$$' $(TESTFLAGS) ./tests/backup

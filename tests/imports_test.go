@@ -55,7 +55,7 @@ var layers = map[string][]string{
 	"core/internal/transforms/resume":     {"core/metadata", "core/record", "wasm/abi"},
 	"core/internal/lookup":                with(leaves, "core/api", "core/metadata", "wasm/pipeline"),
 	"core/internal/outbound":              {"core/api", "core/errcode"},
-	"core/internal/sink":                  with(leaves, "core/api", "core/partition", "core/recordjson", "wasm/pipeline"),
+	"core/internal/sink":                  with(leaves, "core/admission", "core/api", "core/partition", "core/recordjson", "wasm/pipeline"),
 	"core/internal/sink/iceberg":          with(leaves, "core/api", "core/internal/sink", "core/internal/objectstore", "wasm/pipeline"),
 	"core/internal/webhook":               {"core/api", "core/errcode", "core/record"},
 	"core/internal/security/auth":         {"core/api", "core/errcode", "wasm/abi"},
@@ -162,7 +162,7 @@ var layers = map[string][]string{
 	"core/broker/internal/kafkagroups": brokerPart(
 		"request", "catalog", "remote", "position", "coordination", "cluster",
 	),
-	"core/broker/internal/backup":     brokerPart("catalog", "remote", "reconcile", "admin"),
+	"core/broker/internal/backup":     with(brokerPart("catalog", "remote", "reconcile", "admin"), "core/internal/anchor"),
 	"core/broker/internal/tiering":    brokerPart("catalog"),
 	"core/broker/internal/custody":    with(brokerPart("remote", "reconcile", "tiering"), "core/internal/anchor"),
 	"core/broker/internal/authn":      brokerPart("request"),

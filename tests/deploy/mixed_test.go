@@ -66,6 +66,7 @@ var features = []feature{
 	{13, "sink create lake --topic in --table shop.in --iceberg http://127.0.0.1:1 --paused", ""},
 	{13, "topic create history --config remote.storage.enable=true", ""},
 	{13, "topic alter out --config remote.storage.enable=true", ""},
+	{14, "restore DIR/backups --topic rows --as restored", ""},
 }
 
 // mixedCluster is three brokers whose releases a test changes.

@@ -15,14 +15,14 @@ import (
 	"github.com/wasmill/wasmill/raftstore/vfs"
 )
 
-// identity is the content of an anchor. An attribute that the system does not report is 0.
-type identity struct {
+// Identity tells a file from its copies, and is the content of an anchor. An attribute that the system does not report is 0.
+type Identity struct {
 	Inode  uint64 `json:"inode"`
 	BornAt int64  `json:"born_at"` // Unix nanoseconds
 }
 
 // matches prefers the birth time, because a new file can reuse an inode, and some file systems renumber theirs.
-func (id identity) matches(other identity) bool {
+func (id Identity) matches(other Identity) bool {
 	if id.BornAt != 0 && other.BornAt != 0 {
 		return id.BornAt == other.BornAt
 	}
@@ -36,12 +36,12 @@ func Copied(name string) (bool, error) {
 	if errors.Is(err, fs.ErrNotExist) {
 		return false, Set(name)
 	}
-	var recorded, actual identity
+	var recorded, actual Identity
 	if err == nil {
 		err = json.Unmarshal(text, &recorded)
 	}
 	if err == nil {
-		actual, err = identify(name)
+		actual, err = Identify(name)
 	}
 	return err != nil || !recorded.matches(actual), err
 }
@@ -53,7 +53,7 @@ func Set(name string) error {
 	if err != nil {
 		return err
 	}
-	id, err := identify(temporary)
+	id, err := Identify(temporary)
 	if err == nil {
 		err = json.NewEncoder(f).Encode(id)
 	}

@@ -26,12 +26,12 @@ func TestCopiesDifferAndMovesDoNot(t *testing.T) {
 	must(os.Chmod(filepath.Join(root, "moved", "anchor"), 0o640))
 	expect("moved", false)
 
-	original, err := identify(filepath.Join(root, "moved", "anchor"))
+	original, err := Identify(filepath.Join(root, "moved", "anchor"))
 	must(err)
 	for copied := original; copied.BornAt == original.BornAt; { // the file system's clock is coarse
 		must(os.RemoveAll(filepath.Join(root, "copy")))
 		must(os.CopyFS(filepath.Join(root, "copy"), os.DirFS(filepath.Join(root, "moved"))))
-		copied, err = identify(filepath.Join(root, "copy", "anchor"))
+		copied, err = Identify(filepath.Join(root, "copy", "anchor"))
 		must(err)
 		if original.BornAt == 0 {
 			break
@@ -51,14 +51,14 @@ func TestCopiesDifferAndMovesDoNot(t *testing.T) {
 func TestMatches(t *testing.T) {
 	for _, tt := range []struct {
 		name             string
-		recorded, actual identity
+		recorded, actual Identity
 		want             bool
 	}{
-		{"same", identity{1, 100}, identity{1, 100}, true},
-		{"inode reused", identity{1, 100}, identity{1, 200}, false},
-		{"inode renumbered", identity{1, 100}, identity{2, 100}, true},
-		{"no birth time", identity{1, 100}, identity{1, 0}, true},
-		{"no birth time, other inode", identity{1, 0}, identity{2, 0}, false},
+		{"same", Identity{1, 100}, Identity{1, 100}, true},
+		{"inode reused", Identity{1, 100}, Identity{1, 200}, false},
+		{"inode renumbered", Identity{1, 100}, Identity{2, 100}, true},
+		{"no birth time", Identity{1, 100}, Identity{1, 0}, true},
+		{"no birth time, other inode", Identity{1, 0}, Identity{2, 0}, false},
 	} {
 		if got := tt.recorded.matches(tt.actual); got != tt.want {
 			t.Errorf("%s: %v", tt.name, got)

@@ -8,10 +8,11 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-func identify(name string) (identity, error) {
+// Identify returns the identity of a file.
+func Identify(name string) (Identity, error) {
 	var s unix.Stat_t
 	if err := unix.Stat(name, &s); err != nil {
-		return identity{}, fmt.Errorf("stat %s: %w", name, err)
+		return Identity{}, fmt.Errorf("stat %s: %w", name, err)
 	}
-	return identity{Inode: s.Ino, BornAt: birthTime(name)}, nil
+	return Identity{Inode: s.Ino, BornAt: birthTime(name)}, nil
 }

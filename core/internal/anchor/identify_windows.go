@@ -5,14 +5,14 @@ import (
 	"syscall"
 )
 
-// identify uses the file index. Windows gives a renamed file the creation time of the one that it replaces.
-func identify(name string) (identity, error) {
+// Identify returns only the file index, because Windows gives a renamed file the creation time of the one that it replaces.
+func Identify(name string) (Identity, error) {
 	f, err := os.Open(name)
 	if err != nil {
-		return identity{}, err
+		return Identity{}, err
 	}
 	defer f.Close()
 	var info syscall.ByHandleFileInformation
 	err = syscall.GetFileInformationByHandle(syscall.Handle(f.Fd()), &info)
-	return identity{Inode: uint64(info.FileIndexHigh)<<32 | uint64(info.FileIndexLow)}, err
+	return Identity{Inode: uint64(info.FileIndexHigh)<<32 | uint64(info.FileIndexLow)}, err
 }

@@ -107,48 +107,46 @@ type Config struct {
 // Default is the configuration of a broker that is given none.
 func Default() Config {
 	return Config{
-		Console:          true,
-		Data:             "./wasmill-data",
-		HTTP:             "127.0.0.1:8640",
-		LogLevel:         "info",
-		LogFormat:        "text",
-		MaxBodyBytes:     32 << 20,
-		MaxModuleBytes:   64 << 20,
-		MaxFetchBytes:    16 << 20,
-		MaxInFlightBytes: admission.DefaultTotal,
-		MaxConnections:   16384,
-		KafkaPartitions:  1,
-		RecycleBytes:     256 << 20,
-		JournalBytes:     32 << 20,
-		MoveRate:         64 << 20,
-		ScrubRate:        16 << 20,
-		ScrubInterval:    7 * 24 * time.Hour,
-		WasmMemoryBytes:  1 << 30,
-		WasmCodeBytes:    1 << 30,
+		Console:         true,
+		Data:            "./wasmill-data",
+		HTTP:            "127.0.0.1:8640",
+		LogLevel:        "info",
+		LogFormat:       "text",
+		MaxBodyBytes:    32 << 20,
+		MaxModuleBytes:  64 << 20,
+		MaxFetchBytes:   16 << 20,
+		MaxConnections:  16384,
+		KafkaPartitions: 1,
+		RecycleBytes:    256 << 20,
+		JournalBytes:    32 << 20,
+		MoveRate:        64 << 20,
+		ScrubRate:       16 << 20,
+		ScrubInterval:   7 * 24 * time.Hour,
 
 		AllowPlaintext:   plaintextNone,
 		Auth:             api.AuthOff,
 		OIDCSubjectClaim: "sub",
 		OIDCGroupsClaim:  "groups",
 
-		CompileMemoryBytes:     6 << 30,
-		CoordinatorMemoryBytes: 128 << 20,
-		StateMemoryBytes:       256 << 20,
-		MaxStateBytes:          4 << 30,
-		TableCacheBytes:        128 << 20,
-		MaxTableBytes:          4 << 30,
-
-		CompactMemoryBytes: 128 << 20,
-		CompactRate:        64 << 20,
-
-		TierTimeout:    30 * time.Second,
-		TierCacheBytes: 128 << 20,
+		MaxStateBytes: 4 << 30,
+		MaxTableBytes: 4 << 30,
+		CompactRate:   64 << 20,
+		TierTimeout:   30 * time.Second,
 
 		MaintainEvery:   30 * time.Second,
 		ReplaceAfter:    15 * time.Minute,
 		MinReplication:  1,
 		ShutdownTimeout: 30 * time.Second,
+	}.withDefaultBudgets()
+}
+
+// withDefaultBudgets sets the budgets of a broker without a memory limit.
+func (c Config) withDefaultBudgets() Config {
+	plan := admission.NewPlan(admission.Settings{Tiered: true})
+	for name, value := range c.budgets() {
+		*value = Bytes(plan.Size(name))
 	}
+	return c
 }
 
 // Flags declares a flag for every value. Read them with Load.

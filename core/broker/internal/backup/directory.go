@@ -7,11 +7,13 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"time"
 
 	"github.com/hashicorp/raft"
 
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/internal/anchor"
 	"github.com/wasmill/wasmill/raftstore/vfs"
 )
 
@@ -26,11 +28,11 @@ func describeDirectory(fsys vfs.FS, dir string) (d api.BackupDirectory) {
 		dir = abs
 	}
 	d.Location = host + ":" + dir
-	switch born, inode := identify(filepath.Join(dir, "LOCK")); {
-	case !born.IsZero(): // more stable than the inode, which overlay and network file systems may renumber
-		d.Fingerprint, d.CreatedAt = fmt.Sprint("born:", born.UnixNano()), born.UTC()
-	case inode != 0:
-		d.Fingerprint = fmt.Sprint("inode:", inode)
+	switch id, _ := anchor.Identify(filepath.Join(dir, "LOCK")); { // after an error, there is no fingerprint
+	case id.BornAt != 0: // more stable than the inode, which overlay and network file systems may renumber
+		d.Fingerprint, d.CreatedAt = fmt.Sprint("born:", id.BornAt), time.Unix(0, id.BornAt).UTC()
+	case id.Inode != 0:
+		d.Fingerprint = fmt.Sprint("inode:", id.Inode)
 	}
 	return d
 }

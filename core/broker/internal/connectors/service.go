@@ -149,6 +149,7 @@ func (s *Service) CheckAddresses(ctx context.Context, d *Draft) error {
 
 // Store verifies and stores an authorized draft. paused applies only to a new connector.
 func (s *Service) Store(ctx context.Context, d *Draft, paused bool) (_ *api.AnyConnector, created bool, _ error) {
+	s.Changes.SkipLostVersions(ctx)
 	c := d.Connector
 	put := metadata.PutConnector{
 		Kind: c.Kind, Name: c.Name, Spec: c.Spec, Reads: c.Reads, Writes: c.Writes, Secrets: c.Secrets, Creator: c.Creator,

@@ -1,5 +1,5 @@
-// Package custody decides whether this broker may act for its cluster outside the data directory: in the tier store, at
-// the destinations of sinks and in backups. A copy of a data directory may not, until its original is known to be gone.
+// Package custody decides whether this broker may act for its cluster outside the data directory: in the tier store and at
+// the destinations of sinks. A copy of a data directory may not, until its original is known to be gone.
 package custody
 
 import (
@@ -30,7 +30,7 @@ func Open(file string, logger *slog.Logger) *Origin {
 		logger.Warn("cannot use the file that identifies the original data directory", "file", file, "error", err)
 	}
 	if copied {
-		logger.Warn("the data directory is a copy; tiering, sinks and backups wait until an original broker of the cluster " +
+		logger.Warn("the data directory is a copy; tiering and sinks wait until an original broker of the cluster " +
 			"is reached, or until 'wasmill cluster take-over' is run")
 	}
 	o.copied.Store(copied)

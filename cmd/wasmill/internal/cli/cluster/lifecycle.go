@@ -46,7 +46,7 @@ func (a commands) clusterTakeOver() *cobra.Command {
 		Use:   "take-over",
 		Short: "Let copied data directories replace their originals",
 		Long: `Declare that the brokers' data directories replace all other copies of them, for example after a move to new
-disks. The brokers resume tiering, sinks and backups. The command refuses while another copy renews its claim
+disks. The brokers resume tiering and sinks. The command refuses while another copy renews its claim
 in the tier store. It cannot detect a running original that has no tiered topics.`,
 	}, func(ctx context.Context, o client.Operations) error {
 		r, err := o.TakeOver(ctx)

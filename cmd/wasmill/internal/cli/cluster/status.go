@@ -154,6 +154,9 @@ func (h *Health) examineBrokers(c *client.Cluster) {
 	if c.Leaderless > 0 && !alone {
 		h.add("cluster", c.ClusterID, display.Plural(int64(c.Leaderless), "partition")+" without a leader: no writes until a majority of the replicas are available")
 	}
+	for _, text := range obstacles(c) {
+		h.add("cluster", c.ClusterID, text)
+	}
 	if behind > 0 {
 		h.add("cluster", c.ClusterID, display.Plural(int64(behind), "partition")+" with fewer replicas than configured")
 	}
@@ -236,6 +239,9 @@ func (h *Health) examineTopics(ctx context.Context, c *client.Client) error {
 		h.Records += t.Records
 		h.SizeBytes += t.SizeBytes
 		h.RemoteBytes += t.RemoteBytes
+		if t.Restoring != "" {
+			h.add("topic", t.Name, "its restore is unfinished; if wasmill restore was interrupted, repeat it or delete the topic")
+		}
 		if t.Failing == 0 && t.TierFailing == 0 {
 			continue
 		}

@@ -25,7 +25,7 @@ func showReleases(w io.Writer, c *client.Cluster) {
 		fmt.Fprintf(w, "Format       %s\n", format)
 	}
 	if len(copies) > 0 {
-		fmt.Fprintf(w, "Copy         %s: no tiering, sinks or backups; if the original is gone, run wasmill cluster take-over\n",
+		fmt.Fprintf(w, "Copy         %s: no tiering or sinks; if the original is gone, run wasmill cluster take-over\n",
 			strings.Join(copies, ", "))
 	}
 }
