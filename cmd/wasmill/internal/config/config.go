@@ -194,7 +194,7 @@ func (c *Config) flags(f *pflag.FlagSet) {
 		"time after which the replicas and metadata vote of a broker that is down are re-created on other brokers; 0s for never")
 	f.Var((*count)(&c.MinReplication), "min-replication",
 		"lowest replication factor of new and altered topics, and the number of brokers that must remain after a drain")
-	f.Var(&c.MoveRate, "move-rate", "total bytes per second that this broker sends to new replicas")
+	f.Var(&c.MoveRate, "move-rate", "total bytes per second that this broker sends to new and rebuilt replicas")
 	f.Var((*count)(&c.WasmInstances), "wasm-instances", "maximum concurrent instances per module; 0: one per CPU")
 	f.Var(&c.WasmMemoryBytes, "wasm-memory-bytes", "total memory for module instances")
 	f.Var(&c.WasmCodeBytes, "wasm-code-bytes", "total memory for the compiled code of modules")
