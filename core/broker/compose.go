@@ -294,6 +294,7 @@ func (a *assembly) answerPeers() {
 	server.Listen(peers)
 	peers.Handle(remote.ServicePipeline, a.transforms.AnswerPipeline)
 	peers.Handle(remote.ServiceAccounts, a.transforms.Accounts.Answer)
+	peers.Handle(remote.ServiceAcknowledge, a.transforms.Accounts.AnswerAcknowledge)
 	peers.Handle(remote.ServiceState, a.state.reader.Answer)
 	peers.Handle(remote.ServiceTables, a.tables.Answer)
 	peers.Handle(remote.ServiceConnectors, a.connectors.Answer)

@@ -40,7 +40,7 @@ func routes(o Options, b Broker) []*wire.Route {
 		recordRoutes(o, b, renderer), transactionRoutes(b), deadLetterRoutes(full), groupRoutes(b, renderer), queueRoutes(b),
 		topicRoutes(b), moduleRoutes(o, b), transformRoutes(b), stateRoutes(full), clusterRoutes(o, b), backupRoutes(full),
 		securityRoutes(b), schemaRoutes(full), rollbackRoutes(full), tableRoutes(full), connectorRoutes(full),
-		webhookRoutes(o, full), lifecycleRoutes(full),
+		webhookRoutes(o, full), lifecycleRoutes(full), discardRoutes(full),
 	)
 }
 
@@ -258,6 +258,14 @@ func backupRoutes(b *broker.Broker) []*wire.Route {
 		{Method: post, Pattern: "/v1/backup/restores/{topic_id}/partitions/{partition}", Handle: h.Restore},
 		{Method: post, Pattern: "/v1/backup/restores/{topic_id}/finish", Handle: h.FinishRestore},
 	}))
+}
+
+func discardRoutes(b *broker.Broker) []*wire.Route {
+	h := admin.Discards{Broker: broker.Discards{Broker: b}}
+	return onlyIf(b != nil, []*wire.Route{
+		{Method: post, Pattern: topicPath + "/pipeline/acknowledge", Handle: h.AcknowledgePipeline},
+		{Method: post, Pattern: "/v1/views/{view}/acknowledge", Handle: h.AcknowledgeView},
+	})
 }
 
 func lifecycleRoutes(b *broker.Broker) []*wire.Route {

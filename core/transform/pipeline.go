@@ -145,6 +145,14 @@ func (p *Pipeline) Tally() account.Tally {
 	return p.ledger.Tally()
 }
 
+// Ledger returns the source of Tally. That of a nil pipeline is empty.
+func (p *Pipeline) Ledger() *account.Ledger {
+	if p == nil {
+		return new(account.Ledger)
+	}
+	return &p.ledger
+}
+
 // Version is the metadata's version of the pipeline; 0 for none.
 func (p *Pipeline) Version() uint64 {
 	if p == nil {

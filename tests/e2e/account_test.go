@@ -107,4 +107,20 @@ func TestAccountsOfAPipelineAndAView(t *testing.T) {
 	if got := outcomesOf(v.Account); got != "stored=1 failed=1 discarded=1" || v.Account.Problem == "" {
 		t.Errorf("the view's account is %q with the problem %q", got, v.Account.Problem)
 	}
+
+	discards := client.Discards{Client: k.c}
+	if err := discards.AcknowledgeView(deadline(t), "lines"); err != nil {
+		t.Fatal(err)
+	}
+	if a := must(k.c.View(deadline(t), "lines"))(t).Account; a.Problem != "" || a.Discarded.Records != 1 {
+		t.Errorf("after the acknowledgement, the account is %+v", a)
+	}
+	k.amounts(10, "[5,6]")
+	rows(t, k.c, "lines", 0)
+	if a := must(k.c.View(deadline(t), "lines"))(t).Account; a.Problem == "" {
+		t.Errorf("after another discarded record, the account is %+v", a)
+	}
+	if err := discards.AcknowledgePipeline(deadline(t), "counts"); !client.IsCode(err, client.CodeNotFound) {
+		t.Errorf("the acknowledgement of a topic without a pipeline: %v", err)
+	}
 }

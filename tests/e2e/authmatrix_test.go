@@ -76,6 +76,7 @@ var routeRules = map[string][2]string{
 
 	"GET /v1/views": {everybody}, "PUT /v1/views/x": {developers, `{"topic":"raw",` + stagesBody + "}"},
 	"GET /v1/views/x": {describers + " consumer"}, "DELETE /v1/views/x": {developers},
+	"POST /v1/views/x/acknowledge": {developers}, "POST /v1/topics/x/pipeline/acknowledge": {developers},
 
 	"GET /v1/derivations": {everybody}, "GET /v1/derivations/x": {describers}, "DELETE /v1/derivations/x": {developers},
 	"PUT /v1/derivations/x":       {developers, `{"topic":"raw","output":"x",` + stagesBody + "}"},

@@ -74,7 +74,7 @@ examples 'queue delete'
 echo 'stages: [{module: check@3}]' | tee pipeline.yaml >alerts.yaml
 examples pipeline 'pipeline set' 'pipeline get' 'pipeline test' 'pipeline try'
 wasmill pipeline try orders --stage check@1
-examples 'pipeline promote' 'pipeline rollback'
+examples 'pipeline promote' 'pipeline rollback' 'pipeline acknowledge'
 topics orders-dead
 wasmill pipeline set orders --stage 'redact@2,on_error=dead_letter,dead_letter_topic=orders-dead,config={"mask":["email"]}'
 seq 20 | sed 's/^/not JSON /' | wasmill produce orders
@@ -87,7 +87,7 @@ wasmill topic alter customers --config cleanup.policy=delete
 topics github-events
 examples source 'source create' 'source list' 'source get' 'source pause' 'source resume' 'source delete'
 wasmill secret delete github-secret
-examples view 'view create' 'view get' 'view delete'
+examples view 'view create' 'view get' 'view acknowledge' 'view delete'
 echo 1 | wasmill produce orders --key alice
 examples derive 'derive create'
 until wasmill derive state totals alice 2>&1 | grep count; do sleep 0.1; done

@@ -63,7 +63,7 @@ func (a *Accounts) local(q accountQuery) accountReport {
 }
 
 // partOf returns this broker's part of the account of a write pipeline or view.
-func partOf(p *transform.Pipeline) account.Part { return p.Tally().Part(true, time.Now()) }
+func partOf(p *transform.Pipeline) account.Part { return p.Ledger().Part(time.Now()) }
 
 // ask returns the reports of all brokers that answer, and whether some did not.
 func (a *Accounts) ask(ctx context.Context, q accountQuery) (reports []accountReport, partial bool) {

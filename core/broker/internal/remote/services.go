@@ -36,6 +36,7 @@ const (
 	ServiceFinalize                     // release the hold on the format version; no payload
 	ServiceTakeOver                     // a step of a take-over and its outcome, as JSON
 	ServiceSecretKeys                   // the ids of a broker's keys for secrets: no payload, and a report as JSON
+	ServiceAcknowledge                  // acknowledge discarded records: a Discarder as JSON, and an empty JSON object
 )
 
 // Forwarder implements controller.Forwarder.

@@ -12,9 +12,12 @@ import (
 
 // Remedies for discarded records. The argument is the name of the derivation, the view or the pipeline's topic.
 var discardRemedies = map[string]string{
-	"derivation": "See 'wasmill derive get %s'. Fix the stage and replay the records; on_error=pause or dead_letter prevents such losses.",
-	"view":       "See 'wasmill view get %s'. The topic still has the records; fix the stage and read them again.",
-	"pipeline":   "See 'wasmill pipeline get %s'. Fix the stage; on_error=reject or dead_letter prevents such losses.",
+	"derivation": "See 'wasmill derive get %[1]s'. Fix the stage and replay the records; on_error=pause or dead_letter prevents such losses. " +
+		"'wasmill derive resume %[1]s' accepts the loss.",
+	"view": "See 'wasmill view get %[1]s'. The topic still has the records; fix the stage and read them again. " +
+		"'wasmill view acknowledge %[1]s' ends this problem.",
+	"pipeline": "See 'wasmill pipeline get %[1]s'. Fix the stage; on_error=reject or dead_letter prevents such losses. " +
+		"'wasmill pipeline acknowledge %[1]s' accepts the loss.",
 }
 
 // examineTransforms looks for derivations, views and pipelines that cannot run, fail on everything or discard records.

@@ -38,7 +38,8 @@ the pipeline is set with --all-writes.`,
 		})
 	condition.registerDelete(remove)
 	cmd.AddCommand(a.pipelineSet(), a.pipelineTry(), a.pipelinePromote(), a.pipelineRollback(), a.pipelineList(), a.pipelineGet(), remove)
-	cmd.AddCommand(a.pipelineTest())
+	cmd.AddCommand(a.pipelineTest(),
+		a.acknowledge("write pipeline", "TOPIC", "pipeline acknowledge orders", completion.Topics, client.Discards.AcknowledgePipeline))
 	return cmd
 }
 

@@ -31,6 +31,7 @@ pipeline that runs when records are read. Records keep their offsets.`,
 		})
 	condition.registerDelete(remove)
 	cmd.AddCommand(a.viewCreate(), a.viewList(), a.viewGet(), remove)
+	cmd.AddCommand(a.acknowledge("view", "VIEW", "view acknowledge orders-public", completion.Views, client.Discards.AcknowledgeView))
 	return cmd
 }
 
