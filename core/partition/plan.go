@@ -164,7 +164,7 @@ func (m *machine) planOf(id int64) string {
 // NextSequence returns an idempotent producer's epoch and the sequence that follows its last committed batch in that
 // epoch. ok is false if the partition has no batch of the epoch.
 func (pl Planner) NextSequence(id int64) (epoch int16, next int32, ok bool) {
-	m := pl.Partition.machine
+	m := &pl.Partition.machine
 	m.stateMu.RLock()
 	defer m.stateMu.RUnlock()
 	known := m.state.producers[id]

@@ -60,13 +60,17 @@ func (p *peers) throttle(to raft.ServerID, last uint64, size int) error {
 	}
 	ctx, cancel := context.WithCancel(p.ctx)
 	defer cancel()
-	waited := make(chan error, 1)
-	go func() { waited <- p.limit(ctx, size) }()
+	var err error
+	waited := make(chan struct{})
+	go func() {
+		defer close(waited)
+		err = p.limit(ctx, size)
+	}()
 	recheck := time.NewTicker(recheckEvery)
 	defer recheck.Stop()
 	for p.commitsWithout(to) {
 		select {
-		case err := <-waited:
+		case <-waited:
 			return err
 		case <-recheck.C:
 		}
