@@ -21,7 +21,7 @@ func checkConnectors(t *testing.T, data string, version int) {
 		delivered <- string(body)
 	}))
 	defer receiver.Close()
-	b := harness.Start(t, harness.Options{Data: data, Args: []string{"--auth", "--allow-outbound", "127.0.0.1"}})
+	b := harness.Start(t, harness.Options{Data: data, Args: []string{"--auth", "--allow-outbound", "127.0.0.1"}, Env: Env(version)})
 	defer b.Stop(t)
 	c, ctx := b.ClientWith(t, client.Options{Token: AdminToken}), deadline(t)
 	sinks := client.Connectors[api.SinkSpec, api.SinkStatus]{Client: c, Kind: api.KindSink}

@@ -123,7 +123,20 @@ func (e Expectation) Save(name string) error {
 
 // The credentials in directories of version 7 and later. They protect nothing.
 const (
+	// SecretKey encrypts the secrets of directories from EncryptedSince on. It protects nothing.
+	SecretKey    = "0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef"
 	AdminToken   = "admin-token-of-old-data-directories"
 	Password     = "password of old data directories"
 	WebhookToken = "webhook-token-of-old-data-directories"
 )
+
+// EncryptedSince is the first format version whose directories have encrypted secrets.
+const EncryptedSince = 14
+
+// Env returns the variables that a broker needs for a directory of a format version.
+func Env(version int) []string {
+	if version < EncryptedSince {
+		return nil
+	}
+	return []string{"WASMILL_SECRET_KEY=" + SecretKey}
+}

@@ -123,7 +123,7 @@ func openOld(t *testing.T, name string) {
 	flags, err := UnpackTier(name+".tar.gz", data+"-tier")
 	succeed(t, err)
 	started := time.Now()
-	b := harness.Start(t, harness.Options{Data: data, Args: flags})
+	b := harness.Start(t, harness.Options{Data: data, Args: flags, Env: Env(want.Version)})
 	c := b.Client(t)
 	if err := want.AwaitTransactions(deadline(t), c); err != nil {
 		t.Fatal(err)

@@ -13,13 +13,18 @@ import (
 
 // checkSecured checks what make/secured.go stored. It omits the group offsets, which expire.
 func checkSecured(t *testing.T, data string, version int) {
-	b := harness.Start(t, harness.Options{Data: data, Args: []string{"--auth"}})
+	b := harness.Start(t, harness.Options{Data: data, Args: []string{"--auth"}, Env: Env(version)})
 	if version >= 10 {
 		checkIdentities(t, b)
 	}
 	quotas, err := client.NewSecurity(b.ClientWith(t, client.Options{Token: AdminToken})).Quotas(deadline(t))
 	if succeed(t, err); len(quotas) != 2 || quotas[0].Connections != 100 {
 		t.Errorf("quotas: %+v", quotas)
+	}
+	encryption, err := client.NewSecurity(b.ClientWith(t, client.Options{Token: AdminToken})).SecretEncryption(deadline(t))
+	succeed(t, err)
+	if encrypted := encryption.Secrets > 0 && encryption.Unencrypted == 0; encrypted != (version >= EncryptedSince) {
+		t.Errorf("the secrets: %+v", encryption)
 	}
 	for _, name := range []string{"early", "late"} {
 		user := b.ClientWith(t, client.Options{Username: name, Password: Password})

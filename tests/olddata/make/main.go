@@ -82,6 +82,11 @@ func attempt(ctx context.Context, binary, out string, version int) (behind bool,
 			return false, err
 		}
 	}
+	if version >= olddata.EncryptedSince {
+		if err := os.Setenv("WASMILL_SECRET_KEY", olddata.SecretKey); err != nil {
+			return false, err
+		}
+	}
 	if version >= connectorsSince {
 		if w.remotes, err = startRemotes(ctx, binary, work); err != nil {
 			return false, err
