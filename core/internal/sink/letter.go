@@ -1,6 +1,7 @@
 package sink
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -21,7 +22,7 @@ func DeadLetter(name string, spec api.SinkSpec, r *Record, why *Refusal, withhel
 		return record.Record{}, haltAt(r, why,
 			fmt.Sprintf("its dead letters return to the source (header %s), so break that cycle", hopcount.DeadLetters))
 	}
-	message := why.Reason
+	message := cmp.Or(why.Summary, why.Reason)
 	if why.Detail != "" {
 		message += ": " + why.Detail
 	}

@@ -51,6 +51,8 @@ type Refusal struct {
 	Reason string // contains no record or response data
 	Code   int    // the HTTP status or Kafka error code; 0 if there is none
 	Detail string // the start of the response, without secrets; only for the dead letter
+	// Summary replaces Reason in the dead letter, whose readers need no permission for a pipeline's messages.
+	Summary string
 }
 
 func (r *Refusal) Error() string { return r.Reason }

@@ -2,6 +2,7 @@ package produce
 
 import (
 	"context"
+	"errors"
 
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
 	"github.com/wasmill/wasmill/core/errcode"
@@ -62,8 +63,15 @@ func (w *Writer) WriteReply(ctx context.Context, topic string, reply record.Reco
 	if reply.Key == nil && r.topic.Config.Cleanup != metadata.CleanupDelete {
 		return errcode.New(errcode.InvalidRecord, "the reply has no key, and topic %q is compacted", topic)
 	}
-	return r.writeLetter(ctx, &reply, true)
+	err = r.writeLetter(ctx, &reply, true)
+	if r.pipeline != nil && errcode.Is(err, errcode.InvalidRecord) {
+		return errors.Join(err, ErrPipelineRefusal)
+	}
+	return err
 }
+
+// ErrPipelineRefusal accompanies the refusal of a reply whose text can quote a pipeline's message.
+var ErrPipelineRefusal = errors.New("the reply was refused in the write pipeline of the reply topic, or after it")
 
 // writeLetter durably writes a dead letter or a reply, and keeps its hop count.
 func (r *produceRequest) writeLetter(ctx context.Context, letter *record.Record, isReply bool) error {

@@ -12,6 +12,7 @@ import (
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker"
 	"github.com/wasmill/wasmill/core/broker/internal/brokertest"
+	"github.com/wasmill/wasmill/core/broker/internal/produce"
 )
 
 func (w *world) replySpec() api.SinkSpec {
@@ -97,7 +98,9 @@ func TestRepliesPassTheWritePipeline(t *testing.T) {
 	w.put(w.replySpec())
 	w.awaitCounts(api.SinkCounts{Delivered: 3, DeadLettered: 1})
 	wantValues(t, valuesOf(w.records("replies")), "keep", "edi")
-	wantValues(t, valuesOf(w.records("dead")), "reject")
+	letters := w.records("dead")
+	wantValues(t, valuesOf(letters), "reject")
+	wantValues(t, []string{headerOf(letters[0], "wasmill.sink.message")}, produce.ErrPipelineRefusal.Error())
 }
 
 func TestRefusedDeadLetterHalts(t *testing.T) {

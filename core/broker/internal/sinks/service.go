@@ -164,8 +164,12 @@ func (o outputs) WriteReply(ctx context.Context, r record.Record) error {
 
 // asRefusal marks the errors that blame the record.
 func asRefusal(err error) error {
-	if errcode.Is(err, errcode.InvalidRecord) || errcode.Is(err, errcode.MessageTooLarge) {
-		return &sink.Refusal{Reason: errcode.From(err).Detail}
+	if !errcode.Is(err, errcode.InvalidRecord) && !errcode.Is(err, errcode.MessageTooLarge) {
+		return err
 	}
-	return err
+	refusal := &sink.Refusal{Reason: errcode.From(err).Detail}
+	if errors.Is(err, produce.ErrPipelineRefusal) {
+		refusal.Summary = produce.ErrPipelineRefusal.Error()
+	}
+	return refusal
 }
