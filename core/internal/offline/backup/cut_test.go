@@ -160,6 +160,10 @@ func TestLostObjectCostsOnlyItsRecords(t *testing.T) {
 	}
 	for _, tiers := range []*objectstore.Store{nil, must(objectstore.Open(store, "", os.Getenv, time.Hour))(t)} {
 		o := RestoreOptions{FS: vfs.OS(), DataDir: t.TempDir(), BrokerID: "1", TierStore: tiers}
+		if _, err := r.Restore(ctx, m, o); !errors.Is(err, ErrIncomplete) || len(must(os.ReadDir(o.DataDir))(t)) > 0 {
+			t.Errorf("restoring without consent: %v", err)
+		}
+		o.AllowIncomplete = true
 		result := must(r.Restore(ctx, must(r.Find(ctx, ""))(t), o))(t)
 		cluster := serve(t, o.DataDir, tierIn(store))
 		if got := cluster.allLetters(t); got != "abcdef" || !slices.Equal(result.Incomplete, []string{"t"}) ||
@@ -179,7 +183,10 @@ func TestLostObjectCostsOnlyItsRecords(t *testing.T) {
 	s.stop()
 	s = serve(t, dir, tierIn(t.TempDir())) // an empty mount point
 	s.options.Full = true
-	if m = must(r.Create(ctx, s.options))(t).Manifest; restore(t, r, m).allLetters(t) != "f" || m.Incomplete() == nil {
+	m = must(r.Create(ctx, s.options))(t).Manifest
+	rest := RestoreOptions{FS: vfs.OS(), DataDir: t.TempDir(), BrokerID: "1", AllowIncomplete: true}
+	must(r.Restore(ctx, m, rest))(t)
+	if serve(t, rest.DataDir).allLetters(t) != "f" || m.Incomplete() == nil {
 		t.Errorf("without its store, the topic is backed up as %+v", m.only("t").Partitions)
 	}
 }

@@ -43,9 +43,10 @@ type RestoreOptions struct {
 	// Brokers are all members, with ID, Peer and Rack. Without any, the cluster is one broker that others can join.
 	Brokers []metadata.Broker
 	// Token makes the restores of the same backup and Brokers members of one cluster. It is required with Brokers.
-	Token          string
-	MaxReplication int16 // 0 for no limit
-	KeepRecords    bool  // remove all retention limits
+	Token           string
+	MaxReplication  int16 // 0 for no limit
+	KeepRecords     bool  // remove all retention limits
+	AllowIncomplete bool  // restore a backup with missing records
 	// TierStore, if set, receives the records that were only in the original's tier store. Otherwise the data directory
 	// gets them. The restored brokers must use the same store.
 	TierStore *objectstore.Store
@@ -80,6 +81,9 @@ type restoration struct {
 // Restore writes one broker's share of a backup to an empty data directory. After an error or a crash, brokers refuse
 // the directory, and Restore may be called for it again.
 func (r *Repository) Restore(ctx context.Context, m *Manifest, o RestoreOptions) (_ *Restored, err error) {
+	if err := m.Incomplete(); err != nil && !o.AllowIncomplete {
+		return nil, err
+	}
 	if err := r.checkPresent(ctx, m); err != nil {
 		return nil, err
 	}

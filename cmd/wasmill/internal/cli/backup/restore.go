@@ -94,6 +94,7 @@ func (a commands) restoreCommand() *cobra.Command {
 	flags.StringVar(&f.Token, "cluster-token", "", "name that the brokers in --peers share; use a new one for each restore")
 	flags.Int16Var(&f.MaxReplication, "max-replication", 0, "lower greater replication factors to this one")
 	flags.BoolVar(&f.KeepRecords, "keep-records", false, "remove the topics' retention limits, so that no old record expires")
+	flags.BoolVar(&f.AllowIncomplete, "allow-incomplete", false, "restore although the backup lacks some records")
 	flags.StringVar(&f.tierStore, "tier-store", "", "directory or s3://BUCKET/PREFIX for tiered records (default: restore them to --data)")
 	flags.StringVar(&f.tierEndpoint, "tier-endpoint", "", "URL of the S3-compatible store of --tier-store (AWS_ENDPOINT_URL)")
 	f.addTopicFlags(cmd)

@@ -17,7 +17,7 @@ import (
 
 // The flags of restore that apply only with --topic, and only without it.
 var (
-	topicFlags   = []string{"as", "config", "allow-incomplete"}
+	topicFlags   = []string{"as", "config"}
 	clusterFlags = []string{"data", "broker-id", "peers", "cluster-token", "tier-store", "tier-endpoint"}
 )
 
@@ -26,7 +26,6 @@ func (f *restoreFlags) addTopicFlags(cmd *cobra.Command) {
 	flags.StringVar(&f.topic.Topic, "topic", "", "restore only this topic, into the running cluster")
 	flags.StringVar(&f.topic.As, "as", "", "name of the restored topic (default: its name in the backup)")
 	flags.StringArrayVarP(&f.config, "config", "c", nil, "KEY=VALUE that replaces a setting of the restored topic, repeatable")
-	flags.BoolVar(&f.topic.AllowIncomplete, "allow-incomplete", false, "restore the topic although the backup lacks some of its records")
 }
 
 func refuseFlags(cmd *cobra.Command, reason string, names []string) error {
@@ -44,6 +43,7 @@ func (f *restoreFlags) completeTopic() error {
 		return errors.New("--max-replication must be at least 1")
 	}
 	f.topic.MaxReplication, f.topic.KeepRecords, f.topic.Config = f.MaxReplication, f.KeepRecords, map[string]string{}
+	f.topic.AllowIncomplete = f.AllowIncomplete
 	for _, setting := range f.config {
 		key, value, ok := strings.Cut(setting, "=")
 		if !ok || key == "" {
