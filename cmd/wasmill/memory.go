@@ -57,7 +57,7 @@ func newBudgets(cfg config.Config) (*admission.Controller, error) {
 
 // newCompiler returns the function that compiles modules in the compiler's memory.
 func newCompiler(memory *admission.Controller) func(context.Context, compile.Job) error {
-	run := compile.Within(memory.Plan.Size(admission.Compiler))
+	run := compile.Within(memory.Plan().Size(admission.Compiler))
 	return func(ctx context.Context, job compile.Job) error {
 		return memory.Compile(ctx, func() error { return run(ctx, job) })
 	}

@@ -42,8 +42,7 @@ const (
 
 // Controller is the budgets of one broker.
 type Controller struct {
-	// Plan has the size of every consumer, including those that bound their memory themselves.
-	Plan Plan
+	plan *Plan // a pointer keeps the type comparable
 
 	// Answers bounds fetched records until they are written to their readers, in whatever form. A fetch
 	// waits for its turn.
@@ -76,7 +75,7 @@ type Controller struct {
 
 // Compile runs a compilation of a module when the compiler's memory is free. See TurnsBelow.
 func (c *Controller) Compile(ctx context.Context, compile func() error) error {
-	if turn := c.Schemas.Oversized; c.Plan.takesTurns() {
+	if turn := c.Schemas.Oversized; c.Plan().takesTurns() {
 		if err := turn.Acquire(ctx, turn.Limit()); err != nil {
 			return fmt.Errorf("wait for the compiler's memory: %w", ctx.Err())
 		}
@@ -99,7 +98,7 @@ func (c *Controller) guests() Guests {
 	bodies := c.Bodies.rule
 	bodies.full, bodies.limit = "request bodies that wait for modules", bodies.limit/2
 	inbound := c.Unpack.rule
-	inbound.name, inbound.limit = Inbound, c.Plan.Size(Inbound)
+	inbound.name, inbound.limit = Inbound, c.Plan().Size(Inbound)
 	return Guests{
 		Answers: c.Answers.Sub(c.Answers.Limit() / 2), Unpack: c.Unpack.Sub(c.Unpack.Limit() / 2), Bodies: newBudget(bodies),
 		Inbound: newBudget(inbound),
@@ -128,6 +127,14 @@ func New(total int64) (*Controller, error) {
 	return NewPlanned(NewPlan(Settings{Sizes: map[string]int64{Requests: total}}))
 }
 
+// Plan has the size of every consumer, including those that bound their memory themselves.
+func (c *Controller) Plan() Plan {
+	if c.plan == nil {
+		return Plan{}
+	}
+	return *c.plan
+}
+
 // NewPlanned returns the budgets of a plan.
 func NewPlanned(p Plan) (*Controller, error) {
 	total := p.Size(Requests)
@@ -136,7 +143,7 @@ func NewPlanned(p Plan) (*Controller, error) {
 	}
 	s := Divide(total)
 	c := &Controller{
-		Plan: p,
+		plan: &p,
 		Answers: newBudget(rule{
 			name: "answers", limit: s.Answers, total: total, wait: queueWait, retry: retryOthers,
 			full: "unsent fetch responses", advice: "ask for fewer bytes, or fetch again",
@@ -188,8 +195,8 @@ func (c *Controller) AllUsage() []Usage {
 		Decoded: c.Schemas.Decoded, SchemasSmall: c.Schemas.Small, SchemasLarge: c.Schemas.Large,
 		SchemasOversized: c.Schemas.Oversized, Sinks: c.Sinks, SinkReplies: c.SinkReplies, Inbound: c.Guests.Inbound,
 	}
-	for _, consumer := range c.Plan.active {
-		u := Usage{Budget: consumer.Name, InUse: Unmeasured, Limit: c.Plan.Counted(consumer.Name)}
+	for _, consumer := range c.Plan().active {
+		u := Usage{Budget: consumer.Name, InUse: Unmeasured, Limit: c.Plan().Counted(consumer.Name)}
 		if b := measured[u.Budget]; b != nil {
 			borrowed := b.Limit() - u.Limit
 			u.InUse = max(b.InUse()-borrowed, 0)

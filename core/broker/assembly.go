@@ -186,7 +186,7 @@ func (a *assembly) openState() (err error) {
 		}
 		derivations, tables = path.Join(dir, "derivations"), path.Join(dir, "tables")
 	}
-	state := cmp.Or(a.opts.StateMemoryBytes, a.opts.Admission.Plan.Size(admission.State))
+	state := cmp.Or(a.opts.StateMemoryBytes, a.opts.Admission.Plan().Size(admission.State))
 	memory := admission.NewPlan(admission.Settings{Sizes: map[string]int64{admission.State: state}})
 	if a.stateStore, err = statestore.Open(derivations, state, a.logger); err == nil {
 		a.tableStore, err = statestore.Open(tables, memory.Size(admission.Tables), a.logger)

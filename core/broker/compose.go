@@ -60,7 +60,7 @@ func (a *assembly) compose() {
 	}
 	a.loader = transform.NewLoader(transform.LoaderOptions{
 		Engine: a.engine, Modules: a.files, Image: meta.Image, Logger: a.logger, TrustedKeys: o.ModuleKeys,
-		ViewCacheBytes: o.Admission.Plan.Size(admission.ViewCache),
+		ViewCacheBytes: o.Admission.Plan().Size(admission.ViewCache),
 	})
 	a.transactions = new(coordination.Transactions) // completed by composeCoordination
 	to := produce.Destinations{

@@ -21,8 +21,6 @@ type CreateOptions struct {
 	Version string // of this program
 	// Full reads and writes every chunk again, instead of trusting those in the store.
 	Full bool
-	// OnNewCut is called with the reason before the backup continues from a newer cut. It may be nil.
-	OnNewCut func(cause error)
 }
 
 // Created describes a new backup. It may be incomplete; see Manifest.Incomplete.

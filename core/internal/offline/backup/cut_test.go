@@ -33,8 +33,9 @@ func (d disturbed) Read(ctx context.Context, dst []byte, q api.BackupRead) ([]by
 	return d.Source.Read(ctx, dst, q)
 }
 
-func (s served) disturb(cuts *atomic.Int32, before func(api.BackupRead)) CreateOptions {
-	return CreateOptions{Source: disturbed{s.options.Source, before}, OnNewCut: func(error) { cuts.Add(1) }}
+func (s served) disturb(r *Repository, cuts *atomic.Int32, before func(api.BackupRead)) CreateOptions {
+	r.OnNewCut = func(error) { cuts.Add(1) }
+	return CreateOptions{Source: disturbed{s.options.Source, before}}
 }
 
 func (s served) set(t *testing.T, pairs ...string) {
@@ -72,7 +73,7 @@ func TestDeletedTopicStaysInTheCut(t *testing.T) {
 			t.Error(err)
 		}
 	})
-	must(r.Create(t.Context(), s.disturb(&cuts, func(api.BackupRead) { recreate() })))(t)
+	must(r.Create(t.Context(), s.disturb(r, &cuts, func(api.BackupRead) { recreate() })))(t)
 	if got := restored(t, r); got != "abcdefg" || cuts.Load() > 0 {
 		t.Errorf("restored %q after %d further cuts", got, cuts.Load())
 	}
@@ -89,7 +90,7 @@ func TestLostSessionContinuesFromANewCut(t *testing.T) {
 	letters := strings.Repeat("abcdefg", 4) // more than one chunk
 	s.append(t, letters)
 	var cuts atomic.Int32
-	created := must(r.Create(t.Context(), s.disturb(&cuts, func(q api.BackupRead) {
+	created := must(r.Create(t.Context(), s.disturb(r, &cuts, func(q api.BackupRead) {
 		if q.From > 0 && cuts.Load() == 0 {
 			_ = s.options.Source.End(t.Context(), q.Session) // as a restart of the broker does
 		}
@@ -102,7 +103,7 @@ func TestLostSessionContinuesFromANewCut(t *testing.T) {
 	}
 
 	s.append(t, "z")
-	_, err := r.Create(t.Context(), s.disturb(&cuts, func(q api.BackupRead) { _ = s.options.Source.End(t.Context(), q.Session) }))
+	_, err := r.Create(t.Context(), s.disturb(r, &cuts, func(q api.BackupRead) { _ = s.options.Source.End(t.Context(), q.Session) }))
 	if err == nil || verifyAll(t, r) != 1 {
 		t.Errorf("no session lasts, and the error is %v", err)
 	}
@@ -118,7 +119,7 @@ func TestDeletedTieredTopicIsNoLoss(t *testing.T) {
 			t.Error(err)
 		}
 	})
-	created := must(r.Create(t.Context(), s.disturb(&cuts, func(api.BackupRead) { remove() })))(t)
+	created := must(r.Create(t.Context(), s.disturb(r, &cuts, func(api.BackupRead) { remove() })))(t)
 	if err := created.Incomplete(); err != nil || len(created.Partitions) > 0 {
 		t.Errorf("the backup has %d partitions: %v", len(created.Partitions), err)
 	}

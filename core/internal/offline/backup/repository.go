@@ -42,6 +42,8 @@ type Repository struct {
 	// OnStart is called with the approximate number of bytes to process, and OnProgress, concurrently, with each part.
 	// Both may be nil.
 	OnStart, OnProgress func(bytes int64)
+	// OnNewCut is called with the reason before a backup continues from a newer cut. It may be nil.
+	OnNewCut func(cause error)
 
 	limiter *rate.Limiter
 }

@@ -114,9 +114,9 @@ If the tier store has lost records, the backup holds all others, names the topic
 			}
 			defer source.Close()
 			o.Source = source
-			o.OnNewCut = func(cause error) { a.Say("Continuing from a newer cut, because of: %v", cause) }
 			var created *offline.Created
 			err = f.with(cmd, given[0], func(r *offline.Repository) (err error) {
+				r.OnNewCut = func(cause error) { a.Say("Continuing from a newer cut, because of: %v", cause) }
 				created, err = r.Create(cmd.Context(), o)
 				return err
 			})

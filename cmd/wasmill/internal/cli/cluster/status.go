@@ -40,7 +40,7 @@ type Health struct {
 	Secrets *api.SecretEncryption `json:"secrets,omitempty"`
 
 	ExpiringCertificates []expiringCertificate `json:"expiring_certificates,omitempty"`
-	FormatVersion         int            `json:"format_version,omitempty"`
+	FormatVersion        int                   `json:"format_version,omitempty"`
 
 	cluster *client.Cluster
 }
