@@ -77,6 +77,9 @@ func (c AlterTopic) checkLinked(old, t *Topic) error {
 		}
 		return nil
 	}
+	if old.Restoring != "" && (t.Partitions != old.Partitions || !maps.Equal(t.Config, old.Config)) {
+		return RefuseLinked(old)
+	}
 	if old.Link == nil {
 		return nil
 	}

@@ -23,6 +23,9 @@ func (r Reader) End() int64 {
 	return r.watermarks.stable.Load()
 }
 
+// CheckComplete fails while a restore fills the partition, whose end is then an arbitrary old offset.
+func (r Reader) CheckComplete() error { return r.config.Load().refuseRestoring(r.Name()) }
+
 // Fetch is Partition.Fetch up to End.
 func (r Reader) Fetch(dst []byte, offset int64, maxBytes int) (Fetched, error) {
 	if !r.Uncommitted {

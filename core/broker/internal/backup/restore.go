@@ -25,7 +25,10 @@ import (
 // A topic is restored like a linked topic is filled: a partition.Copier appends batches at their original offsets, and
 // gap batches in between. The end of each log is the progress, so every request can be repeated.
 
-const maxSourceBytes = 512
+const (
+	maxSourceBytes = 512
+	keyMinInSync   = "min.insync.replicas"
+)
 
 // restoreStep is a request to the leader of a partition.
 type restoreStep struct {
@@ -57,9 +60,20 @@ func (svc *Service) BeginRestore(ctx context.Context, r api.TopicRestore) (*api.
 	case t.Restoring != r.Source:
 		return nil, errcode.New(errcode.TopicAlreadyExists,
 			"topic %s has an unfinished restore of %s; repeat that restore, or delete the topic", name, t.Restoring)
+	case !sameSettings(t.Config, r.Topic.Config):
+		return nil, errcode.New(errcode.TopicAlreadyExists,
+			"topic %s has an unfinished restore with other settings; repeat it with the same options, or delete the topic", name)
 	default:
 		return &api.RestoringTopic{ClusterID: svc.Image().ClusterID(), TopicID: uint64(t.ID), Replication: t.Replication}, nil
 	}
+}
+
+// sameSettings ignores the setting that creation fits to the cluster.
+func sameSettings(a, b map[string]string) bool {
+	a, b = maps.Clone(a), maps.Clone(b)
+	delete(a, keyMinInSync)
+	delete(b, keyMinInSync)
+	return maps.Equal(a, b)
 }
 
 var errDeleted = errcode.New(errcode.UnknownTopicOrPartition, "the topic was deleted during its restore")
@@ -72,7 +86,7 @@ func (svc *Service) creation(r api.TopicRestore) metadata.CreateTopic {
 	}
 	majority := int(c.Replication)/2 + 1
 	if config, err := metadata.ParseExtendedConfig(c.Config); err == nil && config.MinInSync > majority {
-		c.Config["min.insync.replicas"] = strconv.Itoa(majority)
+		c.Config[keyMinInSync] = strconv.Itoa(majority)
 	}
 	return metadata.Extend(c).(metadata.CreateTopic)
 }
@@ -213,6 +227,10 @@ func seal(ctx context.Context, p *partition.Partition, copier partition.Copier, 
 	if bounds.HighWatermark != want.EndOffset || want.StartOffset > want.EndOffset {
 		return errcode.New(errcode.VersionConflict, "partition %s ends at offset %d, but the backup has offsets %d to %d; repeat the restore",
 			p.Name(), bounds.HighWatermark, want.StartOffset, want.EndOffset)
+	}
+	if bounds.LogStart > want.StartOffset {
+		return errcode.New(errcode.VersionConflict, "partition %s has lost the offsets before %d; delete the topic, then restore it again",
+			p.Name(), bounds.LogStart)
 	}
 	if bounds.LogStart < want.StartOffset {
 		if err := copier.Trim(want.StartOffset); err != nil {

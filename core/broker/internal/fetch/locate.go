@@ -117,6 +117,9 @@ func (t Target) replica(ctx context.Context, r *Reader) (*partition.Partition, *
 
 func (q OffsetQuery) find(ctx context.Context, log partition.Reader) (found partition.Found, err error) {
 	found.Timestamp = -1
+	if err := log.CheckComplete(); err != nil && q.Landmark != LandmarkStart {
+		return found, err
+	}
 	switch q.Landmark {
 	case LandmarkTime:
 		return log.First(ctx, q.Value)

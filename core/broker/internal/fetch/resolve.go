@@ -42,6 +42,9 @@ func wholeMs(t time.Time) int64 { return t.Add(time.Millisecond - 1).UnixMilli()
 
 func ResolveHere(ctx context.Context, at *catalog.Place, spec OffsetSpec) (int64, error) {
 	p, err := at.ToRead()
+	if err == nil && spec.At != OffsetEarliest {
+		err = partition.Reader{Partition: p}.CheckComplete()
+	}
 	if err != nil {
 		return 0, err
 	}

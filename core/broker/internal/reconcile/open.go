@@ -180,7 +180,7 @@ func partitionConfig(c metadata.TopicConfig, t *metadata.Topic) partition.Config
 	if p.Compact {
 		p.CompactWithin = c.MaxCompactionLag
 	}
-	if c.Cleanup == metadata.CleanupCompact {
+	if c.Cleanup == metadata.CleanupCompact || p.Restoring {
 		p.RetentionBytes, p.RetentionAge = metadata.Unlimited, metadata.Unlimited
 	}
 	return p

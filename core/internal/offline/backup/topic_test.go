@@ -93,6 +93,11 @@ func TestRestoreTopic(t *testing.T) {
 	if _, err := r.RestoreTopic(ctx, m, TopicOptions{Target: o.Target, Topic: "empty", As: "u"}); !errcode.Is(err, errcode.TopicAlreadyExists) {
 		t.Errorf("another restore continues it: %v", err)
 	}
+	other := o
+	other.KeepRecords = true
+	if _, err := r.RestoreTopic(ctx, m, other); !errcode.Is(err, errcode.TopicAlreadyExists) {
+		t.Errorf("a restore with other settings continues it: %v", err)
+	}
 
 	must(r.RestoreTopic(ctx, m, o))(t)
 	got := must(s.broker.Topic(ctx, "u"))(t)
@@ -128,6 +133,18 @@ func (s served) expectUnfinished(t *testing.T, topic string) {
 	}
 	if _, err := s.ProduceBatches(ctx, topic, 0, recordtest.Batch(t, "early")); !client.IsCode(err, errcode.TopicReadOnly) {
 		t.Errorf("a write: %v", err)
+	}
+	if end, err := s.broker.ResolveOffset(ctx, topic, 0, broker.OffsetSpec{At: broker.OffsetLatest}); !errcode.Is(err, errcode.TopicRestoring) {
+		t.Errorf("the latest offset is %d, %v", end, err)
+	}
+	query := broker.OffsetQuery{Target: broker.Target{Topic: topic, LeaderEpoch: -1}, Landmark: broker.LandmarkEnd}
+	if end, err := broker.NewPartitions(s.broker).Locate(ctx, query); !errcode.Is(err, errcode.TopicRestoring) {
+		t.Errorf("Kafka's latest offset is %+v, %v", end, err)
+	}
+	for _, change := range []api.TopicChange{{Partitions: 2}, {Config: map[string]*string{"retention.ms": new("1")}}} {
+		if _, err := s.broker.AlterTopic(ctx, topic, change); !errcode.Is(err, errcode.TopicReadOnly) {
+			t.Errorf("the change %+v: %v", change, err)
+		}
 	}
 	target, id := broker.NewBackups(s.broker), uint64(described.ID)
 	early := api.RestoreCompletion{Partitions: []api.RestoredPartition{{EndOffset: 1000}}}
