@@ -31,7 +31,7 @@ func (a *Accounts) Acknowledge(ctx context.Context, d Discarder) error {
 		}
 	}
 	if len(silent) > 0 {
-		return errcode.New(errcode.NotLeaderOrFollower, "broker %s did not confirm the acknowledgement; start or upgrade it, then retry", slices.Min(silent))
+		return errcode.New(errcode.RequestTimedOut, "broker %s did not confirm the acknowledgement; start or upgrade it, then retry", slices.Min(silent))
 	}
 	return nil
 }

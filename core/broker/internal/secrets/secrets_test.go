@@ -130,8 +130,8 @@ func TestRollingRestartsEncryptAndRotate(t *testing.T) {
 	if e := c.await(3, api.EncryptionPending, "broker 3 has no key"); e.Unencrypted != 1 {
 		t.Errorf("before the last broker has the key: %+v", e)
 	}
-	c.refuse(0, "v", errcode.InvalidConfig, "broker 3 has no key")
-	c.refuse(2, "v", errcode.InvalidConfig, "broker 3 has no key")
+	c.refuse(0, "v", errcode.InvalidRequest, "broker 3 has no key")
+	c.refuse(2, "v", errcode.InvalidRequest, "broker 3 has no key")
 	c.restart(2, oldKey)
 	c.await(3, api.EncryptionOn, "")
 	if names := c.filesWith(value); len(names) > 0 {
@@ -174,7 +174,7 @@ func TestPutWithAKey(t *testing.T) {
 		t.Error("setting the same value changed the secret")
 	}
 	c.restart(0)
-	c.refuse(0, "v", errcode.InvalidConfig, "broker 1 has no key")
+	c.refuse(0, "v", errcode.InvalidRequest, "broker 1 has no key")
 }
 
 // A key that only one broker lacks is not lost, and a value that other brokers use must not change.
@@ -189,7 +189,7 @@ func TestFrozenSecretAndMissingKey(t *testing.T) {
 
 	c.restart(1, newKey)
 	c.await(2, api.EncryptionPending, "restart all brokers with the same keys")
-	c.refuse(0, "v", errcode.InvalidConfig, "broker 2 has none of the keys")
+	c.refuse(0, "v", errcode.InvalidRequest, "no key in common")
 	c.restart(0, oldKey, newKey)
 	e := c.await(2, api.EncryptionPending, "restart all brokers with the same keys")
 	if len(e.Brokers[0].MissingKeyIDs) > 0 || !slices.Equal(e.Brokers[1].MissingKeyIDs, []string{c.idOf(oldKey)}) {

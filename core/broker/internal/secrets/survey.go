@@ -154,14 +154,13 @@ func (s *Service) commonKey(v survey) (string, error) {
 		return len(common) > 0
 	}
 	if len(common) == 0 {
-		return refuse(errcode.InvalidConfig, noKey(s.ID))
+		return refuse(errcode.InvalidRequest, noKey(s.ID))
 	}
 	for _, id := range v.brokers {
 		if keys := v.reports[id].Keys; len(keys) == 0 {
-			return refuse(errcode.InvalidConfig, noKey(id))
+			return refuse(errcode.InvalidRequest, noKey(id))
 		} else if !retain(keys) {
-			return refuse(errcode.InvalidConfig, fmt.Sprintf(
-				"broker %s has none of the keys that the other brokers share; restart all brokers with the same keys", id))
+			return refuse(errcode.InvalidRequest, "the brokers have no key in common; restart all brokers with the same keys")
 		}
 	}
 	for _, id := range v.silent {
