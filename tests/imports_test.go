@@ -126,7 +126,7 @@ var layers = map[string][]string{
 	"core/internal/offline": with(leaves,
 		"core/api", "raftstore", "wasm/store", "core/broker", "core/controller", "core/datadir", "core/derive",
 		"core/metadata", "core/partition", "core/placement", "core/witness", "core/internal/objectstore",
-		"core/internal/tier", "core/txn",
+		"core/internal/tier", "core/txn", "core/internal/anchor",
 	),
 	"core/offline": {"core/datadir", "core/metadata", "raftstore/vfs", "core/internal/objectstore", "core/internal/offline"},
 

@@ -44,7 +44,7 @@ func (o Operations) Adopt(ctx context.Context) (*api.Adopted, error) {
 // openOrigin treats a simulated file system as an original, because its files have no identity.
 func (a *assembly) openOrigin() {
 	if a.opts.FS == vfs.OS() {
-		a.origin = custody.Open(a.dir.Anchor(), a.logger)
+		a.origin = custody.Open(a.dir.Anchor(), a.dir.Stable(), a.logger)
 	} else {
 		a.origin = new(custody.Origin)
 	}
@@ -52,9 +52,9 @@ func (a *assembly) openOrigin() {
 
 func (a *assembly) composeCustody() {
 	a.cluster.Original, a.cluster.TierProblem = a.origin.Check, a.tiering.Problem
-	a.connectors.Original = a.origin.Check
 	a.custody = &custody.Service{
 		ID: a.id, Origin: a.origin, Peers: a.member.Peers, Fresh: a.fresh, Brokers: a.cluster.Brokers,
-		Tier: a.tiering.Ownership, Logger: a.logger,
+		Tier: a.tiering, Logger: a.logger,
 	}
+	a.connectors.MayDeliver = a.custody.MayDeliver
 }

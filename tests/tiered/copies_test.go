@@ -12,6 +12,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/raftstore/peer/peertest"
@@ -77,12 +78,16 @@ func expectObjects(t *testing.T, store *harness.Store, want map[string]int64) {
 // A file copy is recognized by its anchor, even while the original is stopped. A snapshot is recognized by its claim.
 func TestUndeclaredCopyChangesNothing(t *testing.T) {
 	slow(t)
-	for _, kind := range []string{"file copy", "snapshot"} {
+	for _, kind := range []string{"file copy", "copy of an earlier release", "snapshot"} {
 		t.Run(kind, func(t *testing.T) {
 			t.Parallel()
 			store := harness.NewStore(t)
 			data := stoppedOriginal(t, store)
 			copied, objects := copyOf(t, data), store.Objects()
+			if kind == "copy of an earlier release" { // by cp -a
+				check(t, os.Remove(filepath.Join(copied, "anchor.json")))
+				check(t, os.Chtimes(filepath.Join(copied, "stable.db"), time.Time{}, must(os.Stat(filepath.Join(data, "stable.db")))(t).ModTime()))
+			}
 			if kind == "snapshot" {
 				check(t, os.Remove(filepath.Join(copied, "anchor.json"))) // the broker then cannot tell, as with a snapshot
 				original := start(t, store, harness.Options{Data: data})
@@ -148,10 +153,42 @@ func TestMovedDirectoryTakesOver(t *testing.T) {
 	})
 	moved.Stop(t)
 	moved = start(t, store, harness.Options{Data: moved.Data, Args: allow})
-	start(t, store, harness.Options{Data: data, Args: allow}).awaitTierError("another copy")
+	replaced := start(t, store, harness.Options{Data: data, Args: allow})
+	replaced.write(perMiB, perMiB+1)
+	replaced.awaitTierError("another copy")
+	replaced.awaitStatus(`"what": "sink"`)
 	moved.write(perMiB+1, 2*perMiB)
 	moved.awaitRemote(2 * perMiB)
 	moved.expect(0, 2*perMiB)
+}
+
+func TestTakeOverNeedsTheStoreAndACurrentCopy(t *testing.T) {
+	slow(t)
+	store := harness.NewStore(t)
+	data := stoppedOriginal(t, store)
+	copied, original := copyOf(t, data), start(t, store, harness.Options{Data: data})
+	for _, from := range []int64{perMiB, 2 * perMiB} {
+		original.write(from, from+perMiB)
+		original.awaitRemote(from + perMiB)
+	}
+	original.Stop(t)
+	awaitRefusal := func(b *harness.Broker, text string) {
+		eventually(t, func() error { // until the original's claim has expired
+			r := harness.Run(t, nil, "cluster", "take-over", "--yes", "--server", b.URL)
+			if r.Code == 0 {
+				t.Fatalf("the take-over succeeds: %s", r.Stdout)
+			}
+			if !strings.Contains(r.Stderr, text) {
+				return errors.New(r.Stderr)
+			}
+			return nil
+		})
+		b.Stop(t)
+	}
+	awaitRefusal(harness.Start(t, harness.Options{Data: copied}), "--tier-store")
+	outdated := start(t, store, harness.Options{Data: copied})
+	outdated.expect(0, perMiB)
+	awaitRefusal(outdated.Broker, "newer than the partition")
 }
 
 // One member's copy follows the original members. Copies of all members have nobody to follow.

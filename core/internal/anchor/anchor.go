@@ -46,14 +46,37 @@ func Copied(name string) (bool, error) {
 	return err != nil || !recorded.matches(actual), err
 }
 
-// Set makes the directory an original. It replaces the anchor atomically and durably.
-func Set(name string) error {
+// Inherit gives a copy of a directory without an anchor one that does not match. written is a file to which every user of
+// the directory writes. A copy that preserves modification times leaves that file older than its birth.
+func Inherit(name, written string) error {
+	if _, err := os.Stat(name); !errors.Is(err, fs.ErrNotExist) {
+		return nil // Copied reports any other error
+	}
+	info, err := os.Stat(written)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	var id Identity
+	if err == nil {
+		id, err = Identify(written)
+	}
+	if err != nil || id.BornAt <= info.ModTime().UnixNano() {
+		return err
+	}
+	return replace(name, func(string) (Identity, error) { return Identity{}, nil })
+}
+
+// Set makes the directory an original.
+func Set(name string) error { return replace(name, Identify) }
+
+// replace writes an anchor atomically and durably.
+func replace(name string, identify func(string) (Identity, error)) error {
 	temporary := name + ".tmp"
 	f, err := os.OpenFile(temporary, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
 	if err != nil {
 		return err
 	}
-	id, err := Identify(temporary)
+	id, err := identify(temporary)
 	if err == nil {
 		err = json.NewEncoder(f).Encode(id)
 	}

@@ -1,9 +1,11 @@
 package anchor
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"testing"
+	"time"
 )
 
 func TestCopiesDifferAndMovesDoNot(t *testing.T) {
@@ -45,6 +47,24 @@ func TestCopiesDifferAndMovesDoNot(t *testing.T) {
 	must(os.WriteFile(filepath.Join(root, "copy", "anchor"), []byte("{"), 0o600))
 	if copied, err := Copied(filepath.Join(root, "copy", "anchor")); !copied || err == nil {
 		t.Errorf("a damaged anchor: copied is %v, %v", copied, err)
+	}
+}
+
+func TestCopyWithoutAnAnchor(t *testing.T) {
+	for age, want := range map[time.Duration]bool{0: false, time.Hour: true} {
+		dir := t.TempDir()
+		name, written := filepath.Join(dir, "anchor"), filepath.Join(dir, "written")
+		err := errors.Join(Inherit(name, written), os.WriteFile(written, []byte("x"), 0o600))
+		if age > 0 {
+			err = errors.Join(err, os.Chtimes(written, time.Time{}, time.Now().Add(-age)))
+		}
+		id, _ := Identify(written)
+		for range 2 { // the verdict outlasts the next write
+			err = errors.Join(err, Inherit(name, written), os.WriteFile(written, []byte("y"), 0o600))
+			if copied, failure := Copied(name); err != nil || failure != nil || copied != (want && id.BornAt != 0) {
+				t.Errorf("written %v before its birth: copied is %v, %v, %v", age, copied, err, failure)
+			}
+		}
 	}
 }
 

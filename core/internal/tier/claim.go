@@ -197,6 +197,9 @@ func (c *claim) renewLocked(ctx context.Context, cluster Cluster, current token)
 // TakeOver gives this broker its claim, whichever copy of the data directory has held it. It fails while the holder is
 // running. Unless apply is set, it only checks. taken is false if there is nothing to take.
 func (s *Store) TakeOver(ctx context.Context, cluster Cluster, apply bool) (taken bool, _ error) {
+	if s.Objects == nil {
+		return false, errNoStore
+	}
 	c := s.claim
 	unlock, err := c.lock(ctx)
 	if err != nil {

@@ -111,6 +111,12 @@ func (t *Task) Round(ctx context.Context, cluster Cluster) (more bool, err error
 	return more, err
 }
 
+// CheckCurrent fails if the store has a later history than the partition, which this broker must lead.
+func (t *Task) CheckCurrent(ctx context.Context, cluster Cluster) error {
+	_, _, err := t.collector.list(ctx, cluster, 0)
+	return err
+}
+
 // release lets the replica drop local records, once this broker has seen their objects in its own store. So a broker
 // whose store differs from the leader's deletes nothing.
 func (t *Task) release(ctx context.Context) error {

@@ -20,6 +20,23 @@ func (s *Store) Register(ctx context.Context, cluster string, topicID uint64) er
 	return s.putDurably(ctx, fmt.Sprintf("%s/%s/%d", cluster, registryDir, topicID), nil)
 }
 
+// CheckTopics fails if the cluster's directory has a topic that the cluster has never known.
+func (s *Store) CheckTopics(ctx context.Context, cluster Cluster, known func(topicID uint64) bool) error {
+	registered, err := s.list(ctx, path.Join(cluster.Name, registryDir), 0)
+	for _, o := range registered {
+		if id, ok := registeredTopic(o); ok && !known(id) {
+			return outdated(o.Name, "the metadata")
+		}
+	}
+	return err
+}
+
+func registeredTopic(o objectstore.Object) (id uint64, ok bool) {
+	number, _, _ := strings.Cut(path.Base(o.Name), ".") // an interrupted write leaves a suffix
+	id, err := strconv.ParseUint(number, 10, 64)
+	return id, err == nil
+}
+
 // TopicCollector deletes the objects of deleted topics. Not safe for concurrent use.
 type TopicCollector struct {
 	Store *Store
@@ -42,9 +59,8 @@ func (c *TopicCollector) Run(ctx context.Context, cluster Cluster, deleted func(
 	}
 	due := map[string]time.Time{}
 	for _, o := range registered {
-		number, _, _ := strings.Cut(path.Base(o.Name), ".") // an interrupted write leaves a suffix
-		id, err := strconv.ParseUint(number, 10, 64)
-		if err != nil || !deleted(directoryOf(o), id) {
+		id, ok := registeredTopic(o)
+		if !ok || !deleted(directoryOf(o), id) {
 			continue
 		}
 		at, known := c.due[o.Name]

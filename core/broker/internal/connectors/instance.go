@@ -95,8 +95,10 @@ func (in *Instance) Check(ctx context.Context) error {
 	if err := s.Fresh.Lease.Await(ctx); err != nil {
 		return err
 	}
-	if err := s.Original(); err != nil && c.Kind == string(api.KindSink) {
-		return err
+	if c.Kind == string(api.KindSink) {
+		if err := s.MayDeliver(ctx); err != nil {
+			return err
+		}
 	}
 	image := s.Meta.Image()
 	switch {

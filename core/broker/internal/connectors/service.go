@@ -35,7 +35,8 @@ type Service struct {
 	Outbound *outbound.Dialer
 	Keys     *secretkey.Ring // decrypt secrets; nil for none
 	Logger   *slog.Logger
-	Original func() error // fails if the data directory is a copy, whose sinks must not deliver
+	// MayDeliver fails if another copy of the data directory may be the original.
+	MayDeliver func(context.Context) error
 
 	kinds map[string]kind
 

@@ -22,10 +22,13 @@ type Origin struct {
 	mu     sync.Mutex // serializes writes of the file; a leaf lock
 }
 
-// Open reads or creates the anchor file.
-func Open(file string, logger *slog.Logger) *Origin {
+// Open reads or creates the anchor file. It must precede the first write to the file written: see anchor.Inherit.
+func Open(file, written string, logger *slog.Logger) *Origin {
 	o := &Origin{file: file}
-	copied, err := anchor.Copied(file)
+	copied, err := true, anchor.Inherit(file, written)
+	if err == nil {
+		copied, err = anchor.Copied(file)
+	}
 	if err != nil {
 		logger.Warn("cannot use the file that identifies the original data directory", "file", file, "error", err)
 	}

@@ -27,7 +27,7 @@ type Service struct {
 	Peers   remote.Peers // nil for a broker that stays alone
 	Fresh   *reconcile.Freshness
 	Brokers func(context.Context) ([]api.Broker, error)
-	Tier    *tiering.Ownership
+	Tier    *tiering.Service
 	Logger  *slog.Logger
 }
 
@@ -46,6 +46,14 @@ func (s *Service) Run(ctx context.Context) {
 			return
 		}
 	}
+}
+
+// MayDeliver fails if the data directory is a copy, or the tier store shows that another copy has taken its place.
+func (s *Service) MayDeliver(ctx context.Context) error {
+	if err := s.Origin.Check(); err != nil {
+		return err
+	}
+	return s.Tier.Superseded(ctx)
 }
 
 // step is the request of remote.ServiceTakeOver.
@@ -124,6 +132,9 @@ func (s *Service) Answer(ctx context.Context, _ raft.ServerID, payload []byte) (
 func (s *Service) carryOut(ctx context.Context, request step) outcome {
 	copied := s.Origin.Check() != nil
 	taken, err := s.Tier.TakeOver(ctx, request.Apply)
+	if err == nil && !request.Apply && (copied || taken) {
+		err = s.Tier.CheckCurrent(ctx)
+	}
 	if err == nil && request.Apply {
 		err = s.Origin.accept()
 		s.Tier.Check(ctx)

@@ -13,6 +13,8 @@ import (
 	"github.com/wasmill/wasmill/core/witness"
 )
 
+const firstCheckRetry = 100 * time.Millisecond
+
 // Ownership maintains the cluster's place in the tier store: its mark, this broker's claim, and the objects that it has
 // adopted. It is safe for concurrent use.
 type Ownership struct {
@@ -25,6 +27,7 @@ type Ownership struct {
 	Logger  *slog.Logger
 
 	problem atomic.Pointer[error] // of the last Check
+	checked chan struct{}         // closed when problem is first set
 }
 
 func clusterName(image *metadata.Image) string {
@@ -82,8 +85,12 @@ func (o *Ownership) mark(ctx context.Context, directory string, proposed uint64)
 func (o *Ownership) Run(ctx context.Context) {
 	for o.Store.Objects != nil {
 		o.Check(ctx)
+		interval := o.Delay / 2
+		if o.problem.Load() == nil { // the cluster has no id yet
+			interval = min(interval, firstCheckRetry)
+		}
 		select {
-		case <-time.After(o.Delay / 2):
+		case <-time.After(interval):
 		case <-ctx.Done():
 			return
 		}
@@ -103,7 +110,24 @@ func (o *Ownership) Check(ctx context.Context) {
 	if err != nil && o.Problem() == nil {
 		o.Logger.Error("cannot use the tier store; local records are kept", "error", err)
 	}
-	o.problem.Store(&err)
+	if o.problem.Swap(&err) == nil {
+		close(o.checked)
+	}
+}
+
+// Superseded returns the Problem if another copy of the cluster is its cause. It waits for the first Check.
+func (o *Ownership) Superseded(ctx context.Context) error {
+	if o.Store.Objects != nil && o.problem.Load() == nil && len(MarksOf(o.Image())) > 0 {
+		select {
+		case <-o.checked:
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		}
+	}
+	if err := o.Problem(); errcode.Is(err, errcode.DirectoryCopied) {
+		return err
+	}
+	return nil
 }
 
 // Problem returns why this broker cannot use the tier store, or nil.
@@ -116,7 +140,7 @@ func (o *Ownership) Problem() error {
 
 // TakeOver is tier.Store.TakeOver.
 func (o *Ownership) TakeOver(ctx context.Context, apply bool) (taken bool, _ error) {
-	if o.Store.Objects == nil {
+	if o.Store.Objects == nil && len(MarksOf(o.Image())) == 0 {
 		return false, nil
 	}
 	return o.Store.TakeOver(ctx, o.cluster(o.Image()), apply)

@@ -34,6 +34,7 @@ type Service struct {
 // New completes s, whose exported fields must be set.
 func New(s *Service) *Service {
 	s.due, s.slots = make(chan struct{}, 1), make(chan struct{}, parallelism)
+	s.checked = make(chan struct{})
 	return s
 }
 
@@ -43,6 +44,29 @@ func (s *Service) Notify() {
 	case s.due <- struct{}{}:
 	default:
 	}
+}
+
+// CheckCurrent fails if the store has a topic that the cluster does not know, or later objects than a partition that this
+// broker leads. The cluster then runs on an outdated copy, which cannot take its original's place.
+func (s *Service) CheckCurrent(ctx context.Context) error {
+	if s.Store.Objects == nil {
+		return nil
+	}
+	image := s.Image()
+	cluster := s.cluster(image)
+	if err := s.Store.CheckTopics(ctx, cluster, func(id uint64) bool { return image.Knew(metadata.TopicID(id)) }); err != nil {
+		return err
+	}
+	for topic := range s.Catalog.States {
+		for _, p := range topic.Replicas {
+			if archive, ok := partition.ArchiveOf(p); ok && p.Leads() {
+				if err := tier.NewTask(archive.Remote(), archive).CheckCurrent(ctx, cluster); err != nil {
+					return err
+				}
+			}
+		}
+	}
+	return nil
 }
 
 // job is work that runs in its own goroutine, and at most once at a time.

@@ -7,6 +7,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/wasmill/wasmill/core/datadir"
+	"github.com/wasmill/wasmill/core/internal/anchor"
 	"github.com/wasmill/wasmill/core/internal/offline/genesis"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/raftstore/vfs"
@@ -36,8 +37,8 @@ func continueAlone(fsys vfs.FS, dir datadir.Layout, own *inventory) error {
 // forgetOriginal removes what ties a directory to the cluster that it has left. The anchor of a copy that was not declared
 // as one stays, because a recovery from lost brokers keeps the original's place in the tier store.
 func forgetOriginal(fsys vfs.FS, dir datadir.Layout) error {
-	if exists(fsys, dir.Restored()) {
-		if err := fsys.RemoveAll(dir.Anchor()); err != nil {
+	if fsys == vfs.OS() && exists(fsys, dir.Restored()) {
+		if err := anchor.Set(dir.Anchor()); err != nil {
 			return err
 		}
 	}

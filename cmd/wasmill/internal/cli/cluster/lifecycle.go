@@ -47,7 +47,7 @@ func (a commands) clusterTakeOver() *cobra.Command {
 		Short: "Let copied data directories replace their originals",
 		Long: `Declare that the brokers' data directories replace all other copies of them, for example after a move to new
 disks. The brokers resume tiering and sinks. The command refuses while another copy renews its claim
-in the tier store. It cannot detect a running original that has no tiered topics.`,
+in the tier store. It cannot detect a running original that has uploaded nothing, or has release 0.4.0.`,
 	}, func(ctx context.Context, o client.Operations) error {
 		r, err := o.TakeOver(ctx)
 		if err != nil {
@@ -63,7 +63,8 @@ func (a commands) clusterAdopt() *cobra.Command {
 		Short: "Adopt the tiered records of the cluster from which this one was restored",
 		Long: `Take over the original's objects in the tier store, so that retention, purges and deletions reach them. The
 cluster deletes those that it does not need: the original and its other file copies then lose their remote
-records. The command refuses while the original's brokers renew their claims in the tier store.`,
+records. The command refuses while the original's brokers renew their claims in the tier store. Those
+of release 0.4.0 have no claims.`,
 	}, func(ctx context.Context, o client.Operations) error {
 		r, err := o.Adopt(ctx)
 		if err != nil {
