@@ -45,6 +45,7 @@ var CoordinatorCodes = Codes{
 	errcode.DiskFull:                  kerr.CoordinatorNotAvailable,
 	errcode.TooManyOpenFiles:          kerr.CoordinatorNotAvailable,
 	errcode.TierUnavailable:           kerr.CoordinatorNotAvailable,
+	errcode.TopicRestoring:            kerr.CoordinatorNotAvailable,
 	errcode.AuthenticationUnavailable: kerr.CoordinatorNotAvailable,
 	errcode.AuthenticationFailed:      kerr.CoordinatorNotAvailable, // expired during the request; the retry reconnects
 }
