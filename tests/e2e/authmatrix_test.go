@@ -215,7 +215,7 @@ func (c *securedCluster) documentedRoutes() (calls []string) {
 	}
 	for path, methods := range doc.Paths {
 		for method := range methods {
-			path := strings.NewReplacer("{partition}", "0", "{version}", "1").Replace(path)
+			path := strings.NewReplacer("{partition}", "0", "{topic_id}", "0", "{version}", "1").Replace(path)
 			if method == "get" && strings.HasSuffix(path, "/records") {
 				path = strings.ReplaceAll(path, "{topic}", "raw")
 			}

@@ -31,7 +31,7 @@ var (
 		"Derivations", "Groups", "Modules", "Queues", "Topics", "Transactions", "Views", "Secrets(Security)",
 	}
 	// forAnyPrincipal need only valid credentials.
-	forAnyPrincipal = []string{"Roles(Security)", "Tokens(Security)", "WhoAmI(Security)"}
+	forAnyPrincipal = []string{"Roles(Security)", "SecretEncryption(Security)", "Tokens(Security)", "WhoAmI(Security)"}
 	// withoutResult ignore a caller without permissions; TestTransactionsBelongToTheirID covers FailTransaction.
 	withoutResult = []string{"FailTransaction", "UndoReceive"}
 )
@@ -103,6 +103,9 @@ func TestEveryFacadeMethodHasARule(t *testing.T) {
 	for _, fault := range append(unruled(s.Broker.Broker, "", t.Context(), nobody),
 		unruled(s.Security(), "(Security)", t.Context(), nobody)...) {
 		t.Error(fault)
+	}
+	if state, err := s.Security().SecretEncryption(nobody); state != nil || err != nil {
+		t.Errorf("the encryption of secrets, without permissions: %+v, %v", state, err)
 	}
 	for _, name := range filtered[:len(filtered)-1] {
 		if list, err := call(s.admin, reflect.ValueOf(s.Broker.Broker).MethodByName(name)); err != nil || list.Len() == 0 {

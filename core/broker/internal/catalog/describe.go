@@ -25,7 +25,6 @@ func (t *TopicState) Describe() api.Topic {
 		describeTiering(t.Config.Tiering, info.Effective)
 	}
 	info.PipelineVersion = t.Write.Current().Version()
-	info.Restoring = t.Meta.Restoring
 	if link := t.Meta.Link; link != nil {
 		info.Link = link.Name
 	}

@@ -268,7 +268,9 @@ func (h *Health) examineTopics(ctx context.Context, c *client.Client) error {
 
 func (a commands) showHealth(w io.Writer, h *Health) error {
 	fmt.Fprintf(w, "Broker       %s, version %s, since %s\n", h.Server, h.Version, display.When(h.StartedAt))
-	showReleases(w, h.cluster)
+	if h.cluster != nil {
+		showReleases(w, h.cluster)
+	}
 	fmt.Fprintf(w, "Topics       %s, %s, %s, %s\n", display.Count(h.Topics), display.Plural(h.Partitions, "partition"), display.Plural(h.Records, "record"), display.Size(h.SizeBytes))
 	if h.RemoteBytes > 0 {
 		fmt.Fprintf(w, "Tier store   %s\n", display.Size(h.RemoteBytes))

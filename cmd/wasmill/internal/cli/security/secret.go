@@ -37,7 +37,8 @@ func (s secretCommands) generateKey() *cobra.Command {
 		Use:   "generate-key",
 		Short: "Print a new key for encrypting secrets",
 		Long: `Print a new key for encrypting secrets: 32 random bytes in Base64. The command needs no broker.
-Give the key to every broker with --secret-key-file or WASMILL_SECRET_KEY, and keep a copy apart from the backups.
+Give the key to every broker with --secret-key-file or WASMILL_SECRET_KEY, and keep a copy apart from
+the backups.
 
 To rotate a key, put a new one before it and restart the brokers one at a time. 'wasmill status' shows when
 the old key can be removed.`,
