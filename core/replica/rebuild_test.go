@@ -4,26 +4,38 @@ import (
 	"context"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/hashicorp/raft"
 
 	"github.com/wasmill/wasmill/core/replica/replicatest"
+	"github.com/wasmill/wasmill/raftstore/group"
 )
 
-// exhaustedRate is a catch-up rate that never lets a byte pass.
-type exhaustedRate struct{ waiting atomic.Int32 }
+// exhaustedRate is a catch-up rate that lets no byte pass until the test ends. A follower on the in-memory transport
+// cannot stop while it reads a snapshot.
+type exhaustedRate struct {
+	t       *testing.T
+	waiting atomic.Int32
+}
 
 func (r *exhaustedRate) wait(ctx context.Context, _ int) error {
 	r.waiting.Add(1)
 	defer r.waiting.Add(-1)
-	<-ctx.Done()
+	select {
+	case <-ctx.Done():
+	case <-r.t.Context().Done():
+	}
 	return ctx.Err()
 }
 
+// neverLate is a timing under which no delay makes a replica count as failed, which would lift the limit.
+var neverLate = group.Timing{Heartbeat: time.Hour, Election: time.Hour, Lease: time.Hour, Commit: 10 * time.Millisecond}
+
 // startLimited starts a and b of a group of three, with some records. a leads.
-func startLimited(t *testing.T, limit func(context.Context, int) error) (ms *members, a, b *member) {
+func startLimited(t *testing.T, timing group.Timing, limit func(context.Context, int) error) (ms *members, a, b *member) {
 	t.Helper()
-	ms = &members{t: t, network: replicatest.New("a", "b", "c"), segment: segmentBytes, timing: replicatest.Patient}
+	ms = &members{t: t, network: replicatest.New("a", "b", "c"), segment: segmentBytes, timing: timing}
 	for _, id := range []raft.ServerID{"a", "b"} {
 		m := ms.prepare(id)
 		m.founders, m.catchUp = ms.network.Founders(id), limit
@@ -35,13 +47,24 @@ func startLimited(t *testing.T, limit func(context.Context, int) error) (ms *mem
 	return ms, ms.all[0], ms.all[1]
 }
 
-func TestEmptyReplicaIsLimitedUntilACommitNeedsIt(t *testing.T) {
+func TestEmptyReplicaIsLimited(t *testing.T) {
 	t.Parallel()
-	var rate exhaustedRate
-	ms, a, b := startLimited(t, rate.wait)
+	rate := exhaustedRate{t: t}
+	ms, _, _ := startLimited(t, neverLate, rate.wait)
 	c := ms.join("c")
 	wait(t, "the copy waits for the rate", func() bool { return rate.waiting.Load() > 0 })
 	ms.write(5)
+	if copied := c.machine.text(); copied != "" {
+		t.Errorf("the replica has copied %q", copied)
+	}
+}
+
+func TestEmptyReplicaIsNotLimitedOnceACommitNeedsIt(t *testing.T) {
+	t.Parallel()
+	rate := exhaustedRate{t: t}
+	ms, a, b := startLimited(t, replicatest.Patient, rate.wait)
+	c := ms.join("c")
+	wait(t, "the copy has begun", func() bool { return rate.waiting.Load() > 0 || c.machine.text() != "" })
 	ms.stop(b)
 	ms.write(1)
 	ms.expectEqual(a, c)
@@ -49,8 +72,8 @@ func TestEmptyReplicaIsLimitedUntilACommitNeedsIt(t *testing.T) {
 
 func TestEmptyReplicaGetsCompactedRecordsAtTheRate(t *testing.T) {
 	t.Parallel()
-	var rate exhaustedRate
-	ms, _, _ := startLimited(t, rate.wait)
+	rate := exhaustedRate{t: t}
+	ms, _, _ := startLimited(t, neverLate, rate.wait)
 	ms.compact()
 	ms.join("c")
 	wait(t, "the copy waits for the rate", func() bool { return rate.waiting.Load() > 0 })
@@ -59,8 +82,8 @@ func TestEmptyReplicaGetsCompactedRecordsAtTheRate(t *testing.T) {
 // The next leader never sees the replica empty, and has restarted since the replica rejoined.
 func TestReplicaStaysLimitedUnderTheNextLeader(t *testing.T) {
 	t.Parallel()
-	var rate exhaustedRate
-	ms, a, b := startLimited(t, rate.wait)
+	rate := exhaustedRate{t: t}
+	ms, a, b := startLimited(t, neverLate, rate.wait)
 	ms.expectEqual(a, b)
 	if _, err := StandingOf(b.r, "c"); err != nil {
 		t.Fatal(err)
@@ -76,7 +99,7 @@ func TestReplicaStaysLimitedUnderTheNextLeader(t *testing.T) {
 
 func TestLaggingReplicaIsNotLimited(t *testing.T) {
 	t.Parallel()
-	var rate exhaustedRate
-	ms, a, _ := startLimited(t, rate.wait)
+	rate := exhaustedRate{t: t}
+	ms, a, _ := startLimited(t, neverLate, rate.wait)
 	ms.expectEqual(a, ms.found("c"))
 }

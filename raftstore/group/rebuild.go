@@ -103,6 +103,7 @@ func (p *peers) commitsWithout(id raft.ServerID) bool {
 }
 
 // keepsUp reports whether a follower responds within the heartbeat timeout, and stores entries within half of it.
+// A follower that has not responded in this term has that time from the start of the term.
 func (f *follower) keepsUp(newest uint64, now time.Time, heartbeat time.Duration) bool {
-	return now.Sub(f.accepted) < heartbeat && f.reach.behind(newest, now) < heartbeat/2
+	return (f.accepted.IsZero() || now.Sub(f.accepted) < heartbeat) && f.reach.behind(newest, now) < heartbeat/2
 }
