@@ -336,11 +336,11 @@ func TestBackupWithoutHoldIsTorn(t *testing.T) {
 	b := harness.Start(t, harness.Options{Binary: harness.Variant(t, harness.Change{
 		File: "core/broker/internal/backup/local.go",
 		Old: "for at, h := range held.partitions {\n\t\tif c, err := h.Capture(holding); err == nil {\n" +
-			"\t\t\tcaptures[at] = c\n\t\t}\n\t\th.Release()",
+			"\t\t\tc.Outlive(s.files)\n\t\t\tcaptures[at] = c\n\t\t}\n\t\th.Release()",
 		New: `for _, h := range held.partitions { h.Release() }
 			for at, h := range held.partitions {
 				time.Sleep(50 * time.Millisecond)
-				if c, err := h.Capture(context.WithoutCancel(holding)); err == nil { captures[at] = c }`,
+				if c, err := h.Capture(context.WithoutCancel(holding)); err == nil { c.Outlive(s.files); captures[at] = c }`,
 	})})
 	c, location, l := b.Client(t), t.TempDir(), new(load)
 	harness.CreateTopic(t, c, client.TopicSpec{Name: "chain", Partitions: chainPartitions})
