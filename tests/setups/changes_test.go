@@ -36,7 +36,7 @@ var changes = table[func(*generator) *change]{
 	"re-create a route target": planRecreateTarget,
 	"kill a broker": func(g *generator) *change {
 		number := g.IntN(3)
-		return &change{during: func(r *run) { r.cluster.kill(number) }}
+		return &change{during: func(r *run) { r.cluster.kill(r, number) }}
 	},
 }
 

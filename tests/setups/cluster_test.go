@@ -23,10 +23,13 @@ import (
 // cluster is the brokers that several set-ups share. Each set-up also suffers the kills of the others.
 type cluster struct {
 	t        *testing.T
+	url      string // of the first broker
 	kafka    []string
 	client   *client.Client
 	registry *sr.Client
 	store    *harness.Store
+	// operated makes every second kill a move to another directory, and ends each set-up with a restore.
+	operated bool
 
 	mu      sync.Mutex // held from a kill to the end of the restart
 	brokers []*harness.Broker
@@ -47,6 +50,7 @@ func startCluster(t *testing.T, size int, o harness.Options) *cluster {
 		c.brokers = append(c.brokers, harness.Start(t, c.store.Configure(o)))
 		urls = append(urls, c.brokers[i].URL)
 	}
+	c.url = urls[0]
 	c.client = c.brokers[0].ClientWith(t, client.Options{Others: urls[1:], Timeout: patience, MaxBackoff: 4 * retryEvery})
 	var err error
 	if c.registry, err = sr.NewClient(sr.URLs(urls...)); err != nil {
@@ -69,13 +73,17 @@ func startCluster(t *testing.T, size int, o harness.Options) *cluster {
 }
 
 // kill ends a broker with SIGKILL and starts it again.
-func (c *cluster) kill(number int) {
+func (c *cluster) kill(r *run, number int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	number %= len(c.brokers)
 	b := c.brokers[number]
 	b.Kill(c.t)
-	c.brokers[number], c.killed = b.Restart(c.t), append(c.killed, b)
+	if c.killed = append(c.killed, b); c.operated && len(c.killed)%2 == 1 {
+		c.brokers[number] = c.move(r, b)
+	} else {
+		c.brokers[number] = b.Restart(c.t)
+	}
 }
 
 // starts waits until all brokers run, and returns the number of restarts.

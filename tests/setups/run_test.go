@@ -138,6 +138,10 @@ func (r *run) execute() {
 		r.round = i
 		r.play(r.rounds[i])
 	}
+	if r.cluster.operated && len(r.findings) == 0 {
+		timeout.Reset(patience)
+		r.checkRestore()
+	}
 	if err := r.ctx.Err(); err != nil {
 		r.fail("run the set-up", err)
 	}

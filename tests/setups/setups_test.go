@@ -167,8 +167,9 @@ func TestRandomSetups(t *testing.T) {
 	more := func() bool { return seed < first+parallel || time.Now().Before(end) }
 	for more() && !t.Failed() {
 		t.Run(fmt.Sprintf("%s=%d", seedVariable, seed), func(t *testing.T) {
-			last := seed + perCluster
-			reportFindings(t, runSetups(startCluster(t, int(setting(t, brokersVariable, 3)), harness.Options{}), parallel, func() (uint64, bool) {
+			last, c := seed+perCluster, startCluster(t, int(setting(t, brokersVariable, 3)), harness.Options{})
+			c.operated = true
+			reportFindings(t, runSetups(c, parallel, func() (uint64, bool) {
 				if seed == last || !more() {
 					return 0, false
 				}
