@@ -28,6 +28,11 @@ func TestDerivedBudgetsFitTheLimit(t *testing.T) {
 		if limit >= minMemoryLimit && c.Budgeted() > limit {
 			t.Errorf("limit %s: the budgets total %s: %+v", limit, c.Budgeted(), c)
 		}
+		// Every broker can fill these budgets. Those of optional features may take from the collector's headroom.
+		heap := c.MaxInFlightBytes + c.CompactMemoryBytes + c.CoordinatorMemoryBytes
+		if limit >= 256<<20 && int64(heap) > c.MemoryPlan().HeapLimit()*3/4 {
+			t.Errorf("limit %s: %s leave the garbage collector less than a quarter of the heap: %+v", limit, heap, c)
+		}
 	}
 }
 
