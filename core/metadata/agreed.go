@@ -35,7 +35,8 @@ const (
 	// TierVersion adds tiered storage: its topic settings, and the manifests in entries and snapshots of partitions.
 	// It also covers sinks with an Iceberg destination.
 	TierVersion = 13
-	// CustodyVersion adds encrypted secrets, and the records of who owns and who has backed up a cluster's data.
+	// CustodyVersion adds encrypted secrets, restored topics, the adoption of tiered objects, and version numbers that skip
+	// those lost in a recovery.
 	CustodyVersion = 14
 )
 

@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"io"
 	"io/fs"
 	"log/slog"
 	"path"
@@ -50,12 +49,10 @@ func (l *lastBackup) open(fsys vfs.FS, dir string, logger *slog.Logger) {
 }
 
 func (l *lastBackup) load() (stored api.BackupCompletion, _ error) {
-	f, err := l.fs.OpenReadOnly(l.file)
-	if err != nil {
-		return stored, err
+	text, err := vfs.ReadFile(l.fs, l.file)
+	if err == nil {
+		err = json.Unmarshal(text, &stored)
 	}
-	defer f.Close()
-	err = json.NewDecoder(io.NewSectionReader(f, 0, 1<<10)).Decode(&stored)
 	return stored, err
 }
 

@@ -62,6 +62,9 @@ func (a commands) restoreCommand() *cobra.Command {
   wasmill restore s3://backups/wasmill --data data --broker-id 2 --peers 1=a:8641,2=b:8641 --cluster-token drill`,
 		Args: cmdline.Args(1, 1),
 		RunE: func(cmd *cobra.Command, given []string) error {
+			if f.MaxReplication < 0 {
+				return exit.Usagef(cmd, "--max-replication must be at least 1")
+			}
 			if cmd.Flags().Changed("topic") {
 				return f.restoreTopic(cmd, given[0])
 			}
@@ -106,8 +109,6 @@ func (f *restoreFlags) complete() error {
 	switch {
 	case f.DataDir == "":
 		return errors.New("--data is required, or --topic for a running cluster")
-	case f.MaxReplication < 0:
-		return errors.New("--max-replication must be at least 1")
 	case len(f.peers) > 0 && (f.Token == "" || f.BrokerID == ""):
 		return errors.New("--peers needs --cluster-token and --broker-id")
 	case len(f.peers) == 0 && f.Token != "":

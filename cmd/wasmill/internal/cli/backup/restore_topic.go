@@ -1,14 +1,12 @@
 package backup
 
 import (
-	"cmp"
-	"errors"
 	"fmt"
 	"io"
-	"strings"
 
 	"github.com/spf13/cobra"
 
+	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/cmdline"
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/display"
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/exit"
 	"github.com/wasmill/wasmill/core/offline"
@@ -38,25 +36,18 @@ func refuseFlags(cmd *cobra.Command, reason string, names []string) error {
 }
 
 // completeTopic checks the flags and fills in the options of a topic's restore.
-func (f *restoreFlags) completeTopic() error {
-	if f.MaxReplication < 0 {
-		return errors.New("--max-replication must be at least 1")
+func (f *restoreFlags) completeTopic(cmd *cobra.Command) (err error) {
+	if err := refuseFlags(cmd, "cannot be combined with --topic", clusterFlags); err != nil {
+		return exit.Usagef(cmd, "%w", err)
 	}
-	f.topic.MaxReplication, f.topic.KeepRecords, f.topic.Config = f.MaxReplication, f.KeepRecords, map[string]string{}
-	f.topic.AllowIncomplete = f.AllowIncomplete
-	for _, setting := range f.config {
-		key, value, ok := strings.Cut(setting, "=")
-		if !ok || key == "" {
-			return fmt.Errorf("--config %q is not KEY=VALUE", setting)
-		}
-		f.topic.Config[key] = value
-	}
-	return nil
+	f.topic.MaxReplication, f.topic.KeepRecords, f.topic.AllowIncomplete = f.MaxReplication, f.KeepRecords, f.AllowIncomplete
+	f.topic.Config, err = cmdline.Pairs(cmd, "--config", f.config)
+	return err
 }
 
 func (f *restoreFlags) restoreTopic(cmd *cobra.Command, location string) error {
-	if err := cmp.Or(refuseFlags(cmd, "cannot be combined with --topic", clusterFlags), f.completeTopic()); err != nil {
-		return exit.Usagef(cmd, "%w", err)
+	if err := f.completeTopic(cmd); err != nil {
+		return err
 	}
 	target, err := openSource(f.Env)
 	if err != nil {
