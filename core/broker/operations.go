@@ -23,28 +23,30 @@ func (o Operations) Finalize(ctx context.Context) (*api.Finalized, error) {
 	return cluster.Finalizer{Cluster: o.Broker.cluster}.Finalize(ctx)
 }
 
-// TakeOver declares that the brokers' data directories replace all other copies of them.
-func (o Operations) TakeOver(ctx context.Context) (*api.TakenOver, error) {
+// TakeOver declares that the brokers' data directories replace all other copies of them. Without force, it refuses to
+// replace an original that uses the tier store without a claim.
+func (o Operations) TakeOver(ctx context.Context, force bool) (*api.TakenOver, error) {
 	if err := o.Broker.guard.Allow(ctx, auth.Alter, auth.TheCluster); err != nil {
 		return nil, err
 	}
 	request.LogCall(ctx, o.Broker.logger, "take-over requested")
-	return o.Broker.custody.TakeOver(ctx)
+	return o.Broker.custody.TakeOver(ctx, force)
 }
 
-// Adopt declares that the clusters from which this one was restored are gone, and takes over their objects.
-func (o Operations) Adopt(ctx context.Context) (*api.Adopted, error) {
+// Adopt declares that the clusters from which this one was restored are gone, and takes over their objects. force is as
+// for TakeOver.
+func (o Operations) Adopt(ctx context.Context, force bool) (*api.Adopted, error) {
 	if err := o.Broker.guard.Allow(ctx, auth.Alter, auth.TheCluster); err != nil {
 		return nil, err
 	}
 	request.LogCall(ctx, o.Broker.logger, "adoption requested")
-	return o.Broker.custody.Adopt(ctx)
+	return o.Broker.custody.Adopt(ctx, force)
 }
 
 // openOrigin treats a simulated file system as an original, because its files have no identity.
 func (a *assembly) openOrigin() {
 	if a.opts.FS == vfs.OS() {
-		a.origin = custody.Open(a.dir.Anchor(), a.dir.Stable(), a.logger)
+		a.origin = custody.Open(a.dir.Layout, a.logger)
 	} else {
 		a.origin = new(custody.Origin)
 	}

@@ -272,8 +272,8 @@ func lifecycleRoutes(b *broker.Broker) []*wire.Route {
 	h := admin.Lifecycle{Broker: broker.Operations{Broker: b}}
 	return onlyIf(b != nil, []*wire.Route{
 		{Method: post, Pattern: "/v1/cluster/finalize", Handle: h.Finalize},
-		{Method: post, Pattern: "/v1/cluster/take-over", Handle: h.TakeOver},
-		{Method: post, Pattern: "/v1/cluster/adopt", Handle: h.Adopt},
+		{Method: post, Pattern: "/v1/cluster/take-over", Handle: h.TakeOver, Query: true},
+		{Method: post, Pattern: "/v1/cluster/adopt", Handle: h.Adopt, Query: true},
 	})
 }
 

@@ -320,7 +320,7 @@ func testSnapshot(f *fixture) {
 	f.broker.Stop(f.t)
 	original, snapshot := f.broker.Data, f.t.TempDir()
 	check(f.t, os.CopyFS(snapshot, os.DirFS(original)))
-	check(f.t, os.Remove(filepath.Join(snapshot, "anchor.json"))) // the broker then cannot tell, as with a snapshot
+	harness.PassAsSnapshot(f.t, snapshot, original)
 	f.run(harness.Options{Data: snapshot})
 	f.write("test 1", "test 2")
 	f.resume()

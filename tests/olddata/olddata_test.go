@@ -125,6 +125,8 @@ func openOld(t *testing.T, name string) {
 	started := time.Now()
 	b := harness.Start(t, harness.Options{Data: data, Args: flags, Env: Env(want.Version)})
 	c := b.Client(t)
+	_, err = client.Operations{Client: c}.TakeOver(deadline(t), client.ReplaceOptions{Force: true}) // an unpacked directory is a copy
+	succeed(t, err)
 	if err := want.AwaitTransactions(deadline(t), c); err != nil {
 		t.Fatal(err)
 	}

@@ -12,7 +12,6 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/raftstore/peer/peertest"
@@ -63,7 +62,7 @@ func (b broker) awaitStatus(text string) {
 func (b broker) takeOver() {
 	b.t.Helper()
 	eventually(b.t, func() error {
-		_, err := client.Operations{Client: b.client}.TakeOver(b.t.Context())
+		_, err := client.Operations{Client: b.client}.TakeOver(b.t.Context(), client.ReplaceOptions{})
 		return err
 	})
 }
@@ -84,12 +83,11 @@ func TestUndeclaredCopyChangesNothing(t *testing.T) {
 			store := harness.NewStore(t)
 			data := stoppedOriginal(t, store)
 			copied, objects := copyOf(t, data), store.Objects()
-			if kind == "copy of an earlier release" { // by cp -a
+			if kind == "copy of an earlier release" {
 				check(t, os.Remove(filepath.Join(copied, "anchor.json")))
-				check(t, os.Chtimes(filepath.Join(copied, "stable.db"), time.Time{}, must(os.Stat(filepath.Join(data, "stable.db")))(t).ModTime()))
 			}
 			if kind == "snapshot" {
-				check(t, os.Remove(filepath.Join(copied, "anchor.json"))) // the broker then cannot tell, as with a snapshot
+				harness.PassAsSnapshot(t, copied, data)
 				original := start(t, store, harness.Options{Data: data})
 				original.write(perMiB, perMiB+1)
 				original.awaitRemote(perMiB + 1)
@@ -277,7 +275,7 @@ func TestAdoptionLetsPurgesReachTheOrigin(t *testing.T) {
 
 			b := start(t, store, harness.Options{Data: restored})
 			eventually(t, func() error { // until the original's claim has expired
-				adopted, err := client.Operations{Client: b.client}.Adopt(t.Context())
+				adopted, err := client.Operations{Client: b.client}.Adopt(t.Context(), client.ReplaceOptions{})
 				if err == nil && !slices.Equal(adopted.Origins, []string{origin}) {
 					t.Fatalf("adopted %q, want %s", adopted.Origins, origin)
 				}

@@ -11,6 +11,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"time"
 
 	"github.com/wasmill/wasmill/raftstore/vfs"
 )
@@ -46,22 +47,27 @@ func Copied(name string) (bool, error) {
 	return err != nil || !recorded.matches(actual), err
 }
 
-// Inherit gives a copy of a directory without an anchor one that does not match. written is a file to which every user of
-// the directory writes. A copy that preserves modification times leaves that file older than its birth.
-func Inherit(name, written string) error {
+// Inherit gives a copy of a directory without an anchor one that does not match. first is a file that was created with the
+// directory and is never replaced. In a copy, it was born after its last modification, or after the last use of the
+// directory, which lastUse returns unless it is zero.
+func Inherit(name, first string, lastUse func() time.Time) error {
 	if _, err := os.Stat(name); !errors.Is(err, fs.ErrNotExist) {
 		return nil // Copied reports any other error
 	}
-	info, err := os.Stat(written)
+	info, err := os.Stat(first)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
 	var id Identity
 	if err == nil {
-		id, err = Identify(written)
+		id, err = Identify(first)
 	}
-	if err != nil || id.BornAt <= info.ModTime().UnixNano() {
+	if err != nil {
 		return err
+	}
+	predatesBirth := func(t time.Time) bool { return !t.IsZero() && t.UnixNano() < id.BornAt }
+	if !predatesBirth(info.ModTime()) && !predatesBirth(lastUse()) {
+		return nil
 	}
 	return replace(name, func(string) (Identity, error) { return Identity{}, nil })
 }

@@ -51,18 +51,25 @@ func TestCopiesDifferAndMovesDoNot(t *testing.T) {
 }
 
 func TestCopyWithoutAnAnchor(t *testing.T) {
-	for age, want := range map[time.Duration]bool{0: false, time.Hour: true} {
-		dir := t.TempDir()
-		name, written := filepath.Join(dir, "anchor"), filepath.Join(dir, "written")
-		err := errors.Join(Inherit(name, written), os.WriteFile(written, []byte("x"), 0o600))
-		if age > 0 {
-			err = errors.Join(err, os.Chtimes(written, time.Time{}, time.Now().Add(-age)))
-		}
-		id, _ := Identify(written)
-		for range 2 { // the verdict outlasts the next write
-			err = errors.Join(err, Inherit(name, written), os.WriteFile(written, []byte("y"), 0o600))
-			if copied, failure := Copied(name); err != nil || failure != nil || copied != (want && id.BornAt != 0) {
-				t.Errorf("written %v before its birth: copied is %v, %v, %v", age, copied, err, failure)
+	before, after := time.Now().Add(-time.Hour), time.Now().Add(time.Hour)
+	for kind, tt := range map[string]struct {
+		modified, lastUse time.Time
+		want              bool
+	}{
+		"original":         {after, after, false},
+		"never used":       {after, time.Time{}, false},
+		"times preserved":  {before, time.Time{}, true},
+		"times not copied": {after, before, true},
+	} {
+		dir, lastUse := t.TempDir(), func() time.Time { return tt.lastUse }
+		name, first := filepath.Join(dir, "anchor"), filepath.Join(dir, "first")
+		err := errors.Join(Inherit(name, first, lastUse), os.WriteFile(first, []byte("x"), 0o600), os.Chtimes(first, time.Time{}, tt.modified))
+		id, _ := Identify(first)
+		for range 2 { // the verdict outlasts the next use
+			err = errors.Join(err, Inherit(name, first, lastUse), os.WriteFile(first, []byte("y"), 0o600))
+			tt.lastUse = after
+			if copied, failure := Copied(name); err != nil || failure != nil || copied != (tt.want && id.BornAt != 0) {
+				t.Errorf("%s: copied is %v, %v, %v", kind, copied, err, failure)
 			}
 		}
 	}

@@ -132,7 +132,8 @@ func suffixOf(err error) string {
 	return "; " + err.Error()
 }
 
-// readLocked returns the stored claim. It fails if the store is not the cluster's, or a successor has taken it over.
+// readLocked returns the stored claim. It fails if the store is not the cluster's, a successor has taken it over, or it
+// has a later history.
 func (c *claim) readLocked(ctx context.Context, cluster Cluster) (stored claimObject, found bool, err error) {
 	if err := c.loadLocked(); err != nil {
 		return stored, false, err
@@ -142,6 +143,9 @@ func (c *claim) readLocked(ctx context.Context, cluster Cluster) (stored claimOb
 	}
 	if err == nil {
 		err = c.store.checkSuccession(ctx, cluster)
+	}
+	if err == nil {
+		err = c.store.checkNotOutdated(ctx)
 	}
 	return stored, found, err
 }
@@ -194,9 +198,15 @@ func (c *claim) renewLocked(ctx context.Context, cluster Cluster, current token)
 	return nil
 }
 
+// TakeOverStep is a request for Store.TakeOver.
+type TakeOverStep struct {
+	Apply bool `json:"apply"` // otherwise only check
+	Force bool `json:"force"` // accept an original without a claim
+}
+
 // TakeOver gives this broker its claim, whichever copy of the data directory has held it. It fails while the holder is
-// running. Unless apply is set, it only checks. taken is false if there is nothing to take.
-func (s *Store) TakeOver(ctx context.Context, cluster Cluster, apply bool) (taken bool, _ error) {
+// running. taken is false if there is nothing to take.
+func (s *Store) TakeOver(ctx context.Context, cluster Cluster, step TakeOverStep) (taken bool, _ error) {
 	if s.Objects == nil {
 		return false, errNoStore
 	}
@@ -207,10 +217,13 @@ func (s *Store) TakeOver(ctx context.Context, cluster Cluster, apply bool) (take
 	}
 	defer unlock()
 	stored, found, err := c.readLocked(ctx, cluster)
+	if err == nil && !found && !step.Force && c.Original() != nil && len(s.Marks()) > 0 {
+		err = errNoClaim(cluster.Name)
+	}
 	if err != nil || !found || c.knows(stored.token) && c.Original() == nil {
 		return false, err
 	}
-	if err := stored.checkExpired(c.name(cluster)); err != nil || !apply {
+	if err := stored.checkExpired(c.name(cluster)); err != nil || !step.Apply {
 		return true, err
 	}
 	c.provedAt = time.Time{}
@@ -223,4 +236,10 @@ func (o claimObject) checkExpired(name string) error {
 			"tier store; stop it, and retry in %v", name, left.Truncate(time.Second)+time.Second)
 	}
 	return nil
+}
+
+// errNoClaim is the refusal to replace an original whose state the store does not show.
+func errNoClaim(cluster string) error {
+	return errcode.New(errcode.DirectoryCopied, "cannot verify that the original has stopped, because it has no claim in %s of the tier "+
+		"store, as with release 0.4.0; make sure that it will never run again, then repeat the command with --force", cluster)
 }

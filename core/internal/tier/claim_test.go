@@ -1,6 +1,8 @@
 package tier
 
 import (
+	"context"
+	"errors"
 	"log/slog"
 	"path"
 	"strings"
@@ -81,16 +83,16 @@ func TestCurrentSnapshotStopsBothUntilATakeOver(t *testing.T) {
 		clone.expect(false)
 		original.expect(false)
 
-		if taken, err := original.TakeOver(t.Context(), claimed, true); !taken || err != nil {
+		if taken, err := original.TakeOver(t.Context(), claimed, TakeOverStep{Apply: true}); !taken || err != nil {
 			t.Fatal(taken, err)
 		}
 		clone.expect(false)
 		original.expect(true)
-		if _, err := clone.TakeOver(t.Context(), claimed, true); !errcode.Is(err, errcode.DirectoryCopied) {
+		if _, err := clone.TakeOver(t.Context(), claimed, TakeOverStep{Apply: true}); !errcode.Is(err, errcode.DirectoryCopied) {
 			t.Fatalf("a take-over from a running holder: %v", err)
 		}
 		<-time.After(claimIntervals * claimed.Delay)
-		_, err := clone.TakeOver(t.Context(), claimed, true)
+		_, err := clone.TakeOver(t.Context(), claimed, TakeOverStep{Apply: true})
 		check(t, err)
 		original.on(original.disk).expect(false)
 		clone.expect(true)
@@ -110,7 +112,7 @@ func TestSuccessorsLockTheirOriginOut(t *testing.T) {
 		restored := lost.on(vfs.NewMem())
 		restored.Marks = func() []Mark { return nil }
 		adoptable := func(own string) ([]string, error) {
-			return restored.Adoptable(ctx, Cluster{Name: own}, []string{"c", "never-tiered"})
+			return restored.Adoptable(ctx, Cluster{Name: own}, []string{"c", "never-tiered"}, false)
 		}
 		if _, err := adoptable("r"); !errcode.Is(err, errcode.DirectoryCopied) {
 			t.Fatalf("the adoption of a running cluster: %v", err)
@@ -126,6 +128,47 @@ func TestSuccessorsLockTheirOriginOut(t *testing.T) {
 		if _, err := adoptable("sibling"); !errcode.Is(err, errcode.DirectoryCopied) {
 			t.Errorf("a second adoption: %v", err)
 		}
+	})
+}
+
+func TestOriginalWithoutAClaimIsReplacedOnlyByForce(t *testing.T) {
+	p, ctx := firstProcess(t), t.Context()
+	check(t, p.PutMark(ctx, "c", 1))
+	p.Marks = func() []Mark { return []Mark{{"c", 1}} }
+	for _, force := range []bool{false, true} {
+		p.claim.Original = func() error { return errors.New("a copy") }
+		_, takeOver := p.TakeOver(ctx, claimed, TakeOverStep{Apply: true, Force: force})
+		p.claim.Original = func() error { return nil }
+		_, adoption := p.Adoptable(ctx, Cluster{Name: "r"}, []string{"c"}, force)
+		for _, err := range []error{takeOver, adoption} {
+			if force && err != nil || !force && !errcode.Is(err, errcode.DirectoryCopied) {
+				t.Errorf("force is %v: %v", force, err)
+			}
+		}
+	}
+}
+
+// The original has no claim, so only its later objects expose the snapshot.
+func TestLaterObjectStopsAllDeletions(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p, ctx, cluster := firstProcess(t), t.Context(), claimed
+		check(t, p.Register(ctx, cluster.Name, 7))
+		nextTopic := uint64(7)
+		known := func(id uint64) bool { return id < nextTopic }
+		cluster.Refresh = func(context.Context) error { nextTopic = 8; return nil }
+		check(t, p.CheckTopics(ctx, cluster, known)) // the metadata was only behind
+		p.expect(true)
+
+		check(t, p.Register(ctx, cluster.Name, 8))
+		if err := p.CheckTopics(ctx, cluster, known); !errcode.Is(err, errcode.DirectoryCopied) {
+			t.Fatal(err)
+		}
+		p.expect(false)
+		if _, err := p.TakeOver(ctx, cluster, TakeOverStep{Apply: true, Force: true}); !errcode.Is(err, errcode.DirectoryCopied) {
+			t.Errorf("a take-over returns %v", err)
+		}
+		check(t, p.Objects.Delete(ctx, "c/topics/8"))
+		p.expect(true)
 	})
 }
 

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/internal/objectstore"
 )
 
@@ -106,15 +105,10 @@ func (c *collector) list(ctx context.Context, cluster Cluster, limit int) ([]obj
 	}
 	for _, o := range objects {
 		if id, ok := parseName(path.Base(o.Name)); ok && directoryOf(o) == cluster.Name && id.Sequence > s.Sequence && id.Term >= cluster.FirstTerm {
-			return nil, s, outdated(o.Name, "the partition")
+			return nil, s, c.remote.store.noteOutdated(o.Name, "the partition")
 		}
 	}
 	return objects, s, nil
-}
-
-func outdated(object, than string) error {
-	return errcode.New(errcode.TierUnavailable, "object %s in the tier store is newer than %s, so this cluster runs on a copy of its data "+
-		"directories; stop it and create the file RESTORED in each of them, which gives it its own place in the store", object, than)
 }
 
 // directoryOf returns the Cluster.Name under which an object is stored.

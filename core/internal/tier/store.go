@@ -34,6 +34,7 @@ type Store struct {
 	Options
 	cache *cache
 	claim *claim // nil without Options.Claim
+	later atomic.Pointer[laterObject]
 
 	uploaded, downloaded, deleted         atomic.Int64
 	writeErrors, readErrors, deleteErrors atomic.Int64

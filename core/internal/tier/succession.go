@@ -36,8 +36,8 @@ func (s *Store) checkSuccession(ctx context.Context, cluster Cluster) error {
 }
 
 // Adoptable returns the ancestors of a cluster that have objects in the store. It fails if one of them is running, or
-// belongs to another of their copies.
-func (s *Store) Adoptable(ctx context.Context, cluster Cluster, ancestors []string) (origins []string, _ error) {
+// belongs to another of their copies. Without force, it also fails for one that has no claims.
+func (s *Store) Adoptable(ctx context.Context, cluster Cluster, ancestors []string, force bool) (origins []string, _ error) {
 	if s.Objects == nil {
 		return nil, errNoStore
 	}
@@ -60,7 +60,7 @@ func (s *Store) Adoptable(ctx context.Context, cluster Cluster, ancestors []stri
 			return nil, errcode.New(errcode.DirectoryCopied, "the cluster with the directory %s has already adopted the objects in %s; "+
 				"if it is gone, delete the object %s and retry", by, origin, successionName(origin))
 		}
-		if err := s.checkStopped(ctx, origin); err != nil {
+		if err := s.checkStopped(ctx, origin, force || stored.AdoptedBy != ""); err != nil {
 			return nil, err
 		}
 		origins = append(origins, origin)
@@ -69,12 +69,13 @@ func (s *Store) Adoptable(ctx context.Context, cluster Cluster, ancestors []stri
 }
 
 // checkStopped fails if a broker of a cluster has renewed its claim recently.
-func (s *Store) checkStopped(ctx context.Context, cluster string) error {
+func (s *Store) checkStopped(ctx context.Context, cluster string, mayLackClaims bool) error {
 	claims, err := s.list(ctx, path.Join(cluster, claimsDir), 0)
+	claims = slices.DeleteFunc(claims, func(o objectstore.Object) bool { return strings.HasSuffix(o.Name, objectstore.TempSuffix) })
+	if err == nil && len(claims) == 0 && !mayLackClaims {
+		return errNoClaim(cluster)
+	}
 	for _, o := range claims {
-		if strings.HasSuffix(o.Name, objectstore.TempSuffix) {
-			continue
-		}
 		var stored claimObject
 		if _, err := s.getJSON(ctx, o.Name, &stored); err != nil {
 			return err

@@ -24,8 +24,15 @@ func (s *Store) Register(ctx context.Context, cluster string, topicID uint64) er
 func (s *Store) CheckTopics(ctx context.Context, cluster Cluster, known func(topicID uint64) bool) error {
 	registered, err := s.list(ctx, path.Join(cluster.Name, registryDir), 0)
 	for _, o := range registered {
-		if id, ok := registeredTopic(o); ok && !known(id) {
-			return outdated(o.Name, "the metadata")
+		id, ok := registeredTopic(o)
+		if !ok || known(id) {
+			continue
+		}
+		if err := cluster.Refresh(ctx); err != nil {
+			return err
+		}
+		if !known(id) {
+			return s.noteOutdated(o.Name, "the metadata")
 		}
 	}
 	return err

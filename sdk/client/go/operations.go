@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"net/url"
 
 	"github.com/wasmill/wasmill/core/api"
 )
@@ -9,35 +10,35 @@ import (
 // Operations are the changes of a whole cluster that cannot be undone.
 type Operations struct{ Client *Client }
 
+// ReplaceOptions are the options of TakeOver and Adopt.
+type ReplaceOptions struct {
+	// Force also replaces an original that has no claim in the tier store, and may therefore still be running.
+	Force bool
+}
+
 // Finalize raises the format version to that of the brokers' release. No broker can be downgraded afterward.
 func (o Operations) Finalize(ctx context.Context) (*api.Finalized, error) {
-	out := new(api.Finalized)
-	if err := o.run(ctx, post("finalize the upgrade", "/v1/cluster/finalize"), out); err != nil {
-		return nil, err
-	}
-	return out, nil
+	r := post("finalize the upgrade", "/v1/cluster/finalize")
+	r.repeatable = true
+	return result[api.Finalized](ctx, o.Client, r, "format_version", nil)
 }
 
 // TakeOver declares that the brokers' data directories replace all other copies of them, which must never run again.
-func (o Operations) TakeOver(ctx context.Context) (*api.TakenOver, error) {
-	out := new(api.TakenOver)
-	if err := o.run(ctx, post("take over from the original", "/v1/cluster/take-over"), out); err != nil {
-		return nil, err
-	}
-	return out, nil
+func (o Operations) TakeOver(ctx context.Context, options ReplaceOptions) (*api.TakenOver, error) {
+	return result[api.TakenOver](ctx, o.Client, options.call("take over from the original", "/v1/cluster/take-over"), "brokers", nil)
 }
 
 // Adopt declares that the clusters from which this one was restored are gone. The cluster deletes their objects in the tier
 // store once it no longer needs them.
-func (o Operations) Adopt(ctx context.Context) (*api.Adopted, error) {
-	out := new(api.Adopted)
-	if err := o.run(ctx, post("adopt the original's objects", "/v1/cluster/adopt"), out); err != nil {
-		return nil, err
-	}
-	return out, nil
+func (o Operations) Adopt(ctx context.Context, options ReplaceOptions) (*api.Adopted, error) {
+	return result[api.Adopted](ctx, o.Client, options.call("adopt the original's objects", "/v1/cluster/adopt"), "origins", nil)
 }
 
-func (o Operations) run(ctx context.Context, r call, out any) error {
+func (o ReplaceOptions) call(action, path string) call {
+	r := post(action, path)
 	r.repeatable = true
-	return o.Client.doJSON(ctx, r, nil, out)
+	if o.Force {
+		r.query = url.Values{"force": {"true"}}
+	}
+	return r
 }

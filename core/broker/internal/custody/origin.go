@@ -4,11 +4,19 @@ package custody
 
 import (
 	"log/slog"
+	"os"
+	"path"
 	"sync"
 	"sync/atomic"
+	"time"
 
+	"github.com/hashicorp/raft"
+
+	"github.com/wasmill/wasmill/core/datadir"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/internal/anchor"
+	"github.com/wasmill/wasmill/raftstore/boltlog"
+	"github.com/wasmill/wasmill/raftstore/vfs"
 )
 
 // ErrCopied is the error of Origin.Check.
@@ -22,10 +30,12 @@ type Origin struct {
 	mu     sync.Mutex // serializes writes of the file; a leaf lock
 }
 
-// Open reads or creates the anchor file. It must precede the first write to the file written: see anchor.Inherit.
-func Open(file, written string, logger *slog.Logger) *Origin {
+// Open reads or creates the anchor file. It must precede the start of the metadata group, whose last entry dates a
+// directory of an earlier release.
+func Open(dir datadir.Layout, logger *slog.Logger) *Origin {
+	file := dir.Anchor()
 	o := &Origin{file: file}
-	copied, err := true, anchor.Inherit(file, written)
+	copied, err := true, anchor.Inherit(file, dir.Stable(), func() time.Time { return lastMetadataEntry(dir) })
 	if err == nil {
 		copied, err = anchor.Copied(file)
 	}
@@ -38,6 +48,25 @@ func Open(file, written string, logger *slog.Logger) *Origin {
 	}
 	o.copied.Store(copied)
 	return o
+}
+
+// lastMetadataEntry returns when the newest entry of the metadata log was appended, or zero if that is unknown. The
+// controller reports a log that cannot be read.
+func lastMetadataEntry(dir datadir.Layout) time.Time {
+	name := path.Join(dir.Metadata(), "log.db")
+	if _, err := os.Stat(name); err != nil {
+		return time.Time{}
+	}
+	log, err := boltlog.Open(vfs.OS(), name, func(error) {})
+	if err != nil {
+		return time.Time{}
+	}
+	defer log.Close() // nothing was stored
+	var entry raft.Log
+	if last, err := log.LastIndex(); err != nil || log.GetLog(last, &entry) != nil {
+		return time.Time{}
+	}
+	return entry.AppendedAt
 }
 
 // Check returns ErrCopied for a copy.

@@ -15,6 +15,8 @@ import (
 	"github.com/wasmill/wasmill/core/broker/internal/remote"
 	"github.com/wasmill/wasmill/core/broker/internal/tiering"
 	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/internal/tier"
+	"github.com/wasmill/wasmill/core/metadata"
 )
 
 // askEvery is how often a copy looks for an original broker.
@@ -34,10 +36,9 @@ type Service struct {
 // Run accepts a copy that serves in one cluster with an original broker, as after a move to another disk. It returns
 // when the directory is the original, or ctx ends.
 func (s *Service) Run(ctx context.Context) {
-	original := func(b api.Broker) bool { return b.State == api.BrokerServing && !b.Fenced && !b.Copied }
 	for s.Origin.Check() != nil {
 		brokers, err := s.Brokers(ctx)
-		if err == nil && s.Fresh.Lease.Check() == nil && slices.ContainsFunc(brokers, original) && s.Origin.accept() == nil {
+		if err == nil && s.Fresh.Lease.Check() == nil && slices.ContainsFunc(brokers, isOriginal) && s.Origin.accept() == nil {
 			s.Logger.Info("the copied data directory has taken the place of its original in the cluster")
 		}
 		select {
@@ -48,6 +49,11 @@ func (s *Service) Run(ctx context.Context) {
 	}
 }
 
+// isOriginal does not trust a broker of an earlier release, which cannot tell whether it is a copy.
+func isOriginal(b api.Broker) bool {
+	return b.State == api.BrokerServing && !b.Fenced && !b.Copied && b.FormatVersion >= metadata.CustodyVersion
+}
+
 // MayDeliver fails if the data directory is a copy, or the tier store shows that another copy has taken its place.
 func (s *Service) MayDeliver(ctx context.Context) error {
 	if err := s.Origin.Check(); err != nil {
@@ -56,28 +62,23 @@ func (s *Service) MayDeliver(ctx context.Context) error {
 	return s.Tier.Superseded(ctx)
 }
 
-// step is the request of remote.ServiceTakeOver.
-type step struct {
-	Apply bool `json:"apply"` // otherwise only check
-}
-
-// outcome is its response.
+// outcome is the response of remote.ServiceTakeOver.
 type outcome struct {
 	Changed bool           `json:"changed"`
 	Error   *errcode.Error `json:"error,omitempty"`
 }
 
 // Adopt makes the cluster the owner of its ancestors' objects in the tier store.
-func (s *Service) Adopt(ctx context.Context) (*api.Adopted, error) {
+func (s *Service) Adopt(ctx context.Context, force bool) (*api.Adopted, error) {
 	if err := cmp.Or(s.Origin.Check(), s.Fresh.Refresh(ctx)); err != nil {
 		return nil, err
 	}
-	origins, err := s.Tier.Adopt(ctx)
+	origins, err := s.Tier.Adopt(ctx, force)
 	return &api.Adopted{Origins: append([]string{}, origins...)}, err
 }
 
 // TakeOver makes the directories of all brokers the originals. It changes nothing if another copy is seen to be running.
-func (s *Service) TakeOver(ctx context.Context) (*api.TakenOver, error) {
+func (s *Service) TakeOver(ctx context.Context, force bool) (*api.TakenOver, error) {
 	if err := s.Fresh.Refresh(ctx); err != nil {
 		return nil, err
 	}
@@ -88,7 +89,7 @@ func (s *Service) TakeOver(ctx context.Context) (*api.TakenOver, error) {
 	result := &api.TakenOver{Brokers: []string{}}
 	for _, apply := range []bool{false, true} {
 		for _, b := range brokers {
-			o := s.ask(ctx, b, step{apply})
+			o := s.ask(ctx, b, tier.TakeOverStep{Apply: apply, Force: force})
 			if o.Error != nil {
 				return nil, o.Error
 			}
@@ -102,14 +103,14 @@ func (s *Service) TakeOver(ctx context.Context) (*api.TakenOver, error) {
 
 // ask skips a broker that has nothing to do, because it may run an earlier release. An unreachable broker follows the
 // others when it returns.
-func (s *Service) ask(ctx context.Context, b api.Broker, request step) (o outcome) {
+func (s *Service) ask(ctx context.Context, b api.Broker, request tier.TakeOverStep) (o outcome) {
 	if b.ID == string(s.ID) {
 		return s.carryOut(ctx, request)
 	}
 	if !b.Copied && b.TierError == "" {
 		return o
 	}
-	payload, _ := json.Marshal(request) // one boolean
+	payload, _ := json.Marshal(request) // only booleans
 	response, err := s.Peers.Call(ctx, raft.ServerID(b.ID), remote.ServiceTakeOver, payload)
 	if err == nil {
 		err = json.Unmarshal(response, &o)
@@ -122,16 +123,16 @@ func (s *Service) ask(ctx context.Context, b api.Broker, request step) (o outcom
 
 // Answer serves remote.ServiceTakeOver.
 func (s *Service) Answer(ctx context.Context, _ raft.ServerID, payload []byte) ([]byte, error) {
-	var request step
+	var request tier.TakeOverStep
 	if err := json.Unmarshal(payload, &request); err != nil {
 		return nil, err
 	}
 	return json.Marshal(s.carryOut(ctx, request))
 }
 
-func (s *Service) carryOut(ctx context.Context, request step) outcome {
+func (s *Service) carryOut(ctx context.Context, request tier.TakeOverStep) outcome {
 	copied := s.Origin.Check() != nil
-	taken, err := s.Tier.TakeOver(ctx, request.Apply)
+	taken, err := s.Tier.TakeOver(ctx, request)
 	if err == nil && !request.Apply && (copied || taken) {
 		err = s.Tier.CheckCurrent(ctx)
 	}

@@ -103,7 +103,14 @@ func (o *Ownership) Check(ctx context.Context) {
 	if o.Store.Objects == nil || image.ClusterID() == "" || last != nil && *last == nil && len(MarksOf(image)) == 0 {
 		return
 	}
-	err := o.Store.Check(ctx, o.cluster(image))
+	cluster := o.cluster(image)
+	var err error
+	if len(MarksOf(image)) > 0 && (last == nil || *last != nil) { // before new topics can reuse the ids of a later copy's
+		err = o.checkTopics(ctx, cluster)
+	}
+	if err == nil {
+		err = o.Store.Check(ctx, cluster)
+	}
 	if ctx.Err() != nil {
 		return
 	}
@@ -113,6 +120,10 @@ func (o *Ownership) Check(ctx context.Context) {
 	if o.problem.Swap(&err) == nil {
 		close(o.checked)
 	}
+}
+
+func (o *Ownership) checkTopics(ctx context.Context, cluster tier.Cluster) error {
+	return o.Store.CheckTopics(ctx, cluster, func(id uint64) bool { return o.Image().Knew(metadata.TopicID(id)) })
 }
 
 // Superseded returns the Problem if another copy of the cluster is its cause. It waits for the first Check.
@@ -139,22 +150,22 @@ func (o *Ownership) Problem() error {
 }
 
 // TakeOver is tier.Store.TakeOver.
-func (o *Ownership) TakeOver(ctx context.Context, apply bool) (taken bool, _ error) {
+func (o *Ownership) TakeOver(ctx context.Context, step tier.TakeOverStep) (taken bool, _ error) {
 	if o.Store.Objects == nil && len(MarksOf(o.Image())) == 0 {
 		return false, nil
 	}
-	return o.Store.TakeOver(ctx, o.cluster(o.Image()), apply)
+	return o.Store.TakeOver(ctx, o.cluster(o.Image()), step)
 }
 
 // Adopt locks the ancestors out of their directories in the store, and then lets this cluster delete the objects there. It
 // returns those directories, and changes nothing unless all can be adopted.
-func (o *Ownership) Adopt(ctx context.Context) (origins []string, _ error) {
+func (o *Ownership) Adopt(ctx context.Context, force bool) (origins []string, _ error) {
 	image := o.Image()
 	if o.Store.Objects == nil && len(MarksOf(image)) == 0 {
 		return nil, nil
 	}
 	own := clusterName(image)
-	origins, err := o.Store.Adoptable(ctx, o.cluster(image), ancestorNames(image))
+	origins, err := o.Store.Adoptable(ctx, o.cluster(image), ancestorNames(image), force)
 	if err == nil && len(origins) > 0 && !o.Permits(metadata.CustodyVersion) {
 		err = errcode.New(errcode.UnsupportedVersion, "adopting objects needs format version %d: upgrade all brokers and finalize the upgrade, then retry",
 			metadata.CustodyVersion)

@@ -52,9 +52,8 @@ func (s *Service) CheckCurrent(ctx context.Context) error {
 	if s.Store.Objects == nil {
 		return nil
 	}
-	image := s.Image()
-	cluster := s.cluster(image)
-	if err := s.Store.CheckTopics(ctx, cluster, func(id uint64) bool { return image.Knew(metadata.TopicID(id)) }); err != nil {
+	cluster := s.cluster(s.Image())
+	if err := s.checkTopics(ctx, cluster); err != nil {
 		return err
 	}
 	for topic := range s.Catalog.States {

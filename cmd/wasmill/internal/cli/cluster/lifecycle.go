@@ -47,9 +47,9 @@ func (a commands) clusterTakeOver() *cobra.Command {
 		Short: "Let copied data directories replace their originals",
 		Long: `Declare that the brokers' data directories replace all other copies of them, for example after a move to new
 disks. The brokers resume tiering and sinks. The command refuses while another copy renews its claim
-in the tier store. It cannot detect a running original that has uploaded nothing, or has release 0.4.0.`,
-	}, func(ctx context.Context, o client.Operations) error {
-		r, err := o.TakeOver(ctx)
+in the tier store. Without a tier store, it cannot detect a running original.`,
+	}, func(ctx context.Context, o client.Operations, options client.ReplaceOptions) error {
+		r, err := o.TakeOver(ctx, options)
 		if err != nil {
 			return err
 		}
@@ -63,10 +63,9 @@ func (a commands) clusterAdopt() *cobra.Command {
 		Short: "Adopt the tiered records of the cluster from which this one was restored",
 		Long: `Take over the original's objects in the tier store, so that retention, purges and deletions reach them. The
 cluster deletes those that it does not need: the original and its other file copies then lose their remote
-records. The command refuses while the original's brokers renew their claims in the tier store. Those
-of release 0.4.0 have no claims.`,
-	}, func(ctx context.Context, o client.Operations) error {
-		r, err := o.Adopt(ctx)
+records. The command refuses while the original's brokers renew their claims in the tier store.`,
+	}, func(ctx context.Context, o client.Operations, options client.ReplaceOptions) error {
+		r, err := o.Adopt(ctx, options)
 		if err != nil {
 			return err
 		}
@@ -75,15 +74,17 @@ of release 0.4.0 have no claims.`,
 }
 
 // confirmed completes a command that runs only with --yes.
-func (a commands) confirmed(cmd *cobra.Command, run func(context.Context, client.Operations) error) *cobra.Command {
+func (a commands) confirmed(cmd *cobra.Command, run func(context.Context, client.Operations, client.ReplaceOptions) error) *cobra.Command {
 	yes := cmd.Flags().Bool("yes", false, "confirm that the original will never run again")
+	var options client.ReplaceOptions
+	cmd.Flags().BoolVar(&options.Force, "force", false, "continue if the original has no claim that shows it has stopped")
 	cmd.Example, cmd.Args = "  wasmill cluster "+cmd.Use+" --yes", cmdline.Args(0, 0)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if !*yes {
 			return exit.Hinted(errors.New("this cannot be undone, and the original may lose its remote records"),
 				"Make sure that the original will never run again, then add --yes.")
 		}
-		return a.WithClient(func(c *client.Client) error { return run(cmd.Context(), client.Operations{Client: c}) })
+		return a.WithClient(func(c *client.Client) error { return run(cmd.Context(), client.Operations{Client: c}, options) })
 	}
 	return cmd
 }

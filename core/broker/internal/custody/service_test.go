@@ -1,0 +1,23 @@
+package custody
+
+import (
+	"testing"
+
+	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/metadata"
+)
+
+func TestOnlyAVerifiedOriginalVouchesForACopy(t *testing.T) {
+	for name, change := range map[string]func(*api.Broker){
+		"original":        func(*api.Broker) {},
+		"copy":            func(b *api.Broker) { b.Copied = true },
+		"fenced":          func(b *api.Broker) { b.Fenced = true },
+		"unreachable":     func(b *api.Broker) { b.State = api.BrokerUnreachable },
+		"earlier release": func(b *api.Broker) { b.FormatVersion = metadata.TierVersion },
+	} {
+		b := api.Broker{State: api.BrokerServing, FormatVersion: metadata.KnownVersion}
+		if change(&b); isOriginal(b) != (name == "original") {
+			t.Errorf("%s: isOriginal is %v", name, isOriginal(b))
+		}
+	}
+}
