@@ -37,11 +37,12 @@ type TopicRestore struct {
 	// Source names the backup and its topic. Only a restore of the same source continues an unfinished one.
 	Source string    `json:"source"`
 	Topic  TopicSpec `json:"topic"`
+	// SchemasOf is the id of the cluster whose schema ids the records may contain. Any other cluster refuses the restore.
+	SchemasOf string `json:"schemas_of,omitempty"`
 }
 
 // RestoringTopic is the topic that a TopicRestore fills.
 type RestoringTopic struct {
-	ClusterID   string `json:"cluster_id"`
 	TopicID     uint64 `json:"topic_id"`
 	Replication int16  `json:"replication"` // at most the number of brokers
 }
@@ -55,6 +56,8 @@ type RestoredPartition struct {
 // RestoreCompletion ends a TopicRestore, provided that each partition ends at the given offset.
 type RestoreCompletion struct {
 	Partitions []RestoredPartition `json:"partitions"`
+	// NeedsPipeline keeps the topic closed until it has a write pipeline.
+	NeedsPipeline bool `json:"needs_pipeline,omitempty"`
 }
 
 // BackupPartition is one partition of a BackupSession.

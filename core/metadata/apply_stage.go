@@ -150,7 +150,11 @@ func canonicalConfig(config json.RawMessage) (json.RawMessage, error) {
 }
 
 func (c SetPipeline) apply(next *Image, at time.Time) (Result, error) {
-	if err := writable(next.mustTopic(c.Topic)); err != nil {
+	t, err := next.mustTopic(c.Topic)
+	if err == nil && t.Restoring == "" { // a restored topic needs its pipeline before it opens
+		err = RefuseLinked(t)
+	}
+	if err != nil {
 		return Result{}, err
 	}
 	old := next.pipelines.Get(c.Topic)

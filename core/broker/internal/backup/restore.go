@@ -47,6 +47,10 @@ func (svc *Service) BeginRestore(ctx context.Context, r api.TopicRestore) (*api.
 	if err := cmp.Or(catalog.RefuseInternal(name), svc.Refresh(ctx)); err != nil {
 		return nil, err
 	}
+	if r.SchemasOf != "" && r.SchemasOf != svc.Image().ClusterID() {
+		return nil, errcode.New(errcode.InvalidRequest, "the backup is of another cluster, whose schema ids can have other meanings "+
+			"here; if the topic's records have no schema ids, or this cluster has the same schemas, add --without-schemas")
+	}
 	if svc.Image().Topic(name) == nil {
 		if err := svc.Topics.CreatePlaced(ctx, svc.creation(r)); err != nil {
 			return nil, err
@@ -64,7 +68,7 @@ func (svc *Service) BeginRestore(ctx context.Context, r api.TopicRestore) (*api.
 		return nil, errcode.New(errcode.TopicAlreadyExists,
 			"topic %s has an unfinished restore with other settings; repeat it with the same options, or delete the topic", name)
 	default:
-		return &api.RestoringTopic{ClusterID: svc.Image().ClusterID(), TopicID: uint64(t.ID), Replication: t.Replication}, nil
+		return &api.RestoringTopic{TopicID: uint64(t.ID), Replication: t.Replication}, nil
 	}
 }
 
@@ -110,6 +114,9 @@ func (svc *Service) FinishRestore(ctx context.Context, topic uint64, c api.Resto
 	case len(c.Partitions) != int(t.Partitions):
 		return "", errcode.New(errcode.InvalidRequest, "topic %s has %d partitions, but the restore has %d; delete the topic, "+
 			"then restore it again", t.Name, t.Partitions, len(c.Partitions))
+	case c.NeedsPipeline && svc.Image().Pipeline(t.Name) == nil:
+		return "", errcode.New(errcode.TopicReadOnly, "the records are restored, but the original had a write pipeline that "+
+			"producers would now bypass; first set a pipeline on topic %s, or add --without-pipeline", t.Name)
 	}
 	g, sealing := errgroup.WithContext(ctx)
 	g.SetLimit(catalog.StartParallelism)

@@ -50,6 +50,8 @@ type TopicOptions struct {
 	MaxReplication  int16             // 0 for no limit
 	KeepRecords     bool              // remove the retention limits
 	AllowIncomplete bool              // restore a topic with missing records
+	WithoutPipeline bool              // open a topic under its own name although it lacks the original's write pipeline
+	WithoutSchemas  bool              // restore into another cluster although the original had schemas
 }
 
 // RestoredTopic describes a topic that was restored into a running cluster.
@@ -91,18 +93,26 @@ func (r *Repository) RestoreTopic(ctx context.Context, m *Manifest, o TopicOptio
 		return nil, err
 	}
 	spec := o.spec(t)
-	created, err := o.Target.BeginRestore(ctx, api.TopicRestore{Source: m.ID + "/" + t.Name, Topic: spec})
+	begin := api.TopicRestore{Source: m.ID + "/" + t.Name, Topic: spec}
+	if image.Topic(schemasTopic) != nil && !o.WithoutSchemas {
+		begin.SchemasOf = m.ClusterID
+	}
+	created, err := o.Target.BeginRestore(ctx, begin)
 	if err != nil {
 		return nil, err
 	}
 	result := &RestoredTopic{
 		Backup: m.ID, Topic: spec.Name, Partitions: len(part.Partitions), Replication: created.Replication,
-		Bytes: part.Bytes() - m.Metadata.Size, Warnings: topicWarnings(part, image, t, created),
+		Bytes: part.Bytes() - m.Metadata.Size, Warnings: topicWarnings(part, t, created),
 	}
 	r.start(result.Bytes)
 	rs := &topicRestoration{Repository: r, target: o.Target, topic: created.TopicID}
 	rs.committed = sync.OnceValues(func() (map[record.Transaction]bool, error) { return r.committedTransactions(ctx, m) })
-	var completion api.RestoreCompletion
+	hadPipeline := image.Pipeline(t.Name) != nil
+	completion := api.RestoreCompletion{NeedsPipeline: hadPipeline && spec.Name == t.Name && !o.WithoutPipeline}
+	if hadPipeline && spec.Name != t.Name {
+		result.Warnings = append(result.Warnings, "the original had a write pipeline, which is not restored; set it before producers write")
+	}
 	for _, p := range part.Partitions {
 		completion.Partitions = append(completion.Partitions, api.RestoredPartition{StartOffset: p.StartOffset, EndOffset: p.EndOffset})
 	}
@@ -128,20 +138,13 @@ func (o TopicOptions) spec(t *metadata.Topic) api.TopicSpec {
 	return spec
 }
 
-func topicWarnings(part *Manifest, image *metadata.Image, t *metadata.Topic, created *api.RestoringTopic) []string {
+func topicWarnings(part *Manifest, t *metadata.Topic, created *api.RestoringTopic) []string {
 	warnings := []string{}
 	if err := part.Incomplete(); err != nil {
 		warnings = append(warnings, err.Error())
 	}
 	if created.Replication != t.Replication {
 		warnings = append(warnings, fmt.Sprintf("the replication factor is %d instead of %d", created.Replication, t.Replication))
-	}
-	if image.Pipeline(t.Name) != nil {
-		warnings = append(warnings, "the original had a write pipeline, which is not restored; set it before producers write")
-	}
-	if image.Topic(schemasTopic) != nil && created.ClusterID != part.ClusterID {
-		warnings = append(warnings, "the backup is of another cluster, and its schemas are not restored; "+
-			"check that the schema ids in the records mean the same here")
 	}
 	return warnings
 }

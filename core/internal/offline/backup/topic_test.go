@@ -13,12 +13,15 @@ import (
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker"
 	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/internal/schema"
+	"github.com/wasmill/wasmill/core/internal/schema/registry"
 	"github.com/wasmill/wasmill/core/record"
 	"github.com/wasmill/wasmill/core/record/recordtest"
 	"github.com/wasmill/wasmill/core/replica/replicatest"
 	"github.com/wasmill/wasmill/raftstore/log"
 	"github.com/wasmill/wasmill/raftstore/vfs"
 	client "github.com/wasmill/wasmill/sdk/client/go"
+	"github.com/wasmill/wasmill/wasm/wasmtest"
 )
 
 // records returns the offset, timestamp and first letter of each record in a partition.
@@ -115,6 +118,49 @@ func TestRestoreTopic(t *testing.T) {
 	if result := must(r.RestoreTopic(ctx, m, TopicOptions{Target: o.Target, Topic: "empty", As: "v"}))(t); result.Partitions != 2 {
 		t.Errorf("restored %+v", result)
 	}
+}
+
+func TestRestoredTopicStaysClosedWithoutItsPipeline(t *testing.T) {
+	for _, waived := range []bool{false, true} {
+		ctx, s, r := t.Context(), serve(t, t.TempDir()), repository(vfs.NewMem())
+		must(s.PutModule(ctx, "keep", wasmtest.Commands(0)))(t)
+		setPipeline := func() { must(s.SetPipeline(ctx, "t", []client.Stage{{Module: "keep"}}))(t) }
+		s.append(t, "abc")
+		setPipeline()
+		m, want := must(r.Create(ctx, s.options))(t).Manifest, s.records(t, "t", 0)
+		must(0, s.DeleteTopic(ctx, "t"))(t)
+
+		o := TopicOptions{Target: broker.NewBackups(s.broker), Topic: "t"}
+		if _, err := r.RestoreTopic(ctx, m, o); !errcode.Is(err, errcode.TopicReadOnly) {
+			t.Fatalf("the restore without the pipeline: %v", err)
+		}
+		s.expectUnfinished(t, "t")
+		if o.WithoutPipeline = waived; !waived {
+			setPipeline()
+		}
+		must(r.RestoreTopic(ctx, m, o))(t)
+		if got := s.records(t, "t", 0); !slices.Equal(got, want) {
+			t.Errorf("restored %q, want %q", got, want)
+		}
+	}
+}
+
+func TestSchemaIDsOfAnotherClusterAreRefused(t *testing.T) {
+	ctx, s, other, r := t.Context(), serve(t, t.TempDir()), serve(t, t.TempDir()), repository(vfs.NewMem())
+	must(broker.NewSchemas(s.broker).Serve(ctx, &registry.Request{
+		Op: registry.Register, Subject: "t-value", Definition: schema.Definition{Text: `"string"`},
+	}))(t)
+	m := must(r.Create(ctx, s.options))(t).Manifest
+	must(r.RestoreTopic(ctx, m, TopicOptions{Target: broker.NewBackups(s.broker), Topic: "t", As: "u"}))(t)
+	o := TopicOptions{Target: broker.NewBackups(other.broker), Topic: "t", As: "u"}
+	if _, err := r.RestoreTopic(ctx, m, o); !errcode.Is(err, errcode.InvalidRequest) {
+		t.Errorf("the restore into another cluster: %v", err)
+	}
+	if _, err := other.Topic(ctx, "u"); !client.IsCode(err, errcode.UnknownTopicOrPartition) {
+		t.Errorf("the refusal has left a topic: %v", err)
+	}
+	o.WithoutSchemas = true
+	must(r.RestoreTopic(ctx, m, o))(t)
 }
 
 func (s served) expectUnfinished(t *testing.T, topic string) {

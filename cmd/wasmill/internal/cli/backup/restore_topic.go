@@ -15,7 +15,7 @@ import (
 
 // The flags of restore that apply only with --topic, and only without it.
 var (
-	topicFlags   = []string{"as", "config"}
+	topicFlags   = []string{"as", "config", "without-pipeline", "without-schemas"}
 	clusterFlags = []string{"data", "broker-id", "peers", "cluster-token", "tier-store", "tier-endpoint"}
 )
 
@@ -24,6 +24,8 @@ func (f *restoreFlags) addTopicFlags(cmd *cobra.Command) {
 	flags.StringVar(&f.topic.Topic, "topic", "", "restore only this topic, into the running cluster")
 	flags.StringVar(&f.topic.As, "as", "", "name of the restored topic (default: its name in the backup)")
 	flags.StringArrayVarP(&f.config, "config", "c", nil, "KEY=VALUE that replaces a setting of the restored topic, repeatable")
+	flags.BoolVar(&f.topic.WithoutPipeline, "without-pipeline", false, "open the topic although it lacks the original's write pipeline")
+	flags.BoolVar(&f.topic.WithoutSchemas, "without-schemas", false, "restore from another cluster, whose schema ids may differ")
 }
 
 func refuseFlags(cmd *cobra.Command, reason string, names []string) error {
