@@ -217,11 +217,14 @@ func (s *Store) TakeOver(ctx context.Context, cluster Cluster, step TakeOverStep
 	}
 	defer unlock()
 	stored, found, err := c.readLocked(ctx, cluster)
-	if err == nil && !found && !step.Force && c.Original() != nil && len(s.Marks()) > 0 {
+	if err == nil && !found && !step.Force && c.Original() != nil {
 		err = errNoClaim(cluster.Name)
 	}
 	if err != nil || !found || c.knows(stored.token) && c.Original() == nil {
 		return false, err
+	}
+	if stored.Run == c.run && c.knows(stored.token) { // an earlier attempt has failed after this step
+		return true, nil
 	}
 	if err := stored.checkExpired(c.name(cluster)); err != nil || !step.Apply {
 		return true, err
@@ -241,5 +244,5 @@ func (o claimObject) checkExpired(name string) error {
 // errNoClaim is the refusal to replace an original whose state the store does not show.
 func errNoClaim(cluster string) error {
 	return errcode.New(errcode.DirectoryCopied, "cannot verify that the original has stopped, because it has no claim in %s of the tier "+
-		"store, as with release 0.4.0; make sure that it will never run again, then repeat the command with --force", cluster)
+		"store, as in release 0.4.0 or before the first upload; make sure that it will never run again, then add --force", cluster)
 }

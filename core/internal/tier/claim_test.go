@@ -133,8 +133,8 @@ func TestSuccessorsLockTheirOriginOut(t *testing.T) {
 
 func TestOriginalWithoutAClaimIsReplacedOnlyByForce(t *testing.T) {
 	p, ctx := firstProcess(t), t.Context()
-	check(t, p.PutMark(ctx, "c", 1))
-	p.Marks = func() []Mark { return []Mark{{"c", 1}} }
+	check(t, p.Register(ctx, "c", 1))
+	p.Marks = func() []Mark { return nil } // the copy precedes the original's first upload
 	for _, force := range []bool{false, true} {
 		p.claim.Original = func() error { return errors.New("a copy") }
 		_, takeOver := p.TakeOver(ctx, claimed, TakeOverStep{Apply: true, Force: force})
@@ -146,6 +146,21 @@ func TestOriginalWithoutAClaimIsReplacedOnlyByForce(t *testing.T) {
 			}
 		}
 	}
+}
+
+func TestTakeOverCanBeRepeatedAtOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		original := firstProcess(t)
+		original.expect(true)
+		copied := original.snapshot()
+		copied.claim.Original = func() error { return errors.New("the anchor cannot be written") }
+		<-time.After(claimIntervals * claimed.Delay)
+		for range 2 {
+			if taken, err := copied.TakeOver(t.Context(), claimed, TakeOverStep{Apply: true}); !taken || err != nil {
+				t.Fatal(taken, err)
+			}
+		}
+	})
 }
 
 // The original has no claim, so only its later objects expose the snapshot.

@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"github.com/wasmill/wasmill/core/broker/internal/request"
+	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/internal/security/auth"
 	"github.com/wasmill/wasmill/core/metadata"
 )
@@ -16,8 +17,8 @@ import (
 // byCertificate uses the subject in the form of RFC 2253. Its "=" keeps it apart from user names.
 func (a *Authenticator) byCertificate(ctx context.Context, c *x509.Certificate) (*auth.Identity, error) {
 	id := &auth.Identity{Principal: auth.UserPrefix + subjectOf(c), Method: auth.MethodCertificate, Expires: c.NotAfter}
-	if auth.CheckPrincipal(id.Principal) != nil {
-		return nil, failed("the client certificate's subject is not usable as a principal")
+	if err := auth.CheckPrincipal(id.Principal); err != nil {
+		return nil, failed("the client certificate's subject is not usable as a principal: %s", errcode.From(err).Detail)
 	}
 	if former := auth.UserPrefix + c.Subject.String(); former != id.Principal {
 		id.Former = former

@@ -3,6 +3,7 @@
 package custody
 
 import (
+	"fmt"
 	"log/slog"
 	"os"
 	"path"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/wasmill/wasmill/core/broker/internal/disk"
 	"github.com/wasmill/wasmill/core/datadir"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/internal/anchor"
@@ -85,7 +87,7 @@ func (o *Origin) accept() error {
 		return nil
 	}
 	if err := anchor.Set(o.file); err != nil {
-		return errcode.New(errcode.StorageFailed, "record that the data directory is the original: %w", err)
+		return disk.StorageError(fmt.Errorf("record that the data directory is the original: %w", err))
 	}
 	o.copied.Store(false)
 	return nil

@@ -151,10 +151,11 @@ func (o *Ownership) Problem() error {
 
 // TakeOver is tier.Store.TakeOver.
 func (o *Ownership) TakeOver(ctx context.Context, step tier.TakeOverStep) (taken bool, _ error) {
-	if o.Store.Objects == nil && len(MarksOf(o.Image())) == 0 {
+	image := o.Image()
+	if o.Store.Objects == nil && len(MarksOf(image)) == 0 && !slices.ContainsFunc(image.Topics(), isTiered) {
 		return false, nil
 	}
-	return o.Store.TakeOver(ctx, o.cluster(o.Image()), step)
+	return o.Store.TakeOver(ctx, o.cluster(image), step)
 }
 
 // Adopt locks the ancestors out of their directories in the store, and then lets this cluster delete the objects there. It

@@ -11,6 +11,7 @@ import (
 	"sync"
 
 	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/partition"
 	"github.com/wasmill/wasmill/core/record"
@@ -118,6 +119,9 @@ func (r *Repository) RestoreTopic(ctx context.Context, m *Manifest, o TopicOptio
 	}
 	if err = r.eachPartition(ctx, part.Partitions, rs.writePartition); err == nil {
 		err = o.Target.FinishRestore(ctx, created.TopicID, completion)
+	}
+	if codeOf(err) == errcode.UnknownTopicOrPartition { // the name may now belong to another topic
+		return nil, fmt.Errorf("the restore of topic %s did not finish: %w", spec.Name, err)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("the restore of topic %s did not finish; repeat the command, or delete the topic: %w", spec.Name, err)
