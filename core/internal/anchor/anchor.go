@@ -47,9 +47,12 @@ func Copied(name string) (bool, error) {
 	return err != nil || !recorded.matches(actual), err
 }
 
-// Inherit gives a copy of a directory without an anchor one that does not match. first is a file that was created with the
-// directory and is never replaced. In a copy, it was born after its last modification, or after the last use of the
-// directory, which lastUse returns unless it is zero.
+// copyDuration bounds the time that a tool needs to write a copy of a small file.
+const copyDuration = 5 * time.Second
+
+// Inherit gives a copy of a directory without an anchor one that does not match. first is a small file that is never
+// replaced, and that every user of the directory modifies. In an unused copy, it was born after its modification time if
+// the tool preserves times, and otherwise after the time that lastUse finds in the content. lastUse returns zero for none.
 func Inherit(name, first string, lastUse func() time.Time) error {
 	if _, err := os.Stat(name); !errors.Is(err, fs.ErrNotExist) {
 		return nil // Copied reports any other error
@@ -65,9 +68,13 @@ func Inherit(name, first string, lastUse func() time.Time) error {
 	if err != nil {
 		return err
 	}
-	predatesBirth := func(t time.Time) bool { return !t.IsZero() && t.UnixNano() < id.BornAt }
-	if !predatesBirth(info.ModTime()) && !predatesBirth(lastUse()) {
+	switch age := info.ModTime().Sub(time.Unix(0, id.BornAt)); {
+	case id.BornAt == 0 || age > copyDuration:
 		return nil
+	case age >= 0:
+		if used := lastUse(); used.IsZero() || used.UnixNano() >= id.BornAt {
+			return nil
+		}
 	}
 	return replace(name, func(string) (Identity, error) { return Identity{}, nil })
 }

@@ -53,18 +53,21 @@ func TestCopiesDifferAndMovesDoNot(t *testing.T) {
 func TestCopyWithoutAnAnchor(t *testing.T) {
 	before, after := time.Now().Add(-time.Hour), time.Now().Add(time.Hour)
 	for kind, tt := range map[string]struct {
-		modified, lastUse time.Time
-		want              bool
+		age     time.Duration // at the last modification
+		lastUse time.Time
+		want    bool
 	}{
-		"original":         {after, after, false},
-		"never used":       {after, time.Time{}, false},
-		"times preserved":  {before, time.Time{}, true},
-		"times not copied": {after, before, true},
+		"original":            {time.Second, after, false},
+		"never used":          {time.Second, time.Time{}, false},
+		"times preserved":     {-time.Hour, time.Time{}, true},
+		"times not preserved": {time.Second, before, true},
+		"used since the copy": {time.Minute, before, false},
 	} {
 		dir, lastUse := t.TempDir(), func() time.Time { return tt.lastUse }
 		name, first := filepath.Join(dir, "anchor"), filepath.Join(dir, "first")
-		err := errors.Join(Inherit(name, first, lastUse), os.WriteFile(first, []byte("x"), 0o600), os.Chtimes(first, time.Time{}, tt.modified))
+		err := errors.Join(Inherit(name, first, lastUse), os.WriteFile(first, []byte("x"), 0o600))
 		id, _ := Identify(first)
+		err = errors.Join(err, os.Chtimes(first, time.Time{}, time.Unix(0, id.BornAt).Add(tt.age)))
 		for range 2 { // the verdict outlasts the next use
 			err = errors.Join(err, Inherit(name, first, lastUse), os.WriteFile(first, []byte("y"), 0o600))
 			tt.lastUse = after

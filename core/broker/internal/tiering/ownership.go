@@ -1,6 +1,7 @@
 package tiering
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"slices"
@@ -108,9 +109,7 @@ func (o *Ownership) Check(ctx context.Context) {
 	if len(MarksOf(image)) > 0 && (last == nil || *last != nil) { // before new topics can reuse the ids of a later copy's
 		err = o.checkTopics(ctx, cluster)
 	}
-	if err == nil {
-		err = o.Store.Check(ctx, cluster)
-	}
+	err = cmp.Or(o.Store.Check(ctx, cluster), err)
 	if ctx.Err() != nil {
 		return
 	}
