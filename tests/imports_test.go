@@ -164,7 +164,7 @@ var layers = map[string][]string{
 	),
 	"core/broker/internal/backup":     with(brokerPart("catalog", "remote", "reconcile", "admin"), "core/internal/anchor"),
 	"core/broker/internal/tiering":    brokerPart("catalog"),
-	"core/broker/internal/custody":    with(brokerPart("remote", "reconcile", "tiering"), "core/internal/anchor"),
+	"core/broker/internal/custody":    with(brokerPart("remote", "disk", "reconcile", "tiering"), "core/internal/anchor"),
 	"core/broker/internal/authn":      brokerPart("request"),
 	"core/broker/internal/accounts":   brokerPart("shape", "request", "reconcile", "authn"),
 	"core/broker/internal/secrets":    brokerPart("remote", "reconcile"),

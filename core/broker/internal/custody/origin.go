@@ -63,7 +63,7 @@ func lastMetadataEntry(dir datadir.Layout) time.Time {
 	if err != nil {
 		return time.Time{}
 	}
-	defer log.Close() // nothing was stored
+	defer func() { _ = log.Close() }() // nothing was stored
 	var entry raft.Log
 	if last, err := log.LastIndex(); err != nil || log.GetLog(last, &entry) != nil {
 		return time.Time{}
