@@ -58,6 +58,7 @@ func Apply(image *Image, e Entry) (*Image, Result, error) {
 		return image, result, nil
 	}
 	next.version++
+	next.history = History{image}.after(&next)
 	result.Version = next.version
 	return &next, result, nil
 }

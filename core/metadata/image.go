@@ -35,7 +35,8 @@ type Image struct {
 	connectorsByID immutable.Map[uint64, *Connector]
 	lastConnector  uint64 // the highest id that was issued
 
-	deployment *Deployment // nil unless a client has the lease
+	deployment *Deployment   // nil unless a client has the lease
+	history    *StageHistory // nil if it is empty
 
 	// counters remember the last version of every module, pipeline, view, derivation and connector name, also of
 	// removed ones, so that a name and a version are never used again. Keys: see counterKey.

@@ -82,8 +82,9 @@ type body struct {
 	Connectors      []*Connector `json:"connectors,omitempty"`
 	LastConnectorID uint64       `json:"last_connector_id,omitempty"`
 
-	// Member of version 11, as are the holds of topics, derivations and connectors.
-	Deployment *Deployment `json:"deployment,omitempty"`
+	// Members of version 11, as are the holds of topics, derivations and connectors.
+	Deployment *Deployment   `json:"deployment,omitempty"`
+	History    *StageHistory `json:"stage_history,omitempty"`
 }
 
 // version is the oldest format that has all of the body.
@@ -176,6 +177,7 @@ func (i *Image) Encode() ([]byte, error) {
 		Connectors:       Connectors{i}.List(),
 		LastConnectorID:  i.lastConnector,
 		Deployment:       i.deployment,
+		History:          i.history,
 	}
 	for _, versions := range sorted(i.modules) {
 		b.Modules = append(b.Modules, versions...)
@@ -236,7 +238,7 @@ func (b *body) image() (*Image, error) {
 	i.version, i.clusterID, i.agreed = b.Version, b.ClusterID, b.AgreedVersion
 	i.nextTopic, i.nextDerived = b.NextTopicID, b.NextDerivationID
 	i.producerIDs = producerIDs{old: b.OldProducerIDs, first: b.FirstProducerID, next: b.NextProducerID}
-	i.counters, i.deployment = immutable.Of(b.Counters), b.Deployment
+	i.counters, i.deployment, i.history = immutable.Of(b.Counters), b.Deployment, b.History
 	return i, errors.Join(b.fillBrokers(i), b.fillTopics(i), b.fillModules(i), b.fillPipelines(i), b.fillDerivations(i),
 		b.fillConnectors(i), b.Access.fill(changeAccess(i)), i.compactConfigs())
 }

@@ -1,0 +1,325 @@
+package metadata
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"reflect"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/wasmill/wasmill/core/flow"
+	"github.com/wasmill/wasmill/core/immutable"
+)
+
+// maxFormerWriters bounds the former writers with one Output. The oldest are dropped.
+const maxFormerWriters = 64
+
+// StageHistory is what stages need to know of the past to follow fields. It is kept from FlowVersion, and never
+// changes once it belongs to an image.
+type StageHistory struct {
+	// Configured has the time at which a stage got its configuration, by resource and stageDigest. It lacks the stages
+	// for which that is the resource's UpdatedAt.
+	Configured map[string]map[string]time.Time `json:"configured,omitempty"`
+	// Writers are oldest first.
+	Writers []FormerWriter `json:"writers,omitempty"`
+	// Tables are the topics that a stage has read by key, and that the stage's resource no longer reads. They are sorted.
+	Tables []TopicID `json:"tables,omitempty"`
+}
+
+// FormerWriter is a deleted or replaced version of a derivation or write pipeline, whose records may still be stored.
+type FormerWriter struct {
+	// Input equals Output for a write pipeline.
+	Input  TopicSubject `json:"input"`
+	Output TopicID      `json:"output"`
+	// Others got its routed records and dead letters.
+	Others    []TopicID     `json:"others,omitempty"`
+	AllWrites bool          `json:"all_writes,omitempty"`
+	Stages    []FormerStage `json:"stages"`
+}
+
+// IsPipeline reports whether w was a write pipeline.
+func (w *FormerWriter) IsPipeline() bool { return w.Input.ID == w.Output }
+
+// FormerStage has the parts of a Stage that say where it puts fields.
+type FormerStage struct {
+	SHA256   string          `json:"sha256"`
+	Config   json.RawMessage `json:"config,omitempty"` // see ShapeOf
+	Encode   string          `json:"encode,omitempty"`
+	SchemaID int             `json:"schema_id,omitempty"`
+	Tables   []TopicSubject  `json:"tables,omitempty"`
+}
+
+// TopicSubject is a topic, which may have been deleted, and the subject of its values.
+type TopicSubject struct {
+	ID      TopicID `json:"id"`
+	Subject string  `json:"subject"`
+}
+
+func subjectOf(t *Topic) TopicSubject {
+	if t == nil {
+		return TopicSubject{}
+	}
+	return TopicSubject{t.ID, cmp.Or(strings.TrimSpace(t.Config[keyValueSubject]), t.Name+"-value")}
+}
+
+// shapeSettings are the settings with which built-in plugins move or replace fields.
+var shapeSettings = []string{
+	"envelope", "field", "fields", "flatten", "hash", "into", "keep_parent", "logical_types", "mask", "on_invalid", "on_missing", "remove",
+}
+
+// ShapeOf returns a stage's configuration without the settings that move no field. Those can be large or secret.
+func ShapeOf(config json.RawMessage) json.RawMessage {
+	var settings map[string]json.RawMessage
+	_ = json.Unmarshal(config, &settings) // any other JSON has no settings
+	maps.DeleteFunc(settings, func(name string, _ json.RawMessage) bool { return !slices.Contains(shapeSettings, name) })
+	if len(settings) == 0 {
+		return nil
+	}
+	shape, _ := json.Marshal(settings) // it has been read as JSON
+	return shape
+}
+
+func stageDigest(s Stage) string {
+	sum := sha256.Sum256(append([]byte(s.Module+"\n"), s.Config...))
+	return fmt.Sprintf("%x", sum[:8])
+}
+
+// History reads the StageHistory of an image.
+type History struct{ *Image }
+
+// Writers returns the former writers, which the caller must not change.
+func (h History) Writers() []FormerWriter { return h.stored().Writers }
+
+// FormerTables returns StageHistory.Tables, which the caller must not change.
+func (h History) FormerTables() []TopicID { return h.stored().Tables }
+
+func (h History) stored() StageHistory {
+	if h.history == nil {
+		return StageHistory{}
+	}
+	return *h.history
+}
+
+// ConfiguredAt returns since when a pipeline, view or derivation has had a stage with this module name and configuration.
+// It returns the zero time if it has none.
+func (h History) ConfiguredAt(n flow.Node, s Stage) time.Time {
+	stages, updated := h.stagesOf(n)
+	digest := stageDigest(s)
+	if !slices.ContainsFunc(stages, func(other Stage) bool { return stageDigest(other) == digest }) {
+		return time.Time{}
+	}
+	if at, ok := h.stored().Configured[n.String()][digest]; ok {
+		return at
+	}
+	return updated
+}
+
+func (h History) stagesOf(n flow.Node) (stages []Stage, updated time.Time) {
+	if p := h.Pipeline(n.Name); p != nil && n.Kind == flow.Pipeline {
+		if p.Candidate != nil {
+			stages = p.Candidate.Stages
+		}
+		return slices.Concat(p.Stages, stages), p.UpdatedAt
+	}
+	if v := h.View(n.Name); v != nil && n.Kind == flow.View {
+		return v.Stages, v.UpdatedAt
+	}
+	if d := h.Derivation(n.Name); d != nil && n.Kind == flow.Derivation {
+		for _, r := range d.Retired {
+			stages = append(stages, r.Stages...)
+		}
+		return append(stages, d.Stages...), d.UpdatedAt
+	}
+	return nil, time.Time{}
+}
+
+// writersOf describes the versions of a pipeline or derivation that take records. It leaves out Others.
+func (h History) writersOf(n flow.Node) (all []FormerWriter) {
+	add := func(input, output string, stages []Stage, allWrites bool) {
+		w := FormerWriter{Input: subjectOf(h.Topic(input)), Output: subjectOf(h.Topic(output)).ID, AllWrites: allWrites}
+		for _, s := range stages {
+			former := FormerStage{Config: ShapeOf(s.Config), Encode: s.Encode, SchemaID: s.SchemaID}
+			if m := h.Module(s.Module, s.Version); m != nil {
+				former.SHA256 = m.SHA256
+			}
+			for _, table := range s.Tables {
+				former.Tables = append(former.Tables, subjectOf(h.Topic(table)))
+			}
+			w.Stages = append(w.Stages, former)
+		}
+		if w.Stages != nil {
+			all = append(all, w)
+		}
+	}
+	if p := h.Pipeline(n.Name); p != nil && n.Kind == flow.Pipeline {
+		add(p.Topic, p.Topic, p.Stages, p.AllWrites)
+		if p.Candidate.TakesRecords() {
+			add(p.Topic, p.Topic, p.Candidate.Stages, p.AllWrites)
+		}
+	} else if d := h.Derivation(n.Name); d != nil && n.Kind == flow.Derivation {
+		add(d.Topic, d.Output, d.Stages, false)
+	}
+	return all
+}
+
+// othersOf returns the topics that a resource routes records to, or writes dead letters to.
+func (h History) othersOf(n flow.Node) (ids []TopicID) {
+	b := topicsOf(h.Image)
+	if p := h.Pipeline(n.Name); p != nil && n.Kind == flow.Pipeline {
+		p.addTo(b)
+	} else if d := h.Derivation(n.Name); d != nil && n.Kind == flow.Derivation {
+		d.addTo(b)
+	}
+	for _, e := range b.Graph().From(n) {
+		if t := h.Topic(e.To.Name); t != nil && e.Writes() && e.Kind != flow.Records {
+			ids = append(ids, t.ID)
+		}
+	}
+	slices.Sort(ids)
+	return slices.Compact(ids)
+}
+
+// MakesPlainJSON reports whether a pipeline or derivation can turn values with a schema into plain JSON, or once could.
+func (h History) MakesPlainJSON() bool {
+	converts := func(s Stage) bool { return s.EncodesJSON() || len(s.Tables) > 0 }
+	for _, d := range h.derivations.All() {
+		if slices.ContainsFunc(d.Stages, converts) {
+			return true
+		}
+	}
+	for _, p := range h.pipelines.All() {
+		if slices.ContainsFunc(p.Stages, converts) || p.Candidate != nil && slices.ContainsFunc(p.Candidate.Stages, converts) {
+			return true
+		}
+	}
+	return h.Writers() != nil
+}
+
+// after returns the history of next, which one command has made from the receiver's image.
+func (h History) after(next *Image) *StageHistory {
+	old := h.Image
+	if next.agreed < FlowVersion {
+		return nil
+	}
+	var changed []flow.Node
+	for name := range immutable.Differing(old.pipelines, next.pipelines, same) {
+		changed = append(changed, flow.Pipeline.Named(name))
+	}
+	for name := range immutable.Differing(old.views, next.views, same) {
+		changed = append(changed, flow.View.Named(name))
+	}
+	for name := range immutable.Differing(old.derivations, next.derivations, same) {
+		changed = append(changed, flow.Derivation.Named(name))
+	}
+	deletesTopic := next.topics.Len()-old.topics.Len() < int(next.nextTopic-old.nextTopic)
+	if changed == nil && !deletesTopic {
+		return old.history
+	}
+	slices.SortFunc(changed, func(a, b flow.Node) int { return strings.Compare(a.String(), b.String()) })
+	kept := StageHistory{Configured: map[string]map[string]time.Time{}}
+	maps.Copy(kept.Configured, h.stored().Configured)
+	kept.Writers, kept.Tables = slices.Clone(h.Writers()), slices.Clone(h.stored().Tables)
+	for _, n := range changed {
+		kept.keepTimes(n, h, History{next})
+		kept.keepWriters(n, h, History{next})
+		kept.keepTables(n, h, History{next})
+	}
+	kept.dropUnread(next)
+	slices.Sort(kept.Tables)
+	kept.Tables = slices.DeleteFunc(slices.Compact(kept.Tables), func(id TopicID) bool { return next.TopicByID(id) == nil })
+	if len(kept.Tables) == 0 {
+		kept.Tables = nil
+	}
+	if len(kept.Configured) == 0 {
+		kept.Configured = nil
+	}
+	if kept.Configured == nil && kept.Writers == nil && kept.Tables == nil {
+		return nil
+	}
+	return &kept
+}
+
+func (h *StageHistory) keepTimes(n flow.Node, before, after History) {
+	stages, updated := after.stagesOf(n)
+	times := map[string]time.Time{}
+	for _, s := range stages {
+		if at := before.ConfiguredAt(n, s); !at.IsZero() && !at.Equal(updated) {
+			times[stageDigest(s)] = at
+		}
+	}
+	if h.Configured[n.String()] = times; len(times) == 0 {
+		delete(h.Configured, n.String())
+	}
+}
+
+func (h *StageHistory) keepTables(n flow.Node, before, after History) {
+	stages, _ := before.stagesOf(n)
+	now, _ := after.stagesOf(n)
+	for _, s := range stages {
+		for _, table := range s.Tables {
+			if !(user{stages: now}).readsTable(table) {
+				h.Tables = append(h.Tables, subjectOf(before.Topic(table)).ID)
+			}
+		}
+	}
+}
+
+func (h *StageHistory) keepWriters(n flow.Node, before, after History) {
+	old, current := before.writersOf(n), after.writersOf(n)
+	stages, _ := before.stagesOf(n)
+	now, _ := after.stagesOf(n)
+	if old == nil || reflect.DeepEqual(old, current) && reflect.DeepEqual(stages, now) || !before.MakesPlainJSON() {
+		return
+	}
+	others, kept := before.othersOf(n), after.othersOf(n)
+	losesRoute := slices.ContainsFunc(others, func(id TopicID) bool { return !slices.Contains(kept, id) })
+	for _, w := range old {
+		equal := func(other FormerWriter) bool { return reflect.DeepEqual(other, w) }
+		if !losesRoute && slices.ContainsFunc(current, equal) {
+			continue
+		}
+		w.Others = others
+		h.Writers = append(slices.DeleteFunc(h.Writers, equal), w)
+		count := 0
+		for i, other := range slices.Backward(h.Writers) {
+			if other.Output != w.Output {
+				continue
+			}
+			if count++; count > maxFormerWriters {
+				h.Writers = slices.Delete(h.Writers, i, i+1)
+				break
+			}
+		}
+	}
+}
+
+// dropUnread removes the writers whose records have reached no topic that still exists.
+func (h *StageHistory) dropUnread(image *Image) {
+	read, needed := map[TopicID]bool{}, make([]bool, len(h.Writers))
+	matters := func(id TopicID) bool { return read[id] || image.TopicByID(id) != nil }
+	for found := true; found; {
+		found = false
+		for i, w := range h.Writers {
+			if needed[i] || !matters(w.Output) && !slices.ContainsFunc(w.Others, matters) {
+				continue
+			}
+			needed[i], found, read[w.Input.ID] = true, true, true
+			for _, s := range w.Stages {
+				for _, table := range s.Tables {
+					read[table.ID] = true
+				}
+			}
+		}
+	}
+	var kept []FormerWriter
+	for i, w := range h.Writers {
+		if needed[i] {
+			kept = append(kept, w)
+		}
+	}
+	h.Writers = kept
+}
