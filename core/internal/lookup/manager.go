@@ -74,9 +74,10 @@ type Options struct {
 // Manager owns the copies. It is safe for concurrent use.
 type Manager struct {
 	Options
-	epoch     time.Time
-	versions  atomic.Uint64  // the source of status.version and rows.id
-	followers sync.WaitGroup // and the passes over fillers
+	epoch       time.Time
+	versions    atomic.Uint64  // the source of status.version and rows.id
+	followers   sync.WaitGroup // and the passes over fillers
+	inspections atomic.Pointer[map[metadata.TopicID]inspection]
 
 	mu     sync.RWMutex // guards the fields below; cache does not change once a table exists
 	tables map[metadata.TopicID]*table
@@ -176,6 +177,7 @@ func (m *Manager) Run(ctx context.Context) {
 		for _, t := range stored {
 			_, _ = m.use(t.Topic.Name, t.Topic.ID) // it fails only if the topic is gone or the manager is closed
 		}
+		m.inspectFormerTables(image)
 		m.release(func(t *table) bool {
 			return t.topic() == nil || time.Since(m.epoch)-time.Duration(t.usedAt.Load()) > keepIdle
 		})
@@ -222,17 +224,4 @@ func (m *Manager) Describe(name string) api.TableCopy {
 		return t.describe()
 	}
 	return api.TableCopy{State: api.TableLoading, MaxBytes: m.MaxBytes}
-}
-
-// TombstoneAge returns how long compaction must keep the tombstones of a topic, whatever its configuration says. They
-// stay while one of them may hide a row in another partition, which would otherwise return in the next copy.
-func (m *Manager) TombstoneAge(name string) time.Duration {
-	t := m.find(name)
-	if t == nil {
-		return 0
-	}
-	if s := t.status.Load(); s.usage.hidden > 0 || s.rows == nil || time.Since(s.currentAt) > maxAge {
-		return math.MaxInt64
-	}
-	return minTombstoneAge
 }
