@@ -39,6 +39,9 @@ func (s Schemas) Serve(ctx context.Context, r *registry.Request) (*registry.Answ
 	if err := s.authorize(ctx, r); err != nil {
 		return nil, err
 	}
+	if err := s.b.stageTables.loader.CheckSchemaDeletion(ctx, r); err != nil {
+		return nil, err
+	}
 	answer, err := s.b.schemas.Ask(ctx, r)
 	if err != nil {
 		return nil, err

@@ -170,9 +170,9 @@ func (h History) writersOf(n flow.Node) (all []FormerWriter) {
 func (h History) othersOf(n flow.Node) (ids []TopicID) {
 	b := topicsOf(h.Image)
 	if p := h.Pipeline(n.Name); p != nil && n.Kind == flow.Pipeline {
-		p.addTo(b)
+		b.addPipeline(p)
 	} else if d := h.Derivation(n.Name); d != nil && n.Kind == flow.Derivation {
-		d.addTo(b)
+		b.addDerivation(d)
 	}
 	for _, e := range b.Graph().From(n) {
 		if t := h.Topic(e.To.Name); t != nil && e.Writes() && e.Kind != flow.Records {

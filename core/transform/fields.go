@@ -5,10 +5,12 @@ import (
 	"slices"
 
 	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/flow"
 	"github.com/wasmill/wasmill/core/internal/schema"
 	"github.com/wasmill/wasmill/core/internal/schema/builtin"
 	"github.com/wasmill/wasmill/core/internal/schema/serde"
 	"github.com/wasmill/wasmill/core/metadata"
+	"github.com/wasmill/wasmill/wasm/abi"
 )
 
 // step is a stage with the description of what its module does with fields.
@@ -17,6 +19,7 @@ type step struct {
 	builtin.Plugin
 	plugin  string // the name of a built-in plugin, or ""
 	keyHash bool   // see serde.Stage.KeyHash
+	since   int64  // see schema.Path.Since
 }
 
 // describeAll describes resolved stages.
@@ -43,13 +46,44 @@ func (l *Loader) describeAll(ctx context.Context, image *metadata.Image, stages 
 	return all, nil
 }
 
+// describeSpec is describeAll for stages that are about to run. It adds when they were configured.
+func (l *Loader) describeSpec(ctx context.Context, image *metadata.Image, spec Spec) (steps, error) {
+	all, err := l.describeAll(ctx, image, spec.Stages)
+	for i := range all {
+		s := &all[i]
+		if at := (metadata.History{Image: image}).ConfiguredAt(spec.resource(), *s.Stage); !at.IsZero() {
+			s.since = at.UnixMilli()
+		}
+		for j := range s.Paths {
+			if s.Paths[j].Compares {
+				s.Paths[j].Since = s.since
+			}
+		}
+	}
+	return all, err
+}
+
+// resource returns the pipeline, view or derivation that the stages belong to, or would belong to.
+func (s Spec) resource() flow.Node {
+	switch s.Place {
+	case abi.PlaceWrite:
+		return flow.Pipeline.Named(s.Topic)
+	case abi.PlaceDerivation:
+		return flow.Derivation.Named(s.Name)
+	}
+	return flow.View.Named(s.Output)
+}
+
+// asksToReinterpret reports whether the next stage may encode the stage's output with types of another meaning.
+func (s step) asksToReinterpret() bool { return s.plugin == "pass" && s.EncodesJSON() }
+
 // steps are the stages of one pipeline.
 type steps []step
 
 // valueStage describes how the stage at an index decodes values.
 func (all steps) valueStage(index int) serde.Stage {
 	s := all[index]
-	stage := serde.Stage{Paths: s.Paths, KeyHash: s.keyHash}
+	stage := serde.Stage{Paths: s.Paths, KeyHash: s.keyHash, Since: s.since, Joins: len(s.Tables) > 0}
 	switch {
 	case s.Encode != "":
 		stage.Target = serde.Target{JSON: s.EncodesJSON(), SchemaID: s.SchemaID, Prunes: s.Prunes()}
@@ -101,7 +135,7 @@ func (all steps) encoder(index int, first schema.Mapping) serde.Encoder {
 		if all[i].SchemaID == 0 {
 			continue
 		}
-		if i > index && all[i-1].plugin == "pass" && all[i-1].EncodesJSON() { // a request to reinterpret the values
+		if i > index && all[i-1].asksToReinterpret() {
 			route[len(route)-2].Guessed = true
 		}
 		return serde.Encoder{Conversion: schema.Conversion{Route: route}, SchemaID: all[i].SchemaID, Prunes: all[i].Prunes(), Own: i == index}

@@ -73,7 +73,6 @@ type Loader struct {
 	schemas     *serde.Cache
 	tables      *lookup.Manager
 	views       *viewCache
-	flow        decodingFlow
 	builtins    sync.Map // module hash → result of Builtin
 	verified    sync.Map // module hash → result of signature.Verify
 }
@@ -245,7 +244,7 @@ func (l *Loader) compileStages(
 			stages[i].Members = builtin.Members(m.SHA256, config)
 		}
 	}
-	all, err := l.describeAll(ctx, image, spec.Stages)
+	all, err := l.describeSpec(ctx, image, spec)
 	if err != nil {
 		return nil, nil, fmt.Errorf("%s: %w", spec.Name, err)
 	}

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
-	"sync"
 	"sync/atomic"
 
 	"github.com/wasmill/wasmill/core/errcode"
@@ -17,31 +16,6 @@ import (
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/wasm/abi"
 )
-
-// decodingFlow keeps the graph of the last image. It is safe for concurrent use.
-type decodingFlow struct {
-	mu    sync.Mutex
-	image *metadata.Image
-	graph *flow.Graph
-}
-
-// of returns nil if no pipeline or derivation can turn values with a schema into plain JSON.
-func (f *decodingFlow) of(image *metadata.Image) *flow.Graph {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if f.image == image {
-		return f.graph
-	}
-	decodes := func(s metadata.Stage) bool { return s.EncodesJSON() || len(s.Tables) > 0 }
-	f.image, f.graph = image, nil
-	if slices.ContainsFunc(image.Derivations(), func(d *metadata.Derivation) bool { return slices.ContainsFunc(d.Stages, decodes) }) ||
-		slices.ContainsFunc(image.Pipelines(), func(p *metadata.Pipeline) bool {
-			return slices.ContainsFunc(slices.Concat(stagesOf(p)...), decodes)
-		}) {
-		f.graph = flows.Of(image)
-	}
-	return f.graph
-}
 
 // stagesOf returns the alternative stages that a record of a pipeline can pass.
 func stagesOf(p *metadata.Pipeline) [][]metadata.Stage {
@@ -67,8 +41,9 @@ func (l *Loader) upstream(start func(*originWalk, position)) func(context.Contex
 		if old != nil && old.image == image {
 			return old.origins, nil
 		}
-		w := originWalk{ctx: ctx, loader: l, image: image, graph: l.flow.of(image), paths: paths, seen: map[string]bool{}}
-		if w.graph != nil {
+		w := originWalk{ctx: ctx, loader: l, image: image, paths: paths, seen: map[string]bool{}}
+		if (metadata.History{Image: image}).MakesPlainJSON() {
+			w.graph = flows.Of(image)
 			start(&w, position{})
 		}
 		if w.err != nil {
@@ -97,20 +72,21 @@ type originWalk struct {
 // position is how the records at some point of the flow reach the stage.
 type position struct {
 	route   schema.Route
-	decoded bool // another pipeline turns those with a schema into plain JSON on the way
+	decoded bool                     // another pipeline turns those with a schema into plain JSON on the way
+	retyped bool                     // see serde.Origin
+	former  []*metadata.FormerWriter // on the way; a record has passed each at most once
 }
 
 func (p position) before(m schema.Mapping, decodes bool) position {
-	return position{append(schema.Route{m}, p.route...), p.decoded || decodes}
+	p.route, p.decoded = append(schema.Route{m}, p.route...), p.decoded || decodes
+	return p
 }
 
 // stageInput begins at a stage that follows earlier ones in a pipeline. What those decode, they follow themselves.
 func (w *originWalk) stageInput(spec Spec, earlier steps, at position) {
 	for _, s := range slices.Backward(earlier) {
-		for _, table := range s.Tables {
-			w.topic(table, at.before(s.Row, false))
-		}
-		at = at.before(s.Value, false)
+		at.retyped = at.retyped || s.SchemaID != 0
+		at = w.through(s, at)
 	}
 	if spec.Place == abi.PlaceWrite {
 		w.visit(flow.Pipeline.Named(spec.Topic), at)
@@ -119,30 +95,76 @@ func (w *originWalk) stageInput(spec Spec, earlier steps, at position) {
 	}
 }
 
+// stageOutput begins at the output of the last of the stages, which encodes it, and finds only the types that it gets.
+func (w *originWalk) stageOutput(spec Spec, all steps, at position) {
+	last := len(all) - 1
+	if last > 0 && all[last-1].asksToReinterpret() {
+		return
+	}
+	w.stageInput(spec, all[:last], w.through(all[last], at))
+	if w.origins = slices.DeleteFunc(w.origins, func(o serde.Origin) bool { return o.Retyped }); len(w.origins) == 0 {
+		w.origins = nil
+	}
+}
+
+// through visits the tables of a stage in the pipeline at which the walk begins, and returns the position of its input.
+func (w *originWalk) through(s step, at position) position {
+	for _, table := range s.Tables {
+		w.topic(table, at.before(s.Row, false))
+	}
+	return at.before(s.Value, false)
+}
+
 func (w *originWalk) topic(name string, at position) { w.visit(flow.Topic.Named(name), at) }
 
-// visit continues at the records that a topic stores, or that enter its pipeline.
-func (w *originWalk) visit(n flow.Node, at position) {
+// arrive notes a subject, and reports whether the walk continues beyond the point with that name.
+func (w *originWalk) arrive(point any, subject string, at position) bool {
 	const maxStages = 256 // ends a cycle that an earlier release has accepted
 	sources := at.route.Sources(w.paths)
-	state := fmt.Sprintf("%v %t %#v", n, at.decoded, sources)
+	state := fmt.Sprintf("%v %t %t %#v", point, at.decoded, at.retyped, sources)
 	if len(sources) == 0 || len(at.route) > maxStages || w.seen[state] {
-		return
+		return false
 	}
 	w.seen[state] = true
 	if at.decoded {
-		w.origins = append(w.origins, serde.Origin{Subject: valueSubject(w.image, n.Name), Route: at.route})
+		w.origins = append(w.origins, serde.Origin{Subject: subject, Route: at.route, Retyped: at.retyped})
 	}
-	for _, e := range w.graph.Into(n) {
+	return true
+}
+
+// visit continues at the records that a topic stores, or that enter its pipeline.
+func (w *originWalk) visit(n flow.Node, at position) {
+	if !w.arrive(n, valueSubject(w.image, n.Name), at) {
+		return
+	}
+	w.writers(w.graph.Into(n), at)
+	if t := w.image.Topic(n.Name); t != nil {
+		w.formerWriters(t.ID, n.Kind == flow.Topic, at)
+	}
+}
+
+func (w *originWalk) writers(edges []flow.Edge, at position) {
+	stages := func(stages []metadata.Stage, e flow.Edge, input flow.Node) {
+		all, err := w.loader.describeAll(w.ctx, w.image, stages)
+		if w.err = cmp.Or(w.err, err); err != nil {
+			return
+		}
+		leaving(all, e.Kind == flow.Records, at, func(stage int, at position) {
+			for _, table := range all[stage].Tables {
+				w.topic(table, at)
+			}
+		}, func(at position) { w.visit(input, at) })
+	}
+	for _, e := range edges {
 		switch {
 		case !e.Writes():
 		case e.From.Kind == flow.Pipeline:
-			for _, stages := range stagesOf(w.image.Pipeline(e.From.Name)) {
-				w.leaving(stages, e, e.From, at)
+			for _, alternative := range stagesOf(w.image.Pipeline(e.From.Name)) {
+				stages(alternative, e, e.From)
 			}
 		case e.From.Kind == flow.Derivation:
 			d := w.image.Derivation(e.From.Name)
-			w.leaving(d.Stages, e, flow.Topic.Named(d.Topic), at)
+			stages(d.Stages, e, flow.Topic.Named(d.Topic))
 		case e.From.Kind == flow.Sink && e.Kind == flow.DeadLetter:
 			for _, read := range w.graph.Into(e.From) {
 				w.topic(read.From.Name, at)
@@ -151,21 +173,16 @@ func (w *originWalk) visit(n flow.Node, at position) {
 	}
 }
 
-// leaving continues at the input of stages, for the records that leave them by an edge. A route or dead letter can leave
-// after any number of them.
-func (w *originWalk) leaving(stages []metadata.Stage, e flow.Edge, input flow.Node, end position) {
-	all, err := w.loader.describeAll(w.ctx, w.image, stages)
-	if w.err = cmp.Or(w.err, err); err != nil {
-		return
-	}
-	for passed := len(stages); passed == len(stages) || passed >= 0 && e.Kind != flow.Records; passed-- {
+// leaving continues at the tables and the input of stages, for the records that leave them at a position. Unless those are
+// the main output, they can leave after any number of stages.
+func leaving(all steps, isOutput bool, end position, tables func(stage int, at position), input func(position)) {
+	for passed := len(all); passed == len(all) || passed >= 0 && !isOutput; passed-- {
 		at := end
-		for _, s := range slices.Backward(all[:passed]) {
-			for _, table := range s.Tables {
-				w.topic(table, at.before(s.Row, true))
-			}
+		for i, s := range slices.Backward(all[:passed]) {
+			at.retyped = at.retyped || s.SchemaID != 0
+			tables(i, at.before(s.Row, true))
 			at = at.before(s.Value, s.EncodesJSON())
 		}
-		w.visit(input, at)
+		input(at)
 	}
 }

@@ -31,6 +31,9 @@ func (l *Loader) setCodec(ctx context.Context, spec Spec, all steps, index int, 
 	}
 	stage.Waits, stage.Members = spec.Place == abi.PlaceDerivation, s.Members
 	stage.Upstream = l.upstream(func(w *originWalk, at position) { w.stageInput(spec, all[:index], at) })
+	if stage.Target.SchemaID != 0 {
+		stage.OutputUpstream = l.upstream(func(w *originWalk, at position) { w.stageOutput(spec, all[:index+1], at) })
+	}
 	if spec.Place == abi.PlaceDerivation {
 		stateful, err := pipeline.KeepsState(metered(ctx), l.Engine, l.Modules, s.Hash)
 		stage.Stateful = stateful || err != nil // pipeline.Compile reports a module that cannot be loaded

@@ -47,7 +47,7 @@ func (l *Loader) partitioningOf(ctx context.Context, spec Spec) (_ *Partitioning
 		return nil, nil
 	}
 	image := l.Image()
-	all, err := l.describeAll(ctx, image, spec.Stages)
+	all, err := l.describeSpec(ctx, image, spec)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", spec.Name, err)
 	}

@@ -53,12 +53,9 @@ func (l *Loader) bindTables(image *metadata.Image, spec Spec, steps steps, stage
 }
 
 func (s Spec) tableUser() lookup.User {
-	node := flow.View.Named("") // nothing waits for a view, so all views wait for the same fillers
-	switch s.Place {
-	case abi.PlaceWrite:
-		node = flow.Pipeline.Named(s.Topic)
-	case abi.PlaceDerivation:
-		node = flow.Derivation.Named(s.Name)
+	node := s.resource()
+	if node.Kind == flow.View {
+		node.Name = "" // nothing waits for a view, so all views wait for the same fillers
 	}
 	return lookup.User{Node: node, Trial: s.Trial}
 }

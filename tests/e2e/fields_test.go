@@ -109,6 +109,10 @@ func TestFieldsAreFollowed(t *testing.T) {
 	run("unless they are pruned", f.pruned, "wide")
 	run("to their groups", f.grouped)
 	run("in the keys of a table", f.inKeys, "keyed")
+	run("after their writers have gone", f.afterDeletion, "source")
+	run("to their conversion behind a topic", f.convertedDownstream, "days")
+	run("to another time unit", f.rescaled, "times")
+	run("in versions that cannot be deleted", f.keptVersions, "versioned")
 }
 
 func (f *fieldFlow) read() {

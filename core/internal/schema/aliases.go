@@ -2,6 +2,7 @@ package schema
 
 import (
 	"bytes"
+	"cmp"
 	"slices"
 	"strings"
 
@@ -14,23 +15,34 @@ type Aliases struct {
 	Paths []Path
 
 	matches []match
+	units   map[*Path]*unitChange
 	err     error
 }
 
-// Add searches the versions of a subject, in ascending order, whose values reach the stage by a route.
-func (a *Aliases) Add(versions []*Schema, route Route) {
+// Add searches the versions of a subject, in ascending order, whose values reach the stage by a route. With keepsTypes, no
+// stage on the route encodes them with another schema.
+func (a *Aliases) Add(versions []Version, route Route, keepsTypes bool) {
 	for i := range a.Paths {
 		p := &a.Paths[i]
 		sources := route.Sources([]Path{*p})
-		for at, version := range versions {
-			r := Renames{schema: version}
-			for _, m := range r.find(sources, []History{{versions[:at], versions[at+1:]}}) {
+		for at := range versions {
+			found, err := findIn(versions, at, sources)
+			for _, m := range found {
 				a.add(p, m, route)
 			}
-			if r.err != nil {
-				a.err = r.err
-			}
+			a.err = cmp.Or(err, a.err)
 		}
+		if !p.Compares || !keepsTypes {
+			continue
+		}
+		change, err := plainUnitChange(p, sources, versions)
+		if a.err = cmp.Or(err, a.err); change == nil {
+			continue
+		}
+		if a.units == nil {
+			a.units = map[*Path]*unitChange{}
+		}
+		a.units[p] = change
 	}
 }
 
@@ -72,10 +84,10 @@ func plainTrail(names []string) []memberKey {
 	return trail
 }
 
-// Renames returns nil if every field has only one name. The result supports only AppendPlain and Restore.
+// Renames returns nil if every field has only one name and unit. The result supports only AppendPlain and Restore.
 func (a *Aliases) Renames() *Renames {
 	r := &Renames{err: a.err}
-	if a.matches == nil && a.err == nil {
+	if a.matches == nil && a.units == nil && a.err == nil {
 		return nil
 	}
 	var matches []match
@@ -84,14 +96,17 @@ func (a *Aliases) Renames() *Renames {
 			matches = append(matches, match{path: &a.Paths[i], keys: keys, trail: plainTrail(keys)})
 		}
 	}
-	for _, m := range a.matches {
+	matches = append(matches, a.matches...)
+	for at := range matches {
+		m := &matches[at]
+		m.unit = a.units[m.path]
 		for i, step := range m.trail {
-			if name := jsondoc.AppendString(nil, step.name); step.name != m.keys[i] && !containsBytes(r.aliases, name) {
+			if name := jsondoc.AppendString(nil, step.name); (step.name != m.keys[i] || m.unit != nil) && !containsBytes(r.aliases, name) {
 				r.aliases = append(r.aliases, name)
 			}
 		}
 	}
-	if r.show(append(matches, a.matches...)); r.root == nil && r.err == nil {
+	if r.show(matches); r.root == nil && r.err == nil {
 		return nil
 	}
 	return r
@@ -139,6 +154,9 @@ func (p *plainPrinter) value(v jsondoc.Value, outer *view) error {
 			if key := p.doc.Nodes[child.Index].Key; inner.key != "" {
 				p.out, p.done = append(append(p.out, p.doc.Text[p.done:key.From]...), inner.key...), key.To
 			}
+		}
+		if inner.unit != nil && child.IsNumber() {
+			return inner.unit.err
 		}
 		if err := p.value(child, inner); err != nil {
 			return err

@@ -47,7 +47,7 @@ func (f *avroFormat) read(m *workmem.Meter, dst, payload []byte, index *Scratch)
 }
 
 func (f *avroFormat) appendRenamed(m *workmem.Meter, dst, payload []byte, renames *Renames) ([]byte, error) {
-	if len(renames.incomplete) > 0 {
+	if renames.needsHistory() {
 		return dst, ErrNeedsHistory
 	}
 	r := avroReader{in: payload, out: dst, output: outputFor(m, dst, payload), view: renames.root}
@@ -150,7 +150,13 @@ func (r *avroReader) scalar(t *avroType) {
 		if t.kind == avroInt && int64(int32(n)) != n {
 			r.fail(errRange)
 		}
-		r.out = strconv.AppendInt(r.out, n, 10)
+		if r.view == nil || r.view.unit == nil || t.timeType == "" {
+			r.out = strconv.AppendInt(r.out, n, 10)
+			break
+		}
+		var err error
+		r.out, err = r.view.unit.appendTime(r.out, n, t.timeType)
+		r.fail(err)
 	case avroFloat:
 		if b := r.take(4); b != nil {
 			r.out = jsondoc.AppendFloat(r.out, float64(math.Float32frombits(binary.LittleEndian.Uint32(b))), 32)
@@ -212,7 +218,7 @@ func (r *avroReader) record(t *avroType, depth int) {
 		}
 		key := span(len(r.out), len(r.out)+len(f.key))
 		name := f.key
-		if r.view = outer.member(t, f.name); r.view != nil {
+		if r.view = outer.child(t, f.name); r.view != nil {
 			if name = cmp.Or(r.view.key, name); r.view.err != nil {
 				r.fail(r.view.err)
 			}
@@ -254,7 +260,7 @@ func (r *avroReader) collection(t *avroType, depth int) {
 			var key jsondoc.Span
 			if from := len(r.out); t.kind == avroMap {
 				if name := r.text(); outer != nil {
-					r.view = outer.member(t, string(name))
+					r.view = outer.child(t, string(name))
 				}
 				key, r.out = span(from, len(r.out)), append(r.out, ':')
 			}

@@ -44,7 +44,7 @@ func (s *Schema) Select(names []string) *Selection {
 
 // Select is Schema.Select. It returns nil if a field is renamed, or may be.
 func (r *Renames) Select(names []string) *Selection {
-	if r.root != nil || r.err != nil || len(r.incomplete) > 0 {
+	if r.root != nil || r.err != nil || r.needsHistory() {
 		return nil
 	}
 	return r.schema.Select(names)

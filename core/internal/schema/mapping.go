@@ -90,7 +90,7 @@ func (m *Mapping) Sources(paths []Path) (sources []Path) {
 		if m.Guessed && p.Use == Read { // the module's code may need the field under its own name
 			continue
 		}
-		p.Unplaced = p.Unplaced || m.Guessed
+		p.Unplaced, p.Compares = p.Unplaced || m.Guessed, p.Compares && !m.Interprets
 		// Only one reading of a path has to be in a schema, but a redaction must cover every origin.
 		var origins [][][]string
 		for _, keys := range p.Readings {

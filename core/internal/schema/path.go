@@ -22,6 +22,10 @@ type Path struct {
 	Later bool // the path applies to the JSON that the decoding stage passes on, not to its module
 	// Unplaced is set if the path was traced through a module whose behavior is unknown.
 	Unplaced bool
+	// Compares is set if the stage depends on the unit of a time in the field, as a condition or key does. Since is then
+	// when the stage was configured, in Unix milliseconds, or 0 for now.
+	Compares bool
+	Since    int64
 }
 
 // Use is the purpose of a path.

@@ -10,7 +10,10 @@ import (
 )
 
 // History is the versions of a subject around the schema of a value, in ascending order.
-type History struct{ Before, After []*Schema }
+type History struct {
+	Before, After []*Schema
+	Versions      []Version // all of them; nil if the schema is not among them
+}
 
 // Renames converts the values of a schema for stages that name fields. A field that one of their paths names in another
 // version appears under the name in the path, and as text if it has changed from text to bytes. It is safe for
@@ -23,6 +26,7 @@ type Renames struct {
 	root       *view           // nil if nothing is renamed
 	marked     []renamedKey    // by the number of tabs, less one
 	incomplete map[object]bool // roots that lack a path, if there was no history
+	needsUnits bool            // a stage compares a time, and there was no history
 	hides      bool            // a path is that of a redaction
 	aliases    [][]byte        // in plain JSON, the quoted names that the view changes
 	err        error
@@ -34,7 +38,7 @@ type Renames struct {
 	}
 }
 
-// ErrNeedsHistory is returned for a value whose type lacks a path, by Renames that were made without a history.
+// ErrNeedsHistory is returned for a value whose type lacks a path or has a compared time there, by Renames that were made without a history.
 var ErrNeedsHistory = errors.New("the other versions of the schema are needed")
 
 // RenameError is returned for a value with a field that a stage may need, but cannot find.
@@ -50,9 +54,17 @@ type renamingFormat interface {
 // Renames finds the fields of s that paths stand for. With nil histories, it uses only the aliases of s.
 func (s *Schema) Renames(paths []Path, histories []History) *Renames {
 	r := &Renames{schema: s, incomplete: map[object]bool{}}
-	r.show(r.find(paths, histories))
+	matches := r.find(paths, histories)
+	r.needsUnits = histories == nil && slices.ContainsFunc(matches, func(m match) bool { return m.comparesTime() })
+	r.compareUnits(matches, histories)
+	r.show(matches)
 	return r
 }
+
+// NeedsOnlyUnits reports whether r, which was made without a history, needs one only for the units of times.
+func (r *Renames) NeedsOnlyUnits() bool { return r.needsUnits && len(r.incomplete) == 0 }
+
+func (r *Renames) needsHistory() bool { return r.needsUnits || len(r.incomplete) > 0 }
 
 // find returns the matches of paths in r's schema. It sets r.err if the search takes too long.
 func (r *Renames) find(paths []Path, histories []History) []match {
@@ -104,6 +116,8 @@ type match struct {
 	trail []memberKey
 	doubt string // see candidate
 	text  bool   // it is bytes, and was text in an earlier version
+	field member
+	unit  *unitChange // nil if the stage expects the unit that the field has
 }
 
 func (m *match) byName() bool {
@@ -190,6 +204,7 @@ func (f *renameFinder) walk(o object, trail []memberKey, doubt string, kin relat
 			if f.path.Use != Stored && c.isBytes() {
 				complete, m.text = false, f.wasText(o, key, c.member, kin)
 			}
+			m.field = c.member
 			f.matches = append(f.matches, m)
 			continue
 		}

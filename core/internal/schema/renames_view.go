@@ -24,6 +24,7 @@ type view struct {
 	text    [2]bool   // by audience, whether a path needs its bytes as text
 	key     string    // the shown name with its quotes and tabs, unless it is the real name without tabs
 	err     error     // a value with this member fails
+	unit    *unitChange
 	members map[memberKey]*view
 }
 
@@ -42,15 +43,9 @@ func ownerOf(o object) any {
 
 // renamedKey says how Restore changes a member. Its names are in quotes.
 type renamedKey struct {
-	shown, output string
-	toBytes       bool // the value is text, and becomes base64
-}
-
-func (v *view) member(of *avroType, name string) *view {
-	if v == nil {
-		return nil
-	}
-	return v.members[memberKey{of, name}]
+	shown, output   string
+	toBytes         bool   // the value is text, and becomes base64
+	shownUnit, unit string // if set, the value is a time that gets its own unit back
 }
 
 func (v *view) child(owner any, name string) *view {
@@ -83,7 +78,7 @@ func (v *view) showsText() bool { return v != nil && (v.text[ownStage] || v.text
 
 // show builds the view, which is nil if every path finds its field as it is.
 func (r *Renames) show(matches []match) {
-	changed := slices.DeleteFunc(slices.Clone(matches), func(m match) bool { return !m.text && m.byName() })
+	changed := slices.DeleteFunc(slices.Clone(matches), func(m match) bool { return !m.text && m.unit == nil && m.byName() })
 	if len(changed) == 0 {
 		return
 	}
@@ -111,6 +106,9 @@ func (r *Renames) show(matches []match) {
 			last.err = m.failure()
 		}
 		last.text[m.path.audience()] = last.text[m.path.audience()] || m.text
+		if m.unit != nil && (last.unit == nil || m.unit.err != nil) {
+			last.unit = m.unit
+		}
 	}
 	for _, m := range matches { // a name for later stages must not hide the field from this one
 		for i, v := range r.views(m) {
@@ -191,8 +189,12 @@ func (r *Renames) claim(m match) {
 func (r *Renames) mark(outer *view) (changes bool) {
 	quoted := func(name string) string { return string(jsondoc.AppendString(nil, name)) }
 	for step, v := range outer.members {
-		key := renamedKey{quoted(v.shownName(step.name)), quoted(v.outputName(step.name)), v.text[ownStage] && !v.text[laterStages]}
-		if key.shown != key.output || key.toBytes {
+		key := renamedKey{shown: quoted(v.shownName(step.name)), output: quoted(v.outputName(step.name))}
+		key.toBytes = v.text[ownStage] && !v.text[laterStages]
+		if v.unit != nil && v.unit.from != "" {
+			key.shownUnit, key.unit = v.unit.expected[0], v.unit.from
+		}
+		if key.shown != key.output || key.toBytes || key.unit != "" {
 			if !slices.Contains(r.marked, key) {
 				r.marked = append(r.marked, key)
 			}
@@ -200,7 +202,7 @@ func (r *Renames) mark(outer *view) (changes bool) {
 		} else if key.shown != quoted(step.name) {
 			v.key = key.shown
 		}
-		changes = r.mark(v) || changes || v.key != "" || v.err != nil || v.showsText()
+		changes = r.mark(v) || changes || v.key != "" || v.err != nil || v.unit != nil || v.showsText()
 	}
 	return changes
 }
@@ -234,6 +236,11 @@ func (r *Renames) Restore(w *Scratch, text []byte) ([]byte, error) {
 				return nil, errors.New("the stage wrote an invalid string")
 			}
 			w.restored, text = jsondoc.AppendBytes(append(w.restored, ':'), content), rest[1+length:]
+		} else if key.unit != "" {
+			var err error
+			if w.restored, text, err = restoreTime(append(w.restored, ':'), rest[1:], key.shownUnit, key.unit); err != nil {
+				return nil, err
+			}
 		}
 	}
 	w.restored = append(w.restored, text...)

@@ -26,7 +26,7 @@ func NewSchemas(h *Host, memory *admission.Schemas) *Schemas {
 	svc.topic = catalog.SchemasTopic
 	svc.start = func(p *partition.Partition, _ *slog.Logger) *registry.Registry {
 		r := registry.New(p)
-		r.Recoveries, r.Memory = h.Recoveries, memory
+		r.Recoveries, r.Memory, r.Upgraded = h.Recoveries, memory, svc.upgraded
 		return r
 	}
 	svc.question = func(r *registry.Request) remote.Question {
@@ -47,6 +47,9 @@ func (svc *Schemas) Ask(ctx context.Context, r *registry.Request) (*registry.Ans
 	}
 	if errcode.Is(err, errcode.UnknownTopicOrPartition) && svc.Meta.Image().Topic(svc.topic) == nil {
 		answer, failed := registry.ServeEmpty(ctx, svc.memory, r)
+		if failed == nil && r.TakesLease() { // the first leader waits for it
+			answer.Leased = svc.upgraded()
+		}
 		if failed != nil || answer.Refusal != nil || !r.Op.Changes() {
 			return answer, failed
 		}
@@ -60,6 +63,8 @@ func (svc *Schemas) Ask(ctx context.Context, r *registry.Request) (*registry.Ans
 	}
 	return svc.ask(ctx, t, 0, r)
 }
+
+func (svc *Schemas) upgraded() bool { return svc.Meta.Image().AgreedVersion() >= metadata.FlowVersion }
 
 // create is open for a topic with one partition, as ids and references span all subjects.
 func (svc *Schemas) create(ctx context.Context) (*catalog.TopicState, error) {

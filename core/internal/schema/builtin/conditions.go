@@ -67,12 +67,20 @@ func ValueOperands(plugin, condition string) (operands []string) {
 	return operands
 }
 
+// testsOnlyPresence reports whether a condition only asks if an operand exists or is null.
+func testsOnlyPresence(condition, operand string) bool {
+	quoted := regexp.QuoteMeta(operand)
+	presence := regexp.MustCompile(quoted + `\s+exists\b|` + quoted + `\s*[=!]=\s*null\b|\bhas\(` + quoted + `\)`)
+	return strings.Contains(condition, operand) && !strings.Contains(presence.ReplaceAllString(condition, ""), operand)
+}
+
 // conditionPaths returns the fields of the value that the conditions of a plugin test.
 func conditionPaths(plugin string, config []byte) (paths []schema.Path) {
 	for _, condition := range Conditions(plugin, config) {
 		for _, operand := range ValueOperands(plugin, condition) {
 			if path, err := schema.ParsePath(operand); err == nil && operand != "value" && operand != "$" {
 				path.Readings = path.Readings[len(path.Readings)-1:] // the root is mandatory
+				path.Compares = !testsOnlyPresence(condition, operand)
 				paths = append(paths, path)
 			}
 		}

@@ -31,6 +31,7 @@ func Describe(name string, config []byte) Plugin {
 		use = schema.Hidden
 	}
 	for _, f := range fields {
+		f.Compares = f.Setting == "by" || name == "rekey" || name == "lookup" || name == "aggregate"
 		p.Paths = append(p.Paths, f.Path)
 	}
 	p.Paths = append(p.Paths, conditionPaths(name, config)...)

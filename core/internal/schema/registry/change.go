@@ -92,7 +92,7 @@ func (q *query) register() ([]statelog.Record, error) {
 		return nil, err
 	}
 	stored, exists := q.s.schemas[v.ID]
-	v.Deleted = q.Import && q.Deleted
+	v.Deleted, v.lifetime.RegisteredMS = q.Import && q.Deleted, q.nowMS
 	if !q.imports() {
 		if err := s.check(); err != nil && !exists {
 			return nil, err
@@ -231,7 +231,8 @@ func (q *query) delete(versions []Version) (records []statelog.Record, err error
 		}
 	}
 	for _, v := range versions {
-		if v.Deleted = true; !q.Permanent {
+		v.Deleted, v.lifetime.DeletedMS = true, q.nowMS
+		if !q.Permanent {
 			records = append(records, v.record())
 			continue
 		}

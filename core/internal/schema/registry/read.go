@@ -18,6 +18,8 @@ type query struct {
 	answer Answer
 	// recoveries is the result of Registry.Recoveries, for a change.
 	recoveries int
+	// nowMS is the time of a change, or 0 if it must not be stored.
+	nowMS int64
 }
 
 var reads = map[Op]func(*query) error{
@@ -63,6 +65,9 @@ func (q *query) listSchemas() error {
 
 func (q *query) listVersions() (err error) {
 	q.answer.Versions, err = q.s.versions(q.Subject, q.Deleted)
+	for _, v := range q.answer.Versions {
+		q.answer.Lifetimes = append(q.answer.Lifetimes, v.lifetime)
+	}
 	return err
 }
 

@@ -28,7 +28,11 @@ type Registry struct {
 	Recoveries func() int
 	// Memory bounds compilations and compatibility checks. Nil means no limit. Set it before the first request.
 	Memory *admission.Schemas
+	// Upgraded, unless nil, reports whether all brokers respect leases and keep the Lifetime of a version. Set it before
+	// the first request.
+	Upgraded func() bool
 
+	leases    leases
 	log       *statelog.Log[*change]
 	state     atomic.Pointer[state]
 	compiling chan struct{} // bounds the reads that compile schemas
@@ -55,6 +59,7 @@ func (r *Registry) load(replay statelog.Replay) error {
 	s := newState()
 	err := replay(s.restore)
 	if err == nil {
+		r.leases.inherit()
 		r.state.Store(s)
 	}
 	return err
@@ -66,21 +71,37 @@ func (r *Registry) carryOut(waiting []*change, write func([]statelog.Record) err
 		if c.s = r.state.Load(); r.Recoveries != nil {
 			c.recoveries = r.Recoveries()
 		}
+		if r.upgraded() {
+			c.nowMS = time.Now().UnixMilli()
+		}
 		records, err := c.evaluate(r.Memory)
 		if c.err = err; err != nil {
 			continue
 		}
 		next, err := c.s.with(records)
-		if err == nil {
-			err = write(records)
+		if err != nil {
+			return err
+		}
+		store := func() error {
+			err := write(records)
+			if err == nil {
+				r.state.Store(next)
+			}
+			return err
+		}
+		if next != c.s && r.Upgraded != nil { // another broker may know of the upgrade, and have granted a lease
+			err = r.leases.exclude(store)
+		} else {
+			err = store()
 		}
 		if err != nil {
 			return err
 		}
-		r.state.Store(next)
 	}
 	return nil
 }
+
+func (r *Registry) upgraded() bool { return r.Upgraded != nil && r.Upgraded() }
 
 // Serve carries out a request. A read sees every change that was acknowledged before it.
 func (r *Registry) Serve(ctx context.Context, request *Request) (*Answer, error) {
@@ -111,7 +132,11 @@ func (r *Registry) Serve(ctx context.Context, request *Request) (*Answer, error)
 		defer func() { <-r.compiling }()
 	}
 	_, err := c.evaluate(r.Memory)
-	return c.finish(err)
+	answer, err := c.finish(err)
+	if err == nil && request.TakesLease() {
+		answer.Leased = r.upgraded() && r.leases.grant()
+	}
+	return answer, err
 }
 
 // ServeEmpty answers a request from a registry that has never been written to. It stores nothing.

@@ -68,6 +68,9 @@ type Request struct {
 	Repair []string `json:"repair,omitempty"` // Answer.Repairable, if the caller may write to all of these subjects
 }
 
+// TakesLease reports whether the request is the one with which stages learn of changes.
+func (r *Request) TakesLease() bool { return r.Op == ListVersions && r.Deleted }
+
 // Version is a version of a subject, as Confluent's API shows it.
 type Version struct {
 	Subject string `json:"subject"`
@@ -77,6 +80,13 @@ type Version struct {
 	Deleted bool `json:"deleted,omitempty"`
 
 	recoveries int // of the cluster, for which its number has skipped a gap
+	lifetime   Lifetime
+}
+
+// Lifetime says when a version was registered and soft-deleted, in Unix milliseconds. 0 stands for an unknown time.
+type Lifetime struct {
+	RegisteredMS int64 `json:"registered_ms,omitempty"`
+	DeletedMS    int64 `json:"deleted_ms,omitempty"`
 }
 
 // Answer is the response to a Request.
@@ -93,6 +103,21 @@ type Answer struct {
 	Revision uint64 `json:"revision,omitempty"`
 	// Repairable is set if the registered descriptor can repair a stored schema. It lists the subjects that have it.
 	Repairable []string `json:"repairable,omitempty"`
+	// Lifetimes has an element for each result of ListVersions, unless the leader runs an earlier release.
+	Lifetimes []Lifetime `json:"lifetimes,omitempty"`
+	// Leased is set if the registry does not change within Lease of the request.
+	Leased bool `json:"leased,omitempty"`
+}
+
+// LifetimeOf returns the lifetime of the version at an index. A deleted version always has a DeletedMS.
+func (a *Answer) LifetimeOf(index int) (l Lifetime) {
+	if index < len(a.Lifetimes) {
+		l = a.Lifetimes[index]
+	}
+	if a.Versions[index].Deleted {
+		l.DeletedMS = max(l.DeletedMS, 1)
+	}
+	return l
 }
 
 // Served returns the definition that clients get for the Source of an Answer.

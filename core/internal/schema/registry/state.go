@@ -53,6 +53,7 @@ type storedVersion struct {
 	Deleted bool `json:"deleted,omitempty"`
 	// Recoveries is Version.recoveries. An earlier release drops it when it rewrites the state, which only repeats a gap.
 	Recoveries int `json:"recoveries,omitempty"`
+	Lifetime
 }
 
 // state is the content of the registry. It does not change once it is published.
@@ -89,7 +90,7 @@ func schemaKey(id int) string { return kindSchema + "/" + strconv.Itoa(id) }
 func (v *Version) key() string { return fmt.Sprintf("%s/%d/%s", kindVersion, v.Version, v.Subject) }
 
 func (v *Version) record() statelog.Record {
-	return put(v.key(), storedVersion{v.ID, v.Deleted, v.recoveries})
+	return put(v.key(), storedVersion{v.ID, v.Deleted, v.recoveries, v.lifetime})
 }
 
 // with returns the state after some records.
@@ -150,6 +151,7 @@ func (s *state) restoreVersion(name string, data []byte) error {
 		var stored storedVersion
 		err = json.Unmarshal(data, &stored)
 		v := Version{Subject: subject, Version: number, ID: stored.ID, Deleted: stored.Deleted, recoveries: stored.Recoveries}
+		v.lifetime = stored.Lifetime
 		versions = slices.Insert(versions, at, v)
 	}
 	if s.subjects[subject] = versions; len(versions) == 0 {

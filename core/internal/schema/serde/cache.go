@@ -34,6 +34,7 @@ type Cache struct {
 	Memory *admission.Schemas
 
 	compiling singleflight.Group
+	versions  leasedVersions
 
 	mu      sync.Mutex // guards the fields below
 	entries map[int]*entry

@@ -57,8 +57,18 @@ func (c convertingCodec) Encode(made, original []byte) (_ []byte, err error) {
 	if err != nil {
 		return nil, err
 	}
+	var guard *schema.PlainGuard
+	if !isFramed(original) || c.Joins {
+		if err := c.findGuard(target); err != nil {
+			return nil, err
+		}
+		guard = c.guard
+	}
 	value, err := c.encode(func(dst []byte) ([]byte, error) {
 		text, err := renames.Restore(&c.scratch, made)
+		if err == nil {
+			err = guard.Check(&c.scratch, text)
+		}
 		if err == nil && c.Target.Prunes {
 			text, err = target.Prune(&c.scratch, text, from)
 		}

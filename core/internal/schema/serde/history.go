@@ -7,7 +7,6 @@ import (
 	"sync"
 
 	"github.com/wasmill/wasmill/core/internal/schema"
-	"github.com/wasmill/wasmill/core/internal/schema/registry"
 )
 
 // maxRenamesPerSchema bounds the stages for which a cached schema keeps its renames.
@@ -20,7 +19,8 @@ type renamesKey struct{ paths, subject string }
 type cachedRenames struct {
 	*schema.Renames
 	revision uint64
-	ids      [][]int // of the versions of each subject
+	ids      [][]versionID // of each subject
+	final    bool          // no registration can change them
 }
 
 // renamesCache belongs to one compiled schema. It is safe for concurrent use.
@@ -75,46 +75,49 @@ func (c *stageCodec) renamesOf(value []byte) (*schema.Renames, int, error) {
 	return cached.Renames, id, nil
 }
 
-// consultHistory returns renames that reflect every registration before the call. It asks the registry once, unless
+// consultHistory returns renames that reflect every registration before the call. It asks the registry at most once, unless
 // that has changed.
 func (c *stageCodec) consultHistory(id int) (*schema.Renames, error) {
 	e := c.known[id].entry
 	cached := e.renames.get(c.key)
-	own, revision, err := c.versionsOf(c.key.subject)
-	if err == nil && (cached.Renames == nil || revision == 0 || revision != cached.revision) {
-		var ids [][]int
-		ids, err = c.relatedVersions(id, own)
-		if err == nil && (cached.Renames == nil || !slices.EqualFunc(ids, cached.ids, slices.Equal)) {
-			cached.Renames, err = c.findRenames(e.Schema, id, ids)
+	if !cached.final {
+		own, err := c.versionsOf(c.key.subject)
+		if err == nil && (cached.Renames == nil || own.revision == 0 || own.revision != cached.revision) {
+			cached, err = c.updateRenames(cached, id, own)
 		}
-		if cached.revision, cached.ids = revision, ids; err == nil {
-			e.renames.put(c.key, cached)
+		if err != nil {
+			return nil, unavailable(fmt.Sprintf("the other versions of schema %d", id), err)
 		}
-	}
-	if err != nil {
-		return nil, unavailable(fmt.Sprintf("the other versions of schema %d", id), err)
 	}
 	c.renames[id] = cached.Renames
 	return cached.Renames, nil
 }
 
-// versionsOf returns the schema ids of a subject, including soft-deleted versions.
-func (s *Session) versionsOf(subject string) (ids []int, revision uint64, err error) {
-	answer, err := s.cache.Ask(s.ctx, &registry.Request{Op: registry.ListVersions, Subject: subject, Deleted: true})
+func (c *stageCodec) updateRenames(cached cachedRenames, id int, own subjectVersions) (cachedRenames, error) {
+	e := c.known[id].entry
+	ids, err := c.relatedVersions(id, own.list)
+	if err == nil && (cached.Renames == nil || !slices.EqualFunc(ids, cached.ids, slices.Equal)) {
+		cached.Renames, err = c.findRenames(e.Schema, id, ids)
+	}
 	if err != nil {
-		return nil, 0, err
+		return cached, err
 	}
-	for _, v := range answer.Versions { // none if the subject does not exist
-		ids = append(ids, v.ID)
-	}
-	return ids, answer.Revision, nil
+	cached.revision, cached.ids = own.revision, ids
+	cached.final = c.renames[id].NeedsOnlyUnits() && indexOf(own.list, id) >= 0 &&
+		!slices.ContainsFunc(c.plan.paths, func(p schema.Path) bool { return p.Compares && p.Since == 0 })
+	e.renames.put(c.key, cached)
+	return cached, nil
+}
+
+func indexOf(versions []versionID, id int) int {
+	return slices.IndexFunc(versions, func(v versionID) bool { return v.id == id })
 }
 
 // relatedVersions returns the versions of the topic's subject. If id is not among them, as after a route or with another
 // subject name strategy, it adds those of each subject that has it.
-func (s *Session) relatedVersions(id int, own []int) ([][]int, error) {
-	all := [][]int{own}
-	if slices.Contains(own, id) {
+func (s *Session) relatedVersions(id int, own []versionID) ([][]versionID, error) {
+	all := [][]versionID{own}
+	if indexOf(own, id) >= 0 {
 		return all, nil
 	}
 	e, _, err := s.fetch(id)
@@ -123,24 +126,26 @@ func (s *Session) relatedVersions(id int, own []int) ([][]int, error) {
 	}
 	defer s.cache.release(e)
 	for _, subject := range slices.Sorted(maps.Keys(e.subjects)) {
-		ids, _, err := s.versionsOf(subject)
+		versions, err := s.versionsOf(subject)
 		if err != nil {
 			return nil, err
 		}
-		all = append(all, ids)
+		all = append(all, versions.list)
 	}
 	return all, nil
 }
 
-func (c *stageCodec) findRenames(compiled *schema.Schema, id int, subjects [][]int) (*schema.Renames, error) {
+func (c *stageCodec) findRenames(compiled *schema.Schema, id int, subjects [][]versionID) (*schema.Renames, error) {
 	histories, loaded := make([]schema.History, len(subjects)), loadedVersions{Session: c.Session}
 	defer loaded.release()
 	for i, ids := range subjects {
-		before, after := ids, []int(nil)
-		if at := slices.Index(ids, id); at >= 0 {
-			before, after = ids[:at], ids[at+1:]
+		at := indexOf(ids, id)
+		if at < 0 {
+			histories[i] = schema.HistoryOf(loaded.add(ids), -1)
+			continue
 		}
-		histories[i] = schema.History{Before: loaded.add(before), After: loaded.add(after)}
+		before, own := loaded.add(ids[:at]), schema.Version{Schema: compiled, Registered: ids[at].RegisteredMS, Deleted: ids[at].DeletedMS}
+		histories[i] = schema.HistoryOf(slices.Concat(before, []schema.Version{own}, loaded.add(ids[at+1:])), len(before))
 	}
 	if loaded.err != nil {
 		return nil, loaded.err
@@ -157,20 +162,21 @@ type loadedVersions struct {
 }
 
 // add returns the schemas of the ids that still exist.
-func (l *loadedVersions) add(ids []int) (schemas []*schema.Schema) {
-	for _, id := range ids {
+func (l *loadedVersions) add(ids []versionID) (versions []schema.Version) {
+	for _, v := range ids {
 		if l.err != nil {
 			return nil
 		}
-		e := l.cache.get(l.ctx, id)
+		e := l.cache.get(l.ctx, v.id)
 		if e == nil {
-			e, _, l.err = l.fetch(id)
+			e, _, l.err = l.fetch(v.id)
 		}
 		if e != nil {
-			schemas, l.entries, l.bytes = append(schemas, e.Schema), append(l.entries, e), l.bytes+e.Size()
+			versions = append(versions, schema.Version{Schema: e.Schema, Registered: v.RegisteredMS, Deleted: v.DeletedMS})
+			l.entries, l.bytes = append(l.entries, e), l.bytes+e.Size()
 		}
 	}
-	return schemas
+	return versions
 }
 
 func (l *loadedVersions) release() {

@@ -10,20 +10,6 @@ import (
 	"github.com/wasmill/wasmill/wasm/pipeline"
 )
 
-// Origin is a subject whose values reach a stage as plain JSON, by a route through other steps of the flow.
-type Origin struct {
-	Subject string
-	Route   schema.Route
-}
-
-// cachedAliases are valid for one revision of the registry, and for any other with the same versions.
-type cachedAliases struct {
-	renames  *schema.Renames // nil if no field has another name
-	origins  []Origin
-	revision uint64
-	ids      [][]int // of the versions of each origin
-}
-
 // PlainCodecs returns the source of codecs for a stage that does not decode. They follow renamed fields in plain JSON.
 // The source returns nil while no field of the stage has another name upstream.
 func (c *Cache) PlainCodecs(stage Stage) func(ctx context.Context) pipeline.Codec {
@@ -88,75 +74,38 @@ func (c *stageCodec) decodePlain(dst, value []byte) ([]byte, error) {
 	return text, err
 }
 
-// findAliases sets c.aliases so that they reflect every registration before the session. A stage without origins does
-// not ask the registry. Any other asks once, unless the registry has changed. An error ends the run.
-func (c *stageCodec) findAliases() error {
+// findAliases sets c.aliases so that they reflect every registration before the session. An error ends the run.
+func (c *stageCodec) findAliases() (err error) {
 	if c.knowsAliases || c.Upstream == nil || c.cache == nil {
 		return nil
 	}
 	if err := c.resolve(); err != nil {
 		return err
 	}
-	origins, err := c.Upstream(c.ctx, c.plan.plainPaths)
-	if err != nil {
-		return &pipeline.AbortError{Err: err}
-	}
-	if origins != nil {
-		current, err := c.currentAliases(origins)
-		if err != nil {
-			return unavailable("the versions of the schemas upstream", err)
-		}
-		c.aliases = current.renames
-	}
-	c.knowsAliases = true
-	return nil
-}
-
-func (c *stageCodec) currentAliases(origins []Origin) (*cachedAliases, error) {
-	cached, next := c.followed.Load(), &cachedAliases{origins: origins}
-	if cached != nil && &cached.origins[0] != &origins[0] {
-		cached = nil
-	}
-	for i, o := range origins {
-		ids, revision, err := c.versionsOf(o.Subject)
-		if err != nil {
-			return nil, err
-		}
-		if next.ids = append(next.ids, ids); i == 0 {
-			next.revision = revision
-		}
-		if cached != nil && next.revision != 0 && next.revision == cached.revision {
-			return cached, nil
-		}
-	}
-	var err error
-	if cached != nil && slices.EqualFunc(next.ids, cached.ids, slices.Equal) {
-		next.renames = cached.renames
-	} else if next.renames, err = c.searchAliases(next); err != nil {
-		return nil, err
-	}
-	c.followed.Store(next)
-	return next, nil
-}
-
-func (c *stageCodec) searchAliases(of *cachedAliases) (renames *schema.Renames, _ error) {
-	loaded, versions := loadedVersions{Session: c.Session}, make([][]*schema.Schema, len(of.ids))
-	defer loaded.release()
-	for i, ids := range of.ids {
-		versions[i] = loaded.add(ids)
-	}
-	if loaded.err != nil {
-		return nil, loaded.err
-	}
-	err := c.meter.Run(c.ctx, func() {
-		if c.meter.Charge(loaded.bytes/4) != nil { // as in search
-			return
-		}
+	c.aliases, err = c.followed.get(c.Session, c.Upstream, c.plan.plainPaths, func(origins []Origin, versions [][]schema.Version) *schema.Renames {
 		aliases := schema.Aliases{Paths: c.plan.plainPaths}
-		for i, o := range of.origins {
-			aliases.Add(versions[i], o.Route)
+		for i, o := range origins {
+			aliases.Add(versions[i], o.Route, !o.Retyped)
 		}
-		renames = aliases.Renames()
+		return aliases.Renames()
 	})
-	return renames, err
+	c.knowsAliases = err == nil
+	return err
+}
+
+// findGuard sets c.guard, as findAliases does, for a stage that encodes with target.
+func (c *stageCodec) findGuard(target *schema.Schema) (err error) {
+	if c.knowsGuard || c.OutputUpstream == nil {
+		return nil
+	}
+	c.typedPaths.once.Do(func() { c.typedPaths.paths = target.NewPlainGuard().Paths() })
+	c.guard, err = c.guarded.get(c.Session, c.OutputUpstream, c.typedPaths.paths, func(origins []Origin, versions [][]schema.Version) *schema.PlainGuard {
+		guard := target.NewPlainGuard()
+		for i, o := range origins {
+			guard.Add(versions[i], o.Route, c.Since)
+		}
+		return guard
+	})
+	c.knowsGuard = err == nil
+	return err
 }

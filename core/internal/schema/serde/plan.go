@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"slices"
+	"sync"
 	"sync/atomic"
 
 	"github.com/wasmill/wasmill/core/internal/schema"
@@ -20,8 +21,13 @@ type Encoder struct {
 // sharedStage is what the runs of a stage share. It is safe for concurrent use.
 type sharedStage struct {
 	Stage
-	resolved atomic.Pointer[plan]
-	followed atomic.Pointer[cachedAliases]
+	resolved   atomic.Pointer[plan]
+	followed   fromUpstream[schema.Renames]
+	guarded    fromUpstream[schema.PlainGuard]
+	typedPaths struct { // those of guarded
+		once  sync.Once
+		paths []schema.Path
+	}
 }
 
 // plan has the paths that a stage follows. They can depend on the schema of its Encoder, which never changes.

@@ -28,6 +28,13 @@ type Stage struct {
 	// Upstream, if set, returns the schemas from which other steps of the flow make the stage's plain JSON. It must return
 	// the same slice while they do not change.
 	Upstream func(ctx context.Context, paths []schema.Path) ([]Origin, error)
+	// OutputUpstream, if set, is Upstream for the paths in the output of a stage whose Target has a schema. It omits the
+	// origins that are Retyped.
+	OutputUpstream func(ctx context.Context, paths []schema.Path) ([]Origin, error)
+	// Joins is set if the stage reads tables, whose rows can be plain JSON although the value has a schema.
+	Joins bool
+	// Since is schema.Path.Since for the stage.
+	Since int64
 	// Members, if set, are the only top-level fields that the module needs; see pipeline.StageSpec.Members. It must be
 	// nil with a Target. Without Paths, the module must not change values.
 	Members []string
@@ -78,6 +85,8 @@ type stageCodec struct {
 
 	aliases      *schema.Renames // for plain JSON
 	knowsAliases bool
+	guard        *schema.PlainGuard
+	knowsGuard   bool
 }
 
 // selection returns the Selection of the stage's Members in a schema, or nil.

@@ -1,0 +1,101 @@
+package e2e
+
+import (
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/sr"
+)
+
+const (
+	avroMillis = `{"type":"long","logicalType":"timestamp-millis"}`
+	avroMicros = `{"type":"long","connect.name":"io.debezium.time.MicroTimestamp"}`
+)
+
+func (f *fieldFlow) afterDeletion() {
+	f.write("source", changeEvent(avroRecord("Row", "em<mail", avroString)), `{"op":"c","after":{"em":"a"}}`)
+	f.derive("middle", "source", "unwrap,encode=json")
+	f.derive("last", "middle", `project,config={"flatten":"_"}`)
+	awaitEnd(f.T, f.c, "last", 0, 1)
+	for _, change := range [][]string{
+		{"derive", "create", "middle", "--topic", "source", "--output", "middle", "-s", `project,encode=json,config={"fields":{"op":"op"}}`},
+		{"derive", "delete", "middle"}, {"derive", "delete", "last"},
+		{"topic", "delete", "middle"}, {"topic", "delete", "source"},
+	} {
+		f.cli(change...)
+		f.want("last", `{"em":"[redacted]"}`, maskPlainMail)
+	}
+}
+
+func (f *fieldFlow) keptVersions() {
+	f.register("versioned-value", "message U { string mail = 1; }")
+	f.write("versioned", "message U { string em = 1; }", `{"em":"a"}`)
+	remove := func(how sr.DeleteHow) error {
+		return registryOf(f.T, f.b).DeleteSchema(deadline(f.T), "versioned-value", 1, how)
+	}
+	mask := func(paths string) {
+		f.cli("view", "create", "unaddressed", "--topic", "versioned", "-s", `redact,decode=true,config={"mask":[`+paths+`]}`)
+	}
+	mask(`"mail"`)
+	if err := remove(sr.SoftDelete); err != nil {
+		f.Fatal(err)
+	}
+	if err := remove(sr.HardDelete); err == nil || !strings.Contains(err.Error(), `"em"`) {
+		f.Fatalf("the deletion of the last version with the masked name: %v", err)
+	}
+	mask(`"mail","em"`)
+	if err := remove(sr.HardDelete); err != nil {
+		f.Fatal(err)
+	}
+}
+
+func (f *fieldFlow) convertedDownstream() {
+	f.write("days", changeEvent(avroRecord("Row", "due", `{"type":"int","logicalType":"date"}`)), `{"op":"c","after":{"due":2}}`)
+	f.derive("days-json", "days", "unwrap,encode=json")
+	f.derive("days-text", "days", `unwrap,encode=json,config={"logical_types":"convert"}`)
+	awaitEnd(f.T, f.c, "days-json", 0, 1)
+	awaitEnd(f.T, f.c, "days-text", 0, 1)
+	f.register("instant", avroRecord("I", "due", avroMillis))
+	f.register("day", avroRecord("D", "due", `{"type":"int","logicalType":"date"}`))
+	f.want("days-json", "", "pass,encode=subject:instant")
+	f.want("orders", "", `lookup,encode=prune:subject:instant,config={"table":"days-json","key":"value.id","fields":["due"]}`)
+	f.want("days-json", `{"due":2}`, "pass,encode=subject:day")
+	f.want("days-json", `{"due":2}`, "pass,encode=json", "pass,encode=subject:instant")
+	f.want("days-text", `{"due":172800000}`, "pass,encode=subject:instant")
+}
+
+func (f *fieldFlow) rescaled() {
+	consume := func(view, want string) {
+		f.Helper()
+		if got := strings.Join(strings.Fields(f.cli("consume", view)), " "); got != want {
+			f.Errorf("%s has %s, want %s", view, got, want)
+		}
+	}
+	const recent = `filter,decode=true,config={"keep":"value.at > 1000"}`
+	f.write("times", avroRecord("T", "at", avroMillis), `{"at":2000}`)
+	f.derive("times-json", "times", "pass,encode=json")
+	awaitEnd(f.T, f.c, "times-json", 0, 1)
+	f.cli("view", "create", "recent", "--topic", "times", "-s", recent)
+	f.cli("view", "create", "timed", "--topic", "times", "-s", `filter,decode=true,config={"keep":"value.at exists"}`)
+	f.cli("view", "create", "recent-json", "--topic", "times-json", "-s", `filter,config={"keep":"value.at > 1000"}`)
+	f.want("times-json", `{"at":2000}`, `filter,config={"keep":"value.at > 1000"}`)
+	f.write("times", avroRecord("T", "at", avroMicros), `{"at":5000}`) // 5 ms
+	awaitEnd(f.T, f.c, "times-json", 0, 2)
+	consume("recent", `{"at":2000}`)
+	consume("timed", `{"at":2000} {"at":5000}`)
+	consume("recent-json", "")
+	f.cli("view", "create", "recent", "--topic", "times", "-s", "pass", "-s", recent) // the filter is still that for milliseconds
+	consume("recent", `{"at":2000}`)
+
+	// A new stage gets microseconds, and the records keep their units.
+	f.want("times", `{"at":2000}`, `filter,decode=true,config={"keep":"value.at == 2000000"}`)
+	f.want("times", `{"at":2000} {"at":5000}`, `filter,encode=json,config={"keep":"value.at > 4000"}`)
+	f.want("times", `{"at":5000}`, "pass,encode=json", `filter,config={"keep":"value.at > 1"}`)
+	f.derive("by-time", "times", `rekey,decode=true,config={"fields":["at"]}`)
+	awaitEnd(f.T, f.c, "by-time", 0, 2)
+	wantText(f.T, f.cli("consume", "by-time", "--format", "%k;"), "2000000;5000;")
+
+	if err := registryOf(f.T, f.b).DeleteSchema(deadline(f.T), "times-value", 1, sr.SoftDelete); err != nil {
+		f.Fatal(err)
+	}
+	f.want("times-json", `{"at":5000}`, `filter,config={"keep":"value.at > 4000"}`)
+}
