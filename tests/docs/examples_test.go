@@ -61,6 +61,8 @@ func newScript(p page) (script, error) {
 		switch {
 		case b.markers["file"] != "":
 			s.files[b.markers["file"]] = b.code
+		case b.markers["append"] != "":
+			s.appendToFile(b)
 		case b.markers["server"] != "":
 			s.server = b.markers["server"]
 			// run replaces the address with the one that this command reports, so the command must not contain it.
@@ -85,6 +87,12 @@ func (s *script) add(b block) {
 		}
 		s.source += line
 	}
+}
+
+// appendToFile adds a block to the end of a file at this point of the script, so that a page can let a file grow.
+func (s *script) appendToFile(b block) {
+	s.source += strings.Repeat("\n", b.line-1-strings.Count(s.source, "\n"))
+	s.source += fmt.Sprintf("cat >> %s <<'END_OF_BLOCK'\n%sEND_OF_BLOCK\n", b.markers["append"], b.code)
 }
 
 // run executes the script in an empty directory, against a new broker.
@@ -159,6 +167,20 @@ func TestShellExamples(t *testing.T) {
 				t.Error(err)
 			}
 		})
+	}
+}
+
+func TestAppendedBlocksReachTheFileInOrder(t *testing.T) {
+	skipIfShort(t)
+	t.Parallel()
+	const text = "<!-- append: a -->\n```yaml\n$one\n```\n```sh\ntest \"$(cat a)\" = '$one'\n```\n" +
+		"<!-- append: a -->\n```yaml\ntwo\n```\n```sh\npaste -s -d, a # prints: $one,two\n```\n"
+	s, err := newScript(parsePage("page.md", text))
+	if err == nil {
+		err = s.run(t)
+	}
+	if err != nil {
+		t.Error(err)
 	}
 }
 
