@@ -19,13 +19,13 @@ import (
 	"github.com/wasmill/wasmill/wasm/wasmtest"
 )
 
-// documented are the commands of docs/operations.md that stand under a mark.
+// documented are the commands of docs/copies.md that stand under a mark.
 func documented(t *testing.T, mark string) []string {
 	t.Helper()
-	text := must(os.ReadFile("../../docs/operations.md"))(t)
+	text := must(os.ReadFile("../../docs/copies.md"))(t)
 	m := regexp.MustCompile("(?s)<!-- " + mark + " -->\n```sh\n(.*?)\n```").FindSubmatch(text)
 	if m == nil {
-		t.Fatalf("docs/operations.md does not say how to %s", mark)
+		t.Fatalf("docs/copies.md does not say how to %s", mark)
 	}
 	return strings.Split(string(m[1]), "\n")
 }
@@ -54,7 +54,7 @@ func obey(t *testing.T, b *harness.Broker, commands []string, backup string) *ha
 	return b
 }
 
-// TestBackupAndRestore does what docs/operations.md says: everything is as it was at the backup, and goes on from there.
+// TestBackupAndRestore does what docs/copies.md says: everything is as it was at the backup, and goes on from there.
 func TestBackupAndRestore(t *testing.T) {
 	t.Parallel()
 	b := harness.Start(t, harness.Options{})

@@ -112,13 +112,14 @@ func (s *site) expect(i int, command string, fails bool, says ...string) {
 	}
 }
 
-// follow runs a block of docs/recovery.md on the machine of a broker, and returns the output.
+// follow runs a block of docs/recovery.md or docs/copies.md on the machine of a broker, and returns the output.
 func (s *site) follow(i int, mark string) (said string) {
 	s.t.Helper()
 	text := must(os.ReadFile("../../docs/recovery.md"))(s.t)
+	text = append(text, must(os.ReadFile("../../docs/copies.md"))(s.t)...)
 	block := regexp.MustCompile("(?s)<!-- " + mark + " -->\n```sh\n(.*?)\n```").FindSubmatch(text)
 	if block == nil {
-		s.t.Fatalf("docs/recovery.md has no block %q", mark)
+		s.t.Fatalf("docs/recovery.md and docs/copies.md have no block %q", mark)
 	}
 	for command := range strings.SplitSeq(string(block[1]), "\n") {
 		switch command {

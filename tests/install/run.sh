@@ -101,7 +101,7 @@ install_go_client() {
     enter "$1"
     cp "$programs/main.go" .
     go mod init example.com/application
-    documented docs/go-client.md go get "$module/sdk/client/go"
+    documented docs/clients.md go get "$module/sdk/client/go"
     go mod tidy
     verify go run .
 }
