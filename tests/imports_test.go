@@ -68,7 +68,7 @@ var layers = map[string][]string{
 	"core/internal/schema/workmem":        {"core/admission", "core/errcode"},
 	"core/internal/schema":                {"core/admission", "core/errcode"},
 	"core/internal/transforms/statestore": {"core/errcode", "core/record", "wasm/state"},
-	"core/internal/transforms/streamtime": {"core/record", "wasm/state"},
+	"core/internal/transforms/streamtime": {"core/record", "wasm/pipeline", "wasm/state"},
 	"core/schema":                         nil,
 	"core/witness":                        {"raftstore/vfs"},
 	"core/datadir":                        {"raftstore/vfs", "raftstore/log"},
@@ -146,7 +146,8 @@ var layers = map[string][]string{
 	"core/broker/internal/disk":        brokerPart(),
 	"core/broker/internal/reconcile":   brokerPart("request", "catalog", "remote", "disk"),
 	"core/broker/internal/maintenance": brokerPart("request", "catalog", "remote", "disk", "reconcile"),
-	"core/broker/internal/produce":     brokerPart("shape", "request", "catalog", "remote", "reconcile"),
+	"core/broker/internal/intake":      brokerPart("request", "catalog", "remote"),
+	"core/broker/internal/produce":     brokerPart("shape", "request", "catalog", "remote", "reconcile", "intake"),
 	"core/broker/internal/fetch":       brokerPart("shape", "request", "catalog", "remote", "reconcile"),
 	"core/broker/internal/tables":      brokerPart("remote", "reconcile", "fetch", "position"),
 	"core/broker/internal/admin": brokerPart(

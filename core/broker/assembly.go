@@ -21,6 +21,7 @@ import (
 	"github.com/wasmill/wasmill/core/broker/internal/custody"
 	"github.com/wasmill/wasmill/core/broker/internal/derivestate"
 	"github.com/wasmill/wasmill/core/broker/internal/disk"
+	"github.com/wasmill/wasmill/core/broker/internal/intake"
 	"github.com/wasmill/wasmill/core/broker/internal/maintenance"
 	"github.com/wasmill/wasmill/core/broker/internal/produce"
 	"github.com/wasmill/wasmill/core/broker/internal/reconcile"
@@ -65,6 +66,7 @@ type assembly struct {
 	leaders    *remote.Leaders
 	opener     *reconcile.Opener
 	origins    *produce.Origins
+	lanes      *intake.Lanes
 	fresh      *reconcile.Freshness
 	changes    *reconcile.Proposer
 	succession *cluster.Succession
@@ -77,6 +79,7 @@ type assembly struct {
 	changelogs  derivestate.Changelogs
 	lookups     *lookup.Manager
 	settler     *admin.Settler
+	intake      *intake.Watcher
 	maintenance *maintenance.Maintenance
 	compaction  *maintenance.Compaction
 	tiering     *tiering.Service
@@ -205,6 +208,7 @@ func (a *assembly) start(ctx context.Context) {
 	a.tasks.Go(func() { a.tiering.Run(a.ctx) })
 	a.tasks.Go(func() { a.custody.Run(a.ctx) })
 	a.tasks.Go(a.settler.Run)
+	a.tasks.Go(func() { a.intake.Run(a.ctx) })
 	a.tasks.Go(a.deployments.Run)
 	a.tasks.Go(func() { a.changelogs.Run(a.ctx) })
 	a.tasks.Go(func() { a.lookups.Run(a.ctx) })

@@ -24,6 +24,7 @@ import (
 	"github.com/wasmill/wasmill/core/broker/internal/custody"
 	"github.com/wasmill/wasmill/core/broker/internal/deploy"
 	"github.com/wasmill/wasmill/core/broker/internal/fetch"
+	"github.com/wasmill/wasmill/core/broker/internal/intake"
 	"github.com/wasmill/wasmill/core/broker/internal/links"
 	"github.com/wasmill/wasmill/core/broker/internal/preflight"
 	"github.com/wasmill/wasmill/core/broker/internal/produce"
@@ -165,6 +166,7 @@ type services struct {
 
 	// The services.
 	writer       *produce.Writer
+	delays       *intake.Delays
 	reader       *fetch.Reader
 	topics       *admin.Topics
 	modules      *admin.Modules

@@ -15,6 +15,7 @@ import (
 	"github.com/wasmill/wasmill/core/broker/internal/coordination"
 	"github.com/wasmill/wasmill/core/broker/internal/derivestate"
 	"github.com/wasmill/wasmill/core/broker/internal/fetch"
+	"github.com/wasmill/wasmill/core/broker/internal/intake"
 	"github.com/wasmill/wasmill/core/broker/internal/lease"
 	"github.com/wasmill/wasmill/core/broker/internal/links"
 	"github.com/wasmill/wasmill/core/broker/internal/maintenance"
@@ -65,13 +66,14 @@ func (a *assembly) compose() {
 	})
 	a.transactions = new(coordination.Transactions) // completed by composeCoordination
 	a.links = new(links.Service)                    // completed by composeLinks
+	a.delays, a.lanes = intake.NewDelays(a.catalog), &intake.Lanes{Catalog: a.catalog}
 	to := produce.Destinations{
 		Catalog: a.catalog, Phases: request.Phases{Tracer: o.Tracer, Observer: o.Observer}, Image: meta.Image,
 		Leaders: a.leaders, Transactions: a.transactions,
 	}
 	a.composeReconciler(to, shares)
 	a.writer = produce.NewWriter(&produce.Writer{
-		Destinations: to, Fresh: a.fresh, Loader: a.loader, Observer: o.Observer,
+		Destinations: to, Fresh: a.fresh, Loader: a.loader, Observer: o.Observer, Lanes: a.lanes,
 		Bodies: o.Admission.Bodies, Unpack: shares.Unpack, Guests: shares,
 	})
 	a.reader = &fetch.Reader{
@@ -93,6 +95,7 @@ func (a *assembly) compose() {
 	a.composeChecker(shares)
 	a.composeCluster()
 	a.composeHealing()
+	a.composeIntake()
 	a.composeConnectors()
 	a.composeDeployments()
 	a.composeCustody()
@@ -132,7 +135,9 @@ func (a *assembly) composeReconciler(to produce.Destinations, shares *catalog.Gu
 		Load: a.reconciler.LoadDerivation, Guard: a.reconciler.DerivationGuard, ManualTime: o.ManualTime,
 		NoteStrays: a.noteStrays,
 		Write:      produce.Inbound{Destinations: to, Guests: shares}.WriteDerived,
-		Flow:       &derive.FlowOptions{LinkCurrent: a.links.Current, NoteRoutes: a.changes.NoteRoutes},
+		Flow: &derive.FlowOptions{
+			LinkCurrent: a.links.Current, NoteRoutes: a.changes.NoteRoutes, SinceDelay: a.delays.Since, Lanes: a.lanes,
+		},
 	})
 	a.reconciler.Derivations = a.manager
 	a.fresh = reconcile.NewFreshness(&reconcile.Freshness{
@@ -309,6 +314,7 @@ func (a *assembly) answerPeers() {
 	peers.Handle(remote.ServiceAccounts, a.transforms.Accounts.Answer)
 	peers.Handle(remote.ServiceAcknowledge, a.transforms.Accounts.AnswerAcknowledge)
 	peers.Handle(remote.ServiceDrain, a.deployments.Answer)
+	peers.Handle(remote.ServiceDelays, a.intake.Answer)
 	peers.Handle(remote.ServiceState, a.state.reader.Answer)
 	peers.Handle(remote.ServiceTables, a.tables.Answer)
 	peers.Handle(remote.ServiceConnectors, a.connectors.Answer)

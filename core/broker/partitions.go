@@ -64,7 +64,11 @@ func (p *Partitions) Append(ctx context.Context, a DirectAppend) (DirectAppended
 	ctx, tab := p.b.quotas.Open(ctx)
 	tab.ChargeWrite(w)
 	defer tab.ChargeFuel()
-	return p.b.writer.ProduceDirect(ctx, a)
+	write := p.b.delays.Begin(a.Topic)
+	defer write.End()
+	done, err := p.b.writer.ProduceDirect(ctx, a)
+	write.Note(a.Partition, err)
+	return done, err
 }
 
 // AppendTime returns the timestamp of the batch that Append has written at an offset, or -1 unless the topic has

@@ -37,7 +37,9 @@ func (b *Broker) ProduceBatches(
 		return nil, err
 	}
 	defer tab.ChargeFuel()
-	return b.writer.ProduceBatches(ctx, topicName, number, body)
+	return watchWrite(b.delays, topicName, number, func() (*ProduceResult, error) {
+		return b.writer.ProduceBatches(ctx, topicName, number, body)
+	})
 }
 
 // ProduceRecords writes records that came one by one. The rest is as with ProduceBatches.
@@ -47,7 +49,9 @@ func (b *Broker) ProduceRecords(ctx context.Context, topicName string, recs []In
 		return nil, err
 	}
 	defer tab.ChargeFuel()
-	return b.writer.ProduceRecords(ctx, topicName, recs)
+	return watchWrite(b.delays, topicName, AnyPartition, func() (*ProduceResult, error) {
+		return b.writer.ProduceRecords(ctx, topicName, recs)
+	})
 }
 
 // ProduceOnce is ProduceRecords for a request that may have been made before, under the same key and with the same records.
@@ -57,7 +61,9 @@ func (b *Broker) ProduceOnce(ctx context.Context, topicName, key string, recs []
 		return nil, err
 	}
 	defer tab.ChargeFuel()
-	return b.writer.ProduceOnce(ctx, topicName, b.producers.Key(ctx, key), recs)
+	return watchWrite(b.delays, topicName, AnyPartition, func() (*ProduceResult, error) {
+		return b.writer.ProduceOnce(ctx, topicName, b.producers.Key(ctx, key), recs)
+	})
 }
 
 // ProduceBatchesIn is ProduceBatches in a transaction. After any error, also of one partition, that is to be aborted. Unless the
@@ -70,7 +76,9 @@ func (b *Broker) ProduceBatchesIn(
 		return nil, err
 	}
 	defer tab.ChargeFuel()
-	return b.writer.ProduceBatchesIn(ctx, t, topicName, number, body)
+	return watchWrite(b.delays, topicName, number, func() (*ProduceResult, error) {
+		return b.writer.ProduceBatchesIn(ctx, t, topicName, number, body)
+	})
 }
 
 // ProduceRecordsIn is ProduceRecords in a transaction. The rest is as with ProduceBatchesIn.
@@ -82,7 +90,9 @@ func (b *Broker) ProduceRecordsIn(
 		return nil, err
 	}
 	defer tab.ChargeFuel()
-	return b.writer.ProduceRecordsIn(ctx, t, topicName, recs)
+	return watchWrite(b.delays, topicName, AnyPartition, func() (*ProduceResult, error) {
+		return b.writer.ProduceRecordsIn(ctx, t, topicName, recs)
+	})
 }
 
 // Fetch reads from every partition asked for. It answers as soon as MinBytes of batches are there, a

@@ -38,10 +38,12 @@ func (s Sources) write(ctx context.Context, topic, key string, rec record.Record
 		return nil, err
 	}
 	defer tab.ChargeFuel()
-	if key == "" {
-		return b.writer.ProduceRecords(ctx, topic, recs)
-	}
-	return b.writer.ProduceWebhook(ctx, topic, key, rec)
+	return watchWrite(b.delays, topic, AnyPartition, func() (*ProduceResult, error) {
+		if key == "" {
+			return b.writer.ProduceRecords(ctx, topic, recs)
+		}
+		return b.writer.ProduceWebhook(ctx, topic, key, rec)
+	})
 }
 
 // Counts returns this broker's counts of each source by name. It is for metrics, and is not authorized.

@@ -3,6 +3,7 @@ package derive
 import (
 	"context"
 	"math"
+	"slices"
 	"sync"
 	"time"
 
@@ -17,6 +18,9 @@ const behindAfter = time.Second
 
 // linkBehindAfter is the same for the link that fills the source. It exceeds the wait of a link's fetch.
 const linkBehindAfter = 2 * time.Second
+
+// delayedFor is how long writes are reported as delayed after the last delay. It bridges the retries of a producer.
+const delayedFor = time.Second
 
 // laneState is what a task knows about event time as of its position.
 type laneState struct {
@@ -47,10 +51,50 @@ func (t *task) inflow() streamtime.Inflow {
 	}
 	known := source.Inflow()
 	in.End, in.Fed, in.Feeders = known.End, known.Fed, derivationsOf(known.Origins)
-	if !known.ProducedAt.IsZero() {
+	topic := t.Loader.Image().Topic(t.meta.Topic)
+	if topic != nil && slices.ContainsFunc(t.declaredFeeders(), isPipeline) { // the partition takes routes for producers
+		in.Produced, in.ProducedAgo = t.Flow.Lanes.Produced(topic.ID, t.number)
+	} else if !known.ProducedAt.IsZero() {
 		in.Produced, in.ProducedAgo = known.Produced, time.Since(known.ProducedAt)
 	}
+	if in.ProducedAgo != streamtime.Forever {
+		in.ProducedAgo, _ = t.undelayed(topic, t.number, in.ProducedAgo)
+	}
 	return in
+}
+
+func isPipeline(id uint64) bool {
+	_, ok := streamtime.PipelineTopic(id)
+	return ok
+}
+
+// declaration is the result of graph.feeders for an image.
+type declaration struct {
+	image   *metadata.Image
+	feeders []uint64
+}
+
+// declaredFeeders returns the writers of the source in the graph of the flow. Safe for concurrent use.
+func (t *task) declaredFeeders() []uint64 {
+	d := t.ticker.declared.Load()
+	if image := t.Loader.Image(); d == nil || d.image != image {
+		d = &declaration{image, t.ticker.graph.feeders(image, t.meta)}
+		t.ticker.declared.Store(d)
+	}
+	return d.feeders
+}
+
+// undelayed shortens a period without writes to the part in which the broker would have accepted them. stalled is set while
+// it does not. topic may be nil.
+func (o *Options) undelayed(topic *metadata.Topic, number int32, quiet time.Duration) (_ time.Duration, stalled string) {
+	if topic == nil || o.Flow == nil || o.ManualTime {
+		return quiet, ""
+	}
+	since := o.Flow.SinceDelay(topic.ID, number)
+	if since < min(quiet, delayedFor) {
+		stalled = "the broker delays its writes"
+	}
+	return min(quiet, since), stalled
 }
 
 // resumeLane reads the lane that was saved with the position.
@@ -79,30 +123,12 @@ func (t *task) withLane(position partition.Position) []partition.Position {
 
 // observe adds the source records from index first up to end, and their outputs, to the stretch's lane.
 func (s *stretch) observe(result *pipeline.Result, first, end int) {
-	lane, ticks := &s.reaches, s.ticks()
-	if first < end && !ticks {
-		lane.lastRecord = time.Now()
-		now := lane.lastRecord.UnixMilli()
-		for i := first; i < end; i++ {
-			if at := s.source[i].Timestamp; at <= now {
-				lane.Source = max(lane.Source, at)
-			}
-		}
+	if first < end && !s.ticks() {
+		s.reaches.lastRecord = time.Now()
 	}
-	add := func(e *pipeline.Emitted) {
-		if first <= e.Source && e.Source < end {
-			lane.Output = max(lane.Output, e.Timestamp)
-			lane.Shifted = lane.Shifted || ticks || e.Timestamp != s.source[e.Source].Timestamp
-		}
-	}
-	for i := range result.Own {
-		add(&result.Own[i])
-	}
-	for i := range result.Routed {
-		if e := &result.Routed[i]; result.Verdicts[e.Source].Message == "" { // a dead letter's timestamp may be its fault
-			add(e)
-		}
-	}
+	times := streamtime.Times{Lane: s.reaches.Lane}
+	times.Observe(s.source, result, first, end, s.ticks())
+	s.reaches.Lane = times.Lane
 }
 
 // publish makes the lane and the stream time as of the task's position available to report.
@@ -159,7 +185,7 @@ func (b *bulletin) quiet(o *Options, topic string, number int32) (_ time.Duratio
 	case source != nil && source.Restoring != "":
 		return 0, "its source is being restored"
 	case !linked:
-		return min(now.Sub(lastRecord), now.Sub(linkedAt)), ""
+		return o.undelayed(source, number, min(now.Sub(lastRecord), now.Sub(linkedAt)))
 	}
 	since, until := o.Flow.LinkCurrent(source, number)
 	if link := (metadata.Connectors{Image: image}).ByID(source.Link.ID); link != nil && link.Paused || now.Sub(until) > linkBehindAfter {

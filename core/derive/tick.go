@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/wasmill/wasmill/core/internal/transforms/streamtime"
-	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/partition"
 	"github.com/wasmill/wasmill/core/record"
 	"github.com/wasmill/wasmill/core/transform"
@@ -28,8 +28,7 @@ type ticker struct {
 	graph   graph
 	tracker *streamtime.Tracker // shared by the derivation's tasks
 
-	image    *metadata.Image // from which declared was computed
-	declared []uint64
+	declared atomic.Pointer[declaration]
 
 	unread     int64     // the source offset after the last tick
 	checked    time.Time // when the watermark was last requested
@@ -50,13 +49,10 @@ func (t *task) stages() (stages []*state.Stage) {
 	return stages
 }
 
-// writers is inflow with the derivations that are configured to write to the source but have not done so yet.
+// writers is inflow with the derivations and pipelines that are configured to write to the source.
 func (t *task) writers() streamtime.Inflow {
-	if image := t.Loader.Image(); image != t.ticker.image {
-		t.ticker.image, t.ticker.declared = image, t.ticker.graph.feeders(image, t.meta)
-	}
-	in := t.inflow()
-	in.Fed, in.Feeders = in.Fed || len(t.ticker.declared) > 0, slices.Concat(in.Feeders, t.ticker.declared)
+	in, declared := t.inflow(), t.declaredFeeders()
+	in.Fed, in.Feeders = in.Fed || len(declared) > 0, slices.Concat(in.Feeders, declared)
 	return in
 }
 
@@ -113,6 +109,10 @@ func (t *task) tick(ctx context.Context) error {
 func (t *task) nextTick(ctx context.Context) streamtime.Tick {
 	k, in := &t.ticker, t.writers()
 	w, asOf := k.tracker.Watermark(ctx, in)
+	accepting, delayed := t.undelayed(t.Loader.Image().Topic(t.meta.Topic), t.number, streamtime.Forever)
+	if t.meta.IdleTimeoutMS >= 0 {
+		w.Quiet = min(w.Quiet, accepting)
+	}
 	tick := streamtime.Tick{Derivation: cmp.Or(t.meta.FirstID, t.meta.ID), Offset: in.End}
 	tick.Watermark, tick.Stalled = w.Time, w.Stalled
 	tick.Idle = k.tracker.Idle(w) && t.next.Load() >= in.End && !asOf.Before(t.lane.lastRecord)
@@ -123,7 +123,9 @@ func (t *task) nextTick(ctx context.Context) streamtime.Tick {
 	case tick.Idle && t.meta.IdleTimeoutMS > 0 && idleFor > 0:
 		tick.Elapsed = min(idleFor, time.Since(k.applied)).Milliseconds()
 		k.waitingFor = "the wall clock, because the source is idle"
-	case t.plan.Held && !k.tracker.Idle(w):
+	case delayed != "" && !w.Stalled:
+		k.waitingFor = "writes that the broker delays"
+	case t.plan.Held && !k.tracker.Idle(w) && w.Holder != "":
 		k.waitingFor = w.Holder
 	case t.meta.IdleTimeoutMS > 0:
 		k.waitingFor = "a later record, or the idle timeout"

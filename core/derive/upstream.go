@@ -2,6 +2,7 @@ package derive
 
 import (
 	"context"
+	"slices"
 	"strconv"
 	"time"
 
@@ -20,6 +21,17 @@ type FlowOptions struct {
 	LinkCurrent func(t *metadata.Topic, number int32) (since, until time.Time)
 	// NoteRoutes proposes the command.
 	NoteRoutes func(context.Context, metadata.NoteRoutes) error
+	// SinceDelay returns the time since the broker last delayed the writes to a partition.
+	SinceDelay func(topic metadata.TopicID, number int32) time.Duration
+	Lanes      ProducerLanes
+}
+
+// ProducerLanes knows the event time that producers have reached in the partitions that this broker leads.
+type ProducerLanes interface {
+	// Reports describes the records that have passed a topic's write pipeline.
+	Reports(*metadata.Topic) []streamtime.Report
+	// Produced returns the greatest timestamp that producers have stored in a partition, and the time since their last write.
+	Produced(topic metadata.TopicID, number int32) (timestamp int64, ago time.Duration)
 }
 
 // remoteReporter is implemented by Topics whose partitions may be led by other brokers.
@@ -46,6 +58,13 @@ func idleTimeout(d *metadata.Derivation) time.Duration {
 
 func (g graph) Upstream(id uint64) (streamtime.Upstream, bool) {
 	image := g.options.Loader.Image()
+	if topic, ok := streamtime.PipelineTopic(id); ok {
+		t := image.TopicByID(metadata.TopicID(topic))
+		if t == nil {
+			return streamtime.Upstream{}, false
+		}
+		return streamtime.Upstream{ID: id, Name: t.Name, Topic: t.Name, Partitions: t.Partitions}, true
+	}
 	if !image.KnewDerivation(id) { // its records arrived before its metadata
 		return streamtime.Upstream{ID: id, Name: strconv.FormatUint(id, 10), Partitions: 1}, true
 	}
@@ -73,8 +92,7 @@ func (g graph) Reports(ctx context.Context, of streamtime.Upstream) map[int32]st
 	return reports
 }
 
-// feeders returns the derivations and steps that are known to write to the source of d. A route that is only possible does not count,
-// because a wrong guess would hold stream time.
+// feeders returns the derivations, steps and write pipelines that are known to write to the source of d.
 func (g graph) feeders(image *metadata.Image, d *metadata.Derivation) (ids []uint64) {
 	if d.IsTail() {
 		return []uint64{d.Declared().ID}
@@ -82,13 +100,26 @@ func (g graph) feeders(image *metadata.Image, d *metadata.Derivation) (ids []uin
 	if isLinked(image, d.Topic) {
 		return nil
 	}
-	for _, e := range flows.Of(image).Writers(d.Topic) {
-		if e.From.Kind != flowgraph.Derivation || e.Possible {
-			continue
-		}
-		for _, step := range image.Derivation(e.From.Name).Steps() {
-			if e.Kind != flowgraph.Records || step.Output == d.Topic {
-				ids = append(ids, step.ID)
+	edges := flows.Of(image).Writers(d.Topic)
+	for i := 0; i < len(edges); i++ {
+		switch e := edges[i]; {
+		// A wrong guess would hold stream time. The records of a derivation show that it writes; those of a pipeline do not.
+		case e.From.Kind == flowgraph.Derivation && !e.Possible:
+			for _, step := range image.Derivation(e.From.Name).Steps() {
+				if e.Kind != flowgraph.Records || step.Output == e.To.Name {
+					ids = append(ids, step.ID)
+				}
+			}
+		case e.From.Kind == flowgraph.Pipeline && g.options.Flow != nil && image.AgreedVersion() >= metadata.FlowVersion:
+			id := streamtime.PipelineID(uint64(image.Topic(e.From.Name).ID))
+			if slices.Contains(ids, id) {
+				continue
+			}
+			ids = append(ids, id)
+			for _, before := range flows.Of(image).Into(e.From) { // with all_writes, it makes dead letters of their records
+				if before.Writes() {
+					edges = append(edges, before)
+				}
 			}
 		}
 	}
@@ -107,9 +138,12 @@ func (m *Manager) Positions(ctx context.Context, d *metadata.Derivation) map[int
 	return positions
 }
 
-// Reports returns the event time that a derivation has reached in the source partitions that this broker leads. A
-// partition is absent until its task has resumed.
+// Reports returns the event time that a derivation, or the pipeline of a streamtime.PipelineID, has reached in the source
+// partitions that this broker leads. A partition is absent until its task has resumed.
 func (m *Manager) Reports(id uint64) (reports []streamtime.Report) {
+	if topic, ok := streamtime.PipelineTopic(id); ok {
+		return m.pipelineReports(metadata.TopicID(topic))
+	}
 	m.mu.Lock()
 	var tasks []*task
 	if d := m.running[id]; d != nil {
@@ -120,6 +154,19 @@ func (m *Manager) Reports(id uint64) (reports []streamtime.Report) {
 		if r, ok := t.report(); ok {
 			reports = append(reports, r)
 		}
+	}
+	return reports
+}
+
+func (m *Manager) pipelineReports(id metadata.TopicID) []streamtime.Report {
+	topic := m.options.Loader.Image().TopicByID(id)
+	if topic == nil || m.options.Flow == nil {
+		return nil
+	}
+	reports := m.options.Flow.Lanes.Reports(topic)
+	for i := range reports {
+		r := &reports[i]
+		r.Quiet, r.Stalled = m.options.undelayed(topic, r.Partition, r.Quiet)
 	}
 	return reports
 }

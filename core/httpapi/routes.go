@@ -68,7 +68,8 @@ func uncached(routes []*wire.Route) []*wire.Route {
 
 func recordRoutes(o Options, b Broker, renderer records.Renderer) []*wire.Route {
 	transactions, _ := b.(Transactions)
-	producer := records.Producer{Broker: b, Transactions: transactions, Now: o.Now}
+	full, _ := b.(*broker.Broker)
+	producer := records.Producer{Broker: b, Transactions: transactions, Intake: broker.Intake{Broker: full}, Now: o.Now}
 	reader := &records.Reader{Broker: b, Renderer: renderer, Logger: o.Logger}
 	return []*wire.Route{
 		{Method: post, Pattern: topicPath + "/records", Handle: producer.Produce, Produces: true, Query: true},

@@ -8,6 +8,7 @@ import (
 
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/internal/transforms/account"
+	"github.com/wasmill/wasmill/core/internal/transforms/streamtime"
 	"github.com/wasmill/wasmill/core/record"
 	"github.com/wasmill/wasmill/wasm/abi"
 	"github.com/wasmill/wasmill/wasm/pipeline"
@@ -30,6 +31,7 @@ type Rewritten struct {
 	Dropped  []int
 	Rejected []Rejected
 	Keyless  []int // with Unit.NeedKeys, the records that became one without a key in Data, by ascending index
+	Times    streamtime.Times
 
 	memory *[]byte // of Data, unless that is the unit's own; nil when it was given back
 
@@ -87,7 +89,7 @@ func (w *Rewriter) Rewrite(ctx context.Context, unit Unit) (Rewritten, error) {
 	defer PutTransformer(x)
 	r := rewriting{Unit: unit, source: x, outputs: NewOutputs(unit.Topics, unit.routeOptions)}
 	r.done.memory, r.done.countedBy = rewrittenPool.Get().(*[]byte), unit.Pipeline
-	r.done.Data = (*r.done.memory)[:0]
+	r.done.Data, r.done.Times = (*r.done.memory)[:0], streamtime.NoTimes()
 	for i := range unit.Batches {
 		if err := w.rewrite(ctx, x, &r, &unit.Batches[i]); err != nil {
 			r.done.Release()
@@ -177,6 +179,7 @@ func (r *rewriting) leave(l *pipeline.Leaving) error {
 func (r *rewriting) take(x *Transformer, b *Batch) error {
 	r.verdicts(x, b)
 	r.done.tally.AddResult(&x.Result, 0, len(x.Records()))
+	r.done.Times.Observe(x.Records(), &x.Result, 0, len(x.Records()), false)
 	var inserted []pipeline.Emitted
 	for _, e := range x.Result.Routed {
 		overtakes, err := r.overtakes(x, e)

@@ -158,6 +158,12 @@ func (p *Pipeline) AwaitFillers(ctx context.Context, since, until time.Time) (do
 	return true, "", nil
 }
 
+// TablesReady reports whether a run could read the pipeline's tables without waiting.
+func (p *Pipeline) TablesReady() bool {
+	_, ready := p.tableVersion()
+	return ready
+}
+
 // tableVersion grows when a row of the pipeline's tables may have changed. ready is false if a table cannot be read now.
 func (p *Pipeline) tableVersion() (sum uint64, ready bool) {
 	if !p.ReadsTables() {

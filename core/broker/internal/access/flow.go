@@ -44,3 +44,22 @@ func (r Redactor) hideFiller(ctx context.Context, text *string) {
 		*text = "waiting for a " + m[1] + (*text)[len(m[0]):]
 	}
 }
+
+// upstreamHolder matches the upstream partition or producers that stream time waits for.
+var upstreamHolder = regexp.MustCompile(`^(?:(derivation|pipeline) (\S+), |producers of (topic) (\S+)$)`)
+
+// hideHolder removes the name of an upstream resource that the caller may not describe.
+func (r Redactor) hideHolder(ctx context.Context, text *string) {
+	m := upstreamHolder.FindStringSubmatch(*text)
+	if m == nil {
+		return
+	}
+	kind, name := m[1]+m[3], m[2]+m[4]
+	switch {
+	case r.Permits(ctx, auth.Describe, resourceOf(flow.Kind(kind).Named(name))):
+	case m[3] != "":
+		*text = "producers of an upstream topic"
+	default:
+		*text = "an upstream " + kind + ", " + (*text)[len(m[0]):]
+	}
+}

@@ -51,8 +51,11 @@ type Quotas struct {
 	Image     func() *metadata.Image
 	Logger    *slog.Logger
 	Throttled atomic.Int64
-	logged    minutely
-	ledger    quota.Ledger
+	// OnThrottle is told of each topic whose producer must wait. It may be nil.
+	OnThrottle func(topic string, wait time.Duration)
+	written    writtenTopics
+	logged     minutely
+	ledger     quota.Ledger
 }
 
 // usage is a principal that has a quota.
@@ -92,6 +95,11 @@ func (q *Quotas) Admit(ctx context.Context, w Work) error {
 		wait, exceeded := q.ledger.Admit(u.principal, u.limits, checkedKinds[w]...)
 		if wait == 0 {
 			return nil
+		}
+		if (w == Produce || w == ProduceInTransaction) && q.OnThrottle != nil {
+			for _, topic := range q.written.of(u.principal) {
+				q.OnThrottle(topic, wait)
+			}
 		}
 		if deadline.IsZero() {
 			deadline = time.Now().Add(maxTransactionWait)
@@ -165,6 +173,11 @@ func (t Tab) ChargeFuel() { t.Charge(quota.Fuel, int(t.fuel.Take())) }
 
 // ChargeWrite records the bytes of a write.
 func (t Tab) ChargeWrite(w Write) {
+	if t.quotas != nil {
+		if topic := t.quotas.Image().Topic(w.Topic); topic != nil {
+			t.quotas.written.note(t.principal, topic.Name)
+		}
+	}
 	if t.limits[quota.ProducedBytes] == 0 {
 		return
 	}
@@ -219,5 +232,6 @@ func (q *Quotas) Pace(ctx context.Context) {
 func (q *Quotas) Run(ctx context.Context) {
 	for ; ctx.Err() == nil; request.Rest(ctx, time.Minute) {
 		q.ledger.Sweep()
+		q.written.sweep()
 	}
 }

@@ -130,6 +130,7 @@ func (r Redactor) Derivation(ctx context.Context, d *api.Derivation) *api.Deriva
 		for n := range d.Progress {
 			r.hideFiller(ctx, &d.Progress[n].Error)
 			hide(&d.Progress[n].Error, s.records)
+			r.hideHolder(ctx, &d.Progress[n].WaitingFor)
 		}
 	}
 	return d

@@ -9,6 +9,7 @@ import (
 
 	"github.com/wasmill/wasmill/core/admission"
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
+	"github.com/wasmill/wasmill/core/broker/internal/intake"
 	"github.com/wasmill/wasmill/core/broker/internal/lease"
 	"github.com/wasmill/wasmill/core/broker/internal/reconcile"
 	"github.com/wasmill/wasmill/core/broker/internal/remote"
@@ -124,6 +125,7 @@ type Writer struct {
 	Guests   *catalog.GuestShares
 	Loader   *transform.Loader // for versions of pipelines that were replaced
 	Fresh    *reconcile.Freshness
+	Lanes    *intake.Lanes
 	routing  *routingLocks
 	claims   *claims
 	stalls   *stalls

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
+	"github.com/wasmill/wasmill/core/broker/internal/intake"
 	"github.com/wasmill/wasmill/core/broker/internal/shape"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/metadata"
@@ -107,6 +108,9 @@ func (u *sequencedUnit) write(ctx context.Context) (ProducedPartition, error) {
 	}
 	if err != nil {
 		return done, u.afterRouting(&a.Rewritten, err)
+	}
+	if u.pipeline != nil {
+		u.Lanes.Advance(u.topic.ID, u.number, intake.Routed{Partition: u.partition, Times: a.Times, Transaction: u.transaction, Sequenced: true})
 	}
 	own, err := u.append(ctx, u.partition, u.number, partition.Append{Data: a.Data, Plan: a.plan})
 	if err != nil {

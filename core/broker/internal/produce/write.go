@@ -10,6 +10,7 @@ import (
 
 	"github.com/wasmill/wasmill/core/admission"
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
+	"github.com/wasmill/wasmill/core/broker/internal/intake"
 	"github.com/wasmill/wasmill/core/broker/internal/remote"
 	"github.com/wasmill/wasmill/core/broker/internal/request"
 	"github.com/wasmill/wasmill/core/partition"
@@ -200,6 +201,7 @@ func (r *produceRequest) appendRewritten(ctx context.Context, p *partition.Parti
 	if err != nil {
 		return done, err
 	}
+	r.Lanes.Advance(r.topic.ID, number, intake.Routed{Partition: p, Times: all.Times, Transaction: r.transaction})
 	r.out.verdicts(&all, routed)
 	if len(all.Data) > 0 {
 		var own partition.Appended
@@ -234,6 +236,7 @@ func (r *produceRequest) append(ctx context.Context, p *partition.Partition, num
 	ctx, ph := r.Phases.Begin(ctx, request.PhaseAppend, r.topic.Name, number)
 	defer func() { ph.End(err) }()
 	a.Guard = r.permit
+	r.Lanes.Stored(r.topic.ID, number, a.Data)
 	if r.direct != nil {
 		a.Submitted, a.Resume, a.Retried = r.direct.Submitted, true, r.direct.Retried
 	}

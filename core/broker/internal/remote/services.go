@@ -38,6 +38,7 @@ const (
 	ServiceSecretKeys                    // the ids of a broker's keys for secrets: no payload, and a report as JSON
 	ServiceAcknowledge                   // acknowledge discarded records: a Discarder as JSON, and an empty JSON object
 	ServiceDrain                         // the progress of the steps that a deployment drains or holds: nodes and reports as JSON
+	ServiceDelays                        // the writes that a broker has delayed: notices as JSON, and an empty JSON object
 )
 
 // Forwarder implements controller.Forwarder.

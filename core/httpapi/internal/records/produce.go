@@ -34,7 +34,8 @@ type TransactionWriter interface {
 type Producer struct {
 	Broker       Writer
 	Transactions TransactionWriter // nil if the broker has no transactions
-	Now          func() time.Time  // the timestamp of records that have none
+	Intake       broker.Intake
+	Now          func() time.Time // the timestamp of records that have none
 }
 
 // Request headers of a produce whose body is one value.
@@ -72,14 +73,17 @@ func (h Producer) Produce(c *wire.Call) error {
 			headerIdempotencyKey, maxIdempotencyKey)
 	}
 	b, err := c.Body.Read(c.Ctx, c.Limits.MaxBodyBytes)
+	if err == nil {
+		defer b.Close()
+		if form != formBatches {
+			err = c.Body.Memory.Add(RecordCopies * len(b.Bytes()))
+		}
+	}
+	if errcode.Is(err, errcode.Overloaded) {
+		h.Intake.Refused(c.Ctx, topic, partition, err)
+	}
 	if err != nil {
 		return err
-	}
-	defer b.Close()
-	if form != formBatches {
-		if err := c.Body.Memory.Add(RecordCopies * len(b.Bytes())); err != nil {
-			return err
-		}
 	}
 	var sent int
 	var res *broker.ProduceResult

@@ -1,8 +1,6 @@
 package streamtime
 
 import (
-	"encoding/binary"
-	"fmt"
 	"math"
 	"time"
 )
@@ -13,33 +11,6 @@ const (
 	// Forever is the quiet period of an input that does not exist, and the idle timeout that never expires.
 	Forever = time.Duration(math.MaxInt64)
 )
-
-// Lane is the event time that a derivation has reached in one source partition. Times are in ms since 1970.
-type Lane struct {
-	Source  int64 // greatest timestamp read, except those in the future: a stage may exist to drop them
-	Output  int64 // greatest timestamp written
-	Shifted bool  // an output had another timestamp than its source record, so Source says nothing about later outputs
-}
-
-// NewLane returns the lane of a partition from which nothing was read.
-func NewLane() Lane { return Lane{Source: Unknown, Output: Unknown} }
-
-const laneBytes = 2*8 + 1
-
-// Encode returns the stored form.
-func (l Lane) Encode() string {
-	b := binary.BigEndian.AppendUint64(make([]byte, 0, laneBytes), uint64(l.Source))
-	return string(append(binary.BigEndian.AppendUint64(b, uint64(l.Output)), flag(l.Shifted, 1)))
-}
-
-// DecodeLane reads the result of Lane.Encode.
-func DecodeLane(stored string) (Lane, error) {
-	b := []byte(stored)
-	if len(b) != laneBytes {
-		return Lane{}, fmt.Errorf("%w: a lane of %d bytes", ErrFormat, len(b))
-	}
-	return Lane{Source: int64(binary.BigEndian.Uint64(b)), Output: int64(binary.BigEndian.Uint64(b[8:])), Shifted: b[16] != 0}, nil
-}
 
 // Inflow describes the writers of a partition.
 type Inflow struct {

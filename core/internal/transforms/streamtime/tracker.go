@@ -31,13 +31,22 @@ type Watermark struct {
 // noInput is neutral in Tracker.merge.
 var noInput = Watermark{Time: Unknown, Quiet: Forever}
 
-// Upstream is a derivation that writes to a topic.
+// pipelineBit marks the id of a write pipeline. The other bits are the id of its topic.
+const pipelineBit = 1 << 63
+
+// PipelineID returns the id under which the write pipeline of a topic is upstream.
+func PipelineID(topic uint64) uint64 { return topic | pipelineBit }
+
+// PipelineTopic reverses PipelineID. It returns false for the id of a derivation.
+func PipelineTopic(id uint64) (topic uint64, ok bool) { return id &^ pipelineBit, id&pipelineBit != 0 }
+
+// Upstream is a derivation that writes to a topic, or a write pipeline that routes to it.
 type Upstream struct {
 	ID         uint64
 	Name       string
 	Topic      string   // its source
 	Partitions int32    // of the source
-	Feeders    []uint64 // derivations that are configured to write to the source
+	Feeders    []uint64 // derivations and pipelines that are configured to write to the source
 	Advances   bool     // its timers fire on a quiet source
 }
 
@@ -183,7 +192,11 @@ func laneName(of Upstream, number int32, status string) string {
 	if status != "" {
 		status = " (" + status + ")"
 	}
-	return fmt.Sprintf("derivation %s, partition %d%s", of.Name, number, status)
+	kind := "derivation"
+	if _, ok := PipelineTopic(of.ID); ok {
+		kind = "pipeline"
+	}
+	return fmt.Sprintf("%s %s, partition %d%s", kind, of.Name, number, status)
 }
 
 // ownLane returns the watermark of a partition whose source is in time order.

@@ -167,7 +167,7 @@ func (c *conn) next() error {
 	if err := c.admit(a, r); err != nil {
 		return err
 	}
-	r.memory = frameMemory{budget: c.server.bodies, overdraft: c.server.overdraft, pipelined: a.pipelined}
+	r.memory = frameMemory{budget: c.server.bodies, overdraft: c.server.overdraft, pipelined: a.pipelined, waiting: c.server.waiting}
 	var finish Finish
 	err := guarded(func() (err error) {
 		finish, err = c.receive(a, r)

@@ -32,7 +32,8 @@ type frameMemory struct {
 	// could fill it and wait for each other.
 	overdraft chan struct{}
 	overdrawn bool
-	pipelined bool // only these frames are pooled: other handlers may keep a part
+	pipelined bool                // only these frames are pooled: other handlers may keep a part
+	waiting   func(time.Duration) // is told for how long a pipelined frame has waited; may be nil
 	data      []byte
 	pooled    *[]byte
 	held      int64
@@ -44,7 +45,7 @@ func (m *frameMemory) hold(ctx context.Context, n int) error {
 	if more <= 0 || m.overdrawn || !m.pipelined && n <= freeBytes {
 		return nil
 	}
-	until := time.Now().Add(memoryWait)
+	began := time.Now()
 	for retry := backoff.New(time.Millisecond, 50*time.Millisecond); !m.budget.TryAcquire(more); {
 		if m.held > 0 {
 			select {
@@ -54,7 +55,10 @@ func (m *frameMemory) hold(ctx context.Context, n int) error {
 			default:
 			}
 		}
-		if !retry.Wait(ctx.Done()) || time.Now().After(until) {
+		if m.pipelined && m.waiting != nil {
+			m.waiting(time.Since(began))
+		}
+		if !retry.Wait(ctx.Done()) || time.Since(began) > memoryWait {
 			return m.budget.Refusal(ctx.Err())
 		}
 	}

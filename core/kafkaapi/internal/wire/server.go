@@ -14,6 +14,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"github.com/wasmill/wasmill/core/admission"
+	"github.com/wasmill/wasmill/core/broker"
 	"github.com/wasmill/wasmill/core/internal/backoff"
 )
 
@@ -39,8 +40,9 @@ type Server struct {
 	Options
 	apis      table
 	gate      Gate
-	bodies    *admission.Budget // half of the total: requests here wait for memory, and would starve other listeners
-	overdraft chan struct{}     // see frameMemory
+	bodies    *admission.Budget   // half of the total: requests here wait for memory, and would starve other listeners
+	overdraft chan struct{}       // see frameMemory
+	waiting   func(time.Duration) // see frameMemory
 	lines     *rate.Limiter
 
 	calls    context.Context // ends when a shutdown runs out of time
@@ -55,6 +57,7 @@ type Server struct {
 // NewServer makes a server for some APIs and ApiVersions.
 func NewServer(o Options, gate Gate, apis []API) *Server {
 	s := &Server{Options: o, apis: newTable(apis), gate: gate, lines: rate.NewLimiter(1, 20)}
+	s.waiting = broker.Intake{Broker: o.Broker}.Waiting
 	s.bodies, s.overdraft = o.Admission.KafkaBodies, make(chan struct{}, 1)
 	s.calls, s.endCalls = context.WithCancel(context.Background())
 	s.open, s.endOpen = context.WithCancel(s.calls)

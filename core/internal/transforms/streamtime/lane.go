@@ -1,0 +1,78 @@
+package streamtime
+
+import (
+	"encoding/binary"
+	"fmt"
+	"math"
+	"time"
+
+	"github.com/wasmill/wasmill/core/record"
+	"github.com/wasmill/wasmill/wasm/pipeline"
+)
+
+// Lane is the event time that a derivation or write pipeline has reached in one source partition. Times are in ms since 1970.
+type Lane struct {
+	Source  int64 // greatest timestamp read, except those in the future: a stage may exist to drop them
+	Output  int64 // greatest timestamp written
+	Shifted bool  // an output had another timestamp than its source record, so Source says nothing about later outputs
+}
+
+// NewLane returns the lane of a partition from which nothing was read.
+func NewLane() Lane { return Lane{Source: Unknown, Output: Unknown} }
+
+const laneBytes = 2*8 + 1
+
+// Encode returns the stored form.
+func (l Lane) Encode() string {
+	b := binary.BigEndian.AppendUint64(make([]byte, 0, laneBytes), uint64(l.Source))
+	return string(append(binary.BigEndian.AppendUint64(b, uint64(l.Output)), flag(l.Shifted, 1)))
+}
+
+// DecodeLane reads the result of Lane.Encode.
+func DecodeLane(stored string) (Lane, error) {
+	b := []byte(stored)
+	if len(b) != laneBytes {
+		return Lane{}, fmt.Errorf("%w: a lane of %d bytes", ErrFormat, len(b))
+	}
+	return Lane{Source: int64(binary.BigEndian.Uint64(b)), Output: int64(binary.BigEndian.Uint64(b[8:])), Shifted: b[16] != 0}, nil
+}
+
+// Merge returns the lane that has the records of both.
+func (l Lane) Merge(other Lane) Lane {
+	return Lane{Source: max(l.Source, other.Source), Output: max(l.Output, other.Output), Shifted: l.Shifted || other.Shifted}
+}
+
+// Times describes the timestamps of some records and their outputs.
+type Times struct {
+	Lane
+	Least int64
+}
+
+// NoTimes returns the times of no record.
+func NoTimes() Times { return Times{Lane: NewLane(), Least: math.MaxInt64} }
+
+// Observe adds the source records from index first up to end, and their outputs. With ticks, the source is a tick.
+func (t *Times) Observe(source []record.Record, result *pipeline.Result, first, end int, ticks bool) {
+	if !ticks {
+		now := time.Now().UnixMilli()
+		for i := first; i < end; i++ {
+			if at := source[i].Timestamp; at <= now {
+				t.Source, t.Least = max(t.Source, at), min(t.Least, at)
+			}
+		}
+	}
+	add := func(e *pipeline.Emitted) {
+		if first <= e.Source && e.Source < end {
+			t.Output, t.Least = max(t.Output, e.Timestamp), min(t.Least, e.Timestamp)
+			t.Shifted = t.Shifted || ticks || e.Timestamp != source[e.Source].Timestamp
+		}
+	}
+	for i := range result.Own {
+		add(&result.Own[i])
+	}
+	for i := range result.Routed {
+		if e := &result.Routed[i]; result.Brief() || result.Verdicts[e.Source].Message == "" { // a dead letter's timestamp may be its fault
+			add(e)
+		}
+	}
+}
