@@ -54,6 +54,7 @@ var layers = map[string][]string{
 	"core/internal/transforms/barrier":    {"core/errcode"},
 	"core/internal/transforms/flows":      {"core/flow", "core/internal/schema", "core/metadata"},
 	"core/internal/transforms/hopcount":   {"core/record"},
+	"core/internal/transforms/linkquery":  {"core/flow"},
 	"core/internal/transforms/resume":     {"core/metadata", "core/record", "wasm/abi"},
 	"core/internal/transforms/shuffle":    {"core/internal/schema", "core/metadata", "core/record"},
 	"core/internal/lookup":                with(leaves, "core/api", "core/metadata", "wasm/pipeline"),

@@ -136,7 +136,8 @@ func (a *assembly) composeReconciler(to produce.Destinations, shares *catalog.Gu
 		NoteStrays: a.noteStrays,
 		Write:      produce.Inbound{Destinations: to, Guests: shares}.WriteDerived,
 		Flow: &derive.FlowOptions{
-			LinkCurrent: a.links.Current, NoteRoutes: a.changes.NoteRoutes, SinceDelay: a.delays.Since, Lanes: a.lanes,
+			LinkCurrent: a.links.Current, LinkLanes: a.links.Lanes, NoteRoutes: a.changes.NoteRoutes,
+			SinceDelay: a.delays.Since, Lanes: a.lanes,
 		},
 	})
 	a.reconciler.Derivations = a.manager

@@ -54,6 +54,14 @@ func (g *gate) admit(ctx context.Context, t *task, f partition.Fetched) (_ parti
 				return f, false, nil
 			}
 		}
+		for delays := backoff.New(time.Millisecond, 100*time.Millisecond); ; {
+			if open, err = t.checkLinkedOrder(ctx, source, f); open {
+				break
+			}
+			if err != nil || time.Now().After(until) || !delays.Wait(ctx.Done()) {
+				return f, false, err
+			}
+		}
 	}
 	if !t.pipeline.ReadsTables() {
 		return f, true, nil

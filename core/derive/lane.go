@@ -43,22 +43,25 @@ type bulletin struct {
 type inflowSource interface{ Inflow() partition.Inflow }
 
 func (t *task) inflow() streamtime.Inflow {
-	in := streamtime.Inflow{Produced: streamtime.Unknown, ProducedAgo: streamtime.Forever}
 	source, ok := t.source.(inflowSource)
 	if !ok {
-		in.End = t.source.Bounds().HighWatermark
-		return in
+		return streamtime.Inflow{End: t.source.Bounds().HighWatermark, Produced: streamtime.Unknown, ProducedAgo: streamtime.Forever}
 	}
-	known := source.Inflow()
-	in.End, in.Fed, in.Feeders = known.End, known.Fed, derivationsOf(known.Origins)
-	topic := t.Loader.Image().Topic(t.meta.Topic)
-	if topic != nil && slices.ContainsFunc(t.declaredFeeders(), isPipeline) { // the partition takes routes for producers
-		in.Produced, in.ProducedAgo = t.Flow.Lanes.Produced(topic.ID, t.number)
+	return t.inflowOf(t.Loader.Image().Topic(t.meta.Topic), t.number, source.Inflow(), t.declaredFeeders())
+}
+
+// inflowOf completes what a partition knows of its writers. declared are the feeders of topic, which may be nil.
+func (o *Options) inflowOf(topic *metadata.Topic, number int32, known partition.Inflow, declared []uint64) streamtime.Inflow {
+	in := streamtime.Inflow{
+		End: known.End, Fed: known.Fed, Feeders: derivationsOf(known.Origins), Produced: streamtime.Unknown, ProducedAgo: streamtime.Forever,
+	}
+	if topic != nil && slices.ContainsFunc(declared, isPipeline) { // the partition takes routes for producers
+		in.Produced, in.ProducedAgo = o.Flow.Lanes.Produced(topic.ID, number)
 	} else if !known.ProducedAt.IsZero() {
 		in.Produced, in.ProducedAgo = known.Produced, time.Since(known.ProducedAt)
 	}
 	if in.ProducedAgo != streamtime.Forever {
-		in.ProducedAgo, _ = t.undelayed(topic, t.number, in.ProducedAgo)
+		in.ProducedAgo, _ = o.undelayed(topic, number, in.ProducedAgo)
 	}
 	return in
 }

@@ -19,6 +19,7 @@ type Manager struct {
 	options Options
 
 	shuffleBytes int64 // maxShuffleBytes, except in tests
+	exports      exportTrackers
 
 	// mu covers the map and, of each derivation in it, the fields that say so; only Reconcile and Close write
 	// them. It is never held while a pipeline is compiled, a partition is read or a task is waited for, so

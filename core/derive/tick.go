@@ -49,6 +49,8 @@ func (t *task) stages() (stages []*state.Stage) {
 	return stages
 }
 
+func hasTimer(s *state.Stage) bool { return s.NextTimer() != math.MaxInt64 }
+
 // writers is inflow with the derivations and pipelines that are configured to write to the source.
 func (t *task) writers() streamtime.Inflow {
 	in, declared := t.inflow(), t.declaredFeeders()
@@ -81,7 +83,7 @@ func (t *task) tick(ctx context.Context) error {
 		k.waitingFor, k.wake = "a later record, because the idle timeout does not apply to a linked topic", time.Now().Add(tickEvery)
 		return nil
 	}
-	timers := slices.ContainsFunc(stages, func(s *state.Stage) bool { return s.NextTimer() != math.MaxInt64 })
+	timers := slices.ContainsFunc(stages, hasTimer)
 	if err := t.table.Err(); err != nil || t.ManualTime || !timers && !t.plan.Held || t.next.Load() < k.unread {
 		return err
 	}

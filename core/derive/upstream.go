@@ -8,6 +8,7 @@ import (
 
 	flowgraph "github.com/wasmill/wasmill/core/flow"
 	"github.com/wasmill/wasmill/core/internal/transforms/flows"
+	"github.com/wasmill/wasmill/core/internal/transforms/linkquery"
 	"github.com/wasmill/wasmill/core/internal/transforms/streamtime"
 	"github.com/wasmill/wasmill/core/metadata"
 )
@@ -19,6 +20,8 @@ const legacyIdleTimeout = 30 * time.Second
 type FlowOptions struct {
 	// LinkCurrent returns the latest period in which a linked partition has kept up with its source; zero for none.
 	LinkCurrent func(t *metadata.Topic, number int32) (since, until time.Time)
+	// LinkLanes is link.Lanes.Get.
+	LinkLanes func(t *metadata.Topic, idleTimeout time.Duration) (lanes map[int32]linkquery.Lane, pending bool)
 	// NoteRoutes proposes the command.
 	NoteRoutes func(context.Context, metadata.NoteRoutes) error
 	// SinceDelay returns the time since the broker last delayed the writes to a partition.

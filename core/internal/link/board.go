@@ -28,7 +28,9 @@ type Watcher interface {
 // Board holds what one broker knows about a link. It outlives runs, so that the last known lag survives a pause. The
 // zero value is ready, and safe for concurrent use.
 type Board struct {
-	mu         sync.Mutex // guards all fields
+	Lanes Lanes
+
+	mu         sync.Mutex // guards the fields below
 	watcher    Watcher
 	scrub      func(string) string
 	partitions map[Partition]seen

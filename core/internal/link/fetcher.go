@@ -132,6 +132,9 @@ func (f *fetcher) store(ctx context.Context, cur *cursor, p *fetched, at time.Ti
 	if err := refused("serve the partition", p.ErrorCode); err != nil {
 		return err // open finds the reason of OFFSET_OUT_OF_RANGE
 	}
+	if err := f.checkGrowth(cur.TopicID, p); err != nil {
+		return err
+	}
 	c := newConverter(f.Unpack, p, cur.end, cur.note)
 	defer c.release()
 	if c.rested = cur.rested; cur.phase == probing {

@@ -9,6 +9,7 @@ import (
 	"context"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/wasmill/wasmill/core/admission"
@@ -74,6 +75,8 @@ type Link struct {
 	Options
 	source  *source
 	schemas *schemas
+	// hasGrowth means that the source has shown that it reports the boundaries of added partitions.
+	hasGrowth atomic.Bool
 }
 
 // New does not connect yet. The caller must call Close.
@@ -105,6 +108,7 @@ func (l *Link) Run(ctx context.Context) error {
 	defer copying.Wait()
 	defer cancel()
 	copying.Go(func() { newCopier(l).run(ctx) })
+	copying.Go(func() { l.serveLanes(ctx) })
 	return l.keepSurveying(ctx)
 }
 

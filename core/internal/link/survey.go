@@ -181,7 +181,7 @@ func (s *survey) create(ctx context.Context, original *sourceTopic, found settin
 		config["retention.ms"] = "-1"
 	}
 	err = s.Local.CreateTopic(ctx, metadata.CreateTopic{
-		Name: original.name, Partitions: int32(len(original.leaders)), Replication: s.Spec.Replication, Config: config,
+		Name: original.name, Partitions: s.firstPartitions(ctx, original, link), Replication: s.Spec.Replication, Config: config,
 		Extended: true, Link: link,
 	})
 	t := s.Local.Image().Topic(original.name)
@@ -190,6 +190,9 @@ func (s *survey) create(ctx context.Context, original *sourceTopic, found settin
 	}
 	if t.Link.Source == link.Source {
 		s.current[t.Name] = t
+		if err == nil {
+			return s.grow(ctx, t)
+		}
 	}
 	if errcode.Is(err, errcode.TopicAlreadyExists) { // another broker's survey came first
 		return nil
@@ -199,15 +202,8 @@ func (s *survey) create(ctx context.Context, original *sourceTopic, found settin
 
 func (s *survey) alter(ctx context.Context, t *metadata.Topic, found settings) error {
 	c := metadata.AlterTopic{Name: t.Name, Linked: t.ID, Extended: true, Config: map[string]*string{}}
-	if count := int32(len(s.layout.topics[t.Name].leaders)); count > t.Partitions {
-		c.Partitions = count
-		if s.Local.Image().AgreedVersion() >= metadata.FlowVersion { // the source has grown at or before these ends
-			if ends, err := s.Ends(ctx, []*metadata.Topic{t}); err == nil && len(ends[t.Name]) >= int(count) {
-				c.Ends = ends[t.Name][:t.Partitions]
-			}
-		}
-	}
-	wanted, unreadable := found.followed(t.Link) // which must not keep partitions from being added
+	ungrown := s.grow(ctx, t)
+	wanted, unreadable := found.followed(t.Link)
 	for key, value := range wanted {
 		if t.Config[key] != value {
 			c.Config[key] = &value
@@ -218,10 +214,10 @@ func (s *survey) alter(ctx context.Context, t *metadata.Topic, found settings) e
 			c.Config[key] = nil
 		}
 	}
-	if c.Partitions == 0 && len(c.Config) == 0 {
-		return unreadable
+	if len(c.Config) == 0 {
+		return errors.Join(ungrown, unreadable)
 	}
-	return errors.Join(unreadable, s.Local.AlterTopic(ctx, c))
+	return errors.Join(ungrown, unreadable, s.Local.AlterTopic(ctx, c))
 }
 
 // Verify checks that the source can be reached with the link's credentials, and that named topics can be created.
@@ -243,40 +239,4 @@ func (l *Link) Verify(ctx context.Context) error {
 		_, err = l.schemas.remote.has(ctx, 1)
 	}
 	return err
-}
-
-// Ends returns the high watermarks of the originals of some linked topics, by partition.
-func (l *Link) Ends(ctx context.Context, topics []*metadata.Topic) (map[string][]int64, error) {
-	names := make([]string, len(topics))
-	for i, t := range topics {
-		names[i] = t.Name
-	}
-	found, err := l.source.describe(ctx, names)
-	if err != nil {
-		return nil, err
-	}
-	ends, byLeader := map[string][]int64{}, map[int32]map[target]int32{}
-	for _, t := range topics {
-		original, err := found.original(t)
-		if err != nil {
-			return nil, fmt.Errorf("topic %s: %w", t.Name, err)
-		}
-		ends[t.Name] = make([]int64, len(original.leaders))
-		for number, at := range original.leaders {
-			if byLeader[at.broker] == nil {
-				byLeader[at.broker] = map[target]int32{}
-			}
-			byLeader[at.broker][target{t.Name, int32(number)}] = at.epoch
-		}
-	}
-	for broker, epochs := range byLeader {
-		listed := listOffsets(ctx, l.source.client.Broker(int(broker)), epochs, latest)
-		for p := range epochs {
-			if err := listed[p].err; err != nil {
-				return nil, fmt.Errorf("partition %s/%d: %w", p.topic, p.number, err)
-			}
-			ends[p.topic][p.number] = listed[p].offset
-		}
-	}
-	return ends, nil
 }

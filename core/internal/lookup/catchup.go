@@ -27,6 +27,7 @@ type catchUp struct {
 	table   *table
 	reader  flow.Node
 	written map[metadata.TopicID]bool // of the running pass
+	remote  *remoteWaiter             // nil unless the reader is in another cluster
 
 	planned    atomic.Pointer[fillerPlan]
 	completeAt atomic.Int64 // when the last finished pass began; 0 for none
@@ -81,14 +82,14 @@ func (c *catchUp) request(since time.Duration) (finished <-chan struct{}, began 
 
 func (c *catchUp) run() {
 	t, derives := c.table, c.reader.Kind == flow.Derivation
-	pass := fillerPass{Manager: t.Manager, plan: c.plan, open: derives, hold: c.hold, written: c.written}
+	pass := fillerPass{Manager: t.Manager, plan: c.plan, open: derives, hold: c.hold, written: c.written, reader: c.reader, remote: c.remote}
 	for more := true; more; {
 		if len(c.plan().copied) > 0 {
 			pause(t.lifetime, time.Duration(c.completeAt.Load())+linkSpacing-c.now())
 		}
 		began := c.now()
 		// A derivation synchronizes the copy itself, before each range of records.
-		done := pass.run(t.lifetime) && (derives || t.sync(t.lifetime, false) == nil)
+		done := pass.run(t.lifetime) && (derives || c.remote != nil || t.sync(t.lifetime, false) == nil)
 		if done {
 			c.completeAt.Store(int64(began))
 		} else {

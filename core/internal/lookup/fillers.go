@@ -9,6 +9,7 @@ import (
 	"github.com/wasmill/wasmill/core/flow"
 	"github.com/wasmill/wasmill/core/internal/backoff"
 	"github.com/wasmill/wasmill/core/internal/transforms/flows"
+	"github.com/wasmill/wasmill/core/internal/transforms/linkquery"
 	"github.com/wasmill/wasmill/core/metadata"
 )
 
@@ -24,8 +25,11 @@ type Fillers interface {
 	// Positions returns, by source partition, the offset before which the outputs have the results of all records. It omits
 	// partitions whose leader does not answer.
 	Positions(ctx context.Context, d *metadata.Derivation) map[int32]int64
-	// SourceEnds returns the high watermarks of the originals of linked topics, by topic and partition.
-	SourceEnds(ctx context.Context, link uint64, topics []*metadata.Topic) (map[string][]int64, error)
+	// SourceEnds returns the high watermarks of the originals of linked topics, by topic and partition, or the filler that
+	// their cluster still waits for.
+	SourceEnds(ctx context.Context, link uint64, topics []*metadata.Topic, q linkquery.Question) (map[string][]int64, *linkquery.Filler, error)
+	// SourceDepends reports whether the original of a linked topic is known to depend on the waiter's reader.
+	SourceDepends(ctx context.Context, t *metadata.Topic, w linkquery.Waiter) bool
 }
 
 // fillerPlan lists what one reader of a table waits for, as of an image.
@@ -111,6 +115,8 @@ type fillerPass struct {
 	open    bool                      // it also waits for open transactions
 	hold    func(holder) bool         // publishes a holder; false abandons the pass
 	written map[metadata.TopicID]bool // the origins that have had a record
+	reader  flow.Node
+	remote  *remoteWaiter // nil unless the reader is in another cluster
 }
 
 // run returns false if the pass was abandoned.
@@ -200,7 +206,13 @@ func (p fillerPass) restored(id metadata.TopicID) (holder, bool) {
 // awaitLink ends early for the topics that are promoted or deleted meanwhile.
 func (p fillerPass) awaitLink(ctx context.Context, link *metadata.TopicLink) bool {
 	var ends map[string][]int64
-	name := fmt.Sprintf("link %q", link.Name)
+	name, began := fmt.Sprintf("link %q", link.Name), time.Now()
+	waiter := linkquery.Waiter{Cluster: p.Image().ClusterID(), Reader: p.reader}
+	if p.remote != nil {
+		waiter = p.remote.Waiter
+	}
+	unanswered := holder{name: name, state: "its source does not answer"}
+	last := unanswered
 	return p.poll(ctx, func() (holder, bool) {
 		plan := p.plan()
 		topics := slices.DeleteFunc(slices.Clone(plan.copied), func(t *metadata.Topic) bool { return t.Link == nil || t.Link.ID != link.ID })
@@ -218,13 +230,22 @@ func (p fillerPass) awaitLink(ctx context.Context, link *metadata.TopicLink) boo
 		if ends != nil {
 			return holder{name: name, state: "behind"}, false
 		}
-		unanswered := holder{name: name, state: "its source does not answer"}
-		p.hold(unanswered)
+		p.hold(last)
+		var filler *linkquery.Filler
 		var err error
-		if ends, err = p.Fillers.SourceEnds(ctx, link.ID, topics); err != nil {
-			ends = nil
+		// The age is rounded down, and the way to the source takes time, so the source covers no less than was asked.
+		q := linkquery.Question{Fill: &waiter, AgeMS: time.Since(began).Milliseconds()}
+		switch ends, filler, err = p.Fillers.SourceEnds(ctx, link.ID, topics, q); {
+		case err != nil:
+			ends, last = nil, unanswered
 			pause(ctx, longestPoll)
-			return unanswered, false
+			return last, false
+		case filler != nil:
+			last = holder{name: name, state: "a filler in its source is behind", stuck: filler.Stuck}
+			if filler.Stuck {
+				last.state = "a filler in its source is paused"
+			}
+			return last, false
 		}
 		return holder{name: name, state: "behind"}, false
 	})
@@ -236,14 +257,15 @@ func (p fillerPass) hasCopied(ctx context.Context, t *metadata.Topic, original [
 	return err == nil && reaches(local, original)
 }
 
-// awaitDerivation ends early if the derivation is deleted, or no longer fills the table.
+// awaitDerivation ends early if the derivation is deleted, no longer fills the table, or waits for the reader through links.
 func (p fillerPass) awaitDerivation(ctx context.Context, name string) bool {
 	var step int
 	var source metadata.TopicID // of ends
 	var ends []int64
+	since := time.Now()
 	return p.poll(ctx, func() (holder, bool) {
 		plan := p.plan()
-		if !slices.Contains(plan.derivations, name) {
+		if !slices.Contains(plan.derivations, name) || p.remote.isAwaitedBy(ctx, p.Manager, name, &since) {
 			return holder{}, true
 		}
 		d := plan.image.Derivation(name)

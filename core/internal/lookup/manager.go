@@ -79,15 +79,16 @@ type Manager struct {
 	followers   sync.WaitGroup // and the passes over fillers
 	inspections atomic.Pointer[map[metadata.TopicID]inspection]
 
-	mu     sync.RWMutex // guards the fields below; cache does not change once a table exists
-	tables map[metadata.TopicID]*table
-	cache  rowCache
-	closed bool
+	mu      sync.RWMutex // guards the fields below; cache does not change once a table exists
+	tables  map[metadata.TopicID]*table
+	exports map[exportKey]*catchUp
+	cache   rowCache
+	closed  bool
 }
 
 // NewManager returns a manager without copies. The caller closes it before the store.
 func NewManager(o Options) *Manager {
-	return &Manager{Options: o, epoch: time.Now(), tables: map[metadata.TopicID]*table{}}
+	return &Manager{Options: o, epoch: time.Now(), tables: map[metadata.TopicID]*table{}, exports: map[exportKey]*catchUp{}}
 }
 
 // use returns the table of a topic, and begins to load it if necessary.
@@ -187,6 +188,7 @@ func (m *Manager) Run(ctx context.Context) {
 func (m *Manager) release(unused func(*table) bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	m.releaseExportsLocked(unused)
 	for id, t := range m.tables {
 		if unused(t) {
 			t.stop()

@@ -19,6 +19,7 @@ import (
 	"github.com/wasmill/wasmill/core/internal/link"
 	"github.com/wasmill/wasmill/core/internal/outbound"
 	"github.com/wasmill/wasmill/core/internal/security/auth"
+	"github.com/wasmill/wasmill/core/internal/transforms/linkquery"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/partition"
 	"github.com/wasmill/wasmill/core/record"
@@ -117,13 +118,26 @@ func (s *Service) Run(ctx context.Context, in *connectors.Instance, spec api.Lin
 
 func (s *Service) board(id uint64) *link.Board { return s.boards.Get(s.Topics.Meta.Image, id) }
 
-// SourceEnds asks the source of a running link for the high watermarks of some topics, by partition.
-func (s *Service) SourceEnds(ctx context.Context, id uint64, topics []*metadata.Topic) (map[string][]int64, error) {
+// SourceEnds implements lookup.Fillers.
+func (s *Service) SourceEnds(
+	ctx context.Context, id uint64, topics []*metadata.Topic, q linkquery.Question,
+) (map[string][]int64, *linkquery.Filler, error) {
 	l := s.running.Get(s.Topics.Meta.Image, id).Load()
 	if l == nil {
-		return nil, errcode.New(errcode.ConnectorStopped, "the link does not run")
+		return nil, nil, errcode.New(errcode.ConnectorStopped, "the link does not run")
 	}
-	return l.Ends(ctx, topics)
+	return l.FilledEnds(ctx, topics, &q)
+}
+
+// SourceDepends implements lookup.Fillers.
+func (s *Service) SourceDepends(ctx context.Context, t *metadata.Topic, w linkquery.Waiter) bool {
+	l := s.running.Get(s.Topics.Meta.Image, t.Link.ID).Load()
+	return l != nil && l.Depends(ctx, t, w)
+}
+
+// Lanes is link.Lanes.Get for a linked topic.
+func (s *Service) Lanes(t *metadata.Topic, idleTimeout time.Duration) (lanes map[int32]linkquery.Lane, pending bool) {
+	return s.board(t.Link.ID).Lanes.Get(t.ID, idleTimeout)
 }
 
 // Current returns the latest period in which a linked partition that this broker leads has kept up with its source.

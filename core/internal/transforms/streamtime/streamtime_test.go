@@ -70,6 +70,8 @@ func (g reports) Reports(_ context.Context, of Upstream) map[int32]Report {
 	return found
 }
 
+func (reports) Origins(Upstream, time.Duration) (map[int32]Origin, bool) { return nil, false }
+
 const timeout = time.Minute
 
 func fedBy(ids ...uint64) Inflow {

@@ -56,6 +56,17 @@ type Graph interface {
 	Upstream(id uint64) (Upstream, bool)
 	// Reports returns the current reports by source partition. It omits partitions whose leader does not answer.
 	Reports(ctx context.Context, of Upstream) map[int32]Report
+	// Origins describes the originals of the source partitions, if the source is a copy from a cluster that may report them.
+	// It omits those that are not known.
+	Origins(of Upstream, idleTimeout time.Duration) (_ map[int32]Origin, copied bool)
+}
+
+// Origin describes the writers of a partition in another cluster, which a link copies at its offsets.
+type Origin struct {
+	// Watermark holds from the offset End on. Without Fed, only producers write, and Quiet and Stalled describe their delays.
+	Watermark
+	End int64
+	Fed bool
 }
 
 // Tracker computes watermarks for the source partitions of one derivation. Safe for concurrent use.
@@ -163,6 +174,7 @@ func (t *Tracker) sampleLocked(ctx context.Context, of Upstream, u *tracked) Wat
 	if len(feeders) > 0 {
 		reports = t.graph.Reports(ctx, of) // again: each Inflow.End must include the records that fed covers
 	}
+	origins, copied := t.graph.Origins(of, t.timeout)
 	w := noInput
 	for number := range of.Partitions {
 		r, known := reports[number]
@@ -170,11 +182,14 @@ func (t *Tracker) sampleLocked(ctx context.Context, of Upstream, u *tracked) Wat
 		lane := Watermark{Time: Unknown, Stalled: true, Holder: laneName(of, number, "not reporting")}
 		switch {
 		case !known || unsampled:
-		case len(feeders) > 0 || r.Inflow.Fed:
-			if u.barriers[number] == nil {
-				u.barriers[number] = &barrier{passed: Unknown}
+		case copied:
+			origin, reported := origins[number]
+			if !reported {
+				origin = Origin{Watermark: Watermark{Time: Unknown, Stalled: true}, Fed: true}
 			}
-			lane = t.fedLane(of, r, fed, u.barriers[number])
+			lane = t.copiedLane(of, r, origin, u.barrier(number))
+		case len(feeders) > 0 || r.Inflow.Fed:
+			lane = t.fedLane(of, r, fed, u.barrier(number))
 		default:
 			lane = ownLane(of, r)
 		}
@@ -234,6 +249,29 @@ func (t *Tracker) fedLane(of Upstream, r Report, fed Watermark, b *barrier) Wate
 	}
 	w.Time = b.pass(in.Time, r.Next, r.Inflow.End)
 	return w
+}
+
+// copiedLane returns the watermark of a partition whose source is a copy of origin.
+func (t *Tracker) copiedLane(of Upstream, r Report, origin Origin, b *barrier) Watermark {
+	in := origin.Watermark
+	in.Holder, in.Timer.Holder = laneName(of, r.Partition, "writers in the link's source"), laneName(of, r.Partition, "pending timer in the link's source")
+	r.Inflow = Inflow{End: max(r.Inflow.End, origin.End), Produced: Unknown, ProducedAgo: Forever}
+	if origin.Fed {
+		return t.fedLane(of, r, in, b)
+	}
+	w := ownLane(of, r)
+	if in.Stalled && !w.Stalled {
+		w.Stalled, w.Holder = true, in.Holder
+	}
+	w.Quiet = min(w.Quiet, in.Quiet)
+	return w
+}
+
+func (u *tracked) barrier(number int32) *barrier {
+	if u.barriers[number] == nil {
+		u.barriers[number] = &barrier{passed: Unknown}
+	}
+	return u.barriers[number]
 }
 
 // barrier carries the watermark of a source partition over to the outputs of the task that reads it.

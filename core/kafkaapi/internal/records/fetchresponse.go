@@ -10,8 +10,8 @@ import (
 // maxCopied is the size up to which a copy of a partition's batches costs less than a segment.
 const maxCopied = 4 << 10
 
-// fetchResponse is sent from the buffers that the batches were read into, or from their files. It has no tagged fields
-// and no aborted transactions.
+// fetchResponse is sent from the buffers that the batches were read into, or from their files. It has no aborted
+// transactions, and no tagged fields but the unknown ones of partitions.
 type fetchResponse struct {
 	*kmsg.FetchResponse
 	files map[*kmsg.FetchResponseTopicPartition]wire.Segment // in place of RecordBatches
@@ -46,7 +46,9 @@ func (r fetchResponse) Segments(out []byte) (segments []wire.Segment) {
 			} else {
 				segments, out = append(segments, wire.Segment{Bytes: out}, batches), out[len(out):]
 			}
-			out = r.appendTags(out)
+			if r.IsFlexible() {
+				out = p.UnknownTags.AppendEach(kbin.AppendUvarint(out, uint32(p.UnknownTags.Len())))
+			}
 		}
 		out = r.appendTags(out)
 	}

@@ -35,13 +35,25 @@ func (h *handlers) listOffsets(
 	ctx context.Context, _ *wire.Request, q *kmsg.ListOffsetsRequest,
 ) (kmsg.Response, error) {
 	resp := kmsg.NewPtrListOffsetsResponse()
-	var lookups []func()
+	var questions, lookups []func()
 	for _, t := range q.Topics {
 		outs := make([]kmsg.ListOffsetsResponseTopicPartition, len(t.Partitions))
 		resp.Topics = append(resp.Topics, kmsg.ListOffsetsResponseTopic{Topic: t.Topic, Partitions: outs})
-		for i, p := range t.Partitions {
-			lookups = append(lookups, func() { outs[i] = h.listOffset(ctx, q, t.Topic, p) })
+		question := linkTag(&t.UnknownTags)
+		var refusal error
+		if n := len(resp.Topics) - 1; question != nil {
+			questions = append(questions, func() { refusal = h.answerLink(ctx, question, &resp.Topics[n]) })
 		}
+		for i, p := range t.Partitions {
+			lookups = append(lookups, func() {
+				if outs[i] = h.listOffset(ctx, q, t.Topic, p); refusal != nil && outs[i].ErrorCode == 0 {
+					outs[i].ErrorCode, outs[i].Offset = readCodes.Of(refusal), -1
+				}
+			})
+		}
+	}
+	if _, err := runAll(resp, questions); err != nil {
+		return nil, err
 	}
 	return runAll(resp, lookups)
 }

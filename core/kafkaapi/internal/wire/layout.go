@@ -155,8 +155,8 @@ func (w *walker) length(k kind) int {
 	return max(0, int(w.Int32()))
 }
 
-// tags skips tagged fields and renumbers them in place, so that kmsg does not parse their unchecked contents. The
-// requests of clients have no tagged field that the broker needs.
+// tags skips tagged fields and renumbers them in place, so that kmsg does not parse their unchecked contents. The only
+// tagged field that the broker needs, linkquery.Tag, keeps its number.
 func (w *walker) tags() {
 	if !w.flexible {
 		return

@@ -1,0 +1,61 @@
+package broker
+
+import (
+	"context"
+	"maps"
+	"time"
+
+	"github.com/wasmill/wasmill/core/broker/internal/shape"
+	"github.com/wasmill/wasmill/core/internal/security/auth"
+	"github.com/wasmill/wasmill/core/internal/transforms/linkquery"
+	"github.com/wasmill/wasmill/core/metadata"
+	"github.com/wasmill/wasmill/core/partition"
+)
+
+// linkQueryWait bounds the answer to a link's question.
+const linkQueryWait = 3 * time.Second
+
+// Answer answers the question of another cluster's link about a topic or view. It needs the right to read that, and
+// names nothing upstream.
+func (p *Partitions) Answer(ctx context.Context, name string, q linkquery.Question) (a linkquery.Answer, _ error) {
+	b := p.b
+	if err := b.guard.AllowSource(ctx, auth.Read, name); err != nil {
+		return a, err
+	}
+	if q.Fill != nil || q.Growth { // a filler or an addition that was acknowledged elsewhere counts
+		if err := b.writer.Fresh.Refresh(ctx); err != nil {
+			return a, err
+		}
+	}
+	t, _, err := b.writer.Source(name)
+	if err != nil {
+		return a, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, linkQueryWait)
+	defer cancel()
+	if q.Fill != nil {
+		a.Behind = b.tables.Copies.Fill(ctx, t.Meta, *q.Fill, time.Duration(q.AgeMS)*time.Millisecond)
+	}
+	if q.Probe != nil {
+		a.Depends = b.tables.Copies.Depends(ctx, t.Name, *q.Probe)
+	}
+	if q.IdleTimeout > 0 {
+		led := maps.Collect(t.Replicas)
+		maps.DeleteFunc(led, func(_ int32, p *partition.Partition) bool { return !p.Leads() })
+		a.Lanes = b.derivations.Manager.Lanes(ctx, t.Meta, led, q.IdleTimeout)
+	}
+	now := t.Now().Meta
+	if a.Partitions = now.Partitions; q.Growth {
+		a.Growth = shape.Convert(now.Growth, func(g metadata.Growth) linkquery.Growth { return linkquery.Growth(g) })
+	}
+	return a, nil
+}
+
+// Count returns the number of partitions of a topic or view that the caller has just read; 0 if it was deleted.
+func (p *Partitions) Count(name string) int32 {
+	t, _, err := p.b.writer.Source(name)
+	if err != nil {
+		return 0
+	}
+	return t.Meta.Partitions
+}

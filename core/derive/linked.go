@@ -1,0 +1,195 @@
+package derive
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/wasmill/wasmill/core/internal/transforms/linkquery"
+	"github.com/wasmill/wasmill/core/internal/transforms/streamtime"
+	"github.com/wasmill/wasmill/core/metadata"
+	"github.com/wasmill/wasmill/core/partition"
+	"github.com/wasmill/wasmill/core/record"
+	"github.com/wasmill/wasmill/core/transform"
+)
+
+const (
+	// maxExportTrackers bounds the pairs of a topic and an idle timeout that are tracked for links.
+	maxExportTrackers = 1024
+	// keepExportTracker is how long such a pair is tracked after its last question.
+	keepExportTracker = time.Minute
+)
+
+// Origins implements streamtime.Graph.
+func (g graph) Origins(of streamtime.Upstream, timeout time.Duration) (map[int32]streamtime.Origin, bool) {
+	topic := g.options.Loader.Image().Topic(of.Topic)
+	if topic == nil || topic.Link == nil || g.options.Flow == nil {
+		return nil, false
+	}
+	lanes, _ := g.options.Flow.LinkLanes(topic, timeout)
+	origins := make(map[int32]streamtime.Origin, len(lanes))
+	for number, l := range lanes {
+		origins[number] = l.Origin
+	}
+	return origins, lanes == nil || len(lanes) > 0
+}
+
+// exportTrackers has the trackers that answer the links of other clusters. The zero value is ready.
+type exportTrackers struct {
+	mu  sync.Mutex // guards all
+	all map[exportKey]*exportTracker
+}
+
+type exportKey struct {
+	topic   metadata.TopicID
+	timeout time.Duration
+}
+
+type exportTracker struct {
+	*streamtime.Tracker
+	usedAt time.Time
+}
+
+func (e *exportTrackers) get(g graph, key exportKey) *streamtime.Tracker {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	t := e.all[key]
+	if t == nil {
+		if e.all == nil {
+			e.all = map[exportKey]*exportTracker{}
+		}
+		maps.DeleteFunc(e.all, func(_ exportKey, t *exportTracker) bool { return time.Since(t.usedAt) > keepExportTracker })
+		if t = (&exportTracker{Tracker: streamtime.NewTracker(g, 0, key.timeout)}); len(e.all) < maxExportTrackers {
+			e.all[key] = t
+		}
+	}
+	t.usedAt = time.Now()
+	return t.Tracker
+}
+
+// Lanes answers linkquery.Question.IdleTimeout for the partitions of a topic that this broker leads.
+func (m *Manager) Lanes(ctx context.Context, topic *metadata.Topic, led map[int32]*partition.Partition, timeout time.Duration) (lanes []linkquery.Lane) {
+	o, g := &m.options, graph{m}
+	if topic.Link != nil {
+		return m.relayedLanes(topic, led, timeout)
+	}
+	declared := g.feeders(o.Loader.Image(), &metadata.Derivation{Topic: topic.Name})
+	for number, p := range led {
+		known := p.Inflow()
+		in := o.inflowOf(topic, number, known, declared)
+		in.Feeders = slices.Concat(in.Feeders, declared)
+		l := linkquery.Lane{Partition: number}
+		l.Fed = (in.Fed || len(declared) > 0) && hasWatermarks(o.Loader.Image())
+		if l.Quiet = streamtime.Forever; l.Fed {
+			l.Watermark, _ = m.exports.get(g, exportKey{topic.ID, timeout}).Watermark(ctx, in)
+			l.Holder, l.Timer.Holder = "", "" // the link's user may not describe them
+			l.Merged = len(known.Origins) > 1 || slices.ContainsFunc(in.Feeders, g.mayMerge)
+		}
+		if timeout != streamtime.Forever {
+			l.Quiet, _ = o.undelayed(topic, number, l.Quiet)
+		}
+		l.End = p.Inflow().End // last: it has the records that the watermark covers
+		lanes = append(lanes, l)
+	}
+	return lanes
+}
+
+// mayMerge reports whether even a single task of an upstream step can write records out of time order.
+func (g graph) mayMerge(id uint64) bool {
+	of, exists := g.Upstream(id)
+	return exists && (isPipeline(id) && of.Partitions > 1 || len(of.Feeders) > 0 || isLinked(g.options.Loader.Image(), of.Topic))
+}
+
+// relayedLanes is Lanes for a topic that is itself a copy, and so has the offsets of its original.
+func (m *Manager) relayedLanes(topic *metadata.Topic, led map[int32]*partition.Partition, timeout time.Duration) (lanes []linkquery.Lane) {
+	original, _ := m.options.Flow.LinkLanes(topic, timeout)
+	for number := range led {
+		l, known := original[number]
+		if !known && (original == nil || len(original) > 0) {
+			continue
+		}
+		if !known {
+			l.Partition, l.Quiet = number, streamtime.Forever
+		}
+		since, until := m.options.Flow.LinkCurrent(topic, number)
+		if time.Since(until) > linkBehindAfter {
+			l.Quiet, l.Stalled = 0, true
+		} else if timeout != streamtime.Forever {
+			l.Quiet = min(l.Quiet, until.Sub(since))
+		}
+		lanes = append(lanes, l)
+	}
+	return lanes
+}
+
+// mergedError means that records would be late only because the source cluster has merged several partitions.
+type mergedError struct{ offset int64 }
+
+func (e *mergedError) Error() string {
+	return fmt.Sprintf("the record at offset %d is out of time order, because the link's source fills the partition from several "+
+		"others; windows on a linked topic cannot wait for them: derive into a local topic first and aggregate that, "+
+		"or resume the derivation to accept late records", e.offset)
+}
+
+// checkLinkedOrder refuses a fetch that stream time would misjudge. A linked partition takes no ticks, so each of its
+// records advances stream time. It returns false while the link's source has yet to answer.
+func (t *task) checkLinkedOrder(ctx context.Context, source *metadata.Topic, f partition.Fetched) (bool, error) {
+	if source.Link == nil || t.Flow == nil || t.meta.Resumed > 0 || !t.hasTimers() {
+		return true, nil
+	}
+	lanes, pending := t.Flow.LinkLanes(source, idleTimeout(t.meta))
+	l, known := lanes[t.number]
+	if !known || !l.Fed {
+		return !pending || known || lanes != nil && len(lanes) == 0, nil
+	}
+	offset, err := t.firstOutOfOrder(ctx, f)
+	if err == nil && offset >= 0 && l.Merged {
+		err = &mergedError{offset}
+	}
+	return err == nil && (offset < 0 || !pending || l.End > offset), err
+}
+
+// hasTimers reports whether a stage has a pending timer, or is known to set one.
+func (t *task) hasTimers() bool {
+	if !t.stateful() {
+		return false
+	}
+	if slices.ContainsFunc(t.stages(), hasTimer) {
+		return true
+	}
+	return t.pipeline.Partitioning().Aggregates && slices.ContainsFunc(t.meta.Stages, func(s metadata.Stage) bool {
+		var config struct{ Size string }
+		return s.StateName != "" && json.Unmarshal(s.Config, &config) == nil && config.Size != ""
+	})
+}
+
+// firstOutOfOrder returns the offset of the first record that is older than an earlier one, or -1.
+func (t *task) firstOutOfOrder(ctx context.Context, f partition.Fetched) (int64, error) {
+	x, reached := transform.GetTransformer(), t.lane.Source
+	defer transform.PutTransformer(x)
+	for batch, err := range record.All(f.Batches) {
+		if err == nil && batch.IsControl() {
+			continue
+		}
+		if err == nil {
+			err = x.Decode(ctx, t.Budget, batch)
+		}
+		if err != nil {
+			return 0, err
+		}
+		for _, r := range x.All() {
+			offset := batch.BaseOffset() + int64(r.OffsetDelta)
+			if r.Timestamp < reached && offset >= t.next.Load() {
+				x.Release()
+				return offset, nil
+			}
+			reached = max(reached, r.Timestamp)
+		}
+		x.Release()
+	}
+	return -1, nil
+}

@@ -1,0 +1,74 @@
+// Package linkquery is what a link asks a Wasmill source about the flow that fills a topic. Questions and answers are JSON in
+// a tagged field of Kafka's protocol, which other sources ignore. See docs/formats/links.md.
+package linkquery
+
+import (
+	"slices"
+	"time"
+
+	"github.com/wasmill/wasmill/core/flow"
+	"github.com/wasmill/wasmill/core/internal/transforms/streamtime"
+)
+
+// Tag is the number of the field. Its low seven bits are set, because the listener sets them in every tag of a request.
+const Tag = 0x2bff
+
+// maxHops bounds the links that a question passes.
+const maxHops = 16
+
+// Question is in a topic of a ListOffsets request. The offsets are listed after it is answered.
+type Question struct {
+	// Fill asks whether the topic has the results of everything that was acknowledged upstream AgeMS ago.
+	Fill  *Waiter `json:"fill,omitempty"`
+	AgeMS int64   `json:"age_ms,omitempty"`
+	// Probe asks whether the topic depends on the waiter's reader.
+	Probe *Waiter `json:"probe,omitempty"`
+	// IdleTimeout asks for the Lanes that the broker leads.
+	IdleTimeout time.Duration `json:"idle_timeout_ns,omitempty"`
+	// Growth asks for the boundaries of added partitions.
+	Growth bool `json:"growth,omitempty"`
+}
+
+// Waiter is the reader of a table, on whose behalf clusters wait.
+type Waiter struct {
+	Cluster string    `json:"cluster"`
+	Reader  flow.Node `json:"reader"`
+	// Path has the topics that were asked on the way, each as CLUSTER/TOPIC. Links can form cycles.
+	Path []string `json:"path,omitempty"`
+}
+
+// Via returns the waiter that has passed a topic, and false if it must not pass it.
+func (w Waiter) Via(cluster, topic string) (_ Waiter, ok bool) {
+	step := cluster + "/" + topic
+	ok = len(w.Path) < maxHops && !slices.Contains(w.Path, step)
+	w.Path = append(slices.Clip(w.Path), step)
+	return w, ok
+}
+
+// Answer is in the topic of the response.
+type Answer struct {
+	Partitions int32    `json:"partitions"`
+	Behind     *Filler  `json:"behind,omitempty"`  // for Fill; nil if the topic is complete
+	Depends    bool     `json:"depends,omitempty"` // for Probe
+	Lanes      []Lane   `json:"lanes,omitempty"`
+	Growth     []Growth `json:"growth,omitempty"`
+}
+
+// Filler describes what a source waits for. It has no name, because the link's user may not describe it.
+type Filler struct {
+	Stuck bool `json:"stuck,omitempty"` // only a user can end the wait
+}
+
+// Lane is the event time of the writers of one partition.
+type Lane struct {
+	Partition int32 `json:"partition"`
+	// Merged means that the partition has records of several upstream partitions, and so is not in time order.
+	Merged bool `json:"merged,omitempty"`
+	streamtime.Origin
+}
+
+// Growth is metadata.Growth.
+type Growth struct {
+	Partitions int32   `json:"partitions"`
+	Ends       []int64 `json:"ends"`
+}
