@@ -73,7 +73,7 @@ func (a *assembly) compose() {
 	}
 	a.composeReconciler(to, shares)
 	a.writer = produce.NewWriter(&produce.Writer{
-		Destinations: to, Fresh: a.fresh, Loader: a.loader, Observer: o.Observer, Lanes: a.lanes,
+		Destinations: to, Fresh: a.fresh, Loader: a.loader, Observer: o.Observer, Lanes: a.lanes, Changes: a.changes,
 		Bodies: o.Admission.Bodies, Unpack: shares.Unpack, Guests: shares,
 	})
 	a.reader = &fetch.Reader{

@@ -84,9 +84,15 @@ func (b *Builder) stages(n Node, output string, stages []Stage) {
 // Topic adds a topic.
 func (b *Builder) Topic(name string) { b.add(Topic.Named(name)) }
 
-// Pipeline adds the write pipeline of a topic. stages includes those of a candidate.
-func (b *Builder) Pipeline(topic string, stages []Stage, allWrites bool) {
-	b.stages(b.add(Pipeline.Named(topic)), topic, stages)
+// Pipeline adds the write pipeline of a topic. stages includes those of a candidate. routed is as in Derivation.
+func (b *Builder) Pipeline(topic string, stages []Stage, allWrites bool, routed ...string) {
+	n := b.add(Pipeline.Named(topic))
+	b.stages(n, topic, stages)
+	for _, to := range routed {
+		if (router{n, topic, stages}).mayCompute(to) {
+			b.writes(n, Route, to)
+		}
+	}
 	b.allWrites[topic] = allWrites
 }
 

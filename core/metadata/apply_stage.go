@@ -179,6 +179,9 @@ func (c SetPipeline) apply(next *Image, at time.Time) (Result, error) {
 		Topic: c.Topic, Version: next.count(countPipeline, c.Topic), Stages: stages, UpdatedAt: at, Candidate: candidate,
 		AllWrites: all,
 	}
+	if old != nil {
+		p.Routed = old.Routed
+	}
 	next.pipelines = next.pipelines.With(c.Topic, p)
 	if c.Retire && old != nil {
 		next.retirePipeline(old)

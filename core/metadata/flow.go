@@ -52,7 +52,7 @@ func (b flowBuilder) addPipeline(p *Pipeline) {
 	if p.Candidate != nil {
 		stages = slices.Concat(stages, p.Candidate.Stages)
 	}
-	b.Pipeline(p.Topic, b.stages(stages), p.AllWrites)
+	b.Pipeline(p.Topic, b.stages(stages), p.AllWrites, p.Routed...)
 }
 
 func (b flowBuilder) addDerivation(d *Derivation) {
@@ -93,21 +93,35 @@ func (b flowBuilder) stages(stages []Stage) []flow.Stage {
 	return converted
 }
 
-// NoteRoutes adds topics to Derivation.Routed. It does nothing for a derivation that was deleted or replayed.
+// NoteRoutes adds topics to Derivation.Routed or Pipeline.Routed. It does nothing for a resource that was deleted, or a
+// derivation that was replayed.
 type NoteRoutes struct {
-	ID     uint64   `json:"id"`
-	Topics []string `json:"topics"`
+	ID uint64 `json:"id"`
+	// Pipeline is the topic of a write pipeline, in place of the ID of a derivation.
+	Pipeline string   `json:"pipeline,omitempty"`
+	Topics   []string `json:"topics"`
 }
 
 func (NoteRoutes) kind() (string, int) { return "note_routes", 1 }
 
 func (c NoteRoutes) apply(next *Image, _ time.Time) (Result, error) {
+	extend := func(routed []string) []string {
+		return slices.DeleteFunc(sortedSet(slices.Concat(routed, c.Topics)), func(name string) bool { return next.Topic(name) == nil })
+	}
+	if old := next.Pipeline(c.Pipeline); old != nil {
+		p := *old
+		if p.Routed = extend(old.Routed); slices.Equal(p.Routed, old.Routed) {
+			return Result{}, nil
+		}
+		next.pipelines = next.pipelines.With(p.Topic, &p)
+		return Result{Changed: true, Pipeline: &p}, nil
+	}
 	old := next.DerivationByID(c.ID)
 	if old == nil {
 		return Result{}, nil
 	}
 	d := *next.Derivation(old.Name)
-	routed := slices.DeleteFunc(sortedSet(slices.Concat(d.Routed, c.Topics)), func(name string) bool { return next.Topic(name) == nil })
+	routed := extend(d.Routed)
 	if slices.Equal(routed, d.Routed) {
 		return Result{}, nil
 	}

@@ -124,6 +124,8 @@ type Pipeline struct {
 	Candidate *Candidate `json:"candidate,omitempty"`
 	// AllWrites applies the pipeline also to routed, derived and dead-lettered records. It needs StateVersion.
 	AllWrites bool `json:"all_writes,omitempty"`
+	// Routed is as in Derivation.
+	Routed []string `json:"routed,omitempty"`
 }
 
 // Candidate are stages that may take the place of a pipeline's. They get a share of the records instead of those, or with

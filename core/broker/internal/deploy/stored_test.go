@@ -144,11 +144,13 @@ func TestRoutesThatAPipelineComputesAreDrained(t *testing.T) {
 		return []api.DeploymentChange{pipeline("in", router), derivation("side", "out", stages(fmt.Sprintf(`router {"v":%d}`, version)))}
 	}
 	deploy(t, b, append(flow(0, nil), pause("out", true))...)
-	brokertest.Put(t, b, "in", 0, "xside")
+	brokertest.Put(t, b, "side", 0, "x") // the route has had no record, so the graph lacks it
 	e := brokertest.WantCode(t, "the switch", try(t, b, api.DeploymentSwitch{Changes: flow(1, nil)}), errcode.DeploymentBlocked)
 	if !strings.Contains(e.Detail, "pipeline in may route records to it") {
 		t.Errorf("the refusal names no remedy: %v", e)
 	}
+	brokertest.Put(t, b, "in", 0, "xside")
+	brokertest.WantCode(t, "the switch", try(t, b, api.DeploymentSwitch{Changes: flow(1, nil)}), errcode.DeploymentBlocked)
 
 	deploy(t, b, flow(0, []string{})[0])
 	deploy(t, b, flow(1, []string{})...)

@@ -119,6 +119,19 @@ func TestEventTimeCrossesARoute(t *testing.T) {
 	s.wantCounts("indirect", 3, 3)
 }
 
+func TestEventTimeCrossesARouteThatOnlyTheModuleKnows(t *testing.T) {
+	t.Parallel()
+	s := &site{Broker: brokertest.Start(t, broker.Options{}), t: t}
+	brokertest.MakeTopic(t, s.Broker, "in", 2)
+	brokertest.MakeTopic(t, s.Broker, wasmtest.CommandTopic, 1)
+	brokertest.SetPipeline(t, s.Broker, "in", brokertest.Commands(t, s.Broker))
+	s.derive(wasmtest.CommandTopic, "counts", api.IdleTimeoutOff, s.builtin("aggregate", `{"size":"1m"}`))
+	s.put("in", 0, "x", 0, minute, 2*minute)
+	s.awaitReason("counts", "pipeline in, partition 1")
+	s.put("in", 1, "x", 0, minute, 2*minute)
+	s.wantCounts("counts", 2, 2)
+}
+
 func TestRoutedRecordsDoNotHideProducers(t *testing.T) {
 	t.Parallel()
 	s := &site{Broker: brokertest.Start(t, broker.Options{}), t: t}

@@ -356,14 +356,14 @@ func TestBypassWarnings(t *testing.T) {
 	wantWarnings(t, set("in", api.PipelineSpec{Candidate: &api.CandidateSpec{Stages: router.Stages}}), routed, letters)
 	wantWarnings(t, deriveCopy(t, b, byByte(2, "")).Warnings, derived)
 
-	brokertest.SetPipeline(t, b, "in", byByte(0, "")...) // its definition does not show the route
+	brokertest.SetPipeline(t, b, "in", byByte(0, "")...) // only its records show the route
 	brokertest.Produce(t, b, "in", 0, "xe.", "xe.")
 	wantTopic(t, b, other, "xe.", "xe.")
 	p, err := b.Pipeline(t.Context(), other)
 	if err != nil {
 		t.Fatal(err)
 	}
-	wantWarnings(t, p.Warnings, "2 records from other topics have bypassed", derived)
+	wantWarnings(t, p.Warnings, "2 records from other topics have bypassed", routed, derived)
 	wantWarnings(t, setForAll(t, b, other, byByte(1, "")).Warnings)
 	wantWarnings(t, setForAll(t, b, "in", router.Stages).Warnings, letters, `the pipeline of topic "in" may route to "other"`)
 }

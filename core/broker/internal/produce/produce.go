@@ -126,6 +126,7 @@ type Writer struct {
 	Loader   *transform.Loader // for versions of pipelines that were replaced
 	Fresh    *reconcile.Freshness
 	Lanes    *intake.Lanes
+	Changes  *reconcile.Proposer
 	routing  *routingLocks
 	claims   *claims
 	stalls   *stalls

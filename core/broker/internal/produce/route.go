@@ -2,11 +2,15 @@ package produce
 
 import (
 	"context"
+	"slices"
 
 	"github.com/wasmill/wasmill/core/broker/internal/request"
 	"github.com/wasmill/wasmill/core/broker/internal/shape"
 	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/flow"
 	"github.com/wasmill/wasmill/core/internal/transforms/barrier"
+	"github.com/wasmill/wasmill/core/internal/transforms/flows"
+	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/partition"
 	"github.com/wasmill/wasmill/core/transform"
 )
@@ -24,11 +28,39 @@ func (r *produceRequest) prepareRoutes(ctx context.Context, outputs []transform.
 	if len(outputs) == 0 {
 		return nil, nil
 	}
+	if err := r.noteRoutes(ctx, outputs); err != nil {
+		return nil, err
+	}
 	deliveries, err := r.inbound().prepare(ctx, r.sender(by), outputs)
 	if err != nil {
 		return nil, errcode.From(err).Reword("produce to %q: %w", r.topic.Name, err)
 	}
 	return deliveries, nil
+}
+
+// noteRoutes adds the topics that a module has computed to the graph of the flow. It precedes the first write to them, so
+// that their windows wait for the pipeline's other partitions.
+func (r *produceRequest) noteRoutes(ctx context.Context, outputs []transform.Output) error {
+	image := r.Image()
+	p := image.Pipeline(r.topic.Name)
+	if p == nil || len(p.Routed) >= metadata.MaxRoutes || image.AgreedVersion() < metadata.FlowVersion {
+		return nil
+	}
+	edges, note := flows.Of(image).From(flow.Pipeline.Named(p.Topic)), metadata.NoteRoutes{Pipeline: p.Topic}
+	for i := range outputs {
+		name := outputs[i].Topic.Name
+		known := func(e flow.Edge) bool { return e.To.Name == name && e.Kind != flow.Records }
+		if !outputs[i].Deleted && !slices.ContainsFunc(edges, known) && !slices.Contains(p.Routed, name) {
+			note.Topics = append(note.Topics, name)
+		}
+	}
+	if len(note.Topics) == 0 {
+		return nil
+	}
+	if err := r.Changes.NoteRoutes(ctx, note); err != nil {
+		return errcode.New(errcode.Overloaded, "produce to %q: cannot add a route to the graph of the flow; retry: %w", p.Topic, err)
+	}
+	return nil
 }
 
 // route writes records to other topics and returns where they went. Those that were written before have the offset -1.
