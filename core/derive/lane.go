@@ -176,8 +176,7 @@ func (t *task) report() (streamtime.Report, bool) {
 // Only a link that keeps up can tell a quiet origin from an outage, and producers need time to recover from one.
 func (b *bulletin) quiet(o *Options, topic string, number int32) (_ time.Duration, stalled string) {
 	image, now := o.Loader.Image(), time.Now()
-	source := image.Topic(topic)
-	linked := source != nil && source.Link != nil && o.Flow != nil
+	source, linked := o.linkedTopic(topic)
 	b.mu.Lock()
 	if linked {
 		b.linkedAt = now
@@ -195,4 +194,11 @@ func (b *bulletin) quiet(o *Options, topic string, number int32) (_ time.Duratio
 		return 0, "its link is paused, failing or behind"
 	}
 	return max(min(until.Sub(lastRecord), until.Sub(since)), 0), ""
+}
+
+// linkedTopic returns a topic, which is nil if it was deleted, and whether its event time depends on a link.
+func (o *Options) linkedTopic(name string) (*metadata.Topic, bool) {
+	source := o.Loader.Image().Topic(name)
+	linked := source != nil && source.Link != nil && o.Flow != nil
+	return source, linked
 }

@@ -26,8 +26,8 @@ const (
 
 // Origins implements streamtime.Graph.
 func (g graph) Origins(of streamtime.Upstream, timeout time.Duration) (map[int32]streamtime.Origin, bool) {
-	topic := g.options.Loader.Image().Topic(of.Topic)
-	if topic == nil || topic.Link == nil || g.options.Flow == nil {
+	topic, linked := g.options.linkedTopic(of.Topic)
+	if !linked {
 		return nil, false
 	}
 	lanes, _ := g.options.Flow.LinkLanes(topic, timeout)
