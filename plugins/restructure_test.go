@@ -77,6 +77,17 @@ func TestRekey(t *testing.T) {
 	if got := fates(load(t, "rekey", `{"fields":["a"],"tombstones":"drop"}`).Run(record.Record{})); got[0] != "dropped" {
 		t.Errorf("a tombstone is %s", got[0])
 	}
+	for _, c := range []struct{ old, want string }{
+		{`{"b":2,"a":"x"}`, "x:2"},
+		{`{"schema":{},"payload":{"a":"x","b":2}}`, "x:2"},
+		{`{"a":"x"}`, `{"a":"x"}`},
+		{"old", "old"},
+	} {
+		own := load(t, "rekey", two).Run(record.Record{Key: []byte(c.old)}).Own
+		if len(own) != 1 || string(own[0].Key) != c.want || own[0].Value != nil {
+			t.Errorf("the tombstone of %s becomes %+v, want the key %s", c.old, own, c.want)
+		}
+	}
 	refusals(t, "rekey", map[string]string{`{}`: `give "fields"`, `{"fields":["a"],"separator":""}`: "one ASCII"})
 }
 

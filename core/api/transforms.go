@@ -237,8 +237,8 @@ type Derivation struct {
 
 // Repartition describes the automatic repartitioning of a derivation.
 type Repartition struct {
-	Stage      int    `json:"stage"`        // the first stage after it
-	By         string `json:"by,omitempty"` // "key", "value" or a field; empty if all records go to one partition
+	Stage      int    `json:"stage"`        // the first stage after it; the number of stages if there is none
+	By         string `json:"by,omitempty"` // "key", "partition", "value" or a field; empty if all records go to one partition
 	Partitions int32  `json:"partitions"`   // of the state
 	// Pending counts the offsets of the internal topic that are not processed yet. The derivation's progress includes them.
 	Pending int64 `json:"pending"`

@@ -115,6 +115,11 @@ func (f *flow) apply(commands ...metadata.Command) {
 		f.check(err)
 		f.image.Store(image)
 	}
+	f.reconcile()
+}
+
+func (f *flow) reconcile() {
+	f.t.Helper()
 	var specs []Spec
 	for _, stored := range metadata.StepsOf(f.image.Load().Derivations()) {
 		f.addShuffleTopic(stored)
@@ -229,7 +234,7 @@ func (c changelogs) Exists(id uint64) bool {
 }
 
 func (c changelogs) Create(_ context.Context, d *metadata.Derivation, number int32) error {
-	c.grow(changelogOf(d.ID), int(number)+1)
+	c.grow(changelogOf(d.StateID()), int(number)+1)
 	return nil
 }
 

@@ -39,11 +39,14 @@ func (s *stretch) leave(l *pipeline.Leaving) error {
 // source, so that order per key survives; else the key decides, as it does for a record with a new key
 // and after rekey.
 func (s *stretch) outputPartition(e pipeline.Emitted) int32 {
-	if s.meta.IsTail() {
+	sources := s.plan.Sources
+	if by := s.through.Partitioning(); s.meta.IsTail() && !by.ByPartition {
 		return tail{s}.partition(e)
+	} else if s.meta.IsTail() {
+		sources = by.Inherited
 	}
 	rekeyed := s.plan.ByKey || s.plan.Rekey && !e.Intact && !sameKey(e.Key, s.source[e.Source].Key)
-	if s.output.Partitions == s.plan.Sources && !rekeyed || e.Record.Key == nil {
+	if s.output.Partitions == sources && !rekeyed || e.Record.Key == nil {
 		return s.number % s.output.Partitions
 	}
 	return transform.AnyPartition

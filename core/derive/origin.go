@@ -23,6 +23,9 @@ func laneOriginOf(id uint64, partition int32) string {
 // a recovery would take the count for a source offset.
 func answerLogOriginOf(id uint64) string { return fmt.Sprintf("%s%d/answers", originPrefix, id) }
 
+// handoverOriginOf is the name of the mark with which a head leaves a partition of its changelog to the tail.
+func handoverOriginOf(id uint64) string { return fmt.Sprintf("%s%d/handover", originPrefix, id) }
+
 // derivationsOf returns the distinct derivations of origins.
 func derivationsOf(origins []string) (ids []uint64) {
 	for _, origin := range origins {

@@ -49,6 +49,12 @@ func (h head) fits(r *record.Record) error {
 	if size, limit := record.SizeAlone(r), metadata.ShuffleMessageBytes-shuffle.MaxOverhead; size > limit {
 		return errcode.New(errcode.MessageTooLarge, "the record has %d bytes, and at most %d can be repartitioned", size, limit)
 	}
+	if h.through.Partitioning().Orders { // the tail has no stage that could fail on it
+		output, err := h.Topics.Topic(h.meta.Declared().Output)
+		if err == nil {
+			return output.Fits(r, h.outputs.Codec())
+		}
+	}
 	return h.output.Fits(r, record.CodecNone)
 }
 
@@ -63,7 +69,7 @@ func (h head) assign(ctx context.Context, result *pipeline.Result) error {
 			}
 		}
 	}
-	return h.through.Partitioning().Assign(ctx, result.Own, h.output.Partitions)
+	return h.through.Partitioning().Assign(ctx, result.Own, h.number, h.output.Partitions)
 }
 
 // forward adds the parts of one source record to the shuffle topic. The partition of the first part counts the record.
@@ -148,7 +154,11 @@ func (t tail) mergeParts(result *pipeline.Result, first, end int) error {
 		if err != nil {
 			return err
 		}
-		t.parts = t.tally.Merge(t.parts.With(before), account.Partial{Outcome: result.Outcome(i), Discarded: t.discards[i]})
+		part := account.Partial{Outcome: result.Outcome(i), Discarded: t.discards[i]}
+		if t.overtaken[i] {
+			part.Outcome = pipeline.OutcomeFiltered
+		}
+		t.parts = t.tally.Merge(t.parts.With(before), part)
 		if e.More {
 			continue
 		}

@@ -59,7 +59,11 @@ func (t *task) stateful() bool { return len(t.pipeline.StateNames()) > 0 }
 
 // keepsState stays true when a new version has no stateful stage, so that the checkpoint keeps up with the position.
 func (t *task) keepsState() bool {
-	return t.State != nil && (t.stateful() || t.State.Changelogs.Exists(t.meta.ID))
+	if (handover{t}).follows(t.meta.Version) {
+		return handover{t}.inherits()
+	}
+	orders := t.meta.IsTail() && t.pipeline.Partitioning().Orders
+	return t.State != nil && (t.stateful() || orders || t.State.Changelogs.Exists(t.meta.StateID()))
 }
 
 func (t *task) createChangelog(ctx context.Context) error {
@@ -79,7 +83,7 @@ func (t *task) openState(ctx context.Context) (position int64, err error) {
 		return -1, nil
 	}
 	t.resumed = false // nothing can be saved without the state
-	log, fetch, err := t.State.Changelogs.Open(t.meta.ID, t.number)
+	log, fetch, err := t.State.Changelogs.Open(t.meta.StateID(), t.number)
 	if err != nil {
 		return 0, fmt.Errorf("open the changelog of the state: %w", err)
 	}
@@ -94,18 +98,27 @@ func (t *task) openState(ctx context.Context) (position int64, err error) {
 	if err == nil && lane != "" {
 		t.lane.Lane, err = streamtime.DecodeLane(lane)
 	}
+	given, from := false, last
+	if err == nil && found {
+		given, err = handover{t}.given(ctx, log)
+	} else if err == nil {
+		last.Next = -1
+		from, err = handover{t}.await(ctx, log)
+	}
 	if err != nil {
 		return 0, fmt.Errorf("find the last checkpoint of the state: %w", err)
 	}
-	if !found {
-		last.Next = -1
+	if given {
+		t.local.drop()
+		return last.Next, nil
 	}
 	local := t.local.Load()
 	if local == nil || local.Position != last.Next {
 		t.local.drop()
-		if local, err = t.loadState(ctx, log, fetch, last.Next); err != nil {
+		if local, err = t.loadState(ctx, log, fetch, from); err != nil {
 			return 0, fmt.Errorf("load the state: %w", err)
 		}
+		local.Position = last.Next
 		t.local.Store(local)
 	}
 	t.table = state.NewTable(local.copy, local.Usage)
@@ -113,9 +126,9 @@ func (t *task) openState(ctx context.Context) (position int64, err error) {
 }
 
 func (t *task) loadState(
-	ctx context.Context, log Destination, fetch statestore.Fetch, position int64,
+	ctx context.Context, log Destination, fetch statestore.Fetch, from partition.Position,
 ) (*checkpoint, error) {
-	began := time.Now()
+	began, position := time.Now(), from.Next
 	c, err := t.State.Store.NewCopy()
 	if err != nil {
 		return nil, err
@@ -125,7 +138,7 @@ func (t *task) loadState(
 		// Either a recovery has moved the position back to the end of a source that lost records, whose effects the
 		// state keeps as the outputs do, or a later leader has written a checkpoint.
 		var now partition.Position
-		if now, _, err = t.look(ctx, log); err == nil && now.Next != position {
+		if now, _, err = log.Position(ctx, from.Origin); err == nil && now.Next != position {
 			err = fmt.Errorf("another task wrote the checkpoint of source offset %d", now.Next)
 		}
 		marker.Position = position
@@ -144,6 +157,10 @@ func (t *task) loadState(
 // between the two writes. It is behind if the changelog was restored from an older copy; the replay then rebuilds the
 // state.
 func (t *task) resumeState(ctx context.Context, saved partition.Position, version uint64) (int64, error) {
+	if (handover{t}).follows(version) {
+		t.dropState()
+		return saved.Next, nil
+	}
 	position, err := t.openState(ctx)
 	switch {
 	case err != nil || position >= 0:
@@ -190,7 +207,7 @@ func (t *task) checkpoint(ctx context.Context, next int64) error {
 }
 
 func (t *task) appendCheckpoint(ctx context.Context, data []byte, next int64) error {
-	log, _, err := t.State.Changelogs.Open(t.meta.ID, t.number)
+	log, _, err := t.State.Changelogs.Open(t.meta.StateID(), t.number)
 	if err != nil {
 		return err
 	}

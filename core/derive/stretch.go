@@ -13,7 +13,6 @@ import (
 	"github.com/wasmill/wasmill/core/internal/transforms/answers"
 	"github.com/wasmill/wasmill/core/internal/transforms/barrier"
 	"github.com/wasmill/wasmill/core/internal/transforms/shuffle"
-	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/partition"
 	"github.com/wasmill/wasmill/core/record"
 	"github.com/wasmill/wasmill/core/transform"
@@ -46,6 +45,7 @@ type stretch struct {
 	partStart  int                // index in envelopes of source[0]
 	parts      account.Partial    // in a tail: of the split record whose last part is still to come
 	discards   map[int]bool       // in a step: the indexes in source of the records that count as discarded
+	overtaken  map[int]bool       // in a tail: the indexes in source of the rows that it omits
 
 	state       *pipeline.State // nil if the derivation keeps none
 	stateBefore int64           // its size at begin
@@ -55,7 +55,7 @@ type stretch struct {
 func (t *task) newStretch(ctx context.Context, through *transform.Pipeline, repeats bool) (_ *stretch, err error) {
 	s := &stretch{
 		task: t, begin: t.next.Load(), end: math.MaxInt64, through: through, follows: map[string]bool{}, reaches: t.lane,
-		topics: transform.NewPlanned(stepTopics{t}, through, t.plan, repeats), parts: t.book.openParts(),
+		topics: transform.NewPlanned(stepTopics{t}, through, t.plan, repeats), parts: t.book.openParts(), overtaken: map[int]bool{},
 	}
 	if repeats {
 		s.repeat()
@@ -77,7 +77,7 @@ func (t *task) derive(ctx context.Context, f partition.Fetched) (next int64, err
 			return 0, err // the appends would be refused
 		}
 	}
-	if ok, err := t.strays.begin(ctx, f); !ok {
+	if ok, err := t.strays.begin(ctx); !ok {
 		return t.next.Load(), err
 	}
 	through, err := t.pipelineOf(ctx)
@@ -93,7 +93,7 @@ func (t *task) derive(ctx context.Context, f partition.Fetched) (next int64, err
 	}
 	next, err = s.complete(ctx, f)
 	if stray, found := errors.AsType[strayError](err); found {
-		return s.begin, t.strays.note(ctx, metadata.NoteStrays{Found: string(stray)})
+		return s.begin, t.strays.note(ctx, stray.NoteStrays)
 	}
 	if s.pausedAtOnce() && t.finishing() {
 		return rederive(ctx, s, f)
@@ -237,10 +237,10 @@ func (s *stretch) transform(ctx context.Context, x *transform.Transformer, batch
 			return batch.BaseOffset(), err
 		}
 	}
-	if found := s.strays.find(x.All(), batch.BaseOffset()); found != "" && batch.BaseOffset() > s.begin {
+	if found := s.strays.find(x.All(), batch.BaseOffset()); found != nil && batch.BaseOffset() > s.begin {
 		return batch.BaseOffset(), nil
-	} else if found != "" {
-		return 0, strayError(found)
+	} else if found != nil {
+		return 0, strayError{*found}
 	}
 	s.outputs.SetCodec(x.Codec())
 	in := transform.Input{Topic: s.meta.Declared().Topic, Partition: s.number, Place: abi.PlaceDerivation, Leave: s.leave}
@@ -299,7 +299,7 @@ func (s *stretch) take(x *transform.Transformer, base, behind int64) (next int64
 	}
 	if !s.ticks() {
 		s.tally.AddResult(&x.Result, first, end)
-		err = tail{s}.mergeParts(&x.Result, first, end)
+		err = errors.Join(tail{s}.dropOvertaken(&x.Result, first, end), tail{s}.mergeParts(&x.Result, first, end))
 	} else if first < end {
 		s.tally.AddTimers(&x.Result)
 	}

@@ -149,6 +149,9 @@ func ledElsewhere(err error) bool {
 // begin without a saved position: that may not replace one that there is, and must be saved if there is none,
 // as the next task would decide anew what "latest" is.
 func (t *task) end(ctx context.Context) error {
+	if !t.resumed && t.meta.IsTail() { // it always begins at the start, and may be waiting for its state
+		return nil
+	}
 	if !t.resumed {
 		_, _, err := t.savedPosition(ctx)
 		if err == nil {
@@ -332,6 +335,9 @@ func (t *task) save(ctx context.Context, plan transform.Plan) error {
 	}
 	if err := t.checkpoint(ctx, next); err != nil {
 		return err
+	}
+	if err := (handover{t}).give(ctx, plan); err != nil {
+		return fmt.Errorf("pass the state to the stages after the repartitioning: %w", err)
 	}
 	t.versions.maybe(plan.Version)
 	position := partition.OffsetPosition(t.origin, next)

@@ -93,7 +93,7 @@ func (c AlterTopic) apply(next *Image, at time.Time) (Result, error) {
 	if err := checkTiering(old.Config, t.Config, given(c.Config), c.Tiered); err != nil {
 		return Result{}, err
 	}
-	if old.compacted() {
+	if old.Compacted() {
 		if err := (Tables{next}).checkChange(&t); err != nil {
 			return Result{}, err
 		}

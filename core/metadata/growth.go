@@ -75,14 +75,14 @@ func (c AlterTopic) recordGrowth(old, t *Topic) error {
 // KeepsState reports whether the current version of a derivation has a stateful stage. Of a version that predates stage
 // ids, only its changelog shows that.
 func (d *Derivation) KeepsState(i *Image) bool {
-	return slices.ContainsFunc(d.Stages, func(s Stage) bool { return s.StateName != "" }) ||
+	return slices.ContainsFunc(d.Stages, Stage.hasState) ||
 		d.IdleTimeoutMS == 0 && len(d.Removed) == 0 && i.Topic(StateTopicPrefix+strconv.FormatUint(d.ID, 10)) != nil
 }
 
 // displaced returns the derivations whose keys the command would move away from their state.
 func (c AlterTopic) displaced(i *Image) []*Derivation {
 	return slices.DeleteFunc(i.Derivations(), func(d *Derivation) bool {
-		return d.Topic != c.Name && !slices.Contains(c.Followers, d.Topic) || d.Shuffle != nil || !d.KeepsState(i)
+		return d.Topic != c.Name && !slices.Contains(c.Followers, d.Topic) || !d.KeepsPartitions() || !d.KeepsState(i)
 	})
 }
 
@@ -109,7 +109,9 @@ func (c AlterTopic) grow(next *Image, t *Topic, at time.Time) error {
 	}
 	for _, old := range c.displaced(next) {
 		d := *old
-		d.Paused, d.UpdatedAt = true, at
+		if d.Paused, d.UpdatedAt = true, at; d.Strays != "" {
+			d.Strays = StraysFound
+		}
 		d.Halted = fmt.Sprintf("paused: a link added partitions to topic %s, so keys move away from their state; "+
 			"replay the derivation to repartition it, or resume it to accept separate state for each partition", t.Name)
 		next.putDerivation(&d)

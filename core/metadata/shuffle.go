@@ -26,14 +26,21 @@ const ShuffleMessageBytes = maxMaxMessageBytes
 // GroupByKey is the Shuffle.By that stands for the record's key.
 const GroupByKey = "key"
 
+// GroupByPartition is the Shuffle.By under which a record with a key keeps its partition number. It needs Shuffle.Inherited.
+const GroupByPartition = "partition"
+
 // Shuffle divides one version of a derivation into its steps. It needs FlowVersion.
 type Shuffle struct {
 	ID    uint64 `json:"id"`    // of the tail; changes only in a replay
-	Stage int    `json:"stage"` // index of the tail's first stage
-	// By selects a record's partition: GroupByKey, "value" or a field path. If it is empty, all records go to partition 0.
+	Stage int    `json:"stage"` // index of the tail's first stage; the number of stages with Grouping.Orders
+	// By selects a record's partition: GroupByKey, GroupByPartition, "value" or a field path. If it is empty, all records go
+	// to one partition.
 	By string `json:"by,omitempty"`
 	// Head is the version that introduced the head's stages and By. Each record in the shuffle topic carries it.
 	Head uint64 `json:"head"`
+	// Inherited is the number of partitions in which the tail continues the state from before the repartitioning. They get
+	// the records that have a group. The topic's last partition gets the others, so that they start at their own stream time.
+	Inherited int32 `json:"inherited,omitempty"`
 }
 
 // Topic returns the name of the shuffle topic.
@@ -51,12 +58,15 @@ type Grouping struct {
 	Regroups bool `json:"regroups,omitempty"`
 	// WasSplit means that the groups of the replaced version already span partitions, so an update may keep its state.
 	WasSplit bool `json:"was_split,omitempty"`
+	// Orders means that stateless stages write new keys to a compacted topic. The tail then has no stages, and keeps an
+	// older row from following a newer one.
+	Orders bool `json:"orders,omitempty"`
 }
 
 // Spans reports whether a group can be in several partitions of a source. old is nil for a new derivation.
 func (g Grouping) Spans(source *Topic, old *Derivation) bool {
 	grown := source.Grown() || old != nil && old.SourcePartitions > 0 && old.SourcePartitions < source.Partitions
-	return g.Stateful && source.Partitions > 1 && (g.Regroups || grown || old != nil && old.Strays == StraysFound)
+	return g.Orders || g.Stateful && source.Partitions > 1 && (g.Regroups || grown || old != nil && old.Strays == StraysFound)
 }
 
 // Step marks a Derivation value as one step of a repartitioned derivation. It is not stored.
@@ -75,6 +85,19 @@ func (d *Derivation) Declared() *Derivation {
 
 // IsTail reports whether d is the step that reads a shuffle topic.
 func (d *Derivation) IsTail() bool { return d.Step != nil && d.Step.Tail }
+
+// StateID returns the id in the name of a step's changelog.
+func (d *Derivation) StateID() uint64 {
+	if d.IsTail() && d.Step.Of.Shuffle.Inherited > 0 {
+		return d.Step.Of.ID
+	}
+	return d.ID
+}
+
+// KeepsPartitions reports whether a derivation processes each record with a key under its source partition's number.
+func (d *Derivation) KeepsPartitions() bool {
+	return d.Shuffle == nil || d.Shuffle.By == GroupByPartition
+}
 
 // Steps returns what runs for a derivation: itself, or its head and its tail. The last one has the state.
 func (d *Derivation) Steps() []*Derivation {
@@ -139,8 +162,8 @@ func (s shuffles) update(g *Grouping, old, d *Derivation, current []Stage) error
 	if was == nil {
 		switch {
 		case inherited == "" && !g.Spans(s.Topic(d.Topic), old):
-			if d.Strays != StraysFound {
-				d.Strays = g.firstStrays(s.Topic(d.Topic), old != nil && old.Strays != StraysUnknown)
+			if d.Strays != StraysFound && len(d.Removed) == 0 { // a later version may continue the state of a removed stage
+				d.Strays = g.firstStrays(s.Topic(d.Topic))
 			}
 			return nil
 		case !g.Spans(s.Topic(d.Topic), old), inherited != "" && g.WasSplit:
@@ -149,10 +172,12 @@ func (s shuffles) update(g *Grouping, old, d *Derivation, current []Stage) error
 			return refuseRegrouping(d, inherited, "the partitions of topic "+d.Topic)
 		}
 		d.Removed = nil // their state is in other partitions
-		return s.create(*g, d)
+		return s.create(Shuffle{Stage: g.Stage, By: g.By}, d)
 	}
-	d.Shuffle = &Shuffle{ID: was.ID, Stage: g.Stage, By: g.By, Head: d.Version}
+	d.Shuffle = &Shuffle{ID: was.ID, Stage: g.Stage, By: g.By, Head: d.Version, Inherited: was.Inherited}
 	switch {
+	case was.By == GroupByPartition && inherited != "" && (!g.Regroups || g.WasSplit):
+		d.Shuffle.By = was.By
 	case g.By == was.By || s.Topic(was.Topic()).Partitions == 1:
 	case inherited == "":
 		d.Removed = nil
@@ -177,22 +202,25 @@ func (s shuffles) replay(g *Grouping, old, d *Derivation) error {
 	}
 	if g == nil {
 		g = &Grouping{Stage: old.Shuffle.Stage, By: old.Shuffle.By, Stateful: true, Regroups: true}
+		if g.Orders = g.Stage == len(d.Stages); g.By == GroupByPartition {
+			g.By = GroupByKey
+		}
 	}
 	d.Shuffle = nil
 	if err := g.check(d); err != nil {
 		return err
 	}
 	if g.Spans(s.Topic(d.Topic), old) {
-		return s.create(*g, d)
+		return s.create(Shuffle{Stage: g.Stage, By: g.By}, d)
 	}
 	if d.Strays != StraysFound {
-		d.Strays = g.firstStrays(s.Topic(d.Topic), false)
+		d.Strays = g.firstStrays(s.Topic(d.Topic))
 	}
 	return nil
 }
 
 func (g *Grouping) check(d *Derivation) error {
-	if g == nil || g.Stage < 0 || g.Stage >= len(d.Stages) {
+	if g == nil || g.Stage < 0 || g.Stage > len(d.Stages) || g.Orders != (g.Stage == len(d.Stages)) {
 		return errcode.New(errcode.InvalidRequest, "derivation %s: the command does not say where to repartition; retry", d.Name)
 	}
 	return nil
@@ -217,24 +245,27 @@ func refuseRegrouping(d *Derivation, stage, was string) error {
 		d.Name, stage, was)
 }
 
-// create gives d a tail and its topic. The topic's replicas start on the brokers of the source's.
-func (s shuffles) create(g Grouping, d *Derivation) error {
+// create gives d a tail and its topic, and sets ID and Head. The topic's replicas start on the brokers of the source's.
+func (s shuffles) create(shuffle Shuffle, d *Derivation) error {
 	source := s.Topic(d.Topic)
-	d.Shuffle = &Shuffle{ID: s.nextDerived, Stage: g.Stage, By: g.By, Head: d.Version}
+	shuffle.ID, shuffle.Head = s.nextDerived, d.Version
+	d.Shuffle = &shuffle
 	t := &Topic{
 		ID: s.nextTopic, Name: d.Shuffle.Topic(), Partitions: source.Partitions, Replication: source.Replication, CreatedAt: d.UpdatedAt,
 		Config: map[string]string{ // only the tail deletes records
 			keyRetentionMs: "-1", keyRetentionBytes: "-1", keySegmentBytes: "33554432", keyMaxMessageBytes: strconv.Itoa(ShuffleMessageBytes),
 		},
 	}
-	if g.By == "" {
+	if shuffle.By == "" {
 		t.Partitions = 1
+	} else if shuffle.Inherited > 0 {
+		t.Partitions = min(t.Partitions+1, MaxPartitions)
 	}
 	if err := s.checkNewName("topic", t.Name); err != nil {
 		return err
 	}
-	for _, a := range source.Assignments[:min(len(source.Assignments), int(t.Partitions))] {
-		t.Assignments = append(t.Assignments, Assignment{Replicas: a.Wanted()})
+	for number := 0; number < int(t.Partitions) && len(source.Assignments) > 0; number++ {
+		t.Assignments = append(t.Assignments, Assignment{Replicas: source.Assignments[number%len(source.Assignments)].Wanted()})
 	}
 	s.nextDerived++
 	s.nextTopic++
@@ -252,6 +283,6 @@ func (s shuffles) forget(d *Derivation) {
 // valid reports whether the shuffles of a derivation from a snapshot fit its stages and the topics.
 func (s shuffles) valid(d *Derivation) bool {
 	return (d.Shuffle == nil || s.Topic(d.Shuffle.Topic()) != nil) && !slices.ContainsFunc(d.Revisions(), func(r Revision) bool {
-		return r.Shuffle != nil && (r.Shuffle.Stage < 0 || r.Shuffle.Stage >= len(r.Stages))
+		return r.Shuffle != nil && (r.Shuffle.Stage < 0 || r.Shuffle.Stage > len(r.Stages))
 	})
 }

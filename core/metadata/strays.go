@@ -6,68 +6,86 @@ import (
 	"time"
 )
 
-// Strays says what is known about the stray records of a stateful derivation's source. A stray is a record whose group
-// may also be in another partition although the stages group by key: it has no key, or is outside its key's partition in a
-// topic that several partitioners fill. Only the records show that. The field needs FlowVersion.
+// Strays says where the state of a derivation that groups by key is. A stray is a record whose group may also be in another
+// partition: it has no key, or is outside its key's partition in a topic that several partitioners fill. Only the records
+// show that, so the tasks stop before one and propose NoteStrays. The field needs FlowVersion.
 type Strays string
 
 // The values of Strays. The empty one is that of a derivation that predates the check, or does not need it.
 const (
-	StraysUnknown Strays = "unknown" // no task processes a record before a NoteStrays
-	StraysNone    Strays = "none"    // a task stops before a stray
-	// StraysForeign is StraysNone for a state that is not in the partitions which the broker chooses for its keys.
-	StraysForeign Strays = "foreign"
-	StraysFound   Strays = "found" // a replay repartitions the derivation
+	StraysNone    Strays = "none"    // the state of each key is in the partition that the broker chooses for that key
+	StraysForeign Strays = "foreign" // it is in the partition that the source's producers have chosen
+	StraysFound   Strays = "found"   // a replay repartitions the derivation
 )
 
-// NoteStrays reports whether the next records of a derivation's partition have a stray. It repartitions a derivation that
-// has processed nothing, and pauses one whose state would be split. It does nothing if the derivation has changed or stopped.
+// NoteStrays reports the next record of a derivation's partition. It repartitions the derivation, which keeps its state, or
+// pauses it if that cannot bring the group together. It does nothing if the derivation has changed or stopped.
 type NoteStrays struct {
 	ID      uint64 `json:"id"`
 	Version uint64 `json:"version"`
-	// Found describes the stray; empty for none.
+	// Found describes a stray that has a key.
 	Found string `json:"found,omitempty"`
-	// Foreign means that producers with another partitioner than the broker's have placed the first records.
+	// Keyless means that the record has no key.
+	Keyless bool `json:"keyless,omitempty"`
+	// Foreign means that the record is no stray, but another partitioner than the broker's has placed it.
 	Foreign bool `json:"foreign,omitempty"`
 }
 
 func (NoteStrays) kind() (string, int) { return "note_strays", 1 }
 
 func (c NoteStrays) apply(next *Image, at time.Time) (Result, error) {
-	old := next.DerivationByID(c.ID)
-	if old == nil || old.Step != nil || old.Version != c.Version || old.Paused || old.Held || old.Strays == StraysFound ||
-		c.Found == "" && old.Strays != StraysUnknown {
+	step := next.DerivationByID(c.ID)
+	if step == nil {
 		return Result{}, nil
 	}
-	d := *old
-	d.Strays = StraysFound
-	switch stage := slices.IndexFunc(d.Stages, func(s Stage) bool { return s.StateName != "" }); {
-	case c.Found == "" && c.Foreign:
+	d := *step.Declared()
+	if !d.ChecksStrays() || d.Version != c.Version || d.Paused || d.Held {
+		return Result{}, nil
+	}
+	var err error
+	switch {
+	case d.Strays == StraysNone && c.Foreign:
 		d.Strays = StraysForeign
-	case c.Found == "":
-		d.Strays = StraysNone
-	case old.Strays == StraysUnknown && stage >= 0:
-		// The replaced version has written nothing, so it need not be retired.
-		d.Version, d.UpdatedAt, d.Removed = next.count(countDerivation, d.Name), at, nil
-		if err := (shuffles{next}).create(Grouping{Stage: stage, By: GroupByKey}, &d); err != nil {
-			return Result{}, err
-		}
-	case old.Strays == StraysNone || old.Strays == StraysForeign:
-		d.Paused, d.UpdatedAt = true, at
+	case d.Strays == StraysNone:
+		d.Strays = StraysFound
+		err = shuffles{next}.convert(&d, GroupByKey, at)
+	case c.Keyless && d.Shuffle == nil:
+		err = shuffles{next}.convert(&d, GroupByPartition, at)
+	case c.Found != "":
+		d.Strays, d.Paused, d.UpdatedAt = StraysFound, true, at
 		d.Halted = fmt.Sprintf("paused: %s, so its group can be in several partitions; replay the derivation to repartition it, "+
 			"or resume it to accept separate state for each partition", c.Found)
+	default:
+		return Result{}, nil
+	}
+	if err != nil {
+		return Result{}, err
 	}
 	next.putDerivation(&d)
 	return Result{Changed: true, Derivation: &d}, nil
 }
 
-// firstStrays returns the Strays of a derivation that begins without state and without repartitioning.
-func (g *Grouping) firstStrays(source *Topic, running bool) Strays {
-	switch {
-	case !g.Stateful || source.Partitions == 1:
-		return ""
-	case running:
-		return StraysNone
+// ChecksStrays reports whether the tasks that read the derivation's source must stop before a stray.
+func (d *Derivation) ChecksStrays() bool {
+	return (d.Strays == StraysNone || d.Strays == StraysForeign) && d.KeepsPartitions() && slices.ContainsFunc(d.Stages, Stage.hasState)
+}
+
+func (s Stage) hasState() bool { return s.StateName != "" }
+
+// convert makes d a new version that is repartitioned and continues the state.
+func (s shuffles) convert(d *Derivation, by string, at time.Time) (err error) {
+	if d.Retired, err = (PutDerivation{Name: d.Name, Retire: true}).retire(d); err != nil {
+		return err
 	}
-	return StraysUnknown
+	d.Version, d.UpdatedAt = s.count(countDerivation, d.Name), at
+	stage := slices.IndexFunc(d.Stages, Stage.hasState)
+	return s.create(Shuffle{Stage: stage, By: by, Inherited: s.Topic(d.Topic).Partitions}, d)
+}
+
+// firstStrays returns the Strays of a derivation that begins without state and without repartitioning.
+func (g *Grouping) firstStrays(source *Topic) Strays {
+	if !g.Stateful || source.Partitions == 1 {
+		return ""
+	}
+	return StraysNone
 }

@@ -58,7 +58,8 @@ func (u user) readsTable(topic string) bool {
 	return slices.ContainsFunc(u.stages, func(s Stage) bool { return slices.Contains(s.Tables, topic) })
 }
 
-func (t *Topic) compacted() bool {
+// Compacted reports whether the topic's cleanup.policy includes compaction.
+func (t *Topic) Compacted() bool {
 	var c TopicConfig
 	_ = setCleanup(&c, t.Config[keyCleanupPolicy]) // it never fails
 	return c.Cleanup == CleanupCompact || c.Cleanup == CleanupBoth
@@ -74,7 +75,7 @@ func (ts Tables) Topic(name string) (*Topic, error) {
 	case t == nil:
 		return nil, errcode.New(errcode.InvalidPipeline,
 			"table %q does not exist; create the topic with cleanup.policy=compact", clip(name))
-	case !t.compacted():
+	case !t.Compacted():
 		return nil, errcode.New(errcode.InvalidPipeline, "table %q is not compacted; set cleanup.policy=compact on the topic", name)
 	default:
 		return t, nil
@@ -117,7 +118,7 @@ func (ts Tables) checkStage(place abi.Place, s Stage, earlier []Stage) error {
 
 // checkChange refuses a change after which a table is not compacted.
 func (ts Tables) checkChange(changed *Topic) error {
-	if changed.compacted() {
+	if changed.Compacted() {
 		return nil
 	}
 	users := labelsOf(ts.Image.users(func(u user) bool { return u.readsTable(changed.Name) }))

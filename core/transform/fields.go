@@ -83,7 +83,8 @@ type steps []step
 // valueStage describes how the stage at an index decodes values.
 func (all steps) valueStage(index int) serde.Stage {
 	s := all[index]
-	stage := serde.Stage{Paths: s.Paths, KeyHash: s.keyHash, Since: s.since, Joins: len(s.Tables) > 0}
+	stage := serde.Stage{Paths: s.Paths, KeyHash: s.keyHash, Rekeys: s.plugin == "rekey", Since: s.since, Joins: len(s.Tables) > 0}
+	stage.AfterDecoding = stage.Rekeys && slices.ContainsFunc(all[:index], func(s step) bool { return s.Decodes() })
 	switch {
 	case s.Encode != "":
 		stage.Target = serde.Target{JSON: s.EncodesJSON(), SchemaID: s.SchemaID, Prunes: s.Prunes()}

@@ -171,7 +171,7 @@ func (l *Loader) compile(ctx context.Context, spec Spec, logger *slog.Logger) (_
 		p.Release()
 		return nil, err
 	}
-	if spec.Shuffle != nil {
+	if spec.Shuffle != nil && !p.partitioning.Orders { // a tail without stages cannot refuse what the output does not accept
 		p.output = p.partitioning.Output
 	}
 	if spec.Candidate != nil {

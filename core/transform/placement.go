@@ -32,7 +32,7 @@ func (p Placement) keepsNumbers(ctx context.Context, topic string, partitions in
 		d := p.Image.Derivation(e.To.Name)
 		n := p.Image.Topic(d.Output).Partitions
 		equal := n == p.Image.Topic(d.Topic).Partitions || d.Topic == topic && n == partitions
-		return e.Kind == flow.Read && equal && n > 1 && d.Shuffle == nil && !p.rekeys(ctx, d.Stages)
+		return e.Kind == flow.Read && equal && n > 1 && d.KeepsPartitions() && !p.rekeys(ctx, d.Stages)
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/internal/transforms/shuffle"
 	"github.com/wasmill/wasmill/core/metadata"
+	"github.com/wasmill/wasmill/core/record"
 	"github.com/wasmill/wasmill/wasm/abi"
 	"github.com/wasmill/wasmill/wasm/pipeline"
 )
@@ -31,6 +32,9 @@ type Partitioning struct {
 	Head uint64
 	// Rekeys and Aggregates say that a stage is the built-in plugin rekey or aggregate.
 	Rekeys, Aggregates bool
+	// Orders is metadata.Grouping.Orders, and ByPartition stands for metadata.GroupByPartition.
+	Orders, ByPartition bool
+	Inherited           int32 // as in metadata.Shuffle
 
 	selector *shuffle.Selector                    // nil unless Output is a shuffle topic
 	newCodec func(context.Context) pipeline.Codec // of the stage that groups; it or its result is nil if that gets values as they are
@@ -56,11 +60,16 @@ func (l *Loader) partitioningOf(ctx context.Context, spec Spec) (_ *Partitioning
 	if spec.Shuffle == nil {
 		return p, nil
 	}
+	by := spec.Shuffle.By
+	if p.ByPartition = by == metadata.GroupByPartition; p.ByPartition {
+		by = metadata.GroupByKey
+	}
+	p.Orders, p.Inherited = spec.Shuffle.Stage == len(spec.Stages), spec.Shuffle.Inherited
 	if p.Head = spec.Shuffle.Head; spec.Tail {
 		return p, nil
 	}
 	p.Output = spec.Shuffle.Topic()
-	if p.selector, err = shuffle.NewSelector(spec.Shuffle.By); err != nil {
+	if p.selector, err = shuffle.NewSelector(by); err != nil {
 		return nil, errcode.New(errcode.InvalidPipeline, "%s: %w", spec.Name, err)
 	}
 	if !p.selector.ReadsValue() {
@@ -89,9 +98,9 @@ func shuffleStages(all steps) []shuffle.Stage {
 	return stages
 }
 
-// Assign sets the Partition of each record that goes to the shuffle topic. A record that cannot be decoded gets that of
-// the empty group, where the stage fails on it. The error is never a record's fault.
-func (p *Partitioning) Assign(ctx context.Context, records []pipeline.Emitted, partitions int32) error {
+// Assign sets the Partition of each record that goes from a source partition to the shuffle topic. A record that cannot be
+// decoded gets that of the empty group, where the stage fails on it. The error is never a record's fault.
+func (p *Partitioning) Assign(ctx context.Context, records []pipeline.Emitted, source, partitions int32) error {
 	var codec pipeline.Codec
 	if p.newCodec != nil && partitions > 1 {
 		if codec = p.newCodec(metered(ctx)); codec != nil {
@@ -111,7 +120,15 @@ func (p *Partitioning) Assign(ctx context.Context, records []pipeline.Emitted, p
 			}
 			value = decoded
 		}
-		e.Partition = p.selector.Partition(e.Key, value, partitions)
+		if p.Inherited == 0 {
+			e.Partition = p.selector.Partition(e.Key, value, partitions)
+		} else if group := p.selector.Group(e.Key, value); len(group) == 0 {
+			e.Partition = partitions - 1
+		} else if p.ByPartition {
+			e.Partition = source % p.Inherited
+		} else {
+			e.Partition = record.PartitionForKey(group, p.Inherited)
+		}
 	}
 	return nil
 }

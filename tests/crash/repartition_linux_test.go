@@ -16,6 +16,15 @@ import (
 // TestRepartitioningUnderClusterFaults counts the values of commands, which are spread over all partitions. The counts of
 // each value must rise by one, up to the number of its records.
 func TestRepartitioningUnderClusterFaults(t *testing.T) {
+	countUnderFaults(t, "value", func(r client.Record) []byte { return r.Value })
+}
+
+// TestHandoverUnderClusterFaults counts by key. Records without a key then make the running derivation repartition itself.
+func TestHandoverUnderClusterFaults(t *testing.T) {
+	countUnderFaults(t, "key", func(r client.Record) []byte { return r.Key })
+}
+
+func countUnderFaults(t *testing.T, by string, group func(client.Record) []byte) {
 	if testing.Short() {
 		t.Skip("slow; make test-full runs it")
 	}
@@ -29,7 +38,7 @@ func TestRepartitioningUnderClusterFaults(t *testing.T) {
 		harness.CreateTopic(t, c, client.TopicSpec{Name: name, Partitions: partitions})
 	}
 	must(c.PutDerivation(t.Context(), "counts", client.DerivationSpec{
-		Topic: "commands", Output: "counts", Stages: []client.Stage{{Module: "aggregate", Config: []byte(`{"by":"value"}`)}},
+		Topic: "commands", Output: "counts", Stages: []client.Stage{{Module: "aggregate", Config: fmt.Appendf(nil, `{"by":%q}`, by)}},
 	}))(t)
 	p, stop, stopped := f.producer("commands"), make(chan struct{}), make(chan struct{})
 	go func() {
@@ -39,6 +48,9 @@ func TestRepartitioningUnderClusterFaults(t *testing.T) {
 	f.kill(f.any())
 	for end := time.Now().Add(time.Duration(setting(t, secondsVariable, 5)) * time.Second); time.Now().Before(end); {
 		f.wait(time.Second)
+		for range partitions {
+			_ = p.Send(t.Context(), client.Record{Value: []byte("no key")}, nil) // the test reads what was stored
+		}
 		f.fail()
 	}
 	f.heal()
@@ -49,7 +61,7 @@ func TestRepartitioningUnderClusterFaults(t *testing.T) {
 	c = f.brokers[f.any()].Client(t)
 	want, got, records := map[string]int{}, map[string]int{}, int64(0)
 	for number := range int32(partitions) {
-		readPartition(t, c, "commands", number, func(r client.Record) { want[string(r.Value)]++; records++ })
+		readPartition(t, c, "commands", number, func(r client.Record) { want[string(group(r))]++; records++ })
 	}
 	for until := time.Now().Add(patience); ; <-time.After(50 * time.Millisecond) {
 		d, err := c.Derivation(t.Context(), "counts")

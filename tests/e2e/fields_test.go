@@ -109,6 +109,7 @@ func TestFieldsAreFollowed(t *testing.T) {
 	run("unless they are pruned", f.pruned, "wide")
 	run("to their groups", f.grouped)
 	run("in the keys of a table", f.inKeys, "keyed")
+	run("from the key of a tombstone", f.inTombstones, "deletions")
 	run("after their writers have gone", f.afterDeletion, "source")
 	run("to their conversion behind a topic", f.convertedDownstream, "days")
 	run("to another time unit", f.rescaled, "times")
@@ -210,6 +211,23 @@ func (f *fieldFlow) inKeys() {
 	produce(f.T, f.c, "sales", 0, `{"at":"eu","n":1}`)
 	for _, name := range []string{"tenant", "org"} {
 		f.want("sales", `{"at":"eu","n":1,"r":1}`, `lookup,config={"table":"keyed","key":{"id":"value.n","`+name+`":"value.at"},"into":"r"}`)
+	}
+}
+
+// A tombstone gets the key of its row, whether rekey or an earlier stage decodes the values.
+func (f *fieldFlow) inTombstones() {
+	f.register("deletions-key", avroRecord("K", "tenant", avroString, "id", avroLong))
+	f.register("deletions-value", changeEvent(`["null",`+avroRecord("Row", "tenant", avroString, "id", avroLong)+`]`))
+	const key = `{"tenant":"eu","id":1}`
+	f.cli("produce", "deletions", "--key", key, "--key-subject", "deletions-key", "--value-subject", "deletions-value",
+		"-f", inputFile(f.T, `{"op":"c","after":`+key+`}`, `{"op":"d","after":null}`))
+	for i, rekey := range []string{"rekey", "rekey,encode=json"} {
+		name := fmt.Sprint("rows-", i)
+		f.derive(name, "deletions", "unwrap,encode=json", rekey+`,config={"fields":["tenant","id"]}`)
+		awaitEnd(f.T, f.c, name, 0, 2)
+		if got := rows(f.T, f.c, name, 0); got[0].Key != "eu:1" || got[1].Key != "eu:1" || got[1].Value != "" {
+			f.Errorf("%s writes %+v", rekey, got)
+		}
 	}
 }
 

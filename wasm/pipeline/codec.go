@@ -30,6 +30,12 @@ type keyCodec interface {
 	EncodeKey(made, original []byte) ([]byte, error)
 }
 
+// tombstoneCodec is a Codec that decodes the keys of tombstones, for a module that makes plain keys from their fields.
+type tombstoneCodec interface {
+	// DecodeTombstoneKey is keyCodec.DecodeKey. The module's keys are not encoded.
+	DecodeTombstoneKey(dst, key []byte) (_ []byte, decoded bool, err error)
+}
+
 // convertingCodec is a Codec whose output has another format than its input. It also encodes the values that the module
 // keeps, and those of timers, for which original is nil.
 type convertingCodec interface{ Converts() }
@@ -110,6 +116,13 @@ func (r *run) decodeFrom(a int) error {
 				return err
 			}
 			d.values, rec.Value = values, values[start:len(values):len(values)]
+		} else if tombstones, ok := d.codec.(tombstoneCodec); ok {
+			values, decoded, err := tombstones.DecodeTombstoneKey(d.values, rec.Key)
+			if err != nil {
+				return err
+			} else if decoded {
+				d.values, rec.Key = values, values[start:len(values):len(values)]
+			}
 		}
 		if keys != nil {
 			if err := d.decodeKey(keys, &rec); err != nil {

@@ -1,6 +1,6 @@
 //! Sets the key of a record from fields of its JSON value.
 
-use json::{kind, plain_text, text, Field, Fields, Found, Kind, OnInvalid, Settings};
+use json::{kind, members, plain_text, text, Field, Fields, Found, Invalid, Kind, OnInvalid, Settings};
 use wasmill::{Emission, Output, Part, Record, Transform};
 
 const CODE_NOT_A_SCALAR: u16 = 2;
@@ -18,7 +18,7 @@ struct Rekey {
 }
 
 impl Transform for Rekey {
-    const FIELDS: u32 = wasmill::VALUE;
+    const FIELDS: u32 = wasmill::KEY | wasmill::VALUE;
 
     fn new(config: &str) -> Result<Self, String> {
         let mut s = Settings::new(config)?;
@@ -41,24 +41,43 @@ impl Transform for Rekey {
 
     fn record(&mut self, r: &Record, out: &mut Output) {
         let Some(value) = r.value() else {
-            return if self.keep_tombstones {
-                out.keep()
-            };
+            return self.tombstone(r.key().unwrap_or_default(), out);
         };
-        let found = match self.fields.find(value) {
-            Ok(found) => found,
-            Err(why) => return self.on_invalid.settle(why, out),
-        };
+        match self.make_key(value) {
+            Ok(()) => out.emit(&Emission { key: Part::Bytes(&self.key), ..Default::default() }),
+            Err(Fault::Invalid(why)) => self.on_invalid.settle(why, out),
+            Err(Fault::Field { index, code, why }) => {
+                let policy = if code == CODE_MISSING { self.on_missing } else { self.on_invalid };
+                policy.refuse(code, &format!("{} {why}", self.paths[index].text), out)
+            }
+        }
+    }
+}
+
+enum Fault {
+    Invalid(Invalid),
+    Field { index: usize, code: u16, why: &'static str },
+}
+
+impl Rekey {
+    /// A tombstone must follow its row, so it gets the key of that row if its old key has the fields.
+    fn tombstone(&mut self, old: &[u8], out: &mut Output) {
+        if !self.keep_tombstones {
+            return;
+        }
+        if self.make_key(connect_payload(old).unwrap_or(old)).is_ok() {
+            out.emit(&Emission { key: Part::Bytes(&self.key), ..Default::default() })
+        } else {
+            out.keep()
+        }
+    }
+
+    fn make_key(&mut self, value: &[u8]) -> Result<(), Fault> {
+        let found = self.fields.find(value).map_err(Fault::Invalid)?;
         self.key.clear();
-        for (index, path) in self.paths.iter().enumerate() {
-            let part = match scalar(value, found, index) {
-                Ok(part) if self.plain_numbers => plain_text(part).0,
-                Ok(part) => text(part),
-                Err((code, why)) => {
-                    let policy = if code == CODE_MISSING { self.on_missing } else { self.on_invalid };
-                    return policy.refuse(code, &format!("{} {why}", path.text), out);
-                }
-            };
+        for index in 0..self.paths.len() {
+            let part = scalar(value, found, index).map_err(|(code, why)| Fault::Field { index, code, why })?;
+            let part = if self.plain_numbers { plain_text(part).0 } else { text(part) };
             if index > 0 {
                 self.key.push(self.separator);
             }
@@ -70,8 +89,23 @@ impl Transform for Rekey {
                 self.key.push(c);
             }
         }
-        out.emit(&Emission { key: Part::Bytes(&self.key), ..Default::default() });
+        Ok(())
     }
+}
+
+/// Returns the payload of a key in the envelope of Kafka Connect.
+fn connect_payload(key: &[u8]) -> Option<&[u8]> {
+    let (mut count, mut has_schema, mut payload) = (0, false, None);
+    members(key, |m| {
+        count += 1;
+        match &*text(&key[m.key]) {
+            b"schema" => has_schema = true,
+            b"payload" => payload = Some(&key[m.value]),
+            _ => (),
+        }
+    })
+    .ok()?;
+    payload.filter(|_| has_schema && count == 2)
 }
 
 /// Returns the only match of a path, or the rejection code and reason.

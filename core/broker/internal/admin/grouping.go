@@ -29,9 +29,9 @@ type analysis struct {
 	needsFlow bool
 }
 
-// analyze takes resolved stages that read a topic.
+// analyze takes resolved stages that read a topic and write to an output.
 func (g groupings) analyze(
-	ctx context.Context, topic string, stages []metadata.Stage, stateful func(metadata.Stage) bool,
+	ctx context.Context, topic, output string, stages []metadata.Stage, stateful func(metadata.Stage) bool,
 ) (a analysis, _ error) {
 	described, err := g.Loader.ShuffleStages(ctx, g.Image, stages)
 	if err != nil {
@@ -40,7 +40,8 @@ func (g groupings) analyze(
 	for i := range described {
 		described[i].Stateful = stateful(stages[i])
 	}
-	a.Grouping, a.certain = shuffle.Analyze(described, g.Scattered(ctx, topic))
+	to := g.Image.Topic(output)
+	a.Grouping, a.certain = shuffle.Analyze(described, g.Scattered(ctx, topic), to != nil && to.Compacted())
 	a.needsFlow = a.Stateful || readsTables(stages) || shuffle.Has(described, "rekey") || shuffle.Has(described, "")
 	return a, nil
 }
@@ -48,7 +49,7 @@ func (g groupings) analyze(
 // stored analyzes the current version of a derivation.
 func (g groupings) stored(ctx context.Context, d *metadata.Derivation) (analysis, error) {
 	predatesIDs := d.KeepsState(g.Image) && !slices.ContainsFunc(d.Stages, func(s metadata.Stage) bool { return s.StateName != "" })
-	return g.analyze(ctx, d.Topic, d.Stages, func(s metadata.Stage) bool {
+	return g.analyze(ctx, d.Topic, d.Output, d.Stages, func(s metadata.Stage) bool {
 		if !predatesIDs {
 			return s.StateName != ""
 		}
@@ -59,7 +60,7 @@ func (g groupings) stored(ctx context.Context, d *metadata.Derivation) (analysis
 
 // split reports whether the groups of a derivation may span partitions, and whether that is certain.
 func (g groupings) split(ctx context.Context, d *metadata.Derivation) (may, certain bool) {
-	if d == nil || d.Shuffle != nil || !d.KeepsState(g.Image) || g.Image.Topic(d.Topic).Partitions == 1 {
+	if d == nil || !d.KeepsPartitions() || !d.KeepsState(g.Image) || g.Image.Topic(d.Topic).Partitions == 1 {
 		return false, false
 	}
 	a, err := g.stored(ctx, d)
@@ -93,7 +94,7 @@ func (svc *Derivations) group(ctx context.Context, c *metadata.PutDerivation) er
 	if err != nil || source == nil { // the command reports a missing topic
 		return err
 	}
-	a, err := g.analyze(ctx, c.Topic, stages, func(s metadata.Stage) bool {
+	a, err := g.analyze(ctx, c.Topic, c.Output, stages, func(s metadata.Stage) bool {
 		return slices.Contains(c.Stateful, metadata.ModuleRef(s.Module, s.Version))
 	})
 	if err != nil {
@@ -103,7 +104,7 @@ func (svc *Derivations) group(ctx context.Context, c *metadata.PutDerivation) er
 	a.WasSplit = certain || may && !a.certain
 	if svc.agreesOnFlow(ctx, a) {
 		c.Grouping = &a.Grouping
-	} else if a.Spans(source, old) && !a.WasSplit {
+	} else if a.Stateful && a.Spans(source, old) && !a.WasSplit {
 		return errcode.New(errcode.UnsupportedVersion, "derivation %s groups records across the partitions of topic %s, which needs "+
 			"format version %d; upgrade all brokers and finalize the upgrade", c.Name, c.Topic, metadata.FlowVersion)
 	}

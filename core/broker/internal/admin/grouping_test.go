@@ -147,25 +147,32 @@ func TestRecordsWithoutKeysFormOneGroup(t *testing.T) {
 	s.expect(t, 2, `{"count":2}`)
 }
 
+// TestRecordWithoutKeyAfterOthers begins with a key in the partition that the broker would choose, or in the other one.
 func TestRecordWithoutKeyAfterOthers(t *testing.T) {
-	for name, change := range map[string]api.DerivationChange{"replay": {StartFrom: api.StartEarliest}, "resume": {Paused: new(false)}} {
-		t.Run(name, func(t *testing.T) {
-			s := newCounting(t)
-			s.put(t, "in", 0, []byte("a"))
-			s.expect(t, 1, `{"count":1}`)
-			s.put(t, "in", 0, nil)
-			s.put(t, "in", 1, nil)
-			s.awaitPause(t, "has no key")
-			d, err := s.AlterDerivation(t.Context(), "out", change, nil)
+	key := []byte("a")
+	for _, partition := range []int32{0, 1} {
+		s := newCounting(t)
+		s.put(t, "in", partition, key)
+		s.expect(t, 1, `{"count":1}`)
+		s.put(t, "in", 0, nil)
+		s.put(t, "in", 1, []byte{})
+		s.expect(t, 3, `{"count":2}`)
+		s.put(t, "in", partition, key)
+		s.expect(t, 4, `{"count":2}`)
+
+		s.derive("in", "out", api.Stage{Module: "pass"}, api.Stage{Module: "aggregate"})
+		s.put(t, "in", partition, key)
+		s.expect(t, 5, `{"count":3}`)
+		d, err := s.Derivation(t.Context(), "out")
+		if s.check(err); d.SplitGroups || d.Paused {
+			t.Errorf("%+v", d)
+		}
+		err = s.Parts.Derivations.Topics.AlterBy(t.Context(), "in", api.TopicChange{Partitions: 3}, admin.Plan{ValidateOnly: true})
+		if partition == record.PartitionForKey(key, 2) {
 			s.check(err)
-			if replays := change.StartFrom != ""; d.SplitGroups == replays {
-				t.Fatalf("%+v", d)
-			} else if !replays {
-				s.expect(t, 3, `{"count":1}`)
-			} else if got := brokertest.ReadN(t, s.Broker, "out", 0, 4); !slices.Contains(got, `{"count":2}`) {
-				t.Errorf("the results are %q", got)
-			}
-		})
+		} else {
+			brokertest.WantError(t, err, errcode.InvalidPartitions)
+		}
 	}
 }
 
@@ -191,7 +198,7 @@ func TestMergedSourcesKeepAKeyTogether(t *testing.T) {
 		s.put(t, "hashed", 0, key)
 		s.expect(t, 1, `{"count":1}`)
 		feed("kept")
-		s.awaitPause(t, "is not in the partition")
+		s.expect(t, 2, `{"count":2}`)
 	}
 }
 

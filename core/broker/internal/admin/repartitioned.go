@@ -28,6 +28,12 @@ func addTail(info *api.Derivation, s *metadata.Shuffle, partitions int32, tail [
 			continue
 		}
 		t, known := byNumber[p.Partition%partitions]
+		if last := byNumber[partitions-1]; s.Inherited > 0 && p.Partition == 0 { // it has no source partition of its number
+			t.Error = cmp.Or(t.Error, last.Error)
+			if last.WaitingFor != "" && t.WaitingFor == "" {
+				t.StreamTimeMS, t.WaitingFor = last.StreamTimeMS, last.WaitingFor
+			}
+		}
 		p.Error, p.StreamTimeMS, p.WaitingFor = cmp.Or(p.Error, t.Error), t.StreamTimeMS, t.WaitingFor
 		if !known && p.Error == "" {
 			p.Error = "the stages after the repartitioning do not report their progress; retry in a moment"

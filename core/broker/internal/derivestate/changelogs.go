@@ -41,7 +41,7 @@ func (c *Changelogs) Exists(id uint64) bool { return c.Topics.Meta.Image().Topic
 // Create implements derive.Changelogs. The tasks of all partitions call it at about the same time.
 func (c *Changelogs) Create(ctx context.Context, d *metadata.Derivation, number int32) error {
 	config := map[string]string{"cleanup.policy": "compact", "delete.retention.ms": "3600000", "segment.bytes": "16777216"}
-	return c.create(ctx, topicOf(d.ID), config, d, number)
+	return c.create(ctx, topicOf(d.StateID()), config, d, number)
 }
 
 func (c *Changelogs) create(ctx context.Context, name string, config map[string]string, d *metadata.Derivation, number int32) error {

@@ -72,10 +72,10 @@ func (s Stage) by() string {
 }
 
 // Analyze returns the grouping of a derivation's stages. rekeyed says that the source has records outside the partitions
-// of their keys. certain is false if Regroups only follows from a module that may change keys.
+// of their keys, and compacted describes the output. certain is false if Regroups only follows from a module that may change keys.
 //
 // There is one shuffle, before the first stateful stage. If later stages need other groups, it has a single partition.
-func Analyze(stages []Stage, rekeyed bool) (g metadata.Grouping, certain bool) {
+func Analyze(stages []Stage, rekeyed, compacted bool) (g metadata.Grouping, certain bool) {
 	g.By = metadata.GroupByKey
 	byKey, known := !rekeyed, rekeyed // the records of a key are in one partition; they are known not to be
 	for i, s := range stages {
@@ -93,6 +93,9 @@ func Analyze(stages []Stage, rekeyed bool) (g metadata.Grouping, certain bool) {
 		if s.Plugin != "aggregate" && !s.keepsKeys() { // the key of an aggregate's output is its group
 			byKey, known = false, known || s.Plugin == "rekey"
 		}
+	}
+	if !g.Stateful && compacted && Has(stages, "rekey") {
+		g.Orders, g.Stage = true, len(stages)
 	}
 	return g, certain
 }

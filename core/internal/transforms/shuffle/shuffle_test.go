@@ -101,8 +101,20 @@ func TestAnalyze(t *testing.T) {
 		"field named by a secret":        {[]Stage{plugin("aggregate", `{"by":{"$secret":"s"}}`)}, false, moved(0, ""), true},
 		"state after a script's own":     {[]Stage{statefulScript, count}, false, moved(0, ""), false},
 	} {
-		if got, certain := Analyze(c.stages, c.rekeyed); got != c.want || certain != c.certain {
+		if got, certain := Analyze(c.stages, c.rekeyed, false); got != c.want || certain != c.certain {
 			t.Errorf("%s: %+v, certain %t", name, got, certain)
+		}
+	}
+}
+
+func TestNewKeysInACompactedOutputAreOrdered(t *testing.T) {
+	rekey, filter := Stage{Plugin: "rekey"}, Stage{Plugin: "filter"}
+	if got, _ := Analyze([]Stage{rekey, filter}, false, true); got != (metadata.Grouping{Stage: 2, By: "key", Orders: true}) {
+		t.Errorf("with rekey: %+v", got)
+	}
+	for _, stages := range [][]Stage{{filter}, {rekey, {Plugin: "aggregate", Stateful: true}}} {
+		if got, _ := Analyze(stages, false, true); got.Orders {
+			t.Errorf("%+v: %+v", stages, got)
 		}
 	}
 }

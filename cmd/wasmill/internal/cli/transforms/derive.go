@@ -161,11 +161,14 @@ func (a commands) showDerivation(d *client.Derivation) error {
 			fmt.Fprintln(w, "Idle timeout  off")
 		}
 		if r := d.Repartition; r != nil {
-			by := ""
+			place, by := fmt.Sprintf("before stage %d", r.Stage), ""
+			if r.Stage == len(d.Stages) {
+				place = "after the last stage"
+			}
 			if r.By != "" {
 				by = " by " + display.Plain(r.By)
 			}
-			fmt.Fprintf(w, "Repartition   before stage %d%s, into %s, %s pending\n", r.Stage, by,
+			fmt.Fprintf(w, "Repartition   %s%s, into %s, %s pending\n", place, by,
 				display.Plural(int64(r.Partitions), "partition"), display.Count(r.Pending))
 		}
 		fmt.Fprintf(w, "Version       %d\nState         %s\nUpdated       %s\n\n", d.Version, cmp.Or(pauseState(d), "running"), display.When(d.UpdatedAt))

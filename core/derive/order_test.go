@@ -1,0 +1,46 @@
+package derive
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/wasmill/wasmill/core/metadata"
+	"github.com/wasmill/wasmill/core/record"
+)
+
+func TestOlderRowDoesNotFollowANewerOne(t *testing.T) {
+	f := loadBuiltins(t).newFlow(t, map[string]int{"prices": 2, "latest": 1})
+	put := regroup("prices", "latest", 1, metadata.GroupByKey, builtin("rekey", `{"fields":["sku"]}`))
+	put.Grouping = &metadata.Grouping{Stage: 1, By: metadata.GroupByKey, Orders: true}
+	f.apply(put)
+	var want []string
+	send := func(number int, at int64, stored bool) {
+		t.Helper()
+		value, marker := fmt.Sprintf(`{"sku":"a","at":%d}`, at), fmt.Sprintf(`{"sku":"marker-%d"}`, len(want))
+		for _, v := range []string{value, marker} {
+			f.at("prices", number).produce(t, record.Record{Timestamp: at, Value: []byte(v)})
+		}
+		if stored {
+			want = append(want, value)
+		}
+		want = append(want, marker)
+		f.await("the row is processed", func() bool {
+			tail := f.image.Load().Derivation("latest").Shuffle.ID
+			pending, err := f.manager.Progress(tail)
+			return err == nil && slices.Contains(f.at("latest", 0).values(t), marker) && pending[0].Lag+pending[1].Lag == 0
+		})
+		if got := f.at("latest", 0).values(t); !slices.Equal(slices.Sorted(slices.Values(got)), slices.Sorted(slices.Values(want))) {
+			t.Fatalf("the output is %q, want %q", got, want)
+		}
+	}
+	send(0, epoch+20, true)
+	send(1, epoch+10, false)
+	f.restart()
+	send(1, epoch+15, false)
+	send(0, epoch+5, true) // within a partition, the order of the log decides
+	send(1, epoch+5, true)
+	send(0, time.Now().Add(24*time.Hour).UnixMilli(), true)
+	send(1, time.Now().UnixMilli(), true)
+}
