@@ -2,7 +2,6 @@ package derive
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"maps"
 	"slices"
@@ -130,15 +129,19 @@ func (m *Manager) relayedLanes(topic *metadata.Topic, led map[int32]*partition.P
 type mergedError struct{ offset int64 }
 
 func (e *mergedError) Error() string {
-	return fmt.Sprintf("the record at offset %d is out of time order, because the link's source fills the partition from several "+
+	return fmt.Sprintf("the record at offset %d would be late, because the link's source fills the partition from several "+
 		"others; windows on a linked topic cannot wait for them: derive into a local topic first and aggregate that, "+
-		"or resume the derivation to accept late records", e.offset)
+		"raise grace, or resume the derivation to accept late records", e.offset)
 }
 
-// checkLinkedOrder refuses a fetch that stream time would misjudge. A linked partition takes no ticks, so each of its
+// checkLinkedOrder refuses a fetch with a record that merging has made late. A linked partition takes no ticks, so each of its
 // records advances stream time. It returns false while the link's source has yet to answer.
 func (t *task) checkLinkedOrder(ctx context.Context, source *metadata.Topic, f partition.Fetched) (bool, error) {
-	if source.Link == nil || t.Flow == nil || t.meta.Resumed > 0 || !t.hasTimers() {
+	if source.Link == nil || t.Flow == nil || t.meta.Resumed > 0 || !t.stateful() || !t.pipeline.Partitioning().Aggregates {
+		return true, nil
+	}
+	w, windowed := windowOf(t.meta.Stages)
+	if !windowed {
 		return true, nil
 	}
 	lanes, pending := t.Flow.LinkLanes(source, idleTimeout(t.meta))
@@ -146,29 +149,15 @@ func (t *task) checkLinkedOrder(ctx context.Context, source *metadata.Topic, f p
 	if !known || !l.Fed {
 		return !pending || known || lanes != nil && len(lanes) == 0, nil
 	}
-	offset, err := t.firstOutOfOrder(ctx, f)
+	offset, err := t.firstLate(ctx, f, w)
 	if err == nil && offset >= 0 && l.Merged {
 		err = &mergedError{offset}
 	}
 	return err == nil && (offset < 0 || !pending || l.End > offset), err
 }
 
-// hasTimers reports whether a stage has a pending timer, or is known to set one.
-func (t *task) hasTimers() bool {
-	if !t.stateful() {
-		return false
-	}
-	if slices.ContainsFunc(t.stages(), hasTimer) {
-		return true
-	}
-	return t.pipeline.Partitioning().Aggregates && slices.ContainsFunc(t.meta.Stages, func(s metadata.Stage) bool {
-		var config struct{ Size string }
-		return s.StateName != "" && json.Unmarshal(s.Config, &config) == nil && config.Size != ""
-	})
-}
-
-// firstOutOfOrder returns the offset of the first record that is older than an earlier one, or -1.
-func (t *task) firstOutOfOrder(ctx context.Context, f partition.Fetched) (int64, error) {
+// firstLate returns the offset of the first record whose window an earlier one closes, or -1.
+func (t *task) firstLate(ctx context.Context, f partition.Fetched, w window) (int64, error) {
 	x, reached := transform.GetTransformer(), t.lane.Source
 	defer transform.PutTransformer(x)
 	for batch, err := range record.All(f.Batches) {
@@ -183,7 +172,7 @@ func (t *task) firstOutOfOrder(ctx context.Context, f partition.Fetched) (int64,
 		}
 		for _, r := range x.All() {
 			offset := batch.BaseOffset() + int64(r.OffsetDelta)
-			if r.Timestamp < reached && offset >= t.next.Load() {
+			if r.Value != nil && w.misses(r.Timestamp, reached) && offset >= t.next.Load() {
 				x.Release()
 				return offset, nil
 			}

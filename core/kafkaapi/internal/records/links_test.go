@@ -187,9 +187,11 @@ func TestEventTimeCrossesTwoLinks(t *testing.T) {
 	b.want("counts", `"count":2`, `"count":2`)
 	c.want("counts", `"count":2`, `"count":2`)
 
-	// The linked topic itself takes no ticks.
+	// The linked topic itself takes no ticks. Only a grace period covers its disorder.
+	b.derive("merged", "patient", "aggregate", `{"size":"1m","grace":"2m","emit":"updates"}`, 0)
+	b.want("patient", `"count":1`, `"count":1`, `"count":1`, `"count":2`, `"count":2`, `"count":2`)
 	b.derive("merged", "direct", "aggregate", `{"size":"1m"}`, 0)
-	b.awaitReport("direct", "the record at offset 3 is out of time order")
+	b.awaitReport("direct", "the record at offset 3 would be late")
 	replicatest.Await(t, "the derivation is paused", func() bool {
 		d, err := b.Derivation(t.Context(), "direct")
 		return err == nil && d.Paused
