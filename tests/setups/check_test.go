@@ -159,6 +159,10 @@ func (r *run) await(n *node) {
 			}
 			err = fmt.Errorf("offset %d of partition %d is pending: %s", pending[0].offset, p, asJSON(s))
 		}
+		unreported := slices.ContainsFunc(s.Progress, func(p client.DerivationProgress) bool { return p.Error != "" })
+		if err == nil && s.Repartition != nil && (s.Repartition.Pending > 0 || unreported) {
+			err = fmt.Errorf("records may be pending after the repartitioning: %s", asJSON(s))
+		}
 		return err
 	})
 }
