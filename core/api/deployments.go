@@ -31,6 +31,8 @@ type DeploymentSwitch struct {
 	AllowMixed []string `json:"allow_mixed,omitempty"`
 	// DrainTimeoutMS is how long a step may make no progress before the switch is refused. The default is 20,000.
 	DrainTimeoutMS int64 `json:"drain_timeout_ms,omitempty"`
+	// HoldTimeoutMS is how long producers may wait for steps and transactions in one attempt. The default is 4,000.
+	HoldTimeoutMS int64 `json:"hold_timeout_ms,omitempty"`
 }
 
 // DeploymentChange is one change of a switch. It has Delete, or the definition of its kind, or Paused, or the last two.

@@ -206,6 +206,8 @@ type DerivationSpec struct {
 type DerivationChange struct {
 	Paused    *bool  `json:"paused,omitempty"`
 	StartFrom string `json:"start_from,omitempty"` // where it begins anew, as in DerivationSpec
+	// AllowMixed also restarts it at records that it could expose, because a deployment has moved a mask upstream of them.
+	AllowMixed bool `json:"allow_mixed,omitempty"`
 }
 
 // Derivation continuously runs a topic's records through a pipeline into other topics.

@@ -22,7 +22,8 @@ func (b *Broker) AlterTopic(ctx context.Context, name string, change api.TopicCh
 	if err := b.rules.AlterTopic(ctx, name, change); err != nil {
 		return nil, err
 	}
-	return b.topics.AlterTopic(ctx, name, change)
+	t, err := b.topics.AlterTopic(ctx, name, change)
+	return t, b.redact.Refusal(ctx, err)
 }
 
 // DeleteTopic deletes a topic and its records.
@@ -35,7 +36,7 @@ func (b *Broker) DeleteTopic(ctx context.Context, name string) error {
 			return err
 		}
 	}
-	return b.topics.DeleteTopic(ctx, name)
+	return b.redact.Refusal(ctx, b.topics.DeleteTopic(ctx, name))
 }
 
 // DeleteRecords deletes the records of a partition before an offset, and returns the log start offset that there is
@@ -130,7 +131,7 @@ func (b *Broker) DeleteModule(ctx context.Context, name string, version int) err
 	if err := b.guard.Allow(ctx, auth.Delete, auth.Module.Named(name)); err != nil {
 		return err
 	}
-	return b.modules.DeleteModule(ctx, name, version)
+	return b.redact.Refusal(ctx, b.modules.DeleteModule(ctx, name, version))
 }
 
 // DryRun runs a module on given records and returns every verdict. Nothing is written, nor is it seen in the module's log
@@ -245,7 +246,7 @@ func (b *Broker) DeleteView(ctx context.Context, name string, expected *uint64) 
 	if err := b.guard.Allow(ctx, auth.Delete, auth.View.Named(name)); err != nil {
 		return err
 	}
-	return b.transforms.DeleteView(ctx, name, expected)
+	return b.redact.Refusal(ctx, b.transforms.DeleteView(ctx, name, expected))
 }
 
 // Pipeline describes a topic's write pipeline, and what it did at the brokers that can be reached.
@@ -310,7 +311,7 @@ func (b *Broker) PutDerivation(
 	if d, created, err = b.derivations.PutDerivation(ctx, name, spec, expected); d != nil {
 		d.Warnings = report.Before(access.Warner(b.redact).Derivation(ctx, d).Warnings)
 	}
-	return b.redact.Derivation(ctx, d), created, err
+	return b.redact.Derivation(ctx, d), created, b.redact.Refusal(ctx, err)
 }
 
 // AlterDerivation pauses a derivation or resumes it, or lets it begin anew somewhere: what it has derived stays, and is

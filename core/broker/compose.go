@@ -69,7 +69,7 @@ func (a *assembly) compose() {
 	a.delays, a.lanes = intake.NewDelays(a.catalog), &intake.Lanes{Catalog: a.catalog}
 	to := produce.Destinations{
 		Catalog: a.catalog, Phases: request.Phases{Tracer: o.Tracer, Observer: o.Observer}, Image: meta.Image,
-		Leaders: a.leaders, Transactions: a.transactions,
+		Leaders: a.leaders, Transactions: a.transactions, Note: a.note,
 	}
 	a.composeReconciler(to, shares)
 	a.writer = produce.NewWriter(&produce.Writer{
@@ -262,7 +262,6 @@ func (a *assembly) composeTables(shares *catalog.GuestShares) {
 		SyncEveryRun: a.opts.ManualTime,
 		MaxBytes:     cmp.Or(a.opts.MaxTableBytes, defaultMaxTableBytes), CacheBytes: a.opts.TableCacheBytes,
 	})
-	a.topics.End = a.lookups.Log.End
 	a.loader.UseTables(a.lookups)
 	a.compaction.TombstoneAge = a.lookups.TombstoneAge
 	a.stageTables = stageTables{guard: a.guard, loader: a.loader, builtins: builtins{a.guard, a.modules}}

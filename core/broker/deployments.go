@@ -17,7 +17,7 @@ func (a *assembly) composeDeployments() {
 		Meta: a.meta, Fresh: a.fresh, Changes: a.changes, Reader: a.reader, Derivations: a.derivations, Sinks: a.sinks,
 		Limits: deploy.DefaultLimits, Logger: a.logger, Lifetime: a.ctx,
 	}
-	a.topics.Grow = a.grow
+	a.topics.Grow, a.derivations.CheckStart = a.grow, a.deployments.CheckStart
 }
 
 // Deployments changes several steps of a flow together, so that each record passes the old flow or the new one.
@@ -63,8 +63,8 @@ func (d Deployments) End(ctx context.Context, id uint64) error {
 	return d.Broker.deployments.End(ctx, id)
 }
 
-// maxDrainTimeout bounds api.DeploymentSwitch.DrainTimeoutMS.
-const maxDrainTimeout = time.Hour
+// The bounds of api.DeploymentSwitch.DrainTimeoutMS and HoldTimeoutMS.
+const maxDrainTimeout, maxHoldTimeout = time.Hour, time.Minute
 
 // Switch makes all changes or none. Each needs the permissions of its own request. An error about one change has its
 // index in the field "change".
@@ -75,6 +75,9 @@ func (d Deployments) Switch(ctx context.Context, id uint64, s api.DeploymentSwit
 	}
 	if s.DrainTimeoutMS < 0 || s.DrainTimeoutMS > maxDrainTimeout.Milliseconds() {
 		return nil, errcode.New(errcode.InvalidRequest, "drain_timeout_ms must be from 0 to %d", maxDrainTimeout.Milliseconds())
+	}
+	if s.HoldTimeoutMS < 0 || s.HoldTimeoutMS > maxHoldTimeout.Milliseconds() {
+		return nil, errcode.New(errcode.InvalidRequest, "hold_timeout_ms must be from 0 to %d", maxHoldTimeout.Milliseconds())
 	}
 	ctx, tab := b.quotas.Open(ctx)
 	defer tab.ChargeFuel()
@@ -87,14 +90,15 @@ func (d Deployments) Switch(ctx context.Context, id uint64, s api.DeploymentSwit
 	for n, change := range s.Changes {
 		draft.Change = n
 		if err := draft.add(ctx, change); err != nil {
-			return nil, errcode.From(err).With("change", n)
+			return nil, b.redact.Refusal(ctx, errcode.From(err).With("change", n))
 		}
 	}
 	err := b.deployments.Switch(ctx, deploy.Request{
-		ID: id, Draft: &draft.Draft, AllowMixed: s.AllowMixed, Stall: time.Duration(s.DrainTimeoutMS) * time.Millisecond, Caller: d.rules(),
+		ID: id, Draft: &draft.Draft, AllowMixed: s.AllowMixed, Caller: d.rules(),
+		Stall: time.Duration(s.DrainTimeoutMS) * time.Millisecond, TopicHold: time.Duration(s.HoldTimeoutMS) * time.Millisecond,
 	})
 	if err != nil {
-		return nil, err
+		return nil, b.redact.Refusal(ctx, err)
 	}
 	result := &api.DeploymentResult{Warnings: []api.DeploymentWarning{}}
 	for n, change := range s.Changes {

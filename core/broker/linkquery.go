@@ -45,9 +45,13 @@ func (p *Partitions) Answer(ctx context.Context, name string, q linkquery.Questi
 		a.Lanes = b.derivations.Manager.Lanes(ctx, t.Meta, led, q.IdleTimeout)
 	}
 	now := t.Now().Meta
-	if a.Partitions = now.Partitions; q.Growth {
+	if q.Growth {
+		if now, err = b.deployments.WithBoundaries(ctx, now); err != nil {
+			return a, err
+		}
 		a.Growth = shape.Convert(now.Growth, func(g metadata.Growth) linkquery.Growth { return linkquery.Growth(g) })
 	}
+	a.Partitions = now.Partitions
 	return a, nil
 }
 

@@ -300,7 +300,8 @@ func (s *Security) PutSecret(ctx context.Context, name string, spec api.SecretSp
 	if err := s.guard.Allow(ctx, auth.Alter, auth.Secret.Named(name)); err != nil {
 		return nil, false, err
 	}
-	return s.secrets.Put(ctx, name, spec.Value)
+	secret, created, err := s.secrets.Put(ctx, name, spec.Value)
+	return secret, created, access.Redactor{Guard: s.guard}.Refusal(ctx, err)
 }
 
 // DeleteSecret deletes a secret that no stage references.
@@ -308,5 +309,5 @@ func (s *Security) DeleteSecret(ctx context.Context, name string) error {
 	if err := s.guard.Allow(ctx, auth.Delete, auth.Secret.Named(name)); err != nil {
 		return err
 	}
-	return s.accounts.Apply(ctx, metadata.DeleteSecret{Name: name})
+	return access.Redactor{Guard: s.guard}.Refusal(ctx, s.accounts.Apply(ctx, metadata.DeleteSecret{Name: name}))
 }

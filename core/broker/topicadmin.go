@@ -41,7 +41,7 @@ func (a TopicAdmin) Configure(ctx context.Context, name string, config map[strin
 	if err := a.b.guard.Allow(ctx, auth.AlterConfigs, auth.Topic.Named(name)); err != nil {
 		return err
 	}
-	return a.b.topics.AlterBy(ctx, name, api.TopicChange{Config: config}, admin.Plan{ValidateOnly: validateOnly})
+	return a.b.redact.Refusal(ctx, a.b.topics.AlterBy(ctx, name, api.TopicChange{Config: config}, admin.Plan{ValidateOnly: validateOnly}))
 }
 
 // Grow raises the number of a topic's partitions.
@@ -49,7 +49,7 @@ func (a TopicAdmin) Grow(ctx context.Context, name string, partitions int32, o T
 	if err := a.b.guard.Allow(ctx, auth.Alter, auth.Topic.Named(name)); err != nil {
 		return err
 	}
-	return a.b.assigner.Grow(ctx, name, partitions, o)
+	return a.b.redact.Refusal(ctx, a.b.assigner.Grow(ctx, name, partitions, o))
 }
 
 // Reassign starts moves of a topic's partitions and returns the result of each. With mayResize, moves that give all

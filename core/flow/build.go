@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 )
 
 // Stage is the part of a stage's definition that names topics.
@@ -81,6 +82,15 @@ func (b *Builder) stages(n Node, output string, stages []Stage) {
 	b.routers = append(b.routers, router{n, output, stages})
 }
 
+// routes adds the routes that a resource has taken, if one of some stages may still take them.
+func (b *Builder) routes(n Node, output string, stages []Stage, routed []string) {
+	for _, to := range routed {
+		if to != output && slices.ContainsFunc(stages, func(s Stage) bool { return s.MayRoute(to) }) {
+			b.writes(n, Route, to)
+		}
+	}
+}
+
 // Topic adds a topic.
 func (b *Builder) Topic(name string) { b.add(Topic.Named(name)) }
 
@@ -88,11 +98,7 @@ func (b *Builder) Topic(name string) { b.add(Topic.Named(name)) }
 func (b *Builder) Pipeline(topic string, stages []Stage, allWrites bool, routed ...string) {
 	n := b.add(Pipeline.Named(topic))
 	b.stages(n, topic, stages)
-	for _, to := range routed {
-		if (router{n, topic, stages}).mayCompute(to) {
-			b.writes(n, Route, to)
-		}
-	}
+	b.routes(n, topic, router{n, topic, stages}.computingStages(), routed)
 	b.allWrites[topic] = allWrites
 }
 
@@ -108,11 +114,7 @@ func (b *Builder) Derivation(name, topic, output string, stages []Stage, routed 
 	n := b.add(Derivation.Named(name))
 	b.reads(n, Read, topic)
 	b.stages(n, output, stages)
-	for _, to := range routed {
-		if to != output && slices.ContainsFunc(stages, func(s Stage) bool { return s.MayRoute(to) }) {
-			b.writes(n, Route, to)
-		}
-	}
+	b.routes(n, output, stages, routed)
 }
 
 // Queue adds a work queue on a topic or view. deadLetterTopic may be empty.
@@ -147,7 +149,7 @@ func (b *Builder) Returns(sink, topic string) { b.writes(Sink.Named(sink), Recor
 
 // Graph returns the graph of the definitions so far.
 func (b *Builder) Graph() *Graph {
-	nodes := slices.SortedFunc(maps.Keys(b.nodes), Node.compare)
+	nodes := slices.SortedFunc(maps.Keys(b.nodes), Node.Compare)
 	declared := slices.Clone(b.edges)
 	for _, r := range b.routers {
 		declared = r.appendRoutes(declared, nodes)
@@ -158,16 +160,19 @@ func (b *Builder) Graph() *Graph {
 			edges = append(edges, e)
 		}
 	}
-	g := newGraph(nodes, edges)
-	g.routers = slices.Clone(b.routers)
+	g := New(nodes, edges)
+	g.routers, g.allWrites = slices.Clone(b.routers), maps.Clone(b.allWrites)
 	return g
 }
 
-// newGraph takes ownership of its arguments. nodes are sorted.
-func newGraph(nodes []Node, edges []Edge) *Graph {
-	g := &Graph{nodes: nodes, edges: edges, from: map[Node][]Edge{}, into: map[Node][]Edge{}}
+// New returns the graph of nodes and edges that other graphs have listed. It takes ownership of both. The result knows no
+// stages, and thus no computed routes.
+func New(nodes []Node, edges []Edge) *Graph {
+	slices.SortFunc(nodes, Node.Compare)
+	g := &Graph{nodes: slices.Compact(nodes), edges: edges, from: map[Node][]Edge{}, into: map[Node][]Edge{}}
+	g.widened = sync.OnceValue(func() *Graph { return g.widen() })
 	compare := func(a, b Edge) int {
-		return cmp.Or(a.From.compare(b.From), cmp.Compare(a.To.Name, b.To.Name), cmp.Compare(a.To.Kind, b.To.Kind), cmp.Compare(a.Kind, b.Kind))
+		return cmp.Or(a.From.Compare(b.From), cmp.Compare(a.To.Name, b.To.Name), cmp.Compare(a.To.Kind, b.To.Kind), cmp.Compare(a.Kind, b.Kind))
 	}
 	slices.SortStableFunc(g.edges, compare) // a certain edge stays ahead of an equal, possible one
 	g.edges = slices.CompactFunc(g.edges, func(a, b Edge) bool { return compare(a, b) == 0 })
@@ -190,29 +195,35 @@ func (b *Builder) resolve(e Edge) Edge {
 	return e
 }
 
-// routeMembers are the members in which the configurations of built-in plugins name their destinations.
-var routeMembers = map[string][]string{"route": {"to", "otherwise"}, "cel": {"to", "otherwise"}, "aggregate": {"late_topic"}}
+// routeMembers are the members in which the configurations of built-in plugins name their destinations. nil stands for
+// members whose names are field values.
+var routeMembers = map[string][]string{
+	"route": {"to", "otherwise"}, "cel": {"to", "otherwise"}, "aggregate": {"late_topic"}, "route-by-field": nil,
+}
 
 // appendRoutes adds the certain routes before the possible ones.
 func (r router) appendRoutes(edges []Edge, nodes []Node) []Edge {
 	var certain, possible []string
 	for _, s := range r.stages {
-		for _, route := range s.Routes {
-			if !s.declaresRoutes(r.output) {
-				break
-			}
+		var declared []string
+		if s.declaresRoutes(r.output) {
+			declared = s.Routes
+		}
+		for _, route := range declared {
 			if prefix, prefixed := strings.CutSuffix(route, "*"); !prefixed {
 				certain = append(certain, route)
 			} else {
 				possible = append(possible, topicsWithPrefix(nodes, prefix)...)
 			}
 		}
+		members, routes := routeMembers[s.Module]
+		anyMember := !s.Builtin || routes && members == nil
 		visitStrings(s.Config, func(member, text string) {
 			switch {
 			case !s.MayRoute(text):
-			case slices.Contains(routeMembers[s.Module], member):
+			case slices.Contains(members, member):
 				certain = append(certain, text)
-			case (!s.Builtin || s.Module == "route-by-field") && !slices.Contains(s.Tables, text): // its members are field values
+			case anyMember && !slices.Contains(s.Tables, text):
 				possible = append(possible, text)
 			}
 		})
@@ -225,14 +236,9 @@ func (r router) appendRoutes(edges []Edge, nodes []Node) []Edge {
 	return edges
 }
 
-// mayCompute reports whether a module could route to a topic that its stage does not name.
-func (r router) mayCompute(topic string) bool {
-	return slices.ContainsFunc(r.stages, func(s Stage) bool { return !s.Builtin && !s.declaresRoutes(r.output) && s.MayRoute(topic) })
-}
-
 // topicsWithPrefix searches sorted nodes.
 func topicsWithPrefix(nodes []Node, prefix string) (names []string) {
-	first, _ := slices.BinarySearchFunc(nodes, Topic.Named(prefix), Node.compare)
+	first, _ := slices.BinarySearchFunc(nodes, Topic.Named(prefix), Node.Compare)
 	for _, n := range nodes[first:] {
 		if n.Kind != Topic || !strings.HasPrefix(n.Name, prefix) {
 			break

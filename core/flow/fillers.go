@@ -14,39 +14,6 @@ func (g *Graph) Fillers(table string, reader Node) []Node {
 	return slices.DeleteFunc(g.fillers(table), func(n Node) bool { return g.waitsFor(n, reader, map[Node]bool{}) })
 }
 
-// Undeclared returns the origins of a table, which are the topics that only producers are known to write, and to which a
-// derivation's module could compute a route. widened has those routes for the origins of all tables, so that its Fillers
-// never wait for each other. Both are nil if there are no such origins.
-func (g *Graph) Undeclared(table string) (origins []string, widened *Graph) {
-	for _, e := range g.computedRoutes(Topic.Named(table)) {
-		origins = append(origins, e.To.Name)
-	}
-	if origins == nil {
-		return nil, nil
-	}
-	var tables []Node
-	for _, e := range g.edges {
-		if e.Kind == Lookup {
-			tables = append(tables, e.From)
-		}
-	}
-	return slices.Compact(origins), newGraph(g.nodes, slices.Concat(g.edges, g.computedRoutes(append(tables, Topic.Named(table))...)))
-}
-
-func (g *Graph) computedRoutes(tables ...Node) (edges []Edge) {
-	for _, n := range append(g.Upstream(Internal, tables...), tables...) {
-		if n.Kind != Topic || len(g.Writers(n.Name)) > 0 {
-			continue
-		}
-		for _, r := range g.routers {
-			if r.node.Kind == Derivation && r.mayCompute(n.Name) {
-				edges = append(edges, Edge{From: r.node, To: n, Kind: Route, Possible: true})
-			}
-		}
-	}
-	return edges
-}
-
 func (g *Graph) fillers(table string) []Node {
 	return slices.DeleteFunc(g.Upstream(Internal, Topic.Named(table)), func(n Node) bool { return n.Kind != Derivation && n.Kind != Link })
 }

@@ -34,7 +34,8 @@ func (k Kind) Named(name string) Node { return Node{k, name} }
 // String is such as "derivation totals".
 func (n Node) String() string { return string(n.Kind) + " " + n.Name }
 
-func (n Node) compare(other Node) int {
+// Compare orders nodes by kind and name.
+func (n Node) Compare(other Node) int {
 	return cmp.Or(cmp.Compare(n.Kind, other.Kind), cmp.Compare(n.Name, other.Name))
 }
 
@@ -79,6 +80,8 @@ type Graph struct {
 	edges      []Edge
 	from, into map[Node][]Edge
 	routers    []router
+	allWrites  map[string]bool // by topic
+	widened    func() *Graph   // see Undeclared
 }
 
 // Nodes returns all nodes, by kind and name.
@@ -112,6 +115,20 @@ func (g *Graph) Upstream(follow Filter, targets ...Node) []Node {
 func (g *Graph) Downstream(follow Filter, origins ...Node) []Node {
 	found := search(g.from, func(e Edge) Node { return e.To }, follow, origins)
 	slices.Reverse(found)
+	return found
+}
+
+// Connected returns the starts, and the nodes that edges of either direction join to them.
+func (g *Graph) Connected(starts ...Node) map[Node]bool {
+	found := map[Node]bool{}
+	for queue := slices.Clone(starts); len(queue) > 0; queue = queue[1:] {
+		if n := queue[0]; !found[n] {
+			found[n] = true
+			for _, e := range slices.Concat(g.from[n], g.into[n]) {
+				queue = append(queue, e.From, e.To)
+			}
+		}
+	}
 	return found
 }
 

@@ -157,3 +157,25 @@ func TestUndeclaredFillersDoNotWaitForEachOther(t *testing.T) {
 		t.Errorf("the origins of a table with a writer are %v", origins)
 	}
 }
+
+func TestComputedRoutes(t *testing.T) {
+	b := withTopics("in noted guarded table out other")
+	b.Pipeline("in", []flow.Stage{{}}, false, "noted")
+	b.Pipeline("guarded", []flow.Stage{{Routes: []string{}}}, true)
+	b.Derivation("custom", "in", "out", lookup("table"))
+	g, in := b.Graph(), flow.Pipeline.Named("in")
+	if got := fmt.Sprint(g.Computing()); got != "[pipeline in derivation custom]" {
+		t.Errorf("computing: %s", got)
+	}
+	assumed := g.Assuming(func(n flow.Node) bool { return n == in }, []string{"in", "guarded"})
+	if got := fmt.Sprint(assumed.From(in)); got != "[{pipeline in pipeline guarded route true} {pipeline in topic in records false} {pipeline in topic noted route false}]" {
+		t.Errorf("edges: %s", got)
+	}
+	_, first := g.Undeclared("table")
+	if _, second := g.Undeclared("table"); first == nil || first != second {
+		t.Error("the widened graph is not shared")
+	}
+	if found := g.Connected(flow.Topic.Named("noted")); !found[flow.Topic.Named("table")] || found[flow.Topic.Named("other")] {
+		t.Errorf("connected: %v", found)
+	}
+}

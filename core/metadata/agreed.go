@@ -91,6 +91,7 @@ var agreedSince = map[string]map[int]int{
 	"adopt_objects":         {1: 14},
 	"finish_restore":        {1: 14},
 	"note_routes":           {1: 15},
+	"note_end":              {1: 15},
 	"note_strays":           {1: 15},
 	"begin_deployment":      {1: 15},
 	"renew_deployment":      {1: 15},

@@ -177,10 +177,10 @@ func (c SetPipeline) apply(next *Image, at time.Time) (Result, error) {
 	}
 	p := &Pipeline{
 		Topic: c.Topic, Version: next.count(countPipeline, c.Topic), Stages: stages, UpdatedAt: at, Candidate: candidate,
-		AllWrites: all,
+		AllWrites: all, RoutesNoted: next.agreed >= FlowVersion,
 	}
 	if old != nil {
-		p.Routed = old.Routed
+		p.Routed, p.RoutesNoted = old.Routed, old.RoutesNoted
 	}
 	next.pipelines = next.pipelines.With(c.Topic, p)
 	if c.Retire && old != nil {

@@ -212,7 +212,7 @@ func (d *Derivation) checkLoop(i *Image) error {
 		return nil
 	}
 	return errcode.New(errcode.InvalidPipeline, "derivation %s would feed itself: its records return to %s through %s",
-		d.Name, d.Topic, cycle[len(cycle)-1].From)
+		d.Name, d.Topic, cycle[len(cycle)-1].From).With("derivation", cycle[len(cycle)-1].From.Name)
 }
 
 func (c DeleteDerivation) apply(next *Image, _ time.Time) (Result, error) {

@@ -46,6 +46,7 @@ var decoders = map[string]func([]byte) (Command, error){
 	"adopt_objects":         decodeAs[AdoptObjects],
 	"finish_restore":        decodeAs[FinishRestore],
 	"note_routes":           decodeAs[NoteRoutes],
+	"note_end":              decodeAs[NoteEnd],
 	"note_strays":           decodeAs[NoteStrays],
 	"begin_deployment":      decodeAs[BeginDeployment],
 	"renew_deployment":      decodeAs[RenewDeployment],

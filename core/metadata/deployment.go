@@ -129,6 +129,10 @@ type SwitchFlow struct {
 	ID       uint64   `json:"id"`
 	Attempt  uint64   `json:"attempt,omitempty"` // 0 if it needs no holds
 	Commands Commands `json:"commands"`
+	// Unmasked is added to Topic.Unmasked, and Switched to Revision.Switched of each replaced version of a pipeline. The keys
+	// are topics.
+	Unmasked map[string]Unmasked `json:"unmasked,omitempty"`
+	Switched map[string][]string `json:"switched,omitempty"`
 }
 
 // EndDeployment ends the lease and its holds. It does nothing if the lease has already ended.
@@ -209,6 +213,18 @@ func (c SwitchFlow) apply(next *Image, at time.Time) (Result, error) {
 		}
 		if err != nil {
 			return Result{}, errcode.From(err).With("command", n)
+		}
+	}
+	for topic, u := range c.Unmasked { // the order does not matter
+		u.addTo(next, topic)
+	}
+	for topic, destinations := range c.Switched {
+		retired := slices.Clone(next.retired.Get(topic))
+		for n := range retired {
+			retired[n].Switched = sortedSet(slices.Concat(retired[n].Switched, destinations))
+		}
+		if len(retired) > 0 {
+			next.retired = next.retired.With(topic, retired)
 		}
 	}
 	all.mark(d.Holds, true) // new versions and new steps

@@ -113,6 +113,7 @@ func (c NoteRoutes) apply(next *Image, _ time.Time) (Result, error) {
 		if p.Routed = extend(old.Routed); slices.Equal(p.Routed, old.Routed) {
 			return Result{}, nil
 		}
+		p.RoutesNoted = p.RoutesNoted && len(p.Routed) < MaxRoutes // the brokers note no more
 		next.pipelines = next.pipelines.With(p.Topic, &p)
 		return Result{Changed: true, Pipeline: &p}, nil
 	}

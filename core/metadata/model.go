@@ -60,6 +60,8 @@ type Topic struct {
 	// KeysMoved stands for the additions of partitions that Growth lacks: those of a topic that this one follows (see
 	// AlterTopic.Followers), and those with an unknown boundary. It needs FlowVersion.
 	KeysMoved bool `json:"grown,omitempty"`
+	// Unmasked is oldest first. It needs FlowVersion.
+	Unmasked []Unmasked `json:"unmasked,omitempty"`
 	// Held is HoldRequests or HoldAppends while a deployment holds the topic's writes. It needs FlowVersion.
 	Held HoldKind `json:"held,omitempty"`
 }
@@ -124,8 +126,9 @@ type Pipeline struct {
 	Candidate *Candidate `json:"candidate,omitempty"`
 	// AllWrites applies the pipeline also to routed, derived and dead-lettered records. It needs StateVersion.
 	AllWrites bool `json:"all_writes,omitempty"`
-	// Routed is as in Derivation.
-	Routed []string `json:"routed,omitempty"`
+	// Routed is as in Derivation. RoutesNoted means that the pipeline has never run without it. Both need FlowVersion.
+	Routed      []string `json:"routed,omitempty"`
+	RoutesNoted bool     `json:"routes_noted,omitempty"`
 }
 
 // Candidate are stages that may take the place of a pipeline's. They get a share of the records instead of those, or with
@@ -148,6 +151,9 @@ type Revision struct {
 	Candidate *Candidate `json:"candidate,omitempty"`
 	AllWrites bool       `json:"all_writes,omitempty"` // as in Pipeline
 	Shuffle   *Shuffle   `json:"shuffle,omitempty"`    // as in Derivation
+	// Switched lists, sorted, the destinations of a pipeline that must get no more of this version's records, because a
+	// deployment has replaced the pipeline together with a step that gets them. It needs FlowVersion.
+	Switched []string `json:"switched,omitempty"`
 }
 
 // View is a read-only topic name: a topic seen through a read pipeline.

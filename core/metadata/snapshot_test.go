@@ -261,6 +261,10 @@ func TestCommandGolden(t *testing.T) {
 	commands = append(commands, CreateTopic{Name: "t", Restoring: "backup/t"}, FinishRestore{Topic: 1})
 	commands = append(commands, AlterTopic{Name: "t", Partitions: 3, Ends: []int64{7, 0}}, NoteRoutes{ID: 1, Topics: []string{"t"}})
 	commands = append(commands, NoteStrays{ID: 1, Version: 2, Found: "no key"})
+	commands = append(commands, NoteRoutes{Pipeline: "t", Topics: []string{"u"}}, NoteEnd{Topic: 1, Partition: 1, Partitions: 3, End: 7})
+	commands = append(commands, SwitchFlow{ID: 1, Commands: Commands{DeleteView{Name: "v"}}, Switched: map[string][]string{"t": {"u"}}, Unmasked: map[string]Unmasked{
+		"t": {Ends: []int64{7}, Guards: []Guard{{Rule: HidingRule{Path: "a", Detects: "b", Module: "m", Revised: true}, Of: []string{"u"}}}},
+	}})
 	commands = append(commands, deploymentCommands()...)
 	grouping := &Grouping{Stage: 1, By: "value.a", Stateful: true, Regroups: true, WasSplit: true}
 	commands = append(commands, PutDerivation{Name: "d", Stages: []Stage{{Module: "m", KeepsKeys: true}}, Grouping: grouping},

@@ -28,13 +28,8 @@ topics: [{name: in, partitions: 2}, {name: out, partitions: 1}]
 pipelines: [{topic: in, stages: [{module: rename, config: {fields: {a: v%[1]d}}}]}]
 derivations: [{name: d, topic: in, output: out, stages: [{module: rename, config: {fields: {v%[1]d: done}}}]}]
 `, version), 0o600))(t)
-		for ctx := deadline(t); ; { // a slow machine can exceed the time for which producers may wait
-			r := harness.Run(t, nil, "apply", "--no-trial", "-f", path, "--server", b.URL)
-			if r.Code == 0 {
-				return
-			} else if !strings.Contains(r.Stderr, "producers may wait") || ctx.Err() != nil {
-				t.Fatal(r.Stderr)
-			}
+		if r := harness.Run(t, nil, "apply", "--no-trial", "--hold-timeout", "1m", "--drain-timeout", "1m", "-f", path, "--server", b.URL); r.Code != 0 {
+			t.Fatal(r.Stderr)
 		}
 	}
 	apply(0)

@@ -93,10 +93,11 @@ func copyState(image *metadata.Image, t *metadata.Topic) string {
 
 // holder is the filler that a pass waits for.
 type holder struct {
-	name  string // such as `derivation "unwrap"`
-	state string
-	stuck bool // only a user can end the wait
-	guess bool // it is not known to fill the table
+	name       string // such as `derivation "unwrap"`
+	state      string
+	stuck      bool   // only a user can end the wait
+	derivation string // its name, if it is one
+	guess      bool   // it is not known to fill the table
 }
 
 func (h holder) describe(table string) string {
@@ -131,7 +132,7 @@ func (p fillerPass) run(ctx context.Context) bool {
 			return &fillerPlan{}
 		}
 		wider.hold = func(h holder) bool {
-			h.guess = !slices.ContainsFunc(p.plan().derivations, func(name string) bool { return h.name == derivationHolder(name) })
+			h.guess = !slices.Contains(p.plan().derivations, h.derivation)
 			return p.hold(h)
 		}
 		if !wider.visit(ctx) {
@@ -150,15 +151,13 @@ func (p fillerPass) hasUnwrittenOrigin(ctx context.Context) bool {
 			continue
 		}
 		// If a derivation wrote the first record, current metadata has its route.
-		if ends, err := p.ends(ctx, t, true); err != nil || slices.Max(ends) == 0 || p.Refresh(ctx) != nil {
+		if ends, err := p.Log.Ends(ctx, t, true); err != nil || slices.Max(ends) == 0 || p.Refresh(ctx) != nil {
 			return true
 		}
 		p.written[t.ID] = true
 	}
 	return false
 }
-
-func derivationHolder(name string) string { return fmt.Sprintf("derivation %q", name) }
 
 func (p fillerPass) visit(ctx context.Context) bool {
 	plan, links := p.plan(), map[uint64]bool{}
@@ -253,7 +252,7 @@ func (p fillerPass) awaitLink(ctx context.Context, link *metadata.TopicLink) boo
 
 // hasCopied reports whether a linked topic has reached the ends of its original, which can have more partitions.
 func (p fillerPass) hasCopied(ctx context.Context, t *metadata.Topic, original []int64) bool {
-	local, err := p.ends(ctx, t, true)
+	local, err := p.Log.Ends(ctx, t, true)
 	return err == nil && reaches(local, original)
 }
 
@@ -269,7 +268,7 @@ func (p fillerPass) awaitDerivation(ctx context.Context, name string) bool {
 			return holder{}, true
 		}
 		d := plan.image.Derivation(name)
-		h := holder{name: derivationHolder(name), state: "behind"}
+		h := holder{name: fmt.Sprintf("derivation %q", name), derivation: name, state: "behind"}
 		for steps := d.Steps(); step < len(steps); step, ends = step+1, nil {
 			topic := plan.image.Topic(steps[step].Topic)
 			if ends != nil && topic.ID != source { // the derivation was created again, or replayed
@@ -279,7 +278,7 @@ func (p fillerPass) awaitDerivation(ctx context.Context, name string) bool {
 			if ends == nil {
 				p.hold(holder{name: h.name, state: "its source does not answer"})
 				var err error
-				if ends, err = p.ends(ctx, topic, p.open); err != nil {
+				if ends, err = p.Log.Ends(ctx, topic, p.open); err != nil {
 					return holder{name: h.name, state: "its source does not answer"}, false
 				}
 				source = topic.ID

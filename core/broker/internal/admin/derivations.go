@@ -29,6 +29,8 @@ type Derivations struct {
 	Manager        *derive.Manager
 	DerivationWait time.Duration   // the constant, but in tests
 	Lifetime       context.Context // of the broker
+	// CheckStart is deploy.Service.CheckStart.
+	CheckStart func(ctx context.Context, image *metadata.Image, derivation, start string) error
 
 	drains drains
 }
@@ -39,6 +41,9 @@ const defaultIdleTimeout = 30 * time.Second
 func (svc *Derivations) PutDerivation(ctx context.Context, name string, spec api.DerivationSpec, expected *uint64) (d *api.Derivation, created bool, err error) {
 	command, err := svc.DerivationCommand(ctx, name, spec, expected)
 	if err != nil {
+		return nil, false, err
+	}
+	if err := svc.checkNew(ctx, command); err != nil {
 		return nil, false, err
 	}
 	r, err := svc.proposeDerivation(ctx, command)
@@ -53,6 +58,15 @@ func (svc *Derivations) PutDerivation(ctx context.Context, name string, spec api
 	svc.AwaitSettled(ctx, []string{name})
 	d, err = svc.Derivation(ctx, name)
 	return d, r.Created, err
+}
+
+// checkNew is CheckStart for a derivation that a command creates.
+func (svc *Derivations) checkNew(ctx context.Context, c metadata.PutDerivation) error {
+	next, r, err := metadata.Apply(svc.Meta.Image(), metadata.Entry{At: time.Now(), Command: c})
+	if err != nil || !r.Created {
+		return nil // the proposal reports an error
+	}
+	return svc.CheckStart(ctx, next, c.Name, r.Derivation.StartFrom)
 }
 
 // On is as Transforms.On. The result is only for DerivationCommand.
@@ -97,6 +111,14 @@ func (svc *Derivations) DerivationCommand(
 
 // AlterDerivation implements broker.Broker.AlterDerivation.
 func (svc *Derivations) AlterDerivation(ctx context.Context, name string, change api.DerivationChange, expected *uint64) (*api.Derivation, error) {
+	if change.StartFrom != "" && !change.AllowMixed {
+		if err := svc.Fresh.Refresh(ctx); err != nil {
+			return nil, err
+		}
+		if err := svc.CheckStart(ctx, svc.Meta.Image(), name, change.StartFrom); err != nil {
+			return nil, err
+		}
+	}
 	r, err := svc.alter(ctx, metadata.AlterDerivation{Name: name, Paused: change.Paused, StartFrom: change.StartFrom, Expected: expected})
 	if err != nil {
 		return nil, err

@@ -4,11 +4,8 @@ import (
 	"cmp"
 	"context"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
 	"github.com/wasmill/wasmill/core/broker/internal/disk"
-	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/metadata"
 )
 
@@ -21,12 +18,12 @@ func growing(image *metadata.Image, command metadata.Command) (metadata.AlterTop
 	return c, nil
 }
 
-// serve makes a change of a topic. It adds partitions through Grow, unless the cluster cannot store the boundary, or the
-// topic is linked: a link takes the ends of its source.
+// serve makes a change of a topic. It adds partitions through Grow, unless the cluster cannot store the boundary, or a link
+// makes the change, which has the ends of its source.
 func (svc *Topics) serve(ctx context.Context, command metadata.Command, topic string) error {
 	c, t := growing(svc.Meta.Image(), command)
-	if t != nil && t.Link == nil && t.Restoring == "" && catalog.KeptIn(topic) == "" && svc.Meta.Format().Permits(metadata.FlowVersion) {
-		if err := svc.Grow(ctx, func(ctx context.Context) (metadata.Command, error) { return svc.withEnds(ctx, c) }); err != nil {
+	if t != nil && c.Linked == 0 && catalog.KeptIn(topic) == "" && svc.Meta.Format().Permits(metadata.FlowVersion) {
+		if err := svc.Grow(ctx, c); err != nil {
 			return err
 		}
 		failed, err := svc.Fresh.Reconciler.Reconcile(ctx)
@@ -38,30 +35,6 @@ func (svc *Topics) serve(ctx context.Context, command metadata.Command, topic st
 	}
 	_, err := svc.Changes.Serve(ctx, command, topic)
 	return err
-}
-
-// withEnds completes a command that adds partitions with the ends of the existing ones; see metadata.Growth. They are exact
-// while the topic is held.
-func (svc *Topics) withEnds(ctx context.Context, command metadata.Command) (metadata.Command, error) {
-	const parallelism = 16
-	c, t := growing(svc.Meta.Image(), command)
-	if t == nil || t.Link != nil || t.Restoring != "" { // the metadata refuses the last
-		return command, nil
-	}
-	c.Ends = make([]int64, t.Partitions)
-	g, ctx := errgroup.WithContext(ctx)
-	g.SetLimit(parallelism)
-	for number := range t.Partitions {
-		g.Go(func() (err error) {
-			if c.Ends[number], err = svc.End(ctx, t.Name, number, true); err != nil {
-				return errcode.New(errcode.NotLeaderOrFollower, "cannot add partitions to topic %s, because the end of partition %d is "+
-					"unknown (%s); retry when it has a leader", t.Name, number, errcode.From(err).Detail)
-			}
-			return nil
-		})
-	}
-	err := g.Wait()
-	return c, err
 }
 
 // checkGrowth refuses partitions that would move keys away from the state of a derivation. It returns any other command

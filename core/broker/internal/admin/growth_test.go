@@ -1,7 +1,6 @@
 package admin_test
 
 import (
-	"context"
 	"fmt"
 	"sync"
 	"sync/atomic"
@@ -10,7 +9,7 @@ import (
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker"
 	"github.com/wasmill/wasmill/core/broker/internal/brokertest"
-	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/record"
 	"github.com/wasmill/wasmill/core/replica/replicatest"
 	"github.com/wasmill/wasmill/plugins"
@@ -59,7 +58,7 @@ func TestGrowthBoundaryIsExact(t *testing.T) {
 				t.Fatalf("the topic has %d of %d boundaries", len(topic.Growth), partitions-1)
 			}
 			for number := range int32(partitions) {
-				end, err := s.Parts.Derivations.Topics.End(t.Context(), "grown", number, true)
+				end, err := s.ResolveOffset(t.Context(), "grown", number, broker.OffsetSpec{At: broker.OffsetLatest})
 				s.check(err)
 				for offset, got := range brokertest.ReadN(t, s.Broker, "grown", number, int(end)) {
 					count, key := topic.PartitionsAt(number, int64(offset)), got[len(`{"k":"`):len(got)-2]
@@ -72,14 +71,19 @@ func TestGrowthBoundaryIsExact(t *testing.T) {
 	}
 }
 
-func TestGrowthWithoutALeaderIsRefused(t *testing.T) {
-	s := newSandbox(t, brokertest.Start(t, broker.Options{}), "in")
-	s.Parts.Derivations.Topics.End = func(context.Context, string, int32, bool) (int64, error) {
-		return 0, errcode.New(errcode.NotLeaderOrFollower, "no leader")
+// A partition without a leader gets its boundary before its next record, here a derived one.
+func TestGrowthWithoutALeaderGetsItsBoundaryLater(t *testing.T) {
+	s := newSandbox(t, brokertest.Start(t, broker.Options{}), "in", "grown")
+	brokertest.Put(t, s.Broker, "grown", 0, "old")
+	_, err := s.Parts.Changes.Serve(t.Context(), metadata.AlterTopic{Name: "grown", Partitions: 2, Ends: []int64{metadata.UnknownEnd}}, "grown")
+	s.check(err)
+	if topic := s.Parts.Meta.Image().Topic("grown"); !topic.AwaitsEnd(0) || topic.Held != "" {
+		t.Fatalf("%+v", topic)
 	}
-	_, err := s.AlterTopic(t.Context(), "in", api.TopicChange{Partitions: 2})
-	brokertest.WantError(t, err, errcode.NotLeaderOrFollower)
-	if topic := s.Parts.Meta.Image().Topic("in"); topic.Partitions != 1 || topic.Held != "" {
+	brokertest.Put(t, s.Broker, "in", 0, "new")
+	s.derive("in", "grown", api.Stage{Module: "pass"})
+	brokertest.ReadN(t, s.Broker, "grown", 0, 2)
+	if topic := s.Parts.Meta.Image().Topic("grown"); topic.Growth[0].Boundary(0) != 1 {
 		t.Errorf("%+v", topic)
 	}
 }

@@ -59,8 +59,5 @@ func (svc *Topics) AlterCommand(ctx context.Context, image *metadata.Image, name
 		return nil, err
 	}
 	c, err := svc.checkGrowth(ctx, image, c)
-	if err != nil {
-		return nil, err
-	}
-	return svc.withEnds(ctx, allowSubjects(c))
+	return allowSubjects(c), err
 }

@@ -38,10 +38,8 @@ type Topics struct {
 	HasTierStore   bool
 	// Formed, if set, waits until a new cluster has its expected size.
 	Formed func(context.Context) error
-	// End is lookup.Log.End.
-	End func(ctx context.Context, topic string, partition int32, open bool) (int64, error)
-	// Grow holds a topic and its writers, and then proposes the command that build returns. See deploy.Service.Grow.
-	Grow func(ctx context.Context, build func(context.Context) (metadata.Command, error)) error
+	// Grow is deploy.Service.Grow.
+	Grow func(context.Context, metadata.AlterTopic) error
 	// Replicas asks the leaders of a topic which replicas are in sync.
 	Replicas func(context.Context, *catalog.TopicState) []api.PartitionReplicas
 }

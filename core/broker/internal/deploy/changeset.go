@@ -1,7 +1,6 @@
 package deploy
 
 import (
-	"bytes"
 	"encoding/json"
 	"maps"
 	"slices"
@@ -23,7 +22,7 @@ type change struct {
 	fromPast bool
 	// compound means that two of a topic's settings, pipeline and sources change, which a broker does not apply at once.
 	compound bool
-	// exposed means that it is the writer of an exposure.
+	// exposed means that it is the writer of an exposure, or of records with guards.
 	exposed bool
 	grown   bool // a topic gets more partitions
 	// tuned means that only the settings of a sink change, so it delivers the same records in both flows.
@@ -44,6 +43,8 @@ type changeset struct {
 	before, after version
 	changes       map[flow.Node]change
 	exposures     []exposure
+	guards        map[string][]metadata.Guard // by topic; see findGuards
+	pipelines     []string                    // the changed ones
 	// named is the old flow without the assumed routes of the pipelines in routers.
 	named   version
 	routers []flow.Node
@@ -61,6 +62,7 @@ func compare(before, after *metadata.Image) *changeset {
 		changes: map[flow.Node]change{},
 	}
 	diff := metadata.Diff(before, after)
+	s.pipelines = diff.Pipelines
 	for _, name := range diff.Pipelines {
 		s.changeTopic(name)
 	}
@@ -85,6 +87,7 @@ func compare(before, after *metadata.Image) *changeset {
 	}
 	s.compareConnectors()
 	s.findExposures(false)
+	s.findGuards()
 	s.addForks()
 	s.assumeRoutes()
 	if len(s.routers) > 0 {
@@ -206,21 +209,6 @@ func (v version) plugin(s metadata.Stage) string {
 	return builtin.Name(v.Module(s.Module, s.Version).SHA256)
 }
 
-// routers are the built-in plugins that write to the topics in their configuration.
-var routers = []string{"route", "cel", "aggregate"}
-
-// carries is flow.Carries without the routes that a built-in plugin never takes. With ACLs, the routes of a stage are all
-// topics that its author may write.
-func (v version) carries(e flow.Edge) bool {
-	if e.Kind != flow.Route {
-		return flow.Carries(e)
-	}
-	return slices.ContainsFunc(v.stages(e.From), func(s metadata.Stage) bool {
-		name := v.plugin(s)
-		return name == "" || slices.Contains(routers, name) && bytes.Contains(s.Config, []byte(`"`+e.To.Name+`"`))
-	})
-}
-
 // stepOf returns the step that a node belongs to.
 func stepOf(n flow.Node) flow.Node {
 	switch n.Kind {
@@ -244,7 +232,7 @@ func (v version) below(follow flow.Filter, step flow.Node) map[flow.Node]bool {
 
 // reached returns a step and those that its records reach.
 func (v version) reached(step flow.Node) map[flow.Node]bool {
-	found := v.below(v.carries, step)
+	found := v.below(flow.Carries, step)
 	found[step] = true
 	return found
 }

@@ -62,7 +62,7 @@ func nodesOf(step flow.Node) []flow.Node {
 // above returns a step and those whose records reach it.
 func (v version) above(step flow.Node) map[flow.Node]bool {
 	found := map[flow.Node]bool{step: true}
-	for _, n := range v.graph.Upstream(v.carries, nodesOf(step)...) {
+	for _, n := range v.graph.Upstream(flow.Carries, nodesOf(step)...) {
 		found[stepOf(n)] = true
 	}
 	return found
@@ -72,7 +72,7 @@ func (v version) above(step flow.Node) map[flow.Node]bool {
 func (v version) next(step flow.Node) (steps []flow.Node) {
 	for _, n := range nodesOf(step) {
 		for _, e := range v.graph.From(n) {
-			if v.carries(e) && stepOf(e.To) != step {
+			if flow.Carries(e) && stepOf(e.To) != step {
 				steps = append(steps, stepOf(e.To))
 			}
 		}

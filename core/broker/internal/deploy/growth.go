@@ -18,11 +18,10 @@ import (
 // growthStall is how long a writer may take to stop before Grow gives up.
 const growthStall = 10 * time.Second
 
-// Grow adds partitions in a deployment of its own. build returns the command with the topic's current ends. Grow waits for
-// another deployment as long as a lease can outlast its client.
-func (s *Service) Grow(ctx context.Context, principal string, caller Caller, build func(context.Context) (metadata.Command, error)) error {
+// Grow adds partitions in a deployment of its own. It waits for another deployment as long as a lease can outlast its client.
+func (s *Service) Grow(ctx context.Context, principal string, caller Caller, c metadata.AlterTopic) error {
 	draft := &Draft{Image: s.Meta.Image()}
-	if err := draft.AddLate(ctx, build); err != nil { // a refused command must not hold anything
+	if err := draft.Add(c); err != nil { // a refused command must not hold anything
 		return err
 	}
 	// The lease bypasses Changes, so that the audit log shows only the change of the topic.
@@ -54,6 +53,36 @@ func (s *changeset) addGrowths(topics []string) {
 	}
 }
 
+// addBoundaries completes the commands that add partitions with the ends of their topics, which are held.
+func (w *switchover) addBoundaries(ctx context.Context) {
+	for n, e := range w.Draft.entries {
+		if c, alters := e.command.(metadata.AlterTopic); alters && w.set.changes[flow.Topic.Named(c.Name)].grown {
+			c.Ends = w.knownEnds(ctx, w.set.before.Topic(c.Name))
+			w.Draft.entries[n].command = c
+		}
+	}
+}
+
+// WithBoundaries returns a topic that has no unknown boundary, for a link to copy. It fails while such a partition has no leader.
+func (s *Service) WithBoundaries(ctx context.Context, t *metadata.Topic) (*metadata.Topic, error) {
+	unknown := func(g metadata.Growth) bool { return slices.Contains(g.Ends, metadata.UnknownEnd) }
+	if !slices.ContainsFunc(t.Growth, unknown) {
+		return t, nil
+	}
+	for number, end := range s.knownEnds(ctx, t) { // a partition that has got a record since has noted its end itself
+		if end == metadata.UnknownEnd || !t.AwaitsEnd(int32(number)) {
+			continue
+		}
+		if _, err := s.Meta.Propose(ctx, metadata.NoteEnd{Topic: t.ID, Partition: int32(number), Partitions: t.Partitions, End: end}); err != nil {
+			return nil, err
+		}
+	}
+	if now := s.Meta.Image().TopicByID(t.ID); now != nil && !slices.ContainsFunc(now.Growth, unknown) {
+		return now, nil
+	}
+	return nil, errcode.New(errcode.NotLeaderOrFollower, "a partition of topic %s has had no leader since partitions were added; retry", t.Name)
+}
+
 // withoutGrowths omits the topics whose only change is more partitions. A boundary may lie within a transaction.
 func (s *changeset) withoutGrowths(steps []flow.Node) []flow.Node {
 	return slices.DeleteFunc(slices.Clone(steps), func(n flow.Node) bool { return s.changes[n] == change{grown: true} })
@@ -70,7 +99,7 @@ func (w *switchover) stopWriters(ctx, limited context.Context, steps []flow.Node
 	}
 	before, grown := w.set.before, len(topics)
 	writes := func(e flow.Edge) bool {
-		return e.Writes() && before.carries(e) && (e.From.Kind != flow.Sink || e.Kind == flow.Reply)
+		return e.Writes() && (e.From.Kind != flow.Sink || e.Kind == flow.Reply)
 	}
 	for _, n := range before.graph.Upstream(writes, topics...) {
 		if isReader(n) {

@@ -19,7 +19,9 @@ var (
 	redactors = []string{"redact", "pii"}
 	// concealers may hide any field. "" stands for every module that is not built in.
 	concealers = []string{"", "project"}
-	filters    = []string{"filter", "cel", "validate", "sample", "lookup"}
+	// pureFilters change no record that they pass.
+	pureFilters = []string{"filter", "sample"}
+	filters     = []string{"filter", "cel", "validate", "sample", "lookup"}
 	// reshapers decide which fields the later stages find.
 	reshapers = []string{"rename", "cast", "unwrap", "split", "convert"}
 )
@@ -99,12 +101,7 @@ func (es effects) hiddenBeyond(other effects, hiders []string, replaces func(the
 	if lost, ok := uncovered(es.redactions(), other.redactions()); ok {
 		return cmp.Or(lost.path, lost.detects)
 	}
-	hides := func(e effect) bool { return slices.Contains(hiders, e.plugin) || slices.Contains(redactors, e.plugin) }
-	for i, e := range es {
-		matters := slices.Contains(hiders, e.plugin) || slices.Contains(reshapers, e.plugin) && slices.ContainsFunc(es[i:], hides)
-		if !matters {
-			continue
-		}
+	for _, e := range es.hiding(hiders) {
 		at := slices.IndexFunc(other, func(theirs effect) bool { return theirs.equals(e) || replaces(theirs, e) })
 		if at < 0 {
 			return "what the stage " + e.module + " may hide"
@@ -112,6 +109,60 @@ func (es effects) hiddenBeyond(other effects, hiders []string, replaces func(the
 		other = other[at+1:]
 	}
 	return ""
+}
+
+// hiding returns the stages of hiders, and the reshapers on which one of those or a redactor depends.
+func (es effects) hiding(hiders []string) (found effects) {
+	hides := func(e effect) bool { return slices.Contains(hiders, e.plugin) || slices.Contains(redactors, e.plugin) }
+	for i, e := range es {
+		if slices.Contains(hiders, e.plugin) || slices.Contains(reshapers, e.plugin) && slices.ContainsFunc(es[i:], hides) {
+			found = append(found, e)
+		}
+	}
+	return found
+}
+
+// onlyReveals reports whether es passes on all that old does: it differs only by fewer rules and filters, or a wider selection.
+func (es effects) onlyReveals(old effects) bool {
+	acts := func(e effect) bool { return e.plugin != "pass" || e.encode != "" }
+	removable := func(e effect) bool {
+		return e.encode == "" && (slices.Contains(redactors, e.plugin) || slices.Contains(pureFilters, e.plugin))
+	}
+	old = old.those(acts)
+	for _, e := range es.those(acts) {
+		at := slices.IndexFunc(old, func(was effect) bool { return was.equals(e) || e.relaxes(was) || !removable(was) })
+		if at < 0 || !old[at].equals(e) && !e.relaxes(old[at]) {
+			return false
+		}
+		old = old[at+1:]
+	}
+	return len(old.those(removable)) == len(old)
+}
+
+// relaxes reports whether two stages differ only in that e has fewer paths to redact, or selects further fields.
+func (e effect) relaxes(old effect) bool {
+	bare := e
+	if bare.config = old.config; !bare.equals(old) {
+		return false
+	}
+	if e.plugin != "redact" {
+		return e.plugin == "project" && old.selectsWithin(e)
+	}
+	had := old.settings()
+	for name, value := range e.settings() {
+		paths, isList := value.([]any)
+		added := slices.ContainsFunc(selection(paths), func(path string) bool { return !slices.Contains(selection(had[name]), path) })
+		if added || !isList && !reflect.DeepEqual(value, had[name]) {
+			return false
+		}
+		delete(had, name)
+	}
+	for _, value := range had { // a default could hide more
+		if _, isList := value.([]any); !isList {
+			return false
+		}
+	}
+	return true
 }
 
 // redaction is something that a built-in plugin hides. An empty member stands for everything.

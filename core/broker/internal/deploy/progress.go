@@ -5,9 +5,9 @@ import (
 	"context"
 	"encoding/json"
 	"slices"
+	"time"
 
 	"github.com/hashicorp/raft"
-	"golang.org/x/sync/errgroup"
 
 	"github.com/wasmill/wasmill/core/broker/internal/fetch"
 	"github.com/wasmill/wasmill/core/broker/internal/remote"
@@ -86,29 +86,25 @@ func (s *Service) reports(ctx context.Context, steps []flow.Node, goals map[flow
 	return all
 }
 
-// offsets returns one offset for each partition of a topic.
-func (s *Service) offsets(ctx context.Context, t *metadata.Topic, spec fetch.OffsetSpec) ([]int64, error) {
-	const parallelism = 16
-	offsets := make([]int64, t.Partitions)
-	g, ctx := errgroup.WithContext(ctx)
-	g.SetLimit(parallelism)
-	for number := range t.Partitions {
-		g.Go(func() (err error) {
-			offsets[number], err = s.Reader.ResolveOffset(ctx, t.Name, number, spec)
-			return err
-		})
-	}
-	return offsets, g.Wait()
-}
-
 // ends returns the end offsets of a topic. They include open transactions, whose records have passed the old flow.
 func (s *Service) ends(ctx context.Context, t *metadata.Topic) ([]int64, error) {
-	return s.offsets(ctx, t, fetch.OffsetSpec{At: fetch.OffsetConfirmedLogEnd})
+	return s.Reader.Offsets(ctx, t, fetch.OffsetSpec{At: fetch.OffsetConfirmedLogEnd})
+}
+
+// leaderWait is how long knownEnds waits for leaders. Producers may be waiting too.
+const leaderWait = 2 * time.Second
+
+// knownEnds is ends with metadata.UnknownEnd for the partitions whose leader does not respond.
+func (s *Service) knownEnds(ctx context.Context, t *metadata.Topic) []int64 {
+	ctx, cancel := context.WithTimeout(ctx, leaderWait)
+	defer cancel()
+	ends, _ := s.ends(ctx, t)
+	return ends
 }
 
 // empty reports whether a topic certainly has no records. With ever, it must never have had one.
 func (s *Service) empty(ctx context.Context, t *metadata.Topic, ever bool) bool {
-	starts, err := s.offsets(ctx, t, fetch.OffsetSpec{At: fetch.OffsetEarliest})
+	starts, err := s.Reader.Offsets(ctx, t, fetch.OffsetSpec{At: fetch.OffsetEarliest})
 	if err != nil || ever && slices.Max(starts) > 0 {
 		return false
 	}

@@ -5,82 +5,83 @@ import (
 	"slices"
 
 	"github.com/wasmill/wasmill/core/flow"
-	"github.com/wasmill/wasmill/core/internal/transforms/flows"
-	"github.com/wasmill/wasmill/core/metadata"
 )
 
-// assumeRoutes adds the routes that only a module knows. A stage that is not built in and has no list of routes is taken
-// to write to every topic. The old version of a derivation needs no assumption, because it has noted its routes.
+// assumeRoutes adds the routes that a changed step may compute. Its old version needs no assumption if it has noted its routes,
+// as every derivation does.
 func (s *changeset) assumeRoutes() {
-	var changed []flow.Node
-	for n := range s.changes {
-		changed = append(changed, nodesOf(n)...)
-	}
-	slices.SortFunc(changed, compareNodes)
+	changed := s.changedNodes()
 	s.named = s.before
-	s.before, s.routers = s.before.withAssumedRoutes(changed, flow.Pipeline)
-	s.after, _ = s.after.withAssumedRoutes(changed, flow.Pipeline, flow.Derivation)
+	s.before, s.routers = s.before.withAssumedRoutes(changed, func(n flow.Node) bool {
+		return n.Kind == flow.Pipeline && !s.named.Pipeline(n.Name).RoutesNoted
+	})
+	s.after, _ = s.after.withAssumedRoutes(changed, func(flow.Node) bool { return true })
 }
 
-// withAssumedRoutes returns the flow with routes from the changed nodes of some kinds, and the nodes that got routes.
-func (v version) withAssumedRoutes(changed []flow.Node, kinds ...flow.Kind) (_ version, routers []flow.Node) {
+func (s *changeset) changedNodes() (nodes []flow.Node) {
+	for n := range s.changes {
+		nodes = append(nodes, nodesOf(n)...)
+	}
+	slices.SortFunc(nodes, flow.Node.Compare)
+	return nodes
+}
+
+// withAssumedRoutes returns the flow with routes from the selected ones of the changed nodes, and the nodes that got routes.
+func (v version) withAssumedRoutes(changed []flow.Node, selected func(flow.Node) bool) (_ version, routers []flow.Node) {
 	candidates := slices.Clone(changed)
-	for _, n := range v.graph.Downstream(v.carries, changed...) { // the replies of a sink can be routed too
+	for _, n := range v.graph.Downstream(flow.Carries, changed...) { // the replies of a sink can be routed too
 		if n.Kind == flow.Pipeline && slices.ContainsFunc(v.graph.Into(n), func(e flow.Edge) bool { return e.From.Kind == flow.Sink }) {
 			candidates = append(candidates, n)
 		}
 	}
-	for _, n := range candidates {
-		if slices.Contains(kinds, n.Kind) && !slices.Contains(routers, n) && len(v.freeStages(n)) > 0 {
-			routers = append(routers, n)
-		}
-	}
+	routers = slices.DeleteFunc(v.graph.Computing(), func(n flow.Node) bool { return !slices.Contains(candidates, n) || !selected(n) })
 	if len(routers) == 0 {
 		return v, nil
 	}
-	var targets []string // a topic that leads to no change does not matter
-	for _, n := range slices.Concat(changed, v.graph.Upstream(flow.Any, changed...)) {
+	return version{v.Image, v.graph.Assuming(func(n flow.Node) bool { return slices.Contains(routers, n) }, v.topicsAbove(changed))}, routers
+}
+
+// topicsAbove returns the writable topics at or above some nodes. A route to any other topic leads to no change.
+func (v version) topicsAbove(nodes []flow.Node) (topics []string) {
+	for _, n := range slices.Concat(nodes, v.graph.Upstream(flow.Any, nodes...)) {
 		if t := v.Topic(n.Name); n.Kind == flow.Topic && t != nil && t.Link == nil {
-			targets = append(targets, n.Name)
+			topics = append(topics, n.Name)
 		}
 	}
-	b := flows.Builder(v.Image)
-	for _, n := range routers {
-		free := v.freeStages(n)
-		stages := []flow.Stage{{Routes: slices.DeleteFunc(append([]string{}, targets...), func(topic string) bool {
-			return topic == v.outputOf(n) || !slices.ContainsFunc(free, func(s metadata.Stage) bool { return s.MayRoute(topic) })
-		})}}
-		if d := v.Derivation(n.Name); n.Kind == flow.Derivation {
-			b.Derivation(d.Name, d.Topic, d.Output, stages)
-		} else {
-			b.Pipeline(n.Name, stages, v.guardsAll(n))
+	return topics
+}
+
+// switchedRoutes returns metadata.SwitchFlow.Switched. A batch that was routed in part can outlast every drain.
+func (s *changeset) switchedRoutes() map[string][]string {
+	switched := map[string][]string{}
+	for _, topic := range s.pipelines {
+		changed := func(n flow.Node) bool {
+			c, known := s.changes[stepOf(n)]
+			return known && !c.tuned && n.Kind != flow.Topic && n != flow.Pipeline.Named(topic)
+		}
+		pipeline, graph := flow.Pipeline.Named(topic), s.before.graph
+		if slices.Contains(s.routers, pipeline) { // its assumed routes lead only to the steps of the old flow
+			graph = graph.Assuming(func(n flow.Node) bool { return n == pipeline }, s.after.topicsAbove(s.changedNodes()))
+		}
+		for _, e := range graph.From(pipeline) {
+			to := []flow.Node{e.To}
+			if slices.ContainsFunc(slices.Concat(to, s.before.graph.Downstream(flow.Any, to...), s.after.graph.Downstream(flow.Any, to...)), changed) {
+				switched[topic] = append(switched[topic], e.To.Name)
+			}
 		}
 	}
-	return version{v.Image, b.Graph()}, routers
-}
-
-// freeStages returns the stages of a pipeline or derivation that may route to topics which they do not name. With ACLs, the
-// default routes are all topics that the author may write, which include the output.
-func (v version) freeStages(n flow.Node) []metadata.Stage {
-	return slices.DeleteFunc(slices.Clone(v.stages(n)), func(s metadata.Stage) bool { return v.plugin(s) != "" || !s.MayRoute(v.outputOf(n)) })
-}
-
-func (v version) outputOf(n flow.Node) string {
-	if d := v.Derivation(n.Name); n.Kind == flow.Derivation && d != nil {
-		return d.Output
-	}
-	return n.Name
+	return switched
 }
 
 // assumedRouter returns a changed pipeline that reaches a step, if no changed step does so without an assumed route.
 func (s *changeset) assumedRouter(step flow.Node) (flow.Node, bool) {
 	for n, c := range s.changes {
-		if c.existed && s.named.below(s.named.carries, n)[step] {
+		if c.existed && s.named.below(flow.Carries, n)[step] {
 			return flow.Node{}, false
 		}
 	}
 	for _, n := range s.routers {
-		if _, changed := s.changes[stepOf(n)]; changed && s.before.below(s.before.carries, stepOf(n))[step] {
+		if _, changed := s.changes[stepOf(n)]; changed && s.before.below(flow.Carries, stepOf(n))[step] {
 			return n, true
 		}
 	}

@@ -1,7 +1,6 @@
 package deploy
 
 import (
-	"cmp"
 	"maps"
 	"slices"
 
@@ -30,7 +29,7 @@ func (s *changeset) schedule() (rounds []round) {
 	}
 	steps := maps.Clone(p.drain)
 	maps.Copy(steps, p.hold)
-	sorted := slices.SortedFunc(maps.Keys(steps), compareNodes)
+	sorted := slices.SortedFunc(maps.Keys(steps), flow.Node.Compare)
 	for _, n := range sorted {
 		level := p.level(n, sorted)
 		for len(rounds) <= level {
@@ -46,10 +45,6 @@ func (s *changeset) schedule() (rounds []round) {
 	return rounds
 }
 
-func compareNodes(a, b flow.Node) int {
-	return cmp.Or(cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Name, b.Name))
-}
-
 // choose decides whether a changed step is held, and which steps below it are drained. A view needs no hold: it stores
 // nothing, and its sinks count as changed.
 func (p *scheduler) choose(n flow.Node, c change) {
@@ -57,7 +52,7 @@ func (p *scheduler) choose(n flow.Node, c change) {
 		return
 	}
 	if c.compound || c.exposed || c.grown ||
-		p.anySensitive(p.below(n)) || p.anySensitive(p.after.below(p.after.carries, n)) || p.anySensitive(p.before.viaTables(n)) {
+		p.anySensitive(p.below(n)) || p.anySensitive(p.after.below(flow.Carries, n)) || p.anySensitive(p.before.viaTables(n)) {
 		p.hold[n] = true
 	}
 	if !c.existed {
@@ -95,7 +90,7 @@ func (p *scheduler) anySensitive(steps map[flow.Node]bool) bool {
 
 // feedsNewReader reports whether a step's records reach a new step that starts at the end of its source.
 func (p *scheduler) feedsNewReader(n flow.Node) bool {
-	for next := range p.after.below(p.after.carries, n) {
+	for next := range p.after.below(flow.Carries, n) {
 		if p.changes[next].fromEnd {
 			return true
 		}
@@ -105,7 +100,7 @@ func (p *scheduler) feedsNewReader(n flow.Node) bool {
 
 func (p *scheduler) below(n flow.Node) map[flow.Node]bool {
 	if p.reach[n] == nil {
-		p.reach[n] = p.before.below(p.before.carries, n)
+		p.reach[n] = p.before.below(flow.Carries, n)
 	}
 	return p.reach[n]
 }
@@ -131,7 +126,7 @@ func (p *scheduler) precedes(a, b flow.Node) bool {
 	forward, backward := p.below(a)[b], p.below(b)[a]
 	if forward && backward { // the routes that a module may take close a cycle, so the more certain edges decide
 		noRoutes := func(e flow.Edge) bool { return flow.Carries(e) && e.Kind != flow.Route }
-		for _, follow := range []flow.Filter{p.named.carries, noRoutes} {
+		for _, follow := range []flow.Filter{flow.Carries, noRoutes} {
 			if forward, backward = p.named.below(follow, a)[b], p.named.below(follow, b)[a]; forward != backward {
 				return forward
 			}

@@ -31,7 +31,7 @@ type Limits struct {
 	// Lease is how long a lease lasts without a renewal. It must exceed lease.Expiry, because its end releases the holds
 	// of a switch that other brokers may not have confirmed.
 	Lease time.Duration
-	// TopicHold is how long steps may drain while producers wait.
+	// TopicHold is the default time for which steps may drain while producers wait.
 	TopicHold time.Duration
 	// Stall is the default time for which a step may make no progress.
 	Stall time.Duration

@@ -29,7 +29,7 @@ type exposure struct {
 // findExposures also has their writers held, so that an empty topic stays empty. assumed means that the flows have
 // assumed routes, which lead nearly everywhere. Only a reader that evidently ceases to hide something then counts.
 func (s *changeset) findExposures(assumed bool) {
-	steps := slices.SortedFunc(maps.Keys(s.changes), compareNodes)
+	steps := slices.SortedFunc(maps.Keys(s.changes), flow.Node.Compare)
 	for _, n := range steps {
 		w := s.rewriteOf(n, steps)
 		if w == nil {
@@ -66,7 +66,7 @@ func (s *changeset) rewriteOf(n flow.Node, steps []flow.Node) *rewrite {
 		w.old = nil // some stored records have not passed the pipeline
 	}
 	for _, other := range steps { // new derivations take the place of a deleted one
-		if s.deletes(n) && other.Kind == flow.Derivation && !s.changes[other].existed && w.writesAny(s.after.below(s.after.carries, other)) {
+		if s.deletes(n) && other.Kind == flow.Derivation && !s.changes[other].existed && w.writesAny(s.after.below(flow.Carries, other)) {
 			w.now = append(w.now, s.after.effects(other)...)
 		}
 	}
@@ -76,7 +76,7 @@ func (s *changeset) rewriteOf(n flow.Node, steps []flow.Node) *rewrite {
 	w.viaTables = s.after.behindTables(w.written)
 	for step := range w.written {
 		if s.before.emitsState(step) {
-			maps.Copy(w.viaState, s.after.below(s.after.carries, step))
+			maps.Copy(w.viaState, s.after.below(flow.Carries, step))
 		}
 	}
 	return w
@@ -120,6 +120,9 @@ func (w *rewrite) exposureAt(reader flow.Node) exposure {
 		replaced, replacing = w.replacedBy(reader)
 	}
 	lost, evident := replaced.hiddenBeyond(replacing, hiders, similar), replaced.hiddenBeyond(replacing, hiders, sameModule) != ""
+	if w.now.onlyReveals(w.old) { // the reader shows no more of the old records than of the new ones
+		lost = ""
+	}
 	moved := w.movedTo(old, now)
 	gained := w.now.hiddenBeyond(w.old, concealers, effect.selectsWithin)
 	switch stored := direct || w.viaTables[reader]; {
@@ -171,12 +174,12 @@ func overlaps(a, b []string) bool {
 // of the new steps below it.
 func (w *rewrite) replacedBy(reader flow.Node) (replaced, replacing effects) {
 	source := flow.Topic.Named(w.after.topicOf(reader).Name)
-	for _, n := range w.before.graph.Downstream(w.before.carries, source) {
+	for _, n := range w.before.graph.Downstream(flow.Carries, source) {
 		if (n.Kind == flow.View) == (reader.Kind == flow.View) && w.before.topicOf(n) != nil && w.after.topicOf(n) == nil {
 			replaced = append(replaced, w.before.effects(n)...)
 		}
 	}
-	for _, n := range slices.Concat([]flow.Node{reader}, w.after.graph.Downstream(w.after.carries, reader)) {
+	for _, n := range slices.Concat([]flow.Node{reader}, w.after.graph.Downstream(flow.Carries, reader)) {
 		if w.before.topicOf(n) == nil && w.after.topicOf(n) != nil {
 			replacing = append(replacing, w.after.effects(n)...)
 		}
@@ -191,7 +194,7 @@ func (v version) readsView(n flow.Node) bool {
 // topicsAbove returns the topics that may have the old records, and from which they may reach a reader.
 func (w *rewrite) topicsAbove(reader flow.Node) (topics []*metadata.Topic) {
 	for _, n := range w.after.graph.Upstream(flow.Any, nodesOf(reader)...) {
-		if n.Kind == flow.Topic && w.written[n] {
+		if n.Kind == flow.Topic && w.written[n] && !w.drainedFor(reader, n) {
 			topics = append(topics, w.before.Topic(n.Name))
 		}
 	}
@@ -199,6 +202,18 @@ func (w *rewrite) topicsAbove(reader flow.Node) (topics []*metadata.Topic) {
 		topics = append(topics, w.before.topicOf(w.step))
 	}
 	return topics
+}
+
+// drainedFor reports whether the records of a topic reach a view only through derivations that the switch drains.
+func (w *rewrite) drainedFor(view, topic flow.Node) bool {
+	if view.Kind != flow.View || !w.changes[view].existed || w.before.topicOf(view).ID != w.after.topicOf(view).ID {
+		return false
+	}
+	above := w.after.graph.Upstream(flow.Any, view)
+	return !slices.ContainsFunc(w.after.graph.From(topic), func(e flow.Edge) bool {
+		drained := e.Kind == flow.Read && e.To.Kind == flow.Derivation && w.before.reached(e.To)[view] && !w.before.emitsState(e.To)
+		return e.To == view || slices.Contains(above, e.To) && !drained
+	})
 }
 
 // checkStored refuses the exposures of stored records.
@@ -220,5 +235,5 @@ func (w *switchover) checkStored(ctx context.Context) error {
 		}
 		return w.blocked(ctx, e.reader, fmt.Sprintf("%s in %s that the old version of %s wrote: %s", e.risk, place, writer, remedy), "")
 	}
-	return nil
+	return w.checkNewDerivations(ctx)
 }

@@ -2,6 +2,7 @@ package deploy_test
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -81,6 +82,8 @@ func TestStoredRecordsAreNotExposed(t *testing.T) {
 		"a join takes a masked part": {flow{fill("pass"), joins(join)}, flow{fill(mask), joins(wider)}, "out"},
 		"a mask moves past a window": {flow{fill(count), publish("d", "", mask)}, flow{fill(mask, count), publish("d", "", "pass")}, "d"},
 
+		"both steps lose a mask":      {flow{fill(`redact {"mask":["id","name"]}`), show(mask)}, flow{fill(`redact {"mask":["id"]}`), show("pass")}, ""},
+		"a filter enters a view":      {flow{fill(`filter {"keep":"value.id > 0"}`), show(`custom {"v":1}`)}, flow{fill("pass"), show(`custom {"v":2}`, filter)}, ""},
 		"only the view changes":       {flow{fill("pass"), show("custom")}, flow{fill("pass"), show("pass")}, ""},
 		"the view keeps its module":   {flow{fill("pass"), show("custom")}, flow{fill("custom"), show("custom", mask)}, ""},
 		"an allow list grows":         {flow{fill("pass"), show(allow)}, flow{fill(rename), show(`project {"fields":{"id":"id","email":"email"}}`)}, ""},
@@ -143,8 +146,12 @@ func TestRoutesThatAPipelineComputesAreDrained(t *testing.T) {
 		router[0].Routes = routes
 		return []api.DeploymentChange{pipeline("in", router), derivation("side", "out", stages(fmt.Sprintf(`router {"v":%d}`, version)))}
 	}
-	deploy(t, b, append(flow(0, nil), pause("out", true))...)
-	brokertest.Put(t, b, "side", 0, "x") // the route has had no record, so the graph lacks it
+	// It precedes the format version from which routes are noted.
+	if _, _, err := b.SetPipeline(t.Context(), "in", *flow(0, nil)[0].Pipeline, nil); err != nil {
+		t.Fatal(err)
+	}
+	deploy(t, b, flow(0, nil)[1], pause("out", true))
+	brokertest.Put(t, b, "side", 0, "backlog")
 	e := brokertest.WantCode(t, "the switch", try(t, b, api.DeploymentSwitch{Changes: flow(1, nil)}), errcode.DeploymentBlocked)
 	if !strings.Contains(e.Detail, "pipeline in may route records to it") {
 		t.Errorf("the refusal names no remedy: %v", e)
@@ -169,4 +176,79 @@ func TestAPausedStepIsNotReplacedWithItsBacklog(t *testing.T) {
 	next.Derivation.StartFrom = "0"
 	deploy(t, b, changes...)
 	brokertest.WantValues(t, brokertest.ReadN(t, b, "out", 0, 1), "waiting")
+}
+
+func TestOnlyTheRoutesThatAPipelineHasTakenBlockASwitch(t *testing.T) {
+	t.Parallel()
+	b := single(t, "in", "side", "left", "right")
+	brokertest.Push(t, b, "router", wasmtest.RouteByValue())
+	router := func(version int) api.DeploymentChange {
+		return pipeline("in", stages(fmt.Sprintf(`router {"v":%d}`, version)))
+	}
+	branches := func(version string) []api.DeploymentChange {
+		return []api.DeploymentChange{derivation("in", "left", renames("a", version)), derivation("side", "right", renames("a", version))}
+	}
+	deploy(t, b, append(branches("b"), router(0), pause("right", true))...)
+	brokertest.Put(t, b, "side", 0, `{"a":1}`)
+	deploy(t, b, append(branches("c"), router(1))...)
+
+	brokertest.Put(t, b, "in", 0, "xside") // the branches now part at the unchanged pipeline
+	e := brokertest.WantCode(t, "the switch", try(t, b, api.DeploymentSwitch{Changes: branches("d")}), errcode.DeploymentBlocked)
+	if e.Fields["step"] != "right" {
+		t.Errorf("the refusal is %v", e)
+	}
+}
+
+func TestAViewOfAnEmptyTopicMayLoseItsMask(t *testing.T) {
+	t.Parallel()
+	const mask = `redact {"mask":["email"]}`
+	b := single(t, "in", "rare")
+	deploy(t, b, derivation("in", "rare", stages(`filter {"keep":"value.id > 5"}`)), view("v", "rare", stages(mask)))
+	brokertest.Put(t, b, "in", 0, `{"id":1,"email":"ann@example.org"}`)
+	deploy(t, b, pipeline("in", stages(mask)), view("v", "rare", stages("pass")))
+	_, err := b.AlterDerivation(t.Context(), "rare", api.DerivationChange{StartFrom: api.StartEarliest}, nil)
+	brokertest.WantCode(t, "a replay", err, errcode.DeploymentBlocked)
+}
+
+func TestRecordsFromBeforeAMovedMaskAreNotDerivedAgain(t *testing.T) {
+	t.Parallel()
+	const mask = `redact {"mask":["email"]}`
+	for name, commits := range map[string][][2]string{ // the stages of the first and of the last step
+		"one commit":  {{"pass", mask}, {mask, "pass"}},
+		"two commits": {{"pass", mask}, {mask, mask}, {mask, "pass"}},
+		"own modules": {{`custom {"v":1}`, `custom {"v":1}`}, {`custom {"v":2}`, `custom {"v":2}`}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			b := single(t, "in", "b", "c", "out", "other")
+			brokertest.Push(t, b, "custom", wasmtest.Identity())
+			replay := func(name, from string, allowed bool) error {
+				_, err := b.AlterDerivation(t.Context(), name, api.DerivationChange{StartFrom: from, AllowMixed: allowed}, nil)
+				return err
+			}
+			for n, c := range commits {
+				deploy(t, b, derivation("in", "b", stages(c[0])), derivation("b", "c", stages("pass")), derivation("c", "out", stages(c[1])))
+				if n == 0 {
+					brokertest.Put(t, b, "in", 0, `{"email":"ann@example.org"}`)
+					brokertest.ReadN(t, b, "out", 0, 1)
+				}
+			}
+			for _, step := range []string{"c", "out"} {
+				for _, from := range []string{api.StartEarliest, "0", "1970-01-01T00:00:00Z"} {
+					if e := brokertest.WantCode(t, "a replay", replay(step, from, false), errcode.DeploymentBlocked); !strings.Contains(e.Detail, "offset 1") {
+						t.Errorf("the refusal is %v", e)
+					}
+				}
+			}
+			next := derivation("c", "out", stages("pass"))
+			next.Name = "next"
+			brokertest.WantCode(t, "a switch", try(t, b, api.DeploymentSwitch{Changes: []api.DeploymentChange{next}}), errcode.DeploymentBlocked)
+			_, _, err := b.PutDerivation(t.Context(), next.Name, *next.Derivation, nil)
+			brokertest.WantCode(t, "a new derivation", err, errcode.DeploymentBlocked)
+
+			deploy(t, b, derivation("c", "other", stages("pass")))
+			must(0, errors.Join(replay("b", api.StartEarliest, false), replay("out", "1", false), replay("out", api.StartEarliest, true)))(t)
+			must(b.DeleteRecords(t.Context(), "c", 0, 1))(t)
+			must(0, replay("out", api.StartEarliest, false))(t)
+		})
+	}
 }

@@ -35,10 +35,10 @@ type Caller interface {
 type Request struct {
 	ID    uint64 // of the lease
 	Draft *Draft
-	// AllowMixed and Stall are as in api.DeploymentSwitch.
-	AllowMixed []string
-	Stall      time.Duration
-	Caller     Caller
+	// AllowMixed is as in api.DeploymentSwitch. Stall and TopicHold replace the Limits, unless they are 0.
+	AllowMixed       []string
+	Stall, TopicHold time.Duration
+	Caller           Caller
 }
 
 // switchover is the state of one Request.
@@ -61,7 +61,7 @@ func (s *Service) Switch(ctx context.Context, r Request) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(s.Lifetime, cancel)()
-	r.Stall = cmp.Or(r.Stall, s.Limits.Stall)
+	r.Stall, r.TopicHold = cmp.Or(r.Stall, s.Limits.Stall), cmp.Or(r.TopicHold, s.Limits.TopicHold)
 	for attempt := 1; ; attempt++ {
 		w := &switchover{Service: s, Request: r, goals: map[flow.Node][]int64{}, abandoned: map[flow.Node]bool{}}
 		err := w.run(ctx)
@@ -156,7 +156,7 @@ func (w *switchover) renewHolds() (stop func()) {
 func (w *switchover) quiesce(ctx context.Context) error {
 	limited, cancel := context.WithCancel(ctx)
 	defer cancel()
-	limit := sync.OnceFunc(func() { time.AfterFunc(w.Limits.TopicHold, cancel) })
+	limit := sync.OnceFunc(func() { time.AfterFunc(w.TopicHold, cancel) })
 	for _, r := range w.rounds {
 		err := w.drain(limited, r.drain)
 		if err == nil {
@@ -186,15 +186,27 @@ func (w *switchover) quiesce(ctx context.Context) error {
 			return err
 		}
 	}
-	if now, err := w.compare(); err != nil {
+	now, err := w.compare()
+	if err != nil {
 		return err
-	} else if !reflect.DeepEqual(now.schedule(), w.rounds) {
+	}
+	var steps []flow.Node // a derivation can repartition itself at any time
+	for _, r := range w.rounds {
+		steps = slices.Concat(steps, r.drain, r.hold)
+	}
+	steps = slices.Concat(steps, now.before.graph.Upstream(flow.Edge.Writes, steps...))
+	if !reflect.DeepEqual(now.schedule(), w.rounds) || !slices.Equal(now.before.tailsOf(steps), w.set.before.tailsOf(steps)) {
 		return retryError{errcode.New(errcode.VersionConflict, "the flow keeps changing during the deployment; nothing was switched")}
 	}
+	w.set = now
 	if err := w.checkStored(ctx); err != nil { // an empty topic may have got records before the holds
 		return err
 	}
-	return w.Draft.rebuildLate(ctx)
+	if err := w.Draft.rebuildLate(ctx); err != nil {
+		return err
+	}
+	w.addBoundaries(ctx)
+	return nil
 }
 
 // stopTails lets tails process what their held heads have written, and then holds them. limited ends the waits.
@@ -256,7 +268,8 @@ func (w *switchover) place(ctx context.Context, holds []metadata.Hold) error {
 // commit makes the changes, and waits until they are in force. release is false if some broker may still run the old flow.
 func (w *switchover) commit(caller context.Context) (release bool, _ error) {
 	commands := w.Draft.commands()
-	if _, err := w.Changes.Propose(caller, metadata.SwitchFlow{ID: w.ID, Attempt: w.token, Commands: commands}); err != nil {
+	c := metadata.SwitchFlow{ID: w.ID, Attempt: w.token, Commands: commands, Unmasked: w.unmasked(caller), Switched: w.set.switchedRoutes()}
+	if _, err := w.Changes.Propose(caller, c); err != nil {
 		return !errcode.From(err).Retriable(), err
 	}
 	for _, e := range w.Draft.entries {

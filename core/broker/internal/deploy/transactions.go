@@ -40,7 +40,7 @@ func (s *Service) hasOpenTransactions(ctx context.Context, topic string) bool {
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), s.Limits.TopicHold)
 	defer cancel()
-	stable, err := s.offsets(ctx, t, fetch.OffsetSpec{At: fetch.OffsetConfirmedEnd})
+	stable, err := s.Reader.Offsets(ctx, t, fetch.OffsetSpec{At: fetch.OffsetConfirmedEnd})
 	if err != nil {
 		return false
 	}

@@ -34,6 +34,8 @@ func (w *switchover) reachEnds(ctx context.Context, steps []flow.Node) error {
 		}
 		if w.goals[n], err = w.ends(ctx, w.set.before.topicOf(n)); err != nil && !w.allowed(n) {
 			return w.blocked(ctx, n, "has a source whose end is unknown", errcode.From(err).Detail)
+		} else if err != nil {
+			delete(w.goals, n)
 		}
 	}
 	return w.await(ctx, steps, "has not processed the records of the old flow", func(n flow.Node, r report) (left int64, problem string) {

@@ -5,8 +5,11 @@ import (
 	"errors"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
 	"github.com/wasmill/wasmill/core/broker/internal/remote"
+	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/partition"
 	"github.com/wasmill/wasmill/core/peerapi"
 )
@@ -35,6 +38,23 @@ func (r *Reader) ResolveOffset(ctx context.Context, name string, number int32, s
 		}
 	}
 	return ResolveHere(ctx, at, spec)
+}
+
+// Offsets is ResolveOffset for each partition of a topic. After an error, the partitions that failed have metadata.UnknownEnd.
+func (r *Reader) Offsets(ctx context.Context, t *metadata.Topic, spec OffsetSpec) ([]int64, error) {
+	const parallelism = 16
+	offsets := make([]int64, t.Partitions)
+	var all errgroup.Group
+	all.SetLimit(parallelism)
+	for number := range t.Partitions {
+		all.Go(func() (err error) {
+			if offsets[number], err = r.ResolveOffset(ctx, t.Name, number, spec); err != nil {
+				offsets[number] = metadata.UnknownEnd
+			}
+			return err
+		})
+	}
+	return offsets, all.Wait()
 }
 
 // wholeMs is the first whole millisecond that is not before t: records know no smaller ones.

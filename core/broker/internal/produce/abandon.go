@@ -68,9 +68,10 @@ func (u *sequencedUnit) abandon(ctx context.Context, plan transform.Plan, failur
 	return failure
 }
 
-// wasAbandoned reports whether the batch repeats the one that was abandoned. Accepting it would route its records again.
+// wasAbandoned reports whether the batch repeats the one that was abandoned. Accepting it would route its records again,
+// which only a webhook may do; see giveUp.
 func (u *sequencedUnit) wasAbandoned(plan transform.Plan) bool {
-	return plan.Abandoned() && plan.Routing == plan.Abandon(u.batches[0].Data, u.identity()).Routing
+	return plan.Abandoned() && !isWebhook(u.batches[0].Data) && plan.Routing == plan.Abandon(u.batches[0].Data, u.identity()).Routing
 }
 
 // identity tells the retries of a batch from other batches with its first sequence. Kafka clients can reuse the sequences

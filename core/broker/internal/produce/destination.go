@@ -108,6 +108,9 @@ func (d *Destination) AppendHere(ctx context.Context, a partition.Append) (parti
 			return partition.Appended{}, errcode.New(errcode.VersionConflict,
 				"the pipeline of topic %q changed during the write", d.Topic.Name)
 		}
+		if err := d.all.noteEnd(ctx, d.served.Now(), d.Number, p); err != nil {
+			return partition.Appended{}, err
+		}
 		a.Guard = guards{a.Guard, permit}
 	}
 	return d.all.Transactions.Append(ctx, p, d.target(), a)
@@ -210,6 +213,8 @@ type Destinations struct {
 	Leaders *remote.Leaders
 
 	Transactions Transactions
+	// Note proposes a fact that the metadata must have before a write.
+	Note func(context.Context, metadata.Command) error
 }
 
 // Topic implements transform.Topics.

@@ -249,14 +249,9 @@ func (u *sequencedUnit) agree(ctx context.Context, a *sequencedAttempt, known st
 func (u *sequencedUnit) finish(ctx context.Context, a *sequencedAttempt, plan transform.Plan, holders []transform.Topic) error {
 	through, current := u.pipeline, *a
 	if plan.Version != through.Version() {
-		err := u.checkNotSwitched(plan)
-		if err == nil {
-			through, err = u.otherVersion(ctx, plan.Version)
-		}
-		if errcode.Is(err, errcode.RoutingChanged) && u.direct != nil {
-			return u.abandon(ctx, plan, err)
-		} else if err != nil {
-			return err
+		var err error
+		if through, err = u.otherVersion(ctx, plan.Version); err != nil {
+			return u.giveUp(ctx, plan, err)
 		}
 		defer through.Release()
 	}
@@ -271,6 +266,9 @@ func (u *sequencedUnit) finish(ctx context.Context, a *sequencedAttempt, plan tr
 		if err := u.adoptTopics(ctx, a, through, plan); err != nil {
 			return err
 		}
+	}
+	if err := u.checkNotSwitched(ctx, a, plan); err != nil {
+		return err
 	}
 	if a.plan != plan.Encode() {
 		if err := u.fixPlan(ctx, a); err != nil {

@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/wasmill/wasmill/core/api"
@@ -13,6 +14,7 @@ import (
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
 	"github.com/wasmill/wasmill/core/broker/internal/produce"
 	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/record"
 	"github.com/wasmill/wasmill/core/record/recordtest"
 	"github.com/wasmill/wasmill/wasm/wasmtest"
 )
@@ -286,28 +288,80 @@ func TestRetryAfterDeletion(t *testing.T) {
 
 // The rest of a batch must not pass the old pipeline and then a view that expects the new one.
 func TestBatchIsNotFinishedAcrossASwitch(t *testing.T) {
-	for topic, refused := range map[string]bool{wasmtest.CommandTopic: true, "unrelated": false} {
+	stages := []api.Stage{{Module: "pass"}}
+	replaced := api.DeploymentChange{Kind: "pipeline", Name: "in", Pipeline: &api.PipelineSpec{Stages: stages}}
+	for _, c := range []struct {
+		topic    string
+		pipeline api.DeploymentChange
+		refused  bool
+	}{
+		{wasmtest.CommandTopic, replaced, true}, {"unrelated", replaced, false},
+		{wasmtest.CommandTopic, api.DeploymentChange{Kind: "pipeline", Name: "in", Delete: true}, true},
+	} {
 		p := newRoutingProducer(t, 1)
 		brokertest.MakeTopic(t, p.b, "unrelated", 1)
 		p.produceInPart(wasmtest.CommandTopic, 1)
-		deployments := broker.Deployments{Broker: p.b.Broker}
-		d, err := deployments.Begin(t.Context(), api.DeploymentStart{})
-		if err != nil {
-			t.Fatal(err)
-		}
-		stages := []api.Stage{{Module: "pass"}}
-		_, err = deployments.Switch(t.Context(), d.ID, api.DeploymentSwitch{AllowMixed: []string{"v"}, Changes: []api.DeploymentChange{
-			{Kind: "pipeline", Name: "in", Pipeline: &api.PipelineSpec{Stages: stages}},
-			{Kind: "view", Name: "v", View: &api.ViewSpec{Topic: topic, Stages: stages}},
-		}})
-		if err != nil {
-			t.Fatal(err)
-		}
-		if err := p.produce(); refused {
+		p.switchWithView(c.pipeline, c.topic)
+		if err := p.produce(); c.refused {
 			brokertest.WantCode(t, "the retry", err, errcode.RoutingChanged)
 		} else if err != nil {
 			t.Errorf("the retry after an unrelated change: %v", err)
 		}
 		p.close()
 	}
+}
+
+// switchWithView deploys a change together with a new view of a topic.
+func (p *routingProducer) switchWithView(change api.DeploymentChange, topic string) {
+	p.t.Helper()
+	deployments := broker.Deployments{Broker: p.b.Broker}
+	d, err := deployments.Begin(p.t.Context(), api.DeploymentStart{})
+	if err == nil {
+		_, err = deployments.Switch(p.t.Context(), d.ID, api.DeploymentSwitch{AllowMixed: []string{"v"}, Changes: []api.DeploymentChange{
+			change, {Kind: "view", Name: "v", View: &api.ViewSpec{Topic: topic, Stages: []api.Stage{{Module: "pass"}}}},
+		}})
+	}
+	if err != nil {
+		p.t.Fatal(err)
+	}
+}
+
+// The first attempt writes the record's copy, and the broker dies before it appends the record itself.
+func TestPartlyRoutedWebhookPassesTheNewFlow(t *testing.T) {
+	p := newRoutingProducer(t, 1)
+	defer p.close()
+	if _, err := p.b.AlterTopic(t.Context(), wasmtest.CommandTopic, api.TopicChange{Partitions: 3}); err != nil {
+		t.Fatal(err)
+	}
+	send := func() error {
+		result, err := p.b.Parts.Writer.ProduceWebhook(t.Context(), "in", "id", record.Record{Value: []byte("c"), Timestamp: 1})
+		if err == nil && result.Partitions[0].Error != nil {
+			return result.Partitions[0].Error
+		}
+		return err
+	}
+	appends := 0
+	p.onPhase.Store(new(func(name string) {
+		if !strings.Contains(name, "append") {
+			return
+		}
+		if appends++; appends == 2 {
+			p.alive.Store(0)
+		}
+	}))
+	if send() == nil {
+		t.Fatal("the broker has survived")
+	}
+	p.close()
+	p.alive.Store(-1)
+	p.open()
+	brokertest.WantValues(t, brokertest.ReadAll(t, p.b, wasmtest.CommandTopic, 3), "c")
+	p.switchWithView(api.DeploymentChange{Kind: "pipeline", Name: "in", Delete: true}, "in")
+	for range 2 { // the second is a duplicate
+		if err := send(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	brokertest.WantValues(t, brokertest.ReadAll(t, p.b, "in", 1), "c")
+	brokertest.WantValues(t, brokertest.ReadAll(t, p.b, wasmtest.CommandTopic, 3), "c")
 }

@@ -1,45 +1,49 @@
 package produce
 
 import (
+	"context"
 	"errors"
-	"time"
+	"slices"
 
-	"github.com/wasmill/wasmill/core/flow"
-	"github.com/wasmill/wasmill/core/internal/transforms/flows"
-	"github.com/wasmill/wasmill/core/metadata"
+	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/partition"
 	"github.com/wasmill/wasmill/core/transform"
 )
 
-// checkNotSwitched refuses to finish a batch with a replaced version of the pipeline if a deployment has also replaced a
-// step below it. The rest of the batch would pass the old version of one and the new version of the other.
-func (u *sequencedUnit) checkNotSwitched(plan transform.Plan) error {
-	image := u.Image()
-	current := image.Pipeline(u.topic.Name)
-	if current == nil || current.Version <= plan.Version {
+// checkNotSwitched refuses to finish a batch with a replaced version of the pipeline if the missing records would then pass the
+// new version of a later step. See metadata.Revision.Switched.
+func (u *sequencedUnit) checkNotSwitched(ctx context.Context, a *sequencedAttempt, plan transform.Plan) error {
+	replaced := u.Image().RetiredPipeline(u.topic.Name, plan.Version)
+	if replaced == nil {
 		return nil
 	}
-	origins := []flow.Node{flow.Topic.Named(u.topic.Name)}
-	for _, t := range u.existingTopics(plan) {
-		origins = append(origins, flow.Topic.Named(t.Name))
-	}
-	for _, n := range flows.Of(image).Downstream(flow.Any, origins...) {
-		own := n == flow.Pipeline.Named(u.topic.Name)
-		if !own && updatedAt(image, n).Equal(current.UpdatedAt) { // the commands of a switch share one time
-			return u.routingChanged(plan.Version, errors.New("a deployment has replaced it together with a step that gets its records"))
+	mixes := a.Written > 0 && slices.Contains(replaced.Switched, u.topic.Name)
+	for _, o := range a.Routed {
+		if mixes || o.Deleted || !slices.Contains(replaced.Switched, o.Topic.Name) {
+			continue
 		}
+		written, err := u.inbound().reached(ctx, u.sender(u.routedBy(a.routing)), o)
+		if err != nil {
+			return errcode.New(errcode.RequestTimedOut, "the batch was routed in part; retry it: %w", err)
+		}
+		mixes = !written
 	}
-	return nil
+	if !mixes {
+		return nil
+	}
+	return u.giveUp(ctx, plan, u.routingChanged(plan.Version, errors.New("a deployment has replaced it together with a step that gets its records")))
 }
 
-// updatedAt returns when the definition of a step has last changed, or zero for a node that transforms no records.
-func updatedAt(image *metadata.Image, n flow.Node) time.Time {
-	switch n.Kind {
-	case flow.Pipeline:
-		return image.Pipeline(n.Name).UpdatedAt
-	case flow.View:
-		return image.View(n.Name).UpdatedAt
-	case flow.Derivation:
-		return image.Derivation(n.Name).UpdatedAt
+// giveUp takes the error of a batch that its version of the pipeline cannot finish. The sender of a webhook can neither choose a
+// new id nor send a part, so a webhook passes the current pipeline again as a whole.
+func (u *sequencedUnit) giveUp(ctx context.Context, plan transform.Plan, err error) error {
+	switch {
+	case !errcode.Is(err, errcode.RoutingChanged):
+		return err
+	case isWebhook(u.batches[0].Data):
+		return u.abandon(ctx, plan, partition.ErrOtherPlan)
+	case u.direct != nil:
+		return u.abandon(ctx, plan, err)
 	}
-	return time.Time{}
+	return err
 }

@@ -235,6 +235,9 @@ func (r *produceRequest) partRewritten() {
 func (r *produceRequest) append(ctx context.Context, p *partition.Partition, number int32, a partition.Append) (done partition.Appended, err error) {
 	ctx, ph := r.Phases.Begin(ctx, request.PhaseAppend, r.topic.Name, number)
 	defer func() { ph.End(err) }()
+	if err := r.noteEnd(ctx, r.topic, number, p); err != nil {
+		return done, err
+	}
 	a.Guard = r.permit
 	r.Lanes.Stored(r.topic.ID, number, a.Data)
 	if r.direct != nil {

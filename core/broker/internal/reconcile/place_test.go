@@ -266,16 +266,16 @@ func TestPartitionThatCannotBeOpened(t *testing.T) {
 	}
 	// Changes that do not concern it are made without its failure.
 	brokertest.MakeTopic(t, b, "another", 1)
-	if _, err := b.AlterTopic(t.Context(), "orders", api.TopicChange{Config: map[string]*string{"retention.ms": new("1000000")}}); !errcode.Is(err, errcode.DiskFull) {
+	if _, err := b.AlterTopic(t.Context(), "orders", api.TopicChange{Partitions: 4}); !errcode.Is(err, errcode.DiskFull) {
 		t.Errorf("a change of the topic itself: %v", err)
 	}
+	brokertest.Put(t, b, "orders", 3, "d")
 	full.Store(false)
 	b.Parts.Reconciler.Retry()
 	brokertest.Put(t, b, "orders", 1, "c")
-	if _, err := b.AlterTopic(t.Context(), "orders", api.TopicChange{Partitions: 4}); err != nil {
-		t.Error(err)
+	if growth := b.Parts.Meta.Image().Topic("orders").Growth; len(growth) != 1 || !slices.Equal(growth[0].Ends, []int64{1, 0, 1}) {
+		t.Errorf("the boundaries are %v", growth)
 	}
-	brokertest.Put(t, b, "orders", 3, "d")
 	if err := b.Ready(); err != nil {
 		t.Error(err)
 	}

@@ -33,7 +33,7 @@ type applyFlags struct {
 	prune                                       pruneFlags
 	allowDataLoss, dryRun, noTrial, printSchema bool
 	allowMixed                                  []string
-	drainTimeout                                time.Duration
+	drainTimeout, holdTimeout                   time.Duration
 }
 
 func (a commands) applyCommand() *cobra.Command {
@@ -72,6 +72,7 @@ needs a confirmation on the terminal, or --allow-data-loss.`,
 	f.prune.register(cmd, "delete")
 	fl.StringArrayVar(&f.allowMixed, "allow-mixed", nil, "switch this step even if its new version gets records of the old flow; repeatable")
 	fl.DurationVar(&f.drainTimeout, "drain-timeout", 20*time.Second, "how long a step that must catch up may make no progress")
+	fl.DurationVar(&f.holdTimeout, "hold-timeout", 4*time.Second, "how long producers may wait in one attempt to switch")
 	fl.BoolVar(&f.allowDataLoss, "allow-data-loss", false, "do not ask before changes that destroy records, positions or state")
 	fl.BoolVar(&f.dryRun, "dry-run", false, "validate and show the changes, but do not make them")
 	fl.BoolVar(&f.noTrial, "no-trial", false, "skip the validation and the tests on a temporary broker")
@@ -89,6 +90,9 @@ func (a commands) deploy(cmd *cobra.Command, f *applyFlags) error {
 	}
 	if f.drainTimeout < time.Millisecond || f.drainTimeout > time.Hour {
 		return exit.Usagef(cmd, "--drain-timeout must be from 1ms to 1h")
+	}
+	if f.holdTimeout < time.Millisecond || f.holdTimeout > time.Minute {
+		return exit.Usagef(cmd, "--hold-timeout must be from 1ms to 1m")
 	}
 	var stdin bytes.Buffer
 	in, err := f.read(cmd, io.TeeReader(a.In, &stdin))
@@ -164,7 +168,9 @@ func (a commands) apply(ctx context.Context, f *applyFlags, in *input, e *plan.E
 			return err
 		}
 	}
-	e.Options = api.DeploymentSwitch{AllowMixed: f.allowMixed, DrainTimeoutMS: f.drainTimeout.Milliseconds()}
+	e.Options = api.DeploymentSwitch{
+		AllowMixed: f.allowMixed, DrainTimeoutMS: f.drainTimeout.Milliseconds(), HoldTimeoutMS: f.holdTimeout.Milliseconds(),
+	}
 	return a.execute(ctx, e)
 }
 

@@ -66,6 +66,7 @@ and resumes from it.`,
 }
 
 func (a commands) deriveReplay() *cobra.Command {
+	var allowMixed bool
 	var from string
 	cmd := &cobra.Command{
 		Use:   "replay DERIVATION",
@@ -74,7 +75,10 @@ func (a commands) deriveReplay() *cobra.Command {
 position are processed again. To avoid duplicates, first empty the output with 'wasmill topic purge'.
 
 A position is earliest, latest, an offset, a time (2026-01-31T08:00:00Z, 2026-01-31, in UTC), or a
-relative time (-90s, -1h, -7d). A time selects the first record at or after that time.`,
+relative time (-90s, -1h, -7d). A time selects the first record at or after that time.
+
+If 'wasmill apply' has moved a mask upstream, the source topic still has records without it. A replay of
+those records is refused unless --allow-mixed is set.`,
 		Example: `  wasmill derive replay totals --from -2h
   wasmill derive replay totals --from earliest`,
 		Args:              cmdline.Args(1, 1),
@@ -88,7 +92,7 @@ relative time (-90s, -1h, -7d). A time selects the first record at or after that
 				return exit.Usagef(cmd, "--from: %w", err)
 			}
 			return a.WithClient(func(c *client.Client) error {
-				d, err := c.AlterDerivation(cmd.Context(), given[0], client.DerivationChange{StartFrom: place})
+				d, err := c.AlterDerivation(cmd.Context(), given[0], client.DerivationChange{StartFrom: place, AllowMixed: allowMixed})
 				if err != nil {
 					return err
 				}
@@ -97,6 +101,7 @@ relative time (-90s, -1h, -7d). A time selects the first record at or after that
 		},
 	}
 	cmd.Flags().StringVar(&from, "from", "", "start position")
+	cmd.Flags().BoolVar(&allowMixed, "allow-mixed", false, "also replay records that could be exposed")
 	completion.Values(cmd, "from", client.Earliest, client.Latest)
 	return cmd
 }

@@ -6,8 +6,7 @@ import (
 	"slices"
 
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/apply/resource"
-	"github.com/wasmill/wasmill/core/api"
-	client "github.com/wasmill/wasmill/sdk/client/go"
+	"github.com/wasmill/wasmill/core/flow"
 )
 
 // maxSwitchBytes is the size from which new resources get switches of their own. The cluster accepts 1 MiB, including
@@ -26,21 +25,21 @@ func (e *Execution) divide(ctx context.Context, parts []part) ([][]part, error) 
 	if total <= maxSwitchBytes {
 		return [][]part{parts}, nil
 	}
-	live, err := client.Deployments{Client: e.Cluster.Client}.Flow(ctx)
+	live, err := resource.ServedFlow(ctx, e.Cluster.Client)
 	if err != nil {
 		return nil, err
 	}
-	flows := connect(live, parts)
-	running := map[resource.Ref]bool{}
+	var changed []flow.Node
 	for _, p := range parts {
 		opensTopic := len(p.requests) > 1
 		if p.Action != Create || p.Kind == resource.KindPipeline && !opensTopic {
-			running[flows.find(p.Ref)] = true
+			changed = append(changed, flow.Kind(p.Kind).Named(p.Name))
 		}
 	}
+	running := withParts(live, parts).Connected(changed...)
 	switches, size := [][]part{nil}, maxSwitchBytes
 	for _, p := range parts {
-		if running[flows.find(p.Ref)] {
+		if running[flow.Kind(p.Kind).Named(p.Name)] {
 			switches[0] = append(switches[0], p)
 			continue
 		}
@@ -52,39 +51,16 @@ func (e *Execution) divide(ctx context.Context, parts []part) ([][]part, error) 
 	return switches, nil
 }
 
-// components are sets of connected resources, as a disjoint-set forest.
-type components map[resource.Ref]resource.Ref
-
-// connect joins the resources that exchange records, now or after some changes.
-func connect(live *api.Flow, parts []part) components {
-	all := components{}
-	for _, e := range live.Edges {
-		all.join(resource.Ref(e.From), resource.Ref(e.To))
-	}
-	for _, p := range parts {
-		for _, need := range p.node.Resource.Needs() {
-			if need.Kind == resource.KindTopic {
-				all.join(p.Ref, need.Ref)
-			}
+// withParts returns a graph with the edges of the running flow, and those that exist after some changes.
+func withParts(live *flow.Graph, parts []part) *flow.Graph {
+	b := new(flow.Builder)
+	for _, n := range live.Nodes() {
+		if n.Kind == flow.View { // a sink may read it
+			b.View(n.Name, "", nil)
 		}
 	}
-	return all
-}
-
-func (c components) join(a, b resource.Ref) {
-	if a, b = c.find(a), c.find(b); a != b {
-		c[a] = b
+	for _, p := range parts {
+		resource.AddToFlow(b, p.node.Resource)
 	}
-}
-
-// find returns the representative of a resource. A pipeline or view counts as the topic of its name.
-func (c components) find(r resource.Ref) resource.Ref {
-	if slices.Contains([]string{resource.KindPipeline, resource.KindView}, r.Kind) {
-		r.Kind = resource.KindTopic
-	}
-	if parent, joined := c[r]; joined {
-		c[r] = c.find(parent)
-		return c[r]
-	}
-	return r
+	return flow.New(nil, slices.Concat(live.Edges(), b.Graph().Edges()))
 }

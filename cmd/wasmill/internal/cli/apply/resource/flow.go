@@ -4,7 +4,9 @@ import (
 	"context"
 	"slices"
 
+	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/flow"
+	client "github.com/wasmill/wasmill/sdk/client/go"
 )
 
 // AddToFlow adds a resource, and the topics that it names, to a graph. It ignores the kinds through which no records flow.
@@ -32,6 +34,8 @@ func AddToFlow(b *flow.Builder, r Resource) {
 			replies = r.HTTP.ReplyTopic
 		}
 		b.Sink(r.Name, r.Topic, r.DeadLetterTopic, replies)
+	case *Source:
+		b.Source(r.Name, r.Topic)
 	}
 }
 
@@ -51,7 +55,25 @@ func (stages Stages) tables() (names []string) {
 	return names
 }
 
-// LiveFlow returns the graph of the cluster's resources that the caller may read.
+// ServedFlow returns the graph that a cluster with deployments serves.
+func ServedFlow(ctx context.Context, c *client.Client) (*flow.Graph, error) {
+	served, err := client.Deployments{Client: c}.Flow(ctx)
+	if err != nil {
+		return nil, err
+	}
+	node := func(n api.FlowNode) flow.Node { return flow.Kind(n.Kind).Named(n.Name) }
+	var nodes []flow.Node
+	for _, n := range served.Nodes {
+		nodes = append(nodes, node(n))
+	}
+	var edges []flow.Edge
+	for _, e := range served.Edges {
+		edges = append(edges, flow.Edge{From: node(e.From), To: node(e.To), Kind: flow.EdgeKind(e.Kind), Possible: e.Possible})
+	}
+	return flow.New(nodes, edges), nil
+}
+
+// LiveFlow builds the graph of the resources that the caller may read, for a cluster that may not serve it.
 func (c *Cluster) LiveFlow(ctx context.Context) (*flow.Graph, error) {
 	b := new(flow.Builder)
 	for _, kind := range []string{KindTopic, KindPipeline, KindView, KindDerivation, KindSink} {

@@ -4,7 +4,7 @@ import (
 	"context"
 	"slices"
 
-	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/apply/resource"
 	"github.com/wasmill/wasmill/core/flow"
 	client "github.com/wasmill/wasmill/sdk/client/go"
 )
@@ -17,45 +17,19 @@ type layout struct {
 }
 
 func readLayout(ctx context.Context, c *client.Client) (*layout, error) {
-	l, b := &layout{partitions: map[string]int32{}}, new(flow.Builder)
+	graph, err := resource.ServedFlow(ctx, c)
+	if err != nil {
+		return nil, err
+	}
+	l := &layout{Graph: graph, partitions: map[string]int32{}}
 	topics, err := c.Topics(ctx)
-	if err != nil {
-		return nil, err
-	}
 	for _, t := range topics {
-		b.Topic(t.Name)
-		if l.partitions[t.Name] = t.Partitions; t.PipelineVersion == 0 {
-			continue
+		l.partitions[t.Name] = t.Partitions
+		if t.PipelineVersion != 0 {
+			l.pipelines = append(l.pipelines, t.Name)
 		}
-		p, err := c.Pipeline(ctx, t.Name)
-		if err != nil {
-			return nil, err
-		}
-		b.Pipeline(t.Name, flowStages(p.Stages), p.AllWrites)
-		l.pipelines = append(l.pipelines, t.Name)
 	}
-	views, err := c.Views(ctx)
-	if err != nil {
-		return nil, err
-	}
-	for _, v := range views {
-		b.View(v.Name, v.Topic, flowStages(v.Stages))
-	}
-	derivations, err := c.Derivations(ctx)
-	for _, d := range derivations {
-		b.Derivation(d.Name, d.Topic, d.Output, flowStages(d.Stages))
-	}
-	l.Graph = b.Graph()
 	return l, err
-}
-
-func flowStages(stages []api.Stage) (converted []flow.Stage) {
-	for _, s := range stages {
-		converted = append(converted, flow.Stage{
-			Module: s.Module, Config: s.Config, Routes: s.Routes, DeadLetterTopic: s.DeadLetterTopic, Tables: s.Tables,
-		})
-	}
-	return converted
 }
 
 // reachedFrom returns the nodes that the records of a producer can pass.

@@ -1,0 +1,207 @@
+package deploy
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/wasmill/wasmill/core/broker/internal/fetch"
+	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/flow"
+	"github.com/wasmill/wasmill/core/internal/transforms/flows"
+	"github.com/wasmill/wasmill/core/metadata"
+)
+
+// When a mask moves upstream, the topics between its two places keep records without it. The switch notes where those end, and
+// which topics and views the mask guarded. A derivation that starts before that end, in a replay or because it is new, must not
+// reach them without the mask.
+
+// findGuards also has the writers held, so that the ends are exact.
+func (s *changeset) findGuards() {
+	s.guards = map[string][]metadata.Guard{}
+	steps := slices.SortedFunc(maps.Keys(s.changes), flow.Node.Compare)
+	for _, n := range steps {
+		w := s.rewriteOf(n, steps)
+		if w == nil || w.now.onlyReveals(w.old) {
+			continue
+		}
+		for _, reader := range s.before.graph.Downstream(flow.Carries, nodesOf(n)...) {
+			if reader.Kind == flow.Topic || stepOf(reader) == n {
+				continue
+			}
+			for _, rule := range w.movedRules(s.before.effects(reader), s.after.effects(reader)) {
+				w.addGuards(reader, rule)
+			}
+		}
+	}
+}
+
+// movedRules returns the rules of a later step that the writer may have taken over: those that the step loses, and those that the
+// writer gains, so that a later deployment may remove them. old and now are the stages of that step.
+func (w *rewrite) movedRules(old, now effects) (rules []metadata.HidingRule) {
+	gained := func(r metadata.HidingRule) bool { return w.now.enforce(r) && !w.old.enforce(r) }
+	for _, r := range old.redactions() {
+		if rule := (metadata.HidingRule{Path: r.path, Detects: r.detects}); !now.enforce(rule) || gained(rule) {
+			rules = append(rules, rule)
+		}
+	}
+	hiders := slices.Concat(concealers, filters)
+	hidesMore := w.now.hiddenBeyond(w.old, hiders, effect.selectsWithin) != ""
+	for _, e := range old.hiding(hiders) {
+		rule := metadata.HidingRule{Module: e.name()}
+		kept := slices.ContainsFunc(now, func(other effect) bool { return other.equals(e) || other.selectsWithin(e) })
+		mayHide := e.plugin == "" || slices.Contains(reshapers, e.plugin) || hidesMore
+		if !kept && mayHide || slices.ContainsFunc(w.now, e.equals) && !slices.ContainsFunc(w.old, e.equals) {
+			rule.Revised = !kept && now.enforce(rule)
+			rules = append(rules, rule)
+		}
+	}
+	return rules
+}
+
+func (e effect) name() string { return cmp.Or(e.plugin, e.module) }
+
+func (es effects) enforce(r metadata.HidingRule) bool {
+	if r.Module != "" {
+		return !r.Revised && slices.ContainsFunc(es, func(e effect) bool { return e.name() == r.Module })
+	}
+	_, missing := uncovered([]redaction{{r.Path, r.Detects}}, es.redactions())
+	return !missing
+}
+
+// addGuards notes a rule of a step for the topics between the writer and that step.
+func (w *rewrite) addGuards(step flow.Node, rule metadata.HidingRule) {
+	graph := w.before.graph
+	guarded := append(graph.Downstream(flow.Carries, step), step)
+	for _, topic := range graph.Upstream(flow.Carries, step) {
+		if topic.Kind != flow.Topic || !w.written[topic] || step.Kind == flow.View && w.before.topicOf(step).Name == topic.Name {
+			continue // no derivation lies between a topic and its view
+		}
+		open := graph.Downstream(func(e flow.Edge) bool { return flow.Carries(e) && e.To != step && !w.before.enforces(e.To, rule) }, topic)
+		for _, e := range graph.From(step) {
+			if e.Kind == flow.DeadLetter { // a failed record has not passed the rule
+				open = slices.Concat(open, []flow.Node{e.To}, graph.Downstream(flow.Carries, e.To))
+			}
+		}
+		for _, n := range guarded {
+			if isReadable(n) && n != topic && !slices.Contains(open, n) {
+				w.addGuard(topic.Name, rule, n.Name)
+			}
+		}
+	}
+}
+
+func (w *rewrite) addGuard(topic string, rule metadata.HidingRule, of string) {
+	at := slices.IndexFunc(w.guards[topic], func(g metadata.Guard) bool { return g.Rule == rule })
+	if at < 0 {
+		at, w.guards[topic] = len(w.guards[topic]), append(w.guards[topic], metadata.Guard{Rule: rule})
+	}
+	g := &w.guards[topic][at]
+	if i, known := slices.BinarySearch(g.Of, of); !known {
+		g.Of = slices.Insert(g.Of, i, of)
+	}
+	c := w.changes[w.step]
+	c.exposed = true
+	w.changes[w.step] = c
+}
+
+func isReadable(n flow.Node) bool { return n.Kind == flow.Topic || n.Kind == flow.View }
+
+// enforces reports whether the records that an edge leads to a node pass a rule there.
+func (v version) enforces(n flow.Node, rule metadata.HidingRule) bool {
+	return n.Kind != flow.Topic && v.effects(n).enforce(rule)
+}
+
+// unmasked returns metadata.SwitchFlow.Unmasked.
+func (w *switchover) unmasked(ctx context.Context) map[string]metadata.Unmasked {
+	all := map[string]metadata.Unmasked{}
+	for topic, guards := range w.set.guards {
+		if ends := w.knownEnds(ctx, w.set.before.Topic(topic)); slices.Max(ends) > 0 {
+			all[topic] = metadata.Unmasked{Ends: ends, Guards: guards}
+		}
+	}
+	return all
+}
+
+// CheckStart refuses to start a derivation of an image at records that it could expose. The proposal reports a missing derivation
+// and an invalid start.
+func (s *Service) CheckStart(ctx context.Context, image *metadata.Image, derivation, start string) error {
+	if d := image.Derivation(derivation); d == nil || len(image.Topic(d.Topic).Unmasked) == 0 {
+		return nil
+	}
+	problem, err := s.exposureFrom(ctx, version{image, flows.Of(image)}, derivation, start)
+	if problem == "" {
+		return err
+	}
+	return errcode.New(errcode.DeploymentBlocked, "derivation %s %s; a replay can also allow mixed flows", derivation, problem).With("step", derivation)
+}
+
+// checkNewDerivations is CheckStart for a switch.
+func (w *switchover) checkNewDerivations(ctx context.Context) error {
+	for _, n := range slices.SortedFunc(maps.Keys(w.set.changes), flow.Node.Compare) {
+		if n.Kind != flow.Derivation || !w.set.changes[n].fromPast || w.allowed(n) {
+			continue
+		}
+		named := version{w.set.after.Image, flows.Of(w.set.after.Image)} // assumed routes lead nearly everywhere
+		problem, err := w.exposureFrom(ctx, named, n.Name, named.Derivation(n.Name).StartFrom)
+		if problem != "" {
+			return w.blocked(ctx, n, problem, "")
+		} else if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// exposureFrom describes what a derivation could expose from a start position, and the remedies. It returns "" for nothing.
+func (s *Service) exposureFrom(ctx context.Context, v version, derivation, position string) (string, error) {
+	start, invalid := metadata.ParseStart(position)
+	if invalid != nil || start.Latest {
+		return "", nil
+	}
+	n, source := flow.Derivation.Named(derivation), v.Topic(v.Derivation(derivation).Topic)
+	for _, u := range slices.Backward(source.Unmasked) { // the first one has the highest ends
+		at := slices.IndexFunc(u.Guards, func(g metadata.Guard) bool { return v.bypasses(n, g) })
+		if at < 0 {
+			continue
+		}
+		if reads, err := s.startsBefore(ctx, source, start, u.Ends); !reads {
+			return "", err
+		}
+		rule, safe := u.Guards[at].Rule, "latest"
+		if end := slices.Max(u.Ends); end != metadata.UnknownEnd {
+			safe = fmt.Sprintf("offset %d or latest", end)
+		}
+		return fmt.Sprintf("could expose %s in the records that topic %s stored before a deployment moved that upstream: start from %s, "+
+			"purge those records, or restore the stage", cmp.Or(rule.Path, rule.Detects, "what the stage "+rule.Module+" hid"), source.Name, safe), nil
+	}
+	return "", nil
+}
+
+// bypasses reports whether the records of a derivation reach what a rule guarded without passing the rule.
+func (v version) bypasses(derivation flow.Node, g metadata.Guard) bool {
+	open := func(e flow.Edge) bool { return flow.Carries(e) && !v.enforces(e.To, g.Rule) }
+	return !v.enforces(derivation, g.Rule) && slices.ContainsFunc(v.graph.Downstream(open, derivation), func(n flow.Node) bool {
+		return isReadable(n) && slices.Contains(g.Of, n.Name)
+	})
+}
+
+// startsBefore reports whether a topic still has records from a start position up to ends.
+func (s *Service) startsBefore(ctx context.Context, t *metadata.Topic, start metadata.Start, ends []int64) (bool, error) {
+	spec := fetch.OffsetSpec{At: fetch.OffsetEarliest}
+	if !start.Time.IsZero() {
+		spec = fetch.OffsetSpec{At: fetch.OffsetAtTime, Time: start.Time}
+	}
+	firsts, err := s.Reader.Offsets(ctx, t, spec)
+	if err != nil {
+		return false, err
+	}
+	for number, end := range ends {
+		if max(firsts[number], start.Offset) < end {
+			return true, nil
+		}
+	}
+	return false, nil
+}
