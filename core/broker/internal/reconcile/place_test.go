@@ -201,8 +201,10 @@ func TestDamagedPartitionStandsAlone(t *testing.T) {
 		t.Errorf("the derivation has come to %+v, %v", derivation, err)
 	}
 	b.Parts.Maintenance.Partitions(true)
-	_, err = b.AlterTopic(t.Context(), "orders", api.TopicChange{Partitions: 4})
-	brokertest.WantCode(t, "growing a topic with a partition whose end is unknown", err, errcode.NotLeaderOrFollower)
+	if _, err := b.AlterTopic(t.Context(), "orders", api.TopicChange{Partitions: 4}); err != nil {
+		t.Errorf("growing a topic with a damaged partition: %v", err)
+	}
+	brokertest.Put(t, b, "orders", 3, "in the new one")
 	if err := errors.Join(b.DeleteDerivation(t.Context(), "copy", nil), b.DeleteTopic(t.Context(), "orders")); err != nil {
 		t.Error(err)
 	}
