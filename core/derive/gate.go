@@ -55,7 +55,7 @@ func (g *gate) admit(ctx context.Context, t *task, f partition.Fetched) (_ parti
 			}
 		}
 		for delays := backoff.New(time.Millisecond, 100*time.Millisecond); ; {
-			if open, err = t.checkLinkedOrder(ctx, source, f); open {
+			if open, err = (linkedOrder{t}).check(ctx, source, f); open {
 				break
 			}
 			if err != nil || time.Now().After(until) || !delays.Wait(ctx.Done()) {

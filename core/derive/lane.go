@@ -47,7 +47,7 @@ func (t *task) inflow() streamtime.Inflow {
 	if !ok {
 		return streamtime.Inflow{End: t.source.Bounds().HighWatermark, Produced: streamtime.Unknown, ProducedAgo: streamtime.Forever}
 	}
-	return t.inflowOf(t.Loader.Image().Topic(t.meta.Topic), t.number, source.Inflow(), t.declaredFeeders())
+	return t.inflowOf(t.Loader.Image().Topic(t.meta.Topic), t.number, source.Inflow(), t.ticker.feeders(t.meta))
 }
 
 // inflowOf completes what a partition knows of its writers. declared are the feeders of topic, which may be nil.
@@ -77,12 +77,12 @@ type declaration struct {
 	feeders []uint64
 }
 
-// declaredFeeders returns the writers of the source in the graph of the flow. Safe for concurrent use.
-func (t *task) declaredFeeders() []uint64 {
-	d := t.ticker.declared.Load()
-	if image := t.Loader.Image(); d == nil || d.image != image {
-		d = &declaration{image, t.ticker.graph.feeders(image, t.meta)}
-		t.ticker.declared.Store(d)
+// feeders returns the writers of a step's source in the graph of the flow. Safe for concurrent use.
+func (k *ticker) feeders(step *metadata.Derivation) []uint64 {
+	d := k.declared.Load()
+	if image := k.graph.options.Loader.Image(); d == nil || d.image != image {
+		d = &declaration{image, k.graph.feeders(image, step)}
+		k.declared.Store(d)
 	}
 	return d.feeders
 }

@@ -53,7 +53,7 @@ func hasTimer(s *state.Stage) bool { return s.NextTimer() != math.MaxInt64 }
 
 // writers is inflow with the derivations and pipelines that are configured to write to the source.
 func (t *task) writers() streamtime.Inflow {
-	in, declared := t.inflow(), t.declaredFeeders()
+	in, declared := t.inflow(), t.ticker.feeders(t.meta)
 	in.Fed, in.Feeders = in.Fed || len(declared) > 0, slices.Concat(in.Feeders, declared)
 	return in
 }
