@@ -88,6 +88,10 @@ func TestRekey(t *testing.T) {
 			t.Errorf("the tombstone of %s becomes %+v, want the key %s", c.old, own, c.want)
 		}
 	}
+	kept := load(t, "rekey", `{"fields":["a"],"tombstones":"keep"}`).Run(record.Record{Key: []byte(`{"a":1}`)}).Own
+	if len(kept) != 1 || string(kept[0].Key) != `{"a":1}` {
+		t.Errorf("a kept tombstone becomes %+v", kept)
+	}
 	refusals(t, "rekey", map[string]string{`{}`: `give "fields"`, `{"fields":["a"],"separator":""}`: "one ASCII"})
 }
 

@@ -61,7 +61,7 @@ func (c PutDerivation) idleTimeout(source *Topic, old *Derivation) (int64, error
 // remembers how far it was, as after a deletion.
 func (c AlterDerivation) apply(next *Image, at time.Time) (Result, error) {
 	old := next.derivations.Get(c.Name)
-	if err := expectVersion("derivation "+c.Name, c.Expected, derivationVersion(old)); err != nil {
+	if err := expectVersion("derivation "+c.Name, c.Expected, derivationVersion(old, c.Expected)); err != nil {
 		return Result{}, err
 	}
 	if old == nil {

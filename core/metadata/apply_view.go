@@ -81,7 +81,7 @@ func (c PutDerivation) apply(next *Image, at time.Time) (Result, error) {
 		return Result{}, err
 	}
 	old := next.derivations.Get(c.Name)
-	if err := expectVersion("derivation "+c.Name, c.Expected, derivationVersion(old)); err != nil {
+	if err := expectVersion("derivation "+c.Name, c.Expected, derivationVersion(old, c.Expected)); err != nil {
 		return Result{}, err
 	}
 	start, err := c.startFrom(old)
@@ -217,7 +217,7 @@ func (d *Derivation) checkLoop(i *Image) error {
 
 func (c DeleteDerivation) apply(next *Image, _ time.Time) (Result, error) {
 	d := next.derivations.Get(c.Name)
-	if err := expectVersion("derivation "+c.Name, c.Expected, derivationVersion(d)); err != nil {
+	if err := expectVersion("derivation "+c.Name, c.Expected, derivationVersion(d, c.Expected)); err != nil {
 		return Result{}, err
 	}
 	if d == nil {
@@ -228,10 +228,14 @@ func (c DeleteDerivation) apply(next *Image, _ time.Time) (Result, error) {
 	return Result{Changed: true, Derivation: d}, nil
 }
 
-// derivationVersion is 0 when there is no derivation.
-func derivationVersion(d *Derivation) uint64 {
+// derivationVersion is 0 when there is no derivation. A version that the derivation has made itself has the definition of the
+// one before, so a caller may expect either.
+func derivationVersion(d *Derivation, expected *uint64) uint64 {
 	if d == nil {
 		return 0
+	}
+	if expected != nil && d.Version == d.Converted && *expected == d.Version-1 {
+		return *expected
 	}
 	return d.Version
 }

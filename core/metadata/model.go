@@ -207,6 +207,8 @@ type Derivation struct {
 	Routed []string `json:"routed,omitempty"`
 	// Strays applies to a stateful derivation that groups by the keys of a source with several partitions.
 	Strays Strays `json:"strays,omitempty"`
+	// Converted is the version that a NoteStrays has made, or 0.
+	Converted uint64 `json:"converted,omitempty"`
 	// Shuffle is set if the derivation is repartitioned. Step is set only in the results of Steps.
 	Shuffle *Shuffle `json:"shuffle,omitempty"`
 	Step    *Step    `json:"-"`

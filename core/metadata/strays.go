@@ -78,6 +78,7 @@ func (s shuffles) convert(d *Derivation, by string, at time.Time) (err error) {
 		return err
 	}
 	d.Version, d.UpdatedAt = s.count(countDerivation, d.Name), at
+	d.Converted = d.Version
 	stage := slices.IndexFunc(d.Stages, Stage.hasState)
 	return s.create(Shuffle{Stage: stage, By: by, Inherited: s.Topic(d.Topic).Partitions}, d)
 }

@@ -2,6 +2,7 @@ package transform
 
 import (
 	"context"
+	"encoding/json"
 	"slices"
 
 	"github.com/wasmill/wasmill/core/errcode"
@@ -79,6 +80,23 @@ func (s step) asksToReinterpret() bool { return s.plugin == "pass" && s.EncodesJ
 
 // steps are the stages of one pipeline.
 type steps []step
+
+// keepRows are the plugins after which a field of the value still means what it does in the record's key.
+var keepRows = []string{"cast", "dedupe", "filter", "pass", "route", "sample", "unique", "unwrap", "validate"}
+
+// withDefaults adds the settings that follow from earlier stages to the configuration of the stage at an index. After split, for
+// example, rekey must not take the id in a tombstone's key for that of an element.
+func (all steps) withDefaults(index int, config []byte) []byte {
+	var settings map[string]json.RawMessage
+	changesRows := func(s step) bool { return !slices.Contains(keepRows, s.plugin) }
+	if all[index].plugin != "rekey" || !slices.ContainsFunc(all[:index], changesRows) ||
+		json.Unmarshal(config, &settings) != nil || settings == nil || settings["tombstones"] != nil {
+		return config
+	}
+	settings["tombstones"] = json.RawMessage(`"keep"`)
+	config, _ = json.Marshal(settings) // it has been read as JSON
+	return config
+}
 
 // valueStage describes how the stage at an index decodes values.
 func (all steps) valueStage(index int) serde.Stage {

@@ -250,6 +250,7 @@ func (l *Loader) compileStages(
 	}
 	for i := range stages {
 		l.setCodec(ctx, spec, all, i, &stages[i])
+		stages[i].Config = all.withDefaults(i, stages[i].Config)
 	}
 	tables, err := l.bindTables(image, spec, all, stages)
 	if err != nil {

@@ -229,6 +229,11 @@ func (f *fieldFlow) inTombstones() {
 			f.Errorf("%s writes %+v", rekey, got)
 		}
 	}
+	f.derive("masked-rows", "deletions", "unwrap,encode=json", `redact,config={"mask":["tenant"]}`, `rekey,config={"fields":["tenant"]}`)
+	awaitEnd(f.T, f.c, "masked-rows", 0, 2)
+	if got := rows(f.T, f.c, "masked-rows", 0); got[1].Key == "eu" {
+		f.Errorf("the tombstone has a key that no row has: %+v", got)
+	}
 }
 
 // The repartitioning must find a group's field as the stage does, with a schema and in plain JSON.

@@ -6,12 +6,19 @@ use wasmill::{Emission, Output, Part, Record, Transform};
 const CODE_NOT_A_SCALAR: u16 = 2;
 const CODE_MISSING: u16 = 3;
 
+#[derive(Clone, Copy)]
+enum Tombstones {
+    Rekey,
+    Keep,
+    Drop,
+}
+
 struct Rekey {
     paths: Vec<Field>,
     fields: Fields,
     separator: u8,
     plain_numbers: bool,
-    keep_tombstones: bool,
+    tombstones: Tombstones,
     on_invalid: OnInvalid,
     on_missing: OnInvalid,
     key: Vec<u8>,
@@ -29,14 +36,15 @@ impl Transform for Rekey {
             _ => return Err(r#""separator" must be one ASCII character, not a backslash"#.into()),
         };
         let plain_numbers = s.choice("numbers", &[("plain", true), ("verbatim", false)])?;
-        let keep_tombstones = s.choice("tombstones", &[("keep", true), ("drop", false)])?;
+        let choices = [("rekey", Tombstones::Rekey), ("keep", Tombstones::Keep), ("drop", Tombstones::Drop)];
+        let tombstones = s.choice("tombstones", &choices)?;
         let (on_invalid, on_missing) = (OnInvalid::new(&mut s)?, OnInvalid::named(&mut s, "on_missing")?);
         s.finish()?;
         if paths.is_empty() {
             return Err(r#"give "fields", such as ["user.id"]"#.into());
         }
         let fields = Fields::new(&paths);
-        Ok(Rekey { paths, fields, separator, plain_numbers, keep_tombstones, on_invalid, on_missing, key: Vec::new() })
+        Ok(Rekey { paths, fields, separator, plain_numbers, tombstones, on_invalid, on_missing, key: Vec::new() })
     }
 
     fn record(&mut self, r: &Record, out: &mut Output) {
@@ -62,13 +70,13 @@ enum Fault {
 impl Rekey {
     /// A tombstone must follow its row, so it gets the key of that row if its old key has the fields.
     fn tombstone(&mut self, old: &[u8], out: &mut Output) {
-        if !self.keep_tombstones {
-            return;
-        }
-        if self.make_key(connect_payload(old).unwrap_or(old)).is_ok() {
-            out.emit(&Emission { key: Part::Bytes(&self.key), ..Default::default() })
-        } else {
-            out.keep()
+        let policy = self.tombstones;
+        match policy {
+            Tombstones::Drop => (),
+            Tombstones::Rekey if self.make_key(connect_payload(old).unwrap_or(old)).is_ok() => {
+                out.emit(&Emission { key: Part::Bytes(&self.key), ..Default::default() })
+            }
+            _ => out.keep(),
         }
     }
 

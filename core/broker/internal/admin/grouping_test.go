@@ -160,7 +160,11 @@ func TestRecordWithoutKeyAfterOthers(t *testing.T) {
 		s.put(t, "in", partition, key)
 		s.expect(t, 4, `{"count":2}`)
 
-		s.derive("in", "out", api.Stage{Module: "pass"}, api.Stage{Module: "aggregate"})
+		spec := api.DerivationSpec{Topic: "in", Output: "out", Stages: []api.Stage{{Module: "pass"}, {Module: "aggregate"}}}
+		_, _, err := s.PutDerivation(t.Context(), "out", spec, new(uint64(1))) // the version that the caller has made
+		s.check(err)
+		_, _, err = s.PutDerivation(t.Context(), "out", spec, new(uint64(2)))
+		brokertest.WantError(t, err, errcode.VersionConflict)
 		s.put(t, "in", partition, key)
 		s.expect(t, 5, `{"count":3}`)
 		d, err := s.Derivation(t.Context(), "out")
