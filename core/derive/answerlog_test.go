@@ -69,11 +69,11 @@ func (f *tableFlow) Fetch(
 	return errors.Join(err, visit(0, &lookup.Fetched{Batches: got.Batches, Next: got.Next, End: got.HighWatermark}))
 }
 
-func (f *tableFlow) Ends(context.Context, *metadata.Topic, bool) ([]int64, error) {
+func (f *tableFlow) End(context.Context, string, int32, bool) (int64, error) {
 	if f.unreachable.Load() {
-		return nil, errors.New("no leader")
+		return 0, errors.New("no leader")
 	}
-	return []int64{f.table.DurableEnd()}, nil
+	return f.table.DurableEnd(), nil
 }
 
 func (*tableFlow) Truncated(context.Context, string, int32, int32, int64) (bool, error) {

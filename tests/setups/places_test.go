@@ -53,7 +53,7 @@ type status struct {
 	Account     *client.Account
 	Progress    []client.DerivationProgress
 	PauseReason string `json:"pause_reason"`
-	Repartition *struct{}
+	Repartition *client.Repartition
 }
 
 func (r *run) status(n *node) (s status, err error) {

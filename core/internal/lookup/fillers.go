@@ -151,7 +151,7 @@ func (p fillerPass) hasUnwrittenOrigin(ctx context.Context) bool {
 			continue
 		}
 		// If a derivation wrote the first record, current metadata has its route.
-		if ends, err := p.Log.Ends(ctx, t, true); err != nil || slices.Max(ends) == 0 || p.Refresh(ctx) != nil {
+		if ends, err := p.ends(ctx, t, true); err != nil || slices.Max(ends) == 0 || p.Refresh(ctx) != nil {
 			return true
 		}
 		p.written[t.ID] = true
@@ -252,7 +252,7 @@ func (p fillerPass) awaitLink(ctx context.Context, link *metadata.TopicLink) boo
 
 // hasCopied reports whether a linked topic has reached the ends of its original, which can have more partitions.
 func (p fillerPass) hasCopied(ctx context.Context, t *metadata.Topic, original []int64) bool {
-	local, err := p.Log.Ends(ctx, t, true)
+	local, err := p.ends(ctx, t, true)
 	return err == nil && reaches(local, original)
 }
 
@@ -278,7 +278,7 @@ func (p fillerPass) awaitDerivation(ctx context.Context, name string) bool {
 			if ends == nil {
 				p.hold(holder{name: h.name, state: "its source does not answer"})
 				var err error
-				if ends, err = p.Log.Ends(ctx, topic, p.open); err != nil {
+				if ends, err = p.ends(ctx, topic, p.open); err != nil {
 					return holder{name: h.name, state: "its source does not answer"}, false
 				}
 				source = topic.ID

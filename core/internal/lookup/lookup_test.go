@@ -61,13 +61,9 @@ func (l *scriptedLog) Fetch(ctx context.Context, _ *metadata.Topic, offsets []in
 	return nil
 }
 
-func (l *scriptedLog) Ends(_ context.Context, topic *metadata.Topic, _ bool) (ends []int64, err error) {
-	l.change(func() {
-		for number := range topic.Partitions {
-			ends, err = append(ends, int64(len(l.batches[number]))), l.broken
-		}
-	})
-	return ends, err
+func (l *scriptedLog) End(_ context.Context, _ string, partition int32, _ bool) (end int64, err error) {
+	l.change(func() { end, err = int64(len(l.batches[partition])), l.broken })
+	return end, err
 }
 
 // Truncated is called during a fetch, which holds the lock.

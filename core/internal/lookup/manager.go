@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/VictoriaMetrics/fastcache"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/errcode"
@@ -37,8 +38,8 @@ type Log interface {
 	// Fetch reads committed records of each partition from its offset, and waits for at most wait if there are none.
 	// It visits every partition that a leader has answered for, and returns the first error of any partition.
 	Fetch(ctx context.Context, topic *metadata.Topic, offsets []int64, wait time.Duration, visit func(int32, *Fetched) error) error
-	// Ends returns the last stable offsets at confirmed leaders, or with open the ends of their open transactions.
-	Ends(ctx context.Context, topic *metadata.Topic, open bool) ([]int64, error)
+	// End returns the last stable offset at a confirmed leader, or with open the end of its open transactions.
+	End(ctx context.Context, topic string, partition int32, open bool) (int64, error)
 	// Truncated reports whether the log has lost records before an offset that was reached in a leader epoch.
 	Truncated(ctx context.Context, topic string, partition, epoch int32, offset int64) (bool, error)
 }
@@ -134,6 +135,23 @@ func (m *Manager) spawn(task func()) {
 	if !m.closed {
 		m.followers.Go(task)
 	}
+}
+
+// ends returns Log.End for each partition of a topic.
+func (m *Manager) ends(ctx context.Context, topic *metadata.Topic, open bool) ([]int64, error) {
+	ends := make([]int64, topic.Partitions)
+	var all errgroup.Group
+	all.SetLimit(syncParallelism)
+	for number := range topic.Partitions {
+		all.Go(func() (err error) {
+			ends[number], err = m.Log.End(ctx, topic.Name, number, open)
+			return err
+		})
+	}
+	if err := all.Wait(); err != nil {
+		return nil, err
+	}
+	return ends, nil
 }
 
 func (m *Manager) newRows(ctx context.Context) (*rows, error) {

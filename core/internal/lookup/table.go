@@ -21,6 +21,8 @@ const (
 	// maxWait is how long a run waits for a copy. Runs fail at once when the copy has been unusable for that long, so
 	// that their waits neither add up within a request nor hold memory.
 	maxWait = 5 * time.Second
+	// syncParallelism bounds the partitions whose ends are requested at the same time.
+	syncParallelism = 16
 )
 
 // table is this broker's copy of a topic. It outlives the rows, which its follower may rebuild.
@@ -145,7 +147,7 @@ func (t *table) sync(ctx context.Context, open bool) error {
 	if topic == nil {
 		return unavailable(t.name, errDeleted)
 	}
-	ends, err := t.Log.Ends(ctx, topic, open)
+	ends, err := t.ends(ctx, topic, open)
 	if err != nil {
 		return unavailable(t.name, withCause("its end is unknown", err))
 	}

@@ -65,17 +65,13 @@ func fetched(topic *metadata.Topic, p *fetch.FetchedPartition, offset int64) (lo
 	return got, nil
 }
 
-// Ends implements lookup.Log.
-func (l Log) Ends(ctx context.Context, topic *metadata.Topic, open bool) ([]int64, error) {
+// End implements lookup.Log.
+func (l Log) End(ctx context.Context, topic string, partition int32, open bool) (int64, error) {
 	spec := fetch.OffsetSpec{At: fetch.OffsetConfirmedEnd}
 	if open {
 		spec.At = fetch.OffsetConfirmedLogEnd
 	}
-	ends, err := l.Positions.Reader.Offsets(ctx, topic, spec)
-	if err != nil {
-		return nil, err
-	}
-	return ends, nil
+	return l.Positions.Reader.ResolveOffset(ctx, topic, partition, spec)
 }
 
 // Truncated implements lookup.Log.
