@@ -2,11 +2,13 @@ package derive
 
 import (
 	"cmp"
+	"context"
 	"crypto/sha256"
 	"encoding/binary"
 	"slices"
 	"time"
 
+	"github.com/wasmill/wasmill/core/transform"
 	"github.com/wasmill/wasmill/wasm/pipeline"
 )
 
@@ -46,6 +48,11 @@ func decodeRowOrigin(b []byte) (_ rowOrigin, ok bool) {
 // overtakes reports whether o is newer than a row that has arrived after it. The rows of one partition arrive in order.
 func (o rowOrigin) overtakes(next rowOrigin) bool {
 	return o.partition != next.partition && cmp.Or(cmp.Compare(o.generation, next.generation), cmp.Compare(o.timestamp, next.timestamp)) > 0
+}
+
+// checkOutput pauses at a row that the output has ceased to accept since the head checked it. No stage is left to fail on it.
+func (t tail) checkOutput(ctx context.Context, result *pipeline.Result) error {
+	return transform.PauseAtRefused(ctx, t.through, result, func(l *pipeline.Leaving) error { return t.output.Fits(l.Record, t.outputs.Codec()) })
 }
 
 // dropOvertaken removes the overtaken rows among the records [first, end) of a run, and counts them as filtered.

@@ -1,8 +1,12 @@
 package derive
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"slices"
+	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -10,11 +14,39 @@ import (
 	"github.com/wasmill/wasmill/core/record"
 )
 
-func TestOlderRowDoesNotFollowANewerOne(t *testing.T) {
+func newOrderingFlow(t *testing.T) *flow {
 	f := loadBuiltins(t).newFlow(t, map[string]int{"prices": 2, "latest": 1})
 	put := regroup("prices", "latest", 1, metadata.GroupByKey, builtin("rekey", `{"fields":["sku"]}`))
 	put.Grouping = &metadata.Grouping{Stage: 1, By: metadata.GroupByKey, Orders: true}
 	f.apply(put)
+	return f
+}
+
+func TestWaitingRowIsCheckedAgainstTheOutput(t *testing.T) {
+	f := newOrderingFlow(t)
+	f.lose("latest/0", errors.New("unreachable"))
+	f.at("prices", 0).produce(t, record.Record{Value: fmt.Appendf(nil, `{"sku":"a","text":%q}`, strings.Repeat("x", 4000))})
+	f.awaitCaughtUp("latest") // the head
+	f.manager.Close()
+	f.limit("latest", 2000)
+	f.lose("latest/0", nil)
+	var reason atomic.Pointer[string]
+	f.options.Halt = func(_ context.Context, c metadata.HaltDerivation) error {
+		reason.Store(&c.Reason)
+		return nil
+	}
+	f.restart()
+	f.await("the derivation pauses", func() bool { return reason.Load() != nil })
+	if got := *reason.Load(); !strings.Contains(got, "2000") {
+		t.Errorf("the reason is %q", got)
+	}
+	if got := f.records("latest", 0); len(got) > 0 {
+		t.Errorf("the output has %d rows", len(got))
+	}
+}
+
+func TestOlderRowDoesNotFollowANewerOne(t *testing.T) {
+	f := newOrderingFlow(t)
 	var want []string
 	send := func(number int, at int64, stored bool) {
 		t.Helper()

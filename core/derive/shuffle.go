@@ -61,12 +61,8 @@ func (h head) fits(r *record.Record) error {
 // assign chooses the partitions of a run's results. It pauses at a large record if there is no stage to fail on it.
 func (h head) assign(ctx context.Context, result *pipeline.Result) error {
 	if h.through.StageName(0) == "" {
-		for _, e := range result.Own {
-			if err := h.fits(e.Record); err != nil {
-				result.Faults = append(result.Faults, pipeline.Fault{
-					Source: e.Source, Module: "repartitioning", Outcome: pipeline.OutcomeFailed, Message: err.Error(), Paused: true,
-				})
-			}
+		if err := transform.PauseAtRefused(ctx, h.through, result, func(l *pipeline.Leaving) error { return h.fits(l.Record) }); err != nil {
+			return err
 		}
 	}
 	return h.through.Partitioning().Assign(ctx, result.Own, h.number, h.output.Partitions)

@@ -278,10 +278,14 @@ func (s *stretch) transform(ctx context.Context, x *transform.Transformer, batch
 func (s *stretch) runPart(ctx context.Context, x *transform.Transformer, in transform.Input) error {
 	s.outputs.BeginRun()
 	s.answers.BeginRun(func() int { return len(x.Records()) })
-	if err := x.Run(ctx, s.through, in); err != nil || !s.through.Partitioning().Shuffles() {
+	switch err, by := x.Run(ctx, s.through, in), s.through.Partitioning(); {
+	case err == nil && by.Shuffles():
+		return head{s}.assign(ctx, &x.Result)
+	case err == nil && by.Orders:
+		return tail{s}.checkOutput(ctx, &x.Result)
+	default:
 		return err
 	}
-	return head{s}.assign(ctx, &x.Result)
 }
 
 // take adds the results of the part at hand, which ends before the source offset behind, of a batch that begins at base.

@@ -171,6 +171,25 @@ func (p *Pipeline) guard(ctx context.Context, in *pipeline.Input) *schemaGate {
 	return g
 }
 
+// PauseAtRefused adds a pausing fault for each result of a run without stages that the output does not accept. leave is as in
+// pipeline.Input.
+func PauseAtRefused(ctx context.Context, of *Pipeline, result *pipeline.Result, leave func(*pipeline.Leaving) error) error {
+	in := pipeline.Input{Place: abi.PlaceDerivation, Leave: leave}
+	defer of.guard(ctx, &in).close()
+	var l pipeline.Leaving
+	for _, e := range result.Own {
+		l = pipeline.Leaving{Record: e.Record, Source: e.Source}
+		if err := in.Leave(&l); errors.As(err, new(*pipeline.AbortError)) {
+			return runError(err)
+		} else if err != nil {
+			result.Faults = append(result.Faults, pipeline.Fault{
+				Source: e.Source, Module: "repartitioning", Outcome: pipeline.OutcomeFailed, Message: err.Error(), Paused: true,
+			})
+		}
+	}
+	return nil
+}
+
 func (g *schemaGate) close() {
 	if g == nil {
 		return

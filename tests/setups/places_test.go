@@ -53,7 +53,7 @@ type status struct {
 	Account     *client.Account
 	Progress    []client.DerivationProgress
 	PauseReason string `json:"pause_reason"`
-	Repartition *client.Repartition
+	Repartition *struct{ Pending int64 }
 }
 
 func (r *run) status(n *node) (s status, err error) {
