@@ -143,7 +143,14 @@ func TestAStepThatCannotDrainBlocksTheSwitch(t *testing.T) {
 	b := single(t, "in", "b", "c", "out")
 	deploy(t, b, append(chain(0), pause("c", true))...)
 	brokertest.Put(t, b, "in", 0, `{"a":1}`)
-	before := b.Parts.Meta.Image()
+	var before *metadata.Image
+	replicatest.Await(t, "the stateful steps create their changelogs", func() bool {
+		before = b.Parts.Meta.Image()
+		hasChangelog := func(name string) bool {
+			return before.Topic(fmt.Sprint(metadata.StateTopicPrefix, before.Derivation(name).StateID())) != nil
+		}
+		return hasChangelog("b") && hasChangelog("c")
+	})
 	err := try(t, b, api.DeploymentSwitch{Changes: chain(1)})
 	if e := brokertest.WantCode(t, "the switch", err, errcode.DeploymentBlocked); e.Fields["step"] != "c" {
 		t.Errorf("the refusal names %v", e.Fields["step"])
