@@ -222,7 +222,7 @@ type comparison struct {
 	report    func(check, format string, args ...any)
 	unclaimed map[string][]record // by output.String
 	last      map[string]placed   // by the stream of inputs, destination and keys
-	yielded   []string
+	alike     [][]*trial          // for each input, the trials that its outputs cannot tell apart
 }
 
 // placed is the last output of a key.
@@ -244,9 +244,10 @@ func (n *node) compare(inputs []input, report func(check, format string, args ..
 	for _, in := range slices.Concat(inputs, n.replayed) {
 		c.match(&in)
 	}
-	for _, key := range c.yielded {
-		if !n.state[key] {
-			report(checkRecords, "every input with %s was dropped as a repetition", key)
+	unseen := func(key string) bool { return !n.state[key] }
+	for _, trials := range c.alike {
+		if !slices.ContainsFunc(trials, func(t *trial) bool { return !slices.ContainsFunc(t.yielded, unseen) }) {
+			report(checkRecords, "every input with %s was dropped as a repetition", those(trials[0].yielded, unseen)[0])
 		}
 	}
 	for _, content := range slices.Sorted(maps.Keys(c.unclaimed)) {
@@ -266,15 +267,18 @@ func (c *comparison) match(in *input) {
 		c.reportMismatch(in, all)
 		return
 	}
-	best := slices.MaxFunc(fitting, func(a, b *trial) int {
-		return cmp.Or(cmp.Compare(len(a.outputs), len(b.outputs)), cmp.Compare(len(b.yielded), len(a.yielded)))
+	best := slices.MaxFunc(fitting, func(a, b *trial) int { return cmp.Compare(len(a.outputs), len(b.outputs)) })
+	alike := those(fitting, func(t *trial) bool {
+		return slices.EqualFunc(t.outputs, best.outputs, func(a, b output) bool { return a.String() == b.String() })
 	})
-	c.yielded = append(c.yielded, best.yielded...)
+	c.alike = append(c.alike, alike)
 	if !in.replayed || c.node.place == inPipeline { // a derivation's account covers only its source
 		c.node.tally.add(those(fitting, func(t *trial) bool { return len(t.outputs) == len(best.outputs) }))
 	}
 	for _, key := range best.remembered {
-		c.node.state[key] = true
+		if !slices.ContainsFunc(alike, func(t *trial) bool { return !slices.Contains(t.remembered, key) }) {
+			c.node.state[key] = true
+		}
 	}
 	for _, o := range best.outputs {
 		content := o.String()
