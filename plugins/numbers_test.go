@@ -57,3 +57,16 @@ func TestUniqueComparesNumbersByValue(t *testing.T) {
 	newPartition(t, "unique").play(config, kept(`"1.50"`), kept("1.50"), `0 k {"n":1.5}`, `0 k {"n":15e-1}`, `0 k {"n":"1.50"}`)
 	newPartition(t, "unique").play("0.3.0"+config, kept("1.0"), kept(`"2.0"`), config, `0 k {"n":1.0}`, `0 k {"n":"2.0"}`)
 }
+
+func TestObjectsMatchByValue(t *testing.T) {
+	const plain, other = `{"n":{"a":[1],"b":"x"}}`, `{"n":{"b":"\u0078","a":[1.0]}}`
+	becomes(t, load(t, "dedupe", `{"by":"value.n","keep":"first"}`), plain, "kept", `{"n": { "b": "x", "a": [ 1 ] }}`, "dropped")
+	newPartition(t, "unique").play(`{"by":"value.n","within":"1h"}`, "0 k "+plain+" > k "+plain, "0 k "+other)
+	const totals = `{"by":"value.n"}`
+	newPartition(t, "aggregate").play(totals,
+		"0 k "+other+` > {"a":[1],"b":"x"} {"count":1}`, "0 k "+plain+` > {"a":[1],"b":"x"} {"count":2}`)
+
+	// Totals that an earlier release has begun continue.
+	const unsorted = `0 k {"n":{"b":1,"a":2}} > {"b":1,"a":2} `
+	newPartition(t, "aggregate").play("0.3.0"+totals, unsorted+`{"count":1}`, totals, unsorted+`{"count":2}`)
+}

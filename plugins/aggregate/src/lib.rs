@@ -7,7 +7,7 @@ mod stamp;
 mod totals;
 
 use groups::Siblings;
-use json::{kind, respelled, Field, Fields, Identity, Kind, OnInvalid, Settings, Spelling};
+use json::{kind, respelled_value, Field, Fields, Identity, Kind, OnInvalid, Settings, Spelling};
 use stamp::Stamp;
 use std::io::Write;
 use totals::Totals;
@@ -207,7 +207,7 @@ impl Aggregate {
         }
     }
 
-    /// Whether an earlier release has begun totals under a number's own spelling. Those continue.
+    /// Whether an earlier release has begun totals under a field's own spelling. Those continue.
     #[inline(never)]
     fn has_totals_as(&mut self, spelling: &[u8], bounds: Option<(i64, i64)>) -> bool {
         self.set_key(spelling, bounds);
@@ -259,7 +259,7 @@ impl Aggregate {
         if self.updates {
             emit(group, &self.value, None, out);
         }
-        is_text |= !found && matches!(spelling, Spelling::Quoted) && respelled(group).is_some();
+        is_text |= !found && matches!(spelling, Spelling::Quoted) && respelled_value(group).is_some();
         self.stamp.add(&mut self.value, is_text);
         state::put(&self.key, &self.value);
         Update::Added

@@ -2,7 +2,7 @@
 
 mod member;
 
-use json::{plain_text, text, Identity, OnInvalid, Settings, Spelled, Spelling, Unusable};
+use json::{plain_value, text, Identity, OnInvalid, Settings, Spelled, Spelling, Unusable};
 use member::Member;
 use std::collections::HashMap;
 use wasmill::{Emission, Output, Record, Transform};
@@ -24,7 +24,8 @@ impl Transform for Enrich {
     fn new(config: &str) -> Result<Self, String> {
         let mut s = Settings::new(config)?;
         let identity = Identity::new(&mut s)?;
-        let table: HashMap<_, _> = s.pairs("table")?.into_iter().map(|(key, value)| (key.into_bytes(), value.to_vec())).collect();
+        let table: HashMap<_, _> =
+            s.pairs("table")?.into_iter().map(|(key, value)| (key.into_bytes(), value.to_vec())).collect();
         let otherwise = s.raw("otherwise").map(<[u8]>::to_vec);
         let (field, header) = (s.string("field")?, s.string("header")?);
         let on_invalid = OnInvalid::new(&mut s)?;
@@ -67,7 +68,7 @@ impl Enrich {
             (Target::Field(_), _, None) => out.keep(),
             (Target::Field(member), Identity::Field(..), Some(value)) => {
                 let places = member.find(value)?;
-                match look_up(places.lookup.map(|at| plain_text(&value[at]))) {
+                match look_up(places.lookup.map(|at| plain_value(&value[at]))) {
                     Some(new) => member.set(value, places.member, new, out),
                     None => out.keep(),
                 }

@@ -1,7 +1,9 @@
 //! What makes records the same to a plugin that counts or compares them.
 
 use crate::field::strip_root;
-use crate::{plain_text, several_reason, Field, Fields, OnInvalid, Settings, Spelled, Spelling, CODE_NOT_JSON, CODE_SEVERAL};
+use crate::{
+    plain_value, several_reason, Field, Fields, OnInvalid, Settings, Spelled, Spelling, CODE_NOT_JSON, CODE_SEVERAL,
+};
 use std::borrow::Cow;
 use wasmill::json::{kind, Invalid, Kind};
 use wasmill::{Output, Record};
@@ -38,7 +40,8 @@ impl Identity {
                 let field = Field::with_literal(&by, by.strip_prefix("value.")).map_err(|e| settings.error("by", e))?;
                 Ok(Self::Field(Fields::new(std::slice::from_ref(&field)), field))
             }
-            _ => Err(settings.error("by", format!("is {by:?}; it can be \"key\", \"value\" or a field such as \"value.user.id\""))),
+            _ => Err(settings
+                .error("by", format!("is {by:?}; it can be \"key\", \"value\" or a field such as \"value.user.id\""))),
         }
     }
 
@@ -77,7 +80,7 @@ impl Identity {
         }
     }
 
-    /// The text of the part, in which a number has its plain form; `None` when the record has none.
+    /// The text of the part, in which a field has its plain form; `None` when the record has none.
     #[inline(always)]
     pub fn of<'a>(&mut self, r: &Record<'a>) -> Result<Option<Spelled<'a>>, Unusable> {
         self.part(r, |_| true)
@@ -104,7 +107,7 @@ impl Identity {
                 let Some(value) = r.value() else { return Ok(None) };
                 match paths.find(value)? {
                     [] => Ok(None),
-                    [f] => Ok(Some(&value[f.start..f.end]).filter(|v| accept(v)).map(plain_text)),
+                    [f] => Ok(Some(&value[f.start..f.end]).filter(|v| accept(v)).map(plain_value)),
                     _ => Err(Unusable::Several),
                 }
             }

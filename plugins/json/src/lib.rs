@@ -2,21 +2,25 @@
 
 mod binary;
 mod compact;
+mod connect;
 mod counters;
 mod field;
 mod fields;
 mod identity;
 mod invalid;
 mod number;
+mod plain;
 mod settings;
 
 pub use binary::{binary_reason, is_binary, is_framed};
 pub use compact::compact;
+pub use connect::Connect;
 pub use counters::MatchCounters;
 pub use field::Field;
 pub use fields::{repeated, several_reason, Fields, CODE_SEVERAL};
 pub use identity::{Identity, Unusable};
 pub use invalid::{OnInvalid, CODE as CODE_NOT_JSON};
 pub use number::{plain_text, respelled, Spelled, Spelling};
+pub use plain::{plain_value, respelled_value};
 pub use settings::Settings;
 pub use wasmill::json::*;

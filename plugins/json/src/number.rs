@@ -11,7 +11,7 @@ const MAX_ZEROS: i64 = 64;
 pub enum Spelling<'a> {
     /// A string, whose content may look like a number.
     Quoted,
-    /// A number that was written in this other way.
+    /// A number, array or object that was written in this other way.
     Respelled(&'a [u8]),
     Unchanged,
 }

@@ -1,6 +1,6 @@
 //! Sets the key of a record from fields of its JSON value.
 
-use json::{kind, members, plain_text, text, Field, Fields, Found, Invalid, Kind, OnInvalid, Settings};
+use json::{kind, plain_text, text, Connect, Field, Fields, Found, Invalid, Kind, OnInvalid, Settings};
 use wasmill::{Emission, Output, Part, Record, Transform};
 
 const CODE_NOT_A_SCALAR: u16 = 2;
@@ -73,7 +73,7 @@ impl Rekey {
         let policy = self.tombstones;
         match policy {
             Tombstones::Drop => (),
-            Tombstones::Rekey if self.make_key(connect_payload(old).unwrap_or(old)).is_ok() => {
+            Tombstones::Rekey if self.make_key(Connect::of_key(old).map_or(old, |e| e.payload)).is_ok() => {
                 out.emit(&Emission { key: Part::Bytes(&self.key), ..Default::default() })
             }
             _ => out.keep(),
@@ -99,21 +99,6 @@ impl Rekey {
         }
         Ok(())
     }
-}
-
-/// Returns the payload of a key in the envelope of Kafka Connect.
-fn connect_payload(key: &[u8]) -> Option<&[u8]> {
-    let (mut count, mut has_schema, mut payload) = (0, false, None);
-    members(key, |m| {
-        count += 1;
-        match &*text(&key[m.key]) {
-            b"schema" => has_schema = true,
-            b"payload" => payload = Some(&key[m.value]),
-            _ => (),
-        }
-    })
-    .ok()?;
-    payload.filter(|_| has_schema && count == 2)
 }
 
 /// Returns the only match of a path, or the rejection code and reason.

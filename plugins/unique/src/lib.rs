@@ -5,7 +5,7 @@
 mod entry;
 
 use entry::Entry;
-use json::{respelled, Identity, OnInvalid, Settings, Spelling};
+use json::{respelled_value, Identity, OnInvalid, Settings, Spelling};
 use sha2::{Digest, Sha256};
 use std::borrow::Cow;
 use wasmill::{state, Output, Record, Transform};
@@ -59,7 +59,7 @@ impl Transform for Unique {
         let mut entry = Entry { by: self.by, offset: offset(r), key: key.as_deref(), times: &[] };
         match spelling {
             Spelling::Respelled(own) if self.repeats_spelling(own, &entry, at) => return,
-            Spelling::Quoted if respelled(&id).is_some() => entry.by = !self.by, // see repeats_spelling
+            Spelling::Quoted if respelled_value(&id).is_some() => entry.by = !self.by, // see repeats_spelling
             _ => (),
         }
         let (id, mut latest) = (shorten(id), at);
@@ -76,7 +76,7 @@ impl Transform for Unique {
 }
 
 impl Unique {
-    /// Whether a number repeats one that an earlier release has stored as it was spelled. The entry of the string "1.0"
+    /// Whether a field repeats one that an earlier release has stored as it was spelled. The entry of the string "1.0"
     /// has another `by`, so that it is not taken for such a number.
     #[inline(never)]
     fn repeats_spelling(&mut self, spelling: &[u8], new: &Entry, at: i64) -> bool {

@@ -4,7 +4,7 @@ mod decimal;
 mod time;
 mod types;
 
-use json::{binary_reason, compact, is_framed, kind, members, text, Invalid, Kind, OnInvalid, Settings, CODE_NOT_JSON};
+use json::{binary_reason, compact, is_framed, kind, text, Connect, Invalid, Kind, OnInvalid, Settings, CODE_NOT_JSON};
 use types::{Mode, Refusal, Types};
 use wasmill::{Emission, Output, Part, Record, Transform};
 
@@ -29,9 +29,7 @@ struct Unwrap {
 /// The members of an object that the envelopes use.
 #[derive(Default)]
 struct Envelope<'a> {
-    members: usize,
-    schema: Option<&'a [u8]>,
-    payload: Option<&'a [u8]>,
+    connect: Option<Connect<'a>>,
     op: Option<&'a [u8]>,
     after: Option<&'a [u8]>,
 }
@@ -43,24 +41,13 @@ enum Fault {
 
 impl<'a> Envelope<'a> {
     fn read(object: &'a [u8]) -> Result<Self, Fault> {
-        let mut e = Envelope::default();
-        members(object, |m| {
-            e.members += 1;
-            match &*text(&object[m.key]) {
-                b"schema" => e.schema = Some(&object[m.value]),
-                b"payload" => e.payload = Some(&object[m.value]),
-                b"op" => e.op = Some(&object[m.value]),
-                b"after" => e.after = Some(&object[m.value]),
-                _ => (),
-            }
-        })
-        .map_err(Fault::NotAnObject)?;
-        Ok(e)
-    }
-
-    /// The payload, if the object has exactly the two members that Connect's JsonConverter writes.
-    fn connect_payload(&self) -> Option<&'a [u8]> {
-        self.payload.filter(|_| self.schema.is_some() && self.members == 2)
+        let (mut op, mut after) = (None, None);
+        let connect = Connect::read(object, |name, value| match name {
+            b"op" => op = Some(value),
+            b"after" => after = Some(value),
+            _ => (),
+        });
+        Ok(Envelope { connect: connect.map_err(Fault::NotAnObject)?, op, after })
     }
 
     /// The row after a change; `None` for a delete.
@@ -132,8 +119,8 @@ type Content<'a> = (Option<&'a [u8]>, Option<&'a [u8]>);
 impl Unwrap {
     fn content<'a>(&self, value: &'a [u8], has_key: bool) -> Result<Content<'a>, Fault> {
         let outer = Envelope::read(value)?;
-        let schema = outer.connect_payload().and(outer.schema);
-        let event = match outer.connect_payload().map(non_null) {
+        let schema = outer.connect.map(|e| e.schema);
+        let event = match outer.connect.map(|e| non_null(e.payload)) {
             Some(Some(payload)) if self.debezium && kind(payload) == Kind::Object => Envelope::read(payload)?,
             Some(Some(_)) if self.debezium => Envelope::default(),
             Some(payload) => return Ok((payload, schema)),
@@ -157,8 +144,8 @@ impl Unwrap {
             Some(value) => Some(self.value_types.apply(schema, value, &mut self.scales).map_err(|why| ("value", why))?),
             None => None,
         };
-        let envelope = r.key().filter(|_| self.keys).and_then(|key| Envelope::read(key).ok()).unwrap_or_default();
-        let key = match envelope.connect_payload().map(non_null) {
+        let envelope = r.key().filter(|_| self.keys).and_then(Connect::of_key);
+        let key = match envelope.map(|e| non_null(e.payload)) {
             None if r.value().is_none() => {
                 out.keep();
                 return Ok(());
@@ -168,7 +155,9 @@ impl Unwrap {
             Some(Some(payload)) => {
                 self.key.clear();
                 compact(
-                    self.key_types.apply(envelope.schema, payload, &mut self.scales).map_err(|why| ("key", why))?,
+                    self.key_types
+                        .apply(envelope.map(|e| e.schema), payload, &mut self.scales)
+                        .map_err(|why| ("key", why))?,
                     &mut self.key,
                 );
                 Part::Bytes(&self.key)

@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/wasmill/wasmill/core/internal/schema"
-	"github.com/wasmill/wasmill/core/internal/schema/jsondoc"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/record"
 )
@@ -70,7 +69,7 @@ func (s *Selector) Group(key, value []byte) []byte {
 				return nil
 			}
 			// Older plugins put 1.0 with "1.0", and newer ones with 1, so all three share a partition.
-			return jsondoc.PlainNumber(unquote(found))
+			return plainValue(unquote(found))
 		}
 	}
 	return nil
