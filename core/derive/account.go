@@ -13,8 +13,8 @@ import (
 // A task stores its account in front of the plan of its saved position, and in the position of each checkpoint. It
 // resumes with the account of the position at which it resumes, so that records that are derived again count once.
 
-// accountMark begins a stored account, and its low bits are balance.parts. No plan begins with such a byte.
-const accountMark, partsMask = 0x80, 0x0f
+// accountMark begins a stored account, and its low bits are balance.keys and balance.parts. No plan begins with such a byte.
+const accountMark, keysMask, partsMask = 0x80, keptKeys | changedKeys, 0x0f
 
 // balance is the account of one source partition as of one offset.
 type balance struct {
@@ -23,6 +23,8 @@ type balance struct {
 	version, resumed uint64
 	// parts is set only in a tail whose position is between two parts of a split record.
 	parts account.Partial
+	// keys has keptKeys and changedKeys.
+	keys byte
 }
 
 // book keeps the account of one source partition, across the tasks that derive from it on this broker.
@@ -56,6 +58,18 @@ func (b *book) setOpenParts(parts account.Partial) {
 	b.current.parts = parts
 }
 
+func (b *book) keyHistory() keyHistory {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return newKeyHistory(b.current.keys)
+}
+
+func (b *book) noteKeys(keys byte) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.current.keys = keys
+}
+
 // prefix returns the stored form of the account, or "" if the cluster cannot read it.
 func (b *book) prefix(image *metadata.Image) string {
 	if image.AgreedVersion() < metadata.WatermarkVersion {
@@ -63,7 +77,7 @@ func (b *book) prefix(image *metadata.Image) string {
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	stored := binary.AppendUvarint([]byte{accountMark | b.current.parts.Byte()}, b.current.version)
+	stored := binary.AppendUvarint([]byte{accountMark | b.current.keys | b.current.parts.Byte()}, b.current.version)
 	return string(b.current.tally.Append(binary.AppendUvarint(stored, b.current.resumed)))
 }
 
@@ -96,10 +110,10 @@ func (b *book) part(d *metadata.Derivation, now time.Time) account.Part {
 
 // splitAccount separates the account, which is nil if there is none, from the plan.
 func splitAccount(stored string) (_ *balance, plan string, err error) {
-	if stored == "" || stored[0]&^partsMask != accountMark {
+	if stored == "" || stored[0]&^(keysMask|partsMask) != accountMark {
 		return nil, stored, nil
 	}
-	var found balance
+	found := balance{keys: stored[0] & keysMask}
 	if found.parts, err = account.DecodePartial(stored[0] & partsMask); err != nil {
 		return nil, "", err
 	}

@@ -5,11 +5,13 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/binary"
+	"maps"
 	"slices"
 	"time"
 
 	"github.com/wasmill/wasmill/core/transform"
 	"github.com/wasmill/wasmill/wasm/pipeline"
+	"github.com/wasmill/wasmill/wasm/state"
 )
 
 // A derivation that changes keys can get the rows of one key from several source partitions, which run at different speeds.
@@ -27,10 +29,13 @@ const (
 type rowOrigin struct {
 	partition  int32
 	generation int32 // metadata.Topic.Generation
-	timestamp  int64
+	timestamp  int64 // or that of an earlier row of its key and partition, if that is greater
 }
 
 const rowOriginBytes = 4 + 4 + 8
+
+// unknownPartition is that of all rows with metadata.Grouping.Merged.
+const unknownPartition = -1
 
 func (o rowOrigin) encode(dst []byte) []byte {
 	dst = binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint32(dst, uint32(o.partition)), uint32(o.generation))
@@ -47,7 +52,8 @@ func decodeRowOrigin(b []byte) (_ rowOrigin, ok bool) {
 
 // overtakes reports whether o is newer than a row that has arrived after it. The rows of one partition arrive in order.
 func (o rowOrigin) overtakes(next rowOrigin) bool {
-	return o.partition != next.partition && cmp.Or(cmp.Compare(o.generation, next.generation), cmp.Compare(o.timestamp, next.timestamp)) > 0
+	return (o.partition != next.partition || o.partition == unknownPartition) &&
+		cmp.Or(cmp.Compare(o.generation, next.generation), cmp.Compare(o.timestamp, next.timestamp)) > 0
 }
 
 // checkOutput pauses at a row that the output has ceased to accept since the head checked it. No stage is left to fail on it.
@@ -55,34 +61,79 @@ func (t tail) checkOutput(ctx context.Context, result *pipeline.Result) error {
 	return transform.PauseAtRefused(ctx, t.through, result, func(l *pipeline.Leaving) error { return t.output.Fits(l.Record, t.outputs.Codec()) })
 }
 
-// dropOvertaken removes the overtaken rows among the records [first, end) of a run, and counts them as filtered.
-func (t tail) dropOvertaken(result *pipeline.Result, first, end int) error {
-	clear(t.overtaken)
-	source := t.Loader.Image().Topic(t.meta.Declared().Topic)
-	if !t.meta.IsTail() || !t.through.Partitioning().Orders || t.table == nil || source == nil {
-		return nil
+// dropOvertaken removes the overtaken rows among the records [first, end) of a run. It returns the records of which nothing
+// remains, and counts them as filtered.
+func (t tail) dropOvertaken(result *pipeline.Result, first, end int) (omitted map[int]bool, _ error) {
+	by := t.through.Partitioning()
+	if !by.Orders || !t.meta.IsTail() || t.table == nil {
+		return nil, nil
 	}
-	rows, now := t.table.Stage(orderStage), time.Now().UnixMilli()
-	rows.Begin(now)
-	var encoded [rowOriginBytes]byte
-	result.Own = slices.DeleteFunc(result.Own, func(e pipeline.Emitted) bool {
+	image := t.Loader.Image()
+	source := image.Topic(t.meta.Declared().Topic)
+	if source == nil {
+		return nil, nil
+	}
+	rows := lastRows{state: t.table.Stage(orderStage), now: time.Now().UnixMilli(), output: t.output.Name}
+	rows.state.Begin(rows.now)
+	overtaken := func(e pipeline.Emitted) bool {
 		from, ok := t.envelope(e.Source)
-		if !ok || e.Key == nil || e.Source < first || e.Source >= end {
+		topic := cmp.Or(e.Topic, t.output.Name)
+		if to := image.Topic(topic); !ok || e.Key == nil || e.Source < first || e.Source >= end || to == nil || !to.Compacted() ||
+			e.Topic != "" && result.Outcome(e.Source) == pipeline.OutcomeDeadLettered {
 			return false
 		}
-		digest := sha256.Sum256(e.Key) // so that the state keeps no key of a deleted row
-		key, next := digest[:16], rowOrigin{from.Partition, source.Generation(from.Partition, from.Offset), e.Timestamp}
-		stored, _ := rows.Get(key)
-		if last, ok := decodeRowOrigin(stored); ok && last.overtakes(next) {
-			t.overtaken[e.Source] = true
-			t.tally.Omit(pipeline.OutcomeStored)
-			t.tally.Count(pipeline.OutcomeFiltered)
-			return true
+		next := rowOrigin{partition: unknownPartition, timestamp: e.Timestamp}
+		if !by.Merged {
+			next.partition, next.generation = from.Partition, source.Generation(from.Partition, from.Offset)
 		}
-		next.timestamp = min(next.timestamp, now) // a timestamp in the future must not block the key
-		rows.Put(key, next.encode(encoded[:0]), orderLifetime.Milliseconds())
+		if rows.admit(topic, e.Key, next) {
+			return false
+		}
+		if omitted == nil {
+			omitted = map[int]bool{}
+		}
+		omitted[e.Source] = true
+		return true
+	}
+	result.Own, result.Routed = slices.DeleteFunc(result.Own, overtaken), slices.DeleteFunc(result.Routed, overtaken)
+	rows.state.Flush()
+	if omitted != nil {
+		for _, e := range slices.Concat(result.Own, result.Routed) {
+			delete(omitted, e.Source)
+		}
+		maps.DeleteFunc(omitted, func(source int, _ bool) bool { return result.Outcome(source) != pipeline.OutcomeStored })
+	}
+	for range omitted {
+		t.tally.Omit(pipeline.OutcomeStored)
+		t.tally.Count(pipeline.OutcomeFiltered)
+	}
+	return omitted, t.table.Err()
+}
+
+// lastRows has the origin of the last row that a tail has written for each topic and key.
+type lastRows struct {
+	state   *state.Stage
+	now     int64
+	output  string
+	key     []byte
+	encoded [rowOriginBytes]byte
+}
+
+// admit notes the next row of a key, unless it is overtaken.
+func (r *lastRows) admit(topic string, key []byte, next rowOrigin) bool {
+	digest := sha256.Sum256(key) // so that the state keeps no key of a deleted row
+	if r.key = append(r.key[:0], digest[:16]...); topic != r.output {
+		r.key = append(r.key, topic...)
+	}
+	stored, _ := r.state.Get(r.key)
+	last, found := decodeRowOrigin(stored)
+	if found && last.overtakes(next) {
 		return false
-	})
-	rows.Flush()
-	return t.table.Err()
+	}
+	if found && last.generation == next.generation { // otherwise the result would depend on which partition is read first
+		next.timestamp = max(next.timestamp, last.timestamp)
+	}
+	next.timestamp = min(next.timestamp, r.now) // a timestamp in the future must not block the key
+	r.state.Put(r.key, next.encode(r.encoded[:0]), orderLifetime.Milliseconds())
+	return true
 }

@@ -18,7 +18,7 @@ func newOrderingFlow(t *testing.T) *flow {
 	f := loadBuiltins(t).newFlow(t, map[string]int{"prices": 2, "latest": 1})
 	put := regroup("prices", "latest", 1, metadata.GroupByKey, builtin("rekey", `{"fields":["sku"]}`))
 	put.Grouping = &metadata.Grouping{Stage: 1, By: metadata.GroupByKey, Orders: true}
-	f.apply(put)
+	f.apply(metadata.AlterTopic{Name: "latest", Config: map[string]*string{"cleanup.policy": new("compact")}}, put)
 	return f
 }
 
@@ -71,8 +71,31 @@ func TestOlderRowDoesNotFollowANewerOne(t *testing.T) {
 	send(1, epoch+10, false)
 	f.restart()
 	send(1, epoch+15, false)
-	send(0, epoch+5, true) // within a partition, the order of the log decides
-	send(1, epoch+5, true)
+	send(0, epoch+5, true)   // within a partition, the order of the log decides
+	send(1, epoch+10, false) // that row counts as no older than its predecessor, whichever partition is read first
+	send(1, epoch+20, true)
 	send(0, time.Now().Add(24*time.Hour).UnixMilli(), true)
 	send(1, time.Now().UnixMilli(), true)
+}
+
+func TestTombstoneCheckSurvivesARestart(t *testing.T) {
+	f := newOrderingFlow(t)
+	send := func(number int, key, value string, stored, discarded int64) {
+		t.Helper()
+		r := record.Record{Timestamp: epoch, Key: []byte(key)}
+		if value != "" {
+			r.Value = []byte(value)
+		}
+		f.at("prices", number).produce(t, r)
+		if a := f.awaitAccount("latest", 4, stored+discarded); a.Stored.Records != stored || a.Discarded.Records != discarded {
+			t.Fatalf("after %q: %+v", key, a)
+		}
+	}
+	send(0, "a", `{"sku":"a"}`, 1, 0)
+	send(1, "b", `{"sku":"b"}`, 2, 0)
+	send(1, "c", `{"sku":"d"}`, 3, 0)
+	f.restart()
+	send(0, "a", "", 4, 0)
+	send(1, "b", `{"sku":"b"}`, 5, 0)
+	send(1, "d", "", 5, 1)
 }

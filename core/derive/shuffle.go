@@ -49,7 +49,7 @@ func (h head) fits(r *record.Record) error {
 	if size, limit := record.SizeAlone(r), metadata.ShuffleMessageBytes-shuffle.MaxOverhead; size > limit {
 		return errcode.New(errcode.MessageTooLarge, "the record has %d bytes, and at most %d can be repartitioned", size, limit)
 	}
-	if h.through.Partitioning().Orders { // the tail has no stage that could fail on it
+	if h.through.Partitioning().BareTail { // the tail has no stage that could fail on it
 		output, err := h.Topics.Topic(h.meta.Declared().Output)
 		if err == nil {
 			return output.Fits(r, h.outputs.Codec())
@@ -141,9 +141,9 @@ func (t tail) envelope(source int) (shuffle.Envelope, bool) {
 	return t.envelopes[t.partStart+source], true
 }
 
-// mergeParts corrects the tally, which has counted each part of a split record. The parts are adjacent in a partition. A
-// record that another partition counts is counted again only if a stage has refused a part here.
-func (t tail) mergeParts(result *pipeline.Result, first, end int) error {
+// mergeParts corrects the tally, which has counted each part of a split record. The parts are adjacent in a partition. Only the
+// partition of the first part counts the record; the others count what they discard. omitted is the result of dropOvertaken.
+func (t tail) mergeParts(result *pipeline.Result, first, end int, omitted map[int]bool) error {
 	for i := first; i < end && len(t.envelopes) > 0; i++ {
 		e := &t.envelopes[t.partStart+i]
 		before, err := account.DecodePartial(e.Before)
@@ -151,14 +151,14 @@ func (t tail) mergeParts(result *pipeline.Result, first, end int) error {
 			return err
 		}
 		part := account.Partial{Outcome: result.Outcome(i), Discarded: t.discards[i]}
-		if t.overtaken[i] {
+		if omitted[i] {
 			part.Outcome = pipeline.OutcomeFiltered
 		}
 		t.parts = t.tally.Merge(t.parts.With(before), part)
 		if e.More {
 			continue
 		}
-		if !e.Counted || t.parts.Outcome > max(before.Outcome, pipeline.OutcomeStored) {
+		if !e.Counted {
 			t.tally.Count(t.parts.Outcome)
 		}
 		t.parts = account.Partial{}

@@ -26,6 +26,7 @@ func TestRepartitioning(t *testing.T) {
 		"groups of the plugin": testGroupsOfThePlugin, "rekey across an upgrade": testRekeyAcrossUpgrade,
 		"backlog of a replaced head": testBacklogOfReplacedHead, "head waits for the tail": testHeadWaitsForTail,
 		"windows downstream": testWindowsAfterShuffle, "account of split records": testAccountOfSplitRecords,
+		"parts in several partitions": testPartsInSeveralPartitions,
 	}
 	for seed := range uint64(3) {
 		tests[fmt.Sprint("kills, seed ", seed)] = func(t *testing.T, b *builtins) { testShuffleUnderKills(t, b, seed) }
@@ -156,13 +157,7 @@ func testAccountOfSplitRecords(t *testing.T, b *builtins) {
 	}
 	expect := func(want ...int64) {
 		t.Helper()
-		d := f.image.Load().Derivation("firsts")
-		var a *api.Account
-		f.await("the records are counted", func() bool {
-			head, tail := f.manager.Accounts(d.ID), f.manager.Accounts(d.Shuffle.ID)
-			a = account.Sum(slices.AppendSeq(slices.Collect(maps.Values(head)), maps.Values(tail)))
-			return len(head)+len(tail) == 3 && a.Records >= want[0]
-		})
+		a := f.awaitAccount("firsts", 3, want[0])
 		if got := []int64{a.Records, a.Stored.Records, a.Filtered.Records, a.Rejected.Records, a.Discarded.Records}; !slices.Equal(got, want) {
 			t.Fatalf("records, stored, filtered, rejected and discarded are %v, want %v", got, want)
 		}
@@ -177,6 +172,42 @@ func testAccountOfSplitRecords(t *testing.T, b *builtins) {
 	f.restart()
 	f.apply(regroup("orders", "firsts", 2, "", split, early, unique, builtin("filter", `{"keep":"value.n != 6"}`)))
 	expect(8, 3, 1, 4, 4)
+}
+
+// awaitAccount waits until all tasks of a repartitioned derivation together have counted some records.
+func (f *flow) awaitAccount(name string, tasks int, records int64) (a *api.Account) {
+	f.t.Helper()
+	d := f.image.Load().Derivation(name)
+	f.await("the records are counted", func() bool {
+		head, tail := f.manager.Accounts(d.ID), f.manager.Accounts(d.Shuffle.ID)
+		a = account.Sum(slices.AppendSeq(slices.Collect(maps.Values(head)), maps.Values(tail)))
+		return len(head)+len(tail) == tasks && a.Records >= records
+	})
+	return a
+}
+
+// testPartsInSeveralPartitions ends with a record whose count shows that each partition has passed the split one.
+func testPartsInSeveralPartitions(t *testing.T, b *builtins) {
+	f := b.newFlow(t, map[string]int{"orders": 2, "sums": 1})
+	f.apply(regroup("orders", "sums", 1, "value.shop", builtin("split", `{}`), builtin("aggregate", `{"by":"value.shop","fields":["n"]}`)))
+	shops := map[int32]int{}
+	for shop := 0; len(shops) < 2; shop++ {
+		shops[record.PartitionForKey(fmt.Append(nil, shop), 2)] = shop
+	}
+	for _, value := range []string{
+		fmt.Sprintf(`[{"shop":%d,"n":"x"},{"shop":%d,"n":"x"}]`, shops[0], shops[1]),
+		fmt.Sprintf(`[{"shop":%d}]`, shops[0]), fmt.Sprintf(`[{"shop":%d}]`, shops[1]),
+	} {
+		f.at("orders", 0).produce(t, record.Record{Timestamp: epoch, Value: []byte(value)})
+	}
+	var a *api.Account
+	f.await("the last records are counted", func() bool {
+		a = f.awaitAccount("sums", 4, 3)
+		return a.Stored.Records >= 2
+	})
+	if a.Records != 3 || a.Rejected.Records != 1 {
+		t.Errorf("the account is %+v", a)
+	}
 }
 
 // testWindowsAfterShuffle checks that records in the shuffle topic hold the watermark of the output.
@@ -233,6 +264,8 @@ func testGroupsOfThePlugin(t *testing.T, b *builtins) {
 		`{"a":{"b":"first","b":"last"}}`, `{"a":{"b":"first"},"a":{"c":1}}`, `{"a":{"b":"\ud83d\ude00\ud83d"}}`, `{"a":"b","b":"a"}`,
 		`{"a[*]":{"b":"literal"},"a":[{"b":"element"}]}`, `{"value":{"a":{"b":"inner"}},"a":{"b":"outer"}}`,
 		`{"$":{"a":{"b":"inner"}},"a":{"b":"outer"}}`, `{"a.b":"dotted"}`,
+		`{"a":{"b":{"z":1.0, "\u0079":[ {"b":"\b\u0001\/\ud83d","a":null} ],"z":true,"":{}}}}`,
+		`{"a":{"b":{"c":` + strings.Repeat("[ ", 20) + strings.Repeat("] ", 20) + `}}}`,
 	}
 	for i, by := range []string{"value.a.b", "$.a.b", "value.a[*].b", "value['a.b']", `value.a\.b`, "value"} {
 		f := b.newFlow(t, map[string]int{"in": 1, "out": 1})

@@ -13,6 +13,7 @@ import (
 	"github.com/wasmill/wasmill/core/internal/transforms/answers"
 	"github.com/wasmill/wasmill/core/internal/transforms/barrier"
 	"github.com/wasmill/wasmill/core/internal/transforms/shuffle"
+	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/partition"
 	"github.com/wasmill/wasmill/core/record"
 	"github.com/wasmill/wasmill/core/transform"
@@ -37,6 +38,7 @@ type stretch struct {
 	paused  *pausedError     // the record before which it ends; nil for none
 	reaches laneState        // the task's lane after it
 	answers answers.Recorder // of lookup tables
+	keys    keyHistory       // of the partition, including the records that it has run
 
 	substitutes bool // through is a later version than the plan's; see rederive
 
@@ -45,7 +47,6 @@ type stretch struct {
 	partStart  int                // index in envelopes of source[0]
 	parts      account.Partial    // in a tail: of the split record whose last part is still to come
 	discards   map[int]bool       // in a step: the indexes in source of the records that count as discarded
-	overtaken  map[int]bool       // in a tail: the indexes in source of the rows that it omits
 
 	state       *pipeline.State // nil if the derivation keeps none
 	stateBefore int64           // its size at begin
@@ -55,7 +56,7 @@ type stretch struct {
 func (t *task) newStretch(ctx context.Context, through *transform.Pipeline, repeats bool) (_ *stretch, err error) {
 	s := &stretch{
 		task: t, begin: t.next.Load(), end: math.MaxInt64, through: through, follows: map[string]bool{}, reaches: t.lane,
-		topics: transform.NewPlanned(stepTopics{t}, through, t.plan, repeats), parts: t.book.openParts(), overtaken: map[int]bool{},
+		topics: transform.NewPlanned(stepTopics{t}, through, t.plan, repeats), parts: t.book.openParts(), keys: t.book.keyHistory(),
 	}
 	if repeats {
 		s.repeat()
@@ -151,6 +152,7 @@ func (s *stretch) complete(ctx context.Context, f partition.Fetched) (next int64
 	}
 	t.count(s.tally)
 	t.book.setOpenParts(s.parts)
+	t.book.noteKeys(s.keys.before(next))
 	t.lane = s.reaches
 	return next, nil
 }
@@ -237,13 +239,22 @@ func (s *stretch) transform(ctx context.Context, x *transform.Transformer, batch
 			return batch.BaseOffset(), err
 		}
 	}
-	if found := s.strays.find(x.All(), batch.BaseOffset()); found != nil && batch.BaseOffset() > s.begin {
+	found, err := keySchemas{s}.unify(ctx, x.All(), batch.BaseOffset())
+	if err != nil {
+		return 0, err
+	} else if found == nil {
+		found = s.strays.find(x.All(), batch.BaseOffset())
+	}
+	if found != nil && batch.BaseOffset() > s.begin {
 		return batch.BaseOffset(), nil
 	} else if found != nil {
 		return 0, strayError{*found}
 	}
 	s.outputs.SetCodec(x.Codec())
 	in := transform.Input{Topic: s.meta.Declared().Topic, Partition: s.number, Place: abi.PlaceDerivation, Leave: s.leave}
+	if s.through.Partitioning().Rekeys && s.Loader.Image().AgreedVersion() >= metadata.FlowVersion {
+		in.Rekey = (&tombstoneCheck{stretch: s, ctx: ctx, base: batch.BaseOffset()}).check
+	}
 	behind := func() int64 { return min(batch.BaseOffset()+int64(x.Behind()), s.end) } // Run can shorten the part
 	for !s.large() && x.Next() {
 		if behind() > s.begin {
@@ -258,7 +269,7 @@ func (s *stretch) transform(ctx context.Context, x *transform.Transformer, batch
 			if next, err = s.take(x, batch.BaseOffset(), behind()); next > s.begin {
 				s.answers.Keep()
 			}
-			if err == nil && next < behind() && s.state != nil { // the state must not include the records from next on
+			if err == nil && next < behind() && s.state != nil && !s.through.Partitioning().Orders { // the state must end before next
 				s.table.Rollback(mark)
 				s.state.End = next
 				return next, s.runPart(ctx, x, in)
@@ -281,7 +292,7 @@ func (s *stretch) runPart(ctx context.Context, x *transform.Transformer, in tran
 	switch err, by := x.Run(ctx, s.through, in), s.through.Partitioning(); {
 	case err == nil && by.Shuffles():
 		return head{s}.assign(ctx, &x.Result)
-	case err == nil && by.Orders:
+	case err == nil && by.BareTail:
 		return tail{s}.checkOutput(ctx, &x.Result)
 	default:
 		return err
@@ -303,7 +314,8 @@ func (s *stretch) take(x *transform.Transformer, base, behind int64) (next int64
 	}
 	if !s.ticks() {
 		s.tally.AddResult(&x.Result, first, end)
-		err = errors.Join(tail{s}.dropOvertaken(&x.Result, first, end), tail{s}.mergeParts(&x.Result, first, end))
+		omitted, failed := tail{s}.dropOvertaken(&x.Result, first, end)
+		err = errors.Join(failed, tail{s}.mergeParts(&x.Result, first, end, omitted))
 	} else if first < end {
 		s.tally.AddTimers(&x.Result)
 	}

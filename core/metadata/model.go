@@ -207,6 +207,9 @@ type Derivation struct {
 	Routed []string `json:"routed,omitempty"`
 	// Strays applies to a stateful derivation that groups by the keys of a source with several partitions.
 	Strays Strays `json:"strays,omitempty"`
+	// KeySchema is the id of the schema in which a count by key stores its groups, or KeySchemaUnseen. It is 0 if the state
+	// may have them in any schema. It needs FlowVersion.
+	KeySchema int `json:"key_schema,omitempty"`
 	// Converted is the version that a NoteStrays has made, or 0.
 	Converted uint64 `json:"converted,omitempty"`
 	// Shuffle is set if the derivation is repartitioned. Step is set only in the results of Steps.

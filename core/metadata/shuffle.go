@@ -32,7 +32,7 @@ const GroupByPartition = "partition"
 // Shuffle divides one version of a derivation into its steps. It needs FlowVersion.
 type Shuffle struct {
 	ID    uint64 `json:"id"`    // of the tail; changes only in a replay
-	Stage int    `json:"stage"` // index of the tail's first stage; the number of stages with Grouping.Orders
+	Stage int    `json:"stage"` // index of the tail's first stage; with Grouping.Orders, it can be the number of stages
 	// By selects a record's partition: GroupByKey, GroupByPartition, "value" or a field path. If it is empty, all records go
 	// to one partition.
 	By string `json:"by,omitempty"`
@@ -41,6 +41,13 @@ type Shuffle struct {
 	// Inherited is the number of partitions in which the tail continues the state from before the repartitioning. They get
 	// the records that have a group. The topic's last partition gets the others, so that they start at their own stream time.
 	Inherited int32 `json:"inherited,omitempty"`
+	// Merged is as in Grouping.
+	Merged bool `json:"merged,omitempty"`
+}
+
+// Orders reports whether the repartitioning of a version with some stages was made for Grouping.Orders.
+func (s *Shuffle) Orders(stages []Stage) bool {
+	return s.Merged || s.Stage == len(stages) || s.Stage > 0 && !slices.ContainsFunc(stages, Stage.hasState)
 }
 
 // Topic returns the name of the shuffle topic.
@@ -58,9 +65,11 @@ type Grouping struct {
 	Regroups bool `json:"regroups,omitempty"`
 	// WasSplit means that the groups of the replaced version already span partitions, so an update may keep its state.
 	WasSplit bool `json:"was_split,omitempty"`
-	// Orders means that stateless stages write new keys to a compacted topic. The tail then has no stages, and keeps an
-	// older row from following a newer one.
+	// Orders means that stateless stages write new keys to a compacted topic. The tail then keeps an older row from following
+	// a newer one. It has only the stages from the first one that routes to such a topic.
 	Orders bool `json:"orders,omitempty"`
+	// Merged means that a derivation upstream has given the rows new keys, so their order in a partition says nothing.
+	Merged bool `json:"merged,omitempty"`
 }
 
 // Spans reports whether a group can be in several partitions of a source. old is nil for a new derivation.
@@ -150,7 +159,7 @@ type shuffles struct{ *Image }
 func (s shuffles) update(g *Grouping, old, d *Derivation, current []Stage) error {
 	var was *Shuffle
 	if old != nil {
-		was, d.Strays = old.Shuffle, old.Strays
+		was, d.Strays, d.KeySchema = old.Shuffle, old.Strays, old.KeySchema
 	}
 	if g == nil && was == nil {
 		return nil
@@ -159,6 +168,9 @@ func (s shuffles) update(g *Grouping, old, d *Derivation, current []Stage) error
 		return err
 	}
 	inherited := inheritedState(old, d, current)
+	if inherited == "" && len(d.Removed) == 0 {
+		g.expectKeySchema(d)
+	}
 	if was == nil {
 		switch {
 		case inherited == "" && !g.Spans(s.Topic(d.Topic), old):
@@ -172,9 +184,9 @@ func (s shuffles) update(g *Grouping, old, d *Derivation, current []Stage) error
 			return refuseRegrouping(d, inherited, "the partitions of topic "+d.Topic)
 		}
 		d.Removed = nil // their state is in other partitions
-		return s.create(Shuffle{Stage: g.Stage, By: g.By}, d)
+		return s.create(g.shuffle(), d)
 	}
-	d.Shuffle = &Shuffle{ID: was.ID, Stage: g.Stage, By: g.By, Head: d.Version, Inherited: was.Inherited}
+	d.Shuffle = &Shuffle{ID: was.ID, Stage: g.Stage, By: g.By, Head: d.Version, Inherited: was.Inherited, Merged: g.Merged}
 	switch {
 	case was.By == GroupByPartition && inherited != "" && (!g.Regroups || g.WasSplit):
 		d.Shuffle.By = was.By
@@ -201,8 +213,8 @@ func (s shuffles) replay(g *Grouping, old, d *Derivation) error {
 		return nil
 	}
 	if g == nil {
-		g = &Grouping{Stage: old.Shuffle.Stage, By: old.Shuffle.By, Stateful: true, Regroups: true}
-		if g.Orders = g.Stage == len(d.Stages); g.By == GroupByPartition {
+		g = &Grouping{Stage: old.Shuffle.Stage, By: old.Shuffle.By, Stateful: true, Regroups: true, Merged: old.Shuffle.Merged}
+		if g.Orders = old.Shuffle.Orders(d.Stages); g.By == GroupByPartition {
 			g.By = GroupByKey
 		}
 	}
@@ -210,8 +222,8 @@ func (s shuffles) replay(g *Grouping, old, d *Derivation) error {
 	if err := g.check(d); err != nil {
 		return err
 	}
-	if g.Spans(s.Topic(d.Topic), old) {
-		return s.create(Shuffle{Stage: g.Stage, By: g.By}, d)
+	if g.expectKeySchema(d); g.Spans(s.Topic(d.Topic), old) {
+		return s.create(g.shuffle(), d)
 	}
 	if d.Strays != StraysFound {
 		d.Strays = g.firstStrays(s.Topic(d.Topic))
@@ -219,8 +231,10 @@ func (s shuffles) replay(g *Grouping, old, d *Derivation) error {
 	return nil
 }
 
+func (g *Grouping) shuffle() Shuffle { return Shuffle{Stage: g.Stage, By: g.By, Merged: g.Merged} }
+
 func (g *Grouping) check(d *Derivation) error {
-	if g == nil || g.Stage < 0 || g.Stage > len(d.Stages) || g.Orders != (g.Stage == len(d.Stages)) {
+	if g == nil || g.Stage < 0 || g.Stage > len(d.Stages) || g.Stage == len(d.Stages) && !g.Orders {
 		return errcode.New(errcode.InvalidRequest, "derivation %s: the command does not say where to repartition; retry", d.Name)
 	}
 	return nil

@@ -18,6 +18,9 @@ const (
 	StraysFound   Strays = "found"   // a replay repartitions the derivation
 )
 
+// KeySchemaUnseen is the KeySchema of a derivation that has not yet read a key with a schema.
+const KeySchemaUnseen = -1
+
 // NoteStrays reports the next record of a derivation's partition. It repartitions the derivation, which keeps its state, or
 // pauses it if that cannot bring the group together. It does nothing if the derivation has changed or stopped.
 type NoteStrays struct {
@@ -29,6 +32,8 @@ type NoteStrays struct {
 	Keyless bool `json:"keyless,omitempty"`
 	// Foreign means that the record is no stray, but another partitioner than the broker's has placed it.
 	Foreign bool `json:"foreign,omitempty"`
+	// KeySchema is set, alone, for the first key with a schema. It becomes the derivation's KeySchema.
+	KeySchema int `json:"key_schema,omitempty"`
 }
 
 func (NoteStrays) kind() (string, int) { return "note_strays", 1 }
@@ -39,11 +44,16 @@ func (c NoteStrays) apply(next *Image, at time.Time) (Result, error) {
 		return Result{}, nil
 	}
 	d := *step.Declared()
-	if !d.ChecksStrays() || d.Version != c.Version || d.Paused || d.Held {
+	pins := c.KeySchema > 0 && d.KeySchema == KeySchemaUnseen
+	if !pins && !d.ChecksStrays() || d.Version != c.Version || d.Paused || d.Held {
 		return Result{}, nil
 	}
 	var err error
 	switch {
+	case pins:
+		d.KeySchema = c.KeySchema
+	case c.KeySchema != 0:
+		return Result{}, nil
 	case d.Strays == StraysNone && c.Foreign:
 		d.Strays = StraysForeign
 	case d.Strays == StraysNone:
@@ -89,4 +99,12 @@ func (g *Grouping) firstStrays(source *Topic) Strays {
 		return ""
 	}
 	return StraysNone
+}
+
+// expectKeySchema prepares the KeySchema of a derivation that begins without state. A replay keeps it, so that its results
+// have the same keys.
+func (g *Grouping) expectKeySchema(d *Derivation) {
+	if g.Stateful && d.KeySchema == 0 {
+		d.KeySchema = KeySchemaUnseen
+	}
 }

@@ -2,7 +2,6 @@ package transform
 
 import (
 	"context"
-	"encoding/json"
 	"slices"
 
 	"github.com/wasmill/wasmill/core/errcode"
@@ -20,6 +19,7 @@ type step struct {
 	builtin.Plugin
 	plugin  string // the name of a built-in plugin, or ""
 	keyHash bool   // see serde.Stage.KeyHash
+	rekey   string // the setting "tombstones" of rekey
 	since   int64  // see schema.Path.Since
 }
 
@@ -43,6 +43,7 @@ func (l *Loader) describeAll(ctx context.Context, image *metadata.Image, stages 
 			config = s.Config
 		}
 		all[i] = step{Stage: s, Plugin: builtin.Describe(name, config), plugin: name, keyHash: builtin.HashesKeys(name, config)}
+		all[i].rekey = builtin.Tombstones(name, config)
 	}
 	return all, nil
 }
@@ -81,28 +82,10 @@ func (s step) asksToReinterpret() bool { return s.plugin == "pass" && s.EncodesJ
 // steps are the stages of one pipeline.
 type steps []step
 
-// keepRows are the plugins after which a field of the value still means what it does in the record's key.
-var keepRows = []string{"cast", "dedupe", "filter", "pass", "route", "sample", "unique", "unwrap", "validate"}
-
-// withDefaults adds the settings that follow from earlier stages to the configuration of the stage at an index. After split, for
-// example, rekey must not take the id in a tombstone's key for that of an element.
-func (all steps) withDefaults(index int, config []byte) []byte {
-	var settings map[string]json.RawMessage
-	changesRows := func(s step) bool { return !slices.Contains(keepRows, s.plugin) }
-	if all[index].plugin != "rekey" || !slices.ContainsFunc(all[:index], changesRows) ||
-		json.Unmarshal(config, &settings) != nil || settings == nil || settings["tombstones"] != nil {
-		return config
-	}
-	settings["tombstones"] = json.RawMessage(`"keep"`)
-	config, _ = json.Marshal(settings) // it has been read as JSON
-	return config
-}
-
 // valueStage describes how the stage at an index decodes values.
 func (all steps) valueStage(index int) serde.Stage {
 	s := all[index]
-	stage := serde.Stage{Paths: s.Paths, KeyHash: s.keyHash, Rekeys: s.plugin == "rekey", Since: s.since, Joins: len(s.Tables) > 0}
-	stage.AfterDecoding = stage.Rekeys && slices.ContainsFunc(all[:index], func(s step) bool { return s.Decodes() })
+	stage := serde.Stage{Paths: s.Paths, KeyHash: s.keyHash, Tombstones: all.tombstones(index), Since: s.since, Joins: len(s.Tables) > 0}
 	switch {
 	case s.Encode != "":
 		stage.Target = serde.Target{JSON: s.EncodesJSON(), SchemaID: s.SchemaID, Prunes: s.Prunes()}

@@ -171,7 +171,7 @@ func (l *Loader) compile(ctx context.Context, spec Spec, logger *slog.Logger) (_
 		p.Release()
 		return nil, err
 	}
-	if spec.Shuffle != nil && !p.partitioning.Orders { // a tail without stages cannot refuse what the output does not accept
+	if spec.Shuffle != nil && !p.partitioning.BareTail { // a tail without stages cannot refuse what the output does not accept
 		p.output = p.partitioning.Output
 	}
 	if spec.Candidate != nil {
@@ -250,7 +250,7 @@ func (l *Loader) compileStages(
 	}
 	for i := range stages {
 		l.setCodec(ctx, spec, all, i, &stages[i])
-		stages[i].Config = all.withDefaults(i, stages[i].Config)
+		stages[i].Rekeys = all[i].followsTombstones()
 	}
 	tables, err := l.bindTables(image, spec, all, stages)
 	if err != nil {

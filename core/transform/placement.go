@@ -64,6 +64,47 @@ func (p Placement) Scattered(ctx context.Context, topic string) bool {
 	})
 }
 
+// Merged reports whether a rekey upstream has merged the rows of several partitions, and nothing has put them in order since.
+// Totals are no such rows: the last one counts, whatever its timestamp.
+func (p Placement) Merged(ctx context.Context, topic string) (merged bool) {
+	unordered := func(e flow.Edge) bool {
+		if e.Kind != flow.Records && e.Kind != flow.Route {
+			return e.Kind == flow.Read
+		}
+		to := p.Image.Topic(e.To.Name)
+		return !e.Possible && to != nil && !to.Compacted()
+	}
+	for _, n := range p.Graph.Upstream(unordered, flow.Topic.Named(topic)) {
+		if n.Kind != flow.Derivation {
+			continue
+		}
+		d := p.Image.Derivation(n.Name)
+		stages, err := p.Loader.ShuffleStages(ctx, p.Image, d.Stages)
+		if err != nil || !shuffle.PassesRows(stages) || d.KeepsState(p.Image) && d.Shuffle == nil && !shuffle.Has(stages, "unique") {
+			return false
+		}
+		merged = merged || shuffle.Has(stages, "rekey") && p.Image.Topic(d.Topic).Partitions > 1
+	}
+	return merged
+}
+
+// ReachesTable reports whether the tombstones that a derivation writes can reach a compacted topic.
+func (p Placement) ReachesTable(ctx context.Context, derivation string) bool {
+	passes := func(n flow.Node) bool {
+		if n.Kind != flow.Derivation {
+			return true
+		}
+		stages, _ := p.Loader.ShuffleStages(ctx, p.Image, p.Image.Derivation(n.Name).Stages) // it reports the error itself
+		return !shuffle.Has(stages, "aggregate")
+	}
+	follows := func(e flow.Edge) bool {
+		return (e.Kind == flow.Read || e.Kind == flow.Records || e.Kind == flow.Route && !e.Possible) && passes(e.From)
+	}
+	return slices.ContainsFunc(topicNames(p.Graph.Downstream(follows, flow.Derivation.Named(derivation))), func(name string) bool {
+		return p.Image.Topic(name).Compacted()
+	})
+}
+
 // Partitioners returns how many partitioners decide where a topic's records are, and whether the broker's is among them.
 func (p Placement) Partitioners(ctx context.Context, topic string) (count int, hashed bool) {
 	const broker = "" // any other partitioner is that of a topic's producers

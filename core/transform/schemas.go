@@ -29,6 +29,9 @@ func (l *Loader) setCodec(ctx context.Context, spec Spec, all steps, index int, 
 	if !all[index].Decodes() && len(stage.Paths) == 0 {
 		return
 	}
+	if t := l.Image().Topic(spec.Topic); stage.Tombstones != nil && spec.Place == abi.PlaceWrite && t != nil && t.Compacted() {
+		stage.Tombstones.Strict, stage.Tombstones.Always = true, true // a derivation has Input.Rekey for that
+	}
 	stage.Waits, stage.Members = spec.Place == abi.PlaceDerivation, s.Members
 	stage.Upstream = l.upstream(func(w *originWalk, at position) { w.stageInput(spec, all[:index], at) })
 	if stage.Target.SchemaID != 0 {

@@ -32,9 +32,12 @@ type Partitioning struct {
 	Head uint64
 	// Rekeys and Aggregates say that a stage is the built-in plugin rekey or aggregate.
 	Rekeys, Aggregates bool
-	// Orders is metadata.Grouping.Orders, and ByPartition stands for metadata.GroupByPartition.
-	Orders, ByPartition bool
-	Inherited           int32 // as in metadata.Shuffle
+	// CountsKeys says that the first stateful stage is aggregate, and groups by the keys of the source.
+	CountsKeys bool
+	// Orders and Merged are as in metadata.Grouping. BareTail says that the tail has no stages.
+	Orders, Merged, BareTail bool
+	ByPartition              bool  // stands for metadata.GroupByPartition
+	Inherited                int32 // as in metadata.Shuffle
 
 	selector *shuffle.Selector                    // nil unless Output is a shuffle topic
 	newCodec func(context.Context) pipeline.Codec // of the stage that groups; it or its result is nil if that gets values as they are
@@ -57,14 +60,15 @@ func (l *Loader) partitioningOf(ctx context.Context, spec Spec) (_ *Partitioning
 	}
 	stages := shuffleStages(all)
 	p := &Partitioning{Output: spec.Output, Rekeys: shuffle.Has(stages, "rekey"), Aggregates: shuffle.Has(stages, "aggregate")}
-	if spec.Shuffle == nil {
+	if p.CountsKeys = shuffle.CountsKeys(stages); spec.Shuffle == nil {
 		return p, nil
 	}
 	by := spec.Shuffle.By
 	if p.ByPartition = by == metadata.GroupByPartition; p.ByPartition {
 		by = metadata.GroupByKey
 	}
-	p.Orders, p.Inherited = spec.Shuffle.Stage == len(spec.Stages), spec.Shuffle.Inherited
+	p.Orders, p.Merged, p.BareTail = spec.Shuffle.Orders(spec.Stages), spec.Shuffle.Merged, spec.Shuffle.Stage == len(spec.Stages)
+	p.Inherited = spec.Shuffle.Inherited
 	if p.Head = spec.Shuffle.Head; spec.Tail {
 		return p, nil
 	}

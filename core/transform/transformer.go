@@ -25,6 +25,8 @@ type Input struct {
 	Place     abi.Place
 	// Leave is asked about every record that is about to leave the pipeline, see pipeline.Input; nil allows everything.
 	Leave func(*pipeline.Leaving) error
+	// Rekey is asked about every record that the plugin rekey passes on, see pipeline.Input; nil allows everything.
+	Rekey func(pipeline.Rekeying) error
 	// MayStay says that Leave need not be asked about records that stay as they were.
 	MayStay bool
 	// Brief says that Result may be so, see pipeline.Result.
@@ -126,7 +128,8 @@ func (x *Transformer) Run(ctx context.Context, p *Pipeline, in Input) error {
 	for {
 		err := p.Run(ctx, pipeline.Input{
 			Topic: in.Topic, Partition: in.Partition, Place: in.Place, BaseOffset: baseOffset, Nonce: nonce,
-			Records: x.Records(), Leave: in.Leave, MayStay: in.MayStay, Brief: in.Brief, MaySplit: in.Place != abi.PlaceWrite,
+			Records: x.Records(), Leave: in.Leave, Rekey: in.Rekey, MayStay: in.MayStay, Brief: in.Brief,
+			MaySplit: in.Place != abi.PlaceWrite,
 		}, &x.Result)
 		if !errors.Is(err, pipeline.ErrSplit) {
 			return err

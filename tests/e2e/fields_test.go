@@ -230,9 +230,8 @@ func (f *fieldFlow) inTombstones() {
 		}
 	}
 	f.derive("masked-rows", "deletions", "unwrap,encode=json", `redact,config={"mask":["tenant"]}`, `rekey,config={"fields":["tenant"]}`)
-	awaitEnd(f.T, f.c, "masked-rows", 0, 2)
-	if got := rows(f.T, f.c, "masked-rows", 0); got[1].Key == "eu" {
-		f.Errorf("the tombstone has a key that no row has: %+v", got)
+	if a := f.counted("masked-rows", 2); a.Discarded.Records != 1 {
+		f.Errorf("the tombstone has a key that no row has: %+v", rows(f.T, f.c, "masked-rows", 0))
 	}
 }
 

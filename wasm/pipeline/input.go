@@ -21,6 +21,9 @@ type Input struct {
 	// Leave is asked about every record that is about to leave the pipeline, and may change it. An error is a failure
 	// of the stage on the record that it comes from. nil allows everything.
 	Leave func(*Leaving) error
+	// Rekey is asked about every record that a stage with StageSpec.Rekeys passes on. An error is a failure of the stage on
+	// that record. nil allows everything.
+	Rekey func(Rekeying) error
 	// MayStay says that Leave need not be asked about records that stay in their topic as they were.
 	MayStay bool
 	// Brief says that the result may be so: nobody needs a verdict for each record. Only with MayStay, or without Leave.
@@ -36,6 +39,12 @@ type Input struct {
 // keepsState reports whether a run that starts at a stage needs state.
 func (p *Pipeline) keepsState(from int) bool {
 	return len(p.stateNames) > 0 && slices.ContainsFunc(p.stages[from:], func(s *stage) bool { return s.stateful })
+}
+
+// Rekeying is a record that has passed a stage with StageSpec.Rekeys. It is valid during the call.
+type Rekeying struct {
+	Source   int // index of the input record that it comes from
+	Old, New *record.Record
 }
 
 // Leaving is a record that is about to leave a pipeline. It is valid during the call.

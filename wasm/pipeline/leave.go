@@ -27,6 +27,11 @@ func (r *run) check(i int, group []abi.Action) (own *record.Record, why error) {
 		} else if r.current.keepsKeys && a.Topic == "" && !bytes.Equal(rec.Key, r.from.records[i].Key) {
 			return nil, errKeyChanged
 		}
+		if r.showsKeys() && !r.isTimed(i) {
+			if err := r.in.Rekey(Rekeying{Source: r.source(i), Old: &r.from.records[i], New: rec}); err != nil {
+				return nil, err
+			}
+		}
 		if a.Topic == "" && !r.last {
 			continue
 		}
@@ -41,6 +46,8 @@ func (r *run) check(i int, group []abi.Action) (own *record.Record, why error) {
 	}
 	return own, nil
 }
+
+func (r *run) showsKeys() bool { return r.current.rekeys && r.in.Rekey != nil }
 
 // asks reports whether somebody wants to know of a record that leaves the pipeline.
 func (r *run) asks(l *Leaving) bool {

@@ -52,6 +52,8 @@ type StageSpec struct {
 	StateName string
 	// KeepsKeys fails a record if the module passes it on with another key.
 	KeepsKeys bool
+	// Rekeys shows the records that the module passes on to Input.Rekey.
+	Rekeys bool
 
 	// MayRoute reports whether the module may write to another topic. nil allows all.
 	MayRoute func(topic string) bool
@@ -156,6 +158,7 @@ type stage struct {
 
 	plainOutputs bool // see abi.ExportPlainOutputs
 	keepsKeys    bool
+	rekeys       bool
 	decodedKeys  bool // see abi.ExportDecodedKeys
 
 	exhausted atomic.Int64 // records in a row that the module did not come to an end on
@@ -182,7 +185,7 @@ func Compile(ctx context.Context, e *engine.Engine, source ModuleSource, spec Sp
 		if s.NewCodec == nil {
 			st.newCodec = s.OptionalCodec
 		}
-		st.tables, st.openTables, st.keepsKeys = s.Tables, s.OpenTables, s.KeepsKeys
+		st.tables, st.openTables, st.keepsKeys, st.rekeys = s.Tables, s.OpenTables, s.KeepsKeys, s.Rekeys
 		if st.stateful {
 			st.stateName = p.nameState(cmp.Or(s.StateName, s.Module))
 		}

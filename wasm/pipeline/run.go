@@ -274,7 +274,7 @@ func (r *run) noteDropped(a, b int) {
 
 // keep passes records [a, b) of r.from on as they are.
 func (r *run) keep(a, b int) {
-	if r.from.sources != nil || !r.last || r.in.Leave != nil && !r.in.MayStay || r.out.decoding.converts {
+	if r.from.sources != nil || !r.last || r.in.Leave != nil && !r.in.MayStay || r.out.decoding.converts || r.showsKeys() {
 		for i := a; i < b; i++ {
 			r.record(i, kept)
 		}

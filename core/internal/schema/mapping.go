@@ -60,6 +60,16 @@ func (m *Mapping) origins(keys []string) (found []Move) {
 	return found
 }
 
+// Origins returns the paths of the input from which some paths of the output can come, and whether a value is replaced.
+func (m *Mapping) Origins(paths [][]string) (from [][]string, replaced bool) {
+	for _, keys := range paths {
+		for _, move := range m.origins(keys) {
+			from, replaced = append(from, move.From...), replaced || move.Replaces
+		}
+	}
+	return distinct(from), replaced
+}
+
 // unflatten returns the sequences of keys that a separator joins into a name. The keys can contain the separator too.
 func unflatten(name, separator string) (all [][]string) {
 	const maxChoices = 10 // any further separator divides

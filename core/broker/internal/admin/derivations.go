@@ -118,6 +118,9 @@ func (svc *Derivations) AlterDerivation(ctx context.Context, name string, change
 		if err := svc.CheckStart(ctx, svc.Meta.Image(), name, change.StartFrom); err != nil {
 			return nil, err
 		}
+		if err := svc.Topics.groupings(svc.Meta.Image()).checkRows(ctx, name, change.StartFrom); err != nil {
+			return nil, err
+		}
 	}
 	r, err := svc.alter(ctx, metadata.AlterDerivation{Name: name, Paused: change.Paused, StartFrom: change.StartFrom, Expected: expected})
 	if err != nil {

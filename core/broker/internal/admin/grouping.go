@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/flow"
 	"github.com/wasmill/wasmill/core/internal/transforms/flows"
 	"github.com/wasmill/wasmill/core/internal/transforms/shuffle"
 	"github.com/wasmill/wasmill/core/metadata"
@@ -38,12 +39,32 @@ func (g groupings) analyze(
 		return a, err
 	}
 	for i := range described {
-		described[i].Stateful = stateful(stages[i])
+		described[i].Stateful, described[i].RoutesRows = stateful(stages[i]), g.routesRows(stages[i], described[i].Plugin, output)
 	}
-	to := g.Image.Topic(output)
-	a.Grouping, a.certain = shuffle.Analyze(described, g.Scattered(ctx, topic), to != nil && to.Compacted())
-	a.needsFlow = a.Stateful || readsTables(stages) || shuffle.Has(described, "rekey") || shuffle.Has(described, "")
+	a.Grouping, a.certain = shuffle.Analyze(described, g.Scattered(ctx, topic))
+	if to := g.Image.Topic(output); !a.Stateful {
+		if order, ok := shuffle.Order(described, to != nil && to.Compacted(), g.Merged(ctx, topic)); ok {
+			a.Grouping = order
+		}
+	}
+	a.needsFlow = a.Stateful || a.Orders || readsTables(stages) || shuffle.Has(described, "rekey") || shuffle.Has(described, "")
 	return a, nil
+}
+
+// routesRows reports whether a stage of a derivation names a compacted topic as a route.
+func (g groupings) routesRows(s metadata.Stage, plugin, output string) bool {
+	stage := flow.Stage{Module: s.Module, Config: s.Config, Routes: s.Routes, Tables: s.Tables}
+	if plugin != "" {
+		stage.Module, stage.Builtin, output = plugin, true, "" // its routes to the output count too
+	}
+	var b flow.Builder
+	for _, t := range g.Image.Topics() {
+		if t.Compacted() {
+			b.Topic(t.Name)
+		}
+	}
+	b.Derivation("stage", "", output, []flow.Stage{stage})
+	return slices.ContainsFunc(b.Graph().Edges(), func(e flow.Edge) bool { return e.Kind == flow.Route })
 }
 
 // stored analyzes the current version of a derivation.
@@ -115,6 +136,24 @@ func (svc *Derivations) group(ctx context.Context, c *metadata.PutDerivation) er
 // that rules out a downgrade.
 func (svc *Derivations) agreesOnFlow(ctx context.Context, a analysis) bool {
 	return svc.Meta.Image().AgreedVersion() >= metadata.FlowVersion || a.needsFlow && svc.Changes.AgreeIfKnown(ctx, metadata.FlowVersion)
+}
+
+// checkRows refuses a replay that could write an old row of a compacted topic without the newer one, which precedes its start.
+func (g groupings) checkRows(ctx context.Context, name, startFrom string) error {
+	d := g.Image.Derivation(name)
+	start, err := metadata.ParseStart(startFrom)
+	if d == nil || err != nil || start.Offset == 0 && start.Time.IsZero() { // the command reports the errors
+		return nil
+	}
+	a, err := g.stored(ctx, d)
+	if err != nil {
+		return err
+	}
+	if a.Merged || a.Orders && start.Offset > 0 && g.Image.Topic(d.Topic).Partitions > 1 {
+		return errcode.New(errcode.InvalidRequest, "derivation %s writes rows with new keys to a compacted topic, and a replay from %s "+
+			"could replace a row with an older one; replay it from earliest, or pass allow_mixed (--allow-mixed)", name, startFrom)
+	}
+	return nil
 }
 
 // maxReplayAttempts bounds how often a replay follows a concurrent update.

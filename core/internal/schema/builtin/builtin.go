@@ -120,3 +120,12 @@ func HashesKeys(name string, config []byte) bool {
 	var settings map[string]any
 	return name == "pii" && json.Unmarshal(config, &settings) == nil && settings["keys"] == true
 }
+
+// Tombstones returns the setting of that name in a configuration of rekey, or "".
+func Tombstones(name string, config []byte) string {
+	var settings struct{ Tombstones string }
+	if name == "rekey" {
+		_ = json.Unmarshal(config, &settings) // the plugin refuses a wrong configuration
+	}
+	return settings.Tombstones
+}

@@ -11,19 +11,19 @@ import (
 )
 
 // PlainCodecs returns the source of codecs for a stage that does not decode. They follow renamed fields in plain JSON.
-// The source returns nil while no field of the stage has another name upstream. With Stage.Rekeys, a schema upstream
+// The source returns nil while no field of the stage has another name upstream. With Stage.Tombstones, a schema upstream
 // suffices, because the keys may still have theirs.
 func (c *Cache) PlainCodecs(stage Stage) func(ctx context.Context) pipeline.Codec {
 	stage.Target = Target{}
 	codecs := c.Codecs(stage)
 	return func(ctx context.Context) pipeline.Codec {
-		if !stage.Encoder.Prunes && !stage.AfterDecoding { // the usual case needs no session
+		if !stage.Encoder.Prunes && (stage.Tombstones == nil || !stage.Tombstones.Always) { // the usual case needs no session
 			if origins, err := stage.Upstream(ctx, stage.Paths); origins == nil && err == nil {
 				return nil
 			}
 		}
 		codec := plainCodec{stage: codecs(ctx, "").(*stageCodec)}
-		if codec.err = codec.stage.findAliases(); codec.err == nil && codec.stage.aliases == nil && !stage.Rekeys {
+		if codec.err = codec.stage.findAliases(); codec.err == nil && codec.stage.aliases == nil && stage.Tombstones == nil {
 			codec.Close()
 			return nil
 		}

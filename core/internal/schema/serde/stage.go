@@ -45,9 +45,8 @@ type Stage struct {
 	Target Target
 	// KeyHash is set if the module searches keys, and replaces those with personal data by a hash.
 	KeyHash bool
-	// Rekeys is set if the module makes the key of a tombstone from the fields of its old key. AfterDecoding is set if,
-	// besides, an earlier stage of its pipeline decodes values.
-	Rekeys, AfterDecoding bool
+	// Tombstones is set if the module makes the key of a tombstone from the fields of its old key.
+	Tombstones *Tombstones
 	// Waits ends the run at a field that may have been renamed, instead of failing the record. A derivation needs that,
 	// because the registry can change between two attempts, which must agree on whether a record failed.
 	Waits bool
@@ -212,18 +211,6 @@ func (c *stageCodec) DecodeKey(dst, key []byte) (_ []byte, decoded bool, err err
 		return nil, false, undecodable("key", id, err)
 	}
 	return dst, true, nil
-}
-
-// DecodeTombstoneKey leaves a key that does not match its schema to the module, which keeps it.
-func (c *stageCodec) DecodeTombstoneKey(dst, key []byte) (_ []byte, decoded bool, err error) {
-	if !c.Rekeys || !isFramed(key) {
-		return dst, false, nil
-	}
-	text, decoded, err := c.DecodeKey(dst, key)
-	if err != nil && !aborts(err) {
-		return dst, false, nil
-	}
-	return text, decoded, err
 }
 
 func (c *stageCodec) EncodeKey(made, original []byte) ([]byte, error) {

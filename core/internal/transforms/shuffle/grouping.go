@@ -14,6 +14,8 @@ type Stage struct {
 	Config    json.RawMessage
 	Stateful  bool
 	KeepsKeys bool // see metadata.Stage
+	// RoutesRows is set if the stage routes to a compacted topic. Only Order needs it.
+	RoutesRows bool
 }
 
 // Has reports whether a stage is a plugin. The empty name stands for any other module.
@@ -72,10 +74,10 @@ func (s Stage) by() string {
 }
 
 // Analyze returns the grouping of a derivation's stages. rekeyed says that the source has records outside the partitions
-// of their keys, and compacted describes the output. certain is false if Regroups only follows from a module that may change keys.
+// of their keys. certain is false if Regroups only follows from a module that may change keys.
 //
 // There is one shuffle, before the first stateful stage. If later stages need other groups, it has a single partition.
-func Analyze(stages []Stage, rekeyed, compacted bool) (g metadata.Grouping, certain bool) {
+func Analyze(stages []Stage, rekeyed bool) (g metadata.Grouping, certain bool) {
 	g.By = metadata.GroupByKey
 	byKey, known := !rekeyed, rekeyed // the records of a key are in one partition; they are known not to be
 	for i, s := range stages {
@@ -94,8 +96,39 @@ func Analyze(stages []Stage, rekeyed, compacted bool) (g metadata.Grouping, cert
 			byKey, known = false, known || s.Plugin == "rekey"
 		}
 	}
-	if !g.Stateful && compacted && Has(stages, "rekey") {
-		g.Orders, g.Stage = true, len(stages)
-	}
 	return g, certain
+}
+
+// Order returns the grouping of stateless stages that write rows with new keys to a compacted topic, and false for any others.
+// compacted describes the output, and merged is metadata.Grouping.Merged.
+func Order(stages []Stage, compacted, merged bool) (_ metadata.Grouping, ok bool) {
+	keyed := 0 // the first stage that gets the new keys
+	for i, s := range stages {
+		if s.Stateful {
+			return metadata.Grouping{}, false
+		} else if s.Plugin == "rekey" {
+			keyed = i + 1
+		}
+	}
+	g := metadata.Grouping{Stage: len(stages), By: metadata.GroupByKey, Orders: true, Merged: merged}
+	routes := slices.IndexFunc(stages[keyed:], func(s Stage) bool { return s.RoutesRows })
+	if routes >= 0 && (!compacted || keepAllKeys(stages[keyed+routes:])) { // the output needs the partitions of its own keys
+		g.Stage = keyed + routes
+	}
+	return g, (keyed > 0 || merged) && (compacted || routes >= 0)
+}
+
+func keepAllKeys(stages []Stage) bool {
+	return !slices.ContainsFunc(stages, func(s Stage) bool { return !s.keepsKeys() })
+}
+
+// PassesRows reports whether no stage makes its results from state. unique only omits records.
+func PassesRows(stages []Stage) bool {
+	return !slices.ContainsFunc(stages, func(s Stage) bool { return s.Stateful && s.Plugin != "unique" })
+}
+
+// CountsKeys reports whether the first stateful stage is an aggregate whose groups are the keys of the source.
+func CountsKeys(stages []Stage) bool {
+	at := slices.IndexFunc(stages, func(s Stage) bool { return s.Stateful })
+	return at >= 0 && stages[at].Plugin == "aggregate" && stages[at].by() == metadata.GroupByKey && keepAllKeys(stages[:at])
 }

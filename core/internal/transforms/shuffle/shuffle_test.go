@@ -101,20 +101,33 @@ func TestAnalyze(t *testing.T) {
 		"field named by a secret":        {[]Stage{plugin("aggregate", `{"by":{"$secret":"s"}}`)}, false, moved(0, ""), true},
 		"state after a script's own":     {[]Stage{statefulScript, count}, false, moved(0, ""), false},
 	} {
-		if got, certain := Analyze(c.stages, c.rekeyed, false); got != c.want || certain != c.certain {
+		if got, certain := Analyze(c.stages, c.rekeyed); got != c.want || certain != c.certain {
 			t.Errorf("%s: %+v, certain %t", name, got, certain)
 		}
 	}
 }
 
-func TestNewKeysInACompactedOutputAreOrdered(t *testing.T) {
-	rekey, filter := Stage{Plugin: "rekey"}, Stage{Plugin: "filter"}
-	if got, _ := Analyze([]Stage{rekey, filter}, false, true); got != (metadata.Grouping{Stage: 2, By: "key", Orders: true}) {
-		t.Errorf("with rekey: %+v", got)
-	}
-	for _, stages := range [][]Stage{{filter}, {rekey, {Plugin: "aggregate", Stateful: true}}} {
-		if got, _ := Analyze(stages, false, true); got.Orders {
-			t.Errorf("%+v: %+v", stages, got)
+func TestNewKeysInACompactedTopicAreOrdered(t *testing.T) {
+	rekey, filter, route := Stage{Plugin: "rekey"}, Stage{Plugin: "filter"}, Stage{Plugin: "route", RoutesRows: true}
+	const unordered = -1
+	for name, c := range map[string]struct {
+		stages            []Stage
+		compacted, merged bool
+		stage             int
+	}{
+		"output":                  {[]Stage{rekey, filter}, true, false, 2},
+		"plain output":            {[]Stage{rekey}, false, false, unordered},
+		"old keys":                {[]Stage{filter, route}, true, false, unordered},
+		"totals":                  {[]Stage{rekey, {Plugin: "aggregate", Stateful: true}}, true, false, unordered},
+		"route":                   {[]Stage{rekey, filter, route, filter}, false, false, 2},
+		"route before rekey":      {[]Stage{route, rekey}, false, false, unordered},
+		"keys change after route": {[]Stage{rekey, route, {}}, true, false, 3},
+		"merged upstream":         {[]Stage{filter}, true, true, 1},
+		"merged and routed":       {[]Stage{route}, false, true, 0},
+	} {
+		want := metadata.Grouping{Stage: c.stage, By: "key", Orders: true, Merged: c.merged}
+		if got, ok := Order(c.stages, c.compacted, c.merged); ok != (c.stage != unordered) || ok && got != want {
+			t.Errorf("%s: %+v, %t", name, got, ok)
 		}
 	}
 }

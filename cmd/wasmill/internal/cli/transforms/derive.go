@@ -78,7 +78,8 @@ A position is earliest, latest, an offset, a time (2026-01-31T08:00:00Z, 2026-01
 relative time (-90s, -1h, -7d). A time selects the first record at or after that time.
 
 If 'wasmill apply' has moved a mask upstream, the source topic still has records without it. A replay of
-those records is refused unless --allow-mixed is set.`,
+those records is refused unless --allow-mixed is set. So is a replay that could put an old row back into
+a compacted topic after rekey.`,
 		Example: `  wasmill derive replay totals --from -2h
   wasmill derive replay totals --from earliest`,
 		Args:              cmdline.Args(1, 1),
@@ -101,7 +102,7 @@ those records is refused unless --allow-mixed is set.`,
 		},
 	}
 	cmd.Flags().StringVar(&from, "from", "", "start position")
-	cmd.Flags().BoolVar(&allowMixed, "allow-mixed", false, "also replay records that could be exposed")
+	cmd.Flags().BoolVar(&allowMixed, "allow-mixed", false, "also replay records that could be exposed, or replace newer rows")
 	completion.Values(cmd, "from", client.Earliest, client.Latest)
 	return cmd
 }

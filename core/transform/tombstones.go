@@ -1,0 +1,65 @@
+package transform
+
+import (
+	"slices"
+
+	"github.com/wasmill/wasmill/core/internal/schema/serde"
+)
+
+// followsTombstones reports whether a stage is a rekey that should give each tombstone the key of its row.
+func (s step) followsTombstones() bool {
+	return s.plugin == "rekey" && (s.rekey == "" || s.rekey == "rekey")
+}
+
+// tombstones says where the old key of a tombstone has the fields from which the stage at an index makes keys. The fields of a
+// key are taken to be those of the row that the pipeline gets. It returns nil for a stage that does not use them.
+func (all steps) tombstones(index int) *serde.Tombstones {
+	s := all[index]
+	if !s.followsTombstones() {
+		return nil
+	}
+	t := &serde.Tombstones{Always: slices.ContainsFunc(all[:index], func(s step) bool { return s.Decodes() })}
+	for _, path := range s.Paths {
+		field := all[:index].keyField(path.Readings)
+		if field.From == nil && s.rekey == "rekey" { // the user vouches for the earlier stages
+			field = serde.KeyField{From: path.Readings}
+		}
+		field.To = path.Readings[len(path.Readings)-1]
+		t.Always = t.Always || field.Cast || !slices.EqualFunc(field.From, path.Readings, slices.Equal)
+		t.Fields = append(t.Fields, field)
+	}
+	return t
+}
+
+// keyField traces a field of the stages' output to the row that they get. The result is empty if they may change its value.
+func (all steps) keyField(readings [][]string) serde.KeyField {
+	field := serde.KeyField{From: readings}
+	var envelopes [][]string // the paths of the row, if the stages get it in an envelope
+	for _, s := range slices.Backward(all) {
+		splitsRow := s.plugin == "split" && (s.Value.Relocates() || len(s.Paths) == 0) // one tombstone cannot delete all elements
+		if s.Value.Guessed || splitsRow || s.plugin == "pii" {
+			return serde.KeyField{}
+		}
+		from, replaced := s.Value.Origins(field.From)
+		if replaced && s.plugin != "cast" {
+			return serde.KeyField{}
+		}
+		field.From, field.Cast = from, field.Cast || replaced
+		if s.plugin == "unwrap" {
+			envelopes = append(envelopes, []string{"payload", "after"}, []string{"payload"}, []string{"after"})
+		}
+	}
+	if envelopes != nil {
+		var inRow [][]string
+		for _, keys := range field.From {
+			if at := slices.IndexFunc(envelopes, func(e []string) bool { return len(keys) > len(e) && slices.Equal(keys[:len(e)], e) }); at >= 0 {
+				keys = keys[len(envelopes[at]):]
+			}
+			if !slices.ContainsFunc(inRow, func(other []string) bool { return slices.Equal(other, keys) }) {
+				inRow = append(inRow, keys)
+			}
+		}
+		field.From = inRow
+	}
+	return field
+}

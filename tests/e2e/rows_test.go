@@ -1,0 +1,173 @@
+package e2e
+
+import (
+	"encoding/binary"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/wasmill/wasmill/core/record"
+	"github.com/wasmill/wasmill/core/record/recordtest"
+	"github.com/wasmill/wasmill/core/replica/replicatest"
+	client "github.com/wasmill/wasmill/sdk/client/go"
+	"github.com/wasmill/wasmill/tests/harness"
+)
+
+const rekeyByID = `rekey,config={"fields":["id"]}`
+
+func TestRowsWithNewKeys(t *testing.T) {
+	t.Parallel()
+	b, c := startWithPlugins(t)
+	for name, test := range map[string]func(*fieldFlow){
+		"tombstones": (*fieldFlow).tombstonesFindTheirRows, "routes": (*fieldFlow).routedRowsAreOrdered,
+		"downstream": (*fieldFlow).rowsAreOrderedDownstream, "key schemas": (*fieldFlow).countsSurviveAKeySchema,
+	} {
+		t.Run(name, func(t *testing.T) { test(&fieldFlow{T: t, b: b, c: c}) })
+	}
+}
+
+// send produces one record at a time in the past. An empty value is a tombstone.
+func (f *fieldFlow) send(topic string, partition int32, at int64, key, value string) {
+	f.Helper()
+	r := record.Record{Timestamp: 1_600_000_000_000 + at, Key: []byte(key)}
+	if value != "" {
+		r.Value = []byte(value)
+	}
+	produceBatch(f.T, f.c, topic, partition, recordtest.Build(f.T, record.BuilderOptions{}, r))
+}
+
+// counted waits until a derivation has finished with some records.
+func (f *fieldFlow) counted(derivation string, records int64) (a *client.Account) {
+	f.Helper()
+	replicatest.Await(f.T, derivation+" has counted its records", func() bool {
+		a = must(f.c.Derivation(deadline(f.T), derivation))(f.T).Account
+		return a != nil && a.Records >= records
+	})
+	return a
+}
+
+// wantRows compares the records of a topic with "key=value".
+func (f *fieldFlow) wantRows(topic string, want ...string) {
+	f.Helper()
+	var got []string
+	for _, r := range rows(f.T, f.c, topic, 0) {
+		got = append(got, r.Key+"="+r.Value)
+	}
+	if !slices.Equal(got, want) {
+		f.Errorf("%s has %q, want %q", topic, got, want)
+	}
+}
+
+func (f *fieldFlow) tombstonesFindTheirRows() {
+	const row, fails = `{"id":1,"customer":{"id":2},"lines":[{"id":2}]}`, ""
+	for i, c := range []struct {
+		stages        []string
+		key, deletion string // of the row in the source, and of its tombstone in the output
+	}{
+		{[]string{`rename,config={"fields":{"id":"cid"}}`, `rekey,config={"fields":["cid"]}`}, `{"id":1}`, "1"},
+		{[]string{`project,config={"fields":{"n":"id"}}`, `rekey,config={"fields":["n"]}`}, `{"schema":null,"payload":{"id":1}}`, "1"},
+		{[]string{`cast,config={"fields":{"id":"string"}}`, rekeyByID}, `{"id":1}`, "1"},
+		{[]string{rekeyByID}, "1", "1"},
+		{[]string{`rekey,config={"fields":["id"],"tombstones":"keep"}`}, "a", "a"},
+		{[]string{`project,config={"fields":{"id":"customer.id"}}`, rekeyByID}, `{"id":1}`, fails},
+		{[]string{`split,config={"field":"lines"}`, rekeyByID}, `{"id":1}`, fails},
+		{[]string{`rekey,config={"fields":["customer.id"]}`}, "1", fails},
+	} {
+		source, name := fmt.Sprint("deletes-", i), fmt.Sprint("deleted-", i)
+		topic(f.T, f.c, source, 1)
+		f.send(source, 0, 0, c.key, row)
+		f.send(source, 0, 1, c.key, "")
+		f.derive(name, source, c.stages...)
+		a, got := f.counted(name, 2), rows(f.T, f.c, name, 0)
+		if c.deletion == fails && (len(got) != 1 || !strings.Contains(a.Discarded.LastReason, "tombstone")) ||
+			c.deletion != fails && (len(got) != 2 || got[1].Key != c.deletion) {
+			f.Errorf("%s writes %+v, and has the account %+v", c.stages, got, a)
+		}
+	}
+
+	topic(f.T, f.c, "deletes-log", 1)
+	f.cli("derive", "create", "deletes-log", "--topic", "deletes-0", "--output", "deletes-log", "-s", `rekey,config={"fields":["customer.id"]}`)
+	f.counted("deletes-log", 2)
+	f.wantRows("deletes-log", "2="+row, `{"id":1}=`)
+
+	f.cli("topic", "create", "piped", "--cleanup", "compact", "--partitions", "1")
+	f.cli("pipeline", "set", "piped", "-s", `rekey,on_error=drop,config={"fields":["customer.id"]}`)
+	f.send("piped", 0, 0, `{"id":2}`, "")
+	f.send("piped", 0, 1, `{"customer":{"id":3}}`, "")
+	f.wantRows("piped", "3=")
+}
+
+func (f *fieldFlow) routedRowsAreOrdered() {
+	const newer, older, local = `{"id":1,"eu":2}`, `{"id":1,"eu":1}`, `{"id":1}`
+	topic(f.T, f.c, "changes", 2)
+	topic(f.T, f.c, "audit", 1)
+	f.cli("topic", "create", "europe", "--cleanup", "compact", "--partitions", "1")
+	f.cli("derive", "create", "audit", "--topic", "changes", "--output", "audit", "-s", rekeyByID,
+		"-s", `route,config={"routes":[{"when":"value.eu exists","to":"europe"}],"copy":true}`)
+	f.derive("rest", "changes", rekeyByID, `route,config={"routes":[{"when":"value.eu exists","to":"europe"}]}`)
+	f.cli("derive", "pause", "rest")
+	f.send("changes", 0, 20, "a", newer)
+	f.counted("audit", 1)
+	f.send("changes", 1, 10, "b", older)
+	if a := f.counted("audit", 2); a.Stored.Records != 2 {
+		f.Errorf("the account is %+v", a)
+	}
+	f.wantRows("europe", "1="+newer)
+	f.wantRows("audit", "1="+newer, "1="+older)
+
+	f.send("changes", 1, 15, "b", local)
+	f.cli("derive", "resume", "rest")
+	f.counted("rest", 3)
+	f.wantRows("rest", "1="+local) // a newer row in another topic does not count
+
+	env := []string{"WASMILL_SERVER=" + f.b.URL}
+	if r := harness.Run(f.T, env, "derive", "replay", "rest", "--from", "1"); r.Code == 0 || !strings.Contains(r.Stderr, "older one") {
+		f.Errorf("a replay from an offset: %+v", r)
+	}
+	f.cli("derive", "replay", "rest", "--from", "1", "--allow-mixed")
+}
+
+func (f *fieldFlow) rowsAreOrderedDownstream() {
+	const newer, older = `{"id":1,"v":2}`, `{"id":1,"v":1}`
+	topic(f.T, f.c, "updates", 2)
+	topic(f.T, f.c, "by-id", 1)
+	f.cli("derive", "create", "by-id", "--topic", "updates", "--output", "by-id", "-s", rekeyByID)
+	f.send("updates", 0, 20, "a", newer)
+	f.counted("by-id", 1)
+	f.send("updates", 1, 10, "b", older)
+	f.derive("latest", "by-id", "pass")
+	f.counted("latest", 2)
+	f.wantRows("latest", "1="+newer)
+
+	// The last total counts, although it has the timestamp of the older row.
+	topic(f.T, f.c, "totals", 1)
+	f.cli("derive", "create", "totals", "--topic", "by-id", "--output", "totals", "-s", "aggregate")
+	f.derive("last-total", "totals", "pass")
+	f.counted("last-total", 2)
+	f.wantRows("last-total", `1={"count":1}`, `1={"count":2}`)
+}
+
+func (f *fieldFlow) countsSurviveAKeySchema() {
+	const partitions, users = 3, 6
+	ids := []int{f.register("visits-key", avroRecord("K", "id", `"int"`)), f.register("visits-key", avroRecord("K", "id", avroLong))}
+	unrelated := f.register("shops-key", avroRecord("Shop", "id", avroLong))
+	key := func(id int, user int64) string {
+		return string(binary.AppendVarint(binary.BigEndian.AppendUint32([]byte{0}, uint32(id)), user))
+	}
+	topic(f.T, f.c, "visits", partitions)
+	f.derive("visit-counts", "visits", "aggregate")
+	var want []string
+	for round, id := range append(ids, unrelated) {
+		for user := range int64(users) {
+			f.send("visits", record.PartitionForKey([]byte(key(id, user)), partitions), 0, key(id, user), "{}")
+			if id == unrelated {
+				want = append(want, key(id, user)+`={"count":1}`)
+			} else {
+				want = append(want, fmt.Sprintf(`%s={"count":%d}`, key(ids[0], user), round+1))
+			}
+			awaitEnd(f.T, f.c, "visit-counts", 0, int64(len(want)))
+		}
+	}
+	f.wantRows("visit-counts", want...)
+}
