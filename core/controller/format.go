@@ -99,8 +99,8 @@ func (f *Format) raiseFor(ctx context.Context, command metadata.Command) error {
 			"metadata command %s needs version %d of the cluster, and its %d brokers have agreed on version %d: upgrade all of them, then retry",
 			metadata.Kind(command), needs, len(members), image.AgreedVersion())
 	}
-	if f.check(command) != nil { // the image of a new leader may be outdated
-		if err := c.replica.Confirm("check the format version"); err != nil {
+	if f.check(command) != nil { // the leader's image may be outdated
+		if err := c.replica.ConfirmApplied(ctx, "check the format version"); err != nil {
 			return err
 		}
 		if err := f.check(command); err != nil {

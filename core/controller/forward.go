@@ -45,7 +45,7 @@ func (c *Controller) Serve(ctx context.Context, entry []byte) ([]byte, error) {
 
 func (c *Controller) serve(ctx context.Context, entry []byte) (metadata.Result, error) {
 	if len(entry) == 0 {
-		return metadata.Result{}, c.replica.Confirm(opRefresh)
+		return metadata.Result{}, c.replica.ConfirmApplied(ctx, opRefresh)
 	}
 	e, err := metadata.DecodeEntry(entry)
 	if err != nil {
@@ -90,12 +90,12 @@ func (c *Controller) ask(ctx context.Context, op string, leader raft.ServerID, e
 
 const opRefresh = "refresh the metadata"
 
-// Refresh waits until this broker's image has every command that was acknowledged before the call, by any broker. The
+// Refresh waits until this broker's image has every command that any broker acknowledged or applied before the call. The
 // error is an *errcode.Error.
 func (c *Controller) Refresh(ctx context.Context) error {
 	return c.atLeader(ctx, opRefresh, func(leader raft.ServerID) error {
 		if leader == c.options.ID {
-			return c.replica.Confirm(opRefresh)
+			return c.replica.ConfirmApplied(ctx, opRefresh)
 		}
 		_, err := c.ask(ctx, opRefresh, leader, nil, true)
 		return err

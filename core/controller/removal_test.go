@@ -2,7 +2,9 @@ package controller
 
 import (
 	"slices"
+	"sync"
 	"testing"
+	"time"
 
 	"github.com/hashicorp/raft"
 
@@ -35,4 +37,39 @@ func TestBrokersAreRemovedTogether(t *testing.T) {
 	}
 	replicatest.Await(t, "a group of one", func() bool { return len(bs.broker("1").Members()) == 1 })
 	bs.broker("1").propose(metadata.AllocateProducerIDs{Count: 1})
+}
+
+// A follower can apply a command before the leader does. What a client has seen there holds for its next request.
+func TestNoDecisionRestsOnTheLaggingImageOfTheLeader(t *testing.T) {
+	for name, request := range map[string]func(leader *fixture) error{
+		"a removal": func(leader *fixture) error {
+			_, err := leader.Propose(t.Context(), metadata.RemoveBroker{ID: "4"})
+			return err
+		},
+		"a refresh": func(leader *fixture) error {
+			err := leader.Refresh(t.Context())
+			if err == nil && leader.Image().Topic("t") != nil {
+				t.Error("the refreshed image has the deleted topic")
+			}
+			return err
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			bs := newBrokers(t, 4)
+			leader, other := bs.leader(), bs.broker("4")
+			other.propose(metadata.CreateTopic{Name: "t", Partitions: 1, Replication: 1, Replicas: [][]string{{"4"}}})
+			if err := leader.Refresh(t.Context()); err != nil {
+				t.Fatal(err)
+			}
+			var deletion sync.WaitGroup
+			defer deletion.Wait()
+			leader.machine.mu.Lock() // it cannot publish another image
+			deletion.Go(func() { _, _ = leader.Propose(t.Context(), metadata.DeleteTopic{Name: "t"}) })
+			replicatest.Await(t, "a follower applies the deletion", func() bool { return other.Image().Topic("t") == nil })
+			time.AfterFunc(100*time.Millisecond, leader.machine.mu.Unlock) // after a request that does not wait has failed
+			if err := request(leader); err != nil {
+				t.Error(err)
+			}
+		})
+	}
 }

@@ -1,9 +1,14 @@
 package replica
 
 import (
+	"context"
 	"errors"
+	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/internal/backoff"
 )
 
 // Confirm returns nil if this server leads the group and a majority has said so since the call. The state machine has
@@ -34,4 +39,44 @@ func (r *Replica) confirm(op string, l Leadership) error {
 		return r.Error(op, errStale)
 	}
 	return nil
+}
+
+// ConfirmApplied is Confirm, and also waits until the state machine has every entry that was committed before the call. A
+// follower can apply an entry, and show it to a client, before the leader has applied and answered it.
+func (r *Replica) ConfirmApplied(ctx context.Context, op string) error {
+	l, err := r.Lead(op)
+	if err == nil {
+		err = r.confirm(op, l)
+	}
+	if err != nil {
+		return err
+	}
+	for last, polls := r.lastCommittedCommand(), backoff.New(time.Millisecond, shortestLook); r.applied.Load() < last; {
+		if now, err := r.Lead(op); err != nil || now != l {
+			return r.Error(op, errStale)
+		}
+		if !polls.Wait(ctx.Done()) {
+			return errcode.New(errcode.NotLeaderOrFollower, "%s: the leader has not applied all committed entries yet; retry: %w", op, ctx.Err())
+		}
+	}
+	return nil
+}
+
+// lastCommittedCommand returns the index of the last committed command, or 0 if it is known to be applied. Raft does not pass its
+// own entries to the state machine, so the commit index may never be reached. A ready leader has applied all earlier terms.
+func (r *Replica) lastCommittedCommand() uint64 {
+	running := r.raft.Load()
+	if running == nil {
+		return 0
+	}
+	var entry raft.Log
+	for index := running.CommitIndex(); index > r.applied.Load(); index-- {
+		if r.stores.Log.GetLog(index, &entry) != nil || entry.Term != running.CurrentTerm() { // a snapshot includes a removed entry
+			break
+		}
+		if entry.Type == raft.LogCommand {
+			return index
+		}
+	}
+	return 0
 }
