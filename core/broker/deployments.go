@@ -37,6 +37,15 @@ func (d Deployments) State(ctx context.Context) (*api.Deployment, error) {
 	return state, err
 }
 
+// CatchUp returns when this broker's descriptions show all metadata that any broker had before the call. A plan needs that.
+func (d Deployments) CatchUp(ctx context.Context) error {
+	fresh := d.Broker.deployments.Fresh
+	if err := fresh.Refresh(ctx); err != nil {
+		return err
+	}
+	return fresh.ServeAll(ctx)
+}
+
 // Begin takes the lease. The caller must be allowed to change some resource that manifests declare.
 func (d Deployments) Begin(ctx context.Context, start api.DeploymentStart) (*api.Deployment, error) {
 	if err := d.rules().Begin(ctx); err != nil {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker"
+	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/httpapi/internal/admin"
 	"github.com/wasmill/wasmill/core/httpapi/internal/consumers"
 	"github.com/wasmill/wasmill/core/httpapi/internal/records"
@@ -36,12 +37,39 @@ const (
 func routes(o Options, b Broker) []*wire.Route {
 	renderer := records.NewRenderer(record.NewBudget(o.Admission.Unpack))
 	full, _ := b.(*broker.Broker) // some requests work only with this implementation
-	return slices.Concat(
+	return currentOnRequest(full, slices.Concat(
 		recordRoutes(o, b, renderer), transactionRoutes(b), deadLetterRoutes(full), groupRoutes(b, renderer), queueRoutes(b),
 		topicRoutes(b), moduleRoutes(o, b), transformRoutes(b), stateRoutes(full), clusterRoutes(o, b), backupRoutes(full),
 		securityRoutes(b), schemaRoutes(full), rollbackRoutes(full), tableRoutes(full), connectorRoutes(full),
 		webhookRoutes(o, full), lifecycleRoutes(full), discardRoutes(full), deploymentRoutes(full),
-	)
+	))
+}
+
+// headerMetadata has the value "current" in a request that must not be answered from outdated metadata.
+const headerMetadata = "Wasmill-Metadata"
+
+// currentOnRequest makes the routes that describe resources obey headerMetadata. b may be nil.
+func currentOnRequest(b *broker.Broker, routes []*wire.Route) []*wire.Route {
+	for _, rt := range routes {
+		if b == nil || rt.Method != get || rt.Waits || rt.Always {
+			continue
+		}
+		handle := rt.Handle
+		rt.Handle = func(c *wire.Call) (err error) {
+			switch value := c.HTTP.Request.Header.Peek(headerMetadata); string(value) {
+			case "":
+			case "current":
+				err = broker.Deployments{Broker: b}.CatchUp(c.Ctx)
+			default:
+				err = errcode.New(errcode.InvalidRequest, `the header %s is %.64q; set it to "current", or omit it`, headerMetadata, value)
+			}
+			if err != nil {
+				return err
+			}
+			return handle(c)
+		}
+	}
+	return routes
 }
 
 // onlyIf makes routes respond with NOT_FOUND unless the broker supports them.

@@ -111,6 +111,9 @@ func (r *call) send(ctx context.Context, c *Client, auth *authorization, resp *f
 	defer fasthttp.ReleaseRequest(req)
 	to := c.servers.choose(r.of)
 	r.fill(req, to, c.o.UserAgent, auth)
+	if c.o.CurrentMetadata && r.method == fasthttp.MethodGet {
+		req.Header.Set("Wasmill-Metadata", "current")
+	}
 	span := c.startSpan(ctx, r.op, &req.Header)
 	defer func() { endSpan(span, err) }()
 	caller, start := ctx, time.Now()

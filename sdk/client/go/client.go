@@ -41,6 +41,9 @@ type Options struct {
 	MaxIdleConns     int           // connections kept for reuse; default 64
 	TLS              *tls.Config   // for https: CAs and a client certificate; nil for the system's defaults
 	UserAgent        string        // default "wasmill-go"
+	// CurrentMetadata makes each list and description include all changes that preceded the call, whichever broker responds.
+	// Such a call fails without a metadata quorum. Brokers before release 0.5.0 ignore the option.
+	CurrentMetadata bool
 	// TracerProvider gets an OpenTelemetry span for each request, whose trace the broker continues; nil for none. The span of a
 	// Producer's batch begins a trace, as its records may belong to many.
 	TracerProvider trace.TracerProvider

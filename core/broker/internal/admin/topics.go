@@ -85,11 +85,15 @@ func (svc *Topics) place(ctx context.Context, topic string, command func(image *
 	}
 	for tries := 1; ; tries++ {
 		unreachable := svc.Directory.Unavailable()
-		c, replicas := command(svc.Meta.Image(), unreachable)
-		if err := svc.checkBroker(svc.Meta.Image(), c); err != nil {
+		var c metadata.Command
+		var replicas [][]string
+		err := svc.Fresh.Recheck(ctx, func(image *metadata.Image) (err error) {
+			c, replicas = command(image, unreachable)
+			if err = svc.checkBroker(image, c); err == nil {
+				c, err = svc.checkGrowth(ctx, image, c)
+			}
 			return err
-		}
-		c, err := svc.checkGrowth(ctx, svc.Meta.Image(), c)
+		})
 		if err != nil {
 			return err
 		}
@@ -163,14 +167,17 @@ func (svc *Topics) DeleteRecords(ctx context.Context, name string, number int32,
 // Topics implements broker.Broker.Topics.
 func (svc *Topics) Topics(ctx context.Context) ([]api.Topic, error) {
 	elsewhere := svc.measureElsewhere(ctx)
-	tab, infos := svc.Catalog.Table(), []api.Topic{}
-	for _, m := range svc.Meta.Image().Topics() {
+	tab, image, infos := svc.Catalog.Table(), svc.Meta.Image(), []api.Topic{}
+	for _, m := range image.Topics() {
 		topic := tab.Topics.Get(m.Name)
 		if topic == nil || catalog.KeptIn(m.Name) != "" {
 			continue
 		}
 		t := topic.Now()
 		info := t.Describe()
+		if info.PipelineVersion == 0 { // the pipeline may be loading, for example after a start
+			info.PipelineVersion = catalog.PipelineVersion(image.Pipeline(m.Name))
+		}
 		for i := range t.Places {
 			at := &t.Places[i]
 			records, bytes := at.Size()

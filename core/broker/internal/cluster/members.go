@@ -106,8 +106,11 @@ func (svc *Service) register(ctx context.Context, returns bool) error {
 func (svc *Service) AlterBroker(ctx context.Context, id string, change api.BrokerChange) (*api.Broker, error) {
 	var command metadata.Command = metadata.DrainBroker{ID: id}
 	if *change.Draining {
-		var err error
-		if command, err = svc.drain(id); err != nil {
+		err := svc.Fresh.Recheck(ctx, func(image *metadata.Image) (err error) {
+			command, err = svc.drain(image, id)
+			return err
+		})
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -121,7 +124,7 @@ func (svc *Service) AlterBroker(ctx context.Context, id string, change api.Broke
 
 // RemoveBroker implements broker.Broker.RemoveBroker.
 func (svc *Service) RemoveBroker(ctx context.Context, id string) error {
-	if err := svc.MinReplication.CheckLeaving(svc.Meta.Image(), id); err != nil {
+	if err := svc.Fresh.Recheck(ctx, func(image *metadata.Image) error { return svc.MinReplication.CheckLeaving(image, id) }); err != nil {
 		return err
 	}
 	if err := svc.Modules.SecureModules(ctx, id); err != nil {

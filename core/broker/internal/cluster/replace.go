@@ -45,8 +45,7 @@ func (svc *Service) predecessor(ctx context.Context, spec api.BrokerSpec) (strin
 
 // drain returns the command that drains a broker. Internal topics shrink with the cluster, because users cannot alter
 // them.
-func (svc *Service) drain(id string) (metadata.Command, error) {
-	image := svc.Meta.Image()
+func (svc *Service) drain(image *metadata.Image, id string) (metadata.Command, error) {
 	if err := svc.MinReplication.CheckLeaving(image, id); err != nil {
 		return nil, err
 	}

@@ -16,12 +16,14 @@ import (
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker"
 	"github.com/wasmill/wasmill/core/broker/internal/brokertest"
+	"github.com/wasmill/wasmill/core/broker/internal/shape"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/internal/sink"
 	"github.com/wasmill/wasmill/core/internal/webhook"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/record"
 	"github.com/wasmill/wasmill/core/replica/replicatest"
+	"github.com/wasmill/wasmill/wasm/wasmtest"
 )
 
 func must[T any](v T, err error) func(*testing.T) T {
@@ -156,12 +158,22 @@ func TestASinkIsHeldWhileItsRepliesDrain(t *testing.T) {
 	}
 	deploy(t, b, flow(0)...)
 	written, stop := keepWriting(t, func(n int64) error {
+		const backlog = 50 // without a limit, each drain would take a multiple of the time of the one before
+		if n >= backlog {
+			request := brokertest.FetchOf("replies", 0, n-backlog)
+			request.Wait = time.Minute
+			response, err := b.Fetch(t.Context(), request)
+			if err != nil {
+				return err
+			}
+			response.Release()
+		}
 		_, err := b.ProduceRecords(t.Context(), "in", input(n))
 		return err
 	})
 	for version := 1; version <= 3; version++ {
 		enough := written.Load() + 20
-		replicatest.Await(t, "records flow", func() bool { return written.Load() > enough })
+		replicatest.Await(t, "records flow", func() bool { return written.Load() > enough || t.Failed() })
 		deploy(t, b, flow(version)...)
 	}
 	count := stop()
@@ -209,7 +221,7 @@ func TestOpenTransactionsFinishDuringASwitch(t *testing.T) {
 	})
 	for version := 1; version <= 3; version++ {
 		enough := written.Load()
-		replicatest.Await(t, "a transaction ends", func() bool { return written.Load() > enough })
+		replicatest.Await(t, "a transaction ends", func() bool { return written.Load() > enough || t.Failed() })
 		deploy(t, b, flow(fmt.Sprint("v", version))...)
 	}
 	count := stop()
@@ -225,18 +237,38 @@ func TestOnlyOpenTransactionsPassAHold(t *testing.T) {
 	must(b.ProduceRecordsIn(t.Context(), open, "in", input(0)))(t)
 	defer holdRequests(t, b, "in")()
 	must(b.ProduceRecordsIn(t.Context(), open, "in", input(1)))(t)
-	impatient, cancel := context.WithTimeout(t.Context(), time.Millisecond)
+	impatient, cancel := context.WithTimeout(t.Context(), 0)
 	defer cancel()
 	_, err := b.ProduceRecordsIn(impatient, next, "in", input(2))
 	brokertest.WantCode(t, "the first write of a transaction", err, errcode.Overloaded)
 }
 
-func TestAPlanSeesTheTopicsThatTheBrokerIsStillOpening(t *testing.T) {
+func TestAPlanSeesWhatTheBrokerIsStillLoading(t *testing.T) {
 	t.Parallel()
 	b := single(t)
+	stage := brokertest.Push(t, b, "identity", wasmtest.Identity())
 	must(b.Parts.Meta.Propose(t.Context(), metadata.CreateTopic{Name: "new", Partitions: 8, Replication: 1}))(t)
-	must(broker.Deployments{Broker: b.Broker}.State(t.Context()))(t)
-	if topics := must(b.Topics(t.Context()))(t); len(topics) != 1 {
+	must(b.Parts.Meta.Propose(t.Context(), metadata.SetPipeline{Topic: "new", Stages: shape.StoredStages([]api.Stage{stage})}))(t)
+	must(0, broker.Deployments{Broker: b.Broker}.CatchUp(t.Context()))(t)
+	if topics := must(b.Topics(t.Context()))(t); len(topics) != 1 || topics[0].PipelineVersion != 1 {
 		t.Errorf("the topics are %+v", topics)
 	}
+}
+
+// The caller has read the version before the derivation has repartitioned itself.
+func TestASwitchFollowsARepartitioning(t *testing.T) {
+	t.Parallel()
+	b := single(t, "out")
+	brokertest.MakeTopic(t, b, "in", 2)
+	deploy(t, b, derivation("in", "out", stages("aggregate")))
+	brokertest.Put(t, b, "in", 0, "{}") // it has no key
+	brokertest.ReadN(t, b, "out", 0, 1)
+	if d := b.Parts.Meta.Image().Derivation("out"); d.Shuffle == nil || d.Version != 2 {
+		t.Fatalf("the derivation is %+v", d)
+	}
+	next := derivation("in", "out", stages("pass", "aggregate"))
+	next.Version = new(uint64(1))
+	deploy(t, b, pipeline("in", stages("pass")), next)
+	brokertest.Put(t, b, "in", 1, "{}")
+	brokertest.WantValues(t, brokertest.ReadN(t, b, "out", 0, 2), `{"count":1}`, `{"count":2}`)
 }

@@ -57,16 +57,12 @@ func (s *Service) deployments() metadata.Deployments {
 	return metadata.Deployments{Image: s.Meta.Image()}
 }
 
-// State describes the most recent deployment. The caller plans with what it reads next, so this broker then serves all
-// that the deployment has left, even if it has just started.
+// State describes the most recent deployment.
 func (s *Service) State(ctx context.Context) (*api.Deployment, error) {
 	if err := s.Fresh.Refresh(ctx); err != nil {
 		return nil, err
 	}
 	all := s.deployments()
-	if err := s.Fresh.ServeAll(ctx); err != nil {
-		return nil, err
-	}
 	return s.describe(all.LastID(), all.Active()), nil
 }
 

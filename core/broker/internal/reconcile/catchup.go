@@ -58,7 +58,7 @@ type upToDate interface {
 	Image() *metadata.Image
 	// WaitVersion waits until the image's version is above after.
 	WaitVersion(ctx context.Context, after uint64) (*metadata.Image, error)
-	// Refresh waits until the image has everything that was acknowledged before the call.
+	// Refresh waits until the image has everything that any broker had before the call.
 	Refresh(ctx context.Context) error
 }
 
@@ -213,6 +213,17 @@ func LookUp[T any](ctx context.Context, f *Freshness, find func(*metadata.Image)
 		return nil, err
 	}
 	return find(f.Meta.Image()), nil
+}
+
+// Recheck returns the refusal of a check only if the check repeats it on the newest metadata.
+func (f *Freshness) Recheck(ctx context.Context, check func(*metadata.Image) error) error {
+	if err := check(f.Meta.Image()); err == nil || f.Leaders.Peers == nil {
+		return err
+	}
+	if err := f.Refresh(ctx); err != nil {
+		return err
+	}
+	return check(f.Meta.Image())
 }
 
 // spread begins to wait until the other brokers serve what this one's metadata says now. done returns when they do, and

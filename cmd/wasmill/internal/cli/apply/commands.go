@@ -98,7 +98,7 @@ func (f *pruneFlags) pruning(cmd *cobra.Command) (resource.Pruning, error) {
 
 // connect runs f with a connection to the cluster. Known problems take precedence over a failure to plan.
 func (a commands) connect(cmd *cobra.Command, in *input, f func(*resource.Cluster) error) error {
-	err := resource.Connect(cmd.Context(), a.Env, f)
+	err := resource.Connect(cmd.Context(), a.Current(), f)
 	if !in.planned && len(in.problems) > 0 {
 		return invalid(in.problems)
 	}

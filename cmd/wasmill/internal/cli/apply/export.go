@@ -20,6 +20,8 @@ import (
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/cmdline"
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/display"
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/exit"
+	"github.com/wasmill/wasmill/core/errcode"
+	client "github.com/wasmill/wasmill/sdk/client/go"
 )
 
 func (a commands) exportCommand() *cobra.Command {
@@ -36,9 +38,13 @@ The command fails if the caller may not read everything, unless --partial is set
 			if err := checkEmpty(given[0]); err != nil {
 				return exit.UsageError(err, "Specify a new or empty directory.")
 			}
-			return resource.Connect(cmd.Context(), a.Env, func(c *resource.Cluster) error {
-				return a.export(cmd.Context(), c, given[0], partial)
-			})
+			export := func(c *resource.Cluster) error { return a.export(cmd.Context(), c, given[0], partial) }
+			err := resource.Connect(cmd.Context(), a.Current(), export)
+			if !client.IsCode(err, errcode.NotLeaderOrFollower) || checkEmpty(given[0]) != nil {
+				return err
+			}
+			a.warner()("the broker cannot reach the metadata quorum, so the export may lack recent changes")
+			return resource.Connect(cmd.Context(), a.Env, export) // it can rescue the set-up of a lost cluster
 		},
 	}
 	cmd.Flags().BoolVar(&partial, "partial", false, "export what the caller may read, and warn about the rest")

@@ -27,6 +27,8 @@ type Env struct {
 	JSON    bool          // --json
 	Timeout time.Duration // --timeout, of one call
 	noColor bool          // --no-color
+
+	currentMetadata bool // see Current
 }
 
 // AddFlags registers the flags that every command has.
@@ -53,12 +55,20 @@ func (a *Env) ClientOptions() (client.Options, error) {
 	return t.Options(a)
 }
 
+// Current returns a copy of a whose clients set client.Options.CurrentMetadata.
+func (a *Env) Current() *Env {
+	current := *a
+	current.currentMetadata = true
+	return &current
+}
+
 // client connects to the chosen server.
 func (a *Env) client() (*client.Client, error) {
 	o, err := a.ClientOptions()
 	if err != nil {
 		return nil, err
 	}
+	o.CurrentMetadata = a.currentMetadata
 	return newClient(o)
 }
 
