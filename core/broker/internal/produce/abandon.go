@@ -69,7 +69,7 @@ func (u *sequencedUnit) abandon(ctx context.Context, plan transform.Plan, failur
 }
 
 // wasAbandoned reports whether the batch repeats the one that was abandoned. Accepting it would route its records again,
-// which only a webhook may do; see giveUp.
+// which only a webhook may do; see restartWebhook.
 func (u *sequencedUnit) wasAbandoned(plan transform.Plan) bool {
 	return plan.Abandoned() && !isWebhook(u.batches[0].Data) && plan.Routing == plan.Abandon(u.batches[0].Data, u.identity()).Routing
 }

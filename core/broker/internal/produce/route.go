@@ -46,11 +46,14 @@ func (r *produceRequest) noteRoutes(ctx context.Context, outputs []transform.Out
 	if p == nil || len(p.Routed) >= metadata.MaxRoutes || image.AgreedVersion() < metadata.FlowVersion {
 		return nil
 	}
-	edges, note := flows.Of(image).From(flow.Pipeline.Named(p.Topic)), metadata.NoteRoutes{Pipeline: p.Topic}
+	note := metadata.NoteRoutes{Pipeline: p.Topic}
 	for i := range outputs {
 		name := outputs[i].Topic.Name
+		if outputs[i].Deleted || i > 0 && outputs[i-1].Topic.ID == outputs[i].Topic.ID || slices.Contains(p.Routed, name) {
+			continue // the graph is consulted once for each topic that the definition names
+		}
 		known := func(e flow.Edge) bool { return e.To.Name == name && e.Kind != flow.Records }
-		if !outputs[i].Deleted && !slices.ContainsFunc(edges, known) && !slices.Contains(p.Routed, name) {
+		if !slices.ContainsFunc(flows.Of(image).From(flow.Pipeline.Named(p.Topic)), known) {
 			note.Topics = append(note.Topics, name)
 		}
 	}

@@ -251,7 +251,7 @@ func (u *sequencedUnit) finish(ctx context.Context, a *sequencedAttempt, plan tr
 	if plan.Version != through.Version() {
 		var err error
 		if through, err = u.otherVersion(ctx, plan.Version); err != nil {
-			return u.giveUp(ctx, plan, err)
+			return u.giveUp(ctx, plan, nil, err)
 		}
 		defer through.Release()
 	}

@@ -328,6 +328,27 @@ func (p *routingProducer) switchWithView(change api.DeploymentChange, topic stri
 
 // The first attempt writes the record's copy, and the broker dies before it appends the record itself.
 func TestPartlyRoutedWebhookPassesTheNewFlow(t *testing.T) {
+	replace := func(p *routingProducer) {
+		stages := []api.Stage{brokertest.Commands(p.t, p.b)} // it also copies the record
+		p.switchWithView(api.DeploymentChange{Kind: "pipeline", Name: "in", Pipeline: &api.PipelineSpec{Stages: stages}}, "in")
+	}
+	for name, change := range map[string]func(*routingProducer){
+		"no pipeline": func(p *routingProducer) {
+			p.switchWithView(api.DeploymentChange{Kind: "pipeline", Name: "in", Delete: true}, "in")
+		},
+		"the same route": replace,
+		"the old module is deleted": func(p *routingProducer) {
+			replace(p)
+			if err := p.b.DeleteModule(t.Context(), "first", 0); err != nil {
+				p.t.Fatal(err)
+			}
+		},
+	} {
+		t.Run(name, func(t *testing.T) { testPartlyRoutedWebhook(t, change) })
+	}
+}
+
+func testPartlyRoutedWebhook(t *testing.T, change func(*routingProducer)) {
 	p := newRoutingProducer(t, 1)
 	defer p.close()
 	if _, err := p.b.AlterTopic(t.Context(), wasmtest.CommandTopic, api.TopicChange{Partitions: 3}); err != nil {
@@ -356,7 +377,7 @@ func TestPartlyRoutedWebhookPassesTheNewFlow(t *testing.T) {
 	p.alive.Store(-1)
 	p.open()
 	brokertest.WantValues(t, brokertest.ReadAll(t, p.b, wasmtest.CommandTopic, 3), "c")
-	p.switchWithView(api.DeploymentChange{Kind: "pipeline", Name: "in", Delete: true}, "in")
+	change(p)
 	for range 2 { // the second is a duplicate
 		if err := send(); err != nil {
 			t.Fatal(err)

@@ -31,19 +31,94 @@ func (u *sequencedUnit) checkNotSwitched(ctx context.Context, a *sequencedAttemp
 	if !mixes {
 		return nil
 	}
-	return u.giveUp(ctx, plan, u.routingChanged(plan.Version, errors.New("a deployment has replaced it together with a step that gets its records")))
+	cause := errors.New("a deployment has replaced it together with a step that gets its records")
+	return u.giveUp(ctx, plan, a.Routed, u.routingChanged(plan.Version, cause))
 }
 
-// giveUp takes the error of a batch that its version of the pipeline cannot finish. The sender of a webhook can neither choose a
-// new id nor send a part, so a webhook passes the current pipeline again as a whole.
-func (u *sequencedUnit) giveUp(ctx context.Context, plan transform.Plan, err error) error {
+// giveUp takes the error of a batch that its version of the pipeline cannot finish. routed is what that version routes, or nil
+// if it cannot run.
+func (u *sequencedUnit) giveUp(ctx context.Context, plan transform.Plan, routed []transform.Output, err error) error {
 	switch {
 	case !errcode.Is(err, errcode.RoutingChanged):
 		return err
 	case isWebhook(u.batches[0].Data):
-		return u.abandon(ctx, plan, partition.ErrOtherPlan)
+		return u.restartWebhook(ctx, plan, routed)
 	case u.direct != nil:
 		return u.abandon(ctx, plan, err)
 	}
 	return err
+}
+
+// restartWebhook lets a webhook pass the current pipeline, because its sender can neither choose a new id nor send a part. A topic
+// that already has the records of the old plan gets no more, unless the new plan has more for it.
+//
+// Such a topic stores the position of the new plan before that plan is fixed, so every later attempt skips it too.
+func (u *sequencedUnit) restartWebhook(ctx context.Context, old transform.Plan, routed []transform.Output) error {
+	a, err := u.attempt(ctx, partition.Peeked{Plan: old.Abandon(u.batches[0].Data, u.identity()).Encode()})
+	if err != nil {
+		return err
+	}
+	defer a.Release()
+	if a.refusal != nil {
+		return u.refuse(&a.Rewritten, a.refusal)
+	}
+	if len(a.Routed) == 0 {
+		return u.abandon(ctx, old, partition.ErrOtherPlan)
+	}
+	for _, topic := range u.existingTopics(old) {
+		if err := u.skipIfStored(ctx, &a, topic, u.position(old.Routing), routed); err != nil {
+			return errcode.New(errcode.RequestTimedOut, "the webhook was routed in part; retry it: %w", err)
+		}
+	}
+	if err := u.fixPlan(ctx, &a); err != nil {
+		return err
+	}
+	return partition.ErrOtherPlan
+}
+
+// skipIfStored marks the records of a as written to a topic, if an earlier plan with a position and outputs has stored as many.
+func (u *sequencedUnit) skipIfStored(
+	ctx context.Context, a *sequencedAttempt, topic transform.Topic, earlier partition.Position, outputs []transform.Output,
+) error {
+	wanted, _ := routedTo(topic, a.Routed)
+	if wanted == 0 {
+		return nil
+	}
+	holders := 0
+	for at, err := range u.claimAll(ctx, topic, earlier.Origin) {
+		if err != nil {
+			return err
+		}
+		if at.Origin != "" && earlier.Reached(at) {
+			holders++
+		}
+	}
+	stored, partitions := routedTo(topic, outputs)
+	if outputs == nil { // each holder has at least one record
+		stored = holders
+	}
+	if holders < partitions || stored < wanted {
+		return nil
+	}
+	for _, d := range a.deliveries {
+		if d.Topic.ID != topic.ID {
+			continue
+		}
+		position := delivery{Output: d.Output, through: d.through}
+		position.Batches = nil
+		if _, err := u.inbound().deliver(ctx, u.sender(u.routedBy(a.routing)), &position); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// routedTo counts the records that outputs have for a topic, and the partitions that get them.
+func routedTo(topic transform.Topic, outputs []transform.Output) (records, partitions int) {
+	for _, o := range outputs {
+		if o.Topic.ID == topic.ID && len(o.Batches) > 0 {
+			records, partitions = records+sentRecords(o.Batches).Count, partitions+1
+		}
+	}
+	return records, partitions
 }
