@@ -245,10 +245,73 @@ func TestRecordsFromBeforeAMovedMaskAreNotDerivedAgain(t *testing.T) {
 			_, _, err := b.PutDerivation(t.Context(), next.Name, *next.Derivation, nil)
 			brokertest.WantCode(t, "a new derivation", err, errcode.DeploymentBlocked)
 
-			deploy(t, b, derivation("c", "other", stages("pass")))
+			deploy(t, b, derivation("c", "other", stages(mask)))
 			must(0, errors.Join(replay("b", api.StartEarliest, false), replay("out", "1", false), replay("out", api.StartEarliest, true)))(t)
 			must(b.DeleteRecords(t.Context(), "c", 0, 1))(t)
 			must(0, replay("out", api.StartEarliest, false))(t)
 		})
 	}
+}
+
+func TestAMoveInTwoCommitsWaitsForALaggingStep(t *testing.T) {
+	t.Parallel()
+	const mask = `redact {"mask":["email"]}`
+	for _, lagging := range []string{"c", "out"} {
+		t.Run(lagging, func(t *testing.T) {
+			b := single(t, "in", "b", "c", "out")
+			deploy(t, b, derivation("in", "b", stages("pass")), derivation("b", "c", stages("pass")), derivation("c", "out", stages(mask)),
+				pause(lagging, true))
+			brokertest.Put(t, b, "in", 0, `{"email":"ann@example.org"}`)
+			brokertest.ReadN(t, b, "b", 0, 1)
+			deploy(t, b, derivation("in", "b", stages(mask)))
+			last := derivation("c", "out", stages("pass"))
+			e := brokertest.WantCode(t, "the second commit", try(t, b, api.DeploymentSwitch{Changes: []api.DeploymentChange{last}}), errcode.DeploymentBlocked)
+			if e.Fields["step"] != lagging {
+				t.Errorf("the refusal is %v", e)
+			}
+
+			deploy(t, b, pause(lagging, false))
+			deploy(t, b, last)
+			brokertest.WantValues(t, brokertest.ReadN(t, b, "out", 0, 1), `{"email":"[redacted]"}`)
+			_, err := b.AlterDerivation(t.Context(), "out", api.DerivationChange{StartFrom: api.StartEarliest}, nil)
+			if e := brokertest.WantCode(t, "a replay", err, errcode.DeploymentBlocked); !strings.Contains(e.Detail, "offset 1 ") {
+				t.Errorf("the refusal is %v", e)
+			}
+		})
+	}
+}
+
+func TestALaterCommitDoesNotExposeRecordsFromBeforeAMove(t *testing.T) {
+	t.Parallel()
+	const mask = `redact {"mask":["email"]}`
+	b := single(t, "in", "out", "recent", "masked")
+	deploy(t, b, view("v", "in", stages(mask)))
+	brokertest.Put(t, b, "in", 0, `{"email":"ann@example.org"}`)
+	deploy(t, b, pipeline("in", stages(mask)))
+	brokertest.Put(t, b, "in", 0, `{"email":"bob@example.org"}`)
+
+	sink := connector("sink", "s", `{"topic":"in","http":{"url":%q}}`, renamingEndpoint(t)+"/a/a")
+	exposing := []api.DeploymentChange{view("v", "in", stages("pass")), view("w", "in", stages("pass")), derivation("in", "out", stages("pass")), sink}
+	for _, c := range exposing {
+		e := brokertest.WantCode(t, c.Name, try(t, b, api.DeploymentSwitch{Changes: []api.DeploymentChange{c}}), errcode.DeploymentBlocked)
+		if e.Fields["step"] != c.Name || !strings.Contains(e.Detail, "offset 1") {
+			t.Errorf("the refusal is %v", e)
+		}
+	}
+	recent := derivation("in", "recent", stages("pass"))
+	recent.Derivation.StartFrom = "1"
+	deploy(t, b, recent)
+	deploy(t, b, derivation("in", "masked", stages(mask)))
+	must(b.DeleteRecords(t.Context(), "in", 0, 1))(t)
+	deploy(t, b, exposing...)
+}
+
+func TestAMaskThatAllStepsLoseBlocksNothing(t *testing.T) {
+	t.Parallel()
+	const mask = `redact {"mask":["email"]}`
+	b := single(t, "in")
+	deploy(t, b, view("v", "in", stages(mask)))
+	brokertest.Put(t, b, "in", 0, `{"email":"ann@example.org"}`)
+	deploy(t, b, pipeline("in", stages(mask)))
+	deploy(t, b, deletion("pipeline", "in"), view("v", "in", stages("pass")))
 }

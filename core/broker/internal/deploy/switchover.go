@@ -85,6 +85,9 @@ func (w *switchover) run(ctx context.Context) (err error) {
 	if w.set, err = w.compare(); err != nil {
 		return err
 	}
+	if err := w.checkEarlierMoves(ctx); err != nil {
+		return err
+	}
 	if err := w.checkStored(ctx); err != nil {
 		return err
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/wasmill/wasmill/core/broker/internal/fetch"
 	"github.com/wasmill/wasmill/core/errcode"
@@ -16,7 +17,7 @@ import (
 
 // When a mask moves upstream, the topics between its two places keep records without it. The switch notes where those end, and
 // which topics and views the mask guarded. A derivation that starts before that end, in a replay or because it is new, must not
-// reach them without the mask.
+// reach them without the mask. later.go checks the switches that follow.
 
 // findGuards also has the writers held, so that the ends are exact.
 func (s *changeset) findGuards() {
@@ -76,8 +77,8 @@ func (w *rewrite) addGuards(step flow.Node, rule metadata.HidingRule) {
 	graph := w.before.graph
 	guarded := append(graph.Downstream(flow.Carries, step), step)
 	for _, topic := range graph.Upstream(flow.Carries, step) {
-		if topic.Kind != flow.Topic || !w.written[topic] || step.Kind == flow.View && w.before.topicOf(step).Name == topic.Name {
-			continue // no derivation lies between a topic and its view
+		if topic.Kind != flow.Topic || !w.written[topic] {
+			continue
 		}
 		open := graph.Downstream(func(e flow.Edge) bool { return flow.Carries(e) && e.To != step && !w.before.enforces(e.To, rule) }, topic)
 		for _, e := range graph.From(step) {
@@ -116,13 +117,43 @@ func (v version) enforces(n flow.Node, rule metadata.HidingRule) bool {
 
 // unmasked returns metadata.SwitchFlow.Unmasked.
 func (w *switchover) unmasked(ctx context.Context) map[string]metadata.Unmasked {
-	all := map[string]metadata.Unmasked{}
+	all, lagging := map[string]metadata.Unmasked{}, w.laggingTopics(ctx)
 	for topic, guards := range w.set.guards {
-		if ends := w.knownEnds(ctx, w.set.before.Topic(topic)); slices.Max(ends) > 0 {
+		t := w.set.before.Topic(topic)
+		ends := slices.Repeat([]int64{metadata.UnknownEnd}, int(t.Partitions))
+		if !lagging[flow.Topic.Named(topic)] {
+			ends = w.knownEnds(ctx, t)
+		}
+		if slices.Max(ends) > 0 {
 			all[topic] = metadata.Unmasked{Ends: ends, Guards: guards}
 		}
 	}
 	return all
+}
+
+// lagWait is how long a held writer waits for the steps that the switch does not have to drain.
+const lagWait = 500 * time.Millisecond
+
+// laggingTopics returns the guarded topics to which unmasked records may still be on their way. A step that lags must not keep
+// a writer from gaining a mask, so a later switch finds the ends of those topics.
+func (w *switchover) laggingTopics(ctx context.Context) map[flow.Node]bool {
+	ctx, cancel := context.WithTimeout(ctx, lagWait)
+	defer cancel()
+	before, lagging := w.set.before, map[flow.Node]bool{}
+	var topics []flow.Node
+	for _, topic := range slices.Sorted(maps.Keys(w.set.guards)) {
+		topics = append(topics, flow.Topic.Named(topic))
+	}
+	for _, n := range before.graph.Upstream(flow.Carries, topics...) {
+		if !isReader(n) || lagging[n] || w.set.guards[before.topicOf(n).Name] == nil {
+			continue
+		}
+		drained := slices.ContainsFunc(w.rounds, func(r round) bool { return slices.Contains(r.drain, n) })
+		if !drained && w.drain(ctx, []flow.Node{n}) != nil || w.skips(n) {
+			maps.Copy(lagging, before.reached(n))
+		}
+	}
+	return lagging
 }
 
 // CheckStart refuses to start a derivation of an image at records that it could expose. The proposal reports a missing derivation
@@ -170,14 +201,22 @@ func (s *Service) exposureFrom(ctx context.Context, v version, derivation, posit
 		if reads, err := s.startsBefore(ctx, source, start, u.Ends); !reads {
 			return "", err
 		}
-		rule, safe := u.Guards[at].Rule, "latest"
-		if end := slices.Max(u.Ends); end != metadata.UnknownEnd {
-			safe = fmt.Sprintf("offset %d or latest", end)
-		}
-		return fmt.Sprintf("could expose %s in the records that topic %s stored before a deployment moved that upstream: start from %s, "+
-			"purge those records, or restore the stage", cmp.Or(rule.Path, rule.Detects, "what the stage "+rule.Module+" hid"), source.Name, safe), nil
+		return unmaskedProblem(n, source, u.Guards[at].Rule, u.Ends), nil
 	}
 	return "", nil
+}
+
+// unmaskedProblem says what a step could expose in the records before some ends, and the remedies.
+func unmaskedProblem(step flow.Node, t *metadata.Topic, rule metadata.HidingRule, ends []int64) string {
+	remedy, end := "start from latest, purge those records", slices.Max(ends)
+	switch {
+	case step.Kind == flow.View:
+		remedy = fmt.Sprintf("purge the records before offset %d", end)
+	case end != metadata.UnknownEnd:
+		remedy = fmt.Sprintf("start from offset %d or latest, purge those records", end)
+	}
+	return fmt.Sprintf("could expose %s in the records that topic %s stored before a deployment moved that upstream: %s, or restore the stage",
+		cmp.Or(rule.Path, rule.Detects, "what the stage "+rule.Module+" hid"), t.Name, remedy)
 }
 
 // bypasses reports whether the records of a derivation reach what a rule guarded without passing the rule.

@@ -10,6 +10,7 @@ import (
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/flow"
 	"github.com/wasmill/wasmill/core/internal/backoff"
+	"github.com/wasmill/wasmill/core/metadata"
 )
 
 const firstPoll, lastPoll = 2 * time.Millisecond, 100 * time.Millisecond
@@ -32,12 +33,26 @@ func (w *switchover) reachEnds(ctx context.Context, steps []flow.Node) error {
 		if w.skips(n) {
 			continue
 		}
-		if w.goals[n], err = w.ends(ctx, w.set.before.topicOf(n)); err != nil && !w.allowed(n) {
+		if w.goals[n], err = w.awaitEnds(ctx, w.set.before.topicOf(n)); err != nil && !w.allowed(n) {
 			return w.blocked(ctx, n, "has a source whose end is unknown", errcode.From(err).Detail)
 		} else if err != nil {
 			delete(w.goals, n)
 		}
 	}
+	return w.reachGoals(ctx, steps)
+}
+
+// awaitEnds is ends, but outlasts an election.
+func (w *switchover) awaitEnds(ctx context.Context, t *metadata.Topic) ([]int64, error) {
+	for began, polls := time.Now(), backoff.New(firstPoll, lastPoll); ; {
+		ends, err := w.ends(ctx, t)
+		if err == nil || !errcode.From(err).Retriable() || time.Since(began) > w.Stall || !polls.Wait(ctx.Done()) {
+			return ends, err
+		}
+	}
+}
+
+func (w *switchover) reachGoals(ctx context.Context, steps []flow.Node) error {
 	return w.await(ctx, steps, "has not processed the records of the old flow", func(n flow.Node, r report) (left int64, problem string) {
 		for number, end := range w.goals[n] {
 			if p := r.Partitions[int32(number)]; p.Saved < end {
