@@ -102,22 +102,12 @@ func (q *questioner) Request(ctx context.Context, request kmsg.Request) (kmsg.Re
 	if listed, ok := response.(*kmsg.ListOffsetsResponse); ok && err == nil {
 		q.answers = map[string][]byte{}
 		for i := range listed.Topics {
-			if text := tagged(&listed.Topics[i].UnknownTags); text != nil {
+			if text := linkquery.Tagged(&listed.Topics[i].UnknownTags); text != nil {
 				q.answers[listed.Topics[i].Topic] = text
 			}
 		}
 	}
 	return response, err
-}
-
-// tagged returns the field linkquery.Tag, or nil.
-func tagged(tags *kmsg.Tags) (value []byte) {
-	tags.Each(func(key uint32, v []byte) {
-		if key == linkquery.Tag {
-			value = v
-		}
-	})
-	return value
 }
 
 // Ends returns the high watermarks of the originals of some linked topics, by partition.

@@ -13,6 +13,16 @@ import (
 // Tag is the number of the field. Its low seven bits are set, because the listener sets them in every tag of a request.
 const Tag = 0x2bff
 
+// Tagged returns a copy of the field Tag among the unknown tags of a message, or nil if there is none.
+func Tagged(tags interface{ Each(func(uint32, []byte)) }) (value []byte) {
+	tags.Each(func(key uint32, v []byte) {
+		if key == Tag {
+			value = append([]byte{}, v...)
+		}
+	})
+	return value
+}
+
 // maxHops bounds the links that a question passes.
 const maxHops = 16
 

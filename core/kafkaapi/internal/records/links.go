@@ -14,16 +14,6 @@ import (
 // maxQuestionBytes bounds a link's question, parts of which the broker keeps.
 const maxQuestionBytes = 8 << 10
 
-// linkTag returns the field that the link of another Wasmill cluster adds to a request, or nil.
-func linkTag(tags *kmsg.Tags) (value []byte) {
-	tags.Each(func(key uint32, v []byte) {
-		if key == linkquery.Tag {
-			value = append([]byte{}, v...)
-		}
-	})
-	return value
-}
-
 // answerLink adds the answer to a link's question to a topic of a ListOffsets response.
 func (h *handlers) answerLink(ctx context.Context, question []byte, out *kmsg.ListOffsetsResponseTopic) error {
 	var q linkquery.Question
@@ -41,7 +31,7 @@ func (h *handlers) answerLink(ctx context.Context, question []byte, out *kmsg.Li
 
 // addCounts tells a link how many partitions the topics had after they were read.
 func (f *fetching) addCounts() {
-	if linkTag(&f.q.UnknownTags) == nil {
+	if linkquery.Tagged(&f.q.UnknownTags) == nil {
 		return
 	}
 	for i, out := range f.outs {

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/wasmill/wasmill/core/broker"
+	"github.com/wasmill/wasmill/core/internal/transforms/linkquery"
 	"github.com/wasmill/wasmill/core/kafkaapi/internal/wire"
 )
 
@@ -39,7 +40,7 @@ func (h *handlers) listOffsets(
 	for _, t := range q.Topics {
 		outs := make([]kmsg.ListOffsetsResponseTopicPartition, len(t.Partitions))
 		resp.Topics = append(resp.Topics, kmsg.ListOffsetsResponseTopic{Topic: t.Topic, Partitions: outs})
-		question := linkTag(&t.UnknownTags)
+		question := linkquery.Tagged(&t.UnknownTags)
 		var refusal error
 		if n := len(resp.Topics) - 1; question != nil {
 			questions = append(questions, func() { refusal = h.answerLink(ctx, question, &resp.Topics[n]) })
