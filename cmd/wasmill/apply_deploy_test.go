@@ -4,15 +4,16 @@ import (
 	"bytes"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
+
+	"github.com/wasmill/wasmill/raftstore/peer/peertest"
 )
 
-const applyStdin = "apply --no-trial --allow-data-loss -f -"
+const applyStdin = "apply --no-trial --allow-data-loss --hold-timeout 1m --drain-timeout 1m -f -"
 
 // withoutDeployments answers as a broker that predates deployments.
 func withoutDeployments(w http.ResponseWriter, r *http.Request) bool {
@@ -40,6 +41,7 @@ func TestApplyRefusesAMixtureOfFlows(t *testing.T) {
 	s := newSession(t, "off")
 	s.want(0, twoSteps("x", ", paused: true"), applyStdin)
 	s.want(0, `{"a":1}`, "produce in")
+	s.want(0, "", "consume mid --follow --count 1") // only now does the paused step have a backlog
 	s.want(4, twoSteps("y", ""), applyStdin, "derivation second is paused", "nothing was switched", "--allow-mixed second")
 	s.want(0, twoSteps("x", ", paused: true"), "diff -f -")
 
@@ -146,19 +148,15 @@ func TestBuiltinsNeedNoPush(t *testing.T) {
 
 func TestApplyLeavesAPromotedLinkAlone(t *testing.T) {
 	t.Parallel()
-	port, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	port.Close()
+	kafka := peertest.FreeAddress(t)
 	start := func(args ...string) session {
 		b := serve(t, t.TempDir(), args...)
 		t.Cleanup(func() { b.cmd.Wait() })
 		return session{TB: t, server: b.url}
 	}
-	source, s := start("--kafka", port.Addr().String()), start("--kafka", "off", "--allow-outbound", "127.0.0.1")
+	source, s := start("--kafka", kafka), start("--kafka", "off", "--allow-outbound", "127.0.0.1")
 	source.want(0, "", "topic create orders")
-	manifest := fmt.Sprintf("links: [{name: old, from: {brokers: [%q]}, topics: [orders]}]", port.Addr())
+	manifest := fmt.Sprintf("links: [{name: old, from: {brokers: [%q]}, topics: [orders]}]", kafka)
 	s.want(0, manifest, applyStdin, "1 created")
 	s.want(0, "", "link promote old --force")
 	s.want(0, manifest, applyStdin+" --prune", "was promoted and stays paused", "0 created, 0 updated, 0 deleted")

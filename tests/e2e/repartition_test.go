@@ -76,7 +76,7 @@ func shuffleTopicOf(d *client.Derivation) string {
 
 func TestRepartitionedDerivationIsOneResource(t *testing.T) {
 	t.Parallel()
-	k, ctx := newRegrouper(t, harness.Options{}), deadline(t)
+	k := newRegrouper(t, harness.Options{})
 	k.put(dropXStage, byUserStage)
 	k.visitAll(3, "ann", "bob")
 	produce(t, k.c, "visits", 1, `x={"user":"ann"}`)
@@ -85,17 +85,17 @@ func TestRepartitionedDerivationIsOneResource(t *testing.T) {
 		a.Records != 7 || a.Stored.Records != 6 || a.Filtered.Records != 1 || len(d.Stats) != 2 || d.Stats[1].Stage != 1 {
 		t.Errorf("%+v, %+v, %+v", r, a, d.Stats)
 	}
-	if all := must(k.c.Derivations(ctx))(t); len(all) != 1 || len(must(k.c.Topics(ctx))(t)) != 2 {
+	if all := must(k.c.Derivations(deadline(t)))(t); len(all) != 1 || len(must(k.c.Topics(deadline(t)))(t)) != 2 {
 		t.Errorf("the lists show internal resources: %+v", all)
 	}
 	internal := shuffleTopicOf(d)
-	if _, err := k.c.ProduceRecords(ctx, internal, []client.JSONRecord{client.NewJSONRecord(nil, []byte("v"))}); !client.IsCode(err, errcode.InvalidTopic) {
+	if _, err := k.c.ProduceRecords(deadline(t), internal, []client.JSONRecord{client.NewJSONRecord(nil, []byte("v"))}); !client.IsCode(err, errcode.InvalidTopic) {
 		t.Errorf("produce to the internal topic: %v", err)
 	}
 	replicatest.Await(t, "the internal topic is empty", func() bool { return must(k.c.Topic(deadline(t), internal))(t).Records == 0 })
 
 	k.crash()
-	must(k.c.AlterTopic(ctx, "visits", client.TopicChange{Partitions: 5}))(t)
+	must(k.c.AlterTopic(deadline(t), "visits", client.TopicChange{Partitions: 5}))(t)
 	k.put(byUserStage, dropXStage) // it changes both steps
 	k.visitAll(5, "ann")
 	k.expectTotals(map[string]string{"ann": "8", "bob": "3"})
@@ -108,13 +108,13 @@ func TestRepartitionedDerivationIsOneResource(t *testing.T) {
 	k.put(byUserStage)
 	replicatest.Await(t, "the replaced versions are released", func() bool { return k.c.DeleteModule(deadline(t), "filter", 0) == nil })
 
-	_, err := k.c.PutDerivation(ctx, "count", client.DerivationSpec{Topic: "visits", Output: "counts", Stages: []client.Stage{countStage}})
+	_, err := k.c.PutDerivation(deadline(t), "count", client.DerivationSpec{Topic: "visits", Output: "counts", Stages: []client.Stage{countStage}})
 	if !client.IsCode(err, errcode.InvalidPipeline) || !strings.Contains(err.Error(), "new id") {
 		t.Errorf("another grouping for the same state: %v", err)
 	}
-	must(k.c.AlterDerivation(ctx, "count", client.DerivationChange{StartFrom: client.Earliest}))(t)
+	must(k.c.AlterDerivation(deadline(t), "count", client.DerivationChange{StartFrom: client.Earliest}))(t)
 	replayed := k.expectTotals(map[string]string{"ann": "9", "bob": "3"})
-	if err := k.c.DeleteDerivation(ctx, "count"); err != nil {
+	if err := k.c.DeleteDerivation(deadline(t), "count"); err != nil {
 		t.Fatal(err)
 	}
 	for _, name := range []string{internal, shuffleTopicOf(replayed)} {
@@ -166,11 +166,11 @@ func TestRepartitionedFailuresNameTheSourceRecord(t *testing.T) {
 
 func TestAddedPartitionsKeepTotalsOrAreRefused(t *testing.T) {
 	t.Parallel()
-	k, ctx := newRegrouper(t, harness.Options{}), deadline(t)
+	k := newRegrouper(t, harness.Options{})
 	topic(t, k.c, "raw", 3)
-	must(k.c.PutModule(ctx, "rekey", must(plugins.Module("rekey"))(t)))(t)
+	must(k.c.PutModule(deadline(t), "rekey", must(plugins.Module("rekey"))(t)))(t)
 	feed := func(stage client.Stage) {
-		must(k.c.PutDerivation(ctx, "feed", client.DerivationSpec{Topic: "raw", Output: "visits", Stages: []client.Stage{stage}}))(t)
+		must(k.c.PutDerivation(deadline(t), "feed", client.DerivationSpec{Topic: "raw", Output: "visits", Stages: []client.Stage{stage}}))(t)
 	}
 	feed(dropXStage)
 	k.put(countStage)
@@ -178,7 +178,7 @@ func TestAddedPartitionsKeepTotalsOrAreRefused(t *testing.T) {
 	k.expectTotals(map[string]string{"a": "1"})
 	for _, name := range []string{"visits", "raw"} {
 		for _, validate := range []bool{true, false} {
-			_, err := k.c.AlterTopic(ctx, name, client.TopicChange{Partitions: 4, ValidateOnly: validate})
+			_, err := k.c.AlterTopic(deadline(t), name, client.TopicChange{Partitions: 4, ValidateOnly: validate})
 			if !client.IsCode(err, errcode.InvalidPartitions) || !strings.Contains(err.Error(), "derivation count") {
 				t.Errorf("add a partition to %s: %v", name, err)
 			}
@@ -189,22 +189,22 @@ func TestAddedPartitionsKeepTotalsOrAreRefused(t *testing.T) {
 		t.Fatal(err)
 	}
 	r := harness.Run(t, nil, "apply", "-f", manifest, "--server", k.b.URL)
-	if _, err := k.c.Topic(ctx, "other"); r.Code == 0 || !strings.Contains(r.Stderr+r.Stdout, "derivation count") || err == nil {
+	if _, err := k.c.Topic(deadline(t), "other"); r.Code == 0 || !strings.Contains(r.Stderr+r.Stdout, "derivation count") || err == nil {
 		t.Errorf("apply: %+v, %v", r, err)
 	}
 	feed(client.Stage{Module: "rekey", Config: json.RawMessage(`{"fields":["user"]}`)})
-	if got := must(k.c.AlterTopic(ctx, "raw", client.TopicChange{Partitions: 4, ValidateOnly: true}))(t); got.Partitions != 3 {
+	if got := must(k.c.AlterTopic(deadline(t), "raw", client.TopicChange{Partitions: 4, ValidateOnly: true}))(t); got.Partitions != 3 {
 		t.Errorf("a validation has added partitions: %+v", got)
 	}
-	must(k.c.AlterTopic(ctx, "raw", client.TopicChange{Partitions: 4}))(t)
+	must(k.c.AlterTopic(deadline(t), "raw", client.TopicChange{Partitions: 4}))(t)
 
 	// The remedy that the error names:
-	if err := k.c.DeleteDerivation(ctx, "count"); err != nil {
+	if err := k.c.DeleteDerivation(deadline(t), "count"); err != nil {
 		t.Fatal(err)
 	}
-	must(k.c.AlterTopic(ctx, "visits", client.TopicChange{Partitions: 4}))(t)
+	must(k.c.AlterTopic(deadline(t), "visits", client.TopicChange{Partitions: 4}))(t)
 	k.put(countStage)
-	must(k.c.AlterTopic(ctx, "visits", client.TopicChange{Partitions: 5}))(t)
+	must(k.c.AlterTopic(deadline(t), "visits", client.TopicChange{Partitions: 5}))(t)
 	produce(t, k.c, "visits", 3, "a=.")
 	produce(t, k.c, "visits", 4, "a=.")
 	k.expectTotals(map[string]string{"a": "3"})

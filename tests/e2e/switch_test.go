@@ -71,7 +71,7 @@ derivations: [{name: d, topic: in, output: out, stages: [{module: rename, config
 	for version := 1; version <= 3; version++ {
 		for i := range rounds {
 			before := rounds[i].Load()
-			replicatest.Await(t, "the producer continues", func() bool { return rounds[i].Load() > before })
+			replicatest.Await(t, "the producer continues", func() bool { return rounds[i].Load() > before || t.Failed() })
 		}
 		apply(version)
 	}

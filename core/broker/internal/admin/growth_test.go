@@ -5,6 +5,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker"
@@ -22,6 +23,7 @@ func TestGrowthBoundaryIsExact(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			const batch, partitions = 32, 12
 			s := newSandbox(t, brokertest.Start(t, broker.Options{}), "in", "grown")
+			s.Parts.Deployments.Limits.Lease, s.Parts.Deployments.Limits.TopicHold = time.Hour, time.Minute // for a slow machine
 			wasm, err := plugins.Module("rekey")
 			s.check(err)
 			rekey := brokertest.Push(t, s.Broker, "rekey", wasm)

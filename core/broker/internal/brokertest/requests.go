@@ -50,8 +50,15 @@ func Batch(t testing.TB, values ...string) []byte {
 // Read returns the values of a partition from an offset on, and where to go on.
 func Read(t testing.TB, b *Broker, topic string, partition int32, offset int64) (values []string, next int64) {
 	t.Helper()
+	values, next, _ = fetchPart(t, b, FetchOf(topic, partition, offset))
+	return values, next
+}
+
+// fetchPart makes a request for one partition. end is its high watermark.
+func fetchPart(t testing.TB, b *Broker, req broker.FetchRequest) (values []string, next, end int64) {
+	t.Helper()
 	afterElection(t, func() error {
-		resp, err := b.Fetch(t.Context(), FetchOf(topic, partition, offset))
+		resp, err := b.Fetch(t.Context(), req)
 		if err != nil {
 			return err
 		}
@@ -60,10 +67,10 @@ func Read(t testing.TB, b *Broker, topic string, partition int32, offset int64) 
 		if p.Err != nil {
 			return p.Err
 		}
-		values, next = recordtest.ValuesOf(t, p.Batches), p.NextOffset
+		values, next, end = recordtest.ValuesOf(t, p.Batches), p.NextOffset, p.HighWatermark
 		return nil
 	})
-	return values, next
+	return values, next, end
 }
 
 // afterElection requires a request to succeed. It retries only a request that has waited in vain for a leader, because
@@ -95,8 +102,13 @@ func ReadAll(t testing.TB, b *Broker, topic string, partitions int32) []string {
 	t.Helper()
 	var out []string
 	for p := range partitions {
-		values, _ := Read(t, b, topic, p, 0)
+		values, next, end := fetchPart(t, b, FetchOf(topic, p, 0))
 		out = append(out, values...)
+		for offset := int64(0); offset < next && next < end; { // a response has a limited size
+			offset = next
+			values, next = Read(t, b, topic, p, offset)
+			out = append(out, values...)
+		}
 	}
 	slices.Sort(out)
 	return out
@@ -222,20 +234,11 @@ func ReadN(t testing.TB, b *Broker, topic string, partition int32, n int) []stri
 	for offset := int64(0); len(got) < n; {
 		req := FetchOf(topic, partition, offset)
 		req.Wait = time.Minute
-		resp, err := b.Fetch(t.Context(), req)
-		if err != nil {
-			t.Fatal(err)
-		}
-		p := resp.Partitions[0]
-		if p.Err != nil {
-			t.Fatal(p.Err)
-		}
-		if p.NextOffset == offset {
+		values, next, _ := fetchPart(t, b, req)
+		if next == offset {
 			t.Fatalf("%s/%d has %d records after a minute, want %d", topic, partition, len(got), n)
 		}
-		got = append(got, recordtest.ValuesOf(t, p.Batches)...)
-		offset = p.NextOffset
-		resp.Release()
+		got, offset = append(got, values...), next
 	}
 	return got
 }

@@ -44,6 +44,7 @@ func (w *watched) start() {
 func (w *watched) after(d time.Duration, want ...bool) {
 	w.t.Helper()
 	<-time.After(d)
+	synctest.Wait() // the watcher may be due at the same instant
 	for number, delayed := range want {
 		if since := w.Delays.Since(1, int32(number)); since < time.Second != delayed {
 			w.t.Errorf("partition %d was last delayed %v ago", number, since)
