@@ -16,7 +16,8 @@ type flow struct {
 	rows      *stream
 	manifests []manifest
 	outlets   []*outlet
-	windows   *topic // the results of the windows; may be nil
+	windows   *topic  // the results of the windows; may be nil
+	totals    *totals // may be nil
 	rounds    []flowRound
 }
 
@@ -109,6 +110,7 @@ func generateFlow(seed uint64) *setup {
 	if g.windows != nil {
 		g.addClosingRound()
 	}
+	g.addTotals()
 	return s
 }
 

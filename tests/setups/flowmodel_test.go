@@ -254,7 +254,7 @@ func (f *flow) compare(l *ledger, out outcomes, report reportFunc) {
 				report(checkJoins, "event %d of %s has row %d in %s, want one of %v", e.ID, e.Shop, got.Row, o.source.name, allowed)
 			}
 			lane := fmt.Sprintln(o.source.name, got.partition, e.stream.name, e.Key, got.key)
-			if before, ok := last[lane]; ok && got.position < before.position && !outletKinds[o.kind].unordered {
+			if before, ok := last[lane]; ok && e.Key != "" && got.position < before.position && !outletKinds[o.kind].unordered {
 				report(checkOrder, "%s/%d has event %d before event %d of %s", o.source.name, got.partition, e.ID, before.ID, e.Key)
 			}
 			last[lane] = got

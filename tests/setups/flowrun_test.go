@@ -79,6 +79,9 @@ func (r *flowRun) execute(timeout *time.Timer) {
 		r.catchUp("")
 		out := r.collect()
 		r.compare(&r.ledger, out, r.reporter(r.name))
+		if r.totals != nil && !r.failed() {
+			r.checkTotals(out)
+		}
 		if i == len(r.flow.rounds)-1 && r.windows != nil && !r.failed() {
 			r.checkWindows(out)
 		}
@@ -148,6 +151,9 @@ func (r *flowRun) sendBatch(s sender, b flowBatch) {
 	var records []*kgo.Record
 	for _, e := range b.items {
 		k := &kgo.Record{Topic: b.stream.name, Partition: partitionOf(e.Key, b.stream.partitions), Key: []byte(e.Key), Timestamp: time.UnixMilli(e.time)}
+		if e.Key == "" {
+			k.Key, k.Partition = nil, int32(e.ID)%b.stream.partitions
+		}
 		if !e.deleted {
 			k.Value = []byte(asJSON(e))
 		}
