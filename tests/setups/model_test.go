@@ -116,7 +116,21 @@ func (t *trial) choose(n int) int {
 
 func (t *trial) note(o outcome) { t.outcome = max(t.outcome, o) }
 
+// overtaken reports whether a row with a new key may be omitted, because a compacted topic has a newer one. After an addition
+// of partitions, a row can be newer whatever its timestamp.
+func (t *trial) overtaken(to *topic, m message) bool {
+	if t.node.place != inDerivation || !to.compacted() || !strings.HasPrefix(m.Key, "shop") {
+		return false
+	}
+	return slices.ContainsFunc(slices.Concat(to.log...), func(r record) bool {
+		return r.Key == m.Key && r.Time != m.Time && (r.Time > m.Time || r.Time == replayTime || t.node.source.grown)
+	})
+}
+
 func (t *trial) write(to *topic, m message, o outcome) {
+	if o == stored && t.overtaken(to, m) && t.choose(2) == 1 {
+		return
+	}
 	if t.note(o); to != t.version.cut {
 		t.outputs = append(t.outputs, output{to, t.stage, m})
 	}
