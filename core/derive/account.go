@@ -14,7 +14,7 @@ import (
 // resumes with the account of the position at which it resumes, so that records that are derived again count once.
 
 // accountMark begins a stored account, and its low bits are balance.keys and balance.parts. No plan begins with such a byte.
-const accountMark, keysMask, partsMask = 0x80, keptKeys | changedKeys, 0x0f
+const accountMark, keysMask, partsMask = 0x80, 0x70, 0x0f
 
 // balance is the account of one source partition as of one offset.
 type balance struct {
@@ -23,7 +23,7 @@ type balance struct {
 	version, resumed uint64
 	// parts is set only in a tail whose position is between two parts of a split record.
 	parts account.Partial
-	// keys has keptKeys and changedKeys.
+	// keys has the flags of a keyHistory.
 	keys byte
 }
 

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"math"
+	"unicode"
 
 	"github.com/wasmill/wasmill/core/internal/schema/serde"
 	"github.com/wasmill/wasmill/core/internal/transforms/flows"
@@ -11,40 +12,51 @@ import (
 	"github.com/wasmill/wasmill/wasm/pipeline"
 )
 
-// rekey leaves a tombstone its old key if that lacks the fields of the new one. That is right only if the rows keep their keys
-// too. Otherwise the row survives, and the tombstone may delete another one. A task therefore remembers what rekey has done to
-// the rows of its partition.
+// rekey makes the key of a tombstone from the fields of its old key. That is right only if they are the fields of the row, which
+// a step upstream may have changed. If the old key lacks them, the tombstone keeps it, which is right only if the rows keep
+// their keys too. Otherwise the row survives, and the tombstone may delete another one. A task therefore remembers what rekey
+// has done to the rows of its partition.
 
-// The flags that are stored with the account.
+// The kinds of rows. Their flags are stored with the account.
 const (
-	keptKeys    = 0x10 // a row has kept its key, or had none
-	changedKeys = 0x20 // a row has got another key
+	keptKey      = iota // the row has kept its key, or had none
+	changedKey          // it has got another key
+	unrelatedKey        // besides, its old key is an object without the value of the new one
+	keyKinds
 )
 
-// keyHistory has the source offsets of the first rows with keptKeys and changedKeys, so that the verdict on a tombstone does not
-// depend on where stretches end.
-type keyHistory struct{ kept, changed int64 }
+func keyFlag(kind int) byte { return 0x10 << kind }
 
-func newKeyHistory(flags byte) keyHistory {
-	h := keyHistory{kept: math.MaxInt64, changed: math.MaxInt64}
-	if flags&keptKeys != 0 {
-		h.kept = -1
-	}
-	if flags&changedKeys != 0 {
-		h.changed = -1
+// keyHistory has the source offset of the first row of each kind, so that the verdict on a tombstone does not depend on where
+// stretches end.
+type keyHistory [keyKinds]int64
+
+func newKeyHistory(flags byte) (h keyHistory) {
+	for kind := range h {
+		if h[kind] = math.MaxInt64; flags&keyFlag(kind) != 0 {
+			h[kind] = -1
+		}
 	}
 	return h
 }
 
+func (h *keyHistory) note(kind int, offset int64) { h[kind] = min(h[kind], offset) }
+
 // before returns the flags of the rows before an offset.
-func (h keyHistory) before(offset int64) (flags byte) {
-	if h.kept < offset {
-		flags |= keptKeys
-	}
-	if h.changed < offset {
-		flags |= changedKeys
+func (h *keyHistory) before(offset int64) (flags byte) {
+	for kind, first := range h {
+		if first < offset {
+			flags |= keyFlag(kind)
+		}
 	}
 	return flags
+}
+
+// unrelated reports whether a key cannot have been made from the fields of a JSON object. It does not parse the object, so it
+// judges only keys of letters and digits, which have one spelling and one part.
+func unrelated(old, key []byte) bool {
+	needsParsing := func(c rune) bool { return c > unicode.MaxASCII || !unicode.IsLetter(c) && !unicode.IsDigit(c) }
+	return bytes.HasPrefix(old, []byte("{")) && !bytes.ContainsFunc(key, needsParsing) && !bytes.Contains(old, key)
 }
 
 // tombstoneCheck follows rekey through one batch.
@@ -62,11 +74,16 @@ func (c *tombstoneCheck) check(r pipeline.Rekeying) error {
 	switch {
 	case offset < c.begin:
 	case r.Old.Value != nil && (kept || r.Old.Key == nil):
-		c.keys.kept = min(c.keys.kept, offset)
+		c.keys.note(keptKey, offset)
 	case r.Old.Value != nil:
-		c.keys.changed = min(c.keys.changed, offset)
-	case kept && r.Old.Key != nil && c.plan.ByKey && c.keys.before(offset) != keptKeys && c.deletesRows():
-		return serde.ErrUnknownKey
+		if c.keys.note(changedKey, offset); offset < c.keys[unrelatedKey] && unrelated(r.Old.Key, r.New.Key) {
+			c.keys.note(unrelatedKey, offset)
+		}
+	case r.Old.Key != nil && c.plan.ByKey:
+		seen := c.keys.before(offset)
+		if (kept && seen != keyFlag(keptKey) || seen&keyFlag(unrelatedKey) != 0) && c.deletesRows() {
+			return serde.ErrUnknownKey
+		}
 	}
 	return nil
 }

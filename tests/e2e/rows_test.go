@@ -50,6 +50,7 @@ func (f *fieldFlow) counted(derivation string, records int64) (a *client.Account
 // wantRows compares the records of a topic with "key=value".
 func (f *fieldFlow) wantRows(topic string, want ...string) {
 	f.Helper()
+	awaitEnd(f.T, f.c, topic, 0, int64(len(want)))
 	var got []string
 	for _, r := range rows(f.T, f.c, topic, 0) {
 		got = append(got, r.Key+"="+r.Value)
@@ -73,13 +74,16 @@ func (f *fieldFlow) tombstonesFindTheirRows() {
 		{[]string{`project,config={"fields":{"id":"customer.id"}}`, rekeyByID}, `{"id":1}`, fails},
 		{[]string{`split,config={"field":"lines"}`, rekeyByID}, `{"id":1}`, fails},
 		{[]string{`rekey,config={"fields":["customer.id"]}`}, "1", fails},
+		{[]string{rekeyByID}, `{"id":7}`, fails}, // a step upstream has replaced the field
 	} {
 		source, name := fmt.Sprint("deletes-", i), fmt.Sprint("deleted-", i)
 		topic(f.T, f.c, source, 1)
 		f.send(source, 0, 0, c.key, row)
 		f.send(source, 0, 1, c.key, "")
 		f.derive(name, source, c.stages...)
-		a, got := f.counted(name, 2), rows(f.T, f.c, name, 0)
+		a := f.counted(name, 2)
+		awaitEnd(f.T, f.c, name, 0, a.Stored.Records)
+		got := rows(f.T, f.c, name, 0)
 		if c.deletion == fails && (len(got) != 1 || !strings.Contains(a.Discarded.LastReason, "tombstone")) ||
 			c.deletion != fails && (len(got) != 2 || got[1].Key != c.deletion) {
 			f.Errorf("%s writes %+v, and has the account %+v", c.stages, got, a)
@@ -105,8 +109,6 @@ func (f *fieldFlow) routedRowsAreOrdered() {
 	f.cli("topic", "create", "europe", "--cleanup", "compact", "--partitions", "1")
 	f.cli("derive", "create", "audit", "--topic", "changes", "--output", "audit", "-s", rekeyByID,
 		"-s", `route,config={"routes":[{"when":"value.eu exists","to":"europe"}],"copy":true}`)
-	f.derive("rest", "changes", rekeyByID, `route,config={"routes":[{"when":"value.eu exists","to":"europe"}]}`)
-	f.cli("derive", "pause", "rest")
 	f.send("changes", 0, 20, "a", newer)
 	f.counted("audit", 1)
 	f.send("changes", 1, 10, "b", older)
@@ -116,8 +118,9 @@ func (f *fieldFlow) routedRowsAreOrdered() {
 	f.wantRows("europe", "1="+newer)
 	f.wantRows("audit", "1="+newer, "1="+older)
 
+	f.derive("rest", "changes", rekeyByID, `route,config={"routes":[{"when":"value.eu exists","to":"europe"}]}`)
+	f.counted("rest", 2)
 	f.send("changes", 1, 15, "b", local)
-	f.cli("derive", "resume", "rest")
 	f.counted("rest", 3)
 	f.wantRows("rest", "1="+local) // a newer row in another topic does not count
 
@@ -149,8 +152,10 @@ func (f *fieldFlow) rowsAreOrderedDownstream() {
 }
 
 func (f *fieldFlow) countsSurviveAKeySchema() {
-	const partitions, users = 3, 6
-	ids := []int{f.register("visits-key", avroRecord("K", "id", `"int"`)), f.register("visits-key", avroRecord("K", "id", avroLong))}
+	const partitions, users = 3, 4
+	first := f.register("visits-key", avroRecord("K", "id", `"int"`))
+	wider := f.register("visits-key", avroRecord("K", "id", avroLong))
+	extended := f.register("visits-key", avroRecord("K", "user<id", avroLong, "region", `["null","string"],"default":null`))
 	unrelated := f.register("shops-key", avroRecord("Shop", "id", avroLong))
 	key := func(id int, user int64) string {
 		return string(binary.AppendVarint(binary.BigEndian.AppendUint32([]byte{0}, uint32(id)), user))
@@ -158,14 +163,17 @@ func (f *fieldFlow) countsSurviveAKeySchema() {
 	topic(f.T, f.c, "visits", partitions)
 	f.derive("visit-counts", "visits", "aggregate")
 	var want []string
-	for round, id := range append(ids, unrelated) {
+	for _, c := range []struct {
+		id, count int
+		region    string
+	}{{first, 1, ""}, {wider, 2, ""}, {extended, 3, "\x00"}, {extended, 1, "\x02\x04eu"}, {unrelated, 1, ""}} {
 		for user := range int64(users) {
-			f.send("visits", record.PartitionForKey([]byte(key(id, user)), partitions), 0, key(id, user), "{}")
-			if id == unrelated {
-				want = append(want, key(id, user)+`={"count":1}`)
-			} else {
-				want = append(want, fmt.Sprintf(`%s={"count":%d}`, key(ids[0], user), round+1))
+			own := key(c.id, user) + c.region
+			f.send("visits", record.PartitionForKey([]byte(own), partitions), 0, own, "{}")
+			if c.count > 1 {
+				own = key(first, user)
 			}
+			want = append(want, fmt.Sprintf(`%s={"count":%d}`, own, c.count))
 			awaitEnd(f.T, f.c, "visit-counts", 0, int64(len(want)))
 		}
 	}
