@@ -27,6 +27,7 @@ type Controller struct {
 	options   Options
 	machine   *machine
 	replica   *replica.Replica
+	barrier   replica.ReadBarrier
 	log       syncedLog
 	snapshots *snapshot.Store
 	close     func() error
@@ -78,6 +79,7 @@ func (c *Controller) open() (err error) {
 	if err != nil {
 		return err
 	}
+	c.barrier.Replica = c.replica
 	if err := vfs.MkdirAllSynced(o.FS, o.Dir); err != nil {
 		return err
 	}
