@@ -2,6 +2,7 @@ package produce_test
 
 import (
 	"context"
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -328,34 +329,61 @@ func (p *routingProducer) switchWithView(change api.DeploymentChange, topic stri
 
 // The first attempt writes the record's copy, and the broker dies before it appends the record itself.
 func TestPartlyRoutedWebhookPassesTheNewFlow(t *testing.T) {
-	replace := func(p *routingProducer) {
-		stages := []api.Stage{brokertest.Commands(p.t, p.b)} // it also copies the record
+	replace := func(p *routingProducer, stages ...api.Stage) {
 		p.switchWithView(api.DeploymentChange{Kind: "pipeline", Name: "in", Pipeline: &api.PipelineSpec{Stages: stages}}, "in")
 	}
-	for name, change := range map[string]func(*routingProducer){
-		"no pipeline": func(p *routingProducer) {
+	route := func(n int, copied bool) api.Stage {
+		return api.Stage{Module: "route", Config: fmt.Appendf(nil, `{"routes":[{"when":"value.n == %d","to":%q}],"copy":%t}`, n, wasmtest.CommandTopic, copied)}
+	}
+	split := api.Stage{Module: "split", Config: []byte(`{"field":"items"}`)}
+	const one, two = `{"n":1}`, `{"n":2}`
+	for name, c := range map[string]partlyRoutedWebhook{
+		"no pipeline": {value: "c", own: "c", routed: []string{"c"}, change: func(p *routingProducer) {
 			p.switchWithView(api.DeploymentChange{Kind: "pipeline", Name: "in", Delete: true}, "in")
-		},
-		"the same route": replace,
-		"the old module is deleted": func(p *routingProducer) {
-			replace(p)
-			if err := p.b.DeleteModule(t.Context(), "first", 0); err != nil {
+		}},
+		"the same route": {value: "c", own: "c", routed: []string{"c"}, change: func(p *routingProducer) {
+			replace(p, brokertest.Commands(p.t, p.b))
+		}},
+		"the old module is deleted, so its records are unknown": {value: "c", own: "c", routed: []string{"c", "c"}, change: func(p *routingProducer) {
+			replace(p, brokertest.Commands(p.t, p.b))
+			if err := p.b.DeleteModule(p.t.Context(), "first", 0); err != nil {
 				p.t.Fatal(err)
 			}
+		}},
+		"a changed record": {
+			stages: []api.Stage{route(1, true)}, value: one, own: two, routed: []string{one},
+			change: func(p *routingProducer) {
+				replace(p, api.Stage{Module: "enrich", Config: []byte(`{"by":"value.n","table":{"1":2},"field":"n"}`)}, route(2, true))
+			},
+		},
+		"another part": {
+			stages: []api.Stage{split, route(1, false)}, value: `{"items":[` + one + "," + two + "]}", own: one, routed: []string{one, two},
+			change: func(p *routingProducer) { replace(p, split, route(2, false)) },
 		},
 	} {
-		t.Run(name, func(t *testing.T) { testPartlyRoutedWebhook(t, change) })
+		t.Run(name, c.test)
 	}
 }
 
-func testPartlyRoutedWebhook(t *testing.T, change func(*routingProducer)) {
+// partlyRoutedWebhook is a webhook whose first routed record is stored before a change. stages replace the default pipeline.
+type partlyRoutedWebhook struct {
+	stages     []api.Stage
+	value, own string
+	routed     []string
+	change     func(*routingProducer)
+}
+
+func (c partlyRoutedWebhook) test(t *testing.T) {
 	p := newRoutingProducer(t, 1)
 	defer p.close()
+	if c.stages != nil {
+		brokertest.SetPipeline(t, p.b, "in", c.stages...)
+	}
 	if _, err := p.b.AlterTopic(t.Context(), wasmtest.CommandTopic, api.TopicChange{Partitions: 3}); err != nil {
 		t.Fatal(err)
 	}
 	send := func() error {
-		result, err := p.b.Parts.Writer.ProduceWebhook(t.Context(), "in", "id", record.Record{Value: []byte("c"), Timestamp: 1})
+		result, err := p.b.Parts.Writer.ProduceWebhook(t.Context(), "in", "id", record.Record{Value: []byte(c.value), Timestamp: 1})
 		if err == nil && result.Partitions[0].Error != nil {
 			return result.Partitions[0].Error
 		}
@@ -376,13 +404,13 @@ func testPartlyRoutedWebhook(t *testing.T, change func(*routingProducer)) {
 	p.close()
 	p.alive.Store(-1)
 	p.open()
-	brokertest.WantValues(t, brokertest.ReadAll(t, p.b, wasmtest.CommandTopic, 3), "c")
-	change(p)
+	brokertest.WantValues(t, brokertest.ReadAll(t, p.b, wasmtest.CommandTopic, 3), c.routed[0])
+	c.change(p)
 	for range 2 { // the second is a duplicate
 		if err := send(); err != nil {
 			t.Fatal(err)
 		}
 	}
-	brokertest.WantValues(t, brokertest.ReadAll(t, p.b, "in", 1), "c")
-	brokertest.WantValues(t, brokertest.ReadAll(t, p.b, wasmtest.CommandTopic, 3), "c")
+	brokertest.WantValues(t, brokertest.ReadAll(t, p.b, "in", 1), c.own)
+	brokertest.WantValues(t, brokertest.ReadAll(t, p.b, wasmtest.CommandTopic, 3), c.routed...)
 }

@@ -1,11 +1,13 @@
 package produce
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"slices"
 
 	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/internal/transforms/shuffle"
 	"github.com/wasmill/wasmill/core/partition"
 	"github.com/wasmill/wasmill/core/transform"
 )
@@ -50,7 +52,7 @@ func (u *sequencedUnit) giveUp(ctx context.Context, plan transform.Plan, routed 
 }
 
 // restartWebhook lets a webhook pass the current pipeline, because its sender can neither choose a new id nor send a part. A topic
-// that already has the records of the old plan gets no more, unless the new plan has more for it.
+// that already has the records of the old plan gets no more, unless the new plan may have others for it.
 //
 // Such a topic stores the position of the new plan before that plan is fixed, so every later attempt skips it too.
 func (u *sequencedUnit) restartWebhook(ctx context.Context, old transform.Plan, routed []transform.Output) error {
@@ -65,8 +67,13 @@ func (u *sequencedUnit) restartWebhook(ctx context.Context, old transform.Plan, 
 	if len(a.Routed) == 0 {
 		return u.abandon(ctx, old, partition.ErrOtherPlan)
 	}
+	whole := u.keepsRecordsWhole(ctx, old.Version)
 	for _, topic := range u.existingTopics(old) {
-		if err := u.skipIfStored(ctx, &a, topic, u.position(old.Routing), routed); err != nil {
+		stored, wanted := routedTo(topic, routed), routedTo(topic, a.Routed)
+		if wanted.records == 0 || stored.records < wanted.records || !whole && !bytes.Equal(stored.payload, wanted.payload) {
+			continue
+		}
+		if err := u.skipIfStored(ctx, &a, topic, u.position(old.Routing), stored.partitions); err != nil {
 			return errcode.New(errcode.RequestTimedOut, "the webhook was routed in part; retry it: %w", err)
 		}
 	}
@@ -76,14 +83,20 @@ func (u *sequencedUnit) restartWebhook(ctx context.Context, old transform.Plan, 
 	return partition.ErrOtherPlan
 }
 
-// skipIfStored marks the records of a as written to a topic, if an earlier plan with a position and outputs has stored as many.
-func (u *sequencedUnit) skipIfStored(
-	ctx context.Context, a *sequencedAttempt, topic transform.Topic, earlier partition.Position, outputs []transform.Output,
-) error {
-	wanted, _ := routedTo(topic, a.Routed)
-	if wanted == 0 {
-		return nil
+// keepsRecordsWhole reports whether neither a replaced version nor the current one can divide a record. Their outputs for a topic
+// then stand for the same record, even if they differ.
+func (u *sequencedUnit) keepsRecordsWhole(ctx context.Context, version uint64) bool {
+	image := u.Image()
+	old, current := image.RetiredPipeline(u.topic.Name, version), image.Pipeline(u.topic.Name)
+	if old == nil || current == nil {
+		return false
 	}
+	stages, err := u.Loader.ShuffleStages(ctx, image, slices.Concat(old.Stages, current.Stages))
+	return err == nil && !shuffle.Has(stages, "split") && !shuffle.Has(stages, "")
+}
+
+// skipIfStored marks the records of a as written to a topic, if an earlier plan has reached its position in all its partitions.
+func (u *sequencedUnit) skipIfStored(ctx context.Context, a *sequencedAttempt, topic transform.Topic, earlier partition.Position, partitions int) error {
 	holders := 0
 	for at, err := range u.claimAll(ctx, topic, earlier.Origin) {
 		if err != nil {
@@ -93,11 +106,7 @@ func (u *sequencedUnit) skipIfStored(
 			holders++
 		}
 	}
-	stored, partitions := routedTo(topic, outputs)
-	if outputs == nil { // each holder has at least one record
-		stored = holders
-	}
-	if holders < partitions || stored < wanted {
+	if holders < partitions {
 		return nil
 	}
 	for _, d := range a.deliveries {
@@ -113,12 +122,22 @@ func (u *sequencedUnit) skipIfStored(
 	return nil
 }
 
-// routedTo counts the records that outputs have for a topic, and the partitions that get them.
-func routedTo(topic transform.Topic, outputs []transform.Output) (records, partitions int) {
+// topicShare is what an attempt routes to one topic.
+type topicShare struct {
+	records, partitions int
+	payload             []byte
+}
+
+func routedTo(topic transform.Topic, outputs []transform.Output) (share topicShare) {
 	for _, o := range outputs {
-		if o.Topic.ID == topic.ID && len(o.Batches) > 0 {
-			records, partitions = records+sentRecords(o.Batches).Count, partitions+1
+		if o.Topic.ID != topic.ID || len(o.Batches) == 0 {
+			continue
+		}
+		share.records += sentRecords(o.Batches).Count
+		share.partitions++
+		for _, b := range o.Batches {
+			share.payload = append(share.payload, b.Data.Payload()...)
 		}
 	}
-	return records, partitions
+	return share
 }
