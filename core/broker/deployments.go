@@ -39,6 +39,9 @@ func (d Deployments) State(ctx context.Context) (*api.Deployment, error) {
 
 // CatchUp returns when this broker's descriptions show all metadata that any broker had before the call. A plan needs that.
 func (d Deployments) CatchUp(ctx context.Context) error {
+	if err := d.Broker.guard.Authenticated(ctx); err != nil {
+		return err
+	}
 	fresh := d.Broker.deployments.Fresh
 	if err := fresh.Refresh(ctx); err != nil {
 		return err
