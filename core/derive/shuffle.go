@@ -79,7 +79,7 @@ func (h head) forward(parts []pipeline.Emitted, offset int64, before account.Par
 	}
 	for i, e := range parts {
 		envelope := shuffle.Envelope{
-			Head: h.through.Partitioning().Head, Partition: h.number, Offset: offset,
+			Head: h.through.Partitioning().Head, Partition: h.number, Offset: offset, Sources: h.plan.Sources,
 			Rekeyed: !e.Intact && !sameKey(e.Key, h.source[e.Source].Key),
 			Counted: e.Partition != parts[0].Partition, More: i < last[e.Partition], Before: before.Byte(),
 		}
@@ -189,13 +189,19 @@ func (t tail) relabel(l *pipeline.Leaving) {
 	}
 }
 
-// partition returns the output partition of a result. Records without a key stay spread as they were in the source,
-// unless they are the totals of one group.
+// partition returns the output partition of a result. Records keep their places as they would without the repartitioning, unless
+// they are totals, or rows that it puts in order.
 func (t tail) partition(e pipeline.Emitted) int32 {
+	by := t.through.Partitioning()
+	from, ok := t.envelope(e.Source)
 	if e.Key != nil {
+		if ok && by.KeepsPlaces && !by.Orders && from.Sources == t.output.Partitions && !from.Rekeyed &&
+			(e.Intact || sameKey(e.Key, t.source[e.Source].Key)) {
+			return from.Partition % t.output.Partitions
+		}
 		return transform.AnyPartition
 	}
-	if from, ok := t.envelope(e.Source); ok && !t.through.Partitioning().Aggregates {
+	if ok && !by.Aggregates {
 		return from.Partition % t.output.Partitions
 	}
 	return t.number % t.output.Partitions

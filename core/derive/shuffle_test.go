@@ -26,7 +26,7 @@ func TestRepartitioning(t *testing.T) {
 		"groups of the plugin": testGroupsOfThePlugin, "rekey across an upgrade": testRekeyAcrossUpgrade,
 		"backlog of a replaced head": testBacklogOfReplacedHead, "head waits for the tail": testHeadWaitsForTail,
 		"windows downstream": testWindowsAfterShuffle, "account of split records": testAccountOfSplitRecords,
-		"parts in several partitions": testPartsInSeveralPartitions,
+		"parts in several partitions": testPartsInSeveralPartitions, "keys stay in place": testKeysStayInPlace,
 	}
 	for seed := range uint64(3) {
 		tests[fmt.Sprint("kills, seed ", seed)] = func(t *testing.T, b *builtins) { testShuffleUnderKills(t, b, seed) }
@@ -333,4 +333,27 @@ func testRekeyAcrossUpgrade(t *testing.T, b *builtins) {
 		expect(when, map[int]int{int(record.PartitionForKey([]byte("a"), 4)): 4})
 		f.restart()
 	}
+}
+
+// testKeysStayInPlace adds a repartitioning to a derivation whose producer does not use the broker's partitioner.
+func testKeysStayInPlace(t *testing.T, b *builtins) {
+	const partitions = 3
+	f := b.newFlow(t, map[string]int{"orders": partitions, "firsts": partitions})
+	key := []byte("ann")
+	number := int(record.PartitionForKey(key, partitions)+1) % partitions
+	expect := func(total int) {
+		t.Helper()
+		f.at("orders", number).produce(t, record.Record{Timestamp: epoch, Key: key, Value: fmt.Appendf(nil, `{"id":%d}`, total)})
+		f.await("the record is derived", func() bool {
+			return len(f.records("firsts", 0))+len(f.records("firsts", 1))+len(f.records("firsts", 2)) == total
+		})
+		if got := len(f.records("firsts", number)); got != total {
+			t.Errorf("%d of the key's %d records are in its partition", got, total)
+		}
+	}
+	f.derive("orders", "firsts", off, builtin("filter", `{"keep":"value.id > 0"}`))
+	expect(1)
+	f.apply(regroup("orders", "firsts", 0, "", builtin("unique", `{"by":"value.id","within":"1d"}`)))
+	f.awaitCaughtUp("firsts")
+	expect(2)
 }

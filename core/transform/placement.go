@@ -32,8 +32,17 @@ func (p Placement) keepsNumbers(ctx context.Context, topic string, partitions in
 		d := p.Image.Derivation(e.To.Name)
 		n := p.Image.Topic(d.Output).Partitions
 		equal := n == p.Image.Topic(d.Topic).Partitions || d.Topic == topic && n == partitions
-		return e.Kind == flow.Read && equal && n > 1 && d.KeepsPartitions() && !p.rekeys(ctx, d.Stages)
+		return e.Kind == flow.Read && equal && n > 1 && p.keepsPlaces(ctx, d)
 	}
+}
+
+// keepsPlaces reports whether a derivation writes a record with an unchanged key under its source partition's number.
+func (p Placement) keepsPlaces(ctx context.Context, d *metadata.Derivation) bool {
+	if d.KeepsPartitions() {
+		return !p.rekeys(ctx, d.Stages)
+	}
+	stages, _ := p.Loader.ShuffleStages(ctx, p.Image, d.Stages) // the derivation reports a module that is unavailable
+	return shuffle.KeepsPlaces(stages) && !d.Shuffle.Orders(d.Stages)
 }
 
 func topicNames(nodes []flow.Node) (names []string) {

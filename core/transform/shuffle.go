@@ -34,6 +34,8 @@ type Partitioning struct {
 	Rekeys, Aggregates bool
 	// CountsKeys says that the first stateful stage is aggregate, and groups by the keys of the source.
 	CountsKeys bool
+	// KeepsPlaces is the result of shuffle.KeepsPlaces.
+	KeepsPlaces bool
 	// Orders and Merged are as in metadata.Grouping. BareTail says that the tail has no stages.
 	Orders, Merged, BareTail bool
 	ByPartition              bool  // stands for metadata.GroupByPartition
@@ -60,7 +62,7 @@ func (l *Loader) partitioningOf(ctx context.Context, spec Spec) (_ *Partitioning
 	}
 	stages := shuffleStages(all)
 	p := &Partitioning{Output: spec.Output, Rekeys: shuffle.Has(stages, "rekey"), Aggregates: shuffle.Has(stages, "aggregate")}
-	if p.CountsKeys = shuffle.CountsKeys(stages); spec.Shuffle == nil {
+	if p.CountsKeys, p.KeepsPlaces = shuffle.CountsKeys(stages), shuffle.KeepsPlaces(stages); spec.Shuffle == nil {
 		return p, nil
 	}
 	by := spec.Shuffle.By

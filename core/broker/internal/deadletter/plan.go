@@ -130,7 +130,9 @@ func (r *replay) planDerivation(ctx context.Context, l letter, to route, write *
 		})
 		r.loaded[d.ID] = p
 	}
-	if by := p.Partitioning(); l.Key != nil && (d.Shuffle != nil || by != nil && by.Rekeys) {
+	by := p.Partitioning()
+	regrouped := d.Shuffle != nil && (by == nil || !by.KeepsPlaces || d.Shuffle.Orders(d.Stages))
+	if l.Key != nil && (regrouped || by != nil && by.Rekeys) {
 		write.Partition = record.PartitionForKey(l.Key, to.topic.Partitions)
 	}
 	write.Stages = len(d.Stages)

@@ -19,7 +19,8 @@ type Envelope struct {
 	Head      uint64 // metadata.Shuffle.Head of the version that wrote the record
 	Partition int32  // of the source record
 	Offset    int64
-	Rekeyed   bool // the head changed the key
+	Sources   int32 // the partition count under which the source got the record
+	Rekeyed   bool  // the head changed the key
 	// The rest lets the tail count a source record once, although the head has split it.
 	Counted bool // another partition counts the source record
 	More    bool // the partition's next record is another part of it
@@ -51,7 +52,7 @@ func (e Envelope) Wrap(dst, key []byte) []byte {
 	}
 	dst = binary.AppendUvarint(append(dst, flags), e.Head)
 	dst = binary.AppendUvarint(binary.AppendUvarint(dst, uint64(e.Partition)), uint64(e.Offset))
-	return append(dst, key...)
+	return append(binary.AppendUvarint(dst, uint64(e.Sources)), key...)
 }
 
 // Unwrap reads what Wrap wrote. The key aliases wrapped.
@@ -60,7 +61,7 @@ func Unwrap(wrapped []byte) (e Envelope, key []byte, err error) {
 		return e, nil, ErrFormat
 	}
 	flags, rest := wrapped[0], wrapped[1:]
-	var fields [3]uint64
+	var fields [4]uint64
 	for i := range fields {
 		var size int
 		if fields[i], size = binary.Uvarint(rest); size <= 0 {
@@ -68,14 +69,14 @@ func Unwrap(wrapped []byte) (e Envelope, key []byte, err error) {
 		}
 		rest = rest[size:]
 	}
-	if fields[1] > math.MaxInt32 || fields[2] > math.MaxInt64 || flags&flagKey == 0 && len(rest) > 0 {
+	if fields[1] > math.MaxInt32 || fields[2] > math.MaxInt64 || fields[3] > math.MaxInt32 || flags&flagKey == 0 && len(rest) > 0 {
 		return e, nil, ErrFormat
 	}
 	if flags&flagKey != 0 {
 		key = rest
 	}
 	return Envelope{
-		Head: fields[0], Partition: int32(fields[1]), Offset: int64(fields[2]),
+		Head: fields[0], Partition: int32(fields[1]), Offset: int64(fields[2]), Sources: int32(fields[3]),
 		Rekeyed: flags&flagRekeyed != 0, Counted: flags&flagCounted != 0, More: flags&flagMore != 0, Before: flags >> beforeShift,
 	}, key, nil
 }

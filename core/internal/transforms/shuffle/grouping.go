@@ -127,6 +127,10 @@ func PassesRows(stages []Stage) bool {
 	return !slices.ContainsFunc(stages, func(s Stage) bool { return s.Stateful && s.Plugin != "unique" })
 }
 
+// KeepsPlaces reports whether a record whose key the stages leave unchanged keeps its partition number, also if they are
+// repartitioned. An update that adds unique would otherwise move the keys that another partitioner has placed.
+func KeepsPlaces(stages []Stage) bool { return PassesRows(stages) && !Has(stages, "rekey") }
+
 // CountsKeys reports whether the first stateful stage is an aggregate whose groups are the keys of the source.
 func CountsKeys(stages []Stage) bool {
 	at := slices.IndexFunc(stages, func(s Stage) bool { return s.Stateful })

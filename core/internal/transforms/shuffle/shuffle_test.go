@@ -10,12 +10,12 @@ import (
 )
 
 func TestEnvelopeLayout(t *testing.T) {
-	e := Envelope{Head: 2, Partition: 3, Offset: 300, Rekeyed: true}
-	if got := hex.EncodeToString(e.Wrap(nil, []byte("k"))); got != "030203ac026b" {
+	e := Envelope{Head: 2, Partition: 3, Offset: 300, Sources: 4, Rekeyed: true}
+	if got := hex.EncodeToString(e.Wrap(nil, []byte("k"))); got != "030203ac02046b" {
 		t.Errorf("the envelope is %s", got)
 	}
 	e.Counted, e.More, e.Before = true, true, 0xd
-	if got := hex.EncodeToString(e.Wrap(nil, nil)); got != "de0203ac02" {
+	if got := hex.EncodeToString(e.Wrap(nil, nil)); got != "de0203ac0204" {
 		t.Errorf("the envelope of a part is %s", got)
 	}
 	for _, key := range [][]byte{nil, {}, []byte("k")} {
