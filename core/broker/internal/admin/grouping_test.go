@@ -212,7 +212,10 @@ func TestUpstreamChangeThatMovesKeys(t *testing.T) {
 	s.derive("origin", "in", api.Stage{Module: "pass"})
 	s.put(t, "origin", 1-record.PartitionForKey(key, 2), key)
 	s.expect(t, 1, `{"count":1}`)
-	s.derive("origin", "in", api.Stage{Module: "unique", Config: uniqueValues.Config}) // repartitioned, so it hashes keys
+	s.derive("origin", "in", api.Stage{Module: "unique", Config: uniqueValues.Config}) // repartitioned, but keys stay in place
+	s.put(t, "origin", 1-record.PartitionForKey(key, 2), key)
+	s.expect(t, 2, `{"count":2}`)
+	s.derive("origin", "in", api.Stage{Module: "rekey", Config: []byte(`{"fields":["none"],"on_missing":"keep","on_invalid":"keep"}`)})
 	s.put(t, "origin", 1-record.PartitionForKey(key, 2), key)
 	s.awaitPause(t, "away from its state")
 }
