@@ -6,6 +6,7 @@ import sys
 import threading
 
 from kafka import KafkaConsumer, KafkaProducer, TopicPartition
+from kafka.errors import KafkaConnectionError
 
 
 def produce(servers: str, topic: str, transactional_id: str) -> None:
@@ -38,7 +39,12 @@ def consume(servers: str, group: str, _protocol: str, *topics: str) -> None:
     running = threading.Thread(target=sys.stdin.read, daemon=True)
     running.start()
     while running.is_alive():
-        for records in consumer.poll(200).values():
+        try:
+            polled = consumer.poll(200)
+        except KafkaConnectionError as error:  # see "Client defects" in docs/kafka.md
+            logging.warning("poll: %s", error)
+            continue
+        for records in polled.values():
             for record in records:
                 print(record.topic, record.partition, record.offset, record.value.decode())
     consumer.commit()
