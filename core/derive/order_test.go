@@ -78,6 +78,26 @@ func TestOlderRowDoesNotFollowANewerOne(t *testing.T) {
 	send(1, time.Now().UnixMilli(), true)
 }
 
+func TestSplitRecordWithAnOvertakenFirstPartIsStored(t *testing.T) {
+	f := loadBuiltins(t).newFlow(t, map[string]int{"prices": 2, "latest": 1})
+	put := regroup("prices", "latest", 2, metadata.GroupByKey, builtin("split", `{}`), builtin("rekey", `{"fields":["sku"]}`))
+	put.Grouping = &metadata.Grouping{Stage: 2, By: metadata.GroupByKey, Orders: true}
+	f.apply(metadata.AlterTopic{Name: "latest", Config: map[string]*string{"cleanup.policy": new("compact")}}, put)
+	skus := map[int32]int{}
+	for sku := 0; len(skus) < 2; sku++ {
+		skus[record.PartitionForKey(fmt.Append(nil, sku), 2)] = sku
+	}
+	first := fmt.Sprintf(`{"sku":%d}`, skus[0])
+	f.at("prices", 0).produce(t, record.Record{Timestamp: epoch + 1, Value: []byte("[" + first + "]")})
+	f.awaitAccount("latest", 4, 1)
+	f.at("prices", 1).produce(t, record.Record{Timestamp: epoch, Value: fmt.Appendf(nil, `[%s,{"sku":%d}]`, first, skus[1])})
+	f.at("prices", 1).produce(t, record.Record{Timestamp: epoch, Value: []byte("[" + first + "]")})
+	f.await("the second part is stored", func() bool { return len(f.records("latest", 0)) == 2 })
+	if a := f.awaitAccount("latest", 4, 3); a.Stored.Records != 2 || a.Filtered.Records != 1 {
+		t.Errorf("the account is %+v", a)
+	}
+}
+
 func TestTombstoneCheckSurvivesARestart(t *testing.T) {
 	f := newOrderingFlow(t)
 	send := func(number int, key, value string, stored, discarded int64) {

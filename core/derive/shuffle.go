@@ -76,12 +76,18 @@ func (h head) forward(parts []pipeline.Emitted, offset int64, before account.Par
 		for i, e := range parts {
 			last[e.Partition] = i
 		}
+		if h.through.Partitioning().BareTail { // no partition can tell whether all parts are overtaken
+			before = before.With(account.Partial{Outcome: pipeline.OutcomeStored})
+		}
 	}
 	for i, e := range parts {
 		envelope := shuffle.Envelope{
 			Head: h.through.Partitioning().Head, Partition: h.number, Offset: offset, Sources: h.plan.Sources,
 			Rekeyed: !e.Intact && !sameKey(e.Key, h.source[e.Source].Key),
 			Counted: e.Partition != parts[0].Partition, More: i < last[e.Partition], Before: before.Byte(),
+		}
+		if envelope.Counted {
+			envelope.Before = account.Partial{Discarded: before.Discarded}.Byte()
 		}
 		wrapped := *e.Record
 		h.wrappedKey = envelope.Wrap(h.wrappedKey[:0], e.Key)
@@ -141,8 +147,9 @@ func (t tail) envelope(source int) (shuffle.Envelope, bool) {
 	return t.envelopes[t.partStart+source], true
 }
 
-// mergeParts corrects the tally, which has counted each part of a split record. The parts are adjacent in a partition. Only the
-// partition of the first part counts the record; the others count what they discard. omitted is the result of dropOvertaken.
+// mergeParts corrects the tally, which has counted each part of a split record. The parts are adjacent in a partition. The
+// partition of the first part counts the record. Another one counts it again if it refuses a part, so that no dead letter is
+// missing from the account. omitted is the result of dropOvertaken.
 func (t tail) mergeParts(result *pipeline.Result, first, end int, omitted map[int]bool) error {
 	for i := first; i < end && len(t.envelopes) > 0; i++ {
 		e := &t.envelopes[t.partStart+i]
@@ -158,7 +165,7 @@ func (t tail) mergeParts(result *pipeline.Result, first, end int, omitted map[in
 		if e.More {
 			continue
 		}
-		if !e.Counted {
+		if !e.Counted || t.parts.Outcome >= pipeline.OutcomeDeadLettered {
 			t.tally.Count(t.parts.Outcome)
 		}
 		t.parts = account.Partial{}

@@ -195,17 +195,19 @@ func testPartsInSeveralPartitions(t *testing.T, b *builtins) {
 		shops[record.PartitionForKey(fmt.Append(nil, shop), 2)] = shop
 	}
 	for _, value := range []string{
-		fmt.Sprintf(`[{"shop":%d,"n":"x"},{"shop":%d,"n":"x"}]`, shops[0], shops[1]),
+		fmt.Sprintf(`[{"shop":%d},{"shop":%d}]`, shops[0], shops[1]),
+		fmt.Sprintf(`[{"shop":%d,"n":"x"},{"shop":%d}]`, shops[0], shops[1]),
+		fmt.Sprintf(`[{"shop":%d},{"shop":%d,"n":"x"}]`, shops[0], shops[1]), // counted in both partitions
 		fmt.Sprintf(`[{"shop":%d}]`, shops[0]), fmt.Sprintf(`[{"shop":%d}]`, shops[1]),
 	} {
 		f.at("orders", 0).produce(t, record.Record{Timestamp: epoch, Value: []byte(value)})
 	}
 	var a *api.Account
 	f.await("the last records are counted", func() bool {
-		a = f.awaitAccount("sums", 4, 3)
-		return a.Stored.Records >= 2
+		a = f.awaitAccount("sums", 4, 5)
+		return len(f.records("sums", 0)) == 6 && a.Records >= 6
 	})
-	if a.Records != 3 || a.Rejected.Records != 1 {
+	if a.Stored.Records != 4 || a.Rejected.Records != 2 || a.Discarded.Records != 2 {
 		t.Errorf("the account is %+v", a)
 	}
 }

@@ -96,6 +96,7 @@ type trial struct {
 	chosen  int      // so far
 
 	outputs    []output
+	rows       int // that the stages have stored, including the overtaken ones
 	remembered []string
 	yielded    []string // keys that an input of another partition must have had first
 	outcome    outcome
@@ -128,8 +129,14 @@ func (t *trial) overtaken(to *topic, m message) bool {
 }
 
 func (t *trial) write(to *topic, m message, o outcome) {
-	if o == stored && t.overtaken(to, m) && t.choose(2) == 1 {
-		return
+	if o == stored {
+		// Only a record with a single row counts as filtered when that row is overtaken.
+		if t.rows++; t.rows > 1 {
+			t.note(stored)
+		}
+		if t.overtaken(to, m) && t.choose(2) == 1 {
+			return
+		}
 	}
 	if t.note(o); to != t.version.cut {
 		t.outputs = append(t.outputs, output{to, t.stage, m})
