@@ -12,6 +12,7 @@ import (
 	"github.com/wasmill/wasmill/core/broker"
 	"github.com/wasmill/wasmill/core/broker/internal/brokertest"
 	"github.com/wasmill/wasmill/core/record"
+	"github.com/wasmill/wasmill/plugins"
 	"github.com/wasmill/wasmill/wasm/wasmtest"
 )
 
@@ -250,4 +251,32 @@ func TestConcurrentReplaysOnAllBrokers(t *testing.T) {
 		s.marked("[[in] [in] [in] [in] [in] [in]]")
 	}
 	brokertest.WantValues(t, brokertest.ReadAll(t, c.Brokers[1], "in", 1), want...)
+}
+
+// The producer has its own partitioner, so the key's hash would put the replayed record beside the others of its key.
+func TestReplayIntoARepartitionedDerivationKeepsThePartition(t *testing.T) {
+	s, key := start(t, t.TempDir()), []byte("a")
+	brokertest.MakeTopic(t, s.b, "rows", 2)
+	brokertest.MakeTopic(t, s.b, "firsts", 2)
+	for _, name := range []string{"unique", "validate"} {
+		wasm, err := plugins.Module(name)
+		s.must(err)
+		brokertest.Push(t, s.b, name, wasm)
+	}
+	derive := func(schema string) {
+		_, _, err := s.b.PutDerivation(t.Context(), "d", api.DerivationSpec{Topic: "rows", Output: "firsts", Stages: []api.Stage{
+			{Module: "unique", Config: []byte(`{"by":"value","within":"1d"}`)},
+			{Module: "validate", Config: []byte(`{"schema":` + schema + `}`), OnError: api.OnErrorDeadLetter, DeadLetterTopic: "dead"},
+		}}, nil)
+		s.must(err)
+	}
+	derive(`{"type":"string"}`)
+	own := 1 - record.PartitionForKey(key, 2)
+	_, err := s.b.ProduceRecords(t.Context(), "rows", []broker.InputRecord{{Partition: own, Record: record.Record{Key: key, Value: []byte("1")}}})
+	s.must(err)
+	brokertest.ReadN(t, s.b, "dead", 0, 1)
+	derive(`{"type":"number"}`)
+	s.replay(0, api.Replay{Destination: "firsts", Source: "rows"}, api.ReplayStored, "")
+	got, _ := brokertest.Read(t, s.b, "firsts", own, 0)
+	brokertest.WantValues(t, got, "1")
 }
