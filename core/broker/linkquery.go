@@ -3,10 +3,13 @@ package broker
 import (
 	"context"
 	"maps"
+	"slices"
 	"time"
 
 	"github.com/wasmill/wasmill/core/broker/internal/shape"
+	"github.com/wasmill/wasmill/core/flow"
 	"github.com/wasmill/wasmill/core/internal/security/auth"
+	"github.com/wasmill/wasmill/core/internal/transforms/flows"
 	"github.com/wasmill/wasmill/core/internal/transforms/linkquery"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/partition"
@@ -19,6 +22,9 @@ const linkQueryWait = 3 * time.Second
 // names nothing upstream.
 func (p *Partitions) Answer(ctx context.Context, name string, q linkquery.Question) (a linkquery.Answer, _ error) {
 	b := p.b
+	if q.Forwards {
+		return p.answerSink(ctx, name)
+	}
 	if err := b.guard.AllowSource(ctx, auth.Read, name); err != nil {
 		return a, err
 	}
@@ -52,6 +58,16 @@ func (p *Partitions) Answer(ctx context.Context, name string, q linkquery.Questi
 		a.Growth = shape.Convert(now.Growth, func(g metadata.Growth) linkquery.Growth { return linkquery.Growth(g) })
 	}
 	a.Partitions = now.Partitions
+	return a, nil
+}
+
+// answerSink tells a Kafka sink whether the records that it writes to a topic reach a sink of this cluster.
+func (p *Partitions) answerSink(ctx context.Context, topic string) (a linkquery.Answer, _ error) {
+	if err := p.b.guard.AllowSource(ctx, auth.Write, topic); err != nil {
+		return a, err
+	}
+	reached := flows.Of(p.b.writer.Image()).Downstream(flow.Carries, flow.Pipeline.Named(topic), flow.Topic.Named(topic))
+	a.Forwards = slices.ContainsFunc(reached, func(n flow.Node) bool { return n.Kind == flow.Sink })
 	return a, nil
 }
 

@@ -147,6 +147,16 @@ func TestProduceRawValue(t *testing.T) {
 	ts.wantCode(errcode.InvalidRequest, ts.post("/v1/topics/t/records", "text/plain", "x", "Wasmill-Key-B64", "***"))
 }
 
+func TestProduceStoresTheHopCountOfASink(t *testing.T) {
+	t.Parallel()
+	ts := serve(t, Options{})
+	ts.want(http.StatusOK, ts.post("/v1/topics/t/records?partition=1", "text/plain", "x", "Wasmill-Hops", "3"))
+	headers := recordtest.Read(t, ts.stored(1)[0])[0].Headers
+	if len(headers) != 1 || string(headers[0].Key) != "wasmill.sink.hops" || string(headers[0].Value) != "3" {
+		t.Errorf("stored the headers %s", headers)
+	}
+}
+
 func TestProduceRefusals(t *testing.T) {
 	t.Parallel()
 	ts := serve(t, Options{MaxRecords: 3})

@@ -40,6 +40,9 @@ func (s *session) deliverBatch(ctx context.Context, batch []*entry) error {
 			refusal = &Refusal{Reason: fmt.Sprintf("the record is in a cycle: it has been a reply or dead letter %d times (header %s)",
 				hopcount.Max, hopcount.DeadLetters)}
 		}
+		if hops := hopcount.Sinks.Get(&e.Record.Record); circles(hops) {
+			refusal = &Refusal{Reason: fmt.Sprintf("the record is in a cycle: sinks have sent it %d times (header %s)", hops, hopcount.Sinks)}
+		}
 		if refusal == nil {
 			sendable = append(sendable, e)
 		} else if err := j.refuse(ctx, e, refusal); err != nil {
@@ -48,6 +51,10 @@ func (s *session) deliverBatch(ctx context.Context, batch []*entry) error {
 	}
 	return j.deliver(ctx, sendable)
 }
+
+// circles reports whether a count of hopcount.Sinks ends a cycle. The dead letter of such a record has the next count, so
+// that another sink can still deliver it. The second limit applies if that letter enters the cycle again.
+func circles(hops int) bool { return hops == hopcount.Max || hops >= 2*hopcount.Max }
 
 // deliver sends a batch until it is accepted. It bisects a refused batch to find the refused records.
 func (j *job) deliver(ctx context.Context, batch []*entry) error {

@@ -32,7 +32,11 @@ func DeadLetter(name string, spec api.SinkSpec, r *Record, why *Refusal, withhel
 	}
 	headers = append(headers,
 		Header(pipeline.HeaderTopic, spec.Topic), Header(pipeline.HeaderPartition, r.Partition), Header(pipeline.HeaderOffset, r.Offset))
-	return derived(r, headers...), nil
+	letter := derived(r, headers...)
+	if hops := hopcount.Sinks.Get(&letter); circles(hops) {
+		hopcount.Sinks.Set(&letter, hops+1)
+	}
+	return letter, nil
 }
 
 func haltAt(r *Record, why *Refusal, remedy string) error {

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/internal/transforms/hopcount"
 	"github.com/wasmill/wasmill/core/record"
 )
 
@@ -82,6 +83,7 @@ func (e *Endpoint) Accept(r Request) (Delivery, error) {
 			}
 		}
 	}
+	hopcount.Sinks.Set(&d.Record, hopcount.Parse(r.Headers.Peek(hopcount.HTTPHeader)))
 	return d, nil
 }
 

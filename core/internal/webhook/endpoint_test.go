@@ -16,6 +16,7 @@ import (
 
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/internal/transforms/hopcount"
 )
 
 // headers has names in lower case. A newline separates the values of a repeated header.
@@ -282,4 +283,14 @@ func FuzzField(f *testing.F) {
 			t.Fatalf("%s of %s is %q, want %q", path, canonical, got, want)
 		}
 	})
+}
+
+func TestTheHopCountOfASinkIsStored(t *testing.T) {
+	e := endpoint(t, api.SourceSpec{Scheme: api.SchemeToken}, current)
+	for value, want := range map[string]int{"3": 3, "": 0, "-1": 0} {
+		d, _, err := accept(e, headers{"?token": current, hopcount.HTTPHeader: value}, "{}")
+		if err != nil || hopcount.Sinks.Get(&d.Record) != want || want == 0 && len(d.Record.Headers) > 0 {
+			t.Errorf("%q: got the headers %s and %v, want the count %d", value, d.Record.Headers, err, want)
+		}
+	}
 }

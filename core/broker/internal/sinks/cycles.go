@@ -24,8 +24,8 @@ import (
 // identifyTimeout bounds the delay that an unreachable cluster adds to a check.
 const identifyTimeout = 3 * time.Second
 
-// Cycles finds the cycles that leave the cluster through a Kafka sink. No hop count ends those, because a sink sends
-// records unchanged. A change that closes one is refused if the sink's cluster answers; otherwise the sink halts.
+// Cycles finds the cycles that leave the cluster through a Kafka sink. A hop count would end those only
+// after many duplicates. A change that closes one is refused if the sink's cluster answers; otherwise the sink halts.
 type Cycles struct{ Sinks *Service }
 
 // kafkaSink is a sink whose remote topic has the name of a local topic, so that its records may return.
@@ -140,6 +140,24 @@ func (c Cycles) guard(in *connectors.Instance, spec api.SinkSpec) func(context.C
 		}
 		passed.Store(&now)
 		return nil
+	}
+}
+
+// readsLink returns kafkasink.Options.ReadsLink for a sink.
+func (c Cycles) readsLink(name string) func() bool {
+	type result struct {
+		image  *metadata.Image
+		linked bool
+	}
+	var last atomic.Pointer[result]
+	return func() bool {
+		image, r := c.Sinks.Image(), last.Load()
+		if r == nil || r.image != image {
+			upstream := flows.Of(image).Upstream(flow.Carries, flow.Sink.Named(name))
+			r = &result{image, slices.ContainsFunc(upstream, func(n flow.Node) bool { return n.Kind == flow.Link })}
+			last.Store(r)
+		}
+		return r.linked
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/internal/transforms/hopcount"
 	"github.com/wasmill/wasmill/wasm/wasmtest"
 )
 
@@ -67,4 +68,26 @@ func TestASinkHaltsWhenAModuleClosesACycle(t *testing.T) {
 	w.check(w.derive("orders", "aside", api.Stage{}))
 	w.produce(wasmtest.CommandTopic, "k=x") // the module routes this value
 	w.awaitState(api.ConnectorHalted, "would circle forever")
+}
+
+// The count after the limit is that of a dead letter, which an alert must still be able to deliver.
+func TestAnHTTPSinkCountsHops(t *testing.T) {
+	w := start(t)
+	records := inputs("k=new", "k=last", "k=circles", "k=letter", "k=again")
+	for i, hops := range []int{0, hopcount.Max - 1, hopcount.Max, hopcount.Max + 1, 2 * hopcount.Max} {
+		hopcount.Sinks.Set(&records[i].Record, hops)
+	}
+	w.write("in", records)
+	spec := w.spec()
+	spec.DeadLetterTopic = "dead"
+	w.put(spec)
+	w.awaitCounts(api.SinkCounts{Delivered: 3, DeadLettered: 2})
+	var counts []string
+	for _, r := range w.requests() {
+		counts = append(counts, r.body+" "+r.Header.Get(hopcount.HTTPHeader))
+	}
+	for _, letter := range w.records("dead") {
+		counts = append(counts, string(letter.Value)+" "+headerOf(letter, string(hopcount.Sinks)))
+	}
+	wantValues(t, counts, "new 1", "last 16", "letter 18", "circles 17", "again 33")
 }

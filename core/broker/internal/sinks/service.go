@@ -120,7 +120,9 @@ func (s *Service) newDestination(in *connectors.Instance, spec api.SinkSpec, top
 		return nil, errNoClusterID
 	}
 	if spec.Kafka != nil {
-		return kafkasink.New(kafkasink.Options{Spec: spec, Secrets: in.Secrets, Dialer: in.Outbound, CheckCluster: Cycles{s}.guard(in, spec)})
+		return kafkasink.New(kafkasink.Options{
+			Spec: spec, Secrets: in.Secrets, Dialer: in.Outbound, CheckCluster: Cycles{s}.guard(in, spec), ReadsLink: Cycles{s}.readsLink(in.Connector.Name),
+		})
 	}
 	// A restored or recovered cluster may give an offset to another record, and has another id.
 	stream := sha256.Sum256(fmt.Appendf(nil, "%s\n%d\n%s", cluster, topic.ID, spec.Topic))

@@ -12,6 +12,7 @@ import (
 	"github.com/wasmill/wasmill/core/broker"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/httpapi/internal/wire"
+	"github.com/wasmill/wasmill/core/internal/transforms/hopcount"
 	"github.com/wasmill/wasmill/core/record"
 	"github.com/wasmill/wasmill/core/recordjson"
 )
@@ -191,6 +192,11 @@ func (h Producer) produceBatches(c *wire.Call, topic string, partition int32, bo
 
 // produceRecords writes records, only once if the request has a key.
 func (h Producer) produceRecords(c *wire.Call, topic string, recs []broker.InputRecord) (*broker.ProduceResult, error) {
+	if hops := hopcount.Parse(c.HTTP.Request.Header.Peek(hopcount.HTTPHeader)); hops > 0 { // the producer is a sink
+		for i := range recs {
+			hopcount.Sinks.Set(&recs[i].Record, hops)
+		}
+	}
 	if c.HTTP.QueryArgs().Has(wire.ParameterTransaction) {
 		return h.produceIn(c, func(x TransactionWriter, t record.Transaction) (*broker.ProduceResult, error) {
 			return x.ProduceRecordsIn(c.Ctx, t, topic, recs)

@@ -13,6 +13,7 @@ import (
 
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/internal/sink"
+	"github.com/wasmill/wasmill/core/internal/transforms/hopcount"
 	"github.com/wasmill/wasmill/core/recordjson"
 )
 
@@ -37,6 +38,11 @@ func (d *Destination) recordID(r *sink.Record) string {
 
 func (d *Destination) encode(records []*sink.Record) (message, error) {
 	m := message{id: d.recordID(records[0]), header: http.Header{"Content-Type": {"application/json"}}}
+	hops := 0
+	for _, r := range records {
+		hops = max(hops, hopcount.Sinks.Get(&r.Record))
+	}
+	m.header.Set(hopcount.HTTPHeader, strconv.Itoa(hops+1))
 	switch {
 	case d.Spec.HTTP.Format == api.SinkFormatRaw:
 		return m, d.encodeRaw(&m, records[0])

@@ -39,6 +39,8 @@ type Options struct {
 	Dialer  *outbound.Dialer
 	// CheckCluster, unless nil, gets the id of the remote cluster before each write, and can refuse it.
 	CheckCluster func(ctx context.Context, id string) error
+	// ReadsLink, unless nil, reports whether a link is upstream of the sink.
+	ReadsLink func() bool
 }
 
 // Destination implements sink.Destination.
@@ -46,7 +48,8 @@ type Destination struct {
 	Options
 	clientOptions []kgo.Opt
 	// alone is held exclusively while a refusal is confirmed, and shared otherwise.
-	alone sync.RWMutex
+	alone  sync.RWMutex
+	remote remoteFlow
 
 	mu      sync.Mutex // guards current
 	current *producer  // nil until it is needed
@@ -100,8 +103,21 @@ func (d *Destination) Close() { d.discard(nil) }
 
 // Send implements sink.Destination.
 func (d *Destination) Send(ctx context.Context, r sink.Request) (*sink.Reply, error) {
+	if !d.mayReturn(ctx) {
+		return nil, d.send(ctx, r)
+	}
+	originals := r.Records
+	r.Records = withHop(originals)
+	err := d.send(ctx, r)
+	for i, sent := range r.Records {
+		originals[i].Accepted = sent.Accepted
+	}
+	return nil, err
+}
+
+func (d *Destination) send(ctx context.Context, r sink.Request) error {
 	if err := d.check(r.Records); err != nil {
-		return nil, err
+		return err
 	}
 	d.alone.RLock()
 	err := d.produce(ctx, r)
@@ -112,7 +128,7 @@ func (d *Destination) Send(ctx context.Context, r sink.Request) (*sink.Reply, er
 		defer d.alone.Unlock()
 		err = d.produce(ctx, r)
 	}
-	return nil, err
+	return err
 }
 
 // check refuses a request before any of its records is sent, so that none overtakes a refused one.

@@ -1,5 +1,5 @@
-// Package hopcount reads and writes the record headers that bound cycles between topics. The broker restores these
-// headers after it runs a module, so that a module cannot reset them.
+// Package hopcount reads and writes the record headers that bound cycles between topics. The broker restores Routes and
+// DeadLetters after it runs a module, so that a module cannot reset them.
 package hopcount
 
 import (
@@ -17,7 +17,12 @@ const (
 	Routes Header = "wasmill.hops"
 	// DeadLetters counts how often work queues and sinks have turned a record into a dead letter or a reply.
 	DeadLetters Header = "wasmill.queue.hops"
+	// Sinks counts how often sinks have sent a record to a system from which it may return.
+	Sinks Header = "wasmill.sink.hops"
 )
+
+// HTTPHeader carries the count of Sinks in a request.
+const HTTPHeader = "Wasmill-Hops"
 
 // Max is the count at which a record is in a cycle.
 const Max = 16
@@ -28,7 +33,12 @@ func (h Header) Get(r *record.Record) int {
 	if i < 0 {
 		return 0
 	}
-	count, err := strconv.ParseUint(string(r.Headers[i].Value), 10, 31)
+	return Parse(r.Headers[i].Value)
+}
+
+// Parse returns the count in the value of a header, or 0 if it is malformed.
+func Parse(value []byte) int {
+	count, err := strconv.ParseUint(string(value), 10, 31)
 	if err != nil {
 		return 0
 	}

@@ -37,6 +37,8 @@ type Question struct {
 	IdleTimeout time.Duration `json:"idle_timeout_ns,omitempty"`
 	// Growth asks for the boundaries of added partitions.
 	Growth bool `json:"growth,omitempty"`
+	// Forwards asks whether the topic's records reach a sink. A Kafka sink asks it, without any other member.
+	Forwards bool `json:"forwards,omitempty"`
 }
 
 // Waiter is the reader of a table, on whose behalf clusters wait.
@@ -62,6 +64,7 @@ type Answer struct {
 	Depends    bool     `json:"depends,omitempty"` // for Probe
 	Lanes      []Lane   `json:"lanes,omitempty"`
 	Growth     []Growth `json:"growth,omitempty"`
+	Forwards   bool     `json:"forwards,omitempty"`
 }
 
 // Filler describes what a source waits for. It has no name, because the link's user may not describe it.
