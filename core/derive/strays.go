@@ -1,6 +1,7 @@
 package derive
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"time"
@@ -98,6 +99,9 @@ func (c *strayCheck) note(ctx context.Context, command metadata.NoteStrays) erro
 	}
 	if err := t.NoteStrays(ctx, command); err != nil {
 		return fmt.Errorf("save whether the source keeps each group in one partition: %w", err)
+	}
+	if command.Found != "" || command.Keyless {
+		t.logger.Info("a group may span partitions", "cause", cmp.Or(command.Found, "a record has no key"))
 	}
 	if c.refresh(ctx); c.state == before {
 		select {

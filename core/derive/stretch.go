@@ -242,7 +242,7 @@ func (s *stretch) transform(ctx context.Context, x *transform.Transformer, batch
 	found, err := keySchemas{s}.unify(ctx, x.All(), batch.BaseOffset())
 	if err != nil {
 		return 0, err
-	} else if found == nil {
+	} else if found == nil && !batch.IsControl() { // the key of a tick belongs to no group
 		found = s.strays.find(x.All(), batch.BaseOffset())
 	}
 	if found != nil && batch.BaseOffset() > s.begin {

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker"
@@ -218,6 +219,32 @@ func TestUpstreamChangeThatMovesKeys(t *testing.T) {
 	s.derive("origin", "in", api.Stage{Module: "rekey", Config: []byte(`{"fields":["none"],"on_missing":"keep","on_invalid":"keep"}`)})
 	s.put(t, "origin", 1-record.PartitionForKey(key, 2), key)
 	s.awaitPause(t, "away from its state")
+}
+
+// Only a tick can close these windows, and it has the same key in each partition.
+func TestTickIsNoRecordOutsideItsPartition(t *testing.T) {
+	s := newCounting(t)
+	brokertest.MakeTopic(t, s.Broker, "windows", 1)
+	_, _, err := s.PutDerivation(t.Context(), "windows", api.DerivationSpec{
+		Topic: "in", Output: "windows", IdleTimeoutMS: 1000, Stages: []api.Stage{{Module: "aggregate", Config: []byte(`{"size":"1s"}`)}},
+	}, nil)
+	s.check(err)
+	keys := map[int32][]byte{}
+	for key := byte('a'); len(keys) < 2; key++ {
+		keys[record.PartitionForKey([]byte{key}, 2)] = []byte{key}
+	}
+	var records []broker.InputRecord
+	for partition, key := range keys {
+		records = append(records, broker.InputRecord{
+			Partition: partition, Record: record.Record{Key: key, Value: []byte("{}"), Timestamp: time.Now().UnixMilli()},
+		})
+	}
+	_, err = s.ProduceRecords(t.Context(), "in", records)
+	s.check(err)
+	brokertest.ReadN(t, s.Broker, "windows", 0, 2)
+	if d := s.Parts.Meta.Image().Derivation("windows"); d.Strays != metadata.StraysNone || d.Shuffle != nil {
+		t.Errorf("the strays are %q, and the repartitioning is %+v", d.Strays, d.Shuffle)
+	}
 }
 
 func TestOnlyStagesThatNeedItRaiseTheFormatVersion(t *testing.T) {
