@@ -336,6 +336,8 @@ func TestPartlyRoutedWebhookPassesTheNewFlow(t *testing.T) {
 		return api.Stage{Module: "route", Config: fmt.Appendf(nil, `{"routes":[{"when":"value.n == %d","to":%q}],"copy":%t}`, n, wasmtest.CommandTopic, copied)}
 	}
 	split := api.Stage{Module: "split", Config: []byte(`{"field":"items"}`)}
+	spread := []api.Stage{split, {Module: "rekey", Config: []byte(`{"fields":["k"]}`)}, route(1, false)}
+	const inFirst, inLast = `{"n":1,"k":"f"}`, `{"n":1,"k":"i"}` // by the partitions of their keys
 	const one, two = `{"n":1}`, `{"n":2}`
 	for name, c := range map[string]partlyRoutedWebhook{
 		"no pipeline": {value: "c", own: "c", routed: []string{"c"}, change: func(p *routingProducer) {
@@ -355,6 +357,10 @@ func TestPartlyRoutedWebhookPassesTheNewFlow(t *testing.T) {
 			change: func(p *routingProducer) {
 				replace(p, api.Stage{Module: "enrich", Config: []byte(`{"by":"value.n","table":{"1":2},"field":"n"}`)}, route(2, true))
 			},
+		},
+		"one of two partitions": {
+			stages: spread, value: `{"items":[` + inFirst + "," + inLast + `,{"n":2,"k":"a"}]}`, own: `{"n":2,"k":"a"}`, routed: []string{inFirst, inLast},
+			change: func(p *routingProducer) { replace(p, append(slices.Clip(spread), api.Stage{Module: "pass"})...) },
 		},
 		"another part": {
 			stages: []api.Stage{split, route(1, false)}, value: `{"items":[` + one + "," + two + "]}", own: one, routed: []string{one, two},

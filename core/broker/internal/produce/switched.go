@@ -52,9 +52,9 @@ func (u *sequencedUnit) giveUp(ctx context.Context, plan transform.Plan, routed 
 }
 
 // restartWebhook lets a webhook pass the current pipeline, because its sender can neither choose a new id nor send a part. A topic
-// that already has the records of the old plan gets no more, unless the new plan may have others for it.
+// or partition that already has the records of the old plan gets no more, unless the new plan may have others for it.
 //
-// Such a topic stores the position of the new plan before that plan is fixed, so every later attempt skips it too.
+// It stores the position of the new plan before that plan is fixed, so every later attempt skips it too.
 func (u *sequencedUnit) restartWebhook(ctx context.Context, old transform.Plan, routed []transform.Output) error {
 	a, err := u.attempt(ctx, partition.Peeked{Plan: old.Abandon(u.batches[0].Data, u.identity()).Encode()})
 	if err != nil {
@@ -67,13 +67,9 @@ func (u *sequencedUnit) restartWebhook(ctx context.Context, old transform.Plan, 
 	if len(a.Routed) == 0 {
 		return u.abandon(ctx, old, partition.ErrOtherPlan)
 	}
-	whole := u.keepsRecordsWhole(ctx, old.Version)
+	earlier := earlierRoutes{u.position(old.Routing), routed, u.keepsRecordsWhole(ctx, old.Version)}
 	for _, topic := range u.existingTopics(old) {
-		stored, wanted := routedTo(topic, routed), routedTo(topic, a.Routed)
-		if wanted.records == 0 || stored.records < wanted.records || !whole && !bytes.Equal(stored.payload, wanted.payload) {
-			continue
-		}
-		if err := u.skipIfStored(ctx, &a, topic, u.position(old.Routing), stored.partitions); err != nil {
+		if err := u.skipStored(ctx, &a, topic, earlier); err != nil {
 			return errcode.New(errcode.RequestTimedOut, "the webhook was routed in part; retry it: %w", err)
 		}
 	}
@@ -95,22 +91,36 @@ func (u *sequencedUnit) keepsRecordsWhole(ctx context.Context, version uint64) b
 	return err == nil && !shuffle.Has(stages, "split") && !shuffle.Has(stages, "")
 }
 
-// skipIfStored marks the records of a as written to a topic, if an earlier plan has reached its position in all its partitions.
-func (u *sequencedUnit) skipIfStored(ctx context.Context, a *sequencedAttempt, topic transform.Topic, earlier partition.Position, partitions int) error {
-	holders := 0
-	for at, err := range u.claimAll(ctx, topic, earlier.Origin) {
+// earlierRoutes is what a replaced plan does with a webhook.
+type earlierRoutes struct {
+	position partition.Position
+	outputs  []transform.Output
+	whole    bool // see keepsRecordsWhole
+}
+
+// skipStored marks the records of a as written to a topic, as far as an earlier plan has stored them: in the whole topic, or else
+// in each partition that has exactly those records.
+func (u *sequencedUnit) skipStored(ctx context.Context, a *sequencedAttempt, topic transform.Topic, earlier earlierRoutes) error {
+	stored, wanted := routedTo(topic, earlier.outputs), routedTo(topic, a.Routed)
+	if wanted.records == 0 || stored.records == 0 {
+		return nil
+	}
+	holders, number := map[int32]bool{}, int32(0)
+	for at, err := range u.claimAll(ctx, topic, earlier.position.Origin) {
 		if err != nil {
 			return err
 		}
-		if at.Origin != "" && earlier.Reached(at) {
-			holders++
+		if at.Origin != "" && earlier.position.Reached(at) {
+			holders[number] = true
 		}
+		number++
 	}
-	if holders < partitions {
-		return nil
-	}
+	all := len(holders) >= stored.partitions && stored.records >= wanted.records && (earlier.whole || bytes.Equal(stored.payload, wanted.payload))
 	for _, d := range a.deliveries {
-		if d.Topic.ID != topic.ID {
+		same := func(o transform.Output) bool {
+			return o.Number == d.Number && bytes.Equal(routedTo(topic, []transform.Output{o}).payload, routedTo(topic, []transform.Output{d.Output}).payload)
+		}
+		if d.Topic.ID != topic.ID || !all && (!holders[d.Number] || !slices.ContainsFunc(earlier.outputs, same)) {
 			continue
 		}
 		position := delivery{Output: d.Output, through: d.through}
