@@ -14,9 +14,8 @@ import (
 type mergedError struct{ offset int64 }
 
 func (e *mergedError) Error() string {
-	return fmt.Sprintf("the record at offset %d would be late, because the link's source fills the partition from several "+
-		"others; windows on a linked topic cannot wait for them: derive into a local topic first and aggregate that, "+
-		"raise grace, or resume the derivation to accept late records", e.offset)
+	return fmt.Sprintf("the record at offset %d %s; windows on a linked topic cannot wait for them: derive into a local topic "+
+		"first and aggregate that, raise grace, or resume the derivation to accept late records", e.offset, metadata.MergedHalt)
 }
 
 // linkedOrder checks the records that a windowed aggregate reads directly from a linked partition.
@@ -25,7 +24,7 @@ type linkedOrder struct{ *task }
 // check refuses a fetch with a record that merging has made late. A linked partition takes no ticks, so each of its
 // records advances stream time. It returns false while the link's source has yet to answer.
 func (t linkedOrder) check(ctx context.Context, source *metadata.Topic, f partition.Fetched) (bool, error) {
-	if source.Link == nil || t.Flow == nil || t.meta.Resumed > 0 || !t.stateful() || !t.pipeline.Partitioning().Aggregates {
+	if source.Link == nil || t.Flow == nil || t.acceptsLate() || !t.stateful() || !t.pipeline.Partitioning().Aggregates {
 		return true, nil
 	}
 	w, windowed := windowOf(t.meta.Stages)
@@ -42,6 +41,12 @@ func (t linkedOrder) check(ctx context.Context, source *metadata.Topic, f partit
 		err = &mergedError{offset}
 	}
 	return err == nil && (offset < 0 || !pending || l.End > offset), err
+}
+
+// acceptsLate reports whether the user has resumed the derivation after a mergedError. An earlier format records only that
+// there was a resume.
+func (t linkedOrder) acceptsLate() bool {
+	return t.meta.AcceptsLate || t.meta.Resumed > 0 && t.Loader.Image().AgreedVersion() < metadata.FlowVersion
 }
 
 // firstLate returns the offset of the first record whose window an earlier one closes, or -1.

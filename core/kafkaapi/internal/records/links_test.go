@@ -200,6 +200,24 @@ func TestEventTimeCrossesTwoLinks(t *testing.T) {
 	b.want("direct", `"count":1`, `"count":1`)
 }
 
+func TestAnUnrelatedResumeDoesNotAcceptLateRecords(t *testing.T) {
+	t.Parallel()
+	a, b := startSite(t, 1), startSite(t, 1)
+	a.topic("in", 2, "delete")
+	a.copy("in", "merged")
+	b.link("a", a, "merged")
+	b.derive("merged", "direct", "aggregate", `{"size":"1m"}`, 0)
+	b.pause("direct", true)
+	b.pause("direct", false)
+	a.put("in", 0, 1, 0, linkMinute)
+	b.want("direct", `"count":1`)
+	a.put("in", 1, 1, 0)
+	replicatest.Await(t, "the derivation is paused", func() bool {
+		d, err := b.Derivation(t.Context(), "direct")
+		return err == nil && d.Paused
+	})
+}
+
 // The key moves between two of the old partitions, and the older record has the greater timestamp.
 func TestALinkCopiesTheBoundaryOfAddedPartitions(t *testing.T) {
 	t.Parallel()
