@@ -50,6 +50,13 @@ func (p *Partitions) Answer(ctx context.Context, name string, q linkquery.Questi
 		maps.DeleteFunc(led, func(_ int32, p *partition.Partition) bool { return !p.Leads() })
 		a.Lanes = b.derivations.Manager.Lanes(ctx, t.Meta, led, q.IdleTimeout)
 	}
+	if q.Aliases {
+		report, err := p.aliases.Of(ctx, b.writer.Loader, t.Meta)
+		if err != nil {
+			return a, err
+		}
+		a.Aliases, a.AliasDigest = report.List, report.Digest
+	}
 	now := t.Now().Meta
 	if q.Growth {
 		if now, err = b.deployments.WithBoundaries(ctx, now); err != nil {
@@ -78,4 +85,17 @@ func (p *Partitions) Count(name string) int32 {
 		return 0
 	}
 	return t.Meta.Partitions
+}
+
+// AliasDigest returns linkquery.Answer.AliasDigest for a topic that the caller has just read, or linkquery.UnknownAliases.
+func (p *Partitions) AliasDigest(ctx context.Context, name string) uint64 {
+	t, _, err := p.b.writer.Source(name)
+	if err != nil {
+		return linkquery.UnknownAliases
+	}
+	report, err := p.aliases.Of(ctx, p.b.writer.Loader, t.Meta)
+	if err != nil {
+		return linkquery.UnknownAliases
+	}
+	return report.Digest
 }

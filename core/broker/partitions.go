@@ -9,6 +9,7 @@ import (
 	"github.com/wasmill/wasmill/core/internal/security/auth"
 	"github.com/wasmill/wasmill/core/internal/security/quota"
 	"github.com/wasmill/wasmill/core/partition"
+	"github.com/wasmill/wasmill/core/transform"
 )
 
 // The requests and results of Partitions.
@@ -49,10 +50,13 @@ const (
 
 // Partitions is the part of the facade that writes and reads the partitions that this broker leads. It forwards
 // nothing: the error for any other partition is NOT_LEADER_OR_FOLLOWER. It is safe for concurrent use.
-type Partitions struct{ b *Broker }
+type Partitions struct {
+	b       *Broker
+	aliases *transform.TopicAliases
+}
 
 // NewPartitions returns the partitions of a broker.
-func NewPartitions(b *Broker) *Partitions { return &Partitions{b} }
+func NewPartitions(b *Broker) *Partitions { return &Partitions{b, new(transform.TopicAliases)} }
 
 // Append writes a batch through the topic's pipeline, or refuses it whole. A failure does not abort the batch's
 // transaction: that is left to its producer.

@@ -98,7 +98,8 @@ func (c AlterTopic) apply(next *Image, at time.Time) (Result, error) {
 			return Result{}, err
 		}
 	}
-	if t.Partitions == old.Partitions && t.Replication == old.Replication && maps.Equal(t.Config, old.Config) {
+	t.Aliases = old.Aliases.with(c.Aliases)
+	if t.Partitions == old.Partitions && t.Replication == old.Replication && maps.Equal(t.Config, old.Config) && t.Aliases == old.Aliases {
 		return Result{Topic: old}, nil
 	}
 	if t.Partitions > old.Partitions {

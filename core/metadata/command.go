@@ -65,6 +65,8 @@ type AlterTopic struct {
 	// Followers are the derived topics in which keys also move if partitions are added, because their records keep the
 	// partition numbers of this topic before or after the change.
 	Followers []string `json:"followers,omitempty"`
+	// Aliases is a report of the link's source.
+	Aliases *FieldAliases `json:"aliases,omitempty"`
 }
 
 // DeleteTopic removes a topic and its write pipeline. It is refused while anything else names it.
@@ -249,7 +251,7 @@ func (c CreateTopic) kind() (string, int) {
 func (c AlterTopic) kind() (string, int) {
 	return "alter_topic", max(since(2, setsSecond(c.Config)), since(3, len(c.Replicas) > 0 || c.Replication != 0 || setsThird(c.Config)),
 		since(4, c.Extended), since(5, c.Extended && (setsSubject(c.Config) || setsAppendTime(given(c.Config)))), since(6, c.Linked != 0),
-		since(7, c.Tiered), since(8, len(c.Ends)+len(c.Followers) > 0))
+		since(7, c.Tiered), since(8, len(c.Ends)+len(c.Followers) > 0 || c.Aliases != nil))
 }
 func (DeleteTopic) kind() (string, int)  { return "delete_topic", 1 }
 func (AddModule) kind() (string, int)    { return "add_module", 1 }

@@ -184,6 +184,7 @@ func (h History) othersOf(n flow.Node) (ids []TopicID) {
 }
 
 // MakesPlainJSON reports whether a pipeline or derivation can turn values with a schema into plain JSON, or once could.
+// That includes those in the sources of links, if they have reported aliases.
 func (h History) MakesPlainJSON() bool {
 	converts := func(s Stage) bool { return s.EncodesJSON() || len(s.Tables) > 0 }
 	for _, d := range h.derivations.All() {
@@ -193,6 +194,11 @@ func (h History) MakesPlainJSON() bool {
 	}
 	for _, p := range h.pipelines.All() {
 		if slices.ContainsFunc(p.Stages, converts) || p.Candidate != nil && slices.ContainsFunc(p.Candidate.Stages, converts) {
+			return true
+		}
+	}
+	for _, t := range h.topics.All() {
+		if t.Aliases != nil {
 			return true
 		}
 	}

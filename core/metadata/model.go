@@ -54,6 +54,8 @@ type Topic struct {
 	// ConnectorVersion.
 	Link         *TopicLink `json:"link,omitempty"`
 	PromotedFrom uint64     `json:"promoted_from,omitempty"`
+	// Aliases is set by the link, and stays after a promotion. It needs FlowVersion.
+	Aliases *FieldAliases `json:"aliases,omitempty"`
 	// Restoring names the backup and topic that are being copied into this topic; empty once FinishRestore is applied.
 	// It needs CustodyVersion.
 	Restoring string `json:"restoring,omitempty"`

@@ -28,15 +28,23 @@ func stagesOf(p *metadata.Pipeline) [][]metadata.Stage {
 // upstream returns a serde.Stage.Upstream whose search begins with start. It searches again when the metadata changes,
 // because the steps upstream can be created and changed after the stage.
 func (l *Loader) upstream(start func(*originWalk, position)) func(context.Context, []schema.Path) ([]serde.Origin, error) {
+	origins := l.origins(start)
+	return func(ctx context.Context, paths []schema.Path) ([]serde.Origin, error) {
+		if len(paths) == 0 {
+			return nil, nil
+		}
+		return origins(ctx, paths)
+	}
+}
+
+// origins is upstream, except that no paths stand for all fields.
+func (l *Loader) origins(start func(*originWalk, position)) func(context.Context, []schema.Path) ([]serde.Origin, error) {
 	type result struct {
 		image   *metadata.Image
 		origins []serde.Origin
 	}
 	var last atomic.Pointer[result]
 	return func(ctx context.Context, paths []schema.Path) ([]serde.Origin, error) {
-		if len(paths) == 0 {
-			return nil, nil
-		}
 		image, old := l.Image(), last.Load()
 		if old != nil && old.image == image {
 			return old.origins, nil
@@ -63,7 +71,7 @@ type originWalk struct {
 	loader  *Loader
 	image   *metadata.Image
 	graph   *flow.Graph
-	paths   []schema.Path
+	paths   []schema.Path // nil for all fields
 	seen    map[string]bool
 	origins []serde.Origin
 	err     error // the first failure
@@ -75,6 +83,7 @@ type position struct {
 	decoded bool                     // another pipeline turns those with a schema into plain JSON on the way
 	retyped bool                     // see serde.Origin
 	former  []*metadata.FormerWriter // on the way; a record has passed each at most once
+	passed  []any                    // the points on the way, if the walk is for all fields
 }
 
 func (p position) before(m schema.Mapping, decodes bool) position {
@@ -118,11 +127,19 @@ func (w *originWalk) through(s step, at position) position {
 func (w *originWalk) topic(name string, at position) { w.visit(flow.Topic.Named(name), at) }
 
 // arrive notes a subject, and reports whether the walk continues beyond the point with that name.
-func (w *originWalk) arrive(point any, subject string, at position) bool {
+func (w *originWalk) arrive(point any, subject string, at *position) bool {
 	const maxStages = 256 // ends a cycle that an earlier release has accepted
-	sources := at.route.Sources(w.paths)
-	state := fmt.Sprintf("%v %t %t %#v", point, at.decoded, at.retyped, sources)
-	if len(sources) == 0 || len(at.route) > maxStages || w.seen[state] {
+	var fields any
+	if w.paths == nil {
+		if slices.Contains(at.passed, point) { // each round of a cycle would have another route
+			return false
+		}
+		fields, at.passed = withoutStays(at.route), append(slices.Clip(at.passed), point)
+	} else if sources := at.route.Sources(w.paths); len(sources) > 0 {
+		fields = sources
+	}
+	state := fmt.Sprintf("%v %t %t %#v", point, at.decoded, at.retyped, fields)
+	if fields == nil || len(at.route) > maxStages || w.seen[state] {
 		return false
 	}
 	w.seen[state] = true
@@ -134,11 +151,14 @@ func (w *originWalk) arrive(point any, subject string, at position) bool {
 
 // visit continues at the records that a topic stores, or that enter its pipeline.
 func (w *originWalk) visit(n flow.Node, at position) {
-	if !w.arrive(n, valueSubject(w.image, n.Name), at) {
+	if !w.arrive(n, valueSubject(w.image, n.Name), &at) {
 		return
 	}
 	w.writers(w.graph.Into(n), at)
 	if t := w.image.Topic(n.Name); t != nil {
+		if n.Kind == flow.Topic {
+			w.linked(t, at)
+		}
 		w.formerWriters(t.ID, n.Kind == flow.Topic, at)
 	}
 }

@@ -44,7 +44,7 @@ func (w *originWalk) describeFormer(f *metadata.FormerWriter) steps {
 func (w *originWalk) formerTopic(t metadata.TopicSubject, at position) {
 	if current := w.image.TopicByID(t.ID); current != nil {
 		w.topic(current.Name, at)
-	} else if w.arrive(t, t.Subject, at) {
+	} else if w.arrive(t, t.Subject, &at) {
 		w.formerWriters(t.ID, true, at)
 	}
 }
@@ -59,7 +59,7 @@ func (w *originWalk) formerInput(f *metadata.FormerWriter, at position) {
 		metadata.TopicSubject
 		allWrites bool
 	}
-	if !w.arrive(entrance{f.Input, f.AllWrites}, f.Input.Subject, at) || !f.AllWrites {
+	if !w.arrive(entrance{f.Input, f.AllWrites}, f.Input.Subject, &at) || !f.AllWrites {
 		return
 	}
 	w.formerWriters(f.Output, false, at)

@@ -135,6 +135,9 @@ func (f *fetcher) store(ctx context.Context, cur *cursor, p *fetched, at time.Ti
 	if err := f.checkGrowth(cur.TopicID, p); err != nil {
 		return err
 	}
+	if err := f.followAliases(ctx, cur.TopicID, p); err != nil {
+		return err
+	}
 	c := newConverter(f.Unpack, p, cur.end, cur.note)
 	defer c.release()
 	if c.rested = cur.rested; cur.phase == probing {

@@ -81,7 +81,7 @@ func (s *survey) grow(ctx context.Context, t *metadata.Topic) error {
 // checkGrowth refuses the records of a response if the original has partitions that the copy lacks.
 func (l *Link) checkGrowth(id metadata.TopicID, p *fetched) error {
 	count := linkquery.Tagged(&p.UnknownTags)
-	if len(count) != 4 {
+	if len(count) < 4 {
 		return nil
 	}
 	l.hasGrowth.Store(true)

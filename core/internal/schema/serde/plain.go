@@ -90,7 +90,11 @@ func (c *stageCodec) findAliases() (err error) {
 	c.aliases, err = c.followed.get(c.Session, c.Upstream, c.plan.plainPaths, func(origins []Origin, versions [][]schema.Version) *schema.Renames {
 		aliases := schema.Aliases{Paths: c.plan.plainPaths}
 		for i, o := range origins {
-			aliases.Add(versions[i], o.Route, !o.Retyped)
+			if o.Known != nil {
+				aliases.AddKnown(o.Known, o.Route)
+			} else {
+				aliases.Add(versions[i], o.Route, !o.Retyped)
+			}
 		}
 		return aliases.Renames()
 	})

@@ -2,6 +2,10 @@ package serde
 
 import (
 	"context"
+	"crypto/sha256"
+	"encoding/binary"
+	"errors"
+	"fmt"
 	"slices"
 	"sync/atomic"
 
@@ -14,6 +18,53 @@ type Origin struct {
 	Subject string
 	Route   schema.Route
 	Retyped bool // a stage on the route encodes the values with another schema, whose types then apply
+	// Known, if set, replaces the versions of the subject: the values became plain JSON in the source of a link.
+	Known []schema.Alias
+}
+
+// AliasLister lists the aliases of the plain JSON in one topic. It is safe for concurrent use.
+type AliasLister struct {
+	// Upstream is as in Stage, but gets no paths.
+	Upstream func(context.Context, []schema.Path) ([]Origin, error)
+	listed   fromUpstream[AliasReport]
+}
+
+// AliasReport is immutable.
+type AliasReport struct {
+	List   []schema.Alias
+	Digest uint64 // 0 for an empty list
+}
+
+// List returns aliases that reflect every registration before the call.
+func (l *AliasLister) List(ctx context.Context, c *Cache) (AliasReport, error) {
+	if c == nil {
+		return AliasReport{}, nil
+	}
+	s := c.Begin(ctx)
+	defer s.Close()
+	report, err := l.listed.get(s, l.Upstream, nil, func(origins []Origin, versions [][]schema.Version) *AliasReport {
+		var aliases schema.AliasList
+		for i, o := range origins {
+			if o.Known != nil {
+				aliases.AddKnown(o.Known, o.Route)
+			} else {
+				aliases.Add(versions[i], o.Route)
+			}
+		}
+		report := &AliasReport{List: aliases.List()}
+		if report.List != nil {
+			sum := sha256.Sum256(fmt.Appendf(nil, "%#v", report.List))
+			report.Digest = binary.BigEndian.Uint64(sum[:])
+		}
+		return report
+	})
+	if abort, ok := errors.AsType[*pipeline.AbortError](err); ok {
+		err = abort.Err
+	}
+	if report == nil {
+		return AliasReport{}, err
+	}
+	return *report, nil
 }
 
 // fromUpstream caches what a stage computes from the schemas of its origins. It is safe for concurrent use.

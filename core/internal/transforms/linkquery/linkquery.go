@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/wasmill/wasmill/core/flow"
+	"github.com/wasmill/wasmill/core/internal/schema"
 	"github.com/wasmill/wasmill/core/internal/transforms/streamtime"
 )
 
@@ -23,6 +24,9 @@ func Tagged(tags interface{ Each(func(uint32, []byte)) }) (value []byte) {
 	return value
 }
 
+// UnknownAliases is the digest in the response to a fetch if the source cannot list its aliases now.
+const UnknownAliases = ^uint64(0)
+
 // maxHops bounds the links that a question passes.
 const maxHops = 16
 
@@ -37,6 +41,8 @@ type Question struct {
 	IdleTimeout time.Duration `json:"idle_timeout_ns,omitempty"`
 	// Growth asks for the boundaries of added partitions.
 	Growth bool `json:"growth,omitempty"`
+	// Aliases asks for the other names of fields in the topic's plain JSON.
+	Aliases bool `json:"aliases,omitempty"`
 	// Forwards asks whether the topic's records reach a sink. A Kafka sink asks it, without any other member.
 	Forwards bool `json:"forwards,omitempty"`
 }
@@ -65,6 +71,9 @@ type Answer struct {
 	Lanes      []Lane   `json:"lanes,omitempty"`
 	Growth     []Growth `json:"growth,omitempty"`
 	Forwards   bool     `json:"forwards,omitempty"`
+	// AliasDigest identifies Aliases, also in the response to a fetch. It is 0 if there are none.
+	AliasDigest uint64         `json:"alias_digest,omitempty"`
+	Aliases     []schema.Alias `json:"aliases,omitempty"`
 }
 
 // Filler describes what a source waits for. It has no name, because the link's user may not describe it.

@@ -58,7 +58,7 @@ func (h *handlers) fetch(ctx context.Context, r *wire.Request, q *kmsg.FetchRequ
 	}
 	*gaps = f.gaps
 	f.recheckIDs(ctx)
-	f.addCounts()
+	f.describeTopics(ctx)
 	return f.resp, nil
 }
 

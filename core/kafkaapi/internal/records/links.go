@@ -2,7 +2,9 @@ package records
 
 import (
 	"context"
+	"encoding/binary"
 	"encoding/json"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -29,14 +31,25 @@ func (h *handlers) answerLink(ctx context.Context, question []byte, out *kmsg.Li
 	return err
 }
 
-// addCounts tells a link how many partitions the topics had after they were read.
-func (f *fetching) addCounts() {
+// aliasWait bounds the delay that an unavailable schema registry adds to a link's fetch.
+const aliasWait = 3 * time.Second
+
+// describeTopics tells a link the partition counts and the aliases that the topics had after they were read.
+func (f *fetching) describeTopics(ctx context.Context) {
 	if linkquery.Tagged(&f.q.UnknownTags) == nil {
 		return
 	}
+	ctx, cancel := context.WithTimeout(ctx, aliasWait)
+	defer cancel()
+	fields := map[string][]byte{}
 	for i, out := range f.outs {
-		if out.ErrorCode == 0 {
-			out.UnknownTags.Set(linkquery.Tag, kbin.AppendInt32(nil, f.partitions.Count(f.req.Partitions[i].Topic)))
+		if out.ErrorCode != 0 {
+			continue
 		}
+		topic := f.req.Partitions[i].Topic
+		if fields[topic] == nil {
+			fields[topic] = binary.BigEndian.AppendUint64(kbin.AppendInt32(nil, f.partitions.Count(topic)), f.partitions.AliasDigest(ctx, topic))
+		}
+		out.UnknownTags.Set(linkquery.Tag, fields[topic])
 	}
 }

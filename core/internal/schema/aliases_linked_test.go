@@ -1,0 +1,74 @@
+package schema
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestListedAliasesAreFollowed(t *testing.T) {
+	record := func(name, fields string) string {
+		return `{"type":"record","name":"` + name + `","fields":[` + fields + `]}`
+	}
+	const email, mail = `{"name":"email","type":"string"}`, `{"name":"mail","type":"string","aliases":["email"]}`
+	const id = `,{"name":"id","type":"long"}`
+	nested := []string{
+		record("R", `{"name":"customer","type":`+record("C", email+id)+`}`),
+		record("R", `{"name":"client","aliases":["customer"],"type":`+record("C", mail+id)+`}`),
+	}
+	inMap := func(field string) string {
+		return record("R", `{"name":"m","type":{"type":"map","values":`+record("C", field)+`}}`)
+	}
+	stay := Mapping{Moves: []Move{Stay}}
+	unwrap := Mapping{Moves: []Move{{From: [][]string{{"customer"}, {"client"}}}}}
+	for _, c := range []struct {
+		name              string
+		language          Type
+		versions          []string
+		there, here       Mapping // the stages before and after the link
+		path, value, want string
+	}{
+		{"old name", Avro, []string{record("R", email), record("R", mail)}, stay, stay, "email", `{"mail":1}`, `{"email":1}`},
+		{"new name", Avro, []string{record("R", email), record("R", mail)}, stay, stay, "mail", `{"email":1}`, `{"mail":1}`},
+		{"only an alias", Avro, []string{record("R", mail)}, stay, stay, "email", `{"mail":1}`, `{"email":1}`},
+		{"parent", Avro, nested, stay, stay, "customer.id", `{"client":{"id":1}}`, `{"customer":{"id":1}}`},
+		{"mixed names", Avro, nested, stay, stay, "client.email", `{"client":{"mail":1}}`, `{"client":{"email":1}}`},
+		{"map", Avro, []string{inMap(email), inMap(mail)}, stay, stay, "m.k.email", `{"m":{"k":{"mail":1}}}`, `{"m":{"k":{"email":1}}}`},
+		{"moved there", Avro, nested, unwrap, stay, "email", `{"mail":1}`, `{"email":1}`},
+		{"moved here", Avro, nested, stay, unwrap, "email", `{"mail":1}`, `{"email":1}`},
+		{"flattened", Avro, nested, Mapping{Separator: "_"}, stay, "customer_id", `{"client_id":1}`, `{"customer_id":1}`},
+		{
+			"number", Protobuf, []string{`syntax="proto3";message M{string email=1;}`, `syntax="proto3";message M{string mail=1;}`},
+			stay, stay, "email", `{"mail":1}`, `{"email":1}`,
+		},
+		{"added field", Avro, []string{record("R", email), record("R", email+id)}, stay, stay, "email", "", ""},
+	} {
+		var versions []Version
+		for _, text := range c.versions {
+			versions = append(versions, Version{Schema: compiled(t, c.language, text)})
+		}
+		var source, relay AliasList
+		source.Add(versions, Route{c.there})
+		relay.AddKnown(source.List(), Route{stay})
+		if c.want == "" {
+			if list := source.List(); list != nil {
+				t.Errorf("%s: got %v", c.name, list)
+			}
+			continue
+		}
+		for _, use := range []Use{Hidden, Read} {
+			p, _ := ParsePath(c.path)
+			p.Use = use
+			aliases := Aliases{Paths: []Path{p}}
+			aliases.AddKnown(relay.List(), Route{c.here})
+			renames := aliases.Renames()
+			if renames == nil {
+				t.Errorf("%s: no alias in %v applies", c.name, relay.List())
+				continue
+			}
+			got, err := renames.AppendPlain(new(Scratch), nil, []byte(c.value))
+			if err != nil || strings.ReplaceAll(string(got), "\t", "") != c.want {
+				t.Errorf("%s: the stage sees %s, %v; want %s", c.name, got, err, c.want)
+			}
+		}
+	}
+}
