@@ -63,7 +63,26 @@ func (t tail) checkOutput(ctx context.Context, result *pipeline.Result) error {
 
 // dropOvertaken removes the overtaken rows among the records [first, end) of a run. It returns the records of which nothing
 // remains, and counts them as filtered.
-func (t tail) dropOvertaken(result *pipeline.Result, first, end int) (omitted map[int]bool, _ error) {
+func (t tail) dropOvertaken(result *pipeline.Result, first, end int) (map[int]bool, error) {
+	omitted, err := t.admitRows(result, func(source int) bool { return first <= source && source < end })
+	for range omitted {
+		t.tally.Omit(pipeline.OutcomeStored)
+		t.tally.Count(pipeline.OutcomeFiltered)
+	}
+	return omitted, err
+}
+
+// restoreOrder notes the rows of a run again, after a rollback of the state. The stretch ends before the offset next.
+func (t tail) restoreOrder(result *pipeline.Result, base, next int64) error {
+	_, err := t.admitRows(result, func(source int) bool {
+		offset := base + int64(t.source[source].OffsetDelta)
+		return t.begin <= offset && offset < next
+	})
+	return err
+}
+
+// admitRows is dropOvertaken without the counting, for the records that the stretch has taken.
+func (t tail) admitRows(result *pipeline.Result, taken func(source int) bool) (omitted map[int]bool, _ error) {
 	by := t.through.Partitioning()
 	if !by.Orders || !t.meta.IsTail() || t.table == nil {
 		return nil, nil
@@ -73,12 +92,11 @@ func (t tail) dropOvertaken(result *pipeline.Result, first, end int) (omitted ma
 	if source == nil {
 		return nil, nil
 	}
-	rows := lastRows{state: t.table.Stage(orderStage), now: time.Now().UnixMilli(), output: t.output.Name}
-	rows.state.Begin(rows.now)
+	rows := lastRows{table: t.table, now: time.Now().UnixMilli(), output: t.output.Name}
 	overtaken := func(e pipeline.Emitted) bool {
 		from, ok := t.envelope(e.Source)
 		topic := cmp.Or(e.Topic, t.output.Name)
-		if to := image.Topic(topic); !ok || e.Key == nil || e.Source < first || e.Source >= end || to == nil || !to.Compacted() ||
+		if to := image.Topic(topic); !ok || e.Key == nil || !taken(e.Source) || to == nil || !to.Compacted() ||
 			e.Topic != "" && result.Outcome(e.Source) == pipeline.OutcomeDeadLettered {
 			return false
 		}
@@ -96,23 +114,22 @@ func (t tail) dropOvertaken(result *pipeline.Result, first, end int) (omitted ma
 		return true
 	}
 	result.Own, result.Routed = slices.DeleteFunc(result.Own, overtaken), slices.DeleteFunc(result.Routed, overtaken)
-	rows.state.Flush()
+	if rows.state != nil {
+		rows.state.Flush()
+	}
 	if omitted != nil {
 		for _, e := range slices.Concat(result.Own, result.Routed) {
 			delete(omitted, e.Source)
 		}
 		maps.DeleteFunc(omitted, func(source int, _ bool) bool { return result.Outcome(source) != pipeline.OutcomeStored })
 	}
-	for range omitted {
-		t.tally.Omit(pipeline.OutcomeStored)
-		t.tally.Count(pipeline.OutcomeFiltered)
-	}
 	return omitted, t.table.Err()
 }
 
 // lastRows has the origin of the last row that a tail has written for each topic and key.
 type lastRows struct {
-	state   *state.Stage
+	table   *state.Table
+	state   *state.Stage // nil before the first row, so that a derivation without a compacted topic stores nothing
 	now     int64
 	output  string
 	key     []byte
@@ -121,6 +138,10 @@ type lastRows struct {
 
 // admit notes the next row of a key, unless it is overtaken.
 func (r *lastRows) admit(topic string, key []byte, next rowOrigin) bool {
+	if r.state == nil {
+		r.state = r.table.Stage(orderStage)
+		r.state.Begin(r.now)
+	}
 	digest := sha256.Sum256(key) // so that the state keeps no key of a deleted row
 	if r.key = append(r.key[:0], digest[:16]...); topic != r.output {
 		r.key = append(r.key, topic...)

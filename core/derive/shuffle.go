@@ -65,7 +65,7 @@ func (h head) assign(ctx context.Context, result *pipeline.Result) error {
 			return err
 		}
 	}
-	return h.through.Partitioning().Assign(ctx, result.Own, h.number, h.output.Partitions)
+	return h.through.Partitioning().Assign(ctx, result.Own, h.compared, h.number, h.output.Partitions)
 }
 
 // forward adds the parts of one source record to the shuffle topic. The partition of the first part counts the record.

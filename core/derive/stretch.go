@@ -48,8 +48,9 @@ type stretch struct {
 	parts      account.Partial    // in a tail: of the split record whose last part is still to come
 	discards   map[int]bool       // in a step: the indexes in source of the records that count as discarded
 
-	state       *pipeline.State // nil if the derivation keeps none
-	stateBefore int64           // its size at begin
+	state       *pipeline.State   // nil if the derivation keeps none
+	stateBefore int64             // its size at begin
+	compared    map[string][]byte // of the batch at hand; see pipeline.State.Keys
 }
 
 // newStretch begins an attempt with a pipeline. One that repeats an earlier attempt uses only the topics of the plan.
@@ -269,10 +270,13 @@ func (s *stretch) transform(ctx context.Context, x *transform.Transformer, batch
 			if next, err = s.take(x, batch.BaseOffset(), behind()); next > s.begin {
 				s.answers.Keep()
 			}
-			if err == nil && next < behind() && s.state != nil && !s.through.Partitioning().Orders { // the state must end before next
+			if err == nil && next < behind() && s.state != nil && len(s.through.StateNames()) > 0 { // the state must end before next
 				s.table.Rollback(mark)
 				s.state.End = next
-				return next, s.runPart(ctx, x, in)
+				if err := s.runPart(ctx, x, in); err != nil {
+					return 0, err
+				}
+				return next, tail{s}.restoreOrder(&x.Result, batch.BaseOffset(), next)
 			}
 			if err != nil || next < behind() {
 				return next, err

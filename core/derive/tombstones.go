@@ -6,6 +6,7 @@ import (
 	"math"
 	"unicode"
 
+	flowgraph "github.com/wasmill/wasmill/core/flow"
 	"github.com/wasmill/wasmill/core/internal/schema/serde"
 	"github.com/wasmill/wasmill/core/internal/transforms/flows"
 	"github.com/wasmill/wasmill/core/transform"
@@ -81,7 +82,8 @@ func (c *tombstoneCheck) check(r pipeline.Rekeying) error {
 		}
 	case r.Old.Key != nil && c.plan.ByKey:
 		seen := c.keys.before(offset)
-		if (kept && seen != keyFlag(keptKey) || seen&keyFlag(unrelatedKey) != 0) && c.deletesRows() {
+		stale := kept && seen != keyFlag(keptKey)
+		if stale && c.through.Partitioning().HidesOldKeys || (stale || seen&keyFlag(unrelatedKey) != 0) && c.deletesRows() {
 			return serde.ErrUnknownKey
 		}
 	}
@@ -92,7 +94,7 @@ func (c *tombstoneCheck) deletesRows() bool {
 	if !c.asked {
 		image := c.Loader.Image()
 		placement := transform.Placement{Loader: c.Loader, Image: image, Graph: flows.Of(image)}
-		c.asked, c.reachesTable = true, placement.ReachesTable(c.ctx, c.meta.Declared().Name)
+		c.asked, c.reachesTable = true, placement.ReachesTable(c.ctx, flowgraph.Derivation.Named(c.meta.Declared().Name))
 	}
 	return c.reachesTable
 }

@@ -65,8 +65,8 @@ type Grouping struct {
 	Regroups bool `json:"regroups,omitempty"`
 	// WasSplit means that the groups of the replaced version already span partitions, so an update may keep its state.
 	WasSplit bool `json:"was_split,omitempty"`
-	// Orders means that stateless stages write new keys to a compacted topic. The tail then keeps an older row from following
-	// a newer one. It has only the stages from the first one that routes to such a topic.
+	// Orders means that the stages pass rows with new keys to a compacted topic. The tail then keeps an older row from following
+	// a newer one. It has only the stages from the first one that is stateful or routes to such a topic.
 	Orders bool `json:"orders,omitempty"`
 	// Merged means that a derivation upstream has given the rows new keys, so their order in a partition says nothing.
 	Merged bool `json:"merged,omitempty"`

@@ -21,6 +21,8 @@ type step struct {
 	keyHash bool   // see serde.Stage.KeyHash
 	rekey   string // the setting "tombstones" of rekey
 	since   int64  // see schema.Path.Since
+
+	earlyRekey bool // see builtin.KeepsTombstones
 }
 
 // describeAll describes resolved stages.
@@ -32,7 +34,7 @@ func (l *Loader) describeAll(ctx context.Context, image *metadata.Image, stages 
 		if m == nil {
 			return nil, errcode.New(errcode.UnknownModule, "stage %d names module %s@%d, which does not exist", i, s.Module, s.Version)
 		}
-		name, err := l.Builtin(ctx, m.SHA256)
+		hash, err := l.unsigned(ctx, m.SHA256)
 		if err != nil && ctx.Err() != nil {
 			return nil, runError(err)
 		} else if err != nil {
@@ -42,8 +44,9 @@ func (l *Loader) describeAll(ctx context.Context, image *metadata.Image, stages 
 		if err != nil { // the stage cannot be loaded, but its earlier output may still be read
 			config = s.Config
 		}
+		name := builtin.Name(hash)
 		all[i] = step{Stage: s, Plugin: builtin.Describe(name, config), plugin: name, keyHash: builtin.HashesKeys(name, config)}
-		all[i].rekey = builtin.Tombstones(name, config)
+		all[i].rekey, all[i].earlyRekey = builtin.Tombstones(name, config), builtin.KeepsTombstones(hash)
 	}
 	return all, nil
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/wasmill/wasmill/core/internal/schema/serde"
 	"github.com/wasmill/wasmill/core/internal/security/secretkey"
 	"github.com/wasmill/wasmill/core/internal/transforms/resume"
+	"github.com/wasmill/wasmill/core/internal/transforms/shuffle"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/rollout"
 	"github.com/wasmill/wasmill/wasm/abi"
@@ -73,7 +74,7 @@ type Loader struct {
 	schemas     *serde.Cache
 	tables      *lookup.Manager
 	views       *viewCache
-	builtins    sync.Map // module hash → result of Builtin
+	builtins    sync.Map // module hash → result of unsigned
 	verified    sync.Map // module hash → result of signature.Verify
 }
 
@@ -124,6 +125,9 @@ func (l *Loader) Try(ctx context.Context, spec Spec) (*Pipeline, error) {
 		return nil, err
 	}
 	if err := l.checkTableRoutes(ctx, image, spec); err != nil {
+		return nil, err
+	}
+	if err := l.checkSplit(ctx, image, spec); err != nil {
 		return nil, err
 	}
 	return l.compile(ctx, spec, nil)
@@ -248,9 +252,11 @@ func (l *Loader) compileStages(
 	if err != nil {
 		return nil, nil, fmt.Errorf("%s: %w", spec.Name, err)
 	}
+	described := shuffleStages(all)
 	for i := range stages {
 		l.setCodec(ctx, spec, all, i, &stages[i])
-		stages[i].Rekeys = all[i].followsTombstones()
+		stages[i].Rekeys, stages[i].CheckRekey = all[i].followsTombstones(), l.checkTombstones(spec, all, i)
+		stages[i].ComparesKeys = shuffle.GetsSourceKeys(described, i)
 	}
 	tables, err := l.bindTables(image, spec, all, stages)
 	if err != nil {

@@ -97,8 +97,8 @@ func (p Placement) Merged(ctx context.Context, topic string) (merged bool) {
 	return merged
 }
 
-// ReachesTable reports whether the tombstones that a derivation writes can reach a compacted topic.
-func (p Placement) ReachesTable(ctx context.Context, derivation string) bool {
+// ReachesTable reports whether the tombstones of some nodes can reach a compacted topic, or are in one.
+func (p Placement) ReachesTable(ctx context.Context, from ...flow.Node) bool {
 	passes := func(n flow.Node) bool {
 		if n.Kind != flow.Derivation {
 			return true
@@ -109,8 +109,9 @@ func (p Placement) ReachesTable(ctx context.Context, derivation string) bool {
 	follows := func(e flow.Edge) bool {
 		return (e.Kind == flow.Read || e.Kind == flow.Records || e.Kind == flow.Route && !e.Possible) && passes(e.From)
 	}
-	return slices.ContainsFunc(topicNames(p.Graph.Downstream(follows, flow.Derivation.Named(derivation))), func(name string) bool {
-		return p.Image.Topic(name).Compacted()
+	return slices.ContainsFunc(topicNames(slices.Concat(from, p.Graph.Downstream(follows, from...))), func(name string) bool {
+		t := p.Image.Topic(name)
+		return t != nil && t.Compacted()
 	})
 }
 

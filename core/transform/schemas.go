@@ -58,22 +58,28 @@ func valueSubject(image *metadata.Image, topic string) string {
 
 // Builtin returns the built-in plugin that the module with a SHA-256 is, with or without signatures, or "".
 func (l *Loader) Builtin(ctx context.Context, hash string) (string, error) {
-	if name := builtin.Name(hash); name != "" {
-		return name, nil
+	hash, err := l.unsigned(ctx, hash)
+	return builtin.Name(hash), err
+}
+
+// unsigned returns the SHA-256 that a module has without its signatures.
+func (l *Loader) unsigned(ctx context.Context, hash string) (string, error) {
+	if builtin.Name(hash) != "" {
+		return hash, nil
 	}
-	if name, known := l.builtins.Load(hash); known {
-		return name.(string), nil
+	if plain, known := l.builtins.Load(hash); known {
+		return plain.(string), nil
 	}
 	wasm, err := l.Modules.Get(ctx, hash)
 	if err != nil {
 		return "", err
 	}
-	name := ""
+	plain := hash
 	if body, err := signature.Unsigned(wasm); err == nil && len(body) < len(wasm) {
-		name = builtin.Name(fmt.Sprintf("%x", sha256.Sum256(body)))
+		plain = fmt.Sprintf("%x", sha256.Sum256(body))
 	}
-	l.builtins.Store(hash, name)
-	return name, nil
+	l.builtins.Store(hash, plain)
+	return plain, nil
 }
 
 // requirement returns the schemas that a topic requires.

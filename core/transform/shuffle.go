@@ -32,8 +32,10 @@ type Partitioning struct {
 	Head uint64
 	// Rekeys and Aggregates say that a stage is the built-in plugin rekey or aggregate.
 	Rekeys, Aggregates bool
-	// CountsKeys says that the first stateful stage is aggregate, and groups by the keys of the source.
-	CountsKeys bool
+	// HidesOldKeys says that the old key of a tombstone could show data that the stages mask.
+	HidesOldKeys bool
+	// CountsKeys and ComparesKeys are the results of those functions of package shuffle.
+	CountsKeys, ComparesKeys bool
 	// KeepsPlaces is the result of shuffle.KeepsPlaces.
 	KeepsPlaces bool
 	// Orders and Merged are as in metadata.Grouping. BareTail says that the tail has no stages.
@@ -62,6 +64,7 @@ func (l *Loader) partitioningOf(ctx context.Context, spec Spec) (_ *Partitioning
 	}
 	stages := shuffleStages(all)
 	p := &Partitioning{Output: spec.Output, Rekeys: shuffle.Has(stages, "rekey"), Aggregates: shuffle.Has(stages, "aggregate")}
+	p.HidesOldKeys, p.ComparesKeys = all.hidesOldKeys(), shuffle.ComparesKeys(stages)
 	if p.CountsKeys, p.KeepsPlaces = shuffle.CountsKeys(stages), shuffle.KeepsPlaces(stages); spec.Shuffle == nil {
 		return p, nil
 	}
@@ -70,6 +73,7 @@ func (l *Loader) partitioningOf(ctx context.Context, spec Spec) (_ *Partitioning
 		by = metadata.GroupByKey
 	}
 	p.Orders, p.Merged, p.BareTail = spec.Shuffle.Orders(spec.Stages), spec.Shuffle.Merged, spec.Shuffle.Stage == len(spec.Stages)
+	p.Orders = p.Orders || p.Rekeys && shuffle.Has(stages, "unique") && shuffle.PassesRows(stages)
 	p.Inherited = spec.Shuffle.Inherited
 	if p.Head = spec.Shuffle.Head; spec.Tail {
 		return p, nil
@@ -106,7 +110,8 @@ func shuffleStages(all steps) []shuffle.Stage {
 
 // Assign sets the Partition of each record that goes from a source partition to the shuffle topic. A record that cannot be
 // decoded gets that of the empty group, where the stage fails on it. The error is never a record's fault.
-func (p *Partitioning) Assign(ctx context.Context, records []pipeline.Emitted, source, partitions int32) error {
+// keys is pipeline.State.Keys.
+func (p *Partitioning) Assign(ctx context.Context, records []pipeline.Emitted, keys map[string][]byte, source, partitions int32) error {
 	var codec pipeline.Codec
 	if p.newCodec != nil && partitions > 1 {
 		if codec = p.newCodec(metered(ctx)); codec != nil {
@@ -116,7 +121,10 @@ func (p *Partitioning) Assign(ctx context.Context, records []pipeline.Emitted, s
 	var decoded []byte
 	for i := range records {
 		e := &records[i]
-		value := e.Value
+		key, value := e.Key, e.Value
+		if compared, found := keys[string(key)]; found {
+			key = compared
+		}
 		if codec != nil && value != nil {
 			var err error
 			if decoded, err = codec.Decode(decoded[:0], value); errors.As(err, new(*pipeline.AbortError)) {
@@ -127,8 +135,8 @@ func (p *Partitioning) Assign(ctx context.Context, records []pipeline.Emitted, s
 			value = decoded
 		}
 		if p.Inherited == 0 {
-			e.Partition = p.selector.Partition(e.Key, value, partitions)
-		} else if group := p.selector.Group(e.Key, value); len(group) == 0 {
+			e.Partition = p.selector.Partition(key, value, partitions)
+		} else if group := p.selector.Group(key, value); len(group) == 0 {
 			e.Partition = partitions - 1
 		} else if p.ByPartition {
 			e.Partition = source % p.Inherited

@@ -1,14 +1,62 @@
 package transform
 
 import (
+	"bytes"
+	"context"
 	"slices"
+	"sync/atomic"
 
+	"github.com/wasmill/wasmill/core/flow"
 	"github.com/wasmill/wasmill/core/internal/schema/serde"
+	"github.com/wasmill/wasmill/core/internal/transforms/flows"
+	"github.com/wasmill/wasmill/core/metadata"
+	"github.com/wasmill/wasmill/wasm/abi"
+	"github.com/wasmill/wasmill/wasm/pipeline"
 )
 
 // followsTombstones reports whether a stage is a rekey that should give each tombstone the key of its row.
 func (s step) followsTombstones() bool {
 	return s.plugin == "rekey" && (s.rekey == "" || s.rekey == "rekey")
+}
+
+// hidesOldKeys reports whether the stages mask data and replace the keys of rows. The old key of a tombstone could then show
+// what they mask.
+func (all steps) hidesOldKeys() bool {
+	has := func(test func(step) bool) bool { return slices.ContainsFunc(all, test) }
+	return has(func(s step) bool { return s.followsTombstones() && !s.earlyRekey }) &&
+		has(func(s step) bool { return s.plugin == "redact" || s.plugin == "pii" }) && !has(func(s step) bool { return s.keyHash })
+}
+
+// checkTombstones returns the pipeline.StageSpec.CheckRekey of the stage at an index. A write pipeline or view does not remember
+// whether rows keep their keys, so it fails every tombstone whose old key could leave a row behind or show masked data.
+func (l *Loader) checkTombstones(spec Spec, all steps, index int) func(context.Context, pipeline.Rekeying) error {
+	hides, early := all.hidesOldKeys(), all[index].earlyRekey
+	if !all[index].followsTombstones() || spec.Place == abi.PlaceDerivation || spec.Place == abi.PlaceView && !hides {
+		return nil
+	}
+	type answer struct {
+		image   *metadata.Image
+		reaches bool
+	}
+	var last atomic.Pointer[answer]
+	reachesTable := func(ctx context.Context) bool {
+		a := last.Load()
+		if image := l.Image(); a == nil || a.image != image {
+			placement := Placement{Loader: l, Image: image, Graph: flows.Of(image)}
+			a = &answer{image, placement.ReachesTable(ctx, flow.Pipeline.Named(spec.Topic), flow.Topic.Named(spec.Topic))}
+			last.Store(a)
+		}
+		return a.reaches
+	}
+	return func(ctx context.Context, r pipeline.Rekeying) error {
+		switch key := r.Old.Key; {
+		case r.Old.Value != nil || key == nil || !bytes.Equal(key, r.New.Key):
+		case early && !bytes.HasPrefix(key, []byte("{")): // its producers may rely on the default
+		case hides || reachesTable(ctx):
+			return serde.ErrUnknownKey
+		}
+		return nil
+	}
 }
 
 // tombstones says where the old key of a tombstone has the fields from which the stage at an index makes keys. The fields of a

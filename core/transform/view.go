@@ -6,7 +6,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/internal/transforms/account"
+	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/record"
 	"github.com/wasmill/wasmill/wasm/abi"
 	"github.com/wasmill/wasmill/wasm/pipeline"
@@ -188,4 +190,22 @@ func RefuseRoute(l *pipeline.Leaving) error {
 		return nil
 	}
 	return fmt.Errorf("a view cannot route records (to %q); use a write pipeline or a derivation", l.Topic)
+}
+
+// checkSplit refuses the plugin split in a view or fetch, which would lose all parts of a record but the first. A view that
+// already has the plugin can still be updated.
+func (l *Loader) checkSplit(ctx context.Context, image *metadata.Image, spec Spec) error {
+	if spec.Place != abi.PlaceView || spec.Trial {
+		return nil
+	}
+	find := func(stages []metadata.Stage) int {
+		all, _ := l.describeAll(ctx, image, stages) // compile reports the error
+		return slices.IndexFunc(all, func(s step) bool { return s.plugin == "split" })
+	}
+	at := find(spec.Stages)
+	if old := image.View(spec.Output); at < 0 || old != nil && find(old.Stages) >= 0 {
+		return nil
+	}
+	return errcode.New(errcode.InvalidPipeline, "stage %d: a view or fetch returns one record per offset, so split would lose "+
+		"all elements but the first; use a derivation", at).With("stage", at)
 }

@@ -90,9 +90,9 @@ func TestPauseKeepsStateAndRecords(t *testing.T) {
 func TestAccountsOfAPipelineAndAView(t *testing.T) {
 	t.Parallel()
 	k := newCounter(t, harness.Options{})
-	for _, name := range []string{"validate", "split"} {
-		must(k.c.PutModule(deadline(t), name, must(plugins.Module(name))(t)))(t)
-	}
+	must(k.c.PutModule(deadline(t), "validate", must(plugins.Module("validate"))(t)))(t)
+	// A view refuses the built-in split. With a custom section, it is the user's own module.
+	must(k.c.PutModule(deadline(t), "split", fmt.Appendf(nil, "%s\x00\x02\x01x", must(plugins.Module("split"))(t))))(t)
 	validate := client.Stage{Module: "validate", Config: json.RawMessage(`{"schema":{"properties":{"amount":{"type":"array"}}}}`)}
 	must(k.c.SetPipeline(deadline(t), "visits", []client.Stage{validate}))(t)
 	k.amounts(0, "[1]", "2", "[3,4]")

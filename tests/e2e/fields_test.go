@@ -146,11 +146,13 @@ func (f *fieldFlow) moved() {
 	line := avroRecord("Line", "em<mail", avroString)
 	f.write("moved", changeEvent(avroRecord("Row", "items<lines", `{"type":"array","items":`+line+`}`)), `{"op":"c","after":{"items":[{"em":"a"}]}}`)
 	const split = `split,config={"field":"lines"}`
-	f.want("moved", `{"mail":"[redacted]"}`, "unwrap,encode=json", split, maskPlainMail)
+	f.derive("moved-lines", "moved", "unwrap,encode=json", split, maskPlainMail)
+	f.wantRows("moved-lines", `1={"mail":"[redacted]"}`)
 	f.want("moved", `{"op":"c","after_lines":[{"mail":"[redacted]"}]}`,
 		`project,encode=json,config={"flatten":"_"}`, `redact,config={"mask":["after_lines.mail"]}`)
-	f.want("moved", `{"mail":"[redacted]"}`, "unwrap,encode=json", `lookup,config={"table":"moved","fields":{"l":"after.lines"}}`,
+	f.derive("joined-lines", "moved", "unwrap,encode=json", `lookup,config={"table":"moved","fields":{"l":"after.lines"}}`,
 		`split,config={"field":"l"}`, maskPlainMail)
+	f.wantRows("joined-lines", `1={"mail":"[redacted]"}`)
 }
 
 func (f *fieldFlow) acrossDerivations() {

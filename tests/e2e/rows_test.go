@@ -22,6 +22,9 @@ func TestRowsWithNewKeys(t *testing.T) {
 	for name, test := range map[string]func(*fieldFlow){
 		"tombstones": (*fieldFlow).tombstonesFindTheirRows, "routes": (*fieldFlow).routedRowsAreOrdered,
 		"downstream": (*fieldFlow).rowsAreOrderedDownstream, "key schemas": (*fieldFlow).countsSurviveAKeySchema,
+		"old keys": (*fieldFlow).oldKeysDoNotPass, "unique": (*fieldFlow).uniqueRowsAreOrdered,
+		"later rekey": (*fieldFlow).unorderedRowsAreReported, "unique keys": (*fieldFlow).duplicatesSurviveAKeySchema,
+		"split": (*fieldFlow).viewsRefuseSplit, "pause": (*fieldFlow).orderSurvivesAPause,
 	} {
 		t.Run(name, func(t *testing.T) { test(&fieldFlow{T: t, b: b, c: c}) })
 	}
@@ -178,4 +181,164 @@ func (f *fieldFlow) countsSurviveAKeySchema() {
 		}
 	}
 	f.wantRows("visit-counts", want...)
+}
+
+// refused runs a command that must fail with a reason.
+func (f *fieldFlow) refused(reason string, args ...string) {
+	f.Helper()
+	if r := harness.Run(f.T, []string{"WASMILL_SERVER=" + f.b.URL}, args...); r.Code == 0 || !strings.Contains(r.Stderr, reason) {
+		f.Errorf("%s: %+v", args, r)
+	}
+}
+
+func (f *fieldFlow) oldKeysDoNotPass() {
+	const row, mask = `{"id":1}`, `redact,config={"mask":["mail"]}`
+	const dropping, keeping = `rekey,on_error=drop,config={"fields":["id"]}`, `rekey,config={"fields":["id"],"tombstones":"keep"}`
+	for i, c := range []struct {
+		cleanup string
+		stages  []string
+		feeds   bool // a derivation copies the topic to a compacted one
+		want    []string
+	}{
+		{"compact", []string{dropping}, false, []string{"1=" + row, "1="}},
+		{"delete", []string{dropping}, true, []string{"1=" + row, "1="}},
+		{"delete", []string{dropping, mask}, false, []string{"1=" + row, "1="}},
+		{"delete", []string{dropping}, false, []string{"1=" + row, "ann@example.com=", "1="}},
+		{"compact", []string{keeping}, false, []string{"1=" + row, "ann@example.com=", row + "="}},
+	} {
+		name := fmt.Sprint("written-", i)
+		f.cli("topic", "create", name, "--cleanup", c.cleanup, "--partitions", "1")
+		args := []string{"pipeline", "set", name}
+		for _, stage := range c.stages {
+			args = append(args, "-s", stage)
+		}
+		f.cli(args...)
+		if c.feeds {
+			f.derive(name+"-table", name, "pass")
+		}
+		f.send(name, 0, 0, "ann@example.com", row)
+		f.send(name, 0, 1, "ann@example.com", "")
+		f.send(name, 0, 2, row, "")
+		f.wantRows(name, c.want...)
+	}
+
+	topic(f.T, f.c, "people", 1)
+	topic(f.T, f.c, "masked-people", 1)
+	f.send("people", 0, 0, "ann@example.com", row)
+	f.send("people", 0, 1, "ann@example.com", "")
+	f.cli("derive", "create", "masked-people", "--topic", "people", "--output", "masked-people", "-s", mask, "-s", rekeyByID)
+	f.counted("masked-people", 2)
+	f.wantRows("masked-people", "1="+row)
+	f.cli("view", "create", "people-view", "--topic", "people", "-s", mask, "-s", rekeyByID)
+	f.wantRows("people-view", "1="+row)
+}
+
+func (f *fieldFlow) uniqueRowsAreOrdered() {
+	const newer, older = `{"id":1,"v":2}`, `{"id":1,"v":1}`
+	const byKey, byField = `unique,config={"within":"1ms"}`, `unique,config={"by":"value.v","within":"1d"}`
+	topic(f.T, f.c, "edits", 2)
+	topic(f.T, f.c, "edits-by-id", 1)
+	f.cli("derive", "create", "edits-by-id", "--topic", "edits", "--output", "edits-by-id", "-s", rekeyByID)
+	f.derive("edited-0", "edits", rekeyByID, byKey)
+	f.derive("edited-1", "edits", rekeyByID, byField)
+	f.derive("edited-2", "edits", byKey, rekeyByID)
+	f.derive("edited-3", "edits", byField, rekeyByID)
+	f.derive("edited-4", "edits-by-id", byField)
+	const derivations = 5
+	f.send("edits", 0, 20, "a", newer)
+	for i := range derivations {
+		f.counted(fmt.Sprint("edited-", i), 1)
+	}
+	f.send("edits", 1, 10, "b", older)
+	for i := range derivations {
+		name := fmt.Sprint("edited-", i)
+		f.counted(name, 2)
+		f.wantRows(name, "1="+newer)
+		if d := must(f.c.Derivation(deadline(f.T), name))(f.T); len(d.Warnings) > 0 {
+			f.Errorf("%s: %q", name, d.Warnings)
+		}
+	}
+}
+
+// A pause in the middle of a batch rolls the state back, including the order of the rows before it.
+func (f *fieldFlow) orderSurvivesAPause() {
+	const newer, older, unique = `{"id":1,"v":2}`, `{"id":1,"v":1}`, `unique,config={"by":"value","within":"1d"}`
+	const validate = `validate,on_error=%s,config={"schema":{"required":["v"]}}`
+	topic(f.T, f.c, "revisions", 2)
+	produceBatch(f.T, f.c, "revisions", 0, recordtest.Build(f.T, record.BuilderOptions{},
+		record.Record{Timestamp: 1_600_000_000_020, Value: []byte(newer)}, record.Record{Timestamp: 1_600_000_000_020, Value: []byte(`{"id":2}`)}))
+	f.derive("revised", "revisions", rekeyByID, unique, fmt.Sprintf(validate, "pause"))
+	replicatest.Await(f.T, "the derivation pauses", func() bool { return must(f.c.Derivation(deadline(f.T), "revised"))(f.T).Paused })
+	f.cli("derive", "create", "revised", "--topic", "revisions", "--output", "revised", "-s", rekeyByID, "-s", unique,
+		"-s", fmt.Sprintf(validate, "drop"))
+	f.cli("derive", "resume", "revised")
+	f.send("revisions", 1, 10, "b", older)
+	f.counted("revised", 3)
+	f.wantRows("revised", "1="+newer)
+}
+
+func (f *fieldFlow) unorderedRowsAreReported() {
+	topic(f.T, f.c, "drafts", 2)
+	topic(f.T, f.c, "drafts-by-id", 1)
+	f.derive("last-draft", "drafts-by-id", "pass")
+	f.derive("first-draft", "drafts-by-id", `unique,config={"within":"1d"}`)
+	f.cli("derive", "create", "drafts-by-id", "--topic", "drafts", "--output", "drafts-by-id", "-s", rekeyByID)
+	f.cli("derive", "create", "first-draft", "--topic", "drafts-by-id", "--output", "first-draft", "-s", `unique,config={"within":"2d"}`)
+	for _, name := range []string{"last-draft", "first-draft"} {
+		if d := must(f.c.Derivation(deadline(f.T), name))(f.T); !d.SplitGroups || !strings.Contains(fmt.Sprint(d.Warnings), "older row") {
+			f.Errorf("before the replay: %+v", d)
+		}
+		f.cli("derive", "replay", name, "--from", "earliest")
+		if d := must(f.c.Derivation(deadline(f.T), name))(f.T); d.SplitGroups || d.Repartition == nil {
+			f.Errorf("after the replay: %+v", d)
+		}
+	}
+}
+
+func (f *fieldFlow) duplicatesSurviveAKeySchema() {
+	const partitions, users, unique = 3, 4, `unique,config={"within":"1d"}`
+	first, wider := f.register("signups-key", avroRecord("K", "id", `"int"`)), f.register("signups-key", avroRecord("K", "id", avroLong))
+	topic(f.T, f.c, "signups", partitions)
+	f.derive("new-users", "signups", unique)
+	f.derive("signup-counts", "signups", `unique,config={"by":"value","within":"1d"}`, "aggregate")
+	var kept, counts []string
+	var sent int64
+	key := func(id int, user int64) string {
+		return string(binary.AppendVarint(binary.BigEndian.AppendUint32([]byte{0}, uint32(id)), user))
+	}
+	send := func(key, value string, isKept bool) {
+		f.send("signups", record.PartitionForKey([]byte(key), partitions), 0, key, value)
+		if isKept {
+			kept = append(kept, key+"="+value)
+		}
+		sent++
+		f.counted("new-users", sent)
+		f.counted("signup-counts", sent)
+		awaitEnd(f.T, f.c, "new-users", 0, int64(len(kept)))
+	}
+	for count, id := range []int{first, wider} {
+		for user := range int64(users) {
+			send(key(id, user), fmt.Sprint(sent), id == first)
+			counts = append(counts, fmt.Sprintf(`%s={"count":%d}`, key(first, user), count+1))
+		}
+	}
+	f.wantRows("signup-counts", counts...)
+	send(key(wider, 0), "", true) // the records keep their own keys
+	send(key(first, 0), `"again"`, true)
+	send(key(wider, users), `"new"`, true)
+	send(key(first, users), `"old"`, false)
+	f.wantRows("new-users", kept...)
+}
+
+func (f *fieldFlow) viewsRefuseSplit() {
+	topic(f.T, f.c, "lists", 1)
+	f.send("lists", 0, 0, "a", "[1,2]")
+	f.cli("view", "create", "all-lists", "--topic", "lists", "-s", "pass")
+	f.derive("elements", "lists", "split")
+	f.refused("use a derivation", "view", "create", "first-elements", "--topic", "lists", "-s", "split")
+	f.refused("use a derivation", "view", "create", "all-lists", "--topic", "lists", "-s", "split")
+	_, err := f.c.FetchPartition(deadline(f.T), client.PartitionFetch{Topic: "lists", Offset: "0", Stages: []client.AdHocStage{{Module: "split"}}})
+	if err == nil || !strings.Contains(err.Error(), "use a derivation") {
+		f.Errorf("a fetch: %v", err)
+	}
 }

@@ -130,8 +130,10 @@ func (t *trial) overtaken(to *topic, m message) bool {
 
 func (t *trial) write(to *topic, m message, o outcome) {
 	if o == stored {
-		// Only a record with a single row counts as filtered when that row is overtaken.
-		if t.rows++; t.rows > 1 {
+		// Only a record with a single row counts as filtered when that row is overtaken. With unique by a field, one
+		// partition gets all rows, and can tell whether all are overtaken.
+		t.rows++
+		if t.rows > 1 && !slices.ContainsFunc(t.version.stages, func(s *stage) bool { return s.module == "unique" }) {
 			t.note(stored)
 		}
 		if t.overtaken(to, m) && t.choose(2) == 1 {

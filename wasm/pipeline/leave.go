@@ -28,7 +28,7 @@ func (r *run) check(i int, group []abi.Action) (own *record.Record, why error) {
 			return nil, errKeyChanged
 		}
 		if r.showsKeys() && !r.isTimed(i) {
-			if err := r.in.Rekey(Rekeying{Source: r.source(i), Old: &r.from.records[i], New: rec}); err != nil {
+			if err := r.showKeys(Rekeying{Source: r.source(i), Old: &r.from.records[i], New: rec}); err != nil {
 				return nil, err
 			}
 		}
@@ -47,7 +47,16 @@ func (r *run) check(i int, group []abi.Action) (own *record.Record, why error) {
 	return own, nil
 }
 
-func (r *run) showsKeys() bool { return r.current.rekeys && r.in.Rekey != nil }
+func (r *run) showsKeys() bool {
+	return r.current.checkRekey != nil || r.current.rekeys && r.in.Rekey != nil
+}
+
+func (r *run) showKeys(change Rekeying) error {
+	if check := r.current.checkRekey; check != nil {
+		return check(r.ctx, change)
+	}
+	return r.in.Rekey(change)
+}
 
 // asks reports whether somebody wants to know of a record that leaves the pipeline.
 func (r *run) asks(l *Leaving) bool {

@@ -54,6 +54,10 @@ type StageSpec struct {
 	KeepsKeys bool
 	// Rekeys shows the records that the module passes on to Input.Rekey.
 	Rekeys bool
+	// CheckRekey, if set, is asked in place of Input.Rekey.
+	CheckRekey func(context.Context, Rekeying) error
+	// ComparesKeys gives a stateful module the keys of State.Keys.
+	ComparesKeys bool
 
 	// MayRoute reports whether the module may write to another topic. nil allows all.
 	MayRoute func(topic string) bool
@@ -159,6 +163,8 @@ type stage struct {
 	plainOutputs bool // see abi.ExportPlainOutputs
 	keepsKeys    bool
 	rekeys       bool
+	checkRekey   func(context.Context, Rekeying) error
+	comparesKeys bool
 	decodedKeys  bool // see abi.ExportDecodedKeys
 
 	exhausted atomic.Int64 // records in a row that the module did not come to an end on
@@ -186,6 +192,7 @@ func Compile(ctx context.Context, e *engine.Engine, source ModuleSource, spec Sp
 			st.newCodec = s.OptionalCodec
 		}
 		st.tables, st.openTables, st.keepsKeys, st.rekeys = s.Tables, s.OpenTables, s.KeepsKeys, s.Rekeys
+		st.checkRekey, st.comparesKeys = s.CheckRekey, s.ComparesKeys
 		if st.stateful {
 			st.stateName = p.nameState(cmp.Or(s.StateName, s.Module))
 		}

@@ -218,6 +218,9 @@ func (r *run) process(a, b int, searching bool) error {
 // selectRecords makes records [a, b) of r.from the input of the next call.
 func (r *run) selectRecords(a, b int) {
 	r.call.Records = r.input(a, b)
+	if r.current.comparesKeys && r.current.stateful && !r.call.Timer {
+		r.call.Records = r.state.compared(r.call.Records)
+	}
 	r.call.Salt = abi.Salt{Batch: r.in.Nonce, Stage: int64(r.current.index)}
 	if r.call.Offset(0) < 0 {
 		r.call.Salt.Source = max(r.in.BaseOffset, 0) + int64(r.in.Records[r.source(a)].OffsetDelta)

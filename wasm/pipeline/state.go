@@ -36,6 +36,18 @@ type State struct {
 	// Tick, unless nil, makes the run advance stream time. Its input is then one placeholder, which no stage sees. The
 	// outputs of timers have the placeholder as their source.
 	Tick *state.Tick
+	// Keys maps the key of a record to the one that a stage with StageSpec.ComparesKeys gets. A record that the stage keeps
+	// has its own key afterward.
+	Keys map[string][]byte
+}
+
+// compared returns the input of a call of a stage with StageSpec.ComparesKeys, which is one record.
+func (s *State) compared(input []record.Record) []record.Record {
+	if key, found := s.Keys[string(input[0].Key)]; found {
+		input = []record.Record{input[0]}
+		input[0].Key = key
+	}
+	return input
 }
 
 type stateKey struct{}

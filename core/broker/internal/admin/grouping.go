@@ -24,6 +24,7 @@ func (svc *Topics) groupings(image *metadata.Image) groupings {
 // analysis is the result of shuffle.Analyze.
 type analysis struct {
 	metadata.Grouping
+	groups  metadata.Grouping // as it would be without shuffle.Order
 	certain bool
 	// needsFlow means that the stages are exact only under metadata.FlowVersion: they keep state, whose timers and groups
 	// depend on other steps, read tables, place records by a new key, or may compute a route that a join must wait for.
@@ -42,8 +43,10 @@ func (g groupings) analyze(
 		described[i].Stateful, described[i].RoutesRows = stateful(stages[i]), g.routesRows(stages[i], described[i].Plugin, output)
 	}
 	a.Grouping, a.certain = shuffle.Analyze(described, g.Scattered(ctx, topic))
-	if to := g.Image.Topic(output); !a.Stateful {
-		if order, ok := shuffle.Order(described, to != nil && to.Compacted(), g.Merged(ctx, topic)); ok {
+	a.groups = a.Grouping
+	if from, to := g.Image.Topic(topic), g.Image.Topic(output); shuffle.PassesRows(described) {
+		order, ok := shuffle.Order(described, to != nil && to.Compacted(), g.Merged(ctx, topic))
+		if ok && (!a.Stateful || order.Merged || from != nil && from.Partitions > 1) {
 			a.Grouping = order
 		}
 	}
@@ -88,15 +91,37 @@ func (g groupings) split(ctx context.Context, d *metadata.Derivation) (may, cert
 	if err != nil { // a version that cannot be loaded must remain replaceable
 		return true, false
 	}
-	may = a.Spans(g.Image.Topic(d.Topic), d)
-	a.Regroups = a.Regroups && a.certain
-	return may, a.Spans(g.Image.Topic(d.Topic), d)
+	may = a.groups.Spans(g.Image.Topic(d.Topic), d)
+	a.groups.Regroups = a.groups.Regroups && a.certain
+	return may, a.groups.Spans(g.Image.Topic(d.Topic), d)
 }
 
-// warning describes groups that span partitions; it is empty if there are none.
+// unordered reports whether a derivation lacks the repartitioning that its rows need: it predates that, or the flow around it has
+// changed.
+func (g groupings) unordered(ctx context.Context, d *metadata.Derivation) bool {
+	if d == nil {
+		return false
+	}
+	described, _ := g.Loader.ShuffleStages(ctx, g.Image, d.Stages) // the derivation reports the error
+	if mixes := shuffle.Has(described, "rekey") && g.Image.Topic(d.Topic).Partitions > 1; !mixes && !g.Merged(ctx, d.Topic) {
+		return false
+	}
+	a, err := g.stored(ctx, d)
+	if err != nil || !a.Orders {
+		return false
+	}
+	s := d.Shuffle
+	return s == nil || a.Merged && !s.Merged || s.Stage > a.Stage || !a.Stateful && !s.Orders(d.Stages) ||
+		s.By != a.By && s.By != "" && g.Image.Topic(s.Topic()).Partitions > 1
+}
+
+// warning describes groups that span partitions, or rows that are out of order; it is empty if there are none.
 func (g groupings) warning(ctx context.Context, d *metadata.Derivation) (text string, certain bool) {
 	may, certain := g.split(ctx, d)
-	if !may {
+	if !certain && g.unordered(ctx, d) {
+		return "rows with new keys go to a compacted topic in the order in which they arrive, so an older row can replace a newer one; " +
+			"replay the derivation to put them in order", true
+	} else if !may {
 		return "", false
 	}
 	text = fmt.Sprintf("the records of a group can be in several partitions of topic %q, and each partition has its own state; "+
@@ -121,11 +146,14 @@ func (svc *Derivations) group(ctx context.Context, c *metadata.PutDerivation) er
 	if err != nil {
 		return err
 	}
+	if a.Stateful && g.unordered(ctx, old) && old.KeepsState(g.Image) && (old.Shuffle == nil || old.Shuffle.By != a.By) {
+		a.Grouping = a.groups // the state cannot move; warning reports the order
+	}
 	may, certain := g.split(ctx, old)
 	a.WasSplit = certain || may && !a.certain
 	if svc.agreesOnFlow(ctx, a) {
 		c.Grouping = &a.Grouping
-	} else if a.Stateful && a.Spans(source, old) && !a.WasSplit {
+	} else if a.Stateful && a.groups.Spans(source, old) && !a.WasSplit {
 		return errcode.New(errcode.UnsupportedVersion, "derivation %s groups records across the partitions of topic %s, which needs "+
 			"format version %d; upgrade all brokers and finalize the upgrade", c.Name, c.Topic, metadata.FlowVersion)
 	}

@@ -14,8 +14,10 @@ import (
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker"
 	"github.com/wasmill/wasmill/core/broker/internal/brokertest"
+	"github.com/wasmill/wasmill/core/broker/internal/shape"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/internal/schema/registry"
+	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/record"
 	"github.com/wasmill/wasmill/core/record/recordtest"
 	"github.com/wasmill/wasmill/raftstore/peer"
@@ -69,6 +71,9 @@ func TestConfiguredRoutesAndSplitsNeedNoRecords(t *testing.T) {
 	when := func(condition string) string { return fmt.Sprintf(`{"routes":[{"when":%q,"to":"out"}]}`, condition) }
 	f.topic("in")
 	f.topic("table", "cleanup.policy=compact")
+	// Only a view from an earlier release can have split.
+	_, err := f.Parts.Changes.Serve(f.ctx, metadata.PutView{Name: "in-view", Topic: "in", Stages: shape.StoredStages([]api.Stage{split})}, "")
+	f.check(err)
 	f.want(f.view("in", split), "a view returns only the first part.*use a derivation")
 	f.want(f.derivation("in", "table", split), "keeps only the last of the parts")
 	stage := route(when("key exists"), false)

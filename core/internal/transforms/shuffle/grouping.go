@@ -99,14 +99,12 @@ func Analyze(stages []Stage, rekeyed bool) (g metadata.Grouping, certain bool) {
 	return g, certain
 }
 
-// Order returns the grouping of stateless stages that write rows with new keys to a compacted topic, and false for any others.
+// Order returns the grouping of stages that pass rows with new keys to a compacted topic, and false for any others.
 // compacted describes the output, and merged is metadata.Grouping.Merged.
 func Order(stages []Stage, compacted, merged bool) (_ metadata.Grouping, ok bool) {
 	keyed := 0 // the first stage that gets the new keys
 	for i, s := range stages {
-		if s.Stateful {
-			return metadata.Grouping{}, false
-		} else if s.Plugin == "rekey" {
+		if s.Plugin == "rekey" {
 			keyed = i + 1
 		}
 	}
@@ -115,7 +113,13 @@ func Order(stages []Stage, compacted, merged bool) (_ metadata.Grouping, ok bool
 	if routes >= 0 && (!compacted || keepAllKeys(stages[keyed+routes:])) { // the output needs the partitions of its own keys
 		g.Stage = keyed + routes
 	}
-	return g, (keyed > 0 || merged) && (compacted || routes >= 0)
+	if unique, _ := Analyze(stages, false); unique.Stateful { // one shuffle must serve its groups and the new keys
+		g.Stateful, g.Regroups, g.Stage = true, unique.Regroups, min(g.Stage, unique.Stage)
+		if g.By = unique.By; !keepAllKeys(stages[g.Stage:]) {
+			g.By = ""
+		}
+	}
+	return g, PassesRows(stages) && (keyed > 0 || merged) && (compacted || routes >= 0)
 }
 
 func keepAllKeys(stages []Stage) bool {
@@ -131,8 +135,20 @@ func PassesRows(stages []Stage) bool {
 // repartitioned. An update that adds unique would otherwise move the keys that another partitioner has placed.
 func KeepsPlaces(stages []Stage) bool { return PassesRows(stages) && !Has(stages, "rekey") }
 
-// CountsKeys reports whether the first stateful stage is an aggregate whose groups are the keys of the source.
+// CountsKeys reports whether the first stateful stage other than unique is an aggregate whose groups are the keys of the source.
 func CountsKeys(stages []Stage) bool {
-	at := slices.IndexFunc(stages, func(s Stage) bool { return s.Stateful })
+	at := slices.IndexFunc(stages, func(s Stage) bool { return s.Stateful && s.Plugin != "unique" })
 	return at >= 0 && stages[at].Plugin == "aggregate" && stages[at].by() == metadata.GroupByKey && keepAllKeys(stages[:at])
+}
+
+// ComparesKeys reports whether unique gets the keys of the source, and no module of the user keeps state by their bytes.
+func ComparesKeys(stages []Stage) bool {
+	at := slices.IndexFunc(stages, func(s Stage) bool { return s.Stateful })
+	return at >= 0 && stages[at].Plugin == "unique" && keepAllKeys(stages[:at]) &&
+		!slices.ContainsFunc(stages, func(s Stage) bool { return s.Stateful && s.Plugin == "" })
+}
+
+// GetsSourceKeys reports whether the stage at an index is a unique that gets the keys of the source.
+func GetsSourceKeys(stages []Stage, index int) bool {
+	return stages[index].Plugin == "unique" && keepAllKeys(stages[:index])
 }

@@ -70,7 +70,7 @@ func (h *Health) examineDerivation(d client.Derivation) {
 	if d.SplitGroups {
 		h.Problems = append(h.Problems, problem{
 			What: "derivation", Name: d.Name,
-			Error:  "its groups span the partitions of topic " + d.Topic + ", so each partition has its own totals",
+			Error:  "its groups span the partitions of topic " + d.Topic + ", so each partition has its own totals, or an older row can win",
 			Remedy: "'wasmill derive replay " + d.Name + "' repartitions it, deletes its state and processes the topic again.",
 		})
 	}
