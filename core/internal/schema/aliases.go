@@ -36,14 +36,17 @@ func (a *Aliases) Add(versions []Version, route Route, keepsTypes bool) {
 			continue
 		}
 		change, err := plainUnitChange(p, sources, versions)
-		if a.err = cmp.Or(err, a.err); change == nil {
-			continue
+		if a.err = cmp.Or(err, a.err); change != nil {
+			a.noteUnit(p, change)
 		}
-		if a.units == nil {
-			a.units = map[*Path]*unitChange{}
-		}
-		a.units[p] = change
 	}
+}
+
+func (a *Aliases) noteUnit(p *Path, change *unitChange) {
+	if a.units == nil {
+		a.units = map[*Path]*unitChange{}
+	}
+	a.units[p] = change
 }
 
 // add records the names under which a match in a schema arrives. A stage on the route may have restored any of them.

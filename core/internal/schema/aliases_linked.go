@@ -10,7 +10,7 @@ import (
 
 // Alias says that a field of plain JSON, with all that it contains, can have another path. It lets a cluster follow
 // renames without the schemas and stages that have made the JSON. An Alias without a Path has only the Doubt that the
-// list is incomplete.
+// list is incomplete. One without Other has the Doubt that the time unit of the field has changed.
 type Alias struct {
 	Path     []string `json:"path,omitempty"`
 	Other    []string `json:"other,omitempty"`
@@ -24,13 +24,18 @@ const anyMapKey = "\x00"
 // AliasList collects the aliases of all fields, whereas Aliases collects those of some paths. The zero value is ready.
 type AliasList struct {
 	found map[string]Alias // by aliasKey
+	units map[string]Alias // those without Other, by aliasKey
 	err   error
 }
 
 func aliasKey(path, other []string) string { return fmt.Sprintf("%q %q", path, other) }
 
-// Add searches the versions of a subject, in ascending order, whose values become the JSON by a route.
-func (l *AliasList) Add(versions []Version, route Route) {
+// Add searches the versions of a subject, in ascending order, whose values become the JSON by a route. keepsTypes is as in
+// Aliases.Add.
+func (l *AliasList) Add(versions []Version, route Route, keepsTypes bool) {
+	if keepsTypes {
+		l.addUnits(versions, route)
+	}
 	const pathsPerSearch = 32 // the steps of one search are limited
 	for _, use := range []Use{Read, Hidden} {
 		for paths := range slices.Chunk(changingPaths(versions, use), pathsPerSearch) {
@@ -45,13 +50,52 @@ func (l *AliasList) Add(versions []Version, route Route) {
 	}
 }
 
+func (l *AliasList) addUnits(versions []Version, route Route) {
+	var times [][]string
+	for _, v := range versions {
+		times = append(times, v.Schema.fieldPaths().times...)
+	}
+	for _, keys := range distinct(times) {
+		p := Path{Text: pathText(keys), Readings: [][]string{keys}, Compares: true}
+		change, err := plainUnitChange(&p, []Path{p}, versions)
+		if l.err = cmp.Or(l.err, err); change != nil {
+			l.addUnit(Alias{Path: keys, Doubt: change.err.Error()}, route)
+		}
+	}
+}
+
+func (l *AliasList) addUnit(change Alias, route Route) {
+	for _, keys := range route.targets([][]string{change.Path}) {
+		if !change.changesUnit(route.Sources([]Path{{Readings: [][]string{keys}, Compares: true}})) {
+			continue
+		}
+		if l.units == nil {
+			l.units = map[string]Alias{}
+		}
+		l.units[aliasKey(keys, nil)] = Alias{Path: keys, Doubt: change.Doubt}
+	}
+}
+
+// changesUnit reports whether the alias says that a compared field among sources has another time unit.
+func (a Alias) changesUnit(sources []Path) bool {
+	return len(a.Path) > 0 && a.Other == nil && slices.ContainsFunc(sources, func(p Path) bool {
+		return p.Compares && slices.ContainsFunc(p.Readings, a.isFor)
+	})
+}
+
+func (a Alias) isFor(keys []string) bool {
+	return slices.EqualFunc(a.Path, keys, func(own, key string) bool { return own == key || own == anyMapKey })
+}
+
 // AddKnown adds the aliases of JSON that takes a further route.
-func (l *AliasList) AddKnown(known []Alias, route Route) {
+func (l *AliasList) AddKnown(known []Alias, route Route, keepsTypes bool) {
 	for _, alias := range known {
 		if len(alias.Path) == 0 {
 			l.err = &RenameError{alias.Doubt}
 		} else if len(alias.Path) == len(alias.Other) {
 			l.add(alias, route)
+		} else if alias.Other == nil && keepsTypes {
+			l.addUnit(alias, route)
 		}
 	}
 }
@@ -84,6 +128,9 @@ func (l *AliasList) List() (list []Alias) {
 			list = append(list, a)
 		}
 	}
+	for _, key := range slices.Sorted(maps.Keys(l.units)) {
+		list = append(list, l.units[key])
+	}
 	if text, _ := json.Marshal(list); len(text) > maxBytes || l.err != nil { // plain fields
 		return []Alias{{Doubt: "the link's source has too many renamed fields to list; link a topic whose records still have their schema"}}
 	}
@@ -94,11 +141,11 @@ func (l *AliasList) List() (list []Alias) {
 func changingPaths(versions []Version, use Use) (paths []Path) {
 	counts, all := map[string]int{}, map[string][]string{}
 	for _, v := range versions {
-		fields, aliases := v.Schema.fieldPaths()
-		for _, keys := range distinct(fields) {
+		found := v.Schema.fieldPaths()
+		for _, keys := range distinct(found.fields) {
 			counts[pathText(keys)]++
 		}
-		for _, keys := range slices.Concat(fields, aliases) {
+		for _, keys := range slices.Concat(found.fields, found.aliases) {
 			all[pathText(keys)] = keys
 		}
 	}
@@ -110,29 +157,38 @@ func changingPaths(versions []Version, use Use) (paths []Path) {
 	return paths
 }
 
-// fieldPaths returns the paths of the fields, outermost first, and the paths that end in one of their Avro aliases.
-func (s *Schema) fieldPaths() (fields, aliases [][]string) {
+// schemaPaths has the paths of a schema, outermost first.
+type schemaPaths struct {
+	fields  [][]string
+	aliases [][]string // those that end in an Avro alias of a field
+	times   [][]string // the fields that have a time unit
+}
+
+func (s *Schema) fieldPaths() (found schemaPaths) {
 	type step struct {
 		keys []string
 		of   object
 	}
 	if _, ok := s.format.(renamingFormat); !ok {
-		return nil, nil
+		return found
 	}
 	var queue []step
 	for _, root := range s.format.roots() {
 		queue = append(queue, step{of: root})
 	}
-	for ; len(queue) > 0 && len(fields) < maxTypeNodes; queue = queue[1:] {
+	for ; len(queue) > 0 && len(found.fields) < maxTypeNodes; queue = queue[1:] {
 		outer := slices.Clip(queue[0].keys)
 		for _, m := range queue[0].of.members() {
 			if m.anyKey {
 				m.name = anyMapKey
 			}
 			keys := append(outer, m.name)
-			fields = append(fields, keys)
+			found.fields = append(found.fields, keys)
+			if unitsOf(match{field: m}) != nil {
+				found.times = append(found.times, keys)
+			}
 			for _, name := range m.aliases {
-				aliases = append(aliases, append(outer, name))
+				found.aliases = append(found.aliases, append(outer, name))
 			}
 			for _, o := range m.objects() {
 				if len(keys) < maxAliasDepth {
@@ -141,14 +197,14 @@ func (s *Schema) fieldPaths() (fields, aliases [][]string) {
 			}
 		}
 	}
-	return fields, aliases
+	return found
 }
 
 // maxAliasDepth bounds the paths of a recursive type.
 const maxAliasDepth = 8
 
 // AddKnown is Add for the aliases of plain JSON that reaches the stage by a route.
-func (a *Aliases) AddKnown(known []Alias, route Route) {
+func (a *Aliases) AddKnown(known []Alias, route Route, keepsTypes bool) {
 	for _, alias := range known {
 		if len(alias.Path) == 0 {
 			a.err = &RenameError{alias.Doubt}
@@ -156,7 +212,11 @@ func (a *Aliases) AddKnown(known []Alias, route Route) {
 	}
 	for i := range a.Paths {
 		p := &a.Paths[i]
-		for _, source := range route.Sources([]Path{*p}) {
+		sources := route.Sources([]Path{*p})
+		if at := slices.IndexFunc(known, func(k Alias) bool { return k.changesUnit(sources) }); at >= 0 && keepsTypes {
+			a.noteUnit(p, &unitChange{err: &RenameError{known[at].Doubt}})
+		}
+		for _, source := range sources {
 			for _, keys := range source.Readings {
 				for _, variant := range variantsOf(keys, known, p.Use) {
 					a.add(p, match{keys: keys, trail: plainTrail(variant.Other), doubt: variant.Doubt}, route)
@@ -185,7 +245,7 @@ func variantsOf(keys []string, known []Alias, use Use) []Alias {
 
 // replace returns keys with the other names, if the alias is for the first depth of them.
 func (a Alias) replace(keys []string, depth int) (other []string, ok bool) {
-	if len(a.Other) != depth || !slices.EqualFunc(a.Path, keys[:depth], func(own, key string) bool { return own == key || own == anyMapKey }) {
+	if len(a.Other) != depth || !a.isFor(keys[:depth]) {
 		return nil, false
 	}
 	other = slices.Clone(keys)

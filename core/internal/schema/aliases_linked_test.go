@@ -47,8 +47,8 @@ func TestListedAliasesAreFollowed(t *testing.T) {
 			versions = append(versions, Version{Schema: compiled(t, c.language, text)})
 		}
 		var source, relay AliasList
-		source.Add(versions, Route{c.there})
-		relay.AddKnown(source.List(), Route{stay})
+		source.Add(versions, Route{c.there}, true)
+		relay.AddKnown(source.List(), Route{stay}, true)
 		if c.want == "" {
 			if list := source.List(); list != nil {
 				t.Errorf("%s: got %v", c.name, list)
@@ -59,7 +59,7 @@ func TestListedAliasesAreFollowed(t *testing.T) {
 			p, _ := ParsePath(c.path)
 			p.Use = use
 			aliases := Aliases{Paths: []Path{p}}
-			aliases.AddKnown(relay.List(), Route{c.here})
+			aliases.AddKnown(relay.List(), Route{c.here}, true)
 			renames := aliases.Renames()
 			if renames == nil {
 				t.Errorf("%s: no alias in %v applies", c.name, relay.List())
@@ -69,6 +69,35 @@ func TestListedAliasesAreFollowed(t *testing.T) {
 			if err != nil || strings.ReplaceAll(string(got), "\t", "") != c.want {
 				t.Errorf("%s: the stage sees %s, %v; want %s", c.name, got, err, c.want)
 			}
+		}
+	}
+}
+
+func TestListedUnitChangeFailsAComparison(t *testing.T) {
+	var versions []Version
+	for _, unit := range []string{"millis", "micros"} {
+		versions = append(versions, Version{Registered: 1, Schema: compiled(t, Avro, `{"type":"record","name":"R","fields":[`+
+			`{"name":"at","type":{"type":"long","logicalType":"timestamp-`+unit+`"}},`+
+			`{"name":"day","type":{"type":"int","logicalType":"date"}}]}`)})
+	}
+	stay := Route{{Moves: []Move{Stay}}}
+	var source, relay AliasList
+	source.Add(versions, Route{{Moves: []Move{{To: []string{"row"}, From: [][]string{{}}}}}}, true)
+	relay.AddKnown(source.List(), stay, true)
+	for _, c := range []struct {
+		path            string
+		compares, fails bool
+	}{{"row.at", true, true}, {"row.at", false, false}, {"row.day", true, false}} {
+		p, _ := ParsePath(c.path)
+		p.Compares = c.compares
+		aliases := Aliases{Paths: []Path{p}}
+		aliases.AddKnown(relay.List(), stay, true)
+		var err error
+		if renames := aliases.Renames(); renames != nil {
+			_, err = renames.AppendPlain(new(Scratch), nil, []byte(`{"row":{"at":1,"day":2}}`))
+		}
+		if (err != nil) != c.fails || c.fails && !strings.Contains(err.Error(), "timestamp-micros") {
+			t.Errorf("%+v: got %v from %v", c, err, relay.List())
 		}
 	}
 }

@@ -91,7 +91,7 @@ func (c *stageCodec) findAliases() (err error) {
 		aliases := schema.Aliases{Paths: c.plan.plainPaths}
 		for i, o := range origins {
 			if o.Known != nil {
-				aliases.AddKnown(o.Known, o.Route)
+				aliases.AddKnown(o.Known, o.Route, !o.Retyped)
 			} else {
 				aliases.Add(versions[i], o.Route, !o.Retyped)
 			}

@@ -46,9 +46,9 @@ func (l *AliasLister) List(ctx context.Context, c *Cache) (AliasReport, error) {
 		var aliases schema.AliasList
 		for i, o := range origins {
 			if o.Known != nil {
-				aliases.AddKnown(o.Known, o.Route)
+				aliases.AddKnown(o.Known, o.Route, !o.Retyped)
 			} else {
-				aliases.Add(versions[i], o.Route)
+				aliases.Add(versions[i], o.Route, !o.Retyped)
 			}
 		}
 		report := &AliasReport{List: aliases.List()}
