@@ -54,13 +54,8 @@ func (g *gate) admit(ctx context.Context, t *task, f partition.Fetched) (_ parti
 				return f, false, nil
 			}
 		}
-		for delays := backoff.New(time.Millisecond, 100*time.Millisecond); ; {
-			if open, err = (linkedOrder{t}).check(ctx, source, f); open {
-				break
-			}
-			if err != nil || time.Now().After(until) || !delays.Wait(ctx.Done()) {
-				return f, false, err
-			}
+		if open, err = (linkedTime{t}).admits(ctx, source, f, until); !open {
+			return f, false, err
 		}
 	}
 	if !t.pipeline.ReadsTables() {

@@ -51,7 +51,7 @@ func (h handover) marked(ctx context.Context, log Destination) (bool, error) {
 
 // given reports whether the task is a head that has written the mark.
 func (h handover) given(ctx context.Context, log Destination) (bool, error) {
-	if h.meta.IsTail() || h.meta.Strays == "" {
+	if h.meta.IsTail() {
 		return false, nil
 	}
 	found, err := h.marked(ctx, log)

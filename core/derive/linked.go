@@ -83,7 +83,6 @@ func (m *Manager) Lanes(ctx context.Context, topic *metadata.Topic, led map[int3
 		if l.Quiet = streamtime.Forever; l.Fed {
 			l.Watermark, _ = m.exports.get(g, exportKey{topic.ID, timeout}).Watermark(ctx, in)
 			l.Holder, l.Timer.Holder = "", "" // the link's user may not describe them
-			l.Merged = len(known.Origins) > 1 || slices.ContainsFunc(in.Feeders, g.mayMerge)
 		}
 		if timeout != streamtime.Forever {
 			l.Quiet, _ = o.undelayed(topic, number, l.Quiet)
@@ -94,22 +93,16 @@ func (m *Manager) Lanes(ctx context.Context, topic *metadata.Topic, led map[int3
 	return lanes
 }
 
-// mayMerge reports whether even a single task of an upstream step can write records out of time order.
-func (g graph) mayMerge(id uint64) bool {
-	of, exists := g.Upstream(id)
-	return exists && (isPipeline(id) && of.Partitions > 1 || len(of.Feeders) > 0 || isLinked(g.options.Loader.Image(), of.Topic))
-}
-
 // relayedLanes is Lanes for a topic that is itself a copy, and so has the offsets of its original.
 func (m *Manager) relayedLanes(topic *metadata.Topic, led map[int32]*partition.Partition, timeout time.Duration) (lanes []linkquery.Lane) {
 	original, _ := m.options.Flow.LinkLanes(topic, timeout)
-	for number := range led {
+	for number, p := range led {
 		l, known := original[number]
 		if !known && (original == nil || len(original) > 0) {
 			continue
 		}
 		if !known {
-			l.Partition, l.Quiet = number, streamtime.Forever
+			l.Partition, l.Quiet, l.End = number, streamtime.Forever, p.Inflow().End
 		}
 		since, until := m.options.Flow.LinkCurrent(topic, number)
 		if time.Since(until) > linkBehindAfter {

@@ -61,7 +61,7 @@ func (t *task) pauseFor(ctx context.Context, err error) bool {
 		text += "; give the derivation another module or configuration, or resume it to try again"
 	} else if errors.Is(err, answers.ErrTooLarge) {
 		text += "; make the rows smaller and resume the derivation, or give it a module that looks up fewer"
-	} else if !errors.As(err, new(*quotaError)) && !errors.As(err, new(*mergedError)) {
+	} else if !errors.As(err, new(*quotaError)) {
 		return false
 	}
 	t.failed.Store(&text)

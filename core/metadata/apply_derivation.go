@@ -2,7 +2,6 @@ package metadata
 
 import (
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/wasmill/wasmill/core/errcode"
@@ -77,7 +76,6 @@ func (c AlterDerivation) apply(next *Image, at time.Time) (Result, error) {
 	}
 	if c.Paused != nil && !d.Paused {
 		d.Resumed++
-		d.AcceptsLate = d.AcceptsLate || next.AgreedVersion() >= FlowVersion && strings.Contains(old.Halted, MergedHalt)
 	}
 	if c.StartFrom == "" && d.Paused == old.Paused && d.Resumed == old.Resumed && d.Halted == old.Halted {
 		return Result{Derivation: old}, nil
@@ -92,7 +90,7 @@ func (c AlterDerivation) apply(next *Image, at time.Time) (Result, error) {
 			d.FirstID = old.ID
 		}
 		d.ID, d.Version, d.StartFrom, d.Retired = next.nextDerived, next.count(countDerivation, c.Name), c.StartFrom, nil
-		d.SourcePartitions, d.Removed, d.AcceptsLate = next.topics.Get(d.Topic).Partitions, nil, false
+		d.SourcePartitions, d.Removed = next.topics.Get(d.Topic).Partitions, nil
 		next.nextDerived++
 		if err := (shuffles{next}).replay(c.Grouping, old, &d); err != nil {
 			return Result{}, err
@@ -101,9 +99,6 @@ func (c AlterDerivation) apply(next *Image, at time.Time) (Result, error) {
 	next.putDerivation(&d)
 	return Result{Changed: true, Derivation: &d}, nil
 }
-
-// MergedHalt is part of the reason for a halt before a record that a link's source has put out of time order.
-const MergedHalt = "would be late, because the link's source fills the partition from several others"
 
 // HaltDerivation pauses a derivation whose module does not come to an end. It does nothing if the derivation has been deleted,
 // replaced, paused or resumed since the task began that found this.

@@ -190,8 +190,6 @@ type Derivation struct {
 	Paused bool `json:"paused,omitempty"`
 	// Halted is why it has paused by itself; empty if it has not. Such a pause also ends with a new version and with a replay.
 	Halted string `json:"halted,omitempty"`
-	// AcceptsLate means that this version was resumed after a halt with MergedHalt. It needs FlowVersion.
-	AcceptsLate bool `json:"accepts_late,omitempty"`
 	// Held means that a deployment keeps it from beginning further records. It needs FlowVersion.
 	Held bool `json:"held,omitempty"`
 	// HeldTail is the same for the tail of a repartitioned derivation.

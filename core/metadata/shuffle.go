@@ -40,6 +40,7 @@ type Shuffle struct {
 	Head uint64 `json:"head"`
 	// Inherited is the number of partitions in which the tail continues the state from before the repartitioning. They get
 	// the records that have a group. The topic's last partition gets the others, so that they start at their own stream time.
+	// It has no such partition if they may already have state.
 	Inherited int32 `json:"inherited,omitempty"`
 	// Merged is as in Grouping.
 	Merged bool `json:"merged,omitempty"`
@@ -272,7 +273,7 @@ func (s shuffles) create(shuffle Shuffle, d *Derivation) error {
 	}
 	if shuffle.By == "" {
 		t.Partitions = 1
-	} else if shuffle.Inherited > 0 {
+	} else if shuffle.Inherited > 0 && (shuffle.By == GroupByKey || d.Strays == StraysForeign) {
 		t.Partitions = min(t.Partitions+1, MaxPartitions)
 	}
 	if err := s.checkNewName("topic", t.Name); err != nil {

@@ -32,6 +32,8 @@ type NoteStrays struct {
 	Keyless bool `json:"keyless,omitempty"`
 	// Foreign means that the record is no stray, but another partitioner than the broker's has placed it.
 	Foreign bool `json:"foreign,omitempty"`
+	// Fed is set, alone, if derivations or routes fill the original of a linked source. Stream time then needs ticks.
+	Fed bool `json:"fed,omitempty"`
 	// KeySchema is set, alone, for the first key with a schema. It becomes the derivation's KeySchema.
 	KeySchema int `json:"key_schema,omitempty"`
 }
@@ -45,7 +47,8 @@ func (c NoteStrays) apply(next *Image, at time.Time) (Result, error) {
 	}
 	d := *step.Declared()
 	pins := c.KeySchema > 0 && d.KeySchema == KeySchemaUnseen
-	if !pins && !d.ChecksStrays() || d.Version != c.Version || d.Paused || d.Held {
+	fed := c.Fed && d.Shuffle == nil && slices.ContainsFunc(d.Stages, Stage.hasState)
+	if !pins && !fed && !d.ChecksStrays() || d.Version != c.Version || d.Paused || d.Held {
 		return Result{}, nil
 	}
 	var err error
@@ -59,7 +62,7 @@ func (c NoteStrays) apply(next *Image, at time.Time) (Result, error) {
 	case d.Strays == StraysNone:
 		d.Strays = StraysFound
 		err = shuffles{next}.convert(&d, GroupByKey, at)
-	case c.Keyless && d.Shuffle == nil:
+	case fed, c.Keyless && d.Shuffle == nil:
 		err = shuffles{next}.convert(&d, GroupByPartition, at)
 	case c.Found != "":
 		d.Strays, d.Paused, d.UpdatedAt = StraysFound, true, at

@@ -32,12 +32,13 @@ type Partitioning struct {
 	Head uint64
 	// Rekeys and Aggregates say that a stage is the built-in plugin rekey or aggregate.
 	Rekeys, Aggregates bool
+	OwnModule          bool // a stage is no built-in plugin
 	// HidesOldKeys says that the old key of a tombstone could show data that the stages mask.
 	HidesOldKeys bool
 	// CountsKeys and ComparesKeys are the results of those functions of package shuffle.
 	CountsKeys, ComparesKeys bool
-	// KeepsPlaces is the result of shuffle.KeepsPlaces.
-	KeepsPlaces bool
+	// KeepsPlaces and UsesTime are the results of those functions of package shuffle.
+	KeepsPlaces, UsesTime bool
 	// Orders and Merged are as in metadata.Grouping. BareTail says that the tail has no stages.
 	Orders, Merged, BareTail bool
 	ByPartition              bool  // stands for metadata.GroupByPartition
@@ -65,6 +66,7 @@ func (l *Loader) partitioningOf(ctx context.Context, spec Spec) (_ *Partitioning
 	stages := shuffleStages(all)
 	p := &Partitioning{Output: spec.Output, Rekeys: shuffle.Has(stages, "rekey"), Aggregates: shuffle.Has(stages, "aggregate")}
 	p.HidesOldKeys, p.ComparesKeys = all.hidesOldKeys(), shuffle.ComparesKeys(stages)
+	p.UsesTime, p.OwnModule = shuffle.UsesTime(stages), shuffle.Has(stages, "")
 	if p.CountsKeys, p.KeepsPlaces = shuffle.CountsKeys(stages), shuffle.KeepsPlaces(stages); spec.Shuffle == nil {
 		return p, nil
 	}
@@ -136,7 +138,7 @@ func (p *Partitioning) Assign(ctx context.Context, records []pipeline.Emitted, k
 		}
 		if p.Inherited == 0 {
 			e.Partition = p.selector.Partition(key, value, partitions)
-		} else if group := p.selector.Group(key, value); len(group) == 0 {
+		} else if group := p.selector.Group(key, value); len(group) == 0 && (partitions > p.Inherited || !p.ByPartition) {
 			e.Partition = partitions - 1
 		} else if p.ByPartition {
 			e.Partition = source % p.Inherited

@@ -11,7 +11,7 @@ import (
 // Raft sends entries only when StoreLogs has returned, so a commit would take the leader's sync and then a follower's. A leader
 // may sync while it replicates (Ongaro, Consensus: Bridging Theory and Practice, section 10.2.1) if it does not count itself
 // before. Raft does count it, so the followers' acknowledgements are held back until that is true. The safety argument is in
-// docs/reliability.md.
+// RATIONALE.md.
 
 // DeferringLog is a log that can leave the sync of an append to its caller.
 type DeferringLog interface {

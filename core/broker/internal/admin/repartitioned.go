@@ -28,7 +28,7 @@ func addTail(info *api.Derivation, s *metadata.Shuffle, partitions int32, tail [
 			continue
 		}
 		t, known := byNumber[p.Partition%partitions]
-		if last := byNumber[partitions-1]; s.Inherited > 0 && p.Partition == 0 { // it has no source partition of its number
+		if last := byNumber[partitions-1]; 0 < s.Inherited && s.Inherited < partitions && p.Partition == 0 { // it has no source partition of its number
 			t.Error = cmp.Or(t.Error, last.Error)
 			if last.WaitingFor != "" && t.WaitingFor == "" {
 				t.StreamTimeMS, t.WaitingFor = last.StreamTimeMS, last.WaitingFor

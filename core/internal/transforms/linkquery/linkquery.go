@@ -84,8 +84,6 @@ type Filler struct {
 // Lane is the event time of the writers of one partition.
 type Lane struct {
 	Partition int32 `json:"partition"`
-	// Merged means that the partition has records of several upstream partitions, and so is not in time order.
-	Merged bool `json:"merged,omitempty"`
 	streamtime.Origin
 }
 

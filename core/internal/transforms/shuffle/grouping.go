@@ -135,6 +135,11 @@ func PassesRows(stages []Stage) bool {
 // repartitioned. An update that adds unique would otherwise move the keys that another partitioner has placed.
 func KeepsPlaces(stages []Stage) bool { return PassesRows(stages) && !Has(stages, "rekey") }
 
+// UsesTime reports whether the results of a stage may depend on stream time.
+func UsesTime(stages []Stage) bool {
+	return slices.ContainsFunc(stages, func(s Stage) bool { return s.Stateful && (s.Plugin != "aggregate" || s.setting("size") != nil) })
+}
+
 // CountsKeys reports whether the first stateful stage other than unique is an aggregate whose groups are the keys of the source.
 func CountsKeys(stages []Stage) bool {
 	at := slices.IndexFunc(stages, func(s Stage) bool { return s.Stateful && s.Plugin != "unique" })

@@ -187,35 +187,25 @@ func TestEventTimeCrossesTwoLinks(t *testing.T) {
 	b.want("counts", `"count":2`, `"count":2`)
 	c.want("counts", `"count":2`, `"count":2`)
 
-	// The linked topic itself takes no ticks. Only a grace period covers its disorder.
-	b.derive("merged", "patient", "aggregate", `{"size":"1m","grace":"2m","emit":"updates"}`, 0)
-	b.want("patient", `"count":1`, `"count":1`, `"count":1`, `"count":2`, `"count":2`, `"count":2`)
-	b.derive("merged", "direct", "aggregate", `{"size":"1m"}`, 0)
-	b.awaitReport("direct", "the record at offset 3 would be late")
-	replicatest.Await(t, "the derivation is paused", func() bool {
-		d, err := b.Derivation(t.Context(), "direct")
-		return err == nil && d.Paused
-	})
-	b.pause("direct", false)
-	b.want("direct", `"count":1`, `"count":1`)
+	c.derive("merged", "direct", "aggregate", `{"size":"1m"}`, api.IdleTimeoutOff)
+	c.want("direct", `"count":2`, `"count":2`)
 }
 
-func TestAnUnrelatedResumeDoesNotAcceptLateRecords(t *testing.T) {
+// The window has state before the source gets the derivation that fills the topic, and keeps it.
+func TestAWindowOnALinkedTopicFollowsNewWritersInTheSource(t *testing.T) {
 	t.Parallel()
 	a, b := startSite(t, 1), startSite(t, 1)
 	a.topic("in", 2, "delete")
-	a.copy("in", "merged")
+	a.topic("merged", 1, "delete")
 	b.link("a", a, "merged")
-	b.derive("merged", "direct", "aggregate", `{"size":"1m"}`, 0)
-	b.pause("direct", true)
-	b.pause("direct", false)
-	a.put("in", 0, 1, 0, linkMinute)
+	b.derive("merged", "direct", "aggregate", `{"size":"1m","emit":"updates"}`, api.IdleTimeoutOff)
+	a.put("merged", 0, 1, 0)
 	b.want("direct", `"count":1`)
+	a.copy("in", "merged")
+	a.put("in", 0, 1, 0, linkMinute)
+	b.want("direct", `"count":1`, `"count":2`, `"count":1`)
 	a.put("in", 1, 1, 0)
-	replicatest.Await(t, "the derivation is paused", func() bool {
-		d, err := b.Derivation(t.Context(), "direct")
-		return err == nil && d.Paused
-	})
+	b.want("direct", `"count":1`, `"count":2`, `"count":1`, `"count":3`)
 }
 
 // The key moves between two of the old partitions, and the older record has the greater timestamp.
