@@ -62,6 +62,6 @@ func (k keySchemas) compare(records, unified []record.Record) {
 		}
 	}
 	if k.state != nil {
-		k.state.Keys = k.compared
+		k.state.Keys = &k.compared
 	}
 }

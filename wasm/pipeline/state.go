@@ -37,13 +37,16 @@ type State struct {
 	// outputs of timers have the placeholder as their source.
 	Tick *state.Tick
 	// Keys maps the key of a record to the one that a stage with StageSpec.ComparesKeys gets. A record that the stage keeps
-	// has its own key afterward.
-	Keys map[string][]byte
+	// has its own key afterward. It may be nil, and is a pointer so that State is comparable.
+	Keys *map[string][]byte
 }
 
 // compared returns the input of a call of a stage with StageSpec.ComparesKeys, which is one record.
 func (s *State) compared(input []record.Record) []record.Record {
-	if key, found := s.Keys[string(input[0].Key)]; found {
+	if s.Keys == nil {
+		return input
+	}
+	if key, found := (*s.Keys)[string(input[0].Key)]; found {
 		input = []record.Record{input[0]}
 		input[0].Key = key
 	}
