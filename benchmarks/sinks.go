@@ -47,7 +47,7 @@ func (r *runner) startWithBacklog(ctx context.Context, records int) (*process, e
 
 // withSink measures while a signed sink with per-key order delivers the backlog.
 func (p *process) withSink(ctx context.Context, url string, concurrency int, measurement func() (float64, error)) (_ float64, err error) {
-	sinks := client.Sinks{Client: p.Client}.Connectors()
+	sinks := p.Client.Sinks()
 	to := &api.HTTPDestination{URL: url, SigningSecrets: []string{"signing"}}
 	if _, err := sinks.Put(ctx, "bench", api.SinkSpec{Topic: sinkTopic, HTTP: to, Concurrency: concurrency}); err != nil {
 		return 0, err

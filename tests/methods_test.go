@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"go/ast"
 	"go/types"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -20,12 +21,12 @@ var largeTypes = map[string]int{
 }
 
 // countMethods counts the methods of each type. A function counts as a method if its first parameter, apart from a
-// context, is a pointer to a type of its own package.
+// context, is a pointer to a type of its own package. Accessors do not count.
 func countMethods(sources []source) map[string]int {
 	counts := map[string]int{}
 	for _, s := range sources {
 		for _, d := range s.file.Decls {
-			if f, ok := d.(*ast.FuncDecl); ok && !s.isTest() {
+			if f, ok := d.(*ast.FuncDecl); ok && !s.isTest() && !isAccessor(f) {
 				if name := receiverOf(f); name != "" {
 					counts[s.dir()+"."+name]++
 				}
@@ -33,6 +34,26 @@ func countMethods(sources []source) map[string]int {
 		}
 	}
 	return counts
+}
+
+// isAccessor reports whether a method only wraps its receiver in another type, which has a group of its operations.
+func isAccessor(f *ast.FuncDecl) bool {
+	if f.Recv == nil || len(f.Recv.List[0].Names) == 0 || f.Type.Params.NumFields() > 0 || f.Body == nil || len(f.Body.List) != 1 {
+		return false
+	}
+	result, ok := f.Body.List[0].(*ast.ReturnStmt)
+	return ok && len(result.Results) == 1 && wraps(result.Results[0], f.Recv.List[0].Names[0].Name)
+}
+
+// wraps reports whether an expression is a literal that has a variable as one of its values, at any depth.
+func wraps(e ast.Expr, variable string) bool {
+	literal, ok := e.(*ast.CompositeLit)
+	return ok && slices.ContainsFunc(literal.Elts, func(value ast.Expr) bool {
+		if pair, ok := value.(*ast.KeyValueExpr); ok {
+			value = pair.Value
+		}
+		return types.ExprString(value) == variable || wraps(value, variable)
+	})
 }
 
 // receiverOf returns the name of the type that a function operates on, or "".
@@ -81,13 +102,15 @@ func TestLargeTypesDoNotGrow(t *testing.T) {
 func TestGrowingTypesAreFound(t *testing.T) {
 	methods := func(receiver string, n int) string { return strings.Repeat("func ("+receiver+") m() {}\n", n) }
 	counts := countMethods(example(t, map[string]string{
-		"p/a.go":      "package p\n" + methods("*spread[T]", 31) + methods("fits", 60) + methods("grown", 71),
-		"p/b.go":      "package p\n" + methods("spread[T]", 30) + methods("shrunk", 69),
+		"p/a.go": "package p\n" + methods("*spread[T]", 31) + methods("fits", 60) + methods("grown", 71),
+		"p/b.go": "package p\n" + methods("spread[T]", 30) + methods("shrunk", 69),
+		"p/d.go": "package p\nfunc (f *fits) a() part { return part{inner{Of: f}} }\n" + methods("busy", 59) +
+			"func (b busy) a() part { return part{b.field} }\nfunc (b busy) c(n int) part { return part{b} }\n",
 		"p/b_test.go": "package p\n" + methods("fits", 1),
 		"p/c.go": "package p\n" + methods("*hidden", 59) + "func f(h *hidden) {}\nfunc g(context.Context, *hidden) {}\n" +
 			"func h(n int, f *fits) {}\nfunc i(f *other.fits) {}\n",
 	}))
 	expectFaults(t, methodFaults(counts, map[string]int{"p.grown": 70, "p.shrunk": 70}),
 		"p.spread has 61 methods, the limit is 60", "p.grown has 71 methods, the limit is 70", "p.shrunk has 69 methods",
-		"p.hidden has 61 methods")
+		"p.hidden has 61 methods", "p.busy has 61 methods")
 }

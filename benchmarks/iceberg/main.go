@@ -149,7 +149,7 @@ func (b *bench) compare(ctx context.Context) error {
 
 // export measures the time from the creation of a sink until it has committed every record.
 func (b *bench) export(ctx context.Context, table string) (_ float64, err error) {
-	storage, sinks := launch.IcebergStorage(b.store.Address()), client.Sinks{Client: b.broker.Client}.Connectors()
+	storage, sinks := launch.IcebergStorage(b.store.Address()), b.broker.Client.Sinks()
 	if _, err := client.NewSecurity(b.broker.Client).PutSecret(ctx, storeSecret, storage["s3.secret-access-key"]); err != nil {
 		return 0, err
 	}

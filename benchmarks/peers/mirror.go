@@ -11,7 +11,6 @@ import (
 	"strings"
 
 	"github.com/wasmill/wasmill/core/api"
-	client "github.com/wasmill/wasmill/sdk/client/go"
 )
 
 const mirrorVersion = "4.3.1" // as in the POM
@@ -42,7 +41,7 @@ func startLink(ctx context.Context, w *wasmill, source *kafka, flush string) (c 
 		return c, err
 	}
 	spec := api.LinkSpec{From: api.KafkaConnection{Brokers: []string{source.nodes[0].address}}, Topics: []string{t.name}}
-	if _, err := (client.Links{Client: w.Client}).Connectors().Put(ctx, flush, spec); err != nil {
+	if _, err := w.Client.Links().Put(ctx, flush, spec); err != nil {
 		return c, err
 	}
 	if _, err := w.Client.AlterTopic(ctx, t.name, api.TopicChange{Config: map[string]*string{"flush": &flush}}); err != nil {

@@ -10,17 +10,19 @@ import (
 // promoteWait is how long a broker may wait for the source and the last records.
 const promoteWait = 30 * time.Second
 
-// Links administers the links, which copy topics from other clusters.
-type Links struct{ Client *Client }
+// LinkConnectors administers the links, which copy topics from other clusters.
+type LinkConnectors struct {
+	Connectors[api.LinkSpec, api.LinkStatus]
+}
 
-// Connectors returns the operations that links share with sinks and sources, such as Put and Describe.
-func (l Links) Connectors() Connectors[api.LinkSpec, api.LinkStatus] {
-	return Connectors[api.LinkSpec, api.LinkStatus]{Client: l.Client, Kind: api.KindLink}
+// Links returns the calls that administer links.
+func (c *Client) Links() LinkConnectors {
+	return LinkConnectors{Connectors[api.LinkSpec, api.LinkStatus]{Client: c, Kind: api.KindLink}}
 }
 
 // Promote makes linked topics writable. Unless the request forces it, the error is LINK_LAGGING while records are
 // missing.
-func (l Links) Promote(ctx context.Context, name string, request api.LinkPromotion) (*api.LinkPromoted, error) {
+func (l LinkConnectors) Promote(ctx context.Context, name string, request api.LinkPromotion) (*api.LinkPromoted, error) {
 	r := post("promote link "+name, "/v1/links/"+seg(name)+"/promote")
 	r.wait = promoteWait
 	out := new(api.LinkPromoted)
@@ -28,4 +30,17 @@ func (l Links) Promote(ctx context.Context, name string, request api.LinkPromoti
 		return nil, err
 	}
 	return out, nil
+}
+
+// Links is the earlier way to reach Client.Links.
+type Links struct{ Client *Client }
+
+// Connectors returns the calls that links share with sinks and sources.
+func (l Links) Connectors() Connectors[api.LinkSpec, api.LinkStatus] {
+	return l.Client.Links().Connectors
+}
+
+// Promote is LinkConnectors.Promote.
+func (l Links) Promote(ctx context.Context, name string, request api.LinkPromotion) (*api.LinkPromoted, error) {
+	return l.Client.Links().Promote(ctx, name, request)
 }

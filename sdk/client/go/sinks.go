@@ -2,10 +2,13 @@ package client
 
 import "github.com/wasmill/wasmill/core/api"
 
-// Sinks administers the sinks of a cluster.
+// Sinks returns the calls that administer sinks.
+func (c *Client) Sinks() Connectors[api.SinkSpec, api.SinkStatus] {
+	return Connectors[api.SinkSpec, api.SinkStatus]{Client: c, Kind: api.KindSink}
+}
+
+// Sinks is the earlier way to reach Client.Sinks.
 type Sinks struct{ Client *Client }
 
-// Connectors returns the calls that sinks share with links and sources.
-func (s Sinks) Connectors() Connectors[api.SinkSpec, api.SinkStatus] {
-	return Connectors[api.SinkSpec, api.SinkStatus]{Client: s.Client, Kind: api.KindSink}
-}
+// Connectors is Client.Sinks.
+func (s Sinks) Connectors() Connectors[api.SinkSpec, api.SinkStatus] { return s.Client.Sinks() }

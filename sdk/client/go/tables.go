@@ -16,6 +16,9 @@ type (
 // Tables describes lookup tables: the compacted topics that stored stages read by key.
 type Tables struct{ Client *Client }
 
+// Tables returns the calls that describe lookup tables.
+func (c *Client) Tables() Tables { return Tables{Client: c} }
+
 // List returns the tables by name.
 func (t Tables) List(ctx context.Context) ([]Table, error) {
 	var out api.TableList

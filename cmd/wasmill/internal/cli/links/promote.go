@@ -33,7 +33,7 @@ If the source is lost, --force promotes the topics as they are, and reports what
 				return exit.Usagef(cmd, "--topics is empty; omit it to promote all topics")
 			}
 			return a.WithClient(func(c *client.Client) error {
-				promoted, err := client.Links{Client: c}.Promote(cmd.Context(), given[0], request)
+				promoted, err := c.Links().Promote(cmd.Context(), given[0], request)
 				if client.IsCode(err, errcode.LinkLagging) {
 					return exit.Hinted(err, "To promote without the missing records, add --force.")
 				}

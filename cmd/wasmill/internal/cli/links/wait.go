@@ -27,7 +27,7 @@ const (
 // awaitStart returns a description that shows the first progress or problems of a link, if they come soon.
 func awaitStart(ctx context.Context, c *client.Client, l *api.Link) *api.Link {
 	for deadline := time.Now().Add(startWait); l.State == api.ConnectorRunning && time.Now().Before(deadline) && pause(ctx); {
-		next, err := (client.Links{Client: c}).Connectors().Describe(ctx, l.Name)
+		next, err := c.Links().Describe(ctx, l.Name)
 		if err != nil || next.Status == nil {
 			break // the link is stored in any case
 		}
@@ -61,7 +61,7 @@ group has no members at the source and its offsets are copied. Its consumers can
 		RunE: func(cmd *cobra.Command, given []string) error {
 			return a.WithClient(func(c *client.Client) error {
 				for deadline := time.Now().Add(timeout); ; {
-					l, err := (client.Links{Client: c}).Connectors().Describe(cmd.Context(), given[0])
+					l, err := c.Links().Describe(cmd.Context(), given[0])
 					if err != nil {
 						return err
 					}

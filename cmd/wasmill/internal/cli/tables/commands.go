@@ -42,7 +42,7 @@ func (a commands) listCommand() *cobra.Command {
 		Args:    cmdline.Args(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return a.WithClient(func(c *client.Client) error {
-				tables, err := client.Tables{Client: c}.List(cmd.Context())
+				tables, err := c.Tables().List(cmd.Context())
 				if err != nil {
 					return err
 				}
@@ -76,7 +76,7 @@ func (a commands) getCommand() *cobra.Command {
 		ValidArgsFunction: a.Arguments(completion.Topics),
 		RunE: func(cmd *cobra.Command, given []string) error {
 			return a.WithClient(func(c *client.Client) error {
-				t, err := client.Tables{Client: c}.Describe(cmd.Context(), given[0])
+				t, err := c.Tables().Describe(cmd.Context(), given[0])
 				if err != nil {
 					return err
 				}

@@ -166,7 +166,7 @@ func (t *Topic) Plan(ctx context.Context, p *Planning) error {
 	if !live.compacts() || t.compacts() {
 		return nil
 	}
-	tables, err := client.Tables{Client: p.Cluster.Client}.List(ctx)
+	tables, err := p.Cluster.Client.Tables().List(ctx)
 	if slices.ContainsFunc(tables, func(table client.Table) bool { return table.Name == t.Name }) {
 		p.conflict("config/cleanup.policy", "topic %s is a table and must stay compacted; remove the stages that read it in an earlier apply", t.Name)
 	}
