@@ -72,17 +72,17 @@ type ConnectorChange struct {
 
 // KafkaConnection says how to reach a Kafka or Wasmill cluster. It names secrets and contains no credentials.
 type KafkaConnection struct {
-	Brokers []string   `json:"brokers" manifest:"required" doc:"Bootstrap addresses, as HOST:PORT."`
-	TLS     *ClientTLS `json:"tls,omitempty" doc:"Enables TLS. An empty object trusts the system's authorities."`
-	SASL    *KafkaSASL `json:"sasl,omitempty"`
+	Brokers []string   `json:"brokers" manifest:"required" ref:"address" max:"64" label:"Bootstrap addresses" doc:"The bootstrap addresses of the remote cluster, as HOST:PORT."`
+	TLS     *ClientTLS `json:"tls,omitempty" flag:"remote-tls" label:"TLS" doc:"Enables TLS, by default with the system's authorities."`
+	SASL    *KafkaSASL `json:"sasl,omitempty" label:"SASL" doc:"The credentials for the remote cluster."`
 }
 
 // ClientTLS configures TLS for an outbound connection.
 type ClientTLS struct {
-	CA          string `json:"ca,omitempty" doc:"PEM certificates to trust instead of the system's authorities."`
-	Certificate string `json:"certificate,omitempty" doc:"PEM certificate chain for mutual TLS."`
-	KeySecret   string `json:"key_secret,omitempty" doc:"The secret with the PEM private key of the certificate."`
-	ServerName  string `json:"server_name,omitempty" doc:"The name to verify. Default: the host that is dialed."`
+	CA          string `json:"ca,omitempty" format:"pem" implied:"the system's authorities" flag:"remote-ca" label:"CA certificates" doc:"The PEM certificates to trust."`
+	Certificate string `json:"certificate,omitempty" format:"pem" flag:"remote-cert" label:"Client certificate" doc:"The PEM certificate chain for mutual TLS."`
+	KeySecret   string `json:"key_secret,omitempty" ref:"secret" flag:"remote-key-secret" doc:"The secret with the PEM private key of the client certificate."`
+	ServerName  string `json:"server_name,omitempty" implied:"the host" flag:"remote-server-name" doc:"The name to verify in the remote certificate."`
 }
 
 // The values of KafkaSASL.Mechanism.
@@ -94,9 +94,9 @@ const (
 
 // KafkaSASL are the credentials for a Kafka cluster.
 type KafkaSASL struct {
-	Mechanism      string `json:"mechanism" manifest:"required" doc:"PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512."`
-	User           string `json:"user" manifest:"required"`
-	PasswordSecret string `json:"password_secret" manifest:"required" doc:"The secret with the password."`
+	Mechanism      string `json:"mechanism" manifest:"required" enum:"PLAIN SCRAM-SHA-256 SCRAM-SHA-512" flag:"sasl-mechanism" doc:"The SASL mechanism of the remote cluster."`
+	User           string `json:"user" manifest:"required" flag:"sasl-user" doc:"The user in the remote cluster."`
+	PasswordSecret string `json:"password_secret" manifest:"required" ref:"secret" flag:"sasl-password-secret" doc:"The secret with the password of the SASL user."`
 }
 
 // Secrets returns the names of the secrets that t references. t may be nil.

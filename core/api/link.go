@@ -10,23 +10,22 @@ type Link = Connector[LinkSpec, LinkStatus]
 // In a pattern, '*' matches any characters. A name is selected if it matches a pattern, and no pattern that begins with
 // '!'.
 type LinkSpec struct {
-	From   KafkaConnection `json:"from" manifest:"required" doc:"The source cluster."`
-	Topics []string        `json:"topics" manifest:"required" doc:"Patterns of the topics to copy. '*' matches any characters, and a leading '!' excludes."`
-	Groups []string        `json:"groups,omitempty" doc:"Patterns of the consumer groups whose offsets are copied. Default: all. '!*' selects none."`
-	// StartFrom does not apply to compacted topics, which are always copied whole.
-	StartFrom      string          `json:"start_from,omitempty" doc:"Where a new copy begins: earliest (default), or a time as in RFC 3339."`
-	KeepRecords    bool            `json:"keep_records,omitempty" doc:"Keep records that the source deletes, and set retention locally. Cannot be changed."`
-	Replication    int16           `json:"replication,omitempty" doc:"The replication factor of new topics. Default: that of other new topics."`
+	From           KafkaConnection `json:"from" manifest:"required" flag:"from" doc:"The source cluster."`
+	Topics         []string        `json:"topics" manifest:"required" max:"1000" doc:"The patterns of the topics to copy. '*' matches any characters, and a leading '!' excludes."`
+	Groups         []string        `json:"groups,omitempty" default:"*" max:"1000" label:"Consumer groups" doc:"The patterns of the consumer groups whose offsets are copied. '!*' selects none."`
+	StartFrom      string          `json:"start_from,omitempty" default:"earliest" form:"more" doc:"The position at which a new copy begins: 'earliest' or an RFC 3339 time. Compacted topics are copied whole."`
+	KeepRecords    bool            `json:"keep_records,omitempty" form:"more" doc:"Keep records that the source deletes, and set retention locally. It cannot be changed."`
+	Replication    int16           `json:"replication,omitempty" min:"1" implied:"that of other new topics" form:"more" doc:"The replication factor of new topics."`
 	SchemaRegistry *SchemaRegistry `json:"schema_registry,omitempty" doc:"The source's schema registry, whose schemas are imported with their ids."`
-	IgnoreSchemas  bool            `json:"ignore_schemas,omitempty" doc:"Copy records even if the local registry may have other schemas under their ids."`
+	IgnoreSchemas  bool            `json:"ignore_schemas,omitempty" form:"more" doc:"Copy records even if the local registry may have other schemas under their ids."`
 }
 
 // SchemaRegistry says how to reach a schema registry with Confluent's API.
 type SchemaRegistry struct {
-	URL            string     `json:"url" manifest:"required" doc:"The base URL. For Wasmill, the address of the HTTP API."`
-	User           string     `json:"user,omitempty" doc:"The user for basic authentication."`
-	PasswordSecret string     `json:"password_secret,omitempty" doc:"The secret with the user's password or, without a user, a bearer token."`
-	TLS            *ClientTLS `json:"tls,omitempty"`
+	URL            string     `json:"url" manifest:"required" ref:"url" flag:"schema-registry" label:"URL" doc:"The URL of the source's schema registry. For Wasmill, it is the address of the HTTP API."`
+	User           string     `json:"user,omitempty" flag:"schema-registry-user" doc:"The user for basic authentication at the schema registry."`
+	PasswordSecret string     `json:"password_secret,omitempty" ref:"secret" flag:"schema-registry-password-secret" doc:"The secret with the password of the registry's user or, without a user, a bearer token."`
+	TLS            *ClientTLS `json:"tls,omitempty" flag:"-" label:"TLS" doc:"The authorities and client certificate for an https URL."`
 }
 
 // LinkStatus is the progress of a link.

@@ -7,16 +7,16 @@ type Sink = Connector[SinkSpec, SinkStatus]
 
 // SinkSpec is the body of PUT /v1/sinks/{sink}. It has exactly one destination.
 type SinkSpec struct {
-	Topic           string              `json:"topic" manifest:"required" doc:"The topic or view to deliver. It cannot be changed."`
-	StartFrom       string              `json:"start_from,omitempty" doc:"Where a new sink begins: earliest (default), latest, an offset or a time."`
-	HTTP            *HTTPDestination    `json:"http,omitempty" doc:"Delivers to an HTTP endpoint."`
-	Kafka           *KafkaDestination   `json:"kafka,omitempty" doc:"Delivers to a topic of another cluster."`
-	Iceberg         *IcebergDestination `json:"iceberg,omitempty" doc:"Appends to an Iceberg table, exactly once."`
-	Order           SinkOrder           `json:"order,omitempty" doc:"key (default), partition or none."`
-	Concurrency     int                 `json:"concurrency,omitempty" doc:"Maximum requests in flight. Default: 16."`
-	BatchSize       int                 `json:"batch_size,omitempty" doc:"Maximum records per request. Default: 1 for HTTP, 500 for Kafka."`
-	TimeoutMS       int64               `json:"timeout_ms,omitempty" doc:"Time limit of one request. Default: 30000."`
-	DeadLetterTopic string              `json:"dead_letter_topic,omitempty" doc:"Gets refused records. Without it, they halt the sink."`
+	Topic           string              `json:"topic" manifest:"required" ref:"input" flag:"topic,t" label:"Topic or view" doc:"The topic or view to deliver. It cannot be changed."`
+	StartFrom       string              `json:"start_from,omitempty" default:"earliest" doc:"The position at which a new sink begins: 'earliest', 'latest', an offset or an RFC 3339 time."`
+	HTTP            *HTTPDestination    `json:"http,omitempty" variant:"an HTTP sink" label:"HTTP endpoint" summary:"{url}" doc:"Delivers to an HTTP endpoint."`
+	Kafka           *KafkaDestination   `json:"kafka,omitempty" variant:"a Kafka sink" label:"Kafka topic" summary:"topic {topic} at {connection.brokers}" defaults:"batch_size=500" doc:"Delivers to a topic of another cluster."`
+	Iceberg         *IcebergDestination `json:"iceberg,omitempty" variant:"an Iceberg sink" label:"Iceberg table" summary:"table {table} at {catalog}" omits:"order concurrency batch_size" doc:"Appends to an Iceberg table, exactly once."`
+	Order           SinkOrder           `json:"order,omitempty" enum:"key partition none" default:"key" doc:"The records that are delivered in order. With 'key', a record waits for the earlier records of its partition with the same key, if it has one. With 'partition', it waits for all."`
+	Concurrency     int                 `json:"concurrency,omitempty" default:"16" min:"1" max:"1024" label:"Concurrent requests" doc:"The maximum number of requests in flight in the cluster. Each broker can send at least one."`
+	BatchSize       int                 `json:"batch_size,omitempty" default:"1" min:"1" max:"1000" form:"more" doc:"The maximum number of records per request. A sink does not wait to fill a batch, and ends it at 1 MiB."`
+	TimeoutMS       int64               `json:"timeout_ms,omitempty" default:"30000" min:"1" max:"600000" flag:"request-timeout" label:"Request timeout" form:"more" doc:"The time limit of a request and its response."`
+	DeadLetterTopic string              `json:"dead_letter_topic,omitempty" ref:"output" label:"Dead-letter topic" doc:"The topic for refused records. Without one, a refused record halts the sink."`
 }
 
 // SinkOrder says which records of a partition wait for an earlier one to be delivered.
@@ -31,14 +31,14 @@ const (
 
 // HTTPDestination sends records to an endpoint in POST requests.
 type HTTPDestination struct {
-	URL             string            `json:"url" manifest:"required" doc:"An http or https URL without credentials or a query."`
-	URLSuffixSecret string            `json:"url_suffix_secret,omitempty" doc:"A secret with a path or query to append to the URL."`
-	Format          SinkFormat        `json:"format,omitempty" doc:"raw, json or text. Default: raw, or json for batches."`
-	SigningSecrets  []string          `json:"signing_secrets,omitempty" doc:"Secrets of the form whsec_BASE64. Each adds a signature."`
-	Headers         map[string]string `json:"headers,omitempty" doc:"Headers of every request."`
-	SecretHeaders   map[string]string `json:"secret_headers,omitempty" doc:"Headers whose values are in the named secrets."`
-	TLS             *ClientTLS        `json:"tls,omitempty" doc:"Authorities and client certificate for an https URL."`
-	ReplyTopic      string            `json:"reply_topic,omitempty" doc:"Gets the body of each successful response."`
+	URL             string            `json:"url" manifest:"required" ref:"url" label:"URL" doc:"The http or https URL of the endpoint, without credentials or a query."`
+	URLSuffixSecret string            `json:"url_suffix_secret,omitempty" ref:"secret" label:"URL suffix secret" form:"more" doc:"The secret with a path or query to append to the URL."`
+	Format          SinkFormat        `json:"format,omitempty" enum:"raw json text" implied:"raw, or json for batches" form:"more" doc:"The format of the request body."`
+	SigningSecrets  []string          `json:"signing_secrets,omitempty" ref:"secret" max:"4" flag:"signing-secret" doc:"The secrets with Standard Webhooks keys, as whsec_BASE64. Each adds a signature."`
+	Headers         map[string]string `json:"headers,omitempty" flag:"header" form:"more" doc:"The headers of every request."`
+	SecretHeaders   map[string]string `json:"secret_headers,omitempty" ref:"secret" flag:"secret-header" form:"more" doc:"The headers whose values are in the named secrets."`
+	TLS             *ClientTLS        `json:"tls,omitempty" flag:"remote-tls" label:"TLS" form:"more" doc:"The authorities and client certificate for an https URL."`
+	ReplyTopic      string            `json:"reply_topic,omitempty" ref:"output" doc:"The topic for the bodies of successful responses."`
 }
 
 // SinkFormat is the format of a request body.
@@ -53,26 +53,26 @@ const (
 
 // KafkaDestination writes records to a topic of another cluster.
 type KafkaDestination struct {
-	Connection      KafkaConnection `json:"connection" manifest:"required"`
-	Topic           string          `json:"topic" manifest:"required" doc:"The remote topic, which must exist."`
-	MaxMessageBytes int             `json:"max_message_bytes,omitempty" doc:"The remote topic's max.message.bytes. Default: 1048588."`
+	Connection      KafkaConnection `json:"connection" manifest:"required" flag:"kafka" doc:"The remote cluster."`
+	Topic           string          `json:"topic" manifest:"required" flag:"remote-topic" label:"Remote topic" doc:"The topic in the remote cluster. It must exist."`
+	MaxMessageBytes int             `json:"max_message_bytes,omitempty" default:"1048588" min:"1024" max:"67108864" form:"more" doc:"The 'max.message.bytes' of the remote topic."`
 }
 
 // IcebergDestination appends records to an Iceberg table through a REST catalog. Such a sink has no Order, Concurrency
 // or BatchSize.
 type IcebergDestination struct {
-	Catalog     string          `json:"catalog" manifest:"required" doc:"The URL of the REST catalog, without /v1."`
+	Catalog     string          `json:"catalog" manifest:"required" ref:"url" flag:"iceberg" label:"Catalog URL" doc:"The URL of the Iceberg REST catalog, without '/v1'."`
 	Warehouse   string          `json:"warehouse,omitempty" doc:"The warehouse, if the catalog has several."`
-	Table       string          `json:"table" manifest:"required" doc:"NAMESPACE.NAME. The sink creates both if necessary."`
-	TokenSecret string          `json:"token_secret,omitempty" doc:"A secret with the catalog's bearer token."`
-	OAuth       *IcebergOAuth   `json:"oauth,omitempty" doc:"Client credentials for the catalog, instead of a token."`
-	TLS         *ClientTLS      `json:"tls,omitempty" doc:"Authorities and client certificate for the catalog and the storage."`
-	Storage     *IcebergStorage `json:"storage,omitempty" doc:"Overrides the S3 settings that the catalog provides."`
+	Table       string          `json:"table" manifest:"required" doc:"The Iceberg table, as NAMESPACE.NAME. The sink creates both if necessary. They cannot contain '#' or '?'."`
+	TokenSecret string          `json:"token_secret,omitempty" ref:"secret" flag:"catalog-token-secret" doc:"The secret with the catalog's bearer token."`
+	OAuth       *IcebergOAuth   `json:"oauth,omitempty" label:"OAuth" doc:"The client credentials for the catalog, instead of a token."`
+	TLS         *ClientTLS      `json:"tls,omitempty" flag:"remote-tls" label:"TLS" form:"more" doc:"The authorities and client certificate for the catalog and the store."`
+	Storage     *IcebergStorage `json:"storage,omitempty" label:"S3 settings" doc:"The settings that override those from the catalog."`
 
-	Columns          IcebergColumns `json:"columns,omitempty" doc:"schema or raw. Default: schema if there is a subject when the sink is created."`
-	Subject          string         `json:"subject,omitempty" doc:"Its latest schema gives plain JSON values their columns. Default: the topic's value.schema.subject."`
-	PartitionBy      string         `json:"partition_by,omitempty" doc:"day (default), hour or none. It applies when the sink creates the table."`
-	CommitIntervalMS int64          `json:"commit_interval_ms,omitempty" doc:"Time from reading a record to its commit. Default: 60000."`
+	Columns          IcebergColumns `json:"columns,omitempty" enum:"schema raw" implied:"schema if there is a subject at creation, else raw" doc:"The columns of the table. A change needs another table."`
+	Subject          string         `json:"subject,omitempty" ref:"subject" implied:"the topic's value.schema.subject at creation" doc:"The subject whose latest schema gives plain JSON values their columns."`
+	PartitionBy      string         `json:"partition_by,omitempty" enum:"day hour none" default:"day" doc:"The partitioning of a new table by the record's timestamp."`
+	CommitIntervalMS int64          `json:"commit_interval_ms,omitempty" default:"60000" min:"100" max:"3600000" label:"Commit interval" form:"more" doc:"The time from reading a record to its commit to the table."`
 }
 
 // IcebergColumns says where the columns of a table come from.
@@ -86,18 +86,18 @@ const (
 
 // IcebergOAuth gets tokens by the client credentials grant of OAuth 2.0.
 type IcebergOAuth struct {
-	ClientID     string `json:"client_id" manifest:"required"`
-	ClientSecret string `json:"client_secret" manifest:"required" doc:"The name of the secret that has the client's secret."`
-	TokenURL     string `json:"token_url,omitempty" doc:"Default: the catalog's own token endpoint."`
-	Scope        string `json:"scope,omitempty" doc:"Default: catalog."`
+	ClientID     string `json:"client_id" manifest:"required" flag:"oauth-client-id" doc:"The OAuth client id for the catalog."`
+	ClientSecret string `json:"client_secret" manifest:"required" ref:"secret" flag:"oauth-client-secret" label:"Client secret name" doc:"The name of the secret with the OAuth client secret."`
+	TokenURL     string `json:"token_url,omitempty" ref:"url" implied:"the catalog's own" flag:"oauth-token-url" label:"Token URL" doc:"The OAuth token endpoint."`
+	Scope        string `json:"scope,omitempty" implied:"catalog" flag:"oauth-scope" doc:"The OAuth scope."`
 }
 
 // IcebergStorage says how to reach the S3-compatible store that has the table's files.
 type IcebergStorage struct {
-	Endpoint        string `json:"endpoint,omitempty" doc:"The URL of the store. Default: the catalog's, or AWS."`
-	Region          string `json:"region,omitempty"`
-	AccessKeyID     string `json:"access_key_id,omitempty"`
-	SecretKeySecret string `json:"secret_key_secret,omitempty" doc:"A secret with the secret access key."`
+	Endpoint        string `json:"endpoint,omitempty" ref:"url" implied:"from the catalog, or AWS" flag:"s3-endpoint" doc:"The URL of the store with the table's files."`
+	Region          string `json:"region,omitempty" implied:"from the catalog" flag:"s3-region" doc:"The region of the store."`
+	AccessKeyID     string `json:"access_key_id,omitempty" implied:"credentials from the catalog" flag:"s3-access-key-id" doc:"The access key id for the store."`
+	SecretKeySecret string `json:"secret_key_secret,omitempty" ref:"secret" flag:"s3-secret-key-secret" doc:"The secret with the secret access key for the store."`
 }
 
 // SinkStatus is the progress of a sink.

@@ -21,19 +21,19 @@ type Source = Connector[SourceSpec, SourceStatus]
 
 // SourceSpec defines a webhook source: a URL that stores each request body as one record.
 type SourceSpec struct {
-	Topic   string       `json:"topic" manifest:"required" doc:"Topic that stores the webhooks."`
-	Scheme  SourceScheme `json:"scheme,omitempty" doc:"How requests are verified: standard (default), github, stripe or token."`
-	Secrets []string     `json:"secrets" manifest:"required" doc:"Name of the secret, or of two during a rotation."`
+	Topic   string       `json:"topic" manifest:"required" ref:"output" flag:"topic,t" doc:"The topic that stores the webhooks."`
+	Scheme  SourceScheme `json:"scheme,omitempty" enum:"standard github stripe token" default:"standard" doc:"The way in which requests are verified."`
+	Secrets []string     `json:"secrets" manifest:"required" ref:"secret" max:"2" flag:"secret" label:"Secret" doc:"The name of the secret, or of two during a rotation."`
 
-	TokenHeader string   `json:"token_header,omitempty" doc:"Header with the token, in place of Authorization and the token parameter."`
-	Headers     []string `json:"headers,omitempty" doc:"Further request headers to store with each record."`
+	TokenHeader string   `json:"token_header,omitempty" implied:"Authorization, or the parameter token" form:"more" doc:"The header with the token of the scheme 'token'."`
+	Headers     []string `json:"headers,omitempty" max:"32" flag:"header" label:"Further headers to store" doc:"Further request headers to store with each record."`
 
-	KeyHeader string `json:"key_header,omitempty" doc:"Header whose value becomes the record key."`
-	KeyField  string `json:"key_field,omitempty" doc:"Path of the JSON field that becomes the record key."`
-	IDHeader  string `json:"id_header,omitempty" doc:"Header that identifies a redelivery. The default depends on the scheme."`
-	IDField   string `json:"id_field,omitempty" doc:"Path of the JSON field that identifies a redelivery."`
+	KeyHeader string `json:"key_header,omitempty" form:"more" doc:"The header whose value becomes the record key."`
+	KeyField  string `json:"key_field,omitempty" doc:"The path of the JSON field that becomes the record key."`
+	IDHeader  string `json:"id_header,omitempty" implied:"depends on the scheme" label:"Id header" form:"more" doc:"The header that identifies a redelivery."`
+	IDField   string `json:"id_field,omitempty" form:"more" doc:"The path of the JSON field that identifies a redelivery."`
 
-	MaxBodyBytes int `json:"max_body_bytes,omitempty" doc:"Largest request body. The default is 1 MiB."`
+	MaxBodyBytes int `json:"max_body_bytes,omitempty" format:"size" default:"1048576" min:"1" max:"33554432" form:"more" doc:"The maximum size of a request body."`
 }
 
 // SourceStatus counts a source's requests. The counts are the sum of all brokers, each since its start.

@@ -3,6 +3,7 @@ package apply
 import (
 	"bytes"
 	"encoding/json"
+	"flag"
 	"fmt"
 	"maps"
 	"os"
@@ -48,11 +49,16 @@ func mutations(v any) []any {
 	return all
 }
 
+var update = flag.Bool("update", false, "rewrite docs/manifest.schema.json")
+
 func TestPublishedSchemaMatchesTheReader(t *testing.T) {
 	const published = "../../../../../docs/manifest.schema.json"
 	want, err := manifest.JSONSchema(sections())
+	if *update && err == nil {
+		err = os.WriteFile(published, want, 0o644)
+	}
 	if got, _ := os.ReadFile(published); err != nil || !bytes.Equal(got, want) {
-		t.Fatalf("%s is out of date; write it with 'wasmill apply --print-schema' (%v)", published, err)
+		t.Fatalf("%s is out of date; run make generate (%v)", published, err)
 	}
 	schema, err := jsonschema.NewCompiler().Compile(published)
 	if err != nil {

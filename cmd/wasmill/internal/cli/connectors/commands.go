@@ -1,4 +1,4 @@
-// Package connectors has the commands and flags that links, sinks and sources share.
+// Package connectors has the commands that links, sinks and sources share.
 package connectors
 
 import (

@@ -16,6 +16,7 @@ import (
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/display"
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/env"
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/exit"
+	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/specflags"
 	"github.com/wasmill/wasmill/core/api"
 	client "github.com/wasmill/wasmill/sdk/client/go"
 )
@@ -42,17 +43,9 @@ offsets, and follows their settings, schemas and consumer groups. Promoting it m
 	return []*cobra.Command{cmd}
 }
 
-// definition has the flags of the command create.
-type definition struct {
-	spec       api.LinkSpec
-	from       []string
-	connection connectors.KafkaFlags
-	registry   api.SchemaRegistry
-	replace    bool
-}
-
 func (a commands) createCommand() *cobra.Command {
-	var d definition
+	var flags *specflags.Flags[api.LinkSpec]
+	var replace bool
 	cmd := &cobra.Command{
 		Use:   "create LINK --from HOST:PORT --topics PATTERN",
 		Short: "Create a link",
@@ -63,17 +56,18 @@ pattern, '*' matches any characters, and a leading '!' excludes. A link never ta
   wasmill link create secured --from kafka-1:9093 --topics orders --sasl-mechanism SCRAM-SHA-512 --sasl-user reader --sasl-password-secret kafka`,
 		Args: cmdline.Args(1, 1),
 		RunE: func(cmd *cobra.Command, given []string) error {
-			spec, err := d.resolve(cmd)
+			spec, err := flags.New()
 			if err != nil {
 				return err
 			}
+			resolve(&spec)
 			var conditions []client.Condition
-			if !d.replace {
+			if !replace {
 				conditions = append(conditions, client.IfAbsent())
 			}
 			return a.WithClient(func(c *client.Client) error {
-				stored, err := (client.Links{Client: c}).Connectors().Put(cmd.Context(), given[0], spec, conditions...)
-				if client.IsCode(err, client.CodeVersionConflict) && !d.replace {
+				stored, err := c.Links().Put(cmd.Context(), given[0], spec, conditions...)
+				if client.IsCode(err, client.CodeVersionConflict) && !replace {
 					return exit.Hinted(err, "The link exists. To change it, add --replace.")
 				}
 				if client.IsCode(err, client.CodeTopicAlreadyExists) {
@@ -86,39 +80,21 @@ pattern, '*' matches any characters, and a leading '!' excludes. A link never ta
 			})
 		},
 	}
-	f := cmd.Flags()
-	f.StringSliceVar(&d.from, "from", nil, "bootstrap addresses of the source's Kafka listeners")
-	f.StringSliceVar(&d.spec.Topics, "topics", nil, "patterns of the topics to copy")
-	f.StringSliceVar(&d.spec.Groups, "groups", nil, "patterns of the groups whose offsets are copied; '!*' for none (default: all)")
-	f.StringVar(&d.spec.StartFrom, "start-from", "", "earliest (default), latest, an age such as 1h, or a time; compacted topics are copied whole")
-	f.BoolVar(&d.spec.KeepRecords, "keep-records", false, "keep records that the source deletes, and set retention locally")
-	f.Int16Var(&d.spec.Replication, "replication", 0, "replication factor of the topics (default: that of other new topics)")
-	f.StringVar(&d.registry.URL, "schema-registry", "", "URL of the source's schema registry; https uses the --remote flags, except the server name")
-	f.StringVar(&d.registry.User, "schema-registry-user", "", "user for the schema registry")
-	f.StringVar(&d.registry.PasswordSecret, "schema-registry-password-secret", "", "secret with that user's password or, without a user, a token")
-	f.BoolVar(&d.spec.IgnoreSchemas, "ignore-schemas", false, "copy records even if the local registry may have other schemas under their ids")
-	f.BoolVar(&d.replace, "replace", false, "replace the whole definition if the link exists")
-	d.connection.Add(f)
+	flags = specflags.Bind[api.LinkSpec](cmd, a.Env)
+	cmd.Flag("start-from").Usage = "earliest (default), latest, an age such as 1h, or a time; compacted topics are copied whole"
+	cmd.Flag("schema-registry").Usage += "; https uses the --remote flags, except the server name"
+	cmd.Flags().BoolVar(&replace, "replace", false, "replace the whole definition if the link exists")
 	return cmd
 }
 
-func (d *definition) resolve(cmd *cobra.Command) (spec api.LinkSpec, err error) {
-	if spec = d.spec; len(d.from) == 0 || len(spec.Topics) == 0 {
-		return spec, exit.Usagef(cmd, "--from and --topics are required")
-	}
-	if spec.From, err = d.connection.Connection(d.from); err != nil {
-		return spec, err
-	}
+// resolve converts a relative start to a time, and gives the schema registry the TLS settings of the source.
+func resolve(spec *api.LinkSpec) {
 	if age, err := time.ParseDuration(spec.StartFrom); spec.StartFrom == "latest" || err == nil && age > 0 {
 		spec.StartFrom = time.Now().Add(-age).UTC().Truncate(time.Millisecond).Format(time.RFC3339Nano)
 	}
-	if d.registry != (api.SchemaRegistry{}) {
-		spec.SchemaRegistry = &d.registry
+	if tls, registry := spec.From.TLS, spec.SchemaRegistry; tls != nil && registry != nil && strings.HasPrefix(registry.URL, "https:") {
+		registry.TLS = &api.ClientTLS{CA: tls.CA, Certificate: tls.Certificate, KeySecret: tls.KeySecret}
 	}
-	if tls := spec.From.TLS; tls != nil && strings.HasPrefix(d.registry.URL, "https:") {
-		d.registry.TLS = &api.ClientTLS{CA: tls.CA, Certificate: tls.Certificate, KeySecret: tls.KeySecret}
-	}
-	return spec, nil
 }
 
 func row(l *api.Link) table.Row {

@@ -12,6 +12,7 @@ import (
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/connectors"
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/display"
 	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/api/settings"
 )
 
 var kind = connectors.Kind[api.SinkSpec, api.SinkStatus]{
@@ -30,17 +31,7 @@ func row(s *api.Sink) table.Row {
 	return cells
 }
 
-func destination(spec *api.SinkSpec) string {
-	switch {
-	case spec.HTTP != nil:
-		return spec.HTTP.URL
-	case spec.Kafka != nil:
-		return fmt.Sprintf("topic %s at %s", spec.Kafka.Topic, strings.Join(spec.Kafka.Connection.Brokers, ","))
-	case spec.Iceberg != nil:
-		return fmt.Sprintf("table %s at %s", spec.Iceberg.Table, spec.Iceberg.Catalog)
-	}
-	return "-"
-}
+func destination(spec *api.SinkSpec) string { return display.OrDash(settings.Summarize(spec)) }
 
 func milliseconds(n int64) time.Duration { return time.Duration(n) * time.Millisecond }
 
@@ -51,7 +42,8 @@ func show(w io.Writer, s *api.Sink) error {
 		line("To", destination(spec))
 		if spec.Iceberg != nil {
 			showIceberg(line, spec, cmp.Or(s.Status, new(api.SinkStatus)))
-		} else {
+		}
+		if spec.Concurrency != 0 {
 			line("Requests", fmt.Sprintf("concurrency %d, batch size %d, order %s, timeout %s",
 				spec.Concurrency, spec.BatchSize, spec.Order, milliseconds(spec.TimeoutMS)))
 		}

@@ -12,7 +12,9 @@ import (
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/completion"
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/env"
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/exit"
+	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/specflags"
 	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/api/settings"
 	client "github.com/wasmill/wasmill/sdk/client/go"
 )
 
@@ -32,8 +34,7 @@ addresses with --allow-outbound.`,
 }
 
 func createCommand(e *env.Env) *cobra.Command {
-	var s settings
-	var topic, start string
+	var flags *specflags.Flags[api.SinkSpec]
 	var paused bool
 	cmd := &cobra.Command{
 		Use:     "create SINK",
@@ -46,34 +47,23 @@ permissions.`,
   wasmill sink create lake --topic orders --iceberg https://catalog.example.com --table shop.orders`,
 		Args:              cmdline.Args(1, 1),
 		ValidArgsFunction: e.Arguments(kind.Names),
-		RunE: func(cmd *cobra.Command, given []string) (err error) {
-			spec := api.SinkSpec{Topic: topic}
-			switch {
-			case topic == "":
-				return exit.Usagef(cmd, "specify the topic or view with --topic")
-			case s.http.URL != "":
-				spec.HTTP = new(api.HTTPDestination)
-			case s.iceberg.Catalog != "" && s.iceberg.Table != "":
-				spec.Iceberg = new(api.IcebergDestination)
-			case len(s.kafka.Connection.Brokers) == 0 || s.kafka.Topic == "":
-				return exit.Usagef(cmd, "specify the destination with --url, with --kafka and --remote-topic, or with --iceberg and --table")
-			default:
-				spec.Kafka = new(api.KafkaDestination)
+		RunE: func(cmd *cobra.Command, given []string) error {
+			spec, err := flags.New()
+			if err != nil {
+				return err
 			}
+			start := spec.StartFrom
 			if start != "" {
 				if spec.StartFrom, err = cmdline.ParsePlace(start, time.Now()); err != nil {
 					return exit.Usagef(cmd, "--start-from: %w", err)
 				}
 			}
-			if err := s.apply(cmd, &spec); err != nil {
-				return err
-			}
 			return e.WithClient(func(c *client.Client) (err error) {
 				var stored *api.Sink
 				if paused {
-					stored, err = client.Sinks{Client: c}.Connectors().CreatePaused(cmd.Context(), given[0], spec)
+					stored, err = c.Sinks().CreatePaused(cmd.Context(), given[0], spec)
 				} else {
-					stored, err = client.Sinks{Client: c}.Connectors().Put(cmd.Context(), given[0], spec)
+					stored, err = c.Sinks().Put(cmd.Context(), given[0], spec)
 				}
 				if err != nil {
 					return err
@@ -85,12 +75,9 @@ permissions.`,
 			})
 		},
 	}
-	fl := cmd.Flags()
-	fl.StringVarP(&topic, "topic", "t", "", "topic or view to deliver")
-	fl.StringVar(&start, "start-from", "", "earliest (default), latest, an offset, a time, or a relative time (-1h); applies only at creation")
-	fl.BoolVar(&paused, "paused", false, "create a new sink that sends nothing until it is resumed")
-	s.register(cmd, e)
-	completion.Flag(cmd, "topic", e.Names(completion.Topics, completion.Views))
+	flags = specflags.Bind[api.SinkSpec](cmd, e)
+	cmd.Flag("start-from").Usage = "earliest (default), latest, an offset, a time, or a relative time (-1h); applies only at creation"
+	cmd.Flags().BoolVar(&paused, "paused", false, "create a new sink that sends nothing until it is resumed")
 	completion.Values(cmd, "start-from", client.Earliest, client.Latest)
 	return cmd
 }
@@ -103,7 +90,7 @@ func restartAdvice(spec api.SinkSpec) string {
 }
 
 func alterCommand(e *env.Env) *cobra.Command {
-	var s settings
+	var flags *specflags.Flags[api.SinkSpec]
 	cmd := &cobra.Command{
 		Use:   "alter SINK",
 		Short: "Change some settings of a sink",
@@ -114,17 +101,20 @@ removes a setting. The sink keeps its position, and runs with your permissions f
 		ValidArgsFunction: e.Arguments(kind.Names),
 		RunE: func(cmd *cobra.Command, given []string) error {
 			return e.WithClient(func(c *client.Client) error {
-				found, err := client.Sinks{Client: c}.Connectors().Describe(cmd.Context(), given[0])
+				found, err := c.Sinks().Describe(cmd.Context(), given[0])
 				if err != nil {
 					return err
 				}
-				if found.Spec == nil || found.Spec.HTTP == nil && found.Spec.Kafka == nil && found.Spec.Iceberg == nil {
+				if found.Spec == nil {
 					return fmt.Errorf("cannot read the definition of sink %s; it needs the permission describe_configs", found.Name)
 				}
-				if err := s.apply(cmd, found.Spec); err != nil {
+				if _, err := settings.VariantOf(found.Spec); err != nil {
+					return fmt.Errorf("sink %s has a destination that this program does not know; upgrade it", found.Name)
+				}
+				if err := flags.Apply(found.Spec); err != nil {
 					return err
 				}
-				stored, err := client.Sinks{Client: c}.Connectors().Put(cmd.Context(), found.Name, *found.Spec, client.IfVersion(found.Version))
+				stored, err := c.Sinks().Put(cmd.Context(), found.Name, *found.Spec, client.IfVersion(found.Version))
 				if err != nil {
 					return err
 				}
@@ -132,6 +122,6 @@ removes a setting. The sink keeps its position, and runs with your permissions f
 			})
 		},
 	}
-	s.register(cmd, e)
+	flags = specflags.Bind[api.SinkSpec](cmd, e, "topic", "start_from")
 	return cmd
 }

@@ -9,13 +9,11 @@ import (
 	"io"
 	"slices"
 
-	"github.com/dustin/go-humanize"
 	"github.com/spf13/cobra"
 
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/cmdline"
-	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/completion"
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/env"
-	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/exit"
+	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/specflags"
 	"github.com/wasmill/wasmill/core/api"
 	client "github.com/wasmill/wasmill/sdk/client/go"
 )
@@ -28,8 +26,7 @@ type created struct {
 }
 
 func createCommand(e *env.Env) *cobra.Command {
-	var spec api.SourceSpec
-	var limit string
+	var flags *specflags.Flags[api.SourceSpec]
 	cmd := &cobra.Command{
 		Use:     "create SOURCE",
 		Aliases: []string{"set"},
@@ -42,14 +39,10 @@ and an existing source keeps its secrets. Other settings that you omit return to
 		Args:              cmdline.Args(1, 1),
 		ValidArgsFunction: e.Arguments(kind.Names),
 		RunE: func(cmd *cobra.Command, given []string) error {
-			if spec.Topic == "" {
-				return exit.Usagef(cmd, "specify the topic with --topic")
+			spec, err := flags.New("secrets")
+			if err != nil {
+				return err
 			}
-			size, err := humanize.ParseBytes(limit)
-			if err != nil || size == 0 || size > 1<<30 {
-				return exit.Usagef(cmd, "--max-body-bytes %q is not a size up to 32MiB", limit)
-			}
-			spec.MaxBodyBytes = int(size)
 			return e.WithClient(func(c *client.Client) error {
 				result, err := create(cmd.Context(), c, given[0], spec)
 				if err != nil {
@@ -60,23 +53,12 @@ and an existing source keeps its secrets. Other settings that you omit return to
 			})
 		},
 	}
-	f := cmd.Flags()
-	f.StringVarP(&spec.Topic, "topic", "t", "", "topic that stores the webhooks")
-	f.StringVar((*string)(&spec.Scheme), "scheme", string(api.SchemeStandard), "how requests are verified: standard, github, stripe or token")
-	f.StringArrayVar(&spec.Secrets, "secret", nil, "name of the secret; repeat to accept two during a rotation")
-	f.StringVar(&spec.TokenHeader, "token-header", "", "header with the token, in place of Authorization and ?token=")
-	f.StringSliceVar(&spec.Headers, "header", nil, "further request header to store with each record; repeatable")
-	f.StringVar(&spec.KeyHeader, "key-header", "", "header whose value becomes the record key")
-	f.StringVar(&spec.KeyField, "key-field", "", "path of the JSON field that becomes the record key")
-	f.StringVar(&spec.IDHeader, "id-header", "", "header that identifies a redelivery (default: depends on the scheme)")
-	f.StringVar(&spec.IDField, "id-field", "", "path of the JSON field that identifies a redelivery")
-	f.StringVar(&limit, "max-body-bytes", "1MiB", "largest request body")
-	completion.Flag(cmd, "topic", e.Names(completion.Topics))
+	flags = specflags.Bind[api.SourceSpec](cmd, e)
 	return cmd
 }
 
 func create(ctx context.Context, c *client.Client, name string, spec api.SourceSpec) (result created, err error) {
-	sources := client.Sources{Client: c}.Connectors()
+	sources := c.Sources()
 	if len(spec.Secrets) > 0 {
 		result.Source, err = sources.Put(ctx, name, spec)
 		return result, err
@@ -99,7 +81,7 @@ func createWithSecret(ctx context.Context, c *client.Client, name string, spec a
 	if spec.Scheme == api.SchemeStripe {
 		return result, errors.New("the signing secret comes from Stripe; store it with 'wasmill secret set NAME', and add --secret NAME")
 	}
-	sources, security, secret := client.Sources{Client: c}.Connectors(), client.NewSecurity(c), name+"-secret"
+	sources, security, secret := c.Sources(), client.NewSecurity(c), name+"-secret"
 	spec.Secrets = []string{secret}
 	if _, err := sources.Validate(ctx, name, spec); err != nil {
 		return result, err

@@ -14,6 +14,7 @@ import (
 
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/transforms"
 	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/api/settings"
 )
 
 var jsonType, tlsType = reflect.TypeFor[json.RawMessage](), reflect.TypeFor[*api.ClientTLS]()
@@ -34,15 +35,14 @@ func fieldsOf(t reflect.Type) (fields []field) {
 	if cached, ok := fieldCache.Load(t); ok {
 		return cached.([]field)
 	}
-	for _, f := range reflect.VisibleFields(t) {
-		name, _, _ := strings.Cut(f.Tag.Get("json"), ",")
-		if name == "" || name == "-" {
-			continue
+	for _, f := range settings.Fields(t) {
+		enum := f.Enum
+		if len(enum) > 0 && f.DefaultText() != "" { // a variable can select the default
+			enum = append(slices.Clip(enum), "")
 		}
-		option := f.Tag.Get("manifest")
 		fields = append(fields, field{
-			name: name, doc: f.Tag.Get("doc"), index: f.Index, typ: f.Type, enum: strings.Fields(f.Tag.Get("enum")),
-			required: option == "required", literal: option == "literal",
+			name: f.Key, doc: f.Description(), index: f.Index, typ: f.Type, enum: enum,
+			required: f.Required, literal: f.Tag.Get("manifest") == "literal",
 		})
 	}
 	fieldCache.Store(t, fields)
@@ -141,7 +141,7 @@ func (d *decoder) scalar(n *yaml.Node, v reflect.Value, f field) {
 	switch {
 	case !ok:
 	case len(f.enum) > 0 && !slices.Contains(f.enum, text):
-		d.fail(n, "%s must be one of %s, not %.64q", f.name, strings.Join(f.enum, ", "), text)
+		d.fail(n, "%s must be one of %s, not %.64q", f.name, strings.TrimSuffix(strings.Join(f.enum, ", "), ", "), text)
 	case v.Kind() == reflect.String:
 		v.SetString(text)
 	case v.Kind() == reflect.Bool && slices.Contains(booleans, text):

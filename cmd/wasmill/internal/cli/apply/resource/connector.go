@@ -3,8 +3,10 @@ package resource
 import (
 	"context"
 	"encoding/json"
+	"strings"
 
 	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/api/settings"
 	"github.com/wasmill/wasmill/core/errcode"
 	client "github.com/wasmill/wasmill/sdk/client/go"
 )
@@ -15,9 +17,8 @@ type connector struct {
 	Name   string `json:"name" manifest:"required"`
 	Paused bool   `json:"paused,omitempty"`
 
-	kind  string
-	spec  any // points to the definition in the entry
-	needs func() []Need
+	kind string
+	spec any // points to the definition in the entry
 
 	stored *api.AnyConnector // of a live connector
 	// redefines means that Put stores the definition, and does not only pause or resume.
@@ -97,7 +98,7 @@ func (c *connector) Plan(ctx context.Context, p *Planning) error {
 	if !c.redefines {
 		return nil
 	}
-	for _, need := range c.needs() {
+	for _, need := range needsOf(c.spec) {
 		ref, _, err := p.Resolve(ctx, need)
 		switch {
 		case err != nil:
@@ -157,20 +158,20 @@ func (c *connector) Delete(ctx context.Context, cluster *Cluster) error {
 	return c.client(cluster).Delete(ctx, c.Name, cluster.ifVersion(c.stored.Version)...)
 }
 
-// secretNeeds references the secrets that a key names. It skips empty names.
-func secretNeeds(path string, names ...string) (needs []Need) {
-	for _, name := range names {
-		if name != "" {
-			needs = append(needs, Need{Ref: Ref{KindSecret, name}, Path: path})
+// needsOf lists the resources that a definition names. The broker refuses an empty name.
+func needsOf(spec any) (needs []Need) {
+	for _, r := range settings.References(spec) {
+		switch path := strings.ReplaceAll(r.Path, ".", "/"); {
+		case r.Name == "":
+		case r.Kind == settings.Secret:
+			needs = append(needs, Need{Ref: Ref{KindSecret, r.Name}, Path: path})
+		case r.Kind == settings.Subject:
+			needs = append(needs, Need{Ref: Ref{KindSchema, r.Name}, Path: path})
+		case r.Kind == settings.Input:
+			needs = append(needs, Need{Ref: Ref{KindTopic, r.Name}, OrKind: KindView, Path: path})
+		case r.Kind == settings.Output:
+			needs = append(needs, topicNeeds(r.Name, path, false)...)
 		}
 	}
 	return needs
-}
-
-// outputNeeds is topicNeeds for a key that may be empty.
-func outputNeeds(name, path string) []Need {
-	if name == "" {
-		return nil
-	}
-	return topicNeeds(name, path, false)
 }

@@ -17,7 +17,7 @@ type Link struct {
 }
 
 func (l *Link) bind() *connector {
-	l.kind, l.spec, l.needs = KindLink, &l.LinkSpec, l.Needs
+	l.kind, l.spec = KindLink, &l.LinkSpec
 	return &l.connector
 }
 
@@ -25,13 +25,7 @@ func (l *Link) bind() *connector {
 func (l *Link) Load(r *Report) { l.bind().load(r) }
 
 // Needs implements Resource.
-func (l *Link) Needs() []Need {
-	needs := secretNeeds("from", l.From.Secrets()...)
-	if r := l.SchemaRegistry; r != nil {
-		needs = append(needs, secretNeeds("schema_registry", append(r.TLS.Secrets(), r.PasswordSecret)...)...)
-	}
-	return needs
-}
+func (l *Link) Needs() []Need { return needsOf(l.LinkSpec) }
 
 func (l *Link) selects(topic string) (selected bool) {
 	for _, pattern := range l.Topics {

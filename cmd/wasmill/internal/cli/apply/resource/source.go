@@ -9,7 +9,7 @@ type Source struct {
 }
 
 func (s *Source) bind() *connector {
-	s.kind, s.spec, s.needs = KindSource, &s.SourceSpec, s.Needs
+	s.kind, s.spec = KindSource, &s.SourceSpec
 	return &s.connector
 }
 
@@ -17,6 +17,4 @@ func (s *Source) bind() *connector {
 func (s *Source) Load(r *Report) { s.bind().load(r) }
 
 // Needs implements Resource.
-func (s *Source) Needs() []Need {
-	return append(outputNeeds(s.Topic, "topic"), secretNeeds("secrets", s.Secrets...)...)
-}
+func (s *Source) Needs() []Need { return needsOf(s.SourceSpec) }
