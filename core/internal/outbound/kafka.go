@@ -9,15 +9,13 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl"
+	saslplain "github.com/twmb/franz-go/pkg/sasl/plain"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
-	saslplain "github.com/twmb/franz-go/pkg/sasl/plain"
-
 	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/api/settings"
 	"github.com/wasmill/wasmill/core/errcode"
 )
-
-const maxSeeds = 64
 
 var mechanisms = map[string]func(user, password string) sasl.Mechanism{
 	api.SASLPlain: func(user, password string) sasl.Mechanism {
@@ -33,19 +31,13 @@ var mechanisms = map[string]func(user, password string) sasl.Mechanism{
 
 // CheckKafka validates the connection settings of a definition.
 func CheckKafka(c api.KafkaConnection) error {
-	if len(c.Brokers) == 0 || len(c.Brokers) > maxSeeds {
-		return invalid("brokers must list 1 to %d addresses, as HOST:PORT", maxSeeds)
+	if err := settings.Check(c); err != nil {
+		return err
 	}
 	for n, address := range c.Brokers {
 		if _, _, err := splitAddress(address); err != nil {
 			return errcode.From(err).Reword("broker %d: %s", n+1, errcode.From(err).Detail)
 		}
-	}
-	switch s := c.SASL; {
-	case s != nil && mechanisms[s.Mechanism] == nil:
-		return invalid("sasl.mechanism must be %s, %s or %s", api.SASLPlain, api.SASLScramSHA256, api.SASLScramSHA512)
-	case s != nil && (s.User == "" || s.PasswordSecret == ""):
-		return invalid("sasl needs user and password_secret")
 	}
 	return CheckTLS(c.TLS)
 }

@@ -36,7 +36,7 @@ func (s *session) deliverBatch(ctx context.Context, batch []*entry) error {
 	var sendable []*entry
 	for _, e := range batch {
 		refusal := e.failure
-		if j.storesReplies() && hopcount.DeadLetters.Get(&e.Record.Record) >= hopcount.Max {
+		if j.StoresReplies && hopcount.DeadLetters.Get(&e.Record.Record) >= hopcount.Max {
 			refusal = &Refusal{Reason: fmt.Sprintf("the record is in a cycle: it has been a reply or dead letter %d times (header %s)",
 				hopcount.Max, hopcount.DeadLetters)}
 		}

@@ -17,14 +17,16 @@ import (
 // followEvery is how often a runner looks for changes of leadership and publishes its error.
 const followEvery = 200 * time.Millisecond
 
-// Options configure a Runner. All are required.
+// Options configure a Delivery.
 type Options struct {
 	Name        string
 	Spec        api.SinkSpec // with its defaults
 	Source      Source
 	Destination Destination
 	Outputs     Outputs
-	Memory      *Account
+	// StoresReplies is set if the sink has a reply topic.
+	StoresReplies bool
+	Memory        *Account
 	// SetError reports why the sink is retrying, or nil.
 	SetError func(error)
 	Counters *Counters
@@ -47,7 +49,7 @@ type Figures struct {
 	RecentlySkipped bool
 }
 
-// Runner delivers the partitions of a sink that this broker leads.
+// Runner is the Delivery of a RequestDriver. It delivers the partitions that this broker leads.
 type Runner struct {
 	Options
 	slots *admission.Budget // requests in flight
@@ -58,8 +60,7 @@ type Runner struct {
 	tasks map[int32]*task // including those that are stopping
 }
 
-// NewRunner returns a runner that does nothing until Run.
-func NewRunner(o Options) *Runner {
+func newRunner(o Options) *Runner {
 	return &Runner{Options: o, slots: admission.NewQueue(0), tasks: map[int32]*task{}}
 }
 
@@ -101,8 +102,6 @@ func (r *Runner) Run(ctx context.Context) error {
 
 // taskMemory is each task's part of the sink's share.
 func (r *Runner) taskMemory() int64 { return max(r.Memory.Share()/max(r.led.Load(), 1), 2*minRead) }
-
-func (r *Runner) storesReplies() bool { return r.Spec.HTTP != nil && r.Spec.HTTP.ReplyTopic != "" }
 
 // shareOf divides the concurrency among the partitions, so that the shares of all brokers add up to it. One request
 // is admitted even if the share is 0.
@@ -182,3 +181,6 @@ func (r *Runner) Flush(goal []int64) {
 
 // Buffered returns the bytes that records and replies occupy.
 func (r *Runner) Buffered() int64 { return r.Memory.Held() }
+
+// Close closes the destination.
+func (r *Runner) Close() { r.Destination.Close() }

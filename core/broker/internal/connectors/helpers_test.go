@@ -27,10 +27,10 @@ const (
 )
 
 type spec struct {
-	Topic   string `json:"topic"`
-	Reply   string `json:"reply,omitempty"`
-	Secret  string `json:"secret,omitempty"`
-	Address string `json:"address,omitempty"`
+	Topic   string `json:"topic" ref:"input"`
+	Reply   string `json:"reply,omitempty" ref:"output"`
+	Secret  string `json:"secret,omitempty" ref:"secret"`
+	Address string `json:"address,omitempty" ref:"address"`
 	Batch   int    `json:"batch,omitempty"`
 }
 
@@ -56,14 +56,12 @@ func register(t *testing.T, b *brokertest.Broker) *probe {
 	return p
 }
 
-func (p *probe) Prepare(s spec, old *spec) (spec, connectors.References, error) {
+func (p *probe) Prepare(s spec, old *spec) (spec, error) {
 	if old != nil && old.Topic != s.Topic {
-		return s, connectors.References{}, errcode.New(errcode.InvalidRequest, "the topic cannot change")
+		return s, errcode.New(errcode.InvalidRequest, "the topic cannot change")
 	}
 	s.Batch = cmp.Or(s.Batch, 10)
-	return s, connectors.References{
-		Reads: []string{s.Topic}, Writes: strings.Fields(s.Reply), Secrets: strings.Fields(s.Secret), Addresses: strings.Fields(s.Address),
-	}, nil
+	return s, nil
 }
 
 func (p *probe) Verify(_ context.Context, in *connectors.Instance, _ spec) error {

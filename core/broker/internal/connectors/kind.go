@@ -16,9 +16,9 @@ import (
 // Kind is one kind of connector. Its methods must be safe for concurrent use. It may also implement Verifier,
 // Initializer, Starter and Warner.
 type Kind[Spec, Report, Status any] interface {
-	// Prepare validates a definition, fills in its defaults and names its references. It depends only on its arguments,
-	// because the topics may not exist yet. old is the stored definition, or nil.
-	Prepare(spec Spec, old *Spec) (Spec, References, error)
+	// Prepare validates a definition and fills in its defaults. It depends only on its arguments, because the topics may
+	// not exist yet. old is the stored definition, or nil. The tags of Spec name the References.
+	Prepare(spec Spec, old *Spec) (Spec, error)
 	// Run does this broker's share of the work until ctx ends, or returns nil if there is none. Every broker calls it for
 	// each connector that may run, never twice at a time. ctx ends when the connector, one of its secrets or the
 	// permission of its creator changes. After an error, Run is called again, unless the error comes from Halt.
@@ -49,14 +49,6 @@ type Starter[Spec any] interface {
 // Warner finds the warnings of a description.
 type Warner[Status any] interface {
 	Warnings(status Status) []string
-}
-
-// References are what a definition names.
-type References struct {
-	Reads     []string // topics and views
-	Writes    []string // topics
-	Secrets   []string
-	Addresses []string // HOST:PORT
 }
 
 // Sight is what the caller of Merge may see.
@@ -105,7 +97,10 @@ func (k typedKind[Spec, Report, Status]) prepare(text json.RawMessage, old *meta
 		*stored, err = decodeSpec[Spec](old.Spec)
 	}
 	if err == nil {
-		spec, refs, err = k.Prepare(spec, stored)
+		spec, err = k.Prepare(spec, stored)
+	}
+	if err == nil {
+		refs, err = ReferencesOf(spec)
 	}
 	if err == nil {
 		text, err = json.Marshal(spec)

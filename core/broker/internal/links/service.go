@@ -17,7 +17,6 @@ import (
 	"github.com/wasmill/wasmill/core/broker/internal/kafkagroups"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/internal/link"
-	"github.com/wasmill/wasmill/core/internal/outbound"
 	"github.com/wasmill/wasmill/core/internal/security/auth"
 	"github.com/wasmill/wasmill/core/internal/transforms/linkquery"
 	"github.com/wasmill/wasmill/core/metadata"
@@ -42,19 +41,8 @@ type Service struct {
 }
 
 // Prepare implements connectors.Kind.
-func (s *Service) Prepare(spec api.LinkSpec, old *api.LinkSpec) (_ api.LinkSpec, refs connectors.References, err error) {
-	if spec, err = link.Prepare(spec, old); err != nil {
-		return spec, refs, err
-	}
-	refs = connectors.References{Secrets: spec.From.Secrets(), Addresses: slices.Clone(spec.From.Brokers)}
-	if r := spec.SchemaRegistry; r != nil {
-		u, _ := outbound.ParseURL(r.URL) // link.Prepare has parsed it
-		refs.Addresses, refs.Secrets = append(refs.Addresses, outbound.Address(u)), append(refs.Secrets, r.TLS.Secrets()...)
-		if r.PasswordSecret != "" {
-			refs.Secrets = append(refs.Secrets, r.PasswordSecret)
-		}
-	}
-	return spec, refs, nil
+func (*Service) Prepare(spec api.LinkSpec, old *api.LinkSpec) (api.LinkSpec, error) {
+	return link.Prepare(spec, old)
 }
 
 func (s *Service) open(in *connectors.Instance, spec api.LinkSpec, board *link.Board) (*link.Link, error) {

@@ -16,7 +16,6 @@ import (
 	"github.com/wasmill/wasmill/core/flow"
 	"github.com/wasmill/wasmill/core/internal/security/auth"
 	"github.com/wasmill/wasmill/core/internal/sink"
-	"github.com/wasmill/wasmill/core/internal/sink/kafkasink"
 	"github.com/wasmill/wasmill/core/internal/transforms/flows"
 	"github.com/wasmill/wasmill/core/metadata"
 )
@@ -24,14 +23,25 @@ import (
 // identifyTimeout bounds the delay that an unreachable cluster adds to a check.
 const identifyTimeout = 3 * time.Second
 
-// Cycles finds the cycles that leave the cluster through a Kafka sink. A hop count would end those only
+// Cycles finds the cycles that leave the cluster through a sink to a cluster. A hop count would end those only
 // after many duplicates. A change that closes one is refused if the sink's cluster answers; otherwise the sink halts.
 type Cycles struct{ Sinks *Service }
 
-// kafkaSink is a sink whose remote topic has the name of a local topic, so that its records may return.
-type kafkaSink struct {
+// clusterSink is a sink with a sink.ClusterDriver.
+type clusterSink struct {
 	*metadata.Connector
-	spec api.SinkSpec
+	spec        api.SinkSpec
+	driver      driver
+	remoteTopic string // "" for a sink with another driver
+}
+
+func clusterSinkOf(c *metadata.Connector, spec api.SinkSpec) clusterSink {
+	k := clusterSink{Connector: c, spec: spec}
+	k.driver, _ = driverOf(spec)
+	if d, ok := k.driver.Driver.(sink.ClusterDriver); ok {
+		k.remoteTopic = d.RemoteTopic(spec)
+	}
+	return k
 }
 
 // remoteCluster is the id of the cluster that one version of a sink writes to.
@@ -40,25 +50,28 @@ type remoteCluster struct {
 	id      string
 }
 
-func (k kafkaSink) node() flow.Node { return flow.Sink.Named(k.Name) }
+func (k clusterSink) node() flow.Node { return flow.Sink.Named(k.Name) }
 
 // returnsFrom reports whether the sink's records arrive in this cluster, given the id of the cluster that it writes to.
-func (k kafkaSink) returnsFrom(image *metadata.Image, cluster string) bool {
-	t := image.Topic(k.spec.Kafka.Topic)
+func (k clusterSink) returnsFrom(image *metadata.Image, cluster string) bool {
+	t := image.Topic(k.remoteTopic)
 	return t != nil && cluster != "" && (cluster == image.ClusterID() || t.Link != nil && strings.HasPrefix(t.Link.Source, cluster+"/"))
 }
 
-func (k kafkaSink) addTo(b *flow.Builder) {
+func (k clusterSink) addTo(b *flow.Builder) {
 	b.Sink(k.Name, k.spec.Topic, k.spec.DeadLetterTopic, "") // it may not be stored yet
-	b.Returns(k.Name, k.spec.Kafka.Topic)
+	b.Returns(k.Name, k.remoteTopic)
 }
 
-// runningKafkaSinks omits paused sinks, which check for themselves when they are resumed.
-func runningKafkaSinks(image *metadata.Image) (found []kafkaSink) {
+// runningClusterSinks returns the sinks whose remote topic has the name of a local topic, so that their records may return.
+// It omits paused sinks, which check for themselves when they are resumed.
+func runningClusterSinks(image *metadata.Image) (found []clusterSink) {
 	for _, c := range (metadata.Connectors{Image: image}).List() {
-		k := kafkaSink{Connector: c}
-		if c.Kind == string(api.KindSink) && !c.Paused && json.Unmarshal(c.Spec, &k.spec) == nil &&
-			k.spec.Kafka != nil && image.Topic(k.spec.Kafka.Topic) != nil {
+		var spec api.SinkSpec
+		if c.Kind != string(api.KindSink) || c.Paused || json.Unmarshal(c.Spec, &spec) != nil {
+			continue
+		}
+		if k := clusterSinkOf(c, spec); image.Topic(k.remoteTopic) != nil {
 			found = append(found, k)
 		}
 	}
@@ -66,7 +79,7 @@ func runningKafkaSinks(image *metadata.Image) (found []kafkaSink) {
 }
 
 // graphWith returns the graph in which the records of the sinks return.
-func graphWith(image *metadata.Image, sinks []kafkaSink) *flow.Graph {
+func graphWith(image *metadata.Image, sinks []clusterSink) *flow.Graph {
 	b := flows.Builder(image)
 	for _, k := range sinks {
 		k.addTo(b)
@@ -81,20 +94,20 @@ func onCycles(g *flow.Graph, n flow.Node) []flow.Node {
 }
 
 // circles reports whether the records of a sink that writes to a cluster reach the sink again.
-func (c Cycles) circles(ctx context.Context, image *metadata.Image, k kafkaSink, cluster string) bool {
+func (c Cycles) circles(ctx context.Context, image *metadata.Image, k clusterSink, cluster string) bool {
 	if !k.returnsFrom(image, cluster) {
 		return false
 	}
-	others := slices.DeleteFunc(runningKafkaSinks(image), func(other kafkaSink) bool { return other.Name == k.Name })
+	others := slices.DeleteFunc(runningClusterSinks(image), func(other clusterSink) bool { return other.Name == k.Name })
 	suspects := onCycles(graphWith(image, append(slices.Clip(others), k)), k.node())
-	others = slices.DeleteFunc(others, func(other kafkaSink) bool {
+	others = slices.DeleteFunc(others, func(other clusterSink) bool {
 		return !slices.Contains(suspects, other.node()) || !other.returnsFrom(image, c.clusterOf(ctx, other))
 	})
 	return len(suspects) > 0 && graphWith(image, append(others, k)).Path(flow.Carries, k.node(), k.node()) != nil
 }
 
 // clusterOf returns the id of the cluster that a stored sink writes to, or "" if that does not answer.
-func (c Cycles) clusterOf(ctx context.Context, k kafkaSink) (id string) {
+func (c Cycles) clusterOf(ctx context.Context, k clusterSink) (id string) {
 	ctx, cancel := context.WithTimeout(ctx, identifyTimeout)
 	defer cancel()
 	in, err := c.Sinks.Connectors.Open(ctx, api.KindSink, k.Name)
@@ -103,18 +116,12 @@ func (c Cycles) clusterOf(ctx context.Context, k kafkaSink) (id string) {
 	}
 	known := &c.Sinks.localOf(in.Connector.ID).cluster
 	if known.Load() == nil || known.Load().version != k.Version {
-		d, err := kafkasink.New(kafkasink.Options{
-			Spec: k.spec, Secrets: in.Secrets, Dialer: in.Outbound,
-			CheckCluster: func(_ context.Context, id string) error {
-				known.Store(&remoteCluster{k.Version, id})
-				return nil
-			},
-		})
-		if err != nil {
-			return ""
+		remember := func(_ context.Context, id string) error {
+			known.Store(&remoteCluster{k.Version, id})
+			return nil
 		}
-		defer d.Close()
-		_ = d.Probe(ctx) // the id is known even if the topic is missing
+		env := sink.Env{Spec: k.spec, Secrets: in.Secrets, Dialer: in.Outbound, CheckCluster: remember}
+		_ = k.driver.Verify(ctx, env, nil) // the id is known even if the topic is missing
 	}
 	if r := known.Load(); r != nil && r.version == k.Version {
 		return r.id
@@ -122,28 +129,29 @@ func (c Cycles) clusterOf(ctx context.Context, k kafkaSink) (id string) {
 	return ""
 }
 
-// guard returns kafkasink.Options.CheckCluster for a sink.
+// guard returns sink.Env.CheckCluster for a sink.
 func (c Cycles) guard(in *connectors.Instance, spec api.SinkSpec) func(context.Context, string) error {
 	type check struct {
 		image   *metadata.Image
 		cluster string
 	}
+	k := clusterSinkOf(in.Connector, spec)
 	var passed atomic.Pointer[check]
 	return func(ctx context.Context, cluster string) error {
 		now := check{cmp.Or(in.Proposed, c.Sinks.Image()), cluster}
 		if last := passed.Load(); last != nil && *last == now {
 			return nil
 		}
-		if c.circles(ctx, now.image, kafkaSink{in.Connector, spec}, cluster) {
+		if c.circles(ctx, now.image, k, cluster) {
 			return sink.Haltf("the records of remote topic %q reach the sink, so they would circle forever; "+
-				"choose another topic, or remove a step that brings them back", spec.Kafka.Topic)
+				"choose another topic, or remove a step that brings them back", k.remoteTopic)
 		}
 		passed.Store(&now)
 		return nil
 	}
 }
 
-// readsLink returns kafkasink.Options.ReadsLink for a sink.
+// readsLink returns sink.Env.ReadsLink for a sink.
 func (c Cycles) readsLink(name string) func() bool {
 	type result struct {
 		image  *metadata.Image
@@ -169,7 +177,7 @@ func (c Cycles) Refuse(ctx context.Context, command metadata.Command) error {
 		return nil
 	}
 	old := c.Sinks.Image()
-	sinks := runningKafkaSinks(old)
+	sinks := runningClusterSinks(old)
 	if len(sinks) == 0 {
 		return nil
 	}
@@ -178,7 +186,7 @@ func (c Cycles) Refuse(ctx context.Context, command metadata.Command) error {
 		return nil // the proposal reports it
 	}
 	before := graphWith(old, sinks)
-	sinks = runningKafkaSinks(next)
+	sinks = runningClusterSinks(next)
 	after := graphWith(next, sinks)
 	for _, k := range sinks {
 		// Only a change that adds to a possible cycle is worth a request to the remote cluster.
@@ -187,9 +195,9 @@ func (c Cycles) Refuse(ctx context.Context, command metadata.Command) error {
 		if !added || !c.circles(ctx, next, k, c.clusterOf(ctx, k)) {
 			continue
 		}
-		through := "a Kafka sink"
+		through := k.driver.variant.Variant
 		if c.Sinks.Guard.Permits(ctx, auth.DescribeConfigs, auth.Sink.Named(k.Name)) {
-			through = fmt.Sprintf("sink %s and its remote topic %s", k.Name, k.spec.Kafka.Topic)
+			through = fmt.Sprintf("sink %s and its remote topic %s", k.Name, k.remoteTopic)
 		}
 		return errcode.New(errcode.InvalidPipeline, "the change would close a cycle through %s, in which records circle forever; "+
 			"write to another topic, or list a stage's destinations in its routes if its configuration only mentions one", through)

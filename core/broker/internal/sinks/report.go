@@ -29,7 +29,7 @@ func (s *Service) Report(c *metadata.Connector) []api.SinkPartition {
 // not wait for that. It returns the durable positions, before which no record is delivered again.
 func (s *Service) Flush(ctx context.Context, c *metadata.Connector, goal []int64) []api.SinkPartition {
 	if running := s.localOf(c.ID).active.Load(); running != nil && goal != nil {
-		running.flush(goal)
+		running.Flush(goal)
 	}
 	start, _ := setupOf(c) // report returns nothing after an error
 	return s.report(c, func(p *partition.Partition, part *api.SinkPartition) {
@@ -62,7 +62,7 @@ func (s *Service) report(c *metadata.Connector, amend func(*partition.Partition,
 		var live bool
 		var failure error
 		if running != nil {
-			part, live, failure = running.progress(number)
+			part, live, failure = running.Progress(number)
 		}
 		if !live {
 			part = savedProgress(p, number, c.ID, start)
@@ -111,11 +111,9 @@ func (s *Service) Merge(
 		}
 	}
 	status := sum(c, parts)
-	if spec.Iceberg != nil && sight.Spec {
-		d := withColumns(spec, start.Subject).Iceberg
-		if status.Columns = d.Columns; d.Columns == api.IcebergColumnsSchema {
-			status.Subject = d.Subject
-		}
+	d, _ := driverOf(spec)
+	if table, ok := d.Driver.(sink.TableDriver); ok && sight.Spec {
+		status.Columns, status.Subject = table.Columns(spec, start.Subject)
 	}
 	return status
 }
@@ -164,7 +162,7 @@ func (s *Service) Figures() (all []sink.Figures) {
 		state, status := s.localOf(c.ID), sum(c, s.Report(c))
 		f := sink.Figures{Name: c.Name, Counters: &state.counters, Lag: status.Lag, RecentlySkipped: status.RecentlySkipped}
 		if running := state.active.Load(); running != nil {
-			f.Buffered = running.buffered()
+			f.Buffered = running.Buffered()
 		}
 		all = append(all, f)
 	}

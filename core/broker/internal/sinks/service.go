@@ -2,11 +2,10 @@
 package sinks
 
 import (
+	"cmp"
 	"context"
-	"crypto/sha256"
 	"errors"
 	"fmt"
-	"net/url"
 	"slices"
 	"sync/atomic"
 
@@ -19,8 +18,6 @@ import (
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/internal/schema/serde"
 	"github.com/wasmill/wasmill/core/internal/sink"
-	"github.com/wasmill/wasmill/core/internal/sink/httpsink"
-	"github.com/wasmill/wasmill/core/internal/sink/kafkasink"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/record"
 )
@@ -47,10 +44,7 @@ type local struct {
 }
 
 type active struct {
-	// progress is sink.Runner.Progress. Unless it returns ok, the saved progress counts.
-	progress func(number int32) (_ api.SinkPartition, ok bool, failure error)
-	flush    func(goal []int64)
-	buffered func() int64
+	sink.Delivery
 	instance *connectors.Instance
 }
 
@@ -78,77 +72,53 @@ func (s *Service) run(ctx context.Context, in *connectors.Instance, spec api.Sin
 	if err != nil {
 		return err
 	}
-	state := s.localOf(in.Connector.ID)
+	d, driverErr := driverOf(spec)
+	env, envErr := s.envOf(in, spec, topic, start)
+	if err := cmp.Or(driverErr, envErr); err != nil {
+		return err
+	}
+	state, replies := s.localOf(in.Connector.ID), replyTopicOf(spec)
 	o := sink.Options{
-		Name: in.Connector.Name, Spec: spec, Source: from, Outputs: outputs{s.Writer, in, spec},
-		Memory:   s.Memory.Open(destinationOf(in.Connector.Name, spec)),
+		Name: in.Connector.Name, Spec: spec, Source: from,
+		Outputs: outputs{s.Writer, in, spec.DeadLetterTopic, replies}, StoresReplies: replies != "",
+		Memory:   s.Memory.Open(serverOf(in.Connector.Name, spec, d)),
 		SetError: func(err error) { in.SetError("delivery", err) },
 		Counters: &state.counters, Logger: in.Logger,
 	}
 	defer o.Memory.Close()
 	defer state.active.Store(nil)
-	if spec.Iceberg != nil {
-		return s.runIceberg(ctx, in, o, start, topic)
-	}
-	if o.Destination, err = s.newDestination(in, spec, topic); err != nil {
+	delivery, err := d.Open(env, o)
+	if err != nil {
 		return err
 	}
-	defer o.Destination.Close()
-	runner := sink.NewRunner(o)
-	state.active.Store(&active{runner.Progress, runner.Flush, runner.Buffered, in})
-	return runner.Run(ctx)
+	defer delivery.Close()
+	state.active.Store(&active{delivery, in})
+	return delivery.Run(ctx)
 }
 
-// destinationOf names the server of a sink. An Iceberg sink counts alone, because it keeps its files while it is healthy.
-func destinationOf(name string, spec api.SinkSpec) string {
-	switch {
-	case spec.Kafka != nil:
-		return fmt.Sprint("kafka ", slices.Sorted(slices.Values(spec.Kafka.Connection.Brokers)))
-	case spec.HTTP != nil:
-		if u, err := url.Parse(spec.HTTP.URL); err == nil {
-			return "http " + u.Host
-		}
+// serverOf names the server of a sink. A sink that writes a table counts alone, because it keeps its files while it is
+// healthy.
+func serverOf(name string, spec api.SinkSpec, d driver) string {
+	refs, err := connectors.ReferencesOf(spec)
+	if err != nil || d.writesTable() {
+		return "sink " + name
 	}
-	return "sink " + name
-}
-
-var errNoClusterID = errcode.New(errcode.NotLeaderOrFollower, "the cluster has no id yet; retry")
-
-func (s *Service) newDestination(in *connectors.Instance, spec api.SinkSpec, topic *metadata.Topic) (sink.Destination, error) {
-	cluster := s.Image().ClusterID()
-	if cluster == "" {
-		return nil, errNoClusterID
-	}
-	if spec.Kafka != nil {
-		return kafkasink.New(kafkasink.Options{
-			Spec: spec, Secrets: in.Secrets, Dialer: in.Outbound, CheckCluster: Cycles{s}.guard(in, spec), ReadsLink: Cycles{s}.readsLink(in.Connector.Name),
-		})
-	}
-	// A restored or recovered cluster may give an offset to another record, and has another id.
-	stream := sha256.Sum256(fmt.Appendf(nil, "%s\n%d\n%s", cluster, topic.ID, spec.Topic))
-	o := httpsink.Options{Spec: spec, Secrets: in.Secrets, Dialer: in.Outbound, Stream: fmt.Sprintf("%x", stream[:12])}
-	o.MaxReplyBytes = func() int64 {
-		if replies, _, err := s.Reader.Source(spec.HTTP.ReplyTopic); err == nil {
-			return int64(replies.Config.MaxMessageBytes)
-		}
-		return 1 << 20
-	}
-	return httpsink.New(o)
+	return fmt.Sprint(d.variant.Key, slices.Sorted(slices.Values(refs.Addresses)))
 }
 
 // outputs implements sink.Outputs.
 type outputs struct {
-	writer   *produce.Writer
-	instance *connectors.Instance
-	spec     api.SinkSpec
+	writer                      *produce.Writer
+	instance                    *connectors.Instance
+	deadLetterTopic, replyTopic string
 }
 
 func (o outputs) WriteDeadLetter(ctx context.Context, r record.Record) error {
-	return asRefusal(o.writer.WriteDeadLetter(o.instance.AsCreator(ctx), o.spec.DeadLetterTopic, 0, r))
+	return asRefusal(o.writer.WriteDeadLetter(o.instance.AsCreator(ctx), o.deadLetterTopic, 0, r))
 }
 
 func (o outputs) WriteReply(ctx context.Context, r record.Record) error {
-	return asRefusal(o.writer.WriteReply(o.instance.AsCreator(ctx), o.spec.HTTP.ReplyTopic, r))
+	return asRefusal(o.writer.WriteReply(o.instance.AsCreator(ctx), o.replyTopic, r))
 }
 
 // asRefusal marks the errors that blame the record.

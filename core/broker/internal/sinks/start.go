@@ -24,7 +24,8 @@ type setup struct {
 	Topic metadata.TopicID `json:"topic"` // whose partitions hold the positions
 	// Offsets are the start positions, by partition. Partitions that were added later start at 0.
 	Offsets []int64 `json:"offsets"`
-	// Subject is the topic's value.schema.subject when an Iceberg sink was created. A later one changes no columns.
+	// Subject is the topic's value.schema.subject when a sink that writes a table was created. A later one changes
+	// no columns.
 	Subject string `json:"subject,omitempty"`
 }
 
@@ -52,7 +53,7 @@ func (s *Service) Setup(ctx context.Context, in *connectors.Instance, spec api.S
 		return nil, err
 	}
 	result := setup{Topic: topic.ID, Offsets: make([]int64, len(topic.Places))}
-	if spec.Iceberg != nil {
+	if d, _ := driverOf(spec); d.writesTable() {
 		result.Subject = topic.Config.ValueSubject
 	}
 	g, ctx := errgroup.WithContext(ctx)

@@ -24,9 +24,8 @@ type Kind struct {
 }
 
 // Prepare implements connectors.Kind. Every setting can be changed.
-func (Kind) Prepare(spec api.SourceSpec, _ *api.SourceSpec) (api.SourceSpec, connectors.References, error) {
-	spec, err := webhook.Prepare(spec)
-	return spec, connectors.References{Writes: []string{spec.Topic}, Secrets: spec.Secrets}, err
+func (Kind) Prepare(spec api.SourceSpec, _ *api.SourceSpec) (api.SourceSpec, error) {
+	return webhook.Prepare(spec)
 }
 
 // Verify refuses secrets that the scheme cannot use, a body limit that this broker cannot meet, and a path for which an

@@ -4,6 +4,7 @@ package httpsink
 import (
 	"bytes"
 	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"maps"
@@ -15,24 +16,14 @@ import (
 
 	standardwebhooks "github.com/standard-webhooks/standard-webhooks/libraries/go"
 
-	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/internal/outbound"
 	"github.com/wasmill/wasmill/core/internal/sink"
 )
 
-// Options configure a Destination.
-type Options struct {
-	Spec    api.SinkSpec // with its defaults
-	Secrets outbound.Secrets
-	Dialer  *outbound.Dialer
-	// Stream is the part of a record's id that identifies its cluster and topic.
-	Stream        string
-	MaxReplyBytes func() int64
-}
-
 // Destination implements sink.Destination.
 type Destination struct {
-	Options
+	sink.Env
+	stream  string   // the part of a record's id that identifies its cluster and topic
 	url     *url.URL // may contain a secret
 	client  *http.Client
 	header  http.Header
@@ -40,9 +31,11 @@ type Destination struct {
 	echoes  outbound.EchoFilter
 }
 
-// New checks the values of the secrets. It makes no connection.
-func New(o Options) (*Destination, error) {
-	d, spec := &Destination{Options: o, header: http.Header{"User-Agent": {"wasmill"}}}, o.Spec.HTTP
+func newDestination(o sink.Env) (sink.Destination, error) {
+	// A restored or recovered cluster may give an offset to another record, and has another id.
+	stream := sha256.Sum256(fmt.Appendf(nil, "%s\n%d\n%s", o.ClusterID, o.TopicID, o.Spec.Topic))
+	d := &Destination{Env: o, stream: fmt.Sprintf("%x", stream[:12]), header: http.Header{"User-Agent": {"wasmill"}}}
+	spec := o.Spec.HTTP
 	var err error
 	if d.url, err = outbound.ParseURL(spec.URL); err == nil && spec.URLSuffixSecret != "" {
 		d.url, err = outbound.WithSuffix(d.url, d.secret(spec.URLSuffixSecret))

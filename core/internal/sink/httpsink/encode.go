@@ -33,7 +33,7 @@ type message struct {
 
 // recordID identifies a record. It has no dots, which separate the parts of the signed content.
 func (d *Destination) recordID(r *sink.Record) string {
-	return fmt.Sprintf("msg_%s_%d_%d", d.Stream, r.Partition, r.Offset)
+	return fmt.Sprintf("msg_%s_%d_%d", d.stream, r.Partition, r.Offset)
 }
 
 func (d *Destination) encode(records []*sink.Record) (message, error) {

@@ -1,6 +1,7 @@
 package httpsink
 
 import (
+	"cmp"
 	"maps"
 	"net/http"
 	"regexp"
@@ -11,10 +12,14 @@ import (
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/internal/outbound"
+	"github.com/wasmill/wasmill/core/internal/sink"
 	"github.com/wasmill/wasmill/core/internal/webhook"
 )
 
-const maxSigningSecrets, maxHeaders = 4, 32
+const maxHeaders = 32
+
+// Driver delivers to an api.HTTPDestination. It sends nothing to the endpoint before the first record.
+var Driver = sink.RequestDriver{Check: prepare, New: newDestination}
 
 // reservedHeader matches the headers that the sink or the transport sets.
 var reservedHeader = regexp.MustCompile(
@@ -24,33 +29,25 @@ func invalid(format string, args ...any) error {
 	return errcode.New(errcode.InvalidRequest, format, args...)
 }
 
-// Prepare validates a destination and fills in its defaults. It returns the address that it dials.
-func Prepare(d *api.HTTPDestination, batchSize int) (address string, _ error) {
+func prepare(spec *api.SinkSpec) error {
+	d, batches := spec.HTTP, spec.BatchSize > 1
 	u, err := outbound.ParseURL(d.URL)
 	if err != nil {
-		return "", err
+		return err
 	}
-	if d.Format == "" {
-		if d.Format = api.SinkFormatRaw; batchSize > 1 {
-			d.Format = api.SinkFormatJSON
-		}
+	if batches {
+		d.Format = cmp.Or(d.Format, api.SinkFormatJSON)
 	}
+	d.Format = cmp.Or(d.Format, api.SinkFormatRaw)
 	switch {
-	case d.Format != api.SinkFormatRaw && d.Format != api.SinkFormatJSON && d.Format != api.SinkFormatText:
-		return "", invalid("format must be raw, json or text, not %.40q", d.Format)
-	case d.Format == api.SinkFormatRaw && batchSize > 1:
-		return "", invalid("the raw format holds one record per request; use json or text for batches")
-	case d.ReplyTopic != "" && batchSize > 1:
-		return "", invalid("a reply belongs to one record, so a reply topic needs a batch size of 1")
-	case len(d.SigningSecrets) > maxSigningSecrets:
-		return "", invalid("a sink has at most %d signing secrets", maxSigningSecrets)
+	case d.Format == api.SinkFormatRaw && batches:
+		return invalid("the raw format holds one record per request; use json or text for batches")
+	case d.ReplyTopic != "" && batches:
+		return invalid("a reply belongs to one record, so a reply topic needs a batch size of 1")
 	case d.TLS != nil && u.Scheme != "https":
-		return "", invalid("TLS settings need an https URL")
+		return invalid("TLS settings need an https URL")
 	}
-	if err := checkHeaders(d); err != nil {
-		return "", err
-	}
-	return outbound.Address(u), outbound.CheckTLS(d.TLS)
+	return cmp.Or(checkHeaders(d), outbound.CheckTLS(d.TLS))
 }
 
 func checkHeaders(d *api.HTTPDestination) error {
@@ -81,12 +78,3 @@ func checkHeaders(d *api.HTTPDestination) error {
 }
 
 func isHeaderValue(value string) bool { return !strings.ContainsFunc(value, unicode.IsControl) }
-
-// Secrets returns the names of the secrets that a destination uses.
-func Secrets(d *api.HTTPDestination) []string {
-	names := slices.Concat(d.SigningSecrets, slices.Collect(maps.Values(d.SecretHeaders)), d.TLS.Secrets())
-	if d.URLSuffixSecret != "" {
-		names = append(names, d.URLSuffixSecret)
-	}
-	return names
-}

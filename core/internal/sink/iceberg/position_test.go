@@ -1,11 +1,13 @@
 package iceberg
 
 import (
+	"cmp"
 	"errors"
 	"strings"
 	"testing"
 
 	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/api/settings"
 	"github.com/wasmill/wasmill/core/internal/sink"
 	"github.com/wasmill/wasmill/core/internal/sink/iceberg/catalog"
 )
@@ -28,18 +30,21 @@ func TestPositionGolden(t *testing.T) {
 
 func TestInvalidDestinations(t *testing.T) {
 	for refusal, change := range map[string]func(*api.IcebergDestination){
-		"NAMESPACE.NAME":        func(d *api.IcebergDestination) { d.Table = "orders" },
-		"without credentials":   func(d *api.IcebergDestination) { d.Catalog = "https://user:secret@catalog" },
-		"schema or raw":         func(d *api.IcebergDestination) { d.Columns = "json" },
-		"day, hour or none":     func(d *api.IcebergDestination) { d.PartitionBy = "week" },
-		"commit_interval_ms":    func(d *api.IcebergDestination) { d.CommitIntervalMS = 1 },
-		"must be set together":  func(d *api.IcebergDestination) { d.Storage = &api.IcebergStorage{AccessKeyID: "id"} },
-		"must have no path":     func(d *api.IcebergDestination) { d.Storage = &api.IcebergStorage{Endpoint: "https://store/bucket"} },
-		"token_secret or oauth": func(d *api.IcebergDestination) { d.TokenSecret, d.OAuth = "s", &api.IcebergOAuth{} },
+		"NAMESPACE.NAME":       func(d *api.IcebergDestination) { d.Table = "orders" },
+		"without credentials":  func(d *api.IcebergDestination) { d.Catalog = "https://user:secret@catalog" },
+		"schema or raw":        func(d *api.IcebergDestination) { d.Columns = "json" },
+		"day, hour or none":    func(d *api.IcebergDestination) { d.PartitionBy = "week" },
+		"commit_interval_ms":   func(d *api.IcebergDestination) { d.CommitIntervalMS = 1 },
+		"must be set together": func(d *api.IcebergDestination) { d.Storage = &api.IcebergStorage{AccessKeyID: "id"} },
+		"must have no path":    func(d *api.IcebergDestination) { d.Storage = &api.IcebergStorage{Endpoint: "https://store/bucket"} },
+		"token_secret or oauth": func(d *api.IcebergDestination) {
+			d.TokenSecret, d.OAuth = "s", &api.IcebergOAuth{ClientID: "id", ClientSecret: "s"}
+		},
 	} {
 		d := &api.IcebergDestination{Catalog: "https://catalog/api", Table: "shop.orders"}
 		change(d)
-		if _, err := Prepare(d); err == nil || !strings.Contains(err.Error(), refusal) || strings.Contains(err.Error(), "user:secret") {
+		spec := &api.SinkSpec{Topic: "orders", Iceberg: d}
+		if err := cmp.Or(settings.Check(spec), Driver{}.Prepare(spec)); err == nil || !strings.Contains(err.Error(), refusal) || strings.Contains(err.Error(), "user:secret") {
 			t.Errorf("%v; want %q", err, refusal)
 		}
 	}

@@ -15,6 +15,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/internal/backoff"
 	"github.com/wasmill/wasmill/core/internal/schema/serde"
 	"github.com/wasmill/wasmill/core/internal/sink"
@@ -32,18 +33,12 @@ const (
 	everyPartition = -1
 )
 
-// Lineage identifies this cluster and those that it continues, as metadata.Lineage does.
-type Lineage interface {
-	Name() string
-	Includes(name string) bool
-}
-
-// Runner delivers the partitions of a sink that this broker leads.
+// Runner implements sink.Delivery for the partitions that this broker leads.
 type Runner struct {
 	sink.Options // with the Spec of NewTable, and without a Destination
 	// Stream identifies the topic and the view, also in a restored cluster.
 	Stream  string
-	Lineage Lineage
+	Lineage sink.Lineage
 	Table   *Table
 	Schemas *serde.Cache
 	// Start returns the offset at which a partition begins that has no position in the table.
@@ -60,13 +55,16 @@ func (r *Runner) Buffered() int64 { return r.buffered.Load() }
 // Flush makes the runner commit as soon as it has read up to goal, which has an offset for each partition.
 func (r *Runner) Flush(goal []int64) { r.goal.Store(&goal) }
 
-// Failure returns why the records of a partition are not being delivered, or nil.
-func (r *Runner) Failure(partition int32) error {
+// Progress returns only why the records of a partition are not being delivered. The saved progress counts.
+func (r *Runner) Progress(partition int32) (_ api.SinkPartition, ok bool, failure error) {
 	if failures := r.failures.Load(); failures != nil {
-		return cmp.Or((*failures)[everyPartition], (*failures)[partition])
+		failure = cmp.Or((*failures)[everyPartition], (*failures)[partition])
 	}
-	return nil
+	return api.SinkPartition{}, false, failure
 }
+
+// Close closes the idle connections.
+func (r *Runner) Close() { r.Table.Close() }
 
 // report replaces the failures. The sink's own error is that of the first partition.
 func (r *Runner) report(failures map[int32]error) {

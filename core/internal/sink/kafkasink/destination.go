@@ -15,7 +15,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/internal/outbound"
 	"github.com/wasmill/wasmill/core/internal/sink"
 	"github.com/wasmill/wasmill/core/record"
@@ -32,20 +31,9 @@ const (
 // refusals are the errors that blame the contents of a record batch.
 var refusals = []*kerr.Error{kerr.MessageTooLarge, kerr.RecordListTooLarge, kerr.InvalidRecord, kerr.InvalidTimestamp}
 
-// Options configure a Destination.
-type Options struct {
-	Spec    api.SinkSpec // with its defaults
-	Secrets outbound.Secrets
-	Dialer  *outbound.Dialer
-	// CheckCluster, unless nil, gets the id of the remote cluster before each write, and can refuse it.
-	CheckCluster func(ctx context.Context, id string) error
-	// ReadsLink, unless nil, reports whether a link is upstream of the sink.
-	ReadsLink func() bool
-}
-
 // Destination implements sink.Destination.
 type Destination struct {
-	Options
+	sink.Env
 	clientOptions []kgo.Opt
 	// alone is held exclusively while a refusal is confirmed, and shared otherwise.
 	alone  sync.RWMutex
@@ -55,13 +43,12 @@ type Destination struct {
 	current *producer  // nil until it is needed
 }
 
-// New checks the values of the secrets. It makes no connection.
-func New(o Options) (*Destination, error) {
+func newDestination(o sink.Env) (sink.Destination, error) {
 	options, err := o.Dialer.KafkaOptions(o.Spec.Kafka.Connection, o.Secrets)
 	if err != nil {
 		return nil, err
 	}
-	return &Destination{Options: o, clientOptions: append(options,
+	return &Destination{Env: o, clientOptions: append(options,
 		kgo.ClientID("wasmill-sink"), kgo.DefaultProduceTopic(o.Spec.Kafka.Topic), kgo.BrokerMaxReadBytes(maxResponseBytes),
 		kgo.ProducerBatchMaxBytes(int32(o.Spec.Kafka.MaxMessageBytes)), kgo.ManualFlushing(),
 		kgo.MaxBufferedRecords(math.MaxInt32), // the sink bounds its memory itself
@@ -242,8 +229,5 @@ func (d *Destination) findTopic(ctx context.Context, p *producer) error {
 
 // checkCluster needs a producer whose cluster is known.
 func (d *Destination) checkCluster(ctx context.Context, p *producer) error {
-	if d.CheckCluster == nil {
-		return nil
-	}
 	return d.CheckCluster(ctx, *p.cluster.Load())
 }

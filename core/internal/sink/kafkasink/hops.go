@@ -36,7 +36,7 @@ type remoteFlow struct {
 
 // mayReturn reports whether the sink may be part of a cycle.
 func (d *Destination) mayReturn(ctx context.Context) bool {
-	if d.ReadsLink != nil && d.ReadsLink() {
+	if d.ReadsLink() {
 		return true
 	}
 	if d.remote.mu.TryLock() { // concurrent requests use the previous answer

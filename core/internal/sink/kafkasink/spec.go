@@ -1,28 +1,24 @@
 package kafkasink
 
 import (
-	"cmp"
-
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/internal/outbound"
+	"github.com/wasmill/wasmill/core/internal/sink"
 )
 
-const (
-	defaultMessageBytes              = 1048588 // Kafka's default of max.message.bytes
-	minMessageBytes, maxMessageBytes = 1 << 10, 64 << 20
-	maxTopicBytes                    = 249
-)
+const maxTopicBytes = 249
 
-// Prepare validates a destination and fills in its defaults.
-func Prepare(d *api.KafkaDestination) error {
-	d.MaxMessageBytes = cmp.Or(d.MaxMessageBytes, defaultMessageBytes)
-	switch {
-	case d.Topic == "" || len(d.Topic) > maxTopicBytes:
-		return errcode.New(errcode.InvalidRequest, "a Kafka destination needs the name of the remote topic, with at most %d bytes", maxTopicBytes)
-	case d.MaxMessageBytes < minMessageBytes || d.MaxMessageBytes > maxMessageBytes:
-		return errcode.New(errcode.InvalidRequest,
-			"max_message_bytes must be from %d to %d, not %d", minMessageBytes, maxMessageBytes, d.MaxMessageBytes)
+// Driver delivers to an api.KafkaDestination. It is a sink.ClusterDriver.
+var Driver = driver{sink.RequestDriver{Check: prepare, New: newDestination}}
+
+type driver struct{ sink.RequestDriver }
+
+func (driver) RemoteTopic(spec api.SinkSpec) string { return spec.Kafka.Topic }
+
+func prepare(spec *api.SinkSpec) error {
+	if len(spec.Kafka.Topic) > maxTopicBytes {
+		return errcode.New(errcode.InvalidRequest, "the name of the remote topic must have at most %d bytes", maxTopicBytes)
 	}
-	return outbound.CheckKafka(d.Connection)
+	return outbound.CheckKafka(spec.Kafka.Connection)
 }

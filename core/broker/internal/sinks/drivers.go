@@ -1,0 +1,77 @@
+package sinks
+
+import (
+	"context"
+
+	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/api/settings"
+	"github.com/wasmill/wasmill/core/broker/internal/connectors"
+	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/internal/sink"
+	"github.com/wasmill/wasmill/core/internal/sink/httpsink"
+	"github.com/wasmill/wasmill/core/internal/sink/iceberg"
+	"github.com/wasmill/wasmill/core/internal/sink/kafkasink"
+	"github.com/wasmill/wasmill/core/metadata"
+)
+
+// drivers has the destinations by their keys in api.SinkSpec.
+var drivers = map[string]driver{
+	"http":    {Driver: httpsink.Driver},
+	"kafka":   {Driver: kafkasink.Driver},
+	"iceberg": {Driver: iceberg.Driver{}, version: metadata.TierVersion},
+}
+
+type driver struct {
+	sink.Driver
+	// version is the format version from which all brokers know the destination. It is 0 if all that have sinks do.
+	version int
+	// variant is set by driverOf.
+	variant settings.Field
+}
+
+func driverOf(spec api.SinkSpec) (driver, error) {
+	variant, err := settings.VariantOf(spec)
+	d := drivers[variant.Key]
+	d.variant = variant
+	return d, err
+}
+
+func (d driver) writesTable() bool {
+	_, ok := d.Driver.(sink.TableDriver)
+	return ok
+}
+
+// agree raises the format version to that of a driver, if the cluster can.
+func (s *Service) agree(ctx context.Context, d driver) error {
+	if d.version == 0 || s.Changes.AgreeIfKnown(ctx, d.version) {
+		return nil
+	}
+	return errcode.New(errcode.UnsupportedVersion,
+		"%s needs format version %d; upgrade all brokers and finalize the upgrade, then retry", d.variant.Variant, d.version)
+}
+
+var errNoClusterID = errcode.New(errcode.NotLeaderOrFollower, "the cluster has no id yet; retry")
+
+// envOf describes a sink to its driver.
+func (s *Service) envOf(in *connectors.Instance, spec api.SinkSpec, topic *metadata.Topic, start setup) (sink.Env, error) {
+	image := s.Image()
+	if image.ClusterID() == "" {
+		return sink.Env{}, errNoClusterID
+	}
+	return sink.Env{
+		Spec: spec, Paused: in.Connector.Paused, Secrets: in.Secrets, Dialer: in.Outbound, Schemas: s.Schemas,
+		ClusterID: image.ClusterID(), Lineage: metadata.Lineage{Image: image},
+		TopicID: uint64(topic.ID), TopicCreatedAt: topic.CreatedAt, TopicSubject: start.Subject, Start: start.startOf,
+		MaxReplyBytes: s.limitOf(replyTopicOf(spec)), CheckCluster: Cycles{s}.guard(in, spec),
+		ReadsLink: Cycles{s}.readsLink(in.Connector.Name),
+	}, nil
+}
+
+func (s *Service) limitOf(topic string) func() int64 {
+	return func() int64 {
+		if t, _, err := s.Reader.Source(topic); err == nil {
+			return int64(t.Config.MaxMessageBytes)
+		}
+		return 1 << 20
+	}
+}
