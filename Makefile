@@ -61,7 +61,7 @@ PLATFORMS ?= $(filter-out $(shell $(GO) env GOOS)/$(shell $(GO) env GOARCH), \
 DIST_PLATFORMS ?= linux/amd64 linux/arm64 darwin/amd64 darwin/arm64 windows/amd64
 
 .PHONY: help build dist deploy-test plugins test test-full test-race api-check sdk-test client-test install-test docs-test interop-test \
-	console console-test kafka-test memory-test s3-test race lint lint-other fmt fmt-check tidy-check vet fuzz crash kill faults kafka-faults upgrades setups mutate cross vuln \
+	generate console console-test kafka-test memory-test s3-test race lint lint-other fmt fmt-check tidy-check vet fuzz crash kill faults kafka-faults upgrades setups mutate cross vuln \
 	bench compare peers results demo cluster-demo check ci ci-full ci-test ci-race ci-kafka ci-kafka-faults ci-slow ci-crash ci-fuzz \
 	ci-sdk ci-cross test-binary librdkafka seaweedfs iceberg-tools iceberg-test iceberg-bench lint-types tools clean
 
@@ -78,6 +78,10 @@ dist: ## build reproducible archives for DIST_PLATFORMS, with license notices an
 plugins: ## build the Go example plugins into bin/plugins, then rebuild the built-in plugins; installs Rust's target
 	$(GO) run ./plugins/build -o $(BIN)/plugins
 	plugins/build.sh
+
+generate: ## rewrite the files that follow from flags and settings; then run make console
+	$(GO) test -vet=off ./cmd/internal/apigen ./core/api ./cmd/wasmill ./cmd/wasmill/internal/cli/apply -update \
+		-run '^Test(GeneratedFilesAreCurrent|Golden|Documentation|PublishedSchemaMatchesTheReader)$$'
 
 console: ## rebuild the web console's bundle and its lock; needs Node.js
 	cmd/console/build.sh

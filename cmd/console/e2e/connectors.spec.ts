@@ -34,7 +34,7 @@ test("a source is created, receives webhooks, and is paused and deleted", async 
   );
   await broker.api("PUT", "/v1/topics/events/pipeline", { stages: [{ module: "check" }] });
   await openDialog(page, broker, "source");
-  await dialog(page).getByLabel("Scheme").selectOption("Token");
+  await dialog(page).getByLabel("Scheme").selectOption("token");
   await fill(page, { Name: "shop", Topic: "events", Secret: "hook", "Further headers to store": "x-shop, cookie" });
   await press(page, "Create");
   await expect(dialog(page).getByRole("alert")).toContainText("never stored");
@@ -147,8 +147,7 @@ test("an Iceberg sink is created without the settings of other sinks", async ({ 
     await openDialog(page, broker, "sink");
     await fill(page, { Name: "lake", "Topic or view": "events", "Concurrent requests": "4" });
     await dialog(page).getByLabel("Destination").selectOption("Iceberg table");
-    await dialog(page).getByLabel("Catalog login").selectOption("Bearer token");
-    await dialog(page).getByLabel("Partition by").selectOption("Hour");
+    await dialog(page).getByLabel("Partition by").selectOption("hour");
     await fill(page, { "Catalog URL": `http://${address}`, Table: "shop.events", "Token secret": "hook" });
     await checkAccessibility(page);
     await screenshot(page, "connector-iceberg");
@@ -170,6 +169,39 @@ test("an Iceberg sink is created without the settings of other sinks", async ({ 
   } finally {
     catalog.close();
   }
+});
+
+test("groups and further settings of a sink reach its definition", async ({ page, startBroker }) => {
+  const broker = await startBroker({ args: ["--allow-outbound", "127.0.0.1"] });
+  await prepareSource(broker);
+  await openDialog(page, broker, "sink");
+  await dialog(page).getByLabel("Destination").selectOption("Kafka topic");
+  await dialog(page).getByLabel("SASL", { exact: true }).check();
+  await dialog(page).getByLabel("Mechanism").selectOption("PLAIN");
+  await checkAccessibility(page);
+  await dialog(page).getByLabel("Destination").selectOption("HTTP endpoint");
+  await dialog(page).getByText("More settings").click();
+  await dialog(page).getByLabel("TLS", { exact: true }).check();
+  // The topic is empty, so the sink sends nothing.
+  const url = broker.url.replace("http:", "https:");
+  await fill(page, { Name: "hook", "Topic or view": "events", URL: url, "Batch size": "5", Headers: "X-Shop" });
+  await press(page, "Create");
+  await expect(dialog(page).getByRole("alert")).toContainText("NAME=VALUE");
+  await fill(page, { Headers: "X-Shop=a=b\nX-Region=north", "Secret headers": "Authorization=hook" });
+  await checkAccessibility(page);
+  await screenshot(page, "connector-settings");
+  await submit(page, "Create");
+  expect(await broker.api("GET", "/v1/sinks/hook")).toMatchObject({
+    spec: {
+      batch_size: 5,
+      http: {
+        url,
+        tls: {},
+        headers: { "X-Shop": "a=b", "X-Region": "north" },
+        secret_headers: { Authorization: "hook" },
+      },
+    },
+  });
 });
 
 test("a link is created and promoted, by force after its source has failed", async ({ page, startBroker }) => {

@@ -1,43 +1,12 @@
-import { useState, type ComponentProps } from "react";
+import { useState } from "react";
 import { useLocation } from "wouter";
-import { hasStatus, request, useApi } from "../api";
-import { NameInput, TopicInput } from "../topics/TopicInput";
-import { Checkbox, Field, FormDialog, toast } from "../ui";
-import { specOf, visibleFields, type FormField, type Values } from "./forms";
+import { hasStatus, request } from "../api";
+import { Field, FormDialog, toast } from "../ui";
+import { specOf, type Values } from "./forms";
+import { SettingFields } from "./SettingFields";
+import { settings } from "./settings.gen";
 import { connectorHref, connectorURL } from "./summary";
 import type { ConnectorKind } from "./types";
-
-function SecretInput(props: ComponentProps<typeof TopicInput>) {
-  const { data } = useApi<{ secrets: { name: string }[] }>("/v1/secrets", { refresh: false });
-  return <NameInput {...props} names={data?.secrets.map((secret) => secret.name) ?? []} />;
-}
-
-function Setting({ field, value, onChange }: { field: FormField; value: string; onChange: (value: string) => void }) {
-  const { label, hint, type, options, required, placeholder } = field;
-  if (type === "flag") {
-    return <Checkbox label={label} checked={value !== ""} onChange={(e) => onChange(e.target.checked ? "on" : "")} />;
-  }
-  const shared = { value, required, placeholder };
-  return (
-    <Field label={label} hint={hint}>
-      {options ? (
-        <select value={value} onChange={(e) => onChange(e.target.value)}>
-          {options.map(([option, text]) => (
-            <option key={option} value={option}>
-              {text}
-            </option>
-          ))}
-        </select>
-      ) : type === "topic" ? (
-        <TopicInput {...shared} onChange={onChange} />
-      ) : type === "secret" ? (
-        <SecretInput {...shared} onChange={onChange} />
-      ) : (
-        <input {...shared} type={type} onChange={(e) => onChange(e.target.value)} autoComplete="off" />
-      )}
-    </Field>
-  );
-}
 
 export function CreateDialog({ kind, onClose }: { kind: ConnectorKind; onClose: () => void }) {
   const [, navigate] = useLocation();
@@ -45,7 +14,7 @@ export function CreateDialog({ kind, onClose }: { kind: ConnectorKind; onClose: 
   const [values, setValues] = useState<Values>({});
 
   async function create() {
-    const options = { method: "PUT", json: specOf(kind, values), headers: { "If-None-Match": "*" } };
+    const options = { method: "PUT", json: specOf(settings[kind], values), headers: { "If-None-Match": "*" } };
     try {
       await request(connectorURL({ kind, name }), options);
     } catch (error) {
@@ -60,17 +29,12 @@ export function CreateDialog({ kind, onClose }: { kind: ConnectorKind; onClose: 
       <Field label="Name">
         <input required value={name} onChange={(e) => setName(e.target.value)} autoComplete="off" />
       </Field>
-      {visibleFields(kind, values).map((field) => (
-        <Setting
-          key={field.path}
-          field={field}
-          value={values[field.path] ?? ""}
-          onChange={(value) => setValues({ ...values, [field.path]: value })}
-        />
-      ))}
-      <p className="muted small">
-        The {kind} runs with your permissions. <code>wasmill {kind} create</code> has further settings.
-      </p>
+      <SettingFields
+        settings={settings[kind]}
+        values={values}
+        onChange={(path, value) => setValues({ ...values, [path]: value })}
+      />
+      <p className="muted small">The {kind} runs with your permissions.</p>
     </FormDialog>
   );
 }

@@ -1,6 +1,7 @@
 // What links, sinks and sources have in common.
 import { path, type Int } from "../api";
-import type { Connector, ConnectorKind } from "./types";
+import { settings } from "./settings.gen";
+import type { Connector, ConnectorKind, SinkSpec } from "./types";
 
 export const connectorLabels: Record<ConnectorKind, string> = { link: "Link", sink: "Sink", source: "Source" };
 
@@ -28,6 +29,14 @@ export interface Summary {
   records?: Int;
 }
 
+function destinationOf(spec: SinkSpec): string {
+  const valueAt = (path: string) =>
+    path.split(".").reduce<unknown>((group, key) => (group as Record<string, unknown> | undefined)?.[key], spec);
+  const variant = settings.sink.find(({ type, path }) => type === "variant" && valueAt(path));
+  const textAt = (path: string) => [valueAt(path)].flat().join(", ");
+  return variant?.summary?.replace(/\{(.+?)\}/g, (_, path: string) => textAt(`${variant.path}.${path}`)) ?? "";
+}
+
 export function summarize(connector: Connector): Summary {
   switch (connector.kind) {
     case "link": {
@@ -37,9 +46,7 @@ export function summarize(connector: Connector): Summary {
     }
     case "sink": {
       const { spec, status, reads = [] } = connector;
-      const kafka = spec?.kafka && `${spec.kafka.topic} at ${spec.kafka.connection.brokers.join(", ")}`;
-      const iceberg = spec?.iceberg && `${spec.iceberg.table} at ${spec.iceberg.catalog}`;
-      const remote = spec?.http?.url ?? kafka ?? iceberg ?? "";
+      const remote = spec ? destinationOf(spec) : "";
       return { remote, topics: reads, lag: status?.lag, records: status?.delivered };
     }
     case "source": {

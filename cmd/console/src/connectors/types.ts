@@ -2,6 +2,23 @@ import type { Int } from "../api";
 
 export type ConnectorKind = "link" | "sink" | "source";
 
+/** A setting of a spec, or a group of settings. The Go package core/api/settings explains the members. */
+export interface Setting {
+  /** The keys from the root of the spec, separated by dots. */
+  path: string;
+  type: "text" | "pem" | "number" | "boolean" | "list" | "map" | "group" | "optional" | "variant";
+  label: string;
+  hint: string;
+  required?: boolean;
+  more?: boolean;
+  default?: string;
+  options?: string[];
+  ref?: "secret" | "input" | "output" | "subject" | "address" | "url";
+  summary?: string;
+  omits?: string[];
+  fields?: Setting[];
+}
+
 interface Described<Kind extends ConnectorKind, Spec, Status> {
   kind: Kind;
   name: string;
@@ -53,10 +70,9 @@ export interface Promotion {
   warnings?: string[];
 }
 
-interface SinkSpec {
-  http?: { url: string };
-  kafka?: { connection: { brokers: string[] }; topic: string };
-  iceberg?: { catalog: string; table: string };
+/** The variants among the generated settings describe the destinations. */
+export interface SinkSpec {
+  iceberg?: object;
   dead_letter_topic?: string;
 }
 

@@ -1,0 +1,218 @@
+// Code generated from the tags in core/api by "make generate". DO NOT EDIT.
+import type { ConnectorKind, Setting } from "./types";
+
+export const settings: Record<ConnectorKind, Setting[]> = {
+ "link": [
+  {
+   "path": "from",
+   "type": "group",
+   "label": "From",
+   "hint": "The source cluster.",
+   "required": true,
+   "fields": [
+    { "path": "from.brokers", "type": "list", "label": "Bootstrap addresses", "hint": "The bootstrap addresses of the remote cluster, as HOST:PORT. The broker's --allow-outbound must permit the host.", "required": true, "ref": "address" },
+    {
+     "path": "from.tls",
+     "type": "optional",
+     "label": "TLS",
+     "hint": "Enables TLS, by default with the system's authorities.",
+     "fields": [
+      { "path": "from.tls.ca", "type": "pem", "label": "CA certificates", "hint": "The PEM certificates to trust.", "default": "the system's authorities" },
+      { "path": "from.tls.certificate", "type": "pem", "label": "Client certificate", "hint": "The PEM certificate chain for mutual TLS." },
+      { "path": "from.tls.key_secret", "type": "text", "label": "Key secret", "hint": "The secret with the PEM private key of the client certificate.", "ref": "secret" },
+      { "path": "from.tls.server_name", "type": "text", "label": "Server name", "hint": "The name to verify in the remote certificate.", "default": "the host" }
+     ]
+    },
+    {
+     "path": "from.sasl",
+     "type": "optional",
+     "label": "SASL",
+     "hint": "The credentials for the remote cluster.",
+     "fields": [
+      { "path": "from.sasl.mechanism", "type": "text", "label": "Mechanism", "hint": "The SASL mechanism of the remote cluster.", "required": true, "options": [ "PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512" ] },
+      { "path": "from.sasl.user", "type": "text", "label": "User", "hint": "The user in the remote cluster.", "required": true },
+      { "path": "from.sasl.password_secret", "type": "text", "label": "Password secret", "hint": "The secret with the password of the SASL user.", "required": true, "ref": "secret" }
+     ]
+    }
+   ]
+  },
+  { "path": "topics", "type": "list", "label": "Topics", "hint": "The patterns of the topics to copy. '*' matches any characters, and a leading '!' excludes.", "required": true },
+  { "path": "groups", "type": "list", "label": "Consumer groups", "hint": "The patterns of the consumer groups whose offsets are copied, or '!*' for none.", "default": "*" },
+  { "path": "start_from", "type": "text", "label": "Start from", "hint": "The position at which a new copy begins: 'earliest' or an RFC 3339 time. Compacted topics are copied whole.", "more": true, "default": "earliest" },
+  { "path": "keep_records", "type": "boolean", "label": "Keep records", "hint": "Keep records that the source deletes, and set retention locally. It cannot be changed.", "more": true },
+  { "path": "replication", "type": "number", "label": "Replication", "hint": "The replication factor of new topics.", "more": true, "default": "that of other new topics" },
+  {
+   "path": "schema_registry",
+   "type": "optional",
+   "label": "Schema registry",
+   "hint": "The source's schema registry, whose schemas are imported with their ids.",
+   "fields": [
+    { "path": "schema_registry.url", "type": "text", "label": "URL", "hint": "The URL of the source's schema registry. For Wasmill, it is the address of the HTTP API. The broker's --allow-outbound must permit the host.", "required": true, "ref": "url" },
+    { "path": "schema_registry.user", "type": "text", "label": "User", "hint": "The user for basic authentication at the schema registry." },
+    { "path": "schema_registry.password_secret", "type": "text", "label": "Password secret", "hint": "The secret with the password of the registry's user or, without a user, a bearer token.", "ref": "secret" },
+    {
+     "path": "schema_registry.tls",
+     "type": "optional",
+     "label": "TLS",
+     "hint": "The authorities and client certificate for an https URL.",
+     "fields": [
+      { "path": "schema_registry.tls.ca", "type": "pem", "label": "CA certificates", "hint": "The PEM certificates to trust.", "default": "the system's authorities" },
+      { "path": "schema_registry.tls.certificate", "type": "pem", "label": "Client certificate", "hint": "The PEM certificate chain for mutual TLS." },
+      { "path": "schema_registry.tls.key_secret", "type": "text", "label": "Key secret", "hint": "The secret with the PEM private key of the client certificate.", "ref": "secret" },
+      { "path": "schema_registry.tls.server_name", "type": "text", "label": "Server name", "hint": "The name to verify in the remote certificate.", "default": "the host" }
+     ]
+    }
+   ]
+  },
+  { "path": "ignore_schemas", "type": "boolean", "label": "Ignore schemas", "hint": "Copy records even if the local registry may have other schemas under their ids.", "more": true }
+ ],
+ "sink": [
+  { "path": "topic", "type": "text", "label": "Topic or view", "hint": "The topic or view to deliver. It cannot be changed.", "required": true, "ref": "input" },
+  { "path": "start_from", "type": "text", "label": "Start from", "hint": "The position at which a new sink begins: 'earliest', 'latest', an offset or an RFC 3339 time.", "default": "earliest" },
+  {
+   "path": "http",
+   "type": "variant",
+   "label": "HTTP endpoint",
+   "hint": "Delivers to an HTTP endpoint.",
+   "summary": "{url}",
+   "fields": [
+    { "path": "http.url", "type": "text", "label": "URL", "hint": "The http or https URL of the endpoint, without credentials or a query. The broker's --allow-outbound must permit the host.", "required": true, "ref": "url" },
+    { "path": "http.url_suffix_secret", "type": "text", "label": "URL suffix secret", "hint": "The secret with a path or query to append to the URL.", "more": true, "ref": "secret" },
+    { "path": "http.format", "type": "text", "label": "Format", "hint": "The format of the request body.", "more": true, "default": "raw, or json for batches", "options": [ "raw", "json", "text" ] },
+    { "path": "http.signing_secrets", "type": "list", "label": "Signing secrets", "hint": "The secrets with Standard Webhooks keys, as whsec_BASE64. Each adds a signature.", "ref": "secret" },
+    { "path": "http.headers", "type": "map", "label": "Headers", "hint": "The headers of every request.", "more": true },
+    { "path": "http.secret_headers", "type": "map", "label": "Secret headers", "hint": "The headers whose values are in the named secrets.", "more": true, "ref": "secret" },
+    {
+     "path": "http.tls",
+     "type": "optional",
+     "label": "TLS",
+     "hint": "The authorities and client certificate for an https URL.",
+     "more": true,
+     "fields": [
+      { "path": "http.tls.ca", "type": "pem", "label": "CA certificates", "hint": "The PEM certificates to trust.", "default": "the system's authorities" },
+      { "path": "http.tls.certificate", "type": "pem", "label": "Client certificate", "hint": "The PEM certificate chain for mutual TLS." },
+      { "path": "http.tls.key_secret", "type": "text", "label": "Key secret", "hint": "The secret with the PEM private key of the client certificate.", "ref": "secret" },
+      { "path": "http.tls.server_name", "type": "text", "label": "Server name", "hint": "The name to verify in the remote certificate.", "default": "the host" }
+     ]
+    },
+    { "path": "http.reply_topic", "type": "text", "label": "Reply topic", "hint": "The topic for the bodies of successful responses.", "ref": "output" }
+   ]
+  },
+  {
+   "path": "kafka",
+   "type": "variant",
+   "label": "Kafka topic",
+   "hint": "Delivers to a topic of another cluster.",
+   "summary": "topic {topic} at {connection.brokers}",
+   "fields": [
+    {
+     "path": "kafka.connection",
+     "type": "group",
+     "label": "Connection",
+     "hint": "The remote cluster.",
+     "required": true,
+     "fields": [
+      { "path": "kafka.connection.brokers", "type": "list", "label": "Bootstrap addresses", "hint": "The bootstrap addresses of the remote cluster, as HOST:PORT. The broker's --allow-outbound must permit the host.", "required": true, "ref": "address" },
+      {
+       "path": "kafka.connection.tls",
+       "type": "optional",
+       "label": "TLS",
+       "hint": "Enables TLS, by default with the system's authorities.",
+       "fields": [
+        { "path": "kafka.connection.tls.ca", "type": "pem", "label": "CA certificates", "hint": "The PEM certificates to trust.", "default": "the system's authorities" },
+        { "path": "kafka.connection.tls.certificate", "type": "pem", "label": "Client certificate", "hint": "The PEM certificate chain for mutual TLS." },
+        { "path": "kafka.connection.tls.key_secret", "type": "text", "label": "Key secret", "hint": "The secret with the PEM private key of the client certificate.", "ref": "secret" },
+        { "path": "kafka.connection.tls.server_name", "type": "text", "label": "Server name", "hint": "The name to verify in the remote certificate.", "default": "the host" }
+       ]
+      },
+      {
+       "path": "kafka.connection.sasl",
+       "type": "optional",
+       "label": "SASL",
+       "hint": "The credentials for the remote cluster.",
+       "fields": [
+        { "path": "kafka.connection.sasl.mechanism", "type": "text", "label": "Mechanism", "hint": "The SASL mechanism of the remote cluster.", "required": true, "options": [ "PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512" ] },
+        { "path": "kafka.connection.sasl.user", "type": "text", "label": "User", "hint": "The user in the remote cluster.", "required": true },
+        { "path": "kafka.connection.sasl.password_secret", "type": "text", "label": "Password secret", "hint": "The secret with the password of the SASL user.", "required": true, "ref": "secret" }
+       ]
+      }
+     ]
+    },
+    { "path": "kafka.topic", "type": "text", "label": "Remote topic", "hint": "The topic in the remote cluster. It must exist.", "required": true },
+    { "path": "kafka.max_message_bytes", "type": "number", "label": "Max message bytes", "hint": "The 'max.message.bytes' of the remote topic.", "more": true, "default": "1048588" }
+   ]
+  },
+  {
+   "path": "iceberg",
+   "type": "variant",
+   "label": "Iceberg table",
+   "hint": "Appends to an Iceberg table, exactly once.",
+   "summary": "table {table} at {catalog}",
+   "omits": [ "order", "concurrency", "batch_size" ],
+   "fields": [
+    { "path": "iceberg.catalog", "type": "text", "label": "Catalog URL", "hint": "The URL of the Iceberg REST catalog, without '/v1'. The broker's --allow-outbound must permit the host.", "required": true, "ref": "url" },
+    { "path": "iceberg.warehouse", "type": "text", "label": "Warehouse", "hint": "The warehouse, if the catalog has several." },
+    { "path": "iceberg.table", "type": "text", "label": "Table", "hint": "The Iceberg table, as NAMESPACE.NAME; created if it does not exist. It cannot contain '#' or '?'.", "required": true },
+    { "path": "iceberg.token_secret", "type": "text", "label": "Token secret", "hint": "The secret with the catalog's bearer token.", "ref": "secret" },
+    {
+     "path": "iceberg.oauth",
+     "type": "optional",
+     "label": "OAuth",
+     "hint": "The client credentials for the catalog, instead of a token.",
+     "fields": [
+      { "path": "iceberg.oauth.client_id", "type": "text", "label": "Client id", "hint": "The OAuth client id for the catalog.", "required": true },
+      { "path": "iceberg.oauth.client_secret", "type": "text", "label": "Client secret name", "hint": "The name of the secret with the OAuth client secret.", "required": true, "ref": "secret" },
+      { "path": "iceberg.oauth.token_url", "type": "text", "label": "Token URL", "hint": "The OAuth token endpoint. The broker's --allow-outbound must permit the host.", "default": "the catalog's own", "ref": "url" },
+      { "path": "iceberg.oauth.scope", "type": "text", "label": "Scope", "hint": "The OAuth scope.", "default": "catalog" }
+     ]
+    },
+    {
+     "path": "iceberg.tls",
+     "type": "optional",
+     "label": "TLS",
+     "hint": "The authorities and client certificate for the catalog and the store.",
+     "more": true,
+     "fields": [
+      { "path": "iceberg.tls.ca", "type": "pem", "label": "CA certificates", "hint": "The PEM certificates to trust.", "default": "the system's authorities" },
+      { "path": "iceberg.tls.certificate", "type": "pem", "label": "Client certificate", "hint": "The PEM certificate chain for mutual TLS." },
+      { "path": "iceberg.tls.key_secret", "type": "text", "label": "Key secret", "hint": "The secret with the PEM private key of the client certificate.", "ref": "secret" },
+      { "path": "iceberg.tls.server_name", "type": "text", "label": "Server name", "hint": "The name to verify in the remote certificate.", "default": "the host" }
+     ]
+    },
+    {
+     "path": "iceberg.storage",
+     "type": "optional",
+     "label": "S3 settings",
+     "hint": "The settings that override those from the catalog.",
+     "fields": [
+      { "path": "iceberg.storage.endpoint", "type": "text", "label": "Endpoint", "hint": "The URL of the store with the table's files. The broker's --allow-outbound must permit the host.", "default": "from the catalog, or AWS", "ref": "url" },
+      { "path": "iceberg.storage.region", "type": "text", "label": "Region", "hint": "The region of the store.", "default": "from the catalog" },
+      { "path": "iceberg.storage.access_key_id", "type": "text", "label": "Access key id", "hint": "The access key id for the store.", "default": "credentials from the catalog" },
+      { "path": "iceberg.storage.secret_key_secret", "type": "text", "label": "Secret key secret", "hint": "The secret with the secret access key for the store.", "ref": "secret" }
+     ]
+    },
+    { "path": "iceberg.columns", "type": "text", "label": "Columns", "hint": "The columns of the table. A change needs another table.", "default": "schema if there is a subject at creation, else raw", "options": [ "schema", "raw" ] },
+    { "path": "iceberg.subject", "type": "text", "label": "Subject", "hint": "The subject whose latest schema gives plain JSON values their columns.", "default": "the topic's value.schema.subject at creation", "ref": "subject" },
+    { "path": "iceberg.partition_by", "type": "text", "label": "Partition by", "hint": "The partitioning of a new table by the record's timestamp.", "default": "day", "options": [ "day", "hour", "none" ] },
+    { "path": "iceberg.commit_interval_ms", "type": "number", "label": "Commit interval (ms)", "hint": "The time from reading a record to its commit to the table.", "more": true, "default": "60000" }
+   ]
+  },
+  { "path": "order", "type": "text", "label": "Order", "hint": "The records that are delivered in order. With 'key', a record waits for the earlier records of its partition with the same key, if it has one. With 'partition', it waits for all.", "default": "key", "options": [ "key", "partition", "none" ] },
+  { "path": "concurrency", "type": "number", "label": "Concurrent requests", "hint": "The maximum number of requests in flight in the cluster. Each broker can send at least one.", "default": "16" },
+  { "path": "batch_size", "type": "number", "label": "Batch size", "hint": "The maximum number of records per request. A sink does not wait to fill a batch, and ends it at 1 MiB.", "more": true, "default": "1, or 500 for a Kafka sink" },
+  { "path": "timeout_ms", "type": "number", "label": "Request timeout (ms)", "hint": "The time limit of a request and its response.", "more": true, "default": "30000" },
+  { "path": "dead_letter_topic", "type": "text", "label": "Dead-letter topic", "hint": "The topic for refused records, which otherwise halt the sink.", "ref": "output" }
+ ],
+ "source": [
+  { "path": "topic", "type": "text", "label": "Topic", "hint": "The topic that stores the webhooks.", "required": true, "ref": "output" },
+  { "path": "scheme", "type": "text", "label": "Scheme", "hint": "The method that verifies requests.", "default": "standard", "options": [ "standard", "github", "stripe", "token" ] },
+  { "path": "secrets", "type": "list", "label": "Secret", "hint": "The name of the secret, or of two during a rotation.", "required": true, "ref": "secret" },
+  { "path": "token_header", "type": "text", "label": "Token header", "hint": "The header with the token of the scheme 'token'.", "more": true, "default": "Authorization, or the parameter token" },
+  { "path": "headers", "type": "list", "label": "Further headers to store", "hint": "Further request headers to store with each record." },
+  { "path": "key_header", "type": "text", "label": "Key header", "hint": "The header whose value becomes the record key.", "more": true },
+  { "path": "key_field", "type": "text", "label": "Key field", "hint": "The path of the JSON field that becomes the record key." },
+  { "path": "id_header", "type": "text", "label": "Id header", "hint": "The header that identifies a redelivery.", "more": true, "default": "depends on the scheme" },
+  { "path": "id_field", "type": "text", "label": "Id field", "hint": "The path of the JSON field that identifies a redelivery.", "more": true },
+  { "path": "max_body_bytes", "type": "number", "label": "Max body bytes", "hint": "The maximum size of a request body.", "more": true, "default": "1048576" }
+ ]
+};
