@@ -12,7 +12,7 @@ type Link = Connector[LinkSpec, LinkStatus]
 type LinkSpec struct {
 	From           KafkaConnection `json:"from" manifest:"required" flag:"from" doc:"The source cluster."`
 	Topics         []string        `json:"topics" manifest:"required" max:"1000" doc:"The patterns of the topics to copy. '*' matches any characters, and a leading '!' excludes."`
-	Groups         []string        `json:"groups,omitempty" default:"*" max:"1000" label:"Consumer groups" doc:"The patterns of the consumer groups whose offsets are copied. '!*' selects none."`
+	Groups         []string        `json:"groups,omitempty" default:"*" max:"1000" label:"Consumer groups" doc:"The patterns of the consumer groups whose offsets are copied, or '!*' for none."`
 	StartFrom      string          `json:"start_from,omitempty" default:"earliest" form:"more" doc:"The position at which a new copy begins: 'earliest' or an RFC 3339 time. Compacted topics are copied whole."`
 	KeepRecords    bool            `json:"keep_records,omitempty" form:"more" doc:"Keep records that the source deletes, and set retention locally. It cannot be changed."`
 	Replication    int16           `json:"replication,omitempty" min:"1" implied:"that of other new topics" form:"more" doc:"The replication factor of new topics."`

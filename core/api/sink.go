@@ -16,7 +16,7 @@ type SinkSpec struct {
 	Concurrency     int                 `json:"concurrency,omitempty" default:"16" min:"1" max:"1024" label:"Concurrent requests" doc:"The maximum number of requests in flight in the cluster. Each broker can send at least one."`
 	BatchSize       int                 `json:"batch_size,omitempty" default:"1" min:"1" max:"1000" form:"more" doc:"The maximum number of records per request. A sink does not wait to fill a batch, and ends it at 1 MiB."`
 	TimeoutMS       int64               `json:"timeout_ms,omitempty" default:"30000" min:"1" max:"600000" flag:"request-timeout" label:"Request timeout" form:"more" doc:"The time limit of a request and its response."`
-	DeadLetterTopic string              `json:"dead_letter_topic,omitempty" ref:"output" label:"Dead-letter topic" doc:"The topic for refused records. Without one, a refused record halts the sink."`
+	DeadLetterTopic string              `json:"dead_letter_topic,omitempty" ref:"output" label:"Dead-letter topic" doc:"The topic for refused records, which otherwise halt the sink."`
 }
 
 // SinkOrder says which records of a partition wait for an earlier one to be delivered.
@@ -63,7 +63,7 @@ type KafkaDestination struct {
 type IcebergDestination struct {
 	Catalog     string          `json:"catalog" manifest:"required" ref:"url" flag:"iceberg" label:"Catalog URL" doc:"The URL of the Iceberg REST catalog, without '/v1'."`
 	Warehouse   string          `json:"warehouse,omitempty" doc:"The warehouse, if the catalog has several."`
-	Table       string          `json:"table" manifest:"required" doc:"The Iceberg table, as NAMESPACE.NAME. The sink creates both if necessary. They cannot contain '#' or '?'."`
+	Table       string          `json:"table" manifest:"required" doc:"The Iceberg table, as NAMESPACE.NAME; created if it does not exist. It cannot contain '#' or '?'."`
 	TokenSecret string          `json:"token_secret,omitempty" ref:"secret" flag:"catalog-token-secret" doc:"The secret with the catalog's bearer token."`
 	OAuth       *IcebergOAuth   `json:"oauth,omitempty" label:"OAuth" doc:"The client credentials for the catalog, instead of a token."`
 	TLS         *ClientTLS      `json:"tls,omitempty" flag:"remote-tls" label:"TLS" form:"more" doc:"The authorities and client certificate for the catalog and the store."`

@@ -22,7 +22,7 @@ type Source = Connector[SourceSpec, SourceStatus]
 // SourceSpec defines a webhook source: a URL that stores each request body as one record.
 type SourceSpec struct {
 	Topic   string       `json:"topic" manifest:"required" ref:"output" flag:"topic,t" doc:"The topic that stores the webhooks."`
-	Scheme  SourceScheme `json:"scheme,omitempty" enum:"standard github stripe token" default:"standard" doc:"The way in which requests are verified."`
+	Scheme  SourceScheme `json:"scheme,omitempty" enum:"standard github stripe token" default:"standard" doc:"The method that verifies requests."`
 	Secrets []string     `json:"secrets" manifest:"required" ref:"secret" max:"2" flag:"secret" label:"Secret" doc:"The name of the secret, or of two during a rotation."`
 
 	TokenHeader string   `json:"token_header,omitempty" implied:"Authorization, or the parameter token" form:"more" doc:"The header with the token of the scheme 'token'."`

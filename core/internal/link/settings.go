@@ -10,14 +10,14 @@ import (
 	"github.com/wasmill/wasmill/core/record"
 )
 
-// settings are the effective settings of a topic at the source. The zero value stands for a missing response.
-type settings struct {
+// topicSettings are the effective settings of a topic at the source. The zero value stands for a missing response.
+type topicSettings struct {
 	values map[string]string
 	err    error
 	view   bool // Wasmill describes the settings of a view as read-only
 }
 
-func (s *source) settings(ctx context.Context, topics []string) (map[string]settings, error) {
+func (s *source) settings(ctx context.Context, topics []string) (map[string]topicSettings, error) {
 	if len(topics) == 0 {
 		return nil, nil
 	}
@@ -30,7 +30,7 @@ func (s *source) settings(ctx context.Context, topics []string) (map[string]sett
 	if err != nil {
 		return nil, err
 	}
-	found := map[string]settings{}
+	found := map[string]topicSettings{}
 	for _, r := range response.Resources {
 		values, view := map[string]string{}, len(r.Configs) > 0
 		for _, c := range r.Configs {
@@ -39,13 +39,13 @@ func (s *source) settings(ctx context.Context, topics []string) (map[string]sett
 				values[c.Name] = *c.Value
 			}
 		}
-		found[r.ResourceName] = settings{values, refused("describe the topic's settings", r.ErrorCode), view}
+		found[r.ResourceName] = topicSettings{values, refused("describe the topic's settings", r.ErrorCode), view}
 	}
 	return found, nil
 }
 
 // followed returns the settings that the link follows, where they differ from the local defaults.
-func (s settings) followed(link *metadata.TopicLink) (map[string]string, error) {
+func (s topicSettings) followed(link *metadata.TopicLink) (map[string]string, error) {
 	if s.values == nil {
 		return nil, errOmitted
 	}

@@ -8,28 +8,23 @@ import (
 	"time"
 
 	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/api/settings"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/internal/outbound"
 	"github.com/wasmill/wasmill/core/metadata"
 )
 
-const (
-	maxPatterns     = 1000
-	maxPatternBytes = 1024
-)
+const maxPatternBytes = 1024
 
 // topicPattern is a topic name with wildcards. It catches regular expressions, which would silently match nothing.
 var topicPattern = regexp.MustCompile(`^!?[a-zA-Z0-9._*-]+$`)
 
 // Prepare validates a definition and fills in its defaults. old is the stored definition, or nil.
 func Prepare(spec api.LinkSpec, old *api.LinkSpec) (api.LinkSpec, error) {
-	spec.StartFrom = cmp.Or(spec.StartFrom, metadata.StartEarliest)
-	if len(spec.Groups) == 0 {
-		spec.Groups = []string{"*"}
-	}
+	settings.Fill(&spec)
 	_, startErr := startTime(spec)
-	err := cmp.Or(outbound.CheckKafka(spec.From), checkPatterns("topics", spec.Topics), checkPatterns("groups", spec.Groups),
-		startErr, checkRegistry(spec.SchemaRegistry))
+	err := cmp.Or(settings.Check(spec), outbound.CheckKafka(spec.From), checkPatterns("topics", spec.Topics),
+		checkPatterns("groups", spec.Groups), startErr, checkRegistry(spec.SchemaRegistry))
 	odd := slices.IndexFunc(spec.Topics, func(p string) bool { return !topicPattern.MatchString(p) })
 	switch {
 	case err != nil:
@@ -38,8 +33,6 @@ func Prepare(spec api.LinkSpec, old *api.LinkSpec) (api.LinkSpec, error) {
 			spec.Topics[odd])
 	case !slices.ContainsFunc(spec.Topics, func(p string) bool { return p[0] != '!' }):
 		err = invalid("topics selects nothing; add a name, or a pattern such as '*'")
-	case spec.Replication < 0:
-		err = invalid("replication must be positive, not %d", spec.Replication)
 	case spec.IgnoreSchemas && spec.SchemaRegistry != nil:
 		err = invalid("ignore_schemas contradicts schema_registry; remove one of them")
 	case old != nil && old.KeepRecords != spec.KeepRecords:
@@ -49,9 +42,6 @@ func Prepare(spec api.LinkSpec, old *api.LinkSpec) (api.LinkSpec, error) {
 }
 
 func checkPatterns(field string, patterns []string) error {
-	if len(patterns) > maxPatterns {
-		return invalid("%s has %d patterns, over the limit of %d; use wildcards", field, len(patterns), maxPatterns)
-	}
 	for _, p := range patterns {
 		if p == "" || p == "!" || len(p) > maxPatternBytes {
 			return invalid("each pattern in %s must have 1 to %d bytes", field, maxPatternBytes)

@@ -171,7 +171,7 @@ func (l *Link) conflict(image *metadata.Image, name string) error {
 		"a local topic or view is named %s, and a link takes none over; delete it, or exclude it with the pattern !%s", name, name)
 }
 
-func (s *survey) create(ctx context.Context, original *sourceTopic, found settings) error {
+func (s *survey) create(ctx context.Context, original *sourceTopic, found topicSettings) error {
 	link := &metadata.TopicLink{ID: s.ID, Name: s.Name, Source: original.identity, KeepsRecords: s.Spec.KeepRecords}
 	config, err := found.followed(link)
 	if err != nil {
@@ -200,7 +200,7 @@ func (s *survey) create(ctx context.Context, original *sourceTopic, found settin
 	return err
 }
 
-func (s *survey) alter(ctx context.Context, t *metadata.Topic, found settings) error {
+func (s *survey) alter(ctx context.Context, t *metadata.Topic, found topicSettings) error {
 	c := metadata.AlterTopic{Name: t.Name, Linked: t.ID, Extended: true, Config: map[string]*string{}}
 	ungrown := s.grow(ctx, t)
 	wanted, unreadable := found.followed(t.Link)

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/api/settings"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/internal/transforms/hopcount"
 )
@@ -219,6 +220,16 @@ func TestBadSpecs(t *testing.T) {
 		}
 		if _, err := Prepare(spec); !errcode.Is(err, errcode.InvalidRequest) || !strings.Contains(err.Error(), want) {
 			t.Errorf("%+v: %v, want %q", spec, err, want)
+		}
+	}
+}
+
+func TestEveryDeclaredSchemeIsImplemented(t *testing.T) {
+	for _, f := range settings.Fields(reflect.TypeFor[api.SourceSpec]()) {
+		for _, name := range f.Enum {
+			if _, ok := schemes[api.SourceScheme(name)]; f.Key == "scheme" && !ok {
+				t.Errorf("the scheme %s is not implemented", name)
+			}
 		}
 	}
 }

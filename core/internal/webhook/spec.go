@@ -9,21 +9,15 @@ import (
 	"golang.org/x/net/http/httpguts"
 
 	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/api/settings"
 	"github.com/wasmill/wasmill/core/errcode"
 )
 
-const (
-	defaultMaxBodyBytes = 1 << 20
-	largestBodyBytes    = 32 << 20
-	maxSecrets          = 2
-	maxHeaders          = 32
-	maxNameBytes        = 255 // of a header name or a field path
-)
+const maxNameBytes = 255 // of a header name or a field path
 
 // Prepare validates a spec and returns it with its defaults, and with header names in lower case.
 func Prepare(spec api.SourceSpec) (api.SourceSpec, error) {
-	spec.Scheme = cmp.Or(spec.Scheme, api.SchemeStandard)
-	spec.MaxBodyBytes = cmp.Or(spec.MaxBodyBytes, defaultMaxBodyBytes)
+	settings.Fill(&spec)
 	spec.TokenHeader = strings.ToLower(spec.TokenHeader)
 	spec.KeyHeader, spec.IDHeader = strings.ToLower(spec.KeyHeader), strings.ToLower(spec.IDHeader)
 	var headers []string
@@ -32,7 +26,8 @@ func Prepare(spec api.SourceSpec) (api.SourceSpec, error) {
 	}
 	slices.Sort(headers)
 	spec.Headers = slices.Compact(headers)
-	return spec, cmp.Or(checkSettings(spec), checkHeaders(spec), checkPath("key_field", spec.KeyField), checkPath("id_field", spec.IDField))
+	return spec, cmp.Or(settings.Check(spec), checkSettings(spec), checkHeaders(spec),
+		checkPath("key_field", spec.KeyField), checkPath("id_field", spec.IDField))
 }
 
 func invalid(format string, args ...any) error {
@@ -40,14 +35,7 @@ func invalid(format string, args ...any) error {
 }
 
 func checkSettings(spec api.SourceSpec) error {
-	_, known := schemes[spec.Scheme]
 	switch {
-	case spec.Topic == "":
-		return invalid("topic is missing; name the topic that stores the webhooks")
-	case !known:
-		return invalid("scheme %.64q is unknown; use standard, github, stripe or token", spec.Scheme)
-	case len(spec.Secrets) == 0 || len(spec.Secrets) > maxSecrets:
-		return invalid("secrets has %d names; name one secret, or two during a rotation", len(spec.Secrets))
 	case spec.TokenHeader != "" && spec.Scheme != api.SchemeToken:
 		return invalid("token_header does not apply to the scheme %s; remove it, or use the scheme token", spec.Scheme)
 	case spec.TokenHeader != "" && !IsHeaderName(spec.TokenHeader):
@@ -56,10 +44,6 @@ func checkSettings(spec api.SourceSpec) error {
 		return invalid("key_header and key_field are both set; set one")
 	case spec.IDHeader != "" && spec.IDField != "":
 		return invalid("id_header and id_field are both set; set one")
-	case spec.MaxBodyBytes < 1 || spec.MaxBodyBytes > largestBodyBytes:
-		return invalid("max_body_bytes is %d; it must be from 1 to %d", spec.MaxBodyBytes, largestBodyBytes)
-	case len(spec.Headers) > maxHeaders:
-		return invalid("headers has %d names; the limit is %d", len(spec.Headers), maxHeaders)
 	}
 	return nil
 }

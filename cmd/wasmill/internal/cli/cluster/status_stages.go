@@ -46,7 +46,7 @@ func (h *Health) examineTransforms(ctx context.Context, c *client.Client, deriva
 
 // examineTables looks for copies of lookup tables that stages cannot read. Loading is no problem unless it fails.
 func (h *Health) examineTables(ctx context.Context, c *client.Client) error {
-	tables, err := client.Tables{Client: c}.List(ctx)
+	tables, err := c.Tables().List(ctx)
 	if client.IsCode(err, errcode.NotFound) { // the broker predates tables
 		return nil
 	}
