@@ -23,5 +23,5 @@ export default defineConfig({
     },
     license: { fileName: "licenses.md" },
   },
-  server: { proxy: { "/v1": proxy, "/metrics": proxy, "/readyz": proxy, "/healthz": proxy } },
+  server: { proxy: { "/v1": proxy, "/readyz": proxy, "/healthz": proxy } },
 });

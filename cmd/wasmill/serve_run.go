@@ -275,7 +275,7 @@ func shareFiles(asked int, files uint64, known bool, logger *slog.Logger) fileSh
 func httpOptions(cfg config.Config, logger *slog.Logger, tel *telemetry.Telemetry, memory *admission.Controller, files fileShares) httpapi.Options {
 	return httpapi.Options{
 		Logger: logger, Origins: cfg.Origins(), Hosts: cfg.Hosts(), Console: cfg.Console,
-		Metrics: tel.Handler(), Observer: tel, TraceContext: tel.TraceContext,
+		Metrics: tel.Handler(), Activity: tel.Activity, Observer: tel, TraceContext: tel.TraceContext,
 		MaxBodyBytes: int(cfg.MaxBodyBytes), MaxModuleBytes: int(cfg.MaxModuleBytes), MaxFetchBytes: int(cfg.MaxFetchBytes),
 		Admission: memory, MaxConnections: files.connections,
 	}

@@ -23,6 +23,8 @@ type Account struct {
 	// Problem describes the discarded records. It is set for 24 hours after the last one, unless they were
 	// acknowledged, or the derivation was resumed.
 	Problem string `json:"problem,omitempty"`
+	// ProblemSince is when the first record of the problem was discarded. It is unknown after a restart or a change of leader.
+	ProblemSince time.Time `json:"problem_since,omitzero"`
 	// Partial means that the counts are too low, because a broker or a partition did not report its part.
 	Partial bool `json:"partial,omitempty"`
 }

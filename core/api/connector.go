@@ -37,6 +37,8 @@ type ConnectorInfo struct {
 	// LastError is the reason of the states failing and halted. In other states, it is a past error or empty.
 	LastError   string    `json:"last_error,omitempty"`
 	LastErrorAt time.Time `json:"last_error_at,omitzero"`
+	// ProblemSince is when it halted or began to fail, if that is known.
+	ProblemSince time.Time `json:"problem_since,omitzero"`
 	// Warnings need attention although the connector runs, such as records that were deleted before it read them.
 	Warnings []string `json:"warnings,omitempty"`
 	// Creator is the principal that stored the current version. The connector runs with its permissions.

@@ -109,6 +109,7 @@ type DryRunVerdict struct {
 	Index     int            `json:"index"`
 	Verdict   string         `json:"verdict"`              // kept, changed, dropped, rejected, routed
 	Failed    bool           `json:"failed,omitempty"`     // the module failed on it; the verdict is what on_error made of it
+	Held      bool           `json:"held,omitempty"`       // it went into the stage's state; any outputs are those of timers
 	Fuel      int64          `json:"fuel,omitempty"`       // that it takes alone; not there for records that it fails on
 	ElapsedNS int64          `json:"elapsed_ns,omitempty"` // likewise
 	Code      int            `json:"code,omitempty"`

@@ -67,6 +67,8 @@ type StageFailures struct {
 	BreakerOpen bool      `json:"breaker_open"`
 	LastAt      time.Time `json:"last_at"`
 	LastError   string    `json:"last_error"`
+	// BreakerOpenSince is when the unbroken series of failures began, if the breaker of the asked broker is open.
+	BreakerOpenSince time.Time `json:"breaker_open_since,omitzero"`
 }
 
 // StageStats are what a stage did since the asked broker loaded this version of the pipeline; those of a derivation are
@@ -208,6 +210,22 @@ type DerivationChange struct {
 	StartFrom string `json:"start_from,omitempty"` // where it begins anew, as in DerivationSpec
 	// AllowMixed also restarts it at records that it could expose, because a deployment has moved a mask upstream of them.
 	AllowMixed bool `json:"allow_mixed,omitempty"`
+	// Skip resumes a derivation past the record at which it has paused itself. It excludes the other fields.
+	Skip *RecordSkip `json:"skip,omitempty"`
+}
+
+// RecordPosition names a record of a derivation's source topic.
+type RecordPosition struct {
+	Partition int32 `json:"partition"`
+	Offset    int64 `json:"offset"`
+}
+
+// RecordSkip applies on_error=drop or on_error=dead_letter to one record, in place of on_error=pause. The record must be
+// the derivation's PausedRecord. If no stage fails on it any more, it is derived as usual.
+type RecordSkip struct {
+	Partition       int32  `json:"partition"`
+	Offset          int64  `json:"offset"`
+	DeadLetterTopic string `json:"dead_letter_topic,omitempty"` // empty: the record is discarded
 }
 
 // Derivation continuously runs a topic's records through a pipeline into other topics.
@@ -228,7 +246,12 @@ type Derivation struct {
 	Warnings []string `json:"warnings,omitempty"`
 	Account  *Account `json:"account,omitempty"`
 	// PauseReason is why the derivation has paused itself. It is empty if the derivation runs, or a user paused it.
+	// UpdatedAt is then the time of the pause.
 	PauseReason string `json:"pause_reason,omitempty"`
+	// PausedRecord is set if the derivation has paused itself at a record that can be skipped.
+	PausedRecord *RecordPosition `json:"paused_record,omitempty"`
+	// FailingSince is when the oldest error in Progress began, if that is known.
+	FailingSince time.Time `json:"failing_since,omitzero"`
 	// IdleTimeoutMS is as in DerivationSpec. It is 0 for a derivation that predates the setting.
 	IdleTimeoutMS int64 `json:"idle_timeout_ms,omitempty"`
 	// Repartition is set if records pass through an internal topic that brings their groups together.

@@ -21,10 +21,18 @@ type balance struct {
 	tally account.Tally
 	// The derivation's Version and Resumed when it last discarded a record. A resume ends the problem.
 	version, resumed uint64
+	// since is when that problem began. It is not stored.
+	since time.Time
 	// parts is set only in a tail whose position is between two parts of a split record.
 	parts account.Partial
 	// keys has the flags of a keyHistory.
 	keys byte
+}
+
+// open reports whether the last discarded record is not acknowledged. Below metadata.FlowVersion, each version counts its
+// resumes from 0.
+func (b *balance) open(d *metadata.Derivation) bool {
+	return b.resumed == uint64(d.Resumed) || b.version != d.Version && d.Resumed == 0
 }
 
 // book keeps the account of one source partition, across the tasks that derive from it on this broker.
@@ -37,13 +45,14 @@ type book struct {
 }
 
 // add counts records that the task has finished with.
-func (b *book) add(t account.Tally, d *metadata.Derivation) {
+func (b *book) add(t account.Tally, d *metadata.Derivation, lost bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.current.tally.Add(t)
-	if t.Discarded() > 0 {
-		b.current.version, b.current.resumed = d.Version, uint64(d.Resumed)
+	if c := &b.current; lost && t.Discarded() > 0 {
+		c.since = c.tally.ProblemSince(c.since, c.open(d), t)
+		c.version, c.resumed = d.Version, uint64(d.Resumed)
 	}
+	b.current.tally.Add(t)
 }
 
 func (b *book) openParts() account.Partial {
@@ -94,6 +103,9 @@ func (b *book) restore(stored string) (plan string, err error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if found != nil {
+		if found.tally.Discarded() == b.saved.tally.Discarded() { // no other leader has discarded anything
+			found.since = b.saved.since
+		}
 		b.saved = *found
 	}
 	b.current = b.saved
@@ -103,9 +115,7 @@ func (b *book) restore(stored string) (plan string, err error) {
 func (b *book) part(d *metadata.Derivation, now time.Time) account.Part {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	// Below metadata.FlowVersion, each version counts its resumes from 0.
-	open := b.current.resumed == uint64(d.Resumed) || b.current.version != d.Version && d.Resumed == 0
-	return b.current.tally.Part(open, now)
+	return b.current.tally.Part(b.current.open(d), now).Since(b.current.since)
 }
 
 // splitAccount separates the account, which is nil if there is none, from the plan.
@@ -143,7 +153,11 @@ func (m *Manager) Accounts(id uint64) map[int32]account.Part {
 	parts, now := map[int32]account.Part{}, time.Now()
 	for _, t := range tasks {
 		if t.source.Leads() && t.book.known.Load() {
-			parts[t.number] = t.book.part(t.meta, now)
+			part := t.book.part(t.meta, now)
+			if since := t.failingSince.Load(); since != 0 && t.failed.Load() != nil {
+				part.FailingSince = time.UnixMilli(since).UTC()
+			}
+			parts[t.number] = part
 		}
 	}
 	return parts

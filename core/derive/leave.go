@@ -25,7 +25,9 @@ func (s *stretch) leave(l *pipeline.Leaving) error {
 	case l.DeadLetter:
 		tail{s}.relabel(l)
 	}
-	if s.substitutes && s.topics.Begun(l.Topic) {
+	// A dead letter for a topic that no stage names is that of a skip, which the interrupted write may not have had.
+	skipped := l.DeadLetter && !s.topics.IsFallback(l.Topic, "")
+	if (s.substitutes || skipped) && s.topics.Begun(l.Topic) {
 		return fmt.Errorf("route: topic %q already has later records of an interrupted write, and would omit this one", l.Topic)
 	}
 	err := s.outputs.Check(l)

@@ -11,12 +11,16 @@ import (
 	"github.com/wasmill/wasmill/wasm/pipeline"
 )
 
+// maxPauseMessageBytes bounds the cause in the reason of a pause. It fits the longest message of a module.
+const maxPauseMessageBytes = 2048
+
 // pausedError means that a stage with on_error=pause has stopped at a record. Its text omits the module's message, which
 // can quote the record and is therefore not logged.
 type pausedError struct {
 	offset  int64
 	stage   string
 	rejects bool
+	timer   bool // it has stopped at a timer that fired after the record, or at the timer's output
 	message string
 	// needsTopic means that no other version can take over the record; see rederive.
 	needsTopic bool
@@ -26,6 +30,7 @@ type pausedError struct {
 	version uint64
 }
 
+// Error is part of a stored format; see pausePrefix.
 func (e *pausedError) Error() string {
 	verb := "failed on"
 	if e.rejects {
@@ -34,6 +39,9 @@ func (e *pausedError) Error() string {
 	offset := e.offset
 	if e.origin != nil {
 		offset = e.origin.Offset
+	}
+	if e.timer {
+		return fmt.Sprintf("%s %s a timer or its output at offset %d", e.stage, verb, offset)
 	}
 	return fmt.Sprintf("%s %s the record at offset %d", e.stage, verb, offset)
 }

@@ -40,6 +40,7 @@ type stretch struct {
 	answers answers.Recorder // of lookup tables
 	keys    keyHistory       // of the partition, including the records that it has run
 
+	loses       bool // it has discarded a record that no user has skipped
 	substitutes bool // through is a later version than the plan's; see rederive
 
 	wrappedKey []byte             // in a head: memory for the key of the record at hand
@@ -151,7 +152,7 @@ func (s *stretch) complete(ctx context.Context, f partition.Fetched) (next int64
 		t.saveFinished(ctx)
 		return 0, err
 	}
-	t.count(s.tally)
+	t.count(s.tally, s.loses)
 	t.book.setOpenParts(s.parts)
 	t.book.noteKeys(s.keys.before(next))
 	t.lane = s.reaches
@@ -256,6 +257,10 @@ func (s *stretch) transform(ctx context.Context, x *transform.Transformer, batch
 	if s.through.Partitioning().Rekeys && s.Loader.Image().AgreedVersion() >= metadata.FlowVersion {
 		in.Rekey = (&tombstoneCheck{stretch: s, ctx: ctx, base: batch.BaseOffset()}).check
 	}
+	skipped := skips{s, batch.BaseOffset()}
+	if len(s.meta.Skips) > 0 {
+		in.Waive = skipped.waive
+	}
 	behind := func() int64 { return min(batch.BaseOffset()+int64(x.Behind()), s.end) } // Run can shorten the part
 	for !s.large() && x.Next() {
 		if behind() > s.begin {
@@ -267,6 +272,7 @@ func (s *stretch) transform(ctx context.Context, x *transform.Transformer, batch
 			if err := s.runPart(ctx, x, in); err != nil {
 				return 0, err
 			}
+			skipped.waiveRefused(&x.Result)
 			if next, err = s.take(x, batch.BaseOffset(), behind()); next > s.begin {
 				s.answers.Keep()
 			}
@@ -313,6 +319,7 @@ func (s *stretch) take(x *transform.Transformer, base, behind int64) (next int64
 		return sort.Search(len(s.source), func(source int) bool { return offsetOf(source) >= offset })
 	}
 	first, end := indexOf(s.begin), indexOf(next)
+	s.loses = s.loses || losesRecords(&x.Result, first, end)
 	if s.meta.Step != nil {
 		s.discards = account.Discards(&x.Result)
 	}
@@ -356,7 +363,8 @@ func (s *stretch) pauseBefore(faults []pipeline.Fault, offsetOf func(source int)
 		if at := offsetOf(f.Source); f.Paused && at >= s.begin && at < behind {
 			behind = at
 			s.paused = &pausedError{
-				offset: at, stage: account.StageName(f), rejects: f.Outcome == pipeline.OutcomeRejected, message: account.Clip(f.Message),
+				offset: at, stage: account.StageName(f), rejects: f.Outcome == pipeline.OutcomeRejected, timer: f.Timer,
+				message: account.ClipTo(f.Message, maxPauseMessageBytes),
 			}
 			if origin, ok := (tail{s}).envelope(f.Source); ok {
 				s.paused.origin = &origin

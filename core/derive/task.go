@@ -46,21 +46,22 @@ type task struct {
 	origin   string          // under which positions are kept
 	logger   *slog.Logger
 
-	start    metadata.Start         // where the derivation begins in this partition
-	begin    int64                  // where the source begins for it while it has no saved position
-	next     atomic.Int64           // source offset that comes next
-	failed   atomic.Pointer[string] // why the last attempt failed; nil when it did not
-	stored   atomic.Int64           // saved, for other goroutines
-	stopped  atomic.Bool            // it rests, and no output has a part of what comes next
-	versions *versions              // of the saved plan
-	begun    chan struct{}          // closed by the task when there is a saved position: begin is not needed any more
-	cancel   context.CancelFunc     // ends the task
-	ended    chan struct{}          // closed when it has
-	bulletin bulletin
-	gate     gate
-	local    *localState
-	book     *book
-	calls    chan func(context.Context) // run by the task while it waits for records
+	start        metadata.Start         // where the derivation begins in this partition
+	begin        int64                  // where the source begins for it while it has no saved position
+	next         atomic.Int64           // source offset that comes next
+	failed       atomic.Pointer[string] // why the last attempt failed; nil when it did not
+	failingSince atomic.Int64           // in ms since 1970; valid while failed is set, and 0 on a follower
+	stored       atomic.Int64           // saved, for other goroutines
+	stopped      atomic.Bool            // it rests, and no output has a part of what comes next
+	versions     *versions              // of the saved plan
+	begun        chan struct{}          // closed by the task when there is a saved position: begin is not needed any more
+	cancel       context.CancelFunc     // ends the task
+	ended        chan struct{}          // closed when it has
+	bulletin     bulletin
+	gate         gate
+	local        *localState
+	book         *book
+	calls        chan func(context.Context) // run by the task while it waits for records
 
 	// Of the task's goroutine alone:
 	fence        partition.Fence // under which it writes to outputs
@@ -125,10 +126,13 @@ func (t *task) run(ctx context.Context) {
 		text := err.Error()
 		if t.failed.Swap(&text) == nil {
 			retry.Reset() // it has come further since the last failure
+			t.failingSince.Store(0)
 		}
+		t.failingSince.CompareAndSwap(0, time.Now().UnixMilli())
 		level := slog.LevelWarn
 		if ledElsewhere(err) {
 			level = slog.LevelDebug
+			t.failingSince.Store(0)
 			t.versions.forget()
 			t.book.known.Store(false)
 		}
@@ -305,7 +309,7 @@ func (t *task) advance(ctx context.Context) (moved bool, err error) {
 			"state_affected", t.table != nil)
 		var missed account.Tally
 		missed.AddMissed(next, f.LogStart)
-		t.count(missed)
+		t.count(missed, true)
 		t.next.Store(f.LogStart)
 		return true, nil
 	}
@@ -337,8 +341,9 @@ func (t *task) advance(ctx context.Context) (moved bool, err error) {
 	return true, nil
 }
 
-// count adds records that the task has finished with to the stored account and to the broker's metrics.
-func (t *task) count(finished account.Tally) {
-	t.book.add(finished, t.meta)
+// count adds records that the task has finished with to the stored account and to the broker's metrics. Discarded records are
+// a problem only if some are lost, rather than skipped by a user.
+func (t *task) count(finished account.Tally, lost bool) {
+	t.book.add(finished, t.meta, lost)
 	t.pipeline.Count(finished)
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/wasmill/wasmill/core/admission"
+	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/httpapi/internal/wire"
 )
 
@@ -23,6 +24,8 @@ type Options struct {
 
 	// Metrics answers GET /metrics; nil: there is nothing at that address.
 	Metrics http.Handler
+	// Activity answers GET /v1/activity; nil: there is nothing at that address.
+	Activity func() api.Activity
 	// Observer is called for every request; may be nil.
 	Observer Observer
 	// TraceContext puts what the request's headers say about a trace into the context that the

@@ -261,7 +261,7 @@ func stateRoutes(b *broker.Broker) []*wire.Route {
 func clusterRoutes(o Options, b Broker) []*wire.Route {
 	const one = "/v1/brokers/{broker}"
 	h := admin.Cluster{Broker: b}
-	operations := admin.Operations{Broker: b, Security: enforcedSecurity(b), Exporter: o.Metrics, Document: openAPI}
+	operations := admin.Operations{Broker: b, Security: enforcedSecurity(b), Exporter: o.Metrics, History: o.Activity, Document: openAPI}
 	return []*wire.Route{
 		{Method: get, Pattern: "/v1/cluster", Handle: h.Get},
 		{Method: post, Pattern: "/v1/cluster/rebalance", Handle: h.Rebalance},
@@ -270,6 +270,7 @@ func clusterRoutes(o Options, b Broker) []*wire.Route {
 		{Method: post, Pattern: "/v1/brokers", Handle: h.AdmitBroker},
 		{Method: patch, Pattern: one, Handle: h.AlterBroker},
 		{Method: del, Pattern: one, Handle: h.RemoveBroker},
+		{Method: get, Pattern: "/v1/activity", Handle: operations.Activity},
 		{Method: get, Pattern: "/healthz", Handle: operations.Health, Always: true, Public: true},
 		{Method: get, Pattern: "/readyz", Handle: operations.Ready, Always: true, Public: true},
 		{Method: get, Pattern: "/metrics", Handle: operations.Metrics, Always: true},

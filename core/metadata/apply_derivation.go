@@ -68,6 +68,11 @@ func (c AlterDerivation) apply(next *Image, at time.Time) (Result, error) {
 		return Result{}, errcode.New(errcode.UnknownDerivation, "there is no derivation %q", clip(c.Name))
 	}
 	d := *old
+	if c.Skip != nil {
+		if err := c.addSkip(next, &d); err != nil {
+			return Result{}, err
+		}
+	}
 	if d.Halted != "" && (c.Paused != nil || c.StartFrom != "") {
 		d.Paused, d.Halted = false, ""
 	}
@@ -90,7 +95,7 @@ func (c AlterDerivation) apply(next *Image, at time.Time) (Result, error) {
 			d.FirstID = old.ID
 		}
 		d.ID, d.Version, d.StartFrom, d.Retired = next.nextDerived, next.count(countDerivation, c.Name), c.StartFrom, nil
-		d.SourcePartitions, d.Removed = next.topics.Get(d.Topic).Partitions, nil
+		d.SourcePartitions, d.Removed, d.Skips = next.topics.Get(d.Topic).Partitions, nil, nil
 		next.nextDerived++
 		if err := (shuffles{next}).replay(c.Grouping, old, &d); err != nil {
 			return Result{}, err

@@ -163,6 +163,9 @@ type AlterDerivation struct {
 	Expected  *uint64 `json:"expected,omitempty"` // as in SetPipeline
 	// Grouping, that of the Expected version, lets a derivation that begins anew change its repartitioning.
 	Grouping *Grouping `json:"grouping,omitempty"`
+	// Skip accompanies a resume. Resumed is then that of the derivation, and identifies its pause.
+	Skip    *Skip `json:"skip,omitempty"`
+	Resumed int64 `json:"resumed,omitempty"`
 }
 
 // SettleDerivation says that no partition of the source is in the middle of a version before this one any more, but for
@@ -296,7 +299,9 @@ func (c PutDerivation) kind() (string, int) {
 		since(10, needsTableVersion(c.Stages)),
 		since(11, c.Grouping != nil || prunes(c.Stages) || slices.ContainsFunc(c.Stages, func(s Stage) bool { return s.KeepsKeys })))
 }
-func (c AlterDerivation) kind() (string, int) { return "alter_derivation", since(2, c.Grouping != nil) }
+func (c AlterDerivation) kind() (string, int) {
+	return "alter_derivation", since(2, c.Grouping != nil || c.Skip != nil)
+}
 
 // pausesOrIdentifies reports whether a stage has on_error=pause or an id.
 func pausesOrIdentifies(stages []Stage) bool {

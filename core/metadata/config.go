@@ -309,21 +309,25 @@ func configError(faults []ConfigFault) error {
 
 // unknownKey is the reason for a key that does not exist, with the key that is most similar.
 func unknownKey(name string) string {
-	best, distance := "", 1+len(name)/2
+	if _, extended := extendedKeys[name]; extended {
+		return "only a Kafka client or a manifest can set this key"
+	}
+	var names []string
 	for _, k := range configKeys {
-		if len(name) > 2*len(k.name) {
+		names = append(names, k.name)
+	}
+	names = append(names, deadlineKeys...)
+	best, distance := "", 1+len(name)/2
+	for _, known := range names {
+		if len(name) > 2*len(known) {
 			continue // not similar, and a long name would cost time
 		}
-		if d := editDistance(name, k.name); d < distance {
-			best, distance = k.name, d
+		if d := editDistance(name, known); d < distance {
+			best, distance = known, d
 		}
 	}
 	if best != "" {
 		return "unknown key; did you mean " + best + "?"
-	}
-	names := make([]string, len(configKeys))
-	for i, k := range configKeys {
-		names[i] = k.name
 	}
 	return "unknown key; the keys are " + strings.Join(names, ", ")
 }

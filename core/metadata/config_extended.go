@@ -26,6 +26,21 @@ const (
 	logAppendTime = "LogAppendTime"
 )
 
+// deadlineKeys are the extended keys that bound how long a record stays. The HTTP API accepts them.
+var deadlineKeys = []string{keySegmentMs, keyMaxCompactionLag}
+
+// SetsDeadline reports whether a command sets segment.ms or max.compaction.lag.ms.
+func SetsDeadline(c Command) bool {
+	var set map[string]string
+	switch c := c.(type) {
+	case CreateTopic:
+		set = c.Config
+	case AlterTopic:
+		set = given(c.Config)
+	}
+	return slices.ContainsFunc(deadlineKeys, func(key string) bool { _, found := set[key]; return found })
+}
+
 // extendedKey is a key that only an extended configuration has.
 type extendedKey struct {
 	preset string // Kafka's default; "" for a key that is accepted but not described

@@ -207,6 +207,8 @@ type Derivation struct {
 	// Routed lists, sorted, the topics that its modules have routed records to although no stage names them. It needs
 	// FlowVersion.
 	Routed []string `json:"routed,omitempty"`
+	// Skips are the latest since the last replay, oldest first.
+	Skips []Skip `json:"skips,omitempty"`
 	// Strays applies to a stateful derivation that groups by the keys of a source with several partitions.
 	Strays Strays `json:"strays,omitempty"`
 	// KeySchema is the id of the schema in which a count by key stores its groups, or KeySchemaUnseen. It is 0 if the state

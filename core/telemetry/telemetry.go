@@ -78,6 +78,9 @@ func (o Options) withDefaults() Options {
 // Telemetry is safe for concurrent use. It is the observer of the broker, its logs and its engine, and
 // of the HTTP server.
 type Telemetry struct {
+	// Activity returns the broker's traffic in the last hour.
+	Activity func() api.Activity
+
 	started  time.Time
 	build    metric.MeasurementOption
 	registry *prometheus.Registry
@@ -94,6 +97,7 @@ type Telemetry struct {
 	requests    *cells[requestKey, requestCell]
 	kafka       *cells[string, kafkaCell]
 	failures    *cells[failureKey, failureCell]
+	activity    *activity
 
 	activeRequests atomic.Int64
 	partitionsNow  atomic.Pointer[func() []PartitionStat]
@@ -141,6 +145,8 @@ func Start(o Options) (*Telemetry, error) {
 	if err := t.startTraces(o, res); err != nil {
 		return nil, fmt.Errorf("start telemetry: %w", errors.Join(err, t.stop(context.Background())))
 	}
+	t.activity = startActivity(t.topics, t.phases)
+	t.Activity = t.activity.describe
 	var once sync.Once
 	var stopped error
 	t.shutdown = func(ctx context.Context) error {
@@ -203,6 +209,9 @@ func (t *Telemetry) Shutdown(ctx context.Context) error { return t.shutdown(ctx)
 
 func (t *Telemetry) stop(ctx context.Context) error {
 	var errs []error
+	if t.activity != nil {
+		t.activity.stop()
+	}
 	if t.traces != nil {
 		errs = append(errs, t.traces.Shutdown(ctx))
 	}

@@ -33,6 +33,8 @@ type topicCell struct {
 	producedBytes, producedBatches, producedRecords  atomic.Int64
 	written, drops, rejections, routings, duplicates atomic.Int64
 	fetchedBytes, fetchedBatches, fetchedRecords     atomic.Int64
+
+	sampled traffic // at the last sample of the activity; only its goroutine uses it
 }
 
 func newTopicCell(topic string) *topicCell {

@@ -27,6 +27,8 @@ type Input struct {
 	Leave func(*pipeline.Leaving) error
 	// Rekey is asked about every record that the plugin rekey passes on, see pipeline.Input; nil allows everything.
 	Rekey func(pipeline.Rekeying) error
+	// Waive is as in pipeline.Input.
+	Waive func(source int) (deadLetterTopic string, waived bool)
 	// MayStay says that Leave need not be asked about records that stay as they were.
 	MayStay bool
 	// Brief says that Result may be so, see pipeline.Result.
@@ -128,7 +130,7 @@ func (x *Transformer) Run(ctx context.Context, p *Pipeline, in Input) error {
 	for {
 		err := p.Run(ctx, pipeline.Input{
 			Topic: in.Topic, Partition: in.Partition, Place: in.Place, BaseOffset: baseOffset, Nonce: nonce,
-			Records: x.Records(), Leave: in.Leave, Rekey: in.Rekey, MayStay: in.MayStay, Brief: in.Brief,
+			Records: x.Records(), Leave: in.Leave, Rekey: in.Rekey, Waive: in.Waive, MayStay: in.MayStay, Brief: in.Brief,
 			MaySplit: in.Place != abi.PlaceWrite,
 		}, &x.Result)
 		if !errors.Is(err, pipeline.ErrSplit) {

@@ -41,7 +41,7 @@ const (
 var routeRules = map[string][2]string{
 	"GET /healthz": {public}, "GET /readyz": {public}, "GET /openapi.json": {public}, "GET /metrics": {observers},
 
-	"GET /v1/cluster": {observers}, "GET /v1/brokers": {observers}, "POST /v1/brokers": {admins, `{}`},
+	"GET /v1/activity": {observers}, "GET /v1/cluster": {observers}, "GET /v1/brokers": {observers}, "POST /v1/brokers": {admins, `{}`},
 	"POST /v1/cluster/rebalance": {operators}, "POST /v1/cluster/repair": {operators},
 	"POST /v1/cluster/finalize": {operators}, "POST /v1/cluster/take-over": {operators}, "POST /v1/cluster/adopt": {operators},
 	"PATCH /v1/brokers/x": {operators, `{"draining":true}`}, "DELETE /v1/brokers/x": {operators},

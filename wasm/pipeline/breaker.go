@@ -18,12 +18,13 @@ const (
 
 // Failures are those of one stage since its pipeline was compiled.
 type Failures struct {
-	Stage   int
-	Module  string    // name@version
-	Records int64     // that the stage failed on, and that got its on_error
-	Open    bool      // its circuit breaker: the module fails on everything
-	LastAt  time.Time // of the last failure
-	Reason  string    // of the last failure
+	Stage     int
+	Module    string    // name@version
+	Records   int64     // that the stage failed on, and that got its on_error
+	Open      bool      // its circuit breaker: the module fails on everything
+	LastAt    time.Time // of the last failure
+	Reason    string    // of the last failure
+	OpenSince time.Time // of the first failure in the row that opened the breaker; zero while it is closed
 }
 
 // BusyError means that a module fails on everything and that enough runs wait for it already.
@@ -48,6 +49,7 @@ type breaker struct {
 	observer engine.Observer
 	module   string
 	row      atomic.Int64
+	rowBegan atomic.Int64 // in ms since 1970
 }
 
 func (b *breaker) open() bool { return b.row.Load() >= breakerThreshold }
@@ -60,8 +62,11 @@ func (b *breaker) succeed() {
 }
 
 // fail notes a record that the module failed on alone.
-func (b *breaker) fail() {
-	if b.row.Add(1) == breakerThreshold {
+func (b *breaker) fail(now time.Time) {
+	switch b.row.Add(1) {
+	case 1:
+		b.rowBegan.Store(now.UnixMilli())
+	case breakerThreshold:
 		b.observer.Breaker(b.module, 1)
 	}
 }
@@ -120,9 +125,11 @@ func (s *stage) failures() Failures {
 	l := &s.log
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return Failures{
-		Stage: s.index, Module: s.label, Records: l.records, Open: s.breaker.open(), LastAt: l.lastAt, Reason: l.reason,
+	f := Failures{Stage: s.index, Module: s.label, Records: l.records, Open: s.breaker.open(), LastAt: l.lastAt, Reason: l.reason}
+	if f.Open {
+		f.OpenSince = time.UnixMilli(s.breaker.rowBegan.Load())
 	}
+	return f
 }
 
 // Failures are those of the stages that failed on records.

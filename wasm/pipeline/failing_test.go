@@ -116,6 +116,8 @@ func TestBreaker(t *testing.T) {
 		failures := p.Failures()
 		if len(failures) != 1 || failures[0].Open != open || failures[0].Records != records || calls.breakers != map[bool]int{true: 1}[open] {
 			t.Errorf("%+v and %d breakers open, want %d records and open=%v", failures, calls.breakers, records, open)
+		} else if f := failures[0]; f.OpenSince.IsZero() == open || f.OpenSince.After(f.LastAt) {
+			t.Errorf("%+v, want a beginning only if the breaker is open", f)
 		}
 	}
 	if failures := p.Failures(); len(failures) != 0 {

@@ -24,6 +24,9 @@ type Input struct {
 	// Rekey is asked about every record that a stage with StageSpec.Rekeys passes on. An error is a failure of the stage on
 	// that record. nil allows everything.
 	Rekey func(Rekeying) error
+	// Waive is asked about an input record at which a stage with on_error=pause would stop. If it returns true, the stage writes
+	// the record to the dead-letter topic, or discards it if that is empty. nil waives nothing.
+	Waive func(source int) (deadLetterTopic string, waived bool)
 	// MayStay says that Leave need not be asked about records that stay in their topic as they were.
 	MayStay bool
 	// Brief says that the result may be so: nobody needs a verdict for each record. Only with MayStay, or without Leave.

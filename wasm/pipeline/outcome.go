@@ -1,5 +1,7 @@
 package pipeline
 
+import "slices"
+
 // Outcome is the one result that an input record is counted under. If the parts of a split record have different
 // outcomes, the record has the greatest.
 type Outcome uint8
@@ -25,6 +27,8 @@ type Fault struct {
 	Discarded bool
 	// Paused means that the stage has on_error=pause. The caller must not use the results from Source on.
 	Paused bool
+	// Waived means that the stage has discarded the record instead of pausing; see Input.Waive.
+	Waived bool
 	// Timer means that the fault concerns a timer that followed Source, and not Source itself.
 	Timer bool
 }
@@ -49,6 +53,13 @@ func (r *run) fault(i int, f Fault) {
 	f.Source, f.Stage, f.Module, f.Timer = r.source(i), r.current.index, r.current.label, r.isTimed(i)
 	r.out.Faults = append(r.out.Faults, f)
 	r.raise(i, f.Outcome)
+}
+
+// Waive discards the record of a fault that the caller has added to a finished run, and ends that fault's pause.
+func (r *Result) Waive(f *Fault) {
+	f.Paused, f.Discarded, f.Waived, f.Message = false, true, true, waivedPrefix+f.Message
+	r.raise(f.Source, f.Outcome)
+	r.Own = slices.DeleteFunc(r.Own, func(e Emitted) bool { return e.Source == f.Source })
 }
 
 // FailExtras counts each input record that p has turned into several as failed and discarded, for a caller that can

@@ -27,16 +27,22 @@ type cause struct {
 	outcome Outcome // OutcomeRejected or OutcomeFailed
 	code    uint16
 	message string
+	waived  bool // on_error=pause does not apply
 }
+
+// waivedPrefix begins the message of a record that was discarded by Input.Waive.
+const waivedPrefix = "skipped on request: "
 
 // reject handles a REJECT of record i by the module.
 func (r *run) reject(i int, code uint16, message string) {
 	r.outcome.In++
-	c := cause{OutcomeRejected, code, message}
+	c := cause{outcome: OutcomeRejected, code: code, message: message}
 	switch {
+	case r.current.policy == abi.OnErrorPause:
+		r.pause(i, c)
 	case r.current.policy != abi.OnErrorDeadLetter:
 		r.refuseRecord(i, c)
-	case !r.deadLetter(i, c):
+	case !r.deadLetter(i, c, r.current.dead):
 		r.current.log.note(r.pipeline.now(), r.out.Verdicts[r.source(i)].Message)
 	}
 }
@@ -50,7 +56,7 @@ func (r *run) fail(i int, code uint16, message string) {
 	r.outcome.In++
 	r.outcome.Failed++
 	r.current.log.note(r.pipeline.now(), message)
-	c, policy := cause{OutcomeFailed, code, message}, r.current.policy
+	c, policy := cause{outcome: OutcomeFailed, code: code, message: message}, r.current.policy
 	if policy == abi.OnErrorSkip && r.call.Timer {
 		policy = abi.OnErrorDrop // there is no record to pass on
 	}
@@ -60,13 +66,31 @@ func (r *run) fail(i int, code uint16, message string) {
 	case abi.OnErrorDrop:
 		r.discard(i, c)
 	case abi.OnErrorDeadLetter:
-		r.deadLetter(i, c)
+		r.deadLetter(i, c, r.current.dead)
+	case abi.OnErrorPause:
+		r.pause(i, c)
 	default:
 		r.refuseRecord(i, c)
 	}
 	if v := &r.out.Verdicts[r.source(i)]; v.Stage == r.current.index {
 		v.Failed = true
 	}
+}
+
+// pause applies on_error=pause to record i, unless the caller waives it. A waiver does not cover timers.
+func (r *run) pause(i int, c cause) {
+	topic, waived := "", false
+	if r.in.Waive != nil && !r.isTimed(i) {
+		topic, waived = r.in.Waive(r.source(i))
+	}
+	if waived && topic != "" {
+		r.deadLetter(i, c, topic) // it pauses if the topic cannot take the record
+		return
+	}
+	if c.waived = waived; waived {
+		c.message = waivedPrefix + c.message
+	}
+	r.refuseRecord(i, c)
 }
 
 // skip lets record i pass as the stage got it. What an earlier stage made of it may not be allowed to leave.
@@ -102,9 +126,9 @@ func (r *run) refuseRecord(i int, c cause) {
 
 // discard drops record i because of an error. Under on_error=pause, the caller of Run keeps it for a later run.
 func (r *run) discard(i int, c cause) {
-	paused := r.current.policy == abi.OnErrorPause
+	paused := r.current.policy == abi.OnErrorPause && !c.waived
 	r.note(i, c.code, c.message)
-	r.fault(i, Fault{Outcome: c.outcome, Message: c.message, Discarded: !paused, Paused: paused})
+	r.fault(i, Fault{Outcome: c.outcome, Message: c.message, Discarded: !paused, Paused: paused, Waived: c.waived})
 	r.out.Verdicts[r.source(i)].Discarded = true
 	switch {
 	case c.outcome == OutcomeRejected:
@@ -119,7 +143,7 @@ func (r *run) discard(i int, c cause) {
 
 // deadLetter routes record i as the stage got it: earlier stages may have removed what must not be seen. It returns false
 // when the topic cannot take the record, which is refused then.
-func (r *run) deadLetter(i int, c cause) bool {
+func (r *run) deadLetter(i int, c cause, topic string) bool {
 	s := r.current
 	source := r.source(i)
 	offset := int64(-1)
@@ -140,7 +164,7 @@ func (r *run) deadLetter(i int, c cause) bool {
 	if r.pipeline.place == abi.PlaceDerivation && !bytes.Equal(letter.Key, r.in.Records[source].Key) {
 		letter.Headers = append(letter.Headers, header(HeaderRekeyed, "true"))
 	}
-	if err := r.mayLeave(i, letter, Leaving{Topic: s.dead, Partition: abi.ByKey, DeadLetter: true}); err != nil {
+	if err := r.mayLeave(i, letter, Leaving{Topic: topic, Partition: abi.ByKey, DeadLetter: true}); err != nil {
 		c.message += " (and the dead-letter topic: " + err.Error() + ")"
 		r.refuseRecord(i, c)
 		return false
@@ -149,7 +173,7 @@ func (r *run) deadLetter(i int, c cause) bool {
 	r.outcome.DeadLettered++
 	r.note(i, c.code, c.message)
 	r.fault(i, Fault{Outcome: OutcomeDeadLettered, Message: c.message})
-	r.out.Routed = append(r.out.Routed, Emitted{Record: letter, Source: source, Topic: s.dead, Partition: abi.ByKey})
+	r.out.Routed = append(r.out.Routed, Emitted{Record: letter, Source: source, Topic: topic, Partition: abi.ByKey})
 	return true
 }
 

@@ -210,7 +210,7 @@ func (r *run) process(a, b int, searching bool) error {
 		}
 	}
 	r.failed++
-	s.breaker.fail()
+	s.breaker.fail(r.pipeline.now())
 	r.fail(a, 0, guest.Reason())
 	return nil
 }

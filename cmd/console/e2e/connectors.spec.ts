@@ -100,7 +100,7 @@ test("a sink's lag and errors appear in the overview and the flow graph", async 
     status = 410;
     await page.goto(broker.ui("/"));
     await expect(stat(page, "Health")).toHaveText("Degraded");
-    await expect(page.getByRole("alert")).toContainText(/Sink billing.*410/);
+    await expect(page.getByRole("alert")).toContainText(/Sink billing.*410.*Since 2/s);
     await expect(page.locator("main img")).toHaveCount(0);
     status = 200;
     await button(page, "Resume sink billing").click();

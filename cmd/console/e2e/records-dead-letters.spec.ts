@@ -38,7 +38,7 @@ test("lists dead letters with their causes and replays them", async ({ page, bro
   await dialog.getByRole("button", { name: "Replay" }).click();
   await expect(dialog.getByText("The replay is incomplete.")).toBeVisible();
   await expect(dialog.getByRole("group", { name: "Command" })).toHaveText(
-    /^wasmill dead-letter replay orders-dead --source orders --to orders --id \S+ --range 1:0-0$/,
+    /^wasmill dead-letter replay orders-dead --source orders --to orders --id \S+ --range 1:0-0 --server http:\S+$/,
   );
   await dialog.getByRole("button", { name: "Resume" }).click();
   await expect(dialog.getByText("The replay is complete.")).toBeVisible();
@@ -48,7 +48,7 @@ test("lists dead letters with their causes and replays them", async ({ page, bro
   await dialog.getByRole("button", { name: "Done" }).click();
   await expect(letters.filter({ hasText: "Replayed" })).toHaveCount(4);
 
-  await letters.filter({ hasText: "still unknown" }).getByRole("button").click();
+  await letters.getByRole("button", { name: "still unknown" }).click();
   await expect(page.getByText("pipeline check@2, stage 0, code 3")).toBeVisible();
   await expect(rows(page, "Headers")).toHaveText(["sourceweb"]);
   await screenshot(page, "dead-letters-detail");

@@ -24,9 +24,9 @@ test("a lookup is previewed on a live table, and the flow graph shows its figure
   await button(page, "Discard draft").click();
   const table = page.getByLabel("Table", { exact: true });
   await table.fill("");
-  await expect(stage(page, 1).locator("datalist option")).toHaveCount(2);
+  await expect(stage(page, 0).locator("datalist option")).toHaveCount(2);
   await table.fill("orders");
-  await expect(stage(page, 1).getByRole("alert")).toContainText("compact");
+  await expect(stage(page, 0).getByRole("alert")).toContainText("compact");
   await table.fill("partners");
   await expect(record(page, "0:0")).toContainText('"from": "partners"');
   await button(page, "Activate").click();
@@ -75,7 +75,7 @@ test("an edit keeps the tables that a stage lists, and the flow of its source ha
   await button(page, "Save changes").click();
   const command = await confirm(page);
   expect(await broker.api("GET", "/v1/views/joined")).toMatchObject({ version: 2, stages: [{ tables }] });
-  await runInShell(broker, command.replace("--if-version 1", "--if-version 2").replace("50000000", "60000000"));
+  await runInShell(command.replace("--if-version 1", "--if-version 2").replace("50000000", "60000000"));
   expect(await broker.api("GET", "/v1/views/joined")).toMatchObject({ version: 3, stages: [{ tables }] });
   await page.goto(broker.ui("/flow?topic=orders"));
   await expect(rows(page, "Lookup tables")).toContainText(tables);
@@ -86,7 +86,7 @@ test("a preview needs read on the table", async ({ page, secureBroker: broker })
   const grants = ["orders", "lookup"].map((name) => ({ role: "developer", name }));
   await logIn(page, broker, "/workbench?topic=orders", await tokenWith(broker, "User:shop", grants));
   await addPlugin(page, "lookup");
-  await expect(stage(page, 1).getByRole("alert")).toContainText(/read.*customers/);
+  await expect(stage(page, 0).getByRole("alert")).toContainText(/read.*customers/);
   await tokenWith(broker, "User:shop", [{ role: "consumer", name: "customers" }]);
   await page.reload();
   await expect(record(page, "0:0")).toContainText('"from": "customers"');

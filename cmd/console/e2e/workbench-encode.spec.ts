@@ -30,7 +30,7 @@ test("a stage encodes its output, and keeps its schema until the user changes it
   await page.getByLabel("Replacement").fill("edited");
   await button(page, "Save changes").click();
   const command = await confirm(page);
-  await runInShell(broker, command.replace("--if-version 1", "--if-version 2").replace("edited", "shell"));
+  await runInShell(command.replace("--if-version 1", "--if-version 2").replace("edited", "shell"));
   await stored({ encode: "subject:typed-value", schema_id: first, config: { replacement: "shell" } });
 
   await button(page, "Discard draft").click();

@@ -52,9 +52,9 @@ test("applying a copied draft has the same effect as deploying it", async ({ pag
   await addPlugin(page, "redact");
   await button(page, "JavaScript").click();
   await writeScript(page, "// a comment \n\n  export const transform = (r, out) => out.keepValue(`${r.value}`);");
-  await stage(page, 2).getByRole("tab", { name: "Config" }).click();
+  await stage(page, 1).getByRole("tab", { name: "Config" }).click();
   await replaceText(page, "Configuration JSON", config);
-  await stage(page, 2).getByRole("tab", { name: "Options" }).click();
+  await stage(page, 1).getByRole("tab", { name: "Options" }).click();
   await page.getByLabel("Allowed routes").fill("none");
   await page.getByLabel("Fuel per record").fill("50000000");
   expect(downloads.join()).not.toContain("ManifestDialog");

@@ -66,21 +66,21 @@ test("a chain is previewed as it is edited, and drafts store nothing", async ({ 
   await expect(record(page, "0:2")).toContainText("\\ufeffnot JSON");
 
   await addPlugin(page, "redact");
-  await stage(page, 1).getByLabel("Replacement").fill("hidden");
+  await stage(page, 0).getByLabel("Replacement").fill("hidden");
   await expect(record(page, "0:0").locator("ins")).toHaveText(/"card": "hidden"/);
   await expect(record(page, "0:0")).toContainText(/9007199254740993.*9007199254740993/);
   await expect(record(page, "0:0")).toContainText(/[\d,]+ fuel/);
-  await expect(record(page, "0:2")).toContainText(/rejected.*Stage 1: .*\(code 1\)/);
-  await stage(page, 1).getByRole("tab", { name: "JSON" }).click();
+  await expect(record(page, "0:2")).toContainText(/rejected.*Stage 0: .*\(code 1\)/);
+  await stage(page, 0).getByRole("tab", { name: "JSON" }).click();
   await replaceText(page, "Configuration JSON", '{"mask":');
-  await expect(stage(page, 1).getByRole("alert")).toContainText("not valid JSON");
+  await expect(stage(page, 0).getByRole("alert")).toContainText("not valid JSON");
   await expect(button(page, "Activate")).toBeDisabled();
   await replaceText(page, "Configuration JSON", '{"mask":["card"],"on_invalid":"drop"}');
   await expect(button(page, "2 dropped")).toBeVisible();
 
   await button(page, "JavaScript").click();
   await writeScript(page, "// line 1\nlet 1;");
-  await expect(stage(page, 2).getByRole("alert")).toContainText(/^SyntaxError.*orders-script.js:2/);
+  await expect(stage(page, 1).getByRole("alert")).toContainText(/^SyntaxError.*orders-script.js:2/);
   await expect(page.locator(".cm-lintRange-error").first()).toBeVisible();
   await expect(page.getByText("The results below are from an earlier draft.")).toBeVisible();
   await button(page, "Activate").click();
@@ -98,7 +98,7 @@ test("a chain is previewed as it is edited, and drafts store nothing", async ({ 
   );
   await expect(record(page, "0:0").locator("ins")).toHaveText(/"seen": "\[redacted\]"/);
   await expect(record(page, "0:1")).toContainText(/failed.*Topic missing does not exist/);
-  await expect(record(page, "0:3")).toContainText(/failed.*Stage 2: .*no fours/);
+  await expect(record(page, "0:3")).toContainText(/failed.*Stage 1: .*no fours/);
   await expect(page.getByRole("group", { name: "Logs" })).toContainText(markup);
   await expect(page.locator("main img")).toHaveCount(0);
   await checkAccessibility(page);
@@ -107,7 +107,7 @@ test("a chain is previewed as it is edited, and drafts store nothing", async ({ 
   await page.reload();
   await button(page, "2 failed").click();
   await expect(page.getByRole("article")).toHaveCount(2);
-  await stage(page, 2).getByRole("button", { name: "Move up" }).click();
+  await stage(page, 1).getByRole("button", { name: "Move up" }).click();
   await expect(button(page, "4 failed")).toBeVisible();
   expect(await broker.api("GET", "/v1/modules")).toEqual({ modules: [] });
 });
@@ -145,7 +145,7 @@ test("each action has the same effect as the command that it shows", async ({ pa
     const before = await configuration(broker);
     await button(page, name).click();
     await fill?.();
-    await runInShell(twin, await confirm(page));
+    await runInShell((await confirm(page)).replaceAll(broker.url, twin.url));
     const after = await configuration(broker);
     expect(after).not.toEqual(before);
     expect(await configuration(twin)).toEqual(after);
@@ -226,7 +226,7 @@ test("an edit keeps every other field, and does not overwrite a concurrent chang
   await page.goto(broker.ui("/workbench?topic=orders"));
   await page.getByLabel("Replacement").fill("new");
   await expect(record(page, "0:0").locator("ins")).toHaveText(/"card": "new"/); // an Avro value
-  await stage(page, 1).getByRole("tab", { name: "Options" }).click();
+  await stage(page, 0).getByRole("tab", { name: "Options" }).click();
   await expect(page.getByLabel("Dead-letter topic", { exact: true })).toHaveValue("bad");
   await checkAccessibility(page);
   await screenshot(page, "workbench-options");
@@ -247,7 +247,7 @@ test("an edit keeps every other field, and does not overwrite a concurrent chang
   expect(await configuration(broker)).toEqual(edited(5));
 
   const runShown = async () =>
-    runInShell(broker, (await page.getByRole("group", { name: "Command line" }).textContent()) ?? "");
+    runInShell((await page.getByRole("group", { name: "Command line" }).textContent()) ?? "");
   await broker.cli(set);
   await expect(button(page, "Keep my draft")).toBeVisible();
   await expect(runShown()).rejects.toThrow();
@@ -264,12 +264,12 @@ test("permissions apply to drafts, and a draft survives a broker restart", async
   await logIn(page, broker, "/workbench?topic=orders", token);
   await expect(page.getByText("Cannot read the write pipeline")).toBeVisible();
   await addPlugin(page, "redact");
-  await expect(stage(page, 1).getByRole("alert")).toContainText(/User:analyst.*module/);
+  await expect(stage(page, 0).getByRole("alert")).toContainText(/User:analyst.*module/);
   await expect(button(page, "Activate")).toBeDisabled();
 
   await broker.kill();
   await page.getByLabel("Replacement").fill("hidden");
-  await expect(stage(page, 1).getByRole("alert")).toContainText("The broker did not respond.");
+  await expect(stage(page, 0).getByRole("alert")).toContainText("The broker did not respond.");
   await broker.start();
   await broker.api("POST", "/v1/acls", { acls: [{ principal: "User:analyst", role: "developer", name: "*" }] });
   await button(page, "Reload samples").click();
@@ -303,7 +303,7 @@ test("every built-in plugin has a form that accepts its example", async ({ page,
   await page.getByLabel("New name 1").fill("address");
   await button(page, "Stored module").click();
   await button(page, /^route version 1/).click();
-  await stage(page, 2).getByRole("button", { name: "Add row" }).click();
+  await stage(page, 1).getByRole("button", { name: "Add row" }).click();
   await page.getByLabel("Condition 1").fill("value.total > 1");
   await page.getByLabel("Topic 1").fill("large");
   await expect(record(page, "0:0")).toContainText(/routed.*To topic large.*"address": "a"/);
@@ -319,21 +319,21 @@ test("a derivation is previewed with its output topic, and a new one pauses on e
   await addPlugin(page, "redact");
   await expect(button(page, "1 changed")).toBeVisible();
   await expect(button(page, "1 rejected")).toBeVisible();
-  await stage(page, 1).getByRole("tab", { name: "Options" }).click();
+  await stage(page, 0).getByRole("tab", { name: "Options" }).click();
   await expect(page.getByLabel("On error")).toHaveValue("pause");
 
   await addPlugin(page, "pii");
   await page.getByLabel("Write to topic").fill("invoices");
-  await expect(record(page, "0:0")).toContainText(/failed.*Stage 2: .*requires a schema/);
-  await expect(stage(page, 2)).toContainText('Topic "invoices" requires a schema');
+  await expect(record(page, "0:0")).toContainText(/failed.*Stage 1: .*requires a schema/);
+  await expect(stage(page, 1)).toContainText('Topic "invoices" requires a schema');
   await button(page, "Save as derivation").click();
-  await expect(page.getByRole("list", { name: "The preview has warnings" })).toContainText("stage 2 (pii)");
+  await expect(page.getByRole("list", { name: "The preview has warnings" })).toContainText("stage 1 (pii)");
   await checkAccessibility(page);
   await screenshot(page, "workbench-warnings");
   expect(await confirm(page)).toContain("on_error=pause");
   // The broker's check has a deadline, and reports if it misses that.
   await expect(page.getByRole("list", { name: "Saved with warnings" })).toContainText(
-    /stage 2 \(pii@1\): topic "invoices" requires a schema.*write to a topic that requires no schema|could not/,
+    /stage 1 \(pii@1\): topic "invoices" requires a schema.*write to a topic that requires no schema|could not/,
   );
   await screenshot(page, "workbench-saved");
   expect(await broker.api("GET", "/v1/derivations/orders-derived")).toMatchObject({
@@ -378,7 +378,7 @@ test("a duplicated stage gets its own id, and a stage that is added to a pausing
   await broker.api("PUT", "/v1/derivations/d", { topic: "orders", output: "out", stages });
   await page.goto(broker.ui("/workbench?topic=orders&as=derivation&name=d"));
   await button(page, "Duplicate stage").click();
-  await stage(page, 2).getByRole("button", { name: "Move up" }).click();
+  await stage(page, 1).getByRole("button", { name: "Move up" }).click();
   await addPlugin(page, "redact");
   await button(page, "Save changes").click();
   await confirm(page);
@@ -387,7 +387,7 @@ test("a duplicated stage gets its own id, and a stage that is added to a pausing
   });
 
   // The draft has the id that the broker assigned.
-  await stage(page, 1).getByRole("tab", { name: "Options" }).click();
+  await stage(page, 0).getByRole("tab", { name: "Options" }).click();
   await expect(page.getByLabel("Stage id")).toHaveValue("unique");
   await page.getByLabel("Stage id").fill("first");
   await checkAccessibility(page);

@@ -39,11 +39,11 @@ export async function confirm(page: Page): Promise<string> {
   return command ?? "";
 }
 
-export async function runInShell(broker: Broker, command: string) {
+export async function runInShell(command: string) {
   const cwd = test.info().outputPath("shell");
   mkdirSync(cwd, { recursive: true });
   const PATH = `${dirname(process.env["WASMILL"] ?? "")}:${process.env["PATH"]}`;
-  await promisify(execFile)("sh", ["-c", command], { cwd, env: { PATH, HOME: cwd, WASMILL_SERVER: broker.url } });
+  await promisify(execFile)("sh", ["-c", command], { cwd, env: { PATH, HOME: cwd } });
 }
 
 export async function seed(broker: Broker, values: string[], topic = "orders") {

@@ -36,6 +36,8 @@ type (
 	Comparison         = api.Comparison
 	View               = api.View
 	DerivationSpec     = api.DerivationSpec
+	RecordSkip         = api.RecordSkip
+	RecordPosition     = api.RecordPosition
 	DerivationChange   = api.DerivationChange
 	Derivation         = api.Derivation
 	DerivationProgress = api.DerivationProgress

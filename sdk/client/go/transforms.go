@@ -171,7 +171,7 @@ func (c *Client) PutDerivation(ctx context.Context, name string, spec Derivation
 	return out, nil
 }
 
-// AlterDerivation pauses a derivation, resumes it, or lets it begin anew.
+// AlterDerivation pauses a derivation, resumes it, skips the record at which it has paused itself, or lets it begin anew.
 func (c *Client) AlterDerivation(ctx context.Context, name string, change DerivationChange, conditions ...Condition) (*Derivation, error) {
 	out := new(Derivation)
 	r := post("change derivation "+name, "/v1/derivations/"+seg(name)).under(conditions)

@@ -2,6 +2,5 @@ export { WasmillError } from "@wasmill/client";
 export { queryClient, useAction, useApi, useIdentity, type Identity, type QueryOptions } from "./hooks";
 export { parseJSON, stringifyJSON, type Int } from "./json";
 export { Loader } from "./loader";
-export { sumMetric, useMetrics, type Metrics, type Sample } from "./metrics";
 export { errorMessage, hasStatus, isUnreachable, path, request, requestText, send } from "./request";
 export type { RequestOptions } from "./request";

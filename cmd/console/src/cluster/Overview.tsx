@@ -1,71 +1,16 @@
 import { useEffect } from "react";
 import { useLocation } from "wouter";
-import { errorMessage, hasStatus, useApi, useMetrics, type Metrics } from "../api";
+import { errorMessage, hasStatus, useApi } from "../api";
 import { ConnectorNotices } from "../connectors/ConnectorState";
+import { LaggingGroups } from "../groups/LaggingGroups";
 import { ProblemNotices } from "../topics/ProblemNotices";
-import { formatBytes, formatDuration, formatRate, LinkButton, Loaded, Notice, PageHeader, plural } from "../ui";
+import { Command, LinkButton, Loaded, Notice, PageHeader, plural } from "../ui";
+import { Activity } from "./Activity";
 import { BrokerTable } from "./BrokerTable";
 import { ClusterSummary } from "./ClusterSummary";
 import { problems } from "./health";
-import { Plot, type Chart } from "./Plot";
-import { useReadings } from "./readings";
 import type { Cluster } from "./types";
 import { useTroubledTransforms } from "./useTroubledTransforms";
-
-const latency = (title: string, phase: "produce" | "pipeline"): Chart => ({
-  title,
-  format: formatDuration,
-  series: [
-    { label: "Median", measure: `${phase}Median`, color: "accent" },
-    { label: "p99", measure: `${phase}P99`, color: "warning" },
-  ],
-});
-
-const charts: Chart[] = [
-  {
-    title: "Records",
-    format: formatRate,
-    series: [
-      { label: "Produced", measure: "producedRecords", color: "accent" },
-      { label: "Fetched", measure: "fetchedRecords", color: "success" },
-      { label: "Diverted", measure: "divertedRecords", color: "warning" },
-    ],
-  },
-  {
-    title: "Throughput",
-    steps: Array.from({ length: 50 }, (_, power) => 2 ** power),
-    format: (bytes) => (bytes === undefined ? formatBytes(bytes) : `${formatBytes(bytes)}/s`),
-    series: [
-      { label: "Produced", measure: "producedBytes", color: "accent" },
-      { label: "Fetched", measure: "fetchedBytes", color: "success" },
-    ],
-  },
-  latency("Produce latency", "produce"),
-  latency("Write pipeline latency", "pipeline"),
-];
-
-function Plots({ metrics }: { metrics: Metrics }) {
-  const readings = useReadings(metrics);
-  return (
-    <div className="plots">
-      {charts.map((chart) => (
-        <Plot key={chart.title} chart={chart} readings={readings} />
-      ))}
-    </div>
-  );
-}
-
-function Activity() {
-  return (
-    <>
-      <div className="row spread">
-        <h2>Activity</h2>
-        <span className="muted small">Broker at {location.host} only, sampled while this page is open</span>
-      </div>
-      <Loaded query={useMetrics()}>{(metrics) => <Plots metrics={metrics} />}</Loaded>
-    </>
-  );
-}
 
 const maxListed = 20;
 
@@ -73,7 +18,7 @@ function Unlisted({ total, noun }: { total: number; noun: string }) {
   if (total <= maxListed) return null;
   return (
     <Notice tone="danger">
-      {plural(total - maxListed, `more ${noun}`)} with problems. Run <code>wasmill status</code> to list all.
+      {plural(total - maxListed, `more ${noun}`)} with problems. Run <Command>status</Command> to list all.
     </Notice>
   );
 }
@@ -140,6 +85,7 @@ export default function Overview() {
         {(cluster) => (
           <>
             <Health cluster={cluster} outdated={query.isError} />
+            <LaggingGroups />
             <Activity />
             <BrokerTable brokers={cluster.brokers} />
           </>

@@ -3,7 +3,9 @@ import "./cluster.css";
 import { useEffect, useRef, useState } from "react";
 import uPlot from "uplot";
 import { Card, useTheme } from "../ui";
-import type { Measure, Reading } from "./readings";
+import type { ActivitySample } from "./types";
+
+type Measure = Exclude<keyof ActivitySample, "time">;
 
 export interface Chart {
   title: string;
@@ -17,6 +19,12 @@ export interface Chart {
 const height = 160;
 const shortestSpan = 60; // seconds
 const clock = (seconds: number) => new Date(seconds * 1000).toLocaleTimeString("en-GB");
+
+/** The points that no line shows, because both of their neighbors are gaps. */
+function isolated(plot: uPlot, series: number): number[] {
+  const values = plot.data[series] ?? [];
+  return [...values.keys()].filter((i) => values[i] != null && values[i - 1] == null && values[i + 1] == null);
+}
 
 function optionsOf({ series, format, steps }: Chart, width: number, onHover: (index?: number) => void): uPlot.Options {
   const style = getComputedStyle(document.documentElement);
@@ -51,13 +59,17 @@ function optionsOf({ series, format, steps }: Chart, width: number, onHover: (in
     ],
     series: [
       {},
-      ...series.map(({ color }) => ({ stroke: variable(color), width: 2, points: { size: 4, fill: variable(color) } })),
+      ...series.map(({ color }) => ({
+        stroke: variable(color),
+        width: 2,
+        points: { show: true, filter: isolated, size: 4, fill: variable(color) },
+      })),
     ],
   };
 }
 
 /** A time series plot. Its legend shows the latest values, or those under the pointer, as text. */
-export function Plot({ chart, readings }: { chart: Chart; readings: Reading[] }) {
+export function Plot({ chart, samples }: { chart: Chart; samples: ActivitySample[] }) {
   const container = useRef<HTMLDivElement>(null);
   const [plot, setPlot] = useState<uPlot>();
   const [hovered, setHovered] = useState<number>();
@@ -80,15 +92,15 @@ export function Plot({ chart, readings }: { chart: Chart; readings: Reading[] })
   }, [chart, theme]);
 
   useEffect(() => {
-    const values = chart.series.map(({ measure }) => readings.map((reading) => reading.values[measure] ?? null));
-    plot?.setData([readings.map((reading) => reading.time), ...values]);
-  }, [plot, chart, readings]);
+    const values = chart.series.map(({ measure }) => samples.map((sample) => sample[measure] ?? null));
+    plot?.setData([samples.map((sample) => Date.parse(sample.time) / 1000), ...values]);
+  }, [plot, chart, samples]);
 
-  const shown = readings.at(hovered ?? -1);
+  const shown = samples.at(hovered ?? -1);
   const legend = chart.series.map(({ label, measure, color }) => (
     <span key={measure} className="plot-legend" role="group" aria-label={label}>
       <span className={`plot-swatch text-${color}`} />
-      <span className="muted">{label}</span> {chart.format(shown?.values[measure])}
+      <span className="muted">{label}</span> {chart.format(shown?.[measure])}
     </span>
   ));
   return (

@@ -1,5 +1,19 @@
 import type { Int } from "../api";
 
+/** One broker's traffic since the previous sample. Counts are per second. A latency is absent without requests. */
+export interface ActivitySample {
+  time: string;
+  produced_records: number;
+  fetched_records: number;
+  diverted_records: number;
+  produced_bytes: number;
+  fetched_bytes: number;
+  produce_median_ms?: number;
+  produce_p99_ms?: number;
+  pipeline_median_ms?: number;
+  pipeline_p99_ms?: number;
+}
+
 export interface Cluster {
   cluster_id: string;
   version: string;

@@ -2,7 +2,7 @@ import { Pause, Play } from "lucide-react";
 import { Link } from "wouter";
 import { useDenied } from "../access/DialogButton";
 import { errorMessage, request, useAction } from "../api";
-import { Badge, Button, Notice, toast, type Tone } from "../ui";
+import { Badge, Button, Notice, toast, When, type Tone } from "../ui";
 import { connectorHref, connectorLabels, connectorURL, faultOf, isStopped } from "./summary";
 import type { Connector } from "./types";
 import "./connectors.css";
@@ -68,6 +68,7 @@ export function ConnectorNotices({ connector, linked }: { connector: Connector; 
               {subject}
               {fault}
               <div className="small">
+                <When label="Since" time={connector.problem_since} />
                 {state === "halted"
                   ? `The cluster has paused the ${kind}. Fix the cause, then resume it.`
                   : `The ${kind} recovers when the cause is gone.`}

@@ -1,7 +1,7 @@
 import { Link } from "wouter";
 import { path, type Int } from "../api";
 import { TopicLink } from "../topics/links";
-import { Empty, formatInt, formatTime, Stat, Stats, Table, type Column } from "../ui";
+import { Empty, formatInt, formatTime, LongText, Stat, Stats, Table, type Column } from "../ui";
 import type { LinkedPartition, LinkedTopic, LinkStatus } from "./types";
 
 type Row = LinkedPartition & { topic: string };
@@ -15,7 +15,7 @@ const partitionColumns: Column<Row>[] = [
   { header: "Source end", cell: (p) => known(p.source_end), numeric: true, width: "110px" },
   { header: "Lag", cell: (p) => known(p.lag), sort: (p) => p.lag, numeric: true, width: "100px" },
   { header: "Skipped", cell: (p) => formatInt(p.skipped_offsets ?? 0), numeric: true, width: "100px" },
-  { header: "Error", cell: (p) => <span title={p.error}>{p.error}</span> },
+  { header: "Error", cell: (p) => <LongText>{p.error}</LongText> },
 ];
 
 export function LinkedPartitions({ label, topics }: { label: string; topics: LinkedTopic[] }) {

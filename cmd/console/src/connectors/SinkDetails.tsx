@@ -1,4 +1,4 @@
-import { formatInt, Stat, Stats, Table, type Column } from "../ui";
+import { formatInt, LongText, Stat, Stats, Table, type Column } from "../ui";
 import type { SinkPartition, SinkStatus } from "./types";
 
 const counts = [
@@ -14,7 +14,7 @@ const columns: Column<SinkPartition>[] = [
   { header: "Next offset", cell: (p) => formatInt(p.next_offset), numeric: true, width: "140px" },
   { header: "Lag", cell: (p) => formatInt(p.lag), sort: (p) => p.lag, numeric: true, width: "140px" },
   { header: "Delivered", cell: (p) => formatInt(p.delivered), numeric: true, width: "140px" },
-  { header: "Error", cell: (p) => <span title={p.error}>{p.error}</span> },
+  { header: "Error", cell: (p) => <LongText>{p.error}</LongText> },
 ];
 
 export function SinkDetails({ status }: { status: SinkStatus }) {

@@ -29,6 +29,7 @@ interface Described<Kind extends ConnectorKind, Spec, Status> {
   last_error?: string;
   last_error_at?: string;
   warnings?: string[];
+  problem_since?: string;
   creator: string;
   reads?: string[];
   writes?: string[];

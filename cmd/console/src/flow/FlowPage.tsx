@@ -6,7 +6,8 @@ import { IncompleteNotice } from "../cluster/IncompleteNotice";
 import { PauseButton } from "../connectors/ConnectorState";
 import { TableList } from "../tables/TableList";
 import { AccountSummary } from "../topics/Account";
-import { ResumeButton } from "../topics/ProblemNotices";
+import { recordHref } from "../topics/links";
+import { PauseActions } from "../topics/PauseActions";
 import { NameInput } from "../topics/TopicInput";
 import {
   Button,
@@ -20,6 +21,7 @@ import {
   plural,
   Table,
   useSearchParam,
+  When,
   type Column,
 } from "../ui";
 import { Diagram } from "./Diagram";
@@ -89,8 +91,21 @@ function Failures({ nodes, rates }: { nodes: FlowNode[]; rates: Map<string, numb
             header: "Last error",
             cell: (node) => (
               <div className="row">
-                <span className="grow account-reason">{message(node)}</span>
-                {node.problem?.state === "Paused" && <ResumeButton name={node.name} />}
+                <div className="grow account-reason">
+                  {message(node)}
+                  <div className="small muted">
+                    <When label="Since" time={node.problem?.since} />
+                    {node.derivation?.paused_record && (
+                      <Link
+                        className="flow-record"
+                        href={recordHref(node.derivation.topic, node.derivation.paused_record)}
+                      >
+                        Open the record
+                      </Link>
+                    )}
+                  </div>
+                </div>
+                {node.problem?.state === "Paused" && node.derivation && <PauseActions derivation={node.derivation} />}
                 {node.connector?.state === "halted" && <PauseButton small connector={node.connector} />}
               </div>
             ),

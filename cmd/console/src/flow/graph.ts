@@ -29,6 +29,7 @@ export interface FlowNode {
   lag?: bigint;
   /** A condition that needs attention now. */
   problem?: Problem;
+  derivation?: Derivation;
   account?: Account;
   paused?: boolean;
   /** The most recent error of a stage. */
@@ -247,11 +248,24 @@ const failing = (message: string): Problem => ({ state: "Failing", message });
 
 function connectorProblem(connector: Connector): Problem | undefined {
   const fault = faultOf(connector);
-  if (fault) return { state: connector.state === "halted" ? "Halted" : "Failing", message: fault };
+  if (fault)
+    return {
+      state: connector.state === "halted" ? "Halted" : "Failing",
+      message: fault,
+      since: connector.problem_since,
+    };
   return connector.warnings?.length ? { state: "Warning", message: connector.warnings.join(" ") } : undefined;
 }
 
 function describe(transform: Pipeline | View | Derivation) {
   const { modules, received, ...health } = summarize(transform);
-  return { ...health, detail: modules, counter: received, source: transform.topic, epoch: String(transform.version) };
+  const derivation = "progress" in transform ? transform : undefined;
+  return {
+    ...health,
+    derivation,
+    detail: modules,
+    counter: received,
+    source: transform.topic,
+    epoch: String(transform.version),
+  };
 }

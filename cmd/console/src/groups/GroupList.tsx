@@ -1,31 +1,8 @@
-import { Link } from "wouter";
-import { path, useApi } from "../api";
+import { useApi } from "../api";
 import { IncompleteNotice } from "../cluster/IncompleteNotice";
-import { Empty, formatInt, formatTime, Loaded, PageHeader, Table, type Column } from "../ui";
-import { GroupState } from "./GroupState";
+import { Command, Empty, Loaded, PageHeader, Table } from "../ui";
+import { columns } from "./columns";
 import type { Group } from "./types";
-
-const columns: Column<Group>[] = [
-  {
-    header: "Name",
-    cell: (g) => (
-      <Link href={path`/groups/${g.group}`} title={g.group}>
-        {g.group}
-      </Link>
-    ),
-    sort: (g) => g.group,
-  },
-  { header: "State", cell: (g) => <GroupState state={g.state} />, sort: (g) => g.state, width: "140px" },
-  { header: "Empty since", cell: (g) => formatTime(g.empty_since), width: "190px" },
-  {
-    header: "Members",
-    cell: (g) => formatInt(g.member_count),
-    sort: (g) => g.member_count,
-    numeric: true,
-    width: "120px",
-  },
-  { header: "Lag", cell: (g) => formatInt(g.lag), sort: (g) => g.lag, numeric: true, width: "200px" },
-];
 
 export default function GroupList() {
   const query = useApi<{ groups: Group[] }>("/v1/groups");
@@ -46,7 +23,7 @@ export default function GroupList() {
             filter={(g) => g.group}
             empty={
               <Empty title="No consumer groups">
-                A group appears when a consumer joins it, as with <code>wasmill consume TOPIC --group NAME</code>. Only
+                A group appears when a consumer joins it, as with <Command>consume TOPIC --group NAME</Command>. Only
                 groups that you may describe are listed.
               </Empty>
             }

@@ -1,6 +1,6 @@
 import type { ReactNode } from "react";
 import { stringifyJSON } from "../api";
-import { Badge, Field, formatBytes, formatTime, Notice, useSearchParam, type Column } from "../ui";
+import { Badge, Field, formatBytes, formatTime, LongText, Notice, useSearchParam, type Column } from "../ui";
 import { causeText, originText } from "./cause";
 import type { Source } from "./fetch";
 import { formats, type Format } from "./payload";
@@ -35,8 +35,17 @@ function options(labels: Record<string, string>) {
 
 function columnsOf(deadLetters: boolean, format: Format, open: (id: string) => void): Column<Row>[] {
   const cause: Column<Row>[] = [
-    { header: "Failed in", width: "14%", cell: ({ cause }) => cause && originText(cause) },
-    { header: "Cause", cell: ({ cause }) => cause && <span className="text-danger">{causeText(cause)}</span> },
+    { header: "Failed in", width: "11%", cell: ({ cause }) => cause && <LongText>{originText(cause)}</LongText> },
+    {
+      header: "Cause",
+      width: "20%",
+      cell: ({ id, cause }) =>
+        cause && (
+          <button type="button" className="records-cause text-danger" onClick={() => open(id)}>
+            {causeText(cause)}
+          </button>
+        ),
+    },
     {
       header: "Status",
       width: "104px",

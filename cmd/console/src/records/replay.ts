@@ -1,6 +1,7 @@
 // Replays ranges of dead letters, and can resume after an error without writing any of them twice.
 import { path, request, type Int } from "../api";
 import type { Topic } from "../topics/types";
+import { wasmill } from "../ui";
 import { withTimeout } from "./fetch";
 import { randomID } from "./randomID";
 import { checkReadable } from "./reader";
@@ -84,12 +85,12 @@ export class Replay {
 
   /** The command that resumes this replay without duplicates. */
   command(): string {
-    const quote = (word: string) => (/^[\w.-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`);
     const left = this.ranges.filter((r) => r.start < r.end).map((r) => `${r.partition}:${r.start}-${r.end - 1n}`);
-    const route = `--source ${quote(this.route.source)} --to ${quote(this.route.destination)}`;
-    const { from_stage, again } = this.route;
-    const options = (from_stage === undefined ? "" : ` --from-stage ${from_stage}`) + (again ? " --again" : "");
-    return `wasmill dead-letter replay ${quote(this.topic)} ${route}${options} --id ${this.id} --range ${left.join(",")}`;
+    const { source, destination, from_stage, again } = this.route;
+    const flags = ["--source", source, "--to", destination];
+    if (from_stage !== undefined) flags.push("--from-stage", String(from_stage));
+    if (again) flags.push("--again");
+    return wasmill("dead-letter replay", [this.topic], [...flags, "--id", this.id, "--range", left.join(",")]);
   }
 
   private count(partition: number, results: Result[]): Report {

@@ -36,7 +36,7 @@ export function rowOf(record: FetchedRecord): Row {
     cause: cause && {
       ...cause,
       topic: shorten(cause.topic),
-      message: shorten(cause.message),
+      message: shorten(cause.message) + (fromText(cause.message ?? "", previewBytes).size > previewBytes ? "…" : ""),
       module: shorten(cause.module),
       derivation: shorten(cause.derivation),
       queue: shorten(cause.queue),
@@ -45,10 +45,15 @@ export function rowOf(record: FetchedRecord): Row {
   };
 }
 
+/** Resolves the escapes of JSON strings. */
+const unescaped = (text: string) =>
+  text.replace(/(?:\\(?:u[\da-fA-F]{4}|["\\/bfnrt]))+/g, (escapes) => JSON.parse(`"${escapes}"`) as string);
+
 /** Searches the whole key, value, decoded JSON, headers and cause, ignoring case. Binary data is not searched. */
 export function matcher(filter: string): (record: FetchedRecord) => boolean {
   const pattern = new RegExp(filter.replace(/[\\^$.*+?()[\]{}|]/g, "\\$&"), "i");
-  const has = (text?: string | null) => text != null && pattern.test(text);
+  const has = (text?: string | null) =>
+    text != null && (pattern.test(text) || (text.includes("\\") && pattern.test(unescaped(text))));
   const pairHas = ({ key, value }: KeyValue) => has(key) || has(value);
   return ({ decoded, cause, headers = [], ...record }) =>
     filter === "" ||

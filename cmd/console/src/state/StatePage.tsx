@@ -138,7 +138,7 @@ export default function StatePage() {
     <>
       <PageHeader
         title={`State of ${name}`}
-        crumbs={[{ label: "Topics", href: "/topics" }]}
+        crumbs={[{ label: "Derivations", href: "/derivations" }]}
         description={
           data && (
             <>

@@ -1,5 +1,5 @@
 import { TopicLink } from "../topics/links";
-import { formatBytes, formatInt, Table, type Column } from "../ui";
+import { formatBytes, formatInt, LongText, Table, type Column } from "../ui";
 import { TableState } from "./TableState";
 import type { LookupTable } from "./types";
 
@@ -8,9 +8,9 @@ const columns: Column<LookupTable>[] = [
   {
     header: "State",
     cell: (t) => (
-      <span title={t.error}>
-        <TableState table={t} /> {t.error}
-      </span>
+      <>
+        <TableState table={t} /> <LongText>{t.error}</LongText>
+      </>
     ),
   },
   { header: "Keys", cell: (t) => formatInt(t.keys), numeric: true, width: "120px" },

@@ -1,6 +1,6 @@
 // Shows what became of the input records of a pipeline, view or derivation.
 import { useState } from "react";
-import { Dialog, formatInt, formatTime, Notice, plural, Table } from "../ui";
+import { Dialog, formatInt, formatTime, LongText, Notice, plural, Table } from "../ui";
 import type { Account, RecordOutcome } from "./types";
 import "./account.css";
 
@@ -50,7 +50,7 @@ function Details({ account }: { account: Account }) {
   );
 }
 
-/** The counts and the last reason in two lines. The counts open a dialog with the reason of each outcome. */
+/** The counts and the last reason. The counts open a dialog with the reason of each outcome. */
 export function AccountSummary({ name, account }: { name: string; account: Account | undefined }) {
   const [open, setOpen] = useState(false);
   if (!account) return <span className="muted">–</span>;
@@ -70,8 +70,8 @@ export function AccountSummary({ name, account }: { name: string; account: Accou
         {text}
       </button>
       {reason && (
-        <div className={`small truncate ${account.problem ? "text-danger" : "muted"}`} title={reason}>
-          {reason}
+        <div className={`small ${account.problem ? "text-danger" : "muted"}`}>
+          <LongText limit={120}>{reason}</LongText>
         </div>
       )}
       {open && (

@@ -1,4 +1,4 @@
-import { Badge, formatBytes, formatInt, Table } from "../ui";
+import { Badge, formatBytes, formatInt, LongText, Table } from "../ui";
 import type { PartitionState, Topic } from "./types";
 
 interface Row extends PartitionState {
@@ -12,9 +12,8 @@ export const isReadable = ({ state }: PartitionState) => state === "serving" || 
 function Health({ state, error, replicas, inSync }: Row) {
   if (error || state !== "serving") {
     return (
-      <span title={error}>
-        <Badge tone="danger">{state === "remote" ? "Leader unreachable" : state}</Badge>{" "}
-        <span className="muted">{error}</span>
+      <span>
+        <Badge tone="danger">{state === "remote" ? "Leader unreachable" : state}</Badge> <LongText>{error}</LongText>
       </span>
     );
   }

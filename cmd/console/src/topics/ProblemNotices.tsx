@@ -1,10 +1,10 @@
-import { Play } from "lucide-react";
 import { Link } from "wouter";
-import { errorMessage, path, request, useAction } from "../api";
-import { Button, Notice, toast } from "../ui";
-import { workbenchHref } from "./links";
+import { Notice, When } from "../ui";
+import { recordHref, workbenchHref } from "./links";
+import { PauseActions } from "./PauseActions";
 import { problemsOf, remedyOf } from "./problems";
 import type { Derivation, Pipeline, TransformKind, View } from "./types";
+import "./account.css";
 
 export const kindLabels = { pipeline: "Pipeline", view: "View", derivation: "Derivation" };
 
@@ -14,35 +14,33 @@ export interface NamedTransform {
   transform: Pipeline | View | Derivation;
 }
 
-export function ResumeButton({ name }: { name: string }) {
-  const resume = useAction(
-    () => request(path`/v1/derivations/${name}`, { method: "PATCH", json: { paused: false } }),
-    () => toast(`Resumed derivation ${name}.`),
-  );
-  return (
-    <>
-      <Button small busy={resume.isPending} aria-label={`Resume derivation ${name}`} onClick={() => resume.mutate()}>
-        <Play /> Resume
-      </Button>
-      {resume.error && <span className="account-reason">{errorMessage(resume.error)}</span>}
-    </>
-  );
-}
-
-/** One notice for each problem of a transform, with its remedy. */
+/** One notice for each problem of a transform, with its beginning and its remedy. */
 export function ProblemNotices({ kind, name, transform }: NamedTransform) {
-  return problemsOf(transform).map((problem, n) => (
-    <Notice key={`${problem.state}/${n}`} tone="danger">
-      <div className="row">
-        <div className="grow">
-          <Link href={workbenchHref(kind, name, transform.topic)}>
-            {kindLabels[kind]} {name}
-          </Link>
-          : {problem.message}
-          <div className="small">{remedyOf(kind, problem, transform.account)}</div>
+  return problemsOf(transform).map((problem, n) => {
+    const paused = problem.state === "Paused" && "progress" in transform ? transform : undefined;
+    const record = paused?.paused_record;
+    return (
+      <Notice key={`${problem.state}/${n}`} tone="danger">
+        <div className="row problem">
+          <div className="grow">
+            <Link href={workbenchHref(kind, name, transform.topic)}>
+              {kindLabels[kind]} {name}
+            </Link>
+            : {problem.message}
+            <div className="small">
+              <When label="Since" time={problem.since} />
+              {!problem.since && <When label="Most recently at" time={problem.last} />}
+              {record && (
+                <>
+                  <Link href={recordHref(transform.topic, record)}>Open the record</Link>.{" "}
+                </>
+              )}
+              {remedyOf(kind, problem, transform.account)}
+            </div>
+          </div>
+          {paused && <PauseActions derivation={paused} />}
         </div>
-        {problem.state === "Paused" && <ResumeButton name={name} />}
-      </div>
-    </Notice>
-  ));
+      </Notice>
+    );
+  });
 }

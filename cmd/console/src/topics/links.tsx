@@ -1,6 +1,6 @@
 import { Link } from "wouter";
 import { path } from "../api";
-import type { TransformKind } from "./types";
+import type { RecordPosition, TransformKind } from "./types";
 
 export function TopicLink({ name }: { name: string }) {
   return (
@@ -8,6 +8,11 @@ export function TopicLink({ name }: { name: string }) {
       {name}
     </Link>
   );
+}
+
+/** The records page, with one record opened. */
+export function recordHref(topic: string, { partition, offset }: RecordPosition): string {
+  return path`/topics/${topic}/records?from=offset&partition=${partition}&offset=${offset}&record=${partition}:${offset}`;
 }
 
 export const stateHref = (derivation: string) => path`/derivations/${derivation}/state`;

@@ -4,6 +4,10 @@ import type { Account, Derivation, Pipeline, TransformKind, View } from "./types
 export interface Problem {
   state: "Paused" | "Failing" | "Discarding" | "Halted" | "Warning";
   message: string;
+  /** When it began, if the brokers know. */
+  since?: string;
+  /** When it last affected a record. */
+  last?: string;
 }
 
 /** The problem of an account, with the reason of the last discarded record. */
@@ -15,17 +19,30 @@ function discardsOf(account: Account | undefined): string | undefined {
 
 /** The problems of a transform, the most urgent first. */
 export function problemsOf(transform: Pipeline | View | Derivation): Problem[] {
-  const { pause_reason: pause, progress } = "progress" in transform ? transform : ({} as Partial<Derivation>);
+  const derivation: Partial<Derivation> = "progress" in transform ? transform : {};
+  const { account, error } = transform;
   const open = transform.failures?.find((failure) => failure.breaker_open);
   // Every partition of a paused derivation repeats the reason.
-  const errors = new Set(progress?.map(({ error }) => error).filter((error) => error !== pause));
-  const found: [Problem["state"], string | undefined][] = [
-    ["Paused", pause],
-    ["Failing", transform.error ?? (open && `${open.module} fails on all records: ${open.last_error}`)],
-    ...[...errors].map((error): ["Failing", string | undefined] => ["Failing", error]),
-    ["Discarding", discardsOf(transform.account)],
+  const errors = new Set(derivation.progress?.map((p) => p.error).filter((text) => text !== derivation.pause_reason));
+  const found: (Omit<Problem, "message"> & { message?: string })[] = [
+    { state: "Paused", message: derivation.pause_reason, since: derivation.updated_at },
+    error || !open
+      ? { state: "Failing", message: error }
+      : {
+          state: "Failing",
+          message: `stage ${open.stage} (${open.module}) fails on all records: ${open.last_error}`,
+          since: open.breaker_open_since,
+          last: open.last_at,
+        },
+    ...[...errors].map((message) => ({ state: "Failing" as const, message, since: derivation.failing_since })),
+    {
+      state: "Discarding",
+      message: discardsOf(account),
+      since: account?.problem_since,
+      last: account?.discarded.last_at,
+    },
   ];
-  return found.flatMap(([state, message]) => (message ? [{ state, message }] : []));
+  return found.filter((problem): problem is Problem => Boolean(problem.message));
 }
 
 const discardRemedies: Record<TransformKind, string> = {

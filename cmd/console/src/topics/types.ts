@@ -49,7 +49,15 @@ export interface Stage {
 export interface Chain {
   stages: Stage[];
   stats?: { stage: number; records: Int; kept: Int; emitted: Int; routed: Int; dead_lettered: Int }[];
-  failures?: { module: string; records: Int; breaker_open: boolean; last_error: string }[];
+  failures?: {
+    stage: number;
+    module: string;
+    records: Int;
+    breaker_open: boolean;
+    breaker_open_since?: string;
+    last_at: string;
+    last_error: string;
+  }[];
 }
 
 export interface RecordOutcome {
@@ -72,7 +80,13 @@ export interface Account {
   /** The rejected, failed and missed records that no producer was told of. */
   discarded: RecordOutcome;
   problem?: string;
+  problem_since?: string;
   partial?: boolean;
+}
+
+export interface RecordPosition {
+  partition: number;
+  offset: Int;
 }
 
 export type TransformKind = "pipeline" | "view" | "derivation";
@@ -100,5 +114,11 @@ export interface Derivation extends Transform {
   paused?: boolean;
   /** Set if the derivation has paused itself. */
   pause_reason?: string;
+  /** The record of the source topic at which it has paused itself. */
+  paused_record?: RecordPosition;
+  /** When the oldest error of a partition began. */
+  failing_since?: string;
+  /** While it has paused itself, this is when it did. */
+  updated_at: string;
   progress: { partition: number; lag: Int; error?: string }[] | null;
 }

@@ -1,9 +1,11 @@
+export { Command, quote, wasmill } from "./commands";
 export { Button, Checkbox, CodeBlock, CopyButton, Field, LinkButton, Tabs } from "./controls";
 export { ConfirmDialog, Dialog, FormDialog } from "./dialogs";
 export { formatBytes, formatCompact, formatDuration, formatInt, formatRate, formatTime, plural } from "./format";
 export { Badge, Card, LinkTabs, Notice, PageHeader, Properties, Stat, Stats, TopicHeader, type Tone } from "./layout";
 export { Empty, ErrorNotice, ErrorState, Loaded, Loading } from "./states";
 export { Table, type Column } from "./Table";
+export { LongText, When } from "./text";
 export { cspNonce, useTheme } from "./theme";
 export { toast } from "./toast";
 export { useSearchParam } from "./useSearchParam";

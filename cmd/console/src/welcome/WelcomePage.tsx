@@ -2,7 +2,7 @@ import { ArrowRight, Check } from "lucide-react";
 import type { ReactNode } from "react";
 import { useLocation } from "wouter";
 import { path, request, useAction, useApi, WasmillError } from "../api";
-import { Button, CodeBlock, ErrorNotice, LinkButton, Loaded, PageHeader, plural } from "../ui";
+import { Button, CodeBlock, ErrorNotice, LinkButton, Loaded, PageHeader, plural, wasmill } from "../ui";
 import { urlOf } from "../workbench/action";
 import { newStage } from "../workbench/model";
 import type { Topic } from "../workbench/samples";
@@ -112,7 +112,7 @@ export default function WelcomePage() {
                 Once the transform is active, it masks new records before they are stored. Add more orders, or produce
                 your own:
               </p>
-              <CodeBlock label="Produce command">{`echo '{"email":"customer@example.com"}' | wasmill produce ${topic}`}</CodeBlock>
+              <CodeBlock label="Produce command">{`echo '{"email":"customer@example.com"}' | ${wasmill("produce", [topic])}`}</CodeBlock>
               {query.data && (
                 <div>
                   <LinkButton href={path`/topics/${topic}/records`}>Browse the records</LinkButton>

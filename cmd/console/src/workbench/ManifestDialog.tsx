@@ -1,6 +1,6 @@
 import { useState } from "react";
 import { path, useApi } from "../api";
-import { CodeBlock, Dialog, Field, Loading, Notice } from "../ui";
+import { CodeBlock, Command, Dialog, Field, Loading, Notice } from "../ui";
 import { defaults, type Intent } from "./ActionDialog";
 import { manifestOf, type Owner } from "./manifest";
 import { nameError, reference } from "./model";
@@ -30,7 +30,7 @@ export default function ManifestDialog({ intent, onClose }: { intent: Intent; on
   return (
     <Dialog wide title="Copy as YAML" onClose={onClose}>
       <p>
-        Save this as a file, and deploy it with <code>wasmill apply -f FILE</code>.
+        Save this as a file, and deploy it with <Command>apply -f FILE</Command>.
       </p>
       {creates && (
         <Field label={kind === "view" ? "View name" : "Derivation name"} error={error}>
@@ -46,7 +46,7 @@ export default function ManifestDialog({ intent, onClose }: { intent: Intent; on
       )}
       {stored.size > 0 && (
         <Notice tone="neutral">
-          The file does not contain these stored modules: {[...stored].join(", ")}. <code>wasmill export</code> writes
+          The file does not contain these stored modules: {[...stored].join(", ")}. <Command>export</Command> writes
           them too.
         </Notice>
       )}

@@ -8,6 +8,7 @@ export const tones: Record<Verdict, Tone> = {
   kept: "neutral",
   changed: "success",
   routed: "accent",
+  held: "accent",
   dropped: "warning",
   rejected: "danger",
   failed: "danger",
@@ -43,9 +44,14 @@ export const OutcomeCard = memo(function OutcomeCard({ outcome }: { outcome: Out
       </header>
       {notes.slice(0, maxOutputs).map(({ stage, message }, i) => (
         <p key={i} className="wb-note text-danger">
-          Stage {stage + 1}: {message}
+          Stage {stage}: {message}
         </p>
       ))}
+      {verdict === "held" && (
+        <p className="wb-note muted">
+          The record is in a stage's state. Its result can follow later, as when a window closes.
+        </p>
+      )}
       {outputs.length === 0 && <Comparison before={sample.record} />}
       {outputs.slice(0, maxOutputs).map(({ record, caption }, i) => (
         <Comparison key={i} before={sample.record} after={record} caption={caption} />

@@ -47,7 +47,7 @@ export function PreviewPane({ state: { preview, error, pending }, onRetry, place
       </div>
       {error && (
         <Notice tone="warning">
-          Stage {error.stage + 1} could not run. {preview && "The results below are from an earlier draft. "}
+          Stage {error.stage} could not run. {preview && "The results below are from an earlier draft. "}
           {!error.invalid && (
             <Button small onClick={onRetry}>
               Retry
@@ -78,7 +78,7 @@ export function PreviewPane({ state: { preview, error, pending }, onRetry, place
 }
 
 function Logs({ preview }: { preview: Preview }) {
-  const lines = preview.stages.flatMap((stage, i) => stage.logs.map((log) => ({ ...log, stage: i + 1 })));
+  const lines = preview.stages.flatMap((stage, i) => stage.logs.map((log) => ({ ...log, stage: i })));
   const omitted = preview.stages.reduce((sum, stage) => sum + stage.logsOmitted, 0);
   if (lines.length + omitted === 0) return null;
   return (

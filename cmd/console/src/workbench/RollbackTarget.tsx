@@ -45,7 +45,7 @@ export function RollbackTarget({ query, version }: { query: UseQueryResult<Targe
     <>
       {data && <p>{summaryOf(data)}</p>}
       {data && data.stages.length > 0 && (
-        <ol className="wb-target" aria-label="Stages after the rollback">
+        <ol start={0} className="wb-target" aria-label="Stages after the rollback">
           {data.stages.map((stage) => (
             <li key={stage.id}>
               <code>{stageArgument(stage)}</code>

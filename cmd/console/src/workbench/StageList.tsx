@@ -1,7 +1,7 @@
 import { Blocks, Braces, Package } from "lucide-react";
 import { useState } from "react";
 import { useApi } from "../api";
-import { Button, Dialog, Empty, formatBytes, Loaded } from "../ui";
+import { Button, Command, Dialog, Empty, formatBytes, Loaded } from "../ui";
 import { duplicate, maxStages, newStage, type Place, type Plugin, type Stage } from "./model";
 import { starterScript } from "./script";
 import { StageCard } from "./StageCard";
@@ -41,7 +41,7 @@ export function StageList({ topic, place, proposed, stages, state, onChange }: P
           <StageCard
             key={stage.id}
             stage={stage}
-            number={i + 1}
+            number={i}
             place={place}
             proposed={proposed}
             report={report?.module === stage.module ? report : undefined}
@@ -123,7 +123,7 @@ function ModuleChoices({ onChoose }: { onChoose: (stage: Stage) => void }) {
       {({ modules }) =>
         modules.length === 0 ? (
           <Empty title="No stored modules">
-            Upload one with <code>wasmill module push</code>.
+            Upload one with <Command>module push NAME FILE</Command>.
           </Empty>
         ) : (
           <div className="wb-gallery">

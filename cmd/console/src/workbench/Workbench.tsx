@@ -54,10 +54,6 @@ const results = {
 
 const noStages: Stage[] = [];
 
-/** The API's warnings count stages from 0, and the workbench from 1. */
-const renumber = (warning: string) =>
-  warning.replace(/(?<=^(?:could not check )?(?:candidate )?stage )\d+/, (n) => String(Number(n) + 1));
-
 /** Edits the topic's write pipeline or, if the address has a name, that view or derivation. */
 export function Workbench({ topic }: { topic: Topic }) {
   const [as] = useSearchParam("as");
@@ -145,7 +141,7 @@ function Bench({ topic, place, url, pipeline }: BenchProps) {
   }
   async function submit(action: Action) {
     const result = await perform(action);
-    setSavedWarnings((result?.warnings ?? []).map(renumber));
+    setSavedWarnings(result?.warnings ?? []);
     if (!replaces) return setCreated(result);
     const queryKey = ["workbench", url];
     await queryClient.cancelQueries({ queryKey });
@@ -165,14 +161,14 @@ function Bench({ topic, place, url, pipeline }: BenchProps) {
   const complete = stages.length > 0 && !checkStages(stages);
   const deployable = complete && !conflict && (place !== "write" || pipeline !== undefined);
   const warnings = (state.error ? [] : (state.preview?.stages ?? [])).flatMap((report, i) =>
-    report.warnings.map((text) => `stage ${i + 1} (${report.module}): ${text}`),
+    report.warnings.map((text) => `stage ${i} (${report.module}): ${text}`),
   );
   const obstacle = state.pending ? (
     <Notice>Checking the stages…</Notice>
   ) : (
     state.error?.invalid && (
       <Notice tone="danger">
-        Stage {state.error.stage + 1}: {state.error.message}
+        Stage {state.error.stage}: {state.error.message}
       </Notice>
     )
   );

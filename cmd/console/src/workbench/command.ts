@@ -1,11 +1,7 @@
+import { quote, wasmill } from "../ui";
 import type { Action } from "./action";
 import { compact } from "./jsontext";
 import { reference, scriptText, type Stage } from "./model";
-
-/** Quotes a word for a POSIX shell. */
-export function quote(word: string): string {
-  return /^[\w@%+:,./-][\w@%+=:,./-]*$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`;
-}
 
 /** The shell commands that have the same effect as an action. Each runs only if the previous one succeeded. */
 export function commandOf(action: Action): string {
@@ -30,8 +26,10 @@ function actionSteps(action: Action, stages: string[][]): string[] {
       const allWrites = action.allWrites === undefined ? [] : [`--all-writes=${action.allWrites}`];
       return [wasmill("pipeline set", [topic], [...condition, ...allWrites], stages)];
     }
-    case "try":
-      return [wasmill("pipeline try", [topic], action.percent ? ["--percent", String(action.percent)] : [], stages)];
+    case "try": {
+      const share = action.percent ? ["--percent", String(action.percent)] : [];
+      return [wasmill("pipeline try", [topic], [...share, ...condition], stages)];
+    }
     case "view":
       return [wasmill("view create", [action.name], ["--topic", topic, ...condition], stages)];
     case "derive": {
@@ -44,13 +42,6 @@ function actionSteps(action: Action, stages: string[][]): string[] {
     default:
       return [wasmill(`pipeline ${action.kind}`, [topic], condition)];
   }
-}
-
-/** One command, with each of `lines` on a continuation line. */
-function wasmill(command: string, names: string[], flags: string[] = [], lines: string[][] = []): string {
-  const dashed = names.some((name) => name.startsWith("-"));
-  const all = dashed ? [flags, ...lines, ["--", ...names]] : [[...names, ...flags], ...lines];
-  return `wasmill ${command} ` + all.map((words) => words.map(quote).join(" ")).join(" \\\n  ");
 }
 
 function uploadSteps({ module, source }: Stage): string[] {

@@ -3,7 +3,7 @@ import { withDecodedValues } from "./decode";
 import { checkStages, scriptText, withConfig, type Place, type Stage, type StageError } from "./model";
 import { contentsOf, type Contents, type Sample } from "./samples";
 
-export const verdicts = ["kept", "changed", "routed", "dropped", "rejected", "failed"] as const;
+export const verdicts = ["kept", "changed", "routed", "held", "dropped", "rejected", "failed"] as const;
 export type Verdict = (typeof verdicts)[number];
 
 /** What the stages make of one sample. */
@@ -16,6 +16,8 @@ export interface Outcome {
   /** A stage of a view or derivation rejected the sample or a part of it. */
   discarded: boolean;
   failed: boolean;
+  /** A stage took the sample, or a part of it, into its state. */
+  held: boolean;
   notes: StageError[];
   fuel: number;
 }
@@ -59,6 +61,7 @@ export class PreviewError extends Error implements StageError {
 interface DryRunVerdict {
   verdict: string;
   failed?: boolean;
+  held?: boolean;
   fuel?: Int;
   code?: number;
   message?: string;
@@ -79,12 +82,12 @@ export function sameRecord(a: Contents, b: Contents): boolean {
   return stringifyJSON(contentsOf(a)) === stringifyJSON(contentsOf(b));
 }
 
-export function verdictOf({ sample, own, routed, rejected, discarded, failed }: Outcome): Verdict {
+export function verdictOf({ sample, own, routed, rejected, discarded, failed, held }: Outcome): Verdict {
   if (failed) return "failed";
   if (rejected || discarded) return "rejected";
   if (own.some((record) => own.length > 1 || !sameRecord(record, sample.record))) return "changed";
   if (routed.length > 0) return "routed";
-  return own.length > 0 ? "kept" : "dropped";
+  return own.length > 0 ? "kept" : held ? "held" : "dropped";
 }
 
 /**
@@ -101,6 +104,7 @@ export async function runPreview(input: PreviewInput, signal: AbortSignal): Prom
     rejected: false,
     discarded: false,
     failed: false,
+    held: false,
     notes: [],
     fuel: 0,
   }));
@@ -203,6 +207,7 @@ function apply(
     note(message);
   };
   outcome.fuel += Number(v.fuel ?? 0);
+  if (v.held) outcome.held = true;
   if (v.failed) fail(v.message ?? "The module failed.");
   else if (v.message || v.verdict === "rejected") note(`${v.message ?? "Rejected"} (code ${v.code ?? 0})`);
   if (v.verdict === "dropped" && v.message && !v.failed) outcome.discarded = true;

@@ -65,20 +65,31 @@ func (t Transforms) Derivation(ctx context.Context, name string, spec api.Deriva
 	return spec, err
 }
 
-// AlterDerivation authorizes a change. A replay reads and writes records again.
+// AlterDerivation authorizes a change. A replay reads and writes records again, and a dead letter copies one.
 func (t Transforms) AlterDerivation(ctx context.Context, name string, change api.DerivationChange) error {
 	if err := t.Allow(ctx, auth.Alter, auth.Derivation.Named(name)); err != nil {
 		return err
 	}
-	if d := t.Image().Derivation(name); d != nil && change.StartFrom != "" {
-		for _, s := range d.Stages {
-			if err := t.Tables(ctx, s.Tables); err != nil {
-				return err
-			}
-		}
-		return t.copy(ctx, d.Topic, d.Output)
+	d, writesLetter := t.Image().Derivation(name), change.Skip != nil && change.Skip.DeadLetterTopic != ""
+	switch {
+	case writesLetter && d == nil: // a newer image could have it, and its source would go unchecked
+		return errcode.New(errcode.UnknownDerivation, "there is no derivation %q", name)
+	case writesLetter:
+		return t.derive(ctx, d, change.Skip.DeadLetterTopic)
+	case d != nil && change.StartFrom != "":
+		return t.derive(ctx, d, d.Output)
 	}
 	return nil
+}
+
+// derive authorizes the writing of what a derivation reads to a topic.
+func (t Transforms) derive(ctx context.Context, d *metadata.Derivation, to string) error {
+	for _, s := range d.Stages {
+		if err := t.Tables(ctx, s.Tables); err != nil {
+			return err
+		}
+	}
+	return t.copy(ctx, d.Topic, to)
 }
 
 func (t Transforms) copy(ctx context.Context, from, to string) error {

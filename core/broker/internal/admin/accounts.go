@@ -132,6 +132,11 @@ func (a *Accounts) fillDerivations(ctx context.Context, derivations []api.Deriva
 		}
 		derivations[i].Account = account.Sum(all)
 		derivations[i].Account.Partial = partial
+		for _, part := range all {
+			if oldest := &derivations[i].FailingSince; !part.FailingSince.IsZero() && (oldest.IsZero() || part.FailingSince.Before(*oldest)) {
+				*oldest = part.FailingSince
+			}
+		}
 	}
 	return derivations
 }

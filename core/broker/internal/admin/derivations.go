@@ -111,6 +111,9 @@ func (svc *Derivations) DerivationCommand(
 
 // AlterDerivation implements broker.Broker.AlterDerivation.
 func (svc *Derivations) AlterDerivation(ctx context.Context, name string, change api.DerivationChange, expected *uint64) (*api.Derivation, error) {
+	if change.Skip != nil {
+		return svc.skip(ctx, name, change, expected)
+	}
 	if change.StartFrom != "" && !change.AllowMixed {
 		if err := svc.Fresh.Refresh(ctx); err != nil {
 			return nil, err
@@ -240,6 +243,9 @@ func (svc *Derivations) DeleteDerivation(ctx context.Context, name string, expec
 
 func (svc *Derivations) describeDerivation(ctx context.Context, m *metadata.Derivation) api.Derivation {
 	info, image := shape.Derivation(m), svc.Meta.Image()
+	if pause, ok := derive.PauseOf(m); ok {
+		info.PausedRecord = &api.RecordPosition{Partition: pause.Partition, Offset: pause.Offset}
+	}
 	var stages shape.StageReport
 	info.Progress = svc.describeStep(ctx, m.ID, &stages)
 	if s := m.Shuffle; s != nil && image.Topic(s.Topic()) != nil {

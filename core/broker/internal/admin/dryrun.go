@@ -131,7 +131,10 @@ func measureAlone(ctx context.Context, trial *Trial, run *TrialRun, verdicts []D
 func dryRunVerdicts(result *pipeline.Result, topicName string, place abi.Place) []DryRunVerdict {
 	verdicts := make([]DryRunVerdict, len(result.Verdicts))
 	for i, v := range result.Verdicts {
-		verdicts[i] = DryRunVerdict{Index: i, Verdict: v.Kind.String(), Failed: v.Failed, Code: int(v.Code), Message: v.Message}
+		verdicts[i] = DryRunVerdict{
+			Index: i, Verdict: v.Kind.String(), Failed: v.Failed, Code: int(v.Code), Message: v.Message,
+			Held: result.Outcome(i) == pipeline.OutcomeAbsorbed,
+		}
 	}
 	for _, e := range result.Own {
 		if e.Extra && place == abi.PlaceView {

@@ -55,6 +55,7 @@ type DryRunVerdict struct {
 	Index   int
 	Verdict string // kept, changed, dropped, rejected, routed
 	Failed  bool   // the module failed on it; Verdict is what on_error made of it
+	Held    bool   // it went into the stage's state; any outputs are those of timers
 	Code    int
 	Message string
 	Outputs []DryRunOutput

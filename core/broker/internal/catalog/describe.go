@@ -16,9 +16,9 @@ import (
 func (t *TopicState) Describe() api.Topic {
 	info := shape.Topic(t.Meta)
 	info.Effective = t.Config.Map()
-	for _, key := range []string{"key.schema.subject", "value.schema.subject"} {
-		if subject, set := t.Meta.Config[key]; set {
-			info.Effective[key] = subject
+	for _, key := range []string{"key.schema.subject", "value.schema.subject", "segment.ms", "max.compaction.lag.ms"} {
+		if value, set := t.Meta.Config[key]; set {
+			info.Effective[key] = value
 		}
 	}
 	if t.Config.Tiering != (metadata.Tiering{}) {

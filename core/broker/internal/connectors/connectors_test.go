@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker"
@@ -15,6 +16,7 @@ import (
 	"github.com/wasmill/wasmill/core/broker/internal/connectors"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/metadata"
+	"github.com/wasmill/wasmill/core/replica/replicatest"
 )
 
 var grants = []string{"alter sink s", "read topic in", "write topic out", "read secret key"}
@@ -96,8 +98,17 @@ func TestErrorsAreVisibleWithoutCredentials(t *testing.T) {
 	if local := w.sinks.Local(); len(local) != 1 || local[0].State != api.ConnectorFailing {
 		t.Errorf("the metrics would show %+v", local)
 	}
+	began := w.describe(w.admin).ProblemSince
+	replicatest.Await(t, "the next millisecond", func() bool { return time.Since(began) > time.Millisecond })
+	r.SetError("in/0", leak)
+	if d := w.describe(w.admin); began.IsZero() || !d.ProblemSince.Equal(began) || !d.LastErrorAt.After(began) {
+		t.Errorf("the problem began at %v, and after another error the sink is %+v", began, d.ConnectorInfo)
+	}
 	r.SetError("in/0", nil)
 	w.wantState(api.ConnectorRunning, scrubbed)
+	if since := w.describe(w.admin).ProblemSince; !since.IsZero() {
+		t.Errorf("a running sink has a problem since %v", since)
+	}
 
 	r.end <- leak
 	r = w.next()

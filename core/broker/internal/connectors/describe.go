@@ -159,7 +159,11 @@ func (s *Service) merge(ctx context.Context, c *metadata.Connector, brokers map[
 // info derives the state of a connector from the metadata and from reports.
 func (s *Service) info(c *metadata.Connector, all []report) api.ConnectorInfo {
 	var worst report
+	var since time.Time
 	for _, r := range all {
+		if r.Failing {
+			since = earlier(since, r.Error.Since)
+		}
 		if r.Failing && !worst.Failing || r.Failing == worst.Failing && r.Error.At.After(worst.Error.At) {
 			worst = r
 		}
@@ -172,12 +176,15 @@ func (s *Service) info(c *metadata.Connector, all []report) api.ConnectorInfo {
 	switch denial := s.Rules.CheckCreator(c); {
 	case c.Halted != "":
 		info.State, info.LastError, info.LastErrorAt = api.ConnectorHalted, c.Halted, time.Time{}
+		if worst.Error.Text == c.Halted { // the broker that halted it remembers when
+			info.ProblemSince = worst.Error.Since
+		}
 	case c.Paused:
 		info.State = api.ConnectorPaused
 	case denial != nil:
 		info.State, info.LastError, info.LastErrorAt = api.ConnectorFailing, errcode.From(denial).Detail, time.Time{}
 	case worst.Failing:
-		info.State = api.ConnectorFailing
+		info.State, info.ProblemSince = api.ConnectorFailing, since
 	}
 	return info
 }

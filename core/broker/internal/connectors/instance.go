@@ -50,6 +50,8 @@ type Instance struct {
 type failure struct {
 	Text string    `json:"text"`
 	At   time.Time `json:"at"`
+	// Since is when the part began to fail, with whichever error.
+	Since time.Time `json:"since,omitzero"`
 }
 
 func (s *Service) newInstance(image *metadata.Image, c *metadata.Connector) *Instance {
@@ -165,7 +167,8 @@ func (in *Instance) record(part, text string) bool {
 	if text == "" {
 		delete(in.failures, part)
 	} else {
-		in.last = failure{text, time.Now().UTC().Truncate(time.Millisecond)}
+		now := time.Now().UTC().Truncate(time.Millisecond)
+		in.last = failure{Text: text, At: now, Since: earlier(in.failures[part].Since, now)}
 		in.failures[part] = in.last
 	}
 	return changed
@@ -188,17 +191,27 @@ func (in *Instance) clearParts() {
 	}
 }
 
-// health returns the newest error that lasts, or else the last one.
+// health returns the newest error that lasts, with the beginning of the oldest, or else the last error.
 func (in *Instance) health() (newest failure, failing bool) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	if len(in.failures) == 0 {
 		return in.last, false
 	}
+	var since time.Time
 	for _, f := range in.failures {
-		if f.At.After(newest.At) {
+		if since = earlier(since, f.Since); f.At.After(newest.At) {
 			newest = f
 		}
 	}
+	newest.Since = since
 	return newest, true
+}
+
+// earlier ignores a zero time.
+func earlier(a, b time.Time) time.Time {
+	if a.IsZero() || !b.IsZero() && b.Before(a) {
+		return b
+	}
+	return a
 }

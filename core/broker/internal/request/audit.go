@@ -75,6 +75,11 @@ func DescribeChange(c metadata.Command, r metadata.Result) (message string, what
 			"derivation", c.Name, "topic", c.Topic, "output", c.Output, "version", r.Derivation.Version, "stages", stageNames(r.Derivation.Stages),
 		}
 	case metadata.AlterDerivation:
+		if s := c.Skip; s != nil {
+			return "derivation record skipped", []any{
+				"derivation", c.Name, "topic", r.Derivation.Topic, "partition", s.Partition, "offset", s.Offset, "dead_letter_topic", s.DeadLetterTopic,
+			}
+		}
 		return "derivation changed", []any{"derivation", c.Name, "paused", r.Derivation.Paused, "start_from", r.Derivation.StartFrom, "begins_anew", c.StartFrom != ""}
 	case metadata.DeleteDerivation:
 		return "derivation deleted", []any{"derivation", c.Name}

@@ -98,6 +98,7 @@ func Failures(failures []pipeline.Failures) []api.StageFailures {
 	return Convert(failures, func(f pipeline.Failures) api.StageFailures {
 		return api.StageFailures{
 			Stage: f.Stage, Module: f.Module, Records: f.Records, BreakerOpen: f.Open, LastAt: f.LastAt.UTC().Truncate(time.Millisecond), LastError: f.Reason,
+			BreakerOpenSince: f.OpenSince.UTC(),
 		}
 	})
 }

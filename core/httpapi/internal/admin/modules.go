@@ -278,6 +278,9 @@ func appendVerdict(dst []byte, v *broker.DryRunVerdict, text bool) []byte {
 	if v.Failed {
 		dst = append(dst, `,"failed":true`...)
 	}
+	if v.Held {
+		dst = append(dst, `,"held":true`...)
+	}
 	if v.Fuel != 0 {
 		dst = append(dst, `,"fuel":`...)
 		dst = strconv.AppendInt(dst, v.Fuel, 10)

@@ -20,9 +20,10 @@ type Readiness interface {
 // Operations handles the endpoints for monitoring, and the API document.
 type Operations struct {
 	Broker   Readiness
-	Security *broker.Security // nil without authentication
-	Exporter http.Handler     // of metrics; may be nil
-	Document []byte           // OpenAPI
+	Security *broker.Security    // nil without authentication
+	Exporter http.Handler        // of metrics; may be nil
+	History  func() api.Activity // may be nil
+	Document []byte              // OpenAPI
 }
 
 // Health answers that the process runs; it does not look at the broker.
@@ -47,16 +48,32 @@ func (h Operations) Ready(c *wire.Call) error {
 
 // Metrics lets the handler from the options answer.
 func (h Operations) Metrics(c *wire.Call) error {
-	if h.Security != nil {
-		if err := h.Security.AuthorizeMetrics(c.Ctx); err != nil {
-			return err
-		}
+	if err := h.authorize(c); err != nil {
+		return err
 	}
 	if h.Exporter == nil {
 		return errcode.New(errcode.NotFound, "this broker serves no metrics")
 	}
 	fasthttpadaptor.NewFastHTTPHandler(h.Exporter)(c.HTTP)
 	return nil
+}
+
+// Activity handles GET /v1/activity. It sums metrics, and needs the same permission.
+func (h Operations) Activity(c *wire.Call) error {
+	if err := h.authorize(c); err != nil {
+		return err
+	}
+	if h.History == nil {
+		return errcode.New(errcode.NotFound, "this broker serves no metrics")
+	}
+	return c.Response.JSON(fasthttp.StatusOK, h.History())
+}
+
+func (h Operations) authorize(c *wire.Call) error {
+	if h.Security == nil {
+		return nil
+	}
+	return h.Security.AuthorizeMetrics(c.Ctx)
 }
 
 func (h Operations) OpenAPI(c *wire.Call) error {

@@ -9,14 +9,18 @@ import (
 type Ledger struct {
 	mu           sync.Mutex // guards the fields below
 	tally        Tally
-	acknowledged int64   // discarded records that are no problem any more
-	successor    *Ledger // also gets the discards of requests that end after a replacement
+	acknowledged int64     // discarded records that are no problem any more
+	since        time.Time // when the last problem began
+	successor    *Ledger   // also gets the discards of requests that end after a replacement
 }
 
 // Add adds a tally.
 func (l *Ledger) Add(t Tally) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	if t.Discarded() > 0 {
+		l.since = l.tally.ProblemSince(l.since, l.tally.Discarded() > l.acknowledged, t)
+	}
 	l.tally.Add(t)
 	if l.successor != nil && t.Discarded() > 0 {
 		l.successor.Add(t.discards(t.Discarded()))
@@ -30,6 +34,9 @@ func (l *Ledger) HandOver(next *Ledger, now time.Time) {
 	l.successor = next
 	if open := l.tally.Discarded() - l.acknowledged; l.tally.Part(open > 0, now).Problem {
 		next.Add(l.tally.discards(open))
+		next.mu.Lock()
+		defer next.mu.Unlock()
+		next.since = l.since
 	}
 }
 
@@ -58,5 +65,5 @@ func (l *Ledger) Acknowledge() {
 func (l *Ledger) Part(now time.Time) Part {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.tally.Part(l.tally.Discarded() > l.acknowledged, now)
+	return l.tally.Part(l.tally.Discarded() > l.acknowledged, now).Since(l.since)
 }

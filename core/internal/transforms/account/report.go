@@ -15,11 +15,34 @@ type Part struct {
 	Account api.Account `json:"account"`
 	// Problem means that the part has discarded a record recently, and that nobody has acknowledged it.
 	Problem bool `json:"problem,omitempty"`
+	// FailingSince is when the task of a source partition began to fail; zero while it works.
+	FailingSince time.Time `json:"failing_since,omitzero"`
 }
 
 // Part returns the tally as a part. current says that its last discarded record is not acknowledged.
 func (t Tally) Part(current bool, now time.Time) Part {
-	return Part{Account: t.Account(), Problem: current && t.Discarded() > 0 && now.Sub(t.event(discarded).at) < problemAge}
+	return Part{Account: t.Account(), Problem: t.isProblem(current, now)}
+}
+
+func (t Tally) isProblem(current bool, now time.Time) bool {
+	return current && t.Discarded() > 0 && now.Sub(t.event(discarded).at) < problemAge
+}
+
+// ProblemSince returns when the problem began that t has once the discarded records of next are added. since is the result for
+// t itself, and current is as in Part.
+func (t Tally) ProblemSince(since time.Time, current bool, next Tally) time.Time {
+	if at := next.event(discarded).at; !t.isProblem(current, at) {
+		return at.UTC().Truncate(time.Millisecond)
+	}
+	return since
+}
+
+// Since returns the part with the beginning of its problem, if it has one.
+func (p Part) Since(since time.Time) Part {
+	if p.Problem {
+		p.Account.ProblemSince = since
+	}
+	return p
 }
 
 // PartOf returns an account as a part of a larger one. A broker that keeps no accounts reports nil.
@@ -41,6 +64,10 @@ func Sum(parts []Part) *api.Account {
 				*o = *more[n]
 			}
 			o.Records = records
+		}
+		// The zero time is the earliest, so a part that does not know its beginning leaves that of the sum unknown.
+		if since := part.Account.ProblemSince; part.Problem && (!problem || since.Before(sum.ProblemSince)) {
+			sum.ProblemSince = since
 		}
 		sum.Records += part.Account.Records
 		sum.Partial, problem = sum.Partial || part.Account.Partial, problem || part.Problem

@@ -163,10 +163,13 @@ func StageName(f *pipeline.Fault) string {
 }
 
 // Clip shortens a module's text to a length that may be stored.
-func Clip(text string) string {
+func Clip(text string) string { return ClipTo(text, maxTextBytes) }
+
+// ClipTo is Clip with another limit.
+func ClipTo(text string, maxBytes int) string {
 	const more = "..."
-	if text = strings.ToValidUTF8(text, "?"); len(text) <= maxTextBytes {
+	if text = strings.ToValidUTF8(text, "?"); len(text) <= maxBytes {
 		return text
 	}
-	return strings.ToValidUTF8(text[:maxTextBytes-len(more)], "") + more
+	return strings.ToValidUTF8(text[:maxBytes-len(more)], "") + more
 }

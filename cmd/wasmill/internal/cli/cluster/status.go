@@ -59,6 +59,8 @@ type problem struct {
 	Error string `json:"error"`
 	// Remedy is separate from Error where Error ends with text that a module wrote.
 	Remedy string `json:"remedy,omitempty"`
+	// Since is when the problem began, if that is known.
+	Since time.Time `json:"since,omitzero"`
 }
 
 func (a commands) statusCommand() *cobra.Command {
@@ -288,6 +290,9 @@ func (a commands) showHealth(w io.Writer, h *Health) error {
 	t := display.NewTable(table.Row{"problem with", "name", "error"})
 	for _, p := range h.Problems {
 		t.AppendRow(table.Row{p.What, p.Name, display.Plain(p.Error)})
+		if !p.Since.IsZero() {
+			t.AppendRow(table.Row{"", "", "Since " + display.When(p.Since) + "."})
+		}
 		if p.Remedy != "" {
 			t.AppendRow(table.Row{"", "", p.Remedy})
 		}

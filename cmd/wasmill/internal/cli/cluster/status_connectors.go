@@ -16,7 +16,7 @@ func (h *Health) examineConnectors(ctx context.Context, c *client.Client) error 
 		return nil
 	}
 	for _, found := range all {
-		p := problem{What: string(found.Kind), Name: found.Name, Error: found.LastError}
+		p := problem{What: string(found.Kind), Name: found.Name, Error: found.LastError, Since: found.ProblemSince}
 		switch found.State {
 		case api.ConnectorHalted:
 			p.Remedy = fmt.Sprintf("It is halted. Correct the cause and run 'wasmill %s resume %s'.", p.What, p.Name)

@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/wasmill/wasmill/cmd/wasmill/internal/cli/transforms"
 	"github.com/wasmill/wasmill/core/api"
@@ -62,10 +63,12 @@ func (h *Health) examineTables(ctx context.Context, c *client.Client) error {
 
 func (h *Health) examineDerivation(d client.Derivation) {
 	if d.PauseReason != "" {
-		h.Problems = append(h.Problems, problem{
-			What: "derivation", Name: d.Name, Error: d.PauseReason,
-			Remedy: "The derivation has paused itself. Change its stages, or fix the cause and run 'wasmill derive resume " + d.Name + "'.",
-		})
+		remedy := "The derivation has paused itself. Change its stages, or fix the cause and run 'wasmill derive resume " + d.Name + "'."
+		if r := d.PausedRecord; r != nil {
+			remedy += fmt.Sprintf(" 'wasmill derive skip %s --partition %d --offset %d' discards the record; add --dead-letter-topic to keep it.",
+				d.Name, r.Partition, r.Offset)
+		}
+		h.Problems = append(h.Problems, problem{What: "derivation", Name: d.Name, Error: d.PauseReason, Since: d.UpdatedAt, Remedy: remedy})
 	}
 	if d.SplitGroups {
 		h.Problems = append(h.Problems, problem{
@@ -76,7 +79,8 @@ func (h *Health) examineDerivation(d client.Derivation) {
 	}
 	for _, p := range d.Progress {
 		if p.Error != "" && p.Error != d.PauseReason { // every partition repeats the reason of the pause
-			h.add("derivation", fmt.Sprintf("%s, partition %d", d.Name, p.Partition), p.Error)
+			name := fmt.Sprintf("%s, partition %d", d.Name, p.Partition)
+			h.Problems = append(h.Problems, problem{What: "derivation", Name: name, Error: p.Error, Since: d.FailingSince})
 		}
 	}
 	h.examineStages("derivation", d.Name, "", d.Failures)
@@ -87,7 +91,8 @@ func (h *Health) examineStages(what, name, loadError string, failures []client.S
 	if loadError != "" {
 		h.add(what, name, loadError)
 	} else if failing := transforms.FailingStage(failures); failing != "" {
-		h.add(what, name, failing)
+		open := failures[slices.IndexFunc(failures, func(f client.StageFailures) bool { return f.BreakerOpen })]
+		h.Problems = append(h.Problems, problem{What: what, Name: name, Error: failing, Since: open.BreakerOpenSince})
 	}
 }
 
@@ -99,5 +104,5 @@ func (h *Health) examineAccount(what, name string, a *client.Account) {
 	if reason := a.Discarded.LastReason; reason != "" {
 		text += ": " + reason
 	}
-	h.Problems = append(h.Problems, problem{What: what, Name: name, Error: text, Remedy: fmt.Sprintf(discardRemedies[what], name)})
+	h.Problems = append(h.Problems, problem{What: what, Name: name, Error: text, Since: a.ProblemSince, Remedy: fmt.Sprintf(discardRemedies[what], name)})
 }

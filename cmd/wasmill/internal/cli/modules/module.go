@@ -337,6 +337,8 @@ func (a commands) verdictTable(w io.Writer, res *client.DryRunResult, alone bool
 		verdict, fuel, took := v.Verdict, display.Count(v.Fuel), time.Duration(v.ElapsedNS).String()
 		if v.Failed {
 			verdict, fuel, took = "failed, "+verdict, "", ""
+		} else if v.Held {
+			verdict = "held"
 		}
 		what := make([]string, 0, 1+len(v.Outputs))
 		if v.Message != "" || v.Code != 0 {

@@ -1,6 +1,8 @@
 package transforms
 
 import (
+	"fmt"
+
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
@@ -10,19 +12,16 @@ import (
 
 // conditionFlag is --if-version, and --strict where stages are set.
 type conditionFlag struct {
-	version uint64
-	flag    *pflag.Flag // whether it was given: 0 is a version too
-	strict  bool
+	version  uint64
+	flag     *pflag.Flag // whether it was given: 0 is a version too
+	strict   bool
+	required bool // version applies although the flag was not given
 }
 
 // registerPut adds both flags to a command that sets stages.
 func (f *conditionFlag) registerPut(cmd *cobra.Command) {
 	f.registerVersion(cmd)
-	registerStrict(cmd, &f.strict)
-}
-
-func registerStrict(cmd *cobra.Command, strict *bool) {
-	cmd.Flags().BoolVar(strict, "strict", false, "change nothing if the check against schemas and recent records has findings")
+	cmd.Flags().BoolVar(&f.strict, "strict", false, "change nothing if the check against schemas and recent records has findings")
 }
 
 // registerVersion adds only --if-version.
@@ -53,13 +52,22 @@ func (f *conditionFlag) register(cmd *cobra.Command, help string) {
 	f.flag = cmd.Flags().Lookup("if-version")
 }
 
+// require makes the call depend on the version that its request was built from. It fails if the flag names another.
+func (f *conditionFlag) require(what string, version uint64) error {
+	if f.flag.Changed && f.version != version {
+		return fmt.Errorf("%s has version %d, not %d: read it again before retrying", what, version, f.version)
+	}
+	f.version, f.required = version, true
+	return nil
+}
+
 // conditions are those of the call.
 func (f *conditionFlag) conditions() (all []client.Condition) {
 	if f.strict {
 		all = append(all, client.Strict())
 	}
 	switch {
-	case !f.flag.Changed:
+	case !f.flag.Changed && !f.required:
 		return all
 	case f.version == 0:
 		return append(all, client.IfAbsent())

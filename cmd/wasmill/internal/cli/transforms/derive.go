@@ -35,7 +35,7 @@ records through a pipeline into other topics, each exactly once.`,
 		})
 	condition.registerDelete(remove)
 	cmd.AddCommand(a.deriveCreate(), a.deriveList(), a.deriveGet(), a.derivePause(true), a.derivePause(false), a.deriveReplay(), remove)
-	cmd.AddCommand(a.deriveState())
+	cmd.AddCommand(a.deriveSkip(), a.deriveState())
 	return cmd
 }
 
@@ -158,6 +158,7 @@ func (a commands) deriveGet() *cobra.Command {
 
 func (a commands) showDerivation(d *client.Derivation) error {
 	defer printWarnings(a.Err, d.Warnings)
+	unescapeConfigs(d.Stages)
 	return a.Output(d, func(w io.Writer) error {
 		fmt.Fprintf(w, "Derivation    %s\nTopic         %s\nOutput        %s\nStart from    %s\n", d.Name, d.Topic, d.Output, d.StartFrom)
 		switch {

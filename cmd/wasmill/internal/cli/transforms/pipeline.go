@@ -169,6 +169,10 @@ func (a commands) pipelineGet() *cobra.Command {
 
 func (a commands) showPipeline(p *client.Pipeline) error {
 	defer printWarnings(a.Err, p.Warnings)
+	unescapeConfigs(p.Stages)
+	if p.Candidate != nil {
+		unescapeConfigs(p.Candidate.Stages)
+	}
 	return a.Output(p, func(w io.Writer) error {
 		fmt.Fprintf(w, "Topic    %s\nVersion  %d\nUpdated  %s\n", p.Topic, p.Version, display.When(p.UpdatedAt))
 		if p.AllWrites {

@@ -28,6 +28,7 @@ type sample struct {
 	own       []record.Record // what the stages so far have left in the topic
 	routed    []routedSample
 	rejected  bool
+	held      bool     // a stage took it into its state
 	faulty    bool     // a stage failed on it or rejected it, whatever on_error made of that
 	notes     []string // rejections and failures
 }
@@ -49,6 +50,8 @@ func (s *sample) verdict() string {
 		return "changed"
 	case len(s.routed) > 0:
 		return "routed"
+	case s.held:
+		return "held"
 	}
 	return "dropped"
 }
@@ -156,6 +159,7 @@ func (c *chain) apply(index int, res *client.DryRunResult, v client.DryRunVerdic
 		s.faulty = true
 		s.notes = append(s.notes, fmt.Sprintf("stage %d (%s): %s", index, res.Module, text))
 	}
+	s.held = s.held || v.Held
 	if v.Failed {
 		note("failed: " + v.Message)
 	} else if v.Message != "" || v.Verdict == "rejected" || slices.ContainsFunc(v.Outputs, isDeadLetter) {

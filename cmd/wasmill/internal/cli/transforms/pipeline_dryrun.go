@@ -262,7 +262,7 @@ func showSamples(w io.Writer, samples []*sample, decoder *schemas.Decoder) error
 		fmt.Fprintln(w)
 	}
 	var parts []string
-	for _, verdict := range []string{"kept", "changed", "routed", "dropped", "rejected"} {
+	for _, verdict := range []string{"kept", "changed", "routed", "held", "dropped", "rejected"} {
 		if counts[verdict] > 0 {
 			parts = append(parts, fmt.Sprint(counts[verdict], " ", verdict))
 		}

@@ -19,7 +19,7 @@ import (
 func (a commands) pipelineTry() *cobra.Command {
 	var f stageFlags
 	var candidate client.CandidateSpec
-	var strict bool
+	var condition conditionFlag
 	cmd := &cobra.Command{
 		Use:   "try TOPIC",
 		Short: "Test a candidate write pipeline as a shadow or a canary",
@@ -50,14 +50,14 @@ With either flag, the candidate is a canary: it replaces the pipeline for its sh
 				candidate.Stages, allWrites = in.Stages, in.AllWrites
 			}
 			return a.WithClient(func(c *client.Client) error {
-				spec, conditions, err := besideActive(cmd, c, given[0], candidate, allWrites)
+				spec, version, err := besideActive(cmd, c, given[0], candidate, allWrites)
+				if err == nil {
+					err = condition.require("the pipeline of topic "+given[0], version)
+				}
 				if err != nil {
 					return err
 				}
-				if strict {
-					conditions = append(conditions, client.Strict())
-				}
-				p, err := client.PutPipeline(cmd.Context(), c, given[0], spec, conditions...)
+				p, err := client.PutPipeline(cmd.Context(), c, given[0], spec, condition.conditions()...)
 				if err != nil {
 					return err
 				}
@@ -66,35 +66,31 @@ With either flag, the candidate is a canary: it replaces the pipeline for its sh
 		},
 	}
 	f.register(cmd, a.Env)
-	registerStrict(cmd, &strict)
+	condition.registerPut(cmd)
 	cmd.Flags().IntVar(&candidate.Percent, "percent", 0, "percentage of records that the candidate processes, selected by key")
 	cmd.Flags().Int32SliceVarP(&candidate.Partitions, "partitions", "p", nil, "partitions that the candidate processes, comma-separated")
 	return cmd
 }
 
-// besideActive returns the topic's pipeline with another candidate, and the condition that it has not changed since. It
+// besideActive returns the topic's pipeline with another candidate, and its version, which is 0 without a pipeline. It
 // refuses a candidate's file that would change all_writes, which a candidate cannot do.
 func besideActive(
 	cmd *cobra.Command, c *client.Client, topic string, candidate client.CandidateSpec, allWrites *bool,
-) (client.PipelineSpec, []client.Condition, error) {
-	condition := client.IfAbsent()
+) (client.PipelineSpec, uint64, error) {
 	current, err := c.Pipeline(cmd.Context(), topic)
-	switch {
-	case err == nil:
-		condition = client.IfVersion(current.Version)
-	case client.IsCode(err, errcode.NotFound):
+	if client.IsCode(err, errcode.NotFound) {
 		current = new(client.Pipeline)
-	default:
-		return client.PipelineSpec{}, nil, err
+	} else if err != nil {
+		return client.PipelineSpec{}, 0, err
 	}
 	if allWrites != nil && *allWrites != current.AllWrites {
-		return client.PipelineSpec{}, nil, exit.Usagef(cmd, "the file sets all_writes to %t, but a candidate uses the setting of the active pipeline; "+
+		return client.PipelineSpec{}, 0, exit.Usagef(cmd, "the file sets all_writes to %t, but a candidate uses the setting of the active pipeline; "+
 			"remove it from the file, or change it first with 'wasmill pipeline set --all-writes=%[1]t'", *allWrites)
 	}
 	if len(candidate.Stages) == 0 && current.Candidate != nil {
 		candidate.Stages = current.Candidate.Stages
 	}
-	return client.PipelineSpec{Stages: current.Stages, Candidate: &candidate}, []client.Condition{condition}, nil
+	return client.PipelineSpec{Stages: current.Stages, Candidate: &candidate}, current.Version, nil
 }
 
 func (a commands) pipelinePromote() *cobra.Command {

@@ -179,6 +179,19 @@ func parseList(text string) []string {
 	return strings.Split(text, "+")
 }
 
+// htmlEscapes undoes what encoding/json does to <, > and & when a client sends a configuration. An escaped backslash comes
+// first, so that a "u003e" after it stays.
+var htmlEscapes = strings.NewReplacer(`\\`, `\\`, `\u003c`, "<", `\u003e`, ">", `\u0026`, "&")
+
+// unescapeConfigs makes the configurations of stages read as their author wrote them. Their values do not change.
+func unescapeConfigs(stages []client.Stage) {
+	for i := range stages {
+		if config := &stages[i].Config; len(*config) > 0 {
+			*config = []byte(htmlEscapes.Replace(string(*config)))
+		}
+	}
+}
+
 // stageTable shows stages in their order.
 func (a commands) stageTable(w io.Writer, stages []client.Stage) error {
 	t := display.NewTable(table.Row{"stage", "module", "on error", "limits", "config"}, 1)

@@ -125,6 +125,7 @@ func (a commands) viewGet() *cobra.Command {
 
 func (a commands) showView(v *client.View) error {
 	defer printWarnings(a.Err, v.Warnings)
+	unescapeConfigs(v.Stages)
 	return a.Output(v, func(w io.Writer) error {
 		fmt.Fprintf(w, "View     %s\nTopic    %s\nVersion  %d\nUpdated  %s\n\n", v.Name, v.Topic, v.Version, display.When(v.UpdatedAt))
 		if err := a.pipelineTables(w, v.Stages, v.Error, v.Stats, v.Failures); err != nil {

@@ -1,0 +1,79 @@
+package derive
+
+import (
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/wasmill/wasmill/core/metadata"
+	"github.com/wasmill/wasmill/wasm/pipeline"
+)
+
+// Pause is the source record at which on_error=pause has stopped a derivation.
+type Pause struct {
+	Partition int32
+	Offset    int64
+	// InStage is false if the repartitioning has refused the record. No stage could then resume a dead letter.
+	InStage bool
+}
+
+// pausePrefix matches how pauseFor begins a reason. That is a stored format, the same since format version 10: the metadata
+// has nothing else on a pause, so that a bad record never raises the version. No text of a module precedes its end.
+var pausePrefix = regexp.MustCompile(`^paused: partition (\d+): stage \d+ \((\S+) (?:failed on|rejected) the record at offset (\d+): `)
+
+// PauseOf returns false unless a derivation has paused itself at a record.
+func PauseOf(d *metadata.Derivation) (Pause, bool) {
+	match := pausePrefix.FindStringSubmatch(d.Halted)
+	if match == nil {
+		return Pause{}, false
+	}
+	partition, err := strconv.ParseInt(match[1], 10, 32)
+	if err != nil {
+		return Pause{}, false
+	}
+	offset, err := strconv.ParseInt(match[3], 10, 64)
+	return Pause{Partition: int32(partition), Offset: offset, InStage: !strings.HasPrefix(match[2], "repartitioning)")}, err == nil
+}
+
+// skips applies the metadata.Skip values of a derivation to the batch at hand. They name records of the declared source, so one
+// skip covers the head, the tail, and all parts of a split record.
+type skips struct {
+	*stretch
+	base int64 // offset of the batch
+}
+
+// waive implements pipeline.Input.Waive.
+func (s skips) waive(source int) (deadLetterTopic string, waived bool) {
+	partition, offset := s.number, s.base+int64(s.source[source].OffsetDelta)
+	if origin, ok := (tail{s.stretch}).envelope(source); ok {
+		partition, offset = origin.Partition, origin.Offset
+	} else if s.meta.IsTail() {
+		return "", false
+	}
+	at := slices.IndexFunc(s.meta.Skips, func(k metadata.Skip) bool {
+		return k.Partition == partition && k.Offset == offset && s.through.Version() <= k.Version
+	})
+	if at < 0 {
+		return "", false
+	}
+	return s.meta.Skips[at].DeadLetterTopic, true
+}
+
+// waiveRefused discards the skipped records that the repartitioning has refused after the stages.
+func (s skips) waiveRefused(result *pipeline.Result) {
+	for i := range result.Faults {
+		if f := &result.Faults[i]; f.Paused && !f.Timer {
+			if topic, waived := s.waive(f.Source); waived && topic == "" {
+				result.Waive(f)
+			}
+		}
+	}
+}
+
+// losesRecords reports whether a run has discarded any of the records [first, end) without a skip.
+func losesRecords(result *pipeline.Result, first, end int) bool {
+	return slices.ContainsFunc(result.Faults, func(f pipeline.Fault) bool {
+		return f.Discarded && !f.Waived && first <= f.Source && f.Source < end
+	})
+}

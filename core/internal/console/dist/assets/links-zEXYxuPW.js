@@ -1,1 +1,0 @@
-import{p as e,j as i,c as n}from"./index-q-7JrFAs.js";function c({name:t}){return i.jsx(n,{href:e`/topics/${t}`,title:t,children:t})}const a=t=>e`/derivations/${t}/state`;function p(t,s,r){return t==="pipeline"?e`/workbench?topic=${r}`:e`/workbench?topic=${r}&as=${t}&name=${s}`}export{c as T,a as s,p as w};

@@ -1,1 +1,0 @@
-import{ab as o,r as c}from"./index-q-7JrFAs.js";function i(e,r=""){o();const a=c.useCallback(t=>{const s=new URL(location.href);t===r?s.searchParams.delete(e):s.searchParams.set(e,t),history.replaceState(history.state,"",s)},[e,r]);return[new URLSearchParams(location.search).get(e)??r,a]}export{i as u};
