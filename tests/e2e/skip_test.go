@@ -51,7 +51,6 @@ func TestSkipInAStatefulDerivation(t *testing.T) {
 	for _, name := range []string{"letters", "raw"} {
 		topic(t, k.c, name, 1)
 	}
-	must(k.c.PutDerivation(deadline(t), "feed", client.DerivationSpec{Topic: "raw", Output: "visits", Stages: []client.Stage{dropXStage}}))(t)
 	k.amounts(0, "1", `"2"`, `"3"`, "4")
 	k.put(pausing(sumStage))
 	refused := func(want string, flags string) {
@@ -66,12 +65,9 @@ func TestSkipInAStatefulDerivation(t *testing.T) {
 	refused("has paused at offset 1 of partition 0, not at offset 2", "-p 0 --offset 2")
 	refused("is empty", "-p 0 --offset 1 --dead-letter-topic=")
 	for name, want := range map[string]string{
-		"visits": "source or the output", "counts": "source or the output", "raw": "would feed itself", "none": "none", firstChangelog: "INVALID_TOPIC",
+		"visits": "source or the output", "counts": "source or the output", "none": "none", firstChangelog: "INVALID_TOPIC",
 	} {
 		refused(want, "-p 0 --offset 1 --dead-letter-topic "+name)
-	}
-	if err := k.c.DeleteDerivation(deadline(t), "feed"); err != nil {
-		t.Fatal(err)
 	}
 
 	cliOutput(t, k.b, "derive", "skip", "count", "-p", "0", "--offset", "1")
@@ -85,6 +81,7 @@ func TestSkipInAStatefulDerivation(t *testing.T) {
 	if d := k.expectAccount(5, "absorbed=3 rejected=1 dead_lettered=1 discarded=1"); d.Account.Problem != "" {
 		t.Errorf("a skipped record is the problem %q", d.Account.Problem)
 	}
+	awaitEnd(t, k.c, "counts", 0, 1)
 	if got := rows(t, k.c, "counts", 0); len(got) != 1 || !strings.Contains(got[0].Value, `"sum":5`) {
 		t.Errorf("the results are %+v, want one with the sum 5", got)
 	}
@@ -94,6 +91,8 @@ func TestSkipInAStatefulDerivation(t *testing.T) {
 	refused("has not paused itself", "-p 0 --offset 3")
 	must(k.c.AlterDerivation(deadline(t), "count", client.DerivationChange{StartFrom: client.Earliest}))(t)
 	k.pausedAt(0, 1)
+	must(k.c.PutDerivation(deadline(t), "feed", client.DerivationSpec{Topic: "raw", Output: "visits", Stages: []client.Stage{dropXStage}}))(t)
+	refused("would feed itself", "-p 0 --offset 1 --dead-letter-topic raw")
 }
 
 // The first record fails before the repartitioning. The second is split, and its parts fail after it, in several partitions.
