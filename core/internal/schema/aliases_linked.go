@@ -50,13 +50,16 @@ func (l *AliasList) Add(versions []Version, route Route, keepsTypes bool) {
 	}
 }
 
+// addUnits does not know when the stages behind the link were configured. It assumes the time of the last deletion of a version,
+// so that every later change counts.
 func (l *AliasList) addUnits(versions []Version, route Route) {
 	var times [][]string
+	since := int64(1) // 0 would stand for the latest version
 	for _, v := range versions {
-		times = append(times, v.Schema.fieldPaths().times...)
+		times, since = append(times, v.Schema.fieldPaths().times...), max(since, v.Deleted)
 	}
 	for _, keys := range distinct(times) {
-		p := Path{Text: pathText(keys), Readings: [][]string{keys}, Compares: true}
+		p := Path{Text: pathText(keys), Readings: [][]string{keys}, Compares: true, Since: since}
 		change, err := plainUnitChange(&p, []Path{p}, versions)
 		if l.err = cmp.Or(l.err, err); change != nil {
 			l.addUnit(Alias{Path: keys, Doubt: change.err.Error()}, route)

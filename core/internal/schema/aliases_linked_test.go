@@ -75,8 +75,8 @@ func TestListedAliasesAreFollowed(t *testing.T) {
 
 func TestListedUnitChangeFailsAComparison(t *testing.T) {
 	var versions []Version
-	for _, unit := range []string{"millis", "micros"} {
-		versions = append(versions, Version{Registered: 1, Schema: compiled(t, Avro, `{"type":"record","name":"R","fields":[`+
+	for i, unit := range []string{"millis", "micros"} { // the first is of unknown age
+		versions = append(versions, Version{Registered: int64(i * 100), Schema: compiled(t, Avro, `{"type":"record","name":"R","fields":[`+
 			`{"name":"at","type":{"type":"long","logicalType":"timestamp-`+unit+`"}},`+
 			`{"name":"day","type":{"type":"int","logicalType":"date"}}]}`)})
 	}
@@ -99,5 +99,10 @@ func TestListedUnitChangeFailsAComparison(t *testing.T) {
 		if (err != nil) != c.fails || c.fails && !strings.Contains(err.Error(), "timestamp-micros") {
 			t.Errorf("%+v: got %v from %v", c, err, relay.List())
 		}
+	}
+	versions[0].Deleted = 200
+	var later AliasList
+	if later.Add(versions, stay, true); later.List() != nil {
+		t.Errorf("after the deletion of the old version: %v", later.List())
 	}
 }
