@@ -99,6 +99,7 @@ type trial struct {
 	rows       int // that the stages have stored, including the overtaken ones
 	remembered []string
 	yielded    []string // keys that an input of another partition must have had first
+	omitted    bool     // a row was overtaken
 	outcome    outcome
 	refused    bool // the producer is told, and nothing is written
 }
@@ -137,6 +138,7 @@ func (t *trial) write(to *topic, m message, o outcome) {
 			t.note(stored)
 		}
 		if t.overtaken(to, m) && t.choose(2) == 1 {
+			t.omitted = true
 			return
 		}
 	}
@@ -144,6 +146,9 @@ func (t *trial) write(to *topic, m message, o outcome) {
 		t.outputs = append(t.outputs, output{to, t.stage, m})
 	}
 }
+
+// overtakenPrefix marks a key in a node's state whose first input may have left no output, because its row was overtaken.
+const overtakenPrefix = "overtaken "
 
 // remember adds a key to the state, and reports whether the key is new. The first input of each partition competes for it.
 func (t *trial) remember(key string) bool {
@@ -267,7 +272,7 @@ func (n *node) compare(inputs []input, report func(check, format string, args ..
 	for _, in := range slices.Concat(inputs, n.replayed) {
 		c.match(&in)
 	}
-	unseen := func(key string) bool { return !n.state[key] }
+	unseen := func(key string) bool { return !n.state[key] && !n.state[overtakenPrefix+key] }
 	for _, trials := range c.alike {
 		if !slices.ContainsFunc(trials, func(t *trial) bool { return !slices.ContainsFunc(t.yielded, unseen) }) {
 			report(checkRecords, "every input with %s was dropped as a repetition", those(trials[0].yielded, unseen)[0])
@@ -301,6 +306,11 @@ func (c *comparison) match(in *input) {
 	for _, key := range best.remembered {
 		if !slices.ContainsFunc(alike, func(t *trial) bool { return !slices.Contains(t.remembered, key) }) {
 			c.node.state[key] = true
+		}
+	}
+	for _, t := range those(alike, func(t *trial) bool { return t.omitted }) {
+		for _, key := range t.remembered {
+			c.node.state[overtakenPrefix+key] = true
 		}
 	}
 	for _, o := range best.outputs {
