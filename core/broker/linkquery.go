@@ -87,10 +87,10 @@ func (p *Partitions) Count(name string) int32 {
 	return t.Meta.Partitions
 }
 
-// AliasDigest returns linkquery.Answer.AliasDigest for a topic that the caller has just read, or linkquery.UnknownAliases.
+// AliasDigest returns linkquery.Answer.AliasDigest for a topic that the caller may read, or linkquery.UnknownAliases.
 func (p *Partitions) AliasDigest(ctx context.Context, name string) uint64 {
 	t, _, err := p.b.writer.Source(name)
-	if err != nil {
+	if err != nil || p.b.guard.AllowSource(ctx, auth.Read, name) != nil {
 		return linkquery.UnknownAliases
 	}
 	report, err := p.aliases.Of(ctx, p.b.writer.Loader, t.Meta)
