@@ -73,11 +73,11 @@ func (m *machine) Apply(entries []replica.Entry) (int, error) {
 	if secrets {
 		m.secretsChanged.Store(image.Version())
 	}
+	if applied > 0 { // first, so that it covers the image of every reader
+		m.applied.Store(entries[applied-1].Index)
+	}
 	if image != before {
 		m.publish(image)
-	}
-	if applied > 0 {
-		m.applied.Store(entries[applied-1].Index)
 	}
 	if secrets {
 		notify(m.secrets)

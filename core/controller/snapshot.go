@@ -1,18 +1,21 @@
 package controller
 
 import (
+	"context"
 	"fmt"
 	"time"
+
+	"github.com/wasmill/wasmill/core/internal/backoff"
 )
 
 const (
-	snapshotPause = time.Second // after a failure
-	usualFailures = 3           // that need nobody's attention
+	snapshotPause = time.Second     // after a failure
+	usualFailure  = 3 * time.Second // for how long failures need nobody's attention
 )
 
 // runSnapshots takes a snapshot whenever enough was applied since the last one.
 func (c *Controller) runSnapshots() {
-	failures := 0 // since the last success
+	var failingSince time.Time
 	for {
 		select {
 		case <-c.life.Done():
@@ -27,14 +30,28 @@ func (c *Controller) runSnapshots() {
 		}
 		if err != nil && c.life.Err() == nil {
 			// One that meets a change of the group's members, or of its leader, succeeds a moment later.
-			if failures++; failures > usualFailures {
+			if failingSince.IsZero() {
+				failingSince = time.Now()
+			} else if time.Since(failingSince) >= usualFailure {
 				c.options.Logger.Error("metadata snapshot failed; the log keeps growing until one succeeds", "error", err)
 			}
 			c.machine.remind(snapshotPause)
 			continue
 		}
-		failures = 0
+		failingSince = time.Time{}
 	}
+}
+
+// AwaitSnapshot waits until a snapshot has the current image, so that a restart has it without a quorum.
+func (c *Controller) AwaitSnapshot(ctx context.Context) error {
+	applied := c.machine.applied.Load()
+	for delays := backoff.New(time.Millisecond, 100*time.Millisecond); c.machine.snapshotted.Load() < applied; {
+		notify(c.machine.due)
+		if !delays.Wait(ctx.Done()) {
+			return fmt.Errorf("wait for a snapshot of the metadata: %w", ctx.Err())
+		}
+	}
+	return nil
 }
 
 // trimLog drops log entries that no snapshot needs. Raft does not: its groups keep their logs.

@@ -65,6 +65,7 @@ func (s *site) launch(i int, data string) *harness.Broker {
 
 // start starts brokers with the data that they had, if any.
 func (s *site) start(numbers ...int) {
+	s.t.Helper()
 	for _, i := range numbers {
 		data := ""
 		if s.brokers[i] != nil {
@@ -516,5 +517,18 @@ func TestCopiesRunApart(t *testing.T) {
 		if b.HTTP != drill.brokers[i].URL {
 			t.Errorf("the copies send clients to %s", b.HTTP)
 		}
+	}
+}
+
+// Its log has its registration, but only a quorum could tell that this is committed.
+func TestABrokerThatHasJustJoinedRestartsWithoutAQuorum(t *testing.T) {
+	t.Parallel()
+	s := startSite(t, "")
+	for _, b := range slices.Backward(s.brokers) {
+		b.Kill(t)
+	}
+	s.start(2)
+	if _, err := s.client(2).Topics(deadline(t)); err != nil {
+		t.Error(err)
 	}
 }

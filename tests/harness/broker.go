@@ -99,9 +99,11 @@ func (b *Broker) Await(tb testing.TB) (ready bool) {
 		case <-b.exited:
 			return false
 		case <-late:
+			said := b.Log()
 			b.dump(tb)
 			b.done = true
-			tb.Fatalf("the broker was not ready within %v; its log ends with:\n%s", readyWithin, tail(b.Log(), 400))
+			tb.Fatalf("the broker was not ready within %v; its log ends with:\n%s\nits goroutines:\n%s",
+				readyWithin, tail(said, 20), strings.TrimPrefix(b.Log(), said))
 		}
 	}
 }

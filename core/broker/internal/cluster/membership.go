@@ -171,7 +171,9 @@ func (ms *Membership) awaitMembership(ctx context.Context) error {
 		ms.Logger.Warn("waiting for metadata from other brokers; check their logs, that they can reach this "+
 			"broker's peer address, and that either no broker has a certificate or all have one for their address", "peer", ms.Options.Address)
 	}).Stop()
-	for image := ms.Meta.Image(); !ms.isMember(image); {
+	image := ms.Meta.Image()
+	stored := ms.isMember(image)
+	for !ms.isMember(image) {
 		next, err := ms.nextImage(ctx, image)
 		if err != nil {
 			return fmt.Errorf("wait for the metadata of the cluster: %w", err)
@@ -181,7 +183,20 @@ func (ms *Membership) awaitMembership(ctx context.Context) error {
 	if len(ms.Options.Others) > 0 { // it has just joined, and the rest of a new cluster is about to
 		_ = ms.AwaitFormed(ctx) // topic creation reports it
 	}
+	if !stored {
+		ms.storeMembership(ctx)
+	}
 	return nil
+}
+
+// storeMembership lets the next startup succeed while the other brokers are down. The snapshot at shutdown is not enough,
+// because Raft refuses it during a change of the voters.
+func (ms *Membership) storeMembership(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, reconcile.ReadyWait)
+	defer cancel()
+	if err := ms.Meta.AwaitSnapshot(ctx); err != nil {
+		ms.Logger.Warn("the next startup may have to wait for other brokers", "error", err)
+	}
 }
 
 // nameCluster gives a new cluster its id.
