@@ -38,10 +38,11 @@ type Shuffle struct {
 	By string `json:"by,omitempty"`
 	// Head is the version that introduced the head's stages and By. Each record in the shuffle topic carries it.
 	Head uint64 `json:"head"`
-	// Inherited is the number of partitions in which the tail continues the state from before the repartitioning. They get
-	// the records that have a group. The topic's last partition gets the others, so that they start at their own stream time.
-	// It has no such partition if they may already have state.
+	// Inherited is the number of partitions in which the tail continues the state from before the repartitioning.
 	Inherited int32 `json:"inherited,omitempty"`
+	// Gathers sends the records without a group to the topic's last partition. That is one beyond Inherited, up to MaxPartitions,
+	// so that they start at their own stream time. It is not set if they may already have state.
+	Gathers bool `json:"gathers,omitempty"`
 	// Merged is as in Grouping.
 	Merged bool `json:"merged,omitempty"`
 }
@@ -187,7 +188,7 @@ func (s shuffles) update(g *Grouping, old, d *Derivation, current []Stage) error
 		d.Removed = nil // their state is in other partitions
 		return s.create(g.shuffle(), d)
 	}
-	d.Shuffle = &Shuffle{ID: was.ID, Stage: g.Stage, By: g.By, Head: d.Version, Inherited: was.Inherited, Merged: g.Merged}
+	d.Shuffle = &Shuffle{ID: was.ID, Stage: g.Stage, By: g.By, Head: d.Version, Inherited: was.Inherited, Gathers: was.Gathers, Merged: g.Merged}
 	switch {
 	case was.By == GroupByPartition && inherited != "" && (!g.Regroups || g.WasSplit):
 		d.Shuffle.By = was.By
@@ -273,7 +274,7 @@ func (s shuffles) create(shuffle Shuffle, d *Derivation) error {
 	}
 	if shuffle.By == "" {
 		t.Partitions = 1
-	} else if shuffle.Inherited > 0 && (shuffle.By == GroupByKey || d.Strays == StraysForeign) {
+	} else if shuffle.Gathers {
 		t.Partitions = min(t.Partitions+1, MaxPartitions)
 	}
 	if err := s.checkNewName("topic", t.Name); err != nil {

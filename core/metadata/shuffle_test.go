@@ -55,3 +55,27 @@ func TestGrowthProtectsState(t *testing.T) {
 		t.Errorf("after the replay: %+v", d)
 	}
 }
+
+func TestKeylessRecordsAreGatheredUnlessTheyMayHaveState(t *testing.T) {
+	note := func(c NoteStrays) NoteStrays {
+		c.ID, c.Version = 1, 1
+		return c
+	}
+	byKey := Grouping{By: GroupByKey, Stateful: true}
+	for _, c := range []struct {
+		name     string
+		grouping Grouping
+		notes    []Command
+		gathers  bool
+	}{
+		{"by key", byKey, []Command{note(NoteStrays{Keyless: true})}, true},
+		{"foreign", byKey, []Command{note(NoteStrays{Foreign: true}), note(NoteStrays{Keyless: true})}, true},
+		{"unchecked", Grouping{}, []Command{note(NoteStrays{Fed: true})}, false},
+	} {
+		image := applyTo(t, counting(t, nil, c.grouping), c.notes...)
+		s := image.Derivation("d").Shuffle
+		if extra := image.Topic(s.Topic()).Partitions > s.Inherited; s.Gathers != c.gathers || extra != c.gathers {
+			t.Errorf("%s: %+v into %d partitions", c.name, s, image.Topic(s.Topic()).Partitions)
+		}
+	}
+}

@@ -32,7 +32,7 @@ type NoteStrays struct {
 	Keyless bool `json:"keyless,omitempty"`
 	// Foreign means that the record is no stray, but another partitioner than the broker's has placed it.
 	Foreign bool `json:"foreign,omitempty"`
-	// Fed is set, alone, if derivations or routes fill the original of a linked source. Stream time then needs ticks.
+	// Fed is set, alone, if the source is linked and has Topic.Fed. Stream time then needs ticks.
 	Fed bool `json:"fed,omitempty"`
 	// KeySchema is set, alone, for the first key with a schema. It becomes the derivation's KeySchema.
 	KeySchema int `json:"key_schema,omitempty"`
@@ -93,7 +93,8 @@ func (s shuffles) convert(d *Derivation, by string, at time.Time) (err error) {
 	d.Version, d.UpdatedAt = s.count(countDerivation, d.Name), at
 	d.Converted = d.Version
 	stage := slices.IndexFunc(d.Stages, Stage.hasState)
-	return s.create(Shuffle{Stage: stage, By: by, Inherited: s.Topic(d.Topic).Partitions}, d)
+	gathers := by == GroupByKey || d.Strays == StraysForeign
+	return s.create(Shuffle{Stage: stage, By: by, Inherited: s.Topic(d.Topic).Partitions, Gathers: gathers}, d)
 }
 
 // firstStrays returns the Strays of a derivation that begins without state and without repartitioning.

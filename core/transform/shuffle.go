@@ -43,6 +43,7 @@ type Partitioning struct {
 	Orders, Merged, BareTail bool
 	ByPartition              bool  // stands for metadata.GroupByPartition
 	Inherited                int32 // as in metadata.Shuffle
+	gathers                  bool  // as in metadata.Shuffle
 
 	selector *shuffle.Selector                    // nil unless Output is a shuffle topic
 	newCodec func(context.Context) pipeline.Codec // of the stage that groups; it or its result is nil if that gets values as they are
@@ -76,7 +77,7 @@ func (l *Loader) partitioningOf(ctx context.Context, spec Spec) (_ *Partitioning
 	}
 	p.Orders, p.Merged, p.BareTail = spec.Shuffle.Orders(spec.Stages), spec.Shuffle.Merged, spec.Shuffle.Stage == len(spec.Stages)
 	p.Orders = p.Orders || p.Rekeys && shuffle.Has(stages, "unique") && shuffle.PassesRows(stages)
-	p.Inherited = spec.Shuffle.Inherited
+	p.Inherited, p.gathers = spec.Shuffle.Inherited, spec.Shuffle.Gathers
 	if p.Head = spec.Shuffle.Head; spec.Tail {
 		return p, nil
 	}
@@ -138,7 +139,7 @@ func (p *Partitioning) Assign(ctx context.Context, records []pipeline.Emitted, k
 		}
 		if p.Inherited == 0 {
 			e.Partition = p.selector.Partition(key, value, partitions)
-		} else if group := p.selector.Group(key, value); len(group) == 0 && (partitions > p.Inherited || !p.ByPartition) {
+		} else if group := p.selector.Group(key, value); len(group) == 0 && (p.gathers || !p.ByPartition) {
 			e.Partition = partitions - 1
 		} else if p.ByPartition {
 			e.Partition = source % p.Inherited
