@@ -39,6 +39,8 @@ type TopicRestore struct {
 	Topic  TopicSpec `json:"topic"`
 	// SchemasOf is the id of the cluster whose schema ids the records may contain. Any other cluster refuses the restore.
 	SchemasOf string `json:"schemas_of,omitempty"`
+	// Derived means that derivations or routes have written records of the topic, which are then not in time order.
+	Derived bool `json:"derived,omitempty"`
 }
 
 // RestoringTopic is the topic that a TopicRestore fills.

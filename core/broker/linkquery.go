@@ -78,24 +78,16 @@ func (p *Partitions) answerSink(ctx context.Context, topic string) (a linkquery.
 	return a, nil
 }
 
-// Count returns the number of partitions of a topic or view that the caller has just read; 0 if it was deleted.
-func (p *Partitions) Count(name string) int32 {
-	t, _, err := p.b.writer.Source(name)
-	if err != nil {
-		return 0
-	}
-	return t.Meta.Partitions
-}
-
-// AliasDigest returns linkquery.Answer.AliasDigest for a topic that the caller may read, or linkquery.UnknownAliases.
-func (p *Partitions) AliasDigest(ctx context.Context, name string) uint64 {
+// Original describes a topic or view that the caller has just read. It has no partitions if that was deleted.
+func (p *Partitions) Original(ctx context.Context, name string) linkquery.Original {
+	o := linkquery.Original{AliasDigest: linkquery.UnknownAliases}
 	t, _, err := p.b.writer.Source(name)
 	if err != nil || p.b.guard.AllowSource(ctx, auth.Read, name) != nil {
-		return linkquery.UnknownAliases
+		return o
 	}
-	report, err := p.aliases.Of(ctx, p.b.writer.Loader, t.Meta)
-	if err != nil {
-		return linkquery.UnknownAliases
+	o.Partitions, o.Fed = t.Meta.Partitions, p.b.derivations.Manager.Fed(t.Meta, t.Replicas)
+	if report, err := p.aliases.Of(ctx, p.b.writer.Loader, t.Meta); err == nil {
+		o.AliasDigest = report.Digest
 	}
-	return report.Digest
+	return o
 }

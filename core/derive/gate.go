@@ -54,7 +54,7 @@ func (g *gate) admit(ctx context.Context, t *task, f partition.Fetched) (_ parti
 				return f, false, nil
 			}
 		}
-		if open, err = (linkedTime{t}).admits(ctx, source, f, until); !open {
+		if open, err = (linkedTime{t}).admits(ctx, source); !open {
 			return f, false, err
 		}
 	}

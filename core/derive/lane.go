@@ -55,6 +55,9 @@ func (o *Options) inflowOf(topic *metadata.Topic, number int32, known partition.
 	in := streamtime.Inflow{
 		End: known.End, Fed: known.Fed, Feeders: derivationsOf(known.Origins), Produced: streamtime.Unknown, ProducedAgo: streamtime.Forever,
 	}
+	if topic != nil && topic.Fed && topic.Link == nil { // until then, its original has the watermark
+		in.Fed = true
+	}
 	if topic != nil && slices.ContainsFunc(declared, isPipeline) { // the partition takes routes for producers
 		in.Produced, in.ProducedAgo = o.Flow.Lanes.Produced(topic.ID, number)
 	} else if !known.ProducedAt.IsZero() {

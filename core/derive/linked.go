@@ -2,6 +2,7 @@ package derive
 
 import (
 	"context"
+	"iter"
 	"maps"
 	"slices"
 	"sync"
@@ -26,7 +27,7 @@ func (g graph) Origins(of streamtime.Upstream, timeout time.Duration) (map[int32
 	if !linked {
 		return nil, false
 	}
-	lanes, _ := g.options.Flow.LinkLanes(topic, timeout)
+	lanes := g.options.Flow.LinkLanes(topic, timeout)
 	origins := make(map[int32]streamtime.Origin, len(lanes))
 	for number, l := range lanes {
 		origins[number] = l.Origin
@@ -67,6 +68,20 @@ func (e *exportTrackers) get(g graph, key exportKey) *streamtime.Tracker {
 	return t.Tracker
 }
 
+// Fed reports whether derivations or routes fill a topic or its original, or have written to one of some replicas.
+func (m *Manager) Fed(topic *metadata.Topic, replicas iter.Seq2[int32, *partition.Partition]) bool {
+	image := m.options.Loader.Image()
+	if !hasWatermarks(image) {
+		return false
+	}
+	for _, p := range replicas {
+		if p.Inflow().Fed {
+			return true
+		}
+	}
+	return topic.Fed || len(graph{m}.feeders(image, &metadata.Derivation{Topic: topic.Name})) > 0
+}
+
 // Lanes answers linkquery.Question.IdleTimeout for the partitions of a topic that this broker leads.
 func (m *Manager) Lanes(ctx context.Context, topic *metadata.Topic, led map[int32]*partition.Partition, timeout time.Duration) (lanes []linkquery.Lane) {
 	o, g := &m.options, graph{m}
@@ -95,7 +110,7 @@ func (m *Manager) Lanes(ctx context.Context, topic *metadata.Topic, led map[int3
 
 // relayedLanes is Lanes for a topic that is itself a copy, and so has the offsets of its original.
 func (m *Manager) relayedLanes(topic *metadata.Topic, led map[int32]*partition.Partition, timeout time.Duration) (lanes []linkquery.Lane) {
-	original, _ := m.options.Flow.LinkLanes(topic, timeout)
+	original := m.options.Flow.LinkLanes(topic, timeout)
 	for number, p := range led {
 		l, known := original[number]
 		if !known && (original == nil || len(original) > 0) {

@@ -21,7 +21,7 @@ type FlowOptions struct {
 	// LinkCurrent returns the latest period in which a linked partition has kept up with its source; zero for none.
 	LinkCurrent func(t *metadata.Topic, number int32) (since, until time.Time)
 	// LinkLanes is link.Lanes.Get.
-	LinkLanes func(t *metadata.Topic, idleTimeout time.Duration) (lanes map[int32]linkquery.Lane, pending bool)
+	LinkLanes func(t *metadata.Topic, idleTimeout time.Duration) map[int32]linkquery.Lane
 	// NoteRoutes proposes the command.
 	NoteRoutes func(context.Context, metadata.NoteRoutes) error
 	// SinceDelay returns the time since the broker last delayed the writes to a partition.

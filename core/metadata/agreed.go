@@ -51,7 +51,7 @@ type AgreeVersion struct {
 // agreedSince is the agreed version that commands need, by their version, where it is not FirstVersion. A
 // command that is new, or of a new version, gets a line, and the first such one after a release a new KnownVersion.
 var agreedSince = map[string]map[int]int{
-	"create_topic":          {2: 2, 3: 3, 4: 7, 5: 8, 6: 12, 7: 13, 8: 14},
+	"create_topic":          {2: 2, 3: 3, 4: 7, 5: 8, 6: 12, 7: 13, 8: 14, 9: 15},
 	"alter_topic":           {2: 2, 3: 3, 4: 7, 5: 8, 6: 12, 7: 13, 8: 15},
 	"set_pipeline":          {2: 2, 3: 2, 4: 3, 5: 4, 6: 7, 7: 8, 8: 9, 9: 11, 10: 15},
 	"delete_pipeline":       {2: 2},

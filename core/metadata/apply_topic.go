@@ -45,6 +45,7 @@ func (c CreateTopic) apply(next *Image, at time.Time) (Result, error) {
 		Assignments: assignments,
 		Link:        link,
 		Restoring:   c.Restoring,
+		Fed:         c.Fed,
 	}
 	next.nextTopic++
 	next.putTopic(t)
@@ -98,8 +99,9 @@ func (c AlterTopic) apply(next *Image, at time.Time) (Result, error) {
 			return Result{}, err
 		}
 	}
-	t.Aliases = old.Aliases.with(c.Aliases)
-	if t.Partitions == old.Partitions && t.Replication == old.Replication && maps.Equal(t.Config, old.Config) && t.Aliases == old.Aliases {
+	t.Aliases, t.Fed = old.Aliases.with(c.Aliases, at), old.Fed || c.Fed
+	sameOrigin := t.Aliases == old.Aliases && t.Fed == old.Fed
+	if t.Partitions == old.Partitions && t.Replication == old.Replication && maps.Equal(t.Config, old.Config) && sameOrigin {
 		return Result{Topic: old}, nil
 	}
 	if t.Partitions > old.Partitions {

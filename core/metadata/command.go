@@ -43,6 +43,7 @@ type CreateTopic struct {
 	Tiered bool `json:"tiered,omitempty"`
 	// Restoring creates a topic that clients can neither read nor write until FinishRestore. See Topic.Restoring.
 	Restoring string `json:"restoring,omitempty"`
+	Fed       bool   `json:"fed,omitempty"` // as in Topic
 }
 
 // AlterTopic changes a topic. Partitions may only grow (0: unchanged); a null value in Config resets the
@@ -67,6 +68,7 @@ type AlterTopic struct {
 	Followers []string `json:"followers,omitempty"`
 	// Aliases is a report of the link's source.
 	Aliases *FieldAliases `json:"aliases,omitempty"`
+	Fed     bool          `json:"fed,omitempty"` // sets Topic.Fed
 }
 
 // DeleteTopic removes a topic and its write pipeline. It is refused while anything else names it.
@@ -249,12 +251,12 @@ func Kind(c Command) string {
 func (c CreateTopic) kind() (string, int) {
 	return "create_topic", max(since(2, setsSecond(c.Config)), since(3, len(c.Replicas) > 0 || setsThird(c.Config)),
 		since(4, c.Extended), since(5, c.Extended && (setsSubject(c.Config) || setsAppendTime(c.Config))), since(6, c.Link != nil),
-		since(7, c.Tiered), since(8, c.Restoring != ""))
+		since(7, c.Tiered), since(8, c.Restoring != ""), since(9, c.Fed))
 }
 func (c AlterTopic) kind() (string, int) {
 	return "alter_topic", max(since(2, setsSecond(c.Config)), since(3, len(c.Replicas) > 0 || c.Replication != 0 || setsThird(c.Config)),
 		since(4, c.Extended), since(5, c.Extended && (setsSubject(c.Config) || setsAppendTime(given(c.Config)))), since(6, c.Linked != 0),
-		since(7, c.Tiered), since(8, len(c.Ends)+len(c.Followers) > 0 || c.Aliases != nil))
+		since(7, c.Tiered), since(8, len(c.Ends)+len(c.Followers) > 0 || c.Aliases != nil || c.Fed))
 }
 func (DeleteTopic) kind() (string, int)  { return "delete_topic", 1 }
 func (AddModule) kind() (string, int)    { return "add_module", 1 }

@@ -56,6 +56,9 @@ type Topic struct {
 	PromotedFrom uint64     `json:"promoted_from,omitempty"`
 	// Aliases is set by the link, and stays after a promotion. It needs FlowVersion.
 	Aliases *FieldAliases `json:"aliases,omitempty"`
+	// Fed means that the topic is a copy of one that derivations or routes have filled, so its records are not in time order.
+	// It stays after a promotion or a restore, and needs FlowVersion.
+	Fed bool `json:"fed,omitempty"`
 	// Restoring names the backup and topic that are being copied into this topic; empty once FinishRestore is applied.
 	// It needs CustodyVersion.
 	Restoring string `json:"restoring,omitempty"`

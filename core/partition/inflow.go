@@ -1,6 +1,7 @@
 package partition
 
 import (
+	"maps"
 	"math"
 	"slices"
 	"time"
@@ -37,6 +38,15 @@ func (p *Partition) Inflow() Inflow {
 		}
 	}
 	return in
+}
+
+// WasFed returns Inflow.Fed for a Capture.State.
+func WasFed(state []byte) (bool, error) {
+	s, err := decodeState(state)
+	if err != nil {
+		return false, err
+	}
+	return slices.ContainsFunc(slices.Collect(maps.Values(s.positions)), Position.feeds), nil
 }
 
 // feeds reports whether the position was written with derived records. A task's position in its source has a plan.

@@ -132,10 +132,7 @@ func (f *fetcher) store(ctx context.Context, cur *cursor, p *fetched, at time.Ti
 	if err := refused("serve the partition", p.ErrorCode); err != nil {
 		return err // open finds the reason of OFFSET_OUT_OF_RANGE
 	}
-	if err := f.checkGrowth(cur.TopicID, p); err != nil {
-		return err
-	}
-	if err := f.followAliases(ctx, cur.TopicID, p); err != nil {
+	if err := f.followOriginal(ctx, cur.TopicID, p); err != nil {
 		return err
 	}
 	c := newConverter(f.Unpack, p, cur.end, cur.note)

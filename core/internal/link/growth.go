@@ -2,11 +2,9 @@ package link
 
 import (
 	"context"
-	"encoding/binary"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/internal/transforms/linkquery"
@@ -79,17 +77,10 @@ func (s *survey) grow(ctx context.Context, t *metadata.Topic) error {
 }
 
 // checkGrowth refuses the records of a response if the original has partitions that the copy lacks.
-func (l *Link) checkGrowth(id metadata.TopicID, p *fetched) error {
-	count := linkquery.Tagged(&p.UnknownTags)
-	if len(count) < 4 {
-		return nil
-	}
+func (l *Link) checkGrowth(id metadata.TopicID, partitions int32) error {
 	l.hasGrowth.Store(true)
-	if t := l.Local.Image().TopicByID(id); t != nil && int32(binary.BigEndian.Uint32(count)) > t.Partitions {
+	if t := l.Local.Image().TopicByID(id); t != nil && partitions > t.Partitions {
 		return errcode.New(errcode.RemoteFailed, "the source has added partitions; the copy continues when it has them too: %w", kerr.LeaderNotAvailable)
 	}
 	return nil
 }
-
-// askForCounts makes a Wasmill source add the partition count of its topic to each partition of the response.
-func askForCounts(q *kmsg.FetchRequest) { q.UnknownTags.Set(linkquery.Tag, []byte{}) }

@@ -42,8 +42,8 @@ type lanesEntry struct {
 }
 
 // Get returns the latest lanes of a topic's original, by partition. They are empty if the source reports none, and nil if
-// it has not responded yet. pending means that a newer result is on its way.
-func (ls *Lanes) Get(topic metadata.TopicID, idleTimeout time.Duration) (lanes map[int32]linkquery.Lane, pending bool) {
+// it has not responded yet.
+func (ls *Lanes) Get(topic metadata.TopicID, idleTimeout time.Duration) map[int32]linkquery.Lane {
 	e, done := ls.request(lanesKey{topic, idleTimeout})
 	if done != nil {
 		select {
@@ -53,14 +53,14 @@ func (ls *Lanes) Get(topic metadata.TopicID, idleTimeout time.Duration) (lanes m
 	}
 	ls.mu.Lock()
 	defer ls.mu.Unlock()
-	lanes, pending = maps.Clone(e.lanes), ls.refresh != nil && e.failed.IsZero()
+	lanes := maps.Clone(e.lanes)
 	if time.Since(e.askedAt) > lanesLast {
 		for number, l := range lanes {
 			l.Quiet, l.Stalled = 0, true
 			lanes[number] = l
 		}
 	}
-	return lanes, pending
+	return lanes
 }
 
 func (ls *Lanes) request(key lanesKey) (_ *lanesEntry, done <-chan struct{}) {

@@ -77,7 +77,7 @@ type Link struct {
 	schemas *schemas
 	// hasGrowth means that the source has shown that it reports the boundaries of added partitions.
 	hasGrowth atomic.Bool
-	aliases   aliasUpdates
+	updates   topicUpdates
 }
 
 // New does not connect yet. The caller must call Close.

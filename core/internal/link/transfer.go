@@ -63,7 +63,7 @@ func (t *transfer) release() {
 func fetchRequest(from map[*cursor]int64, size int32) *kmsg.FetchRequest {
 	q := kmsg.NewPtrFetchRequest()
 	q.MaxWaitMillis, q.MinBytes, q.MaxBytes, q.IsolationLevel = int32(fetchWait.Milliseconds()), 1, size, readCommitted
-	askForCounts(q)
+	askForOriginals(q)
 	// The source fills its response in order, and exceeds the limits only for the first batch.
 	cursors := slices.Collect(maps.Keys(from))
 	rand.Shuffle(len(cursors), func(i, j int) { cursors[i], cursors[j] = cursors[j], cursors[i] })

@@ -35,14 +35,17 @@ func (a *Aliases) Add(versions []Version, route Route, keepsTypes bool) {
 		if !p.Compares || !keepsTypes {
 			continue
 		}
-		change, err := plainUnitChange(p, sources, versions)
-		if a.err = cmp.Or(err, a.err); change != nil {
-			a.noteUnit(p, change)
-		}
+		history, err := unitHistory(versions, sources)
+		a.err = cmp.Or(err, a.err)
+		a.noteUnits(p, history)
 	}
 }
 
-func (a *Aliases) noteUnit(p *Path, change *unitChange) {
+func (a *Aliases) noteUnits(p *Path, history []FieldUnits) {
+	change := plainUnitChange(p, history)
+	if change == nil {
+		return
+	}
 	if a.units == nil {
 		a.units = map[*Path]*unitChange{}
 	}

@@ -10,12 +10,13 @@ import (
 
 // Alias says that a field of plain JSON, with all that it contains, can have another path. It lets a cluster follow
 // renames without the schemas and stages that have made the JSON. An Alias without a Path has only the Doubt that the
-// list is incomplete. One without Other has the Doubt that the time unit of the field has changed.
+// list is incomplete. One without Other has Versions, in which the time unit of the field differs.
 type Alias struct {
-	Path     []string `json:"path,omitempty"`
-	Other    []string `json:"other,omitempty"`
-	Doubt    string   `json:"doubt,omitempty"`     // see candidate
-	MaskOnly bool     `json:"mask_only,omitempty"` // it applies only to redactions
+	Path     []string     `json:"path,omitempty"`
+	Other    []string     `json:"other,omitempty"`
+	Doubt    string       `json:"doubt,omitempty"`     // see candidate
+	MaskOnly bool         `json:"mask_only,omitempty"` // it applies only to redactions
+	Versions []FieldUnits `json:"versions,omitempty"`
 }
 
 // anyMapKey stands for every key of a map in an Alias.
@@ -24,7 +25,7 @@ const anyMapKey = "\x00"
 // AliasList collects the aliases of all fields, whereas Aliases collects those of some paths. The zero value is ready.
 type AliasList struct {
 	found map[string]Alias // by aliasKey
-	units map[string]Alias // those without Other, by aliasKey
+	units map[string]Alias // those with Versions, by path and versions
 	err   error
 }
 
@@ -50,38 +51,34 @@ func (l *AliasList) Add(versions []Version, route Route, keepsTypes bool) {
 	}
 }
 
-// addUnits does not know when the stages behind the link were configured. It assumes the time of the last deletion of a version,
-// so that every later change counts.
 func (l *AliasList) addUnits(versions []Version, route Route) {
 	var times [][]string
-	since := int64(1) // 0 would stand for the latest version
 	for _, v := range versions {
-		times, since = append(times, v.Schema.fieldPaths().times...), max(since, v.Deleted)
+		times = append(times, v.Schema.fieldPaths().times...)
 	}
 	for _, keys := range distinct(times) {
-		p := Path{Text: pathText(keys), Readings: [][]string{keys}, Compares: true, Since: since}
-		change, err := plainUnitChange(&p, []Path{p}, versions)
-		if l.err = cmp.Or(l.err, err); change != nil {
-			l.addUnit(Alias{Path: keys, Doubt: change.err.Error()}, route)
+		history, err := unitHistory(versions, []Path{comparedPath(keys)})
+		if l.err = cmp.Or(l.err, err); history != nil {
+			l.addUnit(Alias{Path: keys, Versions: history}, route)
 		}
 	}
 }
 
 func (l *AliasList) addUnit(change Alias, route Route) {
 	for _, keys := range route.targets([][]string{change.Path}) {
-		if !change.changesUnit(route.Sources([]Path{{Readings: [][]string{keys}, Compares: true}})) {
+		if !change.changesUnit(route.Sources([]Path{comparedPath(keys)})) {
 			continue
 		}
 		if l.units == nil {
 			l.units = map[string]Alias{}
 		}
-		l.units[aliasKey(keys, nil)] = Alias{Path: keys, Doubt: change.Doubt}
+		l.units[fmt.Sprintf("%q %v", keys, change.Versions)] = Alias{Path: keys, Versions: change.Versions}
 	}
 }
 
 // changesUnit reports whether the alias says that a compared field among sources has another time unit.
 func (a Alias) changesUnit(sources []Path) bool {
-	return len(a.Path) > 0 && a.Other == nil && slices.ContainsFunc(sources, func(p Path) bool {
+	return a.Versions != nil && slices.ContainsFunc(sources, func(p Path) bool {
 		return p.Compares && slices.ContainsFunc(p.Readings, a.isFor)
 	})
 }
@@ -216,8 +213,10 @@ func (a *Aliases) AddKnown(known []Alias, route Route, keepsTypes bool) {
 	for i := range a.Paths {
 		p := &a.Paths[i]
 		sources := route.Sources([]Path{*p})
-		if at := slices.IndexFunc(known, func(k Alias) bool { return k.changesUnit(sources) }); at >= 0 && keepsTypes {
-			a.noteUnit(p, &unitChange{err: &RenameError{known[at].Doubt}})
+		for _, alias := range known {
+			if keepsTypes && alias.changesUnit(sources) {
+				a.noteUnits(p, alias.Versions)
+			}
 		}
 		for _, source := range sources {
 			for _, keys := range source.Readings {

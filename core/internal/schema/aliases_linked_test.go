@@ -81,15 +81,25 @@ func TestListedUnitChangeFailsAComparison(t *testing.T) {
 			`{"name":"day","type":{"type":"int","logicalType":"date"}}]}`)})
 	}
 	stay := Route{{Moves: []Move{Stay}}}
-	var source, relay AliasList
-	source.Add(versions, Route{{Moves: []Move{{To: []string{"row"}, From: [][]string{{}}}}}}, true)
-	relay.AddKnown(source.List(), stay, true)
 	for _, c := range []struct {
 		path            string
+		since, deleted  int64 // when the stage was configured, and the first version deleted
 		compares, fails bool
-	}{{"row.at", true, true}, {"row.at", false, false}, {"row.day", true, false}} {
+	}{
+		{"row.at", 50, 0, true, true},
+		{"row.at", 150, 0, true, true},
+		{"row.at", 50, 200, true, true},
+		{"row.at", 150, 200, true, false},
+		{"row.at", 250, 200, true, false},
+		{"row.at", 50, 0, false, false},
+		{"row.day", 50, 0, true, false},
+	} {
+		versions[0].Deleted = c.deleted
+		var source, relay AliasList
+		source.Add(versions, Route{{Moves: []Move{{To: []string{"row"}, From: [][]string{{}}}}}}, true)
+		relay.AddKnown(source.List(), stay, true)
 		p, _ := ParsePath(c.path)
-		p.Compares = c.compares
+		p.Compares, p.Since = c.compares, c.since
 		aliases := Aliases{Paths: []Path{p}}
 		aliases.AddKnown(relay.List(), stay, true)
 		var err error
@@ -99,10 +109,5 @@ func TestListedUnitChangeFailsAComparison(t *testing.T) {
 		if (err != nil) != c.fails || c.fails && !strings.Contains(err.Error(), "timestamp-micros") {
 			t.Errorf("%+v: got %v from %v", c, err, relay.List())
 		}
-	}
-	versions[0].Deleted = 200
-	var later AliasList
-	if later.Add(versions, stay, true); later.List() != nil {
-		t.Errorf("after the deletion of the old version: %v", later.List())
 	}
 }

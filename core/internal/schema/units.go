@@ -51,11 +51,11 @@ func referenceOf(versions []Version, since int64) int {
 }
 
 // possibleVersions returns the indexes of the versions that plain JSON can have been made from, for a stage that was
-// configured at a time. It omits the earlier versions of unknown age, for which the stage has never been checked.
+// configured at a time. If the age of its version is unknown, it omits the earlier ones, for which the stage has never been checked.
 func possibleVersions(versions []Version, since int64) (indexes []int) {
 	reference := referenceOf(versions, since)
 	for i, v := range versions {
-		if i == reference || v.Deleted == 0 && (i > reference || v.Registered != 0) {
+		if i == reference || v.Deleted == 0 && (i > reference || v.Registered != 0 || versions[reference].Registered != 0) {
 			indexes = append(indexes, i)
 		}
 	}
@@ -169,23 +169,76 @@ func restoreTime(dst, text []byte, shown, own string) (_, rest []byte, err error
 	return append(dst, rescaled(n, shown, own).FloatString(0)...), rest, nil
 }
 
-// plainUnitChange returns the unitChange of a path in plain JSON, which does not show its version, or nil if all possible
-// versions agree on the unit. sources are the path's origins in those versions.
-func plainUnitChange(p *Path, sources []Path, versions []Version) (*unitChange, error) {
+// FieldUnits has the time units of a field in one Version. It is an alias, so that the metadata can have an identical type.
+type FieldUnits = struct {
+	Units      []string `json:"units,omitempty"`
+	Registered int64    `json:"registered_ms,omitempty"`
+	Deleted    int64    `json:"deleted_ms,omitempty"`
+}
+
+// unitHistory returns the units that the compared ones among some paths have in each version, or nil if they never differ.
+func unitHistory(versions []Version, sources []Path) ([]FieldUnits, error) {
 	sources = slices.DeleteFunc(slices.Clone(sources), func(source Path) bool { return !source.Compares })
-	var first []string
-	for _, at := range possibleVersions(versions, p.Since) {
+	history := make([]FieldUnits, len(versions))
+	for at, v := range versions {
 		found, err := findIn(versions, at, sources)
 		if err != nil {
 			return nil, err
 		}
-		if units := unitsOf(found...); first == nil {
-			first = units
-		} else if units != nil && !slices.Equal(units, first) {
-			return &unitChange{err: &RenameError{fmt.Sprintf("field %.200q is %s in one version and %s in another; compare it before it "+
-				"becomes plain JSON, or delete the version whose records are gone and change the stage's configuration",
-				p.Text, strings.Join(first, " or "), strings.Join(units, " or "))}}, nil
+		history[at] = FieldUnits{unitsOf(found...), v.Registered, v.Deleted}
+	}
+	if _, other := differingUnits(history); other == nil {
+		return nil, nil
+	}
+	return history, nil
+}
+
+// differingUnits returns the first units in a history, and the first that differ from them, if any.
+func differingUnits(history []FieldUnits) (first, other []string) {
+	for _, v := range history {
+		if first == nil {
+			first = v.Units
+		} else if v.Units != nil && !slices.Equal(v.Units, first) {
+			return first, v.Units
 		}
 	}
-	return nil, nil
+	return first, nil
+}
+
+// plainUnitChange returns the unitChange of a path in plain JSON, which does not show its version, or nil if all possible
+// versions agree on the unit.
+func plainUnitChange(p *Path, history []FieldUnits) *unitChange {
+	versions := make([]Version, len(history))
+	for i, v := range history {
+		versions[i] = Version{Registered: v.Registered, Deleted: v.Deleted}
+	}
+	var possible []FieldUnits
+	for _, at := range possibleVersions(versions, p.Since) {
+		possible = append(possible, history[at])
+	}
+	first, other := differingUnits(possible)
+	if other == nil {
+		return nil
+	}
+	return &unitChange{err: &RenameError{fmt.Sprintf("field %.200q is %s in one version and %s in another; compare it before it "+
+		"becomes plain JSON, or delete the version whose records are gone and change the stage's configuration",
+		p.Text, strings.Join(first, " or "), strings.Join(other, " or "))}}
+}
+
+// HasTimes reports whether a field has a time unit.
+func (s *Schema) HasTimes() bool { return s.fieldPaths().times != nil }
+
+// ChangedUnit returns the path of a field whose time unit differs from that in an earlier version, or "".
+func (s *Schema) ChangedUnit(earlier *Schema) string {
+	for _, keys := range distinct(s.fieldPaths().times) {
+		history, err := unitHistory([]Version{{Schema: earlier}, {Schema: s}}, []Path{comparedPath(keys)})
+		if history != nil || err != nil {
+			return pathText(keys)
+		}
+	}
+	return ""
+}
+
+func comparedPath(keys []string) Path {
+	return Path{Text: pathText(keys), Readings: [][]string{keys}, Compares: true}
 }

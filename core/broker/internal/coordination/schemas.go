@@ -26,7 +26,7 @@ func NewSchemas(h *Host, memory *admission.Schemas) *Schemas {
 	svc.topic = catalog.SchemasTopic
 	svc.start = func(p *partition.Partition, _ *slog.Logger) *registry.Registry {
 		r := registry.New(p)
-		r.Recoveries, r.Memory, r.Upgraded = h.Recoveries, memory, svc.upgraded
+		r.Recoveries, r.Memory, r.Upgraded, r.Upgrade = h.Recoveries, memory, svc.upgraded, svc.upgrade
 		return r
 	}
 	svc.question = func(r *registry.Request) remote.Question {
@@ -65,6 +65,19 @@ func (svc *Schemas) Ask(ctx context.Context, r *registry.Request) (*registry.Ans
 }
 
 func (svc *Schemas) upgraded() bool { return svc.Meta.Image().AgreedVersion() >= metadata.FlowVersion }
+
+// upgrade implements registry.Registry.Upgrade. Without any stage, a version of unknown age is rightly older than all of them.
+func (svc *Schemas) upgrade(ctx context.Context, field string) error {
+	_, err := svc.Changes.Propose(ctx, metadata.AgreeVersion{Version: metadata.FlowVersion})
+	if !errcode.Is(err, errcode.UnsupportedVersion) {
+		return err
+	}
+	if image := svc.Meta.Image(); len(image.Pipelines())+len(image.Views())+len(image.Derivations()) == 0 {
+		return nil
+	}
+	return registry.Refuse(registry.NotPermitted, "The schema changes the time unit of field %.200q, which stages detect only from format "+
+		"version %d; upgrade all brokers, run 'wasmill cluster finalize', and retry.", field, metadata.FlowVersion)
+}
 
 // create is open for a topic with one partition, as ids and references span all subjects.
 func (svc *Schemas) create(ctx context.Context) (*catalog.TopicState, error) {

@@ -124,7 +124,7 @@ func (s *Service) SourceDepends(ctx context.Context, t *metadata.Topic, w linkqu
 }
 
 // Lanes is link.Lanes.Get for a linked topic.
-func (s *Service) Lanes(t *metadata.Topic, idleTimeout time.Duration) (lanes map[int32]linkquery.Lane, pending bool) {
+func (s *Service) Lanes(t *metadata.Topic, idleTimeout time.Duration) map[int32]linkquery.Lane {
 	return s.board(t.Link.ID).Lanes.Get(t.ID, idleTimeout)
 }
 

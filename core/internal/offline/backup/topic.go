@@ -12,6 +12,8 @@ import (
 
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/flow"
+	"github.com/wasmill/wasmill/core/internal/transforms/flows"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/partition"
 	"github.com/wasmill/wasmill/core/record"
@@ -98,6 +100,9 @@ func (r *Repository) RestoreTopic(ctx context.Context, m *Manifest, o TopicOptio
 	if image.Topic(schemasTopic) != nil && !o.WithoutSchemas {
 		begin.SchemasOf = m.ClusterID
 	}
+	if begin.Derived, err = r.wasFed(ctx, image, t, part); err != nil {
+		return nil, err
+	}
 	created, err := o.Target.BeginRestore(ctx, begin)
 	if err != nil {
 		return nil, err
@@ -125,6 +130,26 @@ func (r *Repository) RestoreTopic(ctx context.Context, m *Manifest, o TopicOptio
 		return nil, fmt.Errorf("the restore of topic %s did not finish%s: %w", spec.Name, remedy, err)
 	}
 	return result, nil
+}
+
+// wasFed reports whether derivations or routes have filled a topic, or its original.
+func (r *Repository) wasFed(ctx context.Context, image *metadata.Image, t *metadata.Topic, part *Manifest) (bool, error) {
+	routes := func(e flow.Edge) bool { return e.From.Kind == flow.Pipeline }
+	if t.Fed || slices.ContainsFunc(flows.Of(image).Writers(t.Name), routes) { // a partition takes routes for producers
+		return true, nil
+	}
+	for _, p := range part.Partitions {
+		state, err := r.read(ctx, nil, p.State)
+		if err != nil {
+			return false, err
+		}
+		if fed, err := partition.WasFed(state); err != nil { // the checksum was right
+			return false, fmt.Errorf("%w: %w", ErrNewer, err)
+		} else if fed {
+			return true, nil
+		}
+	}
+	return false, nil
 }
 
 func (o TopicOptions) spec(t *metadata.Topic) api.TopicSpec {

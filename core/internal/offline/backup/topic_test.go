@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker"
@@ -18,6 +19,7 @@ import (
 	"github.com/wasmill/wasmill/core/record"
 	"github.com/wasmill/wasmill/core/record/recordtest"
 	"github.com/wasmill/wasmill/core/replica/replicatest"
+	"github.com/wasmill/wasmill/plugins"
 	"github.com/wasmill/wasmill/raftstore/log"
 	"github.com/wasmill/wasmill/raftstore/vfs"
 	client "github.com/wasmill/wasmill/sdk/client/go"
@@ -249,5 +251,43 @@ func TestRestoreTopicKeepsADecidedTransaction(t *testing.T) {
 	must(r.RestoreTopic(ctx, m, TopicOptions{Target: broker.NewBackups(s.broker), Topic: "t", As: "u"}))(t)
 	if got, want := s.records(t, "u", 0), s.records(t, "t", 0); !slices.Equal(got, want) {
 		t.Errorf("restored %q, want %q", got, want)
+	}
+}
+
+// The derivation is deleted before the backup, so only the partition shows that it has merged the records.
+func TestAWindowOnARestoredTopicCountsMergedRecords(t *testing.T) {
+	ctx, s, r := t.Context(), serve(t, t.TempDir()), repository(vfs.NewMem())
+	derive := func(source, output, module, config string) {
+		must(s.PutModule(ctx, module, must(plugins.Module(module))(t)))(t)
+		stages := []api.Stage{{Module: module, Config: []byte(config)}}
+		spec := api.DerivationSpec{Topic: source, Output: output, Stages: stages}
+		_, _, err := s.broker.PutDerivation(ctx, output, spec, nil)
+		must(0, err)(t)
+	}
+	await := func(topic string, count int) {
+		replicatest.Await(t, topic+" is filled", func() bool { return len(s.records(t, topic, 0)) >= count })
+	}
+	must(s.broker.CreateTopic(ctx, api.TopicSpec{Name: "in", Partitions: 2}))(t)
+	must(s.broker.CreateTopic(ctx, api.TopicSpec{Name: "counts", Partitions: 1}))(t)
+	derive("in", "t", "filter", `{"keep":"value.v exists"}`)
+	now := time.Now().UnixMilli()
+	for number := range int32(2) {
+		for minute := range int64(3) {
+			in := record.Record{Key: []byte("k"), Value: []byte(`{"v":1}`), Timestamp: now + minute*time.Minute.Milliseconds()}
+			must(s.broker.ProduceRecords(ctx, "in", []broker.InputRecord{{Record: in, Partition: number}}))(t)
+		}
+		await("t", 3*int(number+1))
+	}
+	must(0, s.broker.DeleteDerivation(ctx, "t", nil))(t)
+	m := must(r.Create(ctx, s.options))(t).Manifest
+	must(r.RestoreTopic(ctx, m, TopicOptions{Target: broker.NewBackups(s.broker), Topic: "t", As: "u"}))(t)
+
+	derive("u", "counts", "aggregate", `{"size":"1m"}`)
+	await("counts", 2)
+	fetched := must(s.Fetch(ctx, client.FetchRequest{Partitions: []client.FetchFrom{{Topic: "counts"}}}))(t)
+	for _, total := range recordtest.ValuesOf(t, fetched.Partitions[0].Batches) {
+		if !strings.Contains(total, `"count":2`) {
+			t.Errorf("a window has %s, want both records", total)
+		}
 	}
 }

@@ -31,6 +31,9 @@ type Registry struct {
 	// Upgraded, unless nil, reports whether all brokers respect leases and keep the Lifetime of a version. Set it before
 	// the first request.
 	Upgraded func() bool
+	// Upgrade, unless nil, makes Upgraded true before a version that changes a time unit is registered. Stages could not tell
+	// otherwise whether they were configured for it. Set it before the first request.
+	Upgrade func(ctx context.Context, field string) error
 
 	leases    leases
 	log       *statelog.Log[*change]
@@ -101,6 +104,20 @@ func (r *Registry) carryOut(waiting []*change, write func([]statelog.Record) err
 	return nil
 }
 
+// submit repeats a change after the upgrade that it needs.
+func (r *Registry) submit(c *change) error {
+	c.mayUpgrade = r.Upgrade != nil
+	var unit unitChange
+	if err := r.log.Submit(c); err != nil || !errors.As(c.err, &unit) {
+		return err
+	}
+	if c.err = r.Upgrade(c.ctx, unit.field); c.err != nil {
+		return nil
+	}
+	c.mayUpgrade = false
+	return r.log.Submit(c)
+}
+
 func (r *Registry) upgraded() bool { return r.Upgraded != nil && r.Upgraded() }
 
 // Serve carries out a request. A read sees every change that was acknowledged before it.
@@ -112,7 +129,7 @@ func (r *Registry) Serve(ctx context.Context, request *Request) (*Answer, error)
 		return c.finish(err)
 	}
 	if request.Op.Changes() {
-		if err := r.log.Submit(c); err != nil {
+		if err := r.submit(c); err != nil {
 			return nil, err
 		}
 		if err := r.log.Confirm(); err != nil && (c.err != nil || c.s == r.state.Load()) {

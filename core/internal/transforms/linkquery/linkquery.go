@@ -3,6 +3,7 @@
 package linkquery
 
 import (
+	"encoding/binary"
 	"slices"
 	"time"
 
@@ -26,6 +27,33 @@ func Tagged(tags interface{ Each(func(uint32, []byte)) }) (value []byte) {
 
 // UnknownAliases is the digest in the response to a fetch if the source cannot list its aliases now.
 const UnknownAliases = ^uint64(0)
+
+// Original describes a topic in each of its partitions in the response to a fetch, as of after the records were read.
+type Original struct {
+	Partitions  int32
+	AliasDigest uint64 // as in Answer, or UnknownAliases
+	Fed         bool   // as in metadata.Topic, for a copy
+}
+
+const originalBytes = 13
+
+// Encode returns the value of the field Tag.
+func (o Original) Encode() []byte {
+	b := binary.BigEndian.AppendUint32(make([]byte, 0, originalBytes), uint32(o.Partitions))
+	b = binary.BigEndian.AppendUint64(b, o.AliasDigest)
+	if o.Fed {
+		return append(b, 1)
+	}
+	return append(b, 0)
+}
+
+// DecodeOriginal returns false if the field is from a source that does not describe its topics.
+func DecodeOriginal(field []byte) (Original, bool) {
+	if len(field) < originalBytes {
+		return Original{}, false
+	}
+	return Original{int32(binary.BigEndian.Uint32(field)), binary.BigEndian.Uint64(field[4:]), field[12]&1 != 0}, true
+}
 
 // maxHops bounds the links that a question passes.
 const maxHops = 16

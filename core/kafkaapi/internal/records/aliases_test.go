@@ -2,6 +2,8 @@ package records_test
 
 import (
 	"encoding/binary"
+	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/wasmill/wasmill/core/api"
@@ -9,36 +11,49 @@ import (
 	"github.com/wasmill/wasmill/core/internal/schema"
 	"github.com/wasmill/wasmill/core/internal/schema/registry"
 	"github.com/wasmill/wasmill/core/kafkaapi/internal/kafkatest"
+	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/record"
+	"github.com/wasmill/wasmill/core/replica/replicatest"
 	"github.com/wasmill/wasmill/plugins"
 )
 
-// putAvro registers a schema with one string, and writes a value of it that is "x".
-func (s *linkSite) putAvro(topic, field string) {
-	s.t.Helper()
-	answer, err := broker.NewSchemas(s.Broker).Serve(s.t.Context(), &registry.Request{
+// register registers a record with one field for the values of a topic.
+func (s *linkSite) register(topic, field string) (*registry.Answer, error) {
+	return broker.NewSchemas(s.Broker).Serve(s.t.Context(), &registry.Request{
 		Op: registry.Register, Subject: topic + "-value",
-		Definition: schema.Definition{Text: `{"type":"record","name":"R","fields":[{"type":"string",` + field + `}]}`},
+		Definition: schema.Definition{Text: `{"type":"record","name":"R","fields":[{` + field + `}]}`},
 	})
+}
+
+// putAvro registers a schema with one field, and writes a value of it.
+func (s *linkSite) putAvro(topic, field, encoded string) {
+	s.t.Helper()
+	answer, err := s.register(topic, field)
 	kafkatest.Must(s.t, err)
-	value := append(binary.BigEndian.AppendUint32([]byte{0}, uint32(answer.Versions[0].ID)), "\x02x"...)
+	value := append(binary.BigEndian.AppendUint32([]byte{0}, uint32(answer.Versions[0].ID)), encoded...)
 	_, err = s.ProduceRecords(s.t.Context(), topic, []broker.InputRecord{{Record: record.Record{Value: value, Timestamp: linkEpoch}}})
+	kafkatest.Must(s.t, err)
+}
+
+// toJSON creates the topic raw, and derives its values as plain JSON into the topic plain.
+func (s *linkSite) toJSON() {
+	s.t.Helper()
+	s.topic("raw", 1, "delete")
+	s.topic("plain", 1, "delete")
+	wasm, err := plugins.Module("pass")
+	kafkatest.Must(s.t, err)
+	_, _, err = s.PutModule(s.t.Context(), "pass", wasm)
+	kafkatest.Must(s.t, err)
+	spec := api.DerivationSpec{Topic: "raw", Output: "plain", Stages: []api.Stage{{Module: "pass", Encode: "json"}}}
+	_, _, err = s.PutDerivation(s.t.Context(), "plain", spec, nil)
 	kafkatest.Must(s.t, err)
 }
 
 func TestARenamedFieldInPlainJSONCrossesTwoLinks(t *testing.T) {
 	t.Parallel()
 	a, b, c := startSite(t, 1), startSite(t, 1), startSite(t, 1)
-	a.topic("raw", 1, "delete")
-	a.topic("plain", 1, "delete")
-	a.putAvro("raw", `"name":"email"`)
-	wasm, err := plugins.Module("pass")
-	kafkatest.Must(t, err)
-	_, _, err = a.PutModule(t.Context(), "pass", wasm)
-	kafkatest.Must(t, err)
-	toJSON := api.DerivationSpec{Topic: "raw", Output: "plain", Stages: []api.Stage{{Module: "pass", Encode: "json"}}}
-	_, _, err = a.PutDerivation(t.Context(), "plain", toJSON, nil)
-	kafkatest.Must(t, err)
+	a.toJSON()
+	a.putAvro("raw", `"type":"string","name":"email"`, "\x02x")
 	b.link("a", a, "plain")
 	c.link("b", b, "plain")
 	const mask, masked = `{"mask":["email"]}`, "[redacted]"
@@ -46,12 +61,62 @@ func TestARenamedFieldInPlainJSONCrossesTwoLinks(t *testing.T) {
 		s.derive("plain", "masked", "redact", mask, 0)
 		s.want("masked", masked)
 	}
-	a.putAvro("raw", `"name":"mail","aliases":["email"]`)
+	a.putAvro("raw", `"type":"string","name":"mail","aliases":["email"]`, "\x02x")
 	b.want("masked", masked, masked)
 	c.want("masked", masked, masked)
 
-	_, err = broker.Links{Broker: c.Broker}.Promote(t.Context(), "b", api.LinkPromotion{Force: true})
+	_, err := broker.Links{Broker: c.Broker}.Promote(t.Context(), "b", api.LinkPromotion{Force: true})
 	kafkatest.Must(t, err)
 	c.derive("plain", "found", "filter", `{"keep":"value.email exists"}`, 0)
 	c.want("found", `"email"`, `"mail"`)
+}
+
+func timeIn(unit string) string {
+	return `"name":"at","type":{"type":"long","logicalType":"timestamp-` + unit + `"}`
+}
+
+// The source is a new cluster, whose registry does not store the times of versions yet.
+func TestAChangedTimeUnitHoldsALinkedFilterUntilItChanges(t *testing.T) {
+	t.Parallel()
+	a, b := startSite(t, 1), startSite(t, 1)
+	a.toJSON()
+	a.putAvro("raw", timeIn("millis"), "\x04")
+	b.link("a", a, "plain")
+	b.derive("plain", "recent", "filter", `{"keep":"value.at > 1"}`, 0)
+	b.want("recent", `"at":2`)
+	a.putAvro("raw", timeIn("micros"), "\x06")
+	_, err := broker.NewSchemas(a.Broker).Serve(t.Context(), &registry.Request{Op: registry.DeleteVersion, Subject: "raw-value", Version: 1})
+	kafkatest.Must(t, err)
+	a.putAvro("raw", timeIn("micros"), "\x08")
+	b.want("plain", `"at":2`, `"at":3`, `"at":4`)
+
+	replicatest.Await(t, "the filter fails", func() bool {
+		if got := b.values("recent"); len(got) > 1 {
+			t.Fatalf("microseconds were compared with milliseconds: %q", got)
+		}
+		d, err := b.Derivation(t.Context(), "recent")
+		return err == nil && strings.Contains(fmt.Sprint(d.Progress), "timestamp-micros")
+	})
+	b.derive("plain", "recent", "filter", `{"keep":"value.at > 3"}`, 0)
+	b.pause("recent", false)
+	b.want("recent", `"at":2`, `"at":4`)
+}
+
+func TestAHeldClusterRefusesAChangedTimeUnitIfItHasStages(t *testing.T) {
+	t.Parallel()
+	hold := func(o *broker.Options) { o.HoldFormatVersion = metadata.FlowVersion - 1 }
+	s := &linkSite{Node: kafkatest.Start(t, kafkatest.Options{Brokers: 1, Change: hold}).Nodes[0], t: t}
+	accept := func(topic, field string) {
+		t.Helper()
+		_, err := s.register(topic, field)
+		kafkatest.Must(t, err)
+	}
+	accept("unread", timeIn("millis"))
+	accept("unread", timeIn("micros"))
+	s.toJSON()
+	accept("raw", timeIn("millis"))
+	accept("raw", timeIn("millis")+`,"doc":"when"`)
+	if _, err := s.register("raw", timeIn("micros")); err == nil || !strings.Contains(err.Error(), "cluster finalize") {
+		t.Errorf("another unit: %v", err)
+	}
 }

@@ -2,11 +2,9 @@ package records
 
 import (
 	"context"
-	"encoding/binary"
 	"encoding/json"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -34,7 +32,7 @@ func (h *handlers) answerLink(ctx context.Context, question []byte, out *kmsg.Li
 // aliasWait bounds the delay that an unavailable schema registry adds to a link's fetch.
 const aliasWait = 3 * time.Second
 
-// describeTopics tells a link the partition counts and the aliases that the topics had after they were read.
+// describeTopics tells a link how the topics were after they were read.
 func (f *fetching) describeTopics(ctx context.Context) {
 	if linkquery.Tagged(&f.q.UnknownTags) == nil {
 		return
@@ -48,7 +46,7 @@ func (f *fetching) describeTopics(ctx context.Context) {
 		}
 		topic := f.req.Partitions[i].Topic
 		if fields[topic] == nil {
-			fields[topic] = binary.BigEndian.AppendUint64(kbin.AppendInt32(nil, f.partitions.Count(topic)), f.partitions.AliasDigest(ctx, topic))
+			fields[topic] = f.partitions.Original(ctx, topic).Encode()
 		}
 		out.UnknownTags.Set(linkquery.Tag, fields[topic])
 	}

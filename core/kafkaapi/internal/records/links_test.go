@@ -208,6 +208,29 @@ func TestAWindowOnALinkedTopicFollowsNewWritersInTheSource(t *testing.T) {
 	b.want("direct", `"count":1`, `"count":2`, `"count":1`, `"count":3`)
 }
 
+// Neither window can ask the source whether derivations have merged the records.
+func TestAWindowCountsMergedRecordsWithoutTheSource(t *testing.T) {
+	t.Parallel()
+	a, b := startSite(t, 1), startSite(t, 1)
+	a.topic("in", 2, "delete")
+	a.copy("in", "merged")
+	a.put("in", 0, 1, 0, linkMinute, 2*linkMinute)
+	a.want("merged", "", "", "")
+	a.put("in", 1, 1, 0, linkMinute, 2*linkMinute)
+	b.link("a", a, "merged")
+	b.want("merged", "", "", "", "", "", "")
+
+	_, err := broker.Connectors{Broker: b.Broker}.Alter(t.Context(), api.KindLink, "a", api.ConnectorChange{Paused: new(true)}, nil)
+	kafkatest.Must(t, err)
+	b.derive("merged", "paused", "aggregate", `{"size":"1m"}`, api.IdleTimeoutOff)
+	b.awaitReport("paused", "link")
+	_, err = broker.Links{Broker: b.Broker}.Promote(t.Context(), "a", api.LinkPromotion{Force: true})
+	kafkatest.Must(t, err)
+	b.derive("merged", "promoted", "aggregate", `{"size":"1m"}`, api.IdleTimeoutOff)
+	b.want("paused", `"count":2`, `"count":2`)
+	b.want("promoted", `"count":2`, `"count":2`)
+}
+
 // The key moves between two of the old partitions, and the older record has the greater timestamp.
 func TestALinkCopiesTheBoundaryOfAddedPartitions(t *testing.T) {
 	t.Parallel()
