@@ -13,7 +13,11 @@ func checkFlows(t *testing.T, c *client.Client) {
 	res, err := c.ProduceRecords(ctx, "logins", []client.JSONRecord{client.NewJSONRecord(nil, []byte(`{"user":"ann"}`))})
 	succeed(t, err)
 	succeed(t, res.Err())
+	_, err = c.AlterDerivation(ctx, "picky", client.DerivationChange{Skip: &client.RecordSkip{Offset: 1, DeadLetterTopic: "appeals-dead"}})
+	succeed(t, err)
 	_, err = CaughtUp(ctx, c)
 	succeed(t, err)
 	expectValues(t, c, "login-counts", `{"count":1}`, `{"count":2}`, `{"count":3}`)
+	expectValues(t, c, "appeals-dead", `{"n":1}`, `{"n":2}`)
+	expectValues(t, c, "shop-appeals", `{"shop":"a"}`)
 }

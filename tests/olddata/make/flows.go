@@ -37,3 +37,18 @@ func grownTable(ctx context.Context, c *client.Client) error {
 		price(0, "2000", "5"), errorOf(c.AlterTopic(ctx, "tariffs", client.TopicChange{Partitions: 2})), price(1, "1000", "7"),
 		createTopic(ctx, c, "quotes", `{"item":1}`), errorOf(c.PutView(ctx, "priced", "quotes", []client.Stage{join})))
 }
+
+// skippedRecord stores a derivation that has skipped one record into a dead-letter topic, and has paused at the next.
+func skippedRecord(ctx context.Context, c *client.Client) error {
+	spec := client.DerivationSpec{Topic: "appeals", Output: "shop-appeals", Stages: []client.Stage{needsShop(client.OnErrorPause, "")}}
+	pausesAt := func(offset int64) error {
+		return await(func() (bool, error) {
+			d, err := c.Derivation(ctx, "picky")
+			return err == nil && d.PausedRecord != nil && d.PausedRecord.Offset == offset, err
+		})
+	}
+	skip := client.DerivationChange{Skip: &client.RecordSkip{DeadLetterTopic: "appeals-dead"}}
+	return errors.Join(createTopic(ctx, c, "appeals", `{"n":1}`, `{"n":2}`, `{"shop":"a"}`), createTopic(ctx, c, "shop-appeals"),
+		createTopic(ctx, c, "appeals-dead"), errorOf(c.PutDerivation(ctx, "picky", spec)),
+		pausesAt(0), errorOf(c.AlterDerivation(ctx, "picky", skip)), pausesAt(1))
+}
