@@ -175,6 +175,10 @@ func indirect(s *secured) map[string]struct {
 			s.check(third(s.PutDerivation(s.admin, "e", api.DerivationSpec{Topic: "raw", Output: "out", Stages: commands}, nil)))
 			return second(s.AlterDerivation(ctx, "e", api.DerivationChange{StartFrom: "earliest"}, nil))
 		}},
+		"skip": {[]string{"alter derivation e", "read topic raw", "write topic dead"}, func(ctx context.Context) error {
+			s.check(third(s.PutDerivation(s.admin, "e", api.DerivationSpec{Topic: "raw", Output: "out", Stages: commands}, nil)))
+			return second(s.AlterDerivation(ctx, "e", api.DerivationChange{Skip: &api.RecordSkip{DeadLetterTopic: "dead"}}, nil))
+		}},
 		"queue": {[]string{"alter queue q", "read topic raw", "write topic dead"}, func(ctx context.Context) error {
 			return third(s.PutQueue(ctx, "q", api.QueueSpec{Topic: "raw", DeadLetterTopic: "dead"}, broker.OffsetSpec{}))
 		}},
@@ -218,7 +222,8 @@ func TestEachIndirectPermissionIsNeeded(t *testing.T) {
 				t.Errorf("%s without %q: %v", name, missing, err)
 			}
 		}
-		if err := c.do(user(c.needs)); err != nil && (name != "commit" || denied(err)) { // "m" is no member
+		refused := name == "commit" || name == "skip" // "m" is no member, and "e" is not paused
+		if err := c.do(user(c.needs)); err != nil && (!refused || denied(err)) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
