@@ -92,6 +92,32 @@ func (s *site) settle() {
 	})
 }
 
+// place moves each partition of a topic with one replica to a broker id.
+func (s *site) place(topic string, brokers ...int32) {
+	s.t.Helper()
+	moves := kmsg.AlterPartitionAssignmentsRequestTopic{Topic: topic}
+	for number, id := range brokers {
+		moves.Partitions = append(moves.Partitions, kmsg.AlterPartitionAssignmentsRequestTopicPartition{Partition: int32(number), Replicas: []int32{id}})
+	}
+	q := kmsg.NewPtrAlterPartitionAssignmentsRequest()
+	q.Topics = append(q.Topics, moves)
+	resp := must(s.askKafka(q))(s.t).(*kmsg.AlterPartitionAssignmentsResponse)
+	if resp.ErrorCode != 0 || slices.ContainsFunc(resp.Topics[0].Partitions, func(p kmsg.AlterPartitionAssignmentsResponseTopicPartition) bool {
+		return p.ErrorCode != 0
+	}) {
+		s.t.Fatalf("move the partitions of %s: %+v", topic, resp)
+	}
+	for i := range s.brokers {
+		c := s.client(i)
+		replicatest.Await(s.t, topic+" is in place", func() bool {
+			described, err := c.Topic(s.t.Context(), topic)
+			cluster, unknown := c.Cluster(s.t.Context())
+			return err == nil && unknown == nil && len(cluster.Moves) == 0 &&
+				slices.EqualFunc(described.State, brokers, func(p client.PartitionState, id int32) bool { return p.Leader == fmt.Sprint(id) })
+		})
+	}
+}
+
 // shell runs a command on the machine of a broker.
 func (s *site) shell(i int, command string) (string, error) {
 	b := s.brokers[i]

@@ -248,6 +248,10 @@ func TestStateAfterRecovery(t *testing.T) {
 	must(k.c.CreateTopic(deadline(t), client.TopicSpec{Name: "visits", Partitions: 3, Replication: 1}))(t)
 	topic(t, k.c, "counts", 1)
 	k.put(countStage)
+	k.caughtUp() // so the changelog exists
+	const lostSource, lostChangelog = 2, 0
+	s.place("visits", 1, 2, 3)
+	s.place(firstChangelog, 3, 1, 2)
 	count := func(partition int32, want string) {
 		k.visit(partition, "a=.", "a="+want)
 		k.expectState(partition, map[string]string{"a": want})
@@ -255,14 +259,6 @@ func TestStateAfterRecovery(t *testing.T) {
 	for partition := range int32(3) {
 		count(partition, "1")
 		count(partition, "2")
-	}
-	onThird := func(name string) int32 {
-		state := must(k.c.Topic(deadline(t), name))(t).State
-		return int32(slices.IndexFunc(state, func(p client.PartitionState) bool { return p.Leader == "3" }))
-	}
-	lostSource, lostChangelog := onThird("visits"), onThird(firstChangelog)
-	if lostSource == lostChangelog || lostSource < 0 || lostChangelog < 0 {
-		t.Skipf("broker 3 has partition %d of the source and %d of the changelog", lostSource, lostChangelog)
 	}
 	s.recoverWithoutThird(0, 1, 2)
 	k.c = s.client(0)

@@ -147,7 +147,7 @@ func planAddPartitions(g *generator) *change {
 			_, err := r.client.AlterTopic(r.ctx, t.name, client.TopicChange{Partitions: partitions})
 			return err
 		})
-		t.partitions, t.grown = partitions, true
+		t.partitions, t.grownAt = partitions, r.now()
 	}}
 }
 

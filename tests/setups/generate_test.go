@@ -36,9 +36,9 @@ type topic struct {
 	results    bool      // it holds the results of windows, not events
 	encoding   *encoding // nil if it has the format of the set-up
 
-	log   [][]record // all records that were read, by partition
-	fresh []record   // those of this round
-	grown bool       // partitions were added in this round
+	log     [][]record // all records that were read, by partition
+	fresh   []record   // those of this round
+	grownAt tick       // by when partitions were last added in this round, or 0
 }
 
 func (t *topic) compacted() bool { return t.config["cleanup.policy"] == "compact" }

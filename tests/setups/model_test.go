@@ -118,14 +118,14 @@ func (t *trial) choose(n int) int {
 
 func (t *trial) note(o outcome) { t.outcome = max(t.outcome, o) }
 
-// overtaken reports whether a row with a new key may be omitted, because a compacted topic has a newer one. After an addition
-// of partitions, a row can be newer whatever its timestamp.
+// overtaken reports whether a row with a new key may be omitted, because a compacted topic has a newer one. A row from after
+// an addition of partitions is newer than one from before it, whatever its timestamp.
 func (t *trial) overtaken(to *topic, m message) bool {
 	if t.node.place != inDerivation || !to.compacted() || !strings.HasPrefix(m.Key, "shop") {
 		return false
 	}
 	return slices.ContainsFunc(slices.Concat(to.log...), func(r record) bool {
-		return r.Key == m.Key && r.Time != m.Time && (r.Time > m.Time || r.Time == replayTime || t.node.source.grown)
+		return r.Key == m.Key && r.Time != m.Time && (r.Time > m.Time || r.Time == replayTime || t.input.from < t.node.source.grownAt)
 	})
 }
 
@@ -337,7 +337,7 @@ func (c *comparison) reportMismatch(in *input, trials []*trial) {
 
 // checkPlace checks the partition of an output, and its order among the outputs with the same key.
 func (c *comparison) checkPlace(in *input, o output, r record) {
-	if o.Key != in.Key && !o.topic.grown && r.partition != partitionOf(o.Key, o.topic.partitions) {
+	if o.Key != in.Key && o.topic.grownAt == 0 && r.partition != partitionOf(o.Key, o.topic.partitions) {
 		c.report(checkOrder, "partition %d is not that of the key of %v", r.partition, o)
 	}
 	key := fmt.Sprintln(in.partition, in.replayed, o.topic.name, in.Key, o.Key)
@@ -345,7 +345,7 @@ func (c *comparison) checkPlace(in *input, o output, r record) {
 	switch {
 	case !ok:
 	case last.partition != r.partition:
-		if !o.topic.grown && !c.node.source.grown {
+		if o.topic.grownAt == 0 && c.node.source.grownAt == 0 {
 			c.report(checkOrder, "key %s of %s moves from partition %d to %d", o.Key, o.topic.name, last.partition, r.partition)
 		}
 	case r.offset > last.offset:

@@ -218,7 +218,7 @@ func (r *run) play(round *round) {
 		n.versions, n.replayed = n.versions[len(n.versions)-1:], nil
 	}
 	for _, t := range r.topics {
-		t.fresh, t.grown = nil, false
+		t.fresh, t.grownAt = nil, 0
 	}
 }
 
