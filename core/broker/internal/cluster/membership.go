@@ -172,7 +172,7 @@ func (ms *Membership) awaitMembership(ctx context.Context) error {
 			"broker's peer address, and that either no broker has a certificate or all have one for their address", "peer", ms.Options.Address)
 	}).Stop()
 	image := ms.Meta.Image()
-	stored := ms.isMember(image)
+	stored := ms.isMember(image) && len(ms.Options.Others) == 0 // else it may have come from the leader already
 	for !ms.isMember(image) {
 		next, err := ms.nextImage(ctx, image)
 		if err != nil {
