@@ -140,8 +140,14 @@ func (svc *Derivations) group(ctx context.Context, c *metadata.PutDerivation) er
 	if err != nil || source == nil { // the command reports a missing topic
 		return err
 	}
+	stateful := c.Stateful
+	if g.Image.AgreedVersion() < metadata.WatermarkVersion { // the command cannot list them
+		if stateful, err = svc.statefulModules(ctx, *c); err != nil {
+			return err
+		}
+	}
 	a, err := g.analyze(ctx, c.Topic, c.Output, stages, func(s metadata.Stage) bool {
-		return slices.Contains(c.Stateful, metadata.ModuleRef(s.Module, s.Version))
+		return slices.Contains(stateful, metadata.ModuleRef(s.Module, s.Version))
 	})
 	if err != nil {
 		return err

@@ -22,8 +22,10 @@ import (
 
 var uniqueValues = api.Stage{Module: "unique", Config: json.RawMessage(`{"by":"value","within":"1d"}`)}
 
-func newGroupingSandbox(t *testing.T) sandbox {
-	s := newSandbox(t, brokertest.Start(t, broker.Options{}), "out")
+func newGroupingSandbox(t *testing.T) sandbox { return groupingSandboxWith(t, broker.Options{}) }
+
+func groupingSandboxWith(t *testing.T, o broker.Options) sandbox {
+	s := newSandbox(t, brokertest.Start(t, o), "out")
 	brokertest.MakeTopic(t, s.Broker, "in", 2)
 	wasm, err := plugins.Module("unique")
 	s.check(err)
@@ -64,6 +66,14 @@ func TestExistingDerivationKeepsItsGroupsUntilAReplay(t *testing.T) {
 	_, err = s.AlterDerivation(t.Context(), "out", api.DerivationChange{StartFrom: api.StartEarliest}, nil)
 	s.check(err)
 	expect(false, "a", "b")
+}
+
+func TestAHeldClusterRefusesGroupsThatSpanPartitions(t *testing.T) {
+	for _, held := range []int{metadata.StateVersion, metadata.FlowVersion - 1} {
+		s := groupingSandboxWith(t, broker.Options{HoldFormatVersion: held})
+		_, _, err := s.PutDerivation(t.Context(), "out", api.DerivationSpec{Topic: "in", Output: "out", Stages: []api.Stage{uniqueValues}}, nil)
+		brokertest.WantError(t, err, errcode.UnsupportedVersion)
+	}
 }
 
 func TestUpdateThatRegroupsState(t *testing.T) {
