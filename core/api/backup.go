@@ -1,6 +1,9 @@
 package api
 
-import "time"
+import (
+	"encoding/json"
+	"time"
+)
 
 // BackupSession is a consistent cut of the cluster that brokers keep readable for a backup.
 type BackupSession struct {
@@ -14,6 +17,8 @@ type BackupSession struct {
 	Partitions []BackupPartition `json:"partitions"`
 	// Directories tell the cluster from a file copy, which has the same id.
 	Directories []BackupDirectory `json:"directories,omitempty"`
+	// Aliases has, by topic, the renamed fields and changed time units of its plain JSON. A TopicRestore passes them on.
+	Aliases map[string]json.RawMessage `json:"aliases,omitempty"`
 }
 
 // BackupDirectory is the data directory of a broker that takes part in a BackupSession.
@@ -41,6 +46,8 @@ type TopicRestore struct {
 	SchemasOf string `json:"schemas_of,omitempty"`
 	// Derived means that derivations or routes have written records of the topic, which are then not in time order.
 	Derived bool `json:"derived,omitempty"`
+	// Aliases is the topic's element of BackupSession.Aliases.
+	Aliases json.RawMessage `json:"aliases,omitempty"`
 }
 
 // RestoringTopic is the topic that a TopicRestore fills.

@@ -242,7 +242,7 @@ func (a *assembly) startBackups() {
 	a.backups = backup.New(&backup.Service{
 		ID: a.id, Peers: a.member.Peers, Directory: a.member.Directory, Catalog: a.catalog, Image: a.meta.Image,
 		Refresh: a.fresh.Refresh, ReadModule: a.files.Get,
-		Topics: a.topics, FS: a.opts.FS, DataDir: a.dir.Root(), Logger: a.logger,
+		Topics: a.topics, Loader: a.loader, FS: a.opts.FS, DataDir: a.dir.Root(), Logger: a.logger,
 	})
 	a.tasks.Go(func() { a.backups.Run(a.ctx) })
 }

@@ -6,7 +6,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/wasmill/wasmill/core/broker/internal/catalog"
 	"github.com/wasmill/wasmill/core/broker/internal/shape"
+	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/flow"
 	"github.com/wasmill/wasmill/core/internal/security/auth"
 	"github.com/wasmill/wasmill/core/internal/transforms/flows"
@@ -46,6 +48,9 @@ func (p *Partitions) Answer(ctx context.Context, name string, q linkquery.Questi
 		a.Depends = b.tables.Copies.Depends(ctx, t.Name, *q.Probe)
 	}
 	if q.IdleTimeout > 0 {
+		if err := p.trackRoutes(ctx, t); err != nil {
+			return a, err
+		}
 		led := maps.Collect(t.Replicas)
 		maps.DeleteFunc(led, func(_ int32, p *partition.Partition) bool { return !p.Leads() })
 		a.Lanes = b.derivations.Manager.Lanes(ctx, t.Meta, led, q.IdleTimeout)
@@ -66,6 +71,16 @@ func (p *Partitions) Answer(ctx context.Context, name string, q linkquery.Questi
 	}
 	a.Partitions = now.Partitions
 	return a, nil
+}
+
+// trackRoutes raises the format version to the one at which watermarks cover the routes of write pipelines, unless it is held.
+func (p *Partitions) trackRoutes(ctx context.Context, t *catalog.TopicState) error {
+	changes := p.b.writer.Changes
+	if !p.b.derivations.Manager.Fed(t.Meta, t.Replicas) || changes.AgreeIfKnown(ctx, metadata.FlowVersion) ||
+		!p.b.meta.Format().Permits(metadata.FlowVersion) {
+		return nil
+	}
+	return errcode.New(errcode.RequestTimedOut, "the watermark of topic %s needs format version %d; retry", t.Name, metadata.FlowVersion)
 }
 
 // answerSink tells a Kafka sink whether the records that it writes to a topic reach a sink of this cluster.

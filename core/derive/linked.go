@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/wasmill/wasmill/core/internal/transforms/flows"
 	"github.com/wasmill/wasmill/core/internal/transforms/linkquery"
 	"github.com/wasmill/wasmill/core/internal/transforms/streamtime"
 	"github.com/wasmill/wasmill/core/metadata"
@@ -70,16 +71,12 @@ func (e *exportTrackers) get(g graph, key exportKey) *streamtime.Tracker {
 
 // Fed reports whether derivations or routes fill a topic or its original, or have written to one of some replicas.
 func (m *Manager) Fed(topic *metadata.Topic, replicas iter.Seq2[int32, *partition.Partition]) bool {
-	image := m.options.Loader.Image()
-	if !hasWatermarks(image) {
-		return false
-	}
 	for _, p := range replicas {
 		if p.Inflow().Fed {
 			return true
 		}
 	}
-	return topic.Fed || len(graph{m}.feeders(image, &metadata.Derivation{Topic: topic.Name})) > 0
+	return flows.Fed(m.options.Loader.Image(), topic)
 }
 
 // Lanes answers linkquery.Question.IdleTimeout for the partitions of a topic that this broker leads.

@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// FieldAliases has the other names of fields in the plain JSON of a linked topic, as its source has reported them. It never
-// changes once it belongs to an image.
+// FieldAliases has the other names of fields in the plain JSON of a copied topic, as a link's source or a backup has reported
+// them. It never changes once it belongs to an image.
 type FieldAliases struct {
 	Digest uint64       `json:"digest,omitempty"` // identifies the source's latest report
 	List   []FieldAlias `json:"list,omitempty"`

@@ -58,6 +58,7 @@ func Apply(image *Image, e Entry) (*Image, Result, error) {
 		return image, result, nil
 	}
 	next.version++
+	History{image}.keepRoutes(&next)
 	next.history = History{image}.after(&next)
 	result.Version = next.version
 	return &next, result, nil

@@ -46,6 +46,7 @@ func (c CreateTopic) apply(next *Image, at time.Time) (Result, error) {
 		Link:        link,
 		Restoring:   c.Restoring,
 		Fed:         c.Fed,
+		Aliases:     c.Aliases,
 	}
 	next.nextTopic++
 	next.putTopic(t)

@@ -43,7 +43,9 @@ type CreateTopic struct {
 	Tiered bool `json:"tiered,omitempty"`
 	// Restoring creates a topic that clients can neither read nor write until FinishRestore. See Topic.Restoring.
 	Restoring string `json:"restoring,omitempty"`
-	Fed       bool   `json:"fed,omitempty"` // as in Topic
+	// Fed and Aliases are those of a restored Topic.
+	Fed     bool          `json:"fed,omitempty"`
+	Aliases *FieldAliases `json:"aliases,omitempty"`
 }
 
 // AlterTopic changes a topic. Partitions may only grow (0: unchanged); a null value in Config resets the
@@ -251,7 +253,7 @@ func Kind(c Command) string {
 func (c CreateTopic) kind() (string, int) {
 	return "create_topic", max(since(2, setsSecond(c.Config)), since(3, len(c.Replicas) > 0 || setsThird(c.Config)),
 		since(4, c.Extended), since(5, c.Extended && (setsSubject(c.Config) || setsAppendTime(c.Config))), since(6, c.Link != nil),
-		since(7, c.Tiered), since(8, c.Restoring != ""), since(9, c.Fed))
+		since(7, c.Tiered), since(8, c.Restoring != ""), since(9, c.Fed || c.Aliases != nil))
 }
 func (c AlterTopic) kind() (string, int) {
 	return "alter_topic", max(since(2, setsSecond(c.Config)), since(3, len(c.Replicas) > 0 || c.Replication != 0 || setsThird(c.Config)),

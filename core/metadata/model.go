@@ -54,10 +54,10 @@ type Topic struct {
 	// ConnectorVersion.
 	Link         *TopicLink `json:"link,omitempty"`
 	PromotedFrom uint64     `json:"promoted_from,omitempty"`
-	// Aliases is set by the link, and stays after a promotion. It needs FlowVersion.
+	// Aliases is set by a link or a restore, and stays after a promotion. It needs FlowVersion.
 	Aliases *FieldAliases `json:"aliases,omitempty"`
-	// Fed means that the topic is a copy of one that derivations or routes have filled, so its records are not in time order.
-	// It stays after a promotion or a restore, and needs FlowVersion.
+	// Fed means that the records are not in time order, although the flow does not show it: a deleted route has written some, or
+	// derivations or routes have filled the original of a linked, promoted or restored topic. It needs FlowVersion.
 	Fed bool `json:"fed,omitempty"`
 	// Restoring names the backup and topic that are being copied into this topic; empty once FinishRestore is applied.
 	// It needs CustodyVersion.

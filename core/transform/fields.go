@@ -79,7 +79,7 @@ func (s Spec) resource() flow.Node {
 	return flow.View.Named(s.Output)
 }
 
-// asksToReinterpret reports whether the next stage may encode the stage's output with types of another meaning.
+// asksToReinterpret reports whether the next stage may give the stage's output types of another meaning.
 func (s step) asksToReinterpret() bool { return s.plugin == "pass" && s.EncodesJSON() }
 
 // steps are the stages of one pipeline.

@@ -82,6 +82,7 @@ type position struct {
 	route   schema.Route
 	decoded bool                     // another pipeline turns those with a schema into plain JSON on the way
 	retyped bool                     // see serde.Origin
+	asIs    bool                     // the stage takes the times in copied topics as they are
 	former  []*metadata.FormerWriter // on the way; a record has passed each at most once
 	passed  []any                    // the points on the way, if the walk is for all fields
 }
@@ -93,6 +94,7 @@ func (p position) before(m schema.Mapping, decodes bool) position {
 
 // stageInput begins at a stage that follows earlier ones in a pipeline. What those decode, they follow themselves.
 func (w *originWalk) stageInput(spec Spec, earlier steps, at position) {
+	at.asIs = len(earlier) > 0 && earlier[len(earlier)-1].asksToReinterpret()
 	for _, s := range slices.Backward(earlier) {
 		at.retyped = at.retyped || s.SchemaID != 0
 		at = w.through(s, at)

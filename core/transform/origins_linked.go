@@ -11,12 +11,12 @@ import (
 	"github.com/wasmill/wasmill/core/metadata"
 )
 
-// linked notes the aliases that a link has copied with a topic.
+// linked notes the aliases that a link or a restore has copied with a topic.
 func (w *originWalk) linked(t *metadata.Topic, at position) {
 	if t.Aliases == nil || len(t.Aliases.List) == 0 {
 		return
 	}
-	o := serde.Origin{Subject: valueSubject(w.image, t.Name), Route: at.route, Retyped: at.retyped}
+	o := serde.Origin{Subject: valueSubject(w.image, t.Name), Route: at.route, Retyped: at.retyped || at.asIs}
 	for _, alias := range t.Aliases.List {
 		o.Known = append(o.Known, schema.Alias(alias))
 	}

@@ -10,7 +10,8 @@ import (
 	"github.com/wasmill/wasmill/wasm/abi"
 )
 
-// CheckSchemaDeletion refuses a permanent deletion after which a stage would miss a renamed field. It accepts any other request.
+// CheckSchemaDeletion refuses a permanent deletion after which a stage would miss a renamed field or a changed time unit.
+// It accepts any other request.
 func (l *Loader) CheckSchemaDeletion(ctx context.Context, r *registry.Request) error {
 	if !r.Permanent || r.Op != registry.DeleteVersion && r.Op != registry.DeleteSubject {
 		return nil
@@ -18,14 +19,14 @@ func (l *Loader) CheckSchemaDeletion(ctx context.Context, r *registry.Request) e
 	image := l.Image()
 	var readers []serde.Reader
 	for _, spec := range storedSpecs(image) {
-		all, _ := l.describeAll(ctx, image, spec.Stages) // a pipeline that cannot be loaded must not block the registry
+		all, _ := l.describeSpec(ctx, image, spec) // a pipeline that cannot be loaded must not block the registry
 		for i, s := range all {
 			for _, plain := range []bool{true, false} {
 				w := originWalk{ctx: ctx, loader: l, image: image, graph: flows.Of(image), paths: s.Paths, seen: map[string]bool{}}
 				w.stageInput(spec, all[:i], position{decoded: !plain}) // with decoded, every subject upstream is an origin
 				for _, o := range w.origins {
 					if o.Subject == r.Subject {
-						readers = append(readers, serde.Reader{Paths: s.Paths, Route: o.Route, Plain: plain})
+						readers = append(readers, serde.Reader{Paths: s.Paths, Route: o.Route, Plain: plain, Retyped: o.Retyped})
 					}
 				}
 			}
@@ -40,7 +41,7 @@ func (l *Loader) CheckSchemaDeletion(ctx context.Context, r *registry.Request) e
 	return l.schemas.CheckDeletion(ctx, r, readers)
 }
 
-// storedSpecs returns the place, topic and stages of each pipeline, view and derivation.
+// storedSpecs returns the place, name, topic and stages of each pipeline, view and derivation.
 func storedSpecs(image *metadata.Image) (all []Spec) {
 	for _, p := range image.Pipelines() {
 		for _, stages := range stagesOf(p) {
@@ -48,10 +49,10 @@ func storedSpecs(image *metadata.Image) (all []Spec) {
 		}
 	}
 	for _, v := range image.Views() {
-		all = append(all, Spec{Place: abi.PlaceView, Topic: v.Topic, Stages: v.Stages})
+		all = append(all, Spec{Place: abi.PlaceView, Topic: v.Topic, Output: v.Name, Stages: v.Stages})
 	}
 	for _, d := range image.Derivations() {
-		all = append(all, Spec{Place: abi.PlaceDerivation, Topic: d.Topic, Stages: d.Stages})
+		all = append(all, Spec{Place: abi.PlaceDerivation, Name: d.Name, Topic: d.Topic, Stages: d.Stages})
 	}
 	return all
 }

@@ -98,4 +98,24 @@ func (f *fieldFlow) rescaled() {
 		f.Fatal(err)
 	}
 	f.want("times-json", `{"at":5000}`, `filter,config={"keep":"value.at > 4000"}`)
+	err := registryOf(f.T, f.b).DeleteSchema(deadline(f.T), "times-value", 1, sr.HardDelete)
+	if err == nil || !strings.Contains(err.Error(), "time unit") {
+		f.Errorf("the deletion of the version that stages were configured for: %v", err)
+	}
+}
+
+// The flow that has made the JSON is not restored with it.
+func (f *fieldFlow) restored() {
+	f.write("saved", avroRecord("S", "mail", avroString, "at", avroMillis), `{"mail":"a","at":1}`)
+	f.write("saved", avroRecord("S", "em<mail", avroString, "at", avroMicros), `{"em":"b","at":2}`)
+	f.cli("topic", "create", "saved-json", "--partitions", "1")
+	f.cli("derive", "create", "saved-json", "--topic", "saved", "--output", "saved-json", "-s", "pass,encode=json")
+	awaitEnd(f.T, f.c, "saved-json", 0, 2)
+	backups := f.TempDir()
+	f.cli("backup", "create", backups)
+	f.cli("restore", backups, "--topic", "saved-json", "--as", "saved-copy")
+	f.want("saved-copy", `{"mail":"[redacted]","at":1} {"em":"[redacted]","at":2}`, maskPlainMail)
+	const recent = `filter,config={"keep":"value.at > 1"}`
+	f.want("saved-copy", "", recent)
+	f.want("saved-copy", `{"em":"b","at":2}`, "pass,encode=json", recent)
 }

@@ -114,6 +114,7 @@ func TestFieldsAreFollowed(t *testing.T) {
 	run("to their conversion behind a topic", f.convertedDownstream, "days")
 	run("to another time unit", f.rescaled, "times")
 	run("in versions that cannot be deleted", f.keptVersions, "versioned")
+	run("into a restored topic", f.restored, "saved")
 }
 
 func (f *fieldFlow) read() {

@@ -37,12 +37,12 @@ func (a *Aliases) Add(versions []Version, route Route, keepsTypes bool) {
 		}
 		history, err := unitHistory(versions, sources)
 		a.err = cmp.Or(err, a.err)
-		a.noteUnits(p, history)
+		a.noteUnits(p, history, deleteVersion)
 	}
 }
 
-func (a *Aliases) noteUnits(p *Path, history []FieldUnits) {
-	change := plainUnitChange(p, history)
+func (a *Aliases) noteUnits(p *Path, history []FieldUnits, remedy string) {
+	change := plainUnitChange(p, history, remedy)
 	if change == nil {
 		return
 	}

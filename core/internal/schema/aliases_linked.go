@@ -215,7 +215,7 @@ func (a *Aliases) AddKnown(known []Alias, route Route, keepsTypes bool) {
 		sources := route.Sources([]Path{*p})
 		for _, alias := range known {
 			if keepsTypes && alias.changesUnit(sources) {
-				a.noteUnits(p, alias.Versions)
+				a.noteUnits(p, alias.Versions, takeAsIs)
 			}
 		}
 		for _, source := range sources {

@@ -33,3 +33,30 @@ func LostName(paths []Path, route Route, versions, kept []Version, plain bool) (
 	}
 	return "", ""
 }
+
+// LostUnit returns a path whose stage would take another time unit for granted with only the kept versions, or "". The
+// arguments are those of LostName.
+func LostUnit(paths []Path, route Route, versions, kept []Version, plain bool) string {
+	for i := range paths {
+		p := &paths[i]
+		sources := route.Sources([]Path{*p})
+		history, _ := unitHistory(versions, sources) // a subject that is too large must be allowed to shrink
+		if !p.Compares || history == nil {
+			continue
+		}
+		var remaining []FieldUnits
+		for at, v := range versions {
+			if slices.Contains(kept, v) {
+				remaining = append(remaining, history[at])
+			}
+		}
+		was, will := referenceOf(versions, p.Since), referenceOf(kept, p.Since)
+		if plain && plainUnitChange(p, history, "") != nil && plainUnitChange(p, remaining, "") == nil {
+			return p.Text
+		}
+		if was >= 0 && will >= 0 && history[was].Units != nil && !slices.Equal(history[was].Units, remaining[will].Units) {
+			return p.Text
+		}
+	}
+	return ""
+}

@@ -205,9 +205,15 @@ func differingUnits(history []FieldUnits) (first, other []string) {
 	return first, nil
 }
 
+// The remedies for a changed time unit in plain JSON, and in a copy of it.
+const (
+	deleteVersion = "compare it before it becomes plain JSON, or delete the version whose records are gone and change the stage's configuration"
+	takeAsIs      = "once the records with the old unit are gone from this copy, put the stage pass,encode=json before the one that compares it"
+)
+
 // plainUnitChange returns the unitChange of a path in plain JSON, which does not show its version, or nil if all possible
 // versions agree on the unit.
-func plainUnitChange(p *Path, history []FieldUnits) *unitChange {
+func plainUnitChange(p *Path, history []FieldUnits, remedy string) *unitChange {
 	versions := make([]Version, len(history))
 	for i, v := range history {
 		versions[i] = Version{Registered: v.Registered, Deleted: v.Deleted}
@@ -220,9 +226,8 @@ func plainUnitChange(p *Path, history []FieldUnits) *unitChange {
 	if other == nil {
 		return nil
 	}
-	return &unitChange{err: &RenameError{fmt.Sprintf("field %.200q is %s in one version and %s in another; compare it before it "+
-		"becomes plain JSON, or delete the version whose records are gone and change the stage's configuration",
-		p.Text, strings.Join(first, " or "), strings.Join(other, " or "))}}
+	return &unitChange{err: &RenameError{fmt.Sprintf("field %.200q is %s in one version and %s in another; %s",
+		p.Text, strings.Join(first, " or "), strings.Join(other, " or "), remedy)}}
 }
 
 // HasTimes reports whether a field has a time unit.

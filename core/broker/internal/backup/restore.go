@@ -52,7 +52,14 @@ func (svc *Service) BeginRestore(ctx context.Context, r api.TopicRestore) (*api.
 			"here; if the topic's records have no schema ids, or this cluster has the same schemas, add --without-schemas")
 	}
 	if svc.Image().Topic(name) == nil {
-		if err := svc.Topics.CreatePlaced(ctx, svc.creation(r)); err != nil {
+		c := svc.creation(r)
+		if r.Aliases != nil {
+			c.Aliases = new(metadata.FieldAliases)
+			if err := json.Unmarshal(r.Aliases, &c.Aliases.List); err != nil {
+				return nil, errcode.New(errcode.InvalidRequest, "aliases must be those of a backup session: %w", err)
+			}
+		}
+		if err := svc.Topics.CreatePlaced(ctx, c); err != nil {
 			return nil, err
 		}
 	}

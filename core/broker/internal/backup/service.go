@@ -34,6 +34,7 @@ import (
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/internal/backoff"
 	"github.com/wasmill/wasmill/core/metadata"
+	"github.com/wasmill/wasmill/core/transform"
 	"github.com/wasmill/wasmill/raftstore/peer"
 	"github.com/wasmill/wasmill/raftstore/vfs"
 )
@@ -60,6 +61,7 @@ type Service struct {
 	// ReadModule returns the bytes of the module with a SHA-256 hash.
 	ReadModule func(ctx context.Context, hash string) ([]byte, error)
 	Topics     *admin.Topics
+	Loader     *transform.Loader
 	FS         vfs.FS
 	DataDir    string
 	Logger     *slog.Logger
@@ -250,8 +252,29 @@ func (svc *Service) cut(ctx context.Context, id string, limit time.Duration) (*a
 	if session.Directories, err = svc.directories(ctx, brokers); err != nil {
 		return nil, err
 	}
+	if session.Aliases, err = svc.aliases(ctx, image); err != nil {
+		return nil, err
+	}
 	session.Metadata, err = image.Encode()
 	return session, err
+}
+
+// aliases returns BackupSession.Aliases. The flow that shows them is not restored with a single topic.
+func (svc *Service) aliases(ctx context.Context, image *metadata.Image) (map[string]json.RawMessage, error) {
+	if !(metadata.History{Image: image}).MakesPlainJSON() {
+		return nil, nil
+	}
+	all, listers := map[string]json.RawMessage{}, new(transform.TopicAliases)
+	for _, t := range image.Topics() {
+		report, err := listers.Of(ctx, svc.Loader, t)
+		if err == nil && report.List != nil {
+			all[t.Name], err = json.Marshal(report.List)
+		}
+		if err != nil {
+			return nil, fmt.Errorf("list the renamed fields of topic %s: %w", t.Name, err)
+		}
+	}
+	return all, nil
 }
 
 // cover picks the capture of every partition of an image.

@@ -5,6 +5,7 @@ import (
 	"context"
 	"log/slog"
 	"slices"
+	"time"
 
 	"github.com/wasmill/wasmill/core/broker/internal/catalog"
 	"github.com/wasmill/wasmill/core/broker/internal/disk"
@@ -13,6 +14,7 @@ import (
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/raftstore/log"
+	"github.com/wasmill/wasmill/wasm/abi"
 )
 
 // Proposer changes the metadata.
@@ -93,6 +95,9 @@ func (p *Proposer) Propose(ctx context.Context, c metadata.Command) (metadata.Re
 			return metadata.Result{}, err
 		}
 	}
+	if p.endsRoutes(c) {
+		p.AgreeIfKnown(ctx, metadata.FlowVersion)
+	}
 	r, err := p.Meta.Propose(ctx, c)
 	if err == nil {
 		request.LogChange(ctx, p.Logger, c, r)
@@ -100,6 +105,17 @@ func (p *Proposer) Propose(ctx context.Context, c metadata.Command) (metadata.Re
 		request.LogCall(ctx, p.Logger, "change timed out and may have taken effect", "command", metadata.Kind(c))
 	}
 	return r, err
+}
+
+// endsRoutes reports whether a command removes a route that the current format version would forget.
+func (p *Proposer) endsRoutes(c metadata.Command) bool {
+	image := p.Meta.Image()
+	_, deletesTopic := c.(metadata.DeleteTopic)
+	if s := subjectOf(c); image.AgreedVersion() >= metadata.FlowVersion || !deletesTopic && (s.Name == "" || s.Place != abi.PlaceWrite) {
+		return false
+	}
+	next, _, err := metadata.Apply(image, metadata.Entry{At: time.Now(), Command: c})
+	return err == nil && metadata.History{Image: image}.EndedRoutes(next) != nil
 }
 
 // room refuses a command that the disk has no room for, or that needs more open files than there may be.

@@ -40,6 +40,8 @@ type Manifest struct {
 	// Copy and Directories tell the cluster from its file copies. Copy is metadata.Lineage.Copy.
 	Copy        uint64                `json:"copy,omitempty"`
 	Directories []api.BackupDirectory `json:"directories,omitempty"`
+	// Aliases is as in api.BackupSession.
+	Aliases map[string]json.RawMessage `json:"aliases,omitempty"`
 }
 
 // Partition is the backup of one partition.

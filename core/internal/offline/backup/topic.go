@@ -12,7 +12,6 @@ import (
 
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/errcode"
-	"github.com/wasmill/wasmill/core/flow"
 	"github.com/wasmill/wasmill/core/internal/transforms/flows"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/partition"
@@ -96,7 +95,7 @@ func (r *Repository) RestoreTopic(ctx context.Context, m *Manifest, o TopicOptio
 		return nil, err
 	}
 	spec := o.spec(t)
-	begin := api.TopicRestore{Source: m.ID + "/" + t.Name, Topic: spec}
+	begin := api.TopicRestore{Source: m.ID + "/" + t.Name, Topic: spec, Aliases: m.Aliases[t.Name]}
 	if image.Topic(schemasTopic) != nil && !o.WithoutSchemas {
 		begin.SchemasOf = m.ClusterID
 	}
@@ -134,8 +133,7 @@ func (r *Repository) RestoreTopic(ctx context.Context, m *Manifest, o TopicOptio
 
 // wasFed reports whether derivations or routes have filled a topic, or its original.
 func (r *Repository) wasFed(ctx context.Context, image *metadata.Image, t *metadata.Topic, part *Manifest) (bool, error) {
-	routes := func(e flow.Edge) bool { return e.From.Kind == flow.Pipeline }
-	if t.Fed || slices.ContainsFunc(flows.Of(image).Writers(t.Name), routes) { // a partition takes routes for producers
+	if flows.Fed(image, t) {
 		return true, nil
 	}
 	for _, p := range part.Partitions {

@@ -11,13 +11,14 @@ import (
 
 // Reader is a stage that follows fields in the versions of a subject; see schema.LostName.
 type Reader struct {
-	Paths []schema.Path
-	Route schema.Route
-	Plain bool
+	Paths   []schema.Path
+	Route   schema.Route
+	Plain   bool
+	Retyped bool // as in Origin
 }
 
-// CheckDeletion returns a *registry.Refusal if a request to delete versions permanently would hide a renamed field from one of
-// the readers of its subject.
+// CheckDeletion returns a *registry.Refusal if a request to delete versions permanently would hide a renamed field or a changed
+// time unit from one of the readers of its subject.
 func (c *Cache) CheckDeletion(ctx context.Context, r *registry.Request, readers []Reader) (refusal error) {
 	answer, err := c.Ask(ctx, &registry.Request{Op: registry.ListVersions, Subject: r.Subject, Deleted: true})
 	if err != nil {
@@ -41,6 +42,11 @@ func (c *Cache) CheckDeletion(ctx context.Context, r *registry.Request, readers 
 			if configured, other := schema.LostName(reader.Paths, reader.Route, versions[0], versions[1], reader.Plain); other != "" {
 				refusal = registry.Refuse(registry.NotPermitted, "A stage with the path %.200q would no longer find that field under "+
 					"the name %.200q; put that name into the stage first.", configured, other)
+				return
+			}
+			if path := schema.LostUnit(reader.Paths, reader.Route, versions[0], versions[1], reader.Plain); path != "" && !reader.Retyped {
+				refusal = registry.Refuse(registry.NotPermitted, "A stage with the path %.200q was configured for the time unit of a "+
+					"version that would be deleted; change the stage's configuration first.", path)
 				return
 			}
 		}

@@ -3,6 +3,7 @@ package flows
 
 import (
 	"runtime"
+	"slices"
 	"sync"
 	"weak"
 
@@ -27,4 +28,12 @@ func Of(image *metadata.Image) *flow.Graph {
 		}
 	}
 	return graph.(*flow.Graph)
+}
+
+// Fed reports whether the metadata shows that derivations or routes fill a topic or its original, or have done so. Its records
+// are then not in time order.
+func Fed(image *metadata.Image, t *metadata.Topic) bool {
+	return t.Fed || t.Link == nil && slices.ContainsFunc(Of(image).Writers(t.Name), func(e flow.Edge) bool {
+		return e.From.Kind == flow.Pipeline || e.From.Kind == flow.Derivation && !e.Possible
+	})
 }

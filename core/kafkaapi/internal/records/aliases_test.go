@@ -14,7 +14,6 @@ import (
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/record"
 	"github.com/wasmill/wasmill/core/replica/replicatest"
-	"github.com/wasmill/wasmill/plugins"
 )
 
 // register registers a record with one field for the values of a topic.
@@ -40,12 +39,9 @@ func (s *linkSite) toJSON() {
 	s.t.Helper()
 	s.topic("raw", 1, "delete")
 	s.topic("plain", 1, "delete")
-	wasm, err := plugins.Module("pass")
-	kafkatest.Must(s.t, err)
-	_, _, err = s.PutModule(s.t.Context(), "pass", wasm)
-	kafkatest.Must(s.t, err)
+	s.push("pass")
 	spec := api.DerivationSpec{Topic: "raw", Output: "plain", Stages: []api.Stage{{Module: "pass", Encode: "json"}}}
-	_, _, err = s.PutDerivation(s.t.Context(), "plain", spec, nil)
+	_, _, err := s.PutDerivation(s.t.Context(), "plain", spec, nil)
 	kafkatest.Must(s.t, err)
 }
 
@@ -100,6 +96,28 @@ func TestAChangedTimeUnitHoldsALinkedFilterUntilItChanges(t *testing.T) {
 	b.derive("plain", "recent", "filter", `{"keep":"value.at > 3"}`, 0)
 	b.pause("recent", false)
 	b.want("recent", `"at":2`, `"at":4`)
+}
+
+func TestAPromotedTopicWithTwoTimeUnitsCanBeTakenAsItIs(t *testing.T) {
+	t.Parallel()
+	a, b := startSite(t, 1), startSite(t, 1)
+	a.toJSON()
+	a.putAvro("raw", timeIn("millis"), "\x04")
+	a.putAvro("raw", timeIn("micros"), "\x06")
+	b.link("a", a, "plain")
+	b.want("plain", `"at":2`, `"at":3`)
+	_, err := broker.Links{Broker: b.Broker}.Promote(t.Context(), "a", api.LinkPromotion{Force: true})
+	kafkatest.Must(t, err)
+	const recent = `{"keep":"value.at > 2"}`
+	b.derive("plain", "refused", "filter", recent, 0)
+	b.awaitReport("refused", "pass,encode=json")
+
+	b.push("pass")
+	stages := []api.Stage{{Module: "pass", Encode: "json"}, {Module: "filter", Config: []byte(recent)}}
+	b.topic("as-is", 1, "delete")
+	_, _, err = b.PutDerivation(t.Context(), "as-is", api.DerivationSpec{Topic: "plain", Output: "as-is", Stages: stages}, nil)
+	kafkatest.Must(t, err)
+	b.want("as-is", `"at":3`)
 }
 
 func TestAHeldClusterRefusesAChangedTimeUnitIfItHasStages(t *testing.T) {

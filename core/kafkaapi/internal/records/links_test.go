@@ -40,18 +40,23 @@ func (s *linkSite) topic(name string, partitions int32, cleanup string) {
 	kafkatest.Must(s.t, err)
 }
 
+func (s *linkSite) push(plugin string) {
+	s.t.Helper()
+	wasm, err := plugins.Module(plugin)
+	kafkatest.Must(s.t, err)
+	_, _, err = s.PutModule(s.t.Context(), plugin, wasm)
+	kafkatest.Must(s.t, err)
+}
+
 // derive creates the output unless it exists.
 func (s *linkSite) derive(source, output, module, config string, idleTimeoutMS int64) {
 	s.t.Helper()
 	if _, err := s.Topic(s.t.Context(), output); err != nil {
 		s.topic(output, 1, "delete")
 	}
-	wasm, err := plugins.Module(module)
-	kafkatest.Must(s.t, err)
-	_, _, err = s.PutModule(s.t.Context(), module, wasm)
-	kafkatest.Must(s.t, err)
+	s.push(module)
 	stages := []api.Stage{{Module: module, Config: []byte(config)}}
-	_, _, err = s.PutDerivation(s.t.Context(), output, api.DerivationSpec{Topic: source, Output: output, Stages: stages, IdleTimeoutMS: idleTimeoutMS}, nil)
+	_, _, err := s.PutDerivation(s.t.Context(), output, api.DerivationSpec{Topic: source, Output: output, Stages: stages, IdleTimeoutMS: idleTimeoutMS}, nil)
 	kafkatest.Must(s.t, err)
 }
 
@@ -229,6 +234,42 @@ func TestAWindowCountsMergedRecordsWithoutTheSource(t *testing.T) {
 	b.derive("merged", "promoted", "aggregate", `{"size":"1m"}`, api.IdleTimeoutOff)
 	b.want("paused", `"count":2`, `"count":2`)
 	b.want("promoted", `"count":2`, `"count":2`)
+}
+
+// routeUnordered routes three minutes from each of two partitions into the topic merged.
+func (s *linkSite) routeUnordered() {
+	s.t.Helper()
+	s.topic("in", 2, "delete")
+	s.topic("merged", 1, "delete")
+	s.push("route")
+	route := api.Stage{Module: "route", Config: []byte(`{"routes":[{"when":"value.v exists","to":"merged"}]}`)}
+	_, _, err := s.SetPipeline(s.t.Context(), "in", api.PipelineSpec{Stages: []api.Stage{route}}, nil)
+	kafkatest.Must(s.t, err)
+	s.put("in", 0, 1, 0, linkMinute, 2*linkMinute)
+	s.put("in", 1, 1, 0, linkMinute, 2*linkMinute)
+}
+
+// Each source is a new cluster, in which nothing has raised the format version.
+func TestAWindowCountsRoutedRecords(t *testing.T) {
+	t.Parallel()
+	count := func(s *linkSite) {
+		s.derive("merged", "counts", "aggregate", `{"size":"1m"}`, api.IdleTimeoutOff)
+		s.want("counts", `"count":2`, `"count":2`)
+	}
+	t.Run("behind a link", func(t *testing.T) {
+		t.Parallel()
+		a, b := startSite(t, 1), startSite(t, 1)
+		a.routeUnordered()
+		b.link("a", a, "merged")
+		count(b)
+	})
+	t.Run("after the route is deleted", func(t *testing.T) {
+		t.Parallel()
+		s := startSite(t, 1)
+		s.routeUnordered()
+		kafkatest.Must(t, s.DeleteTopic(t.Context(), "in"))
+		count(s)
+	})
 }
 
 // The key moves between two of the old partitions, and the older record has the greater timestamp.
