@@ -86,7 +86,7 @@ func (n *Network) Transport(id raft.ServerID) func(string) group.Transport {
 			}
 		}
 		n.transports[id] = own
-		return transport{own, n}
+		return transport{own, n, new(sync.RWMutex)}
 	}
 }
 
@@ -217,6 +217,23 @@ func Await(t testing.TB, what string, done func() bool) {
 type transport struct {
 	*raft.InmemTransport
 	network *Network
+	// transfers is read-locked during TimeoutNow, the only call that Raft's shutdown does not wait for.
+	transfers *sync.RWMutex
+}
+
+// TimeoutNow implements raft.Transport.
+func (t transport) TimeoutNow(id raft.ServerID, to raft.ServerAddress, request *raft.TimeoutNowRequest, response *raft.TimeoutNowResponse) error {
+	t.transfers.RLock()
+	defer t.transfers.RUnlock()
+	return t.InmemTransport.TimeoutNow(id, to, request, response)
+}
+
+// Close waits for a transfer of the leadership to a stopped member, whose goroutines would otherwise outlive the test.
+func (t transport) Close() error {
+	t.DisconnectAll()
+	t.transfers.Lock()
+	defer t.transfers.Unlock()
+	return t.InmemTransport.Close()
 }
 
 // Campaign implements group.Transport.
