@@ -17,7 +17,7 @@ import (
 // awaitBackupAge waits until a broker exports the age of the last backup.
 func awaitBackupAge(t *testing.T, b *harness.Broker) {
 	t.Helper()
-	eventually(t, func(ctx context.Context) error {
+	harness.Eventually(t, patience, func(ctx context.Context) error {
 		resp, err := http.DefaultClient.Do(must(http.NewRequestWithContext(ctx, http.MethodGet, b.URL+"/metrics", nil))(t))
 		if err != nil {
 			return err
@@ -35,14 +35,16 @@ func TestBackupAgeSurvivesRestartsAndReachesNewBrokers(t *testing.T) {
 	b := harness.Start(t, harness.Options{})
 	wasmill(t, nil, "backup", "create", t.TempDir(), "--server", b.URL)
 	b.Kill(t)
-	for _, b := range grow(t, harness.Start(t, harness.Options{Data: b.Data}), harness.Options{}, 2) {
+	cluster := harness.Cluster{Brokers: []*harness.Broker{harness.Start(t, harness.Options{Data: b.Data})}}
+	cluster.Grow(t, 2)
+	for _, b := range cluster.Brokers {
 		awaitBackupAge(t, b)
 	}
 }
 
 func TestBackupUnderChurn(t *testing.T) {
 	slow(t)
-	brokers := grow(t, harness.Start(t, harness.Options{}), harness.Options{}, 3)
+	brokers := harness.StartCluster(t, 3, harness.Options{}).Brokers
 	c, server := brokers[0].Client(t), brokers[0].URL
 	harness.CreateTopic(t, c, client.TopicSpec{Name: "single", Partitions: 3, Replication: 1})
 	awaitReplicas(t, c, 3)
@@ -71,7 +73,7 @@ func TestBackupUnderChurn(t *testing.T) {
 	location := t.TempDir()
 	running := freeze(t, "backup", "create", location, "--server", server)
 	leader := must(c.Topic(t.Context(), "single"))(t).State[0].Leader
-	eventually(t, func(context.Context) error {
+	harness.Eventually(t, patience, func(context.Context) error {
 		if r := harness.Run(t, nil, "cluster", "drain", leader, "--server", server); r.Code != 0 {
 			return fmt.Errorf("drain: %s", r.Stderr)
 		}

@@ -119,7 +119,7 @@ func TestChangesDuringBackup(t *testing.T) {
 	if !slices.EqualFunc(want.records, got.records, sameRecord) {
 		t.Errorf("the backup has %d records, want %d", len(got.records), len(want.records))
 	}
-	eventually(t, func(context.Context) error {
+	harness.Eventually(t, patience, func(context.Context) error {
 		if n := size(); n > 8<<20 {
 			return fmt.Errorf("the backup still keeps %d bytes on the broker", n)
 		}
@@ -143,7 +143,7 @@ func TestChangesDuringBackup(t *testing.T) {
 
 func TestPartitionWithoutLeaderFailsBackup(t *testing.T) {
 	slow(t)
-	brokers, location := grow(t, harness.Start(t, harness.Options{}), harness.Options{}, 3), t.TempDir()
+	brokers, location := harness.StartCluster(t, 3, harness.Options{}).Brokers, t.TempDir()
 	c := brokers[0].Client(t)
 	harness.CreateTopic(t, c, client.TopicSpec{Name: "single", Partitions: 3, Replication: 1})
 	awaitReplicas(t, c, 3)
@@ -213,7 +213,7 @@ func TestSecuredCluster(t *testing.T) {
 	slow(t)
 	s, location := harness.NewSecurity(t), filepath.Join(t.TempDir(), "backups")
 	o := harness.Options{Security: s}
-	brokers := grow(t, harness.Start(t, o), o, 2)
+	brokers := harness.StartCluster(t, 2, o).Brokers
 	c, ctx := brokers[0].Client(t), t.Context()
 	security := client.NewSecurity(c)
 	fill(t, c, "orders", 1)

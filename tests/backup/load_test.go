@@ -166,7 +166,7 @@ type taken struct {
 func (l *load) backUp(t *testing.T, through *harness.Broker, location string) taken {
 	t.Helper()
 	goal := l.written.Load() + 30
-	eventually(t, func(context.Context) error {
+	harness.Eventually(t, patience, func(context.Context) error {
 		if n := l.written.Load(); n < goal {
 			return fmt.Errorf("only %d records were written", n)
 		}
@@ -222,7 +222,7 @@ func (b taken) check(t *testing.T, original, c *client.Client) {
 		func(ctx context.Context) error { return work(ctx, c, &delivered) },
 	)()
 	for topic, partitions := range map[string]int32{"derived": chainPartitions, "left": 1, "right": 1} {
-		eventually(t, func(ctx context.Context) error {
+		harness.Eventually(t, patience, func(ctx context.Context) error {
 			n, err := holdsCount(ctx, t, c, topic, partitions)
 			if err == nil && n != count {
 				err = fmt.Errorf("%s has %d records, chain has %d", topic, n, count)
@@ -230,7 +230,7 @@ func (b taken) check(t *testing.T, original, c *client.Client) {
 			return err
 		})
 	}
-	eventually(t, func(ctx context.Context) error {
+	harness.Eventually(t, patience, func(ctx context.Context) error {
 		q, err := c.Queue(ctx, "work")
 		g, groupErr := c.Group(ctx, "copier")
 		if err = errors.Join(err, groupErr); err == nil && (q.Backlog.Total > 0 || g.Lag > 0) {
@@ -273,10 +273,10 @@ func checkLogs(t *testing.T, c *client.Client) {
 func TestRestoreOfLoadedCluster(t *testing.T) {
 	slow(t)
 	o := harness.Options{Args: frequentMaintenance}
-	brokers := grow(t, harness.Start(t, o), o, 3)
+	brokers := harness.StartCluster(t, 3, o).Brokers
 	original, location := brokers[0].Client(t), t.TempDir()
 	l := startLoad(t, original)
-	eventually(t, func(ctx context.Context) error {
+	harness.Eventually(t, patience, func(ctx context.Context) error {
 		table, err := read(ctx, t, original, "table", 0)
 		short, shortErr := read(ctx, t, original, "short", 0)
 		if err = errors.Join(err, shortErr); err == nil && (short.start == 0 || int64(len(table.records)) == table.end) {
@@ -292,7 +292,7 @@ func TestRestoreOfLoadedCluster(t *testing.T) {
 	t.Run("one broker that grows to three", func(t *testing.T) {
 		alone := restoreOne(t, nil, o, location, "--backup", first.ID)
 		internal := func(topic string) bool { return strings.HasPrefix(topic, "__") }
-		eventually(t, func(ctx context.Context) error { // internal topics shrink, and the others are a problem
+		harness.Eventually(t, patience, func(ctx context.Context) error { // internal topics shrink, and the others are a problem
 			topics := must(alone.Client(t).Cluster(ctx))(t).UnderReplicatedTopics
 			if !slices.Contains(topics, "chain") || slices.ContainsFunc(topics, internal) {
 				return fmt.Errorf("under-replicated topics: %v", topics)
@@ -302,13 +302,14 @@ func TestRestoreOfLoadedCluster(t *testing.T) {
 		if r := harness.Run(t, nil, "status", "--server", alone.URL); r.Code != 1 || !strings.Contains(r.Stdout, "add brokers") {
 			t.Errorf("status exits with %d:\n%s", r.Code, r.Stdout)
 		}
-		grown := grow(t, alone, o, 3)
-		c := grown[1].Client(t)
+		grown := harness.Cluster{Brokers: []*harness.Broker{alone}, Options: o}
+		grown.Grow(t, 3)
+		c := grown.Brokers[1].Client(t)
 		awaitReplicas(t, c, 3)
 		if topic := must(c.Topic(t.Context(), "chain"))(t); topic.Replication != 3 {
 			t.Errorf("the replication factor is %d", topic.Replication)
 		}
-		grown[0].Kill(t) // the others have only what Raft sent them
+		grown.Kill(t, 0) // the others have only what Raft sent them
 		first.check(t, original, c)
 	})
 	t.Run("two brokers", func(t *testing.T) {
@@ -345,7 +346,7 @@ func TestBackupWithoutHoldIsTorn(t *testing.T) {
 	c, location, l := b.Client(t), t.TempDir(), new(load)
 	harness.CreateTopic(t, c, client.TopicSpec{Name: "chain", Partitions: chainPartitions})
 	inBackground(t, func(ctx context.Context) error { return sequence(ctx, c, "chain", chainPartitions, &l.written) })
-	eventually(t, func(ctx context.Context) error {
+	harness.Eventually(t, patience, func(ctx context.Context) error {
 		l.backUp(t, b, location)
 		restored := restoreOne(t, nil, harness.Options{}, location)
 		defer restored.Stop(t)

@@ -17,6 +17,7 @@ import (
 	"github.com/wasmill/wasmill/core/record/recordtest"
 	client "github.com/wasmill/wasmill/sdk/client/go"
 	"github.com/wasmill/wasmill/tests/harness"
+	"github.com/wasmill/wasmill/tests/launch"
 )
 
 func TestMain(m *testing.M) {
@@ -33,31 +34,7 @@ func slow(t *testing.T) {
 	}
 }
 
-func must[T any](v T, err error) func(*testing.T) T {
-	return func(t *testing.T) T {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
-		return v
-	}
-}
-
-// eventually retries f until it succeeds.
-func eventually(t *testing.T, f func(context.Context) error) {
-	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
-	defer cancel()
-	tick := time.NewTicker(50 * time.Millisecond)
-	defer tick.Stop()
-	for err := f(ctx); err != nil; err = f(ctx) {
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			t.Fatal(err)
-		}
-	}
-}
+func must[T any](v T, err error) func(testing.TB) T { return harness.Must(v, err) }
 
 // report has the members of the JSON output of all backup commands.
 type report struct {
@@ -89,20 +66,7 @@ func refused(t *testing.T, env []string, code int, says string, args ...string) 
 	}
 }
 
-// network returns the first three parts of a loopback address.
-func network() string { return fmt.Sprintf("127.%d.%d", 1+rand.IntN(250), rand.IntN(250)) }
-
 var frequentMaintenance = []string{"--maintain-every", "300ms"}
-
-// grow starts brokers that join the first one, until there are n.
-func grow(t *testing.T, first *harness.Broker, o harness.Options, n int) []*harness.Broker {
-	t.Helper()
-	brokers := []*harness.Broker{first}
-	for o.Args = append(o.Args, "--join", first.URL); len(brokers) < n; {
-		brokers = append(brokers, harness.Start(t, o))
-	}
-	return brokers
-}
 
 // restoreOne restores a backup to one broker and starts it.
 func restoreOne(t *testing.T, env []string, o harness.Options, args ...string) *harness.Broker {
@@ -116,7 +80,7 @@ func restoreOne(t *testing.T, env []string, o harness.Options, args ...string) *
 func restoreShares(t *testing.T, n int, args ...string) (brokers []*harness.Broker, partitions []int) {
 	t.Helper()
 	var peers []string
-	net := network()
+	net := launch.LoopbackNetwork()
 	for id := 1; id <= n; id++ {
 		peers = append(peers, fmt.Sprintf("%d=%s.%d:8641", id, net, id))
 	}
@@ -137,7 +101,7 @@ func restoreShares(t *testing.T, n int, args ...string) (brokers []*harness.Brok
 // awaitReplicas waits until a cluster of n brokers has a leader and all replicas of every partition.
 func awaitReplicas(t *testing.T, c *client.Client, n int) {
 	t.Helper()
-	eventually(t, func(ctx context.Context) error {
+	harness.Eventually(t, patience, func(ctx context.Context) error {
 		topics, err := c.Topics(ctx)
 		if err != nil {
 			return err
@@ -153,12 +117,10 @@ func awaitReplicas(t *testing.T, c *client.Client, n int) {
 		for _, b := range cluster.Brokers {
 			missing -= b.Partitions
 		}
-		unsound := func(b client.Broker) bool { return b.Behind > 0 || b.Failing > 0 || b.State != "serving" }
-		if len(cluster.Brokers) != n || missing > 0 || cluster.Leaderless > 0 || len(cluster.Moves) > 0 ||
-			slices.ContainsFunc(cluster.Brokers, unsound) {
+		if missing > 0 {
 			return fmt.Errorf("%d replicas are missing: %+v", missing, cluster)
 		}
-		return nil
+		return harness.Health{Brokers: n, InSync: true, NoFailures: true, NoMoves: true}.Check(cluster)
 	})
 }
 
@@ -200,7 +162,7 @@ func read(ctx context.Context, t *testing.T, c *client.Client, topic string, par
 
 func mustRead(t *testing.T, c *client.Client, topic string, partition int32) (d partitionData) {
 	t.Helper()
-	eventually(t, func(ctx context.Context) (err error) {
+	harness.Eventually(t, patience, func(ctx context.Context) (err error) {
 		d, err = read(ctx, t, c, topic, partition)
 		return err
 	})

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/wasmill/wasmill/tests/harness"
+	"github.com/wasmill/wasmill/tests/launch"
 )
 
 // runbook returns the commands that docs/backup.md has under a mark.
@@ -37,7 +38,7 @@ func shell(t *testing.T, script string, env ...string) string {
 
 func TestRunbookForSeveralBrokers(t *testing.T) {
 	slow(t)
-	original, location, net := harness.Start(t, harness.Options{}), t.TempDir(), network()
+	original, location, net := harness.Start(t, harness.Options{}), t.TempDir(), launch.LoopbackNetwork()
 	fill(t, original.Client(t), "orders", 1)
 	wasmill(t, nil, "backup", "create", location, "--server", original.URL)
 	var brokers []*harness.Broker

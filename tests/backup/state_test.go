@@ -29,7 +29,7 @@ func checkCounting(t *testing.T, c *client.Client, restored int64) {
 		must(r, p.SendTo(t.Context(), key%chainPartitions, r, nil))(t)
 	}
 	must(p, p.Close(t.Context()))(t)
-	eventually(t, func(ctx context.Context) error {
+	harness.Eventually(t, patience, func(ctx context.Context) error {
 		counts, total := map[string]int{}, int64(0)
 		for partition := range int32(chainPartitions) {
 			d, err := read(ctx, t, c, "counted", partition)
