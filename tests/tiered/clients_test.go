@@ -115,7 +115,7 @@ func TestMissingObjectIsNoGap(t *testing.T) {
 	}
 
 	check(t, os.Rename(hidden, filepath.Join(store.Dir, object)))
-	eventually(t, func() error {
+	harness.Eventually(t, patience, func(context.Context) error {
 		_, err := b.read(0)
 		return err
 	})

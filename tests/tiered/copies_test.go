@@ -1,6 +1,7 @@
 package tiered
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"maps"
@@ -50,7 +51,7 @@ func (b broker) awaitTierError(text string) {
 // awaitStatus waits until wasmill status fails with a text.
 func (b broker) awaitStatus(text string) {
 	b.t.Helper()
-	eventually(b.t, func() error {
+	harness.Eventually(b.t, patience, func(context.Context) error {
 		if r := harness.Run(b.t, nil, "status", "--json", "--server", b.URL); r.Code != 1 || !strings.Contains(r.Stdout, text) {
 			return fmt.Errorf("status exits with %d, and lacks %q: %s", r.Code, text, r.Stdout)
 		}
@@ -61,7 +62,7 @@ func (b broker) awaitStatus(text string) {
 // takeOver waits until the claims of the other copy have expired.
 func (b broker) takeOver() {
 	b.t.Helper()
-	eventually(b.t, func() error {
+	harness.Eventually(b.t, patience, func(context.Context) error {
 		_, err := client.Operations{Client: b.client}.TakeOver(b.t.Context(), client.ReplaceOptions{})
 		return err
 	})
@@ -100,7 +101,7 @@ func TestUndeclaredCopyChangesNothing(t *testing.T) {
 			b.awaitTierError("take-over")
 			b.expect(perMiB/2+1, 2*perMiB)
 			check(t, b.client.DeleteTopic(deadline(t), topic))
-			eventually(t, func() error {
+			harness.Eventually(t, patience, func(context.Context) error {
 				if !strings.Contains(b.Log(), "cannot delete the tiered records of deleted topics") {
 					return errors.New("the copy has not tried to delete the objects")
 				}
@@ -143,7 +144,7 @@ func TestMovedDirectoryTakesOver(t *testing.T) {
 
 	moved.takeOver()
 	moved.awaitRemote(perMiB + 1)
-	eventually(t, func() error {
+	harness.Eventually(t, patience, func(context.Context) error {
 		if delivered.Load() == 0 {
 			return errors.New("the sink has not resumed")
 		}
@@ -171,7 +172,7 @@ func TestTakeOverNeedsTheStoreAndACurrentCopy(t *testing.T) {
 	}
 	original.Stop(t)
 	awaitRefusal := func(b *harness.Broker, text string) {
-		eventually(t, func() error { // until the original's claim has expired
+		harness.Eventually(t, patience, func(context.Context) error { // until the original's claim has expired
 			r := harness.Run(t, nil, "cluster", "take-over", "--yes", "--server", b.URL)
 			if r.Code == 0 {
 				t.Fatalf("the take-over succeeds: %s", r.Stdout)
@@ -192,14 +193,9 @@ func TestTakeOverNeedsTheStoreAndACurrentCopy(t *testing.T) {
 // One member's copy follows the original members. Copies of all members have nobody to follow.
 func TestCopiesOfACluster(t *testing.T) {
 	slow(t)
-	store, brokers, options := harness.NewStore(t), make([]broker, 3), make([]harness.Options, 3)
-	for i := range brokers {
-		options[i] = harness.Options{HTTP: peertest.FreeAddress(t), Args: []string{"--peer", peertest.FreeAddress(t)}}
-		if i > 0 {
-			options[i].Args = append(options[i].Args, "--join", brokers[0].URL)
-		}
-		brokers[i] = start(t, store, options[i])
-	}
+	brokers := startCluster(t, harness.NewStore(t), func(_ int, o *harness.Options) {
+		o.Args = append(o.Args, "--peer", peertest.FreeAddress(t))
+	})
 	brokers[0].awaitSound()
 	brokers[0].createTopic()
 	brokers[0].write(0, perMiB)
@@ -209,13 +205,13 @@ func TestCopiesOfACluster(t *testing.T) {
 			brokers[i].Stop(t)
 		}
 		for _, i := range which {
-			options[i].Data = copyOf(t, brokers[i].Data)
-			brokers[i] = start(t, store, options[i])
+			brokers[i].Data = copyOf(t, brokers[i].Data)
+			brokers[i] = connect(t, brokers[i].Restart(t))
 		}
 		brokers[0].awaitSound()
 	}
 	awaitCopies := func(want int) {
-		eventually(t, func() error {
+		harness.Eventually(t, patience, func(context.Context) error {
 			all, err := brokers[0].client.Brokers(t.Context())
 			if copies := slices.DeleteFunc(all, func(b client.Broker) bool { return b.State == api.BrokerServing && !b.Copied }); err == nil && len(copies) != want {
 				err = fmt.Errorf("the copies are %+v, want %d", copies, want)
@@ -274,7 +270,7 @@ func TestAdoptionLetsPurgesReachTheOrigin(t *testing.T) {
 			origin, _, _ := strings.Cut(slices.Collect(maps.Keys(inherited))[0], "/")
 
 			b := start(t, store, harness.Options{Data: restored})
-			eventually(t, func() error { // until the original's claim has expired
+			harness.Eventually(t, patience, func(context.Context) error { // until the original's claim has expired
 				adopted, err := client.Operations{Client: b.client}.Adopt(t.Context(), client.ReplaceOptions{})
 				if err == nil && !slices.Equal(adopted.Origins, []string{origin}) {
 					t.Fatalf("adopted %q, want %s", adopted.Origins, origin)
@@ -282,7 +278,7 @@ func TestAdoptionLetsPurgesReachTheOrigin(t *testing.T) {
 				return err
 			})
 			awaitOrigin := func(remains func(name string) bool) {
-				eventually(t, func() error {
+				harness.Eventually(t, patience, func(context.Context) error {
 					for name := range store.Objects() {
 						if strings.HasPrefix(name, origin+"/") && !strings.Contains(name, "/topics/") && !remains(name) {
 							return fmt.Errorf("the store still has %s", name)

@@ -1,6 +1,7 @@
 package tiered
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"path"
@@ -20,7 +21,7 @@ func TestKillDuringUploads(t *testing.T) {
 	end := int64(32 * perMiB)
 	b.write(0, end)
 	b.alter("remote.log.copy.disable", "false") // one object takes all sealed segments
-	eventually(t, func() error {
+	harness.Eventually(t, patience, func(context.Context) error {
 		if len(store.Orphans()) == 0 {
 			return errors.New("no upload is in progress")
 		}
@@ -33,7 +34,7 @@ func TestKillDuringUploads(t *testing.T) {
 		before := lastObject(t, store)
 		b.write(end, end+batchRecords)
 		end += batchRecords
-		eventually(t, func() error {
+		harness.Eventually(t, patience, func(context.Context) error {
 			if lastObject(t, store) == before {
 				return errors.New("nothing was uploaded")
 			}
@@ -51,7 +52,7 @@ func TestKillDuringUploads(t *testing.T) {
 	must(b.client.DeleteRecords(deadline(t), topic, 0, fmt.Sprint(purged)))(t)
 	b.Kill(t)
 	b = start(t, store, harness.Options{Data: b.Data})
-	eventually(t, func() error {
+	harness.Eventually(t, patience, func(context.Context) error {
 		for name := range store.Objects() {
 			if from, ok := firstOffset(t, name); ok && from < purged {
 				return fmt.Errorf("%s has purged records", name)

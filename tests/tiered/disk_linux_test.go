@@ -1,6 +1,7 @@
 package tiered
 
 import (
+	"context"
 	"errors"
 	"strings"
 	"syscall"
@@ -33,7 +34,7 @@ func TestUnwritableStore(t *testing.T) {
 		flags uintptr
 		says  string
 	}{{0, "no space left"}, {syscall.MS_RDONLY, "read-only"}} {
-		eventually(t, func() error { return mount(syscall.MS_REMOUNT|fault.flags, "") }) // fails while a file is open for writing
+		harness.Eventually(t, patience, func(context.Context) error { return mount(syscall.MS_REMOUNT|fault.flags, "") }) // fails while a file is open for writing
 		b.write(end, end+2*perMiB)
 		end += 2 * perMiB
 		state := b.await("reports "+fault.says, func(p api.PartitionState) bool { return strings.Contains(p.Tier.Error, fault.says) })

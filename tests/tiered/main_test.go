@@ -49,32 +49,12 @@ func check(t *testing.T, err error) {
 	}
 }
 
-func must[T any](v T, err error) func(*testing.T) T {
-	return func(t *testing.T) T {
-		t.Helper()
-		check(t, err)
-		return v
-	}
-}
+func must[T any](v T, err error) func(testing.TB) T { return harness.Must(v, err) }
 
 func deadline(t *testing.T) context.Context {
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	t.Cleanup(cancel)
 	return ctx
-}
-
-// eventually retries f until it succeeds.
-func eventually(t *testing.T, f func() error) {
-	t.Helper()
-	late, tick := time.After(patience), time.NewTicker(25*time.Millisecond)
-	defer tick.Stop()
-	for err := f(); err != nil; err = f() {
-		select {
-		case <-tick.C:
-		case <-late:
-			t.Fatal(err)
-		}
-	}
 }
 
 // wasmill runs a command that must succeed.
@@ -95,10 +75,27 @@ type broker struct {
 // start starts a broker with frequent maintenance. store may be nil.
 func start(t *testing.T, store *harness.Store, o harness.Options) broker {
 	t.Helper()
+	return connect(t, harness.Start(t, configure(store, o)))
+}
+
+// startCluster is start for three brokers that keep their addresses.
+func startCluster(t *testing.T, store *harness.Store, setup harness.Setup) (brokers []broker) {
+	t.Helper()
+	for _, b := range harness.StartCluster(t, 3, configure(store, harness.Options{}), harness.FixedPorts(t), setup).Brokers {
+		brokers = append(brokers, connect(t, b))
+	}
+	return brokers
+}
+
+func configure(store *harness.Store, o harness.Options) harness.Options {
 	if o.Args = append(slices.Clip(o.Args), "--maintain-every", "100ms"); store != nil {
 		o = store.Configure(o)
 	}
-	b := harness.Start(t, o)
+	return o
+}
+
+func connect(t *testing.T, b *harness.Broker) broker {
+	t.Helper()
 	return broker{b, t, b.ClientWith(t, client.Options{Timeout: patience})}
 }
 
@@ -133,7 +130,7 @@ func (b broker) write(from, to int64) {
 // await waits for a state of the partition.
 func (b broker) await(what string, ok func(api.PartitionState) bool) (state api.PartitionState) {
 	b.t.Helper()
-	eventually(b.t, func() error {
+	harness.Eventually(b.t, patience, func(context.Context) error {
 		described, err := b.client.Topic(b.t.Context(), topic)
 		if err != nil {
 			return err
@@ -200,7 +197,7 @@ func (b broker) expect(from, end int64) {
 func (b broker) deleteTopic(store *harness.Store, remaining map[string]int64) {
 	b.t.Helper()
 	check(b.t, b.client.DeleteTopic(deadline(b.t), topic))
-	eventually(b.t, func() error {
+	harness.Eventually(b.t, patience, func(context.Context) error {
 		if objects := store.Objects(); fmt.Sprint(objects) != fmt.Sprint(remaining) {
 			return fmt.Errorf("the store has %v, want %v", objects, remaining)
 		}
@@ -210,7 +207,7 @@ func (b broker) deleteTopic(store *harness.Store, remaining map[string]int64) {
 
 func awaitNoOrphans(t *testing.T, store *harness.Store) {
 	t.Helper()
-	eventually(t, func() error {
+	harness.Eventually(t, patience, func(context.Context) error {
 		if orphans := store.Orphans(); len(orphans) > 0 {
 			return fmt.Errorf("the store has orphans: %q", orphans)
 		}

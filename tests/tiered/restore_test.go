@@ -1,19 +1,17 @@
 package tiered
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/raftstore/log"
-	"github.com/wasmill/wasmill/raftstore/peer/peertest"
 	"github.com/wasmill/wasmill/raftstore/vfs"
-	client "github.com/wasmill/wasmill/sdk/client/go"
 	"github.com/wasmill/wasmill/tests/harness"
 )
 
@@ -34,14 +32,8 @@ func localRecords(t *testing.T, data string) (n int64) {
 // awaitSound waits until three brokers vote and have all their replicas.
 func (b broker) awaitSound() {
 	b.t.Helper()
-	eventually(b.t, func() error {
-		c, err := b.client.Cluster(b.t.Context())
-		if err == nil && (len(c.Brokers) != 3 || c.Leaderless+len(c.Moves) > 0 || slices.ContainsFunc(c.Brokers, func(b client.Broker) bool {
-			return b.State != api.BrokerServing || b.Behind+b.Failing+b.CatchingUp > 0 || b.Metadata == api.MetadataLearner
-		})) {
-			err = fmt.Errorf("the cluster is %+v", c)
-		}
-		return err
+	harness.AwaitReplicas(b.t, patience, b.client, harness.Health{
+		Brokers: 3, InSync: true, CaughtUp: true, NoFailures: true, NoMoves: true, NoLearners: true,
 	})
 }
 
@@ -49,24 +41,14 @@ func (b broker) awaitSound() {
 func TestReplaceAndRecover(t *testing.T) {
 	slow(t)
 	store := harness.NewStore(t)
-	var brokers []broker
-	options := func(id int) harness.Options {
-		o := harness.Options{HTTP: peertest.FreeAddress(t), Args: []string{"--broker-id", fmt.Sprint(id)}}
-		if id > 1 {
-			o.Args = append(o.Args, "--join", brokers[0].URL)
-		}
-		return o
-	}
-	for id := 1; id <= 3; id++ {
-		brokers = append(brokers, start(t, store, options(id)))
-	}
+	brokers := startCluster(t, store, harness.BrokerIDs)
 	first := brokers[0]
 	first.awaitSound()
 	first.createTopic("local.retention.ms", "-1", "local.retention.bytes", "262144")
 	const end = 8 * perMiB
 	first.write(0, end)
 	first.awaitRemote(end - perMiB)
-	eventually(t, func() error { // whichever broker leads next
+	harness.Eventually(t, patience, func(context.Context) error { // whichever broker leads next
 		for _, b := range brokers[:2] {
 			if files := must(filepath.Glob(b.Data + "/partitions/" + topic + ".*/0/*.seg"))(t); len(files) > 4 {
 				return fmt.Errorf("a replica keeps %q", files)
@@ -76,10 +58,9 @@ func TestReplaceAndRecover(t *testing.T) {
 	})
 
 	brokers[2].Kill(t)
-	o := options(3)
-	o.HTTP = strings.TrimPrefix(brokers[2].URL, "http://")
+	o := harness.Options{HTTP: strings.TrimPrefix(brokers[2].URL, "http://"), Args: []string{"--broker-id", "3", "--join", first.URL}}
 	survivor := start(t, store, o)
-	eventually(t, func() error {
+	harness.Eventually(t, patience, func(context.Context) error {
 		if len(must(filepath.Glob(survivor.Data+"/partitions/"+topic+".*/0/*.seg"))(t)) == 0 {
 			return errors.New("the new broker has no replica")
 		}
