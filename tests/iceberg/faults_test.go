@@ -20,7 +20,6 @@ import (
 
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/record"
-	"github.com/wasmill/wasmill/raftstore/peer/peertest"
 	client "github.com/wasmill/wasmill/sdk/client/go"
 	"github.com/wasmill/wasmill/tests/harness"
 )
@@ -30,7 +29,7 @@ const partitions = 3
 // cluster is three brokers under load, whose sink reaches the catalog and the store through proxies.
 type cluster struct {
 	*fixture
-	brokers                  []*harness.Broker // by id - 1
+	*harness.Cluster         // Brokers is indexed by id - 1
 	catalogProxy, storeProxy *proxy
 	schemas                  atomic.Pointer[[]string] // the prefix of each version; version n adds the field fn
 	foreign                  []string                 // the rows of the other writer
@@ -38,16 +37,10 @@ type cluster struct {
 
 func startCluster(f *fixture, binary string) *cluster {
 	c := &cluster{fixture: f, catalogProxy: f.proxyCatalog(), storeProxy: f.proxyStore()}
-	var urls []string
-	for id := 1; id <= 3; id++ {
-		o := harness.Options{Binary: binary, HTTP: peertest.FreeAddress(f.t), Args: []string{"--broker-id", fmt.Sprint(id)}}
-		if id > 1 {
-			o.Args = append(o.Args, "--join", urls[0])
-		}
-		f.run(o)
-		c.brokers, urls = append(c.brokers, f.broker), append(urls, f.broker.URL)
-	}
-	f.client = f.broker.ClientWith(f.t, client.Options{Others: urls[:2]})
+	o := harness.Options{Binary: binary, Args: []string{"--allow-outbound", "127.0.0.1"}}
+	c.Cluster = harness.StartCluster(f.t, 3, o, harness.FixedPorts(f.t), harness.BrokerIDs)
+	f.broker = c.Brokers[2]
+	f.client = f.broker.ClientWith(f.t, client.Options{Others: c.URLs()[:2]})
 	c.awaitSound()
 	f.storeSecret()
 	f.createTopic(topic, partitions, nil)
@@ -61,16 +54,7 @@ func startCluster(f *fixture, binary string) *cluster {
 // awaitSound waits until three brokers vote and have all their replicas.
 func (c *cluster) awaitSound() {
 	c.t.Helper()
-	eventually(c.t, func() error {
-		state, err := c.client.Cluster(c.t.Context())
-		if err != nil {
-			return err
-		}
-		unsound := func(b client.Broker) bool {
-			return b.State != api.BrokerServing || b.Failing+b.CatchingUp > 0 || b.Metadata == api.MetadataLearner
-		}
-		return unless(len(state.Brokers) == 3 && state.Leaderless == 0 && !slices.ContainsFunc(state.Brokers, unsound), "the cluster is %+v", state)
-	})
+	harness.AwaitReplicas(c.t, patience, c.client, harness.Health{Brokers: 3, CaughtUp: true, NoFailures: true, NoLearners: true})
 }
 
 // addField registers a schema with one more field, so that all brokers race to add its column.
@@ -234,10 +218,10 @@ func (c *cluster) sender(m *commit) int {
 func (c *cluster) killDuring(m *commit, while func()) {
 	c.t.Helper()
 	i := c.sender(m)
-	c.brokers[i].Kill(c.t)
+	c.Kill(c.t, i)
 	while()
 	c.catalogProxy.repair()
-	c.brokers[i] = c.brokers[i].Restart(c.t)
+	c.Restart(c.t, i)
 	c.awaitSound()
 }
 
@@ -338,7 +322,7 @@ func (c *cluster) commitFaults() []fault {
 		}},
 		{"a frozen broker retries a commit after the next leader's", func() bool {
 			m := c.hold()
-			b := c.brokers[c.sender(m)]
+			b := c.Brokers[c.sender(m)]
 			b.Pause(c.t)
 			m.status <- 0
 			c.catalogProxy.repair()
@@ -377,7 +361,7 @@ func (c *cluster) outages() []fault {
 func (c *cluster) awaitProgress() {
 	c.t.Helper()
 	before := c.metadata().Properties
-	eventually(c.t, func() error {
+	harness.Eventually(c.t, patience, func(context.Context) error {
 		changed, now := 0, c.metadata().Properties
 		for name, value := range now {
 			if strings.HasPrefix(name, "wasmill.position.") && value != before[name] {

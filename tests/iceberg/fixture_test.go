@@ -3,6 +3,7 @@
 package iceberg
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -144,7 +145,7 @@ func (f *fixture) resume() {
 // await waits for a condition. A sink that halts without meeting it fails the test.
 func (f *fixture) await(what string, done func(*api.Sink) bool) (s *api.Sink) {
 	f.t.Helper()
-	eventually(f.t, func() (err error) {
+	harness.Eventually(f.t, patience, func(context.Context) (err error) {
 		if s, err = f.sinks().Describe(f.t.Context(), sink); err != nil || done(s) {
 			return err
 		}

@@ -3,6 +3,7 @@
 package iceberg
 
 import (
+	"context"
 	"crypto/rand"
 	"fmt"
 	"net/http"
@@ -41,7 +42,7 @@ func testSharedMemory(f *fixture) {
 		values = append(values, value.String())
 		f.write(value.String())
 	}
-	eventually(f.t, func() error {
+	harness.Eventually(f.t, patience, func(context.Context) error {
 		_, metrics := send(f.t, http.MethodGet, f.broker.URL+"/metrics", nil)
 		_, held, counted := strings.Cut(string(metrics), `wasmill_memory_in_use_bytes{budget="sinks"} `)
 		return unless(refused.Load() >= sinks && counted && held[0] != '0', "the failing sinks hold no counted memory")
@@ -51,7 +52,7 @@ func testSharedMemory(f *fixture) {
 	f.expectRaw(values...)
 	p.repair()
 	for i := range sinks {
-		eventually(f.t, func() error {
+		harness.Eventually(f.t, patience, func(context.Context) error {
 			s := must(f.sinks().Describe(f.t.Context(), fmt.Sprint("down-", i)))(f.t)
 			return unless(s.Status.Delivered == records, "sink %d is %s (%s): %+v", i, s.State, s.LastError, s.Status)
 		})

@@ -3,6 +3,7 @@
 package iceberg
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -182,7 +183,7 @@ func testTieredTopic(f *fixture) {
 	for batch := range slices.Chunk(values, 32) {
 		f.write(batch...)
 	}
-	eventually(f.t, func() error {
+	harness.Eventually(f.t, patience, func(context.Context) error {
 		p := must(f.client.Topic(f.t.Context(), topic))(f.t).State[0]
 		return unless(p.Tier.LocalStartOffset == 1024, "the partition keeps local records: %+v", p)
 	})
