@@ -320,7 +320,7 @@ func TestClients(t *testing.T) {
 		s.transact(t, "begin", "keep", "commit", "begin", "lose", "flush", "abort", "begin", "keep", "commit")
 	})
 	step("consumes", settle)
-	for i, b := range c.brokers {
+	for i, b := range c.Brokers {
 		step("opens a transaction", func(t *testing.T, s *session) {
 			s.transact(t, "begin", "keep", "flush")
 			if s.needsCoordinator {

@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kversion"
 
 	"github.com/wasmill/wasmill/tests/harness"
+	"github.com/wasmill/wasmill/tests/launch"
 )
 
 // partitions is the size of every topic that the tests create.
@@ -40,31 +41,26 @@ func connect(t *testing.T, servers ...string) endpoint {
 // cluster is a Wasmill cluster. The broker at index i has the id i+1.
 type cluster struct {
 	endpoint
-	brokers []*harness.Broker
-	env     []string // for the CLI
+	*harness.Cluster
+	env []string // for the CLI
 }
 
 // loopbackHost returns an address of its own for a server, whose ports therefore stay free while it restarts.
 func loopbackHost() string {
-	return fmt.Sprintf("127.%d.%d.%d", 1+rand.IntN(250), rand.IntN(250), 1+rand.IntN(250))
+	return fmt.Sprintf("%s.%d", launch.LoopbackNetwork(), 1+rand.IntN(250))
 }
 
 func startCluster(t *testing.T, size int, security *harness.Security, flags ...string) *cluster {
 	t.Helper()
 	c := &cluster{}
-	var servers, urls []string
-	for i := range size {
+	var servers []string
+	c.Cluster = harness.StartCluster(t, size, harness.Options{Args: flags, Security: security}, harness.BrokerIDs, func(i int, o *harness.Options) {
 		host := loopbackHost()
 		servers = append(servers, host+":19092")
-		args := append([]string{"--kafka", servers[i], "--broker-id", strconv.Itoa(i + 1)}, flags...)
-		if i > 0 {
-			args = append(args, "--join", urls[0])
-		}
-		b := harness.Start(t, harness.Options{HTTP: host + ":18640", Args: args, Security: security})
-		c.brokers, urls = append(c.brokers, b), append(urls, b.URL)
-	}
+		o.HTTP, o.Args = host+":18640", append(o.Args, "--kafka", servers[i])
+	})
 	c.endpoint = connect(t, servers...)
-	c.env = []string{"WASMILL_SERVER=" + strings.Join(urls, ",")}
+	c.env = []string{"WASMILL_SERVER=" + strings.Join(c.URLs(), ",")}
 	if security != nil {
 		c.env = append(c.env, "WASMILL_TOKEN="+security.AdminToken, "WASMILL_CA="+security.CAFile)
 	}
@@ -85,7 +81,7 @@ func (c *cluster) createTopics(t *testing.T, names ...string) {
 	t.Helper()
 	for _, name := range names {
 		c.wasmill(t, "topic", "create", name, "--partitions", strconv.Itoa(partitions),
-			"--replication", strconv.Itoa(len(c.brokers)))
+			"--replication", strconv.Itoa(len(c.Brokers)))
 	}
 }
 
@@ -99,7 +95,7 @@ func (c *cluster) awaitReplicas(t *testing.T) {
 		}
 		for _, topic := range response.Topics {
 			for _, p := range topic.Partitions {
-				if p.Leader < 0 || len(p.ISR) < len(c.brokers) {
+				if p.Leader < 0 || len(p.ISR) < len(c.Brokers) {
 					return fmt.Errorf("%s-%d has leader %d and replicas %v in sync", *topic.Topic,
 						p.Partition, p.Leader, p.ISR)
 				}
@@ -112,14 +108,14 @@ func (c *cluster) awaitReplicas(t *testing.T) {
 // restart starts a killed broker. The test owns the new process, so t must not be a subtest.
 func (c *cluster) restart(t *testing.T, i int) {
 	t.Helper()
-	c.brokers[i] = c.brokers[i].Restart(t)
+	c.Restart(t, i)
 	c.awaitReplicas(t)
 }
 
 // kills is the number of brokers that a slow test kills in turn: one, or all with WASMILL_TEST_KAFKA_LONG=1.
 func kills(c *cluster) int {
 	if os.Getenv("WASMILL_TEST_KAFKA_LONG") != "" {
-		return len(c.brokers)
+		return len(c.Brokers)
 	}
 	return 1
 }

@@ -98,7 +98,7 @@ func TestConnect(t *testing.T) {
 	copyMore()
 	for i := range kills(c) {
 		t.Log("killing broker", i+1)
-		c.brokers[i].Kill(t)
+		c.Kill(t, i)
 		copyMore()
 		c.restart(t, i)
 	}

@@ -75,7 +75,7 @@ func TestDebeziumJoin(t *testing.T) {
 			return err
 		}, worker, workload)
 	}
-	for i, b := range c.brokers {
+	for i, b := range c.Brokers {
 		awaitProgress()
 		b.Kill(t)
 		awaitProgress()

@@ -119,7 +119,7 @@ func TestDebezium(t *testing.T) {
 	worker := startDebezium(t, c, db)
 	c.await(t, topic, want, change, worker)
 
-	c.brokers[0].Kill(t)
+	c.Kill(t, 0)
 	db.sql(t, `INSERT INTO customers SELECT n, n || '@example.org' FROM generate_series(101, 200) n;
 		UPDATE customers SET email = 'now ' || email WHERE id <= 50;
 		DELETE FROM customers WHERE id > 190`)

@@ -126,7 +126,7 @@ func TestGroupsOfSeveralClients(t *testing.T) {
 		librdkafka(g)
 		librdkafka(g)
 	})
-	c.brokers[0].Kill(t)
+	c.Kill(t, 0)
 	c.restart(t, 0)
 	round(func(g *team) { // the leader of a classic group leaves
 		g.active[0].finish(t)

@@ -119,7 +119,7 @@ func TestLinkFromApacheKafka(t *testing.T) {
 
 	target.wasmill(t, "link", "create", "old", "--from", source.servers, "--topics", "*", "--replication", "3")
 	for round := range kills(target) {
-		target.brokers[round].Kill(t)
+		target.Kill(t, round)
 		writeUsers(t, source, fmt.Sprint("round", round))
 		committed += writeTransactions(t, source.servers, fmt.Sprint("before", round))
 		restartSource()

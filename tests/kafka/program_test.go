@@ -4,6 +4,7 @@
 package kafka
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"os"
@@ -45,9 +46,7 @@ func check(t *testing.T, err error) {
 // eventually polls until the condition returns nil. It fails early if one of the programs ends.
 func eventually(t *testing.T, condition func() error, needed ...*program) {
 	t.Helper()
-	tick := time.NewTicker(200 * time.Millisecond)
-	defer tick.Stop()
-	for deadline := time.Now().Add(patience); ; <-tick.C {
+	harness.EventuallyEvery(t, patience, 200*time.Millisecond, func(context.Context) error {
 		var ended error
 		for _, p := range needed {
 			select {
@@ -57,13 +56,11 @@ func eventually(t *testing.T, condition func() error, needed ...*program) {
 			}
 		}
 		err := condition()
-		if err == nil {
-			return
-		}
-		if ended != nil || time.Now().After(deadline) {
+		if err != nil && ended != nil {
 			t.Fatal(errors.Join(err, ended))
 		}
-	}
+		return err
+	})
 }
 
 // program is a running Kafka program. It is killed when the test ends.

@@ -18,7 +18,7 @@ func TestConfluentSerializers(t *testing.T) {
 		c.wasmill(t, "pipeline", "set", topic, "--stage", `redact,decode=true,config={"mask":["mail"]}`)
 	}
 	python := filepath.Join(installed, "python", "bin", "python")
-	start(t, "serializers", python, "testdata/schemas/serializers.py", c.servers, c.brokers[0].URL).finish(t)
+	start(t, "serializers", python, "testdata/schemas/serializers.py", c.servers, c.Brokers[0].URL).finish(t)
 	for _, topic := range topics {
 		got := strings.ReplaceAll(c.wasmill(t, "consume", topic), " ", "")
 		if !strings.HasPrefix(got, `{"id":9223372036854775807,"mail":"[redacted]"`) {

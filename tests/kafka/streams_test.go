@@ -79,7 +79,7 @@ func TestStreamsExactlyOnce(t *testing.T) {
 	for i := range kills(c) {
 		t.Log("killing broker", i+1)
 		s.interrupt(t, c, app)
-		c.brokers[i].Kill(t)
+		c.Kill(t, i)
 		s.sell(t, c)
 		s.verify(t, c, app)
 		c.restart(t, i)

@@ -119,7 +119,7 @@ func TestWebhooksReachAReceiverAcrossKills(t *testing.T) {
 	c.wasmill(t, "source", "create", "shop", "--topic", "payments", "--secret", "inbound")
 	c.wasmill(t, "sink", "create", "billing", "--topic", "payments", "--url", "http://"+address, "--signing-secret", "outbound")
 	var urls []string
-	for _, b := range c.brokers {
+	for _, b := range c.Brokers {
 		urls = append(urls, b.URL+api.WebhookPath+"shop")
 	}
 
@@ -150,7 +150,7 @@ func TestWebhooksReachAReceiverAcrossKills(t *testing.T) {
 			return nil
 		}, receiver)
 	}
-	for i, b := range c.brokers {
+	for i, b := range c.Brokers {
 		progress()
 		b.Kill(t)
 		progress()
