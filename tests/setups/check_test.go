@@ -71,7 +71,7 @@ func (r *run) watchPipeline() (check func()) {
 	before := r.account(n, 0)
 	return func() {
 		after := r.account(n, 0)
-		disturbed := len(r.cluster.brokers) > 1 || r.cluster.starts() != starts || len(n.versions) > 1 || r.retried ||
+		disturbed := len(r.cluster.Brokers) > 1 || r.cluster.starts() != starts || len(n.versions) > 1 || r.retried ||
 			slices.ContainsFunc(slices.Concat(r.sent...), func(in input) bool { return in.receipt >= repeated })
 		if !disturbed {
 			r.compareAccount(n, before, after)

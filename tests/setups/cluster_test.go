@@ -32,27 +32,22 @@ type cluster struct {
 	// operated makes every second kill a move to another directory, and ends each set-up with a restore.
 	operated bool
 
-	mu      sync.Mutex // held from a kill to the end of the restart
-	brokers []*harness.Broker
-	killed  []*harness.Broker
+	mu sync.Mutex // held from a kill to the end of the restart
+	*harness.Cluster
+	killed []*harness.Broker
 }
 
 // startBrokers starts brokers that keep their addresses across restarts. It sets the options HTTP and Args.
 func startBrokers(t *testing.T, size int, o harness.Options) *cluster {
 	c := &cluster{t: t, store: harness.NewDirectoryStore(t)}
-	var urls []string
-	for i := range size {
+	o.Args = []string{"--maintain-every", "200ms", "--log-level", "debug", "--allow-outbound", "127.0.0.1"}
+	c.Cluster = harness.StartCluster(t, size, c.store.Configure(o), harness.FixedPorts(t), func(i int, o *harness.Options) {
 		c.kafka = append(c.kafka, peertest.FreeAddress(t))
-		o.HTTP, o.Args = peertest.FreeAddress(t), []string{"--kafka", c.kafka[i], "--maintain-every", "200ms", "--log-level", "debug"}
-		o.Args = append(o.Args, "--allow-outbound", "127.0.0.1")
-		if i > 0 {
-			o.Args = append(o.Args, "--join", urls[0])
-		}
-		c.brokers = append(c.brokers, harness.Start(t, c.store.Configure(o)))
-		urls = append(urls, c.brokers[i].URL)
-	}
+		o.Args = append(o.Args, "--kafka", c.kafka[i])
+	})
+	urls := c.URLs()
 	c.url, c.urls = urls[0], urls
-	c.client = c.brokers[0].ClientWith(t, client.Options{Others: urls[1:], Timeout: patience, MaxBackoff: 4 * retryEvery})
+	c.client = c.Brokers[0].ClientWith(t, client.Options{Others: urls[1:], Timeout: patience, MaxBackoff: 4 * retryEvery})
 	var err error
 	if c.registry, err = sr.NewClient(sr.URLs(urls...)); err != nil {
 		t.Fatal(err)
@@ -85,13 +80,13 @@ func startCluster(t *testing.T, size int, o harness.Options) *cluster {
 func (c *cluster) kill(r *run, number int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	number %= len(c.brokers)
-	b := c.brokers[number]
+	number %= len(c.Brokers)
+	b := c.Brokers[number]
 	b.Kill(c.t)
 	if c.killed = append(c.killed, b); c.operated && len(c.killed)%2 == 1 {
-		c.brokers[number] = c.move(r, b)
+		c.Brokers[number] = c.move(r, b)
 	} else {
-		c.brokers[number] = b.Restart(c.t)
+		c.Restart(c.t, number)
 	}
 }
 
@@ -105,12 +100,12 @@ func (c *cluster) starts() int {
 // stop ends the brokers and searches what they leave behind. No log may have a secret, and no file one that the write
 // pipeline redacts. Any other secret that is stored must be found, which proves that the search works.
 func (c *cluster) stop(runs []*run) {
-	for _, b := range c.brokers {
+	for _, b := range c.Brokers {
 		b.Signal(c.t, syscall.SIGTERM) // all at once, so that none waits for a successor
 	}
 	found := map[*run]string{}
 	dirs := []string{c.store.Dir}
-	for _, b := range c.brokers {
+	for _, b := range c.Brokers {
 		b.Wait(c.t)
 		dirs = append(dirs, b.Data)
 	}
@@ -138,7 +133,7 @@ func (c *cluster) stop(runs []*run) {
 		case !r.source.redacted && path == "" && len(slices.Concat(r.source.log...)) > 0:
 			r.reporter("the data directory")(checkSecret, "the search misses the secret of a topic without a redaction")
 		}
-		for _, b := range slices.Concat(c.killed, c.brokers) {
+		for _, b := range slices.Concat(c.killed, c.Brokers) {
 			for line := range strings.Lines(b.Log()) {
 				if strings.Contains(line, r.secret) {
 					r.reporter("the log")(checkSecret, "%s", line)

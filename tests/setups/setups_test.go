@@ -112,7 +112,7 @@ func reportFindings(t *testing.T, runs []*run) {
 			fmt.Fprintln(&text, f)
 		}
 		if len(r.findings) > 0 {
-			t.Errorf("%s=%d %s=%d\n%s\n%s", seedVariable, r.seed, brokersVariable, len(r.cluster.brokers), r.description, &text)
+			t.Errorf("%s=%d %s=%d\n%s\n%s", seedVariable, r.seed, brokersVariable, len(r.cluster.Brokers), r.description, &text)
 		}
 	}
 }
