@@ -109,7 +109,8 @@ func TestCompactionUnderFaults(t *testing.T) {
 	seconds := setting(t, secondsVariable, 10)
 	t.Logf("seed: %s=%d", seedVariable, seed)
 	rng := rand.New(rand.NewPCG(seed, 1))
-	brokers, urls := startThree(t)
+	cluster := harness.StartCluster(t, 3, harness.Options{Args: []string{"--maintain-every", "150ms"}}, harness.FixedHosts())
+	brokers, urls := cluster.Brokers, cluster.URLs()
 	topic := client.TopicSpec{Name: "table", Partitions: 1, Config: map[string]string{
 		"cleanup.policy": "compact", "segment.bytes": "65536", "min.compaction.lag.ms": "0", "delete.retention.ms": "500",
 	}}
@@ -149,21 +150,6 @@ func TestCompactionUnderFaults(t *testing.T) {
 	for i, b := range brokers {
 		checkTable(t, fmt.Sprint("broker ", i+1), b, writers)
 	}
-}
-
-// startThree starts the brokers of a cluster, each at an address of this machine's own network that it keeps.
-func startThree(t *testing.T) (brokers []*harness.Broker, urls []string) {
-	t.Helper()
-	network := fmt.Sprintf("127.%d.%d", 1+rand.IntN(250), rand.IntN(250))
-	for i := range 3 {
-		o := harness.Options{HTTP: fmt.Sprintf("%s.%d:8640", network, i+1), Args: []string{"--maintain-every", "150ms"}}
-		if i > 0 {
-			o.Args = append(o.Args, "--join", strings.TrimPrefix(urls[0], "http://"))
-		}
-		b := harness.Start(t, o)
-		brokers, urls = append(brokers, b), append(urls, b.URL)
-	}
-	return brokers, urls
 }
 
 // highWatermark is what a broker's own replica has, as its metrics say.

@@ -1,9 +1,9 @@
 package crash
 
 import (
+	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"slices"
@@ -17,6 +17,7 @@ import (
 	"github.com/wasmill/wasmill/raftstore/peer/peertest"
 	client "github.com/wasmill/wasmill/sdk/client/go"
 	"github.com/wasmill/wasmill/tests/harness"
+	"github.com/wasmill/wasmill/tests/launch"
 )
 
 // fleet is a cluster that brokers join and leave. Each has an address of this machine's own network, which one that comes
@@ -59,7 +60,7 @@ func startFleet(t *testing.T, seed uint64, size int, binary string, store *tierS
 	if f.disk != nil {
 		f.faults = append(slices.Clip(faults), fault{"disk full", 2, (*fleet).fillDisk})
 	}
-	network := fmt.Sprintf("127.%d.%d", 1+rand.IntN(250), rand.IntN(250))
+	network := launch.LoopbackNetwork()
 	for i := range f.brokers {
 		f.machines = append(f.machines, harness.NewMachine(t))
 		f.urls = append(f.urls, fmt.Sprintf("http://%s.%d:8640", network, i+1))
@@ -226,16 +227,12 @@ func (f *fleet) status(number int) *client.Broker {
 // until waits for a condition.
 func (f *fleet) until(what string, done func() bool) {
 	f.t.Helper()
-	late := time.After(patience)
-	tick := time.NewTicker(50 * time.Millisecond)
-	defer tick.Stop()
-	for !done() {
-		select {
-		case <-tick.C:
-		case <-late:
-			f.t.Fatalf("not within %v: %s", patience, what)
+	harness.EventuallyEvery(f.t, patience, 50*time.Millisecond, func(context.Context) error {
+		if !done() {
+			return fmt.Errorf("not within %v: %s", patience, what)
 		}
-	}
+		return nil
+	})
 }
 
 // rest gives every topic three replicas and waits until all are where they are to be.
@@ -268,9 +265,8 @@ func (f *fleet) awaitSound() {
 		var err error
 		c, err = f.impatient().Cluster(f.deadline())
 		// Only leaders report missing copies.
-		return f.tried(err) && len(c.Moves)+c.Leaderless == 0 && !slices.ContainsFunc(c.Brokers, func(b client.Broker) bool {
-			return b.State != api.BrokerServing || b.Behind+b.Failing+b.CatchingUp > 0 || b.Verifying
-		})
+		return f.tried(err) && harness.Health{InSync: true, CaughtUp: true, NoFailures: true, NoMoves: true}.Check(c) == nil &&
+			!slices.ContainsFunc(c.Brokers, func(b client.Broker) bool { return b.Verifying })
 	})
 }
 

@@ -78,15 +78,7 @@ func stateCommand(rng *rand.Rand, at int64) client.Record {
 	}
 }
 
-func must[T any](v T, err error) func(testing.TB) T {
-	return func(t testing.TB) T {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
-		return v
-	}
-}
+func must[T any](v T, err error) func(testing.TB) T { return harness.Must(v, err) }
 
 func createMachine(t *testing.T, c *client.Client, partitions int32) {
 	must(c.PutModule(t.Context(), "bisected", wasmtest.Commands(30)))(t)
