@@ -34,13 +34,7 @@ func skipIfShort(t *testing.T) {
 	}
 }
 
-func must[T any](v T, err error) func(*testing.T) T {
-	return func(t *testing.T) T {
-		t.Helper()
-		check(t, err)
-		return v
-	}
-}
+func must[T any](v T, err error) func(testing.TB) T { return harness.Must(v, err) }
 
 func check(t *testing.T, err error) {
 	t.Helper()

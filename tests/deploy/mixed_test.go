@@ -4,7 +4,6 @@ package deploy
 
 import (
 	"fmt"
-	"math/rand/v2"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -15,6 +14,7 @@ import (
 	"github.com/wasmill/wasmill/core/metadata"
 	client "github.com/wasmill/wasmill/sdk/client/go"
 	"github.com/wasmill/wasmill/tests/harness"
+	"github.com/wasmill/wasmill/tests/launch"
 )
 
 // feature is a command, and the format version without which it is refused. DIR stands for a temporary directory, and
@@ -90,7 +90,7 @@ func startOldCluster(t *testing.T, from release, binary string) *mixedCluster {
 	}
 	schema := `{"type":"record","name":"User","fields":[{"name":"mail","type":"string"}]}`
 	check(t, os.WriteFile(filepath.Join(m.dir, "user.avsc"), []byte(schema), 0o600))
-	network := fmt.Sprintf("127.%d.%d", 1+rand.IntN(250), rand.IntN(250))
+	network := launch.LoopbackNetwork()
 	for i := range m.brokers {
 		m.addresses = append(m.addresses, fmt.Sprintf("%s.%d:8640", network, i+1))
 		m.kafka = append(m.kafka, fmt.Sprintf("%s.%d:9092", network, i+1))

@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"net/http"
 	"net/url"
 	"os"
@@ -20,6 +19,7 @@ import (
 
 	client "github.com/wasmill/wasmill/sdk/client/go"
 	"github.com/wasmill/wasmill/tests/harness"
+	"github.com/wasmill/wasmill/tests/launch"
 )
 
 var metricName = regexp.MustCompile(`\b(wasmill|process|go)_\w+`)
@@ -150,7 +150,7 @@ func startPrometheus(t *testing.T, target string) string {
 	config := fmt.Sprintf("global: {scrape_interval: 1s}\n"+
 		"scrape_configs: [{job_name: wasmill, static_configs: [{targets: [%q]}]}]\n", target)
 	check(t, os.WriteFile(filepath.Join(dir, "prometheus.yml"), []byte(config), 0o600))
-	address := fmt.Sprintf("127.%d.%d.1:19090", 1+rand.IntN(250), rand.IntN(250))
+	address := launch.LoopbackNetwork() + ".1:19090"
 	cmd := exec.CommandContext(t.Context(), tool(t, "prometheus"), "--config.file=prometheus.yml",
 		"--storage.tsdb.path=data", "--web.listen-address="+address)
 	cmd.Dir, cmd.Stderr = dir, t.Output()

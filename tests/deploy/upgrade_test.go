@@ -4,7 +4,6 @@ package deploy
 
 import (
 	"fmt"
-	"math/rand/v2"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -16,6 +15,7 @@ import (
 
 	client "github.com/wasmill/wasmill/sdk/client/go"
 	"github.com/wasmill/wasmill/tests/harness"
+	"github.com/wasmill/wasmill/tests/launch"
 )
 
 // release is a version from which a cluster can be upgraded while it runs.
@@ -44,7 +44,7 @@ func TestRollingUpgrade(t *testing.T) {
 func rollingUpgrade(t *testing.T, from release) {
 	old := cli{binary: harness.Release(t, from.commit)}
 	archive := filepath.Dir(must(harness.Binary())(t)) // built before the load starts
-	network := fmt.Sprintf("127.%d.%d", 1+rand.IntN(250), rand.IntN(250))
+	network := launch.LoopbackNetwork()
 	var addresses, kafka []string
 	for i := range 3 {
 		addresses = append(addresses, fmt.Sprintf("%s.%d:8640", network, i+1))
