@@ -171,13 +171,12 @@ type securedCluster struct {
 
 func startSecuredCluster(t *testing.T) *securedCluster {
 	s := harness.NewSecurity(t)
-	first := harness.Start(t, harness.Options{Security: s})
-	c := &securedCluster{t: t, brokers: []*harness.Broker{first}, http: s.HTTPClient(t), admin: first.Client(t)}
+	cluster := harness.StartCluster(t, 1, harness.Options{Security: s})
+	c := &securedCluster{t: t, http: s.HTTPClient(t), admin: cluster.Brokers[0].Client(t)}
 	c.security = client.NewSecurity(c.admin)
 	topic(t, c.admin, "raw", 1)
-	for range 2 {
-		c.brokers = append(c.brokers, harness.Start(t, harness.Options{Security: s, Args: []string{"--join", first.URL}}))
-	}
+	cluster.Grow(t, 3)
+	c.brokers = cluster.Brokers
 	return c
 }
 

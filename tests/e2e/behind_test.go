@@ -17,9 +17,8 @@ func TestBrokerThatIsBehindDeniesNothing(t *testing.T) {
 		t.Skip("slow; make test-full runs it")
 	}
 	t.Parallel()
-	first := harness.Start(t, harness.Options{})
-	second := harness.Start(t, harness.Options{Args: []string{"--join", first.URL}})
-	behind := harness.Start(t, harness.Options{Args: []string{"--join", first.URL}})
+	brokers := harness.StartCluster(t, 3, harness.Options{}).Brokers
+	first, second, behind := brokers[0], brokers[1], brokers[2]
 	c, ctx := first.Client(t), deadline(t)
 	topic(t, c, "old", 1)
 	must(behind.Client(t).Topic(ctx, "old"))(t)

@@ -1,8 +1,6 @@
 package e2e
 
 import (
-	"fmt"
-	"math/rand/v2"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -12,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/wasmill/wasmill/tests/harness"
+	"github.com/wasmill/wasmill/tests/launch"
 )
 
 // machines runs the runbooks of docs/cluster.md, with a loopback address and a directory for each machine.
@@ -89,7 +88,7 @@ func TestClusterRunbooks(t *testing.T) {
 	t.Parallel()
 	m := &machines{
 		t: t, runbooks: map[string]string{}, dir: t.TempDir(), brokers: map[string]*harness.Broker{},
-		network: fmt.Sprintf("127.%d.%d.", 1+rand.IntN(250), rand.IntN(250)),
+		network: launch.LoopbackNetwork() + ".",
 	}
 	for _, block := range runbookBlock.FindAllStringSubmatch(string(must(os.ReadFile("../../docs/cluster.md"))(t)), -1) {
 		m.runbooks[block[1]] = block[2]

@@ -2,12 +2,16 @@ package e2e
 
 import (
 	"bytes"
+	"context"
+	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/wasmill/wasmill/tests/harness"
 )
 
 // filesWith returns the files in the brokers' data directories that contain a text.
@@ -28,15 +32,12 @@ func (s *site) filesWith(text string) (names []string) {
 
 func (s *site) awaitErased(text string) {
 	s.t.Helper()
-	ctx, tick := deadline(s.t), time.NewTicker(100*time.Millisecond)
-	defer tick.Stop()
-	for names := s.filesWith(text); len(names) > 0; names = s.filesWith(text) {
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			s.t.Fatalf("%q is still in %v", text, names)
+	harness.EventuallyEvery(s.t, patience, 100*time.Millisecond, func(context.Context) error {
+		if names := s.filesWith(text); len(names) > 0 {
+			return fmt.Errorf("%q is still in %v", text, names)
 		}
-	}
+		return nil
+	})
 }
 
 // One broker is down during the deletions.

@@ -19,6 +19,7 @@ import (
 	"github.com/wasmill/wasmill/core/errcode"
 	client "github.com/wasmill/wasmill/sdk/client/go"
 	"github.com/wasmill/wasmill/tests/harness"
+	"github.com/wasmill/wasmill/tests/launch"
 )
 
 // linkEnd is a broker whose addresses stay the same when it restarts.
@@ -29,7 +30,7 @@ type linkEnd struct {
 }
 
 func startLinkEnd(t *testing.T, o harness.Options) *linkEnd {
-	host := fmt.Sprintf("127.%d.%d.%d", 1+rand.IntN(250), rand.IntN(250), 1+rand.IntN(250))
+	host := fmt.Sprintf("%s.%d", launch.LoopbackNetwork(), 1+rand.IntN(250))
 	o.HTTP, o.Args = host+":18640", append([]string{"--kafka", host + ":19092", "--allow-outbound", "127.0.0.0/8"}, o.Args...)
 	b := harness.Start(t, o)
 	return &linkEnd{b, t, b.Client(t)}
@@ -58,15 +59,7 @@ func (e *linkEnd) restart() {
 // until polls a condition.
 func (e *linkEnd) until(condition func() error) {
 	e.t.Helper()
-	ctx, tick := deadline(e.t), time.NewTicker(25*time.Millisecond)
-	defer tick.Stop()
-	for err := condition(); err != nil; err = condition() {
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			e.t.Fatal(err)
-		}
-	}
+	harness.Eventually(e.t, patience, func(context.Context) error { return condition() })
 }
 
 // awaitLink waits until the description of the link "old" satisfies a condition.

@@ -115,15 +115,7 @@ func (r refusal) expect(t *testing.T, a answer) map[string]any {
 }
 
 // must fails the test on an error and passes the value on.
-func must[T any](v T, err error) func(t *testing.T) T {
-	return func(t *testing.T) T {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
-		return v
-	}
-}
+func must[T any](v T, err error) func(testing.TB) T { return harness.Must(v, err) }
 
 // topic creates a topic.
 func topic(t *testing.T, c *client.Client, name string, partitions int32) {

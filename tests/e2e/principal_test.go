@@ -20,13 +20,12 @@ func TestModulesSeeTheProducerOnEveryBroker(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	first := harness.Start(t, harness.Options{Security: s})
-	second := harness.Start(t, harness.Options{Security: s, Args: []string{"--join", first.URL}})
-	c := first.Client(t)
+	brokers := harness.StartCluster(t, 2, harness.Options{Security: s}).Brokers
+	c := brokers[0].Client(t)
 	check(c.CreateTopic(ctx, client.TopicSpec{Name: "t", Partitions: 1}))
 	check(c.PutModule(ctx, "probe", wasmtest.Probe()))
 	check(c.SetPipeline(ctx, "t", []client.Stage{{Module: "probe"}}))
-	for _, b := range []*harness.Broker{first, second} {
+	for _, b := range brokers {
 		check(b.Client(t).ProduceRecords(ctx, "t", []client.JSONRecord{{Value: json.RawMessage(`"p"`)}}))
 	}
 	got, err := c.FetchPartition(ctx, client.PartitionFetch{Topic: "t"})

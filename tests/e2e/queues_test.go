@@ -20,16 +20,15 @@ import (
 // TestReceivedRecordsAreExact: records keep every byte on their way from the coordinator through another broker to the client.
 func TestReceivedRecordsAreExact(t *testing.T) {
 	t.Parallel()
-	first := harness.Start(t, harness.Options{Args: []string{"--peer", "127.0.0.1:0"}})
-	second := harness.Start(t, harness.Options{Args: []string{"--peer", "127.0.0.1:0", "--join", first.URL}})
-	ctx, c := deadline(t), first.Client(t)
+	brokers := harness.StartCluster(t, 2, harness.Options{Args: []string{"--peer", "127.0.0.1:0"}}).Brokers
+	ctx, c := deadline(t), brokers[0].Client(t)
 	topic(t, c, "jobs", 1)
 	must(c.PutQueue(ctx, "q", client.QueueSpec{Topic: "jobs", LeaseMS: 600_000}))(t)
 	sent := []record.Record{
 		{Timestamp: -1, Value: []byte{}},
 		{Timestamp: 1234, Key: []byte{0xff}, Value: []byte(`{ "a": 1 }`), Headers: []record.RecordHeader{{Key: []byte("h")}, {Key: []byte("h"), Value: []byte{0xfe}}}},
 	}
-	for _, b := range []*harness.Broker{first, second} {
+	for _, b := range brokers {
 		must(c.ProduceBatches(ctx, "jobs", 0, recordtest.Build(t, record.BuilderOptions{}, sent...)))(t)
 		var got []record.Record
 		for _, d := range must(b.Client(t).Receive(ctx, "q", client.ReceiveOptions{MaxRecords: 9}))(t) {
@@ -39,7 +38,7 @@ func TestReceivedRecordsAreExact(t *testing.T) {
 			t.Errorf("received %#v", got)
 		}
 	}
-	metrics := string(must(c.Metrics(ctx))(t)) + string(must(second.Client(t).Metrics(ctx))(t))
+	metrics := string(must(c.Metrics(ctx))(t)) + string(must(brokers[1].Client(t).Metrics(ctx))(t))
 	if n := strings.Count(metrics, `wasmill_queue_backlog{queue="q",state="leased"} 4`); n != 1 {
 		t.Errorf("%d brokers show the backlog", n)
 	}

@@ -85,10 +85,7 @@ func (s *site) settle() {
 	c := s.client(0)
 	replicatest.Await(s.t, "the cluster is whole", func() bool {
 		cluster, err := c.Cluster(s.t.Context())
-		return err == nil && len(cluster.Brokers) == 3 && cluster.Leaderless == 0 && len(cluster.Moves) == 0 &&
-			!slices.ContainsFunc(cluster.Brokers, func(b client.Broker) bool {
-				return b.State != "serving" || b.Behind > 0 || b.Metadata == "learner"
-			})
+		return err == nil && harness.Health{Brokers: 3, InSync: true, NoMoves: true, NoLearners: true}.Check(cluster) == nil
 	})
 }
 

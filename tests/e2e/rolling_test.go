@@ -2,9 +2,7 @@ package e2e
 
 import (
 	"fmt"
-	"math/rand/v2"
 	"slices"
-	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -15,38 +13,15 @@ import (
 )
 
 // startCluster starts brokers that belong together, each at an address that it keeps.
-func startCluster(t *testing.T, n int) (brokers []*harness.Broker) {
+func startCluster(t *testing.T, n int) []*harness.Broker {
 	t.Helper()
-	network := fmt.Sprintf("127.%d.%d", 1+rand.IntN(250), rand.IntN(250))
-	for i := range n {
-		o := harness.Options{HTTP: fmt.Sprintf("%s.%d:8640", network, i+1)}
-		if i > 0 {
-			o.Args = append(o.Args, "--join", strings.TrimPrefix(brokers[0].URL, "http://"))
-		}
-		brokers = append(brokers, harness.Start(t, o))
-	}
-	return brokers
+	return harness.StartCluster(t, n, harness.Options{}, harness.FixedHosts()).Brokers
 }
 
 // awaitSound waits until every partition of a cluster has a leader and all of its replicas.
 func awaitSound(t *testing.T, c *client.Client, partitions int) {
 	t.Helper()
-	ctx := deadline(t)
-	tick := time.NewTicker(50 * time.Millisecond)
-	defer tick.Stop()
-	for {
-		cluster, err := c.Cluster(ctx)
-		if err == nil && cluster.Leaderless == 0 && cluster.Partitions == partitions && !slices.ContainsFunc(cluster.Brokers, func(b client.Broker) bool {
-			return b.Behind > 0 || b.State != "serving"
-		}) {
-			return
-		}
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			t.Fatalf("the cluster is not sound: %+v, %v", cluster, err)
-		}
-	}
+	harness.AwaitReplicas(t, patience, c, harness.Health{Partitions: partitions, InSync: true})
 }
 
 // TestRollingRestart restarts the brokers of a cluster one after the other, as docs/operations.md says, while producers are at

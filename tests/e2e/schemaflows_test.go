@@ -190,10 +190,7 @@ func TestRegistrySurvivesItsLeader(t *testing.T) {
 		t.Skip("slow; make test-full runs it")
 	}
 	t.Parallel()
-	brokers := []*harness.Broker{harness.Start(t, harness.Options{})}
-	for range 2 {
-		brokers = append(brokers, harness.Start(t, harness.Options{Args: []string{"--join", brokers[0].URL}}))
-	}
+	brokers := harness.StartCluster(t, 3, harness.Options{}).Brokers
 	retried(t, func(ctx context.Context) (*client.Cluster, error) {
 		cluster, err := brokers[0].Client(t).Cluster(ctx)
 		if err == nil && slices.ContainsFunc(cluster.Brokers, func(b client.Broker) bool { return b.Metadata == "learner" }) {

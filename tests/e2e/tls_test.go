@@ -4,7 +4,6 @@ import (
 	"crypto/tls"
 	"fmt"
 	"io"
-	"math/rand/v2"
 	"net"
 	"net/http"
 	"net/url"
@@ -18,11 +17,12 @@ import (
 	"github.com/wasmill/wasmill/core/errcode"
 	client "github.com/wasmill/wasmill/sdk/client/go"
 	"github.com/wasmill/wasmill/tests/harness"
+	"github.com/wasmill/wasmill/tests/launch"
 )
 
 // loopbackAddresses returns HTTP addresses that brokers can keep across restarts.
 func loopbackAddresses(n int) (addresses []string) {
-	network := fmt.Sprintf("127.%d.%d", 1+rand.IntN(250), rand.IntN(250))
+	network := launch.LoopbackNetwork()
 	for i := range n {
 		addresses = append(addresses, fmt.Sprintf("%s.%d:8640", network, i+1))
 	}

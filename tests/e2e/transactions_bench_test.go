@@ -2,7 +2,6 @@ package e2e
 
 import (
 	"fmt"
-	"strings"
 	"testing"
 
 	"golang.org/x/sync/errgroup"
@@ -16,11 +15,7 @@ import (
 func BenchmarkTransactions(b *testing.B) {
 	for _, brokers := range []int{1, 3} {
 		b.Run(fmt.Sprint("brokers=", brokers), func(b *testing.B) {
-			first := harness.Start(b, harness.Options{Args: []string{"--peer", "127.0.0.1:0"}})
-			for range brokers - 1 {
-				harness.Start(b, harness.Options{Args: []string{"--peer", "127.0.0.1:0", "--join", strings.TrimPrefix(first.URL, "http://")}})
-			}
-			c := first.Client(b)
+			c := harness.StartCluster(b, brokers, harness.Options{Args: []string{"--peer", "127.0.0.1:0"}}).Brokers[0].Client(b)
 			if _, err := c.CreateTopic(b.Context(), client.TopicSpec{Name: "load", Partitions: 2}); err != nil {
 				b.Fatal(err)
 			}
