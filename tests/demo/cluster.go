@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
-	"path/filepath"
 	"strconv"
 	"time"
 
@@ -19,8 +17,7 @@ const brokers = 3
 // cluster is a demo on several brokers.
 type cluster struct {
 	*demo
-	network string           // of this machine's own addresses; each broker has one, by its number
-	running []*launch.Broker // by number, from 0; nil for one that is stopped
+	members launch.Cluster
 	killed  int
 
 	// guarded by demo.mu
@@ -30,29 +27,15 @@ type cluster struct {
 }
 
 func newCluster(d *demo) *cluster {
-	return &cluster{demo: d, network: fmt.Sprintf("127.%d.%d", 1+rand.IntN(250), rand.IntN(250)), killed: -1}
+	return &cluster{demo: d, members: launch.Cluster{Network: launch.LoopbackNetwork()}, killed: -1}
 }
-
-func (c *cluster) address(n int) string { return fmt.Sprintf("%s.%d:8640", c.network, n+1) }
 
 // launchBroker starts the broker with a number, anew or again. All but the first join it, or whoever is there.
 func (c *cluster) launchBroker(ctx context.Context, n int) error {
-	o := launch.Options{Binary: c.binary, DataDir: filepath.Join(c.dir, "data-"+strconv.Itoa(n+1)), Address: c.address(n), Log: c.log}
-	for other, b := range c.running {
-		if b != nil && other != n {
-			o.Args = []string{"--join", b.Address()}
-			break
-		}
-	}
-	b, err := launch.Start(ctx, o)
-	if err != nil {
+	if err := c.members.Start(ctx, n); err != nil {
 		return fmt.Errorf("%w\n%s", err, c.logTail())
 	}
-	for len(c.running) <= n {
-		c.running = append(c.running, nil)
-	}
-	c.running[n] = b
-	fmt.Printf("   broker %d serves at %s\n", n+1, b.URL)
+	fmt.Printf("   broker %d serves at %s\n", n+1, c.members.Brokers[n].URL)
 	return nil
 }
 
@@ -60,14 +43,15 @@ func (c *cluster) start(ctx context.Context) error {
 	if err := c.openLog(); err != nil {
 		return err
 	}
+	c.members.Options = launch.Options{Binary: c.binary, DataDir: c.dir, Log: c.log}
 	for n := range brokers {
 		if err := c.launchBroker(ctx, n); err != nil {
 			return err
 		}
 	}
-	c.broker = c.running[0]
+	c.broker = c.members.Brokers[0]
 	for n := 1; n < brokers; n++ {
-		c.others = append(c.others, c.running[n].URL)
+		c.others = append(c.others, c.members.Brokers[n].URL)
 	}
 	return nil
 }
@@ -91,8 +75,7 @@ func (c *cluster) kill(ctx context.Context) error {
 	}
 	c.killedAt = time.Now()
 	c.mu.Unlock()
-	err = c.running[c.killed].Kill()
-	c.running[c.killed] = nil
+	err = c.members.Kill(c.killed)
 	fmt.Printf("   SIGKILL for broker %s, which leads the first partition, with %d records acknowledged and more on their way\n", leader, acknowledged)
 	return err
 }
@@ -114,7 +97,7 @@ func (c *cluster) grow(ctx context.Context) error {
 			return err
 		}
 	}
-	c.broker = c.running[0]
+	c.broker = c.members.Brokers[0]
 	const drained = 1 // not the one that is asked
 	began := time.Now()
 	if _, err := c.broker.Client.DrainBroker(ctx, strconv.Itoa(drained+1), true); err != nil {
@@ -124,45 +107,21 @@ func (c *cluster) grow(ctx context.Context) error {
 		return err
 	}
 	fmt.Printf("   the replicas of broker %d moved to the others in %v\n", drained+1, time.Since(began).Round(time.Millisecond))
-	err := c.running[drained].Stop()
-	c.running[drained] = nil
+	err := c.members.Stop(drained)
 	return errors.Join(err, c.broker.Client.RemoveBroker(ctx, strconv.Itoa(drained+1)))
 }
 
 // awaitEmpty waits until a broker has no replicas.
 func (c *cluster) awaitEmpty(ctx context.Context, n int) error {
-	tick := time.NewTicker(100 * time.Millisecond)
-	defer tick.Stop()
-	for {
+	return launch.Poll(ctx, 100*time.Millisecond, func() (bool, error) {
 		all, err := c.broker.Client.Brokers(ctx)
-		if err != nil {
-			return err
-		}
-		if all[n].Partitions == 0 {
-			return nil
-		}
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			return ctx.Err()
-		}
-	}
+		return err == nil && all[n].Partitions == 0, err
+	})
 }
 
 // end stops all brokers at the same time: none waits for another to take over.
 func (c *cluster) end() error {
-	ended := make(chan error)
-	running := 0
-	for _, b := range c.running {
-		if b != nil {
-			running++
-			go func() { ended <- b.Stop() }()
-		}
-	}
-	var err error
-	for range running {
-		err = errors.Join(err, <-ended)
-	}
+	err := c.members.StopAll()
 	c.broker = nil
 	return errors.Join(err, c.demo.end())
 }
