@@ -28,7 +28,7 @@ func measureLoss(ctx context.Context, s settings, c *cluster) error {
 	}
 	fmt.Printf("\n| Signal | Partitions led, of %d | First, s | Median, s | Last, s |\n|---|---|---|---|---|\n", s.partitions)
 	for round := range 2 * s.rounds {
-		if err := c.awaitSound(ctx, ask); err != nil {
+		if err := c.AwaitReplicas(ctx, ask); err != nil {
 			return err
 		}
 		lost := 1 + round%(brokers-1) // not the one that is asked
@@ -81,13 +81,12 @@ func (c *cluster) lose(ctx context.Context, lost int, hang bool, led []int32) ([
 		return nil, err
 	}
 	defer to.Close()
-	pid := c.all[lost].Pid()
+	pid := c.Brokers[lost].Pid()
 	began := time.Now()
 	if hang {
 		err = syscall.Kill(pid, syscall.SIGSTOP)
 	} else {
-		err = c.all[lost].Kill()
-		c.all[lost] = nil
+		err = c.Kill(lost)
 	}
 	if err != nil {
 		return nil, err
@@ -101,7 +100,7 @@ func (c *cluster) lose(ctx context.Context, lost int, hang bool, led []int32) ([
 	if hang {
 		errs = append(errs, syscall.Kill(pid, syscall.SIGCONT))
 	} else {
-		errs = append(errs, c.launch(ctx, lost))
+		errs = append(errs, c.Start(ctx, lost))
 	}
 	return took, errors.Join(errs...)
 }

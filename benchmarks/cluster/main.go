@@ -96,8 +96,8 @@ func run(ctx context.Context, s settings) (err error) {
 		if s.only != "" && s.only != one.name {
 			continue
 		}
-		c := &cluster{binary: s.binary, dir: s.dir}
-		err := c.start(ctx)
+		c := newCluster(launch.Options{Binary: s.binary, DataDir: s.dir})
+		err := c.Grow(ctx, brokers)
 		if err == nil {
 			err = one.run(ctx, s, c)
 		}

@@ -37,7 +37,7 @@ func measureProduce(ctx context.Context, s settings, c *cluster) error {
 		var rates, thirds, medians, rawTimes []float64
 		for range s.rounds {
 			raw, err := rawlimit.Produce(ctx, rawlimit.Options{
-				Dir: c.dir, BatchBytes: w.batchBytes, Connections: w.connections, Duration: s.each, FileBytes: 256 << 20, Sync: true,
+				Dir: c.Options.DataDir, BatchBytes: w.batchBytes, Connections: w.connections, Duration: s.each, FileBytes: 256 << 20, Sync: true,
 			})
 			if err != nil {
 				return err
@@ -58,18 +58,18 @@ func measureProduce(ctx context.Context, s settings, c *cluster) error {
 
 // produce runs a workload on a new topic, and deletes that.
 func (c *cluster) produce(ctx context.Context, s settings, w workload) (load.Result, error) {
-	ask := c.all[0].Client
+	ask := c.Brokers[0].Client
 	_, err := ask.CreateTopic(ctx, client.TopicSpec{
 		Name: "produce", Partitions: int32(w.partitions), Replication: brokers, Config: map[string]string{"flush": w.flush},
 	})
 	if err == nil {
-		err = c.awaitSound(ctx, ask)
+		err = c.AwaitReplicas(ctx, ask)
 	}
 	if err != nil {
 		return load.Result{}, err
 	}
 	r, err := load.Produce(ctx, load.Options{
-		Server: c.address(0), Topic: "produce", Partitions: int32(w.partitions), RecordBytes: 1 << 10, BatchBytes: w.batchBytes,
+		Server: c.Address(0), Topic: "produce", Partitions: int32(w.partitions), RecordBytes: 1 << 10, BatchBytes: w.batchBytes,
 		Connections: w.connections, Duration: s.each,
 	})
 	if err != nil {

@@ -39,7 +39,7 @@ func measureReturn(ctx context.Context, s settings, c *cluster) error {
 	if err != nil {
 		return err
 	}
-	if err := c.awaitSound(ctx, ask); err != nil {
+	if err := c.AwaitReplicas(ctx, ask); err != nil {
 		return err
 	}
 	most, err := c.write(ctx, s.each, math.Inf(1))
@@ -52,10 +52,9 @@ func measureReturn(ctx context.Context, s settings, c *cluster) error {
 		return err
 	}
 	const away = brokers - 1
-	if err := c.all[away].Stop(); err != nil {
+	if err := c.Stop(away); err != nil {
 		return err
 	}
-	c.all[away] = nil
 	missed := 0.0
 	for missed < s.lag*(1<<30) {
 		r, err := c.write(ctx, time.Second, math.Inf(1))
@@ -68,7 +67,7 @@ func measureReturn(ctx context.Context, s settings, c *cluster) error {
 	if err != nil {
 		return err
 	}
-	o := rawlimit.Options{Dir: c.dir, BatchBytes: 4 << 20, Connections: 1, Duration: s.each, FileBytes: 1 << 30, Sync: s.flush == "fsync"}
+	o := rawlimit.Options{Dir: c.Options.DataDir, BatchBytes: 4 << 20, Connections: 1, Duration: s.each, FileBytes: 1 << 30, Sync: s.flush == "fsync"}
 	limit, err := rawlimit.Produce(ctx, o)
 	if err != nil {
 		return err
@@ -92,7 +91,7 @@ func measureReturn(ctx context.Context, s settings, c *cluster) error {
 // write has all writers at work, at so many bytes a second together.
 func (c *cluster) write(ctx context.Context, d time.Duration, bytesPerSecond float64) (load.Result, error) {
 	return load.Produce(ctx, load.Options{
-		Server: c.address(0), Topic: "return", Partitions: writers, RecordBytes: 1 << 10, BatchBytes: batchBytes, Connections: writers, Duration: d,
+		Server: c.Address(0), Topic: "return", Partitions: writers, RecordBytes: 1 << 10, BatchBytes: batchBytes, Connections: writers, Duration: d,
 		Pace: rate.NewLimiter(rate.Limit(bytesPerSecond/batchBytes), 1).Wait,
 	})
 }
@@ -108,15 +107,15 @@ func (c *cluster) comeBack(ctx context.Context, n int, pace float64) (load.Resul
 		meanwhile, err = c.write(writing, time.Hour, pace)
 		ended <- err
 	}()
-	err := c.launch(ctx, n)
+	err := c.Start(ctx, n)
 	began := time.Now()
 	if err == nil {
 		err = await(ctx, func() (bool, error) {
-			all, err := records(ctx, c.all[0])
+			all, err := records(ctx, c.Brokers[0])
 			if err != nil {
 				return false, err
 			}
-			has, err := records(ctx, c.all[n])
+			has, err := records(ctx, c.Brokers[n])
 			return has >= all, err
 		})
 	}

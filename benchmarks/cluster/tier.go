@@ -19,6 +19,7 @@ import (
 	"github.com/wasmill/wasmill/benchmarks/measure"
 	"github.com/wasmill/wasmill/core/api"
 	client "github.com/wasmill/wasmill/sdk/client/go"
+	"github.com/wasmill/wasmill/tests/launch"
 )
 
 const mebibyte = 1 << 20
@@ -55,7 +56,7 @@ func measureTier(ctx context.Context, s settings) (err error) {
 		b := &tierBench{settings: s, store: store}
 		err := one.run(b, ctx)
 		for _, c := range b.clusters {
-			err = errors.Join(err, c.end(), os.RemoveAll(c.dir))
+			err = errors.Join(err, c.end(), os.RemoveAll(c.Options.DataDir))
 		}
 		if err != nil {
 			return fmt.Errorf("%s: %w", one.name, err)
@@ -66,12 +67,12 @@ func measureTier(ctx context.Context, s settings) (err error) {
 
 // start starts a further cluster, which ends with the measurement.
 func (b *tierBench) start(ctx context.Context, size int) (*cluster, error) {
-	c := &cluster{
-		binary: b.binary, dir: filepath.Join(b.dir, fmt.Sprint("cluster-", len(b.clusters))),
-		args: []string{"--tier-store", b.store.location, "--maintain-every", "1s"}, env: b.store.env,
-	}
+	c := newCluster(launch.Options{
+		Binary: b.binary, DataDir: filepath.Join(b.dir, fmt.Sprint("cluster-", len(b.clusters))),
+		Args: []string{"--tier-store", b.store.location, "--maintain-every", "1s"}, Env: b.store.env,
+	})
 	b.clusters = append(b.clusters, c)
-	return c, c.startSome(ctx, size)
+	return c, c.Grow(ctx, size)
 }
 
 // tierTopic is a topic that keeps so many bytes of each partition on disk.
@@ -88,13 +89,13 @@ func (t tierTopic) create(ctx context.Context) error {
 	if t.tiered {
 		config["remote.storage.enable"], config["retention.bytes"], config["local.retention.bytes"] = "true", "-1", fmt.Sprint(t.localBytes)
 	}
-	_, err := t.all[0].Client.CreateTopic(ctx, client.TopicSpec{Name: t.name, Partitions: t.partitions, Config: config})
+	_, err := t.Brokers[0].Client.CreateTopic(ctx, client.TopicSpec{Name: t.name, Partitions: t.partitions, Config: config})
 	return err
 }
 
 func (t tierTopic) load(d time.Duration) load.Options {
 	return load.Options{
-		Server: t.address(0), Topic: t.name, Partitions: t.partitions, RecordBytes: 1 << 10, BatchBytes: batchBytes, Connections: 8, Duration: d,
+		Server: t.Address(0), Topic: t.name, Partitions: t.partitions, RecordBytes: 1 << 10, BatchBytes: batchBytes, Connections: 8, Duration: d,
 	}
 }
 
@@ -135,7 +136,7 @@ func (t tierTopic) await(ctx context.Context, ok func(api.PartitionState) bool) 
 }
 
 func (t tierTopic) states(ctx context.Context) ([]api.PartitionState, error) {
-	topic, err := t.all[0].Client.Topic(ctx, t.name)
+	topic, err := t.Brokers[0].Client.Topic(ctx, t.name)
 	if err != nil {
 		return nil, err
 	}

@@ -32,7 +32,7 @@ func (b *tierBench) measureHistory(ctx context.Context) error {
 			return err
 		}
 		after, err := b.store.objects(ctx)
-		if err = errors.Join(err, c.kill(0)); err != nil {
+		if err = errors.Join(err, c.Kill(0)); err != nil {
 			return err
 		}
 		objects[side] = len(after) - len(before)
@@ -40,16 +40,16 @@ func (b *tierBench) measureHistory(ctx context.Context) error {
 	var start, memory comparison
 	err := b.alternate(func(side int) error {
 		t, began := topics[side], time.Now()
-		if err := t.launch(ctx, 0); err != nil {
+		if err := t.Start(ctx, 0); err != nil {
 			return err
 		}
-		if err := produceOne(ctx, t.all[0].Client, t.name, 0); err != nil {
+		if err := produceOne(ctx, t.Brokers[0].Client, t.name, 0); err != nil {
 			return err
 		}
 		start.add(side, milliseconds(time.Since(began)))
 		<-time.After(1200 * time.Millisecond) // the first maintenance has the leader list its objects
-		memory.add(side, float64(measure.ResidentBytes(t.all[0].Pid()))/mebibyte)
-		return t.kill(0)
+		memory.add(side, float64(measure.ResidentBytes(t.Brokers[0].Pid()))/mebibyte)
+		return t.Kill(0)
 	})
 	if err != nil {
 		return err
@@ -59,12 +59,6 @@ func (b *tierBench) measureHistory(ctx context.Context) error {
 	start.print("From a start after SIGKILL to the first write, ms")
 	memory.print("Resident memory, MiB")
 	return nil
-}
-
-func (c *cluster) kill(n int) error {
-	b := c.all[n]
-	c.all[n] = nil
-	return b.Kill()
 }
 
 // measureReplace gives a broker an empty disk, in a cluster that has 95 % of its records only in the store and in one
@@ -95,7 +89,7 @@ func (b *tierBench) measureReplace(ctx context.Context) error {
 		d, err := topics[side].replace(ctx, brokers-1, b.sameID)
 		if err == nil {
 			took.add(side, d.Seconds())
-			written.add(side, float64(measure.WrittenBytes(topics[side].all[brokers-1].Pid()))/mebibyte)
+			written.add(side, float64(measure.WrittenBytes(topics[side].Brokers[brokers-1].Pid()))/mebibyte)
 		}
 		return err
 	})
@@ -112,24 +106,24 @@ func (b *tierBench) measureReplace(ctx context.Context) error {
 // replace returns how long a new broker at the address of a lost one takes to have all records.
 func (c *cluster) replace(ctx context.Context, n int, sameID bool) (time.Duration, error) {
 	syscall.Sync()
-	all, err := records(ctx, c.all[0])
-	if err = errors.Join(err, c.awaitSound(ctx, c.all[0].Client), c.kill(n), os.RemoveAll(c.data(n))); err != nil {
+	all, err := records(ctx, c.Brokers[0])
+	if err = errors.Join(err, c.AwaitReplicas(ctx, c.Brokers[0].Client), c.Kill(n), os.RemoveAll(c.DataDir(n))); err != nil {
 		return 0, err
 	}
 	lost, began := c.ids[n], time.Now()
 	if !sameID {
 		c.ids[n] += brokers
 	}
-	if err := c.launch(ctx, n); err != nil {
+	if err := c.Start(ctx, n); err != nil {
 		return 0, err
 	}
 	err = await(ctx, func() (bool, error) {
-		has, err := records(ctx, c.all[n])
+		has, err := records(ctx, c.Brokers[n])
 		return has >= all, err
 	})
 	took := time.Since(began)
 	if err == nil && !sameID {
-		err = await(ctx, func() (bool, error) { return c.all[0].Client.RemoveBroker(ctx, fmt.Sprint(lost)) == nil, ctx.Err() })
+		err = await(ctx, func() (bool, error) { return c.Brokers[0].Client.RemoveBroker(ctx, fmt.Sprint(lost)) == nil, ctx.Err() })
 	}
 	return took, err
 }

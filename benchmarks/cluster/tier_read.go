@@ -30,7 +30,7 @@ func (b *tierBench) measureRead(ctx context.Context) error {
 		return err
 	}
 	// With fsync, the latency would be that of the disk, which the store may share.
-	if _, err := c.all[0].Client.AlterTopic(ctx, tail.name, client.TopicChange{Config: map[string]*string{"flush": new("relaxed")}}); err != nil {
+	if _, err := c.Brokers[0].Client.AlterTopic(ctx, tail.name, client.TopicChange{Config: map[string]*string{"flush": new("relaxed")}}); err != nil {
 		return err
 	}
 	end, err := old.total(ctx, func(p api.PartitionState) int64 { return p.Tier.LocalStartOffset })
@@ -42,7 +42,7 @@ func (b *tierBench) measureRead(ctx context.Context) error {
 		return err
 	}
 	// The tail topic stays cached, as it does in use.
-	localDir, err := filepath.Glob(filepath.Join(c.data(0), "partitions", "*"+local.name+"*"))
+	localDir, err := filepath.Glob(filepath.Join(c.DataDir(0), "partitions", "*"+local.name+"*"))
 	if err != nil || len(localDir) != 1 {
 		return errors.Join(fmt.Errorf("the topic %s has the directories %q", local.name, localDir), err)
 	}
@@ -60,10 +60,10 @@ func (b *tierBench) measureRead(ctx context.Context) error {
 			return err
 		}
 		latency, err := tail.tailLatency(ctx, func() error {
-			began, used := time.Now(), measure.ProcessorTime(c.all[0].Pid())
+			began, used := time.Now(), measure.ProcessorTime(c.Brokers[0].Pid())
 			bytes, err := reads[n]()
 			rates[n] = append(rates[n], float64(bytes)/mebibyte/time.Since(began).Seconds())
-			cpu[n] = append(cpu[n], milliseconds(measure.ProcessorTime(c.all[0].Pid())-used)*mebibyte/float64(max(bytes, 1)))
+			cpu[n] = append(cpu[n], milliseconds(measure.ProcessorTime(c.Brokers[0].Pid())-used)*mebibyte/float64(max(bytes, 1)))
 			return err
 		})
 		if p99[n] = append(p99[n], latency); err != nil {
@@ -93,7 +93,7 @@ func (b *tierBench) downloadAll(ctx context.Context, objects []string) (bytes in
 // readUntil fetches partition 0 from its start to an offset.
 func (t tierTopic) readUntil(ctx context.Context, end int64) (bytes int64, _ error) {
 	for next := int64(0); next < end; {
-		res, err := t.all[0].Client.FetchPartition(ctx, client.PartitionFetch{
+		res, err := t.Brokers[0].Client.FetchPartition(ctx, client.PartitionFetch{
 			Topic: t.name, Offset: fmt.Sprint(next), MinBytes: 1, MaxBytes: 4 * mebibyte, Wait: 20 * time.Second,
 		})
 		if err != nil {

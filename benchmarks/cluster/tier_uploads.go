@@ -35,7 +35,7 @@ func (b *tierBench) measureUploads(ctx context.Context) error {
 		var storeCPU, lag, drain []float64
 		err := b.alternate(func(side int) error {
 			syscall.Sync()
-			broker, store := measure.ProcessorTime(c.all[0].Pid()), b.store.processorTime()
+			broker, store := measure.ProcessorTime(c.Brokers[0].Pid()), b.store.processorTime()
 			o := topics[side].load(b.each)
 			o.Pace = rate.NewLimiter(rate.Limit(offered*mebibyte/batchBytes), o.Connections).Wait
 			r, err := load.Produce(ctx, o)
@@ -50,7 +50,7 @@ func (b *tierBench) measureUploads(ctx context.Context) error {
 			perRecord := func(d time.Duration) float64 { return d.Seconds() * 1e6 / float64(r.Records) }
 			rates.add(side, r.BytesPerSecond()/mebibyte)
 			p99.add(side, milliseconds(r.Percentile(0.99)))
-			brokerCPU.add(side, perRecord(measure.ProcessorTime(c.all[0].Pid())-broker))
+			brokerCPU.add(side, perRecord(measure.ProcessorTime(c.Brokers[0].Pid())-broker))
 			if side == 1 {
 				storeCPU = append(storeCPU, perRecord(b.store.processorTime()-store))
 				lag, drain = append(lag, float64(behind)/mebibyte), append(drain, time.Since(stopped).Seconds())

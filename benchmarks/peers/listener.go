@@ -26,7 +26,7 @@ func startListener(ctx context.Context, dir, binary string, brokers int) (peer, 
 	}
 	k := &kafka{}
 	var addresses []string
-	for _, b := range w.all {
+	for _, b := range w.cluster.Brokers {
 		k.nodes, addresses = append(k.nodes, &server{address: b.Kafka}), append(addresses, b.Kafka)
 	}
 	k.seeds = kgo.SeedBrokers(addresses...)

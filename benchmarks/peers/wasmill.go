@@ -8,7 +8,6 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
-	"sync"
 
 	"github.com/valyala/fasthttp"
 
@@ -18,8 +17,8 @@ import (
 )
 
 type wasmill struct {
-	*launch.Broker                  // the first
-	all            []*launch.Broker // by id, from 1
+	*launch.Broker                // the first
+	cluster        launch.Cluster // Brokers is indexed by id - 1
 	data           string
 }
 
@@ -31,44 +30,30 @@ func startWasmill(ctx context.Context, dir, binary string, brokers int, flags ..
 		}
 	}
 	w := &wasmill{data: filepath.Join(dir, "wasmill-data")}
-	for n := range brokers {
-		args := []string{"--log-level", "warn"}
-		args = append(args, flags...)
-		if n > 0 {
-			args = append(args, "--join", w.Address())
-		}
-		b, err := launch.Start(ctx, launch.Options{Binary: binary, DataDir: filepath.Join(w.data, strconv.Itoa(n+1)), Args: args})
-		if err != nil {
-			return nil, errors.Join(err, w.stop())
-		}
-		w.all = append(w.all, b)
-		w.Broker = w.all[0]
+	w.cluster.Options = launch.Options{Binary: binary, DataDir: w.data, Args: append([]string{"--log-level", "warn"}, flags...)}
+	if err := w.cluster.Grow(ctx, brokers); err != nil {
+		return nil, errors.Join(err, w.stop())
 	}
+	w.Broker = w.cluster.Brokers[0]
 	return w, nil
 }
 
 func (w *wasmill) name() string { return "Wasmill" }
 
 func (w *wasmill) pids(topic) (pids []int) {
-	for _, b := range w.all {
+	for _, b := range w.cluster.Brokers {
 		pids = append(pids, b.Pid())
 	}
 	return pids
 }
 
 func (w *wasmill) stop() error {
-	errs := make([]error, len(w.all))
-	var wg sync.WaitGroup // together: none is to move its work to another
-	for i, b := range w.all {
-		wg.Go(func() { errs[i] = b.Stop() })
-	}
-	wg.Wait()
-	return errors.Join(errors.Join(errs...), os.RemoveAll(w.data))
+	return errors.Join(w.cluster.StopAll(), os.RemoveAll(w.data))
 }
 
 // leader is the address of the broker that leads a partition.
 func (w *wasmill) leader(ctx context.Context, t topic, partition int) (string, error) {
-	if len(w.all) == 1 {
+	if len(w.cluster.Brokers) == 1 {
 		return w.Address(), nil
 	}
 	info, err := w.Client.Topic(ctx, t.name)
@@ -76,10 +61,10 @@ func (w *wasmill) leader(ctx context.Context, t topic, partition int) (string, e
 		return "", err
 	}
 	id, err := strconv.Atoi(info.State[partition].Leader)
-	if err != nil || id < 1 || id > len(w.all) {
+	if err != nil || id < 1 || id > len(w.cluster.Brokers) {
 		return "", fmt.Errorf("%s/%d is led by %q: %w", t.name, partition, info.State[partition].Leader, err)
 	}
-	return w.all[id-1].Address(), nil
+	return w.cluster.Brokers[id-1].Address(), nil
 }
 
 func (w *wasmill) create(ctx context.Context, t topic) error {
@@ -92,7 +77,7 @@ func (w *wasmill) create(ctx context.Context, t topic) error {
 		config["cleanup.policy"] = "compact"
 	}
 	_, err := w.Client.CreateTopic(ctx, client.TopicSpec{
-		Name: t.name, Partitions: int32(t.partitions), Replication: int16(len(w.all)), Config: config,
+		Name: t.name, Partitions: int32(t.partitions), Replication: int16(len(w.cluster.Brokers)), Config: config,
 	})
 	return err
 }
