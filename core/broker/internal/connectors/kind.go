@@ -10,6 +10,7 @@ import (
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/broker/internal/access"
 	"github.com/wasmill/wasmill/core/errcode"
+	"github.com/wasmill/wasmill/core/internal/supervise"
 	"github.com/wasmill/wasmill/core/metadata"
 )
 
@@ -55,11 +56,7 @@ type Warner[Status any] interface {
 type Sight = access.Sight
 
 // Halt marks an error of Run that a retry cannot overcome. The connector stays paused until a user resumes it.
-func Halt(err error) error { return haltError{err} }
-
-type haltError struct{ error }
-
-func (e haltError) Unwrap() error { return e.error }
+func Halt(err error) error { return &supervise.Halt{Err: err} }
 
 // kind is a Kind whose types are JSON.
 type kind interface {
