@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/wasmill/wasmill/core/internal/supervise"
 	"github.com/wasmill/wasmill/core/internal/transforms/hopcount"
 )
 
@@ -25,14 +26,14 @@ const outageAfter = 4
 // job gives each record of one batch an outcome.
 type job struct {
 	*session
-	retry    *retry
+	retry    *supervise.Activity
 	reserved int64 // for the current reply
 }
 
 // deliverBatch fails only if the session must end. Records without an outcome then stay open in the saved position.
 func (s *session) deliverBatch(ctx context.Context, batch []*entry) error {
-	j := &job{session: s, retry: s.retrying.newRetry()}
-	defer j.retry.clear()
+	j := &job{session: s, retry: s.retrying.NewActivity(firstPause)}
+	defer j.retry.Clear()
 	var sendable []*entry
 	for _, e := range batch {
 		refusal := e.failure
@@ -76,8 +77,8 @@ func (j *job) deliver(ctx context.Context, batch []*entry) error {
 		alone := len(batch) == 1
 		batch = j.dropAccepted(batch)
 		refusal, refused := errors.AsType[*Refusal](err)
-		switch _, halt := errors.AsType[*Halt](err); {
-		case halt:
+		switch {
+		case supervise.IsHalt(err):
 			return err
 		case len(batch) == 0:
 		case refused && alone:
@@ -92,14 +93,14 @@ func (j *job) deliver(ctx context.Context, batch []*entry) error {
 			if err := j.yieldIfContended(); err != nil {
 				return err
 			}
-			j.retry.pause(ctx, j.gate.recovery())
+			j.retry.Pause(ctx, j.gate.recovery())
 		}
 	}
 	return nil
 }
 
 func (j *job) fail(e *entry, err error) {
-	j.retry.fail(fmt.Errorf("partition %d, offset %d: %w", j.number, e.Offset, err))
+	j.retry.Fail(fmt.Errorf("partition %d, offset %d: %w", j.number, e.Offset, err))
 }
 
 func (j *job) finish(entries []*entry, o outcome) {
@@ -111,7 +112,7 @@ func (j *job) finish(entries []*entry, o outcome) {
 	} else {
 		j.Counters.DeadLettered.Add(int64(len(entries)))
 	}
-	j.retry.clear()
+	j.retry.Clear()
 }
 
 // dropAccepted finishes the records that a failed request has delivered, and returns the others. A record behind an
@@ -198,7 +199,7 @@ func (j *job) write(ctx context.Context, e *entry, what string, attempt func() e
 			return err
 		}
 		j.fail(e, fmt.Errorf("write the %s: %w", what, err))
-		if j.retry.pause(ctx, nil); ctx.Err() != nil {
+		if j.retry.Pause(ctx, nil); ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
 	}

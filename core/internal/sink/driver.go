@@ -126,7 +126,7 @@ func Probe(ctx context.Context, check func(context.Context) error) error {
 	defer cancel()
 	err := check(ctx)
 	if halt, ok := errors.AsType[*Halt](err); ok {
-		return errcode.New(errcode.InvalidRequest, "%s", halt.Reason)
+		return errcode.New(errcode.InvalidRequest, "%s", halt.Error())
 	}
 	return err
 }

@@ -20,22 +20,22 @@ var errNoMemory = errors.New("other sinks hold the memory that the next record n
 
 // read keeps the window filled until ctx ends or the sink must halt.
 func (s *session) read(ctx context.Context) error {
-	reading := s.failures.newRetry()
-	defer reading.clear()
+	reading := s.failures.NewActivity(firstPause)
+	defer reading.Clear()
 	for ctx.Err() == nil {
 		err := s.fill(ctx)
 		if halt, ok := errors.AsType[*Halt](err); ok {
-			reading.clear()
+			reading.Clear()
 			_, err = s.window.awaitRoom(ctx, -1) // the earlier records are delivered first
 			if err == nil {
 				return halt
 			}
 		}
 		if err == nil {
-			reading.clear()
+			reading.Clear()
 		} else if ctx.Err() == nil {
-			reading.fail(fmt.Errorf("partition %d: %w", s.number, err))
-			reading.pause(ctx, nil)
+			reading.Fail(fmt.Errorf("partition %d: %w", s.number, err))
+			reading.Pause(ctx, nil)
 		}
 	}
 	return context.Cause(ctx)

@@ -6,12 +6,12 @@ import (
 	"log/slog"
 	"maps"
 	"slices"
-	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/wasmill/wasmill/core/admission"
 	"github.com/wasmill/wasmill/core/api"
+	"github.com/wasmill/wasmill/core/internal/supervise"
 )
 
 // followEvery is how often a runner looks for changes of leadership and publishes its error.
@@ -55,19 +55,16 @@ type Runner struct {
 	slots *admission.Budget // requests in flight
 	led   atomic.Int64      // partitions
 	gate  gate
-
-	mu    sync.Mutex      // guards tasks, which only Run writes
-	tasks map[int32]*task // including those that are stopping
+	tasks supervise.Group[int32, *task] // by partition; Run owns it
 }
 
 func newRunner(o Options) *Runner {
-	return &Runner{Options: o, slots: admission.NewQueue(0), tasks: map[int32]*task{}}
+	return &Runner{Options: o, slots: admission.NewQueue(0)}
 }
 
 // Run delivers until ctx ends or the source fails, and then saves the positions. The error may be a *Halt.
 func (r *Runner) Run(ctx context.Context) error {
-	var running sync.WaitGroup
-	defer running.Wait()
+	defer r.tasks.Wait()
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
 	ticker := time.NewTicker(followEvery)
@@ -80,14 +77,7 @@ func (r *Runner) Run(ctx context.Context) error {
 		r.slots.SetLimit(shareOf(r.Spec.Concurrency, led, total))
 		r.led.Store(int64(len(led)))
 		r.Memory.followShare()
-		for _, t := range r.follow(ctx, led) {
-			running.Go(func() {
-				defer close(t.ended)
-				if err := t.run(); err != nil {
-					stop(err)
-				}
-			})
-		}
+		r.follow(ctx, led, stop)
 		r.SetError(r.failure())
 		select {
 		case <-ticker.C:
@@ -113,35 +103,30 @@ func shareOf(concurrency int, led []int32, total int32) (share int64) {
 	return share
 }
 
-// follow stops the tasks of the partitions that are not in led, and returns the tasks to start.
-func (r *Runner) follow(ctx context.Context, led []int32) (added []*task) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	for number, t := range r.tasks {
-		select {
-		case <-t.ended:
-			delete(r.tasks, number)
-		default:
-		}
-		if _, leads := slices.BinarySearch(led, number); !leads {
-			t.stop()
-		}
-	}
+// follow runs a task for each partition in led, and stops the other tasks. A task that must halt the sink calls halt.
+func (r *Runner) follow(ctx context.Context, led []int32, halt func(error)) {
+	r.tasks.Retain(func(number int32) bool {
+		_, leads := slices.BinarySearch(led, number)
+		return leads
+	})
 	for _, number := range led {
-		if r.tasks[number] == nil {
-			r.tasks[number] = newTask(ctx, r, number)
-			added = append(added, r.tasks[number])
+		if _, ok := r.tasks.Current(number); ok {
+			continue
 		}
+		t := newTask(r, number)
+		r.tasks.Start(ctx, number, t, func(ctx context.Context) {
+			if err := t.run(ctx); err != nil {
+				halt(err)
+			}
+		})
 	}
-	return added
 }
 
 // failure returns the error of the first partition that has one.
 func (r *Runner) failure() error {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	for _, number := range slices.Sorted(maps.Keys(r.tasks)) {
-		if err := r.tasks[number].failure(); err != nil {
+	tasks := r.tasks.AllRunning()
+	for _, number := range slices.Sorted(maps.Keys(tasks)) {
+		if err := tasks[number].failure(); err != nil {
 			return err
 		}
 	}
@@ -150,10 +135,8 @@ func (r *Runner) failure() error {
 
 // Progress returns the unsaved progress in a partition, or false if no task has it open. failure is why the task retries.
 func (r *Runner) Progress(number int32) (_ api.SinkPartition, ok bool, failure error) {
-	r.mu.Lock()
-	t := r.tasks[number]
-	r.mu.Unlock()
-	if t == nil {
+	t, ok := r.tasks.Running(number)
+	if !ok {
 		return api.SinkPartition{}, false, nil
 	}
 	s := t.session.Load()
@@ -167,9 +150,7 @@ func (r *Runner) Progress(number int32) (_ api.SinkPartition, ok bool, failure e
 
 // Flush makes the tasks that have reached goal save their positions now. goal has an offset for each partition.
 func (r *Runner) Flush(goal []int64) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	for number, t := range r.tasks {
+	for number, t := range r.tasks.AllRunning() {
 		if s := t.session.Load(); s != nil && int(number) < len(goal) && s.window.snapshot(0).open[0].from >= goal[number] {
 			select {
 			case t.saveNow <- struct{}{}:

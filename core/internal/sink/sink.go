@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/wasmill/wasmill/core/internal/supervise"
 	"github.com/wasmill/wasmill/core/partition"
 	"github.com/wasmill/wasmill/core/record"
 )
@@ -69,12 +70,10 @@ func (t *Throttled) Error() string {
 func (t *Throttled) Unwrap() error { return t.Err }
 
 // Halt is a failure that only a user can resolve.
-type Halt struct{ Reason string }
-
-func (h *Halt) Error() string { return h.Reason }
+type Halt = supervise.Halt
 
 // Haltf returns a *Halt.
-func Haltf(format string, args ...any) error { return &Halt{Reason: fmt.Sprintf(format, args...)} }
+func Haltf(format string, args ...any) error { return &Halt{Err: fmt.Errorf(format, args...)} }
 
 // Source is the topic or view of a sink, on this broker.
 type Source interface {

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/wasmill/wasmill/core/internal/supervise"
 	"github.com/wasmill/wasmill/core/partition"
 )
 
@@ -17,57 +18,54 @@ const (
 	saveEvery = time.Second
 	// stopGrace is how long requests in flight may continue after a task was stopped.
 	stopGrace = 3 * time.Second
+	// firstPause is the delay before the first retry.
+	firstPause = 100 * time.Millisecond
 )
 
 // task delivers one partition of the source.
 type task struct {
 	*Runner
 	number   int32
-	lifetime context.Context
-	stop     context.CancelFunc
-	ended    chan struct{}
 	saveNow  chan struct{} // see Runner.Flush
-	failures failures
+	failures supervise.Failures
 	// yields has the failure that made a session release its memory, until a later session makes progress.
-	yields *retry
+	yields *supervise.Activity
 	// nextWeight is that of the next record, if a scan has ended before it; lastWeight is that of the last record read.
 	// Only the reader of the current session uses them.
 	nextWeight, lastWeight int64
 	session                atomic.Pointer[session] // nil between sessions
 }
 
-func newTask(ctx context.Context, r *Runner, number int32) *task {
-	t := &task{Runner: r, number: number, ended: make(chan struct{}), saveNow: make(chan struct{}, 1)}
-	t.yields = t.failures.newRetry()
-	t.lifetime, t.stop = context.WithCancel(ctx)
+func newTask(r *Runner, number int32) *task {
+	t := &task{Runner: r, number: number, saveNow: make(chan struct{}, 1)}
+	t.yields = t.failures.NewActivity(firstPause)
 	return t
 }
 
 // run repeats sessions until the task is stopped. Its only error is a *Halt.
-func (t *task) run() error {
-	defer t.stop()
-	opening := t.failures.newRetry()
-	defer opening.clear()
+func (t *task) run(ctx context.Context) error {
+	opening := t.failures.NewActivity(firstPause)
+	defer opening.Clear()
 	defer t.endYield()
-	for t.lifetime.Err() == nil {
-		s, err := t.open(t.lifetime)
+	for ctx.Err() == nil {
+		s, err := t.open(ctx)
 		if err == nil {
-			opening.clear()
-			err = s.run(t.lifetime)
+			opening.Clear()
+			err = s.run(ctx)
 			t.Logger.Debug("sink stopped delivering a partition", "partition", t.number, "error", err)
-		} else if opening.delay.Delay() > 4*firstPause { // a change of leader or view causes a few failures
-			opening.fail(fmt.Errorf("partition %d: %w", t.number, err))
+		} else if opening.Persistent() { // a change of leader or view causes a few failures
+			opening.Fail(fmt.Errorf("partition %d: %w", t.number, err))
 		}
 		if halt, ok := errors.AsType[*Halt](err); ok {
 			return halt
 		}
 		if y, ok := errors.AsType[yieldError](err); ok {
-			t.yields.fail(y.error)
-			t.yields.pause(t.lifetime, t.gate.recovery())
-			_ = t.gate.pass(t.lifetime) // it would hold memory during a throttle; the loop checks the context
+			t.yields.Fail(y.error)
+			t.yields.Pause(ctx, t.gate.recovery())
+			_ = t.gate.pass(ctx) // it would hold memory during a throttle; the loop checks the context
 			continue
 		}
-		opening.pause(t.lifetime, nil)
+		opening.Pause(ctx, nil)
 	}
 	return nil
 }
@@ -81,7 +79,7 @@ type session struct {
 	// requests outlasts the session by stopGrace, so that a pause does not repeat the requests in flight.
 	requests context.Context
 
-	retrying     failures                  // of its jobs
+	retrying     supervise.Failures        // of its jobs
 	awaitsMemory atomic.Pointer[time.Time] // since when
 	progressed   sync.Once
 }
@@ -92,7 +90,7 @@ type yieldError struct{ error }
 
 // yieldIfContended returns a yieldError, or nil if the session may keep its memory.
 func (s *session) yieldIfContended() error {
-	cause := s.retrying.oldest()
+	cause := s.retrying.Oldest()
 	if cause == nil || !s.Memory.Contended(s.window.leases) && !s.Memory.repliesContended() {
 		return nil
 	}
@@ -104,8 +102,8 @@ func (s *session) noteProgress() { s.progressed.Do(s.endYield) }
 
 // endYield ends the effects of a yield, if there was one.
 func (t *task) endYield() {
-	if t.yields.err != nil {
-		t.yields.clear()
+	if t.yields.Failing() {
+		t.yields.Clear()
 		t.Memory.SetYielded(false)
 		t.gate.noteRecovery()
 	}
@@ -115,9 +113,9 @@ func (t *task) endYield() {
 func (t *task) failure() error {
 	s := t.session.Load()
 	if s == nil {
-		return t.failures.oldest()
+		return t.failures.Oldest()
 	}
-	return cmp.Or(s.retrying.oldest(), t.failures.oldest(), s.lackOfMemory())
+	return cmp.Or(s.retrying.Oldest(), t.failures.Oldest(), s.lackOfMemory())
 }
 
 func (t *task) open(ctx context.Context) (_ *session, err error) {
@@ -206,8 +204,8 @@ func (s *session) dispatch(ctx context.Context, jobs *sync.WaitGroup, abort func
 // watch saves the position periodically. A failed save does not end the session, because the next one would repeat the
 // same records.
 func (s *session) watch(ctx context.Context) error {
-	saving := s.failures.newRetry()
-	defer saving.clear()
+	saving := s.failures.NewActivity(firstPause)
+	defer saving.Clear()
 	ticker := time.NewTicker(saveEvery)
 	defer ticker.Stop()
 	for {
@@ -215,9 +213,9 @@ func (s *session) watch(ctx context.Context) error {
 			return err
 		}
 		if err := s.save(ctx); err != nil {
-			saving.fail(fmt.Errorf("partition %d: save the position: %w", s.number, err))
+			saving.Fail(fmt.Errorf("partition %d: save the position: %w", s.number, err))
 		} else {
-			saving.clear()
+			saving.Clear()
 		}
 		select {
 		case <-ticker.C:

@@ -55,14 +55,6 @@ func (s *Service) Runs(id uint64) bool { return s.localOf(id).active.Load() != n
 
 // Run implements connectors.Kind.
 func (s *Service) Run(ctx context.Context, in *connectors.Instance, spec api.SinkSpec) error {
-	err := s.run(ctx, in, spec)
-	if halt, ok := errors.AsType[*sink.Halt](err); ok {
-		return connectors.Halt(halt)
-	}
-	return err
-}
-
-func (s *Service) run(ctx context.Context, in *connectors.Instance, spec api.SinkSpec) error {
 	start, err := setupOf(in.Connector)
 	if err != nil {
 		return err
