@@ -13,6 +13,7 @@ import (
 	"github.com/wasmill/wasmill/core/internal/schema/serde"
 	"github.com/wasmill/wasmill/core/internal/sink"
 	"github.com/wasmill/wasmill/core/internal/sink/iceberg/rows"
+	"github.com/wasmill/wasmill/core/internal/supervise"
 	"github.com/wasmill/wasmill/core/record"
 	"github.com/wasmill/wasmill/wasm/pipeline"
 )
@@ -184,7 +185,7 @@ func (s *scan) plan(ctx context.Context) {
 	if err == nil {
 		next, err = s.Table.evolve(ctx, values)
 	}
-	if _, halt := errors.AsType[*sink.Halt](err); halt {
+	if supervise.IsHalt(err) {
 		s.fatal = err
 	} else if s.failure = err; err == nil {
 		s.fatal = s.adopt(ctx, next)

@@ -2,10 +2,10 @@ package iceberg
 
 import (
 	"context"
-	"errors"
 	"slices"
 
 	"github.com/wasmill/wasmill/core/internal/sink"
+	"github.com/wasmill/wasmill/core/internal/supervise"
 )
 
 // scanMemory is what the rows of one scan need, with the copy that completing their file makes.
@@ -59,7 +59,7 @@ func (e *encoder) fit(ctx context.Context, limit int64) error {
 // yieldIfContended ends the cycle after a failed write if other sinks wait for its memory. The next cycle reads the
 // records again.
 func (e *encoder) yieldIfContended(err error) error {
-	if _, halt := errors.AsType[*sink.Halt](err); err == nil || halt || !e.contended() {
+	if err == nil || supervise.IsHalt(err) || !e.contended() {
 		return err
 	}
 	e.Memory.SetYielded(true)

@@ -10,25 +10,22 @@ import (
 	"context"
 	"errors"
 	"maps"
-	"math/rand/v2"
 	"slices"
 	"sync/atomic"
 	"time"
 
 	"github.com/wasmill/wasmill/core/api"
-	"github.com/wasmill/wasmill/core/internal/backoff"
 	"github.com/wasmill/wasmill/core/internal/schema/serde"
 	"github.com/wasmill/wasmill/core/internal/sink"
+	"github.com/wasmill/wasmill/core/internal/supervise"
 )
 
 const (
 	// pollEvery is how often an idle cycle looks for records and for changes of leadership.
-	pollEvery                = 50 * time.Millisecond
-	firstPause, longestPause = 50 * time.Millisecond, 15 * time.Second
+	pollEvery  = 50 * time.Millisecond
+	firstPause = 50 * time.Millisecond
 	// flushEvery limits the commit interval while a deployment waits, which must see progress.
 	flushEvery = 5 * time.Second
-	// quietFailures is how many failures in a row are not reported, because conflicts and changes of leader are normal.
-	quietFailures = 3
 	// everyPartition is the key of a failure of the catalog or the store.
 	everyPartition = -1
 )
@@ -96,19 +93,18 @@ type final struct{ error }
 
 // retry repeats work until it succeeds, halts or returns a final error, or ctx ends.
 func (r *Runner) retry(ctx context.Context, work func() error) error {
-	for failures, delay := 0, backoff.New(firstPause, longestPause); ; failures++ {
+	for retries := supervise.NewRetry(firstPause); ; retries.Pause(ctx, nil) {
 		err := work()
 		if stop, ok := errors.AsType[final](err); ok {
 			return stop.error
 		}
-		if _, halt := errors.AsType[*sink.Halt](err); halt || err == nil || ctx.Err() != nil {
+		if supervise.IsHalt(err) || err == nil || ctx.Err() != nil {
 			return err
 		}
-		if r.Logger.Debug("a step of an Iceberg sink failed", "error", err); failures >= quietFailures {
+		r.Logger.Debug("a step of an Iceberg sink failed", "error", err)
+		if retries.Persistent() { // conflicts and changes of leader are normal
 			r.report(map[int32]error{everyPartition: err})
 		}
-		pause := delay.Next()
-		wait(ctx, pause/2+rand.N(pause/2))
 	}
 }
 

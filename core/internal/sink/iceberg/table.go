@@ -19,6 +19,7 @@ import (
 	"github.com/wasmill/wasmill/core/internal/sink"
 	"github.com/wasmill/wasmill/core/internal/sink/iceberg/catalog"
 	"github.com/wasmill/wasmill/core/internal/sink/iceberg/rows"
+	"github.com/wasmill/wasmill/core/internal/supervise"
 )
 
 var timeTransforms = map[string]icebergo.Transform{"day": icebergo.DayTransform{}, "hour": icebergo.HourTransform{}}
@@ -68,7 +69,7 @@ func (t *Table) Probe(ctx context.Context, values *schema.DataType) error {
 	if err == nil {
 		err = t.checkColumns(values)
 	}
-	if _, halt := errors.AsType[*sink.Halt](err); halt || err == nil {
+	if supervise.IsHalt(err) || err == nil {
 		return err
 	}
 	if catalog.HasStatus(err, http.StatusNotFound) {
