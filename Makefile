@@ -79,7 +79,7 @@ plugins: ## build the Go example plugins into bin/plugins, then rebuild the buil
 	$(GO) run ./plugins/build -o $(BIN)/plugins
 	plugins/build.sh
 
-generate: ## rewrite the files that follow from flags and settings; then run make console
+generate: ## rewrite the files that follow from core/api and the flags; then run make console
 	$(GO) test -vet=off ./cmd/internal/apigen ./core/api ./cmd/wasmill ./cmd/wasmill/internal/cli/apply -update \
 		-run '^Test(GeneratedFilesAreCurrent|Golden|Documentation|PublishedSchemaMatchesTheReader)$$'
 

@@ -2,22 +2,22 @@ package api
 
 import "time"
 
-// Cluster describes the cluster as the asked broker sees it.
+// Cluster describes the cluster as the responding broker sees it.
 type Cluster struct {
-	ClusterID string   `json:"cluster_id"`
-	Version   string   `json:"version"`
-	Leader    string   `json:"metadata_leader"` // "" while there is none
-	Brokers   []Broker `json:"brokers"`
-	Topics    int      `json:"topics"`
-	// Partitions are those of all topics, Leaderless those of them that no broker leads which answers: they take no writes.
-	Partitions int    `json:"partitions"`
-	Leaderless int    `json:"leaderless_partitions"`
-	Views      int    `json:"views"`
-	Modules    int    `json:"modules"`
-	Moves      []Move `json:"moves"` // that are not completed
-	// UnderReplicatedTopics have a partition with fewer in-sync replicas than configured. Sorted.
+	ClusterID  string   `json:"cluster_id"`
+	Version    string   `json:"version"`
+	Leader     string   `json:"metadata_leader"` // Empty while there is none.
+	Brokers    []Broker `json:"brokers"`
+	Topics     int      `json:"topics" schema:"format=int64"`
+	Partitions int      `json:"partitions" schema:"format=int64"` // The total for all topics.
+	// Partitions without a reachable leader. They refuse writes.
+	Leaderless int    `json:"leaderless_partitions" schema:"format=int64"`
+	Views      int    `json:"views" schema:"format=int64"`
+	Modules    int    `json:"modules" schema:"format=int64"`
+	Moves      []Move `json:"moves" schema:"nullable"` // Moves in progress.
+	// Topics with a partition that has fewer in-sync replicas than configured, sorted.
 	UnderReplicatedTopics []string `json:"under_replicated_topics,omitempty"`
-	// FormatVersion is the version of the stored data on which the brokers have agreed.
+	// The version of the stored data on which the brokers have agreed.
 	FormatVersion int `json:"format_version,omitempty"`
 }
 
@@ -29,12 +29,12 @@ type Finalized struct {
 
 // TakenOver is the response of POST /v1/cluster/take-over.
 type TakenOver struct {
-	Brokers []string `json:"brokers"` // whose data directories have taken the place of other copies
+	Brokers []string `json:"brokers"` // Brokers whose data directories have taken the place of other copies.
 }
 
 // Adopted is the response of POST /v1/cluster/adopt.
 type Adopted struct {
-	Origins []string `json:"origins"` // directories in the tier store whose objects now belong to the cluster
+	Origins []string `json:"origins"` // Directories in the tier store whose objects now belong to the cluster.
 }
 
 // States of a broker as others see it.
@@ -47,61 +47,61 @@ const (
 const (
 	MetadataLeader  = "leader"
 	MetadataVoter   = "voter"
-	MetadataLearner = "learner" // has everything, and no vote
+	MetadataLearner = "learner" // has all metadata, but no vote
 )
 
-// Broker describes one broker. Of one that cannot be reached only what the metadata says is known.
+// Broker describes one broker. For an unreachable broker, only what the metadata says is known.
 type Broker struct {
 	ID         string    `json:"id"`
-	HTTP       string    `json:"http"`           // address of its HTTP API
-	Peer       string    `json:"peer,omitempty"` // address for other brokers; none for a broker that is alone
+	HTTP       string    `json:"http"`           // Address of its HTTP API.
+	Peer       string    `json:"peer,omitempty"` // Address for other brokers; absent for a standalone broker.
 	Rack       string    `json:"rack,omitempty"`
-	State      string    `json:"state"`
-	Draining   bool      `json:"draining,omitempty"`
-	Metadata   string    `json:"metadata"` // its role in the metadata group
+	State      string    `json:"state" schema:"constants=BrokerServing"`
+	Draining   bool      `json:"draining,omitempty"` // The broker's replicas are being moved to other brokers.
+	Metadata   string    `json:"metadata"`           // Its role in the metadata Raft group: leader, voter or learner.
 	Version    string    `json:"version"`
 	StartedAt  time.Time `json:"started_at,omitzero"`
-	Partitions int       `json:"partitions"`         // that it has a replica of
-	Leads      int       `json:"leads"`              // of them, those that take writes there
-	Failing    int       `json:"failing_partitions"` // of them, those that do not serve as they should
-	Behind     int       `json:"under_replicated"`   // of those that it leads, the ones with fewer replicas in sync than there are to be
-	// Verifying is set while it reads its replicas for POST /v1/cluster/repair.
-	Verifying bool `json:"verifying,omitempty"`
-	// Rebuilt counts the damaged replicas that it has replaced since its start.
-	Rebuilt int `json:"rebuilt_replicas,omitempty"`
-	// Lagging are replicas of partitions that it leads which are not in sync, the first few.
+	Partitions int       `json:"partitions" schema:"format=int64"` // Partitions with a replica on the broker.
+	Leads      int       `json:"leads" schema:"format=int64"`      // Partitions that accept writes on the broker.
+	// Failing partitions on the broker; GET /v1/topics identifies them.
+	Failing int `json:"failing_partitions" schema:"format=int64"`
+	// Partitions led by the broker with fewer in-sync replicas than configured.
+	Behind    int  `json:"under_replicated" schema:"format=int64"`
+	Verifying bool `json:"verifying,omitempty"`        // The broker is verifying its replicas for POST /v1/cluster/repair.
+	Rebuilt   int  `json:"rebuilt_replicas,omitempty"` // Damaged replicas that it has replaced since its start.
+	// Out-of-sync replicas of the partitions that this broker leads, at most 50.
 	Lagging []LaggingReplica `json:"lagging_replicas,omitempty"`
-	// UnderReplicatedTopics are the topics of the partitions that Behind counts. Sorted.
+	// The topics of the under-replicated partitions, sorted.
 	UnderReplicatedTopics []string `json:"under_replicated_topics,omitempty"`
-	// CatchingUp counts its replicas that have not caught up since it started or was fenced, or since they were reset.
+	// Replicas that have not caught up since the broker started or was fenced, or since they were reset.
 	CatchingUp int `json:"catching_up_replicas,omitempty"`
-	// Fenced means that it has no metadata lease, and refuses writes and reads through views.
+	// The broker has no metadata lease. It refuses writes and reads through views.
 	Fenced          bool   `json:"fenced,omitempty"`
-	MetadataVersion uint64 `json:"metadata_version,omitempty"`
-	// MetadataLagMS is the time since it last confirmed that it had all metadata.
-	MetadataLagMS int64  `json:"metadata_lag_ms,omitempty"`
-	DiskFreeBytes *int64 `json:"disk_free_bytes,omitempty"` // nil if unknown
-	DiskProblem   string `json:"disk_problem,omitempty"`    // one of the constants below; "" for none
-	// FormatVersion is the highest format version that its release supports.
+	MetadataVersion uint64 `json:"metadata_version,omitempty"` // The version of the broker's metadata.
+	// Time since the broker last confirmed that it had all metadata.
+	MetadataLagMS int64 `json:"metadata_lag_ms,omitempty"`
+	// Free space for the data directory. Absent if unknown.
+	DiskFreeBytes *int64 `json:"disk_free_bytes,omitempty"`
+	DiskProblem   string `json:"disk_problem,omitempty" schema:"constants=DiskFull"` // Why the disk cannot be written.
+	// The highest format version that its release supports.
 	FormatVersion int `json:"format_version,omitempty"`
-	// HeldFormatVersion is the lower version at which it holds the cluster until the upgrade is finalized; 0 for none.
+	// The lower version at which it holds the cluster until the upgrade is finalized.
 	HeldFormatVersion int `json:"held_format_version,omitempty"`
-	// Copied means that its data directory is a copy whose original may still be in use.
-	Copied bool `json:"copied,omitempty"`
-	// TierError is why it cannot use the tier store.
-	TierError string `json:"tier_error,omitempty"`
-	// UnreachableCause says why the responding broker cannot reach it on its peer port.
+	// Its data directory is a copy whose original may still be in use.
+	Copied    bool   `json:"copied,omitempty"`
+	TierError string `json:"tier_error,omitempty"` // Why it cannot use the tier store.
+	// Why the responding broker cannot reach this broker on its peer port.
 	UnreachableCause string `json:"unreachable_cause,omitempty"`
-	// Certificates has the most urgent certificate of each TLS file that it has loaded.
+	// The most urgent certificate of each TLS file that the broker has loaded.
 	Certificates []Certificate `json:"certificates,omitempty"`
 }
 
 // Certificate is a certificate in a TLS file of a broker.
 type Certificate struct {
-	Setting   string    `json:"setting"` // that names the file, such as peer-cert
+	Setting   string    `json:"setting"` // The setting that names the file, such as peer-cert.
 	Subject   string    `json:"subject"`
 	ExpiresAt time.Time `json:"expires_at"`
-	Problem   string    `json:"problem,omitempty"` // set if it is not valid, or its renewal is overdue
+	Problem   string    `json:"problem,omitempty"` // Present if the certificate is not valid, or its renewal is overdue.
 }
 
 // Reasons why the disk of a broker cannot be written.
@@ -113,74 +113,74 @@ const (
 
 // States of a replica that is not in sync.
 const (
-	ReplicaUnreachable = "unreachable" // its broker does not answer
-	ReplicaLearning    = "learning"    // it is new, and gets what the others have
-	ReplicaBehind      = "behind"      // it has had less than the leader for too long
+	ReplicaUnreachable = "unreachable" // its broker does not respond
+	ReplicaLearning    = "learning"    // it is new and catching up
+	ReplicaBehind      = "behind"      // it has lagged behind the leader for too long
 )
 
-// LaggingReplica is a replica that lacks records which the leader has, or may do so.
+// LaggingReplica is a replica that lags or may lag behind its leader. A replica is in sync if its broker responds, it
+// is a voter, and it was caught up with the leader at some point in the last 3 seconds.
 type LaggingReplica struct {
 	Topic          string `json:"topic"`
 	Partition      int32  `json:"partition"`
-	Broker         string `json:"broker"` // that has the replica
-	State          string `json:"state"`
-	BehindBytes    int64  `json:"behind_bytes"`     // of the log that it lacks
-	BytesPerSecond int64  `json:"bytes_per_second"` // that it has got lately
+	Broker         string `json:"broker"` // The broker that hosts the replica.
+	State          string `json:"state" schema:"constants=ReplicaUnreachable"`
+	BehindBytes    int64  `json:"behind_bytes"`     // Replica lag in bytes.
+	BytesPerSecond int64  `json:"bytes_per_second"` // The recent replication rate.
 }
 
-// Move is a partition whose replicas are on their way to other brokers.
+// Move is a partition whose replicas are moving to other brokers.
 type Move struct {
 	Topic     string   `json:"topic"`
 	Partition int32    `json:"partition"`
-	From      []string `json:"from"` // ids of brokers, the preferred leader first
+	From      []string `json:"from"` // Ids of brokers, the preferred leader first.
 	To        []string `json:"to"`
-	// BehindBytes is how much new replicas lack, and BytesPerSecond how much they have got lately. Both are 0 before a move
-	// has begun, and when it is almost complete.
+	// Bytes that the new replicas still need; 0 before the move has begun.
 	BehindBytes    int64 `json:"behind_bytes"`
-	BytesPerSecond int64 `json:"bytes_per_second"`
+	BytesPerSecond int64 `json:"bytes_per_second"` // The recent transfer rate to the new replicas.
 }
 
-// MoveList answers POST /v1/cluster/rebalance with the moves that it has begun.
+// MoveList is the response to POST /v1/cluster/rebalance. It lists the moves that the request has begun.
 type MoveList struct {
 	Moves []Move `json:"moves"`
 }
 
 // BrokerSpec is a broker that joins the cluster, or has new addresses: POST /v1/brokers.
 type BrokerSpec struct {
-	ID        string `json:"id,omitempty"`         // none: the cluster gives it a number
-	ClusterID string `json:"cluster_id,omitempty"` // of its data; none if it has none
-	Directory string `json:"directory"`            // which no other data directory has
+	ID        string `json:"id,omitempty"`         // If absent, the cluster assigns a number.
+	ClusterID string `json:"cluster_id,omitempty"` // The cluster id of the broker's data; absent if it has no data.
+	Directory string `json:"directory"`            // A unique identifier of the data directory.
 	HTTP      string `json:"http"`
 	Peer      string `json:"peer"`
 	Rack      string `json:"rack,omitempty"`
-	Knows     int    `json:"knows"` // newest version of the metadata that it knows
+	Knows     int    `json:"knows" schema:"format=int64"` // The newest version of the metadata that the broker supports.
 }
 
-// Joined answers POST /v1/brokers.
+// Joined is the response to POST /v1/brokers.
 type Joined struct {
 	ID        string   `json:"id"`
 	ClusterID string   `json:"cluster_id"`
-	Brokers   []Broker `json:"brokers"` // all that there are, with their addresses
+	Brokers   []Broker `json:"brokers" schema:"nullable"` // All brokers, with their addresses.
 }
 
 // BrokerChange is the body of PATCH /v1/brokers/{broker}.
 type BrokerChange struct {
-	Draining *bool `json:"draining"` // whether its replicas move to the others
+	Draining *bool `json:"draining"` // Move the broker's replicas to the other brokers.
 }
 
-// BrokerList answers GET /v1/brokers.
+// BrokerList is the response to GET /v1/brokers.
 type BrokerList struct {
 	Brokers []Broker `json:"brokers"`
 }
 
-// ProducerID names an idempotent producer: the broker drops a batch that it has seen under the same id,
-// epoch and sequence. It answers POST /v1/producers.
+// ProducerID identifies an idempotent producer. The broker drops a batch that it has seen with the same id, epoch and
+// sequence.
 type ProducerID struct {
 	ID    int64 `json:"producer_id"`
 	Epoch int16 `json:"producer_epoch"`
 }
 
-// Status answers GET /healthz ("ok") and GET /readyz ("ready").
+// Status is the response to GET /healthz ("ok") and GET /readyz ("ready").
 type Status struct {
 	Status string `json:"status"`
 }

@@ -31,22 +31,21 @@ const (
 type ConnectorInfo struct {
 	Kind    ConnectorKind  `json:"kind"`
 	Name    string         `json:"name"`
-	ID      uint64         `json:"id"` // never reused
+	ID      uint64         `json:"id"` // Never reused.
 	Version uint64         `json:"version"`
 	State   ConnectorState `json:"state"`
-	// LastError is the reason of the states failing and halted. In other states, it is a past error or empty.
-	LastError   string    `json:"last_error,omitempty"`
-	LastErrorAt time.Time `json:"last_error_at,omitzero"`
-	// ProblemSince is when it halted or began to fail, if that is known.
-	ProblemSince time.Time `json:"problem_since,omitzero"`
-	// Warnings need attention although the connector runs, such as records that were deleted before it read them.
+	// The reason of the states failing and halted. In other states, a past error.
+	LastError    string    `json:"last_error,omitempty"`
+	LastErrorAt  time.Time `json:"last_error_at,omitzero"`
+	ProblemSince time.Time `json:"problem_since,omitzero"` // When it halted or began to fail, if that is known.
+	// Problems that do not stop it, such as records that were deleted before it read them.
 	Warnings []string `json:"warnings,omitempty"`
-	// Creator is the principal that stored the current version. The connector runs with its permissions.
+	// The principal that stored the current version. The connector runs with its permissions.
 	Creator string   `json:"creator"`
-	Reads   []string `json:"reads,omitempty"`   // topics and views
-	Writes  []string `json:"writes,omitempty"`  // topics
-	Secrets []string `json:"secrets,omitempty"` // names
-	// Unreachable lists the brokers that did not report, and whose work the description lacks.
+	Reads   []string `json:"reads,omitempty"`   // Topics and views.
+	Writes  []string `json:"writes,omitempty"`  // Topics.
+	Secrets []string `json:"secrets,omitempty"` // Names of secrets.
+	// Brokers that did not report, and whose work the description lacks.
 	Unreachable []string  `json:"unreachable_brokers,omitempty"`
 	CreatedAt   time.Time `json:"created_at"`
 	UpdatedAt   time.Time `json:"updated_at"`
@@ -55,8 +54,9 @@ type ConnectorInfo struct {
 // Connector describes a link, sink or source.
 type Connector[Spec, Status any] struct {
 	ConnectorInfo
-	Spec   *Spec   `json:"spec,omitempty"` // nil without the permission describe_configs
-	Status *Status `json:"status,omitempty"`
+	// The definition. Absent without the permission describe_configs.
+	Spec   *Spec   `json:"spec,omitempty" schema:"object"`
+	Status *Status `json:"status,omitempty" schema:"object"`
 }
 
 // AnyConnector describes a connector of any kind.
@@ -69,7 +69,7 @@ type ConnectorList struct {
 
 // ConnectorChange is the body of PATCH /v1/links/{link}, /v1/sinks/{sink} and /v1/sources/{source}.
 type ConnectorChange struct {
-	Paused *bool `json:"paused"` // false also resumes a halted connector
+	Paused *bool `json:"paused"` // false also resumes a halted connector.
 }
 
 // KafkaConnection says how to reach a Kafka or Wasmill cluster. It names secrets and contains no credentials.

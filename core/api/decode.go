@@ -2,7 +2,7 @@ package api
 
 // DecodeRequest is the body of POST /v1/decode.
 type DecodeRequest struct {
-	Values []string `json:"values_b64"` // keys or values in the schema registry's wire format
+	Values []string `json:"values_b64" schema:"min=1 max=100"` // Keys or values in the schema registry's wire format.
 }
 
 // DecodeResult has one entry for each value of a DecodeRequest.
@@ -12,6 +12,6 @@ type DecodeResult struct {
 
 // DecodedValue is a value as JSON text, or the reason why it cannot be decoded.
 type DecodedValue struct {
-	JSON  string `json:"json,omitempty"`
-	Error string `json:"error,omitempty"`
+	JSON  string `json:"json,omitempty"`  // JSON text, so that clients can keep its numbers exact.
+	Error string `json:"error,omitempty"` // In place of json if the value cannot be decoded.
 }

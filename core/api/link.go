@@ -30,93 +30,83 @@ type SchemaRegistry struct {
 
 // LinkStatus is the progress of a link.
 type LinkStatus struct {
-	// Lag is the sum of the known lags of the partitions.
-	Lag    int64         `json:"lag"`
-	Topics []LinkedTopic `json:"topics"`
-	Groups []LinkedGroup `json:"groups,omitempty"`
-	// CheckedAt is when the link began its last look at the source's topics and groups.
-	CheckedAt time.Time `json:"checked_at,omitzero"`
-	// Schemas counts the source's schema versions that the local registry has.
-	Schemas  int           `json:"schemas,omitempty"`
-	Problems []LinkProblem `json:"problems,omitempty"`
+	Lag    int64         `json:"lag"`              // The sum of the known lags.
+	Topics []LinkedTopic `json:"topics"`           // By name.
+	Groups []LinkedGroup `json:"groups,omitempty"` // By name.
+	// When the link began its last look at the source's topics and groups.
+	CheckedAt time.Time     `json:"checked_at,omitzero"`
+	Schemas   int           `json:"schemas,omitempty"`  // Imported schema versions.
+	Problems  []LinkProblem `json:"problems,omitempty"` // What the link cannot copy.
 }
 
 // LinkedTopic is a topic that a link fills.
 type LinkedTopic struct {
 	Name string `json:"name"`
-	Lag  int64  `json:"lag"`
-	// Stopped is why the topic is no longer copied. It stays read-only until it is promoted or deleted.
+	Lag  int64  `json:"lag"` // The sum of the known lags.
+	// Why the topic is no longer copied. It stays read-only until it is promoted or deleted.
 	Stopped    string            `json:"stopped,omitempty"`
-	Partitions []LinkedPartition `json:"partitions"`
+	Partitions []LinkedPartition `json:"partitions"` // By number.
 }
 
-// LinkedPartition is the progress of one partition. Offsets and lags that are unknown are -1.
+// LinkedPartition is the progress of a link in one partition.
 type LinkedPartition struct {
 	Partition int32 `json:"partition"`
-	// NextOffset is the end of the local log. The link has processed all earlier offsets.
+	// The end of the local log; -1 if unknown. The link has processed all earlier offsets.
 	NextOffset int64 `json:"next_offset"`
-	// SourceEnd was the source's high watermark at SeenAt. It includes open transactions.
+	// The source's high watermark, which includes open transactions; -1 if unknown.
 	SourceEnd int64     `json:"source_end"`
-	SeenAt    time.Time `json:"seen_at,omitzero"`
-	Lag       int64     `json:"lag"`
-	// SkippedOffsets counts the offsets that the source deleted before the link could copy them. Skipped lists the most
-	// recent ranges.
+	SeenAt    time.Time `json:"seen_at,omitzero"` // When source_end was read.
+	Lag       int64     `json:"lag"`              // -1 if unknown.
+	// Offsets that the source deleted before they were copied.
 	SkippedOffsets int64         `json:"skipped_offsets,omitempty"`
-	Skipped        []OffsetRange `json:"skipped,omitempty"`
-	SkippedAt      time.Time     `json:"skipped_at,omitzero"` // of the last range
+	Skipped        []OffsetRange `json:"skipped,omitempty"`   // The most recent ranges.
+	SkippedAt      time.Time     `json:"skipped_at,omitzero"` // When the last range was found.
 	Error          string        `json:"error,omitempty"`
 }
 
-// OffsetRange is the offsets from From up to, but not including, To.
+// OffsetRange is a range of offsets.
 type OffsetRange struct {
 	From int64 `json:"from"`
-	To   int64 `json:"to"`
+	To   int64 `json:"to"` // Exclusive.
 }
 
-// LinkedGroupState says whether the consumers of a group can move to this cluster.
+// LinkedGroupState says whether the consumers of a group can move to this cluster. They can when it is synced.
 type LinkedGroupState string
 
 // The states of a group.
 const (
-	// GroupSynced has the offsets of the source, where it has no members.
-	GroupSynced LinkedGroupState = "synced"
-	// GroupActiveAtSource has members at the source, so the copied offsets may be out of date.
-	GroupActiveAtSource LinkedGroupState = "active_at_source"
-	// GroupBehind has offsets at the source that the copy has not reached.
-	GroupBehind LinkedGroupState = "behind"
-	// GroupMoved has members here, or has committed here. The link leaves those offsets unchanged.
-	GroupMoved LinkedGroupState = "moved"
+	GroupSynced         LinkedGroupState = "synced"           // has the offsets of the source, and no members there
+	GroupActiveAtSource LinkedGroupState = "active_at_source" // has members at the source; the offsets may be out of date
+	GroupBehind         LinkedGroupState = "behind"           // has offsets at the source that the copy has not reached
+	GroupMoved          LinkedGroupState = "moved"            // has members or commits here, which the link leaves unchanged
 )
 
 // LinkedGroup is a consumer group whose offsets a link copies.
 type LinkedGroup struct {
-	Name  string           `json:"name"`
-	State LinkedGroupState `json:"state"`
-	// CheckedAt is when the link began to read the offsets that State describes.
-	CheckedAt time.Time `json:"checked_at"`
+	Name      string           `json:"name"`
+	State     LinkedGroupState `json:"state"`      // Consumers can move when it is synced.
+	CheckedAt time.Time        `json:"checked_at"` // When the link began to read the offsets that state describes.
 }
 
 // LinkProblem is a topic, group or schema that a link cannot copy, or a failed request to the source.
 type LinkProblem struct {
-	Kind    string `json:"kind"` // source, topic, group or schema
+	Kind    string `json:"kind" schema:"enum=source|topic|group|schema|compaction"` // What name refers to.
 	Name    string `json:"name,omitempty"`
 	Message string `json:"message"`
 }
 
 // LinkPromotion is the body of POST /v1/links/{link}/promote.
 type LinkPromotion struct {
-	// Topics are the linked topics to make writable. Without any, all are promoted and the link is paused.
+	// The linked topics to make writable. Default: all, which also pauses the link.
 	Topics []string `json:"topics,omitempty"`
-	// Force promotes without the source, or although records are missing.
-	Force bool `json:"force,omitempty"`
+	Force  bool     `json:"force,omitempty"` // Promote without the source, or although records are missing.
 }
 
 // LinkPromoted is the result of a promotion.
 type LinkPromoted struct {
-	// Topics has the final state of the copy. Records of the source from a partition's NextOffset on are missing.
+	// The final state of the copy. Records of the source from a partition's next_offset on are missing.
 	Topics []LinkedTopic `json:"topics"`
-	// Complete means that the source confirmed that no record is missing, other than skipped ones.
-	Complete bool `json:"complete"`
-	// Warnings describe what may be missing or out of date.
-	Warnings []string `json:"warnings,omitempty"`
+	// The source confirmed that no record is missing, other than skipped ones.
+	Complete bool     `json:"complete"`
+	Warnings []string `json:"warnings,omitempty"` // What may be missing or out of date.
 }

@@ -7,40 +7,42 @@ import (
 
 // Module is one version of an uploaded WebAssembly module.
 type Module struct {
-	Name      string    `json:"name"`
-	Version   int       `json:"version"` // 1, 2, 3 ... per name, never reused
-	SHA256    string    `json:"sha256"`  // lower-case hex of the module's bytes
-	Size      int64     `json:"size"`    // bytes
-	ABI       string    `json:"abi"`     // for example "wasmill-v1"
-	Fields    []string  `json:"fields"`  // what the module reads: key, value, headers, timestamp
+	Name    string `json:"name"`
+	Version int    `json:"version" schema:"format=int32"`          // 1, 2, 3 ... per name, never reused.
+	SHA256  string `json:"sha256" schema:"pattern=^[0-9a-f]{64}$"` // Of the module's bytes.
+	Size    int64  `json:"size"`                                   // Bytes.
+	ABI     string `json:"abi"`                                    // For example "wasmill-v1".
+	// The record fields that the module reads: key, value, headers, timestamp.
+	Fields    []string  `json:"fields" schema:"nullable"`
 	CreatedAt time.Time `json:"created_at"`
 }
 
-// ModuleList answers GET /v1/modules with the newest version of every module.
+// ModuleList is the response to GET /v1/modules. It lists the newest version of every module.
 type ModuleList struct {
 	Modules []Module `json:"modules"`
 }
 
-// ModuleVersions answers GET /v1/modules/{module}/versions, oldest first.
+// ModuleVersions is the response to GET /v1/modules/{module}/versions, oldest first.
 type ModuleVersions struct {
 	Versions []Module `json:"versions"`
 }
 
-// ModuleLogs answers GET /v1/modules/{module}/logs, oldest first.
+// ModuleLogs is the response to GET /v1/modules/{module}/logs, oldest first.
 type ModuleLogs struct {
 	Lines []ModuleLogLine `json:"lines"`
 }
 
 // ModuleLogLine is a line that a module logged, wrote to standard output or standard error, or that says why it failed.
 type ModuleLogLine struct {
-	Number     int64     `json:"number"` // grows; what "after" names
-	Time       time.Time `json:"time"`
-	Level      string    `json:"level"`           // debug, info, warn, error
-	Module     string    `json:"module"`          // name@version
-	Topic      string    `json:"topic,omitempty"` // whose records the module was processing
-	Line       string    `json:"line"`
-	Suppressed int       `json:"suppressed,omitempty"` // lines before this one that were over the limit of the rate
-	// WritePipeline says that the module ran in the topic's write pipeline, on records that were not stored yet.
+	Number int64     `json:"number"` // Increases with each line. The parameter after refers to it.
+	Time   time.Time `json:"time"`
+	Level  string    `json:"level" schema:"enum=debug|info|warn|error"`
+	Module string    `json:"module"`          // name@version
+	Topic  string    `json:"topic,omitempty"` // The topic whose records the module was processing.
+	Line   string    `json:"line"`
+	// The number of lines dropped before this line by the per-second rate limit.
+	Suppressed int `json:"suppressed,omitempty"`
+	// The module ran in the topic's write pipeline, on records that were not stored yet.
 	WritePipeline bool `json:"write_pipeline,omitempty"`
 	// Tables are the lookup tables whose rows the line can quote, separated by spaces. Only the broker uses them.
 	Tables string `json:"-"`
@@ -49,34 +51,40 @@ type ModuleLogLine struct {
 // DryRun runs a module on given records and changes nothing: the body of POST
 // /v1/modules/{module}/dry-run.
 type DryRun struct {
-	Topic           string          `json:"topic,omitempty"` // what the module is given as topic; need not exist
-	Partition       int32           `json:"partition,omitempty"`
-	Place           string          `json:"place,omitempty"` // "write" (default), "view" or "derivation"
-	Config          json.RawMessage `json:"config,omitempty"`
-	OnError         OnError         `json:"on_error,omitempty"`
-	DeadLetterTopic string          `json:"dead_letter_topic,omitempty"`
-	Limits          StageLimits     `json:"limits,omitzero"`
-	Output          string          `json:"output,omitempty"` // of a derivation: the topic that it writes to
-	Decode          bool            `json:"decode,omitempty"` // as in Stage
-	Records         []Record        `json:"records"`
-	Text            bool            `json:"text,omitempty"` // as in FetchRequest
-	// Script (JavaScript source) or Plugin (the name of a built-in plugin) runs instead of a stored version.
-	Script string `json:"script,omitempty"`
-	Plugin string `json:"plugin,omitempty"`
-	// Position is the stage's place in a chain of dry runs: "only" (default), "first", "middle" or "last". The input of
-	// the first stage is compared with the topic's schema, and the output of the last with its destination.
-	Position string `json:"position,omitempty"`
-	// Encode, SchemaID and Tables are as in Stage.
-	Encode   string   `json:"encode,omitempty"`
-	SchemaID int      `json:"schema_id,omitempty"`
-	Tables   []string `json:"tables,omitempty"`
+	// The topic name passed to the module; the topic need not exist.
+	Topic     string          `json:"topic,omitempty" schema:"nullable"`
+	Partition int32           `json:"partition,omitempty" schema:"nullable min=0"`
+	Place     string          `json:"place,omitempty" schema:"nullable empty enum=write|view|derivation"` // Default: write.
+	Config    json.RawMessage `json:"config,omitempty" schema:"nullable"`                                 // Any JSON.
+	OnError   OnError         `json:"on_error,omitempty" schema:"nullable constants=OnError empty"`
+	// The topic for on_error dead_letter.
+	DeadLetterTopic string      `json:"dead_letter_topic,omitempty" schema:"nullable"`
+	Limits          StageLimits `json:"limits,omitzero"`
+	// The topic that a derivation writes to; topic when absent.
+	Output string `json:"output,omitempty" schema:"nullable"`
+	// As in a stage: the module gets values as JSON. The caller must be allowed to read their schemas.
+	Decode  bool     `json:"decode,omitempty" schema:"nullable"`
+	Records []Record `json:"records"`
+	// Return the keys and values of outputs as exact strings, as in a fetch.
+	Text bool `json:"text,omitempty" schema:"nullable"`
+	// JavaScript source that runs instead of a stored version. Nothing is stored. The caller must be allowed to upload
+	// the module.
+	Script string `json:"script,omitempty" schema:"nullable"`
+	// A built-in plugin that runs instead of a stored version, like script.
+	Plugin string `json:"plugin,omitempty" schema:"nullable"`
+	// The stage's place in a chain of dry runs; only by default. The input of the first stage is compared with the
+	// topic's schema, and the output of the last with its destination.
+	Position string   `json:"position,omitempty" schema:"nullable empty enum=only|first|middle|last"`
+	Encode   string   `json:"encode,omitempty" schema:"nullable"`    // As in a stage.
+	SchemaID int      `json:"schema_id,omitempty" schema:"nullable"` // As in a stage.
+	Tables   []string `json:"tables,omitempty" schema:"nullable"`    // As in a stage.
 }
 
 // Plugin describes a built-in plugin.
 type Plugin struct {
 	Name    string          `json:"name"`
 	Summary string          `json:"summary"`
-	Example json.RawMessage `json:"example"` // a configuration
+	Example json.RawMessage `json:"example" schema:"object"` // A configuration.
 }
 
 // PluginList is the response to GET /v1/plugins.
@@ -84,35 +92,40 @@ type PluginList struct {
 	Plugins []Plugin `json:"plugins"`
 }
 
-// DryRunResult is what would have happened, and what it took.
+// DryRunResult is the response to a dry run.
 type DryRunResult struct {
-	Module        string           `json:"module"` // name@version
-	Verdicts      []DryRunVerdict  `json:"verdicts"`
-	ElapsedNS     int64            `json:"elapsed_ns"`
-	Fuel          int64            `json:"fuel"`
-	Logs          []DryRunLine     `json:"logs,omitempty"`           // what the module said
-	LogsOmitted   int              `json:"logs_omitted,omitempty"`   // lines after those
-	Metrics       map[string]int64 `json:"metrics,omitempty"`        // what it added to its own
-	MissingTopics []string         `json:"missing_topics,omitempty"` // outputs name them: the stage would fail on those records
-	// Warnings are the findings that setting the stage would report, apart from those that Verdicts and MissingTopics show.
+	Module    string          `json:"module"` // name@version
+	Verdicts  []DryRunVerdict `json:"verdicts"`
+	ElapsedNS int64           `json:"elapsed_ns"`
+	Fuel      int64           `json:"fuel"`           // Fuel used by the module, in units of about an instruction.
+	Logs      []DryRunLine    `json:"logs,omitempty"` // The module's log messages, standard output and standard error.
+	// The number of lines omitted from the end of logs.
+	LogsOmitted int              `json:"logs_omitted,omitempty" schema:"format=int64"`
+	Metrics     map[string]int64 `json:"metrics,omitempty"` // Increments of the module's custom metrics.
+	// Output topics that do not exist. In a pipeline, the stage would fail on records routed to them.
+	MissingTopics []string `json:"missing_topics,omitempty"`
+	// The findings that setting the stage would report, apart from those that verdicts and missing_topics show.
 	Warnings []string `json:"warnings,omitempty"`
 }
 
 // DryRunLine is a line that the module logged, or wrote to standard output or standard error.
 type DryRunLine struct {
-	Level string `json:"level"` // debug, info, warn, error
+	Level string `json:"level" schema:"like=ModuleLogLine.level"`
 	Line  string `json:"line"`
 }
 
-// DryRunVerdict is the outcome of one record. Outputs are the records that it would become.
+// DryRunVerdict is the outcome of one record. Its outputs are the records that it would become.
 type DryRunVerdict struct {
-	Index     int            `json:"index"`
-	Verdict   string         `json:"verdict"`              // kept, changed, dropped, rejected, routed
-	Failed    bool           `json:"failed,omitempty"`     // the module failed on it; the verdict is what on_error made of it
-	Held      bool           `json:"held,omitempty"`       // it went into the stage's state; any outputs are those of timers
-	Fuel      int64          `json:"fuel,omitempty"`       // that it takes alone; not there for records that it fails on
-	ElapsedNS int64          `json:"elapsed_ns,omitempty"` // likewise
-	Code      int            `json:"code,omitempty"`
+	Index   int    `json:"index" schema:"format=int64"`
+	Verdict string `json:"verdict" schema:"enum=kept|changed|dropped|rejected|routed"`
+	Failed  bool   `json:"failed,omitempty"` // The module failed on the record, and on_error determined the verdict.
+	// The stage took the record into its state, and produced no output for it. Any outputs are those of timers.
+	Held bool `json:"held,omitempty"`
+	// Fuel used when the record runs alone; absent if the module fails on it.
+	Fuel int64 `json:"fuel,omitempty"`
+	// Time taken when the record runs alone; absent if the module fails on it.
+	ElapsedNS int64          `json:"elapsed_ns,omitempty"`
+	Code      int            `json:"code,omitempty" schema:"format=int64"`
 	Message   string         `json:"message,omitempty"`
 	Outputs   []DryRunOutput `json:"outputs,omitempty"`
 }

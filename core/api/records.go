@@ -20,18 +20,20 @@ type Records struct {
 	Records []Record `json:"records"`
 }
 
-// ProduceResult is what became of every record of a produce request. Indexes count the request's
-// records from 0 in the order in which they were sent.
+// ProduceResult is the outcome of every record of a produce request. Indexes count the request's records from 0.
 type ProduceResult struct {
 	Topic      string              `json:"topic"`
 	Partitions []ProducedPartition `json:"partitions"`
-	Dropped    []int               `json:"dropped,omitempty"`
-	Rejected   []RejectedRecord    `json:"rejected,omitempty"`
-	Routed     []RoutedRecord      `json:"routed,omitempty"`
-	Records    []*RecordPlace      `json:"records,omitempty"` // if it was asked for; nil for a record that is not in the topic
+	// Indexes of records that a transform dropped.
+	Dropped  []int            `json:"dropped,omitempty" schema:"format=int64"`
+	Rejected []RejectedRecord `json:"rejected,omitempty"`
+	Routed   []RoutedRecord   `json:"routed,omitempty"`
+	// Only with offsets: the location of each record in the request; null if the record is not in the topic or its
+	// location is unknown.
+	Records []*RecordPlace `json:"records,omitempty"`
 }
 
-// RecordPlace is where a record is.
+// RecordPlace is the location of a record.
 type RecordPlace struct {
 	Partition int32 `json:"partition"`
 	Offset    int64 `json:"offset"`
@@ -56,54 +58,57 @@ func (r *ProduceResult) Err() error {
 	return nil
 }
 
-// ProducedPartition is the outcome in one partition. Offsets of kept records are BaseOffset plus their
-// place among the records that were sent to this partition, dropped ones included.
+// ProducedPartition is the outcome in one partition. The offset of a kept record is base_offset plus its position among
+// the records that were sent to this partition, dropped ones included.
 type ProducedPartition struct {
-	Partition  int32  `json:"partition"`
-	BaseOffset int64  `json:"base_offset"` // -1: nothing was written here
-	Count      int    `json:"count"`       // records written
-	Duplicate  bool   `json:"duplicate,omitempty"`
-	Error      *Error `json:"error,omitempty"`
+	Partition  int32 `json:"partition"`
+	BaseOffset int64 `json:"base_offset"`                 // -1: nothing was written to this partition.
+	Count      int   `json:"count" schema:"format=int64"` // Records written.
+	// The batch was already written; the offsets are those of the original write.
+	Duplicate bool   `json:"duplicate,omitempty"`
+	Error     *Error `json:"error,omitempty"`
 }
 
 // RejectedRecord is a record that a transform refused.
 type RejectedRecord struct {
-	Index   int    `json:"index"`
-	Code    int    `json:"code"` // the module's own number; 0 when the broker refused it
+	Index   int    `json:"index" schema:"format=int64"`
+	Code    int    `json:"code" schema:"format=int64"` // The module's error code; 0 if the broker rejected the record.
 	Message string `json:"message"`
-	Module  string `json:"module,omitempty"` // name@version of the stage
+	Module  string `json:"module,omitempty"` // The stage's name@version.
 }
 
 // RoutedRecord is a record that was written to another topic.
 type RoutedRecord struct {
-	Index     int    `json:"index"`
+	Index     int    `json:"index" schema:"format=int64"`
 	Topic     string `json:"topic"`
 	Partition int32  `json:"partition"`
 	Offset    int64  `json:"offset"`
 }
 
-// DeletedRecords answers DELETE /v1/topics/{topic}/partitions/{partition}/records.
+// DeletedRecords is the response to DELETE /v1/topics/{topic}/partitions/{partition}/records.
 type DeletedRecords struct {
 	Topic          string `json:"topic"`
 	Partition      int32  `json:"partition"`
-	LogStartOffset int64  `json:"log_start_offset"` // the first offset that can be read now
+	LogStartOffset int64  `json:"log_start_offset"` // The first offset that can be read now.
 }
 
 // FetchRequest is the body of POST /v1/fetch.
 type FetchRequest struct {
-	Partitions []FetchFrom `json:"partitions"`
-	MinBytes   int         `json:"min_bytes,omitempty"` // answer as soon as this many bytes of records are there
-	WaitMS     int64       `json:"wait_ms,omitempty"`   // and at the latest after this long
-	// Text has keys and values as strings, whatever is in them: exact where JSON loses white space. For answers in JSON.
+	Partitions []FetchFrom `json:"partitions" schema:"min=1"`
+	MinBytes   int         `json:"min_bytes,omitempty" schema:"min=0"` // Respond as soon as this many bytes are available.
+	WaitMS     int64       `json:"wait_ms,omitempty" schema:"min=0"`   // The maximum time to wait.
+	// Always return keys and values as strings, which preserves JSON whitespace and long numbers.
 	Text bool `json:"text,omitempty"`
 }
 
 // FetchFrom asks for the records of one partition from an offset on.
 type FetchFrom struct {
-	Topic     string `json:"topic"` // or a view
-	Partition int32  `json:"partition"`
-	Offset    int64  `json:"offset"` // in JSON also "earliest", "latest" or a time in RFC 3339 form
-	MaxBytes  int    `json:"max_bytes,omitempty"`
+	Topic     string `json:"topic"` // A topic or a view.
+	Partition int32  `json:"partition" schema:"min=0"`
+	// In JSON also "earliest", "latest" or a time in RFC 3339 form.
+	Offset int64 `json:"offset" schema:"ref=FetchOffset"`
+	// Default: 1 MiB. At least one batch is returned, regardless of size.
+	MaxBytes int `json:"max_bytes,omitempty" schema:"min=0"`
 }
 
 // FetchHead is the header of POST /v1/fetch's binary answer; the partitions' batches follow it, in its
@@ -112,16 +117,17 @@ type FetchHead struct {
 	Partitions []FetchedHead `json:"partitions"`
 }
 
-// FetchedHead is one partition's part of the header.
+// FetchedHead is one partition's part of the header of a binary fetch response.
 type FetchedHead struct {
-	Topic          string `json:"topic"`
-	Partition      int32  `json:"partition"`
-	Leader         string `json:"leader,omitempty"` // address of the broker that leads it, if that is another than the asked one
+	Topic     string `json:"topic"`
+	Partition int32  `json:"partition"`
+	// The address of the partition's leader, if that is another broker. Requests sent to the leader have lower latency.
+	Leader         string `json:"leader,omitempty"`
 	Error          *Error `json:"error,omitempty"`
-	HighWatermark  int64  `json:"high_watermark"` // exclusive
+	HighWatermark  int64  `json:"high_watermark"` // Exclusive.
 	LogStartOffset int64  `json:"log_start_offset"`
-	NextOffset     int64  `json:"next_offset"` // scanned to: ask for this one next
-	Length         int    `json:"length"`      // bytes of its batches
-	// Provisional means that no leader was available, so the log may extend beyond HighWatermark.
+	NextOffset     int64  `json:"next_offset"`           // The next offset to request.
+	Length         int    `json:"length" schema:"min=0"` // Bytes of this partition's batches.
+	// No leader was available, so the log may extend beyond the high watermark.
 	Provisional bool `json:"provisional,omitempty"`
 }

@@ -104,30 +104,31 @@ type IcebergStorage struct {
 type SinkStatus struct {
 	SinkCounts                 // the sum over the partitions
 	Partitions []SinkPartition `json:"partitions,omitempty"`
-	// RecentlySkipped is set for 24 hours after records were skipped, or until the sink is resumed or changed.
+	// Set for 24 hours after records were skipped, or until the sink is resumed or changed.
 	RecentlySkipped bool `json:"recently_skipped,omitempty"`
-	// Columns and Subject are those that an Iceberg sink uses, also if its definition leaves them to the defaults.
+	// The columns that an Iceberg sink uses, also if its definition leaves them to the default.
 	Columns IcebergColumns `json:"columns,omitempty"`
-	Subject string         `json:"subject,omitempty"`
+	// The subject that an Iceberg sink uses, also if its definition leaves it to the default.
+	Subject string `json:"subject,omitempty"`
 }
 
 // SinkCounts counts each record of a sink's source once, by its outcome. The counts survive restarts and leader changes.
 type SinkCounts struct {
-	// Lag counts the records without an outcome. Unread records are counted by their offsets, which may have gaps.
+	// Records without an outcome. Unread records are counted by their offsets, which may have gaps.
 	Lag          int64 `json:"lag"`
 	Delivered    int64 `json:"delivered"`
-	Filtered     int64 `json:"filtered"` // by the view
+	Filtered     int64 `json:"filtered"` // By the view.
 	DeadLettered int64 `json:"dead_lettered"`
-	Skipped      int64 `json:"skipped"` // offsets that retention or a purge deleted before delivery
+	Skipped      int64 `json:"skipped"` // Offsets that retention or a purge deleted before delivery.
 }
 
 // SinkPartition is the progress of a sink in one partition of its source.
 type SinkPartition struct {
 	Partition     int32 `json:"partition"`
-	NextOffset    int64 `json:"next_offset"`    // every earlier record has an outcome
-	HighWatermark int64 `json:"high_watermark"` // exclusive
+	NextOffset    int64 `json:"next_offset"`    // Every earlier record has an outcome. -1 if unknown.
+	HighWatermark int64 `json:"high_watermark"` // Exclusive.
 	SinkCounts
-	RefusedInRow int64     `json:"refused_in_row,omitempty"` // dead letters since the last delivery
-	SkippedAt    time.Time `json:"skipped_at,omitzero"`      // when Skipped last grew
-	Error        string    `json:"error,omitempty"`          // why delivery is being retried, or the progress is unknown
+	RefusedInRow int64     `json:"refused_in_row,omitempty"` // Dead letters since the last delivery.
+	SkippedAt    time.Time `json:"skipped_at,omitzero"`      // When skipped last grew.
+	Error        string    `json:"error,omitempty"`          // Why delivery is being retried, or the progress is unknown.
 }

@@ -38,18 +38,18 @@ type SourceSpec struct {
 
 // SourceStatus counts a source's requests. The counts are the sum of all brokers, each since its start.
 type SourceStatus struct {
-	Path       string `json:"path"` // of the source's URL, on any broker
+	Path       string `json:"path"` // Of the source's URL, on any broker.
 	Stored     int64  `json:"stored"`
 	Duplicates int64  `json:"duplicates"`
-	Filtered   int64  `json:"filtered"` // dropped by the write pipeline
-	Rejected   int64  `json:"rejected"` // verified, but refused by the pipeline, a schema or a limit of the topic
-	Failed     int64  `json:"failed"`   // verified, but not stored for a reason that a retry can overcome
-	// Unverified requests had no valid signature or token, or their body was too large or incomplete.
+	Filtered   int64  `json:"filtered"` // Dropped by the write pipeline.
+	// Verified, but refused by the write pipeline, a schema or a limit of the topic.
+	Rejected int64 `json:"rejected"`
+	Failed   int64 `json:"failed"` // Verified, but not stored for a reason that a retry can overcome.
+	// Without a valid signature or token, or with a body that was too large or incomplete.
 	Unverified int64 `json:"unverified"`
 
-	LastDelivery time.Time `json:"last_delivery,omitzero"` // of the last request that succeeded
-	// LastRefusal is why the last rejected or unverified request was refused.
-	LastRefusal   string    `json:"last_refusal,omitempty"`
+	LastDelivery  time.Time `json:"last_delivery,omitzero"` // Of the last request that succeeded.
+	LastRefusal   string    `json:"last_refusal,omitempty"` // Why the last rejected or unverified request was refused.
 	LastRefusalAt time.Time `json:"last_refusal_at,omitzero"`
 }
 

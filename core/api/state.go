@@ -19,10 +19,10 @@ type DerivationState struct {
 // StatePartition is the selected state of one source partition, as of its last checkpoint.
 type StatePartition struct {
 	Partition  int32        `json:"partition"`
-	NextOffset int64        `json:"next_offset"` // the state includes the source records before it
-	SizeBytes  int64        `json:"size_bytes"`  // of all state of the partition
+	NextOffset int64        `json:"next_offset"` // The state includes the source records before this offset.
+	SizeBytes  int64        `json:"size_bytes"`  // Size of all state of the partition.
 	Entries    []StateEntry `json:"entries"`
-	More       bool         `json:"more"` // further entries match
+	More       bool         `json:"more"` // Further entries match.
 }
 
 // StateEntry is a key with its value. Each is text if it is valid UTF-8, and base64 otherwise.

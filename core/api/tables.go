@@ -1,6 +1,7 @@
 package api
 
-// TableState is the condition of a broker's copy of a lookup table. Stages read only a copy that is ready.
+// TableState is the condition of a broker's copy of a lookup table, from the best to the worst. Stages read only a copy
+// that is ready.
 type TableState string
 
 // The states of a copy, from the best to the worst.
@@ -15,23 +16,22 @@ const (
 
 // Table describes a compacted topic that stages read by key.
 type Table struct {
-	Name  string     `json:"name"`
-	State TableState `json:"state"`           // of the worst copy
-	Error string     `json:"error,omitempty"` // of that copy
-	// Keys, Bytes and Lag are the maximum of the copies; Hits and Misses are their sum.
-	Keys   int64       `json:"keys"`
-	Bytes  int64       `json:"bytes"`
-	Lag    int64       `json:"lag"`
-	Hits   int64       `json:"hits"`
-	Misses int64       `json:"misses"`
+	Name   string      `json:"name"`
+	State  TableState  `json:"state"`           // Of the worst copy.
+	Error  string      `json:"error,omitempty"` // Of the worst copy.
+	Keys   int64       `json:"keys"`            // Maximum of the copies.
+	Bytes  int64       `json:"bytes"`           // Maximum of the copies.
+	Lag    int64       `json:"lag"`             // Maximum of the copies.
+	Hits   int64       `json:"hits"`            // Sum of the copies.
+	Misses int64       `json:"misses"`          // Sum of the copies.
 	UsedBy []TableUser `json:"used_by"`
 	Copies []TableCopy `json:"copies"`
 }
 
 // TableUser is a transform with a stage that reads a table.
 type TableUser struct {
-	Kind string `json:"kind"` // pipeline, view or derivation
-	Name string `json:"name"` // of a pipeline, its topic
+	Kind string `json:"kind" schema:"enum=pipeline|view|derivation"`
+	Name string `json:"name"` // Of a pipeline, its topic.
 }
 
 // TableCopy is one broker's copy of a table.
@@ -39,13 +39,13 @@ type TableCopy struct {
 	Broker   string     `json:"broker"`
 	State    TableState `json:"state"`
 	Error    string     `json:"error,omitempty"`
-	Keys     int64      `json:"keys"`
-	Bytes    int64      `json:"bytes"`     // of keys and values
-	MaxBytes int64      `json:"max_bytes"` // the broker's quota for one table
-	Lag      int64      `json:"lag"`       // offsets that the copy has not read
-	Hits     int64      `json:"hits"`      // since the broker started
-	Misses   int64      `json:"misses"`
-	// Conflicts counts the keys whose newest record hides a row in another partition, or under another key schema.
+	Keys     int64      `json:"keys"`      // Rows that are not deleted.
+	Bytes    int64      `json:"bytes"`     // Size of the keys and values.
+	MaxBytes int64      `json:"max_bytes"` // The broker's quota for one table.
+	Lag      int64      `json:"lag"`       // Offsets that the copy has not read.
+	Hits     int64      `json:"hits"`      // Lookups that found a row, since the broker started.
+	Misses   int64      `json:"misses"`    // Lookups that found none.
+	// Keys whose newest record hides a row in another partition, or under another key schema.
 	Conflicts int64 `json:"conflicts"`
 }
 

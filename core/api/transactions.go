@@ -4,31 +4,31 @@ import "time"
 
 // TransactionInit gives a transactional id to a producer: the body of POST /v1/transactions/{id}/init.
 type TransactionInit struct {
-	// TimeoutMS is how long after its first write a transaction is aborted; 0 for a minute.
+	// How long after its first write a transaction is aborted: 1,000 to 900,000; 60,000 when absent.
 	TimeoutMS int64 `json:"timeout_ms,omitempty"`
 }
 
-// TransactionRef names a transaction. It answers init, commit and abort with the producer's next one, and is the body of an abort.
+// TransactionRef names a transaction. It is the body of an abort. Init, commit and abort respond with the producer's
+// next transaction.
 type TransactionRef struct {
 	Transaction string `json:"transaction"` // PRODUCER_ID.EPOCH
 }
 
-// TransactionCommit is the body of POST /v1/transactions/{id}/commit. With Group and Position, the offsets of a member of that
-// consumer group are committed together with the records.
+// TransactionCommit is the body of POST /v1/transactions/{id}/commit.
 type TransactionCommit struct {
-	Transaction string         `json:"transaction"`
-	Group       string         `json:"group,omitempty"`
-	Position    *GroupPosition `json:"position,omitempty"`
+	Transaction string `json:"transaction"` // PRODUCER_ID.EPOCH
+	// A consumer group whose offsets are committed together with the records. Requires position.
+	Group    string         `json:"group,omitempty"`
+	Position *GroupPosition `json:"position,omitempty"`
 }
 
-// TransactionState describes a transactional id. A list of them leaves Partitions and Groups out.
+// TransactionState describes a transactional id. A list of them omits partitions and groups.
 type TransactionState struct {
-	ID string `json:"transactional_id"`
-	// State is empty, ongoing, prepare_commit, prepare_abort, complete_commit or complete_abort.
-	State       string                 `json:"state"`
-	Transaction string                 `json:"transaction"` // that is open, or is the next to be
+	ID          string                 `json:"transactional_id"`
+	State       string                 `json:"state" schema:"enum=empty|ongoing|prepare_commit|prepare_abort|complete_commit|complete_abort"`
+	Transaction string                 `json:"transaction"` // The open transaction, or the next one.
 	TimeoutMS   int64                  `json:"timeout_ms"`
-	OpenSince   time.Time              `json:"open_since,omitzero"` // zero while none is open
+	OpenSince   time.Time              `json:"open_since,omitzero"` // Absent while no transaction is open.
 	Partitions  []TransactionPartition `json:"partitions,omitempty"`
 	Groups      []string               `json:"groups,omitempty"`
 }
@@ -39,7 +39,7 @@ type TransactionPartition struct {
 	Partition int32  `json:"partition"`
 }
 
-// TransactionList answers GET /v1/transactions.
+// TransactionList is the response to GET /v1/transactions.
 type TransactionList struct {
 	Transactions []TransactionState `json:"transactions"`
 }

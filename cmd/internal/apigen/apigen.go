@@ -1,10 +1,11 @@
-// Package apigen writes what follows from the tags of the definitions in core/api: their OpenAPI schemas, the console's forms
-// and the manual's tables. Its test fails if the committed files are stale, and rewrites them with -update.
+// Package apigen writes what follows from the types in core/api: the OpenAPI schemas, the console's forms and the
+// manual's tables. Its test fails if the committed files are stale, and rewrites them with -update.
 package apigen
 
 import (
 	"bytes"
 	"encoding/json"
+	"fmt"
 	"io/fs"
 	"reflect"
 	"strings"
@@ -29,9 +30,33 @@ func Generate(repository fs.FS) (map[string]string, error) {
 	if err != nil {
 		return nil, err
 	}
+	source, err := parseDeclarations(repository)
+	if err != nil {
+		return nil, err
+	}
 	files[formsFile] = forms()
-	files[openAPIFile], err = replaceSchemas(string(document))
+	files[openAPIFile], err = replaceSchemas(string(document), source)
 	return files, err
+}
+
+// orderedMap reads a JSON object and remembers the order of its keys.
+type orderedMap[V any] struct {
+	keys   []string
+	values map[string]V
+}
+
+func (m *orderedMap[V]) UnmarshalJSON(text []byte) error {
+	if err := json.Unmarshal(text, &m.values); err != nil {
+		return err
+	}
+	decoder := json.NewDecoder(bytes.NewReader(text))
+	_, err := decoder.Token()
+	for err == nil && decoder.More() {
+		key, _ := decoder.Token() // Unmarshal has checked the syntax
+		m.keys = append(m.keys, fmt.Sprint(key))
+		err = decoder.Decode(new(json.RawMessage))
+	}
+	return err
 }
 
 // object is a JSON object that keeps the order of its members.
@@ -69,12 +94,20 @@ func format(value any, indent string, expand bool) string {
 		for _, item := range value {
 			parts = append(parts, format(item, "", false))
 		}
+	case []any:
+		brackets = "[]"
+		for _, item := range value {
+			parts = append(parts, format(item, "", false))
+		}
 	default:
 		var text bytes.Buffer
 		encoder := json.NewEncoder(&text)
 		encoder.SetEscapeHTML(false)
-		_ = encoder.Encode(value) // a string, number or boolean
+		_ = encoder.Encode(value) // a string, number, boolean or nil
 		return strings.TrimSpace(text.String())
+	}
+	if len(parts) == 0 {
+		return brackets
 	}
 	if line := strings.Join(parts, ", "); !expand && !strings.Contains(line, "\n") {
 		return brackets[:1] + " " + line + " " + brackets[1:]

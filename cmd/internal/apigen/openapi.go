@@ -2,8 +2,10 @@ package apigen
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"reflect"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -13,35 +15,68 @@ import (
 
 const openAPIFile = "core/httpapi/openapi.json"
 
-// components names the types that have a schema of their own. Other structs are described in place.
-var components = map[reflect.Type]string{
-	reflect.TypeFor[api.LinkSpec]():           "LinkSpec",
-	reflect.TypeFor[api.SinkSpec]():           "SinkSpec",
-	reflect.TypeFor[api.SourceSpec]():         "SourceSpec",
-	reflect.TypeFor[api.ClientTLS]():          "ClientTLS",
-	reflect.TypeFor[api.KafkaConnection]():    "KafkaConnection",
-	reflect.TypeFor[api.SchemaRegistry]():     "LinkSchemaRegistry",
-	reflect.TypeFor[api.IcebergDestination](): "IcebergDestination",
+const (
+	schemaPrefix = "#/components/schemas/"
+	// sourceKey marks a generated schema, and names its Go type.
+	sourceKey = "x-generated-from"
+)
+
+var schemaReference = regexp.MustCompile(schemaPrefix + `([^"]+)`)
+
+// settingGroups are the groups of settings that have a schema of their own. Other groups are described in place.
+var settingGroups = []reflect.Type{
+	reflect.TypeFor[api.LinkSpec](), reflect.TypeFor[api.SinkSpec](), reflect.TypeFor[api.SourceSpec](),
+	reflect.TypeFor[api.ClientTLS](), reflect.TypeFor[api.KafkaConnection](), reflect.TypeFor[api.SchemaRegistry](),
+	reflect.TypeFor[api.IcebergDestination](),
 }
 
-// replaceSchemas rewrites the components in an OpenAPI document, and leaves all other text as it is.
-func replaceSchemas(document string) (string, error) {
-	const indent = "   "
-	section := strings.Index(document, "\n  \"schemas\": {")
-	for t, name := range components {
-		key := fmt.Sprintf("\n%s%q: ", indent, name)
-		at := strings.Index(document[max(section, 0):], key)
-		if section < 0 || at < 0 {
-			return "", fmt.Errorf("%s has no schema %s; add an empty one", openAPIFile, name)
-		}
-		start := section + at + len(key)
-		var old json.RawMessage
-		if err := json.NewDecoder(strings.NewReader(document[start:])).Decode(&old); err != nil {
-			return "", fmt.Errorf("%s, schema %s: %w", openAPIFile, name, err)
-		}
-		document = document[:start] + format(groupSchema(settings.Fields(t), ""), indent, false) + document[start+len(old):]
+// replaceSchemas generates each schema that an OpenAPI document refers to and that is not hand-written. It leaves all
+// other text as it is.
+func replaceSchemas(document string, source declarations) (string, error) {
+	const start, indent = "\n  \"schemas\": ", "   "
+	before, rest, _ := strings.Cut(document, start)
+	decoder := json.NewDecoder(strings.NewReader(rest))
+	var old orderedMap[json.RawMessage]
+	if err := decoder.Decode(&old); err != nil {
+		return "", fmt.Errorf("read the schemas of %s: %w", openAPIFile, err)
 	}
-	return document, nil
+	after := rest[decoder.InputOffset():]
+
+	var entries []string
+	known := map[string]bool{}
+	for _, name := range old.keys {
+		if text := string(old.values[name]); !strings.Contains(text, sourceKey) {
+			entries, known[name] = append(entries, fmt.Sprintf("%s%q: %s", indent, name, text)), true
+		}
+	}
+	handWritten := len(entries)
+	builder := schemaBuilder{declarations: source}
+	for pending := append([]string{before, after}, entries...); len(pending) > 0; pending = pending[1:] {
+		for _, match := range schemaReference.FindAllStringSubmatch(pending[0], -1) {
+			if name := match[1]; !known[name] {
+				entry := fmt.Sprintf("%s%q: %s", indent, name, format(builder.component(name), indent, true))
+				entries, pending, known[name] = append(entries, entry), append(pending, entry), true
+			}
+		}
+	}
+	slices.Sort(entries[handWritten:])
+	return before + start + "{\n" + strings.Join(entries, ",\n") + "\n  }" + after, errors.Join(builder.faults...)
+}
+
+// component returns the schema with a name.
+func (b *schemaBuilder) component(name string) object {
+	for typeName, schemaName := range schemaNames {
+		if schemaName == name && b.types[name] == nil {
+			name = typeName
+		}
+	}
+	schema := object{{sourceKey, "api." + name}}
+	for _, t := range settingGroups {
+		if t.Name() == name {
+			return append(schema, groupSchema(settings.Fields(t), "")...)
+		}
+	}
+	return append(schema, b.named(name)...)
 }
 
 func groupSchema(fields []settings.Field, description string) object {
@@ -72,8 +107,8 @@ func fieldSchema(f settings.Field, conditional bool) object {
 	if f.Optional() {
 		t = t.Elem()
 	}
-	if name := components[t]; name != "" {
-		return object{{"$ref", "#/components/schemas/" + name}}
+	if slices.Contains(settingGroups, t) {
+		return reference(t.Name())
 	}
 	var schema object
 	var value any = json.RawMessage(f.Default)
