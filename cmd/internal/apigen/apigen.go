@@ -1,5 +1,5 @@
-// Package apigen writes what follows from the types in core/api: the OpenAPI schemas, the console's forms and the
-// manual's tables. Its test fails if the committed files are stale, and rewrites them with -update.
+// Package apigen writes what follows from the types in core/api: the OpenAPI schemas, the TypeScript types, the console's
+// forms and the manual's tables. Its test fails if the committed files are stale, and rewrites them with -update.
 package apigen
 
 import (
@@ -35,8 +35,15 @@ func Generate(repository fs.FS) (map[string]string, error) {
 		return nil, err
 	}
 	files[formsFile] = forms()
-	files[openAPIFile], err = replaceSchemas(string(document), source)
-	return files, err
+	if files[openAPIFile], err = replaceSchemas(string(document), source); err != nil {
+		return nil, err
+	}
+	for name, ts := range typeScriptFiles {
+		if files[name], err = ts.file(files[openAPIFile]); err != nil {
+			return nil, err
+		}
+	}
+	return files, nil
 }
 
 // orderedMap reads a JSON object and remembers the order of its keys.

@@ -18,7 +18,8 @@ func forms() string {
 		kinds = append(kinds, member{kind, formFields(settings.Fields(specs[kind]))})
 	}
 	return `// Code generated from the tags in core/api by "make generate". DO NOT EDIT.
-import type { ConnectorKind, Setting } from "./types";
+import type { ConnectorKind } from "../api";
+import type { Setting } from "./types";
 
 export const settings: Record<ConnectorKind, Setting[]> = ` + format(kinds, "", true) + ";\n"
 }

@@ -1,19 +1,13 @@
 import { Plus } from "lucide-react";
 import { useState } from "react";
-import { request, useApi } from "../api";
+import { request, useApi, type ACL as RequestedACL } from "../api";
 import { Badge, Button, ConfirmDialog, Empty, Loaded, PageHeader, Table, toast, type Column } from "../ui";
 import { CreateACL } from "./CreateACL";
 import { DialogButton, useDenied } from "./DialogButton";
 import { LogModeNotice, RequiresAuthentication } from "./AuthenticationMode";
 
-interface ACL {
-  principal: string;
-  permission: "allow" | "deny";
-  operation: string;
-  resource_type: string;
-  name: string;
-  pattern: "literal" | "prefixed";
-}
+/** The broker lists ACLs with their roles expanded and their defaults filled in. */
+type ACL = Required<Omit<RequestedACL, "role">>;
 
 const resourceName = (acl: ACL) => (acl.pattern === "prefixed" ? `${acl.name}*` : acl.name);
 

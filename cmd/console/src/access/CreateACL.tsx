@@ -1,14 +1,7 @@
 import { useState } from "react";
-import { request, useApi } from "../api";
+import { request, useApi, type ACLList, type Role } from "../api";
 import { ErrorNotice, Field, FormDialog, plural, toast } from "../ui";
 import { principalOf } from "./principal";
-
-interface Role {
-  name: string;
-  description: string;
-  /** By resource type. */
-  operations: Record<string, string[]>;
-}
 
 /** The operations of each resource type, besides describe and all. */
 const operations: Record<string, string[]> = {
@@ -51,7 +44,7 @@ export function CreateACL({ onClose }: { onClose: () => void }) {
       ...(role ? { role: role.name } : { operation: grant }),
       ...(named && { name: prefixed ? name.slice(0, -1) : name, pattern: prefixed ? "prefixed" : "literal" }),
     };
-    const { acls } = await request<{ acls: unknown[] }>("/v1/acls", { json: { acls: [acl] } });
+    const { acls } = await request<ACLList>("/v1/acls", { json: { acls: [acl] } });
     toast(`Saved ${plural(acls.length, "ACL")}.`);
   }
 

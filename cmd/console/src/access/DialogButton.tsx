@@ -1,6 +1,6 @@
 import { useQuery } from "@tanstack/react-query";
 import { useState, type ComponentProps, type ReactNode } from "react";
-import { request, useIdentity } from "../api";
+import { request, useIdentity, type AccessDecision } from "../api";
 import { Button } from "../ui";
 
 export type Permission = [operation: string, resourceType: string, name?: string];
@@ -12,7 +12,7 @@ export function useDenied(permission: Permission | undefined): boolean {
   const json = { operation, resource_type, name };
   const { data } = useQuery({
     queryKey: ["/v1/auth/check", json],
-    queryFn: () => request<{ allowed: boolean }>("/v1/auth/check", { json }),
+    queryFn: () => request<AccessDecision>("/v1/auth/check", { json }),
     enabled: enforced && permission !== undefined,
   });
   return enforced && data?.allowed === false;

@@ -1,6 +1,6 @@
 import { Plus } from "lucide-react";
 import { useState } from "react";
-import { path, request, useApi } from "../api";
+import { path, request, useApi, type Identity, type Token, type TokenList } from "../api";
 import {
   Badge,
   Button,
@@ -18,16 +18,6 @@ import {
 } from "../ui";
 import { DialogButton } from "./DialogButton";
 import { principalOf } from "./principal";
-
-interface Token {
-  id: string;
-  principal: string;
-  description?: string;
-  created_at: string;
-  expires_at?: string;
-  /** Only in the response that creates the token. */
-  token?: string;
-}
 
 const day = 86_400_000;
 
@@ -60,8 +50,8 @@ function CreateToken({ onCreated, onClose }: { onCreated: (token: Token) => void
 }
 
 export function Tokens() {
-  const query = useApi<{ tokens: Token[] | null }>("/v1/tokens");
-  const own = useApi<{ token_id?: string }>("/v1/auth/whoami", { refresh: false }).data?.token_id;
+  const query = useApi<TokenList>("/v1/tokens");
+  const own = useApi<Identity>("/v1/auth/whoami", { refresh: false }).data?.token_id;
   const [created, setCreated] = useState<Token>();
   const [revoking, setRevoking] = useState<Token>();
 

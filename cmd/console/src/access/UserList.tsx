@@ -1,7 +1,7 @@
 import { Plus } from "lucide-react";
 import { useState } from "react";
 import { Link } from "wouter";
-import { path, request, useApi } from "../api";
+import { path, request, useApi, type User, type UserList as Users } from "../api";
 import {
   Button,
   ConfirmDialog,
@@ -18,13 +18,6 @@ import {
 import { DialogButton, useDenied } from "./DialogButton";
 import { LogModeNotice, RequiresAuthentication } from "./AuthenticationMode";
 import { Tokens } from "./Tokens";
-
-interface User {
-  name: string;
-  updated_at: string;
-}
-
-type Users = { users: User[] | null };
 
 /** Creates a user, or changes the password of the given one. */
 function PasswordDialog({ user, onClose }: { user?: string; onClose: () => void }) {

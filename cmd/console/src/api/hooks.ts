@@ -2,6 +2,7 @@ import { QueryCache, QueryClient, useMutation, useQuery, type UseQueryResult } f
 import { WasmillError } from "@wasmill/client";
 import { stringifyJSON } from "./json";
 import { hasStatus, isUnreachable, request, requestTimeout, type RequestOptions } from "./request";
+import type { Identity } from "./types.gen";
 
 const whoami = "/v1/auth/whoami";
 
@@ -63,13 +64,6 @@ export function useAction<Input = void, Result = unknown>(
     onSuccess: (result, input) => onSuccess?.(result, input),
     onSettled: () => void queryClient.invalidateQueries(),
   });
-}
-
-export interface Identity {
-  principal: string;
-  groups?: string[];
-  method: string;
-  mode: "off" | "log" | "on";
 }
 
 export function useIdentity(): UseQueryResult<Identity> {

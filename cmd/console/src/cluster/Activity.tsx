@@ -1,7 +1,6 @@
-import { useApi } from "../api";
+import { useApi, type ActivitySample } from "../api";
 import { formatBytes, formatDuration, formatRate, Loaded } from "../ui";
 import { Plot, type Chart } from "./Plot";
-import type { ActivitySample } from "./types";
 
 const latency = (title: string, phase: "produce" | "pipeline"): Chart => ({
   title,

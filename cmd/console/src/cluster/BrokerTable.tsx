@@ -1,7 +1,7 @@
 import type { ReactNode } from "react";
+import type { Broker } from "../api";
 import { Badge, formatBytes, formatDuration, formatInt, Table, type Column } from "../ui";
 import { brokerStatus } from "./health";
-import type { Broker } from "./types";
 
 /** An unreachable broker reports no figures. */
 const reported = (cell: (broker: Broker) => ReactNode) => (broker: Broker) =>

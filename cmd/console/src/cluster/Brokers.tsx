@@ -1,6 +1,6 @@
 import { useState } from "react";
 import { Link } from "wouter";
-import { path, request, useAction, useApi } from "../api";
+import { path, request, useAction, useApi, type Broker, type Cluster, type LaggingReplica, type Move } from "../api";
 import {
   Badge,
   Button,
@@ -17,7 +17,6 @@ import {
 } from "../ui";
 import { BrokerTable } from "./BrokerTable";
 import { ClusterSummary } from "./ClusterSummary";
-import type { Broker, Cluster, LaggingReplica, Move } from "./types";
 
 function transferColumns<Row extends Move | LaggingReplica>(...middle: Column<Row>[]): Column<Row>[] {
   return [

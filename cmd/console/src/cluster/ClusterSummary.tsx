@@ -1,6 +1,6 @@
+import type { Cluster } from "../api";
 import { formatInt, Notice, plural, Stat, Stats } from "../ui";
 import { problems, underReplicated } from "./health";
-import type { Cluster } from "./types";
 
 interface Props {
   cluster: Cluster;

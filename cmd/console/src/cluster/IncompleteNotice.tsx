@@ -1,6 +1,5 @@
-import { useApi } from "../api";
+import { useApi, type Cluster } from "../api";
 import { Notice, plural } from "../ui";
-import type { Cluster } from "./types";
 
 /** Warns that totals omit the partitions whose offsets are unknown. Needs describe on the cluster. */
 export function IncompleteNotice() {

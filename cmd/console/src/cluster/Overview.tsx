@@ -1,6 +1,6 @@
 import { useEffect } from "react";
 import { useLocation } from "wouter";
-import { errorMessage, hasStatus, useApi } from "../api";
+import { errorMessage, hasStatus, useApi, type Cluster } from "../api";
 import { ConnectorNotices } from "../connectors/ConnectorState";
 import { LaggingGroups } from "../groups/LaggingGroups";
 import { ProblemNotices } from "../topics/ProblemNotices";
@@ -9,7 +9,6 @@ import { Activity } from "./Activity";
 import { BrokerTable } from "./BrokerTable";
 import { ClusterSummary } from "./ClusterSummary";
 import { problems } from "./health";
-import type { Cluster } from "./types";
 import { useTroubledTransforms } from "./useTroubledTransforms";
 
 const maxListed = 20;

@@ -2,8 +2,8 @@ import "uplot/dist/uPlot.min.css";
 import "./cluster.css";
 import { useEffect, useRef, useState } from "react";
 import uPlot from "uplot";
+import type { ActivitySample } from "../api";
 import { Card, useTheme } from "../ui";
-import type { ActivitySample } from "./types";
 
 type Measure = Exclude<keyof ActivitySample, "time">;
 

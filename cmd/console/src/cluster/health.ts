@@ -1,5 +1,5 @@
+import type { Broker, Cluster } from "../api";
 import { plural, type Tone } from "../ui";
-import type { Broker, Cluster } from "./types";
 
 export interface Status {
   label: string;
@@ -20,7 +20,7 @@ export function brokerStatus(broker: Broker): Status {
 }
 
 export function underReplicated(cluster: Cluster): number {
-  return cluster.brokers.reduce((sum, broker) => sum + broker.under_replicated, 0);
+  return cluster.brokers.reduce((sum, broker) => sum + Number(broker.under_replicated), 0);
 }
 
 /** Everything that needs an operator's attention. Empty for a healthy cluster. */

@@ -1,10 +1,9 @@
 import { useQuery, type UseQueryResult } from "@tanstack/react-query";
-import { Loader, path, queryClient } from "../api";
+import { Loader, path, queryClient, type Derivation, type Pipeline, type Topic, type View } from "../api";
 import { needsAttention } from "../connectors/summary";
 import type { Connector } from "../connectors/types";
 import type { NamedTransform } from "../topics/ProblemNotices";
 import { problemsOf } from "../topics/problems";
-import type { Derivation, Pipeline, Topic, View } from "../topics/types";
 
 interface Troubled {
   transforms: NamedTransform[];

@@ -1,7 +1,7 @@
 import { Trash2 } from "lucide-react";
 import { useLocation } from "wouter";
 import { DialogButton } from "../access/DialogButton";
-import { request, useApi } from "../api";
+import { request, useApi, type ConnectorKind } from "../api";
 import { TopicLink } from "../topics/links";
 import {
   Badge,
@@ -22,7 +22,7 @@ import { PromoteButton } from "./Promote";
 import { SinkDetails } from "./SinkDetails";
 import { SourceDetails } from "./SourceDetails";
 import { connectorLabels, connectorURL, faultOf } from "./summary";
-import type { Connector, ConnectorKind } from "./types";
+import type { Connector } from "./types";
 
 const losses: Record<ConnectorKind, string> = {
   link: "Copying stops for good. Promote or delete the link's topics first.",

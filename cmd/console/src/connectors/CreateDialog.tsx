@@ -1,12 +1,11 @@
 import { useState } from "react";
 import { useLocation } from "wouter";
-import { hasStatus, request } from "../api";
+import { hasStatus, request, type ConnectorKind } from "../api";
 import { Field, FormDialog, toast } from "../ui";
 import { specOf, type Values } from "./forms";
 import { SettingFields } from "./SettingFields";
 import { settings } from "./settings.gen";
 import { connectorHref, connectorURL } from "./summary";
-import type { ConnectorKind } from "./types";
 
 export function CreateDialog({ kind, onClose }: { kind: ConnectorKind; onClose: () => void }) {
   const [, navigate] = useLocation();

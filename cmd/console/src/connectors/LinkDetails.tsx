@@ -1,8 +1,7 @@
 import { Link } from "wouter";
-import { path, type Int } from "../api";
+import { path, type Int, type LinkStatus, type LinkedPartition, type LinkedTopic } from "../api";
 import { TopicLink } from "../topics/links";
 import { Empty, formatInt, formatTime, LongText, Stat, Stats, Table, type Column } from "../ui";
-import type { LinkedPartition, LinkedTopic, LinkStatus } from "./types";
 
 type Row = LinkedPartition & { topic: string };
 

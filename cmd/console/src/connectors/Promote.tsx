@@ -1,15 +1,15 @@
 import { ArrowUpFromLine } from "lucide-react";
 import { useState } from "react";
 import { DialogButton } from "../access/DialogButton";
-import { request } from "../api";
+import { request, type LinkPromoted } from "../api";
 import { Checkbox, ConfirmDialog, Dialog, Field, Notice } from "../ui";
 import { LinkedPartitions } from "./LinkDetails";
 import { connectorURL } from "./summary";
-import type { LinkConnector, Promotion } from "./types";
+import type { LinkConnector } from "./types";
 
 interface Props {
   link: LinkConnector;
-  onPromoted: (result: Promotion) => void;
+  onPromoted: (result: LinkPromoted) => void;
   onClose: () => void;
 }
 
@@ -18,7 +18,7 @@ function PromoteDialog({ link, onPromoted, onClose }: Props) {
   const [force, setForce] = useState(false);
   async function promote() {
     const json = { topics: topic ? [topic] : undefined, force };
-    onPromoted(await request<Promotion>(`${connectorURL(link)}/promote`, { json }));
+    onPromoted(await request<LinkPromoted>(`${connectorURL(link)}/promote`, { json }));
   }
   return (
     <ConfirmDialog title="Promote link" action="Promote" name={link.name} onSubmit={promote} onClose={onClose}>
@@ -46,7 +46,7 @@ function PromoteDialog({ link, onPromoted, onClose }: Props) {
 
 /** Shows the result until the user closes it, because the broker reports missing records only once. */
 export function PromoteButton({ link }: { link: LinkConnector }) {
-  const [result, setResult] = useState<Promotion>();
+  const [result, setResult] = useState<LinkPromoted>();
   return (
     <>
       <DialogButton

@@ -1,5 +1,5 @@
 import type { ComponentProps } from "react";
-import { useApi } from "../api";
+import { useApi, type SecretList } from "../api";
 import { NameInput, TopicInput } from "../topics/TopicInput";
 import { Checkbox, Field } from "../ui";
 import { variantKey, variantsOf, visibleSettings, type Values } from "./forms";
@@ -12,7 +12,7 @@ interface Form {
 }
 
 function SecretInput(props: ComponentProps<typeof TopicInput>) {
-  const { data } = useApi<{ secrets: { name: string }[] }>("/v1/secrets", { refresh: false });
+  const { data } = useApi<SecretList>("/v1/secrets", { refresh: false });
   return <NameInput {...props} names={data?.secrets.map((secret) => secret.name) ?? []} />;
 }
 

@@ -1,5 +1,5 @@
+import type { SinkPartition, SinkStatus } from "../api";
 import { formatInt, LongText, Stat, Stats, Table, type Column } from "../ui";
-import type { SinkPartition, SinkStatus } from "./types";
 
 const counts = [
   ["lag", "Lag", "Not yet delivered"],

@@ -1,5 +1,5 @@
+import type { SourceStatus } from "../api";
 import { Card, CodeBlock, formatInt, formatTime, Properties, Stat, Stats } from "../ui";
-import type { SourceStatus } from "./types";
 
 const outcomes = [
   ["stored", "Stored", "Since the brokers started"],

@@ -1,5 +1,6 @@
 // Code generated from the tags in core/api by "make generate". DO NOT EDIT.
-import type { ConnectorKind, Setting } from "./types";
+import type { ConnectorKind } from "../api";
+import type { Setting } from "./types";
 
 export const settings: Record<ConnectorKind, Setting[]> = {
  "link": [

@@ -1,7 +1,7 @@
 // What links, sinks and sources have in common.
-import { path, type Int } from "../api";
+import { path, type ConnectorKind, type Int, type SinkSpec } from "../api";
 import { settings } from "./settings.gen";
-import type { Connector, ConnectorKind, SinkSpec } from "./types";
+import type { Connector } from "./types";
 
 export const connectorLabels: Record<ConnectorKind, string> = { link: "Link", sink: "Sink", source: "Source" };
 

@@ -1,6 +1,5 @@
-import { useApi } from "../api";
+import { useApi, type Derivation } from "../api";
 import { row, TransformTable } from "../topics/TransformTable";
-import type { Derivation } from "../topics/types";
 import { Empty, LinkButton, Loaded, PageHeader } from "../ui";
 
 export default function DerivationList() {

@@ -1,13 +1,22 @@
 // Adds figures and consumer groups to the broker's graph of the flow.
+import type {
+  Account,
+  ConnectorKind,
+  Derivation,
+  FlowEdge as ServedEdge,
+  Group,
+  Pipeline,
+  Queue,
+  Table as LookupTable,
+  Topic,
+  View,
+} from "../api";
 import { faultOf, summarize as summarizeConnector } from "../connectors/summary";
-import type { Connector, ConnectorKind } from "../connectors/types";
-import type { Group } from "../groups/types";
-import type { Queue } from "../queues/types";
-import type { LookupTable } from "../tables/types";
+import type { Connector } from "../connectors/types";
 import type { Problem } from "../topics/problems";
 import { sum } from "../topics/sum";
 import { activeChains, summarize } from "../topics/summary";
-import type { Account, Chain, Derivation, Pipeline, Topic, View } from "../topics/types";
+import type { Chain } from "../topics/types";
 import { formatInt, plural } from "../ui/format";
 
 export type NodeKind = "topic" | "pipeline" | "view" | "derivation" | "group" | "queue" | ConnectorKind;
@@ -55,13 +64,6 @@ export interface FlowEdge {
 export interface Graph {
   nodes: FlowNode[];
   edges: FlowEdge[];
-}
-
-/** An edge of GET /v1/flow. */
-export interface ServedEdge {
-  from: { kind: NodeKind; name: string };
-  to: { kind: NodeKind; name: string };
-  kind: keyof typeof edgeKinds;
 }
 
 const edgeKinds = {
@@ -202,7 +204,7 @@ class Builder {
     for (const { stages, stats } of chains) {
       const last = stats?.at(-1);
       if (last) this.count(id, "records", output, BigInt(last.kept) + BigInt(last.emitted));
-      stages.forEach((stage, n) => {
+      stages?.forEach((stage, n) => {
         const counted = stats?.find((s) => s.stage === n);
         const dead = BigInt(counted?.dead_lettered ?? 0);
         if (stage.dead_letter_topic) this.count(id, "dead-letter", stage.dead_letter_topic, dead);

@@ -1,10 +1,16 @@
 // Loads the flow graph with a bounded number of requests.
-import { Loader, path, request } from "../api";
+import {
+  Loader,
+  path,
+  request,
+  type Derivation,
+  type Group,
+  type Pipeline,
+  type Queue,
+  type Table as LookupTable,
+  type View,
+} from "../api";
 import type { Connector } from "../connectors/types";
-import type { Group } from "../groups/types";
-import type { Queue } from "../queues/types";
-import type { LookupTable } from "../tables/types";
-import type { Derivation, Pipeline, View } from "../topics/types";
 import { plural } from "../ui";
 import { buildGraph, type Graph, type Resources } from "./graph";
 import { sample, type Sample } from "./rates";

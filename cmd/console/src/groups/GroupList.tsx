@@ -1,8 +1,7 @@
-import { useApi } from "../api";
+import { useApi, type Group } from "../api";
 import { IncompleteNotice } from "../cluster/IncompleteNotice";
 import { Command, Empty, Loaded, PageHeader, Table } from "../ui";
 import { columns } from "./columns";
-import type { Group } from "./types";
 
 export default function GroupList() {
   const query = useApi<{ groups: Group[] }>("/v1/groups");

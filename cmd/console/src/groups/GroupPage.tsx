@@ -1,7 +1,7 @@
 import { History, Trash2 } from "lucide-react";
 import { useLocation } from "wouter";
 import { DialogButton } from "../access/DialogButton";
-import { path, request, useApi } from "../api";
+import { path, request, useApi, type Group, type GroupMember, type GroupPartition } from "../api";
 import { IncompleteNotice } from "../cluster/IncompleteNotice";
 import { TopicLink } from "../topics/links";
 import {
@@ -20,7 +20,6 @@ import {
 } from "../ui";
 import { GroupState } from "./GroupState";
 import { ResetDialog } from "./ResetDialog";
-import type { Group, GroupMember, GroupPartition } from "./types";
 
 const partitionColumns: Column<GroupPartition>[] = [
   { header: "Topic", cell: (p) => <TopicLink name={p.topic} />, sort: (p) => p.topic },

@@ -1,5 +1,5 @@
+import type { Group } from "../api";
 import { Badge } from "../ui";
-import type { Group } from "./types";
 
 const tones = { empty: "neutral", rebalancing: "warning", stable: "success" } as const;
 

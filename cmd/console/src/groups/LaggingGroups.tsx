@@ -1,8 +1,7 @@
 import { Link } from "wouter";
-import { errorMessage, useApi } from "../api";
+import { errorMessage, useApi, type Group } from "../api";
 import { Notice, plural, Table } from "../ui";
 import { columns } from "./columns";
-import type { Group } from "./types";
 
 const maxListed = 5;
 

@@ -1,9 +1,8 @@
 import { useQuery } from "@tanstack/react-query";
 import { useState } from "react";
-import { path, request } from "../api";
+import { path, request, type Group, type GroupOffsets, type GroupPartition, type GroupReset } from "../api";
 import { Badge, ConfirmDialog, Field, formatInt, Loaded, Notice, plural, Table, toast } from "../ui";
-import { previewReset, type Reset, type Target } from "./preview";
-import type { Group, GroupPartition } from "./types";
+import { previewReset, type Target } from "./preview";
 
 const maxOffset = 2n ** 63n - 1n;
 
@@ -53,7 +52,7 @@ export function ResetDialog({ group, onClose }: { group: Group; onClose: () => v
 
   const current = group.partitions?.filter((p) => p.topic === topic) ?? [];
   const to = position(mode, offset, time);
-  const reset: Reset = { topic, partitions: partition ? [Number(partition)] : undefined, to: to ?? "" };
+  const reset: GroupReset = { topic, partitions: partition ? [Number(partition)] : undefined, to: to ?? "" };
   const preview = useQuery({
     queryKey: ["reset preview", reset],
     queryFn: ({ signal }) => previewReset(reset, signal),
@@ -62,7 +61,7 @@ export function ResetDialog({ group, onClose }: { group: Group; onClose: () => v
   });
 
   async function apply() {
-    const { offsets } = await request<{ offsets: unknown[] }>(path`/v1/groups/${group.group}/reset`, { json: reset });
+    const { offsets } = await request<GroupOffsets>(path`/v1/groups/${group.group}/reset`, { json: reset });
     toast(`Reset ${plural(offsets.length, "partition")} of ${topic}.`);
   }
 

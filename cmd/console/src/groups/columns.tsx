@@ -1,8 +1,7 @@
 import { Link } from "wouter";
-import { path } from "../api";
+import { path, type Group } from "../api";
 import { formatInt, formatTime, type Column } from "../ui";
 import { GroupState } from "./GroupState";
-import type { Group } from "./types";
 
 export const columns: Column<Group>[] = [
   {

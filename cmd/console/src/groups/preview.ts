@@ -1,15 +1,6 @@
 // Predicts the result of an offset reset. The API has no dry run for it.
-import { path, request, type Int } from "../api";
+import { path, request, type FetchedRecords, type GroupReset, type Int, type PartitionState, type Topic } from "../api";
 import { isReadable } from "../topics/Partitions";
-import type { PartitionState, Topic } from "../topics/types";
-
-/** The body of POST /v1/groups/{group}/reset. */
-export interface Reset {
-  topic: string;
-  partitions?: number[];
-  /** earliest, latest, an offset or an RFC 3339 time. */
-  to: string;
-}
 
 export interface Target {
   partition: number;
@@ -17,18 +8,18 @@ export interface Target {
   lag: bigint;
 }
 
-async function resolve({ topic, to }: Reset, state: PartitionState, signal: AbortSignal): Promise<Int> {
+async function resolve({ topic, to }: GroupReset, state: PartitionState, signal: AbortSignal): Promise<Int> {
   if (to === "earliest") return state.log_start_offset;
   if (to === "latest") return state.high_watermark;
   if (/^\d+$/.test(to)) return BigInt(to);
-  const { records, next_offset } = await request<{ records: { offset: Int }[]; next_offset: Int }>(
+  const { records, next_offset } = await request<FetchedRecords>(
     path`/v1/topics/${topic}/partitions/${state.partition}/records`,
     { query: { offset: to, limit: 1, max_bytes: 1, text: true }, signal },
   );
   return records[0]?.offset ?? next_offset;
 }
 
-export async function previewReset(reset: Reset, signal: AbortSignal): Promise<Target[]> {
+export async function previewReset(reset: GroupReset, signal: AbortSignal): Promise<Target[]> {
   const topic = await request<Topic>(path`/v1/topics/${reset.topic}`, { signal });
   const targets: Target[] = [];
   for (const state of topic.partition_state ?? []) {

@@ -1,7 +1,6 @@
 import { Link } from "wouter";
-import { path, useApi } from "../api";
+import { path, useApi, type Module } from "../api";
 import { Empty, formatBytes, formatTime, LinkButton, Loaded, PageHeader, Table } from "../ui";
-import type { Module } from "./types";
 import { useUsage } from "./usage";
 import { UsageNotice, UsedBy } from "./UsedBy";
 

@@ -2,7 +2,7 @@ import { useQuery } from "@tanstack/react-query";
 import { Code, Trash2 } from "lucide-react";
 import { useLocation } from "wouter";
 import { DialogButton } from "../access/DialogButton";
-import { path, request, useApi } from "../api";
+import { path, request, useApi, type Module } from "../api";
 import {
   CodeBlock,
   ConfirmDialog,
@@ -19,7 +19,6 @@ import {
   useParam,
 } from "../ui";
 import { fetchScript } from "../workbench/script";
-import type { Module } from "./types";
 import { useUsage } from "./usage";
 import { UsageNotice, UsedBy } from "./UsedBy";
 

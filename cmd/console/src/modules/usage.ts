@@ -1,7 +1,7 @@
 // Finds the transforms that use each module version.
 import { useQuery } from "@tanstack/react-query";
-import { Loader, path, queryClient } from "../api";
-import type { Chain, Derivation, Pipeline, Topic, TransformKind, View } from "../topics/types";
+import { Loader, path, queryClient, type Derivation, type Pipeline, type Topic, type View } from "../api";
+import type { Chain, TransformKind } from "../topics/types";
 import { plural } from "../ui";
 
 /** The API has no list of pipelines, so each of them takes a request. */

@@ -1,9 +1,8 @@
 import { useState } from "react";
 import { useLocation } from "wouter";
-import { path, request } from "../api";
+import { path, request, type Queue } from "../api";
 import { TopicInput } from "../topics/TopicInput";
 import { Field, FormDialog, Notice, toast } from "../ui";
-import type { Queue } from "./types";
 
 /** Creates a queue, or edits the given one. */
 export function QueueDialog({ queue, onClose }: { queue?: Queue; onClose: () => void }) {

@@ -1,13 +1,12 @@
 import { Plus } from "lucide-react";
 import { Link } from "wouter";
 import { DialogButton } from "../access/DialogButton";
-import { path, useApi } from "../api";
+import { path, useApi, type Queue } from "../api";
 import { IncompleteNotice } from "../cluster/IncompleteNotice";
 import { TopicLink } from "../topics/links";
 import { Empty, Loaded, PageHeader, Table, type Column } from "../ui";
 import { backlogColumns } from "./backlog";
 import { QueueDialog } from "./QueueDialog";
-import type { Queue } from "./types";
 
 const columns: Column<Queue>[] = [
   { header: "Name", cell: (q) => <Link href={path`/queues/${q.queue}`}>{q.queue}</Link>, sort: (q) => q.queue },

@@ -1,7 +1,7 @@
 import { Settings, Trash2 } from "lucide-react";
 import { useLocation } from "wouter";
 import { DialogButton } from "../access/DialogButton";
-import { path, request, useApi } from "../api";
+import { path, request, useApi, type Queue, type QueuePartition } from "../api";
 import { IncompleteNotice } from "../cluster/IncompleteNotice";
 import { TopicLink } from "../topics/links";
 import {
@@ -23,7 +23,6 @@ import {
 } from "../ui";
 import { backlogColumns, backlogStates } from "./backlog";
 import { QueueDialog } from "./QueueDialog";
-import type { Queue, QueuePartition } from "./types";
 
 const columns: Column<QueuePartition>[] = [
   { header: "Partition", cell: (p) => p.partition, sort: (p) => p.partition },

@@ -1,5 +1,5 @@
+import type { QueueBacklog } from "../api";
 import { formatInt, type Column } from "../ui";
-import type { Backlog } from "./types";
 
 export const backlogStates = [
   { state: "available", label: "Available", hint: "Ready for a worker" },
@@ -8,7 +8,7 @@ export const backlogStates = [
   { state: "dead", label: "Dead", hint: "Not yet dead-lettered" },
 ] as const;
 
-export const backlogColumns: Column<{ backlog: Backlog }>[] = backlogStates.map(({ state, label }) => ({
+export const backlogColumns: Column<{ backlog: QueueBacklog }>[] = backlogStates.map(({ state, label }) => ({
   header: label,
   cell: ({ backlog }) => formatInt(backlog[state]),
   sort: ({ backlog }) => backlog[state],

@@ -1,9 +1,8 @@
 import { useQuery } from "@tanstack/react-query";
 import { RotateCcw } from "lucide-react";
 import { useState } from "react";
-import { path, useApi } from "../api";
+import { path, useApi, type Derivation, type Pipeline, type QueueList, type Topic } from "../api";
 import type { SinkConnector } from "../connectors/types";
-import type { Derivation, Pipeline, Topic } from "../topics/types";
 import { Button, Field, Loading, TopicHeader, useParam, useSearchParam } from "../ui";
 import { findFormerDeadLetterTopics } from "./former";
 import { RecordBrowser } from "./RecordBrowser";
@@ -14,13 +13,13 @@ function useConfiguredTopics(topic: string): string[] | undefined {
   const once = { refresh: false } as const;
   const pipeline = useApi<Pipeline | null>(path`/v1/topics/${topic}/pipeline`, { ...once, optional: true });
   const derivations = useApi<{ derivations: Derivation[] }>("/v1/derivations", once);
-  const queues = useApi<{ queues: { topic: string; dead_letter_topic?: string }[] }>("/v1/queues", once);
+  const queues = useApi<QueueList>("/v1/queues", once);
   const sinks = useApi<{ sinks: SinkConnector[] }>("/v1/sinks", once);
   if (![pipeline, derivations, queues, sinks].every((query) => query.isFetched)) return undefined;
   const writers = [
     ...(pipeline.data?.stages ?? []),
     ...(pipeline.data?.candidate?.stages ?? []),
-    ...(derivations.data?.derivations ?? []).flatMap((d) => (d.topic === topic ? d.stages : [])),
+    ...(derivations.data?.derivations ?? []).flatMap((d) => (d.topic === topic && d.stages) || []),
     ...(queues.data?.queues ?? []).filter((queue) => queue.topic === topic),
     ...(sinks.data?.sinks ?? []).flatMap((sink) => (sink.reads?.includes(topic) && sink.spec) || []),
   ];

@@ -1,31 +1,33 @@
 import { Plus, X } from "lucide-react";
 import { useRef, useState } from "react";
 import { Link } from "wouter";
-import { path, request, stringifyJSON, useAction, useApi, WasmillError, type Int } from "../api";
+import {
+  path,
+  request,
+  stringifyJSON,
+  useAction,
+  useApi,
+  WasmillError,
+  type Pipeline,
+  type ProduceResult,
+  type Topic,
+} from "../api";
 import { SubjectInput } from "../schemas/SubjectInput";
-import type { Pipeline, Topic } from "../topics/types";
 import { Button, Checkbox, Dialog, ErrorNotice, Field, Notice } from "../ui";
 import { encode, encodings, initialInput, inputError, type Input } from "./input";
 import { randomID } from "./randomID";
 
-interface Produced {
-  partitions: { partition: number; base_offset: Int; count: number }[];
-  dropped?: number[];
-  rejected?: { code: number; message: string; module?: string }[];
-  routed?: { topic: string; partition: number; offset: Int }[];
-}
-
-async function produce(topic: string, body: string, key: string): Promise<Produced> {
+async function produce(topic: string, body: string, key: string): Promise<ProduceResult> {
   const headers = { "Content-Type": "application/json", "Idempotency-Key": key };
   try {
-    return await request<Produced>(path`/v1/topics/${topic}/records`, { body, headers });
+    return await request<ProduceResult>(path`/v1/topics/${topic}/records`, { body, headers });
   } catch (error) {
     if (!(error instanceof WasmillError && error.fields["rejected"])) throw error;
-    return { partitions: [], rejected: error.fields["rejected"] as Produced["rejected"] };
+    return { topic, partitions: [], rejected: error.fields["rejected"] as ProduceResult["rejected"] };
   }
 }
 
-function Verdict({ topic, result }: { topic: string; result: Produced }) {
+function Verdict({ topic, result }: { topic: string; result: ProduceResult }) {
   const pipeline = useApi<Pipeline | null>(path`/v1/topics/${topic}/pipeline`, { optional: true, refresh: false }).data;
   const stages = [...(pipeline?.stages ?? []), ...(pipeline?.candidate?.stages ?? [])];
   return (

@@ -1,10 +1,10 @@
 import { useQuery } from "@tanstack/react-query";
 import { Download } from "lucide-react";
 import { useState, type ReactNode } from "react";
-import { useAction } from "../api";
+import { useAction, type DeadLetterCause } from "../api";
 import { Badge, Button, Dialog, ErrorNotice, formatBytes, formatTime, Loaded, Properties, Table, Tabs } from "../ui";
 import { causeText, originText } from "./cause";
-import { decodeSchemas, fetchPage, fieldOf, timestampOf, type Cause, type Source } from "./fetch";
+import { decodeSchemas, fetchPage, fieldOf, timestampOf, type Source } from "./fetch";
 import { formats, payloadOf, schemaID, type Format, type Payload } from "./payload";
 import { PayloadBlock, PayloadCell } from "./PayloadView";
 import { rowOf, type Row } from "./row";
@@ -39,7 +39,7 @@ async function loadDetails(source: Source, id: string, signal: AbortSignal) {
   };
 }
 
-function causeItems(cause: Cause, replayedTo: string[]): [string, ReactNode][] {
+function causeItems(cause: DeadLetterCause, replayedTo: string[]): [string, ReactNode][] {
   const position = cause.offset < 0 ? "never stored" : `offset ${cause.offset}`;
   const stage =
     cause.kind === "queue" || cause.kind === "sink" ? "" : `, stage ${cause.stage ?? 0}, code ${cause.code ?? 0}`;

@@ -1,7 +1,6 @@
 import { Send } from "lucide-react";
 import { useState } from "react";
-import { path, useApi } from "../api";
-import type { Topic } from "../topics/types";
+import { path, useApi, type Topic } from "../api";
 import { Badge, Button, TopicHeader, useParam } from "../ui";
 import { ProduceDialog } from "./ProduceDialog";
 import { RecordBrowser } from "./RecordBrowser";

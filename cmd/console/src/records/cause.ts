@@ -1,10 +1,10 @@
-import type { Cause } from "./fetch";
+import type { DeadLetterCause } from "../api";
 
-export function causeText({ kind, message = "", deliveries = 0 }: Cause): string {
+export function causeText({ kind, message = "", deliveries = 0 }: DeadLetterCause): string {
   if (kind !== "queue") return message;
   return `Not acknowledged after ${deliveries} ${deliveries === 1 ? "delivery" : "deliveries"}`;
 }
 
-export function originText({ kind, queue = "", sink = "", module = "" }: Cause): string {
+export function originText({ kind, queue = "", sink = "", module = "" }: DeadLetterCause): string {
   return `${kind} ${kind === "queue" ? queue : kind === "sink" ? sink : module}`;
 }

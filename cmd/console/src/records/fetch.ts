@@ -1,36 +1,22 @@
 // Reads records and dead letters, and decodes their schemas.
-import { errorMessage, parseJSON, path, request, requestText, type Int } from "../api";
+import {
+  errorMessage,
+  parseJSON,
+  path,
+  request,
+  requestText,
+  type DeadLetter,
+  type DecodeResult,
+  type DecodedValue,
+  type FetchedRecord as ServedRecord,
+  type Int,
+} from "../api";
 import { fromText, payloadOf, schemaID, toBase64, type KeyValue, type Payload } from "./payload";
 
-export interface Cause {
-  kind: "pipeline" | "derivation" | "queue" | "sink";
-  topic: string;
-  partition: number;
-  offset: Int;
-  code?: number;
-  message?: string;
-  stage?: number;
-  module?: string;
-  derivation?: string;
-  queue?: string;
-  sink?: string;
-  deliveries?: number;
-}
-
-export interface FetchedRecord extends KeyValue {
-  partition: number;
-  offset: Int;
-  timestamp: string | Int | null;
-  headers?: KeyValue[];
-  cause?: Cause;
-  replayed_to?: string[];
+export interface FetchedRecord
+  extends Omit<ServedRecord, keyof KeyValue>, KeyValue, Pick<DeadLetter, "cause" | "replayed_to"> {
   /** Set by decodeSchemas. */
-  decoded?: Partial<Record<"key" | "value", Decoded>>;
-}
-
-interface Decoded {
-  json?: string;
-  error?: string;
+  decoded?: Partial<Record<"key" | "value", DecodedValue>>;
 }
 
 export interface Source {
@@ -70,13 +56,13 @@ const maxDecodeBytes = 512 << 10;
 
 /** Sets `decoded` for the keys and values that are in the schema registry's wire format. */
 export async function decodeSchemas(records: FetchedRecord[], signal: AbortSignal): Promise<void> {
-  let batch: { base64: string; result: Decoded }[] = [];
+  let batch: { base64: string; result: DecodedValue }[] = [];
   let bytes = 0;
   async function flush() {
     if (batch.length === 0) return;
     const json = { values_b64: batch.map(({ base64 }) => base64) };
     try {
-      const { values } = await request<{ values: Decoded[] }>("/v1/decode", { json, signal: withTimeout(signal) });
+      const { values } = await request<DecodeResult>("/v1/decode", { json, signal: withTimeout(signal) });
       batch.forEach(({ result }, i) => Object.assign(result, values[i]));
     } catch (error) {
       signal.throwIfAborted();
@@ -89,7 +75,7 @@ export async function decodeSchemas(records: FetchedRecord[], signal: AbortSigna
       if (!record[field]?.startsWith("\0") && !record[`${field}_b64`]?.startsWith("A")) continue;
       const payload = payloadOf(record, field, maxDecodeBytes);
       if (!payload || schemaID(payload) === undefined) continue;
-      const result: Decoded = {};
+      const result: DecodedValue = {};
       record.decoded = { ...record.decoded, [field]: result };
       if (payload.size > maxDecodeBytes) {
         result.error = "The console decodes up to 512 KiB. Use wasmill consume --decode.";

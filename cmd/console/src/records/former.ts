@@ -1,5 +1,5 @@
 // Finds the topics that hold a topic's dead letters after the stages that wrote them have been removed.
-import type { Topic } from "../topics/types";
+import type { Topic } from "../api";
 import { fetchPage } from "./fetch";
 import { currentRanges } from "./replay";
 

@@ -1,5 +1,5 @@
 // Converts a key or value that a user has typed to the fields of a record.
-import { errorMessage, request } from "../api";
+import { errorMessage, request, type EncodeResult } from "../api";
 import { isJSON } from "./json";
 import { parseHex, toBase64, type KeyValue } from "./payload";
 
@@ -30,7 +30,7 @@ export async function encode(field: "key" | "value", { text, encoding, subject }
   if (encoding === "hex") return { [`${field}_b64`]: toBase64(parseHex(text) ?? new Uint8Array()) };
   if (encoding !== "schema") return { [field]: text };
   try {
-    const { value_b64 } = await request<{ value_b64: string }>("/v1/encode", { json: { subject, json: text } });
+    const { value_b64 } = await request<EncodeResult>("/v1/encode", { json: { subject, json: text } });
     return { [`${field}_b64`]: value_b64 };
   } catch (cause) {
     throw new Error(`${field === "key" ? "Key" : "Value"}: ${errorMessage(cause)}`, { cause });

@@ -1,12 +1,8 @@
 // The bytes of keys, values and headers, and their text forms.
+import type { HeaderOut } from "../api";
 
 /** A key and value as the API sends them with `text`: UTF-8 as a string, other bytes as base64. */
-export interface KeyValue {
-  key?: string | null;
-  key_b64?: string;
-  value?: string | null;
-  value_b64?: string;
-}
+export type KeyValue = Omit<HeaderOut, "key"> & { key?: string | null };
 
 /** The beginning of a key or value. It refers to no part of the response, which can therefore be collected. */
 export interface Payload {

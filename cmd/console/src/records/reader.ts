@@ -1,6 +1,5 @@
 // Reads the partitions of a topic into a bounded list of rows: live from the end, or in pages from a position.
-import { path, request, WasmillError } from "../api";
-import type { PartitionState, Topic } from "../topics/types";
+import { path, request, WasmillError, type PartitionState, type Topic } from "../api";
 import { decodeSchemas, fetchPage, withTimeout, type FetchedRecord, type Source } from "./fetch";
 import { matcher, rowOf, type Row } from "./row";
 

@@ -1,6 +1,5 @@
 // Replays ranges of dead letters, and can resume after an error without writing any of them twice.
-import { path, request, type Int } from "../api";
-import type { Topic } from "../topics/types";
+import { path, request, type ReplayResult, type ReplayedLetter, type Topic } from "../api";
 import { wasmill } from "../ui";
 import { withTimeout } from "./fetch";
 import { randomID } from "./randomID";
@@ -24,17 +23,10 @@ export interface Range {
   end: bigint;
 }
 
-interface Result {
-  offset: Int;
-  outcome: Outcome;
-  message?: string;
-  written?: { topic: string; partition: number; offset: Int }[];
-}
-
 export interface Report {
   counts: Partial<Record<Outcome, number>>;
   /** The first dead letters that failed again. */
-  failures: (Result & { id: string })[];
+  failures: (ReplayedLetter & { id: string })[];
 }
 
 export const maxFailures = 100;
@@ -67,7 +59,7 @@ export class Replay {
   async run(publish: (report: Report) => void, signal: AbortSignal): Promise<void> {
     for (const range of this.ranges) {
       while (range.start < range.end) {
-        const { results, next_offset } = await request<{ results: Result[]; next_offset: Int }>(
+        const { results, next_offset } = await request<ReplayResult>(
           path`/v1/topics/${this.topic}/partitions/${range.partition}/dead-letters/replay`,
           {
             json: { id: this.id, ...this.route, offset: range.start, end_offset: range.end },
@@ -93,7 +85,7 @@ export class Replay {
     return wasmill("dead-letter replay", [this.topic], [...flags, "--id", this.id, "--range", left.join(",")]);
   }
 
-  private count(partition: number, results: Result[]): Report {
+  private count(partition: number, results: ReplayedLetter[]): Report {
     const counts = { ...this.report.counts };
     for (const { outcome } of results) counts[outcome] = (counts[outcome] ?? 0) + 1;
     const failed = results

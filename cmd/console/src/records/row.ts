@@ -1,6 +1,6 @@
 // A record as a table row. Its size is bounded, whatever the size of the record.
-import type { Int } from "../api";
-import { fieldOf, timestampOf, type Cause, type FetchedRecord } from "./fetch";
+import type { DeadLetterCause, Int } from "../api";
+import { fieldOf, timestampOf, type FetchedRecord } from "./fetch";
 import { fromText, toText, type KeyValue, type Payload } from "./payload";
 
 const previewBytes = 256;
@@ -14,7 +14,7 @@ export interface Row {
   key: Payload | null;
   value: Payload | null;
   headers: number;
-  cause?: Cause;
+  cause?: DeadLetterCause;
   /** The topics that a dead letter has been replayed to. */
   replayedTo: string[];
 }

@@ -1,8 +1,8 @@
 import { useMemo, useState } from "react";
+import type { DerivationState } from "../api";
 import { payloadOf, type KeyValue } from "../records/payload";
 import { PayloadBlock, PayloadCell } from "../records/PayloadView";
 import { Button, Dialog, Empty, Table } from "../ui";
-import type { State } from "./query";
 import "../records/records.css";
 
 const maxCellBytes = 256;
@@ -25,7 +25,7 @@ function EntryDialog({ entry, onClose }: { entry: KeyValue; onClose: () => void 
   );
 }
 
-export function Entries({ state }: { state: State }) {
+export function Entries({ state }: { state: DerivationState }) {
   const [open, setOpen] = useState<KeyValue>();
   const rows = useMemo(
     () =>

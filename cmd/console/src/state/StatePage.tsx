@@ -1,9 +1,8 @@
 import { useState } from "react";
 import { Link, useLocation } from "wouter";
-import { path, useApi } from "../api";
+import { path, useApi, type Derivation, type DerivationState } from "../api";
 import { TopicLink, workbenchHref } from "../topics/links";
 import { NameInput } from "../topics/TopicInput";
-import type { Derivation } from "../topics/types";
 import {
   Button,
   Checkbox,
@@ -17,7 +16,7 @@ import {
   useSearchParam,
 } from "../ui";
 import { Entries } from "./Entries";
-import { following, pageHref, stateURL, type Selection, type State } from "./query";
+import { following, pageHref, stateURL, type Selection } from "./query";
 
 function useSelection(): Selection {
   const [stage] = useSearchParam("stage");
@@ -82,11 +81,11 @@ function SelectionForm({ initial, stageIDs, onSubmit }: FormProps) {
 function Browser({ derivation: { name, stages } }: { derivation: Derivation }) {
   const [, navigate] = useLocation();
   const selection = useSelection();
-  const stageIDs = stages.flatMap((stage) => stage.id ?? []);
+  const stageIDs = stages?.flatMap((stage) => stage.id ?? []) ?? [];
   // The broker chooses the stage only if a single one keeps state.
   const stage = selection.stage || (stageIDs.length > 1 && stageIDs[0]) || "";
   const url = stateURL(name, { ...selection, stage });
-  const query = useApi<State>(url, { refresh: false });
+  const query = useApi<DerivationState>(url, { refresh: false });
   function show(next: Selection) {
     if (pageHref(name, next) === pageHref(name, selection)) void query.refetch();
     else navigate(pageHref(name, next));

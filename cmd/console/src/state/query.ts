@@ -1,20 +1,6 @@
-// The state of a derivation as the API describes it, and the selection that the page keeps in its URL.
-import { path, type Int } from "../api";
-import { payloadOf, toHex, type KeyValue } from "../records/payload";
-
-export interface StatePartition {
-  partition: number;
-  /** The state includes the source records before this offset. */
-  next_offset: Int;
-  size_bytes: Int;
-  entries: KeyValue[];
-  more: boolean;
-}
-
-export interface State {
-  stage: string;
-  partitions: StatePartition[];
-}
+// The selection of a derivation's state that the page keeps in its URL.
+import { path, type StatePartition } from "../api";
+import { payloadOf, toHex } from "../records/payload";
 
 /** An empty field selects everything. */
 export interface Selection {

@@ -1,7 +1,6 @@
 import { useState, type ComponentProps } from "react";
-import { useApi } from "../api";
+import { useApi, type Topic } from "../api";
 import { NameInput } from "../topics/TopicInput";
-import type { Topic } from "../topics/types";
 
 interface Props extends Omit<ComponentProps<typeof NameInput>, "names" | "value"> {
   initial: string;

@@ -1,7 +1,7 @@
+import type { Table as LookupTable } from "../api";
 import { TopicLink } from "../topics/links";
 import { formatBytes, formatInt, LongText, Table, type Column } from "../ui";
 import { TableState } from "./TableState";
-import type { LookupTable } from "./types";
 
 const columns: Column<LookupTable>[] = [
   { header: "Table", cell: (t) => <TopicLink name={t.name} />, width: "25%" },

@@ -1,5 +1,5 @@
+import type { Table as LookupTable } from "../api";
 import { Badge, type Tone } from "../ui";
-import type { LookupTable } from "./types";
 
 const states: Partial<Record<string, [string, Tone]>> = {
   ready: ["Ready", "success"],

@@ -1,7 +1,7 @@
 // Shows what became of the input records of a pipeline, view or derivation.
 import { useState } from "react";
+import type { Account, RecordOutcome } from "../api";
 import { Dialog, formatInt, formatTime, LongText, Notice, plural, Table } from "../ui";
-import type { Account, RecordOutcome } from "./types";
 import "./account.css";
 
 const outcomes = [

@@ -1,5 +1,5 @@
+import type { PartitionState, Topic } from "../api";
 import { Badge, formatBytes, formatInt, LongText, Table } from "../ui";
-import type { PartitionState, Topic } from "./types";
 
 interface Row extends PartitionState {
   replicas: string[];

@@ -1,10 +1,9 @@
 import { MailX, Play, SkipForward } from "lucide-react";
 import { useState } from "react";
 import { DialogButton, useDenied } from "../access/DialogButton";
-import { errorMessage, path, request, useAction } from "../api";
+import { errorMessage, path, request, useAction, type Derivation, type RecordPosition } from "../api";
 import { Button, CodeBlock, Field, FormDialog, toast, wasmill } from "../ui";
 import { TopicInput } from "./TopicInput";
-import type { Derivation, RecordPosition } from "./types";
 
 export function ResumeButton({ name }: { name: string }) {
   const denied = useDenied(["alter", "derivation", name]);
@@ -40,7 +39,7 @@ function SkipDialog({ deadLetter, onClose, ...current }: SkipProps) {
   // The derivation can pause at another record while the dialog is open. The user has decided about this one.
   const [{ derivation, record }] = useState(current);
   const { name, topic, version, stages } = derivation;
-  const [typed, setTyped] = useState(stages.find((stage) => stage.dead_letter_topic)?.dead_letter_topic ?? "");
+  const [typed, setTyped] = useState(stages?.find((stage) => stage.dead_letter_topic)?.dead_letter_topic ?? "");
   const destination = deadLetter ? typed.trim() : undefined;
   const flags = ["--partition", String(record.partition), "--offset", String(record.offset)];
   if (deadLetter) flags.push("--dead-letter-topic", destination || "TOPIC");

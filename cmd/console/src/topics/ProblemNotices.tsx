@@ -1,9 +1,10 @@
 import { Link } from "wouter";
+import type { Derivation, Pipeline, View } from "../api";
 import { Notice, When } from "../ui";
 import { recordHref, workbenchHref } from "./links";
 import { PauseActions } from "./PauseActions";
 import { problemsOf, remedyOf } from "./problems";
-import type { Derivation, Pipeline, TransformKind, View } from "./types";
+import type { TransformKind } from "./types";
 import "./account.css";
 
 export const kindLabels = { pipeline: "Pipeline", view: "View", derivation: "Derivation" };

@@ -1,8 +1,7 @@
 import { useState } from "react";
-import { path, request } from "../api";
+import { path, request, type Topic } from "../api";
 import { Field, FormDialog, Notice, toast } from "../ui";
 import { changedSettings, mayDeleteRecords, readable, settingsOf } from "./settings";
-import type { Topic } from "./types";
 
 export function SettingsDialog(props: { topic: Topic; onClose: () => void }) {
   // Only edits are sent, so that a concurrent change of another setting is kept.

@@ -1,5 +1,5 @@
+import type { Topic } from "../api";
 import { Badge, formatBytes, formatInt, Table } from "../ui";
-import type { Topic } from "./types";
 
 export const isTiered = (topic: Topic) =>
   topic.remote_bytes !== undefined || topic.effective_config["remote.storage.enable"] === "true";

@@ -1,6 +1,5 @@
 import { useId, type ComponentProps } from "react";
-import { useApi } from "../api";
-import type { Topic } from "./types";
+import { useApi, type Topic } from "../api";
 
 const maxSuggestions = 20;
 

@@ -1,6 +1,6 @@
 import { Plus } from "lucide-react";
 import { DialogButton } from "../access/DialogButton";
-import { useApi, useIdentity } from "../api";
+import { useApi, useIdentity, type Topic } from "../api";
 import { IncompleteNotice } from "../cluster/IncompleteNotice";
 import {
   Badge,
@@ -21,7 +21,6 @@ import { isInternal, useBrokerTopics } from "./internal";
 import { TopicLink } from "./links";
 import { readable } from "./settings";
 import { isTiered } from "./Tier";
-import type { Topic } from "./types";
 import { ViewList } from "./ViewList";
 import "./topics.css";
 

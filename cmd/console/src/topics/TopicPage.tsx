@@ -1,7 +1,7 @@
 import { Settings, Trash2, Workflow } from "lucide-react";
 import { Link, useLocation } from "wouter";
 import { DialogButton, useDenied } from "../access/DialogButton";
-import { path, request, useApi } from "../api";
+import { path, request, useApi, type Topic } from "../api";
 import { connectorHref } from "../connectors/summary";
 import {
   Badge,
@@ -28,7 +28,6 @@ import { readable, settingsOf, type Setting } from "./settings";
 import { SettingsDialog } from "./SettingsDialog";
 import { isTiered, Tier } from "./Tier";
 import { Transforms } from "./Transforms";
-import type { Topic } from "./types";
 import "./topics.css";
 
 function SettingValue({ setting: { key, value } }: { setting: Setting }) {

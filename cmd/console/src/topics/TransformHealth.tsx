@@ -1,7 +1,6 @@
-import { useApi } from "../api";
+import { useApi, type Derivation, type Pipeline, type View } from "../api";
 import { AccountSummary } from "./Account";
 import { ProblemNotices } from "./ProblemNotices";
-import type { Derivation, Pipeline, View } from "./types";
 
 /** The problems and the account of the pipeline, view or derivation at url. The caller reports if it cannot be read. */
 export function TransformHealth({ url }: { url: string }) {

@@ -49,7 +49,7 @@ function Destination({ kind, name, transform }: Row) {
       </>
     );
   if (kind === "view") return <Link href={path`/topics/${name}/records`}>Read the view</Link>;
-  const target = transform.stages.find((stage) => stage.dead_letter_topic)?.dead_letter_topic;
+  const target = transform.stages?.find((stage) => stage.dead_letter_topic)?.dead_letter_topic;
   return (
     target && (
       <>

@@ -1,8 +1,7 @@
-import { hasStatus, path, useApi } from "../api";
+import { hasStatus, path, useApi, type Derivation, type Pipeline, type Topic, type View } from "../api";
 import { Empty, ErrorNotice, LinkButton, Loading, Notice } from "../ui";
 import { workbenchHref } from "./links";
 import { row, TransformTable } from "./TransformTable";
-import type { Derivation, Pipeline, Topic, View } from "./types";
 
 /** The pipeline and views of a topic, and the derivations that read or write it. */
 export function Transforms({ topic: { name, pipeline_version } }: { topic: Topic }) {

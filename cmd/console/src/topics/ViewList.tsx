@@ -1,9 +1,8 @@
 import { Link } from "wouter";
-import { path, useApi } from "../api";
+import { path, useApi, type View } from "../api";
 import { ErrorNotice, Table, type Column } from "../ui";
 import { AccountSummary } from "./Account";
 import { summarize } from "./summary";
-import type { View } from "./types";
 
 const columns: Column<View>[] = [
   { header: "Name", cell: (v) => <Link href={path`/topics/${v.name}/records`}>{v.name}</Link>, sort: (v) => v.name },

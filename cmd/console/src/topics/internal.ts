@@ -1,7 +1,6 @@
 // The broker omits its own topics from the topic list, but describes them by name.
 import { useQuery } from "@tanstack/react-query";
-import { hasStatus, path, request } from "../api";
-import type { Derivation, Topic } from "./types";
+import { hasStatus, path, request, type Derivation, type Topic } from "../api";
 
 const fixedNames = ["__consumer_groups", "__schema_registry", "__transactions", "__work_queues"];
 const statePrefix = "__derivation_state_";

@@ -1,6 +1,6 @@
 import { Link } from "wouter";
-import { path } from "../api";
-import type { RecordPosition, TransformKind } from "./types";
+import { path, type RecordPosition } from "../api";
+import type { TransformKind } from "./types";
 
 export function TopicLink({ name }: { name: string }) {
   return (

@@ -1,5 +1,6 @@
 // The problems of pipelines, views and derivations, by the rules of "wasmill status".
-import type { Account, Derivation, Pipeline, TransformKind, View } from "./types";
+import type { Account, Derivation, Pipeline, View } from "../api";
+import type { TransformKind } from "./types";
 
 export interface Problem {
   state: "Paused" | "Failing" | "Discarding" | "Halted" | "Warning";
@@ -20,7 +21,8 @@ function discardsOf(account: Account | undefined): string | undefined {
 /** The problems of a transform, the most urgent first. */
 export function problemsOf(transform: Pipeline | View | Derivation): Problem[] {
   const derivation: Partial<Derivation> = "progress" in transform ? transform : {};
-  const { account, error } = transform;
+  const { account } = transform;
+  const error = "error" in transform ? transform.error : undefined;
   const open = transform.failures?.find((failure) => failure.breaker_open);
   // Every partition of a paused derivation repeats the reason.
   const errors = new Set(derivation.progress?.map((p) => p.error).filter((text) => text !== derivation.pause_reason));

@@ -1,6 +1,6 @@
 // Describes topic settings, and the consequences of changing them.
+import type { Topic } from "../api";
 import { formatBytes, formatDuration } from "../ui";
-import type { Topic } from "./types";
 
 const descriptions: Record<string, string> = {
   "cleanup.policy": "delete, compact or compact,delete",

@@ -1,7 +1,8 @@
 // Summarizes a pipeline, view or derivation for the topic page and the flow graph.
+import type { Account, Derivation, Pipeline, View } from "../api";
 import { problemsOf, type Problem } from "./problems";
 import { sum } from "./sum";
-import type { Account, Chain, Derivation, Pipeline, View } from "./types";
+import type { Chain } from "./types";
 
 export interface Summary {
   /** The modules of the stages, in order. */
@@ -28,7 +29,7 @@ export function summarize(transform: Pipeline | View | Derivation): Summary {
   const failures = chains.flatMap((chain) => chain.failures ?? []);
   const progress = "progress" in transform ? (transform.progress ?? []) : undefined;
   const rollout = "candidate" in transform && (chains.length > 1 ? "canary" : "shadow");
-  const modules = transform.stages.map((stage) => stage.module).join(" → ");
+  const modules = transform.stages?.map((stage) => stage.module).join(" → ");
   return {
     modules: [modules, rollout].filter(Boolean).join(" + ") || "Stages hidden",
     received: sum(chains, (chain) => chain.stats?.[0]?.records ?? 0),

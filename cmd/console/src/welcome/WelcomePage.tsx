@@ -1,11 +1,10 @@
 import { ArrowRight, Check } from "lucide-react";
 import type { ReactNode } from "react";
 import { useLocation } from "wouter";
-import { path, request, useAction, useApi, WasmillError } from "../api";
+import { path, request, useAction, useApi, WasmillError, type ProduceResult, type Topic } from "../api";
 import { Button, CodeBlock, ErrorNotice, LinkButton, Loaded, PageHeader, plural, wasmill } from "../ui";
 import { urlOf } from "../workbench/action";
 import { newStage } from "../workbench/model";
-import type { Topic } from "../workbench/samples";
 import { loadDraft, saveDraft, useDraftKey } from "../workbench/useDraft";
 import { sampleOrders } from "./orders";
 import "./welcome.css";
@@ -13,16 +12,11 @@ import "./welcome.css";
 const topic = "sample-orders";
 const batch = 60;
 
-interface Produced {
-  partitions: { error?: { detail: string } }[];
-  rejected?: { message: string }[];
-}
-
 async function produceOrders(): Promise<void> {
   await request("/v1/topics", { json: { name: topic, partitions: 1 } }).catch((error: unknown) => {
     if (!(error instanceof WasmillError && error.code === "TOPIC_ALREADY_EXISTS")) throw error;
   });
-  const { partitions, rejected } = await request<Produced>(path`/v1/topics/${topic}/records`, {
+  const { partitions, rejected } = await request<ProduceResult>(path`/v1/topics/${topic}/records`, {
     json: { records: sampleOrders(batch) },
   });
   const problem = partitions.find((p) => p.error)?.error?.detail ?? rejected?.[0]?.message;

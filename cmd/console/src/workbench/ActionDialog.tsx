@@ -1,11 +1,10 @@
 import { useState, type ReactNode } from "react";
-import { path, useApi } from "../api";
+import { path, useApi, type Topic } from "../api";
 import { Checkbox, CodeBlock, ConfirmDialog, Field, FormDialog, Notice } from "../ui";
 import type { Action } from "./action";
 import { commandOf } from "./command";
 import { nameError, type Pipeline, type Stage } from "./model";
 import { rollbackObstacle, RollbackTarget, useRollbackTarget } from "./RollbackTarget";
-import type { Topic } from "./samples";
 import { Warnings } from "./Warnings";
 
 const texts = {

@@ -1,10 +1,9 @@
 import { useState } from "react";
-import { path, useApi } from "../api";
+import { path, useApi, type Topic } from "../api";
 import { CodeBlock, Command, Dialog, Field, Loading, Notice } from "../ui";
 import { defaults, type Intent } from "./ActionDialog";
 import { manifestOf, type Owner } from "./manifest";
 import { nameError, reference } from "./model";
-import type { Topic } from "./samples";
 
 function ownerOf({ kind, topic: { name: topic }, pipeline, output }: Intent, name: string): Owner {
   const { start_from, idle_timeout_ms, all_writes } = pipeline ?? {};

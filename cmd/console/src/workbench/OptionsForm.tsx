@@ -1,8 +1,8 @@
-import { path, useApi } from "../api";
+import { path, useApi, type ModuleVersions, type StageLimits } from "../api";
 import { Checkbox, Field } from "../ui";
 import { splitList } from "./ConfigForm";
 import { EncodeFields } from "./EncodeFields";
-import { allowsPolicy, type Limits, type Place, type Stage, type StageOptions } from "./model";
+import { allowsPolicy, type Place, type Policy, type Stage, type StageOptions } from "./model";
 
 interface Props {
   stage: Stage;
@@ -18,16 +18,16 @@ const policies = [
   ["pause", "Pause the derivation"],
 ];
 
-export function OptionsForm({ stage, place, proposed, onChange }: Props & { place: Place; proposed?: string }) {
+export function OptionsForm({ stage, place, proposed, onChange }: Props & { place: Place; proposed?: Policy }) {
   const { options } = stage;
   const set = (change: StageOptions) => onChange({ ...stage, options: { ...options, ...change } });
-  const limit = (name: keyof Limits, label: string) => (
+  const limit = (name: keyof StageLimits, label: string) => (
     <Field label={label}>
       <input
         inputMode="numeric"
         placeholder="Default"
         maxLength={15}
-        value={options.limits?.[name] ?? ""}
+        value={String(options.limits?.[name] ?? "")}
         onChange={({ target }) =>
           /^\d*$/.test(target.value) &&
           set({ limits: { ...options.limits, [name]: Number(target.value) || undefined } })
@@ -49,7 +49,7 @@ export function OptionsForm({ stage, place, proposed, onChange }: Props & { plac
   );
   const setPolicy = (policy: string) =>
     set({
-      on_error: policy || undefined,
+      on_error: (policy as Policy) || undefined,
       dead_letter_topic: policy === "dead_letter" ? options.dead_letter_topic : undefined,
     });
   return (
@@ -124,7 +124,7 @@ export function OptionsForm({ stage, place, proposed, onChange }: Props & { plac
 }
 
 function VersionField({ stage, version, onChange }: Props & { version: number }) {
-  const { data } = useApi<{ versions: { version: number }[] }>(path`/v1/modules/${stage.module}/versions`, {
+  const { data } = useApi<ModuleVersions>(path`/v1/modules/${stage.module}/versions`, {
     refresh: false,
   });
   const versions = [...new Set([version, ...(data?.versions ?? []).map((m) => m.version)])].sort((a, b) => b - a);

@@ -1,16 +1,11 @@
 import { useQuery, type UseQueryResult } from "@tanstack/react-query";
-import { errorMessage, hasStatus, path, requestText } from "../api";
+import { errorMessage, hasStatus, path, requestText, type RollbackTarget as ServedTarget } from "../api";
 import { Loading, Notice } from "../ui";
 import { stageArgument } from "./command";
 import { parseStages, type Stage } from "./model";
 
 /** What a rollback activates. */
-interface Target {
-  current_version: number;
-  version: number;
-  stages: Stage[];
-  missing_modules?: string[];
-}
+type Target = Omit<ServedTarget, "stages"> & { stages: Stage[] };
 
 export function useRollbackTarget(topic: string, enabled: boolean): UseQueryResult<Target> {
   return useQuery({

@@ -5,7 +5,7 @@ import { Badge, Button, ErrorNotice, formatCompact, Loading, Notice, Tabs } from
 import { ConfigForm, isObjectText } from "./ConfigForm";
 import { derivationOnly, forms } from "./forms";
 import { pretty } from "./jsontext";
-import { reference, type Place, type Stage } from "./model";
+import { reference, type Place, type Policy, type Stage } from "./model";
 import { OptionsForm } from "./OptionsForm";
 import type { StageReport } from "./preview";
 import { errorLine, fetchScript } from "./script";
@@ -17,7 +17,7 @@ interface Props {
   stage: Stage;
   number: number;
   place: Place;
-  proposed?: string;
+  proposed?: Policy;
   report?: StageReport;
   /** Why the stage cannot run. */
   error?: string;

@@ -1,8 +1,8 @@
 import { Blocks, Braces, Package } from "lucide-react";
 import { useState } from "react";
-import { useApi } from "../api";
+import { useApi, type Plugin } from "../api";
 import { Button, Command, Dialog, Empty, formatBytes, Loaded } from "../ui";
-import { duplicate, maxStages, newStage, type Place, type Plugin, type Stage } from "./model";
+import { duplicate, maxStages, newStage, type Place, type Policy, type Stage } from "./model";
 import { starterScript } from "./script";
 import { StageCard } from "./StageCard";
 import type { PreviewState } from "./usePreview";
@@ -11,7 +11,7 @@ interface Props {
   topic: string;
   place: Place;
   /** The on_error policy of the stages that set none, if it is not the broker's default. */
-  proposed?: string;
+  proposed?: Policy;
   stages: Stage[];
   state: PreviewState;
   onChange: (stages: Stage[]) => void;

@@ -1,7 +1,6 @@
 import { Link } from "wouter";
-import { path, useApi } from "../api";
+import { path, useApi, type Table as LookupTable } from "../api";
 import { TableState } from "../tables/TableState";
-import type { LookupTable } from "../tables/types";
 import { formatBytes, formatInt, plural } from "../ui";
 import { tablesOf, type Stage } from "./model";
 

@@ -1,7 +1,7 @@
 import { useQuery } from "@tanstack/react-query";
 import { lazy, Suspense, useMemo, useState } from "react";
 import { Link } from "wouter";
-import { errorMessage, path, queryClient } from "../api";
+import { errorMessage, path, queryClient, type Topic } from "../api";
 import { stateHref } from "../topics/links";
 import { TransformHealth } from "../topics/TransformHealth";
 import { Badge, Button, CodeBlock, Empty, ErrorState, Field, Loading, Notice, toast, useSearchParam } from "../ui";
@@ -19,7 +19,6 @@ import {
 } from "./model";
 import { PreviewPane } from "./PreviewPane";
 import { Rollout } from "./Rollout";
-import type { Topic } from "./samples";
 import { StageList } from "./StageList";
 import { useDraft } from "./useDraft";
 import { usePreview } from "./usePreview";

@@ -1,7 +1,6 @@
 import { Link, useLocation } from "wouter";
-import { path, useApi } from "../api";
+import { path, useApi, type Topic } from "../api";
 import { Badge, Empty, formatInt, LinkButton, Loaded, PageHeader, Table, useSearchParam, type Column } from "../ui";
-import type { Topic } from "./samples";
 import { Workbench } from "./Workbench";
 import "./workbench.css";
 

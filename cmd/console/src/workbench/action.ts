@@ -1,4 +1,4 @@
-import { hasStatus, path, request, requestText, send } from "../api";
+import { hasStatus, path, request, requestText, send, type Module } from "../api";
 import { withMember } from "./jsontext";
 import { parsePipeline, scriptText, stagesJSON, type Pipeline, type Place, type Stage } from "./model";
 
@@ -77,7 +77,7 @@ async function upload(stages: Stage[]): Promise<Stage[]> {
         ? ["text/javascript", scriptText(source.script)]
         : ["application/wasm", await (await send(path`/v1/plugins/${source.plugin}`)).arrayBuffer()];
     const options = { method: "PUT", body, headers: { "Content-Type": type } };
-    const { version } = await request<{ version: number }>(path`/v1/modules/${stage.module}`, options);
+    const { version } = await request<Module>(path`/v1/modules/${stage.module}`, options);
     stored.push({ ...stage, source: { kind: "module", version } });
   }
   return stored;

@@ -1,4 +1,4 @@
-import { request } from "../api";
+import { request, type DecodeResult } from "../api";
 import type { Outcome } from "./preview";
 import type { Contents } from "./samples";
 
@@ -18,9 +18,7 @@ export async function withDecodedValues(outcomes: Outcome[]): Promise<Outcome[]>
   const decoded = new Map<string | undefined, string | undefined>();
   for (let at = 0; at < values.length; at += batchSize) {
     const batch = values.slice(at, at + batchSize);
-    const result = await request<{ values: { json?: string }[] }>("/v1/decode", { json: { values_b64: batch } }).catch(
-      () => undefined,
-    );
+    const result = await request<DecodeResult>("/v1/decode", { json: { values_b64: batch } }).catch(() => undefined);
     if (!result) break;
     result.values.forEach(({ json }, i) => decoded.set(batch[i], json));
   }

@@ -1,33 +1,16 @@
-import { stringifyJSON } from "../api";
+import {
+  stringifyJSON,
+  type Candidate as ServedCandidate,
+  type Stage as ServedStage,
+  type StageFailures,
+} from "../api";
 import { compact, elements, member, syntaxError, withMember } from "./jsontext";
 
 export type Place = "write" | "view" | "derivation";
+export type Policy = ServedStage["on_error"];
 
 /** The fields of a stage other than its module and configuration. Fields that are not listed here are preserved. */
-export interface StageOptions {
-  /** Identifies the state of a derivation's stage across versions. */
-  id?: string;
-  on_error?: string;
-  dead_letter_topic?: string;
-  limits?: Limits;
-  capabilities?: string[];
-  routes?: string[];
-  decode?: boolean;
-  /** "json", "destination" or "subject:NAME", each also after "prune:". */
-  encode?: string;
-  /** The schema that the broker chose for `encode`. Without it, the stage gets the subject's latest schema. */
-  schema_id?: number;
-  /** The default is the table that the configuration names. */
-  tables?: string[];
-  /** The module changes no key, so a derivation needs no repartitioning. */
-  keeps_keys?: boolean;
-}
-
-export interface Limits {
-  memory_bytes?: number;
-  fuel_per_record?: number;
-  fuel_per_batch?: number;
-}
+export type StageOptions = Omit<ServedStage, "module" | "version" | "config">;
 
 /** Where a stage's code comes from. Plugins and scripts are uploaded only when the draft is deployed. */
 export type Source =
@@ -42,39 +25,7 @@ export interface Stage {
   options: StageOptions;
 }
 
-export interface Plugin {
-  name: string;
-  summary: string;
-  example: object;
-}
-
-export interface StageStats {
-  records: number;
-  failed: number;
-}
-
-export interface Comparison {
-  compared: number;
-  differing: number;
-  skipped: number;
-  problem?: string;
-  samples?: { key?: string; active: string; candidate: string; message?: string; differs: string[] }[];
-}
-
-export interface Candidate {
-  stages: Stage[];
-  percent?: number;
-  partitions?: number[];
-  stats?: StageStats[];
-  failures?: Failure[];
-  comparison?: Comparison;
-}
-
-export interface Failure {
-  module: string;
-  records: number;
-  last_error: string;
-}
+export type Candidate = Omit<ServedCandidate, "stages"> & { stages: Stage[] };
 
 /** A write pipeline, view or derivation. */
 export interface Pipeline {
@@ -93,7 +44,7 @@ export interface Pipeline {
   all_writes?: boolean;
   error?: string;
   warnings?: string[];
-  failures?: Failure[];
+  failures?: StageFailures[];
 }
 
 /** Parses a pipeline and keeps the text of each configuration. */
@@ -163,7 +114,7 @@ export function allowsPolicy(place: Place, policy: string | undefined): boolean 
 }
 
 /** Replaces the policies that are unset, or that the place lacks, with `proposed`. Only a derivation keeps stage ids. */
-export function forPlace(stages: readonly Stage[], place: Place, proposed?: string): Stage[] {
+export function forPlace(stages: readonly Stage[], place: Place, proposed?: Policy): Stage[] {
   return stages.map((s) => {
     const on_error = (allowsPolicy(place, s.options.on_error) ? s.options.on_error : undefined) ?? proposed;
     const id = place === "derivation" ? s.options.id : undefined;

@@ -1,4 +1,12 @@
-import { errorMessage, path, request, stringifyJSON, WasmillError, type Int } from "../api";
+import {
+  errorMessage,
+  path,
+  request,
+  stringifyJSON,
+  WasmillError,
+  type DryRunResult as ServedResult,
+  type DryRunVerdict as ServedVerdict,
+} from "../api";
 import { withDecodedValues } from "./decode";
 import { checkStages, scriptText, withConfig, type Place, type Stage, type StageError } from "./model";
 import { contentsOf, type Contents, type Sample } from "./samples";
@@ -58,23 +66,9 @@ export class PreviewError extends Error implements StageError {
   }
 }
 
-interface DryRunVerdict {
-  verdict: string;
-  failed?: boolean;
-  held?: boolean;
-  fuel?: Int;
-  code?: number;
-  message?: string;
-  outputs?: (Contents & { topic: string; partition: number })[];
-}
+type DryRunVerdict = Omit<ServedVerdict, "outputs"> & { outputs?: (Contents & { topic: string; partition: number })[] };
 
-interface DryRunResult {
-  verdicts: DryRunVerdict[];
-  logs?: StageReport["logs"];
-  logs_omitted?: number;
-  missing_topics?: string[];
-  warnings?: string[];
-}
+type DryRunResult = Omit<ServedResult, "verdicts"> & { verdicts: DryRunVerdict[] };
 
 const maxRecords = 2000;
 
@@ -147,7 +141,7 @@ export async function runPreview(input: PreviewInput, signal: AbortSignal): Prom
       }
       report.warnings = [...new Set([...report.warnings, ...(result.warnings ?? [])])];
       report.logs.push(...(result.logs ?? []));
-      report.logsOmitted += result.logs_omitted ?? 0;
+      report.logsOmitted += Number(result.logs_omitted ?? 0);
     }
     reports.push({ ...report, output: remaining() });
   }

@@ -1,4 +1,5 @@
-import { path, request, type Int } from "../api";
+import { path, request, type Int, type PartitionState, type Topic } from "../api";
+import type { KeyValue } from "../records/payload";
 
 /** A record as the API returns it with `text`: keys and values are exact strings, or Base64 if they are not UTF-8. */
 export interface Contents extends KeyValue {
@@ -6,13 +7,6 @@ export interface Contents extends KeyValue {
   headers?: KeyValue[];
   /** The value as JSON, if it has a registered schema. Only for display. */
   decoded?: string;
-}
-
-interface KeyValue {
-  key?: string | null;
-  key_b64?: string;
-  value?: string | null;
-  value_b64?: string;
 }
 
 export interface Sample {
@@ -25,21 +19,6 @@ export interface Samples {
   samples: Sample[];
   /** What the samples leave out. */
   omissions: string[];
-}
-
-export interface Topic {
-  name: string;
-  partitions: number;
-  records: Int;
-  view_of?: string;
-  pipeline_version?: number;
-  partition_state?: Partition[];
-}
-
-interface Partition {
-  partition: number;
-  log_start_offset: Int;
-  high_watermark: Int;
 }
 
 type Fetched = Contents & { partition: number; offset: Int };
@@ -79,7 +58,7 @@ export async function loadSamples(topic: string, count: number): Promise<Samples
 }
 
 /** Offsets have gaps after filtering, compaction and transactions, so the range grows until it has records. */
-async function newest(topic: string, p: Partition, count: number): Promise<Fetched[]> {
+async function newest(topic: string, p: PartitionState, count: number): Promise<Fetched[]> {
   for (let range = BigInt(count); ; range *= 16n) {
     const back = BigInt(p.high_watermark) - range;
     const atStart = back <= p.log_start_offset;

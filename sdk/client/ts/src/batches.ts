@@ -1,4 +1,5 @@
 // Decoding of binary fetch responses (docs/http-api.md, "Multiple partitions"; docs/formats/record-batch.md).
+import type * as api from "./api.gen.js";
 import { ConsumedRecord, headerName, type Header } from "./records.js";
 
 /** Positions in a batch. */
@@ -6,11 +7,7 @@ const field = { length: 8, epoch: 12, attributes: 21, baseTime: 27, maxTime: 35,
 const attribute = { codec: 0x07, logAppendTime: 0x08, control: 0x20 };
 
 /** A partition in a fetch response. */
-export interface Progress {
-  partition: number;
-  next_offset: number;
-  high_watermark: number;
-}
+export type Progress = Pick<api.FetchedHead, "partition" | "next_offset" | "high_watermark">;
 
 /** The result of a fetch. */
 export interface Page {

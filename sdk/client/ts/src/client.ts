@@ -1,3 +1,4 @@
+import type * as api from "./api.gen.js";
 import { Connectors, Links } from "./connectors.js";
 import { Consumer, type ConsumerOptions } from "./consumer.js";
 import type { CredentialOptions } from "./credentials.js";
@@ -8,8 +9,7 @@ import { Producer, type ProducerOptions } from "./producer.js";
 import { Queue } from "./queue.js";
 import { encode, type ConsumedRecord, type Value } from "./records.js";
 import { Security } from "./security.js";
-import { statePath, type DerivationState, type StateQuery } from "./state.js";
-import type { Table } from "./tables.js";
+import { statePath, type StateQuery } from "./state.js";
 import { TransactionalProducer } from "./transaction.js";
 import { baseURLs, noContent, postJSON, Transport } from "./transport.js";
 
@@ -31,12 +31,9 @@ export interface TopicOptions {
 }
 
 /** What the broker knows of a topic. */
-export interface Topic {
-  name: string;
-  partitions: number;
-  records: number;
+export interface Topic extends Pick<api.Topic, "name" | "partitions" | "records"> {
   config: Record<string, string>;
-  partition_state: { partition: number; log_start_offset: number; high_watermark: number; state: string }[];
+  partition_state: (Pick<api.PartitionState, "partition" | "log_start_offset" | "high_watermark"> & { state: string })[];
 }
 
 /** Talks to a broker, or to any broker of a cluster. It holds nothing that must be closed. */
@@ -61,23 +58,23 @@ export class Client {
   }
 
   async topics(): Promise<string[]> {
-    const { topics } = await this.transport.call<{ topics: Topic[] }>("/v1/topics", { expect: "topics" });
+    const { topics } = await this.transport.call<api.TopicList>("/v1/topics", { expect: "topics" });
     return topics.map((t) => t.name);
   }
 
   /** Reads a derivation's state as of its last checkpoints. */
-  state(derivation: string, query: StateQuery = {}): Promise<DerivationState> {
+  state(derivation: string, query: StateQuery = {}): Promise<api.DerivationState> {
     return this.transport.call(statePath(derivation, query), { expect: "partitions" });
   }
 
   /** Describes a lookup table. It fails with NOT_FOUND if no stage uses the topic as a table. */
-  table(name: string): Promise<Table> {
+  table(name: string): Promise<api.Table> {
     return this.transport.call(`/v1/tables/${encodeURIComponent(name)}`, { expect: "name" });
   }
 
   /** Describes the topics that stages use as lookup tables. */
-  async tables(): Promise<Table[]> {
-    return (await this.transport.call<{ tables: Table[] }>("/v1/tables", { expect: "tables" })).tables;
+  async tables(): Promise<api.Table[]> {
+    return (await this.transport.call<api.TableList>("/v1/tables", { expect: "tables" })).tables;
   }
 
   async deleteTopic(name: string): Promise<void> {

@@ -1,24 +1,14 @@
+import type * as api from "./api.gen.js";
 import { type Call, noContent, postJSON, type Transport } from "./transport.js";
 
 /** The settings or the status of a connector, with the fields of the HTTP API. */
 export type ConnectorFields = Record<string, unknown>;
 
 /** Describes a link, sink or source. */
-export interface Connector {
-  kind: "link" | "sink" | "source";
-  name: string;
-  id: number;
-  version: number;
-  /** A failing connector retries. A halted one was paused by the cluster, and must be resumed. */
-  state: "running" | "paused" | "failing" | "halted";
-  last_error?: string;
-  warnings?: string[];
-  /** The principal with whose permissions the connector runs. */
-  creator: string;
-  /** Absent without the permission describe_configs. */
-  spec?: ConnectorFields;
-  status?: ConnectorFields;
-}
+export type Connector = Pick<
+  api.Connector,
+  "kind" | "name" | "id" | "version" | "state" | "last_error" | "warnings" | "creator" | "spec" | "status"
+>;
 
 /** Administers the connectors of one kind. Made by Client.links, Client.sinks and Client.sources. */
 export class Connectors {
@@ -60,10 +50,8 @@ export class Connectors {
 }
 
 /** The result of a promotion. Unless it is complete, the warnings say what may be missing. */
-export interface Promotion {
+export interface Promotion extends Omit<api.LinkPromoted, "topics"> {
   topics: ConnectorFields[];
-  complete: boolean;
-  warnings?: string[];
 }
 
 /** Administers links. */

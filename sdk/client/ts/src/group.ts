@@ -1,3 +1,4 @@
+import type * as api from "./api.gen.js";
 import { errorOf, WasmillError, type Problem } from "./errors.js";
 import { ConsumedRecord, decode, type Fetched } from "./records.js";
 import { firstPause, lastPause, noContent, postJSON, randomID, sleep, type Transport } from "./transport.js";
@@ -20,17 +21,7 @@ export interface GroupOptions {
   signal?: AbortSignal;
 }
 
-interface Offset {
-  topic: string;
-  partition: number;
-  offset: number;
-}
-
-interface Position {
-  member: string;
-  generation: number;
-  offsets: Offset[];
-}
+type Position = Required<api.GroupPosition>;
 
 interface Answer {
   partitions: { topic: string; partition: number; records: Fetched[]; error?: Problem }[];
@@ -41,7 +32,7 @@ interface Answer {
 export class GroupFetch {
   readonly position: Position;
   finished = false;
-  private readonly remaining: Iterator<{ record: Fetched; at: Offset }>;
+  private readonly remaining: Iterator<{ record: Fetched; at: api.GroupOffset }>;
 
   constructor(private readonly response: Answer) {
     this.position = structuredClone(response.position);

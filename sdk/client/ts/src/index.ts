@@ -1,3 +1,4 @@
+export type { DerivationState, Identity, QuotaLimits, Table, TableCopy, TableState } from "./api.gen.js";
 export { Client, type ClientOptions, type Topic, type TopicOptions } from "./client.js";
 export type { Connector, ConnectorFields, Connectors, Links, Promotion } from "./connectors.js";
 export { Consumer, type ConsumerOptions } from "./consumer.js";
@@ -8,8 +9,7 @@ export type { Outcome } from "./produce.js";
 export { Producer, type ProducerOptions } from "./producer.js";
 export type { Delivery, Queue, QueueInfo, QueueOptions, ReceiveOptions } from "./queue.js";
 export type { ConsumedRecord, Place, RecordOptions, Value } from "./records.js";
-export type { ACL, Identity, QuotaLimits, Security, Token } from "./security.js";
-export type { Table, TableCopy, TableState } from "./tables.js";
+export type { ACL, Security, Token } from "./security.js";
 export type { TLSOptions } from "./tls.js";
 export { TransactionalProducer, type Transaction } from "./transaction.js";
-export type { DerivationState, StateQuery } from "./state.js";
+export type { StateQuery } from "./state.js";

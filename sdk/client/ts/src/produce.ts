@@ -1,3 +1,4 @@
+import type * as api from "./api.gen.js";
 import { errorOf, RecordRejected, refusedEarly, WasmillError, type Problem } from "./errors.js";
 import type { Place } from "./records.js";
 import { randomID, type Transport } from "./transport.js";
@@ -5,20 +6,9 @@ import { randomID, type Transport } from "./transport.js";
 /** What became of a record: where it is written, null if a transform dropped or routed it, or why it is not written. */
 export type Outcome = Place | null | RecordRejected | WasmillError;
 
-/** A record that a transform refused, as an answer has it. */
-export interface Rejected {
-  index: number;
-  code: number;
-  message: string;
-  module?: string;
-}
-
-export interface Answer {
+export interface Answer extends Pick<api.ProduceResult, "dropped" | "rejected" | "routed"> {
   partitions: { error?: Problem }[];
   records: (Place | null)[];
-  dropped?: number[];
-  rejected?: Rejected[];
-  routed?: { index: number }[];
 }
 
 /** Errors with which a whole request is refused, before any write, because of its size or of single records. */
@@ -43,7 +33,7 @@ class ProduceRequest {
     try {
       return outcomes(await this.transport.retrying(() => this.attempt()));
     } catch (e) {
-      const rejected = e instanceof WasmillError ? (e.fields["rejected"] as Rejected[] | undefined) : undefined;
+      const rejected = e instanceof WasmillError ? (e.fields["rejected"] as api.RejectedRecord[] | undefined) : undefined;
       if (rejected) return outcomes({ partitions: [], records: this.lines.map(() => null), rejected }); // all of them
       if (!this.response) throw e;
       return outcomes(this.response);

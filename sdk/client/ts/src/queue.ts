@@ -1,3 +1,4 @@
+import type * as api from "./api.gen.js";
 import { WasmillError } from "./errors.js";
 import { ConsumedRecord, decode, type Fetched } from "./records.js";
 import { type Call, noContent, type Transport } from "./transport.js";
@@ -29,15 +30,7 @@ export interface ReceiveOptions {
 }
 
 /** What the broker knows of a work queue. */
-export interface QueueInfo {
-  queue: string;
-  topic: string;
-  lease_ms: number;
-  max_deliveries?: number;
-  dead_letter_topic?: string;
-  max_pending: number;
-  backlog: { total: number; available: number; leased: number; delayed: number; dead: number };
-}
+export type QueueInfo = Omit<api.Queue, "partitions" | "problem">;
 
 type Received = Fetched & { deliveries: number; receipt: string };
 

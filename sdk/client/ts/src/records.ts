@@ -1,3 +1,5 @@
+import type * as api from "./api.gen.js";
+
 /** What a key, value or header can be given as: bytes as they are, text in UTF-8, anything else as JSON, null for none. */
 export type Value = Uint8Array | string | number | boolean | null | { readonly [member: string]: unknown } | readonly unknown[];
 
@@ -17,13 +19,9 @@ export interface Place {
 }
 
 /** A record as it comes in a fetch that asked for text. */
-export interface Fetched extends Place {
-  timestamp: string | number | null;
+export interface Fetched extends Place, Omit<api.FetchedRecord, keyof Place | "key" | "value"> {
   key?: string | null;
-  key_b64?: string;
   value?: string | null;
-  value_b64?: string;
-  headers?: { key?: string; key_b64?: string; value?: string | null; value_b64?: string }[];
 }
 
 export type Header = readonly [string, Uint8Array | null];

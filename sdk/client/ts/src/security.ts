@@ -1,63 +1,31 @@
+import type * as api from "./api.gen.js";
 import { type Call, noContent, postJSON, type Transport } from "./transport.js";
 
-/** The caller, as the broker sees it. */
-export interface Identity {
-  principal: string;
-  groups?: string[];
-  method: "none" | "token" | "password" | "oidc" | "certificate";
-  token_id?: string;
-  expires_at?: string;
-  mode: "off" | "log" | "on";
-}
-
 /** Allows or denies a principal an operation, or the operations of a role, on resources. */
-export interface ACL {
-  principal: string;
-  permission?: "allow" | "deny";
+export interface ACL extends Omit<api.ACL, "operation" | "resource_type"> {
   operation?: string;
-  role?: string;
   resource_type?: string;
-  name?: string;
-  pattern?: "literal" | "prefixed";
 }
 
 /** Describes a bearer token. */
-export interface Token {
-  id: string;
-  principal: string;
-  description?: string;
-  created_at: string;
-  expires_at?: string;
-}
-
-/** The limits of a principal on each broker. An omitted limit means none. */
-export interface QuotaLimits {
-  produce_bytes_per_second?: number;
-  fetch_bytes_per_second?: number;
-  requests_per_second?: number;
-  fuel_per_second?: number;
-  connections?: number;
-}
-
-/** A user or a secret. */
-type Named = { name: string; updated_at: string };
+export type Token = Omit<api.Token, "token">;
 
 /** Users, tokens, ACLs, quotas and secrets (docs/auth.md), with the fields of the HTTP API. Made by Client.security. */
 export class Security {
   constructor(private readonly transport: Transport) {}
 
-  whoami(): Promise<Identity> {
+  whoami(): Promise<api.Identity> {
     return this.transport.call("/v1/auth/whoami", { expect: "principal" });
   }
 
   /** Whether the ACLs allow an operation, by default for the caller. */
   check(
     query: { operation: string; resource_type: string; name?: string; principal?: string; groups?: string[] },
-  ): Promise<{ principal: string; allowed: boolean; reason: string }> {
+  ): Promise<api.AccessDecision> {
     return this.transport.call("/v1/auth/check", postJSON(query, "allowed"));
   }
 
-  users(): Promise<Named[]> {
+  users(): Promise<api.User[]> {
     return this.list("users");
   }
 
@@ -75,9 +43,7 @@ export class Security {
   }
 
   /** Only this result has the field `token`. Without a principal, it exchanges the caller's password for a token. */
-  createToken(
-    spec: { principal?: string; description?: string; expires_in_ms?: number } = {},
-  ): Promise<Token & { token: string }> {
+  createToken(spec: api.TokenSpec = {}): Promise<Token & { token: string }> {
     return this.transport.call("/v1/tokens", { ...postJSON(spec, "token"), repeatable: false });
   }
 
@@ -104,12 +70,12 @@ export class Security {
     return this.list("roles");
   }
 
-  quotas(): Promise<(QuotaLimits & { principal: string })[]> {
+  quotas(): Promise<api.Quota[]> {
     return this.list("quotas");
   }
 
   /** Replaces the limits of a principal. */
-  setQuota(principal: string, limits: QuotaLimits): Promise<void> {
+  setQuota(principal: string, limits: api.QuotaLimits): Promise<void> {
     return this.put("quotas", principal, limits, "principal");
   }
 
@@ -118,7 +84,7 @@ export class Security {
   }
 
   /** The names of the secrets, without their values. */
-  secrets(): Promise<Named[]> {
+  secrets(): Promise<Omit<api.Secret, "key_id">[]> {
     return this.list("secrets");
   }
 

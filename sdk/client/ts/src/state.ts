@@ -13,19 +13,6 @@ export interface StateQuery {
   limit?: number;
 }
 
-/** State as of the last checkpoints. Keys and values that are not UTF-8 are in the Base64 members. */
-export interface DerivationState {
-  stage: string;
-  partitions: {
-    partition: number;
-    /** The state includes the source records before this offset. */
-    next_offset: number;
-    size_bytes: number;
-    entries: { key?: string; key_b64?: string; value?: string; value_b64?: string }[];
-    more: boolean;
-  }[];
-}
-
 function percentEncode(value: string | number | Uint8Array): string {
   if (typeof value !== "object") return encodeURIComponent(value);
   return Array.from(value, (byte) => `%${byte.toString(16).padStart(2, "0")}`).join("");
