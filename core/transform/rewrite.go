@@ -8,6 +8,7 @@ import (
 
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/internal/transforms/account"
+	"github.com/wasmill/wasmill/core/internal/transforms/hopcount"
 	"github.com/wasmill/wasmill/core/internal/transforms/streamtime"
 	"github.com/wasmill/wasmill/core/record"
 	"github.com/wasmill/wasmill/wasm/abi"
@@ -161,8 +162,10 @@ func (w *Rewriter) rewrite(ctx context.Context, x *Transformer, r *rewriting, b 
 
 // leave refuses what cannot be stored where it is to go: that is the failure of the stage on that record alone.
 func (r *rewriting) leave(l *pipeline.Leaving) error {
+	source := &r.source.Records()[l.Source]
+	hopcount.Sinks.Keep(l.Record, source)
 	if r.inbound {
-		if err := leaveInbound(l, &r.source.Records()[l.Source]); err != nil {
+		if err := leaveInbound(l, source); err != nil {
 			return err
 		}
 	}

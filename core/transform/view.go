@@ -8,6 +8,7 @@ import (
 
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/internal/transforms/account"
+	"github.com/wasmill/wasmill/core/internal/transforms/hopcount"
 	"github.com/wasmill/wasmill/core/metadata"
 	"github.com/wasmill/wasmill/core/record"
 	"github.com/wasmill/wasmill/wasm/abi"
@@ -144,7 +145,11 @@ func (v *viewed) setBuilt(built []byte) {
 // through takes the batch at hand through the pipeline, from an offset on and part by part, until there are Limit bytes.
 func (r Read) through(ctx context.Context, x *Transformer, v *viewed, from int64) (next int64, err error) {
 	batch := x.decoded.Batch()
-	in := Input{Topic: r.Name, Partition: r.Partition, Place: abi.PlaceView, Leave: RefuseRoute, MayStay: true, Brief: true}
+	in := Input{Topic: r.Name, Partition: r.Partition, Place: abi.PlaceView, MayStay: true, Brief: true}
+	in.Leave = func(l *pipeline.Leaving) error {
+		hopcount.Sinks.Keep(l.Record, &x.Records()[l.Source])
+		return RefuseRoute(l)
+	}
 	x.Begin(v.built, RebuildOptions{MaxBatchBytes: maxViewBatch, FirstOnly: true})
 	behind := func() int64 { return batch.BaseOffset() + int64(x.Behind()) }
 	for x.Built() < r.Limit && x.Next() {

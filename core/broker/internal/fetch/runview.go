@@ -22,6 +22,7 @@ func RunView(ctx context.Context, view *transform.Pipeline, in pipeline.Input, r
 		if !e.Extra {
 			out[e.Source] = new(*e.Record)
 			hopcount.DeadLetters.Copy(out[e.Source], &in.Records[e.Source])
+			hopcount.Sinks.Keep(out[e.Source], &in.Records[e.Source])
 		}
 	}
 	return out, nil

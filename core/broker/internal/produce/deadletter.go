@@ -123,6 +123,7 @@ func deadLetterOutputs(ctx context.Context, r *produceRequest, letter *record.Re
 			e.Topic, e.Partition = topic.Name, number
 		}
 		hopcount.DeadLetters.Copy(e.Record, letter)
+		hopcount.Sinks.Keep(e.Record, letter)
 		if err := outputs.Add(e.Topic, e.Partition, *e.Record, 0); err != nil {
 			return nil, err
 		}

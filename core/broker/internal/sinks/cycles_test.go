@@ -9,6 +9,7 @@ import (
 	"github.com/wasmill/wasmill/core/api"
 	"github.com/wasmill/wasmill/core/errcode"
 	"github.com/wasmill/wasmill/core/internal/transforms/hopcount"
+	"github.com/wasmill/wasmill/wasm/javascript"
 	"github.com/wasmill/wasmill/wasm/wasmtest"
 )
 
@@ -90,4 +91,27 @@ func TestAnHTTPSinkCountsHops(t *testing.T) {
 		counts = append(counts, string(letter.Value)+" "+headerOf(letter, string(hopcount.Sinks)))
 	}
 	wantValues(t, counts, "new 1", "last 16", "letter 18", "circles 17", "again 33")
+}
+
+func TestModulesCannotDropTheCountOfHops(t *testing.T) {
+	w := start(t)
+	wasm, err := javascript.Module("strip.js", []byte(`export function transform(record, out) { out.emit({headers: []}); }`))
+	w.check(err)
+	_, _, err = w.PutModule(w.admin, "strip", wasm)
+	w.check(err)
+	strip := []api.Stage{{Module: "strip"}}
+	w.topic("first", 1, nil)
+	_, _, err = w.SetPipeline(w.admin, "first", api.PipelineSpec{Stages: strip}, nil)
+	w.check(err)
+	_, _, err = w.PutDerivation(w.admin, "in", api.DerivationSpec{Topic: "first", Output: "in", Stages: strip}, nil)
+	w.check(err)
+	_, _, err = w.PutView(w.admin, "stripped", api.ViewSpec{Topic: "in", Stages: strip}, nil)
+	w.check(err)
+	records := inputs("k=returned")
+	hopcount.Sinks.Set(&records[0].Record, 3)
+	w.write("first", records)
+	spec := w.spec()
+	spec.Topic = "stripped"
+	w.put(spec)
+	wantValues(t, []string{w.awaitRequests(1)[0].Header.Get(hopcount.HTTPHeader), headerOf(w.records("stripped")[0], string(hopcount.Sinks))}, "4", "3")
 }

@@ -1,5 +1,5 @@
-// Package hopcount reads and writes the record headers that bound cycles between topics. The broker restores Routes and
-// DeadLetters after it runs a module, so that a module cannot reset them.
+// Package hopcount reads and writes the record headers that bound cycles between topics. The broker restores them
+// after it runs a module, so that a module cannot reset them.
 package hopcount
 
 import (
@@ -55,5 +55,12 @@ func (h Header) Set(r *record.Record, count int) {
 
 // Copy gives dst the count of src.
 func (h Header) Copy(dst, src *record.Record) { h.Set(dst, h.Get(src)) }
+
+// Keep is Copy, except that dst keeps a greater count.
+func (h Header) Keep(dst, src *record.Record) {
+	if count := h.Get(src); count > 0 && count > h.Get(dst) {
+		h.Set(dst, count)
+	}
+}
 
 func (h Header) matches(header record.RecordHeader) bool { return string(header.Key) == string(h) }
