@@ -77,6 +77,17 @@ func Module(file string, script []byte) ([]byte, error) {
 	return append(b, core[p.dataEnd:]...), nil
 }
 
+// Script returns the script in a result of Module, also of an earlier release. It returns false for any other module.
+func Script(wasm []byte) (script []byte, ok bool) {
+	p, err := findPlaces(wasm)
+	if err != nil {
+		return nil, false
+	}
+	// The last segment has the name of the file, a zero byte and the script. A zero byte in the script cuts off its start.
+	data := wasm[p.data:p.dataEnd]
+	return data[bytes.LastIndexByte(data, 0)+1:], true
+}
+
 // optionalImports are kept only for scripts that contain their accessor: older brokers and stages without the capability
 // refuse them. Other scripts get an unused import of the same type in their place, which core.c never calls.
 var optionalImports = []struct {
@@ -137,7 +148,7 @@ var (
 	placeState = sync.OnceValues(func() (places, error) { return findPlaces(stateCore) })
 )
 
-// findPlaces fails for a core that was built wrongly.
+// findPlaces fails for a core that was built wrongly, and for any other module.
 func findPlaces(core []byte) (p places, err error) {
 	r, err := module.Open(core)
 	if err != nil {
@@ -161,7 +172,7 @@ func findPlaces(core []byte) (p places, err error) {
 		case module.SectionCode:
 			p.code, p.codeBody, p.codeEnd = begin, s.Offset(), s.Offset()+s.Left()
 			s.U32()
-			for range function - imported {
+			for n := imported; n < function && s.Err() == nil; n++ {
 				s.Sized()
 			}
 			p.body = s.Offset()

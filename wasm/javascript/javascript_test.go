@@ -9,6 +9,7 @@ import (
 
 	"github.com/wasmill/wasmill/sdk/conformance"
 	"github.com/wasmill/wasmill/wasm/validate"
+	"github.com/wasmill/wasmill/wasm/wasmtest"
 )
 
 // TestModule looks at the module's form: what it does is tested in sdk/js.
@@ -53,5 +54,19 @@ func TestCoreIsBuiltFromItsSources(t *testing.T) {
 		"../../../sdk/c/wasmill_state.h", "../../../sdk/c/wasmill_table.h")
 	if err != nil || len(different) > 0 {
 		t.Errorf("%s changed without the module (%v): run wasm/javascript/core/build.sh and commit the module with core.lock", strings.Join(different, ", "), err)
+	}
+}
+
+func TestScript(t *testing.T) {
+	for _, script := range []string{"x", "wasmill.state.get('k')"} {
+		wasm, err := Module("my.js", []byte(script))
+		if got, ok := Script(wasm); err != nil || !ok || string(got) != script {
+			t.Errorf("got %q, %t, %v, want %q", got, ok, err, script)
+		}
+	}
+	for _, other := range [][]byte{nil, wasmtest.Lookup("table")} {
+		if got, ok := Script(other); ok {
+			t.Errorf("another module has the script %q", got)
+		}
 	}
 }
